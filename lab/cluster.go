@@ -26,6 +26,7 @@ type Spec struct {
 	Snapshots int               `yaml:"snapshot-count" doc:"raft entries between two snapshots of a member (default: etcd's own)"`
 	CatchUp   int               `yaml:"catch-up-entries" doc:"raft entries that a member keeps for slow followers (default: etcd's own)"`
 	Peers     string            `yaml:"peers" default:"lab" oneof:"lab loopback" doc:"peer URLs: lab (the host's address) or loopback (http://127.0.0.1, which no other member can join)"`
+	Leased    bool              `yaml:"leased-addresses" json:",omitempty" doc:"set the cluster up at second addresses of its hosts, which the fault renumber takes away"`
 	Discovery string            `yaml:"discovery" default:"static" oneof:"static dns" doc:"how members find each other: static (a list) or dns (SRV records)"`
 	Etcd      string            `yaml:"etcd" doc:"run this release of etcd, such as 3.5.12, or the etcd, etcdctl and etcdutl of a directory"`
 	EtcdOf    map[string]string `yaml:"etcd-of" doc:"the same for single members, as NAME: RELEASE or NAME: DIRECTORY"`
@@ -147,6 +148,8 @@ type Node struct {
 	// KubeName is its name in Kubernetes, if that is another one: kubeadm takes the name of the
 	// host.
 	KubeName string
+	// Leased is the address at which its programs were set up, if the lab has Spec.Leased.
+	Leased string
 
 	Host   Host
 	Power  Power      // of the host; use it only with CapPower
@@ -184,6 +187,9 @@ type Etcd struct {
 // MemberName is the name that the node's etcd has in its cluster: that of the node, unless the
 // member was there before the lab.
 func (n *Node) MemberName() string { return cmp.Or(n.Etcd.Started["name"], n.Name) }
+
+// FirstAddr is the address at which the programs of a node are set up.
+func (n *Node) FirstAddr() string { return cmp.Or(n.Leased, n.Host.Addr()) }
 
 // AllNodes lists the nodes with an etcd and those without.
 func (c *Cluster) AllNodes() []*Node { return slices.Concat(c.Nodes, c.Others) }

@@ -186,6 +186,9 @@ func (s *Spec) Needs() []Capability {
 	if s.Disk > 0 {
 		out = append(out, CapSmall)
 	}
+	if s.Leased {
+		out = append(out, CapUnits, CapMembers)
+	}
 	if s.ByDNS() {
 		out = append(out, CapDNS)
 	}
@@ -279,6 +282,8 @@ func (s *Spec) Valid() error {
 		return s.Adopt.Valid()
 	case s.Peers == "loopback" && s.Members > 1:
 		return fmt.Errorf("peers: loopback: expected a cluster of one member, no other member could reach it")
+	case s.Leased && (s.ByDNS() || s.Peers == "loopback"):
+		return fmt.Errorf("leased-addresses: expected members that find each other by addresses, without discovery: dns and peers: loopback")
 	case s.ByDNS() && s.Peers != "lab":
 		return fmt.Errorf("discovery: dns: expected peers: lab, whose names the DNS knows")
 	case s.ByDNS() && (s.Etcd != "" || len(s.EtcdOf) > 0):

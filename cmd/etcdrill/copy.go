@@ -10,6 +10,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
@@ -17,9 +19,12 @@ import (
 	"github.com/etcdrill/etcdrill/drivers"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/action"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
+	"github.com/etcdrill/etcdrill/lab/fault"
 	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery"
 	"github.com/etcdrill/etcdrill/lab/rehearsal"
 )
 
@@ -105,7 +110,11 @@ func (a *app) rehearseOperation(ctx context.Context, name string, k operation.Ki
 	if err != nil {
 		return err
 	}
-	c, err := a.copyLab(ctx, name, drv, rehearsal.Options{})
+	readdress, moves := op.(*recovery.Readdress)
+	if lacks := drv.Capabilities(ctx).Lacks([]lab.Capability{lab.CapUnits}); moves && lacks != nil {
+		return usage("--driver %s: the copy needs hosts whose addresses can change (%s)", drv.Name(), lacks[0]).advise("--driver docker has them")
+	}
+	c, err := a.copyLab(ctx, name, drv, rehearsal.Options{Down: moves})
 	if err != nil {
 		return err
 	}
@@ -127,7 +136,12 @@ func (a *app) rehearseOperation(ctx context.Context, name string, k operation.Ki
 		}
 	}
 	b := &batch{app: a, driver: c.Driver(drv, a.parts.Look), out: runsDir(), keep: engine.KeepNever, quiet: a.quiet || asJSON, json: asJSON}
-	ended := b.run(ctx, []job{{drill: newRehearsal(k, act, c.Spec), seed: anySeed()}}, 1)
+	d := newRehearsal(k, act, c.Spec)
+	if moves {
+		readdress.Addresses = nil // the copy must not know the original
+		renumberFirst(d, recovery.FindMoved(ctx, c.From))
+	}
+	ended := b.run(ctx, []job{{drill: d, seed: anySeed()}}, 1)
 	if len(b.reports) == 0 {
 		return ended
 	}
@@ -164,6 +178,18 @@ func newRehearsal(k operation.Kind, act *action.Operation, spec lab.Spec) *lab.D
 	drill.Defaults(d.Load)
 	d.Load.Clients = 2
 	return d
+}
+
+// renumberFirst gives the same hosts of a copy new addresses that have them in the original. Before a move, all
+// hosts get them.
+func renumberFirst(d *lab.Drill, moved []address.Change) {
+	var names []string
+	for _, c := range moved {
+		names = append(names, c.Node)
+	}
+	f := &fault.Renumber{Member: lab.Selector{Text: cmp.Or(strings.Join(names, ", "), "all")}}
+	d.Cluster.Leased = true
+	d.Steps = slices.Insert(d.Steps, 0, lab.Step{Kind: "break", Name: "renumber", As: "moved", Line: 1, Args: f})
 }
 
 // forecastFile has the last forecast for an operation, in the directory of a lab.

@@ -18,6 +18,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/proxy"
 	"github.com/etcdrill/etcdrill/drivers/rpc"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
@@ -128,10 +129,15 @@ func (l *linuxLab) writeFiles(ctx context.Context, h lab.Host, i int, write writ
 		member = n.Units[lab.ProgramEtcd]
 	}
 	text := fmt.Sprintf(agentText, l.ID, n.Name, member, path.Join(n.bin(), "etcdrill"), AgentWord, n.agent(), path.Join(n.Dir, "agent.log"))
+	env := append(proxy.ProxyEnv(join("127.0.0.1", n.SOCKS)), l.record.toolEnv(n)...)
+	if n.Leased != "" { // the proxy knows no such address, and a host loses it when it boots
+		env = nil
+		text += "\n[Service]\nExecStartPre=/usr/bin/env ip -batch " + path.Join(n.Dir, address.LeaseFile) + "\n"
+	}
 	if err := write(agent, text); err != nil || n.Units != nil {
 		return err
 	}
-	text = fmt.Sprintf(etcdText, strings.Join(append(proxy.ProxyEnv(join("127.0.0.1", n.SOCKS)), l.record.toolEnv(n)...), " "), path.Join(n.bin(), "etcd"), n.config(), l.restarts())
+	text = fmt.Sprintf(etcdText, strings.Join(env, " "), path.Join(n.bin(), "etcd"), n.config(), l.restarts())
 	return write(member, l.unitText(n, lab.ProgramEtcd, text))
 }
 

@@ -1,6 +1,7 @@
 package linux
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -61,14 +62,14 @@ func assemble(r Record, hosts []lab.Host) (*linuxLab, error) {
 			}
 		}
 		programs := r.programs(i)
-		m := &lab.Node{Name: n.Name, KubeName: n.KubeName, Host: h}
+		m := &lab.Node{Name: n.Name, KubeName: n.KubeName, Leased: n.Leased, Host: h}
 		m.Power, _ = hosts[i].(lab.Power)
 		if slices.Contains(programs, lab.ProgramEtcd) {
 			m.Etcd = lab.Etcd{
 				Service:   newService(lab.ProgramEtcd),
 				ClientURL: scheme + "://" + join(n.Addr, n.Front),
 				LocalURL:  scheme + "://" + join(r.inner(n), n.Client),
-				PeerURL:   scheme + "://" + join(n.Addr, n.Peer),
+				PeerURL:   scheme + "://" + join(cmp.Or(n.Listed, n.Addr), n.Peer),
 				HealthURL: "http://" + join(r.inner(n), n.Health),
 				DataDir:   n.data(),
 				Config:    n.config(),
@@ -120,7 +121,7 @@ func assemble(r Record, hosts []lab.Host) (*linuxLab, error) {
 		return l, nil
 	}
 	l.Links, l.LinksBy, l.DeadMan = agent.Links{Clients: l.agents}, r.Links.String(), agent.DeadMan{Clients: l.agents}
-	if r.isFound() && r.Links.Filter == "" {
+	if r.isFound() && r.Links.Filter == "" || r.Spec.Leased {
 		l.Links, l.LinksBy = nil, ""
 	}
 	if r.Spec.ByDNS() {
@@ -129,9 +130,10 @@ func assemble(r Record, hosts []lab.Host) (*linuxLab, error) {
 	return l, nil
 }
 
-// relocate changes the URLs of found members in the record.
+// relocate changes the URLs of members in the record.
 func (l *linuxLab) relocate(change func(url string) string) error {
-	for _, n := range l.record.Nodes {
+	for i, n := range l.record.Nodes {
+		l.record.Nodes[i].Listed = change(n.Listed)
 		if f := n.Found; f != nil {
 			f.ClientURL, f.LocalURL, f.PeerURL = change(f.ClientURL), change(f.LocalURL), change(f.PeerURL)
 		}

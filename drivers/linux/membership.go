@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/found"
 )
@@ -61,8 +62,8 @@ func (r *Record) readMembership(ctx context.Context, hosts []lab.Host) error {
 		if i == 0 {
 			r.Spec.Heartbeat, r.Spec.Election = f.Heartbeat, f.Election
 		}
-		if ip := net.ParseIP(hostOf(f.PeerURL)); ip != nil && !ip.IsLoopback() && !n.hasMoved(ip) {
-			n.Addr = ip.String()
+		if err := n.useListedAddress(ctx, hosts[i]); err != nil {
+			return err
 		}
 	}
 	for _, m := range list {
@@ -80,12 +81,20 @@ func (r *Record) readMembership(ctx context.Context, hosts []lab.Host) error {
 	return nil
 }
 
-// hasMoved tells whether a member is listed at an address that its host has no more. If the member works, the
-// address is that of a router which leads to the host.
-func (n Node) hasMoved(listed net.IP) bool {
-	a := n.Found.server.Answer
-	return a.Status.Leader == "" && a.Health != found.Healthy && len(n.addresses) > 0 &&
-		!slices.ContainsFunc(n.addresses, func(has string) bool { return listed.Equal(net.ParseIP(has)) })
+// useListedAddress gives a node the address at which its member is listed, unless its host may have moved. If the
+// member works at an address that its host has not, a router leads there.
+func (n *Node) useListedAddress(ctx context.Context, h lab.Host) error {
+	s, ip := n.Found.server, net.ParseIP(hostOf(n.Found.PeerURL))
+	if ip == nil || ip.IsLoopback() || ip.String() == n.Addr {
+		return nil
+	}
+	kept, err := address.IsKept(ctx, h, ip.String())
+	move := s.FindMove([]string{n.Found.PeerURL}, n.addresses)
+	works := s.Answer.Status.Leader != "" || s.Answer.Health == found.Healthy
+	if !kept && (move == found.Stayed || move == found.MaybeMoved && works) {
+		n.Addr = ip.String()
+	}
+	return err
 }
 
 // verifyOneCluster refuses members of several clusters.

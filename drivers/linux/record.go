@@ -35,6 +35,10 @@ type Node struct {
 	Name string `json:"name"`
 	Addr string `json:"addr"` // under which the other hosts reach it
 	Dir  string `json:"dir"`  // on the host
+	// Leased is as in lab.Node. Listed is the address at which the other members look for its member: that one,
+	// until the cluster gets new addresses.
+	Leased string `json:"leased,omitempty"`
+	Listed string `json:"listed,omitempty"`
 	Ports
 	// Units are the programs that were there already, each with the systemd unit that it runs
 	// in. No unit means a static Pod. nil: all programs of the node are the lab's own.

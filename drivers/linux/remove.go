@@ -9,6 +9,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/drivers/netfilter"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -23,6 +24,9 @@ func Remove(ctx context.Context, h lab.Host, id string) error {
 		return err
 	}
 	if err := kube.RemovePods(ctx, h, programUnit(id, lab.ProgramKubelet), programUnit(id, lab.ProgramRuntime)); err != nil {
+		return err
+	}
+	if err := address.RemoveLease(ctx, h, programUnit(id, lab.ProgramEtcd), programUnit(id, lab.ProgramProxy)); err != nil {
 		return err
 	}
 	// The directory may be gone, or be that of the command itself.

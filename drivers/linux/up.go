@@ -96,6 +96,9 @@ func Up(ctx context.Context, r Record, o Options, hosts []lab.Host) (c *lab.Clus
 	if err != nil {
 		return nil, nil, err
 	}
+	if err := r.leaseAddresses(ctx, hosts); err != nil {
+		return nil, nil, err
+	}
 	if r.Links, _, err = ChooseLinks(ctx, r.ID, hosts); err != nil {
 		return nil, nil, err
 	}

@@ -39,7 +39,7 @@ func (c *APIEndpoints) Holds(ctx context.Context, e *lab.Env) error {
 	for _, a := range addresses {
 		name := a
 		for _, m := range e.AllNodes() {
-			if m.Host.Addr() == a {
+			if m.Host.Addr() == a || m.Leased == a {
 				name = m.Name
 			}
 		}

@@ -2,8 +2,6 @@ package diagnosis
 
 import (
 	"fmt"
-	"net"
-	"net/url"
 	"slices"
 	"strings"
 
@@ -207,23 +205,6 @@ func (c *cluster) reach(m etcd.Listed) condition {
 	return seen
 }
 
-// findMoved finds members that are listed at addresses which their hosts do not have.
-func (c *cluster) findMoved(members []member) []member {
-	var out []member
-	for _, m := range members {
-		if m.on == nil || len(m.on.host.Addresses) < 2 || len(m.PeerURLs) == 0 { // not known
-			continue
-		}
-		if !slices.ContainsFunc(m.PeerURLs, func(raw string) bool {
-			u, err := url.Parse(raw)
-			return err != nil || net.ParseIP(u.Hostname()) == nil || slices.Contains(m.on.host.Addresses, u.Hostname())
-		}) {
-			out = append(out, m)
-		}
-	}
-	return out
-}
-
 // explain says what is wrong with the cluster as a whole, and then with its members.
 func (c *cluster) explain(hosts []found.Host) []Finding {
 	members, complete := c.listMembers(hosts)
@@ -242,12 +223,13 @@ func (c *cluster) explain(hosts []found.Host) []Finding {
 	}
 	n := len(members)
 	out := append(c.explainAlarms(), c.explainReleases()...)
-	moved := c.findMoved(members)
+	moved := findMoved(members, found.Moved)
+	perhaps := findMoved(members, found.MaybeMoved)
 	switch {
 	case len(up) == 0 && len(moved) > 0 && (len(alone)+len(lost) > 0 || slices.ContainsFunc(moved, func(m member) bool { return m.on.Starting })):
 		out = append(out, c.explainMoved(moved, n))
 	case len(up) == 0 && (len(alone) > 0 || complete && len(lost) > n-lab.Quorum(n)):
-		out = append(out, c.explainQuorum(members, n))
+		out = append(out, addPossibleMove(c.explainQuorum(members, n), perhaps))
 	case len(up) > 0 && len(alone) > 0:
 		out = append(out, c.explainCut(members, alone, up))
 	case n == 1 && complete:
@@ -256,6 +238,11 @@ func (c *cluster) explain(hosts []found.Host) []Finding {
 		out = append(out, Finding{Advice, "", fmt.Sprintf("%s has %d members, and survives the loss of %d, as %d members would", c.label, n, lab.Tolerates(n), n-1), []string{"# add or remove one"}, later})
 	}
 	if len(up) > 0 {
+		for _, m := range perhaps {
+			if m.is != works {
+				out = append(out, addPossibleMove(Finding{Unknown, m.name, "it does not work as a member of " + c.label, nil, unreachable}, []member{m}))
+			}
+		}
 		for _, m := range moved {
 			if m.is != works {
 				out = append(out, Finding{Now, m.name, fmt.Sprintf("the other members of %s look for it at %s, and its host has other addresses", c.label, strings.Join(m.PeerURLs, ", ")), m.on.adviseReaddress(), otherAddresses})
@@ -343,30 +330,6 @@ func (c *cluster) explainQuorum(members []member, n int) Finding {
 		fixes = append(fixes, "# never "+asked.Manager.Never)
 	}
 	return Finding{Now, "", fmt.Sprintf("%s has no quorum, so it refuses all writes: %s", c.label, strings.Join(why, ", ")), fixes, quorum}
-}
-
-// explainMoved is about hosts that got new addresses. The members still look for each other at the old ones.
-func (c *cluster) explainMoved(moved []member, n int) Finding {
-	var where, fix []string
-	for _, m := range moved {
-		u, _ := url.Parse(m.PeerURLs[0])
-		where = append(where, fmt.Sprintf("%s at %s", m.name, u.Hostname()))
-		fix = append(fix, fmt.Sprintf("# on %s: ip address add %s dev INTERFACE", m.name, u.Hostname()))
-	}
-	what := fmt.Sprintf("%s has no quorum, because hosts have new addresses. Its %d members look for %s", c.label, n, join(where))
-	fix = append([]string{"# by hand: give the hosts their old addresses back, beside the new ones:"}, fix...)
-	fix = append(fix, "# then tell the members the new ones, one after the other: "+moved[0].on.Etcdctl()+" member update ID --peer-urls=URL",
-		"# then change the addresses in the settings and certificates of all members, and remove the old ones")
-	fix = append(moved[0].on.adviseReaddress(), fix...)
-	return Finding{Now, "", what, fix, otherAddresses}
-}
-
-// adviseReaddress names the commands that make the cluster use the new addresses of its hosts.
-func (s *server) adviseReaddress() []string {
-	if s.Manager.Adopt == found.AdoptNothing {
-		return nil
-	}
-	return []string{"# this does all of it; NAME is a name for the cluster:", "etcdrill up NAME --adopt NAME --confirm NAME", "etcdrill readdress --lab NAME"}
 }
 
 // explainCut is about members that can't reach the leader, which others can.

@@ -196,6 +196,20 @@ func TestCauseComesFirst(t *testing.T) {
 				hs[i].Servers[0].Answer.Status.Leader = ""
 			}
 		}, "now etcd has no quorum, because hosts have new addresses. Its 3 members look for m1 at 10.0.0.1, m2 at 10.0.0.2 and m3 at 10.0.0.3", "ip address add 10.0.0.1", "", "snapshot"},
+		"addresses of a router": {func(hs []found.Host) {
+			for i := range hs {
+				s, own := hs[i].Servers[0], fmt.Sprintf("10.9.0.%d", i+1)
+				hs[i].Addresses, s.Answer.Status.Leader = []string{"127.0.0.1", own}, ""
+				s.Settings.ClientURLs, s.Settings.PeerURLs = []string{"https://0.0.0.0:2379"}, []string{"https://" + own + ":2380"}
+			}
+		}, "now etcd has no quorum, so it refuses", "must run", "", "readdress"},
+		"new addresses, or those of a router": {func(hs []found.Host) {
+			for i := range hs {
+				s := hs[i].Servers[0]
+				hs[i].Addresses, s.Answer.Status.Leader = []string{"127.0.0.1", fmt.Sprintf("10.9.0.%d", i+1)}, ""
+				s.Settings.ClientURLs, s.Settings.PeerURLs = []string{"https://0.0.0.0:2379"}, []string{"https://0.0.0.0:2380"}
+			}
+		}, "now members are listed at addresses that their hosts have not", "only if the hosts have moved", "", "because hosts have new"},
 		"a new address of one host": {func(hs []found.Host) {
 			for i := range hs {
 				hs[i].Addresses = []string{"127.0.0.1", fmt.Sprintf("10.0.0.%d", i+1)}

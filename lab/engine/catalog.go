@@ -86,6 +86,7 @@ func NewCatalog() lab.Catalog {
 
 			"cut":      func() lab.Fault { return &fault.Cut{} },
 			"slow":     func() lab.Fault { return &fault.Slow{} },
+			"renumber": func() lab.Fault { return &fault.Renumber{} },
 			"throttle": func() lab.Fault { return &fault.Throttle{} },
 
 			"fill":      func() lab.Fault { return &fault.Fill{} },

@@ -80,6 +80,9 @@ func named(raw, name string) string {
 // names lists the host names for a member's certificate, if the lab uses names. The
 // domain is one of them, because clients that use discovery check it (FE46).
 func names(m *lab.Node) []string {
+	if m.Leased != "" {
+		return []string{m.Leased}
+	}
 	if m.Etcd.Advertise == "" {
 		return nil
 	}

@@ -119,8 +119,8 @@ func listing(c *lab.Cluster, h *pb.ResponseHeader, members []*pb.Member) Members
 	}
 	// A restore by etcdctl 3.4 leaves members of long ago in the data, with the names of present ones.
 	for i, x := range l.Members {
-		if x.Node != nil && !isOwnURL(c, x.Node, x.PeerURLs) &&
-			slices.ContainsFunc(l.Members, func(o Listed) bool { return o.Node == x.Node && isOwnURL(c, o.Node, o.PeerURLs) }) {
+		if x.Node != nil && slices.ContainsFunc(l.Members, func(o Listed) bool { return o.ID != x.ID && o.Node == x.Node && isOwnURL(c, o.Node, o.PeerURLs) }) &&
+			!isOwnURL(c, x.Node, x.PeerURLs) {
 			l.Members[i].Node = nil
 		}
 	}

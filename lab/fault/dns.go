@@ -33,15 +33,15 @@ type DNS struct {
 }
 
 const (
-	serverSRV = "server-srv"
-	clientSRV = "client-srv"
-	address   = "address"
-	missing   = "missing"
-	stale     = "stale"
-	wrong     = "wrong"
-	otherName = "other-name"
-	otherKin  = "other-family"
-	bothKin   = "both-families"
+	serverSRV     = "server-srv"
+	clientSRV     = "client-srv"
+	addressRecord = "address"
+	missing       = "missing"
+	stale         = "stale"
+	wrong         = "wrong"
+	otherName     = "other-name"
+	otherKin      = "other-family"
+	bothKin       = "both-families"
 )
 
 func (*DNS) Doc() string { return "Damage the records of the lab's DNS, or silence it" }
@@ -54,7 +54,7 @@ func (f *DNS) Valid() error {
 		return errors.New("server: expected alone")
 	case f.Server == "" && (f.Record == "" || f.Change == ""):
 		return errors.New("expected `record` and `change`, or `server`")
-	case f.Record == address && !slices.Contains([]string{missing, wrong, stale}, f.Change):
+	case f.Record == addressRecord && !slices.Contains([]string{missing, wrong, stale}, f.Change):
 		return fmt.Errorf("change: %q: expected missing, wrong or stale for an address", f.Change)
 	}
 	return nil
@@ -120,7 +120,7 @@ func service(r lab.Record, name string) bool {
 // makeBadRecords makes the records that replace the right one.
 func (f *DNS) makeBadRecords(e *lab.Env, z lab.Zone, m *lab.Node, was lab.Record) ([]lab.Record, error) {
 	now := was
-	if f.Record == address {
+	if f.Record == addressRecord {
 		switch f.Change {
 		case missing:
 			return nil, nil

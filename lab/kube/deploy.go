@@ -146,14 +146,14 @@ func startControllers(ctx context.Context, server *lab.Process, ca *etcd.PKI) er
 }
 
 // startClient starts a program that uses an API server as a user, and waits until it
-// serves. Its flags name the kubeconfig, see configPath.
+// serves. Its flags name the kubeconfig, see ConfigPath.
 func startClient(ctx context.Context, p *lab.Process, server string, ca *etcd.PKI, user etcd.Pair, flags Flags) error {
 	config, err := newConfig(map[string]string{"cluster": server}, "cluster", ca.CA(), user)
 	if err != nil {
 		return err
 	}
 	h := p.Node.Host
-	if err := errors.Join(lab.WriteFile(ctx, h, configPath(p), 0o600, config), lab.WriteFile(ctx, h, p.Config, 0o600, []byte(flags.String()))); err != nil {
+	if err := errors.Join(lab.WriteFile(ctx, h, ConfigPath(p), 0o600, config), lab.WriteFile(ctx, h, p.Config, 0o600, []byte(flags.String()))); err != nil {
 		return err
 	}
 	if err := p.Start(ctx); err != nil {

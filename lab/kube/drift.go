@@ -124,7 +124,7 @@ func findEndpointDrift(ctx context.Context, c *lab.Cluster, server *lab.Process)
 	}
 	var out []Drift
 	for _, a := range addresses {
-		if !slices.ContainsFunc(Servers(c), func(p *lab.Process) bool { return p.Node.Host.Addr() == a }) {
+		if !slices.ContainsFunc(Servers(c), func(p *lab.Process) bool { return p.Node.Host.Addr() == a || p.Node.Leased == a }) {
 			out = append(out, Drift{Text: "the service kubernetes leads to " + a + ", where no API server is"})
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
@@ -67,7 +68,7 @@ func LookAtBalancers(ctx context.Context, c *lab.Cluster) []Status {
 	lab.Each(all, func(i int, p *lab.Process) error {
 		out[i] = look(ctx, p)
 		if ip := c.Spec.Kube.VirtualIP; ip != "" {
-			if found, err := findAddress(ctx, p.Node.Host, ip); err == nil && found.name != "" {
+			if found, err := address.Find(ctx, p.Node.Host, ip); err == nil && found.Name != "" {
 				out[i].VirtualIP = ip
 			}
 		}

@@ -38,8 +38,8 @@ const (
 // pkiDir is where a node has the certificates of Kubernetes.
 func pkiDir(m *lab.Node) string { return path.Join(m.Host.Dir(), "kubernetes") }
 
-// configPath is the kubeconfig of a program on its host.
-func configPath(p *lab.Process) string { return path.Join(pkiDir(p.Node), p.Name+".conf") }
+// ConfigPath is the kubeconfig of a program on its host.
+func ConfigPath(p *lab.Process) string { return path.Join(pkiDir(p.Node), p.Name+".conf") }
 
 // newServingFlags say where a program listens, and what it shows there.
 func newServingFlags(p *lab.Process) (Flags, error) {
@@ -66,7 +66,7 @@ func newControllerFlags(p *lab.Process) (Flags, error) {
 	if err != nil {
 		return nil, err
 	}
-	pki, config := pkiDir(p.Node), configPath(p)
+	pki, config := pkiDir(p.Node), ConfigPath(p)
 	maps.Copy(f, Flags{
 		"kubeconfig":                config,
 		"authentication-kubeconfig": config,

@@ -124,7 +124,7 @@ func startProxy(ctx context.Context, c *lab.Cluster, m *lab.Node, ca *etcd.PKI) 
 	if err != nil {
 		return err
 	}
-	flags := Flags{"kubeconfig": configPath(p), "hostname-override": m.Name, "healthz-bind-address": fmt.Sprintf("127.0.0.1:%d", proxyPort),
+	flags := Flags{"kubeconfig": ConfigPath(p), "hostname-override": m.Name, "healthz-bind-address": fmt.Sprintf("127.0.0.1:%d", proxyPort),
 		"conntrack-max-per-core": "0", "conntrack-tcp-timeout-established": "0", "conntrack-tcp-timeout-close-wait": "0"} // 0: leave what the kernel has
 	return startClient(ctx, p, "https://"+findEntrance(c), ca, user, flags)
 }
@@ -244,7 +244,7 @@ func newInitConfig(c *lab.Cluster, f found) []any {
 	first := PodNodes(c)[0]
 	var names []string
 	for _, m := range c.AllNodes() {
-		names = append(names, m.Host.Addr())
+		names = append(names, slices.Compact([]string{m.Host.Addr(), m.FirstAddr()})...)
 	}
 	if ip := c.Spec.Kube.VirtualIP; ip != "" {
 		names = append(names, ip)
@@ -295,7 +295,7 @@ func newJoinConfig(c *lab.Cluster, m *lab.Node) []any {
 func newTimeouts() object { return object{"kubernetesAPICall": "4m"} }
 
 func newEndpoint(m *lab.Node) object {
-	return object{"advertiseAddress": m.Host.Addr(), "bindPort": apiPort}
+	return object{"advertiseAddress": m.FirstAddr(), "bindPort": apiPort}
 }
 
 // ignoredErrors are about hosts that are small, or containers.
@@ -305,7 +305,7 @@ var ignoredErrors = []string{"SystemVerification", "Swap", "NumCPU", "Mem"}
 // there is no worker.
 func newRegistration(c *lab.Cluster, m *lab.Node) object {
 	out := object{"name": m.Name, "criSocket": "unix://" + Runtime, "imagePullPolicy": "Never",
-		"kubeletExtraArgs":      []object{{"name": "node-ip", "value": m.Host.Addr()}},
+		"kubeletExtraArgs":      []object{{"name": "node-ip", "value": m.FirstAddr()}},
 		"ignorePreflightErrors": ignoredErrors}
 	if c.Spec.Kube.Workers == 0 {
 		out["taints"] = []any{}
@@ -325,7 +325,11 @@ func findEntrance(c *lab.Cluster) string {
 		p = b[0]
 	}
 	address := strings.TrimPrefix(publicURL(p), "https://")
-	if ip := c.Spec.Kube.VirtualIP; ip != "" {
+	ip := c.Spec.Kube.VirtualIP
+	if c.Spec.Kube.Balancer == "" {
+		ip = p.Node.Leased
+	}
+	if ip != "" {
 		_, port, _ := net.SplitHostPort(address)
 		return net.JoinHostPort(ip, port)
 	}

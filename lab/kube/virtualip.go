@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 )
 
 // keepalivedConfig: a balancer that does not answer gives up the address. One that has no
@@ -69,7 +70,7 @@ exec 3<>"/dev/tcp/$1/$2" && printf 'GET %s HTTP/1.1\r\nHost: balancer\r\nConnect
 // fillKeepalived fills the configuration of one of two balancers. The first one has the
 // address while both work.
 func fillKeepalived(ctx context.Context, c *lab.Cluster, p *lab.Process, dir string) (string, error) {
-	home, err := findInterface(ctx, p.Node.Host)
+	home, err := address.FindOwn(ctx, p.Node.Host)
 	if err != nil {
 		return "", err
 	}
@@ -96,46 +97,8 @@ func fillKeepalived(ctx context.Context, c *lab.Cluster, p *lab.Process, dir str
 	// Other pairs in the same network have another address, and so another number.
 	bytes := ip.AsSlice()
 	router := strconv.Itoa(max(1, int(bytes[len(bytes)-1])))
-	return strings.NewReplacer("ASK", path.Join(dir, askFile), "HEALTHHOST", health.Hostname(), "HEALTHPORT", health.Port(), "INTERFACE", home.name, "ROUTER", router,
+	return strings.NewReplacer("ASK", path.Join(dir, askFile), "HEALTHHOST", health.Hostname(), "HEALTHPORT", health.Port(), "INTERFACE", home.Name, "ROUTER", router,
 		"PRIORITY", priority, "OWN", p.Node.Host.Addr(), "OTHER", other, "VIRTUAL", ip.String()).Replace(keepalivedConfig), nil
-}
-
-// networkInterface is where a host has its address.
-type networkInterface struct {
-	name    string
-	network netip.Prefix
-}
-
-// findInterface finds the network interface with the address under which others reach a
-// host.
-func findInterface(ctx context.Context, h lab.Host) (networkInterface, error) {
-	found, err := findAddress(ctx, h, h.Addr())
-	if err == nil && found.name == "" {
-		err = fmt.Errorf("%s: no network interface has its address %s: a virtual IP needs one", h.Name(), h.Addr())
-	}
-	return found, err
-}
-
-// findAddress finds the network interface that has an address; an empty one if none has.
-func findAddress(ctx context.Context, h lab.Host, address string) (networkInterface, error) {
-	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"ip", "-o", "address", "show", "to", address}})
-	if err != nil {
-		return networkInterface{}, err
-	}
-	return parseInterface(string(out.Stdout))
-}
-
-// parseInterface reads a line such as "2: eth0    inet 10.0.0.2/16 brd 10.0.255.255 …".
-func parseInterface(line string) (networkInterface, error) {
-	f := strings.Fields(line)
-	if len(f) == 0 {
-		return networkInterface{}, nil
-	}
-	if len(f) < 4 {
-		return networkInterface{}, fmt.Errorf("ip address: expected an interface and its address: %q", line)
-	}
-	network, err := netip.ParsePrefix(f[3])
-	return networkInterface{name: f[1], network: network.Masked()}, err
 }
 
 // checkVirtualIP refuses an address that clients could not reach, or that something else
@@ -147,12 +110,12 @@ func checkVirtualIP(ctx context.Context, c *lab.Cluster) error {
 	}
 	pair := findProcesses(c, lab.ProgramKeepalived)
 	for _, p := range pair {
-		home, err := findInterface(ctx, p.Node.Host)
+		home, err := address.FindOwn(ctx, p.Node.Host)
 		if err != nil {
 			return err
 		}
-		if !home.network.Contains(ip) {
-			return fmt.Errorf("virtual-ip: %s is not in the network of %s, which is %s: choose a free address of that network", ip, p.Node.Name, home.network)
+		if !home.Network.Contains(ip) {
+			return fmt.Errorf("virtual-ip: %s is not in the network of %s, which is %s: choose a free address of that network", ip, p.Node.Name, home.Network)
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
@@ -173,8 +136,8 @@ func FindHolders(ctx context.Context, c *lab.Cluster) ([]string, error) {
 	pair := findProcesses(c, lab.ProgramKeepalived)
 	has := make([]bool, len(pair))
 	err := lab.Each(pair, func(i int, p *lab.Process) error {
-		found, err := findAddress(ctx, p.Node.Host, c.Spec.Kube.VirtualIP)
-		has[i] = found.name != ""
+		found, err := address.Find(ctx, p.Node.Host, c.Spec.Kube.VirtualIP)
+		has[i] = found.Name != ""
 		return err
 	})
 	var out []string

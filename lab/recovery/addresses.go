@@ -1,86 +1,61 @@
 package recovery
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
-// AddressChange says that a host has another address than before.
-type AddressChange struct {
-	Node     string `json:",omitempty"` // empty: it is of something else, such as a balancer
-	Old, New string
-}
-
-// replaceAddresses puts the new addresses in the place of the old ones, all at once. An address that is only
-// a part of a longer one stays.
-func replaceAddresses(text string, changes []AddressChange) string {
-	part := func(b byte, ip string) bool {
-		if strings.Contains(ip, ":") {
-			return b == ':' || b >= '0' && b <= '9' || b >= 'a' && b <= 'f' || b >= 'A' && b <= 'F'
-		}
-		return b >= '0' && b <= '9'
-	}
-	var out strings.Builder
-next:
-	for i := 0; i < len(text); {
-		for _, c := range changes {
-			end := i + len(c.Old)
-			if !strings.HasPrefix(text[i:], c.Old) || i > 0 && (part(text[i-1], c.Old) || i > 1 && text[i-1] == '.' && part(text[i-2], c.Old)) ||
-				end < len(text) && (part(text[end], c.Old) || end+1 < len(text) && text[end] == '.' && part(text[end+1], c.Old)) {
-				continue
-			}
-			out.WriteString(c.New)
-			i = end
-			continue next
-		}
-		out.WriteByte(text[i])
-		i++
-	}
-	return out.String()
-}
-
-// findMoved finds members of an adopted cluster that are listed at another address than that of their host.
-func findMoved(c *lab.Cluster) (out []AddressChange) {
-	if c.Spec.Adopt == nil {
-		return nil
-	}
+// FindMoved finds members that are listed at another address than that of their host.
+func FindMoved(ctx context.Context, c *lab.Cluster) (out []address.Change) {
 	for _, m := range c.Nodes {
+		if c.Spec.Adopt == nil && m.Leased == "" {
+			continue
+		}
 		old, now := addressOf(m.Etcd.PeerURL), net.ParseIP(m.Host.Addr())
-		if old != nil && now != nil && !old.IsLoopback() && !now.IsLoopback() && !old.Equal(now) {
-			out = append(out, AddressChange{m.Name, old.String(), now.String()})
+		if old == nil || now == nil || old.IsLoopback() || now.IsLoopback() || old.Equal(now) {
+			continue
+		}
+		if has, err := address.Has(ctx, m.Host, old.String()); !has && (err == nil || m.Leased == "") { // an adoption has looked before
+			out = append(out, address.Change{Node: m.Name, Old: old.String(), New: now.String()})
 		}
 	}
 	return out
 }
 
-func describeMoves(changes []AddressChange) string {
+// unlessRouted is for clusters that are down, where an address of a router looks like an old one.
+const unlessRouted = "If a router leads the old addresses to the hosts, they have not moved: name these addresses in the inventory (`internal`), and adopt the cluster again"
+
+// refuseMoved refuses to replace the data of members only because they can't find each other. They can, if their
+// hosts keep the old addresses working.
+func refuseMoved(ctx context.Context, c *lab.Cluster) error {
+	moved := FindMoved(ctx, c)
+	for _, change := range moved {
+		m, err := c.Node(change.Node)
+		if err != nil {
+			return err
+		}
+		if kept, err := address.IsKept(ctx, m.Host, change.Old); err != nil || !kept {
+			return lab.Failf("the hosts have new addresses: %s. The members can't find each other. Use `readdress`. %s", describeMoves(moved), unlessRouted)
+		}
+	}
+	return nil
+}
+
+func describeMoves(changes []address.Change) string {
 	var out []string
 	for _, c := range changes {
 		out = append(out, fmt.Sprintf("%s was at %s, and is at %s", whose(c), c.Old, c.New))
 	}
 	return strings.Join(out, ", ")
-}
-
-// refuseMoved refuses to replace the data of members only because they can't find each other.
-func refuseMoved(c *lab.Cluster) error {
-	if moved := findMoved(c); len(moved) > 0 {
-		return lab.Failf("the hosts have new addresses: %s. The members have their data, and only can't find each other. Use `readdress`", describeMoves(moved))
-	}
-	return nil
-}
-
-// reverse are the changes back.
-func reverse(changes []AddressChange) []AddressChange {
-	out := slices.Clone(changes)
-	for i, c := range out {
-		out[i].Old, out[i].New = c.New, c.Old
-	}
-	return out
 }
 
 // parseURL returns nil for what is no URL.
@@ -98,4 +73,35 @@ func addressOf(raw string) net.IP {
 		return net.ParseIP(u.Hostname())
 	}
 	return nil
+}
+
+// listPorts lists the ports at which the etcd of a node listens, but not at its new address.
+func listPorts(m *lab.Node) (out []string) {
+	if m.Etcd.Service == nil {
+		return nil
+	}
+	urls := etcd.ListClientURLs(m)
+	for _, key := range []string{"listen-peer-urls", "listen-metrics-urls"} {
+		for _, raw := range strings.Split(m.Etcd.Started[key], ",") {
+			if u := parseURL(raw); u != nil {
+				urls = append(urls, u)
+			}
+		}
+	}
+	if u := parseURL(m.Etcd.PeerURL); u != nil {
+		urls = append(urls, u)
+	}
+	for _, u := range urls {
+		_, port, err := net.SplitHostPort(u.Host)
+		if _, nerr := strconv.Atoi(port); err == nil && nerr == nil && !slices.Contains(out, port) {
+			out = append(out, port)
+		}
+	}
+	for _, u := range urls {
+		if u.Hostname() == m.Host.Addr() {
+			out = slices.DeleteFunc(out, func(port string) bool { return port == u.Port() })
+		}
+	}
+	slices.Sort(out)
+	return out
 }

@@ -2,66 +2,21 @@ package recovery
 
 import (
 	"context"
-	"fmt"
-	"math/rand/v2"
+	"io"
+	"io/fs"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 )
 
-func TestReplaceAddresses(t *testing.T) {
-	changes := []AddressChange{{"m1", "10.0.0.1", "10.1.0.1"}, {"m2", "10.0.0.11", "10.1.0.11"}, {"m3", "fd00::1", "fd00:1::1"}}
-	for text, want := range map[string]string{
-		"":         "",
-		"10.0.0.1": "10.1.0.1",
-		"--advertise-client-urls=https://10.0.0.1:2379,https://10.0.0.11:2379": "--advertise-client-urls=https://10.1.0.1:2379,https://10.1.0.11:2379",
-		"110.0.0.1 10.0.0.12 10.0.0.1.5 2.10.0.0.1":                            "110.0.0.1 10.0.0.12 10.0.0.1.5 2.10.0.0.1",
-		"It is 10.0.0.1.":                          "It is 10.1.0.1.",
-		"10.0.0.1.nip.io 10.0.0.1/24":              "10.1.0.1.nip.io 10.1.0.1/24",
-		"https://[fd00::1]:2380 fd00::12 afd00::1": "https://[fd00:1::1]:2380 fd00::12 afd00::1",
-	} {
-		if got := replaceAddresses(text, changes); got != want {
-			t.Errorf("%q became %q, want %q", text, got, want)
-		}
-	}
-}
-
-// Addresses that only begin or end like another one stay, wherever they are. The way back leads to the same text.
-func TestReplaceAddressesBack(t *testing.T) {
-	for seed := range uint64(200) {
-		r := rand.New(rand.NewPCG(seed, 0))
-		var changes []AddressChange
-		for i := range 1 + r.IntN(5) {
-			changes = append(changes, AddressChange{Old: fmt.Sprintf("10.0.0.%d", i*i+1), New: fmt.Sprintf("192.168.%d.%d", r.IntN(256), i+1)})
-		}
-		var words []string
-		olds := 0
-		for range r.IntN(40) {
-			last := r.IntN(40)
-			words = append(words, fmt.Sprintf("10.0.0.%d", last)+[]string{":2379", "", "/24", ",", "\r\n"}[r.IntN(5)])
-			for _, c := range changes {
-				if c.Old == fmt.Sprintf("10.0.0.%d", last) {
-					olds++
-				}
-			}
-		}
-		text := strings.Join(words, " ")
-		now := replaceAddresses(text, changes)
-		if got := strings.Count(now, "192.168."); got != olds {
-			t.Fatalf("seed %d: %d of %d addresses were replaced in %q", seed, got, olds, text)
-		}
-		if back := replaceAddresses(now, reverse(changes)); back != text {
-			t.Fatalf("seed %d: %q became %q", seed, text, back)
-		}
-	}
-}
-
 func TestCheckChanges(t *testing.T) {
-	for says, changes := range map[string][]AddressChange{
-		"": {{"m1", "10.0.0.1", "10.1.0.1"}, {"m2", "10.0.0.2", "10.1.0.2"}},
-		"was the address of m2, and is now that of m1": {{"m1", "10.0.0.1", "10.0.0.2"}, {"m2", "10.0.0.2", "10.0.0.3"}},
-		"both became 10.1.0.1":                         {{"m1", "10.0.0.1", "10.1.0.1"}, {"", "10.0.0.9", "10.1.0.1"}},
+	for says, changes := range map[string][]address.Change{
+		"": {{Node: "m1", Old: "10.0.0.1", New: "10.1.0.1"}, {Node: "m2", Old: "10.0.0.2", New: "10.1.0.2"}},
+		"was the address of m2, and is now that of m1": {{Node: "m1", Old: "10.0.0.1", New: "10.0.0.2"}, {Node: "m2", Old: "10.0.0.2", New: "10.0.0.3"}},
+		"both became 10.1.0.1":                         {{Node: "m1", Old: "10.0.0.1", New: "10.1.0.1"}, {Node: "", Old: "10.0.0.9", New: "10.1.0.1"}},
 	} {
 		err := checkChanges(changes)
 		if (err == nil) != (says == "") || err != nil && (lab.VerdictOf(err) != lab.Fail || !strings.Contains(err.Error(), says)) {
@@ -88,7 +43,7 @@ func TestMovedHosts(t *testing.T) {
 		moved     bool
 	}{{"https://10.0.0.1:2380", "10.1.0.1", true}, {"https://10.0.0.1:2380", "10.0.0.1", false}, {"https://[fd00::1]:2380", "fd00:0::1", false}, {"https://one:2380", "10.1.0.1", false}, {"http://127.0.0.1:2380", "10.1.0.1", false}} {
 		c := at(x.url, x.addr)
-		if err := refuseMoved(c); (err != nil) != x.moved {
+		if err := refuseMoved(t.Context(), c); (err != nil) != x.moved {
 			t.Errorf("%s on %s: %v", x.url, x.addr, err)
 		}
 		e := &lab.Env{Cluster: c}
@@ -109,3 +64,23 @@ type placed struct {
 }
 
 func (h placed) Addr() string { return h.addr }
+
+// Run answers `ip address show to …`. The host also has 192.168.0.1.
+func (placed) Run(_ context.Context, c lab.Cmd) (lab.Output, error) {
+	if slices.Contains(c.Argv, "192.168.0.1") {
+		return lab.Output{Stdout: []byte("3: eth1    inet 192.168.0.1/24 scope global eth1\n")}, nil
+	}
+	return lab.Output{}, nil
+}
+
+func (placed) Get(context.Context, string, io.Writer) error { return fs.ErrNotExist }
+
+// A host with two networks has not moved because the inventory names the other one.
+func TestSecondNetworkIsNoMove(t *testing.T) {
+	for url, want := range map[string]int{"https://192.168.0.1:2380": 0, "https://192.168.0.2:2380": 1} {
+		m := &lab.Node{Name: "m1", Host: placed{addr: "10.1.0.1"}, Etcd: lab.Etcd{Service: struct{ lab.Service }{}, PeerURL: url}}
+		if changes, err := (&Readdress{}).findChanges(t.Context(), []*lab.Node{m}); err != nil || len(changes) != want {
+			t.Errorf("%s: %v, %v", url, changes, err)
+		}
+	}
+}

@@ -39,8 +39,12 @@ func Advise(ctx context.Context, c *lab.Cluster, look []lab.Status) []Advice {
 	if !serves && follows >= 0 && c.Spec.Adopt != nil { // it may be slow, and people use it
 		return []Advice{{What: fmt.Sprintf("the cluster has a leader, but it did not answer %s within 2 s. Look again", look[follows].Name)}}
 	}
-	if moved := findMoved(c); len(moved) > 0 {
-		return []Advice{{What: "the cluster knows old addresses of its hosts: " + describeMoves(moved), Command: "etcdrill readdress"}}
+	if moved := FindMoved(ctx, c); len(moved) > 0 {
+		what := "the cluster knows old addresses of its hosts: " + describeMoves(moved)
+		if c.Spec.Adopt != nil && !serves {
+			what += ". " + unlessRouted
+		}
+		return []Advice{{What: what, Command: "etcdrill readdress"}}
 	}
 	found := make([]downMember, len(c.Nodes))
 	lab.Each(c.Nodes, func(i int, m *lab.Node) error {

@@ -28,7 +28,7 @@ type RecoverQuorum struct {
 }
 
 func (q *RecoverQuorum) Perform(ctx context.Context, e *lab.Env, o operation.Options) error {
-	if err := refuseMoved(e.Cluster); err != nil {
+	if err := refuseMoved(ctx, e.Cluster); err != nil {
 		return err
 	}
 	if !namesMember(q.Member) {
@@ -53,7 +53,7 @@ func (q *RecoverQuorum) Perform(ctx context.Context, e *lab.Env, o operation.Opt
 
 // Decide finds out which part would be the first one.
 func (q *RecoverQuorum) Decide(ctx context.Context, e *lab.Env) error {
-	if err := refuseMoved(e.Cluster); err != nil {
+	if err := refuseMoved(ctx, e.Cluster); err != nil {
 		return err
 	}
 	if !namesMember(q.Member) {

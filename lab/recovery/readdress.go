@@ -8,17 +8,16 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
 // Readdress brings a cluster back whose hosts have new addresses. All members keep their data, and it stays the
 // same cluster for its clients.
 //
-// First the kernels of the hosts lead the old addresses to the new ones, see keepOldAddresses. So the members find
+// First the kernels of the hosts lead the old addresses to the new ones, see address.KeepOld. So the members find
 // each other, and the cluster serves again. Then one host after the other gets the new addresses in its settings and
 // certificates, while the cluster serves.
 type Readdress struct {
@@ -32,7 +31,7 @@ type Readdress struct {
 // ReaddressPlan is the plan of a Readdress.
 type ReaddressPlan struct {
 	Token    string
-	Changes  []AddressChange
+	Changes  []address.Change
 	Members  []string      // nodes with a member, the leader last
 	Peers    []PeerChange  `json:",omitempty"`
 	Majority *MajorityPlan `json:",omitempty"` // without a quorum: how the members are started
@@ -47,20 +46,20 @@ func (r *Readdress) Valid() error {
 	return err
 }
 
-func (r *Readdress) parseGiven() ([]AddressChange, error) {
-	var out []AddressChange
+func (r *Readdress) parseGiven() ([]address.Change, error) {
+	var out []address.Change
 	for _, text := range r.Addresses {
 		old, now, ok := strings.Cut(strings.TrimSpace(text), "=")
 		if !ok || net.ParseIP(old) == nil || net.ParseIP(now) == nil {
 			return nil, fmt.Errorf("addresses: %q: expected OLD=NEW, such as 10.0.0.5=10.1.0.5", text)
 		}
-		out = append(out, AddressChange{Old: old, New: now})
+		out = append(out, address.Change{Old: old, New: now})
 	}
 	return out, nil
 }
 
 func (r *Readdress) Decide(ctx context.Context, e *lab.Env) error {
-	if e.Spec.Adopt == nil {
+	if e.Spec.Adopt == nil && !e.Spec.Leased {
 		e.Note("", "etcdrill has made this lab, and its hosts keep their addresses: nothing to do")
 		return nil
 	}
@@ -79,31 +78,11 @@ func (r *Readdress) Decide(ctx context.Context, e *lab.Env) error {
 	if err := checkChanges(d.Changes); err != nil {
 		return err
 	}
-	quick, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	if etcd.Serves(quick, e.Cluster) == nil {
-		_, list, err := readMembership(ctx, e)
-		if err != nil {
-			return err
-		}
-		for _, m := range list.Members {
-			if m.Node != nil && m.Started() && slices.Contains(nodes, m.Node) {
-				d.Members = append(d.Members, m.Node.Name)
-			}
-		}
-		d.Members = sortForMove(d.Members, e.Look(ctx))
-	} else {
-		s := &StartMajority{}
-		if err := s.Decide(ctx, e); err != nil {
-			return err
-		}
-		d.Majority = &s.Decided
-		for _, p := range s.Decided.Nodes {
-			d.Members = append(d.Members, p.Name)
-		}
+	if err := r.planMembers(ctx, e, &d, nodes); err != nil {
+		return err
 	}
 	for _, m := range nodes {
-		if now := replaceAddresses(m.Etcd.PeerURL, d.Changes); slices.Contains(d.Members, m.Name) && now != m.Etcd.PeerURL {
+		if now := address.Replace(m.Etcd.PeerURL, d.Changes); slices.Contains(d.Members, m.Name) && now != m.Etcd.PeerURL {
 			d.Peers = append(d.Peers, PeerChange{m.Name, m.Etcd.PeerURL, now})
 		}
 	}
@@ -134,6 +113,37 @@ func (r *Readdress) Decide(ctx context.Context, e *lab.Env) error {
 		d.Hosts[i].Certificates = certificates[h.Node]
 	}
 	r.Decided = d
+	return nil
+}
+
+// planMembers decides in which order the members get their new addresses, and how they start if there is no quorum.
+func (r *Readdress) planMembers(ctx context.Context, e *lab.Env, d *ReaddressPlan, nodes []*lab.Node) error {
+	s := &StartMajority{}
+	switch err := s.Decide(ctx, e); {
+	case err == nil:
+		d.Majority = &s.Decided
+		for _, p := range s.Decided.Nodes {
+			d.Members = append(d.Members, p.Name)
+		}
+		return nil
+	case lab.VerdictOf(err) != lab.Fail:
+		return err
+	case !serves(err) && r.Serve:
+		e.Note("", "no member is started, because %s. Continue with `etcdrill recover-quorum`", err)
+		return nil
+	case !serves(err):
+		return lab.Failf("%s. First make the old addresses work, with `serve-only`. Then run `etcdrill recover-quorum`, and `etcdrill readdress` again", err)
+	}
+	_, list, err := readMembership(ctx, e)
+	if err != nil {
+		return err
+	}
+	for _, m := range list.Members {
+		if m.Node != nil && m.Started() && slices.Contains(nodes, m.Node) {
+			d.Members = append(d.Members, m.Node.Name)
+		}
+	}
+	d.Members = sortForMove(d.Members, e.Look(ctx))
 	return nil
 }
 
@@ -176,7 +186,7 @@ func sortForMove(members []string, look []lab.Status) []string {
 var ownAddressFlag = regexp.MustCompile(`--?(?:advertise-address|node-ip)[= ]"?([0-9a-fA-F.:]+)`)
 
 // findChanges compares where members, API servers and kubelets were with the addresses of their hosts.
-func (r *Readdress) findChanges(ctx context.Context, nodes []*lab.Node) ([]AddressChange, error) {
+func (r *Readdress) findChanges(ctx context.Context, nodes []*lab.Node) ([]address.Change, error) {
 	out, err := r.parseGiven()
 	if err != nil {
 		return nil, err
@@ -185,7 +195,7 @@ func (r *Readdress) findChanges(ctx context.Context, nodes []*lab.Node) ([]Addre
 		if old == nil || old.IsLoopback() || old.IsUnspecified() {
 			return nil
 		}
-		if i := slices.IndexFunc(out, func(c AddressChange) bool { return c.Old == old.String() }); i >= 0 {
+		if i := slices.IndexFunc(out, func(c address.Change) bool { return c.Old == old.String() }); i >= 0 {
 			out[i].Node = m.Name
 			return nil
 		}
@@ -193,10 +203,13 @@ func (r *Readdress) findChanges(ctx context.Context, nodes []*lab.Node) ([]Addre
 		if old.Equal(now) {
 			return nil
 		}
+		if has, err := address.Has(ctx, m.Host, old.String()); err != nil || has {
+			return err
+		}
 		if now == nil || now.IsLoopback() {
 			return lab.Failf("the new address of %s is not known: %q. Say in the inventory at which address the other hosts reach it (`internal`)", m.Name, m.Host.Addr())
 		}
-		out = append(out, AddressChange{Node: m.Name, Old: old.String(), New: now.String()})
+		out = append(out, address.Change{Node: m.Name, Old: old.String(), New: now.String()})
 		return nil
 	}
 	for _, m := range nodes {
@@ -205,7 +218,7 @@ func (r *Readdress) findChanges(ctx context.Context, nodes []*lab.Node) ([]Addre
 				return nil, err
 			}
 		}
-		if slices.ContainsFunc(out, func(c AddressChange) bool { return c.Node == m.Name }) || m.Etcd.Service == nil && len(m.Others) == 0 {
+		if slices.ContainsFunc(out, func(c address.Change) bool { return c.Node == m.Name }) || m.Etcd.Service == nil && len(m.Others) == 0 {
 			continue
 		}
 		text, err := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", `cat "$@" 2>/dev/null; :`, "sh", kube.ManifestPath(lab.ProgramAPIServer), "/var/lib/kubelet/kubeadm-flags.env", "/etc/default/kubelet", "/etc/sysconfig/kubelet"}})
@@ -222,7 +235,7 @@ func (r *Readdress) findChanges(ctx context.Context, nodes []*lab.Node) ([]Addre
 }
 
 // checkChanges refuses addresses that one host had and another one has now: nothing could lead to both.
-func checkChanges(changes []AddressChange) error {
+func checkChanges(changes []address.Change) error {
 	for i, c := range changes {
 		for j, o := range changes {
 			if c.Old == o.New {
@@ -236,7 +249,7 @@ func checkChanges(changes []AddressChange) error {
 	return nil
 }
 
-func whose(c AddressChange) string {
+func whose(c address.Change) string {
 	if c.Node == "" {
 		return "something else"
 	}

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
@@ -36,8 +37,8 @@ type CertificateReissued struct {
 }
 
 // isSettled tells whether the etcd of a node listens for peers at its new address alone.
-func isSettled(m *lab.Node, changes []AddressChange) bool {
-	i := slices.IndexFunc(changes, func(c AddressChange) bool { return c.Node == m.Name })
+func isSettled(m *lab.Node, changes []address.Change) bool {
+	i := slices.IndexFunc(changes, func(c address.Change) bool { return c.Node == m.Name })
 	return i >= 0 && slices.ContainsFunc(strings.Split(m.Etcd.Started["listen-peer-urls"], ","), func(raw string) bool {
 		ip := addressOf(raw)
 		return ip != nil && ip.Equal(net.ParseIP(changes[i].New))
@@ -53,7 +54,7 @@ printf '%s\n' "$names" | grep -slFf - -- $units /etc/kubernetes/*.conf /etc/kube
 :`
 
 // findNamingFiles finds the files with settings that name old addresses.
-func findNamingFiles(ctx context.Context, m *lab.Node, changes []AddressChange) ([]string, error) {
+func findNamingFiles(ctx context.Context, m *lab.Node, changes []address.Change) ([]string, error) {
 	var names []string
 	for _, c := range changes {
 		names = append(names, c.Old)
@@ -71,9 +72,12 @@ func findNamingFiles(ctx context.Context, m *lab.Node, changes []AddressChange) 
 				return nil, err
 			}
 		}
-		if pod || !strings.HasPrefix(own, m.Host.Dir()+"/") {
+		if pod || m.Etcd.Started == nil || !strings.HasPrefix(own, m.Host.Dir()+"/") {
 			files = append(files, own)
 		}
+	}
+	if p, err := m.Process(lab.ProgramProxy); err == nil && m.Leased != "" {
+		files = append(files, kube.ConfigPath(p))
 	}
 	var naming []string
 	for _, file := range files {
@@ -84,7 +88,7 @@ func findNamingFiles(ctx context.Context, m *lab.Node, changes []AddressChange) 
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", m.Name, err)
 		}
-		if replaceAddresses(string(text), changes) != string(text) {
+		if address.Replace(string(text), changes) != string(text) {
 			naming = append(naming, file)
 		}
 	}
@@ -126,7 +130,7 @@ find "$@" -maxdepth 1 -type f -size -64k -exec grep -sl 'BEGIN CERTIFICATE' {} +
 
 // planCertificates finds the certificates that name an old address or its new one, but not both, and who can sign
 // them again.
-func planCertificates(ctx context.Context, all []certificate, changes []AddressChange) (map[string][]CertificateReissued, error) {
+func planCertificates(ctx context.Context, all []certificate, changes []address.Change) (map[string][]CertificateReissued, error) {
 	out := map[string][]CertificateReissued{}
 	keys := map[string]CertificateReissued{} // by the certificate of their authority
 	var missing []string

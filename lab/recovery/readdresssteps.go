@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/operation"
@@ -40,10 +41,10 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 		Name:    "lead the old addresses to the new ones",
 		Details: details,
 		Do: each(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
-			return keepOldAddresses(ctx, e, m, d.Changes, r.of(m).Settled)
+			return address.KeepOld(ctx, m.Host, d.Changes, listPorts(m), r.of(m).Settled)
 		}),
 		Undo: each(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
-			return forgetOldAddresses(ctx, e, m, d.Changes)
+			return address.ForgetOld(ctx, m.Host, d.Changes)
 		}),
 	}}
 	renewed := []string{}
@@ -88,19 +89,19 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 		if err != nil {
 			return nil, err
 		}
-		moved := slices.ContainsFunc(d.Changes, func(c AddressChange) bool { return c.Node == m.Name })
+		moved := slices.ContainsFunc(d.Changes, func(c address.Change) bool { return c.Node == m.Name })
 		if moved || len(r.of(m).Files) > 0 {
 			steps = append(steps, r.moveStep(m, forecast))
 		}
 	}
 	if e.Spec.Kube.ControlPlanes > 0 {
-		tell := func(ctx context.Context, e *lab.Env, changes []AddressChange) error {
+		tell := func(ctx context.Context, e *lab.Env, changes []address.Change) error {
 			return lab.Until(ctx, "an API server to take the new addresses", func(ctx context.Context) error {
 				server, err := kube.FindReady(ctx, e.Cluster)
 				if err != nil {
 					return err
 				}
-				changed, err := kube.ChangeAddresses(ctx, server, func(text string) string { return replaceAddresses(text, changes) })
+				changed, err := kube.ChangeAddresses(ctx, server, func(text string) string { return address.Replace(text, changes) })
 				for _, name := range changed {
 					e.Note("", "changed %s", name)
 				}
@@ -112,7 +113,7 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 			Undo: func(ctx context.Context, e *lab.Env) error {
 				bound, cancel := context.WithTimeout(ctx, e.Spec.Long(bootLimit))
 				defer cancel()
-				if err := tell(bound, e, reverse(d.Changes)); err != nil && ctx.Err() == nil { // etcd does not need them
+				if err := tell(bound, e, address.Reverse(d.Changes)); err != nil && ctx.Err() == nil { // etcd does not need them
 					e.Note("", "the objects kubeadm-config, cluster-info and kube-proxy may name the new addresses: %s", err)
 				}
 				return ctx.Err()
@@ -125,7 +126,7 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 				return err
 			}
 			return each(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
-				return forgetOldAddresses(ctx, e, m, d.Changes)
+				return address.ForgetOld(ctx, m.Host, d.Changes)
 			})(ctx, e)
 		},
 		Verify: func(ctx context.Context, e *lab.Env) error {
@@ -143,9 +144,9 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 		},
 		Undo: func(ctx context.Context, e *lab.Env) error {
 			err := each(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
-				return keepOldAddresses(ctx, e, m, d.Changes, true)
+				return address.KeepOld(ctx, m.Host, d.Changes, listPorts(m), true)
 			})(ctx, e)
-			return errors.Join(err, relocate(e.Cluster, reverse(d.Changes)))
+			return errors.Join(err, relocate(e.Cluster, address.Reverse(d.Changes)))
 		},
 	}), nil
 }
@@ -219,7 +220,7 @@ func (r *Readdress) moveStep(m *lab.Node, forecast *operation.Forecast) operatio
 		if err := change(); err != nil {
 			return err
 		}
-		if err := keepOldAddresses(ctx, e, m, r.Decided.Changes, settled); err != nil {
+		if err := address.KeepOld(ctx, m.Host, r.Decided.Changes, listPorts(m), settled); err != nil {
 			return err
 		}
 		if err := restartControllers(ctx, e, m); err != nil {
@@ -239,7 +240,7 @@ func (r *Readdress) moveStep(m *lab.Node, forecast *operation.Forecast) operatio
 			err := move(ctx, e, true, func() error {
 				for _, file := range r.files(m) {
 					err := r.changeFile(ctx, e, m, file, func(old []byte) ([]byte, error) {
-						return []byte(replaceAddresses(string(old), r.Decided.Changes)), nil
+						return []byte(address.Replace(string(old), r.Decided.Changes)), nil
 					})
 					if err != nil {
 						return fmt.Errorf("%s on %s: %w", file, m.Name, err)
@@ -273,6 +274,11 @@ func restartControllers(ctx context.Context, e *lab.Env, m *lab.Node) error {
 			return err
 		}
 	}
+	if p, err := m.Process(lab.ProgramProxy); err == nil && m.Leased != "" { // in other clusters it is a DaemonSet
+		if err := etcd.RestartProcess(ctx, e, p); err != nil {
+			return err
+		}
+	}
 	if _, err := m.Process(lab.ProgramKubelet); err != nil {
 		return nil
 	}
@@ -281,11 +287,14 @@ func restartControllers(ctx context.Context, e *lab.Env, m *lab.Node) error {
 }
 
 // relocate makes the lab look for its members at other addresses.
-func relocate(c *lab.Cluster, changes []AddressChange) error {
-	change := func(text string) string { return replaceAddresses(text, changes) }
+func relocate(c *lab.Cluster, changes []address.Change) error {
+	change := func(text string) string { return address.Replace(text, changes) }
 	for _, m := range c.Nodes {
-		for _, url := range []*string{&m.Etcd.ClientURL, &m.Etcd.LocalURL, &m.Etcd.PeerURL, &m.Etcd.HealthURL} {
-			*url = change(*url)
+		if now := change(m.Etcd.PeerURL); now != m.Etcd.PeerURL {
+			m.Etcd.PeerURL = now
+		}
+		if m.Leased == "" { // else clients have always used the host's own address
+			m.Etcd.ClientURL, m.Etcd.LocalURL, m.Etcd.HealthURL = change(m.Etcd.ClientURL), change(m.Etcd.LocalURL), change(m.Etcd.HealthURL)
 		}
 	}
 	if c.Relocate == nil {

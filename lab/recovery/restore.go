@@ -99,7 +99,7 @@ func (r *Restore) Valid() error {
 }
 
 func (r *Restore) Decide(ctx context.Context, e *lab.Env) error {
-	if err := refuseMoved(e.Cluster); err != nil {
+	if err := refuseMoved(ctx, e.Cluster); err != nil {
 		return err
 	}
 	d := &r.Decided

@@ -41,9 +41,11 @@ type Copy struct {
 type Options struct {
 	// WithoutSecrets leaves out the Secrets of Kubernetes.
 	WithoutSecrets bool
+	// Down also copies a cluster without a quorum, with the data of its best member.
+	Down bool
 }
 
-// Take copies a cluster that has a quorum. It changes nothing there.
+// Take copies a cluster. It changes nothing there.
 func Take(ctx context.Context, e *lab.Env, o Options) (c *Copy, err error) {
 	c = &Copy{From: e.Cluster, options: o}
 	look := e.Look(ctx)
@@ -79,13 +81,21 @@ func Take(ctx context.Context, e *lab.Env, o Options) (c *Copy, err error) {
 	if c.dir, err = os.MkdirTemp("", "etcdrill-copy-"); err != nil {
 		return nil, err
 	}
-	if version != embedded.Version && c.Spec.Etcd == "" {
+	if version == "" && c.Spec.Etcd == "" {
+		c.note("no member tells its release, so the copy runs etcd %s", embedded.Version)
+	} else if version != embedded.Version && c.Spec.Etcd == "" {
 		if c.Spec.Etcd, err = fetchEtcd(ctx, e, c.voters, filepath.Join(c.dir, "programs")); err != nil {
 			c.note("the members of %s run etcd %s, which can't run here (%s). `etcdrill up --like %[1]s --etcd %[4]s` makes a copy that runs this release", e.ID, version, err, release.Core(version))
 		}
 	}
-	save := backup.SaveSnapshot{Store: c.dir, NoBoot: true}
-	name, saved, err := save.Do(ctx, e)
+	save := (&backup.SaveSnapshot{Store: c.dir, NoBoot: true}).Do
+	if _, leads := lab.FindLeader(look); !leads && o.Down {
+		save = (&backup.Save{Store: c.dir, NoBoot: true}).Do
+	}
+	name, saved, err := save(ctx, e)
+	if err == nil && saved.Data == nil {
+		err = lab.Failf("it lacks %s", strings.Join(saved.Missing, "; "))
+	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("%s can't be copied: %w", e.ID, err), c.Close())
 	}
@@ -142,7 +152,7 @@ func (c *Copy) Close() error { return os.RemoveAll(c.dir) }
 // newSpec describes a lab like a cluster, without the number of its members.
 func newSpec(c *lab.Cluster) lab.Spec {
 	s := c.Spec
-	s.Adopt, s.Disk, s.Discovery, s.Peers = nil, 0, "static", "lab"
+	s.Adopt, s.Disk, s.Discovery, s.Peers, s.Leased = nil, 0, "static", "lab", false
 	s.Kube = lab.Kubernetes{ControlPlanes: s.Kube.ControlPlanes, ExternalEtcd: s.Kube.ExternalEtcd, Isolated: s.Kube.ControlPlanes > 0}
 	s.TLS = "mutual"
 	if c.TLS == nil {

@@ -1,15 +1,13 @@
-package recovery
+package address
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"net"
-	"slices"
-	"strconv"
+	"io/fs"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 // Members look for each other where they were. Only a quorum can change that, and it needs them to reach
@@ -20,10 +18,10 @@ import (
 // cluster would stop if the lab were removed in the middle.
 const oldAddressesUnit = "etcdrill-old-addresses.service"
 
-// keepOldAddresses lets the old addresses work on a host. settled tells whether its own programs listen at its
-// new address already.
-func keepOldAddresses(ctx context.Context, e *lab.Env, m *lab.Node, changes []AddressChange, settled bool) error {
-	script, err := writeOldAddresses(m, changes, settled)
+// KeepOld lets the old addresses work on a host. ports are those of its etcd. settled tells whether its own
+// programs listen at its new address already.
+func KeepOld(ctx context.Context, h lab.Host, changes []Change, ports []string, settled bool) error {
+	script, err := writeOldAddresses(h.Name(), changes, ports, settled)
 	if err != nil {
 		return err
 	}
@@ -31,41 +29,50 @@ func keepOldAddresses(ctx context.Context, e *lab.Env, m *lab.Node, changes []Ad
 	text := "[Unit]\nDescription=Old addresses of a cluster, until `etcdrill readdress` has ended\nBefore=etcd.service kubelet.service\nAfter=network-online.target\nWants=network-online.target\n" +
 		"[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh " + oldAddressesFile + "\n[Install]\nWantedBy=multi-user.target\n"
 	for path, data := range map[string]string{oldAddressesFile: script, file: text} {
-		if err := lab.WriteFile(ctx, m.Host, path, 0o644, []byte(data)); err != nil {
+		if err := lab.WriteFile(ctx, h, path, 0o644, []byte(data)); err != nil {
 			return err
 		}
 	}
-	_, err = e.Run(ctx, m.Host, lab.Cmd{Dir: "/", Argv: []string{"sh", "-ec", `systemctl daemon-reload; systemctl enable -q "$1"; systemctl restart "$1" || { systemctl status --no-pager -n 5 "$1" >&2; exit 1; }`, "sh", oldAddressesUnit}})
+	_, err = h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-ec", `systemctl enable -q --no-reload "$1"; systemctl daemon-reload; systemctl restart "$1" || { systemctl status --no-pager -n 5 "$1" >&2; exit 1; }`, "sh", oldAddressesUnit}})
 	return err
 }
 
 // oldAddressesFile has the commands of the unit.
 const oldAddressesFile = "/etc/etcdrill-old-addresses.sh"
 
-// forgetOldAddresses undoes keepOldAddresses.
-func forgetOldAddresses(ctx context.Context, e *lab.Env, m *lab.Node, changes []AddressChange) error {
+// ForgetOld undoes KeepOld.
+func ForgetOld(ctx context.Context, h lab.Host, changes []Change) error {
 	argv := []string{"sh", "-c", `unit=$1 file=$2; shift 2
-systemctl disable -q --now "$unit" 2>/dev/null
+systemctl disable -q --no-reload --now "$unit" 2>/dev/null
 rm -f "/etc/systemd/system/$unit" "$file"
 systemctl daemon-reload
 for ip; do ip address del "$ip" dev lo 2>/dev/null; done
 for family in ip ip6; do
 	if command -v nft >/dev/null; then nft delete table $family ` + oldAddressesTable + ` 2>/dev/null; fi
 done
-if command -v iptables >/dev/null; then
+for tables in iptables ip6tables; do
 	for chain in OUTPUT PREROUTING INPUT; do
-		while iptables -w -t nat -D $chain -j ` + oldAddressesTable + `-$chain 2>/dev/null; do :; done
-		iptables -w -t nat -F ` + oldAddressesTable + `-$chain 2>/dev/null && iptables -w -t nat -X ` + oldAddressesTable + `-$chain
+		while $tables -w -t nat -D $chain -j ` + oldAddressesTable + `-$chain 2>/dev/null; do :; done
+		$tables -w -t nat -F ` + oldAddressesTable + `-$chain 2>/dev/null && $tables -w -t nat -X ` + oldAddressesTable + `-$chain
 	done
-fi
+done
 :`, "sh", oldAddressesUnit, oldAddressesFile}
 	for _, c := range changes {
-		if c.Node == m.Name {
+		if c.Node == h.Name() {
 			argv = append(argv, ownAddress(c.Old))
 		}
 	}
-	_, err := e.Run(ctx, m.Host, lab.Cmd{Dir: "/", Argv: argv})
+	_, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: argv})
 	return err
+}
+
+// IsKept tells whether KeepOld has made an old address of a host work there.
+func IsKept(ctx context.Context, h lab.Host, ip string) (bool, error) {
+	script, err := lab.ReadFile(ctx, h, oldAddressesFile)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return strings.Contains(string(script), " "+ownAddress(ip)+" "), err
 }
 
 const oldAddressesTable = "etcdrill-moved"
@@ -80,10 +87,10 @@ func ownAddress(ip string) string {
 // writeOldAddresses are the commands that make the rules of a host. They may run again.
 //
 // The certificates of members name their old addresses, and etcd compares them with where a connection comes
-// from. So connections from other hosts seem to come from their old addresses, as long as the host has not
+// from. So its connections from other hosts seem to come from their old addresses, as long as the host has not
 // settled.
-func writeOldAddresses(m *lab.Node, changes []AddressChange, settled bool) (string, error) {
-	var own AddressChange
+func writeOldAddresses(node string, changes []Change, ports []string, settled bool) (string, error) {
+	var own Change
 	six := false
 	var to, from, back []string
 	for _, c := range changes {
@@ -94,13 +101,13 @@ func writeOldAddresses(m *lab.Node, changes []AddressChange, settled bool) (stri
 		if strings.Contains(c.Old, ":") != strings.Contains(changes[0].Old, ":") {
 			return "", lab.Failf("%s and %s: expected addresses of one kind, IPv4 or IPv6", changes[0].Old, c.Old)
 		}
-		if c.Node == m.Name {
+		if c.Node == node {
 			own = c
 		}
-		if c.Node != m.Name || settled {
+		if c.Node != node || settled {
 			to = append(to, c.Old+" : "+c.New)
 		}
-		if c.Node != m.Name {
+		if c.Node != node {
 			from = append(from, c.New+" : "+c.Old)
 			back = append(back, c.Old+"="+c.New)
 		}
@@ -119,7 +126,6 @@ func writeOldAddresses(m *lab.Node, changes []AddressChange, settled bool) (stri
 			line("ip address replace %s dev lo", ownAddress(own.Old))
 		}
 	}
-	ports := listPorts(m)
 	table := func(name string, elements []string) {
 		if len(elements) > 0 {
 			line("map %s { type %s : %s; elements = { %s }; }", name, kind, kind, strings.Join(elements, ", "))
@@ -147,9 +153,9 @@ func writeOldAddresses(m *lab.Node, changes []AddressChange, settled bool) (stri
 	}
 	use("dnat", "daddr", "moved", to)
 	line("}")
-	if !settled {
+	if !settled && len(ports) > 0 {
 		line("chain input { type nat hook input priority 100;")
-		use("snat", "saddr", "were", from)
+		use("tcp dport { "+strings.Join(ports, ", ")+" } snat", "saddr", "were", from)
 		line("}")
 	}
 	line("}")
@@ -174,7 +180,9 @@ func writeOldAddresses(m *lab.Node, changes []AddressChange, settled bool) (stri
 			case chain != "INPUT":
 				line("%s -A %s -d %s -j DNAT --to-destination %s", tables, name, old, now)
 			case !settled:
-				line("%s -A %s -s %s -j SNAT --to-source %s", tables, name, now, old)
+				for _, port := range ports {
+					line("%s -A %s -p tcp -s %s --dport %s -j SNAT --to-source %s", tables, name, now, port, old)
+				}
 			}
 		}
 		if settled && own.Old != "" && chain != "INPUT" {
@@ -186,30 +194,4 @@ func writeOldAddresses(m *lab.Node, changes []AddressChange, settled bool) (stri
 	line("exit 1")
 	line("fi")
 	return b.String(), nil
-}
-
-// listPorts lists the ports at which the etcd of a node listens.
-func listPorts(m *lab.Node) (out []string) {
-	if m.Etcd.Service == nil {
-		return nil
-	}
-	urls := etcd.ListClientURLs(m)
-	for _, key := range []string{"listen-peer-urls", "listen-metrics-urls"} {
-		for _, raw := range strings.Split(m.Etcd.Started[key], ",") {
-			if u := parseURL(raw); u != nil {
-				urls = append(urls, u)
-			}
-		}
-	}
-	if u := parseURL(m.Etcd.PeerURL); u != nil {
-		urls = append(urls, u)
-	}
-	for _, u := range urls {
-		_, port, err := net.SplitHostPort(u.Host)
-		if _, nerr := strconv.Atoi(port); err == nil && nerr == nil && !slices.Contains(out, port) {
-			out = append(out, port)
-		}
-	}
-	slices.Sort(out)
-	return out
 }

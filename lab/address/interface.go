@@ -1,0 +1,58 @@
+package address
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+// Interface is where a host has its address.
+type Interface struct {
+	Name    string
+	Network netip.Prefix
+}
+
+// FindOwn finds the network interface with the address under which others reach a
+// host.
+func FindOwn(ctx context.Context, h lab.Host) (Interface, error) {
+	found, err := Find(ctx, h, h.Addr())
+	if err == nil && found.Name == "" {
+		err = fmt.Errorf("%s: no network interface has its address %s: a second address needs one", h.Name(), h.Addr())
+	}
+	return found, err
+}
+
+// Find finds the network interface that has an address; an empty one if none has.
+func Find(ctx context.Context, h lab.Host, address string) (Interface, error) {
+	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"ip", "-o", "address", "show", "to", address}})
+	if err != nil {
+		return Interface{}, err
+	}
+	return parseInterface(string(out.Stdout))
+}
+
+// parseInterface reads a line such as "2: eth0    inet 10.0.0.2/16 brd 10.0.255.255 …".
+func parseInterface(line string) (Interface, error) {
+	f := strings.Fields(line)
+	if len(f) == 0 {
+		return Interface{}, nil
+	}
+	if len(f) < 4 {
+		return Interface{}, fmt.Errorf("ip address: expected an interface and its address: %q", line)
+	}
+	network, err := netip.ParsePrefix(f[3])
+	return Interface{Name: f[1], Network: network.Masked()}, err
+}
+
+// Has tells whether an address is one of a host. An old one that KeepOld makes work is none.
+func Has(ctx context.Context, h lab.Host, ip string) (bool, error) {
+	found, err := Find(ctx, h, ip)
+	if err != nil || found.Name == "" {
+		return false, err
+	}
+	kept, err := IsKept(ctx, h, ip)
+	return !kept, err
+}

@@ -1,0 +1,56 @@
+package diagnosis
+
+import (
+	"fmt"
+	"net/url"
+	"slices"
+
+	"github.com/etcdrill/etcdrill/lab/found"
+)
+
+// findMoved finds the members of which this is known about their addresses.
+func findMoved(members []member, move found.Move) []member {
+	return slices.DeleteFunc(slices.Clone(members), func(m member) bool {
+		return m.on == nil || m.on.FindMove(m.PeerURLs, m.on.host.Addresses) != move
+	})
+}
+
+// explainMoved is about hosts that got new addresses. The members still look for each other at the old ones.
+func (c *cluster) explainMoved(moved []member, n int) Finding {
+	var where, fix []string
+	for _, m := range moved {
+		u, _ := url.Parse(m.PeerURLs[0])
+		where = append(where, fmt.Sprintf("%s at %s", m.name, u.Hostname()))
+		fix = append(fix, fmt.Sprintf("# on %s: ip address add %s dev INTERFACE", m.name, u.Hostname()))
+	}
+	what := fmt.Sprintf("%s has no quorum, because hosts have new addresses. Its %d members look for %s", c.label, n, join(where))
+	fix = append([]string{"# by hand: give the hosts their old addresses back, beside the new ones:"}, fix...)
+	fix = append(fix, "# then tell the members the new ones, one after the other: "+moved[0].on.Etcdctl()+" member update ID --peer-urls=URL",
+		"# then change the addresses in the settings and certificates of all members, and remove the old ones")
+	fix = append(moved[0].on.adviseReaddress(), fix...)
+	return Finding{Now, "", what, fix, otherAddresses}
+}
+
+// addPossibleMove puts a possible cause before a finding: these members are listed at addresses that may be old
+// ones, or those of a router.
+func addPossibleMove(f Finding, perhaps []member) Finding {
+	if len(perhaps) == 0 {
+		return f
+	}
+	var where []string
+	for _, m := range perhaps {
+		where = append(where, m.name+" at "+m.PeerURLs[0])
+	}
+	f.What = fmt.Sprintf("members are listed at addresses that their hosts have not: %s. Perhaps for this reason %s", join(where), f.What)
+	f.Fix = slices.Concat([]string{"# if a router leads these addresses to the hosts, they are right"}, f.Fix,
+		[]string{"# only if the hosts have moved, the cluster needs their new addresses"}, perhaps[0].on.adviseReaddress())
+	return f
+}
+
+// adviseReaddress names the commands that make the cluster use the new addresses of its hosts.
+func (s *server) adviseReaddress() []string {
+	if s.Manager.Adopt == found.AdoptNothing {
+		return nil
+	}
+	return []string{"# this does all of it; NAME is a name for the cluster:", "etcdrill up NAME --adopt NAME --confirm NAME", "etcdrill readdress --lab NAME"}
+}
