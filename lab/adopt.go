@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"context"
 	"fmt"
 	"path"
 	"regexp"
@@ -24,6 +25,23 @@ type Adopt struct {
 
 	// Confirmed is the name that --confirm gave.
 	Confirmed string `yaml:"-"`
+
+	// Empty says that the hosts have no cluster yet: a backup will be restored on them. While the lab is made, Plan
+	// says what each will run, and saves what clients need in the directory of the lab.
+	Empty bool                                                                      `yaml:"-" json:",omitempty"`
+	Plan  func(ctx context.Context, hosts []Host, labDir string) ([]NewHost, error) `yaml:"-" json:"-"`
+}
+
+// NewHost is what an empty host will run.
+type NewHost struct {
+	Name    string // of its member, and of its node in Kubernetes
+	Kubelet bool
+	APIPort int // of its API server; 0: it gets none
+
+	Settings map[string]string // of its etcd, as Etcd.Started; nil: it gets none
+	DataDir  string
+	Pod      bool              // its etcd is a static Pod. Otherwise the lab installs one,
+	Files    map[string][]byte // with these certificates and keys, by their paths
 }
 
 var (

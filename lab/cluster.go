@@ -44,6 +44,7 @@ type Kubernetes struct {
 	Workers       int               `yaml:"workers" max:"9" doc:"number of nodes that only run Pods; sets up all nodes with kubeadm"`
 	Kubeadm       bool              `yaml:"kubeadm" doc:"set up the control planes with kubeadm, so that they run Pods"`
 	ExternalEtcd  bool              `yaml:"external-etcd" doc:"give the API servers nodes of their own, without an etcd"`
+	OnSpares      bool              `yaml:"spare-kubelets" json:",omitempty" doc:"give the spare nodes kubelets that wait, so that a backup of Kubernetes can be restored on them"`
 	Balancer      string            `yaml:"balancer" oneof:"haproxy nginx envoy" doc:"balancer in front of the API servers, on a node of its own"`
 	VirtualIP     string            `yaml:"virtual-ip" doc:"address that two balancers share with keepalived; auto takes a free one of the lab's network"`
 	Controllers   bool              `yaml:"controllers" doc:"run kube-controller-manager and kube-scheduler beside each API server"`
@@ -74,6 +75,9 @@ func (k Kubernetes) Valid() error {
 				return fmt.Errorf("%s: expected with control-planes only", key)
 			}
 		}
+	}
+	if k.OnSpares && (!k.HasPods() || k.Balancer != "") {
+		return fmt.Errorf("spare-kubelets: expected with kubeadm or workers, and without a balancer")
 	}
 	if k.VirtualIP != "" && k.Balancer == "" {
 		return fmt.Errorf("virtual-ip: expected with a balancer only")
@@ -193,6 +197,13 @@ func (n *Node) FirstAddr() string { return cmp.Or(n.Leased, n.Host.Addr()) }
 
 // AllNodes lists the nodes with an etcd and those without.
 func (c *Cluster) AllNodes() []*Node { return slices.Concat(c.Nodes, c.Others) }
+
+// Only is the same lab with some of its nodes.
+func (c *Cluster) Only(keep func(*Node) bool) *Cluster {
+	part, drop := *c, func(m *Node) bool { return !keep(m) }
+	part.Nodes, part.Others = slices.DeleteFunc(slices.Clone(c.Nodes), drop), slices.DeleteFunc(slices.Clone(c.Others), drop)
+	return &part
+}
 
 // Node finds a node by name.
 func (c *Cluster) Node(name string) (*Node, error) {

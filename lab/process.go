@@ -95,6 +95,9 @@ func (s *Spec) PlanNodes() []PlannedNode {
 		if i < k.ControlPlanes && !k.ExternalEtcd {
 			return slices.Concat([]string{ProgramEtcd}, controlPlane, []string{ProgramGateway})
 		}
+		if i >= s.Members && k.OnSpares {
+			return append([]string{ProgramEtcd}, controlPlane...)
+		}
 		return []string{ProgramEtcd}
 	})
 	if k.ExternalEtcd {

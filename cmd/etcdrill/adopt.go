@@ -48,7 +48,7 @@ func (a *adoption) spec(s *lab.Spec) error {
 		drill.Defaults(&fresh)
 		fresh.Adopt, fresh.Spares = &adopt, s.Spares
 		if n := len(adopt.Hosts); n > 0 { // else it is found out
-			fresh.Members = n
+			fresh.Members = min(n, 9) // the others are workers
 		}
 		*s = fresh
 	}

@@ -124,14 +124,7 @@ func kubeadmHosts(t *testing.T) (b *backend, hosts []*ssh.Host, n int) {
 // lost, and kubeadm knows where etcd is. In the end all members get the data of a snapshot.
 func TestMoveEtcdOfKubeadm(t *testing.T) {
 	b, hosts, n := kubeadmHosts(t)
-	sh := func(i int, script string) string {
-		t.Helper()
-		out, err := hosts[i].Run(inTime(t), lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", "export KUBECONFIG=/etc/kubernetes/admin.conf; " + script}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return string(out.Stdout)
-	}
+	sh := func(i int, script string) string { return runScript(t, hosts[i], "set +e; "+script) }
 	t.Cleanup(func() { b.command("down", "prod").Run() })
 	run := func(args ...string) {
 		t.Helper()

@@ -80,6 +80,25 @@ func (b *backend) command(args ...string) *exec.Cmd {
 	return cmd
 }
 
+// expect runs a command, and wants an exit code and a text.
+func (b *backend) expect(t *testing.T, code int, says string, args ...string) {
+	t.Helper()
+	cmd := b.command(args...)
+	if out, err := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != code || !strings.Contains(string(out), says) {
+		t.Fatalf("%q: %v, want exit code %d and %q:\n%s", args, err, code, says, out)
+	}
+}
+
+// runScript runs commands on a host, as the administrator of Kubernetes if it has one.
+func runScript(t *testing.T, h lab.Host, script string) string {
+	t.Helper()
+	out, err := h.Run(inTime(t), lab.Cmd{Dir: "/", Argv: []string{"sh", "-ec", "export KUBECONFIG=/etc/kubernetes/admin.conf; " + script}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(out.Stdout)
+}
+
 // story is what must be the same wherever a drill runs.
 func story(t *testing.T, cmd *exec.Cmd) (steps []string, verdict string) {
 	t.Helper()
@@ -152,7 +171,7 @@ func TestHostsAreHostsElsewhere(t *testing.T) {
 			b.own(t)
 			return
 		}
-		for _, drill := range []string{"disk-full", "power-off"} {
+		for _, drill := range []string{"disk-full", "power-off", map[string]string{"docker": "renumber-all", "ssh": "renumber-one"}[b.driver]} {
 			b.passes(t, drill)
 		}
 		if _, verdict := story(t, b.command("run", "clock-step", "-o", "json")); verdict != "pass" && verdict != "skipped" {

@@ -102,10 +102,6 @@ func (a *app) copyLab(ctx context.Context, name string, to lab.Driver, o rehears
 // rehearseOperation performs an operation on a copy of a lab, under load, and keeps the times of
 // its steps in the directory of the lab, for compareForecast.
 func (a *app) rehearseOperation(ctx context.Context, name string, k operation.Kind, op operation.Operation, breakQuorum bool) (err error) {
-	asJSON, err := a.json()
-	if err != nil {
-		return err
-	}
 	drv, err := a.openNew()
 	if err != nil {
 		return err
@@ -135,26 +131,43 @@ func (a *app) rehearseOperation(ctx context.Context, name string, k operation.Ki
 			}
 		}
 	}
-	b := &batch{app: a, driver: c.Driver(drv, a.parts.Look), out: runsDir(), keep: engine.KeepNever, quiet: a.quiet || asJSON, json: asJSON}
 	d := newRehearsal(k, act, c.Spec)
 	if moves {
 		readdress.Addresses = nil // the copy must not know the original
 		renumberFirst(d, recovery.FindMoved(ctx, c.From))
 	}
+	steps, err := a.runRehearsal(ctx, c.Driver(drv, a.parts.Look), d, 1) // the first operation has made the copy
+	if err != nil {
+		return err
+	}
+	data, err := json.Marshal(steps)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(forecastFile(c.From, k.Name), data, 0o600)
+}
+
+// runRehearsal runs a drill, and prints how long the steps of its operations took. It skips the first operations.
+func (a *app) runRehearsal(ctx context.Context, drv lab.Driver, d *lab.Drill, skip int) ([]operation.StepTime, error) {
+	asJSON, err := a.json()
+	if err != nil {
+		return nil, err
+	}
+	b := &batch{app: a, driver: drv, out: runsDir(), keep: engine.KeepNever, quiet: a.quiet || asJSON, json: asJSON}
 	ended := b.run(ctx, []job{{drill: d, seed: anySeed()}}, 1)
 	if len(b.reports) == 0 {
-		return ended
+		return nil, ended
 	}
 	r := b.reports[0]
 	if r.Verdict != lab.Pass {
-		return ended
+		return nil, ended
 	}
 	past, err := operation.ReadJournals(filepath.Join(b.out, r.ID, engine.OperationsDir))
 	if err != nil {
-		return errors.Join(ended, err)
+		return nil, errors.Join(ended, err)
 	}
 	var steps []operation.StepTime
-	for _, s := range past[min(1, len(past)):] { // the first one has made the copy
+	for _, s := range past[min(skip, len(past)):] {
 		steps = append(steps, s.Times()...)
 	}
 	if !asJSON {
@@ -163,11 +176,7 @@ func (a *app) rehearseOperation(ctx context.Context, name string, k operation.Ki
 			fmt.Fprintf(a.out, "longest time without an accepted write: %.2fs\n", *r.WriteOutage)
 		}
 	}
-	data, err := json.Marshal(steps)
-	if err == nil {
-		err = os.WriteFile(forecastFile(c.From, k.Name), data, 0o600)
-	}
-	return errors.Join(ended, err)
+	return steps, ended
 }
 
 // newRehearsal is a drill that performs an operation under load.

@@ -20,6 +20,7 @@ const flagGroup = "group"
 const (
 	kubeFlags  = "Flags for Kubernetes"
 	sshFlags   = "Flags for ssh hosts"
+	emptyFlags = "Flags for a restore on other machines"
 	adoptFlags = "Flags for clusters that exist already (ssh hosts)"
 )
 
@@ -69,7 +70,7 @@ func printUsage(c *cobra.Command) error {
 			flags[heading] = append(flags[heading], f)
 		}
 	})
-	for _, heading := range []string{"Flags", kubeFlags, sshFlags, adoptFlags} {
+	for _, heading := range []string{"Flags", kubeFlags, emptyFlags, sshFlags, adoptFlags} {
 		printFlags(w, heading, flags[heading])
 	}
 	if c.HasParent() {

@@ -157,7 +157,8 @@ func (a *app) down() *cobra.Command {
 				return err
 			}
 			left, err := drv.ListLabs(cmd.Context())
-			if err != nil {
+			// The inventory may have lost hosts beside those of the lab that is named.
+			if err != nil && (all || len(args) == 0 || !slices.Contains(labNames(left), args[0])) {
 				return err
 			}
 			if all && len(left) > 1 {

@@ -62,11 +62,19 @@ func (a *app) operate(k operation.Kind) *cobra.Command {
 	if k.Backup {
 		cmd.Flags().BoolVar(&noBackup, "no-backup", false, "do not back up the lab first")
 	}
+	var empty emptyHosts
+	restore, _ := op.(*recovery.BackupRestore)
+	if restore != nil {
+		empty.flags(cmd)
+	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if op != nil {
 			if err := checkArgs(cmd, op, args); err != nil {
 				return err
 			}
+		}
+		if restore != nil && empty.isGiven(cmd) {
+			return a.restoreOnEmpty(cmd, k, restore, &empty, dry, rehearse)
 		}
 		if rehearse {
 			return a.rehearseOperation(cmd.Context(), *labName, k, op, breakQuorum)

@@ -6,8 +6,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-
-	"github.com/etcdrill/etcdrill/lab"
 )
 
 // The machines of a cluster that kubeadm has set up lose power, and start at another place with other addresses.
@@ -15,14 +13,7 @@ import (
 // once it continues. Nothing that the API acknowledged is lost, and nothing names the old addresses any more.
 func TestReaddressKubeadm(t *testing.T) {
 	b, hosts, n := kubeadmHosts(t)
-	sh := func(i int, script string) string {
-		t.Helper()
-		out, err := hosts[i].Run(inTime(t), lab.Cmd{Dir: "/", Argv: []string{"sh", "-ec", "export KUBECONFIG=/etc/kubernetes/admin.conf; " + script}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return string(out.Stdout)
-	}
+	sh := func(i int, script string) string { return runScript(t, hosts[i], script) }
 	const written = 30
 	sh(0, fmt.Sprintf(`for try in $(seq 60); do kubectl get --raw /readyz >/dev/null && break; sleep 1; done
 for i in $(seq %d); do printf -- '---\napiVersion: v1\nkind: ConfigMap\nmetadata: {name: moved-%%d}\ndata: {value: "%%d"}\n' $i $i; done | kubectl apply -f - >/dev/null`, written))
@@ -39,18 +30,12 @@ for i in $(seq %d); do printf -- '---\napiVersion: v1\nkind: ConfigMap\nmetadata
 			t.Fatalf("%s is still at %s", h.Name(), old[i])
 		}
 	}
-	run := func(says string, args ...string) {
-		t.Helper()
-		if out, err := b.command(args...).CombinedOutput(); err != nil || !strings.Contains(string(out), says) {
-			t.Fatalf("%q: %v, want %q:\n%s", args, err, says, out)
-		}
-	}
 	naming := func(i int) string { // the manifest of a Pod that the lab has stopped counts as that
 		return sh(i, fmt.Sprintf("grep -rlF -e %s /etc/kubernetes /etc/hosts /etc/systemd /var/lib/kubelet/config.yaml /var/lib/kubelet/kubeadm-flags.env | sed s/etcdrill-stopped/manifests/ | sort", strings.Join(old, " -e ")))
 	}
 	found := naming(0)
 	t.Cleanup(func() { b.command("down", "prod").Run() })
-	run("etcdrill readdress", "up", "prod", "--adopt", "prod", "--confirm", "prod", "--adopt-hosts", strings.Join(names, ","))
+	b.expect(t, 0, "etcdrill readdress", "up", "prod", "--adopt", "prod", "--confirm", "prod", "--adopt-hosts", strings.Join(names, ","))
 	home := filepath.Join(b.dir, "home")
 	if out, err := b.command("recover-quorum", "--lab", "prod").CombinedOutput(); err == nil || !strings.Contains(string(out), "new addresses") {
 		t.Errorf("recover-quorum: %v\n%s", err, out)
@@ -63,13 +48,13 @@ for i in $(seq %d); do printf -- '---\napiVersion: v1\nkind: ConfigMap\nmetadata
 		}
 	}
 	killed(10) // the first host moves
-	run("", "rollback", "--lab", "prod")
+	b.expect(t, 0, "", "rollback", "--lab", "prod")
 	if now := naming(0); now != found {
 		t.Errorf("after the rollback these files name old addresses:\n%s\nbefore it was\n%s", now, found)
 	}
 	killed(10)
-	run("", "resume", "--lab", "prod")
-	run("prod", "down", "prod")
+	b.expect(t, 0, "", "resume", "--lab", "prod")
+	b.expect(t, 0, "prod", "down", "prod")
 
 	for i := range n {
 		if left := naming(i); left != "" {

@@ -35,25 +35,14 @@ func Adopt(ctx context.Context, r Record, o Options, hosts []lab.Host) (c *lab.C
 	for i, h := range hosts {
 		r.Nodes[i] = Node{Name: h.Name(), Addr: h.Addr(), Dir: h.Dir()}
 	}
-	if err := r.readHosts(ctx, hosts, unit); err != nil {
-		return nil, nil, err
-	}
-	hosts = r.sortNodes(hosts)
-	if err := r.copyClientFiles(ctx, hosts); err != nil {
-		return nil, nil, err
-	}
-	if err := r.saveLogin(); err != nil {
-		return nil, nil, err
-	}
-	if err := r.readKubernetes(ctx, hosts); err != nil {
-		return nil, nil, err
-	}
-	err = r.readMembership(ctx, hosts)
-	if err == nil {
-		err = r.planSpares()
+	install := (*linuxLab).installSpares
+	if a := r.Spec.Adopt; a != nil && a.Empty {
+		install, err = (*linuxLab).installOnEmpty, r.planEmpty(ctx, hosts, unit)
+	} else {
+		hosts, err = r.readCluster(ctx, hosts, name, unit)
 	}
 	if err != nil {
-		return nil, nil, fmt.Errorf("%s cannot be adopted: %w", name, err)
+		return nil, nil, err
 	}
 	if r.Spec.Kube.ControlPlanes > 0 {
 		l, err := assemble(r, hosts)
@@ -101,11 +90,36 @@ func Adopt(ctx context.Context, r Record, o Options, hosts []lab.Host) (c *lab.C
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := l.installSpares(ctx); err != nil {
+	if err := install(l, ctx); err != nil {
 		release()
 		return nil, nil, err
 	}
 	return l.Cluster, release, nil
+}
+
+// readCluster fills the record with what the hosts have. It returns them in the order of the nodes.
+func (r *Record) readCluster(ctx context.Context, hosts []lab.Host, name, unit string) (_ []lab.Host, err error) {
+	if err := r.readHosts(ctx, hosts, unit); err != nil {
+		return nil, err
+	}
+	hosts = r.sortNodes(hosts)
+	if err := r.copyClientFiles(ctx, hosts); err != nil {
+		return nil, err
+	}
+	if err := r.saveLogin(); err != nil {
+		return nil, err
+	}
+	if err := r.readKubernetes(ctx, hosts); err != nil {
+		return nil, err
+	}
+	err = r.readMembership(ctx, hosts)
+	if err == nil {
+		err = r.planSpares()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s cannot be adopted: %w", name, err)
+	}
+	return hosts, nil
 }
 
 // readKubernetes finds out which nodes have what of Kubernetes, and copies what its

@@ -38,7 +38,8 @@ type Found struct {
 	Listens   []int  `json:"listens"`   // ports at which others reach it
 	Clients   []int  `json:"clients"`   // those for clients
 
-	server *found.Server // while it is adopted
+	server *found.Server     // while it is adopted
+	files  map[string][]byte // see lab.NewHost
 }
 
 // readUnitProperties asks systemd of a host for a unit.

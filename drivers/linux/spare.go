@@ -23,8 +23,8 @@ import (
 const (
 	spareBinary = "/usr/local/bin/etcd"
 	spareConfig = "/etc/etcd/etcd.yaml" // only while it is a member
-	sparePKI    = "/etc/etcd/pki"
-	spareData   = "/var/lib/etcd"
+	sparePKI    = etcd.InstalledPKI
+	spareData   = etcd.InstalledData
 )
 
 // spareUnit runs the etcd of a spare host. It doesn't start while that is no member.
@@ -100,17 +100,26 @@ func (r *Record) planSpares() error {
 		if n.Units[lab.ProgramEtcd] != "" {
 			f.StartSettings = etcd.NewStartSettings(model.StartSettings, f.Name, n.Addr, spareData, sparePKI)
 		}
-		f.ClientURL, _, _ = strings.Cut(f.All["advertise-client-urls"], ",")
-		f.PeerURL, _, _ = strings.Cut(f.All["initial-advertise-peer-urls"], ",")
-		near := etcd.FindReachableURLs(f.ClientURLs, n.Addr)
-		if len(near) == 0 || f.ClientURL == "" || f.PeerURL == "" {
-			return fmt.Errorf("%s: the settings of its etcd have no URL for clients, or none for peers", n.Name)
+		if err := n.planURLs(); err != nil {
+			return err
 		}
-		f.LocalURL, n.Addr = near[0], hostOf(f.PeerURL)
-		f.listPorts([]string{f.ClientURL}, []string{f.PeerURL})
-		if ip := net.ParseIP(n.Addr); ip != nil && ip.IsLoopback() {
-			return fmt.Errorf("%s: the other hosts can't reach it at %s: give its address by `internal`", n.Name, n.Addr)
-		}
+	}
+	return nil
+}
+
+// planURLs takes the URLs of an etcd that is no member yet from its settings.
+func (n *Node) planURLs() error {
+	f := n.Found
+	f.ClientURL, _, _ = strings.Cut(f.All["advertise-client-urls"], ",")
+	f.PeerURL, _, _ = strings.Cut(f.All["initial-advertise-peer-urls"], ",")
+	near := etcd.FindReachableURLs(f.ClientURLs, n.Addr)
+	if len(near) == 0 || f.ClientURL == "" || f.PeerURL == "" {
+		return fmt.Errorf("%s: the settings of its etcd have no URL for clients, or none for peers", n.Name)
+	}
+	f.LocalURL, n.Addr = near[0], hostOf(f.PeerURL)
+	f.listPorts([]string{f.ClientURL}, []string{f.PeerURL})
+	if ip := net.ParseIP(n.Addr); ip != nil && ip.IsLoopback() {
+		return fmt.Errorf("%s: the other hosts can't reach it at %s: give its address by `internal`", n.Name, n.Addr)
 	}
 	return nil
 }
@@ -147,28 +156,32 @@ func (l *linuxLab) installSpares(ctx context.Context) error {
 	}
 	return lab.Each(spares, func(_, i int) error {
 		h, n := l.raw[i], l.record.Nodes[i]
-		unit := path.Join(unitDir, n.Units[lab.ProgramEtcd])
-		text := etcd.InstalledMark + spareBinary + "\n"
-		own := `[ ! -e "$1" ] || grep -qs "^$2$1" "$3"` // else an administrator has put certificates there
-		_, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", own, "sh", sparePKI, etcd.InstalledMark, unit}})
-		if exit := (*lab.ExitError)(nil); err != nil && !errors.As(err, &exit) {
-			return err
-		} else if err == nil {
-			text += etcd.InstalledMark + sparePKI + "\n"
-		}
-		// The unit comes first, because it says what is to be removed.
-		if err := lab.WriteFile(ctx, h, unit, 0o644, []byte(text+spareUnit)); err != nil {
-			return err
-		}
-		if err := lab.UploadFile(ctx, h, spareBinary, 0o755, binary.Name()); err != nil {
-			return err
-		}
-		if err := errors.Join(l.issuePairs(ctx, h, n), l.copyCommonFiles(ctx, h, n)); err != nil {
-			return err
-		}
-		_, err = h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-euc", `ln -sfn "$1" "$2"; systemctl daemon-reload; systemctl enable -q "$3"`, "sh", spareBinary, path.Join(n.bin(), "etcd"), n.Units[lab.ProgramEtcd]}})
-		return err
+		return n.installEtcd(ctx, h, func() error {
+			return errors.Join(lab.UploadFile(ctx, h, spareBinary, 0o755, binary.Name()), l.issuePairs(ctx, h, n), l.copyCommonFiles(ctx, h, n))
+		})
 	})
+}
+
+// installEtcd installs the unit of an etcd. putFiles brings its program and its certificates.
+func (n Node) installEtcd(ctx context.Context, h lab.Host, putFiles func() error) error {
+	unit := path.Join(unitDir, n.Units[lab.ProgramEtcd])
+	text := etcd.InstalledMark + spareBinary + "\n"
+	own := `[ ! -e "$1" ] || grep -qs "^$2$1" "$3"` // else an administrator has put certificates there
+	_, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", own, "sh", sparePKI, etcd.InstalledMark, unit}})
+	if exit := (*lab.ExitError)(nil); err != nil && !errors.As(err, &exit) {
+		return err
+	} else if err == nil {
+		text += etcd.InstalledMark + sparePKI + "\n"
+	}
+	// The unit comes first, because it says what is to be removed.
+	if err := lab.WriteFile(ctx, h, unit, 0o644, []byte(text+spareUnit)); err != nil {
+		return err
+	}
+	if err := putFiles(); err != nil {
+		return err
+	}
+	_, err = h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-euc", `ln -sfn "$1" "$2"; systemctl daemon-reload; systemctl enable -q "$3"`, "sh", spareBinary, path.Join(n.bin(), "etcd"), n.Units[lab.ProgramEtcd]}})
+	return err
 }
 
 // issuePairs puts certificates for clients and peers on a spare host, unless there are some.
@@ -185,11 +198,7 @@ func (l *linuxLab) issuePairs(ctx context.Context, h lab.Host, n Node) error {
 		if err != nil {
 			return err
 		}
-		names := []string{n.Addr, "127.0.0.1", "::1", "localhost", n.Found.Name}
-		if p.Hostname != "" {
-			names = append(names, p.Hostname)
-		}
-		key, request, err := etcd.NewRequest(cmp.Or(p.CommonName, n.Found.Name), names...)
+		key, request, err := etcd.NewRequest(cmp.Or(p.CommonName, n.Found.Name), p.ListNames(n.Found.Name, n.Addr)...)
 		if err != nil {
 			return err
 		}
@@ -240,10 +249,9 @@ func Sign(args []string) int {
 // signRequest lets the first member's host that has the key of a CA sign. The error matches
 // fs.ErrNotExist if there is none.
 func (l *linuxLab) signRequest(ctx context.Context, ca string, request []byte) ([]byte, error) {
-	bare := strings.TrimSuffix(ca, path.Ext(ca))
 	for i, n := range l.record.Nodes[:l.record.Spec.Members] {
-		script := `for f; do [ -e "$f" ] && echo "$f" && exit; done; :` // as kubeadm and cfssl call them
-		out, err := l.raw[i].Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", bare + ".key", bare + "-key.pem"}})
+		script := `for f; do [ -e "$f" ] && echo "$f" && exit; done; :`
+		out, err := l.raw[i].Run(ctx, lab.Cmd{Dir: "/", Argv: append([]string{"sh", "-c", script, "sh"}, etcd.ListKeyFiles(ca)...)})
 		if err != nil {
 			return nil, err
 		}

@@ -114,6 +114,9 @@ func (i *Inventory) chooseAdopted(spec lab.Spec) ([]HostConfig, error) {
 	drill.Defaults(&plain)
 	plain.Members, plain.Spares, plain.Adopt, plain.Slower = spec.Members, spec.Spares, spec.Adopt, spec.Slower
 	plain.Heartbeat, plain.Election, plain.TLS = spec.Heartbeat, spec.Election, spec.TLS // found out, not chosen
+	if spec.Adopt.Empty {
+		plain.Etcd = spec.Etcd
+	}
 	if !reflect.DeepEqual(plain, spec) {
 		return nil, errors.New("expected `adopt` and `spares` alone in `cluster`: a cluster that exists already is as it is")
 	}
@@ -133,8 +136,8 @@ func (i *Inventory) chooseAdopted(spec lab.Spec) ([]HostConfig, error) {
 			chosen = append(chosen, c)
 		}
 	}
-	if len(chosen) > 9 {
-		return nil, fmt.Errorf("%s has %d hosts: name those of the cluster's members by `hosts`, 9 at most", i.File, len(chosen))
+	if len(chosen) > 9 && len(spec.Adopt.Hosts) == 0 { // it may be that of a whole company
+		return nil, fmt.Errorf("%s has %d hosts: name those of the cluster by `hosts`", i.File, len(chosen))
 	}
 	if len(chosen) <= spec.Spares {
 		return nil, fmt.Errorf("%s are too few: the last %d are spare, and the cluster needs some too", lab.Counted(len(chosen), "host"), spec.Spares)
@@ -317,7 +320,7 @@ func (d *Driver) remove(ctx context.Context, base lifecycle.Record) error {
 // removeKeys removes what a lab has written into a cluster that it adopted. nil
 // for any other lab, and for one that did not get as far as writing.
 func (d *Driver) removeKeys(ctx context.Context, r linux.Record, hosts []*Host) error {
-	if r.Spec.Adopt == nil {
+	if r.Spec.Adopt == nil || r.Spec.Adopt.Empty {
 		return nil
 	}
 	c, err := linux.Open(r, linux.Hosts(hosts))

@@ -9,12 +9,23 @@ import (
 )
 
 // BackupSave saves a backup of the lab; see backup.Save.
-type BackupSave struct{ backup.Save }
+type BackupSave struct {
+	backup.Save
+	Identity string `yaml:"new-identity" json:",omitempty" below:"yes" doc:"make an age key in this file of the lab's directory, and add it to the recipients"`
+}
 
 func (*BackupSave) Doc() string { return "Save a backup of all nodes" }
 
 func (a *BackupSave) Do(ctx context.Context, e *lab.Env) error {
-	_, _, err := a.Save.Do(ctx, e)
+	save := a.Save
+	if a.Identity != "" { // a drill file must have no key in it
+		recipient, err := backup.NewIdentity(filepath.Join(e.Dir, a.Identity))
+		if err != nil {
+			return err
+		}
+		save.Recipients = append([]string{recipient}, save.Recipients...)
+	}
+	_, _, err := save.Do(ctx, e)
 	return err
 }
 

@@ -104,7 +104,7 @@ func TestCertificates(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c, err := etcd.ParseCert(pair.Cert)
+		c, err := etcd.ParseCertificate(pair.Cert)
 		if err != nil || time.Until(c.NotAfter) > 24*time.Hour {
 			t.Errorf("it outlives who has signed it: %v, %v", c.NotAfter, err)
 		}

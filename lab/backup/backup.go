@@ -121,6 +121,7 @@ type Host struct {
 	Holds   string `json:"holds,omitempty"`   // the member whose data was in its directory
 	Hash    uint32 `json:"hash,omitempty"`    // HashKV at the revision of the data, when it could be read
 	Files   []File `json:"files,omitempty"`
+	Setup   *Setup `json:"setup,omitempty"` // nil in backups of older versions
 	// Dir is its data directory, NAME.HOST.tar.zst; only of a stopped member of a
 	// cluster that did not serve.
 	Dir     *File  `json:"dir,omitempty"`
@@ -262,7 +263,7 @@ func (b *Backup) String() string {
 	}
 	for _, h := range b.Hosts {
 		line("host", "%s", h)
-		for _, f := range h.Files {
+		for _, f := range h.AllFiles() {
 			how := "kept"
 			switch {
 			case f.Sealed != "":

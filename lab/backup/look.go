@@ -167,7 +167,8 @@ func (b *Backup) readTokens(e *lab.Env) error {
 // list lists the files of a host for a backup, with their kinds: the configuration and
 // other files in its directory, certificates, keys, and systemd units that use the
 // configuration.
-const list = `for f in "$1"/*.yaml "$1"/*.yml "$1"/*.conf "$1"/*.env; do if [ -f "$f" ]; then echo "beside $f"; fi; done
+const list = `[ -n "$3" ] || exit 0 # an adopted member without a configuration file
+for f in "$1"/*.yaml "$1"/*.yml "$1"/*.conf "$1"/*.env; do if [ -f "$f" ]; then echo "beside $f"; fi; done
 if [ -n "$2" ]; then for f in "$2"/*.crt "$2"/*.key "$2"/*.pem; do if [ -f "$f" ]; then echo "pki $f"; fi; done; fi
 grep -lsF -- "$3" /etc/systemd/system/*.service | sed 's/^/unit /'
 :`

@@ -163,6 +163,20 @@ func notWhole(kind, name string, err error) error {
 	return lab.Failf("%s %s can't be unpacked: %s", kind, name, err)
 }
 
+// NewIdentity makes a file with an age secret key, and returns its public key. It never replaces a file.
+func NewIdentity(file string) (string, error) {
+	id, err := age.GenerateX25519Identity()
+	if err != nil {
+		return "", err
+	}
+	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return "", err
+	}
+	_, err = fmt.Fprintln(f, id)
+	return id.Recipient().String(), errors.Join(err, f.Close())
+}
+
 // identities reads age secret keys. A file that others may read is refused.
 func identities(file string) ([]age.Identity, error) {
 	if file == "" {

@@ -10,7 +10,6 @@ import (
 	"io"
 	"os"
 	"path"
-	"slices"
 	"strings"
 	"time"
 
@@ -18,6 +17,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
@@ -60,6 +60,9 @@ func (s *Save) Do(ctx context.Context, e *lab.Env) (name string, b *Backup, err 
 	if b, err = Inspect(ctx, e); err != nil {
 		return "", nil, err
 	}
+	if s.before == "" && len(s.Recipients) == 0 && (e.TLS != nil || e.Spec.Kube.ControlPlanes > 0) {
+		e.Note("", "not in the backup: certificates and private keys. On other hosts it restores only etcd, with a new CA. `recipients` saves them too, encrypted")
+	}
 	b.Label, b.Before = s.Label, s.before
 	var parts []part
 	defer func() {
@@ -81,7 +84,10 @@ func (s *Save) Do(ctx context.Context, e *lab.Env) (name string, b *Backup, err 
 	} else if parts, err = b.saveStopped(ctx, e, store); err != nil {
 		return "", nil, err
 	}
-	for i := range b.Hosts {
+	for i, m := range kube.WithControlPlanes(e.Cluster) {
+		if err := b.Hosts[i].readSetup(ctx, m, len(s.Recipients) > 0); err != nil {
+			b.Missing = append(b.Missing, fmt.Sprintf("what another host needs to replace %s: %s", m.Name, err))
+		}
 		if err := s.keepFiles(&b.Hosts[i]); err != nil {
 			return "", nil, err
 		}
@@ -100,11 +106,6 @@ func (s *Save) Do(ctx context.Context, e *lab.Env) (name string, b *Backup, err 
 	e.Note("", "backup %s is saved: revision %d, %s", name, b.revision(), lab.Counted(len(b.Hosts), "host"))
 	for _, m := range b.Missing {
 		e.Note("", "not in the backup: %s", m)
-	}
-	if s.before == "" && len(s.Recipients) == 0 && slices.ContainsFunc(b.Hosts, func(h Host) bool {
-		return slices.ContainsFunc(h.Files, func(f File) bool { return f.Kind == PKI })
-	}) {
-		e.Note("", "not in the backup: certificates and private keys. If the hosts are lost, so are these. `recipients` saves them too, encrypted")
 	}
 	return name, b, nil
 }
@@ -284,8 +285,7 @@ func copySurvivor(ctx context.Context, e *lab.Env, m *lab.Node, to *Snapshot, id
 // keepFiles puts the contents of a host's files into the backup. Certificates and
 // private keys are only stored encrypted.
 func (s *Save) keepFiles(h *Host) error {
-	for i := range h.Files {
-		f := &h.Files[i]
+	for _, f := range h.AllFiles() {
 		if f.Kind != PKI {
 			f.Content = f.plain
 			continue

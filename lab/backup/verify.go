@@ -271,8 +271,7 @@ func (b *Backup) verifyPart(name string, h *Host) error {
 			return refuse("the part of host %s belongs to another backup: the data does not list member %s", h.Name, h.Member)
 		}
 	}
-	for i := range h.Files {
-		f := &h.Files[i]
+	for _, f := range h.AllFiles() {
 		if err := f.verify(); err != nil {
 			return fmt.Errorf("backup %s: host %s: %w", name, h.Name, err)
 		}

@@ -39,3 +39,14 @@ func ListCommonFiles(settings map[string]string) (out []string) {
 	}
 	return out
 }
+
+// DropCommonFiles removes the settings that name a file which is lost, see ListCommonFiles. It returns their flags.
+func DropCommonFiles(settings map[string]string, isLost func(file string) bool) (flags []string) {
+	for _, key := range sorted(settings) {
+		if slices.ContainsFunc(ListCommonFiles(map[string]string{key: settings[key]}), isLost) {
+			delete(settings, key)
+			flags = append(flags, FlagOf(key))
+		}
+	}
+	return flags
+}

@@ -137,7 +137,7 @@ func TestPKI(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if leaf, err := etcd.ParseCert(late.Cert); err != nil || time.Until(leaf.NotAfter) > time.Minute || !again.Issued(leaf) || stranger.Issued(leaf) {
+	if leaf, err := etcd.ParseCertificate(late.Cert); err != nil || time.Until(leaf.NotAfter) > time.Minute || !again.Issued(leaf) || stranger.Issued(leaf) {
 		t.Errorf("a certificate that outlives its authority: %v", err)
 	}
 	if one, two := pki.Password("one"), pki.Password("two"); one == two || one != again.Password("one") || len(one) < 20 {

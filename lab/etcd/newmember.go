@@ -76,6 +76,12 @@ func FileSettings(s Settings) (file Settings, flags []string) {
 	return file, flags
 }
 
+// The directories of an etcd that etcdrill installs on a host.
+const (
+	InstalledPKI  = "/etc/etcd/pki"
+	InstalledData = "/var/lib/etcd"
+)
+
 // The ports of a new member.
 const (
 	usualClientPort = "2379"
@@ -195,6 +201,15 @@ func ListPairs(model, s StartSettings) []IssuedPair {
 			CommonName: firstName(model.All[peerSection+"allowed-cn"]), Hostname: firstName(model.All[peerSection+"allowed-hostname"])})
 	}
 	return out
+}
+
+// ListNames lists the names and addresses for which the certificate of a member must be good.
+func (p IssuedPair) ListNames(member, addr string) []string {
+	names := []string{addr, "127.0.0.1", "::1", "localhost", member}
+	if p.Hostname != "" {
+		names = append(names, p.Hostname)
+	}
+	return names
 }
 
 // NewRequest makes a key, and a request for a certificate that is good for servers and clients.

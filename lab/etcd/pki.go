@@ -3,6 +3,7 @@ package etcd
 import (
 	"bytes"
 	"context"
+	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/hmac"
@@ -17,7 +18,6 @@ import (
 	"fmt"
 	"io/fs"
 	"math/big"
-	"net"
 	"os"
 	"path"
 	"path/filepath"
@@ -30,7 +30,7 @@ import (
 // keys are in the lab's directory on this machine, and never on a host.
 type PKI struct {
 	ca    *x509.Certificate
-	key   *ecdsa.PrivateKey
+	key   crypto.Signer
 	valid time.Duration
 }
 
@@ -80,9 +80,10 @@ func PKIDir(c *lab.Cluster) string { return filepath.Join(c.Dir, "pki") }
 
 // NewPKI makes an authority that is valid for the given time, and so is all it
 // issues.
-func NewPKI(valid time.Duration) (*PKI, error) { return newPKI("etcdrill lab", valid) }
+func NewPKI(valid time.Duration) (*PKI, error) { return NewNamedPKI("etcdrill lab", valid) }
 
-func newPKI(name string, valid time.Duration) (*PKI, error) {
+// NewNamedPKI is NewPKI with another common name.
+func NewNamedPKI(name string, valid time.Duration) (*PKI, error) {
 	if valid <= 0 {
 		return nil, fmt.Errorf("certificates valid for %s: expected a time above 0", valid)
 	}
@@ -150,11 +151,7 @@ func (p *PKI) Sign(r Request) (Pair, error) {
 		t.ExtKeyUsage = append(t.ExtKeyUsage, x509.ExtKeyUsageClientAuth)
 	}
 	for _, n := range r.Names {
-		if ip := net.ParseIP(n); ip != nil {
-			t.IPAddresses = append(t.IPAddresses, ip)
-		} else {
-			t.DNSNames = append(t.DNSNames, n)
-		}
+		AddName(t, n)
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -200,9 +197,9 @@ func (p *PKI) CA() []byte { return certPEM(p.ca.Raw) }
 func (p *PKI) Issued(c *x509.Certificate) bool { return c.CheckSignatureFrom(p.ca) == nil }
 
 // Password computes a password for a name. Another process gets the same one, and it
-// is stored nowhere.
+// is stored nowhere. It is only for the authority of a lab.
 func (p *PKI) Password(name string) string {
-	key, err := p.key.Bytes()
+	key, err := p.key.(*ecdsa.PrivateKey).Bytes()
 	if err != nil {
 		panic(err) // a P-256 key can always be encoded
 	}
@@ -215,7 +212,7 @@ func certPEM(der []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 }
 
-func keyPEM(key *ecdsa.PrivateKey) ([]byte, error) {
+func keyPEM(key crypto.Signer) ([]byte, error) {
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
 		return nil, err
@@ -325,7 +322,7 @@ func Authority(c *lab.Cluster, name string) (*PKI, error) {
 	if name != NewCA || !errors.Is(err, fs.ErrNotExist) {
 		return p, err
 	}
-	if p, err = newPKI("etcdrill lab, new", 365*24*time.Hour); err != nil {
+	if p, err = NewNamedPKI("etcdrill lab, new", 365*24*time.Hour); err != nil {
 		return nil, err
 	}
 	return p, p.save(PKIDir(c), name)

@@ -9,7 +9,9 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"path"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -23,46 +25,65 @@ func ParseCertificate(data []byte) (*x509.Certificate, error) {
 	return nil, errors.New("the file has no certificate")
 }
 
-// Reissue makes a certificate again that is also good for more addresses. It keeps its key, its names and its
-// uses, and lasts as long as it did, from now on. ca and key are those of the authority that has signed it. What
-// follows the certificate in its file stays.
-func Reissue(cert, ca, key []byte, more ...net.IP) ([]byte, error) {
-	was, err := ParseCertificate(cert)
-	if err != nil {
-		return nil, err
-	}
-	by, err := ParseCertificate(ca)
-	if err != nil {
-		return nil, fmt.Errorf("authority: %w", err)
-	}
+// ParsePKI reads an authority that another tool has made.
+func ParsePKI(ca, key []byte) (*PKI, error) {
 	signer, err := parseKey(key)
 	if err != nil {
 		return nil, err
 	}
-	if err := was.CheckSignatureFrom(by); err != nil {
-		return nil, fmt.Errorf("the certificate is not by %s: %w", by.Subject, err)
-	}
-	until := time.Now().Add(was.NotAfter.Sub(was.NotBefore) - Early)
-	if until.After(by.NotAfter) {
-		until = by.NotAfter
-	}
-	now := template("", until)
-	now.Subject, now.KeyUsage, now.ExtKeyUsage, now.BasicConstraintsValid = was.Subject, was.KeyUsage, was.ExtKeyUsage, was.BasicConstraintsValid
-	now.DNSNames, now.URIs, now.EmailAddresses, now.IPAddresses = was.DNSNames, was.URIs, was.EmailAddresses, slices.Clone(was.IPAddresses)
-	for _, ip := range more {
-		if !slices.ContainsFunc(now.IPAddresses, ip.Equal) {
-			now.IPAddresses = append(now.IPAddresses, ip)
+	for block, rest := pem.Decode(ca); block != nil; block, rest = pem.Decode(rest) {
+		if cert, err := x509.ParseCertificate(block.Bytes); err == nil && cert.IsCA && IsKeyOf(key, cert) {
+			return &PKI{ca: cert, key: signer, valid: time.Until(cert.NotAfter)}, nil
 		}
 	}
-	der, err := x509.CreateCertificate(rand.Reader, now, by, was.PublicKey, signer)
+	return nil, errors.New("the key is not that of the authority")
+}
+
+// Until is when the authority expires.
+func (p *PKI) Until() time.Time { return p.ca.NotAfter }
+
+// ListKeyFiles lists where kubeadm, openssl and cfssl put the key of an authority, beside its certificate.
+func ListKeyFiles(ca string) []string {
+	base := strings.TrimSuffix(ca, path.Ext(ca))
+	return []string{base + ".key", base + "-key.pem", base + ".key.pem", base + "-key" + path.Ext(ca)}
+}
+
+// Reissue signs a certificate of this authority again, after change has changed its names. It keeps its key and its
+// uses, and lasts as long as it did, from now on. What follows the certificate in its file stays.
+func (p *PKI) Reissue(cert []byte, change func(*x509.Certificate)) ([]byte, error) {
+	was, err := ParseCertificate(cert)
 	if err != nil {
 		return nil, err
 	}
-	old := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: was.Raw})
-	if bytes.Contains(cert, old) {
+	if !p.Issued(was) {
+		return nil, fmt.Errorf("the certificate is not by %s", p.ca.Subject)
+	}
+	until := time.Now().Add(was.NotAfter.Sub(was.NotBefore) - Early)
+	if until.After(p.Until()) {
+		until = p.Until()
+	}
+	now := template("", until)
+	now.Subject, now.KeyUsage, now.ExtKeyUsage, now.BasicConstraintsValid = was.Subject, was.KeyUsage, was.ExtKeyUsage, was.BasicConstraintsValid
+	now.DNSNames, now.URIs, now.EmailAddresses, now.IPAddresses = was.DNSNames, was.URIs, was.EmailAddresses, was.IPAddresses
+	change(now)
+	der, err := x509.CreateCertificate(rand.Reader, now, p.ca, was.PublicKey, p.key)
+	if err != nil {
+		return nil, err
+	}
+	if old := certPEM(was.Raw); bytes.Contains(cert, old) {
 		return bytes.Replace(cert, old, certPEM(der), 1), nil
 	}
 	return certPEM(der), nil
+}
+
+// AddName makes a certificate that is not signed yet good for a host name or an address.
+func AddName(c *x509.Certificate, name string) {
+	switch ip := net.ParseIP(name); {
+	case ip == nil && !slices.Contains(c.DNSNames, name):
+		c.DNSNames = append(c.DNSNames, name)
+	case ip != nil && !slices.ContainsFunc(c.IPAddresses, ip.Equal):
+		c.IPAddresses = append(c.IPAddresses, ip)
+	}
 }
 
 // parseKey reads a private key as openssl, cfssl and kubeadm write it.

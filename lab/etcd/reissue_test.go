@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/x509"
 	"encoding/pem"
-	"net"
 	"testing"
 	"time"
 )
@@ -24,7 +23,7 @@ func TestReissue(t *testing.T) {
 		t.Fatal(err)
 	}
 	chain := append(bytes.Clone(old.Cert), by.Cert...)
-	data, err := Reissue(chain, by.Cert, by.Key, net.ParseIP("10.1.0.1"))
+	data, err := reissue(chain, by.Cert, by.Key)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,8 +58,16 @@ func TestReissue(t *testing.T) {
 		"no key":            {old.Cert, by.Cert, by.Cert},
 		"a locked key":      {old.Cert, by.Cert, pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: []byte("x")})},
 	} {
-		if _, err := Reissue(x[0], x[1], x[2]); err == nil {
+		if _, err := reissue(x[0], x[1], x[2]); err == nil {
 			t.Errorf("%s: no error", what)
 		}
 	}
+}
+
+func reissue(cert, ca, key []byte) ([]byte, error) {
+	by, err := ParsePKI(ca, key)
+	if err != nil {
+		return nil, err
+	}
+	return by.Reissue(cert, func(c *x509.Certificate) { AddName(c, "10.1.0.1") })
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"net/url"
 	"path"
@@ -100,12 +101,6 @@ func ParseStartSettings(argv, env []string, dir string, read func(file string) (
 	if err != nil {
 		return t, err
 	}
-	absolute := func(file string) string {
-		if file == "" || path.IsAbs(file) {
-			return file
-		}
-		return path.Join(dir, file)
-	}
 	config := flags["config-file"]
 	for _, e := range env {
 		name, value, _ := strings.Cut(e, "=")
@@ -125,7 +120,7 @@ func ParseStartSettings(argv, env []string, dir string, read func(file string) (
 		t.All["auto-compaction-mode"] = cmp.Or(t.All["auto-compaction-mode"], "periodic")
 	}
 	if config != "" {
-		t.Config = absolute(config)
+		t.Config = joinRelative(dir, config)
 		data, err := read(t.Config)
 		if err != nil {
 			return t, err
@@ -136,6 +131,25 @@ func ParseStartSettings(argv, env []string, dir string, read func(file string) (
 		}
 		t.All = s.Flat()
 	}
+	config = t.Config
+	t, err = CompleteSettings(t.All, dir)
+	t.Config = config
+	return t, err
+}
+
+func joinRelative(dir, file string) string {
+	if file == "" || path.IsAbs(file) {
+		return file
+	}
+	return path.Join(dir, file)
+}
+
+// CompleteSettings adds what follows from the settings that were given, see StartSettings.All. dir is the working
+// directory of etcd.
+func CompleteSettings(all map[string]string, dir string) (t StartSettings, err error) {
+	t.All = map[string]string{}
+	maps.Copy(t.All, all)
+	absolute := func(file string) string { return joinRelative(dir, file) }
 	millis := func(key string, otherwise int64) time.Duration {
 		n := kindOf(key).parseValue(cmp.Or(t.All[key], strconv.FormatInt(otherwise, 10)))
 		ms, ok := n.(int64)

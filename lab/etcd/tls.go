@@ -8,7 +8,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
@@ -137,7 +136,7 @@ func VerifyTrust(ctx context.Context, c *lab.Cluster, m *lab.Node) error {
 	if err != nil {
 		return err
 	}
-	leaf, err := ParseCert(p.Cert)
+	leaf, err := ParseCertificate(p.Cert)
 	if err != nil {
 		return fmt.Errorf("certificate server of %s: %w", m.Name, err)
 	}
@@ -408,13 +407,4 @@ func examine(p Pair, trust []byte, want Request, left time.Duration) error {
 		}
 	}
 	return nil
-}
-
-// ParseCert reads the first certificate of a PEM file.
-func ParseCert(data []byte) (*x509.Certificate, error) {
-	b, _ := pem.Decode(data)
-	if b == nil {
-		return nil, fmt.Errorf("expected a certificate in PEM")
-	}
-	return x509.ParseCertificate(b.Bytes)
 }

@@ -173,7 +173,7 @@ func (s *Server) readCertificate(ctx context.Context, h lab.Host) ([]byte, error
 	if err != nil {
 		return nil, fmt.Errorf("its certificate %s can't be read: %w", file, err)
 	}
-	leaf, err := etcd.ParseCert(data)
+	leaf, err := etcd.ParseCertificate(data)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}

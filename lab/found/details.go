@@ -84,7 +84,7 @@ func (o *Host) readCertificates(ctx context.Context, h lab.Host, all []Certifica
 		c := all[slices.IndexFunc(all, func(c Certificate) bool { return c.File == name })]
 		data, err := r.read(name)
 		if err == nil {
-			parsed, perr := etcd.ParseCert(data)
+			parsed, perr := etcd.ParseCertificate(data)
 			if err = perr; err == nil {
 				c.Until = parsed.NotAfter
 			}

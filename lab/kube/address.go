@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/goccy/go-yaml"
+
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -46,4 +48,14 @@ func ChangeAddresses(ctx context.Context, server *lab.Process, change func(strin
 		}
 	}
 	return changed, nil
+}
+
+// ChangeEntrance tells kubeadm where nodes reach any API server, as HOST:PORT. A cluster without such a place stays so.
+func ChangeEntrance(ctx context.Context, server *lab.Process, endpoint string) error {
+	return changeKubeadmConfig(ctx, server, func(c yaml.MapSlice, _ map[string]string) (yaml.MapSlice, error) {
+		if findItem(c, "controlPlaneEndpoint") != nil {
+			c = setItem(c, "controlPlaneEndpoint", endpoint)
+		}
+		return c, nil
+	})
 }

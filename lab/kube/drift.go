@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -69,8 +68,7 @@ func findNodeDrift(ctx context.Context, c *lab.Cluster, server *lab.Process) ([]
 			continue // a cluster that was adopted may have more nodes than the lab knows
 		}
 		out = append(out, Drift{"Kubernetes has a node " + name + ", which does not exist", func(ctx context.Context, e *lab.Env) error {
-			_, err := request(ctx, server, http.MethodDelete, "/api/v1/nodes/"+url.PathEscape(name), "", "")
-			return err
+			return DeleteNode(ctx, server, name)
 		}})
 	}
 	return out, nil

@@ -50,6 +50,7 @@ func deployPods(ctx context.Context, c *lab.Cluster, etcdCA *etcd.PKI) error {
 		shared[encryptionFile] = encryption
 	}
 	nodes := PodNodes(c)
+	isSpare := func(m *lab.Node) bool { return slices.Contains(c.Nodes[c.Spec.Members:], m) }
 	hosts := make([]found, len(nodes))
 	err = lab.Each(nodes, func(i int, m *lab.Node) error {
 		p, err := m.Process(lab.ProgramKubelet)
@@ -60,7 +61,7 @@ func deployPods(ctx context.Context, c *lab.Cluster, etcdCA *etcd.PKI) error {
 		if hosts[i], err = inspect(ctx, m, bin); err != nil {
 			return err
 		}
-		if isControlPlane(m) {
+		if IsControlPlane(m) && !isSpare(m) {
 			for file, data := range shared {
 				if err := lab.WriteFile(ctx, m.Host, path.Join(kubeadmPKI, file), 0o600, data); err != nil {
 					return err
@@ -70,11 +71,20 @@ func deployPods(ctx context.Context, c *lab.Cluster, etcdCA *etcd.PKI) error {
 		if err := startRuntime(ctx, c, i, bin, hosts[i]); err != nil {
 			return fmt.Errorf("container runtime of %s: %w", m.Name, err)
 		}
+		if isSpare(m) {
+			return nil
+		}
 		return p.Start(ctx) // it waits for its configuration
 	})
 	if err != nil {
 		return err
 	}
+	return joinNodes(ctx, c.Only(func(m *lab.Node) bool { return !isSpare(m) }), ca, hosts[0])
+}
+
+// joinNodes runs kubeadm on nodes whose kubelets wait for it.
+func joinNodes(ctx context.Context, c *lab.Cluster, ca *etcd.PKI, first found) error {
+	nodes := PodNodes(c)
 	authority, admin, err := etcd.ReadFound(filepath.Join(c.Dir, Dir))
 	if err != nil {
 		return err
@@ -89,7 +99,7 @@ func deployPods(ctx context.Context, c *lab.Cluster, etcdCA *etcd.PKI) error {
 	if err != nil {
 		return err
 	}
-	if err := runKubeadm(ctx, nodes[0], "", []string{"init"}, newInitConfig(c, hosts[0]), "--skip-token-print"); err != nil {
+	if err := runKubeadm(ctx, nodes[0], "", []string{"init"}, newInitConfig(c, first), "--skip-token-print"); err != nil {
 		return err
 	}
 	err = lab.Each(nodes, func(i int, m *lab.Node) error {
@@ -98,7 +108,7 @@ func deployPods(ctx context.Context, c *lab.Cluster, etcdCA *etcd.PKI) error {
 				return err
 			}
 		}
-		if err := startProxy(ctx, c, m, ca); err != nil || !isControlPlane(m) {
+		if err := startProxy(ctx, c, m, ca); err != nil || !IsControlPlane(m) {
 			return err
 		}
 		p, err := m.Process(lab.ProgramAPIServer)
@@ -162,13 +172,13 @@ func nameInLab(c *lab.Cluster, name string) string {
 // NameOf is the name that an object has in Kubernetes: a node may have another one in the lab.
 func NameOf(c *lab.Cluster, kind, name string) string {
 	if m, err := c.Node(name); err == nil && strings.EqualFold(strings.TrimSuffix(kind, "s"), "node") {
-		return nodeName(m)
+		return NodeName(m)
 	}
 	return name
 }
 
-// nodeName is the name that a node has in Kubernetes.
-func nodeName(m *lab.Node) string { return cmp.Or(m.KubeName, m.Name) }
+// NodeName is the name that a node has in Kubernetes.
+func NodeName(m *lab.Node) string { return cmp.Or(m.KubeName, m.Name) }
 
 // ListNodes tells which nodes Kubernetes has, and whether they are Ready.
 func ListNodes(ctx context.Context, c *lab.Cluster, server *lab.Process) (map[string]bool, error) {
@@ -284,7 +294,7 @@ func newInitConfig(c *lab.Cluster, f found) []any {
 func newJoinConfig(c *lab.Cluster, m *lab.Node) []any {
 	config := object{"apiVersion": kubeadmAPI, "kind": "JoinConfiguration", "nodeRegistration": newRegistration(c, m), "timeouts": newTimeouts(),
 		"discovery": object{"file": object{"kubeConfigPath": path.Join(m.Host.Dir(), joinFile)}}}
-	if isControlPlane(m) {
+	if IsControlPlane(m) {
 		config["controlPlane"] = object{"localAPIEndpoint": newEndpoint(m)}
 	}
 	return []any{config}

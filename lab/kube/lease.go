@@ -1,7 +1,9 @@
 package kube
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"regexp"
 	"strings"
 
@@ -28,4 +30,19 @@ func FindHolder(ctx context.Context, c *lab.Cluster, program string, lease Lease
 		}
 	}
 	return ""
+}
+
+// WaitForRenewal waits until a controller manager or a scheduler works. A restored lease has a holder that may be gone.
+func WaitForRenewal(ctx context.Context, server *lab.Process, program string) error {
+	first := ""
+	return lab.Until(ctx, "a "+program+" to work", func(ctx context.Context) error {
+		now, err := GetLease(ctx, server, program)
+		if first = cmp.Or(first, now.Renewed); err == nil && now.Renewed == first {
+			err = errors.New("none renews its lease")
+		}
+		if IsNotFound(err) { // it runs without elections
+			return nil
+		}
+		return err
+	})
 }

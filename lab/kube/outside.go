@@ -97,7 +97,7 @@ func isServerInLab(c *lab.Cluster, name string, addresses []string) bool {
 				own = append(own, u.Hostname())
 			}
 		}
-		return strings.EqualFold(name, nodeName(p.Node)) || slices.ContainsFunc(addresses, func(a string) bool {
+		return strings.EqualFold(name, NodeName(p.Node)) || slices.ContainsFunc(addresses, func(a string) bool {
 			return slices.ContainsFunc(own, func(b string) bool { return isSameHost(a, b) })
 		})
 	})

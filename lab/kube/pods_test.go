@@ -172,7 +172,7 @@ func TestKubeadmConfig(t *testing.T) {
 		}
 		for _, m := range PodNodes(c) {
 			config := newJoinConfig(c, m)[0].(object)
-			if _, joins := config["controlPlane"]; joins != isControlPlane(m) {
+			if _, joins := config["controlPlane"]; joins != IsControlPlane(m) {
 				t.Errorf("%+v: %s joins as a control plane: %v", x.about, m.Name, joins)
 			}
 		}

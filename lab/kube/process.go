@@ -130,10 +130,10 @@ func publicURL(p *lab.Process) string { return p.URLs[len(p.URLs)-1] }
 
 // WithControlPlanes lists the nodes with an etcd, and then the control planes without one.
 func WithControlPlanes(c *lab.Cluster) []*lab.Node {
-	return slices.Concat(c.Nodes, slices.DeleteFunc(slices.Clone(c.Others), func(m *lab.Node) bool { return !isControlPlane(m) }))
+	return slices.Concat(c.Nodes, slices.DeleteFunc(slices.Clone(c.Others), func(m *lab.Node) bool { return !IsControlPlane(m) }))
 }
 
-// isControlPlane tells whether a node has an API server.
-func isControlPlane(m *lab.Node) bool {
+// IsControlPlane tells whether a node has an API server.
+func IsControlPlane(m *lab.Node) bool {
 	return slices.ContainsFunc(m.Others, func(p *lab.Process) bool { return p.Name == lab.ProgramAPIServer })
 }

@@ -29,7 +29,7 @@ var otherFiles = []string{encryptionFlag, "admission-control-config-file", "audi
 // ReadSettings reads the settings of the control plane on a node. A node without an API server
 // has none.
 func ReadSettings(ctx context.Context, m *lab.Node) ([]SettingsFile, error) {
-	if !isControlPlane(m) {
+	if !IsControlPlane(m) {
 		return nil, nil
 	}
 	var plain, secret []string
@@ -76,6 +76,32 @@ func ReadSettings(ctx context.Context, m *lab.Node) ([]SettingsFile, error) {
 		}
 	}
 	return out, nil
+}
+
+// ListSetupFiles lists what a control plane of kubeadm reads, whether ReadSettings has it or not: all manifests, the
+// settings of the kubelet, and the files that flags name.
+func ListSetupFiles(ctx context.Context, m *lab.Node) ([]string, error) {
+	if p, err := m.Process(lab.ProgramAPIServer); err != nil || p.Config != ManifestPath(p.Name) {
+		return nil, nil
+	}
+	const list = `for f in "$@" ` + manifests + `/*.y*ml ` + kubeletDir + `/*.yaml; do [ ! -f "$f" ] || echo "$f"; done`
+	argv := []string{"sh", "-c", list, "sh"}
+	for _, p := range m.Others {
+		if !IsStaticPod(p.Name) {
+			continue
+		}
+		flags, err := readFlags(ctx, p)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+		for flag, file := range flags {
+			if path.IsAbs(file) && flag != "audit-log-path" && flag != "log-file" {
+				argv = append(argv, file)
+			}
+		}
+	}
+	out, err := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: argv})
+	return strings.FieldsFunc(string(out.Stdout), func(r rune) bool { return r == '\n' }), err
 }
 
 // findOtherFiles finds the files that the flags of a program name: settings, certificates and keys. pki

@@ -176,7 +176,7 @@ func restartOnHost(ctx context.Context, e *lab.Env, m *lab.Node) error {
 func WaitRelease(ctx context.Context, c *lab.Cluster, m *lab.Node, release string) error {
 	return lab.Until(ctx, m.Name+" to run Kubernetes "+release, func(ctx context.Context) error {
 		ask, err := FindReady(ctx, c)
-		if isControlPlane(m) {
+		if IsControlPlane(m) {
 			if ask, err = m.Process(lab.ProgramAPIServer); err == nil {
 				err = WaitReady(ctx, ask)
 			}
@@ -184,7 +184,7 @@ func WaitRelease(ctx context.Context, c *lab.Cluster, m *lab.Node, release strin
 		if err != nil {
 			return err
 		}
-		if isControlPlane(m) {
+		if IsControlPlane(m) {
 			if got, err := ReadRelease(ctx, ask); err != nil || got != release {
 				return errors.Join(err, fmt.Errorf("its API server runs %s", got))
 			}
@@ -195,7 +195,7 @@ func WaitRelease(ctx context.Context, c *lab.Cluster, m *lab.Node, release strin
 				NodeInfo   struct{ KubeletVersion string }
 			}
 		}
-		if err := getObject(ctx, ask, "/api/v1/nodes/"+url.PathEscape(nodeName(m)), &node); err != nil {
+		if err := getObject(ctx, ask, "/api/v1/nodes/"+url.PathEscape(NodeName(m)), &node); err != nil {
 			return err
 		}
 		if got := node.Status.NodeInfo.KubeletVersion; got != release {

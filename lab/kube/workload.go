@@ -167,7 +167,7 @@ func tolerateLoss(stay time.Duration) []object {
 
 // Cordon keeps new Pods away from a node, or allows them again.
 func Cordon(ctx context.Context, p *lab.Process, node *lab.Node, closed bool) error {
-	_, err := request(ctx, p, http.MethodPatch, "/api/v1/nodes/"+url.PathEscape(nodeName(node)), mergeType, fmt.Sprintf(`{"spec": {"unschedulable": %t}}`, closed))
+	_, err := request(ctx, p, http.MethodPatch, "/api/v1/nodes/"+url.PathEscape(NodeName(node)), mergeType, fmt.Sprintf(`{"spec": {"unschedulable": %t}}`, closed))
 	return err
 }
 
@@ -179,7 +179,7 @@ func Drain(ctx context.Context, c *lab.Cluster, p *lab.Process, node *lab.Node) 
 	}
 	seen := map[string]bool{}
 	err = lab.Until(ctx, "the Pods of "+node.Name+" to be gone", func(ctx context.Context) error {
-		pods, err := ListPods(ctx, c, p, "fieldSelector", "spec.nodeName="+nodeName(node))
+		pods, err := ListPods(ctx, c, p, "fieldSelector", "spec.nodeName="+NodeName(node))
 		if err != nil {
 			return err
 		}

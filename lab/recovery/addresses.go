@@ -12,6 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
 // FindMoved finds members that are listed at another address than that of their host.
@@ -104,4 +105,22 @@ func listPorts(m *lab.Node) (out []string) {
 	}
 	slices.Sort(out)
 	return out
+}
+
+// tellAddresses changes the addresses by which nodes and tools find the control plane.
+func tellAddresses(ctx context.Context, e *lab.Env, changes []address.Change) error {
+	if len(changes) == 0 {
+		return nil
+	}
+	return lab.Until(ctx, "an API server to take the new addresses", func(ctx context.Context) error {
+		server, err := kube.FindReady(ctx, e.Cluster)
+		if err != nil {
+			return err
+		}
+		changed, err := kube.ChangeAddresses(ctx, server, func(text string) string { return address.Replace(text, changes) })
+		for _, name := range changed {
+			e.Note("", "changed %s", name)
+		}
+		return err
+	})
 }

@@ -13,7 +13,7 @@ import (
 
 // checkSecrets refuses a snapshot with Secrets that no API server could read afterwards.
 func (r *Restore) checkSecrets(ctx context.Context, e *lab.Env, content *etcd.Database) error {
-	if len(content.Encrypted) == 0 || e.Spec.Kube.ControlPlanes == 0 {
+	if len(content.Encrypted) == 0 || e.Spec.Kube.ControlPlanes == 0 || r.onEmpty {
 		return nil
 	}
 	var config []byte

@@ -10,6 +10,9 @@ import (
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
+// compareKubernetes is the step that calls reportDrift.
+const compareKubernetes = "compare Kubernetes with what exists"
+
 // driftLimit is how long Kubernetes may take to repair itself after a restore: API servers
 // that are gone leave the endpoints after 15 seconds.
 const driftLimit = 20 * time.Second

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -188,8 +189,7 @@ func findKey(ctx context.Context, ca certificate) (CertificateReissued, error) {
 	if err != nil {
 		return out, err
 	}
-	base := strings.TrimSuffix(ca.file, path.Ext(ca.file))
-	for _, file := range []string{base + ".key", base + "-key.pem", base + ".key.pem", base + "-key" + path.Ext(ca.file)} {
+	for _, file := range etcd.ListKeyFiles(ca.file) {
 		key, err := lab.ReadFile(ctx, ca.node.Host, file)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
@@ -250,7 +250,8 @@ func (r *Readdress) reissue(ctx context.Context, e *lab.Env, m *lab.Node, all []
 		}
 		ca, caErr := lab.ReadFile(ctx, by.Host, c.CA)
 		key, keyErr := lab.ReadFile(ctx, by.Host, c.Key)
-		if err := cmp.Or(caErr, keyErr); err != nil {
+		authority, err := etcd.ParsePKI(ca, key)
+		if err := cmp.Or(caErr, keyErr, err); err != nil {
 			return fmt.Errorf("%s: %w", c.By, err)
 		}
 		err = r.changeFile(ctx, e, m, c.File, func(old []byte) ([]byte, error) {
@@ -258,7 +259,7 @@ func (r *Readdress) reissue(ctx context.Context, e *lab.Env, m *lab.Node, all []
 			if err != nil || slices.ContainsFunc(cert.IPAddresses, net.ParseIP(c.Address).Equal) {
 				return old, err
 			}
-			return etcd.Reissue(old, ca, key, net.ParseIP(c.Address))
+			return authority.Reissue(old, func(now *x509.Certificate) { etcd.AddName(now, c.Address) })
 		})
 		if err != nil {
 			return fmt.Errorf("%s on %s: %w", c.File, m.Name, err)

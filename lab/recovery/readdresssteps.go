@@ -95,25 +95,12 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 		}
 	}
 	if e.Spec.Kube.ControlPlanes > 0 {
-		tell := func(ctx context.Context, e *lab.Env, changes []address.Change) error {
-			return lab.Until(ctx, "an API server to take the new addresses", func(ctx context.Context) error {
-				server, err := kube.FindReady(ctx, e.Cluster)
-				if err != nil {
-					return err
-				}
-				changed, err := kube.ChangeAddresses(ctx, server, func(text string) string { return address.Replace(text, changes) })
-				for _, name := range changed {
-					e.Note("", "changed %s", name)
-				}
-				return err
-			})
-		}
 		steps = append(steps, operation.Step{Name: "tell Kubernetes the new addresses", Limit: serverLimit, Forecast: forecast,
-			Do: func(ctx context.Context, e *lab.Env) error { return tell(ctx, e, d.Changes) },
+			Do: func(ctx context.Context, e *lab.Env) error { return tellAddresses(ctx, e, d.Changes) },
 			Undo: func(ctx context.Context, e *lab.Env) error {
 				bound, cancel := context.WithTimeout(ctx, e.Spec.Long(bootLimit))
 				defer cancel()
-				if err := tell(bound, e, address.Reverse(d.Changes)); err != nil && ctx.Err() == nil { // etcd does not need them
+				if err := tellAddresses(bound, e, address.Reverse(d.Changes)); err != nil && ctx.Err() == nil { // etcd does not need them
 					e.Note("", "the objects kubeadm-config, cluster-info and kube-proxy may name the new addresses: %s", err)
 				}
 				return ctx.Err()

@@ -57,6 +57,7 @@ type Restore struct {
 	newer    []string    // see backup.SnapshotFile
 	learners []*lab.Node // they join once the new cluster serves
 	refusal  error       // see Refusal
+	onEmpty  bool        // the control planes don't exist yet, and get the keys of a backup
 	lossless bool        // writes are stopped before the snapshot is saved, so none is lost
 }
 
@@ -115,12 +116,7 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env) error {
 	if d.Nodes, err = r.inspectTargets(ctx, e, findLearners(content, look), findRemoved(look)); err != nil {
 		return err
 	}
-	for _, m := range r.targets(e) {
-		if _, err := etcd.Tool(ctx, e, m, "etcdutl", "version"); err != nil {
-			return err
-		}
-	}
-	if err := backup.NotNewer(ctx, e, look, r.targets(e)[0], r.File, content.Storage); err != nil {
+	if err := r.checkTools(ctx, e, look, content); err != nil {
 		return err
 	}
 	if err := r.checkSecrets(ctx, e, content); err != nil {

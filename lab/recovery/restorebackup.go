@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +15,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/operation"
@@ -37,6 +40,17 @@ type BackupRestore struct {
 	Clear    bool     `yaml:"repair" doc:"also repair what Kubernetes has stored but does not exist, see api-repair"`
 	NoKey    bool     `yaml:"lose-secrets" doc:"restore even if the API servers have not the key for the Secrets in it"`
 
+	Login     string `yaml:"user" json:",omitempty" doc:"user with all rights in the backup, if it has other passwords than the cluster"`
+	LoginFile string `yaml:"password-file" json:",omitempty" doc:"file on this machine with the password of this user"`
+
+	Endpoint  string `json:",omitempty" doc:"on empty hosts: name or address at which nodes reach any API server (default: as before)"`
+	KeepNodes bool   `yaml:"keep-nodes" json:",omitempty" doc:"on empty hosts: don't remove the nodes of Kubernetes that are gone"`
+	Beside    bool   `yaml:"beside-old" json:",omitempty" doc:"on empty hosts: restore even if something answers where the old cluster was"`
+
+	Rebuild *RebuildPlan `yaml:"-" json:",omitempty"` // nil unless the hosts are empty
+	// Moved are the members that had other addresses in the backup. Then all hosts keep their files.
+	Moved []address.Change `yaml:"-" json:",omitempty"`
+
 	Restore    `yaml:"-"`
 	Name       string   `yaml:"-"` // of the backup that Backup stands for
 	Difference []string `yaml:"-"` // between the lab and the backup
@@ -46,7 +60,10 @@ func (r *BackupRestore) Valid() error {
 	if r.Backup == "" {
 		return errors.New("backup: expected a name, a label or latest")
 	}
-	return backup.ValidStore(r.Store)
+	if _, err := parseEndpoint(r.Endpoint); err != nil {
+		return err
+	}
+	return (&Restore{Store: r.Store, User: r.Login, PasswordFile: r.LoginFile}).Valid()
 }
 
 func (r *BackupRestore) findBackup(ctx context.Context, e *lab.Env, name string) (backup.Entry, error) {
@@ -62,6 +79,9 @@ func (r *BackupRestore) findBackup(ctx context.Context, e *lab.Env, name string)
 }
 
 func (r *BackupRestore) Decide(ctx context.Context, e *lab.Env) error {
+	if _, err := os.Stat(filepath.Join(e.Dir, r.Identity)); err == nil && lab.IsBelow(r.Identity) { // see new-identity of backup-save
+		r.Identity = filepath.Join(e.Dir, r.Identity)
+	}
 	if err := makeAbsolute(&r.Store, &r.Identity); err != nil {
 		return err
 	}
@@ -85,20 +105,56 @@ func (r *BackupRestore) Decide(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	hosts := r.On
-	if len(hosts) == 0 {
+	switch {
+	case len(hosts) > 0:
+	case isEmpty(e):
+		hosts = e.Names()[:len(e.Nodes)]
+	default:
 		hosts = then.Members(backup.Voter)
 	}
 	if err := r.checkReachable(e, now, hosts); err != nil {
 		return err
 	}
 	r.Restore = Restore{File: r.Name, Store: r.Store, Identity: r.Identity, Hosts: hosts, Force: true, Foreign: true, Discard: r.Drop, Repair: r.Clear, LoseSecrets: r.NoKey,
-		Files: map[string][]File{}, Settings: map[string][]File{}}
+		User: r.Login, PasswordFile: r.LoginFile, Files: map[string][]File{}, Settings: map[string][]File{}}
 	r.Source = r.newSource(then)
+	if err := r.planRebuild(ctx, e, found); err != nil {
+		return err
+	}
+	if r.Rebuild == nil {
+		if err := r.planHosts(e, then, now); err != nil {
+			return err
+		}
+	}
+	return r.Restore.Decide(ctx, e)
+}
+
+// findMovedSince finds the members whose addresses in a backup are those of no member now.
+func findMovedSince(then, now *backup.Backup) (out []address.Change) {
+	for _, h := range now.Hosts {
+		was := then.Host(h.Name)
+		if was == nil {
+			continue
+		}
+		old, present := addressOf(was.Peer), addressOf(h.Peer)
+		if old != nil && present != nil && !old.IsLoopback() && !slices.ContainsFunc(now.Hosts, func(o backup.Host) bool { return old.Equal(addressOf(o.Peer)) }) {
+			out = append(out, address.Change{Node: h.Name, Old: old.String(), New: present.String()})
+		}
+	}
+	return out
+}
+
+// planHosts decides which files of the backup the hosts get back.
+func (r *BackupRestore) planHosts(e *lab.Env, then, now *backup.Backup) (err error) {
+	if r.Moved = findMovedSince(then, now); len(r.Moved) > 0 {
+		r.remark(e, "all hosts keep their settings and certificates, because those of the backup name other addresses: %s", describeMoves(r.Moved))
+		return nil
+	}
 	for _, h := range now.Hosts {
 		if other := otherCertificates(then, &h); r.Identity == "" && len(other) > 0 {
 			e.Note(h.Name, "keeps its certificates, which are not those of the backup: %s", strings.Join(other, ", "))
 		}
-		if r.Files[h.Name], err = r.planFiles(then, &h, slices.Contains(hosts, h.Name)); err != nil {
+		if r.Files[h.Name], err = r.planFiles(then, &h, slices.Contains(r.Hosts, h.Name)); err != nil {
 			return err
 		}
 		settings, err := r.planSettings(then, &h)
@@ -115,13 +171,13 @@ func (r *BackupRestore) Decide(ctx context.Context, e *lab.Env) error {
 	for _, l := range r.Difference {
 		e.Note("", "difference: %s", l)
 	}
-	return r.Restore.Decide(ctx, e)
+	return nil
 }
 
 // checkLab refuses a backup of another lab.
 func (r *BackupRestore) checkLab(e *lab.Env, then *backup.Backup) error {
 	known, err := backup.Clusters(e.Cluster)
-	if err != nil || r.Other || slices.Contains(known, then.Cluster) {
+	if err != nil || r.Other || isEmpty(e) || slices.Contains(known, then.Cluster) {
 		return err
 	}
 	return lab.Failf("backup %s is of another lab: of cluster %s of lab %s. This lab knows: %s. `foreign` allows it", r.Name, then.Cluster, then.Lab, cmp.Or(strings.Join(known, ", "), "no cluster"))
@@ -247,7 +303,7 @@ func (r *BackupRestore) Steps(e *lab.Env) ([]operation.Step, error) {
 	r.Restore.Store, r.Restore.Identity, r.Source = r.Store, r.Identity, r.newSource(then)
 	r.learners = nil
 	for _, name := range then.Members(backup.Learner) {
-		if m, err := e.Node(name); err == nil && !slices.Contains(r.Hosts, name) {
+		if m, err := e.Node(name); err == nil && !slices.Contains(r.Hosts, name) && r.Rebuild == nil {
 			r.learners = append(r.learners, m)
 		}
 	}
@@ -261,10 +317,14 @@ func (r *BackupRestore) Steps(e *lab.Env) ([]operation.Step, error) {
 		operation.Extend(steps, r.startStep(e), operation.Step{
 			Verify: func(ctx context.Context, e *lab.Env) error { return r.verifyBackup(ctx, e, then) },
 		}))
-	if e.Spec.Kube.ControlPlanes == 0 {
+	switch {
+	case err == nil && r.Rebuild != nil:
+		return r.addRebuildSteps(e, then, steps)
+	case e.Spec.Kube.ControlPlanes == 0:
 		return steps, err
 	}
 	return steps, errors.Join(err, operation.Extend(steps, connectControlPlanes, operation.Step{
+		Do: func(ctx context.Context, e *lab.Env) error { return tellAddresses(ctx, e, r.Moved) },
 		Verify: func(ctx context.Context, e *lab.Env) error {
 			now, err := backup.Inspect(ctx, e)
 			if err != nil {
@@ -298,6 +358,10 @@ func (r *BackupRestore) verifyBackup(ctx context.Context, e *lab.Env, b *backup.
 			return &lab.Failure{What: fmt.Sprintf("keys at revision %d", from), Want: "as in backup " + r.Name, Got: fmt.Sprintf("%d differences, the first: %s", len(changes), changes[0])}
 		}
 	}
+	if r.Rebuild != nil || len(r.Moved) > 0 {
+		e.Note("", "the data is the same as in backup %s: %s", r.Name, lab.Counted(len(had), "key"))
+		return nil
+	}
 	now, err := backup.Inspect(ctx, e)
 	if err != nil {
 		return err
@@ -322,7 +386,8 @@ func (r *BackupRestore) verifyFiles(now, b *backup.Backup, hosts []string, kube 
 			return errors.New(name + ": " + is.Problem)
 		}
 		lines, err := backup.DiffFiles(is, then, func(f backup.File) bool {
-			return f.Kube == kube && (f.Kind != backup.PKI || r.Identity != "")
+			wasSpare := f.Kind == backup.Config && then.File(f.Path) == nil
+			return !wasSpare && f.Kube == kube && (f.Kind != backup.PKI || r.Identity != "")
 		})
 		if err != nil {
 			return err

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
@@ -61,6 +62,20 @@ func (r *Restore) checkNeeded(ctx context.Context, e *lab.Env, look []lab.Status
 	}
 	r.refusal = lab.Failf("%s. `recover-quorum` keeps the writes of the members. `force` restores the snapshot all the same", strings.Join(newer, ". "))
 	return nil
+}
+
+// checkTools refuses hosts whose tools can't restore the snapshot. A lab that is read-only has no tools there, and
+// only shows the plan.
+func (r *Restore) checkTools(ctx context.Context, e *lab.Env, look []lab.Status, content *etcd.Database) error {
+	if a := e.Spec.Adopt; a != nil && a.ReadOnly() {
+		return nil
+	}
+	for _, m := range r.targets(e) {
+		if _, err := etcd.Tool(ctx, e, m, "etcdutl", "version"); err != nil {
+			return err
+		}
+	}
+	return backup.NotNewer(ctx, e, look, r.targets(e)[0], r.File, content.Storage)
 }
 
 // checkCluster refuses a snapshot of another cluster: the lab must know one of the

@@ -111,7 +111,7 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 			Limit: serverLimit,
 			Do:    func(ctx context.Context, e *lab.Env) error { return r.connectControlPlanes(ctx, e, targets) },
 		}, operation.Step{
-			Name: "compare Kubernetes with what exists",
+			Name: compareKubernetes,
 			Do:   func(ctx context.Context, e *lab.Env) error { return reportDrift(ctx, e, r.Repair) },
 		})
 	}

@@ -82,7 +82,7 @@ func findIssuer(ctx context.Context, e *lab.Env) (string, error) {
 			if err != nil {
 				return "", err
 			}
-			cert, err := etcd.ParseCert(p.Cert)
+			cert, err := etcd.ParseCertificate(p.Cert)
 			if err != nil {
 				return "", fmt.Errorf("certificate %s of %s: %w", pair, m.Name, err)
 			}

@@ -20,7 +20,7 @@ func (b *bench) shown() string {
 		if err != nil {
 			b.t.Fatal(err)
 		}
-		cert, err := etcd.ParseCert(p.Cert)
+		cert, err := etcd.ParseCertificate(p.Cert)
 		if err != nil {
 			b.t.Fatal(err)
 		}

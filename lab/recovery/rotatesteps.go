@@ -195,7 +195,7 @@ func verifyShownCertificates(ctx context.Context, e *lab.Env, m *lab.Node) error
 		if err != nil {
 			return err
 		}
-		lies, err := etcd.ParseCert(p.Cert)
+		lies, err := etcd.ParseCertificate(p.Cert)
 		if err != nil {
 			return err
 		}

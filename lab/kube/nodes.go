@@ -1,0 +1,143 @@
+package kube
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/http"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+)
+
+// KubeletPort is where other hosts reach a kubelet.
+const KubeletPort = "10250"
+
+// ReadNodes reads from a snapshot which nodes the cluster had, with their addresses. Encrypted nodes have none.
+func (s *Saved) ReadNodes(snapshot string) (map[string][]string, error) {
+	prefix := path.Join("/", cmp.Or(s.flags["etcd-prefix"], "registry"), "minions") + "/"
+	records, err := etcd.ReadRecords(snapshot, prefix)
+	out := map[string][]string{}
+	for key, r := range records {
+		out[strings.TrimPrefix(key, prefix)] = parseNodeAddresses(r.Value)
+	}
+	return out, err
+}
+
+func parseNodeAddresses(data []byte) (out []string) {
+	fields := [][]byte{bytes.TrimPrefix(data, protoMagic)}
+	for _, number := range []protowire.Number{2, 3, 5, 2} { // the object, its status, its addresses, their values
+		var inner [][]byte
+		for _, f := range fields {
+			inner = append(inner, findFields(f, number)...)
+		}
+		fields = inner
+	}
+	for _, f := range fields {
+		if net.ParseIP(string(f)) != nil {
+			out = append(out, string(f))
+		}
+	}
+	return out
+}
+
+func nodePath(name string) string { return "/api/v1/nodes/" + url.PathEscape(name) }
+
+// RegisterNode tells Kubernetes of a new node, with what kubeadm has noted on an old one. A control plane also gets
+// the labels and taints of that one, except those about its machine. It may be called again.
+func RegisterNode(ctx context.Context, server *lab.Process, name, like string, controls bool) error {
+	var old struct {
+		Metadata struct{ Labels, Annotations map[string]string }
+		Spec     struct{ Taints []object }
+	}
+	if err := getObject(ctx, server, nodePath(like), &old); err != nil && !IsNotFound(err) {
+		return err
+	}
+	notes, labels := map[string]string{}, map[string]string{"node-role.kubernetes.io/control-plane": ""}
+	for key, value := range old.Metadata.Annotations {
+		if strings.HasPrefix(key, "kubeadm.") {
+			notes[key] = value
+		}
+	}
+	node := object{"metadata": object{"name": name, "annotations": notes}}
+	if controls {
+		maps.Copy(labels, old.Metadata.Labels)
+		maps.DeleteFunc(labels, func(key, _ string) bool { return isOfMachine(key) })
+		taints := slices.DeleteFunc(old.Spec.Taints, func(t object) bool { return isOfMachine(fmt.Sprint(t["key"])) })
+		node = object{"metadata": object{"name": name, "annotations": notes, "labels": labels}, "spec": object{"taints": taints}}
+	}
+	return lab.Until(ctx, "Kubernetes to take node "+name, func(ctx context.Context) error { // its kubelet may be faster
+		if err := merge(ctx, server, nodePath(name), node); !IsNotFound(err) {
+			return err
+		}
+		data, err := json.Marshal(node)
+		if err == nil {
+			_, err = request(ctx, server, http.MethodPost, "/api/v1/nodes", "application/json", string(data))
+		}
+		return err
+	})
+}
+
+// isOfMachine tells whether Kubernetes sets a label or a taint by itself, from what a machine is or does.
+func isOfMachine(key string) bool {
+	return strings.Contains(key, "kubernetes.io/") && !strings.HasPrefix(key, "node-role.") && key != "node.kubernetes.io/exclude-from-external-load-balancers"
+}
+
+// DeleteNode deletes a node whose machine is gone, and its Pods, so that they start elsewhere at once. It may be
+// called again.
+func DeleteNode(ctx context.Context, server *lab.Process, name string) error {
+	var pods struct {
+		Items []struct {
+			Metadata struct{ Namespace, Name string }
+		}
+	}
+	if err := getObject(ctx, server, "/api/v1/pods?fieldSelector="+url.QueryEscape("spec.nodeName="+name), &pods); err != nil {
+		return err
+	}
+	paths := []string{nodePath(name)}
+	for _, p := range pods.Items {
+		paths = append(paths, "/api/v1/namespaces/"+url.PathEscape(p.Metadata.Namespace)+"/pods/"+url.PathEscape(p.Metadata.Name)+"?gracePeriodSeconds=0")
+	}
+	for _, p := range paths {
+		if _, err := request(ctx, server, http.MethodDelete, p, "", ""); err != nil && !IsNotFound(err) {
+			return err
+		}
+	}
+	return nil
+}
+
+// WaitForKubelets waits until the kubelets of all nodes have told Kubernetes of their present boot, and are Ready. A
+// restored node of the same name is Ready without that.
+func WaitForKubelets(ctx context.Context, c *lab.Cluster) error {
+	err := lab.Each(PodNodes(c), func(_ int, m *lab.Node) error {
+		id, err := lab.ReadFile(ctx, m.Host, "/proc/sys/kernel/random/boot_id")
+		if err != nil {
+			return err
+		}
+		return lab.Until(ctx, "the kubelet of "+NodeName(m), func(ctx context.Context) error {
+			var node struct {
+				Status struct{ NodeInfo struct{ BootID string } }
+			}
+			err := getObject(ctx, Servers(c)[0], nodePath(NodeName(m)), &node)
+			if err == nil && node.Status.NodeInfo.BootID != strings.TrimSpace(string(id)) {
+				err = errors.New("it has not reached an API server")
+			}
+			return err
+		})
+	})
+	if err != nil {
+		return err
+	}
+	return WaitAllReady(ctx, c)
+}

@@ -1,0 +1,56 @@
+package kube
+
+import (
+	"regexp"
+	"testing"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+)
+
+// A new control plane keeps what people have added, and gets nothing that belongs to the old machine.
+func TestMakeControlPlane(t *testing.T) {
+	ca, err := etcd.NewPKI(48 * time.Hour)
+	if err != nil {
+		t.Fatal(err)
+	}
+	expired, _ := ca.Sign(etcd.Request{Name: "kube-apiserver", Names: []string{"one", "10.0.0.1", "10.96.0.1"}, Server: true, Until: time.Now().Add(-time.Hour)})
+	config, _ := newConfig(map[string]string{"c": "https://10.0.0.1:6443"}, "c", ca.CA(), expired)
+	s, err := ParseSaved("one", map[string][]byte{
+		ManifestPath(lab.ProgramAPIServer): []byte(`spec: {containers: [{name: kube-apiserver, command: [kube-apiserver, --advertise-address=10.0.0.1, --client-ca-file=/ca.crt,
+  --tls-cert-file=/api.crt, "--etcd-servers=https://10.0.0.7:2379", --oidc-client-id=one]}]}`),
+		"/ca.crt": ca.CA(), "/api.crt": expired.Cert, kubeadmDir + "/admin.conf": config, kubeadmDir + "/scheduler.conf": config,
+		ManifestPath("kube-vip"):          []byte("kind: Pod"),
+		kubeletConfig:                     []byte("providerID: old\nmaxPods: 9\n"),
+		kubeletDir + "/kubeadm-flags.env": []byte(`ARGS="--node-ip=192.168.0.1 --hostname-override=one"`),
+	}, []*etcd.PKI{ca})
+	if err != nil {
+		t.Fatal(err)
+	}
+	files, err := s.MakeControlPlane(NewNode{Name: "four", Address: "10.1.0.4", Endpoint: "api.test:443", Members: []string{"https://10.1.0.7:2379"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for file, want := range map[string]string{
+		StoppedDir + "/kube-apiserver.yaml": `(?s)address=10.1.0.4.*servers=https://10.1.0.7:2379.*id=one`,
+		kubeadmDir + "/admin.conf":          "https://api.test:443",
+		kubeadmDir + "/scheduler.conf":      "https://10.1.0.4:6443",
+		OtherPodsDir + "/kube-vip.yaml":     "Pod",
+		kubeletConfig:                       "^maxPods: 9",
+		kubeletDir + "/kubeadm-flags.env":   `--node-ip=10.1.0.4 --hostname-override=four"`,
+	} {
+		if !regexp.MustCompile(want).Match(files[file]) {
+			t.Errorf("%s does not match %s", file, want)
+		}
+	}
+	cert, err := etcd.ParseCertificate(files["/api.crt"])
+	if err != nil || time.Since(cert.NotAfter) > time.Minute {
+		t.Fatalf("the certificate was not renewed: %v", err)
+	}
+	for name, good := range map[string]bool{"four": true, "10.1.0.4": true, "api.test": true, "10.96.0.1": true, "10.0.0.1": false} {
+		if err := cert.VerifyHostname(name); (err == nil) != good {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}

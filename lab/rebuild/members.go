@@ -1,0 +1,129 @@
+package rebuild
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+)
+
+// members plans members like those of a backup, in systemd units.
+type members struct {
+	*Source
+	model   etcd.StartSettings
+	fresh   *etcd.PKI // made if the key of an authority is lost
+	remarks []string
+}
+
+const clientCertAuth = "client-transport-security/client-cert-auth"
+
+// newMembers takes the settings of the first voting member that has any.
+func (s *Source) newMembers() (*members, error) {
+	m := &members{Source: s}
+	voters := s.Members(backup.Voter)
+	if len(voters) == 0 {
+		return nil, lab.Failf("the backup has no voting member")
+	}
+	var all map[string]string
+	var err error
+	for i := 0; i < len(voters) && all == nil; i++ {
+		if all, err = s.Host(voters[i]).ReadSettings(); err != nil {
+			return nil, err
+		}
+	}
+	if all == nil {
+		m.remarks = append(m.remarks, "the backup has no settings of etcd. The members get the defaults. With TLS they ask for certificates")
+		h := s.Host(voters[0])
+		all = map[string]string{"listen-client-urls": h.Client, "listen-peer-urls": h.Peer}
+		for _, section := range []string{"client-transport-security/", "peer-transport-security/"} {
+			all[section+"client-cert-auth"], all[section+"trusted-ca-file"] = "true", "/etc/kubernetes/pki/etcd/ca.crt" // if kubeadm made it
+		}
+	}
+	if m.model, err = etcd.CompleteSettings(all, "/"); err != nil {
+		return nil, err
+	}
+	for _, flag := range etcd.DropCommonFiles(m.model.All, func(file string) bool { return s.files[file] == nil }) {
+		m.remarks = append(m.remarks, "lost: the setting "+flag+" of etcd, because its files are not there")
+	}
+	return m, nil
+}
+
+// caYears is how long a new authority lasts, as that of kubeadm.
+const caYears = 10
+
+// findAuthority finds what signs in the place of the authority in a file, and what the members trust then. A new one
+// is trusted beside the old one, so that clients keep their certificates.
+func (m *members) findAuthority(file string) (by *etcd.PKI, trust []byte, err error) {
+	old := m.files[file]
+	for _, ca := range m.authorities {
+		if key, err := ca.Pair(); err == nil {
+			if by, err := etcd.ParsePKI(old, key.Key); err == nil {
+				return by, old, nil
+			}
+		}
+	}
+	if m.fresh == nil {
+		if m.fresh, err = etcd.NewNamedPKI("etcd-ca", caYears*365*24*time.Hour); err != nil {
+			return nil, nil, err
+		}
+		need := "Clients must trust it, and keep their certificates"
+		if old == nil {
+			need = "Clients must trust it, and need certificates that it has signed"
+		}
+		m.remarks = append(m.remarks, "lost: the key of the CA of etcd. A new CA is in "+etcd.InstalledPKI+" on the first member, with its key. "+need)
+	}
+	return m.fresh, slices.Concat(m.fresh.CA(), old), nil
+}
+
+// plan makes the settings and files of a member. The first one also gets the keys of the authorities.
+func (m *members) plan(p *lab.NewHost, addr string, first bool) error {
+	settings := etcd.NewStartSettings(m.model, p.Name, addr, etcd.InstalledData, etcd.InstalledPKI)
+	p.Settings, p.DataDir, p.Files = settings.All, settings.DataDir, map[string][]byte{}
+	from := etcd.ListCommonFiles(m.model.All)
+	for i, to := range etcd.ListCommonFiles(settings.All) {
+		p.Files[to] = m.files[from[i]]
+	}
+	for _, x := range etcd.ListPairs(m.model, settings) {
+		by, trust, err := m.findAuthority(x.Issuer)
+		if err != nil {
+			return err
+		}
+		pair, pairErr := by.Issue(cmp.Or(x.CommonName, p.Name), x.ListNames(p.Name, addr)...)
+		own, err := by.Pair()
+		if err := cmp.Or(pairErr, err); err != nil {
+			return err
+		}
+		p.Files[x.CA], p.Files[x.Cert], p.Files[x.Key] = trust, pair.Cert, pair.Key
+		if first {
+			p.Files[etcd.ListKeyFiles(x.CA)[0]] = own.Key
+		}
+	}
+	return nil
+}
+
+// saveClient makes the certificate of the lab's own clients, if the members speak TLS to them.
+func (m *members) saveClient(labDir string, until time.Time) error {
+	if !slices.ContainsFunc(m.model.ClientURLs, func(u string) bool { return strings.HasPrefix(u, "https:") }) {
+		return nil
+	}
+	by, trust, err := m.findAuthority(m.model.CA)
+	if err != nil {
+		return err
+	}
+	r := etcd.Request{Name: "etcdrill", Client: true, Until: until}
+	if m.model.All[clientCertAuth] == "true" { // then etcd takes the name for that of a user
+		r.Name = etcd.User
+	}
+	if names := m.model.All["client-transport-security/allowed-hostname"]; names != "" {
+		r.Names = strings.Split(names, ",")
+	}
+	client, err := by.Sign(r)
+	if err != nil {
+		return err
+	}
+	return etcd.SaveFound(etcd.PKIDir(&lab.Cluster{Dir: labDir}), client, trust)
+}
