@@ -185,7 +185,9 @@ type Etcd struct {
 	// Started has the settings with which an adopted member was started, by their keys in a
 	// configuration file. It is nil for a member that etcdrill has set up.
 	Started map[string]string
-	Runner  Runner // nil where the kubelet can't run it
+	// Files are other files on the host from which an adopted member gets settings, such as a script or that of Compose.
+	Files  []string
+	Runner Runner // nil where the kubelet can't run it
 }
 
 // MemberName is the name that the node's etcd has in its cluster: that of the node, unless the

@@ -171,8 +171,11 @@ func TestHostsAreHostsElsewhere(t *testing.T) {
 			b.own(t)
 			return
 		}
-		for _, drill := range []string{"disk-full", "power-off", map[string]string{"docker": "renumber-all", "ssh": "renumber-one"}[b.driver]} {
+		for _, drill := range []string{"disk-full", "power-off"} {
 			b.passes(t, drill)
+		}
+		if b.driver == "docker" {
+			b.passes(t, "renumber-all")
 		}
 		if _, verdict := story(t, b.command("run", "clock-step", "-o", "json")); verdict != "pass" && verdict != "skipped" {
 			t.Errorf("clock-step on %s: %s", b.driver, verdict)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -144,7 +145,9 @@ func (a *app) onLab(ctx context.Context, name, what string, do func(context.Cont
 	if err != nil {
 		return err
 	}
-	if why := c.Capabilities[lab.CapChange]; why != "" {
+	// New addresses need no other data and no other members, so members in containers can get them.
+	moves := c.Spec.Adopt != nil && !c.Spec.Adopt.ReadOnly() && slices.Contains([]string{"readdress", "resume", "rollback"}, what)
+	if why := c.Capabilities[lab.CapChange]; why != "" && !moves {
 		return usage("%s: not possible with this lab: %s", what, why)
 	}
 	h, done, err := a.openSession(c, anySeed())

@@ -1,11 +1,16 @@
 package main
 
 import (
+	"context"
 	"fmt"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/etcdrill/etcdrill/lab"
 )
 
 // The machines of a cluster that kubeadm has set up lose power, and start at another place with other addresses.
@@ -47,10 +52,12 @@ for i in $(seq %d); do printf -- '---\napiVersion: v1\nkind: ConfigMap\nmetadata
 			t.Fatalf("it has ended before it had %d records", records)
 		}
 	}
-	killed(10) // the first host moves
-	b.expect(t, 0, "", "rollback", "--lab", "prod")
-	if now := naming(0); now != found {
-		t.Errorf("after the rollback these files name old addresses:\n%s\nbefore it was\n%s", now, found)
+	if n > 1 { // CI has a rollback in the drill renumber-all
+		killed(10) // the first host moves
+		b.expect(t, 0, "", "rollback", "--lab", "prod")
+		if now := naming(0); now != found {
+			t.Errorf("after the rollback these files name old addresses:\n%s\nbefore it was\n%s", now, found)
+		}
 	}
 	killed(10)
 	b.expect(t, 0, "", "resume", "--lab", "prod")
@@ -75,6 +82,62 @@ kubectl get configmaps -o 'jsonpath={range .items[*]}{.metadata.name}={.data.val
 	for _, ip := range old {
 		if strings.Contains(told, ip) {
 			t.Errorf("Kubernetes still knows %s:\n%s", ip, told)
+		}
+	}
+}
+
+// Members in containers of Docker get new addresses, and keep their volumes. A rollback makes the old containers again.
+func TestZooContainers(t *testing.T) {
+	if !slices.Contains(musts(), "zoo") || os.Getenv("ETCDRILL_DRILLS") != "all" {
+		t.Skip("make test-zoo ALL=1 runs it")
+	}
+	dir := filepath.Join(t.TempDir(), "machines")
+	fixture := func(name string, args ...string) {
+		if out, err := exec.Command("../../fixtures/node/"+name, args...).CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", name, err, out)
+		}
+	}
+	t.Cleanup(func() { fixture("machines", "down", dir) })
+	fixture("containers", dir, filepath.Join(os.Getenv("ETCDRILL_OLD_ETCD"), "etcd"))
+	b := &backend{driver: "ssh", dir: t.TempDir(), binary: os.Getenv("ETCDRILL_BINARY"), inventory: filepath.Join(dir, "hosts.yaml")}
+	_, old := b.hosts(t)
+	etcdctl := func(h lab.Host, args string) string {
+		return runScript(t, h, "/opt/etcd/etcdctl --command-timeout 30s --endpoints "+h.Addr()+":2379 "+args)
+	}
+	etcdctl(old[0], "put color blue")
+	fixture("machines", "move", dir)
+	_, hosts := b.hosts(t)
+	for _, h := range hosts {
+		err := lab.Until(inTime(t), "the boot", func(ctx context.Context) error {
+			_, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"docker", "ps"}})
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	const settings = "docker inspect etcd; cat /srv/.env 2>/dev/null || :"
+	b.expect(t, 1, "etcdrill readdress", "doctor", "--cluster", "prod")
+	b.expect(t, 0, "etcdrill readdress", "up", "prod", "--adopt", "prod", "--confirm", "prod")
+	b.expect(t, 2, "containers", "recover-quorum")
+	if err := killAfter(b.command("readdress"), filepath.Join(b.dir, "home"), 14); err == nil {
+		t.Fatal("it has ended before the last host moved")
+	}
+	b.expect(t, 0, "undo step 6", "rollback")
+	if got := runScript(t, hosts[0], settings); strings.Contains(got, hosts[0].Addr()) {
+		t.Errorf("after the rollback: %s", got)
+	}
+	b.expect(t, 0, "pass", "readdress", "--serve-only")
+	b.expect(t, 0, "prod", "down", "prod")
+	b.expect(t, 0, "etcdrill readdress", "up", "prod", "--adopt", "prod", "--confirm", "prod")
+	b.expect(t, 0, "use the new addresses alone", "readdress")
+	b.expect(t, 0, "prod", "down", "prod")
+	for i, h := range hosts {
+		if got := etcdctl(h, "get color --print-value-only"); got != "blue\n" {
+			t.Errorf("%s: the value is %q", h.Name(), got)
+		}
+		if got := runScript(t, h, settings) + etcdctl(h, "member list"); strings.Contains(got, old[i].Addr()) {
+			t.Errorf("%s names its old address: %s", h.Name(), got)
 		}
 	}
 }

@@ -214,6 +214,12 @@ func (r *Record) claimHosts(ctx context.Context, hosts []lab.Host) error {
 	for _, name := range []lab.Capability{lab.CapKube, lab.CapPods, lab.CapStacked} {
 		r.Caps[name] = map[bool]string{false: "it has no Kubernetes that kubeadm has set up"}[r.Spec.Kube.Kubeadm]
 	}
+	if slices.ContainsFunc(r.Nodes, func(n Node) bool { return n.Found != nil && n.Found.Contained }) {
+		for _, name := range []lab.Capability{lab.CapSignal, lab.CapTrace, lab.CapChange} {
+			r.Caps[name] = "its members run in containers. etcdrill can only give them new addresses"
+		}
+		r.Links.Filter, why = "", "a container may have a network of its own"
+	}
 	if r.Links.Filter == "" {
 		r.Links = netfilter.Means{}
 		r.Caps[lab.CapLinks] = "the traffic of an adopted cluster goes through no proxy, and the kernels of its hosts cannot cut it: " + why

@@ -53,7 +53,7 @@ func (n *Node) planEtcd(p lab.NewHost, unit string) error {
 		return err
 	}
 	settings.DataDir = p.DataDir
-	n.Found = &Found{Spare: true, Enabled: !p.Pod, StartSettings: settings, files: p.Files}
+	n.Found = &Found{Spare: true, Enabled: !p.Pod, StartSettings: settings, install: p.Files}
 	if n.Units[lab.ProgramEtcd] = unit; p.Pod {
 		n.Units[lab.ProgramEtcd] = ""
 	}
@@ -83,7 +83,7 @@ func (l *linuxLab) installOnEmpty(ctx context.Context) error {
 		h := l.raw[i]
 		return n.installEtcd(ctx, h, func() error {
 			_, err := h.Run(ctx, lab.Cmd{Argv: []string{"install", "-D", path.Join(n.bin(), "etcd"), spareBinary}})
-			for file, data := range n.Found.files {
+			for file, data := range n.Found.install {
 				err = errors.Join(err, lab.WriteFile(ctx, h, file, 0o600, data))
 			}
 			return err

@@ -32,14 +32,19 @@ type Found struct {
 	Cluster string `json:"cluster"`
 	Version string `json:"version"`
 
+	// Contained says that it runs in a container, which its unit makes. Without a unit, Container is its name in Docker.
+	Contained bool     `json:"contained,omitempty"`
+	Container string   `json:"container,omitempty"`
+	Files     []string `json:"files,omitempty"` // see lab.Etcd
+
 	ClientURL string `json:"clientURL"` // of the member list
 	LocalURL  string `json:"localURL"`  // the first at which it answers on its host
 	PeerURL   string `json:"peerURL"`   // of the member list
 	Listens   []int  `json:"listens"`   // ports at which others reach it
 	Clients   []int  `json:"clients"`   // those for clients
 
-	server *found.Server     // while it is adopted
-	files  map[string][]byte // see lab.NewHost
+	server  *found.Server     // while it is adopted
+	install map[string][]byte // see lab.NewHost
 }
 
 // readUnitProperties asks systemd of a host for a unit.
@@ -189,6 +194,9 @@ func (n Node) describe() string {
 	if n.Units[lab.ProgramEtcd] == "" {
 		unit = "a static Pod"
 	}
+	if f.Container != "" {
+		unit = "container " + f.Container
+	}
 	if others != "" {
 		others = "; it also runs " + others
 	}
@@ -220,7 +228,16 @@ func (p *readOnlyService) Stop(context.Context) error           { return errRead
 func (p *readOnlyService) Signal(context.Context, string) error { return errReadOnly }
 
 func (p *readOnlyService) State(ctx context.Context) (st lab.ServiceState, err error) {
-	if p.node.isPod(p.program, true) {
+	if name := p.node.containerOf(p.program); name != "" {
+		out, err := p.host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"docker", "inspect", "-f", "{{.State.Pid}}", name}})
+		if err != nil {
+			return st, err
+		}
+		if st.PID, err = strconv.Atoi(strings.TrimSpace(string(out.Stdout))); err != nil {
+			return st, err
+		}
+		st.Running = st.PID != 0
+	} else if p.node.isPod(p.program, true) {
 		pods, err := found.FindPods(ctx, p.host)
 		if err != nil {
 			return st, err
@@ -259,6 +276,10 @@ func (p *readOnlyService) Log(ctx context.Context, n int) ([]byte, error) {
 
 // readLog returns the last n bytes of what a program printed. pods is as for isPod.
 func readLog(ctx context.Context, h lab.Host, node Node, program string, pods bool, n int) ([]byte, error) {
+	if name := node.containerOf(program); name != "" {
+		out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", `docker logs --tail "$2" "$1" 2>&1 | tail -c "$2"`, "sh", name, strconv.Itoa(n)}})
+		return out.Stdout, err
+	}
 	unit, isPod := node.Units[program], node.isPod(program, pods)
 	if program == lab.ProgramEtcd && node.isMovable() {
 		now, err := readRunner(ctx, h, node.Dir)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"path"
 	"path/filepath"
 	"slices"
 	"time"
@@ -78,7 +79,10 @@ func assemble(r Record, hosts []lab.Host) (*linuxLab, error) {
 		}
 		if n.Found != nil {
 			n.Found.setMember(m, n.Addr)
-			m.Etcd.Started = n.Found.All
+			m.Etcd.Started, m.Etcd.Files = n.Found.All, n.Found.Files
+			if n.Found.Container != "" {
+				m.Etcd.Files = append([]string{path.Join(n.Dir, containerFile)}, m.Etcd.Files...)
+			}
 			if n.Found.Spare {
 				m.Etcd.Config = n.config()
 			}

@@ -43,7 +43,7 @@ const movedUnit = "etcd.service"
 // isMovable tells whether the node's etcd may be a static Pod or a service.
 func (n Node) isMovable() bool {
 	_, there := n.Units[lab.ProgramAPIServer]
-	return there && n.Found != nil
+	return there && n.Found != nil && !n.Found.Contained
 }
 
 func (n Node) newMovableEtcd(id string) *movableEtcd {

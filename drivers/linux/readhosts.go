@@ -94,7 +94,7 @@ func (n *Node) readNode(ctx context.Context, h lab.Host, seen found.Host, unit s
 			return err
 		}
 		n.Found.Enabled = p["UnitFileState"] == "enabled"
-		if n.Found.Binary == "" {
+		if n.Found.Binary == "" && !n.Found.Contained {
 			return fmt.Errorf("%s: unit %s does not say where its etcd is: start it, or leave this host out by `hosts`", n.Name, s.Unit)
 		}
 	}
@@ -134,13 +134,16 @@ func chooseServer(node string, h found.Host, unit string) (*found.Server, error)
 	if pod != nil && named != nil && named.PID == 0 && !named.Starting {
 		s = pod // an old unit
 	}
+	if s == nil && len(h.Servers) == 1 && len(h.Units) == 0 && h.Servers[0].Docker != "" {
+		s = h.Servers[0] // it has no unit to be named by
+	}
 	switch {
-	case s != nil && s.Manager.Adopt == found.AdoptNothing:
-		return nil, &unadoptable{node, s, s.Manager.AdoptWhy}
-	case s != nil && s.Unit != "" && s.Container != "":
-		return nil, &unadoptable{node, s, fmt.Sprintf("its unit %s starts a container, not etcd itself", s.Unit)}
-	case s == nil && other != nil && len(h.Units) == 0 && other.Manager.Adopt == found.AdoptNothing:
-		return nil, fmt.Errorf("%w\n%w", noUnit(node, unit), &unadoptable{node, other, other.Manager.AdoptWhy})
+	case s != nil && s.WhyNotAdopted() != "":
+		return nil, &unadoptable{node, s, s.WhyNotAdopted()}
+	case s == nil && other != nil && len(h.Units) == 0 && other.WhyNotAdopted() != "":
+		return nil, fmt.Errorf("%w\n%w", noUnit(node, unit), &unadoptable{node, other, other.WhyNotAdopted()})
+	case s == nil && other != nil && len(h.Units) == 0 && other.Docker != "":
+		return nil, fmt.Errorf("%s has another etcd beside container %s. A container is only adopted if it is the only one", node, other.Docker)
 	case s == nil && other != nil && len(h.Units) == 0:
 		return nil, fmt.Errorf("%w. There is %s", noUnit(node, unit), other.Unit)
 	}
@@ -184,7 +187,16 @@ func newFound(node string, s *found.Server) (*Found, error) {
 		}
 	}
 	f := &Found{StartSettings: s.Settings, Binary: s.Binary, PID: s.PID, Stopped: s.PID == 0 && !s.Starting, server: s}
-	f.DataDir = s.DataDir
+	f.DataDir, f.Files = s.DataDir, s.Files
+	if s.InContainer() { // the lab never writes its settings, and reads their files on the host
+		f.Contained, f.Binary, f.All = true, "", maps.Clone(f.All)
+		for _, key := range f.ListPathKeys() {
+			f.All[key] = s.HostPath(f.All[key])
+		}
+		if s.Unit == "" {
+			f.Container = s.Docker
+		}
+	}
 	for _, file := range []*string{&f.Config, &f.CA, &f.Cert, &f.Key} {
 		*file = s.HostPath(*file)
 	}

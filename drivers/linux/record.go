@@ -88,6 +88,8 @@ func (r Record) ReadOnly() bool { return r.Spec.Adopt != nil && r.Spec.Adopt.Rea
 // newProgram is a program of the node as its agent sees it.
 func (n Node) newProgram(id, name string, pods bool) program {
 	switch found := n.Units[name]; {
+	case n.containerOf(name) != "":
+		return &dockerEtcd{name: n.Found.Container, dir: n.Dir}
 	case name == lab.ProgramEtcd && n.isMovable():
 		return n.newMovableEtcd(id)
 	case n.isPod(name, pods) && name == lab.ProgramEtcd:

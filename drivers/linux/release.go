@@ -22,10 +22,11 @@ const adoptedFile = "adopted"
 
 // adoption is the content of adoptedFile.
 type adoption struct {
-	Unit    string `json:"unit"`    // of etcd; empty: a static Pod, or none
-	Config  string `json:"config"`  // its settings. The file doesn't exist while it is no member.
-	Enabled bool   `json:"enabled"` // the unit starts when the host boots
-	Kubelet bool   `json:"kubelet"` // it has one
+	Unit      string `json:"unit"`                // of etcd; empty: a static Pod, or none
+	Config    string `json:"config"`              // its settings. The file doesn't exist while it is no member.
+	Enabled   bool   `json:"enabled"`             // the unit starts when the host boots
+	Kubelet   bool   `json:"kubelet"`             // it has one
+	Container string `json:"container,omitempty"` // see Found
 	// Runs has the units of the kubelet and of its container runtime. Older versions did not record them.
 	Runs []string `json:"runs,omitempty"`
 }
@@ -48,12 +49,15 @@ func holdPrograms(ctx context.Context, h lab.Host, n Node, id string) error {
 			runs = append(runs, u)
 		}
 	}
-	data, err := json.Marshal(adoption{Unit: unit, Config: n.config(), Enabled: n.Found != nil && n.Found.Enabled, Kubelet: kubelet, Runs: runs})
+	data, err := json.Marshal(adoption{Container: n.containerOf(lab.ProgramEtcd), Unit: unit, Config: n.config(), Enabled: n.Found != nil && n.Found.Enabled, Kubelet: kubelet, Runs: runs})
 	if err == nil {
 		err = lab.WriteFile(ctx, h, path.Join(n.Dir, adoptedFile), 0o600, data)
 	}
 	if err == nil && n.Found != nil && n.Found.Stopped {
 		err = lab.WriteFile(ctx, h, path.Join(n.Dir, stoppedFile), 0o600, nil)
+	}
+	if err == nil && n.containerOf(lab.ProgramEtcd) != "" {
+		err = n.saveContainer(ctx, h)
 	}
 	if err != nil || unit == "" {
 		return err
@@ -177,6 +181,9 @@ func ReleasePrograms(ctx context.Context, h lab.Host, id string) error {
 		if pod {
 			was.Config = "" // its service is not needed any more
 		}
+	}
+	if was.Container != "" {
+		err = run("its container", releaseContainer, was.Container, path.Join(h.Dir(), stoppedFile))
 	}
 	if was.Unit != "" {
 		boot := ""

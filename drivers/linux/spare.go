@@ -93,6 +93,9 @@ func (r *Record) planSpares() error {
 		if f == nil || !f.Spare {
 			continue
 		}
+		if model.Contained {
+			return errors.New("its members run in containers, so etcdrill can't add others: leave out the spare hosts")
+		}
 		if other := names[f.Name]; other != "" {
 			return fmt.Errorf("%s would be called %q as a member, and so is the one on %s: give its host another name", n.Name, f.Name, other)
 		}

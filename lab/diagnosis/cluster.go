@@ -326,7 +326,7 @@ func (c *cluster) explainQuorum(members []member, n int) Finding {
 		fix = fmt.Sprintf("# %d of the %d members have no data. Find their disks first. If these are lost, the others still have data: `etcdrill help drivers`, Without a quorum", empty, n)
 	}
 	fixes := []string{fix}
-	if asked.Server != nil && asked.Manager.Adopt == found.AdoptNothing && asked.Manager.Never != "" {
+	if asked.Server != nil && (asked.WhyNotAdopted() != "" || asked.InContainer()) && asked.Manager.Never != "" {
 		fixes = append(fixes, "# never "+asked.Manager.Never)
 	}
 	return Finding{Now, "", fmt.Sprintf("%s has no quorum, so it refuses all writes: %s", c.label, strings.Join(why, ", ")), fixes, quorum}

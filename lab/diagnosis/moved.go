@@ -49,7 +49,7 @@ func addPossibleMove(f Finding, perhaps []member) Finding {
 
 // adviseReaddress names the commands that make the cluster use the new addresses of its hosts.
 func (s *server) adviseReaddress() []string {
-	if s.Manager.Adopt == found.AdoptNothing {
+	if s.WhyNotAdopted() != "" {
 		return nil
 	}
 	return []string{"# this does all of it; NAME is a name for the cluster:", "etcdrill up NAME --adopt NAME --confirm NAME", "etcdrill readdress --lab NAME"}

@@ -168,9 +168,9 @@ func CompleteSettings(all map[string]string, dir string) (t StartSettings, err e
 		if on, ok := kindOf(key).parseValue(value).(bool); ok {
 			t.All[key] = strconv.FormatBool(on) // people also write True or 1
 		}
-		if strings.HasSuffix(key, "-file") || strings.HasSuffix(key, "-dir") || crlFiles[key] != "" {
-			t.All[key] = absolute(value)
-		}
+	}
+	for _, key := range t.ListPathKeys() {
+		t.All[key] = absolute(t.All[key])
 	}
 	t.CA, t.Cert, t.Key = t.All[clientSection+"trusted-ca-file"], t.All[clientSection+"cert-file"], t.All[clientSection+"key-file"]
 	if token := t.All[authToken]; token != "" {
@@ -178,6 +178,13 @@ func CompleteSettings(all map[string]string, dir string) (t StartSettings, err e
 	}
 	t.Heartbeat, t.Election = millis("heartbeat-interval", 100), millis("election-timeout", 1000)
 	return t, err
+}
+
+// ListPathKeys lists the keys of All whose values are files or directories.
+func (s StartSettings) ListPathKeys() []string {
+	return slices.DeleteFunc(sorted(s.All), func(key string) bool {
+		return !strings.HasSuffix(key, "-file") && !strings.HasSuffix(key, "-dir") && crlFiles[key] == ""
+	})
 }
 
 // flagOfVariable is the flag that a variable stands for, and empty for those of other programs.

@@ -54,8 +54,13 @@ type Server struct {
 	InPod     bool   // a kubelet has started it
 	PodLogs   string // directory below /var/log/pods
 	Container string // ID of its container
-	PID       int    // 0 if it does not run
-	Binary    string // program of its process, or of its unit; empty if it is unknown
+	// Docker is the name of its container, if Docker has told it. RunsContainer says that its unit makes one at each start.
+	Docker        string
+	RunsContainer bool
+	// Files have a part in making its container, such as those of Compose.
+	Files  []string
+	PID    int    // 0 if it does not run
+	Binary string // program of its process, or of its unit; empty if it is unknown
 	// Wanted: it should run. An old unit that is disabled is there, but it is not wanted.
 	Wanted bool
 	// Starting says that its unit is active, although no process of etcd was found.
@@ -187,11 +192,12 @@ func (r *reader) readServers() error {
 	for _, s := range slices.Concat(r.findManifestServers(), r.findManagedServers(), r.findUnitServers(), r.findProductServers()) {
 		if same := findSame(r.out.Servers[:running], s); same != nil {
 			same.Manifest, same.Unit = cmp.Or(same.Manifest, s.Manifest), cmp.Or(same.Unit, s.Unit)
-			same.Wanted = same.Wanted || s.Wanted
+			same.Wanted, same.RunsContainer, same.Files = same.Wanted || s.Wanted, same.RunsContainer || s.RunsContainer, append(same.Files, s.Files...)
 			continue
 		}
 		r.out.Servers = append(r.out.Servers, s)
 	}
+	r.addDockerServers()
 	for _, s := range r.out.Servers {
 		s.Manager = r.findManager(s)
 		if err := r.readData(s); err != nil {

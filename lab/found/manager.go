@@ -166,8 +166,8 @@ var managers = []*Manager{
 		Name: Container, Start: []string{"docker ps -a", "# look at its mounts before it is made again: its data may be in the container alone"}, Save: useEtcdctl,
 		Restore: restoreByHand, Renew: renewByHand, Change: []string{"# change how the container is started, and keep its data on a volume"},
 		Never: "make the container again before looking at its mounts",
-		Adopt: AdoptNothing, AdoptWhy: "it runs in a container that systemd does not start",
-		is: func(_ *reader, s *Server) bool { return s.Container != "" },
+		Adopt: AdoptAll,
+		is:    func(_ *reader, s *Server) bool { return s.Container != "" },
 	},
 	{
 		Name: Unit, Start: lookAtUnit, Save: useEtcdctl, Restore: restoreByHand, Renew: renewByHand,
@@ -260,4 +260,15 @@ func FindManager(name string) *Manager {
 		return nil
 	}
 	return managers[at]
+}
+
+// WhyNotAdopted says why `up --adopt` refuses the server. It is empty if it does not.
+func (s *Server) WhyNotAdopted() string {
+	switch {
+	case s.Manager.Adopt == AdoptNothing:
+		return s.Manager.AdoptWhy
+	case s.InContainer():
+		return s.whyFixed()
+	}
+	return ""
 }

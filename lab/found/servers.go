@@ -82,7 +82,7 @@ func (r *reader) findUnitServers() []*Server {
 		if err == nil && !isServer(began.argv) || err != nil && !isEtcdName(strings.TrimSuffix(u["Id"], ".service")) {
 			continue
 		}
-		s := &Server{Unit: u["Id"], Source: "unit " + u["Id"], Wanted: u.isWanted(), Starting: u.runs(), mounts: began.mounts}
+		s := &Server{Unit: u["Id"], Source: "unit " + u["Id"], Wanted: u.isWanted(), Starting: u.runs(), mounts: began.mounts, RunsContainer: began.contained, Files: began.files}
 		if err == nil && path.IsAbs(began.argv[0]) {
 			s.Binary = s.HostPath(began.argv[0])
 		}
@@ -90,6 +90,9 @@ func (r *reader) findUnitServers() []*Server {
 			s.Source, s.Problem = "", fmt.Sprintf("unit %s: %s", u["Id"], err)
 		} else {
 			r.readSettings(s, began)
+		}
+		if s.RunsContainer && !s.isMounted(s.Settings.DataDir) { // it may be a named volume
+			s.DataDir, s.WALDir = "", ""
 		}
 		if r.isSpare(u, s) {
 			continue

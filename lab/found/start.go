@@ -21,6 +21,11 @@ type start struct {
 	env    []string // later ones count
 	dir    string
 	mounts []mount
+
+	// The rest is for `docker run`.
+	contained bool
+	envFiles  []string
+	files     []string // see Server.Files
 }
 
 // mount is a file or directory of the host that a program sees at another path.
@@ -147,6 +152,7 @@ func (s *start) findInScripts(ctx context.Context, h lab.Host) ([]string, error)
 			continue
 		}
 		if argv, err := s.findEtcd([]string{"sh", "-c", string(out.Stdout)}); err == nil {
+			s.files = append(s.files, file)
 			return argv, nil
 		}
 	}
@@ -197,6 +203,8 @@ func (s *start) cutWrappers(argv []string) ([]string, error) {
 		switch base := path.Base(word); {
 		case base == "etcd" || (isEtcdName(base) || base == "etcd-events" || embeddedServers[base] != "") && i == 0: // of Kubespray, and others
 			return argv[i:], nil
+		case (base == "docker" || base == "podman") && i+1 < len(argv) && argv[i+1] == "run":
+			return s.cutRun(argv[i+2:])
 		case i == 0 && !slices.Contains(wrappers, base):
 			return nil, errNoEtcd
 		case strings.Contains(word, "=") && !strings.HasPrefix(word, "-"):

@@ -54,8 +54,19 @@ func (u unit) readStart(ctx context.Context, h lab.Host) (start, error) {
 	argv, err := s.findEtcd(s.argv)
 	if errors.Is(err, errNoEtcd) {
 		argv, err = s.findInScripts(ctx, h)
+	} else if script := s; err == nil && !s.contained && len(argv) == 1 { // that of Kubespray is named etcd
+		if inner, err := script.findInScripts(ctx, h); err == nil && script.contained {
+			s, argv = script, inner
+		}
 	}
 	s.argv = argv
+	for _, file := range slices.Backward(s.envFiles) {
+		data, err := lab.ReadFile(ctx, h, file)
+		if err != nil {
+			return s, fmt.Errorf("%s: %w", file, err)
+		}
+		s.env, s.files = append(parseEnvironmentFile(string(data)), s.env...), append(s.files, file)
+	}
 	return s, err
 }
 

@@ -64,7 +64,7 @@ func findNamingFiles(ctx context.Context, m *lab.Node, changes []address.Change)
 	if err != nil {
 		return nil, fmt.Errorf("%s: files with old addresses: %w", m.Name, err)
 	}
-	files := strings.Fields(string(out.Stdout))
+	files := slices.Compact(slices.Sorted(slices.Values(append(strings.Fields(string(out.Stdout)), m.Etcd.Files...))))
 	if own := m.Etcd.Config; own != "" && !slices.Contains(files, own) {
 		// The lab has a copy of the settings of a static Pod. That of a unit says how it was found.
 		pod := false

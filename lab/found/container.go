@@ -1,0 +1,140 @@
+package found
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+// cutRun finds the command of etcd in the arguments of `docker run`, and keeps the mounts and variables of its
+// container. The command must be there: without it, only the image knows what runs.
+func (s *start) cutRun(args []string) ([]string, error) {
+	inner := start{dir: "/", contained: true, files: s.files}
+	image := false
+	for i := 0; i < len(args); i++ {
+		option, value, whole := strings.Cut(args[i], "=")
+		switch {
+		case image && isEtcdName(path.Base(args[i])):
+			*s = inner
+			return slices.DeleteFunc(slices.Clone(args[i:]), func(word string) bool { return word == "" }), nil
+		case image:
+			return nil, errNoEtcd
+		case !strings.HasPrefix(option, "-"):
+			image = true
+		case !whole && i+1 < len(args) && !slices.Contains([]string{"--rm", "-d", "--detach", "-i", "-t", "-it", "--init", "--privileged", "--read-only", "--replace"}, option):
+			i++
+			value = args[i]
+		}
+		switch option {
+		case "-v", "--volume":
+			if f := strings.Split(value, ":"); len(f) > 1 && path.IsAbs(f[0]) {
+				inner.mounts = append(inner.mounts, mount{host: f[0], inside: f[1]})
+			}
+		case "-e", "--env":
+			if !strings.Contains(value, "=") {
+				value += "=" + s.variable(value)
+			}
+			inner.env = append(inner.env, value)
+		case "--env-file":
+			inner.envFiles = append(inner.envFiles, value)
+		}
+	}
+	return nil, errNoEtcd
+}
+
+// inspected is what `docker inspect` says of a container.
+type inspected struct {
+	ID, Name, Path string
+	Args           []string
+	Config         struct {
+		Env        []string
+		WorkingDir string
+		Labels     map[string]string
+	}
+	State      struct{ Restarting bool }
+	HostConfig struct{ AutoRemove bool }
+	Mounts     []struct{ Source, Destination string }
+}
+
+// addDockerServers asks Docker for its containers with an etcd, also for those that don't run. If it does not answer,
+// only their processes are known.
+func (r *reader) addDockerServers() {
+	if !r.findUnit("docker.service").runs() {
+		return // a question would start it
+	}
+	const script = `timeout 10 docker ps -aq | xargs -r timeout 10 docker inspect`
+	out, _ := r.host.Run(r.ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script}})
+	var all []inspected
+	if json.Unmarshal(out.Stdout, &all) != nil {
+		return
+	}
+	for _, c := range all { // the newest is the first one
+		began := start{env: c.Config.Env, dir: cmp.Or(c.Config.WorkingDir, "/")}
+		for _, m := range c.Mounts {
+			began.mounts = append(began.mounts, mount{host: m.Source, inside: m.Destination})
+		}
+		argv, err := began.findEtcd(append([]string{c.Path}, c.Args...))
+		if began.argv = argv; err != nil || !isServer(argv) || c.Config.Labels["io.kubernetes.pod.uid"] != "" || c.HostConfig.AutoRemove {
+			continue
+		}
+		s := &Server{Container: c.ID, Source: "container " + path.Base(c.Name), Wanted: c.State.Restarting, Starting: c.State.Restarting, mounts: began.mounts}
+		r.readSettings(s, began)
+		switch same := findSame(r.out.Servers, s); {
+		case same == nil && s.isMounted(s.Settings.DataDir):
+			r.out.Servers = append(r.out.Servers, s)
+		case same != nil && same.Container == c.ID:
+			s = same
+		default:
+			continue
+		}
+		s.Docker, s.Files = path.Base(c.Name), append(s.Files, c.listComposeFiles()...)
+	}
+}
+
+// listComposeFiles lists the files from which Compose makes the container again.
+func (c inspected) listComposeFiles() (out []string) {
+	dir := c.Config.Labels["com.docker.compose.project.working_dir"]
+	if dir == "" {
+		return nil
+	}
+	for _, file := range append(strings.Split(c.Config.Labels["com.docker.compose.project.config_files"], ","), ".env") {
+		if !path.IsAbs(file) {
+			file = path.Join(dir, file)
+		}
+		out = append(out, file)
+	}
+	return out
+}
+
+// InContainer tells whether a container engine runs the server, without a kubelet.
+func (s *Server) InContainer() bool { return !s.InPod && (s.Container != "" || s.RunsContainer) }
+
+// isMounted tells whether a file that the server sees stays when its container is made again.
+func (s *Server) isMounted(file string) bool {
+	return slices.ContainsFunc(s.mounts, func(m mount) bool { return m.inside != "/" && isBelow(file, m.inside) })
+}
+
+// whyFixed says why the container of the server can't be stopped and made again. It is empty if it can.
+func (s *Server) whyFixed() string {
+	switch {
+	case s.Unit != "" && !s.RunsContainer:
+		return fmt.Sprintf("its unit %s starts a container, and does not show how", s.Unit)
+	case s.Unit == "" && s.Docker == "":
+		return "it runs in a container that neither systemd nor Docker is known to start again"
+	}
+	files := []string{s.Settings.Config}
+	for _, key := range s.Settings.ListPathKeys() {
+		files = append(files, s.Settings.All[key])
+	}
+	for _, file := range files {
+		if file != "" && !s.isMounted(file) {
+			return file + " may be in its container alone, and would be lost with it"
+		}
+	}
+	return ""
+}
