@@ -197,7 +197,7 @@ func renumberFirst(d *lab.Drill, moved []address.Change) {
 		names = append(names, c.Node)
 	}
 	f := &fault.Renumber{Member: lab.Selector{Text: cmp.Or(strings.Join(names, ", "), "all")}}
-	d.Cluster.Leased = true
+	d.Cluster.Leased, d.Steps[0].Line = true, 2
 	d.Steps = slices.Insert(d.Steps, 0, lab.Step{Kind: "break", Name: "renumber", As: "moved", Line: 1, Args: f})
 }
 

@@ -218,7 +218,7 @@ func linkCommand(ctx context.Context, h lab.Host, n Node, program string) error 
 // startAgent makes the links, starts the agent's unit and waits until the agent
 // answers.
 func (l *linuxLab) startAgent(ctx context.Context, h lab.Host, n Node, links []string) error {
-	script := `cd "$1" && shift && unit=$1 && shift && for t in "$@"; do ln -f etcdrill "$t" || exit; done && systemctl enable -q --no-reload "$unit" && systemctl daemon-reload && systemctl start "$unit"`
+	script := `cd "$1" && shift && unit=$1 && shift && for t in "$@"; do ln -f etcdrill "$t" || exit; done && systemctl enable -q --no-reload "$unit" && systemctl daemon-reload && systemctl restart "$unit"`
 	if _, err := h.Run(ctx, lab.Cmd{Argv: append([]string{"sh", "-c", script, "sh", n.bin(), agentUnit(l.ID)}, links...)}); err != nil {
 		return err
 	}

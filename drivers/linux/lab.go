@@ -134,17 +134,6 @@ func assemble(r Record, hosts []lab.Host) (*linuxLab, error) {
 	return l, nil
 }
 
-// relocate changes the URLs of members in the record.
-func (l *linuxLab) relocate(change func(url string) string) error {
-	for i, n := range l.record.Nodes {
-		l.record.Nodes[i].Listed = change(n.Listed)
-		if f := n.Found; f != nil {
-			f.ClientURL, f.LocalURL, f.PeerURL = change(f.ClientURL), change(f.LocalURL), change(f.PeerURL)
-		}
-	}
-	return l.record.Write()
-}
-
 // restarts names what starts a program again when it has ended, see lab.ServiceState. The agent
 // knows which one the kubelet runs.
 func (r Record) restarts(program string) string {

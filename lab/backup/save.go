@@ -327,7 +327,9 @@ func SaveBefore(op string) func(ctx context.Context, e *lab.Env) error {
 			return fmt.Errorf("can't save a backup before %s: %w. `no-backup` continues without one", op, err)
 		}
 		saved = true
-		e.Note("", "to undo %s later: etcdrill backup restore %s", op, name)
+		if op != "readdress" { // no backup brings addresses back
+			e.Note("", "to undo %s later: etcdrill backup restore %s", op, name)
+		}
 		return nil
 	}
 }

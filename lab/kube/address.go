@@ -3,11 +3,13 @@ package kube
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/goccy/go-yaml"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 // namingObjects are the objects by which nodes and tools find the control plane.
@@ -50,8 +52,27 @@ func ChangeAddresses(ctx context.Context, server *lab.Process, change func(strin
 	return changed, nil
 }
 
-// ChangeEntrance tells kubeadm where nodes reach any API server, as HOST:PORT. A cluster without such a place stays so.
-func ChangeEntrance(ctx context.Context, server *lab.Process, endpoint string) error {
+// RecordEntrance tells kubeadm, joining nodes and kube-proxy to find the API where the administrator of a control
+// plane does. Restored data may name another place.
+func RecordEntrance(ctx context.Context, c *lab.Cluster) error {
+	server, err := FindReady(ctx, c)
+	if err != nil {
+		return err
+	}
+	config, err := lab.ReadFile(ctx, server.Node.Host, kubeadmDir+"/admin.conf")
+	endpoint := readServer(config)
+	if err != nil || etcd.IsLocalURL("//"+endpoint) {
+		return err
+	}
+	_, err = ChangeAddresses(ctx, server, func(text string) string {
+		if old := "//" + readServer([]byte(text)); !etcd.IsLocalURL(old) {
+			return strings.ReplaceAll(text, old, "//"+endpoint)
+		}
+		return text
+	})
+	if err != nil {
+		return err
+	}
 	return changeKubeadmConfig(ctx, server, func(c yaml.MapSlice, _ map[string]string) (yaml.MapSlice, error) {
 		if findItem(c, "controlPlaneEndpoint") != nil {
 			c = setItem(c, "controlPlaneEndpoint", endpoint)

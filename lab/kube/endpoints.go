@@ -344,6 +344,9 @@ func useExternalEtcd(c yaml.MapSlice, notes map[string]string, urls []string, fl
 		notes[localEtcdNote] = string(old)
 		external = yaml.MapSlice{{Key: "caFile", Value: flags["etcd-cafile"]}, {Key: "certFile", Value: flags["etcd-certfile"]}, {Key: "keyFile", Value: flags["etcd-keyfile"]}}
 	}
+	if !slices.Equal(readWords(external, "endpoints"), urls) { // they name the old members, and kubeadm fills them in again
+		external = slices.DeleteFunc(external, func(i yaml.MapItem) bool { return i.Key == "httpEndpoints" })
+	}
 	return setItem(c, "etcd", yaml.MapSlice{{Key: "external", Value: setItem(external, "endpoints", urls)}}), nil
 }
 

@@ -2,7 +2,10 @@ package kube
 
 import (
 	"slices"
+	"strings"
 	"testing"
+
+	"github.com/goccy/go-yaml"
 )
 
 func TestFindChangedEndpoints(t *testing.T) {
@@ -31,5 +34,17 @@ func TestEtcdArgs(t *testing.T) {
 	}
 	if got, err := parseEtcdArgs([]byte("etcd: {external: {endpoints: [x]}}")); err != nil || len(got) > 0 {
 		t.Errorf("%v, %v", got, err)
+	}
+}
+
+// kubeadm has a second list of external members, which must not name those that have left.
+func TestHTTPEndpointsOfOldMembers(t *testing.T) {
+	for url, stay := range map[string]bool{"https://one:2379": true, "https://two:2379": false} {
+		got, err := editYAML([]byte(`etcd: {external: {endpoints: ["https://one:2379"], httpEndpoints: ["https://one:2381"]}}`), func(c yaml.MapSlice) (yaml.MapSlice, error) {
+			return useExternalEtcd(c, nil, []string{url}, nil)
+		})
+		if err != nil || strings.Contains(string(got), "one:2381") != stay {
+			t.Errorf("%s: %s, %v", url, got, err)
+		}
 	}
 }

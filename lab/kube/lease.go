@@ -32,16 +32,22 @@ func FindHolder(ctx context.Context, c *lab.Cluster, program string, lease Lease
 	return ""
 }
 
-// WaitForRenewal waits until a controller manager or a scheduler works. A restored lease has a holder that may be gone.
-func WaitForRenewal(ctx context.Context, server *lab.Process, program string) error {
-	first := ""
-	return lab.Until(ctx, "a "+program+" to work", func(ctx context.Context) error {
-		now, err := GetLease(ctx, server, program)
+// WaitForHolder waits until a controller manager or a scheduler works. A restored lease has a holder that may be gone.
+func WaitForHolder(ctx context.Context, server *lab.Process, program string) error {
+	if _, err := GetLease(ctx, server, program); IsNotFound(err) {
+		return nil // it runs without elections
+	}
+	return waitForRenewal(ctx, server, "kube-system", program)
+}
+
+func waitForRenewal(ctx context.Context, server *lab.Process, namespace, name string) error {
+	first, kept := "", server.KeepConnections(1)
+	return lab.Until(ctx, name+" to renew its lease", func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, lookLimit)
+		defer cancel()
+		now, err := readLease(ctx, kept, namespace, name)
 		if first = cmp.Or(first, now.Renewed); err == nil && now.Renewed == first {
-			err = errors.New("none renews its lease")
-		}
-		if IsNotFound(err) { // it runs without elections
-			return nil
+			err = errors.New("it has not yet")
 		}
 		return err
 	})

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -117,24 +116,19 @@ func DeleteNode(ctx context.Context, server *lab.Process, name string) error {
 	return nil
 }
 
-// WaitForKubelets waits until the kubelets of all nodes have told Kubernetes of their present boot, and are Ready. A
-// restored node of the same name is Ready without that.
+// WaitForKubelets waits until all kubelets work, and their nodes are Ready. Ready alone proves nothing, because it
+// may be stored from before. An open connection may also use a way that new ones don't have.
 func WaitForKubelets(ctx context.Context, c *lab.Cluster) error {
 	err := lab.Each(PodNodes(c), func(_ int, m *lab.Node) error {
-		id, err := lab.ReadFile(ctx, m.Host, "/proc/sys/kernel/random/boot_id")
+		config, err := lab.ReadFile(ctx, m.Host, kubeletKubeconfig)
 		if err != nil {
 			return err
 		}
-		return lab.Until(ctx, "the kubelet of "+NodeName(m), func(ctx context.Context) error {
-			var node struct {
-				Status struct{ NodeInfo struct{ BootID string } }
-			}
-			err := getObject(ctx, Servers(c)[0], nodePath(NodeName(m)), &node)
-			if err == nil && node.Status.NodeInfo.BootID != strings.TrimSpace(string(id)) {
-				err = errors.New("it has not reached an API server")
-			}
-			return err
-		})
+		way := &lab.Process{Node: m, Name: lab.ProgramKubelet, URLs: []string{"https://" + readServer(config)}, TLS: Servers(c)[0].TLS}
+		if err := waitForRenewal(ctx, way, "kube-node-lease", NodeName(m)); err != nil {
+			return fmt.Errorf("the kubelet of %s does not work with the API at %s. Lead that to the control planes: %w", m.Name, way.URLs[0], err)
+		}
+		return nil
 	})
 	if err != nil {
 		return err

@@ -148,8 +148,12 @@ type Lease struct {
 
 // GetLease reads a lease of the control plane, such as kube-controller-manager.
 func GetLease(ctx context.Context, p *lab.Process, name string) (Lease, error) {
+	return readLease(ctx, p, "kube-system", name)
+}
+
+func readLease(ctx context.Context, p *lab.Process, namespace, name string) (Lease, error) {
 	var out struct{ Spec Lease }
-	answer, err := request(ctx, p, http.MethodGet, "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases/"+url.PathEscape(name), "", "")
+	answer, err := request(ctx, p, http.MethodGet, "/apis/coordination.k8s.io/v1/namespaces/"+namespace+"/leases/"+url.PathEscape(name), "", "")
 	if err != nil {
 		return out.Spec, err
 	}

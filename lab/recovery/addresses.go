@@ -109,9 +109,6 @@ func listPorts(m *lab.Node) (out []string) {
 
 // tellAddresses changes the addresses by which nodes and tools find the control plane.
 func tellAddresses(ctx context.Context, e *lab.Env, changes []address.Change) error {
-	if len(changes) == 0 {
-		return nil
-	}
 	return lab.Until(ctx, "an API server to take the new addresses", func(ctx context.Context) error {
 		server, err := kube.FindReady(ctx, e.Cluster)
 		if err != nil {

@@ -51,7 +51,7 @@ func isSettled(m *lab.Node, changes []address.Change) bool {
 const listNaming = `names=$1
 for unit in $(systemctl show --no-pager -p FragmentPath,DropInPaths,EnvironmentFiles '*etcd*.service' kubelet.service 2>/dev/null | sed -n 's/^[A-Za-z]*=//p' | sed 's/([^)]*)//g'); do units="$units $unit"; done
 printf '%s\n' "$names" | grep -slFf - -- $units /etc/kubernetes/*.conf /etc/kubernetes/manifests/* ` + kube.StoppedDir + `/* /var/lib/kubelet/*.yaml /var/lib/kubelet/*.env \
-	/etc/default/kubelet /etc/sysconfig/kubelet /etc/default/etcd* /etc/sysconfig/etcd* /etc/etcd.* /etc/etcd/* /etc/hosts /root/.kube/config | sort -u
+	/etc/default/kubelet /etc/sysconfig/kubelet /etc/default/etcd* /etc/sysconfig/etcd* /etc/etcd.* /etc/etcd/* /etc/haproxy/*.cfg /etc/keepalived/* /etc/nginx/nginx.conf /etc/hosts /root/.kube/config | sort -u
 :`
 
 // findNamingFiles finds the files with settings that name old addresses.
@@ -263,6 +263,45 @@ func (r *Readdress) reissue(ctx context.Context, e *lab.Env, m *lab.Node, all []
 		})
 		if err != nil {
 			return fmt.Errorf("%s on %s: %w", c.File, m.Name, err)
+		}
+	}
+	return nil
+}
+
+// restartControllers makes the programs of Kubernetes on a node read their settings again. The kubelet starts
+// Pods by itself whose manifest has changed.
+func restartControllers(ctx context.Context, e *lab.Env, m *lab.Node) error {
+	for _, name := range []string{lab.ProgramControllers, lab.ProgramScheduler} {
+		p, err := m.Process(name)
+		if err != nil {
+			continue // it runs elsewhere
+		}
+		if err := p.Signal(ctx, "KILL"); err != nil && !errors.Is(err, lab.ErrNotRunning) {
+			return err
+		}
+	}
+	if p, err := m.Process(lab.ProgramProxy); err == nil && m.Leased != "" { // in other clusters it is a DaemonSet
+		if err := etcd.RestartProcess(ctx, e, p); err != nil {
+			return err
+		}
+	}
+	if _, err := m.Process(lab.ProgramKubelet); err != nil {
+		return nil
+	}
+	_, err := e.Run(ctx, m.Host, lab.Cmd{Dir: "/", Argv: []string{"systemctl", "restart", "kubelet"}})
+	return err
+}
+
+// restartBalancers restarts the balancers whose files have changed, as units or as static Pods.
+func restartBalancers(ctx context.Context, e *lab.Env, m *lab.Node, files []string) error {
+	const script = `if systemctl -q is-enabled "$1" 2>/dev/null || systemctl -q is-active "$1"; then exec systemctl restart "$1"; fi
+for p in $(pgrep -x "$1"); do if grep -qsE 'pod[0-9a-f]{32}' "/proc/$p/cgroup"; then kill "$p"; fi; done; :`
+	for _, program := range []string{lab.ProgramKeepalived, lab.ProgramHAProxy, lab.ProgramNginx} {
+		if !slices.ContainsFunc(files, func(file string) bool { return path.Dir(file) == "/etc/"+program }) {
+			continue
+		}
+		if _, err := e.Run(ctx, m.Host, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", program}}); err != nil {
+			return err
 		}
 	}
 	return nil

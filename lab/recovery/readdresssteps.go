@@ -106,7 +106,7 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 				return ctx.Err()
 			}})
 	}
-	return append(steps, operation.Step{
+	steps = append(steps, operation.Step{
 		Name: "use the new addresses alone", Limit: serverLimit, Forecast: forecast,
 		Do: func(ctx context.Context, e *lab.Env) error {
 			if err := relocate(e.Cluster, d.Changes); err != nil {
@@ -124,10 +124,7 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 			if err := waitForMembers(ctx, e, list); err != nil {
 				return err
 			}
-			if err := verifyEqualData(ctx, e, list); err != nil || !e.Spec.Kube.HasPods() {
-				return err
-			}
-			return kube.WaitAllReady(ctx, e.Cluster)
+			return verifyEqualData(ctx, e, list)
 		},
 		Undo: func(ctx context.Context, e *lab.Env) error {
 			err := each(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
@@ -135,7 +132,14 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 			})(ctx, e)
 			return errors.Join(err, relocate(e.Cluster, address.Reverse(d.Changes)))
 		},
-	}), nil
+	})
+	if !e.Spec.Kube.HasPods() {
+		return steps, nil
+	}
+	// A balancer that is not ready must not undo a cluster that serves.
+	steps[len(steps)-1].NoReturn = "the cluster serves at its new addresses"
+	return append(steps, operation.Step{Name: "verify that all nodes reach the API", Limit: serverLimit,
+		Verify: func(ctx context.Context, e *lab.Env) error { return kube.WaitForKubelets(ctx, e.Cluster) }}), nil
 }
 
 // startSteps start the members again, which still wait for answers from the old addresses.
@@ -210,7 +214,7 @@ func (r *Readdress) moveStep(m *lab.Node, forecast *operation.Forecast) operatio
 		if err := address.KeepOld(ctx, m.Host, r.Decided.Changes, listPorts(m), settled); err != nil {
 			return err
 		}
-		if err := restartControllers(ctx, e, m); err != nil {
+		if err := errors.Join(restartBalancers(ctx, e, m, r.of(m).Files), restartControllers(ctx, e, m)); err != nil {
 			return err
 		}
 		if !member {
@@ -247,30 +251,6 @@ func (r *Readdress) moveStep(m *lab.Node, forecast *operation.Forecast) operatio
 			return list(ctx, e, func(p PeerChange) string { return p.Old })
 		},
 	}
-}
-
-// restartControllers makes the programs of Kubernetes on a node read their settings again. The kubelet starts
-// Pods by itself whose manifest has changed.
-func restartControllers(ctx context.Context, e *lab.Env, m *lab.Node) error {
-	for _, name := range []string{lab.ProgramControllers, lab.ProgramScheduler} {
-		p, err := m.Process(name)
-		if err != nil {
-			continue // it runs elsewhere
-		}
-		if err := p.Signal(ctx, "KILL"); err != nil && !errors.Is(err, lab.ErrNotRunning) {
-			return err
-		}
-	}
-	if p, err := m.Process(lab.ProgramProxy); err == nil && m.Leased != "" { // in other clusters it is a DaemonSet
-		if err := etcd.RestartProcess(ctx, e, p); err != nil {
-			return err
-		}
-	}
-	if _, err := m.Process(lab.ProgramKubelet); err != nil {
-		return nil
-	}
-	_, err := e.Run(ctx, m.Host, lab.Cmd{Dir: "/", Argv: []string{"systemctl", "restart", "kubelet"}})
-	return err
 }
 
 // relocate makes the lab look for its members at other addresses.

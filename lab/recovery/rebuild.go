@@ -25,10 +25,10 @@ type RebuildPlan struct {
 	Remarks []string `json:",omitempty"` // about the old cluster
 
 	// The rest is for Kubernetes.
-	Nodes                 []RebuiltNode    `json:",omitempty"` // the control planes first
-	Changes               []address.Change `json:",omitempty"`
-	OldEndpoint, Endpoint string           `json:",omitempty"` // see kube.Saved
-	Gone                  []string         `json:",omitempty"` // nodes to remove, by their names in Kubernetes
+	Nodes    []RebuiltNode    `json:",omitempty"` // the control planes first
+	Changes  []address.Change `json:",omitempty"`
+	Endpoint string           `json:",omitempty"` // see kube.Saved
+	Gone     []string         `json:",omitempty"` // nodes to remove, by their names in Kubernetes
 }
 
 // RebuiltNode is a node that gets the files of a control plane of the backup, or only those of its kubelet.
@@ -204,7 +204,7 @@ func (p *RebuildPlan) chooseEndpoint(given string, olds []*kube.Saved, addresses
 		host = olds[i].Address
 	}
 	host = cmp.Or(u.Hostname(), address.Replace(host, p.Changes))
-	p.OldEndpoint, p.Endpoint = was.Host, net.JoinHostPort(host, cmp.Or(u.Port(), was.Port(), "443"))
+	p.Endpoint = net.JoinHostPort(host, cmp.Or(u.Port(), was.Port(), "443"))
 	if !slices.Contains(addresses, host) {
 		p.remark("nodes look for the API at %s. Lead that to %s now, or name another place by `endpoint`", p.Endpoint, strings.Join(addresses, ", "))
 	}

@@ -46,7 +46,7 @@ func (r *BackupRestore) addRebuildSteps(e *lab.Env, b *backup.Backup, steps []op
 	if len(p.Gone) > 0 {
 		add("remove the nodes that are gone, with their Pods", p.removeGone, p.Gone...)
 	}
-	add("start the controllers and the schedulers", p.startControllers)
+	add("start the controllers and the schedulers", startControllers)
 	add(compareKubernetes, func(ctx context.Context, e *lab.Env) error { return reportDrift(ctx, e, r.Repair && !r.KeepNodes) })
 	steps = slices.DeleteFunc(steps, func(s operation.Step) bool { return s.Name == connectControlPlanes || s.Name == compareKubernetes })
 	last := len(steps) - 1
@@ -111,11 +111,15 @@ func (r *BackupRestore) tellNodes(ctx context.Context, e *lab.Env) error {
 			return err
 		}
 	}
-	entrance := address.Change{Old: "https://" + p.OldEndpoint, New: "https://" + p.Endpoint}
-	if err := tellAddresses(ctx, e, append([]address.Change{entrance}, p.Changes...)); err != nil {
+	return tellPresent(ctx, e, p.Changes)
+}
+
+// tellPresent corrects what restored data says about the addresses of the control plane.
+func tellPresent(ctx context.Context, e *lab.Env, changes []address.Change) error {
+	if err := tellAddresses(ctx, e, changes); err != nil {
 		return err
 	}
-	if err := kube.ChangeEntrance(ctx, server, p.Endpoint); err != nil {
+	if err := kube.RecordEntrance(ctx, e.Cluster); err != nil {
 		return err
 	}
 	return kube.RecordEndpoints(ctx, e.Cluster)
@@ -132,7 +136,7 @@ func (p *RebuildPlan) removeGone(ctx context.Context, e *lab.Env) error {
 }
 
 // startControllers returns when all new nodes are Ready. The network of Pods may need the controllers for that.
-func (p *RebuildPlan) startControllers(ctx context.Context, e *lab.Env) error {
+func startControllers(ctx context.Context, e *lab.Env) error {
 	var programs []*lab.Process
 	for _, m := range e.AllNodes() {
 		for _, program := range m.Others {
@@ -148,13 +152,10 @@ func (p *RebuildPlan) startControllers(ctx context.Context, e *lab.Env) error {
 		if err := kube.WaitServing(ctx, program); err != nil {
 			return err
 		}
-		return kube.WaitForRenewal(ctx, kube.Servers(e.Cluster)[0], program.Name)
+		return kube.WaitForHolder(ctx, kube.Servers(e.Cluster)[0], program.Name)
 	})
 	if err != nil {
 		return err
 	}
-	if err := kube.WaitForKubelets(ctx, e.Cluster); err != nil {
-		return fmt.Errorf("%w. Make sure that %s leads to the new control planes, and that the network of Pods starts", err, p.Endpoint)
-	}
-	return nil
+	return kube.WaitForKubelets(ctx, e.Cluster)
 }

@@ -324,7 +324,12 @@ func (r *BackupRestore) Steps(e *lab.Env) ([]operation.Step, error) {
 		return steps, err
 	}
 	return steps, errors.Join(err, operation.Extend(steps, connectControlPlanes, operation.Step{
-		Do: func(ctx context.Context, e *lab.Env) error { return tellAddresses(ctx, e, r.Moved) },
+		Do: func(ctx context.Context, e *lab.Env) error {
+			if len(r.Moved) == 0 || !e.Spec.Kube.HasPods() {
+				return nil
+			}
+			return tellPresent(ctx, e, r.Moved)
+		},
 		Verify: func(ctx context.Context, e *lab.Env) error {
 			now, err := backup.Inspect(ctx, e)
 			if err != nil {

@@ -90,6 +90,8 @@ func Take(ctx context.Context, e *lab.Env, o Options) (c *Copy, err error) {
 	}
 	save := (&backup.SaveSnapshot{Store: c.dir, NoBoot: true}).Do
 	if _, leads := lab.FindLeader(look); !leads && o.Down {
+		c.note("%s has no quorum, so the copy has the data of its best member", e.ID)
+		e = &lab.Env{Cluster: e.Cluster, Observe: e.Observe} // what this backup lacks is of no interest
 		save = (&backup.Save{Store: c.dir, NoBoot: true}).Do
 	}
 	name, saved, err := save(ctx, e)
