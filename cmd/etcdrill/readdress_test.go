@@ -67,6 +67,9 @@ for i in $(seq %d); do printf -- '---\napiVersion: v1\nkind: ConfigMap\nmetadata
 		if left := naming(i); left != "" {
 			t.Errorf("%s: these files name old addresses:\n%s", names[i], left)
 		}
+		if runs := sh(i, "ps -ww -o args= -C kube-apiserver"); strings.Contains(runs, old[i]) {
+			t.Errorf("%s: its old API server still runs: %s", names[i], runs)
+		}
 		if left := sh(i, "ls /etc/systemd/system/etcdrill* /etc/etcdrill-old* 2>/dev/null || :; ip -o address show dev lo scope global; nft list tables | grep etcdrill || :"); left != "" {
 			t.Errorf("%s: left behind: %s", names[i], left)
 		}

@@ -138,8 +138,7 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 	}
 	// A balancer that is not ready must not undo a cluster that serves.
 	steps[len(steps)-1].NoReturn = "the cluster serves at its new addresses"
-	return append(steps, operation.Step{Name: "verify that all nodes reach the API", Limit: serverLimit,
-		Verify: func(ctx context.Context, e *lab.Env) error { return kube.WaitForKubelets(ctx, e.Cluster) }}), nil
+	return append(steps, operation.Step{Name: "verify that Kubernetes works on all nodes", Limit: largeDataLimit, Verify: waitForKubernetes}), nil
 }
 
 // startSteps start the members again, which still wait for answers from the old addresses.
@@ -214,7 +213,7 @@ func (r *Readdress) moveStep(m *lab.Node, forecast *operation.Forecast) operatio
 		if err := address.KeepOld(ctx, m.Host, r.Decided.Changes, listPorts(m), settled); err != nil {
 			return err
 		}
-		if err := errors.Join(restartBalancers(ctx, e, m, r.of(m).Files), restartControllers(ctx, e, m)); err != nil {
+		if err := errors.Join(restartBalancers(ctx, e, m, r.of(m).Files), restartNode(ctx, e, m, r.of(m).Files)); err != nil {
 			return err
 		}
 		if !member {

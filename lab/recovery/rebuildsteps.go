@@ -137,25 +137,15 @@ func (p *RebuildPlan) removeGone(ctx context.Context, e *lab.Env) error {
 
 // startControllers returns when all new nodes are Ready. The network of Pods may need the controllers for that.
 func startControllers(ctx context.Context, e *lab.Env) error {
-	var programs []*lab.Process
 	for _, m := range e.AllNodes() {
-		for _, program := range m.Others {
-			if program.Name == lab.ProgramControllers || program.Name == lab.ProgramScheduler {
-				programs = append(programs, program)
+		for _, p := range m.Others {
+			if !kube.IsStaticPod(p.Name) {
+				continue
+			}
+			if err := kube.StartFirstPod(ctx, e, p); err != nil {
+				return err
 			}
 		}
 	}
-	err := lab.Each(programs, func(_ int, program *lab.Process) error {
-		if err := kube.StartFirstPod(ctx, e, program); err != nil {
-			return err
-		}
-		if err := kube.WaitServing(ctx, program); err != nil {
-			return err
-		}
-		return kube.WaitForHolder(ctx, kube.Servers(e.Cluster)[0], program.Name)
-	})
-	if err != nil {
-		return err
-	}
-	return kube.WaitForKubelets(ctx, e.Cluster)
+	return waitForKubernetes(ctx, e)
 }
