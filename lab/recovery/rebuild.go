@@ -55,7 +55,8 @@ func isEmpty(e *lab.Env) bool { return e.Spec.Adopt != nil && e.Spec.Adopt.Empty
 // findEmptyNodes finds the nodes whose kubelets wait for a cluster, the control planes first.
 func (r *BackupRestore) findEmptyNodes(ctx context.Context, e *lab.Env) (out []*lab.Node, err error) {
 	for _, m := range kube.PodNodes(e.Cluster) {
-		if !isEmpty(e) && !(e.Spec.Kube.OnSpares && slices.Contains(r.Hosts, m.Name)) {
+		spare := e.Spec.Kube.OnSpares && slices.Contains(r.Hosts, m.Name)
+		if !isEmpty(e) && !spare {
 			continue
 		}
 		if used, err := kube.IsSetUp(ctx, m); err != nil || used {
@@ -69,7 +70,8 @@ func (r *BackupRestore) findEmptyNodes(ctx context.Context, e *lab.Env) (out []*
 // planRebuild fills Rebuild if the hosts are empty.
 func (r *BackupRestore) planRebuild(ctx context.Context, e *lab.Env, found backup.Entry) error {
 	nodes, err := r.findEmptyNodes(ctx, e)
-	if err != nil || len(nodes) == 0 && (!isEmpty(e) || e.Spec.Kube.HasPods()) {
+	etcdAlone := isEmpty(e) && !e.Spec.Kube.HasPods()
+	if err != nil || len(nodes) == 0 && !etcdAlone {
 		return err
 	}
 	source, err := rebuild.Open(found.Backup, r.Identity)

@@ -122,6 +122,9 @@ func (r *BackupRestore) Decide(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	if r.Rebuild == nil {
+		if r.Endpoint != "" || r.KeepNodes || r.Beside {
+			return lab.Failf("`endpoint`, `keep-nodes` and `beside-old` are for empty hosts, and this lab has none")
+		}
 		if err := r.planHosts(e, then, now); err != nil {
 			return err
 		}
