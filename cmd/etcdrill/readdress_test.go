@@ -107,7 +107,9 @@ func TestZooContainers(t *testing.T) {
 	etcdctl := func(h lab.Host, args string) string {
 		return runScript(t, h, "/opt/etcd/etcdctl --command-timeout 30s --endpoints "+h.Addr()+":2379 "+args)
 	}
-	etcdctl(old[0], "put color blue")
+	for _, h := range old { // the last one may not have joined yet
+		etcdctl(h, "put color blue")
+	}
 	fixture("machines", "move", dir)
 	_, hosts := b.hosts(t)
 	for _, h := range hosts {
