@@ -98,8 +98,7 @@ test-kind: node-image kube-programs ## clusters that others made, by kind and by
 	export PATH="$(KIND):$$PATH" ETCDRILL_KIND_CONFIG=$(KIND)/config.yaml ETCDRILL_MUST=kind $(BINARY); \
 	$(call tests,./drivers/kind,-timeout 15m) $(if $(ALL),&& $(call tests,./cmd/etcdrill,-timeout 30m -run TestKubernetes))
 	fixtures/kind/cluster down $(HAND)
-	fixtures/kind/cluster up $(HAND) $(KIND) $(if $(ALL),3,1)
-	ETCDRILL_MUST=kubeadm ETCDRILL_TEST_INVENTORY=$(HAND)/hosts.yaml $(BINARY) $(call tests,./cmd/etcdrill,-timeout 20m -run 'TestMoveEtcdOfKubeadm|TestReaddressKubeadm|TestRestoreKubeadm'); \
+	ETCDRILL_MUST=kubeadm ETCDRILL_KUBEADM="$(HAND) $(KIND) $(if $(ALL),3,1)" $(BINARY) $(call tests,./cmd/etcdrill,-count 1 -timeout 30m -run 'TestMoveEtcdOfKubeadm|TestReaddressKubeadm|TestRestoreKubeadm'); \
 	code=$$?; fixtures/kind/cluster down $(HAND); exit $$code
 
 test-browser: ## the report in a real browser, wide and narrow, light and dark, and on paper; needs chromium

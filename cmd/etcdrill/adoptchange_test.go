@@ -108,13 +108,27 @@ func TestAdoptChangeElsewhere(t *testing.T) {
 }
 
 // kubeadmHosts are machines of which the first n are control planes that kubeadm has set up by hand, and as many
-// are spare.
-func kubeadmHosts(t *testing.T) (b *backend, hosts []*ssh.Host, n int) {
+// are spare. ETCDRILL_KUBEADM has the arguments of `fixtures/kind/cluster up`.
+//
+// Tests share the machines. After a test that has failed, or that destroys the cluster, the next one gets new ones.
+func kubeadmHosts(t *testing.T, destroys bool) (b *backend, hosts []*ssh.Host, n int) {
 	t.Helper()
 	if !slices.Contains(musts(), "kubeadm") {
 		t.Skip("make test-kind runs it")
 	}
-	b = &backend{driver: "ssh", dir: t.TempDir(), binary: os.Getenv("ETCDRILL_BINARY"), inventory: os.Getenv("ETCDRILL_TEST_INVENTORY")}
+	args := strings.Fields(os.Getenv("ETCDRILL_KUBEADM"))
+	if len(args) < 3 {
+		t.Fatalf("ETCDRILL_KUBEADM: expected DIR KIND N, got %q", args)
+	}
+	b = &backend{driver: "ssh", dir: t.TempDir(), binary: os.Getenv("ETCDRILL_BINARY"), inventory: filepath.Join(args[0], "hosts.yaml")}
+	t.Cleanup(func() {
+		if destroys || t.Failed() {
+			runFixture(t, "kind/cluster", "down", args[0])
+		}
+	})
+	if _, err := os.Stat(b.inventory); err != nil {
+		runFixture(t, "kind/cluster", append([]string{"up"}, args...)...)
+	}
 	_, hosts = b.hosts(t)
 	return b, hosts, len(hosts) / 2
 }
@@ -123,7 +137,7 @@ func kubeadmHosts(t *testing.T) (b *backend, hosts []*ssh.Host, n int) {
 // it becomes a service on the same hosts, and a static Pod again. Nothing that the API acknowledged is
 // lost, and kubeadm knows where etcd is. In the end all members get the data of a snapshot.
 func TestMoveEtcdOfKubeadm(t *testing.T) {
-	b, hosts, n := kubeadmHosts(t)
+	b, hosts, n := kubeadmHosts(t, false)
 	sh := func(i int, script string) string { return runScript(t, hosts[i], "set +e; "+script) }
 	t.Cleanup(func() { b.command("down", "prod").Run() })
 	run := func(args ...string) {

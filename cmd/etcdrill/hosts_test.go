@@ -44,6 +44,14 @@ func (b *backend) hosts(t *testing.T) (*ssh.Driver, []*ssh.Host) {
 	return d, hosts
 }
 
+// runFixture runs a script below fixtures.
+func runFixture(t *testing.T, script string, args ...string) {
+	t.Helper()
+	if out, err := exec.Command("../../fixtures/"+script, args...).CombinedOutput(); err != nil {
+		t.Fatalf("%s %q: %v\n%s", script, args, err, out)
+	}
+}
+
 func inTime(t *testing.T) context.Context {
 	t.Helper()
 	patience := 3 * time.Minute

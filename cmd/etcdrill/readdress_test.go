@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,7 +16,7 @@ import (
 // etcdrill is killed in the middle of bringing the cluster back: once the way back leads to what was found, and
 // once it continues. Nothing that the API acknowledged is lost, and nothing names the old addresses any more.
 func TestReaddressKubeadm(t *testing.T) {
-	b, hosts, n := kubeadmHosts(t)
+	b, hosts, n := kubeadmHosts(t, false)
 	sh := func(i int, script string) string { return runScript(t, hosts[i], script) }
 	const written = 30
 	sh(0, fmt.Sprintf(`for try in $(seq 60); do kubectl get --raw /readyz >/dev/null && break; sleep 1; done
@@ -26,9 +25,7 @@ for i in $(seq %d); do printf -- '---\napiVersion: v1\nkind: ConfigMap\nmetadata
 	for _, h := range hosts[:n] {
 		names, old = append(names, h.Name()), append(old, h.Addr())
 	}
-	if out, err := exec.Command("../../fixtures/node/machines", "move", filepath.Dir(b.inventory)).CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	runFixture(t, "node/machines", "move", filepath.Dir(b.inventory))
 	_, hosts = b.hosts(t)
 	for i, h := range hosts[:n] {
 		if h.Addr() == old[i] {
@@ -95,13 +92,8 @@ func TestZooContainers(t *testing.T) {
 		t.Skip("make test-zoo ALL=1 runs it")
 	}
 	dir := filepath.Join(t.TempDir(), "machines")
-	fixture := func(name string, args ...string) {
-		if out, err := exec.Command("../../fixtures/node/"+name, args...).CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v\n%s", name, err, out)
-		}
-	}
-	t.Cleanup(func() { fixture("machines", "down", dir) })
-	fixture("containers", dir, filepath.Join(os.Getenv("ETCDRILL_OLD_ETCD"), "etcd"))
+	t.Cleanup(func() { runFixture(t, "node/machines", "down", dir) })
+	runFixture(t, "node/containers", dir, filepath.Join(os.Getenv("ETCDRILL_OLD_ETCD"), "etcd"))
 	b := &backend{driver: "ssh", dir: t.TempDir(), binary: os.Getenv("ETCDRILL_BINARY"), inventory: filepath.Join(dir, "hosts.yaml")}
 	_, old := b.hosts(t)
 	etcdctl := func(h lab.Host, args string) string {
@@ -110,7 +102,7 @@ func TestZooContainers(t *testing.T) {
 	for _, h := range old { // the last one may not have joined yet
 		etcdctl(h, "put color blue")
 	}
-	fixture("machines", "move", dir)
+	runFixture(t, "node/machines", "move", dir)
 	_, hosts := b.hosts(t)
 	for _, h := range hosts {
 		err := lab.Until(inTime(t), "the boot", func(ctx context.Context) error {

@@ -71,9 +71,9 @@ func TestRestoreOnEmptyElsewhere(t *testing.T) {
 }
 
 // All machines of a cluster of kubeadm are lost, and its backup runs on machines with other names. etcdrill is killed
-// twice: once the hosts are empty again, and once it continues. The old machines stay off, so this test is the last.
+// twice: once the hosts are empty again, and once it continues.
 func TestRestoreKubeadm(t *testing.T) {
-	b, hosts, n := kubeadmHosts(t)
+	b, hosts, n := kubeadmHosts(t, true)
 	var names []string
 	for _, h := range hosts {
 		names = append(names, h.Name())
