@@ -189,10 +189,7 @@ func newFound(node string, s *found.Server) (*Found, error) {
 	f := &Found{StartSettings: s.Settings, Binary: s.Binary, PID: s.PID, Stopped: s.PID == 0 && !s.Starting, server: s}
 	f.DataDir, f.Files = s.DataDir, s.Files
 	if s.InContainer() { // the lab never writes its settings, and reads their files on the host
-		f.Contained, f.Binary, f.All = true, "", maps.Clone(f.All)
-		for _, key := range f.ListPathKeys() {
-			f.All[key] = s.HostPath(f.All[key])
-		}
+		f.Contained, f.Binary, f.All = true, "", f.ChangePaths(s.HostPath)
 		if s.Unit == "" {
 			f.Container = s.Docker
 		}

@@ -169,22 +169,34 @@ func CompleteSettings(all map[string]string, dir string) (t StartSettings, err e
 			t.All[key] = strconv.FormatBool(on) // people also write True or 1
 		}
 	}
-	for _, key := range t.ListPathKeys() {
-		t.All[key] = absolute(t.All[key])
-	}
+	t.All = t.ChangePaths(absolute)
 	t.CA, t.Cert, t.Key = t.All[clientSection+"trusted-ca-file"], t.All[clientSection+"cert-file"], t.All[clientSection+"key-file"]
-	if token := t.All[authToken]; token != "" {
-		t.All[authToken] = changeTokenFiles(token, func(_, file string) string { return absolute(file) })
-	}
 	t.Heartbeat, t.Election = millis("heartbeat-interval", 100), millis("election-timeout", 1000)
 	return t, err
 }
 
-// ListPathKeys lists the keys of All whose values are files or directories.
-func (s StartSettings) ListPathKeys() []string {
-	return slices.DeleteFunc(sorted(s.All), func(key string) bool {
-		return !strings.HasSuffix(key, "-file") && !strings.HasSuffix(key, "-dir") && crlFiles[key] == ""
+// ChangePaths returns a copy of All in which each file and directory is changed.
+func (s StartSettings) ChangePaths(change func(file string) string) map[string]string {
+	out := maps.Clone(s.All)
+	for _, key := range sorted(out) {
+		switch {
+		case key == authToken:
+			out[key] = changeTokenFiles(out[key], func(_, file string) string { return change(file) })
+		case strings.HasSuffix(key, "-file"), strings.HasSuffix(key, "-dir"), crlFiles[key] != "":
+			out[key] = change(out[key])
+		}
+	}
+	return out
+}
+
+// ListPaths lists the files and directories that the member needs.
+func (s StartSettings) ListPaths() []string {
+	out := []string{s.Config}
+	s.ChangePaths(func(file string) string {
+		out = append(out, file)
+		return file
 	})
+	return slices.DeleteFunc(out, func(file string) bool { return file == "" })
 }
 
 // flagOfVariable is the flag that a variable stands for, and empty for those of other programs.

@@ -31,10 +31,8 @@ func (s *start) cutRun(args []string) ([]string, error) {
 			value = args[i]
 		}
 		switch option {
-		case "-v", "--volume":
-			if f := strings.Split(value, ":"); len(f) > 1 && path.IsAbs(f[0]) {
-				inner.mounts = append(inner.mounts, mount{host: f[0], inside: f[1]})
-			}
+		case "-v", "--volume", "--mount", "--tmpfs":
+			inner.mounts = append(inner.mounts, parseMountOption(option, value))
 		case "-e", "--env":
 			if !strings.Contains(value, "=") {
 				value += "=" + s.variable(value)
@@ -47,6 +45,30 @@ func (s *start) cutRun(args []string) ([]string, error) {
 	return nil, errNoEtcd
 }
 
+// parseMountOption reads a mount of `docker run`. Only the engine knows where the host has a volume.
+func parseMountOption(option, value string) (m mount) {
+	switch f := strings.Split(value, ":"); {
+	case option == "--mount":
+		for field := range strings.SplitSeq(value, ",") {
+			switch key, dir, _ := strings.Cut(field, "="); strings.ToLower(key) {
+			case "source", "src":
+				m.host = dir
+			case "target", "destination", "dst":
+				m.inside = dir
+			}
+		}
+	case option == "--tmpfs" || len(f) == 1 || !path.IsAbs(f[1]):
+		m.inside = f[0]
+	default:
+		m.host, m.inside = f[0], f[1]
+	}
+	if !path.IsAbs(m.host) {
+		m.host = ""
+	}
+	m.inside = path.Clean(m.inside)
+	return m
+}
+
 // inspected is what `docker inspect` says of a container.
 type inspected struct {
 	ID, Name, Path string
@@ -57,8 +79,11 @@ type inspected struct {
 		Labels     map[string]string
 	}
 	State      struct{ Restarting bool }
-	HostConfig struct{ AutoRemove bool }
-	Mounts     []struct{ Source, Destination string }
+	HostConfig struct {
+		AutoRemove bool
+		Tmpfs      map[string]string
+	}
+	Mounts []struct{ Source, Destination string }
 }
 
 // addDockerServers asks Docker for its containers with an etcd, also for those that don't run. If it does not answer,
@@ -77,6 +102,9 @@ func (r *reader) addDockerServers() {
 		began := start{env: c.Config.Env, dir: cmp.Or(c.Config.WorkingDir, "/")}
 		for _, m := range c.Mounts {
 			began.mounts = append(began.mounts, mount{host: m.Source, inside: m.Destination})
+		}
+		for dir := range c.HostConfig.Tmpfs {
+			began.mounts = append(began.mounts, mount{inside: path.Clean(dir)})
 		}
 		argv, err := began.findEtcd(append([]string{c.Path}, c.Args...))
 		if began.argv = argv; err != nil || !isServer(argv) || c.Config.Labels["io.kubernetes.pod.uid"] != "" || c.HostConfig.AutoRemove {
@@ -114,11 +142,6 @@ func (c inspected) listComposeFiles() (out []string) {
 // InContainer tells whether a container engine runs the server, without a kubelet.
 func (s *Server) InContainer() bool { return !s.InPod && (s.Container != "" || s.RunsContainer) }
 
-// isMounted tells whether a file that the server sees stays when its container is made again.
-func (s *Server) isMounted(file string) bool {
-	return slices.ContainsFunc(s.mounts, func(m mount) bool { return m.inside != "/" && isBelow(file, m.inside) })
-}
-
 // whyFixed says why the container of the server can't be stopped and made again. It is empty if it can.
 func (s *Server) whyFixed() string {
 	switch {
@@ -127,12 +150,8 @@ func (s *Server) whyFixed() string {
 	case s.Unit == "" && s.Docker == "":
 		return "it runs in a container that neither systemd nor Docker is known to start again"
 	}
-	files := []string{s.Settings.Config}
-	for _, key := range s.Settings.ListPathKeys() {
-		files = append(files, s.Settings.All[key])
-	}
-	for _, file := range files {
-		if file != "" && !s.isMounted(file) {
+	for _, file := range s.Settings.ListPaths() {
+		if !s.isMounted(file) {
 			return file + " may be in its container alone, and would be lost with it"
 		}
 	}

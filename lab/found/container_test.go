@@ -13,6 +13,11 @@ func TestDockerRun(t *testing.T) {
 		"docker run -v /srv/etcd:/data x etcd":                                                       "/default.etcd may be in its container alone",
 		"docker run -v /srv/etcd:/data x etcd --data-dir /data --wal-dir /wal":                       "/wal may be",
 		"docker run -v /srv/etcd:/data x etcd --data-dir /data --cert-file /a.crt":                   "/a.crt may be",
+		"docker run -v /srv/etcd:/data x etcd --data-dir /data --auth-token jwt,priv-key=/a.key":     "/a.key may be",
+		"docker run -v /srv:/data --tmpfs /data/etcd:size=1g x etcd --data-dir /data/etcd":           "/data/etcd may be",
+		"docker run -v /srv:/data --mount type=tmpfs,dst=/data/etcd x etcd --data-dir /data/etcd":    "/data/etcd may be",
+		"docker run --rm -v /srv/etcd:/data -v /data/member/wal x etcd --data-dir /data":             "/data may be",
+		"docker run --mount type=bind,source=/srv/etcd,target=/data/ x etcd --data-dir /data":        "",
 	} {
 		began, s := start{}, &Server{Unit: "etcd.service", Manager: FindManager(Unit)}
 		argv, err := began.findEtcd(strings.Fields(command))
@@ -29,5 +34,21 @@ func TestDockerRun(t *testing.T) {
 		if argv, err := new(start).findEtcd(strings.Fields(command)); err == nil {
 			t.Errorf("%s: %q", command, argv)
 		}
+	}
+}
+
+// A stop of the container ends its own tmpfs, and that of its volume. A directory in /run of the host stays.
+func TestMountsInMemory(t *testing.T) {
+	host := parseMounts("1 0 8:1 / / rw - ext4\n2 1 0:5 / /run rw - tmpfs\n3 1 0:6 / /volumes/v/_data rw shared:1 - tmpfs\n")
+	theirs := parseMounts("9 0 0:9 / / rw - overlay\n10 9 8:1 /srv /srv rw - ext4\n11 10 0:7 / /srv/own rw - tmpfs\n" +
+		"12 9 0:6 / /volume rw master:1 - tmpfs\n13 9 0:5 /pki /pki rw - tmpfs\n")
+	s := &Server{mounts: joinMounts(host, theirs), rest: "/proc/7/root"}
+	for file, want := range map[string]bool{"/srv/etcd": true, "/pki/a.crt": true, "/srv/own/etcd": false, "/srv": false, "/volume": false, "/etcd": false} {
+		if got := s.isMounted(file); got != want {
+			t.Errorf("%s stays: %t", file, got)
+		}
+	}
+	if got := s.HostPath("/srv/own/etcd"); got != "/proc/7/root/srv/own/etcd" {
+		t.Errorf("the host has it in %s", got)
 	}
 }

@@ -28,27 +28,6 @@ type start struct {
 	files     []string // see Server.Files
 }
 
-// mount is a file or directory of the host that a program sees at another path.
-type mount struct{ host, inside string }
-
-// hostPath finds the path on the host. The longest mount that has the file counts, and of several the last.
-func hostPath(mounts []mount, file string) (string, bool) {
-	found, ok := mount{}, false
-	for _, m := range mounts {
-		if isBelow(file, m.inside) && (!ok || len(m.inside) >= len(found.inside)) {
-			found, ok = m, true
-		}
-	}
-	if !ok {
-		return file, false
-	}
-	return path.Join(found.host, strings.TrimPrefix(file, path.Clean(found.inside))), true
-}
-
-func isBelow(file, dir string) bool {
-	return dir == "/" || file == dir || strings.HasPrefix(file, strings.TrimSuffix(dir, "/")+"/")
-}
-
 // variable returns the value of a variable.
 func (s start) variable(name string) string {
 	for _, v := range slices.Backward(s.env) {

@@ -1,0 +1,99 @@
+package found
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+)
+
+// mount is a file or directory that a program sees at another path than the host.
+type mount struct {
+	host   string // empty if the host is not known to have it
+	inside string
+	tmpfs  bool // it is a whole filesystem in memory
+}
+
+// isLasting tells whether the files are known to outlive the container.
+func (m mount) isLasting() bool { return m.host != "" && m.inside != "/" && !m.tmpfs }
+
+// findMount finds the longest mount that has a file, and of several the last.
+func findMount(mounts []mount, file string) (found mount) {
+	for _, m := range mounts {
+		if isBelow(file, m.inside) && len(m.inside) >= len(found.inside) {
+			found = m
+		}
+	}
+	return found
+}
+
+// hostPath finds the path on the host.
+func hostPath(mounts []mount, file string) (string, bool) {
+	found := findMount(mounts, file)
+	if found.host == "" {
+		return file, false
+	}
+	return path.Join(found.host, strings.TrimPrefix(file, path.Clean(found.inside))), true
+}
+
+// isMounted tells whether a file that the server sees, and all below it, stays when its container is made again.
+func (s *Server) isMounted(file string) bool {
+	return findMount(s.mounts, file).isLasting() && !slices.ContainsFunc(s.mounts, func(m mount) bool { return isBelow(m.inside, file) && !m.isLasting() })
+}
+
+func isBelow(file, dir string) bool {
+	return dir == "/" || file == dir || strings.HasPrefix(file, strings.TrimSuffix(dir, "/")+"/")
+}
+
+// readMounts reads which files of the host a process sees at which paths.
+func (r *reader) readMounts(pid int) ([]mount, error) {
+	theirs, err := r.read(fmt.Sprintf("/proc/%d/mountinfo", pid))
+	if err != nil {
+		return nil, err
+	}
+	if r.hostMounts == nil {
+		own, err := r.read("/proc/self/mountinfo")
+		if err != nil {
+			return nil, err
+		}
+		r.hostMounts = parseMounts(string(own))
+	}
+	return joinMounts(r.hostMounts, parseMounts(string(theirs))), nil
+}
+
+// mounted is a line of mountinfo: a directory of a filesystem, and where it is.
+type mounted struct {
+	device, root, at string
+	tmpfs            bool
+}
+
+var mountEscapes = strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
+
+func parseMounts(text string) []mounted {
+	var out []mounted
+	for line := range strings.Lines(text) {
+		if f := strings.Fields(line); len(f) > 4 {
+			out = append(out, mounted{f[2], mountEscapes.Replace(f[3]), mountEscapes.Replace(f[4]), strings.Contains(line, " - tmpfs")})
+		}
+	}
+	return out
+}
+
+// joinMounts finds for each mount of a process where the host has the same directory.
+func joinMounts(host, theirs []mounted) []mount {
+	var out []mount
+	for _, t := range theirs {
+		best := mounted{}
+		for _, h := range host {
+			if h.device == t.device && isBelow(t.root, h.root) && len(h.root) >= len(best.root) && (best.at == "" || len(h.root) > len(best.root) || len(h.at) < len(best.at)) {
+				best = h
+			}
+		}
+		m := mount{inside: t.at, tmpfs: t.tmpfs && t.root == "/"}
+		if best.at != "" {
+			m.host = path.Join(best.at, strings.TrimPrefix(t.root, strings.TrimSuffix(best.root, "/")))
+		}
+		out = append(out, m)
+	}
+	return out
+}
