@@ -213,21 +213,32 @@ func (p *RebuildPlan) chooseEndpoint(given string, olds []*kube.Saved, addresses
 	return nil
 }
 
-// planGone finds the stored nodes that no new host is, and whose kubelets don't answer.
+// planGone finds the stored nodes that no new host is, and whose kubelets are asked and don't answer.
 func (r *BackupRestore) planGone(ctx context.Context, nodes []*lab.Node, stored map[string][]string, ways []rebuild.Dial) error {
 	for _, m := range nodes {
 		delete(stored, kube.NodeName(m))
 	}
-	nodeAt := map[string]string{}
-	for name, addresses := range stored {
-		for _, a := range addresses {
-			nodeAt[net.JoinHostPort(a, kube.KubeletPort)] = name
+	nodesAt := map[string][]string{} // an old node may have the address of a newer one
+	var unknown []string
+	for _, name := range slices.Sorted(maps.Keys(stored)) {
+		if len(stored[name]) == 0 {
+			unknown = append(unknown, name)
+			delete(stored, name)
+		}
+		for _, a := range stored[name] {
+			place := net.JoinHostPort(a, kube.KubeletPort)
+			nodesAt[place] = append(nodesAt[place], name)
 		}
 	}
-	answering, err := rebuild.FindAnswering(ctx, ways, slices.Sorted(maps.Keys(nodeAt)), nil)
+	if len(unknown) > 0 {
+		r.Rebuild.remark("some nodes stay, because the backup does not show their addresses, and their kubelets can't be asked: %s. `kubectl delete node NAME` removes one that is gone", lab.JoinFirst(unknown, 10))
+	}
+	answering, err := rebuild.FindAnswering(ctx, ways, slices.Sorted(maps.Keys(nodesAt)), nil)
 	for _, place := range answering {
-		delete(stored, nodeAt[place])
-		r.Rebuild.remark("node %s stays, because its kubelet answers at %s. It must reach the API at %s (server in /etc/kubernetes/kubelet.conf), or its Pods start a second time elsewhere", nodeAt[place], place, r.Rebuild.Endpoint)
+		for _, name := range nodesAt[place] {
+			delete(stored, name)
+			r.Rebuild.remark("node %s stays, because its kubelet answers at %s. It must reach the API at %s (server in /etc/kubernetes/kubelet.conf), or its Pods start a second time elsewhere", name, place, r.Rebuild.Endpoint)
+		}
 	}
 	if !r.KeepNodes {
 		r.Rebuild.Gone = slices.Sorted(maps.Keys(stored))

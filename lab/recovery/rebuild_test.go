@@ -37,7 +37,7 @@ func TestChooseEndpoint(t *testing.T) {
 	}
 }
 
-// A node is only gone if no new host has its name and its kubelet is silent.
+// A node is only gone if no new host has its name and its kubelet was asked and is silent.
 func TestPlanGone(t *testing.T) {
 	dial := func(_ context.Context, place string) (net.Conn, error) {
 		if place != "10.0.0.3:10250" {
@@ -48,9 +48,10 @@ func TestPlanGone(t *testing.T) {
 	}
 	for keep, want := range map[bool][]string{false: {"lost"}, true: nil} {
 		r := &BackupRestore{KeepNodes: keep, Rebuild: &RebuildPlan{}}
-		stored := map[string][]string{"lost": {"10.0.0.1"}, "same": {"10.0.0.2"}, "alive": {"10.0.0.3"}}
+		stored := map[string][]string{"lost": {"10.0.0.1"}, "same": {"10.0.0.2"}, "alive": {"10.0.0.3"}, "twin": {"10.0.0.3"}, "encrypted": nil}
 		err := r.planGone(t.Context(), []*lab.Node{{Name: "m1", KubeName: "same"}}, stored, []rebuild.Dial{dial})
-		if err != nil || !slices.Equal(r.Rebuild.Gone, want) || !strings.Contains(fmt.Sprint(r.Rebuild.Remarks), "alive stays") {
+		said := fmt.Sprint(r.Rebuild.Remarks)
+		if err != nil || !slices.Equal(r.Rebuild.Gone, want) || !strings.Contains(said, "alive stays") || !strings.Contains(said, "asked: encrypted") {
 			t.Errorf("keep-nodes %t: %+v, %v", keep, r.Rebuild, err)
 		}
 	}
