@@ -102,13 +102,18 @@ func (a *app) copyLab(ctx context.Context, name string, to lab.Driver, o rehears
 // rehearseOperation performs an operation on a copy of a lab, under load, and keeps the times of
 // its steps in the directory of the lab, for compareForecast.
 func (a *app) rehearseOperation(ctx context.Context, name string, k operation.Kind, op operation.Operation, breakQuorum bool) (err error) {
+	if _, err := a.json(); err != nil { // the copy may take long
+		return err
+	}
 	drv, err := a.openNew()
 	if err != nil {
 		return err
 	}
 	readdress, moves := op.(*recovery.Readdress)
-	if lacks := drv.Capabilities(ctx).Lacks([]lab.Capability{lab.CapUnits}); moves && lacks != nil {
-		return usage("--driver %s: the copy needs hosts whose addresses can change (%s)", drv.Name(), lacks[0]).advise("--driver docker has them")
+	if moves {
+		if lacks := drv.Capabilities(ctx).Lacks([]lab.Capability{lab.CapUnits}); lacks != nil {
+			return usage("--driver %s: the copy needs hosts whose addresses can change (%s)", drv.Name(), lacks[0]).advise("--driver docker has them")
+		}
 	}
 	c, err := a.copyLab(ctx, name, drv, rehearsal.Options{Down: moves})
 	if err != nil {

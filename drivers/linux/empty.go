@@ -65,7 +65,7 @@ func (n Node) checkEmpty(ctx context.Context, h lab.Host, unit string) error {
 	const script = `systemctl show -p FragmentPath --value "$1"; shift; for f; do [ ! -e "$f" ] || echo "$f"; done`
 	argv := []string{"sh", "-c", script, "sh", unit, path.Join(n.Found.DataDir, "member")}
 	if n.isInstalled() {
-		argv = append(argv, spareBinary, spareConfig, sparePKI)
+		argv = append(argv, spareBinary, spareConfig, etcd.InstalledPKI)
 	}
 	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: argv})
 	if there := strings.Fields(string(out.Stdout)); err == nil && len(there) > 0 {

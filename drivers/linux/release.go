@@ -107,7 +107,7 @@ if [ ! -e "$3" ]; then
 		rm -f -- ` + unitDir + `/"$1" ` + unitDir + `/"$1".d/settings.conf ` + spareConfig + `.*
 		rmdir -- ` + unitDir + `/"$1".d 2>/dev/null
 		[ ! -e ` + keptManifest + ` ] || { mkdir -p -m 700 ` + kube.StoppedDir + ` && mv ` + keptManifest + ` ` + kube.StoppedDir + `/etcd.yaml; }
-		rmdir /etc/etcd ` + spareData + ` 2>/dev/null
+		rmdir /etc/etcd ` + etcd.InstalledData + ` 2>/dev/null
 	fi
 	rm -f -- "$dir/$2"
 	rmdir -- "$dir" 2>/dev/null

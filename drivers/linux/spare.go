@@ -23,8 +23,6 @@ import (
 const (
 	spareBinary = "/usr/local/bin/etcd"
 	spareConfig = "/etc/etcd/etcd.yaml" // only while it is a member
-	sparePKI    = etcd.InstalledPKI
-	spareData   = etcd.InstalledData
 )
 
 // spareUnit runs the etcd of a spare host. It doesn't start while that is no member.
@@ -49,7 +47,7 @@ WantedBy=multi-user.target
 // readSpare refuses a host that has an etcd.
 func (n *Node) readSpare(ctx context.Context, h lab.Host, unit string) error {
 	script := `hostname; grep -qs "^$1" "$2" && shift 3 || shift; for f; do [ -e "$f" ] && echo "$f"; done; :`
-	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", etcd.InstalledMark, path.Join(unitDir, unit), spareBinary, spareConfig, path.Join(spareData, "member")}})
+	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", etcd.InstalledMark, path.Join(unitDir, unit), spareBinary, spareConfig, path.Join(etcd.InstalledData, "member")}})
 	if err != nil {
 		return err
 	}
@@ -101,7 +99,7 @@ func (r *Record) planSpares() error {
 		}
 		names[f.Name] = n.Name
 		if n.Units[lab.ProgramEtcd] != "" {
-			f.StartSettings = etcd.NewStartSettings(model.StartSettings, f.Name, n.Addr, spareData, sparePKI)
+			f.StartSettings = etcd.NewStartSettings(model.StartSettings, f.Name, n.Addr, etcd.InstalledData, etcd.InstalledPKI)
 		}
 		if err := n.planURLs(); err != nil {
 			return err
@@ -170,11 +168,11 @@ func (n Node) installEtcd(ctx context.Context, h lab.Host, putFiles func() error
 	unit := path.Join(unitDir, n.Units[lab.ProgramEtcd])
 	text := etcd.InstalledMark + spareBinary + "\n"
 	own := `[ ! -e "$1" ] || grep -qs "^$2$1" "$3"` // else an administrator has put certificates there
-	_, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", own, "sh", sparePKI, etcd.InstalledMark, unit}})
+	_, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", own, "sh", etcd.InstalledPKI, etcd.InstalledMark, unit}})
 	if exit := (*lab.ExitError)(nil); err != nil && !errors.As(err, &exit) {
 		return err
 	} else if err == nil {
-		text += etcd.InstalledMark + sparePKI + "\n"
+		text += etcd.InstalledMark + etcd.InstalledPKI + "\n"
 	}
 	// The unit comes first, because it says what is to be removed.
 	if err := lab.WriteFile(ctx, h, unit, 0o644, []byte(text+spareUnit)); err != nil {

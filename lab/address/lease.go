@@ -76,7 +76,7 @@ func RemoveLease(ctx context.Context, h lab.Host, units ...string) error {
 	if err != nil {
 		return err
 	}
-	if err := ForgetOld(ctx, h, nil); err != nil {
+	if _, err := h.Run(ctx, newForgetCommand(h.Name(), nil)); err != nil {
 		return err
 	}
 	const script = `ip=$1; shift; { systemctl kill -s KILL "$@"; systemctl stop "$@"; } 2>/dev/null; ip route flush proto ` + leaseProtocol + ` && ip address flush to "$ip"`

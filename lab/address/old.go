@@ -20,7 +20,7 @@ const oldAddressesUnit = "etcdrill-old-addresses.service"
 
 // KeepOld lets the old addresses work on a host. ports are those of its etcd. settled tells whether its own
 // programs listen at its new address already.
-func KeepOld(ctx context.Context, h lab.Host, changes []Change, ports []string, settled bool) error {
+func KeepOld(ctx context.Context, e *lab.Env, h lab.Host, changes []Change, ports []string, settled bool) error {
 	script, err := writeOldAddresses(h.Name(), changes, ports, settled)
 	if err != nil {
 		return err
@@ -33,7 +33,7 @@ func KeepOld(ctx context.Context, h lab.Host, changes []Change, ports []string, 
 			return err
 		}
 	}
-	_, err = h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-ec", `systemctl enable -q --no-reload "$1"; systemctl daemon-reload; systemctl restart "$1" || { systemctl status --no-pager -n 5 "$1" >&2; exit 1; }`, "sh", oldAddressesUnit}})
+	_, err = e.Run(ctx, h, lab.Cmd{Dir: "/", Argv: []string{"sh", "-ec", `systemctl enable -q --no-reload "$1"; systemctl daemon-reload; systemctl restart "$1" || { systemctl status --no-pager -n 5 "$1" >&2; exit 1; }`, "sh", oldAddressesUnit}})
 	return err
 }
 
@@ -41,7 +41,12 @@ func KeepOld(ctx context.Context, h lab.Host, changes []Change, ports []string, 
 const oldAddressesFile = "/etc/etcdrill-old-addresses.sh"
 
 // ForgetOld undoes KeepOld.
-func ForgetOld(ctx context.Context, h lab.Host, changes []Change) error {
+func ForgetOld(ctx context.Context, e *lab.Env, h lab.Host, changes []Change) error {
+	_, err := e.Run(ctx, h, newForgetCommand(h.Name(), changes))
+	return err
+}
+
+func newForgetCommand(node string, changes []Change) lab.Cmd {
 	argv := []string{"sh", "-c", `unit=$1 file=$2; shift 2
 systemctl disable -q --no-reload --now "$unit" 2>/dev/null
 rm -f "/etc/systemd/system/$unit" "$file"
@@ -58,12 +63,11 @@ for tables in iptables ip6tables; do
 done
 :`, "sh", oldAddressesUnit, oldAddressesFile}
 	for _, c := range changes {
-		if c.Node == h.Name() {
+		if c.Node == node {
 			argv = append(argv, ownAddress(c.Old))
 		}
 	}
-	_, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: argv})
-	return err
+	return lab.Cmd{Dir: "/", Argv: argv}
 }
 
 // IsKept tells whether KeepOld has made an old address of a host work there.

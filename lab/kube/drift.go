@@ -68,7 +68,7 @@ func findNodeDrift(ctx context.Context, c *lab.Cluster, server *lab.Process) ([]
 			continue // a cluster that was adopted may have more nodes than the lab knows
 		}
 		out = append(out, Drift{"Kubernetes has a node " + name + ", which does not exist", func(ctx context.Context, e *lab.Env) error {
-			return DeleteNode(ctx, server, name)
+			return DeleteNode(ctx, c, server, name)
 		}})
 	}
 	return out, nil

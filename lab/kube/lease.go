@@ -33,9 +33,10 @@ func FindHolder(ctx context.Context, c *lab.Cluster, program string, lease Lease
 }
 
 // WaitForHolder waits until a controller manager or a scheduler works. A restored lease has a holder that may be gone.
+// Without a lease it can't tell, and the error is one of IsNotFound.
 func WaitForHolder(ctx context.Context, server *lab.Process, program string) error {
 	if _, err := GetLease(ctx, server, program); IsNotFound(err) {
-		return nil // it runs without elections
+		return err
 	}
 	return waitForRenewal(ctx, server, "kube-system", program)
 }

@@ -95,18 +95,14 @@ func isOfMachine(key string) bool {
 
 // DeleteNode deletes a node whose machine is gone, and its Pods, so that they start elsewhere at once. It may be
 // called again.
-func DeleteNode(ctx context.Context, server *lab.Process, name string) error {
-	var pods struct {
-		Items []struct {
-			Metadata struct{ Namespace, Name string }
-		}
-	}
-	if err := getObject(ctx, server, "/api/v1/pods?fieldSelector="+url.QueryEscape("spec.nodeName="+name), &pods); err != nil {
+func DeleteNode(ctx context.Context, c *lab.Cluster, server *lab.Process, name string) error {
+	pods, err := ListPods(ctx, c, server, "fieldSelector", "spec.nodeName="+name)
+	if err != nil {
 		return err
 	}
 	paths := []string{nodePath(name)}
-	for _, p := range pods.Items {
-		paths = append(paths, "/api/v1/namespaces/"+url.PathEscape(p.Metadata.Namespace)+"/pods/"+url.PathEscape(p.Metadata.Name)+"?gracePeriodSeconds=0")
+	for _, p := range pods {
+		paths = append(paths, podPath(p.Name)+"?gracePeriodSeconds=0")
 	}
 	for _, p := range paths {
 		if _, err := request(ctx, server, http.MethodDelete, p, "", ""); err != nil && !IsNotFound(err) {

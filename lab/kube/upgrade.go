@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"os/exec"
 	"path"
 	"path/filepath"
@@ -195,7 +194,7 @@ func WaitRelease(ctx context.Context, c *lab.Cluster, m *lab.Node, release strin
 				NodeInfo   struct{ KubeletVersion string }
 			}
 		}
-		if err := getObject(ctx, ask, "/api/v1/nodes/"+url.PathEscape(NodeName(m)), &node); err != nil {
+		if err := getObject(ctx, ask, nodePath(NodeName(m)), &node); err != nil {
 			return err
 		}
 		if got := node.Status.NodeInfo.KubeletVersion; got != release {

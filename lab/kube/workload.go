@@ -167,7 +167,7 @@ func tolerateLoss(stay time.Duration) []object {
 
 // Cordon keeps new Pods away from a node, or allows them again.
 func Cordon(ctx context.Context, p *lab.Process, node *lab.Node, closed bool) error {
-	_, err := request(ctx, p, http.MethodPatch, "/api/v1/nodes/"+url.PathEscape(NodeName(node)), mergeType, fmt.Sprintf(`{"spec": {"unschedulable": %t}}`, closed))
+	_, err := request(ctx, p, http.MethodPatch, nodePath(NodeName(node)), mergeType, fmt.Sprintf(`{"spec": {"unschedulable": %t}}`, closed))
 	return err
 }
 
@@ -202,13 +202,19 @@ func Drain(ctx context.Context, c *lab.Cluster, p *lab.Process, node *lab.Node) 
 	return len(seen), err
 }
 
+// podPath is where the API has the Pod NAMESPACE/NAME.
+func podPath(pod string) string {
+	namespace, name, _ := strings.Cut(pod, "/")
+	return "/api/v1/namespaces/" + url.PathEscape(namespace) + "/pods/" + url.PathEscape(name)
+}
+
 func evict(ctx context.Context, p *lab.Process, pod string) error {
 	namespace, name, _ := strings.Cut(pod, "/")
 	body, err := json.Marshal(object{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": object{"name": name, "namespace": namespace}})
 	if err != nil {
 		return err
 	}
-	_, err = request(ctx, p, http.MethodPost, fmt.Sprintf("/api/v1/namespaces/%s/pods/%s/eviction", url.PathEscape(namespace), url.PathEscape(name)), "application/json", string(body))
+	_, err = request(ctx, p, http.MethodPost, podPath(pod)+"/eviction", "application/json", string(body))
 	if IsNotFound(err) {
 		return nil
 	}

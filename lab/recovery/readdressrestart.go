@@ -57,12 +57,9 @@ for p in $(pgrep -x "$1"); do if grep -qsE 'pod[0-9a-f]{32}' "/proc/$p/cgroup"; 
 }
 
 // waitForKubernetes waits until all API servers are ready, a controller manager and a scheduler work, and all
-// kubelets do.
+// kubelets do. The lab must have an API server.
 func waitForKubernetes(ctx context.Context, e *lab.Env) error {
 	servers := kube.Servers(e.Cluster)
-	if len(servers) == 0 {
-		return nil // the lab has only workers
-	}
 	if err := lab.Each(servers, func(_ int, p *lab.Process) error { return kube.WaitReady(ctx, p) }); err != nil {
 		return err
 	}
@@ -70,6 +67,11 @@ func waitForKubernetes(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	return lab.Each([]string{lab.ProgramControllers, lab.ProgramScheduler}, func(_ int, program string) error {
-		return kube.WaitForHolder(ctx, servers[0], program)
+		err := kube.WaitForHolder(ctx, servers[0], program)
+		if kube.IsNotFound(err) { // it may run without elections, so no later try would know more
+			e.Note("", "could not verify that a %s works, because there is no lease of that name", program)
+			return nil
+		}
+		return err
 	})
 }

@@ -41,10 +41,10 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 		Name:    "lead the old addresses to the new ones",
 		Details: details,
 		Do: each(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
-			return address.KeepOld(ctx, m.Host, d.Changes, listPorts(m), r.of(m).Settled)
+			return address.KeepOld(ctx, e, m.Host, d.Changes, listPorts(m), r.of(m).Settled)
 		}),
 		Undo: each(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
-			return address.ForgetOld(ctx, m.Host, d.Changes)
+			return address.ForgetOld(ctx, e, m.Host, d.Changes)
 		}),
 	}}
 	renewed := []string{}
@@ -113,7 +113,7 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 				return err
 			}
 			return each(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
-				return address.ForgetOld(ctx, m.Host, d.Changes)
+				return address.ForgetOld(ctx, e, m.Host, d.Changes)
 			})(ctx, e)
 		},
 		Verify: func(ctx context.Context, e *lab.Env) error {
@@ -128,7 +128,7 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 		},
 		Undo: func(ctx context.Context, e *lab.Env) error {
 			err := each(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
-				return address.KeepOld(ctx, m.Host, d.Changes, listPorts(m), true)
+				return address.KeepOld(ctx, e, m.Host, d.Changes, listPorts(m), true)
 			})(ctx, e)
 			return errors.Join(err, relocate(e.Cluster, address.Reverse(d.Changes)))
 		},
@@ -136,8 +136,13 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 	if !e.Spec.Kube.HasPods() {
 		return steps, nil
 	}
+	last := &steps[len(steps)-1]
+	if len(kube.Servers(e.Cluster)) == 0 {
+		last.Details = []string{"Kubernetes is not verified, because the lab has no control plane"}
+		return steps, nil
+	}
 	// A balancer that is not ready must not undo a cluster that serves.
-	steps[len(steps)-1].NoReturn = "the cluster serves at its new addresses"
+	last.NoReturn = "the cluster serves at its new addresses"
 	return append(steps, operation.Step{Name: "verify that Kubernetes works on all nodes", Limit: largeDataLimit, Verify: waitForKubernetes}), nil
 }
 
@@ -210,7 +215,7 @@ func (r *Readdress) moveStep(m *lab.Node, forecast *operation.Forecast) operatio
 		if err := change(); err != nil {
 			return err
 		}
-		if err := address.KeepOld(ctx, m.Host, r.Decided.Changes, listPorts(m), settled); err != nil {
+		if err := address.KeepOld(ctx, e, m.Host, r.Decided.Changes, listPorts(m), settled); err != nil {
 			return err
 		}
 		if err := errors.Join(restartBalancers(ctx, e, m, r.of(m).Files), restartNode(ctx, e, m, r.of(m).Files)); err != nil {

@@ -127,7 +127,7 @@ func tellPresent(ctx context.Context, e *lab.Env, changes []address.Change) erro
 
 func (p *RebuildPlan) removeGone(ctx context.Context, e *lab.Env) error {
 	for _, name := range p.Gone {
-		if err := kube.DeleteNode(ctx, kube.Servers(e.Cluster)[0], name); err != nil {
+		if err := kube.DeleteNode(ctx, e.Cluster, kube.Servers(e.Cluster)[0], name); err != nil {
 			return fmt.Errorf("node %s: %w", name, err)
 		}
 		e.Note("", "node %s is removed", name)
