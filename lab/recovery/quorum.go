@@ -240,6 +240,7 @@ func (s *StartMajority) Steps(e *lab.Env) ([]operation.Step, error) {
 		Name:     "start " + joinNames(asleep),
 		Details:  s.Decided.Found,
 		Forecast: &operation.Forecast{Voters: len(have), Up: len(have)},
+		Limit:    serverLimit,
 		Before:   same,
 		Do:       func(ctx context.Context, e *lab.Env) error { return startBest(ctx, e, asleep, have, s.Decided.First) },
 		Verify: func(ctx context.Context, e *lab.Env) error {
@@ -277,6 +278,10 @@ func sortByLog(places []NodeState, logs []etcd.Log, members []string) []string {
 	return out
 }
 
+// hashLimit is how long a member that starts waits for the hash of each other one, if it has the initial check for
+// corruption, as with kubeadm. Members that start together don't answer each other.
+const hashLimit = 7 * time.Second
+
 // startBest starts a quorum of the members with the longest logs, and the others once it serves. So the
 // longest log wins the election. The last acknowledged write may be only there, and not yet known to be
 // committed. A member whose disk was replaced by an older one could vote for another leader.
@@ -295,7 +300,7 @@ func startBest(ctx context.Context, e *lab.Env, asleep, all []*lab.Node, first [
 	if err := startNodes(ctx, e, best); err != nil {
 		return errors.Join(err, startNodes(ctx, e, rest))
 	}
-	limited, cancel := context.WithTimeout(ctx, e.Spec.Long(15*time.Second))
+	limited, cancel := context.WithTimeout(ctx, e.Spec.Long(15*time.Second+time.Duration(len(all)-1)*hashLimit))
 	defer cancel()
 	err = lab.Until(limited, "the members with the longest logs to serve", func(ctx context.Context) error {
 		quick, cancel := context.WithTimeout(ctx, 2*time.Second)
