@@ -186,8 +186,10 @@ type Etcd struct {
 	// configuration file. It is nil for a member that etcdrill has set up.
 	Started map[string]string
 	// Files are other files on the host from which an adopted member gets settings, such as a script or that of Compose.
-	Files  []string
-	Runner Runner // nil where the kubelet can't run it
+	Files []string
+	// Address is where an adopted member was before its host moved, if PeerURL does not show that.
+	Address string
+	Runner  Runner // nil where the kubelet can't run it
 }
 
 // MemberName is the name that the node's etcd has in its cluster: that of the node, unless the

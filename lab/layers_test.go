@@ -35,7 +35,7 @@ var may = map[string]struct {
 	"lab/rebuild":        {[]string{"lab", "lab/address", "lab/etcd", "lab/kube", "lab/backup"}, "what new hosts get follows from a backup, whatever puts it there"},
 	"lab/recovery":       {[]string{"lab", "lab/rebuild", "lab/address", "lab/etcd", "lab/knownbugs", "lab/kube", "lab/operation", "lab/backup"}, "operations see hosts, cluster and backups, not the drill"},
 	"lab/rehearsal":      {[]string{"lab", "lab/etcd", "lab/kube", "lab/operation", "lab/recovery", "lab/backup"}, "a copy of a cluster is a lab with restored data, perhaps without the Secrets of Kubernetes"},
-	"lab/found":          {[]string{"lab", "lab/etcd", "lab/kube"}, "what hosts have is described before anything is known about it"},
+	"lab/found":          {[]string{"lab", "lab/address", "lab/etcd", "lab/kube"}, "what hosts have is described before anything is known about it"},
 	"lab/diagnosis":      {[]string{"lab", "lab/etcd", "lab/knownbugs", "lab/kube", "lab/found"}, "it works without a lab"},
 	"lab/judge":          {[]string{"lab", "lab/drill"}, "a judge sees the record and what the drill expects of it"},
 	"lab/hunt":           {[]string{"lab", "lab/drill", "lab/etcd", "lab/knownbugs", "lab/backup"}, "what to run next and what was found are functions of results, which machines share in a store; who runs drills is another matter"},

@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/netfilter"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
@@ -78,7 +79,11 @@ func Adopt(ctx context.Context, r Record, o Options, hosts []lab.Host) (c *lab.C
 	}
 	n := int64(0)
 	if !r.NoQuorum { // else a drill can't have written any lately
-		n, err = etcd.CountOwn(ctx, l.Cluster)
+		bound, cancel := context.WithTimeout(ctx, r.Spec.Long(quorumLimit))
+		defer cancel()
+		if n, err = etcd.CountOwn(bound, l.Cluster); err != nil && bound.Err() != nil && ctx.Err() == nil {
+			err = fmt.Errorf("no member of %s answers at the URL that it tells its clients, such as %s. Correct advertise-client-urls: %w", name, l.Nodes[0].Etcd.ClientURL, err)
+		}
 	}
 	if err == nil && n > 0 {
 		err = fmt.Errorf("%s has %d keys below %s, which are not of this lab: another lab uses the cluster, or a drill was killed (etcdrill gc). If no lab uses them: `etcdctl del --prefix %s`", name, n, lab.OwnPrefix, lab.OwnPrefix)
@@ -175,13 +180,13 @@ func (r *Record) claimHosts(ctx context.Context, hosts []lab.Host) error {
 		} else if exit := (*lab.ExitError)(nil); err != nil && !errors.As(err, &exit) { // no such directory
 			return err
 		}
-		if n.Found != nil {
+		if n.Found != nil && n.Found.Address == "" {
 			if name := hostOf(n.Found.PeerURL); net.ParseIP(name) == nil {
-				out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"getent", "ahosts", name}})
+				addresses, err := address.Resolve(ctx, h, name)
 				if err != nil {
 					return err
 				}
-				n.Addr, _, _ = strings.Cut(strings.TrimSpace(string(out.Stdout)), " ")
+				n.Addr = addresses[0]
 			}
 		}
 		taken, err := checkHost(ctx, h)

@@ -43,6 +43,8 @@ type Found struct {
 	Listens   []int  `json:"listens"`   // ports at which others reach it
 	Clients   []int  `json:"clients"`   // those for clients
 
+	Address string `json:"address,omitempty"` // see lab.Etcd
+
 	server  *found.Server     // while it is adopted
 	install map[string][]byte // see lab.NewHost
 }

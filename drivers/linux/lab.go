@@ -79,7 +79,7 @@ func assemble(r Record, hosts []lab.Host) (*linuxLab, error) {
 		}
 		if n.Found != nil {
 			n.Found.setMember(m, n.Addr)
-			m.Etcd.Started, m.Etcd.Files = n.Found.All, n.Found.Files
+			m.Etcd.Started, m.Etcd.Files, m.Etcd.Address = n.Found.All, n.Found.Files, n.Found.Address
 			if n.Found.Container != "" {
 				m.Etcd.Files = append([]string{path.Join(n.Dir, containerFile)}, m.Etcd.Files...)
 			}

@@ -84,17 +84,23 @@ func (r *Record) readMembership(ctx context.Context, hosts []lab.Host) error {
 // useListedAddress gives a node the address at which its member is listed, unless its host may have moved. If the
 // member works at an address that its host has not, a router leads there.
 func (n *Node) useListedAddress(ctx context.Context, h lab.Host) error {
-	s, ip := n.Found.server, net.ParseIP(hostOf(n.Found.PeerURL))
-	if ip == nil || ip.IsLoopback() || ip.String() == n.Addr {
-		return nil
+	kept, err := address.ListKept(ctx, h)
+	if err != nil {
+		return err
 	}
-	kept, err := address.IsKept(ctx, h, ip.String())
-	move := s.FindMove([]string{n.Found.PeerURL}, n.addresses)
+	s, listed := n.Found.server, net.ParseIP(hostOf(n.Found.PeerURL))
+	own := slices.DeleteFunc(slices.Clone(n.addresses), func(a string) bool { return slices.Contains(kept, a) })
+	move, old := s.FindMove([]string{n.Found.PeerURL}, own)
 	works := s.Answer.Status.Leader != "" || s.Answer.Health == found.Healthy
-	if !kept && (move == found.Stayed || move == found.MaybeMoved && works) {
-		n.Addr = ip.String()
+	switch {
+	case slices.Contains(kept, old) || move == found.Moved || move == found.MaybeMoved && !works:
+		if old != listed.String() {
+			n.Found.Address = old
+		}
+	case listed != nil && !listed.IsLoopback():
+		n.Addr = listed.String()
 	}
-	return err
+	return nil
 }
 
 // verifyOneCluster refuses members of several clusters.

@@ -20,6 +20,7 @@ func (l *linuxLab) relocate(change func(url string) string) error {
 			continue
 		}
 		f.ClientURL, f.LocalURL, f.PeerURL = change(f.ClientURL), change(f.LocalURL), change(f.PeerURL)
+		f.Address = change(f.Address)
 		for key, value := range f.All {
 			f.All[key] = change(value)
 		}

@@ -41,6 +41,11 @@ next:
 	return out.String()
 }
 
+// IsNamed tells whether a text has an old address.
+func IsNamed(text string, changes []Change) bool {
+	return slices.ContainsFunc(changes, func(c Change) bool { return strings.Contains(text, c.Old) }) && Replace(text, changes) != text
+}
+
 // Reverse are the changes back.
 func Reverse(changes []Change) []Change {
 	out := slices.Clone(changes)

@@ -3,7 +3,9 @@ package address
 import (
 	"context"
 	"fmt"
+	"net"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -47,12 +49,26 @@ func parseInterface(line string) (Interface, error) {
 	return Interface{Name: f[1], Network: network.Masked()}, err
 }
 
+// Resolve lists the addresses to which a host leads a name. A name that it does not know is an error.
+func Resolve(ctx context.Context, h lab.Host, name string) (out []string, err error) {
+	said, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"getent", "ahosts", "--", name}})
+	for line := range strings.Lines(string(said.Stdout)) {
+		if ip, _, _ := strings.Cut(line, " "); net.ParseIP(ip) != nil && !slices.Contains(out, ip) {
+			out = append(out, ip)
+		}
+	}
+	if err == nil && len(out) == 0 {
+		err = fmt.Errorf("%s: the name %s has no address", h.Name(), name)
+	}
+	return out, err
+}
+
 // Has tells whether an address is one of a host. An old one that KeepOld makes work is none.
 func Has(ctx context.Context, h lab.Host, ip string) (bool, error) {
 	found, err := Find(ctx, h, ip)
 	if err != nil || found.Name == "" {
 		return false, err
 	}
-	kept, err := IsKept(ctx, h, ip)
-	return !kept, err
+	kept, err := ListKept(ctx, h)
+	return !slices.Contains(kept, ip), err
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"regexp"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -70,13 +71,16 @@ done
 	return lab.Cmd{Dir: "/", Argv: argv}
 }
 
-// IsKept tells whether KeepOld has made an old address of a host work there.
-func IsKept(ctx context.Context, h lab.Host, ip string) (bool, error) {
+// ListKept lists the old addresses of a host that KeepOld has made work there.
+func ListKept(ctx context.Context, h lab.Host) (out []string, err error) {
 	script, err := lab.ReadFile(ctx, h, oldAddressesFile)
 	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
+		return nil, nil
 	}
-	return strings.Contains(string(script), " "+ownAddress(ip)+" "), err
+	for _, found := range regexp.MustCompile(`(?m)^ip address \w+ (\S+)/`).FindAllStringSubmatch(string(script), -1) {
+		out = append(out, found[1])
+	}
+	return out, err
 }
 
 const oldAddressesTable = "etcdrill-moved"
@@ -94,7 +98,7 @@ func ownAddress(ip string) string {
 // from. So its connections from other hosts seem to come from their old addresses, as long as the host has not
 // settled.
 func writeOldAddresses(node string, changes []Change, ports []string, settled bool) (string, error) {
-	var own Change
+	var own []Change
 	six := false
 	var to, from, back []string
 	for _, c := range changes {
@@ -106,7 +110,7 @@ func writeOldAddresses(node string, changes []Change, ports []string, settled bo
 			return "", lab.Failf("%s and %s: expected addresses of one kind, IPv4 or IPv6", changes[0].Old, c.Old)
 		}
 		if c.Node == node {
-			own = c
+			own = append(own, c)
 		}
 		if c.Node != node || settled {
 			to = append(to, c.Old+" : "+c.New)
@@ -123,12 +127,16 @@ func writeOldAddresses(node string, changes []Change, ports []string, settled bo
 	var b strings.Builder
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
 	line("set -e")
-	if own.Old != "" {
+	for _, c := range own {
 		if settled {
-			line("ip address del %s dev lo 2>/dev/null || :", ownAddress(own.Old))
+			line("ip address del %s dev lo 2>/dev/null || :", ownAddress(c.Old))
 		} else {
-			line("ip address replace %s dev lo", ownAddress(own.Old))
+			line("ip address replace %s dev lo", ownAddress(c.Old))
 		}
+	}
+	var here []Change // its etcd listens at the old addresses, and names may lead to the new ones already
+	if !settled && len(ports) > 0 {
+		here = own
 	}
 	table := func(name string, elements []string) {
 		if len(elements) > 0 {
@@ -147,16 +155,14 @@ func writeOldAddresses(node string, changes []Change, ports []string, settled bo
 	line("table %s %s {", family, oldAddressesTable)
 	table("moved", to)
 	table("were", from)
-	line("chain output { type nat hook output priority -100;")
-	use("dnat", "daddr", "moved", to)
-	line("}")
-	line("chain prerouting { type nat hook prerouting priority -100;")
-	here := own.Old != "" && !settled && len(ports) > 0
-	if here {
-		line("%s daddr %s tcp dport { %s } dnat to %s", family, own.New, strings.Join(ports, ", "), own.Old)
+	for _, chain := range []string{"output", "prerouting"} {
+		line("chain %s { type nat hook %[1]s priority -100;", chain)
+		for _, c := range here {
+			line("%s daddr %s tcp dport { %s } dnat to %s", family, c.New, strings.Join(ports, ", "), c.Old)
+		}
+		use("dnat", "daddr", "moved", to)
+		line("}")
 	}
-	use("dnat", "daddr", "moved", to)
-	line("}")
 	if !settled && len(ports) > 0 {
 		line("chain input { type nat hook input priority 100;")
 		use("tcp dport { "+strings.Join(ports, ", ")+" } snat", "saddr", "were", from)
@@ -173,9 +179,15 @@ func writeOldAddresses(node string, changes []Change, ports []string, settled bo
 		name := oldAddressesTable + "-" + chain
 		line("%s -N %s 2>/dev/null || %s -F %s", tables, name, tables, name)
 		line("%s -C %s -j %s 2>/dev/null || %s -I %s -j %s", tables, chain, name, tables, chain, name)
-		if chain == "PREROUTING" && here {
-			for _, port := range ports {
-				line("%s -A %s -p tcp -d %s --dport %s -j DNAT --to-destination %s", tables, name, own.New, port, own.Old)
+		for _, c := range own {
+			switch {
+			case chain == "INPUT":
+			case settled:
+				line("%s -A %s -d %s -j DNAT --to-destination %s", tables, name, c.Old, c.New)
+			default:
+				for _, port := range ports {
+					line("%s -A %s -p tcp -d %s --dport %s -j DNAT --to-destination %s", tables, name, c.New, port, c.Old)
+				}
 			}
 		}
 		for _, pair := range back {
@@ -188,9 +200,6 @@ func writeOldAddresses(node string, changes []Change, ports []string, settled bo
 					line("%s -A %s -p tcp -s %s --dport %s -j SNAT --to-source %s", tables, name, now, port, old)
 				}
 			}
-		}
-		if settled && own.Old != "" && chain != "INPUT" {
-			line("%s -A %s -d %s -j DNAT --to-destination %s", tables, name, own.Old, own.New)
 		}
 	}
 	line("else")

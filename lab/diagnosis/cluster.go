@@ -135,7 +135,7 @@ func (s server) isMember(m etcd.Listed) bool {
 func (s server) condition() condition {
 	a := s.Answer
 	switch {
-	case s.PID == 0 && s.Starting, s.Problem != "":
+	case s.PID == 0 && s.Starting && !s.Restarting, s.Problem != "":
 		return unknown
 	case s.PID == 0:
 		return down
@@ -245,7 +245,7 @@ func (c *cluster) explain(hosts []found.Host) []Finding {
 		}
 		for _, m := range moved {
 			if m.is != works {
-				out = append(out, Finding{Now, m.name, fmt.Sprintf("the other members of %s look for it at %s, and its host has other addresses", c.label, strings.Join(m.PeerURLs, ", ")), m.on.adviseReaddress(), otherAddresses})
+				out = append(out, Finding{Now, m.name, fmt.Sprintf("it is a member of %s at %s, and its host has other addresses", c.label, m.findOld()), m.on.adviseReaddress(), otherAddresses})
 			}
 		}
 	}

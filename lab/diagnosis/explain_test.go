@@ -216,13 +216,25 @@ func TestCauseComesFirst(t *testing.T) {
 			}
 			hs[2].Addresses[1] = "10.9.0.3"
 			hs[2].Servers[0].Answer.Status.Leader = ""
-		}, "now m3: the other members of etcd look for it at https://10.0.0.3:2380, and its host has other addresses", "etcdrill readdress", "", "no quorum"},
+		}, "now m3: it is a member of etcd at 10.0.0.3, and its host has other addresses", "etcdrill readdress", "", "no quorum"},
 		"new addresses, at which etcd does not start": {func(hs []found.Host) {
 			for i := range hs {
 				s := hs[i].Servers[0]
 				hs[i].Addresses, s.PID, s.Starting, s.Answer = []string{"127.0.0.1", fmt.Sprintf("10.9.0.%d", i+1)}, 0, true, found.Answer{}
 			}
 		}, "now etcd has no quorum, because hosts have new addresses", "etcdrill readdress", "", "looks for etcd"},
+		"new addresses of members that are listed by names": {func(hs []found.Host) {
+			for i := range hs {
+				s := hs[i].Servers[0]
+				hs[i].Addresses, s.PID, s.Starting, s.Restarting, s.Answer = []string{"127.0.0.1", fmt.Sprintf("10.9.0.%d", i+1)}, 0, true, true, found.Answer{}
+				s.Settings.PeerURLs, s.Members = []string{fmt.Sprintf("https://10.0.0.%d:2380", i+1)}, hs[0].Servers[0].Members
+				s.Members[i].PeerURLs = []string{fmt.Sprintf("https://m%d:2380", i+1)}
+			}
+		}, "now etcd has no quorum, because hosts have new addresses. Its 3 members look for m1 at 10.0.0.1", "etcdrill readdress", "", "unknown"},
+		"a member that ends at each start": {func(hs []found.Host) {
+			s := hs[0].Servers[0]
+			s.PID, s.Starting, s.Restarting, s.Answer, s.Last = 0, true, true, found.Answer{}, "fatal: no such flag"
+		}, "now m1: etcd does not run", "no such flag", "", "unknown"},
 		"all stopped, no list of members": {func(hs []found.Host) {
 			stop(hs, "", 0, 1, 2)
 			for _, h := range hs {

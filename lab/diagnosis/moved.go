@@ -2,7 +2,6 @@ package diagnosis
 
 import (
 	"fmt"
-	"net/url"
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab/found"
@@ -11,17 +10,26 @@ import (
 // findMoved finds the members of which this is known about their addresses.
 func findMoved(members []member, move found.Move) []member {
 	return slices.DeleteFunc(slices.Clone(members), func(m member) bool {
-		return m.on == nil || m.on.FindMove(m.PeerURLs, m.on.host.Addresses) != move
+		if m.on == nil {
+			return true
+		}
+		is, _ := m.on.FindMove(m.PeerURLs, m.on.host.Addresses)
+		return is != move
 	})
+}
+
+// findOld finds the address that the host of a member of findMoved lacks.
+func (m member) findOld() string {
+	_, old := m.on.FindMove(m.PeerURLs, m.on.host.Addresses)
+	return old
 }
 
 // explainMoved is about hosts that got new addresses. The members still look for each other at the old ones.
 func (c *cluster) explainMoved(moved []member, n int) Finding {
 	var where, fix []string
 	for _, m := range moved {
-		u, _ := url.Parse(m.PeerURLs[0])
-		where = append(where, fmt.Sprintf("%s at %s", m.name, u.Hostname()))
-		fix = append(fix, fmt.Sprintf("# on %s: ip address add %s dev INTERFACE", m.name, u.Hostname()))
+		where = append(where, fmt.Sprintf("%s at %s", m.name, m.findOld()))
+		fix = append(fix, fmt.Sprintf("# on %s: ip address add %s dev INTERFACE", m.name, m.findOld()))
 	}
 	what := fmt.Sprintf("%s has no quorum, because hosts have new addresses. Its %d members look for %s", c.label, n, join(where))
 	fix = append([]string{"# by hand: give the hosts their old addresses back, beside the new ones:"}, fix...)
@@ -39,7 +47,7 @@ func addPossibleMove(f Finding, perhaps []member) Finding {
 	}
 	var where []string
 	for _, m := range perhaps {
-		where = append(where, m.name+" at "+m.PeerURLs[0])
+		where = append(where, m.name+" at "+m.findOld())
 	}
 	f.What = fmt.Sprintf("members are listed at addresses that their hosts have not: %s. Perhaps for this reason %s", join(where), f.What)
 	f.Fix = slices.Concat([]string{"# if a router leads these addresses to the hosts, they are right"}, f.Fix,

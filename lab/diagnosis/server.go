@@ -30,7 +30,7 @@ func (c *cluster) explainServer(s server) []Finding {
 	}
 	switch {
 	case s.PID == 0 && s.InPod && slices.Contains(s.host.StoppedUnits, "kubelet.service"):
-	case s.PID == 0 && s.Starting:
+	case s.PID == 0 && s.Starting && !s.Restarting:
 		add(Unknown, fmt.Sprintf("%s (%s) is active, but no process of etcd was found", name, s.By()), s.Fill(s.Manager.Start[:1], "")...)
 	case s.PID == 0 && s.Data == found.Missing:
 		add(Now, fmt.Sprintf("%s does not run (%s), and there is no data in %s%s", name, s.By(), s.DataDir, quoteLog(s.Last)),

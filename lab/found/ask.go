@@ -77,6 +77,9 @@ func Ask(ctx context.Context, hosts []Host, ways []lab.Host) {
 	})
 	lab.Each(ways, func(i int, h lab.Host) error {
 		hosts[i].Reached = hosts[i].connect(ctx, h, hosts[i].listOthers(hosts))
+		for _, s := range hosts[i].Servers {
+			s.resolveMember(ctx, ways)
+		}
 		return nil
 	})
 }

@@ -110,7 +110,7 @@ func (r *reader) addDockerServers() {
 		if began.argv = argv; err != nil || !isServer(argv) || c.Config.Labels["io.kubernetes.pod.uid"] != "" || c.HostConfig.AutoRemove {
 			continue
 		}
-		s := &Server{Container: c.ID, Source: "container " + path.Base(c.Name), Wanted: c.State.Restarting, Starting: c.State.Restarting, mounts: began.mounts}
+		s := &Server{Container: c.ID, Source: "container " + path.Base(c.Name), Wanted: c.State.Restarting, Starting: c.State.Restarting, Restarting: c.State.Restarting, mounts: began.mounts}
 		r.readSettings(s, began)
 		switch same := findSame(r.out.Servers, s); {
 		case same == nil && s.isMounted(s.Settings.DataDir):

@@ -63,8 +63,9 @@ type Server struct {
 	Binary string // program of its process, or of its unit; empty if it is unknown
 	// Wanted: it should run. An old unit that is disabled is there, but it is not wanted.
 	Wanted bool
-	// Starting says that its unit is active, although no process of etcd was found.
-	Starting bool
+	// Starting says that its unit is active, although no process of etcd was found. Restarting says why: etcd has
+	// ended, and will be started again.
+	Starting, Restarting bool
 
 	// Source says where Settings are from, such as "process 812". Problem says why they are unknown.
 	Source  string
@@ -87,6 +88,8 @@ type Server struct {
 	// Members is the list of all, and may be that of long ago if the server did not answer.
 	Member, Cluster string
 	Members         []etcd.Listed
+	// Led has the addresses to which each host leads the name in the peer URL of its member. See Ask.
+	Led [][]string
 
 	mounts []mount
 	rest   string // where the host has files that are in no mount, such as /proc/812/root

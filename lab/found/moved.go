@@ -1,50 +1,97 @@
 package found
 
 import (
+	"context"
 	"net"
 	"net/url"
 	"slices"
 	"strings"
 
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
-// Move says whether a host has lost the address at which its member is listed.
+// Move says whether a host has lost the address of its member.
 type Move int
 
 const (
 	// Stayed: the host has the address, or the settings say that a router leads it there.
 	Stayed Move = iota
-	// MaybeMoved: the member listens at all addresses, which fits a router as well as a move.
+	// MaybeMoved: the member is looked for at another address, which fits a router as well as a move.
 	MaybeMoved
 	// Moved: the settings name an address to listen at that is gone, or they tell others a new one.
 	Moved
 )
 
-// FindMove compares the URLs at which a member is listed with its settings and the addresses of its host.
-func (s *Server) FindMove(listed, addresses []string) Move {
-	parse := func(raw string) net.IP {
-		u, err := url.Parse(strings.TrimSpace(raw))
-		if err != nil {
-			return nil
+// FindMove compares the URLs at which a member is listed with its settings and the addresses of its host. old is
+// the address of the member that the host lacks, if there is one.
+func (s *Server) FindMove(listed, addresses []string) (move Move, old string) {
+	if len(addresses) < 2 || len(listed) == 0 { // not known
+		return Stayed, ""
+	}
+	has := func(ip string) bool {
+		return slices.ContainsFunc(addresses, func(a string) bool { return net.ParseIP(ip).Equal(net.ParseIP(a)) })
+	}
+	here := func(raw string) bool { return parseAddress(raw) != "" && has(parseAddress(raw)) }
+	gone := func(raw string) bool { return parseAddress(raw) != "" && !here(raw) }
+	if !slices.ContainsFunc(listed, func(raw string) bool { return !gone(raw) }) {
+		old = parseAddress(listed[0])
+	}
+	for _, led := range s.Led {
+		if old == "" && !slices.ContainsFunc(led, has) {
+			old = led[0]
 		}
-		return net.ParseIP(u.Hostname())
 	}
-	here := func(raw string) bool {
-		ip := parse(raw)
-		return ip != nil && !ip.IsLoopback() && slices.ContainsFunc(addresses, func(a string) bool { return ip.Equal(net.ParseIP(a)) })
-	}
-	gone := func(raw string) bool { return parse(raw) != nil && !etcd.IsLocalURL(raw) && !here(raw) }
+	listens := slices.IndexFunc(s.Settings.PeerURLs, gone)
 	switch {
-	case len(addresses) < 2 || len(listed) == 0: // not known
-		return Stayed
-	case slices.ContainsFunc(listed, func(raw string) bool { return !gone(raw) }):
-		return Stayed
-	case slices.ContainsFunc(slices.Concat(s.Settings.PeerURLs, s.Settings.ClientURLs), gone),
+	case listens >= 0 && !gone(listed[0]) && !s.InContainer(): // a container may have addresses of its own
+		return Moved, parseAddress(s.Settings.PeerURLs[listens])
+	case old == "":
+		return Stayed, ""
+	case listens >= 0, slices.ContainsFunc(s.Settings.ClientURLs, gone),
 		slices.ContainsFunc(strings.Split(s.Settings.All["initial-advertise-peer-urls"], ","), here):
-		return Moved
+		return Moved, old
 	case slices.ContainsFunc(s.Settings.PeerURLs, here):
-		return Stayed
+		return Stayed, old
 	}
-	return MaybeMoved
+	return MaybeMoved, old
+}
+
+// parseHost is the name or the address in a URL. It is empty if only its own host can use the URL.
+func parseHost(raw string) string {
+	u, err := url.Parse(strings.TrimSpace(raw))
+	if err != nil || etcd.IsLocalURL(u.String()) {
+		return ""
+	}
+	return u.Hostname()
+}
+
+// parseAddress is parseHost without names.
+func parseAddress(raw string) string {
+	if ip := net.ParseIP(parseHost(raw)); ip != nil {
+		return ip.String()
+	}
+	return ""
+}
+
+// resolveMember fills Led. Each host has a file /etc/hosts of its own, so all are asked.
+func (s *Server) resolveMember(ctx context.Context, ways []lab.Host) {
+	i := slices.IndexFunc(s.Members, func(m etcd.Listed) bool { return m.HexID() == s.Member })
+	if i < 0 || len(s.Members[i].PeerURLs) != 1 {
+		return
+	}
+	name := parseHost(s.Members[i].PeerURLs[0])
+	if name == "" || net.ParseIP(name) != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, dialLimit)
+	defer cancel()
+	led := make([][]string, len(ways))
+	lab.Each(ways, func(i int, h lab.Host) error {
+		all, _ := address.Resolve(ctx, h, name) // no answer is no evidence
+		led[i] = slices.DeleteFunc(all, isLoopback)
+		return nil
+	})
+	s.Led = slices.DeleteFunc(led, func(all []string) bool { return len(all) == 0 })
 }

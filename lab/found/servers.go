@@ -83,6 +83,7 @@ func (r *reader) findUnitServers() []*Server {
 			continue
 		}
 		s := &Server{Unit: u["Id"], Source: "unit " + u["Id"], Wanted: u.isWanted(), Starting: u.runs(), mounts: began.mounts, RunsContainer: began.contained, Files: began.files}
+		s.Restarting = strings.HasPrefix(u["SubState"], "auto-restart")
 		if err == nil && path.IsAbs(began.argv[0]) {
 			s.Binary = s.HostPath(began.argv[0])
 		}

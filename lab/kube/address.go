@@ -2,6 +2,10 @@ package kube
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -9,6 +13,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
@@ -44,12 +49,69 @@ func ChangeAddresses(ctx context.Context, server *lab.Process, change func(strin
 		changed = append(changed, name)
 	}
 	if slices.Contains(changed, namingObjects[2]) {
-		note := object{"metadata": object{"annotations": object{"kubectl.kubernetes.io/restartedAt": time.Now().UTC().Format(time.RFC3339)}}}
-		if err := merge(ctx, server, "/apis/apps/v1/namespaces/kube-system/daemonsets/kube-proxy", object{"spec": object{"template": note}}); err != nil && !IsNotFound(err) {
-			return changed, err
-		}
+		return changed, RestartProxy(ctx, server)
 	}
 	return changed, nil
+}
+
+// RestartProxy makes Kubernetes replace the Pods of kube-proxy, if it has any.
+func RestartProxy(ctx context.Context, server *lab.Process) error {
+	note := object{"metadata": object{"annotations": object{"kubectl.kubernetes.io/restartedAt": time.Now().UTC().Format(time.RFC3339)}}}
+	if err := merge(ctx, server, "/apis/apps/v1/namespaces/kube-system/daemonsets/kube-proxy", object{"spec": object{"template": note}}); !IsNotFound(err) {
+		return err
+	}
+	return nil
+}
+
+// IsDerived tells whether Kubernetes takes the addresses in a key of etcd from elsewhere, or keeps them as history.
+// Then people have nothing to change there.
+func IsDerived(key string, value []byte) bool {
+	_, kind := parseType(value)
+	return slices.Contains([]string{"Event", "Node", "Pod", "ReplicaSet", "ControllerRevision", "CertificateSigningRequest"}, kind) ||
+		strings.Contains(key, "/masterleases/") || strings.Contains(key, "/peerserverleases/") ||
+		strings.HasPrefix(kind, "Endpoint") && strings.HasSuffix(key, "/default/kubernetes")
+}
+
+// VerifyAddresses verifies that the service kubernetes and the nodes have no old address.
+func VerifyAddresses(ctx context.Context, server *lab.Process, changes []address.Change) error {
+	endpoints, err := ListEndpoints(ctx, server)
+	if err != nil {
+		return err
+	}
+	if text := strings.Join(endpoints, ", "); address.IsNamed(text, changes) {
+		return fmt.Errorf("the service kubernetes leads to %s", text)
+	}
+	var nodes struct {
+		Items []struct {
+			Metadata struct{ Name string }
+			Status   struct{ Addresses []struct{ Address string } }
+		}
+	}
+	if err := getObject(ctx, server, "/api/v1/nodes", &nodes); err != nil {
+		return err
+	}
+	for _, n := range nodes.Items {
+		for _, a := range n.Status.Addresses {
+			if net.ParseIP(a.Address) != nil && address.IsNamed(a.Address, changes) {
+				return fmt.Errorf("node %s has the address %s", n.Metadata.Name, a.Address)
+			}
+		}
+	}
+	return nil
+}
+
+// ListEntrances lists where the kubelet and the administrator of a node look for the API, as HOST:PORT.
+func ListEntrances(ctx context.Context, h lab.Host) (out []string, err error) {
+	for _, file := range []string{kubeletKubeconfig, kubeadmDir + "/admin.conf"} {
+		config, err := lab.ReadFile(ctx, h, file)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+		if server := readServer(config); !etcd.IsLocalURL("//"+server) && !slices.Contains(out, server) {
+			out = append(out, server)
+		}
+	}
+	return out, nil
 }
 
 // RecordEntrance tells kubeadm, joining nodes and kube-proxy to find the API where the administrator of a control

@@ -15,6 +15,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
@@ -85,11 +86,8 @@ func FindMember(ctx context.Context, c *lab.Cluster, server *lab.Process, raw st
 	if m := find(u.Hostname()); m != nil || net.ParseIP(u.Hostname()) != nil {
 		return m
 	}
-	out, err := server.Node.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"getent", "ahosts", u.Hostname()}})
-	if names := strings.Fields(string(out.Stdout)); err == nil && len(names) > 0 {
-		return find(names...)
-	}
-	return nil
+	addresses, _ := address.Resolve(ctx, server.Node.Host, u.Hostname()) // an unknown name is of no node
+	return find(addresses...)
 }
 
 func isSameHost(a, b string) bool {

@@ -21,7 +21,7 @@ func FindMoved(ctx context.Context, c *lab.Cluster) (out []address.Change) {
 		if c.Spec.Adopt == nil && m.Leased == "" {
 			continue
 		}
-		old, now := addressOf(m.Etcd.PeerURL), net.ParseIP(m.Host.Addr())
+		old, now := findMemberAddress(m), net.ParseIP(m.Host.Addr())
 		if old == nil || now == nil || old.IsLoopback() || now.IsLoopback() || old.Equal(now) {
 			continue
 		}
@@ -30,6 +30,14 @@ func FindMoved(ctx context.Context, c *lab.Cluster) (out []address.Change) {
 		}
 	}
 	return out
+}
+
+// findMemberAddress finds the address that a member has for the others. It is nil if only a name shows it.
+func findMemberAddress(m *lab.Node) net.IP {
+	if ip := net.ParseIP(m.Etcd.Address); ip != nil {
+		return ip
+	}
+	return addressOf(m.Etcd.PeerURL)
 }
 
 // unlessRouted is for clusters that are down, where an address of a router looks like an old one.
@@ -44,7 +52,7 @@ func refuseMoved(ctx context.Context, c *lab.Cluster) error {
 		if err != nil {
 			return err
 		}
-		if kept, err := address.IsKept(ctx, m.Host, change.Old); err != nil || !kept {
+		if kept, err := address.ListKept(ctx, m.Host); err != nil || !slices.Contains(kept, change.Old) {
 			return lab.Failf("the hosts have new addresses: %s. The members can't find each other. Use `readdress`. %s", describeMoves(moved), unlessRouted)
 		}
 	}

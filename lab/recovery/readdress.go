@@ -4,14 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
-	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
-	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
 // Readdress brings a cluster back whose hosts have new addresses. All members keep their data, and it stays the
@@ -21,7 +17,7 @@ import (
 // each other, and the cluster serves again. Then one host after the other gets the new addresses in its settings and
 // certificates, while the cluster serves.
 type Readdress struct {
-	Addresses []string `doc:"more addresses that have changed, as OLD=NEW, such as that of a balancer (default: those of the hosts are found out)"`
+	Addresses []string `doc:"more addresses that have changed, as OLD=NEW, such as that of a balancer; OLD=OLD says that one stays (default: those of the hosts are found out)"`
 
 	Serve bool `yaml:"serve-only" doc:"only make the cluster serve again; its hosts go on with the old addresses among themselves, until this is done without serve-only"`
 
@@ -46,18 +42,6 @@ func (r *Readdress) Valid() error {
 	return err
 }
 
-func (r *Readdress) parseGiven() ([]address.Change, error) {
-	var out []address.Change
-	for _, text := range r.Addresses {
-		old, now, ok := strings.Cut(strings.TrimSpace(text), "=")
-		if !ok || net.ParseIP(old) == nil || net.ParseIP(now) == nil {
-			return nil, fmt.Errorf("addresses: %q: expected OLD=NEW, such as 10.0.0.5=10.1.0.5", text)
-		}
-		out = append(out, address.Change{Old: old, New: now})
-	}
-	return out, nil
-}
-
 func (r *Readdress) Decide(ctx context.Context, e *lab.Env) error {
 	if e.Spec.Adopt == nil && !e.Spec.Leased {
 		e.Note("", "etcdrill has made this lab, and its hosts keep their addresses: nothing to do")
@@ -68,15 +52,22 @@ func (r *Readdress) Decide(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	if d.Changes, err = r.findChanges(ctx, nodes); err != nil {
+	moves, err := r.findMoves(ctx, nodes)
+	if err != nil {
 		return err
+	}
+	d.Changes = moves.changes
+	if err := checkChanges(d.Changes, nodes); err != nil {
+		return err
+	}
+	if e.Spec.Adopt != nil {
+		if err := moves.checkOthers(ctx, nodes, r.Serve); err != nil {
+			return err
+		}
 	}
 	if len(d.Changes) == 0 {
-		e.Note("", "all members are listed at the addresses that their hosts have: nothing to do")
+		e.Note("", "no member, API server or kubelet uses an address that its host has lost: nothing to do")
 		return nil
-	}
-	if err := checkChanges(d.Changes); err != nil {
-		return err
 	}
 	if err := r.planMembers(ctx, e, &d, nodes); err != nil {
 		return err
@@ -180,78 +171,4 @@ func sortForMove(members []string, look []lab.Status) []string {
 	out := slices.Clone(members)
 	slices.SortStableFunc(out, func(a, b string) int { return rank(a) - rank(b) })
 	return out
-}
-
-// ownAddressFlag is where programs of a control plane are told the address of their host.
-var ownAddressFlag = regexp.MustCompile(`--?(?:advertise-address|node-ip)[= ]"?([0-9a-fA-F.:]+)`)
-
-// findChanges compares where members, API servers and kubelets were with the addresses of their hosts.
-func (r *Readdress) findChanges(ctx context.Context, nodes []*lab.Node) ([]address.Change, error) {
-	out, err := r.parseGiven()
-	if err != nil {
-		return nil, err
-	}
-	add := func(m *lab.Node, old net.IP) error {
-		if old == nil || old.IsLoopback() || old.IsUnspecified() {
-			return nil
-		}
-		if i := slices.IndexFunc(out, func(c address.Change) bool { return c.Old == old.String() }); i >= 0 {
-			out[i].Node = m.Name
-			return nil
-		}
-		now := net.ParseIP(m.Host.Addr())
-		if old.Equal(now) {
-			return nil
-		}
-		if has, err := address.Has(ctx, m.Host, old.String()); err != nil || has {
-			return err
-		}
-		if now == nil || now.IsLoopback() {
-			return lab.Failf("the new address of %s is not known: %q. Say in the inventory at which address the other hosts reach it (`internal`)", m.Name, m.Host.Addr())
-		}
-		out = append(out, address.Change{Node: m.Name, Old: old.String(), New: now.String()})
-		return nil
-	}
-	for _, m := range nodes {
-		if m.Etcd.Service != nil {
-			if err := add(m, addressOf(m.Etcd.PeerURL)); err != nil {
-				return nil, err
-			}
-		}
-		if slices.ContainsFunc(out, func(c address.Change) bool { return c.Node == m.Name }) || m.Etcd.Service == nil && len(m.Others) == 0 {
-			continue
-		}
-		text, err := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", `cat "$@" 2>/dev/null; :`, "sh", kube.ManifestPath(lab.ProgramAPIServer), "/var/lib/kubelet/kubeadm-flags.env", "/etc/default/kubelet", "/etc/sysconfig/kubelet"}})
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", m.Name, err)
-		}
-		for _, found := range ownAddressFlag.FindAllStringSubmatch(string(text.Stdout), -1) {
-			if err := add(m, net.ParseIP(found[1])); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return out, nil
-}
-
-// checkChanges refuses addresses that one host had and another one has now: nothing could lead to both.
-func checkChanges(changes []address.Change) error {
-	for i, c := range changes {
-		for j, o := range changes {
-			if c.Old == o.New {
-				return lab.Failf("%s was the address of %s, and is now that of %s. Give one of them an address that none of them had, and begin again", c.Old, whose(c), whose(o))
-			}
-			if i != j && c.New == o.New {
-				return lab.Failf("%s and %s both became %s. Correct the addresses in the inventory (`internal`)", c.Old, o.Old, c.New)
-			}
-		}
-	}
-	return nil
-}
-
-func whose(c address.Change) string {
-	if c.Node == "" {
-		return "something else"
-	}
-	return c.Node
 }

@@ -89,7 +89,7 @@ func findNamingFiles(ctx context.Context, m *lab.Node, changes []address.Change)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", m.Name, err)
 		}
-		if address.Replace(string(text), changes) != string(text) {
+		if address.IsNamed(string(text), changes) {
 			naming = append(naming, file)
 		}
 	}

@@ -28,7 +28,7 @@ func restartNode(ctx context.Context, e *lab.Env, m *lab.Node, files []string) e
 		switch {
 		case p.Name == lab.ProgramProxy && m.Leased != "": // in other clusters it is a DaemonSet
 			return etcd.RestartProcess(ctx, e, p)
-		case !kube.IsStaticPod(p.Name), p.Name == lab.ProgramAPIServer && !slices.Contains(files, p.Config):
+		case !kube.IsStaticPod(p.Name), p.Name == lab.ProgramAPIServer && !slices.Contains(files, p.Config) && !slices.Contains(files, hostsFile):
 			return nil
 		}
 		return lab.Until(ctx, "the end of "+p.String(), func(ctx context.Context) error {

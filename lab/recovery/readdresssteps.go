@@ -96,7 +96,7 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 	}
 	if e.Spec.Kube.ControlPlanes > 0 {
 		steps = append(steps, operation.Step{Name: "tell Kubernetes the new addresses", Limit: serverLimit, Forecast: forecast,
-			Do: func(ctx context.Context, e *lab.Env) error { return tellAddresses(ctx, e, d.Changes) },
+			Do: r.tellKubernetes,
 			Undo: func(ctx context.Context, e *lab.Env) error {
 				bound, cancel := context.WithTimeout(ctx, e.Spec.Long(bootLimit))
 				defer cancel()
@@ -107,7 +107,7 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 			}})
 	}
 	steps = append(steps, operation.Step{
-		Name: "use the new addresses alone", Limit: serverLimit, Forecast: forecast,
+		Name: "use the new addresses alone", Limit: serverLimit + reportLimit, Forecast: forecast,
 		Do: func(ctx context.Context, e *lab.Env) error {
 			if err := relocate(e.Cluster, d.Changes); err != nil {
 				return err
@@ -124,7 +124,10 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 			if err := waitForMembers(ctx, e, list); err != nil {
 				return err
 			}
-			return verifyEqualData(ctx, e, list)
+			if err := verifyEqualData(ctx, e, list); err != nil {
+				return err
+			}
+			return reportOldAddresses(ctx, e, d.Changes)
 		},
 		Undo: func(ctx context.Context, e *lab.Env) error {
 			err := each(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
@@ -143,7 +146,7 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 	}
 	// A balancer that is not ready must not undo a cluster that serves.
 	last.NoReturn = "the cluster serves at its new addresses"
-	return append(steps, operation.Step{Name: "verify that Kubernetes works on all nodes", Limit: largeDataLimit, Verify: waitForKubernetes}), nil
+	return append(steps, operation.Step{Name: "verify that Kubernetes works on all nodes", Limit: largeDataLimit, Verify: r.verifyKubernetes}), nil
 }
 
 // startSteps start the members again, which still wait for answers from the old addresses.
@@ -264,6 +267,7 @@ func relocate(c *lab.Cluster, changes []address.Change) error {
 		if now := change(m.Etcd.PeerURL); now != m.Etcd.PeerURL {
 			m.Etcd.PeerURL = now
 		}
+		m.Etcd.Address = change(m.Etcd.Address)
 		if m.Leased == "" { // else clients have always used the host's own address
 			m.Etcd.ClientURL, m.Etcd.LocalURL, m.Etcd.HealthURL = change(m.Etcd.ClientURL), change(m.Etcd.LocalURL), change(m.Etcd.HealthURL)
 		}

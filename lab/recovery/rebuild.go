@@ -28,6 +28,7 @@ type RebuildPlan struct {
 	Nodes    []RebuiltNode    `json:",omitempty"` // the control planes first
 	Changes  []address.Change `json:",omitempty"`
 	Endpoint string           `json:",omitempty"` // see kube.Saved
+	Balancer []address.Change `json:",omitempty"` // how the address in Endpoint has changed, if that was of no host
 	Gone     []string         `json:",omitempty"` // nodes to remove, by their names in Kubernetes
 }
 
@@ -205,7 +206,11 @@ func (p *RebuildPlan) chooseEndpoint(given string, olds []*kube.Saved, addresses
 	if i := slices.IndexFunc(olds, func(old *kube.Saved) bool { return strings.EqualFold(old.Name, host) }); i >= 0 {
 		host = olds[i].Address
 	}
-	host = cmp.Or(u.Hostname(), address.Replace(host, p.Changes))
+	now := cmp.Or(u.Hostname(), address.Replace(host, p.Changes))
+	if net.ParseIP(host) != nil && now != host && !address.IsNamed(host, p.Changes) {
+		p.Balancer = []address.Change{{Old: host, New: now}}
+	}
+	host = now
 	p.Endpoint = net.JoinHostPort(host, cmp.Or(u.Port(), was.Port(), "443"))
 	if !slices.Contains(addresses, host) {
 		p.remark("nodes look for the API at %s. Lead that to %s now, or name another place by `endpoint`", p.Endpoint, strings.Join(addresses, ", "))

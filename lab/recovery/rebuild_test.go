@@ -24,6 +24,7 @@ func TestChooseEndpoint(t *testing.T) {
 		{"10.0.0.1:6443", "", "10.1.0.1:6443", false},
 		{"ONE:6443", "", "10.1.0.1:6443", false},
 		{"10.0.0.100:8443", "", "10.0.0.100:8443", true},
+		{"10.0.0.100:8443", "10.1.0.100", "10.1.0.100:8443", true},
 		{"api.test:8443", "", "api.test:8443", true},
 		{"api.test:8443", " HTTPS://New.Test/\r", "new.test:8443", true},
 		{"api.test:8443", "10.1.0.1:6443", "10.1.0.1:6443", false},
@@ -33,6 +34,9 @@ func TestChooseEndpoint(t *testing.T) {
 		err := p.chooseEndpoint(x.given, []*kube.Saved{{Name: "one", Address: "10.0.0.1", Endpoint: x.old}}, []string{"10.1.0.1"})
 		if err != nil || p.Endpoint != x.want || (len(p.Remarks) > 0) != x.outside {
 			t.Errorf("%+v: %s, %q, %v", x, p.Endpoint, p.Remarks, err)
+		}
+		if got := address.IsNamed("10.0.0.100", p.Balancer); got != (x.given == "10.1.0.100") {
+			t.Errorf("%+v: the balancer has changed by %v", x, p.Balancer)
 		}
 	}
 }

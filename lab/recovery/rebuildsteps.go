@@ -111,7 +111,10 @@ func (r *BackupRestore) tellNodes(ctx context.Context, e *lab.Env) error {
 			return err
 		}
 	}
-	return tellPresent(ctx, e, p.Changes)
+	if err := tellPresent(ctx, e, p.Changes); err != nil {
+		return err
+	}
+	return reportOldAddresses(ctx, e, slices.Concat(p.Changes, p.Balancer))
 }
 
 // tellPresent corrects what restored data says about the addresses of the control plane.
