@@ -93,12 +93,14 @@ test-hunt: build ## a hunt in Pods, with the container image; needs a container 
 # Its node image has the programs of Kubernetes and is made of node-image.
 KIND := $(CURDIR)/bin/kind
 HAND := $(CURDIR)/bin/kubeadm
-test-kind: node-image kube-programs ## clusters that others made, by kind and by kubeadm; needs a container engine; ALL=1: also drills on them
+test-kind: node-image kube-programs ## clusters that others made, by kind and by kubeadm; needs a container engine; ALL=1: also drills on them, and an external etcd
 	fixtures/kind/make $(KIND) "$${XDG_CACHE_HOME:-$$HOME/.cache}/etcdrill-kube/v1.37.0" bin/etcdrill
 	export PATH="$(KIND):$$PATH" ETCDRILL_KIND_CONFIG=$(KIND)/config.yaml ETCDRILL_MUST=kind $(BINARY); \
 	$(call tests,./drivers/kind,-timeout 15m) $(if $(ALL),&& $(call tests,./cmd/etcdrill,-timeout 30m -run TestKubernetes))
 	fixtures/kind/cluster down $(HAND)
-	ETCDRILL_MUST=kubeadm ETCDRILL_KUBEADM="$(HAND) $(KIND) $(if $(ALL),3,1)" $(BINARY) $(call tests,./cmd/etcdrill,-count 1 -timeout 30m -run 'TestMoveEtcdOfKubeadm|TestReaddressKubeadm|TestRestoreKubeadm'); \
+	$(if $(ALL),$(MAKE) etcd-releases RELEASES=3.6.16)
+	ETCDRILL_OLD_ETCD="$(MUSEUM)/v3.6.16" ETCDRILL_DRILLS=$(if $(ALL),all,cover) \
+	ETCDRILL_MUST=kubeadm ETCDRILL_KUBEADM="$(HAND) $(KIND) $(if $(ALL),3,1)" $(BINARY) $(call tests,./cmd/etcdrill,-count 1 -timeout 45m -run 'TestMoveEtcdOfKubeadm|TestReaddressKubeadm|TestRestoreKubeadm'); \
 	code=$$?; fixtures/kind/cluster down $(HAND); exit $$code
 
 test-browser: ## the report in a real browser, wide and narrow, light and dark, and on paper; needs chromium

@@ -86,15 +86,92 @@ kubectl get configmaps -o 'jsonpath={range .items[*]}{.metadata.name}={.data.val
 	}
 }
 
+// planMachines names a directory for machines that only this test uses. Such tests need ALL=1.
+func planMachines(t *testing.T, must string) (b *backend, dir string) {
+	t.Helper()
+	if !slices.Contains(musts(), must) || os.Getenv("ETCDRILL_DRILLS") != "all" {
+		t.Skip("make verify-all runs it")
+	}
+	dir = filepath.Join(t.TempDir(), "machines")
+	t.Cleanup(func() { runFixture(t, "node/machines", "down", dir) })
+	return &backend{driver: "ssh", dir: t.TempDir(), binary: os.Getenv("ETCDRILL_BINARY"), inventory: filepath.Join(dir, "hosts.yaml")}, dir
+}
+
+// An external etcd and control planes behind a virtual IP move together. Only people know the new virtual IP.
+func TestReaddressKubeadmExternal(t *testing.T) {
+	b, dir := planMachines(t, "kubeadm")
+	runFixture(t, "kind/external", dir, strings.Fields(os.Getenv("ETCDRILL_KUBEADM"))[1], os.Getenv("ETCDRILL_OLD_ETCD"))
+	network := func(h lab.Host) string { return h.Addr()[:strings.LastIndex(h.Addr(), ".")+1] }
+	_, hosts := b.hosts(t)
+	old := network(hosts[0])
+	runScript(t, hosts[3], "kubectl create configmap plugin --from-literal api="+old+"100")
+	runFixture(t, "node/machines", "move", dir)
+	_, hosts = b.hosts(t)
+	b.expect(t, 0, "etcdrill readdress", "up", "prod", "--adopt", "prod", "--confirm", "prod")
+	b.expect(t, 1, old+"100=NEW", "readdress")
+	b.expect(t, 0, `programs use: "/registry/configmaps/default/plugin"`+"\n", "readdress", "--addresses", old+"100="+network(hosts[0])+"100")
+	b.expect(t, 0, "prod", "down", "prod")
+	for _, h := range hosts {
+		if left := runScript(t, h, "grep -rlF "+old+" /etc || :; ip -o address | grep -F "+old+" || :"); left != "" {
+			t.Errorf("%s has old addresses: %s", h.Name(), left)
+		}
+	}
+	told := runScript(t, hosts[4], `kubectl create deployment web --image registry.k8s.io/pause:3.10; kubectl rollout status deployment/web --timeout 90s
+kubectl get nodes,endpointslices -o wide; kubectl -n kube-system get configmap kubeadm-config -o yaml; kubeadm upgrade diff 2>&1`)
+	if strings.Contains(told, old) {
+		t.Errorf("Kubernetes still knows old addresses:\n%s", told)
+	}
+}
+
+// Members that are listed by names move twice. First they listen at addresses that are gone, and their names have
+// come along. Then they listen at all addresses, and /etc/hosts has the old ones.
+func TestZooNames(t *testing.T) {
+	b, dir := planMachines(t, "zoo")
+	runFixture(t, "node/machines", "up", dir, "3")
+	s := newStock(t, b)
+	for _, h := range s.hosts {
+		s.sh(h, fmt.Sprintf("etcdctl member update $(etcdctl member list | grep -F //%s: | cut -d, -f1) --peer-urls http://%s.test:2380", h.Addr(), h.Name()))
+	}
+	for _, stale := range []bool{false, true} {
+		named := s.hosts
+		for _, h := range s.hosts {
+			edit := map[bool]string{false: "/ADVERTISE/s|//.*:|//" + h.Name() + ".test:|", true: "/LISTEN/s|//.*:|//0.0.0.0:|"}[stale]
+			s.sh(h, "sed -i '"+edit+"' /etc/default/etcd")
+		}
+		runFixture(t, "node/machines", "move", dir)
+		if _, s.hosts = b.hosts(t); !stale {
+			named = s.hosts
+		}
+		for _, h := range s.hosts { // the engine writes this file again at each start
+			for _, n := range named {
+				s.sh(h, fmt.Sprintf("echo %s %s.test >>/etc/hosts", n.Addr(), n.Name()))
+			}
+		}
+		b.expect(t, 1, "etcdrill readdress", "doctor", "--cluster", "prod")
+		b.expect(t, 0, "etcdrill readdress", "up", "prod", "--adopt", "prod", "--confirm", "prod")
+		b.expect(t, 1, "new addresses", "recover-quorum")
+		b.expect(t, 0, "pass", "readdress", "--serve-only")
+		b.expect(t, 0, "prod", "down", "prod")
+		b.expect(t, 0, "etcdrill readdress", "up", "prod", "--adopt", "prod", "--confirm", "prod")
+		b.expect(t, 0, "use the new addresses alone", "readdress")
+		b.expect(t, 0, "nothing to do", "readdress")
+		b.expect(t, 0, "prod", "down", "prod")
+		for _, h := range s.hosts {
+			if got := s.sh(h, "systemctl restart etcd; etcdctl --command-timeout 30s get /registry/theirs --print-value-only"); got != "kept\n" {
+				t.Errorf("%s: the value is %q", h.Name(), got)
+			}
+		}
+	}
+	for _, h := range s.hosts { // an adoption must not wait for these for ever
+		s.sh(h, "sed -i '/ADVERTISE_CLIENT/s|:2379|:1|' /etc/default/etcd; systemctl restart etcd")
+	}
+	b.expect(t, 3, "Correct advertise-client-urls", "up", "prod", "--adopt", "prod", "--confirm", "prod")
+}
+
 // Members in containers of Docker get new addresses, and keep their volumes. A rollback makes the old containers again.
 func TestZooContainers(t *testing.T) {
-	if !slices.Contains(musts(), "zoo") || os.Getenv("ETCDRILL_DRILLS") != "all" {
-		t.Skip("make test-zoo ALL=1 runs it")
-	}
-	dir := filepath.Join(t.TempDir(), "machines")
-	t.Cleanup(func() { runFixture(t, "node/machines", "down", dir) })
+	b, dir := planMachines(t, "zoo")
 	runFixture(t, "node/containers", dir, filepath.Join(os.Getenv("ETCDRILL_OLD_ETCD"), "etcd"))
-	b := &backend{driver: "ssh", dir: t.TempDir(), binary: os.Getenv("ETCDRILL_BINARY"), inventory: filepath.Join(dir, "hosts.yaml")}
 	_, old := b.hosts(t)
 	etcdctl := func(h lab.Host, args string) string {
 		return runScript(t, h, "/opt/etcd/etcdctl --command-timeout 30s --endpoints "+h.Addr()+":2379 "+args)
