@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"slices"
 	"strings"
 	"time"
@@ -81,20 +80,13 @@ func VerifyAddresses(ctx context.Context, server *lab.Process, changes []address
 	if text := strings.Join(endpoints, ", "); address.IsNamed(text, changes) {
 		return fmt.Errorf("the service kubernetes leads to %s", text)
 	}
-	var nodes struct {
-		Items []struct {
-			Metadata struct{ Name string }
-			Status   struct{ Addresses []struct{ Address string } }
-		}
-	}
+	var nodes struct{ Items []nodeAddresses }
 	if err := getObject(ctx, server, "/api/v1/nodes", &nodes); err != nil {
 		return err
 	}
 	for _, n := range nodes.Items {
-		for _, a := range n.Status.Addresses {
-			if net.ParseIP(a.Address) != nil && address.IsNamed(a.Address, changes) {
-				return fmt.Errorf("node %s has the address %s", n.Metadata.Name, a.Address)
-			}
+		if text := strings.Join(n.list(), ", "); address.IsNamed(text, changes) {
+			return fmt.Errorf("node %s is at %s", n.Metadata.Name, text)
 		}
 	}
 	return nil

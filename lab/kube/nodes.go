@@ -34,8 +34,33 @@ func (s *Saved) ReadNodes(snapshot string) (map[string][]string, error) {
 	return out, err
 }
 
-func parseNodeAddresses(data []byte) (out []string) {
-	fields := [][]byte{bytes.TrimPrefix(data, protoMagic)}
+// nodeAddresses is a node as JSON, as far as it has addresses.
+type nodeAddresses struct {
+	Metadata struct{ Name string }
+	Status   struct{ Addresses []struct{ Address string } }
+}
+
+// list leaves out the names of the node.
+func (n nodeAddresses) list() (out []string) {
+	for _, a := range n.Status.Addresses {
+		if net.ParseIP(a.Address) != nil {
+			out = append(out, a.Address)
+		}
+	}
+	return out
+}
+
+// parseNodeAddresses reads a node as it is in etcd.
+func parseNodeAddresses(data []byte) []string {
+	var n nodeAddresses
+	stored, found := bytes.CutPrefix(data, protoMagic)
+	if !found {
+		if json.Unmarshal(data, &n) != nil {
+			return nil
+		}
+		return n.list()
+	}
+	fields := [][]byte{stored}
 	for _, number := range []protowire.Number{2, 3, 5, 2} { // the object, its status, its addresses, their values
 		var inner [][]byte
 		for _, f := range fields {
@@ -44,11 +69,9 @@ func parseNodeAddresses(data []byte) (out []string) {
 		fields = inner
 	}
 	for _, f := range fields {
-		if net.ParseIP(string(f)) != nil {
-			out = append(out, string(f))
-		}
+		n.Status.Addresses = append(n.Status.Addresses, struct{ Address string }{string(f)})
 	}
-	return out
+	return n.list()
 }
 
 func nodePath(name string) string { return "/api/v1/nodes/" + url.PathEscape(name) }
