@@ -2,14 +2,17 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 )
 
 // The machines of a cluster that kubeadm has set up lose power, and start at another place with other addresses.
@@ -214,4 +217,21 @@ func TestZooContainers(t *testing.T) {
 			t.Errorf("%s names its old address: %s", h.Name(), got)
 		}
 	}
+}
+
+// systemd may start the agent once more while a lab is removed. That must not bring its leased address back.
+func TestLeaseStaysRemovedElsewhere(t *testing.T) {
+	backends(t, func(t *testing.T, b *backend) {
+		b.only(t, "ssh")
+		_, hosts := b.hosts(t)
+		h, ip := hosts[0], address.Choose("removed", 0)
+		runScript(t, h, "mkdir -p "+h.Dir())
+		if err := errors.Join(address.Lease(inTime(t), h, ip, true), address.RemoveLease(inTime(t), h)); err != nil {
+			t.Fatal(err)
+		}
+		runScript(t, h, "ip -batch "+path.Join(h.Dir(), address.LeaseFile)+" || :")
+		if err := errors.Join(address.CheckFree(inTime(t), h, ip), address.RemoveLease(inTime(t), h)); err != nil {
+			t.Error(err)
+		}
+	})
 }

@@ -65,7 +65,8 @@ func CheckFree(ctx context.Context, h lab.Host, ip string) error {
 // RemoveLease removes all that Lease and KeepOld have done for a lab. It first ends the units that use these
 // addresses. It does nothing on a host without a lease.
 func RemoveLease(ctx context.Context, h lab.Host, units ...string) error {
-	text, err := lab.ReadFile(ctx, h, path.Join(h.Dir(), LeaseFile))
+	file := path.Join(h.Dir(), LeaseFile)
+	text, err := lab.ReadFile(ctx, h, file)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -79,7 +80,8 @@ func RemoveLease(ctx context.Context, h lab.Host, units ...string) error {
 	if _, err := h.Run(ctx, newForgetCommand(h.Name(), nil)); err != nil {
 		return err
 	}
-	const script = `ip=$1; shift; { systemctl kill -s KILL "$@"; systemctl stop "$@"; } 2>/dev/null; ip route flush proto ` + leaseProtocol + ` && ip address flush to "$ip"`
-	_, err = h.Run(ctx, lab.Cmd{Dir: "/", Argv: append([]string{"sh", "-c", script, "sh", leased}, units...)})
+	// The file goes too, because a unit that starts once more would lease the address again.
+	const script = `ip=$1 file=$2; shift 2; { systemctl kill -s KILL "$@"; systemctl stop "$@"; } 2>/dev/null; ip route flush proto ` + leaseProtocol + ` && ip address flush to "$ip" && rm -f "$file"`
+	_, err = h.Run(ctx, lab.Cmd{Dir: "/", Argv: append([]string{"sh", "-c", script, "sh", leased, file}, units...)})
 	return err
 }
