@@ -66,7 +66,7 @@ func RestartProxy(ctx context.Context, server *lab.Process) error {
 // Then people have nothing to change there.
 func IsDerived(key string, value []byte) bool {
 	_, kind := parseType(value)
-	return slices.Contains([]string{"Event", "Node", "Pod", "ReplicaSet", "ControllerRevision", "CertificateSigningRequest"}, kind) ||
+	return slices.Contains([]string{"Event", "Lease", "Node", "Pod", "ReplicaSet", "ControllerRevision", "CertificateSigningRequest"}, kind) ||
 		strings.Contains(key, "/masterleases/") || strings.Contains(key, "/peerserverleases/") ||
 		strings.HasPrefix(kind, "Endpoint") && strings.HasSuffix(key, "/default/kubernetes")
 }

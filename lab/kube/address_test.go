@@ -14,6 +14,7 @@ func TestIsDerived(t *testing.T) {
 		{"/registry/configmaps/default/kubernetes", "ConfigMap", false},
 		{"/service/pods/leader", "", false},
 		{"/registry/pods/kube-system/plugin-x", "Pod", true},
+		{"/registry/leases/kube-system/apiserver-x", "Lease", true},
 		{"/other/endpointslices/default/kubernetes", "EndpointSlice", true},
 		{"/registry/masterleases/10.0.0.1", "Endpoints", true},
 	} {
