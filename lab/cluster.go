@@ -187,7 +187,7 @@ type Etcd struct {
 	Started map[string]string
 	// Files are other files on the host from which an adopted member gets settings, such as a script or that of Compose.
 	Files []string
-	// Address is where an adopted member was before its host moved, if PeerURL does not show that.
+	// Address is that of an adopted member whose host had moved, if PeerURL does not show it. It changes with the member.
 	Address string
 	Runner  Runner // nil where the kubelet can't run it
 }

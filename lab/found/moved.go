@@ -43,16 +43,16 @@ func (s *Server) FindMove(listed, addresses []string) (move Move, old string) {
 			old = led[0]
 		}
 	}
-	listens := slices.IndexFunc(s.Settings.PeerURLs, gone)
+	listens, listensHere := slices.IndexFunc(s.Settings.PeerURLs, gone), slices.ContainsFunc(s.Settings.PeerURLs, here)
 	switch {
-	case listens >= 0 && !gone(listed[0]) && !s.InContainer(): // a container may have addresses of its own
+	case listens >= 0 && !listensHere && !gone(listed[0]) && !s.InContainer(): // a container may have addresses of its own
 		return Moved, parseAddress(s.Settings.PeerURLs[listens])
 	case old == "":
 		return Stayed, ""
 	case listens >= 0, slices.ContainsFunc(s.Settings.ClientURLs, gone),
 		slices.ContainsFunc(strings.Split(s.Settings.All["initial-advertise-peer-urls"], ","), here):
 		return Moved, old
-	case slices.ContainsFunc(s.Settings.PeerURLs, here):
+	case listensHere:
 		return Stayed, old
 	}
 	return MaybeMoved, old
