@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -262,8 +261,8 @@ func (a *app) confirmDiscard(ctx context.Context, name string, yes bool) error {
 			a.say("%s on %s: %s", k.Path, k.Node, o)
 		}
 	}
-	if lost && !yes && !isTerminal(os.Stdin) {
-		return usage("the old data may be the only copy of these changes, so nothing was removed").advise("--yes deletes it all the same")
+	if lost {
+		return a.consent("The old data may be the only copy of these changes. Delete it?", "--yes", yes)
 	}
 	return a.confirm("Delete the old data that finished operations have kept?", yes)
 }

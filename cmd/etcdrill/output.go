@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"reflect"
 	"strings"
 	"text/tabwriter"
@@ -129,22 +128,4 @@ func printError(stdout, stderr io.Writer, asJSON bool, err error, word func(stri
 		fmt.Fprintf(stderr, "hint: %s\n", out.Hint)
 	}
 	return out.Code
-}
-
-// confirm asks before data is deleted for good. Without a terminal, as in scripts, the
-// flag that led here is the answer.
-func (a *app) confirm(question string, yes bool) error {
-	if yes || !isTerminal(os.Stdin) {
-		return nil
-	}
-	// Nothing is done meanwhile, so an interrupt ends the command at once.
-	defer a.interrupts.set(a.interrupts.now())
-	a.interrupts.set(interruption{})
-	fmt.Fprintf(a.err, "%s [y/N] ", question)
-	var answer string
-	fmt.Scanln(&answer)
-	if !strings.HasPrefix(strings.ToLower(answer), "y") {
-		return usage("nothing was removed").advise("--yes skips the question")
-	}
-	return nil
 }
