@@ -22,6 +22,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/process"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/release"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -121,10 +122,13 @@ func newConfig(file string, spec lab.Spec) ([]byte, error) {
 }
 
 // runCreate runs Create in a process of its own. say is told what kind does.
-func runCreate(ctx context.Context, name, network, dir string, config []byte, say func(string)) error {
-	exe, err := os.Executable()
-	if err != nil {
+func runCreate(ctx context.Context, binary, name, network, dir string, config []byte, say func(string)) error {
+	exe, err := release.FindEmbedded() // comes first, because the binary for the hosts may not run on this machine
+	if err != nil && binary == "" {
 		return err
+	}
+	if err != nil {
+		exe = binary
 	}
 	cmd := exec.Command(exe, CreateWord, name, filepath.Join(dir, kube.ConfigFile))
 	cmd.Env = append(os.Environ(), "KIND_EXPERIMENTAL_DOCKER_NETWORK="+network)

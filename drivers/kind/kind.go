@@ -129,7 +129,7 @@ func (d *Driver) make(ctx context.Context, base lifecycle.Record) (*lab.Cluster,
 		if err := d.engine.AddNetwork(ctx, base, name); err != nil {
 			return nil, nil, fmt.Errorf("network: %w", err)
 		}
-		if err := runCreate(ctx, name, name, base.Dir, config, d.say); err != nil {
+		if err := runCreate(ctx, d.options.Binary, name, name, base.Dir, config, d.say); err != nil {
 			return nil, nil, err
 		}
 	}

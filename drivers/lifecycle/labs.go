@@ -408,12 +408,12 @@ func FindRoot(given string) (string, error) {
 	}
 }
 
-// FindBinary is the executable that a lab is made with: given, else the running one.
+// FindBinary is the executable that a lab is made with: given, else that of release.FindEmbedded.
 func FindBinary(given string) (string, error) {
 	if given != "" {
 		return given, nil
 	}
-	return os.Executable()
+	return release.FindEmbedded()
 }
 
 // Validity of a lab's certificates: no lab lives that long.

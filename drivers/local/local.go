@@ -31,8 +31,8 @@ type Options struct {
 	// else $XDG_STATE_HOME/etcdrill, else ~/.local/state/etcdrill.
 	Root string
 	// Binary is an executable whose main function begins with tools.Main. It
-	// becomes the supervisor of labs and the etcd tools of their hosts. The
-	// running executable when empty.
+	// becomes the supervisor of labs and the etcd tools of their hosts. When
+	// empty: the running executable if it calls tools.Main, else $ETCDRILL_BINARY.
 	Binary string
 	// KubeDir has the commands of Kubernetes, see kube.FindCommands.
 	KubeDir string

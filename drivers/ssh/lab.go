@@ -41,7 +41,7 @@ func (d *Driver) make(ctx context.Context, base lifecycle.Record) (*lab.Cluster,
 		}
 	}
 	binary, err := lifecycle.FindBinary(d.options.Binary)
-	if err != nil {
+	if err != nil && !r.ReadOnly() { // read-only hosts get no binary
 		return nil, nil, err
 	}
 	if err := claimHosts(ctx, r, hosts); err != nil {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -237,9 +236,9 @@ func (u *Upgrade) readRelease(ctx context.Context, dir string) (string, error) {
 // findTools finds the new binaries, etcd first, and their size.
 func findTools(dir string) (out []Binary, size int64, err error) {
 	for _, name := range []string{"etcd", "etcdctl", "etcdutl"} {
-		file, err := os.Executable() // etcdrill is all three, depending on the name it is called by
-		if dir != "" {
-			file, err = filepath.Abs(filepath.Join(dir, name))
+		file, err := filepath.Abs(filepath.Join(dir, name))
+		if dir == "" {
+			file, err = release.FindEmbedded() // etcdrill is all three, depending on the name it is called by
 		}
 		if err != nil {
 			return nil, 0, err

@@ -108,7 +108,7 @@ func Take(ctx context.Context, e *lab.Env, o Options) (c *Copy, err error) {
 // fetchEtcd makes a directory with the etcd that a member runs, and with the tools of this
 // executable, which work with all releases.
 func fetchEtcd(ctx context.Context, e *lab.Env, members []string, dir string) (string, error) {
-	own, err := os.Executable()
+	own, err := release.FindEmbedded()
 	if err != nil {
 		return "", err
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/etcdrill/etcdrill/drivers/local/tools"
+	"github.com/etcdrill/etcdrill/lab/etcd/release"
 )
 
 func TestMain(m *testing.M) {
@@ -67,5 +68,17 @@ func TestOurCommandsWantWholeWords(t *testing.T) {
 		if handled, _ := tools.Main(args); handled {
 			t.Errorf("%q was handled", args)
 		}
+	}
+}
+
+// A program that calls tools.Main needs no other binary.
+func TestProgramWithToolsServesLabs(t *testing.T) {
+	t.Setenv("ETCDRILL_BINARY", "/from/environment")
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := release.FindEmbedded(); err != nil || got != self {
+		t.Errorf("got %q, %v, want %q", got, err, self)
 	}
 }
