@@ -22,6 +22,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -79,6 +80,8 @@ func judged(what string, err error) error {
 	switch {
 	case errors.As(err, &unknown):
 		e.code, e.hint = exitUsage, "`etcdrill up --spares 3` makes a lab with three nodes more"
+	case errors.As(err, new(*etcd.ForeignKeyError)):
+		e.code = exitUsage
 	case lab.VerdictOf(err) == lab.Fail:
 		e.code = exitFail
 	}

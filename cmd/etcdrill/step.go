@@ -16,6 +16,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 func (a *app) do() *cobra.Command {
@@ -268,6 +269,13 @@ func (a *app) step(ctx context.Context, name string, s *lab.Step, seed uint64) e
 	a.interrupts.set(interruptionOf(c, s))
 	if err := judged(what, errors.Join(h.RunStep(ctx, s, "hand"), done())); err != nil {
 		return err
+	}
+	var keys []string
+	for _, k := range etcd.ListPlacedKeys(c, s) {
+		keys = append(keys, c.Key(k.Key))
+	}
+	if len(keys) > 0 { // also with --quiet, a pass says what it is for
+		return a.print(map[string]any{"verdict": lab.Pass, "what": what, "keys": keys}, func() { _, _ = fmt.Fprintf(a.out, "pass: %s on %q\n", what, keys) })
 	}
 	return a.printPass(what)
 }

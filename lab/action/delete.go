@@ -7,6 +7,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 // Delete deletes a key, or all that begin with it.
@@ -19,6 +20,10 @@ type Delete struct {
 func (*Delete) Doc() string { return "Delete a key or a prefix, and verify it" }
 
 func (*Delete) Impact() lab.Impact { return lab.Reversible }
+
+func (d *Delete) NamedKeys() []etcd.NamedKey {
+	return []etcd.NamedKey{{Key: d.Key, Prefix: d.Prefix}}
+}
 
 func (d *Delete) Command() []string { return append([]string{"etcdctl"}, d.args()...) }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 // Get reads a key and journals what it found.
@@ -17,6 +18,10 @@ func (*Get) Doc() string { return "Read a key" }
 
 // Impact is not ReadOnly: it needs the lab's tools on the host.
 func (*Get) Impact() lab.Impact { return lab.Reversible }
+
+func (g *Get) NamedKeys() []etcd.NamedKey {
+	return []etcd.NamedKey{{Key: g.Key}}
+}
 
 func (g *Get) Command() []string { return append([]string{"etcdctl"}, g.args()...) }
 

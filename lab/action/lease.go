@@ -34,6 +34,10 @@ func (*Lease) Doc() string { return "Grant a lease and write keys that expire wi
 
 func (*Lease) Impact() lab.Impact { return lab.Reversible }
 
+func (l *Lease) NamedKeys() []etcd.NamedKey {
+	return []etcd.NamedKey{{Key: l.Key, Written: true}}
+}
+
 func (l *Lease) Do(ctx context.Context, e *lab.Env) error {
 	m, err := findAny(ctx, e)
 	if err != nil {

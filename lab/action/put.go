@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 // Put writes a key.
@@ -16,6 +17,10 @@ type Put struct {
 func (*Put) Doc() string { return "Write a key and verify it" }
 
 func (*Put) Impact() lab.Impact { return lab.Reversible }
+
+func (p *Put) NamedKeys() []etcd.NamedKey {
+	return []etcd.NamedKey{{Key: p.Key, Written: true}}
+}
 
 func (p *Put) Command() []string { return append([]string{"etcdctl"}, p.args()...) }
 

@@ -11,6 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 // Txn compares a key and writes it, in one transaction.
@@ -43,6 +44,14 @@ func (t *Txn) Valid() error {
 func (*Txn) Doc() string { return "Write a key if another key has a value, in one transaction" }
 
 func (*Txn) Impact() lab.Impact { return lab.Reversible }
+
+func (t *Txn) NamedKeys() []etcd.NamedKey {
+	keys := []etcd.NamedKey{{Key: t.Key, Written: true}, {Key: t.Guard, Prefix: t.Prefix}, {Key: t.Read}}
+	for _, key := range slices.Sorted(maps.Keys(t.Also)) {
+		keys = append(keys, etcd.NamedKey{Key: key, Written: true})
+	}
+	return keys
+}
 
 // compare is the comparison, in etcdctl's language.
 func (t *Txn) compare() string {

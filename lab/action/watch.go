@@ -26,6 +26,10 @@ func (*Watch) Doc() string { return "Open a watch, for later `check: watch` step
 
 func (*Watch) Impact() lab.Impact { return lab.ReadOnly }
 
+func (a *Watch) NamedKeys() []etcd.NamedKey {
+	return []etcd.NamedKey{{Key: a.Key, Prefix: a.Prefix}}
+}
+
 // Do returns when etcd has confirmed all watches, or has ended them.
 func (a *Watch) Do(ctx context.Context, e *lab.Env) error {
 	a.Key = e.Key(a.Key)

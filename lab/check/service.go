@@ -101,6 +101,10 @@ func (v *Value) Valid() error {
 
 func (*Value) Doc() string { return "Compare the value of a key" }
 
+func (v *Value) NamedKeys() []etcd.NamedKey {
+	return []etcd.NamedKey{{Key: v.Key}}
+}
+
 // describe says what a key holds, as far as the check compares it. nil stands for a missing key.
 func (v *Value) describe(kv *mvccpb.KeyValue) string {
 	var out []string

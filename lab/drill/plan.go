@@ -70,7 +70,7 @@ func (p *printer) adopted(a *lab.Adopt, driver string) {
 	}
 	p.line("         hosts that are marked get an agent, which undoes every fault if etcdrill dies")
 	p.line("         systemd doesn't restart the unit until the lab is removed")
-	p.line("         keys below %s are deleted at the end", lab.OwnPrefix)
+	p.line("         the keys that steps name are put below %s, and deleted at the end", lab.OwnPrefix)
 }
 
 func (p *printer) line(format string, args ...any) {

@@ -178,6 +178,9 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 	defer r.watch(ctx, c)()
 	session := &Session{Cluster: c, Parts: r.parts, Journal: r.journal, Cleanups: OpenCleanupLog(c.Dir), Seed: r.opts.Seed, Ask: r.opts.Ask, HandOver: r.opts.HandOver, Held: &lab.Held{}}
 	defer session.Held.Close()
+	for step := range r.drill.Each {
+		session.claimKeys(step) // a watch comes before the writes that it waits for
+	}
 
 	r.phase("steady")
 	if err := r.checkState(ctx, c, "start", lab.End{Voters: c.Spec.Members}); err != nil {

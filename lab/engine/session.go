@@ -33,9 +33,10 @@ type Session struct {
 	// again under the same name.
 	OwnerSuffix string
 
-	mu     sync.Mutex
-	before []lab.Status
-	armed  []*armedFault
+	mu      sync.Mutex
+	before  []lab.Status
+	armed   []*armedFault
+	claimed []string // keys that the drill writes into an adopted cluster
 }
 
 // The deadlines of steps that name none.
@@ -78,6 +79,9 @@ func (s *Session) RunStep(ctx context.Context, step *lab.Step, index string) (er
 		}
 		j.Add(e)
 	}()
+	if err := s.explainKeys(ctx, step, j); err != nil {
+		return err
+	}
 	switch step.Kind {
 	case "do":
 		return s.runAction(ctx, step, index, j)
