@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
 // RestorePrefix writes the keys below one prefix back from a snapshot, for
@@ -21,6 +22,8 @@ type RestorePrefix struct {
 	Store    string `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: that of the lab)"`
 	Foreign  bool   `doc:"allow a snapshot of another cluster"`
 	Identity string `doc:"file with age secret keys, for an encrypted snapshot"`
+
+	LoseSecrets bool `yaml:"lose-secrets" doc:"restore even if the API servers don't have the key for the Secrets under the prefix"`
 }
 
 // Before is the label of the snapshot that is saved before a prefix is restored. To
@@ -83,6 +86,10 @@ func (r *RestorePrefix) read(ctx context.Context, e *lab.Env) (then map[string]e
 	v := Verify{Snapshot: r.Snapshot, Store: r.Store, Foreign: r.Foreign, Identity: r.Identity}
 	err = v.with(ctx, e, func(file string, b *Backup, _ *etcd.Database) (err error) {
 		if err := v.checkForLab(ctx, e, e.Look(ctx), b); err != nil {
+			return err
+		}
+		secrets := kube.Decryption{File: file, Prefix: r.Prefix, Remedy: kube.GiveKeyBack, LoseSecrets: r.LoseSecrets}
+		if err := secrets.Check(ctx, e); err != nil {
 			return err
 		}
 		then, err = etcd.ReadRecords(file, r.Prefix)

@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"net/url"
 	"path"
-	"slices"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -57,38 +56,6 @@ func ReadEncryption(ctx context.Context, server *lab.Process) (file string, conf
 		return file, nil, nil
 	}
 	return file, config, err
-}
-
-// CanDecrypt tells whether API servers with a configuration can read what was encrypted by a
-// key, see etcd.Database. That is only compared by the names of the keys.
-func CanDecrypt(config []byte, by string) bool {
-	var c struct {
-		Resources []struct {
-			Providers []map[string]struct {
-				Name string
-				Keys []struct{ Name string }
-			}
-		}
-	}
-	if lab.DecodeYAML(config, &c) != nil {
-		return false
-	}
-	for _, r := range c.Resources {
-		for _, p := range r.Providers {
-			for provider, of := range p {
-				names := []string{of.Name} // of a KMS
-				for _, k := range of.Keys {
-					names = append(names, k.Name)
-				}
-				if slices.ContainsFunc(names, func(name string) bool {
-					return name != "" && strings.HasPrefix(by, provider+":") && strings.HasSuffix(by, ":"+name)
-				}) {
-					return true
-				}
-			}
-		}
-	}
-	return false
 }
 
 // UnreadableError says that an API server can't decrypt what it has stored.

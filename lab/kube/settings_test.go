@@ -177,23 +177,3 @@ func TestParseProgram(t *testing.T) {
 		t.Error("a broken manifest was taken")
 	}
 }
-
-func TestCanDecrypt(t *testing.T) {
-	config, err := NewEncryption()
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, name, _ := strings.Cut(string(config), `"name":"`)
-	name, _, _ = strings.Cut(name, `"`)
-	for by, want := range map[string]bool{"secretbox:v1:" + name: true, "secretbox:v1:other": false, "aescbc:v1:" + name: false, "": false} {
-		if got := CanDecrypt(config, by); got != want {
-			t.Errorf("%q: %v", by, got)
-		}
-	}
-	if !CanDecrypt([]byte("resources: [{providers: [{kms: {name: vault}}]}]"), "kms:v2:vault") {
-		t.Error("the name of a KMS was not found")
-	}
-	if CanDecrypt(nil, "secretbox:v1:"+name) || CanDecrypt([]byte("resources: ["), "x") {
-		t.Error("no configuration decrypts nothing")
-	}
-}

@@ -12,48 +12,23 @@ import (
 )
 
 // checkSecrets refuses a snapshot with Secrets that no API server could read afterwards.
-func (r *Restore) checkSecrets(ctx context.Context, e *lab.Env, content *etcd.Database) error {
-	if len(content.Encrypted) == 0 || e.Spec.Kube.ControlPlanes == 0 || r.onEmpty {
+func (r *Restore) checkSecrets(ctx context.Context, e *lab.Env, snapshot string, content *etcd.Database) error {
+	if len(content.Encrypted) == 0 || r.onEmpty {
 		return nil
 	}
-	var config []byte
-	var none error // why no API server has told its configuration
-	for _, p := range kube.Servers(e.Cluster) {
-		file, present, err := kube.ReadEncryption(ctx, p)
-		if err != nil {
-			none = err
-			continue
-		}
-		config = present
-		for _, f := range r.Settings[p.Node.Name] { // the backup brings its own
-			if f.Path == file {
-				if config, err = r.Source(f.SHA256); err != nil {
-					return err
+	d := kube.Decryption{File: snapshot, Remedy: kube.GiveKeyBack, LoseSecrets: r.LoseSecrets}
+	if r.Source != nil {
+		d.Remedy = "`identity` restores the old key too, if it was saved with `recipients`."
+		d.Restored = func(node, file string) ([]byte, error) {
+			for _, f := range r.Settings[node] {
+				if f.Path == file {
+					return r.Source(f.SHA256)
 				}
 			}
-		}
-		none = nil
-		break
-	}
-	if none != nil {
-		return none
-	}
-	lost := 0
-	for by, n := range content.Encrypted {
-		if !kube.CanDecrypt(config, by) {
-			lost += n
+			return nil, nil
 		}
 	}
-	switch {
-	case lost == 0:
-		return nil
-	case r.LoseSecrets:
-		e.Note("", "the API servers will not be able to read %d Secrets", lost)
-		return nil
-	case r.Source != nil:
-		return lab.Failf("the API servers could not read %d Secrets of the backup, because they have another encryption key now. `identity` restores the old key too, if it was saved with `recipients`. `lose-secrets` restores the backup all the same", lost)
-	}
-	return lab.Failf("the API servers could not read %d Secrets of the snapshot, because they have another encryption key now. Give them back their old --encryption-provider-config first. `lose-secrets` restores the snapshot all the same", lost)
+	return d.Check(ctx, e)
 }
 
 // connectControlPlanes is the step after which the API servers use the restored cluster.

@@ -48,7 +48,8 @@ func (q *RecoverQuorum) Perform(ctx context.Context, e *lab.Env, o operation.Opt
 	if err := operation.Run(ctx, e, saveSurvivor, s, o); err != nil {
 		return err
 	}
-	return operation.Run(ctx, e, "restore", &Restore{From: s.Decided.Survivor, File: s.Decided.File, Force: true}, o)
+	// LoseSecrets: this is the cluster's own data, so its Secrets are as readable as before.
+	return operation.Run(ctx, e, "restore", &Restore{From: s.Decided.Survivor, File: s.Decided.File, Force: true, LoseSecrets: true}, o)
 }
 
 // Decide finds out which part would be the first one.

@@ -106,8 +106,10 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env) error {
 	d := &r.Decided
 	var content *etcd.Database
 	err := r.withSnapshot(ctx, e, func(file string) (err error) {
-		d.Content, content, err = readContent(r.File, file, r.Copy)
-		return err
+		if d.Content, content, err = readContent(r.File, file, r.Copy); err != nil {
+			return err
+		}
+		return r.checkSecrets(ctx, e, file, content)
 	})
 	if err != nil {
 		return err
@@ -117,9 +119,6 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	if err := r.checkTools(ctx, e, look, content); err != nil {
-		return err
-	}
-	if err := r.checkSecrets(ctx, e, content); err != nil {
 		return err
 	}
 	if err := r.checkLogin(ctx, e, content.Users); err != nil {
