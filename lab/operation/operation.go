@@ -77,6 +77,9 @@ type Step struct {
 	// NoReturn says why no step can be undone once this one is done, such as "the new
 	// cluster has accepted writes". It is empty if they can.
 	NoReturn string
+	// Outcome is called after the whole operation has ended, and says whether it has helped. Its
+	// error is that of the operation, but nothing is undone and nothing stays unfinished.
+	Outcome func(ctx context.Context, e *lab.Env) error
 }
 
 // Extend adds the functions and details of another step to the step with this name.

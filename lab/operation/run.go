@@ -234,7 +234,15 @@ func doSteps(ctx context.Context, e *lab.Env, j *journal, steps []Step) error {
 			return err
 		}
 	}
-	return j.write(Record{Mark: markEnd})
+	if err := j.write(Record{Mark: markEnd}); err != nil {
+		return err
+	}
+	for _, s := range steps {
+		if err := call(ctx, e, s, s.Outcome); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func doStep(ctx context.Context, e *lab.Env, s Step) error {

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -14,6 +15,10 @@ import (
 // FreeSpace ends a NOSPACE alarm in the order that works: compact the history,
 // defragment the members, and only then disarm the alarm (FE36). If no space was freed,
 // the alarm returns with the next write. So FreeSpace writes a key at the end.
+//
+// If live keys fill the quota, that gains little. FreeSpace then still does what it can and
+// ends, but fails, see checkHeadroom. It also works without an alarm if a member is close to its
+// quota, so that it can be repeated after keys were deleted.
 //
 // A compaction can't be undone.
 type FreeSpace struct {
@@ -46,11 +51,20 @@ func (f *FreeSpace) Decide(ctx context.Context, e *lab.Env) error {
 		}
 	}
 	if len(alarms) == 0 {
-		e.Note("", "the cluster has no alarm: nothing to do")
-		return nil
+		fullest, err := findFullest(ctx, e, was)
+		if err != nil {
+			return err
+		}
+		if !fullest.isCrowded() {
+			e.Note("", "the cluster has no alarm and enough room: nothing to do")
+			return nil
+		}
+		e.Note("", "the cluster has no alarm, but %s", fullest)
 	}
-	// Force: the cluster refuses writes already, so a pause of a member costs little.
-	order, err := selectForDefrag(ctx, e, was, lab.Selector{Text: "voters"}, 0, true)
+	// With an alarm the cluster refuses writes already, so a pause of a member costs little. A
+	// single member can't be defragmented without a pause.
+	force := len(alarms) > 0 || len(was.Members) == 1
+	order, err := selectForDefrag(ctx, e, was, lab.Selector{Text: "voters"}, 0, force)
 	if err != nil {
 		return err
 	}
@@ -95,40 +109,42 @@ func (f *FreeSpace) Steps(e *lab.Env) ([]operation.Step, error) {
 	c.defragMembers(d.Order)
 	c.addStep(operation.Step{
 		Name: "disarm the alarms",
-		Before: func(ctx context.Context, e *lab.Env) error {
-			for _, name := range d.Order {
-				m, err := e.Node(name)
-				if err != nil {
-					return err
-				}
-				size, _, quota, err := readDatabaseSize(ctx, e, m)
-				if err != nil {
-					return err
-				}
-				if quota > 0 && size >= quota {
-					return lab.Failf("the database of %s is still full: %d of %d bytes. Delete keys or raise the quota", name, size, quota)
-				}
+		Do: d.unlessFull(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
+			if u, err := findFullest(ctx, e, d.Was); err == nil && u.percent() >= 100 {
+				e.Note("", "the alarm stays, because %s", u)
+				return nil
 			}
-			return nil
-		},
-		Do:     withLeader(etcd.Disarm),
-		Verify: withLeader(verifyNoAlarm),
+			return etcd.Disarm(ctx, e, m)
+		}),
+		Verify: d.unlessFull(verifyNoAlarm),
 	})
 	c.addStep(operation.Step{
-		Name: "write a key and verify that no alarm returns",
-		Do: withLeader(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
+		Name:  "write a key and verify that no alarm returns",
+		Limit: largeDataLimit,
+		Do: d.unlessFull(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
 			_, err := etcd.Tool(ctx, e, m, "etcdctl", "put", probe, d.Was.Token)
-			return err
+			return errors.Join(err, deleteProbe(ctx, e, m))
 		}),
-		Verify: withLeader(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
-			if err := verifyNoAlarm(ctx, e, m); err != nil {
-				return err
-			}
-			return deleteProbe(ctx, e, m)
-		}),
-		Undo: withLeader(deleteProbe),
+		Verify:  d.unlessFull(verifyNoAlarm),
+		Undo:    withLeader(deleteProbe),
+		Outcome: func(ctx context.Context, e *lab.Env) error { return checkHeadroom(ctx, e, d.Was) },
 	})
 	return c.finish()
+}
+
+// unlessFull is withLeader for what can't work while the database is still full. That is no reason
+// to roll back: the operation goes on to its end, and checkHeadroom reports it.
+func (d FreeSpacePlan) unlessFull(do func(context.Context, *lab.Env, *lab.Node) error) func(context.Context, *lab.Env) error {
+	return withLeader(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
+		err := do(ctx, e, m)
+		if err == nil || !errors.As(verifyNoAlarm(ctx, e, m), new(*lab.Failure)) {
+			return err
+		}
+		if u, unknown := findFullest(ctx, e, d.Was); unknown == nil && u.isCrowded() {
+			return nil
+		}
+		return err
+	})
 }
 
 func verifyNoAlarm(ctx context.Context, e *lab.Env, m *lab.Node) error {

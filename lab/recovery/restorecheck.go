@@ -117,9 +117,6 @@ func (r *Restore) remarkContent(e *lab.Env, content *etcd.Database) {
 	}
 }
 
-// defaultQuota is quota-backend-bytes if it isn't set.
-const defaultQuota = 2 << 30
-
 // checkQuota refuses a snapshot whose keys fill the quota of a member, because etcd would refuse all
 // writes.
 func (r *Restore) checkQuota(ctx context.Context, e *lab.Env, content *etcd.Database) error {
@@ -130,7 +127,7 @@ func (r *Restore) checkQuota(ctx context.Context, e *lab.Env, content *etcd.Data
 			return err
 		}
 		n, _ := strconv.ParseInt(fmt.Sprint(s.Get("quota-backend-bytes")), 10, 64)
-		if n = cmp.Or(n, defaultQuota); n > 0 && n < quota { // a negative one is none
+		if n = cmp.Or(n, etcd.DefaultQuota); n > 0 && n < quota { // a negative one is none
 			quota, at = n, m.Name
 		}
 	}

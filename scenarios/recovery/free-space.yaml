@@ -5,8 +5,8 @@ name: free-space
 title: Free space after the quota is used up
 why: >
   `free-space` compacts, defragments one member at a time with the leader last, disarms the alarm and
-  verifies that it does not return. If the operation is interrupted, `resume` continues it. If no space can
-  be freed, etcdrill reports that and leaves the alarm active.
+  verifies that it does not return. If the operation is interrupted, `resume` continues it. If too little
+  space can be freed, it fails and names the largest prefixes.
 tags: [disk, quota, recovery]
 cluster: {members: 3, quota: 16MiB, heartbeat: 50ms, election: 500ms}
 steps:
