@@ -17,6 +17,7 @@ import (
 	"path"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -28,10 +29,14 @@ import (
 var record = flag.Bool("record", false, "before a release: write down what it promises, unless an older promise is broken")
 
 // promised are the packages that programs of users import.
-var promised = []string{"lab", "lab/drill", "lab/engine", "drivers", "drivers/local"}
+var promised = []string{"lab", "lab/drill", "lab/engine", "drivers", "drivers/local", "reports"}
+
+// unpromised are the names in those packages that may change. reports.Hunt takes the types of a
+// package that is not promised.
+var unpromised = []string{module + "reports.Hunt"}
 
 // TestAPI compares what programs of users can use now with what they could use of the
-// last release, which is in testdata/api.
+// releases 350a14c and 0dc0aab. testdata/api has the last one, which includes all earlier ones.
 func TestAPI(t *testing.T) {
 	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
 		t.Skip("the race detector changes no API, and would need everything compiled again")
@@ -142,6 +147,9 @@ func writeAPI(p *types.Package) []byte {
 	}
 	var b bytes.Buffer
 	for _, name := range p.Scope().Names() {
+		if slices.Contains(unpromised, p.Path()+"."+name) {
+			continue
+		}
 		switch o := p.Scope().Lookup(name).(type) {
 		case *types.Const:
 			if !o.Exported() {
@@ -189,7 +197,8 @@ func writeAPI(p *types.Package) []byte {
 	for _, i := range slices.Sorted(maps.Keys(imports)) {
 		head += fmt.Sprintf("import %q\n", i)
 	}
-	return append([]byte(head+"\n"), b.Bytes()...)
+	// The compiler names the results of a function that returns out of a loop over an iterator.
+	return append([]byte(head+"\n"), regexp.MustCompile(`#rv\d+ `).ReplaceAll(b.Bytes(), nil)...)
 }
 
 // hideFields leaves of a struct what its users see: the exported fields, and whether it

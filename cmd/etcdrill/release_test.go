@@ -26,13 +26,19 @@ import (
 	"github.com/etcdrill/etcdrill/scenarios"
 )
 
-// What releases promised is in testdata/release, and these tests hold it.
+// What the releases 350a14c and 0dc0aab promised is in testdata/release, and these tests hold it.
 
 var record = flag.Bool("record", false, "before a release: write down what it promises, unless an older promise is broken")
 
-// The drills of the first release, without their texts, are still valid.
+// The drills of the releases, without their texts, are still valid.
 func TestDrillsOfReleases(t *testing.T) {
-	packed, err := os.Open(releaseFile("drills.txtar.gz"))
+	for release, count := range map[string]int{"350a14c": 282, "0dc0aab": 320} {
+		t.Run(release, func(t *testing.T) { checkDrills(t, release, count) })
+	}
+}
+
+func checkDrills(t *testing.T, release string, count int) {
+	packed, err := os.Open(releaseFile("drills-" + release + ".txtar.gz"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -72,7 +78,7 @@ func TestDrillsOfReleases(t *testing.T) {
 			t.Errorf("%s does not do what it did:\n%s\nbefore:\n%s", was.Name, got, want)
 		}
 	}
-	if len(drills) < 282 {
+	if len(drills) < count {
 		t.Errorf("looked at %d drills only", len(drills))
 	}
 }
@@ -263,7 +269,7 @@ func TestExitCodesOfReleases(t *testing.T) {
 	}
 }
 
-// Each environment variable of the first release is still described, and still read.
+// Each environment variable of the releases is still described, and still read.
 func TestVariablesOfReleases(t *testing.T) {
 	page, err := os.ReadFile("ENVIRONMENT.md")
 	if err != nil {
@@ -281,7 +287,7 @@ func TestVariablesOfReleases(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range []string{"ETCDRILL_DRIVER", "ETCDRILL_INVENTORY", "ETCDRILL_LAB", "ETCDRILL_OUT", "ETCDRILL_HOME", "ETCDRILL_BINARY",
+	for _, name := range []string{"ETCDRILL_DRIVER", "ETCDRILL_INVENTORY", "ETCDRILL_LAB", "ETCDRILL_OUT", "ETCDRILL_HOME", "ETCDRILL_BINARY", "ETCDRILL_ETCD_MIRROR",
 		"ETCDRILL_KUBE_INDEX", "ETCDRILL_KUBE_MIRROR", "ETCDRILL_KIND_CONFIG", "ETCDRILL_LINKS", "KUBEBUILDER_ASSETS", "NO_COLOR", "CLICOLOR_FORCE"} {
 		if !bytes.Contains(page, []byte("`"+name+"`")) || !bytes.Contains(code, []byte(`"`+name+`"`)) {
 			t.Errorf("%s: expected in ENVIRONMENT.md and in the code", name)

@@ -19,10 +19,16 @@ type onDirectory struct{ lab.Host }
 func (onDirectory) Dir() string { return "/lab" }
 
 // An operation that another release has begun can be resumed and rolled back. For that,
-// its plan must be read whole, and must lead to the same steps. testdata has a journal of
-// each operation of the first release, and each was done to its end.
+// its plan must be read whole, and must lead to the same steps. testdata has journals that
+// the releases wrote, and each operation was done to its end.
 func TestJournalsOfReleases(t *testing.T) {
-	files, err := txtar.ParseFile(filepath.Join("testdata", "journals.txtar"))
+	for release, operations := range map[string]int{"350a14c": 18, "0dc0aab": 16} {
+		t.Run(release, func(t *testing.T) { checkJournals(t, release, operations) })
+	}
+}
+
+func checkJournals(t *testing.T, release string, operations int) {
+	files, err := txtar.ParseFile(filepath.Join("testdata", "journals-"+release+".txtar"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +67,7 @@ func TestJournalsOfReleases(t *testing.T) {
 			t.Errorf("%s: %v, steps\n%q\nwant\n%q", j.ID, err, got, j.Done)
 		}
 	}
-	if len(seen) < 18 {
-		t.Errorf("journals of %d operations, want 18", len(seen))
+	if len(seen) < operations {
+		t.Errorf("journals of %d operations, want %d", len(seen), operations)
 	}
 }
