@@ -62,7 +62,7 @@ func TestLivePage(t *testing.T) {
 			t.Errorf("the button runs %q", got)
 		}
 	case <-time.After(time.Minute):
-		t.Fatal("the button does nothing")
+		t.Fatal("the button did nothing in time")
 	}
 	wait(`document.getElementById("said").textContent.endsWith("pass: <b>do put</b>")`)
 

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/cmd/internal/triage"
 	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -292,9 +293,7 @@ func TestAdoptLookElsewhere(t *testing.T) {
 		}
 		start := time.Now()
 		data, traces := s.data(true), s.traces()
-		if steps, verdict := story(t, b.command("run", "adopt-look", "--set", "cluster=prod-etcd", "-o", "json")); verdict != "pass" {
-			t.Errorf("%s: %q", verdict, steps)
-		}
+		b.settle(t, triage.JudgeRun, "adopt-look", "--set", "cluster=prod-etcd")
 		t.Logf("took %s", time.Since(start).Round(time.Millisecond))
 		if d, tr := s.data(true), s.traces(); d != data || tr != traces {
 			t.Errorf("it was touched:\n%s%s\nbefore:\n%s%s", d, tr, data, traces)

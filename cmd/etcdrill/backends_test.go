@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"encoding/json"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -13,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/cmd/internal/triage"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -74,6 +74,9 @@ func elsewhere(t *testing.T, driver string) *backend {
 }
 
 func (b *backend) command(args ...string) *exec.Cmd {
+	if len(args) > 0 && args[0] == "run" && !slices.Contains(args, "--seed") {
+		args = append(slices.Clone(args), "--seed", strconv.FormatUint(chooseSeed(), 10))
+	}
 	cmd := exec.Command(b.binary, args...)
 	cmd.Dir = b.dir
 	cmd.Env = append(os.Environ(), "ETCDRILL_HOME="+filepath.Join(b.dir, "home"), "ETCDRILL_DRIVER="+b.driver, "ETCDRILL_INVENTORY="+b.inventory)
@@ -100,27 +103,11 @@ func runScript(t *testing.T, h lab.Host, script string) string {
 }
 
 // story is what must be the same wherever a drill runs.
-func story(t *testing.T, cmd *exec.Cmd) (steps []string, verdict string) {
-	t.Helper()
-	var said bytes.Buffer
-	cmd.Stderr = &said
-	out, err := cmd.Output()
-	var reports []struct {
-		Verdict string
-		Steps   []struct {
-			Index, Kind, Name, Verdict string
-		}
+func story(r *lab.Report) (steps []string) {
+	for _, s := range r.Steps {
+		steps = append(steps, strings.Join([]string{s.Index, s.Kind, s.Name, string(s.Verdict)}, " "))
 	}
-	if jerr := json.Unmarshal(out, &reports); jerr != nil || len(reports) != 1 {
-		t.Fatalf("%v, %v\n%s", err, jerr, said.String())
-	}
-	for _, s := range reports[0].Steps {
-		steps = append(steps, strings.Join([]string{s.Index, s.Kind, s.Name, s.Verdict}, " "))
-	}
-	if v := reports[0].Verdict; v != "pass" && v != "skipped" {
-		t.Log(said.String(), string(out))
-	}
-	return steps, reports[0].Verdict
+	return steps
 }
 
 // The same file gives the same steps and the same verdict everywhere.
@@ -132,8 +119,8 @@ func TestSameDrillElsewhere(t *testing.T) {
 		}
 		for _, drill := range drills {
 			got := b.passes(t, drill)
-			here := b.command("run", drill, "-o", "json", "--driver", "local")
-			if want, _ := story(t, here); got != nil && !slices.Equal(got, want) {
+			here, ok := b.settle(t, triage.JudgeRun, drill, "--driver", "local")
+			if want := story(here); ok && got != nil && !slices.Equal(got, want) {
 				t.Errorf("%s on %s: steps\n%s\nlocal:\n%s", drill, b.driver, strings.Join(got, "\n"), strings.Join(want, "\n"))
 			}
 		}
@@ -151,14 +138,7 @@ func TestKubernetes(t *testing.T) {
 		}
 		t.Run(c.driver+" "+c.drill, func(t *testing.T) {
 			b := &backend{driver: c.driver, dir: t.TempDir(), binary: os.Getenv("ETCDRILL_BINARY")}
-			if !strings.HasSuffix(c.drill, "-bad") {
-				b.passes(t, c.drill)
-				return
-			}
-			steps, verdict := story(t, b.command("run", c.drill, "-o", "json"))
-			if verdict != "fail" || !slices.Contains(steps, "4 check kubeadm-etcd fail") {
-				t.Errorf("%s, %q", verdict, steps)
-			}
+			b.passes(t, c.drill)
 		})
 	}
 }
@@ -177,9 +157,7 @@ func TestHostsAreHostsElsewhere(t *testing.T) {
 		if b.driver == "docker" {
 			b.passes(t, "renumber-all")
 		}
-		if _, verdict := story(t, b.command("run", "clock-step", "-o", "json")); verdict != "pass" && verdict != "skipped" {
-			t.Errorf("clock-step on %s: %s", b.driver, verdict)
-		}
+		b.settle(t, judgeOrSkip, "clock-step")
 	})
 }
 
@@ -221,25 +199,19 @@ steps:
 	}
 }
 
-// passes wants that a drill passes, and returns its steps; nil when it does not.
+// passes wants that a drill passes, or shows its damage, and returns its steps; nil when it does not.
 func (b *backend) passes(t *testing.T, drill string) []string {
 	t.Helper()
-	start := time.Now()
-	run := []string{"run", drill, "-o", "json"}
+	args := []string{drill}
 	if slices.Contains(musts(), "vm") { // they may be emulated
-		run = append(run, "--slow", "10")
+		args = append(args, "--slow", "10")
 	}
-	steps, verdict := story(t, b.command(run...))
-	if verdict != "pass" { // once more, and said: the machine is shared
-		t.Logf("%s on %s: %s; once more", drill, b.driver, verdict)
-		steps, verdict = story(t, b.command(run...))
-	}
-	if verdict != "pass" {
-		t.Errorf("%s on %s: %s", drill, b.driver, verdict)
+	r, ok := b.settle(t, triage.JudgeRun, args...)
+	if !ok {
 		return nil
 	}
-	t.Logf("%s on %s: %s", drill, b.driver, time.Since(start).Round(100*time.Millisecond))
-	return steps
+	t.Logf("%s on %s took %.1fs", drill, b.driver, r.Duration)
+	return story(r)
 }
 
 // A killed etcdrill leaves nothing that gc does not remove, on hosts too.
@@ -326,10 +298,7 @@ func (b *backend) kills(t *testing.T, drill string, times int, most time.Duratio
 	if n, err := strconv.Atoi(os.Getenv("ETCDRILL_KILLS")); err == nil {
 		times = n
 	}
-	seed := rand.Uint64()
-	if n, err := strconv.ParseUint(os.Getenv("ETCDRILL_SEED"), 10, 64); err == nil {
-		seed = n
-	}
+	seed := chooseSeed()
 	moments := rand.New(rand.NewPCG(seed, 0))
 	t.Logf("%d kills, ETCDRILL_SEED=%d", times, seed)
 	if err := os.WriteFile(filepath.Join(b.dir, "killed.yaml"), []byte(drill), 0o644); err != nil {

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/cmd/internal/triage"
 	"github.com/etcdrill/etcdrill/drivers/local"
-	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/reports/class"
 )
@@ -146,8 +146,8 @@ func TestExercisesOfStudents(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				if r.Verdict != lab.Pass {
-					t.Errorf("%s: %s", r.Verdict, r.Reason)
+				if o := triage.JudgeRun(r); o.Kind != triage.Good {
+					t.Error(o)
 				}
 			})
 		}

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/cmd/internal/triage"
 	"github.com/etcdrill/etcdrill/drivers"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
@@ -83,7 +84,7 @@ func uses(d *lab.Drill, folder string) (out []string) {
 	return out
 }
 
-// Every shipped drill passes, and every drill that shows damage fails. It
+// Every shipped drill passes, and every drill that shows damage fails for its own reason. It
 // takes minutes, so it runs only where ETCDRILL_DRILLS says so (make
 // test-drills): "all"; "cover", the lessons and few drills with each other action, fault and check; or
 // the name or the tag of the drills to run.
@@ -144,40 +145,43 @@ func TestShippedDrills(t *testing.T) {
 		}
 		t.Run(d.Name, func(t *testing.T) {
 			t.Parallel()
-			want := lab.Pass
-			if d.Has("damage") {
-				want = lab.Fail
-			}
 			if needsHosts(d) {
 				t.Skip(strings.Join(drv.Capabilities(t.Context()).Lacks(d.AllNeeds()), "; "))
 			}
-			// Machines that run this are small and shared, and some promises are
-			// about time. A drill that misses once is run again and told about;
-			// missing twice in a row is a failure. Damage may need some luck to
-			// show, the more of it the busier the machine is.
-			most := 2
-			if want == lab.Fail {
-				most = 6
+			judge := judgeOrSkip
+			if slices.Contains(musts(), "trace") || slices.Contains(musts(), "kube") {
+				judge = triage.JudgeRun
 			}
-			for try := 1; ; try++ {
-				seed := rand.Uint64N(1 << 32)
-				r, err := engine.Run(t.Context(), d, drv, engine.Options{Out: out, ID: engine.NewID(d.Name, time.Now(), seed), Seed: seed})
+			r, ok := settle(t, judge, func(seed uint64) *lab.Report {
+				r, err := engine.Run(t.Context(), d, drv, engine.Options{Out: out, ID: engine.NewID(d.Name, time.Now(), rand.Uint64()), Seed: seed})
 				if err != nil {
 					t.Fatal(err)
 				}
-				if len(r.Left) > 0 {
-					t.Fatalf("left behind: %q", r.Left)
-				}
-				if r.Verdict == want {
-					return
-				}
-				if r.Verdict == lab.Skipped && !slices.Contains(musts(), "trace") && !slices.Contains(musts(), "kube") {
-					t.Skip(r.Reason)
-				}
-				t.Logf("try %d, seed %d: %s, want %s: %s", try, seed, r.Verdict, want, r.Reason)
-				if try == most {
-					t.FailNow()
-				}
+				return r
+			})
+			if ok && r.Verdict == lab.Skipped {
+				t.Skip(r.Reason)
+			}
+		})
+	}
+}
+
+// The drill of a known bug finds it in a release that has it, and raises no alarm in a later one.
+func TestKnownBugsOnReleases(t *testing.T) {
+	if os.Getenv("ETCDRILL_MUSEUM") == "" {
+		t.Skip("make test-museum runs it")
+	}
+	for _, c := range []struct{ bug, has, fixed string }{
+		{"13766", "3.5.2", "3.5.35"}, {"14370", "3.5.4", "3.5.35"}, {"18667", "3.6.16", "3.7.4"},
+		{"14009", "3.5.5", "3.5.35"}, {"14685", "3.5.5", "3.5.35"}, {"15220", "3.5.5", "3.5.35"}, {"15271", "3.5.5", "3.5.35"},
+		{"17529", "3.5.5", "3.5.35"}, {"17780", "3.5.5", "3.5.35"}, {"18089", "3.5.5", "3.5.35"},
+	} {
+		drill := "known-bug-" + c.bug
+		t.Run(drill, func(t *testing.T) {
+			b := here(t)
+			b.settle(t, triage.JudgeDamage, drill, "--etcd", c.has)
+			for range 3 {
+				b.settle(t, triage.JudgeRun, drill, "--etcd", c.fixed)
 			}
 		})
 	}

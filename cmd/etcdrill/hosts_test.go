@@ -17,6 +17,7 @@ import (
 
 	"golang.org/x/crypto/ssh/knownhosts"
 
+	"github.com/etcdrill/etcdrill/cmd/internal/triage"
 	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -129,7 +130,7 @@ func (b *backend) breaks(t *testing.T, drill string, now func(), says ...string)
 	case err = <-ended:
 	case <-inTime(t).Done():
 		cmd.Process.Kill()
-		t.Fatal("it goes on")
+		t.Fatal("it did not end in time")
 	}
 	t.Logf("ended after %s", time.Since(start).Round(100*time.Millisecond))
 	if exit := (*exec.ExitError)(nil); !errors.As(err, &exit) || exit.ExitCode() != exitError {
@@ -335,15 +336,7 @@ func TestTwoRunsElsewhere(t *testing.T) {
 			if err := os.Mkdir(other.dir, 0o755); err != nil {
 				t.Fatal(err)
 			}
-			both.Go(func() {
-				out, err := other.command("run", "put-get").CombinedOutput()
-				if err != nil && strings.Contains(string(out), "machine is too slow") {
-					out, err = other.command("run", "put-get").CombinedOutput()
-				}
-				if err != nil {
-					t.Errorf("%v\n%s", err, out)
-				}
-			})
+			both.Go(func() { other.settle(t, triage.JudgeRun, "put-get") })
 		}
 		both.Wait()
 		b.swept(t)

@@ -134,7 +134,7 @@ func onTerminal(t *testing.T, cmd *exec.Cmd, ready func(printed string) bool) st
 			return printed.String()
 		case <-late:
 			cmd.Process.Kill()
-			t.Fatalf("%q did not end, Ctrl-C typed: %t:\n%s", cmd.Args[1:], typed, printed.String())
+			t.Fatalf("%q did not end in time, Ctrl-C typed: %t:\n%s", cmd.Args[1:], typed, printed.String())
 		case <-time.After(20 * time.Millisecond):
 		}
 		if !typed && ready(printed.String()) {

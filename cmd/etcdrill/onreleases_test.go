@@ -146,7 +146,7 @@ func TestOperationsOnReleases(t *testing.T) {
 					defer mu.Unlock()
 					key := trialOn{operation, release, login}
 					found[key] = outcome
-					if !*update && known[key] != outcome {
+					if !*update && known[key] != outcome && outcome != fails { // its subtest says why
 						t.Errorf("%s: %q, but releases.txt has %q", operation, outcome, known[key])
 					}
 				})
@@ -181,7 +181,7 @@ func tryAll(t *testing.T, release, login string, found func(operation, outcome s
 		case !ok: // the next operation gets a lab that works
 			b.command("down", b.id)
 			b = nil
-			found(x.operation, "fails")
+			found(x.operation, fails)
 		case b.refused != "": // perhaps after its first half
 			found(x.operation, "refused: "+b.refused)
 			b.command("down", b.id)
@@ -249,14 +249,14 @@ func (b *attempt) operate(args ...string) {
 	start := time.Now()
 	out, code := b.command(args...)
 	if why := unchanged.FindStringSubmatch(out); code != exitPass && why != nil {
-		b.t.Logf("%q: %s", args, out)
+		b.t.Logf("%q was refused: %s", args, out)
 		b.refused = why[1]
 		return
 	}
 	if code != exitPass {
 		b.t.Fatalf("%q: exit %d\n%s", args, code, out)
 	}
-	b.t.Logf("%q: %s", args, time.Since(start).Round(100*time.Millisecond))
+	b.t.Logf("%q took %s", args, time.Since(start).Round(100*time.Millisecond))
 }
 
 // hasLast wants the last write before a crash on all members, and deletes it.

@@ -27,9 +27,11 @@ const (
 	passwords   = "with passwords"
 )
 
-// works is the outcome of an operation that did all it should. Other ones are "refused: REASON" and
-// "fails".
-const works = "works"
+// The outcomes of an operation, beside "refused: REASON".
+const (
+	works = "works"
+	fails = "fails"
+)
 
 // outcomes has the outcome of each operation that was tried.
 type outcomes map[trialOn]string

@@ -50,7 +50,7 @@ func TestSnapshotSaveKilled(t *testing.T) {
 				break
 			}
 			if time.Now().After(deadline) {
-				t.Fatalf("no %d bytes: %s", size, said.String())
+				t.Fatalf("no %d bytes in time: %s", size, said.String())
 			}
 		}
 		cmd.Process.Kill()

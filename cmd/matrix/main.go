@@ -3,7 +3,8 @@
 // the runs and from nothing else. `make matrix` calls it.
 //
 // A drill that ended as expected is not run again, so an interrupted pass
-// continues. A drill that did not is run once more, and the table says so.
+// continues. A drill that only missed a time limit is run once more, with the
+// same seed, and the table says so.
 package main
 
 import (
@@ -21,6 +22,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/etcdrill/etcdrill/cmd/internal/triage"
 	"github.com/etcdrill/etcdrill/drivers"
 	"github.com/etcdrill/etcdrill/drivers/local"
 	"github.com/etcdrill/etcdrill/lab"
@@ -58,24 +60,12 @@ type matrix struct {
 	once      bool
 }
 
-// tries is how often a drill that does not end as it must is run.
-const tries = 2
-
 // drill is one of `etcdrill list -o json`.
 type drill struct {
 	Name    string            `json:"name"`
 	Group   string            `json:"group"`
-	Tags    []string          `json:"tags"`
 	Drivers map[string]string `json:"drivers"` // "" = it can run there
 	turn    int               // its place among all drills, whatever groups are chosen
-}
-
-// want is how the drill has to end.
-func (d drill) want() lab.Verdict {
-	if slices.Contains(d.Tags, "damage") {
-		return lab.Fail
-	}
-	return lab.Pass
 }
 
 func (m *matrix) run(ctx context.Context, only, groups []string, readme string) error {
@@ -152,7 +142,7 @@ func (t *table) unsettled(once bool) error {
 				continue
 			}
 			able++
-			if !settled(d, of(t.runs[driver], d.Name)) {
+			if !settled(of(t.runs[driver], d.Name)) {
 				not = append(not, driver)
 			}
 		}
@@ -212,39 +202,50 @@ func unusable(drills []drill, driver string) string {
 	return why
 }
 
-// pass runs what has not ended as it must yet, as often as may be.
+// pass runs the drills that have no run yet, and then again those that may.
 func (m *matrix) pass(ctx context.Context, driver string, drills []drill) error {
-	for try := range tries {
-		rs, err := m.reports(driver)
-		if err != nil {
-			return err
+	rs, err := m.reports(driver)
+	if err != nil {
+		return err
+	}
+	var beside, alone []string
+	for _, d := range drills {
+		switch {
+		case len(of(rs, d.Name)) > 0:
+		case d.Group == "kubernetes": // an API server uses all cores while it starts
+			alone = append(alone, d.Name)
+		default:
+			beside = append(beside, d.Name)
 		}
-		// An API server uses all cores while it starts, and what failed may have lacked them.
-		var beside, alone []string
-		for _, d := range drills {
-			if runs := of(rs, d.Name); len(runs) > try || settled(d, runs) {
-				continue
-			}
-			if try > 0 || d.Group == "kubernetes" {
-				alone = append(alone, d.Name)
-			} else {
-				beside = append(beside, d.Name)
-			}
+	}
+	if err := errors.Join(m.perform(ctx, driver, m.parallel, beside), m.perform(ctx, driver, 1, alone)); err != nil {
+		return err
+	}
+	if rs, err = m.reports(driver); err != nil {
+		return err
+	}
+	for _, d := range drills {
+		runs := of(rs, d.Name)
+		if len(runs) != 1 || settled(runs) {
+			continue
 		}
-		if err := errors.Join(m.perform(ctx, driver, m.parallel, beside), m.perform(ctx, driver, 1, alone)); err != nil {
-			return err
+		if o := triage.JudgeRun(runs[0]); o.Kind.MayRepeat() {
+			fmt.Fprintf(os.Stderr, "RERUN %s on %s: %s\n", d.Name, driver, o)
+			if err := m.perform(ctx, driver, 1, []string{d.Name}, "--seed", fmt.Sprint(runs[0].Seed)); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
 }
 
 // perform runs drills, so many side by side. That one fails is no error, but is for the table.
-func (m *matrix) perform(ctx context.Context, driver string, parallel int, names []string) error {
+func (m *matrix) perform(ctx context.Context, driver string, parallel int, names []string, flags ...string) error {
 	if len(names) == 0 {
 		return nil
 	}
 	fmt.Fprintf(os.Stderr, "%s: %d drills, %d at once\n", driver, len(names), parallel)
-	cmd := m.command(ctx, append([]string{"run", "--driver", driver, "--out", filepath.Join(m.out, driver), "--parallel", fmt.Sprint(parallel), "-q"}, names...)...)
+	cmd := m.command(ctx, slices.Concat([]string{"run", "--driver", driver, "--out", filepath.Join(m.out, driver), "--parallel", fmt.Sprint(parallel), "-q"}, flags, names)...)
 	cmd.Stdout, cmd.Stderr = os.Stderr, os.Stderr
 	err := cmd.Run()
 	if ctx.Err() != nil {
@@ -268,12 +269,12 @@ func (m *matrix) perform(ctx context.Context, driver string, parallel int, names
 
 // settled tells whether the last run of a drill ended as it must, or could not
 // be.
-func settled(d drill, runs []*lab.Report) bool {
+func settled(runs []*lab.Report) bool {
 	if len(runs) == 0 {
 		return false
 	}
 	last := runs[len(runs)-1]
-	return last.Verdict == lab.Skipped || last.Verdict == d.want() && len(last.Left) == 0
+	return last.Verdict == lab.Skipped || triage.JudgeRun(last).Kind == triage.Good
 }
 
 // reports reads what is there of a driver, in order of start. A run that was killed has none, and

@@ -7,14 +7,14 @@ import (
 	"testing"
 )
 
-// fake is an etcdrill that knows three drills and ends each run
-// with the next verdict that the file next/DRILL has a line for, pass after
-// the last one. It notes what it was asked to run in the file asked.
+// fake is an etcdrill that knows three drills. The report of each run has the
+// keys in the next line of the file next/DRILL, and is a pass after the last
+// one. It notes what it was asked to run in the file asked.
 const fake = `#!/bin/sh
 cd "${0%/*}"
 if [ "$1" = list ]; then
 	echo '[{"name":"one","group":"quorum","drivers":{"local":"","docker":"no engine","kind":"no engine","ssh":"no inventory"}},
-		{"name":"two-bad","group":"quorum","tags":["damage"],"drivers":{"local":"","docker":"no engine","kind":"no engine","ssh":"no inventory"}},
+		{"name":"restore-or-not-bad","group":"quorum","tags":["damage"],"drivers":{"local":"","docker":"no engine","kind":"no engine","ssh":"no inventory"}},
 		{"name":"three","group":"faults","drivers":{"local":"no power","docker":"no engine","kind":"no engine","ssh":"no inventory"}}]'
 	exit
 fi
@@ -22,19 +22,20 @@ shift # run --driver D --out DIR --parallel N -q NAMES...
 driver=$2 out=$4
 shift 7
 echo "$driver $*" >>asked
+[ "$1" != --seed ] || shift 2
 for name in "$@"; do
 	n=$(($(cat n 2>/dev/null || echo 100) + 1))
 	echo $n >n
-	verdict=$(head -n 1 "next/$name" 2>/dev/null)
+	keys=$(head -n 1 "next/$name" 2>/dev/null)
 	sed -i 1d "next/$name" 2>/dev/null
 	mkdir -p "$out/$name-$n"
-	echo "{\"drill\": \"$name\", \"verdict\": \"${verdict:-pass}\", \"started\": \"2026-11-21T08:00:00.${n}Z\"}" >"$out/$name-$n/report.json"
+	echo "{\"drill\": \"$name\", \"seed\": $n, \"verdict\": \"pass\", $keys \"started\": \"2026-11-21T08:00:00.${n}Z\"}" >"$out/$name-$n/report.json"
 done
 exit 1
 `
 
-// What did not end as it must is run again, once; what did is not, also when
-// the program is started again.
+// What missed a time limit is run again, once and with its seed. Nothing else
+// is, also when the program is started again.
 func TestPass(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, text string, mode os.FileMode) {
@@ -48,9 +49,9 @@ func TestPass(t *testing.T) {
 		}
 	}
 	write("etcdrill", fake, 0o755)
-	write("next/one", "error\npass\n", 0o644)
-	write("next/two-bad", "fail\n", 0o644)
-	write("next/three", "skipped\n", 0o644)
+	write("next/one", `"verdict": "error", "reason": "context deadline exceeded",`, 0o644)
+	write("next/restore-or-not-bad", `"verdict": "fail", "tags": ["damage"], "expect": [{"text": "undone == 0", "verdict": "fail"}],`, 0o644)
+	write("next/three", `"verdict": "skipped",`, 0o644)
 	write("README.md", begin+"\n"+end+"\n", 0o644)
 	readme := filepath.Join(dir, "README.md")
 	m := &matrix{out: filepath.Join(dir, "out"), binary: filepath.Join(dir, "etcdrill"), parallel: 1}
@@ -59,15 +60,23 @@ func TestPass(t *testing.T) {
 			t.Fatal(err)
 		}
 		asked, _ := os.ReadFile(filepath.Join(dir, "asked"))
-		if got, want := string(asked), "local one two-bad three\nlocal one\n"; got != want {
+		if got, want := string(asked), "local one restore-or-not-bad three\nlocal --seed 101 one\n"; got != want {
 			t.Errorf("it ran\n%s\nwant\n%s", got, want)
 		}
 	}
 	text, _ := os.ReadFile(readme)
-	for _, want := range []string{"| one | pass (run 2) |", "| two-bad | damage |", "docker was not there: no engine", "ssh was not there: no inventory"} {
+	for _, want := range []string{"| one | pass (run 2) |", "| restore-or-not-bad | damage |", "docker was not there: no engine", "ssh was not there: no inventory"} {
 		if !strings.Contains(string(text), want) {
 			t.Errorf("no %q in the table:\n%s", want, text)
 		}
+	}
+
+	write("next/one", `"verdict": "fail", "expect": [{"text": "lost == 0", "verdict": "fail"}],`, 0o644)
+	write("asked", "", 0o644)
+	lossy := &matrix{out: filepath.Join(dir, "lossy"), binary: m.binary, parallel: 1}
+	err := lossy.run(t.Context(), nil, nil, readme)
+	if asked, _ := os.ReadFile(filepath.Join(dir, "asked")); err == nil || strings.Count(string(asked), "one") != 1 {
+		t.Errorf("a lost write: %v, after\n%s", err, asked)
 	}
 
 	// Each drill runs with one of the drivers that can run it.

@@ -37,13 +37,13 @@ func (t table) cell(d drill, driver string) cell {
 		return cell{word: "not run"}
 	}
 	last := runs[len(runs)-1]
-	c := cell{word: string(last.Verdict), tries: len(runs), good: settled(d, runs)}
+	c := cell{word: string(last.Verdict), tries: len(runs), good: settled(runs)}
 	switch {
 	case last.Verdict == lab.Skipped:
 		_, c.why, _ = strings.Cut(last.Reason, ": ")
 	case len(last.Left) > 0:
 		c.word, c.why = "left behind", strings.Join(last.Left, ", ")
-	case c.good && d.want() == lab.Fail:
+	case c.good && last.Verdict == lab.Fail:
 		c.word = damage
 	case !c.good && last.Verdict == lab.Pass:
 		c.word, c.why = "no damage", "it should have ended fail"

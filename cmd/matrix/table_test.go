@@ -42,11 +42,13 @@ func TestTable(t *testing.T) {
 	}
 	because := func(text string) func(*lab.Report) { return func(r *lab.Report) { r.Reason = text } }
 	report("local", "one", lab.Pass)
-	report("local", "wrong-bad", lab.Fail, because("lost 3 writes"))
+	loses := func(r *lab.Report) { r.Expect = []lab.ExpectReport{{Text: "undone == 0", Verdict: lab.Fail}} }
+	isBad := func(r *lab.Report) { r.Tags = []string{"damage"} }
+	report("local", "restore-or-not-bad", lab.Fail, isBad, loses)
 	report("local", "power", lab.Skipped, because("not possible with driver local here: processes have no power"))
 	report("docker", "one", lab.Fail, because("too slow"))
 	report("docker", "one", lab.Pass)
-	report("docker", "wrong-bad", lab.Pass)
+	report("docker", "restore-or-not-bad", lab.Pass, isBad)
 	report("docker", "power", lab.Pass, func(r *lab.Report) { r.Left = []string{"container x"} })
 	report("docker", "late", lab.Pass, func(r *lab.Report) { r.Interrupted = true })
 	if err := os.MkdirAll(filepath.Join(m.out, "docker", "killed"), 0o755); err != nil {
@@ -56,7 +58,7 @@ func TestTable(t *testing.T) {
 		t.Fatal(err)
 	}
 	tb := table{
-		drills: []drill{{Name: "one", Group: "quorum"}, {Name: "wrong-bad", Group: "quorum", Tags: []string{"damage"}},
+		drills: []drill{{Name: "one", Group: "quorum"}, {Name: "restore-or-not-bad", Group: "quorum"},
 			{Name: "power", Group: "faults"}, {Name: "late", Group: "faults"}},
 		drivers: []string{"local", "docker"}, runs: map[string][]*lab.Report{}, absent: map[string]string{"ssh": "no inventory"},
 	}
@@ -81,7 +83,7 @@ func TestTable(t *testing.T) {
 |---|---|---|
 | **quorum** | | |
 | one | pass | pass (run 2) |
-| wrong-bad | damage | **no damage** [1] |
+| restore-or-not-bad | damage | **no damage** [1] |
 | **faults** | | |
 | power | skipped [2] | **left behind** [3] |
 | late | **not run** | **not run** |

@@ -156,7 +156,7 @@ func TestLife(t *testing.T) {
 				case s := <-events:
 					seen = append(seen, s)
 				case <-timeout:
-					t.Fatalf("never journaled: %s; journaled: %+v", what, seen[mark:])
+					t.Fatalf("not journaled in time: %s; journaled: %+v", what, seen[mark:])
 				}
 			}
 			if want(seen[at]) {

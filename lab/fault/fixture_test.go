@@ -200,7 +200,7 @@ func (b *bed) cycle(f lab.Fault, n int, during func(t *testing.T, e *lab.Env)) {
 		if err == nil {
 			never(t, f, &lazy, what)
 		} else {
-			t.Logf("%s: %v", what, err)
+			t.Logf("%s, last error: %v", what, err)
 		}
 		if err := again(t, record(t, f), f).Heal(ctx, later(&lab.Env{Cluster: b.Cluster, Observe: e.Observe, Owner: lazy.Owner, StatusesBefore: e.StatusesBefore})); err != nil {
 			t.Fatalf("heal after %s: %v", what, err)
@@ -220,7 +220,7 @@ func (b *bed) cycle(f lab.Fault, n int, during func(t *testing.T, e *lab.Env)) {
 		if t.Failed() {
 			ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 			defer cancel()
-			t.Log("clean up: ", again(t, book, f).Heal(ctx, e))
+			t.Logf("clean up: %v", again(t, book, f).Heal(ctx, e))
 		}
 	})
 	start := time.Now()

@@ -46,7 +46,7 @@ func TestMakeControlPlane(t *testing.T) {
 	}
 	cert, err := etcd.ParseCertificate(files["/api.crt"])
 	if err != nil || time.Since(cert.NotAfter) > time.Minute {
-		t.Fatalf("the certificate was not renewed: %v", err)
+		t.Fatalf("the certificate was not renewed in time: %v", err)
 	}
 	for name, good := range map[string]bool{"four": true, "10.1.0.4": true, "api.test": true, "10.96.0.1": true, "10.0.0.1": false} {
 		if err := cert.VerifyHostname(name); (err == nil) != good {

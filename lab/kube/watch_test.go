@@ -77,7 +77,7 @@ func TestWatch(t *testing.T) {
 				}
 				delete(missing, got)
 			case <-time.After(20 * time.Second):
-				t.Fatalf("no event, want %q", want)
+				t.Fatalf("no event in time, want %q", want)
 			}
 		}
 	}

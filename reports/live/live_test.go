@@ -259,7 +259,7 @@ func TestStream(t *testing.T) {
 		for !strings.Contains(seen[name], want) {
 			line, err := messages.ReadString('\n')
 			if err != nil {
-				t.Fatalf("%s never has %q, but %q: %v", name, want, seen[name], err)
+				t.Fatalf("%s did not have %q in time, but %q: %v", name, want, seen[name], err)
 			}
 			var pieces [][]json.RawMessage
 			if data, ok := strings.CutPrefix(line, "data: "); ok {

@@ -31,7 +31,7 @@ func until(t *testing.T, what string, try func() error) {
 			return
 		}
 	}
-	t.Fatalf("%s: %v", what, err)
+	t.Fatalf("waiting for %s: %v", what, err)
 }
 
 // fake is a member that is well and answers each line with its name, unless it is silent.
