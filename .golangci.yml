@@ -1,4 +1,4 @@
-# For editors and for whoever has golangci-lint; `make lint` runs it when it is installed.
+# `make lint` runs it, in the version that the Makefile names.
 version: "2"
 linters:
   default: standard # errcheck, govet, ineffassign, staticcheck, unused
@@ -9,9 +9,9 @@ linters:
         - fmt.Fprint
         - fmt.Fprintf
         - fmt.Fprintln
-  exclusions:
-    rules:
-      - path: _test\.go
-        linters: [errcheck]
+issues:
+  new-from-rev: 0dc0aab # older code is not held to it
+  max-issues-per-linter: 0
+  max-same-issues: 0
 formatters:
   enable: [gofmt]

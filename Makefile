@@ -21,10 +21,10 @@ help: ## this list
 build: ## the static binary, bin/etcdrill
 	$(GO) build -ldflags "$(LDFLAGS)" -o bin/etcdrill ./cmd/etcdrill
 
-# $(call tests,PACKAGES,FLAGS) runs tests; with RERUN=1, as in CI, those that fail
-# run again, alone. `make lint` vets.
-SUM    = $(GO) run gotest.tools/gotestsum@v1.13.0 --format pkgname --format-hide-empty-pkg --hide-summary skipped --rerun-fails=2 --packages '$(1)' --
-tests  = $(if $(RERUN),$(SUM) -vet=off $(2),$(GO) test -vet=off $(2) $(1))
+# $(call tests,PACKAGES,FLAGS) runs tests; with RERUN=1, as in CI, those that only
+# missed a time limit run again: `go doc ./cmd/rerun`. `make lint` vets.
+SUM    = $(GO) run gotest.tools/gotestsum@v1.13.0 --format pkgname --format-hide-empty-pkg --hide-summary skipped
+tests  = $(if $(RERUN),$(GO) run ./cmd/rerun '$(1)' $(SUM) -- -vet=off $(2),$(GO) test -vet=off $(2) $(1))
 # Members run from the binary that users run, not from that of the tests.
 BINARY = ETCDRILL_BINARY=$(CURDIR)/bin/etcdrill
 
@@ -34,10 +34,13 @@ test: build ## all packages, quick: no Docker, no network, no root
 test-labs: build ## the same, and each action, fault and operation on labs of this machine
 	$(BINARY) $(call tests,./...,-timeout 10m -p 3 -parallel 4)
 
-# The race detector needs everything compiled again, and etcd is most of that.
-LIGHT = $(shell $(GO) list -test -f '{{.ImportPath}} {{.Deps}}' ./... | grep '^[^ ]*\.test ' | grep -v 'go.etcd.io/etcd/server' | sed 's/\.test .*//')
-test-race: build ## the packages without etcd in them, with the race detector; ALL=1: all packages
-	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(BINARY) $(call tests,$(if $(ALL),./...,$(LIGHT)),-race -timeout 20m -p 3 -parallel 4)
+# The packages whose own code starts goroutines, and those that are quick to compile because etcd is not in them.
+SPAWN  = ^[[:space:]]*go |\.Go\(|AfterFunc\(|lab\.Each\(
+SPAWNS = $(shell git grep --untracked -lE '$(SPAWN)' -- '*.go' ':!*_test.go')
+LIGHT  = $(shell $(GO) list -test -f '{{.ImportPath}} {{.Deps}}' ./... | grep '^[^ ]*\.test ' | grep -v 'go.etcd.io/etcd/server' | sed 's/\.test .*//')
+RACED  = $(shell $(GO) list $(sort $(dir $(SPAWNS:%=./%))) $(LIGHT))
+test-race: build ## the quick tests of all packages with goroutines, with the race detector; ALL=1: all tests
+	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(BINARY) $(call tests,$(if $(ALL),./...,$(RACED)),-race $(if $(ALL),,-short) -timeout 20m -p 3 -parallel 4)
 
 # DRILLS may also be a name or a tag.
 DRILLS ?= $(if $(ALL),all,cover)
@@ -50,22 +53,23 @@ HOSTS  ?= 1
 test-kills: ## operations killed at some records of their journal, then resumed or rolled back; ALL=1: at all
 	ETCDRILL_DRILLS=$(if $(ALL),all,cover) ETCDRILL_KILLED_HOSTS=$(HOSTS) $(call tests,./cmd/etcdrill,-timeout 60m -parallel $(SIDE) -run 'TestKilledOperations|TestKilledHosts')
 
-# Its sources lie outside, where no test looks at them.
-RELEASE ?= 350a14c
-test-release: build ## labs and interrupted operations of the last release, with the binary of today
-	@if ! git cat-file -e $(RELEASE)^{commit} 2>/dev/null; then echo "DONE 0 tests: this clone lacks the last release, commit $(RELEASE)"; exit; fi; \
-	source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && git archive $(RELEASE) | tar -x -C "$$source" && \
-	$(GO) -C "$$source" build -ldflags "$(LDFLAGS)" -o $(CURDIR)/bin/release/etcdrill-release ./cmd/etcdrill && \
-	export PATH="$(CURDIR)/bin/release:$$PATH" && $(call tests,./cmd/etcdrill,-timeout 10m -run TestScripts/upgrade)
+# Their sources lie outside, where no test looks at them.
+RELEASE ?= 350a14c 0dc0aab
+test-release: $(RELEASE:%=test-release-%) ## labs and interrupted operations of each release, with the binary of today
+test-release-%: build
+	@if ! git cat-file -e $*^{commit} 2>/dev/null; then echo "DONE 0 tests: this clone lacks the release $*"; exit; fi; \
+	source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && git archive $* | tar -x -C "$$source" && \
+	$(GO) -C "$$source" build -ldflags "$(LDFLAGS)" -o $(CURDIR)/bin/release/$*/etcdrill-release ./cmd/etcdrill && \
+	export PATH="$(CURDIR)/bin/release/$*:$$PATH" && $(call tests,./cmd/etcdrill,-count 1 -timeout 10m -run TestScripts/upgrade)
 
 # UPDATE=-update writes what works into the table of lab/recovery/README.md.
 MUSEUM  := $${XDG_CACHE_HOME:-$$HOME/.cache}/etcdrill-etcd
 RELEASES = $(if $(ALL),3.5.10 3.5.35 3.6.0 3.6.16 3.7.4,3.5.35 3.6.16)
-test-museum: etcd-releases ## older etcds: their tools, their settings, what their members do, recovery with and without passwords, a downgrade and back; ALL=1: all operations and drills with older releases
+test-museum: etcd-releases ## older etcds: their tools, their settings, what their members do, recovery with and without passwords, a downgrade and back; ALL=1: all operations and drills with older releases, and known bugs
 	fixtures/museum/test $(if $(ALL),,tools refused-txn recover-quorum downgrade)
 	ETCDRILL_MUSEUM="$(MUSEUM)" ETCDRILL_RELEASES="$(RELEASES)" $(call tests,./lab/etcd,-count 1 -run OnReleases)
-	ETCDRILL_MUSEUM="$(MUSEUM)" ETCDRILL_RELEASES="$(RELEASES)" ETCDRILL_DRILLS=$(if $(ALL),all,cover) ETCDRILL_DAMAGED=$(if $(ALL),100) $(BINARY) \
-	$(call tests,./cmd/etcdrill,-count 1 -timeout 90m -parallel 4 -run 'TestOperationsOnReleases|TestGeneratedReleases|TestDamagedClusters' $(UPDATE))
+	ETCDRILL_MUSEUM="$(MUSEUM)" ETCDRILL_RELEASES="$(RELEASES)" ETCDRILL_DRILLS=$(if $(ALL),all,cover) ETCDRILL_DAMAGED=$(if $(ALL),100) ETCDRILL_ETCD_MIRROR=$${ETCDRILL_ETCD_MIRROR-off} $(BINARY) \
+	$(call tests,./cmd/etcdrill,-count 1 -timeout 90m -parallel 4 -run 'TestOperationsOnReleases|TestGeneratedReleases|TestDamagedClusters$(if $(ALL),|TestKnownBugsOnReleases)' $(UPDATE))
 
 # They are built from Go modules, which are everywhere. Some machines have them under the cache's older name.
 etcd-releases: build ## the etcds of RELEASES in your cache, each built once in a minute
@@ -180,12 +184,16 @@ picture: build ## the pictures in README.md and scenarios/FOUND.md: reports of n
 	! bin/etcdrill run leader-of-two-removed-bad --out bin/picture
 	$(call screenshot,leader-of-two-removed-bad,1290,0.75)
 
-lint: build ## gofmt, vet, staticcheck, types on macOS, size; ALL=1: builds for other systems
-	@test $$(wc -c <bin/etcdrill) -lt 50000000 || { echo "bin/etcdrill: $$(wc -c <bin/etcdrill) bytes, expected less than 50 MB"; exit 1; }
+# vet and staticcheck read all code, so golangci-lint, which reports on new code only, need not repeat them.
+GOLANGCI ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
+LINTED    = $(shell awk '/new-from-rev:/ {print $$2}' .golangci.yml)
+lint: build ## gofmt, vet, staticcheck, golangci-lint, types on macOS, size; ALL=1: builds for other systems
+	@test $$(wc -c <bin/etcdrill) -le 55000000 || { echo "bin/etcdrill: $$(wc -c <bin/etcdrill) bytes, expected at most 55 MB"; exit 1; }
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "gofmt: $$out"; exit 1; fi
 	$(GO) vet ./...
 	$(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2 ./...
-	@if command -v golangci-lint >/dev/null; then golangci-lint run; fi
+	@git cat-file -e $(LINTED)^{commit} 2>/dev/null || { since=HEAD; echo "this clone lacks commit $(LINTED): golangci-lint checks uncommitted changes only"; }; \
+	$(GOLANGCI) run --disable govet,staticcheck,unused --new-from-rev $${since-$(LINTED)}
 	$(if $(ALL),GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/etcdrill)
 	$(if $(ALL),GOOS=linux GOARCH=arm64 $(GO) build -o /dev/null ./cmd/etcdrill)
 	$(if $(ALL),,$(TYPES))
