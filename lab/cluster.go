@@ -144,6 +144,8 @@ type Cluster struct {
 	Dir          string // directory of the lab on this machine: cleanup log and, for the user, keys
 	// Found says what an adopted cluster was found to be, a line for each member.
 	Found []string
+
+	largest int64 // see ExpectData. No atomic.Int64, because clusters are copied
 }
 
 // Node is one named place in a lab, with its host and what runs there.

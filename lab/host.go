@@ -82,6 +82,7 @@ func UploadFile(ctx context.Context, h Host, path string, mode fs.FileMode, file
 		return err
 	}
 	defer f.Close()
+	reportOffset(ctx, f)
 	return h.Put(ctx, path, mode, f)
 }
 

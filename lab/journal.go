@@ -37,6 +37,7 @@ const (
 	EventLease    = "lease"    // a lease of Kubernetes changed: Name, Host (that holds it), Text (StateReady …), Error (why), Seconds since it changed
 	EventLoad     = "load"     // load: Rate (ops/s), every second; Text for what happened to it, such as LoadFull
 	EventNote     = "note"     // Text
+	EventProgress = "progress" // Text: how far a long task is
 	EventReturn   = "return"   // the store was put back to an earlier state on purpose: Return
 	EventKept     = "kept"     // the lab was kept: Text (its id)
 	EventLeft     = "left"     // Text: something was left behind

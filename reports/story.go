@@ -174,6 +174,8 @@ func (s *Story) tell(e lab.Event) {
 	case lab.EventEnd:
 		s.wipe()
 		fmt.Fprintln(s.w)
+	case lab.EventProgress:
+		s.aside(e.T, "%s", strings.TrimPrefix(e.Host+": "+e.Text, ": "))
 	case lab.EventNote:
 		s.detail(e.T, "%s", strings.TrimPrefix(e.Host+": "+e.Text, ": "))
 	}
@@ -415,9 +417,13 @@ func (s *Story) line(v lab.Verdict, t float64, index, kind, text string, took fl
 
 // detail prints what happens within a step, with -v.
 func (s *Story) detail(t float64, format string, args ...any) {
-	if !s.o.Verbose {
-		return
+	if s.o.Verbose {
+		s.aside(t, format, args...)
 	}
+}
+
+// aside prints a faint line between the steps.
+func (s *Story) aside(t float64, format string, args ...any) {
 	s.wipe()
 	for i, l := range wrap(fmt.Sprintf(format, args...), max(40, s.o.width()-textAt)) {
 		at := ""

@@ -85,7 +85,7 @@ func (a *app) tell(e lab.Event) {
 		a.say("active: %s  (%.2fs)", e.Text, e.Seconds)
 	case lab.EventHealed:
 		a.say("healed: %s  (%.2fs)", e.Text, e.Seconds)
-	case lab.EventNote:
+	case lab.EventNote, lab.EventProgress:
 		a.say("%s", strings.TrimPrefix(e.Host+": "+e.Text, ": "))
 	}
 }

@@ -257,6 +257,8 @@ func (b *Backup) saveSurvivor(ctx context.Context, e *lab.Env, store Store) (fil
 // directory of this machine, and describes it in to. id is a part of its name on the host. The
 // caller deletes the file, also after an error.
 func copySurvivor(ctx context.Context, e *lab.Env, m *lab.Node, to *Snapshot, id, dir string) (file string, err error) {
+	ctx, stop := e.ShowProgress(ctx, m.Name, "save its data")
+	defer stop()
 	if m.Etcd.Bin == "" {
 		return streamSurvivor(ctx, e, m, to, dir)
 	}
@@ -267,7 +269,7 @@ func copySurvivor(ctx context.Context, e *lab.Env, m *lab.Node, to *Snapshot, id
 		defer cancel()
 		err = errors.Join(err, etcd.RemoveSurvivor(clean, e, m, there))
 	}()
-	limited, cancel := context.WithTimeout(ctx, limit)
+	limited, cancel := e.WithTimeout(ctx, limit)
 	defer cancel()
 	if err := etcd.SaveSurvivor(limited, e, m, there, limit); err != nil {
 		return "", err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"io"
 	"io/fs"
 	"math/rand/v2"
 	"os"
@@ -85,7 +86,7 @@ func sweep(ctx context.Context, h lab.Host, dir string) error {
 // Fetch copies a file of a host into a new file in a directory of this machine. The
 // caller deletes it. Its errors are those of lab.Host.Get.
 func Fetch(ctx context.Context, h lab.Host, path, dir string) (file string, err error) {
-	return fill(dir, func(f *os.File) error { return h.Get(ctx, path, f) })
+	return fill(dir, func(f *os.File) error { return h.Get(ctx, path, io.MultiWriter(f, lab.CountBytes(ctx, 0))) })
 }
 
 // fill makes a temporary file in the directory of a store, and deletes those of killed

@@ -340,7 +340,7 @@ func (e Entry) Open(ctx context.Context, identity string) (file string, done fun
 		defer c.Close()
 	}
 	file, err = fill(e.store.scratch(), func(out *os.File) error {
-		_, err := io.Copy(out, r)
+		_, err := io.Copy(io.MultiWriter(out, lab.CountBytes(ctx, 0)), r)
 		if err != nil && r != in && ctx.Err() == nil {
 			err = notWhole("snapshot", name, err)
 		}

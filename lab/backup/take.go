@@ -53,10 +53,6 @@ func (s *SaveSnapshot) Valid() error {
 	return validLabel(s.Label)
 }
 
-// slowest is the lowest rate that the time limit allows for, in bytes per second. A small
-// machine is ten times as fast.
-const slowest = 10 << 20
-
 // patience is the limit for a member to catch up, and for hashes to become comparable.
 const patience = 5 * time.Second
 
@@ -109,7 +105,7 @@ func (s *SaveSnapshot) take(ctx context.Context, e *lab.Env, store Store, b *Bac
 	}
 	limit := s.Timeout
 	if limit == 0 {
-		limit = 30*time.Second + time.Duration(status(look, src.Name).DBSize/slowest)*time.Second
+		limit = e.Timeout(30 * time.Second)
 	}
 	if src.Etcd.Bin == "" && !s.NoBoot { // nothing may be put on its host
 		return "", lab.Failf("the cluster is read-only, so etcdrill can't start a throwaway member on its hosts. Set `no-boot`")
@@ -151,15 +147,17 @@ func (s *SaveSnapshot) take(ctx context.Context, e *lab.Env, store Store, b *Bac
 // receive copies the snapshot of a member into a file and verifies it.
 func (s *SaveSnapshot) receive(ctx context.Context, e *lab.Env, look []lab.Status, src *lab.Node, to *Snapshot, f *os.File, limit time.Duration) error {
 	name := "of " + src.Name
-	ctx, cancel := context.WithTimeout(ctx, limit+4*patience)
+	ctx, cancel := context.WithTimeout(ctx, limit+e.Timeout(4*patience))
 	defer cancel()
+	ctx, stop := e.ShowProgress(ctx, src.Name, "copy and verify the snapshot")
+	defer stop()
 	disk := &early{File: f}
 	var sum string
 	var size int64
 	sending, over := context.WithTimeout(ctx, limit)
 	defer over()
 	err := etcd.ReceiveSnapshot(sending, e.Cluster, src, func(r io.Reader) (err error) {
-		sum, size, err = etcd.VerifySnapshot(name, io.TeeReader(r, disk))
+		sum, size, err = etcd.VerifySnapshot(name, io.TeeReader(r, io.MultiWriter(disk, lab.CountBytes(ctx, status(look, src.Name).DBSize))))
 		return err
 	})
 	if err != nil && sending.Err() != nil && ctx.Err() == nil {
@@ -241,7 +239,7 @@ func (s *SaveSnapshot) hash(ctx context.Context, e *lab.Env, look []lab.Status, 
 		}
 	}
 	if len(nodes) > 0 && err == nil {
-		comparing, cancel := context.WithTimeout(ctx, e.Spec.Long(2*patience))
+		comparing, cancel := context.WithTimeout(ctx, e.HashTimeout(2*patience))
 		defer cancel()
 		switch hashes, err := etcd.Hashes(comparing, e.Cluster, nodes...); {
 		case err != nil && ctx.Err() != nil:

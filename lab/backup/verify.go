@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -96,11 +97,15 @@ func (v *Verify) checkForLab(ctx context.Context, e *lab.Env, look []lab.Status,
 // with verifies the snapshot and calls do with it, as an unpacked file on this machine.
 // Without an index, the Backup has no ID and only describes the file.
 func (v *Verify) with(ctx context.Context, e *lab.Env, do func(file string, b *Backup, d *etcd.Database) error) (err error) {
+	ctx, stop := e.ShowProgress(ctx, "", "verify snapshot "+v.Snapshot)
+	stop = sync.OnceFunc(stop)
+	defer stop()
 	file, known, done, err := v.find(ctx, e)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, done()) }()
+	e.ExpectFile(file)
 	now, d, err := inspect(v.Snapshot, file, v.Copy)
 	if err != nil {
 		return err
@@ -110,6 +115,7 @@ func (v *Verify) with(ctx context.Context, e *lab.Env, do func(file string, b *B
 	} else if err := known.Data.same(v.Snapshot, now); err != nil {
 		return err
 	}
+	stop()
 	return do(file, known, d)
 }
 

@@ -109,7 +109,7 @@ func (m *Members) Holds(ctx context.Context, e *lab.Env) error {
 	if len(down) > 0 && m.Healthy < 0 {
 		return fmt.Errorf("could not compare: %s; say how many are to be healthy when that is as it should be", strings.Join(down, "; "))
 	}
-	bound, cancel := context.WithTimeout(ctx, e.Spec.Long(compareLimit)) // then look at all members again
+	bound, cancel := context.WithTimeout(ctx, e.HashTimeout(compareLimit)) // then look at all members again
 	defer cancel()
 	hashes, err := etcd.Hashes(bound, e.Cluster, up...)
 	if err != nil {

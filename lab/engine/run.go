@@ -296,7 +296,7 @@ func (r *run) stopLoad(ctx context.Context, s *Session) error {
 	if s.Load == nil {
 		return nil
 	}
-	if err := within(ctx, r.drill.Cluster.Long(deadlineStopLoad), s.Load.Stop); err != nil {
+	if err := within(ctx, s.Cluster.Timeout(deadlineStopLoad), s.Load.Stop); err != nil {
 		return fmt.Errorf("the load could not read everything back: %w", err)
 	}
 	return nil
@@ -309,7 +309,7 @@ func (r *run) checkState(ctx context.Context, c *lab.Cluster, index string, want
 	j.Add(lab.Event{Kind: lab.EventStep, StepKind: "check", Name: "state",
 		Text: fmt.Sprintf("voters: %d, learners: %d, one leader, no alarm, equal hashes", want.Voters, want.Learners)})
 	start := time.Now()
-	err := within(ctx, r.drill.Cluster.Long(deadlineHealthy), func(ctx context.Context) error { return r.parts.Final(ctx, c, want) })
+	err := within(ctx, c.Timeout(deadlineHealthy), func(ctx context.Context) error { return r.parts.Final(ctx, c, want) })
 	e := lab.Event{Kind: lab.EventDone, Verdict: lab.VerdictOf(err), Seconds: time.Since(start).Seconds()}
 	if err != nil {
 		e.Error = err.Error()

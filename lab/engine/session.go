@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -226,16 +227,16 @@ func (s *Session) runAction(ctx context.Context, step *lab.Step, index string, j
 		return err
 	}
 	e := s.env(step, step.Name+"-"+index, j, r)
-	limit := step.Within
-	if _, own := v.(interface{ LimitsSteps() }); limit == 0 && !own {
-		limit = s.long(deadlineDo) + step.For
-	}
-	bound, cancel := withLimit(ctx, limit)
+	start := time.Now()
+	bound, cancel := s.limitAction(ctx, step, v)
 	defer cancel()
+	bound, stop := e.ShowProgress(bound, "", step.Name)
+	defer stop()
 	err = v.(lab.Action).Do(bound, e)
 	if step.Refused == "" {
 		if err != nil && bound.Err() != nil && ctx.Err() == nil {
-			return fmt.Errorf("%s: not done within %s: %w", step.Name, limit, err)
+			end, _ := bound.Deadline()
+			return fmt.Errorf("%s: not done within %s: %w", step.Name, cmp.Or(step.Within, end.Sub(start).Round(time.Second)), err)
 		}
 		return err
 	}
@@ -264,8 +265,10 @@ func (s *Session) runCheck(ctx context.Context, step *lab.Step, index string, j 
 		}
 		v = resolved
 		e = s.env(step, step.Name+"-"+index, j, r)
-		ctx, cancel := context.WithTimeout(ctx, s.long(deadlineCheck))
+		ctx, cancel := s.Cluster.WithTimeout(ctx, deadlineCheck)
 		defer cancel()
+		ctx, stop := e.ShowProgress(ctx, "", "check "+step.Name)
+		defer stop()
 		return v.(lab.Check).Holds(ctx, e)
 	}
 	if step.Within == 0 && step.For == 0 {
@@ -308,12 +311,15 @@ func within(ctx context.Context, limit time.Duration, f func(context.Context) er
 	return f(ctx)
 }
 
-// withLimit is context.WithTimeout, without one when the limit is 0.
-func withLimit(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
-	if limit == 0 {
+// limitAction limits an action to its `within`, or else to a time that grows with the data.
+func (s *Session) limitAction(ctx context.Context, step *lab.Step, action any) (context.Context, context.CancelFunc) {
+	if step.Within > 0 {
+		return context.WithTimeout(ctx, step.Within)
+	}
+	if _, own := action.(interface{ LimitsSteps() }); own {
 		return context.WithCancel(ctx)
 	}
-	return context.WithTimeout(ctx, limit)
+	return s.Cluster.WithTimeout(ctx, deadlineDo+step.For/s.long(1)) // `for` is stretched for slow hosts already
 }
 
 // pause waits, or returns ctx's error when it ends before.

@@ -101,6 +101,7 @@ func (o *Observer) look(ctx context.Context, c *lab.Cluster, nodes []*lab.Node) 
 	out := make([]lab.Status, len(nodes))
 	for i, m := range nodes {
 		out[i] = v.status(ctx, slices.Index(c.Nodes, m), answers[i])
+		c.ExpectData(out[i].DBSize)
 	}
 	return out
 }

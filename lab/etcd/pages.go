@@ -17,6 +17,7 @@ import (
 type storedDatabase struct {
 	read     func(offset, length int64) ([]byte, error)
 	pageSize int64
+	size     int64  // in bytes
 	last     uint64 // transaction
 	root     uint64 // its page with the list of buckets
 }
@@ -61,6 +62,16 @@ func StoredRevision(ctx context.Context, m *lab.Node, dir string) (int64, error)
 	return d.revision()
 }
 
+// ExpectStored lets timeouts grow with the databases of members that can't be asked for their
+// status, see lab.Cluster.ExpectData. A database that can't be read adds no time.
+func ExpectStored(ctx context.Context, c *lab.Cluster, nodes ...*lab.Node) {
+	for _, m := range nodes {
+		if d, err := openStoredDatabase(ctx, m, m.Etcd.DataDir); err == nil {
+			c.ExpectData(d.size)
+		}
+	}
+}
+
 // openPages finds the last transaction that was written to its end, as bolt does.
 func openPages(read func(offset, length int64) ([]byte, error)) (*storedDatabase, error) {
 	head, err := read(0, 2*largestPage)
@@ -74,11 +85,12 @@ func openPages(read func(offset, length int64) ([]byte, error)) (*storedDatabase
 				continue
 			}
 			meta := head[at:]
-			if _, ok := DatabaseSize(meta); !ok || int64(binary.LittleEndian.Uint32(meta[metaAt+8:])) != size {
+			total, ok := DatabaseSize(meta)
+			if !ok || int64(binary.LittleEndian.Uint32(meta[metaAt+8:])) != size {
 				continue
 			}
 			if tx := binary.LittleEndian.Uint64(meta[metaPages+8:]); d.pageSize == 0 || tx > d.last {
-				d.last, d.pageSize, d.root = tx, size, binary.LittleEndian.Uint64(meta[metaAt+16:])
+				d.last, d.pageSize, d.size, d.root = tx, size, total, binary.LittleEndian.Uint64(meta[metaAt+16:])
 			}
 		}
 	}

@@ -274,6 +274,7 @@ mv -- "$db" "$out"`
 // The snapshot is made from a copy of its data and has its whole log, see saveFromCopy. A running
 // member would leave out what it doesn't know to be committed.
 func SaveSurvivor(ctx context.Context, e *lab.Env, m *lab.Node, file string, limit time.Duration) error {
+	ExpectStored(ctx, e.Cluster, m)
 	log, err := ReadStoredLog(ctx, m)
 	if err != nil {
 		return err
@@ -284,7 +285,7 @@ func SaveSurvivor(ctx context.Context, e *lab.Env, m *lab.Node, file string, lim
 		record += fmt.Sprintf(`\%03o`, b)
 	}
 	_, err = e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"sh", "-c", saveFromCopy, "sh", path.Join(m.Etcd.Bin, "etcd"), path.Join(m.Etcd.Bin, "etcdctl"),
-		m.Etcd.DataDir, file, m.Name, fmt.Sprint(int(limit.Seconds())), end.file, fmt.Sprint(end.length), record}})
+		m.Etcd.DataDir, file, m.Name, fmt.Sprint(int(e.Timeout(limit).Seconds())), end.file, fmt.Sprint(end.length), record}})
 	return err
 }
 

@@ -61,7 +61,8 @@ type Step struct {
 	// Forecast is the predicted state of the cluster after the step. It is nil where
 	// the cluster is down on purpose, as in the middle of a restore.
 	Forecast *Forecast
-	// Limit is how long each of the functions may take; a minute when 0.
+	// Limit is how long each of the functions may take; a minute when 0. Large data adds
+	// to it, see lab.Cluster.Timeout.
 	Limit time.Duration
 
 	// Before is what must hold so that Do is right, also when Do was cut short

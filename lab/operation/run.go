@@ -110,8 +110,10 @@ func prepare(ctx context.Context, e *lab.Env, op Operation, o Options) ([]Step, 
 }
 
 func decide(ctx context.Context, e *lab.Env, op Operation) error {
-	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(decideLimit))
+	ctx, cancel := e.WithTimeout(ctx, decideLimit)
 	defer cancel()
+	ctx, stop := e.ShowProgress(ctx, "", "plan the operation")
+	defer stop()
 	return op.Decide(ctx, e)
 }
 
@@ -262,8 +264,10 @@ func call(ctx context.Context, e *lab.Env, s Step, f func(context.Context, *lab.
 	if f == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(cmp.Or(s.Limit, stepLimit)))
+	ctx, cancel := e.WithTimeout(ctx, cmp.Or(s.Limit, stepLimit))
 	defer cancel()
+	ctx, stop := e.ShowProgress(ctx, "", s.Name)
+	defer stop()
 	return f(ctx, e)
 }
 

@@ -36,7 +36,7 @@ func reportOldAddresses(ctx context.Context, e *lab.Env, changes []address.Chang
 }
 
 func findNamingKeys(ctx context.Context, e *lab.Env, changes []address.Change) (keys []string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(reportLimit))
+	ctx, cancel := e.WithTimeout(ctx, reportLimit)
 	defer cancel()
 	cli, err := etcd.Client(e.Cluster)
 	if err != nil {

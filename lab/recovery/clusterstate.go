@@ -359,7 +359,7 @@ func compareData(ctx context.Context, e *lab.Env, r MemberList) ([]etcd.Hash, er
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(compareWithin))
+	ctx, cancel := context.WithTimeout(ctx, e.HashTimeout(compareWithin))
 	defer cancel()
 	return etcd.Hashes(ctx, e.Cluster, up...)
 }

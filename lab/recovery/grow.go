@@ -14,7 +14,7 @@ import (
 type Grow struct {
 	To      int           `need:"yes" min:"1" doc:"number of voting members afterwards"`
 	With    []string      `doc:"nodes that join (default: the first spare nodes)"`
-	CatchUp time.Duration `yaml:"catch-up" default:"5m" doc:"limit for each new member to catch up"`
+	CatchUp time.Duration `yaml:"catch-up" default:"5m" doc:"limit for each new member to catch up; a large database adds 1s per 5MiB"`
 
 	Decided GrowPlan `yaml:"-"`
 }

@@ -89,7 +89,7 @@ func checkOnlyCopies(ctx context.Context, e *lab.Env, was ClusterState, given []
 	})
 	var hashes []etcd.Hash
 	if len(running) > 1 {
-		limited, cancel := context.WithTimeout(ctx, e.Spec.Long(hashWithin))
+		limited, cancel := context.WithTimeout(ctx, e.HashTimeout(hashWithin))
 		hashes, _ = compareData(limited, e, running) // without hashes, findOnlyCopies says that it doesn't know
 		cancel()
 	}

@@ -246,7 +246,7 @@ func (s *StartMajority) Steps(e *lab.Env) ([]operation.Step, error) {
 		Do:       func(ctx context.Context, e *lab.Env) error { return startBest(ctx, e, asleep, have, s.Decided.First) },
 		Verify: func(ctx context.Context, e *lab.Env) error {
 			// If one member doesn't start, the others may still be enough.
-			ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+			ctx, cancel := e.WithTimeout(ctx, 30*time.Second)
 			defer cancel()
 			return lab.Until(ctx, "a majority of the members to serve", func(ctx context.Context) error {
 				quick, cancel := context.WithTimeout(ctx, 2*time.Second)
@@ -287,6 +287,7 @@ const hashLimit = 7 * time.Second
 // longest log wins the election. The last acknowledged write may be only there, and not yet known to be
 // committed. A member whose disk was replaced by an older one could vote for another leader.
 func startBest(ctx context.Context, e *lab.Env, asleep, all []*lab.Node, first []string) error {
+	etcd.ExpectStored(ctx, e.Cluster, all...)
 	if len(first) == 0 || len(first) == len(all) { // none: as journals of older versions say
 		return startNodes(ctx, e, asleep)
 	}
@@ -301,7 +302,7 @@ func startBest(ctx context.Context, e *lab.Env, asleep, all []*lab.Node, first [
 	if err := startNodes(ctx, e, best); err != nil {
 		return errors.Join(err, startNodes(ctx, e, rest))
 	}
-	limited, cancel := context.WithTimeout(ctx, e.Spec.Long(15*time.Second+time.Duration(len(all)-1)*hashLimit))
+	limited, cancel := e.WithTimeout(ctx, 15*time.Second+time.Duration(len(all)-1)*hashLimit)
 	defer cancel()
 	err = lab.Until(limited, "the members with the longest logs to serve", func(ctx context.Context) error {
 		quick, cancel := context.WithTimeout(ctx, 2*time.Second)

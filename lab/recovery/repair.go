@@ -26,7 +26,7 @@ import (
 type Repair struct {
 	Member   lab.Selector  `doc:"member to rebuild; needed if the hashes give no majority, or if the member has changes that the others never had"`
 	Force    bool          `doc:"rebuild member even if its data is that of the majority"`
-	CatchUp  time.Duration `yaml:"catch-up" default:"5m" doc:"limit for each new member to catch up"`
+	CatchUp  time.Duration `yaml:"catch-up" default:"5m" doc:"limit for each new member to catch up; a large database adds 1s per 5MiB"`
 	StayAway time.Duration `yaml:"stay-away" default:"3s" doc:"how long the CORRUPT alarm must stay away at the end"`
 
 	Decided RepairPlan `yaml:"-"`

@@ -16,7 +16,7 @@ import (
 type Replace struct {
 	Member  lab.Selector  `need:"yes" doc:"member to replace"`
 	With    lab.Selector  `default:"spare" doc:"node that takes its place"`
-	CatchUp time.Duration `yaml:"catch-up" default:"5m" doc:"limit for the new member to catch up"`
+	CatchUp time.Duration `yaml:"catch-up" default:"5m" doc:"limit for the new member to catch up; a large database adds 1s per 5MiB"`
 	Force   bool          `doc:"replace the member even if only it has some changes of keys"`
 
 	Decided ReplacePlan `yaml:"-"`

@@ -106,6 +106,7 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env) error {
 	d := &r.Decided
 	var content *etcd.Database
 	err := r.withSnapshot(ctx, e, func(file string) (err error) {
+		e.ExpectFile(file)
 		if d.Content, content, err = readContent(r.File, file, r.Copy); err != nil {
 			return err
 		}

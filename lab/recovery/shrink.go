@@ -15,7 +15,7 @@ import (
 type Shrink struct {
 	To      int           `need:"yes" min:"1" doc:"number of voting members afterwards"`
 	Members []string      `doc:"members to remove (default: dead ones, then the last followers)"`
-	CatchUp time.Duration `yaml:"catch-up" default:"5m" doc:"limit for each member to catch up if it must rejoin"`
+	CatchUp time.Duration `yaml:"catch-up" default:"5m" doc:"limit for each member to catch up if it must rejoin; a large database adds 1s per 5MiB"`
 	Force   bool          `doc:"remove members even if only they have some changes of keys"`
 
 	Decided ShrinkPlan `yaml:"-"`

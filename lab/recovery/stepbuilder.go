@@ -37,7 +37,8 @@ func newStepBuilder(e *lab.Env, was ClusterState, catchUp time.Duration) *stepBu
 // bootLimit is the limit for a member to come back whose host has just died.
 const bootLimit = time.Minute
 
-// largeDataLimit is the limit for steps that copy a database.
+// largeDataLimit is the limit for steps that copy a database, before lab.Cluster.Timeout adds time
+// for its size.
 const largeDataLimit = 5 * time.Minute
 
 // finish returns the steps, with a last one that verifies the cluster.
@@ -55,7 +56,7 @@ func (c *stepBuilder) finish() ([]operation.Step, error) {
 			if err := c.was.checkMembers(ctx, e, now); err != nil {
 				return err
 			}
-			booting, cancel := context.WithTimeout(ctx, e.Spec.Long(bootLimit))
+			booting, cancel := e.WithTimeout(ctx, bootLimit)
 			defer cancel()
 			if err := waitForMembers(booting, e, now); err != nil {
 				return err

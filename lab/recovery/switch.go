@@ -28,7 +28,7 @@ import (
 type Switch struct {
 	To      []string      `need:"yes" doc:"nodes that are the members afterwards"`
 	Method  string        `default:"stretch" oneof:"stretch snapshot" doc:"stretch (member by member, no downtime) or snapshot (writes stop, then the new members start from a snapshot)"`
-	CatchUp time.Duration `yaml:"catch-up" default:"5m" doc:"method stretch: limit for each new member to catch up"`
+	CatchUp time.Duration `yaml:"catch-up" default:"5m" doc:"method stretch: limit for each new member to catch up; a large database adds 1s per 5MiB"`
 	Still   time.Duration `default:"1s" doc:"method snapshot: how long revisions must stay unchanged before the snapshot"`
 	Force   bool          `doc:"method stretch: continue even if only a member that leaves has some changes of keys"`
 	Bump    bool          `doc:"method snapshot: raise the revisions and end old watches"`
