@@ -11,6 +11,9 @@ import (
 	"strings"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
@@ -35,6 +38,8 @@ func (o *Boot) String() string {
 // boot returns a *lab.Failure if it doesn't, and removes everything at the end.
 func boot(ctx context.Context, e *lab.Env, m *lab.Node, file, name string, s *Snapshot) (out *Boot, err error) {
 	start := time.Now()
+	ctx, stop := e.ShowProgress(ctx, m.Name, "test the snapshot in a throwaway member")
+	defer stop()
 	dir, done, err := workspace(ctx, e, m.Host)
 	if err != nil {
 		return nil, err
@@ -63,7 +68,7 @@ func boot(ctx context.Context, e *lab.Env, m *lab.Node, file, name string, s *Sn
 	}
 	err = t.run(ctx, func(ctx context.Context) error {
 		// Read at the snapshot's revision, because a lease may expire meanwhile.
-		keys, _, err := etcd.ReadKeys(ctx, e.Cluster, t.node, s.Revision)
+		keys, err := t.listKeys(ctx, s.Revision)
 		if err != nil {
 			return err
 		}
@@ -171,6 +176,21 @@ func (t throwaway) run(ctx context.Context, look func(context.Context) error) er
 	alive.Close()
 	<-ended
 	return errors.Join(err, t.gone(context.WithoutCancel(ctx)))
+}
+
+// listKeys reads the keys without their values, which the hash covers.
+func (t throwaway) listKeys(ctx context.Context, revision int64) (keys etcd.Keys, err error) {
+	cli, err := etcd.Local(t.e.Cluster, t.node)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = cli.Close() }()
+	keys = etcd.Keys{}
+	_, err = etcd.EachKey(ctx, cli, "", revision, func(kv *mvccpb.KeyValue) { keys[string(kv.Key)] = etcd.Value{} }, clientv3.WithKeysOnly())
+	if err != nil {
+		return nil, fmt.Errorf("keys of %s: %w", t.node.Name, err)
+	}
+	return keys, nil
 }
 
 // gone waits until nothing listens on the port any more.

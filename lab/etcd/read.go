@@ -1,7 +1,6 @@
 package etcd
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -85,8 +84,8 @@ func ReadKeysBelow(ctx context.Context, c *lab.Cluster, m *lab.Node, prefix stri
 
 // EachKey calls a function with each key that begins with a prefix, in order, and returns the
 // revision. Revision 0 means the present one.
-func EachKey(ctx context.Context, cli *clientv3.Client, prefix string, revision int64, do func(*mvccpb.KeyValue)) (int64, error) {
-	r := newKeyReader(cli, prefix, revision)
+func EachKey(ctx context.Context, cli clientv3.KV, prefix string, revision int64, do func(*mvccpb.KeyValue), options ...clientv3.OpOption) (int64, error) {
+	r := newKeyReader(cli, prefix, revision, options...)
 	for {
 		kv, err := r.next(ctx)
 		if err != nil || kv == nil {
@@ -98,35 +97,45 @@ func EachKey(ctx context.Context, cli *clientv3.Client, prefix string, revision 
 
 // keyReader reads keys in order, a page at a time.
 type keyReader struct {
-	cli      *clientv3.Client
-	from     string
-	options  []clientv3.OpOption
-	revision int64 // 0: the present one, until the first page was read
-	page     []*mvccpb.KeyValue
-	last     bool // there is no other page
+	kv          clientv3.KV
+	pager       *Pager
+	options     []clientv3.OpOption
+	revision    int64 // 0: the present one, until the first page was read
+	page        []*mvccpb.KeyValue
+	read, total int64
 }
 
-func newKeyReader(cli *clientv3.Client, prefix string, revision int64, options ...clientv3.OpOption) *keyReader {
-	options = append(options, clientv3.WithRange(clientv3.GetPrefixRangeEnd(prefix)), clientv3.WithLimit(keysPerPage))
-	return &keyReader{cli: cli, from: cmp.Or(prefix, "\x00"), options: options, revision: revision}
+func newKeyReader(kv clientv3.KV, prefix string, revision int64, options ...clientv3.OpOption) *keyReader {
+	return &keyReader{kv: kv, pager: NewPager(prefix), options: options, revision: revision}
 }
 
 // next returns nil after the last key.
 func (k *keyReader) next(ctx context.Context) (*mvccpb.KeyValue, error) {
-	if len(k.page) == 0 && !k.last {
-		r, err := k.cli.Get(ctx, k.from, append(k.options[:len(k.options):len(k.options)], clientv3.WithRev(k.revision))...)
-		if err != nil {
+	for len(k.page) == 0 {
+		if k.pager.Done() {
+			return nil, nil
+		}
+		if err := k.readPage(ctx); err != nil {
 			return nil, err
 		}
-		if k.revision == 0 {
-			k.revision = r.Header.Revision
-		}
-		k.page, k.last = r.Kvs, !r.More
-	}
-	if len(k.page) == 0 {
-		return nil, nil
 	}
 	kv := k.page[0]
-	k.page, k.from = k.page[1:], string(kv.Key)+"\x00"
+	k.page = k.page[1:]
 	return kv, nil
+}
+
+func (k *keyReader) readPage(ctx context.Context) error {
+	from, to := k.pager.Range()
+	options := append([]clientv3.OpOption{clientv3.WithRange(to), clientv3.WithLimit(keysPerPage), clientv3.WithRev(k.revision)}, k.options...)
+	r, err := k.kv.Get(ctx, from, options...)
+	if err != nil {
+		return err
+	}
+	if k.revision == 0 {
+		k.revision = r.Header.Revision
+	}
+	k.pager.Advance(r.Kvs, r.More)
+	k.page, k.read, k.total = r.Kvs, k.read+int64(len(r.Kvs)), max(k.total, r.Count)
+	lab.ReportProgress(ctx, k.read, k.total, "keys")
+	return nil
 }

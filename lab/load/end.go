@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 // end stops the clients, closes the history with a marker, reads everything
@@ -89,15 +90,15 @@ func (l *load) mark(ctx context.Context) (revision int64, err error) {
 // end it records at which revision it has them all. If it has to begin again, the keys
 // of before have another revision.
 func (l *load) readBack(ctx context.Context) (revision int64, keys int, err error) {
-	from, call := l.prefix, l.history.Now()
+	pager, call := etcd.NewPager(l.prefix), l.history.Now()
 	err = lab.Until(ctx, "everything to be read back", func(ctx context.Context) error {
 		if revision == 0 {
 			call = l.history.Now()
 		}
-		for {
-			page, err := l.anyPage(ctx, from, revision)
+		for !pager.Done() {
+			page, err := l.anyPage(ctx, pager, revision)
 			if errors.Is(rpctypes.Error(err), rpctypes.ErrCompacted) {
-				revision, keys, from = 0, 0, l.prefix // begin again, at a newer revision
+				revision, keys, pager = 0, 0, etcd.NewPager(l.prefix) // begin again, at a newer revision
 			}
 			if err != nil {
 				return err
@@ -108,13 +109,11 @@ func (l *load) readBack(ctx context.Context) (revision int64, keys int, err erro
 			for _, kv := range page.Kvs {
 				l.history.Add(lab.Op{Client: lab.ClientCloser, Kind: lab.OpFinal, Key: string(kv.Key), Value: l.parse(kv.Value), Call: call, Return: l.history.Now(),
 					Outcome: lab.OK, Revision: revision, Mod: kv.ModRevision})
-				from = string(kv.Key) + "\x00"
 				keys++
 			}
-			if !page.More {
-				return nil
-			}
+			pager.Advance(page.Kvs, page.More)
 		}
+		return nil
 	})
 	last := lab.Op{Client: lab.ClientCloser, Kind: lab.OpFinal, Call: call, Return: l.history.Now(), Outcome: lab.OK, Revision: revision}
 	if err != nil {
@@ -126,11 +125,11 @@ func (l *load) readBack(ctx context.Context) (revision int64, keys int, err erro
 }
 
 // anyPage reads a page through the first member that gives it.
-func (l *load) anyPage(ctx context.Context, from string, revision int64) (*pb.RangeResponse, error) {
+func (l *load) anyPage(ctx context.Context, pager *etcd.Pager, revision int64) (*pb.RangeResponse, error) {
 	var errs []error
 	for _, s := range l.members() {
 		ctx, cancel := context.WithTimeout(ctx, max(l.spec.Timeout, pageTimeout))
-		page, err := s.closer.page(ctx, l.prefix, from, revision, pageKeys)
+		page, err := s.closer.page(ctx, pager, revision, pageKeys)
 		cancel()
 		if err == nil {
 			return page, nil

@@ -278,10 +278,10 @@ func parseValue(resp *pb.RangeResponse, size int) (value string, mod int64) {
 	return unpad(resp.Kvs[0].Value, size), resp.Kvs[0].ModRevision
 }
 
-// page is a linearizable read of the first keys below a prefix from a key on, at a revision (0 = the
-// newest).
-func (l *line) page(ctx context.Context, prefix, from string, revision, limit int64) (*pb.RangeResponse, error) {
-	return l.kv.Range(ctx, &pb.RangeRequest{Key: []byte(from), RangeEnd: endOf(prefix), Revision: revision, Limit: limit}, grpc.WaitForReady(false))
+// page is a linearizable read of the next range of a pager, at a revision (0 = the newest).
+func (l *line) page(ctx context.Context, pager *etcd.Pager, revision, limit int64) (*pb.RangeResponse, error) {
+	from, to := pager.Range()
+	return l.kv.Range(ctx, &pb.RangeRequest{Key: []byte(from), RangeEnd: []byte(to), Revision: revision, Limit: limit}, grpc.WaitForReady(false))
 }
 
 func endOf(prefix string) []byte { return []byte(clientv3.GetPrefixRangeEnd(prefix)) }

@@ -169,7 +169,7 @@ func (l *load) begin(ctx context.Context) error {
 		var errs []error
 		for _, s := range l.members() {
 			ctx, cancel := context.WithTimeout(ctx, l.spec.Timeout)
-			resp, err := s.closer.page(ctx, l.prefix, l.prefix, 0, 1)
+			resp, err := s.closer.page(ctx, etcd.NewPager(l.prefix), 0, 1)
 			cancel()
 			if err == nil {
 				l.from = resp.Header.Revision
