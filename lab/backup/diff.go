@@ -143,6 +143,8 @@ func ReadKeys(ctx context.Context, e *lab.Env, v Verify) (keys etcd.Keys, revisi
 		if err != nil {
 			return nil, 0, err
 		}
+		ctx, stop := e.ShowProgress(ctx, up[0].Name, "read all keys")
+		defer stop()
 		return etcd.ReadKeys(ctx, e.Cluster, up[0], 0)
 	}
 	err = v.with(ctx, e, func(_ string, _ *Backup, d *etcd.Database) error {
@@ -176,24 +178,42 @@ func (c Change) String() string {
 // DiffKeys lists the keys with different values, in order. It ignores etcdrill's own
 // keys.
 func DiffKeys(before, after etcd.Keys) []Change {
-	var out []Change
-	for key, v := range before {
-		w, ok := after[key]
-		switch {
-		case !ok:
-			out = append(out, Change{What: "gone", Key: key, Object: Object(key), Before: v.Revision})
-		case v.Sum != w.Sum:
-			out = append(out, Change{What: "changed", Key: key, Object: Object(key), Before: v.Revision, After: w.Revision})
-		}
+	// Count first: a slice that grows to a million changes takes twice the memory for a moment.
+	n := 0
+	eachChange(before, after, func(Change) { n++ })
+	if n == 0 {
+		return nil
 	}
-	for key, w := range after {
-		if _, ok := before[key]; !ok {
-			out = append(out, Change{What: "added", Key: key, Object: Object(key), After: w.Revision})
-		}
-	}
+	out := make([]Change, 0, n)
+	eachChange(before, after, func(c Change) {
+		c.Object = Object(c.Key)
+		out = append(out, c)
+	})
 	out = slices.DeleteFunc(out, func(c Change) bool { return strings.HasPrefix(c.Key, lab.OwnPrefix) })
 	slices.SortFunc(out, func(a, b Change) int { return strings.Compare(a.Key, b.Key) })
 	return out
+}
+
+func eachChange(before, after etcd.Keys, do func(Change)) {
+	shared := 0
+	for key, v := range before {
+		w, ok := after[key]
+		if !ok {
+			do(Change{What: "gone", Key: key, Before: v.Revision})
+			continue
+		}
+		if shared++; v.Sum != w.Sum {
+			do(Change{What: "changed", Key: key, Before: v.Revision, After: w.Revision})
+		}
+	}
+	if shared == len(after) {
+		return
+	}
+	for key, w := range after {
+		if _, ok := before[key]; !ok {
+			do(Change{What: "added", Key: key, After: w.Revision})
+		}
+	}
 }
 
 // Object is the name of the Kubernetes object that a key is of: kind, namespace

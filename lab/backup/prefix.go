@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -43,34 +46,58 @@ func (r *RestorePrefix) Valid() error {
 // error.
 //
 // Keys that had a lease in the snapshot are not changed, because the lease has expired.
-func (r *RestorePrefix) Do(ctx context.Context, e *lab.Env, dry bool) ([]Change, error) {
-	then, err := r.read(ctx, e)
-	if err != nil {
-		return nil, err
-	}
-	leased := 0
-	want := etcd.Keys{}
-	for key, rec := range then {
-		if rec.Lease != 0 {
-			leased++
-			continue
+func (r *RestorePrefix) Do(ctx context.Context, e *lab.Env, dry bool) (changes []Change, err error) {
+	v := Verify{Snapshot: r.Snapshot, Store: r.Store, Foreign: r.Foreign, Identity: r.Identity}
+	err = v.with(ctx, e, func(file string, b *Backup, d *etcd.Database) error {
+		if err := v.checkForLab(ctx, e, e.Look(ctx), b); err != nil {
+			return err
 		}
-		want[key] = etcd.Value{Sum: etcd.Sum(rec.Value)}
+		secrets := kube.Decryption{File: file, Prefix: r.Prefix, Remedy: kube.GiveKeyBack, LoseSecrets: r.LoseSecrets}
+		if err := secrets.Check(ctx, e); err != nil {
+			return err
+		}
+		then, err := r.selectKeys(file, d)
+		if err == nil {
+			changes, err = r.restore(ctx, e, then, dry)
+		}
+		return err
+	})
+	return changes, err
+}
+
+// savedKeys are the keys of a snapshot below the prefix. Their values stay in the file, because
+// they may not fit into memory.
+type savedKeys struct {
+	file   string
+	keys   etcd.Keys        // those without a lease
+	leased map[string]int64 // the others
+}
+
+// selectKeys takes over the keys of d, and drops those outside the prefix.
+func (r *RestorePrefix) selectKeys(file string, d *etcd.Database) (savedKeys, error) {
+	maps.DeleteFunc(d.Leased, func(key string, _ int64) bool { return !strings.HasPrefix(key, r.Prefix) })
+	maps.DeleteFunc(d.Keys, func(key string, _ etcd.Value) bool { return !strings.HasPrefix(key, r.Prefix) || d.Leased[key] != 0 })
+	if len(d.Keys)+len(d.Leased) == 0 {
+		return savedKeys{}, lab.Failf("snapshot %s has no key that begins with %s, so a restore would delete them all", r.Snapshot, r.Prefix)
 	}
-	now, changes, err := r.differ(ctx, e, then, want)
+	return savedKeys{file: file, keys: d.Keys, leased: d.Leased}, nil
+}
+
+func (r *RestorePrefix) restore(ctx context.Context, e *lab.Env, then savedKeys, dry bool) ([]Change, error) {
+	changes, err := r.differ(ctx, e, then)
 	if err != nil || dry || len(changes) == 0 {
 		return changes, err
 	}
-	if leased > 0 {
-		e.Note("", "%s had a lease in the snapshot, and can't be restored", lab.Counted(leased, "key"))
+	if len(then.leased) > 0 {
+		e.Note("", "%s had a lease in the snapshot, and can't be restored", lab.Counted(len(then.leased), "key"))
 	}
 	if _, _, err := (&SaveSnapshot{Label: Before, NoBoot: true, before: "restore-prefix"}).Do(ctx, e); err != nil {
 		return nil, fmt.Errorf("nothing was changed, because a snapshot of the present keys could not be saved: %w", err)
 	}
-	if err := r.write(ctx, e, then, now, changes); err != nil {
+	if err := then.write(ctx, e, changes); err != nil {
 		return nil, err
 	}
-	_, left, err := r.differ(ctx, e, then, want)
+	left, err := r.differ(ctx, e, then)
 	if err != nil {
 		return nil, err
 	}
@@ -81,43 +108,27 @@ func (r *RestorePrefix) Do(ctx context.Context, e *lab.Env, dry bool) ([]Change,
 	return changes, nil
 }
 
-// read verifies the snapshot and reads what it has below the prefix.
-func (r *RestorePrefix) read(ctx context.Context, e *lab.Env) (then map[string]etcd.Record, err error) {
-	v := Verify{Snapshot: r.Snapshot, Store: r.Store, Foreign: r.Foreign, Identity: r.Identity}
-	err = v.with(ctx, e, func(file string, b *Backup, _ *etcd.Database) (err error) {
-		if err := v.checkForLab(ctx, e, e.Look(ctx), b); err != nil {
-			return err
-		}
-		secrets := kube.Decryption{File: file, Prefix: r.Prefix, Remedy: kube.GiveKeyBack, LoseSecrets: r.LoseSecrets}
-		if err := secrets.Check(ctx, e); err != nil {
-			return err
-		}
-		then, err = etcd.ReadRecords(file, r.Prefix)
-		return err
-	})
-	if err == nil && len(then) == 0 {
-		err = lab.Failf("snapshot %s has no key that begins with %s, so a restore would delete them all", r.Snapshot, r.Prefix)
-	}
-	return then, err
-}
-
 // differ compares the keys under the prefix with the snapshot, without those that had a
 // lease.
-func (r *RestorePrefix) differ(ctx context.Context, e *lab.Env, then map[string]etcd.Record, want etcd.Keys) (etcd.Keys, []Change, error) {
+func (r *RestorePrefix) differ(ctx context.Context, e *lab.Env, then savedKeys) ([]Change, error) {
 	up, err := etcd.FindAnswering(ctx, e)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
+	ctx, stop := e.ShowProgress(ctx, up[0].Name, "compare the keys with the snapshot")
+	defer stop()
 	now, _, err := etcd.ReadKeysBelow(ctx, e.Cluster, up[0], r.Prefix, 0)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	for key := range now {
-		if then[key].Lease != 0 {
-			delete(now, key)
-		}
+	for key := range then.leased {
+		delete(now, key)
 	}
-	return now, DiffKeys(now, want), nil
+	changes := DiffKeys(now, then.keys)
+	for i := range changes {
+		changes[i].After = 0 // the keys get new revisions
+	}
+	return changes, nil
 }
 
 // Limits of etcd's defaults: operations per transaction, and bytes per request
@@ -127,26 +138,51 @@ const (
 	txnBytes = 1 << 20
 )
 
-// write makes the changes in transactions, which fail if a key was changed meanwhile.
-func (r *RestorePrefix) write(ctx context.Context, e *lab.Env, then map[string]etcd.Record, now etcd.Keys, changes []Change) error {
+// write makes the changes, with the values of one batch in memory at a time.
+func (s savedKeys) write(ctx context.Context, e *lab.Env, changes []Change) error {
 	cli, err := etcd.Client(e.Cluster)
 	if err != nil {
 		return err
 	}
 	defer cli.Close()
+	ctx, stop := e.ShowProgress(ctx, "", "restore the keys")
+	defer stop()
+	written := 0
+	for batch := range slices.Chunk(changes, txnOps) {
+		keys := etcd.Keys{}
+		for _, c := range batch {
+			if v, saved := s.keys[c.Key]; saved {
+				keys[c.Key] = v
+			}
+		}
+		values, err := etcd.ReadValues(s.file, keys)
+		if err != nil {
+			return err
+		}
+		if err := writeBatch(ctx, cli, batch, values); err != nil {
+			return err
+		}
+		written += len(batch)
+		lab.ReportProgress(ctx, int64(written), int64(len(changes)), "keys")
+	}
+	return nil
+}
+
+// writeBatch makes changes in transactions, which fail if a key was changed meanwhile.
+func writeBatch(ctx context.Context, cli clientv3.KV, changes []Change, values map[string][]byte) error {
 	for len(changes) > 0 {
 		var seen []clientv3.Cmp
 		var ops []clientv3.Op
 		bytes := 0
-		for _, c := range changes[:min(txnOps, len(changes))] {
-			if bytes += len(c.Key) + len(then[c.Key].Value); bytes > txnBytes && len(ops) > 0 {
+		for _, c := range changes {
+			if bytes += len(c.Key) + len(values[c.Key]); bytes > txnBytes && len(ops) > 0 {
 				break
 			}
-			seen = append(seen, clientv3.Compare(clientv3.ModRevision(c.Key), "=", now[c.Key].Revision))
+			seen = append(seen, clientv3.Compare(clientv3.ModRevision(c.Key), "=", c.Before))
 			if c.What == "gone" {
 				ops = append(ops, clientv3.OpDelete(c.Key))
 			} else {
-				ops = append(ops, clientv3.OpPut(c.Key, string(then[c.Key].Value)))
+				ops = append(ops, clientv3.OpPut(c.Key, string(values[c.Key])))
 			}
 		}
 		limit, cancel := context.WithTimeout(ctx, 30*time.Second)

@@ -3,6 +3,7 @@ package backup_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -92,5 +93,41 @@ func TestRestorePrefix(t *testing.T) {
 	now, _, err = backup.ReadKeys(ctx, e, backup.Verify{Snapshot: backup.Live})
 	if err != nil || len(backup.DiffKeys(before, now)) != 0 {
 		t.Errorf("back: %v, %v", backup.DiffKeys(before, now), err)
+	}
+}
+
+// The values come from the file in batches: of keys that share a revision, and that need several
+// transactions.
+func TestRestorePrefixInBatches(t *testing.T) {
+	t.Parallel()
+	e := up(t, 1)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	cli, err := etcd.Client(e.Cluster)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = cli.Close() }()
+	for txn := range 4 {
+		ops := []clientv3.Op{clientv3.OpPut(fmt.Sprint("app/large", txn), strings.Repeat(fmt.Sprint(txn), 700_000))}
+		for i := txn; i < 300; i += 3 { // the last transaction overwrites most of the first
+			ops = append(ops, clientv3.OpPut(fmt.Sprintf("app/%03d", i), fmt.Sprint(txn, i)))
+		}
+		if _, err := cli.Txn(ctx).Then(ops...).Commit(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, _, err := (&backup.SaveSnapshot{Label: "good", NoBoot: true}).Do(ctx, e); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := cli.Delete(ctx, "app/", clientv3.WithPrefix()); err != nil {
+		t.Fatal(err)
+	}
+	changes, err := (&backup.RestorePrefix{Snapshot: "good", Prefix: "app/"}).Do(ctx, e, false)
+	if err != nil || len(changes) != 304 {
+		t.Fatalf("%d changes: %v", len(changes), err)
+	}
+	if d, err := (backup.Diff{Kind: backup.OfData}).Do(ctx, e, "good", backup.Live); err != nil || len(d.Keys) > 0 {
+		t.Errorf("the cluster differs from the snapshot: %v, %v", d.Keys, err)
 	}
 }

@@ -30,6 +30,8 @@ type Database struct {
 	Members   []Listed
 	Keys      Keys    // those that are there at Revision
 	Leases    []Lease // by id
+	// Leased has the lease of each key that has one, even if that lease is gone.
+	Leased map[string]int64
 	// Encrypted counts values that API servers have encrypted, by the key that they need, such
 	// as secretbox:v1:NAME.
 	Encrypted map[string]int
@@ -60,17 +62,17 @@ func Sum(value []byte) uint64 { return xxhash.Sum64(value) }
 // ReadDatabase reads a database file, which no running member may have open. It needs
 // about 100 bytes of memory for each key.
 func ReadDatabase(file string) (*Database, error) {
-	d := &Database{Keys: Keys{}, Encrypted: map[string]int{}}
+	d := &Database{Keys: Keys{}, Leased: map[string]int64{}, Encrypted: map[string]int{}}
 	err := inDatabase(file, func(tx *bbolt.Tx) error {
 		var err error
-		leased, encrypted := map[string]int64{}, map[string]string{}
-		if d.Last, err = d.Keys.read(tx, leased, encrypted); err != nil {
+		encrypted := map[string]string{}
+		if d.Last, err = d.Keys.read(tx, d.Leased, encrypted); err != nil {
 			return err
 		}
 		for _, by := range encrypted {
 			d.Encrypted[by]++
 		}
-		if d.Leases, err = leases(tx, leased); err != nil {
+		if d.Leases, err = leases(tx, d.Leased); err != nil {
 			return err
 		}
 		d.Compacted = compactedAt(tx)
@@ -228,8 +230,11 @@ func (k Keys) read(tx *bbolt.Tx, leased map[string]int64, encrypted map[string]s
 // encrypted.
 func findEncryption(value []byte) string {
 	text, found := bytes.CutPrefix(value, []byte("k8s:enc:"))
+	if !found {
+		return ""
+	}
 	parts := bytes.SplitN(text, []byte(":"), 4) // provider, version, name of the key, the rest
-	if !found || len(parts) < 4 {
+	if len(parts) < 4 {
 		return ""
 	}
 	return string(bytes.Join(parts[:3], []byte(":")))
@@ -289,6 +294,35 @@ func ReadRecords(file, prefix string) (map[string]Record, error) {
 			out[string(key)] = Record{Value: bytes.Clone(value), Lease: lease}
 			return nil
 		})
+	})
+	return out, err
+}
+
+// ReadValues reads the values of some keys that ReadDatabase has found in a file. It looks only at
+// their revisions, so a caller can go through all values in batches.
+func ReadValues(file string, keys Keys) (map[string][]byte, error) {
+	out := make(map[string][]byte, len(keys))
+	err := inDatabase(file, func(tx *bbolt.Tx) error {
+		b := tx.Bucket([]byte("key"))
+		if b == nil {
+			return fmt.Errorf("it has no bucket of keys")
+		}
+		records := b.Cursor()
+		for name, v := range keys {
+			if _, read := out[name]; read { // with another key of its transaction
+				continue
+			}
+			for rev, record := records.Seek(binary.BigEndian.AppendUint64(nil, uint64(v.Revision))); revisionOf(rev) == v.Revision; rev, record = records.Next() {
+				key, value, _, ok := keyValue(record)
+				if want := keys[string(key)]; ok && !deleted(rev) && want.Revision == v.Revision && want.Sum == Sum(value) {
+					out[string(key)] = bytes.Clone(value)
+				}
+			}
+			if _, read := out[name]; !read {
+				return fmt.Errorf("key %q has changed since the file was verified", name)
+			}
+		}
+		return nil
 	})
 	return out, err
 }
