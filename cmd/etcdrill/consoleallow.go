@@ -20,9 +20,9 @@ var shownInExercises = []string{"status", "logs", "operations", "snapshot list",
 	"check alarms", "check lag", "check leader", "check listing", "check members", "check quorum", "check reads", "check revision", "check value", "check writes"}
 
 // typedFlags are the flags of etcdrill that stay in the lab, whatever their value is.
-var typedFlags = strings.Fields(`absent accepted all break-quorum bytes catch-up discard-old dry-run empty equal force foreign healthy hosts is key label lag
+var typedFlags = strings.Fields(`absent accepted all break-quorum bytes catch-up discard-old dry-run empty equal exact force foreign healthy hosts is key label lag
 	learner learners listed max member members no-backup none now physical prefix process ready refused revision rolling serializable snapshot start state
-	through to value voters with within`)
+	through to value voters with within yes`)
 
 // allow tells why an exercise doesn't allow a command, nil if it does.
 func (t *openExercise) allow(name string) error {

@@ -77,7 +77,10 @@ func judged(what string, err error) error {
 		e.text = what + ": " + e.text
 	}
 	var unknown *lab.UnknownNodeError
+	var asked *exit
 	switch {
+	case errors.As(err, &asked):
+		e.code, e.hint = asked.code, asked.hint
 	case errors.As(err, &unknown):
 		e.code, e.hint = exitUsage, "`etcdrill up --spares 3` makes a lab with three nodes more"
 	case errors.As(err, new(*etcd.ForeignKeyError)):

@@ -11,13 +11,16 @@ import (
 )
 
 func (a *app) restorePrefix() *cobra.Command {
-	r := &backup.RestorePrefix{}
+	r := &backup.RestorePrefix{Ask: a.askAboutPrefix}
 	cmd := &cobra.Command{
 		Use:   "restore-prefix",
 		Short: "Restore the keys under a prefix, without downtime",
 		Long: `restore-prefix writes the keys under a prefix as the snapshot has them, and deletes
 those that it doesn't have. Nothing else is changed. A snapshot with the label
-` + backup.Before + ` is saved first: restore the prefix from that to go back.`,
+` + backup.Before + ` is saved first: restore the prefix from that to go back.
+
+End the prefix with a slash: /shop also matches /shop2, and restore-prefix asks
+before it changes such neighbours.`,
 		Args: cobra.NoArgs,
 	}
 	name := labFlag(cmd)
@@ -48,4 +51,12 @@ those that it doesn't have. Nothing else is changed. A snapshot with the label
 		})
 	}
 	return cmd
+}
+
+// askAboutPrefix is backup.RestorePrefix.Ask.
+func (a *app) askAboutPrefix(question string) error {
+	if a.opened != nil { // in an exercise, the terminal is the teacher's
+		return usage("nothing was changed. %s", question).advise("--yes answers this question with yes")
+	}
+	return a.consent(question, "--yes", false)
 }

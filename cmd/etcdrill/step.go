@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/action"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -260,6 +261,9 @@ func (a *app) step(ctx context.Context, name string, s *lab.Step, seed uint64) e
 	}
 	if err := checkNames(c, s); err != nil {
 		return usage("%s %s: %s", s.Kind, s.Name, err).advise("`etcdrill status` shows the members and active faults of the lab")
+	}
+	if r, ok := s.Args.(*action.RestorePrefix); ok {
+		r.Ask = a.askAboutPrefix
 	}
 	h, done, err := a.openSession(c, seed)
 	if err != nil {

@@ -3,6 +3,8 @@ package action
 import (
 	"context"
 	"fmt"
+	"strings"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -37,6 +39,11 @@ func (d *Delete) args() []string {
 func (d *Delete) Do(ctx context.Context, e *lab.Env) error {
 	d.Key = e.Key(d.Key)
 	return through(ctx, e, d.Through, func(m *lab.Node) error {
+		if d.Prefix && etcd.EndsInsideName(d.Key) {
+			if err := local(e, m, func(cli *clientv3.Client) error { return d.noteNeighbours(ctx, e, cli) }); err != nil {
+				e.Note(m.Name, "could not tell which names the prefix %q matches: %s", d.Key, err)
+			}
+		}
 		a, err := ctl(ctx, e, m, "", d.args()...)
 		if err != nil {
 			return err
@@ -56,4 +63,25 @@ func (d *Delete) Do(ctx context.Context, e *lab.Env) error {
 			return nil
 		})
 	})
+}
+
+// noteNeighbours points out a prefix that matches several names. It doesn't ask, because the action
+// only deletes in labs and below lab.OwnPrefix.
+func (d *Delete) noteNeighbours(ctx context.Context, e *lab.Env, cli *clientv3.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(2*time.Second))
+	defer cancel()
+	r, err := cli.Get(ctx, d.Key, clientv3.WithPrefix(), clientv3.WithKeysOnly(), clientv3.WithSerializable(), clientv3.WithLimit(1))
+	if err != nil || len(r.Kvs) == 0 {
+		return err
+	}
+	first := etcd.CompleteName(d.Key, string(r.Kvs[0].Key))
+	after := first + "\x00"
+	if strings.HasSuffix(first, "/") {
+		after = clientv3.GetPrefixRangeEnd(first)
+	}
+	r, err = cli.Get(ctx, after, clientv3.WithRange(clientv3.GetPrefixRangeEnd(d.Key)), clientv3.WithKeysOnly(), clientv3.WithSerializable(), clientv3.WithLimit(1))
+	if err == nil && len(r.Kvs) > 0 {
+		e.Note("", "prefix %q ends inside a name and matches several, such as %q and %q", d.Key, first, etcd.CompleteName(d.Key, string(r.Kvs[0].Key)))
+	}
+	return err
 }

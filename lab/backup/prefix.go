@@ -27,6 +27,12 @@ type RestorePrefix struct {
 	Identity string `doc:"file with age secret keys, for an encrypted snapshot"`
 
 	LoseSecrets bool `yaml:"lose-secrets" doc:"restore even if the API servers don't have the key for the Secrets under the prefix"`
+	Exact       bool `doc:"restore only the key that equals the prefix"`
+	Yes         bool `doc:"don't ask if the prefix ends inside a name and matches several, such as shop and shop2; drills never ask"`
+
+	// Ask asks that question. Its error ends the restore before anything has changed. If it is nil,
+	// the restore goes on with a note.
+	Ask func(question string) error `yaml:"-" json:"-"`
 }
 
 // Before is the label of the snapshot that is saved before a prefix is restored. To
@@ -85,6 +91,9 @@ func (r *RestorePrefix) selectKeys(file string, d *etcd.Database) (savedKeys, er
 
 func (r *RestorePrefix) restore(ctx context.Context, e *lab.Env, then savedKeys, dry bool) ([]Change, error) {
 	changes, err := r.differ(ctx, e, then)
+	if err == nil {
+		err = r.checkNeighbours(e, maps.Keys(then.keys), changes, dry)
+	}
 	if err != nil || dry || len(changes) == 0 {
 		return changes, err
 	}
@@ -104,7 +113,7 @@ func (r *RestorePrefix) restore(ctx context.Context, e *lab.Env, then savedKeys,
 	if len(left) > 0 { // each write was acknowledged
 		e.Note("", "other clients, such as controllers of Kubernetes, have changed %s since, the first is %s", lab.Counted(len(left), "restored key"), left[0])
 	}
-	e.Note("", "restored the keys that begin with %s from snapshot %s (%s)", r.Prefix, r.Snapshot, lab.Counted(len(changes), "change"))
+	e.Note("", "restored %s from snapshot %s (%s)", etcd.NamedKey{Key: r.Prefix, Prefix: !r.Exact}, r.Snapshot, lab.Counted(len(changes), "change"))
 	return changes, nil
 }
 
@@ -124,7 +133,7 @@ func (r *RestorePrefix) differ(ctx context.Context, e *lab.Env, then savedKeys) 
 	for key := range then.leased {
 		delete(now, key)
 	}
-	changes := DiffKeys(now, then.keys)
+	changes := slices.DeleteFunc(DiffKeys(now, then.keys), func(c Change) bool { return r.Exact && c.Key != r.Prefix })
 	for i := range changes {
 		changes[i].After = 0 // the keys get new revisions
 	}
