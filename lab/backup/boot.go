@@ -13,6 +13,7 @@ import (
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -35,8 +36,9 @@ func (o *Boot) String() string {
 // boot copies a snapshot to a member's host, restores it in a temporary directory, and
 // starts a throwaway member from it: without peers, on a free port of loopback. That
 // member must have the same keys as the file, and the same hash as the source (FE12).
-// boot returns a *lab.Failure if it doesn't, and removes everything at the end.
-func boot(ctx context.Context, e *lab.Env, m *lab.Node, file, name string, s *Snapshot) (out *Boot, err error) {
+// boot returns a *lab.Failure if it doesn't, and removes everything at the end. It calls
+// expected only once the member runs.
+func boot(ctx context.Context, e *lab.Env, m *lab.Node, file, name string, expected func() (*Snapshot, error)) (out *Boot, err error) {
 	start := time.Now()
 	ctx, stop := e.ShowProgress(ctx, m.Name, "test the snapshot in a throwaway member")
 	defer stop()
@@ -67,19 +69,23 @@ func boot(ctx context.Context, e *lab.Env, m *lab.Node, file, name string, s *Sn
 		return nil, err
 	}
 	err = t.run(ctx, func(ctx context.Context) error {
-		// Read at the snapshot's revision, because a lease may expire meanwhile.
-		keys, err := t.listKeys(ctx, s.Revision)
+		s, err := expected()
 		if err != nil {
+			return err
+		}
+		// Read at the snapshot's revision, because a lease may expire meanwhile.
+		var keys etcd.Keys
+		var h etcd.Hash
+		var both errgroup.Group
+		both.Go(func() (err error) { keys, err = t.listKeys(ctx, s.Revision); return err })
+		both.Go(func() (err error) { h, err = etcd.HashAt(ctx, e.Cluster, t.node, s.Revision); return err })
+		if err := both.Wait(); err != nil {
 			return err
 		}
 		if n := int64(len(keys)); n != s.Keys {
 			return &lab.Failure{What: "keys of a member booted from snapshot " + name, Want: fmt.Sprint(s.Keys), Got: fmt.Sprint(n)}
 		}
 		if err := sameCounts("a member booted from snapshot "+name, s.Prefixes, keys.Prefixes()); err != nil {
-			return err
-		}
-		h, err := etcd.HashAt(ctx, e.Cluster, t.node, s.Revision)
-		if err != nil {
 			return err
 		}
 		out = &Boot{Host: m.Name, Keys: s.Keys, Hash: h.Hash, Compared: "equal to the source's"}

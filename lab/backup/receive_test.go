@@ -125,7 +125,7 @@ func TestReceive(t *testing.T) {
 			e := &lab.Env{Cluster: &lab.Cluster{}, Journal: lab.NewJournal(nothing{}, time.Now(), func(lab.Event) {})}
 			dir, side := t.TempDir(), &Snapshot{Floor: c.floor}
 			file, err := fill(dir, func(f *os.File) error {
-				return (&SaveSnapshot{}).receive(t.Context(), e, nil, m, side, f, time.Minute)
+				return (&SaveSnapshot{NoBoot: true}).receive(t.Context(), e, nil, m, side, f, time.Minute)
 			})
 			left, lerr := os.ReadDir(dir)
 			if lerr != nil {

@@ -72,7 +72,7 @@ func (s *Save) Do(ctx context.Context, e *lab.Env) (name string, b *Backup, err 
 	}()
 	if b.Served {
 		cluster := b.Cluster
-		file, err := (&SaveSnapshot{NoBoot: s.NoBoot}).take(ctx, e, store, b)
+		file, err := (&SaveSnapshot{Label: s.Label, NoBoot: s.NoBoot}).take(ctx, e, store, b)
 		if err != nil {
 			return "", nil, err
 		}

@@ -13,6 +13,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -112,8 +113,8 @@ func (s *SaveSnapshot) take(ctx context.Context, e *lab.Env, store Store, b *Bac
 	}
 	if _, led := lab.FindLeader(look); led {
 		file, err = fill(store.scratch(), func(f *os.File) error { return s.receive(ctx, e, look, src, data, f, limit) })
-	} else {
-		file, err = copySurvivor(ctx, e, src, data, b.ID, store.scratch())
+	} else if file, err = copySurvivor(ctx, e, src, data, b.ID, store.scratch()); err == nil {
+		err = s.bootWhile(ctx, e, src, file, data.Revision, data, func(context.Context) error { return nil })
 	}
 	if err != nil {
 		return "", errors.Join(err, remove(file))
@@ -132,11 +133,6 @@ func (s *SaveSnapshot) take(ctx context.Context, e *lab.Env, store Store, b *Bac
 		data.SourceID, b.Cluster, _ = etcd.ParseIdentity(ids[0])
 		look = append(look, lab.Status{Up: true, Cluster: b.Cluster})
 	}
-	if !s.NoBoot {
-		if data.Boot, err = boot(ctx, e, src, file, cmp.Or(b.Label, fmt.Sprintf("of revision %d", data.Revision)), data); err != nil {
-			return "", err
-		}
-	}
 	if b.Highest, err = Record(e.Cluster, look, data.Revision); err != nil {
 		return "", err
 	}
@@ -144,11 +140,33 @@ func (s *SaveSnapshot) take(ctx context.Context, e *lab.Env, store Store, b *Bac
 	return file, err
 }
 
+// bootWhile tests a snapshot in a throwaway member, unless NoBoot is set. Meanwhile it calls verify,
+// which completes data: restoring and starting a member leaves a core idle. An error of verify goes
+// first, because it says better what is wrong.
+func (s *SaveSnapshot) bootWhile(ctx context.Context, e *lab.Env, m *lab.Node, file string, revision int64, data *Snapshot, verify func(context.Context) error) error {
+	if s.NoBoot {
+		return verify(ctx)
+	}
+	name := cmp.Or(s.Label, fmt.Sprintf("of revision %d", revision))
+	booting, abort := context.WithCancel(ctx)
+	defer abort()
+	verified := sync.OnceValues(func() (*Snapshot, error) { return data, verify(ctx) })
+	go func() {
+		if _, err := verified(); err != nil {
+			abort()
+		}
+	}()
+	booted, bootErr := boot(booting, e, m, file, name, verified)
+	if _, err := verified(); err != nil {
+		return err
+	}
+	data.Boot = booted
+	return bootErr
+}
+
 // receive copies the snapshot of a member into a file and verifies it.
 func (s *SaveSnapshot) receive(ctx context.Context, e *lab.Env, look []lab.Status, src *lab.Node, to *Snapshot, f *os.File, limit time.Duration) error {
 	name := "of " + src.Name
-	ctx, cancel := context.WithTimeout(ctx, limit+e.Timeout(4*patience))
-	defer cancel()
 	ctx, stop := e.ShowProgress(ctx, src.Name, "copy and verify the snapshot")
 	defer stop()
 	disk := &early{File: f}
@@ -173,19 +191,23 @@ func (s *SaveSnapshot) receive(ctx context.Context, e *lab.Env, look []lab.Statu
 	if revision < to.Floor {
 		return lab.Failf("snapshot %s is at revision %d, but the cluster was at %d before", name, revision, to.Floor)
 	}
-	// Read the hashes soon, because a compaction makes them unreadable.
-	var d *etcd.Database
-	var h etcd.Hash
-	all, ctx := errgroup.WithContext(ctx)
-	all.Go(disk.Sync)
-	all.Go(func() (err error) { d, err = readSound(name, f.Name()); return err })
-	all.Go(func() (err error) { h, err = s.hash(ctx, e, look, src, revision); return err })
-	if err := all.Wait(); err != nil {
-		return err
-	}
-	to.fill(d, sum, size)
-	to.Hash, to.HashedAt = h.Hash, h.Compact
-	return nil
+	return s.bootWhile(ctx, e, src, f.Name(), revision, to, func(ctx context.Context) error {
+		ctx, cancel := e.WithTimeout(ctx, 10*patience)
+		defer cancel()
+		// Read the hashes soon, because a compaction makes them unreadable.
+		var d *etcd.Database
+		var h etcd.Hash
+		all, ctx := errgroup.WithContext(ctx)
+		all.Go(disk.Sync)
+		all.Go(func() (err error) { d, err = readSound(name, f.Name()); return err })
+		all.Go(func() (err error) { h, err = s.hash(ctx, e, look, src, revision); return err })
+		if err := all.Wait(); err != nil {
+			return err
+		}
+		to.fill(d, sum, size)
+		to.Hash, to.HashedAt = h.Hash, h.Compact
+		return nil
+	})
 }
 
 // early is a file that is synced while it is written, so that the last Sync is short.

@@ -64,7 +64,7 @@ func (v *Verify) Do(ctx context.Context, e *lab.Env) (b *Backup, err error) {
 				break
 			}
 		}
-		b.Data.Boot, err = boot(ctx, e, m, file, v.Snapshot, b.Data)
+		b.Data.Boot, err = boot(ctx, e, m, file, v.Snapshot, func() (*Snapshot, error) { return b.Data, nil })
 		return err
 	})
 	if err != nil {
