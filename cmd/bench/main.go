@@ -29,9 +29,11 @@ func main() {
 		os.Exit(code)
 	}
 	n := flag.Int("n", 10, "how often each start, crash and fault is measured; what takes long is measured half as often")
-	only := flag.String("only", "", "which to measure, parted by commas: backends (local, docker, ssh), or measurements such as docker/fault; all when empty")
+	only := flag.String("only", "", "which to measure, parted by commas: backends (local, docker, ssh), large, or measurements such as docker/fault and large/3.6.16; all when empty")
+	keys := flag.Int("keys", 1_000_000, "how many keys the measurements of large use, after a tenth of that")
+	binary := flag.String("binary", "bin/etcdrill", "the etcdrill to measure")
 	flag.Parse()
-	if err := run(*n, *only); err != nil {
+	if err := run(*n, *keys, *only, *binary); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
 	}
@@ -40,6 +42,7 @@ func main() {
 // bench is what the measurements share.
 type bench struct {
 	n         int
+	keys      int
 	dir       string // scratch
 	binary    string // absolute
 	inventory string // of at least three machines for drills; empty: machines makes them
@@ -59,6 +62,8 @@ func (b *bench) measurements() []measurement {
 		{"local", "snapshot", b.snapshot},
 		{"local", "switch", b.switchHosts},
 		{"local", "lost-control-plane", b.lostControlPlane},
+		{largeGroup, "3.5.35", func(ctx context.Context) error { return b.large(ctx, "3.5.35") }},
+		{largeGroup, "3.6.16", func(ctx context.Context) error { return b.large(ctx, "3.6.16") }},
 		{"docker", "drill", b.dockerDrill},
 		{"docker", "fault", b.dockerFault},
 		{"docker", "control-planes", b.controlPlanes},
@@ -71,6 +76,9 @@ func (b *bench) measurements() []measurement {
 	}
 }
 
+// largeGroup runs on the local backend, but takes long and has tables of its own.
+const largeGroup = "large"
+
 type measurement struct {
 	backend, name string
 	measure       func(context.Context) error
@@ -82,13 +90,13 @@ type missing struct{ why error }
 
 func (m missing) Error() string { return m.why.Error() }
 
-func run(n int, only string) error {
+func run(n, keys int, only, binary string) error {
 	dir, err := os.MkdirTemp("", "etcdrill-bench-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	binary, err := filepath.Abs("bin/etcdrill")
+	binary, err = filepath.Abs(binary)
 	if err != nil {
 		return err
 	}
@@ -99,7 +107,7 @@ func run(n int, only string) error {
 	if err != nil {
 		return err
 	}
-	b := &bench{n: n, dir: dir, binary: binary, inventory: os.Getenv("ETCDRILL_TEST_INVENTORY"), driver: drv, parts: engine.NewParts()}
+	b := &bench{n: n, keys: keys, dir: dir, binary: binary, inventory: os.Getenv("ETCDRILL_TEST_INVENTORY"), driver: drv, parts: engine.NewParts()}
 	defer b.dismiss()
 	chosen, err := choose(b.measurements(), only)
 	if err != nil {
@@ -114,7 +122,9 @@ func run(n int, only string) error {
 				fmt.Println()
 			}
 			backend = m.backend
-			fmt.Printf("%-66s %10s %10s %7s  %s\n", backend, "ours", "floor", "ratio", "spread, n")
+			if backend != largeGroup {
+				fmt.Printf("%-66s %10s %10s %7s  %s\n", backend, "ours", "floor", "ratio", "spread, n")
+			}
 		}
 		err := m.measure(ctx)
 		var lacks missing
