@@ -21,7 +21,7 @@ import (
 func Compact(ctx context.Context, e *lab.Env, m *lab.Node, revision int64, physical bool) error {
 	args := []string{"compact", strconv.FormatInt(revision, 10)}
 	if physical {
-		args = append(args, "--physical")
+		args = append(args, "--physical", TimeLeft(ctx)) // with a million keys, etcdctl's limit of 5s is too short
 	}
 	if _, err := Tool(ctx, e, m, "etcdctl", args...); err != nil || revision < 2 {
 		return err // there is no history to check

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -74,6 +75,11 @@ func TestFreeSpaceFullOfLiveKeys(t *testing.T) {
 	raiseAlarm()
 	if err := freeSpace(operation.Options{Written: operation.Cut(3)}); !operation.WasCut(err) {
 		t.Fatal(err)
+	}
+	if !slices.ContainsFunc(b.Commands(), func(c lab.Event) bool {
+		return strings.Contains(strings.Join(c.Argv, " "), "--physical --command-timeout=")
+	}) {
+		t.Error("the compaction has etcdctl's default timeout, which is too short for a million keys")
 	}
 	wantFailure("resumed", operation.Resume(t.Context(), b.Env, recovery.Operations(), operation.Options{}), 0)
 	wantFailure("repeated without an alarm", freeSpace(operation.Options{}), 0)
