@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"golang.org/x/crypto/ssh"
@@ -127,20 +128,37 @@ func (l *link) serve(ctx context.Context, executable, dir string) (*host.Process
 	if err != nil {
 		return nil, err
 	}
-	p.Stdin, p.Stdout = input{in, l}, &output{out, s, l, nil}
+	p.Stdin, p.Stdout = &input{to: in, link: l}, &output{out, s, l, nil}
 	return p, nil
 }
 
 // input and output are what a process reads and prints. When the connection is lost
 // they say why.
 type input struct {
-	io.WriteCloser
+	mu   sync.Mutex // an ssh channel must not be written and closed at once
+	to   io.WriteCloser
 	link *link
 }
 
-func (i input) Write(p []byte) (int, error) {
-	n, err := i.WriteCloser.Write(p)
+func (i *input) Write(p []byte) (int, error) {
+	i.mu.Lock()
+	n, err := i.to.Write(p)
+	i.mu.Unlock()
 	return n, i.link.explain(err)
+}
+
+// Close doesn't wait for a write, which may be stuck until the session is closed.
+func (i *input) Close() error {
+	if i.mu.TryLock() {
+		defer i.mu.Unlock()
+		return i.to.Close()
+	}
+	go func() {
+		i.mu.Lock()
+		defer i.mu.Unlock()
+		_ = i.to.Close() // it only fails if the session is over
+	}()
+	return nil
 }
 
 type output struct {
