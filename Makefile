@@ -157,7 +157,7 @@ test-s3: ## snapshots in an object store
 	$(S3)
 	ETCDRILL_MUST=s3 ETCDRILL_S3=$(CURDIR)/bin/versitygw $(call tests,./lab/backup,-timeout 5m -run TestS3)
 
-bench: build ## the benchmark tables; BENCH=docker,ssh chooses among local, docker and ssh
+bench: build ## the benchmark tables; BENCH=docker,ssh chooses among local, large, docker and ssh
 	$(GO) run ./cmd/bench -only "$(BENCH)"
 	$(if $(BENCH),,$(GO) test ./lab/judge -run '^$$' -bench . -benchtime 1x -timeout 60m)
 

@@ -106,12 +106,12 @@ func (r *largeRun) measureOnLab(ctx context.Context) error {
 		{"backup restore", []string{"backup", "restore", "whole", "--no-backup", "--discard-old"}},
 		{"repair of one member", []string{"member", "repair", "m3", "--force"}},
 		{"switch of three members", []string{"switch", "--to=m4,m5,m6", "--no-backup"}},
-		{"", []string{"break", "wipe", "m5,m6", "--permanent"}},
+		{"", []string{"break", "wipe", "m5,m6", "--permanent", "--within=10m"}},
 		{"recover-quorum from one member", []string{"recover-quorum", "m4", "--no-backup"}},
 	}
 	// One request for a million keys would time out. Seed numbers them with eight digits.
 	for group := 0; group*100_000 < r.keys; group++ {
-		commands = append(commands, command{"", []string{"do", "delete", "--prefix", fmt.Sprintf("--key=%s%03d", prefix, group)}})
+		commands = append(commands, command{"", []string{"do", "delete", "--within=10m", "--prefix", fmt.Sprintf("--key=%s%03d", prefix, group)}})
 	}
 	commands = append(commands, command{"restore-prefix of all keys", []string{"restore-prefix", "--snapshot=all", "--prefix=" + prefix, store}})
 	for _, c := range commands {
