@@ -68,10 +68,16 @@ func (d Diff) Do(ctx context.Context, e *lab.Env, before, after string) (out Dif
 		out.NoKeys = before + " has no data that can be read"
 	case keysB == nil:
 		out.NoKeys = after + " has no data that can be read"
+	case before == Live && after == Live:
+	case before == Live:
+		out.Keys, err = diffLive(ctx, e, "", keysB)
+	case after == Live:
+		out.Keys, err = diffLive(ctx, e, "", keysA)
+		reverse(out.Keys)
 	default:
 		out.Keys = DiffKeys(keysA, keysB)
 	}
-	return out, nil
+	return out, err
 }
 
 // unverified tells whether the values of its data could not be verified.
@@ -92,16 +98,20 @@ func (d Diff) ToRestore(ctx context.Context, e *lab.Env, ref string) (out Differ
 	if keys == nil || had == nil {
 		return out, fmt.Errorf("backup %s and the lab cannot be compared: one of them has no data that can be read", ref)
 	}
-	out.Members, out.Keys = diffRoles(now, then), DiffKeys(keys, had)
+	if out.Keys, err = diffLive(ctx, e, "", had); err != nil {
+		return out, err
+	}
+	out.Members = diffRoles(now, then)
 	out.Configuration, err = diffConfiguration(now, then, true)
 	return out, err
 }
 
-// read verifies and reads a backup and its keys. keys is nil if it has none.
+// read verifies and reads a backup and its keys. keys is nil if it has none. It is empty for
+// a cluster that serves, because diffLive reads those.
 func (d Diff) read(ctx context.Context, e *lab.Env, ref string) (b *Backup, keys etcd.Keys, err error) {
 	if d.Kind == OfData && ref == Live {
-		keys, _, err = ReadKeys(ctx, e, Verify{Snapshot: Live})
-		return nil, keys, err
+		_, err = etcd.FindAnswering(ctx, e)
+		return nil, etcd.Keys{}, err
 	}
 	if d.Kind == OfData {
 		v := Verify{Snapshot: ref, Store: d.Store, Identity: d.Identity, Copy: true}
@@ -115,8 +125,7 @@ func (d Diff) read(ctx context.Context, e *lab.Env, ref string) (b *Backup, keys
 		if b, err = Inspect(ctx, e); err != nil || !b.Served {
 			return b, nil, err
 		}
-		keys, _, err = ReadKeys(ctx, e, Verify{Snapshot: Live})
-		return b, keys, err
+		return b, etcd.Keys{}, nil
 	}
 	store, err := OpenStore(e, d.Store)
 	if err != nil {

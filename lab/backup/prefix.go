@@ -120,20 +120,14 @@ func (r *RestorePrefix) restore(ctx context.Context, e *lab.Env, then savedKeys,
 // differ compares the keys under the prefix with the snapshot, without those that had a
 // lease.
 func (r *RestorePrefix) differ(ctx context.Context, e *lab.Env, then savedKeys) ([]Change, error) {
-	up, err := etcd.FindAnswering(ctx, e)
+	changes, err := diffLive(ctx, e, r.Prefix, then.keys)
 	if err != nil {
 		return nil, err
 	}
-	ctx, stop := e.ShowProgress(ctx, up[0].Name, "compare the keys with the snapshot")
-	defer stop()
-	now, _, err := etcd.ReadKeysBelow(ctx, e.Cluster, up[0], r.Prefix, 0)
-	if err != nil {
-		return nil, err
+	changes = slices.DeleteFunc(changes, func(c Change) bool { return then.leased[c.Key] != 0 || r.Exact && c.Key != r.Prefix })
+	if len(changes) == 0 {
+		return nil, nil
 	}
-	for key := range then.leased {
-		delete(now, key)
-	}
-	changes := slices.DeleteFunc(DiffKeys(now, then.keys), func(c Change) bool { return r.Exact && c.Key != r.Prefix })
 	for i := range changes {
 		changes[i].After = 0 // the keys get new revisions
 	}

@@ -62,18 +62,13 @@ const keysPerPage = 500
 // ReadKeys reads all keys at a revision through one node. Revision 0 means the present
 // one. It returns the revision.
 func ReadKeys(ctx context.Context, c *lab.Cluster, m *lab.Node, revision int64) (Keys, int64, error) {
-	return ReadKeysBelow(ctx, c, m, "", revision)
-}
-
-// ReadKeysBelow is ReadKeys of those that begin with a prefix.
-func ReadKeysBelow(ctx context.Context, c *lab.Cluster, m *lab.Node, prefix string, revision int64) (Keys, int64, error) {
 	cli, err := Local(c, m)
 	if err != nil {
 		return nil, 0, err
 	}
 	defer cli.Close()
 	out := Keys{}
-	revision, err = EachKey(ctx, cli, prefix, revision, func(kv *mvccpb.KeyValue) {
+	revision, err = EachKey(ctx, cli, "", revision, func(kv *mvccpb.KeyValue) {
 		out[string(kv.Key)] = Value{Revision: kv.ModRevision, Sum: Sum(kv.Value)}
 	})
 	if err != nil {
