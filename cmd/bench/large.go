@@ -68,11 +68,7 @@ func (r *largeRun) measureAll(ctx context.Context) error {
 	if err := r.prepare(ctx, "up", largeLab, "--etcd", r.release, "--spares", "3", "--quota", "8GiB"); err != nil {
 		return missing{err}
 	}
-	err := r.measureOnLab(ctx)
-	if err := errors.Join(err, r.prepare(context.WithoutCancel(ctx), "down", largeLab)); err != nil {
-		return err
-	}
-	return r.measure(ctx, "rehearse", "rehearse", "all", "--store", r.store, "--etcd", r.release, "--out", filepath.Join(r.store, "runs"))
+	return errors.Join(r.measureOnLab(ctx), r.prepare(context.WithoutCancel(ctx), "down", largeLab))
 }
 
 func (r *largeRun) measureOnLab(ctx context.Context) error {
@@ -101,6 +97,7 @@ func (r *largeRun) measureOnLab(ctx context.Context) error {
 		{"snapshot save, verified and booted", []string{"snapshot", "save", "--label=all", store}},
 		{"snapshot verify", []string{"snapshot", "verify", "all", store}},
 		{"snapshot diff with live", []string{"snapshot", "diff", "all", "live", store}},
+		{"rehearse", []string{"rehearse", "all", store, "--etcd", r.release, "--out", filepath.Join(r.store, "runs")}},
 		{"restore", []string{"restore", "all", store, "--force", "--no-backup", "--discard-old"}},
 		{"", []string{"backup", "save", "--label=whole", "--no-boot"}},
 		{"backup restore", []string{"backup", "restore", "whole", "--no-backup", "--discard-old"}},
