@@ -13,6 +13,10 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
+// manyChanges is where a list of changes gets room for all remaining keys at once. Growing in steps
+// to a million needs twice the memory.
+const manyChanges = 10_000
+
 // diffLive is DiffKeys from the cluster's present keys below a prefix to saved ones. etcd returns
 // keys in order, so they are compared as they arrive and need no memory.
 func diffLive(ctx context.Context, e *lab.Env, prefix string, saved etcd.Keys) (out []Change, err error) {
@@ -30,6 +34,9 @@ func diffLive(ctx context.Context, e *lab.Env, prefix string, saved etcd.Keys) (
 	rest := slices.AppendSeq(make([]string, 0, len(saved)), maps.Keys(saved))
 	slices.Sort(rest)
 	add := func(what, key string, before int64) {
+		if len(out) == manyChanges {
+			out = slices.Grow(out, len(rest)+1)
+		}
 		if !strings.HasPrefix(key, lab.OwnPrefix) {
 			out = append(out, Change{What: what, Key: key, Object: Object(key), Before: before, After: saved[key].Revision})
 		}
@@ -50,7 +57,6 @@ func diffLive(ctx context.Context, e *lab.Env, prefix string, saved etcd.Keys) (
 	if err != nil {
 		return nil, fmt.Errorf("keys of %s: %w", up[0].Name, err)
 	}
-	out = slices.Grow(out, len(rest))
 	for _, key := range rest {
 		add("added", key, 0)
 	}
