@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -42,7 +43,8 @@ type Host interface {
 	Run(ctx context.Context, c Cmd) (Output, error)
 
 	// Put writes a file whole or not at all: under another name first, then
-	// by rename. Missing parent directories are made with mode 0700. A
+	// by rename. On a real machine it is on disk when Put returns.
+	// Missing parent directories are made with mode 0700. A
 	// relative path is below Dir. A file of this machine (*os.File) may be
 	// recognised and not sent again.
 	Put(ctx context.Context, path string, mode fs.FileMode, from io.Reader) error
@@ -60,6 +62,20 @@ type Host interface {
 
 // ErrNoHost is the error of everything that needs the host of a member, if that host is not part of the lab.
 var ErrNoHost = errors.New("its host is not part of the lab")
+
+// IsListening tells whether a process accepts connections at addr (host:port), as seen from a host. Only an
+// answer of that host counts. A timeout, or a lost connection to the host, is an error.
+func IsListening(ctx context.Context, h Host, addr string) (bool, error) {
+	conn, err := h.Dial(ctx, addr)
+	switch {
+	case err == nil:
+		_ = conn.Close()
+		return true, nil
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return false, nil
+	}
+	return false, fmt.Errorf("can't tell whether %s listens at %s: %w", h.Name(), addr, err)
+}
 
 // WriteFile puts data into a file of a host; see Host.Put.
 func WriteFile(ctx context.Context, h Host, path string, mode fs.FileMode, data []byte) error {
@@ -271,7 +287,22 @@ func ReplaceFile(file string, mode fs.FileMode, from io.Reader, durable bool) er
 	if err != nil {
 		return errors.Join(err, os.Remove(f.Name()))
 	}
+	if durable {
+		return SyncDir(filepath.Dir(file))
+	}
 	return nil
+}
+
+// SyncDir writes a directory of this machine to disk. Until then, a power cut can undo a rename in it.
+func SyncDir(dir string) error {
+	d, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	if err = d.Sync(); errors.Is(err, syscall.EINVAL) || errors.Is(err, errors.ErrUnsupported) {
+		err = nil // some network filesystems can't
+	}
+	return errors.Join(err, d.Close())
 }
 
 // HashFile computes the SHA-256 of a file of this machine, and counts its bytes.

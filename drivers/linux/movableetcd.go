@@ -17,6 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/rpc"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -154,7 +155,7 @@ func (e *movableEtcd) move(ctx context.Context, toPod bool) error {
 	if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
 		return err
 	}
-	if err := os.Rename(from, to); err != nil {
+	if err := hostfs.Rename(from, to); err != nil {
 		if _, moved := os.Stat(to); moved != nil || !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}

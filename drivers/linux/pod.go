@@ -24,6 +24,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/found"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -63,10 +64,10 @@ func (p *staticPod) Start(ctx context.Context) error {
 	if data, err = p.changeManifest(data); err != nil {
 		return fmt.Errorf("%s: %w", from, err)
 	}
-	if err := lab.ReplaceFile(from, 0o600, bytes.NewReader(data), false); err != nil {
+	if err := lab.ReplaceFile(from, 0o600, bytes.NewReader(data), true); err != nil {
 		return err
 	}
-	if err := os.Rename(from, to); err != nil || p.name != lab.ProgramEtcd {
+	if err := hostfs.Rename(from, to); err != nil || p.name != lab.ProgramEtcd {
 		return err
 	}
 	// Before the kubelet starts the new Pod, it deletes the old one through an API server,
@@ -172,7 +173,7 @@ func (p *staticPod) Stop(ctx context.Context) error {
 	if _, err := p.State(ctx); err != nil {
 		return err
 	}
-	err := os.Rename(kube.ManifestPath(p.name), filepath.Join(kube.StoppedDir, p.name+".yaml"))
+	err := hostfs.Rename(kube.ManifestPath(p.name), filepath.Join(kube.StoppedDir, p.name+".yaml"))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

@@ -101,6 +101,7 @@ sum=$(sha256sum <"$new") || fail "cannot read $new again"
 chmod "$2" "$new" || fail "cannot chmod $new"
 sync "$new" 2>/dev/null || sync
 mv -fT "$new" "$1" || fail "cannot rename $new to $1"
+sync "$dir" 2>/dev/null || sync
 `
 
 // getScript prints a file.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"net"
 	"path"
 	"strings"
 	"time"
@@ -205,11 +204,10 @@ func (t throwaway) gone(ctx context.Context) error {
 	defer cancel()
 	addr := address(t.node.Etcd.LocalURL)
 	return lab.Until(ctx, "the throwaway member to be gone", func(ctx context.Context) error {
-		if conn, err := t.m.Host.Dial(ctx, addr); err == nil {
-			conn.Close()
-			return fmt.Errorf("%s: something still listens on %s", t.m.Name, addr)
+		if open, err := lab.IsListening(ctx, t.m.Host, addr); !open {
+			return err
 		}
-		return ctx.Err()
+		return fmt.Errorf("%s: something still listens on %s", t.m.Name, addr)
 	})
 }
 
@@ -223,17 +221,12 @@ func address(url string) string {
 func freePort(ctx context.Context, h lab.Host) (string, error) {
 	for range 50 {
 		addr := fmt.Sprintf("127.0.0.1:%d", 21000+rand.IntN(10000))
-		conn, err := dial(ctx, h, addr)
-		if err != nil {
-			return addr, ctx.Err()
+		quick, cancel := context.WithTimeout(ctx, 10*time.Second)
+		open, err := lab.IsListening(quick, h, addr)
+		cancel()
+		if !open {
+			return addr, err
 		}
-		conn.Close()
 	}
 	return "", fmt.Errorf("%s: no free port on loopback between 21000 and 31000", h.Name())
-}
-
-func dial(ctx context.Context, h lab.Host, addr string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	return h.Dial(ctx, addr)
 }

@@ -9,8 +9,10 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"syscall"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // CleanupLog is what must be undone, written before it is done. It is a file of
@@ -45,16 +47,15 @@ func (l *CleanupLog) MarkDone(owner string) error { return l.append(Cleanup{Owne
 func (l *CleanupLog) append(c Cleanup) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	line, err := json.Marshal(c)
-	if err != nil {
-		return err
-	}
-	f, err := os.OpenFile(l.path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	f, err := os.OpenFile(l.path, os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return fmt.Errorf("cleanup log: %w", err)
 	}
-	_, err = f.Write(append(line, '\n'))
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+	// Several commands may work on one lab.
+	if err = syscall.Flock(int(f.Fd()), syscall.LOCK_EX); err == nil {
+		err = errors.Join(hostfs.Append(f, c), syscall.Flock(int(f.Fd()), syscall.LOCK_UN))
+	}
+	if err := errors.Join(err, f.Close()); err != nil {
 		return fmt.Errorf("cleanup log: %w", err)
 	}
 	return nil

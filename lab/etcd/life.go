@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // Start starts a member's process, unless it runs already, and verifies that it runs.
@@ -177,7 +178,7 @@ func Rename(ctx context.Context, e *lab.Env, m *lab.Node, from, to string) error
 	} else if there {
 		return lab.Failf("%s: can't rename %s, because %s exists already", m.Name, from, to)
 	}
-	_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"mv", "--", from, to}})
+	_, err := e.Run(ctx, m.Host, hostfs.Move(from, to))
 	return err
 }
 

@@ -44,7 +44,7 @@ func SaveLogin(labDir string, l Login) error {
 	if err != nil {
 		return err
 	}
-	return lab.ReplaceFile(filepath.Join(labDir, loginFile), 0o600, bytes.NewReader(data), false)
+	return lab.ReplaceFile(filepath.Join(labDir, loginFile), 0o600, bytes.NewReader(data), true)
 }
 
 // ReadLogin reads what SaveLogin saved. It returns nil if the lab needs no login.

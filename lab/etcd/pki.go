@@ -278,7 +278,7 @@ func savePair(dir, name string, pair Pair) error {
 // replace writes a file whole or not at all, since clients read these files
 // whenever they connect.
 func replace(file string, data []byte) error {
-	return lab.ReplaceFile(file, mode(file), bytes.NewReader(data), false)
+	return lab.ReplaceFile(file, mode(file), bytes.NewReader(data), true)
 }
 
 // Bundle is a file of authorities that are trusted, PEM.

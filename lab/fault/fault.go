@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -259,7 +260,14 @@ func verifyDown(ctx context.Context, e *lab.Env, ps ...*lab.Process) (lab.Effect
 		if err != nil {
 			return lab.Effect{}, err
 		}
-		open := func(url string) bool { return checkListening(ctx, p.Node.Host, url) == nil }
+		ports := "its ports are closed"
+		open := func(url string) bool {
+			err := checkListening(ctx, p.Node.Host, url)
+			if err != nil && !errors.Is(err, syscall.ECONNREFUSED) { // another fault may have taken its address
+				ports = "its ports could not be checked: " + err.Error()
+			}
+			return err == nil
+		}
 		switch {
 		case st.Running && st.Paused:
 			return report(lab.Unclear, "%s is paused", p)
@@ -273,7 +281,7 @@ func verifyDown(ctx context.Context, e *lab.Env, ps ...*lab.Process) (lab.Effect
 		case p.Name == lab.ProgramEtcd && wasReplaced(ctx, e, p.Node):
 			return report(lab.Healed, "%s is no member any more", p)
 		}
-		return report(lab.Active, "%s does not run (%s), its ports are closed", p, st.Exit)
+		return report(lab.Active, "%s does not run (%s), %s", p, st.Exit, ports)
 	})
 }
 

@@ -3,7 +3,6 @@ package hunt
 import (
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // Job is a drill to run.
@@ -83,35 +83,14 @@ func OpenResults(dir string) (*Results, error) {
 	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		return nil, errors.Join(fmt.Errorf("another hunt uses %s: %w", dir, err), f.Close())
 	}
-	end, err := f.Seek(0, 2)
-	last := make([]byte, 1)
-	for err == nil && end > 0 {
-		if _, err = f.ReadAt(last, end-1); last[0] == '\n' {
-			break
-		}
-		end--
-	}
-	if err == nil {
-		err = f.Truncate(end)
-	}
-	if err == nil {
-		_, err = f.Seek(end, 0)
-	}
-	if err != nil {
+	if err := hostfs.CutTornLine(f); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	return &Results{f}, nil
 }
 
 // Add writes a result.
-func (r *Results) Add(result Result) error {
-	line, err := json.Marshal(result)
-	if err != nil {
-		return err
-	}
-	_, err = r.file.Write(append(line, '\n'))
-	return err
-}
+func (r *Results) Add(result Result) error { return hostfs.Append(r.file, result) }
 
 // Close closes the file.
 func (r *Results) Close() error { return r.file.Close() }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // ChangeFlags changes flags in the file that a program of Kubernetes is started with. An
@@ -40,7 +41,7 @@ func writeManifest(ctx context.Context, p *lab.Process, data []byte) error {
 	if err := lab.WriteFile(ctx, p.Node.Host, part, 0o600, data); err != nil {
 		return err
 	}
-	_, err := p.Node.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"mv", "-f", "--", part, p.Config}})
+	_, err := p.Node.Host.Run(ctx, hostfs.Move(part, p.Config))
 	return err
 }
 

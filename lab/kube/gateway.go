@@ -135,13 +135,15 @@ func CloseGateway(ctx context.Context, m *lab.Node) error {
 	}
 	return lab.Until(ctx, "the gateway of "+m.Name+" to give "+strings.Join(addresses, ", ")+" back", func(ctx context.Context) error {
 		for _, address := range addresses {
-			quick, cancel := context.WithTimeout(ctx, time.Second)
-			conn, err := m.Host.Dial(quick, address)
+			quick, cancel := context.WithTimeout(ctx, 10*time.Second)
+			open, err := lab.IsListening(quick, m.Host, address)
 			cancel()
 			if err != nil {
+				return err
+			}
+			if !open {
 				continue
 			}
-			conn.Close()
 			if st, err := m.Etcd.State(ctx); err != nil || st.Running {
 				return err // it is the member that listens
 			}

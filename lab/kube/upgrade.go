@@ -15,6 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cache"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // A new release of Kubernetes is put beside the old one. So old and new containers run at
@@ -101,23 +102,22 @@ rm -rf -- "$old.part" && mkdir -p -m 0700 -- "$old.part/manifests" || exit
 for f in ` + manifests + `/*.yaml; do [ ! -e "$f" ] || cp -p -- "$f" "$old.part/manifests/" || exit; done
 cp -p -- ` + kubeletConfig + ` ` + kubeletDir + `/kubeadm-flags.env "$old.part/" || exit
 for c; do cp -Pp -- "$bin/$c" "$old.part/" || exit; done
-mv -- "$old.part" "$old"`
+flush "$old.part" "$old.part"/* "$old.part"/manifests/* && move "$old.part" "$old"`
 
 // restoreScript brings all that keepScript has kept back. It has the same arguments. The
 // kubelet would also run a manifest that is only half there.
 const restoreScript = `[ -d "$1" ] || exit 0
 old=$1 bin=$2
 shift 2
-for c; do cp -Pp --remove-destination -- "$old/$c" "$bin/$c" || exit; done
-cp -p -- "$old/config.yaml" "$old/kubeadm-flags.env" ` + kubeletDir + `/ || exit
+for c; do copy "$old/$c" "$bin/$c" || exit; done
+for f in config.yaml kubeadm-flags.env; do copy "$old/$f" ` + kubeletDir + `/"$f" || exit; done
 for f in "$old"/manifests/*.yaml; do
 	[ ! -e "$f" ] || cmp -s -- "$f" "` + manifests + `/${f##*/}" && continue
-	cp -p -- "$f" ` + kubeadmDir + `/restored.part && mv -f -- ` + kubeadmDir + `/restored.part "` + manifests + `/${f##*/}" || exit
+	copy "$f" "` + manifests + `/${f##*/}" || exit
 done`
 
 func runOnPrograms(ctx context.Context, m *lab.Node, script, kept string) error {
-	argv := append([]string{"sh", "-c", script, "sh", kept, path.Join(m.Host.Dir(), "bin")}, hostPrograms...)
-	_, err := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: argv})
+	_, err := m.Host.Run(ctx, hostfs.Script(script, append([]string{kept, path.Join(m.Host.Dir(), "bin")}, hostPrograms...)...))
 	return err
 }
 

@@ -1,7 +1,6 @@
 package operation
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // The marks of a Record.
@@ -206,12 +206,7 @@ var errCut = errors.New("cut")
 // write returns when the record is on disk.
 func (j *journal) write(r Record) error {
 	r.At = time.Now().UTC()
-	line, err := json.Marshal(r)
-	if err != nil {
-		return err
-	}
-	_, err = j.file.Write(append(line, '\n'))
-	if err := errors.Join(err, j.file.Sync()); err != nil {
+	if err := hostfs.Append(j.file, r); err != nil {
 		return fmt.Errorf("journal of the operation: %w", err)
 	}
 	j.state.apply(r)
@@ -270,7 +265,7 @@ func createJournal(c *lab.Cluster, name string) (*journal, error) {
 	for {
 		id := name + "-" + time.Now().UTC().Format("20060102-150405.000")
 		file := filepath.Join(JournalDir(c), id+".ndjson")
-		f, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_APPEND|os.O_WRONLY, 0o600)
+		f, err := os.OpenFile(file, os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
 		if errors.Is(err, fs.ErrExist) {
 			time.Sleep(time.Millisecond)
 			continue
@@ -278,20 +273,16 @@ func createJournal(c *lab.Cluster, name string) (*journal, error) {
 		if err != nil {
 			return nil, err
 		}
+		if err := errors.Join(lab.SyncDir(JournalDir(c)), lab.SyncDir(c.Dir)); err != nil {
+			return nil, errors.Join(err, f.Close())
+		}
 		return &journal{file: f, shared: c.Shared, state: State{ID: id, file: file}}, nil
 	}
 }
 
-// reopenJournal opens a journal to continue it, and cuts off an incomplete last line.
+// reopenJournal opens a journal to continue it.
 func reopenJournal(c *lab.Cluster, s State) (*journal, error) {
-	data, err := os.ReadFile(s.file)
-	if err != nil {
-		return nil, err
-	}
-	if err := os.Truncate(s.file, int64(bytes.LastIndexByte(data, '\n')+1)); err != nil {
-		return nil, err
-	}
-	f, err := os.OpenFile(s.file, os.O_APPEND|os.O_WRONLY, 0)
+	f, err := os.OpenFile(s.file, os.O_RDWR, 0)
 	if err != nil {
 		return nil, err
 	}

@@ -119,6 +119,9 @@ func verifyStopped(ctx context.Context, nodes []*lab.Node) error {
 		}
 		ports := []struct{ what, url string }{{"client port", m.Etcd.LocalURL}, {"health port", m.Etcd.HealthURL}, {"peer port", cmp.Or(m.Etcd.PeerBind, m.Etcd.PeerURL)}}
 		for _, p := range ports {
+			if p.url == "" { // an adopted member may have no health port
+				continue
+			}
 			if err := verifyPortClosed(ctx, m, p.what, p.url); err != nil {
 				return err
 			}
@@ -127,17 +130,14 @@ func verifyStopped(ctx context.Context, nodes []*lab.Node) error {
 	})
 }
 
-// verifyPortClosed waits until no process listens at a URL of a node. If no time is
-// left, a failed connection proves nothing.
+// verifyPortClosed waits until the host of a node says that no process listens at a URL.
 func verifyPortClosed(ctx context.Context, m *lab.Node, what, url string) error {
 	return lab.Until(ctx, fmt.Sprintf("the %s of %s to close", what, m.Name), func(ctx context.Context) error {
-		quick, cancel := context.WithTimeout(ctx, time.Second)
+		ctx, cancel := context.WithTimeout(ctx, agreeWithin)
 		defer cancel()
-		c, err := m.Host.Dial(quick, hostPort(url))
-		if err != nil {
-			return ctx.Err()
+		if open, err := lab.IsListening(ctx, m.Host, hostPort(url)); !open {
+			return err
 		}
-		c.Close()
 		return &lab.Failure{What: what + " of " + m.Name, Want: "closed", Got: "a process that listens at " + hostPort(url)}
 	})
 }
