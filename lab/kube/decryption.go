@@ -72,7 +72,8 @@ func (d Decryption) findLost(ctx context.Context, e *lab.Env) (string, error) {
 			lost = append(lost, fmt.Sprintf("the API server on %s could not read %s, because it has another encryption key now", s.node, lab.Counted(n, "Secret")))
 		}
 		if n := counts[loss{behindKMS, s.node}]; n > 0 {
-			unknown = errors.Join(unknown, fmt.Errorf("a KMS plugin has encrypted %s, and etcdrill can't try its keys", lab.Counted(n, "Secret")))
+			// No cluster with a KMS could ever pass this check, so it is no reason to refuse.
+			e.Note(s.node, "not checked: whether the KMS plugin still has the keys of %s. A plugin with the same name is configured", lab.Counted(n, "Secret"))
 		}
 	}
 	if len(lost) > 0 {

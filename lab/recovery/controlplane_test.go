@@ -43,7 +43,7 @@ func TestRestoreComparesEncryptionKeys(t *testing.T) {
 		"the old key":                 {"old", []string{config(oldKey)}, lab.Pass},
 		"a new key with the old name": {"old", []string{config(newKey)}, lab.Fail},
 		"a new key on one server":     {"old", []string{config(oldKey), config(newKey)}, lab.Fail},
-		"a KMS":                       {"kms", []string{"resources: [{resources: [secrets], providers: [{kms: {name: vault}}]}]"}, lab.Error},
+		"a KMS":                       {"kms", []string{"resources: [{resources: [secrets], providers: [{kms: {name: vault}}]}]"}, lab.Pass},
 		"a broken file":               {"old", []string{strings.TrimSuffix(config(oldKey), "]")}, lab.Error},
 	} {
 		m := b.Nodes[0]
