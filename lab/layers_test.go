@@ -22,7 +22,7 @@ var may = map[string]struct {
 }{
 	"lab":                 {nil, "the heart imports nothing of ours, so that everything can be built on it"},
 	"lab/drill":           {[]string{"lab"}, "the language of drill files knows nouns and nothing that runs"},
-	"lab/engine":          {[]string{"lab", "lab/hostfs", "lab/drill", "lab/operation", "lab/etcd", "lab/kube", "lab/load", "lab/judge", "lab/action", "lab/fault", "lab/check"}, "the engine puts together all that a drill can name"},
+	"lab/engine":          {[]string{"lab", "lab/hostfs", "lab/drill", "lab/operation", "lab/recovery", "lab/etcd", "lab/kube", "lab/load", "lab/judge", "lab/action", "lab/fault", "lab/check"}, "the engine puts together all that a drill can name"},
 	"lab/hostfs":          {[]string{"lab"}, "files are replaced in one way, whatever is in them"},
 	"lab/address":         {[]string{"lab"}, "addresses are of hosts, whatever listens there"},
 	"lab/cache":           {[]string{"lab"}, "programs of other projects, for all that runs them"},
@@ -44,6 +44,7 @@ var may = map[string]struct {
 	"lab/fault":           {[]string{"lab", "lab/address", "lab/etcd", "lab/kube", "lab/load", "lab/backup"}, "steps never see a driver"},
 	"lab/check":           {[]string{"lab", "lab/etcd", "lab/kube", "lab/load", "lab/backup"}, "steps never see a driver"},
 	"drivers":             {[]string{"lab", "lab/hostfs", "lab/address", "lab/drill", "lab/etcd", "lab/kube", "lab/found", "drivers", "fixtures"}, "drivers never see an action, a fault or a check"},
+	"drivers/lifecycle":   {[]string{"lab", "lab/drill", "lab/etcd", "lab/kube", "lab/operation", "drivers"}, "no lab ends in the middle of an operation"},
 	"drivers/host":        {[]string{"lab"}, "the way into a host is the same whatever is done there"},
 	"drivers/drivertest":  {[]string{"lab", "lab/drill", "lab/etcd"}, "what makes a driver a driver knows none"},
 	"fixtures":            {nil, "files for hosts"},

@@ -9,10 +9,11 @@ import (
 // consent asks a question whose answer is no unless somebody says yes: on a terminal, or with a flag
 // such as --yes. given is the value of that flag.
 func (a *app) consent(question, flag string, given bool) error {
-	if given || isTerminal(os.Stdin) && a.askYes(question) {
+	canAsk := isTerminal(os.Stdin) && a.opened == nil // in an exercise, the terminal is the teacher's
+	if given || canAsk && a.askYes(question) {
 		return nil
 	}
-	if isTerminal(os.Stdin) {
+	if canAsk {
 		return usage("nothing was changed")
 	}
 	return usage("nothing was changed, because there is no terminal to ask: %s", question).advise("%s answers this question with yes", flag)

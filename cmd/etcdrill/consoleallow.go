@@ -21,7 +21,7 @@ var shownInExercises = []string{"status", "logs", "operations", "snapshot list",
 
 // typedFlags are the flags of etcdrill that stay in the lab, whatever their value is.
 var typedFlags = strings.Fields(`absent accepted all break-quorum bytes catch-up discard-old dry-run empty equal exact force foreign healthy hosts is key label lag
-	learner learners listed max member members no-backup none now physical prefix process ready refused revision rolling serializable snapshot start state
+	learner learners listed lose-writes max member members no-backup none now physical prefix process ready refused revision rolling serializable snapshot start state
 	through to value voters with within yes`)
 
 // allow tells why an exercise doesn't allow a command, nil if it does.

@@ -145,7 +145,7 @@ func takesOver(old *lab.Cluster, spec lab.Spec) bool {
 }
 
 func (a *app) down() *cobra.Command {
-	var all, yes bool
+	var all, yes, abandon bool
 	cmd := &cobra.Command{
 		Use:               "down [NAME]",
 		Short:             "Remove a lab",
@@ -170,7 +170,7 @@ func (a *app) down() *cobra.Command {
 			removed, errs := []string{}, []error{}
 			for _, l := range left {
 				if all || len(args) == 1 && l.ID == args[0] || len(args) == 0 && len(left) == 1 {
-					err := drv.Down(cmd.Context(), l.ID)
+					err := a.removeLab(cmd.Context(), drv, l.ID, abandon)
 					errs = append(errs, err)
 					if err == nil {
 						removed = append(removed, l.ID)
@@ -192,7 +192,26 @@ func (a *app) down() *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "remove all labs of this driver, also those of other users")
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask before --all")
+	cmd.Flags().BoolVar(&abandon, "abandon", false, "release an existing cluster even though an operation on it is unfinished")
 	return cmd
+}
+
+// removeLab removes a lab. An unfinished operation on an existing cluster prevents that, unless it is abandoned.
+func (a *app) removeLab(ctx context.Context, drv lab.Driver, id string, abandon bool) error {
+	err := drv.Down(ctx, id)
+	var open *operation.UnfinishedError
+	switch {
+	case !errors.As(err, &open):
+		return err
+	case !abandon:
+		refused := &exit{code: exitFail, text: "nothing was removed, because members would start on half-changed data: " + open.State.String(), err: err}
+		return refused.advise("run `etcdrill resume --lab %s` or `etcdrill rollback --lab %[1]s` first. If neither can work any more, --abandon gives the operation up", id)
+	}
+	a.say("abandoning %s. Check the members' data directories before you rely on the cluster", open.State)
+	if err := open.Abandon("abandoned by down"); err != nil {
+		return err
+	}
+	return drv.Down(ctx, id)
 }
 
 // completeLabs completes the names of labs.

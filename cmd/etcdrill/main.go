@@ -24,6 +24,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
 func main() {
@@ -78,9 +79,12 @@ func judged(what string, err error) error {
 	}
 	var unknown *lab.UnknownNodeError
 	var asked *exit
+	var loss *operation.LossError
 	switch {
 	case errors.As(err, &asked):
 		e.code, e.hint = asked.code, asked.hint
+	case errors.As(err, &loss):
+		e.code = exitUsage
 	case errors.As(err, &unknown):
 		e.code, e.hint = exitUsage, "`etcdrill up --spares 3` makes a lab with three nodes more"
 	case errors.As(err, new(*etcd.ForeignKeyError)):

@@ -190,9 +190,24 @@ func (a *app) rollback() *cobra.Command {
 func (a *app) endOperation(use, short string, do func(context.Context, *lab.Env, operation.Table, operation.Options) error) *cobra.Command {
 	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.NoArgs}
 	labName := labFlag(cmd)
+	lose := cmd.Flags().Bool("lose-writes", false, "roll back even if clients lose writes that a restored cluster has accepted")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		err := a.onLab(cmd.Context(), *labName, use, func(ctx context.Context, e *lab.Env) error {
-			return do(ctx, e, recovery.Operations(), operation.Options{})
+			open, err := operation.Unfinished(e.Cluster)
+			if err != nil {
+				return err
+			}
+			err = do(ctx, e, recovery.Operations(), operation.Options{ConfirmLoss: func(writes string) error {
+				a.say("the rollback gives up %s", writes)
+				return a.consent("Roll back and give up these writes?", "--lose-writes", *lose)
+			}})
+			if err == nil && open != nil {
+				a.sayKept(ctx, e, open.Began)
+				for _, next := range recovery.AdviseIfDown(ctx, e) {
+					a.say("%s", strings.TrimSuffix(next.What+". Next: "+next.Command, ". Next: "))
+				}
+			}
+			return err
 		})
 		if err != nil {
 			return err
@@ -214,10 +229,10 @@ func (a *app) operations() *cobra.Command {
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask before --discard")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if discard {
-			if err := a.confirmDiscard(cmd.Context(), *labName, yes); err != nil {
-				return err
-			}
-			if err := a.onLab(cmd.Context(), *labName, "operations", recovery.Discard); err != nil {
+			err := a.onLab(cmd.Context(), *labName, "operations", func(ctx context.Context, e *lab.Env) error {
+				return recovery.Discard(ctx, e, func(kept []recovery.Kept) error { return a.confirmDiscard(kept, yes) })
+			})
+			if err != nil {
 				return err
 			}
 			return a.printPass("operations --discard")
@@ -245,15 +260,7 @@ func (a *app) operations() *cobra.Command {
 
 // confirmDiscard asks before kept data is deleted. If that is the only copy of something, it says of
 // what, and no answer means no.
-func (a *app) confirmDiscard(ctx context.Context, name string, yes bool) error {
-	e, done, err := a.labEnv(ctx, name)
-	if err != nil {
-		return err
-	}
-	kept, err := recovery.FindKept(ctx, e, time.Time{})
-	if err := errors.Join(err, done()); err != nil {
-		return err
-	}
+func (a *app) confirmDiscard(kept []recovery.Kept, yes bool) error {
 	lost := false
 	for _, k := range kept {
 		for _, o := range k.Only {

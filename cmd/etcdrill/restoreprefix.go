@@ -55,8 +55,5 @@ before it changes such neighbours.`,
 
 // askAboutPrefix is backup.RestorePrefix.Ask.
 func (a *app) askAboutPrefix(question string) error {
-	if a.opened != nil { // in an exercise, the terminal is the teacher's
-		return usage("nothing was changed. %s", question).advise("--yes answers this question with yes")
-	}
 	return a.consent(question, "--yes", false)
 }

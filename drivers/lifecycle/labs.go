@@ -27,6 +27,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/release"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
 // Parts are what a driver brings. The functions get a record whose ID and Dir
@@ -258,6 +259,9 @@ func (l *Labs) Down(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
+	if err := l.refuseUnfinished(ctx, id); err != nil {
+		return err
+	}
 	l.mu.Lock()
 	release := l.owned[id]
 	delete(l.owned, id)
@@ -280,6 +284,28 @@ func (l *Labs) Down(ctx context.Context, id string) error {
 		return fmt.Errorf("lab %s: %w", id, err)
 	}
 	return nil
+}
+
+// refuseUnfinished refuses to release an existing cluster in the middle of an operation: its members
+// would start on half-changed data, and the journal would be gone. The lab is kept instead.
+func (l *Labs) refuseUnfinished(ctx context.Context, id string) error {
+	r, err := l.find(id)
+	if errors.Is(err, fs.ErrNotExist) && l.parts.Fetch != nil {
+		if dir, _ := l.Dir(id); l.parts.Fetch(ctx, id, dir) == nil { // another machine has made it
+			r, err = l.find(id)
+		}
+	}
+	if err != nil || r.Spec.Adopt == nil || r.Spec.Adopt.ReadOnly() {
+		return nil
+	}
+	c, err := l.parts.Open(ctx, r)
+	if err != nil { // the journals of this machine still count
+		c = &lab.Cluster{ID: id, Dir: r.Dir}
+	}
+	if err = operation.RefuseBusy(ctx, c); err != nil && !r.Keep {
+		err = errors.Join(err, l.parts.Keep(ctx, r))
+	}
+	return err
 }
 
 // keepBackups sets the backups of a lab aside, and says where they are.

@@ -124,20 +124,35 @@ func (k Killed) ended(e *lab.Env, err error) error {
 	return errors.New("cut: the operation ended before it had so many records")
 }
 
+// Unfinished has the arguments of the actions that end an unfinished operation.
+type Unfinished struct {
+	Killed
+	LoseWrites bool `yaml:"lose-writes" json:",omitempty" doc:"roll back even if clients lose writes that a restored cluster has accepted"`
+}
+
+func (u Unfinished) end(ctx context.Context, e *lab.Env, how func(context.Context, *lab.Env, operation.Table, operation.Options) error) error {
+	o := u.options()
+	if u.LoseWrites {
+		o.ConfirmLoss = func(writes string) error {
+			e.Note("", "the rollback gives up %s", writes)
+			return nil
+		}
+	}
+	return u.ended(e, how(ctx, e, recovery.Operations(), o))
+}
+
 // Resume continues an operation that did not end.
-type Resume struct{ Killed }
+type Resume struct{ Unfinished }
 
 func (*Resume) Doc() string { return "Continue an interrupted operation" }
 
-func (a *Resume) Do(ctx context.Context, e *lab.Env) error {
-	return a.ended(e, operation.Resume(ctx, e, recovery.Operations(), a.options()))
-}
+func (a *Resume) Do(ctx context.Context, e *lab.Env) error { return a.end(ctx, e, operation.Resume) }
 
 // Rollback undoes an operation that did not end.
-type Rollback struct{ Killed }
+type Rollback struct{ Unfinished }
 
 func (*Rollback) Doc() string { return "Undo an interrupted operation" }
 
 func (a *Rollback) Do(ctx context.Context, e *lab.Env) error {
-	return a.ended(e, operation.Rollback(ctx, e, recovery.Operations(), a.options()))
+	return a.end(ctx, e, operation.Rollback)
 }

@@ -158,7 +158,7 @@ func TestThereAndBack(t *testing.T) {
 		t.Errorf("members %s", members)
 	}
 	b.has("kept", "1")
-	if err := recovery.Discard(ctx, b.Env); err != nil {
+	if err := recovery.Discard(ctx, b.Env, nil); err != nil {
 		t.Error(err)
 	}
 }

@@ -106,7 +106,11 @@ func (b *Backup) readLogs(ctx context.Context, e *lab.Env) {
 			have = append(have, e.Nodes[i])
 		}
 	}
-	for i, log := range etcd.ReadStoredLogs(ctx, e, have) {
+	logs, err := etcd.ReadStoredLogs(ctx, e, have)
+	if err != nil {
+		b.Missing = append(b.Missing, err.Error())
+	}
+	for i, log := range logs {
 		b.Host(have[i].Name).log = log
 	}
 }

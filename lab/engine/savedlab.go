@@ -13,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/action"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery"
 )
 
 // savedLab is a lab at the beginning of an exercise: a backup of all nodes, and the snapshots and
@@ -108,7 +109,7 @@ func saveLab(ctx context.Context, e *lab.Env, dir string) error {
 // restoreLab restores what saveLab has saved.
 func restoreLab(ctx context.Context, e *lab.Env, dir string) error {
 	restore := action.Operations()["backup-restore"]()
-	values := map[string]string{"backup": "latest", "store": dir, "foreign": "true", "discard-old": "true"}
+	values := map[string]string{"backup": "latest", "store": dir, "foreign": "true"}
 	for _, f := range drill.Fields(restore) {
 		if text, ok := values[f.Key]; ok {
 			if err := f.Set(text); err != nil {
@@ -116,5 +117,8 @@ func restoreLab(ctx context.Context, e *lab.Env, dir string) error {
 			}
 		}
 	}
-	return restore.Do(ctx, e)
+	if err := restore.Do(ctx, e); err != nil {
+		return err
+	}
+	return recovery.Discard(ctx, e, nil) // what was written since is meant to go
 }

@@ -64,7 +64,10 @@ type Entry struct {
 
 // IsChange tells whether the entry changes what clients have stored. The end of a lease does not
 // count, because a restored lease ends again.
-func (e Entry) IsChange() bool { return len(e.Keys) > 0 || strings.HasPrefix(e.What, "auth ") }
+func (e Entry) IsChange() bool {
+	request := strings.Fields(e.What) // the name of etcd's request, such as "auth user add"
+	return len(e.Keys) > 0 || len(request) > 1 && request[0] == "auth" && !slices.Contains([]string{"status", "get", "list"}, request[len(request)-1])
+}
 
 // NoWrite is What of an entry that no client asked for.
 const NoWrite = "no write of a client"

@@ -158,3 +158,12 @@ func TestDamagedLog(t *testing.T) {
 		t.Errorf("read %+v", log)
 	}
 }
+
+// etcd logs reads of users and roles too.
+func TestAuthReadsAreNoChanges(t *testing.T) {
+	for what, want := range map[string]bool{"auth user add": true, "auth enable": true, "auth status": false, "auth role get": false, "auth user list": false, "authenticate": false} {
+		if got := (Entry{What: what}).IsChange(); got != want {
+			t.Errorf("%s is a change: %v, want %v", what, got, want)
+		}
+	}
+}

@@ -2,9 +2,11 @@ package etcd
 
 import (
 	"bufio"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"path"
@@ -17,6 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // StoredIdentities reads the identities in the WALs of directories, with one command.
@@ -126,12 +129,23 @@ func JoinedMembers(ctx context.Context, m *lab.Node) ([]string, error) {
 	return ids, err
 }
 
+// ErrNoAnswer says that a host did not answer while a log was read. That tells nothing about the log.
+var ErrNoAnswer = errors.New("its host did not answer")
+
+// unlessAnswered marks the error of a command with ErrNoAnswer, unless the command ran and failed.
+func unlessAnswered(err error) error {
+	if exit := (*lab.ExitError)(nil); err == nil || errors.As(err, &exit) && exit.Signal == "" {
+		return err
+	}
+	return fmt.Errorf("%w: %w", ErrNoAnswer, err)
+}
+
 // listWAL lists the files of a member's WAL, see orderWAL.
 func listWAL(ctx context.Context, m *lab.Node) (files []string, from int, err error) {
 	dir := path.Join(m.Etcd.DataDir, "member")
 	out, err := m.Host.Run(ctx, lab.Cmd{Argv: []string{"ls", "-1", path.Join(dir, "wal"), path.Join(dir, "snap")}})
 	if err != nil {
-		return nil, 0, err
+		return nil, 0, unlessAnswered(err)
 	}
 	files, from = orderWAL(strings.Fields(string(out.Stdout)))
 	for i := range files {
@@ -174,11 +188,15 @@ func readStored(ctx context.Context, m *lab.Node, files []string, read logReader
 	come.Go(func() error {
 		// WAL files are mostly zeros, so compress them.
 		_, err := m.Host.Run(ctx, lab.Cmd{Argv: append([]string{"gzip", "-1", "-c"}, files...), Stdout: w})
-		w.CloseWithError(err)
-		return err
+		w.CloseWithError(unlessAnswered(err))
+		return unlessAnswered(err)
 	})
+	var unread error // it may be what ends the command
 	come.Go(func() (err error) {
-		defer func() { r.CloseWithError(err) }()
+		defer func() {
+			unread = err
+			r.CloseWithError(err)
+		}()
 		in := bufio.NewReader(r)
 		z, err := gzip.NewReader(in)
 		for ; err == nil; err = z.Reset(in) { // each file is packed for itself
@@ -193,7 +211,7 @@ func readStored(ctx context.Context, m *lab.Node, files []string, read logReader
 		return unlessCut(err)
 	})
 	if err := come.Wait(); err != nil {
-		return Log{}, false, err
+		return Log{}, false, cmp.Or(unread, err)
 	}
 	log, ok := read.log()
 	if len(files) > 0 {
@@ -202,17 +220,20 @@ func readStored(ctx context.Context, m *lab.Node, files []string, read logReader
 	return log, ok, nil
 }
 
-// ReadStoredLogs reads the logs of several members. A log that can't be read is empty.
-func ReadStoredLogs(ctx context.Context, e *lab.Env, nodes []*lab.Node) []Log {
+// ReadStoredLogs reads the logs of several members. A log that is damaged or missing is empty. A host that
+// does not answer is an error.
+func ReadStoredLogs(ctx context.Context, e *lab.Env, nodes []*lab.Node) ([]Log, error) {
 	logs := make([]Log, len(nodes))
-	lab.Each(nodes, func(i int, m *lab.Node) (err error) {
-		if logs[i], err = ReadStoredLog(ctx, m); err != nil {
+	return logs, lab.Each(nodes, func(i int, m *lab.Node) (err error) {
+		if logs[i], err = ReadStoredLog(ctx, m); errors.Is(err, ErrNoAnswer) {
+			return fmt.Errorf("log of %s: %w", m.Name, err)
+		}
+		if err != nil {
 			e.Note(m.Name, "can't read its log: %s", err)
 			logs[i] = Log{}
 		}
 		return nil
 	})
-	return logs
 }
 
 // saveFromCopy copies a data directory, starts an etcd on the copy as a cluster of its
@@ -268,7 +289,8 @@ wait "$pid" || :
 pid=
 sum=$(sha256sum <"$db" 2>/dev/null || shasum -a 256 <"$db")
 for byte in $(printf %.64s "$sum" | sed 's/../& /g'); do printf "\\$(printf %03o "0x$byte")"; done >>"$db"
-mv -- "$db" "$out"`
+flush "$db"
+move "$PWD/$db" "$out"`
 
 // SaveSurvivor saves a snapshot of one member on its host, without a quorum and without a login.
 // The snapshot is made from a copy of its data and has its whole log, see saveFromCopy. A running
@@ -284,8 +306,8 @@ func SaveSurvivor(ctx context.Context, e *lab.Env, m *lab.Node, file string, lim
 	for _, b := range end.record {
 		record += fmt.Sprintf(`\%03o`, b)
 	}
-	_, err = e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"sh", "-c", saveFromCopy, "sh", path.Join(m.Etcd.Bin, "etcd"), path.Join(m.Etcd.Bin, "etcdctl"),
-		m.Etcd.DataDir, file, m.Name, fmt.Sprint(int(e.Timeout(limit).Seconds())), end.file, fmt.Sprint(end.length), record}})
+	_, err = e.Run(ctx, m.Host, hostfs.Script(saveFromCopy, path.Join(m.Etcd.Bin, "etcd"), path.Join(m.Etcd.Bin, "etcdctl"),
+		m.Etcd.DataDir, file, m.Name, fmt.Sprint(int(e.Timeout(limit).Seconds())), end.file, fmt.Sprint(end.length), record))
 	return err
 }
 

@@ -141,13 +141,42 @@ func Unfinished(c *lab.Cluster) (*State, error) {
 	return nil, nil
 }
 
-// RefuseUnfinished returns a *lab.Failure if the lab has an unfinished operation.
+// UnfinishedError refuses something because an operation is unfinished.
+type UnfinishedError struct {
+	State
+	lab string
+}
+
+func (e *UnfinishedError) Error() string {
+	return fmt.Sprintf("lab %s has an unfinished operation, %s. `resume` continues it, `rollback` undoes it", e.lab, e.State)
+}
+
+// Unwrap makes it a refusal.
+func (e *UnfinishedError) Unwrap() error { return lab.Failf("%s", e.Error()) }
+
+// Abandon ends the operation on this machine without undoing it.
+func (e *UnfinishedError) Abandon(why string) error { return abandon(nil, e.State, why) }
+
+// RefuseUnfinished returns an *UnfinishedError if the lab has an unfinished operation.
 func RefuseUnfinished(c *lab.Cluster) error {
 	open, err := Unfinished(c)
 	if err == nil && open != nil {
-		err = lab.Failf("lab %s has an unfinished operation, %s. `resume` continues it, `rollback` undoes it", c.ID, open)
+		err = &UnfinishedError{State: *open, lab: c.ID}
 	}
 	return err
+}
+
+// RefuseBusy is RefuseUnfinished that also refuses an operation that is being planned, and one that
+// another machine has begun. If no host can be reached, only this machine's journals count.
+func RefuseBusy(ctx context.Context, c *lab.Cluster) error {
+	release, err := lockLab(ctx, c)
+	if lab.VerdictOf(err) == lab.Fail {
+		return err
+	}
+	if err == nil {
+		defer release()
+	}
+	return RefuseUnfinished(c)
 }
 
 // readJournal replays a journal. It ignores an incomplete last line, which a killed
@@ -224,6 +253,9 @@ func (j *journal) write(r Record) error {
 	return nil
 }
 
+// close needs no result, because each record was synced.
+func (j *journal) close() { _ = j.file.Close() }
+
 // lockLab makes sure that one operation at a time works on a lab. The lock ends with
 // the process.
 func lockLab(ctx context.Context, c *lab.Cluster) (release func(), err error) {
@@ -281,12 +313,12 @@ func createJournal(c *lab.Cluster, name string) (*journal, error) {
 }
 
 // reopenJournal opens a journal to continue it.
-func reopenJournal(c *lab.Cluster, s State) (*journal, error) {
+func reopenJournal(shared lab.Shared, s State) (*journal, error) {
 	f, err := os.OpenFile(s.file, os.O_RDWR, 0)
 	if err != nil {
 		return nil, err
 	}
-	return &journal{file: f, shared: c.Shared, state: s}, nil
+	return &journal{file: f, shared: shared, state: s}, nil
 }
 
 // Abandon ends an unfinished operation without undoing it. It is for a lab whose members, settings
@@ -296,7 +328,11 @@ func Abandon(c *lab.Cluster, why string) error {
 	if err != nil || open == nil {
 		return err
 	}
-	j, err := reopenJournal(c, *open)
+	return abandon(c.Shared, *open, why)
+}
+
+func abandon(shared lab.Shared, s State, why string) error {
+	j, err := reopenJournal(shared, s)
 	if err != nil {
 		return err
 	}

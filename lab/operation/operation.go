@@ -8,9 +8,9 @@
 //
 // A step has a precondition, an action, a verification and an undo. The journal
 // says when a step begins and when it was verified. If a part of a step fails,
-// all steps are undone, the last one first. A step that was interrupted may have
-// been done in part or in full: actions and undos can be repeated, and
-// preconditions hold in both cases.
+// all steps are undone, the last one first, unless that would take writes away from
+// clients. A step that was interrupted may have been done in part or in full: actions
+// and undos can be repeated, and preconditions hold in both cases.
 //
 // Steps refer to each other by name, see [Extend]. A [Table] declares operations:
 // the action of drills, the command and all else is made of its entries.
@@ -38,7 +38,8 @@ type Operation interface {
 	// exported fields. It changes nothing. A refusal is a *lab.Failure.
 	Decide(ctx context.Context, e *lab.Env) error
 	// Steps computes the steps from the exported fields and the lab's nodes: the
-	// same ones whenever it is asked, whatever the cluster looks like.
+	// same ones whenever it is asked, whatever the cluster looks like. It needs no
+	// host and no store.
 	Steps(e *lab.Env) ([]Step, error)
 }
 
@@ -75,6 +76,12 @@ type Step struct {
 	// Undo reverts what Do did, whether that was all, a part or nothing, and verifies
 	// it. It is nil if there is nothing to undo.
 	Undo func(ctx context.Context, e *lab.Env) error
+	// GivesUp names the writes that clients lose by this step, for the plan. It is empty
+	// if they lose none.
+	GivesUp string
+	// UndoGivesUp names the writes that clients would lose if the step was undone now. It
+	// returns an empty text only if it knows that there are none. It changes nothing.
+	UndoGivesUp func(ctx context.Context, e *lab.Env) (string, error)
 	// NoReturn says why no step can be undone once this one is done, such as "the new
 	// cluster has accepted writes". It is empty if they can.
 	NoReturn string
@@ -183,6 +190,9 @@ func Plan(w io.Writer, name string, steps []Step) {
 		fmt.Fprintf(w, "%3d  %s\n", i+1, s.Name)
 		for _, d := range s.Details {
 			fmt.Fprintf(w, "       %s\n", d)
+		}
+		if s.GivesUp != "" {
+			fmt.Fprintf(w, "       gives up %s\n", s.GivesUp)
 		}
 		if s.Forecast != nil && *s.Forecast != last {
 			fmt.Fprintf(w, "       then %s\n", s.Forecast)

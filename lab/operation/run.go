@@ -22,6 +22,13 @@ type Options struct {
 	// Backup is called before the first step. If it fails, the operation ends and
 	// nothing was changed. It may be nil.
 	Backup func(ctx context.Context, e *lab.Env) error
+	// ConfirmLoss is called before a rollback that takes writes away from clients, with a text
+	// that names them. If it fails or is nil, nothing is undone. A rollback that follows
+	// an error never calls it, and leaves the operation unfinished instead.
+	ConfirmLoss func(writes string) error
+	// Wrap is called instead of Decide and of each function of a step, and calls it. Tests
+	// use it to end timeouts early. what is "decide", or such as "verify: start m1". It may be nil.
+	Wrap func(ctx context.Context, what string, call func(context.Context) error) error
 	// Written is called after every record, with the number of records in the journal.
 	// If it fails, the operation stops at once, as if the process was killed; see Cut.
 	// It may be nil.
@@ -48,8 +55,8 @@ const (
 )
 
 // Run performs an operation. If a step fails, Run undoes it and all steps before it,
-// and the error says whether that worked. If ctx ends or an undo fails, the operation
-// stays unfinished, for Resume or Rollback.
+// and the error says whether that worked. If ctx ends, an undo fails or clients would
+// lose writes by it, the operation stays unfinished, for Resume or Rollback.
 func Run(ctx context.Context, e *lab.Env, name string, op Operation, o Options) error {
 	release, err := lockLab(ctx, e.Cluster)
 	if err != nil {
@@ -59,12 +66,13 @@ func Run(ctx context.Context, e *lab.Env, name string, op Operation, o Options) 
 	if err := RefuseUnfinished(e.Cluster); err != nil {
 		return err
 	}
-	steps, err := prepare(ctx, e, op, o)
+	r := &runner{e: e, Options: o}
+	planned, err := r.prepare(ctx, op)
 	if err != nil {
 		return fmt.Errorf("nothing was changed: %w", err)
 	}
 	if o.Confirm != nil {
-		if err := o.Confirm(name, steps); err != nil {
+		if err := o.Confirm(name, planned); err != nil {
 			return err
 		}
 	}
@@ -73,40 +81,88 @@ func Run(ctx context.Context, e *lab.Env, name string, op Operation, o Options) 
 			return fmt.Errorf("nothing was changed: %w", err)
 		}
 	}
+	if s, ok := op.(Sequence); ok {
+		return r.performParts(ctx, name, s.Parts(), planned)
+	}
+	return r.perform(ctx, name, op, planned)
+}
+
+// runner does and undoes the steps of an operation.
+type runner struct {
+	Options
+	e     *lab.Env
+	j     *journal
+	steps []Step
+}
+
+// performParts performs the parts of a Sequence, as long as their steps are the planned ones.
+func (r *runner) performParts(ctx context.Context, name string, parts []Part, planned []Step) error {
+	for i, part := range parts {
+		var steps []Step
+		var err error
+		if i == 0 {
+			steps, err = stepsOf(part.Operation, r.e)
+		} else {
+			steps, err = r.prepare(ctx, part.Operation)
+		}
+		for n := 0; err == nil && n < len(steps); n++ {
+			if n >= len(planned) || steps[n].Name != planned[n].Name || steps[n].GivesUp != planned[n].GivesUp {
+				err = lab.Failf("the cluster has changed, and the step %q is not in the plan", steps[n].Name)
+			}
+		}
+		if err != nil {
+			return fmt.Errorf("%s stopped before its part %s: %w. Run it again for a new plan", name, part.Name, err)
+		}
+		if err := r.perform(ctx, part.Name, part.Operation, steps); err != nil {
+			return err
+		}
+		planned = planned[len(steps):]
+	}
+	return nil
+}
+
+// perform writes the plan into a new journal, and does the steps.
+func (r *runner) perform(ctx context.Context, name string, op Operation, steps []Step) error {
 	plan, err := json.Marshal(op)
 	if err != nil {
 		return err
 	}
-	j, err := createJournal(e.Cluster, name)
-	if err != nil {
+	if r.j, err = createJournal(r.e.Cluster, name); err != nil {
 		return err
 	}
-	defer j.file.Close()
-	j.written = o.Written
-	if err := j.write(Record{Mark: markPlan, Name: name, Plan: plan}); err != nil {
+	defer r.j.close()
+	r.steps, r.j.written = steps, r.Written
+	if err := r.j.write(Record{Mark: markPlan, Name: name, Plan: plan}); err != nil {
 		return err
 	}
-	return doSteps(ctx, e, j, steps)
+	return r.doSteps(ctx)
 }
 
 // prepare decides, and computes the steps.
-func prepare(ctx context.Context, e *lab.Env, op Operation, o Options) ([]Step, error) {
-	if err := decide(ctx, e, op); err != nil {
+func (r *runner) prepare(ctx context.Context, op Operation) ([]Step, error) {
+	if err := r.wrap(ctx, "decide", func(ctx context.Context) error { return decide(ctx, r.e, op) }); err != nil {
 		return nil, err
 	}
 	if err := refusal(op); err != nil {
 		return nil, err
 	}
-	steps, err := stepsOf(op, e)
+	steps, err := stepsOf(op, r.e)
 	if err != nil {
 		return nil, err
 	}
-	if !o.BreakQuorum {
+	if !r.BreakQuorum {
 		if err := checkQuorum(steps); err != nil {
 			return nil, err
 		}
 	}
 	return steps, nil
+}
+
+func (r *runner) wrap(ctx context.Context, what string, call func(context.Context) error) error {
+	if r.Wrap == nil {
+		return call(ctx)
+	}
+	return r.Wrap(ctx, what, call)
 }
 
 func decide(ctx context.Context, e *lab.Env, op Operation) error {
@@ -123,6 +179,9 @@ func stepsOf(op Operation, e *lab.Env) ([]Step, error) {
 	steps, err := op.Steps(e)
 	if err != nil {
 		return nil, err
+	}
+	if _, ok := op.(Sequence); ok {
+		return steps, nil // each part has its own journal
 	}
 	var names []string
 	for _, s := range steps {
@@ -160,7 +219,7 @@ func reopenUnfinished(e *lab.Env, table Table, o Options) (*journal, []Step, err
 			return nil, nil, fmt.Errorf("operation %s was started by another version of etcdrill: this version has another step %d than %q", s.ID, i+1, name)
 		}
 	}
-	j, err := reopenJournal(e.Cluster, *s)
+	j, err := reopenJournal(e.Shared, *s)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -170,7 +229,7 @@ func reopenUnfinished(e *lab.Env, table Table, o Options) (*journal, []Step, err
 
 // withUnfinished calls a function with the unfinished operation of a lab, under the
 // lab's lock.
-func withUnfinished(ctx context.Context, e *lab.Env, table Table, o Options, do func(*journal, []Step) error) error {
+func withUnfinished(ctx context.Context, e *lab.Env, table Table, o Options, do func(*runner) error) error {
 	release, err := lockLab(ctx, e.Cluster)
 	if err != nil {
 		return err
@@ -180,133 +239,100 @@ func withUnfinished(ctx context.Context, e *lab.Env, table Table, o Options, do 
 	if err != nil {
 		return err
 	}
-	defer j.file.Close()
-	return do(j, steps)
+	defer j.close()
+	return do(&runner{Options: o, e: e, j: j, steps: steps})
 }
 
 // Resume continues the unfinished operation of a lab, or its rollback. If the
 // precondition of the next step does not hold, the cluster was changed meanwhile.
 // Resume then does nothing, and the error says what differs.
 func Resume(ctx context.Context, e *lab.Env, table Table, o Options) error {
-	return withUnfinished(ctx, e, table, o, func(j *journal, steps []Step) error {
-		e.Note("", "resume %s", j.state)
-		if j.state.Back {
-			return undoSteps(ctx, e, j, steps, nil)
+	return withUnfinished(ctx, e, table, o, func(r *runner) error {
+		state := r.j.state
+		e.Note("", "resume %s", state)
+		if state.Back {
+			return r.undoSteps(ctx, nil)
 		}
-		for _, s := range steps {
-			if j.state.isDone(s) {
-				continue
+		if next := len(state.Done); next < len(r.steps) {
+			s := r.steps[next]
+			switch err := r.call(ctx, s, "before", s.Before); lab.VerdictOf(err) {
+			case lab.Fail:
+				return fmt.Errorf("%s is not resumed, because the cluster was changed since it stopped: step %q: %w. %s", state.ID, s.Name, err, waysOut)
+			case lab.Error:
+				return fmt.Errorf("%s is not resumed, because the precondition of step %q could not be checked: %w. %s", state.ID, s.Name, err, waysOut)
 			}
-			if err := call(ctx, e, s, s.Before); err != nil {
-				return fmt.Errorf("%s is not resumed, because the cluster was changed since it stopped: step %q: %w", j.state.ID, s.Name, err)
-			}
-			break
 		}
-		return doSteps(ctx, e, j, steps)
+		return r.doSteps(ctx)
 	})
 }
+
+// waysOut ends the errors that leave an operation unfinished.
+const waysOut = "Once the cause is fixed, `resume` continues the operation. `rollback` undoes it"
 
 // Rollback undoes the unfinished operation of a lab. It is refused after a step with
 // NoReturn.
 func Rollback(ctx context.Context, e *lab.Env, table Table, o Options) error {
-	return withUnfinished(ctx, e, table, o, func(j *journal, steps []Step) error {
-		e.Note("", "roll back %s", j.state)
-		return undoSteps(ctx, e, j, steps, nil)
+	return withUnfinished(ctx, e, table, o, func(r *runner) error {
+		e.Note("", "roll back %s", r.j.state)
+		return r.undoSteps(ctx, nil)
 	})
 }
 
 // doSteps does the steps that are not done yet.
-func doSteps(ctx context.Context, e *lab.Env, j *journal, steps []Step) error {
-	for i, s := range steps {
-		if j.state.isDone(s) {
+func (r *runner) doSteps(ctx context.Context) error {
+	for i, s := range r.steps {
+		if r.j.state.isDone(s) {
 			continue
 		}
-		if err := j.write(Record{Mark: markBegin, Step: s.Name}); err != nil {
+		if err := r.j.write(Record{Mark: markBegin, Step: s.Name}); err != nil {
 			return err
 		}
-		e.Note("", "%s, step %d of %d: %s", j.state.Name, i+1, len(steps), s.Name)
-		if err := doStep(ctx, e, s); err != nil {
-			err = fmt.Errorf("step %d of %d, %s: %w", i+1, len(steps), s.Name, err)
+		r.e.Note("", "%s, step %d of %d: %s", r.j.state.Name, i+1, len(r.steps), s.Name)
+		if err := r.doStep(ctx, s); err != nil {
+			err = fmt.Errorf("step %d of %d, %s: %w", i+1, len(r.steps), s.Name, err)
 			if ctx.Err() != nil {
 				return fmt.Errorf("the operation is unfinished (`resume` continues it, `rollback` undoes it): %w", err)
 			}
-			return undoSteps(context.WithoutCancel(ctx), e, j, steps, err)
+			return r.undoSteps(context.WithoutCancel(ctx), err)
 		}
-		if err := j.write(Record{Mark: markDone, Step: s.Name}); err != nil {
+		if err := r.j.write(Record{Mark: markDone, Step: s.Name}); err != nil {
 			return err
 		}
 	}
-	if err := j.write(Record{Mark: markEnd}); err != nil {
+	if err := r.j.write(Record{Mark: markEnd}); err != nil {
 		return err
 	}
-	for _, s := range steps {
-		if err := call(ctx, e, s, s.Outcome); err != nil {
+	for _, s := range r.steps {
+		if err := r.call(ctx, s, "outcome", s.Outcome); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func doStep(ctx context.Context, e *lab.Env, s Step) error {
-	if err := call(ctx, e, s, s.Before); err != nil {
+func (r *runner) doStep(ctx context.Context, s Step) error {
+	if err := r.call(ctx, s, "before", s.Before); err != nil {
 		return fmt.Errorf("precondition: %w", err)
 	}
-	if err := call(ctx, e, s, s.Do); err != nil {
+	if err := r.call(ctx, s, "do", s.Do); err != nil {
 		return err
 	}
-	if err := call(ctx, e, s, s.Verify); err != nil {
+	if err := r.call(ctx, s, "verify", s.Verify); err != nil {
 		return fmt.Errorf("verification: %w", err)
 	}
 	return nil
 }
 
-func call(ctx context.Context, e *lab.Env, s Step, f func(context.Context, *lab.Env) error) error {
+func (r *runner) call(ctx context.Context, s Step, part string, f func(context.Context, *lab.Env) error) error {
 	if f == nil {
 		return nil
 	}
-	ctx, cancel := e.WithTimeout(ctx, cmp.Or(s.Limit, stepLimit))
-	defer cancel()
-	ctx, stop := e.ShowProgress(ctx, "", s.Name)
-	defer stop()
-	return f(ctx, e)
-}
-
-// undoSteps undoes the steps that were done or begun, the last one first. cause is the
-// error that led to the rollback, or nil. It is returned together with the error of
-// the undo.
-func undoSteps(ctx context.Context, e *lab.Env, j *journal, steps []Step, cause error) error {
-	reason := ""
-	if cause != nil {
-		reason = cause.Error()
-	}
-	begun := j.state.Begun
-	for i, s := range slices.Backward(steps) {
-		if s.NoReturn != "" && j.state.isDone(s) {
-			return errors.Join(cause, lab.Failf("%s can't be rolled back past step %d, %s: %s. Remove the cause of the error, then `resume` continues", j.state.Name, i+1, s.Name, s.NoReturn))
-		}
-	}
-	for i, s := range slices.Backward(steps) {
-		if !j.state.isDone(s) && s.Name != begun {
-			continue
-		}
-		if err := j.write(Record{Mark: markUndo, Step: s.Name, Error: reason}); err != nil {
-			return errors.Join(cause, err)
-		}
-		if s.Undo != nil {
-			e.Note("", "%s, undo step %d: %s", j.state.Name, i+1, s.Name)
-			if err := call(ctx, e, s, s.Undo); err != nil {
-				return errors.Join(cause, fmt.Errorf("the rollback is unfinished (`resume` continues it): undo of step %d, %s: %w", i+1, s.Name, err))
-			}
-		}
-		if err := j.write(Record{Mark: markUndone, Step: s.Name}); err != nil {
-			return errors.Join(cause, err)
-		}
-	}
-	if err := j.write(Record{Mark: markBack}); err != nil {
-		return errors.Join(cause, err)
-	}
-	if cause == nil {
-		return nil
-	}
-	return fmt.Errorf("all steps were undone after an error in %w", cause)
+	e := r.e
+	return r.wrap(ctx, part+": "+s.Name, func(ctx context.Context) error {
+		ctx, cancel := e.WithTimeout(ctx, cmp.Or(s.Limit, stepLimit))
+		defer cancel()
+		ctx, stop := e.ShowProgress(ctx, "", s.Name)
+		defer stop()
+		return f(ctx, e)
+	})
 }

@@ -21,17 +21,22 @@ type Kind struct {
 
 // Perform performs the operation. op is the result of New, with its arguments.
 func (k Kind) Perform(ctx context.Context, e *lab.Env, op Operation, o Options) error {
-	if s, ok := op.(Sequence); ok {
-		return s.Perform(ctx, e, o)
-	}
 	return Run(ctx, e, k.Name, op, o)
 }
 
-// Sequence is an operation that consists of others, each with a journal of its own. Its own
-// steps are only a plan.
+// Sequence is an operation that consists of others, each with a journal of its own. Its steps are
+// those of all parts. They are confirmed once, and a part that comes to other steps is not done.
 type Sequence interface {
 	Operation
-	Perform(ctx context.Context, e *lab.Env, o Options) error
+	// Parts returns the parts after Decide, which has decided the first one. Each of the
+	// others decides when its turn comes.
+	Parts() []Part
+}
+
+// Part is a part of a Sequence, with its name in the table.
+type Part struct {
+	Name string
+	Operation
 }
 
 // Table is a list of operations.

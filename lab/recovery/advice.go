@@ -65,6 +65,15 @@ func Advise(ctx context.Context, c *lab.Cluster, look []lab.Status) []Advice {
 	return advise(serves, look, found, different)
 }
 
+// AdviseIfDown is Advise for the end of a resume or a rollback. It returns nothing if the cluster serves.
+func AdviseIfDown(ctx context.Context, e *lab.Env) []Advice {
+	look := e.Look(ctx)
+	if _, found := lab.FindLeader(look); found {
+		return nil
+	}
+	return Advise(ctx, e.Cluster, look)
+}
+
 // findAlone says what a member has that the cluster never had; nothing if that is not known. If such a
 // member starts, it never answers, or takes the data of the others and loses its own.
 func findAlone(ctx context.Context, c *lab.Cluster, m, other *lab.Node) string {

@@ -24,6 +24,7 @@ type Content struct {
 	Revision int64
 	Last     int64 // where etcdutl begins to count a revision bump, see etcd.Database
 	Keys     int64
+	Index    uint64   `json:",omitempty"` // of the last log entry in it; 0 in journals of older versions
 	IDs      []string // of the members it lists, hexadecimal
 	// HashKV of all members at Revision, and their compact revision, if writes were
 	// stopped before the snapshot. Otherwise 0.
@@ -47,7 +48,7 @@ func readContent(name, file string, asCopy bool) (c Content, db *etcd.Database, 
 	if db, err = etcd.ReadDatabase(file); err != nil {
 		return Content{}, nil, lab.Failf("snapshot %s is not a database of etcd: %s", name, err)
 	}
-	c.Revision, c.Last, c.Keys = db.Revision, db.Last, int64(len(db.Keys))
+	c.Revision, c.Last, c.Keys, c.Index = db.Revision, db.Last, int64(len(db.Keys)), db.Index
 	for _, m := range db.Members {
 		c.IDs = append(c.IDs, m.HexID())
 	}

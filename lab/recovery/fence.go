@@ -23,12 +23,19 @@ func (c *stepBuilder) fenceMember(name string) {
 		c.members = now.withMember(out)
 	}
 	others := c.members
-	reached := func(ctx context.Context, e *lab.Env) bool {
-		_, err := m.Etcd.State(ctx)
-		if err != nil {
+	// ifReached calls a function, unless the host is gone.
+	ifReached := func(do func(context.Context, *lab.Env) error) func(context.Context, *lab.Env) error {
+		return func(ctx context.Context, e *lab.Env) error {
+			_, err := askTwice(ctx, e, m.Etcd.State)
+			if err == nil {
+				return do(ctx, e)
+			}
+			if ctx.Err() != nil {
+				return err
+			}
 			e.Note(name, "not fenced, because the host can't be reached. Wipe its disk before you turn it on again (%s)", err)
+			return nil
 		}
-		return err == nil
 	}
 	var details []string
 	if m.Gateway != nil && !slices.Contains(c.named, name) {
@@ -51,10 +58,7 @@ func (c *stepBuilder) fenceMember(name string) {
 			}
 			return nil
 		},
-		Do: func(ctx context.Context, e *lab.Env) error {
-			if !reached(ctx, e) {
-				return nil
-			}
+		Do: ifReached(func(ctx context.Context, e *lab.Env) error {
 			if err := openGateway(ctx, e, m, remaining); err != nil {
 				return err
 			}
@@ -62,17 +66,9 @@ func (c *stepBuilder) fenceMember(name string) {
 				return err
 			}
 			return c.moveAside(ctx, e, m, left)
-		},
-		Verify: func(ctx context.Context, e *lab.Env) error {
-			if !reached(ctx, e) {
-				return nil
-			}
-			return verifyCleared(ctx, m)
-		},
-		Undo: func(ctx context.Context, e *lab.Env) error {
-			if !reached(ctx, e) {
-				return nil
-			}
+		}),
+		Verify: ifReached(func(ctx context.Context, _ *lab.Env) error { return verifyCleared(ctx, m) }),
+		Undo: ifReached(func(ctx context.Context, e *lab.Env) error {
 			listed := false
 			if member {
 				_, l, err := readMembership(ctx, e)
@@ -93,6 +89,6 @@ func (c *stepBuilder) fenceMember(name string) {
 				return err
 			}
 			return m.Etcd.Start(ctx) // it may have been only cut off, so it is not waited for
-		},
+		}),
 	})
 }

@@ -263,7 +263,7 @@ func (f *freeze) unfreezeMembers(ctx context.Context, e *lab.Env) error {
 		if err := stopNodes(ctx, e, []*lab.Node{m}); err != nil {
 			return err
 		}
-		if err := runAll(ctx, e, m, [][]string{{"mv", "-f", "--", f.openConfig(m), m.Etcd.Config}, {"rm", "-f", "--", f.openConfig(m) + ".part", frozenSocket(m)}}); err != nil {
+		if err := runAll(ctx, e, m, [][]string{moveIfThere(f.openConfig(m), m.Etcd.Config).Argv, {"rm", "-f", "--", frozenSocket(m)}}); err != nil {
 			return err
 		}
 	}
@@ -313,8 +313,7 @@ func (f *freeze) saveSnapshot(ctx context.Context, e *lab.Env) error {
 func (f *freeze) clearFrozen(ctx context.Context, e *lab.Env) error {
 	err := lab.Each(f.sources, func(_ int, m *lab.Node) error {
 		to := path.Join(dirsOf(m, f.restore.Decided.Token).before, "etcd.yaml")
-		_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"sh", "-c", `if [ -e "$1" ]; then mv -f -- "$1" "$2"; fi; rm -f -- "$3"`, "sh", f.openConfig(m), to, frozenSocket(m)}})
-		return err
+		return runAll(ctx, e, m, [][]string{moveIfThere(f.openConfig(m), to).Argv, {"rm", "-f", "--", frozenSocket(m)}})
 	})
 	_, serr := e.Run(ctx, f.source.Host, lab.Cmd{Argv: []string{"rm", "-f", "--", f.snapshotPath(), f.contentPath()}})
 	return errors.Join(err, serr)

@@ -56,10 +56,12 @@ type survey struct {
 
 // surveyData compares the logs of nodes that have data.
 func surveyData(ctx context.Context, e *lab.Env, nodes []*lab.Node) (survey, error) {
-	s := survey{nodes: nodes, logs: etcd.ReadStoredLogs(ctx, e, nodes)}
-	var err error
-	s.has, err = etcd.CompareLogs(ctx, nodes, s.logs)
-	return s, err
+	logs, err := etcd.ReadStoredLogs(ctx, e, nodes)
+	if err != nil {
+		return survey{}, err
+	}
+	has, err := etcd.CompareLogs(ctx, nodes, logs)
+	return survey{nodes: nodes, logs: logs, has: has}, err
 }
 
 // findLost lists what is lost if the cluster continues with the data of one member.

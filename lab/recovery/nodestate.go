@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path"
 	"strings"
@@ -20,14 +21,17 @@ type NodeState struct {
 	Away   bool   `json:",omitempty"` // it could not be reached, and is no target
 	Old    string `json:",omitempty"` // the identity in its data; empty if it has no data
 	New    string `json:",omitempty"` // the identity that the restored data will have
+	// End is the index at which its log ended, if the plan relies on the cluster accepting no more writes.
+	End uint64 `json:",omitempty"`
 }
 
 // dirs are the directories of a node that an operation works with. All are inside the
 // data directory, so that data can be moved by rename even if that is a mount point.
-type dirs struct{ data, fresh, before string }
+type dirs struct{ data, fresh, before, undone string }
 
 func dirsOf(m *lab.Node, token string) dirs {
-	return dirs{data: m.Etcd.DataDir, fresh: path.Join(m.Etcd.DataDir, "restore-"+token), before: path.Join(m.Etcd.DataDir, "before-"+token)}
+	in := func(why string) string { return path.Join(m.Etcd.DataDir, why+"-"+token) }
+	return dirs{data: m.Etcd.DataDir, fresh: in("restore"), before: in(before), undone: in(undone)}
 }
 
 // pathsExist tells for each path whether it exists on a host, with one command.
@@ -79,4 +83,17 @@ func describeIdentity(id string) string {
 		return "no data"
 	}
 	return id
+}
+
+// askTwice asks a host again after an error, because one lost connection doesn't show that the host is gone.
+func askTwice[T any](ctx context.Context, e *lab.Env, ask func(context.Context) (T, error)) (answer T, err error) {
+	for range 2 {
+		limited, cancel := context.WithTimeout(ctx, e.Spec.Long(2*agreeWithin))
+		answer, err = ask(limited)
+		cancel()
+		if lab.VerdictOf(err) != lab.Error || errors.Is(err, lab.ErrNoHost) {
+			break
+		}
+	}
+	return answer, err
 }

@@ -19,12 +19,16 @@ type OnlyCopy struct {
 	Member string
 	etcd.OnlyCopy
 	lacks etcd.OnlyCopy // what the others have that it never had, as far as is known
+	kept  bool          // it is about data that an operation has kept
 }
 
 // String describes it in a sentence without an end.
 func (o OnlyCopy) String() string {
 	var out []string
-	if o.Any() {
+	switch {
+	case o.Any() && o.kept:
+		out = append(out, fmt.Sprintf("it has %s that the cluster lacks", o.OnlyCopy))
+	case o.Any():
 		out = append(out, fmt.Sprintf("%s has %s that the other members never had", o.Member, o.OnlyCopy))
 	}
 	if o.Unknown != "" {
@@ -53,8 +57,9 @@ func findOnlyCopies(ctx context.Context, e *lab.Env, given []string, heir string
 			return nil, err
 		}
 		only := OnlyCopy{Member: name}
-		st, err := m.Etcd.State(ctx)
+		st, err := askTwice(ctx, e, m.Etcd.State)
 		switch {
+		case ctx.Err() != nil:
 		case err != nil:
 			e.Note(name, "the host can't be reached, so nothing can be told of its data: %s", err)
 			continue

@@ -99,7 +99,7 @@ func TestOnlyCopy(t *testing.T) {
 	if err != nil || len(kept) != 2 || !kept[0].Data || kept[0].Node != "m1" || len(kept[0].Only) != 1 || kept[0].Only[0].String() != want {
 		t.Errorf("kept %+v, %v, want data of m1 with its only copy, and its configuration", kept, err)
 	}
-	if err := recovery.Discard(t.Context(), b.Env); err != nil {
+	if err := recovery.Discard(t.Context(), b.Env, nil); err != nil {
 		t.Fatal(err)
 	}
 	if kept, err := recovery.FindKept(t.Context(), b.Env, began); len(kept) > 0 || err != nil {

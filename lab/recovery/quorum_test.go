@@ -29,6 +29,7 @@ type awayHost struct {
 
 var errAway = errors.New("no answer")
 
+func (awayHost) Name() string                                    { return "m1" }
 func (awayHost) Dial(context.Context, string) (net.Conn, error)  { return nil, errAway }
 func (awayHost) State(context.Context) (lab.ServiceState, error) { return lab.ServiceState{}, errAway }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -224,20 +225,20 @@ func (r *Readdress) changeFile(ctx context.Context, e *lab.Env, m *lab.Node, fil
 		return err
 	}
 	part := path.Join(r.keptDir(m), "new")
-	if _, err := e.Run(ctx, m.Host, lab.Cmd{Dir: "/", Argv: []string{"sh", "-ec", `umask 077; mkdir -p "$1/old$(dirname "$2")"; [ -e "$1/old$2" ] || cp -p -- "$2" "$1/old$2"`, "sh", r.keptDir(m), file}}); err != nil {
+	if _, err := e.Run(ctx, m.Host, hostfs.Script(`umask 077; mkdir -p "$1/old${2%/*}" && { [ -e "$1/old$2" ] || copy "$(readlink -f -- "$2")" "$1/old$2"; }`, r.keptDir(m), file)); err != nil {
 		return err
 	}
 	if err := lab.WriteFile(ctx, m.Host, part, 0o600, now); err != nil {
 		return err
 	}
-	_, err = e.Run(ctx, m.Host, lab.Cmd{Dir: "/", Argv: []string{"sh", "-ec", `cat -- "$1" >"$2"; rm -f -- "$1"`, "sh", part, file}})
+	_, err = e.Run(ctx, m.Host, hostfs.Script(`rewrite "$1" "$2" && rm -f -- "$1"`, part, file))
 	return err
 }
 
 // restoreFiles puts the files back that changeFile has kept.
 func (r *Readdress) restoreFiles(ctx context.Context, e *lab.Env, m *lab.Node, files []string) error {
-	argv := []string{"sh", "-ec", `kept=$1/old; shift; for f; do if [ -e "$kept$f" ] && [ -e "$f" ]; then cat -- "$kept$f" >"$f"; fi; done`, "sh", r.keptDir(m)}
-	_, err := e.Run(ctx, m.Host, lab.Cmd{Dir: "/", Argv: append(argv, files...)})
+	const script = `kept=$1/old; shift; for f; do if [ -e "$kept$f" ] && [ -e "$f" ]; then rewrite "$kept$f" "$f" || exit; fi; done`
+	_, err := e.Run(ctx, m.Host, hostfs.Script(script, append([]string{r.keptDir(m)}, files...)...))
 	return err
 }
 

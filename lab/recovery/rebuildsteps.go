@@ -8,7 +8,6 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
-	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/rebuild"
@@ -16,7 +15,7 @@ import (
 
 // addRebuildSteps puts the steps for empty hosts around those of a restore. Controllers start last, when Kubernetes
 // knows which nodes there are.
-func (r *BackupRestore) addRebuildSteps(e *lab.Env, b *backup.Backup, steps []operation.Step) ([]operation.Step, error) {
+func (r *BackupRestore) addRebuildSteps(e *lab.Env, steps []operation.Step) ([]operation.Step, error) {
 	p := r.Rebuild
 	if err := operation.Extend(steps, r.startStep(e), operation.Step{Details: p.Remarks}); err != nil || len(p.Nodes) == 0 {
 		return steps, err
@@ -50,10 +49,10 @@ func (r *BackupRestore) addRebuildSteps(e *lab.Env, b *backup.Backup, steps []op
 	add(compareKubernetes, func(ctx context.Context, e *lab.Env) error { return reportDrift(ctx, e, r.Repair && !r.KeepNodes) })
 	steps = slices.DeleteFunc(steps, func(s operation.Step) bool { return s.Name == connectControlPlanes || s.Name == compareKubernetes })
 	last := len(steps) - 1
-	return slices.Concat([]operation.Step{r.writeNodesStep(b, nodes)}, steps[:last], later, steps[last:]), nil
+	return slices.Concat([]operation.Step{r.writeNodesStep(nodes)}, steps[:last], later, steps[last:]), nil
 }
 
-func (r *BackupRestore) writeNodesStep(b *backup.Backup, nodes []*lab.Node) operation.Step {
+func (r *BackupRestore) writeNodesStep(nodes []*lab.Node) operation.Step {
 	planned := r.Rebuild.Nodes
 	var details []string
 	for i, m := range nodes {
@@ -66,7 +65,10 @@ func (r *BackupRestore) writeNodesStep(b *backup.Backup, nodes []*lab.Node) oper
 	return operation.Step{
 		Name: "write the files of Kubernetes on " + joinNames(nodes), Details: details, Limit: serverLimit,
 		Do: func(ctx context.Context, e *lab.Env) error {
-			source, err := rebuild.Open(b, r.Identity)
+			if err := r.loadIndex(ctx, e); err != nil {
+				return err
+			}
+			source, err := rebuild.Open(r.index, r.Identity)
 			if err != nil {
 				return err
 			}

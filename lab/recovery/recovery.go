@@ -98,8 +98,10 @@ func waitReady(ctx context.Context, e *lab.Env, nodes []*lab.Node) error {
 	if err == nil {
 		return nil
 	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), agreeWithin)
+	defer cancel()
 	for _, m := range nodes {
-		if st, serr := m.Etcd.State(context.WithoutCancel(ctx)); serr == nil && !st.Running {
+		if st, serr := m.Etcd.State(ctx); serr == nil && !st.Running {
 			return lab.Failf("etcd on %s has ended: %s", m.Name, err)
 		}
 	}

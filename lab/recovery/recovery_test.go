@@ -222,7 +222,7 @@ func TestRestore(t *testing.T) {
 	// A token, and so a cluster, is used once.
 	b.refused(b.run(&recovery.Restore{File: saved, Force: true, Token: op.Decided.Token}, operation.Options{}), "was used before")
 	// What lies aside goes when it is said.
-	if err := recovery.Discard(t.Context(), b.Env); err != nil {
+	if err := recovery.Discard(t.Context(), b.Env, nil); err != nil {
 		t.Error(err)
 	}
 	for _, m := range b.Nodes {
@@ -257,11 +257,11 @@ func TestRecoverQuorum(t *testing.T) {
 	}
 	kill := func(m *lab.Node) error { return m.Etcd.Signal(t.Context(), "KILL") }
 
-	if err := (&recovery.RecoverQuorum{}).Perform(t.Context(), b.Env, operation.Options{}); err == nil || !strings.Contains(err.Error(), "the cluster serves") {
+	if err := operation.Run(t.Context(), b.Env, "recover-quorum", &recovery.RecoverQuorum{}, operation.Options{}); err == nil || !strings.Contains(err.Error(), "the cluster serves") {
 		t.Errorf("a cluster that serves: %v", err)
 	}
 	each(b.Nodes, kill)
-	if err := (&recovery.RecoverQuorum{}).Perform(t.Context(), b.Env, operation.Options{}); err != nil {
+	if err := operation.Run(t.Context(), b.Env, "recover-quorum", &recovery.RecoverQuorum{}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	if now, _ := b.cluster(); now != old {
@@ -277,7 +277,7 @@ func TestRecoverQuorum(t *testing.T) {
 		_, err := m.Host.Run(t.Context(), lab.Cmd{Argv: []string{"mv", m.Etcd.DataDir, m.Etcd.DataDir + ".lost"}})
 		return err
 	})
-	if err := (&recovery.RecoverQuorum{}).Perform(t.Context(), b.Env, operation.Options{}); err != nil {
+	if err := operation.Run(t.Context(), b.Env, "recover-quorum", &recovery.RecoverQuorum{}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	if now, voters := b.cluster(); now == old || voters != 3 {
@@ -353,7 +353,7 @@ func TestRestoreHalfFails(t *testing.T) {
 		}}, "nothing was changed"},
 		"full while it is copied to": {troubled{Host: sound, put: func() error { return syscall.ENOSPC }}, "all steps were undone"},
 		"away while it restores":     {troubled{Host: sound, run: during("etcdutl", "--data-dir")}, "all steps were undone"},
-		"away while data is moved":   {troubled{Host: sound, run: during("mv --", "before-")}, "all steps were undone"},
+		"away while data is moved":   {troubled{Host: sound, run: during("mv --", "before-", "/member")}, "all steps were undone"},
 	} {
 		second.Host = c.host
 		// Whoever was away is back when it is undone.

@@ -24,8 +24,8 @@ import (
 // ones are marked as compacted. So a client that remembers an old revision gets an
 // error (FE16, FE17). The old data is kept on the hosts.
 //
-// The restore can be rolled back until the new cluster serves. Then clients may have
-// written to it.
+// The restore can be rolled back until the new cluster is verified. Once a member has started,
+// clients may have written to it, so a rollback needs a confirmation and keeps that data.
 type Restore struct {
 	File     string    `need:"yes" doc:"name or label of a snapshot, latest, or the path of a file"`
 	Store    string    `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: that of the lab)"`
@@ -36,7 +36,7 @@ type Restore struct {
 	Force    bool      `doc:"restore even if the cluster is running, or could run again with the data it has"`
 	Copy     bool      `yaml:"db-copy" doc:"the file is a copied database (member/snap/db) without a checksum; writes that were only in the WAL are lost"`
 	Foreign  bool      `doc:"allow a snapshot of another cluster"`
-	Discard  bool      `yaml:"discard-old" doc:"remove the replaced data once the new cluster works"`
+	Discard  bool      `yaml:"discard-old" doc:"remove the replaced data once the new cluster works, unless it has writes that the snapshot lacks"`
 	Quota    lab.Bytes `json:",omitempty" doc:"new quota-backend-bytes of the members, such as 8GiB, if the data fills the old one"`
 	Repair   bool      `doc:"also repair what Kubernetes has stored but does not exist, see api-repair"`
 
@@ -59,6 +59,8 @@ type Restore struct {
 	refusal  error       // see Refusal
 	onEmpty  bool        // the control planes don't exist yet, and get the keys of a backup
 	lossless bool        // writes are stopped before the snapshot is saved, so none is lost
+	// ends has the last index of each log, by node, if the snapshot was made of these logs.
+	ends map[string]uint64
 }
 
 // File is a file that a restore writes or deletes on a host.
@@ -82,6 +84,11 @@ type RestorePlan struct {
 	// Prepared: the members get a snapshot of etcd.PrepareSnapshot. Otherwise they get the
 	// original, if the revisions continue and in journals of older versions.
 	Prepared bool `json:",omitempty"`
+	// CopyFirst: the snapshot is on no host yet, and is copied before the members are stopped. From then on,
+	// the restore needs no store.
+	CopyFirst bool `json:",omitempty"`
+	// Down: the plan relies on the old cluster accepting no more writes, see NodeState.End.
+	Down bool `json:",omitempty"`
 }
 
 func (r *Restore) Valid() error {
@@ -115,6 +122,7 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
+	d.CopyFirst = r.From == ""
 	look := e.Look(ctx)
 	if d.Nodes, err = r.inspectTargets(ctx, e, findLearners(content, look), findRemoved(look)); err != nil {
 		return err
@@ -234,7 +242,7 @@ func (r *Restore) inspectTargets(ctx context.Context, e *lab.Env, learners, remo
 		return nil, err
 	}
 	err := lab.Each(e.Nodes, func(i int, m *lab.Node) error {
-		p, err := inspectNode(ctx, m)
+		p, err := askTwice(ctx, e, func(ctx context.Context) (NodeState, error) { return inspectNode(ctx, m) })
 		if errors.Is(err, lab.ErrNoHost) && !slices.Contains(r.Hosts, m.Name) {
 			e.Note(m.Name, "is left out, because its host is not part of the lab. Wipe its disk before you turn it on again")
 			places[i] = NodeState{Name: m.Name, Away: true}
@@ -338,3 +346,6 @@ func (r *Restore) nodeState(m *lab.Node) NodeState {
 func (r *Restore) uploadPath(m *lab.Node) string {
 	return path.Join(m.Host.Dir(), "restore-"+r.Decided.Token+".snapshot")
 }
+
+// indexPath is where a host gets the index of a backup, beside its snapshot.
+func (r *Restore) indexPath(m *lab.Node) string { return r.uploadPath(m) + ".json" }

@@ -4,21 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
-
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/backup"
-	"github.com/etcdrill/etcdrill/lab/etcd"
-	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
 // BackupRestore restores a backup on all hosts. It is a Restore that also restores
@@ -36,7 +29,7 @@ type BackupRestore struct {
 	On       []string `yaml:"hosts" doc:"nodes that become the members (default: those that voted in the backup)"`
 	Identity string   `doc:"file with age secret keys, to restore certificates and private keys too"`
 	Other    bool     `yaml:"foreign" doc:"allow a backup of another lab"`
-	Drop     bool     `yaml:"discard-old" doc:"remove the replaced data once the new cluster works"`
+	Drop     bool     `yaml:"discard-old" doc:"remove the replaced data once the new cluster works, unless it has writes that the backup lacks"`
 	Clear    bool     `yaml:"repair" doc:"also repair what Kubernetes has stored but does not exist, see api-repair"`
 	NoKey    bool     `yaml:"lose-secrets" doc:"restore even if the API servers have not the key for the Secrets in it"`
 
@@ -52,8 +45,11 @@ type BackupRestore struct {
 	Moved []address.Change `yaml:"-" json:",omitempty"`
 
 	Restore    `yaml:"-"`
-	Name       string   `yaml:"-"` // of the backup that Backup stands for
-	Difference []string `yaml:"-"` // between the lab and the backup
+	Name       string   `yaml:"-"`                   // of the backup that Backup stands for
+	Difference []string `yaml:"-"`                   // between the lab and the backup
+	Learners   []string `yaml:"-" json:",omitempty"` // nodes that join once the new cluster serves
+
+	index *backup.Backup // nil until loadIndex has read it
 }
 
 func (r *BackupRestore) Valid() error {
@@ -117,7 +113,7 @@ func (r *BackupRestore) Decide(ctx context.Context, e *lab.Env) error {
 	}
 	r.Restore = Restore{File: r.Name, Store: r.Store, Identity: r.Identity, Hosts: hosts, Force: true, Foreign: true, Discard: r.Drop, Repair: r.Clear, LoseSecrets: r.NoKey,
 		User: r.Login, PasswordFile: r.LoginFile, Files: map[string][]File{}, Settings: map[string][]File{}}
-	r.Source = r.newSource(then)
+	r.index, r.Source = then, r.readFile
 	if err := r.planRebuild(ctx, e, found); err != nil {
 		return err
 	}
@@ -128,6 +124,7 @@ func (r *BackupRestore) Decide(ctx context.Context, e *lab.Env) error {
 		if err := r.planHosts(e, then, now); err != nil {
 			return err
 		}
+		r.Learners = then.Members(backup.Learner)
 	}
 	return r.Restore.Decide(ctx, e)
 }
@@ -279,131 +276,4 @@ func otherCertificates(b *backup.Backup, now *backup.Host) []string {
 		}
 	}
 	return out
-}
-
-// newSource makes a function that reads a file of the backup by its checksum.
-func (r *BackupRestore) newSource(b *backup.Backup) func(sum string) ([]byte, error) {
-	return func(sum string) ([]byte, error) {
-		for _, h := range b.Hosts {
-			for _, f := range h.Files {
-				if f.SHA256 == sum && f.Kept() {
-					return f.Open(r.Identity)
-				}
-			}
-		}
-		return nil, fmt.Errorf("backup %s has no file with SHA-256 %s", r.Name, sum)
-	}
-}
-
-func (r *BackupRestore) Steps(e *lab.Env) ([]operation.Step, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	found, err := r.findBackup(ctx, e, r.Name)
-	if err != nil {
-		return nil, err
-	}
-	then := found.Backup
-	r.Restore.Store, r.Restore.Identity, r.Source = r.Store, r.Identity, r.newSource(then)
-	r.learners = nil
-	for _, name := range then.Members(backup.Learner) {
-		if m, err := e.Node(name); err == nil && !slices.Contains(r.Hosts, name) && r.Rebuild == nil {
-			r.learners = append(r.learners, m)
-		}
-	}
-	steps, err := r.Restore.Steps(e)
-	if err != nil {
-		return nil, err
-	}
-	err = errors.Join(
-		operation.Extend(steps, r.stopStep(e), operation.Step{Details: r.Difference}),
-		// The restore can be rolled back until the comparison with the backup is done.
-		operation.Extend(steps, r.startStep(e), operation.Step{
-			Verify: func(ctx context.Context, e *lab.Env) error { return r.verifyBackup(ctx, e, then) },
-		}))
-	switch {
-	case err == nil && r.Rebuild != nil:
-		return r.addRebuildSteps(e, then, steps)
-	case e.Spec.Kube.ControlPlanes == 0:
-		return steps, err
-	}
-	return steps, errors.Join(err, operation.Extend(steps, connectControlPlanes, operation.Step{
-		Do: func(ctx context.Context, e *lab.Env) error {
-			if len(r.Moved) == 0 || !e.Spec.Kube.HasPods() {
-				return nil
-			}
-			return tellPresent(ctx, e, r.Moved)
-		},
-		Verify: func(ctx context.Context, e *lab.Env) error {
-			now, err := backup.Inspect(ctx, e)
-			if err != nil {
-				return err
-			}
-			return r.verifyFiles(now, then, slices.Collect(maps.Keys(r.Settings)), true)
-		},
-	}))
-}
-
-// verifyBackup compares the new cluster with the backup: all keys at the first
-// revision, and the files of all members.
-func (r *BackupRestore) verifyBackup(ctx context.Context, e *lab.Env, b *backup.Backup) error {
-	had, _, err := backup.ReadKeys(ctx, e, backup.Verify{Snapshot: r.Name, Store: r.Store, Identity: r.Identity})
-	if err != nil {
-		return err
-	}
-	m, err := e.Node(r.Hosts[0])
-	if err != nil {
-		return err
-	}
-	from := r.Decided.Revision + r.Decided.Bump
-	keys, _, err := etcd.ReadKeys(ctx, e.Cluster, m, from)
-	switch {
-	case errors.Is(err, rpctypes.ErrCompacted):
-		e.Note(m.Name, "the keys at revision %d can't be compared, because it is compacted already", from)
-	case err != nil:
-		return err
-	default:
-		if changes := backup.DiffKeys(had, keys); len(changes) > 0 {
-			return &lab.Failure{What: fmt.Sprintf("keys at revision %d", from), Want: "as in backup " + r.Name, Got: fmt.Sprintf("%d differences, the first: %s", len(changes), changes[0])}
-		}
-	}
-	if r.Rebuild != nil || len(r.Moved) > 0 {
-		e.Note("", "the data is the same as in backup %s: %s", r.Name, lab.Counted(len(had), "key"))
-		return nil
-	}
-	now, err := backup.Inspect(ctx, e)
-	if err != nil {
-		return err
-	}
-	if err := r.verifyFiles(now, b, r.Hosts, false); err != nil {
-		return err
-	}
-	e.Note("", "the cluster is the same as in backup %s: %s, and the configuration of %s", r.Name, lab.Counted(len(had), "key"), strings.Join(r.Hosts, ", "))
-	return nil
-}
-
-// verifyFiles compares the files of some hosts with the backup: those of etcd, or those of the
-// control plane.
-func (r *BackupRestore) verifyFiles(now, b *backup.Backup, hosts []string, kube bool) error {
-	var wrong []string
-	for _, name := range hosts {
-		then, is := b.Host(name), now.Host(name)
-		if then == nil || len(then.Files) == 0 {
-			continue // a host that is not in the backup
-		}
-		if is.Problem != "" {
-			return errors.New(name + ": " + is.Problem)
-		}
-		lines, err := backup.DiffFiles(is, then, func(f backup.File) bool {
-			wasSpare := f.Kind == backup.Config && then.File(f.Path) == nil
-			return !wasSpare && f.Kube == kube && (f.Kind != backup.PKI || r.Identity != "")
-		})
-		if err != nil {
-			return err
-		}
-		wrong = append(wrong, lines...)
-	}
-	if len(wrong) > 0 {
-		return &lab.Failure{What: "configuration", Want: "as in backup " + r.Name, Got: lab.JoinFirst(wrong, 3)}
-	}
-	return nil
 }

@@ -32,6 +32,12 @@ func (r *Restore) checkNeeded(ctx context.Context, e *lab.Env, look []lab.Status
 			break
 		}
 	}
+	if r.ends != nil {
+		r.relyOnDown(r.ends)
+		if r.Decided.Served {
+			return lab.Failf("the cluster has a quorum again")
+		}
+	}
 	ofBackup := r.Source != nil
 	if r.Force && (r.Decided.Served || !ofBackup) {
 		return nil
@@ -41,10 +47,11 @@ func (r *Restore) checkNeeded(ctx context.Context, e *lab.Env, look []lab.Status
 		return nil
 	}
 	if !r.Force {
-		have, of, _, err := findMajority(ctx, e, r.Decided.Nodes)
+		have, of, logs, err := findMajority(ctx, e, r.Decided.Nodes)
 		if err != nil {
 			return err
 		}
+		r.relyOnDown(listEnds(e.Nodes, logs))
 		if len(have) > 0 {
 			r.refusal = lab.Failf("%s still have their data, a majority of the %d members. `recover-quorum` starts them without a loss. `force` restores the snapshot all the same", strings.Join(have, ", "), of)
 			return nil

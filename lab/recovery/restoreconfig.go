@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // keepConfig copies the configuration of a member to kept. It never replaces a copy,
@@ -17,7 +18,14 @@ func keepConfig(ctx context.Context, e *lab.Env, m *lab.Node, kept string) error
 	if err != nil || is {
 		return err
 	}
-	return runAll(ctx, e, m, [][]string{{"cp", "-p", "--", m.Etcd.Config, kept + ".part"}, {"mv", "--", kept + ".part", kept}})
+	_, err = e.Run(ctx, m.Host, hostfs.Script(`copy "$(readlink -f -- "$1")" "$2"`, m.Etcd.Config, kept))
+	return err
+}
+
+// moveIfThere is the command that puts a kept file back, unless that was done before. It copies, because the
+// file may be on another filesystem.
+func moveIfThere(from, to string) lab.Cmd {
+	return hostfs.Script(`rm -f -- "$1.part" "${1%/*}/.${1##*/}.part"; if [ -e "$1" ]; then copy "$1" "$2" && rm -f -- "$1"; fi`, from, to)
 }
 
 // writeConfigs keeps the old configurations and writes the new ones. A host that is no
@@ -84,7 +92,7 @@ func (r *Restore) restoreConfigs(ctx context.Context, e *lab.Env, all []*lab.Nod
 			_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"rm", "-f", "--", m.Etcd.Config}})
 			return err
 		}
-		_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"sh", "-c", `rm -f -- "$1.part"; if [ -e "$1" ]; then mv -- "$1" "$2"; fi`, "sh", kept, m.Etcd.Config}})
+		_, err := e.Run(ctx, m.Host, moveIfThere(kept, m.Etcd.Config))
 		return err
 	})
 }
@@ -124,9 +132,9 @@ func (r *Restore) writeFiles(ctx context.Context, e *lab.Env, m *lab.Node) error
 	units := false
 	err := r.eachFile(m, func(f File, kept string) error {
 		units = units || strings.HasSuffix(f.Path, ".service")
-		if _, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"sh", "-c", `[ ! -e "$2" ] && [ ! -e "$2.none" ] || exit 0
+		if _, err := e.Run(ctx, m.Host, hostfs.Script(`[ ! -e "$2" ] && [ ! -e "$2.none" ] || exit 0
 mkdir -p -- "$3" || exit
-if [ -e "$1" ]; then cp -p -- "$1" "$2.part" && mv -- "$2.part" "$2"; else : >"$2.none"; fi`, "sh", f.Path, kept, path.Dir(kept)}}); err != nil {
+if [ -e "$1" ]; then copy "$1" "$2"; else : >"$2.none" && flush "$3"; fi`, f.Path, kept, path.Dir(kept))); err != nil {
 			return err
 		}
 		if f.SHA256 == "" {
@@ -151,7 +159,7 @@ func (r *Restore) restoreFiles(ctx context.Context, e *lab.Env, m *lab.Node) err
 	units := false
 	err := r.eachFile(m, func(f File, kept string) error {
 		units = units || strings.HasSuffix(f.Path, ".service")
-		_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"sh", "-c", `if [ -e "$2" ]; then mv -- "$2" "$1"; elif [ -e "$2.none" ]; then rm -f -- "$1"; fi`, "sh", f.Path, kept}})
+		_, err := e.Run(ctx, m.Host, hostfs.Script(`if [ -e "$2" ]; then copy "$2" "$1"; elif [ -e "$2.none" ]; then rm -f -- "$1"; fi`, f.Path, kept))
 		return err
 	})
 	if err != nil {
@@ -160,8 +168,7 @@ func (r *Restore) restoreFiles(ctx context.Context, e *lab.Env, m *lab.Node) err
 	if err := reloadUnits(ctx, e, m, units); err != nil {
 		return err
 	}
-	_, err = e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"rm", "-rf", "--", path.Join(dirsOf(m, r.Decided.Token).before, "files")}})
-	return err
+	return removePaths(ctx, e, []*lab.Node{m}, func(m *lab.Node) string { return path.Join(dirsOf(m, r.Decided.Token).before, "files") })
 }
 
 // reloadUnits makes systemd read changed units.

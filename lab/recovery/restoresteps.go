@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
@@ -35,24 +36,30 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 		return s
 	}
 	here := joinNames(targets)
+	stop := step(operation.Step{
+		Name:    r.stopStep(e),
+		Details: d.Changes,
+		Before:  operation.Chain(r.verifyStillDown, func(ctx context.Context, e *lab.Env) error { return r.verifyStage(ctx, e, untouched) }),
+		Do:      func(ctx context.Context, e *lab.Env) error { return stopNodes(ctx, e, all) },
+		Verify:  func(ctx context.Context, e *lab.Env) error { return verifyStopped(ctx, all) },
+		Undo:    func(ctx context.Context, e *lab.Env) error { return r.startOldMembers(ctx, e, ran) },
+	})
+	upload := step(operation.Step{
+		Name:   r.copyStep(e),
+		Before: r.verifyStoppedAt(all, untouched),
+		// A later step verifies the copies, because it may begin much later.
+		Do: func(ctx context.Context, e *lab.Env) error { return r.uploadSnapshot(ctx, e, targets) },
+		Undo: func(ctx context.Context, e *lab.Env) error {
+			return errors.Join(os.RemoveAll(r.preparedPath(e)), removePaths(ctx, e, targets, r.uploadPath, r.indexPath))
+		},
+	})
+	first, second := stop, upload
+	if d.CopyFirst {
+		upload.Before = nil
+		first, second = upload, stop
+	}
 	steps := []operation.Step{
-		step(operation.Step{
-			Name:    r.stopStep(e),
-			Details: d.Changes,
-			Before:  func(ctx context.Context, e *lab.Env) error { return r.verifyStage(ctx, e, untouched) },
-			Do:      func(ctx context.Context, e *lab.Env) error { return stopNodes(ctx, e, all) },
-			Verify:  func(ctx context.Context, e *lab.Env) error { return verifyStopped(ctx, all) },
-			Undo:    func(ctx context.Context, e *lab.Env) error { return r.startOldMembers(ctx, e, ran) },
-		}),
-		step(operation.Step{
-			Name:   "copy the snapshot to " + here,
-			Before: r.verifyStoppedAt(all, untouched),
-			// The next step verifies the copies, because it may begin much later.
-			Do: func(ctx context.Context, e *lab.Env) error { return r.uploadSnapshot(ctx, e, targets) },
-			Undo: func(ctx context.Context, e *lab.Env) error {
-				return errors.Join(os.RemoveAll(r.preparedPath(e)), removePaths(ctx, e, targets, r.uploadPath))
-			},
-		}),
+		first, second,
 		step(operation.Step{
 			Name:    "restore the snapshot on " + here + ", beside the old data",
 			Details: d.Remarks,
@@ -62,18 +69,21 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 			Do:     func(ctx context.Context, e *lab.Env) error { return r.restoreData(ctx, e, targets) },
 			Verify: func(ctx context.Context, e *lab.Env) error { return r.verifyRestoredData(ctx, e, targets) },
 			Undo: func(ctx context.Context, e *lab.Env) error {
-				return removePaths(ctx, e, targets, func(m *lab.Node) string { return dirsOf(m, d.Token).fresh })
+				return lab.Each(targets, func(_ int, m *lab.Node) error { return clearRestored(ctx, e, m, dirsOf(m, d.Token)) })
 			},
 		}),
 		step(operation.Step{
-			Name:   "replace the data of " + joinNames(all) + " (the old data is kept)",
-			Before: r.verifyStoppedAt(all, swapping),
-			Do:     func(ctx context.Context, e *lab.Env) error { return r.swapData(ctx, e, all) },
-			Verify: r.verifyStoppedAt(all, swapped),
-			Undo:   func(ctx context.Context, e *lab.Env) error { return r.swapDataBack(ctx, e, all) },
+			Name:    "replace the data of " + joinNames(all) + " (the old data is kept)",
+			GivesUp: r.describeLoss(),
+			Before:  operation.Chain(r.verifyStoppedAt(all, swapping), r.verifyNoNewWrites),
+			Do:      func(ctx context.Context, e *lab.Env) error { return r.swapData(ctx, e, all) },
+			Verify:  r.verifyStoppedAt(all, swapped),
+			// From here on, a host that boots starts the restored cluster.
+			UndoGivesUp: r.findNewClusterWrites,
+			Undo:        operation.Chain(r.stopNewMembers, func(ctx context.Context, e *lab.Env) error { return r.swapDataBack(ctx, e, all) }),
 		}),
 		step(operation.Step{
-			Name:   "configure " + joinNames(all),
+			Name:   r.configureStep(e),
 			Before: r.verifyStoppedAt(all, swapped),
 			Do:     func(ctx context.Context, e *lab.Env) error { return r.writeConfigs(ctx, e, all) },
 			Undo:   func(ctx context.Context, e *lab.Env) error { return r.restoreConfigs(ctx, e, all) },
@@ -90,7 +100,6 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 			},
 			Verify: func(ctx context.Context, e *lab.Env) error { return r.verifyNewCluster(ctx, e, targets) },
 			Undo: func(ctx context.Context, e *lab.Env) error {
-				r.reportLostWrites(ctx, e)
 				return errors.Join(stopNodes(ctx, e, all), verifyStopped(ctx, targets), r.changeLoginBack(e))
 			},
 			NoReturn: "the new cluster may have accepted writes",
@@ -121,9 +130,9 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 			if !r.lossless {
 				r.reportLoss(ctx, e)
 			}
-			err := errors.Join(os.RemoveAll(r.oldLogin(e)), removePaths(ctx, e, targets, r.uploadPath))
+			err := errors.Join(os.RemoveAll(r.oldLogin(e)), removePaths(ctx, e, targets, r.uploadPath, r.indexPath))
 			if r.Discard {
-				err = errors.Join(err, removePaths(ctx, e, all, func(m *lab.Node) string { return dirsOf(m, d.Token).before }))
+				err = errors.Join(err, r.discardOld(ctx, e))
 			}
 			return err
 		},
@@ -134,6 +143,14 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 func (r *Restore) stopStep(e *lab.Env) string { return "stop " + joinNames(r.affectedNodes(e)) }
 
 func (r *Restore) startStep(e *lab.Env) string { return "start " + joinNames(r.targets(e)) }
+
+func (r *Restore) copyStep(e *lab.Env) string {
+	return "copy the snapshot to " + joinNames(r.targets(e))
+}
+
+func (r *Restore) configureStep(e *lab.Env) string {
+	return "configure " + joinNames(r.affectedNodes(e))
+}
 
 // cleanUp is the last step of operations that keep old files until their end.
 const cleanUp = "clean up"
@@ -278,7 +295,10 @@ func (r *Restore) restoreArgs(e *lab.Env, m *lab.Node) []string {
 func (r *Restore) restoreData(ctx context.Context, e *lab.Env, targets []*lab.Node) error {
 	return lab.Each(targets, func(_ int, m *lab.Node) error {
 		d := dirsOf(m, r.Decided.Token)
-		if err := runAll(ctx, e, m, [][]string{{"mkdir", "-p", "-m", "0700", d.data}, {"rm", "-rf", "--", d.fresh}}); err != nil {
+		if err := runAll(ctx, e, m, [][]string{{"mkdir", "-p", "-m", "0700", d.data}}); err != nil {
+			return err
+		}
+		if err := clearRestored(ctx, e, m, d); err != nil {
 			return err
 		}
 		if _, err := etcd.Tool(ctx, e, m, "etcdutl", r.restoreArgs(e, m)...); err != nil {
@@ -381,7 +401,7 @@ func (r *Restore) swapDataBack(ctx context.Context, e *lab.Env, all []*lab.Node)
 const member = "member"
 
 func moveCommand(from, to string) []string {
-	return []string{"mv", "--", path.Join(from, member), path.Join(to, member)}
+	return hostfs.Move(path.Join(from, member), path.Join(to, member)).Argv
 }
 
 func bothExist(m *lab.Node, d dirs) error {
@@ -399,11 +419,11 @@ func runAll(ctx context.Context, e *lab.Env, m *lab.Node, argvs [][]string) erro
 
 // startOldMembers starts the members that ran before the restore.
 func (r *Restore) startOldMembers(ctx context.Context, e *lab.Env, ran []*lab.Node) error {
-	if err := lab.Each(r.affectedNodes(e), func(_ int, m *lab.Node) error { // delete directories that the restore has made
+	if err := lab.Each(r.affectedNodes(e), func(_ int, m *lab.Node) error { // delete empty directories that the restore has made
 		if r.nodeState(m).Dir {
 			return nil
 		}
-		_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"sh", "-c", `if [ -d "$1" ]; then rmdir -- "$1"; fi`, "sh", m.Etcd.DataDir}})
+		_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"sh", "-c", `if [ -d "$1" ] && [ -z "$(ls -A -- "$1")" ]; then rmdir -- "$1"; fi`, "sh", m.Etcd.DataDir}})
 		return err
 	}); err != nil {
 		return err
@@ -423,16 +443,4 @@ func (r *Restore) startOldMembers(ctx context.Context, e *lab.Env, ran []*lab.No
 		return waitReady(ctx, e, ran)
 	}
 	return nil
-}
-
-// removePaths deletes one path on each node.
-func removePaths(ctx context.Context, e *lab.Env, nodes []*lab.Node, what ...func(*lab.Node) string) error {
-	return lab.Each(nodes, func(_ int, m *lab.Node) error {
-		remove := []string{"rm", "-rf", "--"}
-		for _, pathOn := range what {
-			remove = append(remove, pathOn(m))
-		}
-		_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: remove})
-		return err
-	})
 }

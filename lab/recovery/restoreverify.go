@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -13,20 +12,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
-
-// reportLostWrites notes how many writes the new cluster has accepted, before the
-// rollback stops it.
-func (r *Restore) reportLostWrites(ctx context.Context, e *lab.Env) {
-	from, now := r.Decided.Revision+r.Decided.Bump, int64(0)
-	for _, s := range e.Look(ctx) {
-		if s.Up && s.Cluster == r.Decided.Cluster {
-			now = max(now, s.Revision)
-		}
-	}
-	if now > from {
-		e.Note("", "the new cluster has accepted writes, and the rollback loses them: %d revisions, %d to %d", now-from, from+1, now)
-	}
-}
 
 // verifyNewCluster verifies that the planned cluster serves, that its members have the
 // same data and all keys of the snapshot, that old revisions are refused as compacted,
@@ -113,29 +98,6 @@ func (r *Restore) compareNewCluster(ctx context.Context, e *lab.Env, targets []*
 	e.Journal.Add(lab.Event{Kind: lab.EventReturn, Return: &lab.Return{Revision: d.Revision, From: from}})
 	e.Note("", "cluster %s serves. It has %s, as at revision %d, and continues at revision %d", d.Cluster, lab.Counted(int(d.Keys), "key"), d.Revision, from)
 	return nil
-}
-
-// reportLoss notes which revisions of the old cluster are lost. It reads the data that is kept.
-func (r *Restore) reportLoss(ctx context.Context, e *lab.Env) {
-	d := r.Decided
-	revisions := make([]int64, len(d.Nodes))
-	lab.Each(e.Nodes, func(i int, m *lab.Node) (err error) {
-		if p := d.Nodes[i]; p.Old == "" || p.Away {
-			return nil
-		}
-		revisions[i], err = etcd.StoredRevision(ctx, m, dirsOf(m, d.Token).before)
-		return err
-	})
-	// A member that crashed has its last writes only in its log.
-	was := slices.Max(revisions)
-	switch {
-	case d.Served && was > d.Revision:
-		e.Note("", "all writes after revision %d are lost. The old cluster was at revision %d", d.Revision, was)
-	case was > d.Revision:
-		e.Note("", "all writes after revision %d are lost. The old cluster was at revision %d or later", d.Revision, was)
-	case was == 0 || !d.Served:
-		e.Note("", "writes after revision %d are lost, if there were any. It is not known at which revision the old cluster was", d.Revision)
-	}
 }
 
 // verifyUnchanged verifies that the new members have the same data as the old ones

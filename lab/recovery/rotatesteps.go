@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
@@ -38,7 +39,7 @@ func (c *stepBuilder) copyCertificates() {
 		Before: func(ctx context.Context, e *lab.Env) error { return c.was.checkMembers(ctx, e, now) },
 		Do: func(ctx context.Context, e *lab.Env) error {
 			err := lab.Each(e.Nodes, func(_ int, m *lab.Node) error {
-				_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"sh", "-c", `set -e; mkdir -p -m 0700 -- "$2"; cp -p -- "$1"/*.crt "$1"/*.key "$2"`, "sh", m.Etcd.PKI, c.oldCertificates(m)}})
+				_, err := e.Run(ctx, m.Host, hostfs.Script(`set -e; mkdir -p -m 0700 -- "$2"; cp -p -- "$1"/*.crt "$1"/*.key "$2"; flush "$2"/* "$2" "$1"`, m.Etcd.PKI, c.oldCertificates(m)))
 				return err
 			})
 			if err != nil {
@@ -63,7 +64,7 @@ func copyFiles(names []string, from, to string) error {
 		if err != nil {
 			return err
 		}
-		if err := lab.ReplaceFile(filepath.Join(to, name), 0o600, bytes.NewReader(data), false); err != nil {
+		if err := lab.ReplaceFile(filepath.Join(to, name), 0o600, bytes.NewReader(data), true); err != nil {
 			return err
 		}
 	}
@@ -169,9 +170,9 @@ func (c *stepBuilder) renewCertificates(m *lab.Node, by string) {
 		},
 		Undo: func(ctx context.Context, e *lab.Env) error {
 			// Keys first, as etcd.PutPair does.
-			_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"sh", "-c", `set -e
+			_, err := e.Run(ctx, m.Host, hostfs.Script(`set -e
 if [ ! -d "$2" ]; then exit 0; fi
-for f in server.key server.crt peer.key peer.crt client.key client.crt; do cp -p -- "$2/$f" "$1/$f.part"; mv -- "$1/$f.part" "$1/$f"; done`, "sh", m.Etcd.PKI, c.oldCertificates(m)}})
+for f in server.key server.crt peer.key peer.crt client.key client.crt; do copy "$2/$f" "$1/$f" || exit; done`, m.Etcd.PKI, c.oldCertificates(m)))
 			return err
 		},
 	})

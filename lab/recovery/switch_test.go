@@ -107,7 +107,7 @@ func TestDiscard(t *testing.T) {
 		t.Errorf("kept %q, want data and configuration of each host", left)
 	}
 	for range 2 {
-		if err := recovery.Discard(t.Context(), b.Env); err != nil {
+		if err := recovery.Discard(t.Context(), b.Env, nil); err != nil {
 			t.Error(err)
 		}
 	}
@@ -192,7 +192,7 @@ func TestSwitchBySnapshot(t *testing.T) {
 	if left := b.left("door", "switch-*", "restore-*", "*.open-*"); left != "" {
 		t.Errorf("left: %s", left)
 	}
-	if err := recovery.Discard(t.Context(), b.Env); err != nil {
+	if err := recovery.Discard(t.Context(), b.Env, nil); err != nil {
 		t.Error(err)
 	}
 	if left := b.left(kept...); left != "" {

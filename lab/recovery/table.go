@@ -60,7 +60,7 @@ func Operations() operation.Table {
 		New: func() operation.Operation { return &Rotate{} },
 	}, {
 		// The parts of recover-quorum.
-		Name: "start-majority", New: func() operation.Operation { return &StartMajority{} },
+		Name: startMajority, New: func() operation.Operation { return &StartMajority{} },
 	}, {
 		Name: saveSurvivor, New: func() operation.Operation { return &SaveSurvivor{} },
 	}}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
@@ -80,8 +81,8 @@ bin=$1 in=$2 out=$3
 mkdir -p -m 0700 -- "$out"
 for t in etcd etcdctl etcdutl; do
   if [ -e "$in/$t" ]; then
-    if [ -e "$bin/$t" ]; then mv -- "$bin/$t" "$out/$t"; fi
-    mv -- "$in/$t" "$bin/$t"
+    if [ -e "$bin/$t" ]; then move "$bin/$t" "$out/$t"; fi
+    move "$in/$t" "$bin/$t"
   fi
 done`
 
@@ -106,7 +107,7 @@ func (c *stepBuilder) swapBinaries(name, to string, renamed []string) {
 	m := c.findNode(name)
 	do := func(in, out string) func(ctx context.Context, e *lab.Env) error {
 		return func(ctx context.Context, e *lab.Env) error {
-			_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"sh", "-c", swapScript, "sh", m.Etcd.Bin, c.binariesAside(m, in), c.binariesAside(m, out)}})
+			_, err := e.Run(ctx, m.Host, hostfs.Script(swapScript, m.Etcd.Bin, c.binariesAside(m, in), c.binariesAside(m, out)))
 			return err
 		}
 	}
@@ -129,7 +130,7 @@ func (c *stepBuilder) swapBinaries(name, to string, renamed []string) {
 			return err
 		},
 		Undo: operation.Chain(do(before, coming), func(ctx context.Context, e *lab.Env) error {
-			_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"sh", "-c", `if [ -e "$1" ]; then mv -f -- "$1" "$2"; fi`, "sh", c.configAside(m, before), m.Etcd.Config}})
+			_, err := e.Run(ctx, m.Host, moveIfThere(c.configAside(m, before), m.Etcd.Config))
 			return err
 		}),
 	})

@@ -1,0 +1,95 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+// LossError says that a rollback was not done, because clients would lose writes and nobody has confirmed that.
+type LossError struct {
+	Writes string // names them
+}
+
+func (e *LossError) Error() string {
+	return "the rollback would give up " + e.Writes + ". `lose-writes` rolls back all the same"
+}
+
+// Unwrap makes it a refusal.
+func (e *LossError) Unwrap() error { return lab.Failf("%s", e.Error()) }
+
+// undoSteps undoes the steps that were done or begun, the last one first. cause is the
+// error that led to the rollback, or nil. It is returned together with the error of
+// the undo.
+func (r *runner) undoSteps(ctx context.Context, cause error) error {
+	state, reason := r.j.state, ""
+	if cause != nil {
+		reason = cause.Error()
+	}
+	var touched []int
+	for i, s := range slices.Backward(r.steps) {
+		if s.NoReturn != "" && state.isDone(s) {
+			text := fmt.Sprintf("%s can't be rolled back past step %d, %s: %s. Remove the cause of the error, then `resume` continues", state.Name, i+1, s.Name, s.NoReturn)
+			if cause != nil {
+				return fmt.Errorf("%w\n%s", cause, text) // the verdict is that of the cause
+			}
+			return lab.Failf("%s", text)
+		}
+		if state.isDone(s) || s.Name == state.Begun {
+			touched = append(touched, i)
+		}
+	}
+	for _, i := range touched {
+		if err := r.checkLoss(ctx, r.steps[i], cause); err != nil {
+			return err
+		}
+	}
+	for _, i := range touched {
+		s := r.steps[i]
+		if err := r.j.write(Record{Mark: markUndo, Step: s.Name, Error: reason}); err != nil {
+			return errors.Join(cause, err)
+		}
+		if s.Undo != nil {
+			r.e.Note("", "%s, undo step %d: %s", state.Name, i+1, s.Name)
+			if err := r.call(ctx, s, "undo", s.Undo); err != nil {
+				return errors.Join(cause, fmt.Errorf("the rollback is unfinished (`resume` continues it): undo of step %d, %s: %w", i+1, s.Name, err))
+			}
+		}
+		if err := r.j.write(Record{Mark: markUndone, Step: s.Name}); err != nil {
+			return errors.Join(cause, err)
+		}
+	}
+	if err := r.j.write(Record{Mark: markBack}); err != nil {
+		return errors.Join(cause, err)
+	}
+	if cause == nil {
+		return nil
+	}
+	return fmt.Errorf("all steps were undone after an error in %w", cause)
+}
+
+// checkLoss returns nil if the undo of a step takes no write away from clients, or if that was confirmed.
+func (r *runner) checkLoss(ctx context.Context, s Step, cause error) error {
+	if s.UndoGivesUp == nil {
+		return nil
+	}
+	writes := ""
+	err := r.call(ctx, s, "loss", func(ctx context.Context, e *lab.Env) (err error) {
+		writes, err = s.UndoGivesUp(ctx, e)
+		return err
+	})
+	switch {
+	case err != nil:
+		return errors.Join(cause, fmt.Errorf("nothing was rolled back, because it can't be told whether clients would lose writes: %w. %s", err, waysOut))
+	case writes == "":
+		return nil
+	case cause != nil:
+		return fmt.Errorf("%w\nIt was not rolled back, because that would give up %s. %s", cause, writes, waysOut)
+	case r.ConfirmLoss == nil:
+		return &LossError{Writes: writes}
+	}
+	return r.ConfirmLoss(writes)
+}

@@ -1,0 +1,230 @@
+package recovery
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/operation"
+)
+
+// Kept is old data or an old configuration that an operation has kept on a host.
+type Kept struct {
+	Node string
+	Path string
+	Data bool       // it is data
+	Only []OnlyCopy `json:",omitempty"` // what only this data has
+
+	token    string   // of the operation
+	clusters []string // ids of the clusters that the operation has worked on
+}
+
+// FindKept lists what operations that began at a time or later have kept. If a host can't be
+// reached, it returns what the others have beside the error.
+func FindKept(ctx context.Context, e *lab.Env, since time.Time) ([]Kept, error) {
+	past, err := operation.List(e.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	found := make([][]Kept, len(e.Nodes))
+	err = lab.Each(e.Nodes, func(i int, m *lab.Node) error {
+		var all []Kept
+		var earlier []OnlyCopy // of the operation before, if this one continues it
+		for _, s := range past {
+			p, err := readPlan(s)
+			if err != nil {
+				return err
+			}
+			only := slices.DeleteFunc(p.only, func(o OnlyCopy) bool { return o.Member != m.Name })
+			for _, k := range p.kept(m) {
+				if k.Data {
+					k.Only = slices.Concat(earlier, only)
+				}
+				if !s.Began.Before(since) {
+					all = append(all, k)
+				}
+			}
+			if earlier = nil; s.Name == saveSurvivor {
+				earlier = only // the restore after it replaces the data
+			}
+		}
+		if len(all) == 0 {
+			return nil
+		}
+		var paths []string
+		for _, k := range all {
+			paths = append(paths, k.Path)
+		}
+		there, err := pathsExist(ctx, m, paths...)
+		if err != nil {
+			if errors.Is(err, lab.ErrNoHost) {
+				return nil
+			}
+			return err
+		}
+		for n, k := range all {
+			if there[n] {
+				found[i] = append(found[i], k)
+			}
+		}
+		return nil
+	})
+	return slices.Concat(found...), err
+}
+
+// Discard deletes the old data and configurations that finished operations have kept. It first calls
+// confirm with all of that, and with the writes that only this data has. confirm may be nil. Discard is refused
+// while an operation is unfinished, because a rollback may need the data.
+func Discard(ctx context.Context, e *lab.Env, confirm func([]Kept) error) error {
+	if err := operation.RefuseUnfinished(e.Cluster); err != nil {
+		return err
+	}
+	kept, unreached := FindKept(ctx, e, time.Time{})
+	if confirm != nil {
+		if err := addOnlyCopies(ctx, e, kept); err != nil {
+			return err
+		}
+		if err := confirm(kept); err != nil {
+			return err
+		}
+	}
+	return errors.Join(unreached, lab.Each(e.Nodes, func(_ int, m *lab.Node) error {
+		var paths []string
+		for _, k := range kept {
+			if k.Node == m.Name {
+				paths = append(paths, k.Path)
+			}
+		}
+		if len(paths) == 0 {
+			return nil
+		}
+		return removeData(ctx, e, m, paths...)
+	}))
+}
+
+// addOnlyCopies reads kept data to find the writes that the cluster lacks. Plans can't know all of these,
+// because clients write until the members stop.
+func addOnlyCopies(ctx context.Context, e *lab.Env, kept []Kept) error {
+	past, err := listRestores(e.Cluster)
+	if err != nil {
+		return err
+	}
+	return lab.Each(e.Nodes, func(_ int, m *lab.Node) error {
+		for i, k := range kept {
+			if k.Node != m.Name || !k.Data {
+				continue
+			}
+			var by *Restore
+			if at := slices.IndexFunc(past, func(r *Restore) bool { return r.Decided.Token == k.token }); at >= 0 {
+				by = past[at]
+			}
+			if only := readOnlyCopy(ctx, m, k, by, past); only.Any() || only.Unknown != "" {
+				kept[i].Only = append(k.Only, OnlyCopy{Member: m.Name, OnlyCopy: only, kept: true})
+			}
+		}
+		return ctx.Err()
+	})
+}
+
+// readOnlyCopy finds the writes that only a kept directory has. by is the restore that has kept it, or nil. What
+// can't be read is Unknown.
+func readOnlyCopy(ctx context.Context, m *lab.Node, k Kept, by *Restore, past []*Restore) (only etcd.OnlyCopy) {
+	unknown := func(err error) etcd.OnlyCopy {
+		if err != nil {
+			only.Unknown = err.Error()
+		}
+		return only
+	}
+	if there, err := etcd.Exists(ctx, m, path.Join(k.Path, member)); err != nil || !there {
+		return unknown(err)
+	}
+	ids, err := etcd.StoredIdentities(ctx, m, k.Path)
+	if err != nil {
+		return unknown(err)
+	}
+	_, cluster, known := etcd.ParseIdentity(ids[0])
+	data := etcd.InDir(m, k.Path)
+	switch {
+	case !known:
+		err = errors.New("its WAL is missing or damaged")
+	case by != nil && cluster == by.Decided.Cluster: // the restore was rolled back
+		only, err = etcd.FindLoggedChanges(ctx, data, 0)
+	case by != nil && !by.lossless:
+		revision, index := by.findCommonPoint(cluster, past)
+		only, err = etcd.FindChangesSince(ctx, data, revision, index)
+	case !slices.Contains(k.clusters, cluster):
+		err = errors.New("it is the data of another cluster, " + cluster)
+	}
+	return unknown(err)
+}
+
+// planContent is what the plan of any operation says about data that it keeps.
+type planContent struct {
+	tokens   []string // part of the names of all files that it keeps
+	only     []OnlyCopy
+	clusters []string
+}
+
+// kept lists all that the operation may have kept on a host.
+func (p planContent) kept(m *lab.Node) (out []Kept) {
+	for _, token := range p.tokens {
+		c := stepBuilder{was: ClusterState{Token: token}}
+		for _, why := range []string{before, undone, left, back} {
+			out = append(out, Kept{Node: m.Name, Path: c.was.dataAside(m, why), Data: true, token: token, clusters: p.clusters}, Kept{Node: m.Name, Path: c.configAside(m, why)})
+		}
+	}
+	return out
+}
+
+func readPlan(s operation.State) (out planContent, err error) {
+	var plan any
+	if err = json.Unmarshal(s.Plan, &plan); err == nil {
+		err = out.read(plan)
+	}
+	if err != nil {
+		err = fmt.Errorf("operation %s: %w", s.ID, err)
+	}
+	return out, err
+}
+
+func (p *planContent) read(plan any) error {
+	switch plan := plan.(type) {
+	case []any:
+		for _, x := range plan {
+			if err := p.read(x); err != nil {
+				return err
+			}
+		}
+	case map[string]any:
+		for key, x := range plan {
+			if token, ok := x.(string); ok && key == "Token" && token != "" {
+				p.tokens = append(p.tokens, token)
+			}
+			if id, ok := x.(string); ok && key == "Cluster" {
+				p.clusters = append(p.clusters, id)
+			}
+			if _, ok := x.([]any); ok && key == "Only" {
+				var only []OnlyCopy
+				data, err := json.Marshal(x)
+				if err == nil {
+					err = json.Unmarshal(data, &only)
+				}
+				if err != nil {
+					return err
+				}
+				p.only = append(p.only, only...)
+				continue
+			}
+			if err := p.read(x); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,193 @@
+package recovery_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery"
+)
+
+func (b *bench) must(err error) {
+	b.t.Helper()
+	if err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+// says wants an error with all the texts.
+func (b *bench) says(err error, texts ...string) {
+	b.t.Helper()
+	for _, text := range texts {
+		if err == nil || !strings.Contains(err.Error(), text) {
+			b.t.Fatalf("got %v, want an error with %q", err, text)
+		}
+	}
+}
+
+// onlyKept is what a discard would ask about. It deletes nothing.
+func (b *bench) onlyKept() (only string) {
+	b.t.Helper()
+	no := errors.New("no")
+	err := recovery.Discard(b.t.Context(), b.Env, func(kept []recovery.Kept) error {
+		for _, k := range kept {
+			for _, o := range k.Only {
+				only += fmt.Sprintln(o)
+			}
+		}
+		return no
+	})
+	if err != nil && !errors.Is(err, no) {
+		b.t.Fatal(err)
+	}
+	return only
+}
+
+func (b *bench) recoverQuorum(member string, o operation.Options) error {
+	return operation.Run(b.t.Context(), b.Env, "recover-quorum", &recovery.RecoverQuorum{Member: lab.Selector{Text: member}}, o)
+}
+
+func TestRollbackKeepsWritesOfRestoredCluster(t *testing.T) {
+	t.Parallel()
+	b := up(t, 1, 0)
+	saved := b.snapshot(0, "first.db")
+	b.put("old", "1")
+	rollback := func(o operation.Options) error {
+		return operation.Rollback(t.Context(), b.Env, recovery.Operations(), o)
+	}
+
+	// A client writes to the new cluster, and then the verification of the restore fails.
+	err := b.run(&recovery.Restore{File: saved, Force: true}, operation.Options{Wrap: func(ctx context.Context, what string, call func(context.Context) error) error {
+		if err := call(ctx); err != nil || what != "verify: start m1" {
+			return err
+		}
+		b.put("order/1", "paid")
+		return errors.New("one read failed")
+	}})
+	b.says(err, "one read failed", "was not rolled back", `"order/1"`, "`resume`")
+	b.has("order/1", "paid")
+
+	var loss *operation.LossError
+	if err := rollback(operation.Options{}); !errors.As(err, &loss) || !strings.Contains(loss.Writes, `"order/1"`) {
+		t.Fatalf("a rollback without a confirmation: %v", err)
+	}
+	b.has("order/1", "paid")
+
+	b.must(rollback(operation.Options{ConfirmLoss: func(string) error { return nil }}))
+	b.has("old", "1")
+	if only := b.onlyKept(); !strings.Contains(only, `changes of 1 key ("order/1")`) {
+		t.Errorf("the kept data has %q, want order/1", only)
+	}
+}
+
+func TestDiscardNamesWritesThatRestoreGaveUp(t *testing.T) {
+	t.Parallel()
+	b := up(t, 1, 0)
+	b.put("saved", "1")
+	b.must(b.run(&recovery.Restore{File: b.snapshot(0, "whole.db"), Force: true}, operation.Options{}))
+	if only := b.onlyKept(); only != "" {
+		t.Errorf("the snapshot had everything, and the old data has %q", only)
+	}
+	saved := b.snapshot(0, "older.db")
+	b.put("later", "2")
+	b.must(b.run(&recovery.Restore{File: saved, Force: true, Discard: true}, operation.Options{}))
+	if only := b.onlyKept(); !strings.Contains(only, `changes of 1 key ("later")`) {
+		t.Errorf("the old data has %q, want the key later", only)
+	}
+}
+
+func TestRestoreEndsWithoutItsStore(t *testing.T) {
+	t.Parallel()
+	b := up(t, 1, 0)
+	store := t.TempDir() + "/store"
+	b.put("color", "blue")
+	_, _, err := (&backup.Save{Store: store, NoBoot: true}).Do(t.Context(), b.Env)
+	b.must(err)
+	b.put("color", "green")
+	for _, c := range []struct {
+		end  func(context.Context, *lab.Env, operation.Table, operation.Options) error
+		want string
+	}{{operation.Rollback, "green"}, {operation.Resume, "blue"}} {
+		err := operation.Run(t.Context(), b.Env, "backup-restore", &recovery.BackupRestore{Backup: "latest", Store: store}, operation.Options{Written: operation.Cut(5)})
+		if !operation.WasCut(err) {
+			t.Fatal(err)
+		}
+		b.must(os.Rename(store, store+".gone"))
+		b.must(c.end(t.Context(), b.Env, recovery.Operations(), operation.Options{}))
+		b.has("color", c.want)
+		b.must(errors.Join(os.RemoveAll(store), os.Rename(store+".gone", store)))
+	}
+}
+
+func TestRecoverQuorumNamesBrokenLinks(t *testing.T) {
+	t.Parallel()
+	b := up(t, 2, 0)
+	old, _ := b.cluster()
+	b.must(errors.Join(b.Links.Set(t.Context(), "cut", "m1", "m2", lab.Rule{Drop: true}), b.Links.Set(t.Context(), "cut", "m2", "m1", lab.Rule{Drop: true})))
+	b.says(b.recoverQuorum("", operation.Options{}), "nothing was changed", "network", "m1 can't reach m2", "m2 can't reach m1")
+	b.must(b.Links.Clear(t.Context(), "cut"))
+	b.put("color", "blue")
+	if now, _ := b.cluster(); now != old {
+		t.Errorf("cluster %x became %x", old, now)
+	}
+}
+
+// silent is the process of a host that does not answer.
+type silent struct{ lab.Service }
+
+func (silent) State(context.Context) (lab.ServiceState, error) {
+	return lab.ServiceState{}, errors.New("no answer")
+}
+
+func TestRecoverQuorumKeepsToItsPlan(t *testing.T) {
+	t.Parallel()
+	b := up(t, 2, 0)
+	old, _ := b.cluster()
+	m1 := b.Nodes[0]
+	b.must(m1.Etcd.Signal(t.Context(), "KILL"))
+
+	// No is no.
+	asked, no := 0, errors.New("no")
+	err := b.recoverQuorum("", operation.Options{Confirm: func(string, []operation.Step) error {
+		asked++
+		return no
+	}})
+	if !errors.Is(err, no) || asked != 1 {
+		t.Errorf("got %v after %d questions, want no after 1", err, asked)
+	}
+
+	// A host that does not answer may have its data.
+	service := m1.Etcd.Service
+	m1.Etcd.Service = silent{service}
+	b.says(b.recoverQuorum("", operation.Options{}), "nothing was changed", "m1 can't be reached")
+	m1.Etcd.Service = service
+
+	// Between the two parts the cluster comes back, accepts a write, and loses its quorum again.
+	decided := 0
+	err = b.recoverQuorum("m2", operation.Options{Wrap: func(ctx context.Context, what string, call func(context.Context) error) error {
+		if what == "decide" {
+			if decided++; decided == 2 {
+				b.must(m1.Etcd.Start(ctx))
+				b.put("order/1", "paid")
+				b.must(m1.Etcd.Signal(ctx, "KILL"))
+			}
+		}
+		return call(ctx)
+	}})
+	b.says(err, "all steps were undone", `"order/1"`)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	b.must(errors.Join(m1.Etcd.Start(ctx), etcd.WaitReady(ctx, b.Cluster, b.Nodes...)))
+	b.has("order/1", "paid")
+	if now, _ := b.cluster(); now != old {
+		t.Errorf("cluster %x became %x", old, now)
+	}
+}

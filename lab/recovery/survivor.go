@@ -1,0 +1,191 @@
+package recovery
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/operation"
+)
+
+// saveSurvivor is the name of SaveSurvivor in journals.
+const saveSurvivor = "save-survivor"
+
+// SaveSurvivor saves a snapshot of the member whose data loses nothing that another one has
+// committed, for a cluster without quorum.
+//
+// The member is stopped meanwhile: a snapshot of a running one (FE31) lacks what it doesn't
+// know to be committed. Its data is copied, and an etcd is started on the copy as a cluster of
+// its own. It listens only on sockets in its directory, because other members must not reach
+// it (FE18).
+type SaveSurvivor struct {
+	Member lab.Selector // the survivor (default: the best one, see etcd.FindSurvivor)
+
+	Decided SurvivorPlan `yaml:"-" json:",omitzero"`
+
+	restore *Restore // of the snapshot; it is not decided yet, but knows its nodes
+}
+
+// SurvivorPlan is the plan of a SaveSurvivor.
+type SurvivorPlan struct {
+	Survivor string // name of the node
+	Old      string // the identity in its data
+	Live     bool   // it runs meanwhile, as journals of older versions say
+	Stop     bool   // it runs, and is stopped meanwhile
+	End      etcd.Position
+	Tail     []string // entries of its log that may not have been committed
+	// Found says what each member has, and Only what is lost with the others.
+	Found []string   `json:",omitempty"`
+	Only  []OnlyCopy `json:",omitempty"`
+	Token string
+	File  string // the snapshot, in the lab's directory on that node
+}
+
+func (s *SaveSurvivor) Decide(ctx context.Context, e *lab.Env) error {
+	quick, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	if etcd.Serves(quick, e.Cluster) == nil {
+		return lab.Failf("the cluster serves. Save a snapshot of it instead")
+	}
+	places, silent, err := inspectNodes(ctx, e)
+	if err != nil {
+		return err
+	}
+	var have []*lab.Node
+	var away []string
+	for i, p := range places {
+		if p.Old != "" {
+			have = append(have, e.Nodes[i])
+		}
+		if p.Away {
+			away = append(away, p.Name)
+		}
+	}
+	if len(have) == 0 && len(away) > 0 {
+		return fmt.Errorf("it is not known whether a member has its data, because %s can't be reached", strings.Join(away, ", "))
+	}
+	if len(silent) > 0 && !namesMember(s.Member) {
+		return fmt.Errorf("%s can't be reached, and may have newer data than %s. Try again when they are back. If they are gone for good, name the member whose data to keep (`member`), and the cluster continues without them",
+			strings.Join(silent, ", "), joinNames(have))
+	}
+	all, err := surveyData(ctx, e, have)
+	if err != nil {
+		return err
+	}
+	best, complete := etcd.FindSurvivor(all.logs, all.has)
+	if best < 0 {
+		return lab.Failf("no member has its data any more. `restore` a snapshot or a backup")
+	}
+	found := all.describe(ctx)
+	if namesMember(s.Member) {
+		m, err := resolveNode(ctx, e, s.Member)
+		if err != nil {
+			return err
+		}
+		if best = slices.Index(have, m); best < 0 {
+			return lab.Failf("%s has no data", m.Name)
+		}
+	} else if !complete {
+		return lab.Failf("the members have different histories. %s. Name the member whose data to keep (`member`). The data of the others stays on their hosts", strings.Join(found, ". "))
+	}
+	survivor := have[best]
+	why := "It has all committed changes that the others have"
+	switch {
+	case namesMember(s.Member):
+		why = "`member` names it"
+	case len(have) == 1:
+		why = "No other member has data"
+		if len(away) > 0 {
+			why = fmt.Sprintf("It is the only one with data that can be reached. %s may have more", strings.Join(away, ", "))
+		}
+	}
+	found = append(found, fmt.Sprintf("The cluster continues with the data of %s. %s", survivor.Name, why))
+	e.Note("", "%s", found[len(found)-1])
+	if len(silent) > 0 {
+		found = append(found, strings.Join(silent, ", ")+" can't be reached, and are left out. Wipe their disks before you turn them on again")
+	}
+	for _, p := range places {
+		if p.Name == survivor.Name {
+			s.Decided = SurvivorPlan{Survivor: p.Name, Old: p.Old, Stop: p.Ran, End: all.logs[best].End, Found: found, Only: all.findLost(best)}
+		}
+	}
+	for _, entry := range all.logs[best].Tail {
+		s.Decided.Tail = append(s.Decided.Tail, fmt.Sprintf("keep entry %d, which may not have been promised to a client: %s", entry.Index, entry.What))
+	}
+	s.Decided.Token = etcd.NewToken()
+	s.Decided.File = "survivor-" + s.Decided.Token + ".snapshot"
+	s.planRestore(e, places, all, best)
+	return nil
+}
+
+// planRestore decides which nodes become the members of the new cluster: those that can be reached and voted
+// according to the survivor's log, or have lost their data.
+func (s *SaveSurvivor) planRestore(e *lab.Env, places []NodeState, all survey, best int) {
+	d := s.Decided
+	// LoseSecrets: this is the cluster's own data, so its Secrets are as readable as before.
+	s.restore = &Restore{From: d.Survivor, File: d.File, Force: true, LoseSecrets: true, ends: listEnds(all.nodes, all.logs)}
+	_, own, _ := etcd.ParseIdentity(d.Old)
+	for _, p := range places {
+		id, cluster, known := etcd.ParseIdentity(p.Old)
+		votes := slices.ContainsFunc(all.logs[best].Voters, func(voter uint64) bool { return etcd.HexID(voter) == id })
+		if p.Target = p.Config || p.Old != ""; known && cluster == own && !votes && p.Name != d.Survivor {
+			e.Note(p.Name, "is no voting member, but restored members always vote. So it is fenced. Add it again after the restore")
+			p.Target = false
+		}
+		if p.Target {
+			s.restore.Hosts = append(s.restore.Hosts, p.Name)
+		}
+		s.restore.Decided.Nodes = append(s.restore.Decided.Nodes, p)
+	}
+}
+
+func (s *SaveSurvivor) Steps(e *lab.Env) ([]operation.Step, error) {
+	d := s.Decided
+	m, err := e.Node(d.Survivor)
+	if err != nil {
+		return nil, err
+	}
+	file := path.Join(m.Host.Dir(), d.File)
+	limit := 10 * time.Minute
+	save := operation.Step{
+		Name:    "save the data of " + m.Name,
+		Details: slices.Concat(d.Found, d.Tail),
+		Limit:   limit,
+		Before: func(ctx context.Context, e *lab.Env) error {
+			is, err := etcd.StoredIdentities(ctx, m, m.Etcd.DataDir)
+			if err == nil && is[0] != d.Old {
+				err = &lab.Failure{What: "data directory of " + m.Name, Want: d.Old, Got: describeIdentity(is[0])}
+			}
+			return err
+		},
+		Do: func(ctx context.Context, e *lab.Env) error {
+			return etcd.SaveSurvivor(ctx, e, m, file, limit)
+		},
+		Verify: func(ctx context.Context, e *lab.Env) error {
+			c, err := readRemoteContent(ctx, m.Host, file, d.File)
+			if err == nil {
+				e.Note(m.Name, "saved %s at revision %d in %s", lab.Counted(int(c.Keys), "key"), c.Revision, d.File)
+			}
+			return err
+		},
+		Undo: func(ctx context.Context, e *lab.Env) error {
+			return etcd.RemoveSurvivor(ctx, e, m, file)
+		},
+	}
+	if !d.Stop {
+		return []operation.Step{save}, nil
+	}
+	node := []*lab.Node{m}
+	stop := func(ctx context.Context, e *lab.Env) error { return stopNodes(ctx, e, node) }
+	start := func(ctx context.Context, e *lab.Env) error { return startNodes(ctx, e, node) }
+	return []operation.Step{
+		{Name: "stop " + m.Name, Do: stop, Undo: start, Verify: func(ctx context.Context, _ *lab.Env) error { return verifyStopped(ctx, node) }},
+		save,
+		{Name: "start " + m.Name + " again", Do: start, Undo: stop},
+	}, nil
+}
