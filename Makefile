@@ -13,7 +13,7 @@ LDFLAGS ?= -s -w -funcalign=8
 export CGO_ENABLED ?= 0
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
 
-.PHONY: build test test-labs test-race test-drills test-kills test-release test-museum etcd-releases kube-programs test-kube test-hunt test-kind test-browser node-image test-docker test-ssh test-zoo test-vm test-s3 bench matrix lint verify verify-all generate picture dist test-dist clean help
+.PHONY: build test test-labs test-race test-drills test-kills test-faults test-release test-museum etcd-releases kube-programs test-kube test-hunt test-kind test-browser node-image test-docker test-ssh test-zoo test-vm test-s3 bench matrix lint verify verify-all generate picture dist test-dist clean help
 
 help: ## this list
 	@sed -n 's/^\([a-z0-9-]*\):.* ## /\1\t/p' $(MAKEFILE_LIST) | expand -t 14
@@ -52,6 +52,14 @@ SIDE   ?= 6
 HOSTS  ?= 1
 test-kills: ## operations killed at some records of their journal, then resumed or rolled back; ALL=1: at all
 	ETCDRILL_DRILLS=$(if $(ALL),all,cover) ETCDRILL_KILLED_HOSTS=$(HOSTS) $(call tests,./cmd/etcdrill,-timeout 60m -parallel $(SIDE) -run 'TestKilledOperations|TestKilledHosts')
+
+# One of so many failures is tried. run-by and upgrade-kubernetes need kubeadm, and readdress containers.
+FAULTS ?= $(if $(ALL),1,100)
+KUBE   := $${XDG_CACHE_HOME:-$$HOME/.cache}/etcdrill-kube
+test-faults: build ## operations whose calls to hosts fail, a sample; ALL=1: each call in each way, also in containers
+	$(if $(ALL),$(MAKE) kube-programs && fixtures/kube/build "$(KUBE)" 1.37.0 next)
+	$(if $(ALL),ETCDRILL_MUST=docker$(comma)kube ETCDRILL_KUBE_NEXT="$(KUBE)/next") ETCDRILL_FAULTS=$(FAULTS) $(BINARY) \
+	$(call tests,./lab/recovery,-count 1 -timeout $(if $(ALL),0,20m) -parallel 4 -run TestOperationsSurviveFailingHosts)
 
 # Their sources lie outside, where no test looks at them.
 RELEASE ?= 350a14c 0dc0aab

@@ -1,0 +1,135 @@
+package recovery_test
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/fault"
+	"github.com/etcdrill/etcdrill/lab/recovery"
+)
+
+// faultCase is a situation in which an operation has something to do.
+type faultCase struct {
+	variant         string
+	members, spares int
+	spec            func(*lab.Spec)
+	needs           string             // a word of ETCDRILL_MUST; then the hosts are containers
+	prepare         func(f *faultyLab) // once in each lab
+	args            string             // as key=value; INPUT is a directory that goes away after the first failure
+	down            bool               // the cluster has no quorum before the operation
+	once            bool               // a rollback can't bring the situation back
+}
+
+// faultCases has the situations by operation. TestEveryOperationHasFaultCase keeps it complete.
+func faultCases() map[string][]faultCase {
+	kubeadm := func(s *lab.Spec) { s.Kube = lab.Kubernetes{ControlPlanes: 1, Kubeadm: true} }
+	return map[string][]faultCase{
+		"restore":        {{members: 2, prepare: saveSnapshot, args: "file=first store=INPUT force=true"}},
+		"backup-restore": {{members: 2, prepare: saveBackup, args: "backup=first store=INPUT"}},
+		"recover-quorum": {
+			{variant: "majority", members: 3, down: true, prepare: func(f *faultyLab) { f.kill("m1", "m2") }},
+			{variant: "survivor", members: 2, down: true, prepare: func(f *faultyLab) { f.wipe("m1") }},
+		},
+		"readdress": {{members: 2, down: true, needs: "docker", spec: func(s *lab.Spec) { s.Leased = true }, prepare: renumber}},
+		"replace": {
+			{variant: "running", members: 2, spares: 1, args: "member=m1 with=m3", prepare: func(f *faultyLab) { f.lead("m1") }},
+			{variant: "dead", members: 3, spares: 1, args: "member=m3 with=m4", once: true, prepare: func(f *faultyLab) { f.kill("m3") }},
+		},
+		"grow":            {{members: 1, spares: 1, args: "to=2"}},
+		"shrink":          {{members: 3, args: "to=2 members=m3", prepare: func(f *faultyLab) { f.lead("m3") }}},
+		"suspend":         {{members: 3, args: "member=m3", prepare: func(f *faultyLab) { f.lead("m3") }}},
+		"unsuspend":       {{members: 3, args: "member=m3", once: true, prepare: func(f *faultyLab) { f.kill("m3") }}},
+		"rolling-restart": {{members: 3, args: "member=m2,m3", prepare: func(f *faultyLab) { f.lead("m3") }}},
+		"defrag-all":      {{members: 3, args: "member=m3 gain=0", prepare: func(f *faultyLab) { f.lead("m3") }}},
+		"free-space":      {{members: 1, once: true, spec: func(s *lab.Spec) { s.Quota = 4 << 20 }, prepare: fillQuota}},
+		"repair":          {{members: 3, once: true, args: "member=m3 force=true stay-away=100ms"}},
+		"switch": {
+			{variant: "stretch", members: 1, spares: 1, args: "to=m2"},
+			{variant: "snapshot", members: 1, spares: 1, args: "to=m2 method=snapshot still=100ms"},
+		},
+		"run-by":             {{members: 1, needs: "kube", spec: kubeadm, args: "by=systemd"}},
+		"upgrade":            {{members: 1, prepare: copyBuild, args: "to=INPUT"}},
+		"upgrade-kubernetes": {{members: 1, needs: "kube", spec: kubeadm, args: "to-dir=" + os.Getenv("ETCDRILL_KUBE_NEXT")}},
+		"rotate":             {{members: 1, args: "ca=true"}},
+	}
+}
+
+func TestEveryOperationHasFaultCase(t *testing.T) {
+	for _, k := range recovery.Operations() {
+		if k.Doc != "" && len(faultCases()[k.Name]) == 0 { // the others are parts of these
+			t.Errorf("faultCases has no situation for the operation %s", k.Name)
+		}
+	}
+}
+
+func (f *faultyLab) must(err error) {
+	f.t.Helper()
+	if err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+func (f *faultyLab) node(name string) *lab.Node {
+	m, err := f.Node(name)
+	f.must(err)
+	return m
+}
+
+func (f *faultyLab) kill(names ...string) {
+	for _, name := range names {
+		f.must(f.node(name).Etcd.Signal(f.t.Context(), "KILL"))
+	}
+}
+
+// wipe takes a member's disk. In a cluster of two, the other member has all acknowledged writes.
+func (f *faultyLab) wipe(name string) {
+	f.kill(name)
+	m := f.node(name)
+	_, err := m.Host.Run(f.t.Context(), lab.Cmd{Argv: []string{"rm", "-r", m.Etcd.DataDir}})
+	f.must(err)
+}
+
+func saveSnapshot(f *faultyLab) {
+	_, _, err := (&backup.SaveSnapshot{Label: "first", Store: f.input, NoBoot: true}).Do(f.t.Context(), f.Env)
+	f.must(err)
+}
+
+func saveBackup(f *faultyLab) {
+	_, _, err := (&backup.Save{Label: "first", Store: f.input, NoBoot: true}).Do(f.t.Context(), f.Env)
+	f.must(err)
+}
+
+func renumber(f *faultyLab) {
+	r := &fault.Renumber{}
+	f.must(labtest.Fill(r))
+	r.Member.Names = f.Names()
+	f.must(r.Inject(f.t.Context(), f.Env))
+}
+
+func fillQuota(f *faultyLab) {
+	for range 100 {
+		_, err := f.client.Put(f.t.Context(), "large", strings.Repeat("x", 256<<10))
+		if errors.Is(err, rpctypes.ErrNoSpace) {
+			return
+		}
+		f.must(err)
+	}
+	f.t.Fatal("the quota was not reached")
+}
+
+func copyBuild(f *faultyLab) {
+	data, err := os.ReadFile(filepath.Join(f.Nodes[0].Etcd.Bin, "etcd"))
+	f.must(err)
+	etcd := filepath.Join(f.input, "etcd")
+	f.must(os.WriteFile(etcd, slices.Concat(data, []byte("another build")), 0o700))
+	f.must(errors.Join(os.Link(etcd, etcd+"ctl"), os.Link(etcd, etcd+"utl")))
+}
