@@ -35,11 +35,12 @@ test-labs: build ## the same, and each action, fault and operation on labs of th
 	$(BINARY) $(call tests,./...,-timeout 10m -p 3 -parallel 4)
 
 # The packages whose own code starts goroutines, and those that are quick to compile because etcd is not in them.
+# Commands are left to ALL=1: their tests start the test binary as etcd, which is too slow with the race detector.
 SPAWN  = ^[[:space:]]*go |\.Go\(|AfterFunc\(|lab\.Each\(
-SPAWNS = $(shell git grep --untracked -lE '$(SPAWN)' -- '*.go' ':!*_test.go')
+SPAWNS = $(shell git grep --untracked -lE '$(SPAWN)' -- '*.go' ':!*_test.go' ':!cmd/')
 LIGHT  = $(shell $(GO) list -test -f '{{.ImportPath}} {{.Deps}}' ./... | grep '^[^ ]*\.test ' | grep -v 'go.etcd.io/etcd/server' | sed 's/\.test .*//')
 RACED  = $(shell $(GO) list $(sort $(dir $(SPAWNS:%=./%))) $(LIGHT))
-test-race: build ## the quick tests of all packages with goroutines, with the race detector; ALL=1: all tests
+test-race: build ## the quick tests of the packages with goroutines, with the race detector; ALL=1: all tests
 	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(BINARY) $(call tests,$(if $(ALL),./...,$(RACED)),-race $(if $(ALL),,-short) -timeout 20m -p 3 -parallel 4)
 
 # DRILLS may also be a name or a tag.

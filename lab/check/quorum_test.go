@@ -208,13 +208,17 @@ func TestWatchAndLease(t *testing.T) {
 	b.holds(t, &check.Watch{}, "name=all", "events=1")
 	b.fails(t, "at least 1 events, got 0", &check.Watch{}, "name=one", "events=1")
 	b.holds(t, &check.Watch{}, "name=one", "complete=true")
+	began := time.Now()
 	for range 3 {
 		put("w/1")
 		put("w/2")
 	}
 	b.holds(t, &check.Watch{}, "name=all", "events=7", "complete=true")
 	b.holds(t, &check.Watch{}, "name=one", "events=3", "complete=true")
-	b.fails(t, "something arrived", &check.Watch{}, "name=one", "silent=true")
+	// On a busy machine the second of silence may be over already.
+	if err := b.one(t, &check.Watch{}, "name=one", "silent=true"); lab.VerdictOf(err) != lab.Fail && (err != nil || time.Since(began) < time.Second) {
+		t.Errorf("a watch counts as silent right after an event: %v", err)
+	}
 	b.holds(t, &check.Watch{}, "name=one", "silent=true") // a second later
 
 	// The past is gone: a watch that wants it is told, and one that had it

@@ -49,7 +49,7 @@ func TestDatabaseMembers(t *testing.T) {
 						}
 						return b.Put([]byte(key), []byte(value))
 					})
-					if err != nil {
+					if err != nil && !t.Failed() { // a test that has failed closes the database
 						t.Error(err)
 					}
 				}
