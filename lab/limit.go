@@ -12,9 +12,10 @@ const (
 	// largeData is the size from which data needs more time than the fixed timeouts allow for.
 	largeData = 32 << 20
 	// The lowest rates that timeouts allow for, in bytes per second: to copy, restore or load a
-	// database, and for a member to hash its own. A small machine is ten times as fast.
+	// database, and for a member to hash its own. A small machine is ten times as fast, but a hash
+	// of pages that are not in the page cache runs at 40 MB/s even on an SSD.
 	slowestCopy = 5 << 20
-	slowestHash = 50 << 20
+	slowestHash = 10 << 20
 )
 
 // ExpectData says that work on the cluster involves a database of this size. Timeouts grow with

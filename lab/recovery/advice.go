@@ -88,7 +88,7 @@ func findAlone(ctx context.Context, c *lab.Cluster, m, other *lab.Node) string {
 // findDifferent says which members have which data, if that differs. A member can get there in
 // silence: if it comes back to members with older disks, its log is replaced, and its database is not.
 func findDifferent(ctx context.Context, c *lab.Cluster, look []lab.Status) string {
-	quick, cancel := context.WithTimeout(ctx, c.HashTimeout(3*time.Second))
+	quick, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
 	var members []*lab.Node
 	for i, m := range c.Nodes {
