@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -80,12 +81,18 @@ func (r *largeRun) measureOnLab(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := cacheDatabases(ctx, c); err != nil {
+		return err
+	}
 	plain := filepath.Join(r.dir, "etcdctl.db")
 	if err := r.measure(ctx, "etcdctl snapshot save (floor)", "exec", "m1", "--", "etcdctl", "snapshot", "save", plain); err != nil {
 		return err
 	}
 	r.costs[len(r.costs)-1].memory = 0 // it was that of `etcdrill exec`
 	if err := os.Remove(plain); err != nil {
+		return err
+	}
+	if err := cacheDatabases(ctx, c); err != nil {
 		return err
 	}
 	store := "--store=" + r.store
@@ -145,11 +152,22 @@ func (r *largeRun) fillAndReadBack(ctx context.Context, c *lab.Cluster) (prefix 
 		e.Rand, prefix = rand.New(rand.NewPCG(1, 2)), prefix+"seed/"
 		err = (&action.Seed{Count: r.keys, Size: 1024, Prefix: prefix}).Do(ctx, e)
 	}
+	if err == nil {
+		err = cacheDatabases(ctx, c)
+	}
 	if err != nil {
 		return "", errors.Join(err, load.Stop(ctx))
 	}
 	debug.FreeOSMemory()
 	return prefix, r.record("last read of a drill", os.Getpid(), func() error { return load.Stop(ctx) })
+}
+
+// cacheDatabases reads the members' databases into the page cache. Some virtual machines evict pages
+// that were idle for a minute, and etcd then reads them back one by one, which takes ten times as long.
+func cacheDatabases(ctx context.Context, c *lab.Cluster) error {
+	return lab.Each(c.Nodes[:c.Spec.Members], func(_ int, m *lab.Node) error {
+		return m.Host.Get(ctx, filepath.Join(m.Etcd.DataDir, "member", "snap", "db"), io.Discard)
+	})
 }
 
 // findLoadPrefix waits for the first key in a cluster, which is one of its load, and returns its prefix.
