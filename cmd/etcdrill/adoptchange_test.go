@@ -40,7 +40,7 @@ func TestAdoptChangeElsewhere(t *testing.T) {
 			names := strings.Join([]string{hosts[1].Name(), hosts[2].Name(), hosts[3].Name()}, ",")
 			return b.command(append([]string{"up", id, "--adopt", "prod-etcd", "--spares", "1", "--adopt-hosts", names}, more...)...)
 		}
-		t.Cleanup(func() { b.command("down", "prod").Run() })
+		t.Cleanup(func() { _ = b.command("down", "prod", "--abandon").Run() })
 		run(false, "answers, but it is on none of the hosts", adopt("prod"))
 		s.sh(hosts[0], "systemctl disable -q --now etcd")
 
@@ -60,8 +60,10 @@ func TestAdoptChangeElsewhere(t *testing.T) {
 		if err := killAfter(dies, filepath.Join(b.dir, "home"), 8); err == nil || !strings.Contains(said.String(), "then 2 of 2 voting members up") { // the plan comes first
 			t.Fatalf("%v:\n%s", err, said.String())
 		}
+		run(false, "etcdrill resume --lab prod", b.command("down", "prod"))
 		first := b
 		b = &backend{driver: b.driver, dir: t.TempDir(), binary: b.binary, inventory: b.inventory}
+		run(false, "", b.command("down", "prod")) // it knows the lab only from the hosts
 		run(false, "another machine is changing this cluster", b.command("resume", "--lab", "prod"))
 		err := lab.Until(inTime(t), "the other machine to be given up", func(context.Context) error {
 			out, err := b.command("resume", "--lab", "prod").CombinedOutput()
@@ -139,7 +141,7 @@ func kubeadmHosts(t *testing.T, destroys bool) (b *backend, hosts []*ssh.Host, n
 func TestMoveEtcdOfKubeadm(t *testing.T) {
 	b, hosts, n := kubeadmHosts(t, false)
 	sh := func(i int, script string) string { return runScript(t, hosts[i], "set +e; "+script) }
-	t.Cleanup(func() { b.command("down", "prod").Run() })
+	t.Cleanup(func() { _ = b.command("down", "prod", "--abandon").Run() })
 	run := func(args ...string) {
 		t.Helper()
 		if out, err := b.command(args...).CombinedOutput(); err != nil {

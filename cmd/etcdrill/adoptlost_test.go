@@ -56,7 +56,7 @@ func TestZooWithoutQuorum(t *testing.T) {
 	for i := range hosts[1:] {
 		sh(i+1, "systemctl stop etcd; rm -rf /var/lib/etcd/member")
 	}
-	t.Cleanup(func() { b.command("down", "prod").Run() })
+	t.Cleanup(func() { _ = b.command("down", "prod", "--abandon").Run() })
 	adopt := []string{"up", "prod", "--adopt", "prod", "--adopt-user", "root", "--adopt-password-file", password}
 	run("the cluster has no quorum", adopt...)
 	run("The cluster continues with the data of m1", "recover-quorum", "--dry-run", "--lab", "prod")

@@ -39,7 +39,7 @@ for i in $(seq %d); do printf -- '---\napiVersion: v1\nkind: ConfigMap\nmetadata
 		return sh(i, fmt.Sprintf("grep -rlF -e %s /etc/kubernetes /etc/hosts /etc/systemd /var/lib/kubelet/config.yaml /var/lib/kubelet/kubeadm-flags.env | sed s/etcdrill-stopped/manifests/ | sort", strings.Join(old, " -e ")))
 	}
 	found := naming(0)
-	t.Cleanup(func() { b.command("down", "prod").Run() })
+	t.Cleanup(func() { _ = b.command("down", "prod", "--abandon").Run() })
 	b.expect(t, 0, "etcdrill readdress", "up", "prod", "--adopt", "prod", "--confirm", "prod", "--adopt-hosts", strings.Join(names, ","))
 	home := filepath.Join(b.dir, "home")
 	if out, err := b.command("recover-quorum", "--lab", "prod").CombinedOutput(); err == nil || !strings.Contains(string(out), "new addresses") {

@@ -20,7 +20,7 @@ func (b *backend) saveSealed(t *testing.T, hosts []string, adopt ...string) []st
 	b.expect(t, 0, "read-only", append([]string{"up", "prod", "--adopt", "prod", "--adopt-hosts", strings.Join(hosts, ",")}, adopt...)...)
 	b.expect(t, 0, "monday", "backup", "save", "--lab", "prod", "--label", "monday", "--store", "store", "--no-boot", "--recipients", recipient)
 	b.expect(t, 0, "prod", "down", "prod")
-	t.Cleanup(func() { b.command("down", "restore").Run() })
+	t.Cleanup(func() { _ = b.command("down", "restore", "--abandon").Run() })
 	return []string{"backup", "restore", "monday", "--store", "store", "--identity", "key.txt"}
 }
 
@@ -33,7 +33,7 @@ func (b *backend) killRestore(t *testing.T, restore []string, records int, then 
 	if err := killAfter(cmd, filepath.Join(b.dir, "home"), records); err == nil || cmd.ProcessState.Exited() {
 		t.Fatalf("it has ended before it had %d records: %v\n%s", records, err, said.String())
 	}
-	b.expect(t, 0, "pass", then, "--lab", "restore")
+	b.expect(t, 0, "pass", then, "--lab", "restore", "--lose-writes")
 	b.expect(t, 0, "restore", "down", "restore")
 }
 

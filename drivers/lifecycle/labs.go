@@ -298,14 +298,18 @@ func (l *Labs) refuseUnfinished(ctx context.Context, id string) error {
 	if err != nil || r.Spec.Adopt == nil || r.Spec.Adopt.ReadOnly() {
 		return nil
 	}
+	local := &lab.Cluster{ID: id, Dir: r.Dir} // has the journals of this machine
+	if !r.Keep {
+		if err = operation.RefuseUnfinished(local); err != nil {
+			err = errors.Join(err, l.parts.Keep(ctx, r))
+		}
+		return err
+	}
 	c, err := l.parts.Open(ctx, r)
-	if err != nil { // the journals of this machine still count
-		c = &lab.Cluster{ID: id, Dir: r.Dir}
+	if err != nil {
+		c = local
 	}
-	if err = operation.RefuseBusy(ctx, c); err != nil && !r.Keep {
-		err = errors.Join(err, l.parts.Keep(ctx, r))
-	}
-	return err
+	return operation.RefuseBusy(ctx, c)
 }
 
 // keepBackups sets the backups of a lab aside, and says where they are.

@@ -41,13 +41,9 @@ func TestOperationsSurviveFailingHosts(t *testing.T) {
 				t.Parallel()
 				p := &points{seed: seed, every: every, seen: map[string]bool{}, tried: map[string]bool{}}
 				random, runs := rand.New(rand.NewPCG(seed, p.draw(t.Name()))), 0
-				for more, failed := true, 0; more && failed < 3; {
-					if !t.Run("lab", func(t *testing.T) {
-						f := newFaultyLab(t, k, c, p, random)
-						more = f.explore(&runs)
-					}) {
-						failed++
-					}
+				for more := true; more; {
+					f := &faultyLab{faultCase: c, t: t, kind: k, points: p, random: random}
+					f.with(func() { more = f.explore(&runs) })
 				}
 				t.Logf("seed %d: %d calls, %d failures, %d runs", seed, len(p.seen), len(p.tried), runs)
 			})
@@ -61,7 +57,6 @@ func (f *faultyLab) explore(runs *int) (more bool) {
 		*runs++
 		tried := len(f.points.tried)
 		f.story = nil
-		f.t.Logf("run %d", *runs)
 		changed, done := f.trial()
 		if len(f.points.tried) == tried {
 			if !done {
@@ -82,7 +77,8 @@ func (f *faultyLab) explore(runs *int) (more bool) {
 
 func (f *faultyLab) fail(format string, args ...any) {
 	f.t.Helper()
-	f.t.Fatalf("%s\nseed %d, after:\n%s", fmt.Sprintf(format, args...), f.points.seed, strings.Join(f.story, "\n"))
+	f.t.Logf("seed %d:\n%s", f.points.seed, strings.Join(f.story, "\n")) // apart, because its timeouts are no reason for a rerun
+	f.t.Fatalf(format, args...)
 }
 
 // trial runs the operation once, and then resume or rollback until it has ended. changed says that it has
@@ -96,8 +92,8 @@ func (f *faultyLab) trial() (changed, done bool) {
 	}
 	f.must(os.Rename(f.input, f.input+".gone"))
 	for open := f.unfinished(); open != nil; open = f.unfinished() {
-		if err == nil {
-			f.fail("it passed, and is unfinished: %s", open)
+		if !errors.Is(err, errKilled) && !errors.As(err, new(*operation.LossError)) && !strings.Contains(fmt.Sprint(err), "`resume`") {
+			f.fail("%s, and the message doesn't say how to continue", open)
 		}
 		f.waitForWrite()
 		err = f.finish(*open)
@@ -167,7 +163,7 @@ func (f *faultyLab) command(at *points, name string, do func(context.Context, *l
 	p := &process{points: at, kill: func() { journals = readFiles(operation.JournalDir(c)) }}
 	p.intercept(c)
 	eyes := &etcd.Observer{}
-	defer eyes.Close()
+	defer func() { f.must(eyes.Close()) }()
 	err = do(f.t.Context(), &lab.Env{Cluster: c, Observe: eyes.Look}, operation.Options{Wrap: p.wrap})
 
 	p.mu.Lock()
@@ -180,7 +176,7 @@ func (f *faultyLab) command(at *points, name string, do func(context.Context, *l
 				f.must(os.Remove(file))
 			}
 		}
-		err = errInjected
+		err = errKilled
 	}
 	f.story = append(append(f.story, p.injected...), fmt.Sprintf("%s: %v", name, err))
 	if len(p.unlimited) > 0 {

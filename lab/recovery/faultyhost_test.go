@@ -25,7 +25,10 @@ const (
 	byDeath = "death" // etcdrill is killed
 )
 
-var errInjected = errors.New("connection lost (injected)")
+var (
+	errInjected = errors.New("connection lost (injected)")
+	errKilled   = errors.New("killed")
+)
 
 // points are the calls to hosts that an operation was seen to make. A point is a place in the code, within
 // one function of one step. Repetitions of a call, in a loop or on several hosts, are one point.

@@ -2,6 +2,7 @@ package recovery_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -49,11 +50,13 @@ type write struct {
 	givenUp bool
 }
 
-func newFaultyLab(t *testing.T, k operation.Kind, c faultCase, p *points, random *rand.Rand) *faultyLab {
+// with brings the lab up, calls do, and removes the lab.
+func (f *faultyLab) with(do func()) {
+	t, c := f.t, f.faultCase
 	root, err := os.MkdirTemp("", "faults") // t.TempDir is too long for sockets
-	f := &faultyLab{faultCase: c, t: t, kind: k, points: p, random: random, input: filepath.Join(root, "input")}
 	f.must(err)
-	t.Cleanup(func() { os.RemoveAll(root) })
+	defer func() { f.must(os.RemoveAll(root)) }()
+	f.input = filepath.Join(root, "input")
 	f.must(os.Mkdir(f.input, 0o700))
 
 	var spec lab.Spec
@@ -76,18 +79,17 @@ func newFaultyLab(t *testing.T, k operation.Kind, c faultCase, p *points, random
 	f.must(err)
 	eyes := &etcd.Observer{}
 	f.Env = &lab.Env{Cluster: cluster, Observe: eyes.Look, Owner: "test"}
-	t.Cleanup(func() {
-		eyes.Close()
-		f.must(f.driver.Down(context.Background(), id))
-	})
+	defer func() { f.must(errors.Join(eyes.Close(), f.driver.Down(t.Context(), id))) }()
 	f.client, err = etcd.Client(cluster)
 	f.must(err)
+	writing, stop := context.WithCancel(t.Context())
 	var writer sync.WaitGroup
-	writer.Go(func() { f.write(t.Context()) })
-	t.Cleanup(func() {
+	writer.Go(func() { f.write(writing) })
+	defer func() {
+		stop()
 		writer.Wait()
-		f.client.Close()
-	})
+		f.must(f.client.Close())
+	}()
 	f.eventually("a first write", func(context.Context) error {
 		if len(f.writes()) == 0 {
 			return context.DeadlineExceeded
@@ -98,7 +100,7 @@ func newFaultyLab(t *testing.T, k operation.Kind, c faultCase, p *points, random
 	if c.prepare != nil {
 		c.prepare(f)
 	}
-	return f
+	do()
 }
 
 func (f *faultyLab) eventually(what string, try func(context.Context) error) {
