@@ -48,14 +48,13 @@ func TestFilesAreReplaced(t *testing.T) {
 		}
 		open, err := os.Open(to)
 		must(t, err)
-		defer open.Close()
 
 		synced := run(t, Script(function+` "$1" "$2"`, from, name))
 		if want := []string{dir + "/.etcd.yaml.part", dir + "/"}; !slices.Equal(slices.Compact(synced), want) {
 			t.Errorf("%s synced %q, want %q", function, synced, want)
 		}
 		old, err := io.ReadAll(open)
-		must(t, err)
+		must(t, errors.Join(err, open.Close()))
 		now, err := os.ReadFile(to)
 		must(t, err)
 		info, err := os.Stat(to)

@@ -67,7 +67,8 @@ func (f *faultyLab) explore(runs *int) (more bool) {
 		// Data that rollbacks keep piles up.
 		if done || changed && (f.once || n > 20) {
 			if !done && f.down { // the writes can be read only after it
-				f.command(nil, "operation", f.perform)
+				_, err := f.command(nil, "operation", f.perform)
+				f.must(err)
 				f.verify(true)
 			}
 			return true
@@ -181,9 +182,6 @@ func (f *faultyLab) command(at *points, name string, do func(context.Context, *l
 	f.story = append(append(f.story, p.injected...), fmt.Sprintf("%s: %v", name, err))
 	if len(p.unlimited) > 0 {
 		f.fail("no timeout ends %s", p.unlimited[0])
-	}
-	if at == nil {
-		f.must(err)
 	}
 	return len(p.injected) > 0, err
 }

@@ -171,7 +171,7 @@ func (r *Restore) discardOld(ctx context.Context, e *lab.Env) error {
 func (r *Restore) reportLoss(ctx context.Context, e *lab.Env) {
 	d := r.Decided
 	revisions := make([]int64, len(d.Nodes))
-	lab.Each(e.Nodes, func(i int, m *lab.Node) (err error) {
+	_ = lab.Each(e.Nodes, func(i int, m *lab.Node) (err error) { // what can't be read stays 0
 		if p := d.Nodes[i]; p.Old == "" || p.Away {
 			return nil
 		}
