@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/mvccpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
 
@@ -73,18 +72,11 @@ func boot(ctx context.Context, e *lab.Env, m *lab.Node, file, name string, expec
 			return err
 		}
 		// Read at the snapshot's revision, because a lease may expire meanwhile.
-		var keys etcd.Keys
 		var h etcd.Hash
 		var both errgroup.Group
-		both.Go(func() (err error) { keys, err = t.listKeys(ctx, s.Revision); return err })
+		both.Go(func() error { return t.verifyCounts(ctx, name, s) })
 		both.Go(func() (err error) { h, err = etcd.HashAt(ctx, e.Cluster, t.node, s.Revision); return err })
 		if err := both.Wait(); err != nil {
-			return err
-		}
-		if n := int64(len(keys)); n != s.Keys {
-			return &lab.Failure{What: "keys of a member booted from snapshot " + name, Want: fmt.Sprint(s.Keys), Got: fmt.Sprint(n)}
-		}
-		if err := sameCounts("a member booted from snapshot "+name, s.Prefixes, keys.Prefixes()); err != nil {
 			return err
 		}
 		out = &Boot{Host: m.Name, Keys: s.Keys, Hash: h.Hash, Compared: "equal to the source's"}
@@ -183,19 +175,30 @@ func (t throwaway) run(ctx context.Context, look func(context.Context) error) er
 	return errors.Join(err, t.gone(context.WithoutCancel(ctx)))
 }
 
-// listKeys reads the keys without their values, which the hash covers.
-func (t throwaway) listKeys(ctx context.Context, revision int64) (keys etcd.Keys, err error) {
+// verifyCounts compares how many keys the member has, in all and below each prefix, with the snapshot. etcd counts
+// in its index, which is much quicker than listing keys. The hash covers their values.
+func (t throwaway) verifyCounts(ctx context.Context, name string, s *Snapshot) error {
 	cli, err := etcd.Local(t.e.Cluster, t.node)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer func() { _ = cli.Close() }()
-	keys = etcd.Keys{}
-	_, err = etcd.EachKey(ctx, cli, "", revision, func(kv *mvccpb.KeyValue) { keys[string(kv.Key)] = etcd.Value{} }, clientv3.WithKeysOnly())
-	if err != nil {
-		return nil, fmt.Errorf("keys of %s: %w", t.node.Name, err)
+	want, got := map[string]int64{"": s.Keys}, map[string]int64{}
+	for prefix := range s.Prefixes {
+		for inner, n := range s.Prefixes {
+			if prefix != "" && strings.HasPrefix(inner, prefix) {
+				want[prefix] += n
+			}
+		}
 	}
-	return keys, nil
+	for prefix := range want {
+		r, err := cli.Get(ctx, prefix, clientv3.WithPrefix(), clientv3.WithCountOnly(), clientv3.WithRev(s.Revision), clientv3.WithSerializable())
+		if err != nil {
+			return fmt.Errorf("keys of %s: %w", t.node.Name, err)
+		}
+		got[prefix] = r.Count
+	}
+	return sameCounts("a member booted from snapshot "+name, want, got)
 }
 
 // gone waits until nothing listens on the port any more.
