@@ -47,7 +47,8 @@ func (s *store) Range(_ context.Context, r *pb.RangeRequest) (*pb.RangeResponse,
 	var kvs []*mvccpb.KeyValue
 	for i, c := range s.changes[:r.Revision-1] {
 		key, value, put := strings.Cut(c, "=")
-		if key != string(r.Key) && (len(r.RangeEnd) == 0 || key < string(r.Key)) || key == "" {
+		inRange := key >= string(r.Key) && (string(r.RangeEnd) == "\x00" || key < string(r.RangeEnd))
+		if key != string(r.Key) && !inRange || key == "" {
 			continue
 		}
 		kvs = slices.DeleteFunc(kvs, func(kv *mvccpb.KeyValue) bool { return string(kv.Key) == key })
