@@ -53,6 +53,13 @@ func TestOperationsSurviveFailingHosts(t *testing.T) {
 
 // explore runs the operation until it is done. It returns false if no failure is left to try.
 func (f *faultyLab) explore(runs *int) (more bool) {
+	if f.down { // otherwise the plan depends on who leads
+		op := f.newOperation()
+		f.must(op.Decide(f.t.Context(), f.Env))
+		steps, err := op.Steps(f.Env)
+		f.must(err)
+		f.dryRun = nameSteps(steps)
+	}
 	for n := 1; ; n++ {
 		*runs++
 		tried := len(f.points.tried)
@@ -96,7 +103,9 @@ func (f *faultyLab) trial() (changed, done bool) {
 		if !errors.Is(err, errKilled) && !errors.As(err, new(*operation.LossError)) && !strings.Contains(fmt.Sprint(err), "`resume`") {
 			f.fail("%s, and the message doesn't say how to continue", open)
 		}
-		f.waitForWrite()
+		if errors.Is(err, errKilled) {
+			f.waitForWrite()
+		}
 		err = f.finish(*open)
 	}
 	f.must(os.Rename(f.input+".gone", f.input))
@@ -118,14 +127,25 @@ func (f *faultyLab) trial() (changed, done bool) {
 	return true, done
 }
 
-func (f *faultyLab) perform(ctx context.Context, e *lab.Env, o operation.Options) error {
+func (f *faultyLab) newOperation() operation.Operation {
 	op := f.kind.New()
 	f.must(labtest.Fill(op, strings.Fields(strings.ReplaceAll(f.args, "INPUT", f.input))...))
+	return op
+}
+
+func nameSteps(steps []operation.Step) (names []string) {
+	for _, s := range steps {
+		names = append(names, s.Name)
+	}
+	return names
+}
+
+func (f *faultyLab) perform(ctx context.Context, e *lab.Env, o operation.Options) error {
 	o.BreakQuorum, o.Confirm = true, func(_ string, steps []operation.Step) error {
 		f.plans = append(f.plans, steps)
 		return nil
 	}
-	return f.kind.Perform(ctx, e, op, o)
+	return f.kind.Perform(ctx, e, f.newOperation(), o)
 }
 
 // finish resumes or rolls back. Unless a host fails again, it must end the operation or be refused for a reason.
@@ -161,7 +181,7 @@ func (f *faultyLab) command(at *points, name string, do func(context.Context, *l
 	c, err := f.driver.Open(f.t.Context(), f.ID)
 	f.must(err)
 	var journals map[string][]byte // at its death
-	p := &process{points: at, kill: func() { journals = readFiles(operation.JournalDir(c)) }}
+	p := &process{points: at, failed: f.waitForWrite, kill: func() { journals = readFiles(operation.JournalDir(c)) }}
 	p.intercept(c)
 	eyes := &etcd.Observer{}
 	defer func() { f.must(eyes.Close()) }()
@@ -225,6 +245,9 @@ func (f *faultyLab) begun(journals []operation.State) (steps []string) {
 func (f *faultyLab) verifyPlan(journals []operation.State) {
 	if len(f.plans) != 1 {
 		f.fail("%d plans were confirmed, want 1", len(f.plans))
+	}
+	if got := nameSteps(f.plans[0]); f.dryRun != nil && !slices.Equal(got, f.dryRun) {
+		f.fail("a failed call has changed the plan to %q, from %q", got, f.dryRun)
 	}
 	for i, step := range f.begun(journals) {
 		if i >= len(f.plans[0]) || f.plans[0][i].Name != step {

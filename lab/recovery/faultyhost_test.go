@@ -65,6 +65,7 @@ func (p *points) next(point string, possible bool) string {
 type process struct {
 	points *points // nil: nothing fails
 	kill   func()  // called at its death, before it notices
+	failed func()  // called when a function of a step has failed, before the operation notices
 
 	mu        sync.Mutex
 	part      *part // nil between the functions of steps
@@ -109,9 +110,13 @@ func (p *process) wrap(ctx context.Context, what string, call func(context.Conte
 	}
 	err := call(now)
 	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.part = nil; p.dead {
+	p.part, dead = nil, p.dead
+	p.mu.Unlock()
+	if dead {
 		return errInjected
+	}
+	if err != nil && what != "decide" {
+		p.failed()
 	}
 	return err
 }

@@ -35,6 +35,8 @@ type faultyLab struct {
 	client *clientv3.Client
 	first  uint64 // id of the cluster at the start
 
+	dryRun []string // the steps if no call fails; nil if they may vary
+
 	story  []string           // of this run
 	plans  [][]operation.Step // that were confirmed in this run
 	agreed bool               // to a rollback that gives up writes
