@@ -136,7 +136,11 @@ func (e *ExitError) Error() string {
 	if e.Signal != "" {
 		end = "killed by " + e.Signal
 	}
-	s := fmt.Sprintf("%s: %s: %s", e.Host, Quote(e.Argv), end)
+	argv := e.Argv
+	if len(argv) > 3 && argv[0] == "sh" && strings.Contains(argv[2], "\n") { // the record has the script
+		argv = append([]string{"script"}, argv[4:]...)
+	}
+	s := fmt.Sprintf("%s: %s: %s", e.Host, Quote(argv), end)
 	if l := e.Output.LastLine(); l != "" {
 		s += ": " + l
 	}

@@ -60,11 +60,14 @@ func TestAdoptChangeElsewhere(t *testing.T) {
 		if err := killAfter(dies, filepath.Join(b.dir, "home"), 8); err == nil || !strings.Contains(said.String(), "then 2 of 2 voting members up") { // the plan comes first
 			t.Fatalf("%v:\n%s", err, said.String())
 		}
-		run(false, "etcdrill resume --lab prod", b.command("down", "prod"))
 		first := b
 		b = &backend{driver: b.driver, dir: t.TempDir(), binary: b.binary, inventory: b.inventory}
-		run(false, "", b.command("down", "prod")) // it knows the lab only from the hosts
 		run(false, "another machine is changing this cluster", b.command("resume", "--lab", "prod"))
+		// No machine may release the cluster meanwhile, not even one that knows the lab only from the hosts.
+		third := &backend{driver: b.driver, dir: t.TempDir(), binary: b.binary, inventory: b.inventory}
+		for _, machine := range []*backend{first, third} {
+			run(false, "etcdrill resume --lab prod", machine.command("down", "prod"))
+		}
 		err := lab.Until(inTime(t), "the other machine to be given up", func(context.Context) error {
 			out, err := b.command("resume", "--lab", "prod").CombinedOutput()
 			if err != nil && !strings.Contains(string(out), "another machine") {

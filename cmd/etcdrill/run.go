@@ -318,8 +318,9 @@ func (a *app) judgeInto(run **judge.Run) engine.Parts {
 func (b *batch) one(ctx context.Context, j job) {
 	var run *judge.Run
 	parts := b.app.judgeInto(&run)
+	// Not the run's seed: two machines may run the same one on the same hosts, and the lab has this name.
 	o := engine.Options{
-		Out: b.out, ID: engine.NewID(j.drill.Name, time.Now(), j.seed), Seed: j.seed, Keep: b.keep,
+		Out: b.out, ID: engine.NewID(j.drill.Name, time.Now(), anySeed()), Seed: j.seed, Keep: b.keep,
 		Command: os.Args, Repeat: j.repeat, Environment: environment(), Parts: &parts,
 	}
 	if o.Repeat == nil {
