@@ -53,7 +53,19 @@ func TestMembership(t *testing.T) {
 	b.counts(t, 3, 1)
 	b.refused(t, "too many learner members", &action.MemberAdd{}, "member=m5", "start=false")
 
+	// Over a slow link a learner hears of its promotion later than the others.
+	for _, from := range []string{"m1", "m2", "m3"} {
+		if err := b.Links.Set(t.Context(), "slow", from, "m4", lab.Rule{Delay: 400 * time.Millisecond}); err != nil {
+			t.Fatal(err)
+		}
+	}
 	b.must(t, &action.MemberPromote{})
+	if _, err := etcd.Alarms(t.Context(), b.Env, b.Nodes[3]); err != nil {
+		t.Errorf("a request to m4 after its promotion: %v", err)
+	}
+	if err := b.Links.Clear(t.Context(), "slow"); err != nil {
+		t.Fatal(err)
+	}
 	b.counts(t, 4, 0)
 	b.must(t, &action.MemberPromote{}, "member=m4") // done already
 	b.refused(t, "can only promote a learner", &action.MemberPromote{}, "member=m4", "now=true")

@@ -174,13 +174,27 @@ func PromoteMember(ctx context.Context, e *lab.Env, m *lab.Node, lag int) error 
 	}
 	if !listed.Learner {
 		e.Note(m.Name, "is a voting member already: nothing to do")
-		return nil
+		return waitUntilVoter(ctx, e, m)
 	}
 	if err := near(ctx, e, m, lag); err != nil {
 		return err
 	}
 	cause := retryWhileUnhealthy(ctx, e, up[0], "", lab.Quorum(list.Voters()), "member", "promote", listed.HexID())
-	return promoted(ctx, e, up[0], listed.ID, cause)
+	if err := promoted(ctx, e, up[0], listed.ID, cause); err != nil {
+		return err
+	}
+	return waitUntilVoter(ctx, e, m)
+}
+
+// waitUntilVoter waits until a member has applied its own promotion. The leader applies it earlier,
+// and in between the member refuses requests as a learner does. One that is down refuses nothing.
+func waitUntilVoter(ctx context.Context, e *lab.Env, m *lab.Node) error {
+	return lab.Until(ctx, m.Name+" to apply its promotion", func(ctx context.Context) error {
+		if slices.ContainsFunc(e.Look(ctx), func(s lab.Status) bool { return s.Name == m.Name && s.Up && s.Role == "learner" }) {
+			return errors.New("it still answers as a learner")
+		}
+		return nil
+	})
 }
 
 // PromoteNow asks etcd to promote a member without any check.
