@@ -7,6 +7,8 @@ import (
 	"io"
 	"math/rand/v2"
 	"path"
+	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -45,8 +47,8 @@ func boot(ctx context.Context, e *lab.Env, m *lab.Node, file, name string, expec
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, done()) }()
-	there := path.Join(dir, "snapshot"+dataExt)
-	if err := lab.UploadFile(ctx, m.Host, there, 0o400, file); err != nil {
+	source, err := provide(ctx, e, m.Host, file, dir)
+	if err != nil {
 		return nil, err
 	}
 	port, err := freePort(ctx, m.Host)
@@ -59,7 +61,7 @@ func boot(ctx context.Context, e *lab.Env, m *lab.Node, file, name string, expec
 		t.node.Etcd.LocalURL = "https://" + port
 	}
 	t.node.Etcd.ClientURL = t.node.Etcd.LocalURL
-	if _, err := etcd.Tool(ctx, e, m, "etcdutl", t.restore(there)...); err != nil {
+	if _, err := etcd.Tool(ctx, e, m, "etcdutl", t.restore(source)...); err != nil {
 		var exit *lab.ExitError
 		if errors.As(err, &exit) {
 			return nil, &lab.Failure{What: "snapshot " + name + ": restored for a throwaway member", Want: "etcdutl restores it", Got: exit.Error()}
@@ -99,6 +101,17 @@ func boot(ctx context.Context, e *lab.Env, m *lab.Node, file, name string, expec
 	return out, nil
 }
 
+// provide makes a snapshot readable on a host, and returns the arguments that name it to etcdutl. Hosts of
+// a local lab read the very file whose checksum etcdrill verifies. Others get a copy, which etcdutl verifies.
+func provide(ctx context.Context, e *lab.Env, h lab.Host, file, dir string) ([]string, error) {
+	if e.Driver == "local" {
+		file, err := filepath.Abs(file)
+		return []string{file, "--skip-hash-check"}, err
+	}
+	there := path.Join(dir, "snapshot"+dataExt)
+	return []string{there}, lab.UploadFile(ctx, h, there, 0o400, file)
+}
+
 // throwaway is a temporary member.
 type throwaway struct {
 	e     *lab.Env
@@ -116,8 +129,8 @@ func (t throwaway) identity() []string {
 		"--initial-advertise-peer-urls=" + peer, "--initial-cluster-token=" + t.token}
 }
 
-func (t throwaway) restore(file string) []string {
-	return append([]string{"snapshot", "restore", file}, t.identity()...)
+func (t throwaway) restore(source []string) []string {
+	return slices.Concat([]string{"snapshot", "restore"}, source, t.identity())
 }
 
 func (t throwaway) command() lab.Cmd {

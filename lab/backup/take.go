@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -13,6 +14,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -174,7 +176,19 @@ func (s *SaveSnapshot) receive(ctx context.Context, e *lab.Env, look []lab.Statu
 	var size int64
 	sending, over := context.WithTimeout(ctx, limit)
 	defer over()
-	err := etcd.ReceiveSnapshot(sending, e.Cluster, src, func(r io.Reader) (err error) {
+	// The transfer leaves a core idle, so the members are compared meanwhile.
+	comparing, abort := context.WithCancel(ctx)
+	compare := sync.OnceValues(func() ([]etcd.Hash, error) { return s.compareMembers(comparing, e, look) })
+	var beside sync.WaitGroup
+	defer beside.Wait()
+	defer abort()
+	err := etcd.ReceiveSnapshot(sending, e.Cluster, src, func(from io.Reader) error {
+		r := bufio.NewReader(from)
+		_, err := r.Peek(1) // from now on, the key that a comparison may write is not in the snapshot
+		if err != nil && !errors.Is(err, io.EOF) {
+			return fmt.Errorf("snapshot %s: %w", name, err)
+		}
+		beside.Go(func() { _, _ = compare() })
 		sum, size, err = etcd.VerifySnapshot(name, io.TeeReader(r, io.MultiWriter(disk, lab.CountBytes(ctx, status(look, src.Name).DBSize))))
 		return err
 	})
@@ -194,13 +208,12 @@ func (s *SaveSnapshot) receive(ctx context.Context, e *lab.Env, look []lab.Statu
 	return s.bootWhile(ctx, e, src, f.Name(), revision, to, func(ctx context.Context) error {
 		ctx, cancel := e.WithTimeout(ctx, 10*patience)
 		defer cancel()
-		// Read the hashes soon, because a compaction makes them unreadable.
 		var d *etcd.Database
 		var h etcd.Hash
 		all, ctx := errgroup.WithContext(ctx)
 		all.Go(disk.Sync)
 		all.Go(func() (err error) { d, err = readSound(name, f.Name()); return err })
-		all.Go(func() (err error) { h, err = s.hash(ctx, e, look, src, revision); return err })
+		all.Go(func() (err error) { h, err = readSourceHash(ctx, e, src, revision, compare); return err })
 		if err := all.Wait(); err != nil {
 			return err
 		}
@@ -243,15 +256,9 @@ func (w *early) Sync() error {
 	return errors.Join(err, w.File.Sync())
 }
 
-// hash reads the hash of the source at the revision of the snapshot, or zero if that
-// can't be read. It also compares the data of all voting members that answer, but not
-// for a survivor.
-func (s *SaveSnapshot) hash(ctx context.Context, e *lab.Env, look []lab.Status, src *lab.Node, revision int64) (etcd.Hash, error) {
-	h, err := etcd.HashAt(ctx, e.Cluster, src, revision)
-	if err != nil && ctx.Err() == nil {
-		e.Note(src.Name, "can't read its hash at revision %d: %s", revision, err)
-		h, err = etcd.Hash{}, nil
-	}
+// compareMembers compares the data of all voting members that answer, but not for a survivor. It returns
+// their hashes, or none if they could not be compared.
+func (s *SaveSnapshot) compareMembers(ctx context.Context, e *lab.Env, look []lab.Status) ([]etcd.Hash, error) {
 	var nodes []*lab.Node
 	for _, st := range answering(look) {
 		if st.Leader != "" && st.Role != "learner" && !s.Survivor {
@@ -260,17 +267,37 @@ func (s *SaveSnapshot) hash(ctx context.Context, e *lab.Env, look []lab.Status, 
 			}
 		}
 	}
-	if len(nodes) > 0 && err == nil {
-		comparing, cancel := context.WithTimeout(ctx, e.HashTimeout(2*patience))
-		defer cancel()
-		switch hashes, err := etcd.Hashes(comparing, e.Cluster, nodes...); {
-		case err != nil && ctx.Err() != nil:
-			return etcd.Hash{}, err
-		case err != nil:
-			e.Note("", "could not tell whether all members have the same data: %s", err)
-		case !etcd.Equal(hashes):
-			return etcd.Hash{}, lab.Failf("the members have different data: %s. First find out which member is right (`repair`)", etcd.Describe(hashes))
-		}
+	if len(nodes) == 0 {
+		return nil, nil
+	}
+	comparing, cancel := context.WithTimeout(ctx, e.HashTimeout(2*patience))
+	defer cancel()
+	hashes, err := etcd.Hashes(comparing, e.Cluster, nodes...)
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return nil, err
+	case err != nil:
+		e.Note("", "could not tell whether all members have the same data: %s", err)
+	case !etcd.Equal(hashes):
+		return nil, lab.Failf("the members have different data: %s. First find out which member is right (`repair`)", etcd.Describe(hashes))
+	}
+	return hashes, nil
+}
+
+// readSourceHash finds the hash of the source at the revision of the snapshot, or zero if that can't be
+// read. If no client has written since, the comparison of the members has it already.
+func readSourceHash(ctx context.Context, e *lab.Env, src *lab.Node, revision int64, compare func() ([]etcd.Hash, error)) (etcd.Hash, error) {
+	hashes, err := compare()
+	if err != nil {
+		return etcd.Hash{}, err
+	}
+	if i := slices.IndexFunc(hashes, func(h etcd.Hash) bool { return h.Node == src && h.Revision == revision }); i >= 0 {
+		return hashes[i], nil
+	}
+	h, err := etcd.HashAt(ctx, e.Cluster, src, revision)
+	if err != nil && ctx.Err() == nil {
+		e.Note(src.Name, "can't read its hash at revision %d: %s", revision, err)
+		return etcd.Hash{}, nil
 	}
 	return h, err
 }
