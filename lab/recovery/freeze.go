@@ -152,7 +152,8 @@ func (s *Switch) freezeSteps(e *lab.Env) ([]operation.Step, error) {
 		return nil, err
 	}
 	here := joinNames(f.sources)
-	limit := limitFor(d.Restore.Size) + s.Still
+	e.ExpectData(d.Restore.Size)
+	limit := time.Minute + s.Still
 	steps := []operation.Step{{
 		Name:   "close " + here + " to clients",
 		Limit:  limit,

@@ -19,7 +19,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -47,11 +46,6 @@ func findNodes(c *lab.Cluster, names []string) ([]*lab.Node, error) {
 
 // namesMember tells whether the argument `member` was given.
 func namesMember(s lab.Selector) bool { return s.Text != "" || len(s.Names) > 0 }
-
-// limitFor is the time limit for work on so many bytes. It allows for a disk with 5 MB/s.
-func limitFor(bytes int64) time.Duration {
-	return time.Minute + time.Duration(bytes/(5<<20))*time.Second
-}
 
 // stopNodes stops the members, the leader after all others. A leader that stops hands
 // over leadership first, and that takes six seconds or more if the other member stops

@@ -30,21 +30,17 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 	}
 	all, targets := r.affectedNodes(e), r.targets(e)
 	ran := r.selectNodes(e, func(p NodeState) bool { return p.Ran })
-	limit := limitFor(d.Size)
-	step := func(s operation.Step) operation.Step {
-		s.Limit = limit
-		return s
-	}
+	e.ExpectData(d.Size) // the limits of the steps grow with it
 	here := joinNames(targets)
-	stop := step(operation.Step{
+	stop := operation.Step{
 		Name:    r.stopStep(e),
 		Details: d.Changes,
 		Before:  operation.Chain(r.verifyStillDown, func(ctx context.Context, e *lab.Env) error { return r.verifyStage(ctx, e, untouched) }),
 		Do:      func(ctx context.Context, e *lab.Env) error { return stopNodes(ctx, e, all) },
 		Verify:  func(ctx context.Context, e *lab.Env) error { return verifyStopped(ctx, all) },
 		Undo:    func(ctx context.Context, e *lab.Env) error { return r.startOldMembers(ctx, e, ran) },
-	})
-	upload := step(operation.Step{
+	}
+	upload := operation.Step{
 		Name:   r.copyStep(e),
 		Before: r.verifyStoppedAt(all, untouched),
 		// A later step verifies the copies, because it may begin much later.
@@ -52,7 +48,7 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 		Undo: func(ctx context.Context, e *lab.Env) error {
 			return errors.Join(os.RemoveAll(r.preparedPath(e)), removePaths(ctx, e, targets, r.uploadPath, r.indexPath))
 		},
-	})
+	}
 	first, second := stop, upload
 	if d.CopyFirst {
 		upload.Before = nil
@@ -60,7 +56,7 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 	}
 	steps := []operation.Step{
 		first, second,
-		step(operation.Step{
+		operation.Step{
 			Name:    "restore the snapshot on " + here + ", beside the old data",
 			Details: d.Remarks,
 			Before: func(ctx context.Context, e *lab.Env) error {
@@ -71,8 +67,8 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 			Undo: func(ctx context.Context, e *lab.Env) error {
 				return lab.Each(targets, func(_ int, m *lab.Node) error { return clearRestored(ctx, e, m, dirsOf(m, d.Token)) })
 			},
-		}),
-		step(operation.Step{
+		},
+		operation.Step{
 			Name:    "replace the data of " + joinNames(all) + " (the old data is kept)",
 			GivesUp: r.describeLoss(),
 			Before:  operation.Chain(r.verifyStoppedAt(all, swapping), r.verifyNoNewWrites),
@@ -81,14 +77,14 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 			// From here on, a host that boots starts the restored cluster.
 			UndoGivesUp: r.findNewClusterWrites,
 			Undo:        operation.Chain(r.stopNewMembers, func(ctx context.Context, e *lab.Env) error { return r.swapDataBack(ctx, e, all) }),
-		}),
-		step(operation.Step{
+		},
+		operation.Step{
 			Name:   r.configureStep(e),
 			Before: r.verifyStoppedAt(all, swapped),
 			Do:     func(ctx context.Context, e *lab.Env) error { return r.writeConfigs(ctx, e, all) },
 			Undo:   func(ctx context.Context, e *lab.Env) error { return r.restoreConfigs(ctx, e, all) },
-		}),
-		step(operation.Step{
+		},
+		operation.Step{
 			Name:     r.startStep(e),
 			Forecast: &operation.Forecast{Voters: len(targets), Up: len(targets)},
 			Before:   func(ctx context.Context, e *lab.Env) error { return r.verifyStage(ctx, e, swapped) },
@@ -103,7 +99,7 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 				return errors.Join(stopNodes(ctx, e, all), verifyStopped(ctx, targets), r.changeLoginBack(e))
 			},
 			NoReturn: "the new cluster may have accepted writes",
-		}),
+		},
 	}
 	for _, m := range r.learners {
 		steps = append(steps, operation.Step{
@@ -124,7 +120,7 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 			Do:   func(ctx context.Context, e *lab.Env) error { return reportDrift(ctx, e, r.Repair) },
 		})
 	}
-	return append(steps, step(operation.Step{
+	return append(steps, operation.Step{
 		Name: cleanUp,
 		Do: func(ctx context.Context, e *lab.Env) error {
 			if !r.lossless {
@@ -136,7 +132,7 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 			}
 			return err
 		},
-	})), nil
+	}), nil
 }
 
 // The names of steps that other operations extend.
