@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
@@ -81,18 +83,7 @@ func (r *largeRun) measureOnLab(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := cacheDatabases(ctx, c); err != nil {
-		return err
-	}
-	plain := filepath.Join(r.dir, "etcdctl.db")
-	if err := r.measure(ctx, "etcdctl snapshot save (floor)", "exec", "m1", "--", "etcdctl", "snapshot", "save", plain); err != nil {
-		return err
-	}
-	r.costs[len(r.costs)-1].memory = 0 // it was that of `etcdrill exec`
-	if err := os.Remove(plain); err != nil {
-		return err
-	}
-	if err := cacheDatabases(ctx, c); err != nil {
+	if err := r.measureSaves(ctx, c); err != nil {
 		return err
 	}
 	store := "--store=" + r.store
@@ -101,7 +92,6 @@ func (r *largeRun) measureOnLab(ctx context.Context) error {
 		args []string
 	}
 	commands := []command{
-		{"snapshot save, verified and booted", []string{"snapshot", "save", "--label=all", store}},
 		{"snapshot verify", []string{"snapshot", "verify", "all", store}},
 		{"snapshot diff with live", []string{"snapshot", "diff", "all", "live", store}},
 		{"rehearse", []string{"rehearse", "all", store, "--etcd", r.release, "--out", filepath.Join(r.store, "runs")}},
@@ -128,6 +118,34 @@ func (r *largeRun) measureOnLab(ctx context.Context) error {
 			return err
 		}
 	}
+	return nil
+}
+
+// measureSaves saves with etcdctl and with etcdrill in turns, and keeps the median of each. One snapshot
+// stays in the store.
+func (r *largeRun) measureSaves(ctx context.Context, c *lab.Cluster) error {
+	const rounds = 3
+	first, plain := len(r.costs), filepath.Join(r.dir, "etcdctl.db")
+	for range rounds {
+		err := errors.Join(os.RemoveAll(r.store), cacheDatabases(ctx, c))
+		if err == nil {
+			err = r.measure(ctx, "etcdctl snapshot save (floor)", "exec", "m1", "--", "etcdctl", "snapshot", "save", plain)
+		}
+		if err == nil {
+			err = os.Remove(plain)
+		}
+		if err == nil {
+			err = r.measure(ctx, "snapshot save, verified and booted", "snapshot", "save", "--label=all", "--store="+r.store)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	all := r.costs[first:]
+	slices.SortFunc(all, func(a, b cost) int { return cmp.Or(cmp.Compare(a.what, b.what), cmp.Compare(a.seconds, b.seconds)) })
+	floor, ours := all[rounds/2], all[rounds+rounds/2]
+	floor.memory = 0 // it was that of `etcdrill exec`
+	r.costs = append(r.costs[:first], floor, ours)
 	return nil
 }
 
