@@ -103,7 +103,7 @@ func TestPagingCost(t *testing.T) {
 			n := int64(len(want))
 			t.Logf("%d keys: %d requests, each key counted %d times", n, kv.requests, kv.counted/n)
 			// Pages that all end with the prefix count each key n/1000 times.
-			if kv.counted > 30*n || kv.requests > n/200 {
+			if kv.counted > 12*n || kv.requests > n/100 {
 				t.Errorf("etcd counts %d keys in %d requests to return %d", kv.counted, kv.requests, n)
 			}
 		})
