@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -176,19 +175,7 @@ func (s *SaveSnapshot) receive(ctx context.Context, e *lab.Env, look []lab.Statu
 	var size int64
 	sending, over := context.WithTimeout(ctx, limit)
 	defer over()
-	// The transfer leaves a core idle, so the members are compared meanwhile.
-	comparing, abort := context.WithCancel(ctx)
-	compare := sync.OnceValues(func() ([]etcd.Hash, error) { return s.compareMembers(comparing, e, look) })
-	var beside sync.WaitGroup
-	defer beside.Wait()
-	defer abort()
-	err := etcd.ReceiveSnapshot(sending, e.Cluster, src, func(from io.Reader) error {
-		r := bufio.NewReader(from)
-		_, err := r.Peek(1) // from now on, the key that a comparison may write is not in the snapshot
-		if err != nil && !errors.Is(err, io.EOF) {
-			return fmt.Errorf("snapshot %s: %w", name, err)
-		}
-		beside.Go(func() { _, _ = compare() })
+	err := etcd.ReceiveSnapshot(sending, e.Cluster, src, func(r io.Reader) (err error) {
 		sum, size, err = etcd.VerifySnapshot(name, io.TeeReader(r, io.MultiWriter(disk, lab.CountBytes(ctx, status(look, src.Name).DBSize))))
 		return err
 	})
@@ -208,12 +195,17 @@ func (s *SaveSnapshot) receive(ctx context.Context, e *lab.Env, look []lab.Statu
 	return s.bootWhile(ctx, e, src, f.Name(), revision, to, func(ctx context.Context) error {
 		ctx, cancel := e.WithTimeout(ctx, 10*patience)
 		defer cancel()
+		// One check after the other, so that the throwaway member, which takes longest, has a core of its own.
 		var d *etcd.Database
 		var h etcd.Hash
 		all, ctx := errgroup.WithContext(ctx)
 		all.Go(disk.Sync)
-		all.Go(func() (err error) { d, err = readSound(name, f.Name()); return err })
-		all.Go(func() (err error) { h, err = readSourceHash(ctx, e, src, revision, compare); return err })
+		all.Go(func() (err error) {
+			if h, err = s.readSourceHash(ctx, e, look, src, revision); err == nil {
+				d, err = readSound(name, f.Name())
+			}
+			return err
+		})
 		if err := all.Wait(); err != nil {
 			return err
 		}
@@ -272,7 +264,7 @@ func (s *SaveSnapshot) compareMembers(ctx context.Context, e *lab.Env, look []la
 	}
 	comparing, cancel := context.WithTimeout(ctx, e.HashTimeout(2*patience))
 	defer cancel()
-	hashes, err := etcd.Hashes(comparing, e.Cluster, nodes...)
+	hashes, err := etcd.HashesInTurn(comparing, e.Cluster, nodes...)
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return nil, err
@@ -284,22 +276,30 @@ func (s *SaveSnapshot) compareMembers(ctx context.Context, e *lab.Env, look []la
 	return hashes, nil
 }
 
-// readSourceHash finds the hash of the source at the revision of the snapshot, or zero if that can't be
-// read. If no client has written since, the comparison of the members has it already.
-func readSourceHash(ctx context.Context, e *lab.Env, src *lab.Node, revision int64, compare func() ([]etcd.Hash, error)) (etcd.Hash, error) {
-	hashes, err := compare()
+// readSourceHash reads the hash of the source at the revision of the snapshot, or zero if that can't be
+// read. It also compares the members. If no client has written since, that yields the hash too.
+func (s *SaveSnapshot) readSourceHash(ctx context.Context, e *lab.Env, look []lab.Status, src *lab.Node, revision int64) (etcd.Hash, error) {
+	read := sync.OnceValues(func() (etcd.Hash, error) {
+		h, err := etcd.HashAt(ctx, e.Cluster, src, revision)
+		if err != nil && ctx.Err() == nil {
+			e.Note(src.Name, "can't read its hash at revision %d: %s", revision, err)
+			return etcd.Hash{}, nil
+		}
+		return h, err
+	})
+	if now, _ := etcd.RevisionOf(ctx, e.Cluster, src, false); now != revision { // a compaction may soon make it unreadable
+		if _, err := read(); err != nil {
+			return etcd.Hash{}, err
+		}
+	}
+	hashes, err := s.compareMembers(ctx, e, look)
 	if err != nil {
 		return etcd.Hash{}, err
 	}
 	if i := slices.IndexFunc(hashes, func(h etcd.Hash) bool { return h.Node == src && h.Revision == revision }); i >= 0 {
 		return hashes[i], nil
 	}
-	h, err := etcd.HashAt(ctx, e.Cluster, src, revision)
-	if err != nil && ctx.Err() == nil {
-		e.Note(src.Name, "can't read its hash at revision %d: %s", revision, err)
-		return etcd.Hash{}, nil
-	}
-	return h, err
+	return read()
 }
 
 // fingerprints lists the SHA-256 of the CA certificates that the lab's clients trust.

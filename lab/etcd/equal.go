@@ -12,6 +12,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -36,10 +37,20 @@ var ErrNotComparable = errors.New("the data of the members can't be compared now
 //
 // Hashes waits for members that can't be compared yet. If ctx ends before, the error matches
 // ErrNotComparable. Learners are left out, because etcd returns no hash for them.
-func Hashes(ctx context.Context, c *lab.Cluster, nodes ...*lab.Node) (hashes []Hash, err error) {
+func Hashes(ctx context.Context, c *lab.Cluster, nodes ...*lab.Node) ([]Hash, error) {
+	return waitForHashes(ctx, c, nodes, -1)
+}
+
+// HashesInTurn is Hashes, but only one member computes its hash at a time.
+func HashesInTurn(ctx context.Context, c *lab.Cluster, nodes ...*lab.Node) ([]Hash, error) {
+	return waitForHashes(ctx, c, nodes, 1)
+}
+
+// waitForHashes asks so many members at once; all if that is negative.
+func waitForHashes(ctx context.Context, c *lab.Cluster, nodes []*lab.Node, atOnce int) (hashes []Hash, err error) {
 	var seen error // by the last try that ctx did not cut short
 	err = lab.Until(ctx, "data that can be compared", func(ctx context.Context) (err error) {
-		if hashes, err = readHashes(ctx, c, nodes); seen == nil || ctx.Err() == nil {
+		if hashes, err = readHashes(ctx, c, nodes, atOnce); seen == nil || ctx.Err() == nil {
 			seen = err
 		}
 		return err
@@ -102,19 +113,23 @@ func Describe(hashes []Hash) string {
 }
 
 // readHashes is Hashes without waiting.
-func readHashes(ctx context.Context, c *lab.Cluster, nodes []*lab.Node) ([]Hash, error) {
+func readHashes(ctx context.Context, c *lab.Cluster, nodes []*lab.Node, atOnce int) ([]Hash, error) {
 	places, err := findPlaces(ctx, c, nodes)
 	if err != nil {
 		return nil, err
 	}
 	out := make([]Hash, len(places))
-	err = lab.Each(places, func(i int, p place) (err error) {
-		if out[i], err = HashAt(ctx, c, p.node, p.revision); errors.Is(err, context.DeadlineExceeded) || status.Code(err) == codes.DeadlineExceeded {
-			err = fmt.Errorf("%s did not return its hash in time", p.node.Name)
-		}
-		return err
-	})
-	if err != nil {
+	var all errgroup.Group
+	all.SetLimit(atOnce)
+	for i, p := range places {
+		all.Go(func() (err error) {
+			if out[i], err = HashAt(ctx, c, p.node, p.revision); errors.Is(err, context.DeadlineExceeded) || status.Code(err) == codes.DeadlineExceeded {
+				err = fmt.Errorf("%s did not return its hash in time", p.node.Name)
+			}
+			return err
+		})
+	}
+	if err := all.Wait(); err != nil {
 		return nil, err
 	}
 	for _, h := range out {
