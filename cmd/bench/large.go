@@ -173,6 +173,9 @@ func (r *largeRun) fillAndReadBack(ctx context.Context, c *lab.Cluster) (prefix 
 	if err == nil {
 		err = cacheDatabases(ctx, c)
 	}
+	if err == nil { // the followers have applied all keys then
+		_, err = etcd.Hashes(ctx, c, c.Nodes[:c.Spec.Members]...)
+	}
 	if err != nil {
 		return "", errors.Join(err, load.Stop(ctx))
 	}
