@@ -69,7 +69,7 @@ something must be done now.`,
 	}
 	cmd.Flags().BoolVar(&fetch, "fetch", false, "download kube-apiserver and kubectl into your cache first; $ETCDRILL_KUBE_INDEX")
 	cmd.Flags().BoolVar(&pods, "pods", false, "with --fetch: download all programs of Kubernetes, for labs that run Pods")
-	cmd.Flags().StringVar(&release, "release", "", "with --pods: download this release, such as v1.36.5 (default: the newest)")
+	cmd.Flags().StringVar(&release, "release", "", "with --pods: download this release, such as v1.36.5 (default: "+kube.TestedRelease+", which is tested)")
 	cmd.Flags().StringSliceVar(&releases, "etcd", nil, "with --fetch: download these `releases` of etcd instead, such as 3.5.12,3.6.17; $ETCDRILL_ETCD_MIRROR")
 	cmd.Flags().StringVar(&cluster, "cluster", "", "look at this cluster instead: the `name` of a lab or of a kind cluster; with --driver ssh all hosts of the inventory")
 	groupFlag(cmd.Flags().Lookup("pods"), kubeFlags)
@@ -98,7 +98,7 @@ func (a *app) fetchEtcd(ctx context.Context, releases []string) error {
 }
 
 // fetchKubernetes downloads programs of Kubernetes, and shows how far it is. pods means
-// all that a lab with Pods needs, of a release or the newest one.
+// all that a lab with Pods needs, of a release or the tested one.
 func (a *app) fetchKubernetes(ctx context.Context, pods bool, release string) error {
 	live := reports.Terminal(os.Stderr, os.Getenv).Live && !a.quiet
 	shown := int64(0)

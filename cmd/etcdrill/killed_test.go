@@ -110,7 +110,7 @@ func kills(t *testing.T, every int, test func(t *testing.T, b *raised)) {
 		}
 		for lane := range max(1, op.lanes) {
 			t.Run(fmt.Sprintf("%s %d", name, lane+1), func(t *testing.T) {
-				if why := kube.WhyMissing("", lab.ProgramAPIServer); op.servers > 0 && why != "" {
+				if why := kube.WhyMissing(kube.FindCommands("", lab.ProgramAPIServer)); op.servers > 0 && why != "" {
 					t.Skip(why)
 				}
 				t.Parallel()

@@ -131,7 +131,7 @@ func (l *linuxLab) writeFiles(ctx context.Context, h lab.Host, i int, write writ
 	text := fmt.Sprintf(agentText, l.ID, n.Name, member, path.Join(n.bin(), "etcdrill"), AgentWord, n.agent(), path.Join(n.Dir, "agent.log"))
 	env := append(proxy.ProxyEnv(join("127.0.0.1", n.SOCKS)), l.record.toolEnv(n)...)
 	if n.Leased != "" { // the proxy knows no such address, and a host loses it when it boots
-		env = nil
+		env = etcd.ArchVariables(l.record.Arch)
 		text += "\n[Service]\nExecStartPre=/usr/bin/env ip -batch " + path.Join(n.Dir, address.LeaseFile) + "\n"
 	}
 	if err := write(agent, text); err != nil || n.Units != nil {
@@ -199,7 +199,7 @@ func (l *linuxLab) installPrograms(ctx context.Context, h lab.Host, i int, kubeD
 	if len(own) == 0 {
 		return nil
 	}
-	dir, err := kube.FindCommands(kubeDir, kube.ListCommands(l.Spec)...)
+	dir, err := kube.FindLinuxCommands(kubeDir, kube.ListCommands(l.Spec)...)
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/drivers/netfilter"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -26,6 +27,7 @@ type Record struct {
 	Reach    json.RawMessage  `json:"reach,omitempty"` // the driver's own: how it gets to the hosts, where Nodes do not tell
 	Tunnel   bool             `json:"tunnel"`          // the hosts' own listeners are on loopback and reached through Host.Dial
 	Caps     lab.Capabilities `json:"caps,omitempty"`  // empty: the hosts are not ready yet
+	Arch     string           `json:"arch,omitempty"`  // of the hosts
 	Token    string           `json:"token,omitempty"` // of the agents
 	Links    netfilter.Means  `json:"links"`           // what the hosts' kernels do for the links
 }
@@ -153,12 +155,13 @@ func (r Record) inner(n Node) string {
 	return n.Addr
 }
 
-// toolEnv tells the etcd tools of a node which DNS server to ask.
+// toolEnv is the environment of etcd and its tools on a node, such as which DNS server to ask.
 func (r Record) toolEnv(n Node) []string {
-	if !r.Spec.ByDNS() {
-		return nil
+	env := etcd.ArchVariables(r.Arch)
+	if r.Spec.ByDNS() {
+		env = append(env, dns.Env+"="+join("127.0.0.1", n.DNS))
 	}
-	return []string{dns.Env + "=" + join("127.0.0.1", n.DNS)}
+	return env
 }
 
 func join(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }

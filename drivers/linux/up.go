@@ -50,8 +50,8 @@ func NewCapabilities(kubeDir string) lab.Capabilities {
 		lab.CapClock:   "",
 		lab.CapSmall:   "",
 
-		lab.CapKube: kube.WhyMissing(kubeDir, lab.ProgramAPIServer),
-		lab.CapPods: kube.WhyMissing(kubeDir, kube.PodCommands...),
+		lab.CapKube: kube.WhyMissing(kube.FindLinuxCommands(kubeDir, lab.ProgramAPIServer)),
+		lab.CapPods: kube.WhyMissing(kube.FindLinuxCommands(kubeDir, kube.PodCommands...)),
 
 		lab.CapHAProxy:    "",
 		lab.CapNginx:      "",
@@ -119,7 +119,11 @@ func Up(ctx context.Context, r Record, o Options, hosts []lab.Host) (c *lab.Clus
 // installAgents writes the record of a lab, puts an agent on every host, and
 // tells the hosts from then on that the lab's owner is alive.
 func installAgents(ctx context.Context, r Record, o Options, hosts []lab.Host) (l *linuxLab, release func(), err error) {
-	r.Token = rand.Text()
+	platform, err := lab.PlatformOf(o.Binary)
+	if err != nil {
+		return nil, nil, err
+	}
+	r.Token, r.Arch = rand.Text(), platform.Arch
 	if err := r.Write(); err != nil {
 		return nil, nil, err
 	}

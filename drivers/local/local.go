@@ -83,7 +83,7 @@ func (d *Driver) Capabilities(ctx context.Context) lab.Capabilities {
 		lab.CapPower:   "local hosts are processes, not machines",
 		lab.CapUnits:   "local hosts are processes, not machines with systemd",
 
-		lab.CapKube: kube.WhyMissing(d.options.KubeDir, lab.ProgramAPIServer),
+		lab.CapKube: kube.WhyMissing(kube.FindCommands(d.options.KubeDir, lab.ProgramAPIServer)),
 		lab.CapPods: "local hosts are processes, and Pods need machines: --driver docker has them",
 
 		lab.CapKeepalived: sharedAddress,

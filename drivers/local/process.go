@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/process"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 // The environment of every process of a lab: by LabelDir it is found again,
@@ -39,7 +41,7 @@ func environ() []string {
 		}
 		out = append(out, v)
 	}
-	return out
+	return append(out, etcd.ArchVariables(runtime.GOARCH)...)
 }
 
 // labelled is a process that carries a label.

@@ -99,3 +99,11 @@ func ParseRelease(release string) (n [3]int, err error) {
 	}
 	return n, err
 }
+
+// ArchVariables are what etcd needs in its environment on a processor. etcd 3.4 refuses arm64 without them.
+func ArchVariables(goarch string) []string {
+	if goarch != "arm64" {
+		return nil
+	}
+	return []string{"ETCD_UNSUPPORTED_ARCH=arm64"}
+}

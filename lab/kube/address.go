@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -80,6 +81,10 @@ func VerifyAddresses(ctx context.Context, server *lab.Process, changes []address
 	if text := strings.Join(endpoints, ", "); address.IsNamed(text, changes) {
 		return fmt.Errorf("the service kubernetes leads to %s", text)
 	}
+	return verifyNodeAddresses(ctx, server, changes)
+}
+
+func verifyNodeAddresses(ctx context.Context, server API, changes []address.Change) error {
 	var nodes struct{ Items []nodeAddresses }
 	if err := getObject(ctx, server, "/api/v1/nodes", &nodes); err != nil {
 		return err
@@ -87,6 +92,11 @@ func VerifyAddresses(ctx context.Context, server *lab.Process, changes []address
 	for _, n := range nodes.Items {
 		if text := strings.Join(n.list(), ", "); address.IsNamed(text, changes) {
 			return fmt.Errorf("node %s is at %s", n.Metadata.Name, text)
+		}
+		for _, key := range slices.Sorted(maps.Keys(n.Metadata.Annotations)) {
+			if address.IsNamed(n.Metadata.Annotations[key], changes) { // flannel and Calico write theirs when they start
+				return fmt.Errorf("node %s has an old address in the annotation %s. If that is of the network plugin, restart its Pods", n.Metadata.Name, key)
+			}
 		}
 	}
 	return nil

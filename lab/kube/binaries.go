@@ -6,6 +6,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 
@@ -19,8 +20,18 @@ const AssetsVariable = "KUBEBUILDER_ASSETS"
 
 // FindCommands returns the directory that has these programs of Kubernetes, all of one
 // release: the given one; without it that of AssetsVariable, else the newest release in
-// the user's cache that has them.
+// the user's cache that has them. They run on this machine.
 func FindCommands(given string, programs ...string) (string, error) {
+	return findCommands(given, programs, runtime.GOOS, runtime.GOOS)
+}
+
+// FindLinuxCommands is FindCommands for Linux hosts.
+func FindLinuxCommands(given string, programs ...string) (string, error) {
+	return findCommands(given, programs, runtime.GOOS, "linux")
+}
+
+// findCommands finds programs for a system. Only the cache of another system than Linux has two kinds.
+func findCommands(given string, programs []string, here, system string) (string, error) {
 	if given != "" {
 		if err := cache.CheckPrograms(given, programs); err != nil {
 			return "", fmt.Errorf("--kube-dir: %w", err)
@@ -30,6 +41,11 @@ func FindCommands(given string, programs ...string) (string, error) {
 	var tried []string
 	try := func(dir string) bool {
 		err := cache.CheckPrograms(dir, programs)
+		if err == nil && here != "linux" && len(programs) > 0 {
+			if is, _ := lab.PlatformOf(filepath.Join(dir, programs[0])); (is.OS == "linux") != (system == "linux") {
+				err = fmt.Errorf("the programs in %s are not for %s", dir, system)
+			}
+		}
 		if err != nil {
 			tried = append(tried, err.Error())
 		}
@@ -59,7 +75,7 @@ func FindCommands(given string, programs ...string) (string, error) {
 		tried = append(tried, home+" has no release")
 	}
 	fetch := "etcdrill doctor --fetch"
-	if len(programs) > 1 {
+	if len(programs) > 1 || here != system {
 		fetch += " --pods"
 	}
 	return "", fmt.Errorf("no programs of Kubernetes: %s. `%s` downloads it, and --kube-dir names a directory that has it", strings.Join(tried, ", "), fetch)
@@ -106,10 +122,10 @@ func ListCommands(spec lab.Spec) []string {
 // project is the word for Kubernetes in the user's cache, which has directories such as v1.37.0.
 const project = "kube"
 
-// WhyMissing says why one of these programs can't be started, "" when all can: the
-// reason of a lab.Capability.
-func WhyMissing(given string, programs ...string) string {
-	if _, err := FindCommands(given, programs...); err != nil {
+// WhyMissing turns the result of FindCommands into the reason of a lab.Capability; "" if the
+// programs are there.
+func WhyMissing(_ string, err error) string {
+	if err != nil {
 		return err.Error()
 	}
 	return ""

@@ -26,7 +26,8 @@ import (
 // Context is the way to a cluster that a user has, as their kubectl knows it.
 type Context struct {
 	Name      string
-	Namespace string // for what has no other one
+	Namespace string    // for what has no other one
+	Stderr    io.Writer // gets what the command says that signs in
 
 	server string
 	user   contextUser
@@ -71,7 +72,11 @@ type contextUser struct {
 	TokenFile    string `yaml:"tokenFile"`
 	Username     string
 	Password     string
-	AuthProvider any `yaml:"auth-provider"`
+	As           string
+	AsUID        string              `yaml:"as-uid"`
+	AsGroups     []string            `yaml:"as-groups"`
+	AsExtra      map[string][]string `yaml:"as-user-extra"`
+	AuthProvider any                 `yaml:"auth-provider"`
 	Exec         *struct {
 		APIVersion string `yaml:"apiVersion"`
 		Command    string
@@ -125,6 +130,10 @@ func readConfig(files []string) (config, error) {
 			beside(&u.CertFile)
 			beside(&u.KeyFile)
 			beside(&u.TokenFile)
+			if u.Exec != nil && strings.ContainsRune(u.Exec.Command, filepath.Separator) { // else it is in PATH
+				beside(&u.Exec.Command)
+				u.Exec.Command, _ = filepath.Abs(u.Exec.Command)
+			}
 		}
 		all.Contexts, all.Clusters, all.Users = append(all.Contexts, c.Contexts...), append(all.Clusters, c.Clusters...), append(all.Users, c.Users...)
 	}
@@ -147,7 +156,7 @@ func OpenContext(file, name string) (*Context, error) {
 		if names = append(names, c.Name); c.Name != name {
 			continue
 		}
-		out := &Context{Name: name, Namespace: cmp.Or(c.Context.Namespace, "default")}
+		out := &Context{Name: name, Namespace: cmp.Or(c.Context.Namespace, "default"), Stderr: os.Stderr}
 		for _, u := range all.Users {
 			if u.Name == c.Context.User {
 				out.user = u.User
@@ -263,6 +272,7 @@ func (c *Context) Send(ctx context.Context, method, path, contentType, body stri
 	case c.user.Username != "":
 		req.SetBasicAuth(c.user.Username, c.user.Password)
 	}
+	c.user.impersonate(req.Header)
 	resp, err := c.client.Do(req)
 	if err != nil {
 		return 0, "", fmt.Errorf("%s: %w", c, err)
@@ -276,6 +286,21 @@ func (c *Context) Send(ctx context.Context, method, path, contentType, body stri
 		return 0, "", fmt.Errorf("%s: %s: %w", c, path, err)
 	}
 	return resp.StatusCode, string(answer), nil
+}
+
+// impersonate makes a request one of the user that the kubeconfig names with `as`.
+func (u contextUser) impersonate(h http.Header) {
+	all := map[string][]string{"User": {u.As}, "Uid": {u.AsUID}, "Group": u.AsGroups}
+	for key, values := range u.AsExtra {
+		all["Extra-"+url.QueryEscape(key)] = values
+	}
+	for name, values := range all {
+		for _, value := range values {
+			if value != "" {
+				h.Add("Impersonate-"+name, value)
+			}
+		}
+	}
 }
 
 // signIn asks the command of the context for a credential, unless there is one that is still good. Managed
@@ -293,7 +318,7 @@ func (c *Context) signIn(ctx context.Context) (credential, error) {
 		cmd.Env = append(cmd.Env, e.Name+"="+e.Value)
 	}
 	var says bytes.Buffer
-	cmd.Stderr = &says
+	cmd.Stderr = io.MultiWriter(&says, c.Stderr) // it may wait until a code is entered in a browser
 	out, err := cmd.Output()
 	if err != nil {
 		return credential{}, fmt.Errorf("%s: signing in with %s: %w: %s", c, by.Command, err, cmp.Or(strings.TrimSpace(says.String()), by.Hint))

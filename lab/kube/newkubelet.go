@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"bytes"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -45,8 +46,15 @@ func (s *Saved) makeKubelet(n NewNode, server string) (map[string][]byte, error)
 		if path.Dir(file) != kubeletDir {
 			continue
 		}
-		out[file] = ofHost.ReplaceAllFunc(s.replace(data, n), func(setting []byte) []byte {
-			flag, _, _ := strings.Cut(string(setting), "=")
+		out[file] = ofHost.ReplaceAllFunc(n.changeResolver(s.replace(data, n)), func(setting []byte) []byte {
+			flag, old, _ := strings.Cut(string(setting), "=")
+			if flag == "--node-ip" && strings.Contains(old, ",") && n.Second != "" {
+				pair := []string{n.Address, n.Second}
+				if first, _, _ := strings.Cut(old, ","); strings.Contains(first, ":") != strings.Contains(n.Address, ":") {
+					slices.Reverse(pair) // the first family is that of the cluster
+				}
+				return []byte(flag + "=" + strings.Join(pair, ","))
+			}
 			if value := map[string]string{"--hostname-override": n.Name, "--node-ip": n.Address}[flag]; value != "" {
 				return []byte(flag + "=" + value)
 			}
@@ -54,6 +62,42 @@ func (s *Saved) makeKubelet(n NewNode, server string) (map[string][]byte, error)
 		})
 	}
 	return out, err
+}
+
+// resolvedFile is what kubeadm gives the kubelet on a host with systemd-resolved. No Pod starts if the file is missing,
+// and with /etc/resolv.conf of such a host CoreDNS asks itself.
+const resolvedFile = "/run/systemd/resolve/resolv.conf"
+
+// changeResolver gives settings of a kubelet the resolv.conf that kubeadm would choose on the host. A file that an
+// administrator has chosen stays.
+func (n NewNode) changeResolver(settings []byte) []byte {
+	file := "/etc/resolv.conf"
+	if n.Resolved {
+		file = resolvedFile
+	}
+	usual := regexp.MustCompile(`(?m)(^resolvConf: *|--resolv-conf=)(/etc/resolv\.conf|` + resolvedFile + `)`)
+	if n.Resolved && bytes.Contains(settings, []byte("kind: KubeletConfiguration")) && !bytes.Contains(settings, []byte("resolvConf:")) {
+		return fmt.Appendf(nil, "%s\nresolvConf: %s\n", bytes.TrimRight(settings, "\n"), file)
+	}
+	return usual.ReplaceAll(settings, []byte("${1}"+file))
+}
+
+// ReadHost fills in what the settings of a kubelet need to know of its host.
+func (n *NewNode) ReadHost(ctx context.Context, h lab.Host) error {
+	const script = `[ ! -e ` + resolvedFile + ` ] || echo resolved
+device=$(ip -o address show to "$1" | cut -d ' ' -f 2)
+[ -z "$device" ] || ip -o "$2" address show dev "$device" scope global | awk '!/temporary/ { print $4; exit }'`
+	other := "-6"
+	if strings.Contains(n.Address, ":") {
+		other = "-4"
+	}
+	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", n.Address, other}})
+	for _, word := range strings.Fields(string(out.Stdout)) {
+		if n.Resolved = n.Resolved || word == "resolved"; word != "resolved" {
+			n.Second, _, _ = strings.Cut(word, "/")
+		}
+	}
+	return err
 }
 
 // IsSetUp tells whether a host is a node of some cluster.

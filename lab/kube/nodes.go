@@ -36,8 +36,11 @@ func (s *Saved) ReadNodes(snapshot string) (map[string][]string, error) {
 
 // nodeAddresses is a node as JSON, as far as it has addresses.
 type nodeAddresses struct {
-	Metadata struct{ Name string }
-	Status   struct{ Addresses []struct{ Address string } }
+	Metadata struct {
+		Name        string
+		Annotations map[string]string
+	}
+	Status struct{ Addresses []struct{ Address string } }
 }
 
 // list leaves out the names of the node.

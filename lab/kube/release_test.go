@@ -1,11 +1,14 @@
 package kube
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"runtime"
 	"strings"
@@ -16,12 +19,8 @@ func TestFetchRelease(t *testing.T) {
 	cache := t.TempDir()
 	t.Setenv("XDG_CACHE_HOME", cache)
 	t.Setenv("HOME", cache)
-	stable, requests, broken := "v1.37.0\n", 0, ""
+	requests, broken := 0, ""
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == "/release/stable.txt" {
-			io.WriteString(w, stable)
-			return
-		}
 		program, found := strings.CutPrefix(r.URL.Path, "/release/v1.37.0/bin/linux/"+runtime.GOARCH+"/")
 		if !found {
 			http.NotFound(w, r)
@@ -54,13 +53,11 @@ func TestFetchRelease(t *testing.T) {
 	}
 	broken = "kubeadm"
 	refuse("another checksum", "kubeadm: its checksum is")
-	broken, stable = "", "<html>"
-	refuse("no release", "expected one such as")
-	stable = "v1.99.0"
+	broken, release = "", "v1.99.0"
 	refuse("a release without programs", "404")
 	release = "v1.37"
 	refuse("half a release", "expected one such as")
-	release = "v1.37.0" // which is not the newest
+	release = "v1.37.0"
 	dir, err := fetch()
 	if err != nil || progress != int64(len(strings.Join(PodCommands, ""))) {
 		t.Fatalf("%s, %d bytes: %v", dir, progress, err)
@@ -69,8 +66,30 @@ func TestFetchRelease(t *testing.T) {
 		t.Errorf("found %s, %v, want %s", found, err, dir)
 	}
 	before := requests
-	stable, release = "v1.37.0", ""
+	release = "" // the tested one
 	if again, err := fetch(); err != nil || again != dir || requests != before {
 		t.Errorf("again: %s, %v, %d downloads, want %d", again, err, requests, before)
+	}
+}
+
+// A Mac has programs for itself and for Linux hosts in its cache.
+func TestCommandsOfTwoSystems(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("the test's own executable stands for a Linux program")
+	}
+	cache := t.TempDir()
+	t.Setenv("XDG_CACHE_HOME", cache)
+	t.Setenv(AssetsVariable, "")
+	self, err := os.Executable()
+	mac, linux := filepath.Join(cache, "etcdrill-kube", "v1.37.0"), filepath.Join(cache, "etcdrill-kube", "v1.37.0-linux")
+	err = errors.Join(err, os.MkdirAll(mac, 0o700), os.MkdirAll(linux, 0o700),
+		os.WriteFile(filepath.Join(mac, "kubectl"), bytes.Repeat([]byte("\xcf\xfa\xed\xfe"), 100), 0o700), os.Symlink(self, filepath.Join(linux, "kubectl")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for system, want := range map[string]string{"darwin": mac, "linux": linux} {
+		if got, err := findCommands("", []string{"kubectl"}, "darwin", system); got != want {
+			t.Errorf("for %s: %s, %v", system, got, err)
+		}
 	}
 }

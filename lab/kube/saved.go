@@ -42,6 +42,10 @@ type NewNode struct {
 	Name, Address string
 	Changes       []address.Change // of all control planes
 	Endpoint      string           // as in Saved
+	// Resolved says that the host runs systemd-resolved. Second is its address of the other IP family, if it has one.
+	// See ReadHost.
+	Resolved bool
+	Second   string
 
 	// The rest is for a control plane.
 	Members   []string // URLs of all members of etcd

@@ -32,7 +32,7 @@ func releaseDir(m *lab.Node, release string) string {
 // reads their release, such as v1.37.1. No directory means the newest release in the cache.
 func FindRelease(ctx context.Context, dir string) (found, release string, err error) {
 	if dir == "" {
-		dir, err = FindCommands("", PodCommands...)
+		dir, err = FindLinuxCommands("", PodCommands...)
 	} else if err = cache.CheckPrograms(dir, PodCommands); err == nil {
 		dir, err = filepath.Abs(dir)
 	}

@@ -256,6 +256,9 @@ func (r *BackupRestore) makeFiles(ctx context.Context, e *lab.Env, source *rebui
 	old := *source.ControlPlanes[n.Like]
 	old.Name = n.LikeName
 	now := kube.NewNode{Name: kube.NodeName(m), Address: m.Host.Addr(), Changes: r.Rebuild.Changes, Endpoint: r.Rebuild.Endpoint}
+	if err := now.ReadHost(ctx, m.Host); err != nil {
+		return nil, err
+	}
 	if !kube.IsControlPlane(m) {
 		return old.MakeWorker(now)
 	}

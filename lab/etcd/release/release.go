@@ -107,7 +107,9 @@ func Read(ctx context.Context, dir string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	file := filepath.Join(dir, "etcd")
-	out, err := exec.CommandContext(ctx, file, "--version").Output()
+	cmd := exec.CommandContext(ctx, file, "--version")
+	cmd.Env = append(os.Environ(), etcd.ArchVariables(lab.ThisPlatform().Arch)...)
+	out, err := cmd.Output()
 	if err != nil {
 		return "", fmt.Errorf("%s: expected an etcd that runs on this machine: %w", file, err)
 	}
