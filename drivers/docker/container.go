@@ -185,6 +185,12 @@ func (d *Driver) containers(network string) (*testcontainers.DockerProvider, err
 		os.Setenv(noReaper, "true")
 		defer os.Unsetenv(noReaper)
 	}
+	if _, set := os.LookupEnv(client.EnvOverrideHost); !set { // it knows nothing of a context, and panics without an engine
+		if err := os.Setenv(client.EnvOverrideHost, d.engine.DaemonHost()); err != nil {
+			return nil, err
+		}
+		defer func() { _ = os.Unsetenv(client.EnvOverrideHost) }()
+	}
 	quiet := log.NewNoopLogger()
 	was := log.Default()
 	log.SetDefault(quiet)

@@ -55,13 +55,22 @@ type Driver struct {
 }
 
 // New makes a driver for the engine that DOCKER_HOST names, with
-// DOCKER_TLS_VERIFY and DOCKER_CERT_PATH, else the one of this machine. It
+// DOCKER_TLS_VERIFY and DOCKER_CERT_PATH, else that of the Docker context. It
 // touches nothing.
 func New(o Options) *Driver {
 	d := &Driver{options: o, hosts: map[string]*Host{}}
-	d.engine, d.err = client.New(client.FromEnv)
+	engine, err := chooseEngine()
+	if d.err = err; err == nil {
+		d.engine, d.err = client.New(engine...)
+	}
 	d.Labs = lifecycle.New(lifecycle.Parts{
 		Driver: Name, Root: o.Root, Drill: o.Drill, Binary: o.Binary, Say: o.Say, Shared: true,
+		Platform: func(ctx context.Context, _ lab.Spec) (lab.Platform, error) {
+			if err := d.Present(ctx); err != nil {
+				return lab.Platform{}, err
+			}
+			return d.platform(ctx)
+		},
 		Check: d.check, Make: d.make, Open: d.open, Keep: d.keep, Remove: d.Remove, Find: d.Find,
 	})
 	return d
@@ -166,6 +175,21 @@ func (d *Driver) host(id, name, c, addr string, direct []string) *Host {
 	return h
 }
 
+// platform is that of the engine's containers.
+func (d *Driver) platform(ctx context.Context) (lab.Platform, error) {
+	version, err := d.engine.ServerVersion(ctx, client.ServerVersionOptions{})
+	return lab.Platform{OS: "linux", Arch: version.Arch}, err
+}
+
+// FindBinary finds the etcdrill that runs in the engine's containers.
+func (d *Driver) FindBinary(ctx context.Context) (string, error) {
+	platform, err := d.platform(ctx)
+	if err != nil {
+		return "", err
+	}
+	return lifecycle.FindBinaryFor(ctx, d.options.Binary, platform, d.options.Say)
+}
+
 // check refuses a name that a lab in the engine has, perhaps one that was made on
 // another machine.
 func (d *Driver) check(ctx context.Context, id string, _ lab.Spec) error {
@@ -184,7 +208,7 @@ func (d *Driver) make(ctx context.Context, base lifecycle.Record) (*lab.Cluster,
 	if err != nil {
 		return nil, nil, err
 	}
-	binary, err := lifecycle.FindBinary(d.options.Binary)
+	binary, err := d.FindBinary(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -211,7 +235,7 @@ func (d *Driver) makeHosts(ctx context.Context, r *lifecycle.Record) (hosts []*H
 	}
 	programs, commands := "", "" // volume with the programs of Kubernetes, and where they are here
 	if r.Spec.Kube.ControlPlanes > 0 {
-		if commands, err = kube.FindCommands(d.options.KubeDir, kube.ListCommands(r.Spec)...); err != nil {
+		if commands, err = kube.FindLinuxCommands(d.options.KubeDir, kube.ListCommands(r.Spec)...); err != nil {
 			return nil, false, err
 		}
 		if programs, err = d.shareCommands(ctx, image, commands); err != nil {

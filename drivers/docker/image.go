@@ -26,7 +26,6 @@ import (
 	"github.com/moby/moby/client"
 
 	"github.com/etcdrill/etcdrill/drivers/host"
-	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/fixtures/node"
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -59,11 +58,8 @@ func (d *Driver) image(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	path, err := lifecycle.FindBinary(d.options.Binary)
+	path, err := d.FindBinary(ctx)
 	if err != nil {
-		return "", err
-	}
-	if err := runsOn(path, version.Arch); err != nil {
 		return "", err
 	}
 	sum, _, err := lab.HashFile(path)
@@ -145,19 +141,6 @@ func (d *Driver) hasImage(ctx context.Context, name string) (bool, error) {
 		return false, nil
 	}
 	return err == nil, err
-}
-
-// runsOn refuses an executable that is not one for Linux on that processor.
-func runsOn(path, goarch string) error {
-	is, err := lab.PlatformOf(path)
-	if err != nil || is == (lab.Platform{OS: "linux", Arch: goarch}) {
-		return err
-	}
-	what := "for another processor, " + is.Arch
-	if is.OS == "" {
-		what = "no Linux executable"
-	}
-	return fmt.Errorf("%s is %s; the engine's hosts need one for linux/%s: build it (CGO_ENABLED=0 GOOS=linux GOARCH=%s go build ./cmd/etcdrill) and name it in ETCDRILL_BINARY", path, what, goarch, goarch)
 }
 
 // makeNode makes the node image: from Debian's image where a registry has it,

@@ -2,7 +2,6 @@ package docker
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -17,30 +16,6 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 )
-
-func TestRunsOn(t *testing.T) {
-	self, err := os.Executable()
-	must(t, err)
-	script := filepath.Join(t.TempDir(), "script")
-	must(t, os.WriteFile(script, []byte("#!/bin/sh\n"), 0o700))
-	other := "arm64"
-	if runtime.GOARCH == other {
-		other = "amd64"
-	}
-	if err := runsOn(script, runtime.GOARCH); err == nil || !strings.Contains(err.Error(), "GOOS=linux") {
-		t.Errorf("a script: %v", err)
-	}
-	if err := runsOn(filepath.Join(t.TempDir(), "nothing"), runtime.GOARCH); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("nothing: %v", err)
-	}
-	if runtime.GOOS != "linux" {
-		t.Skip("this test's executable is not for Linux")
-	}
-	must(t, runsOn(self, runtime.GOARCH))
-	if err := runsOn(self, other); err == nil || !strings.Contains(err.Error(), "GOARCH="+other) {
-		t.Errorf("another processor: %v", err)
-	}
-}
 
 func TestSources(t *testing.T) {
 	for name, c := range map[string]struct {

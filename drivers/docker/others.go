@@ -79,7 +79,7 @@ func (d *Driver) HasBinary(ctx context.Context, container string) (bool, error) 
 
 // InstallBinary copies the etcdrill binary into a running container.
 func (d *Driver) InstallBinary(ctx context.Context, container string) error {
-	binary, err := lifecycle.FindBinary(d.options.Binary)
+	binary, err := d.FindBinary(ctx)
 	if err != nil {
 		return err
 	}

@@ -150,7 +150,7 @@ func (d *Driver) make(ctx context.Context, base lifecycle.Record) (*lab.Cluster,
 	if err := r.Write(); err != nil { // from here on, removal knows the containers
 		return nil, nil, err
 	}
-	binary, err := lifecycle.FindBinary(d.options.Binary)
+	binary, err := d.engine.FindBinary(ctx)
 	if err != nil {
 		return nil, nil, err
 	}

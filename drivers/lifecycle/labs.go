@@ -62,6 +62,8 @@ type Parts struct {
 	Binary string
 	// Say is told where the backups of a cluster are kept, and what takes long; may be nil.
 	Say func(what string)
+	// Platform is that of the hosts that a lab would get. If it is nil, they are like the binary.
+	Platform func(ctx context.Context, spec lab.Spec) (lab.Platform, error)
 }
 
 // Labs are the labs of a driver on this machine. With Name and Capabilities it
@@ -132,7 +134,7 @@ func (l *Labs) Up(ctx context.Context, id string, spec lab.Spec) (*lab.Cluster, 
 	return nil, fmt.Errorf("lab %s: %w", id, lab.ExplainFullDisk(l.root, err))
 }
 
-// FindEtcd is that of lab.EtcdFinder. What runs on the hosts tells their platform.
+// FindEtcd is that of lab.EtcdFinder.
 func (l *Labs) FindEtcd(ctx context.Context, spec lab.Spec) (lab.Spec, error) {
 	if spec.Etcd == "" && len(spec.EtcdOf) == 0 {
 		return spec, nil
@@ -142,6 +144,9 @@ func (l *Labs) FindEtcd(ctx context.Context, spec lab.Spec) (lab.Spec, error) {
 		return spec, err
 	}
 	platform, err := lab.PlatformOf(binary)
+	if l.parts.Platform != nil {
+		platform, err = l.parts.Platform(ctx, spec)
+	}
 	if err != nil {
 		return spec, err
 	}

@@ -63,7 +63,7 @@ func New(o Options) *Driver {
 	d := &Driver{options: o, net: newNetwork(o.AcceptNew), known: map[string]*Host{}}
 	d.Labs = lifecycle.New(lifecycle.Parts{
 		Driver: Name, Root: o.Root, Drill: o.Drill, Binary: o.Binary, Shared: true,
-		Make: d.make, Open: d.open, Keep: d.keep, Remove: d.remove, Find: d.find, Fetch: d.fetch, Say: o.Say,
+		Platform: d.platform, Make: d.make, Open: d.open, Keep: d.keep, Remove: d.remove, Find: d.find, Fetch: d.fetch, Say: o.Say,
 	})
 	return d
 }

@@ -34,15 +34,18 @@ func (d *Driver) make(ctx context.Context, base lifecycle.Record) (*lab.Cluster,
 	if err != nil {
 		return nil, nil, err
 	}
-	caps := d.capabilities()
-	if !r.ReadOnly() {
+	caps, binary := d.capabilities(), ""
+	if !r.ReadOnly() { // read-only hosts get no binary
 		if err := d.checkHosts(ctx, r, hosts, caps); err != nil {
 			return nil, nil, err
 		}
-	}
-	binary, err := lifecycle.FindBinary(d.options.Binary)
-	if err != nil && !r.ReadOnly() { // read-only hosts get no binary
-		return nil, nil, err
+		platform, err := readPlatform(ctx, hosts)
+		if err == nil {
+			binary, err = lifecycle.FindBinaryFor(ctx, d.options.Binary, platform, d.options.Say)
+		}
+		if err != nil {
+			return nil, nil, err
+		}
 	}
 	if err := claimHosts(ctx, r, hosts); err != nil {
 		return nil, nil, err
@@ -58,6 +61,33 @@ func (d *Driver) make(ctx context.Context, base lifecycle.Record) (*lab.Cluster,
 	}
 	addHostParts(c, hosts)
 	return c, release, nil
+}
+
+// platform is that of the hosts that a lab would get.
+func (d *Driver) platform(ctx context.Context, spec lab.Spec) (lab.Platform, error) {
+	r, err := d.plan(ctx, lifecycle.Record{Spec: spec})
+	if err != nil {
+		return lab.Platform{}, err
+	}
+	hosts, err := d.hostsOf(r)
+	if err != nil {
+		return lab.Platform{}, err
+	}
+	return readPlatform(ctx, hosts)
+}
+
+// readPlatform refuses hosts that differ in it.
+func readPlatform(ctx context.Context, hosts []*Host) (lab.Platform, error) {
+	all := make([]lab.Platform, len(hosts))
+	err := lab.Each(hosts, func(i int, h *Host) error {
+		out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"uname", "-sm"}})
+		all[i] = lab.ParsePlatform(string(out.Stdout))
+		return nameHost(h, err)
+	})
+	if i := slices.IndexFunc(all, func(p lab.Platform) bool { return p != all[0] }); i >= 0 && err == nil {
+		err = fmt.Errorf("%s is %s and %s is %s, but the hosts of a lab need one platform", hosts[0], all[0], hosts[i], all[i])
+	}
+	return all[0], err
 }
 
 // plan chooses the hosts of a lab.

@@ -1,0 +1,49 @@
+package docker
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/moby/moby/client"
+)
+
+// chooseEngine finds the engine as the command docker does: DOCKER_HOST, else the context that DOCKER_CONTEXT or
+// `docker context use` names, else the one of this machine. colima and Docker Desktop have only a context.
+func chooseEngine() ([]client.Opt, error) {
+	options := []client.Opt{client.FromEnv}
+	home, _ := os.UserHomeDir()
+	dir := cmp.Or(os.Getenv("DOCKER_CONFIG"), filepath.Join(home, ".docker"))
+	var config struct{ CurrentContext string }
+	_ = readJSON(filepath.Join(dir, "config.json"), &config) // most machines have none
+	name := cmp.Or(os.Getenv("DOCKER_CONTEXT"), config.CurrentContext, "default")
+	if os.Getenv(client.EnvOverrideHost) != "" || name == "default" {
+		return options, nil
+	}
+	sum := sha256.Sum256([]byte(name))
+	id := hex.EncodeToString(sum[:])
+	var meta struct {
+		Endpoints struct{ Docker struct{ Host string } }
+	}
+	if err := readJSON(filepath.Join(dir, "contexts", "meta", id, "meta.json"), &meta); err != nil {
+		return nil, fmt.Errorf("can't read the Docker context %q. Choose another one with `docker context use`, or set DOCKER_HOST: %w", name, err)
+	}
+	options = append(options, client.WithHost(meta.Endpoints.Docker.Host))
+	tls := filepath.Join(dir, "contexts", "tls", id, "docker")
+	if _, err := os.Stat(tls); err == nil {
+		options = append(options, client.WithTLSClientConfig(filepath.Join(tls, "ca.pem"), filepath.Join(tls, "cert.pem"), filepath.Join(tls, "key.pem")))
+	}
+	return options, nil
+}
+
+func readJSON(file string, to any) error {
+	data, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(data, to)
+}
