@@ -67,6 +67,9 @@ type (
 	}
 )
 
+// Repetition is the key in the environment of a run that numbers it, from the second run of one drill on.
+const Repetition = "repetition"
+
 // writeJUnit writes a suite for a run. It has at least one case, and is never
 // greener than the report.
 func writeJUnit(w io.Writer, s *saved) error {
@@ -76,6 +79,9 @@ func writeJUnit(w io.Writer, s *saved) error {
 		if p != "" {
 			class += "." + strings.ReplaceAll(oneLine(p), ".", "_")
 		}
+	}
+	if n := r.Environment[Repetition]; n != "" { // some CI systems keep only the first of tests with one name
+		class += ".run-" + oneLine(n)
 	}
 	file := ""
 	if d := s.drill(); d != nil {

@@ -11,7 +11,7 @@ jobs:
       - uses: actions/checkout@v4
         with: {fetch-depth: 0}
       - uses: actions/setup-go@v5
-        with: {go-version-file: go.mod}
+        with: {go-version: '1.26', check-latest: true} # with Go's latest fixes
       - run: sudo apt-get install --yes mmdebstrap debian-archive-keyring
       - run: make dist
       - run: |
@@ -22,8 +22,12 @@ jobs:
             docker tag "$image" "$image-$arch"
             docker push "$image-$arch"
           done
-          docker manifest create "$image" "$image-amd64" "$image-arm64"
-          docker manifest push "$image"
+          tags=("$image")
+          [[ $GITHUB_REF_NAME == *-* ]] || tags+=("${image%:*}:latest") # not for a release candidate
+          for tag in "${tags[@]}"; do
+            docker manifest create "$tag" "$image-amd64" "$image-arm64"
+            docker manifest push "$tag"
+          done
         env: {GH_TOKEN: "${{ github.token }}"}
       - run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes bin/dist/*
         env: {GH_TOKEN: "${{ github.token }}"}

@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"sync"
 	"time"
 
@@ -100,7 +101,7 @@ wrong usage, 3 for an error or if nothing ran, 4 if the result is inconclusive,
 					if !cmd.Flags().Changed("seed") {
 						s = anySeed()
 					}
-					work = append(work, job{drill: d, seed: s, repeat: repeatCommand(cmd, args, d, s)})
+					work = append(work, job{drill: d, seed: s, repeat: repeatCommand(cmd, args, d, s), number: n})
 				}
 			}
 			if listen != "" && !isLive {
@@ -212,6 +213,7 @@ type job struct {
 	drill  *lab.Drill
 	seed   uint64
 	repeat []string // the command for that; nil: as etcdrill was called
+	number int      // among the runs of --times, from 0
 }
 
 // screen asks the questions of a run, and shows its report.
@@ -322,6 +324,9 @@ func (b *batch) one(ctx context.Context, j job) {
 	o := engine.Options{
 		Out: b.out, ID: engine.NewID(j.drill.Name, time.Now(), anySeed()), Seed: j.seed, Keep: b.keep,
 		Command: os.Args, Repeat: j.repeat, Environment: environment(), Parts: &parts,
+	}
+	if j.number > 0 {
+		o.Environment[reports.Repetition] = strconv.Itoa(j.number + 1)
 	}
 	if o.Repeat == nil {
 		o.Repeat = append([]string{"etcdrill"}, os.Args[1:]...)
