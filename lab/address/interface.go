@@ -72,3 +72,14 @@ func Has(ctx context.Context, h lab.Host, ip string) (bool, error) {
 	kept, err := ListKept(ctx, h)
 	return !slices.Contains(kept, ip), err
 }
+
+// FindSource finds the address from which a host connects to another one, and whether both are on one network.
+// It is empty if the host has no route there, or no command `ip`.
+func FindSource(ctx context.Context, h lab.Host, to string) (source string, direct bool, err error) {
+	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", `ip -o route get "$1" || :`, "sh", to}})
+	words := strings.Fields(string(out.Stdout))
+	if at := slices.Index(words, "src"); at >= 0 && at+1 < len(words) {
+		return words[at+1], !slices.Contains(words, "via"), err
+	}
+	return "", false, err
+}

@@ -53,11 +53,14 @@ systemctl disable -q --no-reload --now "$unit" 2>/dev/null
 rm -f "/etc/systemd/system/$unit" "$file"
 systemctl daemon-reload
 for ip; do ip address del "$ip" dev lo 2>/dev/null; done
+for family in -4 -6; do ip $family route flush proto ` + routeMark + ` 2>/dev/null; done
+for setting in $(cat ` + changedARP + ` 2>/dev/null); do echo 0 >/proc/sys/net/ipv4/conf/all/$setting; done
+rm -f ` + changedARP + `
 for family in ip ip6; do
 	if command -v nft >/dev/null; then nft delete table $family ` + oldAddressesTable + ` 2>/dev/null; fi
 done
 for tables in iptables ip6tables; do
-	for chain in OUTPUT PREROUTING INPUT; do
+	for chain in OUTPUT PREROUTING INPUT POSTROUTING; do
 		while $tables -w -t nat -D $chain -j ` + oldAddressesTable + `-$chain 2>/dev/null; do :; done
 		$tables -w -t nat -F ` + oldAddressesTable + `-$chain 2>/dev/null && $tables -w -t nat -X ` + oldAddressesTable + `-$chain
 	done
@@ -83,7 +86,26 @@ func ListKept(ctx context.Context, h lab.Host) (out []string, err error) {
 	return out, err
 }
 
-const oldAddressesTable = "etcdrill-moved"
+const (
+	oldAddressesTable = "etcdrill-moved"
+	routeMark         = "237"                             // a number of a routing protocol that nothing else uses
+	changedARP        = "/run/etcdrill-old-addresses.arp" // lists the settings that were 0 before
+)
+
+// hideFromARP keeps a host from answering ARP for an address of scope host, and from asking with it. Another
+// machine may have the old address by now.
+const hideFromARP = `for setting in arp_ignore=3 arp_announce=2; do
+	file=/proc/sys/net/ipv4/conf/all/${setting%=*}
+	if [ "$(cat $file)" = 0 ] && [ -w $file ]; then echo ${setting%=*} >>` + changedARP + `; echo ${setting#*=} >$file; fi
+done`
+
+// addRoute is a function of the script. The kernel looks for a route before it applies a NAT rule, so an old address
+// needs one too.
+const addRoute = `route() {
+	ip route get "$1" >/dev/null 2>&1 && return
+	device=$(ip -o route get "$2" | sed 's/.* dev \([^ ]*\).*/\1/')
+	[ -z "$device" ] || ip route replace "$1" dev "$device" proto ` + routeMark + `
+}`
 
 func ownAddress(ip string) string {
 	if strings.Contains(ip, ":") {
@@ -131,7 +153,16 @@ func writeOldAddresses(node string, changes []Change, ports []string, settled bo
 		if settled {
 			line("ip address del %s dev lo 2>/dev/null || :", ownAddress(c.Old))
 		} else {
-			line("ip address replace %s dev lo", ownAddress(c.Old))
+			line("%s", hideFromARP)
+			line("ip address replace %s dev lo scope host", ownAddress(c.Old))
+		}
+	}
+	line("%s", addRoute)
+	var olds []string
+	for _, c := range changes {
+		if c.Node != node || settled {
+			olds = append(olds, c.Old)
+			line("route %s %s", c.Old, c.New)
 		}
 	}
 	var here []Change // its etcd listens at the old addresses, and names may lead to the new ones already
@@ -163,6 +194,11 @@ func writeOldAddresses(node string, changes []Change, ports []string, settled bo
 		use("dnat", "daddr", "moved", to)
 		line("}")
 	}
+	if len(olds) > 0 { // the kernel has chosen the source for the old address, perhaps on another network
+		line("chain postrouting { type nat hook postrouting priority 100;")
+		line(`ct status dnat ct original %s daddr { %s } oifname != "lo" masquerade`, family, strings.Join(olds, ", "))
+		line("}")
+	}
 	if !settled && len(ports) > 0 {
 		line("chain input { type nat hook input priority 100;")
 		use("tcp dport { "+strings.Join(ports, ", ")+" } snat", "saddr", "were", from)
@@ -175,10 +211,16 @@ func writeOldAddresses(node string, changes []Change, ports []string, settled bo
 	if six {
 		tables = "ip6tables -w -t nat"
 	}
-	for _, chain := range []string{"OUTPUT", "PREROUTING", "INPUT"} {
+	for _, chain := range []string{"OUTPUT", "PREROUTING", "INPUT", "POSTROUTING"} {
 		name := oldAddressesTable + "-" + chain
 		line("%s -N %s 2>/dev/null || %s -F %s", tables, name, tables, name)
 		line("%s -C %s -j %s 2>/dev/null || %s -I %s -j %s", tables, chain, name, tables, chain, name)
+		if chain == "POSTROUTING" {
+			for _, old := range olds {
+				line("%s -A %s ! -o lo -m conntrack --ctstate DNAT --ctorigdst %s -j MASQUERADE", tables, name, old)
+			}
+			continue
+		}
 		for _, c := range own {
 			switch {
 			case chain == "INPUT":

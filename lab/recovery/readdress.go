@@ -130,7 +130,9 @@ func (r *Readdress) planMembers(ctx context.Context, e *lab.Env, d *ReaddressPla
 		return err
 	}
 	for _, m := range list.Members {
-		if m.Node != nil && m.Started() && slices.Contains(nodes, m.Node) {
+		if m.Learner { // it is never ready, and before 3.5.31 and 3.6.12 `member update` would promote it
+			e.Note("", "member %s is a learner, and keeps its old address. Remove it afterwards, and add it again", m.HexID())
+		} else if m.Node != nil && m.Started() && slices.Contains(nodes, m.Node) {
 			d.Members = append(d.Members, m.Node.Name)
 		}
 	}
