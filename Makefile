@@ -78,7 +78,7 @@ test-museum: etcd-releases ## older etcds: their tools, their settings, what the
 	fixtures/museum/test $(if $(ALL),,tools refused-txn recover-quorum downgrade)
 	ETCDRILL_MUSEUM="$(MUSEUM)" ETCDRILL_RELEASES="$(RELEASES)" $(call tests,./lab/etcd,-count 1 -run OnReleases)
 	ETCDRILL_MUSEUM="$(MUSEUM)" ETCDRILL_RELEASES="$(RELEASES)" ETCDRILL_DRILLS=$(if $(ALL),all,cover) ETCDRILL_DAMAGED=$(if $(ALL),100) ETCDRILL_ETCD_MIRROR=$${ETCDRILL_ETCD_MIRROR-off} $(BINARY) \
-	$(call tests,./cmd/etcdrill,-count 1 -timeout 90m -parallel 4 -run 'TestOperationsOnReleases|TestGeneratedReleases|TestDamagedClusters$(if $(ALL),|TestKnownBugsOnReleases)' $(UPDATE))
+	$(call tests,./cmd/etcdrill,-count 1 -timeout 90m -parallel 4 -run 'Test(Operations|Causes|DamageWithoutQuorum|SplitBrain)OnReleases|TestGeneratedReleases|TestDamagedClusters$(if $(ALL),|TestKnownBugsOnReleases)' $(UPDATE))
 
 # They are built from Go modules, which are everywhere. Some machines have them under the cache's older name.
 etcd-releases: build ## the etcds of RELEASES in your cache, each built once in a minute
@@ -144,7 +144,7 @@ test-ssh: node-image ## hosts over ssh: containers with an sshd, of the image th
 ZOOS := $(CURDIR)/bin/zoo-1 $(CURDIR)/bin/zoo-2
 test-zoo: node-image ## clusters as kubeadm, k3s, RKE2, Kubespray and Debian set them up: what doctor says, and whether they can be adopted; ALL=1: all of fixtures/zoo, and one that has lost two of three disks
 	for dir in $(ZOOS); do fixtures/zoo/zoo down $$dir; done
-	$(if $(ALL),$(MAKE) etcd-releases RELEASES=3.5.35)
+	$(MAKE) etcd-releases RELEASES=3.5.35
 	ETCDRILL_OLD_ETCD="$(MUSEUM)/v3.5.35" ETCDRILL_MUST=zoo ETCDRILL_ZOO="$(ZOOS)" ETCDRILL_DRILLS=$(if $(ALL),all,cover) $(BINARY) \
 	$(call tests,./cmd/etcdrill,-count 1 -timeout 60m -parallel 2 -run TestZoo $(UPDATE)); \
 	code=$$?; for dir in $(ZOOS); do fixtures/zoo/zoo down $$dir; done; exit $$code

@@ -48,11 +48,16 @@ func readHosts(ctx context.Context, hosts []lab.Host) []found.Host {
 		bound, cancel := context.WithTimeout(ctx, 2*time.Minute) // a host may be very busy
 		defer cancel()
 		out[i] = found.Read(bound, h)
-		out[i].ReadDetails(bound, h)
 		return nil
 	})
 	found.FindUses(out)
 	found.Ask(ctx, out, hosts)
+	_ = lab.Each(hosts, func(i int, h lab.Host) error {
+		bound, cancel := context.WithTimeout(ctx, 2*time.Minute)
+		defer cancel()
+		out[i].ReadDetails(bound, h)
+		return nil
+	})
 	return out
 }
 

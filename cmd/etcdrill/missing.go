@@ -14,6 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/cause"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 )
 
@@ -72,7 +73,7 @@ func shorten(all []string, most int) string {
 
 // writeDown prints why members are down, as far as their hosts tell, and what to do.
 func (a *app) writeDown(ctx context.Context, c *lab.Cluster, look []lab.Status, advice []recovery.Advice) {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, c.Spec.Long(2*time.Second))
 	defer cancel()
 	why := make([]string, len(c.Nodes))
 	lab.Each(c.Nodes, func(i int, n *lab.Node) error {
@@ -81,6 +82,9 @@ func (a *app) writeDown(ctx context.Context, c *lab.Cluster, look []lab.Status, 
 		}
 		if s, err := n.Etcd.State(ctx); err == nil && !s.Running && s.Exit != "" {
 			why[i] = fmt.Sprintf("%s does not run: %s", n.Name, s.Exit)
+			if said := cause.Ask(ctx, n, s); said.IsFound() && len(advice) == 0 { // a fault is active, so there is no advice
+				why[i] = fmt.Sprintf("%s: %s", why[i], said)
+			}
 		}
 		return nil
 	})
@@ -91,6 +95,9 @@ func (a *app) writeDown(ctx context.Context, c *lab.Cluster, look []lab.Status, 
 	}
 	for _, x := range advice {
 		fmt.Fprintln(a.out, x.What)
+		for _, line := range x.Fix {
+			fmt.Fprintf(a.out, "  on %s: %s\n", x.Member, line)
+		}
 		if x.Command != "" {
 			if allow := takeOver(c); allow != "" && x.Changes() {
 				fmt.Fprintf(a.out, "  first: %s\n", allow)

@@ -5,6 +5,7 @@ import (
 	"net"
 	"sync"
 	"testing"
+	"time"
 )
 
 // relay stands between etcdrill and a host or an engine.
@@ -14,6 +15,7 @@ type relay struct {
 	mu    sync.Mutex
 	to    []string // network and address; empty: nothing answers
 	conns []net.Conn
+	delay time.Duration // in each direction
 }
 
 func newRelay(t *testing.T, to ...string) *relay {
@@ -54,7 +56,7 @@ func (r *relay) leads(to ...string) {
 func (r *relay) carry(from net.Conn) {
 	defer from.Close()
 	r.mu.Lock()
-	to := r.to
+	to, delay := r.to, r.delay
 	r.conns = append(r.conns, from)
 	r.mu.Unlock()
 	if len(to) == 0 {
@@ -66,8 +68,40 @@ func (r *relay) carry(from net.Conn) {
 	}
 	defer far.Close()
 	go func() {
-		io.Copy(far, from)
+		copyLate(far, from, delay)
 		far.Close() // this is what the other side sees of a broken connection
 	}()
-	io.Copy(from, far)
+	copyLate(from, far, delay)
+}
+
+// slowDown delays all that new connections carry.
+func (r *relay) slowDown(delay time.Duration) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.delay = delay
+}
+
+// copyLate copies until a connection breaks. The delay doesn't limit the bandwidth.
+func copyLate(to io.Writer, from io.Reader, delay time.Duration) {
+	if delay == 0 {
+		_, _ = io.Copy(to, from)
+		return
+	}
+	type piece struct {
+		data []byte
+		due  time.Time
+	}
+	pieces := make(chan piece, 4096)
+	go func() {
+		defer close(pieces)
+		for err := error(nil); err == nil; {
+			data, n := make([]byte, 32<<10), 0
+			n, err = from.Read(data)
+			pieces <- piece{data[:n], time.Now().Add(delay)}
+		}
+	}()
+	for p := range pieces {
+		time.Sleep(time.Until(p.due))
+		_, _ = to.Write(p.data) // the other direction notices a break
+	}
 }

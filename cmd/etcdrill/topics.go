@@ -41,6 +41,7 @@ func topics() []topic {
 		in(lab.Pages, "lab", "kubernetes", "API servers beside etcd", "kube/README.md"),
 		in(lab.Pages, "lab", "backups", "Snapshots and backups", "backup/README.md"),
 		in(lab.Pages, "lab", "recovery", "Restore, replace, move and upgrade a cluster", "recovery/README.md"),
+		in(lab.Pages, "lab", "diagnosis", "Split brain, and members that can't start", "recovery/DIAGNOSIS.md"),
 		in(lab.Pages, "lab", "elsewhere", "Bring a cluster back at other addresses or on other hosts", "recovery/ELSEWHERE.md"),
 		in(lab.Pages, "lab", "facts", "Facts about etcd that matter in an incident", "etcd/FACTS.md"),
 		{"found", "Bugs in etcd that drills have found", "scenarios/FOUND.md", func() string { return scenarios.Found }},

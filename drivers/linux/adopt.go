@@ -119,7 +119,7 @@ func (r *Record) readCluster(ctx context.Context, hosts []lab.Host, name, unit s
 	}
 	err = r.readMembership(ctx, hosts)
 	if err == nil {
-		err = r.planSpares()
+		err = r.planSpares(ctx, hosts)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s cannot be adopted: %w", name, err)
@@ -186,7 +186,7 @@ func (r *Record) claimHosts(ctx context.Context, hosts []lab.Host) error {
 				if err != nil {
 					return err
 				}
-				n.Addr = addresses[0]
+				n.useAddress(net.ParseIP(addresses[0]))
 			}
 		}
 		taken, err := checkHost(ctx, h)
@@ -204,6 +204,9 @@ func (r *Record) claimHosts(ctx context.Context, hosts []lab.Host) error {
 	var ends []lab.Host
 	for i, h := range hosts {
 		ends = append(ends, at{h, r.Nodes[i].Addr})
+		if f := r.Nodes[i].Found; f != nil && f.Routed {
+			why = "the other hosts reach " + r.Nodes[i].Name + " through NAT"
+		}
 		if ip := net.ParseIP(r.Nodes[i].Addr); len(hosts) > 1 && (ip == nil || ip.IsLoopback()) {
 			why = fmt.Sprintf("the other hosts reach %s at %s", r.Nodes[i].Name, r.Nodes[i].Addr)
 		}

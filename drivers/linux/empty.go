@@ -81,7 +81,7 @@ func (l *linuxLab) installOnEmpty(ctx context.Context) error {
 			return nil
 		}
 		h := l.raw[i]
-		return n.installEtcd(ctx, h, func() error {
+		return n.installEtcd(ctx, h, l.record.Arch, func() error {
 			_, err := h.Run(ctx, lab.Cmd{Argv: []string{"install", "-D", path.Join(n.bin(), "etcd"), spareBinary}})
 			for file, data := range n.Found.install {
 				err = errors.Join(err, lab.WriteFile(ctx, h, file, 0o600, data))

@@ -25,6 +25,7 @@ type Found struct {
 	// Spare: it was no member when the cluster was adopted. It may become one.
 	Spare   bool   `json:"spare,omitempty"`
 	Binary  string `json:"binary"`
+	User    string `json:"user,omitempty"`    // that it runs as; empty for root
 	Enabled bool   `json:"enabled"`           // its unit starts when the host boots
 	PID     int    `json:"pid"`               // when it was adopted
 	Stopped bool   `json:"stopped,omitempty"` // it did not run when it was adopted
@@ -44,6 +45,7 @@ type Found struct {
 	Clients   []int  `json:"clients"`   // those for clients
 
 	Address string `json:"address,omitempty"` // see lab.Etcd
+	Routed  bool   `json:"routed,omitempty"`  // the others reach it through NAT
 
 	server  *found.Server     // while it is adopted
 	install map[string][]byte // see lab.NewHost
@@ -173,6 +175,9 @@ func (f *Found) setMember(m *lab.Node, addr string) {
 	e.ClientURL, e.LocalURL, e.PeerURL, e.HealthURL, e.DataDir, e.Config = f.ClientURL, f.LocalURL, f.PeerURL, f.LocalURL, f.DataDir, f.Config
 	if near := etcd.FindReachableURLs(f.MetricsURLs, addr); len(near) > 0 {
 		e.HealthURL = near[0]
+	}
+	if near := etcd.FindReachableURLs(f.PeerURLs, addr); f.Routed && len(near) > 0 { // NAT may not work from its own host
+		e.PeerBind = near[0]
 	}
 }
 

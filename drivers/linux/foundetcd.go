@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -45,7 +46,7 @@ func (u *foundEtcd) Start(ctx context.Context) error {
 	if member, err := isMember(u.config); err != nil || !member {
 		return errors.Join(err, fmt.Errorf("%s is no member: %s does not exist", u.name, u.config))
 	}
-	if err := errors.Join(u.changeSettings(ctx), u.giveFiles()); err != nil {
+	if err := errors.Join(u.changeSettings(ctx), u.giveFiles(ctx)); err != nil {
 		return err
 	}
 	if err := os.Remove(u.stopped); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -89,21 +90,32 @@ type settingsChange struct {
 }
 
 // planSettings decides what a unit needs that was started with flags or variables. If the member has the
-// settings again with which it was found, it needs nothing of ours.
+// settings again with which it was found, it needs nothing of ours. Those for founding and joining a cluster
+// don't count once it has data, because etcd ignores them then. So files such as /etc/default/etcd stay in effect.
 func (u *foundEtcd) planSettings(now []byte) (c settingsChange, err error) {
 	c.file = fmt.Sprintf(changedSettings, strings.TrimSuffix(u.name, ".service"))
 	c.dropIn = filepath.Join(unitDir, u.name+".d", "settings.conf")
 	m := &lab.Node{Name: u.name, Etcd: lab.Etcd{Config: u.config, Started: u.found.All}}
 	s, err := etcd.ParseSettings(m, now)
-	if err != nil || !u.wasPod && maps.Equal(s.Flat(), etcd.FoundSettings(m).Flat()) {
+	if err != nil {
 		return c, err
+	}
+	is, was := s.Flat(), etcd.FoundSettings(m).Flat()
+	if wal, _ := filepath.Glob(filepath.Join(u.found.DataDir, "member", "wal", "*.wal")); len(wal) > 0 {
+		for _, key := range []string{"initial-cluster", "initial-cluster-state", "initial-cluster-token"} {
+			delete(is, key)
+			delete(was, key)
+		}
+	}
+	if !u.wasPod && maps.Equal(is, was) {
+		return c, nil
 	}
 	file, flags := etcd.FileSettings(s)
 	if c.data, err = file.Text(); err != nil {
 		return c, err
 	}
 	if !u.wasPod || len(flags) > 0 { // the unit of one that was a Pod names the file
-		c.unit = fmt.Appendf(nil, "[Service]\nExecStart=\nExecStart=%s\n", strings.Join(append([]string{u.found.Binary, "--config-file", c.file}, flags...), " "))
+		c.unit = fmt.Appendf(nil, "# etcdrill has changed the settings of this member. etcd now ignores its flags and variables.\n[Service]\nExecStart=\nExecStart=%s\n", strings.Join(append([]string{u.found.Binary, "--config-file", c.file}, flags...), " "))
 	}
 	return c, nil
 }
@@ -157,8 +169,28 @@ func (c settingsChange) write() (changed bool, err error) {
 	return changed, nil
 }
 
+// giveScript gives files to a user, and adds the user if a new host lacks it.
+//
+//	$1 user  $2 data directory  $3… other files, which need not exist
+const giveScript = `user=$1
+shift
+id -- "$user" >/dev/null 2>&1 || PATH=$PATH:/usr/sbin useradd --system --user-group --home-dir "$1" --shell /usr/sbin/nologin -- "$user"
+mkdir -p -m 700 -- "$1"
+for f; do [ ! -e "$f" ] || chown -RH -- "$(id -u -- "$user"):$(id -g -- "$user")" "$f"; done
+for f; do case $f in /etc/etcd/*) [ ! -e "$f" ] || chmod a+x /etc/etcd ;; esac; done`
+
 // giveFiles gives data and settings to the user that the etcd runs as. Operations write them as root.
-func (u *foundEtcd) giveFiles() error {
+func (u *foundEtcd) giveFiles(ctx context.Context) error {
+	if user := u.found.User; user != "" {
+		argv := []string{"-ec", giveScript, "sh", user, u.found.DataDir, u.found.Config}
+		if u.found.Spare {
+			argv = append(argv, etcd.InstalledPKI, u.config)
+		}
+		if out, err := exec.CommandContext(ctx, "sh", argv...).CombinedOutput(); err != nil {
+			return fmt.Errorf("can't give the files of etcd to user %s: %w: %s", user, err, bytes.TrimSpace(out))
+		}
+		return nil
+	}
 	info, err := os.Stat(u.found.DataDir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil // it makes the directory

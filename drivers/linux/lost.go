@@ -33,7 +33,7 @@ func (r *Record) addLost(ctx context.Context, from lab.Host, m etcd.Listed) erro
 		return fmt.Errorf("member %s (%s) has never started, or is on none of the hosts: remove it first", m.HexID(), m.PeerURLs)
 	}
 	l := Lost{Name: fmt.Sprintf("m%d", len(r.Nodes)+len(r.Lost)+1), Member: m.Name, ID: m.HexID(), ClientURL: m.ClientURLs[0], PeerURL: m.PeerURLs[0]}
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+	ctx, cancel := context.WithTimeout(ctx, r.Spec.Long(answerLimit))
 	defer cancel()
 	if conn, err := from.Dial(ctx, l.PeerURL[strings.LastIndex(l.PeerURL, "/")+1:]); err == nil {
 		conn.Close()

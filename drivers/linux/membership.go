@@ -14,6 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/found"
+	"github.com/etcdrill/etcdrill/lab/splitbrain"
 )
 
 // readMembership finds out which member each etcd is, and refuses what is not one whole cluster. If the
@@ -26,6 +27,9 @@ func (r *Record) readMembership(ctx context.Context, hosts []lab.Host) error {
 		}
 	}
 	nodes, hosts := r.Nodes[:r.Spec.Members], hosts[:r.Spec.Members]
+	if split := findSplit(nodes); split != nil {
+		return r.readSplitMembership(ctx, split, hosts)
+	}
 	if err := verifyOneCluster(nodes); err != nil {
 		return err
 	}
@@ -46,7 +50,7 @@ func (r *Record) readMembership(ctx context.Context, hosts []lab.Host) error {
 		f := n.Found
 		listed, ok := f.findListed(list)
 		if !ok {
-			return fmt.Errorf("%s: its etcd is no member of the cluster. Leave this host out by `hosts`", n.Name)
+			return fmt.Errorf("%s: its etcd is not in the member list of the cluster: %s. `etcdrill doctor --cluster` says what it has. If it was removed, leave this host out by `hosts`", n.Name, etcd.Membership{Members: list})
 		}
 		if other := by[listed.ID]; other != "" {
 			return fmt.Errorf("%s and %s are both member %s: they are one host, or one cluster was copied", other, n.Name, listed.HexID())
@@ -55,14 +59,8 @@ func (r *Record) readMembership(ctx context.Context, hosts []lab.Host) error {
 		if len(listed.PeerURLs) == 0 || len(listed.ClientURLs) == 0 {
 			return fmt.Errorf("%s: member %s lists no URL for peers, or none for clients", n.Name, listed.HexID())
 		}
-		f.ID, f.Version = listed.HexID(), cmp.Or(look[i].Version, f.server.Answer.Status.Version)
-		f.PeerURL, f.ClientURL = listed.PeerURLs[0], listed.ClientURLs[0]
-		f.listPorts(listed.ClientURLs, listed.PeerURLs)
-		r.Spec.Heartbeat, r.Spec.Election = max(r.Spec.Heartbeat, f.Heartbeat), max(r.Spec.Election, f.Election)
-		if i == 0 {
-			r.Spec.Heartbeat, r.Spec.Election = f.Heartbeat, f.Election
-		}
-		if err := n.useListedAddress(ctx, hosts[i]); err != nil {
+		f.ID, f.Version = listed.HexID(), look[i].Version
+		if err := r.useListed(ctx, i, hosts[i], listed); err != nil {
 			return err
 		}
 	}
@@ -76,6 +74,76 @@ func (r *Record) readMembership(ctx context.Context, hosts []lab.Host) error {
 				return err
 			}
 			by[m.ID] = r.Lost[len(r.Lost)-1].Name
+		}
+	}
+	return nil
+}
+
+// useListed gives the i-th node the URLs of a member.
+func (r *Record) useListed(ctx context.Context, i int, h lab.Host, listed etcd.Listed) error {
+	f := r.Nodes[i].Found
+	f.Version = cmp.Or(f.Version, f.server.Answer.Status.Version)
+	f.PeerURL, f.ClientURL = listed.PeerURLs[0], listed.ClientURLs[0]
+	f.listPorts(listed.ClientURLs, listed.PeerURLs)
+	r.Spec.Heartbeat, r.Spec.Election = max(r.Spec.Heartbeat, f.Heartbeat), max(r.Spec.Election, f.Election)
+	if i == 0 {
+		r.Spec.Heartbeat, r.Spec.Election = f.Heartbeat, f.Election
+	}
+	return r.Nodes[i].useListedAddress(ctx, h)
+}
+
+// findSplit finds out whether the nodes have become several clusters.
+func findSplit(nodes []Node) *splitbrain.Split {
+	for _, n := range nodes {
+		if s := n.Found.server.Split; s != nil && s.Separate {
+			return s
+		}
+	}
+	return nil
+}
+
+// readSplitMembership is readMembership for a split brain, which is adopted so that operations can end it. Each node
+// gets the URLs that the original cluster has for it, or else those of its settings.
+func (r *Record) readSplitMembership(ctx context.Context, split *splitbrain.Split, hosts []lab.Host) error {
+	r.NoQuorum = true
+	if err := r.verifyLogin(len(hosts)); err != nil {
+		return err
+	}
+	rest := slices.Clone(split.Sides[0].Members)
+	for i, h := range hosts {
+		f := r.Nodes[i].Found
+		f.ID, f.Cluster = f.server.Member, cmp.Or(f.server.Cluster, split.Sides[0].Cluster)
+		own := etcd.Listed{PeerURLs: strings.Split(f.All["initial-advertise-peer-urls"], ","), ClientURLs: strings.Split(f.All["advertise-client-urls"], ",")}
+		rest = slices.DeleteFunc(rest, func(m etcd.Listed) bool {
+			is := m.HexID() == f.ID && split.SideOf(h.Name()) == 0 || slices.Contains(m.PeerURLs, own.PeerURLs[0])
+			if is && len(m.ClientURLs) > 0 && !etcd.IsLocalURL(m.PeerURLs[0]) {
+				own = m
+			}
+			return is
+		})
+		if own.PeerURLs[0] == "" || own.ClientURLs[0] == "" {
+			return fmt.Errorf("%s. The settings of %s don't say at which URLs it is reached", split, h.Name())
+		}
+		if err := r.useListed(ctx, i, h, own); err != nil {
+			return err
+		}
+	}
+	for _, m := range rest {
+		if !m.Started() {
+			continue
+		}
+		if err := r.addLost(ctx, hosts[0], m); err != nil {
+			return fmt.Errorf("%s. %w", split, err)
+		}
+	}
+	return nil
+}
+
+// verifyLogin refuses members that ask for a password, unless there is one.
+func (r *Record) verifyLogin(members int) error {
+	for _, n := range r.Nodes[:members] {
+		if n.Found.server.Answer.Refusal == etcd.NeedsLogin && (r.Spec.Adopt == nil || r.Spec.Adopt.User == "") {
+			return fmt.Errorf("%s asks for a user and a password: name the user by --adopt-user", n.Name)
 		}
 	}
 	return nil
@@ -98,9 +166,30 @@ func (n *Node) useListedAddress(ctx context.Context, h lab.Host) error {
 			n.Found.Address = old
 		}
 	case listed != nil && !listed.IsLoopback():
-		n.Addr = listed.String()
+		n.useAddress(listed)
 	}
 	return nil
+}
+
+// useAddress gives a node the address of its member. Behind NAT it keeps one that its host really has, because the
+// agent listens there.
+func (n *Node) useAddress(listed net.IP) {
+	if len(n.addresses) < 2 { // they are not known
+		n.Addr = listed.String()
+		return
+	}
+	own := n.addresses[:len(n.addresses)-1] // the last one is from the inventory
+	has := func(ip net.IP) bool {
+		return slices.ContainsFunc(own, func(a string) bool { return ip.Equal(net.ParseIP(a)) })
+	}
+	if has(listed) || n.Found.Contained {
+		n.Addr = listed.String()
+		return
+	}
+	if at := slices.IndexFunc(own, func(a string) bool { return net.ParseIP(a).IsGlobalUnicast() }); at >= 0 && !has(net.ParseIP(n.Addr)) {
+		n.Addr = own[at]
+	}
+	n.Found.Routed, n.Found.Address = true, n.Addr
 }
 
 // verifyOneCluster refuses members of several clusters.
@@ -134,7 +223,7 @@ const quorumLimit = 15 * time.Second
 // that knows most.
 func (r *Record) findMembers(ctx context.Context, l *linuxLab) ([]etcd.Listed, error) {
 	var running []*lab.Node
-	leads, unknown, asks := false, false, ""
+	leads, unknown := false, false
 	for i, m := range l.Nodes {
 		s := r.Nodes[i].Found.server
 		if s.PID == 0 {
@@ -142,14 +231,11 @@ func (r *Record) findMembers(ctx context.Context, l *linuxLab) ([]etcd.Listed, e
 		}
 		running = append(running, m)
 		a := s.Answer
-		if a.Refusal == etcd.NeedsLogin {
-			asks = m.Name
-		}
 		leads = leads || a.Status.Leader != "" || a.Health == found.Healthy
 		unknown = unknown || !a.Status.Up && a.Health != found.NoLeader
 	}
-	if asks != "" && (r.Spec.Adopt == nil || r.Spec.Adopt.User == "") {
-		return nil, fmt.Errorf("%s asks for a user and a password: name the user by --adopt-user", asks)
+	if err := r.verifyLogin(len(l.Nodes)); err != nil {
+		return nil, err
 	}
 	if len(running) == 0 {
 		r.NoQuorum = true

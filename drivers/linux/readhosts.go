@@ -49,6 +49,11 @@ func (r *Record) readHosts(ctx context.Context, hosts []lab.Host, unit string) e
 		return err
 	}
 	found.Ask(ctx, seen, ways) // no etcd but that of the cluster
+	for i := range seen {
+		if n := seen[i].Slower(); n > max(1, r.Spec.Slower) {
+			r.Spec.Slower = n
+		}
+	}
 	return lab.Each(ways, func(i int, h lab.Host) error { return r.Nodes[i].readNode(ctx, h, seen[i], unit) })
 }
 
@@ -169,7 +174,7 @@ func (u *unadoptable) Error() string {
 		commands []string
 	}{{"To find out why it does not run", m.Start}, {"To save a snapshot", m.Save}, {"To restore one", m.Restore}} {
 		if len(x.commands) > 0 {
-			text += fmt.Sprintf("\n%s:\n  %s", x.what, strings.Join(u.server.Fill(x.commands, ""), "\n  "))
+			text += fmt.Sprintf("\n%s:\n  %s", x.what, strings.Join(u.server.Fill(x.commands), "\n  "))
 		}
 	}
 	return text
@@ -186,10 +191,10 @@ func newFound(node string, s *found.Server) (*Found, error) {
 			return nil, fmt.Errorf("%s: the setting %s of its etcd is not known (%s)", node, key, cmp.Or(s.Source, s.By()))
 		}
 	}
-	f := &Found{StartSettings: s.Settings, Binary: s.Binary, PID: s.PID, Stopped: s.PID == 0 && !s.Starting, server: s}
+	f := &Found{StartSettings: s.Settings, Binary: s.Binary, User: s.User, PID: s.PID, Stopped: s.PID == 0 && !s.Starting, server: s}
 	f.DataDir, f.Files = s.DataDir, s.Files
 	if s.InContainer() { // the lab never writes its settings, and reads their files on the host
-		f.Contained, f.Binary, f.All = true, "", f.ChangePaths(s.HostPath)
+		f.Contained, f.Binary, f.User, f.All = true, "", "", f.ChangePaths(s.HostPath)
 		if s.Unit == "" {
 			f.Container = s.Docker
 		}

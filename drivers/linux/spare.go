@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
@@ -43,6 +44,18 @@ LimitNOFILE=65536
 [Install]
 WantedBy=multi-user.target
 `
+
+// unitText is spareUnit for the user of the members, and the processor of the hosts.
+func (f *Found) unitText(arch string) string {
+	service := "[Service]\n"
+	if f.User != "" {
+		service += "User=" + f.User + "\n"
+	}
+	for _, variable := range etcd.ArchVariables(arch) {
+		service += "Environment=" + variable + "\n"
+	}
+	return strings.Replace(spareUnit, "[Service]\n", service, 1)
+}
 
 // readSpare refuses a host that has an etcd.
 func (n *Node) readSpare(ctx context.Context, h lab.Host, unit string) error {
@@ -80,7 +93,7 @@ func readStopped(ctx context.Context, h lab.Host) (*Found, error) {
 
 // planSpares decides with which settings the etcd of each spare host will start. They are those of
 // the first member, except what is about its host.
-func (r *Record) planSpares() error {
+func (r *Record) planSpares(ctx context.Context, hosts []lab.Host) error {
 	model, names := r.Nodes[0].Found, map[string]string{}
 	for _, n := range r.Nodes[:r.Spec.Members] {
 		names[n.Found.Name] = n.Name
@@ -99,11 +112,37 @@ func (r *Record) planSpares() error {
 		}
 		names[f.Name] = n.Name
 		if n.Units[lab.ProgramEtcd] != "" {
-			f.StartSettings = etcd.NewStartSettings(model.StartSettings, f.Name, n.Addr, etcd.InstalledData, etcd.InstalledPKI)
+			if err := n.planSettings(ctx, hosts[i], r.Nodes[0]); err != nil {
+				return err
+			}
 		}
 		if err := n.planURLs(); err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// planSettings gives a spare host the settings of a member. If the host has several networks, it uses the one that the
+// member is on. If its address is one of NAT, it advertises that and listens on its own.
+func (n *Node) planSettings(ctx context.Context, h lab.Host, model Node) error {
+	source, direct, err := address.FindSource(ctx, h, model.Addr)
+	if err != nil {
+		return err
+	}
+	has, err := address.Has(ctx, h, n.Addr)
+	if err != nil && source != "" {
+		return err
+	}
+	advertised := n.Addr
+	if has && direct {
+		advertised = source
+	}
+	f := n.Found
+	f.User, f.StartSettings = model.Found.User, etcd.NewStartSettings(model.Found.StartSettings, f.Name, advertised, etcd.InstalledData, etcd.InstalledPKI)
+	if n.Addr = advertised; !has && source != "" {
+		f.StartSettings = f.ListenAt(advertised, source)
+		n.Addr, f.Address, f.Routed = source, source, true
 	}
 	return nil
 }
@@ -117,7 +156,9 @@ func (n *Node) planURLs() error {
 	if len(near) == 0 || f.ClientURL == "" || f.PeerURL == "" {
 		return fmt.Errorf("%s: the settings of its etcd have no URL for clients, or none for peers", n.Name)
 	}
-	f.LocalURL, n.Addr = near[0], hostOf(f.PeerURL)
+	if f.LocalURL = near[0]; !f.Routed {
+		n.Addr = hostOf(f.PeerURL)
+	}
 	f.listPorts([]string{f.ClientURL}, []string{f.PeerURL})
 	if ip := net.ParseIP(n.Addr); ip != nil && ip.IsLoopback() {
 		return fmt.Errorf("%s: the other hosts can't reach it at %s: give its address by `internal`", n.Name, n.Addr)
@@ -157,14 +198,14 @@ func (l *linuxLab) installSpares(ctx context.Context) error {
 	}
 	return lab.Each(spares, func(_, i int) error {
 		h, n := l.raw[i], l.record.Nodes[i]
-		return n.installEtcd(ctx, h, func() error {
+		return n.installEtcd(ctx, h, l.record.Arch, func() error {
 			return errors.Join(lab.UploadFile(ctx, h, spareBinary, 0o755, binary.Name()), l.issuePairs(ctx, h, n), l.copyCommonFiles(ctx, h, n))
 		})
 	})
 }
 
 // installEtcd installs the unit of an etcd. putFiles brings its program and its certificates.
-func (n Node) installEtcd(ctx context.Context, h lab.Host, putFiles func() error) error {
+func (n Node) installEtcd(ctx context.Context, h lab.Host, arch string, putFiles func() error) error {
 	unit := path.Join(unitDir, n.Units[lab.ProgramEtcd])
 	text := etcd.InstalledMark + spareBinary + "\n"
 	own := `[ ! -e "$1" ] || grep -qs "^$2$1" "$3"` // else an administrator has put certificates there
@@ -175,7 +216,7 @@ func (n Node) installEtcd(ctx context.Context, h lab.Host, putFiles func() error
 		text += etcd.InstalledMark + etcd.InstalledPKI + "\n"
 	}
 	// The unit comes first, because it says what is to be removed.
-	if err := lab.WriteFile(ctx, h, unit, 0o644, []byte(text+spareUnit)); err != nil {
+	if err := lab.WriteFile(ctx, h, unit, 0o644, []byte(text+n.Found.unitText(arch))); err != nil {
 		return err
 	}
 	if err := putFiles(); err != nil {
@@ -199,7 +240,7 @@ func (l *linuxLab) issuePairs(ctx context.Context, h lab.Host, n Node) error {
 		if err != nil {
 			return err
 		}
-		key, request, err := etcd.NewRequest(cmp.Or(p.CommonName, n.Found.Name), p.ListNames(n.Found.Name, n.Addr)...)
+		key, request, err := etcd.NewRequest(cmp.Or(p.CommonName, n.Found.Name), append(p.ListNames(n.Found.Name, n.Addr), hostOf(n.Found.PeerURL))...)
 		if err != nil {
 			return err
 		}

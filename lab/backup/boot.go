@@ -171,7 +171,7 @@ func (t throwaway) run(ctx context.Context, look func(context.Context) error) er
 		}
 	}()
 	err := lab.Until(looking, "the throwaway member to answer", func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+		ctx, cancel := context.WithTimeout(ctx, t.e.Spec.Long(2*time.Second))
 		defer cancel()
 		_, err := etcd.RevisionOf(ctx, t.e.Cluster, t.node, false)
 		return err

@@ -15,9 +15,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
-// quick is the time limit for one request to a cluster that serves.
-const quick = 2 * time.Second
-
 // tellTime is the time limit for reading the state of a host, which may not answer.
 const tellTime = 30 * time.Second
 
@@ -34,7 +31,7 @@ func Inspect(ctx context.Context, e *lab.Env) (*Backup, error) {
 		if name := m.MemberName(); name != m.Name {
 			h.Known = name
 		}
-		bound, cancel := context.WithTimeout(ctx, tellTime)
+		bound, cancel := context.WithTimeout(ctx, e.Spec.Long(tellTime))
 		defer cancel()
 		if err := h.inspect(bound, m); err != nil {
 			h.Problem = err.Error()
@@ -78,9 +75,7 @@ func Inspect(ctx context.Context, e *lab.Env) (*Backup, error) {
 // membership reads the member list. Without a quorum, it is the list that one member
 // knows.
 func (b *Backup) membership(ctx context.Context, e *lab.Env) (etcd.Membership, bool) {
-	soon, cancel := context.WithTimeout(ctx, quick)
-	defer cancel()
-	if etcd.Serves(soon, e.Cluster) == nil {
+	if etcd.ServesNow(ctx, e.Cluster) == nil {
 		if l, err := etcd.Members(ctx, e.Cluster, false); err == nil {
 			b.Served = true
 			return l, true

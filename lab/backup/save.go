@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -150,16 +151,15 @@ func (b *Backup) sameMembers(ctx context.Context, e *lab.Env, cluster string) er
 	return nil
 }
 
-// saveStopped saves a cluster that doesn't serve: the data directories of stopped
-// members, and a snapshot of the member with the longest log. The directory of a
-// running member would be inconsistent.
+// saveStopped saves a cluster that doesn't serve: the data directories of all members, and a
+// snapshot of the one with the longest log.
 func (b *Backup) saveStopped(ctx context.Context, e *lab.Env, store Store) ([]part, error) {
-	e.Note("", "the cluster does not serve, so etcdrill saves the data of the best survivor, and the directories of stopped members")
+	e.Note("", "the cluster does not serve, so etcdrill saves the data of the best survivor, and the directories of all members")
 	dirs := make([]part, len(b.Hosts))
 	failed := make([]error, len(b.Hosts))
 	lab.Each(e.Nodes, func(i int, m *lab.Node) error {
-		if h := &b.Hosts[i]; h.Problem == "" && h.Holds != "" && !h.Running {
-			dirs[i], failed[i] = h.saveDir(ctx, m, store)
+		if h := &b.Hosts[i]; h.Problem == "" {
+			dirs[i], failed[i] = h.saveDirIfQuiet(ctx, m, store)
 		}
 		return nil
 	})
@@ -172,10 +172,8 @@ func (b *Backup) saveStopped(ctx context.Context, e *lab.Env, store Store) ([]pa
 		switch {
 		case failed[i] != nil:
 			b.Missing = append(b.Missing, "directory of "+h.Name+": "+failed[i].Error())
-		case h.Role != "" && h.Problem == "" && h.Holds == "":
+		case h.Role != "" && h.Problem == "" && h.Dir == nil:
 			b.Missing = append(b.Missing, "data of "+h.Name+": there is none")
-		case h.Running && h.Problem == "" && (err != nil || h.Name != b.Data.Source): // else the snapshot has it
-			b.Missing = append(b.Missing, "directory of "+h.Name+": its etcd is running")
 		}
 	}
 	if ctx.Err() != nil {
@@ -191,7 +189,25 @@ func (b *Backup) saveStopped(ctx context.Context, e *lab.Env, store Store) ([]pa
 	return append(parts, part{dataExt, file}), nil
 }
 
-// saveDir archives the data directory of a stopped member.
+// saveDirIfQuiet archives the data directory of a member, if it has data. One that runs without a quorum only adds
+// to its WAL. If its database changes all the same, the copy may be torn, and is dropped.
+func (h *Host) saveDirIfQuiet(ctx context.Context, m *lab.Node, store Store) (part, error) {
+	before, err := etcd.ReadDataFiles(ctx, m)
+	if !before.HasData() { // with data, a database that can't be read is worth a try
+		return part{}, err
+	}
+	dir, err := h.saveDir(ctx, m, store)
+	if err != nil || !h.Running {
+		return dir, err
+	}
+	if after, err := etcd.ReadDataFiles(ctx, m); err != nil || after.Transaction != before.Transaction {
+		h.Dir = nil
+		return part{}, errors.Join(cmp.Or(err, errors.New("its etcd is running, and changes its database")), remove(dir.file))
+	}
+	return dir, nil
+}
+
+// saveDir archives the data directory of a member.
 func (h *Host) saveDir(ctx context.Context, m *lab.Node, store Store) (part, error) {
 	dir := &File{Path: path.Join(m.Etcd.DataDir, "member")}
 	file, err := fill(store.scratch(), func(f *os.File) error {
@@ -202,6 +218,9 @@ func (h *Host) saveDir(ctx context.Context, m *lab.Node, store Store) (part, err
 			return err
 		}
 		_, err = m.Host.Run(ctx, lab.Cmd{Argv: []string{"tar", "-C", m.Etcd.DataDir, "-cf", "-", "member"}, Stdout: z})
+		if exit := (*lab.ExitError)(nil); h.Running && errors.As(err, &exit) && exit.Code == 1 {
+			err = nil // its WAL has changed while it was read
+		}
 		if err := errors.Join(err, z.Close()); err != nil {
 			return err
 		}
@@ -236,16 +255,23 @@ func (b *Backup) saveSurvivor(ctx context.Context, e *lab.Env, store Store) (fil
 	}
 	best, complete := etcd.FindSurvivor(logs, has)
 	if best < 0 {
-		return "", errors.New("no member has data")
+		return "", errors.New("no member has a log that can be read")
 	}
-	m := have[best]
 	if !complete {
-		e.Note(m.Name, "has the longest log, but lacks writes that another member has. The data directories in the backup have these")
+		e.Note(have[best].Name, "has the longest log, but lacks writes that another member has. The data directories in the backup have these")
 	}
-	b.Data = &Snapshot{Source: m.Name, Lag: -1}
-	b.Data.SourceID, _, _ = etcd.ParseIdentity(b.Host(m.Name).Holds)
-	if file, err = copySurvivor(ctx, e, m, b.Data, b.ID, store.scratch()); err != nil {
-		return file, err
+	for {
+		m := have[best]
+		b.Data = &Snapshot{Source: m.Name, Lag: -1}
+		b.Data.SourceID, _, _ = etcd.ParseIdentity(b.Host(m.Name).Holds)
+		if file, err = copySurvivor(ctx, e, m, b.Data, b.ID, store.scratch()); err == nil {
+			break
+		}
+		logs[best] = etcd.Log{}
+		if best, _ = etcd.FindSurvivor(logs, has); best < 0 || !errors.Is(err, etcd.ErrDoesNotStart) {
+			return file, err
+		}
+		e.Note("", "%s. Trying %s", err, have[best].Name)
 	}
 	// Perhaps no member is left that knows the cluster id.
 	was := lab.Status{Up: true, Cluster: b.Cluster}

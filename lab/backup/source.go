@@ -111,7 +111,7 @@ func linearizable(ctx context.Context, e *lab.Env, leader string) (int64, error)
 	if err != nil {
 		return 0, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(patience))
 	defer cancel()
 	var rev int64
 	err = lab.Until(ctx, "a linearizable read", func(ctx context.Context) (err error) {

@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -21,6 +22,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/splitbrain"
 )
 
 // SaveSnapshot saves a snapshot of a lab in a store, and verifies it.
@@ -99,11 +101,14 @@ func (s *SaveSnapshot) take(ctx context.Context, e *lab.Env, store Store, b *Bac
 	if s.Survivor {
 		look = e.Look(ctx)
 	} else {
-		_, look, _ = etcd.WaitForLeader(ctx, e, patience) // source refuses a cluster without leader
+		_, look, _ = etcd.WaitForLeader(ctx, e, e.Spec.Long(patience)) // source refuses a cluster without leader
 	}
 	src, data, err := s.source(ctx, e, look)
 	if err != nil {
 		return "", err
+	}
+	if split, found := splitbrain.FindInLab(ctx, e.Cluster, look); found && split.Separate && split.SideOf(src.Name) >= 0 {
+		e.Note("", "warning: this saves the data of %s, and not that of %s: %s", src.Name, strings.Join(split.Others(split.SideOf(src.Name)), ", "), split)
 	}
 	limit := s.Timeout
 	if limit == 0 {

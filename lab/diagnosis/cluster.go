@@ -44,6 +44,9 @@ func groupServers(hosts []found.Host) []*cluster {
 			if !s.Wanted && s.PID == 0 && !isListed(hosts, s) {
 				continue // an old one that was left there
 			}
+			if s.Split != nil {
+				continue
+			}
 			if s.Cluster == "" {
 				rest = append(rest, server{s, &hosts[i]})
 				continue
@@ -262,7 +265,7 @@ func (c *cluster) explain(hosts []found.Host) []Finding {
 		}
 	}
 	for _, s := range c.servers {
-		out = append(out, c.explainServer(s)...)
+		out = append(out, c.explainServer(s, len(up) > 0)...)
 	}
 	return out
 }
@@ -291,7 +294,7 @@ func isAt(h found.Host, urls []string) bool {
 // explainQuorum counts the members that have no leader, and says how many must start.
 func (c *cluster) explainQuorum(members []member, n int) Finding {
 	var why []string
-	started, certain, asked, empty := 0, true, server{}, 0
+	started, certain, asked, empty, damaged := 0, true, server{}, 0, 0
 	for _, m := range members {
 		switch {
 		case m.is == noLeader:
@@ -303,6 +306,8 @@ func (c *cluster) explainQuorum(members []member, n int) Finding {
 			why = append(why, m.name+" does not run")
 			if m.on.Data == found.Missing {
 				empty++
+			} else if m.on.Cause.IsDamage() {
+				damaged++
 			}
 		case m.is == down:
 			started++
@@ -326,6 +331,14 @@ func (c *cluster) explainQuorum(members []member, n int) Finding {
 		fix = fmt.Sprintf("# %d of the %d members have no data. Find their disks first. If these are lost, the others still have data: `etcdrill help drivers`, Without a quorum", empty, n)
 	}
 	fixes := []string{fix}
+	if usable := n - empty - damaged; damaged > 0 && usable < lab.Quorum(n) {
+		fixes = []string{fmt.Sprintf("# only %d of the %d members can start with their data, so the cluster must be founded again from what is left. Delete no files", usable, n)}
+		if adopt := asked.adviseAdoption("what is left, and the command for that"); adopt != nil {
+			fixes = append(fixes, adopt...)
+		} else {
+			fixes = append(fixes, asked.Fill(asked.Manager.Restore)...)
+		}
+	}
 	if asked.Server != nil && (asked.WhyNotAdopted() != "" || asked.InContainer()) && asked.Manager.Never != "" {
 		fixes = append(fixes, "# never "+asked.Manager.Never)
 	}

@@ -118,7 +118,7 @@ func TestCauseComesFirst(t *testing.T) {
 		"expired certificate": {func(hs []found.Host) {
 			hs[1].Certificates[0].Until = today.AddDate(0, 0, -1)
 			stop(hs, "tls: certificate has expired", 1, 2)
-		}, "now m2: the certificate that etcd shows to its clients expired on 2026-11-30", "kubeadm certs renew etcd-server", "no quorum", ""},
+		}, "now m2: the certificate that etcd shows to its clients expired on 2026-11-30", "kubeadm certs renew all", "no quorum", ""},
 		"expired certificates of clients": {func(hs []found.Host) {
 			hs[0].Certificates[0].Until = today.AddDate(0, 0, -1)
 			refuse(hs[:1], etcd.NeedsClient, "remote error: tls: expired certificate", "")
@@ -136,7 +136,7 @@ func TestCauseComesFirst(t *testing.T) {
 			for _, h := range hs {
 				h.Servers[0].Answer.Status.Alarms = []string{"NOSPACE"}
 			}
-		}, "now m1: the database of etcd has reached its quota", "compaction 4711", "", "m2"},
+		}, "now m1: the database of etcd has reached its quota", "--command-timeout=10m defrag", "", "--cluster"},
 		"full disk": {func(hs []found.Host) {
 			hs[2].Servers[0].Free = 5 << 20
 			stop(hs, "no space left on device", 2)

@@ -34,7 +34,8 @@ type Finding struct {
 
 // The ranks of findings.
 const (
-	certificates = iota
+	splitBrain = iota
+	certificates
 	diskFull
 	alarms
 	manifestCopies
@@ -51,7 +52,8 @@ const (
 // Explain says what is wrong, the most urgent first, and causes before what follows from them. It
 // returns nothing if nothing is wrong.
 func Explain(hosts []found.Host, upgrades []Upgrade, now time.Time) []Finding {
-	out := []Finding{} // an empty list in JSON
+	out := append([]Finding{}, explainSplits(hosts)...) // an empty list in JSON
+	split := len(out) > 0
 	clusters := groupServers(hosts)
 	for _, c := range clusters {
 		out = append(out, c.explain(hosts)...)
@@ -77,7 +79,7 @@ func Explain(hosts []found.Host, upgrades []Upgrade, now time.Time) []Finding {
 		out = append(out, explainPrograms(h, writes && len(endpoints) == 0)...)
 		out = append(out, explainClock(h)...)
 	}
-	if len(clusters) == 0 {
+	if len(clusters) == 0 && !split {
 		out = append(out, explainNoEtcd(hosts)...)
 	}
 	all := slices.Clone(out)

@@ -34,6 +34,7 @@ func explainUnreadable(h *found.Host, clusters []*cluster) Finding {
 
 func explainCertificates(h *found.Host, now time.Time) []Finding {
 	var out []Finding
+	more := map[int][]string{} // files, by finding
 	for _, c := range h.Certificates {
 		f := Finding{Host: h.Name, rank: certificates}
 		switch left := c.Until.Sub(now); {
@@ -52,16 +53,19 @@ func explainCertificates(h *found.Host, now time.Time) []Finding {
 		case c.Renew == "":
 			f.Fix = []string{"# make a new authority, let all programs trust both, and then issue new certificates"}
 		case c.Manager != nil:
-			for _, command := range c.Manager.Renew {
-				f.Fix = append(f.Fix, strings.ReplaceAll(command, "{certificate}", c.Renew))
-			}
-			if c.Manager.Name == found.Kubeadm && strings.HasPrefix(c.Renew, "apiserver") {
-				f.Fix = append(f.Fix, "# then move "+kube.ManifestPath(lab.ProgramAPIServer)+" away for some seconds, to restart the API server")
+			f.Fix = slices.Clone(c.Manager.Renew)
+			// One command renews them all.
+			if same := slices.IndexFunc(out, func(o Finding) bool { return o.Urgency == f.Urgency && slices.Equal(o.Fix, f.Fix) }); same >= 0 && c.Manager.Name == found.Kubeadm {
+				more[same] = append(more[same], path.Base(c.File))
+				continue
 			}
 		default:
 			f.Fix = []string{"# issue a new certificate with your authority, and replace the file"}
 		}
 		out = append(out, f)
+	}
+	for i, files := range more {
+		out[i].What += ". The same goes for " + join(files)
 	}
 	return out
 }

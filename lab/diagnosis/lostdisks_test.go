@@ -1,9 +1,11 @@
 package diagnosis
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/lab/cause"
 	"github.com/etcdrill/etcdrill/lab/found"
 )
 
@@ -23,5 +25,48 @@ func TestLostDisks(t *testing.T) {
 	got = Explain(hosts, nil, today)
 	if fix := strings.Join(got[0].Fix, "\n"); !strings.Contains(fix, "no member has data") || strings.Contains(fix, "still have data") {
 		t.Errorf("all disks are gone: %s\n%s", got[0].What, fix)
+	}
+}
+
+// The remedy follows from the cause, and from whether the others have a quorum.
+func TestRemedyOfCause(t *testing.T) {
+	for name, c := range map[string]struct {
+		kind       cause.Kind
+		manager    string
+		stopped    []int
+		help, harm string
+	}{
+		"damage":                  {cause.WALDamaged, found.Kubeadm, []int{1}, "member replace", "crictl"},
+		"damage without a quorum": {cause.WALDamaged, found.Kubeadm, []int{1, 2}, "only 1 of the 3 members can start", "start 1 more"},
+		"damage on k3s":           {cause.DatabaseDamaged, found.K3s, []int{1}, "mv /data/k3s/server/db /data/k3s/server/db.old", "--adopt"},
+		"k3s without a quorum":    {cause.DatabaseDamaged, found.K3s, []int{1, 2}, "or they form a second cluster", "--adopt"},
+		"k0s without a quorum":    {cause.DatabaseDamaged, "k0s", []int{1, 2}, "needs an empty data directory", "--adopt"},
+		"a full disk":             {cause.DiskFull, found.Kubeadm, []int{1, 2}, "df -h /var/lib/etcd", "founded again"},
+	} {
+		hosts := newHosts()
+		stop(hosts, "", c.stopped...)
+		for _, i := range c.stopped {
+			s := hosts[i].Servers[0]
+			s.Cause, s.Manager = cause.Cause{Kind: c.kind}, found.FindManager(c.manager)
+			if c.manager == found.K3s {
+				s.DataDir = "/data/k3s/server/db/etcd"
+			}
+		}
+		if got := fmt.Sprint(Explain(hosts, nil, today)); !strings.Contains(got, c.help) || strings.Contains(got, c.harm) {
+			t.Errorf("%s: want %q and never %q, got %s", name, c.help, c.harm, got)
+		}
+	}
+}
+
+// kubeadm's certificates expire together, and one command renews them.
+func TestCertificatesOfKubeadm(t *testing.T) {
+	hosts := newHosts()[:1]
+	first := hosts[0].Certificates[0]
+	first.Until = today.AddDate(0, 0, -1)
+	second := first
+	second.File, second.Renew = "/etc/kubernetes/admin.conf", "admin.conf"
+	hosts[0].Certificates = []found.Certificate{first, second}
+	if got := Explain(hosts, nil, today); len(got) != 1 || !strings.HasSuffix(got[0].What, "The same goes for admin.conf") {
+		t.Errorf("%+v", got)
 	}
 }

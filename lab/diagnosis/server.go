@@ -1,11 +1,13 @@
 package diagnosis
 
 import (
+	"cmp"
 	"fmt"
 	"path"
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/cause"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/found"
 	"github.com/etcdrill/etcdrill/lab/knownbugs"
@@ -18,36 +20,45 @@ const (
 )
 
 // explainServer says what is wrong with one server. What follows from a kubelet that does not run is left
-// to that.
-func (c *cluster) explainServer(s server) []Finding {
+// to that. serves says that the cluster has a leader.
+func (c *cluster) explainServer(s server, serves bool) []Finding {
 	out := explainDisk(s)
 	add := func(u Urgency, what string, fix ...string) {
 		out = append(out, Finding{u, s.host.Name, what, fix, memberDown})
 	}
-	name := "etcd"
+	name, last := "etcd", cmp.Or(s.Cause.Line, s.Last)
 	if len(s.host.Servers) > 1 {
 		name = c.label
 	}
 	switch {
 	case s.PID == 0 && s.InPod && slices.Contains(s.host.StoppedUnits, "kubelet.service"):
 	case s.PID == 0 && s.Starting && !s.Restarting:
-		add(Unknown, fmt.Sprintf("%s (%s) is active, but no process of etcd was found", name, s.By()), s.Fill(s.Manager.Start[:1], "")...)
+		add(Unknown, fmt.Sprintf("%s (%s) is active, but no process of etcd was found", name, s.By()), s.Fill(s.Manager.Start[:1])...)
 	case s.PID == 0 && s.Data == found.Missing:
-		add(Now, fmt.Sprintf("%s does not run (%s), and there is no data in %s%s", name, s.By(), s.DataDir, quoteLog(s.Last)),
-			"# find its data before you start it: is the disk mounted? Was another directory used before?", lab.Quote([]string{"findmnt", "--target", s.DataDir}), "# an etcd without data could found an empty cluster")
+		fix := []string{"# find its data before you start it: is the disk mounted? Was another directory used before?", lab.Quote([]string{"findmnt", "--target", s.DataDir}), "# an etcd without data could found an empty cluster"}
+		if serves {
+			fix = append(append(fix, "# only if its data is lost:"), s.adviseRebuild(true)...)
+		}
+		add(Now, fmt.Sprintf("%s does not run (%s), and there is no data in %s%s", name, s.By(), s.DataDir, quoteLog(last)), fix...)
+	case s.PID == 0 && s.Cause.IsData():
+		add(Now, fmt.Sprintf("%s does not run (%s), because %s", name, s.By(), s.Cause), s.adviseRebuild(serves)...)
+	case s.PID == 0 && s.Cause.Kind != "":
+		add(Now, fmt.Sprintf("%s does not run (%s), because %s", name, s.By(), s.Cause), append(s.Cause.Fix(s.DataDir, s.User), s.adviseStart()...)...)
+	case s.PID != 0 && s.Cause.Kind != "":
+		add(Now, fmt.Sprintf("%s runs and doesn't work, because %s", name, s.Cause), s.Cause.Fix(s.DataDir, s.User)...)
 	case s.PID == 0:
-		fix := s.Fill(s.Manager.Start, "")
+		fix := s.Fill(s.Manager.Start)
 		if s.Data != found.Present {
 			fix = append([]string{"# where its data is could not be found out. Look before you start it"}, fix...)
 		}
-		add(Now, fmt.Sprintf("%s does not run (%s)%s", name, s.By(), quoteLog(s.Last)), fix...)
+		add(Now, fmt.Sprintf("%s does not run (%s)%s", name, s.By(), quoteLog(last)), fix...)
 	case s.Problem != "":
 		add(Unknown, fmt.Sprintf("%s runs as process %d, but its settings are unknown, so it could not be asked: %s", name, s.PID, s.Problem))
 	case s.Answer.Health == found.Sick && !s.Answer.Status.Up:
 		add(Now, fmt.Sprintf("%s says of itself that it is not healthy", name), s.Etcdctl()+" alarm list"+login(s))
 	case s.Answer.Status.Up, s.Answer.Health != "":
 	case s.Answer.Refusal == etcd.NeedsLogin:
-		add(Unknown, fmt.Sprintf("%s runs and asks for a user and a password, so its state is unknown", name), s.Etcdctl()+" endpoint status --cluster"+login(s))
+		add(Unknown, fmt.Sprintf("%s runs and asks for a user and a password, so its state is unknown", name), s.Etcdctl()+" endpoint status"+login(s))
 	case s.Answer.Refusal == etcd.NeedsClient:
 		add(Unknown, fmt.Sprintf("%s runs and accepts none of the client certificates on its host, so its state is unknown: %s", name, s.Answer.Why),
 			"# ask with a certificate of the authority in "+s.HostPath(s.Settings.CA)+":", lab.Quote([]string{"etcdctl", "--endpoints=" + s.Answer.URL})+" --cacert=CA --cert=CERTIFICATE --key=KEY endpoint status")
@@ -59,6 +70,25 @@ func (c *cluster) explainServer(s server) []Finding {
 		add(Unknown, fmt.Sprintf("%s runs as process %d and could not be asked: %s", name, s.PID, s.Answer.Why), s.Etcdctl()+" endpoint status")
 	}
 	return out
+}
+
+// adviseStart is the last of its manager's commands that start a server. A kubelet needs none.
+func (s server) adviseStart() []string {
+	if all := s.Fill(s.Manager.Start); len(all) > 0 && !s.InPod {
+		return all[len(all)-1:]
+	}
+	return nil
+}
+
+// adviseRebuild is for a server that can't continue with its data.
+func (s server) adviseRebuild(serves bool) []string {
+	if !serves {
+		return []string{"# it can get the data of the others once they have a quorum. Until then, leave its files as they are"}
+	}
+	if adopt := s.adviseAdoption("the command that rebuilds it from the other members (member replace)"); adopt != nil && s.Cause.Kind != cause.Removed {
+		return adopt
+	}
+	return s.Rejoin()
 }
 
 // login is what etcdctl needs for a cluster with passwords.
@@ -96,15 +126,18 @@ func (c *cluster) explainAlarms() []Finding {
 				continue
 			}
 			seen[a] = true
+			// --cluster would ask one member again and again where all advertise 127.0.0.1, as with k0s.
 			ctl := s.Etcdctl()
+			slow := ctl + " --command-timeout=10m" // the default is five seconds
 			f := Finding{Now, s.host.Name, c.label + " has the alarm " + a, []string{ctl + " alarm list"}, alarms}
 			switch a {
 			case "NOSPACE":
 				f.What = fmt.Sprintf("the database of %s has reached its quota, so it refuses writes (alarm NOSPACE)", c.label)
-				f.Fix = []string{fmt.Sprintf("%s compaction %d", ctl, s.Answer.Status.Revision), ctl + " defrag --cluster", ctl + " alarm disarm"}
+				f.Fix = []string{fmt.Sprintf("%s compaction --physical %d", slow, s.Answer.Status.Revision), "# on each member, one after the other:", slow + " defrag",
+					"# if the database is still as large, its keys fill it: delete some, or raise quota-backend-bytes. Then:", ctl + " alarm disarm"}
 			case "CORRUPT":
 				f.What = fmt.Sprintf("members of %s have different data (alarm CORRUPT)", c.label)
-				f.Fix = []string{ctl + " endpoint hashkv --cluster", "# compare their keys: the member that differs may have the only copy of a write"}
+				f.Fix = []string{"# on each member:", fmt.Sprintf("%s endpoint hashkv --rev=%d", slow, s.Answer.Status.Revision), "# compare their keys: the member that differs may have the only copy of a write"}
 			}
 			out = append(out, f)
 		}

@@ -17,11 +17,14 @@ import (
 // in the second one after it. So the list of buckets is right if it was read before that. The bucket of
 // members changes only with them. So its pages are right if the list of buckets still names them later.
 func DatabaseMembers(ctx context.Context, m *lab.Node) ([]Listed, error) {
-	ctx, cancel := context.WithTimeout(ctx, databaseLimit)
+	tries, cancel := context.WithTimeout(ctx, databaseLimit) // a try is not cut short, because the host may be far away
 	defer cancel()
 	var out []Listed
-	err := lab.Until(ctx, "the member list in the database of "+m.Name, func(ctx context.Context) error {
+	err := lab.Until(tries, "the member list in the database of "+m.Name, func(context.Context) error {
 		d, bucket, err := findMembers(ctx, m)
+		if errors.Is(err, errNoDatabase) || errors.As(err, new(*lab.ExitError)) {
+			cancel() // waiting doesn't help
+		}
 		if err != nil {
 			return err
 		}

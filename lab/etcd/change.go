@@ -21,7 +21,7 @@ func Current(ctx context.Context, e *lab.Env) (up []*lab.Node, list Membership, 
 	if up, err = FindAnswering(ctx, e); err != nil {
 		return nil, list, err
 	}
-	quick, cancel := context.WithTimeout(ctx, 2*time.Second)
+	quick, cancel := context.WithTimeout(ctx, e.Spec.Long(2*answer))
 	defer cancel()
 	if list, err = Members(quick, e.Cluster, false, up[0]); err == nil {
 		return up, list, nil
@@ -139,7 +139,7 @@ func JoinMember(ctx context.Context, e *lab.Env, m *lab.Node) error {
 		return nil
 	})
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) { // it runs, and its log says what it waits for
-		short, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*answer)
+		short, cancel := context.WithTimeout(context.WithoutCancel(ctx), e.Spec.Long(5*answer))
 		defer cancel()
 		return WithCause(short, m.Etcd, err)
 	}
@@ -373,7 +373,7 @@ func pause(ctx context.Context, d time.Duration) bool {
 // cause is the error of the command; done checks the list.
 func confirmChange(ctx context.Context, e *lab.Env, m *lab.Node, cause error, done func(l Membership) bool) error {
 	var l Membership
-	soon, cancel := context.WithTimeout(ctx, 5*answer)
+	soon, cancel := context.WithTimeout(ctx, e.Spec.Long(5*answer))
 	defer cancel()
 	err := lab.Until(soon, "the member list", func(ctx context.Context) (err error) {
 		l, err = Members(ctx, e.Cluster, true, m)

@@ -2,12 +2,8 @@ package etcd
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"path"
-	"regexp"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -107,84 +103,4 @@ func WaitReady(ctx context.Context, c *lab.Cluster, nodes ...*lab.Node) error {
 		}
 	}
 	return err
-}
-
-// lastLines is how many lines of a log an error has.
-const lastLines = 6
-
-// ReadTellingLines reads the end of a service's log, see FindTellingLines. It returns nothing if the log
-// can't be read.
-func ReadTellingLines(ctx context.Context, s lab.Service) []string {
-	out, err := s.Log(ctx, 32<<10)
-	if err != nil || len(out) == 0 {
-		return nil
-	}
-	return FindTellingLines(string(out))
-}
-
-// readLastLines reads what an error says of a log.
-func readLastLines(ctx context.Context, s lab.Service) []string {
-	all := ReadTellingLines(ctx, s)
-	return all[max(0, len(all)-lastLines):]
-}
-
-// WithLog adds the last lines of a service's log to an error.
-func WithLog(ctx context.Context, s lab.Service, err error) error {
-	lines := readLastLines(ctx, s)
-	if len(lines) == 0 {
-		return err
-	}
-	return fmt.Errorf("%w; the last lines of its log:\n  %s", err, strings.Join(lines, "\n  "))
-}
-
-// WithCause puts the last line of a service's log before an error: it says why a process has ended,
-// or what it waits for.
-func WithCause(ctx context.Context, s lab.Service, err error) error {
-	lines := readLastLines(ctx, s)
-	if len(lines) == 0 {
-		return err
-	}
-	last := len(lines) - 1
-	cause := lines[last]
-	if level, text, found := strings.Cut(cause, ": "); found && slices.Contains([]string{"warn", "error", "fatal", "panic"}, level) {
-		cause = text
-	}
-	err = fmt.Errorf("%s (%w)", cause, err)
-	if last == 0 {
-		return err
-	}
-	return fmt.Errorf("%w; before that, its log has:\n  %s", err, strings.Join(lines[:last], "\n  "))
-}
-
-// kubernetesError is how an error begins in the log of a Kubernetes program.
-var kubernetesError = regexp.MustCompile(`^(Error: |[EF][0-9]{4} )`)
-
-// FindTellingLines picks the warnings, errors and panics of a log, without stack
-// traces. If there are none, it returns all messages.
-func FindTellingLines(log string) []string {
-	var grave, all []string
-	for _, line := range strings.Split(strings.TrimSpace(log), "\n") {
-		var l struct{ Level, Msg, Error string }
-		switch err := json.Unmarshal([]byte(line), &l); {
-		case err == nil && l.Msg != "":
-			text := l.Level + ": " + l.Msg
-			if l.Error != "" {
-				text += ": " + l.Error
-			}
-			all = append(all, text)
-			if l.Level != "info" && l.Level != "debug" {
-				grave = append(grave, text)
-			}
-		case strings.HasPrefix(line, "panic: "), kubernetesError.MatchString(line):
-			grave = append(grave, line)
-		case strings.HasPrefix(line, "goroutine "), strings.HasPrefix(line, "\t"), strings.HasSuffix(line, ")"), line == "":
-			// a stack trace
-		default:
-			all = append(all, line) // not etcd's own: a wrapper, a linker
-		}
-	}
-	if len(grave) > 0 {
-		return grave
-	}
-	return all
 }

@@ -114,7 +114,7 @@ func WaitWhileRunning(ctx context.Context, p *lab.Process, what string, try func
 // later.
 func Ready(ctx context.Context, e *lab.Env, m *lab.Node) error {
 	return WaitWhileRunning(ctx, m.EtcdProcess(), m.Name+" to be ready", func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+		ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(2*answer))
 		defer cancel()
 		page := "/readyz"
 		code, body, err := Health(ctx, m, page)

@@ -33,6 +33,7 @@ type view struct {
 	conns  []*grpc.ClientConn // by node, nil until used
 	met    []bool             // by node: the host was connected before
 	silent []bool             // by node: the last request timed out
+	far    []time.Duration    // by node: how long a connection through its host takes
 	list   Membership         // the last member list
 	term   uint64             // term of the member that sent it
 	index  uint64
@@ -43,7 +44,8 @@ func (o *Observer) view(c *lab.Cluster) *view {
 	defer o.mu.Unlock()
 	v := o.clusters[c]
 	if v == nil {
-		v = &view{c: c, conns: make([]*grpc.ClientConn, len(c.Nodes)), met: make([]bool, len(c.Nodes)), silent: make([]bool, len(c.Nodes))}
+		v = &view{c: c, conns: make([]*grpc.ClientConn, len(c.Nodes)), met: make([]bool, len(c.Nodes)), silent: make([]bool, len(c.Nodes)),
+			far: make([]time.Duration, len(c.Nodes))}
 		if o.clusters == nil {
 			o.clusters = map[*lab.Cluster]*view{}
 		}
@@ -113,14 +115,15 @@ type seen struct {
 }
 
 // patience is the time limit for an answer. It is shorter for a node that didn't
-// answer last time, such as a paused process.
+// answer last time, such as a paused process, and allows for the round trips to a distant host.
 func (v *view) patience(i int) time.Duration {
 	v.mu.Lock()
 	defer v.mu.Unlock()
+	const trips = 8 // to connect, for TLS, and for two requests
 	if v.silent[i] {
-		return v.c.Spec.Long(answer / 5)
+		return max(v.c.Spec.Long(answer/5), trips*v.far[i])
 	}
-	return v.c.Spec.Long(answer)
+	return max(v.c.Spec.Long(answer), trips*v.far[i])
 }
 
 // reach is the time limit for the first connection to a host, which may be a slow login.
@@ -137,11 +140,21 @@ func (v *view) meet(ctx context.Context, i int) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, v.c.Spec.Long(reach))
 	defer cancel()
-	c, err := v.c.Nodes[i].Host.Dial(ctx, parse(v.c.Nodes[i].Etcd.LocalURL).Host)
-	if err != nil {
-		return
+	for range 2 { // the first time includes the login to the host
+		start := time.Now()
+		c, err := v.c.Nodes[i].Host.Dial(ctx, parse(v.c.Nodes[i].Etcd.LocalURL).Host)
+		if err != nil {
+			return
+		}
+		took := time.Since(start)
+		_ = c.Close() // nothing was written
+		v.mu.Lock()
+		v.far[i] = took
+		v.mu.Unlock()
+		if took < answer/50 {
+			break
+		}
 	}
-	c.Close()
 	if login, err := ReadLogin(v.c); err != nil || login == nil {
 		return
 	}

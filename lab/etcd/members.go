@@ -179,13 +179,20 @@ func Members(ctx context.Context, c *lab.Cluster, serializable bool, through ...
 const answer = time.Second
 
 func members(ctx context.Context, c *lab.Cluster, m *lab.Node, linearizable bool) (Membership, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*answer)
+	ctx, cancel := context.WithTimeout(ctx, c.Spec.Long(2*answer))
 	defer cancel()
 	conn, err := connect(c, m)
 	if err != nil {
 		return Membership{}, err
 	}
 	defer conn.Close()
+	if linearizable { // etcd 3.4 ignores that, and lists its members without a quorum too
+		if st, _ := pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{}); Minor(st.GetVersion()) == "3.4" {
+			if _, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte(noKey), CountOnly: true}); err != nil && !needsLogin(err) {
+				return Membership{}, err
+			}
+		}
+	}
 	r, err := pb.NewClusterClient(conn).MemberList(ctx, &pb.MemberListRequest{Linearizable: linearizable})
 	if err != nil {
 		return Membership{}, err
@@ -203,4 +210,11 @@ func Serves(ctx context.Context, c *lab.Cluster, through ...*lab.Node) error {
 	defer cli.Close()
 	_, err = cli.Get(ctx, "health", clientv3.WithKeysOnly())
 	return err
+}
+
+// ServesNow is Serves for one try. An error doesn't prove that there is no quorum: the answer may be late.
+func ServesNow(ctx context.Context, c *lab.Cluster, through ...*lab.Node) error {
+	ctx, cancel := context.WithTimeout(ctx, c.Spec.Long(2*answer))
+	defer cancel()
+	return Serves(ctx, c, through...)
 }

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"path"
 	"slices"
@@ -149,6 +150,18 @@ func NewStartSettings(model StartSettings, name, addr, dataDir, pki string) Star
 	if clients == "https" {
 		s.CA, s.Cert, s.Key = path.Join(pki, trustFile), all[clientSection+"cert-file"], all[clientSection+"key-file"]
 	}
+	return s
+}
+
+// ListenAt makes settings of NewStartSettings listen on another address than the one that they advertise.
+func (s StartSettings) ListenAt(advertised, own string) StartSettings {
+	s.All = maps.Clone(s.All)
+	for key, value := range s.All {
+		if strings.HasPrefix(key, "listen-") {
+			s.All[key] = strings.ReplaceAll(value, "//"+net.JoinHostPort(advertised, ""), "//"+net.JoinHostPort(own, ""))
+		}
+	}
+	s.ClientURLs, s.PeerURLs, s.MetricsURLs = list(s.All["listen-client-urls"]), list(s.All["listen-peer-urls"]), listMetricsURLs(s.All)
 	return s
 }
 

@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"path"
 	"strconv"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -20,6 +19,8 @@ type storedDatabase struct {
 	size     int64  // in bytes
 	last     uint64 // transaction
 	root     uint64 // its page with the list of buckets
+	upTo     []byte // if it is set, walk leaves out greater keys
+	pages    map[uint64][]byte
 }
 
 // Of a page of bolt: its number (8 bytes), flags (2), number of elements (2), and of further pages
@@ -40,7 +41,7 @@ const (
 // openStoredDatabase opens the database in a data directory of a host, usually that of its member. If
 // the member runs, its pages may change, see DatabaseMembers.
 func openStoredDatabase(ctx context.Context, m *lab.Node, dir string) (*storedDatabase, error) {
-	file := path.Join(dir, "member", "snap", "db")
+	file := DatabasePath(dir)
 	return openPages(func(offset, length int64) ([]byte, error) {
 		const block = 512 // divides all sizes of pages
 		out, err := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"dd", "if=" + file, "bs=" + strconv.Itoa(block),
@@ -78,7 +79,7 @@ func openPages(read func(offset, length int64) ([]byte, error)) (*storedDatabase
 	if err != nil {
 		return nil, err
 	}
-	d := &storedDatabase{read: read}
+	d := &storedDatabase{read: read, pages: map[uint64][]byte{}}
 	for size := int64(512); size <= largestPage; size *= 2 {
 		for _, at := range []int64{0, size} {
 			if at > int64(len(head)) {
@@ -95,10 +96,12 @@ func openPages(read func(offset, length int64) ([]byte, error)) (*storedDatabase
 		}
 	}
 	if d.pageSize == 0 {
-		return nil, errors.New("it does not begin as a database")
+		return nil, errNoDatabase
 	}
 	return d, nil
 }
+
+var errNoDatabase = errors.New("it does not begin as a database")
 
 // errDamagedPage means that a database can't be read with storedDatabase.
 var errDamagedPage = errors.New("a page of the database makes no sense")
@@ -150,6 +153,7 @@ func (d *storedDatabase) walk(id uint64, page []byte, depth int, do func(key, va
 		}
 		return page[from : from+length]
 	}
+	beyond := func(key []byte) bool { return d.upTo != nil && bytes.Compare(key, d.upTo) > 0 }
 	head := part(0, pageHead)
 	if err != nil {
 		return false, err
@@ -161,12 +165,15 @@ func (d *storedDatabase) walk(id uint64, page []byte, depth int, do func(key, va
 		switch {
 		case err != nil:
 		case flags&branchPage != 0:
-			more, err = d.walk(binary.LittleEndian.Uint64(e[8:]), nil, depth+1, do)
+			first := part(at+uint64(binary.LittleEndian.Uint32(e)), uint64(binary.LittleEndian.Uint32(e[4:])))
+			if more = beyond(first); !more && err == nil {
+				more, err = d.walk(binary.LittleEndian.Uint64(e[8:]), nil, depth+1, do)
+			}
 		case flags&leafPage != 0:
 			from := at + uint64(binary.LittleEndian.Uint32(e[4:]))
 			length := uint64(binary.LittleEndian.Uint32(e[8:]))
 			key, value := part(from, length), part(from+length, uint64(binary.LittleEndian.Uint32(e[12:])))
-			more = err == nil && do(key, value)
+			more = err == nil && (beyond(key) || do(key, value))
 		default:
 			err = errDamagedPage
 		}
@@ -178,9 +185,17 @@ func (d *storedDatabase) walk(id uint64, page []byte, depth int, do func(key, va
 }
 
 // page reads a page with all that belong to it.
-func (d *storedDatabase) page(id uint64) ([]byte, error) {
-	page, err := d.read(int64(id)*d.pageSize, d.pageSize)
-	if err != nil {
+func (d *storedDatabase) page(id uint64) (page []byte, err error) {
+	if page = d.pages[id]; page != nil {
+		return page, nil
+	}
+	defer func() {
+		const most = 16 // the first ones are near the root, and each costs a round trip
+		if err == nil && len(d.pages) < most && len(page) <= largestPage {
+			d.pages[id] = page
+		}
+	}()
+	if page, err = d.read(int64(id)*d.pageSize, d.pageSize); err != nil {
 		return nil, err
 	}
 	if len(page) < pageHead || binary.LittleEndian.Uint64(page) != id {

@@ -51,6 +51,10 @@ type Log struct {
 	Snapshot uint64
 	// Tail are the entries that the member has stored, and does not know to be committed.
 	Tail []Entry
+	// Damaged says that the files were read and are no WAL that etcd accepts. All else is empty then.
+	Damaged bool
+	// marked is the index of the last raft snapshot too, also if etcd 3.4 has written the WAL.
+	marked uint64
 	// commit makes the member take its whole log for committed.
 	commit walEnd
 }
@@ -93,9 +97,11 @@ type logReader struct {
 	keep         uint64
 	applied      uint64 // index of the last entry in the database. The WAL says later that it is committed
 	state        *raftpb.HardState
-	member       uint64 // whose log it is
-	crc          uint32 // of all records
-	length       int64  // of the records in the last file
+	marked       uint64                   // see Log
+	snapshot     *raftpb.SnapshotMetadata // of a .snap file. The WAL of etcd 3.4 doesn't say who votes
+	member       uint64                   // whose log it is
+	crc          uint32                   // of all records
+	length       int64                    // of the records in the last file
 }
 
 // add reads the next file. It may end in the middle of a record, as after a power cut.
@@ -106,7 +112,7 @@ func (l *logReader) add(file io.Reader) error {
 	l.length = 0
 	err := eachRecord(file, func(r *walpb.Record, length int64) (bool, error) {
 		if r.GetType() == wal.CrcType && l.crc != 0 && r.GetCrc() != l.crc {
-			return false, errors.New("a file does not continue the one before")
+			return false, fmt.Errorf("%w: a file does not continue the one before", ErrDamagedWAL)
 		}
 		l.length, l.crc = l.length+length, r.GetCrc()
 		switch r.GetType() {
@@ -155,6 +161,9 @@ func (l *logReader) add(file io.Reader) error {
 			}
 			if at := (Position{Term: s.GetTerm(), Index: s.GetIndex()}); l.end.Behind(at) {
 				l.end, l.sums = at, nil
+			}
+			if l.marked = s.GetIndex(); s.ConfState == nil && l.snapshot.GetIndex() == l.marked {
+				s.ConfState = l.snapshot.GetConfState()
 			}
 			if s.GetIndex() == 0 || s.ConfState != nil {
 				l.base, l.members = s.GetIndex(), map[uint64]bool{}
@@ -221,7 +230,7 @@ func (l *logReader) log() (log Log, ok bool) {
 			log.V2 = e
 		}
 	}
-	log.Snapshot = l.base
+	log.Snapshot, log.marked = l.base, l.marked
 	log.Voters = slices.Sorted(maps.Keys(members))
 	log.Tail = slices.DeleteFunc(slices.Clone(l.tail), func(t Entry) bool { return l.keep == 0 && t.Index <= commit })
 	if last := l.lastUseful(); l.state != nil && last > l.commit {
@@ -312,6 +321,9 @@ func changeOf(e *raftpb.Entry) ([]*raftpb.ConfChangeSingle, error) {
 	return nil, nil
 }
 
+// ErrDamagedWAL says that etcd would refuse the files of a WAL.
+var ErrDamagedWAL = errors.New("it is damaged")
+
 // eachRecord calls do with the records of a WAL file, and the length of each in the
 // file, until do returns false. The first record that was not written to its end, as in a
 // power cut, ends the file.
@@ -345,14 +357,14 @@ func eachRecord(file io.Reader, do func(r *walpb.Record, length int64) (more boo
 			sum = r.GetCrc()
 		default:
 			if sum = crc32.Update(sum, walTable(), r.Data); sum != r.GetCrc() {
-				err = fmt.Errorf("the record at byte %d is damaged", at)
+				err = fmt.Errorf("the record at byte %d has a wrong checksum", at)
 			}
 		}
 		if err != nil {
 			if hasEmptySector(body.Bytes(), at+int64(len(head))) {
 				return nil
 			}
-			return err
+			return fmt.Errorf("%w: %w", ErrDamagedWAL, err)
 		}
 		whole := int64(len(head)) + int64(length) + pad
 		if more, err := do(&r, whole); err != nil || !more {

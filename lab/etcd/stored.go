@@ -65,13 +65,32 @@ func ReadStoredLog(ctx context.Context, m *lab.Node) (Log, error) {
 	}
 	read := logReader{applied: ReadApplied(ctx, m)}
 	log, ok, err := readStored(ctx, m, files[from:], read)
+	if err == nil && !ok && log.marked > 0 { // etcd 3.4
+		if read.snapshot, err = readRaftSnapshot(ctx, m, log.marked); read.snapshot != nil {
+			log, ok, err = readStored(ctx, m, files[from:], read)
+		}
+	}
 	if err == nil && !ok && from > 0 { // it crashed before the WAL had the snapshot
 		log, ok, err = readStored(ctx, m, files, read)
 	}
-	if err == nil && !ok {
+	switch {
+	case err != nil || ok:
+	case len(files) > 0 && log.End == Position{}:
+		err = fmt.Errorf("WAL: %w: it has no records", ErrDamagedWAL)
+	default:
 		err = fmt.Errorf("%s: no file in %s tells which members vote", m.Name, path.Join(m.Etcd.DataDir, "member", "wal"))
 	}
 	return log, err
+}
+
+// readRaftSnapshot reads the .snap file with an index. It returns nil if that is missing or damaged.
+func readRaftSnapshot(ctx context.Context, m *lab.Node, index uint64) (*raftpb.SnapshotMetadata, error) {
+	out, err := m.Host.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", `cat -- "$1"/*-"$2".snap || :`, "sh", path.Join(m.Etcd.DataDir, "member", "snap"), fmt.Sprintf("%016x", index)}})
+	if err != nil {
+		return nil, unlessAnswered(err)
+	}
+	s, _ := parseRaftSnapshot(out.Stdout)
+	return s.GetMetadata(), nil
 }
 
 // ReadEntries reads the entries of a member's log from an index on, from its files.
@@ -143,7 +162,7 @@ func unlessAnswered(err error) error {
 // listWAL lists the files of a member's WAL, see orderWAL.
 func listWAL(ctx context.Context, m *lab.Node) (files []string, from int, err error) {
 	dir := path.Join(m.Etcd.DataDir, "member")
-	out, err := m.Host.Run(ctx, lab.Cmd{Argv: []string{"ls", "-1", path.Join(dir, "wal"), path.Join(dir, "snap")}})
+	out, err := m.Host.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", `ls -1 -- "$1/wal" && { [ ! -e "$1/snap" ] || ls -1 -- "$1/snap"; }`, "sh", dir}})
 	if err != nil {
 		return nil, 0, unlessAnswered(err)
 	}
@@ -230,7 +249,7 @@ func ReadStoredLogs(ctx context.Context, e *lab.Env, nodes []*lab.Node) ([]Log, 
 		}
 		if err != nil {
 			e.Note(m.Name, "can't read its log: %s", err)
-			logs[i] = Log{}
+			logs[i] = Log{Damaged: errors.Is(err, ErrDamagedWAL)}
 		}
 		return nil
 	})
@@ -281,7 +300,7 @@ timeout "$limit" "$etcd" --name "$name" --data-dir data --force-new-cluster --qu
 pid=$!
 until said=$("$ctl" --endpoints=unix://client:0 get x --keys-only 2>&1); do
   case $said in *"user name is empty"*) break ;; esac
-  kill -0 "$pid" 2>/dev/null || { tail -n 5 log >&2; exit 1; }
+  kill -0 "$pid" 2>/dev/null || { tail -c 131072 log; exit 41; }
   sleep 0.05
 done
 kill "$pid"
@@ -306,10 +325,17 @@ func SaveSurvivor(ctx context.Context, e *lab.Env, m *lab.Node, file string, lim
 	for _, b := range end.record {
 		record += fmt.Sprintf(`\%03o`, b)
 	}
-	_, err = e.Run(ctx, m.Host, hostfs.Script(saveFromCopy, path.Join(m.Etcd.Bin, "etcd"), path.Join(m.Etcd.Bin, "etcdctl"),
+	out, err := e.Run(ctx, m.Host, hostfs.Script(saveFromCopy, path.Join(m.Etcd.Bin, "etcd"), path.Join(m.Etcd.Bin, "etcdctl"),
 		m.Etcd.DataDir, file, m.Name, fmt.Sprint(int(e.Timeout(limit).Seconds())), end.file, fmt.Sprint(end.length), record))
+	if exit := (*lab.ExitError)(nil); errors.As(err, &exit) && exit.Code == 41 {
+		_, fatal := FindLastRun(string(out.Stdout))
+		return fmt.Errorf("%w of %s: %s", ErrDoesNotStart, m.Name, cmp.Or(fatal, out.LastLine()))
+	}
 	return err
 }
+
+// ErrDoesNotStart says that SaveSurvivor has tried the data of a member, and etcd has refused it.
+var ErrDoesNotStart = errors.New("etcd does not start with the data")
 
 // RemoveSurvivor deletes the snapshot, and files that a killed SaveSurvivor has left.
 func RemoveSurvivor(ctx context.Context, e *lab.Env, m *lab.Node, file string) error {

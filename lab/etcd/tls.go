@@ -72,6 +72,7 @@ type Caller struct {
 	Shows *tls.Certificate // the certificate it shows, nil for none
 	Trust *x509.CertPool   // CAs that it trusts; with nil it accepts every certificate
 	From  *lab.Node        // on whose host it is; that of the member it connects to when nil
+	Limit time.Duration    // for the answer; two seconds if it is less
 }
 
 // Clients returns the Caller for the lab's clients.
@@ -211,7 +212,7 @@ func visit(ctx context.Context, m *lab.Node, port string, who Caller, ask string
 		at = m.Etcd.ClientURL
 	}
 	addr := parse(at)
-	ctx, cancel := context.WithTimeout(ctx, 2*answer)
+	ctx, cancel := context.WithTimeout(ctx, max(who.Limit, 2*answer))
 	defer cancel()
 	defer func() {
 		if why, no := refusal(err); no && ctx.Err() == nil {

@@ -91,15 +91,8 @@ type v2Node struct {
 // v2Keys finds keys of clients in a file with a raft snapshot. emptyToo adds those of users and
 // roles that are empty directories.
 func v2Keys(file []byte, emptyToo bool) ([]string, error) {
-	var packed snappb.Snapshot
-	if err := proto.Unmarshal(file, &packed); err != nil {
-		return nil, err
-	}
-	if len(packed.Data) == 0 || crc32.Checksum(packed.Data, walTable()) != packed.GetCrc() {
-		return nil, errors.New("it is damaged")
-	}
-	var s raftpb.Snapshot
-	if err := proto.Unmarshal(packed.Data, &s); err != nil {
+	s, err := parseRaftSnapshot(file)
+	if err != nil {
 		return nil, err
 	}
 	var store struct{ Root *v2Node }
@@ -123,4 +116,17 @@ func v2Keys(file []byte, emptyToo bool) ([]string, error) {
 		}
 	}
 	return out, nil
+}
+
+// parseRaftSnapshot reads a .snap file.
+func parseRaftSnapshot(file []byte) (*raftpb.Snapshot, error) {
+	var packed snappb.Snapshot
+	if err := proto.Unmarshal(file, &packed); err != nil {
+		return nil, err
+	}
+	if len(packed.Data) == 0 || crc32.Checksum(packed.Data, walTable()) != packed.GetCrc() {
+		return nil, errors.New("it is damaged")
+	}
+	var s raftpb.Snapshot
+	return &s, proto.Unmarshal(packed.Data, &s)
 }

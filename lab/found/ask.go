@@ -60,14 +60,14 @@ const (
 
 // Ask asks all servers that run, each from its own host. From there it also connects to the other
 // members, and to each etcd of an API server that is on none of the hosts. ways are those to the hosts, in
-// the same order. Nothing is changed.
+// the same order. At last it compares the hosts with each other. Nothing is changed.
 func Ask(ctx context.Context, hosts []Host, ways []lab.Host) {
 	lab.Each(ways, func(i int, h lab.Host) error {
 		var wg sync.WaitGroup
 		for _, s := range hosts[i].Servers {
 			wg.Go(func() {
 				if s.PID != 0 && s.Problem == "" {
-					s.ask(ctx, h)
+					s.ask(ctx, h, hosts[i].stretch(askLimit))
 				}
 				s.readIdentity(ctx, h)
 			})
@@ -78,10 +78,13 @@ func Ask(ctx context.Context, hosts []Host, ways []lab.Host) {
 	lab.Each(ways, func(i int, h lab.Host) error {
 		hosts[i].Reached = hosts[i].connect(ctx, h, hosts[i].listOthers(hosts))
 		for _, s := range hosts[i].Servers {
-			s.resolveMember(ctx, ways)
+			s.resolveMember(ctx, ways, hosts[i].stretch(dialLimit))
+			s.findRouter(ctx, &hosts[i], h)
 		}
 		return nil
 	})
+	spreadRouter(hosts)
+	compare(ctx, hosts, ways)
 }
 
 // evidence orders refusals by how much they say about the server, the most first.
@@ -89,11 +92,11 @@ var evidence = []etcd.Refusal{"", etcd.NeedsLogin, etcd.NeedsClient, etcd.OtherR
 
 // ask asks one server at the URLs at which it listens, with each certificate that could do. The answer
 // that says most counts.
-func (s *Server) ask(ctx context.Context, h lab.Host) {
+func (s *Server) ask(ctx context.Context, h lab.Host, limit time.Duration) {
 	s.Answer = Answer{Refusal: etcd.OtherReason, Why: "it listens at no URL that etcdrill can ask"}
 	var all []Answer
 	for _, u := range etcd.FindReachableURLs(s.Settings.ClientURLs, h.Addr()) {
-		all = append(all, s.askAt(ctx, h, u)...)
+		all = append(all, s.askAt(ctx, h, u, limit)...)
 		if all[len(all)-1].Refusal == "" {
 			break
 		}
@@ -102,14 +105,14 @@ func (s *Server) ask(ctx context.Context, h lab.Host) {
 		s.Answer = slices.MinFunc(all, func(a, b Answer) int { return slices.Index(evidence, a.Refusal) - slices.Index(evidence, b.Refusal) })
 	}
 	if s.Answer.Refusal != "" {
-		s.Answer.Health = s.askHealth(ctx, h)
+		s.Answer.Health = s.askHealth(ctx, h, limit)
 		return
 	}
 	s.Member, s.Cluster = s.Answer.Status.ID, s.Answer.Status.Cluster
 }
 
 // askAt asks at one URL, until the server answers. There is at least one Answer.
-func (s *Server) askAt(ctx context.Context, h lab.Host, u string) []Answer {
+func (s *Server) askAt(ctx context.Context, h lab.Host, u string, limit time.Duration) []Answer {
 	clients := []client{{}}
 	var pinned []byte
 	if strings.HasPrefix(u, "https:") {
@@ -121,7 +124,7 @@ func (s *Server) askAt(ctx context.Context, h lab.Host, u string) []Answer {
 	}
 	var out []Answer
 	for _, c := range clients {
-		bound, cancel := context.WithTimeout(ctx, askLimit)
+		bound, cancel := context.WithTimeout(ctx, limit)
 		status, list, refusal, err := etcd.AskServer(bound, h, u, c.trust(pinned))
 		cancel()
 		a := Answer{URL: u, Client: c.ClientFiles, Refusal: refusal, Status: status}
@@ -202,7 +205,7 @@ func (c client) trust(pinned []byte) *tls.Config {
 }
 
 // askHealth asks where the server speaks HTTP. That needs no login.
-func (s *Server) askHealth(ctx context.Context, h lab.Host) Health {
+func (s *Server) askHealth(ctx context.Context, h lab.Host, limit time.Duration) Health {
 	urls := s.Settings.MetricsURLs
 	if only := s.Settings.All["listen-client-http-urls"]; only != "" {
 		urls = append(slices.Clone(urls), strings.Split(only, ",")...)
@@ -220,7 +223,7 @@ func (s *Server) askHealth(ctx context.Context, h lab.Host) Health {
 			clients = append(s.readClients(ctx, h), client{})
 		}
 		for _, c := range clients {
-			bound, cancel := context.WithTimeout(ctx, askLimit)
+			bound, cancel := context.WithTimeout(ctx, limit)
 			p := lab.Process{Node: &lab.Node{Name: h.Name(), Host: h}, Name: lab.ProgramEtcd, URLs: []string{u}, TLS: c.trust(pinned)}
 			_, body, err := p.Get(bound, "/health")
 			cancel()
@@ -243,17 +246,28 @@ func (s *Server) askHealth(ctx context.Context, h lab.Host) Health {
 
 // readIdentity finds out from its data which member the server is, if it did not say so itself.
 func (s *Server) readIdentity(ctx context.Context, h lab.Host) {
-	dir, inside := strings.CutSuffix(s.WALDir, "/member/wal")
-	if s.Data != Present || !inside || s.Member != "" && len(s.Members) > 0 {
+	if !s.hasUsualFiles() || s.Member != "" && len(s.Members) > 0 {
 		return
 	}
-	node := &lab.Node{Name: h.Name(), Host: atRoot{h}, Etcd: lab.Etcd{DataDir: s.DataDir}}
-	if ids, err := etcd.StoredIdentities(ctx, node, dir); err == nil && s.Member == "" {
-		s.Member, s.Cluster, _ = etcd.ParseIdentity(ids[0])
+	node := s.node(h)
+	if ids, err := etcd.StoredIdentities(ctx, node, s.DataDir); err == nil && s.Member == "" {
+		if member, cluster, known := etcd.ParseIdentity(ids[0]); known {
+			s.Member, s.Cluster = member, cluster
+		}
 	}
 	if members, err := etcd.DatabaseMembers(ctx, node); err == nil && len(s.Members) == 0 {
 		s.Members = members
 	}
+}
+
+// hasUsualFiles tells whether the server has data, with the WAL in its data directory.
+func (s *Server) hasUsualFiles() bool {
+	return s.Data == Present && path.Clean(s.WALDir) == path.Join(s.DataDir, "member", "wal")
+}
+
+// node is enough of a node to read the server's files.
+func (s *Server) node(h lab.Host) *lab.Node {
+	return &lab.Node{Name: h.Name(), Host: atRoot{h}, Etcd: lab.Etcd{DataDir: s.DataDir}}
 }
 
 // listOthers lists the URLs that a host should reach, and whose servers are elsewhere: the other members
@@ -287,7 +301,7 @@ func (o *Host) connect(ctx context.Context, h lab.Host, urls []string) map[strin
 		if err != nil || u.Port() == "" {
 			return nil
 		}
-		bound, cancel := context.WithTimeout(ctx, dialLimit)
+		bound, cancel := context.WithTimeout(ctx, o.stretch(dialLimit))
 		defer cancel()
 		conn, err := h.Dial(bound, u.Host)
 		reach := Reach("")

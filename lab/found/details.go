@@ -2,12 +2,17 @@ package found
 
 import (
 	"context"
+	"encoding/base64"
+	"errors"
 	"fmt"
+	"io/fs"
 	"path"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/cause"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
@@ -20,6 +25,8 @@ type Certificate struct {
 	Until   time.Time
 	Problem string   // why it can't be read
 	Manager *Manager // that renews it; nil if it is unknown
+
+	optional bool // it need not exist
 }
 
 // Program is a program of Kubernetes that should run and does not.
@@ -29,16 +36,14 @@ type Program struct {
 }
 
 // ReadDetails reads what only people want to know: until when certificates are valid, and why programs do
-// not run. What can't be read is left out.
+// not run. What can't be read is left out. It follows Ask.
 func (o *Host) ReadDetails(ctx context.Context, h lab.Host) {
 	if o.Problem != "" {
 		return
 	}
 	var all []Certificate
 	for _, s := range o.Servers {
-		if s.PID == 0 && s.Wanted {
-			s.Last = s.readLastLine(ctx, h)
-		}
+		s.readCause(ctx, h)
 		for _, c := range []Certificate{
 			{File: s.Settings.Cert, For: "that etcd shows to its clients", Renew: "etcd-server"},
 			{File: s.Settings.CA, For: "of the authority of etcd"},
@@ -48,6 +53,9 @@ func (o *Host) ReadDetails(ctx context.Context, h lab.Host) {
 			c.File, c.Manager = s.HostPath(c.File), s.Manager
 			all = append(all, c)
 		}
+		if s.Manager.Name == Kubeadm && s.Settings.Cert != "" {
+			all = append(all, Certificate{File: besideCert(s, "healthcheck-client.crt", "").Cert, For: "of etcd's health check", Renew: "etcd-healthcheck-client", Manager: s.Manager, optional: true})
+		}
 	}
 	if a := o.API; a != nil {
 		for _, c := range []Certificate{
@@ -56,12 +64,16 @@ func (o *Host) ReadDetails(ctx context.Context, h lab.Host) {
 			{File: a.Flags["tls-cert-file"], For: "of the API server", Renew: "apiserver"},
 			{File: a.Flags["client-ca-file"], For: "of the authority of Kubernetes"},
 			{File: a.Flags["kubelet-client-certificate"], For: "by which the API server logs in to kubelets", Renew: "apiserver-kubelet-client"},
+			{File: a.Flags["proxy-client-cert-file"], For: "by which the API server logs in to extension API servers", Renew: "front-proxy-client"},
 		} {
 			c.File, c.Manager = a.HostPath(c.File), o.Product
 			all = append(all, c)
 		}
 	}
 	o.readCertificates(ctx, h, all)
+	if o.Product != nil && o.Product.Name == Kubeadm {
+		o.readKubeconfigs(ctx, h)
+	}
 	for _, name := range []string{lab.ProgramAPIServer, lab.ProgramControllers, lab.ProgramScheduler} {
 		if unit, expected := o.Units[name]; expected && unit == "" && o.PIDs[name] == 0 && (name != lab.ProgramAPIServer || o.API == nil || o.API.PID == 0) {
 			log, _ := kube.ReadPodLog(ctx, h, name, logBytes)
@@ -83,6 +95,9 @@ func (o *Host) readCertificates(ctx context.Context, h lab.Host, all []Certifica
 	for _, name := range names {
 		c := all[slices.IndexFunc(all, func(c Certificate) bool { return c.File == name })]
 		data, err := r.read(name)
+		if c.optional && errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
 		if err == nil {
 			parsed, perr := etcd.ParseCertificate(data)
 			if err = perr; err == nil {
@@ -96,18 +111,47 @@ func (o *Host) readCertificates(ctx context.Context, h lab.Host, all []Certifica
 	}
 }
 
+// readKubeconfigs reads the certificates in the kubeconfigs that kubeadm renews. Their keys stay on the host.
+func (o *Host) readKubeconfigs(ctx context.Context, h lab.Host) {
+	const script = `cd /etc/kubernetes && grep -H client-certificate-data: admin.conf super-admin.conf controller-manager.conf scheduler.conf; :`
+	out, _ := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script}})
+	for line := range strings.Lines(string(out.Stdout)) {
+		name, _, _ := strings.Cut(line, ":")
+		text := strings.Trim(line[strings.LastIndexByte(line, ':')+1:], " \"'\r\n")
+		data, _ := base64.StdEncoding.DecodeString(text)
+		if parsed, err := etcd.ParseCertificate(data); err == nil {
+			o.Certificates = append(o.Certificates, Certificate{File: path.Join("/etc/kubernetes", name), For: "in a kubeconfig", Renew: name, Until: parsed.NotAfter, Manager: o.Product})
+		}
+	}
+}
+
 const logBytes = 32 << 10
 
-// readLastLine reads why the server does not run.
-func (s *Server) readLastLine(ctx context.Context, h lab.Host) string {
+// readCause finds out why the server does not run, or has no leader.
+func (s *Server) readCause(ctx context.Context, h lab.Host) {
+	a := s.Answer
+	if s.isLeftOver() || s.PID != 0 && (a.Status.Leader != "" || a.Health == Healthy || a.Health == Sick) {
+		return
+	}
 	var log []byte
 	switch {
 	case s.PodLogs != "":
-		log, _ = kube.ReadLogFiles(ctx, h, s.PodLogs+"/"+lab.ProgramEtcd+"/*.log", logBytes)
+		log, _ = kube.ReadLogFiles(ctx, h, s.PodLogs+"/"+lab.ProgramEtcd+"/*.log", etcd.LogBytes)
 	case s.Unit != "":
-		log, _ = etcd.ReadJournal(ctx, h, s.Unit, logBytes)
+		log, _ = etcd.ReadJournal(ctx, h, s.Unit, etcd.LogBytes)
+	case s.Docker != "":
+		out, _ := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", `docker logs --tail 2000 -- "$1" 2>&1`, "sh", s.Docker}})
+		log = out.Stdout
 	}
-	return findLast(log)
+	if s.Cause = cause.FromLog(string(log), s.PID != 0); s.PID != 0 {
+		return
+	}
+	if s.Last = findLast(log); s.hasUsualFiles() {
+		files, why, err := cause.Inspect(ctx, s.node(h), s.Cause)
+		if s.Cause = why; err == nil && !files.HasData() {
+			s.Data = Missing
+		}
+	}
 }
 
 func findLast(log []byte) string {

@@ -13,7 +13,9 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/cause"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/splitbrain"
 )
 
 // Host is what there is on a host.
@@ -46,6 +48,14 @@ type Host struct {
 	Margin time.Duration // by how much Ahead may be wrong; 0: the clock is unknown
 }
 
+// Slower says by how much time limits must grow for the host, because it is far away or busy. It is at least 1.
+func (h *Host) Slower() int {
+	const usual, most = 150 * time.Millisecond, 20 // half the time of a command
+	return min(max(1, int(h.Margin/usual)), most)
+}
+
+func (h *Host) stretch(limit time.Duration) time.Duration { return limit * time.Duration(h.Slower()) }
+
 // Server is a server of etcd on a host.
 type Server struct {
 	Manager   *Manager
@@ -60,6 +70,7 @@ type Server struct {
 	// Files have a part in making its container, such as those of Compose.
 	Files  []string
 	PID    int    // 0 if it does not run
+	User   string // that its unit names; empty for root
 	Binary string // program of its process, or of its unit; empty if it is unknown
 	// Wanted: it should run. An old unit that is disabled is there, but it is not wanted.
 	Wanted bool
@@ -81,9 +92,14 @@ type Server struct {
 	Free    int64 // bytes on the disk of its data
 	Size    int64 // bytes of that disk; 0 if unknown
 
-	Use    Use    // see FindUses
-	Last   string // the last important line of its log, if it does not run
-	Answer Answer // see Ask
+	Use    Use         // see FindUses
+	Last   string      // the last important line of its log, if it does not run
+	Cause  cause.Cause // why it doesn't run or doesn't answer, see ReadDetails
+	Answer Answer      // see Ask
+	// Split is set if its host disagrees with others of its cluster. Routed says that NAT leads the address of its
+	// member to its host. See Ask.
+	Split  *splitbrain.Split
+	Routed bool
 	// Member and Cluster are the IDs of its member and of the cluster, from its answer or from its data.
 	// Members is the list of all, and may be that of long ago if the server did not answer.
 	Member, Cluster string
@@ -202,7 +218,7 @@ func (r *reader) readServers() error {
 	}
 	r.addDockerServers()
 	for _, s := range r.out.Servers {
-		s.Manager = r.findManager(s)
+		s.Manager, s.User = r.findManager(s), r.findUnit(s.Unit)["User"]
 		if err := r.readData(s); err != nil {
 			return err
 		}
@@ -336,7 +352,7 @@ func (r *reader) readData(s *Server) error {
 	if s.DataDir == "" {
 		return nil
 	}
-	out, err := r.host.Run(r.ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", `for f in "$1"/*.wal; do [ -e "$f" ] && echo there && exit; done; [ -e "$1" ] && ! ls "$1" >/dev/null && exit 1; :`, "sh", s.WALDir}})
+	out, err := r.host.Run(r.ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", `for f in "$1" "$2"/*.wal; do [ -s "$f" ] && echo there && exit; done; [ -e "$2" ] && ! ls "$2" >/dev/null && exit 1; :`, "sh", etcd.DatabasePath(s.DataDir), s.WALDir}})
 	if exit := (*lab.ExitError)(nil); errors.As(err, &exit) {
 		return nil // it can't be listed
 	}

@@ -10,13 +10,14 @@ import (
 
 // Manager is what sets up an etcd and starts it. Its commands are for people, and run on the host. A line
 // that begins with # is no command. In them, {etcdctl} asks the server, {unit} is its unit, {data} its
-// data directory, and {certificate} the name of a certificate.
+// data directory, and {db} the directory of k3s or RKE2 that has that.
 type Manager struct {
 	Name    string
 	Start   []string // find out why the server does not run, and start it
 	Save    []string // save a snapshot
 	Restore []string // restore a snapshot on all members
-	Renew   []string // renew a certificate
+	Rejoin  []string // let a member join again, with the data of the others; empty: by hand, see Server.Rejoin
+	Renew   []string // renew certificates
 	Change  []string // change settings
 	Never   string   // what must not be done by hand
 	// Adopt is what `up --adopt` can do. AdoptWhy is the reason if that is not everything.
@@ -67,6 +68,7 @@ var managers = []*Manager{
 		Name: "OpenShift", Start: append([]string{"oc get clusteroperator etcd"}, lookAtPod...),
 		Save:    []string{"/usr/local/bin/cluster-backup.sh /home/core/backup"},
 		Restore: []string{"# without a quorum: /usr/local/bin/quorum-restore.sh on the control plane with the newest data", "# from a backup: /usr/local/bin/cluster-restore.sh DIRECTORY"},
+		Rejoin:  []string{"# follow \"Replacing an unhealthy etcd member\" in the documentation of OpenShift"},
 		Renew:   []string{"oc get clusteroperator etcd # its operator renews certificates"}, Change: []string{"oc edit etcd cluster"},
 		Never: "change its manifests, members or certificates: an operator owns them",
 		Adopt: AdoptNothing, AdoptWhy: "an operator owns its members, and undoes changes",
@@ -78,6 +80,7 @@ var managers = []*Manager{
 		Name: "kOps", Start: []string{"tail -n 50 /var/log/etcd.log", "crictl ps -a --name etcd-manager"},
 		Save:    []string{"# etcd-manager saves one every 15 minutes: etcd-manager-ctl --backup-store=URL list-backups"},
 		Restore: []string{"etcd-manager-ctl --backup-store=URL restore-backup NAME", "# then restart etcd-manager on all control planes"},
+		Rejoin:  []string{"# replace the etcd volume of this control plane by an empty one, and keep the old one. etcd-manager adds the member again"},
 		Renew:   []string{"# restart etcd-manager: it makes new certificates"}, Change: []string{"kops edit cluster"},
 		Never: "add members or restore a snapshot with etcdctl: etcd-manager decides about members",
 		Adopt: AdoptNothing, AdoptWhy: "etcd-manager starts its members, and decides about them",
@@ -89,14 +92,16 @@ var managers = []*Manager{
 			return []ClientFiles{{"/etc/kubernetes/pki/kube-apiserver/etcd-client.crt", "/etc/kubernetes/pki/kube-apiserver/etcd-client.key"}}
 		},
 	},
-	rancher(RKE2, "rke2", "rke2-server", func(_ *reader, s *Server) bool {
+	rancher(RKE2, "rke2", "rke2-server", "9345", func(_ *reader, s *Server) bool {
 		return strings.HasPrefix(s.Manifest, "/var/lib/rancher/rke2/") || strings.Contains(s.Settings.Config, "/rke2/server/db/etcd/")
 	}),
-	rancher(K3s, "k3s", "k3s", func(_ *reader, s *Server) bool { return strings.HasSuffix(s.Settings.Config, "/server/db/etcd/config") }),
+	rancher(K3s, "k3s", "k3s", "6443", func(_ *reader, s *Server) bool { return strings.HasSuffix(s.Settings.Config, "/server/db/etcd/config") }),
 	{
 		Name: "k0s", Start: []string{"journalctl -u k0scontroller -n 50", "systemctl start k0scontroller"},
-		Save: []string{"k0s backup --save-path=/root"}, Restore: []string{"k0s restore FILE"},
-		Renew: []string{"systemctl restart k0scontroller"}, Change: []string{"# change /etc/k0s/k0s.yaml, then: systemctl restart k0scontroller"},
+		Save:    []string{"k0s backup --save-path=/root"},
+		Restore: []string{"# stop k0scontroller on all controllers. On one, because it needs an empty data directory:", "mv /var/lib/k0s /var/lib/k0s.old", "k0s restore FILE", "# the others then join with a new token"},
+		Rejoin:  []string{"# on a controller that works: k0s etcd leave --peer-address ADDRESS", "systemctl stop k0scontroller", "mv /var/lib/k0s /var/lib/k0s.old", "# then join it with a new token"},
+		Renew:   []string{"systemctl restart k0scontroller"}, Change: []string{"# change /etc/k0s/k0s.yaml, then: systemctl restart k0scontroller"},
 		Never: "trust the client URLs of its member list: all are 127.0.0.1",
 		Adopt: AdoptNothing, AdoptWhy: "k0s starts its members with settings of its own",
 		marks: []string{"/var/lib/k0s/bin", "/var/lib/k0s/etcd"},
@@ -124,9 +129,10 @@ var managers = []*Manager{
 	{
 		Name: Kubeadm, Start: lookAtPod, Save: useEtcdctl,
 		Restore: []string{"# on each control plane: move the manifests away, then: etcdutl snapshot restore FILE --data-dir={data} with the name and the peer URLs of that member"},
-		Renew:   []string{"kubeadm certs renew {certificate}"}, Change: []string{"kubectl -n kube-system edit configmap kubeadm-config # and change the manifest alike"},
-		Never: "leave a copy of a manifest in the directory of manifests: the kubelet may run it instead",
-		Adopt: AdoptAll, marks: []string{"/etc/kubernetes/kubelet.conf"},
+		Renew:   []string{"kubeadm certs renew all", "# then restart the static Pods: move their manifests out of /etc/kubernetes/manifests for 20 seconds. Copy admin.conf to ~/.kube/config again"},
+		Change:  []string{"kubectl -n kube-system edit configmap kubeadm-config # and change the manifest alike"},
+		Never:   "leave a copy of a manifest in the directory of manifests: the kubelet may run it instead",
+		Adopt:   AdoptAll, marks: []string{"/etc/kubernetes/kubelet.conf"},
 		is: func(_ *reader, s *Server) bool { return s.Manifest != "" },
 		clients: func(s *Server) []ClientFiles {
 			return []ClientFiles{besideCert(s, "healthcheck-client.crt", "healthcheck-client.key")}
@@ -134,7 +140,7 @@ var managers = []*Manager{
 	},
 	{
 		Name: "Kubespray", Start: lookAtUnit, Save: useEtcdctl,
-		Restore: []string{"ansible-playbook recover-control-plane.yml -e etcd_snapshot=FILE"},
+		Restore: []string{"# put the hosts of the broken members into the inventory group broken_etcd, then:", "ansible-playbook recover-control-plane.yml --limit etcd,kube_control_plane -e etcd_snapshot=FILE"},
 		Renew:   []string{"# its certificates are valid for about 100 years. Remove those that are wrong, and run the playbook"},
 		Change:  []string{"# change the variables of the playbook, and run it"},
 		Never:   "change only /etc/etcd.env: the next run of the playbook undoes it",
@@ -187,15 +193,18 @@ var (
 )
 
 // rancher is the row of k3s or of RKE2, which share their etcd.
-func rancher(name, command, unit string, is func(*reader, *Server) bool) *Manager {
+func rancher(name, command, unit, port string, is func(*reader, *Server) bool) *Manager {
 	dir := "/var/lib/rancher/" + command
 	return &Manager{
 		Name: name, Start: []string{"journalctl -u " + unit + " -n 50", "systemctl start " + unit}, Save: []string{command + " etcd-snapshot save"},
-		Restore: []string{"# stop " + unit + " on all servers, then on one: " + command + " server --cluster-reset --cluster-reset-restore-path=FILE"},
-		Renew:   []string{"systemctl stop " + unit, command + " certificate rotate", "systemctl start " + unit},
-		Change:  []string{"# change etcd-arg in /etc/rancher/" + command + "/config.yaml, then: systemctl restart " + unit},
-		Never:   "change " + dir + "/server/db/etcd/config: each start writes it again",
-		Adopt:   AdoptNothing, AdoptWhy: "each start of " + unit + " writes the settings of etcd again",
+		Restore: []string{"# stop " + unit + " on all servers, then on one: " + command + " server --cluster-reset --cluster-reset-restore-path=FILE",
+			"# start that one. Before you start the others, on each of them, or they form a second cluster with the old data:", "mv {db} {db}.old"},
+		Rejoin: []string{"# on a server that works: kubectl delete node NODE", "systemctl stop " + unit, "mv {db} {db}.old",
+			"# it needs `server: https://ANOTHER-SERVER:" + port + "` in its config.yaml, and no cluster-init", "systemctl start " + unit},
+		Renew:  []string{"systemctl stop " + unit, command + " certificate rotate", "systemctl start " + unit},
+		Change: []string{"# change etcd-arg in /etc/rancher/" + command + "/config.yaml, then: systemctl restart " + unit},
+		Never:  "change " + dir + "/server/db/etcd/config: each start writes it again",
+		Adopt:  AdoptNothing, AdoptWhy: "each start of " + unit + " writes the settings of etcd again",
 		marks:   []string{dir + "/server"},
 		is:      is,
 		clients: func(s *Server) []ClientFiles { return []ClientFiles{besideCert(s, "client.crt", "client.key")} },
@@ -243,14 +252,28 @@ func filePatterns() []string {
 }
 
 // Fill puts the names of a server, quoted for a shell, into commands of its manager.
-func (s *Server) Fill(commands []string, certificate string) []string {
+func (s *Server) Fill(commands []string) []string {
 	quote := func(text string) string { return lab.Quote([]string{text}) }
-	names := strings.NewReplacer("{etcdctl}", s.Etcdctl(), "{unit}", quote(s.Unit), "{data}", quote(s.DataDir), "{certificate}", quote(certificate))
+	db := "DATA-DIR/server/db"
+	if dir, ok := strings.CutSuffix(s.DataDir, "/server/db/etcd"); ok {
+		db = quote(dir + "/server/db")
+	}
+	names := strings.NewReplacer("{etcdctl}", s.Etcdctl(), "{unit}", quote(s.Unit), "{data}", quote(s.DataDir), "{db}", db)
 	var out []string
 	for _, c := range commands {
 		out = append(out, names.Replace(c))
 	}
 	return out
+}
+
+// Rejoin lists how the server gets the data of the other members, without etcdrill.
+func (s *Server) Rejoin() []string {
+	if s.Manager.Rejoin != nil {
+		return s.Fill(s.Manager.Rejoin)
+	}
+	return s.Fill([]string{"# stop its etcd, and keep its data:", "mv {data}/member {data}/member.old",
+		"# on a member that works: etcdctl member remove ID, if it is still listed. Then: etcdctl member add NAME --peer-urls=URL",
+		"# start it with the values of initial-cluster and initial-cluster-state that this prints"})
 }
 
 // FindManager finds a manager by its name; nil if there is none.

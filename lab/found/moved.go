@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
@@ -52,7 +53,7 @@ func (s *Server) FindMove(listed, addresses []string) (move Move, old string) {
 	case listens >= 0, slices.ContainsFunc(s.Settings.ClientURLs, gone),
 		slices.ContainsFunc(strings.Split(s.Settings.All["initial-advertise-peer-urls"], ","), here):
 		return Moved, old
-	case listensHere:
+	case listensHere, s.Routed:
 		return Stayed, old
 	}
 	return MaybeMoved, old
@@ -76,7 +77,7 @@ func parseAddress(raw string) string {
 }
 
 // resolveMember fills Led. Each host has a file /etc/hosts of its own, so all are asked.
-func (s *Server) resolveMember(ctx context.Context, ways []lab.Host) {
+func (s *Server) resolveMember(ctx context.Context, ways []lab.Host, limit time.Duration) {
 	i := slices.IndexFunc(s.Members, func(m etcd.Listed) bool { return m.HexID() == s.Member })
 	if i < 0 || len(s.Members[i].PeerURLs) != 1 {
 		return
@@ -85,7 +86,7 @@ func (s *Server) resolveMember(ctx context.Context, ways []lab.Host) {
 	if name == "" || net.ParseIP(name) != nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, dialLimit)
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	led := make([][]string, len(ways))
 	lab.Each(ways, func(i int, h lab.Host) error {
@@ -94,4 +95,40 @@ func (s *Server) resolveMember(ctx context.Context, ways []lab.Host) {
 		return nil
 	})
 	s.Led = slices.DeleteFunc(led, func(all []string) bool { return len(all) == 0 })
+}
+
+// findRouter sets Routed if the server answers at an address of its member that its host doesn't have.
+func (s *Server) findRouter(ctx context.Context, host *Host, h lab.Host) {
+	i := slices.IndexFunc(s.Members, func(m etcd.Listed) bool { return m.HexID() == s.Member })
+	if i < 0 || s.PID == 0 {
+		return
+	}
+	move, old := s.FindMove(s.Members[i].PeerURLs, host.Addresses)
+	u, err := url.Parse(s.Answer.URL)
+	if move != MaybeMoved || err != nil {
+		return
+	}
+	u.Host = net.JoinHostPort(old, u.Port())
+	s.Routed = slices.ContainsFunc(s.askAt(ctx, h, u.String(), host.stretch(askLimit)), func(a Answer) bool {
+		return a.Status.ID == s.Member || a.Refusal == etcd.NeedsLogin && u.Scheme == "https" // then it has shown its certificate
+	})
+}
+
+// spreadRouter sets Routed for members that can't be asked, if one of their cluster is behind NAT and a host answers
+// at their address.
+func spreadRouter(hosts []Host) {
+	for _, from := range hosts {
+		for _, routed := range from.Servers {
+			for _, m := range routed.Members {
+				if !routed.Routed || !slices.ContainsFunc(m.PeerURLs, func(u string) bool { return from.Reached[u] == Open || from.Reached[u] == Closed }) {
+					continue
+				}
+				for _, h := range hosts {
+					for _, s := range h.Servers {
+						s.Routed = s.Routed || slices.Contains(m.PeerURLs, s.Settings.All["initial-advertise-peer-urls"])
+					}
+				}
+			}
+		}
+	}
 }

@@ -21,11 +21,31 @@ var embeddedServers = map[string]string{
 // embeddedConfig is the file with the settings of an etcd in another program; empty if it has none.
 // k3s runs a program that it has put into its data directory.
 func embeddedConfig(p process) string {
-	dir, _, ok := strings.Cut(p.exe, "/data/")
-	if !ok || !strings.Contains(p.exe, "/bin/k3s") {
-		dir = "/var/lib/rancher/k3s"
+	dir := k3sDir
+	if in := k3sProgram.FindStringSubmatch(p.exe); in != nil {
+		dir = in[1]
 	}
 	return strings.Replace(embeddedServers[p.name], "{dir}", dir, 1)
+}
+
+const k3sDir = "/var/lib/rancher/k3s"
+
+var (
+	k3sProgram = regexp.MustCompile(`^(.*)/data/[^/]+/bin/k3s`)
+	k3sFlag    = regexp.MustCompile(`\s(?:--data-dir|-d)[= ]+(/[^\s;]+)`)
+	k3sSetting = regexp.MustCompile(`(?m)^data-dir:\s*["']?(/[^\s"']+)`)
+)
+
+// findK3sDir finds the data directory of a k3s that does not run.
+func (r *reader) findK3sDir(u unit) string {
+	if flag := k3sFlag.FindStringSubmatch(u["ExecStart"]); flag != nil {
+		return flag[1]
+	}
+	config, _ := r.read("/etc/rancher/k3s/config.yaml")
+	if setting := k3sSetting.FindSubmatch(config); setting != nil {
+		return string(setting[1])
+	}
+	return k3sDir
 }
 
 // findPod finds the logs and the manifest of the Pod that a process belongs to.
@@ -163,7 +183,7 @@ func (r *reader) findProductServers() []*Server {
 	if u == nil || u.runs() {
 		return nil
 	}
-	file := embeddedConfig(process{name: "k3s-server"})
+	file := strings.Replace(embeddedServers["k3s-server"], "{dir}", r.findK3sDir(u), 1)
 	if _, err := r.read(file); err != nil {
 		return nil
 	}

@@ -62,7 +62,7 @@ func FindListener(hosts []Host, from *Host, raw string) *Server {
 			continue
 		}
 		for _, s := range h.Servers {
-			if s.listens(want) {
+			if listensAt(s.Settings.ClientURLs, want) {
 				return s
 			}
 		}
@@ -70,9 +70,9 @@ func FindListener(hosts []Host, from *Host, raw string) *Server {
 	return nil
 }
 
-// listens tells whether a server listens at a URL of its host.
-func (s *Server) listens(want *url.URL) bool {
-	return slices.ContainsFunc(s.Settings.ClientURLs, func(raw string) bool {
+// listensAt tells whether a server with these listen URLs answers at a URL of its host.
+func listensAt(urls []string, want *url.URL) bool {
+	return slices.ContainsFunc(urls, func(raw string) bool {
 		is, err := url.Parse(raw)
 		if err != nil || is.Port() != want.Port() {
 			return false

@@ -5,17 +5,22 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/cause"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/splitbrain"
 )
 
 // Advice is something that is wrong with a cluster, and the command that helps.
 type Advice struct {
-	Member  string `json:"member,omitempty"` // empty: it is about the cluster
-	What    string `json:"what"`
-	Command string `json:"command,omitempty"` // empty if etcdrill can't know what helps
+	Member string `json:"member,omitempty"` // empty: it is about the cluster
+	What   string `json:"what"`
+	// Fix is what to do on the member's host before Command. A line that begins with # is for people.
+	Fix     []string `json:"fix,omitempty"`
+	Command string   `json:"command,omitempty"` // empty if etcdrill can't know what helps
 }
 
 // Changes tells whether the command changes the cluster.
@@ -32,13 +37,14 @@ const (
 // Advise says what is wrong with the members of a lab, and with which command to begin. It never advises
 // to give up data that another command could still use.
 func Advise(ctx context.Context, c *lab.Cluster, look []lab.Status) []Advice {
-	quick, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	serves := etcd.Serves(quick, c) == nil
-	follows := slices.IndexFunc(look, func(s lab.Status) bool { return s.Up && s.Leader != "" })
-	if !serves && follows >= 0 && c.Spec.Adopt != nil { // it may be slow, and people use it
-		return []Advice{{What: fmt.Sprintf("the cluster has a leader, but it did not answer %s within 2 s. Look again", look[follows].Name)}}
+	var serves bool
+	var asking sync.WaitGroup
+	asking.Go(func() { serves = etcd.ServesNow(ctx, c) == nil })
+	split, isSplit := splitbrain.FindInLab(ctx, c, look)
+	if asking.Wait(); isSplit && split.Separate {
+		return adviseSplit(split)
 	}
+	follows := slices.IndexFunc(look, func(s lab.Status) bool { return s.Up && s.Leader != "" })
 	if moved := FindMoved(ctx, c); len(moved) > 0 {
 		what := "the cluster knows old addresses of its hosts: " + describeMoves(moved)
 		if c.Spec.Adopt != nil && !serves {
@@ -48,10 +54,16 @@ func Advise(ctx context.Context, c *lab.Cluster, look []lab.Status) []Advice {
 	}
 	found := make([]downMember, len(c.Nodes))
 	lab.Each(c.Nodes, func(i int, m *lab.Node) error {
-		if look[i].Absent || look[i].Up {
+		if look[i].Absent || look[i].Leader != "" {
 			return nil
 		}
-		if found[i] = inspectDown(ctx, m); found[i].data && serves && follows >= 0 {
+		if look[i].Up { // without a cause, it may be an election
+			if c := cause.Ask(ctx, m, lab.ServiceState{Running: true}); c.IsFound() {
+				found[i] = downMember{name: m.Name, dataDir: m.Etcd.DataDir, running: true, cause: c}
+			}
+			return nil
+		}
+		if found[i] = inspectDown(ctx, c, m); found[i].files.WAL && serves && follows >= 0 {
 			found[i].only = findAlone(ctx, c, m, c.Nodes[follows])
 		}
 		return nil
@@ -61,6 +73,9 @@ func Advise(ctx context.Context, c *lab.Cluster, look []lab.Status) []Advice {
 	// An adopted cluster may be large and in use, and a comparison reads all data and may write a mark.
 	if serves && len(found) == 0 && c.Spec.Adopt == nil {
 		different = findDifferent(ctx, c, look)
+	}
+	if isSplit && different == "" {
+		different = split.String()
 	}
 	return advise(serves, look, found, different)
 }
@@ -77,7 +92,7 @@ func AdviseIfDown(ctx context.Context, e *lab.Env) []Advice {
 // findAlone says what a member has that the cluster never had; nothing if that is not known. If such a
 // member starts, it never answers, or takes the data of the others and loses its own.
 func findAlone(ctx context.Context, c *lab.Cluster, m, other *lab.Node) string {
-	quick, cancel := context.WithTimeout(ctx, 10*time.Second)
+	quick, cancel := c.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	if only, err := etcd.FindStoredHistory(quick, c, m, other); err == nil && only.Any() {
 		return only.String()
@@ -88,7 +103,7 @@ func findAlone(ctx context.Context, c *lab.Cluster, m, other *lab.Node) string {
 // findDifferent says which members have which data, if that differs. A member can get there in
 // silence: if it comes back to members with older disks, its log is replaced, and its database is not.
 func findDifferent(ctx context.Context, c *lab.Cluster, look []lab.Status) string {
-	quick, cancel := context.WithTimeout(ctx, 3*time.Second)
+	quick, cancel := context.WithTimeout(ctx, c.HashTimeout(3*time.Second))
 	defer cancel()
 	var members []*lab.Node
 	for i, m := range c.Nodes {
@@ -103,88 +118,77 @@ func findDifferent(ctx context.Context, c *lab.Cluster, look []lab.Status) strin
 	return etcd.Describe(hashes)
 }
 
-// downMember is what the host of a member tells that does not answer.
-type downMember struct {
-	name    string
-	problem error // its host could not tell
-	running bool
-	exit    string // how its process ended
-	data    bool
-	last    string // what it said last, if it ended by itself
-	only    string // what it has that the cluster never had
-}
-
-func inspectDown(ctx context.Context, m *lab.Node) downMember {
-	ctx, cancel := context.WithTimeout(ctx, 5*time.Second) // its host may be gone
-	defer cancel()
-	d := downMember{name: m.Name}
-	st, err := m.Etcd.State(ctx)
-	if err != nil {
-		d.problem = err
-		return d
+// adviseWithoutQuorum says what helps a cluster that did not answer.
+func adviseWithoutQuorum(members []lab.Status, down []downMember) []Advice {
+	if len(down) == len(members) && !slices.ContainsFunc(down, downMember.isUsable) {
+		return []Advice{adviseRemains(down)}
 	}
-	d.running, d.exit = st.Running, st.Exit
-	ids, err := etcd.StoredIdentities(ctx, m, m.Etcd.DataDir)
-	if err != nil {
-		d.problem = err
-		return d
-	}
-	d.data = ids[0] != ""
-	if d.endedByItself() {
-		if lines := etcd.ReadTellingLines(ctx, m.Etcd); len(lines) > 0 {
-			d.last = lines[len(lines)-1]
+	var first, last []Advice
+	unable := 0 // members that were seen to have no leader
+	for _, s := range members {
+		if s.Up && s.Leader == "" {
+			unable++
 		}
 	}
-	return d
-}
-
-// endedByItself tells whether etcd ended because of an error.
-func (d downMember) endedByItself() bool {
-	return !d.running && strings.HasPrefix(d.exit, "exit ") && d.exit != "exit 0"
-}
-
-// uselessData are parts of what etcd says last if the other members have gone on without its data.
-var uselessData = []string{
-	"is out of range [lastIndex(", // the log is older than what it had confirmed to the leader
-	"conflict with committed entry",
-	"removed from the cluster",
-	"removed from cluster",
-}
-
-// advise says what helps a member of a cluster that serves.
-func (d downMember) advise() Advice {
-	rebuild := fmt.Sprintf("etcdrill member replace %s --with %[1]s", d.name)
-	what, command := "", ""
-	switch {
-	case d.only != "" && d.running:
-		what, command = fmt.Sprintf("%s has %s that the cluster never had, so it can't follow the leader", d.name, d.only), rebuild
-	case d.only != "":
-		what, command = fmt.Sprintf("%s has %s that the cluster never had. Don't start it: it would lose them", d.name, d.only), rebuild
-	case d.problem != nil:
-		what = fmt.Sprintf("%s does not answer, and its host can't tell why: %s", d.name, d.problem)
-	case d.running:
-		what, command = d.name+" runs and does not answer", readLogs+d.name
-	case !d.data:
-		what, command = d.name+" has no data", rebuild
-	case !d.endedByItself():
-		what, command = strings.TrimSuffix(fmt.Sprintf("%s does not run: %s", d.name, d.exit), ": "), "etcdrill do start "+d.name
-	case slices.ContainsFunc(uselessData, func(text string) bool { return strings.Contains(d.last, text) }):
-		what, command = fmt.Sprintf("%s can't continue with its data: %s", d.name, d.last), rebuild
-	default:
-		what, command = fmt.Sprintf("%s ended with an error: %s", d.name, d.last), readLogs+d.name
+	leaderless := unable > 0 && !slices.ContainsFunc(members, func(s lab.Status) bool { return s.Leader != "" })
+	for _, d := range down {
+		if d.isStopped() {
+			unable++
+		}
+		switch a := d.advise(); {
+		case a.Fix != nil:
+			first = append(first, a)
+		case d.cause.IsFound(), d.problem != nil:
+			a.Command = "" // no member can be replaced without a quorum
+			last = append(last, a)
+		}
 	}
-	return Advice{Member: d.name, What: what, Command: command}
+	whole := Advice{What: "the cluster has no quorum, so it refuses writes", Command: "etcdrill recover-quorum"}
+	if !leaderless && unable <= lab.Tolerates(len(members)) {
+		whole = Advice{What: "etcdrill can't tell whether the cluster has a quorum, because it got no answer in time. The members or the way to them may be slow, so try again"}
+	}
+	return slices.Concat(first, []Advice{whole}, last)
+}
+
+// adviseRemains says what is left if no member can start with its data.
+func adviseRemains(down []downMember) Advice {
+	var found []string
+	var best downMember
+	newest := int64(0) // revision
+	for _, d := range down {
+		if !d.files.HasData() {
+			continue
+		}
+		found, newest = append(found, fmt.Sprintf("%s: %s", d.name, d.cause)), max(newest, d.files.Revision)
+		if d.files.Database && d.cause.Kind != cause.DatabaseDamaged && d.files.Revision > best.files.Revision {
+			best = d
+		}
+	}
+	what := "no member can start with its data. " + strings.Join(found, ". ")
+	switch {
+	case len(found) == 0:
+		return Advice{What: "no member has its data any more. Restore a backup or a snapshot", Command: listBackups}
+	case best.name == "":
+		return Advice{What: what + ". Restore a backup or a snapshot. The damaged files stay on the hosts", Command: listBackups}
+	}
+	what = fmt.Sprintf("%s. The database of %s has the keys up to revision %d", what, best.name, best.files.Revision)
+	restore := lab.Quote([]string{"etcdrill", "restore", etcd.DatabasePath(best.dataDir), "--db-copy", "--from", best.name, "--force"})
+	switch {
+	case newest > best.files.Revision:
+		what += fmt.Sprintf(", but the cluster was at least at %d", newest)
+	case best.cause.Kind == cause.DatabaseBehind:
+		what += ", but its WAL has later writes"
+	default:
+		return Advice{What: what + ". Restoring it loses later writes, which only a WAL has. The old files stay on the hosts", Command: restore}
+	}
+	return Advice{What: fmt.Sprintf("%s. Look for a newer backup first. `%s` restores that database without the later writes, and keeps the old files", what, restore), Command: listBackups}
 }
 
 // advise is Advise for what was found.
 func advise(serves bool, look []lab.Status, down []downMember, different string) []Advice {
 	members := slices.DeleteFunc(slices.Clone(look), func(s lab.Status) bool { return s.Absent })
-	hasData := func(d downMember) bool { return d.data || d.problem != nil }
-	if !serves && len(down) == len(members) && !slices.ContainsFunc(down, hasData) {
-		return []Advice{{What: "no member has its data any more. Restore a backup or a snapshot", Command: listBackups}}
-	}
 	if !serves {
-		return []Advice{{What: "the cluster has no quorum, so it refuses writes", Command: "etcdrill recover-quorum"}}
+		return adviseWithoutQuorum(members, down)
 	}
 	var out []Advice
 	for _, d := range down {

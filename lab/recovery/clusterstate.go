@@ -37,7 +37,7 @@ const (
 // *lab.Failure if the members that answer know no leader: then there is no quorum, and
 // the membership can't be changed.
 func readMembership(ctx context.Context, e *lab.Env) (up []*lab.Node, l etcd.Membership, err error) {
-	ctx, cancel := context.WithTimeout(ctx, agreeWithin)
+	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(agreeWithin))
 	defer cancel()
 	leaderless := false
 	err = lab.Until(ctx, "a member list that a quorum agrees on", func(ctx context.Context) (err error) {
@@ -61,7 +61,7 @@ func readMembership(ctx context.Context, e *lab.Env) (up []*lab.Node, l etcd.Mem
 
 // callMember is etcd.Call, and asks a busy member again.
 func callMember(ctx context.Context, m *lab.Node, port string, who etcd.Caller) (r etcd.Reception, err error) {
-	ctx, cancel := context.WithTimeout(ctx, agreeWithin)
+	ctx, cancel := context.WithTimeout(ctx, max(agreeWithin, who.Limit))
 	defer cancel()
 	err = lab.Until(ctx, m.Name+" to answer", func(ctx context.Context) (err error) {
 		r, err = etcd.Call(ctx, m, port, who)
@@ -71,8 +71,12 @@ func callMember(ctx context.Context, m *lab.Node, port string, who etcd.Caller) 
 }
 
 // inspectCluster reads the state of a cluster. It refuses a cluster without quorum, and
-// one with a learner, a member that never started or a member outside of this lab.
-func inspectCluster(ctx context.Context, e *lab.Env) (ClusterState, error) {
+// one with a learner, a member that never started or a member outside of this lab. A node that is
+// leaving need not have started.
+func inspectCluster(ctx context.Context, e *lab.Env, leaving ...*lab.Node) (ClusterState, error) {
+	if err := refuseRunningSplit(ctx, e); err != nil {
+		return ClusterState{}, err
+	}
 	up, l, err := readMembership(ctx, e)
 	if err != nil {
 		return ClusterState{}, err
@@ -82,6 +86,7 @@ func inspectCluster(ctx context.Context, e *lab.Env) (ClusterState, error) {
 		switch {
 		case m.Node == nil:
 			return s, lab.Failf("member %s (%s) is not on a host of this lab: %s", m.Name, m.HexID(), strings.Join(m.PeerURLs, ", "))
+		case !m.Started() && slices.Contains(leaving, m.Node):
 		case !m.Started():
 			return s, lab.Failf("%s was added as member %s but never started. Remove it first (`member-remove`)", m.Node.Name, m.HexID())
 		case m.Learner:
@@ -90,10 +95,10 @@ func inspectCluster(ctx context.Context, e *lab.Env) (ClusterState, error) {
 		if other, twice := s.Members.find(m.Node.Name); twice {
 			return s, lab.Failf("%s is in the member list twice, as %s and %s", m.Node.Name, other.ID, m.HexID())
 		}
-		s.Members = append(s.Members, Member{Name: m.Node.Name, ID: m.HexID(), Down: true})
+		s.Members = append(s.Members, Member{Name: m.Node.Name, ID: m.HexID(), Learner: m.Learner, Down: true})
 	}
 	slices.SortFunc(s.Members, func(a, b Member) int { return indexOfNode(e, a.Name) - indexOfNode(e, b.Name) })
-	patient, cancel := context.WithTimeout(ctx, deadAfter)
+	patient, cancel := context.WithTimeout(ctx, e.Spec.Long(deadAfter))
 	defer cancel()
 	_ = lab.Until(patient, "all members to answer", func(context.Context) error {
 		var silent error
@@ -144,8 +149,8 @@ func (s ClusterState) markStaying(ctx context.Context, e *lab.Env) error {
 }
 
 // inspectWithoutAlarms is inspectCluster, and refuses a cluster with an alarm too.
-func inspectWithoutAlarms(ctx context.Context, e *lab.Env) (ClusterState, error) {
-	s, err := inspectCluster(ctx, e)
+func inspectWithoutAlarms(ctx context.Context, e *lab.Env, leaving ...*lab.Node) (ClusterState, error) {
+	s, err := inspectCluster(ctx, e, leaving...)
 	if err != nil {
 		return s, err
 	}
@@ -165,8 +170,8 @@ func inspectWithoutAlarms(ctx context.Context, e *lab.Env) (ClusterState, error)
 
 // inspectForChange is inspectWithoutAlarms for operations that move data directories. It
 // refuses a member whose WAL is outside of its data directory.
-func inspectForChange(ctx context.Context, e *lab.Env) (ClusterState, error) {
-	s, err := inspectWithoutAlarms(ctx, e)
+func inspectForChange(ctx context.Context, e *lab.Env, leaving ...*lab.Node) (ClusterState, error) {
+	s, err := inspectWithoutAlarms(ctx, e, leaving...)
 	if err != nil {
 		return s, err
 	}
@@ -269,6 +274,9 @@ func checkNewHosts(ctx context.Context, e *lab.Env, s ClusterState, names []stri
 			return lab.Failf("%s. Stop it first, if nothing needs it", got)
 		}
 		if data != "" {
+			if split := findSeparate(ctx, e, e.Look(ctx)); split.SideOf(name) == 0 && split.Sides[0].HasQuorum() && split.Sides[0].Listed > len(split.Sides[0].Hosts) {
+				return refuseSplit(split) // the cluster that would grow is the one that has left
+			}
 			e.Note(name, "has %s. The new member does not use it: it is kept in %s", data, s.dataAside(m, before))
 		}
 		if m.Etcd.Bin == "" {

@@ -102,8 +102,12 @@ func (r *Restore) withSnapshot(ctx context.Context, e *lab.Env, do func(file str
 	if err != nil {
 		return err
 	}
-	file, err := backup.Fetch(ctx, m.Host, path.Join(m.Host.Dir(), r.File), os.TempDir())
-	if errors.Is(err, fs.ErrNotExist) {
+	there := path.Join(m.Host.Dir(), r.File)
+	if r.isMemberFile() {
+		there = r.File
+	}
+	file, err := backup.Fetch(ctx, m.Host, there, os.TempDir())
+	if errors.Is(err, fs.ErrNotExist) && !r.isMemberFile() {
 		return fmt.Errorf("snapshot %s is not in the lab's directory on %s", r.File, r.From)
 	}
 	if err != nil {

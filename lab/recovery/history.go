@@ -1,7 +1,6 @@
 package recovery
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -45,70 +44,6 @@ func verifyCommitted(places []NodeState, logs []etcd.Log, members []string, vote
 	}
 	return lab.Failf("%s lack writes that %s knows to be committed, so their disks are from an earlier time. Started together, they would delete these writes on %s",
 		strings.Join(lack, ", "), places[best].Name, places[best].Name)
-}
-
-// survey is what the members of a cluster without a quorum have.
-type survey struct {
-	nodes []*lab.Node
-	logs  []etcd.Log // empty if it can't be read
-	has   [][]etcd.OnlyCopy
-}
-
-// surveyData compares the logs of nodes that have data.
-func surveyData(ctx context.Context, e *lab.Env, nodes []*lab.Node) (survey, error) {
-	logs, err := etcd.ReadStoredLogs(ctx, e, nodes)
-	if err != nil {
-		return survey{}, err
-	}
-	has, err := etcd.CompareLogs(ctx, nodes, logs)
-	return survey{nodes: nodes, logs: logs, has: has}, err
-}
-
-// findLost lists what is lost if the cluster continues with the data of one member.
-func (s survey) findLost(kept int) []OnlyCopy {
-	var out []OnlyCopy
-	for i, m := range s.nodes {
-		only := OnlyCopy{Member: m.Name}
-		switch {
-		case i == kept:
-		case s.logs[i].End == etcd.Position{}:
-			only.Unknown = "its log can't be read"
-		default:
-			only.OnlyCopy = s.has[i][kept]
-		}
-		if only.Any() || only.Unknown != "" {
-			out = append(out, only)
-		}
-	}
-	return out
-}
-
-// describe says for each member what it has, and what it lacks.
-func (s survey) describe(ctx context.Context) []string {
-	out := make([]string, len(s.nodes))
-	lab.Each(s.nodes, func(i int, m *lab.Node) error {
-		text := m.Name + ": its log can't be read"
-		if end := s.logs[i].End; end != (etcd.Position{}) {
-			text = fmt.Sprintf("%s: the last entry of its log is %s", m.Name, end)
-		}
-		if revision, err := etcd.StoredRevision(ctx, m, m.Etcd.DataDir); err == nil {
-			text += fmt.Sprintf(", its database is at revision %d", revision)
-		}
-		lost := s.findLost(i)
-		for _, o := range lost {
-			if o.Any() {
-				text += fmt.Sprintf(". It lacks %s, which %s has", o.OnlyCopy, o.Member)
-			} else {
-				text += fmt.Sprintf(". What it lacks of %s is not known: %s", o.Member, o.Unknown)
-			}
-		}
-		if len(lost) == 0 {
-			text += ". It has all committed changes that the others have"
-		}
-		out[i] = text
-		return nil
-	})
-	return out
 }
 
 // describeEntries lists the first and the last writes.

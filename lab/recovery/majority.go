@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -12,26 +13,19 @@ import (
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
-// findMajority finds the nodes that have the data of more than half of the voting members
+// findMajority finds the nodes that can start with the data of more than half of the voting members
 // of one cluster; of is the number of voting members. That number comes from the longest
 // log, because a configuration only lists the members of the time when its member joined.
 //
 // It returns a *lab.Failure if these could elect a leader that lacks writes which another
 // member knows to be committed. Their disks must be from an earlier time then.
-func findMajority(ctx context.Context, e *lab.Env, places []NodeState) (have []string, of int, logs []etcd.Log, err error) {
-	var withData []*lab.Node
-	for i, p := range places {
-		if p.Old != "" {
-			withData = append(withData, e.Nodes[i])
-		}
+func findMajority(ctx context.Context, e *lab.Env, places []NodeState) (have []string, of int, all survey, err error) {
+	if all, err = surveyData(ctx, e, places); err != nil {
+		return nil, 0, all, err
 	}
-	read, err := etcd.ReadStoredLogs(ctx, e, withData)
-	if err != nil {
-		return nil, 0, nil, err
-	}
-	logs = make([]etcd.Log, len(places))
-	for i, m := range withData {
-		logs[indexOfNode(e, m.Name)] = read[i]
+	logs, starts := all.byNode(e), make([]bool, len(places))
+	for i, m := range all.nodes {
+		starts[indexOfNode(e, m.Name)] = all.canStart(i)
 	}
 	groups, last := map[string][]string{}, map[string]etcd.Log{}
 	for i, p := range places {
@@ -42,7 +36,7 @@ func findMajority(ctx context.Context, e *lab.Env, places []NodeState) (have []s
 	for i, p := range places {
 		member, cluster, _ := etcd.ParseIdentity(p.Old)
 		for _, id := range last[cluster].Voters {
-			if etcd.HexID(id) == member && len(logs[i].Voters) > 0 {
+			if etcd.HexID(id) == member && len(logs[i].Voters) > 0 && starts[i] {
 				groups[cluster] = append(groups[cluster], p.Name)
 			}
 		}
@@ -53,10 +47,7 @@ func findMajority(ctx context.Context, e *lab.Env, places []NodeState) (have []s
 			have, of = names, voters
 		}
 	}
-	if err := ctx.Err(); err != nil {
-		return nil, of, nil, err
-	}
-	return have, of, logs, verifyCommitted(places, logs, have, of)
+	return have, of, all, verifyCommitted(places, logs, have, of)
 }
 
 // startMajority is the name of StartMajority in journals.
@@ -76,21 +67,19 @@ type MajorityPlan struct {
 }
 
 func (s *StartMajority) Decide(ctx context.Context, e *lab.Env) error {
-	quick, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	if etcd.Serves(quick, e.Cluster) == nil {
+	if etcd.ServesNow(ctx, e.Cluster) == nil {
 		return servesError{}
 	}
 	places, silent, err := inspectNodes(ctx, e)
 	if err != nil {
 		return err
 	}
-	have, of, logs, err := findMajority(ctx, e, places)
+	have, of, all, err := findMajority(ctx, e, places)
 	if err != nil {
 		return err
 	}
 	if len(have) == 0 {
-		return lab.Failf("less than half of the %d members have their data", of)
+		return lab.Failf("too few of the %d members can start with their data", of)
 	}
 	for _, p := range places {
 		if _, cluster, ok := etcd.ParseIdentity(p.Old); ok && !slices.Contains(have, p.Name) && cluster != clusterOf(places, have[0]) {
@@ -107,17 +96,11 @@ func (s *StartMajority) Decide(ctx context.Context, e *lab.Env) error {
 			s.Decided.Nodes = append(s.Decided.Nodes, p)
 		}
 	}
-	s.Decided.First = sortByLog(places, logs, have)[:lab.Quorum(of)]
-	var all survey
-	for i, p := range places {
-		if p.Old != "" {
-			all.nodes, all.logs = append(all.nodes, e.Nodes[i]), append(all.logs, logs[i])
-		}
-	}
-	if all.has, err = etcd.CompareLogs(ctx, all.nodes, all.logs); err != nil {
+	s.Decided.First = sortByLog(places, all.byNode(e), have)[:lab.Quorum(of)]
+	if err := all.compare(ctx); err != nil {
 		return err
 	}
-	s.Decided.Found = all.describe(ctx)
+	s.Decided.Found = all.describe()
 	return nil
 }
 
@@ -169,9 +152,7 @@ func (s *StartMajority) Steps(e *lab.Env) ([]operation.Step, error) {
 			limited, cancel := e.WithTimeout(ctx, 30*time.Second)
 			defer cancel()
 			err := lab.Until(limited, "a majority of the members to serve", func(ctx context.Context) error {
-				quick, cancel := context.WithTimeout(ctx, 2*time.Second)
-				defer cancel()
-				return etcd.Serves(quick, e.Cluster, have...)
+				return etcd.ServesNow(ctx, e.Cluster, have...)
 			})
 			if err != nil && ctx.Err() == nil {
 				err = explainNoQuorum(ctx, e, have, err)
@@ -191,16 +172,13 @@ func sortByLog(places []NodeState, logs []etcd.Log, members []string) []string {
 		return logs[slices.IndexFunc(places, func(p NodeState) bool { return p.Name == name })].End
 	}
 	out := slices.Clone(members)
-	slices.SortStableFunc(out, func(a, b string) int {
-		switch {
-		case end(b).Behind(end(a)):
-			return -1
-		case end(a).Behind(end(b)):
-			return 1
-		}
-		return 0
-	})
+	slices.SortStableFunc(out, func(a, b string) int { return compareEnds(end(a), end(b)) })
 	return out
+}
+
+// compareEnds orders logs by their ends, the longest first.
+func compareEnds(a, b etcd.Position) int {
+	return cmp.Or(cmp.Compare(b.Term, a.Term), cmp.Compare(b.Index, a.Index))
 }
 
 // hashLimit is how long a member that starts waits for the hash of each other one, if it has the initial check for
@@ -229,9 +207,7 @@ func startBest(ctx context.Context, e *lab.Env, asleep, all []*lab.Node, first [
 	limited, cancel := e.WithTimeout(ctx, 15*time.Second+time.Duration(len(all)-1)*hashLimit)
 	defer cancel()
 	err = lab.Until(limited, "the members with the longest logs to serve", func(ctx context.Context) error {
-		quick, cancel := context.WithTimeout(ctx, 2*time.Second)
-		defer cancel()
-		return etcd.Serves(quick, e.Cluster, best...)
+		return etcd.ServesNow(ctx, e.Cluster, best...)
 	})
 	if err != nil {
 		e.Note("", "%s. So the others are started too", err)

@@ -20,6 +20,14 @@ func (r *Restore) findNewerWrites(ctx context.Context, e *lab.Env, content *etcd
 	lab.Each(e.Nodes, func(i int, m *lab.Node) error {
 		p := r.Decided.Nodes[i]
 		if p.Old == "" {
+			if !p.Dir {
+				return nil
+			}
+			if files, err := etcd.ReadDataFiles(ctx, m); err != nil {
+				lines[i] = fmt.Sprintf("%s may still have a database: %s", m.Name, err)
+			} else if files.Revision > content.Revision {
+				lines[i] = fmt.Sprintf("%s has no WAL, but its database is at revision %d, and the snapshot at %d", m.Name, files.Revision, content.Revision)
+			}
 			return nil
 		}
 		from, err := findCommonEntry(p, content, past)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/cause"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
@@ -18,8 +19,9 @@ import (
 type OnlyCopy struct {
 	Member string
 	etcd.OnlyCopy
-	lacks etcd.OnlyCopy // what the others have that it never had, as far as is known
-	kept  bool          // it is about data that an operation has kept
+	lacks  etcd.OnlyCopy // what the others have that it never had, as far as is known
+	unread bool          // its log can't be read, and its database has nothing more
+	kept   bool          // it is about data that an operation has kept
 }
 
 // String describes it in a sentence without an end.
@@ -125,13 +127,10 @@ func describeEnd(ctx context.Context, m *lab.Node) string {
 	if st.Running {
 		return m.Name + " runs, but does not answer"
 	}
-	said := ""
-	for _, line := range etcd.ReadTellingLines(ctx, m.Etcd) {
-		if strings.HasPrefix(line, "panic: ") || strings.HasPrefix(line, "fatal: ") {
-			said = fmt.Sprintf(", %.200s", line)
-		}
+	if c := cause.Ask(ctx, m, st); c.IsFound() {
+		return fmt.Sprintf("%s does not run: %s", m.Name, c)
 	}
-	return fmt.Sprintf("%s does not run (%s%s)", m.Name, st.Exit, said)
+	return fmt.Sprintf("%s does not run (%s)", m.Name, st.Exit)
 }
 
 // explainEnded adds to an error which members have ended, and why. A member that finds other

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -20,7 +21,7 @@ func findBrokenLinks(ctx context.Context, e *lab.Env, nodes []*lab.Node) []broke
 		ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(deadAfter))
 		defer cancel()
 		// A refused certificate is an answer too.
-		_, err := callMember(ctx, to, etcd.PeerPort, etcd.Caller{Plain: strings.HasPrefix(to.Etcd.PeerURL, "http:"), From: from})
+		_, err := callMember(ctx, to, etcd.PeerPort, etcd.Caller{Plain: strings.HasPrefix(to.Etcd.PeerURL, "http:"), From: from, Limit: e.Spec.Long(time.Second)})
 		return err == nil
 	}
 	broken := make([]brokenLink, len(nodes)*len(nodes))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -66,6 +67,7 @@ func checkPeer(ctx context.Context, e *lab.Env, from *lab.Node, x etcd.Listed, u
 			return err
 		}
 	}
+	who.Limit = e.Spec.Long(time.Second)
 	to := *x.Node
 	to.Etcd.PeerURL = url
 	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(deadAfter))

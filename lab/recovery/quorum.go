@@ -6,7 +6,9 @@ import (
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/splitbrain"
 )
 
 // RecoverQuorum recovers a cluster that lost its quorum, and loses as little data as
@@ -28,6 +30,14 @@ func (q *RecoverQuorum) Decide(ctx context.Context, e *lab.Env) error {
 	if err := refuseMoved(ctx, e.Cluster); err != nil {
 		return err
 	}
+	look := e.Look(ctx)
+	split := findSeparate(ctx, e, look)
+	if len(split.Sides) > 0 && (!namesMember(q.Member) || slices.ContainsFunc(split.Sides, func(s splitbrain.Side) bool { return s.Serves })) {
+		return refuseSplit(split)
+	}
+	if err := refuseLed(ctx, e, look); err != nil {
+		return err
+	}
 	if !namesMember(q.Member) {
 		s := &StartMajority{}
 		err := s.Decide(ctx, e)
@@ -40,7 +50,7 @@ func (q *RecoverQuorum) Decide(ctx context.Context, e *lab.Env) error {
 		}
 		e.Note("", "no majority of the members can be started: %s", err)
 	}
-	s := &SaveSurvivor{Member: q.Member}
+	s := &SaveSurvivor{Member: q.Member, split: split}
 	if err := s.Decide(ctx, e); err != nil {
 		return err
 	}
@@ -57,6 +67,27 @@ func (q *RecoverQuorum) Steps(e *lab.Env) (all []operation.Step, err error) {
 		all = append(all, steps...)
 	}
 	return all, nil
+}
+
+// refuseLed refuses a cluster in which most members have a leader. If it doesn't answer in time, it may be slow.
+func refuseLed(ctx context.Context, e *lab.Env, look []lab.Status) error {
+	members, led := 0, 0
+	for _, s := range look {
+		if !s.Absent && s.Role != "learner" {
+			if members++; s.Leader != "" {
+				led++
+			}
+		}
+	}
+	switch {
+	case led < lab.Quorum(members):
+		return nil
+	case etcd.ServesNow(ctx, e.Cluster) == nil:
+		return servesError{}
+	case slices.ContainsFunc(e.Look(ctx), func(s lab.Status) bool { return s.Role == "leader" }):
+		return errors.New("most members have a leader, so the cluster may only be slow. Try again")
+	}
+	return nil
 }
 
 // servesError refuses an operation because the cluster has a quorum.

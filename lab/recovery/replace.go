@@ -40,7 +40,7 @@ func (r *Replace) Decide(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	was, err := inspectForChange(ctx, e)
+	was, err := inspectForChange(ctx, e, from)
 	if err != nil {
 		return err
 	}

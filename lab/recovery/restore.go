@@ -92,7 +92,7 @@ type RestorePlan struct {
 }
 
 func (r *Restore) Valid() error {
-	if r.From != "" && !filepath.IsLocal(r.File) {
+	if r.From != "" && !filepath.IsLocal(r.File) && !r.isMemberFile() {
 		return fmt.Errorf("file: %q: expected a path below the lab's directory on %s", r.File, r.From)
 	}
 	if strings.ContainsFunc(r.Token, func(c rune) bool {
@@ -105,6 +105,9 @@ func (r *Restore) Valid() error {
 	}
 	return backup.ValidStore(r.Store)
 }
+
+// isMemberFile tells whether the file is a database anywhere on a host, such as that of a stopped member.
+func (r *Restore) isMemberFile() bool { return r.From != "" && r.Copy && path.IsAbs(r.File) }
 
 func (r *Restore) Decide(ctx context.Context, e *lab.Env) error {
 	if err := refuseMoved(ctx, e.Cluster); err != nil {
@@ -122,9 +125,9 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	d.CopyFirst = r.From == ""
+	d.CopyFirst = r.From == "" || r.isMemberFile()
 	look := e.Look(ctx)
-	if d.Nodes, err = r.inspectTargets(ctx, e, findLearners(content, look), findRemoved(look)); err != nil {
+	if d.Nodes, err = r.inspectTargets(ctx, e, findLearners(content, look), findRemoved(ctx, e, look)); err != nil {
 		return err
 	}
 	if err := r.checkTools(ctx, e, look, content); err != nil {
@@ -222,13 +225,15 @@ func findLearners(content *etcd.Database, look []lab.Status) map[string]bool {
 }
 
 // findRemoved finds the nodes that are no members, although they may have the data of one. Without a
-// leader that is not known.
-func findRemoved(look []lab.Status) map[string]bool {
+// leader that is not known, and neither in a split brain.
+func findRemoved(ctx context.Context, e *lab.Env, look []lab.Status) map[string]bool {
 	out := map[string]bool{}
-	if _, found := lab.FindLeader(look); found {
-		for _, s := range look {
-			out[s.Name] = s.Absent
-		}
+	if _, found := lab.FindLeader(look); !found || !slices.ContainsFunc(look, func(s lab.Status) bool { return s.Absent }) {
+		return out
+	}
+	split := findSeparate(ctx, e, look)
+	for _, s := range look {
+		out[s.Name] = s.Absent && split.SideOf(s.Name) != 0
 	}
 	return out
 }

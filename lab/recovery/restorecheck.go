@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -26,9 +25,7 @@ import (
 func (r *Restore) checkNeeded(ctx context.Context, e *lab.Env, look []lab.Status, content *etcd.Database) error {
 	for _, s := range look {
 		if s.Up && s.Leader != "" && !s.Absent {
-			quick, cancel := context.WithTimeout(ctx, 2*time.Second)
-			r.Decided.Served = etcd.Serves(quick, e.Cluster) == nil
-			cancel()
+			r.Decided.Served = etcd.ServesNow(ctx, e.Cluster) == nil
 			break
 		}
 	}
@@ -47,11 +44,11 @@ func (r *Restore) checkNeeded(ctx context.Context, e *lab.Env, look []lab.Status
 		return nil
 	}
 	if !r.Force {
-		have, of, logs, err := findMajority(ctx, e, r.Decided.Nodes)
+		have, of, all, err := findMajority(ctx, e, r.Decided.Nodes)
 		if err != nil {
 			return err
 		}
-		r.relyOnDown(listEnds(e.Nodes, logs))
+		r.relyOnDown(listEnds(all.nodes, all.logs))
 		if len(have) > 0 {
 			r.refusal = lab.Failf("%s still have their data, a majority of the %d members. `recover-quorum` starts them without a loss. `force` restores the snapshot all the same", strings.Join(have, ", "), of)
 			return nil
@@ -112,6 +109,9 @@ func (r *Restore) remark(e *lab.Env, format string, args ...any) {
 func (r *Restore) remarkContent(e *lab.Env, content *etcd.Database) {
 	for _, newer := range r.newer {
 		r.remark(e, "%s", newer)
+	}
+	if r.Quota > 0 && slices.ContainsFunc(r.targets(e), func(m *lab.Node) bool { return m.Etcd.Started != nil && m.Etcd.Runner == nil }) {
+		r.remark(e, "members that a unit starts with flags or variables get a configuration file in /etc/etcd for the new quota. Files such as /etc/default/etcd then have no effect")
 	}
 	if r.Copy {
 		r.remark(e, "%s is a copied database without a checksum, so its values can't be verified. Writes that were only in the WAL are lost", r.File)

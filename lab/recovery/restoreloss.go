@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -47,9 +46,7 @@ func (r *Restore) verifyStillDown(ctx context.Context, e *lab.Env) error {
 	if _, found := lab.FindLeader(e.Look(ctx)); !found {
 		return nil
 	}
-	quick, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	if etcd.Serves(quick, e.Cluster) == nil {
+	if etcd.ServesNow(ctx, e.Cluster) == nil {
 		return lab.Failf("the cluster had no quorum when the restore was planned, and it has one now")
 	}
 	return nil // verifyNoNewWrites has the last word

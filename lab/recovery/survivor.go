@@ -2,7 +2,9 @@ package recovery
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"path"
 	"slices"
 	"strings"
@@ -11,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/splitbrain"
 )
 
 // saveSurvivor is the name of SaveSurvivor in journals.
@@ -24,11 +27,12 @@ const saveSurvivor = "save-survivor"
 // its own. It listens only on sockets in its directory, because other members must not reach
 // it (FE18).
 type SaveSurvivor struct {
-	Member lab.Selector // the survivor (default: the best one, see etcd.FindSurvivor)
+	Member lab.Selector // the survivor (default: the best one, see findSurvivors)
 
 	Decided SurvivorPlan `yaml:"-" json:",omitzero"`
 
 	restore *Restore // of the snapshot; it is not decided yet, but knows its nodes
+	split   splitbrain.Split
 }
 
 // SurvivorPlan is the plan of a SaveSurvivor.
@@ -42,26 +46,27 @@ type SurvivorPlan struct {
 	// Found says what each member has, and Only what is lost with the others.
 	Found []string   `json:",omitempty"`
 	Only  []OnlyCopy `json:",omitempty"`
+	// Next are members with the same changes. They are tried if etcd doesn't start with the data of Survivor.
+	Next  []string `json:",omitempty"`
 	Token string
 	File  string // the snapshot, in the lab's directory on that node
 }
 
 func (s *SaveSurvivor) Decide(ctx context.Context, e *lab.Env) error {
-	quick, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	if etcd.Serves(quick, e.Cluster) == nil {
+	if etcd.ServesNow(ctx, e.Cluster) == nil {
 		return lab.Failf("the cluster serves. Save a snapshot of it instead")
 	}
 	places, silent, err := inspectNodes(ctx, e)
 	if err != nil {
 		return err
 	}
-	var have []*lab.Node
+	all, err := surveyData(ctx, e, places)
+	if err != nil {
+		return err
+	}
+	have := all.nodes
 	var away []string
-	for i, p := range places {
-		if p.Old != "" {
-			have = append(have, e.Nodes[i])
-		}
+	for _, p := range places {
 		if p.Away {
 			away = append(away, p.Name)
 		}
@@ -73,31 +78,21 @@ func (s *SaveSurvivor) Decide(ctx context.Context, e *lab.Env) error {
 		return fmt.Errorf("%s can't be reached, and may have newer data than %s. Try again when they are back. If they are gone for good, name the member whose data to keep (`member`), and the cluster continues without them",
 			strings.Join(silent, ", "), joinNames(have))
 	}
-	all, err := surveyData(ctx, e, have)
+	if err := all.compare(ctx); err != nil {
+		return err
+	}
+	order, err := s.choose(ctx, e, all)
 	if err != nil {
 		return err
 	}
-	best, complete := etcd.FindSurvivor(all.logs, all.has)
-	if best < 0 {
-		return lab.Failf("no member has its data any more. `restore` a snapshot or a backup")
-	}
-	found := all.describe(ctx)
-	if namesMember(s.Member) {
-		m, err := resolveNode(ctx, e, s.Member)
-		if err != nil {
-			return err
-		}
-		if best = slices.Index(have, m); best < 0 {
-			return lab.Failf("%s has no data", m.Name)
-		}
-	} else if !complete {
-		return lab.Failf("the members have different histories. %s. Name the member whose data to keep (`member`). The data of the others stays on their hosts", strings.Join(found, ". "))
-	}
+	best, found := order[0], all.describe()
 	survivor := have[best]
 	why := "It has all committed changes that the others have"
 	switch {
 	case namesMember(s.Member):
 		why = "`member` names it"
+	case len(all.findLost(best)) > 0:
+		why = "The databases of the others have nothing more, but their logs may have later writes"
 	case len(have) == 1:
 		why = "No other member has data"
 		if len(away) > 0 {
@@ -114,6 +109,12 @@ func (s *SaveSurvivor) Decide(ctx context.Context, e *lab.Env) error {
 			s.Decided = SurvivorPlan{Survivor: p.Name, Old: p.Old, Stop: p.Ran, End: all.logs[best].End, Found: found, Only: all.findLost(best)}
 		}
 	}
+	for _, i := range order[1:] {
+		s.Decided.Next = append(s.Decided.Next, have[i].Name)
+	}
+	if len(order) > 1 {
+		s.Decided.Found = append(found, "If etcd doesn't start with that data, it takes the same changes from "+strings.Join(s.Decided.Next, " or "))
+	}
 	for _, entry := range all.logs[best].Tail {
 		s.Decided.Tail = append(s.Decided.Tail, fmt.Sprintf("keep entry %d, which may not have been promised to a client: %s", entry.Index, entry.What))
 	}
@@ -121,6 +122,39 @@ func (s *SaveSurvivor) Decide(ctx context.Context, e *lab.Env) error {
 	s.Decided.File = "survivor-" + s.Decided.Token + ".snapshot"
 	s.planRestore(e, places, all, best)
 	return nil
+}
+
+// choose finds the member whose data is kept, and those that can stand in for it.
+func (s *SaveSurvivor) choose(ctx context.Context, e *lab.Env, all survey) ([]int, error) {
+	anyStarts := false
+	for i := range all.nodes {
+		anyStarts = anyStarts || all.canStart(i)
+	}
+	if !anyStarts {
+		return nil, all.refuseAll()
+	}
+	if !namesMember(s.Member) {
+		if order := all.findSurvivors(); len(order) > 0 {
+			return order, nil
+		}
+		what := "the members have different histories"
+		if slices.ContainsFunc(all.members, func(d downMember) bool { return d.cause.IsDamage() }) {
+			what = "no member that can start is known to have all writes"
+		}
+		return nil, lab.Failf("%s. %s. Name the member whose data to keep (`member`). The data of the others stays on their hosts", what, strings.Join(all.describe(), ". "))
+	}
+	m, err := resolveNode(ctx, e, s.Member)
+	if err != nil {
+		return nil, err
+	}
+	switch i := slices.Index(all.nodes, m); {
+	case i < 0:
+		return nil, lab.Failf("%s has no data", m.Name)
+	case !all.canStart(i):
+		return nil, lab.Failf("%s. Name another member", all.describe()[i])
+	default:
+		return []int{i}, nil
+	}
 }
 
 // planRestore decides which nodes become the members of the new cluster: those that can be reached and voted
@@ -133,7 +167,7 @@ func (s *SaveSurvivor) planRestore(e *lab.Env, places []NodeState, all survey, b
 	for _, p := range places {
 		id, cluster, known := etcd.ParseIdentity(p.Old)
 		votes := slices.ContainsFunc(all.logs[best].Voters, func(voter uint64) bool { return etcd.HexID(voter) == id })
-		if p.Target = p.Config || p.Old != ""; known && cluster == own && !votes && p.Name != d.Survivor {
+		if p.Target = p.Config || p.Old != ""; known && cluster == own && !votes && p.Name != d.Survivor && s.split.SideOf(p.Name) == s.split.SideOf(d.Survivor) {
 			e.Note(p.Name, "is no voting member, but restored members always vote. So it is fenced. Add it again after the restore")
 			p.Target = false
 		}
@@ -150,7 +184,10 @@ func (s *SaveSurvivor) Steps(e *lab.Env) ([]operation.Step, error) {
 	if err != nil {
 		return nil, err
 	}
-	file := path.Join(m.Host.Dir(), d.File)
+	next, err := findNodes(e.Cluster, d.Next)
+	if err != nil {
+		return nil, err
+	}
 	limit := 10 * time.Minute
 	save := operation.Step{
 		Name:    "save the data of " + m.Name,
@@ -164,17 +201,17 @@ func (s *SaveSurvivor) Steps(e *lab.Env) ([]operation.Step, error) {
 			return err
 		},
 		Do: func(ctx context.Context, e *lab.Env) error {
-			return etcd.SaveSurvivor(ctx, e, m, file, limit)
+			return d.save(ctx, e, m, next, limit)
 		},
 		Verify: func(ctx context.Context, e *lab.Env) error {
-			c, err := readRemoteContent(ctx, m.Host, file, d.File)
+			c, err := readRemoteContent(ctx, m.Host, d.path(m), d.File)
 			if err == nil {
 				e.Note(m.Name, "saved %s at revision %d in %s", lab.Counted(int(c.Keys), "key"), c.Revision, d.File)
 			}
 			return err
 		},
 		Undo: func(ctx context.Context, e *lab.Env) error {
-			return etcd.RemoveSurvivor(ctx, e, m, file)
+			return lab.Each(append(next, m), func(_ int, m *lab.Node) error { return etcd.RemoveSurvivor(ctx, e, m, d.path(m)) })
 		},
 	}
 	if !d.Stop {
@@ -188,4 +225,28 @@ func (s *SaveSurvivor) Steps(e *lab.Env) ([]operation.Step, error) {
 		save,
 		{Name: "start " + m.Name + " again", Do: start, Undo: stop},
 	}, nil
+}
+
+func (d SurvivorPlan) path(m *lab.Node) string { return path.Join(m.Host.Dir(), d.File) }
+
+// save makes the snapshot on the host of the survivor: from its own data, or else from that of the next member.
+func (d SurvivorPlan) save(ctx context.Context, e *lab.Env, m *lab.Node, next []*lab.Node, limit time.Duration) error {
+	err := etcd.SaveSurvivor(ctx, e, m, d.path(m), limit)
+	for _, other := range next {
+		if !errors.Is(err, etcd.ErrDoesNotStart) {
+			break
+		}
+		e.Note("", "%s. Trying %s", err, other.Name)
+		if err = etcd.SaveSurvivor(ctx, e, other, d.path(other), limit); err != nil {
+			continue
+		}
+		r, w := io.Pipe()
+		go func() { w.CloseWithError(other.Host.Get(ctx, d.path(other), w)) }()
+		err = m.Host.Put(ctx, d.path(m), 0o600, r)
+		err = errors.Join(err, r.Close(), etcd.RemoveSurvivor(ctx, e, other, d.path(other)))
+	}
+	if errors.Is(err, etcd.ErrDoesNotStart) {
+		err = fmt.Errorf("%w. `recover-quorum` with `member` tries another member, and `restore` with `db-copy` takes a database without its WAL", err)
+	}
+	return err
 }

@@ -32,6 +32,8 @@ type Upgrade struct {
 	Down bool   `doc:"downgrade by one minor release"`
 
 	Decided UpgradePlan `yaml:"-"`
+
+	refusal error // see Refusal
 }
 
 // UpgradePlan is the plan of an Upgrade.
@@ -68,7 +70,7 @@ func (u *Upgrade) Decide(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	var o obstacles
-	o.addError("", requireOwnMembers(e))
+	u.refusal = requireOwnMembers(e)
 	d.Was, err = inspectWithoutAlarms(ctx, e)
 	o.addError("", err)
 	whole := err == nil || len(d.Was.Members) == len(list.Members) // an alarm is no reason not to look
@@ -115,6 +117,10 @@ func (u *Upgrade) Decide(ctx context.Context, e *lab.Env) error {
 	if err := o.err(); err != nil {
 		return err
 	}
+	if u.refusal != nil {
+		e.Note("", "nothing stands in the way of etcd %s: not the releases, the data or the settings", d.To)
+		return nil
+	}
 	if len(d.Order) == 0 {
 		e.Note("", "all members run etcd %s already: nothing to do", d.To)
 		return nil
@@ -127,6 +133,9 @@ func (u *Upgrade) Decide(ctx context.Context, e *lab.Env) error {
 	u.Decided = d
 	return nil
 }
+
+// Refusal is for members that another tool has set up. A dry run still tells whether that tool can upgrade them.
+func (u *Upgrade) Refusal() error { return u.refusal }
 
 // checkReleases finds the releases of the members, and what they alone say against the upgrade. It
 // returns those of the members that can be looked at further.

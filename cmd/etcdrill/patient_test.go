@@ -1,0 +1,124 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/recovery"
+)
+
+// patient is a lab that is harmed, and on which the advice of `status` is followed.
+type patient struct{ *raised }
+
+// shopKeys is how many keys a patient has below shop/.
+const shopKeys = 60
+
+// admit brings up a lab. Its members have a raft snapshot, and in `old` a copy of their data from before that.
+func admit(t *testing.T, release string, members int, flags ...string) patient {
+	t.Helper()
+	if release != "" {
+		flags = append(flags, "--etcd", museum(release))
+	}
+	b := patient{raise(t, here(t), "patient", killable{members: members, up: append(flags, "--snapshot-count", "30"), prepare: func(*raised) {}})}
+	b.settle()
+	for _, m := range b.here {
+		b.on(m, "cp -R data/member old")
+	}
+	b.must("do", "seed", "--count", fmt.Sprint(shopKeys), "--size", "2KiB", "--single", "--prefix", "shop/")
+	b.settle()
+	return b
+}
+
+// settle waits until all members have the same data.
+func (b patient) settle() {
+	b.t.Helper()
+	b.must("check", "members", "--healthy", fmt.Sprint(len(b.here)), "--equal", "hash", "--within", "1m")
+}
+
+func (b patient) on(member, script string) string {
+	b.t.Helper()
+	out, code := b.command("exec", member, "--", "sh", "-ec", script)
+	if code != exitPass {
+		b.t.Fatalf("%s on %s: exit %d\n%s", script, member, code, out)
+	}
+	return out
+}
+
+// harm stops members, runs a script on their hosts, and starts them.
+func (b patient) harm(members, script string) {
+	b.t.Helper()
+	b.must("do", "stop", members)
+	for m := range strings.SplitSeq(members, ",") {
+		b.on(m, script)
+	}
+	b.must("do", "start", members)
+}
+
+// awaitAdvice waits until `status` says something.
+func (b patient) awaitAdvice(says string) (advice []recovery.Advice) {
+	b.t.Helper()
+	ctx, cancel := context.WithTimeout(b.t.Context(), time.Minute)
+	defer cancel()
+	err := lab.Until(ctx, "status to say "+says, func(context.Context) error {
+		out, _ := b.backend.command("status", b.id, "-o", "json").Output()
+		var status struct{ Advice []recovery.Advice }
+		err := json.Unmarshal(out, &status)
+		if advice = status.Advice; err == nil && !slices.ContainsFunc(advice, func(a recovery.Advice) bool { return strings.Contains(a.What, says) }) {
+			err = fmt.Errorf("it says %+v", advice)
+		}
+		return err
+	})
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	return advice
+}
+
+// follow runs the commands of an advice.
+func (b patient) follow(a recovery.Advice) (said string) {
+	b.t.Helper()
+	if !a.Changes() {
+		b.t.Fatalf("nothing to do in %+v", a)
+	}
+	for command := range strings.SplitSeq(a.Command, " && ") {
+		out, code := b.command(strings.Fields(command)[1:]...)
+		if said += out; code != exitPass {
+			b.t.Fatalf("%s: exit %d\n%s", command, code, out)
+		}
+	}
+	return said
+}
+
+// isWell verifies that all members work, and have all keys.
+func (b patient) isWell() {
+	b.t.Helper()
+	b.settle()
+	if got := strings.Count(b.on("m1", "etcdctl get --keys-only --prefix shop/"), "shop/"); got != shopKeys {
+		b.t.Errorf("%d keys are left, want %d", got, shopKeys)
+	}
+}
+
+// eachRelease runs cases on all releases of ETCDRILL_RELEASES. With ETCDRILL_DRILLS=cover each case gets one of them.
+func eachRelease[C any](t *testing.T, cases []C, name func(C) string, try func(t *testing.T, c C, release string)) {
+	releases := strings.Fields(os.Getenv("ETCDRILL_RELEASES"))
+	if len(releases) == 0 {
+		t.Skip("make test-museum runs it")
+	}
+	for i, c := range cases {
+		for j, release := range releases {
+			if os.Getenv("ETCDRILL_DRILLS") != "cover" || j == i%len(releases) {
+				t.Run(name(c)+" on "+release, func(t *testing.T) {
+					t.Parallel()
+					try(t, c, release)
+				})
+			}
+		}
+	}
+}

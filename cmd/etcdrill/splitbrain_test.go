@@ -1,0 +1,75 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+// Hosts become several clusters. status says so, backups warn, operations refuse, and each of the advised commands
+// leads back to one cluster with the data of its side.
+func TestSplitBrainOnReleases(t *testing.T) {
+	restore := func(b patient, members ...string) {
+		for _, m := range members {
+			b.on(m, "etcdctl snapshot save s.db")
+		}
+		b.harm(strings.Join(members, ","), "mv data/member was; etcdutl snapshot restore s.db --data-dir new; mv new/member data/")
+	}
+	write := func(b patient, m string) {
+		b.on(m, "for try in $(seq 60); do etcdctl put only/"+m+" x && exit; sleep 0.5; done; exit 1")
+	}
+	onOne := func(b patient) { restore(b, "m3"); write(b, "m3"); write(b, "m1") }
+	type row struct {
+		name  string
+		split func(b patient)
+		says  string
+		side  int    // that is kept
+		only  string // the key below only/ that it has
+	}
+	cases := []row{
+		{"restored on one member", onOne, "Each accepts writes", 0, "only/m1"},
+		{"restored on one member, which is kept", onOne, "Each accepts writes", 1, "only/m3"},
+		{"restored one by one", func(b patient) { restore(b, "m1", "m2", "m3"); write(b, "m2") }, "3 different clusters", 1, "only/m2"},
+		{"forced to be a new cluster", func(b patient) {
+			b.must("do", "stop", "m2,m3")
+			b.harm("m1", "echo 'force-new-cluster: true' >>etcd.yaml")
+			write(b, "m1")
+			b.on("m1", "sed -i /force-new-cluster/d etcd.yaml")
+		}, "Don't start m2, m3", 1, "only/m1"},
+		{"added again, and started as a new cluster", func(b patient) {
+			b.must("do", "stop", "m3")
+			b.must("do", "member-remove", "m3")
+			b.must("do", "member-add", "m3", "--start=false")
+			b.harm("m3", `rm -rf data/member; sed -i 's/^initial-cluster-state:.*/initial-cluster-state: new/; s/^initial-cluster-token:.*/initial-cluster-token: other/' etcd.yaml`)
+			write(b, "m1")
+		}, "m3 (no leader)", 0, "only/m1"},
+		{"one came back empty", func(b patient) {
+			write(b, "m2")
+			b.settle()
+			b.must("do", "stop", "m2,m3")
+			b.harm("m1", `rm -r data/member; sed -i 's/,m[23]=[^,"]*//g' etcd.yaml`)
+			write(b, "m1")
+			if said, _ := b.command("snapshot", "save", "--no-boot"); !strings.Contains(said, "warning: this saves the data of m1, and not that of m2, m3") {
+				b.t.Errorf("a snapshot of the empty cluster:\n%s", said)
+			}
+			if said, code := b.command("member", "grow", "3"); code != exitFail || !strings.Contains(said, "split brain") {
+				b.t.Errorf("the empty cluster grows: exit %d\n%s", code, said)
+			}
+		}, `m1 (serving clients): cluster`, 0, "only/m2"},
+	}
+	eachRelease(t, cases, func(c row) string { return c.name }, func(t *testing.T, c row, release string) {
+		b := admit(t, release, 3)
+		c.split(b)
+		advice := b.awaitAdvice(c.says)
+		if said, code := b.command("recover-quorum"); code != exitFail || !strings.Contains(said, "split brain") {
+			t.Errorf("recover-quorum: exit %d\n%s", code, said)
+		}
+		b.follow(advice[1+c.side])
+		b.isWell()
+		if got := strings.Fields(b.on("m3", "etcdctl get --keys-only --prefix only/")); len(got) != 1 || got[0] != c.only {
+			t.Errorf("the cluster has %q, want %s", got, c.only)
+		}
+		if said, _ := b.command("status"); strings.Contains(said, "next:") {
+			t.Errorf("afterwards:\n%s", said)
+		}
+	})
+}

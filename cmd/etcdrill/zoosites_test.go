@@ -1,0 +1,179 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// The first member has lost its disk, and founded an empty cluster with the same ID, as kubeadm's first manifest does.
+func TestZooEmptyFirstMember(t *testing.T) {
+	s := newSite(t, 3, true)
+	for i, a := range s.addresses {
+		state := "new"
+		if i > 0 {
+			state = "existing"
+			s.on(fmt.Sprintf("retry etcdctl member add n%d --peer-urls http://%s:2380", i+1, a), 1)
+		}
+		s.unit(i+1, a, a, "--strict-reconfig-check=false --initial-cluster-state "+state+" --initial-cluster "+s.cluster("http", s.addresses[:i+1]))
+		s.on("retry etcdctl put up 1", i+1)
+	}
+	s.fill()
+	s.on("systemctl stop etcd", 3, 2, 1)
+	s.on("rm -r /var/lib/etcd; systemctl start etcd; for i in $(seq 40); do etcdctl put new/$i v; done", 1)
+	said := s.awaitDoctor("Don't start machine2, machine3")
+	for _, want := range []string{"machine1 (serving clients)", "40 keys", "machine2, machine3 (stopped)", "31 keys"} {
+		if !strings.Contains(said, want) || strings.Contains(said, "systemctl start") {
+			t.Errorf("want %q, and no start: %s", want, said)
+		}
+	}
+	s.on("systemctl start --no-block etcd", 2, 3)
+	s.on("retry etcdctl put up 2", 2)
+	s.awaitDoctor("split brain")
+	s.followFirst(s.adopt("to continue with the data of m2, m3"))
+	s.run("", "down", "prod")
+	s.haveKeys(1, 2, 3)
+	s.isHealthy()
+}
+
+// Debian's own package: etcd 3.4 as user etcd, with its settings in /etc/default/etcd.
+func TestZooDebian(t *testing.T) {
+	s := newSite(t, 4, false)
+	download := exec.Command("apt-get", "download", "etcd-server")
+	download.Dir = s.dir
+	if out, err := download.CombinedOutput(); err != nil {
+		t.Fatalf("apt-get download etcd-server: %v\n%s", err, out)
+	}
+	debs, _ := filepath.Glob(filepath.Join(s.dir, "*.deb"))
+	for i, a := range s.addresses[:3] {
+		s.here("docker", "cp", debs[0], s.containers[i]+":/root/etcd.deb")
+		s.on(fmt.Sprintf(`dpkg -i /root/etcd.deb; systemctl stop etcd; rm -rf /var/lib/etcd/default
+printf '%%s\n' ETCD_NAME=n$n ETCD_{LISTEN,INITIAL_ADVERTISE}_PEER_URLS=https://%[1]s:2380 ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 ETCD_ADVERTISE_CLIENT_URLS=http://%[1]s:2379 \
+	DAEMON_ARGS=--peer-auto-tls ETCD_SNAPSHOT_COUNT=10 ETCD_INITIAL_CLUSTER=%[2]s >>/etc/default/etcd
+systemctl start --no-block etcd`, a, s.cluster("https", s.addresses[:3])), i+1)
+	}
+	s.fill()
+	s.isHealthy()
+
+	s.on("systemctl stop etcd; chown -R root: /var/lib/etcd/default/member; systemctl start etcd || :", 2) // as after a restore by root
+	const give = "chown -R etcd: /var/lib/etcd/default"
+	s.awaitDoctor(give)
+	s.on(give+"; systemctl start etcd", 2)
+	s.haveKeys(2, 3)
+
+	s.on("systemctl stop etcd; rm -r /var/lib/etcd/default", 1, 2)
+	s.awaitDoctor("no quorum")
+	s.followFirst(s.adopt("no quorum", "--spares", "1"))
+	s.run("pass", "member", "replace", "m1", "--with", "m4")
+	s.run("nothing stands in the way", "upgrade", "--to", os.Getenv("ETCDRILL_OLD_ETCD"), "--dry-run")
+	s.run("", "down", "prod")
+	s.haveKeys(2, 3, 4)
+	if got := s.on("ps -o user= -C etcd", 2, 4); got != "etcd\netcd\n" {
+		t.Errorf("the members run as %q", got)
+	}
+	s.on("echo ETCD_SNAPSHOT_COUNT=777 >>/etc/default/etcd; systemctl restart etcd; retry sh -c \"journalctl -u etcd -o cat | grep 'count = 777'\"", 2)
+
+	s.on("retry sh -c 'etcdctl member remove $(etcdctl member list | grep machine4 | cut -d, -f1)'", 3)
+	s.awaitDoctor("its member was removed from the cluster")
+}
+
+// loseQuorumAndRecover uses what people use in an emergency, on three members and a spare machine.
+func (s *site) loseQuorumAndRecover() {
+	s.t.Helper()
+	s.fill()
+	s.run("", "doctor", "--cluster", "prod")
+	if said := s.adopt("changes allowed", "--spares", "1"); strings.Contains(said, "next:") || strings.Count(said, " follower ") != 2 {
+		s.t.Errorf("a healthy cluster:\n%s", said)
+	}
+	s.run("", "snapshot", "save", "--label", "first")
+	s.run("pass", "restore", "first", "--force", "--no-backup")
+	s.run("", "down", "prod")
+	s.on("systemctl stop etcd; rm -r /var/lib/etcd", 1, 2)
+	s.awaitDoctor("no quorum")
+	s.followFirst(s.adopt("no quorum", "--spares", "1"))
+	s.run("pass", "member", "replace", "m1", "--with", "m4")
+	s.run("", "down", "prod")
+	s.haveKeys(2, 3, 4)
+}
+
+// The members advertise addresses that NAT leads to their hosts.
+func TestZooBehindNAT(t *testing.T) {
+	s := newSite(t, 4, false)
+	rules := "nft add table ip router; nft 'add chain ip router out { type nat hook output priority -100; }'"
+	var public []string
+	for i, a := range s.addresses[:3] { // unused addresses of the machines' own network
+		public = append(public, fmt.Sprint(a[:strings.LastIndex(a, ".")+1], 101+i))
+		rules += fmt.Sprintf("; nft add rule ip router out ip daddr %s dnat to %s", public[i], a)
+	}
+	s.on(rules, 1, 2, 3, 4)
+	for i, a := range public {
+		s.unit(i+1, "0.0.0.0", a, "--initial-cluster "+s.cluster("http", public))
+	}
+	s.loseQuorumAndRecover()
+}
+
+// A round trip from etcdrill to the hosts takes a second.
+func TestZooFarAway(t *testing.T) {
+	s := newSite(t, 4, false)
+	for i, a := range s.addresses[:3] {
+		s.unit(i+1, a, a, "--initial-cluster "+s.cluster("http", s.addresses[:3]))
+	}
+	_, hosts := s.hosts(t)
+	relays, _ := s.behindRelays(t, hosts)
+	for _, r := range relays {
+		r.slowDown(time.Second / 2)
+	}
+	s.loseQuorumAndRecover()
+}
+
+// etcd has a network of its own, beside that of ssh and the default route. Then that network gets other addresses.
+func TestZooTwoNetworks(t *testing.T) {
+	s := newSite(t, 4, false)
+	label := "etcdrill-machines=" + filepath.Dir(s.inventory)
+	join := func(name string) (addresses []string) {
+		name += "-" + s.containers[0][:12]
+		s.here("docker", "network", "create", "--internal", "--label", label, name)
+		for _, c := range s.containers {
+			s.here("docker", "network", "connect", name, c)
+			addresses = append(addresses, strings.TrimSpace(s.here("docker", "inspect", "-f", `{{(index .NetworkSettings.Networks "`+name+`").IPAddress}}`, c)))
+		}
+		return addresses
+	}
+	old := join("old")
+	for i, a := range old[:3] {
+		s.unit(i+1, a, a, "--initial-cluster "+s.cluster("http", old[:3]))
+	}
+	s.loseQuorumAndRecover()
+	if list := s.on("etcdctl member list", 2); !strings.Contains(list, "http://"+old[3]+":2380") {
+		t.Errorf("the new member is not on the network of the others:\n%s", list)
+	}
+
+	s.on("systemctl stop etcd", 2, 3, 4)
+	inventory := readAll(t, s.inventory)
+	now := join("new")
+	for i, a := range now {
+		s.here("docker", "network", "disconnect", "old-"+s.containers[0][:12], s.containers[i])
+		inventory = strings.Replace(inventory, "address: "+s.addresses[i]+",", "address: "+s.addresses[i]+", internal: "+a+",", 1)
+	}
+	if err := os.WriteFile(s.inventory, []byte(inventory), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	s.on("ip route del default", 2, 3, 4) // so nothing for the old addresses leaves the machines
+	said := s.adopt("readdress", "--adopt-hosts", "machine2,machine3,machine4")
+	s.run("pass", "readdress", "--serve-only")
+	// machine1 plays a new neighbour that looks for the next owner of an old address.
+	neighbour := fmt.Sprintf(`ip route add %[1]s dev $(ip -o route get %[2]s | sed 's/.* dev \([^ ]*\).*/\1/'); timeout 5 bash -c ': </dev/tcp/%[1]s/2380' || :; ip neighbour show %[1]s`, old[1], now[1])
+	if got := s.on(neighbour, 1); strings.Contains(got, "lladdr") {
+		t.Errorf("machine2 answers ARP for its old address: %s", got)
+	}
+	s.followFirst(said)
+	s.run("", "down", "prod")
+	s.haveKeys(2, 3, 4)
+	if left := s.on("ip route show proto 237; nft list tables | grep etcdrill || :; cat /proc/sys/net/ipv4/conf/all/arp_ignore", 2); left != "0\n" {
+		t.Errorf("readdress has left %s", left)
+	}
+}

@@ -1,0 +1,148 @@
+// Package cause says why an etcd member can't start, and what helps. One table serves doctor, status and
+// the operations. It asks the member's files where they tell, and otherwise etcd's fatal line.
+package cause
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+)
+
+// Cause is why a member can't start. The zero Cause means that nothing was found.
+type Cause struct {
+	Kind Kind   // empty if etcd's line is not in the table
+	Line string // what etcd itself said; empty if the cause is from the files alone
+}
+
+// IsFound tells whether anything is known.
+func (c Cause) IsFound() bool { return c != Cause{} }
+
+func (c Cause) row() row {
+	all := table()
+	if at := slices.IndexFunc(all, func(r row) bool { return r.kind == c.Kind }); at >= 0 {
+		return all[at]
+	}
+	return row{}
+}
+
+// IsData tells whether the member can't continue with the data that it has. It needs that of another member.
+func (c Cause) IsData() bool { return c.Kind != "" && c.row().fix == nil }
+
+// IsDamage tells whether etcd can't even read the data, so that it is no base for a new cluster.
+func (c Cause) IsDamage() bool { return c.row().damage }
+
+// String is the cause as a part of a sentence, with etcd's own words.
+func (c Cause) String() string {
+	switch {
+	case c.Kind == "":
+		return fmt.Sprintf("etcd says: %.400s", c.Line)
+	case c.Line == "":
+		return c.row().says
+	}
+	return fmt.Sprintf("%s (etcd says: %.400s)", c.row().says, c.Line)
+}
+
+// Fix lists what to do on the host before the member starts. A line that begins with # is for people. It is
+// empty if the cause is unknown, or in the data. user is the one that etcd runs as, if that is known.
+func (c Cause) Fix(dataDir, user string) (lines []string) {
+	if user == "" {
+		user = "USER"
+	}
+	names := strings.NewReplacer("{data}", lab.Quote([]string{dataDir}), "{user}", lab.Quote([]string{user}))
+	for _, line := range c.row().fix {
+		lines = append(lines, names.Replace(line))
+	}
+	return lines
+}
+
+// FromLog finds the cause in the log of an etcd that has ended, or that runs and doesn't answer. Only its last
+// run counts.
+func FromLog(log string, running bool) Cause {
+	messages, fatal := etcd.FindLastRun(log)
+	kind := match(fatal, func(r row) []string { return r.fatal })
+	if !running && kind != "" {
+		return Cause{kind, fatal}
+	}
+	const recent = 100
+	for _, line := range slices.Backward(messages[max(0, len(messages)-recent):]) {
+		if kind = match(line, func(r row) []string { return r.waiting }); running && kind != "" {
+			return Cause{kind, line}
+		}
+		// etcd logs these as warnings, and goes on to shut down.
+		if kind = match(line, func(r row) []string { return r.fatal }); !running && (kind == Removed || kind == BadSetting) {
+			return Cause{kind, line}
+		}
+	}
+	if running {
+		return Cause{}
+	}
+	return Cause{Line: fatal}
+}
+
+func match(line string, parts func(row) []string) Kind {
+	for _, r := range table() {
+		if slices.ContainsFunc(parts(r), func(part string) bool { return strings.Contains(line, part) }) {
+			return r.kind
+		}
+	}
+	return ""
+}
+
+// Explain finds out why a member that doesn't run can't start. said is the result of FromLog. The files go
+// first, because they are of now, and etcd may not have tried them yet.
+func Explain(files etcd.DataFiles, log etcd.Log, said Cause) Cause {
+	kind := fromFiles(files, log)
+	switch {
+	case kind == "":
+		return said
+	case said.Kind == kind || said.Kind == "":
+		return Cause{kind, said.Line}
+	}
+	return Cause{Kind: kind}
+}
+
+func fromFiles(files etcd.DataFiles, log etcd.Log) Kind {
+	switch {
+	case files.Damage != "":
+		return DatabaseDamaged
+	case files.Database && !files.WAL:
+		return WALMissing
+	case log.Damaged:
+		return WALDamaged
+	case files.WAL && files.IsBehind(log):
+		return DatabaseBehind
+	}
+	return ""
+}
+
+// Inspect reads the files of a member that doesn't run, and explains them. Its WAL must be in its data directory.
+func Inspect(ctx context.Context, m *lab.Node, said Cause) (etcd.DataFiles, Cause, error) {
+	files, err := etcd.ReadDataFiles(ctx, m)
+	if err != nil {
+		return files, said, err
+	}
+	var log etcd.Log
+	if files.WAL {
+		if log, err = etcd.ReadStoredLog(ctx, m); err != nil { // other errors say nothing about the WAL
+			log = etcd.Log{Damaged: errors.Is(err, etcd.ErrDamagedWAL)}
+		}
+	}
+	return files, Explain(files, log, said), nil
+}
+
+// Ask reads what the etcd of a node has said, if it has ended by itself or still runs.
+func Ask(ctx context.Context, m *lab.Node, state lab.ServiceState) Cause {
+	if !state.Running && state.Exit != "" && !strings.HasPrefix(state.Exit, "exit ") {
+		return Cause{} // a signal has ended it
+	}
+	log, err := m.Etcd.Log(ctx, etcd.LogBytes)
+	if err != nil {
+		return Cause{}
+	}
+	return FromLog(string(log), state.Running)
+}

@@ -1,0 +1,119 @@
+package cause
+
+// Kind names a cause.
+type Kind string
+
+// The kinds. The empty one is a cause that is not in the table.
+const (
+	DiskFull         Kind = "disk-full"
+	Permission       Kind = "permission"
+	Locked           Kind = "locked"
+	PortInUse        Kind = "port-in-use"
+	AddressGone      Kind = "address-gone"
+	Certificate      Kind = "certificate"
+	PeerCertificate  Kind = "peer-certificate"
+	UnknownFlag      Kind = "unknown-flag"
+	BadSetting       Kind = "bad-setting"
+	TooOld           Kind = "too-old"
+	MemberList       Kind = "member-list"
+	Removed          Kind = "removed"
+	NoData           Kind = "no-data"
+	WALMissing       Kind = "wal-missing"
+	WALDamaged       Kind = "wal-damaged"
+	WALIncomplete    Kind = "wal-incomplete"
+	LogBehind        Kind = "log-behind"
+	DatabaseBehind   Kind = "database-behind"
+	DatabaseDamaged  Kind = "database-damaged"
+	DatabaseDiverged Kind = "database-diverged"
+)
+
+// row is a cause with its remedy.
+type row struct {
+	kind Kind
+	// fatal are parts of the line with which etcd 3.4 to 3.7 ends, and waiting of lines of one that runs and
+	// doesn't answer. Some causes are also found in the files, see fromFiles.
+	fatal, waiting []string
+	says           string
+	// fix is what to do on the host, with or without a quorum. After that the member starts with its data.
+	// A line that begins with # is for people. {data} is the data directory, {user} the user of etcd.
+	// Without a fix, the member needs the data of another one.
+	fix []string
+	// damage says that etcd can't read the data, whatever the other members do.
+	damage bool
+}
+
+// table has the first row that fits first. Faults of the host come before those of the data, because
+// etcd reports both with the same words: "failed to open database: permission denied".
+func table() []row {
+	return []row{{
+		kind: DiskFull, fatal: []string{"no space left on device", "disk quota exceeded"},
+		says: "its disk is full",
+		fix:  []string{"df -h {data}", "# free some space or enlarge the disk. Never delete files below {data}/member"},
+	}, {
+		kind: Permission, fatal: []string{"permission denied", "error listing data dir", "read-only file system"},
+		says: "it isn't allowed to use one of its files",
+		fix:  []string{"chown -R {user}: {data}", "# if etcd names a key or a certificate, let {user} read that. A read-only disk must be mounted again"},
+	}, {
+		kind: Locked, fatal: []string{"file already locked"}, waiting: []string{"db file is flocked by another process", "another etcd process is using"},
+		says: "another process has locked its data",
+		fix:  []string{"fuser -v {data}/member/snap/db {data}/member/wal/*.wal", "# stop the other process"},
+	}, {
+		kind: PortInUse, fatal: []string{"address already in use"},
+		says: "another process listens on its port",
+		fix:  []string{"ss -ltnp", "# stop the process that has the port"},
+	}, {
+		kind: AddressGone, fatal: []string{"cannot assign requested address"},
+		says: "it is set to listen on an address that its host doesn't have",
+		fix:  []string{"ip address", "# give the host that address, or correct the listen URLs"},
+	}, {
+		kind: Certificate, fatal: []string{"tls: ", "x509: ", ".crt: no such file", ".key: no such file", ".pem: no such file", "cannot listen on TLS", "KeyFile and CertFile"},
+		says: "a certificate or its key is missing or unusable",
+		fix:  []string{"# put back the certificate and the key that belongs to it, or issue a new pair with the same CA"},
+	}, {
+		kind: PeerCertificate, waiting: []string{"x509: ", "remote error: tls: "},
+		says: "it and the other members don't accept each other's certificates",
+		fix:  []string{"# all members must trust the CA of each peer certificate, which must be valid now and name the address of its host"},
+	}, {
+		kind: UnknownFlag, fatal: []string{"flag provided but not defined"},
+		says: "this version of etcd doesn't have one of its flags",
+		fix:  []string{"# remove the flag. If it begins with experimental-, the version may have it without that, or as a feature gate"},
+	}, {
+		kind: BadSetting, fatal: []string{"conflicting environment variable", "invalid value ", "invalid boolean value ", "failed to verify flags", "error verifying flags"},
+		says: "one of its settings is invalid",
+		fix:  []string{"# correct the setting that etcd names. It can be a flag or a variable, but not both"},
+	}, {
+		kind: TooOld, fatal: []string{"cluster cannot be downgraded", "invalid downgrade; server version is", "Failed to validate schema", "cannot downgrade storage"},
+		says: "its etcd is older than its data",
+		fix:  []string{"# install the version that it ran before. A cluster goes back to an older one only by a downgrade of all members"},
+	}, {
+		kind: Removed, fatal: []string{"permanently removed from the cluster", "data-dir used by this member must be removed"},
+		says: "its member was removed from the cluster",
+	}, {
+		kind: NoData, fatal: []string{"has already been bootstrapped"},
+		says: "it has no data, and the cluster knows it as a member that had some",
+	}, {
+		kind: MemberList, fatal: []string{"member count is unequal", "error validating peerURLs", "couldn't find local name", "--initial-cluster has", "cannot fetch cluster info from peer urls"},
+		says: "it has no data, and can't join the members in its setting initial-cluster",
+	}, {
+		kind: WALMissing,
+		says: "its WAL is missing", damage: true,
+	}, {
+		kind: WALIncomplete, fatal: []string{"wal: file not found", "wal: snapshot not found", "wal: slice bounds out of range", "do not increase continuously"},
+		says: "a file of its WAL or a .snap file is missing", damage: true,
+	}, {
+		kind: WALDamaged, fatal: []string{"crc mismatch", "max entry size limit exceeded", "cannot use none as id", "failed to read WAL", "read wal error"},
+		says: "its WAL is damaged", damage: true,
+	}, {
+		kind: LogBehind, fatal: []string{"is out of range [lastIndex(", "conflict with committed entry"},
+		says: "its WAL lacks entries that it had confirmed to the leader, as after a disk was replaced by an older copy",
+	}, {
+		kind: DatabaseBehind, fatal: []string{"failed to find database snapshot file"},
+		says: "its database is missing, or older than its newest .snap file", damage: true,
+	}, {
+		kind: DatabaseDamaged, fatal: []string{"invalid database", "checksum error", "file size too small", "freepages: ", "Page expected to be", "invalid page type", "invalid freelist page", "already freed", "fatal error: fault"},
+		says: "its database is damaged", damage: true,
+	}, {
+		kind: DatabaseDiverged, fatal: []string{"found data inconsistency with peers"},
+		says: "its data differs from that of the other members",
+	}}
+}

@@ -1,0 +1,41 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab/found"
+	"github.com/etcdrill/etcdrill/lab/splitbrain"
+)
+
+// explainSplits names each cluster whose hosts disagree. Nothing else is said about its members, because the usual
+// remedies, such as starting a member, do harm then.
+func explainSplits(hosts []found.Host) (out []Finding) {
+	var seen []*splitbrain.Split
+	for i := range hosts {
+		for _, s := range hosts[i].Servers {
+			if s.Split == nil || slices.Contains(seen, s.Split) || s.Split.SideOf(hosts[i].Name) == 0 {
+				continue
+			}
+			seen = append(seen, s.Split)
+			byHand := fmt.Sprintf("# by hand, to continue with the data of %s: make sure that they run, and on %s:", s.Split.Sides[0].Names(), strings.Join(s.Split.Others(0), ", "))
+			fix := slices.Concat([]string{"# decide whose data you need. Save a snapshot of each side that runs"},
+				server{s, &hosts[i]}.adviseAdoption("the commands that continue with either side"), []string{byHand}, s.Rejoin())
+			out = append(out, Finding{Now, "", s.Split.String(), fix, splitBrain})
+		}
+	}
+	return out
+}
+
+// adviseAdoption leads to `etcdrill status`, which knows the names that operations use. It returns nothing if
+// etcdrill can't change the cluster.
+func (s server) adviseAdoption(prints string) []string {
+	switch {
+	case strings.HasPrefix(s.Unit, "etcdrill-"):
+		return []string{"# this prints " + prints + ":", "etcdrill status"}
+	case s.WhyNotAdopted() != "" || s.InContainer():
+		return nil
+	}
+	return []string{"# this prints " + prints + "; NAME is a name for the cluster:", "etcdrill up NAME --adopt NAME"}
+}

@@ -1,0 +1,82 @@
+package splitbrain
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+)
+
+// hostLimit is how long the host of a node may take to say whether its etcd runs. It may be gone.
+const hostLimit = 3 * time.Second
+
+// FindInLab is Find for the nodes of a lab. look is their status. It returns false if they agree.
+func FindInLab(ctx context.Context, c *lab.Cluster, look []lab.Status) (Split, bool) {
+	return findAmong(ctx, c, look, true)
+}
+
+// FindAnswering is FindInLab for the members that answer. It is quick, also if hosts are gone.
+func FindAnswering(ctx context.Context, c *lab.Cluster, look []lab.Status) (Split, bool) {
+	return findAmong(ctx, c, look, false)
+}
+
+func findAmong(ctx context.Context, c *lab.Cluster, look []lab.Status, silentToo bool) (Split, bool) {
+	ctx, cancel := context.WithTimeout(ctx, c.Spec.Long(time.Minute))
+	defer cancel()
+	hosts := make([]Host, len(c.Nodes))
+	_ = lab.Each(c.Nodes, func(i int, m *lab.Node) error {
+		if look[i].Up || silentToo {
+			hosts[i] = readNode(ctx, c, m, look[i])
+		}
+		return nil
+	})
+	if all := Find(ctx, hosts); len(all) > 0 {
+		return all[0], true
+	}
+	return Split{}, false
+}
+
+func readNode(ctx context.Context, c *lab.Cluster, m *lab.Node, status lab.Status) Host {
+	h := Host{Name: m.Name, Files: m, PeerURLs: []string{m.Etcd.PeerURL, etcd.OuterPeerURL(m)}}
+	if status.Up {
+		h.Member, h.Cluster, h.Status, h.Running, h.Serves = status.ID, status.Cluster, status, true, status.Leader != ""
+		if list, err := etcd.Members(ctx, c, true, m); err == nil {
+			h.Members = list.Members
+		}
+	} else {
+		quick, cancel := context.WithTimeout(ctx, c.Spec.Long(hostLimit))
+		state, err := m.Etcd.State(quick)
+		cancel()
+		if err != nil {
+			return Host{}
+		}
+		ids, err := etcd.StoredIdentities(ctx, m, m.Etcd.DataDir)
+		if err != nil {
+			return Host{}
+		}
+		var known bool
+		if h.Member, h.Cluster, known = etcd.ParseIdentity(ids[0]); !known {
+			return Host{}
+		}
+		h.Running = state.Running
+		h.Members, _ = etcd.DatabaseMembers(ctx, m)
+	}
+	if len(h.Members) == 1 { // else its list has the others
+		settings, _ := etcd.ReadSettings(ctx, m)
+		initial, _ := settings.Get("initial-cluster").(string)
+		h.Configured = ParseInitialCluster(initial)
+	}
+	return h
+}
+
+// ParseInitialCluster lists the peer URLs in the setting initial-cluster.
+func ParseInitialCluster(setting string) (urls []string) {
+	for member := range strings.SplitSeq(setting, ",") {
+		if _, url, ok := strings.Cut(member, "="); ok {
+			urls = append(urls, strings.TrimSpace(url))
+		}
+	}
+	return urls
+}

@@ -1,0 +1,167 @@
+package splitbrain
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+)
+
+// Split is a cluster whose hosts disagree.
+type Split struct {
+	// Sides has the one first that lists most of the hosts. Usually that is the original cluster.
+	Sides []Side
+	// Separate says that the sides have different IDs or member lists. Otherwise only their data differs.
+	Separate bool
+}
+
+// Side are hosts that agree with each other.
+type Side struct {
+	Hosts   []string
+	Newest  string        // the host that has most
+	Stopped []string      // those of Hosts whose etcd doesn't run
+	Serves  bool          // it has a leader
+	Cluster string        // ID
+	Members []etcd.Listed // the newest list
+	Listed  int           // how many hosts of all sides are in it
+
+	revision, size int64
+	keys           int64  // negative if they weren't counted
+	lastKey        string // that was changed
+}
+
+// Keys are counted in a copy of the database, within these limits.
+const (
+	countedSize = 128 << 20
+	countLimit  = 15 * time.Second
+)
+
+func newSplit(ctx context.Context, sides [][]*Host) Split {
+	all := slices.Concat(sides...)
+	split := Split{Sides: make([]Side, len(sides))}
+	for i, hosts := range sides {
+		newest := hosts[0]
+		if at := slices.IndexFunc(hosts, func(h *Host) bool { return len(h.Members) > 0 }); at >= 0 {
+			newest = hosts[at]
+		}
+		split.Sides[i] = newSide(ctx, newest, hosts, all)
+		first := sides[0][0]
+		split.Separate = split.Separate || i > 0 && (newest.Cluster != first.Cluster || newest.Member == first.Member || newest.hasOtherList(first))
+	}
+	slices.SortFunc(split.Sides, func(a, b Side) int {
+		return cmp.Or(b.Listed-a.Listed, len(b.Hosts)-len(a.Hosts), strings.Compare(a.Hosts[0], b.Hosts[0]))
+	})
+	return split
+}
+
+func newSide(ctx context.Context, newest *Host, hosts, all []*Host) Side {
+	s := Side{Newest: newest.Name, Cluster: newest.Cluster, Members: newest.Members, revision: newest.revision(), size: newest.data.Size, keys: -1}
+	for _, h := range slices.SortedFunc(slices.Values(hosts), func(a, b *Host) int { return strings.Compare(a.Name, b.Name) }) {
+		if s.Hosts, s.Serves = append(s.Hosts, h.Name), s.Serves || h.Serves; !h.Running {
+			s.Stopped = append(s.Stopped, h.Name)
+		}
+	}
+	for _, h := range all {
+		if newest.listsAddress(h) {
+			s.Listed++
+		}
+	}
+	if last, _ := etcd.ReadChanges(ctx, newest.Files, 0, 1); len(last) > 0 {
+		s.lastKey = last[0].Key
+	}
+	if s.size > 0 && s.size <= countedSize {
+		ctx, cancel := context.WithTimeout(ctx, countLimit)
+		defer cancel()
+		if n, err := etcd.CountStoredKeys(ctx, newest.Files); err == nil {
+			s.keys = n
+		}
+	}
+	return s
+}
+
+// HasQuorum tells whether its hosts are enough to elect a leader.
+func (s Side) HasQuorum() bool {
+	voters := etcd.Membership{Members: s.Members}.Voters()
+	return voters > 0 && len(s.Hosts) >= lab.Quorum(voters)
+}
+
+// IsEmpty tells that no client has ever written to it.
+func (s Side) IsEmpty() bool { return s.revision == 1 }
+
+// Names lists its hosts.
+func (s Side) Names() string { return strings.Join(s.Hosts, ", ") }
+
+// String says what a side has.
+func (s Side) String() string {
+	state := "no leader"
+	switch {
+	case s.Serves:
+		state = "serving clients"
+	case len(s.Stopped) == len(s.Hosts):
+		state = "stopped"
+	}
+	has := []string{"cluster " + s.Cluster}
+	if len(s.Members) > 0 {
+		has[0] += " with " + lab.Counted(len(s.Members), "member")
+	}
+	switch {
+	case s.keys >= 0:
+		has = append(has, lab.Counted(int(s.keys), "key"))
+	case s.size > 0:
+		has = append(has, fmt.Sprintf("%d MiB", s.size>>20))
+	}
+	if s.revision > 0 {
+		has = append(has, fmt.Sprintf("revision %d", s.revision))
+	}
+	if s.lastKey != "" {
+		has = append(has, fmt.Sprintf("last change %.80q", s.lastKey))
+	}
+	return fmt.Sprintf("%s (%s): %s", s.Names(), state, strings.Join(has, ", "))
+}
+
+// String says which side has which data, and what must not be started.
+func (s Split) String() string {
+	out := []string{fmt.Sprintf("split brain: the hosts have %d different clusters", len(s.Sides))}
+	if !s.Separate {
+		out[0] = "the members have different histories"
+	}
+	var stopped []string
+	serving := 0
+	for _, side := range s.Sides {
+		if out = append(out, side.String()); side.Serves {
+			serving++
+		} else {
+			stopped = append(stopped, side.Stopped...)
+		}
+	}
+	switch {
+	case serving > 1 && s.Separate:
+		out = append(out, "Each accepts writes that the others never see")
+	case serving == 1 && len(stopped) > 0:
+		out = append(out, "Don't start "+strings.Join(stopped, ", ")+" while the other side runs")
+	case serving == 0:
+		out = append(out, "Start only the side whose data you keep")
+	}
+	return strings.Join(out, ". ")
+}
+
+// SideOf finds the index of the side of a host; -1 if it is on none.
+func (s Split) SideOf(host string) int {
+	return slices.IndexFunc(s.Sides, func(side Side) bool { return slices.Contains(side.Hosts, host) })
+}
+
+// Others lists the hosts of all sides but one.
+func (s Split) Others(side int) (out []string) {
+	for i, other := range s.Sides {
+		if i != side {
+			out = append(out, other.Hosts...)
+		}
+	}
+	slices.Sort(out)
+	return out
+}
