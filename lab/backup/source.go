@@ -132,7 +132,7 @@ func reaches(ctx context.Context, e *lab.Env, m *lab.Node, floor int64, wait boo
 	if wait {
 		limit = patience
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(limit))
 	defer cancel()
 	var got int64
 	err := lab.Until(ctx, m.Name+" to catch up", func(ctx context.Context) error {

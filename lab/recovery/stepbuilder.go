@@ -250,7 +250,7 @@ func (c *stepBuilder) findSuccessor(up []*lab.Node, l etcd.Membership, not *lab.
 // withLeader makes a function of a step from one that works through one member.
 func withLeader(do func(ctx context.Context, e *lab.Env, m *lab.Node) error) func(ctx context.Context, e *lab.Env) error {
 	return func(ctx context.Context, e *lab.Env) error {
-		m, _, err := etcd.WaitForLeader(ctx, e, agreeWithin)
+		m, _, err := etcd.WaitForLeader(ctx, e, e.Spec.Long(agreeWithin))
 		if err != nil {
 			return err
 		}
@@ -260,7 +260,7 @@ func withLeader(do func(ctx context.Context, e *lab.Env, m *lab.Node) error) fun
 
 // moveLeadership moves leadership from m to another member, if m leads.
 func moveLeadership(ctx context.Context, e *lab.Env, m, to *lab.Node) error {
-	now, _, err := etcd.WaitForLeader(ctx, e, agreeWithin)
+	now, _, err := etcd.WaitForLeader(ctx, e, e.Spec.Long(agreeWithin))
 	if err != nil || now != m {
 		return err
 	}
@@ -276,7 +276,7 @@ func (c *stepBuilder) handOverLeadership(from, to string) {
 		Before: func(ctx context.Context, e *lab.Env) error { return c.was.checkMembers(ctx, e, now) },
 		Do:     func(ctx context.Context, e *lab.Env) error { return moveLeadership(ctx, e, m, heir) },
 		Verify: func(ctx context.Context, e *lab.Env) error {
-			now, _, err := etcd.WaitForLeader(ctx, e, agreeWithin)
+			now, _, err := etcd.WaitForLeader(ctx, e, e.Spec.Long(agreeWithin))
 			if err == nil && now == m {
 				err = &lab.Failure{What: "leader", Want: "not " + from, Got: from}
 			}
