@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -48,7 +49,8 @@ func ForgetOld(ctx context.Context, e *lab.Env, h lab.Host, changes []Change) er
 }
 
 func newForgetCommand(node string, changes []Change) lab.Cmd {
-	argv := []string{"sh", "-c", `unit=$1 file=$2; shift 2
+	argv := []string{"sh", "-c", `unit=$1 file=$2 olds=$3; shift 3
+` + resetConnections + `
 systemctl disable -q --no-reload --now "$unit" 2>/dev/null
 rm -f "/etc/systemd/system/$unit" "$file"
 systemctl daemon-reload
@@ -65,14 +67,40 @@ for tables in iptables ip6tables; do
 		$tables -w -t nat -F ` + oldAddressesTable + `-$chain 2>/dev/null && $tables -w -t nat -X ` + oldAddressesTable + `-$chain
 	done
 done
+` + endReset + `
 :`, "sh", oldAddressesUnit, oldAddressesFile}
+	var olds, own []string
 	for _, c := range changes {
+		olds = append(olds, c.Old)
 		if c.Node == node {
-			argv = append(argv, ownAddress(c.Old))
+			own = append(own, ownAddress(c.Old))
 		}
 	}
-	return lab.Cmd{Dir: "/", Argv: argv}
+	return lab.Cmd{Dir: "/", Argv: slices.Concat(argv, []string{strings.Join(olds, " ")}, own)}
 }
+
+// resetConnections ends the connections that the rules have led to new addresses. Members keep those that they made
+// before the member list changed. Without the rules these would hang for minutes, and the cluster would have no
+// quorum. A connection is reset when it next sends, which those between members do every two seconds.
+const resetConnections = `if [ -e "$file" ]; then
+	case $olds in *:*) family=ip6 tables=ip6tables ;; *) family=ip tables=iptables ;; esac
+	for old in $olds; do
+		if command -v nft >/dev/null; then
+			nft "add chain $family ` + oldAddressesTable + ` ending { type filter hook output priority 0; }; add rule $family ` + oldAddressesTable + ` ending ct direction original ct status dnat ct original $family daddr $old reject with tcp reset"
+		else
+			$tables -w -N ` + resetChain + `
+			$tables -w -C OUTPUT -j ` + resetChain + ` || $tables -w -I OUTPUT -j ` + resetChain + `
+			$tables -w -A ` + resetChain + ` -p tcp -m conntrack --ctstate DNAT --ctdir ORIGINAL --ctorigdst $old -j REJECT --reject-with tcp-reset
+		fi
+	done 2>/dev/null
+	sleep 4
+fi`
+
+// endReset removes what resetConnections has added to iptables. With nft, that is part of the table.
+const endReset = `for tables in iptables ip6tables; do
+	while $tables -w -D OUTPUT -j ` + resetChain + `; do :; done
+	! $tables -w -F ` + resetChain + ` || $tables -w -X ` + resetChain + `
+done 2>/dev/null`
 
 // ListKept lists the old addresses of a host that KeepOld has made work there.
 func ListKept(ctx context.Context, h lab.Host) (out []string, err error) {
@@ -88,6 +116,7 @@ func ListKept(ctx context.Context, h lab.Host) (out []string, err error) {
 
 const (
 	oldAddressesTable = "etcdrill-moved"
+	resetChain        = oldAddressesTable + "-reset"
 	routeMark         = "237"                             // a number of a routing protocol that nothing else uses
 	changedARP        = "/run/etcdrill-old-addresses.arp" // lists the settings that were 0 before
 )
@@ -207,6 +236,7 @@ func writeOldAddresses(node string, changes []Change, ports []string, settled bo
 	line("}")
 	line("END")
 	line("elif command -v iptables >/dev/null; then")
+	line("%s", endReset) // if ForgetOld was interrupted
 	tables := "iptables -w -t nat"
 	if six {
 		tables = "ip6tables -w -t nat"
