@@ -56,7 +56,7 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 	}
 	steps := []operation.Step{
 		first, second,
-		operation.Step{
+		{
 			Name:    "restore the snapshot on " + here + ", beside the old data",
 			Details: d.Remarks,
 			Before: func(ctx context.Context, e *lab.Env) error {
@@ -68,7 +68,7 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 				return lab.Each(targets, func(_ int, m *lab.Node) error { return clearRestored(ctx, e, m, dirsOf(m, d.Token)) })
 			},
 		},
-		operation.Step{
+		{
 			Name:    "replace the data of " + joinNames(all) + " (the old data is kept)",
 			GivesUp: r.describeLoss(),
 			Before:  operation.Chain(r.verifyStoppedAt(all, swapping), r.verifyNoNewWrites),
@@ -78,13 +78,13 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 			UndoGivesUp: r.findNewClusterWrites,
 			Undo:        operation.Chain(r.stopNewMembers, func(ctx context.Context, e *lab.Env) error { return r.swapDataBack(ctx, e, all) }),
 		},
-		operation.Step{
+		{
 			Name:   r.configureStep(e),
 			Before: r.verifyStoppedAt(all, swapped),
 			Do:     func(ctx context.Context, e *lab.Env) error { return r.writeConfigs(ctx, e, all) },
 			Undo:   func(ctx context.Context, e *lab.Env) error { return r.restoreConfigs(ctx, e, all) },
 		},
-		operation.Step{
+		{
 			Name:     r.startStep(e),
 			Forecast: &operation.Forecast{Voters: len(targets), Up: len(targets)},
 			Before:   func(ctx context.Context, e *lab.Env) error { return r.verifyStage(ctx, e, swapped) },
