@@ -153,3 +153,30 @@ func (s *site) isHealthy() {
 		s.t.Errorf("doctor says %v", findings)
 	}
 }
+
+// join connects the machines to one more network, and returns their addresses in it.
+func (s *site) join(network string) (addresses []string) {
+	s.t.Helper()
+	network += "-" + s.containers[0][:12]
+	s.here("docker", "network", "create", "--internal", "--label", "etcdrill-machines="+filepath.Dir(s.inventory), network)
+	for _, c := range s.containers {
+		s.here("docker", "network", "connect", network, c)
+		addresses = append(addresses, strings.TrimSpace(s.here("docker", "inspect", "-f", `{{(index .NetworkSettings.Networks "`+network+`").IPAddress}}`, c)))
+	}
+	return addresses
+}
+
+// move takes the machines from the network "old" to another one, and writes their new addresses into the inventory.
+func (s *site) move() []string {
+	s.t.Helper()
+	inventory := readAll(s.t, s.inventory)
+	now := s.join("new")
+	for i, a := range now {
+		s.here("docker", "network", "disconnect", "old-"+s.containers[0][:12], s.containers[i])
+		inventory = strings.Replace(inventory, "address: "+s.addresses[i]+",", "address: "+s.addresses[i]+", internal: "+a+",", 1)
+	}
+	if err := os.WriteFile(s.inventory, []byte(inventory), 0o600); err != nil {
+		s.t.Fatal(err)
+	}
+	return now
+}

@@ -133,17 +133,7 @@ func TestZooFarAway(t *testing.T) {
 // etcd has a network of its own, beside that of ssh and the default route. Then that network gets other addresses.
 func TestZooTwoNetworks(t *testing.T) {
 	s := newSite(t, 4, false)
-	label := "etcdrill-machines=" + filepath.Dir(s.inventory)
-	join := func(name string) (addresses []string) {
-		name += "-" + s.containers[0][:12]
-		s.here("docker", "network", "create", "--internal", "--label", label, name)
-		for _, c := range s.containers {
-			s.here("docker", "network", "connect", name, c)
-			addresses = append(addresses, strings.TrimSpace(s.here("docker", "inspect", "-f", `{{(index .NetworkSettings.Networks "`+name+`").IPAddress}}`, c)))
-		}
-		return addresses
-	}
-	old := join("old")
+	old := s.join("old")
 	for i, a := range old[:3] {
 		s.unit(i+1, a, a, "--initial-cluster "+s.cluster("http", old[:3]))
 	}
@@ -153,15 +143,7 @@ func TestZooTwoNetworks(t *testing.T) {
 	}
 
 	s.on("systemctl stop etcd", 2, 3, 4)
-	inventory := readAll(t, s.inventory)
-	now := join("new")
-	for i, a := range now {
-		s.here("docker", "network", "disconnect", "old-"+s.containers[0][:12], s.containers[i])
-		inventory = strings.Replace(inventory, "address: "+s.addresses[i]+",", "address: "+s.addresses[i]+", internal: "+a+",", 1)
-	}
-	if err := os.WriteFile(s.inventory, []byte(inventory), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	now := s.move()
 	s.on("ip route del default", 2, 3, 4) // so nothing for the old addresses leaves the machines
 	said := s.adopt("readdress", "--adopt-hosts", "machine2,machine3,machine4")
 	s.run("pass", "readdress", "--serve-only")
@@ -176,4 +158,24 @@ func TestZooTwoNetworks(t *testing.T) {
 	if left := s.on("ip route show proto 237; nft list tables | grep etcdrill || :; cat /proc/sys/net/ipv4/conf/all/arp_ignore", 2); left != "0\n" {
 		t.Errorf("readdress has left %s", left)
 	}
+}
+
+// A learner is never ready, and `member update` would promote it on older releases. So readdress leaves it alone.
+func TestZooLearnerMoves(t *testing.T) {
+	s := newSite(t, 2, false)
+	old := s.join("old")
+	s.unit(1, old[0], old[0], "--initial-cluster "+s.cluster("http", old[:1]))
+	s.fill()
+	s.on("retry etcdctl member add n2 --learner --peer-urls http://"+old[1]+":2380", 1)
+	s.unit(2, old[1], old[1], "--initial-cluster-state existing --initial-cluster "+s.cluster("http", old))
+	s.on(`started() { etcdctl member list | grep -q ', n2, '; }; retry started`, 1)
+	s.on("systemctl stop etcd", 1, 2)
+	now := s.move()
+	s.adopt("readdress")
+	s.run("pass", "readdress")
+	list := s.on("retry etcdctl member list", 1)
+	if !strings.Contains(list, "n1, http://"+now[0]+":2380") || strings.Count(list, ", true\n") != 1 {
+		t.Errorf("want n1 at %s, and one learner:\n%s", now[0], list)
+	}
+	s.haveKeys(1)
 }

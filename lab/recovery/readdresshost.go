@@ -50,7 +50,7 @@ func isSettled(m *lab.Node, changes []address.Change) bool {
 // listNaming lists the files of a host that have one of some texts. Directories and what is not there are
 // left out.
 const listNaming = `names=$1
-for unit in $(systemctl show --no-pager -p FragmentPath,DropInPaths,EnvironmentFiles '*etcd*.service' kubelet.service 2>/dev/null | sed -n 's/^[A-Za-z]*=//p' | sed 's/([^)]*)//g'); do units="$units $unit"; done
+for unit in $(systemctl show --all --no-pager -p FragmentPath,DropInPaths,EnvironmentFiles '*etcd*.service' kubelet.service 2>/dev/null | sed -n 's/^[A-Za-z]*=//p' | sed 's/([^)]*)//g'); do units="$units $unit"; done
 printf '%s\n' "$names" | grep -slFf - -- $units /etc/kubernetes/*.conf /etc/kubernetes/manifests/* ` + kube.StoppedDir + `/* /var/lib/kubelet/*.yaml /var/lib/kubelet/*.env \
 	/etc/default/kubelet /etc/sysconfig/kubelet /etc/default/etcd* /etc/sysconfig/etcd* /etc/etcd.* /etc/etcd/* /etc/haproxy/*.cfg /etc/keepalived/* /etc/nginx/nginx.conf /etc/hosts /root/.kube/config | sort -u
 :`
