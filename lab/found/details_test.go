@@ -1,0 +1,49 @@
+package found
+
+import (
+	"context"
+	"encoding/base64"
+	"testing"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+)
+
+// printingHost prints the same for each command.
+type printingHost struct {
+	lab.Host
+	text string
+}
+
+func (h printingHost) Run(context.Context, lab.Cmd) (lab.Output, error) {
+	return lab.Output{Stdout: []byte(h.text)}, nil
+}
+
+func TestCertificatesInKubeconfigs(t *testing.T) {
+	pki, err := etcd.NewPKI(time.Hour)
+	if err != nil {
+		t.Fatal(err)
+	}
+	pair, err := pki.IssueClient("admin")
+	if err != nil {
+		t.Fatal(err)
+	}
+	want, err := etcd.ParseCertificate(pair.Cert)
+	if err != nil {
+		t.Fatal(err)
+	}
+	data := base64.StdEncoding.EncodeToString(pair.Cert)
+	var o Host
+	o.readKubeconfigs(t.Context(), printingHost{text: "admin.conf:    client-certificate-data: " + data + "\n" +
+		"super-admin.conf:    client-certificate-data: DATA+OMITTED\n" +
+		"scheduler.conf:    client-certificate-data: \"" + data + "\"\r\n"})
+	if len(o.Certificates) != 2 {
+		t.Fatalf("got %+v, want two certificates", o.Certificates)
+	}
+	for i, name := range []string{"admin.conf", "scheduler.conf"} {
+		if c := o.Certificates[i]; c.File != "/etc/kubernetes/"+name || c.Renew != name || !c.Until.Equal(want.NotAfter) {
+			t.Errorf("got %+v, want %s until %s", c, name, want.NotAfter)
+		}
+	}
+}
