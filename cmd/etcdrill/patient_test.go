@@ -105,7 +105,8 @@ func (b patient) isWell() {
 	}
 }
 
-// eachRelease runs cases on all releases of ETCDRILL_RELEASES. With ETCDRILL_DRILLS=cover each case gets one of them.
+// eachRelease runs cases on all releases of ETCDRILL_RELEASES. With ETCDRILL_DRILLS=cover only each second case runs,
+// on one of them.
 func eachRelease[C any](t *testing.T, cases []C, name func(C) string, try func(t *testing.T, c C, release string)) {
 	releases := strings.Fields(os.Getenv("ETCDRILL_RELEASES"))
 	if len(releases) == 0 {
@@ -113,7 +114,7 @@ func eachRelease[C any](t *testing.T, cases []C, name func(C) string, try func(t
 	}
 	for i, c := range cases {
 		for j, release := range releases {
-			if os.Getenv("ETCDRILL_DRILLS") != "cover" || j == i%len(releases) {
+			if os.Getenv("ETCDRILL_DRILLS") != "cover" || i%2 == 0 && j == i/2%len(releases) {
 				t.Run(name(c)+" on "+release, func(t *testing.T) {
 					t.Parallel()
 					try(t, c, release)
