@@ -21,10 +21,10 @@ import (
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
-	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/release"
 	"github.com/etcdrill/etcdrill/lab/hunt"
 	"github.com/etcdrill/etcdrill/lab/judge"
+	"github.com/etcdrill/etcdrill/lab/versions"
 	"github.com/etcdrill/etcdrill/reports"
 )
 
@@ -153,8 +153,8 @@ func findRelease(ctx context.Context, given string) (string, error) {
 func (h *hunter) target(ctx context.Context, upgradeTo string) (hunt.Target, error) {
 	t := hunt.Target{Etcd: h.release, SlowDisks: h.driver.Capabilities(ctx).Lacks([]lab.Capability{lab.CapTrace}) == nil}
 	if upgradeTo == "" {
-		was, err := etcd.ParseRelease(h.release)
-		if will, eerr := etcd.ParseRelease(embedded.Version); err == nil && eerr == nil && was[1]+1 == will[1] {
+		was, err := versions.Parse(h.release)
+		if will, eerr := versions.Parse(embedded.Version); err == nil && eerr == nil && was[1]+1 == will[1] {
 			t.UpgradeTo = embedded.Version
 		}
 		return t, nil // hunt.New says what is wrong with the release

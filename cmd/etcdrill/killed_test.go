@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
@@ -270,7 +270,7 @@ func (b *raised) killWithHost(n int) {
 		b.powerOn(dead)
 		// What starts with the host is what has a configuration.
 		if !b.runs(dead) {
-			if _, err := etcd.ReadSettings(b.t.Context(), dead); err == nil {
+			if _, err := settings.Read(b.t.Context(), dead); err == nil {
 				b.must("do", "start", "--member", dead.Name)
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
 // trial tries one operation. Its lab has the members m1, m2 and m3 and some data, and has them
@@ -94,7 +95,7 @@ var trials = []trial{
 	}},
 	{operation: "upgrade, upgrade --down", try: func(b *attempt) {
 		up, down := []string{"upgrade", "--to-dir"}, []string{"upgrade", "--down", "--to-dir"}
-		switch etcd.Minor(b.release) {
+		switch versions.Minor(b.release) {
 		case "3.5":
 			b.operate(append(up, museum("3.6.16"))...)
 			b.operate(append(down, museum(b.release))...)

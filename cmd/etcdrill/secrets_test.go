@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // What a run leaves, records, reports and what it printed, holds no private
@@ -101,7 +101,7 @@ steps:
 	if keys < 12 { // two authorities, the clients, three per host, and what is kept aside
 		t.Errorf("found %d keys in the lab", keys)
 	}
-	ca, err := etcd.LoadPKI(filepath.Join(labs[0], "pki"))
+	ca, err := pki.Load(filepath.Join(labs[0], "pki"))
 	if err != nil {
 		t.Fatal(err)
 	}

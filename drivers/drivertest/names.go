@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // names: a cluster that finds itself by DNS, and the contract of lab.DNS.
@@ -27,7 +29,7 @@ func (s *suite) names(t *testing.T) {
 	must(t, err)
 	for _, m := range c.Nodes {
 		l, ok := list.Of(m)
-		if !ok || !slices.Equal(l.PeerURLs, []string{m.Etcd.PeerURL}) || !strings.Contains(m.Etcd.PeerURL, etcd.HostName(m.Name)) ||
+		if !ok || !slices.Equal(l.PeerURLs, []string{m.Etcd.PeerURL}) || !strings.Contains(m.Etcd.PeerURL, address.HostName(m.Name)) ||
 			!slices.Equal(l.ClientURLs, []string{m.Etcd.Advertise}) {
 			t.Errorf("%s is listed as %+v", m.Name, l)
 		}
@@ -36,19 +38,19 @@ func (s *suite) names(t *testing.T) {
 		conn.Close()
 	}
 	// A client that knows nothing but the domain.
-	cmd := etcd.ToolCmd(c, c.Nodes[0], "etcdctl", "--discovery-srv="+etcd.Domain, "--discovery-srv-name=c1", "--insecure-discovery=false", "endpoint", "health", "--cluster")
+	cmd := etcd.ToolCmd(c, c.Nodes[0], "etcdctl", "--discovery-srv="+address.Domain, "--discovery-srv-name=c1", "--insecure-discovery=false", "endpoint", "health", "--cluster")
 	cmd.Argv = slices.DeleteFunc(cmd.Argv, func(a string) bool { return strings.HasPrefix(a, "--endpoints=") })
 	out, err := c.Hosts()[0].Run(ctx, cmd)
 	must(t, err)
 	for _, m := range c.Nodes {
-		if name := etcd.FrontName(m.Name); !strings.Contains(string(out.Stdout)+string(out.Stderr), name) {
+		if name := address.FrontName(m.Name); !strings.Contains(string(out.Stdout)+string(out.Stderr), name) {
 			t.Errorf("discovered without %s: %s%s", name, out.Stdout, out.Stderr)
 		}
 	}
 
 	again, err := s.driver().Open(ctx, c.ID)
 	must(t, err)
-	service := etcd.SRVName(etcd.ServerSRV, true)
+	service := settings.SRVName(settings.ServerSRV, true)
 	// found is what the host's server tells, asked by the process that made the
 	// lab and by another one.
 	found := func(host, kind, name string) []string {
@@ -64,7 +66,7 @@ func (s *suite) names(t *testing.T) {
 	}
 	z, err := c.DNS.Zone(ctx, "m1")
 	must(t, err)
-	if !slices.Equal(z.Made, etcd.Records(sp, c.Nodes)) || !slices.Equal(z.Now, z.Made) {
+	if !slices.Equal(z.Made, settings.Records(sp, c.Nodes)) || !slices.Equal(z.Now, z.Made) {
 		t.Errorf("zone: %+v", z)
 	}
 	gone := slices.IndexFunc(z.Made, func(r lab.Record) bool { return r.Name == service && strings.Contains(r.Data, "m2") })

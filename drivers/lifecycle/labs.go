@@ -24,10 +24,10 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/process"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
-	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/release"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // Parts are what a driver brings. The functions get a record whose ID and Dir
@@ -456,11 +456,11 @@ const Validity = 365 * 24 * time.Hour
 
 // MakeCertificates makes the authorities of a lab, in its directory. It returns that of
 // etcd, nil without TLS.
-func MakeCertificates(r Record) (*etcd.PKI, error) {
+func MakeCertificates(r Record) (*pki.PKI, error) {
 	if err := kube.SavePKI(r.Dir, r.Spec, Validity); err != nil || r.Spec.TLS != "mutual" {
 		return nil, err
 	}
-	pki, err := etcd.NewPKI(Validity)
+	pki, err := pki.New(Validity)
 	if err != nil {
 		return nil, err
 	}

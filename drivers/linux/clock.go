@@ -8,7 +8,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // Clock is what was read of a host's clock.
@@ -32,7 +32,7 @@ func ReadClock(ctx context.Context, h lab.Host) (r Clock, err error) {
 func (r Clock) CheckCertificates() error {
 	off, ends := r.Ahead.Abs().Round(time.Second), ""
 	switch {
-	case r.Ahead+r.Give < -etcd.Early:
+	case r.Ahead+r.Give < -pki.Early:
 		ends = fmt.Sprintf("%s behind the one here, where the lab's certificates are made: they are not valid yet there", off)
 	case r.Ahead-r.Give > lifecycle.Validity:
 		ends = fmt.Sprintf("%s ahead of the one here, where the lab's certificates are made: they have ended there", off)

@@ -8,7 +8,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/agent"
 	"github.com/etcdrill/etcdrill/drivers/proxy"
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/address"
 )
 
 // host is a host of the driver, in its lab.
@@ -40,7 +40,7 @@ func (h *host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 		if s.Units != nil {
 			break // the kernel's rules hold for us too
 		}
-		named := etcd.HostName(s.Name) == to
+		named := address.HostName(s.Name) == to
 		switch {
 		case named && s.Name == h.node.Name:
 			addr = net.JoinHostPort(s.Addr, port)

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // planEmpty fills the record of a lab whose hosts have no cluster yet, see lab.Adopt. Each etcd is a spare one.
@@ -48,12 +48,12 @@ func (r *Record) planEmpty(ctx context.Context, hosts []lab.Host, unit string) e
 }
 
 func (n *Node) planEtcd(p lab.NewHost, unit string) error {
-	settings, err := etcd.CompleteSettings(p.Settings, "/")
+	settings, err := settings.Complete(p.Settings, "/")
 	if err != nil {
 		return err
 	}
 	settings.DataDir = p.DataDir
-	n.Found = &Found{Spare: true, Enabled: !p.Pod, StartSettings: settings, install: p.Files}
+	n.Found = &Found{Spare: true, Enabled: !p.Pod, Start: settings, install: p.Files}
 	if n.Units[lab.ProgramEtcd] = unit; p.Pod {
 		n.Units[lab.ProgramEtcd] = ""
 	}
@@ -65,7 +65,7 @@ func (n Node) checkEmpty(ctx context.Context, h lab.Host, unit string) error {
 	const script = `systemctl show -p FragmentPath --value "$1"; shift; for f; do [ ! -e "$f" ] || echo "$f"; done`
 	argv := []string{"sh", "-c", script, "sh", unit, path.Join(n.Found.DataDir, "member")}
 	if n.isInstalled() {
-		argv = append(argv, spareBinary, spareConfig, etcd.InstalledPKI)
+		argv = append(argv, spareBinary, spareConfig, settings.InstalledPKI)
 	}
 	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: argv})
 	if there := strings.Fields(string(out.Stdout)); err == nil && len(there) > 0 {

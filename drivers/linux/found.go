@@ -14,14 +14,16 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/process"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/found"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // Found is an etcd that was there already: how it was started, and what its cluster
 // says of it.
 type Found struct {
-	etcd.StartSettings
+	settings.Start
 	// Spare: it was no member when the cluster was adopted. It may become one.
 	Spare   bool   `json:"spare,omitempty"`
 	Binary  string `json:"binary"`
@@ -70,7 +72,7 @@ func (r *Record) copyClientFiles(ctx context.Context, hosts []lab.Host) error {
 	secure := func(f *Found) bool {
 		return slices.ContainsFunc(f.ClientURLs, func(u string) bool { return strings.HasPrefix(u, "https:") })
 	}
-	var client etcd.Pair
+	var client pki.Pair
 	var trust [][]byte
 	for i, h := range hosts {
 		f := r.Nodes[i].Found
@@ -109,7 +111,7 @@ func (r *Record) copyClientFiles(ctx context.Context, hosts []lab.Host) error {
 		return nil
 	}
 	r.Spec.TLS = "mutual"
-	return etcd.SaveFound(filepath.Join(r.Dir, "pki"), client, trust...)
+	return pki.SaveFound(filepath.Join(r.Dir, "pki"), client, trust...)
 }
 
 // CopyAccess copies what clients of an adopted cluster need into the lab's directory on this machine,
@@ -173,10 +175,10 @@ func (r *Record) saveLogin() error {
 func (f *Found) setMember(m *lab.Node, addr string) {
 	e := &m.Etcd
 	e.ClientURL, e.LocalURL, e.PeerURL, e.HealthURL, e.DataDir, e.Config = f.ClientURL, f.LocalURL, f.PeerURL, f.LocalURL, f.DataDir, f.Config
-	if near := etcd.FindReachableURLs(f.MetricsURLs, addr); len(near) > 0 {
+	if near := settings.FindReachableURLs(f.MetricsURLs, addr); len(near) > 0 {
 		e.HealthURL = near[0]
 	}
-	if near := etcd.FindReachableURLs(f.PeerURLs, addr); f.Routed && len(near) > 0 { // NAT may not work from its own host
+	if near := settings.FindReachableURLs(f.PeerURLs, addr); f.Routed && len(near) > 0 { // NAT may not work from its own host
 		e.PeerBind = near[0]
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"syscall"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // foundEtcd is the etcd of a unit that was there before the lab, or that stays after it. As long as
@@ -96,11 +96,11 @@ func (u *foundEtcd) planSettings(now []byte) (c settingsChange, err error) {
 	c.file = fmt.Sprintf(changedSettings, strings.TrimSuffix(u.name, ".service"))
 	c.dropIn = filepath.Join(unitDir, u.name+".d", "settings.conf")
 	m := &lab.Node{Name: u.name, Etcd: lab.Etcd{Config: u.config, Started: u.found.All}}
-	s, err := etcd.ParseSettings(m, now)
+	s, err := settings.Parse(m, now)
 	if err != nil {
 		return c, err
 	}
-	is, was := s.Flat(), etcd.FoundSettings(m).Flat()
+	is, was := s.Flat(), settings.Found(m).Flat()
 	if wal, _ := filepath.Glob(filepath.Join(u.found.DataDir, "member", "wal", "*.wal")); len(wal) > 0 {
 		for _, key := range []string{"initial-cluster", "initial-cluster-state", "initial-cluster-token"} {
 			delete(is, key)
@@ -110,7 +110,7 @@ func (u *foundEtcd) planSettings(now []byte) (c settingsChange, err error) {
 	if !u.wasPod && maps.Equal(is, was) {
 		return c, nil
 	}
-	file, flags := etcd.FileSettings(s)
+	file, flags := settings.FileSettings(s)
 	if c.data, err = file.Text(); err != nil {
 		return c, err
 	}
@@ -184,7 +184,7 @@ func (u *foundEtcd) giveFiles(ctx context.Context) error {
 	if user := u.found.User; user != "" {
 		argv := []string{"-ec", giveScript, "sh", user, u.found.DataDir, u.found.Config}
 		if u.found.Spare {
-			argv = append(argv, etcd.InstalledPKI, u.config)
+			argv = append(argv, settings.InstalledPKI, u.config)
 		}
 		if out, err := exec.CommandContext(ctx, "sh", argv...).CombinedOutput(); err != nil {
 			return fmt.Errorf("can't give the files of etcd to user %s: %w: %s", user, err, bytes.TrimSpace(out))

@@ -9,7 +9,7 @@ import (
 	"go.etcd.io/etcd/server/v3/embed"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // A member that is set up by variables gets a file when an operation changes its settings. If they are
@@ -17,13 +17,13 @@ import (
 func TestSettingsOfFoundUnit(t *testing.T) {
 	env := []string{"ETCD_NAME=etcd1", "ETCD_DATA_DIR=/var/lib/etcd", "ETCD_INITIAL_CLUSTER_TOKEN=2024", "ETCD_AUTO_COMPACTION_RETENTION=8", "ETCD_PROXY=off",
 		"ETCD_PEER_CERT_ALLOWED_CN=etcd-member", "ETCD_PEER_CLIENT_CERT_AUTH=True", "ETCD_EXPERIMENTAL_INITIAL_CORRUPT_CHECK=True", "ETCD_RAFT_READ_TIMEOUT=7s", "ETCDCTL_ENDPOINTS=https://127.0.0.1:2379"}
-	settings, err := etcd.ParseStartSettings([]string{"/usr/local/bin/etcd"}, env, "/", nil)
+	config, err := settings.ParseStart([]string{"/usr/local/bin/etcd"}, env, "/", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	u := &foundEtcd{unit: unit{name: "etcd.service"}, found: &Found{StartSettings: settings, Binary: "/usr/local/bin/etcd"}}
-	found := etcd.FoundSettings(&lab.Node{Etcd: lab.Etcd{Started: settings.All}})
-	plan := func(s etcd.Settings) settingsChange {
+	u := &foundEtcd{unit: unit{name: "etcd.service"}, found: &Found{Start: config, Binary: "/usr/local/bin/etcd"}}
+	found := settings.Found(&lab.Node{Etcd: lab.Etcd{Started: config.All}})
+	plan := func(s settings.Settings) settingsChange {
 		t.Helper()
 		text, err := s.Text()
 		if err != nil {

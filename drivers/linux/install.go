@@ -20,6 +20,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -51,7 +52,7 @@ func (l *linuxLab) install(ctx context.Context, i int, o Options) error {
 		}
 	}
 	if f := n.Found; f != nil && l.TLS != nil {
-		for _, argv := range append([][]string{{"mkdir", "-p", "-m", "0700", n.pki()}}, etcd.LinkFound(n.pki(), f.StartSettings)...) {
+		for _, argv := range append([][]string{{"mkdir", "-p", "-m", "0700", n.pki()}}, settings.LinkFound(n.pki(), f.Start)...) {
 			if _, err := h.Run(ctx, lab.Cmd{Argv: argv}); err != nil {
 				return err
 			}
@@ -59,7 +60,7 @@ func (l *linuxLab) install(ctx context.Context, i int, o Options) error {
 	}
 	if f := n.Found; f != nil && !f.Spare && f.Config == "" {
 		m := l.Nodes[i]
-		if err := etcd.WriteSettings(ctx, m, etcd.FoundSettings(m)); err != nil {
+		if err := settings.Write(ctx, m, settings.Found(m)); err != nil {
 			return err
 		}
 	}
@@ -113,7 +114,7 @@ func (l *linuxLab) writeFiles(ctx context.Context, h lab.Host, i int, write writ
 	n := l.record.Nodes[i]
 	var zone []lab.Record
 	if l.Spec.ByDNS() {
-		zone = etcd.Records(l.Spec, l.Nodes)
+		zone = settings.Records(l.Spec, l.Nodes)
 	}
 	config, err := json.Marshal(agentConfig{ID: l.ID, Host: n.Name, Nodes: l.record.Nodes, Inner: l.record.inner(n), Token: l.record.Token, Links: l.record.Links, Programs: l.record.programs(i), Pods: l.Spec.Kube.HasPods(),
 		// As patient as etcd is when it dials a peer: a second and an election.

@@ -13,8 +13,9 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/agent"
 	"github.com/etcdrill/etcdrill/drivers/rpc"
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // deadMan is how long a lab's owner may be silent before its hosts undo
@@ -40,7 +41,7 @@ func assemble(r Record, hosts []lab.Host) (*linuxLab, error) {
 	scheme := "http"
 	if r.Spec.TLS == "mutual" {
 		var err error
-		if l.TLS, err = etcd.ClientTLS(filepath.Join(r.Dir, "pki")); err != nil {
+		if l.TLS, err = pki.ClientTLS(filepath.Join(r.Dir, "pki")); err != nil {
 			return nil, err
 		}
 		scheme = "https"
@@ -104,7 +105,7 @@ func assemble(r Record, hosts []lab.Host) (*linuxLab, error) {
 			m.Etcd.Bin, m.Etcd.PKI = "", "" // nothing is put on its host
 		}
 		if r.Spec.ByDNS() {
-			etcd.ByName(m)
+			settings.ByName(m)
 		}
 		place := kube.Place{Inner: r.inner(n), Public: n.Addr, Port: n.API, Args: n.args, Admin: admin, Found: n.Units != nil}
 		if place.Found {

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/found"
 	"github.com/etcdrill/etcdrill/lab/splitbrain"
 )
@@ -116,7 +117,7 @@ func (r *Record) readSplitMembership(ctx context.Context, split *splitbrain.Spli
 		own := etcd.Listed{PeerURLs: strings.Split(f.All["initial-advertise-peer-urls"], ","), ClientURLs: strings.Split(f.All["advertise-client-urls"], ",")}
 		rest = slices.DeleteFunc(rest, func(m etcd.Listed) bool {
 			is := m.HexID() == f.ID && split.SideOf(h.Name()) == 0 || slices.Contains(m.PeerURLs, own.PeerURLs[0])
-			if is && len(m.ClientURLs) > 0 && !etcd.IsLocalURL(m.PeerURLs[0]) {
+			if is && len(m.ClientURLs) > 0 && !address.IsLocalURL(m.PeerURLs[0]) {
 				own = m
 			}
 			return is
@@ -285,7 +286,7 @@ func (r *Record) chooseList(ctx context.Context, l *linuxLab) ([]etcd.Listed, er
 		if len(s.Members) == 0 {
 			continue
 		}
-		if at := max(s.Answer.Status.Applied, etcd.ReadApplied(ctx, m), 1); at > last {
+		if at := max(s.Answer.Status.Applied, datadir.ReadApplied(ctx, m), 1); at > last {
 			newest, last = s.Members, at
 		}
 	}

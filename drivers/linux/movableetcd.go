@@ -16,7 +16,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/rpc"
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
@@ -87,7 +87,7 @@ func (e *movableEtcd) install(ctx context.Context) error {
 		return nil
 	}
 	file, found := filepath.Join(unitDir, e.service.name), e.service.found
-	if old, err := os.ReadFile(file); err != nil || !bytes.HasPrefix(old, []byte(etcd.InstalledMark)) {
+	if old, err := os.ReadFile(file); err != nil || !bytes.HasPrefix(old, []byte(settings.InstalledMark)) {
 		for _, f := range []string{file, spareBinary, spareConfig} {
 			if _, err := os.Lstat(f); !errors.Is(err, fs.ErrNotExist) {
 				return errors.Join(err, fmt.Errorf("%s is there already, and is not of etcdrill: remove or rename it", f))
@@ -120,7 +120,7 @@ func (e *movableEtcd) install(ctx context.Context) error {
 		from io.Reader
 	}{ // these come first, because they say what is to be removed
 		{e.file, 0o600, strings.NewReader(runnerPod)},
-		{file, 0o644, strings.NewReader(etcd.InstalledMark + spareBinary + "\n" + etcd.InstalledMark + spareConfig + "\n" + spareUnit)},
+		{file, 0o644, strings.NewReader(settings.InstalledMark + spareBinary + "\n" + settings.InstalledMark + spareConfig + "\n" + spareUnit)},
 		{spareBinary, 0o755, exe},
 		{e.service.dropIn, 0o644, strings.NewReader(fmt.Sprintf(dropIn, e.lab))},
 	} {

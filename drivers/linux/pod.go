@@ -22,7 +22,8 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/agent"
 	"github.com/etcdrill/etcdrill/drivers/process"
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/found"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/kube"
@@ -137,7 +138,7 @@ func askServer(ctx context.Context) bool {
 	answer.Body.Close()
 	switch answer.StatusCode {
 	case http.StatusUnauthorized, http.StatusForbidden: // it answers only users that log in
-		return slices.ContainsFunc(strings.Split(servers, ","), func(url string) bool { return !etcd.IsLocalURL(url) })
+		return slices.ContainsFunc(strings.Split(servers, ","), func(url string) bool { return !address.IsLocalURL(url) })
 	}
 	return answer.StatusCode == http.StatusOK
 }
@@ -149,7 +150,7 @@ func (p *staticPod) changeManifest(data []byte) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		settings, err := etcd.ParseSettings(&lab.Node{Name: p.name, Etcd: lab.Etcd{Config: p.config}}, text)
+		settings, err := settings.Parse(&lab.Node{Name: p.name, Etcd: lab.Etcd{Config: p.config}}, text)
 		if err != nil {
 			return nil, err
 		}

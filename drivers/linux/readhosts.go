@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/found"
 )
 
@@ -191,7 +191,7 @@ func newFound(node string, s *found.Server) (*Found, error) {
 			return nil, fmt.Errorf("%s: the setting %s of its etcd is not known (%s)", node, key, cmp.Or(s.Source, s.By()))
 		}
 	}
-	f := &Found{StartSettings: s.Settings, Binary: s.Binary, User: s.User, PID: s.PID, Stopped: s.PID == 0 && !s.Starting, server: s}
+	f := &Found{Start: s.Settings, Binary: s.Binary, User: s.User, PID: s.PID, Stopped: s.PID == 0 && !s.Starting, server: s}
 	f.DataDir, f.Files = s.DataDir, s.Files
 	if s.InContainer() { // the lab never writes its settings, and reads their files on the host
 		f.Contained, f.Binary, f.User, f.All = true, "", "", f.ChangePaths(s.HostPath)
@@ -210,7 +210,7 @@ func newFound(node string, s *found.Server) (*Found, error) {
 	if f.CA == "" { // then it is the only one to trust
 		f.CA = s.HostPath(s.Settings.Cert)
 	}
-	if urls := etcd.FindReachableURLs(f.ClientURLs, ""); len(urls) > 0 {
+	if urls := settings.FindReachableURLs(f.ClientURLs, ""); len(urls) > 0 {
 		f.LocalURL = cmp.Or(s.Answer.URL, urls[0])
 	}
 	return f, nil

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/found"
 )
 
@@ -68,7 +68,7 @@ func TestCheckChoice(t *testing.T) {
 // What is not known is no empty setting.
 func TestNewFound(t *testing.T) {
 	unit := &found.Manager{Name: found.Unit}
-	settings := etcd.StartSettings{Name: "n1", ClientURLs: []string{"https://10.0.0.1:2379"}, Cert: "/pki/server.crt", All: map[string]string{"data-dir": "/var/lib/etcd"}}
+	settings := settings.Start{Name: "n1", ClientURLs: []string{"https://10.0.0.1:2379"}, Cert: "/pki/server.crt", All: map[string]string{"data-dir": "/var/lib/etcd"}}
 	for want, s := range map[string]*found.Server{
 		"it has no command": {Unit: "etcd.service", Problem: "it has no command"},
 		"setting data-dir":  {Unit: "etcd.service", Source: "unit etcd.service", Unknown: []string{"data-dir"}},

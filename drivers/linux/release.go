@@ -10,7 +10,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/netfilter"
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -102,12 +102,12 @@ const releaseUnit = `
 dir=` + dropInDir + `/$1.d
 if [ ! -e "$3" ]; then
 	systemctl disable -q --now "$1" 2>/dev/null
-	if grep -qs "^` + etcd.InstalledMark + `" ` + unitDir + `/"$1"; then
-		sed -n "s/^` + etcd.InstalledMark + `//p" ` + unitDir + `/"$1" | while IFS= read -r f; do rm -rf -- "$f"; done
+	if grep -qs "^` + settings.InstalledMark + `" ` + unitDir + `/"$1"; then
+		sed -n "s/^` + settings.InstalledMark + `//p" ` + unitDir + `/"$1" | while IFS= read -r f; do rm -rf -- "$f"; done
 		rm -f -- ` + unitDir + `/"$1" ` + unitDir + `/"$1".d/settings.conf ` + spareConfig + `.*
 		rmdir -- ` + unitDir + `/"$1".d 2>/dev/null
 		[ ! -e ` + keptManifest + ` ] || { mkdir -p -m 700 ` + kube.StoppedDir + ` && mv ` + keptManifest + ` ` + kube.StoppedDir + `/etcd.yaml; }
-		rmdir /etc/etcd ` + etcd.InstalledData + ` 2>/dev/null
+		rmdir /etc/etcd ` + settings.InstalledData + ` 2>/dev/null
 	fi
 	rm -f -- "$dir/$2"
 	rmdir -- "$dir" 2>/dev/null

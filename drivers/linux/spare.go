@@ -16,7 +16,9 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // A spare host of an adopted cluster has no etcd yet. The etcd that it gets stays when the lab is
@@ -60,7 +62,7 @@ func (f *Found) unitText(arch string) string {
 // readSpare refuses a host that has an etcd.
 func (n *Node) readSpare(ctx context.Context, h lab.Host, unit string) error {
 	script := `hostname; grep -qs "^$1" "$2" && shift 3 || shift; for f; do [ -e "$f" ] && echo "$f"; done; :`
-	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", etcd.InstalledMark, path.Join(unitDir, unit), spareBinary, spareConfig, path.Join(etcd.InstalledData, "member")}})
+	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", settings.InstalledMark, path.Join(unitDir, unit), spareBinary, spareConfig, path.Join(settings.InstalledData, "member")}})
 	if err != nil {
 		return err
 	}
@@ -69,7 +71,7 @@ func (n *Node) readSpare(ctx context.Context, h lab.Host, unit string) error {
 		return fmt.Errorf("%s: a spare host must have no etcd, but it has %s", h.Name(), strings.ReplaceAll(there, "\n", ", "))
 	}
 	n.Units = map[string]string{lab.ProgramEtcd: unit}
-	n.Found = &Found{Spare: true, Enabled: true, StartSettings: etcd.StartSettings{Name: strings.ToLower(name)}}
+	n.Found = &Found{Spare: true, Enabled: true, Start: settings.Start{Name: strings.ToLower(name)}}
 	return nil
 }
 
@@ -87,8 +89,8 @@ func readStopped(ctx context.Context, h lab.Host) (*Found, error) {
 	if err != nil {
 		return nil, err
 	}
-	settings, err := etcd.ReadStartSettings(ctx, h, argv, nil, "/")
-	return &Found{Spare: true, StartSettings: settings}, err
+	settings, err := settings.ReadStart(ctx, h, argv, nil, "/")
+	return &Found{Spare: true, Start: settings}, err
 }
 
 // planSpares decides with which settings the etcd of each spare host will start. They are those of
@@ -139,9 +141,9 @@ func (n *Node) planSettings(ctx context.Context, h lab.Host, model Node) error {
 		advertised = source
 	}
 	f := n.Found
-	f.User, f.StartSettings = model.Found.User, etcd.NewStartSettings(model.Found.StartSettings, f.Name, advertised, etcd.InstalledData, etcd.InstalledPKI)
+	f.User, f.Start = model.Found.User, settings.NewStart(model.Found.Start, f.Name, advertised, settings.InstalledData, settings.InstalledPKI)
 	if n.Addr = advertised; !has && source != "" {
-		f.StartSettings = f.ListenAt(advertised, source)
+		f.Start = f.ListenAt(advertised, source)
 		n.Addr, f.Address, f.Routed = source, source, true
 	}
 	return nil
@@ -152,7 +154,7 @@ func (n *Node) planURLs() error {
 	f := n.Found
 	f.ClientURL, _, _ = strings.Cut(f.All["advertise-client-urls"], ",")
 	f.PeerURL, _, _ = strings.Cut(f.All["initial-advertise-peer-urls"], ",")
-	near := etcd.FindReachableURLs(f.ClientURLs, n.Addr)
+	near := settings.FindReachableURLs(f.ClientURLs, n.Addr)
 	if len(near) == 0 || f.ClientURL == "" || f.PeerURL == "" {
 		return fmt.Errorf("%s: the settings of its etcd have no URL for clients, or none for peers", n.Name)
 	}
@@ -207,13 +209,13 @@ func (l *linuxLab) installSpares(ctx context.Context) error {
 // installEtcd installs the unit of an etcd. putFiles brings its program and its certificates.
 func (n Node) installEtcd(ctx context.Context, h lab.Host, arch string, putFiles func() error) error {
 	unit := path.Join(unitDir, n.Units[lab.ProgramEtcd])
-	text := etcd.InstalledMark + spareBinary + "\n"
+	text := settings.InstalledMark + spareBinary + "\n"
 	own := `[ ! -e "$1" ] || grep -qs "^$2$1" "$3"` // else an administrator has put certificates there
-	_, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", own, "sh", etcd.InstalledPKI, etcd.InstalledMark, unit}})
+	_, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", own, "sh", settings.InstalledPKI, settings.InstalledMark, unit}})
 	if exit := (*lab.ExitError)(nil); err != nil && !errors.As(err, &exit) {
 		return err
 	} else if err == nil {
-		text += etcd.InstalledMark + etcd.InstalledPKI + "\n"
+		text += settings.InstalledMark + settings.InstalledPKI + "\n"
 	}
 	// The unit comes first, because it says what is to be removed.
 	if err := lab.WriteFile(ctx, h, unit, 0o644, []byte(text+n.Found.unitText(arch))); err != nil {
@@ -229,7 +231,7 @@ func (n Node) installEtcd(ctx context.Context, h lab.Host, arch string, putFiles
 // issuePairs puts certificates for clients and peers on a spare host, unless there are some.
 func (l *linuxLab) issuePairs(ctx context.Context, h lab.Host, n Node) error {
 	model := l.record.Nodes[0].Found
-	for _, p := range etcd.ListPairs(model.StartSettings, n.Found.StartSettings) {
+	for _, p := range settings.ListPairs(model.Start, n.Found.Start) {
 		if _, err := lab.ReadFile(ctx, h, p.Cert); !errors.Is(err, fs.ErrNotExist) {
 			if err != nil {
 				return err
@@ -240,7 +242,7 @@ func (l *linuxLab) issuePairs(ctx context.Context, h lab.Host, n Node) error {
 		if err != nil {
 			return err
 		}
-		key, request, err := etcd.NewRequest(cmp.Or(p.CommonName, n.Found.Name), append(p.ListNames(n.Found.Name, n.Addr), hostOf(n.Found.PeerURL))...)
+		key, request, err := pki.NewRequest(cmp.Or(p.CommonName, n.Found.Name), append(p.ListNames(n.Found.Name, n.Addr), hostOf(n.Found.PeerURL))...)
 		if err != nil {
 			return err
 		}
@@ -260,8 +262,8 @@ func (l *linuxLab) issuePairs(ctx context.Context, h lab.Host, n Node) error {
 
 // copyCommonFiles gives a spare host the files that all members need, see etcd.ListCommonFiles.
 func (l *linuxLab) copyCommonFiles(ctx context.Context, h lab.Host, n Node) error {
-	to := etcd.ListCommonFiles(n.Found.All)
-	for i, from := range etcd.ListCommonFiles(l.record.Nodes[0].Found.All) {
+	to := settings.ListCommonFiles(n.Found.All)
+	for i, from := range settings.ListCommonFiles(l.record.Nodes[0].Found.All) {
 		data, err := lab.ReadFile(ctx, l.raw[0], from)
 		if err != nil {
 			return fmt.Errorf("%s needs a file that all members have: %w", n.Name, err)
@@ -279,7 +281,7 @@ const SignWord = "__sign"
 // Sign signs the request on standard input, on the host that has the key of the CA. So that key
 // never leaves its host. The arguments are the files of the CA. It returns the exit code.
 func Sign(args []string) int {
-	cert, err := etcd.SignRequest(args, os.Stdin)
+	cert, err := pki.SignRequest(args, os.Stdin)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 1
@@ -293,7 +295,7 @@ func Sign(args []string) int {
 func (l *linuxLab) signRequest(ctx context.Context, ca string, request []byte) ([]byte, error) {
 	for i, n := range l.record.Nodes[:l.record.Spec.Members] {
 		script := `for f; do [ -e "$f" ] && echo "$f" && exit; done; :`
-		out, err := l.raw[i].Run(ctx, lab.Cmd{Dir: "/", Argv: append([]string{"sh", "-c", script, "sh"}, etcd.ListKeyFiles(ca)...)})
+		out, err := l.raw[i].Run(ctx, lab.Cmd{Dir: "/", Argv: append([]string{"sh", "-c", script, "sh"}, pki.ListKeyFiles(ca)...)})
 		if err != nil {
 			return nil, err
 		}

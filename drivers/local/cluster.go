@@ -8,8 +8,9 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/agent"
 	"github.com/etcdrill/etcdrill/drivers/rpc"
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // newCluster puts together what a record tells. setCaps does the rest.
@@ -18,7 +19,7 @@ func newCluster(where dir, r record) (*lab.Cluster, error) {
 	c := &lab.Cluster{ID: r.ID, Driver: Name, Spec: r.Spec, Links: agent.Links{Clients: agents}, LinksBy: linksBy, Tracer: agent.Tracer{Clients: agents}, Dir: string(where)}
 	if r.Spec.TLS == "mutual" {
 		var err error
-		if c.TLS, err = etcd.ClientTLS(where.join("pki")); err != nil {
+		if c.TLS, err = pki.ClientTLS(where.join("pki")); err != nil {
 			return nil, err
 		}
 	}
@@ -80,7 +81,7 @@ func newNodes(where dir, r record) []*lab.Node {
 			m.Etcd.PKI = filepath.Join(h.Dir(), "pki")
 		}
 		if r.Spec.ByDNS() {
-			etcd.ByName(m)
+			settings.ByName(m)
 		}
 		out = append(out, m)
 	}

@@ -21,7 +21,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/drivers/proxy"
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/address"
 )
 
 // host is a directory.
@@ -141,7 +141,7 @@ func (h *host) Get(ctx context.Context, path string, to io.Writer) error {
 // rules of the links; all others directly.
 func (h *host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	var d net.Dialer
-	if to, _, _ := net.SplitHostPort(addr); strings.HasPrefix(to, addrPrefix) || strings.HasSuffix(to, "."+etcd.Domain) {
+	if to, _, _ := net.SplitHostPort(addr); strings.HasPrefix(to, addrPrefix) || strings.HasSuffix(to, "."+address.Domain) {
 		socks := func(ctx context.Context) (net.Conn, error) { return d.DialContext(ctx, "tcp", loopback(h.node.SOCKS)) }
 		return proxy.Dial(ctx, socks, addr)
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/proxy"
 	"github.com/etcdrill/etcdrill/drivers/rpc"
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // SuperviseWord is the hidden first argument with which an executable is to
@@ -50,7 +50,7 @@ func supervise(d dir) error {
 	}
 	c := agent.Config{Patience: time.Second + r.Spec.Election} // as patient as etcd is when it dials a peer
 	if r.Spec.ByDNS() {
-		c.Zone = etcd.Records(r.Spec, newNodes(d, r))
+		c.Zone = settings.Records(r.Spec, newNodes(d, r))
 	}
 	fork := process.NewForker()
 	var children []*child

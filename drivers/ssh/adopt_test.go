@@ -18,6 +18,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // theirs is a cluster that etcdrill has not made: etcd processes of this
@@ -51,7 +52,7 @@ func (s *site) systemctl(i int, state string, pid int, cmd *exec.Cmd) {
 	s.servers[i].Setenv("PATH=" + dir + ":" + os.Getenv("PATH"))
 }
 
-func newTheirs(t *testing.T, members int, pki *etcd.PKI) *theirs {
+func newTheirs(t *testing.T, members int, pki *pki.PKI) *theirs {
 	t.Helper()
 	s := newSite(t, make([]string, members)...)
 	c := &theirs{s: s}
@@ -118,9 +119,9 @@ func newTheirs(t *testing.T, members int, pki *etcd.PKI) *theirs {
 	return c
 }
 
-func newPKI(t *testing.T) *etcd.PKI {
+func newPKI(t *testing.T) *pki.PKI {
 	t.Helper()
-	pki, err := etcd.NewPKI(time.Hour)
+	pki, err := pki.New(time.Hour)
 	must(t, err)
 	return pki
 }

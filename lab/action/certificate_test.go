@@ -9,6 +9,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/action"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // shown is how a new connection of the lab's clients to a member goes.
@@ -25,9 +26,9 @@ func (b *bench) shown(t *testing.T, m *lab.Node, port string) etcd.Reception {
 	return r
 }
 
-func (b *bench) authority(t *testing.T, name string) *etcd.PKI {
+func (b *bench) authority(t *testing.T, name string) *pki.PKI {
 	t.Helper()
-	p, err := etcd.Authority(b.Cluster, name)
+	p, err := pki.Authority(b.Cluster, name)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,8 +41,8 @@ func TestCertificates(t *testing.T) {
 	}
 	t.Parallel()
 	b := up(t, 3, 0, nil)
-	old, next := b.authority(t, etcd.OldCA), b.authority(t, etcd.NewCA)
-	if again := b.authority(t, etcd.NewCA); !bytes.Equal(again.CA(), next.CA()) {
+	old, next := b.authority(t, pki.OldCA), b.authority(t, pki.NewCA)
+	if again := b.authority(t, pki.NewCA); !bytes.Equal(again.CA(), next.CA()) {
 		t.Fatal("the new authority is another one each time")
 	}
 	// One client that stays connected, and must see the whole rotation through.
@@ -52,7 +53,7 @@ func TestCertificates(t *testing.T) {
 	defer cli.Close()
 
 	t.Run("renew", func(t *testing.T) {
-		before, err := etcd.GetPair(t.Context(), b.Nodes[0], "peer")
+		before, err := pki.GetPair(t.Context(), b.Nodes[0], "peer")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -61,11 +62,11 @@ func TestCertificates(t *testing.T) {
 		if left := time.Until(leaf.NotAfter); left > 48*time.Hour || left < 47*time.Hour {
 			t.Errorf("good until %s, asked for 48 h", leaf.NotAfter)
 		}
-		if after, err := etcd.GetPair(t.Context(), b.Nodes[0], "peer"); err != nil || !bytes.Equal(before.Key, after.Key) {
+		if after, err := pki.GetPair(t.Context(), b.Nodes[0], "peer"); err != nil || !bytes.Equal(before.Key, after.Key) {
 			t.Errorf("another pair was renewed too: %v", err)
 		}
 		b.must(t, &action.Renew{}, "member=m1")
-		if after, err := etcd.GetPair(t.Context(), b.Nodes[0], "peer"); err != nil || bytes.Equal(before.Key, after.Key) {
+		if after, err := pki.GetPair(t.Context(), b.Nodes[0], "peer"); err != nil || bytes.Equal(before.Key, after.Key) {
 			t.Errorf("the key was not renewed: %v", err)
 		}
 	})
@@ -100,11 +101,11 @@ func TestCertificates(t *testing.T) {
 	})
 	t.Run("an authority that ends", func(t *testing.T) {
 		b.must(t, &action.Renew{}, "member=m1", "pair=ca", "by=new", "lasts=24h")
-		pair, err := b.authority(t, etcd.NewCA).IssueClient("root")
+		pair, err := b.authority(t, pki.NewCA).IssueClient("root")
 		if err != nil {
 			t.Fatal(err)
 		}
-		c, err := etcd.ParseCertificate(pair.Cert)
+		c, err := pki.ParseCertificate(pair.Cert)
 		if err != nil || time.Until(c.NotAfter) > 24*time.Hour {
 			t.Errorf("it outlives who has signed it: %v, %v", c.NotAfter, err)
 		}

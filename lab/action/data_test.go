@@ -16,6 +16,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/action"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // read asks the cluster, past all actions.
@@ -190,10 +191,10 @@ func TestData(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, _, err := etcd.VerifyFile("one.db", file); err != nil {
+		if _, _, err := datadir.VerifyFile("one.db", file); err != nil {
 			t.Error(err)
 		}
-		rev, err := etcd.FileRevision(file)
+		rev, err := datadir.FileRevision(file)
 		if now := b.read(t, "x").Header.Revision; err != nil || rev < now {
 			t.Errorf("revision %d, %v, want %d", rev, err, now)
 		}

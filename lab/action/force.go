@@ -6,6 +6,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // ForceNewCluster makes one survivor a cluster of its own.
@@ -49,7 +50,7 @@ func (a *ForceNewCluster) Do(ctx context.Context, e *lab.Env) error {
 	if _, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"cp", "-a", "--", m.Etcd.DataDir, old(m)}}); err != nil {
 		return err
 	}
-	if err := a.cycle(ctx, e, m, func(s *etcd.Settings) { s.Set(forceFlag, true) }); err != nil {
+	if err := a.cycle(ctx, e, m, func(s *settings.Settings) { s.Set(forceFlag, true) }); err != nil {
 		return err
 	}
 	with, err := m.Etcd.State(ctx)
@@ -59,14 +60,14 @@ func (a *ForceNewCluster) Do(ctx context.Context, e *lab.Env) error {
 	if err := etcd.Stop(ctx, e, m); err != nil {
 		return err
 	}
-	if err := a.cycle(ctx, e, m, func(s *etcd.Settings) { s.Delete(forceFlag) }); err != nil {
+	if err := a.cycle(ctx, e, m, func(s *settings.Settings) { s.Delete(forceFlag) }); err != nil {
 		return err
 	}
 	without, err := m.Etcd.State(ctx)
 	if err != nil {
 		return err
 	}
-	s, err := etcd.ReadSettings(ctx, m)
+	s, err := settings.Read(ctx, m)
 	if err != nil {
 		return err
 	}
@@ -88,11 +89,11 @@ func (a *ForceNewCluster) Do(ctx context.Context, e *lab.Env) error {
 
 // cycle changes the configuration, starts the member and waits until it
 // answers a linearizable read.
-func (*ForceNewCluster) cycle(ctx context.Context, e *lab.Env, m *lab.Node, change func(*etcd.Settings)) error {
-	if err := etcd.Reconfigure(ctx, m, change); err != nil {
+func (*ForceNewCluster) cycle(ctx context.Context, e *lab.Env, m *lab.Node, change func(*settings.Settings)) error {
+	if err := settings.Reconfigure(ctx, m, change); err != nil {
 		return err
 	}
-	s, err := etcd.ReadSettings(ctx, m)
+	s, err := settings.Read(ctx, m)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // MemberAdd adds a member and starts it.
@@ -27,7 +28,7 @@ func (a *MemberAdd) Do(ctx context.Context, e *lab.Env) error {
 	}
 	url := m.Etcd.PeerURL
 	if a.URL == "wrong" {
-		url = etcd.WrongPeerURL(e.Cluster, m)
+		url = settings.WrongPeerURL(e.Cluster, m)
 	}
 	if err := etcd.AddMember(ctx, e, m, url, a.Learner); err != nil {
 		return err
@@ -106,9 +107,9 @@ func (a *MemberUpdate) Do(ctx context.Context, e *lab.Env) error {
 	case "lab":
 		url = m.Etcd.PeerURL
 	case "wrong":
-		url = etcd.WrongPeerURL(e.Cluster, m)
+		url = settings.WrongPeerURL(e.Cluster, m)
 	default:
-		s, err := etcd.ReadSettings(ctx, m)
+		s, err := settings.Read(ctx, m)
 		if err != nil {
 			return err
 		}
@@ -121,10 +122,10 @@ func (a *MemberUpdate) Do(ctx context.Context, e *lab.Env) error {
 	if err != nil || a.URL != "lab" {
 		return err
 	}
-	err = etcd.Reconfigure(ctx, m, func(s *etcd.Settings) {
+	err = settings.Reconfigure(ctx, m, func(s *settings.Settings) {
 		spec := e.Spec
 		spec.Peers = "lab"
-		fresh := etcd.NewSettings(spec, m, etcd.Join{})
+		fresh := settings.New(spec, m, settings.Join{})
 		for _, key := range []string{"listen-peer-urls", "initial-advertise-peer-urls"} {
 			s.Set(key, fresh.Get(key))
 		}

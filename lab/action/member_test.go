@@ -13,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/action"
 	"github.com/etcdrill/etcdrill/lab/check"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 func (b *bench) list(t *testing.T) etcd.Membership {
@@ -114,7 +115,7 @@ func TestMembership(t *testing.T) {
 	// A learner that nobody reaches hurts nobody, and is found by its wrong URL.
 	b.must(t, &action.MemberAdd{}, "member=m5", "url=wrong")
 	x, ok := b.list(t).Of(b.Nodes[4])
-	if !ok || x.PeerURLs[0] != etcd.WrongPeerURL(b.Cluster, b.Nodes[4]) {
+	if !ok || x.PeerURLs[0] != settings.WrongPeerURL(b.Cluster, b.Nodes[4]) {
 		t.Fatalf("m5: %+v", x)
 	}
 	if s := b.status(t, "m5"); s.Absent || s.Up || s.Role != "learner" {
@@ -234,7 +235,7 @@ func TestProcess(t *testing.T) {
 		return r
 	}
 	b.must(t, set("snapshot-count", "1234", "peer-transport-security/skip-client-san-verification", "true"), "member=m1")
-	s, err := etcd.ReadSettings(t.Context(), b.Nodes[0])
+	s, err := settings.Read(t.Context(), b.Nodes[0])
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -251,7 +252,7 @@ func TestProcess(t *testing.T) {
 		t.Error(err)
 	}
 	b.must(t, set("snapshot-count", ""), "member=m1", "restart=false")
-	if s, err = etcd.ReadSettings(t.Context(), b.Nodes[0]); err != nil || s.Get("snapshot-count") != nil {
+	if s, err = settings.Read(t.Context(), b.Nodes[0]); err != nil || s.Get("snapshot-count") != nil {
 		t.Errorf("taken away, and is %v, %v", s.Get("snapshot-count"), err)
 	}
 	// A setting etcd does not start with: what it says must be in the error.
@@ -286,7 +287,7 @@ func TestForceNewCluster(t *testing.T) {
 	if after := b.status(t, "m1"); after.Cluster != before {
 		t.Errorf("cluster id %s, was %s: it is known to stay", after.Cluster, before)
 	}
-	s, err := etcd.ReadSettings(ctx, b.Nodes[0])
+	s, err := settings.Read(ctx, b.Nodes[0])
 	if err != nil || s.Get("force-new-cluster") != nil {
 		t.Errorf("the flag is left in the configuration: %v %v", s.Get("force-new-cluster"), err)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -31,19 +32,19 @@ func (a *Start) Do(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	if a.State == etcd.StateNew && a.Empty {
+	if a.State == settings.StateNew && a.Empty {
 		if err := strangers(ctx, e, nodes); err != nil {
 			return err
 		}
 	}
 	return lab.Each(nodes, func(_ int, m *lab.Node) error {
-		if a.State == etcd.StateNew && !a.Empty {
+		if a.State == settings.StateNew && !a.Empty {
 			if err := founded(ctx, m); err != nil {
 				return err
 			}
 		}
 		if a.State != "" {
-			err := etcd.Reconfigure(ctx, m, func(s *etcd.Settings) { s.Set("initial-cluster-state", a.State) })
+			err := settings.Reconfigure(ctx, m, func(s *settings.Settings) { s.Set("initial-cluster-state", a.State) })
 			if err != nil {
 				return err
 			}
@@ -63,10 +64,10 @@ func (a *Start) Do(ctx context.Context, e *lab.Env) error {
 
 // strangers configures nodes that never had a configuration, for a cluster of their own.
 func strangers(ctx context.Context, e *lab.Env, nodes []*lab.Node) error {
-	join := etcd.Join{Cluster: map[string]string{}, State: etcd.StateNew, Token: etcd.NewToken()}
+	join := settings.Join{Cluster: map[string]string{}, State: settings.StateNew, Token: settings.NewToken()}
 	var bare []*lab.Node
 	for _, m := range nodes {
-		ok, err := etcd.Configured(ctx, m)
+		ok, err := settings.Configured(ctx, m)
 		if err != nil {
 			return err
 		}
@@ -76,7 +77,7 @@ func strangers(ctx context.Context, e *lab.Env, nodes []*lab.Node) error {
 		}
 	}
 	for _, m := range bare {
-		if err := etcd.WriteSettings(ctx, m, etcd.NewSettings(e.Spec, m, join)); err != nil {
+		if err := settings.Write(ctx, m, settings.New(e.Spec, m, join)); err != nil {
 			return err
 		}
 		e.Note(m.Name, "write the configuration (%s)", join.Describe())
@@ -212,7 +213,7 @@ func (a *Reconfigure) Do(ctx context.Context, e *lab.Env) error {
 			e.Note(m.Name, "%s: flags changed", p.Config)
 			continue
 		}
-		change := func(s *etcd.Settings) {
+		change := func(s *settings.Settings) {
 			for _, k := range slices.Sorted(maps.Keys(a.Set)) {
 				if a.Set[k] == "" {
 					s.Delete(k)
@@ -221,7 +222,7 @@ func (a *Reconfigure) Do(ctx context.Context, e *lab.Env) error {
 				}
 			}
 		}
-		want, err := etcd.ReadSettings(ctx, m)
+		want, err := settings.Read(ctx, m)
 		if err != nil {
 			return err
 		}
@@ -235,10 +236,10 @@ func (a *Reconfigure) Do(ctx context.Context, e *lab.Env) error {
 				return lab.Failf("the etcd of %s has no setting %s, or has it under another name that is set already", m.Name, c.Key)
 			}
 		}
-		if err := etcd.Reconfigure(ctx, m, change); err != nil {
+		if err := settings.Reconfigure(ctx, m, change); err != nil {
 			return err
 		}
-		after, err := etcd.ReadSettings(ctx, m)
+		after, err := settings.Read(ctx, m)
 		if err != nil {
 			return err
 		}

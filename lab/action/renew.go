@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // Renew gives members new certificates, in place.
@@ -30,34 +31,34 @@ func (a *Renew) Do(ctx context.Context, e *lab.Env) error {
 	}
 	until := time.Now().Add(a.Lasts)
 	if a.Pair == caPair {
-		p, err := etcd.RenewAuthority(e.Cluster, a.By, a.Lasts)
+		p, err := pki.RenewAuthority(e.Cluster, a.By, a.Lasts)
 		if err != nil {
 			return err
 		}
-		return putTrust(ctx, e, nodes, a.Clients, fmt.Sprintf("the %s CA, valid until %s,", a.By, until.UTC().Format(time.RFC3339)), []*etcd.PKI{p})
+		return putTrust(ctx, e, nodes, a.Clients, fmt.Sprintf("the %s CA, valid until %s,", a.By, until.UTC().Format(time.RFC3339)), []*pki.PKI{p})
 	}
-	p, err := etcd.Authority(e.Cluster, a.By)
+	p, err := pki.Authority(e.Cluster, a.By)
 	if err != nil {
 		return err
 	}
-	pairs := etcd.Pairs
+	pairs := pki.Pairs
 	if a.Pair != "" {
 		pairs = []string{a.Pair}
 	}
-	sign := func(r etcd.Request) (etcd.Pair, error) {
+	sign := func(r pki.Request) (pki.Pair, error) {
 		r.Until = until
 		return p.Sign(r)
 	}
 	for _, m := range nodes {
 		for _, name := range pairs {
-			pair, err := sign(etcd.For(m, name))
+			pair, err := sign(pki.For(m, name))
 			if err != nil {
 				return err
 			}
-			if err := etcd.PutPair(ctx, m, name, pair); err != nil {
+			if err := pki.PutPair(ctx, m, name, pair); err != nil {
 				return err
 			}
-			if there, err := etcd.GetPair(ctx, m, name); err != nil {
+			if there, err := pki.GetPair(ctx, m, name); err != nil {
 				return err
 			} else if string(there.Cert) != string(pair.Cert) || string(there.Key) != string(pair.Key) {
 				return &lab.Failure{What: fmt.Sprintf("certificate %s of %s after it was written", name, m.Name), Want: "the new one", Got: "another"}
@@ -68,10 +69,10 @@ func (a *Renew) Do(ctx context.Context, e *lab.Env) error {
 	if !a.Clients {
 		return nil
 	}
-	pair, err := sign(etcd.Request{Name: etcd.User, Client: true})
+	pair, err := sign(pki.Request{Name: pki.User, Client: true})
 	if err != nil {
 		return err
 	}
 	e.Note("", "the lab's clients have a new certificate from the %s CA", a.By)
-	return etcd.SaveClient(etcd.PKIDir(e.Cluster), pair)
+	return pki.SaveClient(pki.Dir(e.Cluster), pair)
 }

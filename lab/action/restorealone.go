@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // RestoreAlone restores single members. Drills show with it what goes wrong then. The
@@ -40,13 +41,13 @@ func (a *RestoreAlone) Do(ctx context.Context, e *lab.Env) error {
 		if err := etcd.MoveDataAside(ctx, e, m, old(m)); err != nil {
 			return err
 		}
-		s, err := etcd.ReadSettings(ctx, m)
+		s, err := settings.Read(ctx, m)
 		if err != nil {
 			return err
 		}
 		if a.Token != "" {
 			s.Set("initial-cluster-token", a.Token)
-			if err := etcd.WriteSettings(ctx, m, s); err != nil {
+			if err := settings.Write(ctx, m, s); err != nil {
 				return err
 			}
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // Snapshot saves a member's state into a file on its host.
@@ -54,11 +55,11 @@ func (a *Snapshot) Do(ctx context.Context, e *lab.Env) error {
 		return fmt.Errorf("etcdctl reported success, but the snapshot %s on %s cannot be read: %w", a.File, m.Name, err)
 	}
 	defer os.Remove(copied)
-	_, size, err := etcd.VerifyFile(a.File, copied)
+	_, size, err := datadir.VerifyFile(a.File, copied)
 	if err != nil {
 		return err
 	}
-	rev, err := etcd.FileRevision(copied)
+	rev, err := datadir.FileRevision(copied)
 	if err != nil {
 		return err
 	}

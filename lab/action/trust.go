@@ -5,6 +5,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // Trust changes the CAs that members trust.
@@ -14,7 +15,7 @@ type Trust struct {
 	Clients bool         `doc:"also for the lab's clients"`
 }
 
-var authorities = map[string][]string{"old": {etcd.OldCA}, "new": {etcd.NewCA}, "both": {etcd.OldCA, etcd.NewCA}}
+var authorities = map[string][]string{"old": {pki.OldCA}, "new": {pki.NewCA}, "both": {pki.OldCA, pki.NewCA}}
 
 func (*Trust) Doc() string { return "Change the CA that members trust; a restart applies it" }
 
@@ -23,9 +24,9 @@ func (a *Trust) Do(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	var trusted []*etcd.PKI
+	var trusted []*pki.PKI
 	for _, name := range authorities[a.CA] {
-		p, err := etcd.Authority(e.Cluster, name)
+		p, err := pki.Authority(e.Cluster, name)
 		if err != nil {
 			return err
 		}
@@ -39,15 +40,15 @@ func (a *Trust) Do(ctx context.Context, e *lab.Env) error {
 }
 
 // putTrust makes members, and if clients is set the lab's clients, trust CAs.
-func putTrust(ctx context.Context, e *lab.Env, nodes []*lab.Node, clients bool, what string, authorities []*etcd.PKI) error {
+func putTrust(ctx context.Context, e *lab.Env, nodes []*lab.Node, clients bool, what string, authorities []*pki.PKI) error {
 	for _, m := range nodes {
-		if err := etcd.PutTrust(ctx, m, authorities...); err != nil {
+		if err := pki.PutTrust(ctx, m, authorities...); err != nil {
 			return err
 		}
 		e.Note(m.Name, "trusts %s from its next start on", what)
 	}
 	if clients {
-		if err := etcd.SaveTrust(etcd.PKIDir(e.Cluster), authorities...); err != nil {
+		if err := pki.SaveTrust(pki.Dir(e.Cluster), authorities...); err != nil {
 			return err
 		}
 		e.Note("", "the lab's clients trust %s from their next connection on", what)

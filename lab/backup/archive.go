@@ -17,7 +17,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // sumsName is the first file of an archive, for `sha256sum --check`. The index is the
@@ -59,7 +59,7 @@ func (e Entry) Export(ctx context.Context, to, identity string, how Packing) err
 	if want := archiveExt + how.Ext(); !snapshot && !strings.HasSuffix(to, want) {
 		return fmt.Errorf("export to %s: expected a name that ends with %s, or with %s for the snapshot alone", to, want, dataExt)
 	}
-	return e.with(ctx, identity, func(file string, _ *etcd.Database) error {
+	return e.with(ctx, identity, func(file string, _ *datadir.Database) error {
 		r, err := e.store.get(ctx, e.Name+indexExt)
 		if err != nil {
 			return err

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // Backup is the index of a backup. It describes all parts. A snapshot is a backup with
@@ -127,7 +127,7 @@ type Host struct {
 	Dir     *File  `json:"dir,omitempty"`
 	Problem string `json:"problem,omitempty"` // why it could not be inspected
 
-	log etcd.Log // of a stopped cluster
+	log datadir.Log // of a stopped cluster
 }
 
 // The kinds of a File.

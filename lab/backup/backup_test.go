@@ -14,6 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 )
@@ -46,7 +47,7 @@ func TestThereAndBack(t *testing.T) {
 	b.put("later", "x")
 	b.write(0, b.beside(0, "limits.env"), "GOGC=800\n")
 	b.write(1, b.beside(1, "extra.conf"), "of today\n")
-	if err := etcd.Reconfigure(ctx, b.Nodes[1], func(s *etcd.Settings) { s.Set("quota-backend-bytes", 99<<20) }); err != nil {
+	if err := settings.Reconfigure(ctx, b.Nodes[1], func(s *settings.Settings) { s.Set("quota-backend-bytes", 99<<20) }); err != nil {
 		t.Fatal(err)
 	}
 	if err := operation.Run(ctx, b.Env, "replace", &recovery.Replace{Member: lab.Selector{Text: "m3"}, With: lab.Selector{Text: "m4"}}, operation.Options{}); err != nil {

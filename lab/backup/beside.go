@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // content is what a file of a directory has.
@@ -39,7 +39,7 @@ func readContent(ctx context.Context, path, identity string) content {
 		return otherContent
 	}
 	head, _ := in.Peek(tarHead)
-	_, database := etcd.DatabaseSize(head)
+	_, database := datadir.DatabaseSize(head)
 	switch {
 	case database && !packed:
 		return plainSnapshot
@@ -59,10 +59,10 @@ func readContent(ctx context.Context, path, identity string) content {
 		if err != nil {
 			continue
 		}
-		head := make([]byte, etcd.HeadSize)
+		head := make([]byte, datadir.HeadSize)
 		n, _ := r.Read(head)
 		r.Close()
-		if _, ok := etcd.DatabaseSize(head[:n]); ok {
+		if _, ok := datadir.DatabaseSize(head[:n]); ok {
 			return packedSnapshot
 		}
 	}
@@ -111,7 +111,7 @@ var digits = regexp.MustCompile(`[0-9]+`)
 // findNewer looks in the directory of a snapshot for what is newer. Of plain snapshots it compares the
 // revisions, of others the times.
 func findNewer(ctx context.Context, s *SnapshotFile, identity string) (out []string) {
-	revision, err := etcd.FileRevision(s.Path)
+	revision, err := datadir.FileRevision(s.Path)
 	info, statErr := os.Stat(s.From)
 	beside, listErr := os.ReadDir(filepath.Dir(s.From))
 	if err != nil || statErr != nil || listErr != nil {
@@ -135,7 +135,7 @@ func findNewer(ctx context.Context, s *SnapshotFile, identity string) (out []str
 		}
 		switch kind := readContent(ctx, path, identity); {
 		case kind == plainSnapshot && s.Path == s.From:
-			if r, err := etcd.FileRevision(path); err == nil && r > highest {
+			if r, err := datadir.FileRevision(path); err == nil && r > highest {
 				highest, highestName = r, f.Name()
 			}
 		case kind == otherContent, kind == archiveContent && digits.ReplaceAllString(f.Name(), "") != digits.ReplaceAllString(filepath.Base(s.From), ""):

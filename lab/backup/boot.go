@@ -17,6 +17,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // Boot is the result of starting a throwaway member from a snapshot.
@@ -55,7 +56,7 @@ func boot(ctx context.Context, e *lab.Env, m *lab.Node, file, name string, expec
 	if err != nil {
 		return nil, err
 	}
-	t := throwaway{e: e, m: m, dir: dir, token: etcd.NewToken()}
+	t := throwaway{e: e, m: m, dir: dir, token: settings.NewToken()}
 	t.node = &lab.Node{Name: "throwaway on " + m.Name, Host: m.Host, Etcd: lab.Etcd{LocalURL: "http://" + port}}
 	if m.Etcd.PKI != "" {
 		t.node.Etcd.LocalURL = "https://" + port

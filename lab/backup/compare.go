@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -162,8 +162,8 @@ func (f *File) parse(host string) (map[string]string, error) {
 }
 
 // settings are those of a configuration file of etcd.
-func (f *File) settings(host string) (etcd.Settings, error) {
-	return etcd.ParseSettings(&lab.Node{Name: host, Etcd: lab.Etcd{Config: f.Path}}, f.text())
+func (f *File) settings(host string) (settings.Settings, error) {
+	return settings.Parse(&lab.Node{Name: host, Etcd: lab.Etcd{Config: f.Path}}, f.text())
 }
 
 // DiffHosts compares the present lab with a backup, without the ids, the token and the

@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // Live stands for the present lab.
@@ -115,7 +116,7 @@ func (d Diff) read(ctx context.Context, e *lab.Env, ref string) (b *Backup, keys
 	}
 	if d.Kind == OfData {
 		v := Verify{Snapshot: ref, Store: d.Store, Identity: d.Identity, Copy: true}
-		err = v.with(ctx, e, func(_ string, found *Backup, db *etcd.Database) error {
+		err = v.with(ctx, e, func(_ string, found *Backup, db *datadir.Database) error {
 			b, keys = found, db.Keys
 			return nil
 		})
@@ -135,7 +136,7 @@ func (d Diff) read(ctx context.Context, e *lab.Env, ref string) (b *Backup, keys
 	if err != nil {
 		return nil, nil, err
 	}
-	err = found.with(ctx, d.Identity, func(_ string, db *etcd.Database) error {
+	err = found.with(ctx, d.Identity, func(_ string, db *datadir.Database) error {
 		if db != nil {
 			keys = db.Keys
 		}
@@ -156,7 +157,7 @@ func ReadKeys(ctx context.Context, e *lab.Env, v Verify) (keys etcd.Keys, revisi
 		defer stop()
 		return etcd.ReadKeys(ctx, e.Cluster, up[0], 0)
 	}
-	err = v.with(ctx, e, func(_ string, _ *Backup, d *etcd.Database) error {
+	err = v.with(ctx, e, func(_ string, _ *Backup, d *datadir.Database) error {
 		keys, revision = d.Keys, d.Revision
 		return nil
 	})

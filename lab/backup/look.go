@@ -12,6 +12,8 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -101,7 +103,7 @@ func (b *Backup) readLogs(ctx context.Context, e *lab.Env) {
 			have = append(have, e.Nodes[i])
 		}
 	}
-	logs, err := etcd.ReadStoredLogs(ctx, e, have)
+	logs, err := datadir.ReadStoredLogs(ctx, e, have)
 	if err != nil {
 		b.Missing = append(b.Missing, err.Error())
 	}
@@ -115,16 +117,16 @@ func (b *Backup) readLogs(ctx context.Context, e *lab.Env) {
 // lost their data.
 func (b *Backup) inferMembers(ctx context.Context, e *lab.Env) {
 	b.readLogs(ctx, e)
-	var last etcd.Log
+	var last datadir.Log
 	for _, h := range b.Hosts {
-		_, cluster, ok := etcd.ParseIdentity(h.Holds)
+		_, cluster, ok := datadir.ParseIdentity(h.Holds)
 		if ok && (b.Cluster == "" || last.End.Behind(h.log.End)) {
 			last, b.Cluster = h.log, cluster
 		}
 	}
 	for i := range b.Hosts {
 		h := &b.Hosts[i]
-		member, cluster, ok := etcd.ParseIdentity(h.Holds)
+		member, cluster, ok := datadir.ParseIdentity(h.Holds)
 		configured := slices.ContainsFunc(h.Files, func(f File) bool { return f.Kind == Config })
 		switch {
 		case ok && cluster == b.Cluster:
@@ -147,7 +149,7 @@ func (b *Backup) readTokens(e *lab.Env) error {
 			if f.Kind != Config || h.Role == "" {
 				continue
 			}
-			c, err := etcd.ParseSettings(e.Nodes[i], f.plain)
+			c, err := settings.Parse(e.Nodes[i], f.plain)
 			if err != nil {
 				return err
 			}
@@ -196,10 +198,10 @@ func (h *Host) inspectEtcd(ctx context.Context, m *lab.Node) error {
 		return fmt.Errorf("process: %w", err)
 	}
 	h.Running = st.Running
-	if err := etcd.LogInside(ctx, m); err != nil {
+	if err := settings.LogInside(ctx, m); err != nil {
 		return err
 	}
-	holds, err := etcd.StoredIdentities(ctx, m, m.Etcd.DataDir)
+	holds, err := datadir.StoredIdentities(ctx, m, m.Etcd.DataDir)
 	if err != nil {
 		return err
 	}

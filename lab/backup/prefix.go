@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -54,7 +55,7 @@ func (r *RestorePrefix) Valid() error {
 // Keys that had a lease in the snapshot are not changed, because the lease has expired.
 func (r *RestorePrefix) Do(ctx context.Context, e *lab.Env, dry bool) (changes []Change, err error) {
 	v := Verify{Snapshot: r.Snapshot, Store: r.Store, Foreign: r.Foreign, Identity: r.Identity}
-	err = v.with(ctx, e, func(file string, b *Backup, d *etcd.Database) error {
+	err = v.with(ctx, e, func(file string, b *Backup, d *datadir.Database) error {
 		if err := v.checkForLab(ctx, e, e.Look(ctx), b); err != nil {
 			return err
 		}
@@ -80,7 +81,7 @@ type savedKeys struct {
 }
 
 // selectKeys takes over the keys of d, and drops those outside the prefix.
-func (r *RestorePrefix) selectKeys(file string, d *etcd.Database) (savedKeys, error) {
+func (r *RestorePrefix) selectKeys(file string, d *datadir.Database) (savedKeys, error) {
 	maps.DeleteFunc(d.Leased, func(key string, _ int64) bool { return !strings.HasPrefix(key, r.Prefix) })
 	maps.DeleteFunc(d.Keys, func(key string, _ etcd.Value) bool { return !strings.HasPrefix(key, r.Prefix) || d.Leased[key] != 0 })
 	if len(d.Keys)+len(d.Leased) == 0 {
@@ -158,7 +159,7 @@ func (s savedKeys) write(ctx context.Context, e *lab.Env, changes []Change) erro
 				keys[c.Key] = v
 			}
 		}
-		values, err := etcd.ReadValues(s.file, keys)
+		values, err := datadir.ReadValues(s.file, keys)
 		if err != nil {
 			return err
 		}

@@ -18,6 +18,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
@@ -192,7 +193,7 @@ func (b *Backup) saveStopped(ctx context.Context, e *lab.Env, store Store) ([]pa
 // saveDirIfQuiet archives the data directory of a member, if it has data. One that runs without a quorum only adds
 // to its WAL. If its database changes all the same, the copy may be torn, and is dropped.
 func (h *Host) saveDirIfQuiet(ctx context.Context, m *lab.Node, store Store) (part, error) {
-	before, err := etcd.ReadDataFiles(ctx, m)
+	before, err := datadir.ReadDataFiles(ctx, m)
 	if !before.HasData() { // with data, a database that can't be read is worth a try
 		return part{}, err
 	}
@@ -200,7 +201,7 @@ func (h *Host) saveDirIfQuiet(ctx context.Context, m *lab.Node, store Store) (pa
 	if err != nil || !h.Running {
 		return dir, err
 	}
-	if after, err := etcd.ReadDataFiles(ctx, m); err != nil || after.Transaction != before.Transaction {
+	if after, err := datadir.ReadDataFiles(ctx, m); err != nil || after.Transaction != before.Transaction {
 		h.Dir = nil
 		return part{}, errors.Join(cmp.Or(err, errors.New("its etcd is running, and changes its database")), remove(dir.file))
 	}
@@ -243,17 +244,17 @@ func (h *Host) saveDir(ctx context.Context, m *lab.Node, store Store) (part, err
 func (b *Backup) saveSurvivor(ctx context.Context, e *lab.Env, store Store) (file string, err error) {
 	b.readLogs(ctx, e)
 	var have []*lab.Node
-	var logs []etcd.Log
+	var logs []datadir.Log
 	for i, h := range b.Hosts {
-		if h.log.End != (etcd.Position{}) {
+		if h.log.End != (datadir.Position{}) {
 			have, logs = append(have, e.Nodes[i]), append(logs, h.log)
 		}
 	}
-	has, err := etcd.CompareLogs(ctx, have, logs)
+	has, err := datadir.CompareLogs(ctx, have, logs)
 	if err != nil {
 		return "", err
 	}
-	best, complete := etcd.FindSurvivor(logs, has)
+	best, complete := datadir.FindSurvivor(logs, has)
 	if best < 0 {
 		return "", errors.New("no member has a log that can be read")
 	}
@@ -263,12 +264,12 @@ func (b *Backup) saveSurvivor(ctx context.Context, e *lab.Env, store Store) (fil
 	for {
 		m := have[best]
 		b.Data = &Snapshot{Source: m.Name, Lag: -1}
-		b.Data.SourceID, _, _ = etcd.ParseIdentity(b.Host(m.Name).Holds)
+		b.Data.SourceID, _, _ = datadir.ParseIdentity(b.Host(m.Name).Holds)
 		if file, err = copySurvivor(ctx, e, m, b.Data, b.ID, store.scratch()); err == nil {
 			break
 		}
-		logs[best] = etcd.Log{}
-		if best, _ = etcd.FindSurvivor(logs, has); best < 0 || !errors.Is(err, etcd.ErrDoesNotStart) {
+		logs[best] = datadir.Log{}
+		if best, _ = datadir.FindSurvivor(logs, has); best < 0 || !errors.Is(err, datadir.ErrDoesNotStart) {
 			return file, err
 		}
 		e.Note("", "%s. Trying %s", err, have[best].Name)
@@ -293,11 +294,11 @@ func copySurvivor(ctx context.Context, e *lab.Env, m *lab.Node, to *Snapshot, id
 	defer func() {
 		clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
 		defer cancel()
-		err = errors.Join(err, etcd.RemoveSurvivor(clean, e, m, there))
+		err = errors.Join(err, datadir.RemoveSurvivor(clean, e, m, there))
 	}()
 	limited, cancel := e.WithTimeout(ctx, limit)
 	defer cancel()
-	if err := etcd.SaveSurvivor(limited, e, m, there, limit); err != nil {
+	if err := datadir.SaveSurvivor(limited, e, m, there, limit); err != nil {
 		return "", err
 	}
 	if file, err = Fetch(ctx, m.Host, there, dir); err != nil {

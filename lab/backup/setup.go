@@ -10,8 +10,9 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // Setup is what another host needs to take the place of one, beside its Files. A restore on the same host doesn't
@@ -51,19 +52,19 @@ func (h *Host) ReadSettings() (map[string]string, error) {
 
 // readSetup fills Setup, with files if there are recipients for them.
 func (h *Host) readSetup(ctx context.Context, m *lab.Node, withFiles bool) error {
-	settings, err := h.ReadSettings()
+	config, err := h.ReadSettings()
 	if err != nil || h.Problem != "" {
 		return err
 	}
-	if settings == nil {
-		settings = maps.Clone(m.Etcd.Started)
+	if config == nil {
+		config = maps.Clone(m.Etcd.Started)
 	}
 	for key, found := range m.Etcd.Started {
-		if given := settings[key]; given != "" && !path.IsAbs(given) && path.IsAbs(found) { // the file has a relative path
-			settings[key] = found
+		if given := config[key]; given != "" && !path.IsAbs(given) && path.IsAbs(found) { // the file has a relative path
+			config[key] = found
 		}
 	}
-	h.Setup = &Setup{Settings: settings, DataDir: m.Etcd.DataDir}
+	h.Setup = &Setup{Settings: config, DataDir: m.Etcd.DataDir}
 	if !withFiles {
 		return nil
 	}
@@ -71,10 +72,10 @@ func (h *Host) readSetup(ctx context.Context, m *lab.Node, withFiles bool) error
 	if err != nil {
 		return err
 	}
-	files := slices.Concat(ofKube, etcd.ListCommonFiles(settings))
-	for key, file := range settings {
+	files := slices.Concat(ofKube, settings.ListCommonFiles(config))
+	for key, file := range config {
 		if strings.HasSuffix(key, "trusted-ca-file") && file != "" {
-			files = append(append(files, file), etcd.ListKeyFiles(file)...)
+			files = append(append(files, file), pki.ListKeyFiles(file)...)
 		}
 	}
 	slices.Sort(files)

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // Snapshot describes the data of a backup, which is a database file of etcd.
@@ -53,7 +53,7 @@ type Member struct {
 }
 
 // fill describes the content of a file.
-func (s *Snapshot) fill(d *etcd.Database, sum string, size int64) {
+func (s *Snapshot) fill(d *datadir.Database, sum string, size int64) {
 	s.SHA256, s.Size = sum, size
 	s.Revision, s.Compacted, s.Storage = d.Revision, d.Compacted, d.Storage
 	s.Keys, s.Prefixes, s.Leases = int64(len(d.Keys)), d.Keys.Prefixes(), int64(len(d.Leases))
@@ -65,9 +65,9 @@ func (s *Snapshot) fill(d *etcd.Database, sum string, size int64) {
 
 // inspect verifies and describes a file on this machine. name is its name in errors. allowCopy
 // accepts a copied database, which has no checksum.
-func inspect(name, file string, allowCopy bool) (*Snapshot, *etcd.Database, error) {
-	sum, size, err := etcd.VerifyFile(name, file)
-	noChecksum := allowCopy && errors.As(err, &etcd.NoChecksum{})
+func inspect(name, file string, allowCopy bool) (*Snapshot, *datadir.Database, error) {
+	sum, size, err := datadir.VerifyFile(name, file)
+	noChecksum := allowCopy && errors.As(err, &datadir.NoChecksum{})
 	if noChecksum {
 		sum, size, err = lab.HashFile(file)
 	}
@@ -84,13 +84,13 @@ func inspect(name, file string, allowCopy bool) (*Snapshot, *etcd.Database, erro
 }
 
 // readSound reads a database and verifies its pages.
-func readSound(name, file string) (*etcd.Database, error) {
+func readSound(name, file string) (*datadir.Database, error) {
 	var wrong error
 	var pages sync.WaitGroup
-	pages.Go(func() { wrong = etcd.CheckPages(file) })
-	d, err := etcd.ReadDatabase(file)
+	pages.Go(func() { wrong = datadir.CheckPages(file) })
+	d, err := datadir.ReadDatabase(file)
 	pages.Wait()
-	if inUse := (*etcd.InUseError)(nil); errors.As(errors.Join(wrong, err), &inUse) {
+	if inUse := (*datadir.InUseError)(nil); errors.As(errors.Join(wrong, err), &inUse) {
 		return nil, inUse
 	}
 	if wrong != nil {

@@ -16,7 +16,7 @@ import (
 	"syscall"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // SnapshotFile is a snapshot as people have it: a plain, compressed or encrypted file, or a file in a zip or
@@ -143,9 +143,9 @@ func (a *archive) add(name string, r io.Reader) error {
 	}
 	var head []byte
 	if err == nil {
-		head, _ = in.Peek(etcd.HeadSize)
+		head, _ = in.Peek(datadir.HeadSize)
 	}
-	size, ok := etcd.DatabaseSize(head)
+	size, ok := datadir.DatabaseSize(head)
 	if !ok {
 		if len(a.others) < mostNames {
 			a.others = append(a.others, name)
@@ -190,7 +190,7 @@ const (
 )
 
 func isTar(head []byte) bool {
-	return len(head) == tarHead && etcd.IsTar(head)
+	return len(head) == tarHead && datadir.IsTar(head)
 }
 
 func (a *archive) readTar(r io.Reader) error {

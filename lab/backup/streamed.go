@@ -6,15 +6,15 @@ import (
 	"os"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // streamSurvivor is copySurvivor for a cluster that was adopted read-only: nothing is put on the host, and so
 // no etcd can add what only the log of the member has.
 func streamSurvivor(ctx context.Context, e *lab.Env, m *lab.Node, to *Snapshot, dir string) (string, error) {
-	var missing []etcd.Entry
+	var missing []datadir.Entry
 	file, err := fill(dir, func(f *os.File) (err error) {
-		missing, err = etcd.CopyDatabase(ctx, m, f)
+		missing, err = datadir.CopyDatabase(ctx, m, f)
 		return err
 	})
 	if err != nil {

@@ -22,6 +22,8 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/pki"
 	"github.com/etcdrill/etcdrill/lab/splitbrain"
 )
 
@@ -132,11 +134,11 @@ func (s *SaveSnapshot) take(ctx context.Context, e *lab.Env, store Store, b *Bac
 	}(file)
 	b.Cluster, b.Data = status(look, src.Name).Cluster, data
 	if b.Cluster == "" { // no member answers
-		ids, err := etcd.StoredIdentities(ctx, src, src.Etcd.DataDir)
+		ids, err := datadir.StoredIdentities(ctx, src, src.Etcd.DataDir)
 		if err != nil {
 			return "", err
 		}
-		data.SourceID, b.Cluster, _ = etcd.ParseIdentity(ids[0])
+		data.SourceID, b.Cluster, _ = datadir.ParseIdentity(ids[0])
 		look = append(look, lab.Status{Up: true, Cluster: b.Cluster})
 	}
 	if b.Highest, err = Record(e.Cluster, look, data.Revision); err != nil {
@@ -181,7 +183,7 @@ func (s *SaveSnapshot) receive(ctx context.Context, e *lab.Env, look []lab.Statu
 	sending, over := context.WithTimeout(ctx, limit)
 	defer over()
 	err := etcd.ReceiveSnapshot(sending, e.Cluster, src, func(r io.Reader) (err error) {
-		sum, size, err = etcd.VerifySnapshot(name, io.TeeReader(r, io.MultiWriter(disk, lab.CountBytes(ctx, status(look, src.Name).DBSize))))
+		sum, size, err = datadir.VerifySnapshot(name, io.TeeReader(r, io.MultiWriter(disk, lab.CountBytes(ctx, status(look, src.Name).DBSize))))
 		return err
 	})
 	if err != nil && sending.Err() != nil && ctx.Err() == nil {
@@ -190,7 +192,7 @@ func (s *SaveSnapshot) receive(ctx context.Context, e *lab.Env, look []lab.Statu
 	if err != nil {
 		return err
 	}
-	revision, err := etcd.FileRevision(f.Name())
+	revision, err := datadir.FileRevision(f.Name())
 	if err != nil {
 		return lab.Failf("snapshot %s is not a database of etcd: %s", name, err)
 	}
@@ -201,7 +203,7 @@ func (s *SaveSnapshot) receive(ctx context.Context, e *lab.Env, look []lab.Statu
 		ctx, cancel := e.WithTimeout(ctx, 10*patience)
 		defer cancel()
 		// One check after the other, so that the throwaway member, which takes longest, has a core of its own.
-		var d *etcd.Database
+		var d *datadir.Database
 		var h etcd.Hash
 		all, ctx := errgroup.WithContext(ctx)
 		all.Go(disk.Sync)
@@ -312,7 +314,7 @@ func fingerprints(c *lab.Cluster) ([]string, error) {
 	if c.TLS == nil {
 		return nil, nil
 	}
-	rest, err := os.ReadFile(filepath.Join(etcd.PKIDir(c), "ca.crt"))
+	rest, err := os.ReadFile(filepath.Join(pki.Dir(c), "ca.crt"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

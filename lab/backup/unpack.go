@@ -14,7 +14,7 @@ import (
 	"github.com/ulikunitz/xz"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // largestWindow is how much memory a compressed file may ask for.
@@ -45,7 +45,7 @@ const mostLayers = 4
 func unpack(ctx context.Context, name string, r io.Reader, identity string) (_ *bufio.Reader, packed bool, err error) {
 	for layer := range mostLayers {
 		in := bufio.NewReaderSize(r, 64<<10)
-		head, err := in.Peek(etcd.HeadSize)
+		head, err := in.Peek(datadir.HeadSize)
 		if err != nil && !errors.Is(err, io.EOF) {
 			return nil, false, unpackError(ctx, name, err)
 		}

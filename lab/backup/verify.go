@@ -19,6 +19,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // Verify verifies that a snapshot can be restored in a lab.
@@ -42,14 +43,14 @@ type Verify struct {
 // If e has no nodes, there is no lab, and a file is verified by itself.
 func (v *Verify) Do(ctx context.Context, e *lab.Env) (b *Backup, err error) {
 	if len(e.Nodes) == 0 {
-		err = v.with(ctx, e, func(_ string, found *Backup, _ *etcd.Database) error {
+		err = v.with(ctx, e, func(_ string, found *Backup, _ *datadir.Database) error {
 			b = found
 			return nil
 		})
 		return b, err
 	}
 	look := e.Look(ctx)
-	err = v.with(ctx, e, func(file string, found *Backup, _ *etcd.Database) error {
+	err = v.with(ctx, e, func(file string, found *Backup, _ *datadir.Database) error {
 		b = found
 		if err := v.checkForLab(ctx, e, look, b); err != nil {
 			return err
@@ -96,7 +97,7 @@ func (v *Verify) checkForLab(ctx context.Context, e *lab.Env, look []lab.Status,
 
 // with verifies the snapshot and calls do with it, as an unpacked file on this machine.
 // Without an index, the Backup has no ID and only describes the file.
-func (v *Verify) with(ctx context.Context, e *lab.Env, do func(file string, b *Backup, d *etcd.Database) error) (err error) {
+func (v *Verify) with(ctx context.Context, e *lab.Env, do func(file string, b *Backup, d *datadir.Database) error) (err error) {
 	ctx, stop := e.ShowProgress(ctx, "", "verify snapshot "+v.Snapshot)
 	stop = sync.OnceFunc(stop)
 	defer stop()
@@ -189,12 +190,12 @@ func readIndexBeside(name string) (*Backup, error) {
 // the members in the data. It returns a *lab.Failure if they don't. [Verify] also
 // compares a snapshot with a lab. identity is as in Open.
 func (e Entry) Verify(ctx context.Context, identity string) error {
-	return e.with(ctx, identity, func(string, *etcd.Database) error { return nil })
+	return e.with(ctx, identity, func(string, *datadir.Database) error { return nil })
 }
 
 // with verifies the backup and calls do with its unpacked data. file is empty if it
 // has no data.
-func (e Entry) with(ctx context.Context, identity string, do func(file string, d *etcd.Database) error) (err error) {
+func (e Entry) with(ctx context.Context, identity string, do func(file string, d *datadir.Database) error) (err error) {
 	if e.Problem != nil {
 		return e.Problem
 	}

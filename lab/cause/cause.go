@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // Cause is why a member can't start. The zero Cause means that nothing was found.
@@ -95,7 +96,7 @@ func match(line string, parts func(row) []string) Kind {
 
 // Explain finds out why a member that doesn't run can't start. said is the result of FromLog. The files go
 // first, because they are of now, and etcd may not have tried them yet.
-func Explain(files etcd.DataFiles, log etcd.Log, said Cause) Cause {
+func Explain(files datadir.DataFiles, log datadir.Log, said Cause) Cause {
 	kind := fromFiles(files, log)
 	switch {
 	case kind == "":
@@ -106,7 +107,7 @@ func Explain(files etcd.DataFiles, log etcd.Log, said Cause) Cause {
 	return Cause{Kind: kind}
 }
 
-func fromFiles(files etcd.DataFiles, log etcd.Log) Kind {
+func fromFiles(files datadir.DataFiles, log datadir.Log) Kind {
 	switch {
 	case files.Damage != "":
 		return DatabaseDamaged
@@ -121,15 +122,15 @@ func fromFiles(files etcd.DataFiles, log etcd.Log) Kind {
 }
 
 // Inspect reads the files of a member that doesn't run, and explains them. Its WAL must be in its data directory.
-func Inspect(ctx context.Context, m *lab.Node, said Cause) (etcd.DataFiles, Cause, error) {
-	files, err := etcd.ReadDataFiles(ctx, m)
+func Inspect(ctx context.Context, m *lab.Node, said Cause) (datadir.DataFiles, Cause, error) {
+	files, err := datadir.ReadDataFiles(ctx, m)
 	if err != nil {
 		return files, said, err
 	}
-	var log etcd.Log
+	var log datadir.Log
 	if files.WAL {
-		if log, err = etcd.ReadStoredLog(ctx, m); err != nil { // other errors say nothing about the WAL
-			log = etcd.Log{Damaged: errors.Is(err, etcd.ErrDamagedWAL)}
+		if log, err = datadir.ReadStoredLog(ctx, m); err != nil { // other errors say nothing about the WAL
+			log = datadir.Log{Damaged: errors.Is(err, datadir.ErrDamagedWAL)}
 		}
 	}
 	return files, Explain(files, log, said), nil

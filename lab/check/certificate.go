@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // Certificate checks the certificates on members' hosts. Use it before a restart.
@@ -27,7 +28,7 @@ func (c *Certificate) Holds(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	pairs := etcd.Pairs
+	pairs := pki.Pairs
 	if c.Pair != "" {
 		pairs = []string{c.Pair}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/action"
 	"github.com/etcdrill/etcdrill/lab/check"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 func TestCertificates(t *testing.T) {
@@ -18,9 +19,9 @@ func TestCertificates(t *testing.T) {
 	t.Parallel()
 	b := up(t, 2, 0, nil)
 	m1 := b.Nodes[0]
-	sign := func(t *testing.T, r etcd.Request) etcd.Pair {
+	sign := func(t *testing.T, r pki.Request) pki.Pair {
 		t.Helper()
-		ca, err := etcd.Authority(b.Cluster, etcd.OldCA)
+		ca, err := pki.Authority(b.Cluster, pki.OldCA)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -30,9 +31,9 @@ func TestCertificates(t *testing.T) {
 		}
 		return p
 	}
-	put := func(t *testing.T, pair string, p etcd.Pair) {
+	put := func(t *testing.T, pair string, p pki.Pair) {
 		t.Helper()
-		if err := etcd.PutPair(t.Context(), m1, pair, p); err != nil {
+		if err := pki.PutPair(t.Context(), m1, pair, p); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -63,28 +64,28 @@ func TestCertificates(t *testing.T) {
 		b.holds(t, &check.Certificate{}, "member=all", "left=24h")
 		b.fails(t, "within", &check.Certificate{}, "member=m1", "left=87600h")
 		b.fails(t, "nothing", &check.Certificate{}, "member=m1", "finds=expired")
-		foreign, err := etcd.NewPKI(time.Hour)
+		foreign, err := pki.New(time.Hour)
 		if err != nil {
 			t.Fatal(err)
 		}
-		unknown, err := foreign.Sign(etcd.For(m1, "peer"))
+		unknown, err := foreign.Sign(pki.For(m1, "peer"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		ended, named, usage := etcd.For(m1, "peer"), etcd.For(m1, "peer"), etcd.For(m1, "peer")
+		ended, named, usage := pki.For(m1, "peer"), pki.For(m1, "peer"), pki.For(m1, "peer")
 		ended.Until = time.Now().Add(-time.Minute)
 		named.Names = []string{"elsewhere"}
 		usage.Server = false
-		half := sign(t, etcd.For(m1, "peer"))
+		half := sign(t, pki.For(m1, "peer"))
 		half.Cert = nil
-		for says, p := range map[string]etcd.Pair{"unknown authority": unknown, "has expired": sign(t, ended), "cannot validate certificate for": sign(t, named),
+		for says, p := range map[string]pki.Pair{"unknown authority": unknown, "has expired": sign(t, ended), "cannot validate certificate for": sign(t, named),
 			"incompatible key usage": sign(t, usage), "private key does not match": half} {
 			put(t, "peer", p)
 			b.holds(t, &check.Certificate{}, "member=m1", "finds="+says)
 			b.fails(t, says, &check.Certificate{}, "member=m1", "pair=peer")
 			b.holds(t, &check.Certificate{}, "member=m1", "pair=server")
 		}
-		put(t, "peer", sign(t, etcd.For(m1, "peer")))
+		put(t, "peer", sign(t, pki.For(m1, "peer")))
 		b.holds(t, &check.Certificate{}, "member=m1")
 	})
 	t.Run("secrets", func(t *testing.T) {

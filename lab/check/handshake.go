@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // Handshake checks whether a member accepts a new connection. The client connects with:
@@ -87,7 +88,7 @@ func (h *Handshake) holds(ctx context.Context, e *lab.Env, m *lab.Node) error {
 		if r.Leaf == nil {
 			return fmt.Errorf("could not look: %s showed no certificate: %s", m.Name, r.Why)
 		}
-		p, err := etcd.Authority(e.Cluster, h.Shows)
+		p, err := pki.Authority(e.Cluster, h.Shows)
 		if err != nil {
 			return err
 		}
@@ -104,8 +105,8 @@ func (h *Handshake) caller(ctx context.Context, e *lab.Env, m *lab.Node) (etcd.C
 	if err != nil {
 		return lab, err
 	}
-	request := etcd.Request{Name: etcd.User, Client: true}
-	by := func() (*etcd.PKI, error) { return etcd.Authority(e.Cluster, etcd.OldCA) }
+	request := pki.Request{Name: pki.User, Client: true}
+	by := func() (*pki.PKI, error) { return pki.Authority(e.Cluster, pki.OldCA) }
 	switch h.With {
 	case "lab":
 		return lab, nil
@@ -114,15 +115,15 @@ func (h *Handshake) caller(ctx context.Context, e *lab.Env, m *lab.Node) (etcd.C
 	case "none":
 		return etcd.Caller{}, nil
 	case "host":
-		pair, err := etcd.GetPair(ctx, m, "client")
+		pair, err := pki.GetPair(ctx, m, "client")
 		if err != nil {
 			return etcd.Caller{}, err
 		}
 		return etcd.NewStranger(pair)
 	case "foreign":
-		by = func() (*etcd.PKI, error) { return etcd.NewPKI(time.Hour) }
+		by = func() (*pki.PKI, error) { return pki.New(time.Hour) }
 	case "new":
-		by = func() (*etcd.PKI, error) { return etcd.Authority(e.Cluster, etcd.NewCA) }
+		by = func() (*pki.PKI, error) { return pki.Authority(e.Cluster, pki.NewCA) }
 	case "expired":
 		request.Until = time.Now().Add(-time.Minute)
 	case "server":

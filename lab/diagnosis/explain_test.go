@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/found"
 )
 
@@ -26,7 +27,7 @@ func newHosts() []found.Host {
 		s := &found.Server{
 			Manager: found.FindManager(found.Kubeadm), Manifest: "/etc/kubernetes/manifests/etcd.yaml", InPod: true, PID: 7, Wanted: true, Source: "process 7", Use: found.UseKubernetes,
 			DataDir: "/var/lib/etcd", Data: found.Present, Free: 50 << 30, Size: 100 << 30, Member: m.HexID(), Cluster: "c", Members: list,
-			Settings: etcd.StartSettings{Name: m.Name, DataDir: "/var/lib/etcd", ClientURLs: []string{"https://127.0.0.1:2379", "https://" + address + ":2379"},
+			Settings: settings.Start{Name: m.Name, DataDir: "/var/lib/etcd", ClientURLs: []string{"https://127.0.0.1:2379", "https://" + address + ":2379"},
 				All: map[string]string{"advertise-client-urls": "https://" + address + ":2379"}},
 		}
 		s.Answer.Status = lab.Status{Name: m.Name, Up: true, ID: m.HexID(), Leader: "1", Revision: 4711}

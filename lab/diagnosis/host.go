@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/found"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
@@ -124,7 +124,7 @@ func adviseEndpoints(h *found.Host, all []found.Host) []string {
 	var right []string
 	for _, s := range h.Servers {
 		if s.Use != found.UseOther && s.Use != found.UseEvents && len(right) == 0 {
-			right = etcd.FindReachableURLs(s.Settings.ClientURLs, "")
+			right = settings.FindReachableURLs(s.Settings.ClientURLs, "")
 		}
 	}
 	if len(right) > 1 {

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/found"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
@@ -70,8 +70,8 @@ func explainUpgrades(h *found.Host, all []Upgrade) []Finding {
 			continue
 		}
 		for _, key := range slices.Sorted(maps.Keys(s.Settings.All)) {
-			flag := etcd.FlagOf(key)
-			if _, known := all[at].Args[flag]; known || slices.Contains(kubeadmFlags, flag) || all[at].Args[etcd.VariableOf(flag)] != "" {
+			flag := settings.FlagOf(key)
+			if _, known := all[at].Args[flag]; known || slices.Contains(kubeadmFlags, flag) || all[at].Args[settings.VariableOf(flag)] != "" {
 				continue
 			}
 			flags = append(flags, "--"+flag+"="+s.Settings.All[key])

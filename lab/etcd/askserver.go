@@ -15,6 +15,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 )
 
 // Refusal is why a server did not answer a request.
@@ -36,7 +37,7 @@ func AskServer(ctx context.Context, h lab.Host, url string, cfg *tls.Config) (la
 	if cfg != nil {
 		creds = credentials.NewTLS(cfg)
 	}
-	conn, err := grpc.NewClient("passthrough:///"+parse(url).Host, grpc.WithTransportCredentials(creds), grpc.WithContextDialer(h.Dial), grpc.WithDisableServiceConfig())
+	conn, err := grpc.NewClient("passthrough:///"+address.ParseURL(url).Host, grpc.WithTransportCredentials(creds), grpc.WithContextDialer(h.Dial), grpc.WithDisableServiceConfig())
 	if err != nil {
 		return lab.Status{}, Membership{}, OtherReason, err
 	}

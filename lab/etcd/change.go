@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // Changes of the membership are verified with the member list, never with an exit code.
@@ -110,10 +111,10 @@ func JoinMember(ctx context.Context, e *lab.Env, m *lab.Node) error {
 		return err
 	}
 	if !listed.Started() && !st.Running {
-		join := Join{Cluster: list.Initial(), State: StateExisting, Token: token(ctx, up[0])}
+		join := settings.Join{Cluster: list.Initial(), State: settings.StateExisting, Token: token(ctx, up[0])}
 		spec := e.Spec
 		spec.Peers = "lab" // the other members must reach it
-		if err := WriteSettings(ctx, m, NewSettings(spec, m, join)); err != nil {
+		if err := settings.Write(ctx, m, settings.New(spec, m, join)); err != nil {
 			return err
 		}
 		e.Note(m.Name, "write the configuration (%s)", join.Describe())
@@ -149,12 +150,12 @@ func JoinMember(ctx context.Context, e *lab.Env, m *lab.Node) error {
 // token reads the cluster token from a running member. A member that joins doesn't
 // need it, but then all configurations are the same.
 func token(ctx context.Context, m *lab.Node) string {
-	if s, err := ReadSettings(ctx, m); err == nil {
+	if s, err := settings.Read(ctx, m); err == nil {
 		if t, ok := s.Get("initial-cluster-token").(string); ok {
 			return t
 		}
 	}
-	return NewToken()
+	return settings.NewToken()
 }
 
 // A learner must be close to the leader this many times in a row, at this interval.

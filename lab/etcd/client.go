@@ -14,6 +14,8 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // The back-off between two dials. gRPC's own begins at one second and hides
@@ -85,7 +87,7 @@ func secure(c *lab.Cluster, cfg clientv3.Config) (*clientv3.Client, error) {
 // with a certificate for the user's name. It works until ctx ends. The caller closes
 // it.
 func ClientAs(ctx context.Context, c *lab.Cluster, m *lab.Node, user, password string) (*clientv3.Client, error) {
-	p, err := Authority(c, OldCA)
+	p, err := pki.Authority(c, pki.OldCA)
 	if err != nil {
 		return nil, err
 	}
@@ -115,7 +117,7 @@ func ClientAs(ctx context.Context, c *lab.Cluster, m *lab.Node, user, password s
 
 // Password is a secret of the lab for a name; see PKI.Password.
 func Password(c *lab.Cluster, name string) (string, error) {
-	p, err := Authority(c, OldCA)
+	p, err := pki.Authority(c, pki.OldCA)
 	if err != nil {
 		return "", err
 	}
@@ -127,10 +129,10 @@ func Password(c *lab.Cluster, name string) (string, error) {
 func ViaHosts(members ...*lab.Node) grpc.DialOption {
 	hosts := map[string]lab.Host{}
 	for _, m := range members {
-		hosts[parse(m.Etcd.ClientURL).Host], hosts[parse(m.Etcd.LocalURL).Host] = m.Host, m.Host
+		hosts[address.ParseURL(m.Etcd.ClientURL).Host], hosts[address.ParseURL(m.Etcd.LocalURL).Host] = m.Host, m.Host
 	}
 	return grpc.WithContextDialer(func(ctx context.Context, addr string) (net.Conn, error) {
-		if u := parse(addr); u.Host != "" {
+		if u := address.ParseURL(addr); u.Host != "" {
 			addr = u.Host
 		}
 		if h := hosts[addr]; h != nil {
@@ -144,7 +146,7 @@ func ViaHosts(members ...*lab.Node) grpc.DialOption {
 // connect makes a connection to one member from its host, as Local does, but without
 // retries. So a member that doesn't answer is noticed at once.
 func connect(c *lab.Cluster, m *lab.Node, how ...grpc.DialOption) (*grpc.ClientConn, error) {
-	u := parse(m.Etcd.LocalURL)
+	u := address.ParseURL(m.Etcd.LocalURL)
 	creds := insecure.NewCredentials()
 	if u.Scheme == "https" {
 		if creds = Credentials(c); creds == nil {

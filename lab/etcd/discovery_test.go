@@ -6,13 +6,14 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 )
 
 // A member that was found by DNS has a number for a name until it tells its own.
 func TestNumberedMembers(t *testing.T) {
 	c := &lab.Cluster{Spec: lab.Spec{Discovery: "dns"}}
 	for _, name := range []string{"m1", "m2", "m3"} {
-		c.Nodes = append(c.Nodes, &lab.Node{Name: name, Etcd: lab.Etcd{PeerURL: "https://" + HostName(name) + ":2380"}})
+		c.Nodes = append(c.Nodes, &lab.Node{Name: name, Etcd: lab.Etcd{PeerURL: "https://" + address.HostName(name) + ":2380"}})
 	}
 	l := listing(c, &pb.ResponseHeader{}, []*pb.Member{
 		{ID: 1, Name: "m1", PeerURLs: []string{"https://m1.lab.test:2380"}, ClientURLs: []string{"https://m1.client.lab.test:2379"}},

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // given are the settings that a member was given beyond those of every lab.
@@ -26,7 +27,7 @@ func IsStrict(spec lab.Spec, m *lab.Node) bool {
 // other keys refuses the tokens of the others, and without the files it doesn't start, or accepts no
 // certificate.
 func VerifyCommonFiles(ctx context.Context, spec lab.Spec, m *lab.Node) error {
-	for _, file := range ListCommonFiles(given(spec, m)) {
+	for _, file := range settings.ListCommonFiles(given(spec, m)) {
 		there, err := Exists(ctx, m, file)
 		if err != nil {
 			return err

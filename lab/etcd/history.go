@@ -37,7 +37,7 @@ func (w *Watch) Complete(ctx context.Context, steps *Writes) error {
 	if err != nil {
 		return fmt.Errorf("the revision of the store could not be read: %w", err)
 	}
-	h, err := readHistory(ctx, readTogether(cli), w.spec, w.From(), r.Header.Revision, steps.Of(r.Header.ClusterId))
+	h, err := readHistory(ctx, ReadTogether(cli), w.spec, w.From(), r.Header.Revision, steps.Of(r.Header.ClusterId))
 	if err != nil {
 		return fmt.Errorf("what there was to see could not be read: %w", err)
 	}
@@ -83,8 +83,8 @@ func (w *Watch) Complete(ctx context.Context, steps *Writes) error {
 // reader answers reads of keys, in their order.
 type reader func(ctx context.Context, asks []clientv3.Op) ([]*pb.RangeResponse, error)
 
-// readTogether sends many reads with one request: etcd takes 128 by default.
-func readTogether(cli *clientv3.Client) reader {
+// ReadTogether sends many reads with one request: etcd takes 128 by default.
+func ReadTogether(cli *clientv3.Client) reader {
 	return func(ctx context.Context, asks []clientv3.Op) ([]*pb.RangeResponse, error) {
 		var out []*pb.RangeResponse
 		for some := range slices.Chunk(asks, 100) {

@@ -188,3 +188,40 @@ func ReadJournal(ctx context.Context, h lab.Host, unit string, n int) ([]byte, e
 	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", `journalctl -q --no-pager -o cat -u "$1" -n "$2" | tail -c "$3"`, "sh", unit, strconv.Itoa(n/50 + 1), strconv.Itoa(n)}})
 	return out.Stdout, err
 }
+
+// WaitReady waits until all nodes follow one leader and a linearizable read is
+// answered. It ends early if a process ends. An error has the last lines of the
+// member's log.
+func WaitReady(ctx context.Context, c *lab.Cluster, nodes ...*lab.Node) error {
+	var o Observer
+	defer o.Close()
+	ctx, dead := context.WithCancelCause(ctx)
+	defer dead(nil)
+	var look []lab.Status
+	var next time.Time
+	err := lab.Until(ctx, "a leader that every member follows", func(ctx context.Context) error {
+		look = o.look(ctx, c, nodes)
+		err := lab.FollowOneLeader(look)
+		if err != nil && time.Now().After(next) {
+			next = time.Now().Add(100 * time.Millisecond)
+			for _, m := range nodes {
+				if st, serr := m.Etcd.State(ctx); serr == nil && !st.Running {
+					dead(WithCause(ctx, m.Etcd, fmt.Errorf("%s does not run: %s", m.Name, st.Exit)))
+				}
+			}
+		}
+		return err
+	})
+	if err == nil {
+		return Serves(ctx, c, nodes...)
+	}
+	if cause := lab.FindCause(ctx); cause != nil {
+		return cause // a process has ended
+	}
+	for i, s := range look {
+		if !s.Up {
+			return WithLog(context.WithoutCancel(ctx), nodes[i].Etcd, err)
+		}
+	}
+	return err
+}

@@ -298,3 +298,16 @@ func RunTool(ctx context.Context, e *lab.Env, m *lab.Node, cmd lab.Cmd) (lab.Out
 	out.Stdout = []byte(strings.TrimPrefix(string(out.Stdout), prompt))
 	return out, err
 }
+
+// AuthEnabled tells whether authentication is on. It is false if no member answers.
+func AuthEnabled(ctx context.Context, c *lab.Cluster) bool {
+	ctx, cancel := context.WithTimeout(ctx, c.Spec.Long(answer))
+	defer cancel()
+	cli, err := Client(c)
+	if err != nil {
+		return false
+	}
+	defer cli.Close()
+	r, err := cli.AuthStatus(ctx)
+	return err == nil && r.Enabled
+}

@@ -15,6 +15,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // Observer reads the status of clusters. It keeps a connection to each node, and the
@@ -142,7 +144,7 @@ func (v *view) meet(ctx context.Context, i int) {
 	defer cancel()
 	for range 2 { // the first time includes the login to the host
 		start := time.Now()
-		c, err := v.c.Nodes[i].Host.Dial(ctx, parse(v.c.Nodes[i].Etcd.LocalURL).Host)
+		c, err := v.c.Nodes[i].Host.Dial(ctx, address.ParseURL(v.c.Nodes[i].Etcd.LocalURL).Host)
 		if err != nil {
 			return
 		}
@@ -205,7 +207,7 @@ func (v *view) ask(outer context.Context, i int) (out seen) {
 		// The error may be old. So check whether the port is open now, and wait only if
 		// it is.
 		var raw net.Conn
-		if raw, err = v.c.Nodes[i].Host.Dial(ctx, parse(v.c.Nodes[i].Etcd.LocalURL).Host); err == nil {
+		if raw, err = v.c.Nodes[i].Host.Dial(ctx, address.ParseURL(v.c.Nodes[i].Etcd.LocalURL).Host); err == nil {
 			raw.Close()
 			conn.ResetConnectBackoff()
 			st, err = maintenance.Status(ctx, &pb.StatusRequest{}, grpc.WaitForReady(true))
@@ -265,7 +267,7 @@ func (v *view) status(ctx context.Context, i int, s seen) lab.Status {
 			out.Absent = !in
 		case m.Etcd.Config == "": // an adopted member that was started with flags or variables
 		default: // no member ever answered: a node without configuration is no member
-			if ok, err := Configured(ctx, m); err == nil && !ok {
+			if ok, err := settings.Configured(ctx, m); err == nil && !ok {
 				out.Absent = true
 			}
 		}

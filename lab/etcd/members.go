@@ -13,6 +13,9 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
 // Listed is one line of the member list, together with the node it belongs to.
@@ -140,13 +143,13 @@ func FindVoters(c *lab.Cluster, list *pb.MemberListResponse) []string {
 
 // isOwnURL tells whether one of the URLs is the node's.
 func isOwnURL(c *lab.Cluster, node *lab.Node, urls []string) bool {
-	return slices.Contains(urls, node.Etcd.PeerURL) || slices.Contains(urls, OuterPeerURL(node)) || slices.Contains(urls, loopback(node)) || slices.Contains(urls, WrongPeerURL(c, node)) ||
+	return slices.Contains(urls, node.Etcd.PeerURL) || slices.Contains(urls, settings.OuterPeerURL(node)) || slices.Contains(urls, settings.Loopback(node)) || slices.Contains(urls, settings.WrongPeerURL(c, node)) ||
 		c.Spec.Adopt != nil && slices.Contains(urls, movedPeerURL(node)) // others keep their addresses
 }
 
 // movedPeerURL is the peer URL of a member whose host has another address now.
 func movedPeerURL(m *lab.Node) string {
-	u := parse(m.Etcd.PeerURL)
+	u := address.ParseURL(m.Etcd.PeerURL)
 	if ip := net.ParseIP(u.Hostname()); ip == nil || ip.IsLoopback() {
 		return m.Etcd.PeerURL
 	}
@@ -187,7 +190,7 @@ func members(ctx context.Context, c *lab.Cluster, m *lab.Node, linearizable bool
 	}
 	defer conn.Close()
 	if linearizable { // etcd 3.4 ignores that, and lists its members without a quorum too
-		if st, _ := pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{}); Minor(st.GetVersion()) == "3.4" {
+		if st, _ := pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{}); versions.Minor(st.GetVersion()) == "3.4" {
 			if _, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte(noKey), CountOnly: true}); err != nil && !needsLogin(err) {
 				return Membership{}, err
 			}

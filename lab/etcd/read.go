@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
+	"github.com/cespare/xxhash/v2"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -56,8 +58,8 @@ func RevisionOf(ctx context.Context, c *lab.Cluster, m *lab.Node, serializable b
 	return rev, err
 }
 
-// keysPerPage limits the size of one answer, because values may have more than a MiB.
-const keysPerPage = 500
+// KeysPerPage limits the size of one answer, because values may have more than a MiB.
+const KeysPerPage = 500
 
 // ReadKeys reads all keys at a revision through one node. Revision 0 means the present
 // one. It returns the revision.
@@ -80,9 +82,9 @@ func ReadKeys(ctx context.Context, c *lab.Cluster, m *lab.Node, revision int64) 
 // EachKey calls a function with each key that begins with a prefix, in order, and returns the
 // revision. Revision 0 means the present one.
 func EachKey(ctx context.Context, cli clientv3.KV, prefix string, revision int64, do func(*mvccpb.KeyValue), options ...clientv3.OpOption) (int64, error) {
-	r := newKeyReader(cli, prefix, revision, options...)
+	r := NewKeyReader(cli, prefix, revision, options...)
 	for {
-		kv, err := r.next(ctx)
+		kv, err := r.Next(ctx)
 		if err != nil || kv == nil {
 			return r.revision, err
 		}
@@ -90,8 +92,8 @@ func EachKey(ctx context.Context, cli clientv3.KV, prefix string, revision int64
 	}
 }
 
-// keyReader reads keys in order, a page at a time.
-type keyReader struct {
+// KeyReader reads keys in order, a page at a time.
+type KeyReader struct {
 	kv          clientv3.KV
 	pager       *Pager
 	options     []clientv3.OpOption
@@ -100,12 +102,12 @@ type keyReader struct {
 	read, total int64
 }
 
-func newKeyReader(kv clientv3.KV, prefix string, revision int64, options ...clientv3.OpOption) *keyReader {
-	return &keyReader{kv: kv, pager: NewPager(prefix), options: options, revision: revision}
+func NewKeyReader(kv clientv3.KV, prefix string, revision int64, options ...clientv3.OpOption) *KeyReader {
+	return &KeyReader{kv: kv, pager: NewPager(prefix), options: options, revision: revision}
 }
 
-// next returns nil after the last key.
-func (k *keyReader) next(ctx context.Context) (*mvccpb.KeyValue, error) {
+// Next returns nil after the last key.
+func (k *KeyReader) Next(ctx context.Context) (*mvccpb.KeyValue, error) {
 	for len(k.page) == 0 {
 		if k.pager.Done() {
 			return nil, nil
@@ -119,9 +121,9 @@ func (k *keyReader) next(ctx context.Context) (*mvccpb.KeyValue, error) {
 	return kv, nil
 }
 
-func (k *keyReader) readPage(ctx context.Context) error {
+func (k *KeyReader) readPage(ctx context.Context) error {
 	from, to := k.pager.Range()
-	options := append([]clientv3.OpOption{clientv3.WithRange(to), clientv3.WithLimit(keysPerPage), clientv3.WithRev(k.revision)}, k.options...)
+	options := append([]clientv3.OpOption{clientv3.WithRange(to), clientv3.WithLimit(KeysPerPage), clientv3.WithRev(k.revision)}, k.options...)
 	r, err := k.kv.Get(ctx, from, options...)
 	if err != nil {
 		return err
@@ -133,4 +135,52 @@ func (k *keyReader) readPage(ctx context.Context) error {
 	k.page, k.read, k.total = r.Kvs, k.read+int64(len(r.Kvs)), max(k.total, r.Count)
 	lab.ReportProgress(ctx, k.read, k.total, "keys")
 	return nil
+}
+
+// Keys are the keys of a store at one revision.
+type Keys map[string]Value
+
+// Value has what is needed to compare the values of a key.
+type Value struct {
+	Revision int64  // of its last change
+	Sum      uint64 // of its value
+}
+
+// Sum is a checksum to compare values. It is not cryptographic.
+func Sum(value []byte) uint64 { return xxhash.Sum64(value) }
+
+// maxPrefixes is how many groups of keys are told apart.
+const maxPrefixes = 1000
+
+// Prefixes counts keys by how they begin: their first two path elements, such
+// as /registry/pods/, or seed/ of seed/0001. Of keys that have no slash all are
+// one group, "". When that makes more than a thousand groups only the first
+// element counts, and when that does too, all keys are one group: so the same
+// keys always give the same counts, and never too many.
+func (k Keys) Prefixes() map[string]int64 {
+	for depth := 2; depth > 0; depth-- {
+		out := map[string]int64{}
+		for key := range k {
+			out[prefix(key, depth)]++
+		}
+		if len(out) <= maxPrefixes {
+			return out
+		}
+	}
+	return map[string]int64{"": int64(len(k))}
+}
+
+// prefix is a key up to its depth-th slash, or up to its last one when it has
+// fewer; one in front does not count.
+func prefix(key string, depth int) string {
+	end := 0
+	for at := 1; depth > 0 && at < len(key); depth-- {
+		i := strings.IndexByte(key[at:], '/')
+		if i < 0 {
+			break
+		}
+		at += i + 1
+		end = at
+	}
+	return key[:end]
 }

@@ -68,7 +68,7 @@ func (blobs) Unmarshal(data mem.BufferSlice, v any) error {
 	p.all = slices.Grow(p.all[:0], data.Len())[:data.Len()]
 	data.CopyTo(p.all)
 	p.blob = nil
-	whole := fields(p.all, func(field protowire.Number, typ protowire.Type, body []byte) {
+	whole := Fields(p.all, func(field protowire.Number, typ protowire.Type, body []byte) {
 		if field == 3 && typ == protowire.BytesType {
 			p.blob, _ = protowire.ConsumeBytes(body)
 		}
@@ -77,4 +77,22 @@ func (blobs) Unmarshal(data mem.BufferSlice, v any) error {
 		return errors.New("a piece of a snapshot that makes no sense")
 	}
 	return nil
+}
+
+// Fields calls do with each field of a message as protocol buffers write it,
+// and says whether it is one to its end.
+func Fields(message []byte, do func(field protowire.Number, typ protowire.Type, body []byte)) bool {
+	for len(message) > 0 {
+		field, typ, n := protowire.ConsumeTag(message)
+		if n < 0 {
+			return false
+		}
+		body := message[n:]
+		if n = protowire.ConsumeFieldValue(field, typ, body); n < 0 {
+			return false
+		}
+		do(field, typ, body[:n])
+		message = body[n:]
+	}
+	return true
 }

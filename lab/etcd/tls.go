@@ -23,6 +23,9 @@ import (
 	"google.golang.org/grpc/credentials"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // Credentials are the TLS credentials of a lab's clients, or nil without TLS. They
@@ -59,7 +62,7 @@ func ClientConfig(c *lab.Cluster) (*tls.Config, error) {
 	if c.TLS == nil {
 		return nil, nil
 	}
-	cfg, err := ClientTLS(PKIDir(c))
+	cfg, err := pki.ClientTLS(pki.Dir(c))
 	if errors.Is(err, fs.ErrNotExist) {
 		return c.TLS.Clone(), nil
 	}
@@ -89,14 +92,14 @@ func Clients(c *lab.Cluster) (Caller, error) {
 
 // NewStranger returns a Caller that shows a certificate and accepts every
 // server.
-func NewStranger(p Pair) (Caller, error) {
+func NewStranger(p pki.Pair) (Caller, error) {
 	cert, err := tls.X509KeyPair(p.Cert, p.Key)
 	return Caller{Shows: &cert}, err
 }
 
 // Peer returns the Caller for a node as a peer, with the certificates on its host.
 func Peer(ctx context.Context, m *lab.Node) (Caller, error) {
-	p, err := GetPair(ctx, m, "peer")
+	p, err := pki.GetPair(ctx, m, "peer")
 	if err != nil {
 		return Caller{}, err
 	}
@@ -104,9 +107,9 @@ func Peer(ctx context.Context, m *lab.Node) (Caller, error) {
 	if err != nil {
 		return who, fmt.Errorf("certificate peer of %s: %w", m.Name, err)
 	}
-	file := trustFile
+	file := pki.TrustFile
 	if m.Etcd.Started != nil {
-		file = peerTrustFile
+		file = pki.PeerTrustFile
 	}
 	who.Trust, err = trusts(ctx, m, file)
 	who.From = m // a member takes peers only from addresses that their certificates name
@@ -115,7 +118,7 @@ func Peer(ctx context.Context, m *lab.Node) (Caller, error) {
 
 // trusts returns the CAs in a file, which a member trusts after its next start.
 func trusts(ctx context.Context, m *lab.Node, file string) (*x509.CertPool, error) {
-	trust, err := getPKI(ctx, m, file)
+	trust, err := pki.GetPKI(ctx, m, file)
 	if err != nil {
 		return nil, err
 	}
@@ -133,18 +136,18 @@ func VerifyTrust(ctx context.Context, c *lab.Cluster, m *lab.Node) error {
 	if err != nil {
 		return err
 	}
-	p, err := GetPair(ctx, m, "server")
+	p, err := pki.GetPair(ctx, m, "server")
 	if err != nil {
 		return err
 	}
-	leaf, err := ParseCertificate(p.Cert)
+	leaf, err := pki.ParseCertificate(p.Cert)
 	if err != nil {
 		return fmt.Errorf("certificate server of %s: %w", m.Name, err)
 	}
-	if _, err := leaf.Verify(x509.VerifyOptions{Roots: who.Trust, DNSName: parse(m.Etcd.ClientURL).Hostname()}); err != nil {
+	if _, err := leaf.Verify(x509.VerifyOptions{Roots: who.Trust, DNSName: address.ParseURL(m.Etcd.ClientURL).Hostname()}); err != nil {
 		return lab.Failf("the clients don't trust the server certificate of %s (%s). Make them trust its CA first", m.Name, err)
 	}
-	trust, err := trusts(ctx, m, trustFile)
+	trust, err := trusts(ctx, m, pki.TrustFile)
 	if err != nil {
 		return err
 	}
@@ -207,11 +210,11 @@ func visit(ctx context.Context, m *lab.Node, port string, who Caller, ask string
 	case port == PeerPort && away:
 		at = m.Etcd.PeerURL
 	case port == PeerPort:
-		at = bind(m)
+		at = settings.Bind(m)
 	case away:
 		at = m.Etcd.ClientURL
 	}
-	addr := parse(at)
+	addr := address.ParseURL(at)
 	ctx, cancel := context.WithTimeout(ctx, max(who.Limit, 2*answer))
 	defer cancel()
 	defer func() {
@@ -364,28 +367,28 @@ func refusal(err error) (string, bool) {
 // valid for longer than left, and has the names of the host. It returns a *lab.Failure
 // for the first problem.
 func Examine(ctx context.Context, m *lab.Node, name string, left time.Duration) error {
-	p, err := GetPair(ctx, m, name)
+	p, err := pki.GetPair(ctx, m, name)
 	if err != nil {
 		return err
 	}
-	trust, err := getPKI(ctx, m, trustFile)
+	trust, err := pki.GetPKI(ctx, m, pki.TrustFile)
 	if err != nil {
 		return err
 	}
-	if err := examine(p, trust, For(m, name), left); err != nil {
+	if err := examine(p, trust, pki.For(m, name), left); err != nil {
 		return &lab.Failure{What: fmt.Sprintf("certificate %s of %s", name, m.Name), Got: err.Error()}
 	}
 	return nil
 }
 
-func examine(p Pair, trust []byte, want Request, left time.Duration) error {
+func examine(p pki.Pair, trust []byte, want pki.Request, left time.Duration) error {
 	pair, err := tls.X509KeyPair(p.Cert, p.Key)
 	if err != nil {
 		return err
 	}
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(trust) {
-		return fmt.Errorf("%s holds no certificate", trustFile)
+		return fmt.Errorf("%s holds no certificate", pki.TrustFile)
 	}
 	opts := x509.VerifyOptions{Roots: pool}
 	usages := []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}

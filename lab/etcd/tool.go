@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // ToolCmd makes the command for etcdctl or etcdutl on a member's host. etcdctl
@@ -30,8 +31,8 @@ func ToolCmd(c *lab.Cluster, m *lab.Node, tool string, args ...string) lab.Cmd {
 // health of 3.6.0).
 func ConnectFlags(m *lab.Node, args []string) []string {
 	flags := []string{"--endpoints=" + m.Etcd.LocalURL}
-	if pki := m.Etcd.PKI; pki != "" {
-		flags = append(flags, "--cacert="+path.Join(pki, trustFile), "--cert="+path.Join(pki, "client.crt"), "--key="+path.Join(pki, "client.key"))
+	if issuer := m.Etcd.PKI; issuer != "" {
+		flags = append(flags, "--cacert="+path.Join(issuer, pki.TrustFile), "--cert="+path.Join(issuer, "client.crt"), "--key="+path.Join(issuer, "client.key"))
 	}
 	return slices.DeleteFunc(flags, func(flag string) bool {
 		name, _, _ := strings.Cut(flag, "=")

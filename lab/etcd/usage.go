@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // DefaultQuota is quota-backend-bytes if it isn't set.
@@ -28,7 +29,7 @@ func ReadQuota(ctx context.Context, m *lab.Node) (int64, error) {
 	if _, body, err := m.EtcdProcess().Get(quick, "/metrics"); err == nil && quotaMetric.MatchString(body) {
 		text = quotaMetric.FindStringSubmatch(body)[1]
 	} else {
-		s, err := ReadSettings(ctx, m)
+		s, err := settings.Read(ctx, m)
 		if err != nil {
 			return 0, fmt.Errorf("the metrics of %s don't have its quota: %w", m.Name, err)
 		}

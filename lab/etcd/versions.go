@@ -3,15 +3,13 @@ package etcd
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"path"
-	"strconv"
-	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // Versions are what a member says about releases, such as 3.7.3; empty where
@@ -63,41 +61,7 @@ func Release(ctx context.Context, e *lab.Env, m *lab.Node, dir string) (string, 
 	if err != nil {
 		return "", fmt.Errorf("release of etcd on %s: %w", m.Name, err)
 	}
-	return ReleaseIn(out.Stdout)
-}
-
-// ReleaseIn reads what `etcd --version` says.
-func ReleaseIn(said []byte) (string, error) {
-	_, version, ok := strings.Cut(string(said), "etcd Version: ")
-	version, _, _ = strings.Cut(version, "\n")
-	if version = strings.TrimSpace(version); !ok || version == "" {
-		return "", fmt.Errorf("release of etcd: it says %.200q", said)
-	}
-	return version, nil
-}
-
-// Minor is a release without its patch: 3.7 of 3.7.3.
-func Minor(version string) string {
-	parts := strings.SplitN(strings.TrimSpace(version), ".", 3)
-	return strings.Join(parts[:min(2, len(parts))], ".")
-}
-
-// ParseRelease reads the three numbers of a release, and ignores a suffix as in
-// 3.7.0-rc.0.
-func ParseRelease(release string) (n [3]int, err error) {
-	core, _, _ := strings.Cut(release, "-")
-	parts := strings.Split(core, ".")
-	for i := range n {
-		if len(parts) != len(n) {
-			err = errors.New("not three numbers")
-		} else if err == nil {
-			n[i], err = strconv.Atoi(parts[i])
-		}
-	}
-	if err != nil {
-		err = fmt.Errorf("release %q: expected one such as 3.7.3: %w", release, err)
-	}
-	return n, err
+	return settings.ReleaseIn(out.Stdout)
 }
 
 // ArchVariables are what etcd needs in its environment on a processor. etcd 3.4 refuses arm64 without them.

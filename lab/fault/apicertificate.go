@@ -9,6 +9,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // APICertificate lets the certificate expire by which etcd knows an API server. The API
@@ -35,13 +36,13 @@ func (f *APICertificate) Inject(ctx context.Context, e *lab.Env) error {
 	if e.TLS == nil {
 		return fmt.Errorf("this lab has no certificates: set `cluster.tls: mutual`")
 	}
-	ca, err := etcd.Authority(e.Cluster, etcd.OldCA)
+	ca, err := pki.Authority(e.Cluster, pki.OldCA)
 	if err != nil {
 		return err
 	}
 	for _, p := range servers {
 		cert, key := kube.EtcdCertificate(p)
-		r := etcd.Request{Name: "apiserver-etcd-client", Client: true, Until: time.Now().Add(-time.Minute)}
+		r := pki.Request{Name: "apiserver-etcd-client", Client: true, Until: time.Now().Add(-time.Minute)}
 		bad, err := ca.Sign(r)
 		if err != nil {
 			return err
@@ -78,7 +79,7 @@ func (f *APICertificate) Verify(ctx context.Context, e *lab.Env) (lab.Effect, er
 		if err != nil {
 			return lab.Effect{}, err
 		}
-		var pair etcd.Pair
+		var pair pki.Pair
 		if pair.Cert, err = lab.ReadFile(ctx, p.Node.Host, cert); err != nil {
 			return lab.Effect{}, err
 		}

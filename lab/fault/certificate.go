@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // Certificate replaces one of a member's certificates by a bad one, while the member
@@ -58,7 +59,7 @@ func (f *Certificate) Inject(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	lab, err := etcd.Authority(e.Cluster, etcd.OldCA)
+	lab, err := pki.Authority(e.Cluster, pki.OldCA)
 	if err != nil {
 		return err
 	}
@@ -78,7 +79,7 @@ func (f *Certificate) Inject(ctx context.Context, e *lab.Env) error {
 		if err := keepCopy(ctx, e, m, m.Etcd.PKI); err != nil {
 			return err
 		}
-		if err := etcd.PutPair(ctx, m, f.Pair, bad); err != nil {
+		if err := pki.PutPair(ctx, m, f.Pair, bad); err != nil {
 			return err
 		}
 		e.Note(m.Name, "its certificate %s is %s now", f.Pair, f.How)
@@ -87,8 +88,8 @@ func (f *Certificate) Inject(ctx context.Context, e *lab.Env) error {
 }
 
 // makeBadPair makes the bad pair. For half-rotated it has only a key.
-func (f *Certificate) makeBadPair(ca *etcd.PKI, m *lab.Node) (etcd.Pair, error) {
-	r := etcd.For(m, f.Pair)
+func (f *Certificate) makeBadPair(ca *pki.PKI, m *lab.Node) (pki.Pair, error) {
+	r := pki.For(m, f.Pair)
 	switch f.How {
 	case expired:
 		r.Until = time.Now().Add(-time.Minute)
@@ -96,8 +97,8 @@ func (f *Certificate) makeBadPair(ca *etcd.PKI, m *lab.Node) (etcd.Pair, error) 
 		r.Names = []string{elsewhere}
 	case foreign:
 		var err error
-		if ca, err = etcd.NewPKI(time.Hour); err != nil {
-			return etcd.Pair{}, err
+		if ca, err = pki.New(time.Hour); err != nil {
+			return pki.Pair{}, err
 		}
 	}
 	p, err := ca.Sign(r)
@@ -147,7 +148,7 @@ func compareReception(r etcd.Reception, kept bool, what string) (lab.Effect, err
 // connect makes a new connection for which the certificate is needed.
 func (f *Certificate) connect(ctx context.Context, e *lab.Env, m *lab.Node) (etcd.Reception, error) {
 	if f.Pair == "client" {
-		pair, err := etcd.GetPair(ctx, m, f.Pair)
+		pair, err := pki.GetPair(ctx, m, f.Pair)
 		if err != nil {
 			return etcd.Reception{}, err
 		}
@@ -165,7 +166,7 @@ func (f *Certificate) connect(ctx context.Context, e *lab.Env, m *lab.Node) (etc
 }
 
 // callWith connects to a member as a client that shows a certificate.
-func callWith(ctx context.Context, e *lab.Env, m *lab.Node, pair etcd.Pair) (etcd.Reception, error) {
+func callWith(ctx context.Context, e *lab.Env, m *lab.Node, pair pki.Pair) (etcd.Reception, error) {
 	who, err := etcd.Clients(e.Cluster)
 	if err != nil {
 		return etcd.Reception{}, err
@@ -192,11 +193,11 @@ func (f *Certificate) heal(ctx context.Context, e *lab.Env, m *lab.Node) error {
 	case errors.As(err, &bad):
 		old := *m
 		old.Etcd.PKI = copied
-		pair, err := etcd.GetPair(ctx, &old, f.Pair)
+		pair, err := pki.GetPair(ctx, &old, f.Pair)
 		if err != nil {
 			return err
 		}
-		if err := etcd.PutPair(ctx, m, f.Pair, pair); err != nil {
+		if err := pki.PutPair(ctx, m, f.Pair, pair); err != nil {
 			return err
 		}
 		e.Note(m.Name, "its certificate %s is the old one again", f.Pair)

@@ -8,6 +8,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/fault"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 func TestCertificates(t *testing.T) {
@@ -56,7 +57,7 @@ func TestCertificates(t *testing.T) {
 		life{"all-peers", &fault.Certificate{Member: on("all"), Pair: "peer", How: "expired"}, unnoticed},
 	)
 	for _, m := range b.Nodes {
-		for _, pair := range etcd.Pairs {
+		for _, pair := range pki.Pairs {
 			if err := etcd.Examine(t.Context(), m, pair, 24*time.Hour); err != nil {
 				t.Error(err)
 			}
@@ -74,20 +75,20 @@ func TestRenewedCertificateStays(t *testing.T) {
 		t.Error("what is spoiled already was spoiled again")
 	}
 	m := b.member("m1")
-	ca, err := etcd.Authority(b.Cluster, etcd.OldCA)
+	ca, err := pki.Authority(b.Cluster, pki.OldCA)
 	if err != nil {
 		t.Fatal(err)
 	}
-	renewed, err := ca.Sign(etcd.For(m, "server"))
+	renewed, err := ca.Sign(pki.For(m, "server"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := etcd.PutPair(t.Context(), m, "server", renewed); err != nil {
+	if err := pki.PutPair(t.Context(), m, "server", renewed); err != nil {
 		t.Fatal(err)
 	}
 	never(t, f, e, "it was renewed")
 	b.heal(t, f, e, book)
-	if now, err := etcd.GetPair(t.Context(), m, "server"); err != nil || !bytes.Equal(now.Cert, renewed.Cert) || !bytes.Equal(now.Key, renewed.Key) {
+	if now, err := pki.GetPair(t.Context(), m, "server"); err != nil || !bytes.Equal(now.Cert, renewed.Cert) || !bytes.Equal(now.Key, renewed.Key) {
 		t.Errorf("healing took the renewed certificate away: %v", err)
 	}
 	b.ready(1)

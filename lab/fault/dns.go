@@ -8,7 +8,9 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // DNS changes the records of members, or stops the whole server. Running members don't
@@ -101,11 +103,11 @@ func (f *DNS) record(z lab.Zone, m *lab.Node) (lab.Record, bool) {
 	at := slices.IndexFunc(z.Made, func(r lab.Record) bool {
 		switch f.Record {
 		case serverSRV:
-			return service(r, etcd.ServerSRV) && strings.HasSuffix(r.Data, " "+etcd.HostName(m.Name))
+			return service(r, settings.ServerSRV) && strings.HasSuffix(r.Data, " "+address.HostName(m.Name))
 		case clientSRV:
-			return service(r, etcd.ClientSRV) && strings.HasSuffix(r.Data, " "+etcd.FrontName(m.Name))
+			return service(r, settings.ClientSRV) && strings.HasSuffix(r.Data, " "+address.FrontName(m.Name))
 		}
-		return r.Type == "A" && r.Name == etcd.HostName(m.Name)
+		return r.Type == "A" && r.Name == address.HostName(m.Name)
 	})
 	if at < 0 {
 		return lab.Record{}, false
@@ -114,7 +116,7 @@ func (f *DNS) record(z lab.Zone, m *lab.Node) (lab.Record, bool) {
 }
 
 func service(r lab.Record, name string) bool {
-	return r.Type == "SRV" && (r.Name == etcd.SRVName(name, true) || r.Name == etcd.SRVName(name, false))
+	return r.Type == "SRV" && (r.Name == settings.SRVName(name, true) || r.Name == settings.SRVName(name, false))
 }
 
 // makeBadRecords makes the records that replace the right one.
@@ -144,20 +146,20 @@ func (f *DNS) makeBadRecords(e *lab.Env, z lab.Zone, m *lab.Node, was lab.Record
 	case missing:
 		return nil, nil
 	case wrong:
-		now.Data = etcd.SRV(port, "typo-"+target)
+		now.Data = settings.SRV(port, "typo-"+target)
 	case stale:
-		now.Data = etcd.SRV(closedPort, target)
+		now.Data = settings.SRV(closedPort, target)
 	case otherName:
-		now.Data = etcd.SRV(port, "other-"+target)
+		now.Data = settings.SRV(port, "other-"+target)
 		found := slices.IndexFunc(z.Made, func(r lab.Record) bool { return r.Type == "A" && r.Name == target })
 		if found < 0 {
 			return nil, fmt.Errorf("%s has no address", target)
 		}
 		return []lab.Record{now, {Name: "other-" + target, Type: "A", Data: z.Made[found].Data}}, nil
 	case otherKin, bothKin:
-		for _, name := range []string{etcd.ServerSRV, etcd.ClientSRV} {
+		for _, name := range []string{settings.ServerSRV, settings.ClientSRV} {
 			if service(was, name) {
-				now.Name = etcd.SRVName(name, was.Name == etcd.SRVName(name, false))
+				now.Name = settings.SRVName(name, was.Name == settings.SRVName(name, false))
 			}
 		}
 	}

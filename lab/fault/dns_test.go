@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/fault"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 func TestDNS(t *testing.T) {
@@ -19,7 +21,7 @@ func TestDNS(t *testing.T) {
 	m1 := b.member("m1")
 	// discovers lets a client on m1's host find the cluster.
 	discovers := func(t *testing.T) (string, error) {
-		cmd := etcd.ToolCmd(b.Cluster, m1, "etcdctl", "--discovery-srv="+etcd.Domain, "--discovery-srv-name=c1", "--insecure-discovery=false",
+		cmd := etcd.ToolCmd(b.Cluster, m1, "etcdctl", "--discovery-srv="+address.Domain, "--discovery-srv-name=c1", "--insecure-discovery=false",
 			"--dial-timeout=1s", "--command-timeout=2s", "member", "list")
 		cmd.Argv = append(cmd.Argv[:1], cmd.Argv[2:]...) // without its endpoint
 		out, err := m1.Host.Run(t.Context(), cmd)
@@ -77,7 +79,7 @@ func TestDNS(t *testing.T) {
 	b.heal(t, outer, oe, book)
 
 	for _, m := range b.Nodes {
-		for _, pair := range etcd.Pairs {
+		for _, pair := range pki.Pairs {
 			if err := etcd.Examine(t.Context(), m, pair, 24*time.Hour); err != nil {
 				t.Error(err)
 			}

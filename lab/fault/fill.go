@@ -15,6 +15,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // Fill writes until the database reaches its quota and etcd raises the NOSPACE alarm.
@@ -48,7 +49,7 @@ func (f *Fill) key(e *lab.Env) string { return ownPrefix + "fill/" + e.Owner }
 
 // readQuota reads a member's quota-backend-bytes.
 func readQuota(ctx context.Context, m *lab.Node) (int64, error) {
-	s, err := etcd.ReadSettings(ctx, m)
+	s, err := settings.Read(ctx, m)
 	if err != nil {
 		return 0, err
 	}

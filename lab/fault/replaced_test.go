@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/fault"
 )
 
@@ -85,9 +86,9 @@ func (b *bed) engage(t *testing.T, name string) {
 			return err
 		}
 		t.Logf("%s is member %x now", name, r.Member.ID)
-		return etcd.Reconfigure(ctx, m, func(s *etcd.Settings) {
-			s.Set("initial-cluster", etcd.Join{Cluster: l.Initial()}.String())
-			s.Set("initial-cluster-state", etcd.StateExisting)
+		return settings.Reconfigure(ctx, m, func(s *settings.Settings) {
+			s.Set("initial-cluster", settings.Join{Cluster: l.Initial()}.String())
+			s.Set("initial-cluster-state", settings.StateExisting)
 		})
 	})
 	b.start(t, name)

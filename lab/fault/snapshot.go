@@ -19,6 +19,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // Snapshot damages a snapshot that was saved: one of the store on this machine,
@@ -169,7 +170,7 @@ func updateIndex(p *place, data []byte, what string) error {
 func (f *Snapshot) flip(data []byte) ([]byte, error) {
 	var places []int64
 	err := withFile(data, func(file string) error {
-		name, at, err := etcd.ValueAt(file, f.Key, data)
+		name, at, err := datadir.ValueAt(file, f.Key, data)
 		if err == nil && len(at) == 0 {
 			err = fmt.Errorf("the value of %q was not found", name)
 		}
@@ -277,7 +278,7 @@ func (f *Snapshot) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 		return lab.Effect{}, err
 	}
 	return p.verify(func(data []byte) error {
-		_, _, err := etcd.VerifySnapshot(p.files[0], bytes.NewReader(data))
+		_, _, err := datadir.VerifySnapshot(p.files[0], bytes.NewReader(data))
 		return err
 	})
 }

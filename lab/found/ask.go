@@ -19,6 +19,9 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // Answer is what a server said when it was asked from its own host. The zero Answer means that it was
@@ -95,7 +98,7 @@ var evidence = []etcd.Refusal{"", etcd.NeedsLogin, etcd.NeedsClient, etcd.OtherR
 func (s *Server) ask(ctx context.Context, h lab.Host, limit time.Duration) {
 	s.Answer = Answer{Refusal: etcd.OtherReason, Why: "it listens at no URL that etcdrill can ask"}
 	var all []Answer
-	for _, u := range etcd.FindReachableURLs(s.Settings.ClientURLs, h.Addr()) {
+	for _, u := range settings.FindReachableURLs(s.Settings.ClientURLs, h.Addr()) {
 		all = append(all, s.askAt(ctx, h, u, limit)...)
 		if all[len(all)-1].Refusal == "" {
 			break
@@ -179,7 +182,7 @@ func (s *Server) readCertificate(ctx context.Context, h lab.Host) ([]byte, error
 	if err != nil {
 		return nil, fmt.Errorf("its certificate %s can't be read: %w", file, err)
 	}
-	leaf, err := etcd.ParseCertificate(data)
+	leaf, err := pki.ParseCertificate(data)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
@@ -212,7 +215,7 @@ func (s *Server) askHealth(ctx context.Context, h lab.Host, limit time.Duration)
 	} else {
 		urls = append(slices.Clone(urls), s.Settings.ClientURLs...)
 	}
-	for _, u := range etcd.FindReachableURLs(urls, h.Addr()) {
+	for _, u := range settings.FindReachableURLs(urls, h.Addr()) {
 		clients := []client{{}}
 		pinned := []byte(nil)
 		if strings.HasPrefix(u, "https:") {
@@ -250,12 +253,12 @@ func (s *Server) readIdentity(ctx context.Context, h lab.Host) {
 		return
 	}
 	node := s.node(h)
-	if ids, err := etcd.StoredIdentities(ctx, node, s.DataDir); err == nil && s.Member == "" {
-		if member, cluster, known := etcd.ParseIdentity(ids[0]); known {
+	if ids, err := datadir.StoredIdentities(ctx, node, s.DataDir); err == nil && s.Member == "" {
+		if member, cluster, known := datadir.ParseIdentity(ids[0]); known {
 			s.Member, s.Cluster = member, cluster
 		}
 	}
-	if members, err := etcd.DatabaseMembers(ctx, node); err == nil && len(s.Members) == 0 {
+	if members, err := datadir.DatabaseMembers(ctx, node); err == nil && len(s.Members) == 0 {
 		s.Members = members
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // ClientFiles are the certificates with which the server may be asked, as the host has them. Those of
@@ -29,7 +29,7 @@ func (s *Server) ClientFiles() []ClientFiles {
 
 // Etcdctl is how people ask the server on its host. It is quoted, because they paste it into a shell.
 func (s *Server) Etcdctl() string {
-	urls := etcd.FindReachableURLs(s.Settings.ClientURLs, "127.0.0.1")
+	urls := settings.FindReachableURLs(s.Settings.ClientURLs, "127.0.0.1")
 	if len(urls) == 0 {
 		return "etcdctl"
 	}

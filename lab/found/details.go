@@ -15,6 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/cause"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // Certificate is a file with a certificate on a host.
@@ -99,7 +100,7 @@ func (o *Host) readCertificates(ctx context.Context, h lab.Host, all []Certifica
 			continue
 		}
 		if err == nil {
-			parsed, perr := etcd.ParseCertificate(data)
+			parsed, perr := pki.ParseCertificate(data)
 			if err = perr; err == nil {
 				c.Until = parsed.NotAfter
 			}
@@ -119,7 +120,7 @@ func (o *Host) readKubeconfigs(ctx context.Context, h lab.Host) {
 		name, _, _ := strings.Cut(line, ":")
 		text := strings.Trim(line[strings.LastIndexByte(line, ':')+1:], " \"'\r\n")
 		data, _ := base64.StdEncoding.DecodeString(text)
-		if parsed, err := etcd.ParseCertificate(data); err == nil {
+		if parsed, err := pki.ParseCertificate(data); err == nil {
 			o.Certificates = append(o.Certificates, Certificate{File: path.Join("/etc/kubernetes", name), For: "in a kubeconfig", Renew: name, Until: parsed.NotAfter, Manager: o.Product})
 		}
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // printingHost prints the same for each command.
@@ -21,15 +21,15 @@ func (h printingHost) Run(context.Context, lab.Cmd) (lab.Output, error) {
 }
 
 func TestCertificatesInKubeconfigs(t *testing.T) {
-	pki, err := etcd.NewPKI(time.Hour)
+	issuer, err := pki.New(time.Hour)
 	if err != nil {
 		t.Fatal(err)
 	}
-	pair, err := pki.IssueClient("admin")
+	pair, err := issuer.IssueClient("admin")
 	if err != nil {
 		t.Fatal(err)
 	}
-	want, err := etcd.ParseCertificate(pair.Cert)
+	want, err := pki.ParseCertificate(pair.Cert)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cause"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/splitbrain"
 )
 
@@ -82,7 +84,7 @@ type Server struct {
 	Source  string
 	Problem string
 	// Settings have the paths that etcd itself sees. See HostPath.
-	Settings etcd.StartSettings
+	Settings settings.Start
 	// Unknown are keys of settings whose values are not known.
 	Unknown []string
 
@@ -317,7 +319,7 @@ func (r *reader) readWords(pid int, file string) ([]string, error) {
 
 // readSettings reads the settings that a server has, or would have after its start.
 func (r *reader) readSettings(s *Server, began start) {
-	settings, err := etcd.ParseStartSettings(began.argv, began.env, began.dir, func(file string) ([]byte, error) { return r.read(s.HostPath(file)) })
+	settings, err := settings.ParseStart(began.argv, began.env, began.dir, func(file string) ([]byte, error) { return r.read(s.HostPath(file)) })
 	if err != nil {
 		s.Source, s.Problem = "", err.Error()
 		return
@@ -352,7 +354,7 @@ func (r *reader) readData(s *Server) error {
 	if s.DataDir == "" {
 		return nil
 	}
-	out, err := r.host.Run(r.ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", `for f in "$1" "$2"/*.wal; do [ -s "$f" ] && echo there && exit; done; [ -e "$2" ] && ! ls "$2" >/dev/null && exit 1; :`, "sh", etcd.DatabasePath(s.DataDir), s.WALDir}})
+	out, err := r.host.Run(r.ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", `for f in "$1" "$2"/*.wal; do [ -s "$f" ] && echo there && exit; done; [ -e "$2" ] && ! ls "$2" >/dev/null && exit 1; :`, "sh", datadir.DatabasePath(s.DataDir), s.WALDir}})
 	if exit := (*lab.ExitError)(nil); errors.As(err, &exit) {
 		return nil // it can't be listed
 	}

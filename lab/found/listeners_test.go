@@ -16,6 +16,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/found"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // An etcd may make its own certificate, and it may speak HTTP at other URLs than gRPC.
@@ -25,11 +26,11 @@ func TestAskOtherListeners(t *testing.T) {
 		t.Skip("starts etcd")
 	}
 	m := labtest.Up(t, 1, 0, nil).Nodes[0]
-	pki, err := etcd.NewPKI(time.Hour)
+	issuer, err := pki.New(time.Hour)
 	if err != nil {
 		t.Fatal(err)
 	}
-	pair, err := pki.Issue("server", "127.0.0.1")
+	pair, err := issuer.Issue("server", "127.0.0.1")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +49,7 @@ func TestAskOtherListeners(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			dir := t.TempDir()
-			other, err := etcd.NewPKI(time.Hour)
+			other, err := pki.New(time.Hour)
 			if err != nil {
 				t.Fatal(err)
 			}

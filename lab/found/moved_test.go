@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 func TestFindMove(t *testing.T) {
@@ -31,7 +31,7 @@ func TestFindMove(t *testing.T) {
 		"moved, and only listed by hand":     {listed: own, listens: old, tells: old, want: Moved, old: gone},
 		"moved, and its name has come along": {listed: name, listens: old, tells: name, led: [][]string{{"10.0.0.1"}}, want: Moved, old: gone},
 	} {
-		s := &Server{Led: x.led, Container: x.container, Settings: etcd.StartSettings{PeerURLs: strings.Split(x.listens, ","), All: map[string]string{"initial-advertise-peer-urls": x.tells}}}
+		s := &Server{Led: x.led, Container: x.container, Settings: settings.Start{PeerURLs: strings.Split(x.listens, ","), All: map[string]string{"initial-advertise-peer-urls": x.tells}}}
 		if got, old := s.FindMove([]string{x.listed}, []string{"127.0.0.1", "10.0.0.1"}); got != x.want || old != x.old {
 			t.Errorf("%s: %d at %q, want %d at %q", what, got, old, x.want, x.old)
 		}

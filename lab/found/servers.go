@@ -9,6 +9,8 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // embeddedServers are programs with an etcd in them, each with its settings. {dir} is the data
@@ -129,7 +131,7 @@ func (r *reader) isSpare(u unit, s *Server) bool {
 		return false
 	}
 	text, err := r.read(u["FragmentPath"])
-	return err == nil && (strings.Contains(string(text), "\n"+etcd.InstalledMark) || strings.HasPrefix(string(text), etcd.InstalledMark) || strings.HasPrefix(u["Id"], "etcdrill-"))
+	return err == nil && (strings.Contains(string(text), "\n"+settings.InstalledMark) || strings.HasPrefix(string(text), settings.InstalledMark) || strings.HasPrefix(u["Id"], "etcdrill-"))
 }
 
 // managerURL is where etcd-manager lets its etcd listen for clients. Each member has a name of its own there.
@@ -167,7 +169,7 @@ func (r *reader) findManagedData(port string) string {
 			continue
 		}
 		node := &lab.Node{Name: r.host.Name(), Host: atRoot{r.host}, Etcd: lab.Etcd{DataDir: path.Dir(file)}}
-		members, err := etcd.DatabaseMembers(r.ctx, node)
+		members, err := datadir.DatabaseMembers(r.ctx, node)
 		if err == nil && slices.ContainsFunc(members, func(m etcd.Listed) bool {
 			return slices.ContainsFunc(m.ClientURLs, func(u string) bool { return strings.HasSuffix(u, port) })
 		}) {

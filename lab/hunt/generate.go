@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
 // Target is what drills are made for. The same seed and target always give the same drill.
@@ -19,7 +19,7 @@ type Target struct {
 
 // minor is 6 for 3.6.16.
 func (t Target) minor() int {
-	n, _ := etcd.ParseRelease(t.Etcd) // New has read it
+	n, _ := versions.Parse(t.Etcd) // New has read it
 	return n[1]
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/hunt"
 )
 
@@ -65,7 +65,7 @@ func TestGenerate(t *testing.T) {
 // checkSettings returns an error if the release has no such setting.
 func checkSettings(d *lab.Drill, minor int) error {
 	node := &lab.Node{Name: "m1", Etcd: lab.Etcd{PeerURL: "http://127.0.0.1:2380", LocalURL: "http://127.0.0.1:2379"}}
-	_, changes := etcd.NewSettings(d.Cluster, node, etcd.Join{}).ForMinor(minor)
+	_, changes := settings.New(d.Cluster, node, settings.Join{}).ForMinor(minor)
 	for _, c := range changes {
 		if c.Now == "" && !c.Idle {
 			return fmt.Errorf("3.%d has no setting %s", minor, c.Key)

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/knownbugs"
+	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
 // Hunt adds up results, and says what to run next. Only one goroutine may use it at a time.
@@ -62,7 +62,7 @@ const Block = 1_000_000
 
 // New begins a hunt. first is its first seed.
 func New(target Target, first uint64, catalog lab.Catalog) (*Hunt, error) {
-	if _, err := etcd.ParseRelease(target.Etcd); err != nil {
+	if _, err := versions.Parse(target.Etcd); err != nil {
 		return nil, err
 	}
 	known := []knownbugs.Release{knownbugs.Look(target.Etcd)}

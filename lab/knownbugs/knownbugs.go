@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/release"
+	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
 // Bug is a bug of etcd.
@@ -69,7 +69,7 @@ func (b Bug) repairedIn(version [3]int) string {
 
 // parse reads a release of the table, which a test has read before.
 func parse(version string) [3]int {
-	n, _ := etcd.ParseRelease(version)
+	n, _ := versions.Parse(version)
 	return n
 }
 
@@ -106,8 +106,8 @@ type Finding struct {
 // Look finds the bugs of a release.
 func Look(version string) Release {
 	out := Release{Etcd: strings.TrimPrefix(strings.TrimSpace(version), "v"), Core: release.Core(version), Bugs: []Finding{}}
-	v, err := etcd.ParseRelease(out.Core)
-	newest := release.Newest(etcd.Minor(out.Core))
+	v, err := versions.Parse(out.Core)
+	newest := release.Newest(versions.Minor(out.Core))
 	if err != nil || newest == "" || out.Core != fmt.Sprintf("%d.%d.%d", v[0], v[1], v[2]) || compare(v, newest) > 0 {
 		return out
 	}

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/release"
+	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
 func ids(r Release) string {
@@ -43,7 +43,7 @@ func TestLook(t *testing.T) {
 // No advice leaves the minor release, or leads to a bug that the other release has not.
 func TestUpgrades(t *testing.T) {
 	for minor := 4; release.Newest(fmt.Sprintf("3.%d", minor)) != ""; minor++ {
-		newest, err := etcd.ParseRelease(release.Newest(fmt.Sprintf("3.%d", minor)))
+		newest, err := versions.Parse(release.Newest(fmt.Sprintf("3.%d", minor)))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -56,7 +56,7 @@ func TestUpgrades(t *testing.T) {
 				continue
 			}
 			to := Look(r.Upgrade)
-			if etcd.Minor(r.Upgrade) != etcd.Minor(r.Core) || len(to.Bugs) >= len(r.Bugs) {
+			if versions.Minor(r.Upgrade) != versions.Minor(r.Core) || len(to.Bugs) >= len(r.Bugs) {
 				t.Errorf("%s, with %s, to %s, with %s", r.Core, ids(r), r.Upgrade, ids(to))
 			}
 			for _, f := range to.Bugs {
@@ -91,7 +91,7 @@ func TestTable(t *testing.T) {
 		seen[b.ID()] = true
 		for _, s := range b.Spans {
 			for _, v := range []string{s.From, s.Fixed} {
-				if _, err := etcd.ParseRelease(v); v != "" && (err != nil || etcd.Minor(v) != etcd.Minor(s.From)) {
+				if _, err := versions.Parse(v); v != "" && (err != nil || versions.Minor(v) != versions.Minor(s.From)) {
 					t.Errorf("%s: %+v: %v", b.ID(), s, err)
 				}
 			}

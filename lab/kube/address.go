@@ -14,7 +14,6 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
-	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 // namingObjects are the objects by which nodes and tools find the control plane.
@@ -109,7 +108,7 @@ func ListEntrances(ctx context.Context, h lab.Host) (out []string, err error) {
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
-		if server := readServer(config); !etcd.IsLocalURL("//"+server) && !slices.Contains(out, server) {
+		if server := readServer(config); !address.IsLocalURL("//"+server) && !slices.Contains(out, server) {
 			out = append(out, server)
 		}
 	}
@@ -125,11 +124,11 @@ func RecordEntrance(ctx context.Context, c *lab.Cluster) error {
 	}
 	config, err := lab.ReadFile(ctx, server.Node.Host, kubeadmDir+"/admin.conf")
 	endpoint := readServer(config)
-	if err != nil || etcd.IsLocalURL("//"+endpoint) {
+	if err != nil || address.IsLocalURL("//"+endpoint) {
 		return err
 	}
 	_, err = ChangeAddresses(ctx, server, func(text string) string {
-		if old := "//" + readServer([]byte(text)); !etcd.IsLocalURL(old) {
+		if old := "//" + readServer([]byte(text)); !address.IsLocalURL(old) {
 			return strings.ReplaceAll(text, old, "//"+endpoint)
 		}
 		return text

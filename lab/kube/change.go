@@ -13,7 +13,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
@@ -188,23 +188,23 @@ func changeArgs(args []string, flags map[string]string) []string {
 
 // ChangeEtcdManifest gives the static Pod of an etcd these settings, as flags. started has the
 // settings with which it was found: some of them may come from its environment, and stay there.
-func ChangeEtcdManifest(manifest []byte, s etcd.Settings, started map[string]string) ([]byte, error) {
+func ChangeEtcdManifest(manifest []byte, s settings.Settings, started map[string]string) ([]byte, error) {
 	argv, err := ReadArgs(manifest)
 	if err != nil {
 		return nil, err
 	}
-	now, unreadable := etcd.ParseFlags(argv)
-	found := etcd.FoundSettings(&lab.Node{Etcd: lab.Etcd{Started: started}}).Flat()
+	now, unreadable := settings.ParseFlags(argv)
+	found := settings.Found(&lab.Node{Etcd: lab.Etcd{Started: started}}).Flat()
 	flags, variables, wanted := map[string]string{}, map[string]bool{}, s.Flat()
 	for key, value := range wanted {
-		flag := etcd.FlagOf(key)
+		flag := settings.FlagOf(key)
 		is, there := now[flag]
 		if !there {
 			is, there = found[key]
 		}
-		if !there || !etcd.SameValue(key, is, value) {
-			flags[flag] = etcd.FlagValue(key, value)
-			variables[etcd.VariableOf(flag)] = true // etcd doesn't start with both
+		if !there || !settings.SameValue(key, is, value) {
+			flags[flag] = settings.FlagValue(key, value)
+			variables[settings.VariableOf(flag)] = true // etcd doesn't start with both
 		}
 	}
 	env, err := ReadVariables(manifest)
@@ -212,8 +212,8 @@ func ChangeEtcdManifest(manifest []byte, s etcd.Settings, started map[string]str
 		return nil, err
 	}
 	for key := range found {
-		flag := etcd.FlagOf(key)
-		variable := etcd.VariableOf(flag)
+		flag := settings.FlagOf(key)
+		variable := settings.VariableOf(flag)
 		_, there := now[flag]
 		there = there || slices.ContainsFunc(env, func(e string) bool { return strings.HasPrefix(e, variable+"=") })
 		if _, stays := wanted[key]; !stays && there {
@@ -253,8 +253,8 @@ func VerifyChangeable(ctx context.Context, m *lab.Node) error {
 	if err != nil {
 		return err
 	}
-	s := etcd.FoundSettings(m)
-	s.Set("initial-cluster-token", etcd.NewToken())
+	s := settings.Found(m)
+	s.Set("initial-cluster-token", settings.NewToken())
 	if _, err = ChangeEtcdManifest(data, s, m.Etcd.Started); err != nil {
 		return fmt.Errorf("%s: %w", m.Name, err)
 	}

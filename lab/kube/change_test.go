@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 func TestChangeArgs(t *testing.T) {
@@ -77,7 +77,7 @@ func TestChangeEtcdManifest(t *testing.T) {
 	const manifest = "kind: Pod\nspec:\n  containers:\n  - command:\n    - etcd\n    - --cert-file=/pki/server.crt\n    - --initial-cluster=a=https://a:2380\n    - --name=a\n    - --peer-cert-file=/pki/peer.crt\n    - --force-new-cluster=true\n"
 	started := map[string]string{"client-transport-security/cert-file": "/pki/server.crt", "peer-transport-security/cert-file": "/pki/peer.crt",
 		"initial-cluster": "a=https://a:2380", "name": "a", "data-dir": "/data", "force-new-cluster": "true"}
-	found := etcd.FoundSettings(&lab.Node{Name: "m1", Etcd: lab.Etcd{Started: started}})
+	found := settings.Found(&lab.Node{Name: "m1", Etcd: lab.Etcd{Started: started}})
 	found.Delete("initial-cluster-token")
 	if got, err := ChangeEtcdManifest([]byte(manifest), found, started); err != nil || string(got) != manifest {
 		t.Errorf("without a change: %v\n%s", err, got)
@@ -114,11 +114,11 @@ func TestChangePatchedManifest(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	started, err := etcd.ParseStartSettings(argv, env, "/", nil)
+	started, err := settings.ParseStart(argv, env, "/", nil)
 	if err != nil || started.DataDir != "/data" || started.Name != "a" || started.Election != 3*time.Second {
 		t.Fatalf("read %+v, %v", started, err)
 	}
-	s := etcd.FoundSettings(&lab.Node{Etcd: lab.Etcd{Started: started.All}})
+	s := settings.Found(&lab.Node{Etcd: lab.Etcd{Started: started.All}})
 	if got, err := ChangeEtcdManifest([]byte(manifest), s, started.All); err != nil || string(got) != manifest {
 		t.Errorf("without a change: %v\n%s", err, got)
 	}
@@ -133,7 +133,7 @@ func TestChangePatchedManifest(t *testing.T) {
 
 	// What a shell starts isn't changed, and continues as it is.
 	shell := "kind: Pod\nspec:\n  containers:\n" + sidecar + "  - name: etcd\n    command:\n    - sh\n    - -c\n    - exec etcd --name=a\n"
-	if got, err := ChangeEtcdManifest([]byte(shell), etcd.FoundSettings(&lab.Node{Etcd: lab.Etcd{Started: started.All}}), started.All); err != nil || string(got) != shell {
+	if got, err := ChangeEtcdManifest([]byte(shell), settings.Found(&lab.Node{Etcd: lab.Etcd{Started: started.All}}), started.All); err != nil || string(got) != shell {
 		t.Errorf("a shell without a change: %v\n%s", err, got)
 	}
 	if got, err := ChangeEtcdManifest([]byte(shell), s, started.All); err == nil || !strings.Contains(err.Error(), "a shell starts etcd") {

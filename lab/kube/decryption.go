@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // Decryption guards a restore: can every API server read the encrypted values of a snapshot?
@@ -48,7 +48,7 @@ func (d Decryption) findLost(ctx context.Context, e *lab.Env) (string, error) {
 	var servers []serverKeys
 	var unknown error
 	read := false
-	counts, err := etcd.CountKeys(d.File, func(key, value []byte) (worst loss) {
+	counts, err := datadir.CountKeys(d.File, func(key, value []byte) (worst loss) {
 		if !IsEncrypted(value) || !strings.HasPrefix(string(key), d.Prefix) {
 			return worst
 		}

@@ -15,6 +15,8 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/bootstrap"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // Dir is where the authority of a lab's Kubernetes and the certificate of its
@@ -31,18 +33,18 @@ func SavePKI(labDir string, spec lab.Spec, valid time.Duration) error {
 		return nil
 	}
 	dir := filepath.Join(labDir, Dir)
-	ca, err := etcd.NewPKI(valid)
+	ca, err := pki.New(valid)
 	if err != nil {
 		return err
 	}
 	if err := ca.Save(dir); err != nil {
 		return err
 	}
-	admin, err := ca.Sign(etcd.Request{Name: "admin", Groups: []string{"system:masters"}, Client: true})
+	admin, err := ca.Sign(pki.Request{Name: "admin", Groups: []string{"system:masters"}, Client: true})
 	if err != nil {
 		return err
 	}
-	return etcd.SaveClient(dir, admin)
+	return pki.SaveClient(dir, admin)
 }
 
 // AdminTLS is for requests of the administrator; nil for a cluster without API
@@ -51,15 +53,15 @@ func AdminTLS(labDir string, spec lab.Spec) (*tls.Config, error) {
 	if spec.Kube.ControlPlanes == 0 {
 		return nil, nil
 	}
-	return etcd.ClientTLS(filepath.Join(labDir, Dir))
+	return pki.ClientTLS(filepath.Join(labDir, Dir))
 }
 
 // DeployLab starts the members of a lab, and its API servers beside them. etcdCA is as
 // for etcd.Deploy.
-func DeployLab(ctx context.Context, c *lab.Cluster, etcdCA *etcd.PKI) error {
-	work := []func(context.Context, *lab.Cluster, *etcd.PKI) error{etcd.Deploy}
+func DeployLab(ctx context.Context, c *lab.Cluster, etcdCA *pki.PKI) error {
+	work := []func(context.Context, *lab.Cluster, *pki.PKI) error{bootstrap.Deploy}
 	if c.Spec.Kube.Balancer != "" {
-		work = append(work, func(ctx context.Context, c *lab.Cluster, _ *etcd.PKI) error { return startBalancers(ctx, c) })
+		work = append(work, func(ctx context.Context, c *lab.Cluster, _ *pki.PKI) error { return startBalancers(ctx, c) })
 	}
 	switch {
 	case c.Spec.Kube.HasPods():
@@ -69,7 +71,7 @@ func DeployLab(ctx context.Context, c *lab.Cluster, etcdCA *etcd.PKI) error {
 	}
 	bound, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
-	err := lab.Each(work, func(_ int, deploy func(context.Context, *lab.Cluster, *etcd.PKI) error) error {
+	err := lab.Each(work, func(_ int, deploy func(context.Context, *lab.Cluster, *pki.PKI) error) error {
 		err := deploy(bound, c, etcdCA)
 		if err != nil {
 			fail(err) // an API server would wait for its etcd until the deadline
@@ -88,12 +90,12 @@ func DeployLab(ctx context.Context, c *lab.Cluster, etcdCA *etcd.PKI) error {
 // deployServers starts the API servers of a lab, and returns when all are ready. It may run
 // beside etcd.Deploy: an API server waits for its etcd. etcdCA is the authority of
 // the members; nil without TLS. On error what was started keeps running.
-func deployServers(ctx context.Context, c *lab.Cluster, etcdCA *etcd.PKI) error {
-	ca, err := etcd.LoadPKI(filepath.Join(c.Dir, Dir))
+func deployServers(ctx context.Context, c *lab.Cluster, etcdCA *pki.PKI) error {
+	ca, err := pki.Load(filepath.Join(c.Dir, Dir))
 	if err != nil {
 		return err
 	}
-	accounts, err := ca.Sign(etcd.Request{Name: accountsPair})
+	accounts, err := ca.Sign(pki.Request{Name: accountsPair})
 	if err != nil {
 		return err
 	}
@@ -124,13 +126,13 @@ func deployServers(ctx context.Context, c *lab.Cluster, etcdCA *etcd.PKI) error 
 }
 
 // startControllers starts what runs beside an API server, and uses only that one.
-func startControllers(ctx context.Context, server *lab.Process, ca *etcd.PKI) error {
+func startControllers(ctx context.Context, server *lab.Process, ca *pki.PKI) error {
 	m := server.Node
 	for _, p := range m.Others {
 		if p.Name != lab.ProgramControllers && p.Name != lab.ProgramScheduler {
 			continue
 		}
-		user, err := ca.Sign(etcd.Request{Name: "system:" + p.Name, Client: true})
+		user, err := ca.Sign(pki.Request{Name: "system:" + p.Name, Client: true})
 		if err != nil {
 			return err
 		}
@@ -147,7 +149,7 @@ func startControllers(ctx context.Context, server *lab.Process, ca *etcd.PKI) er
 
 // startClient starts a program that uses an API server as a user, and waits until it
 // serves. Its flags name the kubeconfig, see ConfigPath.
-func startClient(ctx context.Context, p *lab.Process, server string, ca *etcd.PKI, user etcd.Pair, flags Flags) error {
+func startClient(ctx context.Context, p *lab.Process, server string, ca *pki.PKI, user pki.Pair, flags Flags) error {
 	config, err := newConfig(map[string]string{"cluster": server}, "cluster", ca.CA(), user)
 	if err != nil {
 		return err
@@ -163,7 +165,7 @@ func startClient(ctx context.Context, p *lab.Process, server string, ca *etcd.PK
 }
 
 // install writes what an API server is started with.
-func install(ctx context.Context, c *lab.Cluster, p *lab.Process, ca, etcdCA *etcd.PKI, accounts etcd.Pair) error {
+func install(ctx context.Context, c *lab.Cluster, p *lab.Process, ca, etcdCA *pki.PKI, accounts pki.Pair) error {
 	server, err := ca.Issue(lab.ProgramAPIServer, append(listEntrances(c, p.Node), "127.0.0.1", "localhost")...)
 	if err != nil {
 		return err
@@ -224,7 +226,7 @@ func WriteConfig(c *lab.Cluster) error {
 		current = balancerContext
 		servers[current] = "https://" + findEntrance(c)
 	}
-	ca, admin, err := etcd.ReadFound(filepath.Join(c.Dir, Dir))
+	ca, admin, err := pki.ReadFound(filepath.Join(c.Dir, Dir))
 	if err != nil {
 		return err
 	}
@@ -239,7 +241,7 @@ func WriteConfig(c *lab.Cluster) error {
 const balancerContext = "balancer"
 
 // newConfig makes a kubeconfig with a context for each server, by name.
-func newConfig(servers map[string]string, current string, ca []byte, user etcd.Pair) ([]byte, error) {
+func newConfig(servers map[string]string, current string, ca []byte, user pki.Pair) ([]byte, error) {
 	type named map[string]any
 	var clusters, contexts []named
 	names := slices.Sorted(maps.Keys(servers))

@@ -17,6 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 const etcdServers = "etcd-servers" // the flag
@@ -68,9 +69,9 @@ func FindMember(ctx context.Context, c *lab.Cluster, server *lab.Process, raw st
 		return nil
 	}
 	serves := func(m *lab.Node, names []string) bool {
-		return slices.ContainsFunc(etcd.ListClientURLs(m), func(own *url.URL) bool {
+		return slices.ContainsFunc(settings.ListClientURLs(m), func(own *url.URL) bool {
 			return own.Port() == u.Port() && slices.ContainsFunc(names, func(name string) bool {
-				return isSameHost(name, m.Host.Addr()) || !etcd.IsLocalURL(raw) && isSameHost(name, own.Hostname())
+				return isSameHost(name, m.Host.Addr()) || !address.IsLocalURL(raw) && isSameHost(name, own.Hostname())
 			})
 		})
 	}
@@ -109,7 +110,7 @@ func ChooseEndpoints(ctx context.Context, c *lab.Cluster, server *lab.Process, u
 		return uses
 	}
 	if len(stay) == 0 && slices.Contains(members, server.Node) {
-		return []string{etcd.LoopbackURL(server.Node)}
+		return []string{settings.LoopbackURL(server.Node)}
 	}
 	for _, m := range members {
 		if !slices.Contains(named, m) {
@@ -203,7 +204,7 @@ func RecordEndpoints(ctx context.Context, c *lab.Cluster) error {
 func UsesOwnMember(p *lab.Process, urls []string) bool {
 	return p.Node.Etcd.Service != nil && len(urls) > 0 && !slices.ContainsFunc(urls, func(raw string) bool {
 		u, err := url.Parse(raw)
-		return err != nil || !etcd.IsLocalURL(raw) || !slices.ContainsFunc(etcd.ListClientURLs(p.Node), func(own *url.URL) bool { return own.Port() == u.Port() })
+		return err != nil || !address.IsLocalURL(raw) || !slices.ContainsFunc(settings.ListClientURLs(p.Node), func(own *url.URL) bool { return own.Port() == u.Port() })
 	})
 }
 

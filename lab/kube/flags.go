@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // Flags are those of a program, by their names without dashes.
@@ -85,7 +85,7 @@ func newControllerFlags(p *lab.Process) (Flags, error) {
 // node, as kubeadm does, or of all members.
 func findMembers(c *lab.Cluster, m *lab.Node) []string {
 	if m.Etcd.Service != nil {
-		return []string{etcd.LoopbackURL(m)} // a gateway can take its place there
+		return []string{settings.LoopbackURL(m)} // a gateway can take its place there
 	}
 	var out []string
 	for _, n := range c.Nodes[:c.Spec.Members] {

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // CopyAdmin copies the credentials of the administrator from a control plane into the
@@ -31,12 +31,12 @@ func CopyAdmin(ctx context.Context, h lab.Host, labDir string, super bool) error
 	if err != nil {
 		return fmt.Errorf("%s: %s: %w", h.Name(), file, err)
 	}
-	return etcd.SaveFound(filepath.Join(labDir, Dir), admin, ca)
+	return pki.SaveFound(filepath.Join(labDir, Dir), admin, ca)
 }
 
 // parseConfig finds the certificates in a kubeconfig that kubeadm wrote: the authority of
 // its only cluster, and the pair of its only user.
-func parseConfig(data []byte) (ca []byte, user etcd.Pair, err error) {
+func parseConfig(data []byte) (ca []byte, user pki.Pair, err error) {
 	var config config
 	if err := lab.DecodeYAML(data, &config); err != nil {
 		return nil, user, err

@@ -16,7 +16,7 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // host is this machine, as far as a client needs one.
@@ -85,7 +85,7 @@ func TestControllerFlags(t *testing.T) {
 }
 
 func TestConfig(t *testing.T) {
-	data, err := newConfig(map[string]string{"m2": "https://b", "m1": "https://a"}, "m1", []byte("authority"), etcd.Pair{Cert: []byte("cert"), Key: []byte("key")})
+	data, err := newConfig(map[string]string{"m2": "https://b", "m1": "https://a"}, "m1", []byte("authority"), pki.Pair{Cert: []byte("cert"), Key: []byte("key")})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,7 +18,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // The files that kubeadm uses on a host.
@@ -32,8 +32,8 @@ const (
 // nodes side by side. They can join at the same time because the lab gives them the
 // authorities beforehand, and because etcd is there already. It may run beside
 // etcd.Deploy, see deployServers.
-func deployPods(ctx context.Context, c *lab.Cluster, etcdCA *etcd.PKI) error {
-	ca, err := etcd.LoadPKI(filepath.Join(c.Dir, Dir))
+func deployPods(ctx context.Context, c *lab.Cluster, etcdCA *pki.PKI) error {
+	ca, err := pki.Load(filepath.Join(c.Dir, Dir))
 	if err != nil {
 		return err
 	}
@@ -83,9 +83,9 @@ func deployPods(ctx context.Context, c *lab.Cluster, etcdCA *etcd.PKI) error {
 }
 
 // joinNodes runs kubeadm on nodes whose kubelets wait for it.
-func joinNodes(ctx context.Context, c *lab.Cluster, ca *etcd.PKI, first found) error {
+func joinNodes(ctx context.Context, c *lab.Cluster, ca *pki.PKI, first found) error {
 	nodes := PodNodes(c)
-	authority, admin, err := etcd.ReadFound(filepath.Join(c.Dir, Dir))
+	authority, admin, err := pki.ReadFound(filepath.Join(c.Dir, Dir))
 	if err != nil {
 		return err
 	}
@@ -125,12 +125,12 @@ func joinNodes(ctx context.Context, c *lab.Cluster, ca *etcd.PKI, first found) e
 
 // startProxy starts the program that makes the addresses of services work on a node. It
 // runs on the host, because it needs the iptables of the host.
-func startProxy(ctx context.Context, c *lab.Cluster, m *lab.Node, ca *etcd.PKI) error {
+func startProxy(ctx context.Context, c *lab.Cluster, m *lab.Node, ca *pki.PKI) error {
 	p, err := m.Process(lab.ProgramProxy)
 	if err != nil {
 		return err
 	}
-	user, err := ca.Sign(etcd.Request{Name: "system:kube-proxy", Client: true})
+	user, err := ca.Sign(pki.Request{Name: "system:kube-proxy", Client: true})
 	if err != nil {
 		return err
 	}
@@ -217,20 +217,20 @@ const validity = 365 * 24 * time.Hour
 const joinFile = "join.conf"
 
 // newSharedFiles are those below kubeadmPKI that are the same on all control planes.
-func newSharedFiles(ca, etcdCA *etcd.PKI) (map[string][]byte, error) {
+func newSharedFiles(ca, etcdCA *pki.PKI) (map[string][]byte, error) {
 	out := map[string][]byte{}
-	front, err := etcd.NewPKI(validity)
+	front, err := pki.New(validity)
 	if err != nil {
 		return nil, err
 	}
-	for name, pki := range map[string]*etcd.PKI{"ca": ca, "front-proxy-ca": front} {
+	for name, pki := range map[string]*pki.PKI{"ca": ca, "front-proxy-ca": front} {
 		pair, err := pki.Pair()
 		if err != nil {
 			return nil, err
 		}
 		out[name+".crt"], out[name+".key"] = pair.Cert, pair.Key
 	}
-	accounts, err := ca.Sign(etcd.Request{Name: accountsPair})
+	accounts, err := ca.Sign(pki.Request{Name: accountsPair})
 	if err != nil {
 		return nil, err
 	}

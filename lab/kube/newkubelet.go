@@ -18,6 +18,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // The files by which a kubelet logs in. It renews its certificate itself, and expects a link to the newest one.
@@ -32,7 +33,7 @@ func (s *Saved) MakeWorker(n NewNode) (map[string][]byte, error) { return s.make
 
 // makeKubelet makes what `kubeadm join` would, which needs a control plane that works already.
 func (s *Saved) makeKubelet(n NewNode, server string) (map[string][]byte, error) {
-	user, err := s.ca.Sign(etcd.Request{Name: "system:node:" + n.Name, Groups: []string{"system:nodes"}, Client: true, Until: time.Now().Add(validity)})
+	user, err := s.ca.Sign(pki.Request{Name: "system:node:" + n.Name, Groups: []string{"system:nodes"}, Client: true, Until: time.Now().Add(validity)})
 	if err != nil {
 		return nil, err
 	}
@@ -163,7 +164,7 @@ func StartNode(ctx context.Context, c *lab.Cluster, m *lab.Node) error {
 		_, err := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"systemctl", "enable", "-q", "--now", "kubelet.service"}})
 		return err
 	}
-	ca, err := etcd.LoadPKI(filepath.Join(c.Dir, Dir))
+	ca, err := pki.Load(filepath.Join(c.Dir, Dir))
 	if err != nil {
 		return err
 	}

@@ -5,12 +5,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // kubeadm writes some settings of a kubelet for its host.
 func TestKubeletOfAnotherHost(t *testing.T) {
-	ca, err := etcd.NewPKI(time.Hour)
+	ca, err := pki.New(time.Hour)
 	if err != nil {
 		t.Fatal(err)
 	}

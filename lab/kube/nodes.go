@@ -17,7 +17,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // KubeletPort is where other hosts reach a kubelet.
@@ -26,7 +26,7 @@ const KubeletPort = "10250"
 // ReadNodes reads from a snapshot which nodes the cluster had, with their addresses. Encrypted nodes have none.
 func (s *Saved) ReadNodes(snapshot string) (map[string][]string, error) {
 	prefix := path.Join("/", cmp.Or(s.flags["etcd-prefix"], "registry"), "minions") + "/"
-	records, err := etcd.ReadRecords(snapshot, prefix)
+	records, err := datadir.ReadRecords(snapshot, prefix)
 	out := map[string][]string{}
 	for key, r := range records {
 		out[strings.TrimPrefix(key, prefix)] = parseNodeAddresses(r.Value)

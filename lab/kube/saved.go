@@ -18,7 +18,8 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // Saved is a control plane of kubeadm whose host is gone. Its files make those of other hosts. They keep what people
@@ -33,8 +34,8 @@ type Saved struct {
 
 	files       map[string][]byte // by their paths
 	flags       Flags             // of its API server
-	ca          *etcd.PKI
-	authorities []*etcd.PKI
+	ca          *pki.PKI
+	authorities []*pki.PKI
 }
 
 // NewNode is a host that takes the place of a saved one.
@@ -56,7 +57,7 @@ type NewNode struct {
 
 // ParseSaved reads the files of a host. It returns nil if that was no control plane of kubeadm. authorities are those
 // whose keys were saved, on any host.
-func ParseSaved(name string, files map[string][]byte, authorities []*etcd.PKI) (*Saved, error) {
+func ParseSaved(name string, files map[string][]byte, authorities []*pki.PKI) (*Saved, error) {
 	manifest := files[ManifestPath(lab.ProgramAPIServer)]
 	if manifest == nil {
 		return nil, nil
@@ -85,8 +86,8 @@ func readServer(data []byte) string {
 }
 
 // findIssuer finds the authority that a certificate is, or has been signed by.
-func (s *Saved) findIssuer(data []byte) *etcd.PKI {
-	cert, err := etcd.ParseCertificate(data)
+func (s *Saved) findIssuer(data []byte) *pki.PKI {
+	cert, err := pki.ParseCertificate(data)
 	for _, ca := range s.authorities {
 		if err == nil && (ca.Issued(cert) || bytes.HasPrefix(data, ca.CA())) {
 			return ca
@@ -118,11 +119,11 @@ func (s *Saved) CA() []byte { return s.files[s.flags["client-ca-file"]] }
 
 // SaveAdmin makes credentials for a lab in its directory, where AdminTLS finds them.
 func (s *Saved) SaveAdmin(labDir string, until time.Time) error {
-	admin, err := s.ca.Sign(etcd.Request{Name: "etcdrill", Groups: []string{"system:masters"}, Client: true, Until: until})
+	admin, err := s.ca.Sign(pki.Request{Name: "etcdrill", Groups: []string{"system:masters"}, Client: true, Until: until})
 	if err != nil {
 		return err
 	}
-	return etcd.SaveFound(filepath.Join(labDir, Dir), admin, s.CA())
+	return pki.SaveFound(filepath.Join(labDir, Dir), admin, s.CA())
 }
 
 // HasEtcdPod tells whether a member of etcd was a static Pod here.
@@ -138,14 +139,14 @@ func (s *Saved) makeEtcdManifest(n NewNode) ([]byte, error) {
 }
 
 // MakeEtcdSettings makes the settings of the static Pod of etcd on a new host.
-func (s *Saved) MakeEtcdSettings(n NewNode) (etcd.StartSettings, error) {
+func (s *Saved) MakeEtcdSettings(n NewNode) (settings.Start, error) {
 	manifest, err := s.makeEtcdManifest(n)
 	if err != nil {
-		return etcd.StartSettings{}, err
+		return settings.Start{}, err
 	}
 	argv, argvErr := ReadArgs(manifest)
 	env, envErr := ReadVariables(manifest)
-	settings, err := etcd.ParseStartSettings(argv, env, "/", func(file string) ([]byte, error) {
+	settings, err := settings.ParseStart(argv, env, "/", func(file string) ([]byte, error) {
 		return nil, fmt.Errorf("the Pod of etcd reads its settings from %s, which can't be moved", file)
 	})
 	return settings, cmp.Or(argvErr, envErr, err)
@@ -185,7 +186,7 @@ func (s *Saved) makeManifest(program string, n NewNode) ([]byte, error) {
 		return s.makeEtcdManifest(n)
 	}
 	manifest, uses := s.replace(s.files[ManifestPath(program)], n), strings.Join(n.Members, ",")
-	if was := s.flags[etcdServers]; n.OwnMember != "" && !strings.Contains(was, ",") && etcd.IsLocalURL(was) {
+	if was := s.flags[etcdServers]; n.OwnMember != "" && !strings.Contains(was, ",") && address.IsLocalURL(was) {
 		uses = n.OwnMember
 	}
 	if program != lab.ProgramAPIServer || uses == s.flags[etcdServers] {
@@ -226,7 +227,7 @@ func (s *Saved) changeFile(file string, data []byte, n NewNode) ([]byte, error) 
 
 // reissue signs a certificate again for a new node. Other files stay as they are.
 func (s *Saved) reissue(data []byte, n NewNode, ofServer bool) ([]byte, error) {
-	cert, err := etcd.ParseCertificate(data)
+	cert, err := pki.ParseCertificate(data)
 	by := s.findIssuer(data)
 	if err != nil || cert.IsCA || by == nil {
 		return data, nil
@@ -236,14 +237,14 @@ func (s *Saved) reissue(data []byte, n NewNode, ofServer bool) ([]byte, error) {
 			c.Subject.CommonName = n.Name
 		}
 		if slices.Contains(c.DNSNames, s.Name) {
-			etcd.AddName(c, n.Name) // the old name stays, because it may be a common one such as kubernetes
+			pki.AddName(c, n.Name) // the old name stays, because it may be a common one such as kubernetes
 		}
 		for i, ip := range c.IPAddresses {
 			c.IPAddresses[i] = net.ParseIP(string(s.replace([]byte(ip.String()), n)))
 		}
 		if ofServer {
-			etcd.AddName(c, n.Address)
-			etcd.AddName(c, (&url.URL{Host: n.Endpoint}).Hostname())
+			pki.AddName(c, n.Address)
+			pki.AddName(c, (&url.URL{Host: n.Endpoint}).Hostname())
 		}
 	})
 }

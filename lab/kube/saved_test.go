@@ -6,16 +6,16 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // A new control plane keeps what people have added, and gets nothing that belongs to the old machine.
 func TestMakeControlPlane(t *testing.T) {
-	ca, err := etcd.NewPKI(48 * time.Hour)
+	ca, err := pki.New(48 * time.Hour)
 	if err != nil {
 		t.Fatal(err)
 	}
-	expired, _ := ca.Sign(etcd.Request{Name: "kube-apiserver", Names: []string{"one", "10.0.0.1", "10.96.0.1"}, Server: true, Until: time.Now().Add(-time.Hour)})
+	expired, _ := ca.Sign(pki.Request{Name: "kube-apiserver", Names: []string{"one", "10.0.0.1", "10.96.0.1"}, Server: true, Until: time.Now().Add(-time.Hour)})
 	config, _ := newConfig(map[string]string{"c": "https://10.0.0.1:6443"}, "c", ca.CA(), expired)
 	s, err := ParseSaved("one", map[string][]byte{
 		ManifestPath(lab.ProgramAPIServer): []byte(`spec: {containers: [{name: kube-apiserver, command: [kube-apiserver, --advertise-address=10.0.0.1, --client-ca-file=/ca.crt,
@@ -24,7 +24,7 @@ func TestMakeControlPlane(t *testing.T) {
 		ManifestPath("kube-vip"):          []byte("kind: Pod"),
 		kubeletConfig:                     []byte("providerID: old\nmaxPods: 9\n"),
 		kubeletDir + "/kubeadm-flags.env": []byte(`ARGS="--node-ip=192.168.0.1 --hostname-override=one"`),
-	}, []*etcd.PKI{ca})
+	}, []*pki.PKI{ca})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,7 +44,7 @@ func TestMakeControlPlane(t *testing.T) {
 			t.Errorf("%s does not match %s", file, want)
 		}
 	}
-	cert, err := etcd.ParseCertificate(files["/api.crt"])
+	cert, err := pki.ParseCertificate(files["/api.crt"])
 	if err != nil || time.Since(cert.NotAfter) > time.Minute {
 		t.Fatalf("the certificate was not renewed in time: %v", err)
 	}

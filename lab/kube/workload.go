@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // mirrorAnnotation has the id by which the kubelet runs a static Pod.
@@ -260,7 +260,7 @@ func EtcdCertificate(p *lab.Process) (cert, key string) {
 
 // PutEtcdCertificate gives an API server another certificate for etcd, which it uses for its
 // next connection, and CAs to trust, which it reads only when it starts.
-func PutEtcdCertificate(ctx context.Context, p *lab.Process, by *etcd.PKI, trust []byte) error {
+func PutEtcdCertificate(ctx context.Context, p *lab.Process, by *pki.PKI, trust []byte) error {
 	pair, err := by.IssueClient(etcdPair)
 	if err != nil {
 		return err

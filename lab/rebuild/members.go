@@ -8,14 +8,15 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // members plans members like those of a backup, in systemd units.
 type members struct {
 	*Source
-	model   etcd.StartSettings
-	fresh   *etcd.PKI // made if the key of an authority is lost
+	model   settings.Start
+	fresh   *pki.PKI // made if the key of an authority is lost
 	remarks []string
 }
 
@@ -43,10 +44,10 @@ func (s *Source) newMembers() (*members, error) {
 			all[section+"client-cert-auth"], all[section+"trusted-ca-file"] = "true", "/etc/kubernetes/pki/etcd/ca.crt" // if kubeadm made it
 		}
 	}
-	if m.model, err = etcd.CompleteSettings(all, "/"); err != nil {
+	if m.model, err = settings.Complete(all, "/"); err != nil {
 		return nil, err
 	}
-	for _, flag := range etcd.DropCommonFiles(m.model.All, func(file string) bool { return s.files[file] == nil }) {
+	for _, flag := range settings.DropCommonFiles(m.model.All, func(file string) bool { return s.files[file] == nil }) {
 		m.remarks = append(m.remarks, "lost: the setting "+flag+" of etcd, because its files are not there")
 	}
 	return m, nil
@@ -57,37 +58,37 @@ const caYears = 10
 
 // findAuthority finds what signs in the place of the authority in a file, and what the members trust then. A new one
 // is trusted beside the old one, so that clients keep their certificates.
-func (m *members) findAuthority(file string) (by *etcd.PKI, trust []byte, err error) {
+func (m *members) findAuthority(file string) (by *pki.PKI, trust []byte, err error) {
 	old := m.files[file]
 	for _, ca := range m.authorities {
 		if key, err := ca.Pair(); err == nil {
-			if by, err := etcd.ParsePKI(old, key.Key); err == nil {
+			if by, err := pki.Parse(old, key.Key); err == nil {
 				return by, old, nil
 			}
 		}
 	}
 	if m.fresh == nil {
-		if m.fresh, err = etcd.NewNamedPKI("etcd-ca", caYears*365*24*time.Hour); err != nil {
+		if m.fresh, err = pki.NewNamed("etcd-ca", caYears*365*24*time.Hour); err != nil {
 			return nil, nil, err
 		}
 		need := "Clients must trust it, and keep their certificates"
 		if old == nil {
 			need = "Clients must trust it, and need certificates that it has signed"
 		}
-		m.remarks = append(m.remarks, "lost: the key of the CA of etcd. A new CA is in "+etcd.InstalledPKI+" on the first member, with its key. "+need)
+		m.remarks = append(m.remarks, "lost: the key of the CA of etcd. A new CA is in "+settings.InstalledPKI+" on the first member, with its key. "+need)
 	}
 	return m.fresh, slices.Concat(m.fresh.CA(), old), nil
 }
 
 // plan makes the settings and files of a member. The first one also gets the keys of the authorities.
 func (m *members) plan(p *lab.NewHost, addr string, first bool) error {
-	settings := etcd.NewStartSettings(m.model, p.Name, addr, etcd.InstalledData, etcd.InstalledPKI)
-	p.Settings, p.DataDir, p.Files = settings.All, settings.DataDir, map[string][]byte{}
-	from := etcd.ListCommonFiles(m.model.All)
-	for i, to := range etcd.ListCommonFiles(settings.All) {
+	config := settings.NewStart(m.model, p.Name, addr, settings.InstalledData, settings.InstalledPKI)
+	p.Settings, p.DataDir, p.Files = config.All, config.DataDir, map[string][]byte{}
+	from := settings.ListCommonFiles(m.model.All)
+	for i, to := range settings.ListCommonFiles(config.All) {
 		p.Files[to] = m.files[from[i]]
 	}
-	for _, x := range etcd.ListPairs(m.model, settings) {
+	for _, x := range settings.ListPairs(m.model, config) {
 		by, trust, err := m.findAuthority(x.Issuer)
 		if err != nil {
 			return err
@@ -99,7 +100,7 @@ func (m *members) plan(p *lab.NewHost, addr string, first bool) error {
 		}
 		p.Files[x.CA], p.Files[x.Cert], p.Files[x.Key] = trust, pair.Cert, pair.Key
 		if first {
-			p.Files[etcd.ListKeyFiles(x.CA)[0]] = own.Key
+			p.Files[pki.ListKeyFiles(x.CA)[0]] = own.Key
 		}
 	}
 	return nil
@@ -114,9 +115,9 @@ func (m *members) saveClient(labDir string, until time.Time) error {
 	if err != nil {
 		return err
 	}
-	r := etcd.Request{Name: "etcdrill", Client: true, Until: until}
+	r := pki.Request{Name: "etcdrill", Client: true, Until: until}
 	if m.model.All[clientCertAuth] == "true" { // then etcd takes the name for that of a user
-		r.Name = etcd.User
+		r.Name = pki.User
 	}
 	if names := m.model.All["client-transport-security/allowed-hostname"]; names != "" {
 		r.Names = strings.Split(names, ",")
@@ -125,5 +126,5 @@ func (m *members) saveClient(labDir string, until time.Time) error {
 	if err != nil {
 		return err
 	}
-	return etcd.SaveFound(etcd.PKIDir(&lab.Cluster{Dir: labDir}), client, trust)
+	return pki.SaveFound(pki.Dir(&lab.Cluster{Dir: labDir}), client, trust)
 }

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/address"
 )
 
 // answerLimit is how long an old host may take to accept a connection.
@@ -29,7 +29,7 @@ func (s *Source) ListPlaces() []string {
 			out = append(out, u.Host)
 		}
 	}
-	return slices.DeleteFunc(append(out, s.servers...), func(place string) bool { return etcd.IsLocalURL("//" + place) })
+	return slices.DeleteFunc(append(out, s.servers...), func(place string) bool { return address.IsLocalURL("//" + place) })
 }
 
 // FindAnswering finds the places that accept a connection on one of some ways. With a CA, only a server with one of

@@ -20,8 +20,9 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/backup"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // However many hosts there are, and whichever old addresses they have: each old address leads to a new host, and a
@@ -50,15 +51,15 @@ func TestMatch(t *testing.T) {
 
 // What is left of the CA decides what old clients can still do, and each loss is said.
 func TestMembersWithAndWithoutKeys(t *testing.T) {
-	ca, err := etcd.NewPKI(time.Hour)
+	ca, err := pki.New(time.Hour)
 	if err != nil {
 		t.Fatal(err)
 	}
 	own, _ := ca.Pair()
 	files := []backup.File{{Path: "/ssl/ca.pem", Content: own.Cert}, {Path: "/ssl/ca-key.pem", Content: own.Key}}
-	settings := map[string]string{"listen-client-urls": "https://10.0.0.1:2379", "client-transport-security/trusted-ca-file": "/ssl/ca.pem", "quota-backend-bytes": "4711"}
+	config := map[string]string{"listen-client-urls": "https://10.0.0.1:2379", "client-transport-security/trusted-ca-file": "/ssl/ca.pem", "quota-backend-bytes": "4711"}
 	for kept, says := range []string{"need certificates", "keep their certificates", "[]"} {
-		s, err := Open(&backup.Backup{Hosts: []backup.Host{{Name: "m1", Role: backup.Voter, Setup: &backup.Setup{Settings: settings, Files: files[:kept]}}}}, "")
+		s, err := Open(&backup.Backup{Hosts: []backup.Host{{Name: "m1", Role: backup.Voter, Setup: &backup.Setup{Settings: config, Files: files[:kept]}}}}, "")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -67,17 +68,17 @@ func TestMembersWithAndWithoutKeys(t *testing.T) {
 		if err := errors.Join(err, m.plan(&p, "10.1.0.4", false)); err != nil {
 			t.Fatal(err)
 		}
-		trust := p.Files[etcd.InstalledPKI+"/ca.crt"]
+		trust := p.Files[settings.InstalledPKI+"/ca.crt"]
 		roots := x509.NewCertPool()
 		roots.AppendCertsFromPEM(trust)
-		cert, err := etcd.ParseCertificate(p.Files[etcd.InstalledPKI+"/server.crt"])
+		cert, err := pki.ParseCertificate(p.Files[settings.InstalledPKI+"/server.crt"])
 		if err == nil {
 			_, err = cert.Verify(x509.VerifyOptions{Roots: roots, DNSName: "10.1.0.4"})
 		}
 		if err != nil || ca.Issued(cert) != (kept == 2) || bytes.Contains(trust, own.Cert) != (kept > 0) || !strings.Contains(fmt.Sprint(m.remarks), says) {
 			t.Errorf("%d files: %q, %v", kept, m.remarks, err)
 		}
-		if p.Settings["quota-backend-bytes"] != "4711" || p.Files[etcd.InstalledPKI+"/ca.key"] != nil {
+		if p.Settings["quota-backend-bytes"] != "4711" || p.Files[settings.InstalledPKI+"/ca.key"] != nil {
 			t.Errorf("%d files: %v, %q", kept, p.Settings, slices.Collect(maps.Keys(p.Files)))
 		}
 	}
@@ -87,7 +88,7 @@ func TestMembersWithAndWithoutKeys(t *testing.T) {
 func TestOnlyTheOldClusterAnswers(t *testing.T) {
 	server := httptest.NewTLSServer(http.NotFoundHandler())
 	defer server.Close()
-	other, err := etcd.NewPKI(time.Hour)
+	other, err := pki.New(time.Hour)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -13,8 +13,9 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/backup"
-	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/pki"
+	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
 // Source is a backup whose files are decrypted.
@@ -29,7 +30,7 @@ type Source struct {
 	servers     []string // HOST:PORT of all API servers
 	dataDirs    map[*kube.Saved]string
 	files       map[string][]byte // of any host, by their paths
-	authorities []*etcd.PKI       // whose keys are there
+	authorities []*pki.PKI        // whose keys are there
 }
 
 // Open reads a backup. identity is a file with age secret keys, or empty.
@@ -86,8 +87,8 @@ func (s *Source) openHost(h *backup.Host, identity string) (map[string][]byte, e
 		}
 	}
 	for _, file := range slices.Sorted(maps.Keys(all)) {
-		for _, key := range etcd.ListKeyFiles(file) {
-			if ca, err := etcd.ParsePKI(all[file], all[key]); err == nil && time.Now().Before(ca.Until()) {
+		for _, key := range pki.ListKeyFiles(file) {
+			if ca, err := pki.Parse(all[file], all[key]); err == nil && time.Now().Before(ca.Until()) {
 				s.authorities = append(s.authorities, ca)
 			}
 		}
@@ -100,7 +101,7 @@ func (s *Source) openHost(h *backup.Host, identity string) (map[string][]byte, e
 func (s *Source) Release() (out string) {
 	var newest [3]int
 	for _, h := range s.Hosts {
-		if n, err := etcd.ParseRelease(h.Version); err == nil && slices.Compare(n[:], newest[:]) > 0 {
+		if n, err := versions.Parse(h.Version); err == nil && slices.Compare(n[:], newest[:]) > 0 {
 			newest, out = n, h.Version
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
 // addsWhileDown tells whether an etcd adds a member while a voting member is down, if the larger
@@ -15,7 +16,7 @@ func addsWhileDown(release string) bool {
 	if release == "" {
 		return true // the plan is of an etcdrill that did not ask for it
 	}
-	n, err := etcd.ParseRelease(release)
+	n, err := versions.Parse(release)
 	if err != nil {
 		return false
 	}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -89,7 +89,7 @@ func listPorts(m *lab.Node) (out []string) {
 	if m.Etcd.Service == nil {
 		return nil
 	}
-	urls := etcd.ListClientURLs(m)
+	urls := settings.ListClientURLs(m)
 	for _, key := range []string{"listen-peer-urls", "listen-metrics-urls"} {
 		for _, raw := range strings.Split(m.Etcd.Started[key], ",") {
 			if u := parseURL(raw); u != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cause"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/splitbrain"
 )
 
@@ -94,7 +95,7 @@ func AdviseIfDown(ctx context.Context, e *lab.Env) []Advice {
 func findAlone(ctx context.Context, c *lab.Cluster, m, other *lab.Node) string {
 	quick, cancel := c.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	if only, err := etcd.FindStoredHistory(quick, c, m, other); err == nil && only.Any() {
+	if only, err := datadir.FindStoredHistory(quick, c, m, other); err == nil && only.Any() {
 		return only.String()
 	}
 	return ""
@@ -172,7 +173,7 @@ func adviseRemains(down []downMember) Advice {
 		return Advice{What: what + ". Restore a backup or a snapshot. The damaged files stay on the hosts", Command: listBackups}
 	}
 	what = fmt.Sprintf("%s. The database of %s has the keys up to revision %d", what, best.name, best.files.Revision)
-	restore := lab.Quote([]string{"etcdrill", "restore", etcd.DatabasePath(best.dataDir), "--db-copy", "--from", best.name, "--force"})
+	restore := lab.Quote([]string{"etcdrill", "restore", datadir.DatabasePath(best.dataDir), "--db-copy", "--from", best.name, "--force"})
 	switch {
 	case newest > best.files.Revision:
 		what += fmt.Sprintf(", but the cluster was at least at %d", newest)

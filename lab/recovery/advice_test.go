@@ -7,12 +7,12 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cause"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // Each command is one that can't cost data: what is not known leads to the logs.
 func TestAdvise(t *testing.T) {
-	data := etcd.DataFiles{WAL: true, Database: true}
+	data := datadir.DataFiles{WAL: true, Database: true}
 	up := lab.Status{Name: "m1", Up: true}
 	two := []lab.Status{up, {Name: "m2"}}
 	full := []lab.Status{{Name: "m1", Up: true, Alarms: []string{"NOSPACE"}}}
@@ -38,10 +38,10 @@ func TestAdvise(t *testing.T) {
 		"data where no host answers":  {false, two[1:], []downMember{{name: "m2", problem: errors.New("no route")}}, "", []string{"", ""}},
 		"slow hosts":                  {false, []lab.Status{{Name: "m1"}, {Name: "m2"}}, []downMember{{name: "m1", running: true}, {name: "m2", running: true}}, "", []string{""}},
 		"a slow cluster":              {false, []lab.Status{{Name: "m1", Up: true, Leader: "1"}}, nil, "", []string{""}},
-		"a database without a WAL": {false, two[1:], []downMember{{name: "m2", dataDir: "/d", files: etcd.DataFiles{Database: true, Revision: 9}, cause: cause.Cause{Kind: cause.WALMissing}}}, "",
+		"a database without a WAL": {false, two[1:], []downMember{{name: "m2", dataDir: "/d", files: datadir.DataFiles{Database: true, Revision: 9}, cause: cause.Cause{Kind: cause.WALMissing}}}, "",
 			[]string{"etcdrill restore /d/member/snap/db --db-copy --from m2 --force"}},
-		"only an old database":         {false, two[1:], []downMember{{name: "m2", files: etcd.DataFiles{WAL: true, Database: true, Revision: 9}, cause: cause.Cause{Kind: cause.DatabaseBehind}}}, "", []string{"etcdrill backup list"}},
-		"only a damaged database":      {false, two[1:], []downMember{{name: "m2", files: etcd.DataFiles{Database: true, Revision: 9}, cause: cause.Cause{Kind: cause.DatabaseDamaged}}}, "", []string{"etcdrill backup list"}},
+		"only an old database":         {false, two[1:], []downMember{{name: "m2", files: datadir.DataFiles{WAL: true, Database: true, Revision: 9}, cause: cause.Cause{Kind: cause.DatabaseBehind}}}, "", []string{"etcdrill backup list"}},
+		"only a damaged database":      {false, two[1:], []downMember{{name: "m2", files: datadir.DataFiles{Database: true, Revision: 9}, cause: cause.Cause{Kind: cause.DatabaseDamaged}}}, "", []string{"etcdrill backup list"}},
 		"full disks come first":        {false, two, []downMember{{name: "m2", files: data, cause: cause.Cause{Kind: cause.DiskFull}}}, "", []string{"etcdrill do start m2", "etcdrill recover-quorum"}},
 		"full":                         {true, full, nil, "", []string{"etcdrill member free-space"}},
 		"different data":               {true, corrupt, nil, "", []string{"etcdrill member repair"}},

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // mostCompared is the size of the largest database whose keys are compared before a restore.
@@ -17,7 +18,7 @@ const mostCompared = 256 << 20
 
 // findChanges lists what a restore changes in a cluster that serves: first how many keys or objects
 // of each kind, then single ones.
-func findChanges(ctx context.Context, e *lab.Env, then *etcd.Database) ([]string, error) {
+func findChanges(ctx context.Context, e *lab.Env, then *datadir.Database) ([]string, error) {
 	for _, s := range e.Look(ctx) {
 		if s.DBSize > mostCompared {
 			return []string{"the database is too large to list the keys that change. `etcdrill snapshot diff` does it"}, nil

@@ -15,6 +15,9 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
 // ClusterState is the state of the cluster when an operation was planned. Each step
@@ -132,7 +135,7 @@ func inspectCluster(ctx context.Context, e *lab.Env, leaving ...*lab.Node) (Clus
 // members would not start any more (FE64).
 func (s ClusterState) markStaying(ctx context.Context, e *lab.Env) error {
 	if !slices.ContainsFunc(s.Members, func(x Member) bool {
-		n, err := etcd.ParseRelease(x.Version)
+		n, err := versions.Parse(x.Version)
 		return err == nil && n[0] == 3 && n[1] == 6 && n[2] < 4
 	}) {
 		return nil
@@ -141,7 +144,7 @@ func (s ClusterState) markStaying(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	joined, err := etcd.JoinedMembers(ctx, leader)
+	joined, err := datadir.JoinedMembers(ctx, leader)
 	for i := range s.Members {
 		s.Members[i].Stays = slices.Contains(joined, s.Members[i].ID)
 	}
@@ -176,7 +179,7 @@ func inspectForChange(ctx context.Context, e *lab.Env, leaving ...*lab.Node) (Cl
 		return s, err
 	}
 	return s, lab.Each(e.Nodes, func(_ int, m *lab.Node) error {
-		if err := etcd.LogInside(ctx, m); lab.VerdictOf(err) == lab.Fail {
+		if err := settings.LogInside(ctx, m); lab.VerdictOf(err) == lab.Fail {
 			return err
 		}
 		return nil // a host that can't be reached is no reason to refuse: it may be the one to replace
@@ -296,8 +299,8 @@ func checkNewHosts(ctx context.Context, e *lab.Env, s ClusterState, names []stri
 		if err != nil {
 			return err
 		}
-		if etcd.Minor(version) != etcd.Minor(s.Version) {
-			return lab.Failf("%s has etcd %s, but the cluster runs %s", name, version, etcd.Minor(s.Version))
+		if versions.Minor(version) != versions.Minor(s.Version) {
+			return lab.Failf("%s has etcd %s, but the cluster runs %s", name, version, versions.Minor(s.Version))
 		}
 	}
 	return nil
@@ -305,11 +308,11 @@ func checkNewHosts(ctx context.Context, e *lab.Env, s ClusterState, names []stri
 
 // describeOldData says whose data a new host has, or nothing if it has none.
 func (s ClusterState) describeOldData(ctx context.Context, m *lab.Node) (string, error) {
-	ids, err := etcd.StoredIdentities(ctx, m, m.Etcd.DataDir)
+	ids, err := datadir.StoredIdentities(ctx, m, m.Etcd.DataDir)
 	if err != nil || ids[0] == "" {
 		return "", err
 	}
-	switch id, cluster, known := etcd.ParseIdentity(ids[0]); {
+	switch id, cluster, known := datadir.ParseIdentity(ids[0]); {
 	case !known:
 		return "data of an etcd that can't be read", nil
 	case cluster == s.Cluster:

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // Content is what is in a snapshot.
@@ -34,18 +35,18 @@ type Content struct {
 
 // readContent verifies and reads a snapshot, or the copy of a database, in a file of this
 // machine.
-func readContent(name, file string, asCopy bool) (c Content, db *etcd.Database, err error) {
+func readContent(name, file string, asCopy bool) (c Content, db *datadir.Database, err error) {
 	if asCopy {
-		if err = etcd.VerifyCopy(name, file); err == nil {
+		if err = datadir.VerifyCopy(name, file); err == nil {
 			c.SHA256, c.Size, err = lab.HashFile(file)
 		}
 	} else {
-		c.SHA256, c.Size, err = etcd.VerifyFile(name, file)
+		c.SHA256, c.Size, err = datadir.VerifyFile(name, file)
 	}
 	if err != nil {
 		return Content{}, nil, err
 	}
-	if db, err = etcd.ReadDatabase(file); err != nil {
+	if db, err = datadir.ReadDatabase(file); err != nil {
 		return Content{}, nil, lab.Failf("snapshot %s is not a database of etcd: %s", name, err)
 	}
 	c.Revision, c.Last, c.Keys, c.Index = db.Revision, db.Last, int64(len(db.Keys)), db.Index
@@ -141,7 +142,7 @@ func (r *Restore) withStoredSnapshot(ctx context.Context, e *lab.Env, do func(fi
 }
 
 // describeLeases lists the leases of a snapshot, with their keys.
-func describeLeases(leases []etcd.Lease) string {
+func describeLeases(leases []datadir.Lease) string {
 	var out []string
 	for _, l := range leases {
 		out = append(out, fmt.Sprintf("%s (%s, keys: %s)", etcd.HexID(uint64(l.ID)), l.TTL, cmp.Or(lab.JoinFirst(l.Keys, 3), "none")))

@@ -7,12 +7,12 @@ import (
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
 // checkSecrets refuses a snapshot with Secrets that no API server could read afterwards.
-func (r *Restore) checkSecrets(ctx context.Context, e *lab.Env, snapshot string, content *etcd.Database) error {
+func (r *Restore) checkSecrets(ctx context.Context, e *lab.Env, snapshot string, content *datadir.Database) error {
 	if len(content.Encrypted) == 0 || r.onEmpty {
 		return nil
 	}

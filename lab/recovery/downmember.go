@@ -8,7 +8,8 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cause"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // downMember is what the host of a member tells that does not answer.
@@ -18,7 +19,7 @@ type downMember struct {
 	problem error // its host could not tell
 	running bool
 	exit    string // how its process ended
-	files   etcd.DataFiles
+	files   datadir.DataFiles
 	cause   cause.Cause
 	only    string // what it has that the cluster never had
 }
@@ -35,10 +36,10 @@ func inspectDown(ctx context.Context, c *lab.Cluster, m *lab.Node) downMember {
 	defer cancel()
 	d.running, d.exit, d.cause = st.Running, st.Exit, cause.Ask(ctx, m, st)
 	switch {
-	case lab.VerdictOf(etcd.LogInside(ctx, m)) == lab.Fail:
+	case lab.VerdictOf(settings.LogInside(ctx, m)) == lab.Fail:
 		d.files.WAL = true // elsewhere
 	case d.running:
-		d.files, d.problem = etcd.ReadDataFiles(ctx, m)
+		d.files, d.problem = datadir.ReadDataFiles(ctx, m)
 	default:
 		d.files, d.cause, d.problem = cause.Inspect(ctx, m, d.cause)
 	}

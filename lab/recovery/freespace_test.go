@@ -14,6 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 )
@@ -88,7 +89,7 @@ func TestFreeSpaceFullOfLiveKeys(t *testing.T) {
 	setQuota := func(quota int64) {
 		t.Helper()
 		m := b.Nodes[0]
-		if err := etcd.Reconfigure(t.Context(), m, func(s *etcd.Settings) { s.Set("quota-backend-bytes", quota) }); err != nil {
+		if err := settings.Reconfigure(t.Context(), m, func(s *settings.Settings) { s.Set("quota-backend-bytes", quota) }); err != nil {
 			t.Fatal(err)
 		}
 		if err := operation.Run(t.Context(), b.Env, "rolling-restart", &recovery.RollingRestart{Member: lab.Selector{Text: "voters"}}, operation.Options{BreakQuorum: true}); err != nil {

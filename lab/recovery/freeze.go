@@ -12,7 +12,9 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
 // A switch by snapshot first freezes the members: it restarts them on a socket that no
@@ -53,7 +55,7 @@ func (s *Switch) decideFreeze(ctx context.Context, e *lab.Env, plan *SwitchPlan)
 		return err
 	}
 	for _, s := range e.Look(ctx) {
-		if release, err := etcd.ParseRelease(s.Version); err == nil && slices.Compare(release[:], []int{3, 5, 13}) < 0 {
+		if release, err := versions.Parse(s.Version); err == nil && slices.Compare(release[:], []int{3, 5, 13}) < 0 {
 			return lab.Failf("%s has etcd %s, which can't listen on a socket alone. Use method stretch, or upgrade to 3.5.13 or later first", s.Name, s.Version)
 		}
 	}
@@ -232,7 +234,7 @@ func (f *freeze) freezeMembers(ctx context.Context, e *lab.Env) error {
 			return err
 		}
 		e.Note(m.Name, "set listen-client-urls to unix://%s", frozenSocket(m))
-		return etcd.Reconfigure(ctx, m, func(s *etcd.Settings) {
+		return settings.Reconfigure(ctx, m, func(s *settings.Settings) {
 			s.Set("listen-client-urls", "unix://"+frozenSocket(m))
 			s.Delete("listen-client-http-urls")
 			s.Delete("client-transport-security") // of no use on a socket

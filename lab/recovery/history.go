@@ -6,14 +6,14 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // verifyCommitted returns a *lab.Failure if some of the members could elect a leader without
 // entries that one of them knows to be committed, or if two of them know different entries at one
 // place to be committed. A quorum had these entries once, so disks were replaced by older ones.
 // voters is the number of voting members.
-func verifyCommitted(places []NodeState, logs []etcd.Log, members []string, voters int) error {
+func verifyCommitted(places []NodeState, logs []datadir.Log, members []string, voters int) error {
 	best := -1
 	for i, p := range places {
 		if slices.Contains(members, p.Name) && (best < 0 || logs[i].Commit > logs[best].Commit) {
@@ -47,10 +47,10 @@ func verifyCommitted(places []NodeState, logs []etcd.Log, members []string, vote
 }
 
 // describeEntries lists the first and the last writes.
-func describeEntries(entries []etcd.Entry) string {
+func describeEntries(entries []datadir.Entry) string {
 	var out []string
 	for _, e := range entries {
-		if e.What != etcd.NoWrite {
+		if e.What != datadir.NoWrite {
 			out = append(out, e.What)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
@@ -134,8 +135,8 @@ func addOnlyCopies(ctx context.Context, e *lab.Env, kept []Kept) error {
 
 // readOnlyCopy finds the writes that only a kept directory has. by is the restore that has kept it, or nil. What
 // can't be read is Unknown.
-func readOnlyCopy(ctx context.Context, m *lab.Node, k Kept, by *Restore, past []*Restore) (only etcd.OnlyCopy) {
-	unknown := func(err error) etcd.OnlyCopy {
+func readOnlyCopy(ctx context.Context, m *lab.Node, k Kept, by *Restore, past []*Restore) (only datadir.OnlyCopy) {
+	unknown := func(err error) datadir.OnlyCopy {
 		if err != nil {
 			only.Unknown = err.Error()
 		}
@@ -144,20 +145,20 @@ func readOnlyCopy(ctx context.Context, m *lab.Node, k Kept, by *Restore, past []
 	if there, err := etcd.Exists(ctx, m, path.Join(k.Path, member)); err != nil || !there {
 		return unknown(err)
 	}
-	ids, err := etcd.StoredIdentities(ctx, m, k.Path)
+	ids, err := datadir.StoredIdentities(ctx, m, k.Path)
 	if err != nil {
 		return unknown(err)
 	}
-	_, cluster, known := etcd.ParseIdentity(ids[0])
-	data := etcd.InDir(m, k.Path)
+	_, cluster, known := datadir.ParseIdentity(ids[0])
+	data := datadir.InDir(m, k.Path)
 	switch {
 	case !known:
 		err = errors.New("its WAL is missing or damaged")
 	case by != nil && cluster == by.Decided.Cluster: // the restore was rolled back
-		only, err = etcd.FindLoggedChanges(ctx, data, 0)
+		only, err = datadir.FindLoggedChanges(ctx, data, 0)
 	case by != nil && !by.lossless:
 		revision, index := by.findCommonPoint(cluster, past)
-		only, err = etcd.FindChangesSince(ctx, data, revision, index)
+		only, err = datadir.FindChangesSince(ctx, data, revision, index)
 	case !slices.Contains(k.clusters, cluster):
 		err = errors.New("it is the data of another cluster, " + cluster)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
@@ -27,14 +28,14 @@ func findMajority(ctx context.Context, e *lab.Env, places []NodeState) (have []s
 	for i, m := range all.nodes {
 		starts[indexOfNode(e, m.Name)] = all.canStart(i)
 	}
-	groups, last := map[string][]string{}, map[string]etcd.Log{}
+	groups, last := map[string][]string{}, map[string]datadir.Log{}
 	for i, p := range places {
-		if _, cluster, ok := etcd.ParseIdentity(p.Old); ok && (last[cluster].End == etcd.Position{} || last[cluster].End.Behind(logs[i].End)) {
+		if _, cluster, ok := datadir.ParseIdentity(p.Old); ok && (last[cluster].End == datadir.Position{} || last[cluster].End.Behind(logs[i].End)) {
 			last[cluster] = logs[i]
 		}
 	}
 	for i, p := range places {
-		member, cluster, _ := etcd.ParseIdentity(p.Old)
+		member, cluster, _ := datadir.ParseIdentity(p.Old)
 		for _, id := range last[cluster].Voters {
 			if etcd.HexID(id) == member && len(logs[i].Voters) > 0 && starts[i] {
 				groups[cluster] = append(groups[cluster], p.Name)
@@ -82,7 +83,7 @@ func (s *StartMajority) Decide(ctx context.Context, e *lab.Env) error {
 		return lab.Failf("too few of the %d members can start with their data", of)
 	}
 	for _, p := range places {
-		if _, cluster, ok := etcd.ParseIdentity(p.Old); ok && !slices.Contains(have, p.Name) && cluster != clusterOf(places, have[0]) {
+		if _, cluster, ok := datadir.ParseIdentity(p.Old); ok && !slices.Contains(have, p.Name) && cluster != clusterOf(places, have[0]) {
 			return lab.Failf("%s has data of another cluster than %s, and either may be newer", p.Name, strings.Join(have, ", "))
 		}
 	}
@@ -107,7 +108,7 @@ func (s *StartMajority) Decide(ctx context.Context, e *lab.Env) error {
 // clusterOf is the id of the cluster whose data a node has.
 func clusterOf(places []NodeState, name string) string {
 	i := slices.IndexFunc(places, func(p NodeState) bool { return p.Name == name })
-	_, cluster, _ := etcd.ParseIdentity(places[i].Old)
+	_, cluster, _ := datadir.ParseIdentity(places[i].Old)
 	return cluster
 }
 
@@ -128,7 +129,7 @@ func (s *StartMajority) Steps(e *lab.Env) ([]operation.Step, error) {
 	}
 	same := func(ctx context.Context, e *lab.Env) error {
 		return lab.Each(have, func(_ int, m *lab.Node) error {
-			is, err := etcd.StoredIdentities(ctx, m, m.Etcd.DataDir)
+			is, err := datadir.StoredIdentities(ctx, m, m.Etcd.DataDir)
 			if err != nil {
 				return err
 			}
@@ -167,8 +168,8 @@ func (s *StartMajority) Steps(e *lab.Env) ([]operation.Step, error) {
 }
 
 // sortByLog sorts members by the end of their logs, the longest first.
-func sortByLog(places []NodeState, logs []etcd.Log, members []string) []string {
-	end := func(name string) etcd.Position {
+func sortByLog(places []NodeState, logs []datadir.Log, members []string) []string {
+	end := func(name string) datadir.Position {
 		return logs[slices.IndexFunc(places, func(p NodeState) bool { return p.Name == name })].End
 	}
 	out := slices.Clone(members)
@@ -177,7 +178,7 @@ func sortByLog(places []NodeState, logs []etcd.Log, members []string) []string {
 }
 
 // compareEnds orders logs by their ends, the longest first.
-func compareEnds(a, b etcd.Position) int {
+func compareEnds(a, b datadir.Position) int {
 	return cmp.Or(cmp.Compare(b.Term, a.Term), cmp.Compare(b.Index, a.Index))
 }
 
@@ -189,7 +190,7 @@ const hashLimit = 7 * time.Second
 // longest log wins the election. The last acknowledged write may be only there, and not yet known to be
 // committed. A member whose disk was replaced by an older one could vote for another leader.
 func startBest(ctx context.Context, e *lab.Env, asleep, all []*lab.Node, first []string) error {
-	etcd.ExpectStored(ctx, e.Cluster, all...)
+	datadir.ExpectStored(ctx, e.Cluster, all...)
 	if len(first) == 0 || len(first) == len(all) { // none: as journals of older versions say
 		return startNodes(ctx, e, asleep)
 	}

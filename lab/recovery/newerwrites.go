@@ -7,11 +7,12 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // findNewerWrites describes what the members that still have their data may have beyond a snapshot,
 // a line for each. It is for a cluster without quorum. Data that can't be compared is in the list.
-func (r *Restore) findNewerWrites(ctx context.Context, e *lab.Env, content *etcd.Database) ([]string, error) {
+func (r *Restore) findNewerWrites(ctx context.Context, e *lab.Env, content *datadir.Database) ([]string, error) {
 	past, err := listRestores(e.Cluster)
 	if err != nil {
 		return nil, err
@@ -23,7 +24,7 @@ func (r *Restore) findNewerWrites(ctx context.Context, e *lab.Env, content *etcd
 			if !p.Dir {
 				return nil
 			}
-			if files, err := etcd.ReadDataFiles(ctx, m); err != nil {
+			if files, err := datadir.ReadDataFiles(ctx, m); err != nil {
 				lines[i] = fmt.Sprintf("%s may still have a database: %s", m.Name, err)
 			} else if files.Revision > content.Revision {
 				lines[i] = fmt.Sprintf("%s has no WAL, but its database is at revision %d, and the snapshot at %d", m.Name, files.Revision, content.Revision)
@@ -43,8 +44,8 @@ func (r *Restore) findNewerWrites(ctx context.Context, e *lab.Env, content *etcd
 }
 
 // findCommonEntry finds the last entry in the log of a member that the snapshot has too.
-func findCommonEntry(p NodeState, content *etcd.Database, past []*Restore) (uint64, error) {
-	member, cluster, ok := etcd.ParseIdentity(p.Old)
+func findCommonEntry(p NodeState, content *datadir.Database, past []*Restore) (uint64, error) {
+	member, cluster, ok := datadir.ParseIdentity(p.Old)
 	if !ok {
 		return 0, fmt.Errorf("its identity is %s", p.Old)
 	}
@@ -62,16 +63,16 @@ func findCommonEntry(p NodeState, content *etcd.Database, past []*Restore) (uint
 
 // describeNewerWrites describes the writes behind an entry of a member's log; empty if there are none.
 func describeNewerWrites(ctx context.Context, e *lab.Env, m *lab.Node, p NodeState, from uint64, revision int64) (string, error) {
-	log, err := etcd.ReadStoredLog(ctx, m)
+	log, err := datadir.ReadStoredLog(ctx, m)
 	if err != nil || log.End.Index <= from {
 		return "", err
 	}
-	entries, err := etcd.ReadEntries(ctx, m, from+1)
+	entries, err := datadir.ReadEntries(ctx, m, from+1)
 	if err != nil {
 		return "", err
 	}
 	whole := len(entries) > 0 && entries[0].Index == from+1
-	writes := slices.DeleteFunc(entries, func(entry etcd.Entry) bool { return len(entry.Keys) == 0 })
+	writes := slices.DeleteFunc(entries, func(entry datadir.Entry) bool { return len(entry.Keys) == 0 })
 	if len(writes) > 0 {
 		least := ""
 		if !whole { // etcd deletes old files of its log
@@ -85,7 +86,7 @@ func describeNewerWrites(ctx context.Context, e *lab.Env, m *lab.Node, p NodeSta
 	now := int64(0)
 	if p.Ran { // etcd locks its database
 		now = e.Look(ctx)[indexOfNode(e, m.Name)].Revision
-	} else if now, err = etcd.StoredRevision(ctx, m, m.Etcd.DataDir); err != nil {
+	} else if now, err = datadir.StoredRevision(ctx, m, m.Etcd.DataDir); err != nil {
 		return "", err
 	}
 	if now > revision {

@@ -9,6 +9,8 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // NodeState is the state of a node when an operation was planned.
@@ -61,16 +63,16 @@ func inspectNode(ctx context.Context, m *lab.Node) (NodeState, error) {
 		return p, fmt.Errorf("process of %s: %w", m.Name, err)
 	}
 	p.Ran = st.Running
-	if p.Config, err = etcd.Configured(ctx, m); err != nil {
+	if p.Config, err = settings.Configured(ctx, m); err != nil {
 		return p, err
 	}
-	if err := etcd.LogInside(ctx, m); err != nil {
+	if err := settings.LogInside(ctx, m); err != nil {
 		return p, err
 	}
 	if p.Dir, err = etcd.Exists(ctx, m, m.Etcd.DataDir); err != nil {
 		return p, err
 	}
-	ids, err := etcd.StoredIdentities(ctx, m, m.Etcd.DataDir)
+	ids, err := datadir.StoredIdentities(ctx, m, m.Etcd.DataDir)
 	if err != nil {
 		return p, err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cause"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
@@ -18,10 +19,10 @@ import (
 // operation that gives up the data of this member.
 type OnlyCopy struct {
 	Member string
-	etcd.OnlyCopy
-	lacks  etcd.OnlyCopy // what the others have that it never had, as far as is known
-	unread bool          // its log can't be read, and its database has nothing more
-	kept   bool          // it is about data that an operation has kept
+	datadir.OnlyCopy
+	lacks  datadir.OnlyCopy // what the others have that it never had, as far as is known
+	unread bool             // its log can't be read, and its database has nothing more
+	kept   bool             // it is about data that an operation has kept
 }
 
 // String describes it in a sentence without an end.
@@ -66,9 +67,9 @@ func findOnlyCopies(ctx context.Context, e *lab.Env, given []string, heir string
 			e.Note(name, "the host can't be reached, so nothing can be told of its data: %s", err)
 			continue
 		case !st.Running || hashOf(name) < 0 || hashOf(heir) < 0:
-			only.OnlyCopy, err = etcd.FindStoredHistory(ctx, e.Cluster, m, to)
+			only.OnlyCopy, err = datadir.FindStoredHistory(ctx, e.Cluster, m, to)
 		case !etcd.Equal([]etcd.Hash{hashes[hashOf(name)], hashes[hashOf(heir)]}):
-			only.OnlyCopy, only.lacks, err = etcd.CompareHistories(ctx, e.Cluster, hashes[hashOf(name)], hashes[hashOf(heir)])
+			only.OnlyCopy, only.lacks, err = datadir.CompareHistories(ctx, e.Cluster, hashes[hashOf(name)], hashes[hashOf(heir)])
 		}
 		if ctx.Err() != nil {
 			return nil, ctx.Err()

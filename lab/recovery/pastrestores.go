@@ -9,6 +9,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
@@ -36,11 +38,11 @@ func findKnownClusters(ctx context.Context, e *lab.Env, places []NodeState, look
 	k.highest = max(k.highest, recorded)
 	for i, p := range places {
 		if p.Old != "" {
-			if member, cluster, ok := etcd.ParseIdentity(p.Old); ok {
+			if member, cluster, ok := datadir.ParseIdentity(p.Old); ok {
 				k.ids = append(k.ids, member, cluster)
 			}
 			if !p.Ran { // a running etcd locks its database
-				if rev, err := etcd.StoredRevision(ctx, e.Nodes[i], e.Nodes[i].Etcd.DataDir); err == nil {
+				if rev, err := datadir.StoredRevision(ctx, e.Nodes[i], e.Nodes[i].Etcd.DataDir); err == nil {
 					k.highest = max(k.highest, rev)
 				} else {
 					e.Note(p.Name, "can't read the revision of its database: %s", err)
@@ -50,18 +52,18 @@ func findKnownClusters(ctx context.Context, e *lab.Env, places []NodeState, look
 		if !p.Config {
 			continue
 		}
-		s, err := etcd.ReadSettings(ctx, e.Nodes[i])
+		s, err := settings.Read(ctx, e.Nodes[i])
 		if err != nil {
 			return k, err
 		}
-		j := etcd.Join{Token: fmt.Sprint(s.Get("initial-cluster-token")), Cluster: map[string]string{}}
+		j := settings.Join{Token: fmt.Sprint(s.Get("initial-cluster-token")), Cluster: map[string]string{}}
 		for _, pair := range strings.Split(fmt.Sprint(s.Get("initial-cluster")), ",") {
 			if name, url, ok := strings.Cut(pair, "="); ok {
 				j.Cluster[name] = url
 			}
 		}
 		k.tokens = append(k.tokens, j.Token)
-		if ids, err := j.Identities(); err == nil {
+		if ids, err := datadir.Identities(j); err == nil {
 			for _, id := range ids {
 				k.ids = append(k.ids, etcd.HexID(id.Member), etcd.HexID(id.Cluster))
 			}

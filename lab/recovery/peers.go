@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
@@ -34,8 +36,8 @@ func (s ClusterState) checkPeers(ctx context.Context, e *lab.Env, join []string)
 		if i < 0 || s.Members[i].Down || x.Node == nil {
 			return nil
 		}
-		outer := etcd.OuterPeerURL(x.Node)
-		urls := slices.DeleteFunc(slices.Clone(x.PeerURLs), func(u string) bool { return u != outer && etcd.IsLocalURL(u) })
+		outer := settings.OuterPeerURL(x.Node)
+		urls := slices.DeleteFunc(slices.Clone(x.PeerURLs), func(u string) bool { return u != outer && address.IsLocalURL(u) })
 		if !slices.Contains(urls, outer) {
 			urls = append(urls, outer)
 		}
@@ -56,7 +58,7 @@ func (s ClusterState) checkPeers(ctx context.Context, e *lab.Env, join []string)
 
 // checkPeer connects from a new host to a member, at a URL.
 func checkPeer(ctx context.Context, e *lab.Env, from *lab.Node, x etcd.Listed, url string) error {
-	if etcd.IsLocalURL(url) && !etcd.IsLocalURL(from.Etcd.PeerURL) {
+	if address.IsLocalURL(url) && !address.IsLocalURL(from.Etcd.PeerURL) {
 		return lab.Failf("%s can't reach %s, which listens for peers only at %s. Let it listen at an address that the other hosts reach (listen-peer-urls), and restart it", from.Name, x.Node.Name, url)
 	}
 	who := etcd.Caller{Plain: strings.HasPrefix(url, "http:"), From: from}

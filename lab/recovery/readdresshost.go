@@ -15,9 +15,9 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
-	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // HostChange is what names old addresses on a host.
@@ -137,7 +137,7 @@ func planCertificates(ctx context.Context, all []certificate, changes []address.
 	keys := map[string]CertificateReissued{} // by the certificate of their authority
 	var missing []string
 	for _, c := range all {
-		cert, err := etcd.ParseCertificate(c.data)
+		cert, err := pki.ParseCertificate(c.data)
 		if err != nil || cert.IsCA {
 			continue
 		}
@@ -152,7 +152,7 @@ func planCertificates(ctx context.Context, all []certificate, changes []address.
 			}
 			var by *CertificateReissued
 			for _, ca := range all {
-				authority, err := etcd.ParseCertificate(ca.data)
+				authority, err := pki.ParseCertificate(ca.data)
 				if err != nil || !authority.IsCA || cert.CheckSignatureFrom(authority) != nil {
 					continue
 				}
@@ -186,11 +186,11 @@ func planCertificates(ctx context.Context, all []certificate, changes []address.
 // give it. Key is empty if it is not there.
 func findKey(ctx context.Context, ca certificate) (CertificateReissued, error) {
 	out := CertificateReissued{By: ca.node.Name, CA: ca.file}
-	authority, err := etcd.ParseCertificate(ca.data)
+	authority, err := pki.ParseCertificate(ca.data)
 	if err != nil {
 		return out, err
 	}
-	for _, file := range etcd.ListKeyFiles(ca.file) {
+	for _, file := range pki.ListKeyFiles(ca.file) {
 		key, err := lab.ReadFile(ctx, ca.node.Host, file)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
@@ -198,7 +198,7 @@ func findKey(ctx context.Context, ca certificate) (CertificateReissued, error) {
 		if err != nil {
 			return out, fmt.Errorf("%s: %w", ca.node.Name, err)
 		}
-		if etcd.IsKeyOf(key, authority) {
+		if pki.IsKeyOf(key, authority) {
 			out.Key = file
 			return out, nil
 		}
@@ -251,16 +251,16 @@ func (r *Readdress) reissue(ctx context.Context, e *lab.Env, m *lab.Node, all []
 		}
 		ca, caErr := lab.ReadFile(ctx, by.Host, c.CA)
 		key, keyErr := lab.ReadFile(ctx, by.Host, c.Key)
-		authority, err := etcd.ParsePKI(ca, key)
+		authority, err := pki.Parse(ca, key)
 		if err := cmp.Or(caErr, keyErr, err); err != nil {
 			return fmt.Errorf("%s: %w", c.By, err)
 		}
 		err = r.changeFile(ctx, e, m, c.File, func(old []byte) ([]byte, error) {
-			cert, err := etcd.ParseCertificate(old)
+			cert, err := pki.ParseCertificate(old)
 			if err != nil || slices.ContainsFunc(cert.IPAddresses, net.ParseIP(c.Address).Equal) {
 				return old, err
 			}
-			return authority.Reissue(old, func(now *x509.Certificate) { etcd.AddName(now, c.Address) })
+			return authority.Reissue(old, func(now *x509.Certificate) { pki.AddName(now, c.Address) })
 		})
 		if err != nil {
 			return fmt.Errorf("%s on %s: %w", c.File, m.Name, err)

@@ -15,8 +15,9 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/backup"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/pki"
 	"github.com/etcdrill/etcdrill/lab/rebuild"
 )
 
@@ -265,11 +266,11 @@ func (r *BackupRestore) makeFiles(ctx context.Context, e *lab.Env, source *rebui
 	members, err := findNodes(e.Cluster, r.Hosts)
 	for _, member := range members {
 		if now.Members = append(now.Members, member.Etcd.ClientURL); member == m {
-			now.OwnMember = etcd.LoopbackURL(m)
+			now.OwnMember = settings.LoopbackURL(m)
 		}
 	}
 	if err == nil && e.TLS != nil {
-		now.EtcdCA, _, err = etcd.ReadFound(etcd.PKIDir(e.Cluster))
+		now.EtcdCA, _, err = pki.ReadFound(pki.Dir(e.Cluster))
 	}
 	if err == nil && m.Etcd.Runner != nil {
 		now.EtcdPod, err = m.Etcd.Runner.IsPod(ctx)

@@ -21,6 +21,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 )
@@ -212,12 +213,12 @@ func TestRestore(t *testing.T) {
 	if said, want := b.Notes(), fmt.Sprintf("%x (5m0s, keys: lock/worker", lease); !strings.Contains(said, want) {
 		t.Errorf("want it said that a lock comes back, %q:\n%s", want, said)
 	}
-	if ok, err := etcd.Configured(t.Context(), b.Nodes[1]); ok || err != nil {
+	if ok, err := settings.Configured(t.Context(), b.Nodes[1]); ok || err != nil {
 		t.Errorf("m2 is out and configured: %v, %v", ok, err)
 	}
 	// Without its data, a member must not found the cluster again.
-	if s, err := etcd.ReadSettings(t.Context(), b.Nodes[0]); err != nil || s.Get("initial-cluster-state") != etcd.StateExisting {
-		t.Errorf("m1 starts with the state %v, want %s (%v)", s.Get("initial-cluster-state"), etcd.StateExisting, err)
+	if s, err := settings.Read(t.Context(), b.Nodes[0]); err != nil || s.Get("initial-cluster-state") != settings.StateExisting {
+		t.Errorf("m1 starts with the state %v, want %s (%v)", s.Get("initial-cluster-state"), settings.StateExisting, err)
 	}
 	// A token, and so a cluster, is used once.
 	b.refused(b.run(&recovery.Restore{File: saved, Force: true, Token: op.Decided.Token}, operation.Options{}), "was used before")

@@ -6,7 +6,7 @@ import (
 	"path"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
@@ -45,8 +45,8 @@ func clearRestored(ctx context.Context, e *lab.Env, m *lab.Node, d dirs) error {
 		return err
 	}
 	if is[1] {
-		log, err := etcd.ReadStoredLog(ctx, etcd.InDir(m, d.fresh))
-		if errors.Is(err, etcd.ErrNoAnswer) {
+		log, err := datadir.ReadStoredLog(ctx, datadir.InDir(m, d.fresh))
+		if errors.Is(err, datadir.ErrNoAnswer) {
 			return err
 		}
 		if err != nil || log.End.Term > restoredTerm {

@@ -14,6 +14,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -114,7 +116,7 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	d := &r.Decided
-	var content *etcd.Database
+	var content *datadir.Database
 	err := r.withSnapshot(ctx, e, func(file string) (err error) {
 		e.ExpectFile(file)
 		if d.Content, content, err = readContent(r.File, file, r.Copy); err != nil {
@@ -146,7 +148,7 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env) error {
 }
 
 // decideContinuation decides how the restored cluster continues the old one.
-func (r *Restore) decideContinuation(ctx context.Context, e *lab.Env, look []lab.Status, content *etcd.Database) error {
+func (r *Restore) decideContinuation(ctx context.Context, e *lab.Env, look []lab.Status, content *datadir.Database) error {
 	d := &r.Decided
 	known, err := findKnownClusters(ctx, e, d.Nodes, look)
 	if err != nil {
@@ -187,12 +189,12 @@ const revisionLeap = 1_000_000_000
 func (r *Restore) chooseIdentities(e *lab.Env, known knownClusters) error {
 	d := &r.Decided
 	if d.Token = r.Token; d.Token == "" {
-		d.Token = etcd.NewToken()
+		d.Token = settings.NewToken()
 	}
 	if slices.Contains(known.tokens, d.Token) {
 		return lab.Failf("token %s was used before. Choose a new one, so that no member with old data can join", d.Token)
 	}
-	ids, err := r.newJoin(e).Identities()
+	ids, err := datadir.Identities(r.newJoin(e))
 	if err != nil {
 		return err
 	}
@@ -211,7 +213,7 @@ func (r *Restore) chooseIdentities(e *lab.Env, known knownClusters) error {
 
 // findLearners finds the learners by their member ids. Members that answer know it best;
 // for the others the snapshot tells.
-func findLearners(content *etcd.Database, look []lab.Status) map[string]bool {
+func findLearners(content *datadir.Database, look []lab.Status) map[string]bool {
 	out := map[string]bool{}
 	for _, m := range content.Members {
 		out[m.HexID()] = m.Learner
@@ -261,7 +263,7 @@ func (r *Restore) inspectTargets(ctx context.Context, e *lab.Env, learners, remo
 			err = fmt.Errorf("%w. To restore without %s, name the other nodes by `hosts`", err, m.Name)
 		}
 		p.Target = slices.Contains(r.Hosts, m.Name) || len(r.Hosts) == 0 && !removed[m.Name] && (p.Config || p.Old != "")
-		if member, _, ok := etcd.ParseIdentity(p.Old); p.Target && len(r.Hosts) == 0 && ok && learners[member] {
+		if member, _, ok := datadir.ParseIdentity(p.Old); p.Target && len(r.Hosts) == 0 && ok && learners[member] {
 			e.Note(m.Name, "is a learner, but restored members always vote. So it is fenced. Add it again after the restore")
 			p.Target = false
 		}
@@ -280,7 +282,7 @@ func (r *Restore) inspectTargets(ctx context.Context, e *lab.Env, learners, remo
 		if !p.Config {
 			continue
 		}
-		s, err := etcd.ReadSettings(ctx, e.Nodes[i])
+		s, err := settings.Read(ctx, e.Nodes[i])
 		if err == nil {
 			err = kube.VerifyChangeable(ctx, e.Nodes[i])
 		}
@@ -300,8 +302,8 @@ func (r *Restore) inspectTargets(ctx context.Context, e *lab.Env, learners, remo
 
 // newJoin returns the cluster settings of the restored members. They start with data. One that loses it
 // later must not found the cluster again: with another such member it would be a majority without data.
-func (r *Restore) newJoin(e *lab.Env) etcd.Join {
-	j := etcd.Join{Cluster: map[string]string{}, State: etcd.StateExisting, Token: r.Decided.Token}
+func (r *Restore) newJoin(e *lab.Env) settings.Join {
+	j := settings.Join{Cluster: map[string]string{}, State: settings.StateExisting, Token: r.Decided.Token}
 	targets := r.targets(e)
 	for _, m := range targets {
 		j.Cluster[m.MemberName()] = r.peerURL(e, m)
@@ -313,7 +315,7 @@ func (r *Restore) newJoin(e *lab.Env) etcd.Join {
 // others can't reach.
 func (r *Restore) peerURL(e *lab.Env, m *lab.Node) string {
 	if len(r.targets(e)) == 1 {
-		return etcd.AdvertisedPeerURL(e.Spec, m)
+		return settings.AdvertisedPeerURL(e.Spec, m)
 	}
 	return m.Etcd.PeerURL
 }

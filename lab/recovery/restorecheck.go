@@ -17,12 +17,13 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // checkNeeded finds out whether the restore is refused without `force`: if the cluster is running,
 // if a majority of its members could start again without a loss (FE18), or if a member has writes
 // that the snapshot lacks.
-func (r *Restore) checkNeeded(ctx context.Context, e *lab.Env, look []lab.Status, content *etcd.Database) error {
+func (r *Restore) checkNeeded(ctx context.Context, e *lab.Env, look []lab.Status, content *datadir.Database) error {
 	for _, s := range look {
 		if s.Up && s.Leader != "" && !s.Absent {
 			r.Decided.Served = etcd.ServesNow(ctx, e.Cluster) == nil
@@ -70,7 +71,7 @@ func (r *Restore) checkNeeded(ctx context.Context, e *lab.Env, look []lab.Status
 
 // checkTools refuses hosts whose tools can't restore the snapshot. A lab that is read-only has no tools there, and
 // only shows the plan.
-func (r *Restore) checkTools(ctx context.Context, e *lab.Env, look []lab.Status, content *etcd.Database) error {
+func (r *Restore) checkTools(ctx context.Context, e *lab.Env, look []lab.Status, content *datadir.Database) error {
 	if a := e.Spec.Adopt; a != nil && a.ReadOnly() {
 		return nil
 	}
@@ -84,7 +85,7 @@ func (r *Restore) checkTools(ctx context.Context, e *lab.Env, look []lab.Status,
 
 // checkCluster refuses a snapshot of another cluster: the lab must know one of the
 // members that the snapshot lists. A lab that knows no member accepts any snapshot.
-func (r *Restore) checkCluster(k knownClusters, c *etcd.Database) error {
+func (r *Restore) checkCluster(k knownClusters, c *datadir.Database) error {
 	if r.Foreign || len(k.ids) == 0 || len(c.Members) == 0 {
 		return nil
 	}
@@ -106,7 +107,7 @@ func (r *Restore) remark(e *lab.Env, format string, args ...any) {
 }
 
 // remarkContent says what else than keys the snapshot brings along.
-func (r *Restore) remarkContent(e *lab.Env, content *etcd.Database) {
+func (r *Restore) remarkContent(e *lab.Env, content *datadir.Database) {
 	for _, newer := range r.newer {
 		r.remark(e, "%s", newer)
 	}
@@ -126,7 +127,7 @@ func (r *Restore) remarkContent(e *lab.Env, content *etcd.Database) {
 
 // checkQuota refuses a snapshot whose keys fill the quota of a member, because etcd would refuse all
 // writes.
-func (r *Restore) checkQuota(ctx context.Context, e *lab.Env, content *etcd.Database) error {
+func (r *Restore) checkQuota(ctx context.Context, e *lab.Env, content *datadir.Database) error {
 	quota, at := int64(math.MaxInt64), ""
 	for _, m := range r.targets(e) {
 		s, err := r.newSettings(ctx, e, m)
@@ -177,7 +178,7 @@ func (r *Restore) withPrepared(ctx context.Context, e *lab.Env, do func(file str
 		var both errgroup.Group
 		both.Go(func() error { return r.verifyPlanned(file) })
 		both.Go(func() (err error) {
-			size, err = etcd.PrepareSnapshot(file, to, r.Decided.Revision+r.Decided.Bump)
+			size, err = datadir.PrepareSnapshot(file, to, r.Decided.Revision+r.Decided.Bump)
 			return err
 		})
 		err := both.Wait()

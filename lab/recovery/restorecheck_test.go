@@ -17,6 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 )
@@ -49,7 +50,7 @@ func TestRestoreFullCluster(t *testing.T) {
 	b.put("large", "small")
 	b.put("large", large)
 
-	if err := etcd.Reconfigure(t.Context(), b.Nodes[0], func(s *etcd.Settings) { s.Set("quota-backend-bytes", 800<<10) }); err != nil {
+	if err := settings.Reconfigure(t.Context(), b.Nodes[0], func(s *settings.Settings) { s.Set("quota-backend-bytes", 800<<10) }); err != nil {
 		t.Fatal(err)
 	}
 	b.refused(b.run(&recovery.Restore{File: full, Force: true}, operation.Options{}), "so etcd would refuse all writes")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
@@ -51,23 +52,23 @@ func (r *Restore) writeConfigs(ctx context.Context, e *lab.Env, all []*lab.Node)
 			return err
 		}
 		e.Note(m.Name, "write the configuration (%s)", j.Describe())
-		return etcd.WriteSettings(ctx, m, s)
+		return settings.Write(ctx, m, s)
 	})
 }
 
 // newSettings returns the settings of a restored member: those of the backup, else those that it
 // has, else those of a new member.
-func (r *Restore) newSettings(ctx context.Context, e *lab.Env, m *lab.Node) (etcd.Settings, error) {
+func (r *Restore) newSettings(ctx context.Context, e *lab.Env, m *lab.Node) (settings.Settings, error) {
 	j := r.newJoin(e)
 	s, err := r.readSavedConfig(m)
 	if err == nil && s == nil && r.nodeState(m).Config {
-		s, err = etcd.ReadSettings(ctx, m)
+		s, err = settings.Read(ctx, m)
 	}
 	if err != nil {
 		return nil, err
 	}
 	if s == nil {
-		s = etcd.NewSettings(e.Spec, m, j)
+		s = settings.New(e.Spec, m, j)
 	}
 	if s.Get("discovery-srv") == nil { // etcd refuses both, and ignores both once it has data (FE5)
 		s.Set("initial-cluster", j.String())
@@ -99,14 +100,14 @@ func (r *Restore) restoreConfigs(ctx context.Context, e *lab.Env, all []*lab.Nod
 
 // readSavedConfig reads a member's configuration from the backup. It returns nil if the
 // backup has none.
-func (r *Restore) readSavedConfig(m *lab.Node) (etcd.Settings, error) {
+func (r *Restore) readSavedConfig(m *lab.Node) (settings.Settings, error) {
 	for _, f := range r.Files[m.Name] {
 		if f.Path == m.Etcd.Config && f.SHA256 != "" {
 			data, err := r.Source(f.SHA256)
 			if err != nil {
 				return nil, err
 			}
-			return etcd.ParseSettings(m, data)
+			return settings.Parse(m, data)
 		}
 	}
 	return nil, nil

@@ -11,13 +11,14 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // A snapshot brings its own users and passwords. If those of the cluster are others, `user` and
 // `password-file` say how etcdrill logs in from then on. The old login is kept until the end.
 
 // checkLogin refuses a snapshot with users if the clients of this lab could not log in any more.
-func (r *Restore) checkLogin(ctx context.Context, e *lab.Env, then etcd.Users) error {
+func (r *Restore) checkLogin(ctx context.Context, e *lab.Env, then datadir.Users) error {
 	if !then.Enabled {
 		if etcd.AuthEnabled(ctx, e.Cluster) {
 			r.remark(e, "authentication was off when the snapshot was saved. After the restore, each client may read and write all keys")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // A restore takes writes away from clients: going forward those of the old cluster, going back those of the new
@@ -22,7 +23,7 @@ func (r *Restore) describeLoss() string {
 }
 
 // listEnds lists the last index of each log that could be read, by node.
-func listEnds(nodes []*lab.Node, logs []etcd.Log) map[string]uint64 {
+func listEnds(nodes []*lab.Node, logs []datadir.Log) map[string]uint64 {
 	ends := map[string]uint64{}
 	for i, m := range nodes {
 		ends[m.Name] = logs[i].End.Index
@@ -56,10 +57,10 @@ func (r *Restore) verifyStillDown(ctx context.Context, e *lab.Env) error {
 func (r *Restore) verifyNoNewWrites(ctx context.Context, e *lab.Env) error {
 	return lab.Each(r.selectNodes(e, func(p NodeState) bool { return p.End > 0 }), func(_ int, m *lab.Node) error {
 		p := r.nodeState(m)
-		if is, err := etcd.StoredIdentities(ctx, m, m.Etcd.DataDir); err != nil || is[0] != p.Old {
+		if is, err := datadir.StoredIdentities(ctx, m, m.Etcd.DataDir); err != nil || is[0] != p.Old {
 			return err // it was verified before it was moved
 		}
-		only, err := etcd.FindLoggedChanges(ctx, m, p.End)
+		only, err := datadir.FindLoggedChanges(ctx, m, p.End)
 		if err == nil && (only.Any() || only.Unknown != "") {
 			err = lab.Failf("%s has received %s since the restore was planned, and the restore would lose them", m.Name, only)
 		}
@@ -71,7 +72,7 @@ func (r *Restore) verifyNoNewWrites(ctx context.Context, e *lab.Env) error {
 func (r *Restore) findNewMembers(ctx context.Context, e *lab.Env) ([]*lab.Node, error) {
 	found := r.targets(e)
 	err := lab.Each(slices.Clone(found), func(i int, m *lab.Node) error {
-		is, err := etcd.StoredIdentities(ctx, m, m.Etcd.DataDir)
+		is, err := datadir.StoredIdentities(ctx, m, m.Etcd.DataDir)
 		if err != nil || is[0] != r.nodeState(m).New {
 			found[i] = nil
 		}
@@ -95,14 +96,14 @@ func (r *Restore) findNewClusterWrites(ctx context.Context, e *lab.Env) (string,
 	if err != nil {
 		return "", err
 	}
-	runs, has := make([]bool, len(members)), make([]etcd.OnlyCopy, len(members))
+	runs, has := make([]bool, len(members)), make([]datadir.OnlyCopy, len(members))
 	err = lab.Each(members, func(i int, m *lab.Node) error {
 		st, err := m.Etcd.State(ctx)
 		if err != nil {
 			return err
 		}
 		runs[i] = st.Running
-		if has[i], err = etcd.FindLoggedChanges(ctx, m, 0); err != nil && !errors.Is(err, etcd.ErrNoAnswer) {
+		if has[i], err = datadir.FindLoggedChanges(ctx, m, 0); err != nil && !errors.Is(err, datadir.ErrNoAnswer) {
 			has[i].Unknown, err = fmt.Sprintf("the log of %s can't be read: %s", m.Name, err), nil
 		}
 		return err
@@ -110,7 +111,7 @@ func (r *Restore) findNewClusterWrites(ctx context.Context, e *lab.Env) (string,
 	if err != nil {
 		return "", err
 	}
-	var most etcd.OnlyCopy
+	var most datadir.OnlyCopy
 	for _, only := range has {
 		if only.Count > most.Count || !most.Any() && only.Unknown != "" {
 			most = only
@@ -135,7 +136,7 @@ func (r *Restore) findNewClusterWrites(ctx context.Context, e *lab.Env) (string,
 func (r *Restore) findCommonPoint(cluster string, past []*Restore) (revision int64, index uint64) {
 	d := r.Decided
 	for _, p := range d.Nodes {
-		if id, of, ok := etcd.ParseIdentity(p.Old); ok && of == cluster && slices.Contains(d.IDs, id) {
+		if id, of, ok := datadir.ParseIdentity(p.Old); ok && of == cluster && slices.Contains(d.IDs, id) {
 			return d.Revision, d.Index
 		}
 	}
@@ -172,7 +173,7 @@ func (r *Restore) reportLoss(ctx context.Context, e *lab.Env) {
 		if p := d.Nodes[i]; p.Old == "" || p.Away {
 			return nil
 		}
-		revisions[i], err = etcd.StoredRevision(ctx, m, dirsOf(m, d.Token).before)
+		revisions[i], err = datadir.StoredRevision(ctx, m, dirsOf(m, d.Token).before)
 		return err
 	})
 	// A member that crashed has its last writes only in its log.

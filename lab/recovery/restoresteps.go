@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/operation"
@@ -181,7 +182,7 @@ func (r *Restore) verifyStoppedAt(all []*lab.Node, s stage) func(context.Context
 func (r *Restore) verifyStage(ctx context.Context, e *lab.Env, s stage) error {
 	return lab.Each(r.selectNodes(e, func(p NodeState) bool { return !p.Away }), func(_ int, m *lab.Node) error {
 		p, d := r.nodeState(m), dirsOf(m, r.Decided.Token)
-		is, err := etcd.StoredIdentities(ctx, m, d.data, d.fresh, d.before)
+		is, err := datadir.StoredIdentities(ctx, m, d.data, d.fresh, d.before)
 		if err != nil {
 			return err
 		}
@@ -385,7 +386,7 @@ func (r *Restore) swapDataBack(ctx context.Context, e *lab.Env, all []*lab.Node)
 		if err := runAll(ctx, e, m, append(argvs, []string{"rmdir", "--", d.before}, []string{"sync", d.data})); err != nil {
 			return err
 		}
-		now, err := etcd.StoredIdentities(ctx, m, d.data)
+		now, err := datadir.StoredIdentities(ctx, m, d.data)
 		if err == nil && now[0] != p.Old {
 			err = &lab.Failure{What: "data directory of " + m.Name + " after the rollback", Want: describeIdentity(p.Old), Got: describeIdentity(now[0])}
 		}

@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // Rotate renews the certificates of all hosts and of the lab's clients, without downtime.
@@ -41,7 +41,7 @@ func (r *Rotate) Decide(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	d := RotatePlan{Was: was, By: etcd.OldCA}
+	d := RotatePlan{Was: was, By: pki.OldCA}
 	for _, x := range was.Members {
 		if x.Down {
 			return lab.Failf("%s does not answer, but a rotation needs all members. Start or replace it first", x.Name)
@@ -56,10 +56,10 @@ func (r *Rotate) Decide(ctx context.Context, e *lab.Env) error {
 	switch {
 	case !r.CA:
 		d.By = present
-	case present == etcd.NewCA:
+	case present == pki.NewCA:
 		return lab.Failf("the CA was replaced before, and etcdrill can do that only once in a lab")
 	default:
-		d.By = etcd.NewCA
+		d.By = pki.NewCA
 	}
 	r.Decided = d
 	return nil
@@ -67,9 +67,9 @@ func (r *Rotate) Decide(ctx context.Context, e *lab.Env) error {
 
 // findIssuer finds the CA that has issued all certificates.
 func findIssuer(ctx context.Context, e *lab.Env) (string, error) {
-	authorities := map[string]*etcd.PKI{}
-	for _, name := range []string{etcd.OldCA, etcd.NewCA} {
-		p, err := etcd.Issuer(e.Cluster, name)
+	authorities := map[string]*pki.PKI{}
+	for _, name := range []string{pki.OldCA, pki.NewCA} {
+		p, err := pki.Issuer(e.Cluster, name)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return "", err
 		}
@@ -77,12 +77,12 @@ func findIssuer(ctx context.Context, e *lab.Env) (string, error) {
 	}
 	present, where := "", ""
 	for _, m := range e.Nodes {
-		for _, pair := range etcd.Pairs {
-			p, err := etcd.GetPair(ctx, m, pair)
+		for _, pair := range pki.Pairs {
+			p, err := pki.GetPair(ctx, m, pair)
 			if err != nil {
 				return "", err
 			}
-			cert, err := etcd.ParseCertificate(p.Cert)
+			cert, err := pki.ParseCertificate(p.Cert)
 			if err != nil {
 				return "", fmt.Errorf("certificate %s of %s: %w", pair, m.Name, err)
 			}
@@ -109,13 +109,13 @@ func (r *Rotate) Steps(e *lab.Env) ([]operation.Step, error) {
 	d := r.Decided
 	c := newStepBuilder(e, d.Was, 0)
 	c.copyCertificates()
-	both := []string{etcd.OldCA, etcd.NewCA}
+	both := []string{pki.OldCA, pki.NewCA}
 	if r.CA {
-		c.changeClientTrust("make the clients trust both CAs", both, []string{etcd.OldCA})
-		c.changeTrust(d.Order, "both CAs", both, []string{etcd.OldCA}, func(ctx context.Context, e *lab.Env, m *lab.Node) error {
-			return errors.Join(verifyAccess(ctx, e, m, etcd.OldCA, true), verifyAccess(ctx, e, m, etcd.NewCA, true))
+		c.changeClientTrust("make the clients trust both CAs", both, []string{pki.OldCA})
+		c.changeTrust(d.Order, "both CAs", both, []string{pki.OldCA}, func(ctx context.Context, e *lab.Env, m *lab.Node) error {
+			return errors.Join(verifyAccess(ctx, e, m, pki.OldCA, true), verifyAccess(ctx, e, m, pki.NewCA, true))
 		})
-		c.renewServerAccess("trust both CAs", d.By, both, true, []string{etcd.OldCA})
+		c.renewServerAccess("trust both CAs", d.By, both, true, []string{pki.OldCA})
 	} else {
 		c.renewServerAccess("use a new certificate for etcd", d.By, []string{d.By}, false, []string{d.By})
 	}
@@ -128,11 +128,11 @@ func (r *Rotate) Steps(e *lab.Env) ([]operation.Step, error) {
 		if heir, ok := d.Was.findSuccessor(); ok { // the leader since the first round
 			order = append(slices.DeleteFunc(order, func(n string) bool { return n == heir }), heir)
 		}
-		c.changeTrust(order, "only the new CA", []string{etcd.NewCA}, both, func(ctx context.Context, e *lab.Env, m *lab.Node) error {
-			return errors.Join(verifyAccess(ctx, e, m, etcd.NewCA, true), verifyAccess(ctx, e, m, etcd.OldCA, false))
+		c.changeTrust(order, "only the new CA", []string{pki.NewCA}, both, func(ctx context.Context, e *lab.Env, m *lab.Node) error {
+			return errors.Join(verifyAccess(ctx, e, m, pki.NewCA, true), verifyAccess(ctx, e, m, pki.OldCA, false))
 		})
-		c.changeClientTrust("make the clients trust only the new CA", []string{etcd.NewCA}, both)
-		c.renewServerAccess("trust only the new CA", d.By, []string{etcd.NewCA}, false, []string{etcd.NewCA, etcd.OldCA})
+		c.changeClientTrust("make the clients trust only the new CA", []string{pki.NewCA}, both)
+		c.renewServerAccess("trust only the new CA", d.By, []string{pki.NewCA}, false, []string{pki.NewCA, pki.OldCA})
 	}
 	return c.finishAndClean("the old certificates are deleted. Rotate again instead", c.removeOldCertificates)
 }

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/pki"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 )
 
@@ -16,21 +16,21 @@ func (b *bench) shown() string {
 	b.t.Helper()
 	by := ""
 	for _, m := range b.Nodes {
-		p, err := etcd.GetPair(b.t.Context(), m, "server")
+		p, err := pki.GetPair(b.t.Context(), m, "server")
 		if err != nil {
 			b.t.Fatal(err)
 		}
-		cert, err := etcd.ParseCertificate(p.Cert)
+		cert, err := pki.ParseCertificate(p.Cert)
 		if err != nil {
 			b.t.Fatal(err)
 		}
-		old, err := etcd.Authority(b.Cluster, etcd.OldCA)
+		old, err := pki.Authority(b.Cluster, pki.OldCA)
 		if err != nil {
 			b.t.Fatal(err)
 		}
-		is := etcd.NewCA
+		is := pki.NewCA
 		if old.Issued(cert) {
-			is = etcd.OldCA
+			is = pki.OldCA
 		}
 		if by != "" && by != is {
 			return "both"
@@ -46,15 +46,15 @@ func TestRotate(t *testing.T) {
 	rotate := func(ca bool, o operation.Options) error {
 		return operation.Run(t.Context(), b.Env, "rotate", &recovery.Rotate{CA: ca}, o)
 	}
-	first, err := etcd.GetPair(t.Context(), b.Nodes[0], "server")
+	first, err := pki.GetPair(t.Context(), b.Nodes[0], "server")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := rotate(false, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
-	second, err := etcd.GetPair(t.Context(), b.Nodes[0], "server")
-	if err != nil || string(first.Cert) == string(second.Cert) || b.shown() != etcd.OldCA {
+	second, err := pki.GetPair(t.Context(), b.Nodes[0], "server")
+	if err != nil || string(first.Cert) == string(second.Cert) || b.shown() != pki.OldCA {
 		t.Errorf("the same certificate as before, or by another authority (%s), %v", b.shown(), err)
 	}
 
@@ -66,13 +66,13 @@ func TestRotate(t *testing.T) {
 	if err := rotate(true, operation.Options{BreakQuorum: true, Written: operation.Cut(23)}); !operation.WasCut(err) {
 		t.Fatal(err)
 	}
-	if got := b.shown(); got != etcd.NewCA {
+	if got := b.shown(); got != pki.NewCA {
 		t.Errorf("cut in the last round: certificates by %s", got)
 	}
 	if err := operation.Rollback(t.Context(), b.Env, recovery.Operations(), operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
-	third, err := etcd.GetPair(t.Context(), b.Nodes[0], "server")
+	third, err := pki.GetPair(t.Context(), b.Nodes[0], "server")
 	if err != nil || string(third.Cert) != string(second.Cert) || string(third.Key) != string(second.Key) {
 		t.Errorf("taken back: not the certificate of before, %v", err)
 	}
@@ -81,7 +81,7 @@ func TestRotate(t *testing.T) {
 	if err := rotate(true, operation.Options{BreakQuorum: true}); err != nil {
 		t.Fatal(err)
 	}
-	if got := b.shown(); got != etcd.NewCA {
+	if got := b.shown(); got != pki.NewCA {
 		t.Errorf("at the end: certificates by %s", got)
 	}
 	b.has("kept", "1")
@@ -89,7 +89,7 @@ func TestRotate(t *testing.T) {
 	if left := b.left("before-*"); left != "" {
 		t.Errorf("left: %s", left)
 	}
-	if here, err := filepath.Glob(filepath.Join(etcd.PKIDir(b.Cluster), "before-*")); err != nil || len(here) > 0 {
+	if here, err := filepath.Glob(filepath.Join(pki.Dir(b.Cluster), "before-*")); err != nil || len(here) > 0 {
 		t.Errorf("left on this machine: %q, %v", here, err)
 	}
 }

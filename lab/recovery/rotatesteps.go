@@ -15,6 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // oldCertificates is the directory for the old certificates of a host, and oldClientFiles
@@ -24,7 +25,7 @@ func (c *stepBuilder) oldCertificates(m *lab.Node) string {
 }
 
 func (c *stepBuilder) oldClientFiles() string {
-	return filepath.Join(etcd.PKIDir(c.e.Cluster), before+"-"+c.was.Token)
+	return filepath.Join(pki.Dir(c.e.Cluster), before+"-"+c.was.Token)
 }
 
 func (c *stepBuilder) removeOldCertificates(ctx context.Context, e *lab.Env) error {
@@ -45,7 +46,7 @@ func (c *stepBuilder) copyCertificates() {
 			if err != nil {
 				return err
 			}
-			return copyFiles(clientFiles, etcd.PKIDir(e.Cluster), c.oldClientFiles())
+			return copyFiles(clientFiles, pki.Dir(e.Cluster), c.oldClientFiles())
 		},
 		Undo: c.removeOldCertificates,
 	})
@@ -72,10 +73,10 @@ func copyFiles(names []string, from, to string) error {
 }
 
 // readAuthorities reads CAs by name, and makes those that don't exist yet.
-func readAuthorities(e *lab.Env, names []string) ([]*etcd.PKI, error) {
-	var out []*etcd.PKI
+func readAuthorities(e *lab.Env, names []string) ([]*pki.PKI, error) {
+	var out []*pki.PKI
 	for _, name := range names {
-		p, err := etcd.Authority(e.Cluster, name)
+		p, err := pki.Authority(e.Cluster, name)
 		if err != nil {
 			return nil, err
 		}
@@ -93,7 +94,7 @@ func (c *stepBuilder) changeClientTrust(name string, cas, was []string) {
 			if err != nil {
 				return err
 			}
-			return etcd.SaveTrust(etcd.PKIDir(e.Cluster), all...)
+			return pki.SaveTrust(pki.Dir(e.Cluster), all...)
 		}
 	}
 	c.addStep(operation.Step{
@@ -111,7 +112,7 @@ func (c *stepBuilder) changeTrust(order []string, what string, cas, was []string
 			if err != nil {
 				return err
 			}
-			return etcd.PutTrust(ctx, m, all...)
+			return pki.PutTrust(ctx, m, all...)
 		}
 	}
 	tell := func(name string) {
@@ -155,7 +156,7 @@ func (c *stepBuilder) renewCertificates(m *lab.Node, by string) {
 			return all[0].Equip(ctx, m)
 		},
 		Verify: func(ctx context.Context, e *lab.Env) error {
-			for _, pair := range etcd.Pairs {
+			for _, pair := range pki.Pairs {
 				if err := etcd.Examine(ctx, m, pair, 0); err != nil {
 					return err
 				}
@@ -192,11 +193,11 @@ func verifyShownCertificates(ctx context.Context, e *lab.Env, m *lab.Node) error
 		if !r.Accepted {
 			return &lab.Failure{What: "new connection to the " + port + " port of " + m.Name, Want: "accepted", Got: r.Why}
 		}
-		p, err := etcd.GetPair(ctx, m, pair)
+		p, err := pki.GetPair(ctx, m, pair)
 		if err != nil {
 			return err
 		}
-		lies, err := etcd.ParseCertificate(p.Cert)
+		lies, err := pki.ParseCertificate(p.Cert)
 		if err != nil {
 			return err
 		}
@@ -215,11 +216,11 @@ func (c *stepBuilder) renewClientCertificate(by string) {
 			if err != nil {
 				return err
 			}
-			pair, err := all[0].IssueClient(etcd.User)
+			pair, err := all[0].IssueClient(pki.User)
 			if err != nil {
 				return err
 			}
-			return etcd.SaveClient(etcd.PKIDir(e.Cluster), pair)
+			return pki.SaveClient(pki.Dir(e.Cluster), pair)
 		},
 		Verify: func(ctx context.Context, e *lab.Env) error {
 			if err := checkClientTrust(ctx, e, c.was.Members.names()); err != nil {
@@ -240,7 +241,7 @@ func (c *stepBuilder) renewClientCertificate(by string) {
 			if _, err := os.Stat(c.oldClientFiles()); errors.Is(err, fs.ErrNotExist) {
 				return nil
 			}
-			return copyFiles(clientFiles, c.oldClientFiles(), etcd.PKIDir(e.Cluster))
+			return copyFiles(clientFiles, c.oldClientFiles(), pki.Dir(e.Cluster))
 		},
 	})
 }
@@ -252,7 +253,7 @@ func verifyAccess(ctx context.Context, e *lab.Env, m *lab.Node, by string, want 
 	if err != nil {
 		return err
 	}
-	pair, err := all[0].IssueClient(etcd.User)
+	pair, err := all[0].IssueClient(pki.User)
 	if err != nil {
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 // API servers are clients of etcd that have to move along when its members do. Those that
@@ -190,7 +191,7 @@ func (c *stepBuilder) renewServerAccess(what, by string, cas []string, restart b
 				if err != nil {
 					return err
 				}
-				if err := kube.PutEtcdCertificate(ctx, p, issuer[0], etcd.Bundle(trust...)); err != nil || !restart {
+				if err := kube.PutEtcdCertificate(ctx, p, issuer[0], pki.Bundle(trust...)); err != nil || !restart {
 					return err
 				}
 				return etcd.RestartProcess(ctx, e, p)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
@@ -141,7 +142,7 @@ func (c *stepBuilder) joinMember(name string) {
 		Name:   "add " + name + " as a learner",
 		Before: func(ctx context.Context, e *lab.Env) error { return c.was.checkMembers(ctx, e, was, learner) },
 		Do: func(ctx context.Context, e *lab.Env) error {
-			return etcd.AddMember(ctx, e, m, etcd.OuterPeerURL(m), true)
+			return etcd.AddMember(ctx, e, m, settings.OuterPeerURL(m), true)
 		},
 		Verify: func(ctx context.Context, e *lab.Env) error { return c.was.checkMembers(ctx, e, learner) },
 		Undo:   func(ctx context.Context, e *lab.Env) error { return c.removeJoined(ctx, e, m) },
@@ -369,7 +370,7 @@ func (c *stepBuilder) rejoinMember(ctx context.Context, e *lab.Env, m *lab.Node,
 			return err
 		}
 	}
-	if err := etcd.AddMember(ctx, e, m, etcd.OuterPeerURL(m), true); err != nil {
+	if err := etcd.AddMember(ctx, e, m, settings.OuterPeerURL(m), true); err != nil {
 		return err
 	}
 	if err := etcd.JoinMember(ctx, e, m); err != nil {

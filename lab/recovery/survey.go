@@ -8,15 +8,15 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cause"
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // survey is what the members of a cluster without a quorum have.
 type survey struct {
-	nodes   []*lab.Node // those with data
-	logs    []etcd.Log  // empty if it can't be read
+	nodes   []*lab.Node   // those with data
+	logs    []datadir.Log // empty if it can't be read
 	members []downMember
-	has     [][]etcd.OnlyCopy // see compare
+	has     [][]datadir.OnlyCopy // see compare
 }
 
 // surveyData reads the logs and the databases of all nodes that can be reached.
@@ -27,7 +27,7 @@ func surveyData(ctx context.Context, e *lab.Env, places []NodeState) (s survey, 
 		if *d = (downMember{name: m.Name, dataDir: m.Etcd.DataDir, running: p.Ran}); p.Away || !p.Dir {
 			return nil
 		}
-		d.files, err = etcd.ReadDataFiles(ctx, m)
+		d.files, err = datadir.ReadDataFiles(ctx, m)
 		if exit := (*lab.ExitError)(nil); errors.As(err, &exit) && exit.Signal == "" { // as on a failing disk
 			d.files.Damage, d.files.Database, err = exit.Text(), true, nil
 		}
@@ -46,7 +46,7 @@ func surveyData(ctx context.Context, e *lab.Env, places []NodeState) (s survey, 
 			s.nodes, s.members = append(s.nodes, e.Nodes[i]), append(s.members, d)
 		}
 	}
-	if s.logs, err = etcd.ReadStoredLogs(ctx, e, s.nodes); err != nil {
+	if s.logs, err = datadir.ReadStoredLogs(ctx, e, s.nodes); err != nil {
 		return s, err
 	}
 	for i := range s.members {
@@ -58,8 +58,8 @@ func surveyData(ctx context.Context, e *lab.Env, places []NodeState) (s survey, 
 }
 
 // byNode has the logs in the order of all nodes of the lab.
-func (s survey) byNode(e *lab.Env) []etcd.Log {
-	logs := make([]etcd.Log, len(e.Nodes))
+func (s survey) byNode(e *lab.Env) []datadir.Log {
+	logs := make([]datadir.Log, len(e.Nodes))
 	for i, m := range s.nodes {
 		logs[indexOfNode(e, m.Name)] = s.logs[i]
 	}
@@ -68,13 +68,13 @@ func (s survey) byNode(e *lab.Env) []etcd.Log {
 
 // compare finds out what each member has committed that another one lacks.
 func (s *survey) compare(ctx context.Context) (err error) {
-	s.has, err = etcd.CompareLogs(ctx, s.nodes, s.logs)
+	s.has, err = datadir.CompareLogs(ctx, s.nodes, s.logs)
 	return err
 }
 
 // canStart tells that nothing is known against starting etcd on the data of a member.
 func (s survey) canStart(i int) bool {
-	return s.logs[i].End != (etcd.Position{}) && !s.members[i].cause.IsDamage()
+	return s.logs[i].End != (datadir.Position{}) && !s.members[i].cause.IsDamage()
 }
 
 // findSurvivors lists the members that can start and lack nothing, the longest log first. Any of them makes
@@ -95,12 +95,12 @@ func (s survey) findSurvivors() (out []int) {
 
 // findLaterChanges lists the changes at the end of a log that a shorter one lacks. Clients may have got an
 // answer for them, although no member that is left knows that.
-func (s survey) findLaterChanges(long, short int) []etcd.Entry {
+func (s survey) findLaterChanges(long, short int) []datadir.Entry {
 	if !s.logs[short].End.Behind(s.logs[long].End) {
 		return nil
 	}
 	shared, _ := s.logs[long].Shared(s.logs[short])
-	return slices.DeleteFunc(slices.Clone(s.logs[long].Tail), func(e etcd.Entry) bool { return e.Index <= shared || !e.IsChange() })
+	return slices.DeleteFunc(slices.Clone(s.logs[long].Tail), func(e datadir.Entry) bool { return e.Index <= shared || !e.IsChange() })
 }
 
 // findLost lists what is lost if the cluster continues with the data of one member.
@@ -110,9 +110,9 @@ func (s survey) findLost(kept int) []OnlyCopy {
 		only := OnlyCopy{Member: m.Name}
 		switch applied, end := s.members[i].files.Applied, s.logs[kept].End.Index; {
 		case i == kept:
-		case s.logs[i].End == etcd.Position{} && applied > end:
+		case s.logs[i].End == datadir.Position{} && applied > end:
 			only.Unknown = fmt.Sprintf("its database has the log up to entry %d, and the log of %s ends at %d", applied, s.nodes[kept].Name, end)
-		case s.logs[i].End == etcd.Position{}:
+		case s.logs[i].End == datadir.Position{}:
 			only.Unknown, only.unread = "its log can't be read", true
 		default:
 			only.OnlyCopy = s.has[i][kept]
@@ -131,7 +131,7 @@ func (s survey) findLost(kept int) []OnlyCopy {
 func (s survey) describe() (out []string) {
 	for i, d := range s.members {
 		text := d.name + ": its log can't be read"
-		if end := s.logs[i].End; end != (etcd.Position{}) {
+		if end := s.logs[i].End; end != (datadir.Position{}) {
 			text = fmt.Sprintf("%s: the last entry of its log is %s", d.name, end)
 		}
 		if d.files.Revision > 0 {

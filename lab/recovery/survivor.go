@@ -12,6 +12,8 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/splitbrain"
 )
@@ -41,7 +43,7 @@ type SurvivorPlan struct {
 	Old      string // the identity in its data
 	Live     bool   // it runs meanwhile, as journals of older versions say
 	Stop     bool   // it runs, and is stopped meanwhile
-	End      etcd.Position
+	End      datadir.Position
 	Tail     []string // entries of its log that may not have been committed
 	// Found says what each member has, and Only what is lost with the others.
 	Found []string   `json:",omitempty"`
@@ -118,7 +120,7 @@ func (s *SaveSurvivor) Decide(ctx context.Context, e *lab.Env) error {
 	for _, entry := range all.logs[best].Tail {
 		s.Decided.Tail = append(s.Decided.Tail, fmt.Sprintf("keep entry %d, which may not have been promised to a client: %s", entry.Index, entry.What))
 	}
-	s.Decided.Token = etcd.NewToken()
+	s.Decided.Token = settings.NewToken()
 	s.Decided.File = "survivor-" + s.Decided.Token + ".snapshot"
 	s.planRestore(e, places, all, best)
 	return nil
@@ -163,9 +165,9 @@ func (s *SaveSurvivor) planRestore(e *lab.Env, places []NodeState, all survey, b
 	d := s.Decided
 	// LoseSecrets: this is the cluster's own data, so its Secrets are as readable as before.
 	s.restore = &Restore{From: d.Survivor, File: d.File, Force: true, LoseSecrets: true, ends: listEnds(all.nodes, all.logs)}
-	_, own, _ := etcd.ParseIdentity(d.Old)
+	_, own, _ := datadir.ParseIdentity(d.Old)
 	for _, p := range places {
-		id, cluster, known := etcd.ParseIdentity(p.Old)
+		id, cluster, known := datadir.ParseIdentity(p.Old)
 		votes := slices.ContainsFunc(all.logs[best].Voters, func(voter uint64) bool { return etcd.HexID(voter) == id })
 		if p.Target = p.Config || p.Old != ""; known && cluster == own && !votes && p.Name != d.Survivor && s.split.SideOf(p.Name) == s.split.SideOf(d.Survivor) {
 			e.Note(p.Name, "is no voting member, but restored members always vote. So it is fenced. Add it again after the restore")
@@ -194,7 +196,7 @@ func (s *SaveSurvivor) Steps(e *lab.Env) ([]operation.Step, error) {
 		Details: slices.Concat(d.Found, d.Tail),
 		Limit:   limit,
 		Before: func(ctx context.Context, e *lab.Env) error {
-			is, err := etcd.StoredIdentities(ctx, m, m.Etcd.DataDir)
+			is, err := datadir.StoredIdentities(ctx, m, m.Etcd.DataDir)
 			if err == nil && is[0] != d.Old {
 				err = &lab.Failure{What: "data directory of " + m.Name, Want: d.Old, Got: describeIdentity(is[0])}
 			}
@@ -211,7 +213,7 @@ func (s *SaveSurvivor) Steps(e *lab.Env) ([]operation.Step, error) {
 			return err
 		},
 		Undo: func(ctx context.Context, e *lab.Env) error {
-			return lab.Each(append(next, m), func(_ int, m *lab.Node) error { return etcd.RemoveSurvivor(ctx, e, m, d.path(m)) })
+			return lab.Each(append(next, m), func(_ int, m *lab.Node) error { return datadir.RemoveSurvivor(ctx, e, m, d.path(m)) })
 		},
 	}
 	if !d.Stop {
@@ -231,21 +233,21 @@ func (d SurvivorPlan) path(m *lab.Node) string { return path.Join(m.Host.Dir(), 
 
 // save makes the snapshot on the host of the survivor: from its own data, or else from that of the next member.
 func (d SurvivorPlan) save(ctx context.Context, e *lab.Env, m *lab.Node, next []*lab.Node, limit time.Duration) error {
-	err := etcd.SaveSurvivor(ctx, e, m, d.path(m), limit)
+	err := datadir.SaveSurvivor(ctx, e, m, d.path(m), limit)
 	for _, other := range next {
-		if !errors.Is(err, etcd.ErrDoesNotStart) {
+		if !errors.Is(err, datadir.ErrDoesNotStart) {
 			break
 		}
 		e.Note("", "%s. Trying %s", err, other.Name)
-		if err = etcd.SaveSurvivor(ctx, e, other, d.path(other), limit); err != nil {
+		if err = datadir.SaveSurvivor(ctx, e, other, d.path(other), limit); err != nil {
 			continue
 		}
 		r, w := io.Pipe()
 		go func() { w.CloseWithError(other.Host.Get(ctx, d.path(other), w)) }()
 		err = m.Host.Put(ctx, d.path(m), 0o600, r)
-		err = errors.Join(err, r.Close(), etcd.RemoveSurvivor(ctx, e, other, d.path(other)))
+		err = errors.Join(err, r.Close(), datadir.RemoveSurvivor(ctx, e, other, d.path(other)))
 	}
-	if errors.Is(err, etcd.ErrDoesNotStart) {
+	if errors.Is(err, datadir.ErrDoesNotStart) {
 		err = fmt.Errorf("%w. `recover-quorum` with `member` tries another member, and `restore` with `db-copy` takes a database without its WAL", err)
 	}
 	return err

@@ -17,6 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/release"
 	"github.com/etcdrill/etcdrill/lab/knownbugs"
 	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
 // Upgrade installs another release of etcd on all members, one after the other and the
@@ -154,7 +155,7 @@ func (u *Upgrade) checkReleases(ctx context.Context, e *lab.Env, o *obstacles, l
 		switch {
 		case !st.Up || st.Version == "":
 			o.add(st.Name, "does not answer, but an upgrade needs all members. Start or replace it first")
-		case etcd.Minor(st.Version) != etcd.Minor(leader.Version):
+		case versions.Minor(st.Version) != versions.Minor(leader.Version):
 			mixed = true
 			o.add("", "the members have different minor releases: %s has %s, %s has %s. Finish the upgrade of %[3]s, or undo it", leader.Name, leader.Version, st.Name, st.Version)
 		default:
@@ -175,7 +176,7 @@ func (u *Upgrade) checkReleases(ctx context.Context, e *lab.Env, o *obstacles, l
 		v, err := etcd.VersionsOf(ctx, e.Cluster, m)
 		if err != nil {
 			o.addError(m.Name, err)
-		} else if etcd.Minor(v.Cluster) != etcd.Minor(leader.Version) {
+		} else if versions.Minor(v.Cluster) != versions.Minor(leader.Version) {
 			o.add("", "the cluster has version %s, but its members have %s. They were just upgraded, or a downgrade is in progress. Wait, or run `etcdctl downgrade cancel`", v.Cluster, leader.Version)
 		}
 	}
@@ -185,8 +186,8 @@ func (u *Upgrade) checkReleases(ctx context.Context, e *lab.Env, o *obstacles, l
 // checkPath refuses upgrades and downgrades that etcd doesn't support.
 func (u *Upgrade) checkPath(from, to string) error {
 	refuse := func(why string) error { return lab.Failf("no way from etcd %s to %s: %s", from, to, why) }
-	a, aerr := etcd.ParseRelease(from)
-	b, berr := etcd.ParseRelease(to)
+	a, aerr := versions.Parse(from)
+	b, berr := versions.Parse(to)
 	if err := errors.Join(aerr, berr); err != nil {
 		return err
 	}
@@ -278,7 +279,7 @@ func (u *Upgrade) Steps(e *lab.Env) ([]operation.Step, error) {
 	}
 	c.uploadBinaries(d, hosts)
 	if u.Down {
-		c.enableDowngrade(etcd.Minor(d.From), etcd.Minor(d.To))
+		c.enableDowngrade(versions.Minor(d.From), versions.Minor(d.To))
 	}
 	startStep := func(name string) string { return "start " + name + " with etcd " + d.To }
 	for _, name := range d.Order {
@@ -293,7 +294,7 @@ func (u *Upgrade) Steps(e *lab.Env) ([]operation.Step, error) {
 			Undo:   func(ctx context.Context, e *lab.Env) error { return etcd.Stop(ctx, e, c.findNode(name)) },
 		})
 	}
-	if from, to := etcd.Minor(d.From), etcd.Minor(d.To); !u.Down && from != to {
+	if from, to := versions.Minor(d.From), versions.Minor(d.To); !u.Down && from != to {
 		c.endWayBack(startStep(d.Order[len(d.Order)-1]), "all members run etcd "+to+". Downgrade instead")
 	}
 	members, err := findNodes(e.Cluster, d.Was.Members.names())
@@ -304,7 +305,7 @@ func (u *Upgrade) Steps(e *lab.Env) ([]operation.Step, error) {
 		Name:  "verify the versions",
 		Limit: versionLimit,
 		Verify: func(ctx context.Context, e *lab.Env) error {
-			if err := waitForVersion(ctx, e, members, etcd.Minor(d.To)); err != nil {
+			if err := waitForVersion(ctx, e, members, versions.Minor(d.To)); err != nil {
 				return err
 			}
 			return waitForDowngradeEnd(ctx, e, members)

@@ -9,6 +9,9 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
 // obstacles are what keeps an operation from succeeding, all at once.
@@ -73,8 +76,8 @@ func (o *obstacles) err() error {
 // checkRelease finds what keeps a member from running another release, in its data and its
 // settings. It returns its settings that get another key.
 func (o *obstacles) checkRelease(ctx context.Context, m *lab.Node, l etcd.Membership, was, will string) []string {
-	from, ferr := etcd.ParseRelease(was)
-	to, terr := etcd.ParseRelease(will)
+	from, ferr := versions.Parse(was)
+	to, terr := versions.Parse(will)
 	if err := errors.Join(ferr, terr); err != nil {
 		o.addError(m.Name, err)
 		return nil
@@ -84,7 +87,7 @@ func (o *obstacles) checkRelease(ctx context.Context, m *lab.Node, l etcd.Member
 	if to[1] != from[1]+1 {
 		return renamed
 	}
-	log, err := etcd.ReadStoredLog(ctx, m)
+	log, err := datadir.ReadStoredLog(ctx, m)
 	if err != nil {
 		o.addError(m.Name, err)
 		return renamed
@@ -103,9 +106,9 @@ func (o *obstacles) checkRelease(ctx context.Context, m *lab.Node, l etcd.Member
 
 // checkSettings finds settings that another minor release doesn't have.
 func (o *obstacles) checkSettings(ctx context.Context, m *lab.Node, minor int) (renamed []string, err error) {
-	s := etcd.FoundSettings(m)
+	s := settings.Found(m)
 	if m.Etcd.Started == nil {
-		if s, err = etcd.ReadSettings(ctx, m); err != nil {
+		if s, err = settings.Read(ctx, m); err != nil {
 			return nil, err
 		}
 	}
@@ -115,24 +118,24 @@ func (o *obstacles) checkSettings(ctx context.Context, m *lab.Node, minor int) (
 		case m.Etcd.Started != nil:
 			remedy := "Remove it"
 			if c.Now != "" {
-				remedy = "Use " + etcd.DescribeKey(etcd.FlagOf(c.Now))
+				remedy = "Use " + settings.DescribeKey(settings.FlagOf(c.Now))
 			}
-			o.add(m.Name, "etcd 3.%d has no setting %s. It does not start with such a flag, and ignores it in a file or a variable. %s", minor, etcd.DescribeKey(etcd.FlagOf(c.Key)), remedy)
+			o.add(m.Name, "etcd 3.%d has no setting %s. It does not start with such a flag, and ignores it in a file or a variable. %s", minor, settings.DescribeKey(settings.FlagOf(c.Key)), remedy)
 		case c.Now != "":
 			renamed = append(renamed, c.String())
 		case c.Idle:
 		case c.Key == "enable-v2":
 			o.add(m.Name, "etcd 3.%d has no API v2, and this member serves it. Move its clients to the API v3, and remove the setting enable-v2 (`reconfigure`)", minor)
 		default:
-			o.add(m.Name, "etcd 3.%d has no setting %s, or has two values for it. Remove what the member can do without (`reconfigure`)", minor, etcd.DescribeKey(c.Key))
+			o.add(m.Name, "etcd 3.%d has no setting %s, or has two values for it. Remove what the member can do without (`reconfigure`)", minor, settings.DescribeKey(c.Key))
 		}
 	}
 	return renamed, nil
 }
 
 // checkV2 finds what is left of the API v2 (FE67).
-func (o *obstacles) checkV2(ctx context.Context, m *lab.Node, log etcd.Log, to [3]int) error {
-	keys, err := etcd.ReadV2Keys(ctx, m, log.Snapshot, to)
+func (o *obstacles) checkV2(ctx context.Context, m *lab.Node, log datadir.Log, to [3]int) error {
+	keys, err := datadir.ReadV2Keys(ctx, m, log.Snapshot, to)
 	if err != nil {
 		return err
 	}
@@ -149,7 +152,7 @@ func (o *obstacles) checkV2(ctx context.Context, m *lab.Node, log etcd.Log, to [
 // checkMemberList compares the members that 3.5 knows with those in the database of a member. 3.6
 // believes the database (FE49).
 func (o *obstacles) checkMemberList(ctx context.Context, m *lab.Node, l etcd.Membership, from [3]int) error {
-	stored, err := etcd.DatabaseMembers(ctx, m)
+	stored, err := datadir.DatabaseMembers(ctx, m)
 	if err != nil {
 		return err
 	}

@@ -11,8 +11,10 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
 // coming is the name for new binaries that are not installed yet. The old ones are
@@ -88,7 +90,7 @@ done`
 
 // changeKeys gives the settings of a member the keys of its new etcd, and keeps the old file.
 func (c *stepBuilder) changeKeys(ctx context.Context, e *lab.Env, m *lab.Node) error {
-	s, err := etcd.ReadSettings(ctx, m)
+	s, err := settings.Read(ctx, m)
 	if err != nil {
 		return err
 	}
@@ -99,7 +101,7 @@ func (c *stepBuilder) changeKeys(ctx context.Context, e *lab.Env, m *lab.Node) e
 	if err := keepConfig(ctx, e, m, c.configAside(m, before)); err != nil {
 		return err
 	}
-	return etcd.WriteSettings(ctx, m, now)
+	return settings.Write(ctx, m, now)
 }
 
 // swapBinaries replaces the binaries of a stopped member, and the keys of its settings.
@@ -159,7 +161,7 @@ func waitForVersion(ctx context.Context, e *lab.Env, members []*lab.Node, want s
 			if err != nil {
 				return err
 			}
-			if etcd.Minor(v.Cluster) != want || v.Storage != "" && etcd.Minor(v.Storage) != want {
+			if versions.Minor(v.Cluster) != want || v.Storage != "" && versions.Minor(v.Storage) != want {
 				seen = &lab.Failure{What: "versions on " + m.Name, Want: "cluster and storage " + want, Got: fmt.Sprintf("cluster %s, storage %s", v.Cluster, v.Storage)}
 				return seen
 			}

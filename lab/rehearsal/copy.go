@@ -19,6 +19,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/release"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // Copy is a cluster as it was at one moment. Close deletes its data.
@@ -165,7 +166,7 @@ func newSpec(c *lab.Cluster) lab.Spec {
 	}
 	s.Flags = map[string]string{}
 	for _, n := range c.Nodes {
-		maps.Copy(s.Flags, etcd.SharedSettings(n.Etcd.Started))
+		maps.Copy(s.Flags, settings.Shared(n.Etcd.Started))
 	}
 	return s
 }

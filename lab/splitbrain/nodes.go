@@ -7,6 +7,8 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
 // hostLimit is how long the host of a node may take to say whether its etcd runs. It may be gone.
@@ -39,7 +41,7 @@ func findAmong(ctx context.Context, c *lab.Cluster, look []lab.Status, silentToo
 }
 
 func readNode(ctx context.Context, c *lab.Cluster, m *lab.Node, status lab.Status) Host {
-	h := Host{Name: m.Name, Files: m, PeerURLs: []string{m.Etcd.PeerURL, etcd.OuterPeerURL(m)}}
+	h := Host{Name: m.Name, Files: m, PeerURLs: []string{m.Etcd.PeerURL, settings.OuterPeerURL(m)}}
 	if status.Up {
 		h.Member, h.Cluster, h.Status, h.Running, h.Serves = status.ID, status.Cluster, status, true, status.Leader != ""
 		if list, err := etcd.Members(ctx, c, true, m); err == nil {
@@ -52,19 +54,19 @@ func readNode(ctx context.Context, c *lab.Cluster, m *lab.Node, status lab.Statu
 		if err != nil {
 			return Host{}
 		}
-		ids, err := etcd.StoredIdentities(ctx, m, m.Etcd.DataDir)
+		ids, err := datadir.StoredIdentities(ctx, m, m.Etcd.DataDir)
 		if err != nil {
 			return Host{}
 		}
 		var known bool
-		if h.Member, h.Cluster, known = etcd.ParseIdentity(ids[0]); !known {
+		if h.Member, h.Cluster, known = datadir.ParseIdentity(ids[0]); !known {
 			return Host{}
 		}
 		h.Running = state.Running
-		h.Members, _ = etcd.DatabaseMembers(ctx, m)
+		h.Members, _ = datadir.DatabaseMembers(ctx, m)
 	}
 	if len(h.Members) == 1 { // else its list has the others
-		settings, _ := etcd.ReadSettings(ctx, m)
+		settings, _ := settings.Read(ctx, m)
 		initial, _ := settings.Get("initial-cluster").(string)
 		h.Configured = ParseInitialCluster(initial)
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // Split is a cluster whose hosts disagree.
@@ -71,13 +72,13 @@ func newSide(ctx context.Context, newest *Host, hosts, all []*Host) Side {
 			s.Listed++
 		}
 	}
-	if last, _ := etcd.ReadChanges(ctx, newest.Files, 0, 1); len(last) > 0 {
+	if last, _ := datadir.ReadChanges(ctx, newest.Files, 0, 1); len(last) > 0 {
 		s.lastKey = last[0].Key
 	}
 	if s.size > 0 && s.size <= countedSize {
 		ctx, cancel := context.WithTimeout(ctx, countLimit)
 		defer cancel()
-		if n, err := etcd.CountStoredKeys(ctx, newest.Files); err == nil {
+		if n, err := datadir.CountStoredKeys(ctx, newest.Files); err == nil {
 			s.keys = n
 		}
 	}

@@ -11,7 +11,9 @@ import (
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // Host is what a host has of a member, whether that runs or not.
@@ -26,7 +28,7 @@ type Host struct {
 	Configured      []string   // the peer URLs in its setting initial-cluster
 	Files           *lab.Node  // to read its database
 
-	data etcd.DataFiles
+	data datadir.DataFiles
 }
 
 // Find compares hosts. It returns a Split for each group of them that belong together and disagree. Hosts belong
@@ -43,7 +45,7 @@ func Find(ctx context.Context, hosts []Host) (out []Split) {
 			continue
 		}
 		_ = lab.Each(group, func(_ int, h *Host) error {
-			h.data, _ = etcd.ReadDataFiles(ctx, h.Files)
+			h.data, _ = datadir.ReadDataFiles(ctx, h.Files)
 			return nil
 		})
 		if sides := findSides(ctx, group); len(sides) > 1 {
@@ -79,7 +81,7 @@ func (h *Host) listsAddress(other *Host) bool {
 }
 
 func (h *Host) isAt(urls []string) bool {
-	return slices.ContainsFunc(urls, func(u string) bool { return !etcd.IsLocalURL(u) && slices.Contains(h.PeerURLs, u) })
+	return slices.ContainsFunc(urls, func(u string) bool { return !address.IsLocalURL(u) && slices.Contains(h.PeerURLs, u) })
 }
 
 // lacks tells that the member list of a host is known, and doesn't have the member of another one.
@@ -158,13 +160,13 @@ func haveParted(ctx context.Context, a, b *Host) bool {
 	if upTo <= 1 {
 		return false
 	}
-	var changes [2][]etcd.StoredChange
+	var changes [2][]datadir.StoredChange
 	_ = lab.Each([]*Host{a, b}, func(i int, h *Host) error {
-		changes[i], _ = etcd.ReadChanges(ctx, h.Files, upTo, compared)
+		changes[i], _ = datadir.ReadChanges(ctx, h.Files, upTo, compared)
 		return nil
 	})
-	return slices.ContainsFunc(changes[0], func(x etcd.StoredChange) bool {
-		return slices.ContainsFunc(changes[1], func(y etcd.StoredChange) bool {
+	return slices.ContainsFunc(changes[0], func(x datadir.StoredChange) bool {
+		return slices.ContainsFunc(changes[1], func(y datadir.StoredChange) bool {
 			return x.Revision == y.Revision && x.Sub == y.Sub && (x.Key != y.Key || x.Sum != y.Sum && a.hasOtherList(b))
 		})
 	})

@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
 // newest are the newest releases when this etcdrill was made. There may be newer ones.
@@ -14,7 +14,7 @@ var newest = []string{"3.4.41", "3.5.37", "3.6.17", "3.7.4"}
 // Newest is the newest release of a minor release such as 3.5, as far as etcdrill knows; else empty.
 func Newest(minor string) string {
 	for _, v := range newest {
-		if etcd.Minor(v) == minor {
+		if versions.Minor(v) == minor {
 			return v
 		}
 	}
@@ -39,7 +39,7 @@ func checkNumber(version string) error {
 	if core := Core(version); core != version {
 		return fmt.Errorf("etcd %s is a build of another project. The release of the etcd project is %s", version, core)
 	}
-	if _, err := etcd.ParseRelease(version); err != nil {
+	if _, err := versions.Parse(version); err != nil {
 		return fmt.Errorf("etcd %s: expected three numbers.%s", version, suggest(version))
 	}
 	return nil
@@ -47,13 +47,13 @@ func checkNumber(version string) error {
 
 // suggest names releases near one that was not found. It is empty if that one should exist.
 func suggest(version string) string {
-	minor := etcd.Minor(version)
+	minor := versions.Minor(version)
 	last := Newest(minor)
 	if last == "" {
 		return " The newest releases that etcdrill knows are " + strings.Join(newest, ", ")
 	}
-	given, err := etcd.ParseRelease(version)
-	if known, kerr := etcd.ParseRelease(last); err == nil && kerr == nil && given[2] <= known[2] {
+	given, err := versions.Parse(version)
+	if known, kerr := versions.Parse(last); err == nil && kerr == nil && given[2] <= known[2] {
 		return ""
 	}
 	return fmt.Sprintf(" The newest %s that etcdrill knows is %s", minor, last)

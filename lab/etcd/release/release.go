@@ -18,6 +18,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cache"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
 // Options say how Find gets a release that is not in the cache.
@@ -113,7 +115,7 @@ func Read(ctx context.Context, dir string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("%s: expected an etcd that runs on this machine: %w", file, err)
 	}
-	return etcd.ReleaseIn(out)
+	return settings.ReleaseIn(out)
 }
 
 // get fills a directory with the programs of a release.
@@ -135,7 +137,7 @@ func get(ctx context.Context, version, work string, o Options) error {
 
 // programs are what a release has.
 func programs(version string) []string {
-	if n, err := etcd.ParseRelease(version); err == nil && n[1] < 5 {
+	if n, err := versions.Parse(version); err == nil && n[1] < 5 {
 		return []string{"etcd", "etcdctl"}
 	}
 	return []string{"etcd", "etcdctl", "etcdutl"}

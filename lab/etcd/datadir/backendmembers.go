@@ -1,0 +1,72 @@
+package datadir
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+)
+
+// DatabaseMembers reads the member list in the database of a running member. 3.6 starts with this
+// list, and 3.5 with another one, so the two can differ (FE49).
+//
+// etcd locks its database, so bbolt can't open it. But bbolt writes into the pages of a transaction only
+// in the second one after it. So the list of buckets is right if it was read before that. The bucket of
+// members changes only with them. So its pages are right if the list of buckets still names them later.
+func DatabaseMembers(ctx context.Context, m *lab.Node) ([]etcd.Listed, error) {
+	tries, cancel := context.WithTimeout(ctx, databaseLimit) // a try is not cut short, because the host may be far away
+	defer cancel()
+	var out []etcd.Listed
+	err := lab.Until(tries, "the member list in the database of "+m.Name, func(context.Context) error {
+		d, bucket, err := findMembers(ctx, m)
+		if errors.Is(err, errNoDatabase) || errors.As(err, new(*lab.ExitError)) {
+			cancel() // waiting doesn't help
+		}
+		if err != nil {
+			return err
+		}
+		out = nil
+		var damaged error
+		err = d.elements(bucket, func(_, record []byte) bool {
+			x, err := memberOf(record)
+			out, damaged = append(out, x), err
+			return err == nil
+		})
+		if err = errors.Join(err, damaged); err != nil {
+			return err
+		}
+		_, again, err := findMembers(ctx, m)
+		if err == nil && !bytes.Equal(bucket, again) {
+			err = errors.New("the members were changed meanwhile")
+		}
+		return err
+	})
+	return out, err
+}
+
+// databaseLimit is enough for many tries: etcd ends at most ten transactions in a second.
+const databaseLimit = 10 * time.Second
+
+// findMembers finds the record of the bucket of members.
+func findMembers(ctx context.Context, m *lab.Node) (d *storedDatabase, bucket []byte, err error) {
+	if d, err = openStoredDatabase(ctx, m, m.Etcd.DataDir); err != nil {
+		return nil, nil, err
+	}
+	if bucket, err = d.find("members"); err != nil {
+		return nil, nil, err
+	}
+	now, err := openStoredDatabase(ctx, m, m.Etcd.DataDir)
+	switch {
+	case err != nil:
+		return nil, nil, err
+	case now.last > d.last+1:
+		return nil, nil, errors.New("it was written meanwhile")
+	case bucket == nil:
+		return nil, nil, fmt.Errorf("the database of %s lists no members", m.Name)
+	}
+	return d, bucket, nil
+}

@@ -1,0 +1,151 @@
+package datadir
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+)
+
+// DataFiles describes a member's data directory. Whether it has data and whether etcd can start with it are
+// two questions: a database without a WAL has all its keys.
+type DataFiles struct {
+	WAL      bool // it has files of one
+	Database bool // it has one that is not empty
+	// Damage says why the database can't be read. If it is empty, the database may still have damaged pages.
+	Damage      string
+	Revision    int64  // of the database
+	Applied     uint64 // the last entry of the log that is in the database
+	Size        int64  // of the database, in bytes
+	Transaction uint64 // the last one of the database
+
+	snapshots []string // names of the files in the directory snap
+}
+
+// HasData tells whether there is anything to lose.
+func (f DataFiles) HasData() bool { return f.WAL || f.Database }
+
+// IsBehind tells whether the database is older than the raft snapshot from which etcd would start, and no
+// newer database lies beside it. etcd panics then.
+func (f DataFiles) IsBehind(log Log) bool {
+	index := fmt.Sprintf("%016x", log.marked)
+	return f.Damage == "" && f.Applied < log.marked && log.marked <= log.Commit && !slices.Contains(f.snapshots, index+".snap.db") &&
+		slices.ContainsFunc(f.snapshots, func(name string) bool { return strings.HasSuffix(name, "-"+index+".snap") })
+}
+
+// DatabasePath is where a member has its database.
+func DatabasePath(dataDir string) string { return path.Join(dataDir, "member", "snap", "db") }
+
+const listData = `[ -e "$1" ] || exit 0
+cd "$1" || exit
+for f in wal/*.wal snap/*; do [ ! -e "$f" ] || echo "$f"; done
+[ ! -f snap/db ] || echo "size/$(wc -c <snap/db)"`
+
+// ReadDataFiles looks into a member's data directory. It reads only a few pages of the database, and no WAL.
+func ReadDataFiles(ctx context.Context, m *lab.Node) (f DataFiles, err error) {
+	out, err := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", listData, "sh", path.Join(m.Etcd.DataDir, "member")}})
+	if err != nil {
+		return f, fmt.Errorf("data directory of %s: %w", m.Name, err)
+	}
+	for line := range strings.Lines(string(out.Stdout)) {
+		switch dir, name, _ := strings.Cut(strings.TrimSpace(line), "/"); dir {
+		case "wal":
+			f.WAL = true
+		case "snap":
+			f.snapshots = append(f.snapshots, name)
+		case "size":
+			if f.Size, err = strconv.ParseInt(strings.TrimSpace(name), 10, 64); err != nil {
+				return f, fmt.Errorf("database of %s: %w", m.Name, err)
+			}
+		}
+	}
+	if f.Database = f.Size > 0; !f.Database {
+		return f, nil
+	}
+	d, err := openStoredDatabase(ctx, m, m.Etcd.DataDir)
+	if err == nil && d.size > f.Size {
+		f.Damage = fmt.Sprintf("it has %d of its %d bytes", f.Size, d.size)
+		return f, nil
+	}
+	if err == nil {
+		f.Size, f.Transaction = d.size, d.last
+		f.Applied, err = d.applied()
+	}
+	if err == nil {
+		f.Revision, err = d.revision()
+	}
+	if errors.Is(err, errNoDatabase) || errors.Is(err, errDamagedPage) {
+		f.Damage, err = err.Error(), nil
+	} else if err == nil && f.Applied == 0 && f.Revision <= 1 { // a start that fails leaves one
+		f.Database = false
+	}
+	return f, err
+}
+
+// StoredChange is a write or a deletion in a database.
+type StoredChange struct {
+	Revision, Sub int64 // Sub counts the changes of one revision
+	Key           string
+	Sum           uint64 // of the value
+}
+
+// ReadChanges reads the last changes in a member's database up to a revision, the newest first. 0 is no limit.
+//
+// The member may run. It may reuse a page meanwhile, so some changes can be missing, but those that are
+// returned were made.
+func ReadChanges(ctx context.Context, m *lab.Node, upTo int64, most int) (out []StoredChange, err error) {
+	d, err := openStoredDatabase(ctx, m, m.Etcd.DataDir)
+	if err != nil {
+		return nil, err
+	}
+	bucket, err := d.find("key")
+	if err != nil || bucket == nil {
+		return nil, err
+	}
+	if upTo > 0 {
+		d.upTo = binary.BigEndian.AppendUint64(nil, uint64(upTo)+1)
+	}
+	const revisionSize = 17 // the revision, an underscore, and Sub
+	err = d.elements(bucket, func(rev, record []byte) bool {
+		if key, value, _, ok := keyValue(record); ok && len(rev) >= revisionSize && rev[8] == '_' {
+			out = append(out, StoredChange{revisionOf(rev), int64(binary.BigEndian.Uint64(rev[9:])), string(key), etcd.Sum(value)})
+		}
+		return len(out) < most
+	})
+	return out, err
+}
+
+// CountStoredKeys counts the keys in a member's database. It holds the whole file in memory.
+func CountStoredKeys(ctx context.Context, m *lab.Node) (n int64, err error) {
+	var file bytes.Buffer
+	if err := m.Host.Get(ctx, DatabasePath(m.Etcd.DataDir), &file); err != nil {
+		return 0, err
+	}
+	d, err := openPages(func(offset, length int64) ([]byte, error) {
+		if offset < 0 || offset > int64(file.Len()) {
+			return nil, errDamagedPage
+		}
+		return file.Bytes()[offset:min(offset+length, int64(file.Len()))], nil
+	})
+	if err != nil {
+		return 0, err
+	}
+	seen := map[uint64]bool{}
+	err = d.backwards("key", func(rev, record []byte) bool {
+		if key, _, _, ok := keyValue(record); ok && !seen[etcd.Sum(key)] {
+			if seen[etcd.Sum(key)] = true; !deleted(rev) {
+				n++
+			}
+		}
+		return ctx.Err() == nil
+	})
+	return n, errors.Join(err, ctx.Err())
+}

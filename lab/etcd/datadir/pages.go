@@ -1,0 +1,242 @@
+package datadir
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+// storedDatabase reads single pages of a member's database on its host. So a few reads tell what
+// was written last, however large the database is.
+type storedDatabase struct {
+	read     func(offset, length int64) ([]byte, error)
+	pageSize int64
+	size     int64  // in bytes
+	last     uint64 // transaction
+	root     uint64 // its page with the list of buckets
+	upTo     []byte // if it is set, walk leaves out greater keys
+	pages    map[uint64][]byte
+}
+
+// Of a page of bolt: its number (8 bytes), flags (2), number of elements (2), and of further pages
+// that belong to it (4). An element of a leaf has flags, position, and sizes of key and value (4
+// bytes each), an element of a branch position, size of key (4 each) and page (8).
+const (
+	pageHead    = metaAt
+	elementSize = 16
+	branchPage  = 1
+	leafPage    = 2
+	bucketHead  = 16 // of the record of a bucket: page, sequence
+	largestPage = 64 << 10
+	// Damaged pages may lead in a circle, or claim to be as large as the disk.
+	deepest     = 20
+	largestItem = 512 << 20
+)
+
+// openStoredDatabase opens the database in a data directory of a host, usually that of its member. If
+// the member runs, its pages may change, see DatabaseMembers.
+func openStoredDatabase(ctx context.Context, m *lab.Node, dir string) (*storedDatabase, error) {
+	file := DatabasePath(dir)
+	return openPages(func(offset, length int64) ([]byte, error) {
+		const block = 512 // divides all sizes of pages
+		out, err := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"dd", "if=" + file, "bs=" + strconv.Itoa(block),
+			"skip=" + strconv.FormatInt(offset/block, 10), "count=" + strconv.FormatInt(length/block, 10)}})
+		if err != nil {
+			return nil, fmt.Errorf("database of %s: %w", m.Name, err)
+		}
+		return out.Stdout, nil
+	})
+}
+
+// StoredRevision reads the revision of the database in a data directory that no member uses now. That
+// is quick. The log of a member that was killed may have more.
+func StoredRevision(ctx context.Context, m *lab.Node, dir string) (int64, error) {
+	d, err := openStoredDatabase(ctx, m, dir)
+	if err != nil {
+		return 0, err
+	}
+	return d.revision()
+}
+
+// ExpectStored lets timeouts grow with the databases of members that can't be asked for their
+// status, see lab.Cluster.ExpectData. A database that can't be read adds no time.
+func ExpectStored(ctx context.Context, c *lab.Cluster, nodes ...*lab.Node) {
+	for _, m := range nodes {
+		if d, err := openStoredDatabase(ctx, m, m.Etcd.DataDir); err == nil {
+			c.ExpectData(d.size)
+		}
+	}
+}
+
+// openPages finds the last transaction that was written to its end, as bolt does.
+func openPages(read func(offset, length int64) ([]byte, error)) (*storedDatabase, error) {
+	head, err := read(0, 2*largestPage)
+	if err != nil {
+		return nil, err
+	}
+	d := &storedDatabase{read: read, pages: map[uint64][]byte{}}
+	for size := int64(512); size <= largestPage; size *= 2 {
+		for _, at := range []int64{0, size} {
+			if at > int64(len(head)) {
+				continue
+			}
+			meta := head[at:]
+			total, ok := DatabaseSize(meta)
+			if !ok || int64(binary.LittleEndian.Uint32(meta[metaAt+8:])) != size {
+				continue
+			}
+			if tx := binary.LittleEndian.Uint64(meta[metaPages+8:]); d.pageSize == 0 || tx > d.last {
+				d.last, d.pageSize, d.size, d.root = tx, size, total, binary.LittleEndian.Uint64(meta[metaAt+16:])
+			}
+		}
+	}
+	if d.pageSize == 0 {
+		return nil, errNoDatabase
+	}
+	return d, nil
+}
+
+var errNoDatabase = errors.New("it does not begin as a database")
+
+// errDamagedPage means that a database can't be read with storedDatabase.
+var errDamagedPage = errors.New("a page of the database makes no sense")
+
+// find finds the record of a bucket. It returns nil if there is none.
+func (d *storedDatabase) find(bucket string) (record []byte, err error) {
+	_, err = d.walk(d.root, nil, 0, func(key, value []byte) bool {
+		if string(key) == bucket {
+			record = bytes.Clone(value)
+		}
+		return record == nil
+	})
+	if err == nil && record != nil && len(record) < bucketHead {
+		err = errDamagedPage
+	}
+	return record, err
+}
+
+// backwards calls do with the elements of a bucket, the last one first, until it returns false.
+func (d *storedDatabase) backwards(bucket string, do func(key, value []byte) bool) error {
+	record, err := d.find(bucket)
+	if err != nil || record == nil {
+		return err
+	}
+	return d.elements(record, do)
+}
+
+// elements is backwards for the record of a bucket.
+func (d *storedDatabase) elements(record []byte, do func(key, value []byte) bool) error {
+	// A small bucket is in its record: then it has no page.
+	_, err := d.walk(binary.LittleEndian.Uint64(record), record[bucketHead:], 0, do)
+	return err
+}
+
+// walk calls do with the elements below a page, the last one first. It returns false if do did.
+func (d *storedDatabase) walk(id uint64, page []byte, depth int, do func(key, value []byte) bool) (more bool, err error) {
+	if depth > deepest {
+		return false, errDamagedPage
+	}
+	if id != 0 {
+		if page, err = d.page(id); err != nil {
+			return false, err
+		}
+	}
+	part := func(from, length uint64) []byte {
+		if from+length > uint64(len(page)) {
+			err = errDamagedPage
+			return nil
+		}
+		return page[from : from+length]
+	}
+	beyond := func(key []byte) bool { return d.upTo != nil && bytes.Compare(key, d.upTo) > 0 }
+	head := part(0, pageHead)
+	if err != nil {
+		return false, err
+	}
+	flags, count := binary.LittleEndian.Uint16(head[8:]), uint64(binary.LittleEndian.Uint16(head[10:]))
+	for i := count; i > 0; i-- {
+		at := pageHead + (i-1)*elementSize
+		e := part(at, elementSize)
+		switch {
+		case err != nil:
+		case flags&branchPage != 0:
+			first := part(at+uint64(binary.LittleEndian.Uint32(e)), uint64(binary.LittleEndian.Uint32(e[4:])))
+			if more = beyond(first); !more && err == nil {
+				more, err = d.walk(binary.LittleEndian.Uint64(e[8:]), nil, depth+1, do)
+			}
+		case flags&leafPage != 0:
+			from := at + uint64(binary.LittleEndian.Uint32(e[4:]))
+			length := uint64(binary.LittleEndian.Uint32(e[8:]))
+			key, value := part(from, length), part(from+length, uint64(binary.LittleEndian.Uint32(e[12:])))
+			more = err == nil && (beyond(key) || do(key, value))
+		default:
+			err = errDamagedPage
+		}
+		if err != nil || !more {
+			return false, err
+		}
+	}
+	return true, nil
+}
+
+// page reads a page with all that belong to it.
+func (d *storedDatabase) page(id uint64) (page []byte, err error) {
+	if page = d.pages[id]; page != nil {
+		return page, nil
+	}
+	defer func() {
+		const most = 16 // the first ones are near the root, and each costs a round trip
+		if err == nil && len(d.pages) < most && len(page) <= largestPage {
+			d.pages[id] = page
+		}
+	}()
+	if page, err = d.read(int64(id)*d.pageSize, d.pageSize); err != nil {
+		return nil, err
+	}
+	if len(page) < pageHead || binary.LittleEndian.Uint64(page) != id {
+		return nil, errDamagedPage
+	}
+	size := (1 + int64(binary.LittleEndian.Uint32(page[12:]))) * d.pageSize
+	switch {
+	case size > largestItem:
+		return nil, errDamagedPage
+	case size > d.pageSize:
+		return d.read(int64(id)*d.pageSize, size)
+	}
+	return page, nil
+}
+
+// applied is the index of the last entry of the log that is in the database.
+func (d *storedDatabase) applied() (index uint64, err error) {
+	err = d.backwards("meta", func(key, value []byte) bool {
+		if string(key) == "consistent_index" && len(value) == 8 {
+			index = binary.BigEndian.Uint64(value)
+		}
+		return index == 0
+	})
+	return index, err
+}
+
+// revision is the last one that is in the database, see FileRevision.
+func (d *storedDatabase) revision() (revision int64, err error) {
+	revision = 1
+	err = d.backwards("key", func(rev, _ []byte) bool {
+		revision = max(revision, revisionOf(rev))
+		return false
+	})
+	if err != nil {
+		return 0, err
+	}
+	err = d.backwards("meta", func(key, value []byte) bool {
+		if string(key) == "finishedCompactRev" {
+			revision = max(revision, revisionOf(value))
+		}
+		return true
+	})
+	return revision, err
+}

@@ -1,0 +1,103 @@
+package datadir
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"go.etcd.io/bbolt"
+)
+
+// Pages are read as bolt reads them: buckets with branches, with values of several pages, and
+// those that are small enough for the list of buckets.
+func TestStoredDatabase(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "db")
+	db, err := bbolt.Open(file, 0o600, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const many = 3000
+	for round := range 3 { // each leaves older pages
+		err := db.Update(func(tx *bbolt.Tx) error {
+			keys, err := tx.CreateBucketIfNotExists([]byte("key"))
+			if err != nil {
+				return err
+			}
+			for i := range many {
+				rev := make([]byte, 17)
+				binary.BigEndian.PutUint64(rev, uint64(i+2))
+				if err := keys.Put(rev, fmt.Appendf(nil, "%d/%d/%s", round, i, bytes.Repeat([]byte("x"), i%50*i%9000))); err != nil {
+					return err
+				}
+			}
+			meta, err := tx.CreateBucketIfNotExists([]byte("meta"))
+			if err != nil {
+				return err
+			}
+			return meta.Put([]byte("consistent_index"), binary.BigEndian.AppendUint64(nil, uint64(100+round)))
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	data, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	reads := 0
+	d, err := openPages(func(offset, length int64) ([]byte, error) {
+		reads++
+		return data[min(offset, int64(len(data))):min(offset+length, int64(len(data)))], nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if index, err := d.applied(); index != 102 || err != nil {
+		t.Errorf("applied %d, %v, want 102", index, err)
+	}
+	if rev, err := d.revision(); rev != many+1 || err != nil {
+		t.Errorf("revision %d, %v, want %d", rev, err, many+1)
+	}
+	if reads > 12 {
+		t.Errorf("%d reads for the last revision and the index", reads)
+	}
+	err = db.View(func(tx *bbolt.Tx) error {
+		c := tx.Bucket([]byte("key")).Cursor()
+		key, value := c.Last()
+		err := d.backwards("key", func(k, v []byte) bool {
+			if !bytes.Equal(k, key) || !bytes.Equal(v, value) {
+				t.Errorf("%x is %.20q, want %x, %.20q", k, v, key, value)
+				return false
+			}
+			key, value = c.Prev()
+			return true
+		})
+		if key != nil && !t.Failed() {
+			t.Errorf("ended before %x", key)
+		}
+		return err
+	})
+	if err := errors.Join(err, db.Close()); err != nil {
+		t.Error(err)
+	}
+	if err := d.backwards("none", func(_, _ []byte) bool { t.Error("a bucket that isn't there"); return false }); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestStoredDatabaseDamaged(t *testing.T) {
+	t.Parallel()
+	for name, data := range map[string][]byte{"empty": nil, "no database": bytes.Repeat([]byte("x"), 1<<17)} {
+		if _, err := openPages(func(_, _ int64) ([]byte, error) { return data, nil }); err == nil {
+			t.Errorf("%s: want an error", name)
+		}
+	}
+	if _, err := (&storedDatabase{pageSize: 4096, read: func(_, _ int64) ([]byte, error) { return make([]byte, 4096), nil }}).walk(3, nil, 0, nil); !errors.Is(err, errDamagedPage) {
+		t.Errorf("a page of zeros: %v", err)
+	}
+}

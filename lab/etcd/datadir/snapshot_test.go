@@ -1,0 +1,91 @@
+package datadir_test
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"go.etcd.io/bbolt"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+)
+
+// snapshot makes one as etcd does: a database, and its sum.
+func snapshot(t *testing.T) []byte {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "db")
+	db, err := bbolt.Open(file, 0o600, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = db.Update(func(tx *bbolt.Tx) error {
+		keys, err := tx.CreateBucket([]byte("key"))
+		if err != nil {
+			return err
+		}
+		for _, rev := range []byte{2, 42, 7} {
+			if err := keys.Put([]byte{0, 0, 0, 0, 0, 0, 0, rev, '_', 0, 0, 0, 0, 0, 0, 0, 0}, []byte("value")); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err := errors.Join(err, db.Close()); err != nil {
+		t.Fatal(err)
+	}
+	data, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	sum := sha256.Sum256(data)
+	return append(data, sum[:]...)
+}
+
+func TestVerifySnapshot(t *testing.T) {
+	seed := snapshot(t)
+	flip := append([]byte(nil), seed...)
+	flip[4096*2+100] ^= 1
+	front := append([]byte(nil), seed...)
+	front[50] ^= 1
+	for _, c := range []struct {
+		name string
+		data []byte
+		says string
+	}{
+		{"good", seed, ""},
+		{"empty", nil, "an empty file"},
+		{"no trailer", seed[:len(seed)-32], "trailer is cut off"},
+		{"cut in half", seed[:len(seed)/2], "it is cut off"},
+		{"cut to a likely size", seed[:4096+32], "it is cut off"},
+		{"cut to nothing much", seed[:50], "it is cut off, or something else"},
+		{"flipped", flip, "the file is damaged"},
+		{"flipped in front", front, "first page is damaged"},
+		{"packed", append([]byte("\x1f\x8b\x08"), seed...), "a gzip file"},
+		{"encrypted", append([]byte("age-encryption.org/v1\n"), seed...), "an encrypted file"},
+		{"something else", []byte(strings.Repeat("Bona nit\n", 1000)), "something else altogether"},
+	} {
+		_, _, err := datadir.VerifySnapshot(c.name, bytes.NewReader(c.data))
+		var f *lab.Failure
+		if c.says == "" && err != nil || c.says != "" && (!errors.As(err, &f) || !strings.Contains(err.Error(), c.says)) {
+			t.Errorf("%s: %v", c.name, err)
+		}
+	}
+	revision := func(data []byte) (int64, error) {
+		file := filepath.Join(t.TempDir(), "a.db")
+		if err := os.WriteFile(file, data, 0o600); err != nil {
+			return 0, err
+		}
+		return datadir.FileRevision(file)
+	}
+	if rev, err := revision(seed); rev != 42 || err != nil {
+		t.Errorf("revision %d, %v, want 42", rev, err)
+	}
+	if _, err := revision([]byte("no database at all, but long enough to be read as one" + strings.Repeat(".", 9000))); err == nil {
+		t.Error("anything goes for a database")
+	}
+}

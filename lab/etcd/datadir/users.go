@@ -1,0 +1,106 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"go.etcd.io/bbolt"
+	"go.etcd.io/etcd/api/v3/authpb"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"golang.org/x/crypto/bcrypt"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+)
+
+// Users are the users in a database.
+type Users struct {
+	Enabled bool // authentication is on
+	byName  map[string]*authpb.User
+}
+
+// root is the role with all rights.
+const root = "root"
+
+// CheckClients returns an error unless the clients of a lab have all rights with a login, or
+// without one if it is nil.
+func (u Users) CheckClients(c *lab.Cluster, l *etcd.Login) error {
+	if l != nil {
+		return u.checkLogin(*l)
+	}
+	// A client whose certificate has the name of a user needs no password.
+	cfg, err := etcd.ClientConfig(c)
+	if err != nil {
+		return err
+	}
+	if cfg == nil || len(cfg.Certificates) == 0 || cfg.Certificates[0].Leaf == nil {
+		return errors.New("the lab has neither a password nor a certificate for its clients")
+	}
+	return u.checkRoot(cfg.Certificates[0].Leaf.Subject.CommonName)
+}
+
+func (u Users) checkLogin(l etcd.Login) error {
+	user := u.byName[l.User]
+	switch {
+	case user == nil:
+		return fmt.Errorf("it has no user %s", l.User)
+	case bcrypt.CompareHashAndPassword(user.GetPassword(), []byte(l.Password)) != nil:
+		return fmt.Errorf("user %s has another password in it", l.User)
+	}
+	return u.checkRoot(l.User)
+}
+
+// checkRoot returns an error unless a user has all rights.
+func (u Users) checkRoot(name string) error {
+	user := u.byName[name]
+	switch {
+	case user == nil:
+		return fmt.Errorf("it has no user %q", name)
+	case !slices.Contains(user.GetRoles(), root):
+		return fmt.Errorf("user %s does not have the role root in it", name)
+	}
+	return nil
+}
+
+func readUsers(tx *bbolt.Tx) (Users, error) {
+	u := Users{byName: map[string]*authpb.User{}}
+	if b := tx.Bucket([]byte("auth")); b != nil {
+		on := b.Get([]byte("authEnabled"))
+		u.Enabled = len(on) == 1 && on[0] == 1
+	}
+	b := tx.Bucket([]byte("authUsers"))
+	if b == nil {
+		return u, nil
+	}
+	return u, b.ForEach(func(name, record []byte) error {
+		user := &authpb.User{}
+		if err := proto.Unmarshal(record, user); err != nil {
+			return fmt.Errorf("its user %s: %w", name, err)
+		}
+		u.byName[string(name)] = user
+		return nil
+	})
+}
+
+// readAlarms reads the kinds of the alarms in a database, each once.
+func readAlarms(tx *bbolt.Tx) ([]string, error) {
+	b := tx.Bucket(alarmBucket)
+	if b == nil {
+		return nil, nil
+	}
+	var out []string
+	err := b.ForEach(func(record, _ []byte) error {
+		var a pb.AlarmMember
+		if err := proto.Unmarshal(record, &a); err != nil {
+			return fmt.Errorf("its alarms: %w", err)
+		}
+		if kind := a.GetAlarm().String(); !slices.Contains(out, kind) {
+			out = append(out, kind)
+		}
+		return nil
+	})
+	slices.Sort(out)
+	return out, err
+}
