@@ -14,6 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 )
@@ -128,7 +129,7 @@ func loseAndRestore(ctx context.Context, e *lab.Env, file string, write func(con
 // lostControlPlane measures from the loss of all data of etcd to the first write that an API
 // server accepts. The API servers run on.
 func (b *bench) lostControlPlane(ctx context.Context) error {
-	if _, err := kube.FindCommands("", lab.ProgramAPIServer); err != nil {
+	if _, err := provision.FindCommands("", lab.ProgramAPIServer); err != nil {
 		return missing{err}
 	}
 	var spec lab.Spec

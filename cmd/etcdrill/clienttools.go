@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 )
 
 // toolsDir has the programs that this machine lacks. It is one for all labs, so that it can stay
@@ -64,7 +64,7 @@ func (a *app) findTool(program string) (string, error) {
 	if program == "etcdctl" {
 		return os.Executable()
 	}
-	dir, err := kube.FindCommands(a.kubeDir, program)
+	dir, err := provision.FindCommands(a.kubeDir, program)
 	return filepath.Join(dir, program), err
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/reports"
 )
 
@@ -69,7 +69,7 @@ something must be done now.`,
 	}
 	cmd.Flags().BoolVar(&fetch, "fetch", false, "download kube-apiserver and kubectl into your cache first; $ETCDRILL_KUBE_INDEX")
 	cmd.Flags().BoolVar(&pods, "pods", false, "with --fetch: download all programs of Kubernetes, for labs that run Pods")
-	cmd.Flags().StringVar(&release, "release", "", "with --pods: download this release, such as v1.36.5 (default: "+kube.TestedRelease+", which is tested)")
+	cmd.Flags().StringVar(&release, "release", "", "with --pods: download this release, such as v1.36.5 (default: "+provision.TestedRelease+", which is tested)")
 	cmd.Flags().StringSliceVar(&releases, "etcd", nil, "with --fetch: download these `releases` of etcd instead, such as 3.5.12,3.6.17; $ETCDRILL_ETCD_MIRROR")
 	cmd.Flags().StringVar(&cluster, "cluster", "", "look at this cluster instead: the `name` of a lab or of a kind cluster; with --driver ssh all hosts of the inventory")
 	groupFlag(cmd.Flags().Lookup("pods"), kubeFlags)
@@ -102,11 +102,11 @@ func (a *app) fetchEtcd(ctx context.Context, releases []string) error {
 func (a *app) fetchKubernetes(ctx context.Context, pods bool, release string) error {
 	live := reports.Terminal(os.Stderr, os.Getenv).Live && !a.quiet
 	shown := int64(0)
-	fetch, from := kube.Fetch, "ETCDRILL_KUBE_INDEX"
+	fetch, from := provision.Fetch, "ETCDRILL_KUBE_INDEX"
 	if pods {
 		from = "ETCDRILL_KUBE_MIRROR"
 		fetch = func(ctx context.Context, mirror string, progress func(int64)) (string, error) {
-			return kube.FetchRelease(ctx, mirror, release, progress)
+			return provision.FetchRelease(ctx, mirror, release, progress)
 		}
 	}
 	dir, err := fetch(ctx, os.Getenv(from), func(bytes int64) {

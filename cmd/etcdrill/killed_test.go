@@ -18,6 +18,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
@@ -110,7 +111,7 @@ func kills(t *testing.T, every int, test func(t *testing.T, b *raised)) {
 		}
 		for lane := range max(1, op.lanes) {
 			t.Run(fmt.Sprintf("%s %d", name, lane+1), func(t *testing.T) {
-				if why := kube.WhyMissing(kube.FindCommands("", lab.ProgramAPIServer)); op.servers > 0 && why != "" {
+				if why := provision.WhyMissing(provision.FindCommands("", lab.ProgramAPIServer)); op.servers > 0 && why != "" {
 					t.Skip(why)
 				}
 				t.Parallel()

@@ -18,6 +18,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 )
@@ -378,7 +379,7 @@ func (a *app) printStatus(ctx context.Context, c *lab.Cluster) error {
 	if err != nil {
 		return err
 	}
-	servers, balancers := kube.Look(ctx, c), kube.LookAtBalancers(ctx, c)
+	servers, balancers := kube.Look(ctx, c), provision.LookAtBalancers(ctx, c)
 	out := map[string]any{"lab": c.ID, "driver": c.Driver, "members": look, "api_servers": servers, "balancers": balancers, "faults": append([]engine.Cleanup{}, open...), "unfinished": unfinished}
 	var pods []kube.Pod
 	if c.Spec.Kube.HasPods() {

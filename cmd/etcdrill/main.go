@@ -23,7 +23,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/lab/etcd"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
@@ -178,7 +178,7 @@ from the clients, how long writes were down and what was lost.`,
 	root.PersistentFlags().BoolVarP(&a.verbose, "verbose", "v", false, "also print the commands that run on hosts, and more of what happens")
 	root.PersistentFlags().StringVar(&a.inventory, "inventory", os.Getenv("ETCDRILL_INVENTORY"), "`file` with the hosts; $ETCDRILL_INVENTORY")
 	root.PersistentFlags().BoolVar(&a.acceptNew, "accept-new-host-keys", false, "add unknown ssh host keys to known_hosts (changed keys are still refused)")
-	root.PersistentFlags().StringVar(&a.kubeDir, "kube-dir", "", "`directory` with kube-apiserver (default: $"+kube.AssetsVariable+", then the cache)")
+	root.PersistentFlags().StringVar(&a.kubeDir, "kube-dir", "", "`directory` with kube-apiserver (default: $"+provision.AssetsVariable+", then the cache)")
 	root.PersistentFlags().StringVar(&a.kind, "kind-config", os.Getenv("ETCDRILL_KIND_CONFIG"), "configuration `file` of kind for new clusters; $ETCDRILL_KIND_CONFIG")
 	groupFlag(root.PersistentFlags().Lookup("kube-dir"), kubeFlags)
 	groupFlag(root.PersistentFlags().Lookup("kind-config"), kubeFlags)

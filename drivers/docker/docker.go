@@ -14,7 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/drivers/linux"
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 )
 
 // Name is the driver's word for --driver.
@@ -235,7 +235,7 @@ func (d *Driver) makeHosts(ctx context.Context, r *lifecycle.Record) (hosts []*H
 	}
 	programs, commands := "", "" // volume with the programs of Kubernetes, and where they are here
 	if r.Spec.Kube.ControlPlanes > 0 {
-		if commands, err = kube.FindLinuxCommands(d.options.KubeDir, kube.ListCommands(r.Spec)...); err != nil {
+		if commands, err = provision.FindLinuxCommands(d.options.KubeDir, provision.ListCommands(r.Spec)...); err != nil {
 			return nil, false, err
 		}
 		if programs, err = d.shareCommands(ctx, image, commands); err != nil {
@@ -279,7 +279,7 @@ func (d *Driver) makeHosts(ctx context.Context, r *lifecycle.Record) (hosts []*H
 			direct = !d.options.Tunnel && canReach(ctx, subnet, addr.String())
 		}
 		hosts[i] = d.host(r.ID, name, containerName(r.ID, name), addr.String(), nil)
-		for _, program := range kube.ListCommands(r.Spec) {
+		for _, program := range provision.ListCommands(r.Spec) {
 			hosts[i].there[filepath.Join(commands, program)] = path.Join(programsDir, program)
 		}
 		return hosts[i].booted(ctx)

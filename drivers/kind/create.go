@@ -24,6 +24,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/release"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 )
 
 // CreateWord is the hidden first argument with which an executable is to call Create.
@@ -49,7 +50,7 @@ func Create(args []string) int {
 	}
 	fmt.Fprintln(os.Stderr, err)
 	if failed := kindexec.RunErrorForError(err); failed != nil {
-		fmt.Fprintln(os.Stderr, kube.FindReason(string(failed.Output)))
+		fmt.Fprintln(os.Stderr, controlplane.FindReason(string(failed.Output)))
 	}
 	return 1
 }

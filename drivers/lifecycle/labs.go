@@ -25,7 +25,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/etcd/release"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/pki"
 )
@@ -457,7 +457,7 @@ const Validity = 365 * 24 * time.Hour
 // MakeCertificates makes the authorities of a lab, in its directory. It returns that of
 // etcd, nil without TLS.
 func MakeCertificates(r Record) (*pki.PKI, error) {
-	if err := kube.SavePKI(r.Dir, r.Spec, Validity); err != nil || r.Spec.TLS != "mutual" {
+	if err := provision.SavePKI(r.Dir, r.Spec, Validity); err != nil || r.Spec.TLS != "mutual" {
 		return nil, err
 	}
 	pki, err := pki.New(Validity)

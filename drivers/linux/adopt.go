@@ -15,7 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 )
 
 // Adopt makes a lab of a cluster that exists already: of members in the unit that the
@@ -48,7 +48,7 @@ func Adopt(ctx context.Context, r Record, o Options, hosts []lab.Host) (c *lab.C
 	if r.Spec.Kube.ControlPlanes > 0 {
 		l, err := assemble(r, hosts)
 		if err == nil {
-			err = kube.WriteConfig(l.Cluster)
+			err = provision.WriteConfig(l.Cluster)
 		}
 		if err != nil {
 			return nil, nil, err
@@ -134,7 +134,7 @@ func (r *Record) readKubernetes(ctx context.Context, hosts []lab.Host) error {
 	for i, n := range r.Nodes {
 		if _, there := n.Units[lab.ProgramAPIServer]; there {
 			if r.Spec.Kube.ControlPlanes == 0 {
-				if err := kube.CopyAdmin(ctx, hosts[i], r.Dir, !r.ReadOnly()); err != nil {
+				if err := provision.CopyAdmin(ctx, hosts[i], r.Dir, !r.ReadOnly()); err != nil {
 					return err
 				}
 			}
@@ -161,14 +161,6 @@ func ports(urls []string) []int {
 	return out
 }
 
-func hostOf(raw string) string {
-	u, err := url.Parse(raw)
-	if err != nil {
-		return ""
-	}
-	return u.Hostname()
-}
-
 // claimHosts finds out what can be done to hosts that may be broken, and claims
 // ports of the lab's own.
 func (r *Record) claimHosts(ctx context.Context, hosts []lab.Host) error {
@@ -181,7 +173,7 @@ func (r *Record) claimHosts(ctx context.Context, hosts []lab.Host) error {
 			return err
 		}
 		if n.Found != nil && n.Found.Address == "" {
-			if name := hostOf(n.Found.PeerURL); net.ParseIP(name) == nil {
+			if name := address.Host(n.Found.PeerURL); net.ParseIP(name) == nil {
 				addresses, err := address.Resolve(ctx, h, name)
 				if err != nil {
 					return err

@@ -17,6 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/found"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
@@ -139,7 +140,7 @@ func CopyAccess(ctx context.Context, r Record, hosts []lab.Host) error {
 	}
 	for i, n := range r.Nodes {
 		if _, there := n.Units[lab.ProgramAPIServer]; there {
-			if err = kube.CopyAdmin(ctx, hosts[i], r.Dir, true); err == nil {
+			if err = provision.CopyAdmin(ctx, hosts[i], r.Dir, true); err == nil {
 				break
 			}
 		}
@@ -151,7 +152,7 @@ func CopyAccess(ctx context.Context, r Record, hosts []lab.Host) error {
 	if err != nil {
 		return err
 	}
-	return kube.WriteConfig(l.Cluster)
+	return provision.WriteConfig(l.Cluster)
 }
 
 // saveLogin lets clients log in, if the adopted cluster asks for passwords.

@@ -22,6 +22,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 )
 
 // agentPatience is how long an agent may take to answer: it gives the kernel of
@@ -171,13 +172,13 @@ func (l *linuxLab) installPrograms(ctx context.Context, h lab.Host, i int, kubeD
 		case program == lab.ProgramEtcd, l.Spec.Kube.HasPods() && kube.IsStaticPod(program):
 			continue
 		case program == lab.ProgramKubelet:
-			if _, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"ln", "-s", programUnit(l.ID, program), kube.KubeletAlias}}); err != nil {
+			if _, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"ln", "-s", programUnit(l.ID, program), provision.KubeletAlias}}); err != nil {
 				return fmt.Errorf("%s has a kubelet: %w", n.Name, err)
 			}
-			own = slices.Clone(kube.PodCommands)
-			text = kube.KubeletUnit(file)
+			own = slices.Clone(provision.PodCommands)
+			text = provision.KubeletUnit(file)
 		case program == lab.ProgramRuntime:
-			text = kube.RuntimeUnit(n.args(program), n.Dir)
+			text = provision.RuntimeUnit(n.args(program), n.Dir)
 		case program == lab.ProgramGateway:
 			if _, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"ln", "-sfn", "etcdrill", path.Join(n.bin(), program)}}); err != nil {
 				return err
@@ -200,18 +201,18 @@ func (l *linuxLab) installPrograms(ctx context.Context, h lab.Host, i int, kubeD
 	if len(own) == 0 {
 		return nil
 	}
-	dir, err := kube.FindLinuxCommands(kubeDir, kube.ListCommands(l.Spec)...)
+	dir, err := provision.FindLinuxCommands(kubeDir, provision.ListCommands(l.Spec)...)
 	if err != nil {
 		return err
 	}
-	return kube.UploadCommands(ctx, h, n.bin(), own, dir)
+	return provision.UploadCommands(ctx, h, n.bin(), own, dir)
 }
 
 // linkCommand makes a program that the host has one of the node's.
 func linkCommand(ctx context.Context, h lab.Host, n Node, program string) error {
 	_, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-euc", `PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin; ln -sfn "$(command -v "$1")" "$2"`, "sh", program, path.Join(n.bin(), program)}})
 	if exit := (*lab.ExitError)(nil); errors.As(err, &exit) {
-		return kube.NotInstalledError(n.Name, program)
+		return provision.NotInstalledError(n.Name, program)
 	}
 	return err
 }

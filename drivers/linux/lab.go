@@ -15,6 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
@@ -46,7 +47,7 @@ func assemble(r Record, hosts []lab.Host) (*linuxLab, error) {
 		}
 		scheme = "https"
 	}
-	admin, err := kube.AdminTLS(r.Dir, r.Spec)
+	admin, err := provision.AdminTLS(r.Dir, r.Spec)
 	if err != nil {
 		return nil, err
 	}

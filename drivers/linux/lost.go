@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
@@ -56,7 +57,7 @@ func (l Lost) newNode() *lab.Node {
 type lostHost struct{ Lost }
 
 func (h lostHost) Name() string { return h.Lost.Name }
-func (h lostHost) Addr() string { return hostOf(h.PeerURL) }
+func (h lostHost) Addr() string { return address.Host(h.PeerURL) }
 func (h lostHost) Dir() string  { return "/" }
 
 func (h lostHost) Run(context.Context, lab.Cmd) (lab.Output, error) {

@@ -157,7 +157,7 @@ func (n *Node) useListedAddress(ctx context.Context, h lab.Host) error {
 	if err != nil {
 		return err
 	}
-	s, listed := n.Found.server, net.ParseIP(hostOf(n.Found.PeerURL))
+	s, listed := n.Found.server, net.ParseIP(address.Host(n.Found.PeerURL))
 	own := slices.DeleteFunc(slices.Clone(n.addresses), func(a string) bool { return slices.Contains(kept, a) })
 	move, old := s.FindMove([]string{n.Found.PeerURL}, own)
 	works := s.Answer.Status.Leader != "" || s.Answer.Health == found.Healthy

@@ -27,6 +27,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/found"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 )
 
 // program is a process of a host, as its agent sees it.
@@ -122,7 +123,7 @@ func askServer(ctx context.Context) bool {
 	if err != nil {
 		return true // not known
 	}
-	flags, _ := kube.ParseProgram(file, data)
+	flags, _ := controlplane.ParseProgram(file, data)
 	port, servers := cmp.Or(flags["--secure-port"], "6443"), flags["--etcd-servers"]
 	ctx, cancel := context.WithTimeout(ctx, serverPatience)
 	defer cancel()
@@ -154,7 +155,7 @@ func (p *staticPod) changeManifest(data []byte) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		if data, err = kube.ChangeEtcdManifest(data, settings, p.started); err != nil {
+		if data, err = controlplane.ChangeEtcdManifest(data, settings, p.started); err != nil {
 			return nil, err
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/netfilter"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 )
 
 // Remove removes all of a lab from a host: processes, paused ones too, units,
@@ -23,7 +23,7 @@ func Remove(ctx context.Context, h lab.Host, id string) error {
 	if err := ReleasePrograms(ctx, h, id); err != nil {
 		return err
 	}
-	if err := kube.RemovePods(ctx, h, programUnit(id, lab.ProgramKubelet), programUnit(id, lab.ProgramRuntime)); err != nil {
+	if err := provision.RemovePods(ctx, h, programUnit(id, lab.ProgramKubelet), programUnit(id, lab.ProgramRuntime)); err != nil {
 		return err
 	}
 	if err := address.RemoveLease(ctx, h, programUnit(id, lab.ProgramEtcd), programUnit(id, lab.ProgramProxy)); err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
@@ -85,7 +86,7 @@ func readStopped(ctx context.Context, h lab.Host) (*Found, error) {
 	if err != nil {
 		return nil, err
 	}
-	argv, err := kube.ReadArgs(data)
+	argv, err := controlplane.ReadArgs(data)
 	if err != nil {
 		return nil, err
 	}
@@ -159,7 +160,7 @@ func (n *Node) planURLs() error {
 		return fmt.Errorf("%s: the settings of its etcd have no URL for clients, or none for peers", n.Name)
 	}
 	if f.LocalURL = near[0]; !f.Routed {
-		n.Addr = hostOf(f.PeerURL)
+		n.Addr = address.Host(f.PeerURL)
 	}
 	f.listPorts([]string{f.ClientURL}, []string{f.PeerURL})
 	if ip := net.ParseIP(n.Addr); ip != nil && ip.IsLoopback() {
@@ -242,7 +243,7 @@ func (l *linuxLab) issuePairs(ctx context.Context, h lab.Host, n Node) error {
 		if err != nil {
 			return err
 		}
-		key, request, err := pki.NewRequest(cmp.Or(p.CommonName, n.Found.Name), append(p.ListNames(n.Found.Name, n.Addr), hostOf(n.Found.PeerURL))...)
+		key, request, err := pki.NewRequest(cmp.Or(p.CommonName, n.Found.Name), append(p.ListNames(n.Found.Name, n.Addr), address.Host(n.Found.PeerURL))...)
 		if err != nil {
 			return err
 		}

@@ -12,7 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/netfilter"
 	"github.com/etcdrill/etcdrill/drivers/rpc"
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 )
 
 // Options of a new lab, beside its record.
@@ -50,8 +50,8 @@ func NewCapabilities(kubeDir string) lab.Capabilities {
 		lab.CapClock:   "",
 		lab.CapSmall:   "",
 
-		lab.CapKube: kube.WhyMissing(kube.FindLinuxCommands(kubeDir, lab.ProgramAPIServer)),
-		lab.CapPods: kube.WhyMissing(kube.FindLinuxCommands(kubeDir, kube.PodCommands...)),
+		lab.CapKube: provision.WhyMissing(provision.FindLinuxCommands(kubeDir, lab.ProgramAPIServer)),
+		lab.CapPods: provision.WhyMissing(provision.FindLinuxCommands(kubeDir, provision.PodCommands...)),
 
 		lab.CapHAProxy:    "",
 		lab.CapNginx:      "",
@@ -113,7 +113,7 @@ func Up(ctx context.Context, r Record, o Options, hosts []lab.Host) (c *lab.Clus
 	if err != nil {
 		return nil, nil, err
 	}
-	return l.Cluster, release, kube.DeployLab(ctx, l.Cluster, pki)
+	return l.Cluster, release, provision.DeployLab(ctx, l.Cluster, pki)
 }
 
 // installAgents writes the record of a lab, puts an agent on every host, and

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
@@ -30,7 +31,7 @@ func newCluster(where dir, r record) (*lab.Cluster, error) {
 	if r.Spec.Revive {
 		restarts = "its supervisor"
 	}
-	admin, err := kube.AdminTLS(string(where), r.Spec)
+	admin, err := provision.AdminTLS(string(where), r.Spec)
 	if err != nil {
 		return nil, err
 	}

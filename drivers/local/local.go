@@ -20,6 +20,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/strace"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 )
 
 // Name is the driver's word for --driver.
@@ -83,7 +84,7 @@ func (d *Driver) Capabilities(ctx context.Context) lab.Capabilities {
 		lab.CapPower:   "local hosts are processes, not machines",
 		lab.CapUnits:   "local hosts are processes, not machines with systemd",
 
-		lab.CapKube: kube.WhyMissing(kube.FindCommands(d.options.KubeDir, lab.ProgramAPIServer)),
+		lab.CapKube: provision.WhyMissing(provision.FindCommands(d.options.KubeDir, lab.ProgramAPIServer)),
 		lab.CapPods: "local hosts are processes, and Pods need machines: --driver docker has them",
 
 		lab.CapKeepalived: sharedAddress,
@@ -129,7 +130,7 @@ func (d *Driver) make(ctx context.Context, base lifecycle.Record) (*lab.Cluster,
 	if err != nil {
 		return nil, release, err
 	}
-	if err := kube.DeployLab(ctx, c, pki); err != nil {
+	if err := provision.DeployLab(ctx, c, pki); err != nil {
 		return nil, release, err
 	}
 	setCaps(c, <-caps)
@@ -147,7 +148,7 @@ func (d *Driver) writeFiles(where dir, r record) error {
 	}
 	commands := ""
 	if r.Spec.Kube.ControlPlanes > 0 {
-		if commands, err = kube.FindCommands(d.options.KubeDir, kube.ListCommands(r.Spec)...); err != nil {
+		if commands, err = provision.FindCommands(d.options.KubeDir, provision.ListCommands(r.Spec)...); err != nil {
 			return err
 		}
 	}
@@ -183,7 +184,7 @@ func findInstalled(program string) (string, error) {
 			return filepath.Join(dir, program), nil
 		}
 	}
-	return "", kube.NotInstalledError("this machine", program)
+	return "", provision.NotInstalledError("this machine", program)
 }
 
 // startSupervisor starts the supervisor and waits until it answers. release closes

@@ -13,7 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/drivers/linux"
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 )
 
 // Name is the driver's word for --driver.
@@ -211,7 +211,7 @@ func (d *Driver) capabilities() lab.Capabilities {
 func limitCapabilities(caps lab.Capabilities, hosts []*Host, states []hostState) {
 	for _, program := range balancerPrograms {
 		if !slices.ContainsFunc(states, func(s hostState) bool { return s.programs == nil || slices.Contains(s.programs, program) }) {
-			caps[lab.NeedsOf(program)[0]] = kube.NotInstalledError("the inventory", program).Error()
+			caps[lab.NeedsOf(program)[0]] = provision.NotInstalledError("the inventory", program).Error()
 		}
 	}
 	for i, h := range hosts {

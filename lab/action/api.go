@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 )
 
 // APIPut writes a ConfigMap through API servers.
@@ -68,7 +69,7 @@ func (ThroughAPI) Impact() lab.Impact { return lab.OnKubernetes }
 
 // each calls do for one API server or balancer after the other.
 func (t ThroughAPI) each(ctx context.Context, e *lab.Env, do func(*lab.Process) error) error {
-	servers, err := kube.SelectEntrances(e.Cluster, t.Through)
+	servers, err := provision.SelectEntrances(e.Cluster, t.Through)
 	if err != nil {
 		return err
 	}

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 )
 
 // APIRepair repairs what Kubernetes has stored but does not exist, as after a restore of etcd:
@@ -18,7 +18,7 @@ func (*APIRepair) Needs() []lab.Capability { return []lab.Capability{lab.CapKube
 func (*APIRepair) Impact() lab.Impact { return lab.OnKubernetes }
 
 func (*APIRepair) Do(ctx context.Context, e *lab.Env) error {
-	drift, err := kube.FindDrift(ctx, e.Cluster)
+	drift, err := controlplane.FindDrift(ctx, e.Cluster)
 	if err != nil {
 		return err
 	}
@@ -27,5 +27,5 @@ func (*APIRepair) Do(ctx context.Context, e *lab.Env) error {
 			e.Note("", "not repaired: %s", d.Text)
 		}
 	}
-	return kube.RepairDrift(ctx, e, drift)
+	return controlplane.RepairDrift(ctx, e, drift)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/action"
 	"github.com/etcdrill/etcdrill/lab/fault"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 )
 
 // The actions of backups, on the smallest lab there is; what they stand on is
@@ -73,7 +74,7 @@ func TestKubeBackup(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		args, err := kube.ParseProgram(lab.ProgramAPIServer+".args", data)
+		args, err := controlplane.ParseProgram(lab.ProgramAPIServer+".args", data)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -92,7 +93,7 @@ func TestKubeBackup(t *testing.T) {
 	b.must(t, &action.BackupSave{}, "label=sealed", "no-boot=true", "recipients="+key.Recipient().String())
 
 	// The host gets another key, and a flag.
-	_, old, err := kube.ReadEncryption(t.Context(), server)
+	_, old, err := controlplane.ReadEncryption(t.Context(), server)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -110,10 +111,10 @@ func TestKubeBackup(t *testing.T) {
 	if got := flag("profiling"); got != "" {
 		t.Errorf("the API server has --profiling=%s, which is not in the backup", got)
 	}
-	if _, now, err := kube.ReadEncryption(t.Context(), server); err != nil || !bytes.Equal(now, old) {
+	if _, now, err := controlplane.ReadEncryption(t.Context(), server); err != nil || !bytes.Equal(now, old) {
 		t.Errorf("its key is not that of the backup: %v", err)
 	}
-	if n, err := kube.ReadSecrets(t.Context(), server); err != nil || n == 0 {
+	if n, err := controlplane.ReadSecrets(t.Context(), server); err != nil || n == 0 {
 		t.Errorf("%d Secrets, %v", n, err)
 	}
 	if said := b.Notes(); strings.Contains(said, key.String()) {

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 )
 
 // Start starts members' processes.
@@ -207,7 +208,7 @@ func (a *Reconfigure) Do(ctx context.Context, e *lab.Env) error {
 			}
 		}
 		if a.Process != "" {
-			if err := kube.ChangeFlags(ctx, p, a.Set); err != nil {
+			if err := controlplane.ChangeFlags(ctx, p, a.Set); err != nil {
 				return err
 			}
 			e.Note(m.Name, "%s: flags changed", p.Config)

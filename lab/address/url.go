@@ -3,10 +3,12 @@ package address
 import (
 	"net"
 	"net/url"
+	"strings"
 )
 
+// ParseURL reads a URL of a setting or a member list. What is no URL has no parts.
 func ParseURL(raw string) *url.URL {
-	u, err := url.Parse(raw)
+	u, err := url.Parse(strings.TrimSpace(raw))
 	if err != nil {
 		return &url.URL{}
 	}
@@ -16,7 +18,13 @@ func ParseURL(raw string) *url.URL {
 // IsLocalURL tells whether only processes of the same host can use a URL: it has a loopback address,
 // or stands for all addresses.
 func IsLocalURL(raw string) bool {
-	host := ParseURL(raw).Hostname()
+	host := Host(raw)
 	ip := net.ParseIP(host)
 	return host == "" || host == "localhost" || ip != nil && (ip.IsLoopback() || ip.IsUnspecified())
 }
+
+// Host is the name or the address in a URL. It is empty for what is no URL.
+func Host(raw string) string { return ParseURL(raw).Hostname() }
+
+// HostPort is the host of a URL with its port.
+func HostPort(raw string) string { return ParseURL(raw).Host }

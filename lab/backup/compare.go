@@ -8,7 +8,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 )
 
 // diffMembers compares which hosts are members, how, and where.
@@ -130,7 +130,7 @@ func diffFile(host string, x, y *File, bare bool) ([]string, error) {
 	}
 	var out []string
 	for _, key := range union(slices.Collect(maps.Keys(was)), slices.Collect(maps.Keys(is))) {
-		if bare && (slices.Contains(identity, key) || slices.Contains(kube.Present, key)) {
+		if bare && (slices.Contains(identity, key) || slices.Contains(controlplane.Present, key)) {
 			continue
 		}
 		old, there := was[key]
@@ -156,7 +156,7 @@ func (f *File) parse(host string) (map[string]string, error) {
 		s, err := f.settings(host)
 		return s.Flat(), err
 	case f.Kube && f.Kind == Beside:
-		return kube.ParseProgram(f.Path, f.text())
+		return controlplane.ParseProgram(f.Path, f.text())
 	}
 	return nil, nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 )
 
 // tellTime is the time limit for reading the state of a host, which may not answer.
@@ -181,7 +182,7 @@ func (h *Host) inspect(ctx context.Context, m *lab.Node) error {
 			return err
 		}
 	}
-	settings, err := kube.ReadSettings(ctx, m)
+	settings, err := controlplane.ReadSettings(ctx, m)
 	for _, f := range settings {
 		kind := Beside
 		if f.Secret {

@@ -14,7 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 )
 
 // RestorePrefix writes the keys below one prefix back from a snapshot, for
@@ -59,7 +59,7 @@ func (r *RestorePrefix) Do(ctx context.Context, e *lab.Env, dry bool) (changes [
 		if err := v.checkForLab(ctx, e, e.Look(ctx), b); err != nil {
 			return err
 		}
-		secrets := kube.Decryption{File: file, Prefix: r.Prefix, Remedy: kube.GiveKeyBack, LoseSecrets: r.LoseSecrets}
+		secrets := controlplane.Decryption{File: file, Prefix: r.Prefix, Remedy: controlplane.GiveKeyBack, LoseSecrets: r.LoseSecrets}
 		if err := secrets.Check(ctx, e); err != nil {
 			return err
 		}

@@ -11,7 +11,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
@@ -68,7 +68,7 @@ func (h *Host) readSetup(ctx context.Context, m *lab.Node, withFiles bool) error
 	if !withFiles {
 		return nil
 	}
-	ofKube, err := kube.ListSetupFiles(ctx, m)
+	ofKube, err := controlplane.ListSetupFiles(ctx, m)
 	if err != nil {
 		return err
 	}

@@ -13,13 +13,13 @@ import (
 	"io/fs"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
 // Verify verifies that a snapshot can be restored in a lab.
@@ -403,16 +403,4 @@ func NotNewer(ctx context.Context, e *lab.Env, look []lab.Status, m *lab.Node, n
 }
 
 // older compares versions by major and minor.
-func older(a, b string) bool {
-	x, y := minor(a), minor(b)
-	return x[0] < y[0] || x[0] == y[0] && x[1] < y[1]
-}
-
-func minor(version string) (out [2]int) {
-	for i, p := range strings.SplitN(version, ".", 3) {
-		if i < 2 {
-			out[i], _ = strconv.Atoi(p) // what is no number is 0, older than all
-		}
-	}
-	return out
-}
+func older(a, b string) bool { return versions.Compare(versions.Minor(a), versions.Minor(b)) < 0 }

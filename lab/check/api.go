@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 )
 
 // API asks whether Kubernetes can be used.
@@ -30,7 +31,7 @@ func (*API) Needs() []lab.Capability { return []lab.Capability{lab.CapKube} }
 func (*API) Impact() lab.Impact { return lab.OnKubernetes } // the ConfigMap stays
 
 func (a *API) Holds(ctx context.Context, e *lab.Env) error {
-	servers, err := kube.SelectEntrances(e.Cluster, a.Through)
+	servers, err := provision.SelectEntrances(e.Cluster, a.Through)
 	if err != nil {
 		return err
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 )
 
 // APIDrift asks whether Kubernetes has stored only what exists.
@@ -16,7 +16,7 @@ func (*APIDrift) Doc() string { return "Compare nodes, Pods, endpoints and webho
 func (*APIDrift) Needs() []lab.Capability { return []lab.Capability{lab.CapKube} }
 
 func (*APIDrift) Holds(ctx context.Context, e *lab.Env) error {
-	drift, err := kube.FindDrift(ctx, e.Cluster)
+	drift, err := controlplane.FindDrift(ctx, e.Cluster)
 	if err != nil {
 		return fmt.Errorf("could not look: %w", err)
 	}

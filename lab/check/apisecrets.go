@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 )
 
 // APISecrets asks whether API servers can read the Secrets that are in etcd. They need the key
@@ -26,8 +27,8 @@ func (s *APISecrets) Holds(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	for _, p := range servers {
-		n, err := kube.ReadSecrets(ctx, p)
-		unreadable := (*kube.UnreadableError)(nil)
+		n, err := controlplane.ReadSecrets(ctx, p)
+		unreadable := (*controlplane.UnreadableError)(nil)
 		switch {
 		case errors.As(err, &unreadable) && s.Unreadable:
 		case errors.As(err, &unreadable):

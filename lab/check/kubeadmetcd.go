@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 )
 
 // KubeadmEtcd asks kubeadm what the next upgrade would do to the API servers. After a move of etcd,
@@ -19,11 +20,11 @@ func (*KubeadmEtcd) Needs() []lab.Capability { return []lab.Capability{lab.CapPo
 
 func (*KubeadmEtcd) Holds(ctx context.Context, e *lab.Env) error {
 	for _, p := range kube.Servers(e.Cluster) {
-		now, err := kube.ReadEndpoints(ctx, p)
+		now, err := controlplane.ReadEndpoints(ctx, p)
 		if err != nil {
 			return err
 		}
-		then, err := kube.ReadUpgradeEndpoints(ctx, p.Node.Host)
+		then, err := controlplane.ReadUpgradeEndpoints(ctx, p.Node.Host)
 		if err != nil {
 			return err
 		}

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 )
 
 // VirtualIP asks which balancers have the address that they share.
@@ -22,7 +22,7 @@ func (*VirtualIP) Needs() []lab.Capability { return []lab.Capability{lab.CapKeep
 // Holds doesn't need an answer of a host that is switched off, as long as the others have
 // the addresses that they should have.
 func (v *VirtualIP) Holds(ctx context.Context, e *lab.Env) error {
-	holders, err := kube.FindHolders(ctx, e.Cluster)
+	holders, err := provision.FindHolders(ctx, e.Cluster)
 	want := slices.Sorted(slices.Values(v.Holder.Names))
 	if slices.Equal(want, slices.Sorted(slices.Values(holders))) {
 		return nil

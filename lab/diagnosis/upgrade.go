@@ -12,6 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/found"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 )
 
 // Upgrade is what the next upgrade by kubeadm would change on a control plane.
@@ -36,14 +37,14 @@ func ReadUpgrades(ctx context.Context, hosts []found.Host, ways []lab.Host) []Up
 		}
 		bound, cancel := context.WithTimeout(ctx, kubeadmLimit)
 		defer cancel()
-		if kube.IsAPIDown(bound, h) {
+		if controlplane.IsAPIDown(bound, h) {
 			return nil
 		}
 		out[i].Host = h.Name()
-		if urls, err := kube.ReadUpgradeEndpoints(bound, h); err == nil { // else there is no kubeadm
+		if urls, err := controlplane.ReadUpgradeEndpoints(bound, h); err == nil { // else there is no kubeadm
 			out[i].Endpoints = urls
 		}
-		if args, err := kube.ReadEtcdArgs(bound, h); err == nil {
+		if args, err := controlplane.ReadEtcdArgs(bound, h); err == nil {
 			out[i].Args = args
 		}
 		return nil

@@ -8,6 +8,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 )
 
 // EncryptionKey gives API servers another key for Secrets, as if their hosts were set up again
@@ -27,19 +28,19 @@ func (f *EncryptionKey) Inject(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	config, err := kube.NewEncryption()
+	config, err := controlplane.NewEncryption()
 	if err != nil {
 		return err
 	}
 	for _, p := range servers {
-		file, old, err := kube.ReadEncryption(ctx, p)
+		file, old, err := controlplane.ReadEncryption(ctx, p)
 		if err != nil {
 			return err
 		}
 		if old == nil {
 			return fmt.Errorf("%s has no key: the cluster needs `kubernetes: {encrypt: true}`", p)
 		}
-		if n, err := kube.ReadSecrets(ctx, p); err != nil || n == 0 {
+		if n, err := controlplane.ReadSecrets(ctx, p); err != nil || n == 0 {
 			return errors.Join(err, errors.New("there is no Secret that could become unreadable: create one first"))
 		}
 		if err := lab.WriteFile(ctx, p.Node.Host, keptFile(e, file), 0o600, old); err != nil {
@@ -48,7 +49,7 @@ func (f *EncryptionKey) Inject(ctx context.Context, e *lab.Env) error {
 		if err := lab.WriteFile(ctx, p.Node.Host, file, 0o600, config); err != nil {
 			return err
 		}
-		if err := kube.RestartServer(ctx, e, p); err != nil {
+		if err := controlplane.RestartServer(ctx, e, p); err != nil {
 			return err
 		}
 	}
@@ -61,7 +62,7 @@ func (f *EncryptionKey) Verify(ctx context.Context, e *lab.Env) (lab.Effect, err
 		return lab.Effect{}, err
 	}
 	return verifyEach(servers, func(p *lab.Process) (lab.Effect, error) {
-		file, _, err := kube.ReadEncryption(ctx, p)
+		file, _, err := controlplane.ReadEncryption(ctx, p)
 		if err != nil {
 			return lab.Effect{}, err
 		}
@@ -69,8 +70,8 @@ func (f *EncryptionKey) Verify(ctx context.Context, e *lab.Env) (lab.Effect, err
 		if err != nil {
 			return lab.Effect{}, err
 		}
-		n, err := kube.ReadSecrets(ctx, p)
-		unreadable := (*kube.UnreadableError)(nil)
+		n, err := controlplane.ReadSecrets(ctx, p)
+		unreadable := (*controlplane.UnreadableError)(nil)
 		switch {
 		case errors.As(err, &unreadable) && kept:
 			return report(lab.Active, "%s can't read the Secrets: %s", p, unreadable.Message)
@@ -89,14 +90,14 @@ func (f *EncryptionKey) Heal(ctx context.Context, e *lab.Env) error {
 		if err != nil {
 			return err
 		}
-		file, _, err := kube.ReadEncryption(ctx, p)
+		file, _, err := controlplane.ReadEncryption(ctx, p)
 		if err != nil {
 			return err
 		}
 		if there, err := putFileBack(ctx, e, m, file); err != nil || !there {
 			return err
 		}
-		if err := kube.RestartServer(ctx, e, p); err != nil {
+		if err := controlplane.RestartServer(ctx, e, p); err != nil {
 			return err
 		}
 		return kube.WaitReady(ctx, p)

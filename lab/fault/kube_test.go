@@ -9,6 +9,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/fault"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 )
 
 // An API server is hit as a member is, and the member beside it runs on.
@@ -43,7 +44,7 @@ func TestKubeProcesses(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.cycle(&fault.EncryptionKey{Member: m1}, 1, nil)
-	if n, err := kube.ReadSecrets(t.Context(), server); err != nil || n == 0 {
+	if n, err := controlplane.ReadSecrets(t.Context(), server); err != nil || n == 0 {
 		t.Errorf("after the fault: %d Secrets, %v", n, err)
 	}
 	after, err := b.Nodes[0].Etcd.State(t.Context())

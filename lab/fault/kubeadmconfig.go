@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 )
 
 // KubeadmConfig makes kubeadm believe that etcd is a static Pod on each control plane. That is what
@@ -26,12 +27,12 @@ func (*KubeadmConfig) Inject(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	if _, local, err := kube.ReadKubeadmEndpoints(ctx, server); err != nil {
+	if _, local, err := controlplane.ReadKubeadmEndpoints(ctx, server); err != nil {
 		return err
 	} else if local {
 		return fmt.Errorf("kubeadm expects etcd in static Pods already: move etcd out first, by `switch` or `run-by`")
 	}
-	return kube.ForgetEtcd(ctx, server)
+	return controlplane.ForgetEtcd(ctx, server)
 }
 
 func (*KubeadmConfig) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
@@ -39,7 +40,7 @@ func (*KubeadmConfig) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error
 	if err != nil {
 		return lab.Effect{}, err
 	}
-	urls, local, err := kube.ReadKubeadmEndpoints(ctx, server)
+	urls, local, err := controlplane.ReadKubeadmEndpoints(ctx, server)
 	if err != nil {
 		return lab.Effect{}, err
 	}
@@ -54,5 +55,5 @@ func (*KubeadmConfig) Heal(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	return kube.RememberEtcd(ctx, server)
+	return controlplane.RememberEtcd(ctx, server)
 }

@@ -61,11 +61,10 @@ func (s *Server) FindMove(listed, addresses []string) (move Move, old string) {
 
 // parseHost is the name or the address in a URL. It is empty if only its own host can use the URL.
 func parseHost(raw string) string {
-	u, err := url.Parse(strings.TrimSpace(raw))
-	if err != nil || address.IsLocalURL(u.String()) {
+	if address.IsLocalURL(raw) {
 		return ""
 	}
-	return u.Hostname()
+	return address.Host(raw)
 }
 
 // parseAddress is parseHost without names.

@@ -5,6 +5,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/etcdrill/etcdrill/lab/address"
 )
 
 // Use says what a server is for. The zero Use means that it is unknown.
@@ -103,8 +105,7 @@ func (h *Host) hasName(name string) bool {
 	}
 	return slices.ContainsFunc(h.Servers, func(s *Server) bool { // its own settings say so
 		return slices.ContainsFunc(strings.Split(s.Settings.All["advertise-client-urls"], ","), func(raw string) bool {
-			u, err := url.Parse(raw)
-			return err == nil && strings.EqualFold(u.Hostname(), name)
+			return strings.EqualFold(address.Host(raw), name)
 		})
 	})
 }

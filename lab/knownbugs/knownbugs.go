@@ -49,14 +49,14 @@ func (b Bug) ID() string {
 // in tells whether a release has the bug.
 func (b Bug) in(version [3]int) bool {
 	return slices.ContainsFunc(b.Spans, func(s Span) bool {
-		return parse(s.From)[1] == version[1] && compare(version, s.From) >= 0 && (s.Fixed == "" || compare(version, s.Fixed) < 0)
+		return versions.Numbers(s.From)[1] == version[1] && compare(version, s.From) >= 0 && (s.Fixed == "" || compare(version, s.Fixed) < 0)
 	})
 }
 
 // repairedIn is the first release behind another one that does not have the bug; empty if none is known.
 func (b Bug) repairedIn(version [3]int) string {
 	for minor := version[1]; release.Newest(fmt.Sprintf("3.%d", minor)) != ""; minor++ {
-		at := slices.IndexFunc(b.Spans, func(s Span) bool { return parse(s.From)[1] == minor })
+		at := slices.IndexFunc(b.Spans, func(s Span) bool { return versions.Numbers(s.From)[1] == minor })
 		if at < 0 {
 			return fmt.Sprintf("3.%d.0", minor)
 		}
@@ -67,14 +67,8 @@ func (b Bug) repairedIn(version [3]int) string {
 	return ""
 }
 
-// parse reads a release of the table, which a test has read before.
-func parse(version string) [3]int {
-	n, _ := versions.Parse(version)
-	return n
-}
-
 func compare(version [3]int, with string) int {
-	other := parse(with)
+	other := versions.Numbers(with)
 	return slices.Compare(version[:], other[:])
 }
 
@@ -112,7 +106,7 @@ func Look(version string) Release {
 		return out
 	}
 	out.Known, out.Bugs = true, list(v)
-	better := list(parse(newest))
+	better := list(versions.Numbers(newest))
 	has := func(all []Finding, f Finding) bool {
 		return slices.ContainsFunc(all, func(o Finding) bool { return o.ID == f.ID })
 	}

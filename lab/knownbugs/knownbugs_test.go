@@ -95,7 +95,7 @@ func TestTable(t *testing.T) {
 					t.Errorf("%s: %+v: %v", b.ID(), s, err)
 				}
 			}
-			if s.Fixed != "" && compare(parse(s.From), s.Fixed) >= 0 {
+			if s.Fixed != "" && compare(versions.Numbers(s.From), s.Fixed) >= 0 {
 				t.Errorf("%s: %+v: in another order", b.ID(), s)
 			}
 		}

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 )
 
 // Context is the way to a cluster that a user has, as their kubectl knows it.
@@ -38,8 +39,8 @@ type Context struct {
 	until time.Time  // when it expires; zero: never
 }
 
-// config is a kubeconfig. A list of files is read as one.
-type config struct {
+// Kubeconfig is a kubeconfig. A list of files is read as one.
+type Kubeconfig struct {
 	Contexts []struct {
 		Name    string
 		Context struct{ Cluster, User, Namespace string }
@@ -103,8 +104,8 @@ func configFiles(file string) ([]string, error) {
 }
 
 // readConfig reads the files of a user. Of several things with one name the first counts.
-func readConfig(files []string) (config, error) {
-	var all config
+func readConfig(files []string) (Kubeconfig, error) {
+	var all Kubeconfig
 	for _, file := range files {
 		data, err := os.ReadFile(file)
 		if errors.Is(err, os.ErrNotExist) && len(files) > 1 {
@@ -113,7 +114,7 @@ func readConfig(files []string) (config, error) {
 		if err != nil {
 			return all, fmt.Errorf("kubeconfig: %w", err)
 		}
-		var c config
+		var c Kubeconfig
 		if err := lab.DecodeYAML(data, &c); err != nil {
 			return all, fmt.Errorf("kubeconfig: %s: expected a configuration of kubectl", file) // the error would quote it
 		}
@@ -341,4 +342,13 @@ func (c *Context) forget() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.got = credential{}
+}
+
+// ReadServer reads HOST:PORT from a kubeconfig. It is empty for another file.
+func ReadServer(data []byte) string {
+	var c Kubeconfig
+	if lab.DecodeYAML(data, &c) != nil || len(c.Clusters) == 0 {
+		return ""
+	}
+	return address.HostPort(c.Clusters[0].Cluster.Server)
 }

@@ -42,8 +42,8 @@ const (
 	jobWithPods = "?propagationPolicy=Background" // otherwise its Pods would stay
 )
 
-func (j Job) meta() object {
-	return object{"name": j.Name, "namespace": j.Namespace, "labels": object{jobLabel: j.Name, "app.kubernetes.io/managed-by": "etcdrill"}}
+func (j Job) meta() Object {
+	return Object{"name": j.Name, "namespace": j.Namespace, "labels": Object{jobLabel: j.Name, "app.kubernetes.io/managed-by": "etcdrill"}}
 }
 
 // Manifests are all that Start creates, without the values of the Secret.
@@ -58,29 +58,29 @@ func (j Job) Manifests() []any {
 
 // manifest is the Job itself. It is created suspended, until its Secret is there.
 func (j Job) manifest() any {
-	size := object{"cpu": fmt.Sprint(j.CPUs), "memory": j.Memory}
-	container := object{"name": "etcdrill", "image": j.Image, "args": j.Args, "workingDir": jobWork,
-		"env":                      []object{{"name": "HOME", "value": jobWork}},
-		"envFrom":                  []object{{"secretRef": object{"name": j.Name}}},
-		"resources":                object{"requests": size, "limits": size},
-		"securityContext":          object{"allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true, "capabilities": object{"drop": []string{"ALL"}}},
+	size := Object{"cpu": fmt.Sprint(j.CPUs), "memory": j.Memory}
+	container := Object{"name": "etcdrill", "image": j.Image, "args": j.Args, "workingDir": jobWork,
+		"env":                      []Object{{"name": "HOME", "value": jobWork}},
+		"envFrom":                  []Object{{"secretRef": Object{"name": j.Name}}},
+		"resources":                Object{"requests": size, "limits": size},
+		"securityContext":          Object{"allowPrivilegeEscalation": false, "readOnlyRootFilesystem": true, "capabilities": Object{"drop": []string{"ALL"}}},
 		"terminationMessagePolicy": "FallbackToLogsOnError", // so that the status of a Pod says why it failed
-		"volumeMounts":             []object{{"name": "work", "mountPath": jobWork}}}
-	pod := object{"restartPolicy": "OnFailure", "automountServiceAccountToken": false, "enableServiceLinks": false, "tolerations": tolerateLoss(jobEvicted),
+		"volumeMounts":             []Object{{"name": "work", "mountPath": jobWork}}}
+	pod := Object{"restartPolicy": "OnFailure", "automountServiceAccountToken": false, "enableServiceLinks": false, "tolerations": tolerateLoss(jobEvicted),
 		"shareProcessNamespace": true, // its first process then buries those whose parents were killed
-		"securityContext":       object{"runAsNonRoot": true, "runAsUser": jobUser, "runAsGroup": jobUser, "fsGroup": jobUser, "seccompProfile": object{"type": "RuntimeDefault"}},
-		"containers":            []object{container}, "volumes": []object{{"name": "work", "emptyDir": object{}}}}
-	return object{"apiVersion": "batch/v1", "kind": "Job", "metadata": j.meta(), "spec": object{
+		"securityContext":       Object{"runAsNonRoot": true, "runAsUser": jobUser, "runAsGroup": jobUser, "fsGroup": jobUser, "seccompProfile": Object{"type": "RuntimeDefault"}},
+		"containers":            []Object{container}, "volumes": []Object{{"name": "work", "emptyDir": Object{}}}}
+	return Object{"apiVersion": "batch/v1", "kind": "Job", "metadata": j.meta(), "spec": Object{
 		"completionMode": "Indexed", "completions": j.Pods, "parallelism": j.Pods, "backoffLimit": jobRestarts, "suspend": true,
 		"activeDeadlineSeconds": int(j.Limit.Seconds()), "ttlSecondsAfterFinished": int(jobKept.Seconds()),
-		"template": object{"metadata": object{"labels": object{jobLabel: j.Name}}, "spec": pod}}}
+		"template": Object{"metadata": Object{"labels": Object{jobLabel: j.Name}}, "spec": pod}}}
 }
 
 // secret belongs to the Job with a UID, and Kubernetes deletes it with the Job.
 func (j Job) secret(uid string) any {
 	meta := j.meta()
-	meta["ownerReferences"] = []object{{"apiVersion": "batch/v1", "kind": "Job", "name": j.Name, "uid": uid}}
-	return object{"apiVersion": "v1", "kind": "Secret", "metadata": meta, "type": "Opaque", "stringData": j.Secrets}
+	meta["ownerReferences"] = []Object{{"apiVersion": "batch/v1", "kind": "Job", "name": j.Name, "uid": uid}}
+	return Object{"apiVersion": "v1", "kind": "Secret", "metadata": meta, "type": "Opaque", "stringData": j.Secrets}
 }
 
 func (j Job) list(group, kind string) string {
@@ -117,7 +117,7 @@ type jobObject struct {
 // fields it has the number of Pods, the image and the arguments.
 func (j Job) Find(ctx context.Context, api API) (*Job, error) {
 	var o jobObject
-	if err := getObject(ctx, api, j.path(), &o); IsNotFound(err) {
+	if err := GetObject(ctx, api, j.path(), &o); IsNotFound(err) {
 		return nil, nil
 	} else if err != nil {
 		return nil, err
@@ -138,7 +138,7 @@ func (j Job) Start(ctx context.Context, api API) (err error) {
 		if err != nil {
 			return err
 		}
-		_, err = request(ctx, api, http.MethodPost, path, "application/json", string(body))
+		_, err = Request(ctx, api, http.MethodPost, path, "application/json", string(body))
 		if no := (*RefusedError)(nil); errors.As(err, &no) && no.Code == http.StatusConflict {
 			return nil
 		}
@@ -155,13 +155,13 @@ func (j Job) Start(ctx context.Context, api API) (err error) {
 		}
 	}()
 	var o jobObject
-	if err := getObject(ctx, api, j.path(), &o); err != nil || !o.Spec.Suspend {
+	if err := GetObject(ctx, api, j.path(), &o); err != nil || !o.Spec.Suspend {
 		return err
 	}
 	if err := create(j.list(jobsCore, "secrets"), j.secret(o.Metadata.UID)); err != nil {
 		return err
 	}
-	_, err = request(ctx, api, http.MethodPatch, j.path(), mergeType, `{"spec": {"suspend": false}}`)
+	_, err = Request(ctx, api, http.MethodPatch, j.path(), mergeType, `{"spec": {"suspend": false}}`)
 	return err
 }
 
@@ -169,7 +169,7 @@ func (j Job) Start(ctx context.Context, api API) (err error) {
 func (j Job) Remove(ctx context.Context, api API) error {
 	var errs []error
 	for _, path := range []string{j.path() + jobWithPods, j.list(jobsCore, "secrets") + "/" + url.PathEscape(j.Name)} {
-		if _, err := request(ctx, api, http.MethodDelete, path, "", ""); err != nil && !IsNotFound(err) {
+		if _, err := Request(ctx, api, http.MethodDelete, path, "", ""); err != nil && !IsNotFound(err) {
 			errs = append(errs, err)
 		}
 	}
@@ -195,7 +195,7 @@ type StuckPods struct {
 // Look tells how far a Job is.
 func (j Job) Look(ctx context.Context, api API) (JobStatus, error) {
 	var o jobObject
-	if err := getObject(ctx, api, j.path(), &o); err != nil {
+	if err := GetObject(ctx, api, j.path(), &o); err != nil {
 		return JobStatus{}, err
 	}
 	s := JobStatus{Done: o.Status.Succeeded}
@@ -208,7 +208,7 @@ func (j Job) Look(ctx context.Context, api API) (JobStatus, error) {
 		}
 	}
 	var pods struct{ Items []jobPod }
-	if err := getObject(ctx, api, j.list(jobsCore, "pods")+"?"+url.Values{"labelSelector": {jobLabel + "=" + j.Name}}.Encode(), &pods); err != nil {
+	if err := GetObject(ctx, api, j.list(jobsCore, "pods")+"?"+url.Values{"labelSelector": {jobLabel + "=" + j.Name}}.Encode(), &pods); err != nil {
 		return s, err
 	}
 	stuck := map[StuckPods]int{}
@@ -244,7 +244,7 @@ func (j Job) findRefusal(ctx context.Context, api API) (string, error) {
 	var events struct {
 		Items []struct{ Reason, Message string }
 	}
-	err := getObject(ctx, api, j.list(jobsCore, "events")+"?"+url.Values{"fieldSelector": {"involvedObject.kind=Job,involvedObject.name=" + j.Name}}.Encode(), &events)
+	err := GetObject(ctx, api, j.list(jobsCore, "events")+"?"+url.Values{"fieldSelector": {"involvedObject.kind=Job,involvedObject.name=" + j.Name}}.Encode(), &events)
 	if no := (*RefusedError)(nil); errors.As(err, &no) && no.Code == http.StatusForbidden {
 		return "", nil // not everyone may read events
 	}

@@ -21,7 +21,7 @@ func FindHolder(ctx context.Context, c *lab.Cluster, program string, lease Lease
 	if m, err := c.Node(nameInLab(c, host)); err == nil {
 		return m.Name
 	}
-	for _, p := range findProcesses(c, program) {
+	for _, p := range FindProcesses(c, program) {
 		bound, cancel := context.WithTimeout(ctx, answerLimit)
 		_, metrics, err := p.Get(bound, "/metrics")
 		cancel()
@@ -44,7 +44,7 @@ func WaitForHolder(ctx context.Context, server *lab.Process, program string) err
 func waitForRenewal(ctx context.Context, server *lab.Process, namespace, name string) error {
 	first, kept := "", server.KeepConnections(1)
 	return lab.Until(ctx, name+" to renew its lease", func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, lookLimit)
+		ctx, cancel := context.WithTimeout(ctx, LookLimit)
 		defer cancel()
 		now, err := readLease(ctx, kept, namespace, name)
 		if first = cmp.Or(first, now.Renewed); err == nil && now.Renewed == first {

@@ -10,32 +10,19 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"path"
 	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // KubeletPort is where other hosts reach a kubelet.
 const KubeletPort = "10250"
 
-// ReadNodes reads from a snapshot which nodes the cluster had, with their addresses. Encrypted nodes have none.
-func (s *Saved) ReadNodes(snapshot string) (map[string][]string, error) {
-	prefix := path.Join("/", cmp.Or(s.flags["etcd-prefix"], "registry"), "minions") + "/"
-	records, err := datadir.ReadRecords(snapshot, prefix)
-	out := map[string][]string{}
-	for key, r := range records {
-		out[strings.TrimPrefix(key, prefix)] = parseNodeAddresses(r.Value)
-	}
-	return out, err
-}
-
-// nodeAddresses is a node as JSON, as far as it has addresses.
-type nodeAddresses struct {
+// NodeAddresses is a node as JSON, as far as it has addresses.
+type NodeAddresses struct {
 	Metadata struct {
 		Name        string
 		Annotations map[string]string
@@ -43,8 +30,8 @@ type nodeAddresses struct {
 	Status struct{ Addresses []struct{ Address string } }
 }
 
-// list leaves out the names of the node.
-func (n nodeAddresses) list() (out []string) {
+// List leaves out the names of the node.
+func (n NodeAddresses) List() (out []string) {
 	for _, a := range n.Status.Addresses {
 		if net.ParseIP(a.Address) != nil {
 			out = append(out, a.Address)
@@ -53,15 +40,15 @@ func (n nodeAddresses) list() (out []string) {
 	return out
 }
 
-// parseNodeAddresses reads a node as it is in etcd.
-func parseNodeAddresses(data []byte) []string {
-	var n nodeAddresses
-	stored, found := bytes.CutPrefix(data, protoMagic)
+// ParseNodeAddresses reads a node as it is in etcd.
+func ParseNodeAddresses(data []byte) []string {
+	var n NodeAddresses
+	stored, found := bytes.CutPrefix(data, ProtoMagic)
 	if !found {
 		if json.Unmarshal(data, &n) != nil {
 			return nil
 		}
-		return n.list()
+		return n.List()
 	}
 	fields := [][]byte{stored}
 	for _, number := range []protowire.Number{2, 3, 5, 2} { // the object, its status, its addresses, their values
@@ -74,19 +61,19 @@ func parseNodeAddresses(data []byte) []string {
 	for _, f := range fields {
 		n.Status.Addresses = append(n.Status.Addresses, struct{ Address string }{string(f)})
 	}
-	return n.list()
+	return n.List()
 }
 
-func nodePath(name string) string { return "/api/v1/nodes/" + url.PathEscape(name) }
+func NodePath(name string) string { return "/api/v1/nodes/" + url.PathEscape(name) }
 
 // RegisterNode tells Kubernetes of a new node, with what kubeadm has noted on an old one. A control plane also gets
 // the labels and taints of that one, except those about its machine. It may be called again.
 func RegisterNode(ctx context.Context, server *lab.Process, name, like string, controls bool) error {
 	var old struct {
 		Metadata struct{ Labels, Annotations map[string]string }
-		Spec     struct{ Taints []object }
+		Spec     struct{ Taints []Object }
 	}
-	if err := getObject(ctx, server, nodePath(like), &old); err != nil && !IsNotFound(err) {
+	if err := GetObject(ctx, server, NodePath(like), &old); err != nil && !IsNotFound(err) {
 		return err
 	}
 	notes, labels := map[string]string{}, map[string]string{"node-role.kubernetes.io/control-plane": ""}
@@ -95,20 +82,20 @@ func RegisterNode(ctx context.Context, server *lab.Process, name, like string, c
 			notes[key] = value
 		}
 	}
-	node := object{"metadata": object{"name": name, "annotations": notes}}
+	node := Object{"metadata": Object{"name": name, "annotations": notes}}
 	if controls {
 		maps.Copy(labels, old.Metadata.Labels)
 		maps.DeleteFunc(labels, func(key, _ string) bool { return isOfMachine(key) })
-		taints := slices.DeleteFunc(old.Spec.Taints, func(t object) bool { return isOfMachine(fmt.Sprint(t["key"])) })
-		node = object{"metadata": object{"name": name, "annotations": notes, "labels": labels}, "spec": object{"taints": taints}}
+		taints := slices.DeleteFunc(old.Spec.Taints, func(t Object) bool { return isOfMachine(fmt.Sprint(t["key"])) })
+		node = Object{"metadata": Object{"name": name, "annotations": notes, "labels": labels}, "spec": Object{"taints": taints}}
 	}
 	return lab.Until(ctx, "Kubernetes to take node "+name, func(ctx context.Context) error { // its kubelet may be faster
-		if err := merge(ctx, server, nodePath(name), node); !IsNotFound(err) {
+		if err := MergeObject(ctx, server, NodePath(name), node); !IsNotFound(err) {
 			return err
 		}
 		data, err := json.Marshal(node)
 		if err == nil {
-			_, err = request(ctx, server, http.MethodPost, "/api/v1/nodes", "application/json", string(data))
+			_, err = Request(ctx, server, http.MethodPost, "/api/v1/nodes", "application/json", string(data))
 		}
 		return err
 	})
@@ -126,12 +113,12 @@ func DeleteNode(ctx context.Context, c *lab.Cluster, server *lab.Process, name s
 	if err != nil {
 		return err
 	}
-	paths := []string{nodePath(name)}
+	paths := []string{NodePath(name)}
 	for _, p := range pods {
 		paths = append(paths, podPath(p.Name)+"?gracePeriodSeconds=0")
 	}
 	for _, p := range paths {
-		if _, err := request(ctx, server, http.MethodDelete, p, "", ""); err != nil && !IsNotFound(err) {
+		if _, err := Request(ctx, server, http.MethodDelete, p, "", ""); err != nil && !IsNotFound(err) {
 			return err
 		}
 	}
@@ -142,11 +129,11 @@ func DeleteNode(ctx context.Context, c *lab.Cluster, server *lab.Process, name s
 // may be stored from before. An open connection may also use a way that new ones don't have.
 func WaitForKubelets(ctx context.Context, c *lab.Cluster) error {
 	err := lab.Each(PodNodes(c), func(_ int, m *lab.Node) error {
-		config, err := lab.ReadFile(ctx, m.Host, kubeletKubeconfig)
+		config, err := lab.ReadFile(ctx, m.Host, KubeletKubeconfig)
 		if err != nil {
 			return err
 		}
-		way := &lab.Process{Node: m, Name: lab.ProgramKubelet, URLs: []string{"https://" + readServer(config)}, TLS: Servers(c)[0].TLS}
+		way := &lab.Process{Node: m, Name: lab.ProgramKubelet, URLs: []string{"https://" + ReadServer(config)}, TLS: Servers(c)[0].TLS}
 		if err := waitForRenewal(ctx, way, "kube-node-lease", NodeName(m)); err != nil {
 			return fmt.Errorf("the kubelet of %s does not work with the API at %s. Lead that to the control planes: %w", m.Name, way.URLs[0], err)
 		}
@@ -156,4 +143,96 @@ func WaitForKubelets(ctx context.Context, c *lab.Cluster) error {
 		return err
 	}
 	return WaitAllReady(ctx, c)
+}
+
+// WaitAllReady waits until Kubernetes can use all nodes that run Pods.
+func WaitAllReady(ctx context.Context, c *lab.Cluster) error {
+	return lab.Until(ctx, "all nodes to be Ready", func(ctx context.Context) error {
+		p, err := FindReady(ctx, c)
+		if err != nil {
+			return err
+		}
+		ready, err := ListNodes(ctx, c, p)
+		if err != nil {
+			return err
+		}
+		for _, m := range PodNodes(c) {
+			if !ready[m.Name] {
+				return fmt.Errorf("%s is not Ready", m.Name)
+			}
+		}
+		return nil
+	})
+}
+
+// nameInLab is the name that a node of Kubernetes has in a lab.
+func nameInLab(c *lab.Cluster, name string) string {
+	for _, m := range c.AllNodes() {
+		if m.KubeName == name && name != "" {
+			return m.Name
+		}
+	}
+	return name
+}
+
+// NameOf is the name that an object has in Kubernetes: a node may have another one in the lab.
+func NameOf(c *lab.Cluster, kind, name string) string {
+	if m, err := c.Node(name); err == nil && strings.EqualFold(strings.TrimSuffix(kind, "s"), "node") {
+		return NodeName(m)
+	}
+	return name
+}
+
+// NodeName is the name that a node has in Kubernetes.
+func NodeName(m *lab.Node) string { return cmp.Or(m.KubeName, m.Name) }
+
+// ListNodes tells which nodes Kubernetes has, and whether they are Ready.
+func ListNodes(ctx context.Context, c *lab.Cluster, server *lab.Process) (map[string]bool, error) {
+	answer, err := Request(ctx, server, http.MethodGet, "/api/v1/nodes", "", "")
+	if err != nil {
+		return nil, err
+	}
+	var list struct {
+		Items []struct {
+			Metadata struct{ Name string }
+			Status   struct {
+				Conditions []struct{ Type, Status string }
+			}
+		}
+	}
+	if err := json.Unmarshal([]byte(answer), &list); err != nil {
+		return nil, err
+	}
+	out := map[string]bool{}
+	for _, n := range list.Items {
+		name := nameInLab(c, n.Metadata.Name)
+		out[name] = false
+		for _, c := range n.Status.Conditions {
+			if c.Type == "Ready" {
+				out[name] = c.Status == "True"
+			}
+		}
+	}
+	return out, nil
+}
+
+// PodNodes lists the nodes that run Pods.
+func PodNodes(c *lab.Cluster) []*lab.Node {
+	var out []*lab.Node
+	for _, p := range FindProcesses(c, lab.ProgramKubelet) {
+		out = append(out, p.Node)
+	}
+	return out
+}
+
+// CheckOwnNodes refuses labs whose nodes etcdrill has not set up with kubeadm.
+func CheckOwnNodes(c *lab.Cluster) error {
+	nodes := PodNodes(c)
+	if len(nodes) == 0 {
+		return lab.Failf("this lab has no nodes that kubeadm has set up. --workers 1 or --kubeadm brings a lab up with them")
+	}
+	if p, err := nodes[0].Process(lab.ProgramRuntime); err != nil || p.Config == foundRuntimeConfig {
+		return lab.Failf("this Kubernetes was not set up by etcdrill. Use its own tools to upgrade it")
+	}
+	return nil
 }

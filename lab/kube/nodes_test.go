@@ -17,11 +17,11 @@ func TestParseNodeAddresses(t *testing.T) {
 		data []byte
 		want []string
 	}{
-		"protobuf":  {slices.Concat(protoMagic, field(2, field(3, at("InternalIP", "10.0.0.1"), at("Hostname", "one")))), []string{"10.0.0.1"}},
+		"protobuf":  {slices.Concat(ProtoMagic, field(2, field(3, at("InternalIP", "10.0.0.1"), at("Hostname", "one")))), []string{"10.0.0.1"}},
 		"JSON":      {[]byte(`{"status": {"addresses": [{"type": "InternalIP", "address": "10.0.0.1"}, {"type": "Hostname", "address": "one"}]}}`), []string{"10.0.0.1"}},
 		"encrypted": {[]byte("k8s:enc:secretbox:v1:key:10.0.0.1"), nil},
 	} {
-		if got := parseNodeAddresses(x.data); !slices.Equal(got, x.want) {
+		if got := ParseNodeAddresses(x.data); !slices.Equal(got, x.want) {
 			t.Errorf("%s: %q, want %q", form, got, x.want)
 		}
 	}

@@ -69,7 +69,7 @@ func findKind(ctx context.Context, p *lab.Process, version, word string) (kind, 
 	}
 	for _, v := range versions {
 		var list struct{ Resources []kind }
-		if err := getObject(ctx, p, groupPath(v), &list); err != nil {
+		if err := GetObject(ctx, p, groupPath(v), &list); err != nil {
 			return kind{}, fmt.Errorf("kinds of %s: %w", v, err)
 		}
 		for _, k := range list.Resources {
@@ -90,7 +90,7 @@ func listVersions(ctx context.Context, p *lab.Process) ([]string, error) {
 			PreferredVersion struct{ GroupVersion string }
 		}
 	}
-	if err := getObject(ctx, p, "/apis", &list); err != nil {
+	if err := GetObject(ctx, p, "/apis", &list); err != nil {
 		return nil, err
 	}
 	out := []string{"v1"}
@@ -100,8 +100,8 @@ func listVersions(ctx context.Context, p *lab.Process) ([]string, error) {
 	return out, nil
 }
 
-func getObject(ctx context.Context, p API, path string, into any) error {
-	answer, err := request(ctx, p, http.MethodGet, path, "", "")
+func GetObject(ctx context.Context, p API, path string, into any) error {
+	answer, err := Request(ctx, p, http.MethodGet, path, "", "")
 	if err != nil {
 		return err
 	}
@@ -111,11 +111,11 @@ func getObject(ctx context.Context, p API, path string, into any) error {
 	return nil
 }
 
-// merge changes parts of an object, and leaves the others as they are.
-func merge(ctx context.Context, server *lab.Process, path string, patch object) error {
+// MergeObject changes parts of an object, and leaves the others as they are.
+func MergeObject(ctx context.Context, server *lab.Process, path string, patch Object) error {
 	data, err := json.Marshal(patch)
 	if err == nil {
-		_, err = request(ctx, server, http.MethodPatch, path, mergeType, string(data))
+		_, err = Request(ctx, server, http.MethodPatch, path, mergeType, string(data))
 	}
 	return err
 }
@@ -183,7 +183,7 @@ func Apply(ctx context.Context, p *lab.Process, manifest string) ([]string, erro
 		if err != nil {
 			return out, err
 		}
-		if _, err := request(ctx, p, http.MethodPatch, where+"?fieldManager=etcdrill&force=true", applyType, text); err != nil {
+		if _, err := Request(ctx, p, http.MethodPatch, where+"?fieldManager=etcdrill&force=true", applyType, text); err != nil {
 			return out, fmt.Errorf("%s %s: %w", k.Kind, name, err)
 		}
 		out = append(out, k.Kind+" "+name)
@@ -201,11 +201,11 @@ func Delete(ctx context.Context, p *lab.Process, word, name string) error {
 	if err != nil {
 		return err
 	}
-	if _, err := request(ctx, p, http.MethodDelete, where, "", ""); err != nil {
+	if _, err := Request(ctx, p, http.MethodDelete, where, "", ""); err != nil {
 		return fmt.Errorf("%s %s: %w", k.Kind, name, err)
 	}
 	return lab.Until(ctx, fmt.Sprintf("%s %s to be gone", k.Kind, name), func(ctx context.Context) error {
-		_, err := request(ctx, p, http.MethodGet, where, "", "")
+		_, err := Request(ctx, p, http.MethodGet, where, "", "")
 		if IsNotFound(err) {
 			return nil
 		}
@@ -228,7 +228,7 @@ func DeleteAll(ctx context.Context, p *lab.Process, word string) (int, error) {
 			Metadata struct{ Name, Namespace string }
 		}
 	}
-	if err := getObject(ctx, p, path.Join(k.group, k.Name), &list); err != nil {
+	if err := GetObject(ctx, p, path.Join(k.group, k.Name), &list); err != nil {
 		return 0, err
 	}
 	for _, i := range list.Items {
@@ -236,7 +236,7 @@ func DeleteAll(ctx context.Context, p *lab.Process, word string) (int, error) {
 		if err != nil {
 			return 0, err
 		}
-		if _, err := request(ctx, p, http.MethodDelete, where, "", ""); err != nil && !IsNotFound(err) {
+		if _, err := Request(ctx, p, http.MethodDelete, where, "", ""); err != nil && !IsNotFound(err) {
 			return 0, fmt.Errorf("%s %s: %w", k.Kind, i.Metadata.Name, err)
 		}
 	}
@@ -259,8 +259,10 @@ func Scale(ctx context.Context, p *lab.Process, word, name string, replicas int)
 	if err != nil {
 		return err
 	}
-	if _, err := request(ctx, p, http.MethodPatch, where+"/scale", mergeType, fmt.Sprintf(`{"spec": {"replicas": %d}}`, replicas)); err != nil {
+	if _, err := Request(ctx, p, http.MethodPatch, where+"/scale", mergeType, fmt.Sprintf(`{"spec": {"replicas": %d}}`, replicas)); err != nil {
 		return fmt.Errorf("%s %s: %w", k.Kind, name, err)
 	}
 	return nil
 }
+
+type Object = map[string]any

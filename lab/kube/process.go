@@ -28,9 +28,9 @@ const (
 	controllersPort = 10257
 	schedulerPort   = 10259
 	kubeletPort     = 10248
-	runtimePort     = 10247
-	proxyPort       = 10256
-	manifests       = "/etc/kubernetes/manifests"
+	RuntimePort     = 10247
+	ProxyPort       = 10256
+	ManifestDir     = "/etc/kubernetes/manifests"
 )
 
 // foundRuntimeConfig is the configuration file of a container runtime that the lab did not
@@ -68,13 +68,13 @@ func AddProcesses(spec lab.Spec, m *lab.Node, programs []string, at Place, servi
 			p.Alive = "" // it has no port
 		case program == lab.ProgramKubelet:
 			listen("http", "127.0.0.1", kubeletPort)
-			p.Config = kubeletConfig
+			p.Config = KubeletConfig
 		case program == lab.ProgramRuntime && at.Found:
 			p.Alive, p.Config = "", foundRuntimeConfig // it may have no port
 		case program == lab.ProgramRuntime:
-			listen("http", "127.0.0.1", runtimePort)
+			listen("http", "127.0.0.1", RuntimePort)
 		case program == lab.ProgramProxy:
-			listen("http", "127.0.0.1", proxyPort)
+			listen("http", "127.0.0.1", ProxyPort)
 		case spec.Kube.HasPods() && program != lab.ProgramAPIServer && program != spec.Kube.Balancer:
 			listen("https", "127.0.0.1", map[string]int{lab.ProgramControllers: controllersPort, lab.ProgramScheduler: schedulerPort}[program])
 			p.TLS = &tls.Config{InsecureSkipVerify: true} // it signs for itself, and is asked on its own host
@@ -97,10 +97,10 @@ func AddProcesses(spec lab.Spec, m *lab.Node, programs []string, at Place, servi
 }
 
 // Servers lists the API servers of a lab.
-func Servers(c *lab.Cluster) []*lab.Process { return findProcesses(c, lab.ProgramAPIServer) }
+func Servers(c *lab.Cluster) []*lab.Process { return FindProcesses(c, lab.ProgramAPIServer) }
 
-// findProcesses lists all processes of a program.
-func findProcesses(c *lab.Cluster, program string) []*lab.Process {
+// FindProcesses lists all processes of a program.
+func FindProcesses(c *lab.Cluster, program string) []*lab.Process {
 	var out []*lab.Process
 	for _, m := range c.AllNodes() {
 		for _, p := range m.Others {
@@ -125,8 +125,8 @@ func SelectServers(c *lab.Cluster, t lab.Selector) ([]*lab.Process, error) {
 	return etcd.SelectProcesses(c, t, lab.ProgramAPIServer)
 }
 
-// publicURL is where clients outside of the hosts reach an API server or a balancer.
-func publicURL(p *lab.Process) string { return p.URLs[len(p.URLs)-1] }
+// PublicURL is where clients outside of the hosts reach an API server or a balancer.
+func PublicURL(p *lab.Process) string { return p.URLs[len(p.URLs)-1] }
 
 // WithControlPlanes lists the nodes with an etcd, and then the control planes without one.
 func WithControlPlanes(c *lab.Cluster) []*lab.Node {
@@ -136,4 +136,9 @@ func WithControlPlanes(c *lab.Cluster) []*lab.Node {
 // IsControlPlane tells whether a node has an API server.
 func IsControlPlane(m *lab.Node) bool {
 	return slices.ContainsFunc(m.Others, func(p *lab.Process) bool { return p.Name == lab.ProgramAPIServer })
+}
+
+// IsBalancer tells whether a program is a balancer, or keeps the address of one.
+func IsBalancer(program string) bool {
+	return slices.Contains([]string{lab.ProgramHAProxy, lab.ProgramNginx, lab.ProgramEnvoy, lab.ProgramKeepalived}, program)
 }

@@ -42,25 +42,25 @@ func (s Status) State() string {
 // why says what is wrong.
 func (s Status) why() string { return cmp.Or(s.Error, strings.Join(s.Failing, ", ")) }
 
-// lookLimit is more than an API server needs to find out that its etcd does not
+// LookLimit is more than an API server needs to find out that its etcd does not
 // answer: two seconds for each check that asks etcd.
-const lookLimit = 6 * time.Second
+const LookLimit = 6 * time.Second
 
 // Look asks all API servers of a lab whether they are ready.
 func Look(ctx context.Context, c *lab.Cluster) []Status {
-	ctx, cancel := context.WithTimeout(ctx, lookLimit)
+	ctx, cancel := context.WithTimeout(ctx, LookLimit)
 	defer cancel()
 	servers := Servers(c)
 	out := make([]Status, len(servers))
 	lab.Each(servers, func(i int, p *lab.Process) error {
-		out[i] = look(ctx, p)
+		out[i] = LookAt(ctx, p)
 		return nil
 	})
 	return out
 }
 
-func look(ctx context.Context, p *lab.Process) Status {
-	s := Status{Node: p.Node.Name, URL: publicURL(p)}
+func LookAt(ctx context.Context, p *lab.Process) Status {
+	s := Status{Node: p.Node.Name, URL: PublicURL(p)}
 	path := p.Alive
 	switch {
 	case p.Name == lab.ProgramAPIServer:
@@ -86,7 +86,7 @@ func look(ctx context.Context, p *lab.Process) Status {
 // FindReady finds an API server that is ready: the one that says so first. It doesn't wait
 // for hosts that are silent.
 func FindReady(ctx context.Context, c *lab.Cluster) (*lab.Process, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookLimit)
+	ctx, cancel := context.WithTimeout(ctx, LookLimit)
 	defer cancel()
 	servers := Servers(c)
 	type answer struct {
@@ -95,7 +95,7 @@ func FindReady(ctx context.Context, c *lab.Cluster) (*lab.Process, error) {
 	}
 	answers := make(chan answer, len(servers))
 	for _, p := range servers {
-		go func() { answers <- answer{p, look(ctx, p)} }()
+		go func() { answers <- answer{p, LookAt(ctx, p)} }()
 	}
 	var why []string
 	for range servers {
@@ -116,7 +116,7 @@ func FindReady(ctx context.Context, c *lab.Cluster) (*lab.Process, error) {
 // clusters have. It ends early when the process ends.
 func WaitReady(ctx context.Context, p *lab.Process) error {
 	return etcd.WaitWhileRunning(ctx, p, fmt.Sprintf("%s to be ready", p), func(ctx context.Context) error {
-		ctx, cancel := context.WithTimeout(ctx, lookLimit)
+		ctx, cancel := context.WithTimeout(ctx, LookLimit)
 		defer cancel()
 		for _, path := range []string{"/readyz", "/api/v1/namespaces/default"} {
 			if code, body, err := p.Get(ctx, path); err != nil {
@@ -129,8 +129,8 @@ func WaitReady(ctx context.Context, p *lab.Process) error {
 	})
 }
 
-// waitAlive waits until a program serves. It ends early when the process ends.
-func waitAlive(ctx context.Context, p *lab.Process) error {
+// WaitAlive waits until a program serves. It ends early when the process ends.
+func WaitAlive(ctx context.Context, p *lab.Process) error {
 	return etcd.WaitWhileRunning(ctx, p, fmt.Sprintf("%s to serve", p), func(ctx context.Context) error {
 		code, body, err := p.Get(ctx, p.Alive)
 		if err == nil && code != http.StatusOK {
@@ -153,7 +153,7 @@ func GetLease(ctx context.Context, p *lab.Process, name string) (Lease, error) {
 
 func readLease(ctx context.Context, p *lab.Process, namespace, name string) (Lease, error) {
 	var out struct{ Spec Lease }
-	answer, err := request(ctx, p, http.MethodGet, "/apis/coordination.k8s.io/v1/namespaces/"+namespace+"/leases/"+url.PathEscape(name), "", "")
+	answer, err := Request(ctx, p, http.MethodGet, "/apis/coordination.k8s.io/v1/namespaces/"+namespace+"/leases/"+url.PathEscape(name), "", "")
 	if err != nil {
 		return out.Spec, err
 	}
@@ -213,7 +213,7 @@ func FindConfigMap(ctx context.Context, p *lab.Process, name string) (ConfigMap,
 		namespace, name = "default", namespace
 	}
 	var list struct{ Items []ConfigMap }
-	if err := getObject(ctx, p, "/api/v1/namespaces/"+url.PathEscape(namespace)+"/configmaps", &list); err != nil {
+	if err := GetObject(ctx, p, "/api/v1/namespaces/"+url.PathEscape(namespace)+"/configmaps", &list); err != nil {
 		return ConfigMap{}, err
 	}
 	for _, m := range list.Items {
@@ -229,7 +229,7 @@ func requestConfigMap(ctx context.Context, p *lab.Process, method, name, query, 
 	if !found {
 		namespace, name = "default", namespace
 	}
-	answer, err := request(ctx, p, method, "/api/v1/namespaces/"+url.PathEscape(namespace)+"/configmaps/"+url.PathEscape(name)+query, "application/apply-patch+yaml", body)
+	answer, err := Request(ctx, p, method, "/api/v1/namespaces/"+url.PathEscape(namespace)+"/configmaps/"+url.PathEscape(name)+query, "application/apply-patch+yaml", body)
 	if err != nil {
 		return m, err
 	}
@@ -241,7 +241,7 @@ func requestConfigMap(ctx context.Context, p *lab.Process, method, name, query, 
 
 // CreateNamespace creates a namespace.
 func CreateNamespace(ctx context.Context, p *lab.Process, name string) error {
-	_, err := request(ctx, p, http.MethodPost, "/api/v1/namespaces", "application/json", fmt.Sprintf(`{"metadata": {"name": %q}}`, name))
+	_, err := Request(ctx, p, http.MethodPost, "/api/v1/namespaces", "application/json", fmt.Sprintf(`{"metadata": {"name": %q}}`, name))
 	return err
 }
 
@@ -252,8 +252,8 @@ type API interface {
 	String() string // for errors
 }
 
-// request returns the answer to a request that was accepted.
-func request(ctx context.Context, p API, method, path, contentType, body string) (string, error) {
+// Request returns the answer to a request that was accepted.
+func Request(ctx context.Context, p API, method, path, contentType, body string) (string, error) {
 	code, answer, err := p.Send(ctx, method, path, contentType, body)
 	if err != nil || code/100 == 2 {
 		return answer, err

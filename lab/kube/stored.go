@@ -7,13 +7,13 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// protoMagic begins what API servers store in etcd, unless they are told to store JSON.
-var protoMagic = []byte("k8s\x00")
+// ProtoMagic begins what API servers store in etcd, unless they are told to store JSON.
+var ProtoMagic = []byte("k8s\x00")
 
 // ParseStored reads the text of a ConfigMap as it is in etcd. What is none gives an empty
 // one.
 func ParseStored(data []byte) (m ConfigMap) {
-	stored, found := bytes.CutPrefix(data, protoMagic)
+	stored, found := bytes.CutPrefix(data, ProtoMagic)
 	if !found {
 		if json.Unmarshal(data, &m) != nil {
 			return ConfigMap{}
@@ -34,10 +34,10 @@ func ParseStored(data []byte) (m ConfigMap) {
 	return m
 }
 
-// parseType reads the apiVersion and the kind of an object as it is in etcd. They are empty for
+// ParseType reads the apiVersion and the kind of an object as it is in etcd. They are empty for
 // what is none, or encrypted.
-func parseType(data []byte) (version, kind string) {
-	stored, found := bytes.CutPrefix(data, protoMagic)
+func ParseType(data []byte) (version, kind string) {
+	stored, found := bytes.CutPrefix(data, ProtoMagic)
 	if !found {
 		var head manifestHead
 		if json.Unmarshal(data, &head) != nil {

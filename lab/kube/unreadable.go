@@ -88,7 +88,7 @@ func (s storedKind) read(ctx context.Context, server *lab.Process, versions []st
 		return "", err
 	}
 	var refused *RefusedError
-	if err := getObject(ctx, server, where, &struct{}{}); errors.As(err, &refused) {
+	if err := GetObject(ctx, server, where, &struct{}{}); errors.As(err, &refused) {
 		return refused.Message, nil
 	} else if err != nil {
 		return "", err
@@ -105,7 +105,7 @@ func listStoredKinds(ctx context.Context, c *lab.Cluster) ([]storedKind, error) 
 	defer cli.Close()
 	found := map[string]*storedKind{}
 	_, err = etcd.EachKey(ctx, cli, registry, 0, func(kv *mvccpb.KeyValue) {
-		version, kind := parseType(kv.Value)
+		version, kind := ParseType(kv.Value)
 		words := strings.Split(string(kv.Key), "/")
 		if kind == "" || slices.Contains(internal, kind) || slices.Contains(internal, words[2]) {
 			return

@@ -36,12 +36,12 @@ func Watch(ctx context.Context, c *lab.Cluster, journal *lab.Journal) {
 	var all sync.WaitGroup
 	defer all.Wait()
 	for _, program := range watched {
-		for _, p := range findProcesses(c, program) {
+		for _, p := range FindProcesses(c, program) {
 			all.Go(func() { watchProcess(ctx, c, p.KeepConnections(1), journal) })
 		}
 	}
 	for _, program := range []string{lab.ProgramControllers, lab.ProgramScheduler} {
-		if len(findProcesses(c, program)) > 0 {
+		if len(FindProcesses(c, program)) > 0 {
 			w := leaseWatch{cluster: c, name: program, servers: Servers(c)}
 			all.Go(func() { w.run(ctx, journal) })
 		}
@@ -86,7 +86,7 @@ func watchProcess(ctx context.Context, c *lab.Cluster, p *lab.Process, journal *
 	every(ctx, c.Spec.Long(watchEvery), func() {
 		asked := time.Now()
 		bound, cancel := context.WithTimeout(ctx, c.Spec.Long(answerLimit))
-		s := look(bound, p)
+		s := LookAt(bound, p)
 		cancel()
 		if ctx.Err() != nil {
 			return // this status is incomplete

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/kube/internal/kubetest"
 )
 
 // answers is a server that gives one answer for each path: a status and a body.
@@ -49,7 +50,7 @@ func TestWatch(t *testing.T) {
 	a := &answers{of: map[string]string{"/readyz": "200 ok", "/healthz": "200 ok"}}
 	s := httptest.NewServer(a)
 	defer s.Close()
-	m := &lab.Node{Name: "m1", Host: host{}}
+	m := &lab.Node{Name: "m1", Host: kubetest.Host{}}
 	m.Others = []*lab.Process{
 		{Node: m, Name: lab.ProgramAPIServer, URLs: []string{s.URL}},
 		{Node: m, Name: lab.ProgramKubelet, URLs: []string{s.URL}, Alive: "/healthz"},
@@ -105,7 +106,7 @@ func TestWatchLease(t *testing.T) {
 	defer s.Close()
 	c := &lab.Cluster{}
 	for i, name := range []string{"m1", "m2"} {
-		m := &lab.Node{Name: name, Host: host{}}
+		m := &lab.Node{Name: name, Host: kubetest.Host{}}
 		leading := httptest.NewServer(&answers{of: map[string]string{"/metrics": fmt.Sprintf("200 other 1\nleader_election_master_status{name=%q} %d\n", lab.ProgramScheduler, i)}})
 		defer leading.Close()
 		m.Others = []*lab.Process{{Node: m, Name: lab.ProgramAPIServer, URLs: []string{s.URL}}, {Node: m, Name: lab.ProgramScheduler, URLs: []string{leading.URL}}}

@@ -17,8 +17,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
-// mirrorAnnotation has the id by which the kubelet runs a static Pod.
-const mirrorAnnotation = "kubernetes.io/config.mirror"
+// MirrorAnnotation has the id by which the kubelet runs a static Pod.
+const MirrorAnnotation = "kubernetes.io/config.mirror"
 
 // Pod is a Pod as the API shows it.
 type Pod struct {
@@ -59,18 +59,18 @@ func ListPods(ctx context.Context, c *lab.Cluster, p *lab.Process, key, value st
 			Spec   struct{ NodeName string }
 			Status struct {
 				Phase      string
-				Conditions []condition
+				Conditions []Condition
 			}
 		}
 	}
-	if err := getObject(ctx, p, "/api/v1/pods?"+url.Values{key: {value}}.Encode(), &list); err != nil {
+	if err := GetObject(ctx, p, "/api/v1/pods?"+url.Values{key: {value}}.Encode(), &list); err != nil {
 		return nil, err
 	}
 	var out []Pod
 	for _, i := range list.Items {
 		pod := Pod{Name: i.Metadata.Namespace + "/" + i.Metadata.Name, Node: nameInLab(c, i.Spec.NodeName), Phase: i.Status.Phase,
-			Ready: isReady(i.Status.Conditions), Deleting: i.Metadata.DeletionTimestamp != ""}
-		_, pod.stays = i.Metadata.Annotations[mirrorAnnotation]
+			Ready: IsReady(i.Status.Conditions), Deleting: i.Metadata.DeletionTimestamp != ""}
+		_, pod.stays = i.Metadata.Annotations[MirrorAnnotation]
 		for _, owner := range i.Metadata.OwnerReferences {
 			pod.stays = pod.stays || owner.Kind == "DaemonSet"
 		}
@@ -93,11 +93,11 @@ func (p Pod) Works() bool {
 	return p.Phase == "Succeeded" || p.Phase == "Running" && p.Ready && !p.Deleting
 }
 
-// condition is one of a node or a Pod.
-type condition struct{ Type, Status string }
+// Condition is one of a node or a Pod.
+type Condition struct{ Type, Status string }
 
-func isReady(conditions []condition) bool {
-	return slices.Contains(conditions, condition{"Ready", "True"})
+func IsReady(conditions []Condition) bool {
+	return slices.Contains(conditions, Condition{"Ready", "True"})
 }
 
 // CountPods asks the container runtimes of nodes how many Pods with a label such as app=web
@@ -109,7 +109,7 @@ func CountPods(ctx context.Context, c *lab.Cluster, nodes []string, label string
 	echo "$running" | grep -E "^$id .*RUNNING" || :
 done`
 	var runtimes []*lab.Process
-	for _, p := range findProcesses(c, lab.ProgramRuntime) {
+	for _, p := range FindProcesses(c, lab.ProgramRuntime) {
 		if len(nodes) == 0 || slices.Contains(nodes, p.Node.Name) {
 			runtimes = append(runtimes, p)
 		}
@@ -146,28 +146,28 @@ func (d Deployment) Manifest() (string, error) {
 	if !found {
 		namespace, name = "default", d.Name
 	}
-	labels := object{"app": name}
-	spec := object{"terminationGracePeriodSeconds": 1, "containers": []object{{"name": "pause", "image": pauseImage}}}
+	labels := Object{"app": name}
+	spec := Object{"terminationGracePeriodSeconds": 1, "containers": []Object{{"name": "pause", "image": PauseImage}}}
 	if d.EvictAfter > 0 {
 		spec["tolerations"] = tolerateLoss(d.EvictAfter)
 	}
-	text, err := json.Marshal(object{"apiVersion": "apps/v1", "kind": "Deployment", "metadata": object{"name": name, "namespace": namespace},
-		"spec": object{"replicas": d.Replicas, "selector": object{"matchLabels": labels}, "template": object{"metadata": object{"labels": labels}, "spec": spec}}})
+	text, err := json.Marshal(Object{"apiVersion": "apps/v1", "kind": "Deployment", "metadata": Object{"name": name, "namespace": namespace},
+		"spec": Object{"replicas": d.Replicas, "selector": Object{"matchLabels": labels}, "template": Object{"metadata": Object{"labels": labels}, "spec": spec}}})
 	return string(text), err
 }
 
 // tolerateLoss lets a Pod stay so long on a node that is lost.
-func tolerateLoss(stay time.Duration) []object {
-	var out []object
+func tolerateLoss(stay time.Duration) []Object {
+	var out []Object
 	for _, taint := range []string{"not-ready", "unreachable"} {
-		out = append(out, object{"key": "node.kubernetes.io/" + taint, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": int(stay.Seconds())})
+		out = append(out, Object{"key": "node.kubernetes.io/" + taint, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": int(stay.Seconds())})
 	}
 	return out
 }
 
 // Cordon keeps new Pods away from a node, or allows them again.
 func Cordon(ctx context.Context, p *lab.Process, node *lab.Node, closed bool) error {
-	_, err := request(ctx, p, http.MethodPatch, nodePath(NodeName(node)), mergeType, fmt.Sprintf(`{"spec": {"unschedulable": %t}}`, closed))
+	_, err := Request(ctx, p, http.MethodPatch, NodePath(NodeName(node)), mergeType, fmt.Sprintf(`{"spec": {"unschedulable": %t}}`, closed))
 	return err
 }
 
@@ -210,11 +210,11 @@ func podPath(pod string) string {
 
 func evict(ctx context.Context, p *lab.Process, pod string) error {
 	namespace, name, _ := strings.Cut(pod, "/")
-	body, err := json.Marshal(object{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": object{"name": name, "namespace": namespace}})
+	body, err := json.Marshal(Object{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": Object{"name": name, "namespace": namespace}})
 	if err != nil {
 		return err
 	}
-	_, err = request(ctx, p, http.MethodPost, podPath(pod)+"/eviction", "application/json", string(body))
+	_, err = Request(ctx, p, http.MethodPost, podPath(pod)+"/eviction", "application/json", string(body))
 	if IsNotFound(err) {
 		return nil
 	}
@@ -227,7 +227,7 @@ func ListEndpoints(ctx context.Context, p *lab.Process) ([]string, error) {
 	var slice struct {
 		Endpoints []struct{ Addresses []string }
 	}
-	if err := getObject(ctx, p, "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes", &slice); err != nil {
+	if err := GetObject(ctx, p, "/apis/discovery.k8s.io/v1/namespaces/default/endpointslices/kubernetes", &slice); err != nil {
 		return nil, err
 	}
 	var out []string
@@ -246,30 +246,34 @@ func WaitServing(ctx context.Context, p *lab.Process) error {
 	case p.Alive == "":
 		return nil
 	}
-	return waitAlive(ctx, p)
+	return WaitAlive(ctx, p)
 }
 
 // EtcdCertificate is the pair of files by which an API server is known to etcd.
 func EtcdCertificate(p *lab.Process) (cert, key string) {
-	dir := pkiDir(p.Node)
+	dir := PkiDir(p.Node)
 	if p.Config == ManifestPath(p.Name) {
-		dir = kubeadmPKI
+		dir = KubeadmPKI
 	}
-	return path.Join(dir, etcdPair+".crt"), path.Join(dir, etcdPair+".key")
+	return path.Join(dir, EtcdPair+".crt"), path.Join(dir, EtcdPair+".key")
 }
 
 // PutEtcdCertificate gives an API server another certificate for etcd, which it uses for its
 // next connection, and CAs to trust, which it reads only when it starts.
 func PutEtcdCertificate(ctx context.Context, p *lab.Process, by *pki.PKI, trust []byte) error {
-	pair, err := by.IssueClient(etcdPair)
+	pair, err := by.IssueClient(EtcdPair)
 	if err != nil {
 		return err
 	}
 	cert, key := EtcdCertificate(p)
-	ca := path.Join(pkiDir(p.Node), etcdCAFile)
+	ca := path.Join(PkiDir(p.Node), EtcdCAFile)
 	if p.Config == ManifestPath(p.Name) {
-		ca = path.Join(kubeadmPKI, "etcd", "ca.crt")
+		ca = path.Join(KubeadmPKI, "etcd", "ca.crt")
 	}
 	h := p.Node.Host
 	return errors.Join(lab.WriteFile(ctx, h, ca, 0o600, trust), lab.WriteFile(ctx, h, key, 0o600, pair.Key), lab.WriteFile(ctx, h, cert, 0o600, pair.Cert))
 }
+
+// PauseImage is the one that each Pod begins with. It is also good for a workload that
+// does nothing.
+const PauseImage = "registry.k8s.io/pause:3.10"

@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 )
 
 // Clients of Kubernetes write and read ConfigMaps in a namespace of their own. All
@@ -22,7 +23,7 @@ const configMaps = "/registry/configmaps/"
 
 // useServers makes the load one of Kubernetes.
 func (l *load) useServers(ctx context.Context) error {
-	servers, err := kube.SelectEntrances(l.cluster, lab.Selector{Names: l.through})
+	servers, err := provision.SelectEntrances(l.cluster, lab.Selector{Names: l.through})
 	if err != nil {
 		return fmt.Errorf("load: %w", err)
 	}

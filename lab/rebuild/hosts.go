@@ -10,7 +10,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 )
 
 // Roles say what each empty host becomes, by its name in the inventory.
@@ -29,7 +29,7 @@ func (r Roles) Hosts() (out []string) {
 // UsesPods tells whether the members become static Pods: they were, and all are control planes again.
 func (s *Source) UsesPods(r Roles) bool {
 	return slices.Equal(slices.Sorted(slices.Values(r.Members)), slices.Sorted(slices.Values(r.ControlPlanes))) &&
-		!slices.ContainsFunc(s.ControlPlanes, func(old *kube.Saved) bool { return !old.HasEtcdPod() })
+		!slices.ContainsFunc(s.ControlPlanes, func(old *provision.Saved) bool { return !old.HasEtcdPod() })
 }
 
 // accessDays is how long the lab's own certificates last, and so how late an operation can be resumed.
@@ -55,7 +55,7 @@ func (s *Source) PlanHosts(ctx context.Context, r Roles, hosts []lab.Host, labDi
 			if p.APIPort, p.Pod = olds[k].Port, s.UsesPods(r); !p.Pod {
 				continue
 			}
-			settings, err := olds[k].MakeEtcdSettings(kube.NewNode{Name: p.Name, Address: addresses[k], Changes: changes})
+			settings, err := olds[k].MakeEtcdSettings(provision.NewNode{Name: p.Name, Address: addresses[k], Changes: changes})
 			if err != nil {
 				return nil, nil, err
 			}

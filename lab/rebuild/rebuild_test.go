@@ -21,7 +21,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
@@ -38,7 +38,7 @@ func TestMatch(t *testing.T) {
 		}
 		s, now := &Source{}, draw()
 		for _, a := range draw() {
-			s.ControlPlanes = append(s.ControlPlanes, &kube.Saved{Address: a})
+			s.ControlPlanes = append(s.ControlPlanes, &provision.Saved{Address: a})
 		}
 		olds, changes := s.Match(now)
 		for _, old := range s.ControlPlanes {

@@ -13,7 +13,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/backup"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/pki"
 	"github.com/etcdrill/etcdrill/lab/versions"
 )
@@ -22,20 +22,20 @@ import (
 type Source struct {
 	*backup.Backup
 	// ControlPlanes are those of kubeadm that other hosts can replace. Lack says why one can't be.
-	ControlPlanes []*kube.Saved
+	ControlPlanes []*provision.Saved
 	Lack          string
 	// Sealed says that the backup has keys, but that no identity was given.
 	Sealed bool
 
 	servers     []string // HOST:PORT of all API servers
-	dataDirs    map[*kube.Saved]string
+	dataDirs    map[*provision.Saved]string
 	files       map[string][]byte // of any host, by their paths
 	authorities []*pki.PKI        // whose keys are there
 }
 
 // Open reads a backup. identity is a file with age secret keys, or empty.
 func Open(b *backup.Backup, identity string) (*Source, error) {
-	s := &Source{Backup: b, files: map[string][]byte{}, dataDirs: map[*kube.Saved]string{}}
+	s := &Source{Backup: b, files: map[string][]byte{}, dataDirs: map[*provision.Saved]string{}}
 	ofKube := make([]map[string][]byte, len(b.Hosts))
 	for i := range b.Hosts {
 		var err error
@@ -44,7 +44,7 @@ func Open(b *backup.Backup, identity string) (*Source, error) {
 		}
 	}
 	for i, h := range b.Hosts {
-		saved, err := kube.ParseSaved(cmp.Or(h.Known, h.Name), ofKube[i], s.authorities)
+		saved, err := provision.ParseSaved(cmp.Or(h.Known, h.Name), ofKube[i], s.authorities)
 		if err != nil {
 			return nil, fmt.Errorf("control plane of %s in the backup: %w", h.Name, err)
 		}
@@ -110,11 +110,11 @@ func (s *Source) Release() (out string) {
 
 // Match finds the control plane whose place the host at each address takes: that with the same address, else the next
 // one that is left. changes lead from each old address to a new one.
-func (s *Source) Match(addresses []string) (olds []*kube.Saved, changes []address.Change) {
+func (s *Source) Match(addresses []string) (olds []*provision.Saved, changes []address.Change) {
 	all := s.ControlPlanes
-	left := slices.DeleteFunc(slices.Clone(all), func(old *kube.Saved) bool { return slices.Contains(addresses, old.Address) })
+	left := slices.DeleteFunc(slices.Clone(all), func(old *provision.Saved) bool { return slices.Contains(addresses, old.Address) })
 	for _, now := range addresses {
-		same := slices.IndexFunc(all, func(old *kube.Saved) bool { return old.Address == now })
+		same := slices.IndexFunc(all, func(old *provision.Saved) bool { return old.Address == now })
 		if same >= 0 || len(left) == 0 {
 			olds = append(olds, all[max(same, 0)])
 			continue

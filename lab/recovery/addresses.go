@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 )
 
 // FindMoved finds members that are listed at another address than that of their host.
@@ -67,22 +67,8 @@ func describeMoves(changes []address.Change) string {
 	return strings.Join(out, ", ")
 }
 
-// parseURL returns nil for what is no URL.
-func parseURL(raw string) *url.URL {
-	u, err := url.Parse(strings.TrimSpace(raw))
-	if err != nil || u.Host == "" {
-		return nil
-	}
-	return u
-}
-
 // addressOf is the address in a URL; nil if there is a name.
-func addressOf(raw string) net.IP {
-	if u := parseURL(raw); u != nil {
-		return net.ParseIP(u.Hostname())
-	}
-	return nil
-}
+func addressOf(raw string) net.IP { return net.ParseIP(address.Host(raw)) }
 
 // listPorts lists the ports at which the etcd of a node listens, but not at its new address.
 func listPorts(m *lab.Node) (out []string) {
@@ -92,14 +78,10 @@ func listPorts(m *lab.Node) (out []string) {
 	urls := settings.ListClientURLs(m)
 	for _, key := range []string{"listen-peer-urls", "listen-metrics-urls"} {
 		for _, raw := range strings.Split(m.Etcd.Started[key], ",") {
-			if u := parseURL(raw); u != nil {
-				urls = append(urls, u)
-			}
+			urls = append(urls, address.ParseURL(raw))
 		}
 	}
-	if u := parseURL(m.Etcd.PeerURL); u != nil {
-		urls = append(urls, u)
-	}
+	urls = append(urls, address.ParseURL(m.Etcd.PeerURL))
 	for _, u := range urls {
 		_, port, err := net.SplitHostPort(u.Host)
 		if _, nerr := strconv.Atoi(port); err == nil && nerr == nil && !slices.Contains(out, port) {
@@ -122,7 +104,7 @@ func tellAddresses(ctx context.Context, e *lab.Env, changes []address.Change) er
 		if err != nil {
 			return err
 		}
-		changed, err := kube.ChangeAddresses(ctx, server, func(text string) string { return address.Replace(text, changes) })
+		changed, err := controlplane.ChangeAddresses(ctx, server, func(text string) string { return address.Replace(text, changes) })
 		for _, name := range changed {
 			e.Note("", "changed %s", name)
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 )
 
 // reportLimit is how long a move looks for what it has left. The cluster serves meanwhile.
@@ -45,7 +46,7 @@ func findNamingKeys(ctx context.Context, e *lab.Env, changes []address.Change) (
 	defer cli.Close()
 	_, err = etcd.EachKey(ctx, cli, "", 0, func(kv *mvccpb.KeyValue) {
 		key := string(kv.Key)
-		if (address.IsNamed(key, changes) || address.IsNamed(string(kv.Value), changes)) && !kube.IsDerived(key, kv.Value) {
+		if (address.IsNamed(key, changes) || address.IsNamed(string(kv.Value), changes)) && !controlplane.IsDerived(key, kv.Value) {
 			keys = append(keys, strconv.Quote(key))
 		}
 	})
@@ -63,7 +64,7 @@ func (r *Readdress) tellKubernetes(ctx context.Context, e *lab.Env) error {
 		if err != nil {
 			return err
 		}
-		return kube.RestartProxy(ctx, server)
+		return controlplane.RestartProxy(ctx, server)
 	})
 }
 
@@ -76,7 +77,7 @@ func (r *Readdress) verifyKubernetes(ctx context.Context, e *lab.Env) error {
 	bound, cancel := context.WithTimeout(ctx, e.Spec.Long(reportLimit))
 	defer cancel()
 	err := lab.Until(bound, "Kubernetes to forget the old addresses", func(ctx context.Context) error {
-		return kube.VerifyAddresses(ctx, server, r.Decided.Changes)
+		return controlplane.VerifyAddresses(ctx, server, r.Decided.Changes)
 	})
 	if err != nil && ctx.Err() == nil { // people may manage these objects themselves, so no later try would know more
 		e.Note("", "%s. Correct that by hand", err)

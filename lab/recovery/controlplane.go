@@ -8,7 +8,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 )
 
 // checkSecrets refuses a snapshot with Secrets that no API server could read afterwards.
@@ -16,7 +16,7 @@ func (r *Restore) checkSecrets(ctx context.Context, e *lab.Env, snapshot string,
 	if len(content.Encrypted) == 0 || r.onEmpty {
 		return nil
 	}
-	d := kube.Decryption{File: snapshot, Remedy: kube.GiveKeyBack, LoseSecrets: r.LoseSecrets}
+	d := controlplane.Decryption{File: snapshot, Remedy: controlplane.GiveKeyBack, LoseSecrets: r.LoseSecrets}
 	if r.Source != nil {
 		d.Remedy = "`identity` restores the old key too, if it was saved with `recipients`."
 		d.Restored = func(node, file string) ([]byte, error) {
@@ -42,20 +42,20 @@ func (r *Restore) connectControlPlanes(ctx context.Context, e *lab.Env, members 
 		if err != nil {
 			return err
 		}
-		var files []kube.SettingsFile
+		var files []controlplane.SettingsFile
 		for _, f := range r.Settings[name] {
 			data, err := r.Source(f.SHA256)
 			if err != nil {
 				return err
 			}
-			files = append(files, kube.SettingsFile{Path: f.Path, Data: data})
+			files = append(files, controlplane.SettingsFile{Path: f.Path, Data: data})
 		}
-		if err := kube.WriteSettings(ctx, e, m, files); err != nil {
+		if err := controlplane.WriteSettings(ctx, e, m, files); err != nil {
 			return fmt.Errorf("settings of %s: %w", name, err)
 		}
 	}
-	if err := kube.NameMembers(ctx, e, members); err != nil {
+	if err := controlplane.NameMembers(ctx, e, members); err != nil {
 		return err
 	}
-	return kube.RecordEndpoints(ctx, e.Cluster) // the snapshot may be of a time with other members
+	return controlplane.RecordEndpoints(ctx, e.Cluster) // the snapshot may be of a time with other members
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 )
 
 // compareKubernetes is the step that calls reportDrift.
@@ -23,10 +23,10 @@ const driftLimit = 20 * time.Second
 func reportDrift(ctx context.Context, e *lab.Env, repair bool) error {
 	bound, cancel := context.WithTimeout(ctx, e.Spec.Long(driftLimit))
 	defer cancel()
-	var drift []kube.Drift
+	var drift []controlplane.Drift
 	known, tried := false, map[string]bool{}
 	err := lab.Until(bound, "Kubernetes to have only what exists", func(ctx context.Context) error {
-		found, err := kube.FindDrift(ctx, e.Cluster)
+		found, err := controlplane.FindDrift(ctx, e.Cluster)
 		if err != nil {
 			return err
 		}
@@ -34,13 +34,13 @@ func reportDrift(ctx context.Context, e *lab.Env, repair bool) error {
 		if len(drift) == 0 {
 			return nil
 		}
-		var now []kube.Drift // once each, because a kubelet needs a moment to register
+		var now []controlplane.Drift // once each, because a kubelet needs a moment to register
 		for _, d := range drift {
 			if repair && !tried[d.Text] {
 				now, tried[d.Text] = append(now, d), true
 			}
 		}
-		return errors.Join(kube.RepairDrift(ctx, e, now), errors.New(drift[0].Text))
+		return errors.Join(controlplane.RepairDrift(ctx, e, now), errors.New(drift[0].Text))
 	})
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -52,7 +52,7 @@ func reportDrift(ctx context.Context, e *lab.Env, repair bool) error {
 	for _, d := range drift {
 		e.Note("", "Kubernetes has drifted: %s", d.Text)
 	}
-	if !repair && slices.ContainsFunc(drift, func(d kube.Drift) bool { return d.Repair != nil }) {
+	if !repair && slices.ContainsFunc(drift, func(d controlplane.Drift) bool { return d.Repair != nil }) {
 		e.Note("", "`etcdrill do api-repair` repairs a part of it")
 	}
 	return nil

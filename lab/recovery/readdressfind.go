@@ -16,6 +16,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 	"github.com/etcdrill/etcdrill/lab/rebuild"
 )
 
@@ -156,12 +157,12 @@ func whose(c address.Change) string { return cmp.Or(c.Node, "something else") }
 func (v *moves) checkOthers(ctx context.Context, nodes []*lab.Node, serve bool) error {
 	var members []string
 	for _, m := range nodes {
-		if u := parseURL(m.Etcd.PeerURL); u != nil {
-			members = append(members, u.Hostname())
+		if host := address.Host(m.Etcd.PeerURL); host != "" {
+			members = append(members, host)
 		}
 	}
 	for _, m := range nodes {
-		entrances, err := kube.ListEntrances(ctx, m.Host)
+		entrances, err := controlplane.ListEntrances(ctx, m.Host)
 		if err != nil {
 			return fmt.Errorf("%s: %w", m.Name, err)
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/pki"
 	"github.com/etcdrill/etcdrill/lab/rebuild"
 )
@@ -61,7 +62,7 @@ func (r *BackupRestore) findEmptyNodes(ctx context.Context, e *lab.Env) (out []*
 		if !isEmpty(e) && !spare {
 			continue
 		}
-		if used, err := kube.IsSetUp(ctx, m); err != nil || used {
+		if used, err := provision.IsSetUp(ctx, m); err != nil || used {
 			return nil, err
 		}
 		out = append(out, m)
@@ -187,7 +188,7 @@ func (r *BackupRestore) planNodes(ctx context.Context, e *lab.Env, source *rebui
 				p.remark("%s keeps its own %s", m.Name, file)
 				continue
 			}
-			if n.Files = append(n.Files, file); path.Dir(file) == kube.OtherPodsDir {
+			if n.Files = append(n.Files, file); path.Dir(file) == provision.OtherPodsDir {
 				p.remark("%s: the static Pod %s is not started. Adapt it, and move it to the other manifests", m.Name, file)
 			}
 		}
@@ -197,14 +198,14 @@ func (r *BackupRestore) planNodes(ctx context.Context, e *lab.Env, source *rebui
 }
 
 // chooseEndpoint keeps a name or the address of a balancer. What stood for an old host stands for a new one.
-func (p *RebuildPlan) chooseEndpoint(given string, olds []*kube.Saved, addresses []string) error {
+func (p *RebuildPlan) chooseEndpoint(given string, olds []*provision.Saved, addresses []string) error {
 	u, err := parseEndpoint(given)
 	if err != nil {
 		return err
 	}
 	was := &url.URL{Host: olds[0].Endpoint}
 	host := was.Hostname()
-	if i := slices.IndexFunc(olds, func(old *kube.Saved) bool { return strings.EqualFold(old.Name, host) }); i >= 0 {
+	if i := slices.IndexFunc(olds, func(old *provision.Saved) bool { return strings.EqualFold(old.Name, host) }); i >= 0 {
 		host = olds[i].Address
 	}
 	now := cmp.Or(u.Hostname(), address.Replace(host, p.Changes))
@@ -256,7 +257,7 @@ func (r *BackupRestore) planGone(ctx context.Context, nodes []*lab.Node, stored 
 func (r *BackupRestore) makeFiles(ctx context.Context, e *lab.Env, source *rebuild.Source, m *lab.Node, n RebuiltNode) (map[string][]byte, error) {
 	old := *source.ControlPlanes[n.Like]
 	old.Name = n.LikeName
-	now := kube.NewNode{Name: kube.NodeName(m), Address: m.Host.Addr(), Changes: r.Rebuild.Changes, Endpoint: r.Rebuild.Endpoint}
+	now := provision.NewNode{Name: kube.NodeName(m), Address: m.Host.Addr(), Changes: r.Rebuild.Changes, Endpoint: r.Rebuild.Endpoint}
 	if err := now.ReadHost(ctx, m.Host); err != nil {
 		return nil, err
 	}

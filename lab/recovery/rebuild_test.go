@@ -12,7 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/backup"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/rebuild"
 )
 
@@ -31,7 +31,7 @@ func TestChooseEndpoint(t *testing.T) {
 		{"api.test:8443", "fd00::1", "[fd00::1]:8443", true},
 	} {
 		p := RebuildPlan{Changes: []address.Change{{Old: "10.0.0.1", New: "10.1.0.1"}}}
-		err := p.chooseEndpoint(x.given, []*kube.Saved{{Name: "one", Address: "10.0.0.1", Endpoint: x.old}}, []string{"10.1.0.1"})
+		err := p.chooseEndpoint(x.given, []*provision.Saved{{Name: "one", Address: "10.0.0.1", Endpoint: x.old}}, []string{"10.1.0.1"})
 		if err != nil || p.Endpoint != x.want || (len(p.Remarks) > 0) != x.outside {
 			t.Errorf("%+v: %s, %q, %v", x, p.Endpoint, p.Remarks, err)
 		}

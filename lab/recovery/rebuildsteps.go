@@ -9,6 +9,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/rebuild"
 )
@@ -78,11 +80,11 @@ func (r *BackupRestore) writeNodesStep(nodes []*lab.Node) operation.Step {
 					return err
 				}
 				maps.DeleteFunc(files, func(file string, _ []byte) bool { return !slices.Contains(planned[i].Files, file) })
-				return kube.WriteNode(ctx, m.Host, files)
+				return provision.WriteNode(ctx, m.Host, files)
 			})
 		},
 		Undo: func(ctx context.Context, _ *lab.Env) error {
-			return lab.Each(nodes, func(i int, m *lab.Node) error { return kube.RemoveNode(ctx, m.Host, planned[i].Files) })
+			return lab.Each(nodes, func(i int, m *lab.Node) error { return provision.RemoveNode(ctx, m.Host, planned[i].Files) })
 		},
 	}
 }
@@ -90,16 +92,16 @@ func (r *BackupRestore) writeNodesStep(nodes []*lab.Node) operation.Step {
 // startServers starts all kubelets, and waits for the API servers.
 func startServers(ctx context.Context, e *lab.Env) error {
 	servers := kube.Servers(e.Cluster)
-	if err := lab.Each(servers, func(_ int, p *lab.Process) error { return kube.StartFirstPod(ctx, e, p) }); err != nil {
+	if err := lab.Each(servers, func(_ int, p *lab.Process) error { return provision.StartFirstPod(ctx, e, p) }); err != nil {
 		return err
 	}
-	if err := lab.Each(kube.PodNodes(e.Cluster), func(_ int, m *lab.Node) error { return kube.StartNode(ctx, e.Cluster, m) }); err != nil {
+	if err := lab.Each(kube.PodNodes(e.Cluster), func(_ int, m *lab.Node) error { return provision.StartNode(ctx, e.Cluster, m) }); err != nil {
 		return err
 	}
 	if err := lab.Each(servers, func(_ int, p *lab.Process) error { return kube.WaitReady(ctx, p) }); err != nil {
 		return err
 	}
-	return kube.WriteConfig(e.Cluster)
+	return provision.WriteConfig(e.Cluster)
 }
 
 func (r *BackupRestore) tellNodes(ctx context.Context, e *lab.Env) error {
@@ -124,10 +126,10 @@ func tellPresent(ctx context.Context, e *lab.Env, changes []address.Change) erro
 	if err := tellAddresses(ctx, e, changes); err != nil {
 		return err
 	}
-	if err := kube.RecordEntrance(ctx, e.Cluster); err != nil {
+	if err := controlplane.RecordEntrance(ctx, e.Cluster); err != nil {
 		return err
 	}
-	return kube.RecordEndpoints(ctx, e.Cluster)
+	return controlplane.RecordEndpoints(ctx, e.Cluster)
 }
 
 func (p *RebuildPlan) removeGone(ctx context.Context, e *lab.Env) error {
@@ -147,7 +149,7 @@ func startControllers(ctx context.Context, e *lab.Env) error {
 			if !kube.IsStaticPod(p.Name) {
 				continue
 			}
-			if err := kube.StartFirstPod(ctx, e, p); err != nil {
+			if err := provision.StartFirstPod(ctx, e, p); err != nil {
 				return err
 			}
 		}

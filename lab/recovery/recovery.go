@@ -21,6 +21,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
@@ -131,16 +132,11 @@ func verifyPortClosed(ctx context.Context, m *lab.Node, what, url string) error 
 	return lab.Until(ctx, fmt.Sprintf("the %s of %s to close", what, m.Name), func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, agreeWithin)
 		defer cancel()
-		if open, err := lab.IsListening(ctx, m.Host, hostPort(url)); !open {
+		if open, err := lab.IsListening(ctx, m.Host, address.HostPort(url)); !open {
 			return err
 		}
-		return &lab.Failure{What: what + " of " + m.Name, Want: "closed", Got: "a process that listens at " + hostPort(url)}
+		return &lab.Failure{What: what + " of " + m.Name, Want: "closed", Got: "a process that listens at " + address.HostPort(url)}
 	})
-}
-
-func hostPort(url string) string {
-	_, rest, _ := strings.Cut(url, "://")
-	return strings.TrimSuffix(rest, "/")
 }
 
 // requireOwnMembers refuses members whose programs and certificates were there before the lab.

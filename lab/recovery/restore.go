@@ -16,7 +16,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 )
 
 // Restore restores one snapshot on all members, as a new cluster.
@@ -284,7 +284,7 @@ func (r *Restore) inspectTargets(ctx context.Context, e *lab.Env, learners, remo
 		}
 		s, err := settings.Read(ctx, e.Nodes[i])
 		if err == nil {
-			err = kube.VerifyChangeable(ctx, e.Nodes[i])
+			err = controlplane.VerifyChangeable(ctx, e.Nodes[i])
 		}
 		if err != nil {
 			return nil, err

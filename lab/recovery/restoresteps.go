@@ -15,7 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
@@ -93,7 +93,7 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 				if err := r.changeLogin(e); err != nil {
 					return err
 				}
-				return errors.Join(startNodes(ctx, e, targets), kube.ConnectServers(ctx, e, targets))
+				return errors.Join(startNodes(ctx, e, targets), controlplane.ConnectServers(ctx, e, targets))
 			},
 			Verify: func(ctx context.Context, e *lab.Env) error { return r.verifyNewCluster(ctx, e, targets) },
 			Undo: func(ctx context.Context, e *lab.Env) error {
@@ -432,7 +432,7 @@ func (r *Restore) startOldMembers(ctx context.Context, e *lab.Env, ran []*lab.No
 		return err
 	}
 	if len(ran) > 0 {
-		if err := kube.ConnectServers(ctx, e, ran); err != nil {
+		if err := controlplane.ConnectServers(ctx, e, ran); err != nil {
 			return err
 		}
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
@@ -87,7 +87,7 @@ func (r *RunBy) Steps(e *lab.Env) ([]operation.Step, error) {
 		})
 		c.startMember(name, operation.Step{Name: "start " + name + " again"})
 	}
-	tell := func(ctx context.Context, e *lab.Env) error { return kube.RecordEndpoints(ctx, e.Cluster) }
+	tell := func(ctx context.Context, e *lab.Env) error { return controlplane.RecordEndpoints(ctx, e.Cluster) }
 	c.addStep(operation.Step{Name: tellKubeadm, Do: tell})
 	c.steps[0].Undo = operation.Chain(c.steps[0].Undo, tell) // a rollback ends with it, when all manifests are back
 	return c.finish()

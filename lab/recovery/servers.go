@@ -11,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/pki"
 )
@@ -28,7 +29,7 @@ func connectServers(ctx context.Context, e *lab.Env, members MemberList) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(kube.ConnectServers(ctx, e, nodes), kube.NameMembers(ctx, e, nodes))
+	return errors.Join(controlplane.ConnectServers(ctx, e, nodes), controlplane.NameMembers(ctx, e, nodes))
 }
 
 // openGateway leads the API server of a node to other members. It comes before the stop of
@@ -41,7 +42,7 @@ func openGateway(ctx context.Context, e *lab.Env, m *lab.Node, members MemberLis
 	if err != nil {
 		return err
 	}
-	return kube.OpenGateway(ctx, e, m, others)
+	return controlplane.OpenGateway(ctx, e, m, others)
 }
 
 // retireMember removes a running member. If there are API servers, the member ends before
@@ -81,7 +82,7 @@ func (s *Switch) decideServers(ctx context.Context, e *lab.Env) ([]ServerPlan, e
 		return nil, err
 	}
 	if e.Spec.Adopt != nil {
-		outside, err := kube.FindOutsideServers(ctx, e.Cluster)
+		outside, err := controlplane.FindOutsideServers(ctx, e.Cluster)
 		if err != nil {
 			return nil, err
 		}
@@ -92,19 +93,19 @@ func (s *Switch) decideServers(ctx context.Context, e *lab.Env) ([]ServerPlan, e
 	direct := s.Direct || e.Spec.Adopt != nil // a gateway would end with the lab
 	var out []ServerPlan
 	for _, p := range kube.Servers(e.Cluster) {
-		was, err := kube.ReadEndpoints(ctx, p)
+		was, err := controlplane.ReadEndpoints(ctx, p)
 		if err != nil {
 			return nil, err
 		}
-		if kube.UsesOwnMember(p, was) && !direct {
+		if controlplane.UsesOwnMember(p, was) && !direct {
 			continue // a gateway does it
 		}
 		for _, raw := range was {
-			if kube.FindMember(ctx, e.Cluster, p, raw) == nil {
+			if controlplane.FindMember(ctx, e.Cluster, p, raw) == nil {
 				return nil, lab.Failf("the API server of %s uses etcd at %s, and etcdrill does not know to which member that leads. Name the members in its flag --etcd-servers first", p.Node.Name, raw)
 			}
 		}
-		if to := kube.ChooseEndpoints(ctx, e.Cluster, p, was, nodes); !slices.Equal(was, to) {
+		if to := controlplane.ChooseEndpoints(ctx, e.Cluster, p, was, nodes); !slices.Equal(was, to) {
 			out = append(out, ServerPlan{p.Node.Name, was, to})
 		}
 	}
@@ -125,7 +126,7 @@ func noteListing(ctx context.Context, e *lab.Env, was ClusterState, join []strin
 	for _, m := range added {
 		urls = append(urls, m.Etcd.ClientURL)
 	}
-	for _, p := range kube.FindListing(ctx, e.Cluster, members) {
+	for _, p := range controlplane.FindListing(ctx, e.Cluster, members) {
 		e.Note(p.Node.Name, "its API server lists the members that there are now, and stays as it is. To let it use the new ones too, add %s to --etcd-servers in %s", strings.Join(urls, ","), p.Config)
 	}
 	return nil
@@ -148,7 +149,7 @@ func (c *stepBuilder) changeServers(plans []ServerPlan) {
 				if err != nil {
 					return err
 				}
-				return kube.ChangeEndpoints(ctx, e, p, urls)
+				return controlplane.ChangeEndpoints(ctx, e, p, urls)
 			}
 		}
 		c.addStep(operation.Step{
@@ -164,7 +165,7 @@ func (c *stepBuilder) changeServers(plans []ServerPlan) {
 	}
 	tell := func(urls []string) func(context.Context, *lab.Env) error {
 		return func(ctx context.Context, e *lab.Env) error {
-			return kube.ChangeKubeadmEndpoints(ctx, e.Cluster, urls)
+			return controlplane.ChangeKubeadmEndpoints(ctx, e.Cluster, urls)
 		}
 	}
 	// Of different lists, the shortest is that of a node's own member. kubeadm knows only one way.

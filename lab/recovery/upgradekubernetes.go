@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
@@ -42,11 +43,11 @@ func (u *UpgradeKubernetes) Decide(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	d := KubernetesPlan{Token: newToken()}
-	if d.Dir, d.To, err = kube.FindRelease(ctx, u.Dir); err != nil {
+	if d.Dir, d.To, err = provision.FindRelease(ctx, u.Dir); err != nil {
 		return err
 	}
 	for _, p := range kube.Servers(e.Cluster) {
-		release, err := kube.ReadRelease(ctx, p)
+		release, err := provision.ReadRelease(ctx, p)
 		if err != nil {
 			return err
 		}
@@ -57,7 +58,7 @@ func (u *UpgradeKubernetes) Decide(ctx context.Context, e *lab.Env) error {
 			return lab.Failf("the API servers have different releases: %s has %s, others have %s", p.Node.Name, release, d.From)
 		}
 	}
-	if err := kube.CheckUpgrade(d.From, d.To); err != nil {
+	if err := provision.CheckUpgrade(d.From, d.To); err != nil {
 		return err
 	}
 	if d.From == d.To {
@@ -65,7 +66,7 @@ func (u *UpgradeKubernetes) Decide(ctx context.Context, e *lab.Env) error {
 		return nil
 	}
 	for _, m := range kube.PodNodes(e.Cluster) {
-		if err := kube.WaitRelease(ctx, e.Cluster, m, d.From); err != nil {
+		if err := provision.WaitRelease(ctx, e.Cluster, m, d.From); err != nil {
 			return lab.Failf("an upgrade needs all nodes: %s", err)
 		}
 		d.Nodes = append(d.Nodes, m.Name)
@@ -91,8 +92,8 @@ func (u *UpgradeKubernetes) Steps(e *lab.Env) ([]operation.Step, error) {
 	steps := []operation.Step{{
 		Name:  "copy Kubernetes " + d.To + " to " + joinNames(nodes),
 		Limit: largeDataLimit,
-		Do:    each(func(ctx context.Context, m *lab.Node) error { return kube.InstallRelease(ctx, m, d.To, d.Dir) }),
-		Undo:  each(func(ctx context.Context, m *lab.Node) error { return kube.RemoveRelease(ctx, m, d.To) }),
+		Do:    each(func(ctx context.Context, m *lab.Node) error { return provision.InstallRelease(ctx, m, d.To, d.Dir) }),
+		Undo:  each(func(ctx context.Context, m *lab.Node) error { return provision.RemoveRelease(ctx, m, d.To) }),
 	}}
 	kept := func(m *lab.Node) string { return path.Join(m.Host.Dir(), before+"-"+d.Token) }
 	for i, m := range nodes {
@@ -101,19 +102,19 @@ func (u *UpgradeKubernetes) Steps(e *lab.Env) ([]operation.Step, error) {
 			Limit:  nodeUpgradeLimit,
 			Before: func(ctx context.Context, e *lab.Env) error { return kube.WaitAllReady(ctx, e.Cluster) },
 			Do:     func(ctx context.Context, e *lab.Env) error { return u.upgradeNode(ctx, e, m, kept(m), i == 0) },
-			Verify: func(ctx context.Context, e *lab.Env) error { return kube.WaitRelease(ctx, e.Cluster, m, d.To) },
+			Verify: func(ctx context.Context, e *lab.Env) error { return provision.WaitRelease(ctx, e.Cluster, m, d.To) },
 			Undo: func(ctx context.Context, e *lab.Env) error {
-				if err := errors.Join(kube.DowngradeNode(ctx, e, m, kept(m)), u.reopen(ctx, e, m)); err != nil {
+				if err := errors.Join(provision.DowngradeNode(ctx, e, m, kept(m)), u.reopen(ctx, e, m)); err != nil {
 					return err
 				}
-				if err := kube.WaitRelease(ctx, e.Cluster, m, d.From); err != nil || i > 0 {
+				if err := provision.WaitRelease(ctx, e.Cluster, m, d.From); err != nil || i > 0 {
 					return err
 				}
 				p, err := m.Process(lab.ProgramAPIServer)
 				if err != nil {
 					return err
 				}
-				return kube.ChangeKubeadmRelease(ctx, p, d.From)
+				return provision.ChangeKubeadmRelease(ctx, p, d.From)
 			},
 		})
 	}
@@ -140,7 +141,7 @@ func (u *UpgradeKubernetes) upgradeNode(ctx context.Context, e *lab.Env, m *lab.
 		}
 		e.Note(m.Name, "drained, evicted Pods: %d", n)
 	}
-	if err := kube.UpgradeNode(ctx, e, m, u.Decided.To, kept, first); err != nil {
+	if err := provision.UpgradeNode(ctx, e, m, u.Decided.To, kept, first); err != nil {
 		return err
 	}
 	return u.reopen(ctx, e, m)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 )
@@ -56,7 +56,7 @@ func deleteSecrets(ctx context.Context, e *lab.Env) error {
 	defer cli.Close()
 	var secrets []string
 	revision, err := etcd.EachKey(ctx, cli, "", 0, func(kv *mvccpb.KeyValue) {
-		if kube.IsSecret(string(kv.Key), kv.Value) {
+		if controlplane.IsSecret(string(kv.Key), kv.Value) {
 			secrets = append(secrets, string(kv.Key))
 		}
 	})

@@ -1,0 +1,49 @@
+package controlplane
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/internal/kubetest"
+)
+
+// All pages of a long list are read, also if one has some MiB.
+func TestReadSecrets(t *testing.T) {
+	const all = 2*secretsPerPage + 7
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		from, limit := 0, 0
+		fmt.Sscan(r.URL.Query().Get("continue"), &from)
+		fmt.Sscan(r.URL.Query().Get("limit"), &limit)
+		to := min(from+limit, all)
+		items := make([]kube.Object, to-from)
+		for i := range items {
+			items[i] = kube.Object{"data": kube.Object{"value": strings.Repeat("a", 50_000)}}
+		}
+		meta := kube.Object{}
+		if to < all {
+			meta["continue"] = fmt.Sprint(to, " &=")
+		}
+		json.NewEncoder(w).Encode(kube.Object{"metadata": meta, "items": items})
+	}))
+	defer s.Close()
+	if n, err := ReadSecrets(t.Context(), kubetest.NewNode(s.URL, nil).Others[0]); n != all || err != nil {
+		t.Errorf("%d Secrets, %v, want %d", n, err, all)
+	}
+}
+
+func TestIsSecret(t *testing.T) {
+	for key, want := range map[string]bool{"/registry/secrets/shop/card": true, "/kubernetes.io/secrets/shop/card": true, "/a/b/secrets/shop/card": true,
+		"/registry/configmaps/shop/colors": false, "/registry/configmaps/secrets/colors": false, "secrets": false} {
+		if got := IsSecret(key, []byte("k8s:enc:secretbox:v1:key:")); got != want {
+			t.Errorf("%s: %v", key, got)
+		}
+	}
+	if !IsSecret("/other", []byte(`{"kind": "Secret", "apiVersion": "v1"}`)) {
+		t.Error("a Secret under another key was not recognised")
+	}
+}

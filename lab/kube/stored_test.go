@@ -1,0 +1,44 @@
+package kube
+
+import (
+	"testing"
+
+	"google.golang.org/protobuf/encoding/protowire"
+)
+
+// message is a field of the protocol, with a text or a message in it.
+func message(number protowire.Number, content ...[]byte) []byte {
+	var all []byte
+	for _, c := range content {
+		all = append(all, c...)
+	}
+	return protowire.AppendBytes(protowire.AppendTag(nil, number, protowire.BytesType), all)
+}
+
+func TestParseStored(t *testing.T) {
+	object := message(2, message(1, []byte("metadata")), message(2, message(1, []byte("value")), message(2, []byte("blue"))), protowire.AppendVarint(protowire.AppendTag(nil, 4, protowire.VarintType), 1))
+	stored := append([]byte("k8s\x00"), append(message(1, []byte("type")), object...)...)
+	for text, want := range map[string]string{
+		string(stored): "blue", `{"data": {"value": "green"}}`: "green", "k8s\x00": "", "nothing": "", string(stored[:len(stored)-3]): "",
+	} {
+		if got := ParseStored([]byte(text)).Value(); got != want {
+			t.Errorf("%q: %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestParseType(t *testing.T) {
+	head := "\n\x02v1\x12\x06Secret" // of the envelope
+	for text, want := range map[string]string{
+		`{"apiVersion": "policy/v1beta1", "kind": "PodSecurityPolicy"}`: "policy/v1beta1 PodSecurityPolicy",
+		"k8s\x00\n" + string(rune(len(head))) + head + "\x12\x00":       "v1 Secret",
+		"k8s:enc:aescbc:v1:key:xyz":                                     " ",
+		"text":                                                          " ",
+		"k8s\x00\n":                                                     " ",
+		"":                                                              " ",
+	} {
+		if version, kind := ParseType([]byte(text)); version+" "+kind != want {
+			t.Errorf("%q: got %s %s, want %s", text, version, kind, want)
+		}
+	}
+}
