@@ -158,7 +158,7 @@ test-vm: build ## a virtual machine under QEMU, and drills on it over ssh; ALL=1
 	$(if $(ALL),$(BACKEND) $(call tests,./fixtures/vm,-timeout 30m))
 	fixtures/vm/machines down $(VMS)
 	fixtures/vm/machines up $(VMS) $(if $(ALL),3,1)
-	$(BACKEND) $(call tests,./drivers/netfilter,-timeout 30m -exec "$(CURDIR)/fixtures/vm/machines run $(VMS)" -run TestKernel) && \
+	$(BACKEND) $(call tests,./drivers/internal/netfilter,-timeout 30m -exec "$(CURDIR)/fixtures/vm/machines run $(VMS)" -run TestKernel) && \
 	$(BACKEND) $(call tests,./cmd/etcdrill,-timeout 60m -run '($(if $(ALL),SameDrill|HostsAreHosts|NetworkGone|)ClockWhenKilled)Elsewhere'); \
 	code=$$?; fixtures/vm/machines down $(VMS); exit $$code
 

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	embedded "go.etcd.io/etcd/api/v3/version"
 
-	"github.com/etcdrill/etcdrill/lab/knownbugs"
+	"github.com/etcdrill/etcdrill/lab/inspect/knownbugs"
 )
 
 func (a *app) knownBugs() *cobra.Command {

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/etcdrill/etcdrill/lab/diagnosis"
+	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 )
 
 // The clusters of fixtures/zoo are as other tools set them up. What etcdrill says about them is

@@ -15,10 +15,10 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/etcdrill/etcdrill/drivers/dns"
-	"github.com/etcdrill/etcdrill/drivers/process"
-	"github.com/etcdrill/etcdrill/drivers/proxy"
-	"github.com/etcdrill/etcdrill/drivers/strace"
+	"github.com/etcdrill/etcdrill/drivers/internal/dns"
+	"github.com/etcdrill/etcdrill/drivers/internal/process"
+	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
+	"github.com/etcdrill/etcdrill/drivers/internal/strace"
 	"github.com/etcdrill/etcdrill/lab"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/etcdrill/etcdrill/drivers/dns"
-	"github.com/etcdrill/etcdrill/drivers/rpc"
+	"github.com/etcdrill/etcdrill/drivers/internal/dns"
+	"github.com/etcdrill/etcdrill/drivers/internal/rpc"
 )
 
 // Methods is the table of what the lab can ask every agent.

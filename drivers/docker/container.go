@@ -26,7 +26,7 @@ import (
 	"github.com/testcontainers/testcontainers-go/log"
 
 	"github.com/etcdrill/etcdrill/drivers/docker/noscan"
-	"github.com/etcdrill/etcdrill/drivers/host"
+	"github.com/etcdrill/etcdrill/drivers/internal/host"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/lab"
 )

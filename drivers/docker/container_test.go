@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/drivers/internal/process"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
-	"github.com/etcdrill/etcdrill/drivers/process"
 	"github.com/etcdrill/etcdrill/fixtures/node"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/moby/moby/api/types/container"

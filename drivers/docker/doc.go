@@ -10,5 +10,5 @@
 // An engine's exec is slow, a tenth of a second or more; it cannot be killed,
 // and it does not tell a signal from an exit code. So a [Host] uses it once: it
 // starts the etcdrill binary, which is part of the image and serves the host, see
-// package drivers/host.
+// package drivers/internal/host.
 package docker

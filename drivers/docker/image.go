@@ -25,7 +25,7 @@ import (
 	"github.com/moby/moby/api/types/jsonstream"
 	"github.com/moby/moby/client"
 
-	"github.com/etcdrill/etcdrill/drivers/host"
+	"github.com/etcdrill/etcdrill/drivers/internal/host"
 	"github.com/etcdrill/etcdrill/fixtures/node"
 	"github.com/etcdrill/etcdrill/lab"
 )

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/etcdrill/etcdrill/drivers/netfilter"
+	"github.com/etcdrill/etcdrill/drivers/internal/netfilter"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"

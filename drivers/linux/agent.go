@@ -18,11 +18,11 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/agent"
+	"github.com/etcdrill/etcdrill/drivers/internal/netfilter"
+	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
+	"github.com/etcdrill/etcdrill/drivers/internal/rpc"
+	"github.com/etcdrill/etcdrill/drivers/internal/strace"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
-	"github.com/etcdrill/etcdrill/drivers/netfilter"
-	"github.com/etcdrill/etcdrill/drivers/proxy"
-	"github.com/etcdrill/etcdrill/drivers/rpc"
-	"github.com/etcdrill/etcdrill/drivers/strace"
 	"github.com/etcdrill/etcdrill/lab"
 )
 

@@ -6,7 +6,7 @@ import (
 	"net"
 
 	"github.com/etcdrill/etcdrill/drivers/agent"
-	"github.com/etcdrill/etcdrill/drivers/proxy"
+	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 )

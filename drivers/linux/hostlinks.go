@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/etcdrill/etcdrill/drivers/netfilter"
-	"github.com/etcdrill/etcdrill/drivers/proxy"
+	"github.com/etcdrill/etcdrill/drivers/internal/netfilter"
+	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
 	"github.com/etcdrill/etcdrill/lab"
 )
 

@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/agent"
+	"github.com/etcdrill/etcdrill/drivers/internal/netfilter"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
-	"github.com/etcdrill/etcdrill/drivers/netfilter"
 	"github.com/etcdrill/etcdrill/lab"
 )
 

@@ -15,8 +15,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/etcdrill/etcdrill/drivers/proxy"
-	"github.com/etcdrill/etcdrill/drivers/rpc"
+	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
+	"github.com/etcdrill/etcdrill/drivers/internal/rpc"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/agent"
-	"github.com/etcdrill/etcdrill/drivers/rpc"
+	"github.com/etcdrill/etcdrill/drivers/internal/rpc"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"

@@ -14,8 +14,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
-	"github.com/etcdrill/etcdrill/lab/found"
-	"github.com/etcdrill/etcdrill/lab/splitbrain"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
 )
 
 // readMembership finds out which member each etcd is, and refuses what is not one whole cluster. If the

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
 )
 
 // An application in another Pod may bring its own etcd. A fault must not hit that one, also if the etcd of

@@ -11,7 +11,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
-	"github.com/etcdrill/etcdrill/lab/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
 )
 
 // readHosts finds out what there is on the hosts of a cluster that exists, also while its etcd is down, and

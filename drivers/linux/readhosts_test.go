@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
-	"github.com/etcdrill/etcdrill/lab/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
 )
 
 // Of several etcds on a host, the one of the cluster is adopted. One that another program owns is refused,

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/etcdrill/etcdrill/drivers/dns"
+	"github.com/etcdrill/etcdrill/drivers/internal/dns"
+	"github.com/etcdrill/etcdrill/drivers/internal/netfilter"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
-	"github.com/etcdrill/etcdrill/drivers/netfilter"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/kube"

@@ -8,7 +8,7 @@ import (
 	"io/fs"
 	"path"
 
-	"github.com/etcdrill/etcdrill/drivers/netfilter"
+	"github.com/etcdrill/etcdrill/drivers/internal/netfilter"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdrill/etcdrill/drivers/internal/netfilter"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
-	"github.com/etcdrill/etcdrill/drivers/netfilter"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/etcdrill/etcdrill/drivers/process"
+	"github.com/etcdrill/etcdrill/drivers/internal/process"
 	"github.com/etcdrill/etcdrill/lab"
 )
 

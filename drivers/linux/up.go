@@ -8,9 +8,9 @@ import (
 	"os"
 	"slices"
 
+	"github.com/etcdrill/etcdrill/drivers/internal/netfilter"
+	"github.com/etcdrill/etcdrill/drivers/internal/rpc"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
-	"github.com/etcdrill/etcdrill/drivers/netfilter"
-	"github.com/etcdrill/etcdrill/drivers/rpc"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
 )

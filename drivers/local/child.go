@@ -12,9 +12,9 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/etcdrill/etcdrill/drivers/internal/process"
+	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
-	"github.com/etcdrill/etcdrill/drivers/process"
-	"github.com/etcdrill/etcdrill/drivers/proxy"
 	"github.com/etcdrill/etcdrill/lab"
 )
 

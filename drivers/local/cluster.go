@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 
 	"github.com/etcdrill/etcdrill/drivers/agent"
-	"github.com/etcdrill/etcdrill/drivers/rpc"
+	"github.com/etcdrill/etcdrill/drivers/internal/rpc"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/agent"
+	"github.com/etcdrill/etcdrill/drivers/internal/process"
+	"github.com/etcdrill/etcdrill/drivers/internal/rpc"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
-	"github.com/etcdrill/etcdrill/drivers/process"
-	"github.com/etcdrill/etcdrill/drivers/rpc"
 	"github.com/etcdrill/etcdrill/lab"
 )
 

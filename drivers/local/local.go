@@ -14,10 +14,10 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/etcdrill/etcdrill/drivers/internal/process"
+	"github.com/etcdrill/etcdrill/drivers/internal/rpc"
+	"github.com/etcdrill/etcdrill/drivers/internal/strace"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
-	"github.com/etcdrill/etcdrill/drivers/process"
-	"github.com/etcdrill/etcdrill/drivers/rpc"
-	"github.com/etcdrill/etcdrill/drivers/strace"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"github.com/etcdrill/etcdrill/drivers/dns"
+	"github.com/etcdrill/etcdrill/drivers/internal/dns"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 )
 

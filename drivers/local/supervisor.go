@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/agent"
-	"github.com/etcdrill/etcdrill/drivers/process"
-	"github.com/etcdrill/etcdrill/drivers/proxy"
-	"github.com/etcdrill/etcdrill/drivers/rpc"
+	"github.com/etcdrill/etcdrill/drivers/internal/process"
+	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
+	"github.com/etcdrill/etcdrill/drivers/internal/rpc"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )

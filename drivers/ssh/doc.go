@@ -11,7 +11,7 @@
 //	mark.go       leave to break a host       shared.go   what other machines must know
 //
 // In a lab, one session per host runs the etcdrill that the lab has put there. It serves
-// the host, see drivers/host.
+// the host, see drivers/internal/host.
 //
 // Three rules hold everywhere:
 //

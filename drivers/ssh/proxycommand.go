@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/etcdrill/etcdrill/drivers/host"
+	"github.com/etcdrill/etcdrill/drivers/internal/host"
 )
 
 // dialCommand runs a ProxyCommand as ssh does, with the user's shell. It returns

@@ -23,8 +23,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
 	"github.com/etcdrill/etcdrill/lab/pki"
-	"github.com/etcdrill/etcdrill/lab/splitbrain"
 )
 
 // SaveSnapshot saves a snapshot of a lab in a store, and verifies it.

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/knownbugs"
+	"github.com/etcdrill/etcdrill/lab/inspect/knownbugs"
 	"github.com/etcdrill/etcdrill/lab/versions"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcdrill/etcdrill/lab/knownbugs"
+	"github.com/etcdrill/etcdrill/lab/inspect/knownbugs"
 )
 
 // harmless is a known bug by which no data and no client suffers: a removed member, which ends anyway,

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/cause"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 )
 
 // Each command is one that can't cost data: what is not known leads to the logs.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
 	"github.com/etcdrill/etcdrill/lab/operation"
-	"github.com/etcdrill/etcdrill/lab/splitbrain"
 )
 
 // RecoverQuorum recovers a cluster that lost its quorum, and loses as little data as

@@ -17,7 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
-	"github.com/etcdrill/etcdrill/lab/rebuild"
+	"github.com/etcdrill/etcdrill/lab/recovery/rebuild"
 )
 
 // moves is what is known of the addresses of a cluster.

@@ -19,7 +19,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/pki"
-	"github.com/etcdrill/etcdrill/lab/rebuild"
+	"github.com/etcdrill/etcdrill/lab/recovery/rebuild"
 )
 
 // RebuildPlan is the plan of a BackupRestore on hosts that have nothing of the cluster.

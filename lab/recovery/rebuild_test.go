@@ -13,7 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
-	"github.com/etcdrill/etcdrill/lab/rebuild"
+	"github.com/etcdrill/etcdrill/lab/recovery/rebuild"
 )
 
 func TestChooseEndpoint(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/operation"
-	"github.com/etcdrill/etcdrill/lab/rebuild"
+	"github.com/etcdrill/etcdrill/lab/recovery/rebuild"
 )
 
 // addRebuildSteps puts the steps for empty hosts around those of a restore. Controllers start last, when Kubernetes

@@ -15,7 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/release"
-	"github.com/etcdrill/etcdrill/lab/knownbugs"
+	"github.com/etcdrill/etcdrill/lab/inspect/knownbugs"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/versions"
 )

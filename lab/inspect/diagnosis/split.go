@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcdrill/etcdrill/lab/found"
-	"github.com/etcdrill/etcdrill/lab/splitbrain"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
 )
 
 // explainSplits names each cluster whose hosts disagree. Nothing else is said about its members, because the usual

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcdrill/etcdrill/drivers/dns"
+	"github.com/etcdrill/etcdrill/drivers/internal/dns"
 	"github.com/etcdrill/etcdrill/lab"
 )
 

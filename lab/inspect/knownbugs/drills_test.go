@@ -5,7 +5,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
-	"github.com/etcdrill/etcdrill/lab/knownbugs"
+	"github.com/etcdrill/etcdrill/lab/inspect/knownbugs"
 	"github.com/etcdrill/etcdrill/scenarios"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/etcdrill/etcdrill/drivers/proxy"
+	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
 	"github.com/etcdrill/etcdrill/lab"
 )
 

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/etcdrill/etcdrill/drivers/proxy"
+	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
 	"github.com/etcdrill/etcdrill/lab"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/etcdrill/etcdrill/lab/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
 )
 
 // Urgency says when something must be done.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/splitbrain"
+	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
 )
 
 // compare sets Server.Split.

@@ -10,7 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
-	"github.com/etcdrill/etcdrill/lab/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
 )
 
 var today = time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
