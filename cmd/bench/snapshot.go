@@ -16,7 +16,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/operation"
-	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 )
 
 // upFilled brings up a lab with so many keys of so many bytes. down takes it down.
@@ -120,7 +120,7 @@ func loseAndRestore(ctx context.Context, e *lab.Env, file string, write func(con
 		wrote <- err
 	}()
 	// Written to before it was judged: that is what clients do.
-	if err := operation.Run(ctx, e, "restore", &recovery.Restore{File: file, Foreign: true, Discard: true}, operation.Options{}); err != nil {
+	if err := operation.Run(ctx, e, "restore", &restore.Restore{File: file, Foreign: true, Discard: true}, operation.Options{}); err != nil {
 		return 0, err
 	}
 	return took, <-wrote

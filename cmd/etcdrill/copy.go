@@ -24,7 +24,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/lab/fault"
 	"github.com/etcdrill/etcdrill/lab/operation"
-	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/readdress"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
 	"github.com/etcdrill/etcdrill/lab/rehearsal"
 )
 
@@ -109,7 +110,7 @@ func (a *app) rehearseOperation(ctx context.Context, name string, k operation.Ki
 	if err != nil {
 		return err
 	}
-	readdress, moves := op.(*recovery.Readdress)
+	readdress, moves := op.(*readdress.Readdress)
 	if moves {
 		if lacks := drv.Capabilities(ctx).Lacks([]lab.Capability{lab.CapUnits}); lacks != nil {
 			return usage("--driver %s: the copy needs hosts whose addresses can change (%s)", drv.Name(), lacks[0]).advise("--driver docker has them")
@@ -139,7 +140,7 @@ func (a *app) rehearseOperation(ctx context.Context, name string, k operation.Ki
 	d := newRehearsal(k, act, c.Spec)
 	if moves {
 		readdress.Addresses = nil // the copy must not know the original
-		renumberFirst(d, recovery.FindMoved(ctx, c.From))
+		renumberFirst(d, state.FindMoved(ctx, c.From))
 	}
 	steps, err := a.runRehearsal(ctx, c.Driver(drv, a.parts.Look), d, 1) // the first operation has made the copy
 	if err != nil {

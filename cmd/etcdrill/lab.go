@@ -20,7 +20,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/operation"
-	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
 // The commands for a lab that stays. They take the lab's name as --lab, and
@@ -388,9 +388,9 @@ func (a *app) printStatus(ctx context.Context, c *lab.Cluster) error {
 		}
 		out["system_pods"] = append([]kube.Pod{}, pods...)
 	}
-	advice := []recovery.Advice{}
+	advice := []state.Advice{}
 	if unfinished == nil && len(open) == 0 {
-		advice = append(advice, recovery.Advise(ctx, c, look)...)
+		advice = append(advice, state.Advise(ctx, c, look)...)
 	}
 	out["advice"] = advice
 	return a.print(out, func() {

@@ -15,7 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
-	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
 // makeLab makes a lab. If an interrupt ends that, what the lab still waited for is no cause.
@@ -72,12 +72,12 @@ func shorten(all []string, most int) string {
 }
 
 // writeDown prints why members are down, as far as their hosts tell, and what to do.
-func (a *app) writeDown(ctx context.Context, c *lab.Cluster, look []lab.Status, advice []recovery.Advice) {
+func (a *app) writeDown(ctx context.Context, c *lab.Cluster, look []lab.Status, advice []state.Advice) {
 	ctx, cancel := context.WithTimeout(ctx, c.Spec.Long(2*time.Second))
 	defer cancel()
 	why := make([]string, len(c.Nodes))
 	lab.Each(c.Nodes, func(i int, n *lab.Node) error {
-		if look[i].Up || look[i].Absent || slices.ContainsFunc(advice, func(x recovery.Advice) bool { return x.Member == n.Name }) {
+		if look[i].Up || look[i].Absent || slices.ContainsFunc(advice, func(x state.Advice) bool { return x.Member == n.Name }) {
 			return nil
 		}
 		if s, err := n.Etcd.State(ctx); err == nil && !s.Running && s.Exit != "" {

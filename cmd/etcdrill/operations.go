@@ -14,6 +14,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/restore"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
 // The commands that change a lab that stays by an operation: one that is
@@ -63,7 +65,7 @@ func (a *app) operate(k operation.Kind) *cobra.Command {
 		cmd.Flags().BoolVar(&noBackup, "no-backup", false, "do not back up the lab first")
 	}
 	var empty emptyHosts
-	restore, _ := op.(*recovery.BackupRestore)
+	restore, _ := op.(*restore.BackupRestore)
 	if restore != nil {
 		empty.flags(cmd)
 	}
@@ -203,7 +205,7 @@ func (a *app) endOperation(use, short string, do func(context.Context, *lab.Env,
 			}})
 			if err == nil && open != nil {
 				a.sayKept(ctx, e, open.Began)
-				for _, next := range recovery.AdviseIfDown(ctx, e) {
+				for _, next := range state.AdviseIfDown(ctx, e) {
 					a.say("%s", strings.TrimSuffix(next.What+". Next: "+next.Command, ". Next: "))
 				}
 			}

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
 // patient is a lab that is harmed, and on which the advice of `status` is followed.
@@ -62,15 +62,15 @@ func (b patient) harm(members, script string) {
 }
 
 // awaitAdvice waits until `status` says something.
-func (b patient) awaitAdvice(says string) (advice []recovery.Advice) {
+func (b patient) awaitAdvice(says string) (advice []state.Advice) {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(b.t.Context(), time.Minute)
 	defer cancel()
 	err := lab.Until(ctx, "status to say "+says, func(context.Context) error {
 		out, _ := b.backend.command("status", b.id, "-o", "json").Output()
-		var status struct{ Advice []recovery.Advice }
+		var status struct{ Advice []state.Advice }
 		err := json.Unmarshal(out, &status)
-		if advice = status.Advice; err == nil && !slices.ContainsFunc(advice, func(a recovery.Advice) bool { return strings.Contains(a.What, says) }) {
+		if advice = status.Advice; err == nil && !slices.ContainsFunc(advice, func(a state.Advice) bool { return strings.Contains(a.What, says) }) {
 			err = fmt.Errorf("it says %+v", advice)
 		}
 		return err
@@ -82,7 +82,7 @@ func (b patient) awaitAdvice(says string) (advice []recovery.Advice) {
 }
 
 // follow runs the commands of an advice.
-func (b patient) follow(a recovery.Advice) (said string) {
+func (b patient) follow(a state.Advice) (said string) {
 	b.t.Helper()
 	if !a.Changes() {
 		b.t.Fatalf("nothing to do in %+v", a)

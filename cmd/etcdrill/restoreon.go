@@ -18,8 +18,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/etcd/release"
 	"github.com/etcdrill/etcdrill/lab/operation"
-	"github.com/etcdrill/etcdrill/lab/recovery"
 	"github.com/etcdrill/etcdrill/lab/recovery/rebuild"
+	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 )
 
 // emptyHosts is what the command line says about a restore on hosts that have no cluster.
@@ -48,7 +48,7 @@ func (h *emptyHosts) isGiven(cmd *cobra.Command) bool {
 }
 
 // check refuses flags that don't go together.
-func (h *emptyHosts) check(cmd *cobra.Command, r *recovery.BackupRestore) error {
+func (h *emptyHosts) check(cmd *cobra.Command, r *restore.BackupRestore) error {
 	for _, list := range []*[]string{&h.Members, &h.ControlPlanes, &h.Workers} {
 		*list = strings.Fields(strings.Join(*list, " "))
 	}
@@ -100,7 +100,7 @@ func (h *emptyHosts) chooseParts(s *rebuild.Source) (lost string, err error) {
 }
 
 // restoreOnEmpty restores a backup on hosts of the inventory. Their lab exists only until the operation has ended.
-func (a *app) restoreOnEmpty(cmd *cobra.Command, k operation.Kind, r *recovery.BackupRestore, h *emptyHosts, dry, rehearse bool) error {
+func (a *app) restoreOnEmpty(cmd *cobra.Command, k operation.Kind, r *restore.BackupRestore, h *emptyHosts, dry, rehearse bool) error {
 	ctx := cmd.Context()
 	if err := h.check(cmd, r); err != nil {
 		return err
@@ -202,7 +202,7 @@ func (a *app) confirmGone(cmd *cobra.Command, name string, steps []operation.Ste
 }
 
 // rehearseOnEmpty restores the data in a lab with as many members. Nothing there acts on the objects of Kubernetes.
-func (a *app) rehearseOnEmpty(ctx context.Context, r *recovery.BackupRestore, h *emptyHosts) error {
+func (a *app) rehearseOnEmpty(ctx context.Context, r *restore.BackupRestore, h *emptyHosts) error {
 	drv, err := a.openNew()
 	if err != nil {
 		return err
@@ -212,7 +212,7 @@ func (a *app) rehearseOnEmpty(ctx context.Context, r *recovery.BackupRestore, h 
 	spec.Members, spec.Etcd, spec.Quota = len(h.Members), h.etcd, 8<<30
 	k := operation.Kind{Name: "restore", Doc: "Restore the data of a backup"}
 	act := action.NewOperation(k)
-	act.Operation = &recovery.Restore{File: r.Backup, Store: r.Store, Identity: r.Identity, User: r.Login, PasswordFile: r.LoginFile, Force: true, Foreign: true, Discard: true}
+	act.Operation = &restore.Restore{File: r.Backup, Store: r.Store, Identity: r.Identity, User: r.Login, PasswordFile: r.LoginFile, Force: true, Foreign: true, Discard: true}
 	d := newRehearsal(k, act, spec)
 	d.Load = nil
 	_, err = a.runRehearsal(ctx, drv, d, 0)

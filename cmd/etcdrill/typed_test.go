@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/members"
 )
 
 // Messages name flags and commands. Words that are no flags of the command stay.
@@ -44,7 +44,7 @@ func TestTypeable(t *testing.T) {
 
 // A flag that is given twice means both.
 func TestRepeatedFlags(t *testing.T) {
-	cmd, spec, op := &cobra.Command{}, lab.Spec{}, recovery.Repair{}
+	cmd, spec, op := &cobra.Command{}, lab.Spec{}, members.Repair{}
 	fieldFlags(cmd, &spec)
 	fieldFlags(cmd, &op)
 	if err := cmd.ParseFlags(strings.Fields("--flags a=1 --flags b=2,c=3 --member m1 --member m2 --members 5 --members 3")); err != nil {

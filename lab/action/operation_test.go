@@ -15,7 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/operation"
-	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/members"
 )
 
 // files lists what lies in the directory of a host, and in its data directory.
@@ -112,7 +112,7 @@ func TestOperationArguments(t *testing.T) {
 	if err := labtest.Fill(again, "to=7"); err != nil {
 		t.Fatal(err)
 	}
-	if grow.Operation.(*recovery.Grow).To != 5 {
+	if grow.Operation.(*members.Grow).To != 5 {
 		t.Errorf("a copy shares its arguments: %+v", grow.Operation)
 	}
 	if labtest.Fill(perform("grow"), "to=0") == nil {

@@ -17,6 +17,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/members"
+	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 )
 
 // A backup is saved, all is changed, and it is gone back to; then forth and back
@@ -50,7 +52,7 @@ func TestThereAndBack(t *testing.T) {
 	if err := settings.Reconfigure(ctx, b.Nodes[1], func(s *settings.Settings) { s.Set("quota-backend-bytes", 99<<20) }); err != nil {
 		t.Fatal(err)
 	}
-	if err := operation.Run(ctx, b.Env, "replace", &recovery.Replace{Member: lab.Selector{Text: "m3"}, With: lab.Selector{Text: "m4"}}, operation.Options{}); err != nil {
+	if err := operation.Run(ctx, b.Env, "replace", &members.Replace{Member: lab.Selector{Text: "m3"}, With: lab.Selector{Text: "m4"}}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	d, err := b.diff("first", "live")
@@ -67,7 +69,7 @@ func TestThereAndBack(t *testing.T) {
 	second, _ := b.save("second")
 
 	// The plan tells of the difference, and touches nothing.
-	dry := &recovery.BackupRestore{Backup: "first"}
+	dry := &restore.BackupRestore{Backup: "first"}
 	if err := dry.Decide(ctx, b.Env); err != nil {
 		t.Fatal(err)
 	}
@@ -85,7 +87,7 @@ func TestThereAndBack(t *testing.T) {
 	b.has("kept", "2")
 
 	// Back, with a backup of what is replaced.
-	op := &recovery.BackupRestore{Backup: "first"}
+	op := &restore.BackupRestore{Backup: "first"}
 	if err := b.restore(op, operation.Options{Backup: backup.SaveBefore("backup-restore")}); err != nil {
 		t.Fatal(err)
 	}
@@ -113,7 +115,7 @@ func TestThereAndBack(t *testing.T) {
 	}
 
 	// There and back again: each time another cluster, further on.
-	forth := &recovery.BackupRestore{Backup: second, Drop: true}
+	forth := &restore.BackupRestore{Backup: second, Drop: true}
 	if err := b.restore(forth, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
@@ -131,7 +133,7 @@ func TestThereAndBack(t *testing.T) {
 
 	// Gone back on in the middle: nothing has happened.
 	before, _ := b.cluster()
-	if err := b.restore(&recovery.BackupRestore{Backup: first}, operation.Options{Written: operation.Cut(11)}); !operation.WasCut(err) {
+	if err := b.restore(&restore.BackupRestore{Backup: first}, operation.Options{Written: operation.Cut(11)}); !operation.WasCut(err) {
 		t.Fatal(err)
 	}
 	if _, _, err := (&backup.Save{}).Do(ctx, b.Env); err == nil {
@@ -149,7 +151,7 @@ func TestThereAndBack(t *testing.T) {
 		t.Errorf("after the way back: %v %v", d.Lines(), err)
 	}
 	// And gone on with.
-	if err := b.restore(&recovery.BackupRestore{Backup: first}, operation.Options{Written: operation.Cut(11)}); !operation.WasCut(err) {
+	if err := b.restore(&restore.BackupRestore{Backup: first}, operation.Options{Written: operation.Cut(11)}); !operation.WasCut(err) {
 		t.Fatal(err)
 	}
 	if err := operation.Resume(ctx, b.Env, recovery.Operations(), operation.Options{}); err != nil {
@@ -268,7 +270,7 @@ func TestStore(t *testing.T) {
 	}
 
 	// A lost directory, lost certificates: by the store alone.
-	if err := b.restore(&recovery.BackupRestore{Backup: plain, Identity: mine}, operation.Options{}); err == nil {
+	if err := b.restore(&restore.BackupRestore{Backup: plain, Identity: mine}, operation.Options{}); err == nil {
 		t.Error("certificates of which only checksums were kept were put back")
 	} else {
 		b.refused(err, "only their checksums")
@@ -280,8 +282,8 @@ func TestStore(t *testing.T) {
 	if _, err := m1.Host.Run(ctx, lab.Cmd{Argv: []string{"rm", "-rf", m1.Etcd.DataDir, m1.Etcd.Config, m1.Etcd.PKI}}); err != nil {
 		t.Fatal(err)
 	}
-	b.refused(b.restore(&recovery.BackupRestore{Backup: sealed}, operation.Options{}), "the backup has only its checksum")
-	if err := b.restore(&recovery.BackupRestore{Backup: sealed, Identity: mine}, operation.Options{}); err != nil {
+	b.refused(b.restore(&restore.BackupRestore{Backup: sealed}, operation.Options{}), "the backup has only its checksum")
+	if err := b.restore(&restore.BackupRestore{Backup: sealed, Identity: mine}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	b.has("kept", "2")
@@ -347,14 +349,14 @@ func TestLearner(t *testing.T) {
 		t.Errorf("backup:\n%s", st)
 	}
 	b.put("kept", "2")
-	if err := b.restore(&recovery.BackupRestore{Backup: name}, operation.Options{}); err != nil {
+	if err := b.restore(&restore.BackupRestore{Backup: name}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	if _, members := b.cluster(); members != "m1 (m2" {
 		t.Errorf("members %s", members)
 	}
 	b.has("kept", "1")
-	if err := b.restore(&recovery.BackupRestore{Backup: name, On: []string{"m9"}}, operation.Options{}); err == nil {
+	if err := b.restore(&restore.BackupRestore{Backup: name, On: []string{"m9"}}, operation.Options{}); err == nil {
 		t.Error("restored on a host that is not there")
 	} else {
 		b.refused(err, "backup "+name+" needs host m9")
@@ -379,7 +381,7 @@ func (b *bench) testFormerMember() {
 	if said := b.Notes(); !strings.Contains(said, etcd.HexID(ghost)) {
 		b.t.Errorf("the member of long ago is not named:\n%s", said)
 	}
-	if err := (&recovery.BackupRestore{Backup: name}).Decide(b.t.Context(), b.Env); err != nil {
+	if err := (&restore.BackupRestore{Backup: name}).Decide(b.t.Context(), b.Env); err != nil {
 		b.t.Error(err)
 	}
 	b.Client(b.t, func(ctx context.Context, cli *clientv3.Client) error {
@@ -433,7 +435,7 @@ func TestBroken(t *testing.T) {
 			t.Errorf("left on %s: %s, %v", m.Name, out.Stdout, err)
 		}
 	}
-	if err := b.restore(&recovery.BackupRestore{Backup: name}, operation.Options{}); err != nil {
+	if err := b.restore(&restore.BackupRestore{Backup: name}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	if _, members := b.cluster(); members != "m1 m2 m3" {

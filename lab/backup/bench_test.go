@@ -13,7 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/operation"
-	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 )
 
 // bench is a lab under test.
@@ -69,7 +69,7 @@ func (b *bench) save(label string) (string, *backup.Backup) {
 	return name, st
 }
 
-func (b *bench) restore(op *recovery.BackupRestore, o operation.Options) error {
+func (b *bench) restore(op *restore.BackupRestore, o operation.Options) error {
 	return operation.Run(b.t.Context(), b.Env, "backup-restore", op, o)
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/operation"
-	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 )
 
 // A backup without a quorum has the whole log of a member that still runs, also a write that it
@@ -80,7 +80,7 @@ func TestRunningSurvivor(t *testing.T) {
 	if text := b.Notes(); strings.Contains(text, "correct horse") {
 		t.Error("the journal has the password")
 	}
-	if err := b.restore(&recovery.BackupRestore{Backup: name}, operation.Options{}); err != nil {
+	if err := b.restore(&restore.BackupRestore{Backup: name}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	b.has("kept", "1")

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/recovery/members"
 )
 
 // Whether a release adds a member is known before the first step. A dead member that was removed
@@ -49,7 +50,7 @@ func TestAddingBesideDeadMembers(t *testing.T) {
 		if len(c.down) > 0 {
 			out = c.down[0]
 		}
-		steps, err := (&Replace{Decided: ReplacePlan{Was: was, Out: out, In: "m6", Dead: len(c.down) > 0}}).Steps(e)
+		steps, err := (&members.Replace{Decided: members.ReplacePlan{Was: was, Out: out, In: "m6", Dead: len(c.down) > 0}}).Steps(e)
 		switch {
 		case c.refused == "" && err != nil:
 			t.Errorf("%s: %s", c.name, err)

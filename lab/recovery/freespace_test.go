@@ -17,6 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/members"
 )
 
 // Live keys fill the quota, so compaction frees next to nothing.
@@ -53,7 +54,7 @@ func TestFreeSpaceFullOfLiveKeys(t *testing.T) {
 		})
 	}
 	freeSpace := func(o operation.Options) error {
-		return operation.Run(t.Context(), b.Env, "free-space", &recovery.FreeSpace{}, o)
+		return operation.Run(t.Context(), b.Env, "free-space", &members.FreeSpace{}, o)
 	}
 	wantFailure := func(when string, err error, alarms int) {
 		t.Helper()
@@ -92,7 +93,7 @@ func TestFreeSpaceFullOfLiveKeys(t *testing.T) {
 		if err := settings.Reconfigure(t.Context(), m, func(s *settings.Settings) { s.Set("quota-backend-bytes", quota) }); err != nil {
 			t.Fatal(err)
 		}
-		if err := operation.Run(t.Context(), b.Env, "rolling-restart", &recovery.RollingRestart{Member: lab.Selector{Text: "voters"}}, operation.Options{BreakQuorum: true}); err != nil {
+		if err := operation.Run(t.Context(), b.Env, "rolling-restart", &members.RollingRestart{Member: lab.Selector{Text: "voters"}}, operation.Options{BreakQuorum: true}); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/operation"
-	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/members"
 )
 
 // A new member applies the writes that once filled the cluster. It must not stop all writes again.
@@ -37,10 +37,10 @@ func TestGrowAfterFull(t *testing.T) {
 		}
 		return errors.New("the quota was not reached")
 	})
-	if err := operation.Run(t.Context(), b.Env, "free-space", &recovery.FreeSpace{}, operation.Options{}); err != nil {
+	if err := operation.Run(t.Context(), b.Env, "free-space", &members.FreeSpace{}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
-	if err := operation.Run(t.Context(), b.Env, "grow", &recovery.Grow{To: 2, CatchUp: time.Minute}, operation.Options{BreakQuorum: true}); err != nil {
+	if err := operation.Run(t.Context(), b.Env, "grow", &members.Grow{To: 2, CatchUp: time.Minute}, operation.Options{BreakQuorum: true}); err != nil {
 		t.Fatal(err)
 	}
 	if alarms, err := etcd.Alarms(t.Context(), b.Env, b.Nodes[0]); err != nil || len(alarms) > 0 {

@@ -5,22 +5,23 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
-	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
+	"github.com/etcdrill/etcdrill/lab/recovery/quorum"
+	"github.com/etcdrill/etcdrill/lab/recovery/restore"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
 // Kept is old data or an old configuration that an operation has kept on a host.
 type Kept struct {
 	Node string
 	Path string
-	Data bool       // it is data
-	Only []OnlyCopy `json:",omitempty"` // what only this data has
+	Data bool             // it is data
+	Only []state.OnlyCopy `json:",omitempty"` // what only this data has
 
 	token    string   // of the operation
 	clusters []string // ids of the clusters that the operation has worked on
@@ -36,13 +37,13 @@ func FindKept(ctx context.Context, e *lab.Env, since time.Time) ([]Kept, error) 
 	found := make([][]Kept, len(e.Nodes))
 	err = lab.Each(e.Nodes, func(i int, m *lab.Node) error {
 		var all []Kept
-		var earlier []OnlyCopy // of the operation before, if this one continues it
+		var earlier []state.OnlyCopy // of the operation before, if this one continues it
 		for _, s := range past {
 			p, err := readPlan(s)
 			if err != nil {
 				return err
 			}
-			only := slices.DeleteFunc(p.only, func(o OnlyCopy) bool { return o.Member != m.Name })
+			only := slices.DeleteFunc(p.only, func(o state.OnlyCopy) bool { return o.Member != m.Name })
 			for _, k := range p.kept(m) {
 				if k.Data {
 					k.Only = slices.Concat(earlier, only)
@@ -51,7 +52,7 @@ func FindKept(ctx context.Context, e *lab.Env, since time.Time) ([]Kept, error) 
 					all = append(all, k)
 				}
 			}
-			if earlier = nil; s.Name == saveSurvivor {
+			if earlier = nil; s.Name == quorum.SurvivorPart {
 				earlier = only // the restore after it replaces the data
 			}
 		}
@@ -62,7 +63,7 @@ func FindKept(ctx context.Context, e *lab.Env, since time.Time) ([]Kept, error) 
 		for _, k := range all {
 			paths = append(paths, k.Path)
 		}
-		there, err := pathsExist(ctx, m, paths...)
+		there, err := control.PathsExist(ctx, m, paths...)
 		if err != nil {
 			if errors.Is(err, lab.ErrNoHost) {
 				return nil
@@ -105,14 +106,14 @@ func Discard(ctx context.Context, e *lab.Env, confirm func([]Kept) error) error 
 		if len(paths) == 0 {
 			return nil
 		}
-		return removeData(ctx, e, m, paths...)
+		return control.RemoveData(ctx, e, m, paths...)
 	}))
 }
 
 // addOnlyCopies reads kept data to find the writes that the cluster lacks. Plans can't know all of these,
 // because clients write until the members stop.
 func addOnlyCopies(ctx context.Context, e *lab.Env, kept []Kept) error {
-	past, err := listRestores(e.Cluster)
+	past, err := restore.ListRestores(e.Cluster)
 	if err != nil {
 		return err
 	}
@@ -121,63 +122,31 @@ func addOnlyCopies(ctx context.Context, e *lab.Env, kept []Kept) error {
 			if k.Node != m.Name || !k.Data {
 				continue
 			}
-			var by *Restore
-			if at := slices.IndexFunc(past, func(r *Restore) bool { return r.Decided.Token == k.token }); at >= 0 {
+			var by *restore.Restore
+			if at := slices.IndexFunc(past, func(r *restore.Restore) bool { return r.Decided.Token == k.token }); at >= 0 {
 				by = past[at]
 			}
-			if only := readOnlyCopy(ctx, m, k, by, past); only.Any() || only.Unknown != "" {
-				kept[i].Only = append(k.Only, OnlyCopy{Member: m.Name, OnlyCopy: only, kept: true})
+			if only := restore.ReadOnlyCopy(ctx, m, k.Path, k.clusters, by, past); only.Any() || only.Unknown != "" {
+				kept[i].Only = append(k.Only, state.OnlyCopy{Member: m.Name, OnlyCopy: only, Kept: true})
 			}
 		}
 		return ctx.Err()
 	})
 }
 
-// readOnlyCopy finds the writes that only a kept directory has. by is the restore that has kept it, or nil. What
-// can't be read is Unknown.
-func readOnlyCopy(ctx context.Context, m *lab.Node, k Kept, by *Restore, past []*Restore) (only datadir.OnlyCopy) {
-	unknown := func(err error) datadir.OnlyCopy {
-		if err != nil {
-			only.Unknown = err.Error()
-		}
-		return only
-	}
-	if there, err := etcd.Exists(ctx, m, path.Join(k.Path, member)); err != nil || !there {
-		return unknown(err)
-	}
-	ids, err := datadir.StoredIdentities(ctx, m, k.Path)
-	if err != nil {
-		return unknown(err)
-	}
-	_, cluster, known := datadir.ParseIdentity(ids[0])
-	data := datadir.InDir(m, k.Path)
-	switch {
-	case !known:
-		err = errors.New("its WAL is missing or damaged")
-	case by != nil && cluster == by.Decided.Cluster: // the restore was rolled back
-		only, err = datadir.FindLoggedChanges(ctx, data, 0)
-	case by != nil && !by.lossless:
-		revision, index := by.findCommonPoint(cluster, past)
-		only, err = datadir.FindChangesSince(ctx, data, revision, index)
-	case !slices.Contains(k.clusters, cluster):
-		err = errors.New("it is the data of another cluster, " + cluster)
-	}
-	return unknown(err)
-}
-
 // planContent is what the plan of any operation says about data that it keeps.
 type planContent struct {
 	tokens   []string // part of the names of all files that it keeps
-	only     []OnlyCopy
+	only     []state.OnlyCopy
 	clusters []string
 }
 
 // kept lists all that the operation may have kept on a host.
 func (p planContent) kept(m *lab.Node) (out []Kept) {
 	for _, token := range p.tokens {
-		c := stepBuilder{was: ClusterState{Token: token}}
-		for _, why := range []string{before, undone, left, back} {
-			out = append(out, Kept{Node: m.Name, Path: c.was.dataAside(m, why), Data: true, token: token, clusters: p.clusters}, Kept{Node: m.Name, Path: c.configAside(m, why)})
+		was := state.Cluster{Token: token}
+		for _, why := range []string{control.Before, control.Undone, control.Left, control.Back} {
+			out = append(out, Kept{Node: m.Name, Path: was.DataAside(m, why), Data: true, token: token, clusters: p.clusters}, Kept{Node: m.Name, Path: was.ConfigAside(m, why)})
 		}
 	}
 	return out
@@ -211,7 +180,7 @@ func (p *planContent) read(plan any) error {
 				p.clusters = append(p.clusters, id)
 			}
 			if _, ok := x.([]any); ok && key == "Only" {
-				var only []OnlyCopy
+				var only []state.OnlyCopy
 				data, err := json.Marshal(x)
 				if err == nil {
 					err = json.Unmarshal(data, &only)

@@ -14,6 +14,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/quorum"
+	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 )
 
 func (b *bench) must(err error) {
@@ -52,7 +54,7 @@ func (b *bench) onlyKept() (only string) {
 }
 
 func (b *bench) recoverQuorum(member string, o operation.Options) error {
-	return operation.Run(b.t.Context(), b.Env, "recover-quorum", &recovery.RecoverQuorum{Member: lab.Selector{Text: member}}, o)
+	return operation.Run(b.t.Context(), b.Env, "recover-quorum", &quorum.RecoverQuorum{Member: lab.Selector{Text: member}}, o)
 }
 
 func TestRollbackKeepsWritesOfRestoredCluster(t *testing.T) {
@@ -65,7 +67,7 @@ func TestRollbackKeepsWritesOfRestoredCluster(t *testing.T) {
 	}
 
 	// A client writes to the new cluster, and then the verification of the restore fails.
-	err := b.run(&recovery.Restore{File: saved, Force: true}, operation.Options{Wrap: func(ctx context.Context, what string, call func(context.Context) error) error {
+	err := b.run(&restore.Restore{File: saved, Force: true}, operation.Options{Wrap: func(ctx context.Context, what string, call func(context.Context) error) error {
 		if err := call(ctx); err != nil || what != "verify: start m1" {
 			return err
 		}
@@ -92,13 +94,13 @@ func TestDiscardNamesWritesThatRestoreGaveUp(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 0)
 	b.put("saved", "1")
-	b.must(b.run(&recovery.Restore{File: b.snapshot(0, "whole.db"), Force: true}, operation.Options{}))
+	b.must(b.run(&restore.Restore{File: b.snapshot(0, "whole.db"), Force: true}, operation.Options{}))
 	if only := b.onlyKept(); only != "" {
 		t.Errorf("the snapshot had everything, and the old data has %q", only)
 	}
 	saved := b.snapshot(0, "older.db")
 	b.put("later", "2")
-	b.must(b.run(&recovery.Restore{File: saved, Force: true, Discard: true}, operation.Options{}))
+	b.must(b.run(&restore.Restore{File: saved, Force: true, Discard: true}, operation.Options{}))
 	if only := b.onlyKept(); !strings.Contains(only, `changes of 1 key ("later")`) {
 		t.Errorf("the old data has %q, want the key later", only)
 	}
@@ -116,7 +118,7 @@ func TestRestoreEndsWithoutItsStore(t *testing.T) {
 		end  func(context.Context, *lab.Env, operation.Table, operation.Options) error
 		want string
 	}{{operation.Rollback, "green"}, {operation.Resume, "blue"}} {
-		err := operation.Run(t.Context(), b.Env, "backup-restore", &recovery.BackupRestore{Backup: "latest", Store: store}, operation.Options{Written: operation.Cut(5)})
+		err := operation.Run(t.Context(), b.Env, "backup-restore", &restore.BackupRestore{Backup: "latest", Store: store}, operation.Options{Written: operation.Cut(5)})
 		if !operation.WasCut(err) {
 			t.Fatal(err)
 		}

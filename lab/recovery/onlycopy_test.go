@@ -11,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/members"
 )
 
 // Two disks are replaced by older images, and only the third member has a write. No operation
@@ -57,11 +58,11 @@ func TestOnlyCopy(t *testing.T) {
 	b.put("last", "write")
 	b.knows(0, "last", "write")
 	each(b.Nodes[:1], "true")
-	replace := &recovery.Replace{Member: named("m1"), With: named("m4")}
+	replace := &members.Replace{Member: named("m1"), With: named("m4")}
 	if err := decide(replace); err != "" || len(replace.Decided.Only) > 0 {
 		t.Errorf("a member that has nothing alone: %s, %+v", err, replace.Decided.Only)
 	}
-	if err := decide(&recovery.Repair{}); !strings.Contains(err, "m1 does not run") || !strings.Contains(err, "no change was found that only it has") {
+	if err := decide(&members.Repair{}); !strings.Contains(err, "m1 does not run") || !strings.Contains(err, "no change was found that only it has") {
 		t.Errorf("repair: %s", err)
 	}
 
@@ -70,21 +71,21 @@ func TestOnlyCopy(t *testing.T) {
 	b.put("color", "red")
 	const want = `m1 has changes of 1 key ("last") that the other members never had`
 	for name, op := range map[string]operation.Operation{
-		"repair":  &recovery.Repair{},
-		"replace": &recovery.Replace{Member: named("m1"), With: named("m4")},
-		"shrink":  &recovery.Shrink{To: 2},
+		"repair":  &members.Repair{},
+		"replace": &members.Replace{Member: named("m1"), With: named("m4")},
+		"shrink":  &members.Shrink{To: 2},
 	} {
 		if err := decide(op); !strings.Contains(err, want) {
 			t.Errorf("%s: %s, want %s", name, err, want)
 		}
 	}
-	if err := decide(&recovery.Replace{Member: named("m1"), With: named("m4"), Force: true}); err != "" {
+	if err := decide(&members.Replace{Member: named("m1"), With: named("m4"), Force: true}); err != "" {
 		t.Errorf("replace with force: %s", err)
 	}
 
 	// Its data is kept, and the plan says what only it has.
 	began := time.Now()
-	repair := &recovery.Repair{Member: named("m1"), CatchUp: time.Minute}
+	repair := &members.Repair{Member: named("m1"), CatchUp: time.Minute}
 	err := operation.Run(t.Context(), b.Env, "repair", repair, operation.Options{Confirm: func(_ string, steps []operation.Step) error {
 		if !slices.ContainsFunc(steps, func(s operation.Step) bool { return slices.Contains(s.Details, want) }) {
 			t.Errorf("the plan does not say %s", want)

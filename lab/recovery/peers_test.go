@@ -10,11 +10,11 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/operation"
-	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/members"
 )
 
 func (b *bench) grow(to int) error {
-	return operation.Run(b.t.Context(), b.Env, "grow", &recovery.Grow{To: to}, operation.Options{})
+	return operation.Run(b.t.Context(), b.Env, "grow", &members.Grow{To: to}, operation.Options{})
 }
 
 // A member that is listed at localhost, as `etcdutl snapshot restore` does by default, gets a URL that

@@ -11,6 +11,10 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery/members"
+	"github.com/etcdrill/etcdrill/lab/recovery/move"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
+	"github.com/etcdrill/etcdrill/lab/recovery/upgrade"
 )
 
 // bare is a lab of which only the nodes matter.
@@ -25,10 +29,10 @@ func bare(n int) *lab.Env {
 }
 
 // standing is a cluster with members under ids of their own, the first leading.
-func standing(down string, names ...string) ClusterState {
-	s := ClusterState{Cluster: "c1", Leader: names[0], Version: "3.7.3", Token: "tok"}
+func standing(down string, names ...string) state.Cluster {
+	s := state.Cluster{Cluster: "c1", Leader: names[0], Version: "3.7.3", Token: "tok"}
 	for i, n := range names {
-		s.Members = append(s.Members, Member{Name: n, ID: strings.Repeat("a", i+1), Down: n == down})
+		s.Members = append(s.Members, state.Member{Name: n, ID: strings.Repeat("a", i+1), Down: n == down})
 	}
 	return s
 }
@@ -50,57 +54,57 @@ func TestPlans(t *testing.T) {
 		want string
 	}{
 		"a dead member goes first": {
-			&Replace{Decided: ReplacePlan{Was: standing("m2", "m1", "m2", "m3"), Out: "m2", In: "m4", Dead: true}},
+			&members.Replace{Decided: members.ReplacePlan{Was: standing("m2", "m1", "m2", "m3"), Out: "m2", In: "m4", Dead: true}},
 			"fence m2, remove m2, clear m4, add m4 as a learner, start m4, promote m4, verify the cluster"},
 		"one that lives goes last": {
-			&Replace{Decided: ReplacePlan{Was: three, Out: "m1", In: "m4"}},
+			&members.Replace{Decided: members.ReplacePlan{Was: three, Out: "m1", In: "m4"}},
 			"clear m4, add m4 as a learner, start m4, promote m4, move leadership from m1 to m4, remove m1, fence m1, verify the cluster"},
-		"nothing to replace": {&Replace{}, ""},
+		"nothing to replace": {&members.Replace{}, ""},
 		"grow": {
-			&Grow{Decided: GrowPlan{Was: standing("", "m1"), Join: []string{"m2"}}},
+			&members.Grow{Decided: members.GrowPlan{Was: standing("", "m1"), Join: []string{"m2"}}},
 			"clear m2, add m2 as a learner, start m2, promote m2, verify the cluster"},
 		"shrink to one": {
-			&Shrink{Decided: ShrinkPlan{Was: three, Leave: []string{"m3", "m2"}, Heir: "m1"}},
+			&members.Shrink{Decided: members.ShrinkPlan{Was: three, Leave: []string{"m3", "m2"}, Heir: "m1"}},
 			"remove m3, fence m3, remove m2, fence m2, verify the cluster"},
-		"nothing to switch": {&Switch{Method: bySnapshot}, ""},
+		"nothing to switch": {&move.Switch{Method: "snapshot"}, ""},
 		"switch of one": {
-			&Switch{Decided: SwitchPlan{Was: standing("", "m1"), Join: []string{"m2"}, Leave: []string{"m1"}}},
+			&move.Switch{Decided: move.SwitchPlan{Was: standing("", "m1"), Join: []string{"m2"}, Leave: []string{"m1"}}},
 			"clear m2, add m2 as a learner, start m2, promote m2, move leadership from m1 to m2, remove m1, fence m1, verify the cluster"},
 		"rolling restart": {
-			&RollingRestart{Decided: MemberOrder{Was: three, Order: []string{"m2", "m3", "m1"}}},
+			&members.RollingRestart{Decided: members.MemberOrder{Was: three, Order: []string{"m2", "m3", "m1"}}},
 			"stop m2, start m2 again, stop m3, start m3 again, move leadership from m1 to m2, stop m1, start m1 again, verify the cluster"},
 		"suspend the leader": {
-			&Suspend{Decided: MemberOrder{Was: three, Order: []string{"m1"}}},
+			&members.Suspend{Decided: members.MemberOrder{Was: three, Order: []string{"m1"}}},
 			"move leadership from m1 to m2, stop m1, verify the cluster"},
 		"unsuspend": {
-			&Unsuspend{Decided: MemberOrder{Was: standing("m2", "m1", "m2", "m3"), Order: []string{"m2"}}},
+			&members.Unsuspend{Decided: members.MemberOrder{Was: standing("m2", "m1", "m2", "m3"), Order: []string{"m2"}}},
 			"start m2, verify the cluster"},
 		"upgrade": {
-			&Upgrade{Decided: UpgradePlan{Was: three, Order: []string{"m2", "m1"}, From: "3.6.16", To: "3.7.3", Tools: []Binary{{Name: "etcd"}}}},
+			&upgrade.Upgrade{Decided: upgrade.UpgradePlan{Was: three, Order: []string{"m2", "m1"}, From: "3.6.16", To: "3.7.3", Tools: []upgrade.Binary{{Name: "etcd"}}}},
 			"copy etcd 3.7.3 to m1, m2, stop m2, replace the binaries of m2, start m2 with etcd 3.7.3, move leadership from m1 to m2, stop m1, replace the binaries of m1, start m1 with etcd 3.7.3, verify the versions, verify the cluster, clean up"},
 		"downgrade": {
-			&Upgrade{Down: true, Decided: UpgradePlan{Was: three, Order: []string{"m2"}, From: "3.7.3", To: "3.6.16", Tools: []Binary{{Name: "etcd"}}}},
+			&upgrade.Upgrade{Down: true, Decided: upgrade.UpgradePlan{Was: three, Order: []string{"m2"}, From: "3.7.3", To: "3.6.16", Tools: []upgrade.Binary{{Name: "etcd"}}}},
 			"copy etcd 3.6.16 to m2, convert the data to the format of 3.6, stop m2, replace the binaries of m2, start m2 with etcd 3.6.16, verify the versions, verify the cluster, clean up"},
 		"new certificates": {
-			&Rotate{Decided: RotatePlan{Was: three, Order: []string{"m2", "m3", "m1"}, By: "old"}},
+			&upgrade.Rotate{Decided: upgrade.RotatePlan{Was: three, Order: []string{"m2", "m3", "m1"}, By: "old"}},
 			"save the old certificates, renew the certificates of m1, renew the certificates of m2, renew the certificates of m3, " +
 				"renew the certificates of m4, renew the certificates of m5, renew the certificates of m6, renew the certificate of the clients, verify the cluster, clean up"},
 		"defragmentation": {
-			&DefragAll{Decided: MemberOrder{Was: three, Order: []string{"m2", "m1"}}},
+			&members.DefragAll{Decided: members.MemberOrder{Was: three, Order: []string{"m2", "m1"}}},
 			"defragment m2, move leadership from m1 to m2, defragment m1, verify the cluster"},
 		"free space": {
-			&FreeSpace{Decided: FreeSpacePlan{Was: three, Revision: 7, Order: []string{"m2"}}},
+			&members.FreeSpace{Decided: members.FreeSpacePlan{Was: three, Revision: 7, Order: []string{"m2"}}},
 			"compact the history below revision 7, defragment m2, disarm the alarms, write a key and verify that no alarm returns, verify the cluster"},
-		"nothing to repair": {&Repair{}, ""},
+		"nothing to repair": {&members.Repair{}, ""},
 		"an alarm without damage": {
-			&Repair{Decided: RepairPlan{Was: three, Heir: "m1", Alarm: true}},
+			&members.Repair{Decided: members.RepairPlan{Was: three, Heir: "m1", Alarm: true}},
 			"disarm the alarms, verify that the alarm does not return, verify the cluster"},
 		"who is wrong is stopped first": {
-			&Repair{Decided: RepairPlan{Was: standing("m4", "m1", "m2", "m3", "m4", "m5"), Wrong: []string{"m4", "m1"}, Heir: "m2"}},
+			&members.Repair{Decided: members.RepairPlan{Was: standing("m4", "m1", "m2", "m3", "m4", "m5"), Wrong: []string{"m4", "m1"}, Heir: "m2"}},
 			"fence m4, fence m1, remove m4, remove m1, disarm the alarms, clear m4, add m4 as a learner, start m4, promote m4, " +
 				"clear m1, add m1 as a learner, start m1, promote m1, verify that the alarm does not return, verify the cluster"},
 		"unless his vote is needed": {
-			&Repair{Decided: RepairPlan{Was: standing("m3", "m1", "m2", "m3"), Wrong: []string{"m3", "m2"}, Heir: "m1"}},
+			&members.Repair{Decided: members.RepairPlan{Was: standing("m3", "m1", "m2", "m3"), Wrong: []string{"m3", "m2"}, Heir: "m1"}},
 			"fence m3, remove m3, remove m2, fence m2, disarm the alarms, clear m3, add m3 as a learner, start m3, promote m3, " +
 				"clear m2, add m2 as a learner, start m2, promote m2, verify that the alarm does not return, verify the cluster"},
 	} {
@@ -123,8 +127,8 @@ func TestPlans(t *testing.T) {
 // What is written down is enough to compute the same steps again.
 func TestPlansSurviveTheJournal(t *testing.T) {
 	for name, op := range map[string]operation.Operation{
-		"replace": &Replace{CatchUp: time.Minute, Decided: ReplacePlan{Was: standing("m2", "m1", "m2", "m3"), Out: "m2", In: "m4", Dead: true}},
-		"switch":  &Switch{To: []string{"m4"}, Decided: SwitchPlan{Was: standing("", "m1", "m2"), Join: []string{"m4"}, Leave: []string{"m2", "m1"}}},
+		"replace": &members.Replace{CatchUp: time.Minute, Decided: members.ReplacePlan{Was: standing("m2", "m1", "m2", "m3"), Out: "m2", In: "m4", Dead: true}},
+		"switch":  &move.Switch{To: []string{"m4"}, Decided: move.SwitchPlan{Was: standing("", "m1", "m2"), Join: []string{"m4"}, Leave: []string{"m2", "m1"}}},
 	} {
 		data, err := json.Marshal(op)
 		if err != nil {
@@ -154,19 +158,19 @@ func TestPlansSurviveTheJournal(t *testing.T) {
 // What etcd's guard would refuse is foreseen (FE21), and what would lose the
 // quorum shows in the forecast.
 func TestForeseen(t *testing.T) {
-	_, err := (&Grow{Decided: GrowPlan{Was: standing("m2", "m1", "m2", "m3"), Join: []string{"m4"}}}).Steps(bare(4))
+	_, err := (&members.Grow{Decided: members.GrowPlan{Was: standing("m2", "m1", "m2", "m3"), Join: []string{"m4"}}}).Steps(bare(4))
 	var f *lab.Failure
 	if !errors.As(err, &f) || !strings.Contains(err.Error(), "3 of 3 voting members are up") {
 		t.Errorf("a learner beside a dead voter of three: %v", err)
 	}
-	if _, err := (&Grow{Decided: GrowPlan{Was: standing("m2", "m1", "m2", "m3", "m4", "m5"), Join: []string{"m6"}}}).Steps(bare(6)); err != nil {
+	if _, err := (&members.Grow{Decided: members.GrowPlan{Was: standing("m2", "m1", "m2", "m3", "m4", "m5"), Join: []string{"m6"}}}).Steps(bare(6)); err != nil {
 		t.Errorf("five can spare one: %s", err)
 	}
-	steps, err := (&RollingRestart{Decided: MemberOrder{Was: standing("", "m1", "m2"), Order: []string{"m2"}}}).Steps(bare(2))
+	steps, err := (&members.RollingRestart{Decided: members.MemberOrder{Was: standing("", "m1", "m2"), Order: []string{"m2"}}}).Steps(bare(2))
 	if err != nil || steps[0].Forecast.Quorate() {
 		t.Errorf("one of two is stopped: %v, %v", steps[0].Forecast, err)
 	}
-	if got := strings.Join(orderForRemoval(standing("m2", "m1", "m2", "m3", "m4")), " "); got != "m2 m4 m3 m1" {
+	if got := strings.Join(state.OrderForRemoval(standing("m2", "m1", "m2", "m3", "m4")), " "); got != "m2 m4 m3 m1" {
 		t.Errorf("in order of who can be spared: %s", got)
 	}
 }
@@ -180,9 +184,9 @@ func TestMemberList(t *testing.T) {
 		change(&l)
 		return l
 	}
-	r := standing("", "m1", "m2").Members.withMember(Member{Name: "m3", Learner: true})
-	if l := list(func(*etcd.Membership) {}); !r.matches(l) {
-		t.Errorf("%s is not %s", describeMembership(l), r)
+	r := standing("", "m1", "m2").Members.WithMember(state.Member{Name: "m3", Learner: true})
+	if l := list(func(*etcd.Membership) {}); !r.Matches(l) {
+		t.Errorf("%s is not %s", state.DescribeMembership(l), r)
 	}
 	for what, change := range map[string]func(*etcd.Membership){
 		"one less":           func(l *etcd.Membership) { l.Members = l.Members[1:] },
@@ -190,44 +194,12 @@ func TestMemberList(t *testing.T) {
 		"a voter":            func(l *etcd.Membership) { l.Members[2].Learner = false },
 		"a stranger instead": func(l *etcd.Membership) { l.Members[2].Node = nil },
 	} {
-		if l := list(change); r.matches(l) {
-			t.Errorf("%s: %s is taken for %s", what, describeMembership(l), r)
+		if l := list(change); r.Matches(l) {
+			t.Errorf("%s: %s is taken for %s", what, state.DescribeMembership(l), r)
 		}
 	}
-	if got := r.withoutMember("m1").String(); got != "m2 (aa), m3 (new, learner)" {
+	if got := r.WithoutMember("m1").String(); got != "m2 (aa), m3 (new, learner)" {
 		t.Error(got)
-	}
-}
-
-// Where an upgrade ends before it begins.
-func TestPermitted(t *testing.T) {
-	for _, c := range []struct {
-		from, to string
-		down     bool
-		refused  string // empty: permitted
-	}{
-		{"3.6.16", "3.7.3", false, ""},
-		{"3.5.32", "3.6.16", false, ""},
-		{"3.7.3", "3.7.3", false, ""},
-		{"3.7.3", "3.7.0", false, ""},
-		{"3.7.3", "3.6.16", true, ""},
-		{"3.6.16", "3.7.0-rc.0", false, ""},
-		{"3.5.32", "3.7.3", false, "3.6 first"},
-		{"3.5.10", "3.6.16", false, ""}, // its data decides
-		{"3.6.11", "3.7.3", false, ""},
-		{"3.6.10", "3.7.3", false, "newest 3.6 first"},
-		{"3.7.3", "3.6.16", false, "`down`"},
-		{"3.7.3", "3.5.35", true, "exactly one minor release down"},
-		{"3.6.16", "3.7.3", true, "exactly one minor release down"},
-		{"3.7.3", "3.7.2", true, "exactly one minor release down"},
-		{"3.7.3", "4.7.3", false, "the major releases differ"},
-		{"3.7", "3.7.3", false, "not three numbers"},
-		{"3.x.1", "3.7.3", false, "expected one such as 3.7.3"},
-	} {
-		err := (&Upgrade{Down: c.down}).checkPath(c.from, c.to)
-		if (err == nil) != (c.refused == "") || err != nil && !strings.Contains(err.Error(), c.refused) {
-			t.Errorf("from %s to %s, down %v: %v, want %q", c.from, c.to, c.down, err, c.refused)
-		}
 	}
 }
 
@@ -235,7 +207,7 @@ func TestPermitted(t *testing.T) {
 // authorities before the first certificate is replaced, and all have new certificates
 // before the first member trusts the new authority alone.
 func TestRotationOrder(t *testing.T) {
-	op := &Rotate{CA: true, Decided: RotatePlan{Was: standing("", "m1", "m2"), Order: []string{"m2", "m1"}, By: "new"}}
+	op := &upgrade.Rotate{CA: true, Decided: upgrade.RotatePlan{Was: standing("", "m1", "m2"), Order: []string{"m2", "m1"}, By: "new"}}
 	steps, err := op.Steps(bare(3))
 	if err != nil {
 		t.Fatal(err)
@@ -262,40 +234,10 @@ func TestRotationOrder(t *testing.T) {
 	}
 }
 
-// More than half of the voters say which data is right, also of those that
-// could not be asked.
-func TestBelieved(t *testing.T) {
-	e := bare(5)
-	for _, c := range []struct {
-		hashes []uint32 // by node
-		voters int
-		want   string
-	}{
-		{[]uint32{7, 7, 7}, 3, "m1, m2, m3"},
-		{[]uint32{7, 8, 7}, 3, "m1, m3"},
-		{[]uint32{7, 8, 9}, 3, ""},
-		{[]uint32{7, 8}, 2, ""},
-		{[]uint32{7}, 1, "m1"},
-		{[]uint32{7, 7}, 4, ""},
-		{[]uint32{7, 7, 8, 8}, 4, ""},
-		{[]uint32{8, 7, 7, 7, 9}, 5, "m2, m3, m4"},
-		{[]uint32{7, 7, 8}, 5, ""},
-		{nil, 3, ""},
-	} {
-		var hashes []etcd.Hash
-		for i, h := range c.hashes {
-			hashes = append(hashes, etcd.Hash{Node: e.Nodes[i], Hash: h})
-		}
-		if got := strings.Join(findMajorityHash(hashes, c.voters), ", "); got != c.want {
-			t.Errorf("%v of %d voters: %q is believed, want %q", c.hashes, c.voters, got, c.want)
-		}
-	}
-}
-
 // No removal of a repair can be rolled back. No member joins before all wrong members
 // are removed and the alarm is off, because it would copy wrong data from a wrong leader.
 func TestRepairOrder(t *testing.T) {
-	steps, err := (&Repair{Decided: RepairPlan{Was: standing("", "m1", "m2", "m3", "m4", "m5"), Wrong: []string{"m2", "m1"}, Heir: "m3"}}).Steps(bare(5))
+	steps, err := (&members.Repair{Decided: members.RepairPlan{Was: standing("", "m1", "m2", "m3", "m4", "m5"), Wrong: []string{"m2", "m1"}, Heir: "m3"}}).Steps(bare(5))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -324,9 +266,9 @@ func TestNothingIsClearedBeforeThePoint(t *testing.T) {
 	was := standing("m1", "m1", "m2", "m3")
 	names := []string{"m2", "m3", "m1"}
 	for name, op := range map[string]operation.Operation{
-		"upgrade":   &Upgrade{Decided: UpgradePlan{Was: was, Order: names, From: "3.7.2", To: "3.7.3", Tools: []Binary{{Name: "etcd"}}}},
-		"downgrade": &Upgrade{Down: true, Decided: UpgradePlan{Was: was, Order: names, From: "3.7.3", To: "3.6.1", Tools: []Binary{{Name: "etcd"}}}},
-		"rotate":    &Rotate{CA: true, Decided: RotatePlan{Was: was, Order: names}},
+		"upgrade":   &upgrade.Upgrade{Decided: upgrade.UpgradePlan{Was: was, Order: names, From: "3.7.2", To: "3.7.3", Tools: []upgrade.Binary{{Name: "etcd"}}}},
+		"downgrade": &upgrade.Upgrade{Down: true, Decided: upgrade.UpgradePlan{Was: was, Order: names, From: "3.7.3", To: "3.6.1", Tools: []upgrade.Binary{{Name: "etcd"}}}},
+		"rotate":    &upgrade.Rotate{CA: true, Decided: upgrade.RotatePlan{Was: was, Order: names}},
 	} {
 		steps, err := op.Steps(bare(3))
 		if err != nil {

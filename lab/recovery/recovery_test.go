@@ -24,6 +24,9 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/members"
+	"github.com/etcdrill/etcdrill/lab/recovery/quorum"
+	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 )
 
 func TestMain(m *testing.M) { labtest.Main(m) }
@@ -123,7 +126,7 @@ func (b *bench) cluster() (uint64, int) {
 	return l.Cluster, l.Voters()
 }
 
-func (b *bench) run(op *recovery.Restore, o operation.Options) error {
+func (b *bench) run(op *restore.Restore, o operation.Options) error {
 	return operation.Run(b.t.Context(), b.Env, "restore", op, o)
 }
 
@@ -146,7 +149,7 @@ func TestRestore(t *testing.T) {
 	old, _ := b.cluster()
 
 	// What must not be tried.
-	b.refused(b.run(&recovery.Restore{File: saved}, operation.Options{}), "the cluster is running")
+	b.refused(b.run(&restore.Restore{File: saved}, operation.Options{}), "the cluster is running")
 	data, err := os.ReadFile(saved)
 	if err != nil {
 		t.Fatal(err)
@@ -161,12 +164,12 @@ func TestRestore(t *testing.T) {
 		if err := os.WriteFile(bad, spoil(append([]byte(nil), data...)), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		b.refused(b.run(&recovery.Restore{File: bad, Force: true}, operation.Options{}), text)
+		b.refused(b.run(&restore.Restore{File: bad, Force: true}, operation.Options{}), text)
 	}
-	if err := b.run(&recovery.Restore{File: saved + ".not", Force: true}, operation.Options{}); err == nil || !strings.Contains(err.Error(), "no file on this machine") {
+	if err := b.run(&restore.Restore{File: saved + ".not", Force: true}, operation.Options{}); err == nil || !strings.Contains(err.Error(), "no file on this machine") {
 		t.Errorf("a file that is not there: %v", err)
 	}
-	if err := b.run(&recovery.Restore{File: saved, Hosts: []string{"m9"}, Force: true}, operation.Options{}); err == nil || !strings.Contains(err.Error(), `no member "m9"`) {
+	if err := b.run(&restore.Restore{File: saved, Hosts: []string{"m9"}, Force: true}, operation.Options{}); err == nil || !strings.Contains(err.Error(), `no member "m9"`) {
 		t.Errorf("a host that is not there: %v", err)
 	}
 
@@ -183,7 +186,7 @@ func TestRestore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	blocked := &recovery.Restore{File: relative, Force: true, Token: "blocked"}
+	blocked := &restore.Restore{File: relative, Force: true, Token: "blocked"}
 	err = b.run(blocked, operation.Options{})
 	if err == nil || !strings.Contains(err.Error(), "all steps were undone") {
 		t.Fatalf("restore onto an obstacle: %v", err)
@@ -200,7 +203,7 @@ func TestRestore(t *testing.T) {
 	}
 
 	// As it should be; on one host fewer, and a fresh one.
-	op := &recovery.Restore{From: "m1", File: "first.db", Force: true, Hosts: []string{"m1", "m3", "m4"}}
+	op := &restore.Restore{From: "m1", File: "first.db", Force: true, Hosts: []string{"m1", "m3", "m4"}}
 	if err := b.run(op, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
@@ -221,7 +224,7 @@ func TestRestore(t *testing.T) {
 		t.Errorf("m1 starts with the state %v, want %s (%v)", s.Get("initial-cluster-state"), settings.StateExisting, err)
 	}
 	// A token, and so a cluster, is used once.
-	b.refused(b.run(&recovery.Restore{File: saved, Force: true, Token: op.Decided.Token}, operation.Options{}), "was used before")
+	b.refused(b.run(&restore.Restore{File: saved, Force: true, Token: op.Decided.Token}, operation.Options{}), "was used before")
 	// What lies aside goes when it is said.
 	if err := recovery.Discard(t.Context(), b.Env, nil); err != nil {
 		t.Error(err)
@@ -233,7 +236,7 @@ func TestRestore(t *testing.T) {
 		}
 	}
 	// The same snapshot again goes above what the restored cluster has given out.
-	again := &recovery.Restore{File: saved, Force: true}
+	again := &restore.Restore{File: saved, Force: true}
 	if err := again.Decide(t.Context(), b.Env); err != nil {
 		t.Fatal(err)
 	}
@@ -258,11 +261,11 @@ func TestRecoverQuorum(t *testing.T) {
 	}
 	kill := func(m *lab.Node) error { return m.Etcd.Signal(t.Context(), "KILL") }
 
-	if err := operation.Run(t.Context(), b.Env, "recover-quorum", &recovery.RecoverQuorum{}, operation.Options{}); err == nil || !strings.Contains(err.Error(), "the cluster serves") {
+	if err := operation.Run(t.Context(), b.Env, "recover-quorum", &quorum.RecoverQuorum{}, operation.Options{}); err == nil || !strings.Contains(err.Error(), "the cluster serves") {
 		t.Errorf("a cluster that serves: %v", err)
 	}
 	each(b.Nodes, kill)
-	if err := operation.Run(t.Context(), b.Env, "recover-quorum", &recovery.RecoverQuorum{}, operation.Options{}); err != nil {
+	if err := operation.Run(t.Context(), b.Env, "recover-quorum", &quorum.RecoverQuorum{}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	if now, _ := b.cluster(); now != old {
@@ -278,7 +281,7 @@ func TestRecoverQuorum(t *testing.T) {
 		_, err := m.Host.Run(t.Context(), lab.Cmd{Argv: []string{"mv", m.Etcd.DataDir, m.Etcd.DataDir + ".lost"}})
 		return err
 	})
-	if err := operation.Run(t.Context(), b.Env, "recover-quorum", &recovery.RecoverQuorum{}, operation.Options{}); err != nil {
+	if err := operation.Run(t.Context(), b.Env, "recover-quorum", &quorum.RecoverQuorum{}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	if now, voters := b.cluster(); now == old || voters != 3 {
@@ -370,7 +373,7 @@ func TestRestoreHalfFails(t *testing.T) {
 			}
 			second.Host = h
 		}
-		err := b.run(&recovery.Restore{File: saved, Force: true}, operation.Options{})
+		err := b.run(&restore.Restore{File: saved, Force: true}, operation.Options{})
 		second.Host = sound
 		if err == nil || !strings.Contains(err.Error(), c.says) || !strings.Contains(err.Error(), "m2") {
 			t.Errorf("%s: %v, want m2 and %q", what, err, c.says)
@@ -396,7 +399,7 @@ func TestRestoreCopy(t *testing.T) {
 	b.put("kept", "1")
 	m := b.Nodes[0]
 	saved := b.snapshot(0, "first.db")
-	b.refused(b.run(&recovery.Restore{File: saved, Force: true, Copy: true}, operation.Options{}), "restore it as one")
+	b.refused(b.run(&restore.Restore{File: saved, Force: true, Copy: true}, operation.Options{}), "restore it as one")
 	if err := etcd.Stop(t.Context(), b.Env, m); err != nil {
 		t.Fatal(err)
 	}
@@ -412,16 +415,16 @@ func TestRestoreCopy(t *testing.T) {
 	if err := os.WriteFile(file, torn, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	b.refused(b.run(&recovery.Restore{File: file, Force: true, Copy: true}, operation.Options{}), "pages")
+	b.refused(b.run(&restore.Restore{File: file, Force: true, Copy: true}, operation.Options{}), "pages")
 	if err := os.WriteFile(file, data[:3*4096], 0o600); err != nil {
 		t.Fatal(err)
 	}
-	b.refused(b.run(&recovery.Restore{File: file, Force: true, Copy: true}, operation.Options{}), "it is cut off")
+	b.refused(b.run(&restore.Restore{File: file, Force: true, Copy: true}, operation.Options{}), "it is cut off")
 	if err := os.WriteFile(file, data, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	b.refused(b.run(&recovery.Restore{File: file, Force: true}, operation.Options{}), "a copy of a member's database file")
-	if err := b.run(&recovery.Restore{File: file, Force: true, Copy: true}, operation.Options{}); err != nil {
+	b.refused(b.run(&restore.Restore{File: file, Force: true}, operation.Options{}), "a copy of a member's database file")
+	if err := b.run(&restore.Restore{File: file, Force: true, Copy: true}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	b.has("kept", "1")
@@ -447,7 +450,7 @@ func TestSlowLooks(t *testing.T) {
 		}
 		return seen
 	}
-	op := &recovery.Replace{Member: lab.Selector{Names: []string{"m3"}}, With: lab.Selector{Names: []string{"m4"}}}
+	op := &members.Replace{Member: lab.Selector{Names: []string{"m3"}}, With: lab.Selector{Names: []string{"m4"}}}
 	if err := op.Decide(t.Context(), b.Env); err != nil {
 		t.Fatal(err)
 	}
@@ -464,7 +467,7 @@ func TestRestoreEmptyStore(t *testing.T) {
 	b := up(t, 1, 0)
 	saved := b.snapshot(0, "empty.db")
 	b.put("later", "1")
-	if err := b.run(&recovery.Restore{File: saved, Force: true}, operation.Options{}); err != nil {
+	if err := b.run(&restore.Restore{File: saved, Force: true}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	b.has("later", "")
@@ -487,8 +490,8 @@ func TestRestoreEncrypted(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.put("kept", "2")
-	b.refused(b.run(&recovery.Restore{File: "secret", Force: true}, operation.Options{}), "is encrypted")
-	err = b.run(&recovery.Restore{File: "secret", Identity: file, Force: true}, operation.Options{Written: operation.Cut(3)})
+	b.refused(b.run(&restore.Restore{File: "secret", Force: true}, operation.Options{}), "is encrypted")
+	err = b.run(&restore.Restore{File: "secret", Identity: file, Force: true}, operation.Options{Written: operation.Cut(3)})
 	if !operation.WasCut(err) {
 		t.Fatal(err)
 	}

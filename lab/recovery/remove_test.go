@@ -1,7 +1,7 @@
 package recovery
 
 import (
-	"context"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -9,9 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
-
-	"github.com/etcdrill/etcdrill/lab"
 )
 
 // grepCode counts the matches of a pattern in the code that operations run, by file.
@@ -19,18 +16,18 @@ func grepCode(t *testing.T, pattern string, packages ...string) map[string]int {
 	t.Helper()
 	found, match := map[string]int{}, regexp.MustCompile(pattern)
 	for _, name := range packages {
-		files, _ := filepath.Glob(filepath.Join("..", name, "*.go"))
-		if len(files) == 0 {
-			t.Fatalf("package %s has no files", name)
-		}
-		for _, file := range slices.DeleteFunc(files, func(f string) bool { return strings.HasSuffix(f, "_test.go") }) {
+		err := filepath.WalkDir(filepath.Join("..", name), func(file string, _ fs.DirEntry, err error) error {
+			if err != nil || !slices.Contains([]string{".go", ".sh"}, filepath.Ext(file)) || strings.HasSuffix(file, "_test.go") {
+				return err
+			}
 			code, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
 			if n := len(match.FindAll(code, -1)); n > 0 {
-				found[name+"/"+filepath.Base(file)] = n
+				found[strings.TrimPrefix(filepath.ToSlash(file), "../")] = n
 			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
 		}
 	}
 	return found
@@ -38,23 +35,23 @@ func grepCode(t *testing.T, pattern string, packages ...string) map[string]int {
 
 // A new match needs a reason here why it can't delete the only copy of a write.
 func TestOnePlaceRemovesData(t *testing.T) {
-	got := grepCode(t, `\brm +-[a-zA-Z]*[rR]|"rm", "-[a-zA-Z]*[rR]|--recursive| -delete\b`, "recovery", "operation", "etcd", "kube", "backup", "rebuild", "address", "hostfs")
+	got := grepCode(t, `\brm +-[a-zA-Z]*[rR]|"rm", "-[a-zA-Z]*[rR]|--recursive| -delete\b`, "recovery", "operation", "etcd", "kube", "backup", "pki", "address", "hostfs")
 	want := map[string]int{
-		"recovery/remove.go":        2, // removeData, and removePaths, which refuses data
-		"recovery/upgradechecks.go": 1, // advice about v2 keys, which is only printed
-		"etcd/stored.go":            2, // the copy from which a survivor's snapshot is made
-		"backup/scratch.go":         1, // the copy on which a snapshot is test-booted
-		"kube/upgrade.go":           2, // Kubernetes binaries and copies of manifests
-		"kube/hosts.go":             1, // a lab's own Kubernetes, when the lab ends
+		"recovery/internal/control/remove.go": 2, // removeData, and removePaths, which refuses data
+		"recovery/upgrade/upgradechecks.go":   1, // advice about v2 keys, which is only printed
+		"etcd/datadir/stored.go":              2, // the copy from which a survivor's snapshot is made
+		"backup/scratch.go":                   1, // the copy on which a snapshot is test-booted
+		"kube/provision/upgrade.go":           2, // Kubernetes binaries and copies of manifests
+		"kube/provision/units.go":             1, // a lab's own Kubernetes, when the lab ends
 	}
 	if !maps.Equal(got, want) {
 		t.Errorf("directories are deleted in\n%v, want\n%v", got, want)
 	}
-	got = grepCode(t, `\bremoveData\(`, "recovery")
+	got = grepCode(t, `\bRemoveData\(`, "recovery")
 	want = map[string]int{
-		"recovery/remove.go":      2, // itself, and restored data on which no etcd has run
-		"recovery/kept.go":        1, // Discard, after its question
-		"recovery/restoreloss.go": 1, // discard-old, if the snapshot has everything
+		"recovery/internal/control/remove.go": 2, // itself, and restored data on which no etcd has run
+		"recovery/kept.go":                    1, // Discard, after its question
+		"recovery/restore/restoreloss.go":     1, // discard-old, if the snapshot has everything
 	}
 	if !maps.Equal(got, want) {
 		t.Errorf("data is deleted in\n%v, want\n%v", got, want)
@@ -63,16 +60,7 @@ func TestOnePlaceRemovesData(t *testing.T) {
 
 // Package hostfs does it so that a power cut leaves the old file or the new one.
 func TestFilesAreReplacedByHostfs(t *testing.T) {
-	if got := grepCode(t, `"mv"|\bmv +-|\bcat [^|\n]*>"`, "recovery", "etcd"); len(got) > 0 {
+	if got := grepCode(t, `"mv"|\bmv +-|\bcat [^|\n]*>"`, "recovery", "etcd", "pki"); len(got) > 0 {
 		t.Errorf("files are renamed or written in place in %v", got)
-	}
-}
-
-func TestLostConnectionIsNoClosedPort(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-	defer cancel()
-	err := verifyPortClosed(ctx, &lab.Node{Name: "m1", Host: awayHost{}}, "client port", "http://127.0.0.1:2379")
-	if lab.VerdictOf(err) != lab.Error || !strings.Contains(err.Error(), "can't tell") {
-		t.Errorf("got %v, want that it can't be told", err)
 	}
 }

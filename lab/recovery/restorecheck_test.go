@@ -20,6 +20,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 )
 
 // The snapshot of a full cluster has its NOSPACE alarm. The restored cluster accepts writes all the
@@ -41,7 +42,7 @@ func TestRestoreFullCluster(t *testing.T) {
 	})
 	full := b.snapshot(0, "full.db")
 	b.Notes()
-	if err := b.run(&recovery.Restore{File: full, Force: true}, operation.Options{}); err != nil {
+	if err := b.run(&restore.Restore{File: full, Force: true}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	if said := b.Notes(); !strings.Contains(said, "alarm NOSPACE") || !strings.Contains(said, "of the quota of m1, 4.0 MiB") {
@@ -53,19 +54,19 @@ func TestRestoreFullCluster(t *testing.T) {
 	if err := settings.Reconfigure(t.Context(), b.Nodes[0], func(s *settings.Settings) { s.Set("quota-backend-bytes", 800<<10) }); err != nil {
 		t.Fatal(err)
 	}
-	b.refused(b.run(&recovery.Restore{File: full, Force: true}, operation.Options{}), "so etcd would refuse all writes")
-	if err := b.run(&recovery.Restore{File: full, Force: true, Quota: 8 << 20}, operation.Options{}); err != nil {
+	b.refused(b.run(&restore.Restore{File: full, Force: true}, operation.Options{}), "so etcd would refuse all writes")
+	if err := b.run(&restore.Restore{File: full, Force: true, Quota: 8 << 20}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	b.put("color", "blue")
 	saved := b.snapshot(0, "saved.db")
 	b.put("color", "green")
-	b.resumeOlder(&recovery.Restore{File: saved, Force: true})
+	b.resumeOlder(&restore.Restore{File: saved, Force: true})
 	b.has("color", "blue")
 }
 
 // resumeOlder resumes a restore as an older version has planned it: etcdutl raises the revisions.
-func (b *bench) resumeOlder(op *recovery.Restore) {
+func (b *bench) resumeOlder(op *restore.Restore) {
 	b.t.Helper()
 	if err := b.run(op, operation.Options{Written: operation.Cut(1)}); !operation.WasCut(err) {
 		b.t.Fatal(err)
@@ -111,16 +112,16 @@ func TestRestoreBesideSurvivor(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	b.refused(b.run(&recovery.Restore{File: old}, operation.Options{}), "m3 has 1 write that the snapshot lacks: put \"later\". `recover-quorum` keeps")
+	b.refused(b.run(&restore.Restore{File: old}, operation.Options{}), "m3 has 1 write that the snapshot lacks: put \"later\". `recover-quorum` keeps")
 	var plan strings.Builder
-	if err := operation.DryRun(t.Context(), b.Env, &plan, "restore", &recovery.Restore{File: old}); err != nil {
+	if err := operation.DryRun(t.Context(), b.Env, &plan, "restore", &restore.Restore{File: old}); err != nil {
 		t.Fatal(err)
 	}
 	if !strings.Contains(plan.String(), "stop m1, m2, m3") || !strings.Contains(plan.String(), "`force` restores the snapshot all the same") {
 		t.Errorf("plan:\n%s", &plan)
 	}
 	b.Notes()
-	if err := b.run(&recovery.Restore{File: whole}, operation.Options{}); err != nil {
+	if err := b.run(&restore.Restore{File: whole}, operation.Options{}); err != nil {
 		t.Errorf("the snapshot has all writes: %v", err)
 	}
 	if said := b.Notes(); !strings.Contains(said, "are lost, if there were any") {
@@ -158,17 +159,17 @@ func TestRestoreOtherPasswords(t *testing.T) {
 	login("of today")
 	b.put("color", "green")
 
-	b.refused(b.run(&recovery.Restore{File: saved, Force: true}, operation.Options{}), "user root has another password in it")
+	b.refused(b.run(&restore.Restore{File: saved, Force: true}, operation.Options{}), "user root has another password in it")
 	file := filepath.Join(t.TempDir(), "password")
 	if err := os.WriteFile(file, []byte("of that day\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if err := b.run(&recovery.Restore{File: saved, Force: true, User: "root", PasswordFile: file}, operation.Options{}); err != nil {
+	if err := b.run(&restore.Restore{File: saved, Force: true, User: "root", PasswordFile: file}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	b.has("color", "blue")
 
-	plan := &recovery.Restore{File: open, Force: true}
+	plan := &restore.Restore{File: open, Force: true}
 	if err := plan.Decide(t.Context(), b.Env); err != nil || !strings.Contains(strings.Join(plan.Decided.Remarks, "\n"), "each client may read and write all keys") {
 		t.Errorf("a snapshot without passwords: %q, %v", plan.Decided.Remarks, err)
 	}
@@ -202,7 +203,7 @@ func TestRestoreWithoutRemoved(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := b.run(&recovery.Restore{File: saved, Force: true}, operation.Options{}); err != nil {
+	if err := b.run(&restore.Restore{File: saved, Force: true}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
 	if _, voters := b.cluster(); voters != 2 {

@@ -8,6 +8,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/pki"
 	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/upgrade"
 )
 
 // shown is which authority has issued what all hosts show, "both" when it is
@@ -44,7 +45,7 @@ func TestRotate(t *testing.T) {
 	b := up(t, 1, 1)
 	b.put("kept", "1")
 	rotate := func(ca bool, o operation.Options) error {
-		return operation.Run(t.Context(), b.Env, "rotate", &recovery.Rotate{CA: ca}, o)
+		return operation.Run(t.Context(), b.Env, "rotate", &upgrade.Rotate{CA: ca}, o)
 	}
 	first, err := pki.GetPair(t.Context(), b.Nodes[0], "server")
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/move"
 )
 
 // revision is that of the cluster that serves.
@@ -69,7 +70,7 @@ func TestSwitchFromBusyHosts(t *testing.T) {
 	b := up(t, 1, 1)
 	host := &busyHost{Host: b.Nodes[1].Host, slow: b.Nodes[0].Etcd.PeerURL}
 	b.Nodes[1].Host = host
-	op := &recovery.Switch{To: []string{"m2"}, Method: "stretch"}
+	op := &move.Switch{To: []string{"m2"}, Method: "stretch"}
 	if err := op.Decide(t.Context(), b.Env); err != nil || host.asked != 2 {
 		t.Errorf("after %d connections to the other member: %v, want success with the second", host.asked, err)
 	}
@@ -87,7 +88,7 @@ func TestSwitchAwayFromOthers(t *testing.T) {
 	cluster.Spec.Adopt = &lab.Adopt{}
 	e := *b.Env
 	e.Cluster = &cluster
-	op := &recovery.Switch{To: []string{"m2"}, Method: "stretch"}
+	op := &move.Switch{To: []string{"m2"}, Method: "stretch"}
 	if err := op.Decide(t.Context(), &e); lab.VerdictOf(err) != lab.Fail || !strings.Contains(err.Error(), "10.9.8.7") {
 		t.Errorf("%v, want a refusal that names the API server", err)
 	}
@@ -99,7 +100,7 @@ func TestDiscard(t *testing.T) {
 	b := up(t, 1, 1)
 	b.put("key", "value")
 	for _, to := range []string{"m2", "m1"} {
-		if err := operation.Run(t.Context(), b.Env, "switch", &recovery.Switch{To: []string{to}, Method: "stretch"}, operation.Options{}); err != nil {
+		if err := operation.Run(t.Context(), b.Env, "switch", &move.Switch{To: []string{to}, Method: "stretch"}, operation.Options{}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -122,8 +123,8 @@ func TestSwitchBySnapshot(t *testing.T) {
 	b := up(t, 2, 2)
 	b.put("kept", "1")
 	old, _ := b.cluster()
-	there := func(o operation.Options, change func(*recovery.Switch)) error {
-		op := &recovery.Switch{To: []string{"m3", "m4"}, Method: "snapshot"}
+	there := func(o operation.Options, change func(*move.Switch)) error {
+		op := &move.Switch{To: []string{"m3", "m4"}, Method: "snapshot"}
 		if change != nil {
 			change(op)
 		}
@@ -133,8 +134,8 @@ func TestSwitchBySnapshot(t *testing.T) {
 		return operation.Run(t.Context(), b.Env, "switch", op, o)
 	}
 
-	b.refused(there(operation.Options{}, func(s *recovery.Switch) { s.To = []string{"m2", "m3"} }), "needs other hosts")
-	for _, s := range []recovery.Switch{
+	b.refused(there(operation.Options{}, func(s *move.Switch) { s.To = []string{"m2", "m3"} }), "needs other hosts")
+	for _, s := range []move.Switch{
 		{To: []string{"m3"}, Method: "magic"},
 		{To: []string{"m3"}, Method: "stretch", Bump: true},
 		{To: []string{"m3", "m3"}, Method: "snapshot"},
@@ -179,7 +180,7 @@ func TestSwitchBySnapshot(t *testing.T) {
 	// And back, onto the hosts that were left, far above.
 	b.put("kept", "2")
 	b.Notes()
-	if err := there(operation.Options{}, func(s *recovery.Switch) { s.To, s.Bump = []string{"m1", "m2"}, true }); err != nil {
+	if err := there(operation.Options{}, func(s *move.Switch) { s.To, s.Bump = []string{"m1", "m2"}, true }); err != nil {
 		t.Fatal(err)
 	}
 	if said := b.Notes(); strings.Contains(said, "are lost") {

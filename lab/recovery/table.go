@@ -1,67 +1,75 @@
 package recovery
 
-import "github.com/etcdrill/etcdrill/lab/operation"
+import (
+	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery/members"
+	"github.com/etcdrill/etcdrill/lab/recovery/move"
+	"github.com/etcdrill/etcdrill/lab/recovery/quorum"
+	"github.com/etcdrill/etcdrill/lab/recovery/readdress"
+	"github.com/etcdrill/etcdrill/lab/recovery/restore"
+	"github.com/etcdrill/etcdrill/lab/recovery/upgrade"
+)
 
 // Operations is the table of all operations. A new one is a file and an entry here.
 func Operations() operation.Table {
 	return operation.Table{{
 		Name: "restore", Doc: "Restore a snapshot on all members",
-		New: func() operation.Operation { return &Restore{} }, Backup: true,
+		New: func() operation.Operation { return &restore.Restore{} }, Backup: true,
 	}, {
 		Name: "backup-restore", Doc: "Restore a backup: data, configuration and members",
-		New: func() operation.Operation { return &BackupRestore{} }, Backup: true, Group: "backup",
+		New: func() operation.Operation { return &restore.BackupRestore{} }, Backup: true, Group: "backup",
 	}, {
 		Name: "recover-quorum", Doc: "Recover a cluster that lost its quorum",
-		New: func() operation.Operation { return &RecoverQuorum{} }, Backup: true,
+		New: func() operation.Operation { return &quorum.RecoverQuorum{} }, Backup: true,
 	}, {
 		Name: "readdress", Doc: "Bring a cluster back whose hosts have new addresses",
-		New: func() operation.Operation { return &Readdress{} },
+		New: func() operation.Operation { return &readdress.Readdress{} },
 	}, {
 		Name: "replace", Doc: "Replace a member by another host",
-		New: func() operation.Operation { return &Replace{} }, Group: "member",
+		New: func() operation.Operation { return &members.Replace{} }, Group: "member",
 	}, {
 		Name: "grow", Doc: "Add voting members, each as a learner first",
-		New: func() operation.Operation { return &Grow{} }, Group: "member",
+		New: func() operation.Operation { return &members.Grow{} }, Group: "member",
 	}, {
 		Name: "shrink", Doc: "Remove voting members, one at a time",
-		New: func() operation.Operation { return &Shrink{} }, Group: "member",
+		New: func() operation.Operation { return &members.Shrink{} }, Group: "member",
 	}, {
 		Name: "suspend", Doc: "Stop members for maintenance of their hosts",
-		New: func() operation.Operation { return &Suspend{} }, Group: "member",
+		New: func() operation.Operation { return &members.Suspend{} }, Group: "member",
 	}, {
 		Name: "unsuspend", Doc: "Start members that were stopped",
-		New: func() operation.Operation { return &Unsuspend{} }, Group: "member",
+		New: func() operation.Operation { return &members.Unsuspend{} }, Group: "member",
 	}, {
 		Name: "rolling-restart", Doc: "Restart all members, one after the other",
-		New: func() operation.Operation { return &RollingRestart{} }, Group: "member",
+		New: func() operation.Operation { return &members.RollingRestart{} }, Group: "member",
 	}, {
 		Name: "defrag-all", Doc: "Defragment all members, one after the other",
-		New: func() operation.Operation { return &DefragAll{} }, Group: "member",
+		New: func() operation.Operation { return &members.DefragAll{} }, Group: "member",
 	}, {
 		Name: "free-space", Doc: "End a NOSPACE alarm: compact, defragment, disarm",
-		New: func() operation.Operation { return &FreeSpace{} }, Group: "member",
+		New: func() operation.Operation { return &members.FreeSpace{} }, Group: "member",
 	}, {
 		Name: "repair", Doc: "Rebuild members whose data is wrong",
-		New: func() operation.Operation { return &Repair{} }, Group: "member",
+		New: func() operation.Operation { return &members.Repair{} }, Group: "member",
 	}, {
 		Name: "switch", Doc: "Move the cluster to other hosts",
-		New: func() operation.Operation { return &Switch{} }, Backup: true,
+		New: func() operation.Operation { return &move.Switch{} }, Backup: true,
 	}, {
 		Name: "run-by", Doc: "Take etcd out of the static Pods of kubeadm, or back",
-		New: func() operation.Operation { return &RunBy{} }, Group: "member",
+		New: func() operation.Operation { return &members.RunBy{} }, Group: "member",
 	}, {
 		Name: "upgrade", Doc: "Upgrade etcd, one member after the other",
-		New: func() operation.Operation { return &Upgrade{} },
+		New: func() operation.Operation { return &upgrade.Upgrade{} },
 	}, {
 		Name: "upgrade-kubernetes", Doc: "Upgrade Kubernetes, one node after the other",
-		New: func() operation.Operation { return &UpgradeKubernetes{} },
+		New: func() operation.Operation { return &upgrade.UpgradeKubernetes{} },
 	}, {
 		Name: "rotate", Doc: "Renew all certificates, without downtime",
-		New: func() operation.Operation { return &Rotate{} },
+		New: func() operation.Operation { return &upgrade.Rotate{} },
 	}, {
 		// The parts of recover-quorum.
-		Name: startMajority, New: func() operation.Operation { return &StartMajority{} },
+		Name: quorum.MajorityPart, New: func() operation.Operation { return &quorum.StartMajority{} },
 	}, {
-		Name: saveSurvivor, New: func() operation.Operation { return &SaveSurvivor{} },
+		Name: quorum.SurvivorPart, New: func() operation.Operation { return &quorum.SaveSurvivor{} },
 	}}
 }

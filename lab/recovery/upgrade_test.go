@@ -11,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/upgrade"
 )
 
 // otherBuild makes a directory with another build of the tools that a lab's
@@ -55,7 +56,7 @@ func TestUpgrade(t *testing.T) {
 	b.put("kept", "1")
 	id, _ := b.cluster()
 	upgrade := func(dir string, o operation.Options) error {
-		return operation.Run(t.Context(), b.Env, "upgrade", &recovery.Upgrade{Dir: dir}, o)
+		return operation.Run(t.Context(), b.Env, "upgrade", &upgrade.Upgrade{Dir: dir}, o)
 	}
 	if err := upgrade(t.TempDir(), operation.Options{}); err == nil || !strings.Contains(err.Error(), "expected an etcd that runs on this machine") {
 		t.Errorf("from an empty directory: %v", err)

@@ -11,7 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 	"github.com/etcdrill/etcdrill/lab/operation"
-	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 )
 
 // fill gives a new lab the data of the original, and its latency.
@@ -21,7 +21,7 @@ func (c *Copy) fill(ctx context.Context, e *lab.Env) error {
 			return err
 		}
 	}
-	r := &recovery.Restore{File: c.snapshot, Store: c.dir, Hosts: c.voters, Force: true, Foreign: true, Discard: true, LoseSecrets: true}
+	r := &restore.Restore{File: c.snapshot, Store: c.dir, Hosts: c.voters, Force: true, Foreign: true, Discard: true, LoseSecrets: true}
 	if err := operation.Run(ctx, e, "restore", r, operation.Options{}); err != nil {
 		return err
 	}

@@ -1,0 +1,174 @@
+package control
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
+	"github.com/etcdrill/etcdrill/lab/kube"
+)
+
+// FindNodes finds nodes by name, in the order of the lab.
+func FindNodes(c *lab.Cluster, names []string) ([]*lab.Node, error) {
+	var out []*lab.Node
+	for _, name := range names {
+		if _, err := c.Node(name); err != nil {
+			return nil, err
+		}
+	}
+	for _, m := range c.Nodes {
+		if slices.Contains(names, m.Name) {
+			out = append(out, m)
+		}
+	}
+	if len(out) != len(names) {
+		return nil, fmt.Errorf("hosts: %s: expected each name once", strings.Join(names, ", "))
+	}
+	return out, nil
+}
+
+// NamesMember tells whether the argument `member` was given.
+func NamesMember(s lab.Selector) bool { return s.Text != "" || len(s.Names) > 0 }
+
+// Stop stops the members, the leader after all others. A leader that stops hands
+// over leadership first, and that takes six seconds or more if the other member stops
+// too.
+func Stop(ctx context.Context, e *lab.Env, nodes []*lab.Node) error {
+	var leader lab.Status
+	if len(nodes) > 1 {
+		leader, _ = lab.FindLeader(e.Look(ctx))
+	}
+	var errs []error
+	for _, last := range []bool{false, true} {
+		errs = append(errs, lab.Each(nodes, func(_ int, m *lab.Node) error {
+			if (m.Name == leader.Name) != last {
+				return nil
+			}
+			st, err := m.Etcd.State(ctx)
+			if err != nil {
+				return fmt.Errorf("process of %s: %w", m.Name, err)
+			}
+			if st.Running || st.Restarts != "" { // the kubelet may be about to start it again
+				err = etcd.Stop(ctx, e, m)
+			}
+			return errors.Join(err, kube.CloseGateway(ctx, m)) // nothing may answer in its place
+		}))
+	}
+	return errors.Join(errs...)
+}
+
+// Start starts all members at once. One alone would wait for the others (FE43).
+func Start(ctx context.Context, e *lab.Env, nodes []*lab.Node) error {
+	return lab.Each(nodes, func(_ int, m *lab.Node) error {
+		e.Note(m.Name, "start etcd")
+		if err := m.Etcd.Start(ctx); err != nil {
+			return fmt.Errorf("start of %s: %w", m.Name, err)
+		}
+		return nil
+	})
+}
+
+// WaitReady waits until all nodes serve. It returns a *lab.Failure if a process has
+// ended.
+func WaitReady(ctx context.Context, e *lab.Env, nodes []*lab.Node) error {
+	err := etcd.WaitReady(ctx, e.Cluster, nodes...)
+	if err == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), AgreeWithin)
+	defer cancel()
+	for _, m := range nodes {
+		if st, serr := m.Etcd.State(ctx); serr == nil && !st.Running {
+			return lab.Failf("etcd on %s has ended: %s", m.Name, err)
+		}
+	}
+	return err
+}
+
+// VerifyStopped verifies that no node has a process or an open port of etcd. A member
+// that still runs on the old data would be a second cluster beside the new one.
+func VerifyStopped(ctx context.Context, nodes []*lab.Node) error {
+	return lab.Each(nodes, func(_ int, m *lab.Node) error {
+		st, err := m.Etcd.State(ctx)
+		if err != nil {
+			return fmt.Errorf("process of %s: %w", m.Name, err)
+		}
+		if st.Running {
+			return &lab.Failure{What: "etcd on " + m.Name, Want: "stopped", Got: fmt.Sprintf("running, pid %d", st.PID)}
+		}
+		ports := []struct{ what, url string }{{"client port", m.Etcd.LocalURL}, {"health port", m.Etcd.HealthURL}, {"peer port", cmp.Or(m.Etcd.PeerBind, m.Etcd.PeerURL)}}
+		for _, p := range ports {
+			if p.url == "" { // an adopted member may have no health port
+				continue
+			}
+			if err := VerifyPortClosed(ctx, m, p.what, p.url); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// VerifyPortClosed waits until the host of a node says that no process listens at a URL.
+func VerifyPortClosed(ctx context.Context, m *lab.Node, what, url string) error {
+	return lab.Until(ctx, fmt.Sprintf("the %s of %s to close", what, m.Name), func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, AgreeWithin)
+		defer cancel()
+		if open, err := lab.IsListening(ctx, m.Host, address.HostPort(url)); !open {
+			return err
+		}
+		return &lab.Failure{What: what + " of " + m.Name, Want: "closed", Got: "a process that listens at " + address.HostPort(url)}
+	})
+}
+
+// RequireOwnMembers refuses members whose programs and certificates were there before the lab.
+func RequireOwnMembers(e *lab.Env) error {
+	for _, m := range e.Nodes {
+		if m.Etcd.Started != nil {
+			return lab.Failf("etcd on %s was not set up by etcdrill. Use the tool that did it, such as kubeadm", m.Name)
+		}
+	}
+	return nil
+}
+
+// CheckFreeSpace refuses a host with fewer free bytes for a path.
+func CheckFreeSpace(ctx context.Context, m *lab.Node, at string, need int64) error {
+	have, _, err := etcd.FreeSpace(ctx, m.Host, at)
+	if err == nil && have < need {
+		err = &lab.Failure{What: "free space on " + m.Name + " for " + at, Want: fmt.Sprintf("%d MiB", need>>20), Got: fmt.Sprintf("%d MiB", have>>20)}
+	}
+	return err
+}
+
+// KeepConfig copies the configuration of a member to kept. It never replaces a copy,
+// because the member may already have its new configuration.
+func KeepConfig(ctx context.Context, e *lab.Env, m *lab.Node, kept string) error {
+	is, err := etcd.Exists(ctx, m, kept)
+	if err != nil || is {
+		return err
+	}
+	_, err = e.Run(ctx, m.Host, hostfs.Script(`copy "$(readlink -f -- "$1")" "$2"`, m.Etcd.Config, kept))
+	return err
+}
+
+// MoveIfThere is the command that puts a kept file back, unless that was done before. It copies, because the
+// file may be on another filesystem.
+func MoveIfThere(from, to string) lab.Cmd {
+	return hostfs.Script(`rm -f -- "$1.part" "${1%/*}/.${1##*/}.part"; if [ -e "$1" ]; then copy "$1" "$2" && rm -f -- "$1"; fi`, from, to)
+}
+
+func RunAll(ctx context.Context, e *lab.Env, m *lab.Node, argvs [][]string) error {
+	for _, argv := range argvs {
+		if _, err := e.Run(ctx, m.Host, lab.Cmd{Argv: argv}); err != nil {
+			return err
+		}
+	}
+	return nil
+}

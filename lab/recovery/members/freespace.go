@@ -1,0 +1,163 @@
+package members
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
+)
+
+// FreeSpace ends a NOSPACE alarm in the order that works: compact the history,
+// defragment the members, and only then disarm the alarm (FE36). If no space was freed,
+// the alarm returns with the next write. So FreeSpace writes a key at the end.
+//
+// If live keys fill the quota, that gains little. FreeSpace then still does what it can and
+// ends, but fails, see checkHeadroom. It also works without an alarm if a member is close to its
+// quota, so that it can be repeated after keys were deleted.
+//
+// A compaction can't be undone.
+type FreeSpace struct {
+	Decided FreeSpacePlan `yaml:"-"`
+}
+
+// FreeSpacePlan is what is decided about freeing space.
+type FreeSpacePlan struct {
+	Was      state.Cluster
+	Revision int64    // the history below it is compacted; 0 if there is nothing to do
+	Order    []string // nodes, the leader last
+}
+
+func (f *FreeSpace) Decide(ctx context.Context, e *lab.Env) error {
+	was, err := state.InspectCluster(ctx, e)
+	if err != nil {
+		return err
+	}
+	m, err := e.Node(was.Leader)
+	if err != nil {
+		return err
+	}
+	alarms, err := etcd.Alarms(ctx, e, m)
+	if err != nil {
+		return fmt.Errorf("alarms: %w", err)
+	}
+	for _, a := range alarms {
+		if !strings.HasPrefix(a, "NOSPACE") {
+			return lab.Failf("the cluster has another alarm than NOSPACE: %s", strings.Join(alarms, ", "))
+		}
+	}
+	if len(alarms) == 0 {
+		fullest, err := findFullest(ctx, e, was)
+		if err != nil {
+			return err
+		}
+		if !fullest.isCrowded() {
+			e.Note("", "the cluster has no alarm and enough room: nothing to do")
+			return nil
+		}
+		e.Note("", "the cluster has no alarm, but %s", fullest)
+	}
+	// With an alarm the cluster refuses writes already, so a pause of a member costs little. A
+	// single member can't be defragmented without a pause.
+	force := len(alarms) > 0 || len(was.Members) == 1
+	order, err := selectForDefrag(ctx, e, was, lab.Selector{Text: "voters"}, 0, force)
+	if err != nil {
+		return err
+	}
+	f.Decided = FreeSpacePlan{Was: was, Order: order}
+	for _, s := range e.Look(ctx) {
+		f.Decided.Revision = max(f.Decided.Revision, s.Revision)
+	}
+	return nil
+}
+
+// probe is the key of the test write.
+const probe = "etcdrill/free-space"
+
+func (f *FreeSpace) Steps(e *lab.Env) ([]operation.Step, error) {
+	d := f.Decided
+	c := NewStepBuilder(e, d.Was, 0)
+	if d.Revision == 0 {
+		return c.Finish()
+	}
+	revision := strconv.FormatInt(d.Revision, 10)
+	c.AddStep(operation.Step{
+		Name:  "compact the history below revision " + revision,
+		Limit: control.LargeDataLimit,
+		Do: withLeader(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
+			if gone, err := etcd.Compacted(ctx, e, m, d.Revision); err != nil || gone {
+				return err
+			}
+			return etcd.Compact(ctx, e, m, d.Revision, true)
+		}),
+		Verify: withLeader(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
+			gone, err := etcd.Compacted(ctx, e, m, d.Revision)
+			if err == nil && !gone {
+				err = lab.Failf("the history below revision %s was not compacted", revision)
+			}
+			return err
+		}),
+		Undo: func(_ context.Context, e *lab.Env) error {
+			e.Note("", "the compaction at revision %s can't be undone", revision)
+			return nil
+		},
+	})
+	c.defragMembers(d.Order)
+	c.AddStep(operation.Step{
+		Name: "disarm the alarms",
+		Do: d.unlessFull(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
+			if u, err := findFullest(ctx, e, d.Was); err == nil && u.percent() >= 100 {
+				e.Note("", "the alarm stays, because %s", u)
+				return nil
+			}
+			return etcd.Disarm(ctx, e, m)
+		}),
+		Verify: d.unlessFull(verifyNoAlarm),
+	})
+	c.AddStep(operation.Step{
+		Name:  "write a key and verify that no alarm returns",
+		Limit: control.LargeDataLimit,
+		Do: d.unlessFull(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
+			_, err := etcd.Tool(ctx, e, m, "etcdctl", "put", probe, d.Was.Token)
+			return errors.Join(err, deleteProbe(ctx, e, m))
+		}),
+		Verify:  d.unlessFull(verifyNoAlarm),
+		Undo:    withLeader(deleteProbe),
+		Outcome: func(ctx context.Context, e *lab.Env) error { return checkHeadroom(ctx, e, d.Was) },
+	})
+	return c.Finish()
+}
+
+// unlessFull is withLeader for what can't work while the database is still full. That is no reason
+// to roll back: the operation goes on to its end, and checkHeadroom reports it.
+func (d FreeSpacePlan) unlessFull(do func(context.Context, *lab.Env, *lab.Node) error) func(context.Context, *lab.Env) error {
+	return withLeader(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
+		err := do(ctx, e, m)
+		if err == nil || !errors.As(verifyNoAlarm(ctx, e, m), new(*lab.Failure)) {
+			return err
+		}
+		if u, unknown := findFullest(ctx, e, d.Was); unknown == nil && u.isCrowded() {
+			return nil
+		}
+		return err
+	})
+}
+
+func verifyNoAlarm(ctx context.Context, e *lab.Env, m *lab.Node) error {
+	alarms, err := etcd.Alarms(ctx, e, m)
+	if err == nil && len(alarms) > 0 {
+		err = &lab.Failure{What: "alarms after the space was freed", Want: "none", Got: strings.Join(alarms, ", ")}
+	}
+	return err
+}
+
+func deleteProbe(ctx context.Context, e *lab.Env, m *lab.Node) error {
+	_, err := etcd.Tool(ctx, e, m, "etcdctl", "del", probe)
+	return err
+}

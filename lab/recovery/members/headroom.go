@@ -1,0 +1,96 @@
+package members
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
+)
+
+// quotaUse is how much of its quota a member uses. etcd counts the whole file, free pages too.
+type quotaUse struct {
+	node              *lab.Node
+	size, used, quota int64
+}
+
+// crowdedPercent is the share of the quota from which the alarm is expected back soon.
+const crowdedPercent = 90
+
+func (u quotaUse) percent() int64 {
+	if u.quota <= 0 {
+		return 0
+	}
+	return u.size * 100 / u.quota
+}
+
+func (u quotaUse) isCrowded() bool { return u.percent() >= crowdedPercent }
+
+func (u quotaUse) String() string {
+	return fmt.Sprintf("the database of %s takes %s of its quota of %s (%d%%)", u.node.Name, inMiB(u.size), inMiB(u.quota), u.percent())
+}
+
+func inMiB(bytes int64) string { return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20)) }
+
+// findFullest finds the member that is closest to its quota. Those that were down are left out.
+func findFullest(ctx context.Context, e *lab.Env, was state.Cluster) (fullest quotaUse, err error) {
+	for _, x := range was.Members {
+		if x.Down {
+			continue
+		}
+		var u quotaUse
+		if u.node, err = e.Node(x.Name); err != nil {
+			return quotaUse{}, err
+		}
+		if u.size, u.used, u.quota, err = readDatabaseSize(ctx, e, u.node); err == nil && u.quota == 0 {
+			u.quota, err = etcd.ReadQuota(ctx, u.node)
+		}
+		if err != nil {
+			return quotaUse{}, fmt.Errorf("could not tell how much room is left: %w", err)
+		}
+		if fullest.node == nil || u.percent() > fullest.percent() {
+			fullest = u
+		}
+	}
+	return fullest, nil
+}
+
+// checkHeadroom returns a *lab.Failure if a member is still close to its quota. It says what takes
+// the room, and what to do.
+func checkHeadroom(ctx context.Context, e *lab.Env, was state.Cluster) error {
+	u, err := findFullest(ctx, e, was)
+	if err != nil {
+		return err
+	}
+	alarm := verifyNoAlarm(ctx, e, u.node)
+	if !u.isCrowded() {
+		return alarm
+	}
+	writes := "so etcd will soon refuse writes"
+	if errors.As(alarm, new(*lab.Failure)) {
+		writes = "and etcd still refuses writes"
+	}
+	lines := []string{fmt.Sprintf("too little room is left: %s, %s.", u, writes)}
+	if u.used*100/u.quota < crowdedPercent {
+		lines = append(lines, fmt.Sprintf("%s of that are free pages. `etcdrill member defrag-all --member %s --gain 0 --force` gives them back, and pauses the member meanwhile.", inMiB(u.size-u.used), u.node.Name))
+	}
+	e.Note(u.node.Name, "reading all keys to find the largest prefixes")
+	largest, err := etcd.FindLargestPrefixes(ctx, e.Cluster, u.node, 5)
+	if err != nil {
+		lines = append(lines, fmt.Sprintf("Could not find the largest prefixes: %s.", err))
+	} else if len(largest) > 0 {
+		lines = append(lines, "The largest prefixes:")
+	}
+	for _, p := range largest {
+		name := fmt.Sprintf("%.200q", p.Prefix)
+		if p.Prefix == "" {
+			name = "(no prefix)"
+		}
+		lines = append(lines, fmt.Sprintf("  %10s  %12s  %s", inMiB(p.Bytes), lab.Counted(p.Keys, "key"), name))
+	}
+	lines = append(lines, "Delete keys that you don't need (`etcdctl del --prefix PREFIX` works during the alarm), or raise quota-backend-bytes on all members and restart them one at a time. Then run `etcdrill member free-space` again")
+	return lab.Failf("%s", strings.Join(lines, "\n"))
+}

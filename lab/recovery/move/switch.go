@@ -1,0 +1,169 @@
+package move
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery/members"
+	"github.com/etcdrill/etcdrill/lab/recovery/restore"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
+)
+
+// Switch moves a cluster to other hosts. There are two methods.
+//
+// With stretch, one host joins, one member leaves, and so on. There is no downtime,
+// watches continue, and it stays the same cluster.
+//
+// With snapshot, all clients are disconnected, a snapshot is saved, and the other
+// hosts continue from it as a new cluster. It is for hosts that don't trust or reach
+// each other. See freeze.go.
+//
+// To move back, switch again. The data on the old hosts is never used again.
+//
+// API servers of Kubernetes that use the member of their own node go on without a restart:
+// a gateway takes over its port. So a switch moves etcd out of a control plane, and back.
+type Switch struct {
+	To      []string      `need:"yes" doc:"nodes that are the members afterwards"`
+	Method  string        `default:"stretch" oneof:"stretch snapshot" doc:"stretch (member by member, no downtime) or snapshot (writes stop, then the new members start from a snapshot)"`
+	CatchUp time.Duration `yaml:"catch-up" default:"5m" doc:"method stretch: limit for each new member to catch up; a large database adds 1s per 5MiB"`
+	Still   time.Duration `default:"1s" doc:"method snapshot: how long revisions must stay unchanged before the snapshot"`
+	Force   bool          `doc:"method stretch: continue even if only a member that leaves has some changes of keys"`
+	Bump    bool          `doc:"method snapshot: raise the revisions and end old watches"`
+	Direct  bool          `doc:"restart the API servers of Kubernetes one by one, so that they name the new members (default: a gateway on their nodes leads to them, without a restart; not for adopted clusters)"`
+
+	Decided SwitchPlan `yaml:"-"`
+}
+
+// SwitchPlan is the plan of a Switch.
+type SwitchPlan struct {
+	Was         state.Cluster
+	Join, Leave []string         // nodes, in order; the leader leaves last
+	Only        []state.OnlyCopy `json:",omitempty"` // method stretch: what only members have that leave
+	Servers     []ServerPlan     `json:",omitempty"` // API servers that are restarted
+	Source      string           `json:",omitempty"` // method snapshot: the node that the snapshot is saved from
+	Restore     restore.Plan     `json:",omitzero"`  // method snapshot: without Content, which is read later
+}
+
+// The methods of a Switch.
+const (
+	byStretch  = "stretch"
+	bySnapshot = "snapshot"
+)
+
+func (s *Switch) Valid() error {
+	for i, name := range s.To {
+		if slices.Contains(s.To[:i], name) {
+			return fmt.Errorf("to: %s is given twice", name)
+		}
+	}
+	if s.Bump && s.Method != bySnapshot {
+		return fmt.Errorf("bump: it needs method snapshot, because method stretch never changes revisions")
+	}
+	return nil
+}
+
+func (s *Switch) Decide(ctx context.Context, e *lab.Env) error {
+	was, err := state.InspectForChange(ctx, e)
+	if err != nil {
+		return err
+	}
+	for _, x := range was.Members {
+		if x.Down {
+			return lab.Failf("%s does not answer, but a switch needs all members. Start, replace or remove it first", x.Name)
+		}
+	}
+	var join, leave []string
+	for _, name := range s.To {
+		if _, err := e.Node(name); err != nil {
+			return err
+		}
+		if _, in := was.Members.Find(name); !in {
+			join = append(join, name)
+		}
+	}
+	for _, x := range was.Members {
+		if !slices.Contains(s.To, x.Name) {
+			leave = append(leave, x.Name)
+		}
+	}
+	if len(join)+len(leave) == 0 {
+		e.Note("", "the cluster is on %s already: nothing to do", strings.Join(was.Members.Names(), ", "))
+		return nil
+	}
+	if len(join) == 0 {
+		return lab.Failf("%s are members already. Use `shrink` to remove the others", strings.Join(s.To, ", "))
+	}
+	if err := state.CheckNewHosts(ctx, e, was, join); err != nil {
+		return err
+	}
+	was.SortForChange(leave)
+	plan := SwitchPlan{Was: was, Join: join, Leave: leave}
+	if plan.Servers, err = s.decideServers(ctx, e); err != nil {
+		return err
+	}
+	if s.Method == bySnapshot {
+		if len(plan.Servers) > 0 {
+			return lab.Failf("the API servers name the members themselves, and would have to be restarted. Use method stretch")
+		}
+		err = s.decideFreeze(ctx, e, &plan)
+	} else if err = was.CheckPeers(ctx, e, join); err == nil {
+		// The new members get the data of the leader, also if it leaves.
+		others := slices.DeleteFunc(slices.Clone(leave), func(name string) bool { return name == was.Leader })
+		plan.Only, err = state.CheckOnlyCopies(ctx, e, was, others, was.Leader, s.Force)
+	}
+	if err == nil {
+		s.Decided = plan
+	}
+	return err
+}
+
+func (s *Switch) Steps(e *lab.Env) ([]operation.Step, error) {
+	if s.Method == bySnapshot {
+		return s.freezeSteps(e)
+	}
+	d := s.Decided
+	c := members.NewStepBuilder(e, d.Was, s.CatchUp)
+	c.Leaving = d.Leave
+	if e.Spec.Kube.ControlPlanes > 0 {
+		return s.moveServersAlong(c)
+	}
+	heir := ""
+	for i := range max(len(d.Join), len(d.Leave)) {
+		if i < len(d.Join) {
+			c.JoinMember(d.Join[i])
+			heir = d.Join[i]
+		}
+		if i < len(d.Leave) {
+			if d.Leave[i] == d.Was.Leader {
+				c.HandOverLeadership(d.Leave[i], heir)
+			}
+			c.RetireMember(d.Leave[i], heir)
+			c.ShowOnlyCopy("remove "+d.Leave[i], d.Leave[i], d.Only)
+		}
+	}
+	return c.Finish()
+}
+
+// moveServersAlong are the steps for a cluster with API servers. All new members join
+// first, so that each API server changes its member only once.
+func (s *Switch) moveServersAlong(c *members.StepBuilder) ([]operation.Step, error) {
+	d := s.Decided
+	for _, name := range d.Join {
+		c.JoinMember(name)
+	}
+	heir := d.Join[0]
+	if slices.Contains(d.Leave, d.Was.Leader) {
+		c.HandOverLeadership(d.Was.Leader, heir)
+	}
+	changeServers(c, d.Servers)
+	for _, name := range d.Leave {
+		c.RetireMember(name, heir)
+		c.ShowOnlyCopy("remove "+name, name, d.Only)
+	}
+	return c.Finish()
+}

@@ -1,0 +1,103 @@
+package quorum
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
+	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
+)
+
+// RecoverQuorum recovers a cluster that lost its quorum, and loses as little data as
+// possible. If a majority of the members still have their data, it starts them, and
+// nothing is lost. Otherwise it saves the data of the best member and restores that as a new
+// cluster. It decides that once: if the members don't start, it stops and says why.
+//
+// Each part is an operation of its own. If etcdrill is killed between two of them, run
+// RecoverQuorum again.
+type RecoverQuorum struct {
+	Member lab.Selector `doc:"continue with the data of this member alone; needed if members have different histories, can't be reached or can't start"`
+
+	parts []operation.Part
+}
+
+func (q *RecoverQuorum) Parts() []operation.Part { return q.parts }
+
+func (q *RecoverQuorum) Decide(ctx context.Context, e *lab.Env) error {
+	if err := state.RefuseMoved(ctx, e.Cluster); err != nil {
+		return err
+	}
+	look := e.Look(ctx)
+	split := state.FindSeparate(ctx, e, look)
+	if len(split.Sides) > 0 && (!control.NamesMember(q.Member) || slices.ContainsFunc(split.Sides, func(s splitbrain.Side) bool { return s.Serves })) {
+		return state.RefuseSplit(split)
+	}
+	if err := refuseLed(ctx, e, look); err != nil {
+		return err
+	}
+	if !control.NamesMember(q.Member) {
+		s := &StartMajority{}
+		err := s.Decide(ctx, e)
+		if err == nil {
+			q.parts = []operation.Part{{Name: MajorityPart, Operation: s}}
+			return s.refusePartition(ctx, e)
+		}
+		if lab.VerdictOf(err) != lab.Fail || Serves(err) {
+			return err
+		}
+		e.Note("", "no majority of the members can be started: %s", err)
+	}
+	s := &SaveSurvivor{Member: q.Member, split: split}
+	if err := s.Decide(ctx, e); err != nil {
+		return err
+	}
+	q.parts = []operation.Part{{Name: SurvivorPart, Operation: s}, {Name: "restore", Operation: s.restore}}
+	return nil
+}
+
+func (q *RecoverQuorum) Steps(e *lab.Env) (all []operation.Step, err error) {
+	for _, part := range q.parts {
+		steps, err := part.Steps(e)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, steps...)
+	}
+	return all, nil
+}
+
+// refuseLed refuses a cluster in which most members have a leader. If it doesn't answer in time, it may be slow.
+func refuseLed(ctx context.Context, e *lab.Env, look []lab.Status) error {
+	members, led := 0, 0
+	for _, s := range look {
+		if !s.Absent && s.Role != "learner" {
+			if members++; s.Leader != "" {
+				led++
+			}
+		}
+	}
+	switch {
+	case led < lab.Quorum(members):
+		return nil
+	case etcd.ServesNow(ctx, e.Cluster) == nil:
+		return servesError{}
+	case slices.ContainsFunc(e.Look(ctx), func(s lab.Status) bool { return s.Role == "leader" }):
+		return errors.New("most members have a leader, so the cluster may only be slow. Try again")
+	}
+	return nil
+}
+
+// servesError refuses an operation because the cluster has a quorum.
+type servesError struct{}
+
+func (servesError) Error() string { return "the cluster serves, so it has a quorum" }
+
+func (e servesError) Unwrap() error { return lab.Failf("%s", e.Error()) }
+
+// Serves tells whether an operation was refused because the cluster has a quorum.
+func Serves(err error) bool { return errors.Is(err, servesError{}) }

@@ -1,0 +1,257 @@
+package quorum
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
+	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
+	"github.com/etcdrill/etcdrill/lab/recovery/restore"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
+)
+
+// SurvivorPart is the name of SaveSurvivor in journals.
+const SurvivorPart = "save-survivor"
+
+// SaveSurvivor saves a snapshot of the member whose data loses nothing that another one has
+// committed, for a cluster without quorum.
+//
+// The member is stopped meanwhile: a snapshot of a running one (FE31) lacks what it doesn't
+// know to be committed. Its data is copied, and an etcd is started on the copy as a cluster of
+// its own. It listens only on sockets in its directory, because other members must not reach
+// it (FE18).
+type SaveSurvivor struct {
+	Member lab.Selector // the survivor (default: the best one, see findSurvivors)
+
+	Decided SurvivorPlan `yaml:"-" json:",omitzero"`
+
+	restore *restore.Restore // of the snapshot; it is not decided yet, but knows its nodes
+	split   splitbrain.Split
+}
+
+// SurvivorPlan is the plan of a SaveSurvivor.
+type SurvivorPlan struct {
+	Survivor string // name of the node
+	Old      string // the identity in its data
+	Live     bool   // it runs meanwhile, as journals of older versions say
+	Stop     bool   // it runs, and is stopped meanwhile
+	End      datadir.Position
+	Tail     []string // entries of its log that may not have been committed
+	// Found says what each member has, and Only what is lost with the others.
+	Found []string         `json:",omitempty"`
+	Only  []state.OnlyCopy `json:",omitempty"`
+	// Next are members with the same changes. They are tried if etcd doesn't start with the data of Survivor.
+	Next  []string `json:",omitempty"`
+	Token string
+	File  string // the snapshot, in the lab's directory on that node
+}
+
+func (s *SaveSurvivor) Decide(ctx context.Context, e *lab.Env) error {
+	if etcd.ServesNow(ctx, e.Cluster) == nil {
+		return lab.Failf("the cluster serves. Save a snapshot of it instead")
+	}
+	places, silent, err := state.InspectNodes(ctx, e)
+	if err != nil {
+		return err
+	}
+	all, err := state.SurveyData(ctx, e, places)
+	if err != nil {
+		return err
+	}
+	have := all.Nodes
+	var away []string
+	for _, p := range places {
+		if p.Away {
+			away = append(away, p.Name)
+		}
+	}
+	if len(have) == 0 && len(away) > 0 {
+		return fmt.Errorf("it is not known whether a member has its data, because %s can't be reached", strings.Join(away, ", "))
+	}
+	if len(silent) > 0 && !control.NamesMember(s.Member) {
+		return fmt.Errorf("%s can't be reached, and may have newer data than %s. Try again when they are back. If they are gone for good, name the member whose data to keep (`member`), and the cluster continues without them",
+			strings.Join(silent, ", "), control.JoinNames(have))
+	}
+	if err := all.Compare(ctx); err != nil {
+		return err
+	}
+	order, err := s.choose(ctx, e, all)
+	if err != nil {
+		return err
+	}
+	best, found := order[0], all.Describe()
+	survivor := have[best]
+	why := "It has all committed changes that the others have"
+	switch {
+	case control.NamesMember(s.Member):
+		why = "`member` names it"
+	case len(all.FindLost(best)) > 0:
+		why = "The databases of the others have nothing more, but their logs may have later writes"
+	case len(have) == 1:
+		why = "No other member has data"
+		if len(away) > 0 {
+			why = fmt.Sprintf("It is the only one with data that can be reached. %s may have more", strings.Join(away, ", "))
+		}
+	}
+	found = append(found, fmt.Sprintf("The cluster continues with the data of %s. %s", survivor.Name, why))
+	e.Note("", "%s", found[len(found)-1])
+	if len(silent) > 0 {
+		found = append(found, strings.Join(silent, ", ")+" can't be reached, and are left out. Wipe their disks before you turn them on again")
+	}
+	for _, p := range places {
+		if p.Name == survivor.Name {
+			s.Decided = SurvivorPlan{Survivor: p.Name, Old: p.Old, Stop: p.Ran, End: all.Logs[best].End, Found: found, Only: all.FindLost(best)}
+		}
+	}
+	for _, i := range order[1:] {
+		s.Decided.Next = append(s.Decided.Next, have[i].Name)
+	}
+	if len(order) > 1 {
+		s.Decided.Found = append(found, "If etcd doesn't start with that data, it takes the same changes from "+strings.Join(s.Decided.Next, " or "))
+	}
+	for _, entry := range all.Logs[best].Tail {
+		s.Decided.Tail = append(s.Decided.Tail, fmt.Sprintf("keep entry %d, which may not have been promised to a client: %s", entry.Index, entry.What))
+	}
+	s.Decided.Token = settings.NewToken()
+	s.Decided.File = "survivor-" + s.Decided.Token + ".snapshot"
+	s.planRestore(e, places, all, best)
+	return nil
+}
+
+// choose finds the member whose data is kept, and those that can stand in for it.
+func (s *SaveSurvivor) choose(ctx context.Context, e *lab.Env, all state.Survey) ([]int, error) {
+	anyStarts := false
+	for i := range all.Nodes {
+		anyStarts = anyStarts || all.CanStart(i)
+	}
+	if !anyStarts {
+		return nil, all.RefuseAll()
+	}
+	if !control.NamesMember(s.Member) {
+		if order := all.FindSurvivors(); len(order) > 0 {
+			return order, nil
+		}
+		what := "the members have different histories"
+		if slices.ContainsFunc(all.Members, func(d state.DownMember) bool { return d.Cause.IsDamage() }) {
+			what = "no member that can start is known to have all writes"
+		}
+		return nil, lab.Failf("%s. %s. Name the member whose data to keep (`member`). The data of the others stays on their hosts", what, strings.Join(all.Describe(), ". "))
+	}
+	m, err := state.ResolveNode(ctx, e, s.Member)
+	if err != nil {
+		return nil, err
+	}
+	switch i := slices.Index(all.Nodes, m); {
+	case i < 0:
+		return nil, lab.Failf("%s has no data", m.Name)
+	case !all.CanStart(i):
+		return nil, lab.Failf("%s. Name another member", all.Describe()[i])
+	default:
+		return []int{i}, nil
+	}
+}
+
+// planRestore decides which nodes become the members of the new cluster: those that can be reached and voted
+// according to the survivor's log, or have lost their data.
+func (s *SaveSurvivor) planRestore(e *lab.Env, places []state.Node, all state.Survey, best int) {
+	d := s.Decided
+	// LoseSecrets: this is the cluster's own data, so its Secrets are as readable as before.
+	s.restore = restore.OfSurvivor(d.Survivor, d.File, all)
+	_, own, _ := datadir.ParseIdentity(d.Old)
+	for _, p := range places {
+		id, cluster, known := datadir.ParseIdentity(p.Old)
+		votes := slices.ContainsFunc(all.Logs[best].Voters, func(voter uint64) bool { return etcd.HexID(voter) == id })
+		if p.Target = p.Config || p.Old != ""; known && cluster == own && !votes && p.Name != d.Survivor && s.split.SideOf(p.Name) == s.split.SideOf(d.Survivor) {
+			e.Note(p.Name, "is no voting member, but restored members always vote. So it is fenced. Add it again after the restore")
+			p.Target = false
+		}
+		if p.Target {
+			s.restore.Hosts = append(s.restore.Hosts, p.Name)
+		}
+		s.restore.Decided.Nodes = append(s.restore.Decided.Nodes, p)
+	}
+}
+
+func (s *SaveSurvivor) Steps(e *lab.Env) ([]operation.Step, error) {
+	d := s.Decided
+	m, err := e.Node(d.Survivor)
+	if err != nil {
+		return nil, err
+	}
+	next, err := control.FindNodes(e.Cluster, d.Next)
+	if err != nil {
+		return nil, err
+	}
+	limit := 10 * time.Minute
+	save := operation.Step{
+		Name:    "save the data of " + m.Name,
+		Details: slices.Concat(d.Found, d.Tail),
+		Limit:   limit,
+		Before: func(ctx context.Context, e *lab.Env) error {
+			is, err := datadir.StoredIdentities(ctx, m, m.Etcd.DataDir)
+			if err == nil && is[0] != d.Old {
+				err = &lab.Failure{What: "data directory of " + m.Name, Want: d.Old, Got: state.DescribeIdentity(is[0])}
+			}
+			return err
+		},
+		Do: func(ctx context.Context, e *lab.Env) error {
+			return d.save(ctx, e, m, next, limit)
+		},
+		Verify: func(ctx context.Context, e *lab.Env) error {
+			c, err := restore.ReadRemoteContent(ctx, m.Host, d.path(m), d.File)
+			if err == nil {
+				e.Note(m.Name, "saved %s at revision %d in %s", lab.Counted(int(c.Keys), "key"), c.Revision, d.File)
+			}
+			return err
+		},
+		Undo: func(ctx context.Context, e *lab.Env) error {
+			return lab.Each(append(next, m), func(_ int, m *lab.Node) error { return datadir.RemoveSurvivor(ctx, e, m, d.path(m)) })
+		},
+	}
+	if !d.Stop {
+		return []operation.Step{save}, nil
+	}
+	node := []*lab.Node{m}
+	stop := func(ctx context.Context, e *lab.Env) error { return control.Stop(ctx, e, node) }
+	start := func(ctx context.Context, e *lab.Env) error { return control.Start(ctx, e, node) }
+	return []operation.Step{
+		{Name: "stop " + m.Name, Do: stop, Undo: start, Verify: func(ctx context.Context, _ *lab.Env) error { return control.VerifyStopped(ctx, node) }},
+		save,
+		{Name: "start " + m.Name + " again", Do: start, Undo: stop},
+	}, nil
+}
+
+func (d SurvivorPlan) path(m *lab.Node) string { return path.Join(m.Host.Dir(), d.File) }
+
+// save makes the snapshot on the host of the survivor: from its own data, or else from that of the next member.
+func (d SurvivorPlan) save(ctx context.Context, e *lab.Env, m *lab.Node, next []*lab.Node, limit time.Duration) error {
+	err := datadir.SaveSurvivor(ctx, e, m, d.path(m), limit)
+	for _, other := range next {
+		if !errors.Is(err, datadir.ErrDoesNotStart) {
+			break
+		}
+		e.Note("", "%s. Trying %s", err, other.Name)
+		if err = datadir.SaveSurvivor(ctx, e, other, d.path(other), limit); err != nil {
+			continue
+		}
+		r, w := io.Pipe()
+		go func() { w.CloseWithError(other.Host.Get(ctx, d.path(other), w)) }()
+		err = m.Host.Put(ctx, d.path(m), 0o600, r)
+		err = errors.Join(err, r.Close(), datadir.RemoveSurvivor(ctx, e, other, d.path(other)))
+	}
+	if errors.Is(err, datadir.ErrDoesNotStart) {
+		err = fmt.Errorf("%w. `recover-quorum` with `member` tries another member, and `restore` with `db-copy` takes a database without its WAL", err)
+	}
+	return err
+}

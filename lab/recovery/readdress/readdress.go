@@ -1,0 +1,178 @@
+package readdress
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/recovery/quorum"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
+)
+
+// Readdress brings a cluster back whose hosts have new addresses. All members keep their data, and it stays the
+// same cluster for its clients.
+//
+// First the kernels of the hosts lead the old addresses to the new ones, see address.KeepOld. So the members find
+// each other, and the cluster serves again. Then one host after the other gets the new addresses in its settings and
+// certificates, while the cluster serves.
+type Readdress struct {
+	Addresses []string `doc:"more addresses that have changed, as OLD=NEW, such as that of a balancer; OLD=OLD says that one stays (default: those of the hosts are found out)"`
+
+	Serve bool `yaml:"serve-only" doc:"only make the cluster serve again; its hosts go on with the old addresses among themselves, until this is done without serve-only"`
+
+	Decided Plan `yaml:"-"`
+}
+
+// Plan is the plan of a Readdress.
+type Plan struct {
+	Token    string
+	Changes  []address.Change
+	Members  []string             // nodes with a member, the leader last
+	Peers    []PeerChange         `json:",omitempty"`
+	Majority *quorum.MajorityPlan `json:",omitempty"` // without a quorum: how the members are started
+	Hosts    []HostChange
+}
+
+// PeerChange says at which URL a member is listed.
+type PeerChange struct{ Node, Old, New string }
+
+func (r *Readdress) Valid() error {
+	_, err := r.parseGiven()
+	return err
+}
+
+func (r *Readdress) Decide(ctx context.Context, e *lab.Env) error {
+	if e.Spec.Adopt == nil && !e.Spec.Leased {
+		e.Note("", "etcdrill has made this lab, and its hosts keep their addresses: nothing to do")
+		return nil
+	}
+	d := Plan{Token: state.NewToken()}
+	nodes, err := listReachable(ctx, e)
+	if err != nil {
+		return err
+	}
+	moves, err := r.findMoves(ctx, nodes)
+	if err != nil {
+		return err
+	}
+	d.Changes = moves.changes
+	if err := checkChanges(d.Changes, nodes); err != nil {
+		return err
+	}
+	if e.Spec.Adopt != nil {
+		if err := moves.checkOthers(ctx, nodes, r.Serve); err != nil {
+			return err
+		}
+	}
+	if len(d.Changes) == 0 {
+		e.Note("", "no member, API server or kubelet uses an address that its host has lost: nothing to do")
+		return nil
+	}
+	if err := r.planMembers(ctx, e, &d, nodes); err != nil {
+		return err
+	}
+	for _, m := range nodes {
+		if now := address.Replace(m.Etcd.PeerURL, d.Changes); slices.Contains(d.Members, m.Name) && now != m.Etcd.PeerURL {
+			d.Peers = append(d.Peers, PeerChange{m.Name, m.Etcd.PeerURL, now})
+		}
+	}
+	for _, m := range nodes {
+		d.Hosts = append(d.Hosts, HostChange{Node: m.Name, Settled: isSettled(m, d.Changes)})
+	}
+	if r.Serve {
+		r.Decided = d
+		return nil
+	}
+	var all []certificate
+	for i, m := range nodes {
+		h := &d.Hosts[i]
+		if h.Files, err = findNamingFiles(ctx, m, d.Changes); err != nil {
+			return err
+		}
+		found, err := readCertificates(ctx, m)
+		if err != nil {
+			return err
+		}
+		all = append(all, found...)
+	}
+	certificates, err := planCertificates(ctx, all, d.Changes)
+	if err != nil {
+		return err
+	}
+	for i, h := range d.Hosts {
+		d.Hosts[i].Certificates = certificates[h.Node]
+	}
+	r.Decided = d
+	return nil
+}
+
+// planMembers decides in which order the members get their new addresses, and how they start if there is no quorum.
+func (r *Readdress) planMembers(ctx context.Context, e *lab.Env, d *Plan, nodes []*lab.Node) error {
+	s := &quorum.StartMajority{}
+	switch err := s.Decide(ctx, e); {
+	case err == nil:
+		d.Majority = &s.Decided
+		for _, p := range s.Decided.Nodes {
+			d.Members = append(d.Members, p.Name)
+		}
+		return nil
+	case lab.VerdictOf(err) != lab.Fail:
+		return err
+	case !quorum.Serves(err) && r.Serve:
+		e.Note("", "no member is started, because %s. Continue with `etcdrill recover-quorum`", err)
+		return nil
+	case !quorum.Serves(err):
+		return lab.Failf("%s. First make the old addresses work, with `serve-only`. Then run `etcdrill recover-quorum`, and `etcdrill readdress` again", err)
+	}
+	_, list, err := state.ReadMembership(ctx, e)
+	if err != nil {
+		return err
+	}
+	for _, m := range list.Members {
+		if m.Learner { // it is never ready, and before 3.5.31 and 3.6.12 `member update` would promote it
+			e.Note("", "member %s is a learner, and keeps its old address. Remove it afterwards, and add it again", m.HexID())
+		} else if m.Node != nil && m.Started() && slices.Contains(nodes, m.Node) {
+			d.Members = append(d.Members, m.Node.Name)
+		}
+	}
+	d.Members = sortForMove(d.Members, e.Look(ctx))
+	return nil
+}
+
+// listReachable lists the nodes whose hosts are part of the lab. A member whose host is lost keeps its address.
+func listReachable(ctx context.Context, e *lab.Env) ([]*lab.Node, error) {
+	var out []*lab.Node
+	for _, m := range e.AllNodes() {
+		_, err := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"true"}})
+		if errors.Is(err, lab.ErrNoHost) {
+			e.Note(m.Name, "its host is not part of the lab. Replace it afterwards (`member replace`)")
+			continue
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", m.Name, err)
+		}
+		out = append(out, m)
+	}
+	return out, nil
+}
+
+// sortForMove puts members that do not answer first, and the leader last, so that the quorum stays.
+func sortForMove(members []string, look []lab.Status) []string {
+	leader, _ := lab.FindLeader(look)
+	rank := func(name string) int {
+		up := slices.ContainsFunc(look, func(s lab.Status) bool { return s.Name == name && s.Up && s.Leader != "" })
+		switch {
+		case name == leader.Name:
+			return 2
+		case up:
+			return 1
+		}
+		return 0
+	}
+	out := slices.Clone(members)
+	slices.SortStableFunc(out, func(a, b string) int { return rank(a) - rank(b) })
+	return out
+}

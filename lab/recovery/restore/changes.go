@@ -1,0 +1,103 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+)
+
+// mostCompared is the size of the largest database whose keys are compared before a restore.
+const mostCompared = 256 << 20
+
+// findChanges lists what a restore changes in a cluster that serves: first how many keys or objects
+// of each kind, then single ones.
+func findChanges(ctx context.Context, e *lab.Env, then *datadir.Database) ([]string, error) {
+	for _, s := range e.Look(ctx) {
+		if s.DBSize > mostCompared {
+			return []string{"the database is too large to list the keys that change. `etcdrill snapshot diff` does it"}, nil
+		}
+	}
+	now, _, err := backup.ReadKeys(ctx, e, backup.Verify{Snapshot: backup.Live})
+	if err != nil {
+		return nil, err
+	}
+	return describeChanges(backup.DiffKeys(now, then.Keys)), nil
+}
+
+func describeChanges(changes []backup.Change) []string {
+	var out []string
+	for _, group := range []struct{ what, verb string }{{"gone", "deletes"}, {"changed", "sets back"}, {"added", "brings back"}} {
+		of := slices.DeleteFunc(slices.Clone(changes), func(c backup.Change) bool { return c.What != group.what })
+		if len(of) > 0 {
+			out = append(out, group.verb+" "+countKinds(of))
+		}
+	}
+	single := slices.DeleteFunc(slices.Clone(changes), func(c backup.Change) bool {
+		// Kubernetes writes these all the time.
+		return slices.ContainsFunc([]string{"leases/", "events/", "masterleases/"}, func(kind string) bool {
+			return strings.HasPrefix(c.Key, "/registry/"+kind)
+		})
+	})
+	const most = 20
+	for _, c := range single[:min(len(single), most)] {
+		out = append(out, c.String())
+	}
+	if more := len(single) - most; more > 0 {
+		out = append(out, fmt.Sprintf("and %d more. `etcdrill snapshot diff` lists all", more))
+	}
+	return out
+}
+
+// countKinds counts objects of Kubernetes by kind, and other keys by prefix: "12 leases, 3 pods, 1
+// key below shop/".
+func countKinds(changes []backup.Change) string {
+	type count struct {
+		kind string
+		n    int64
+	}
+	kinds, others := map[string]int64{}, etcd.Keys{}
+	for _, c := range changes {
+		if kind, _, _ := strings.Cut(c.Object, "/"); kind != "" {
+			kinds[kind]++
+		} else {
+			others[c.Key] = etcd.Value{}
+		}
+	}
+	var all []count
+	for kind, n := range kinds {
+		name, _, _ := strings.Cut(kind, ".") // the rest is its group
+		all = append(all, count{nameObjects(name, n), n})
+	}
+	for prefix, n := range others.Prefixes() {
+		text := lab.Counted(int(n), "key")
+		if prefix != "" {
+			text += " below " + prefix
+		}
+		all = append(all, count{text, n})
+	}
+	slices.SortFunc(all, func(a, b count) int { return cmp.Or(cmp.Compare(b.n, a.n), strings.Compare(a.kind, b.kind)) })
+	var out []string
+	for _, c := range all {
+		out = append(out, c.kind)
+	}
+	return lab.JoinFirst(out, 10)
+}
+
+// nameObjects is the number of objects of a kind, which Kubernetes names in the plural.
+func nameObjects(kind string, n int64) string {
+	if one, is := strings.CutSuffix(kind, "sses"); n == 1 && is {
+		kind = one + "ss"
+	} else if one, is := strings.CutSuffix(kind, "ies"); n == 1 && is {
+		kind = one + "y"
+	} else if n == 1 {
+		kind = strings.TrimSuffix(kind, "s")
+	}
+	return fmt.Sprintf("%d %s", n, kind)
+}

@@ -1,0 +1,134 @@
+package restore
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
+)
+
+// knownClusters is what is known about the present and past clusters of a lab.
+type knownClusters struct {
+	ids     []string // of clusters and members, hexadecimal
+	tokens  []string
+	Highest int64 // revision
+}
+
+// FindKnownClusters reads members, configurations and data on the hosts, and the journals
+// of earlier operations.
+func FindKnownClusters(ctx context.Context, e *lab.Env, places []state.Node, look []lab.Status) (knownClusters, error) {
+	var k knownClusters
+	for _, s := range look {
+		if s.Up {
+			k.ids = append(k.ids, s.ID, s.Cluster)
+			k.Highest = max(k.Highest, s.Revision)
+		}
+	}
+	recorded, err := backup.Highest(e.Cluster)
+	if err != nil {
+		return k, err
+	}
+	k.Highest = max(k.Highest, recorded)
+	for i, p := range places {
+		if p.Old != "" {
+			if member, cluster, ok := datadir.ParseIdentity(p.Old); ok {
+				k.ids = append(k.ids, member, cluster)
+			}
+			if !p.Ran { // a running etcd locks its database
+				if rev, err := datadir.StoredRevision(ctx, e.Nodes[i], e.Nodes[i].Etcd.DataDir); err == nil {
+					k.Highest = max(k.Highest, rev)
+				} else {
+					e.Note(p.Name, "can't read the revision of its database: %s", err)
+				}
+			}
+		}
+		if !p.Config {
+			continue
+		}
+		s, err := settings.Read(ctx, e.Nodes[i])
+		if err != nil {
+			return k, err
+		}
+		j := settings.Join{Token: fmt.Sprint(s.Get("initial-cluster-token")), Cluster: map[string]string{}}
+		for _, pair := range strings.Split(fmt.Sprint(s.Get("initial-cluster")), ",") {
+			if name, url, ok := strings.Cut(pair, "="); ok {
+				j.Cluster[name] = url
+			}
+		}
+		k.tokens = append(k.tokens, j.Token)
+		if ids, err := datadir.Identities(j); err == nil {
+			for _, id := range ids {
+				k.ids = append(k.ids, etcd.HexID(id.Member), etcd.HexID(id.Cluster))
+			}
+		}
+	}
+	past, err := ListRestores(e.Cluster)
+	if err != nil {
+		return k, err
+	}
+	for _, before := range past {
+		d := before.Decided
+		k.ids = append(append(k.ids, d.IDs...), d.Cluster)
+		k.tokens = append(k.tokens, d.Token)
+		k.Highest = max(k.Highest, d.Highest, d.Revision+d.Bump)
+	}
+	return k, nil
+}
+
+// ListRestores lists all earlier restores of a lab, including those that were part of a
+// switch or of the restore of a backup.
+func ListRestores(c *lab.Cluster) ([]*Restore, error) {
+	all, err := operation.List(c)
+	if err != nil {
+		return nil, err
+	}
+	var out []*Restore
+	for _, s := range all {
+		r, err := readRestore(s.Name, s.Plan)
+		if err != nil {
+			return nil, fmt.Errorf("operation %s: %w", s.ID, err)
+		}
+		if r != nil {
+			out = append(out, r)
+		}
+	}
+	return out, nil
+}
+
+// readRestore reads the restore in the plan of an operation. It is nil if the operation has none.
+func readRestore(name string, plan []byte) (*Restore, error) {
+	switch name {
+	case "restore":
+		var r Restore
+		return &r, json.Unmarshal(plan, &r)
+	case "backup-restore":
+		var b BackupRestore
+		return &b.Restore, json.Unmarshal(plan, &b)
+	case "switch":
+		var s struct {
+			To      []string
+			Decided struct {
+				Source  string
+				Restore Plan
+			}
+		}
+		if err := json.Unmarshal(plan, &s); err != nil || s.Decided.Source == "" {
+			return nil, err
+		}
+		return AfterFreeze(s.To, s.Decided.Source, s.Decided.Restore), nil
+	}
+	return nil, nil
+}
+
+// AfterFreeze makes the restore of a snapshot that was saved on source after all writes had stopped.
+func AfterFreeze(hosts []string, source string, plan Plan) *Restore {
+	return &Restore{Hosts: hosts, From: source, File: "switch-" + plan.Token + ".snapshot", Decided: plan, lossless: true}
+}

@@ -1,0 +1,360 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
+)
+
+// Restore restores one snapshot on all members, as a new cluster.
+//
+// The new cluster has a new token, so that a member with old data can't join it (FE1,
+// FE3). Its revisions begin above all that the old cluster can have had, and the old
+// ones are marked as compacted. So a client that remembers an old revision gets an
+// error (FE16, FE17). The old data is kept on the hosts.
+//
+// The restore can be rolled back until the new cluster is verified. Once a member has started,
+// clients may have written to it, so a rollback needs a confirmation and keeps that data.
+type Restore struct {
+	File     string    `need:"yes" doc:"name or label of a snapshot, latest, or the path of a file"`
+	Store    string    `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: that of the lab)"`
+	Identity string    `doc:"file with age secret keys, for an encrypted snapshot"`
+	From     string    `doc:"node that has the file (default: this machine)"`
+	Hosts    []string  `doc:"nodes that become the members (default: those that vote now); all others are fenced"`
+	Token    string    `doc:"cluster token (default: a new one)"`
+	Force    bool      `doc:"restore even if the cluster is running, or could run again with the data it has"`
+	Copy     bool      `yaml:"db-copy" doc:"the file is a copied database (member/snap/db) without a checksum; writes that were only in the WAL are lost"`
+	Foreign  bool      `doc:"allow a snapshot of another cluster"`
+	Discard  bool      `yaml:"discard-old" doc:"remove the replaced data once the new cluster works, unless it has writes that the snapshot lacks"`
+	Quota    lab.Bytes `json:",omitempty" doc:"new quota-backend-bytes of the members, such as 8GiB, if the data fills the old one"`
+	Repair   bool      `doc:"also repair what Kubernetes has stored but does not exist, see api-repair"`
+
+	User         string `json:",omitempty" doc:"user with all rights in the snapshot, if it has other passwords than the cluster"`
+	PasswordFile string `json:",omitempty" yaml:"password-file" doc:"file on this machine with the password of this user"`
+
+	LoseSecrets bool `yaml:"lose-secrets" doc:"restore even if the API servers have not the key for the Secrets in it"`
+
+	// Files are files of a backup to restore, by host. Source reads them. A configuration
+	// gets the members and the token of the new cluster.
+	Files  map[string][]File                `yaml:"-" json:",omitempty"`
+	Source func(sum string) ([]byte, error) `yaml:"-" json:"-"`
+	// Settings are the same for the control planes. They are written when the new cluster serves.
+	Settings map[string][]File `yaml:"-" json:",omitempty"`
+
+	Decided Plan `yaml:"-" json:",omitzero"`
+
+	newer    []string    // see backup.SnapshotFile
+	learners []*lab.Node // they join once the new cluster serves
+	refusal  error       // see Refusal
+	onEmpty  bool        // the control planes don't exist yet, and get the keys of a backup
+	lossless bool        // writes are stopped before the snapshot is saved, so none is lost
+	// ends has the last index of each log, by node, if the snapshot was made of these logs.
+	ends map[string]uint64
+}
+
+// File is a file that a restore writes or deletes on a host.
+type File struct {
+	Path   string // absolute, on the host
+	SHA256 string // of the content, for Source; empty to delete the file
+	Mode   fs.FileMode
+}
+
+// Plan is the plan of a Restore.
+type Plan struct {
+	Content
+	Token   string       // cluster token of the new cluster; part of the names of kept files too
+	Bump    int64        // added to Revision on every member; 0 if no write is lost
+	Highest int64        // highest revision that a member is known to have had
+	Cluster string       // id of the new cluster, hexadecimal
+	Served  bool         // the old cluster was serving
+	Remarks []string     `json:",omitempty"` // what the snapshot brings along, and what it lacks
+	Changes []string     `json:",omitempty"` // that the restore makes to the keys of a cluster that serves
+	Nodes   []state.Node // all nodes
+	// Prepared: the members get a snapshot of etcd.PrepareSnapshot. Otherwise they get the
+	// original, if the revisions continue and in journals of older versions.
+	Prepared bool `json:",omitempty"`
+	// CopyFirst: the snapshot is on no host yet, and is copied before the members are stopped. From then on,
+	// the restore needs no store.
+	CopyFirst bool `json:",omitempty"`
+	// Down: the plan relies on the old cluster accepting no more writes, see NodeState.End.
+	Down bool `json:",omitempty"`
+}
+
+func (r *Restore) Valid() error {
+	if r.From != "" && !filepath.IsLocal(r.File) && !r.isMemberFile() {
+		return fmt.Errorf("file: %q: expected a path below the lab's directory on %s", r.File, r.From)
+	}
+	if strings.ContainsFunc(r.Token, func(c rune) bool {
+		return !(c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '-' || c == '_')
+	}) {
+		return fmt.Errorf("token: %q: expected letters, digits, - and _", r.Token)
+	}
+	if (r.User == "") != (r.PasswordFile == "") {
+		return errors.New("user, password-file: expected both or none")
+	}
+	return backup.ValidStore(r.Store)
+}
+
+// isMemberFile tells whether the file is a database anywhere on a host, such as that of a stopped member.
+func (r *Restore) isMemberFile() bool { return r.From != "" && r.Copy && path.IsAbs(r.File) }
+
+func (r *Restore) Decide(ctx context.Context, e *lab.Env) error {
+	if err := state.RefuseMoved(ctx, e.Cluster); err != nil {
+		return err
+	}
+	d := &r.Decided
+	var content *datadir.Database
+	err := r.withSnapshot(ctx, e, func(file string) (err error) {
+		e.ExpectFile(file)
+		if d.Content, content, err = readContent(r.File, file, r.Copy); err != nil {
+			return err
+		}
+		return r.checkSecrets(ctx, e, file, content)
+	})
+	if err != nil {
+		return err
+	}
+	d.CopyFirst = r.From == "" || r.isMemberFile()
+	look := e.Look(ctx)
+	if d.Nodes, err = r.InspectTargets(ctx, e, findLearners(content, look), findRemoved(ctx, e, look)); err != nil {
+		return err
+	}
+	if err := r.checkTools(ctx, e, look, content); err != nil {
+		return err
+	}
+	if err := r.checkLogin(ctx, e, content.Users); err != nil {
+		return err
+	}
+	if err := r.checkNeeded(ctx, e, look, content); err != nil {
+		return err
+	}
+	if err := r.decideContinuation(ctx, e, look, content); err != nil {
+		return errors.Join(r.refusal, err)
+	}
+	return nil
+}
+
+// decideContinuation decides how the restored cluster continues the old one.
+func (r *Restore) decideContinuation(ctx context.Context, e *lab.Env, look []lab.Status, content *datadir.Database) error {
+	d := &r.Decided
+	known, err := FindKnownClusters(ctx, e, d.Nodes, look)
+	if err != nil {
+		return err
+	}
+	if err := r.checkCluster(known, content); err != nil {
+		return err
+	}
+	if err := r.ChooseIdentities(e, known); err != nil {
+		return err
+	}
+	// A lost member may have had higher revisions than all others. A billion is a week of
+	// 1,500 writes a second (FE17).
+	d.Highest = max(known.Highest, d.Revision)
+	d.Bump, d.Prepared = RevisionLeap+(d.Highest-d.Revision)*6/5, true
+	if err := r.checkQuota(ctx, e, content); err != nil {
+		return err
+	}
+	if err := r.CheckRoom(ctx, e); err != nil {
+		return err
+	}
+	r.remarkContent(e, content)
+	if d.Served {
+		d.Changes, err = findChanges(ctx, e, content)
+	}
+	return err
+}
+
+// Refusal says why the operation is not done without `force`. It is nil if it can be done.
+func (r *Restore) Refusal() error { return r.refusal }
+
+// RevisionLeap is the distance between the highest known revision and the first one of
+// the restored cluster.
+const RevisionLeap = 1_000_000_000
+
+// ChooseIdentities decides the ids of the new cluster and its members, and refuses ids
+// that were used before.
+func (r *Restore) ChooseIdentities(e *lab.Env, known knownClusters) error {
+	d := &r.Decided
+	if d.Token = r.Token; d.Token == "" {
+		d.Token = settings.NewToken()
+	}
+	if slices.Contains(known.tokens, d.Token) {
+		return lab.Failf("token %s was used before. Choose a new one, so that no member with old data can join", d.Token)
+	}
+	ids, err := datadir.Identities(r.newJoin(e))
+	if err != nil {
+		return err
+	}
+	for i, p := range d.Nodes {
+		if !p.Target {
+			continue
+		}
+		id := ids[e.Nodes[i].MemberName()]
+		d.Nodes[i].New, d.Cluster = id.String(), etcd.HexID(id.Cluster)
+		if slices.Contains(known.ids, d.Cluster) {
+			return lab.Failf("the restored cluster would have the id %s, which this lab had before. Choose another token, so that no member with old data can join", d.Cluster)
+		}
+	}
+	return nil
+}
+
+// findLearners finds the learners by their member ids. Members that answer know it best;
+// for the others the snapshot tells.
+func findLearners(content *datadir.Database, look []lab.Status) map[string]bool {
+	out := map[string]bool{}
+	for _, m := range content.Members {
+		out[m.HexID()] = m.Learner
+	}
+	for _, s := range look {
+		if s.Up && s.Role != "" {
+			out[s.ID] = s.Role == "learner"
+		}
+	}
+	return out
+}
+
+// findRemoved finds the nodes that are no members, although they may have the data of one. Without a
+// leader that is not known, and neither in a split brain.
+func findRemoved(ctx context.Context, e *lab.Env, look []lab.Status) map[string]bool {
+	out := map[string]bool{}
+	if _, found := lab.FindLeader(look); !found || !slices.ContainsFunc(look, func(s lab.Status) bool { return s.Absent }) {
+		return out
+	}
+	split := state.FindSeparate(ctx, e, look)
+	for _, s := range look {
+		out[s.Name] = s.Absent && split.SideOf(s.Name) != 0
+	}
+	return out
+}
+
+// InspectTargets reads the state of all nodes and decides which become members. A
+// restored member always votes (FE14), so a learner is only a target if `hosts` names
+// it. The same is true for nodes whose member was removed.
+func (r *Restore) InspectTargets(ctx context.Context, e *lab.Env, learners, removed map[string]bool) ([]state.Node, error) {
+	places := make([]state.Node, len(e.Nodes))
+	if _, err := control.FindNodes(e.Cluster, r.Hosts); err != nil {
+		return nil, err
+	}
+	err := lab.Each(e.Nodes, func(i int, m *lab.Node) error {
+		p, err := state.AskTwice(ctx, e, func(ctx context.Context) (state.Node, error) { return state.InspectNode(ctx, m) })
+		if errors.Is(err, lab.ErrNoHost) && !slices.Contains(r.Hosts, m.Name) {
+			e.Note(m.Name, "is left out, because its host is not part of the lab. Wipe its disk before you turn it on again")
+			places[i] = state.Node{Name: m.Name, Away: true}
+			return nil
+		}
+		if err != nil && len(r.Hosts) > 0 && !slices.Contains(r.Hosts, m.Name) {
+			e.Note(m.Name, "can't be reached, and is left out. Wipe its disk before you turn it on again (%s)", err)
+			p, err = state.Node{Name: m.Name, Away: true}, nil
+		}
+		if err != nil && len(r.Hosts) == 0 && lab.VerdictOf(err) != lab.Fail {
+			err = fmt.Errorf("%w. To restore without %s, name the other nodes by `hosts`", err, m.Name)
+		}
+		p.Target = slices.Contains(r.Hosts, m.Name) || len(r.Hosts) == 0 && !removed[m.Name] && (p.Config || p.Old != "")
+		if member, _, ok := datadir.ParseIdentity(p.Old); p.Target && len(r.Hosts) == 0 && ok && learners[member] {
+			e.Note(m.Name, "is a learner, but restored members always vote. So it is fenced. Add it again after the restore")
+			p.Target = false
+		}
+		places[i] = p
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	n := 0
+	for i, p := range places {
+		if !p.Target {
+			continue
+		}
+		n++
+		if !p.Config {
+			continue
+		}
+		s, err := settings.Read(ctx, e.Nodes[i])
+		if err == nil {
+			err = controlplane.VerifyChangeable(ctx, e.Nodes[i])
+		}
+		if err != nil {
+			return nil, err
+		}
+		name, _ := s.Get("name").(string)
+		if name, want := cmp.Or(name, "default"), e.Nodes[i].MemberName(); name != want {
+			return nil, &lab.Failure{What: "name in the configuration of " + p.Name, Want: want, Got: name}
+		}
+	}
+	if n == 0 {
+		return nil, lab.Failf("no host has a configuration or data. Name the hosts to restore on with `hosts`")
+	}
+	return places, nil
+}
+
+// newJoin returns the cluster settings of the restored members. They start with data. One that loses it
+// later must not found the cluster again: with another such member it would be a majority without data.
+func (r *Restore) newJoin(e *lab.Env) settings.Join {
+	j := settings.Join{Cluster: map[string]string{}, State: settings.StateExisting, Token: r.Decided.Token}
+	targets := r.targets(e)
+	for _, m := range targets {
+		j.Cluster[m.MemberName()] = r.peerURL(e, m)
+	}
+	return j
+}
+
+// peerURL is the peer URL of a restored member. A single member may have a URL that
+// others can't reach.
+func (r *Restore) peerURL(e *lab.Env, m *lab.Node) string {
+	if len(r.targets(e)) == 1 {
+		return settings.AdvertisedPeerURL(e.Spec, m)
+	}
+	return m.Etcd.PeerURL
+}
+
+func (r *Restore) targets(e *lab.Env) []*lab.Node {
+	return r.selectNodes(e, func(p state.Node) bool { return p.Target })
+}
+
+// affectedNodes are the nodes that the restore changes.
+func (r *Restore) affectedNodes(e *lab.Env) []*lab.Node {
+	return r.selectNodes(e, func(p state.Node) bool {
+		return !p.Away && (p.Target || p.Config || p.Old != "" || len(r.Files[p.Name]) > 0)
+	})
+}
+
+func (r *Restore) selectNodes(e *lab.Env, which func(state.Node) bool) []*lab.Node {
+	var out []*lab.Node
+	for i, p := range r.Decided.Nodes {
+		if which(p) {
+			out = append(out, e.Nodes[i])
+		}
+	}
+	return out
+}
+
+func (r *Restore) nodeState(m *lab.Node) state.Node {
+	for _, p := range r.Decided.Nodes {
+		if p.Name == m.Name {
+			return p
+		}
+	}
+	return state.Node{}
+}
+
+func (r *Restore) uploadPath(m *lab.Node) string {
+	return path.Join(m.Host.Dir(), "restore-"+r.Decided.Token+".snapshot")
+}
+
+// indexPath is where a host gets the index of a backup, beside its snapshot.
+func (r *Restore) indexPath(m *lab.Node) string { return r.uploadPath(m) + ".json" }

@@ -1,0 +1,280 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
+)
+
+// BackupRestore restores a backup on all hosts. It is a Restore that also restores
+// members and configuration.
+//
+// The voting members of the backup vote again, and members that were added later are
+// fenced. Each host gets the configuration of the backup, with the member ids and the
+// token of the new cluster. Learners join when the voting members serve.
+//
+// Before the restore is final, the new cluster is compared with the backup, key by key
+// and setting by setting.
+type BackupRestore struct {
+	Backup   string   `need:"yes" doc:"name of a backup, a label that one backup has, or latest"`
+	Store    string   `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: that of the lab)"`
+	On       []string `yaml:"hosts" doc:"nodes that become the members (default: those that voted in the backup)"`
+	Identity string   `doc:"file with age secret keys, to restore certificates and private keys too"`
+	Other    bool     `yaml:"foreign" doc:"allow a backup of another lab"`
+	Drop     bool     `yaml:"discard-old" doc:"remove the replaced data once the new cluster works, unless it has writes that the backup lacks"`
+	Clear    bool     `yaml:"repair" doc:"also repair what Kubernetes has stored but does not exist, see api-repair"`
+	NoKey    bool     `yaml:"lose-secrets" doc:"restore even if the API servers have not the key for the Secrets in it"`
+
+	Login     string `yaml:"user" json:",omitempty" doc:"user with all rights in the backup, if it has other passwords than the cluster"`
+	LoginFile string `yaml:"password-file" json:",omitempty" doc:"file on this machine with the password of this user"`
+
+	Endpoint  string `json:",omitempty" doc:"on empty hosts: name or address at which nodes reach any API server (default: as before)"`
+	KeepNodes bool   `yaml:"keep-nodes" json:",omitempty" doc:"on empty hosts: don't remove the nodes of Kubernetes that are gone"`
+	Beside    bool   `yaml:"beside-old" json:",omitempty" doc:"on empty hosts: restore even if something answers where the old cluster was"`
+
+	Rebuild *RebuildPlan `yaml:"-" json:",omitempty"` // nil unless the hosts are empty
+	// Moved are the members that had other addresses in the backup. Then all hosts keep their files.
+	Moved []address.Change `yaml:"-" json:",omitempty"`
+
+	Restore    `yaml:"-"`
+	Name       string   `yaml:"-"`                   // of the backup that Backup stands for
+	Difference []string `yaml:"-"`                   // between the lab and the backup
+	Learners   []string `yaml:"-" json:",omitempty"` // nodes that join once the new cluster serves
+
+	index *backup.Backup // nil until loadIndex has read it
+}
+
+func (r *BackupRestore) Valid() error {
+	if r.Backup == "" {
+		return errors.New("backup: expected a name, a label or latest")
+	}
+	if _, err := parseEndpoint(r.Endpoint); err != nil {
+		return err
+	}
+	return (&Restore{Store: r.Store, User: r.Login, PasswordFile: r.LoginFile}).Valid()
+}
+
+func (r *BackupRestore) findBackup(ctx context.Context, e *lab.Env, name string) (backup.Entry, error) {
+	store, err := backup.OpenStore(e, r.Store)
+	if err != nil {
+		return backup.Entry{}, err
+	}
+	found, err := store.Find(ctx, backup.OfHosts, name)
+	if err == nil {
+		err = found.Problem
+	}
+	return found, err
+}
+
+func (r *BackupRestore) Decide(ctx context.Context, e *lab.Env) error {
+	if _, err := os.Stat(filepath.Join(e.Dir, r.Identity)); err == nil && lab.IsBelow(r.Identity) { // see new-identity of backup-save
+		r.Identity = filepath.Join(e.Dir, r.Identity)
+	}
+	if err := makeAbsolute(&r.Store, &r.Identity); err != nil {
+		return err
+	}
+	found, err := r.findBackup(ctx, e, r.Backup)
+	if err != nil {
+		return err
+	}
+	if err := found.Verify(ctx, r.Identity); err != nil {
+		return err
+	}
+	then := found.Backup
+	r.Name = found.Name // after a resume, `latest` could be another backup
+	if then.Data == nil {
+		return lab.Failf("backup %s has no data to restore: %s", r.Name, strings.Join(then.Missing, "; "))
+	}
+	if err := r.checkLab(e, then); err != nil {
+		return err
+	}
+	now, err := backup.Inspect(ctx, e)
+	if err != nil {
+		return err
+	}
+	hosts := r.On
+	switch {
+	case len(hosts) > 0:
+	case isEmpty(e):
+		hosts = e.Names()[:len(e.Nodes)]
+	default:
+		hosts = then.Members(backup.Voter)
+	}
+	if err := r.checkReachable(e, now, hosts); err != nil {
+		return err
+	}
+	r.Restore = Restore{File: r.Name, Store: r.Store, Identity: r.Identity, Hosts: hosts, Force: true, Foreign: true, Discard: r.Drop, Repair: r.Clear, LoseSecrets: r.NoKey,
+		User: r.Login, PasswordFile: r.LoginFile, Files: map[string][]File{}, Settings: map[string][]File{}}
+	r.index, r.Source = then, r.readFile
+	if err := r.planRebuild(ctx, e, found); err != nil {
+		return err
+	}
+	if r.Rebuild == nil {
+		if r.Endpoint != "" || r.KeepNodes || r.Beside {
+			return lab.Failf("`endpoint`, `keep-nodes` and `beside-old` are for empty hosts, and this lab has none")
+		}
+		if err := r.planHosts(e, then, now); err != nil {
+			return err
+		}
+		r.Learners = then.Members(backup.Learner)
+	}
+	return r.Restore.Decide(ctx, e)
+}
+
+// findMovedSince finds the members whose addresses in a backup are those of no member now.
+func findMovedSince(then, now *backup.Backup) (out []address.Change) {
+	for _, h := range now.Hosts {
+		was := then.Host(h.Name)
+		if was == nil {
+			continue
+		}
+		old, present := state.AddressOf(was.Peer), state.AddressOf(h.Peer)
+		if old != nil && present != nil && !old.IsLoopback() && !slices.ContainsFunc(now.Hosts, func(o backup.Host) bool { return old.Equal(state.AddressOf(o.Peer)) }) {
+			out = append(out, address.Change{Node: h.Name, Old: old.String(), New: present.String()})
+		}
+	}
+	return out
+}
+
+// planHosts decides which files of the backup the hosts get back.
+func (r *BackupRestore) planHosts(e *lab.Env, then, now *backup.Backup) (err error) {
+	if r.Moved = findMovedSince(then, now); len(r.Moved) > 0 {
+		r.remark(e, "all hosts keep their settings and certificates, because those of the backup name other addresses: %s", state.DescribeMoves(r.Moved))
+		return nil
+	}
+	for _, h := range now.Hosts {
+		if other := otherCertificates(then, &h); r.Identity == "" && len(other) > 0 {
+			e.Note(h.Name, "keeps its certificates, which are not those of the backup: %s", strings.Join(other, ", "))
+		}
+		if r.Files[h.Name], err = r.planFiles(then, &h, slices.Contains(r.Hosts, h.Name)); err != nil {
+			return err
+		}
+		settings, err := r.planSettings(then, &h)
+		if err != nil {
+			return err
+		}
+		if len(settings) > 0 {
+			r.Settings[h.Name] = settings
+		}
+	}
+	if r.Difference, err = backup.DiffHosts(now, then); err != nil {
+		return err
+	}
+	for _, l := range r.Difference {
+		e.Note("", "difference: %s", l)
+	}
+	return nil
+}
+
+// checkLab refuses a backup of another lab.
+func (r *BackupRestore) checkLab(e *lab.Env, then *backup.Backup) error {
+	known, err := backup.Clusters(e.Cluster)
+	if err != nil || r.Other || isEmpty(e) || slices.Contains(known, then.Cluster) {
+		return err
+	}
+	return lab.Failf("backup %s is of another lab: of cluster %s of lab %s. This lab knows: %s. `foreign` allows it", r.Name, then.Cluster, then.Lab, cmp.Or(strings.Join(known, ", "), "no cluster"))
+}
+
+// checkReachable refuses a backup whose hosts are not in this lab or can't be reached.
+func (r *BackupRestore) checkReachable(e *lab.Env, now *backup.Backup, hosts []string) error {
+	if len(hosts) == 0 {
+		return lab.Failf("backup %s has no voting member", r.Name)
+	}
+	for _, name := range hosts {
+		h := now.Host(name)
+		if h == nil {
+			return lab.Failf("backup %s needs host %s, which is not in this lab. Choose others with `hosts`: %s", r.Name, name, strings.Join(e.Names(), ", "))
+		}
+		if h.Problem != "" {
+			return lab.Failf("backup %s needs host %s, which can't be reached: %s. Choose others with `hosts`", r.Name, name, h.Problem)
+		}
+	}
+	return nil
+}
+
+// planFiles lists the files of a host to write or to delete, so that it has those of the
+// backup. now is the present state of the host.
+func (r *BackupRestore) planFiles(b *backup.Backup, now *backup.Host, voter bool) ([]File, error) {
+	then := b.Host(now.Name)
+	if now.Problem != "" {
+		return nil, nil // the host is left out
+	}
+	if then == nil {
+		then = &backup.Host{Name: now.Name}
+	}
+	var out []File
+	for _, f := range then.Files {
+		if f.Kube {
+			continue
+		}
+		is := now.File(f.Path)
+		same := is != nil && is.SHA256 == f.SHA256
+		put := File{Path: f.Path, SHA256: f.SHA256, Mode: f.Mode()}
+		switch {
+		case f.Kind == backup.Config && !voter: // a learner is configured when it joins
+		case f.Kind == backup.Config, f.Kind != backup.PKI && !same:
+			out = append(out, put)
+		case f.Kind != backup.PKI:
+		case r.Identity != "" && f.Sealed == "":
+			return nil, lab.Failf("`identity` is given, but backup %s has no certificates, only their checksums: %s", r.Name, f.Path)
+		case r.Identity != "" && !same:
+			out = append(out, put)
+		case is == nil && voter:
+			return nil, lab.Failf("%s is missing on %s, and the backup has only its checksum, or it is encrypted and needs `identity`", f.Path, now.Name)
+		}
+	}
+	for _, f := range now.Files {
+		if f.Kind == backup.Beside && !f.Kube && then.File(f.Path) == nil {
+			out = append(out, File{Path: f.Path})
+		}
+	}
+	return out, nil
+}
+
+// planSettings lists the settings of a control plane to write, so that it has those of the
+// backup.
+func (r *BackupRestore) planSettings(b *backup.Backup, now *backup.Host) ([]File, error) {
+	then := b.Host(now.Name)
+	if now.Problem != "" || then == nil {
+		return nil, nil
+	}
+	var out []File
+	for _, f := range then.Files {
+		if !f.Kube || !f.Kept() || f.Kind == backup.PKI && r.Identity == "" {
+			continue
+		}
+		changes, err := backup.DiffFiles(now, then, func(other backup.File) bool { return other.Path == f.Path })
+		if err != nil {
+			return nil, err
+		}
+		if len(changes) > 0 {
+			out = append(out, File{Path: f.Path, SHA256: f.SHA256, Mode: f.Mode()})
+		}
+	}
+	return out, nil
+}
+
+// otherCertificates lists the certificates and keys of a host that differ from the
+// backup.
+func otherCertificates(b *backup.Backup, now *backup.Host) []string {
+	then := b.Host(now.Name)
+	var out []string
+	for _, f := range now.Files {
+		if f.Kind != backup.PKI || then == nil {
+			continue
+		}
+		if was := then.File(f.Path); was != nil && was.SHA256 != f.SHA256 {
+			out = append(out, f.Path)
+		}
+	}
+	return out
+}

@@ -1,0 +1,206 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
+)
+
+// checkNeeded finds out whether the restore is refused without `force`: if the cluster is running,
+// if a majority of its members could start again without a loss (FE18), or if a member has writes
+// that the snapshot lacks.
+func (r *Restore) checkNeeded(ctx context.Context, e *lab.Env, look []lab.Status, content *datadir.Database) error {
+	for _, s := range look {
+		if s.Up && s.Leader != "" && !s.Absent {
+			r.Decided.Served = etcd.ServesNow(ctx, e.Cluster) == nil
+			break
+		}
+	}
+	if r.ends != nil {
+		r.relyOnDown(r.ends)
+		if r.Decided.Served {
+			return lab.Failf("the cluster has a quorum again")
+		}
+	}
+	ofBackup := r.Source != nil
+	if r.Force && (r.Decided.Served || !ofBackup) {
+		return nil
+	}
+	if r.Decided.Served {
+		r.refusal = lab.Failf("the cluster is running, and a restore would lose all writes after the snapshot. `force` restores it all the same")
+		return nil
+	}
+	if !r.Force {
+		have, of, all, err := state.FindMajority(ctx, e, r.Decided.Nodes)
+		if err != nil {
+			return err
+		}
+		r.relyOnDown(listEnds(all.Nodes, all.Logs))
+		if len(have) > 0 {
+			r.refusal = lab.Failf("%s still have their data, a majority of the %d members. `recover-quorum` starts them without a loss. `force` restores the snapshot all the same", strings.Join(have, ", "), of)
+			return nil
+		}
+	}
+	newer, err := r.findNewerWrites(ctx, e, content)
+	if err != nil || len(newer) == 0 {
+		return err
+	}
+	if r.Force {
+		for _, text := range newer {
+			r.remark(e, "%s", text)
+		}
+		return nil
+	}
+	r.refusal = lab.Failf("%s. `recover-quorum` keeps the writes of the members. `force` restores the snapshot all the same", strings.Join(newer, ". "))
+	return nil
+}
+
+// checkTools refuses hosts whose tools can't restore the snapshot. A lab that is read-only has no tools there, and
+// only shows the plan.
+func (r *Restore) checkTools(ctx context.Context, e *lab.Env, look []lab.Status, content *datadir.Database) error {
+	if a := e.Spec.Adopt; a != nil && a.ReadOnly() {
+		return nil
+	}
+	for _, m := range r.targets(e) {
+		if _, err := etcd.Tool(ctx, e, m, "etcdutl", "version"); err != nil {
+			return err
+		}
+	}
+	return backup.NotNewer(ctx, e, look, r.targets(e)[0], r.File, content.Storage)
+}
+
+// checkCluster refuses a snapshot of another cluster: the lab must know one of the
+// members that the snapshot lists. A lab that knows no member accepts any snapshot.
+func (r *Restore) checkCluster(k knownClusters, c *datadir.Database) error {
+	if r.Foreign || len(k.ids) == 0 || len(c.Members) == 0 {
+		return nil
+	}
+	var names []string
+	for _, m := range c.Members {
+		if slices.Contains(k.ids, m.HexID()) {
+			return nil
+		}
+		names = append(names, m.Name+" "+m.HexID())
+	}
+	return lab.Failf("snapshot %s is of another cluster, with the members %s. `foreign` allows it", r.File, strings.Join(names, ", "))
+}
+
+// remark adds a line to the plan, and notes it.
+func (r *Restore) remark(e *lab.Env, format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	r.Decided.Remarks = append(r.Decided.Remarks, text)
+	e.Note("", "%s", text)
+}
+
+// remarkContent says what else than keys the snapshot brings along.
+func (r *Restore) remarkContent(e *lab.Env, content *datadir.Database) {
+	for _, newer := range r.newer {
+		r.remark(e, "%s", newer)
+	}
+	if r.Quota > 0 && slices.ContainsFunc(r.targets(e), func(m *lab.Node) bool { return m.Etcd.Started != nil && m.Etcd.Runner == nil }) {
+		r.remark(e, "members that a unit starts with flags or variables get a configuration file in /etc/etcd for the new quota. Files such as /etc/default/etcd then have no effect")
+	}
+	if r.Copy {
+		r.remark(e, "%s is a copied database without a checksum, so its values can't be verified. Writes that were only in the WAL are lost", r.File)
+	}
+	if len(content.Leases) > 0 {
+		r.remark(e, "these leases start again with their full time: %s", describeLeases(content.Leases))
+	}
+	if slices.Contains(content.Alarms, "CORRUPT") {
+		r.remark(e, "the members had different data when the snapshot was saved (alarm CORRUPT). All of them get that of the snapshot, which may be wrong")
+	}
+}
+
+// checkQuota refuses a snapshot whose keys fill the quota of a member, because etcd would refuse all
+// writes.
+func (r *Restore) checkQuota(ctx context.Context, e *lab.Env, content *datadir.Database) error {
+	quota, at := int64(math.MaxInt64), ""
+	for _, m := range r.targets(e) {
+		s, err := r.newSettings(ctx, e, m)
+		if err != nil {
+			return err
+		}
+		n, _ := strconv.ParseInt(fmt.Sprint(s.Get("quota-backend-bytes")), 10, 64)
+		if n = cmp.Or(n, etcd.DefaultQuota); n > 0 && n < quota { // a negative one is none
+			quota, at = n, m.Name
+		}
+	}
+	full := slices.Contains(content.Alarms, "NOSPACE")
+	if at == "" || !full && r.Decided.Size < quota {
+		return nil
+	}
+	var size int64
+	err := r.withPrepared(ctx, e, func(_ string, n int64) error {
+		size = n
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	use := fmt.Sprintf("%.1f MiB of the quota of %s, %.1f MiB", float64(size)/(1<<20), at, float64(quota)/(1<<20))
+	// etcd itself writes a little at its start.
+	if size > quota-quota/100 {
+		return lab.Failf("the keys of the snapshot need %s, so etcd would refuse all writes. `quota` sets a larger one. Or delete keys and run `free-space` where the snapshot comes from, and save another one", use)
+	}
+	if full {
+		r.remark(e, "the cluster was full when the snapshot was saved (alarm NOSPACE). The restore leaves out the history of the keys and the alarm. Then the data needs %s", use)
+	}
+	return nil
+}
+
+// preparedPath is where the snapshot for the members is made, on this machine.
+func (r *Restore) preparedPath(e *lab.Env) string {
+	return filepath.Join(e.Dir, "restore-"+r.Decided.Token+".snapshot")
+}
+
+// withPrepared calls do with the snapshot that the members get, and with the size of its database.
+func (r *Restore) withPrepared(ctx context.Context, e *lab.Env, do func(file string, size int64) error) error {
+	return r.withSnapshot(ctx, e, func(file string) error {
+		to := r.preparedPath(e)
+		if err := os.RemoveAll(to); err != nil { // a killed process has left it
+			return err
+		}
+		var size int64
+		var both errgroup.Group
+		both.Go(func() error { return r.verifyPlanned(file) })
+		both.Go(func() (err error) {
+			size, err = datadir.PrepareSnapshot(file, to, r.Decided.Revision+r.Decided.Bump)
+			return err
+		})
+		err := both.Wait()
+		if err == nil {
+			err = do(to, size)
+		}
+		return errors.Join(err, os.RemoveAll(to))
+	})
+}
+
+// CheckRoom refuses hosts without space for the uploaded snapshot, the restored database
+// and a WAL.
+func (r *Restore) CheckRoom(ctx context.Context, e *lab.Env) error {
+	const wal = 64 << 20
+	return lab.Each(r.targets(e), func(_ int, m *lab.Node) error {
+		for at, need := range map[string]int64{m.Etcd.DataDir: 2*r.Decided.Size + wal, m.Host.Dir(): r.Decided.Size} {
+			if err := control.CheckFreeSpace(ctx, m, at, need); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}

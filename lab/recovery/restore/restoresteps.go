@@ -1,0 +1,422 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
+	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
+)
+
+func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
+	d := r.Decided
+	if len(d.Nodes) != len(e.Nodes) {
+		return nil, fmt.Errorf("the restore was planned for %d hosts, but the lab has %d", len(d.Nodes), len(e.Nodes))
+	}
+	for i, p := range d.Nodes {
+		if p.Name != e.Nodes[i].Name {
+			return nil, fmt.Errorf("the restore was planned for host %s, but the lab has %s in its place", p.Name, e.Nodes[i].Name)
+		}
+	}
+	all, targets := r.affectedNodes(e), r.targets(e)
+	ran := r.selectNodes(e, func(p state.Node) bool { return p.Ran })
+	e.ExpectData(d.Size) // the limits of the steps grow with it
+	here := control.JoinNames(targets)
+	stop := operation.Step{
+		Name:    r.StopStep(e),
+		Details: d.Changes,
+		Before:  operation.Chain(r.verifyStillDown, func(ctx context.Context, e *lab.Env) error { return r.VerifyStage(ctx, e, Untouched) }),
+		Do:      func(ctx context.Context, e *lab.Env) error { return control.Stop(ctx, e, all) },
+		Verify:  func(ctx context.Context, e *lab.Env) error { return control.VerifyStopped(ctx, all) },
+		Undo:    func(ctx context.Context, e *lab.Env) error { return r.startOldMembers(ctx, e, ran) },
+	}
+	upload := operation.Step{
+		Name:   r.copyStep(e),
+		Before: r.verifyStoppedAt(all, Untouched),
+		// A later step verifies the copies, because it may begin much later.
+		Do: func(ctx context.Context, e *lab.Env) error { return r.uploadSnapshot(ctx, e, targets) },
+		Undo: func(ctx context.Context, e *lab.Env) error {
+			return errors.Join(os.RemoveAll(r.preparedPath(e)), control.RemovePaths(ctx, e, targets, r.uploadPath, r.indexPath))
+		},
+	}
+	first, second := stop, upload
+	if d.CopyFirst {
+		upload.Before = nil
+		first, second = upload, stop
+	}
+	steps := []operation.Step{
+		first, second,
+		{
+			Name:    "restore the snapshot on " + here + ", beside the old data",
+			Details: d.Remarks,
+			Before: func(ctx context.Context, e *lab.Env) error {
+				return errors.Join(r.verifyStoppedAt(all, restoring)(ctx, e), r.verifyUploads(ctx, e, targets))
+			},
+			Do:     func(ctx context.Context, e *lab.Env) error { return r.restoreData(ctx, e, targets) },
+			Verify: func(ctx context.Context, e *lab.Env) error { return r.verifyRestoredData(ctx, e, targets) },
+			Undo: func(ctx context.Context, e *lab.Env) error {
+				return lab.Each(targets, func(_ int, m *lab.Node) error { return control.ClearRestored(ctx, e, m, control.DirsOf(m, d.Token)) })
+			},
+		},
+		{
+			Name:    "replace the data of " + control.JoinNames(all) + " (the old data is kept)",
+			GivesUp: r.describeLoss(),
+			Before:  operation.Chain(r.verifyStoppedAt(all, swapping), r.verifyNoNewWrites),
+			Do:      func(ctx context.Context, e *lab.Env) error { return r.swapData(ctx, e, all) },
+			Verify:  r.verifyStoppedAt(all, swapped),
+			// From here on, a host that boots starts the restored cluster.
+			UndoGivesUp: r.findNewClusterWrites,
+			Undo:        operation.Chain(r.stopNewMembers, func(ctx context.Context, e *lab.Env) error { return r.swapDataBack(ctx, e, all) }),
+		},
+		{
+			Name:   r.configureStep(e),
+			Before: r.verifyStoppedAt(all, swapped),
+			Do:     func(ctx context.Context, e *lab.Env) error { return r.writeConfigs(ctx, e, all) },
+			Undo:   func(ctx context.Context, e *lab.Env) error { return r.restoreConfigs(ctx, e, all) },
+		},
+		{
+			Name:     r.startStep(e),
+			Forecast: &operation.Forecast{Voters: len(targets), Up: len(targets)},
+			Before:   func(ctx context.Context, e *lab.Env) error { return r.VerifyStage(ctx, e, swapped) },
+			Do: func(ctx context.Context, e *lab.Env) error {
+				if err := r.changeLogin(e); err != nil {
+					return err
+				}
+				return errors.Join(control.Start(ctx, e, targets), controlplane.ConnectServers(ctx, e, targets))
+			},
+			Verify: func(ctx context.Context, e *lab.Env) error { return r.verifyNewCluster(ctx, e, targets) },
+			Undo: func(ctx context.Context, e *lab.Env) error {
+				return errors.Join(control.Stop(ctx, e, all), control.VerifyStopped(ctx, targets), r.changeLoginBack(e))
+			},
+			NoReturn: "the new cluster may have accepted writes",
+		},
+	}
+	for _, m := range r.learners {
+		steps = append(steps, operation.Step{
+			Name: "add " + m.Name + " as a learner",
+			Do:   func(ctx context.Context, e *lab.Env) error { return etcd.AddMember(ctx, e, m, m.Etcd.PeerURL, true) },
+		}, operation.Step{
+			Name: "start " + m.Name,
+			Do:   func(ctx context.Context, e *lab.Env) error { return etcd.JoinMember(ctx, e, m) },
+		})
+	}
+	if e.Spec.Kube.ControlPlanes > 0 {
+		steps = append(steps, operation.Step{
+			Name:  connectControlPlanes,
+			Limit: control.ServerLimit,
+			Do:    func(ctx context.Context, e *lab.Env) error { return r.connectControlPlanes(ctx, e, targets) },
+		}, operation.Step{
+			Name: compareKubernetes,
+			Do:   func(ctx context.Context, e *lab.Env) error { return reportDrift(ctx, e, r.Repair) },
+		})
+	}
+	return append(steps, operation.Step{
+		Name: control.CleanUp,
+		Do: func(ctx context.Context, e *lab.Env) error {
+			if !r.lossless {
+				r.reportLoss(ctx, e)
+			}
+			err := errors.Join(os.RemoveAll(r.oldLogin(e)), control.RemovePaths(ctx, e, targets, r.uploadPath, r.indexPath))
+			if r.Discard {
+				err = errors.Join(err, r.discardOld(ctx, e))
+			}
+			return err
+		},
+	}), nil
+}
+
+// The names of steps that other operations extend.
+func (r *Restore) StopStep(e *lab.Env) string { return "stop " + control.JoinNames(r.affectedNodes(e)) }
+
+func (r *Restore) startStep(e *lab.Env) string { return "start " + control.JoinNames(r.targets(e)) }
+
+func (r *Restore) copyStep(e *lab.Env) string {
+	return "copy the snapshot to " + control.JoinNames(r.targets(e))
+}
+
+func (r *Restore) configureStep(e *lab.Env) string {
+	return "configure " + control.JoinNames(r.affectedNodes(e))
+}
+
+// stage is the progress of a restore, as the data directories show it.
+type stage int
+
+const (
+	Untouched stage = iota // the old data is in place
+	restoring              // the old data is in place, perhaps with a part of the new data beside it
+	swapping               // the old or the new data is in place, the other beside it
+	swapped                // the new data is in place, the old data beside it
+)
+
+// verifyStoppedAt verifies that the members are stopped and their directories in a stage.
+func (r *Restore) verifyStoppedAt(all []*lab.Node, s stage) func(context.Context, *lab.Env) error {
+	return func(ctx context.Context, e *lab.Env) error {
+		return errors.Join(control.VerifyStopped(ctx, all), r.VerifyStage(ctx, e, s))
+	}
+}
+
+// VerifyStage compares the identities in the directories with the plan. It checks all
+// hosts: on the others a new member may have been started meanwhile.
+func (r *Restore) VerifyStage(ctx context.Context, e *lab.Env, s stage) error {
+	return lab.Each(r.selectNodes(e, func(p state.Node) bool { return !p.Away }), func(_ int, m *lab.Node) error {
+		p, d := r.nodeState(m), control.DirsOf(m, r.Decided.Token)
+		is, err := datadir.StoredIdentities(ctx, m, d.Data, d.Fresh, d.Before)
+		if err != nil {
+			return err
+		}
+		data, fresh, before := is[0], is[1], is[2]
+		ok := false
+		switch s {
+		case Untouched:
+			ok = data == p.Old && fresh == "" && before == ""
+		case restoring:
+			ok = data == p.Old && before == "" // the data beside it may be incomplete
+		case swapping:
+			ok = data == p.Old && fresh == p.New && before == "" || data == "" && fresh == p.New && before == p.Old || data == p.New && fresh == "" && before == p.Old
+		case swapped:
+			ok = data == p.New && fresh == "" && before == p.Old
+		}
+		if !p.Target && p.Old == "" {
+			ok = data == "" && fresh == "" && before == ""
+		}
+		if ok {
+			return nil
+		}
+		want := [...]string{
+			Untouched: state.DescribeIdentity(p.Old),
+			restoring: state.DescribeIdentity(p.Old),
+			swapping:  state.DescribeIdentity(p.Old) + ", or " + state.DescribeIdentity(p.New) + " and the old one kept",
+			swapped:   state.DescribeIdentity(p.New) + ", kept: " + state.DescribeIdentity(p.Old),
+		}[s]
+		return &lab.Failure{What: "data directory of " + m.Name, Want: want, Got: fmt.Sprintf("%s, restored beside it: %s, kept: %s", state.DescribeIdentity(data), state.DescribeIdentity(fresh), state.DescribeIdentity(before))}
+	})
+}
+
+// uploadSnapshot copies the snapshot to all hosts.
+func (r *Restore) uploadSnapshot(ctx context.Context, e *lab.Env, targets []*lab.Node) error {
+	upload := func(ctx context.Context, file string, size int64) error {
+		return lab.Each(targets, func(_ int, m *lab.Node) error {
+			e.Note(m.Name, "copy the snapshot (%d bytes)", size)
+			return lab.UploadFile(ctx, m.Host, r.uploadPath(m), 0o600, file)
+		})
+	}
+	if r.Decided.Prepared {
+		return r.withPrepared(ctx, e, func(file string, size int64) error { return upload(ctx, file, size) })
+	}
+	return r.withSnapshot(ctx, e, func(file string) error {
+		both, ctx := errgroup.WithContext(ctx)
+		both.Go(func() error { return r.verifyPlanned(file) })
+		both.Go(func() error { return upload(ctx, file, r.Decided.Size) })
+		return both.Wait()
+	})
+}
+
+// verifyPlanned verifies that a snapshot is still the one in the plan.
+func (r *Restore) verifyPlanned(file string) error {
+	sum, _, err := lab.HashFile(file)
+	if err == nil && sum != r.Decided.SHA256 {
+		err = &lab.Failure{What: "sha256 of " + r.File, Want: r.Decided.SHA256 + ", as in the plan", Got: sum}
+	}
+	return err
+}
+
+// verifyUploads verifies that all hosts have the same snapshot. With different ones
+// the new cluster would serve, but with different data (drill
+// three-different-snapshots-bad).
+func (r *Restore) verifyUploads(ctx context.Context, e *lab.Env, targets []*lab.Node) error {
+	sums := make([]string, len(targets))
+	err := lab.Each(targets, func(i int, m *lab.Node) error {
+		out, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"sha256sum", r.uploadPath(m)}})
+		if err == nil {
+			sums[i], _, _ = strings.Cut(string(out.Stdout), " ")
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	want := r.Decided.SHA256
+	if r.Decided.Prepared { // etcdutl verifies its checksum, and verifyRestoredData its revision
+		want = sums[0]
+	}
+	for i, sum := range sums {
+		if sum != want {
+			return &lab.Failure{What: "sha256 of the snapshot on " + targets[i].Name, Want: want, Got: sum}
+		}
+	}
+	return nil
+}
+
+// restoreArgs returns the arguments of etcdutl. --bump-revision is useless without
+// --mark-compacted (FE15).
+func (r *Restore) restoreArgs(e *lab.Env, m *lab.Node) []string {
+	j := r.newJoin(e)
+	args := []string{"snapshot", "restore", r.uploadPath(m), "--data-dir=" + control.DirsOf(m, r.Decided.Token).Fresh, "--name=" + m.MemberName(),
+		"--initial-cluster=" + j.String(), "--initial-cluster-token=" + j.Token, "--initial-advertise-peer-urls=" + r.peerURL(e, m)}
+	if r.Decided.Prepared {
+		return args
+	}
+	if r.Decided.Bump > 0 {
+		args = append(args, "--bump-revision="+strconv.FormatInt(r.Decided.Revision+r.Decided.Bump-r.Decided.Last, 10), "--mark-compacted")
+	}
+	if r.Copy {
+		args = append(args, "--skip-hash-check")
+	}
+	return args
+}
+
+// restoreData restores the new data beside the old. It first deletes what a failed
+// restore has left, because etcdutl refuses an existing directory (FE13).
+func (r *Restore) restoreData(ctx context.Context, e *lab.Env, targets []*lab.Node) error {
+	return lab.Each(targets, func(_ int, m *lab.Node) error {
+		d := control.DirsOf(m, r.Decided.Token)
+		if err := control.RunAll(ctx, e, m, [][]string{{"mkdir", "-p", "-m", "0700", d.Data}}); err != nil {
+			return err
+		}
+		if err := control.ClearRestored(ctx, e, m, d); err != nil {
+			return err
+		}
+		if _, err := etcd.Tool(ctx, e, m, "etcdutl", r.restoreArgs(e, m)...); err != nil {
+			return err
+		}
+		_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"chmod", "-R", "go=", d.Fresh}})
+		return err
+	})
+}
+
+// verifyRestoredData verifies the new data before the old is moved. It must have the
+// planned identities and revision, and be the same on all hosts.
+func (r *Restore) verifyRestoredData(ctx context.Context, e *lab.Env, targets []*lab.Node) error {
+	if err := r.VerifyStage(ctx, e, swapping); err != nil {
+		return err
+	}
+	all := make([]dbStatus, len(targets))
+	err := lab.Each(targets, func(i int, m *lab.Node) (err error) {
+		all[i], err = readDatabaseStatus(ctx, e, m, path.Join(control.DirsOf(m, r.Decided.Token).Fresh, "member", "snap", "db"))
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	want := r.Decided.Last
+	if r.Decided.Bump > 0 {
+		want = r.Decided.Revision + r.Decided.Bump
+	}
+	for i, s := range all {
+		if s.Revision != want {
+			return &lab.Failure{What: "revision restored on " + targets[i].Name, Want: fmt.Sprint(want), Got: fmt.Sprint(s.Revision)}
+		}
+		if s != all[0] {
+			return &lab.Failure{What: "database restored on " + targets[i].Name, Want: fmt.Sprintf("%+v, as on %s", all[0], targets[0].Name), Got: fmt.Sprintf("%+v", s)}
+		}
+	}
+	return nil
+}
+
+// swapData only renames, so that the directories always show how far it is.
+func (r *Restore) swapData(ctx context.Context, e *lab.Env, all []*lab.Node) error {
+	return lab.Each(all, func(_ int, m *lab.Node) error {
+		p, d := r.nodeState(m), control.DirsOf(m, r.Decided.Token)
+		is, err := control.PathsExist(ctx, m, path.Join(d.Data, control.MemberFolder), path.Join(d.Fresh, control.MemberFolder), path.Join(d.Before, control.MemberFolder), d.Fresh)
+		if err != nil {
+			return err
+		}
+		data, fresh, before, beside := is[0], is[1], is[2], is[3]
+		argvs := [][]string{{"mkdir", "-p", "-m", "0700", d.Before}}
+		if data && (fresh || !p.Target) {
+			if before {
+				return bothExist(m, d)
+			}
+			argvs = append(argvs, moveCommand(d.Data, d.Before))
+		}
+		if fresh {
+			argvs = append(argvs, moveCommand(d.Fresh, d.Data))
+		}
+		if beside {
+			argvs = append(argvs, []string{"rmdir", "--", d.Fresh})
+		}
+		return control.RunAll(ctx, e, m, append(argvs, []string{"sync", d.Data}))
+	})
+}
+
+// swapDataBack undoes swapData, also a part of it.
+func (r *Restore) swapDataBack(ctx context.Context, e *lab.Env, all []*lab.Node) error {
+	return lab.Each(all, func(_ int, m *lab.Node) error {
+		p, d := r.nodeState(m), control.DirsOf(m, r.Decided.Token)
+		is, err := control.PathsExist(ctx, m, path.Join(d.Data, control.MemberFolder), path.Join(d.Fresh, control.MemberFolder), path.Join(d.Before, control.MemberFolder), d.Before+"/.")
+		if err != nil {
+			return err
+		}
+		data, fresh, before, aside := is[0], is[1], is[2], is[3]
+		if !aside {
+			return nil // nothing to undo
+		}
+		var argvs [][]string
+		if p.Target && !fresh && data {
+			argvs, data = append(argvs, []string{"mkdir", "-p", "-m", "0700", d.Fresh}, moveCommand(d.Data, d.Fresh)), false
+		}
+		if before {
+			if data {
+				return bothExist(m, d)
+			}
+			argvs = append(argvs, moveCommand(d.Before, d.Data))
+		}
+		if err := control.RunAll(ctx, e, m, append(argvs, []string{"rmdir", "--", d.Before}, []string{"sync", d.Data})); err != nil {
+			return err
+		}
+		now, err := datadir.StoredIdentities(ctx, m, d.Data)
+		if err == nil && now[0] != p.Old {
+			err = &lab.Failure{What: "data directory of " + m.Name + " after the rollback", Want: state.DescribeIdentity(p.Old), Got: state.DescribeIdentity(now[0])}
+		}
+		return err
+	})
+}
+
+func moveCommand(from, to string) []string {
+	return hostfs.Move(path.Join(from, control.MemberFolder), path.Join(to, control.MemberFolder)).Argv
+}
+
+func bothExist(m *lab.Node, d control.Dirs) error {
+	return lab.Failf("%s has data in %s/member and in %s/member, expected one of them", m.Name, d.Data, d.Before)
+}
+
+// startOldMembers starts the members that ran before the restore.
+func (r *Restore) startOldMembers(ctx context.Context, e *lab.Env, ran []*lab.Node) error {
+	if err := lab.Each(r.affectedNodes(e), func(_ int, m *lab.Node) error { // delete empty directories that the restore has made
+		if r.nodeState(m).Dir {
+			return nil
+		}
+		_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"sh", "-c", `if [ -d "$1" ] && [ -z "$(ls -A -- "$1")" ]; then rmdir -- "$1"; fi`, "sh", m.Etcd.DataDir}})
+		return err
+	}); err != nil {
+		return err
+	}
+	if err := r.VerifyStage(ctx, e, Untouched); err != nil {
+		return err
+	}
+	if err := control.Start(ctx, e, ran); err != nil {
+		return err
+	}
+	if len(ran) > 0 {
+		if err := controlplane.ConnectServers(ctx, e, ran); err != nil {
+			return err
+		}
+	}
+	if r.Decided.Served {
+		return control.WaitReady(ctx, e, ran)
+	}
+	return nil
+}

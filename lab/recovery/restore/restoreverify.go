@@ -1,0 +1,127 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
+)
+
+// verifyNewCluster verifies that the planned cluster serves, that its members have the
+// same data and all keys of the snapshot, that old revisions are refused as compacted,
+// and that each member accepts writes.
+func (r *Restore) verifyNewCluster(ctx context.Context, e *lab.Env, targets []*lab.Node) error {
+	if err := control.WaitReady(ctx, e, targets); err != nil {
+		return err
+	}
+	// A busy cluster may leave a question without an answer.
+	var finding error
+	err := lab.Until(ctx, "the new cluster to answer", func(ctx context.Context) error {
+		err := r.compareNewCluster(ctx, e, targets)
+		if lab.VerdictOf(err) == lab.Fail {
+			finding, err = err, nil
+		}
+		return err
+	})
+	return cmp.Or(finding, err)
+}
+
+// compareNewCluster is verifyNewCluster for members that are ready.
+func (r *Restore) compareNewCluster(ctx context.Context, e *lab.Env, targets []*lab.Node) error {
+	d := r.Decided
+	for _, m := range targets {
+		l, err := etcd.Members(ctx, e.Cluster, false, m)
+		if err != nil {
+			return err
+		}
+		if got := etcd.HexID(l.Cluster); got != d.Cluster {
+			return &lab.Failure{What: "cluster id of " + m.Name, Want: d.Cluster, Got: got}
+		}
+		if l.Voters() != len(targets) || l.Learners() != 0 {
+			return &lab.Failure{What: "members known to " + m.Name, Want: fmt.Sprintf("%d voters", len(targets)), Got: fmt.Sprintf("%d voters, %d learners", l.Voters(), l.Learners())}
+		}
+	}
+	hashes, err := etcd.Hashes(ctx, e.Cluster, targets...)
+	if err != nil {
+		return err
+	}
+	if err := etcd.VerifyEqual(hashes); err != nil {
+		return err
+	}
+	cli, err := etcd.Client(e.Cluster, targets...)
+	if err != nil {
+		return err
+	}
+	defer cli.Close()
+	from := d.Revision + d.Bump
+	got, err := cli.Get(ctx, "\x00", clientv3.WithFromKey(), clientv3.WithCountOnly(), clientv3.WithRev(from))
+	switch {
+	case errors.Is(err, rpctypes.ErrCompacted):
+		// The operation was resumed late.
+		e.Note("", "the keys at revision %d can't be counted, because it is compacted already", from)
+	case err != nil:
+		return fmt.Errorf("keys at revision %d: %w", from, err)
+	case got.Count != d.Keys:
+		return &lab.Failure{What: fmt.Sprintf("keys at revision %d", from), Want: fmt.Sprintf("%d, as in the snapshot", d.Keys), Got: fmt.Sprint(got.Count)}
+	}
+	if d.Bump == 0 {
+		return r.verifyUnchanged(ctx, e, targets)
+	}
+	if _, err := cli.Get(ctx, "\x00", clientv3.WithRev(d.Revision)); !errors.Is(err, rpctypes.ErrCompacted) {
+		return &lab.Failure{What: fmt.Sprintf("a read at the old revision %d", d.Revision), Want: "refused as compacted", Got: fmt.Sprint(err)}
+	}
+	w, err := etcd.OpenWatch(ctx, e.Cluster, etcd.WatchSpec{Key: "\x00", From: d.Highest + 1}, targets...)
+	if err != nil {
+		return err
+	}
+	defer w.Close()
+	if err := lab.Until(ctx, "an old watch to end", func(context.Context) error {
+		if w.Ended() == nil {
+			return &lab.Failure{What: fmt.Sprintf("a watch from the old revision %d", d.Highest+1), Want: "ended as compacted", Got: "still open"}
+		}
+		return nil
+	}); err != nil {
+		return err
+	}
+	if end := w.Ended(); !errors.Is(end, rpctypes.ErrCompacted) {
+		return &lab.Failure{What: fmt.Sprintf("a watch from the old revision %d", d.Highest+1), Want: "ended as compacted", Got: end.Error()}
+	}
+	if err := etcd.TryWrites(ctx, e.Cluster, targets...); err != nil {
+		return err
+	}
+	e.Journal.Add(lab.Event{Kind: lab.EventReturn, Return: &lab.Return{Revision: d.Revision, From: from}})
+	e.Note("", "cluster %s serves. It has %s, as at revision %d, and continues at revision %d", d.Cluster, lab.Counted(int(d.Keys), "key"), d.Revision, from)
+	return nil
+}
+
+// verifyUnchanged verifies that the new members have the same data as the old ones
+// had. It is for a switch, where no write may be lost and the revisions continue.
+func (r *Restore) verifyUnchanged(ctx context.Context, e *lab.Env, targets []*lab.Node) error {
+	d := r.Decided
+	return lab.Each(targets, func(_ int, m *lab.Node) error {
+		h, err := etcd.HashAt(ctx, e.Cluster, m, d.Revision)
+		switch {
+		case err == nil && h.Compact != d.Compacted:
+			err = fmt.Errorf("%w: it is compacted at revision %d, the old members at %d", etcd.ErrNotComparable, h.Compact, d.Compacted)
+		case err == nil && h.Hash != d.Hash:
+			return &lab.Failure{What: fmt.Sprintf("data of %s at revision %d", m.Name, d.Revision), Want: fmt.Sprintf("%08x, as on the old members", d.Hash), Got: fmt.Sprintf("%08x", h.Hash)}
+		}
+		if errors.Is(err, etcd.ErrNotComparable) && e.Look(ctx)[state.IndexOfNode(e, m.Name)].Revision > d.Revision {
+			// The operation was resumed late, and the cluster is in use.
+			e.Note(m.Name, "the data at revision %d can't be compared any more: %s", d.Revision, err)
+			return nil
+		}
+		if err == nil {
+			e.Note(m.Name, "has the same data as the old members at revision %d (hash %08x)", d.Revision, h.Hash)
+		}
+		return err
+	})
+}

@@ -1,0 +1,196 @@
+package upgrade
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/versions"
+)
+
+// obstacles are what keeps an operation from succeeding, all at once.
+type obstacles struct {
+	found   []obstacle
+	unknown []error // what could not be determined
+}
+
+type obstacle struct {
+	what    string   // with its remedy
+	members []string // none: it is about the cluster
+}
+
+// add adds an obstacle, or a member to one that others have too.
+func (o *obstacles) add(member, format string, args ...any) {
+	what := fmt.Sprintf(format, args...)
+	at := slices.IndexFunc(o.found, func(x obstacle) bool { return x.what == what })
+	if at < 0 {
+		at = len(o.found)
+		o.found = append(o.found, obstacle{what: what})
+	}
+	if member != "" {
+		o.found[at].members = append(o.found[at].members, member)
+	}
+}
+
+// addError adds what a check of a member, or of the cluster, has returned.
+func (o *obstacles) addError(member string, err error) {
+	var f *lab.Failure
+	switch {
+	case err == nil:
+	case lab.VerdictOf(err) == lab.Fail && errors.As(err, &f):
+		o.add(member, "%s", f)
+	case member != "":
+		o.unknown = append(o.unknown, fmt.Errorf("%s: %w", member, err))
+	default:
+		o.unknown = append(o.unknown, err)
+	}
+}
+
+// err is nil if nothing was found and everything is known.
+func (o *obstacles) err() error {
+	if len(o.found) == 0 {
+		return errors.Join(o.unknown...)
+	}
+	var lines []string
+	for _, x := range o.found {
+		if len(x.members) > 0 {
+			x.what = strings.Join(x.members, ", ") + ": " + x.what
+		}
+		lines = append(lines, x.what)
+	}
+	for _, err := range o.unknown {
+		lines = append(lines, "not known: "+err.Error())
+	}
+	if len(lines) == 1 {
+		return lab.Failf("%s", lines[0])
+	}
+	return lab.Failf("there are %d obstacles:\n  %s", len(lines), strings.Join(lines, "\n  "))
+}
+
+// checkRelease finds what keeps a member from running another release, in its data and its
+// settings. It returns its settings that get another key.
+func (o *obstacles) checkRelease(ctx context.Context, m *lab.Node, l etcd.Membership, was, will string) []string {
+	from, ferr := versions.Parse(was)
+	to, terr := versions.Parse(will)
+	if err := errors.Join(ferr, terr); err != nil {
+		o.addError(m.Name, err)
+		return nil
+	}
+	renamed, err := o.checkSettings(ctx, m, to[1])
+	o.addError(m.Name, err)
+	if to[1] != from[1]+1 {
+		return renamed
+	}
+	log, err := datadir.ReadStoredLog(ctx, m)
+	if err != nil {
+		o.addError(m.Name, err)
+		return renamed
+	}
+	switch to[1] {
+	case 6:
+		o.addError(m.Name, o.checkV2(ctx, m, log, to))
+		o.addError(m.Name, o.checkMemberList(ctx, m, l, from))
+	case 7:
+		if log.Old > 0 {
+			o.add(m.Name, "the log still has entries of etcd 3.5, with which etcd 3.7 does not start. They disappear with raft's next snapshot. Lower snapshot-count and restart the members to get one soon (`reconfigure`)")
+		}
+	}
+	return renamed
+}
+
+// checkSettings finds settings that another minor release doesn't have.
+func (o *obstacles) checkSettings(ctx context.Context, m *lab.Node, minor int) (renamed []string, err error) {
+	s := settings.Found(m)
+	if m.Etcd.Started == nil {
+		if s, err = settings.Read(ctx, m); err != nil {
+			return nil, err
+		}
+	}
+	_, changes := s.ForMinor(minor)
+	for _, c := range changes {
+		switch {
+		case m.Etcd.Started != nil:
+			remedy := "Remove it"
+			if c.Now != "" {
+				remedy = "Use " + settings.DescribeKey(settings.FlagOf(c.Now))
+			}
+			o.add(m.Name, "etcd 3.%d has no setting %s. It does not start with such a flag, and ignores it in a file or a variable. %s", minor, settings.DescribeKey(settings.FlagOf(c.Key)), remedy)
+		case c.Now != "":
+			renamed = append(renamed, c.String())
+		case c.Idle:
+		case c.Key == "enable-v2":
+			o.add(m.Name, "etcd 3.%d has no API v2, and this member serves it. Move its clients to the API v3, and remove the setting enable-v2 (`reconfigure`)", minor)
+		default:
+			o.add(m.Name, "etcd 3.%d has no setting %s, or has two values for it. Remove what the member can do without (`reconfigure`)", minor, settings.DescribeKey(c.Key))
+		}
+	}
+	return renamed, nil
+}
+
+// checkV2 finds what is left of the API v2 (FE67).
+func (o *obstacles) checkV2(ctx context.Context, m *lab.Node, log datadir.Log, to [3]int) error {
+	keys, err := datadir.ReadV2Keys(ctx, m, log.Snapshot, to)
+	if err != nil {
+		return err
+	}
+	const remedy = "Delete what is left of them with `etcdctl rm --recursive` of 3.5, ETCDCTL_API=2 and the setting enable-v2. Then remove that setting, lower snapshot-count and restart the members, so that raft takes a snapshot without them (`reconfigure`)"
+	if len(keys) > 0 {
+		o.add(m.Name, "the store of the API v2 has keys, such as %s. etcd 3.6 does not start with them. %s", keys[0], remedy)
+	}
+	if log.V2.Index > 0 {
+		o.add(m.Name, "the log has requests of the API v2, such as %s. etcd 3.6 panics when it reads them. %s", log.V2.What, remedy)
+	}
+	return nil
+}
+
+// checkMemberList compares the members that 3.5 knows with those in the database of a member. 3.6
+// believes the database (FE49).
+func (o *obstacles) checkMemberList(ctx context.Context, m *lab.Node, l etcd.Membership, from [3]int) error {
+	stored, err := datadir.DatabaseMembers(ctx, m)
+	if err != nil {
+		return err
+	}
+	wrong := compareMemberLists(l.Members, stored)
+	if len(wrong) == 0 {
+		return nil
+	}
+	remedy := "Restart all members, so that each corrects it (`rolling-restart`)"
+	if slices.Compare(from[:], corrects[:]) < 0 {
+		remedy = "Upgrade all members to the newest 3.5 first, and restart them once more (`rolling-restart`)"
+	}
+	o.add(m.Name, "etcd 3.6 would start with a wrong member list: %s. %s", strings.Join(wrong, ", "), remedy)
+	return nil
+}
+
+// corrects is the first release whose members correct the list in the database when they start.
+var corrects = [3]int{3, 5, 26}
+
+// compareMemberLists says what is wrong in the second list. Names may be missing there: each member
+// reports its own when it starts.
+func compareMemberLists(right, stored []etcd.Listed) (wrong []string) {
+	for _, x := range right {
+		at := slices.IndexFunc(stored, func(o etcd.Listed) bool { return o.ID == x.ID })
+		switch {
+		case at < 0:
+			wrong = append(wrong, x.Name+" is missing")
+		case stored[at].Learner != x.Learner && x.Learner:
+			wrong = append(wrong, x.Name+" is a voting member")
+		case stored[at].Learner != x.Learner:
+			wrong = append(wrong, x.Name+" is a learner")
+		case !slices.Equal(slices.Sorted(slices.Values(stored[at].PeerURLs)), slices.Sorted(slices.Values(x.PeerURLs))):
+			wrong = append(wrong, x.Name+" has other peer URLs")
+		}
+	}
+	for _, x := range stored {
+		if !slices.ContainsFunc(right, func(o etcd.Listed) bool { return o.ID == x.ID }) {
+			wrong = append(wrong, strings.TrimSpace("the removed member "+x.Name)+" "+x.HexID()+" returns")
+		}
+	}
+	return wrong
+}
