@@ -72,18 +72,18 @@ func (k Kubernetes) Valid() error {
 	if k.ControlPlanes == 0 {
 		for key, given := range map[string]bool{"workers": k.Workers > 0, "kubeadm": k.Kubeadm, "external-etcd": k.ExternalEtcd, "balancer": k.Balancer != "", "controllers": k.Controllers, "encrypt": k.Encrypt, "api-flags": len(k.APIFlags) > 0} {
 			if given {
-				return fmt.Errorf("%s: expected with control-planes only", key)
+				return KeyErrorf("{" + key + "}: expected with {control-planes} only")
 			}
 		}
 	}
 	if k.OnSpares && (!k.HasPods() || k.Balancer != "") {
-		return fmt.Errorf("spare-kubelets: expected with kubeadm or workers, and without a balancer")
+		return KeyErrorf("{spare-kubelets}: expected with {kubeadm} or {workers}, and without a balancer")
 	}
 	if k.VirtualIP != "" && k.Balancer == "" {
-		return fmt.Errorf("virtual-ip: expected with a balancer only")
+		return KeyErrorf("{virtual-ip}: expected with a balancer only")
 	}
 	if k.VirtualIP != "" && k.VirtualIP != AutoIP && net.ParseIP(k.VirtualIP) == nil {
-		return fmt.Errorf("virtual-ip: %q: expected an IP address or %s", k.VirtualIP, AutoIP)
+		return KeyErrorf("{virtual-ip}: %q: expected an IP address or %s", k.VirtualIP, AutoIP)
 	}
 	return nil
 }

@@ -281,17 +281,17 @@ func (s *Spec) Valid() error {
 	case s.Adopt != nil:
 		return s.Adopt.Valid()
 	case s.Peers == "loopback" && s.Members > 1:
-		return fmt.Errorf("peers: loopback: expected a cluster of one member, no other member could reach it")
+		return KeyErrorf("{peers}: loopback: expected a cluster of one member, no other member could reach it")
 	case s.Leased && (s.ByDNS() || s.Peers == "loopback"):
-		return fmt.Errorf("leased-addresses: expected members that find each other by addresses, without discovery: dns and peers: loopback")
+		return KeyErrorf("{leased-addresses}: expected members that find each other by addresses, without discovery: dns and peers: loopback")
 	case s.ByDNS() && s.Peers != "lab":
-		return fmt.Errorf("discovery: dns: expected peers: lab, whose names the DNS knows")
+		return KeyErrorf("{discovery}: dns: expected {peers}: lab, whose names the DNS knows")
 	case s.ByDNS() && (s.Etcd != "" || len(s.EtcdOf) > 0):
-		return fmt.Errorf("discovery: dns: expected the embedded etcd, without `etcd` and `etcd-of`: others ask the DNS of their machine, which does not know the lab")
+		return KeyErrorf("{discovery}: dns: expected the embedded etcd, without `etcd` and `etcd-of`: others ask the DNS of their machine, which does not know the lab")
 	case s.Kube.ControlPlanes > s.Members && !s.Kube.ExternalEtcd:
-		return fmt.Errorf("control-planes: %d: expected at most one for each member (%d), or external-etcd", s.Kube.ControlPlanes, s.Members)
+		return KeyErrorf("{control-planes}: %d: expected at most one for each member (%d), or external-etcd", s.Kube.ControlPlanes, s.Members)
 	case s.Election < 5*s.Heartbeat:
-		return fmt.Errorf("election: %s: expected at least five heartbeats (%s): etcd refuses less", s.Election, 5*s.Heartbeat)
+		return KeyErrorf("{election}: %s: expected at least five heartbeats (%s): etcd refuses less", s.Election, 5*s.Heartbeat)
 	}
 	return s.Kube.Valid()
 }

@@ -18,7 +18,7 @@ const (
 	EventPhase    = "phase"    // Text: up, steady, load, steps, heal, end, down
 	EventUp       = "up"       // the cluster is up: Statuses, Seconds it took, Text: what makes its links
 	EventStep     = "step"     // a step began: Step, Line, StepKind, Name, Selector, Text (why)
-	EventDone     = "done"     // a step ended: Step, Verdict, Error, Seconds
+	EventDone     = "done"     // a step ended: Step, Verdict, Error, Sign, Seconds
 	EventResolved = "resolved" // a selector was resolved: Selector
 	EventFault    = "fault"    // a fault was injected: Fault (its name), Name, Selector, Process
 	EventActive   = "active"   // it has its effect: Fault, Text (evidence), Seconds since Inject
@@ -83,6 +83,7 @@ type Event struct {
 	Text     string    `json:"text,omitempty"`
 	Verdict  Verdict   `json:"verdict,omitempty"`
 	Error    string    `json:"error,omitempty"`
+	Sign     Sign      `json:"sign,omitempty"`
 	Seconds  float64   `json:"seconds,omitempty"`
 	Argv     []string  `json:"argv,omitempty"`
 	Env      []string  `json:"env,omitempty"`

@@ -141,6 +141,7 @@ type Finding struct {
 	What   string  `json:"what"`
 	At     float64 `json:"at_s,omitempty"`
 	Client int     `json:"client,omitempty"`
+	Sign   Sign    `json:"-"`
 }
 
 // ExpectReport is one expectation about the whole run, with what was measured.

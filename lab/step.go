@@ -94,6 +94,7 @@ type Failure struct {
 	What string // what was looked at
 	Want string
 	Got  string
+	Sign Sign // empty unless it shows wrong data
 }
 
 // Error reads "what: want …, got …".

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"path"
@@ -295,8 +294,7 @@ func untilDifferent(final func(context.Context, *lab.Cluster, lab.End) error) fu
 			short, cancel := context.WithTimeout(ctx, 6*time.Second)
 			err := final(short, c, end)
 			cancel()
-			var f *lab.Failure
-			if err == nil || ctx.Err() != nil || errors.As(err, &f) && hunt.FindSign(f.Error()) != "" {
+			if err == nil || ctx.Err() != nil || lab.SignOf(err) != "" {
 				return err
 			}
 		}

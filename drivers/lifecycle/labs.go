@@ -167,7 +167,7 @@ func (l *Labs) check(ctx context.Context, id string, spec lab.Spec) error {
 	names := spec.NodeNames()
 	for name := range spec.EtcdOf {
 		if !slices.Contains(names, name) {
-			return fmt.Errorf("etcd-of: no member %q in this lab: it has %s", name, strings.Join(names, ", "))
+			return lab.KeyErrorf("{etcd-of}: no member %q in this lab: it has %s", name, strings.Join(names, ", "))
 		}
 	}
 	if l.parts.Check == nil {

@@ -133,6 +133,6 @@ func holds(ctx context.Context, e *lab.Env, m *lab.Node, what, key string, want 
 		if want != nil {
 			w = fmt.Sprintf("%q", *want)
 		}
-		return &lab.Failure{What: fmt.Sprintf("%s at revision %d, which was acknowledged", key, revision), Want: w, Got: got}
+		return &lab.Failure{Sign: lab.SignStepLost, What: fmt.Sprintf("%s at revision %d, which was acknowledged", key, revision), Want: w, Got: got}
 	})
 }

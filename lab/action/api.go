@@ -30,7 +30,7 @@ func (a *APIPut) Do(ctx context.Context, e *lab.Env) error {
 			return fmt.Errorf("the write was acknowledged, and could not be read back: %w", err)
 		}
 		if read.Value() != a.Value {
-			return &lab.Failure{What: fmt.Sprintf("ConfigMap %s through %s, which was acknowledged", a.Name, p), Want: a.Value, Got: read.Value()}
+			return &lab.Failure{Sign: lab.SignStepLost, What: fmt.Sprintf("ConfigMap %s through %s, which was acknowledged", a.Name, p), Want: a.Value, Got: read.Value()}
 		}
 		e.Note(p.Node.Name, "ConfigMap %s written at revision %s", a.Name, written.Metadata.ResourceVersion)
 		return nil

@@ -2,7 +2,6 @@ package action
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/kube"
@@ -24,13 +23,13 @@ func (a *APIApply) Valid() error {
 
 func (a *APIApply) read() (string, error) {
 	if (a.Manifest == "") == (a.File == "") {
-		return "", fmt.Errorf("expected one of manifest and file")
+		return "", lab.KeyErrorf("expected one of {manifest} and {file}")
 	}
 	text := a.Manifest
 	if a.File != "" {
 		data, err := lab.ReadInput(a.File, lab.MaxManifests)
 		if err != nil {
-			return "", fmt.Errorf("file: %w", err)
+			return "", lab.KeyErrorf("{file}: %w", err)
 		}
 		text = string(data)
 	}

@@ -2,7 +2,6 @@ package action
 
 import (
 	"context"
-	"errors"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -20,7 +19,7 @@ type APIDelete struct {
 
 func (a *APIDelete) Valid() error {
 	if (a.Name == "") != a.All {
-		return errors.New("expected one of name and all")
+		return lab.KeyErrorf("expected one of {name} and {all}")
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func (*Copy) Doc() string { return "Copy a file or directory on a host, even whi
 
 func (a *Copy) Valid() error {
 	if a.From == a.To {
-		return fmt.Errorf("from, to: %q: expected two paths", a.From)
+		return lab.KeyErrorf("{from}, {to}: %q: expected two paths", a.From)
 	}
 	return nil
 }

@@ -58,7 +58,7 @@ func (d *Delete) Do(ctx context.Context, e *lab.Env) error {
 				return fmt.Errorf("the deletion was acknowledged at revision %d, but can't verify it: %w", rev, err)
 			}
 			if r.Count > 0 {
-				return &lab.Failure{What: fmt.Sprintf("keys that begin with %q at revision %d, after an acknowledged deletion", d.Key, rev), Want: "none", Got: fmt.Sprint(r.Count)}
+				return &lab.Failure{Sign: lab.SignStepLost, What: fmt.Sprintf("keys that begin with %q at revision %d, after an acknowledged deletion", d.Key, rev), Want: "none", Got: fmt.Sprint(r.Count)}
 			}
 			return nil
 		})

@@ -23,7 +23,7 @@ type Etcdctl struct {
 
 func (c *Etcdctl) Valid() error {
 	if c.Input != "" && c.Password != "" {
-		return fmt.Errorf("input, password: expected one of them")
+		return lab.KeyErrorf("{input}, {password}: expected one of them")
 	}
 	return nil
 }

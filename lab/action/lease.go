@@ -25,7 +25,7 @@ type Lease struct {
 
 func (l *Lease) Valid() error {
 	if l.TTL%time.Second != 0 {
-		return fmt.Errorf("ttl: %s: expected whole seconds", l.TTL)
+		return lab.KeyErrorf("{ttl}: %s: expected whole seconds", l.TTL)
 	}
 	return nil
 }

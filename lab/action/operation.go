@@ -3,8 +3,6 @@ package action
 import (
 	"context"
 	"encoding/json"
-	"errors"
-	"fmt"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
@@ -114,14 +112,14 @@ func (k Killed) ended(e *lab.Env, err error) error {
 			return oerr
 		}
 		if open == nil {
-			return fmt.Errorf("cut: %d: the operation has ended, because record %d is its last one", k.Cut, k.Cut)
+			return lab.KeyErrorf("{cut}: %d: the operation has ended, because record %d is its last one", k.Cut, k.Cut)
 		}
 		e.Note("", "stopped, as if killed: %s", open)
 		return nil
 	case err != nil:
 		return err
 	}
-	return errors.New("cut: the operation ended before it had so many records")
+	return lab.KeyErrorf("{cut}: the operation ended before it had so many records")
 }
 
 // Unfinished has the arguments of the actions that end an unfinished operation.

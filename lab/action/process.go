@@ -174,11 +174,11 @@ type Reconfigure struct {
 
 func (a *Reconfigure) Valid() error {
 	if a.Rolling && !a.Restart {
-		return fmt.Errorf("rolling: expected with restart only")
+		return lab.KeyErrorf("{rolling}: expected with {restart} only")
 	}
 	for _, k := range slices.Sorted(maps.Keys(a.Set)) {
 		if k == "" || strings.HasPrefix(k, "-") || strings.ContainsAny(k, " :\n") {
-			return fmt.Errorf("set: %q: expected a key of etcd's configuration file, such as heartbeat-interval", k)
+			return lab.KeyErrorf("{set}: %q: expected a key of etcd's configuration file, such as heartbeat-interval", k)
 		}
 	}
 	return nil

@@ -95,7 +95,7 @@ feed:
 		return fmt.Errorf("seed: can't count the written keys: %w", err)
 	}
 	if r.Count < int64(s.Count) {
-		return &lab.Failure{What: "keys that begin with " + s.Prefix, Want: fmt.Sprintf("at least the %d that were acknowledged", s.Count), Got: fmt.Sprint(r.Count)}
+		return &lab.Failure{Sign: lab.SignStepLost, What: "keys that begin with " + s.Prefix, Want: fmt.Sprintf("at least the %d that were acknowledged", s.Count), Got: fmt.Sprint(r.Count)}
 	}
 	e.Note("", "%d keys of %d bytes begin with %s, at revision %d", r.Count, s.Size, s.Prefix, r.Header.Revision)
 	return nil

@@ -2,7 +2,6 @@ package action
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -60,9 +59,9 @@ type SnapshotVerify struct {
 func (a *SnapshotVerify) Valid() error {
 	switch {
 	case a.Member.Text != "" && a.Store != "":
-		return fmt.Errorf("member, store: expected one of them")
+		return lab.KeyErrorf("{member}, {store}: expected one of them")
 	case a.Member.Text != "" && !lab.IsBelow(a.Snapshot):
-		return fmt.Errorf("snapshot: %q: expected a relative path below the lab's directory", a.Snapshot)
+		return lab.KeyErrorf("{snapshot}: %q: expected a relative path below the lab's directory", a.Snapshot)
 	}
 	return nil
 }

@@ -30,13 +30,13 @@ type Txn struct {
 
 func (t *Txn) Valid() error {
 	if _, twice := t.Also[t.Key]; twice {
-		return fmt.Errorf("also: %s: expected other keys than the one of key", t.Key)
+		return lab.KeyErrorf("{also}: %s: expected other keys than the one of key", t.Key)
 	}
 	if t.Prefix && (t.Guard == "" || t.Is == "" || t.Read != "") {
-		return fmt.Errorf("prefix: expected with guard and is, and without read")
+		return lab.KeyErrorf("{prefix}: expected with {guard} and {is}, and without read")
 	}
 	if t.ReadRevision > 0 && t.Read == "" {
-		return fmt.Errorf("read-revision: expected with read only")
+		return lab.KeyErrorf("{read-revision}: expected with {read} only")
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ func parseStore(ref string) (*url.URL, error) {
 	const expected = "expected a directory, s3://BUCKET/PREFIX?endpoint=URL or ssh://HOST/PATH"
 	want := func(what string) error {
 		shown, _, _ := strings.Cut(ref, "?") // there may be a secret behind it
-		return fmt.Errorf("store: %q: %s: %s", shown, what, expected)
+		return lab.KeyErrorf("{store}: %q: %s: %s", shown, what, expected)
 	}
 	u, err := url.Parse(ref)
 	switch {
@@ -57,7 +57,7 @@ func parseStore(ref string) (*url.URL, error) {
 		// Don't print it, because it may contain a password.
 		return nil, errors.New("store: not a valid URL: " + expected)
 	case u.User != nil:
-		return nil, fmt.Errorf("store: a user or password in a URL would end up in records: expected the keys of s3:// in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, the user of ssh:// in the inventory")
+		return nil, lab.KeyErrorf("{store}: a user or password in a URL would end up in records: expected the keys of s3:// in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, the user of ssh:// in the inventory")
 	case u.Scheme != schemeS3 && u.Scheme != schemeSSH:
 		return nil, want("unknown scheme")
 	case u.Host == "":

@@ -41,7 +41,7 @@ func (p Packing) recipients() ([]age.Recipient, error) {
 	}
 	out, err := age.ParseRecipients(strings.NewReader(strings.Join(p.Recipients, "\n")))
 	if err != nil {
-		return nil, fmt.Errorf("recipients: %w: expected age public keys, such as age1…", err)
+		return nil, lab.KeyErrorf("{recipients}: %w: expected age public keys, such as age1…", err)
 	}
 	return out, nil
 }
@@ -184,19 +184,19 @@ func identities(file string) ([]age.Identity, error) {
 	}
 	f, err := os.Open(file)
 	if err != nil {
-		return nil, fmt.Errorf("identity: %w", err)
+		return nil, lab.KeyErrorf("{identity}: %w", err)
 	}
 	defer f.Close()
 	info, err := f.Stat()
 	if err != nil {
-		return nil, fmt.Errorf("identity: %w", err)
+		return nil, lab.KeyErrorf("{identity}: %w", err)
 	}
 	if mode := info.Mode().Perm(); mode&0o077 != 0 {
-		return nil, fmt.Errorf("identity: %s: mode %04o, others may read it: expected 0600", file, mode)
+		return nil, lab.KeyErrorf("{identity}: %s: mode %04o, others may read it: expected 0600", file, mode)
 	}
 	ids, err := age.ParseIdentities(f)
 	if err != nil {
-		return nil, fmt.Errorf("identity: %s: expected age secret keys: %w", file, errors.New("it holds something else")) // its content is no word for a log
+		return nil, lab.KeyErrorf("{identity}: %s: expected age secret keys: %w", file, errors.New("it holds something else")) // its content is no word for a log
 	}
 	return ids, nil
 }

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -42,7 +41,7 @@ const Before = "before-restore-prefix"
 
 func (r *RestorePrefix) Valid() error {
 	if r.Prefix == "" {
-		return errors.New("prefix: expected how the keys begin. To restore all keys, use `restore`")
+		return lab.KeyErrorf("{prefix}: expected how the keys begin. To restore all keys, use `restore`")
 	}
 	return ValidStore(r.Store)
 }

@@ -40,7 +40,7 @@ type Retention struct {
 
 func (p *Retention) Valid() error {
 	if p.Keep+p.Hourly+p.Daily+p.Weekly == 0 {
-		return fmt.Errorf("keep, hourly, daily, weekly: expected at least one of them: what is to be kept?")
+		return lab.KeyErrorf("{keep}, {hourly}, {daily}, {weekly}: expected at least one of them: what is to be kept?")
 	}
 	return nil
 }

@@ -16,6 +16,8 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/etcdrill/etcdrill/lab"
 )
 
 // objects is a store in an S3-compatible object store, under a prefix.
@@ -35,7 +37,7 @@ func s3Endpoint(u *url.URL) (host string, secure bool, region string, err error)
 	}
 	at, err := url.Parse(cmp.Or(q.Get("endpoint"), "https://s3.amazonaws.com"))
 	if err != nil || at.Host == "" || at.Scheme != "https" && at.Scheme != "http" || strings.Trim(at.Path, "/") != "" || at.User != nil {
-		return "", false, "", errors.New("endpoint: expected a URL such as https://s3.example.com:9000")
+		return "", false, "", lab.KeyErrorf("{endpoint}: expected a URL such as https://s3.example.com:9000")
 	}
 	return at.Host, at.Scheme == "https", q.Get("region"), nil
 }

@@ -41,7 +41,7 @@ func (s *Save) Valid() error {
 		return err
 	}
 	if strings.HasPrefix(s.Label, automatic) {
-		return fmt.Errorf("label: %q: labels that begin with %s are for backups that etcdrill saves before an operation", s.Label, automatic)
+		return lab.KeyErrorf("{label}: %q: labels that begin with %s are for backups that etcdrill saves before an operation", s.Label, automatic)
 	}
 	return validLabel(s.Label)
 }

@@ -97,7 +97,7 @@ func fill(dir string, write func(f *os.File) error) (file string, err error) {
 	}
 	f, err := os.OpenFile(filepath.Join(dir, newScratch()), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
-		return "", fmt.Errorf("store: %w", err)
+		return "", lab.KeyErrorf("{store}: %w", err)
 	}
 	if err := errors.Join(write(f), f.Close()); err != nil {
 		return "", errors.Join(err, os.Remove(f.Name()))
@@ -112,7 +112,7 @@ func tempDir(dir string) (string, error) {
 	}
 	temp := filepath.Join(dir, newScratch())
 	if err := os.Mkdir(temp, 0o700); err != nil {
-		return "", fmt.Errorf("store: %w", err)
+		return "", lab.KeyErrorf("{store}: %w", err)
 	}
 	return temp, nil
 }
@@ -120,17 +120,17 @@ func tempDir(dir string) (string, error) {
 // tidy makes the directory of a store, and deletes temporary files of killed processes.
 func tidy(dir string) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("store: %w", err)
+		return lab.KeyErrorf("{store}: %w", err)
 	}
 	old, err := os.ReadDir(dir)
 	if err != nil {
-		return fmt.Errorf("store: %w", err)
+		return lab.KeyErrorf("{store}: %w", err)
 	}
 	for _, o := range old {
 		if orphaned(o.Name()) {
 			// In a shared directory it may belong to another user.
 			if err := os.RemoveAll(filepath.Join(dir, o.Name())); err != nil && !errors.Is(err, fs.ErrPermission) {
-				return fmt.Errorf("store: %w", err)
+				return lab.KeyErrorf("{store}: %w", err)
 			}
 		}
 	}

@@ -230,7 +230,7 @@ func validLabel(label string) error {
 		ok = ok && (r >= 'a' && r <= 'z' || r >= '0' && r <= '9' || i > 0 && r == '-')
 	}
 	if !ok {
-		return fmt.Errorf("label: %q: expected lower case letters, digits and dashes, at most 64, and not %q", label, Latest)
+		return lab.KeyErrorf("{label}: %q: expected lower case letters, digits and dashes, at most 64, and not %q", label, Latest)
 	}
 	return nil
 }

@@ -48,7 +48,7 @@ func (s *SaveSnapshot) packing() Packing {
 
 func (s *SaveSnapshot) Valid() error {
 	if s.Survivor && s.Member == "" {
-		return fmt.Errorf("survivor: name the member with `member`")
+		return lab.KeyErrorf("{survivor}: name the member with `member`")
 	}
 	if err := s.packing().Valid(); err != nil {
 		return err

@@ -73,7 +73,7 @@ type APIValue struct {
 
 func (v *APIValue) Valid() error {
 	if (v.Is == "") != v.Absent {
-		return errors.New("expected one of is and absent")
+		return lab.KeyErrorf("expected one of {is} and {absent}")
 	}
 	return nil
 }
@@ -121,7 +121,7 @@ type APILease struct {
 
 func (l *APILease) Valid() error {
 	if l.Abandoned && l.Holder.Text != "" {
-		return fmt.Errorf("abandoned and holder: expected one of them")
+		return lab.KeyErrorf("{abandoned} and {holder}: expected one of them")
 	}
 	return nil
 }

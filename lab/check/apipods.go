@@ -33,7 +33,7 @@ const askHosts = "hosts"
 
 func (c *APIPods) Valid() error {
 	if c.Once && c.Ask == askHosts {
-		return fmt.Errorf("once: expected with ask: api only: hosts don't know what is being deleted")
+		return lab.KeyErrorf("{once}: expected with {ask}: api only: hosts don't know what is being deleted")
 	}
 	return nil
 }

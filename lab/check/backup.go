@@ -2,7 +2,6 @@ package check
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -24,9 +23,9 @@ type Backup struct {
 func (s *Backup) Valid() error {
 	switch {
 	case s.Backup == "" && s.Stored < 0:
-		return errors.New("expected backup or stored")
+		return lab.KeyErrorf("expected {backup} or {stored}")
 	case s.Backup == "" && (s.Live != "" || s.Served != "" || len(s.Lacks) > 0 || s.Before != ""):
-		return errors.New("live, served, lacks, before: expected with backup")
+		return lab.KeyErrorf("{live}, {served}, {lacks}, {before}: expected with {backup}")
 	}
 	return nil
 }

@@ -2,7 +2,6 @@ package check
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -37,12 +36,12 @@ type Handshake struct {
 func (h *Handshake) Valid() error {
 	switch {
 	case h.Shows != "" && h.With == "plain":
-		return fmt.Errorf("shows: expected with TLS only")
+		return lab.KeyErrorf("{shows}: expected with TLS only")
 	case h.Shows != "" && !h.Accepted && !h.Refused:
 		return nil
 	}
 	if !h.Accepted && !h.Refused {
-		return errors.New("expected one of accepted and refused")
+		return lab.KeyErrorf("expected one of {accepted} and {refused}")
 	}
 	return refuseBoth(h.Accepted, h.Refused)
 }

@@ -18,10 +18,10 @@ type Leader struct {
 
 func (l *Leader) Valid() error {
 	if l.None && (l.Exists || l.Changed || l.Same || l.Is.Text != "") {
-		return fmt.Errorf("none: expected alone")
+		return lab.KeyErrorf("{none}: expected alone")
 	}
 	if l.Changed && l.Same {
-		return fmt.Errorf("changed, same: expected one of them")
+		return lab.KeyErrorf("{changed}, {same}: expected one of them")
 	}
 	return nil
 }
@@ -66,7 +66,7 @@ func (l *Leader) Holds(ctx context.Context, e *lab.Env) error {
 	case 1:
 		return compareValues("leader", l.Is.Names[0], is.Name)
 	}
-	return fmt.Errorf("is: %s: expected one member", l.Is)
+	return lab.KeyErrorf("{is}: %s: expected one member", l.Is)
 }
 
 // findName finds the node of a member id.
@@ -89,7 +89,7 @@ type Term struct {
 
 func (t *Term) Valid() error {
 	if t.Same == (t.Grew || t.By > 0) {
-		return fmt.Errorf("expected grew (or by) or same")
+		return lab.KeyErrorf("expected {grew} (or by) or same")
 	}
 	return nil
 }

@@ -26,9 +26,9 @@ type Members struct {
 func (m *Members) Valid() error {
 	switch {
 	case m.Equal != "" && m.Differ != "":
-		return fmt.Errorf("equal, differ: expected one of them")
+		return lab.KeyErrorf("{equal}, {differ}: expected one of them")
 	case m.Healthy < 0 && m.Voters < 0 && m.Learners < 0 && m.Listed < 0 && m.Equal == "" && m.Differ == "" && m.Cluster == "":
-		return fmt.Errorf("expected healthy, voters, learners, listed, equal, differ or cluster")
+		return lab.KeyErrorf("expected {healthy}, {voters}, {learners}, {listed}, {equal}, {differ} or {cluster}")
 	}
 	return nil
 }
@@ -171,7 +171,7 @@ type Revision struct {
 
 func (r *Revision) Valid() error {
 	if !r.Equal && r.AtLeast == 0 {
-		return fmt.Errorf("expected equal or at-least")
+		return lab.KeyErrorf("expected {equal} or {at-least}")
 	}
 	return nil
 }
@@ -235,7 +235,7 @@ type Alarms struct {
 
 func (a *Alarms) Valid() error {
 	if a.None == (a.Is != "") {
-		return fmt.Errorf("expected one of none and is")
+		return lab.KeyErrorf("expected one of {none} and {is}")
 	}
 	return nil
 }
@@ -289,7 +289,7 @@ type Listing struct {
 
 func (l *Listing) Valid() error {
 	if (l.Absent || l.Refused) && (l.Started != "" || l.Learner != "" || l.Same) || l.Absent && l.Refused {
-		return fmt.Errorf("absent, refused: expected alone")
+		return lab.KeyErrorf("{absent}, {refused}: expected alone")
 	}
 	return nil
 }

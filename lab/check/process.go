@@ -70,11 +70,11 @@ func (p *Process) Valid() error {
 	}
 	switch {
 	case p.Running == "" && p.Log == "" && p.Exit == "" && p.Args == "" && p.Starts == 0:
-		return fmt.Errorf("expected running, log, exit, args or starts")
+		return lab.KeyErrorf("expected {running}, {log}, {exit}, {args} or {starts}")
 	case p.Running == "true" && p.Exit != "":
-		return fmt.Errorf("running: true and exit: expected one of them")
+		return lab.KeyErrorf("{running}: true and exit: expected one of them")
 	case p.Ever && p.Log == "":
-		return fmt.Errorf("ever: expected with log")
+		return lab.KeyErrorf("{ever}: expected with {log}")
 	}
 	return nil
 }

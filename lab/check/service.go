@@ -92,9 +92,9 @@ type Value struct {
 func (v *Value) Valid() error {
 	switch given := v.Is != "" || v.Version > 0; {
 	case given && v.Absent:
-		return fmt.Errorf("absent: expected alone")
+		return lab.KeyErrorf("{absent}: expected alone")
 	case !given && !v.Absent:
-		return fmt.Errorf("expected is, version or absent")
+		return lab.KeyErrorf("expected {is}, {version} or {absent}")
 	}
 	return nil
 }
@@ -176,9 +176,9 @@ type Lease struct {
 func (l *Lease) Valid() error {
 	switch timed := l.AtLeast > 0 || l.AtMost > 0; {
 	case l.Alive == "" && !timed:
-		return fmt.Errorf("expected alive, at-least or at-most")
+		return lab.KeyErrorf("expected {alive}, {at-least} or {at-most}")
 	case l.Alive == "false" && timed:
-		return fmt.Errorf("alive: false: expected alone: what has ended has no time left")
+		return lab.KeyErrorf("{alive}: false: expected alone: what has ended has no time left")
 	}
 	return nil
 }

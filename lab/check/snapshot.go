@@ -2,7 +2,6 @@ package check
 
 import (
 	"context"
-	"fmt"
 	"os"
 	"strings"
 
@@ -22,9 +21,9 @@ type Snapshot struct {
 func (s *Snapshot) Valid() error {
 	switch {
 	case s.Snapshot == "" && s.Stored < 0:
-		return fmt.Errorf("expected snapshot or stored")
+		return lab.KeyErrorf("expected {snapshot} or {stored}")
 	case s.Snapshot == "" && s.Live != "":
-		return fmt.Errorf("live: expected with snapshot")
+		return lab.KeyErrorf("{live}: expected with {snapshot}")
 	}
 	return nil
 }

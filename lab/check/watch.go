@@ -23,11 +23,11 @@ type Watch struct {
 func (w *Watch) Valid() error {
 	switch {
 	case w.Ends != "" && (w.Silent || w.Complete || w.OrEnded):
-		return fmt.Errorf("ends: expected without silent, complete and complete-or-ended")
+		return lab.KeyErrorf("{ends}: expected without {silent}, {complete} and {complete-or-ended}")
 	case w.Complete && w.OrEnded:
-		return fmt.Errorf("complete, complete-or-ended: expected one of them")
+		return lab.KeyErrorf("{complete}, {complete-or-ended}: expected one of them")
 	case w.Ends == "" && !w.Silent && w.Events == 0 && !w.Complete && !w.OrEnded:
-		return fmt.Errorf("expected ends, silent, events, complete or complete-or-ended")
+		return lab.KeyErrorf("expected {ends}, {silent}, {events}, {complete} or {complete-or-ended}")
 	}
 	return nil
 }

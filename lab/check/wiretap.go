@@ -22,7 +22,7 @@ type Wiretap struct {
 
 func (w *Wiretap) Valid() error {
 	if w.Heard == w.Refused {
-		return fmt.Errorf("expected one of heard and refused")
+		return lab.KeyErrorf("expected one of {heard} and {refused}")
 	}
 	return nil
 }

@@ -146,7 +146,7 @@ func (f Field) compare(limit string) int {
 func Check(v any) error {
 	for _, f := range Fields(v) {
 		if err := f.check(); err != nil {
-			return fmt.Errorf("%s: %w", f.Key, err)
+			return lab.KeyErrorf("{"+f.Key+"}: %w", err)
 		}
 	}
 	if c, ok := v.(interface{ Valid() error }); ok {

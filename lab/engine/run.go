@@ -310,7 +310,7 @@ func (r *run) checkState(ctx context.Context, c *lab.Cluster, index string, want
 		Text: fmt.Sprintf("voters: %d, learners: %d, one leader, no alarm, equal hashes", want.Voters, want.Learners)})
 	start := time.Now()
 	err := within(ctx, c.Timeout(deadlineHealthy), func(ctx context.Context) error { return r.parts.Final(ctx, c, want) })
-	e := lab.Event{Kind: lab.EventDone, Verdict: lab.VerdictOf(err), Seconds: time.Since(start).Seconds()}
+	e := lab.Event{Kind: lab.EventDone, Verdict: lab.VerdictOf(err), Sign: lab.SignOf(err), Seconds: time.Since(start).Seconds()}
 	if err != nil {
 		e.Error = err.Error()
 	}

@@ -71,7 +71,7 @@ func (s *Session) RunStep(ctx context.Context, step *lab.Step, index string) (er
 		if cause := lab.FindCause(ctx); err != nil && cause != nil {
 			err = cause // the lab is gone, which says more than "context canceled"
 		}
-		e := lab.Event{Kind: lab.EventDone, Verdict: lab.VerdictOf(err), Seconds: time.Since(start).Seconds()}
+		e := lab.Event{Kind: lab.EventDone, Verdict: lab.VerdictOf(err), Sign: lab.SignOf(err), Seconds: time.Since(start).Seconds()}
 		if err != nil {
 			e.Error = err.Error()
 		}

@@ -69,7 +69,7 @@ func VerifyEqual(hashes []Hash) error {
 	if Equal(hashes) {
 		return nil
 	}
-	return &lab.Failure{What: "data of the members", Want: "equal", Got: Describe(hashes)}
+	return &lab.Failure{Sign: lab.SignMembersDiffer, What: "data of the members", Want: "equal", Got: Describe(hashes)}
 }
 
 // Equal tells whether all members have the same revision and the same hash.

@@ -82,8 +82,11 @@ func (o *Observer) checkFinal(ctx context.Context, c *lab.Cluster, end lab.End) 
 		if s.Cluster != cluster {
 			find("cluster id of "+s.Name, cluster, s.Cluster)
 		}
-		if len(s.Alarms) > 0 {
-			find("alarms of "+s.Name, "none", strings.Join(s.Alarms, ", "))
+		if len(s.Alarms) > 0 && finding == nil {
+			finding = &lab.Failure{What: "alarms of " + s.Name, Want: "none", Got: strings.Join(s.Alarms, ", ")}
+			if strings.Contains(finding.Got, pb.AlarmType_CORRUPT.String()) {
+				finding.Sign = lab.SignMembersDiffer
+			}
 		}
 	}
 	if err := lab.FollowOneLeader(answers); err != nil {

@@ -57,12 +57,12 @@ func (w *Watch) Complete(ctx context.Context, steps *Writes) error {
 		if wrong == nil {
 			return nil
 		}
-		found = &lab.Failure{What: "events", Want: wrong.String(), Got: "none"}
+		found = &lab.Failure{Sign: lab.SignWatchMissing, What: "events", Want: wrong.String(), Got: "none"}
 		switch {
 		case slices.Contains(got, *wrong):
-			found.Want, found.Got = "only what happened, once and in order", found.Want
+			found.Sign, found.Want, found.Got = lab.SignWatchOrder, "only what happened, once and in order", found.Want
 		case ended != nil:
-			found.Got += ", and it has ended: " + ended.Error()
+			found.Sign, found.Got = "", found.Got+", and it has ended: "+ended.Error()
 		case len(got) == 0 || got[len(got)-1].Revision <= wrong.Revision:
 			return found // it may be on its way
 		}

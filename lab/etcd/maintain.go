@@ -31,7 +31,7 @@ func Compact(ctx context.Context, e *lab.Env, m *lab.Node, revision int64, physi
 	case err != nil:
 		return fmt.Errorf("compacted at revision %d, but can't verify it: %w", revision, err)
 	case !gone:
-		return lab.Failf("revision %d can still be read after a compaction at %d", revision-1, revision)
+		return &lab.Failure{Sign: lab.SignCompactedRead, What: fmt.Sprintf("revision %d can still be read after a compaction at %d", revision-1, revision)}
 	}
 	return nil
 }

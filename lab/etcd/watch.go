@@ -156,7 +156,7 @@ func (w *Watch) read(ch clientv3.WatchChan, created chan struct{}) {
 		for _, e := range r.Events {
 			seen := Seen{Key: string(e.Kv.Key), Revision: e.Kv.ModRevision, Deleted: e.Type == clientv3.EventTypeDelete}
 			if w.events = append(w.events, seen); w.late == nil && seen.Revision <= w.progress {
-				w.late = &lab.Failure{What: "events", Want: fmt.Sprintf("none up to revision %d, because etcd said that all of them had arrived", w.progress), Got: seen.String()}
+				w.late = &lab.Failure{Sign: lab.SignWatchOrder, What: "events", Want: fmt.Sprintf("none up to revision %d, because etcd said that all of them had arrived", w.progress), Got: seen.String()}
 			}
 		}
 		if err := r.Err(); err != nil {

@@ -60,13 +60,13 @@ func (f *Backup) Valid() error {
 	data, index, archive := spoilData[f.What] != nil, spoilIndex[f.What] != nil, spoilArchive[f.What] != nil
 	switch {
 	case f.File != "" && !archive:
-		return fmt.Errorf("what: %s: expected without file: it is of a backup in the store", f.What)
+		return lab.KeyErrorf("{what}: %s: expected without {file}: it is of a backup in the store", f.What)
 	case f.File == "" && !data && !index:
-		return fmt.Errorf("what: %s: expected with file: it is of an archive", f.What)
+		return lab.KeyErrorf("{what}: %s: expected with {file}: it is of an archive", f.What)
 	case (f.What == "mixed") != (f.From != ""):
-		return errors.New("what: mixed, and from: expected both or none")
+		return lab.KeyErrorf("{what}: mixed, and from: expected both or none")
 	case f.Host != "" && !index:
-		return fmt.Errorf("what: %s: `host` is for mixed and missing", f.What)
+		return lab.KeyErrorf("{what}: %s: `host` is for mixed and missing", f.What)
 	}
 	return nil
 }
@@ -127,7 +127,7 @@ func (f *Backup) findPart(b *backup.Backup) (int, error) {
 	}
 	at := slices.Index(b.Names, f.Host)
 	if at < 0 {
-		return 0, fmt.Errorf("host: %s: the backup has %q", f.Host, b.Names)
+		return 0, lab.KeyErrorf("{host}: %s: the backup has %q", f.Host, b.Names)
 	}
 	return at, nil
 }
@@ -139,7 +139,7 @@ func (f *Backup) mixParts(b, from *backup.Backup) error {
 	}
 	h := from.Host(b.Names[at])
 	if h == nil {
-		return fmt.Errorf("host: %s: backup %s has %q", b.Names[at], f.From, from.Names)
+		return lab.KeyErrorf("{host}: %s: backup %s has %q", b.Names[at], f.From, from.Names)
 	}
 	b.Hosts[at] = *h
 	return nil

@@ -45,7 +45,7 @@ func (*Certificate) Needs() []lab.Capability { return nil }
 
 func (f *Certificate) Valid() error {
 	if f.How == wrongNames && f.Pair == "client" {
-		return fmt.Errorf("how: %s: expected with server or peer: a client's certificate is for no address", f.How)
+		return lab.KeyErrorf("{how}: %s: expected with server or peer: a client's certificate is for no address", f.How)
 	}
 	return nil
 }

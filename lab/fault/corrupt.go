@@ -56,7 +56,7 @@ func (*Corrupt) Needs() []lab.Capability { return []lab.Capability{lab.CapSignal
 
 func (f *Corrupt) Valid() error {
 	if f.Key != "" && f.What != "db-value" {
-		return fmt.Errorf("what: %s: `key` is for db-value only", f.What)
+		return lab.KeyErrorf("{what}: %s: `key` is for db-value only", f.What)
 	}
 	return nil
 }

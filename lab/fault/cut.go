@@ -67,12 +67,12 @@ func (*Cut) Doc() string { return "Cut the network between members" }
 func (f *Cut) Valid() error {
 	if oneWay := f.Shape == "one-way"; oneWay != (f.From.Text != "") || oneWay != (f.To.Text != "") {
 		if oneWay {
-			return fmt.Errorf("shape: one-way: expected both `from` and `to`")
+			return lab.KeyErrorf("{shape}: one-way: expected both `from` and `to`")
 		}
-		return fmt.Errorf("shape: %s: `from` and `to` are for one-way only", f.Shape)
+		return lab.KeyErrorf("{shape}: %s: `from` and `to` are for one-way only", f.Shape)
 	}
 	if f.Clients && f.Shape != "isolate" && f.Shape != "halves" {
-		return fmt.Errorf("shape: %s: `clients` is for isolate and halves only", f.Shape)
+		return lab.KeyErrorf("{shape}: %s: `clients` is for isolate and halves only", f.Shape)
 	}
 	return nil
 }

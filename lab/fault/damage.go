@@ -35,7 +35,7 @@ type place struct {
 func openStore(e *lab.Env, ref string) (backup.Store, error) {
 	store, err := backup.OpenStore(e, ref)
 	if err == nil && store.Dir == "" {
-		err = fmt.Errorf("store: %s: expected one on this machine: what is elsewhere is not damaged", ref)
+		err = lab.KeyErrorf("{store}: %s: expected one on this machine: what is elsewhere is not damaged", ref)
 	}
 	return store, err
 }

@@ -53,11 +53,11 @@ func (*DNS) Needs() []lab.Capability { return []lab.Capability{lab.CapDNS} }
 func (f *DNS) Valid() error {
 	switch {
 	case f.Server != "" && (f.Record != "" || f.Change != "" || f.Member.Text != ""):
-		return errors.New("server: expected alone")
+		return lab.KeyErrorf("{server}: expected alone")
 	case f.Server == "" && (f.Record == "" || f.Change == ""):
 		return errors.New("expected `record` and `change`, or `server`")
 	case f.Record == addressRecord && !slices.Contains([]string{missing, wrong, stale}, f.Change):
-		return fmt.Errorf("change: %q: expected missing, wrong or stale for an address", f.Change)
+		return lab.KeyErrorf("{change}: %q: expected missing, wrong or stale for an address", f.Change)
 	}
 	return nil
 }

@@ -64,7 +64,7 @@ func requireRevived(ctx context.Context, ps []*lab.Process) (map[string]lab.Serv
 	states, err := requireRunning(ctx, ps)
 	for _, p := range ps {
 		if err == nil && states[p.Node.Name].Restarts == "" {
-			err = fmt.Errorf("revived: nothing starts %s again. The cluster needs `revive: true`", p)
+			err = lab.KeyErrorf("{revived}: nothing starts %s again. The cluster needs `revive: true`", p)
 		}
 	}
 	return states, err

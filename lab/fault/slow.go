@@ -2,7 +2,6 @@ package fault
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -33,9 +32,9 @@ func (*Slow) Doc() string { return "Slow down or lose messages between members" 
 func (f *Slow) Valid() error {
 	switch {
 	case f.Delay == 0 && f.Loss == 0:
-		return errors.New("slow: expected a `delay` or a `loss`")
+		return lab.KeyErrorf("{slow}: expected a `delay` or a `loss`")
 	case f.Jitter > 0 && f.Delay-f.Jitter < least:
-		return fmt.Errorf("jitter: %s: expected so little that at least %s of the delay of %s are left", f.Jitter, least, f.Delay)
+		return lab.KeyErrorf("{jitter}: %s: expected so little that at least %s of the delay of %s are left", f.Jitter, least, f.Delay)
 	}
 	return f.Links.Valid()
 }

@@ -65,11 +65,11 @@ func (*Snapshot) Needs() []lab.Capability { return nil }
 func (f *Snapshot) Valid() error {
 	switch {
 	case f.Key != "" && f.What != "flip":
-		return fmt.Errorf("what: %s: `key` is for flip only", f.What)
+		return lab.KeyErrorf("{what}: %s: `key` is for flip only", f.What)
 	case f.Member.Text != "" && f.Store != "":
-		return fmt.Errorf("member, store: expected one of them")
+		return lab.KeyErrorf("{member}, {store}: expected one of them")
 	case f.Member.Text != "" && !lab.IsBelow(f.Snapshot):
-		return fmt.Errorf("snapshot: %q: expected a relative path below the lab's directory", f.Snapshot)
+		return lab.KeyErrorf("{snapshot}: %q: expected a relative path below the lab's directory", f.Snapshot)
 	}
 	return nil
 }
@@ -85,7 +85,7 @@ func (f *Snapshot) find(ctx context.Context, e *lab.Env) (*place, error) {
 			return nil, err
 		}
 		if len(ms) != 1 {
-			return nil, fmt.Errorf("member: %s: expected one", f.Member)
+			return nil, lab.KeyErrorf("{member}: %s: expected one", f.Member)
 		}
 		p = onHost(ctx, e, ms[0], f.Snapshot)
 	} else {

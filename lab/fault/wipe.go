@@ -28,7 +28,7 @@ type Wipe struct {
 
 func (f *Wipe) Valid() error {
 	if f.Revived && f.Permanent {
-		return errors.New("revived and permanent: expected one of them")
+		return lab.KeyErrorf("{revived} and {permanent}: expected one of them")
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package hunt_test
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"math/rand/v2"
 	"reflect"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/hunt"
 )
 
@@ -126,8 +128,8 @@ func TestHopelessHunt(t *testing.T) {
 }
 
 func TestFindSigns(t *testing.T) {
-	final := func(reason string) *lab.Report {
-		return &lab.Report{Verdict: lab.Fail, Steps: []lab.StepReport{{Verdict: lab.Fail, Reason: reason}}}
+	failed := func(sign lab.Sign, reason string) hunt.Record {
+		return hunt.Record{Report: &lab.Report{Verdict: lab.Fail}, Events: []lab.Event{{Kind: lab.EventDone, Verdict: lab.Fail, Sign: sign, Error: reason}}}
 	}
 	panicked := []byte(`{"level":"panic","ts":"2026-12-24T15:35:49.138324Z","msg":"tocommit(9) is out of range [lastIndex(3)]"}
 panic: tocommit(9) is out of range [lastIndex(3)]
@@ -146,18 +148,15 @@ go.etcd.io/etcd/raft/v3.(*raftLog).commitTo(0xc00011e0e0, 0x9)
 		want string
 	}{
 		{"nothing", hunt.Record{Report: &lab.Report{Verdict: lab.Pass}}, ""},
-		{"a limit of time", hunt.Record{Report: final("m4 is not promoted, because it is still 4000 entries behind the leader (limit 100)")}, ""},
-		{"a member that lacks", hunt.Record{Report: final("voting members: want 3, got 2")}, ""},
-		{"revisions", hunt.Record{Report: final("data of the members: want equal, got revision 7 with hash 01 (m1), revision 8 with hash 02 (m2) at the same place in the log")}, sign},
-		{"hashes", hunt.Record{Report: final("data of the members: want equal, got 01 (m1), 02 (m2) at revision 7")}, sign},
-		{"an alarm", hunt.Record{Report: final("alarms of m1: want none, got CORRUPT")}, sign},
-		{"a slow machine", hunt.Record{Report: &lab.Report{Verdict: lab.Error, Findings: []lab.Finding{{Judge: "watch", What: "the watcher through m1 got the event of revision 4 twice"}}}}, ""},
-		{"judges", hunt.Record{Report: &lab.Report{Verdict: lab.Fail, Lost: []lab.Finding{{Judge: "lost", What: `put of "a", acknowledged at revision 9, is not there`}},
-			Findings: []lab.Finding{{Judge: "watch", What: "the watcher through m1 never got the event of revision 4, but that of revision 5: client 2 got its put acknowledged"}, {Judge: "watch", What: "and 7 more"}}}},
-			"lost writes, watch: missing event"},
-		{"a watch of a step", hunt.Record{Report: final("watch watch1: events: want put of keys1/000001 at revision 9, got none")}, "watch: missing event"},
-		{"one of many", hunt.Record{Report: final("copy 7 of 100: watch watch1: events: want only what happened, once and in order, got put of keys1/000001 at revision 9")}, "watch: event out of order"},
-		{"panic", hunt.Record{Report: final("process of m1: want running, got not running, exit 2"), Logs: map[string][]byte{"m1": panicked, "m2": panicked}}, "panic in raft.(*raftLog).commitTo"},
+		{"a time limit", failed("", "m4 is not promoted, because it is still 4000 entries behind the leader (limit 100)"), ""},
+		{"words alone", failed("", "data of the members: want different, got 01 (m1), 01 (m2)"), ""},
+		{"hashes", failed(lab.SignOf(etcd.VerifyEqual([]etcd.Hash{{Node: &lab.Node{Name: "m1"}, Hash: 1}, {Node: &lab.Node{Name: "m2"}, Hash: 2}})), "in any words"), sign},
+		{"an alarm", failed("", "put: etcdserver: corrupt cluster"), "a CORRUPT alarm stops all writes"},
+		{"a slow machine", hunt.Record{Report: &lab.Report{Verdict: lab.Error, Findings: []lab.Finding{{Sign: lab.SignWatchTwice}}}}, ""},
+		{"judges", hunt.Record{Report: &lab.Report{Verdict: lab.Fail, Lost: []lab.Finding{{Sign: lab.SignLost}},
+			Findings: []lab.Finding{{Sign: lab.SignWatchMissing}, {Judge: "revisions", What: "and 7 more"}}}}, "lost writes, watch: missing event"},
+		{"a watch of a step", failed(lab.SignOf(fmt.Errorf("copy 7 of 100: %w", &lab.Failure{Sign: lab.SignWatchOrder})), ""), "watch: event out of order"},
+		{"panic", hunt.Record{Report: &lab.Report{Verdict: lab.Fail}, Logs: map[string][]byte{"m1": panicked, "m2": panicked}}, "panic in raft.(*raftLog).commitTo"},
 	} {
 		if got := strings.Join(hunt.FindSigns(c.r), ", "); got != c.want {
 			t.Errorf("%s: %q, want %q", c.what, got, c.want)

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -20,27 +22,11 @@ type Record struct {
 }
 
 // signs are what judges and checks say about wrong data, the gravest first. Whatever else a run may
-// complain about, such as a limit of time, is no finding.
-var signs = []struct {
-	sign string
-	says *regexp.Regexp
-}{
-	{"members differ", regexp.MustCompile(`^data of the members: |^alarms of m\d+: .*CORRUPT`)},
-	{"a CORRUPT alarm stops all writes", regexp.MustCompile(`etcdserver: corrupt cluster`)},
-	{"a step lost its write", regexp.MustCompile(`which was acknowledged: want |after an acknowledged deletion: want |the \d+ that were acknowledged`)},
-	{"compacted revisions can be read", regexp.MustCompile(`can still be read after a compaction`)},
-
-	{"lost writes", regexp.MustCompile(`^lost: `)},
-	{"deleted keys return", regexp.MustCompile(`^resurrected: `)},
-	{"revisions: a write is applied twice", regexp.MustCompile(`^revisions: .*it was written again`)},
-	{"revisions: two writes have the same one", regexp.MustCompile(`^revisions: .* was acknowledged at revision \d+, as was `)},
-	{"revisions: they go back", regexp.MustCompile(`^revisions: `)},
-	{"not linearizable", regexp.MustCompile(`^linearizable: `)},
-	{"watch: wrong event", regexp.MustCompile(`^divergence: `)},
-	{"watch: event of a write that was refused, or made twice", regexp.MustCompile(`^watch: (the event of revision|")`)},
-	{"watch: missing event", regexp.MustCompile(`^watch: .* never got |^(copy .*: )?watch \S+: events: want (put|delete) of .* got none$`)},
-	{"watch: event out of order", regexp.MustCompile(`^watch: .* after that of |^(copy .*: )?watch \S+: events: want (only what happened, once and in order|none up to revision)`)},
-	{"watch: event comes twice", regexp.MustCompile(`^watch: .* twice$`)},
+// complain about, such as a time limit, is no finding.
+var signs = []lab.Sign{
+	lab.SignMembersDiffer, lab.SignCorruptAlarm, lab.SignStepLost, lab.SignCompactedRead,
+	lab.SignLost, lab.SignResurrected, lab.SignAppliedTwice, lab.SignSameRevision, lab.SignRevisionsBack, lab.SignNotLinearizable,
+	lab.SignWatchWrong, lab.SignWatchUnasked, lab.SignWatchMissing, lab.SignWatchOrder, lab.SignWatchTwice,
 }
 
 // FindSigns says what is wrong in a run, the gravest first. Runs with the same first sign probably show
@@ -53,33 +39,32 @@ func FindSigns(r Record) []string {
 		}
 	}
 	slices.Sort(found)
-	said := []string{}
-	if r.Report != nil && r.Report.Verdict == lab.Fail { // otherwise the judge doubts it, for example on a slow machine
-		for _, s := range r.Report.Steps {
-			if s.Verdict == lab.Fail {
-				said = append(said, s.Reason)
-			}
-		}
-		for _, f := range append(slices.Clone(r.Report.Lost), r.Report.Findings...) {
-			said = append(said, f.Judge+": "+f.What)
+	if r.Report == nil || r.Report.Verdict != lab.Fail { // the judge doubts the rest, for example on a slow machine
+		return slices.Compact(found)
+	}
+	seen := map[lab.Sign]bool{}
+	for _, e := range r.Events {
+		if e.Kind == lab.EventDone && e.Verdict == lab.Fail {
+			seen[orAlarm(e.Sign, e.Error)] = true
 		}
 	}
+	for _, f := range slices.Concat(r.Report.Lost, r.Report.Findings) {
+		seen[f.Sign] = true
+	}
 	for _, s := range signs {
-		if slices.ContainsFunc(said, func(text string) bool { return FindSign(text) == s.sign }) {
-			found = append(found, s.sign)
+		if seen[s] {
+			found = append(found, string(s))
 		}
 	}
 	return slices.Compact(found)
 }
 
-// FindSign tells what the text of a failure says about data. It is empty if that is nothing.
-func FindSign(text string) string {
-	for _, s := range signs {
-		if s.says.MatchString(text) {
-			return s.sign
-		}
+// orAlarm is the sign of a failure. Any request may fail for a CORRUPT alarm, which only etcd's own words tell.
+func orAlarm(sign lab.Sign, text string) lab.Sign {
+	if sign == "" && strings.Contains(text, rpctypes.ErrCorrupt.Error()) {
+		return lab.SignCorruptAlarm
 	}
-	return ""
+	return sign
 }
 
 var (

@@ -210,9 +210,9 @@ func (c *evaluation) report() *lab.Report {
 func (c *evaluation) badKey(key string) lab.Finding {
 	if p := c.linear.Picture; p != nil && p.Key == key {
 		bad := p.Ops[p.Bad]
-		return lab.Finding{Judge: "linearizable", Key: key, What: p.Text, At: seconds(bad.Return), Client: bad.Client}
+		return lab.Finding{Judge: "linearizable", Sign: lab.SignNotLinearizable, Key: key, What: p.Text, At: seconds(bad.Return), Client: bad.Client}
 	}
-	return lab.Finding{Judge: "linearizable", Key: key, What: "no order explains what clients saw of this key"}
+	return lab.Finding{Judge: "linearizable", Sign: lab.SignNotLinearizable, Key: key, What: "no order explains what clients saw of this key"}
 }
 
 // picture shows the first violation that can be shown.

@@ -113,11 +113,11 @@ func Lost(r *Record) Losses {
 	l.Count = len(lost)
 	for _, i := range lost[:min(len(lost), maxFindings)] {
 		o := r.restore(i)
-		l.Lost = append(l.Lost, finding("lost", &o, "%s of %q, acknowledged at revision %d, is not there: %s", o.Kind, o.Value, o.Revision, describeFinalValue(r, i)))
+		l.Lost = append(l.Lost, finding(lab.SignLost, &o, "%s of %q, acknowledged at revision %d, is not there: %s", o.Kind, o.Value, o.Revision, describeFinalValue(r, i)))
 	}
 	for _, i := range back {
 		o := r.restore(i)
-		l.Resurrected = append(l.Resurrected, finding("resurrected", &o, "deletion, acknowledged at revision %d, is undone: %s", o.Revision, describeFinalValue(r, i)))
+		l.Resurrected = append(l.Resurrected, finding(lab.SignResurrected, &o, "deletion, acknowledged at revision %d, is undone: %s", o.Revision, describeFinalValue(r, i)))
 	}
 	if all := append(lost, back...); len(all) > 0 {
 		pair := []lab.Op{r.restore(all[0])}
@@ -129,8 +129,19 @@ func Lost(r *Record) Losses {
 	return l
 }
 
-func finding(judge string, o *lab.Op, format string, args ...any) lab.Finding {
-	return lab.Finding{Judge: judge, Key: o.Key, What: fmt.Sprintf(format, args...), At: seconds(o.Return), Client: o.Client}
+func finding(sign lab.Sign, o *lab.Op, format string, args ...any) lab.Finding {
+	judge := "watch"
+	switch sign {
+	case lab.SignLost:
+		judge = "lost"
+	case lab.SignResurrected:
+		judge = "resurrected"
+	case lab.SignAppliedTwice, lab.SignSameRevision, lab.SignRevisionsBack:
+		judge = "revisions"
+	case lab.SignWatchWrong:
+		judge = "divergence"
+	}
+	return lab.Finding{Judge: judge, Sign: sign, Key: o.Key, What: fmt.Sprintf(format, args...), At: seconds(o.Return), Client: o.Client}
 }
 
 // describeFinalValue says what the final read found at the key of an operation.

@@ -73,7 +73,7 @@ func findDecreasing(r *Record, o *Orders) {
 		}
 		o.add(func() ([]lab.Op, lab.Finding) {
 			a, b := r.restore(top), r.restore(i)
-			return []lab.Op{a, b}, finding("revisions", &b, "%s through %s was answered at revision %d, but before it was called client %d had been answered at revision %d through %s",
+			return []lab.Op{a, b}, finding(lab.SignRevisionsBack, &b, "%s through %s was answered at revision %d, but before it was called client %d had been answered at revision %d through %s",
 				b.Kind, describeMember(&b), b.Revision, a.Client, a.Revision, describeMember(&a))
 		})
 	}
@@ -90,7 +90,7 @@ func findDuplicates(r *Record, o *Orders) {
 		if r.at(r.made[n-1]).Revision == r.at(r.made[n]).Revision {
 			o.add(func() ([]lab.Op, lab.Finding) {
 				a, b := r.restore(r.made[n-1]), r.restore(r.made[n])
-				return []lab.Op{a, b}, finding("revisions", &b, "%s was acknowledged at revision %d, as was %s of %s by client %d", b.Kind, b.Revision, a.Kind, a.Key, a.Client)
+				return []lab.Op{a, b}, finding(lab.SignSameRevision, &b, "%s was acknowledged at revision %d, as was %s of %s by client %d", b.Kind, b.Revision, a.Kind, a.Key, a.Client)
 			})
 		}
 	}
@@ -106,12 +106,12 @@ func checkModRevisions(r *Record, key int32) Orders {
 		if w, ok := moved[now.Value]; ok && r.at(w).Revision != now.Mod {
 			o.add(func() ([]lab.Op, lab.Finding) {
 				a, b := r.restore(w), r.restore(i)
-				return []lab.Op{a, b}, finding("revisions", &b, "%q was acknowledged at revision %d and read at mod_revision %d: it was written again", b.Value, a.Revision, b.Mod)
+				return []lab.Op{a, b}, finding(lab.SignAppliedTwice, &b, "%q was acknowledged at revision %d and read at mod_revision %d: it was written again", b.Value, a.Revision, b.Mod)
 			})
 		} else if now.Revision > 0 && now.Mod > now.Revision {
 			o.add(func() ([]lab.Op, lab.Finding) {
 				b := r.restore(i)
-				return []lab.Op{b}, finding("revisions", &b, "mod_revision %d was read at revision %d", b.Mod, b.Revision)
+				return []lab.Op{b}, finding(lab.SignRevisionsBack, &b, "mod_revision %d was read at revision %d", b.Mod, b.Revision)
 			})
 		}
 	}
@@ -131,7 +131,7 @@ func checkModRevisions(r *Record, key int32) Orders {
 		if top != none && now.Mod < modRevisionSeen(r.at(top)) {
 			o.add(func() ([]lab.Op, lab.Finding) {
 				a, b := r.restore(top), r.restore(i)
-				return []lab.Op{a, b}, finding("revisions", &b, "mod_revision %d was read through %s, but before that client %d had been told of mod_revision %d through %s",
+				return []lab.Op{a, b}, finding(lab.SignRevisionsBack, &b, "mod_revision %d was read through %s, but before that client %d had been told of mod_revision %d through %s",
 					b.Mod, describeMember(&b), a.Client, modRevisionSeen(r.at(top)), describeMember(&a))
 			})
 		}

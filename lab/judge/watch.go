@@ -178,9 +178,9 @@ func (c *changes) checkWatcher(w *watcher, o *Orders) (upto int64) {
 			o.add(func() ([]lab.Op, lab.Finding) {
 				a, b := c.event(w, before), c.event(w, s)
 				if s.mod == before.mod || c.sawBefore(w, s) {
-					return []lab.Op{a, b}, finding("watch", &b, "the watcher through %s got the event of revision %d twice", c.string(w.member), s.mod)
+					return []lab.Op{a, b}, finding(lab.SignWatchTwice, &b, "the watcher through %s got the event of revision %d twice", c.string(w.member), s.mod)
 				}
-				return []lab.Op{a, b}, finding("watch", &b, "the watcher through %s got the event of revision %d after that of revision %d", c.string(w.member), s.mod, before.mod)
+				return []lab.Op{a, b}, finding(lab.SignWatchOrder, &b, "the watcher through %s got the event of revision %d after that of revision %d", c.string(w.member), s.mod, before.mod)
 			})
 		}
 		late = append(late, s)
@@ -260,7 +260,7 @@ func (c *changes) findMissing(w *watcher, o *Orders, from int64, late []sight, h
 				if a.Kind != lab.OpEvent {
 					who = fmt.Sprintf("client %d got its %s acknowledged", a.Client, a.Kind)
 				}
-				f := finding("watch", &b, "the watcher through %s never got the event of revision %d, but that of revision %d: %s", c.string(w.member), revision, next.mod, who)
+				f := finding(lab.SignWatchMissing, &b, "the watcher through %s never got the event of revision %d, but that of revision %d: %s", c.string(w.member), revision, next.mod, who)
 				f.Key, f.Client = a.Key, w.client
 				return []lab.Op{a, b}, f
 			})
@@ -281,11 +281,11 @@ func (c *changes) compareEvents() Orders {
 			if s.op == expected || c.at(s.op).kind() != kindEvent || told[s.mod] {
 				continue
 			}
-			say := func(judge, format string, args ...any) {
+			say := func(sign lab.Sign, format string, args ...any) {
 				told[s.mod] = true
 				o.add(func() ([]lab.Op, lab.Finding) {
 					a := c.restore(s.op)
-					return []lab.Op{a}, finding(judge, &a, format, args...)
+					return []lab.Op{a}, finding(sign, &a, format, args...)
 				})
 			}
 			e := c.at(s.op)
@@ -293,34 +293,34 @@ func (c *changes) compareEvents() Orders {
 			by := c.at(i)
 			if by.kind() != kindEvent {
 				if by.key != e.key || e.is(deleted) != (by.kind() == kindDelete) || !e.is(deleted) && by.Value != e.Value {
-					say("divergence", "the event of revision %d through %s is %s, but %s was acknowledged at it", s.mod, c.string(w.member), c.describe(e), c.describe(by))
+					say(lab.SignWatchWrong, "the event of revision %d through %s is %s, but %s was acknowledged at it", s.mod, c.string(w.member), c.describe(e), c.describe(by))
 				}
 				continue
 			}
 			if by.key != e.key || by.Value != e.Value || by.is(deleted) != e.is(deleted) {
-				say("divergence", "the event of revision %d is %s through %s and %s through %s", s.mod, c.describe(by), c.string(c.senders[by.sender()].member), c.describe(e), c.string(w.member))
+				say(lab.SignWatchWrong, "the event of revision %d is %s through %s and %s through %s", s.mod, c.describe(by), c.string(c.senders[by.sender()].member), c.describe(e), c.string(w.member))
 				continue
 			}
 			who := written{e.key, e.Value}
 			a := asked[who]
 			if e.is(deleted) {
 				if !a.pending && a.silent < s.mod {
-					say("watch", "the event of revision %d is a deletion that no client asked for", s.mod)
+					say(lab.SignWatchUnasked, "the event of revision %d is a deletion that no client asked for", s.mod)
 				}
 				continue
 			}
 			value := c.string(e.Value)
 			switch before, again := once[who]; {
 			case again && c.at(before).Mod != s.mod:
-				say("watch", "%q was written at revision %d and again at revision %d", value, c.at(before).Mod, s.mod)
+				say(lab.SignWatchUnasked, "%q was written at revision %d and again at revision %d", value, c.at(before).Mod, s.mod)
 			case a.pending:
 				once[who] = s.op
 			case a.refused:
-				say("watch", "%q was refused, and written at revision %d", value, s.mod)
+				say(lab.SignWatchUnasked, "%q was refused, and written at revision %d", value, s.mod)
 			case a.acked:
-				say("watch", "%q was acknowledged at revision %d and written at revision %d", value, a.revision, s.mod)
+				say(lab.SignWatchUnasked, "%q was acknowledged at revision %d and written at revision %d", value, a.revision, s.mod)
 			default:
-				say("watch", "the event of revision %d is of %q, which no client has written", s.mod, value)
+				say(lab.SignWatchUnasked, "the event of revision %d is of %q, which no client has written", s.mod, value)
 			}
 		}
 	}

@@ -112,11 +112,11 @@ func readConfig(files []string) (Kubeconfig, error) {
 			continue // as kubectl does
 		}
 		if err != nil {
-			return all, fmt.Errorf("kubeconfig: %w", err)
+			return all, lab.KeyErrorf("{kubeconfig}: %w", err)
 		}
 		var c Kubeconfig
 		if err := lab.DecodeYAML(data, &c); err != nil {
-			return all, fmt.Errorf("kubeconfig: %s: expected a configuration of kubectl", file) // the error would quote it
+			return all, lab.KeyErrorf("{kubeconfig}: %s: expected a configuration of kubectl", file) // the error would quote it
 		}
 		beside := func(name *string) {
 			if *name != "" && !filepath.IsAbs(*name) {

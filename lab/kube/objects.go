@@ -139,22 +139,22 @@ func SplitManifest(manifest string) ([]string, error) {
 	for _, text := range documentEnd.Split(manifest, -1) {
 		var content any
 		if err := lab.DecodeYAML([]byte(text), &content); err != nil {
-			return nil, fmt.Errorf("manifest: %w", err)
+			return nil, lab.KeyErrorf("{manifest}: %w", err)
 		}
 		if content == nil {
 			continue
 		}
 		var head manifestHead
 		if err := lab.DecodeYAML([]byte(text), &head); err != nil {
-			return nil, fmt.Errorf("manifest: %w", err)
+			return nil, lab.KeyErrorf("{manifest}: %w", err)
 		}
 		if head.APIVersion == "" || head.Kind == "" || head.Metadata.Name == "" {
-			return nil, fmt.Errorf("manifest: object %d: expected apiVersion, kind and metadata.name", len(out)+1)
+			return nil, lab.KeyErrorf("{manifest}: object %d: expected apiVersion, kind and metadata.name", len(out)+1)
 		}
 		out = append(out, text)
 	}
 	if len(out) == 0 {
-		return nil, errors.New("manifest: expected at least one object")
+		return nil, lab.KeyErrorf("{manifest}: expected at least one object")
 	}
 	return out, nil
 }

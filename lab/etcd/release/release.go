@@ -60,7 +60,7 @@ func AsDirectory(text string) string {
 func FindAll(ctx context.Context, spec lab.Spec, o Options) (lab.Spec, error) {
 	dir, err := findDir(ctx, spec.Etcd, o)
 	if err != nil {
-		return spec, fmt.Errorf("etcd: %w", err)
+		return spec, lab.KeyErrorf("{etcd}: %w", err)
 	}
 	spec.Etcd, spec.EtcdOf = dir, maps.Clone(spec.EtcdOf)
 	for _, name := range slices.Sorted(maps.Keys(spec.EtcdOf)) {

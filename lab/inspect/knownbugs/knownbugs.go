@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/release"
 	"github.com/etcdrill/etcdrill/lab/versions"
 )
@@ -18,8 +19,8 @@ type Bug struct {
 	Damage   string // what it does, and when
 	Spans    []Span // the releases that have it, one for each minor release
 	Evidence Evidence
-	Drill    string   // shows it; empty if there is none
-	Signs    []string // of a run that shows it, as `etcdrill hunt` names them
+	Drill    string     // shows it; empty if there is none
+	Signs    []lab.Sign // of a run that shows it, as `etcdrill hunt` names them
 }
 
 // Span are releases of one minor release that have a bug.
@@ -94,7 +95,7 @@ type Finding struct {
 	Drill      string   `json:"drill,omitempty"`
 	Evidence   Evidence `json:"evidence"`
 
-	signs []string
+	signs []lab.Sign
 }
 
 // Look finds the bugs of a release.
@@ -166,7 +167,7 @@ func Compare(from, to string) []string {
 // Like lists the bugs of the release that a finding of `etcdrill hunt` looks like.
 func (r Release) Like(sign string) []Finding {
 	return slices.DeleteFunc(slices.Clone(r.Bugs), func(f Finding) bool {
-		return !slices.ContainsFunc(f.signs, func(s string) bool { return s == sign || s == panics && strings.HasPrefix(sign, panics) })
+		return !slices.ContainsFunc(f.signs, func(s lab.Sign) bool { return string(s) == sign || s == panics && strings.HasPrefix(sign, panics) })
 	})
 }
 

@@ -103,7 +103,7 @@ func TestTable(t *testing.T) {
 }
 
 func TestLike(t *testing.T) {
-	for sign, want := range map[string]string{membersDiffer: "etcd#13766", notLinearizable: "etcd#20418", "panic in raft.(*raft).restore": "etcd#18055", "alarm CORRUPT": ""} {
+	for sign, want := range map[string]string{string(membersDiffer): "etcd#13766", string(notLinearizable): "etcd#20418", "panic in raft.(*raft).restore": "etcd#18055", "alarm CORRUPT": ""} {
 		like := Look("3.5.2").Like(sign)
 		if found := slices.ContainsFunc(like, func(f Finding) bool { return f.ID == want }); found != (want != "") || want == "" && len(like) > 0 {
 			t.Errorf("%s: %+v, want %q", sign, like, want)

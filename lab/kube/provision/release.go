@@ -3,13 +3,13 @@ package provision
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"path"
 	"path/filepath"
 	"regexp"
 	"runtime"
 	"strings"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/cache"
 )
 
@@ -30,7 +30,7 @@ var releaseName = regexp.MustCompile(`^v1\.[0-9]+\.[0-9]+$`)
 func FetchRelease(ctx context.Context, mirror, release string, progress func(bytes int64)) (dir string, err error) {
 	from := strings.TrimSuffix(cmp.Or(mirror, publicReleases), "/") + "/release"
 	if release = cmp.Or(release, TestedRelease); !releaseName.MatchString(release) {
-		return "", fmt.Errorf("release: %.40q: expected one such as %s", release, TestedRelease)
+		return "", lab.KeyErrorf("{release}: %.40q: expected one such as %s", release, TestedRelease)
 	}
 	home, err := cache.Dir(project)
 	if err != nil {

@@ -3,7 +3,6 @@ package provision
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"net/netip"
 	"net/url"
@@ -107,7 +106,7 @@ func fillKeepalived(ctx context.Context, c *lab.Cluster, p *lab.Process, dir str
 func checkVirtualIP(ctx context.Context, c *lab.Cluster) error {
 	ip, err := netip.ParseAddr(c.Spec.Kube.VirtualIP)
 	if err != nil {
-		return fmt.Errorf("virtual-ip: %w", err)
+		return lab.KeyErrorf("{virtual-ip}: %w", err)
 	}
 	pair := kube.FindProcesses(c, lab.ProgramKeepalived)
 	for _, p := range pair {
@@ -116,7 +115,7 @@ func checkVirtualIP(ctx context.Context, c *lab.Cluster) error {
 			return err
 		}
 		if !home.Network.Contains(ip) {
-			return fmt.Errorf("virtual-ip: %s is not in the network of %s, which is %s: choose a free address of that network", ip, p.Node.Name, home.Network)
+			return lab.KeyErrorf("{virtual-ip}: %s is not in the network of %s, which is %s: choose a free address of that network", ip, p.Node.Name, home.Network)
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
@@ -126,7 +125,7 @@ func checkVirtualIP(ctx context.Context, c *lab.Cluster) error {
 		conn.Close()
 	}
 	if err == nil || errors.Is(err, syscall.ECONNREFUSED) {
-		return fmt.Errorf("virtual-ip: %s is in use: choose a free address", ip)
+		return lab.KeyErrorf("{virtual-ip}: %s is in use: choose a free address", ip)
 	}
 	return nil
 }

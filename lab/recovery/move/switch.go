@@ -2,7 +2,6 @@ package move
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -58,11 +57,11 @@ const (
 func (s *Switch) Valid() error {
 	for i, name := range s.To {
 		if slices.Contains(s.To[:i], name) {
-			return fmt.Errorf("to: %s is given twice", name)
+			return lab.KeyErrorf("{to}: %s is given twice", name)
 		}
 	}
 	if s.Bump && s.Method != bySnapshot {
-		return fmt.Errorf("bump: it needs method snapshot, because method stretch never changes revisions")
+		return lab.KeyErrorf("{bump}: it needs method snapshot, because method stretch never changes revisions")
 	}
 	return nil
 }

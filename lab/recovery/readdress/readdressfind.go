@@ -38,9 +38,9 @@ func (r *Readdress) parseGiven() (*moves, error) {
 		old, now := net.ParseIP(strings.TrimSpace(left)), net.ParseIP(strings.TrimSpace(right))
 		switch {
 		case old == nil || now == nil:
-			return nil, fmt.Errorf("addresses: %q: expected OLD=NEW, such as 10.0.0.5=10.1.0.5", text)
+			return nil, lab.KeyErrorf("{addresses}: %q: expected OLD=NEW, such as 10.0.0.5=10.1.0.5", text)
 		case out.isKnown(old.String()):
-			return nil, fmt.Errorf("addresses: %s is named twice", old)
+			return nil, lab.KeyErrorf("{addresses}: %s is named twice", old)
 		case old.Equal(now):
 			out.staying = append(out.staying, old.String())
 		default:

@@ -146,7 +146,7 @@ func parseEndpoint(text string) (*url.URL, error) {
 	}
 	u, err := url.Parse("//" + host)
 	if text != "" && (err != nil || u.Host != host || u.Hostname() == "" || strings.Trim(host, "abcdefghijklmnopqrstuvwxyz0123456789.-:[]") != "") {
-		return nil, fmt.Errorf("endpoint: %q: expected a name or an address, such as api.example.com:6443", text)
+		return nil, lab.KeyErrorf("{endpoint}: %q: expected a name or an address, such as api.example.com:6443", text)
 	}
 	return u, nil
 }

@@ -97,15 +97,15 @@ type Plan struct {
 
 func (r *Restore) Valid() error {
 	if r.From != "" && !filepath.IsLocal(r.File) && !r.isMemberFile() {
-		return fmt.Errorf("file: %q: expected a path below the lab's directory on %s", r.File, r.From)
+		return lab.KeyErrorf("{file}: %q: expected a path below the lab's directory on %s", r.File, r.From)
 	}
 	if strings.ContainsFunc(r.Token, func(c rune) bool {
 		return !(c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '-' || c == '_')
 	}) {
-		return fmt.Errorf("token: %q: expected letters, digits, - and _", r.Token)
+		return lab.KeyErrorf("{token}: %q: expected letters, digits, - and _", r.Token)
 	}
 	if (r.User == "") != (r.PasswordFile == "") {
-		return errors.New("user, password-file: expected both or none")
+		return lab.KeyErrorf("{user}, {password-file}: expected both or none")
 	}
 	return backup.ValidStore(r.Store)
 }

@@ -3,7 +3,6 @@ package restore
 import (
 	"cmp"
 	"context"
-	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -55,7 +54,7 @@ type BackupRestore struct {
 
 func (r *BackupRestore) Valid() error {
 	if r.Backup == "" {
-		return errors.New("backup: expected a name, a label or latest")
+		return lab.KeyErrorf("{backup}: expected a name, a label or latest")
 	}
 	if _, err := parseEndpoint(r.Endpoint); err != nil {
 		return err

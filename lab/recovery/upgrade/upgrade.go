@@ -223,7 +223,7 @@ func (u *Upgrade) findDir(ctx context.Context, e *lab.Env) (string, error) {
 		return cmp.Or(u.To, u.Dir), nil
 	}
 	if u.Dir != "" {
-		return "", errors.New("to, to-dir: expected one of them")
+		return "", lab.KeyErrorf("{to}, {to-dir}: expected one of them")
 	}
 	if number == version.Version {
 		return "", nil
@@ -262,7 +262,7 @@ func findTools(dir string) (out []Binary, size int64, err error) {
 		}
 		sum, n, err := lab.HashFile(file)
 		if err != nil {
-			return nil, 0, fmt.Errorf("to: the directory must have etcd, etcdctl and etcdutl: %w", err)
+			return nil, 0, lab.KeyErrorf("{to}: the directory must have etcd, etcdctl and etcdutl: %w", err)
 		}
 		out = append(out, Binary{Name: name, File: file, SHA256: sum})
 		size += n

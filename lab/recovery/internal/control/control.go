@@ -29,7 +29,7 @@ func FindNodes(c *lab.Cluster, names []string) ([]*lab.Node, error) {
 		}
 	}
 	if len(out) != len(names) {
-		return nil, fmt.Errorf("hosts: %s: expected each name once", strings.Join(names, ", "))
+		return nil, lab.KeyErrorf("{hosts}: %s: expected each name once", strings.Join(names, ", "))
 	}
 	return out, nil
 }

@@ -1,0 +1,33 @@
+package lab
+
+import "errors"
+
+// Sign is a kind of wrong data that a check or a judge has found. Hunts store these names, so they never change.
+type Sign string
+
+// The signs.
+const (
+	SignMembersDiffer   Sign = "members differ"
+	SignCorruptAlarm    Sign = "a CORRUPT alarm stops all writes"
+	SignStepLost        Sign = "a step lost its write"
+	SignCompactedRead   Sign = "compacted revisions can be read"
+	SignLost            Sign = "lost writes"
+	SignResurrected     Sign = "deleted keys return"
+	SignAppliedTwice    Sign = "revisions: a write is applied twice"
+	SignSameRevision    Sign = "revisions: two writes have the same one"
+	SignRevisionsBack   Sign = "revisions: they go back"
+	SignNotLinearizable Sign = "not linearizable"
+	SignWatchWrong      Sign = "watch: wrong event"
+	SignWatchUnasked    Sign = "watch: event of a write that was refused, or made twice"
+	SignWatchMissing    Sign = "watch: missing event"
+	SignWatchOrder      Sign = "watch: event out of order"
+	SignWatchTwice      Sign = "watch: event comes twice"
+)
+
+// SignOf is the sign of the Failure in an error; empty if there is none.
+func SignOf(err error) Sign {
+	if f := (*Failure)(nil); errors.As(err, &f) {
+		return f.Sign
+	}
+	return ""
+}
