@@ -9,8 +9,8 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/teach/class"
 	"github.com/etcdrill/etcdrill/reports"
-	"github.com/etcdrill/etcdrill/reports/class"
 )
 
 // A teacher on a projector and a student with a phone go through a question, with buttons alone.

@@ -15,7 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/engine"
-	"github.com/etcdrill/etcdrill/reports/class"
+	"github.com/etcdrill/etcdrill/lab/teach/class"
 )
 
 func (a *app) class() *cobra.Command {

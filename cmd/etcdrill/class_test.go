@@ -13,7 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/cmd/internal/triage"
 	"github.com/etcdrill/etcdrill/drivers/local"
 	"github.com/etcdrill/etcdrill/lab/engine"
-	"github.com/etcdrill/etcdrill/reports/class"
+	"github.com/etcdrill/etcdrill/lab/teach/class"
 )
 
 // A teacher and three students go through a lesson on a real cluster. The class ends with Ctrl-C, and

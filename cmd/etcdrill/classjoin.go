@@ -16,8 +16,8 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/engine"
+	"github.com/etcdrill/etcdrill/lab/teach/class"
 	"github.com/etcdrill/etcdrill/reports"
-	"github.com/etcdrill/etcdrill/reports/class"
 )
 
 func (a *app) joinClass() *cobra.Command {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcdrill/etcdrill/cmd/etcdrill/menu"
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/menu"
 	"github.com/etcdrill/etcdrill/drivers"
 	"github.com/etcdrill/etcdrill/lab"
 )

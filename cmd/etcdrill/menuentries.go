@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcdrill/etcdrill/cmd/etcdrill/menu"
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/menu"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/kube"

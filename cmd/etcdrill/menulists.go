@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/etcdrill/etcdrill/cmd/etcdrill/menu"
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/menu"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/reports"
 )

@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/teach/class"
 	"github.com/etcdrill/etcdrill/reports"
-	"github.com/etcdrill/etcdrill/reports/class"
 )
 
 // room is a class on a free port of this machine.
