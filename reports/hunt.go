@@ -7,27 +7,54 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/hunt"
 )
+
+// HuntPage is what the page of a hunt shows. Like Hunt, it is not among the promises to programs.
+type HuntPage struct {
+	Etcd                 string
+	Verdict              lab.Verdict
+	Runs, Judged, States int
+	Seconds              float64 // that the runs took together
+	Findings             []HuntFinding
+	Reasons              []HuntReason
+	Curve                []HuntPoint
+}
+
+// HuntFinding is something that etcd must not do. It was seen again in Seen of Runs repetitions.
+type HuntFinding struct {
+	Name, Sign, Drill, Record, Known string
+	Seen, Runs, Steps                int
+	Confirmed, Settled, Harmless     bool
+}
+
+// HuntReason is why nothing is known of some runs.
+type HuntReason struct {
+	Why  string
+	Runs int
+}
+
+// HuntPoint says how many states had been reached after some time.
+type HuntPoint struct {
+	Seconds float64
+	States  int
+}
 
 // huntPage is what the template of a hunt needs.
 type huntPage struct {
-	hunt.Summary
+	HuntPage
 	CSS      template.CSS
-	Verdict  lab.Verdict
 	Sentence string
-	Reasons  []hunt.Reason
 	Plot     *plot
 	Time     timeline
 }
 
 // Hunt draws what a hunt has found.
-func Hunt(w io.Writer, s hunt.Summary) error {
+func Hunt(w io.Writer, s HuntPage) error {
 	d, err := NewDrawer()
 	if err != nil {
 		return err
 	}
-	p := huntPage{Summary: s, CSS: template.CSS(d.css), Verdict: s.Verdict(), Reasons: s.ListReasons(), Time: timeline{Ticks: ticks(0, s.Seconds)}}
+	p := huntPage{HuntPage: s, CSS: template.CSS(d.css), Time: timeline{Ticks: ticks(0, s.Seconds)}}
 	p.Sentence = fmt.Sprintf("%s in %s", lab.Counted(len(s.Findings), "finding"), lab.Counted(s.Judged, "run"))
 	if n := s.Runs - s.Judged; n > 0 {
 		p.Sentence += fmt.Sprintf("; %s said nothing", lab.Counted(n, "run"))
@@ -39,7 +66,7 @@ func Hunt(w io.Writer, s hunt.Summary) error {
 }
 
 // plotStates draws the number of states over the time that drills took.
-func plotStates(s hunt.Summary) *plot {
+func plotStates(s HuntPage) *plot {
 	var d strings.Builder
 	y := func(states int) int { return 1000 - 950*states/s.States }
 	last := 1000

@@ -17,6 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/cmd/internal/triage"
 	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/exit"
 )
 
 // stockUnit is that of Debian's etcd-server, and stockEnv its settings.
@@ -186,32 +187,32 @@ func TestAdoptElsewhere(t *testing.T) {
 		s.drill(b, "[{break: crash, member: leader, as: dead}, {check: leader, changed: true, within: 30s}, {check: writes, accepted: true, within: 30s}, {heal: dead}, "+
 			"{break: cut, member: leader, as: cut}, {check: leader, changed: true, within: 30s}, {heal: cut}, {break: pause, member: follower, for: 1s}, {check: members, healthy: 3, equal: hash, within: 30s}]")
 
-		run(exitUsage, "--confirm prod-etcd", "run", "adopted.yaml")
-		run(exitUsage, `is called "prod-etcd"`, "run", "adopted.yaml", "--confirm", "prod")
-		run(exitUsage, "not allowed", "run", "wipe-and-restart", "--adopt", "prod-etcd", hosts, "--confirm", "prod-etcd")
-		run(exitError, "it is on none of the hosts", "up", "two", "--adopt", "prod-etcd", "--adopt-hosts="+s.hosts[0].Name()+","+s.hosts[1].Name())
-		run(exitError, "there is no unit nothing.service", "up", "none", "--adopt", "prod-etcd", hosts, "--adopt-unit", "nothing")
+		run(exit.Usage, "--confirm prod-etcd", "run", "adopted.yaml")
+		run(exit.Usage, `is called "prod-etcd"`, "run", "adopted.yaml", "--confirm", "prod")
+		run(exit.Usage, "not allowed", "run", "wipe-and-restart", "--adopt", "prod-etcd", hosts, "--confirm", "prod-etcd")
+		run(exit.Trouble, "it is on none of the hosts", "up", "two", "--adopt", "prod-etcd", "--adopt-hosts="+s.hosts[0].Name()+","+s.hosts[1].Name())
+		run(exit.Trouble, "there is no unit nothing.service", "up", "none", "--adopt", "prod-etcd", hosts, "--adopt-unit", "nothing")
 		untouched()
 
-		run(exitPass, `"infra2" of cluster`, "up", "look", "--adopt", "prod-etcd", hosts)
-		run(exitUsage, "--confirm prod-etcd", "break", "crash", "--lab", "look")
-		run(exitUsage, "adopted read-only", "exec", "m1", "--lab", "look", "--", "true")
-		run(exitUsage, "adopted", "recover-quorum", "--lab", "look")
-		run(exitUsage, "adopted", "restore-prefix", "--prefix", "/registry/", "--lab", "look")
-		run(exitFail, "no-boot", "snapshot", "save", "--lab", "look")
-		run(exitPass, "verified", "snapshot", "save", "--no-boot", "--lab", "look")
-		run(exitPass, "pass", "check", "members", "--equal", "hash", "--within", "20s", "--lab", "look")
-		run(exitPass, "", "down", "look")
+		run(exit.Pass, `"infra2" of cluster`, "up", "look", "--adopt", "prod-etcd", hosts)
+		run(exit.Usage, "--confirm prod-etcd", "break", "crash", "--lab", "look")
+		run(exit.Usage, "adopted read-only", "exec", "m1", "--lab", "look", "--", "true")
+		run(exit.Usage, "adopted", "recover-quorum", "--lab", "look")
+		run(exit.Usage, "adopted", "restore-prefix", "--prefix", "/registry/", "--lab", "look")
+		run(exit.Fail, "no-boot", "snapshot", "save", "--lab", "look")
+		run(exit.Pass, "verified", "snapshot", "save", "--no-boot", "--lab", "look")
+		run(exit.Pass, "pass", "check", "members", "--equal", "hash", "--within", "20s", "--lab", "look")
+		run(exit.Pass, "", "down", "look")
 		untouched()
 
 		marked := s.sh(s.hosts[1], "cat "+ssh.MarkFile+" && rm "+ssh.MarkFile)
-		run(exitError, "not marked", "run", "adopted.yaml", "--confirm", "prod-etcd")
+		run(exit.Trouble, "not marked", "run", "adopted.yaml", "--confirm", "prod-etcd")
 		if err := lab.WriteFile(inTime(t), s.hosts[1], ssh.MarkFile, 0o644, []byte(marked)); err != nil {
 			t.Fatal(err)
 		}
 		untouched()
 
-		run(exitPass, "PASS", "run", "adopted.yaml", "--confirm", "prod-etcd")
+		run(exit.Pass, "PASS", "run", "adopted.yaml", "--confirm", "prod-etcd")
 		left := func(same int) {
 			t.Helper()
 			now := s.pids()
@@ -232,7 +233,7 @@ func TestAdoptElsewhere(t *testing.T) {
 		// It kills two members; what a client of the cluster has is not what it reads.
 		s.sh(s.hosts[0], "etcdctl put color red")
 		data = s.data(false)
-		run(exitPass, "PASS", "run", "leader-kill", "--adopt", "prod-etcd", hosts, "--confirm", "prod-etcd")
+		run(exit.Pass, "PASS", "run", "leader-kill", "--adopt", "prod-etcd", hosts, "--confirm", "prod-etcd")
 		if events := readAll(t, filepath.Join(b.dir, "etcdrill-runs", "latest", "events.ndjson")); !strings.Contains(events, `"put","--","etcdrill/color","blue"`) {
 			t.Error("the record doesn't show the key that was written")
 		}

@@ -3,16 +3,12 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"io"
 	"net/http"
 	"net/url"
 	"os"
 	"strings"
 	"testing"
 
-	"github.com/etcdrill/etcdrill/cmd/internal/triage"
-	"github.com/etcdrill/etcdrill/drivers/local"
-	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/lab/teach/class"
 )
 
@@ -109,55 +105,5 @@ func TestClass(t *testing.T) {
 	}
 	if left := labelled(t, b.dir); len(left) > 0 {
 		t.Errorf("left: %q", left)
-	}
-}
-
-// Each exercise of a lesson can be done on a lab of its own.
-func TestExercisesOfStudents(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it starts labs: make test-labs")
-	}
-	t.Parallel()
-	a := &app{out: io.Discard, err: io.Discard, parts: engine.NewParts(), driver: local.Name}
-	lessons, err := a.drills(&choice{tags: []string{"lesson"}}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
-	found := 0
-	for _, lesson := range lessons {
-		for i := range lesson.Steps {
-			if lesson.Steps[i].Exercise == nil {
-				continue
-			}
-			found++
-			d, err := a.exerciseDrill(class.Exercise{Lesson: lesson.Name, Step: i + 1})
-			if err != nil {
-				t.Error(err)
-				continue
-			}
-			if lesson.Name != "lesson-07" && os.Getenv("ETCDRILL_DRILLS") != "all" {
-				continue // one of them is enough here
-			}
-			t.Run(lesson.Name, func(t *testing.T) {
-				t.Parallel()
-				home := t.TempDir()
-				drv := local.New(local.Options{Root: home, Binary: os.Getenv("ETCDRILL_BINARY")})
-				r, err := engine.Run(t.Context(), d, drv, engine.Options{Out: t.TempDir(), ID: "x"})
-				if err != nil {
-					t.Fatal(err)
-				}
-				if o := triage.JudgeRun(r); o.Kind != triage.Good {
-					t.Error(o)
-				}
-			})
-		}
-	}
-	if found == 0 {
-		t.Error("no lesson has an exercise")
-	}
-	for _, x := range []class.Exercise{{Lesson: "leader-kill", Step: 1}, {Lesson: "/etc/passwd", Step: 1}, {Lesson: "lesson-08", Step: 1}, {Lesson: "lesson-08", Step: 99}} {
-		if _, err := a.exerciseDrill(x); err == nil {
-			t.Errorf("%+v is taken for an exercise", x)
-		}
 	}
 }

@@ -11,7 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/root"
 	"github.com/etcdrill/etcdrill/lab/engine"
 )
 
@@ -25,12 +26,14 @@ func eachCommand(c *cobra.Command, do func(*cobra.Command)) {
 	}
 }
 
-func newCommands(out io.Writer) *cobra.Command {
-	a := &app{out: out, err: out, parts: engine.NewParts()}
-	root := a.command()
-	root.SetOut(out)
-	return root
+// newApp is an app with all commands.
+func newApp(out io.Writer) *cli.App {
+	a := &cli.App{Out: out, Err: out, Parts: engine.NewParts()}
+	root.New(a)
+	return a
 }
+
+func newCommands(out io.Writer) *cobra.Command { return newApp(out).Root }
 
 // All help fits 80 columns, and the summaries are sentences of one style.
 func TestHelp(t *testing.T) {
@@ -53,7 +56,7 @@ func TestHelp(t *testing.T) {
 			t.Fatal(err)
 		}
 		for line := range strings.Lines(out.String()) {
-			if line = strings.TrimRight(line, "\n"); len([]rune(line)) > helpWidth {
+			if line = strings.TrimRight(line, "\n"); len([]rune(line)) > cli.HelpWidth {
 				t.Errorf("%s --help: %d columns: %s", c.CommandPath(), len([]rune(line)), line)
 			}
 		}
@@ -123,21 +126,4 @@ func TestEveryCommandHasJSON(t *testing.T) {
 			t.Errorf("etcdrill %s: json.txtar does not try it with -o json", path)
 		}
 	})
-}
-
-// The command that repeats a run has what decides about that drill, and nothing of the others.
-func TestRepeatCommand(t *testing.T) {
-	t.Setenv("ETCDRILL_INVENTORY", "my hosts.yaml")
-	run, _, err := newCommands(io.Discard).Find([]string{"run"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := run.ParseFlags(strings.Fields("--driver ssh --times 3 --out elsewhere --slow 2 --set SIZE=1KiB --set OTHER=x --adopt prod --adopt-hosts a,b --adopt-hosts c")); err != nil {
-		t.Fatal(err)
-	}
-	d := &lab.Drill{Name: "mine", File: "my.yaml", Source: "size: ${var:SIZE}, again ${var:SIZE}"}
-	want := "etcdrill run my.yaml --adopt prod --adopt-hosts a,b,c --driver ssh --inventory 'my hosts.yaml' --slow 2 --set SIZE=1KiB --seed 7"
-	if got := lab.Quote(repeatCommand(run, []string{"my.yaml", "leader-kill"}, d, 7)); got != want {
-		t.Errorf("got  %s\nwant %s", got, want)
-	}
 }

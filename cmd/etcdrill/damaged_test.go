@@ -23,6 +23,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/exit"
 )
 
 // Clusters are damaged at random under load: members die, disks are replaced by older images or are
@@ -311,17 +312,17 @@ func (d *damaged) followAdvice() {
 			d.t.Log(out[max(0, len(out)-2000):])
 			time.Sleep(3 * time.Second)
 		}
-		if answer := d.answer(args[1:], out); code == exitFail && answer != nil {
+		if answer := d.answer(args[1:], out); code == exit.Fail && answer != nil {
 			d.t.Logf("it asks:\n%s", out)
 			d.asked = append(d.asked, out)
 			for _, args := range answer {
-				if out, code = d.command(args...); code != exitPass {
+				if out, code = d.command(args...); code != exit.Pass {
 					break
 				}
 				d.t.Logf("%q: done", args)
 			}
 		}
-		if code != exitPass {
+		if code != exit.Pass {
 			d.t.Fatalf("the advised command failed:\n%s", out)
 		}
 	}

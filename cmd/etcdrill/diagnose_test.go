@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
@@ -80,7 +81,7 @@ func (b *backend) explain(t *testing.T, cluster string) []diagnosis.Finding {
 	var findings []diagnosis.Finding
 	cmd := b.command("doctor", "--cluster", cluster, "-o", "json")
 	out, err := cmd.Output()
-	if exited, ok := err.(*exec.ExitError); ok && exited.ExitCode() != exitFail && exited.ExitCode() != exitUnknown || err != nil && !ok || json.Unmarshal(out, &findings) != nil {
+	if exited, ok := err.(*exec.ExitError); ok && exited.ExitCode() != exit.Fail && exited.ExitCode() != exit.Unknown || err != nil && !ok || json.Unmarshal(out, &findings) != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	return findings

@@ -19,6 +19,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
+	"github.com/etcdrill/etcdrill/lab/teach"
 	"github.com/etcdrill/etcdrill/scenarios"
 )
 
@@ -130,7 +131,7 @@ func TestShippedDrills(t *testing.T) {
 		promisesLatency := slices.ContainsFunc(d.Expect, func(e lab.Expect) bool { return e.Term == "latency" })
 		if !needsHosts(d) && !promisesLatency {
 			used[d.Name] = uses(d, f.Group)
-			if f.Group == lessonGroup {
+			if f.Group == teach.LessonGroup {
 				lessons = append(lessons, d.Name)
 			}
 		}

@@ -20,6 +20,7 @@ import (
 	"github.com/etcdrill/etcdrill/cmd/internal/triage"
 	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/exit"
 )
 
 // What may go wrong with hosts while a drill runs on them. Each gives one clear error and
@@ -133,8 +134,8 @@ func (b *backend) breaks(t *testing.T, drill string, now func(), says ...string)
 		t.Fatal("it did not end in time")
 	}
 	t.Logf("ended after %s", time.Since(start).Round(100*time.Millisecond))
-	if exit := (*exec.ExitError)(nil); !errors.As(err, &exit) || exit.ExitCode() != exitError {
-		t.Errorf("%v, want exit code %d", err, exitError)
+	if ended := (*exec.ExitError)(nil); !errors.As(err, &ended) || ended.ExitCode() != exit.Trouble {
+		t.Errorf("%v, want exit code %d", err, exit.Trouble)
 	}
 	for _, s := range says {
 		if !strings.Contains(unfolded(said.String()), s) {
@@ -311,8 +312,8 @@ func TestNoRoomElsewhere(t *testing.T) {
 		}
 		defer full.Run(context.Background(), lab.Cmd{Dir: "/", Argv: []string{"umount", "-l", "/var/lib/etcdrill"}})
 		out, err := b.command("run", "put-get").CombinedOutput()
-		if exit := (*exec.ExitError)(nil); !errors.As(err, &exit) || exit.ExitCode() != exitError {
-			t.Errorf("%v, want exit code %d", err, exitError)
+		if ended := (*exec.ExitError)(nil); !errors.As(err, &ended) || ended.ExitCode() != exit.Trouble {
+			t.Errorf("%v, want exit code %d", err, exit.Trouble)
 		}
 		for _, s := range []string{"m2 (" + full.Name() + ")", "No space left on device"} {
 			if !strings.Contains(unfolded(string(out)), s) {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/hunt"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
@@ -36,7 +37,7 @@ func TestHuntInPods(t *testing.T) {
 		cmd.Stdin, cmd.Stderr = stdin, &said
 		out, err := cmd.Output()
 		var ended *exec.ExitError
-		if found := errors.As(err, &ended) && args[0] == "hunt" && (ended.ExitCode() == exitFail || ended.ExitCode() == exitUnknown); err != nil && !found {
+		if found := errors.As(err, &ended) && args[0] == "hunt" && (ended.ExitCode() == exit.Fail || ended.ExitCode() == exit.Unknown); err != nil && !found {
 			t.Fatalf("%s: %v\n%s%s", args, err, out, said.String())
 		}
 		return string(out)

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -17,7 +16,9 @@ import (
 
 	"github.com/creack/pty"
 
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/drivers/local"
+	"github.com/etcdrill/etcdrill/lab/exit"
 )
 
 // One interrupt heals, takes the lab down and reports; a second one leaves at
@@ -53,7 +54,7 @@ steps:
 			next := []string{"break  crash", "interrupted: "}
 			if sent < times && strings.Contains(lines.Text(), next[sent]) {
 				if sent++; sent == 2 {
-					time.Sleep(2 * bounce) // otherwise it is the first one again
+					time.Sleep(2 * cli.Bounce) // otherwise it is the first one again
 				} else if times == 2 {
 					resume = pauseSupervisor(t, filepath.Join(b.dir, "home")) // so that it still cleans up then
 				}
@@ -63,9 +64,9 @@ steps:
 			}
 		}
 		resume()
-		var exit *exec.ExitError
-		if err := cmd.Wait(); !errors.As(err, &exit) || exit.ExitCode() != exitInterrupted || sent != times || !strings.Contains(said.String(), says) {
-			t.Errorf("%d of %d interrupts: %v, want exit code %d and %q:\n%s", sent, times, err, exitInterrupted, says, said.String())
+		var ended *exec.ExitError
+		if err := cmd.Wait(); !errors.As(err, &ended) || ended.ExitCode() != exit.Interrupted || sent != times || !strings.Contains(said.String(), says) {
+			t.Errorf("%d of %d interrupts: %v, want exit code %d and %q:\n%s", sent, times, err, exit.Interrupted, says, said.String())
 		}
 		if times == 1 {
 			report, err := os.ReadFile(filepath.Join(b.dir, "etcdrill-runs", "latest", "report.json"))
@@ -127,9 +128,9 @@ func onTerminal(t *testing.T, cmd *exec.Cmd, ready func(printed string) bool) st
 			if printed.WriteString(text); more {
 				break
 			}
-			var exit *exec.ExitError
-			if err := cmd.Wait(); !errors.As(err, &exit) || exit.ExitCode() != exitInterrupted {
-				t.Errorf("%q: %v, want exit code %d:\n%s", cmd.Args[1:], err, exitInterrupted, printed.String())
+			var ended *exec.ExitError
+			if err := cmd.Wait(); !errors.As(err, &ended) || ended.ExitCode() != exit.Interrupted {
+				t.Errorf("%q: %v, want exit code %d:\n%s", cmd.Args[1:], err, exit.Interrupted, printed.String())
 			}
 			return printed.String()
 		case <-late:
@@ -209,29 +210,5 @@ func TestInterruptOnLab(t *testing.T) {
 	}
 	if left, err := filepath.Glob(filepath.Join(dir, "backups", ".*")); err != nil || len(left) > 0 {
 		t.Errorf("temporary files are left: %q, %v", left, err)
-	}
-}
-
-// After an interrupt, an error that is due to it is no cause. Others are told, with what to do.
-func TestExplainInterrupt(t *testing.T) {
-	stuck := errors.New("m1: it is stuck")
-	lasts := interruption{changes: true, left: "It may be left.", next: "Remove it."}
-	cleans := lasts
-	cleans.cleans = "removing it"
-	for _, c := range []struct {
-		now        interruption
-		err        error
-		text, hint string
-	}{
-		{interruption{}, errors.New("no member answers"), "try was interrupted", ""},
-		{lasts, fmt.Errorf("step 1: %w", context.Canceled), "try was interrupted", "It may be left. Remove it."},
-		{cleans, fmt.Errorf("step 1: %w", context.Canceled), "try was interrupted", ""},
-		{cleans, errors.Join(context.Canceled, stuck), "try was interrupted: context canceled\nm1: it is stuck", "It may be left. Remove it."},
-	} {
-		i := &interrupts{current: c.now}
-		var e *exit
-		if err := i.explain("try", c.err); !errors.As(err, &e) || e.code != exitInterrupted || e.text != c.text || e.hint != c.hint {
-			t.Errorf("%+v, %v: %+v, want %q and %q", c.now, c.err, e, c.text, c.hint)
-		}
 	}
 }

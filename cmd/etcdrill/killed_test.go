@@ -17,6 +17,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/operation"
@@ -183,7 +184,7 @@ func (b *raised) begin(n int) {
 	args, before := b.args(b), countRecords(b.home)
 	out, code := b.killed(n, args...)
 	b.over = countRecords(b.home)-before <= n && b.last().Over
-	if code != -1 && (code != exitPass || n == b.first) { // it may end before it is killed
+	if code != -1 && (code != exit.Pass || n == b.first) { // it may end before it is killed
 		b.t.Fatalf("%q was to die after %d records: exit %d\n%s", args, n, code, out)
 	}
 	if open, err := operation.Unfinished(b.cluster); err != nil || open != nil && open.Back {
@@ -213,13 +214,13 @@ func (b *raised) kill(n int, way string) {
 			b.killed(2, way)
 		}
 		out, code := b.command(way)
-		if code == exitUsage && strings.Contains(out, "--lose-writes") { // members of the new cluster run
+		if code == exit.Usage && strings.Contains(out, "--lose-writes") { // members of the new cluster run
 			out, code = b.command(way, "--lose-writes")
 		}
-		if code != exitPass && strings.Contains(out, "can't be rolled back past step") {
+		if code != exit.Pass && strings.Contains(out, "can't be rolled back past step") {
 			out, code = b.command("resume") // the new cluster serves: there is only the way forward
 		}
-		if code != exitPass && !b.last().Over {
+		if code != exit.Pass && !b.last().Over {
 			b.t.Fatalf("killed after %d records: %s: exit %d\n%s", n, way, code, out)
 		}
 	}
@@ -257,7 +258,7 @@ func (b *raised) killWithHost(n int) {
 	}
 	said, code := b.command("resume")
 	when += fmt.Sprintf(", then resume: exit %d", code)
-	if code != exitPass && code != exitFail && code != exitError { // an error is that a host could not be worked on
+	if code != exit.Pass && code != exit.Fail && code != exit.Trouble { // an error is that a host could not be worked on
 		b.t.Fatalf("%s\n%s", when, said)
 	}
 	b.without = ""

@@ -15,6 +15,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
@@ -249,12 +250,12 @@ func (b *attempt) operate(args ...string) {
 	}
 	start := time.Now()
 	out, code := b.command(args...)
-	if why := unchanged.FindStringSubmatch(out); code != exitPass && why != nil {
+	if why := unchanged.FindStringSubmatch(out); code != exit.Pass && why != nil {
 		b.t.Logf("%q was refused: %s", args, out)
 		b.refused = why[1]
 		return
 	}
-	if code != exitPass {
+	if code != exit.Pass {
 		b.t.Fatalf("%q: exit %d\n%s", args, code, out)
 	}
 	b.t.Logf("%q took %s", args, time.Since(start).Round(100*time.Millisecond))

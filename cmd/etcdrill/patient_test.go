@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
@@ -45,7 +46,7 @@ func (b patient) settle() {
 func (b patient) on(member, script string) string {
 	b.t.Helper()
 	out, code := b.command("exec", member, "--", "sh", "-ec", script)
-	if code != exitPass {
+	if code != exit.Pass {
 		b.t.Fatalf("%s on %s: exit %d\n%s", script, member, code, out)
 	}
 	return out
@@ -89,7 +90,7 @@ func (b patient) follow(a state.Advice) (said string) {
 	}
 	for command := range strings.SplitSeq(a.Command, " && ") {
 		out, code := b.command(strings.Fields(command)[1:]...)
-		if said += out; code != exitPass {
+		if said += out; code != exit.Pass {
 			b.t.Fatalf("%s: exit %d\n%s", command, code, out)
 		}
 	}

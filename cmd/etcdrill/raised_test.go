@@ -20,6 +20,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -104,7 +105,7 @@ func (b *raised) run(how func(*exec.Cmd) error, args ...string) (said string, co
 // must is command for what has to succeed.
 func (b *raised) must(args ...string) {
 	b.t.Helper()
-	if out, code := b.command(args...); code != exitPass {
+	if out, code := b.command(args...); code != exit.Pass {
 		b.t.Fatalf("%q: exit %d\n%s", args, code, out)
 	}
 }

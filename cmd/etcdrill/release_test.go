@@ -20,6 +20,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/drills"
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/root"
+	"github.com/etcdrill/etcdrill/docs"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
@@ -165,7 +169,7 @@ func describeCommand(c *cobra.Command) []string {
 		if f.Shorthand != "" {
 			out = append(out, "-"+f.Shorthand)
 		}
-		if v, ok := f.Value.(*fieldValue); ok {
+		if v, ok := f.Value.(*cli.FieldValue); ok {
 			for _, choice := range v.OneOf {
 				out = append(out, "--"+f.Name+"="+choice)
 			}
@@ -260,18 +264,18 @@ func TestExitCodesOfReleases(t *testing.T) {
 		5:   {{Verdict: lab.Pass, Left: []string{"a process"}}},
 		130: {{Verdict: lab.Error, Interrupted: true}, {Verdict: lab.Fail}},
 	} {
-		if got := exitCode(reports); got != want {
+		if got := drills.ExitCode(reports); got != want {
 			t.Errorf("exit code %d, want %d", got, want)
 		}
 	}
-	if got := run([]string{"nosuch"}, io.Discard, io.Discard); got != 2 {
+	if got := root.Run([]string{"nosuch"}, io.Discard, io.Discard); got != 2 {
 		t.Errorf("exit code %d for wrong usage, want 2", got)
 	}
 }
 
 // Each environment variable of the releases is still described, and still read.
 func TestVariablesOfReleases(t *testing.T) {
-	page, err := os.ReadFile("ENVIRONMENT.md")
+	page, err := docs.Pages.ReadFile("environment.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -290,7 +294,7 @@ func TestVariablesOfReleases(t *testing.T) {
 	for _, name := range []string{"ETCDRILL_DRIVER", "ETCDRILL_INVENTORY", "ETCDRILL_LAB", "ETCDRILL_OUT", "ETCDRILL_HOME", "ETCDRILL_BINARY", "ETCDRILL_ETCD_MIRROR",
 		"ETCDRILL_KUBE_INDEX", "ETCDRILL_KUBE_MIRROR", "ETCDRILL_KIND_CONFIG", "ETCDRILL_LINKS", "KUBEBUILDER_ASSETS", "NO_COLOR", "CLICOLOR_FORCE"} {
 		if !bytes.Contains(page, []byte("`"+name+"`")) || !bytes.Contains(code, []byte(`"`+name+`"`)) {
-			t.Errorf("%s: expected in ENVIRONMENT.md and in the code", name)
+			t.Errorf("%s: expected in environment.md and in the code", name)
 		}
 	}
 }

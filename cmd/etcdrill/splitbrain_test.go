@@ -3,6 +3,8 @@ package main
 import (
 	"strings"
 	"testing"
+
+	"github.com/etcdrill/etcdrill/lab/exit"
 )
 
 // Hosts become several clusters. status says so, backups warn, operations refuse, and each of the advised commands
@@ -51,7 +53,7 @@ func TestSplitBrainOnReleases(t *testing.T) {
 			if said, _ := b.command("snapshot", "save", "--no-boot"); !strings.Contains(said, "warning: this saves the data of m1, and not that of m2, m3") {
 				b.t.Errorf("a snapshot of the empty cluster:\n%s", said)
 			}
-			if said, code := b.command("member", "grow", "3"); code != exitFail || !strings.Contains(said, "split brain") {
+			if said, code := b.command("member", "grow", "3"); code != exit.Fail || !strings.Contains(said, "split brain") {
 				b.t.Errorf("the empty cluster grows: exit %d\n%s", code, said)
 			}
 		}, `m1 (serving clients): cluster`, 0, "only/m2"},
@@ -60,7 +62,7 @@ func TestSplitBrainOnReleases(t *testing.T) {
 		b := admit(t, release, 3)
 		c.split(b)
 		advice := b.awaitAdvice(c.says)
-		if said, code := b.command("recover-quorum"); code != exitFail || !strings.Contains(said, "split brain") {
+		if said, code := b.command("recover-quorum"); code != exit.Fail || !strings.Contains(said, "split brain") {
 			t.Errorf("recover-quorum: exit %d\n%s", code, said)
 		}
 		b.follow(advice[1+c.side])

@@ -1,6 +1,8 @@
 package main
 
 import (
+	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"strings"
@@ -8,36 +10,40 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
 )
 
 // Messages name flags and commands. Words that are no flags of the command stay.
 func TestTypeable(t *testing.T) {
 	root := newCommands(io.Discard)
+	keys := func(format string, args ...any) error { return lab.KeyErrorf(format, args...) }
 	for _, c := range []struct {
-		command    []string
-		text, want string
+		command string
+		err     error
+		want    string
 	}{
-		{[]string{"break", "crash"}, "give this one another name with `as`", "give this one another name with `--as`"},
-		{[]string{"break", "crash"}, "Heal it first (`heal: first`)", "Heal it first (`etcdrill heal first`)"},
-		{[]string{"break", "crash"}, "break crash: revived: nothing starts m1 again. The cluster needs `revive: true`", "break crash: --revived: nothing starts m1 again. The cluster needs `etcdrill up --revive`"},
-		{[]string{"break", "fill"}, "such as `quota: 16MiB`", "such as `etcdrill up --quota=16MiB`"},
-		{[]string{"break", "encryption-key"}, "the cluster needs `kubernetes: {encrypt: true}`", "the cluster needs `etcdrill up --encrypt`"},
-		{[]string{"break", "wipe"}, "revived and permanent: expected one of them", "--revived and --permanent: expected one of them"},
-		{[]string{"break", "slow"}, "`clients` goes with `member`, not with `from` and `to`", "`--clients` goes with `--member`, not with `--from` and `--to`"},
-		{[]string{"check", "members"}, "check members: equal, differ: expected one of them", "check members: --equal, --differ: expected one of them"},
-		{[]string{"check", "process"}, "expected running, log, exit, args or starts", "expected --running, --log, --exit, --args or --starts"},
-		{[]string{"restore"}, "`force` restores it. Use `grow`, `recover-quorum` or `etcdctl auth disable`", "`--force` restores it. Use `etcdrill member grow`, `etcdrill recover-quorum` or `etcdctl auth disable`"},
-		{[]string{"restore"}, "restore: no file is named x: expected a snapshot", "restore: no file is named x: expected a snapshot"},
-		{[]string{"validate"}, "d.yaml:3: `as`: expected a name", "d.yaml:3: `as`: expected a name"},
+		{"break crash", errors.New("give this one another name with `as`"), "give this one another name with `--as`"},
+		{"break crash", errors.New("Heal it first (`heal: first`)"), "Heal it first (`etcdrill heal first`)"},
+		{"break crash", cli.Judged("break crash", keys("{revived}: nothing starts %s again. The cluster needs `revive: true`", "m1")), "break crash: --revived: nothing starts m1 again. The cluster needs `etcdrill up --revive`"},
+		{"break fill", errors.New("such as `quota: 16MiB`"), "such as `etcdrill up --quota=16MiB`"},
+		{"break encryption-key", errors.New("the cluster needs `kubernetes: {encrypt: true}`"), "the cluster needs `etcdrill up --encrypt`"},
+		{"break wipe", keys("{revived} and {permanent}: in any words"), "--revived and --permanent: in any words"},
+		{"break slow", errors.New("`clients` goes with `member`, not with `from` and `to`"), "`--clients` goes with `--member`, not with `--from` and `--to`"},
+		{"check members", exit.Usagef("check members: %s", keys("{equal}, {differ}: expected one of them")), "check members: --equal, --differ: expected one of them"},
+		{"check process", errors.Join(fmt.Errorf("m1: %w", keys("expected {running}, {log} or {no-flag}"))), "m1: expected --running, --log or no-flag"},
+		{"restore", errors.New("`force` restores it. Use `grow`, `recover-quorum` or `etcdctl auth disable`"), "`--force` restores it. Use `etcdrill member grow`, `etcdrill recover-quorum` or `etcdctl auth disable`"},
+		{"restore", keys("{file}: %s: expected force", "{store}"), "--file: {store}: expected force"},
+		{"validate", keys("d.yaml:3: `as`: expected {output}"), "d.yaml:3: `as`: expected output"},
 	} {
-		found, _, err := root.Find(c.command)
+		found, _, err := root.Find(strings.Fields(c.command))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := typeable(found, c.text); got != c.want {
-			t.Errorf("%q: %s\ngot  %s\nwant %s", c.command, c.text, got, c.want)
+		if got := cli.Typeable(found, c.err.Error(), c.err); got != c.want {
+			t.Errorf("%s: %s\ngot  %s\nwant %s", c.command, c.err, got, c.want)
 		}
 	}
 }
@@ -45,8 +51,8 @@ func TestTypeable(t *testing.T) {
 // A flag that is given twice means both.
 func TestRepeatedFlags(t *testing.T) {
 	cmd, spec, op := &cobra.Command{}, lab.Spec{}, members.Repair{}
-	fieldFlags(cmd, &spec)
-	fieldFlags(cmd, &op)
+	cli.FieldFlags(cmd, &spec)
+	cli.FieldFlags(cmd, &op)
 	if err := cmd.ParseFlags(strings.Fields("--flags a=1 --flags b=2,c=3 --member m1 --member m2 --members 5 --members 3")); err != nil {
 		t.Fatal(err)
 	}

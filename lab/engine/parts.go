@@ -77,3 +77,12 @@ func (p *Parts) ReadRun(dir string) *judge.Run {
 	}
 	return run
 }
+
+// JudgeInto returns parts that leave the run that they judge in run, so that it is not read again to be drawn.
+func (p Parts) JudgeInto(run **judge.Run) Parts {
+	p.Judge = func(ctx context.Context, dir string) (*lab.Report, error) {
+		*run = p.ReadRun(dir)
+		return (*run).Judge(ctx)
+	}
+	return p
+}

@@ -1,4 +1,4 @@
-// Package etcd knows how to configure, start, change and observe etcd on a [lab.Host].
+// Package etcd starts, changes and observes the members of a cluster, over a [lab.Host].
 //
 // Changes are made with etcd's own tools on a host ([Tool]), as an operator would do
 // it. Status is read with the client library, or from a member's health port.

@@ -1,5 +1,5 @@
-// Package kube is knowledge of the Kubernetes control plane over a [lab.Host]:
-// how to give nodes an API server each, and how to talk to it. It speaks HTTP and
+// Package kube talks to the API servers of a cluster, over a [lab.Host].
+// It speaks HTTP and
 // JSON: the libraries of Kubernetes would make each local member larger, since
 // that is the same binary.
 //

@@ -1,3 +1,4 @@
+// Package pki makes and stores the CAs and certificates of a lab.
 package pki
 
 import (

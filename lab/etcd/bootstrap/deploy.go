@@ -1,3 +1,4 @@
+// Package bootstrap starts the members of a new cluster.
 package bootstrap
 
 import (

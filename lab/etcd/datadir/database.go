@@ -1,3 +1,4 @@
+// Package datadir reads etcd's files without a server: database, WAL and snapshots.
 package datadir
 
 import (

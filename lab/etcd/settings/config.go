@@ -1,3 +1,4 @@
+// Package settings reads and writes etcd's flags and configuration files, for every release.
 package settings
 
 import (

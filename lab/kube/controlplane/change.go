@@ -1,3 +1,4 @@
+// Package controlplane reads and changes the settings of a control plane that runs: manifests, etcd endpoints and encryption.
 package controlplane
 
 import (

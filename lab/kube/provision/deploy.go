@@ -1,3 +1,4 @@
+// Package provision sets up Kubernetes on hosts: API servers, kubeadm, kubelets and balancers.
 package provision
 
 import (

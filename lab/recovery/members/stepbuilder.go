@@ -1,3 +1,4 @@
+// Package members has the operations that change one member at a time, while the cluster serves.
 package members
 
 import (

@@ -1,3 +1,4 @@
+// Package move has the operation `switch`, which moves a cluster to other hosts.
 package move
 
 import (

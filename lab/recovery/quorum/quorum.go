@@ -1,3 +1,4 @@
+// Package quorum has the operation that brings back a cluster without a quorum, from the data on its hosts.
 package quorum
 
 import (

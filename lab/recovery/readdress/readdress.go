@@ -1,3 +1,4 @@
+// Package readdress has the operation that brings back a cluster whose hosts have new addresses.
 package readdress
 
 import (

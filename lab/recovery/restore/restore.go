@@ -1,3 +1,4 @@
+// Package restore has the operations that make a new cluster from a snapshot or a backup.
 package restore
 
 import (

@@ -1,3 +1,4 @@
+// Package state reads the state of a cluster and its hosts, so that operations can decide and verify, and `status` can advise.
 package state
 
 import (

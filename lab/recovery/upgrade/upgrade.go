@@ -1,3 +1,4 @@
+// Package upgrade has the operations that replace what members run with: etcd, Kubernetes and certificates.
 package upgrade
 
 import (

@@ -1,3 +1,4 @@
+// Package kubetest has imitated hosts for the tests of the Kubernetes packages.
 package kubetest
 
 import (

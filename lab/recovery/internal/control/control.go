@@ -1,3 +1,4 @@
+// Package control does to hosts what all operations need: it stops and starts members, and it alone deletes directories.
 package control
 
 import (

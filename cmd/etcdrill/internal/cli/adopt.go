@@ -1,0 +1,128 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+
+	"github.com/charmbracelet/x/term"
+	"github.com/spf13/cobra"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/exit"
+)
+
+// Adoption is what the command line says about a cluster that exists already.
+// Its flags are the fields of lab.Adopt.
+type Adoption struct {
+	adopt lab.Adopt
+	cmd   *cobra.Command
+}
+
+func (a *Adoption) Flags(cmd *cobra.Command) {
+	a.cmd = cmd
+	drill.Defaults(&a.adopt)
+	for _, f := range drill.Fields(&a.adopt) {
+		name := strings.TrimSuffix("adopt-"+f.Key, "-name")
+		doc := f.Doc
+		if name == "adopt" {
+			doc = "use the existing cluster of this `name` instead of a new one"
+		}
+		flag := cmd.Flags().VarPF(&FieldValue{Field: f}, name, "", doc)
+		flag.DefValue = f.Default
+		GroupFlag(flag, adoptFlags)
+	}
+	cmd.Flags().StringVar(&a.adopt.Confirmed, "confirm", "", "allow faults on the adopted cluster of this `name` (default: read-only)")
+	GroupFlag(cmd.Flags().Lookup("confirm"), adoptFlags)
+}
+
+// Spec makes a lab's spec that of the adopted cluster, when one is named.
+func (a *Adoption) Spec(s *lab.Spec) error {
+	if a.adopt.Name != "" {
+		if s.Adopt != nil {
+			return exit.Usagef("--adopt %s: the drill adopts %q itself", a.adopt.Name, s.Adopt.Name)
+		}
+		adopt, fresh := a.adopt, lab.Spec{}
+		drill.Defaults(&fresh)
+		fresh.Adopt, fresh.Spares = &adopt, s.Spares
+		if n := len(adopt.Hosts); n > 0 { // else it is found out
+			fresh.Members = min(n, 9) // the others are workers
+		}
+		*s = fresh
+	}
+	switch given := a.cmd.Flags().Changed("confirm"); {
+	case given && s.Adopt == nil:
+		return exit.Usagef("--confirm %s: no cluster is adopted", a.adopt.Confirmed).Advise("name it by --adopt, or in the drill by `cluster: {adopt: {name: …}}`")
+	case given && a.adopt.Confirmed == "":
+		return exit.Usagef("--confirm: expected the name of the adopted cluster")
+	case given:
+		s.Adopt.Confirmed = a.adopt.Confirmed
+	}
+	if s.Adopt == nil {
+		return nil
+	}
+	if err := s.Adopt.Valid(); err != nil {
+		return exit.Usagef("%s", err)
+	}
+	return askPassword(s.Adopt)
+}
+
+// TakeOver is the command that allows changes to a cluster that was adopted read-only; empty for any other
+// lab.
+func TakeOver(c *lab.Cluster) string {
+	adopted := c.Spec.Adopt
+	if adopted == nil || !adopted.ReadOnly() {
+		return ""
+	}
+	argv := []string{"etcdrill", "up", c.ID}
+	for _, f := range drill.Fields(adopted) {
+		if text := f.String(); !f.Empty() && text != f.Default {
+			argv = append(argv, "--"+strings.TrimSuffix("adopt-"+f.Key, "-name"), text)
+		}
+	}
+	if c.Spec.Spares > 0 {
+		argv = append(argv, "--spares", strconv.Itoa(c.Spec.Spares))
+	}
+	return lab.Quote(append(argv, "--confirm", adopted.Name))
+}
+
+// askPassword reads the password of the user of an adopted cluster from the terminal, unless a
+// file has it.
+func askPassword(a *lab.Adopt) error {
+	if a.User == "" || a.PasswordFile != "" || a.Password != "" {
+		return nil
+	}
+	if !IsTerminal(os.Stdin) {
+		return exit.Usagef("--adopt-user %s: there is no terminal to ask for the password", a.User).Advise("--adopt-password-file FILE reads it from a file")
+	}
+	fmt.Fprintf(os.Stderr, "Password of %s on %s: ", a.User, a.Name)
+	password, err := term.ReadPassword(os.Stdin.Fd())
+	fmt.Fprintln(os.Stderr)
+	a.Password = string(password)
+	return err
+}
+
+func (a *Adoption) Of(ds []*lab.Drill) error {
+	for _, d := range ds {
+		if err := a.Spec(&d.Cluster); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Refused is a usage error with all that is not done to the clusters that
+// chooseDrills adopt.
+func Refused(ds []*lab.Drill) error {
+	var errs []error
+	for _, d := range ds {
+		errs = append(errs, drill.CheckAdopted(d))
+	}
+	if err := errors.Join(errs...); err != nil {
+		return exit.Usagef("%s", err)
+	}
+	return nil
+}

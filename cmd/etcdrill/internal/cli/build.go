@@ -1,0 +1,51 @@
+package cli
+
+import (
+	"fmt"
+	"os"
+	"runtime"
+	"runtime/debug"
+)
+
+func Version() string {
+	if b, ok := debug.ReadBuildInfo(); ok && b.Main.Version != "" && b.Main.Version != "(devel)" {
+		return b.Main.Version
+	}
+	return "development"
+}
+
+// Commit is the commit that the binary was built from and its time; empty if the
+// build does not say.
+func Commit() string {
+	b, ok := debug.ReadBuildInfo()
+	if !ok {
+		return ""
+	}
+	set := map[string]string{}
+	for _, s := range b.Settings {
+		set[s.Key] = s.Value
+	}
+	out := set["vcs.revision"]
+	out = out[:min(len(out), 12)]
+	if set["vcs.modified"] == "true" {
+		out += " with changes"
+	}
+	if out != "" {
+		out += " of " + set["vcs.time"]
+	}
+	return out
+}
+
+// Environment is recorded in every run.
+func Environment() map[string]string {
+	env := map[string]string{
+		"etcdrill": Version(),
+		"os":       runtime.GOOS + "/" + runtime.GOARCH,
+		"cpus":     fmt.Sprint(runtime.NumCPU()),
+		"go":       runtime.Version(),
+	}
+	if k, err := os.ReadFile("/proc/sys/kernel/osrelease"); err == nil {
+		env["kernel"] = string(k[:max(0, len(k)-1)])
+	}
+	return env
+}

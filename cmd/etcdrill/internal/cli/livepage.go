@@ -1,0 +1,30 @@
+package cli
+
+import (
+	"fmt"
+
+	"github.com/etcdrill/etcdrill/drivers/lifecycle"
+	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/reports"
+	"github.com/etcdrill/etcdrill/reports/live"
+)
+
+// ServeLive serves a live page, and says where.
+func (a *App) ServeLive(page *reports.Live, o live.Options) (*live.Server, error) {
+	root, err := lifecycle.FindRoot(a.Options().Root)
+	if err != nil {
+		return nil, err
+	}
+	o.TokenDir = root
+	s, err := live.Start(page, o)
+	if err != nil {
+		return nil, (&exit.Error{Code: exit.Trouble, Text: "the live page could not be served: " + err.Error(), Err: err}).Advise("--listen ADDRESS takes another address")
+	}
+	fmt.Fprintf(a.Err, "Live page: %s\n", s.URL())
+	if !s.IsLocal() {
+		fmt.Fprintln(a.Err, "Other machines can open it too. The address is a key: who has it can do what the page can. It is sent without encryption.")
+		fmt.Fprintf(a.Err, "Only to watch, for projectors and colleagues: %s\n", s.WatchURL())
+	}
+	fmt.Fprintln(a.Err)
+	return s, nil
+}

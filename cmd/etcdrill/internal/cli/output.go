@@ -1,0 +1,132 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"reflect"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/exit"
+)
+
+// JSON tells whether the result is to be JSON.
+func (a *App) JSON() (bool, error) {
+	switch a.Output {
+	case "json":
+		return true, nil
+	case "text":
+		return false, nil
+	}
+	return false, exit.Usagef("--output %s: expected text or json", a.Output)
+}
+
+// Print writes a result, as JSON where that is wanted.
+func (a *App) Print(v any, text func()) error {
+	asJSON, err := a.JSON()
+	if err != nil {
+		return err
+	}
+	if a.Interrupts.voids() {
+		return context.Canceled
+	}
+	if !asJSON {
+		text()
+		return nil
+	}
+	if list := reflect.ValueOf(v); list.Kind() == reflect.Slice && list.IsNil() {
+		v = []any{} // scripts expect a list, not null
+	}
+	return json.NewEncoder(a.Out).Encode(v)
+}
+
+// WriteTable writes a heading and a row for each of some things, in columns. The heading has tabs
+// between its words.
+func WriteTable[T any](out io.Writer, heading string, all []T, cells func(T) []any) {
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(w, heading)
+	for _, one := range all {
+		row := cells(one)
+		fmt.Fprintf(w, strings.Repeat("%v\t", len(row)-1)+"%v\n", row...)
+	}
+	w.Flush()
+}
+
+// PrintPass prints that something was done, or holds.
+func (a *App) PrintPass(what string) error {
+	return a.Print(map[string]any{"verdict": lab.Pass, "what": what}, func() { fmt.Fprintf(a.Out, "pass: %s\n", what) })
+}
+
+// Say prints what happens on the way to a result, unless --quiet is given.
+func (a *App) Say(format string, args ...any) {
+	if !a.Quiet {
+		fmt.Fprintf(a.Err, format+"\n", args...)
+	}
+}
+
+// tell prints what a single step does. Commands are for --verbose.
+func (a *App) tell(e lab.Event) {
+	if a.record != nil {
+		a.record(e)
+	}
+	switch e.Kind {
+	case lab.EventResolved:
+		if e.Selector.String() != e.Selector.Text {
+			a.Say("%s is %s", e.Selector.Text, strings.Join(e.Selector.Names, ", "))
+		}
+	case lab.EventCommand:
+		if a.Verbose {
+			a.Say("%s$ %s  (exit %d, %.2fs)", e.Host, lab.Quote(e.Argv), e.Exit, e.Seconds)
+		}
+	case lab.EventActive:
+		a.Say("active: %s  (%.2fs)", e.Text, e.Seconds)
+	case lab.EventHealed:
+		a.Say("healed: %s  (%.2fs)", e.Text, e.Seconds)
+	case lab.EventNote, lab.EventProgress:
+		a.Say("%s", strings.TrimPrefix(e.Host+": "+e.Text, ": "))
+	}
+}
+
+// failed is how an error looks as JSON.
+type failed struct {
+	Verdict lab.Verdict `json:"verdict"`
+	Code    int         `json:"exit_code"`
+	Error   string      `json:"error"`
+	Want    string      `json:"want,omitempty"`
+	Got     string      `json:"got,omitempty"`
+	Hint    string      `json:"hint,omitempty"`
+}
+
+// PrintError prints why a command failed and what to do about it: on standard error, or as
+// JSON on standard output. word puts it into the words of the command. It returns the exit code.
+func PrintError(stdout, stderr io.Writer, asJSON bool, err error, word func(string) string) int {
+	out := failed{Verdict: lab.Error, Code: exit.Trouble, Error: word(err.Error())}
+	var e *exit.Error
+	if errors.As(err, &e) {
+		out.Code, out.Hint = e.Code, word(e.Hint)
+	}
+	if out.Error == "" {
+		return out.Code // it was said already
+	}
+	if out.Code == exit.Fail {
+		out.Verdict = lab.Fail
+	}
+	if asJSON {
+		var f *lab.Failure
+		if errors.As(err, &f) {
+			out.Want, out.Got = f.Want, f.Got
+		}
+		if json.NewEncoder(stdout).Encode(out) == nil {
+			return out.Code
+		}
+	}
+	fmt.Fprintf(stderr, "%s: %s\n", out.Verdict, out.Error)
+	if out.Hint != "" {
+		fmt.Fprintf(stderr, "hint: %s\n", out.Hint)
+	}
+	return out.Code
+}

@@ -1,0 +1,149 @@
+package cli
+
+import (
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/exit"
+)
+
+// Messages about arguments are written once, for drill files and for the command line. They mark the keys that they
+// name: in a lab.KeyError, or in backquotes, as in "`force` restores it". Here keys get the words of a command line.
+
+var quotedKey = regexp.MustCompile("`([a-z][a-z0-9.-]*)(?:: ([^`]*))?`")
+
+// Typeable writes a text of a command with flags and commands instead of the keys of drills. errs are the errors
+// that the text was made of.
+func Typeable(c *cobra.Command, text string, errs ...error) string {
+	if c.GroupID == DrillGroup {
+		return text
+	}
+	for _, e := range findKeyErrors(errs) {
+		text = strings.Replace(text, e.Error(), e.Spell(func(key string) string {
+			if c.Flags().Lookup(key) != nil {
+				return "--" + key
+			}
+			return key
+		}), 1)
+	}
+	return quotedKey.ReplaceAllStringFunc(text, func(quoted string) string {
+		m := quotedKey.FindStringSubmatch(quoted)
+		return "`" + typeableKey(c, m[1], m[2]) + "`"
+	})
+}
+
+// findKeyErrors lists the outermost errors that name keys.
+func findKeyErrors(errs []error) (out []*lab.KeyError) {
+	for _, err := range errs {
+		switch e := err.(type) {
+		case *lab.KeyError:
+			out = append(out, e)
+		case *exit.Error:
+			out = append(out, findKeyErrors(append(slices.Clone(e.Quoted), e.Err))...)
+		case interface{ Unwrap() []error }:
+			out = append(out, findKeyErrors(e.Unwrap())...)
+		default:
+			out = append(out, findKeyErrors([]error{errors.Unwrap(err)})...)
+		case nil:
+		}
+	}
+	return out
+}
+
+// typeableKey is what to type for a key with a value, or for the name of an operation.
+func typeableKey(c *cobra.Command, key, value string) string {
+	if inner, ok := strings.CutPrefix(value, "{"); ok {
+		key, value, _ = strings.Cut(strings.TrimSuffix(inner, "}"), ": ")
+	}
+	key, ofCluster := strings.CutPrefix(key, "cluster.")
+	flag := "--" + key
+	if value != "" && value != "true" {
+		flag += "=" + value
+	}
+	if c.Flags().Lookup(key) != nil {
+		return flag
+	}
+	if up, _, err := c.Root().Find([]string{"up"}); err == nil && (value != "" || ofCluster) && up.Flags().Lookup(key) != nil {
+		return up.CommandPath() + " " + flag
+	}
+	for _, path := range [][]string{{key}, {"member", key}, {"do", key}} {
+		if found, rest, err := c.Root().Find(path); err == nil && len(rest) == 0 {
+			return strings.TrimSpace(found.CommandPath() + " " + value)
+		}
+	}
+	return strings.TrimSuffix(key+": "+value, ": ")
+}
+
+// WrongFlag says what is wrong with a flag. err is pflag's.
+func WrongFlag(c *cobra.Command, err error) *exit.Error {
+	var value *pflag.InvalidValueError
+	if !errors.As(err, &value) {
+		return exit.Usagef("%s%s", err, suggestFlag(c, err)).Advise("%s --help", c.CommandPath())
+	}
+	return wrongValue(value.GetFlag(), value.GetValue(), value.Unwrap()).Advise("%s --help", c.CommandPath())
+}
+
+// wrongValue says what is wrong with the value of a flag.
+func wrongValue(f *pflag.Flag, value string, err error) *exit.Error {
+	expected := map[string]string{"int": "a whole number", "uint64": "a whole number", "duration": "a time such as 5s or 300ms", "bool": "true or false"}[f.Value.Type()]
+	if expected == "" {
+		return exit.Usagef("--%s: %s", f.Name, err)
+	}
+	return exit.Usagef("--%s: %q: expected %s", f.Name, value, expected)
+}
+
+// wrongCommand says that a command has no such command below it, and where there is one of that
+// name: people write `crash m1` and `snapshot restore`.
+func wrongCommand(c *cobra.Command, args []string) *exit.Error {
+	var elsewhere []string
+	for _, group := range append([]*cobra.Command{c.Root()}, c.Root().Commands()...) {
+		for _, sub := range group.Commands() {
+			if sub.Name() == args[0] && sub.IsAvailableCommand() && group.Name() != "help" {
+				elsewhere = append(elsewhere, "`"+sub.CommandPath()+"`")
+			}
+		}
+	}
+	e := exit.Usagef("%s has no command %q", c.CommandPath(), args[0])
+	if len(elsewhere) > 0 {
+		return e.Advise("there is %s", strings.Join(elsewhere, ", "))
+	}
+	e.Text += SuggestCommand(c, args[0])
+	return e.Advise("%s --help", c.CommandPath())
+}
+
+func SuggestCommand(c *cobra.Command, word string) string {
+	var names []string
+	for _, sub := range c.Commands() {
+		names = append(names, sub.Name())
+	}
+	return drill.SuggestWord(word, names)
+}
+
+// WrongArguments says what is wrong with the words behind a command.
+func WrongArguments(c *cobra.Command, args []string) *exit.Error {
+	name := CommandName(c)
+	_, takes, _ := strings.Cut(c.Use, " ")
+	help := c.CommandPath() + " --help"
+	switch given := lab.Quote(args); {
+	case len(args) == 0:
+		return exit.Usagef("%s: %s is missing", name, takes).Advise("%s", help)
+	case c.Flags().Lookup(args[len(args)-1]) != nil:
+		flag := args[len(args)-1]
+		return exit.Usagef("%s: %s is no argument, but there is a flag --%s", name, flag, flag).Advise("%s", help)
+	case takes == "[MEMBER]" || takes == "[ARGS]":
+		return exit.Usagef("%s takes one argument, got %s", name, given).Advise("several values are one argument: %s %s", c.CommandPath(), strings.Join(args, ","))
+	case takes != "":
+		return exit.Usagef("%s takes %s, got %s", name, takes, given).Advise("%s", help)
+	case c.Flags().Lookup("lab") != nil && len(args) == 1 && c.Flags().Lookup("for") == nil:
+		return exit.Usagef("%s takes no argument, got %s", name, given).Advise("`%s --lab %s` names the lab", c.CommandPath(), given)
+	default:
+		return exit.Usagef("%s takes no argument, got %s", name, given).Advise("%s", help)
+	}
+}

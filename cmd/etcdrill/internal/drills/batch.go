@@ -1,0 +1,343 @@
+package drills
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"sync"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/engine"
+	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/judge"
+	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/reports"
+)
+
+// RunRehearsal runs a drill, and prints how long the steps of its operations took. It skips the first operations.
+func RunRehearsal(ctx context.Context, a *cli.App, drv lab.Driver, d *lab.Drill, skip int) ([]operation.StepTime, error) {
+	asJSON, err := a.JSON()
+	if err != nil {
+		return nil, err
+	}
+	b := &Batch{App: a, Driver: drv, Out: RunsDir(), Keep: engine.KeepNever, Quiet: a.Quiet || asJSON, Json: asJSON}
+	ended := b.run(ctx, []Job{{Drill: d, Seed: cli.AnySeed()}}, 1)
+	if len(b.reports) == 0 {
+		return nil, ended
+	}
+	r := b.reports[0]
+	if r.Verdict != lab.Pass {
+		return nil, ended
+	}
+	past, err := operation.ReadJournals(filepath.Join(b.Out, r.ID, engine.OperationsDir))
+	if err != nil {
+		return nil, errors.Join(ended, err)
+	}
+	var steps []operation.StepTime
+	for _, s := range past[min(skip, len(past)):] {
+		steps = append(steps, s.Times()...)
+	}
+	if !asJSON {
+		WriteStepTimes(a.Out, steps, nil)
+		if r.WriteOutage != nil {
+			fmt.Fprintf(a.Out, "longest time without an accepted write: %.2fs\n", *r.WriteOutage)
+		}
+	}
+	return steps, ended
+}
+
+// WriteStepTimes prints a table. forecast may be nil.
+func WriteStepTimes(out io.Writer, steps, forecast []operation.StepTime) {
+	expected := map[string]float64{}
+	for _, s := range forecast {
+		expected[s.Step] = s.Seconds
+	}
+	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
+	head, row := "\nSTEP\tTOOK", func(name string, took, expected float64, known bool) {
+		fmt.Fprintf(w, "%s\t%.1fs", name, took)
+		switch {
+		case forecast != nil && known:
+			fmt.Fprintf(w, "\t%.1fs", expected)
+		case forecast != nil:
+			fmt.Fprint(w, "\t-")
+		}
+		fmt.Fprintln(w)
+	}
+	if forecast != nil {
+		head += "\tREHEARSED"
+	}
+	fmt.Fprintln(w, head)
+	sum, sumExpected := 0.0, 0.0
+	for _, s := range steps {
+		e, known := expected[s.Step]
+		row(s.Step, s.Seconds, e, known)
+		sum, sumExpected = sum+s.Seconds, sumExpected+e
+	}
+	row("all", sum, sumExpected, true)
+	w.Flush()
+}
+
+// keepLive keeps a live page until the user interrupts.
+func (a commands) keepLive(ctx context.Context) {
+	if ctx.Err() != nil {
+		return
+	}
+	a.Interrupts.Set(cli.Interruption{Changes: true}) // what was done stays
+	fmt.Fprintln(a.Err, "The live page stays until you press Ctrl-C.")
+	<-ctx.Done()
+}
+
+// askFirst asks on the terminal, if there is one, and on the page. The first answer counts.
+func (a commands) askFirst(terminal, page engine.Ask) engine.Ask {
+	if terminal == nil {
+		return page
+	}
+	return func(ctx context.Context, q lab.Question) (string, error) {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		var typed string
+		var failed error
+		done := make(chan bool)
+		go func() {
+			defer close(done)
+			if typed, failed = terminal(ctx, q); failed == nil {
+				cancel()
+			}
+		}()
+		clicked, err := page(ctx, q)
+		cancel()
+		<-done // it reads no more from the terminal
+		if err != nil && failed == nil {
+			return typed, nil
+		}
+		if err == nil {
+			fmt.Fprintf(a.Err, "\nanswered on the page: %s\n", cmp.Or(clicked, "skipped"))
+		}
+		return clicked, err
+	}
+}
+
+// OutFlag says where the records of runs go.
+func OutFlag(cmd *cobra.Command, dir *string) {
+	cmd.Flags().StringVar(dir, "out", RunsDir(), "write reports below this `dir`; $ETCDRILL_OUT")
+}
+
+// RunsDir is where the records of runs go if no flag says so.
+func RunsDir() string { return cmp.Or(os.Getenv("ETCDRILL_OUT"), "etcdrill-runs") }
+
+// Job is one run to be made.
+type Job struct {
+	Drill  *lab.Drill
+	Seed   uint64
+	Repeat []string // the command for that; nil: as etcdrill was called
+	number int      // among the runs of --times, from 0
+}
+
+// screen asks the questions of a run, and shows its report.
+type screen interface {
+	Ask(ctx context.Context, q lab.Question) (string, error)
+	ShowReport(dir string)
+}
+
+// Batch runs drills, side by side if asked, and gathers their reports.
+type Batch struct {
+	App      *cli.App
+	Driver   lab.Driver
+	Out      string
+	Keep     engine.Keep
+	Quiet    bool
+	Many     bool
+	Json     bool
+	failFast bool
+	Page     *reports.Live // nil without --live
+	Live     screen
+	HandOver engine.HandOver // nil: people do exercises on the page or the terminal
+	Tell     func(lab.Event) // also gets each event; may be nil
+
+	mu      sync.Mutex
+	reports []*lab.Report
+	Failed  error // what kept a run from having a report, or its report from being written
+}
+
+func (b *Batch) run(ctx context.Context, work []Job, parallel int) error {
+	b.App.Interrupts.Set(b.Interruption(work))
+	jobs := make(chan Job)
+	var wg sync.WaitGroup
+	for range parallel {
+		wg.Go(func() {
+			for j := range jobs {
+				b.One(ctx, j)
+			}
+		})
+	}
+	for _, j := range work {
+		if ctx.Err() != nil || b.stop() {
+			break
+		}
+		jobs <- j
+	}
+	close(jobs)
+	wg.Wait()
+	if b.Json {
+		if err := reports.JSON(b.App.Out, b.reports); err != nil {
+			return err
+		}
+	} else if b.Many {
+		reports.Summary(b.App.Out, b.reports)
+	}
+	if b.Failed != nil {
+		return b.Failed
+	}
+	if code := ExitCode(b.reports); code != exit.Pass {
+		return &exit.Error{Code: code}
+	}
+	return nil
+}
+
+// Interruption says what an interrupt does to drills. Labs are removed, unless they are kept or
+// a cluster that was there before.
+func (b *Batch) Interruption(work []Job) cli.Interruption {
+	out := cli.Interruption{Changes: true, Cleans: "healing faults and removing the lab", Left: "Faults may be active, and the lab may be left.",
+		Next: fmt.Sprintf("`%s` heals and removes them.", b.App.OnDriver("etcdrill gc"))}
+	adopts := slices.ContainsFunc(work, func(j Job) bool { return j.Drill.Cluster.Adopt != nil })
+	if b.Keep != engine.KeepNever || adopts {
+		out.Cleans = "healing faults"
+	}
+	return out
+}
+
+func (b *Batch) stop() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.Failed != nil || b.failFast && ExitCode(b.reports) != exit.Pass && !allSkipped(b.reports)
+}
+
+// One runs one drill and renders its report.
+func (b *Batch) One(ctx context.Context, j Job) {
+	var run *judge.Run
+	parts := b.App.Parts.JudgeInto(&run)
+	// Not the run's seed: two machines may run the same one on the same hosts, and the lab has this name.
+	o := engine.Options{
+		Out: b.Out, ID: engine.NewID(j.Drill.Name, time.Now(), cli.AnySeed()), Seed: j.Seed, Keep: b.Keep,
+		Command: os.Args, Repeat: j.Repeat, Environment: cli.Environment(), Parts: &parts,
+	}
+	if j.number > 0 {
+		o.Environment[reports.Repetition] = strconv.Itoa(j.number + 1)
+	}
+	if o.Repeat == nil {
+		o.Repeat = append([]string{"etcdrill"}, os.Args[1:]...)
+	}
+	var story *reports.Story
+	if !b.Quiet {
+		how := reports.Terminal(os.Stderr, os.Getenv)
+		how.Verbose = b.App.Verbose
+		story = reports.NewStory(b.App.Err, how)
+		o.Tell, o.Ask = story.Tell, b.App.AskOnTerminal(how)
+	}
+	o.HandOver = b.HandOver
+	if c := b.App.NewConsole(b.Page, story != nil, reports.Terminal(os.Stderr, os.Getenv)); c != nil && o.HandOver == nil {
+		o.HandOver = c.HandOver
+	}
+	if b.Page != nil {
+		b.follow(&o, &parts)
+	}
+	if told := o.Tell; b.Tell != nil {
+		o.Tell = func(e lab.Event) {
+			if told != nil {
+				told(e)
+			}
+			b.Tell(e)
+		}
+	}
+	r, err := engine.Run(ctx, j.Drill, b.Driver, o)
+	if story != nil {
+		story.Close()
+	}
+	dir := filepath.Join(b.Out, o.ID)
+	if err == nil {
+		err = reports.Draw(dir, run, r)
+	}
+	if b.Live != nil && err == nil {
+		b.Live.ShowReport(dir)
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if err != nil {
+		b.Failed = fmt.Errorf("%s: %w", j.Drill.Name, err)
+	}
+	if file := (*fs.PathError)(nil); errors.As(err, &file) { // of the record or the reports
+		b.Failed = (&exit.Error{Code: exit.Trouble, Text: b.Failed.Error(), Err: err}).Advise("--out DIR writes the reports elsewhere")
+	}
+	if r == nil {
+		return
+	}
+	b.reports = append(b.reports, r)
+	if summary := os.Getenv("GITHUB_STEP_SUMMARY"); summary != "" {
+		if err := reports.StepSummary(summary, dir, run, r); err != nil {
+			fmt.Fprintln(b.App.Err, "the step summary could not be written:", err)
+		}
+	}
+	switch {
+	case b.Json:
+	case b.Many:
+		fmt.Fprintf(b.App.Err, "%-7s %s, seed %d, %.1fs: %s\n", r.Verdict, r.Drill, r.Seed, r.Duration, r.Reason)
+	default:
+		if err := reports.Text(b.App.Out, r, dir, reports.Terminal(os.Stdout, os.Getenv)); err != nil {
+			b.Failed = err
+		}
+	}
+}
+
+// follow makes the live page get what happens in a run.
+func (b *Batch) follow(o *engine.Options, parts *engine.Parts) {
+	o.Ask = commands{b.App}.askFirst(o.Ask, b.Live.Ask)
+	told, load := o.Tell, parts.Load
+	o.Tell = func(e lab.Event) {
+		if told != nil {
+			told(e)
+		}
+		b.Page.Tell(e)
+	}
+	parts.Load = func(ctx context.Context, c *lab.Cluster, spec lab.LoadSpec, h *lab.History, j *lab.Journal, seed uint64) (lab.Load, error) {
+		h.Tell(b.Page.Count)
+		return load(ctx, c, spec, h, j, seed)
+	}
+}
+
+// allSkipped tells that not one drill was performed.
+func allSkipped(rs []*lab.Report) bool {
+	return !slices.ContainsFunc(rs, func(r *lab.Report) bool { return r.Verdict != lab.Skipped })
+}
+
+// ExitCode is the contract's code for a set of reports. A skipped drill is no
+// error beside others. When all are skipped, nothing was tested.
+func ExitCode(rs []*lab.Report) int {
+	if len(rs) > 0 && allSkipped(rs) {
+		return exit.Trouble
+	}
+	rank := []int{exit.Pass, exit.Left, exit.Unknown, exit.Trouble, exit.Fail, exit.Interrupted} // worst last
+	worst := 0
+	for _, r := range rs {
+		code := map[lab.Verdict]int{lab.Fail: exit.Fail, lab.Error: exit.Trouble, lab.Inconclusive: exit.Unknown}[r.Verdict]
+		switch {
+		case r.Interrupted:
+			code = exit.Interrupted
+		case code == exit.Pass && len(r.Left) > 0:
+			code = exit.Left
+		}
+		worst = max(worst, slices.Index(rank, code))
+	}
+	return rank[worst]
+}

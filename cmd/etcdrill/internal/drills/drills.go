@@ -1,0 +1,249 @@
+package drills
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/scenarios"
+)
+
+// Choice is how drills are named on the command line.
+type Choice struct {
+	Tags []string
+	all  bool
+	set  map[string]string
+}
+
+func (c *Choice) flags(cmd *cobra.Command) {
+	cmd.Flags().StringSliceVar(&c.Tags, "tag", nil, "choose all drills with this tag (repeatable)")
+	cmd.Flags().BoolVar(&c.all, "all", false, "choose all drills except those tagged damage, which show a wrong way and fail")
+	cmd.Flags().StringToStringVar(&c.set, "set", nil, "set ${var:NAME} of the drill: NAME=VALUE")
+	cmd.ValidArgsFunction = completeDrills
+	cmd.RegisterFlagCompletionFunc("tag", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+		return allTags(), cobra.ShellCompDirectiveNoFileComp
+	})
+}
+
+func completeDrills(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+	return drillNames(), cobra.ShellCompDirectiveDefault
+}
+
+// drillNames lists the names of shipped drills, also those of earlier releases.
+func drillNames() []string {
+	var out []string
+	for _, f := range scenarios.All() {
+		out = append(append(out, f.Name), f.Also...)
+	}
+	return out
+}
+
+// source is a drill file that was found, not yet parsed.
+type source struct {
+	file string // for messages
+	text []byte
+}
+
+// find reads a drill by the name of a shipped one or by its file; "-" is
+// standard input.
+func find(name string) (source, error) {
+	if name == "-" {
+		text, err := lab.ReadAtMost(os.Stdin, lab.MaxYAML)
+		if err != nil {
+			return source{}, exit.Usagef("stdin: %s", err)
+		}
+		return source{"stdin", text}, nil
+	}
+	isFile := strings.ContainsRune(name, filepath.Separator) || strings.HasSuffix(name, ".yaml") || strings.HasSuffix(name, ".yml")
+	if f, err := scenarios.Find(name); err == nil && !isFile {
+		return source{f.Path, f.Source}, nil
+	}
+	text, err := lab.ReadInput(name, lab.MaxYAML)
+	if errors.Is(err, fs.ErrNotExist) && !isFile {
+		return source{}, exit.Usagef("no drill and no file is named %q%s", name, drill.SuggestWord(name, drillNames())).Advise("`etcdrill list` shows the drills")
+	}
+	if err != nil {
+		return source{}, exit.Usagef("%s", err)
+	}
+	return source{name, text}, nil
+}
+
+// Choose finds and parses what was chosen. Every problem of every file is in
+// the error.
+func Choose(a *cli.App, c *Choice, args []string) ([]*lab.Drill, error) {
+	var out []*lab.Drill
+	var bad, variables []string
+	add := func(s source, wanted func(*lab.Drill) bool) {
+		d, err := drill.Parse(s.file, s.text, a.Parts.Catalog, c.set)
+		switch {
+		case err != nil:
+			bad = append(bad, err.Error())
+		case wanted(d):
+			out = append(out, d)
+		default:
+			return
+		}
+		variables = append(variables, drill.ListVariables(s.text)...)
+	}
+	for _, name := range args {
+		s, err := find(name)
+		if err != nil {
+			return nil, err
+		}
+		add(s, func(*lab.Drill) bool { return true })
+	}
+	if c.all || len(c.Tags) > 0 {
+		for _, f := range scenarios.All() {
+			if len(c.set) == 0 && f.NeedsOutside() && !c.tagged(f.Source) {
+				continue
+			}
+			add(source{f.Path, f.Source}, func(d *lab.Drill) bool {
+				if d.Has("damage") && !slices.Contains(c.Tags, "damage") {
+					return false
+				}
+				return c.all || slices.ContainsFunc(c.Tags, d.Has)
+			})
+		}
+		if len(out) == 0 && len(bad) == 0 {
+			return nil, exit.Usagef("no shipped drill has the tag %s%s", strings.Join(c.Tags, " or "), drill.SuggestWord(c.Tags[0], allTags())).Advise("`etcdrill list --wide` shows tags")
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.set)) {
+		if !slices.Contains(variables, name) && len(out)+len(bad) > 0 {
+			bad = append(bad, fmt.Sprintf("--set %s: no drill that was chosen has a variable of that name%s", name, drill.SuggestWord(name, variables)))
+		}
+	}
+	if len(bad) > 0 {
+		return nil, exit.Usagef("%s", strings.Join(bad, "\n"))
+	}
+	if len(out) == 0 {
+		return nil, exit.Usagef("which drill? name one or more, or give --tag or --all").Advise("`etcdrill list` shows the drills")
+	}
+	return out, nil
+}
+
+// tagged tells whether a drill that needs something from outside was asked for by one of its
+// tags. Then the missing variable is worth an error.
+func (c *Choice) tagged(src []byte) bool {
+	return slices.ContainsFunc(readTags(src), func(t string) bool { return slices.Contains(c.Tags, t) })
+}
+
+// readTags finds the tags of a drill file without parsing it.
+func readTags(src []byte) []string {
+	for l := range strings.Lines(string(src)) {
+		if rest, ok := strings.CutPrefix(l, "tags:"); ok {
+			return strings.FieldsFunc(rest, func(r rune) bool { return strings.ContainsRune(" [],\n", r) })
+		}
+	}
+	return nil
+}
+
+// allTags lists the tags of all shipped drills.
+func allTags() []string {
+	var out []string
+	for _, f := range scenarios.All() {
+		out = append(out, readTags(f.Source)...)
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+func (a commands) validate() *cobra.Command {
+	var c Choice
+	cmd := &cobra.Command{
+		Use:   "validate NAME|FILE...",
+		Short: "Find all mistakes in drill files",
+		RunE: func(_ *cobra.Command, args []string) error {
+			ds, err := Choose(a.App, &c, args)
+			if err != nil {
+				return err
+			}
+			var valid []map[string]any
+			for _, d := range ds {
+				valid = append(valid, map[string]any{"file": d.File, "name": d.Name, "steps": len(d.Steps)})
+			}
+			return a.Print(valid, func() {
+				for _, d := range ds {
+					fmt.Fprintf(a.Out, "%s: ok: %s, %d steps\n", d.File, d.Name, len(d.Steps))
+				}
+			})
+		},
+	}
+	c.flags(cmd)
+	return cmd
+}
+
+func (a commands) show() *cobra.Command {
+	return &cobra.Command{
+		Use:               "show NAME",
+		Short:             "Print a drill file, for example to start your own",
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: completeDrills,
+		RunE: func(_ *cobra.Command, args []string) error {
+			s, err := find(args[0])
+			if err != nil {
+				return err
+			}
+			return a.Print(map[string]string{"file": s.file, "source": string(s.text)}, func() { a.Out.Write(s.text) })
+		},
+	}
+}
+
+func (a commands) plan() *cobra.Command {
+	var c Choice
+	var adopts cli.Adoption
+	cmd := &cobra.Command{
+		Use:   "plan NAME|FILE...",
+		Short: "Show what a drill would do, without doing it",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			ds, err := Choose(a.App, &c, args)
+			if err != nil {
+				return err
+			}
+			if err := adopts.Of(ds); err != nil {
+				return err
+			}
+			return a.printPlans(cmd.Context(), ds)
+		},
+	}
+	c.flags(cmd)
+	adopts.Flags(cmd)
+	return cmd
+}
+
+// printPlans prints what drills would do.
+func (a commands) printPlans(ctx context.Context, ds []*lab.Drill) error {
+	if err := a.CheckInventory(); err != nil {
+		return err
+	}
+	drv, err := a.Open()
+	if err != nil {
+		return err
+	}
+	var plans []map[string]string
+	for _, d := range ds {
+		var text strings.Builder
+		drill.Plan(&text, d, drv.Name(), drv.Capabilities(ctx).Lacks(d.AllNeeds()))
+		plans = append(plans, map[string]string{"drill": d.Name, "plan": text.String()})
+	}
+	return a.Print(plans, func() {
+		for i, p := range plans {
+			if i > 0 {
+				fmt.Fprintln(a.Out)
+			}
+			fmt.Fprint(a.Out, p["plan"])
+		}
+	})
+}

@@ -1,0 +1,66 @@
+package drills
+
+import (
+	"fmt"
+	"os"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/lab/teach"
+)
+
+// levels are the tags that say for which people a lesson is.
+var levels = []string{"beginner", "operator", "advanced"}
+
+// lesson is a drill in `lessons -o json`.
+type lesson struct {
+	listed
+	Level string `json:"level"`
+}
+
+// Level says for which people a lesson is.
+func (l listed) Level() string {
+	i := slices.IndexFunc(levels, func(word string) bool { return slices.Contains(l.Tags, word) })
+	return levels[max(i, 0)]
+}
+
+func (a commands) lessons() *cobra.Command {
+	return &cobra.Command{
+		Use:   "lessons",
+		Short: "List lessons about etcd, in order",
+		Long: `lessons lists drills for people who learn etcd, in the order in which they build on each other.
+A lesson asks what will happen, does it, and shows what was measured. Some end with an exercise:
+a problem that you solve yourself. On a terminal and with --live it waits for you; elsewhere, and
+with --quiet, it runs by itself.`,
+		Example: "  etcdrill lessons\n  etcdrill run lesson-01",
+		Args:    cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			found, err := Find(cmd.Context(), a.App, []string{teach.LessonGroup}, nil, []string{a.Driver})
+			if err != nil {
+				return err
+			}
+			var all []lesson
+			minutes, skipped := 0, map[string]int{}
+			for _, l := range found {
+				all = append(all, lesson{l, l.Level()})
+				minutes += l.Minutes
+				if why := l.Drivers[a.Driver]; why != "" {
+					skipped[why]++
+				}
+			}
+			return a.Print(all, func() {
+				cli.WriteTable(a.Out, "  LESSON\tMINUTES\tLEVEL\tEXERCISE\tWHAT", all, func(l lesson) []any {
+					return []any{markOf(l.listed, a.Driver) + l.Name, fmt.Sprintf("%7d", l.Minutes), l.Level, map[bool]string{true: "yes", false: "-"}[l.Exercises > 0], l.Title}
+				})
+				fmt.Fprintln(a.Out)
+				width := cli.TerminalWidth(os.Stdout, cli.HelpWidth)
+				if text := a.countSkipped(len(all), skipped); text != "" {
+					cli.WrapColumns(a.Out, width, "", 0, text)
+				}
+				fmt.Fprintf(a.Out, "%d lessons, %d minutes. To start the first one: etcdrill run %s\n", len(all), minutes, all[0].Name)
+			})
+		},
+	}
+}

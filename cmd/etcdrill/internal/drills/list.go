@@ -1,0 +1,323 @@
+package drills
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/drivers"
+	"github.com/etcdrill/etcdrill/drivers/local"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/scenarios"
+)
+
+// first are the drills that a new user starts with.
+var first = []string{"leader-kill", "put-get", "quorum-loss", "total-loss-restore", "stretch-and-back"}
+
+func (a commands) list() *cobra.Command {
+	var tags []string
+	var wide, names bool
+	cmd := &cobra.Command{
+		Use:   "list [GROUP|WORD...]",
+		Short: "List drills, by group or by words of their titles",
+		Long: `list shows the drills that run with --driver. Arguments choose a group, or drills with
+all these words in their name, title or tags. ` + "`etcdrill list steps`" + ` lists every
+action, fault and check with its arguments.`,
+		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+			return append(ListGroups(), "steps"), cobra.ShellCompDirectiveNoFileComp
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if len(args) == 1 && args[0] == "steps" {
+				return a.listSteps()
+			}
+			for _, t := range tags {
+				if !slices.Contains(allTags(), t) {
+					return exit.Usagef("no drill has the tag %s%s", t, drill.SuggestWord(t, allTags())).Advise("`etcdrill list --wide` shows tags")
+				}
+			}
+			ask := []string{a.Driver} // others may be slow to answer
+			if asJSON, _ := a.JSON(); asJSON || wide {
+				ask = drivers.Names()
+			}
+			found, err := Find(cmd.Context(), a.App, args, tags, ask)
+			if err != nil {
+				return err
+			}
+			if len(found) == 0 {
+				return exit.Usagef("no drill has these words in its name, title or tags: %s%s", strings.Join(args, " "), drill.SuggestWord(args[0], ListGroups()))
+			}
+			return a.Print(found, func() {
+				switch {
+				case names:
+					for _, l := range found {
+						fmt.Fprintln(a.Out, l.Name)
+					}
+				case wide:
+					writeWide(a.Out, found)
+				default:
+					a.writeList(found, len(args)+len(tags) == 0, cli.TerminalWidth(os.Stdout, cli.HelpWidth))
+				}
+			})
+		},
+	}
+	cmd.Flags().StringSliceVar(&tags, "tag", nil, "list only drills with this tag")
+	cmd.Flags().BoolVar(&wide, "wide", false, "also print tags, and whether each driver can run the drill")
+	cmd.Flags().BoolVar(&names, "names", false, "print only names")
+	return cmd
+}
+
+// listed is a drill in `list -o json`.
+type listed struct {
+	Name      string            `json:"name"`
+	Title     string            `json:"title"`
+	Group     string            `json:"group"`
+	Tags      []string          `json:"tags"`
+	Minutes   int               `json:"minutes,omitempty"`   // for a person who answers its questions
+	Exercises int               `json:"exercises,omitempty"` // that people can do
+	Drivers   map[string]string `json:"drivers"`             // "" = runs there, else why not
+}
+
+func ListGroups() []string {
+	var out []string
+	for _, f := range scenarios.All() {
+		if !slices.Contains(out, f.Group) {
+			out = append(out, f.Group)
+		}
+	}
+	return out
+}
+
+// Find finds the drills of a group, or with all words, and with one of the tags.
+// It asks some drivers whether they can run them.
+func Find(ctx context.Context, a *cli.App, words, tags, ask []string) ([]listed, error) {
+	var all []listed
+	caps := map[string]lab.Capabilities{}
+	for _, name := range ask {
+		drv, err := drivers.New(name, a.Options())
+		if err != nil {
+			return nil, exit.Usagef("%s", err)
+		}
+		caps[name] = drv.Capabilities(ctx)
+	}
+	for _, f := range scenarios.All() {
+		// Variables get their own name as value: the list needs no values.
+		d, err := drill.Parse(f.Path, f.Source, a.Parts.Catalog, drill.FillVariables(f.Source))
+		if err != nil {
+			return nil, err
+		}
+		if len(tags) > 0 && !slices.ContainsFunc(tags, d.Has) || !matches(d, f, words) {
+			continue
+		}
+		l := listed{Name: d.Name, Title: d.Title, Group: f.Group, Tags: d.Tags, Minutes: d.Minutes, Drivers: map[string]string{}}
+		for s := range d.Each {
+			if s.Exercise != nil {
+				l.Exercises++
+			}
+		}
+		for name, c := range caps {
+			if l.Drivers[name] = Unusable(c); l.Drivers[name] == "" {
+				l.Drivers[name] = strings.Join(c.Lacks(d.AllNeeds()), "; ")
+			}
+		}
+		all = append(all, l)
+	}
+	return all, nil
+}
+
+// matches tells whether a drill is of the group, or has all words.
+func matches(d *lab.Drill, f scenarios.File, words []string) bool {
+	if len(words) == 1 && slices.Contains(ListGroups(), words[0]) {
+		return f.Group == words[0]
+	}
+	text := strings.ToLower(strings.Join(slices.Concat([]string{d.Name, d.Title}, d.Tags, f.Also), " "))
+	return !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(text, strings.ToLower(w)) })
+}
+
+// writeList writes drills by group. It ends with what fits on one screen: how many can't run here,
+// and, if all drills are listed, those to start with.
+func (a commands) writeList(found []listed, all bool, width int) {
+	column := 28
+	if width > 100 {
+		for _, l := range found {
+			column = max(column, len(l.Name)+4)
+		}
+	}
+	group, skipped := "", map[string]int{}
+	for i, l := range found {
+		if l.Group != group {
+			if i > 0 {
+				fmt.Fprintln(a.Out)
+			}
+			group = l.Group
+			fmt.Fprintf(a.Out, "%s:\n", group)
+		}
+		if why := l.Drivers[a.Driver]; why != "" {
+			skipped[why]++
+		}
+		cli.WrapColumns(a.Out, width, markOf(l, a.Driver)+l.Name, column, l.Title)
+	}
+	if text := a.countSkipped(len(found), skipped); text != "" {
+		fmt.Fprintln(a.Out)
+		cli.WrapColumns(a.Out, width, "", 0, text)
+	}
+	if !all {
+		return
+	}
+	fmt.Fprintf(a.Out, "\n%d drills. Start with:\n", len(found))
+	for _, name := range first {
+		for _, l := range found {
+			if l.Name == name {
+				cli.WrapColumns(a.Out, width, "  "+name, column, l.Title)
+			}
+		}
+	}
+	run := "etcdrill run " + first[0]
+	if skipped := slices.ContainsFunc(found, func(l listed) bool { return l.Name == first[0] && l.Drivers[a.Driver] != "" }); skipped {
+		run += " --driver " + local.Name
+	}
+	fmt.Fprintln(a.Out, "To run one:", run)
+	fmt.Fprintln(a.Out, "To learn etcd step by step: etcdrill lessons")
+}
+
+// markOf is what stands before the name of a drill: a dash if the driver can't run it.
+func markOf(l listed, driver string) string {
+	if l.Drivers[driver] != "" {
+		return "- "
+	}
+	return "  "
+}
+
+// countSkipped says how many of the drills can't run here. skipped has their numbers by reason.
+func (a commands) countSkipped(drills int, skipped map[string]int) string {
+	count, doctor := 0, "etcdrill doctor"
+	for why, n := range skipped {
+		if n == drills {
+			return fmt.Sprintf("With --driver %s none of them can run here: %s", a.Driver, why)
+		}
+		count += n
+	}
+	if a.Driver != local.Name {
+		doctor += " --driver " + a.Driver
+	}
+	switch count {
+	case 0:
+		return ""
+	case 1:
+		return fmt.Sprintf("The drill marked - can't run here with --driver %s. `%s` says what is missing.", a.Driver, doctor)
+	}
+	return fmt.Sprintf("The %d drills marked - can't run here with --driver %s. `%s` says what is missing.", count, a.Driver, doctor)
+}
+
+// writeWide writes a line for each drill with all that is known of it.
+func writeWide(out io.Writer, found []listed) {
+	cli.WriteTable(out, "DRILL\tGROUP\t"+strings.ToUpper(strings.Join(drivers.Names(), "\t"))+"\tTAGS\tTITLE", found, func(l listed) []any {
+		cells := []any{l.Name, l.Group}
+		for _, name := range drivers.Names() {
+			cells = append(cells, map[bool]string{true: "runs", false: "skipped"}[l.Drivers[name] == ""])
+		}
+		return append(cells, strings.Join(l.Tags, ","), l.Title)
+	})
+}
+
+// Unusable is why a driver can do nothing here: the one reason it gives for
+// everything. It is empty when it can do something.
+func Unusable(c lab.Capabilities) string {
+	why := ""
+	for _, w := range c {
+		if w == "" || why != "" && w != why {
+			return ""
+		}
+		why = w
+	}
+	return why
+}
+
+// stepKind is an action, a fault or a check in `list steps -o json`.
+type stepKind struct {
+	Step      string     `json:"step"` // do, break or check
+	Name      string     `json:"name"`
+	Doc       string     `json:"doc"`
+	Arguments []argument `json:"arguments"`
+}
+
+type argument struct {
+	Key      string `json:"key"`
+	Type     string `json:"type"`
+	Doc      string `json:"doc"`
+	Default  string `json:"default,omitempty"`
+	Required bool   `json:"required,omitempty"`
+}
+
+func (a commands) listSteps() error {
+	kinds := listDocs("do", a.Parts.Catalog.Do)
+	kinds = append(kinds, listDocs("break", a.Parts.Catalog.Break)...)
+	kinds = append(kinds, listDocs("check", a.Parts.Catalog.Check)...)
+	width := cli.TerminalWidth(os.Stdout, math.MaxInt)
+	return a.Print(kinds, func() {
+		for _, v := range kinds {
+			fmt.Fprintf(a.Out, "%s: %s\n", v.Step, v.Name)
+			cli.WrapColumns(a.Out, width, "", 4, v.Doc)
+			var rows [][]string
+			for _, f := range v.Arguments {
+				note := f.Doc
+				if f.Required {
+					note += " (required)"
+				} else if f.Default != "" {
+					note += " (" + f.Default + ")"
+				}
+				rows = append(rows, []string{f.Key, f.Type, note})
+			}
+			writeArguments(a.Out, width, rows)
+		}
+		var selectors, terms [][]string
+		for _, r := range lab.SelectorNames() {
+			selectors = append(selectors, []string{r, lab.Selectors[r]})
+		}
+		for _, term := range slices.Sorted(maps.Keys(lab.ExpectTerms)) {
+			terms = append(terms, []string{term, lab.ExpectTerms[term].Doc})
+		}
+		fmt.Fprintln(a.Out, "selector: names of members, or one of these, resolved when the step begins:")
+		writeArguments(a.Out, width, selectors)
+		fmt.Fprintln(a.Out, "expect: one of these, most of them compared with a time or a number:")
+		writeArguments(a.Out, width, terms)
+	})
+}
+
+// writeArguments writes rows below each other. Their last cell is wrapped.
+func writeArguments(out io.Writer, width int, rows [][]string) {
+	widths := map[int]int{}
+	for _, row := range rows {
+		for i, cell := range row {
+			widths[i] = max(widths[i], len(cell))
+		}
+	}
+	for _, row := range rows {
+		line, last := "      ", len(row)-1
+		for i, cell := range row[:last] {
+			line += fmt.Sprintf("%-*s  ", widths[i], cell)
+		}
+		cli.WrapColumns(out, width, strings.TrimRight(line, " "), len(line), row[last])
+	}
+}
+
+func listDocs[V interface{ Doc() string }](step string, table map[string]func() V) []stepKind {
+	var out []stepKind
+	for _, w := range drill.ListDocs(table) {
+		v := stepKind{Step: step, Name: w[0], Doc: w[1], Arguments: []argument{}}
+		for _, f := range drill.Fields(table[w[0]]()) {
+			v.Arguments = append(v.Arguments, argument{Key: f.Key, Type: f.Type, Doc: f.Doc, Default: f.Default, Required: f.Need})
+		}
+		out = append(out, v)
+	}
+	return out
+}

@@ -1,0 +1,178 @@
+// Package hunts has the command that looks for unknown bugs in etcd.
+package hunts
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"runtime"
+	"time"
+
+	"github.com/goccy/go-yaml"
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/hunt"
+)
+
+// Command makes `etcdrill hunt`.
+func Command(a *cli.App) *cobra.Command {
+	var (
+		h     hunt.Coordinator
+		limit time.Duration
+		until string
+		first uint64
+		store string
+		many  = hunt.Pods{Version: cli.Version()}
+		dry   bool
+
+		upgradeTo string
+	)
+	cmd := &cobra.Command{
+		Use:   "hunt [DIRECTORY...]",
+		Short: "Look for unknown bugs of etcd with random drills",
+		Long: `hunt runs random drills until the time is over. What it finds is repeated, and the
+drill is made as small as possible. A hunt that was interrupted continues if it is
+started again with the same --out. With directories, the report also has the
+results of the hunts there.
+
+With --store, several machines hunt together. --on kubernetes starts them.`,
+	}
+	cmd.RunE = func(cmd *cobra.Command, others []string) error {
+		h.Parts, h.Say, h.Environment, h.Works = a.Parts, a.Say, cli.Environment(), cmd.Flags().Changed("worker")
+		end := time.Now().Add(limit)
+		switch {
+		case h.Parallel < 1:
+			return exit.Usagef("--parallel: expected at least 1")
+		case h.Worker < 0:
+			return exit.Usagef("--worker: expected a number from 0 on")
+		case until != "":
+			var err error
+			if end, err = time.Parse(time.RFC3339, until); err != nil {
+				return exit.Usagef("--until: expected a time such as %s", time.Now().UTC().Format(time.RFC3339))
+			}
+		}
+		var err error
+		if h.Release, err = hunt.FindRelease(cmd.Context(), h.Etcd); err != nil {
+			return err
+		}
+		if h.Driver, err = a.OpenNew(); err != nil {
+			return err
+		}
+		if err := h.Prepare(cmd.Context(), first, upgradeTo); err != nil {
+			return err
+		}
+		if many.On != "" {
+			many.Parallel = 1 // that of this machine says nothing about others
+			if cmd.Flags().Changed("parallel") {
+				many.Parallel = h.Parallel
+			}
+			if err := many.Plan(&h, first, store, upgradeTo, end); err != nil {
+				return err
+			}
+			if dry {
+				return printManifests(a, many.Manifests())
+			}
+		}
+		if err := h.Open(cmd.Context(), store, others); err != nil {
+			return err
+		}
+		failed := runHunt(cmd.Context(), a, &h, &many, end)
+		return cmp.Or(failed, h.Close())
+	}
+	f := cmd.Flags()
+	f.DurationVar(&limit, "for", 30*time.Minute, "run drills for this `time`; 0s only writes the report")
+	f.StringVar(&until, "until", "", "run drills until this `time` instead, such as 2027-01-31T18:00:00Z")
+	f.Uint64Var(&first, "seed", 1, "first seed")
+	f.IntVar(&h.Parallel, "parallel", max(1, runtime.NumCPU()/2), "run this many drills side by side")
+	f.StringVar(&upgradeTo, "upgrade-to", "", "let some drills upgrade to this `release` (default for etcd 3.6: the embedded one)")
+	f.StringVar(&h.Out, "out", "etcdrill-hunt", "keep results in this `dir`")
+	f.StringVar(&store, "store", "", "share results with other machines in this `store`: a directory, or s3://BUCKET/PREFIX?endpoint=URL")
+	f.IntVar(&h.Worker, "worker", 0, fmt.Sprintf("be this machine of several: its seeds begin `N` x %d after --seed, and findings don't change the exit code", hunt.Block))
+	podFlags(f, &many, &dry)
+	cli.EtcdFlag(cmd, &h.Etcd)
+	return cmd
+}
+
+func printSummary(out io.Writer, h *hunt.Coordinator, s hunt.Summary) {
+	fmt.Fprintf(out, "etcd %s: %s in %s of drills, %d of them judged. %s reached.\n", s.Etcd, lab.Counted(s.Runs, "run"),
+		(time.Duration(s.Seconds) * time.Second).String(), s.Judged, lab.Counted(s.States, "state"))
+	if len(s.Findings) > 0 {
+		fmt.Fprintln(out)
+		cli.WriteTable(out, "  FINDING\tSEEN AGAIN\tSTEPS\tLOOKS LIKE\tDRILL", s.Findings, func(f hunt.Finding) []any {
+			return []any{"  " + f.Sign, fmt.Sprintf("%d of %d", f.Seen, f.Runs), f.Steps, cmp.Or(f.Known, "-"), h.FileOf(f)}
+		})
+		again := []string{"etcdrill", "run", h.FileOf(s.Findings[0])}
+		if h.Etcd != "" {
+			again = append(again, "--etcd", h.Etcd)
+		}
+		again = append(again, "--seed", fmt.Sprint(s.Findings[0].RunSeed))
+		fmt.Fprintf(out, "\nRepeat: %s\n", lab.Quote(again))
+	}
+	if n := s.Runs - s.Judged; n > 0 {
+		fmt.Fprintf(out, "\nNothing is known of %s:\n", lab.Counted(n, "run"))
+		reasons := s.ListReasons()
+		for _, r := range reasons[:min(len(reasons), 5)] {
+			fmt.Fprintf(out, "  %4d  %s\n", r.Runs, r.Why)
+		}
+	}
+	if s.Runs > 0 {
+		fmt.Fprintf(out, "\nReport: %s\n", h.Page())
+	}
+}
+
+func podFlags(f *pflag.FlagSet, m *hunt.Pods, dry *bool) {
+	f.StringVar(&m.On, "on", "", "run the drills on `"+hunt.OnKubernetes+"`, in Pods that a Job starts")
+	f.StringVar(&m.Context, "context", "", "use the cluster of this `context` of your kubeconfig")
+	f.StringVar(&m.Kubeconfig, "kubeconfig", "", "`file` with the context (default: $KUBECONFIG, then ~/.kube/config)")
+	f.StringVar(&m.Namespace, "namespace", "", "create the Job in this `namespace` (default: that of the context)")
+	f.IntVar(&m.Workers, "workers", 1, "start this many Pods. Each has two processors for each drill that --parallel allows")
+	f.StringVar(&m.Memory, "memory", "1Gi", "`size` of the memory for each drill that runs side by side")
+	f.StringVar(&m.Image, "image", "", "container `image` of the Pods (default: "+hunt.Images+" of this release)")
+	f.BoolVar(dry, "dry-run", false, "print what would be created in the cluster, and create nothing")
+	for _, name := range []string{"on", "context", "kubeconfig", "namespace", "workers", "memory", "image", "dry-run"} {
+		cli.GroupFlag(f.Lookup(name), cli.KubeFlags)
+	}
+}
+
+// runHunt hunts here or in Pods, prints the result, and gives it an exit code.
+func runHunt(ctx context.Context, a *cli.App, h *hunt.Coordinator, pods *hunt.Pods, end time.Time) error {
+	var failed error
+	if pods.On == "" {
+		a.Interrupts.Set(cli.Interruption{Changes: true, Cleans: "healing faults and removing the labs", Left: "Faults may be active, and labs may be left.",
+			Next: fmt.Sprintf("`%s` heals and removes them.", a.OnDriver("etcdrill gc"))})
+		failed = h.Search(ctx, end)
+	} else {
+		a.Interrupts.Set(cli.Interruption{Changes: true, Cleans: "removing the Job " + pods.Name(), Left: "The Job may be left.",
+			Next: fmt.Sprintf("`%s` removes it, and the same command continues it.", pods.RemoveCommand())})
+		if err := pods.Start(ctx, h); err != nil {
+			return err
+		}
+		failed = pods.Follow(ctx, h)
+	}
+	s, err := h.Finish(ctx)
+	if err == nil {
+		err = a.Print(s, func() { printSummary(a.Out, h, s) })
+	}
+	switch {
+	case err != nil || h.Works:
+	case s.Verdict() == lab.Fail:
+		err = &exit.Error{Code: exit.Fail}
+	case s.Verdict() == lab.Inconclusive && s.Runs > 0:
+		err = &exit.Error{Code: exit.Unknown}
+	}
+	return cmp.Or(err, failed, ctx.Err())
+}
+
+func printManifests(a *cli.App, all []any) error {
+	return a.Print(map[string]any{"apiVersion": "v1", "kind": "List", "items": all}, func() {
+		for _, one := range all {
+			text, _ := yaml.Marshal(one) // of maps and texts
+			fmt.Fprintf(a.Out, "---\n%s", text)
+		}
+	})
+}

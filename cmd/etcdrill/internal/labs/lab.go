@@ -1,0 +1,215 @@
+package labs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/drivers/lifecycle"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/rehearsal"
+)
+
+// The commands for a lab that stays. They take the lab's name as --lab, and
+// need none when there is just one.
+
+func (a commands) up() *cobra.Command {
+	spec := lab.Spec{}
+	var adopts cli.Adoption
+	var like likeness
+	cmd := &cobra.Command{
+		Use:   "up [NAME]",
+		Short: "Start a lab and keep it running",
+		Args:  cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			id := "lab"
+			if len(args) == 1 {
+				id = args[0]
+			}
+			if err := adopts.Spec(&spec); err != nil {
+				return err
+			}
+			if err := drill.Check(&spec); err != nil {
+				return exit.Usagef("%s", err)
+			}
+			drv, err := a.OpenNew()
+			if err != nil {
+				return err
+			}
+			drv, done, err := like.driver(cmd.Context(), a.App, drv, &spec)
+			if err != nil {
+				return err
+			}
+			defer func() { err = errors.Join(err, done()) }()
+			if needs := spec.Needs(); needs != nil {
+				if lacks := drv.Capabilities(cmd.Context()).Lacks(needs); lacks != nil {
+					return exit.Usagef("--driver %s: %s", drv.Name(), lacks[0])
+				}
+			}
+			var forecasts map[string][]byte
+			aside := ""
+			defer func() {
+				if aside != "" {
+					a.Say("the snapshots and backups of %s are kept in %s", id, aside)
+				}
+			}()
+			if old, err := drv.Open(cmd.Context(), id); err == nil && takesOver(old, spec) {
+				if forecasts, err = rehearsal.ReadForecasts(old); err != nil {
+					return err
+				}
+				root, err := lifecycle.FindRoot(a.Options().Root)
+				if err != nil {
+					return err
+				}
+				if aside, err = lifecycle.SetBackupsAside(root, old.ID, old.Dir); err != nil {
+					return err
+				}
+				if err := drv.Down(cmd.Context(), id); err != nil {
+					return err
+				}
+			} else if err == nil {
+				return exit.Usagef("a lab named %q exists already", id).Advise("`etcdrill up NAME` takes another name, `etcdrill down %s` removes the lab", id)
+			} else if err := cli.ExplainLab(cmd.Context(), drv, id, err); !errors.Is(err, cli.ErrNoLab) {
+				return err
+			}
+			start := time.Now()
+			c, err := a.MakeLab(cmd.Context(), drv, id, spec)
+			if err != nil {
+				return err
+			}
+			if aside != "" {
+				if err := os.Rename(aside, filepath.Join(c.Dir, lab.BackupsDir)); err != nil {
+					return err
+				}
+				aside = ""
+			}
+			if err := drv.Keep(cmd.Context(), id); err != nil {
+				return errors.Join(err, drv.Down(context.WithoutCancel(cmd.Context()), id))
+			}
+			a.Interrupts.Set(cli.Interruption{}) // the lab stays
+			for name, data := range forecasts {
+				if err := os.WriteFile(filepath.Join(c.Dir, name), data, 0o600); err != nil {
+					return err
+				}
+			}
+			for _, line := range c.Found {
+				fmt.Fprintln(a.Err, line)
+			}
+			try := [2]string{"etcdrill break crash leader", "break it"}
+			switch {
+			case spec.Adopt != nil && spec.Adopt.ReadOnly():
+				try = [2]string{"etcdrill up copy --like " + id + " --driver local", "a copy, to break and repair"}
+			case spec.Adopt != nil:
+				try = [2]string{"etcdrill help recovery", "restore, move, upgrade, replace"}
+			}
+			clients := "use etcdctl"
+			if len(kube.Servers(c)) > 0 {
+				clients = "use etcdctl and kubectl"
+			}
+			fmt.Fprintf(a.Err, `Lab %s is up after %s. Next:
+  eval "$(etcdrill env)"                    %s
+  %-40s  %s
+  etcdrill down %s
+
+`, id, time.Since(start).Round(time.Millisecond), clients, try[0], try[1], id)
+			return a.printStatus(cmd.Context(), c)
+		},
+	}
+	cli.FieldFlags(cmd, &spec)
+	cli.FieldFlags(cmd, &spec.Kube)
+	for _, f := range drill.Fields(&spec.Kube) {
+		cli.GroupFlag(cmd.Flags().Lookup(f.Key), cli.KubeFlags)
+	}
+	like.flags(cmd)
+	adopts.Flags(cmd)
+	return cmd
+}
+
+// takesOver tells whether a new lab is of the same cluster as one that was adopted read-only, and
+// allows changes. Then it takes the place of the other one.
+func takesOver(old *lab.Cluster, spec lab.Spec) bool {
+	was, now := old.Spec.Adopt, spec.Adopt
+	return was != nil && now != nil && was.Name == now.Name && was.ReadOnly() && !now.ReadOnly()
+}
+
+func (a commands) down() *cobra.Command {
+	var all, yes, abandon bool
+	cmd := &cobra.Command{
+		Use:               "down [NAME]",
+		Short:             "Remove a lab",
+		Args:              cobra.MaximumNArgs(1),
+		ValidArgsFunction: a.CompleteLabs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			drv, err := a.OpenFor(strings.Join(args, ""))
+			if err != nil {
+				return err
+			}
+			left, err := drv.ListLabs(cmd.Context())
+			// The inventory may have lost hosts beside those of the lab that is named.
+			if err != nil && (all || len(args) == 0 || !slices.Contains(cli.LabNames(left), args[0])) {
+				return err
+			}
+			if all && len(left) > 1 {
+				if err := a.Confirm(fmt.Sprintf("Remove %d labs with their data?", len(left)), yes); err != nil {
+					return err
+				}
+			}
+			a.Interrupts.Set(cli.Interruption{Changes: true, Left: "The rest of the lab is still there.", Next: fmt.Sprintf("`%s` removes it.", a.OnDriver(strings.Join(append([]string{"etcdrill down"}, args...), " ")))})
+			removed, errs := []string{}, []error{}
+			for _, l := range left {
+				if all || len(args) == 1 && l.ID == args[0] || len(args) == 0 && len(left) == 1 {
+					err := a.removeLab(cmd.Context(), drv, l.ID, abandon)
+					errs = append(errs, err)
+					if err == nil {
+						removed = append(removed, l.ID)
+					}
+				}
+			}
+			if len(errs) == 0 && !all {
+				return cli.NoLab(left, args)
+			}
+			if slices.Contains(removed, os.Getenv("ETCDRILL_LAB")) {
+				a.Say("this shell still has the settings of that lab: eval \"$(etcdrill env --unset)\"")
+			}
+			return errors.Join(errors.Join(errs...), a.Print(removed, func() {
+				for _, id := range removed {
+					fmt.Fprintln(a.Out, id)
+				}
+			}))
+		},
+	}
+	cmd.Flags().BoolVar(&all, "all", false, "remove all labs of this driver, also those of other users")
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask before --all")
+	cmd.Flags().BoolVar(&abandon, "abandon", false, "release an existing cluster even though an operation on it is unfinished")
+	return cmd
+}
+
+// removeLab removes a lab. An unfinished operation on an existing cluster prevents that, unless it is abandoned.
+func (a commands) removeLab(ctx context.Context, drv lab.Driver, id string, abandon bool) error {
+	err := drv.Down(ctx, id)
+	var open *operation.UnfinishedError
+	switch {
+	case !errors.As(err, &open):
+		return err
+	case !abandon:
+		refused := &exit.Error{Code: exit.Fail, Text: "nothing was removed, because members would start on half-changed data: " + open.State.String(), Err: err}
+		return refused.Advise("run `etcdrill resume --lab %s` or `etcdrill rollback --lab %[1]s` first. If neither can work any more, --abandon gives the operation up", id)
+	}
+	a.Say("abandoning %s. Check the members' data directories before you rely on the cluster", open.State)
+	if err := open.Abandon("abandoned by down"); err != nil {
+		return err
+	}
+	return drv.Down(ctx, id)
+}

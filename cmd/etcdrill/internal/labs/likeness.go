@@ -1,0 +1,53 @@
+package labs
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/rehearsal"
+)
+
+// likeness is what the command line says about a copy of another lab.
+type likeness struct {
+	name    string
+	options rehearsal.Options
+	cmd     *cobra.Command
+}
+
+func (l *likeness) flags(cmd *cobra.Command) {
+	l.cmd = cmd
+	cmd.Flags().StringVar(&l.name, "like", "", "copy this `lab` or adopted cluster, with its data; nothing is changed there")
+	cmd.Flags().BoolVar(&l.options.WithoutSecrets, "without-secrets", false, "leave the Secrets of Kubernetes out of the copy")
+}
+
+// driver makes a driver for copies, and changes the spec to that of a copy. Without --like it
+// returns the given driver. The caller calls done.
+func (l *likeness) driver(ctx context.Context, a *cli.App, d lab.Driver, spec *lab.Spec) (_ lab.Driver, done func() error, err error) {
+	if l.name == "" {
+		if l.options.WithoutSecrets {
+			return nil, nil, exit.Usagef("--without-secrets: expected with --like only")
+		}
+		return d, func() error { return nil }, nil
+	}
+	if l.cmd.Flags().Changed("members") || spec.Adopt != nil {
+		return nil, nil, exit.Usagef("--like %s: the copy has the members of the original: leave out --members and --adopt", l.name)
+	}
+	c, err := a.CopyLab(ctx, l.name, d, l.options)
+	if err != nil {
+		return nil, nil, err
+	}
+	given := *spec
+	*spec = c.Spec
+	to := drill.Fields(spec)
+	for i, f := range drill.Fields(&given) {
+		if l.cmd.Flags().Changed(f.Key) {
+			to[i].Copy(f)
+		}
+	}
+	return c.Driver(d, a.Parts.Look), c.Close, nil
+}

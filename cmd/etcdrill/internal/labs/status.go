@@ -1,0 +1,228 @@
+package labs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/engine"
+	"github.com/etcdrill/etcdrill/lab/inspect/cause"
+	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
+	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
+)
+
+func (a commands) status() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:               "status [NAME]",
+		Short:             "Show the members and active faults of a lab, or all labs",
+		Args:              cobra.MaximumNArgs(1),
+		ValidArgsFunction: a.CompleteLabs,
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if a.Opened != nil { // for an exercise, which doesn't say what was broken
+			a.writeStatus(a.Opened, a.Parts.Look(cmd.Context(), a.Opened), nil, nil, nil, nil)
+			return nil
+		}
+		drv, err := a.OpenFor(strings.Join(args, ""))
+		if err != nil {
+			return err
+		}
+		left, err := drv.ListLabs(cmd.Context())
+		if err != nil && len(left) == 0 {
+			return err
+		}
+		if len(args) == 0 && len(left) != 1 && len(cli.KeptLabs(left)) != 1 {
+			return errors.Join(a.printLabs(cmd.Context(), drv, left), err)
+		}
+		name := ""
+		if len(args) == 1 {
+			name = args[0]
+		}
+		c, err := a.Cluster(cmd.Context(), name)
+		if err != nil {
+			return err
+		}
+		return a.printStatus(cmd.Context(), c)
+	}
+	return cmd
+}
+
+func (a commands) printLabs(ctx context.Context, drv lab.Driver, left []lab.FoundLab) error {
+	return a.Print(left, func() {
+		if len(left) == 0 {
+			fmt.Fprintln(a.Out, "no labs; `etcdrill up` makes one")
+			return
+		}
+		cli.WriteTable(a.Out, "LAB\tMEMBERS\tAGE\tSTATE", left, func(l lab.FoundLab) []any {
+			state := "left over: `etcdrill gc` removes it"
+			if l.Keep {
+				state = "kept"
+			} else if l.Owned {
+				state = "running a drill"
+			}
+			return []any{l.ID, a.countUp(ctx, drv, l.ID), time.Since(l.Created).Round(time.Second), state}
+		})
+	})
+}
+
+// countUp says how many members of a lab answer, such as "2 of 3 up".
+func (a commands) countUp(ctx context.Context, drv lab.Driver, id string) string {
+	c, err := drv.Open(ctx, id)
+	if err != nil {
+		return "unknown"
+	}
+	up, members := 0, 0
+	for _, s := range a.Parts.Look(ctx, c) {
+		if s.Up {
+			up++
+		}
+		if !s.Absent {
+			members++
+		}
+	}
+	return fmt.Sprintf("%d of %d up", up, members)
+}
+
+func (a commands) printStatus(ctx context.Context, c *lab.Cluster) error {
+	look := a.Parts.Look(ctx, c)
+	open, err := engine.OpenCleanupLog(c.Dir).Pending()
+	if err != nil {
+		return err
+	}
+	unfinished, err := operation.Unfinished(c)
+	if err != nil {
+		return err
+	}
+	servers, balancers := kube.Look(ctx, c), provision.LookAtBalancers(ctx, c)
+	out := map[string]any{"lab": c.ID, "driver": c.Driver, "members": look, "api_servers": servers, "balancers": balancers, "faults": append([]engine.Cleanup{}, open...), "unfinished": unfinished}
+	var pods []kube.Pod
+	if c.Spec.Kube.HasPods() {
+		if pods, err = kube.ListSystemPods(ctx, c); err != nil {
+			a.Say("system Pods: %s", err)
+		}
+		out["system_pods"] = append([]kube.Pod{}, pods...)
+	}
+	advice := []state.Advice{}
+	if unfinished == nil && len(open) == 0 {
+		advice = append(advice, state.Advise(ctx, c, look)...)
+	}
+	out["advice"] = advice
+	return a.Print(out, func() {
+		a.writeStatus(c, look, servers, balancers, open, unfinished)
+		a.writeDown(ctx, c, look, advice)
+		a.writeSystemPods(pods)
+	})
+}
+
+func (a commands) writeStatus(c *lab.Cluster, look []lab.Status, servers []kube.Status, balancers []kube.Status, open []engine.Cleanup, unfinished *operation.State) {
+	dash := func(v any) string {
+		if t := fmt.Sprint(v); t != "" && t != "0" {
+			return t
+		}
+		return "-"
+	}
+	cli.WriteTable(a.Out, "MEMBER\tSTATE\tROLE\tTERM\tINDEX\tREVISION\tVERSION\tENDPOINT", c.Nodes, func(n *lab.Node) []any {
+		s, _ := lab.FindStatus(look, n.Name)
+		state := "up"
+		switch {
+		case s.Absent:
+			state = "no member"
+		case !s.Up:
+			state = "down"
+		}
+		return []any{n.Name, state, dash(s.Role), dash(s.Term), dash(s.Index), dash(s.Revision), dash(s.Version), n.Etcd.ClientURL}
+	})
+	a.writeServers(servers)
+	a.writeBalancers(balancers)
+	if adopted := c.Spec.Adopt; adopted != nil {
+		fmt.Fprintf(a.Out, "adopted: %s%s\n", adopted.Name, map[bool]string{true: ", read-only", false: ", changes allowed"}[adopted.ReadOnly()])
+	}
+	for _, d := range open {
+		fmt.Fprintf(a.Out, "active fault: %s (%s). To heal it: etcdrill heal %s\n", d.Name, d.Fault, d.Name)
+	}
+	if unfinished != nil {
+		fmt.Fprintf(a.Out, "interrupted operation: %s. To continue: etcdrill resume. To undo it: etcdrill rollback\n", unfinished)
+	}
+}
+
+// writeSystemPods prints how many Pods of the control plane work, and which don't.
+func (a commands) writeSystemPods(pods []kube.Pod) {
+	var broken []string
+	for _, p := range pods {
+		if !p.Works() {
+			broken = append(broken, p.String())
+		}
+	}
+	if len(pods) > 0 {
+		fmt.Fprintf(a.Out, "\nsystem Pods: %d of %d work\n", len(pods)-len(broken), len(pods))
+	}
+	for _, b := range broken {
+		fmt.Fprintf(a.Out, "  %s\n", b)
+	}
+}
+
+// writeServers prints the state of the API servers, nothing if there is none.
+func (a commands) writeServers(servers []kube.Status) {
+	if len(servers) > 0 {
+		fmt.Fprintln(a.Out)
+		cli.WriteTable(a.Out, "API SERVER\tSTATE\tFAILING\tENDPOINT", servers, func(s kube.Status) []any {
+			return []any{s.Node, s.State(), cmp.Or(strings.Join(s.Failing, ", "), "-"), s.URL}
+		})
+	}
+}
+
+// writeBalancers prints the state of the balancers, nothing if there is none.
+func (a commands) writeBalancers(balancers []kube.Status) {
+	if len(balancers) > 0 {
+		fmt.Fprintln(a.Out)
+		cli.WriteTable(a.Out, "BALANCER\tSTATE\tFAILING\tVIRTUAL IP\tENDPOINT", balancers, func(b kube.Status) []any {
+			return []any{b.Node, b.State(), cmp.Or(strings.Join(b.Failing, ", "), "-"), cmp.Or(b.VirtualIP, "-"), b.URL}
+		})
+	}
+}
+
+// writeDown prints why members are down, as far as their hosts tell, and what to do.
+func (a commands) writeDown(ctx context.Context, c *lab.Cluster, look []lab.Status, advice []state.Advice) {
+	ctx, cancel := context.WithTimeout(ctx, c.Spec.Long(2*time.Second))
+	defer cancel()
+	why := make([]string, len(c.Nodes))
+	lab.Each(c.Nodes, func(i int, n *lab.Node) error {
+		if look[i].Up || look[i].Absent || slices.ContainsFunc(advice, func(x state.Advice) bool { return x.Member == n.Name }) {
+			return nil
+		}
+		if s, err := n.Etcd.State(ctx); err == nil && !s.Running && s.Exit != "" {
+			why[i] = fmt.Sprintf("%s does not run: %s", n.Name, s.Exit)
+			if said := cause.Ask(ctx, n, s); said.IsFound() && len(advice) == 0 { // a fault is active, so there is no advice
+				why[i] = fmt.Sprintf("%s: %s", why[i], said)
+			}
+		}
+		return nil
+	})
+	for _, w := range why {
+		if w != "" {
+			fmt.Fprintln(a.Out, w)
+		}
+	}
+	for _, x := range advice {
+		fmt.Fprintln(a.Out, x.What)
+		for _, line := range x.Fix {
+			fmt.Fprintf(a.Out, "  on %s: %s\n", x.Member, line)
+		}
+		if x.Command != "" {
+			if allow := cli.TakeOver(c); allow != "" && x.Changes() {
+				fmt.Fprintf(a.Out, "  first: %s\n", allow)
+			}
+			fmt.Fprintf(a.Out, "  next: %s\n", x.Command)
+		}
+	}
+}

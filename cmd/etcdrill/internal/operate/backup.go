@@ -1,0 +1,323 @@
+package operate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/exit"
+)
+
+const storeHelp = `Snapshots and backups are kept in a store: --store, or the lab's own, which is
+removed with the lab.
+
+  DIRECTORY                         on this machine
+  ssh://HOST/PATH                   on a host of --inventory
+  s3://BUCKET/PREFIX?endpoint=URL   in an object store; its keys are those of
+                                    AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
+`
+
+func (a commands) backup() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "backup",
+		Short: "Save and restore data, configuration and members",
+		Long: `A backup has the data of a cluster, the configuration of all hosts, the members
+and certificates of one moment.
+
+` + storeHelp + `
+A backup is named by its whole name, by a label that it alone has, or as
+"latest".`,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
+	}
+	cmd.AddCommand(a.backupSave())
+	cmd.AddCommand(a.stored(backup.OfHosts)...)
+	return cmd
+}
+
+func (a commands) backupSave() *cobra.Command {
+	s := &backup.Save{}
+	cmd := &cobra.Command{Use: "save", Short: "Save a backup of all hosts and print its name", Args: cobra.NoArgs}
+	name := cli.LabFlag(cmd)
+	cli.FieldFlags(cmd, s)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := cli.CheckFlags(s); err != nil {
+			return err
+		}
+		e, done, err := a.LabEnv(cmd.Context(), *name)
+		if err != nil {
+			return err
+		}
+		saved, b, err := s.Do(cmd.Context(), e)
+		if err := errors.Join(err, done()); err != nil {
+			return cli.Judged("backup save", err)
+		}
+		return a.Print(map[string]any{"name": saved, "backup": b}, func() { fmt.Fprintln(a.Out, saved) })
+	}
+	return cmd
+}
+
+// stored are the commands for what is in a store, the same ones for snapshots and
+// for backups.
+func (a commands) stored(kind backup.Kind) []*cobra.Command {
+	return []*cobra.Command{a.storedList(kind), a.storedShow(kind), a.storedDiff(kind), a.storedExport(kind), a.storedImport(kind), a.storedDelete(kind), a.storedPrune(kind)}
+}
+
+// storeEnv opens a lab where the store is the lab's own, and nothing else.
+func (a commands) storeEnv(ctx context.Context, name, ref string) (*lab.Env, error) {
+	a.Interrupts.Set(cli.Temporary)
+	e := a.Parts.NewEnv(&lab.Cluster{})
+	if ref != "" {
+		return e, nil
+	}
+	var err error
+	e.Cluster, err = a.Cluster(ctx, name)
+	return e, err
+}
+
+// storeCommand is a command that needs a lab only for where its store is.
+func (a commands) storeCommand(use, short string, args cobra.PositionalArgs, run func(ctx context.Context, s backup.Store, args []string) error) *cobra.Command {
+	cmd := &cobra.Command{Use: use, Short: short, Args: args}
+	name := cli.LabFlag(cmd)
+	ref := cmd.Flags().String("store", "", backup.StoreDoc)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		e, err := a.storeEnv(cmd.Context(), *name, *ref)
+		if err != nil {
+			return err
+		}
+		s, err := backup.OpenStore(e, *ref)
+		if err != nil {
+			return exit.Usagef("%s", err)
+		}
+		return run(cmd.Context(), s, args)
+	}
+	return cmd
+}
+
+// storedEntry is an entry of a store as JSON.
+type storedEntry struct {
+	Name    string         `json:"name"`
+	File    string         `json:"file,omitempty"`
+	Problem string         `json:"problem,omitempty"`
+	Backup  *backup.Backup `json:"backup,omitempty"`
+}
+
+func (a commands) storedList(kind backup.Kind) *cobra.Command {
+	return a.storeCommand("list", fmt.Sprintf("List the %ss of a store", kind), cobra.NoArgs, func(ctx context.Context, s backup.Store, _ []string) error {
+		all, err := s.List(ctx, kind)
+		if err != nil {
+			return err
+		}
+		out := []storedEntry{}
+		for _, e := range all {
+			l := storedEntry{Name: e.Name, File: e.File, Backup: e.Backup}
+			if e.Problem != nil {
+				l.Problem = e.Problem.Error()
+			}
+			out = append(out, l)
+		}
+		return a.Print(out, func() {
+			if len(all) == 0 {
+				fmt.Fprintf(a.Out, "no %ss in %s\n", kind, s.Where)
+				return
+			}
+			w := tabwriter.NewWriter(a.Out, 0, 0, 2, ' ', 0)
+			fmt.Fprintln(w, "NAME\tREVISION\tKEYS\tBYTES\tSOURCE\tNOTES")
+			for _, e := range all {
+				fmt.Fprintln(w, strings.Join(append([]string{e.Name}, columns(e)...), "\t"))
+			}
+			w.Flush()
+		})
+	})
+}
+
+// columns are what `list` says of a backup behind its name.
+func columns(e backup.Entry) []string {
+	if e.Problem != nil {
+		return []string{"-", "-", "-", "-", e.Problem.Error()}
+	}
+	var notes []string
+	note := func(is bool, text string) {
+		if is {
+			notes = append(notes, text)
+		}
+	}
+	b := e.Backup
+	if b.Kind() == backup.OfHosts {
+		notes = append(notes, "voters "+strings.Join(b.Members(backup.Voter), ","))
+		note(!b.Served, "the cluster did not serve")
+		note(b.Before != "", "saved before "+b.Before)
+	}
+	if b.Data == nil {
+		return []string{"-", "-", "-", "-", strings.Join(append(notes, "no data that could be restored"), "; ")}
+	}
+	note(b.Data.Boot != nil, "a member was booted from it")
+	return []string{fmt.Sprint(b.Data.Revision), fmt.Sprint(b.Data.Keys), fmt.Sprint(b.Data.Size), b.Data.Source, strings.Join(notes, "; ")}
+}
+
+func (a commands) storedShow(kind backup.Kind) *cobra.Command {
+	var identity string
+	cmd := a.storeCommand("show NAME", fmt.Sprintf("Verify all parts of a %s and print what is in it", kind), cobra.ExactArgs(1), func(ctx context.Context, s backup.Store, args []string) error {
+		e, err := s.Find(ctx, kind, args[0])
+		if err == nil {
+			err = e.Verify(ctx, identity)
+		}
+		if err != nil {
+			return cli.Judged(string(kind)+" show", err)
+		}
+		return a.Print(e.Backup, func() { fmt.Fprint(a.Out, e.Backup) })
+	})
+	cmd.Flags().StringVar(&identity, "identity", "", cli.IdentityDoc)
+	return cmd
+}
+
+func (a commands) storedDiff(kind backup.Kind) *cobra.Command {
+	d := backup.Diff{Kind: kind}
+	var max int
+	cmd := &cobra.Command{
+		Use:   "diff BEFORE AFTER",
+		Short: fmt.Sprintf("Compare two %ss, or one with the lab", kind),
+		Long: fmt.Sprintf(`diff prints what was added (+), changed (~) and is gone (-) from one %s to another.
+The word live stands for the lab as it is now.%s`, kind, map[backup.Kind]string{backup.OfData: " Files need no lab."}[kind]),
+		Args: cobra.ExactArgs(2),
+	}
+	name := cli.LabFlag(cmd)
+	cmd.Flags().StringVar(&d.Store, "store", "", backup.StoreDoc)
+	cmd.Flags().StringVar(&d.Identity, "identity", "", cli.IdentityDoc)
+	cmd.Flags().IntVar(&max, "max", 1000, "maximum number of lines (0 = all)")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		open := func() (*lab.Env, func() error, error) { return a.LabEnv(cmd.Context(), *name) }
+		if kind == backup.OfData {
+			open = func() (*lab.Env, func() error, error) {
+				return a.snapshotEnv(cmd.Context(), *name, d.Store, false, args)
+			}
+		}
+		e, done, err := open()
+		if err != nil {
+			return err
+		}
+		out, err := d.Do(cmd.Context(), e, args[0], args[1])
+		if err := errors.Join(err, done()); err != nil {
+			return cli.Judged(string(kind)+" diff", err)
+		}
+		return a.Print(out, func() {
+			for i, l := range out.Lines() {
+				if max == 0 || i < max {
+					fmt.Fprintln(a.Out, l)
+				}
+			}
+			count := map[string]int{}
+			for _, c := range out.Keys {
+				count[c.What]++
+			}
+			if kind == backup.OfHosts {
+				fmt.Fprintf(a.Err, "members: %d changes; configuration: %d changes\n", len(out.Members), len(out.Configuration))
+			}
+			for _, file := range out.NoChecksum {
+				fmt.Fprintf(a.Err, "%s has no checksum: a damaged value looks like a change, and the last writes of its member may be missing\n", filepath.Clean(file))
+			}
+			if out.NoKeys != "" {
+				fmt.Fprintf(a.Err, "keys were not compared: %s\n", out.NoKeys)
+				return
+			}
+			fmt.Fprintf(a.Err, "keys: %d added, %d changed, %d gone\n", count["added"], count["changed"], count["gone"])
+		})
+	}
+	return cmd
+}
+
+func (a commands) storedExport(kind backup.Kind) *cobra.Command {
+	var how backup.Packing
+	var identity string
+	cmd := a.storeCommand("export NAME FILE", fmt.Sprintf("Copy a %s out of a store, into one file", kind), cobra.ExactArgs(2), func(ctx context.Context, s backup.Store, args []string) error {
+		if err := cli.CheckFlags(&how); err != nil {
+			return err
+		}
+		e, err := s.Find(ctx, kind, args[0])
+		if err == nil {
+			err = e.Export(ctx, args[1], identity, how)
+		}
+		if err != nil {
+			return cli.Judged(string(kind)+" export", err)
+		}
+		return a.Print(args[1], func() { fmt.Fprintln(a.Out, args[1]) })
+	})
+	cmd.Long = `FILE.db gets the snapshot alone, as etcdutl reads it, with its index beside it as
+FILE.json. FILE.tar gets all parts, for import.`
+	cmd.Flags().StringVar(&identity, "identity", "", cli.IdentityDoc)
+	cmd.Flags().BoolVar(&how.Compress, "compress", false, "compress the archive (zstd); FILE ends with .tar.zst")
+	cmd.Flags().StringSliceVar(&how.Recipients, "recipients", nil, "encrypt the archive (age) for the owners of these public keys; FILE ends with .age")
+	return cmd
+}
+
+func (a commands) storedImport(kind backup.Kind) *cobra.Command {
+	i := &backup.Import{}
+	cmd := &cobra.Command{Use: "import FILE", Short: fmt.Sprintf("Take a %s from an archive into the store", kind), Args: cobra.ExactArgs(1)}
+	name := cli.LabFlag(cmd)
+	cli.FieldFlags(cmd, i)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		e, err := a.storeEnv(cmd.Context(), *name, i.Store)
+		if err != nil {
+			return err
+		}
+		taken, err := i.Do(cmd.Context(), e, args[0])
+		if err != nil {
+			return cli.Judged(string(kind)+" import", err)
+		}
+		return a.Print(taken, func() { fmt.Fprintln(a.Out, taken) })
+	}
+	return cmd
+}
+
+func (a commands) storedDelete(kind backup.Kind) *cobra.Command {
+	return a.storeCommand("delete NAME", fmt.Sprintf("Delete a %s", kind), cobra.ExactArgs(1), func(ctx context.Context, s backup.Store, args []string) error {
+		e, err := s.Find(ctx, kind, args[0])
+		if err == nil {
+			err = s.Remove(ctx, e)
+		}
+		if err != nil {
+			return cli.Judged(string(kind)+" delete", err)
+		}
+		return a.Print(e.Name, func() { fmt.Fprintln(a.Out, e.Name) })
+	})
+}
+
+func (a commands) storedPrune(kind backup.Kind) *cobra.Command {
+	p := &backup.Prune{Kind: kind}
+	cmd := &cobra.Command{Use: "prune", Short: fmt.Sprintf("Delete old %ss, never the last sound one", kind), Args: cobra.NoArgs}
+	name := cli.LabFlag(cmd)
+	dry := cmd.Flags().Bool("dry-run", false, "print what would be deleted, and delete nothing")
+	cli.FieldFlags(cmd, p)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := cli.CheckFlags(p); err != nil {
+			return err
+		}
+		e, err := a.storeEnv(cmd.Context(), *name, p.Store)
+		if err != nil {
+			return err
+		}
+		stay, gone, err := p.Do(cmd.Context(), e, *dry)
+		if err != nil {
+			return cli.Judged("prune", err)
+		}
+		names := []string{}
+		for _, e := range gone {
+			names = append(names, e.Name)
+		}
+		return a.Print(names, func() {
+			for _, n := range names {
+				fmt.Fprintln(a.Out, n)
+			}
+			fmt.Fprintf(a.Err, "%d %s, %d stay\n", len(gone), map[bool]string{true: "would go", false: "are gone"}[*dry], len(stay))
+		})
+	}
+	return cmd
+}

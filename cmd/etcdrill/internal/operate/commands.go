@@ -1,0 +1,20 @@
+// Package operate has the commands that examine, back up and change clusters.
+package operate
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+)
+
+// Add adds the commands that examine, save and change clusters.
+func Add(app *cli.App, root *cobra.Command) {
+	a := commands{app}
+	root.AddCommand(cli.InGroup(cli.LabGroup, a.snapshot(), a.backup())...)
+	root.AddCommand(cli.InGroup(cli.OperationGroup, a.member(), a.restorePrefix(), a.resume(), a.rollback(), a.operations())...)
+	root.AddCommand(a.doctor(), a.knownBugs())
+	a.addOperations(root)
+}
+
+// commands makes the commands of this package.
+type commands struct{ *cli.App }

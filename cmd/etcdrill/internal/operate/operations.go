@@ -1,0 +1,238 @@
+package operate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/restore"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
+)
+
+// The commands that change a lab that stays by an operation: one that is
+// written down before it is done, and can be gone on with or back on.
+
+// addOperations makes the commands of all operations, each below the command of
+// its group.
+func (a commands) addOperations(root *cobra.Command) {
+	for _, k := range recovery.Operations() {
+		if k.Doc == "" {
+			continue
+		}
+		parent := root
+		for _, c := range root.Commands() {
+			if c.Name() == k.Group {
+				parent = c
+			}
+		}
+		cmd := a.operate(k)
+		if parent == root {
+			cmd.GroupID = cli.OperationGroup
+		}
+		parent.AddCommand(cmd)
+	}
+}
+
+func (a commands) member() *cobra.Command {
+	return &cobra.Command{Use: "member", Short: "Add, remove, replace or restart members",
+		Args: cobra.NoArgs, RunE: func(c *cobra.Command, _ []string) error { return c.Help() }}
+}
+
+// operate makes the command of an operation.
+func (a commands) operate(k operation.Kind) *cobra.Command {
+	cmd := &cobra.Command{Use: strings.TrimPrefix(k.Name, k.Group+"-"), Short: k.Doc, Args: cobra.NoArgs}
+	labName := cli.LabFlag(cmd)
+	var op operation.Operation
+	var dry, rehearse, breakQuorum, noBackup bool
+	if k.New != nil {
+		cmd.Flags().BoolVar(&rehearse, "rehearse", false, "do it on a copy of the lab instead, and print how long each step takes")
+		op = k.New()
+		cmd.Flags().BoolVar(&dry, "dry-run", false, "print the steps and do nothing")
+		cmd.Flags().BoolVar(&breakQuorum, "break-quorum", false, "continue even if a step will lose the quorum")
+		cli.FieldFlags(cmd, op)
+		cli.AllowPlain(cmd, op)
+	}
+	if k.Backup {
+		cmd.Flags().BoolVar(&noBackup, "no-backup", false, "do not back up the lab first")
+	}
+	var empty restore.OnEmpty
+	restore, _ := op.(*restore.BackupRestore)
+	if restore != nil {
+		addEmptyFlags(cmd, &empty)
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if op != nil {
+			if err := cli.CheckArgs(cmd, op, args); err != nil {
+				return err
+			}
+		}
+		if restore != nil && isOnEmpty(cmd) {
+			return a.restoreOnEmpty(cmd, k, restore, &empty, dry, rehearse)
+		}
+		if rehearse {
+			return a.rehearseOperation(cmd.Context(), *labName, k, op, breakQuorum)
+		}
+		if dry {
+			return a.printPlan(cmd, *labName, k.Name, op)
+		}
+		err := a.OnLab(cmd.Context(), *labName, k.Name, func(ctx context.Context, e *lab.Env) error {
+			o := operation.Options{BreakQuorum: breakQuorum, Confirm: func(name string, steps []operation.Step) error {
+				if e.Spec.Adopt != nil && !a.Quiet {
+					operation.Plan(a.Err, name, steps)
+				}
+				return a.ConfirmChange(e, name)
+			}}
+			if (k.Backup || e.Spec.Adopt != nil) && !noBackup {
+				o.Backup = backup.SaveBefore(k.Name)
+			}
+			began := time.Now()
+			if err := k.Perform(ctx, e, op, o); err != nil {
+				return err
+			}
+			a.sayKept(ctx, e, began)
+			if err := a.compareForecast(e.Cluster, k.Name); err != nil {
+				a.Say("forecast: %s", err) // the operation is done all the same
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		return a.PrintPass(k.Name)
+	}
+	return cmd
+}
+
+// printPlan prints the steps of an operation. It changes nothing, so the lab may be a cluster that
+// was adopted read-only.
+func (a commands) printPlan(cmd *cobra.Command, name, what string, op operation.Operation) error {
+	ctx := cmd.Context()
+	e, done, err := a.LabEnv(ctx, name)
+	if err != nil {
+		return err
+	}
+	var plan strings.Builder
+	if err := errors.Join(operation.DryRun(ctx, e, &plan, what, op), done()); err != nil {
+		return cli.Judged(what, err)
+	}
+	text := cli.Typeable(cmd, plan.String())
+	return a.Print(map[string]string{"operation": what, "plan": text}, func() { fmt.Fprint(a.Out, text) })
+}
+
+// resume and rollback end an operation that did not end.
+func (a commands) resume() *cobra.Command {
+	return a.endOperation("resume", "Continue an interrupted operation", operation.Resume)
+}
+
+func (a commands) rollback() *cobra.Command {
+	return a.endOperation("rollback", "Undo an interrupted operation", operation.Rollback)
+}
+
+func (a commands) endOperation(use, short string, do func(context.Context, *lab.Env, operation.Table, operation.Options) error) *cobra.Command {
+	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.NoArgs}
+	labName := cli.LabFlag(cmd)
+	lose := cmd.Flags().Bool("lose-writes", false, "roll back even if clients lose writes that a restored cluster has accepted")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		err := a.OnLab(cmd.Context(), *labName, use, func(ctx context.Context, e *lab.Env) error {
+			open, err := operation.Unfinished(e.Cluster)
+			if err != nil {
+				return err
+			}
+			err = do(ctx, e, recovery.Operations(), operation.Options{ConfirmLoss: func(writes string) error {
+				a.Say("the rollback gives up %s", writes)
+				return a.Consent("Roll back and give up these writes?", "--lose-writes", *lose)
+			}})
+			if err == nil && open != nil {
+				a.sayKept(ctx, e, open.Began)
+				for _, next := range state.AdviseIfDown(ctx, e) {
+					a.Say("%s", strings.TrimSuffix(next.What+". Next: "+next.Command, ". Next: "))
+				}
+			}
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		return a.PrintPass(use)
+	}
+	return cmd
+}
+
+func (a commands) operations() *cobra.Command {
+	var discard, yes bool
+	cmd := &cobra.Command{
+		Use:   "operations",
+		Short: "List operations: done, rolled back, interrupted",
+		Args:  cobra.NoArgs,
+	}
+	labName := cli.LabFlag(cmd)
+	cmd.Flags().BoolVar(&discard, "discard", false, "delete the old data that finished operations have kept")
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask before --discard")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if discard {
+			err := a.OnLab(cmd.Context(), *labName, "operations", func(ctx context.Context, e *lab.Env) error {
+				return recovery.Discard(ctx, e, func(kept []recovery.Kept) error { return a.confirmDiscard(kept, yes) })
+			})
+			if err != nil {
+				return err
+			}
+			return a.PrintPass("operations --discard")
+		}
+		c, err := a.Cluster(cmd.Context(), *labName)
+		if err != nil {
+			return err
+		}
+		all, err := operation.List(c)
+		if err != nil {
+			return err
+		}
+		return a.Print(all, func() {
+			if len(all) == 0 {
+				a.Say("no operations yet")
+				return
+			}
+			cli.WriteTable(a.Out, "OPERATION\tSINCE\tSTATE", all, func(s operation.State) []any {
+				return []any{s.ID, s.Began.Local().Format("2006-01-02 15:04:05"), s.Where()}
+			})
+		})
+	}
+	return cmd
+}
+
+// confirmDiscard asks before kept data is deleted. If that is the only copy of something, it says of
+// what, and no answer means no.
+func (a commands) confirmDiscard(kept []recovery.Kept, yes bool) error {
+	lost := false
+	for _, k := range kept {
+		for _, o := range k.Only {
+			lost = true
+			a.Say("%s on %s: %s", k.Path, k.Node, o)
+		}
+	}
+	if lost {
+		return a.Consent("The old data may be the only copy of these changes. Delete it?", "--yes", yes)
+	}
+	return a.Confirm("Delete the old data that finished operations have kept?", yes)
+}
+
+// sayKept says where an operation has kept old data.
+func (a commands) sayKept(ctx context.Context, e *lab.Env, since time.Time) {
+	kept, err := recovery.FindKept(ctx, e, since)
+	if err != nil {
+		a.Say("old data that was kept: %s", err) // the operation is done all the same
+	}
+	for _, k := range kept {
+		if k.Data {
+			a.Say("the old data of %s is kept in %s on its host, until `etcdrill operations --discard`", k.Node, k.Path)
+		}
+	}
+}

@@ -1,0 +1,63 @@
+package operate
+
+import (
+	"context"
+	"errors"
+
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/drills"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery/readdress"
+	"github.com/etcdrill/etcdrill/lab/rehearsal"
+)
+
+// rehearseOperation performs an operation on a copy of a lab, under load, and keeps the times of
+// its steps in the directory of the lab, for compareForecast.
+func (a commands) rehearseOperation(ctx context.Context, name string, k operation.Kind, op operation.Operation, breakQuorum bool) (err error) {
+	if _, err := a.JSON(); err != nil { // the copy may take long
+		return err
+	}
+	drv, err := a.OpenNew()
+	if err != nil {
+		return err
+	}
+	_, moves := op.(*readdress.Readdress)
+	if moves {
+		if lacks := drv.Capabilities(ctx).Lacks([]lab.Capability{lab.CapUnits}); lacks != nil {
+			return exit.Usagef("--driver %s: the copy needs hosts whose addresses can change (%s)", drv.Name(), lacks[0]).Advise("--driver docker has them")
+		}
+	}
+	c, err := a.CopyLab(ctx, name, drv, rehearsal.Options{Down: moves})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, c.Close()) }()
+	d, err := rehearsal.DrillOfCopy(ctx, c, k, op, breakQuorum)
+	if err != nil {
+		return err
+	}
+	steps, err := drills.RunRehearsal(ctx, a.App, c.Driver(drv, a.Parts.Look), d, 1) // the first operation has made the copy
+	if err != nil {
+		return err
+	}
+	return rehearsal.SaveForecast(c.From, k.Name, steps)
+}
+
+// compareForecast prints how long the steps of an operation took, beside its forecast if there
+// is one.
+func (a commands) compareForecast(c *lab.Cluster, op string) error {
+	if a.Quiet {
+		return nil
+	}
+	forecast, err := rehearsal.LoadForecast(c, op)
+	if forecast == nil {
+		return err
+	}
+	all, err := operation.List(c)
+	if err != nil || len(all) == 0 {
+		return err
+	}
+	drills.WriteStepTimes(a.Err, all[len(all)-1].Times(), forecast)
+	return nil
+}

@@ -1,0 +1,102 @@
+package operate
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/exit"
+)
+
+func (a commands) snapshot() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "snapshot",
+		Short: "Save, verify and compare snapshots",
+		Long: `A snapshot is the data of a cluster alone, a file that etcdutl reads too.
+
+` + storeHelp + `
+A snapshot is named by name, by label, as "latest", or by the path of a file,
+with a slash in it.`,
+		Args: cobra.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
+	}
+	cmd.AddCommand(a.snapshotSave(), a.snapshotVerify())
+	cmd.AddCommand(a.stored(backup.OfData)...)
+	return cmd
+}
+
+func (a commands) snapshotSave() *cobra.Command {
+	s := &backup.SaveSnapshot{}
+	cmd := &cobra.Command{
+		Use:   "save",
+		Short: "Save a snapshot, verify it and print its name",
+		Args:  cobra.NoArgs,
+	}
+	name := cli.LabFlag(cmd)
+	cli.FieldFlags(cmd, s)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := cli.CheckFlags(s); err != nil {
+			return err
+		}
+		e, done, err := a.LabEnv(cmd.Context(), *name)
+		if err != nil {
+			return err
+		}
+		if s.Member != "" { // a role is right too
+			names, err := lab.ResolveSelector(s.Member, e.Look(cmd.Context()), e.Rand)
+			if err != nil || len(names) != 1 {
+				return errors.Join(done(), exit.Usagef("--member %s: expected one member: %v", s.Member, errors.Join(err, fmt.Errorf("got %d", len(names)))))
+			}
+			s.Member = names[0]
+		}
+		saved, b, err := s.Do(cmd.Context(), e)
+		if err := errors.Join(err, done()); err != nil {
+			return cli.Judged("snapshot save", err)
+		}
+		return a.Print(map[string]any{"name": saved, "backup": b}, func() { fmt.Fprintln(a.Out, saved) })
+	}
+	return cmd
+}
+
+func (a commands) snapshotVerify() *cobra.Command {
+	v := &backup.Verify{}
+	cmd := &cobra.Command{
+		Use:   "verify NAME|FILE",
+		Short: "Check that a snapshot can be restored",
+		Long: `verify says what a snapshot has, what was verified, and what was not. A FILE needs no
+lab, and may be compressed or an archive. verify also says if newer changes lie beside it. If a lab is named, the snapshot must also be of its cluster.`,
+		Args: cobra.ExactArgs(1),
+	}
+	name := cli.LabFlag(cmd)
+	cmd.Flags().StringVar(&v.Store, "store", "", backup.StoreDoc)
+	cmd.Flags().StringVar(&v.Member, "member", "", "FILE is on the host of this member, relative to the lab's directory there")
+	cmd.Flags().StringVar(&v.Identity, "identity", "", cli.IdentityDoc)
+	cmd.Flags().BoolVar(&v.Foreign, "foreign", false, "accept a snapshot of another cluster")
+	cmd.Flags().BoolVar(&v.Boot, "boot", false, "restore it into a scratch directory and boot a throwaway member from it")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		typed := args[0]
+		v.Copy = !v.Boot // etcdutl restores no copy without being told
+		e, done, err := a.snapshotEnv(cmd.Context(), *name, v.Store, v.Boot || v.Member != "", args)
+		if err != nil && v.Boot {
+			return exit.Usagef("--boot: %s", err).Advise("`etcdrill rehearse %s` starts a cluster from it", typed)
+		}
+		if err != nil {
+			return err
+		}
+		v.Snapshot = args[0]
+		b, err := v.Do(cmd.Context(), e)
+		if err := errors.Join(err, done()); err != nil {
+			return cli.Judged("snapshot verify", err)
+		}
+		p := describeVerification(v, b, e.ID)
+		if err := a.Print(p, func() { p.print(a.Out, typed) }); err != nil || p.Verdict == lab.Pass {
+			return err
+		}
+		return &exit.Error{Code: exit.Unknown}
+	}
+	return cmd
+}

@@ -1,0 +1,110 @@
+// Package root puts all commands together and runs the one that was typed.
+package root
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/chooser"
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/classes"
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/drills"
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/hunts"
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/labs"
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/operate"
+	"github.com/etcdrill/etcdrill/drivers"
+	"github.com/etcdrill/etcdrill/lab/engine"
+	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/kube/provision"
+)
+
+func Run(args []string, out, err io.Writer) int {
+	a := &cli.App{Out: out, Err: err, Parts: engine.NewParts()}
+	a.Parts.InventoryHost = a.InventoryHost
+	asJSON := asksForJSON(args) // a wrong flag before it keeps cobra from seeing it
+	var stop func()
+	a.Interrupts, stop = cli.Interruptible(func(text string) { fmt.Fprintln(err, text) }, func(e *exit.Error) { cli.PrintError(out, err, asJSON, e, func(text string) string { return text }) })
+	defer stop()
+	root := New(a)
+	root.SetArgs(args)
+	c, failed := root.ExecuteContextC(a.Interrupts.Ctx)
+	if a.Interrupts.Ctx.Err() != nil {
+		failed = a.Interrupts.Explain(cli.CommandName(c), failed)
+	}
+	if failed == nil {
+		return exit.Pass
+	}
+	return cli.PrintError(out, err, asJSON || a.Output == "json", failed, func(text string) string { return cli.Typeable(c, text, failed) })
+}
+
+func asksForJSON(args []string) bool {
+	joined := " " + strings.Join(args, " ") + " "
+	return slices.ContainsFunc([]string{" -o json ", " -ojson ", " -o=json ", " --output json ", " --output=json "}, func(flag string) bool { return strings.Contains(joined, flag) })
+}
+
+// New makes all commands.
+func New(a *cli.App) *cobra.Command {
+	root := &cobra.Command{
+		Use:   "etcdrill",
+		Short: "Practise the worst day of etcd before it comes",
+		Long: `Practise the worst day of etcd before it comes. A drill brings up a real
+cluster, puts load on it, breaks it and repairs it. It reports, with evidence
+from the clients, how long writes were down and what was lost.`,
+		Example: `  etcdrill run leader-kill       run a drill
+  etcdrill list                  find a drill
+  etcdrill up                    start a lab of your own`,
+		Version:       cli.Version(),
+		SilenceErrors: true,
+		SilenceUsage:  true,
+		Args:          cobra.NoArgs,
+	}
+	root.RunE = func(c *cobra.Command, _ []string) error {
+		if cli.IsTerminal(os.Stdin) && cli.IsTerminal(os.Stdout) {
+			a.Interrupts.Set(cli.Interruption{Passes: true})
+			return chooser.NewMenu(a).Run(c.Context())
+		}
+		return c.Help()
+	}
+	root.PersistentPreRunE = func(*cobra.Command, []string) error {
+		_, err := a.JSON() // before anything is done
+		return err
+	}
+	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error { return cli.WrongFlag(c, err) })
+	root.SetHelpFunc(cli.PrintHelp)
+	root.SetUsageFunc(cli.PrintUsage)
+	root.PersistentFlags().StringVar(&a.Driver, "driver", cmp.Or(os.Getenv("ETCDRILL_DRIVER"), "local"), "run labs on local (processes), docker (containers), kind, or ssh (hosts of --inventory); $ETCDRILL_DRIVER")
+	root.PersistentFlags().StringVarP(&a.Output, "output", "o", "text", "output `format`: text or json")
+	root.PersistentFlags().BoolVarP(&a.Quiet, "quiet", "q", false, "print only the result")
+	root.PersistentFlags().BoolVarP(&a.Verbose, "verbose", "v", false, "also print the commands that run on hosts, and more of what happens")
+	root.PersistentFlags().StringVar(&a.Inventory, "inventory", os.Getenv("ETCDRILL_INVENTORY"), "`file` with the hosts; $ETCDRILL_INVENTORY")
+	root.PersistentFlags().BoolVar(&a.AcceptNew, "accept-new-host-keys", false, "add unknown ssh host keys to known_hosts (changed keys are still refused)")
+	root.PersistentFlags().StringVar(&a.KubeDir, "kube-dir", "", "`directory` with kube-apiserver (default: $"+provision.AssetsVariable+", then the cache)")
+	root.PersistentFlags().StringVar(&a.Kind, "kind-config", os.Getenv("ETCDRILL_KIND_CONFIG"), "configuration `file` of kind for new clusters; $ETCDRILL_KIND_CONFIG")
+	cli.GroupFlag(root.PersistentFlags().Lookup("kube-dir"), cli.KubeFlags)
+	cli.GroupFlag(root.PersistentFlags().Lookup("kind-config"), cli.KubeFlags)
+	cli.GroupFlag(root.PersistentFlags().Lookup("inventory"), cli.SshFlags)
+	cli.GroupFlag(root.PersistentFlags().Lookup("accept-new-host-keys"), cli.SshFlags)
+	root.RegisterFlagCompletionFunc("driver", cobra.FixedCompletions(drivers.Names(), cobra.ShellCompDirectiveNoFileComp))
+	root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{"text", "json"}, cobra.ShellCompDirectiveNoFileComp))
+	a.Root, a.NewRoot = root, New
+	root.SetOut(a.Out)
+	root.SetErr(a.Err)
+	root.AddGroup(&cobra.Group{ID: cli.DrillGroup, Title: "Drills:"}, &cobra.Group{ID: cli.LabGroup, Title: "Interactive lab:"},
+		&cobra.Group{ID: cli.OperationGroup, Title: "Cluster operations (resumable after a crash):"})
+	root.AddCommand(drills.Commands(a)...)
+	root.AddCommand(cli.InGroup(cli.DrillGroup, classes.Command(a), hunts.Command(a))...)
+	root.AddCommand(labs.Commands(a)...)
+	operate.Add(a, root)
+	root.AddCommand(chooser.Command(a), versionCommand(a))
+	addTopics(a, root)
+	root.SetHelpCommand(helpCommand())
+	addExamples(root)
+	cli.WrapArgs(root)
+	return root
+}

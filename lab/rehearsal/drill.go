@@ -1,0 +1,79 @@
+package rehearsal
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/action"
+	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/fault"
+	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery/readdress"
+	"github.com/etcdrill/etcdrill/lab/recovery/restore"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
+)
+
+// newRehearsal is a drill that performs an operation under load.
+func newRehearsal(k operation.Kind, act *action.Operation, spec lab.Spec) *lab.Drill {
+	d := &lab.Drill{APIVersion: lab.APIVersion, Kind: lab.Kind, Name: "rehearse-" + k.Name, Title: k.Doc + ", on a copy", File: "rehearsal", Cluster: spec, Load: &lab.LoadSpec{},
+		Steps: []lab.Step{{Kind: "do", Name: k.Name, Line: 1, Args: act}},
+		End:   lab.End{Skip: "the operation may change the number of members"}}
+	drill.Defaults(d.Load)
+	d.Load.Clients = 2
+	return d
+}
+
+// renumberFirst gives the same hosts of a copy new addresses that have them in the original. Before a move, all
+// hosts get them.
+func renumberFirst(d *lab.Drill, moved []address.Change) {
+	var names []string
+	for _, c := range moved {
+		names = append(names, c.Node)
+	}
+	f := &fault.Renumber{Member: lab.Selector{Text: cmp.Or(strings.Join(names, ", "), "all")}}
+	d.Cluster.Leased, d.Steps[0].Line = true, 2
+	d.Steps = slices.Insert(d.Steps, 0, lab.Step{Kind: "break", Name: "renumber", As: "moved", Line: 1, Args: f})
+}
+
+// DrillOfCopy is the drill that performs an operation on a copy.
+func DrillOfCopy(ctx context.Context, c *Copy, k operation.Kind, op operation.Operation, breakQuorum bool) (*lab.Drill, error) {
+	act := action.NewOperation(k)
+	act.Operation, act.BreakQuorum = op, breakQuorum
+	for _, f := range drill.Fields(op) {
+		value := ""
+		switch {
+		case f.Key == "store" && f.Empty():
+			value = c.Store
+		case f.Key == "direct" && c.From.Spec.Adopt != nil: // as the operation decides there
+			value = "true"
+		}
+		if value != "" {
+			if err := f.Set(value); err != nil {
+				return nil, err
+			}
+		}
+	}
+	d := newRehearsal(k, act, c.Spec)
+	if r, moves := op.(*readdress.Readdress); moves {
+		r.Addresses = nil // the copy must not know the original
+		renumberFirst(d, state.FindMoved(ctx, c.From))
+	}
+	return d, nil
+}
+
+// DrillOfBackup is the drill that restores the data of a backup on so many members. etcd is their release.
+func DrillOfBackup(r *restore.BackupRestore, members int, etcd string) *lab.Drill {
+	var spec lab.Spec
+	drill.Defaults(&spec)
+	spec.Members, spec.Etcd, spec.Quota = members, etcd, 8<<30
+	k := operation.Kind{Name: "restore", Doc: "Restore the data of a backup"}
+	act := action.NewOperation(k)
+	act.Operation = &restore.Restore{File: r.Backup, Store: r.Store, Identity: r.Identity, User: r.Login, PasswordFile: r.LoginFile, Force: true, Foreign: true, Discard: true}
+	d := newRehearsal(k, act, spec)
+	d.Load = nil
+	return d
+}

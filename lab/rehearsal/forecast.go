@@ -1,0 +1,49 @@
+package rehearsal
+
+import (
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/operation"
+)
+
+// forecastFile has the last forecast for an operation, in the directory of a lab.
+func forecastFile(c *lab.Cluster, op string) string {
+	return filepath.Join(c.Dir, "forecast-"+op+".json")
+}
+
+// ReadForecasts reads all forecasts for a lab, by the names of their files.
+func ReadForecasts(c *lab.Cluster) (map[string][]byte, error) {
+	files, err := filepath.Glob(forecastFile(c, "*"))
+	out := map[string][]byte{}
+	for _, file := range files {
+		data, rerr := os.ReadFile(file)
+		out[filepath.Base(file)], err = data, errors.Join(err, rerr)
+	}
+	return out, err
+}
+
+// SaveForecast keeps how long the steps of an operation took on a copy of a lab.
+func SaveForecast(c *lab.Cluster, op string, steps []operation.StepTime) error {
+	data, err := json.Marshal(steps)
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(forecastFile(c, op), data, 0o600)
+}
+
+// LoadForecast reads what SaveForecast has kept. It is nil if there is nothing.
+func LoadForecast(c *lab.Cluster, op string) (steps []operation.StepTime, err error) {
+	data, err := os.ReadFile(forecastFile(c, op))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(data, &steps)
+	}
+	return steps, err
+}
