@@ -76,7 +76,7 @@ MUSEUM  := $${XDG_CACHE_HOME:-$$HOME/.cache}/etcdrill-etcd
 RELEASES = $(if $(ALL),3.5.10 3.5.35 3.6.0 3.6.16 3.7.4,3.5.35 3.6.16)
 test-museum: etcd-releases ## older etcds: their tools, their settings, what their members do, recovery with and without passwords, a downgrade and back; ALL=1: all operations and drills with older releases, and known bugs
 	fixtures/museum/test $(if $(ALL),,tools refused-txn recover-quorum downgrade)
-	ETCDRILL_MUSEUM="$(MUSEUM)" ETCDRILL_RELEASES="$(RELEASES)" $(call tests,./lab/etcd,-count 1 -run OnReleases)
+	ETCDRILL_MUSEUM="$(MUSEUM)" ETCDRILL_RELEASES="$(RELEASES)" $(call tests,./lab/etcd/settings,-count 1 -run OnReleases)
 	ETCDRILL_MUSEUM="$(MUSEUM)" ETCDRILL_RELEASES="$(RELEASES)" ETCDRILL_DRILLS=$(if $(ALL),all,cover) ETCDRILL_DAMAGED=$(if $(ALL),100) ETCDRILL_ETCD_MIRROR=$${ETCDRILL_ETCD_MIRROR-off} $(BINARY) \
 	$(call tests,./cmd/etcdrill,-count 1 -timeout 90m -parallel 4 -run 'Test(Operations|Causes|DamageWithoutQuorum|SplitBrain)OnReleases|TestGeneratedReleases|TestDamagedClusters$(if $(ALL),|TestKnownBugsOnReleases)' $(UPDATE))
 
@@ -196,9 +196,11 @@ picture: build ## the pictures in README.md and scenarios/FOUND.md: reports of n
 # vet and staticcheck read all code, so golangci-lint, which reports on new code only, need not repeat them.
 GOLANGCI ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 LINTED    = $(shell awk '/new-from-rev:/ {print $$2}' .golangci.yml)
-lint: build ## gofmt, vet, staticcheck, golangci-lint, types on macOS, size; ALL=1: builds for other systems
+lint: build ## gofmt, shellcheck, vet, staticcheck, golangci-lint, types on macOS, size; ALL=1: builds for other systems
 	@test $$(wc -c <bin/etcdrill) -le 55000000 || { echo "bin/etcdrill: $$(wc -c <bin/etcdrill) bytes, expected at most 55 MB"; exit 1; }
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "gofmt: $$out"; exit 1; fi
+	shellcheck --severity warning --exclude SC2174 --shell sh $$(git ls-files 'lab/*.sh' 'drivers/*.sh')
+	shellcheck --severity error --exclude SC2148 $$(git ls-files 'fixtures/*.sh'; git grep -l '^#!' -- .ci fixtures ':!*.go' ':!*.md')
 	$(GO) vet ./...
 	$(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2 ./...
 	@git cat-file -e $(LINTED)^{commit} 2>/dev/null || { since=HEAD; echo "this clone lacks commit $(LINTED): golangci-lint checks uncommitted changes only"; }; \

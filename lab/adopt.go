@@ -77,6 +77,15 @@ func (a *Adopt) Valid() error {
 // ReadOnly tells whether nothing may be changed on the cluster.
 func (a *Adopt) ReadOnly() bool { return a.Confirmed == "" || a.Confirmed != a.Name }
 
+// IsAdopted tells whether the cluster was there before the lab, and stays after it.
+func (s Spec) IsAdopted() bool { return s.Adopt != nil }
+
+// IsReadOnly tells whether the cluster is adopted, and nothing may be changed on it.
+func (s Spec) IsReadOnly() bool { return s.IsAdopted() && s.Adopt.ReadOnly() }
+
+// IsFound tells whether another tool has set up the member of a node: in an adopted cluster, or in a lab of kind.
+func (n *Node) IsFound() bool { return n.Etcd.Started != nil }
+
 // FullUnit is the unit's name with its type.
 func (a *Adopt) FullUnit() string { return strings.TrimSuffix(a.Unit, ".service") + ".service" }
 

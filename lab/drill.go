@@ -192,7 +192,7 @@ func (s *Spec) Needs() []Capability {
 	if s.ByDNS() {
 		out = append(out, CapDNS)
 	}
-	if s.Adopt == nil && s.hasOwnSettings() {
+	if !s.IsAdopted() && s.hasOwnSettings() {
 		out = append(out, CapMembers)
 	}
 	if s.Kube.ControlPlanes > 0 {
@@ -208,7 +208,7 @@ func (s *Spec) Needs() []Capability {
 	if s.Kube.VirtualIP == AutoIP {
 		out = append(out, CapAddress)
 	}
-	if s.Adopt != nil {
+	if s.IsAdopted() {
 		out = append(out, CapAdopt)
 	}
 	return out
@@ -278,7 +278,7 @@ func (d *Drill) Has(tag string) bool { return slices.Contains(d.Tags, tag) }
 // Valid refuses what cannot be provisioned.
 func (s *Spec) Valid() error {
 	switch {
-	case s.Adopt != nil:
+	case s.IsAdopted():
 		return s.Adopt.Valid()
 	case s.Peers == "loopback" && s.Members > 1:
 		return KeyErrorf("{peers}: loopback: expected a cluster of one member, no other member could reach it")

@@ -60,6 +60,9 @@ var may = map[string]struct {
 	"cmd/etcdrill/internal/menu": {nil, "a menu knows no commands"},
 }
 
+// withoutEtcd are the reports and all that they may import.
+var withoutEtcd = []string{"lab", "lab/drill", "lab/judge", "reports", "reports/live"}
+
 func TestLayers(t *testing.T) {
 	root := ".."
 	files := 0
@@ -87,6 +90,9 @@ func TestLayers(t *testing.T) {
 		files++
 		for _, i := range f.Imports {
 			p, _ := strconv.Unquote(i.Path.Value)
+			if strings.HasPrefix(p, "go.etcd.io/") && slices.Contains(withoutEtcd, dir) {
+				t.Errorf("%s imports %s: programs that only read and draw reports would link etcd", rel, p)
+			}
 			ours, ok := strings.CutPrefix(p, module)
 			if ok && !slices.ContainsFunc(may[rule].imports, func(a string) bool {
 				return ours == a || strings.HasPrefix(ours, a+"/") && a != "lab" || a == "lab" && rule == "cmd" && strings.HasPrefix(ours, "lab/")
@@ -101,5 +107,38 @@ func TestLayers(t *testing.T) {
 	}
 	if files < 20 {
 		t.Errorf("looked at %d files only", files)
+	}
+}
+
+// Each package says what it is for, and is small enough for one job.
+func TestPackages(t *testing.T) {
+	lines, described := map[string]int{}, map[string]bool{}
+	err := filepath.WalkDir("..", func(file string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() && (d.Name() == "testdata" || strings.HasPrefix(d.Name(), ".") && file != "..") {
+			return filepath.SkipDir
+		}
+		if filepath.Ext(file) != ".go" || strings.HasSuffix(file, "_test.go") {
+			return nil
+		}
+		set := token.NewFileSet()
+		f, err := parser.ParseFile(set, file, nil, parser.ParseComments)
+		if err == nil {
+			dir := filepath.Dir(file)
+			lines[dir] += set.File(f.Pos()).LineCount()
+			described[dir] = described[dir] || f.Doc != nil
+		}
+		return err
+	})
+	if err != nil || len(lines) < 20 {
+		t.Fatalf("%d packages: %v", len(lines), err)
+	}
+	for dir, n := range lines {
+		most := 6000
+		if dir == filepath.Join("..", "cmd", "etcdrill") {
+			most = 200
+		}
+		if n > most || !described[dir] {
+			t.Errorf("%s: %d lines, package comment: %v; want at most %d, and a comment", dir, n, described[dir], most)
+		}
 	}
 }

@@ -14,20 +14,7 @@ jobs:
         with: {go-version: '1.26', check-latest: true} # with Go's latest fixes
       - run: sudo apt-get install --yes mmdebstrap debian-archive-keyring
       - run: make dist
-      - run: |
-          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
-          image=ghcr.io/etcdrill/etcdrill:$GITHUB_REF_NAME
-          for arch in amd64 arm64; do
-            docker load --input "bin/dist/etcdrill-linux-$arch-image.tar"
-            docker tag "$image" "$image-$arch"
-            docker push "$image-$arch"
-          done
-          tags=("$image")
-          [[ $GITHUB_REF_NAME == *-* ]] || tags+=("${image%:*}:latest") # not for a release candidate
-          for tag in "${tags[@]}"; do
-            docker manifest create "$tag" "$image-amd64" "$image-arm64"
-            docker manifest push "$tag"
-          done
+      - run: .ci/publish
         env: {GH_TOKEN: "${{ github.token }}"}
       - run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes bin/dist/*
         env: {GH_TOKEN: "${{ github.token }}"}

@@ -264,7 +264,7 @@ func (d *Driver) keep(ctx context.Context, base lifecycle.Record) error {
 	if err != nil {
 		return err
 	}
-	if r.Spec.Adopt != nil {
+	if r.Spec.IsAdopted() {
 		return linux.Keep(ctx, r, linux.Hosts(hosts))
 	}
 	return d.engine.KeepHosts(ctx, r, hosts)
@@ -273,7 +273,7 @@ func (d *Driver) keep(ctx context.Context, base lifecycle.Record) error {
 // remove removes a cluster that was created for the lab. A cluster of the user is left as
 // it was before.
 func (d *Driver) remove(ctx context.Context, base lifecycle.Record) error {
-	if base.Spec.Adopt == nil {
+	if !base.Spec.IsAdopted() {
 		return d.engine.Remove(ctx, base)
 	}
 	r, hosts, err := d.read(base.Dir)

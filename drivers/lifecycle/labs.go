@@ -154,7 +154,7 @@ func (l *Labs) FindEtcd(ctx context.Context, spec lab.Spec) (lab.Spec, error) {
 }
 
 func (l *Labs) check(ctx context.Context, id string, spec lab.Spec) error {
-	if spec.Adopt != nil { // the rest of the spec is found out
+	if spec.IsAdopted() { // the rest of the spec is found out
 		if err := drill.Check(spec.Adopt); err != nil {
 			return err
 		}
@@ -275,7 +275,7 @@ func (l *Labs) Down(ctx context.Context, id string) error {
 		release()
 	}
 	r, err := ReadRecord(dir)
-	ours := err == nil && r.Spec.Adopt == nil // without a record nothing tells whose data it has
+	ours := err == nil && !r.Spec.IsAdopted() // without a record nothing tells whose data it has
 	if err != nil {
 		r = Record{ID: id, Dir: dir}
 	}
@@ -300,7 +300,7 @@ func (l *Labs) refuseUnfinished(ctx context.Context, id string) error {
 			r, err = l.find(id)
 		}
 	}
-	if err != nil || r.Spec.Adopt == nil || r.Spec.Adopt.ReadOnly() {
+	if err != nil || !r.Spec.IsAdopted() || r.Spec.Adopt.ReadOnly() {
 		return nil
 	}
 	local := &lab.Cluster{ID: id, Dir: r.Dir} // has the journals of this machine

@@ -67,7 +67,7 @@ func readUnitProperties(ctx context.Context, h lab.Host, unit string) (map[strin
 // lab's directory on this machine.
 func (r *Record) copyClientFiles(ctx context.Context, hosts []lab.Host) error {
 	var given lab.Adopt
-	if r.Spec.Adopt != nil {
+	if r.Spec.IsAdopted() {
 		given = *r.Spec.Adopt
 	}
 	secure := func(f *Found) bool {

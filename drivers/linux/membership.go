@@ -143,7 +143,7 @@ func (r *Record) readSplitMembership(ctx context.Context, split *splitbrain.Spli
 // verifyLogin refuses members that ask for a password, unless there is one.
 func (r *Record) verifyLogin(members int) error {
 	for _, n := range r.Nodes[:members] {
-		if n.Found.server.Answer.Refusal == etcd.NeedsLogin && (r.Spec.Adopt == nil || r.Spec.Adopt.User == "") {
+		if n.Found.server.Answer.Refusal == etcd.NeedsLogin && (!r.Spec.IsAdopted() || r.Spec.Adopt.User == "") {
 			return fmt.Errorf("%s asks for a user and a password: name the user by --adopt-user", n.Name)
 		}
 	}

@@ -2,6 +2,7 @@ package linux
 
 import (
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"slices"
@@ -39,17 +40,9 @@ func checkHost(ctx context.Context, h lab.Host) (taken map[int]bool, err error) 
 // claimScript takes the first distance that no lab has.
 //
 //	$1 directory of claims  $2 the lab's directory, which is there  $3… distances
-const claimScript = `
-mkdir -p "$1" && cd "$1" && exec 9<. && flock 9 || exit
-lab=$2
-shift 2
-for by; do
-	[ -d "$(readlink "$by")" ] && continue
-	ln -sfn "$lab" "$by" && echo "$by"
-	exit
-done
-exit 44
-`
+//
+//go:embed claimports.sh
+var claimScript string
 
 // claimPorts takes ports that are not listened on and that no other lab has
 // claimed. Labs may be made on the host from several machines at the same time.

@@ -30,7 +30,7 @@ func (r *Record) readHosts(ctx context.Context, hosts []lab.Host, unit string) e
 		return err
 	}
 	found.FindUses(seen)
-	named := r.Spec.Adopt != nil && r.Spec.Adopt.Unit != "etcd" // which is the default
+	named := r.Spec.IsAdopted() && r.Spec.Adopt.Unit != "etcd" // which is the default
 	var errs []error
 	for i := range seen {
 		var err error

@@ -85,7 +85,7 @@ func (n Node) isPod(program string, pods bool) bool {
 
 // ReadOnly tells that nothing of the lab is on its hosts: it is a cluster that
 // was adopted without leave to change it.
-func (r Record) ReadOnly() bool { return r.Spec.Adopt != nil && r.Spec.Adopt.ReadOnly() }
+func (r Record) ReadOnly() bool { return r.Spec.IsReadOnly() }
 
 // newProgram is a program of the node as its agent sees it.
 func (n Node) newProgram(id, name string, pods bool) program {

@@ -2,6 +2,7 @@ package linux
 
 import (
 	"context"
+	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/internal/netfilter"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -71,70 +73,23 @@ func holdPrograms(ctx context.Context, h lab.Host, n Node, id string) error {
 // without settings is no member any more: it would found a cluster of its own.
 //
 //	$1 settings of etcd  $2 unit of the gateway, which has the port of a stopped etcd
-const releasePods = `
-systemctl stop "$2" 2>/dev/null
-for f in ` + kube.StoppedDir + `/*.yaml; do
-	[ -e "$f" ] || continue
-	[ "${f##*/}" != etcd.yaml ] || [ -e "$1" ] || continue
-	mv -f -- "$f" /etc/kubernetes/manifests/ || exit
-done
-rmdir ` + kube.StoppedDir + ` 2>/dev/null
-for p in /proc/[0-9]*; do
-	grep -qs kubepods "$p/cgroup" && kill -CONT "${p#/proc/}"
-done
-:`
+//
+//go:embed releasepods.sh
+var releasePods string
 
 // startUnits resumes and starts those units that the host has: its container runtime may be another one.
-const startUnits = `
-for u; do
-	[ "$(systemctl show -p LoadState --value "$u")" != not-found ] || continue
-	systemctl kill -s CONT "$u" 2>/dev/null
-	systemctl start "$u" || exit
-done
-`
+//
+//go:embed startunits.sh
+var startUnits string
 
 // releaseUnit removes a drop-in and makes sure that the unit's process runs. The unit of a removed
 // member stays stopped. That of a spare host goes.
 //
 //	$1 unit  $2 name of the drop-in  $3 settings of etcd  $4 is empty unless the unit starts when the
 //	host boots  $5 see foundEtcd.stopped
-const releaseUnit = `
-dir=` + dropInDir + `/$1.d
-if [ ! -e "$3" ]; then
-	systemctl disable -q --now "$1" 2>/dev/null
-	if grep -qs "^` + settings.InstalledMark + `" ` + unitDir + `/"$1"; then
-		sed -n "s/^` + settings.InstalledMark + `//p" ` + unitDir + `/"$1" | while IFS= read -r f; do rm -rf -- "$f"; done
-		rm -f -- ` + unitDir + `/"$1" ` + unitDir + `/"$1".d/settings.conf ` + spareConfig + `.*
-		rmdir -- ` + unitDir + `/"$1".d 2>/dev/null
-		[ ! -e ` + keptManifest + ` ] || { mkdir -p -m 700 ` + kube.StoppedDir + ` && mv ` + keptManifest + ` ` + kube.StoppedDir + `/etcd.yaml; }
-		rmdir /etc/etcd ` + settings.InstalledData + ` 2>/dev/null
-	fi
-	rm -f -- "$dir/$2"
-	rmdir -- "$dir" 2>/dev/null
-	systemctl reset-failed "$1" 2>/dev/null
-	systemctl daemon-reload
-	exit
-fi
-[ -z "$4" ] || systemctl enable -q "$1"
-pid() { systemctl show -p MainPID --value "$1"; }
-systemctl kill -s CONT "$1" 2>/dev/null
-if [ -e "$dir/$2" ]; then
-	rm -f -- "$dir/$2"
-	rmdir -- "$dir" 2>/dev/null
-	systemctl daemon-reload || exit
-fi
-[ "$(pid "$1")" = 0 ] && [ ! -e "$5" ] || exit 0
-[ "$(systemctl show -p LoadState --value "$1")" != not-found ] || exit 0 # it was uninstalled meanwhile
-systemctl reset-failed "$1" 2>/dev/null
-systemctl start --no-block "$1" || exit
-n=0
-while [ "$(pid "$1")" = 0 ]; do
-	[ "$(systemctl show -p SubState --value "$1")" != auto-restart ] || exit 0 # it ends at once, and systemd starts it again
-	n=$((n + 1))
-	[ $n -lt 100 ] || { echo "$1 does not start" >&2; exit 1; }
-	sleep 0.1
-done
-`
+//
+//go:embed releaseunit.sh
+var releaseUnit string
 
 // ReleasePrograms leaves what was adopted on a host to itself: nothing holds its units,
 // Pods and links any more, and its programs run. nil where nothing was adopted.
@@ -166,7 +121,8 @@ func ReleasePrograms(ctx context.Context, h lab.Host, id string) error {
 		if !pod {
 			config = "" // an old manifest must not start a second etcd
 		}
-		if err := run("its Pods", releasePods, config, programUnit(id, lab.ProgramGateway)); err != nil {
+		script := hostfs.Define(map[string]string{"STOPPED_DIR": kube.StoppedDir}) + releasePods
+		if err := run("its Pods", script, config, programUnit(id, lab.ProgramGateway)); err != nil {
 			return err
 		}
 		if len(was.Runs) == 0 {
@@ -190,7 +146,8 @@ func ReleasePrograms(ctx context.Context, h lab.Host, id string) error {
 		if was.Enabled {
 			boot = "enable"
 		}
-		err = run(was.Unit, releaseUnit, was.Unit, dropInName(id), was.Config, boot, path.Join(h.Dir(), stoppedFile))
+		script := hostfs.Define(map[string]string{"DROP_IN_DIR": dropInDir, "INSTALLED_MARK": settings.InstalledMark, "UNIT_DIR": unitDir, "SPARE_CONFIG": spareConfig, "KEPT_MANIFEST": keptManifest, "STOPPED_DIR": kube.StoppedDir, "INSTALLED_DATA": settings.InstalledData}) + releaseUnit
+		err = run(was.Unit, script, was.Unit, dropInName(id), was.Config, boot, path.Join(h.Dir(), stoppedFile))
 	}
 	return errors.Join(err, netfilter.Remove(ctx, h, id))
 }

@@ -2,6 +2,7 @@ package linux
 
 import (
 	"context"
+	_ "embed"
 	"errors"
 	"slices"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
 )
 
@@ -30,7 +32,8 @@ func Remove(ctx context.Context, h lab.Host, id string) error {
 		return err
 	}
 	// The directory may be gone, or be that of the command itself.
-	argv := []string{"sh", "-c", removal, "sh", h.Dir(), agentUnit(id)}
+	script := hostfs.Define(map[string]string{"UNIT_DIR": unitDir, "CLAIMS": claims}) + removal
+	argv := []string{"sh", "-c", script, "sh", h.Dir(), agentUnit(id)}
 	for _, program := range unitPrograms() {
 		argv = append(argv, programUnit(id, program))
 	}
@@ -48,21 +51,9 @@ func unitPrograms() []string {
 }
 
 // removal of a directory and units, of which the first is the agent's.
-const removal = `
-dir=$1
-shift
-systemctl kill -s KILL "$@" 2>/dev/null
-systemctl disable --no-reload "$1" 2>/dev/null
-systemctl stop "$@" 2>/dev/null
-for u; do rm -f "` + unitDir + `/$u"; done
-systemctl daemon-reload
-systemctl reset-failed "$@" 2>/dev/null
-umount -l "$dir/data" 2>/dev/null
-for p in ` + claims + `/*; do
-	[ "$(readlink "$p")" = "$dir" ] && rm -f "$p"
-done
-rm -rf "$dir"
-`
+//
+//go:embed removal.sh
+var removal string
 
 // FindLabs lists the labs on a host, by what is there: units of ours, and rules in
 // its kernel.

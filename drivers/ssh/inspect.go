@@ -2,6 +2,7 @@ package ssh
 
 import (
 	"context"
+	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -93,16 +94,9 @@ type hostState struct {
 var balancerPrograms = []string{lab.ProgramHAProxy, lab.ProgramNginx, lab.ProgramEnvoy, lab.ProgramKeepalived}
 
 // inspectScript prints facts, one on a line. $@ are balancerPrograms.
-const inspectScript = `
-for p; do PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin command -v "$p" >/dev/null && echo "program $p"; done
-systemd-detect-virt -cq 2>/dev/null && echo container
-for p in /proc/[0-9]*; do
-	read -r name <$p/comm || continue
-	[ "$name" = etcd ] || continue
-	case $(cat $p/cgroup) in *etcdrill-*) ;; *) echo "etcd ${p#/proc/}" ;; esac
-done 2>/dev/null
-:
-`
+//
+//go:embed inspect.sh
+var inspectScript string
 
 func (h *Host) inspect(ctx context.Context, prefix string) (hostState, error) {
 	var s hostState
@@ -147,7 +141,7 @@ func (d *Driver) checkHosts(ctx context.Context, r linux.Record, hosts []*Host, 
 			states[i], err = h.inspect(ctx, d.options.Prefix)
 		}
 		if err == nil {
-			if r.Spec.Adopt != nil {
+			if r.Spec.IsAdopted() {
 				states[i].etcd = nil // the lab is about that one
 			}
 			err = states[i].check(h, r.ID)

@@ -51,7 +51,7 @@ func (d *Driver) make(ctx context.Context, base lifecycle.Record) (*lab.Cluster,
 		return nil, nil, err
 	}
 	up := linux.Up
-	if r.Spec.Adopt != nil {
+	if r.Spec.IsAdopted() {
 		up = linux.Adopt
 	}
 	r.Caps = caps
@@ -97,7 +97,7 @@ func (d *Driver) plan(ctx context.Context, base lifecycle.Record) (linux.Record,
 	if err != nil {
 		return r, err
 	}
-	adopts := base.Spec.Adopt != nil
+	adopts := base.Spec.IsAdopted()
 	var chosen []HostConfig
 	names := base.Spec.NodeNames()
 	if adopts {
@@ -350,7 +350,7 @@ func (d *Driver) remove(ctx context.Context, base lifecycle.Record) error {
 // removeKeys removes what a lab has written into a cluster that it adopted. nil
 // for any other lab, and for one that did not get as far as writing.
 func (d *Driver) removeKeys(ctx context.Context, r linux.Record, hosts []*Host) error {
-	if r.Spec.Adopt == nil || r.Spec.Adopt.Empty {
+	if !r.Spec.IsAdopted() || r.Spec.Adopt.Empty {
 		return nil
 	}
 	c, err := linux.Open(r, linux.Hosts(hosts))

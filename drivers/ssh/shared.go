@@ -3,6 +3,7 @@ package ssh
 import (
 	"bytes"
 	"context"
+	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -44,7 +45,7 @@ type shared struct {
 
 // newShared returns nil for a lab that only this machine can use.
 func newShared(spec lab.Spec, dir string, hosts []*Host) lab.Shared {
-	if spec.Adopt == nil || spec.Adopt.ReadOnly() {
+	if !spec.IsAdopted() || spec.Adopt.ReadOnly() {
 		return nil
 	}
 	return &shared{hosts: hosts[:min(len(hosts), sharedHosts)], dir: dir}
@@ -125,15 +126,9 @@ func (s *shared) readJournals(ctx context.Context) error {
 // lockScript takes or renews a lock, unless another machine has it and has renewed it lately.
 //
 //	$1 file  $2 the owner
-const lockScript = `
-umask 077
-mkdir -p "${1%/*}" && exec 9>"$1.guard" && flock 9 || exit
-if [ -e "$1" ] && [ "$(cat "$1")" != "$2" ] && [ $(($(date +%s) - $(stat -c %Y "$1"))) -lt 20 ]; then
-	cat "$1"
-	exit 44
-fi
-printf %s "$2" >"$1"
-`
+//
+//go:embed lock.sh
+var lockScript string
 
 // renewLock is how often a lock is renewed. It ends after 20 seconds without that.
 const renewLock = 5 * time.Second

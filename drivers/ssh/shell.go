@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	_ "embed"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -47,33 +48,9 @@ const (
 //
 // Where there is no lab yet, or no more, the command runs in /proc: there no
 // relative path does harm.
-const runScript = `
-fail() { echo "etcdrill: $1" >&2; exit 125; }
-read -r _ _ _ _ group _ </proc/$$/stat || fail "no /proc: expected a Linux host"
-[ "$group" = $$ ] || exec setsid sh -c "eval \"\$1\"" etcdrill "$@"
-lab=$2 dir=$3 size=$4
-shift 4
-if [ -n "$size" ]; then
-	input=$(dd bs="$size" count=1 iflag=fullblock 2>/dev/null)
-	read -r end && [ "$end" = end ] || fail "the input was cut off"
-fi
-if [ -n "$dir" ]; then
-	cd -- "$dir" 2>/dev/null || fail "cannot change to directory $dir"
-else
-	cd -- "$lab" 2>/dev/null || cd /proc || fail "cannot change to directory $lab"
-fi
-PATH=$lab/bin:$PATH:/usr/local/sbin:/usr/sbin:/sbin
-export PATH
-exec 3<&0
-( (
-	read -r _
-	kill -0 $$ && kill -KILL 0
-) <&3 >/dev/null 2>&1 3<&- & )
-[ -n "$size" ] || exec "$@" 3<&- </dev/null
-exec "$@" 3<&- <<END
-${input%.}
-END
-`
+//
+//go:embed run.sh
+var runScript string
 
 // putScript writes a file whole or not at all.
 //
@@ -82,27 +59,9 @@ END
 // A connection that breaks ends the input early, and then the sum is wrong.
 // The name of the new file has the writer's pid, so that a later call can tell
 // one that is being written from one whose host was switched off meanwhile.
-const putScript = `
-fail() { rm -f "$new"; echo "etcdrill: $1" >&2; exit 125; }
-umask 077
-dir=${1%/*}/
-name=${1##*/}
-new=
-[ -d "$1" ] && fail "$1 is a directory"
-mkdir -p -- "$dir" || fail "cannot make $dir"
-for old in "$dir.$name.new."*; do
-	[ -e "$old" ] && ! kill -0 "${old##*.}" 2>/dev/null && rm -f "$old"
-done
-new=$dir.$name.new.$$
-trap "" HUP PIPE
-cat >"$new" || fail "cannot write $new"
-sum=$(sha256sum <"$new") || fail "cannot read $new again"
-[ "${sum%% *}" = "$3" ] || fail "what arrived is not what was sent"
-chmod "$2" "$new" || fail "cannot chmod $new"
-sync "$new" 2>/dev/null || sync
-mv -fT "$new" "$1" || fail "cannot rename $new to $1"
-sync "$dir" 2>/dev/null || sync
-`
+//
+//go:embed put.sh
+var putScript string
 
 // getScript prints a file.
 const getScript = `

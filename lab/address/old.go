@@ -2,6 +2,7 @@ package address
 
 import (
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // Members look for each other where they were. Only a quorum can change that, and it needs them to reach
@@ -49,26 +51,8 @@ func ForgetOld(ctx context.Context, e *lab.Env, h lab.Host, changes []Change) er
 }
 
 func newForgetCommand(node string, changes []Change) lab.Cmd {
-	argv := []string{"sh", "-c", `unit=$1 file=$2 olds=$3; shift 3
-` + resetConnections + `
-systemctl disable -q --no-reload --now "$unit" 2>/dev/null
-rm -f "/etc/systemd/system/$unit" "$file"
-systemctl daemon-reload
-for ip; do ip address del "$ip" dev lo 2>/dev/null; done
-for family in -4 -6; do ip $family route flush proto ` + routeMark + ` 2>/dev/null; done
-for setting in $(cat ` + changedARP + ` 2>/dev/null); do echo 0 >/proc/sys/net/ipv4/conf/all/$setting; done
-rm -f ` + changedARP + `
-for family in ip ip6; do
-	if command -v nft >/dev/null; then nft delete table $family ` + oldAddressesTable + ` 2>/dev/null; fi
-done
-for tables in iptables ip6tables; do
-	for chain in OUTPUT PREROUTING INPUT POSTROUTING; do
-		while $tables -w -t nat -D $chain -j ` + oldAddressesTable + `-$chain 2>/dev/null; do :; done
-		$tables -w -t nat -F ` + oldAddressesTable + `-$chain 2>/dev/null && $tables -w -t nat -X ` + oldAddressesTable + `-$chain
-	done
-done
-` + endReset + `
-:`, "sh", oldAddressesUnit, oldAddressesFile}
+	script := hostfs.Define(map[string]string{"TABLE": oldAddressesTable, "RESET_CHAIN": resetChain, "ROUTE_MARK": routeMark, "CHANGED_ARP": changedARP}) + forgetScript + endReset() + ":"
+	argv := []string{"sh", "-c", script, "sh", oldAddressesUnit, oldAddressesFile}
 	var olds, own []string
 	for _, c := range changes {
 		olds = append(olds, c.Old)
@@ -79,28 +63,16 @@ done
 	return lab.Cmd{Dir: "/", Argv: slices.Concat(argv, []string{strings.Join(olds, " ")}, own)}
 }
 
-// resetConnections ends the connections that the rules have led to new addresses. Members keep those that they made
-// before the member list changed. Without the rules these would hang for minutes, and the cluster would have no
-// quorum. A connection is reset when it next sends, which those between members do every two seconds.
-const resetConnections = `if [ -e "$file" ]; then
-	case $olds in *:*) family=ip6 tables=ip6tables ;; *) family=ip tables=iptables ;; esac
-	for old in $olds; do
-		if command -v nft >/dev/null; then
-			nft "add chain $family ` + oldAddressesTable + ` ending { type filter hook output priority 0; }; add rule $family ` + oldAddressesTable + ` ending ct direction original ct status dnat ct original $family daddr $old reject with tcp reset"
-		else
-			$tables -w -N ` + resetChain + `
-			$tables -w -C OUTPUT -j ` + resetChain + ` || $tables -w -I OUTPUT -j ` + resetChain + `
-			$tables -w -A ` + resetChain + ` -p tcp -m conntrack --ctstate DNAT --ctdir ORIGINAL --ctorigdst $old -j REJECT --reject-with tcp-reset
-		fi
-	done 2>/dev/null
-	sleep 4
-fi`
+//go:embed forget.sh
+var forgetScript string
 
-// endReset removes what resetConnections has added to iptables. With nft, that is part of the table.
-const endReset = `for tables in iptables ip6tables; do
-	while $tables -w -D OUTPUT -j ` + resetChain + `; do :; done
-	! $tables -w -F ` + resetChain + ` || $tables -w -X ` + resetChain + `
-done 2>/dev/null`
+//go:embed endreset.sh
+var endResetScript string
+
+// endReset removes what forget.sh has added to iptables to reset connections. With nft, that is part of the table.
+func endReset() string {
+	return hostfs.Define(map[string]string{"RESET_CHAIN": resetChain}) + endResetScript
+}
 
 // ListKept lists the old addresses of a host that KeepOld has made work there.
 func ListKept(ctx context.Context, h lab.Host) (out []string, err error) {
@@ -236,7 +208,7 @@ func writeOldAddresses(node string, changes []Change, ports []string, settled bo
 	line("}")
 	line("END")
 	line("elif command -v iptables >/dev/null; then")
-	line("%s", endReset) // if ForgetOld was interrupted
+	line("%s", endReset()) // if ForgetOld was interrupted
 	tables := "iptables -w -t nat"
 	if six {
 		tables = "ip6tables -w -t nat"

@@ -108,20 +108,20 @@ const (
 
 // Host is the part of a backup for one host.
 type Host struct {
-	Name    string `json:"name"`
-	Backup  string `json:"backup"`           // id of the backup that it is a part of
-	Role    string `json:"role,omitempty"`   // Voter, Learner, or empty: no member
-	Member  string `json:"member,omitempty"` // id, hexadecimal; empty when unknown
-	Peer    string `json:"peer"`             // URLs
-	Client  string `json:"client"`
-	Running bool   `json:"running"`
-	Version string `json:"version,omitempty"` // of its etcd, when it answered
-	Token   string `json:"token,omitempty"`   // as it is configured, where that is not the backup's
-	Known   string `json:"known,omitempty"`   // the name of its etcd in the cluster, where that is not Name
-	Holds   string `json:"holds,omitempty"`   // the member whose data was in its directory
-	Hash    uint32 `json:"hash,omitempty"`    // HashKV at the revision of the data, when it could be read
-	Files   []File `json:"files,omitempty"`
-	Setup   *Setup `json:"setup,omitempty"` // nil in backups of older versions
+	Name    string           `json:"name"`
+	Backup  string           `json:"backup"`           // id of the backup that it is a part of
+	Role    string           `json:"role,omitempty"`   // Voter, Learner, or empty: no member
+	Member  string           `json:"member,omitempty"` // id, hexadecimal; empty when unknown
+	Peer    string           `json:"peer"`             // URLs
+	Client  string           `json:"client"`
+	Running bool             `json:"running"`
+	Version string           `json:"version,omitempty"` // of its etcd, when it answered
+	Token   string           `json:"token,omitempty"`   // as it is configured, where that is not the backup's
+	Known   string           `json:"known,omitempty"`   // the name of its etcd in the cluster, where that is not Name
+	Holds   datadir.Identity `json:"holds,omitzero"`    // the member whose data was in its directory
+	Hash    uint32           `json:"hash,omitempty"`    // HashKV at the revision of the data, when it could be read
+	Files   []File           `json:"files,omitempty"`
+	Setup   *Setup           `json:"setup,omitempty"` // nil in backups of older versions
 	// Dir is its data directory, NAME.HOST.tar.zst; only of a stopped member of a
 	// cluster that did not serve.
 	Dir     *File  `json:"dir,omitempty"`

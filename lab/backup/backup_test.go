@@ -35,7 +35,7 @@ func TestThereAndBack(t *testing.T) {
 		t.Errorf("backup:\n%s", st)
 	}
 	for _, h := range st.Hosts[:3] {
-		if h.Hash == 0 || h.Hash != st.Hosts[0].Hash || h.Member == "" || h.Version == "" || h.Holds == "" {
+		if h.Hash == 0 || h.Hash != st.Hosts[0].Hash || h.Member == "" || h.Version == "" || !h.Holds.HasData() {
 			t.Errorf("host %+v", h)
 		}
 	}

@@ -100,7 +100,7 @@ func (b *Backup) readLogs(ctx context.Context, e *lab.Env) {
 	b.logged = true
 	var have []*lab.Node
 	for i, h := range b.Hosts {
-		if h.Problem == "" && h.Holds != "" {
+		if h.Problem == "" && h.Holds.HasData() {
 			have = append(have, e.Nodes[i])
 		}
 	}
@@ -120,14 +120,13 @@ func (b *Backup) inferMembers(ctx context.Context, e *lab.Env) {
 	b.readLogs(ctx, e)
 	var last datadir.Log
 	for _, h := range b.Hosts {
-		_, cluster, ok := datadir.ParseIdentity(h.Holds)
-		if ok && (b.Cluster == "" || last.End.Behind(h.log.End)) {
-			last, b.Cluster = h.log, cluster
+		if h.Holds.IsKnown() && (b.Cluster == "" || last.End.Behind(h.log.End)) {
+			last, b.Cluster = h.log, h.Holds.Cluster
 		}
 	}
 	for i := range b.Hosts {
 		h := &b.Hosts[i]
-		member, cluster, ok := datadir.ParseIdentity(h.Holds)
+		member, cluster, ok := h.Holds.Member, h.Holds.Cluster, h.Holds.IsKnown()
 		configured := slices.ContainsFunc(h.Files, func(f File) bool { return f.Kind == Config })
 		switch {
 		case ok && cluster == b.Cluster:

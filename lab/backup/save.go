@@ -264,7 +264,7 @@ func (b *Backup) saveSurvivor(ctx context.Context, e *lab.Env, store Store) (fil
 	for {
 		m := have[best]
 		b.Data = &Snapshot{Source: m.Name, Lag: -1}
-		b.Data.SourceID, _, _ = datadir.ParseIdentity(b.Host(m.Name).Holds)
+		b.Data.SourceID = b.Host(m.Name).Holds.Member
 		if file, err = copySurvivor(ctx, e, m, b.Data, b.ID, store.scratch()); err == nil {
 			break
 		}

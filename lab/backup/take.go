@@ -138,7 +138,7 @@ func (s *SaveSnapshot) take(ctx context.Context, e *lab.Env, store Store, b *Bac
 		if err != nil {
 			return "", err
 		}
-		data.SourceID, b.Cluster, _ = datadir.ParseIdentity(ids[0])
+		data.SourceID, b.Cluster = ids[0].Member, ids[0].Cluster
 		look = append(look, lab.Status{Up: true, Cluster: b.Cluster})
 	}
 	if b.Highest, err = Record(e.Cluster, look, data.Revision); err != nil {

@@ -271,7 +271,7 @@ func (b *Backup) verifyPart(name string, h *Host) error {
 		return refuse("the part of host %s belongs to another backup", h.Name)
 	}
 	if h.Role != "" && h.Member != "" {
-		if want := "member " + h.Member + " of cluster " + b.Cluster; h.Holds != "" && h.Holds != want {
+		if want := (datadir.Identity{Member: h.Member, Cluster: b.Cluster}); h.Holds.HasData() && h.Holds != want {
 			return refuse("the data directory of host %s has the data of %s, expected %s", h.Name, h.Holds, want)
 		}
 		if b.Data != nil && !b.Survivor && !slices.ContainsFunc(b.Data.Members, func(m Member) bool { return m.ID == h.Member }) {

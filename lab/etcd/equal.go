@@ -198,7 +198,7 @@ func findPlaces(ctx context.Context, c *lab.Cluster, nodes []*lab.Node) (places 
 			return places, err
 		}
 	}
-	if a := c.Spec.Adopt; a != nil && a.ReadOnly() {
+	if c.Spec.IsReadOnly() {
 		return passPlaces(first, places)
 	}
 	return markPlace(ctx, c, places[0].node, read)

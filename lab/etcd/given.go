@@ -10,7 +10,7 @@ import (
 
 // given are the settings that a member was given beyond those of every lab.
 func given(spec lab.Spec, m *lab.Node) map[string]string {
-	if m.Etcd.Started != nil {
+	if m.IsFound() {
 		return m.Etcd.Started
 	}
 	return spec.Flags

@@ -111,7 +111,7 @@ func listing(c *lab.Cluster, h *pb.ResponseHeader, members []*pb.Member) Members
 			x.Name = ""
 		}
 		// A cluster that was there before the lab has other names, or the same in another order.
-		byName := c.Spec.Adopt == nil && slices.ContainsFunc(c.Nodes, func(node *lab.Node) bool { return node.Name == x.Name })
+		byName := !c.Spec.IsAdopted() && slices.ContainsFunc(c.Nodes, func(node *lab.Node) bool { return node.Name == x.Name })
 		for _, node := range c.Nodes {
 			if byName && x.Name == node.Name || !byName && isOwnURL(c, node, x.PeerURLs) {
 				x.Node = node
@@ -144,7 +144,7 @@ func FindVoters(c *lab.Cluster, list *pb.MemberListResponse) []string {
 // isOwnURL tells whether one of the URLs is the node's.
 func isOwnURL(c *lab.Cluster, node *lab.Node, urls []string) bool {
 	return slices.Contains(urls, node.Etcd.PeerURL) || slices.Contains(urls, settings.OuterPeerURL(node)) || slices.Contains(urls, settings.Loopback(node)) || slices.Contains(urls, settings.WrongPeerURL(c, node)) ||
-		c.Spec.Adopt != nil && slices.Contains(urls, movedPeerURL(node)) // others keep their addresses
+		c.Spec.IsAdopted() && slices.Contains(urls, movedPeerURL(node)) // others keep their addresses
 }
 
 // movedPeerURL is the peer URL of a member whose host has another address now.

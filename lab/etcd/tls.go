@@ -108,7 +108,7 @@ func Peer(ctx context.Context, m *lab.Node) (Caller, error) {
 		return who, fmt.Errorf("certificate peer of %s: %w", m.Name, err)
 	}
 	file := pki.TrustFile
-	if m.Etcd.Started != nil {
+	if m.IsFound() {
 		file = pki.PeerTrustFile
 	}
 	who.Trust, err = trusts(ctx, m, file)

@@ -2,6 +2,7 @@ package fault
 
 import (
 	"context"
+	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -71,14 +72,9 @@ echo "$(cat /proc/sys/kernel/random/boot_id) $(($(date +%s%N) - ${up%.*}${up#*.}
 // clockBack corrects a clock that is off by more than $3 nanoseconds. $1 and $2 are
 // the output of clockBase. After a reboot the clock is right, because the hardware
 // clock was not changed.
-const clockBack = `
-[ "$(cat /proc/sys/kernel/random/boot_id)" = "$1" ] || exit 0
-read -r up _ </proc/uptime
-right=$((${up%.*}${up#*.}0000000 + $2))
-off=$(($(date +%s%N) - right))
-[ "$off" -lt "$3" ] && [ "$off" -gt "-$3" ] && exit 0
-exec date --set="@$((right / 1000000000)).$(printf %09d $((right % 1000000000)))"
-`
+//
+//go:embed clockback.sh
+var clockBack string
 
 // arm makes the host correct its clock by itself if etcdrill does not.
 func (f *ClockStep) arm(ctx context.Context, e *lab.Env, m *lab.Node, was clock) error {

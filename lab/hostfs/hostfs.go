@@ -2,25 +2,21 @@
 package hostfs
 
 import (
+	_ "embed"
 	"errors"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
 
 // functions are described at Script. The temporary file begins with a dot, so that the kubelet doesn't take it
 // for a manifest. A file that is a mount point, as /etc/hosts in a container, can only be written in place.
-const functions = `flush() { sync "$@" 2>/dev/null || sync; }
-move() { mv -f -- "$1" "$2" && flush "${2%/*}/" "${1%/*}/"; }
-copy() { _new=${2%/*}/.${2##*/}.part; rm -f -- "$_new" && cp -Pp -- "$1" "$_new" && flush "$_new" && move "$_new" "$2"; }
-rewrite() {
-	_to=$(readlink -f -- "$2") || return
-	if grep -qsF " $_to " /proc/self/mountinfo; then cat -- "$1" >"$_to" && flush "$_to"; return; fi
-	_new=${_to%/*}/.${_to##*/}.part
-	cp -a -- "$_to" "$_new" && cat -- "$1" >"$_new" && flush "$_new" && move "$_new" "$_to"
-}
-`
+//
+//go:embed functions.sh
+var functions string
 
 // Script is the command that runs a shell script with arguments. The script can call these functions, with
 // absolute paths. When they return, the change is on disk.
@@ -44,4 +40,12 @@ func Rename(from, to string) error {
 		return err
 	}
 	return errors.Join(lab.SyncDir(filepath.Dir(to)), lab.SyncDir(filepath.Dir(from)))
+}
+
+// Define is the beginning of a script that sets the variables of a script file.
+func Define(variables map[string]string) (lines string) {
+	for _, name := range slices.Sorted(maps.Keys(variables)) {
+		lines += name + "=" + lab.Quote([]string{variables[name]}) + "\n"
+	}
+	return lines
 }

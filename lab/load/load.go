@@ -60,7 +60,7 @@ func Start(ctx context.Context, c *lab.Cluster, spec lab.LoadSpec, h *lab.Histor
 	}
 	l.through = through
 	var lease int64
-	if c.Spec.Adopt != nil {
+	if c.Spec.IsAdopted() {
 		ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 		defer cancel()
 		if lease, err = etcd.GrantOwn(ctx, c, l.prefix); err != nil {
@@ -188,7 +188,7 @@ func (l *load) begin(ctx context.Context) error {
 			l.watch(s)
 		}
 	}
-	if l.cluster.Spec.Adopt == nil { // the members of an adopted cluster stay the same
+	if !l.cluster.Spec.IsAdopted() { // the members of an adopted cluster stay the same
 		l.wg.Go(l.scout)
 	}
 	start := time.Now()

@@ -161,7 +161,7 @@ func newSpec(c *lab.Cluster) lab.Spec {
 	if c.TLS == nil {
 		s.TLS = "off"
 	}
-	if c.Spec.Adopt == nil {
+	if !c.Spec.IsAdopted() {
 		return s
 	}
 	s.Flags = map[string]string{}

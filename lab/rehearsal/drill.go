@@ -48,7 +48,7 @@ func DrillOfCopy(ctx context.Context, c *Copy, k operation.Kind, op operation.Op
 		switch {
 		case f.Key == "store" && f.Empty():
 			value = c.Store
-		case f.Key == "direct" && c.From.Spec.Adopt != nil: // as the operation decides there
+		case f.Key == "direct" && c.From.Spec.IsAdopted(): // as the operation decides there
 			value = "true"
 		}
 		if value != "" {

@@ -2,6 +2,7 @@ package netfilter
 
 import (
 	"context"
+	_ "embed"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -11,26 +12,9 @@ import (
 // names of chains, $3 handle of the root qdisc. It fails when something is left.
 // A tool that is missing has made nothing. The table goes last, since it is what
 // is looked for.
-const removeScript = `
-PATH=$PATH:/usr/local/sbin:/usr/sbin:/sbin
-roots() {
-	tc qdisc show 2>/dev/null | while read -r _ _ handle _ device place _; do
-		[ "$handle" = "$1" ] && [ "$place" = root ] && echo "$device"
-	done
-}
-for device in $(roots "$3"); do tc qdisc del dev "$device" root; done
-left=$(roots "$3")
-for way in "INPUT $2-in" "OUTPUT $2-out"; do
-	hook=${way% *} chain=${way#* }
-	iptables -w -S "$chain" >/dev/null 2>&1 || continue
-	iptables -w -D "$hook" -m comment --comment "$1" -j "$chain"
-	iptables -w -F "$chain" && iptables -w -X "$chain" || left="$left $chain"
-done
-if nft list tables inet 2>/dev/null | grep -qxF "table inet $1"; then
-	nft delete table inet "$1" || left="$left $1"
-fi
-[ -z "$left" ] || { echo "left in the kernel: $left" >&2; exit 1; }
-`
+//
+//go:embed removal.sh
+var removeScript string
 
 func removal(n names) []string {
 	return []string{"sh", "-c", removeScript, "sh", n.table, n.chain, n.root}

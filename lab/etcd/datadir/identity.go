@@ -2,6 +2,7 @@ package datadir
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -14,23 +15,60 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
-// Identity has the ids of a member and its cluster. They are in the member's WAL.
+// Identity says whose data a directory has. Its WAL tells. The zero value means that there is no data.
 type Identity struct {
-	Member  uint64
-	Cluster uint64
+	Member, Cluster string // ids, hexadecimal
+	Unknown         string // why the WAL doesn't tell
 }
 
-// String writes both ids as etcdctl does.
+func newIdentity(member, cluster uint64) Identity {
+	return Identity{Member: etcd.HexID(member), Cluster: etcd.HexID(cluster)}
+}
+
+// HasData tells whether there is a WAL, whole or damaged.
+func (i Identity) HasData() bool { return i != Identity{} }
+
+// IsKnown tells whether the ids could be read.
+func (i Identity) IsKnown() bool { return i.Member != "" }
+
+// String is for messages.
 func (i Identity) String() string {
-	return "member " + etcd.HexID(i.Member) + " of cluster " + etcd.HexID(i.Cluster)
+	switch {
+	case i.IsKnown():
+		return "member " + i.Member + " of cluster " + i.Cluster
+	case i.HasData():
+		return "unknown: " + i.Unknown
+	}
+	return "no data"
 }
 
-// ParseIdentity is the inverse of String: the ids as hexadecimal numbers. ok is
-// false for what is no identity.
-func ParseIdentity(text string) (member, cluster string, ok bool) {
-	rest, named := strings.CutPrefix(text, "member ")
-	member, cluster, ok = strings.Cut(rest, " of cluster ")
-	return member, cluster, named && ok
+// The form of an identity in journals and backups.
+const (
+	storedMember  = "member "
+	storedCluster = " of cluster "
+	storedUnknown = "unknown: "
+)
+
+// MarshalText writes the form of journals and backups.
+func (i Identity) MarshalText() ([]byte, error) {
+	switch {
+	case i.IsKnown():
+		return []byte(storedMember + i.Member + storedCluster + i.Cluster), nil
+	case i.HasData():
+		return []byte(storedUnknown + i.Unknown), nil
+	}
+	return nil, nil
+}
+
+// UnmarshalText reads it. Any other text is data of an unknown member.
+func (i *Identity) UnmarshalText(text []byte) error {
+	rest, named := strings.CutPrefix(string(text), storedMember)
+	if member, cluster, ok := strings.Cut(rest, storedCluster); named && ok && member != "" {
+		*i = Identity{Member: member, Cluster: cluster}
+	} else {
+		*i = Identity{Unknown: cmp.Or(strings.TrimPrefix(string(text), storedUnknown), string(text))}
+	}
+	return nil
 }
 
 // WALHead is how many bytes of a WAL file are enough for WALIdentity.
@@ -48,7 +86,7 @@ func WALIdentity(head []byte) (Identity, error) {
 		if err := proto.Unmarshal(r.Data, &m); err != nil {
 			return false, err
 		}
-		id, found = Identity{Member: m.GetNodeID(), Cluster: m.GetClusterID()}, true
+		id, found = newIdentity(m.GetNodeID(), m.GetClusterID()), true
 		return false, nil
 	})
 	if err == nil && !found {

@@ -3,6 +3,7 @@ package datadir
 import (
 	"bytes"
 	"slices"
+	"strconv"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -11,7 +12,6 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
@@ -25,20 +25,25 @@ func TestWALIdentity(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, id := range ids {
-		member, cluster, ok := ParseIdentity(id.String())
-		if !ok || member != etcd.HexID(id.Member) || cluster != etcd.HexID(id.Cluster) {
-			t.Errorf("%s is read as %s, %s, %v", id, member, cluster, ok)
+	for text, want := range map[string]Identity{ // as journals and backups have them
+		"member 2a of cluster 2b":                   {Member: "2a", Cluster: "2b"},
+		"unknown: WAL: it does not say whose it is": {Unknown: "WAL: it does not say whose it is"},
+		"": {},
+	} {
+		var got Identity
+		err := got.UnmarshalText([]byte(text))
+		if again, _ := got.MarshalText(); err != nil || got != want || string(again) != text {
+			t.Errorf("%q is read as %#v and written as %q: %v", text, got, again, err)
 		}
 	}
-	for _, bad := range []string{"", "unknown: WAL: it does not say whose it is", "member 2a", "2a of cluster 2b"} {
-		if _, _, ok := ParseIdentity(bad); ok {
-			t.Errorf("%q is an identity", bad)
+	for _, bad := range []string{"member 2a", "2a of cluster 2b", "unknown: "} {
+		if got := new(Identity); got.UnmarshalText([]byte(bad)) != nil || got.IsKnown() || !got.HasData() {
+			t.Errorf("%q is read as %#v", bad, got)
 		}
 	}
 	for name, log := range logs {
 		got, err := WALIdentity(log[:min(len(log), WALHead)])
-		if err != nil || got != ids[name] || got.Member == 0 || got.Cluster == 0 {
+		if err != nil || got != ids[name] || got.Member == "0" || got.Cluster == "0" {
 			t.Errorf("%s: %v, %v, want %v", name, got, err, ids[name])
 		}
 	}
@@ -178,7 +183,7 @@ func TestReadYoungLog(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := slices.Sorted(slices.Values([]uint64{ids["m1"].Member, ids["m2"].Member}))
+	want := slices.Sorted(slices.Values([]uint64{number(ids["m1"]), number(ids["m2"])}))
 	if log, ok, err := readLog(logs["m1"]); err != nil || !ok || !slices.Equal(log.Voters, want) {
 		t.Errorf("%v, %v, %v, want the voters %v", log, ok, err, want)
 	}
@@ -197,4 +202,9 @@ func TestOrderWAL(t *testing.T) {
 			t.Errorf("after snapshot %q: %q from %d on, want %q", snap, got, from, want)
 		}
 	}
+}
+
+func number(id Identity) uint64 {
+	n, _ := strconv.ParseUint(id.Member, 16, 64)
+	return n
 }

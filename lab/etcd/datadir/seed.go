@@ -100,7 +100,7 @@ func Identities(j settings.Join) (map[string]Identity, error) {
 	}
 	out := map[string]Identity{}
 	for _, m := range c.Members() {
-		out[m.Name] = Identity{Member: uint64(m.ID), Cluster: uint64(c.ID())}
+		out[m.Name] = newIdentity(uint64(m.ID), uint64(c.ID()))
 	}
 	return out, nil
 }

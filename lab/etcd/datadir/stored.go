@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"compress/gzip"
 	"context"
+	_ "embed"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -24,8 +25,7 @@ import (
 )
 
 // StoredIdentities reads the identities in the WALs of directories, with one command.
-// It returns an empty string for a directory without a WAL.
-func StoredIdentities(ctx context.Context, m *lab.Node, dirs ...string) ([]string, error) {
+func StoredIdentities(ctx context.Context, m *lab.Node, dirs ...string) ([]Identity, error) {
 	out, err := m.Host.Run(ctx, lab.Cmd{Argv: append([]string{"sh", "-c", `for d in "$@"; do
   set -- "$d"/member/wal/*.wal
   if [ -e "$1" ]; then head -c ` + strconv.Itoa(WALHead) + ` "$1" | od -An -v -tx1 | tr -d ' \n'; fi
@@ -38,6 +38,7 @@ done`, "sh"}, dirs...)})
 	if len(lines) != len(dirs) {
 		return nil, fmt.Errorf("%s: whose data there is: %d answers for %d directories: %.200q", m.Name, len(lines), len(dirs), out.Stdout)
 	}
+	ids := make([]Identity, len(dirs))
 	for i, l := range lines {
 		if l == "" {
 			continue
@@ -46,15 +47,11 @@ done`, "sh"}, dirs...)})
 		if err != nil {
 			return nil, fmt.Errorf("%s: whose data there is: %w", m.Name, err)
 		}
-		id, err := WALIdentity(head)
-		if err != nil {
-			// The WAL is damaged, or not from etcd.
-			lines[i] = "unknown: " + err.Error()
-			continue
+		if ids[i], err = WALIdentity(head); err != nil { // the WAL is damaged, or not from etcd
+			ids[i] = Identity{Unknown: err.Error()}
 		}
-		lines[i] = id.String()
 	}
-	return lines, nil
+	return ids, nil
 }
 
 // ReadStoredLog reads the end of a member's log and which members vote, from its files. A
@@ -267,50 +264,9 @@ func ReadStoredLogs(ctx context.Context, e *lab.Env, nodes []*lab.Node) ([]Log, 
 // one more record that says that all is. A quota would raise an alarm that stays in the data.
 // etcd asks for a user only after it has applied its log, so that answer is as good as any.
 // The last 32 bytes of a snapshot are its checksum.
-const saveFromCopy = `set -e
-umask 077
-etcd=$1 ctl=$2 data=$3 out=$4 name=$5 limit=$6 wal=$7 length=$8 record=$9
-scratch=$(mktemp -d "$out.copy.XXXXXX")
-pid=
-trap 'if [ -n "$pid" ]; then kill "$pid" 2>/dev/null || :; wait "$pid" 2>/dev/null || :; fi; rm -rf -- "$scratch"' EXIT
-mkdir "$scratch/data"
-cp -a -- "$data/member" "$scratch/data/member"
-cd "$scratch"
-db=data/member/snap/db
-tries=0
-until cmp -s -- "$data/member/snap/db" "$db"; do
-  tries=$((tries + 1))
-  if [ "$tries" -gt 20 ]; then echo "its database changes all the time, so it can't be copied" >&2; exit 1; fi
-  sleep 0.1
-  cp -a -- "$data/member/snap/db" "$db"
-done
-if [ -n "$record" ]; then
-  head -c "$length" "data/member/wal/$wal" >wal
-  printf "$record" >>wal
-  mv wal "data/member/wal/$wal"
-  later=
-  for file in data/member/wal/*.wal; do
-    if [ -n "$later" ]; then rm -f -- "$file"; fi
-    if [ "$file" = "data/member/wal/$wal" ]; then later=yes; fi
-  done
-fi
-timeout "$limit" "$etcd" --name "$name" --data-dir data --force-new-cluster --quota-backend-bytes=-1 \
-  --listen-client-urls unix://client:0 --advertise-client-urls unix://client:0 \
-  --listen-peer-urls unix://peer:0 --initial-advertise-peer-urls unix://peer:0 \
-  --initial-cluster "$name=unix://peer:0" --log-outputs=stderr --log-level=warn 2>log &
-pid=$!
-until said=$("$ctl" --endpoints=unix://client:0 get x --keys-only 2>&1); do
-  case $said in *"user name is empty"*) break ;; esac
-  kill -0 "$pid" 2>/dev/null || { tail -c 131072 log; exit 41; }
-  sleep 0.05
-done
-kill "$pid"
-wait "$pid" || :
-pid=
-sum=$(sha256sum <"$db" 2>/dev/null || shasum -a 256 <"$db")
-for byte in $(printf %.64s "$sum" | sed 's/../& /g'); do printf "\\$(printf %03o "0x$byte")"; done >>"$db"
-flush "$db"
-move "$PWD/$db" "$out"`
+//
+//go:embed savefromcopy.sh
+var saveFromCopy string
 
 // SaveSurvivor saves a snapshot of one member on its host, without a quorum and without a login.
 // The snapshot is made from a copy of its data and has its whole log, see saveFromCopy. A running

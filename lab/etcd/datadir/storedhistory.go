@@ -66,16 +66,14 @@ func FindStoredHistory(ctx context.Context, c *lab.Cluster, stopped, running *la
 // one has no data.
 func haveOneCluster(ctx context.Context, stopped, running *lab.Node) (*bool, error) {
 	ids, err := StoredIdentities(ctx, stopped, stopped.Etcd.DataDir)
-	if err != nil || ids[0] == "" {
+	if err != nil || !ids[0].HasData() {
 		return nil, err
 	}
 	now, err := StoredIdentities(ctx, running, running.Etcd.DataDir)
 	if err != nil {
 		return nil, err
 	}
-	_, a, knownA := ParseIdentity(ids[0])
-	_, b, knownB := ParseIdentity(now[0])
-	return new(knownA && knownB && a == b), nil
+	return new(ids[0].IsKnown() && ids[0].Cluster == now[0].Cluster), nil
 }
 
 // lookup looks up the last changes in the database of a stopped member in a running one.

@@ -116,7 +116,7 @@ func listenURLs(spec lab.Spec, m *lab.Node) string {
 // New makes the settings of a new member, with the keys of the newest release.
 // WriteSettings gives them those of another one.
 func New(spec lab.Spec, m *lab.Node, j Join) Settings {
-	if m.Etcd.Started != nil {
+	if m.IsFound() {
 		s := Found(m)
 		s.Set("initial-cluster", j.String())
 		s.Set("initial-cluster-state", j.State)

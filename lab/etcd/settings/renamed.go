@@ -193,7 +193,7 @@ func (s *Settings) remove(key string) {
 // ForHost is ForMinor with the release of the etcd on a host. It asks for the release only if that
 // matters. An adopted member was started with the keys of its own etcd.
 func (s Settings) ForHost(ctx context.Context, m *lab.Node) (Settings, []KeyChange, error) {
-	if !slices.ContainsFunc(versionedKeys, func(k versionedKey) bool { _, ok := s.get(k.key); return ok }) || m.Etcd.Started != nil {
+	if !slices.ContainsFunc(versionedKeys, func(k versionedKey) bool { _, ok := s.get(k.key); return ok }) || m.IsFound() {
 		return s, nil, nil
 	}
 	out, err := m.Host.Run(ctx, lab.Cmd{Argv: []string{path.Join(m.Etcd.Bin, "etcd"), "--version"}})

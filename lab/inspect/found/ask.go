@@ -253,10 +253,8 @@ func (s *Server) readIdentity(ctx context.Context, h lab.Host) {
 		return
 	}
 	node := s.node(h)
-	if ids, err := datadir.StoredIdentities(ctx, node, s.DataDir); err == nil && s.Member == "" {
-		if member, cluster, known := datadir.ParseIdentity(ids[0]); known {
-			s.Member, s.Cluster = member, cluster
-		}
+	if ids, err := datadir.StoredIdentities(ctx, node, s.DataDir); err == nil && s.Member == "" && ids[0].IsKnown() {
+		s.Member, s.Cluster = ids[0].Member, ids[0].Cluster
 	}
 	if members, err := datadir.DatabaseMembers(ctx, node); err == nil && len(s.Members) == 0 {
 		s.Members = members
@@ -331,4 +329,9 @@ type atRoot struct{ lab.Host }
 func (h atRoot) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 	c.Dir = cmp.Or(c.Dir, "/")
 	return h.Host.Run(ctx, c)
+}
+
+// serves tells whether the member has come far enough to serve clients, with or without an alarm.
+func (a Answer) serves() bool {
+	return a.Status.Leader != "" || a.Health == Healthy || a.Health == Sick
 }

@@ -23,7 +23,7 @@ func compare(ctx context.Context, hosts []Host, ways []lab.Host) {
 			a := s.Answer
 			servers, described = append(servers, s), append(described, splitbrain.Host{
 				Name: h.Name, Member: s.Member, Cluster: s.Cluster, Members: s.Members, Status: a.Status, Files: s.node(ways[i]),
-				Running: s.PID != 0, Serves: a.Status.Leader != "" || a.Health == Healthy || a.Health == Sick,
+				Running: s.PID != 0, Serves: a.serves(),
 				PeerURLs: s.listPeerURLs(h, hosts), Configured: splitbrain.ParseInitialCluster(s.Settings.All["initial-cluster"]),
 			})
 		}

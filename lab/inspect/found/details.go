@@ -130,8 +130,7 @@ const logBytes = 32 << 10
 
 // readCause finds out why the server does not run, or has no leader.
 func (s *Server) readCause(ctx context.Context, h lab.Host) {
-	a := s.Answer
-	if s.isLeftOver() || s.PID != 0 && (a.Status.Leader != "" || a.Health == Healthy || a.Health == Sick) {
+	if s.isLeftOver() || s.PID != 0 && s.Answer.serves() {
 		return
 	}
 	var log []byte

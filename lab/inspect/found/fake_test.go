@@ -57,7 +57,7 @@ func (h *fakeHost) Run(_ context.Context, c lab.Cmd) (lab.Output, error) {
 	switch {
 	case c.Argv[0] == "date":
 		return lab.Output{}, errors.New("it has no such clock")
-	case c.Argv[2] == lookScript:
+	case strings.HasSuffix(c.Argv[2], lookScript):
 		text = strings.Join(h.facts, "\n") + "\n"
 	case c.Argv[0] == "head":
 		text = h.files[last]

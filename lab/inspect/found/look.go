@@ -2,6 +2,7 @@ package found
 
 import (
 	"context"
+	_ "embed"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -13,41 +14,16 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // lookScript prints what there is on a host that could belong to an etcd or to a control plane. Each
 // line is a word and what it is about. A missing tool or directory is no error.
 //
 //	$1 an expression for names of processes  $2 names of units  $3… patterns for files
-const lookScript = `
-own=$(readlink /proc/self/ns/mnt)
-read -r name </proc/sys/kernel/hostname && echo "host $name"
-grep -B1 '/32 host LOCAL' /proc/net/fib_trie | sed -n 's/.*-- /address /p' | sort -u
-sed 's/^/inet6 /' /proc/net/if_inet6
-names=$1 units=$2
-shift 2
-for p in $(grep -slE "$names" /proc/[0-9]*/comm /proc/[0-9]*/cmdline | sed 's#^/proc/##; s#/.*##' | sort -nu); do
-	exe=$(readlink "/proc/$p/exe") # only root sees it of all processes
-	read -r comm <"/proc/$p/comm" || continue # it has ended
-	case $exe in */sh | */dash | */bash | */busybox | */sudo | */grep) [ "$comm" = etcd ] || continue ;; esac
-	echo "process $p $comm"
-	echo "exe $exe"
-	echo "began $(tr '\0' '\n' <"/proc/$p/cmdline" | head -n 1)"
-	echo "cwd $(readlink "/proc/$p/cwd")"
-	[ "$(readlink "/proc/$p/ns/mnt")" = "$own" ] || echo "apart"
-	sed 's/^/group /' "/proc/$p/cgroup"
-	units="$units $(grep -o '[^/]*\.service' "/proc/$p/cgroup" | tail -n 1)"
-done
-for f in $*; do
-	[ -e "$f" ] && echo "file $f"
-done
-if command -v systemctl >/dev/null; then
-	for list in "list-unit-files" "list-units --all --plain"; do
-		units="$units $(systemctl $list --no-legend --no-pager '*etcd*.service' | sed 's/^[^A-Za-z0-9_]*//; s/ .*//' | grep -v '@\.service')"
-	done
-	systemctl show --no-pager -p ` + unitProperties + ` $(printf '%s\n' $units | sort -u) | sed 's/^/unit /'
-fi
-:`
+//
+//go:embed look.sh
+var lookScript string
 
 // processNames finds all processes that have a part in etcd or in Kubernetes. More do no harm.
 const processNames = "etcd|kube|k3s|k0s"
@@ -76,7 +52,8 @@ type process struct {
 
 // look runs lookScript on a host.
 func look(ctx context.Context, h lab.Host, units []string) (facts, error) {
-	command := lab.Cmd{Dir: "/", Argv: append([]string{"sh", "-c", lookScript, "sh", processNames, strings.Join(slices.Concat(unitNames, units), " ")}, filePatterns()...)}
+	script := hostfs.Define(map[string]string{"UNIT_PROPERTIES": unitProperties}) + lookScript
+	command := lab.Cmd{Dir: "/", Argv: append([]string{"sh", "-c", script, "sh", processNames, strings.Join(slices.Concat(unitNames, units), " ")}, filePatterns()...)}
 	out, err := h.Run(ctx, command)
 	if err != nil { // without the script, which tells people nothing
 		if _, cause, ok := strings.Cut(err.Error(), command.String()+": "); ok {

@@ -58,8 +58,7 @@ func readNode(ctx context.Context, c *lab.Cluster, m *lab.Node, status lab.Statu
 		if err != nil {
 			return Host{}
 		}
-		var known bool
-		if h.Member, h.Cluster, known = datadir.ParseIdentity(ids[0]); !known {
+		if h.Member, h.Cluster = ids[0].Member, ids[0].Cluster; !ids[0].IsKnown() {
 			return Host{}
 		}
 		h.Running = state.Running

@@ -156,7 +156,7 @@ func NameMembers(ctx context.Context, e *lab.Env, members []*lab.Node) error {
 			e.Note(p.Node.Name, "can't be reached, so its API server does not know the present members (%s)", err)
 			continue
 		}
-		if UsesOwnMember(p, uses) && e.Spec.Adopt == nil { // the gateway of an adopted cluster ends with the lab
+		if UsesOwnMember(p, uses) && !e.Spec.IsAdopted() { // the gateway of an adopted cluster ends with the lab
 			continue
 		}
 		urls := ChooseEndpoints(ctx, e.Cluster, p, uses, members)

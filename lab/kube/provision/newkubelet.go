@@ -3,6 +3,7 @@ package provision
 import (
 	"bytes"
 	"context"
+	_ "embed"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 	"github.com/etcdrill/etcdrill/lab/pki"
@@ -104,19 +106,16 @@ func IsSetUp(ctx context.Context, m *lab.Node) (bool, error) {
 // checkNewScript prints the release of the kubelet, or what is wrong with the host.
 //
 //	$1 socket of the container runtime
-const checkNewScript = `
-for f in ` + kube.KubeadmDir + `/*.conf ` + kube.ManifestDir + `/* ` + kube.StoppedDir + `/* ` + kube.KubeadmPKI + `/*.* ` + kube.KubeletConfig + ` ` + kube.KubeletPair + `; do
-	[ ! -e "$f" ] || { echo "it has $f of another cluster. Take another host, or run kubeadm reset there"; exit 41; }
-done
-systemctl cat kubelet.service >/dev/null 2>&1 && command -v kubelet >/dev/null || { echo "it has no kubelet. Install kubelet and kubeadm"; exit 41; }
-[ -S "$1" ] || { echo "no container runtime listens at $1, as on the old hosts. Install it, and start it"; exit 41; }
-kubelet --version`
+//
+//go:embed checknew.sh
+var checkNewScript string
 
 // CheckNewHost refuses a host that is not ready for `kubeadm join`.
 func (s *Saved) CheckNewHost(ctx context.Context, h lab.Host, name string) error {
 	settings := slices.Concat(s.files[kube.KubeletDir+"/kubeadm-flags.env"], s.files[kube.KubeletConfig], []byte("\nunix:///run/containerd/containerd.sock"))
 	socket := regexp.MustCompile(`unix://(/[^\s"']+)`).FindSubmatch(settings)[1]
-	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", checkNewScript, "sh", string(socket)}, Env: controlplane.AdminEnv(h)})
+	script := hostfs.Define(map[string]string{"KUBEADM_DIR": kube.KubeadmDir, "MANIFEST_DIR": kube.ManifestDir, "STOPPED_DIR": kube.StoppedDir, "KUBEADM_PKI": kube.KubeadmPKI, "KUBELET_CONFIG": kube.KubeletConfig, "KUBELET_PAIR": kube.KubeletPair}) + checkNewScript
+	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", string(socket)}, Env: controlplane.AdminEnv(h)})
 	if exit := (*lab.ExitError)(nil); errors.As(err, &exit) && exit.Code == 41 {
 		return lab.Failf("%s can't become a node: %s", name, exit.Output.LastLine())
 	}
@@ -155,7 +154,7 @@ func RemoveNode(ctx context.Context, h lab.Host, files []string) error {
 
 // StartNode starts the kubelet of a new node, now and after each boot. A node of a lab also gets its kube-proxy.
 func StartNode(ctx context.Context, c *lab.Cluster, m *lab.Node) error {
-	if c.Spec.Adopt != nil {
+	if c.Spec.IsAdopted() {
 		_, err := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"systemctl", "enable", "-q", "--now", "kubelet.service"}})
 		return err
 	}

@@ -2,9 +2,10 @@ package provision
 
 import (
 	"context"
-	"fmt"
+	_ "embed"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -47,29 +48,12 @@ const KubeletAlias = "/etc/systemd/system/kubelet.service"
 // these units, and removes all that their Pods have there: processes, mounts, network,
 // and the files of kubeadm. It may be called again, and where there are none.
 func RemovePods(ctx context.Context, h lab.Host, kubelet, runtime string) error {
-	_, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", fmt.Sprintf(removal, kube.KubeletDir, kube.RouteProtocol, kube.NetworkFile, KubeletAlias), "sh", kubelet, runtime}})
+	script := hostfs.Define(map[string]string{"KUBELET_ALIAS": KubeletAlias, "KUBELET_DIR": kube.KubeletDir, "ROUTE_PROTOCOL": kube.RouteProtocol, "NETWORK_FILE": kube.NetworkFile}) + removal
+	_, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", kubelet, runtime}})
 	return err
 }
 
 // removal removes the alias of the kubelet last: it says that there is something to do.
-const removal = `
-[ "$(readlink "%[4]s")" = "$1" ] || exit 0
-systemctl stop --no-block "$@"
-systemctl kill -s KILL "$@" 2>/dev/null
-systemctl stop "$@"
-for p in /proc/[0-9]*; do
-	grep -qs kubepods "$p/cgroup" && kill -KILL "${p#/proc/}"
-done
-pkill -KILL -f '[c]ontainerd-shim.*/run/etcdrill-pods/' # not this script itself
-sort -r /proc/self/mounts | while read -r _ dir _; do
-	case $dir in %[1]s|%[1]s/*|/run/etcdrill-pods/*|/run/netns/cni-*|/var/lib/etcdrill/*/containerd/*) umount -l "$dir" ;; esac
-done 2>/dev/null
-rm -f /run/netns/cni-*
-ip link delete cni0 2>/dev/null
-ip route flush proto %[2]s 2>/dev/null
-for t in iptables ip6tables; do
-	if "$t-save" 2>/dev/null | grep -qE 'KUBE-|CNI-'; then "$t-save" | grep -vE 'KUBE-|CNI-' | "$t-restore"; fi
-done
-rm -rf /etc/kubernetes %[1]s /var/lib/cni/networks/etcdrill /run/etcdrill-pods %[3]s /var/log/pods /var/log/containers
-rm -f "%[4]s"
-`
+//
+//go:embed removal.sh
+var removal string

@@ -2,6 +2,7 @@ package provision
 
 import (
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"os/exec"
@@ -85,26 +86,15 @@ func RemoveRelease(ctx context.Context, m *lab.Node, release string) error {
 // keepScript keeps what an upgrade changes on a node, once.
 //
 //	$1 where, $2 the directory with the programs of the node, then their names
-const keepScript = `[ ! -d "$1" ] || exit 0
-old=$1 bin=$2
-shift 2
-rm -rf -- "$old.part" && mkdir -p -m 0700 -- "$old.part/manifests" || exit
-for f in ` + kube.ManifestDir + `/*.yaml; do [ ! -e "$f" ] || cp -p -- "$f" "$old.part/manifests/" || exit; done
-cp -p -- ` + kube.KubeletConfig + ` ` + kube.KubeletDir + `/kubeadm-flags.env "$old.part/" || exit
-for c; do cp -Pp -- "$bin/$c" "$old.part/" || exit; done
-flush "$old.part" "$old.part"/* "$old.part"/manifests/* && move "$old.part" "$old"`
+//
+//go:embed keepprograms.sh
+var keepScript string
 
 // restoreScript brings all that keepScript has kept back. It has the same arguments. The
 // kubelet would also run a manifest that is only half there.
-const restoreScript = `[ -d "$1" ] || exit 0
-old=$1 bin=$2
-shift 2
-for c; do copy "$old/$c" "$bin/$c" || exit; done
-for f in config.yaml kubeadm-flags.env; do copy "$old/$f" ` + kube.KubeletDir + `/"$f" || exit; done
-for f in "$old"/manifests/*.yaml; do
-	[ ! -e "$f" ] || cmp -s -- "$f" "` + kube.ManifestDir + `/${f##*/}" && continue
-	copy "$f" "` + kube.ManifestDir + `/${f##*/}" || exit
-done`
+//
+//go:embed restoreprograms.sh
+var restoreScript string
 
 func runOnPrograms(ctx context.Context, m *lab.Node, script, kept string) error {
 	_, err := m.Host.Run(ctx, hostfs.Script(script, append([]string{kept, path.Join(m.Host.Dir(), "bin")}, hostPrograms...)...))
@@ -115,7 +105,8 @@ func runOnPrograms(ctx context.Context, m *lab.Node, script, kept string) error 
 // first says that it is the first node: only there the configuration of the cluster is
 // upgraded. What the upgrade replaces is kept in a directory of the host, for DowngradeNode.
 func UpgradeNode(ctx context.Context, e *lab.Env, m *lab.Node, release, kept string, first bool) error {
-	if err := runOnPrograms(ctx, m, keepScript, kept); err != nil {
+	keep := hostfs.Define(map[string]string{"MANIFEST_DIR": kube.ManifestDir, "KUBELET_CONFIG": kube.KubeletConfig, "KUBELET_DIR": kube.KubeletDir}) + keepScript
+	if err := runOnPrograms(ctx, m, keep, kept); err != nil {
 		return err
 	}
 	words, more := []string{"upgrade", "node"}, []string(nil)
@@ -141,7 +132,8 @@ func DowngradeNode(ctx context.Context, e *lab.Env, m *lab.Node, kept string) er
 	if err != nil || !there {
 		return err
 	}
-	if err := runOnPrograms(ctx, m, restoreScript, kept); err != nil {
+	script := hostfs.Define(map[string]string{"KUBELET_DIR": kube.KubeletDir, "MANIFEST_DIR": kube.ManifestDir}) + restoreScript
+	if err := runOnPrograms(ctx, m, script, kept); err != nil {
 		return err
 	}
 	return restartOnHost(ctx, e, m)

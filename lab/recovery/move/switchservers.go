@@ -27,7 +27,7 @@ func (s *Switch) decideServers(ctx context.Context, e *lab.Env) ([]ServerPlan, e
 	if err != nil {
 		return nil, err
 	}
-	if e.Spec.Adopt != nil {
+	if e.Spec.IsAdopted() {
 		outside, err := controlplane.FindOutsideServers(ctx, e.Cluster)
 		if err != nil {
 			return nil, err
@@ -36,7 +36,7 @@ func (s *Switch) decideServers(ctx context.Context, e *lab.Env) ([]ServerPlan, e
 			return nil, lab.Failf("the lab lacks control planes that use this etcd: %s. They would lose it. Add their hosts to the inventory, and adopt the cluster again. If they are gone for good, remove them from Kubernetes (`kubectl delete node`)", strings.Join(outside, ", "))
 		}
 	}
-	direct := s.Direct || e.Spec.Adopt != nil // a gateway would end with the lab
+	direct := s.Direct || e.Spec.IsAdopted() // a gateway would end with the lab
 	var out []ServerPlan
 	for _, p := range kube.Servers(e.Cluster) {
 		was, err := controlplane.ReadEndpoints(ctx, p)

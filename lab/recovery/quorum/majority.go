@@ -47,7 +47,7 @@ func (s *StartMajority) Decide(ctx context.Context, e *lab.Env) error {
 		return lab.Failf("too few of the %d members can start with their data", of)
 	}
 	for _, p := range places {
-		if _, cluster, ok := datadir.ParseIdentity(p.Old); ok && !slices.Contains(have, p.Name) && cluster != clusterOf(places, have[0]) {
+		if p.Old.IsKnown() && !slices.Contains(have, p.Name) && p.Old.Cluster != clusterOf(places, have[0]) {
 			return lab.Failf("%s has data of another cluster than %s, and either may be newer", p.Name, strings.Join(have, ", "))
 		}
 	}
@@ -55,7 +55,7 @@ func (s *StartMajority) Decide(ctx context.Context, e *lab.Env) error {
 	if len(silent) > 0 {
 		loss = "so nothing is lost unless their disks are older than that of " + strings.Join(silent, ", ")
 	}
-	e.Note("", "%s still have their data. They are a majority of the %d members, %s", strings.Join(have, ", "), of, loss)
+	e.Note("", "%s, %s", state.DescribeMajority(have, of), loss)
 	for _, p := range places {
 		if slices.Contains(have, p.Name) {
 			s.Decided.Nodes = append(s.Decided.Nodes, p)
@@ -72,8 +72,7 @@ func (s *StartMajority) Decide(ctx context.Context, e *lab.Env) error {
 // clusterOf is the id of the cluster whose data a node has.
 func clusterOf(places []state.Node, name string) string {
 	i := slices.IndexFunc(places, func(p state.Node) bool { return p.Name == name })
-	_, cluster, _ := datadir.ParseIdentity(places[i].Old)
-	return cluster
+	return places[i].Old.Cluster
 }
 
 func (s *StartMajority) Steps(e *lab.Env) ([]operation.Step, error) {
@@ -99,7 +98,7 @@ func (s *StartMajority) Steps(e *lab.Env) ([]operation.Step, error) {
 			}
 			for _, p := range s.Decided.Nodes {
 				if p.Name == m.Name && p.Old != is[0] {
-					return &lab.Failure{What: "data directory of " + m.Name, Want: p.Old, Got: state.DescribeIdentity(is[0])}
+					return &lab.Failure{What: "data directory of " + m.Name, Want: p.Old.String(), Got: is[0].String()}
 				}
 			}
 			return nil

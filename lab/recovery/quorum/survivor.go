@@ -42,10 +42,10 @@ type SaveSurvivor struct {
 
 // SurvivorPlan is the plan of a SaveSurvivor.
 type SurvivorPlan struct {
-	Survivor string // name of the node
-	Old      string // the identity in its data
-	Live     bool   // it runs meanwhile, as journals of older versions say
-	Stop     bool   // it runs, and is stopped meanwhile
+	Survivor string           // name of the node
+	Old      datadir.Identity // the identity in its data
+	Live     bool             // it runs meanwhile, as journals of older versions say
+	Stop     bool             // it runs, and is stopped meanwhile
 	End      datadir.Position
 	Tail     []string // entries of its log that may not have been committed
 	// Found says what each member has, and Only what is lost with the others.
@@ -168,11 +168,9 @@ func (s *SaveSurvivor) planRestore(e *lab.Env, places []state.Node, all state.Su
 	d := s.Decided
 	// LoseSecrets: this is the cluster's own data, so its Secrets are as readable as before.
 	s.restore = restore.OfSurvivor(d.Survivor, d.File, all)
-	_, own, _ := datadir.ParseIdentity(d.Old)
 	for _, p := range places {
-		id, cluster, known := datadir.ParseIdentity(p.Old)
-		votes := slices.ContainsFunc(all.Logs[best].Voters, func(voter uint64) bool { return etcd.HexID(voter) == id })
-		if p.Target = p.Config || p.Old != ""; known && cluster == own && !votes && p.Name != d.Survivor && s.split.SideOf(p.Name) == s.split.SideOf(d.Survivor) {
+		votes := slices.ContainsFunc(all.Logs[best].Voters, func(voter uint64) bool { return etcd.HexID(voter) == p.Old.Member })
+		if p.Target = p.Config || p.Old.HasData(); p.Old.IsKnown() && p.Old.Cluster == d.Old.Cluster && !votes && p.Name != d.Survivor && s.split.SideOf(p.Name) == s.split.SideOf(d.Survivor) {
 			e.Note(p.Name, "is no voting member, but restored members always vote. So it is fenced. Add it again after the restore")
 			p.Target = false
 		}
@@ -201,7 +199,7 @@ func (s *SaveSurvivor) Steps(e *lab.Env) ([]operation.Step, error) {
 		Before: func(ctx context.Context, e *lab.Env) error {
 			is, err := datadir.StoredIdentities(ctx, m, m.Etcd.DataDir)
 			if err == nil && is[0] != d.Old {
-				err = &lab.Failure{What: "data directory of " + m.Name, Want: d.Old, Got: state.DescribeIdentity(is[0])}
+				err = &lab.Failure{What: "data directory of " + m.Name, Want: d.Old.String(), Got: is[0].String()}
 			}
 			return err
 		},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/recovery/quorum"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
@@ -46,7 +47,7 @@ func (r *Readdress) Valid() error {
 }
 
 func (r *Readdress) Decide(ctx context.Context, e *lab.Env) error {
-	if e.Spec.Adopt == nil && !e.Spec.Leased {
+	if !e.Spec.IsAdopted() && !e.Spec.Leased {
 		e.Note("", "etcdrill has made this lab, and its hosts keep their addresses: nothing to do")
 		return nil
 	}
@@ -63,7 +64,7 @@ func (r *Readdress) Decide(ctx context.Context, e *lab.Env) error {
 	if err := checkChanges(d.Changes, nodes); err != nil {
 		return err
 	}
-	if e.Spec.Adopt != nil {
+	if e.Spec.IsAdopted() {
 		if err := moves.checkOthers(ctx, nodes, r.Serve); err != nil {
 			return err
 		}
@@ -118,6 +119,14 @@ func (r *Readdress) planMembers(ctx context.Context, e *lab.Env, d *Plan, nodes 
 		d.Majority = &s.Decided
 		for _, p := range s.Decided.Nodes {
 			d.Members = append(d.Members, p.Name)
+		}
+		for _, m := range nodes {
+			if slices.Contains(d.Members, m.Name) || address.Replace(m.Etcd.PeerURL, d.Changes) == m.Etcd.PeerURL {
+				continue
+			}
+			if ids, err := datadir.StoredIdentities(ctx, m, m.Etcd.DataDir); err == nil && ids[0].HasData() {
+				e.Note(m.Name, "is a learner or can't start, so it stays listed at its old address. Remove it afterwards, and add it again")
+			}
 		}
 		return nil
 	case lab.VerdictOf(err) != lab.Fail:

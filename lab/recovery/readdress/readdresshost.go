@@ -75,7 +75,7 @@ func findNamingFiles(ctx context.Context, m *lab.Node, changes []address.Change)
 				return nil, err
 			}
 		}
-		if pod || m.Etcd.Started == nil || !strings.HasPrefix(own, m.Host.Dir()+"/") {
+		if pod || !m.IsFound() || !strings.HasPrefix(own, m.Host.Dir()+"/") {
 			files = append(files, own)
 		}
 	}

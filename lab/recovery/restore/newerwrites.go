@@ -21,7 +21,7 @@ func (r *Restore) findNewerWrites(ctx context.Context, e *lab.Env, content *data
 	lines := make([]string, len(e.Nodes))
 	lab.Each(e.Nodes, func(i int, m *lab.Node) error {
 		p := r.Decided.Nodes[i]
-		if p.Old == "" {
+		if !p.Old.HasData() {
 			if !p.Dir {
 				return nil
 			}
@@ -46,8 +46,8 @@ func (r *Restore) findNewerWrites(ctx context.Context, e *lab.Env, content *data
 
 // findCommonEntry finds the last entry in the log of a member that the snapshot has too.
 func findCommonEntry(p state.Node, content *datadir.Database, past []*Restore) (uint64, error) {
-	member, cluster, ok := datadir.ParseIdentity(p.Old)
-	if !ok {
+	member, cluster := p.Old.Member, p.Old.Cluster
+	if !p.Old.IsKnown() {
 		return 0, fmt.Errorf("its identity is %s", p.Old)
 	}
 	if slices.ContainsFunc(content.Members, func(m etcd.Listed) bool { return m.HexID() == member }) {

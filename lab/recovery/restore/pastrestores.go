@@ -8,7 +8,6 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
-	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/operation"
@@ -38,9 +37,9 @@ func FindKnownClusters(ctx context.Context, e *lab.Env, places []state.Node, loo
 	}
 	k.Highest = max(k.Highest, recorded)
 	for i, p := range places {
-		if p.Old != "" {
-			if member, cluster, ok := datadir.ParseIdentity(p.Old); ok {
-				k.ids = append(k.ids, member, cluster)
+		if p.Old.HasData() {
+			if p.Old.IsKnown() {
+				k.ids = append(k.ids, p.Old.Member, p.Old.Cluster)
 			}
 			if !p.Ran { // a running etcd locks its database
 				if rev, err := datadir.StoredRevision(ctx, e.Nodes[i], e.Nodes[i].Etcd.DataDir); err == nil {
@@ -66,7 +65,7 @@ func FindKnownClusters(ctx context.Context, e *lab.Env, places []state.Node, loo
 		k.tokens = append(k.tokens, j.Token)
 		if ids, err := datadir.Identities(j); err == nil {
 			for _, id := range ids {
-				k.ids = append(k.ids, etcd.HexID(id.Member), etcd.HexID(id.Cluster))
+				k.ids = append(k.ids, id.Member, id.Cluster)
 			}
 		}
 	}

@@ -14,7 +14,6 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
-	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
@@ -206,7 +205,7 @@ func (r *Restore) ChooseIdentities(e *lab.Env, known knownClusters) error {
 			continue
 		}
 		id := ids[e.Nodes[i].MemberName()]
-		d.Nodes[i].New, d.Cluster = id.String(), etcd.HexID(id.Cluster)
+		d.Nodes[i].New, d.Cluster = id, id.Cluster
 		if slices.Contains(known.ids, d.Cluster) {
 			return lab.Failf("the restored cluster would have the id %s, which this lab had before. Choose another token, so that no member with old data can join", d.Cluster)
 		}
@@ -265,8 +264,8 @@ func (r *Restore) InspectTargets(ctx context.Context, e *lab.Env, learners, remo
 		if err != nil && len(r.Hosts) == 0 && lab.VerdictOf(err) != lab.Fail {
 			err = fmt.Errorf("%w. To restore without %s, name the other nodes by `hosts`", err, m.Name)
 		}
-		p.Target = slices.Contains(r.Hosts, m.Name) || len(r.Hosts) == 0 && !removed[m.Name] && (p.Config || p.Old != "")
-		if member, _, ok := datadir.ParseIdentity(p.Old); p.Target && len(r.Hosts) == 0 && ok && learners[member] {
+		p.Target = slices.Contains(r.Hosts, m.Name) || len(r.Hosts) == 0 && !removed[m.Name] && (p.Config || p.Old.HasData())
+		if p.Target && len(r.Hosts) == 0 && p.Old.IsKnown() && learners[p.Old.Member] {
 			e.Note(m.Name, "is a learner, but restored members always vote. So it is fenced. Add it again after the restore")
 			p.Target = false
 		}
@@ -330,7 +329,7 @@ func (r *Restore) targets(e *lab.Env) []*lab.Node {
 // affectedNodes are the nodes that the restore changes.
 func (r *Restore) affectedNodes(e *lab.Env) []*lab.Node {
 	return r.selectNodes(e, func(p state.Node) bool {
-		return !p.Away && (p.Target || p.Config || p.Old != "" || len(r.Files[p.Name]) > 0)
+		return !p.Away && (p.Target || p.Config || p.Old.HasData() || len(r.Files[p.Name]) > 0)
 	})
 }
 

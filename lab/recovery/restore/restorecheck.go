@@ -53,7 +53,7 @@ func (r *Restore) checkNeeded(ctx context.Context, e *lab.Env, look []lab.Status
 		}
 		r.relyOnDown(listEnds(all.Nodes, all.Logs))
 		if len(have) > 0 {
-			r.refusal = lab.Failf("%s still have their data, a majority of the %d members. `recover-quorum` starts them without a loss. `force` restores the snapshot all the same", strings.Join(have, ", "), of)
+			r.refusal = lab.Failf("%s. `recover-quorum` starts the cluster without a loss. `force` restores the snapshot all the same", state.DescribeMajority(have, of))
 			return nil
 		}
 	}
@@ -74,7 +74,7 @@ func (r *Restore) checkNeeded(ctx context.Context, e *lab.Env, look []lab.Status
 // checkTools refuses hosts whose tools can't restore the snapshot. A lab that is read-only has no tools there, and
 // only shows the plan.
 func (r *Restore) checkTools(ctx context.Context, e *lab.Env, look []lab.Status, content *datadir.Database) error {
-	if a := e.Spec.Adopt; a != nil && a.ReadOnly() {
+	if e.Spec.IsReadOnly() {
 		return nil
 	}
 	for _, m := range r.targets(e) {
@@ -113,7 +113,7 @@ func (r *Restore) remarkContent(e *lab.Env, content *datadir.Database) {
 	for _, newer := range r.newer {
 		r.remark(e, "%s", newer)
 	}
-	if r.Quota > 0 && slices.ContainsFunc(r.targets(e), func(m *lab.Node) bool { return m.Etcd.Started != nil && m.Etcd.Runner == nil }) {
+	if r.Quota > 0 && slices.ContainsFunc(r.targets(e), func(m *lab.Node) bool { return m.IsFound() && m.Etcd.Runner == nil }) {
 		r.remark(e, "members that a unit starts with flags or variables get a configuration file in /etc/etcd for the new quota. Files such as /etc/default/etcd then have no effect")
 	}
 	if r.Copy {

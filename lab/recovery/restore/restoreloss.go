@@ -19,7 +19,7 @@ import (
 
 // describeLoss names the writes that the plan gives up.
 func (r *Restore) describeLoss() string {
-	if r.lossless || r.Decided.Down || r.ends != nil || !slices.ContainsFunc(r.Decided.Nodes, func(p state.Node) bool { return p.Old != "" }) {
+	if r.lossless || r.Decided.Down || r.ends != nil || !slices.ContainsFunc(r.Decided.Nodes, func(p state.Node) bool { return p.Old.HasData() }) {
 		return ""
 	}
 	return fmt.Sprintf("all writes that the snapshot (revision %d) lacks, including those until the members stop", r.Decided.Revision)
@@ -139,7 +139,7 @@ func (r *Restore) findNewClusterWrites(ctx context.Context, e *lab.Env) (string,
 func (r *Restore) findCommonPoint(cluster string, past []*Restore) (revision int64, index uint64) {
 	d := r.Decided
 	for _, p := range d.Nodes {
-		if id, of, ok := datadir.ParseIdentity(p.Old); ok && of == cluster && slices.Contains(d.IDs, id) {
+		if p.Old.IsKnown() && p.Old.Cluster == cluster && slices.Contains(d.IDs, p.Old.Member) {
 			return d.Revision, d.Index
 		}
 	}
@@ -173,7 +173,7 @@ func (r *Restore) reportLoss(ctx context.Context, e *lab.Env) {
 	d := r.Decided
 	revisions := make([]int64, len(d.Nodes))
 	_ = lab.Each(e.Nodes, func(i int, m *lab.Node) (err error) { // what can't be read stays 0
-		if p := d.Nodes[i]; p.Old == "" || p.Away {
+		if p := d.Nodes[i]; !p.Old.HasData() || p.Away {
 			return nil
 		}
 		revisions[i], err = datadir.StoredRevision(ctx, m, control.DirsOf(m, d.Token).Before)
@@ -212,10 +212,10 @@ func ReadOnlyCopy(ctx context.Context, m *lab.Node, dir string, clusters []strin
 	if err != nil {
 		return unknown(err)
 	}
-	_, cluster, known := datadir.ParseIdentity(ids[0])
+	cluster := ids[0].Cluster
 	data := datadir.InDir(m, dir)
 	switch {
-	case !known:
+	case !ids[0].IsKnown():
 		err = errors.New("its WAL is missing or damaged")
 	case by != nil && cluster == by.Decided.Cluster: // the restore was rolled back
 		only, err = datadir.FindLoggedChanges(ctx, data, 0)

@@ -181,27 +181,27 @@ func (r *Restore) VerifyStage(ctx context.Context, e *lab.Env, s stage) error {
 		ok := false
 		switch s {
 		case Untouched:
-			ok = data == p.Old && fresh == "" && before == ""
+			ok = data == p.Old && !fresh.HasData() && !before.HasData()
 		case restoring:
-			ok = data == p.Old && before == "" // the data beside it may be incomplete
+			ok = data == p.Old && !before.HasData() // the data beside it may be incomplete
 		case swapping:
-			ok = data == p.Old && fresh == p.New && before == "" || data == "" && fresh == p.New && before == p.Old || data == p.New && fresh == "" && before == p.Old
+			ok = data == p.Old && fresh == p.New && !before.HasData() || !data.HasData() && fresh == p.New && before == p.Old || data == p.New && !fresh.HasData() && before == p.Old
 		case swapped:
-			ok = data == p.New && fresh == "" && before == p.Old
+			ok = data == p.New && !fresh.HasData() && before == p.Old
 		}
-		if !p.Target && p.Old == "" {
-			ok = data == "" && fresh == "" && before == ""
+		if !p.Target && !p.Old.HasData() {
+			ok = !data.HasData() && !fresh.HasData() && !before.HasData()
 		}
 		if ok {
 			return nil
 		}
 		want := [...]string{
-			Untouched: state.DescribeIdentity(p.Old),
-			restoring: state.DescribeIdentity(p.Old),
-			swapping:  state.DescribeIdentity(p.Old) + ", or " + state.DescribeIdentity(p.New) + " and the old one kept",
-			swapped:   state.DescribeIdentity(p.New) + ", kept: " + state.DescribeIdentity(p.Old),
+			Untouched: p.Old.String(),
+			restoring: p.Old.String(),
+			swapping:  p.Old.String() + ", or " + p.New.String() + " and the old one kept",
+			swapped:   p.New.String() + ", kept: " + p.Old.String(),
 		}[s]
-		return &lab.Failure{What: "data directory of " + m.Name, Want: want, Got: fmt.Sprintf("%s, restored beside it: %s, kept: %s", state.DescribeIdentity(data), state.DescribeIdentity(fresh), state.DescribeIdentity(before))}
+		return &lab.Failure{What: "data directory of " + m.Name, Want: want, Got: fmt.Sprintf("%s, restored beside it: %s, kept: %s", data.String(), fresh.String(), before.String())}
 	})
 }
 
@@ -379,7 +379,7 @@ func (r *Restore) swapDataBack(ctx context.Context, e *lab.Env, all []*lab.Node)
 		}
 		now, err := datadir.StoredIdentities(ctx, m, d.Data)
 		if err == nil && now[0] != p.Old {
-			err = &lab.Failure{What: "data directory of " + m.Name + " after the rollback", Want: state.DescribeIdentity(p.Old), Got: state.DescribeIdentity(now[0])}
+			err = &lab.Failure{What: "data directory of " + m.Name + " after the rollback", Want: p.Old.String(), Got: now[0].String()}
 		}
 		return err
 	})

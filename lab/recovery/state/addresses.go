@@ -19,7 +19,7 @@ import (
 // FindMoved finds members that are listed at another address than that of their host.
 func FindMoved(ctx context.Context, c *lab.Cluster) (out []address.Change) {
 	for _, m := range c.Nodes {
-		if c.Spec.Adopt == nil && m.Leased == "" {
+		if !c.Spec.IsAdopted() && m.Leased == "" {
 			continue
 		}
 		old, now := FindMemberAddress(m), net.ParseIP(m.Host.Addr())

@@ -48,7 +48,7 @@ func Advise(ctx context.Context, c *lab.Cluster, look []lab.Status) []Advice {
 	follows := slices.IndexFunc(look, func(s lab.Status) bool { return s.Up && s.Leader != "" })
 	if moved := FindMoved(ctx, c); len(moved) > 0 {
 		what := "the cluster knows old addresses of its hosts: " + DescribeMoves(moved)
-		if c.Spec.Adopt != nil && !serves {
+		if c.Spec.IsAdopted() && !serves {
 			what += ". " + unlessRouted
 		}
 		return []Advice{{What: what, Command: "etcdrill readdress"}}
@@ -72,7 +72,7 @@ func Advise(ctx context.Context, c *lab.Cluster, look []lab.Status) []Advice {
 	found = slices.DeleteFunc(found, func(d DownMember) bool { return d.name == "" })
 	different := ""
 	// An adopted cluster may be large and in use, and a comparison reads all data and may write a mark.
-	if serves && len(found) == 0 && c.Spec.Adopt == nil {
+	if serves && len(found) == 0 && !c.Spec.IsAdopted() {
 		different = findDifferent(ctx, c, look)
 	}
 	if isSplit && different == "" {

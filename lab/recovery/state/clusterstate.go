@@ -305,16 +305,16 @@ func CheckNewHosts(ctx context.Context, e *lab.Env, s Cluster, names []string) e
 // describeOldData says whose data a new host has, or nothing if it has none.
 func (s Cluster) describeOldData(ctx context.Context, m *lab.Node) (string, error) {
 	ids, err := datadir.StoredIdentities(ctx, m, m.Etcd.DataDir)
-	if err != nil || ids[0] == "" {
+	if err != nil || !ids[0].HasData() {
 		return "", err
 	}
-	switch id, cluster, known := datadir.ParseIdentity(ids[0]); {
-	case !known:
+	switch id, cluster := ids[0].Member, ids[0].Cluster; {
+	case !ids[0].IsKnown():
 		return "data of an etcd that can't be read", nil
 	case cluster == s.Cluster:
 		return "the data of member " + id + ", which was removed from this cluster", nil
 	}
-	return "the data of another cluster (" + ids[0] + ")", nil
+	return "the data of another cluster (" + ids[0].String() + ")", nil
 }
 
 // CheckMembers verifies that the member list is one of those in the plan: the list

@@ -14,14 +14,14 @@ import (
 
 // Node is the state of a node when an operation was planned.
 type Node struct {
-	Name   string // of the node
-	Target bool   `json:",omitempty"` // it becomes a member of the restored cluster
-	Ran    bool   `json:",omitempty"` // its etcd ran
-	Config bool   `json:",omitempty"` // it had a configuration
-	Dir    bool   `json:",omitempty"` // it had a data directory
-	Away   bool   `json:",omitempty"` // it could not be reached, and is no target
-	Old    string `json:",omitempty"` // the identity in its data; empty if it has no data
-	New    string `json:",omitempty"` // the identity that the restored data will have
+	Name   string           // of the node
+	Target bool             `json:",omitempty"` // it becomes a member of the restored cluster
+	Ran    bool             `json:",omitempty"` // its etcd ran
+	Config bool             `json:",omitempty"` // it had a configuration
+	Dir    bool             `json:",omitempty"` // it had a data directory
+	Away   bool             `json:",omitempty"` // it could not be reached, and is no target
+	Old    datadir.Identity `json:",omitzero"`  // the identity in its data
+	New    datadir.Identity `json:",omitzero"`  // the identity that the restored data will have
 	// End is the index at which its log ended, if the plan relies on the cluster accepting no more writes.
 	End uint64 `json:",omitempty"`
 }
@@ -51,13 +51,6 @@ func InspectNode(ctx context.Context, m *lab.Node) (Node, error) {
 	}
 	p.Old = ids[0]
 	return p, nil
-}
-
-func DescribeIdentity(id string) string {
-	if id == "" {
-		return "no data"
-	}
-	return id
 }
 
 // AskTwice asks a host again after an error, because one lost connection doesn't show that the host is gone.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -184,12 +185,12 @@ func FindMajority(ctx context.Context, e *lab.Env, places []Node) (have []string
 	}
 	groups, last := map[string][]string{}, map[string]datadir.Log{}
 	for i, p := range places {
-		if _, cluster, ok := datadir.ParseIdentity(p.Old); ok && (last[cluster].End == datadir.Position{} || last[cluster].End.Behind(logs[i].End)) {
+		if cluster := p.Old.Cluster; p.Old.IsKnown() && (last[cluster].End == datadir.Position{} || last[cluster].End.Behind(logs[i].End)) {
 			last[cluster] = logs[i]
 		}
 	}
 	for i, p := range places {
-		member, cluster, _ := datadir.ParseIdentity(p.Old)
+		member, cluster := p.Old.Member, p.Old.Cluster
 		for _, id := range last[cluster].Voters {
 			if etcd.HexID(id) == member && len(logs[i].Voters) > 0 && starts[i] {
 				groups[cluster] = append(groups[cluster], p.Name)
@@ -208,4 +209,12 @@ func FindMajority(ctx context.Context, e *lab.Env, places []Node) (have []string
 // CompareEnds orders logs by their ends, the longest first.
 func CompareEnds(a, b datadir.Position) int {
 	return cmp.Or(cmp.Compare(b.Term, a.Term), cmp.Compare(b.Index, a.Index))
+}
+
+// DescribeMajority says what FindMajority has found.
+func DescribeMajority(have []string, of int) string {
+	if of == 1 {
+		return have[0] + ", the only member, still has its data"
+	}
+	return fmt.Sprintf("%s still have their data. They are a majority of the %d members", strings.Join(have, ", "), of)
 }

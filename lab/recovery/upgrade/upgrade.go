@@ -103,7 +103,7 @@ func (u *Upgrade) Decide(ctx context.Context, e *lab.Env) error {
 			}
 			d.Renamed[m.Name] = renamed
 		}
-		if m.Etcd.Started != nil {
+		if m.IsFound() {
 			continue
 		}
 		out, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"sha256sum", path.Join(m.Etcd.Bin, "etcd")}})

@@ -107,7 +107,7 @@ func (o *obstacles) checkRelease(ctx context.Context, m *lab.Node, l etcd.Member
 // checkSettings finds settings that another minor release doesn't have.
 func (o *obstacles) checkSettings(ctx context.Context, m *lab.Node, minor int) (renamed []string, err error) {
 	s := settings.Found(m)
-	if m.Etcd.Started == nil {
+	if !m.IsFound() {
 		if s, err = settings.Read(ctx, m); err != nil {
 			return nil, err
 		}
@@ -115,7 +115,7 @@ func (o *obstacles) checkSettings(ctx context.Context, m *lab.Node, minor int) (
 	_, changes := s.ForMinor(minor)
 	for _, c := range changes {
 		switch {
-		case m.Etcd.Started != nil:
+		case m.IsFound():
 			remedy := "Remove it"
 			if c.Now != "" {
 				remedy = "Use " + settings.DescribeKey(settings.FlagOf(c.Now))

@@ -2,6 +2,7 @@ package upgrade
 
 import (
 	"context"
+	_ "embed"
 	"errors"
 	"fmt"
 	"maps"
@@ -81,15 +82,9 @@ func (c builder) uploadBinaries(d UpgradePlan, hosts []*lab.Node) {
 // swapScript replaces the binaries in one directory by those of a second one, and
 // keeps them in a third. It only renames, so that it can be repeated or reversed at
 // any point.
-const swapScript = `set -e
-bin=$1 in=$2 out=$3
-mkdir -p -m 0700 -- "$out"
-for t in etcd etcdctl etcdutl; do
-  if [ -e "$in/$t" ]; then
-    if [ -e "$bin/$t" ]; then move "$bin/$t" "$out/$t"; fi
-    move "$in/$t" "$bin/$t"
-  fi
-done`
+//
+//go:embed swap.sh
+var swapScript string
 
 // changeKeys gives the settings of a member the keys of its new etcd, and keeps the old file.
 func (c builder) changeKeys(ctx context.Context, e *lab.Env, m *lab.Node) error {

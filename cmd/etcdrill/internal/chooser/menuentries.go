@@ -52,7 +52,7 @@ func (s *chooser) groups() []menu.Group {
 		return []menu.Group{start, chosen, machine}
 	}
 	now := s.situation()
-	if c := now.cluster; c != nil && isReadOnly(c) {
+	if c := now.cluster; c != nil && c.Spec.IsReadOnly() {
 		start.Entries = append(start.Entries, menu.Entry{Title: "Allow changes to this cluster", About: "Until now it is read-only. What an operation changes stays.",
 			Command:   []string{"up", name, "--adopt=" + c.Spec.Adopt.Name, "--confirm={confirm}", "--spares={spares}", "--driver=ssh", "--inventory={file}"},
 			Questions: []menu.Question{ask("confirm", "Type the name of the cluster", ""), hostsFile, newHosts}})
@@ -80,14 +80,12 @@ func (s *chooser) labGroups(name string, now situation) []menu.Group {
 	switch {
 	case now.cluster == nil:
 		block(name + " can't be opened. The entries of State say why.")
-	case isReadOnly(now.cluster):
+	case now.cluster.Spec.IsReadOnly():
 		block("this cluster is read-only. `Allow changes to this cluster` is in Clusters.",
 			"Save a snapshot", "List snapshots", "Delete a snapshot", "Save a backup", "List backups", "Delete a backup", rehearseMove)
 	}
 	return groups
 }
-
-func isReadOnly(c *lab.Cluster) bool { return c.Spec.Adopt != nil && c.Spec.Adopt.ReadOnly() }
 
 const rehearseMove = "Rehearse that move"
 

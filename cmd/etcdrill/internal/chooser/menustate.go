@@ -118,7 +118,7 @@ func (s situation) lines() []string {
 		}
 	}
 	kind := s.cluster.Driver + " lab"
-	if s.cluster.Spec.Adopt != nil {
+	if s.cluster.Spec.IsAdopted() {
 		kind = "adopted cluster"
 	}
 	return []string{

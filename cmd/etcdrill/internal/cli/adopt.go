@@ -42,7 +42,7 @@ func (a *Adoption) Flags(cmd *cobra.Command) {
 // Spec makes a lab's spec that of the adopted cluster, when one is named.
 func (a *Adoption) Spec(s *lab.Spec) error {
 	if a.adopt.Name != "" {
-		if s.Adopt != nil {
+		if s.IsAdopted() {
 			return exit.Usagef("--adopt %s: the drill adopts %q itself", a.adopt.Name, s.Adopt.Name)
 		}
 		adopt, fresh := a.adopt, lab.Spec{}
@@ -54,14 +54,14 @@ func (a *Adoption) Spec(s *lab.Spec) error {
 		*s = fresh
 	}
 	switch given := a.cmd.Flags().Changed("confirm"); {
-	case given && s.Adopt == nil:
+	case given && !s.IsAdopted():
 		return exit.Usagef("--confirm %s: no cluster is adopted", a.adopt.Confirmed).Advise("name it by --adopt, or in the drill by `cluster: {adopt: {name: …}}`")
 	case given && a.adopt.Confirmed == "":
 		return exit.Usagef("--confirm: expected the name of the adopted cluster")
 	case given:
 		s.Adopt.Confirmed = a.adopt.Confirmed
 	}
-	if s.Adopt == nil {
+	if !s.IsAdopted() {
 		return nil
 	}
 	if err := s.Adopt.Valid(); err != nil {

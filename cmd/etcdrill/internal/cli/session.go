@@ -23,7 +23,7 @@ func (a *App) OnLab(ctx context.Context, name, what string, do func(context.Cont
 		return err
 	}
 	// New addresses need no other data and no other members, so members in containers can get them.
-	moves := c.Spec.Adopt != nil && !c.Spec.Adopt.ReadOnly() && slices.Contains([]string{"readdress", "resume", "rollback"}, what)
+	moves := c.Spec.IsAdopted() && !c.Spec.Adopt.ReadOnly() && slices.Contains([]string{"readdress", "resume", "rollback"}, what)
 	if why := c.Capabilities[lab.CapChange]; why != "" && !moves {
 		return exit.Usagef("%s: not possible with this lab: %s", what, why)
 	}

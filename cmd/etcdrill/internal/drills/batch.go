@@ -211,7 +211,7 @@ func (b *Batch) run(ctx context.Context, work []Job, parallel int) error {
 func (b *Batch) Interruption(work []Job) cli.Interruption {
 	out := cli.Interruption{Changes: true, Cleans: "healing faults and removing the lab", Left: "Faults may be active, and the lab may be left.",
 		Next: fmt.Sprintf("`%s` heals and removes them.", b.App.OnDriver("etcdrill gc"))}
-	adopts := slices.ContainsFunc(work, func(j Job) bool { return j.Drill.Cluster.Adopt != nil })
+	adopts := slices.ContainsFunc(work, func(j Job) bool { return j.Drill.Cluster.IsAdopted() })
 	if b.Keep != engine.KeepNever || adopts {
 		out.Cleans = "healing faults"
 	}

@@ -79,7 +79,7 @@ func parseAct(a *cli.App, words []string) (cmd *cobra.Command, call labCall, err
 
 // listActs lists what can be done to a lab with buttons; nothing if it may not be changed.
 func (a commands) listActs(c *lab.Cluster) []reports.Act {
-	if adopted := c.Spec.Adopt; adopted != nil && adopted.ReadOnly() {
+	if c.Spec.IsReadOnly() {
 		return nil
 	}
 	members := reports.ActPart{Label: "member"}
@@ -93,7 +93,7 @@ func (a commands) listActs(c *lab.Cluster) []reports.Act {
 		step := lab.Step{Kind: "break", Name: name, Args: v}
 		fields, needs := cli.PlainFields(v), (&lab.Drill{Steps: []lab.Step{step}}).AllNeeds()
 		if len(fields) != 1 || fields[0].Key != "member" || c.Capabilities.Lacks(needs) != nil || slices.Contains(needs, lab.CapKube) && len(kube.Servers(c)) == 0 ||
-			c.Spec.Adopt != nil && c.Spec.Adopt.CheckStep(&step) != nil {
+			c.Spec.IsAdopted() && c.Spec.Adopt.CheckStep(&step) != nil {
 			continue
 		}
 		faults.Choices = append(faults.Choices, reports.ActChoice{Text: name, Words: []string{name}})

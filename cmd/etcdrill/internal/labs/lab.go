@@ -109,9 +109,9 @@ func (a commands) up() *cobra.Command {
 			}
 			try := [2]string{"etcdrill break crash leader", "break it"}
 			switch {
-			case spec.Adopt != nil && spec.Adopt.ReadOnly():
+			case spec.IsReadOnly():
 				try = [2]string{"etcdrill up copy --like " + id + " --driver local", "a copy, to break and repair"}
-			case spec.Adopt != nil:
+			case spec.IsAdopted():
 				try = [2]string{"etcdrill help recovery", "restore, move, upgrade, replace"}
 			}
 			clients := "use etcdctl"

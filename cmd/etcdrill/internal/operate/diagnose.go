@@ -78,7 +78,7 @@ func (a commands) findHosts(ctx context.Context, name string) ([]lab.Host, func(
 // cluster these are all, also hosts that the lab leaves out.
 func findHosts(ctx context.Context, drv lab.Driver, name string) ([]lab.Host, func() error, error) {
 	finder, ok := drv.(hostFinder)
-	if c, err := drv.Open(ctx, name); err == nil && (c.Spec.Adopt == nil || !ok) {
+	if c, err := drv.Open(ctx, name); err == nil && (!c.Spec.IsAdopted() || !ok) {
 		return c.Hosts(), func() error { return nil }, nil
 	}
 	if !ok {

@@ -86,12 +86,12 @@ func (a commands) operate(k operation.Kind) *cobra.Command {
 		}
 		err := a.OnLab(cmd.Context(), *labName, k.Name, func(ctx context.Context, e *lab.Env) error {
 			o := operation.Options{BreakQuorum: breakQuorum, Confirm: func(name string, steps []operation.Step) error {
-				if e.Spec.Adopt != nil && !a.Quiet {
+				if e.Spec.IsAdopted() && !a.Quiet {
 					operation.Plan(a.Err, name, steps)
 				}
 				return a.ConfirmChange(e, name)
 			}}
-			if (k.Backup || e.Spec.Adopt != nil) && !noBackup {
+			if (k.Backup || e.Spec.IsAdopted()) && !noBackup {
 				o.Backup = backup.SaveBefore(k.Name)
 			}
 			began := time.Now()

@@ -132,7 +132,7 @@ func VerifyPortClosed(ctx context.Context, m *lab.Node, what, url string) error 
 // RequireOwnMembers refuses members whose programs and certificates were there before the lab.
 func RequireOwnMembers(e *lab.Env) error {
 	for _, m := range e.Nodes {
-		if m.Etcd.Started != nil {
+		if m.IsFound() {
 			return lab.Failf("etcd on %s was not set up by etcdrill. Use the tool that did it, such as kubeadm", m.Name)
 		}
 	}

@@ -1,0 +1,30 @@
+own=$(readlink /proc/self/ns/mnt)
+read -r name </proc/sys/kernel/hostname && echo "host $name"
+grep -B1 '/32 host LOCAL' /proc/net/fib_trie | sed -n 's/.*-- /address /p' | sort -u
+sed 's/^/inet6 /' /proc/net/if_inet6
+names=$1 units=$2
+shift 2
+for p in $(grep -slE "$names" /proc/[0-9]*/comm /proc/[0-9]*/cmdline | sed 's#^/proc/##; s#/.*##' | sort -nu); do
+	exe=$(readlink "/proc/$p/exe") # only root sees it of all processes
+	read -r comm <"/proc/$p/comm" || continue # it has ended
+	case $exe in */sh | */dash | */bash | */busybox | */sudo | */grep) [ "$comm" = etcd ] || continue ;; esac
+	echo "process $p $comm"
+	echo "exe $exe"
+	echo "began $(tr '\0' '\n' <"/proc/$p/cmdline" | head -n 1)"
+	echo "cwd $(readlink "/proc/$p/cwd")"
+	[ "$(readlink "/proc/$p/ns/mnt")" = "$own" ] || echo "apart"
+	sed 's/^/group /' "/proc/$p/cgroup"
+	units="$units $(grep -o '[^/]*\.service' "/proc/$p/cgroup" | tail -n 1)"
+done
+# shellcheck disable=SC2048 # they are patterns
+for f in $*; do
+	[ -e "$f" ] && echo "file $f"
+done
+if command -v systemctl >/dev/null; then
+	for list in "list-unit-files" "list-units --all --plain"; do
+		units="$units $(systemctl $list --no-legend --no-pager '*etcd*.service' | sed 's/^[^A-Za-z0-9_]*//; s/ .*//' | grep -v '@\.service')"
+	done
+	# shellcheck disable=SC2046 # one word for each unit
+	systemctl show --no-pager -p "$UNIT_PROPERTIES" $(printf '%s\n' $units | sort -u) | sed 's/^/unit /'
+fi
+:
