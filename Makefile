@@ -94,7 +94,7 @@ S3 = GOBIN=$(CURDIR)/bin $(GO) install github.com/versity/versitygw/cmd/versityg
 
 # API servers use two cores each while they start, so one lab at a time.
 test-kube: build kube-programs ## API servers beside etcd, and kubeadm in containers; ALL=1: all drills of Kubernetes on this machine, and a hunt in Pods
-	ETCDRILL_MUST=kube $(BINARY) $(call tests,./lab/kube ./lab/fault ./lab/action ./lab/check ./lab/rehearsal,-timeout 15m -p 1 -run Kube)
+	ETCDRILL_MUST=kube $(BINARY) $(call tests,./lab/kube/... ./lab/fault ./lab/action ./lab/check ./lab/rehearsal,-timeout 15m -p 1 -run Kube)
 	ETCDRILL_MUST=kube ETCDRILL_DRILLS=$(if $(ALL),kubernetes,lesson-12) $(BINARY) $(call tests,./cmd/etcdrill,-timeout 40m -parallel 1 -run 'TestKubernetes|TestDoctor|TestShippedDrills')
 	$(if $(ALL),$(MAKE) test-hunt)
 

@@ -20,7 +20,7 @@ func Parse(release string) ([3]int, error) {
 	core, _, _ := strings.Cut(release, "-")
 	v, err := semver.NewVersion(core)
 	if err != nil {
-		return [3]int{}, fmt.Errorf("release %q: expected one such as 3.7.3: %w", release, err)
+		return [3]int{}, fmt.Errorf("release %q: expected one such as 3.7.3: not three numbers", release)
 	}
 	return [3]int{int(v.Major), int(v.Minor), int(v.Patch)}, nil
 }

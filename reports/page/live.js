@@ -49,9 +49,10 @@ const run = async (words, button) => {
   }
   button.disabled = false;
 };
+const needsFlags = form => [...form.querySelectorAll('[data-flag]')].some(e => e.value === '' || e.value.startsWith('-'));
 const wordsOf = form => [...form.querySelectorAll('[data-words], select, [data-flag]')].flatMap(e =>
   e.dataset.words ? JSON.parse(e.dataset.words) : e.tagName === 'SELECT' ? JSON.parse(e.value) :
-  e.value === '' || e.value.startsWith('-') ? ['--' + e.dataset.flag + '=' + e.value] : [e.value]);
+  needsFlags(form) ? ['--' + e.dataset.flag + '=' + e.value] : [e.value]);
 for (const form of document.querySelectorAll('form.act')) {
   const update = () => { form.querySelector('code').textContent = show(wordsOf(form)); };
   form.addEventListener('input', update);

@@ -96,7 +96,11 @@ func (a commands) listActs(c *lab.Cluster) []reports.Act {
 			c.Spec.IsAdopted() && c.Spec.Adopt.CheckStep(&step) != nil {
 			continue
 		}
-		faults.Choices = append(faults.Choices, reports.ActChoice{Text: name, Words: []string{name}})
+		words := []string{name}
+		if name == "slow" { // it has no default
+			words = append(words, "--delay", "100ms")
+		}
+		faults.Choices = append(faults.Choices, reports.ActChoice{Text: name, Words: words})
 	}
 	slices.SortStableFunc(faults.Choices, func(a, b reports.ActChoice) int { // the usual one first
 		return cmp.Compare(slices.Index([]string{"crash"}, b.Text), slices.Index([]string{"crash"}, a.Text))

@@ -14,14 +14,17 @@ import (
 	"github.com/etcdrill/etcdrill/reports"
 )
 
-// everyChoice lists the commands that the parts of an act can make.
-func everyChoice(parts []reports.ActPart) [][]string {
+// everyChoice lists the commands that the parts of an act can make. The page gives all texts with their flags, or none.
+func everyChoice(parts []reports.ActPart, withFlags bool) [][]string {
 	if len(parts) == 0 {
 		return [][]string{nil}
 	}
 	heads := [][]string{parts[0].Words}
 	if parts[0].Flag != "" {
-		heads = [][]string{{parts[0].Text}, {"--" + parts[0].Flag + "=-x"}}
+		heads = [][]string{{parts[0].Text}}
+	}
+	if parts[0].Flag != "" && withFlags {
+		heads = [][]string{{"--" + parts[0].Flag + "=-x"}}
 	}
 	if parts[0].Choices != nil {
 		heads = nil
@@ -31,7 +34,7 @@ func everyChoice(parts []reports.ActPart) [][]string {
 	}
 	var out [][]string
 	for _, head := range heads {
-		for _, rest := range everyChoice(parts[1:]) {
+		for _, rest := range everyChoice(parts[1:], withFlags) {
 			out = append(out, slices.Concat(head, rest))
 		}
 	}
@@ -44,7 +47,7 @@ func TestActsAreCommands(t *testing.T) {
 	a := newLabApp()
 	titles := map[string]int{}
 	for _, act := range (commands{a}).listActs(c) {
-		for _, words := range everyChoice(act.Parts) {
+		for _, words := range slices.Concat(everyChoice(act.Parts, false), everyChoice(act.Parts, true)) {
 			titles[act.Title]++
 			_, _, err := parseAct(a, words)
 			if err != nil {
