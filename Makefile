@@ -54,12 +54,12 @@ HOSTS  ?= 1
 test-kills: ## operations killed at some records of their journal, then resumed or rolled back; ALL=1: at all
 	ETCDRILL_DRILLS=$(if $(ALL),all,cover) ETCDRILL_KILLED_HOSTS=$(HOSTS) $(call tests,./cmd/etcdrill,-timeout 60m -parallel $(SIDE) -run 'TestKilledOperations|TestKilledHosts')
 
-# One of so many failures is tried. run-by and upgrade-kubernetes need kubeadm, and readdress containers.
+# One of so many failures is tried. run-by needs kind, upgrade-kubernetes kubeadm, and readdress containers.
 FAULTS ?= $(if $(ALL),1,100)
 KUBE   := $${XDG_CACHE_HOME:-$$HOME/.cache}/etcdrill-kube
 test-faults: build ## operations whose calls to hosts fail, a sample; ALL=1: each call in each way, also in containers
-	$(if $(ALL),$(MAKE) kube-programs && fixtures/kube/build "$(KUBE)" 1.37.0 next)
-	$(if $(ALL),ETCDRILL_MUST=docker$(comma)kube ETCDRILL_KUBE_NEXT="$(KUBE)/next") ETCDRILL_FAULTS=$(FAULTS) $(BINARY) \
+	$(if $(ALL),$(MAKE) kube-programs node-image && fixtures/kube/build "$(KUBE)" 1.37.0 next && fixtures/kind/make $(KIND) "$(KUBE)/v1.37.0" bin/etcdrill)
+	$(if $(ALL),PATH="$(KIND):$$PATH" ETCDRILL_KIND_CONFIG=$(KIND)/config.yaml ETCDRILL_MUST=docker$(comma)kube$(comma)kind ETCDRILL_KUBE_NEXT="$(KUBE)/next") ETCDRILL_FAULTS=$(FAULTS) $(BINARY) \
 	$(call tests,./lab/recovery,-count 1 -timeout $(if $(ALL),0,20m) -parallel 4 -run TestOperationsSurviveFailingHosts)
 
 # Their sources lie outside, where no test looks at them.

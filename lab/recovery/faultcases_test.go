@@ -56,7 +56,7 @@ func faultCases() map[string][]faultCase {
 			{variant: "stretch", members: 1, spares: 1, args: "to=m2"},
 			{variant: "snapshot", members: 1, spares: 1, args: "to=m2 method=snapshot still=100ms"},
 		},
-		"run-by":             {{members: 1, needs: "kube", spec: kubeadm, args: "by=systemd"}},
+		"run-by":             {{members: 1, needs: "kind", spec: kubeadm, args: "by=systemd"}},
 		"upgrade":            {{members: 1, prepare: copyBuild, args: "to=INPUT"}},
 		"upgrade-kubernetes": {{members: 1, needs: "kube", spec: kubeadm, args: "to-dir=" + os.Getenv("ETCDRILL_KUBE_NEXT")}},
 		"rotate":             {{members: 1, args: "ca=true"}},

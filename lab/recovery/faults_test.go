@@ -66,6 +66,9 @@ func (f *faultyLab) explore(runs *int) (more bool) {
 		tried := len(f.points.tried)
 		f.story = nil
 		changed, done := f.trial()
+		if f.needs != "" { // these take an hour
+			f.t.Logf("run %d: %d calls, %d failures", *runs, len(f.points.seen), len(f.points.tried))
+		}
 		if len(f.points.tried) == tried {
 			if !done {
 				f.fail("nothing failed, and the operation is not done")

@@ -72,10 +72,13 @@ func (f *faultyLab) with(do func()) {
 			"unsafe-no-fsync":       "true",  // no host loses power
 		}
 	}
+	if c.needs == "kind" {
+		driver = c.needs
+	}
 	if c.spec != nil {
 		c.spec(&spec)
 	}
-	f.driver, err = drivers.New(driver, drivers.Options{Root: root, Binary: os.Getenv("ETCDRILL_BINARY")})
+	f.driver, err = drivers.New(driver, drivers.Options{Root: root, Binary: os.Getenv("ETCDRILL_BINARY"), KindConfig: os.Getenv("ETCDRILL_KIND_CONFIG")})
 	f.must(err)
 	cluster, err := f.driver.Up(t.Context(), id, spec)
 	f.must(err)
