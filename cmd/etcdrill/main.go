@@ -2,7 +2,7 @@
 // that stands on it. Started under the name etcd, etcdctl or etcdutl it is
 // that tool.
 //
-// Here are flags and exit codes; what a drill is and does is in package lab.
+// The commands are in the folder internal, and what they do is in package lab.
 package main
 
 import (
