@@ -53,7 +53,7 @@ func AdminTLS(labDir string, spec lab.Spec) (*tls.Config, error) {
 }
 
 // DeployLab starts the members of a lab, and its API servers beside them. etcdCA is as
-// for etcd.Deploy.
+// for bootstrap.Deploy.
 func DeployLab(ctx context.Context, c *lab.Cluster, etcdCA *pki.PKI) error {
 	work := []func(context.Context, *lab.Cluster, *pki.PKI) error{bootstrap.Deploy}
 	if c.Spec.Kube.Balancer != "" {
@@ -84,7 +84,7 @@ func DeployLab(ctx context.Context, c *lab.Cluster, etcdCA *pki.PKI) error {
 }
 
 // deployServers starts the API servers of a lab, and returns when all are ready. It may run
-// beside etcd.Deploy: an API server waits for its etcd. etcdCA is the authority of
+// beside bootstrap.Deploy: an API server waits for its etcd. etcdCA is the authority of
 // the members; nil without TLS. On error what was started keeps running.
 func deployServers(ctx context.Context, c *lab.Cluster, etcdCA *pki.PKI) error {
 	ca, err := pki.Load(filepath.Join(c.Dir, kube.Dir))

@@ -24,7 +24,7 @@ import (
 // deployPods sets up a cluster with kubeadm: the first control plane, then all other
 // nodes side by side. They can join at the same time because the lab gives them the
 // authorities beforehand, and because etcd is there already. It may run beside
-// etcd.Deploy, see deployServers.
+// bootstrap.Deploy, see deployServers.
 func deployPods(ctx context.Context, c *lab.Cluster, etcdCA *pki.PKI) error {
 	ca, err := pki.Load(filepath.Join(c.Dir, kube.Dir))
 	if err != nil {

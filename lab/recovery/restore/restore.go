@@ -85,7 +85,7 @@ type Plan struct {
 	Remarks []string     `json:",omitempty"` // what the snapshot brings along, and what it lacks
 	Changes []string     `json:",omitempty"` // that the restore makes to the keys of a cluster that serves
 	Nodes   []state.Node // all nodes
-	// Prepared: the members get a snapshot of etcd.PrepareSnapshot. Otherwise they get the
+	// Prepared: the members get a snapshot of datadir.PrepareSnapshot. Otherwise they get the
 	// original, if the revisions continue and in journals of older versions.
 	Prepared bool `json:",omitempty"`
 	// CopyFirst: the snapshot is on no host yet, and is copied before the members are stopped. From then on,

@@ -27,7 +27,7 @@ type Node struct {
 }
 
 // InspectNode reads the state of a node. It returns a *lab.Failure if the WAL is
-// outside of the data directory (see etcd.LogInside), and another error if the node
+// outside of the data directory (see settings.LogInside), and another error if the node
 // can't be read.
 func InspectNode(ctx context.Context, m *lab.Node) (Node, error) {
 	p := Node{Name: m.Name}
