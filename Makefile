@@ -24,7 +24,7 @@ build: ## the static binary, bin/etcdrill
 # $(call tests,PACKAGES,FLAGS) runs tests; with RERUN=1, as in CI, those that only
 # missed a time limit run again: `go doc ./cmd/rerun`. `make lint` vets.
 SUM    = $(GO) run gotest.tools/gotestsum@v1.13.0 --format pkgname --format-hide-empty-pkg --hide-summary skipped
-tests  = $(if $(RERUN),$(GO) run ./cmd/rerun '$(1)' $(SUM) -- -vet=off $(2),$(GO) test -vet=off $(2) $(1))
+tests  = $(if $(RERUN),$(GO) run ./cmd/rerun '$(1)' $(SUM) -- -vet=off $(2),$(GO) test $(1) -vet=off $(2))
 # Members run from the binary that users run, not from that of the tests.
 BINARY = ETCDRILL_BINARY=$(CURDIR)/bin/etcdrill
 
