@@ -26,6 +26,7 @@ type faultCase struct {
 	prepare         func(f *faultyLab) // once in each lab
 	args            string             // as key=value; INPUT is a directory that goes away after the first failure
 	down            bool               // the cluster has no quorum before the operation
+	parts           uint64             // so many labs share the failures, because each run takes minutes
 	once            bool               // a rollback can't bring the situation back
 }
 
@@ -58,7 +59,7 @@ func faultCases() map[string][]faultCase {
 		},
 		"run-by":             {{members: 1, needs: "kind", spec: kubeadm, args: "by=systemd"}},
 		"upgrade":            {{members: 1, prepare: copyBuild, args: "to=INPUT"}},
-		"upgrade-kubernetes": {{members: 1, needs: "kube", spec: kubeadm, args: "to-dir=" + os.Getenv("ETCDRILL_KUBE_NEXT")}},
+		"upgrade-kubernetes": {{members: 1, needs: "kube", parts: 3, spec: kubeadm, args: "to-dir=" + os.Getenv("ETCDRILL_KUBE_NEXT")}},
 		"rotate":             {{members: 1, args: "ca=true"}},
 	}
 }

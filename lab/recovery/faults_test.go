@@ -35,19 +35,26 @@ func TestOperationsSurviveFailingHosts(t *testing.T) {
 	seed, _ := strconv.ParseUint(os.Getenv("ETCDRILL_SEED"), 10, 64)
 	for _, k := range recovery.Operations() {
 		for _, c := range faultCases()[k.Name] {
-			t.Run(strings.TrimSuffix(k.Name+"-"+c.variant, "-"), func(t *testing.T) {
-				if c.needs != "" && !slices.Contains(strings.Split(os.Getenv("ETCDRILL_MUST"), ","), c.needs) {
-					t.Skipf("make test-faults ALL=1 runs it; it needs %s", c.needs)
+			parts := max(1, c.parts)
+			for share := range parts {
+				name := strings.TrimSuffix(k.Name+"-"+c.variant, "-")
+				if parts > 1 {
+					name += fmt.Sprint("-", share+1)
 				}
-				t.Parallel()
-				p := &points{seed: seed, every: every, seen: map[string]bool{}, tried: map[string]bool{}}
-				random, runs := rand.New(rand.NewPCG(seed, p.draw(t.Name()))), 0
-				for more := true; more; {
-					f := &faultyLab{faultCase: c, t: t, kind: k, points: p, random: random}
-					f.with(func() { more = f.explore(&runs) })
-				}
-				t.Logf("seed %d: %d calls, %d failures, %d runs", seed, len(p.seen), len(p.tried), runs)
-			})
+				t.Run(name, func(t *testing.T) {
+					if c.needs != "" && !slices.Contains(strings.Split(os.Getenv("ETCDRILL_MUST"), ","), c.needs) {
+						t.Skipf("make test-faults ALL=1 runs it; it needs %s", c.needs)
+					}
+					t.Parallel()
+					p := &points{seed: seed, every: every * parts, share: share, seen: map[string]bool{}, tried: map[string]bool{}}
+					random, runs := rand.New(rand.NewPCG(seed, p.draw(t.Name()))), 0
+					for more := true; more; {
+						f := &faultyLab{faultCase: c, t: t, kind: k, points: p, random: random}
+						f.with(func() { more = f.explore(&runs) })
+					}
+					t.Logf("seed %d: %d calls, %d failures, %d runs", seed, len(p.seen), len(p.tried), runs)
+				})
+			}
 		}
 	}
 }

@@ -35,6 +35,7 @@ var (
 type points struct {
 	seed  uint64
 	every uint64 // try one of so many
+	share uint64 // which one
 
 	mu    sync.Mutex
 	seen  map[string]bool
@@ -53,7 +54,7 @@ func (p *points) next(point string, possible bool) string {
 	defer p.mu.Unlock()
 	p.seen[point] = true
 	for _, way := range []string{byDeath, byError, byHang} {
-		if key := way + " " + point; possible && !p.tried[key] && p.draw(key)%p.every == 0 {
+		if key := way + " " + point; possible && !p.tried[key] && p.draw(key)%p.every == p.share {
 			p.tried[key] = true
 			return way
 		}

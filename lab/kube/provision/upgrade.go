@@ -153,7 +153,7 @@ func restartOnHost(ctx context.Context, e *lab.Env, m *lab.Node) error {
 	return nil
 }
 
-// WaitRelease waits until a node has a release and is Ready, and its API server too.
+// WaitRelease waits until a node has a release and is Ready, and its control plane too.
 func WaitRelease(ctx context.Context, c *lab.Cluster, m *lab.Node, release string) error {
 	return lab.Until(ctx, m.Name+" to run Kubernetes "+release, func(ctx context.Context) error {
 		ask, err := kube.FindReady(ctx, c)
@@ -168,6 +168,9 @@ func WaitRelease(ctx context.Context, c *lab.Cluster, m *lab.Node, release strin
 		if kube.IsControlPlane(m) {
 			if got, err := ReadRelease(ctx, ask); err != nil || got != release {
 				return errors.Join(err, fmt.Errorf("its API server runs %s", got))
+			}
+			if err := checkMirrorPods(ctx, ask, m, release); err != nil {
+				return err
 			}
 		}
 		var node struct {
@@ -187,6 +190,25 @@ func WaitRelease(ctx context.Context, c *lab.Cluster, m *lab.Node, release strin
 		}
 		return nil
 	})
+}
+
+// checkMirrorPods verifies that the API lists the static Pods of a control plane with a release. kubeadm waits for a
+// listed Pod to change. If that is still the Pod of an upgrade that was rolled back, it waits in vain.
+func checkMirrorPods(ctx context.Context, server *lab.Process, m *lab.Node, release string) error {
+	for _, program := range []string{lab.ProgramAPIServer, lab.ProgramControllers, lab.ProgramScheduler} {
+		var pod struct {
+			Spec struct{ Containers []struct{ Image string } }
+		}
+		if err := kube.GetObject(ctx, server, "/api/v1/namespaces/kube-system/pods/"+program+"-"+kube.NodeName(m), &pod); err != nil {
+			return err
+		}
+		for _, c := range pod.Spec.Containers {
+			if !strings.HasSuffix(c.Image, ":"+strings.ReplaceAll(release, "+", "_")) {
+				return fmt.Errorf("its Pod %s has the image %s", program, c.Image)
+			}
+		}
+	}
+	return nil
 }
 
 // newUpgradeConfig is what `kubeadm upgrade` is told.

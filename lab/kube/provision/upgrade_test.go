@@ -1,10 +1,16 @@
 package provision
 
 import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/kube/internal/kubetest"
 )
 
 func TestCheckUpgrade(t *testing.T) {
@@ -42,5 +48,23 @@ func TestFindRelease(t *testing.T) {
 	write("echo v1.37.1\n")
 	if found, release, err := FindRelease(t.Context(), dir); found != dir || release != "v1.37.1" || err != nil {
 		t.Errorf("%s, %s, %v", found, release, err)
+	}
+}
+
+// After a rollback, the API may still list a Pod of the newer release.
+func TestMirrorPodsOfRelease(t *testing.T) {
+	for controllers, done := range map[string]bool{"v1.37.0": true, "v1.37.1": false} {
+		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			release := "v1.37.0"
+			if strings.Contains(r.URL.Path, lab.ProgramControllers) {
+				release = controllers
+			}
+			fmt.Fprintf(w, `{"spec": {"containers": [{"image": "example.test/program:%s"}]}}`, release)
+		}))
+		m := kubetest.NewNode(s.URL, nil)
+		if err := checkMirrorPods(t.Context(), m.Others[0], m, "v1.37.0"); (err == nil) != done {
+			t.Errorf("controller manager %s: %v", controllers, err)
+		}
+		s.Close()
 	}
 }
