@@ -194,7 +194,7 @@ func ReadJournal(ctx context.Context, h lab.Host, unit string, n int) ([]byte, e
 // member's log.
 func WaitReady(ctx context.Context, c *lab.Cluster, nodes ...*lab.Node) error {
 	var o Observer
-	defer o.Close()
+	defer func() { _ = o.Close() }()
 	ctx, dead := context.WithCancelCause(ctx)
 	defer dead(nil)
 	var look []lab.Status

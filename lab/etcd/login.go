@@ -307,7 +307,7 @@ func AuthEnabled(ctx context.Context, c *lab.Cluster) bool {
 	if err != nil {
 		return false
 	}
-	defer cli.Close()
+	defer func() { _ = cli.Close() }()
 	r, err := cli.AuthStatus(ctx)
 	return err == nil && r.Enabled
 }

@@ -129,7 +129,7 @@ func (h *Coordinator) Open(ctx context.Context, store string, others []string) (
 	}
 	defer func() {
 		if err != nil {
-			h.results.Close()
+			_ = h.results.Close()
 		}
 	}()
 	h.written, h.told, h.recorded = map[string]string{}, time.Now(), map[string]Result{}
@@ -289,13 +289,13 @@ func (h *Coordinator) FileOf(f Finding) string { return filepath.Join(h.Out, f.N
 
 // Finish shares what is left, and writes the report.
 func (h *Coordinator) Finish(ctx context.Context) (Summary, error) {
-	os.Remove(filepath.Join(h.records(), "latest"))
+	_ = os.Remove(filepath.Join(h.records(), "latest"))
 	if h.shared != nil {
 		if err := h.leave(ctx); err != nil {
 			return Summary{}, err
 		}
 	}
-	os.Remove(h.records()) // if it is empty
+	_ = os.Remove(h.records()) // if it is empty
 	return h.write()
 }
 

@@ -34,7 +34,7 @@ func TestClient(t *testing.T) {
 		}
 		a := answers[r.Method+" "+r.URL.Path]
 		w.WriteHeader(a.code)
-		io.WriteString(w, a.body)
+		_, _ = io.WriteString(w, a.body)
 	}))
 	defer s.Close()
 	trust := x509.NewCertPool()

@@ -296,18 +296,18 @@ func handshake(t *testing.T, server tls.Certificate, ca []byte, client *tls.Conf
 	pool := x509.NewCertPool()
 	pool.AppendCertsFromPEM(ca)
 	a, b := net.Pipe()
-	defer a.Close()
-	defer b.Close()
+	defer func() { _ = a.Close() }()
+	defer func() { _ = b.Close() }()
 	cfg := client.Clone()
 	cfg.ServerName = name
 	done := make(chan error, 1)
 	go func() {
 		s := tls.Server(b, &tls.Config{Certificates: []tls.Certificate{server}, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: pool})
 		err := s.Handshake()
-		b.Close()
+		_ = b.Close()
 		done <- err
 	}()
 	err := tls.Client(a, cfg).Handshake()
-	a.Close()
+	_ = a.Close()
 	return errors.Join(err, <-done)
 }

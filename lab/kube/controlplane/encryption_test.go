@@ -17,8 +17,8 @@ func TestReadSecrets(t *testing.T) {
 	const all = 2*secretsPerPage + 7
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		from, limit := 0, 0
-		fmt.Sscan(r.URL.Query().Get("continue"), &from)
-		fmt.Sscan(r.URL.Query().Get("limit"), &limit)
+		_, _ = fmt.Sscan(r.URL.Query().Get("continue"), &from)
+		_, _ = fmt.Sscan(r.URL.Query().Get("limit"), &limit)
 		to := min(from+limit, all)
 		items := make([]kube.Object, to-from)
 		for i := range items {
@@ -28,7 +28,7 @@ func TestReadSecrets(t *testing.T) {
 		if to < all {
 			meta["continue"] = fmt.Sprint(to, " &=")
 		}
-		json.NewEncoder(w).Encode(kube.Object{"metadata": meta, "items": items})
+		_ = json.NewEncoder(w).Encode(kube.Object{"metadata": meta, "items": items})
 	}))
 	defer s.Close()
 	if n, err := ReadSecrets(t.Context(), kubetest.NewNode(s.URL, nil).Others[0]); n != all || err != nil {

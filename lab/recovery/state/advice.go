@@ -54,7 +54,7 @@ func Advise(ctx context.Context, c *lab.Cluster, look []lab.Status) []Advice {
 		return []Advice{{What: what, Command: "etcdrill readdress"}}
 	}
 	found := make([]DownMember, len(c.Nodes))
-	lab.Each(c.Nodes, func(i int, m *lab.Node) error {
+	_ = lab.Each(c.Nodes, func(i int, m *lab.Node) error {
 		if look[i].Absent || look[i].Leader != "" {
 			return nil
 		}

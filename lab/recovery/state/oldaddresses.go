@@ -40,7 +40,7 @@ func findNamingKeys(ctx context.Context, e *lab.Env, changes []address.Change) (
 	if err != nil {
 		return nil, err
 	}
-	defer cli.Close()
+	defer func() { _ = cli.Close() }()
 	_, err = etcd.EachKey(ctx, cli, "", 0, func(kv *mvccpb.KeyValue) {
 		key := string(kv.Key)
 		if (address.IsNamed(key, changes) || address.IsNamed(string(kv.Value), changes)) && !controlplane.IsDerived(key, kv.Value) {

@@ -65,7 +65,7 @@ func serveClass(ctx context.Context, a *cli.App, listen, outDir string, labs int
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(records)
+	defer func() { _ = os.RemoveAll(records) }()
 	o := class.Options{Listen: listen, TokenDir: root, Labs: labs, Run: func(ctx context.Context, lesson string, on *class.Stage) error {
 		return runLesson(ctx, a, drv, outDir, lesson, on)
 	}, Work: func(ctx context.Context, x class.Exercise, on *class.Bench) error {

@@ -152,7 +152,7 @@ func FieldFlags(cmd *cobra.Command, v any) {
 		}
 		flag.DefValue = f.Default
 		if f.Type == "selector" {
-			cmd.RegisterFlagCompletionFunc(f.Key, cobra.FixedCompletions(lab.SelectorNames(), cobra.ShellCompDirectiveNoFileComp))
+			_ = cmd.RegisterFlagCompletionFunc(f.Key, cobra.FixedCompletions(lab.SelectorNames(), cobra.ShellCompDirectiveNoFileComp))
 		}
 	}
 }

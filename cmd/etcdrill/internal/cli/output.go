@@ -53,7 +53,7 @@ func WriteTable[T any](out io.Writer, heading string, all []T, cells func(T) []a
 		row := cells(one)
 		fmt.Fprintf(w, strings.Repeat("%v\t", len(row)-1)+"%v\n", row...)
 	}
-	w.Flush()
+	_ = w.Flush()
 }
 
 // PrintPass prints that something was done, or holds.

@@ -86,7 +86,7 @@ func WriteStepTimes(out io.Writer, steps, forecast []operation.StepTime) {
 		sum, sumExpected = sum+s.Seconds, sumExpected+e
 	}
 	row("all", sum, sumExpected, true)
-	w.Flush()
+	_ = w.Flush()
 }
 
 // keepLive keeps a live page until the user interrupts.
@@ -195,7 +195,7 @@ func (b *Batch) run(ctx context.Context, work []Job, parallel int) error {
 			return err
 		}
 	} else if b.Many {
-		reports.Summary(b.App.Out, b.reports)
+		_ = reports.Summary(b.App.Out, b.reports)
 	}
 	if b.Failed != nil {
 		return b.Failed

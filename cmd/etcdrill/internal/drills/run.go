@@ -107,7 +107,7 @@ wrong usage, 3 for an error or if nothing ran, 4 if the result is inconclusive,
 				if err != nil {
 					return err
 				}
-				defer server.Close()
+				defer func() { _ = server.Close() }()
 				b.Live = server
 			}
 			err = b.run(cmd.Context(), work, parallel)
@@ -125,7 +125,7 @@ wrong usage, 3 for an error or if nothing ran, 4 if the result is inconclusive,
 	f.StringVar(&keep, "keep", "never", "keep the lab: never, on-failure or always")
 	cli.EtcdFlag(cmd, &etcd)
 	f.StringVar(&etcdDir, "etcd-dir", "", "run the etcd, etcdctl and etcdutl of this directory")
-	f.MarkDeprecated("etcd-dir", "use --etcd, which takes releases as well")
+	_ = f.MarkDeprecated("etcd-dir", "use --etcd, which takes releases as well")
 	f.BoolVar(&dry, "dry-run", false, "print what would be done, as etcdrill plan does")
 	f.IntVar(&parallel, "parallel", 1, "run this many drills side by side")
 	f.IntVar(&times, "times", 1, "run each drill this many times")

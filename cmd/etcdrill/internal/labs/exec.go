@@ -57,8 +57,8 @@ reach it. Without a member it takes the first one that answers.`,
 			run.Env = ctlEnv(m.Etcd.LocalURL, m.Etcd.PKI)
 		}
 		out, err := m.Host.Run(cmd.Context(), run)
-		a.Out.Write(out.Stdout)
-		a.Err.Write(out.Stderr)
+		_, _ = a.Out.Write(out.Stdout)
+		_, _ = a.Err.Write(out.Stderr)
 		var e *lab.ExitError
 		if errors.As(err, &e) {
 			return &exit.Error{Code: exit.Fail, Text: fmt.Sprintf("%s ended with %d", lab.Quote(argv), e.Code)}

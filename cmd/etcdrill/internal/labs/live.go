@@ -110,7 +110,7 @@ func (a commands) startLiveLoad(ctx context.Context, c *lab.Cluster, page *repor
 	return func() error {
 		end, cancel := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Second)
 		defer cancel()
-		load.Stop(end) // what it reads back is not judged
+		_ = load.Stop(end) // what it reads back is not judged
 		return errors.Join(history.Close(), remove())
 	}, nil
 }
@@ -130,7 +130,7 @@ func followSession(ctx context.Context, c *lab.Cluster, page *reports.Live) {
 		if file == nil {
 			if f, err := os.Open(filepath.Join(c.Dir, cli.SessionFile)); err == nil {
 				file, lines = f, bufio.NewReader(f)
-				defer f.Close()
+				defer func() { _ = f.Close() }()
 			}
 		}
 		for file != nil {

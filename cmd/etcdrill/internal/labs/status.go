@@ -196,7 +196,7 @@ func (a commands) writeDown(ctx context.Context, c *lab.Cluster, look []lab.Stat
 	ctx, cancel := context.WithTimeout(ctx, c.Spec.Long(2*time.Second))
 	defer cancel()
 	why := make([]string, len(c.Nodes))
-	lab.Each(c.Nodes, func(i int, n *lab.Node) error {
+	_ = lab.Each(c.Nodes, func(i int, n *lab.Node) error {
 		if look[i].Up || look[i].Absent || slices.ContainsFunc(advice, func(x state.Advice) bool { return x.Member == n.Name }) {
 			return nil
 		}

@@ -233,7 +233,7 @@ func (v *vmCommands) inventory() *cobra.Command {
 				return v.noMachine(dir)
 			}
 			text, err := v.describe(machines)
-			v.Out.Write(text)
+			_, _ = v.Out.Write(text)
 			return err
 		},
 	}

@@ -90,8 +90,8 @@ from the clients, how long writes were down and what was lost.`,
 	cli.GroupFlag(root.PersistentFlags().Lookup("kind-config"), cli.KubeFlags)
 	cli.GroupFlag(root.PersistentFlags().Lookup("inventory"), cli.SshFlags)
 	cli.GroupFlag(root.PersistentFlags().Lookup("accept-new-host-keys"), cli.SshFlags)
-	root.RegisterFlagCompletionFunc("driver", cobra.FixedCompletions(drivers.Names(), cobra.ShellCompDirectiveNoFileComp))
-	root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{"text", "json"}, cobra.ShellCompDirectiveNoFileComp))
+	_ = root.RegisterFlagCompletionFunc("driver", cobra.FixedCompletions(drivers.Names(), cobra.ShellCompDirectiveNoFileComp))
+	_ = root.RegisterFlagCompletionFunc("output", cobra.FixedCompletions([]string{"text", "json"}, cobra.ShellCompDirectiveNoFileComp))
 	a.Root, a.NewRoot = root, New
 	root.SetOut(a.Out)
 	root.SetErr(a.Err)

@@ -63,7 +63,7 @@ func addTopics(a *cli.App, root *cobra.Command) {
 			if f, ok := a.Out.(*os.File); ok {
 				o = reports.Terminal(f, os.Getenv)
 			}
-			reports.Manual(a.Out, []byte(t.text()), o, t.link)
+			_ = reports.Manual(a.Out, []byte(t.text()), o, t.link)
 		})
 		root.AddCommand(c)
 	}
