@@ -196,7 +196,7 @@ func (a commands) show() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return a.Print(map[string]string{"file": s.file, "source": string(s.text)}, func() { a.Out.Write(s.text) })
+			return a.Print(map[string]string{"file": s.file, "source": string(s.text)}, func() { _, _ = a.Out.Write(s.text) })
 		},
 	}
 }

@@ -245,7 +245,7 @@ func (a commands) logs() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return a.Print(map[string]string{"member": m.Name, "log": string(log)}, func() { a.Out.Write(log) })
+		return a.Print(map[string]string{"member": m.Name, "log": string(log)}, func() { _, _ = a.Out.Write(log) })
 	}
 	return cmd
 }
