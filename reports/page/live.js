@@ -49,10 +49,14 @@ const run = async (words, button) => {
   }
   button.disabled = false;
 };
-const needsFlags = form => [...form.querySelectorAll('[data-flag]')].some(e => e.value === '' || e.value.startsWith('-'));
+// A text needs its flag if it looks like one, or if a text before it does.
+const needsFlag = (form, input) => {
+  const inputs = [...form.querySelectorAll('[data-flag]')];
+  return inputs.slice(0, inputs.indexOf(input) + 1).some(e => e.value === '' || e.value.startsWith('-'));
+};
 const wordsOf = form => [...form.querySelectorAll('[data-words], select, [data-flag]')].flatMap(e =>
   e.dataset.words ? JSON.parse(e.dataset.words) : e.tagName === 'SELECT' ? JSON.parse(e.value) :
-  needsFlags(form) ? ['--' + e.dataset.flag + '=' + e.value] : [e.value]);
+  needsFlag(form, e) ? ['--' + e.dataset.flag + '=' + e.value] : [e.value]);
 for (const form of document.querySelectorAll('form.act')) {
   const update = () => { form.querySelector('code').textContent = show(wordsOf(form)); };
   form.addEventListener('input', update);

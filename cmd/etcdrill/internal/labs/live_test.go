@@ -14,7 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/reports"
 )
 
-// everyChoice lists the commands that the parts of an act can make. The page gives all texts with their flags, or none.
+// everyChoice lists the commands that the parts of an act can make. After a text with its flag, the others have theirs too.
 func everyChoice(parts []reports.ActPart, withFlags bool) [][]string {
 	if len(parts) == 0 {
 		return [][]string{nil}
