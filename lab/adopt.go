@@ -52,21 +52,21 @@ var (
 // Valid refuses what cannot be adopted.
 func (a *Adopt) Valid() error {
 	if a.Name != "" && !adoptedName.MatchString(a.Name) {
-		return fmt.Errorf("adopt: name: %q: expected letters, digits, dots and dashes", a.Name)
+		return KeyErrorf("{adopt}: name: %q: expected letters, digits, dots and dashes", a.Name)
 	}
 	if !unitName.MatchString(a.Unit) {
-		return fmt.Errorf("adopt: unit: %q: expected the name of a systemd unit, such as etcd", a.Unit)
+		return KeyErrorf("{adopt}: unit: %q: expected the name of a systemd unit, such as etcd", a.Unit)
 	}
 	if (a.Cert == "") != (a.Key == "") {
-		return fmt.Errorf("adopt: cert, key: expected both, or none")
+		return KeyErrorf("{adopt}: cert, key: expected both, or none")
 	}
 	for _, file := range []string{a.CA, a.Cert, a.Key} {
 		if file != "" && !path.IsAbs(file) {
-			return fmt.Errorf("adopt: %q: expected the absolute path of a file on the hosts", file)
+			return KeyErrorf("{adopt}: %q: expected the absolute path of a file on the hosts", file)
 		}
 	}
 	if a.User == "" && a.PasswordFile != "" {
-		return fmt.Errorf("adopt: password-file: expected with a user only")
+		return KeyErrorf("{adopt}: password-file: expected with a user only")
 	}
 	if a.Confirmed != "" && a.Confirmed != a.Name {
 		return fmt.Errorf("--confirm %s: the adopted cluster is called %q: nothing was done", a.Confirmed, a.Name)

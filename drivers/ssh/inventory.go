@@ -117,7 +117,7 @@ func (i *Inventory) Host(name string) (HostConfig, error) {
 func ReadInventory(file string) (*Inventory, error) {
 	src, err := lab.ReadInput(file, lab.MaxYAML)
 	if err != nil {
-		return nil, fmt.Errorf("inventory: %w", err)
+		return nil, lab.KeyErrorf("{inventory}: %w", err)
 	}
 	return ParseInventory(file, src)
 }

@@ -160,7 +160,7 @@ func (i *Inventory) chooseAdopted(spec lab.Spec) ([]HostConfig, error) {
 				return nil, err
 			}
 			if seen[name] {
-				return nil, fmt.Errorf("adopt: hosts: %s is given twice", name)
+				return nil, lab.KeyErrorf("{adopt}: hosts: %s is given twice", name)
 			}
 			seen[name] = true
 			chosen = append(chosen, c)

@@ -55,7 +55,7 @@ func parseStore(ref string) (*url.URL, error) {
 	switch {
 	case err != nil:
 		// Don't print it, because it may contain a password.
-		return nil, errors.New("store: not a valid URL: " + expected)
+		return nil, lab.KeyErrorf("{store}: not a valid URL: %s", expected)
 	case u.User != nil:
 		return nil, lab.KeyErrorf("{store}: a user or password in a URL would end up in records: expected the keys of s3:// in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, the user of ssh:// in the inventory")
 	case u.Scheme != schemeS3 && u.Scheme != schemeSSH:
