@@ -26,6 +26,7 @@ type acts struct {
 	ctx     context.Context
 	cluster *lab.Cluster
 	running sync.WaitGroup
+	tree    sync.Mutex // cobra changes its commands when it searches them
 }
 
 // run performs the step that words name, and returns all that it prints.
@@ -34,10 +35,14 @@ func (t *acts) run(words []string) string {
 	defer t.running.Done()
 	var out bytes.Buffer
 	a := t.app.Into(t.ctx, &out)
+	t.tree.Lock()
 	cmd, call, err := parseAct(a, words)
+	t.tree.Unlock()
 	if err == nil {
 		err = call.run(t.ctx, t.cluster.ID)
 	}
+	t.tree.Lock()
+	defer t.tree.Unlock()
 	a.PrintOnPage(cmd, err)
 	return out.String()
 }
