@@ -137,7 +137,7 @@ func (t throwaway) restore(source []string) []string {
 func (t throwaway) command() lab.Cmd {
 	argv := append([]string{path.Join(t.m.Etcd.Bin, "etcd")}, t.identity()...)
 	argv = append(argv, "--listen-client-urls="+t.node.Etcd.LocalURL, "--advertise-client-urls="+t.node.Etcd.LocalURL, "--listen-peer-urls="+peer,
-		"--log-level=warn", "--unsafe-no-fsync")
+		"--log-level=warn", "--unsafe-no-fsync", "--heartbeat-interval=10", "--election-timeout=100") // it only has to elect itself
 	if pki := t.m.Etcd.PKI; pki != "" {
 		argv = append(argv, "--cert-file="+path.Join(pki, "server.crt"), "--key-file="+path.Join(pki, "server.key"),
 			"--trusted-ca-file="+path.Join(pki, "ca.crt"), "--client-cert-auth")

@@ -1,14 +1,17 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -141,7 +144,10 @@ const (
 	txnBytes = 1 << 20
 )
 
-// write makes the changes, with the values of one batch in memory at a time.
+// inFlight is how many transactions are sent at a time. etcd then syncs its log once for several.
+const inFlight = 4
+
+// write makes the changes, with the values of a few batches in memory at a time.
 func (s savedKeys) write(ctx context.Context, e *lab.Env, changes []Change) error {
 	cli, err := etcd.Client(e.Cluster)
 	if err != nil {
@@ -150,25 +156,33 @@ func (s savedKeys) write(ctx context.Context, e *lab.Env, changes []Change) erro
 	defer cli.Close()
 	ctx, stop := e.ShowProgress(ctx, "", "restore the keys")
 	defer stop()
-	written := 0
+	all, writing := errgroup.WithContext(ctx)
+	all.SetLimit(inFlight)
+	var written atomic.Int64
 	for batch := range slices.Chunk(changes, txnOps) {
-		keys := etcd.Keys{}
-		for _, c := range batch {
-			if v, saved := s.keys[c.Key]; saved {
-				keys[c.Key] = v
+		if writing.Err() != nil {
+			break
+		}
+		all.Go(func() error {
+			values, err := s.readValues(batch)
+			if err == nil {
+				err = writeBatch(writing, cli, batch, values)
 			}
-		}
-		values, err := datadir.ReadValues(s.file, keys)
-		if err != nil {
+			lab.ReportProgress(ctx, written.Add(int64(len(batch))), int64(len(changes)), "keys")
 			return err
-		}
-		if err := writeBatch(ctx, cli, batch, values); err != nil {
-			return err
-		}
-		written += len(batch)
-		lab.ReportProgress(ctx, int64(written), int64(len(changes)), "keys")
+		})
 	}
-	return nil
+	return cmp.Or(all.Wait(), ctx.Err())
+}
+
+func (s savedKeys) readValues(changes []Change) (map[string][]byte, error) {
+	keys := etcd.Keys{}
+	for _, c := range changes {
+		if v, saved := s.keys[c.Key]; saved {
+			keys[c.Key] = v
+		}
+	}
+	return datadir.ReadValues(s.file, keys)
 }
 
 // writeBatch makes changes in transactions, which fail if a key was changed meanwhile.
