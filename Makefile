@@ -71,7 +71,7 @@ test-release-%: build
 	$(GO) -C "$$source" build -ldflags "$(LDFLAGS)" -o $(CURDIR)/bin/release/$*/etcdrill-release ./cmd/etcdrill && \
 	export PATH="$(CURDIR)/bin/release/$*:$$PATH" && $(call tests,./cmd/etcdrill,-count 1 -timeout 10m -run TestScripts/upgrade)
 
-# UPDATE=-update writes what works into the table of lab/recovery/README.md.
+# UPDATE=-update writes what works into the table of docs/versions.md.
 MUSEUM  := $${XDG_CACHE_HOME:-$$HOME/.cache}/etcdrill-etcd
 RELEASES = $(if $(ALL),3.5.10 3.5.35 3.6.0 3.6.16 3.7.4,3.5.35 3.6.16)
 test-museum: etcd-releases ## older etcds: their tools, their settings, what their members do, recovery with and without passwords, a downgrade and back; ALL=1: all operations and drills with older releases, and known bugs
@@ -173,7 +173,7 @@ bench: build ## the benchmark tables; BENCH=docker,ssh chooses among local, larg
 # As many machines as the largest drill has members and spares. With ALL=1 it is a
 # test of the other drivers, since test-drills runs all drills on this machine. Each
 # drill on each of them takes about five hours on two cores.
-# MATRIX="-readme scenarios/MATRIX.md" writes the table into that file.
+# MATRIX="-readme docs/matrix.md" writes the table into that file.
 matrix: build ## every drill on every driver, for hours, and a table; ALL=1: each on docker or ssh
 	-fixtures/node/machines down $(MACHINES)
 	-fixtures/node/machines up $(MACHINES) 8
@@ -185,9 +185,9 @@ generate: ## what is made from the code: catalogue, schema, plans
 
 # $(call screenshot,DRILL,HEIGHT,SCALE) is the top of the report of its newest run.
 screenshot = chromium --headless --no-sandbox --log-level=3 --hide-scrollbars --window-size=1280,$(2) --force-device-scale-factor=$(3) \
-	--screenshot=$(CURDIR)/scenarios/$(1).png file://$(CURDIR)/bin/picture/latest/report.html
+	--screenshot=$(CURDIR)/docs/$(1).png file://$(CURDIR)/bin/picture/latest/report.html
 
-picture: build ## the pictures in README.md and scenarios/FOUND.md: reports of new runs; needs chromium
+picture: build ## the pictures in README.md and docs/found.md: reports of new runs; needs chromium
 	bin/etcdrill run leader-kill --out bin/picture
 	$(call screenshot,leader-kill,940,1)
 	! bin/etcdrill run leader-of-two-removed-bad --out bin/picture

@@ -1,8 +1,6 @@
 package drivers
 
-import _ "embed"
-
-// Page is about the drivers, for `etcdrill help`.
+// Page says where the page about drivers is.
 //
-//go:embed README.md
-var Page string
+// Deprecated: the manual is in the folder docs, and `etcdrill help drivers` shows that page.
+var Page = "See `etcdrill help drivers`.\n"

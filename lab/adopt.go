@@ -25,11 +25,50 @@ type Adopt struct {
 
 	// Confirmed is the name that --confirm gave.
 	Confirmed string `yaml:"-"`
+	// Direct is nil if the cluster stays adopted, as a lab.
+	Direct *Direct `yaml:"-" json:",omitempty"`
 
 	// Empty says that the hosts have no cluster yet: a backup will be restored on them. While the lab is made, Plan
 	// says what each will run, and saves what clients need in the directory of the lab.
 	Empty bool                                                                      `yaml:"-" json:",omitempty"`
 	Plan  func(ctx context.Context, hosts []Host, labDir string) ([]NewHost, error) `yaml:"-" json:"-"`
+}
+
+// Direct describes an existing cluster that a single command works on. Its nodes have the names of their hosts.
+// The hosts need no mark, because each change is confirmed by a code, and no fault is injected.
+type Direct struct {
+	Dir       string // on this machine; keeps journals and backups from one command to the next
+	Inventory string // file with the hosts, for commands that are advised
+	Cluster   string // ID of the etcd cluster; empty if no host knows it
+	// Away has the names of hosts that can't be read, by their addresses. Their members count as lost.
+	Away map[string]string `json:",omitempty"`
+}
+
+// IsDirect tells whether a single command works on an existing cluster.
+func (s Spec) IsDirect() bool { return s.IsAdopted() && s.Adopt.Direct != nil }
+
+// HistoryDir is the directory on this machine with the journals, the backups and what else is known of the past.
+func (c *Cluster) HistoryDir() string {
+	if c.Spec.IsDirect() {
+		return c.Spec.Adopt.Direct.Dir
+	}
+	return c.Dir
+}
+
+// Title is what messages call the cluster.
+func (c *Cluster) Title() string {
+	if c.Spec.IsDirect() {
+		return "the cluster"
+	}
+	return "lab " + c.ID
+}
+
+// TargetFlag is the flag that makes a command work on this cluster.
+func (c *Cluster) TargetFlag() string {
+	if c.Spec.IsDirect() {
+		return Quote([]string{"--inventory", c.Spec.Adopt.Direct.Inventory})
+	}
+	return "--lab " + c.ID
 }
 
 // NewHost is what an empty host will run.
@@ -144,6 +183,8 @@ func (a *Adopt) CheckStep(s *Step) error {
 	switch t := impactOf(s); {
 	case t == Permanent, t == OnKubernetes:
 		return fmt.Errorf("%s %s: not allowed on the adopted cluster %q: it can't be undone reliably", s.Kind, s.Name, a.Name)
+	case t == Reversible && a.Direct != nil:
+		return fmt.Errorf("%s %s: steps of drills need hosts that `etcdrill host mark` has marked", s.Kind, s.Name)
 	case t == Reversible && a.ReadOnly():
 		return fmt.Errorf("%s %s: it changes the cluster, but %s is adopted read-only. To allow it: --confirm %s", s.Kind, s.Name, a.Name, a.Name)
 	}

@@ -16,24 +16,24 @@ import (
 
 // Spec is the `cluster:` part of a drill: what to provision.
 type Spec struct {
-	Members   int               `yaml:"members" default:"3" min:"1" max:"9" doc:"number of voting members at the start"`
-	Spares    int               `yaml:"spares" min:"0" max:"9" doc:"spare nodes, to grow the cluster or replace members, 0 to 9"`
+	Members   int               `yaml:"members" default:"3" min:"1" max:"9" doc:"initial number of voting members"`
+	Spares    int               `yaml:"spares" min:"0" max:"9" doc:"spare nodes for growing the cluster or replacing members, 0 to 9"`
 	TLS       string            `yaml:"tls" default:"mutual" oneof:"mutual off" doc:"mutual (clients and peers need certificates) or off"`
 	Heartbeat time.Duration     `yaml:"heartbeat" default:"100ms" min:"1ms" doc:"raft heartbeat interval"`
 	Election  time.Duration     `yaml:"election" default:"1s" max:"50s" doc:"raft election timeout, at least 5 heartbeats, at most 50s"`
 	Quota     Bytes             `yaml:"quota" doc:"quota-backend-bytes, such as 16MiB (default: etcd's own)"`
 	Disk      Bytes             `yaml:"disk" min:"256MiB" doc:"give each data directory a filesystem of this size, such as 512MiB"`
-	Snapshots int               `yaml:"snapshot-count" doc:"raft entries between two snapshots of a member (default: etcd's own)"`
+	Snapshots int               `yaml:"snapshot-count" doc:"raft entries between a member's snapshots (default: etcd's own)"`
 	CatchUp   int               `yaml:"catch-up-entries" doc:"raft entries that a member keeps for slow followers (default: etcd's own)"`
 	Peers     string            `yaml:"peers" default:"lab" oneof:"lab loopback" doc:"peer URLs: lab (the host's address) or loopback (http://127.0.0.1, which no other member can join)"`
-	Leased    bool              `yaml:"leased-addresses" json:",omitempty" doc:"set the cluster up at second addresses of its hosts, which the fault renumber takes away"`
+	Leased    bool              `yaml:"leased-addresses" json:",omitempty" doc:"run the cluster on secondary host addresses, which the renumber fault takes away"`
 	Discovery string            `yaml:"discovery" default:"static" oneof:"static dns" doc:"how members find each other: static (a list) or dns (SRV records)"`
-	Etcd      string            `yaml:"etcd" doc:"run this release of etcd, such as 3.5.12, or the etcd, etcdctl and etcdutl of a directory"`
-	EtcdOf    map[string]string `yaml:"etcd-of" doc:"the same for single members, as NAME: RELEASE or NAME: DIRECTORY"`
-	Revive    bool              `yaml:"revive" doc:"restart a member that ended by itself, as systemd does"`
-	Flags     map[string]string `yaml:"flags" doc:"more settings of etcd, as in its configuration file"`
-	Kube      Kubernetes        `yaml:"kubernetes" json:",omitzero" doc:"Kubernetes on the nodes of the cluster"`
-	Adopt     *Adopt            `yaml:"adopt" doc:"use a cluster that exists already instead of a new one"`
+	Etcd      string            `yaml:"etcd" doc:"etcd version to run, such as 3.5.12, or a directory with etcd, etcdctl and etcdutl"`
+	EtcdOf    map[string]string `yaml:"etcd-of" doc:"the same for individual members, as NAME: RELEASE or NAME: DIRECTORY"`
+	Revive    bool              `yaml:"revive" doc:"restart a member that exits on its own, as systemd does"`
+	Flags     map[string]string `yaml:"flags" doc:"extra etcd settings, as in its configuration file"`
+	Kube      Kubernetes        `yaml:"kubernetes" json:",omitzero" doc:"run Kubernetes on the cluster's nodes"`
+	Adopt     *Adopt            `yaml:"adopt" doc:"use an existing cluster instead of creating one"`
 
 	Slower int `yaml:"-" json:"slower,omitempty"` // how many times slower its machines are than most, see drill.SlowDown; 0 when they are not
 }
@@ -43,13 +43,13 @@ type Kubernetes struct {
 	ControlPlanes int               `yaml:"control-planes" max:"9" doc:"number of nodes with an API server"`
 	Workers       int               `yaml:"workers" max:"9" doc:"number of nodes that only run Pods; sets up all nodes with kubeadm"`
 	Kubeadm       bool              `yaml:"kubeadm" doc:"set up the control planes with kubeadm, so that they run Pods"`
-	ExternalEtcd  bool              `yaml:"external-etcd" doc:"give the API servers nodes of their own, without an etcd"`
-	OnSpares      bool              `yaml:"spare-kubelets" json:",omitempty" doc:"give the spare nodes kubelets that wait, so that a backup of Kubernetes can be restored on them"`
-	Balancer      string            `yaml:"balancer" oneof:"haproxy nginx envoy" doc:"balancer in front of the API servers, on a node of its own"`
-	VirtualIP     string            `yaml:"virtual-ip" doc:"address that two balancers share with keepalived; auto takes a free one of the lab's network"`
-	Controllers   bool              `yaml:"controllers" doc:"run kube-controller-manager and kube-scheduler beside each API server"`
-	Encrypt       bool              `yaml:"encrypt" doc:"let the API servers encrypt Secrets before they store them in etcd"`
-	APIFlags      map[string]string `yaml:"api-flags" doc:"more flags of the API servers, as FLAG: VALUE"`
+	ExternalEtcd  bool              `yaml:"external-etcd" doc:"run the API servers on their own nodes, without etcd"`
+	OnSpares      bool              `yaml:"spare-kubelets" json:",omitempty" doc:"give the spare nodes idle kubelets, so that a Kubernetes backup can be restored onto them"`
+	Balancer      string            `yaml:"balancer" oneof:"haproxy nginx envoy" doc:"load balancer in front of the API servers, on its own node"`
+	VirtualIP     string            `yaml:"virtual-ip" doc:"address that two balancers share through keepalived; auto picks a free one in the lab's network"`
+	Controllers   bool              `yaml:"controllers" doc:"run kube-controller-manager and kube-scheduler alongside each API server"`
+	Encrypt       bool              `yaml:"encrypt" doc:"have the API servers encrypt Secrets before storing them in etcd"`
+	APIFlags      map[string]string `yaml:"api-flags" doc:"extra API server flags, as FLAG: VALUE"`
 
 	Isolated bool `yaml:"-" json:",omitempty"` // the API servers connect to nothing but etcd
 }
@@ -285,14 +285,14 @@ type Selector struct {
 // Selectors are the words that a Selector may be instead of names.
 var Selectors = map[string]string{
 	"leader":    "the current leader",
-	"followers": "all voting members but the leader",
-	"follower":  "one follower, by the seed",
-	"minority":  "the most members that can be lost, the leader among them",
-	"majority":  "the fewest members whose loss loses the quorum, the leader among them",
+	"followers": "all voting members except the leader",
+	"follower":  "one follower, chosen by the seed",
+	"minority":  "as many members as can be lost, including the leader",
+	"majority":  "just enough members to lose quorum, including the leader",
 	"learner":   "the learners",
 	"voters":    "all voting members",
 	"all":       "all members, learners included",
-	"random":    "one member, by the seed",
+	"random":    "one member, chosen by the seed",
 	"spare":     "the first host without a member",
 	"down":      "members that do not answer",
 	"up":        "members that answer",
@@ -405,7 +405,7 @@ func ResolveSelector(role string, look []Status, r *rand.Rand) ([]string, error)
 	for _, n := range strings.Split(role, ",") {
 		n = strings.TrimSpace(n)
 		if !slices.ContainsFunc(look, func(s Status) bool { return s.Name == n }) {
-			return nil, fmt.Errorf("no node and no selector is called %q. Selectors: %s", n, strings.Join(slices.Sorted(maps.Keys(Selectors)), ", "))
+			return nil, fmt.Errorf("there is no node or selector named %q. Selectors: %s", n, strings.Join(slices.Sorted(maps.Keys(Selectors)), ", "))
 		}
 		names = append(names, n)
 	}

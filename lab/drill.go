@@ -10,17 +10,17 @@ import (
 type Drill struct {
 	APIVersion string       `yaml:"apiVersion" need:"yes" doc:"always etcdrill/v1"`
 	Kind       string       `yaml:"kind" need:"yes" doc:"always Drill"`
-	Name       string       `yaml:"name" need:"yes" doc:"lower case words with dashes"`
+	Name       string       `yaml:"name" need:"yes" doc:"lowercase words joined by dashes"`
 	Title      string       `yaml:"title" need:"yes" doc:"one line for lists: a symptom or a question"`
 	Why        string       `yaml:"why" doc:"what happens, why, and what to do"`
-	Tags       []string     `yaml:"tags" doc:"words for --tag; a drill tagged damage shows a wrong way and fails"`
-	Minutes    int          `yaml:"minutes" min:"1" doc:"how long the drill takes a person who answers its questions"`
-	Needs      []Capability `yaml:"needs" doc:"capabilities that the driver must have, beside those of the faults"`
+	Tags       []string     `yaml:"tags" doc:"tags for --tag; a drill tagged damage demonstrates a mistake and fails"`
+	Minutes    int          `yaml:"minutes" min:"1" doc:"how long the drill takes when someone answers its questions"`
+	Needs      []Capability `yaml:"needs" doc:"driver capabilities required in addition to those the faults need"`
 	Cluster    Spec         `yaml:"cluster" doc:"the cluster that the drill starts with"`
 	Load       *LoadSpec    `yaml:"load" doc:"clients that write, read and watch during the drill"`
 	Steps      []Step       `yaml:"steps" need:"yes" doc:"steps, in order"`
 	Expect     []Expect     `yaml:"expect" doc:"expectations about the whole run"`
-	End        End          `yaml:"end" doc:"state of the cluster that the drill expects at the end"`
+	End        End          `yaml:"end" doc:"expected cluster state at the end of the drill"`
 
 	File   string `yaml:"-" json:"file,omitempty"`   // where it was read from
 	Source string `yaml:"-" json:"source,omitempty"` // its text
@@ -60,7 +60,7 @@ type Step struct {
 type Moment struct {
 	Member Selector `yaml:"member" doc:"member to watch (default: the first one that the fault hits)"`
 	Logs   string   `yaml:"logs" doc:"text that the member prints from now on"`
-	Syncs  int      `yaml:"syncs" min:"1" doc:"after about so many syncs of a file to the disk; this makes the member slower"`
+	Syncs  int      `yaml:"syncs" min:"1" doc:"trigger after about this many syncs of a file to disk; this slows the member down"`
 	File   string   `yaml:"file" default:"wal" oneof:"wal db" doc:"file whose syncs are counted"`
 }
 
@@ -77,7 +77,7 @@ type Question struct {
 	Text    string   `yaml:"-" json:"text"`
 	Choices []string `yaml:"choices" json:"choices,omitempty" doc:"answers to choose from, 2 to 9 (default: any text)"`
 	// Measure is a term of Expect without a comparison. Its value stands beside the answer.
-	Measure string `yaml:"measure" json:"measure,omitempty" doc:"what the report compares the answer with: a term of expect, such as outage.first"`
+	Measure string `yaml:"measure" json:"measure,omitempty" doc:"what the report compares the answer with: an expect term, such as outage.first"`
 	Because string `yaml:"because" json:"because,omitempty" doc:"why that is the right answer, for the report"`
 }
 
@@ -105,30 +105,30 @@ func (q *Question) Valid() error {
 var StepKeys = map[string]string{
 	"as":        "break: the fault's name, for heal and expect",
 	"when":      "break: wait until a member does this, and only then inject the fault",
-	"why":       "a sentence for people",
-	"within":    "check: it must hold after this time at the latest; do: the deadline",
-	"for":       "check: it must hold all that time; break: heal after that time",
-	"refused":   "do: the tool must refuse, and say this",
-	"steps":     "repeat: what is repeated",
-	"otherwise": "check: what it means if it doesn't hold; the verdict says this first",
+	"why":       "a sentence for the reader",
+	"within":    "check: it must hold within this time; do: the deadline",
+	"for":       "check: it must hold for this long; break: heal after this long",
+	"refused":   "do: the tool must refuse with this message",
+	"steps":     "repeat: the steps to repeat",
+	"otherwise": "check: what a failure means; the verdict starts with this",
 }
 
 // LoadSpec is the `load:` part of a drill.
 type LoadSpec struct {
-	Clients int           `yaml:"clients" default:"4" min:"1" max:"1000" doc:"clients that write and read, each one operation at a time"`
-	Rate    Rate          `yaml:"rate" doc:"operations per second of all clients together, such as 200/s (default: as fast as possible)"`
+	Clients int           `yaml:"clients" default:"4" min:"1" max:"1000" doc:"number of read/write clients, each running one operation at a time"`
+	Rate    Rate          `yaml:"rate" doc:"total operations per second across all clients, such as 200/s (default: as fast as possible)"`
 	Keys    int           `yaml:"keys" default:"64" min:"1" doc:"number of keys that the clients share"`
 	Size    Bytes         `yaml:"size" default:"64" min:"32" doc:"bytes per value; every value is unique"`
-	Reads   float64       `yaml:"reads" default:"0.3" min:"0" max:"1" doc:"share of linearizable reads, 0 to 1"`
-	Deletes float64       `yaml:"deletes" default:"0.02" min:"0" max:"1" doc:"share of deletes, 0 to 1"`
-	Txns    float64       `yaml:"txns" default:"0.05" min:"0" max:"1" doc:"share of transactions, 0 to 1"`
-	Watch   bool          `yaml:"watch" default:"true" doc:"one watcher for each member, which follows all keys"`
-	Timeout time.Duration `yaml:"timeout" default:"1s" min:"1ms" doc:"limit for one operation of a client; after it the outcome is unknown"`
-	Backoff time.Duration `yaml:"backoff" default:"10ms" min:"1ms" doc:"pause after an operation that failed"`
-	Probe   time.Duration `yaml:"probe" default:"10ms" doc:"interval of the probes that measure outages; 0 = none (default with api: 50ms)"`
-	Warmup  time.Duration `yaml:"warmup" default:"500ms" doc:"time with load before the first step"`
-	MinRate Rate          `yaml:"min-rate" doc:"operations per second that must be reached before the first fault (default: half of rate); below it the result is an error"`
-	API     bool          `yaml:"api" doc:"write and read ConfigMaps through the balancer or the API servers of Kubernetes, without deletes and transactions"`
+	Reads   float64       `yaml:"reads" default:"0.3" min:"0" max:"1" doc:"fraction of linearizable reads, 0 to 1"`
+	Deletes float64       `yaml:"deletes" default:"0.02" min:"0" max:"1" doc:"fraction of deletes, 0 to 1"`
+	Txns    float64       `yaml:"txns" default:"0.05" min:"0" max:"1" doc:"fraction of transactions, 0 to 1"`
+	Watch   bool          `yaml:"watch" default:"true" doc:"run one watcher per member, covering all keys"`
+	Timeout time.Duration `yaml:"timeout" default:"1s" min:"1ms" doc:"timeout for each client operation; after that, its outcome is unknown"`
+	Backoff time.Duration `yaml:"backoff" default:"10ms" min:"1ms" doc:"backoff after a failed operation"`
+	Probe   time.Duration `yaml:"probe" default:"10ms" doc:"interval between the probes that measure outages; 0 = none (default with api: 50ms)"`
+	Warmup  time.Duration `yaml:"warmup" default:"500ms" doc:"how long the load runs before the first step"`
+	MinRate Rate          `yaml:"min-rate" doc:"operations per second required before the first fault (default: half of rate); anything less is an error"`
+	API     bool          `yaml:"api" doc:"write and read ConfigMaps through the balancer or the Kubernetes API servers, with no deletes or transactions"`
 	Through Selector      `yaml:"through" doc:"members that the clients use (default: all)"`
 }
 
@@ -140,7 +140,7 @@ type Rate float64
 type End struct {
 	Voters   int    `yaml:"voters" doc:"number of voting members (default: as at the start)"`
 	Learners int    `yaml:"learners" doc:"number of learners"`
-	Skip     string `yaml:"skip" doc:"reason to skip the check of the final state"`
+	Skip     string `yaml:"skip" doc:"reason to skip the final state check"`
 }
 
 // Expect is an expectation about the whole run: a term, and for most terms a
@@ -163,8 +163,8 @@ type ExpectTerm struct {
 
 // ExpectTerms is the whole language of `expect`.
 var ExpectTerms = map[string]ExpectTerm{
-	"outage":       {"longest time without an accepted write; with .NAME only while that fault is active or just healed", "s", "fault"},
-	"read-outage":  {"longest time without an answered linearizable read; with .NAME only while that fault is active or just healed", "s", "fault"},
+	"outage":       {"longest time without an accepted write; with .NAME, only while that fault is active or has just been healed", "s", "fault"},
+	"read-outage":  {"longest time without an answered linearizable read; with .NAME, only while that fault is active or has just been healed", "s", "fault"},
 	"lost":         {"acknowledged writes that are missing at the end", "n", ""},
 	"undone":       {"acknowledged writes that a restore removed on purpose; 0 unless the drill says otherwise", "n", ""},
 	"resurrected":  {"keys that exist although their deletion was acknowledged", "n", ""},
@@ -172,7 +172,7 @@ var ExpectTerms = map[string]ExpectTerm{
 	"acked":        {"acknowledged writes", "n", ""},
 	"elections":    {"leaders elected after the first one", "n", ""},
 	"latency":      {"latency of acknowledged writes", "s", "p50, p95, p99 or max"},
-	"linearizable": {"the answers to clients are linearizable, key by key", "", ""},
+	"linearizable": {"client responses are linearizable, key by key", "", ""},
 	"revisions":    {"revisions never went backwards for a client", "", ""},
 	"watch":        {"every watcher got every event once and in order, or an error", "", ""},
 }
@@ -281,13 +281,13 @@ func (s *Spec) Valid() error {
 	case s.IsAdopted():
 		return s.Adopt.Valid()
 	case s.Peers == "loopback" && s.Members > 1:
-		return KeyErrorf("{peers}: loopback: expected a cluster of one member, no other member could reach it")
+		return KeyErrorf("{peers}: loopback: expected a single-member cluster, because no other member could reach it")
 	case s.Leased && (s.ByDNS() || s.Peers == "loopback"):
 		return KeyErrorf("{leased-addresses}: expected members that find each other by addresses, without discovery: dns and peers: loopback")
 	case s.ByDNS() && s.Peers != "lab":
 		return KeyErrorf("{discovery}: dns: expected {peers}: lab, whose names the DNS knows")
 	case s.ByDNS() && (s.Etcd != "" || len(s.EtcdOf) > 0):
-		return KeyErrorf("{discovery}: dns: expected the embedded etcd, without `etcd` and `etcd-of`: others ask the DNS of their machine, which does not know the lab")
+		return KeyErrorf("{discovery}: dns: expected the embedded etcd, without `etcd` and `etcd-of`: other builds use their machine's DNS, which doesn't know about the lab")
 	case s.Kube.ControlPlanes > s.Members && !s.Kube.ExternalEtcd:
 		return KeyErrorf("{control-planes}: %d: expected at most one for each member (%d), or external-etcd", s.Kube.ControlPlanes, s.Members)
 	case s.Election < 5*s.Heartbeat:
@@ -302,7 +302,7 @@ func (s *Spec) ByDNS() bool { return s.Discovery == "dns" }
 // Valid refuses loads that cannot be.
 func (l *LoadSpec) Valid() error {
 	if l.Reads+l.Deletes+l.Txns > 1 {
-		return fmt.Errorf("reads, deletes, txns: expected shares that add up to at most 1; the rest are puts")
+		return fmt.Errorf("reads, deletes, txns: expected fractions that add up to at most 1; the rest are puts")
 	}
 	return nil
 }

@@ -138,7 +138,11 @@ type journalCore struct {
 // NewJournal writes to w and calls tell (may be nil) with every event, one at
 // a time. The first write error is returned by Close; events after it still
 // reach tell.
+// With a nil w, events are only told.
 func NewJournal(w io.WriteCloser, start time.Time, tell func(Event)) *Journal {
+	if w == nil {
+		w = nowhere{io.Discard}
+	}
 	return &Journal{core: &journalCore{start: start, f: w, w: bufio.NewWriter(w), tell: tell}}
 }
 
@@ -272,3 +276,7 @@ func clip(s string, n int) string {
 	}
 	return s
 }
+
+type nowhere struct{ io.Writer }
+
+func (nowhere) Close() error { return nil }

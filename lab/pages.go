@@ -2,7 +2,7 @@ package lab
 
 import "embed"
 
-// Pages are the pages about the packages below this one, for `etcdrill help`.
+// Pages is empty.
 //
-//go:embed backup/README.md drill/README.md etcd/FACTS.md judge/README.md kube/README.md recovery/ELSEWHERE.md recovery/DIAGNOSIS.md recovery/README.md
+// Deprecated: the manual is in the folder docs, and `etcdrill help` shows it.
 var Pages embed.FS

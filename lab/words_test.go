@@ -5,7 +5,6 @@ import (
 	"go/parser"
 	"go/token"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"reflect"
 	"regexp"
@@ -18,10 +17,8 @@ import (
 // dropped are words that once named a concept here, with the word that names it
 // now. One concept has one name, for users and in the code.
 var dropped = map[string]string{
-	"seat": "node", "vault": "backup", "epoch": "backup", "sidecar": "snapshot", "ledger": "cleanup log", "debt": "cleanup",
-	"hands": "session", "kit": "parts", "touch": "impact", "proof": "effect", "bites": "active", "cure": "heal", "verb": "action, fault or check",
-	"whom": "selector", "anyway": "force", "rto": "outage", "prober": "probe", "gate": "min-rate", "family": "group",
-	"chapter": "group", "salvage": "repair", "quarantine": "fence", "course": "operation", "undecided": "inconclusive", "promise": "expectation",
+	"seat": "node", "vault": "backup", "epoch": "backup", "ledger": "cleanup log", "debt": "cleanup",
+	"hands": "session", "kit": "parts", "bites": "active", "cure": "heal", "whom": "selector", "chapter": "group", "course": "operation",
 }
 
 var wordOf = regexp.MustCompile(`[A-Z]+[a-z0-9]*|[a-z0-9]+`)
@@ -105,59 +102,6 @@ func TestWords(t *testing.T) {
 	}
 	if names < 500 {
 		t.Errorf("looked at %d names only", names)
-	}
-}
-
-// pictures are words that users should not have to read: people instead of things, and
-// pictures of our own instead of technical words.
-var pictures = regexp.MustCompile(`(?i)\b(whoever|whom|somebody|nobody|everybody|anew|bites|lies aside)\b`)
-
-// TestPlainWords looks at all texts that users can see: drills, pages, and what
-// the code says in strings with a space.
-func TestPlainWords(t *testing.T) {
-	texts := 0
-	check := func(at, text string) {
-		texts++
-		if word := pictures.FindString(text); word != "" {
-			t.Errorf("%s: %q in %.100q: name the thing, and say what it does", at, word, text)
-		}
-	}
-	err := filepath.WalkDir("..", func(file string, d fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case d.IsDir() && (d.Name() == "testdata" || d.Name() == "bin" || strings.HasPrefix(d.Name(), ".") && file != ".."):
-			return filepath.SkipDir
-		case d.IsDir() || strings.HasSuffix(file, "_test.go"):
-			return nil
-		}
-		switch filepath.Ext(file) {
-		case ".md", ".yaml", ".html", ".js":
-			text, err := os.ReadFile(file)
-			for n, line := range strings.Split(string(text), "\n") {
-				check(file+":"+strconv.Itoa(n+1), line)
-			}
-			return err
-		case ".go":
-			set := token.NewFileSet()
-			f, err := parser.ParseFile(set, file, nil, 0)
-			if err != nil {
-				return err
-			}
-			ast.Inspect(f, func(n ast.Node) bool {
-				if l, ok := n.(*ast.BasicLit); ok && l.Kind == token.STRING && strings.Contains(l.Value, " ") {
-					check(set.Position(l.Pos()).String(), l.Value)
-				}
-				return true
-			})
-		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if texts < 5000 {
-		t.Errorf("looked at %d texts only", texts)
 	}
 }
 

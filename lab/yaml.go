@@ -168,7 +168,7 @@ func (m *yamlMeter) readAlias() {
 	values := m.anchors[m.skipWord()]
 	m.add(values)
 	if m.aliased += values; m.aliased > maxYAMLAliased {
-		m.refuse(fmt.Sprintf("its aliases stand for too much: expected at most %d values", maxYAMLAliased))
+		m.refuse(fmt.Sprintf("its aliases expand too far: expected at most %d values", maxYAMLAliased))
 	}
 }
 
@@ -182,7 +182,7 @@ func (m *yamlMeter) path() int {
 
 func (m *yamlMeter) push(column int, list bool) {
 	if len(m.open) == MaxYAMLDepth {
-		m.refuse(fmt.Sprintf("too deep: expected at most %d lists and maps inside of each other", MaxYAMLDepth))
+		m.refuse(fmt.Sprintf("too deep: expected at most %d nested lists and maps", MaxYAMLDepth))
 		return
 	}
 	m.open = append(m.open, yamlCollection{column: column, list: list, path: m.path(), anchor: m.anchor})

@@ -75,5 +75,5 @@ func (l *Live) Type(line string) string {
 	if x := l.handedOver(); x != nil {
 		return x.Type(line)
 	}
-	return "There is no exercise now."
+	return "There is no exercise right now."
 }

@@ -138,7 +138,7 @@ func newPage(s *saved, show room) (*page, error) {
 	r := s.Report
 	p := &page{saved: s, CSS: template.CSS(css), JS: template.JS(js), Drill: s.drill(), Again: command(s.Report.Repeat),
 		EnvKeys: slices.Sorted(maps.Keys(r.Environment)), Beside: append(slices.Clone(s.Files), FileJSON, FileMarkdown, FileJUnit)}
-	p.Name = cmp.Or(oneLine(r.Title), oneLine(r.Drill), "A run without a name")
+	p.Name = cmp.Or(oneLine(r.Title), oneLine(r.Drill), "Unnamed run")
 	p.Sentence = headline(r)
 	if _, rest, ok := strings.Cut(p.Sentence, ": "); ok {
 		p.Sentence = rest // the page's first line has the drill and its duration
@@ -250,7 +250,7 @@ func (p *page) story(show room) {
 		case lab.EventPhase:
 			add(e.T, "phase: %s", e.Text)
 		case lab.EventUp:
-			add(e.T, "the cluster is up, after %s", formatDuration(e.Seconds))
+			add(e.T, "the cluster is up after %s", formatDuration(e.Seconds))
 		case lab.EventStuck:
 			add(e.T, "%s could not be healed%s", e.Fault, describeReason(e.Error))
 		case lab.EventNote:

@@ -79,6 +79,6 @@ func plotStates(s HuntPage) *plot {
 		}
 		last = y(p.States)
 	}
-	return &plot{Title: "States", Note: "over the time that the drills took together", Class: "tall", Desc: fmt.Sprintf("%d states after %d runs", s.States, s.Runs),
+	return &plot{Title: "States", Note: "over the total drill time", Class: "tall", Desc: fmt.Sprintf("%d states after %d runs", s.States, s.Runs),
 		Axis: []axisTick{{"100", "0"}, {"5", lab.FormatCount(s.States)}}, Paths: []stroke{{"write", "reached so far", d.String()}}}
 }

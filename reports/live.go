@@ -191,7 +191,7 @@ func (l *Live) newPage(show room) (*page, error) {
 		return nil, err
 	}
 	if p.Sentence = phaseText(phase); l.asked() != nil {
-		p.Sentence = "the run waits for an answer"
+		p.Sentence = "waiting for an answer"
 	} else if l.handedOver() != nil {
 		p.Sentence = "the cluster is yours"
 	}
@@ -209,15 +209,15 @@ func phaseText(phase string) string {
 	case "steady":
 		return "the load starts"
 	case "steps":
-		return "the steps are performed"
+		return "running the steps"
 	case "heal", "end":
-		return "everything is healed, and the clients read back what they wrote"
+		return "healing all faults and reading back what the clients wrote"
 	case "down":
-		return "the lab is removed"
+		return "removing the lab"
 	case phaseJudge:
-		return "the record is judged"
+		return "judging the run"
 	}
-	return "what happens is shown at once"
+	return "events appear as they happen"
 }
 
 // Draw draws the pieces of the page that change.

@@ -91,7 +91,7 @@ func TestLivePage(t *testing.T) {
 	y := x
 	y.Goal = []lab.GoalResult{{Text: "three members are healthy", Verdict: lab.Fail, Want: "3", Got: "2"}}
 	page.HandOver(&y)
-	wait(`document.querySelector(".goal")?.textContent.replace(/\s+/g, " ").trim() === "not yet three members are healthy found 2 expected 3"`)
+	wait(`document.querySelector(".goal")?.textContent.replace(/\s+/g, " ").trim() === "not yet three members are healthy (found: 2) (expected: 3)"`)
 	for _, click := range []struct{ button, line string }{{".primary", "etcdctl get a"}, {"[data-line=hint]", "hint"}} {
 		wait(`(document.querySelector("#exercise button` + click.button + `").click(), true)`)
 		if line := <-typed; line != click.line {

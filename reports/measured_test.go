@@ -105,7 +105,7 @@ func TestBusyMachine(t *testing.T) {
 	}
 	_, files := drawn(t, s)
 	for name, text := range map[string]string{"text": b.String(), FileHTML: files[FileHTML], FileMarkdown: files[FileMarkdown]} {
-		if n := strings.Count(text, "too slow to judge times: 3 operations per second"); n != 1 {
+		if n := strings.Count(text, "too slow to judge timings: 3 operations per second"); n != 1 {
 			t.Errorf("%s says %d times that the machine was too slow", name, n)
 		}
 	}

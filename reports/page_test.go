@@ -141,9 +141,9 @@ func checkPage(t *testing.T, name, html string) {
 
 func TestPage(t *testing.T) {
 	says := map[string][]string{
-		"pass": {"PASS", "4.28\u202fs", "9 steps and 6 expectations passed", "etcdrill run leader-kill --seed 42", "outage.first &lt; 5s", "known to within 22\u202fms",
-			"process 4711 of m1 is gone", "Events", "6 of 6 expectations met", "none: step 5 wants this outage", "m3 leads, term 3", "Nothing was left behind", "never went back"},
-		"fail": {"FAIL", "3 acknowledged writes are gone", "cannot be", "never healed", "etcdrill gc", "client 4", "[redacted-private-key]", "12 operations further away",
+		"pass": {"PASS", "4.28\u202fs", "9 steps and 6 expectations passed", "etcdrill run leader-kill --seed 42", "outage.first &lt; 5s", "accurate to within 22\u202fms",
+			"process 4711 of m1 is gone", "Events", "6 of 6 expectations met", "none: step 5 expects this outage", "m3 leads, term 3", "Nothing was left behind", "never went back"},
+		"fail": {"FAIL", "3 acknowledged writes are gone", "✗ impossible", "never healed", "etcdrill gc", "client 4", "[redacted-private-key]", "12 operations further away",
 			"What failed", "Step 9: check members", "equal: hash", "3 of 6 expectations met", "Members when the step failed", "show in timeline"},
 		"error": {"ERROR", "no space left on device", "docker pull node", "history.jsonl was not written", "Events"},
 		"skip":  {"SKIP", "strace is not installed"},

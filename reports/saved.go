@@ -62,7 +62,7 @@ func (s *saved) unread(name string, err error) {
 			s.Unread = append(s.Unread, name+" was not written")
 		}
 	default:
-		s.Unread = append(s.Unread, oneLine(fmt.Sprintf("%s could not be read whole: %v", name, err)))
+		s.Unread = append(s.Unread, oneLine(fmt.Sprintf("%s could not be read completely: %v", name, err)))
 	}
 }
 
@@ -249,7 +249,7 @@ func slowText(r *lab.Report) string {
 	if r.TooSlow == "" || strings.Contains(headline(r), oneLine(r.TooSlow)) {
 		return ""
 	}
-	return "This machine is too slow to judge times: " + oneLine(r.TooSlow) + "."
+	return "This machine is too slow to judge timings: " + oneLine(r.TooSlow) + "."
 }
 
 // verdictWord is a verdict as it is shown: the good ones quiet, the bad one loud.
@@ -277,7 +277,7 @@ func describeOutageFault(o lab.Outage) string {
 		s += ", " + formatDuration(o.Before+o.Duration) + " with the time before"
 	}
 	if o.Open {
-		s += ", not over when the load ended"
+		s += ", still ongoing when the load ended"
 	}
 	return s
 }

@@ -149,7 +149,7 @@ func (s *Story) tell(e lab.Event) {
 	case lab.EventReturned:
 		s.asking = false
 		if e.Error != "" {
-			s.detail(e.T, "people could not do the exercise: %s", e.Error)
+			s.detail(e.T, "the exercise could not be run: %s", e.Error)
 		}
 	case lab.EventFault:
 		s.active = append(s.active, e.Fault)
@@ -354,7 +354,7 @@ func (s *Story) status(e lab.Event) {
 		s.detail(e.T, "%s %s", st.Name, map[bool]string{true: "answers again", false: "doesn't answer"}[st.Up])
 	}
 	if known && before.Absent != st.Absent {
-		s.detail(e.T, "%s %s", st.Name, map[bool]string{true: "is no longer a member", false: "is a member now"}[st.Absent])
+		s.detail(e.T, "%s %s", st.Name, map[bool]string{true: "is no longer a member", false: "is now a member"}[st.Absent])
 	}
 }
 
@@ -363,7 +363,7 @@ func (s *Story) lease(e lab.Event) {
 	case held:
 		s.detail(e.T, "%s holds the lease %s", e.Host, e.Name)
 	case notRenewed:
-		s.detail(e.T, "%s doesn't renew the lease %s", e.Host, e.Name)
+		s.detail(e.T, "%s is not renewing the lease %s", e.Host, e.Name)
 	case noHolder:
 		s.detail(e.T, "the lease %s has no holder", e.Name)
 	default:

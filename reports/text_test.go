@@ -258,7 +258,7 @@ func TestWriteBroken(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, want := range []string{"could not be read whole", "was not written"} {
+		for _, want := range []string{"could not be read completely", "was not written"} {
 			if !strings.Contains(string(data), want) {
 				t.Errorf("%s does not say %q", n, want)
 			}

@@ -326,7 +326,7 @@ func (t *timeline) scatter(s *saved, show room, cut *[]string) {
 		Desc: fmt.Sprintf("Latency of %s on a logarithmic scale from %s to %s.", lab.Counted(total, "acknowledged operation"), formatDuration(lo), formatDuration(hi))}
 	t.Scatter.Dense = len(dots) > 6000
 	if n := total - len(dots); n > 0 {
-		t.Scatter.Note = fmt.Sprintf("%s of %s acknowledged operations drawn: one per spot, the slowest of each moment always", lab.FormatCount(len(dots)), lab.FormatCount(total))
+		t.Scatter.Note = fmt.Sprintf("%s of %s acknowledged operations drawn: one per spot, always including the slowest at each moment", lab.FormatCount(len(dots)), lab.FormatCount(total))
 		*cut = append(*cut, fmt.Sprintf("latency: %s fall on spots where another one is drawn", lab.Counted(n, "operation")))
 	}
 }
@@ -476,7 +476,7 @@ func (t *timeline) rates() {
 	writes := func(b bucket) int { return b.Writes }
 	both := func(b bucket) int { return b.Writes + b.Reads }
 	none := func(bucket) int { return 0 }
-	p := &plot{Title: "Acknowledged per second", Note: "reads stacked upon writes; the probes that measure outages not counted",
+	p := &plot{Title: "Acknowledged per second", Note: "reads stacked on writes; outage probes are not counted",
 		Desc:  "Acknowledged writes and reads per second over time.",
 		Paths: []stroke{{"area write", "writes", area(writes, none)}, {"area read", "reads", area(both, writes)}}}
 	for v := 0.0; v <= top+step/2; v += step {

@@ -190,7 +190,7 @@ func TestAdoptElsewhere(t *testing.T) {
 		run(exit.Usage, "--confirm prod-etcd", "run", "adopted.yaml")
 		run(exit.Usage, `is called "prod-etcd"`, "run", "adopted.yaml", "--confirm", "prod")
 		run(exit.Usage, "not allowed", "run", "wipe-and-restart", "--adopt", "prod-etcd", hosts, "--confirm", "prod-etcd")
-		run(exit.Trouble, "it is on none of the hosts", "up", "two", "--adopt", "prod-etcd", "--adopt-hosts="+s.hosts[0].Name()+","+s.hosts[1].Name())
+		run(exit.Trouble, "it is not on any of these hosts", "up", "two", "--adopt", "prod-etcd", "--adopt-hosts="+s.hosts[0].Name()+","+s.hosts[1].Name())
 		run(exit.Trouble, "there is no unit nothing.service", "up", "none", "--adopt", "prod-etcd", hosts, "--adopt-unit", "nothing")
 		untouched()
 

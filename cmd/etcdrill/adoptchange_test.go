@@ -41,7 +41,7 @@ func TestAdoptChangeElsewhere(t *testing.T) {
 			return b.command(append([]string{"up", id, "--adopt", "prod-etcd", "--spares", "1", "--adopt-hosts", names}, more...)...)
 		}
 		t.Cleanup(func() { _ = b.command("down", "prod", "--abandon").Run() })
-		run(false, "answers, but it is on none of the hosts", adopt("prod"))
+		run(false, "answers, but it is not on any of these hosts", adopt("prod"))
 		s.sh(hosts[0], "systemctl disable -q --now etcd")
 
 		// The plan needs no leave to change anything. To allow changes, the lab need not be removed.
@@ -51,7 +51,7 @@ func TestAdoptChangeElsewhere(t *testing.T) {
 			t.Errorf("a look has left %s", out)
 		}
 		run(true, "changes allowed", adopt("prod", "--confirm", "prod-etcd"))
-		run(false, "another lab has adopted it", adopt("second", "--confirm", "prod-etcd"))
+		run(false, "already in use by another etcdrill lab", adopt("second", "--confirm", "prod-etcd"))
 
 		// The machine with etcdrill dies. Another one with the same inventory continues.
 		dies := b.command("member", "replace", "m4", "--with", "m3", "--lab", "prod")

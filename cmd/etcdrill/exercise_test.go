@@ -26,7 +26,7 @@ func TestConsoleRefuses(t *testing.T) {
 		"restore good --rehearse", "restore-prefix --snapshot /etc/passwd --prefix a", "restore-prefix --snapshot=./notes --prefix a", "snapshot save --store=s3://a/b", "do start m1 --for 24h",
 	} {
 		said := a.RunTyped(t.Context(), &lab.Cluster{ID: "x"}, strings.Fields(line), rules.Check, nil)
-		if !strings.Contains(said, "is not possible in") && !strings.Contains(said, "outside of the lab") && !strings.Contains(said, "a word is missing") {
+		if !strings.Contains(said, "is not possible in") && !strings.Contains(said, "outside the lab") && !strings.Contains(said, "a word is missing") {
 			t.Errorf("%s: %s", line, said)
 		}
 	}

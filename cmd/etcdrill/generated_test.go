@@ -165,7 +165,7 @@ way: it ends *fail*, with the damage in its report.
 		if !strings.HasSuffix(title, "?") {
 			title += "."
 		}
-		fmt.Fprintf(&b, "\n### [%s](%s)\n\n**%s** %s\n\n", d.Name, files[i].Path, title, strings.TrimSpace(d.Why))
+		fmt.Fprintf(&b, "\n### [%s](../scenarios/%s)\n\n**%s** %s\n\n", d.Name, files[i].Path, title, strings.TrimSpace(d.Why))
 		var faults []string
 		for s := range d.Each {
 			if s.Kind == "break" {
@@ -190,5 +190,5 @@ way: it ends *fail*, with the damage in its report.
 		}
 		b.WriteString(line + ".\n")
 	}
-	golden(t, "../../scenarios/README.md", b.Bytes())
+	golden(t, "../../docs/catalogue.md", b.Bytes())
 }

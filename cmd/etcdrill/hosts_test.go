@@ -295,7 +295,7 @@ func TestNetworkGoneElsewhere(t *testing.T) {
 			for i, r := range relays {
 				r.leads("tcp", login(hosts[i]))
 			}
-		}, "had not heard of etcdrill for")
+		}, "had not heard from etcdrill for")
 		b.swept(t)
 	})
 }

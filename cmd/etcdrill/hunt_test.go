@@ -30,7 +30,7 @@ func TestHuntFlags(t *testing.T) {
 		{"--on kubernetes --store s3://b --image x --context other", `no context "other"`},
 		{"--on kubernetes --store s3://b --context prod", "--image"},
 		{"--on kubernetes --store s3://b --image x --context prod --for 0s", "expected some time"},
-		{"--worker -1", "from 0 on"},
+		{"--worker -1", "non-negative number"},
 		{"--until noon", "expected a time"},
 	} {
 		args := append([]string{"hunt", "--out", t.TempDir(), "--kubeconfig", config}, strings.Fields(x.args)...)

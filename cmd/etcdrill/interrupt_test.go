@@ -193,7 +193,7 @@ func TestInterruptOnLab(t *testing.T) {
 		not   string
 	}{
 		{"check writes --accepted --for 10m", began("writes"), []string{"error: check writes was interrupted"}, "healing"},
-		{"do wait --for 10m", began("wait"), []string{"do wait was interrupted", "stays"}, "healing"},
+		{"do wait --for 10m", began("wait"), []string{"do wait was interrupted", "not undone"}, "healing"},
 		{"break pause m1 --for 10m", prints("active: "), []string{"interrupted: healing the fault.", "healed: ", "error: break pause was interrupted"}, "lab"},
 		{"operations --discard", prints("[y/N]"), []string{"interrupted"}, "healing"},
 		{"snapshot save", prints("throwaway"), []string{"removing temporary files", "snapshot save was interrupted"}, "healing"},

@@ -22,7 +22,7 @@ import (
 // trial tries one operation. Its lab has the members m1, m2 and m3 and some data, and has them
 // again at the end.
 type trial struct {
-	operation    string // as the table in lab/recovery/README.md calls it
+	operation    string // as the table in docs/versions.md calls it
 	often        bool   // it is tried in CI
 	certificates bool   // it needs a lab with certificates
 	try          func(b *attempt)
@@ -124,7 +124,7 @@ type attempt struct {
 // names, with and without passwords. ETCDRILL_MUSEUM has their binaries. With ETCDRILL_DRILLS=cover
 // it tries only the most used operations.
 //
-// The table in lab/recovery/README.md has what works. -update writes the file it is made from.
+// The table in docs/versions.md has what works. -update writes the file it is made from.
 func TestOperationsOnReleases(t *testing.T) {
 	releases := strings.Fields(os.Getenv("ETCDRILL_RELEASES"))
 	if len(releases) == 0 {

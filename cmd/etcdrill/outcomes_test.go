@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-// What lab/recovery/README.md says about releases of etcd is made from the outcomes of
+// What docs/versions.md says about releases of etcd is made from the outcomes of
 // TestOperationsOnReleases.
 
 // trialOn is an operation on a release of etcd.
@@ -110,19 +110,8 @@ func (o outcomes) describe(x trial, release string, notes *[]string) string {
 	return cell
 }
 
-// releasesHeading begins the part of the page that is made from the outcomes. It is the last one.
-const releasesHeading = "## Releases of etcd\n"
-
 func TestGeneratedReleases(t *testing.T) {
-	page := filepath.Join("..", "..", "lab", "recovery", "README.md")
-	data, err := os.ReadFile(page)
-	if err != nil {
-		t.Fatal(err)
-	}
-	text, _, found := strings.Cut(string(data), releasesHeading)
-	if !found {
-		t.Fatalf("%s has no line %q", page, releasesHeading)
-	}
+	page := filepath.Join("..", "..", "docs", "versions.md")
 	known := readOutcomes(t)
 	var releases []string
 	for k := range known {
@@ -131,13 +120,14 @@ func TestGeneratedReleases(t *testing.T) {
 	slices.Sort(releases)
 	releases = slices.Compact(releases)
 	var b strings.Builder
-	fmt.Fprintf(&b, `%s%s
-`+"`make test-museum ALL=1`"+` tries each operation on local labs with these releases, once without passwords and once with them. All keys must be
+	fmt.Fprintf(&b, `# Operations by etcd version
+
+`+"`make test-museum ALL=1`"+` tries each operation on local labs with these versions, with and without authentication. All keys must be
 there afterwards, and the same on all members. `+"`make generate`"+` makes this table from the outcomes.
 
 | operation | %s |
 |---|%s
-`, text, releasesHeading, strings.Join(releases, " | "), strings.Repeat("---|", len(releases)))
+`, strings.Join(releases, " | "), strings.Repeat("---|", len(releases)))
 	var notes []string
 	for _, x := range trials {
 		fmt.Fprintf(&b, "| %s |", x.operation)

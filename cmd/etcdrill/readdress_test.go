@@ -112,7 +112,7 @@ func TestReaddressKubeadmExternal(t *testing.T) {
 	_, hosts = b.hosts(t)
 	b.expect(t, 0, "etcdrill readdress", "up", "prod", "--adopt", "prod", "--confirm", "prod")
 	b.expect(t, 1, old+"100=NEW", "readdress")
-	b.expect(t, 0, `programs use: "/registry/configmaps/default/plugin"`+"\n", "readdress", "--addresses", old+"100="+network(hosts[0])+"100")
+	b.expect(t, 0, `applications use: "/registry/configmaps/default/plugin"`+"\n", "readdress", "--addresses", old+"100="+network(hosts[0])+"100")
 	b.expect(t, 0, "prod", "down", "prod")
 	for _, h := range hosts {
 		if left := runScript(t, h, "grep -rlF "+old+" /etc || :; ip -o address | grep -F "+old+" || :"); left != "" {
@@ -150,7 +150,7 @@ func TestZooNames(t *testing.T) {
 				s.sh(h, fmt.Sprintf("echo %s %s.test >>/etc/hosts", n.Addr(), n.Name()))
 			}
 		}
-		b.expect(t, 1, "etcdrill readdress", "doctor", "--cluster", "prod")
+		b.expect(t, 1, "etcdrill recover", "doctor", "--cluster", "prod")
 		b.expect(t, 0, "etcdrill readdress", "up", "prod", "--adopt", "prod", "--confirm", "prod")
 		b.expect(t, 1, "new addresses", "recover-quorum")
 		b.expect(t, 0, "pass", "readdress", "--serve-only")
@@ -194,7 +194,7 @@ func TestZooContainers(t *testing.T) {
 		}
 	}
 	const settings = "docker inspect etcd; cat /srv/.env 2>/dev/null || :"
-	b.expect(t, 1, "etcdrill readdress", "doctor", "--cluster", "prod")
+	b.expect(t, 1, "etcdrill recover", "doctor", "--cluster", "prod")
 	b.expect(t, 0, "etcdrill readdress", "up", "prod", "--adopt", "prod", "--confirm", "prod")
 	b.expect(t, 2, "containers", "recover-quorum")
 	if err := killAfter(b.command("readdress"), filepath.Join(b.dir, "home"), 14); err == nil {

@@ -49,9 +49,9 @@ func TestRestoreOnEmptyElsewhere(t *testing.T) {
 			t.Fatal(err)
 		}
 		restore := b.saveSealed(t, []string{hosts[0].Name(), hosts[1].Name(), hosts[2].Name()}, "--adopt-user", "root", "--adopt-password-file", "password")
-		b.expect(t, 1, "has an etcd already", append(restore, "--on", hosts[0].Name(), "--yes")...)
+		b.expect(t, 1, "already has an etcd", append(restore, "--on", hosts[0].Name(), "--yes")...)
 		restore = append(restore, "--on", empty.Name(), "--user", "root", "--password-file", "password")
-		b.expect(t, 1, "the old cluster may still run", append(restore, "--dry-run")...)
+		b.expect(t, 1, "the old cluster may still be running", append(restore, "--dry-run")...)
 		for _, h := range s.hosts {
 			s.sh(h, "systemctl kill -s KILL etcd; systemctl stop etcd")
 		}

@@ -50,7 +50,7 @@ func TestSplitBrainOnReleases(t *testing.T) {
 			b.must("do", "stop", "m2,m3")
 			b.harm("m1", `rm -r data/member; sed -i 's/,m[23]=[^,"]*//g' etcd.yaml`)
 			write(b, "m1")
-			if said, _ := b.command("snapshot", "save", "--no-boot"); !strings.Contains(said, "warning: this saves the data of m1, and not that of m2, m3") {
+			if said, _ := b.command("snapshot", "save", "--no-boot"); !strings.Contains(said, "warning: this saves the data of m1, not that of m2, m3") {
 				b.t.Errorf("a snapshot of the empty cluster:\n%s", said)
 			}
 			if said, code := b.command("member", "grow", "3"); code != exit.Fail || !strings.Contains(said, "split brain") {

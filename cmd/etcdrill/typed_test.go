@@ -27,7 +27,7 @@ func TestTypeable(t *testing.T) {
 	}{
 		{"break crash", errors.New("give this one another name with `as`"), "give this one another name with `--as`"},
 		{"break crash", errors.New("Heal it first (`heal: first`)"), "Heal it first (`etcdrill heal first`)"},
-		{"break crash", cli.Judged("break crash", keys("{revived}: nothing starts %s again. The cluster needs `revive: true`", "m1")), "break crash: --revived: nothing starts m1 again. The cluster needs `etcdrill up --revive`"},
+		{"break crash", cli.Judged("break crash", keys("{revived}: nothing restarts %s. The cluster needs `revive: true`", "m1")), "break crash: --revived: nothing restarts m1. The cluster needs `etcdrill up --revive`"},
 		{"break fill", errors.New("such as `quota: 16MiB`"), "such as `etcdrill up --quota=16MiB`"},
 		{"break encryption-key", errors.New("the cluster needs `kubernetes: {encrypt: true}`"), "the cluster needs `etcdrill up --encrypt`"},
 		{"break wipe", keys("{revived} and {permanent}: in any words"), "--revived and --permanent: in any words"},

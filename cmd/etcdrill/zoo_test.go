@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 )
 
@@ -24,7 +25,7 @@ var commonAnimals = []string{"kubeadm", "k3s", "rke2", "kubespray", "debian"}
 
 // firstFinding is what doctor has to say first in each state. Nothing is wrong with a healthy cluster.
 var firstFinding = map[string]*regexp.Regexp{
-	"member-down": regexp.MustCompile(`^machine2: .*does not run`),
+	"member-down": regexp.MustCompile(`^machine2: .*is not running`),
 	"quorum-lost": regexp.MustCompile(`no quorum.*machine2.*machine3`),
 	"expired":     regexp.MustCompile(`certificate.*expired`),
 }
@@ -91,6 +92,7 @@ func (a animal) try(t *testing.T, dir string) {
 	zoo("up", dir, a.name)
 	b := &backend{driver: "ssh", dir: t.TempDir(), binary: os.Getenv("ETCDRILL_BINARY"), inventory: filepath.Join(dir, "hosts.yaml")}
 	page, all := a.startPage(), os.Getenv("ETCDRILL_DRILLS") == "all"
+	adoptable := false
 	for _, state := range a.states {
 		zoo("state", dir, state)
 		findings := b.explain(t, zooLab)
@@ -101,6 +103,7 @@ func (a animal) try(t *testing.T, dir string) {
 		page.add(state, describeFindings(findings))
 		if state == "healthy" || state == "quorum-lost" && all {
 			answer := b.adopt()
+			adoptable = strings.HasPrefix(answer, yes)
 			a.judge(t, state+" adoption", a.findWrongRefusal(answer), answer)
 			page.add(state+", adopted", answer)
 		}
@@ -108,9 +111,35 @@ func (a animal) try(t *testing.T, dir string) {
 			b.tryUses(page)
 		}
 		b.command("down", zooLab).Run()
+		if all || a.name == "kubeadm" || !adoptable && state == "quorum-lost" {
+			recoverAnimal(t, dir, state, adoptable)
+		}
 	}
 	if *update && !t.Failed() {
 		page.write(t)
+	}
+}
+
+// recoverAnimal lets recover end a state, with a kill in the middle. A cluster that another tool manages is left alone.
+func recoverAnimal(t *testing.T, dir, state string, adoptable bool) {
+	t.Helper()
+	o := newOperator(t, "--inventory", filepath.Join(dir, "hosts.yaml"))
+	first := strings.Fields(readAll(t, filepath.Join(dir, "containers")))[0]
+	etcdctl := func(args ...string) string {
+		out, _ := exec.Command("docker", append([]string{"exec", first, "/opt/zoo/host.sh", "etcdctl"}, args...)...).CombinedOutput()
+		return string(out)
+	}
+	switch {
+	case state == "healthy":
+		o.run(0, "Nothing to do", "recover")
+		etcdctl("put", "shop/1", "acknowledged")
+	case !adoptable:
+		o.run(exit.Fail, "changes nothing", "recover")
+	default:
+		o.recoverKilled("Data loss: None", 2)
+		if got := etcdctl("get", "shop/1"); !strings.Contains(got, "acknowledged") {
+			t.Errorf("after %s: %s", state, got)
+		}
 	}
 }
 
@@ -149,7 +178,7 @@ func (b *backend) ask(args ...string) string {
 const zooLab = "zoo"
 
 // namedUnit is in a refusal that asks for the unit of the members.
-var namedUnit = regexp.MustCompile(`say by .unit. which .* (\S+)\.service`)
+var namedUnit = regexp.MustCompile(`(?:choose one|member.s unit) with .unit.* (\S+)\.service`)
 
 // adopt adopts the cluster, read-only without more flags. If it is asked for the unit, it names that.
 func (b *backend) adopt(flags ...string) string {

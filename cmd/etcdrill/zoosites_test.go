@@ -34,8 +34,9 @@ func TestZooEmptyFirstMember(t *testing.T) {
 	s.on("systemctl start --no-block etcd", 2, 3)
 	s.on("retry etcdctl put up 2", 2)
 	s.awaitDoctor("split brain")
-	s.followFirst(s.adopt("to continue with the data of m2, m3"))
-	s.run("", "down", "prod")
+	o := s.operator()
+	sides := o.plan("Plan 2", "recover")
+	o.raw(0, "Keep the data of machine2, machine3", sides[0]...)
 	s.haveKeys(1, 2, 3)
 	s.isHealthy()
 }
@@ -62,15 +63,15 @@ systemctl start --no-block etcd`, a, s.cluster("https", s.addresses[:3])), i+1)
 	s.on("systemctl stop etcd; chown -R root: /var/lib/etcd/default/member; systemctl start etcd || :", 2) // as after a restore by root
 	const give = "chown -R etcd: /var/lib/etcd/default"
 	s.awaitDoctor(give)
-	s.on(give+"; systemctl start etcd", 2)
+	o := s.operator()
+	o.change("back to user etcd", "recover")
 	s.haveKeys(2, 3)
 
 	s.on("systemctl stop etcd; rm -r /var/lib/etcd/default", 1, 2)
 	s.awaitDoctor("no quorum")
-	s.followFirst(s.adopt("no quorum", "--spares", "1"))
-	s.run("pass", "member", "replace", "m1", "--with", "m4")
-	s.run("nothing stands in the way", "upgrade", "--to", os.Getenv("ETCDRILL_OLD_ETCD"), "--dry-run")
-	s.run("", "down", "prod")
+	o.recoverKilled("no quorum", 12)
+	o.change("", "member", "replace", "machine1", "--with", "machine4")
+	o.run(0, "nothing blocks etcd", "upgrade", "--to", os.Getenv("ETCDRILL_OLD_ETCD"), "--dry-run")
 	s.haveKeys(2, 3, 4)
 	if got := s.on("ps -o user= -C etcd", 2, 4); got != "etcd\netcd\n" {
 		t.Errorf("the members run as %q", got)
@@ -94,9 +95,9 @@ func (s *site) loseQuorumAndRecover() {
 	s.run("", "down", "prod")
 	s.on("systemctl stop etcd; rm -r /var/lib/etcd", 1, 2)
 	s.awaitDoctor("no quorum")
-	s.followFirst(s.adopt("no quorum", "--spares", "1"))
-	s.run("pass", "member", "replace", "m1", "--with", "m4")
-	s.run("", "down", "prod")
+	o := s.operator()
+	o.recoverKilled("no quorum", 16)
+	o.change("", "member", "replace", "machine1", "--with", "machine4")
 	s.haveKeys(2, 3, 4)
 }
 
@@ -178,4 +179,19 @@ func TestZooLearnerMoves(t *testing.T) {
 		t.Errorf("want n1 at %s, and one learner:\n%s", now[0], list)
 	}
 	s.haveKeys(1)
+}
+
+// recover alone moves a cluster whose hosts have new addresses.
+func TestZooNewAddresses(t *testing.T) {
+	s := newSite(t, 3, false)
+	old := s.join("old")
+	for i, a := range old {
+		s.unit(i+1, a, a, "--initial-cluster "+s.cluster("http", old))
+	}
+	s.fill()
+	s.on("systemctl stop etcd", 1, 2, 3)
+	s.move()
+	s.operator().recoverKilled("Move the cluster to the new addresses", 7)
+	s.haveKeys(1, 2, 3)
+	s.leftNothing(1, 2, 3)
 }

@@ -83,7 +83,7 @@ func (l Links) at(ends ...string) ([]*rpc.Client, error) {
 		}
 	}
 	if len(out) == 0 {
-		return nil, fmt.Errorf("no link leads from %s to itself", proxy.Client)
+		return nil, fmt.Errorf("there is no link from %s to itself", proxy.Client)
 	}
 	return out, nil
 }

@@ -292,7 +292,7 @@ func (h *Host) booted(ctx context.Context) error {
 		case state == "running", state == "degraded": // some unit of the image has failed, none of ours
 			return nil
 		case err == nil:
-			return fmt.Errorf("%s: it says %q", h.Name(), state)
+			return fmt.Errorf("%s: it printed %q", h.Name(), state)
 		}
 		if eerr := h.ended(ctx); eerr != nil {
 			cancel() // it will not come up any more
@@ -317,7 +317,7 @@ func (h *Host) ended(ctx context.Context) error {
 		stdcopy.StdCopy(said, said, logs)
 		logs.Close()
 	}
-	return fmt.Errorf("%s: its first process ended with exit code %d %s: %s", h.Name(), s.ExitCode, s.Error, lastLines(said.String(), 5))
+	return fmt.Errorf("%s: its first process exited with code %d %s: %s", h.Name(), s.ExitCode, s.Error, lastLines(said.String(), 5))
 }
 
 // PowerOff kills the container: all its processes, its memory, /run and /tmp are

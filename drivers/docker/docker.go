@@ -98,8 +98,8 @@ func (d *Driver) Capabilities(ctx context.Context) lab.Capabilities {
 // capabilities of labs in containers.
 func (d *Driver) capabilities() lab.Capabilities {
 	caps := linux.NewCapabilities(d.options.KubeDir)
-	caps[lab.CapClock] = "containers share the clock of their machine"
-	caps[lab.CapEnvoy] = "Debian has no package of envoy, so the containers have none"
+	caps[lab.CapClock] = "containers share their machine's clock"
+	caps[lab.CapEnvoy] = "Debian has no envoy package, so the containers don't have it"
 	return caps
 }
 
@@ -134,7 +134,7 @@ func (d *Driver) Present(ctx context.Context) error {
 		return fmt.Errorf("no container engine answers at %s: start it, or name another one in DOCKER_HOST (%w)", d.engine.DaemonHost(), err)
 	}
 	if ping.OSType != "linux" {
-		return fmt.Errorf("the container engine at %s runs %s containers: hosts are Linux ones", d.engine.DaemonHost(), ping.OSType)
+		return fmt.Errorf("the container engine at %s runs %s containers: hosts need Linux containers", d.engine.DaemonHost(), ping.OSType)
 	}
 	return nil
 }
@@ -151,7 +151,7 @@ func (d *Driver) WaitForLoss(ctx context.Context, id string) error {
 			if ctx.Err() != nil {
 				return nil
 			}
-			return fmt.Errorf("the container engine at %s went away or was restarted (%w): look at its log, and let etcdrill gc remove what is left", d.engine.DaemonHost(), err)
+			return fmt.Errorf("the container engine at %s went away or was restarted (%w): check its log, and let etcdrill gc remove what is left", d.engine.DaemonHost(), err)
 		}
 	}
 }
@@ -198,7 +198,7 @@ func (d *Driver) check(ctx context.Context, id string, _ lab.Spec) error {
 	}
 	all, err := d.list(ctx, id)
 	if err == nil && all[id] != nil {
-		err = fmt.Errorf("the engine has one already, made by %s: choose another name, or take it down (etcdrill down %s)", all[id].record.Owner, id)
+		err = fmt.Errorf("the engine already has one, created by %s: choose another name, or take it down (etcdrill down %s)", all[id].record.Owner, id)
 	}
 	return err
 }
@@ -239,7 +239,7 @@ func (d *Driver) makeHosts(ctx context.Context, r *lifecycle.Record) (hosts []*H
 			return nil, false, err
 		}
 		if programs, err = d.shareCommands(ctx, image, commands); err != nil {
-			return nil, false, fmt.Errorf("volume with the programs of Kubernetes: %w", err)
+			return nil, false, fmt.Errorf("volume with the Kubernetes binaries: %w", err)
 		}
 	}
 	containers, err := d.containers(networkName(r.ID))

@@ -316,7 +316,7 @@ func TestHalfALab(t *testing.T) {
 	if l == nil || l.Keep || !slices.Equal(l.What, []string{"network etcdrill-" + id}) {
 		t.Fatalf("a network without containers: %+v", l)
 	}
-	if _, err := d.Up(ctx, id, lab.Spec{Members: 1, TLS: "off", Peers: "lab", Heartbeat: 50 * time.Millisecond, Election: 500 * time.Millisecond}); err == nil || !strings.Contains(err.Error(), "engine has one already") {
+	if _, err := d.Up(ctx, id, lab.Spec{Members: 1, TLS: "off", Peers: "lab", Heartbeat: 50 * time.Millisecond, Election: 500 * time.Millisecond}); err == nil || !strings.Contains(err.Error(), "engine already has one") {
 		t.Errorf("up beside it: %v", err)
 	}
 	if left(t, id) == nil {

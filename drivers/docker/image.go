@@ -130,7 +130,7 @@ func (d *Driver) checkImage(ctx context.Context) error {
 		return nil
 	}
 	if err := d.askRegistry(ctx); err != nil {
-		return fmt.Errorf("no image for hosts, and no way to make one: %s cannot be pulled (%w) and mmdebstrap is not installed", node.Base, err)
+		return fmt.Errorf("no image for hosts, and no way to build one: %s cannot be pulled (%w) and mmdebstrap is not installed", node.Base, err)
 	}
 	return nil
 }
@@ -146,7 +146,7 @@ func (d *Driver) hasImage(ctx context.Context, name string) (bool, error) {
 // makeNode makes the node image: from Debian's image where a registry has it,
 // else from Debian's packages.
 func (d *Driver) makeNode(ctx context.Context, name, goarch string) error {
-	d.say("making the node image %s, once; this takes a minute or more", name)
+	d.say("building the node image %s, once; this takes a minute or more", name)
 	berr := d.buildNode(ctx, name)
 	if berr == nil || ctx.Err() != nil {
 		return berr
@@ -156,8 +156,8 @@ func (d *Driver) makeNode(ctx context.Context, name, goarch string) error {
 	if ierr == nil || ctx.Err() != nil {
 		return ierr
 	}
-	return fmt.Errorf("it can be made in two ways and both failed: from the image %s: %w; from Debian's packages: %w. "+
-		"Let the engine pull that image (docker pull %s), or install mmdebstrap (apt-get install mmdebstrap) and run as root",
+	return fmt.Errorf("both ways to build it failed: from the image %s: %w; from Debian's packages: %w. Let the engine "+
+		"pull that image (docker pull %s), or install mmdebstrap (apt-get install mmdebstrap) and run as root",
 		node.Base, berr, ierr, node.Base)
 }
 

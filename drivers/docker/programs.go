@@ -63,7 +63,7 @@ func (d *Driver) shareCommands(ctx context.Context, image, dir string) (string, 
 	if there, err := complete(); there || err != nil {
 		return name, err
 	}
-	d.say("copying the programs of Kubernetes into the container engine, once")
+	d.say("copying the Kubernetes binaries into the container engine, once")
 	remove := func() error {
 		_, err := d.engine.ContainerRemove(context.WithoutCancel(ctx), name, client.ContainerRemoveOptions{Force: true})
 		return ignoreNotFound(err)

@@ -102,7 +102,7 @@ func newConfig(file string, spec lab.Spec) ([]byte, error) {
 			return nil, fmt.Errorf("%s: %w", file, err)
 		}
 		if config["kind"] != "Cluster" {
-			return nil, fmt.Errorf("%s: kind: %v: expected a configuration of kind, with kind: Cluster", file, config["kind"])
+			return nil, fmt.Errorf("%s: kind: %v: expected a kind configuration, with kind: Cluster", file, config["kind"])
 		}
 	}
 	first := map[string]any{}

@@ -68,7 +68,7 @@ func (d *Driver) Capabilities(ctx context.Context) lab.Capabilities {
 }
 
 func (d *Driver) capabilities() lab.Capabilities {
-	const own, balancer = "kind sets up the members of etcd", "kind has a balancer of its own"
+	const own, balancer = "kind sets up the etcd members", "kind has its own load balancer"
 	return lab.Capabilities{
 		lab.CapSignal:  "",
 		lab.CapChange:  "",
@@ -84,8 +84,8 @@ func (d *Driver) capabilities() lab.Capabilities {
 		lab.CapUnits:   own,
 		lab.CapDNS:     own,
 		lab.CapSmall:   own,
-		lab.CapPower:   "a node of kind may get another address when it starts again",
-		lab.CapClock:   "containers share the clock of their machine",
+		lab.CapPower:   "a kind node may get a different address when it restarts",
+		lab.CapClock:   "containers share their machine's clock",
 
 		lab.CapHAProxy:    balancer,
 		lab.CapNginx:      balancer,
@@ -191,7 +191,7 @@ func (d *Driver) findNodes(ctx context.Context, cluster string) ([]node, error) 
 				continue
 			}
 			if !c.Running || c.Addr == "" {
-				return nil, fmt.Errorf("node %s of kind does not run: start it (docker start %s)", c.Name, c.Name)
+				return nil, fmt.Errorf("kind node %s is not running: start it (docker start %s)", c.Name, c.Name)
 			}
 			count++
 			out = append(out, node{fmt.Sprint(r.prefix, count), c})

@@ -41,7 +41,7 @@ func FindBinaryFor(ctx context.Context, given string, hosts lab.Platform, say fu
 // fetchBinary puts the binary of a release into the user's cache, once.
 func fetchBinary(ctx context.Context, from, version string, p lab.Platform, say func(string)) (string, error) {
 	if !regexp.MustCompile(`^v[0-9]+\.[0-9]+\.[0-9]+(-rc\.?[0-9]+)?$`).MatchString(version) {
-		return "", errors.New("it is of no release that could be downloaded")
+		return "", errors.New("this build is not a release that can be downloaded")
 	}
 	home, err := cache.Dir("self")
 	if err != nil {

@@ -129,7 +129,7 @@ func (l *Labs) Up(ctx context.Context, id string, spec lab.Spec) (*lab.Cluster, 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), CleanUp)
 	defer cancel()
 	if derr := l.Down(ctx, id); derr != nil {
-		err = fmt.Errorf("%w; and it is not all gone: %w", err, derr)
+		err = fmt.Errorf("%w; and cleanup was incomplete: %w", err, derr)
 	}
 	return nil, fmt.Errorf("lab %s: %w", id, lab.ExplainFullDisk(l.root, err))
 }
@@ -203,7 +203,7 @@ func (l *Labs) claim(id, dir string, spec lab.Spec) (Record, error) {
 		os.RemoveAll(fresh)
 	}
 	if errors.Is(err, fs.ErrExist) {
-		err = fmt.Errorf("it exists already: choose another name, or take it down (etcdrill down %s)", id)
+		err = fmt.Errorf("it already exists: choose another name, or take it down (etcdrill down %s)", id)
 	}
 	return r, err
 }
@@ -232,7 +232,7 @@ func (l *Labs) Open(ctx context.Context, id string) (*lab.Cluster, error) {
 		if ferr := l.parts.Fetch(ctx, id, dir); ferr == nil {
 			r, err = l.find(id)
 		} else if !errors.Is(ferr, fs.ErrNotExist) {
-			err = fmt.Errorf("lab %s, made by another machine: %w", id, ferr)
+			err = fmt.Errorf("lab %s, created by another machine: %w", id, ferr)
 		}
 	}
 	if err != nil {
@@ -303,7 +303,7 @@ func (l *Labs) refuseUnfinished(ctx context.Context, id string) error {
 	if err != nil || !r.Spec.IsAdopted() || r.Spec.Adopt.ReadOnly() {
 		return nil
 	}
-	local := &lab.Cluster{ID: id, Dir: r.Dir} // has the journals of this machine
+	local := &lab.Cluster{ID: id, Dir: r.Dir, Spec: r.Spec} // has the journals of this machine
 	if !r.Keep {
 		if err = operation.RefuseUnfinished(local); err != nil {
 			err = errors.Join(err, l.parts.Keep(ctx, r))

@@ -181,7 +181,7 @@ func TestOneNameOnce(t *testing.T) {
 	for range n {
 		if err := <-errs; err == nil {
 			made++
-		} else if !strings.Contains(err.Error(), "exists already") {
+		} else if !strings.Contains(err.Error(), "already exists") {
 			t.Error(err)
 		}
 	}

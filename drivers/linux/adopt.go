@@ -82,11 +82,11 @@ func Adopt(ctx context.Context, r Record, o Options, hosts []lab.Host) (c *lab.C
 		bound, cancel := context.WithTimeout(ctx, r.Spec.Long(quorumLimit))
 		defer cancel()
 		if n, err = etcd.CountOwn(bound, l.Cluster); err != nil && bound.Err() != nil && ctx.Err() == nil {
-			err = fmt.Errorf("no member of %s answers at the URL that it tells its clients, such as %s. Correct advertise-client-urls: %w", name, l.Nodes[0].Etcd.ClientURL, err)
+			err = fmt.Errorf("no member of %s answers at the URL that it advertises to clients, such as %s. Correct advertise-client-urls: %w", name, l.Nodes[0].Etcd.ClientURL, err)
 		}
 	}
 	if err == nil && n > 0 {
-		err = fmt.Errorf("%s has %d keys below %s, which are not of this lab: another lab uses the cluster, or a drill was killed (etcdrill gc). If no lab uses them: `etcdctl del --prefix %s`", name, n, lab.OwnPrefix, lab.OwnPrefix)
+		err = fmt.Errorf("%s has %d keys under %s that this run of etcdrill didn't write: a lab is using the cluster, or a drill was killed (etcdrill gc). If nothing uses them: `etcdctl del --prefix %s`", name, n, lab.OwnPrefix, lab.OwnPrefix)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -120,6 +120,12 @@ func (r *Record) readCluster(ctx context.Context, hosts []lab.Host, name, unit s
 	err = r.readMembership(ctx, hosts)
 	if err == nil {
 		err = r.planSpares(ctx, hosts)
+	}
+	if r.Spec.IsDirect() {
+		if err == nil {
+			r.Spec.Adopt.Direct.Cluster = r.Nodes[0].Found.Cluster
+		}
+		return hosts, err
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s cannot be adopted: %w", name, err)
@@ -168,7 +174,7 @@ func (r *Record) claimHosts(ctx context.Context, hosts []lab.Host) error {
 	err := lab.Each(hosts, func(i int, h lab.Host) error {
 		n := &r.Nodes[i]
 		if there, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"find", path.Join(dropInDir, n.Units[lab.ProgramEtcd]+".d"), path.Dir(h.Dir()), "-maxdepth", "2", "-name", "etcdrill-*.conf", "-o", "-name", adoptedFile}}); len(there.Stdout) > 0 {
-			return fmt.Errorf("%s: another lab has adopted it: %s", h.Name(), strings.TrimSpace(string(there.Stdout)))
+			return fmt.Errorf("%s: already in use by another etcdrill lab or command: %s", h.Name(), strings.TrimSpace(string(there.Stdout)))
 		} else if exit := (*lab.ExitError)(nil); err != nil && !errors.As(err, &exit) { // no such directory
 			return err
 		}
@@ -212,17 +218,17 @@ func (r *Record) claimHosts(ctx context.Context, hosts []lab.Host) error {
 		r.Caps[name] = "its members are as they were found"
 	}
 	for _, name := range []lab.Capability{lab.CapKube, lab.CapPods, lab.CapStacked} {
-		r.Caps[name] = map[bool]string{false: "it has no Kubernetes that kubeadm has set up"}[r.Spec.Kube.Kubeadm]
+		r.Caps[name] = map[bool]string{false: "it has no Kubernetes set up by kubeadm"}[r.Spec.Kube.Kubeadm]
 	}
 	if slices.ContainsFunc(r.Nodes, func(n Node) bool { return n.Found != nil && n.Found.Contained }) {
 		for _, name := range []lab.Capability{lab.CapSignal, lab.CapTrace, lab.CapChange} {
 			r.Caps[name] = "its members run in containers. etcdrill can only give them new addresses"
 		}
-		r.Links.Filter, why = "", "a container may have a network of its own"
+		r.Links.Filter, why = "", "a container may have its own network"
 	}
 	if r.Links.Filter == "" {
 		r.Links = netfilter.Means{}
-		r.Caps[lab.CapLinks] = "the traffic of an adopted cluster goes through no proxy, and the kernels of its hosts cannot cut it: " + why
+		r.Caps[lab.CapLinks] = "the traffic of an existing cluster doesn't go through a proxy, and its hosts' kernels can't block it: " + why
 	}
 	return nil
 }

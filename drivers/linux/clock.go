@@ -33,13 +33,13 @@ func (r Clock) CheckCertificates() error {
 	off, ends := r.Ahead.Abs().Round(time.Second), ""
 	switch {
 	case r.Ahead+r.Give < -pki.Early:
-		ends = fmt.Sprintf("%s behind the one here, where the lab's certificates are made: they are not valid yet there", off)
+		ends = fmt.Sprintf("%s behind this machine's, where the lab's certificates are issued: they are not yet valid there", off)
 	case r.Ahead-r.Give > lifecycle.Validity:
-		ends = fmt.Sprintf("%s ahead of the one here, where the lab's certificates are made: they have ended there", off)
+		ends = fmt.Sprintf("%s ahead of this machine's, where the lab's certificates are issued: they have already expired there", off)
 	default:
 		return nil
 	}
-	return fmt.Errorf("%s: its clock is %s. Set it right (timedatectl set-ntp true), or set the one here", r.Host, ends)
+	return fmt.Errorf("%s: its clock is %s. Correct it (timedatectl set-ntp true), or correct this machine's clock", r.Host, ends)
 }
 
 // CompareClocks says which clocks differ by more than a second, from the one here or
@@ -54,5 +54,5 @@ func CompareClocks(all []Clock) string {
 	if last-first <= time.Second {
 		return ""
 	}
-	return fmt.Sprintf("clocks differ by more than a second (from the one here: %s): what hosts logged cannot be put in order by its dates; let them synchronise (timedatectl set-ntp true)", strings.Join(says, ", "))
+	return fmt.Sprintf("clocks differ by more than a second (from this machine's: %s), so the hosts' logs can't be ordered by timestamp; synchronise them (timedatectl set-ntp true)", strings.Join(says, ", "))
 }

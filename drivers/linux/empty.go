@@ -69,7 +69,7 @@ func (n Node) checkEmpty(ctx context.Context, h lab.Host, unit string) error {
 	}
 	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: argv})
 	if there := strings.Fields(string(out.Stdout)); err == nil && len(there) > 0 {
-		err = lab.Failf("%s has an etcd already: %s. Take a host without one", n.Found.Name, strings.Join(there, ", "))
+		err = lab.Failf("%s already has an etcd: %s. Use a host without one", n.Found.Name, strings.Join(there, ", "))
 	}
 	return err
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -73,6 +72,10 @@ func (r *Record) copyClientFiles(ctx context.Context, hosts []lab.Host) error {
 	secure := func(f *Found) bool {
 		return slices.ContainsFunc(f.ClientURLs, func(u string) bool { return strings.HasPrefix(u, "https:") })
 	}
+	caKey := "ca"
+	if r.Spec.IsDirect() {
+		caKey = "cacert"
+	}
 	var client pki.Pair
 	var trust [][]byte
 	for i, h := range hosts {
@@ -90,7 +93,7 @@ func (r *Record) copyClientFiles(ctx context.Context, hosts []lab.Host) error {
 			what  string
 			data  func([]byte)
 		}{
-			{&f.CA, given.CA, "ca", func(b []byte) { trust = append(trust, b) }},
+			{&f.CA, given.CA, caKey, func(b []byte) { trust = append(trust, b) }},
 			{&f.Cert, given.Cert, "cert", func(b []byte) { client.Cert = b }},
 			{&f.Key, given.Key, "key", func(b []byte) { client.Key = b }},
 		} {
@@ -98,7 +101,7 @@ func (r *Record) copyClientFiles(ctx context.Context, hosts []lab.Host) error {
 				*x.file = x.given
 			}
 			if *x.file == "" {
-				return fmt.Errorf("%s: etcd speaks TLS to clients, and was not told what to do with theirs: name files on the hosts by `ca`, `cert` and `key` (%s is missing)", h.Name(), x.what)
+				return fmt.Errorf("%s: etcd uses TLS for clients, but its settings don't say which files a client needs: name the files on the hosts with `%s`, `cert` and `key` (%s is missing)", h.Name(), caKey, x.what)
 			}
 			data, err := lab.ReadFile(ctx, h, *x.file)
 			if err != nil {
@@ -163,11 +166,10 @@ func (r *Record) saveLogin() error {
 	}
 	password := a.Password
 	if password == "" {
-		data, err := os.ReadFile(a.PasswordFile)
-		if err != nil {
+		var err error
+		if password, err = lab.ReadPassword(a.PasswordFile); err != nil {
 			return fmt.Errorf("password of %s: %w", a.User, err)
 		}
-		password = strings.TrimRight(string(data), "\r\n")
 	}
 	return etcd.SaveLogin(r.Dir, etcd.Login{User: a.User, Password: password})
 }
@@ -211,11 +213,11 @@ func (n Node) describe() string {
 		others = "; it also runs " + others
 	}
 	if f.Spare {
-		return fmt.Sprintf("%s has no member. If it gets one, that stays when the lab is removed: clients %s, peers %s, data %s, %s%s", n.Name, f.ClientURL, f.PeerURL, f.DataDir, unit, others)
+		return fmt.Sprintf("%s has no member. If it gets one, the member stays after etcdrill is done: clients %s, peers %s, data %s, %s%s", n.Name, f.ClientURL, f.PeerURL, f.DataDir, unit, others)
 	}
 	process := fmt.Sprintf("process %d", f.PID)
 	if f.PID == 0 {
-		process = "which does not run"
+		process = "which is not running"
 	}
 	release := "etcd"
 	if f.Version != "" {

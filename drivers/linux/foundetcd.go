@@ -44,7 +44,7 @@ func isMember(config string) (bool, error) {
 
 func (u *foundEtcd) Start(ctx context.Context) error {
 	if member, err := isMember(u.config); err != nil || !member {
-		return errors.Join(err, fmt.Errorf("%s is no member: %s does not exist", u.name, u.config))
+		return errors.Join(err, fmt.Errorf("%s is not a member: %s does not exist", u.name, u.config))
 	}
 	if err := errors.Join(u.changeSettings(ctx), u.giveFiles(ctx)); err != nil {
 		return err
@@ -187,7 +187,7 @@ func (u *foundEtcd) giveFiles(ctx context.Context) error {
 			argv = append(argv, settings.InstalledPKI, u.config)
 		}
 		if out, err := exec.CommandContext(ctx, "sh", argv...).CombinedOutput(); err != nil {
-			return fmt.Errorf("can't give the files of etcd to user %s: %w: %s", user, err, bytes.TrimSpace(out))
+			return fmt.Errorf("can't give etcd's files to user %s: %w: %s", user, err, bytes.TrimSpace(out))
 		}
 		return nil
 	}

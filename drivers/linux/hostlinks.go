@@ -51,7 +51,7 @@ func (w *hostLinks) Set(ctx context.Context, owner, from, to string, r lab.Rule)
 	take := w.means.Takes(from, to, r)
 	rest := without(r, take)
 	if w.adopted && rest != (lab.Rule{}) {
-		return fmt.Errorf("%s to %s: what an adopted cluster says goes through no proxy, and by %s alone this link can be cut and no more: nothing was set", from, to, cmp.Or(w.means.Filter, "the kernel"))
+		return fmt.Errorf("%s to %s: the traffic of an existing cluster doesn't go through a proxy, and with only %s this link can be cut but not degraded: nothing was set", from, to, cmp.Or(w.means.Filter, "the kernel"))
 	}
 	if err := w.proxy.Set(ctx, owner, from, to, rest); err != nil {
 		return err

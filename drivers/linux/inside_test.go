@@ -430,7 +430,7 @@ func TestClocks(t *testing.T) {
 	}
 	for ahead, says := range map[time.Duration]string{
 		-59 * time.Minute: "", 24 * time.Hour: "",
-		-2 * time.Hour: "m2 (vm2): its clock is 2h0m0s behind", 2 * lifecycle.Validity: "they have ended there",
+		-2 * time.Hour: "m2 (vm2): its clock is 2h0m0s behind", 2 * lifecycle.Validity: "they have already expired there",
 	} {
 		err := r("m2 (vm2)", ahead, time.Second).CheckCertificates()
 		if (err == nil) != (says == "") || err != nil && !strings.Contains(err.Error(), says) {
@@ -489,7 +489,7 @@ func TestDeadMansSwitch(t *testing.T) {
 
 	l := &linuxLab{fell: make(chan string, 1)}
 	l.fell <- "m2"
-	if err := l.waitForDeadMan(t.Context()); err == nil || !strings.Contains(err.Error(), "m2 had not heard of etcdrill") {
+	if err := l.waitForDeadMan(t.Context()); err == nil || !strings.Contains(err.Error(), "m2 had not heard from etcdrill") {
 		t.Errorf("got %v", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())

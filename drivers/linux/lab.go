@@ -183,7 +183,7 @@ func (l *linuxLab) reportAlive(ctx context.Context) {
 func (l *linuxLab) waitForDeadMan(ctx context.Context) error {
 	select {
 	case host := <-l.fell:
-		return fmt.Errorf("%s had not heard of etcdrill for %s: it undid all that was done to it and %s its member. Look at the load of this machine and at the network between them", host, deadMan, map[bool]string{true: "started", false: "stopped"}[l.record.isFound()])
+		return fmt.Errorf("%s had not heard from etcdrill for %s: it undid all changes and %s its member. Check the load on this machine and the network between them", host, deadMan, map[bool]string{true: "started", false: "stopped"}[l.record.isFound()])
 	case <-ctx.Done():
 		return nil
 	}

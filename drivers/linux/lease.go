@@ -37,6 +37,6 @@ func (r *Record) leaseAddresses(ctx context.Context, hosts []lab.Host) error {
 		case errors.Is(err, syscall.ECONNREFUSED):
 			return nil
 		}
-		return fmt.Errorf("%s does not reach %s at its leased address. The hosts must be in one network that carries any address, which most clouds don't: %w", hosts[0].Name(), n.Name, err)
+		return fmt.Errorf("%s can't reach %s at its leased address. The hosts must be on one network that carries any address, which most clouds don't: %w", hosts[0].Name(), n.Name, err)
 	})
 }

@@ -1,14 +1,17 @@
 package linux
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"io/fs"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -31,27 +34,40 @@ const answerLimit = 2 * time.Second
 // changed without its host.
 func (r *Record) addLost(ctx context.Context, from lab.Host, m etcd.Listed) error {
 	if !m.Started() || len(m.ClientURLs) == 0 || len(m.PeerURLs) == 0 {
-		return fmt.Errorf("member %s (%s) has never started, or is on none of the hosts: remove it first", m.HexID(), m.PeerURLs)
+		return fmt.Errorf("member %s (%s) has never started, or is not on any of these hosts: remove it first", m.HexID(), m.PeerURLs)
 	}
 	l := Lost{Name: fmt.Sprintf("m%d", len(r.Nodes)+len(r.Lost)+1), Member: m.Name, ID: m.HexID(), ClientURL: m.ClientURLs[0], PeerURL: m.PeerURLs[0]}
+	if r.Spec.IsDirect() {
+		l.Name = r.nameLost(m)
+	}
 	ctx, cancel := context.WithTimeout(ctx, r.Spec.Long(answerLimit))
 	defer cancel()
 	if conn, err := from.Dial(ctx, l.PeerURL[strings.LastIndex(l.PeerURL, "/")+1:]); err == nil {
 		conn.Close()
-		return fmt.Errorf("member %s (%s, %s) answers, but it is on none of the hosts: add its host", l.ID, l.Member, l.PeerURL)
+		return fmt.Errorf("member %s (%s, %s) answers, but it is not on any of these hosts: add its host", l.ID, l.Member, l.PeerURL)
 	}
 	r.Lost = append(r.Lost, l)
 	return nil
 }
 
+// nameLost names the node of a lost member as its user would: by its host, else by the member.
+func (r *Record) nameLost(m etcd.Listed) string {
+	name := cmp.Or(r.Spec.Adopt.Direct.Away[address.Host(m.PeerURLs[0])], m.Name)
+	taken := slices.ContainsFunc(r.Nodes, func(n Node) bool { return n.Name == name }) || slices.ContainsFunc(r.Lost, func(l Lost) bool { return l.Name == name })
+	if taken || lifecycle.CheckID(name) != nil {
+		return m.HexID()
+	}
+	return name
+}
+
 func (l Lost) describe() string {
-	return fmt.Sprintf("%s is member %s %q at %s, which does not answer. Its host is not part of the lab", l.Name, l.ID, l.Member, l.PeerURL)
+	return fmt.Sprintf("%s is member %s %q at %s, which does not answer. Its host is not in the host list", l.Name, l.ID, l.Member, l.PeerURL)
 }
 
 // newNode is the node of a lost member. All that needs its host fails.
 func (l Lost) newNode() *lab.Node {
 	return &lab.Node{Name: l.Name, Host: lostHost{l}, Etcd: lab.Etcd{Service: lostService{}, ClientURL: l.ClientURL, LocalURL: l.ClientURL, PeerURL: l.PeerURL, HealthURL: l.ClientURL,
-		DataDir: "/", Started: map[string]string{"name": l.Member}}}
+		DataDir: "/", Config: "/", Started: map[string]string{"name": l.Member}}}
 }
 
 type lostHost struct{ Lost }

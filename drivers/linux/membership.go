@@ -31,6 +31,9 @@ func (r *Record) readMembership(ctx context.Context, hosts []lab.Host) error {
 	if split := findSplit(nodes); split != nil {
 		return r.readSplitMembership(ctx, split, hosts)
 	}
+	if !slices.ContainsFunc(nodes, func(n Node) bool { return n.Found.server.Data != found.Missing || n.Found.PID != 0 }) && len(nodes) > 0 {
+		return r.useSettings(ctx, hosts)
+	}
 	if err := verifyOneCluster(nodes); err != nil {
 		return err
 	}
@@ -51,14 +54,14 @@ func (r *Record) readMembership(ctx context.Context, hosts []lab.Host) error {
 		f := n.Found
 		listed, ok := f.findListed(list)
 		if !ok {
-			return fmt.Errorf("%s: its etcd is not in the member list of the cluster: %s. `etcdrill doctor --cluster` says what it has. If it was removed, leave this host out by `hosts`", n.Name, etcd.Membership{Members: list})
+			return &NoMemberError{Node: n.Name, Running: f.PID != 0, list: list}
 		}
 		if other := by[listed.ID]; other != "" {
-			return fmt.Errorf("%s and %s are both member %s: they are one host, or one cluster was copied", other, n.Name, listed.HexID())
+			return fmt.Errorf("%s and %s are both member %s: they are the same host, or the cluster was copied", other, n.Name, listed.HexID())
 		}
 		by[listed.ID] = n.Name
 		if len(listed.PeerURLs) == 0 || len(listed.ClientURLs) == 0 {
-			return fmt.Errorf("%s: member %s lists no URL for peers, or none for clients", n.Name, listed.HexID())
+			return fmt.Errorf("%s: member %s has no peer URL or no client URL", n.Name, listed.HexID())
 		}
 		f.ID, f.Version = listed.HexID(), look[i].Version
 		if err := r.useListed(ctx, i, hosts[i], listed); err != nil {
@@ -78,6 +81,61 @@ func (r *Record) readMembership(ctx context.Context, hosts []lab.Host) error {
 		}
 	}
 	return nil
+}
+
+// NoMemberError says that the etcd of a host is not in the member list of the cluster.
+type NoMemberError struct {
+	Node    string
+	Running bool
+	list    []etcd.Listed
+}
+
+func (e *NoMemberError) Error() string {
+	return fmt.Sprintf("%s: its etcd is not in the cluster's member list: %s. `etcdrill doctor --cluster` shows what it has. If it was removed, leave this host out of the host list", e.Node, etcd.Membership{Members: e.list})
+}
+
+// useSettings is readMembership for hosts that have all lost their data, so that a snapshot can be restored on them.
+func (r *Record) useSettings(ctx context.Context, hosts []lab.Host) error {
+	r.NoQuorum = true
+	if err := verifyAllGiven(r.Nodes); err != nil {
+		return err
+	}
+	for i, h := range hosts {
+		own := r.Nodes[i].Found.advertised()
+		if own.PeerURLs[0] == "" || own.ClientURLs[0] == "" {
+			return fmt.Errorf("no host has etcd data, and the settings of %s don't include the URLs to reach it at", h.Name())
+		}
+		if err := r.useListed(ctx, i, h, own); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// verifyAllGiven refuses hosts without data whose settings list further members. Those may have the data.
+func verifyAllGiven(nodes []Node) error {
+	var given []string
+	for _, n := range nodes {
+		given = append(append(given, n.Found.All["name"]), n.Found.advertised().PeerURLs...)
+	}
+	for _, n := range nodes {
+		var others []string
+		for member := range strings.SplitSeq(n.Found.All["initial-cluster"], ",") {
+			if name, url, ok := strings.Cut(member, "="); ok && !slices.Contains(given, name) && !slices.Contains(given, url) {
+				others = append(others, name+" at "+url)
+			}
+		}
+		if len(others) > 0 {
+			return fmt.Errorf("none of these hosts has etcd data, but the settings of %s list other members that may have it: %s. Add their hosts. If they are gone for good, remove them from initial-cluster on %s",
+				n.Name, lab.JoinFirst(others, 5), n.Name)
+		}
+	}
+	return nil
+}
+
+// advertised has the URLs in the settings.
+func (f *Found) advertised() etcd.Listed {
+	return etcd.Listed{PeerURLs: strings.Split(f.All["initial-advertise-peer-urls"], ","), ClientURLs: strings.Split(f.All["advertise-client-urls"], ",")}
 }
 
 // useListed gives the i-th node the URLs of a member.
@@ -114,7 +172,7 @@ func (r *Record) readSplitMembership(ctx context.Context, split *splitbrain.Spli
 	for i, h := range hosts {
 		f := r.Nodes[i].Found
 		f.ID, f.Cluster = f.server.Member, cmp.Or(f.server.Cluster, split.Sides[0].Cluster)
-		own := etcd.Listed{PeerURLs: strings.Split(f.All["initial-advertise-peer-urls"], ","), ClientURLs: strings.Split(f.All["advertise-client-urls"], ",")}
+		own := f.advertised()
 		rest = slices.DeleteFunc(rest, func(m etcd.Listed) bool {
 			is := m.HexID() == f.ID && split.SideOf(h.Name()) == 0 || slices.Contains(m.PeerURLs, own.PeerURLs[0])
 			if is && len(m.ClientURLs) > 0 && !address.IsLocalURL(m.PeerURLs[0]) {
@@ -123,7 +181,7 @@ func (r *Record) readSplitMembership(ctx context.Context, split *splitbrain.Spli
 			return is
 		})
 		if own.PeerURLs[0] == "" || own.ClientURLs[0] == "" {
-			return fmt.Errorf("%s. The settings of %s don't say at which URLs it is reached", split, h.Name())
+			return fmt.Errorf("%s. The settings of %s don't include the URLs to reach it at", split, h.Name())
 		}
 		if err := r.useListed(ctx, i, h, own); err != nil {
 			return err
@@ -144,7 +202,11 @@ func (r *Record) readSplitMembership(ctx context.Context, split *splitbrain.Spli
 func (r *Record) verifyLogin(members int) error {
 	for _, n := range r.Nodes[:members] {
 		if n.Found.server.Answer.Refusal == etcd.NeedsLogin && (!r.Spec.IsAdopted() || r.Spec.Adopt.User == "") {
-			return fmt.Errorf("%s asks for a user and a password: name the user by --adopt-user", n.Name)
+			flag := "--adopt-user"
+			if r.Spec.IsDirect() {
+				flag = "--user"
+			}
+			return fmt.Errorf("%s requires a user and password: name the user with %s", n.Name, flag)
 		}
 	}
 	return nil
@@ -205,11 +267,11 @@ func verifyOneCluster(nodes []Node) error {
 			first = i
 		}
 		if other := nodes[first]; other.Found.Cluster != s.Cluster {
-			return fmt.Errorf("the hosts disagree: %s is of cluster %s, %s of cluster %s. Leave out the hosts of the other cluster by `hosts`", other.Name, other.Found.Cluster, n.Name, s.Cluster)
+			return fmt.Errorf("the hosts disagree: %s belongs to cluster %s, %s to cluster %s. Leave the other cluster's hosts out of the host list", other.Name, other.Found.Cluster, n.Name, s.Cluster)
 		}
 	}
 	if first < 0 {
-		return errors.New("no host has a member, or its data")
+		return errors.New("no host has a member or a member's data")
 	}
 	for i := range nodes {
 		nodes[i].Found.Cluster = nodes[first].Found.Cluster
@@ -291,7 +353,7 @@ func (r *Record) chooseList(ctx context.Context, l *linuxLab) ([]etcd.Listed, er
 		}
 	}
 	if newest == nil {
-		return nil, errors.New("it has no quorum, and no host tells which members it has")
+		return nil, errors.New("it has no quorum, and no host can report its members")
 	}
 	return newest, nil
 }

@@ -90,7 +90,7 @@ func (e *movableEtcd) install(ctx context.Context) error {
 	if old, err := os.ReadFile(file); err != nil || !bytes.HasPrefix(old, []byte(settings.InstalledMark)) {
 		for _, f := range []string{file, spareBinary, spareConfig} {
 			if _, err := os.Lstat(f); !errors.Is(err, fs.ErrNotExist) {
-				return errors.Join(err, fmt.Errorf("%s is there already, and is not of etcdrill: remove or rename it", f))
+				return errors.Join(err, fmt.Errorf("%s already exists, and etcdrill didn't create it: remove or rename it", f))
 			}
 		}
 	}
@@ -102,11 +102,11 @@ func (e *movableEtcd) install(ctx context.Context) error {
 		return err
 	}
 	if dir := found.All["data-dir"]; dir != found.DataDir {
-		return fmt.Errorf("its Pod has the data at another path (%s) than its host (%s)", dir, found.DataDir)
+		return fmt.Errorf("its Pod has the data at a different path (%s) than its host (%s)", dir, found.DataDir)
 	}
 	for _, f := range []string{found.DataDir, found.CA, found.Cert, found.Key} {
 		if _, err := os.Stat(f); f != "" && err != nil {
-			return fmt.Errorf("its Pod has other paths than its host: %w", err)
+			return fmt.Errorf("its Pod uses different paths than its host: %w", err)
 		}
 	}
 	exe, err := os.Open(fmt.Sprintf("/proc/%d/exe", s.PID))
@@ -132,7 +132,7 @@ func (e *movableEtcd) install(ctx context.Context) error {
 		}
 	}
 	if out, err := exec.CommandContext(ctx, spareBinary, "--version").CombinedOutput(); err != nil {
-		return fmt.Errorf("the etcd of the Pod does not run outside of it: %w: %s", err, bytes.TrimSpace(out))
+		return fmt.Errorf("the Pod's etcd binary doesn't run outside the Pod: %w: %s", err, bytes.TrimSpace(out))
 	}
 	_, err = systemctl(ctx, "daemon-reload")
 	return err
@@ -146,7 +146,7 @@ func (e *movableEtcd) move(ctx context.Context, toPod bool) error {
 	if s, err := e.State(ctx); err != nil {
 		return err
 	} else if s.Running {
-		return fmt.Errorf("etcd runs as process %d: stop it first", s.PID)
+		return fmt.Errorf("etcd is running as process %d: stop it first", s.PID)
 	}
 	from, to, by := path.Join(kube.StoppedDir, lab.ProgramEtcd+".yaml"), keptManifest, runnerService
 	if toPod {

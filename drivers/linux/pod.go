@@ -57,8 +57,13 @@ func (p *staticPod) Start(ctx context.Context) error {
 	from, to := filepath.Join(kube.StoppedDir, p.name+".yaml"), kube.ManifestPath(p.name)
 	data, err := os.ReadFile(from)
 	if errors.Is(err, fs.ErrNotExist) {
-		_, err = os.Stat(to) // it was never stopped
-		return err
+		if _, err = os.Stat(to); err != nil || p.name != lab.ProgramEtcd { // it was never stopped
+			return err
+		}
+		if s, err := p.State(ctx); err != nil || s.Running {
+			return err
+		}
+		return p.restartKubelet(ctx) // it is down, or waits minutes before its next try
 	}
 	if err != nil {
 		return err
@@ -74,7 +79,12 @@ func (p *staticPod) Start(ctx context.Context) error {
 	}
 	// Before the kubelet starts the new Pod, it deletes the old one through an API server,
 	// which waits for this etcd. A kubelet that has just started doesn't know the old Pod.
-	if _, err = systemctl(ctx, "restart", "kubelet"); err != nil {
+	return p.restartKubelet(ctx)
+}
+
+// restartKubelet returns when the new kubelet has started the Pod.
+func (p *staticPod) restartKubelet(ctx context.Context) error {
+	if _, err := systemctl(ctx, "restart", "kubelet"); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, startLimit)
@@ -227,6 +237,9 @@ func (p *staticPod) kill(ctx context.Context) error { return kill(ctx, p) }
 func (p *staticPod) revive(ctx context.Context) error {
 	if member, err := isMember(p.config); p.config != "" && (err != nil || !member) {
 		return err
+	}
+	if _, err := os.Stat(kube.ManifestPath(p.name)); err == nil {
+		return resume(ctx, p) // the rest is up to the kubelet
 	}
 	return errors.Join(resume(ctx, p), p.Start(ctx))
 }

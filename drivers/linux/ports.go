@@ -30,7 +30,7 @@ func checkHost(ctx context.Context, h lab.Host) (taken map[int]bool, err error) 
 	case len(lines) < 3 || !strings.HasPrefix(lines[1], "Linux "):
 		return nil, fmt.Errorf("%s: expected a Linux host: %q", h.Name(), out.Stdout)
 	case lines[0] != "0":
-		return nil, fmt.Errorf("%s: expected root rights, got those of user %s: log in as root or allow sudo without a password", h.Name(), lines[0])
+		return nil, fmt.Errorf("%s: expected root privileges, got those of user %s: log in as root or allow passwordless sudo", h.Name(), lines[0])
 	case lines[2] != "/run/systemd/system":
 		return nil, fmt.Errorf("%s: expected a host that runs systemd", h.Name())
 	}
@@ -55,7 +55,7 @@ func claimPorts(ctx context.Context, h lab.Host, dir string, taken map[int]bool)
 	}
 	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: argv})
 	if exit := (*lab.ExitError)(nil); errors.As(err, &exit) && exit.Code == 44 {
-		return Ports{}, fmt.Errorf("%s: no free ports: look at %s there", h.Name(), dir)
+		return Ports{}, fmt.Errorf("%s: no free ports: check %s there", h.Name(), dir)
 	} else if errors.As(err, &exit) {
 		return Ports{}, fmt.Errorf("%s: could not claim ports in %s: %s", h.Name(), dir, exit.Text())
 	} else if err != nil {

@@ -60,7 +60,7 @@ func (r *Record) readHosts(ctx context.Context, hosts []lab.Host, unit string) e
 // keepServer drops all servers of a host that are not the cluster's.
 func (n *Node) keepServer(seen *found.Host, unit string) error {
 	if seen.Problem != "" {
-		return fmt.Errorf("%s can't be read: %s. To adopt the cluster without this host, leave it out by `hosts`. Its member counts as lost then", n.Name, seen.Problem)
+		return fmt.Errorf("%s can't be read: %s. To continue without this host, leave it out of the host list. Its member then counts as lost", n.Name, seen.Problem)
 	}
 	s, err := chooseServer(n.Name, *seen, unit)
 	if seen.Servers = nil; s != nil {
@@ -100,7 +100,7 @@ func (n *Node) readNode(ctx context.Context, h lab.Host, seen found.Host, unit s
 		}
 		n.Found.Enabled = p["UnitFileState"] == "enabled"
 		if n.Found.Binary == "" && !n.Found.Contained {
-			return fmt.Errorf("%s: unit %s does not say where its etcd is: start it, or leave this host out by `hosts`", n.Name, s.Unit)
+			return fmt.Errorf("%s: unit %s doesn't show where its etcd binary is: start it, or leave this host out of the host list", n.Name, s.Unit)
 		}
 	}
 	return nil
@@ -114,7 +114,7 @@ func checkChoice(node string, h found.Host, unit string) error {
 		}
 		for _, main := range h.Servers {
 			if main.Use == found.UseKubernetes {
-				return fmt.Errorf("%s has two clusters: %s belongs to an application, and Kubernetes has an etcd of its own: say by `unit` which one is meant: %s or %s", node, unit, unit, cmp.Or(main.Unit, "kubelet.service"))
+				return fmt.Errorf("%s has two clusters: %s belongs to an application, and Kubernetes has its own etcd: choose one with `unit`: %s or %s", node, unit, unit, cmp.Or(main.Unit, "kubelet.service"))
 			}
 		}
 	}
@@ -148,7 +148,7 @@ func chooseServer(node string, h found.Host, unit string) (*found.Server, error)
 	case s == nil && other != nil && len(h.Units) == 0 && other.WhyNotAdopted() != "":
 		return nil, fmt.Errorf("%w\n%w", noUnit(node, unit), &unadoptable{node, other, other.WhyNotAdopted()})
 	case s == nil && other != nil && len(h.Units) == 0 && other.Docker != "":
-		return nil, fmt.Errorf("%s has another etcd beside container %s. A container is only adopted if it is the only one", node, other.Docker)
+		return nil, fmt.Errorf("%s has another etcd besides container %s. etcdrill can only manage an etcd container if it is the only etcd on its host", node, other.Docker)
 	case s == nil && other != nil && len(h.Units) == 0:
 		return nil, fmt.Errorf("%w. There is %s", noUnit(node, unit), other.Unit)
 	}
@@ -156,7 +156,7 @@ func chooseServer(node string, h found.Host, unit string) (*found.Server, error)
 }
 
 func noUnit(node, unit string) error {
-	return fmt.Errorf("%s: there is no unit %s: say by `unit` which one is the member's", node, unit)
+	return fmt.Errorf("%s: there is no unit %s: name the member's unit with `unit`", node, unit)
 }
 
 // unadoptable says that an etcd belongs to a program with which etcdrill would be at odds.
@@ -168,11 +168,11 @@ type unadoptable struct {
 
 func (u *unadoptable) Error() string {
 	m := u.server.Manager
-	text := fmt.Sprintf("%s: etcdrill can't adopt an etcd of %s: %s", u.node, m.Name, u.why)
+	text := fmt.Sprintf("%s: etcdrill can't manage an etcd that %s runs: %s", u.node, m.Name, u.why)
 	for _, x := range []struct {
 		what     string
 		commands []string
-	}{{"To find out why it does not run", m.Start}, {"To save a snapshot", m.Save}, {"To restore one", m.Restore}} {
+	}{{"To find out why it isn't running", m.Start}, {"To save a snapshot", m.Save}, {"To restore one", m.Restore}} {
 		if len(x.commands) > 0 {
 			text += fmt.Sprintf("\n%s:\n  %s", x.what, strings.Join(u.server.Fill(x.commands), "\n  "))
 		}
@@ -184,11 +184,11 @@ func (u *unadoptable) Error() string {
 // paths are those of its host.
 func newFound(node string, s *found.Server) (*Found, error) {
 	if s.Problem != "" {
-		return nil, fmt.Errorf("%s: the settings of its etcd are not known: %s", node, s.Problem)
+		return nil, fmt.Errorf("%s: its etcd settings are unknown: %s", node, s.Problem)
 	}
 	for _, key := range []string{"name", "data-dir", "listen-client-urls", "listen-peer-urls", "initial-advertise-peer-urls"} {
 		if slices.Contains(s.Unknown, key) {
-			return nil, fmt.Errorf("%s: the setting %s of its etcd is not known (%s)", node, key, cmp.Or(s.Source, s.By()))
+			return nil, fmt.Errorf("%s: its etcd setting %s is unknown (%s)", node, key, cmp.Or(s.Source, s.By()))
 		}
 	}
 	f := &Found{Start: s.Settings, Binary: s.Binary, User: s.User, PID: s.PID, Stopped: s.PID == 0 && !s.Starting, server: s}

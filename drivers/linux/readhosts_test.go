@@ -53,7 +53,7 @@ func TestCheckChoice(t *testing.T) {
 		unit *found.Server
 		says string
 	}{
-		"an application's":             {&found.Server{Unit: "etcd.service", PID: 2, Use: found.UseOther}, "say by `unit` which one is meant: etcd.service or kubelet.service"},
+		"an application's":             {&found.Server{Unit: "etcd.service", PID: 2, Use: found.UseOther}, "choose one with `unit`: etcd.service or kubelet.service"},
 		"an old one that does not run": {&found.Server{Unit: "etcd.service", Use: found.UseOther}, ""},
 		"its use is not known":         {&found.Server{Unit: "etcd.service", PID: 2}, ""},
 		"another name":                 {&found.Server{Unit: "patroni-etcd.service", PID: 2, Use: found.UseOther}, ""},

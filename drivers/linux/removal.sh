@@ -10,4 +10,6 @@ umount -l "$dir/data" 2>/dev/null
 for p in "$CLAIMS"/*; do
 	[ "$(readlink "$p")" = "$dir" ] && rm -f "$p"
 done
-rm -rf "$dir"
+rm -rf "$dir" || exit
+rmdir "${dir%/*}" 2>/dev/null
+:

@@ -62,6 +62,9 @@ func (f *Found) unitText(arch string) string {
 
 // readSpare refuses a host that has an etcd.
 func (n *Node) readSpare(ctx context.Context, h lab.Host, unit string) error {
+	if unit == "kubelet.service" { // that stands for static Pods
+		unit = "etcd.service"
+	}
 	script := `hostname; grep -qs "^$1" "$2" && shift 3 || shift; for f; do [ -e "$f" ] && echo "$f"; done; :`
 	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", settings.InstalledMark, path.Join(unitDir, unit), spareBinary, spareConfig, path.Join(settings.InstalledData, "member")}})
 	if err != nil {
@@ -69,7 +72,7 @@ func (n *Node) readSpare(ctx context.Context, h lab.Host, unit string) error {
 	}
 	name, there, _ := strings.Cut(strings.TrimSpace(string(out.Stdout)), "\n")
 	if there != "" {
-		return fmt.Errorf("%s: a spare host must have no etcd, but it has %s", h.Name(), strings.ReplaceAll(there, "\n", ", "))
+		return fmt.Errorf("%s: a spare host must not have etcd, but it has %s", h.Name(), strings.ReplaceAll(there, "\n", ", "))
 	}
 	n.Units = map[string]string{lab.ProgramEtcd: unit}
 	n.Found = &Found{Spare: true, Enabled: true, Start: settings.Start{Name: strings.ToLower(name)}}
@@ -111,7 +114,7 @@ func (r *Record) planSpares(ctx context.Context, hosts []lab.Host) error {
 			return errors.New("its members run in containers, so etcdrill can't add others: leave out the spare hosts")
 		}
 		if other := names[f.Name]; other != "" {
-			return fmt.Errorf("%s would be called %q as a member, and so is the one on %s: give its host another name", n.Name, f.Name, other)
+			return fmt.Errorf("%s would get the member name %q, which the member on %s already has: rename its host", n.Name, f.Name, other)
 		}
 		names[f.Name] = n.Name
 		if n.Units[lab.ProgramEtcd] != "" {
@@ -157,14 +160,14 @@ func (n *Node) planURLs() error {
 	f.PeerURL, _, _ = strings.Cut(f.All["initial-advertise-peer-urls"], ",")
 	near := settings.FindReachableURLs(f.ClientURLs, n.Addr)
 	if len(near) == 0 || f.ClientURL == "" || f.PeerURL == "" {
-		return fmt.Errorf("%s: the settings of its etcd have no URL for clients, or none for peers", n.Name)
+		return fmt.Errorf("%s: its etcd settings have no client URL or no peer URL", n.Name)
 	}
 	if f.LocalURL = near[0]; !f.Routed {
 		n.Addr = address.Host(f.PeerURL)
 	}
 	f.listPorts([]string{f.ClientURL}, []string{f.PeerURL})
 	if ip := net.ParseIP(n.Addr); ip != nil && ip.IsLoopback() {
-		return fmt.Errorf("%s: the other hosts can't reach it at %s: give its address by `internal`", n.Name, n.Addr)
+		return fmt.Errorf("%s: the other hosts can't reach it at %s: set its address with `internal`", n.Name, n.Addr)
 	}
 	return nil
 }

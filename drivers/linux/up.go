@@ -89,7 +89,7 @@ func Up(ctx context.Context, r Record, o Options, hosts []lab.Host) (c *lab.Clus
 		r.Nodes[i] = Node{Name: h.Name(), Addr: h.Addr(), Dir: h.Dir()}
 		r.Nodes[i].Ports, err = claimPorts(ctx, h, claims, taken)
 		if err == nil && r.Spec.Kube.HasPods() && r.Nodes[i].Ports != PortsAt(0) {
-			err = fmt.Errorf("%s: another lab or service uses the ports that kubeadm needs (%d …): remove it, or take another host", h.Name(), PortsAt(0).Front)
+			err = fmt.Errorf("%s: another lab or service uses the ports that kubeadm needs (%d …): remove it, or use another host", h.Name(), PortsAt(0).Front)
 		}
 		return err
 	})

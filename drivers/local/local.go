@@ -79,8 +79,8 @@ func (d *Driver) Capabilities(ctx context.Context) lab.Capabilities {
 		lab.CapBinary:  "",
 		lab.CapTrace:   d.trace,
 		lab.CapDNS:     "",
-		lab.CapSmall:   "local labs share the filesystem of this machine",
-		lab.CapClock:   "local labs share the clock of this machine",
+		lab.CapSmall:   "local labs share this machine's filesystem",
+		lab.CapClock:   "local labs share this machine's clock",
 		lab.CapPower:   "local hosts are processes, not machines",
 		lab.CapUnits:   "local hosts are processes, not machines with systemd",
 
@@ -99,7 +99,7 @@ func (d *Driver) Capabilities(ctx context.Context) lab.Capabilities {
 	return caps
 }
 
-const sharedAddress = "local hosts share the address of this machine"
+const sharedAddress = "local hosts share this machine's address"
 
 func (d *Driver) make(ctx context.Context, base lifecycle.Record) (*lab.Cluster, func(), error) {
 	caps := make(chan lab.Capabilities, 1)
@@ -191,7 +191,7 @@ func findInstalled(program string) (string, error) {
 // the pipe that tells it that this process is alive.
 func (d *Driver) startSupervisor(ctx context.Context, where dir, r record, claims []*net.TCPListener) (release func(), err error) {
 	if len(os.Args) > 1 && os.Args[1] == SuperviseWord { // else each supervisor would start the next one
-		return nil, errors.New("this program was started as the supervisor of a lab, and is none")
+		return nil, errors.New("this program was started as the supervisor of a lab, but is not one")
 	}
 	log, err := os.OpenFile(where.join("supervisor.log"), os.O_CREATE|os.O_APPEND|os.O_RDWR, 0o600)
 	if err != nil {

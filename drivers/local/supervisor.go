@@ -109,7 +109,7 @@ func waitForOwner(keep *atomic.Bool) error {
 	if keep.Load() {
 		return nil
 	}
-	return errors.New("the process that made the lab has ended, and so does the lab")
+	return errors.New("the process that created the lab has exited, so the lab is shutting down")
 }
 
 // openInherited is the listener that came with a file descriptor.

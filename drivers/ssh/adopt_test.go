@@ -236,13 +236,13 @@ func TestAdoptRefusals(t *testing.T) {
 	}
 	refuse("no such host", adopting(func(a *lab.Adopt) { a.Hosts = []string{"vm1", "vm9"} }), `no host "vm9"`)
 	refuse("a host twice", adopting(func(a *lab.Adopt) { a.Hosts = []string{"vm1", "vm1"} }), "vm1 is given twice")
-	refuse("a member without host", adopting(func(a *lab.Adopt) { a.Hosts = []string{"vm1"} }), "prod cannot be adopted", "infra1", "on none of the hosts")
+	refuse("a member without host", adopting(func(a *lab.Adopt) { a.Hosts = []string{"vm1"} }), "prod cannot be adopted", "infra1", "not on any of these hosts")
 	refuse("no such unit", adopting(func(a *lab.Adopt) { a.Unit = "other" }), "m1: there is no unit other.service", "`unit`")
 	refuse("another file", adopting(func(a *lab.Adopt) { a.CA = "/not/there" }), "ca", "/not/there")
 	refuse("another name", adopting(func(a *lab.Adopt) { a.Confirmed = "other" }), `is called "prod"`)
-	refuse("more than adopted", func() lab.Spec { sp := adopting(); sp.Quota = 1 << 30; return sp }(), "alone")
+	refuse("more than adopted", func() lab.Spec { sp := adopting(); sp.Quota = 1 << 30; return sp }(), "used as it is")
 	refuse("only spare hosts", func() lab.Spec { sp := adopting(); sp.Spares = 2; return sp }(), "2 hosts are too few")
-	refuse("a spare host with a member", func() lab.Spec { sp := adopting(); sp.Spares = 1; return sp }(), "infra1", "answers, but it is on none of the hosts")
+	refuse("a spare host with a member", func() lab.Spec { sp := adopting(); sp.Spares = 1; return sp }(), "infra1", "answers, but it is not on any of these hosts")
 	if _, err := os.Stat(MarkFile); errors.Is(err, fs.ErrNotExist) {
 		refuse("not marked", adopting(func(a *lab.Adopt) { a.Confirmed = "prod" }), "m1 (vm1): not marked", "m2 (vm2): not marked")
 		if _, err := d.Up(ctx, "x", adopting(func(a *lab.Adopt) { a.Confirmed = "prod" })); !errors.Is(err, ErrUnmarked) {
@@ -258,7 +258,7 @@ func TestAdoptRefusals(t *testing.T) {
 	adopt(t, other.s.driver(), "alone", adopting())
 	must(t, other.s.driver().Down(ctx, "alone"))
 	s.s.systemctl(1, "active", other.cmds[0].Process.Pid, other.cmds[0])
-	refuse("two clusters", adopting(), "prod cannot be adopted: the hosts disagree: m1 is of cluster", "m2 of cluster")
+	refuse("two clusters", adopting(), "prod cannot be adopted: the hosts disagree: m1 belongs to cluster", "m2 to cluster")
 }
 
 // TestAdoptWithoutQuorum: members that do not run are adopted with what their hosts have of them, also after
@@ -291,7 +291,7 @@ func TestAdoptWithoutQuorum(t *testing.T) {
 				t.Errorf("%s: got %+v, want %+v", m.Name, m.Etcd, was)
 			}
 			st, err := m.Etcd.State(limit(t))
-			if up := running && i == 0; err != nil || st.Running != up || strings.Contains(c.Found[i], "does not run") == up {
+			if up := running && i == 0; err != nil || st.Running != up || strings.Contains(c.Found[i], "is not running") == up {
 				t.Errorf("%s: %+v, %v: %s", m.Name, st, err, c.Found[i])
 			}
 		}
@@ -311,7 +311,12 @@ func TestAdoptWithoutQuorum(t *testing.T) {
 	}
 	must(t, os.RemoveAll(before.Nodes[0].Etcd.DataDir))
 	must(t, os.RemoveAll(before.Nodes[1].Etcd.DataDir))
-	if _, err := d.Up(limit(t), "look", adopting()); err == nil || !strings.Contains(err.Error(), "no host has a member, or its data") {
-		t.Errorf("without any data: %v", err)
+	// Without any data, the settings still say who the members are. A restore needs no more.
+	empty, err := d.Up(limit(t), "look", adopting())
+	must(t, err)
+	for i, n := range empty.Nodes {
+		if got, want := n.Etcd.DataDir, before.Nodes[i].Etcd.DataDir; got != want {
+			t.Errorf("without any data, %s has the directory %q, want %q", n.Name, got, want)
+		}
 	}
 }

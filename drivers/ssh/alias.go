@@ -64,7 +64,7 @@ func (a *aliases) login(alias string, given Login) (Login, error) { return a.res
 func (a *aliases) resolve(alias string, given Login, depth int) (Login, error) {
 	say := func(err error) (Login, error) { return Login{}, fmt.Errorf("ssh alias %s: %w", alias, err) }
 	if depth > deepest {
-		return say(errors.New("its ProxyJump goes round in circles"))
+		return say(errors.New("its ProxyJump forms a loop"))
 	}
 	from, err := a.lookup(alias, given)
 	if err != nil {

@@ -115,7 +115,7 @@ func expandRange(pattern string) ([]string, error) {
 	}
 	padded := strings.HasPrefix(m[1], "0") && len(m[1]) > 1
 	if !letters && (err != nil || lastErr != nil) || first > last || step < 1 || padded && len(m[1]) != len(m[2]) {
-		return nil, fmt.Errorf("%s: expected a range that counts upwards, such as [01:12] or [a:c]", m[0])
+		return nil, fmt.Errorf("%s: expected an ascending range, such as [01:12] or [a:c]", m[0])
 	}
 	rest, err := expandRange(pattern[at[1]:])
 	if err != nil {
@@ -153,8 +153,8 @@ func (a *ansible) findDepths() {
 	}
 }
 
-// varsOf merges the variables of a host and of its groups.
-func (a *ansible) varsOf(host string) map[string]word {
+// groupsOf lists the groups of a host, and those that contain them.
+func (a *ansible) groupsOf(host string) []string {
 	groups := []string{"all"}
 	for name, g := range a.groups {
 		if g.hosts[host] && name != "all" {
@@ -168,6 +168,19 @@ func (a *ansible) varsOf(host string) map[string]word {
 			}
 		}
 	}
+	return groups
+}
+
+// isOfCluster tells whether an inventory with a group etcd has a host there, or among the control planes that use it.
+func (a *ansible) isOfCluster(host string) bool {
+	return a.groups["etcd"] != nil && slices.ContainsFunc(a.groupsOf(host), func(group string) bool {
+		return slices.Contains([]string{"etcd", "kube_control_plane", "kube-master"}, group)
+	})
+}
+
+// varsOf merges the variables of a host and of its groups.
+func (a *ansible) varsOf(host string) map[string]word {
+	groups := a.groupsOf(host)
 	slices.SortFunc(groups, func(x, y string) int {
 		if x == "all" || y == "all" {
 			return map[bool]int{true: -1, false: 1}[x == "all"]
@@ -205,7 +218,7 @@ func (a *ansible) entries() []entry {
 			a.notes = append(a.notes, fmt.Sprintf("%s is left out: ansible_connection=local says that it is this machine", host.text))
 			continue
 		}
-		e := entry{node: host.node(), given: map[string]bool{}, alias: host.text, config: HostConfig{Login: Login{Port: 22}, Sudo: SudoAuto}}
+		e := entry{node: host.node(), given: map[string]bool{}, alias: host.text, cluster: a.isOfCluster(host.text), config: HostConfig{Login: Login{Port: 22}, Sudo: SudoAuto}}
 		set := a.entryKeys(&e)
 		set["name"](host.node())
 		if address, ok := find("ansible_host", "ansible_ssh_host"); ok {
@@ -248,7 +261,7 @@ func (a *ansible) evaluate(value word, vars map[string]word) word {
 		})
 	}
 	if strings.Contains(value.text, "{{") || strings.Contains(value.text, "{%") {
-		a.At(value.line, value.col, fmt.Sprintf("%q: only Ansible can evaluate this. Write the value", value.text))
+		a.At(value.line, value.col, fmt.Sprintf("%q: only Ansible can evaluate this. Use a literal value", value.text))
 		value.text = "unknown"
 	}
 	return value
@@ -294,7 +307,7 @@ func (a *ansible) readArgs(args word, e *entry, set map[string]func(ast.Node)) {
 		case "stricthostkeychecking":
 			e.acceptNew = slices.Contains([]string{"no", "off", "accept-new"}, strings.ToLower(value))
 		case "-F", "hostname", "hostkeyalias":
-			a.At(args.line, args.col, fmt.Sprintf("etcdrill can't use %s of these arguments. Write it into ~/.ssh/config", key))
+			a.At(args.line, args.col, fmt.Sprintf("etcdrill can't use %s of these arguments. Put it in ~/.ssh/config", key))
 		}
 	}
 }

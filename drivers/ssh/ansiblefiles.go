@@ -30,7 +30,7 @@ func (a *ansible) readINI() []entry {
 		if kind == "vars" {
 			key, value, ok := strings.Cut(line, "=")
 			if !ok {
-				a.At(at.line, at.col, "expected NAME=VALUE in a section of variables")
+				a.At(at.line, at.col, "expected NAME=VALUE in a variables section")
 				continue
 			}
 			at.text = unquote(strings.TrimSpace(value))
@@ -38,7 +38,7 @@ func (a *ansible) readINI() []entry {
 			continue
 		}
 		if err != nil || len(words) == 0 {
-			a.At(at.line, at.col, "a quote has no end")
+			a.At(at.line, at.col, "a quote is not closed")
 			continue
 		}
 		if kind == "children" {
@@ -50,7 +50,7 @@ func (a *ansible) readINI() []entry {
 		for _, w := range words[1:] {
 			key, value, ok := strings.Cut(w, "=")
 			if !ok {
-				a.At(at.line, at.col, "expected NAME=VALUE behind the host, got "+w)
+				a.At(at.line, at.col, "expected NAME=VALUE after the host, got "+w)
 			}
 			vars[key] = word{value, at.line, at.col}
 		}
@@ -111,7 +111,7 @@ func (a *ansible) readGroups(n ast.Node, parent string) {
 	if _, empty := n.(*ast.NullNode); empty {
 		return
 	}
-	groups, _ := a.Pairs(n, "expected the names of groups, each with `hosts`, `vars` or `children`")
+	groups, _ := a.Pairs(n, "expected group names, each with `hosts`, `vars` or `children`")
 	for _, kv := range groups {
 		name := drill.KeyOf(kv)
 		g := a.group(name)
@@ -143,7 +143,7 @@ func (a *ansible) readHosts(n ast.Node, group string) {
 	if _, empty := n.(*ast.NullNode); empty {
 		return
 	}
-	hosts, _ := a.Pairs(n, "expected the names of hosts, each with a colon behind it")
+	hosts, _ := a.Pairs(n, "expected host names, each followed by a colon")
 	for _, kv := range hosts {
 		at := kv.Key.GetToken().Position
 		a.addHosts(word{drill.KeyOf(kv), at.Line, at.Column}, group, a.readVars(kv.Value))

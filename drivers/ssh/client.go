@@ -211,7 +211,7 @@ func (c *client) handshake(ctx context.Context) (*ssh.Client, error) {
 	case ctx.Err() != nil:
 		return nil, fmt.Errorf("%s: no login within %v: is that an ssh server?", c.login, c.net.hop)
 	case strings.Contains(err.Error(), "unable to authenticate"), strings.Contains(err.Error(), "Too many authentication failures"):
-		return nil, fmt.Errorf("%s: login refused. Tried: %s. Name the right key by `identity`, load it into the agent, or add it to the authorized_keys there",
+		return nil, fmt.Errorf("%s: login refused. Tried: %s. Name the right key with `identity`, load it into the agent, or add it to authorized_keys on the host",
 			c.login, strings.Join(keys.tried, "; "))
 	}
 	return nil, fmt.Errorf("%s: %w", c.login, err)
@@ -255,7 +255,7 @@ func explainForwarding(err error) error {
 	switch {
 	case !errors.As(err, &open):
 	case open.Reason == ssh.Prohibited:
-		return fmt.Errorf("its ssh server does not let us connect on from there (AllowTcpForwarding, PermitOpen): %w", err)
+		return fmt.Errorf("its ssh server does not allow TCP forwarding (AllowTcpForwarding, PermitOpen): %w", err)
 	case open.Reason == ssh.ConnectionFailed && strings.Contains(strings.ToLower(open.Message), "connection refused"):
 		return syscall.ECONNREFUSED
 	}
@@ -304,13 +304,13 @@ func (c *client) needsSudo(ctx context.Context, l *link) (bool, error) {
 	case err != nil:
 		return false, fmt.Errorf("the login works, but commands do not: %w", err)
 	case id == "" || strings.Trim(id, "0123456789") != "":
-		return false, fmt.Errorf("`id -u` printed %q, expected a number: does a start-up file of the login shell print something?", id)
+		return false, fmt.Errorf("`id -u` printed %q, expected a number: does a login shell startup file print something?", id)
 	}
 	if c.sudo == SudoNo || c.sudo == SudoAuto && id == "0" {
 		return false, nil
 	}
 	if _, err := run("sudo", "-n", "true"); err != nil {
-		return false, fmt.Errorf("sudo without a password does not work (%w): allow it (NOPASSWD in /etc/sudoers.d), or log in as root", err)
+		return false, fmt.Errorf("passwordless sudo does not work (%w): allow it (NOPASSWD in /etc/sudoers.d), or log in as root", err)
 	}
 	return true, nil
 }

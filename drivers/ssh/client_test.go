@@ -106,7 +106,7 @@ func TestSilentServer(t *testing.T) {
 		must(t, lab.Until(limit(t), name+", with its last words", func(context.Context) error {
 			err := hang(after)
 			after *= 2
-			for _, says := range []string{"m1 (vm-a): sh -c", "sleep 600", name, "the last it said: half way"} {
+			for _, says := range []string{"m1 (vm-a): sh -c", "sleep 600", name, "its last output: half way"} {
 				if !strings.Contains(fmt.Sprint(err), says) {
 					return fmt.Errorf("got %v, want it to say %q", err, says)
 				}
@@ -297,7 +297,7 @@ SUDO=1 exec "$@"
 		dir := t.TempDir()
 		must(t, os.WriteFile(filepath.Join(dir, "id"), []byte("#!/bin/sh\necho Welcome; echo 0\n"), 0o755))
 		s.Env = append(s.Env, "PATH="+dir+":"+os.Getenv("PATH"))
-	}); err == nil || !strings.Contains(err.Error(), "Welcome") || !strings.Contains(err.Error(), "start-up file") {
+	}); err == nil || !strings.Contains(err.Error(), "Welcome") || !strings.Contains(err.Error(), "startup file") {
 		t.Errorf("a shell that talks: %v", err)
 	}
 }

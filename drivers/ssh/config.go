@@ -71,7 +71,7 @@ func (c *configs) lookup(alias string) (settings, error) {
 // one includes: quotes, tabs and comments in values, and any Match but "all".
 func (c *configs) inspect(file string, src []byte, home string, depth int) error {
 	if depth > deepest {
-		return fmt.Errorf("%s: its Include goes round in circles", file)
+		return fmt.Errorf("%s: its Include forms a loop", file)
 	}
 	lines := bufio.NewScanner(bytes.NewReader(src))
 	for n := 1; lines.Scan(); n++ {

@@ -34,6 +34,10 @@ type Options struct {
 	// Inventory is the file with the hosts. Labs that exist can be used and
 	// taken down without it.
 	Inventory string
+	// Only names the hosts of the inventory that count; all do if it is empty.
+	Only []string
+	// Direct is that of a lab that is fetched from another machine.
+	Direct *lab.Direct
 	// AcceptNew lets hosts in that known_hosts does not know, and adds them to
 	// it. A host whose key changed is never let in.
 	AcceptNew bool
@@ -143,9 +147,23 @@ func (d *Driver) outside(c HostConfig) *Host {
 
 func (d *Driver) inventory() (*Inventory, error) {
 	if d.options.Inventory == "" {
-		return nil, errors.New("no inventory: name the file with the hosts by --inventory FILE")
+		return nil, errors.New("no inventory: name the hosts file with --inventory FILE")
 	}
-	return ReadInventory(d.options.Inventory)
+	inv, err := ReadInventory(d.options.Inventory)
+	if err == nil && len(d.options.Only) > 0 {
+		inv.Hosts = slices.DeleteFunc(inv.Hosts, func(c HostConfig) bool { return !slices.Contains(d.options.Only, c.Name) })
+	}
+	return inv, err
+}
+
+// IsOnHosts tells whether a lab that this machine knows is on a host of the inventory.
+func (d *Driver) IsOnHosts(id string) bool {
+	dir, _ := d.Dir(id)
+	_, used, _ := d.read(dir)
+	listed, _ := d.Hosts()
+	return slices.ContainsFunc(used, func(h *Host) bool {
+		return slices.ContainsFunc(listed, func(o *Host) bool { return o.config.Login.Place() == h.config.Login.Place() })
+	})
 }
 
 // Capabilities asks the hosts whether they own their clocks. Those that do not
@@ -219,7 +237,7 @@ func limitCapabilities(caps lab.Capabilities, hosts []*Host, states []hostState)
 			caps[lab.CapPower] = fmt.Sprintf("the inventory does not say how to switch %s off and on (power)", h.config.Name)
 		}
 		if states[i].container {
-			caps[lab.CapClock] = fmt.Sprintf("%s is a container and shares the clock of its machine", h.config.Name)
+			caps[lab.CapClock] = fmt.Sprintf("%s is a container and shares its machine's clock", h.config.Name)
 		}
 	}
 }

@@ -134,7 +134,7 @@ func TestUpRefusals(t *testing.T) {
 
 	mark(t)
 	switch _, err := d.Up(ctx, "x", spec(1)); {
-	case err != nil && strings.Contains(err.Error(), "an etcd runs there"):
+	case err != nil && strings.Contains(err.Error(), "it runs an etcd"):
 		t.Log(err) // of another test: then nobody asks for systemd
 	case err == nil || !strings.Contains(err.Error(), "m1") || !strings.Contains(err.Error(), "systemd"):
 		t.Errorf("no systemd: got %v", err)
@@ -152,7 +152,7 @@ func TestUpRefusals(t *testing.T) {
 	must(t, os.WriteFile(filepath.Join(dir, "etcd"), text, 0o755))
 	cmd := exec.Command(filepath.Join(dir, "etcd"), "600")
 	must(t, cmd.Start())
-	refuse("an etcd runs there", d, "x", spec(1), "m1 (vm1): an etcd runs there", fmt.Sprint(cmd.Process.Pid), "stays away")
+	refuse("it runs an etcd", d, "x", spec(1), "m1 (vm1): it runs an etcd", fmt.Sprint(cmd.Process.Pid), "stays away")
 	cmd.Process.Kill()
 	cmd.Wait()
 }
@@ -385,7 +385,7 @@ func TestLostRace(t *testing.T) {
 	hosts[1].dir = filepath.Join(s.prefix, "elsewhere") // all are this machine
 	must(t, os.MkdirAll(filepath.Join(hosts[1].dir, "theirs"), 0o700))
 	err = claimHosts(ctx, r, hosts)
-	if err == nil || !strings.Contains(err.Error(), "m2 (vm2): could not make "+hosts[1].dir) {
+	if err == nil || !strings.Contains(err.Error(), "m2 (vm2): could not create "+hosts[1].dir) {
 		t.Fatalf("got %v", err)
 	}
 	if _, err := exec.LookPath("systemctl"); err != nil {
@@ -409,7 +409,7 @@ func TestWarnings(t *testing.T) {
 	}
 	s.servers[1].Setenv("PATH=" + fakeDate(t, "1000000000.5") + ":" + os.Getenv("PATH"))
 	w, err := s.driver().Warnings(limit(t))
-	if err == nil || !strings.Contains(err.Error(), "vm2: its clock is ") || !strings.Contains(err.Error(), "not valid yet") || len(w) != 1 || !strings.Contains(w[0], "vm1 ") || !strings.Contains(w[0], "vm2 -") || !strings.Contains(w[0], "timedatectl") {
+	if err == nil || !strings.Contains(err.Error(), "vm2: its clock is ") || !strings.Contains(err.Error(), "not yet valid") || len(w) != 1 || !strings.Contains(w[0], "vm1 ") || !strings.Contains(w[0], "vm2 -") || !strings.Contains(w[0], "timedatectl") {
 		t.Errorf("another clock: %q, %v", w, err)
 	}
 	s.servers[0].Stop()

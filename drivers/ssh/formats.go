@@ -1,11 +1,13 @@
 package ssh
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab/drill"
@@ -25,11 +27,11 @@ const (
 func (c HostConfig) sayInternal() string {
 	switch c.from.format {
 	case ansibleYAML, ansibleINI:
-		return "give the IP under which the other hosts reach it by the variable `ip`"
+		return "set the IP that the other hosts use to reach it with the variable `ip`"
 	case sshConfig:
-		return fmt.Sprintf("give the IP under which the other hosts reach it by an inventory such as\n  ssh-config: %s\n  hosts:\n    - {ssh: %s, internal: 192.168.56.11}", c.from.file, c.Name)
+		return fmt.Sprintf("set the IP that the other hosts use to reach it in an inventory such as\n  ssh-config: %s\n  hosts:\n    - {ssh: %s, internal: 192.168.56.11}", c.from.file, c.Name)
 	}
-	return "give the IP under which the other hosts reach it by `internal`"
+	return "set the IP that the other hosts use to reach it with `internal`"
 }
 
 // origin is the inventory of a host, if it isn't a native one.
@@ -141,7 +143,40 @@ func (r *reader) readSSHConfig(src []byte) (entries []entry, a *aliases, done fu
 		seen[host.text] = true
 	}
 	if len(entries) == 0 {
-		r.At(1, 1, "this configuration of ssh names no host: expected `Host NAME`")
+		r.At(1, 1, "this ssh config names no host: expected `Host NAME`")
 	}
 	return entries, a, done
+}
+
+// FormatInventory makes the text of an inventory from hosts as ssh takes them: [user@]host[:port], which may be
+// an alias or an ssh:// URL.
+func FormatInventory(hosts []string) ([]byte, error) {
+	logins, err := parseJump(strings.Join(hosts, ","))
+	if err != nil {
+		return nil, err
+	}
+	text := []byte("hosts:\n")
+	for _, l := range logins {
+		text = fmt.Appendf(text, "  - {ssh: %q", l.Address)
+		if l.User != "" {
+			text = fmt.Appendf(text, ", user: %q", l.User)
+		}
+		if l.Port != 0 {
+			text = fmt.Appendf(text, ", port: %d", l.Port)
+		}
+		if slices.ContainsFunc(logins, func(o Login) bool { return o.Address == l.Address && o.Port != l.Port }) {
+			text = fmt.Appendf(text, ", name: \"%s-%d\"", l.Address, cmp.Or(l.Port, 22))
+		}
+		text = append(text, "}\n"...)
+	}
+	return text, nil
+}
+
+// Place tells a host from all others. The way is part of it, because two sites may use the same private addresses.
+func (l Login) Place() string {
+	place := l.hostPort() + " " + l.ProxyCommand
+	for _, jump := range l.Jump {
+		place += " " + jump.hostPort()
+	}
+	return place
 }

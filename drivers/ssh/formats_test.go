@@ -209,19 +209,19 @@ func TestInventoryOfOthersProblems(t *testing.T) {
 	t.Setenv("HOME", t.TempDir())
 	for text, want := range map[string]string{
 		"[web]\none ansible_port=ssh\n":                               "machines:2:1: port: \"ssh\": expected a number",
-		"[web]\none\ntwo ansible_host\n":                              "machines:3:1: expected NAME=VALUE behind the host",
-		"[web]\n one ansible_user='a\n":                               "machines:2:2: a quote has no end",
+		"[web]\none\ntwo ansible_host\n":                              "machines:3:1: expected NAME=VALUE after the host",
+		"[web]\n one ansible_user='a\n":                               "machines:2:2: a quote is not closed",
 		"[web:vars]\nansible_user\n[web]\none\n":                      "machines:2:1: expected NAME=VALUE",
-		"[web]\ndb[9:1]\n":                                            "machines:2:1: [9:1]: expected a range that counts upwards",
+		"[web]\ndb[9:1]\n":                                            "machines:2:1: [9:1]: expected an ascending range",
 		"[web]\ndb[1:99999999]\n":                                     "expected at most 1000 hosts",
 		"[web]\n":                                                     "expected at least one host",
-		"[web]\none ansible_host='{{ lookup(\"env\", \"IP\") }}'\n":   "machines:2:1: \"{{ lookup(\\\"env\\\", \\\"IP\\\") }}\": only Ansible can evaluate this. Write the value",
+		"[web]\none ansible_host='{{ lookup(\"env\", \"IP\") }}'\n":   "machines:2:1: \"{{ lookup(\\\"env\\\", \\\"IP\\\") }}\": only Ansible can evaluate this. Use a literal value",
 		"all:\n  hosts:\n    one: {ansible_host: !vault x}\n":         "only Ansible can evaluate this",
-		"all:\n  hosts: [one]\n":                                      "machines:2:10: expected the names of hosts",
+		"all:\n  hosts: [one]\n":                                      "machines:2:10: expected host names",
 		"all:\n  host:\n    one:\n":                                   "machines:2:3: \"host\": expected `hosts`, `vars` or `children`",
 		"all:\n  hosts:\n    one:\n      ansible_port: 70000\n":       "machines:4:21: port: \"70000\"",
-		"one ansible_host=10.0.0.1\ntwo ansible_host=10.0.0.1\n":      "10.0.0.1:22 is the host \"one\" already",
-		"one ansible_ssh_common_args='-F other'\n":                    "Write it into ~/.ssh/config",
+		"one ansible_host=10.0.0.1\ntwo ansible_host=10.0.0.1\n":      "10.0.0.1:22 is already the host \"one\"",
+		"one ansible_ssh_common_args='-F other'\n":                    "Put it in ~/.ssh/config",
 		"[a:children]\nb\n[b:children]\na\n[a]\none ansible_port=x\n": "port: \"x\"",
 	} {
 		inv, err := inventoryOf(t, text)
@@ -301,5 +301,36 @@ func TestInventoryDamaged(t *testing.T) {
 		if len(problems) == 0 && !reflect.DeepEqual(names, slices.Compact(slices.Clone(names))) {
 			t.Fatalf("seed %d: names %q\n%s", seed, names, text)
 		}
+	}
+}
+
+func TestClusterOfAnsible(t *testing.T) {
+	for text, want := range map[string]string{
+		"[web]\nw1\n[a]\ne1\n[b]\ne2\n[etcd:children]\na\nb\n":              "e1 e2",
+		"[etcd]\ne1\n[kube_control_plane]\nc1\n[kube_node]\nw1\n":           "e1 c1",
+		"[kube_control_plane]\nc1\n[kube_node]\nw1\n":                       "",
+		"all:\n  hosts: {w1: {}}\n  children:\n    etcd: {hosts: {e1: {}}}": "e1",
+	} {
+		t.Setenv("HOME", t.TempDir())
+		got, err := ParseInventory(filepath.Join(t.TempDir(), "hosts"), []byte(text))
+		must(t, err)
+		if strings.Join(got.Cluster, " ") != want {
+			t.Errorf("%q: got %q, want %q", text, got.Cluster, want)
+		}
+	}
+}
+
+func TestHostsAsSSHTakesThem(t *testing.T) {
+	t.Setenv("HOME", t.TempDir())
+	text, err := FormatInventory([]string{"root@10.0.0.1", "ssh://admin@etcd2:2222", "root@127.0.0.1:2201", "root@127.0.0.1:2202", "root@[fd00::1]:22"})
+	must(t, err)
+	inventory, err := ParseInventory("hosts", text)
+	must(t, err)
+	var got []string
+	for _, h := range inventory.Hosts {
+		got = append(got, h.Login.User+" "+h.Login.hostPort())
+	}
+	if want := []string{"root 10.0.0.1:22", "admin etcd2:2222", "root 127.0.0.1:2201", "root 127.0.0.1:2202", "root [fd00::1]:22"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

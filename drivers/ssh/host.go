@@ -115,7 +115,7 @@ func (h *Host) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 		return lab.Output{}, fmt.Errorf("%s: empty command", h)
 	}
 	if slices.ContainsFunc(slices.Concat(c.Argv, c.Env), func(a string) bool { return strings.ContainsRune(a, 0) }) {
-		return lab.Output{}, h.fail(c.String(), errors.New("an argument holds a NUL byte, which no command can get"))
+		return lab.Output{}, h.fail(c.String(), errors.New("an argument contains a NUL byte, which can't be passed to a command"))
 	}
 	way, err := h.way(ctx)
 	if err != nil {

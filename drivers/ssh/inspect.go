@@ -123,10 +123,10 @@ func (h *Host) inspect(ctx context.Context, prefix string) (hostState, error) {
 // check refuses a host that a lab must not be made on.
 func (s hostState) check(h *Host, id string) error {
 	if r, ok := s.labs[id]; ok {
-		return fmt.Errorf("%s: there is a lab %s already, made by %s: choose another name, or take it down (etcdrill down %s)", h, id, r.Owner, id)
+		return fmt.Errorf("%s: lab %s already exists, created by %s: choose another name, or take it down (etcdrill down %s)", h, id, r.Owner, id)
 	}
 	if len(s.etcd) > 0 {
-		return fmt.Errorf("%s: an etcd runs there that etcdrill did not start (process %s): etcdrill breaks hosts, so it stays away from this one", h, strings.Join(s.etcd, ", "))
+		return fmt.Errorf("%s: it runs an etcd that etcdrill did not start (process %s): etcdrill breaks hosts, so it stays away from this one", h, strings.Join(s.etcd, ", "))
 	}
 	return nil
 }
@@ -136,7 +136,10 @@ func (s hostState) check(h *Host, id string) error {
 func (d *Driver) checkHosts(ctx context.Context, r linux.Record, hosts []*Host, caps lab.Capabilities) error {
 	states := make([]hostState, len(hosts))
 	err := lab.Each(hosts, func(i int, h *Host) error {
-		_, err := h.Marked(ctx)
+		var err error
+		if !r.Spec.IsDirect() {
+			_, err = h.Marked(ctx)
+		}
 		if err == nil {
 			states[i], err = h.inspect(ctx, d.options.Prefix)
 		}

@@ -23,6 +23,9 @@ type Inventory struct {
 	File  string
 	Hosts []HostConfig // in the order of the file, with different names
 	Notes []string     // what it leaves out, for people
+	// Cluster names the hosts of Ansible's group etcd, and those of Kubespray's control planes. It is empty
+	// without such a group.
+	Cluster []string
 }
 
 // HostConfig is one of them, with how to log in. It holds no secret.
@@ -138,6 +141,7 @@ type entry struct {
 
 	proxy     string // ProxyCommand
 	acceptNew bool   // accept the key of a host that is not known
+	cluster   bool   // see Inventory.Cluster
 	other     bool   // it may be another name of a host before it
 }
 
@@ -268,9 +272,9 @@ func (r *reader) match(n ast.Node, want *regexp.Regexp, what string) string {
 
 // address reads a host name or an IP. Only IPv6 has several colons.
 func (r *reader) address(n ast.Node) string {
-	s := r.match(n, validAddress, "a host name or an IP, without port")
+	s := r.match(n, validAddress, "a host name or an IP, without a port")
 	if host, port, found := strings.Cut(s, ":"); found && !strings.Contains(port, ":") && validAddress.MatchString(s) {
-		r.Bad(n, "%q: expected %s alone. The port of ssh has a key of its own: `port: %s`", s, host, port)
+		r.Bad(n, "%q: expected %s alone. The ssh port has its own key: `port: %s`", s, host, port)
 	}
 	return s
 }
@@ -282,7 +286,7 @@ func (r *reader) entryKeys(e *entry) map[string]func(ast.Node) {
 		"name":     func(n ast.Node) { c.Name = r.match(n, validName, "letters, digits, dots and dashes") },
 		"address":  func(n ast.Node) { c.Login.Address = r.address(n) },
 		"internal": func(n ast.Node) { c.Internal = r.address(n) },
-		"ssh":      func(n ast.Node) { e.alias = r.match(n, validAddress, "an alias of ~/.ssh/config") },
+		"ssh":      func(n ast.Node) { e.alias = r.match(n, validAddress, "an alias from ~/.ssh/config") },
 		"user":     func(n ast.Node) { c.Login.User = r.match(n, validUser, "a user name") },
 		"port":     func(n ast.Node) { c.Login.Port = r.port(n) },
 		"identity": func(n ast.Node) {
@@ -303,7 +307,7 @@ func (r *reader) entryKeys(e *entry) map[string]func(ast.Node) {
 			c.Faults = nil
 			items, _ := r.Words(n, "expected a list")
 			for _, i := range items {
-				c.Faults = append(c.Faults, r.match(i, validFault, "the word of a fault, such as crash"))
+				c.Faults = append(c.Faults, r.match(i, validFault, "the name of a fault, such as crash"))
 			}
 		},
 		"power": func(n ast.Node) {
@@ -344,7 +348,7 @@ func (r *reader) port(n ast.Node) int {
 func (r *reader) argv(n ast.Node) []string {
 	items, ok := r.Items(n, "expected a list")
 	if ok && len(items) == 0 {
-		r.Bad(n, "expected a command, as a list of its words")
+		r.Bad(n, "expected a command, as a list of arguments")
 	}
 	var out []string
 	for _, i := range items {
@@ -373,10 +377,10 @@ func (r *reader) entry(n ast.Node, defaults entry) entry {
 	case *ast.MappingNode, *ast.MappingValueNode:
 		r.keys(n, r.entryKeys(&e))
 		if !e.given["ssh"] && !e.given["address"] {
-			r.Bad(n, "a host needs `address`, or `ssh` with an alias of ~/.ssh/config")
+			r.Bad(n, "a host needs `address`, or `ssh` with an alias from ~/.ssh/config")
 		}
 	default:
-		e.alias = r.match(n, validAddress, "an alias of ~/.ssh/config, or keys with values")
+		e.alias = r.match(n, validAddress, "an alias from ~/.ssh/config, or keys with values")
 	}
 	for key := range defaults.given {
 		e.given[key] = true
@@ -405,19 +409,20 @@ func (r *reader) resolve(entries []entry, a *aliases) *Inventory {
 			}
 		}
 		if names[c.Name] {
-			r.Bad(e.node, "%q is the name of another host already", c.Name)
+			r.Bad(e.node, "%q is already the name of another host", c.Name)
 		}
-		// The way is part of it: two sites may use the same private addresses.
-		key := fmt.Sprint(c.Login.hostPort(), c.Login.Jump, c.Login.ProxyCommand)
+		key := c.Login.Place()
 		by := logins[key]
 		if by != "" && e.other {
 			continue
 		}
 		if by != "" {
-			r.Bad(e.node, "%s is the host %q already: two members on one host would fail together", c.Login.hostPort(), by)
+			r.Bad(e.node, "%s is already the host %q: two members on one host would fail together", c.Login.hostPort(), by)
 		}
 		names[c.Name], logins[key] = true, c.Name
-		inv.Hosts = append(inv.Hosts, c)
+		if inv.Hosts = append(inv.Hosts, c); e.cluster {
+			inv.Cluster = append(inv.Cluster, c.Name)
+		}
 	}
 	return inv
 }
@@ -450,7 +455,7 @@ func (e entry) login(l *Login, a *aliases) error {
 	if l.User == "" {
 		me, err := user.Current()
 		if err != nil {
-			return fmt.Errorf("`user` is missing, and the user who runs etcdrill is not known: %w", err)
+			return fmt.Errorf("`user` is missing, and the user running etcdrill is unknown: %w", err)
 		}
 		l.User = me.Username
 	}

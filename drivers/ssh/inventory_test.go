@@ -161,11 +161,11 @@ more: true
 		"- a":                                    "expected keys with values",
 		"hosts: [a]\n---\nhosts: [b]":            "found 2 documents",
 		"hosts: [a, a]":                          "name of another host",
-		"hosts: [{address: \"10.0.0.1:2222\"}]":  "hosts.yaml:1:19: \"10.0.0.1:2222\": expected 10.0.0.1 alone. The port of ssh has a key of its own: `port: 2222`",
+		"hosts: [{address: \"10.0.0.1:2222\"}]":  "hosts.yaml:1:19: \"10.0.0.1:2222\": expected 10.0.0.1 alone. The ssh port has its own key: `port: 2222`",
 		"hosts: [{address: a, internal: b:1}]":   "expected b alone",
 		"hosts: " + strings.Repeat("[", 100_000): "too deep: expected at most 100",
 		"hosts: [" + strings.Repeat("a,", 1<<20): "too large: expected at most 1MiB",
-		"hosts: [{address: a}, {address: a, name: b}]": `a:22 is the host "a" already`,
+		"hosts: [{address: a}, {address: a, name: b}]": `a:22 is already the host "a"`,
 	} {
 		if _, err := ParseInventory("hosts.yaml", []byte(text)); err == nil || !strings.Contains(err.Error(), want) || !strings.HasPrefix(err.Error(), "hosts.yaml:") {
 			t.Errorf("%q: got %v, want %q", text, err, want)
@@ -304,7 +304,7 @@ Match all
 		if got, err := a.login("plain", Login{Address: "fe80::1%eth0", Port: 23, User: "me"}); err != nil || !reflect.DeepEqual(got, other) {
 			t.Errorf("with what the inventory says:\n got %#v, %v\nwant %#v", got, err, other)
 		}
-		if _, err := a.login("round", Login{}); err == nil || !strings.Contains(err.Error(), "round in circles") || !strings.Contains(err.Error(), "ssh alias round") {
+		if _, err := a.login("round", Login{}); err == nil || !strings.Contains(err.Error(), "forms a loop") || !strings.Contains(err.Error(), "ssh alias round") {
 			t.Errorf("got %v", err)
 		}
 		if _, err := aliasesIn(t, "Port many\n").login("x", Login{}); err == nil || !strings.Contains(err.Error(), "many") || !strings.Contains(err.Error(), "ssh alias x") {

@@ -164,5 +164,5 @@ func identity(file string, held []ssh.Signer) (ssh.Signer, error) {
 	if locked {
 		return nil, fmt.Errorf("%s is encrypted and the agent does not hold it: run ssh-add %s", file, file)
 	}
-	return nil, fmt.Errorf("%s is a public key and the agent does not hold its private half: run ssh-add", file)
+	return nil, fmt.Errorf("%s is a public key and the agent does not hold its private key: run ssh-add", file)
 }

@@ -230,7 +230,7 @@ func (k *known) check(_ string, _ net.Addr, shown ssh.PublicKey) error {
 		signer := certified && isSameKey(l.key, certificate.SignatureKey)
 		switch {
 		case l.marker == "revoked" && (same || signer):
-			return &HostKeyError{host, true, what, fmt.Sprintf("%s shows the host key %s, which %s:%d revokes: ask its owner", host, what, l.file, l.line)}
+			return &HostKeyError{host, true, what, fmt.Sprintf("%s presents the host key %s, which %s:%d revokes: ask its owner", host, what, l.file, l.line)}
 		case l.marker == "" && !l.other && !same:
 			others = append(others, l)
 		}
@@ -251,7 +251,7 @@ func (k *known) check(_ string, _ net.Addr, shown ssh.PublicKey) error {
 	case len(others) > 0:
 		return k.newChangedKeyError(what, others)
 	case !k.acceptNew && !k.login.AcceptNew:
-		return &HostKeyError{host, false, what, fmt.Sprintf("%s is not known: it shows the host key %s, and none of %s has a key of it.%s "+
+		return &HostKeyError{host, false, what, fmt.Sprintf("%s is not known: it presents the host key %s, and none of %s has a key for it.%s "+
 			"Compare it with the host's own, then log in once with ssh, or use --accept-new-host-keys", host, what, strings.Join(k.files, ", "), hint)}
 	}
 	return k.write(k.files[0], k.name, key)
@@ -262,7 +262,7 @@ func isSameKey(a, b ssh.PublicKey) bool { return bytes.Equal(a.Marshal(), b.Mars
 // checkCertificate looks at all but who signed it.
 func (k *known) checkCertificate(c *ssh.Certificate) error {
 	if c.CertType != ssh.HostCert {
-		return errors.New("it is not for a host")
+		return errors.New("it is not a host certificate")
 	}
 	return (&ssh.CertChecker{}).CheckCert(strings.ToLower(cmp.Or(k.login.HostKeyAlias, k.login.Address)), c)
 }
@@ -274,7 +274,7 @@ func (k *known) newChangedKeyError(shown string, want []knownKey) *HostKeyError 
 		keys = append(keys, fmt.Sprintf("%s %s (%s:%d)", l.key.Type(), ssh.FingerprintSHA256(l.key), l.file, l.line))
 	}
 	host := k.login.hostPort()
-	return &HostKeyError{host, true, shown, fmt.Sprintf("the host key of %s has CHANGED: it shows %s, expected %s. "+
+	return &HostKeyError{host, true, shown, fmt.Sprintf("the host key of %s has CHANGED: it presents %s, expected %s. "+
 		"Either the host was reinstalled or another one answers in its place: ask its owner, and only then remove that line (%s)",
 		host, shown, strings.Join(keys, " or "), lab.Quote([]string{"ssh-keygen", "-f", want[0].file, "-R", k.name}))}
 }

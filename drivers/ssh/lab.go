@@ -85,7 +85,7 @@ func readPlatform(ctx context.Context, hosts []*Host) (lab.Platform, error) {
 		return nameHost(h, err)
 	})
 	if i := slices.IndexFunc(all, func(p lab.Platform) bool { return p != all[0] }); i >= 0 && err == nil {
-		err = fmt.Errorf("%s is %s and %s is %s, but the hosts of a lab need one platform", hosts[0], all[0], hosts[i], all[i])
+		err = fmt.Errorf("%s is %s and %s is %s, but the hosts of a lab must have the same platform", hosts[0], all[0], hosts[i], all[i])
 	}
 	return all[0], err
 }
@@ -120,6 +120,9 @@ func (d *Driver) plan(ctx context.Context, base lifecycle.Record) (linux.Record,
 			return r, fmt.Errorf("%s: %s and %s both have the address %s: %s", inv.File, by[addr], c.Name, addr, c.sayInternal())
 		}
 		name := names[i]
+		if base.Spec.IsDirect() {
+			name = c.Name
+		}
 		by[addr], reach[name] = c.Name, c
 		r.Nodes = append(r.Nodes, linux.Node{Name: name, Addr: addr, Dir: path.Join(d.options.Prefix, base.ID)})
 	}
@@ -148,7 +151,7 @@ func (i *Inventory) chooseAdopted(spec lab.Spec) ([]HostConfig, error) {
 		plain.Etcd = spec.Etcd
 	}
 	if !reflect.DeepEqual(plain, spec) {
-		return nil, errors.New("expected `adopt` and `spares` alone in `cluster`: a cluster that exists already is as it is")
+		return nil, errors.New("expected only `adopt` and `spares` in `cluster`: an existing cluster is used as it is")
 	}
 	chosen := i.Hosts
 	if names := spec.Adopt.Hosts; len(names) > 0 {
@@ -167,7 +170,7 @@ func (i *Inventory) chooseAdopted(spec lab.Spec) ([]HostConfig, error) {
 		}
 	}
 	if len(chosen) > 9 && len(spec.Adopt.Hosts) == 0 { // it may be that of a whole company
-		return nil, fmt.Errorf("%s has %d hosts: name those of the cluster by `hosts`", i.File, len(chosen))
+		return nil, fmt.Errorf("%s has %d hosts: name the cluster's hosts with `hosts`", i.File, len(chosen))
 	}
 	if len(chosen) <= spec.Spares {
 		return nil, fmt.Errorf("%s are too few: the last %d are spare, and the cluster needs some too", lab.Counted(len(chosen), "host"), spec.Spares)
@@ -193,7 +196,7 @@ func (c HostConfig) addr(ctx context.Context, others bool) (string, error) {
 		}
 	}
 	if ip.IsLoopback() && others {
-		return "", fmt.Errorf("host %s: its address is %s, which is each host itself: %s", c.Name, ip, c.sayInternal())
+		return "", fmt.Errorf("host %s: its address is %s, a loopback address: %s", c.Name, ip, c.sayInternal())
 	}
 	return ip.String(), nil
 }
@@ -228,7 +231,7 @@ func claimHosts(ctx context.Context, r linux.Record, hosts []*Host) error {
 			mu.Lock()
 			defer mu.Unlock()
 			lost[h.name] = true
-			err = fmt.Errorf("%s: could not make %s, perhaps because a lab of that name is being made from elsewhere: %s", h, h.dir, exit.Text())
+			err = fmt.Errorf("%s: could not create %s, perhaps because a lab of that name is being created from elsewhere: %s", h, h.dir, exit.Text())
 		}
 		return err
 	})
@@ -326,7 +329,7 @@ func (d *Driver) remove(ctx context.Context, base lifecycle.Record) error {
 	err = Each(ctx, hosts, func(ctx context.Context, h *Host) error {
 		if r.ID != "" {
 			if there, err := h.readOwner(ctx, h.dir); err == nil && !there.SameLab(r.Record) {
-				return fmt.Errorf("the lab there is another one of that name, made by %s: nothing was changed", there.Owner)
+				return fmt.Errorf("a different lab with that name is there, created by %s: nothing was changed", there.Owner)
 			} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return err
 			}
@@ -367,8 +370,11 @@ func (d *Driver) removeKeys(ctx context.Context, r linux.Record, hosts []*Host) 
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	err = etcd.RemoveOwn(ctx, c)
+	if err != nil && r.NoQuorum && r.Spec.IsDirect() {
+		return nil // it has written none
+	}
 	if err != nil && r.NoQuorum && d.options.Say != nil {
-		d.options.Say(fmt.Sprintf("%s has no quorum, so etcdrill can't look for keys of its own there. If there are any: etcdctl del --prefix %s", r.Spec.Adopt.Name, lab.OwnPrefix))
+		d.options.Say(fmt.Sprintf("%s has no quorum, so etcdrill can't look for its own keys there. If there are any: etcdctl del --prefix %s", r.Spec.Adopt.Name, lab.OwnPrefix))
 		return nil
 	}
 	return err

@@ -58,7 +58,7 @@ func dialCommand(ctx context.Context, command string) (net.Conn, error) {
 		if text := strings.TrimSpace(complaint.String()); text != "" {
 			err = errors.New(text)
 		} else if errors.Is(err, io.EOF) {
-			err = errors.New("it ended without a connection")
+			err = errors.New("it exited without connecting")
 		}
 		return nil, err
 	}

@@ -54,7 +54,7 @@ func (l *link) open(ctx context.Context) (*ssh.Session, error) {
 			return nil, l.explain(err)
 		}
 		if full.Reason == ssh.Prohibited || time.Now().After(deadline) {
-			return nil, fmt.Errorf("the server opens no session for the command (MaxSessions?): %w", err)
+			return nil, fmt.Errorf("the server won't open a session for the command (MaxSessions?): %w", err)
 		}
 		select {
 		case <-ctx.Done():

@@ -2,6 +2,7 @@ package ssh
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	_ "embed"
 	"encoding/json"
@@ -38,9 +39,10 @@ const sharedHosts = 3
 
 // shared is a lab.Shared.
 type shared struct {
-	hosts []*Host
-	dir   string                // of the lab, on this machine
-	taken atomic.Pointer[error] // another machine has the lock, because this one was silent for too long
+	hosts   []*Host
+	dir     string                // of the lab, on this machine
+	history string                // has its journals
+	taken   atomic.Pointer[error] // another machine has the lock, because this one was silent for too long
 }
 
 // newShared returns nil for a lab that only this machine can use.
@@ -48,7 +50,15 @@ func newShared(spec lab.Spec, dir string, hosts []*Host) lab.Shared {
 	if !spec.IsAdopted() || spec.Adopt.ReadOnly() {
 		return nil
 	}
-	return &shared{hosts: hosts[:min(len(hosts), sharedHosts)], dir: dir}
+	return &shared{hosts: hosts[:min(len(hosts), sharedHosts)], dir: dir, history: (&lab.Cluster{Dir: dir, Spec: spec}).HistoryDir()}
+}
+
+// local is where this machine has a file.
+func (s *shared) local(file string) string {
+	if file == recordFile {
+		return filepath.Join(s.dir, file)
+	}
+	return filepath.Join(s.history, file)
 }
 
 // onHosts does something on all hosts, and returns the errors.
@@ -73,7 +83,7 @@ func (s *shared) Save(ctx context.Context, file string) error {
 	if err := s.taken.Load(); err != nil {
 		return *err
 	}
-	data, err := os.ReadFile(filepath.Join(s.dir, file))
+	data, err := os.ReadFile(s.local(file))
 	if err != nil {
 		return err
 	}
@@ -112,7 +122,7 @@ func readShared(ctx context.Context, hosts []*Host) map[string][]byte {
 // readJournals brings the journals here up to date: another machine may have continued an operation.
 func (s *shared) readJournals(ctx context.Context) error {
 	for file, data := range readShared(ctx, s.hosts) {
-		own := filepath.Join(s.dir, file)
+		own := s.local(file)
 		if info, err := os.Stat(own); file == recordFile || err == nil && info.Size() >= int64(len(data)) {
 			continue
 		}
@@ -236,8 +246,13 @@ func (d *Driver) fetch(ctx context.Context, id, dir string) (err error) {
 	if r.Reach, err = json.Marshal(reach); err != nil {
 		return err
 	}
+	if r.Spec.IsDirect() {
+		here := cmp.Or(d.options.Direct, &lab.Direct{Dir: dir, Inventory: inv.File})
+		r.Spec.Adopt.Direct.Dir, r.Spec.Adopt.Direct.Inventory = here.Dir, here.Inventory
+	}
+	to := shared{dir: dir, history: (&lab.Cluster{Dir: dir, Spec: r.Spec}).HistoryDir()}
 	for file, data := range files {
-		if err = lifecycle.WriteFile(filepath.Join(dir, file), 0o600, bytes.NewReader(data)); err != nil {
+		if err = lifecycle.WriteFile(to.local(file), 0o600, bytes.NewReader(data)); err != nil {
 			return err
 		}
 	}

@@ -115,7 +115,7 @@ func (s shell) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 		return out, &lab.ExitError{Host: s.name, Argv: c.Argv, Code: exit.ExitStatus(), Output: out}
 	}
 	if said := out.LastLine(); said != "" {
-		err = fmt.Errorf("%w; the last it said: %s", err, said)
+		err = fmt.Errorf("%w; its last output: %s", err, said)
 	}
 	return out, s.fail(c.String(), err)
 }

@@ -13,7 +13,7 @@ import (
 // APIPut writes a ConfigMap through API servers.
 type APIPut struct {
 	Name  string `need:"yes" doc:"name of the ConfigMap"`
-	Value string `need:"yes" doc:"text that it holds"`
+	Value string `need:"yes" doc:"text to store in it"`
 	ThroughAPI
 }
 
@@ -60,7 +60,7 @@ func (a *APIGet) Do(ctx context.Context, e *lab.Env) error {
 
 // ThroughAPI is what actions on Kubernetes have in common.
 type ThroughAPI struct {
-	Through lab.Selector `doc:"nodes whose API servers or balancers are asked, one after the other (default: the balancer, or an API server that is ready)"`
+	Through lab.Selector `doc:"nodes whose API servers or balancers to try, in turn (default: the balancer, or a ready API server)"`
 }
 
 func (ThroughAPI) Needs() []lab.Capability { return []lab.Capability{lab.CapKube} }

@@ -9,12 +9,12 @@ import (
 
 // APIApply creates or changes objects of Kubernetes, as `kubectl apply --server-side`.
 type APIApply struct {
-	Manifest string `doc:"objects in YAML, with --- between them"`
-	File     string `doc:"file of this machine that has them"`
+	Manifest string `doc:"objects in YAML, separated by ---"`
+	File     string `doc:"local file that contains the objects"`
 	ThroughAPI
 }
 
-func (*APIApply) Doc() string { return "Create or change objects of Kubernetes" }
+func (*APIApply) Doc() string { return "Create or update Kubernetes objects" }
 
 func (a *APIApply) Valid() error {
 	_, err := a.read()

@@ -11,9 +11,9 @@ import (
 // APIDelete deletes an object of Kubernetes and waits until it is gone, or deletes all objects
 // of a kind.
 type APIDelete struct {
-	Kind string `need:"yes" doc:"kind of the object, such as deployment. With all also several, such as deployment,pod"`
+	Kind string `need:"yes" doc:"object kind, such as deployment. With all, you can list several, such as deployment,pod"`
 	Name string `doc:"name of the object, or NAMESPACE/NAME"`
-	All  bool   `doc:"delete all objects of the kind, in all namespaces"`
+	All  bool   `doc:"delete all objects of this kind in all namespaces"`
 	ThroughAPI
 }
 
@@ -24,7 +24,7 @@ func (a *APIDelete) Valid() error {
 	return nil
 }
 
-func (*APIDelete) Doc() string { return "Delete an object of Kubernetes" }
+func (*APIDelete) Doc() string { return "Delete a Kubernetes object" }
 
 func (a *APIDelete) Do(ctx context.Context, e *lab.Env) error {
 	return a.each(ctx, e, func(p *lab.Process) error {

@@ -10,11 +10,11 @@ import (
 
 // APIDrain moves the Pods of nodes elsewhere, before work on the nodes.
 type APIDrain struct {
-	Member lab.Selector `need:"yes" doc:"nodes to empty, one after the other"`
+	Member lab.Selector `need:"yes" doc:"nodes to drain, one at a time"`
 	ThroughAPI
 }
 
-func (*APIDrain) Doc() string { return "Evict the Pods of a node and keep new ones away" }
+func (*APIDrain) Doc() string { return "Cordon a node and evict its Pods" }
 
 func (a *APIDrain) Do(ctx context.Context, e *lab.Env) error {
 	return a.eachNode(ctx, e, a.Member, func(p *lab.Process, node *lab.Node) error {
@@ -28,7 +28,7 @@ func (a *APIDrain) Do(ctx context.Context, e *lab.Env) error {
 
 // APIUncordon allows new Pods on nodes that were drained.
 type APIUncordon struct {
-	Member lab.Selector `need:"yes" doc:"nodes that may run new Pods again"`
+	Member lab.Selector `need:"yes" doc:"nodes to uncordon"`
 	ThroughAPI
 }
 

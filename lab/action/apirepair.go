@@ -11,7 +11,7 @@ import (
 // kubelets register again, and nodes that are gone are deleted. It notes the rest.
 type APIRepair struct{}
 
-func (*APIRepair) Doc() string { return "Repair nodes that a restore of etcd has mixed up" }
+func (*APIRepair) Doc() string { return "Repair nodes left inconsistent by an etcd restore" }
 
 func (*APIRepair) Needs() []lab.Capability { return []lab.Capability{lab.CapKube} }
 

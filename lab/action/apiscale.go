@@ -15,7 +15,7 @@ type APIScale struct {
 	ThroughAPI
 }
 
-func (*APIScale) Doc() string { return "Change the number of Pods of a Deployment" }
+func (*APIScale) Doc() string { return "Scale a Deployment" }
 
 func (a *APIScale) Do(ctx context.Context, e *lab.Env) error {
 	return a.each(ctx, e, func(p *lab.Process) error {

@@ -11,7 +11,7 @@ import (
 // BackupSave saves a backup of the lab; see backup.Save.
 type BackupSave struct {
 	backup.Save
-	Identity string `yaml:"new-identity" json:",omitempty" below:"yes" doc:"make an age key in this file of the lab's directory, and add it to the recipients"`
+	Identity string `yaml:"new-identity" json:",omitempty" below:"yes" doc:"generate an age key in this file in the lab's directory, and add it to the recipients"`
 }
 
 func (*BackupSave) Doc() string { return "Save a backup of all nodes" }
@@ -31,12 +31,12 @@ func (a *BackupSave) Do(ctx context.Context, e *lab.Env) error {
 
 // BackupExport writes a backup into one archive.
 type BackupExport struct {
-	Backup string `default:"latest" doc:"name of a backup, a label that one backup has, or latest"`
-	Store  string `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: that of the lab)"`
-	File   string `need:"yes" below:"yes" doc:"new file for the archive, below the lab's directory"`
+	Backup string `default:"latest" doc:"backup name, a label that is unique to one backup, or latest"`
+	Store  string `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the lab's store)"`
+	File   string `need:"yes" below:"yes" doc:"archive file to create under the lab's directory"`
 
 	Compress   bool     `doc:"compress it (zstd)"`
-	Recipients []string `doc:"encrypt it (age) for these public keys"`
+	Recipients []string `doc:"encrypt it with age to these public keys"`
 }
 
 func (a *BackupExport) packing() backup.Packing {
@@ -47,7 +47,7 @@ func (a *BackupExport) Valid() error {
 	return a.packing().Valid()
 }
 
-func (*BackupExport) Doc() string { return "Export a backup into an archive" }
+func (*BackupExport) Doc() string { return "Export a backup to an archive" }
 
 func (a *BackupExport) Do(ctx context.Context, e *lab.Env) error {
 	_, found, err := findBackup(ctx, e, a.Store, a.Backup)
@@ -68,7 +68,7 @@ func findBackup(ctx context.Context, e *lab.Env, ref, name string) (backup.Store
 
 // BackupImport takes a backup from an archive.
 type BackupImport struct {
-	File string `need:"yes" below:"yes" doc:"file with the archive, below the lab's directory"`
+	File string `need:"yes" below:"yes" doc:"archive file under the lab's directory"`
 	backup.Import
 }
 
@@ -77,7 +77,7 @@ func (*BackupImport) Doc() string { return "Import a backup from an archive" }
 func (a *BackupImport) Do(ctx context.Context, e *lab.Env) error {
 	name, err := a.Import.Do(ctx, e, filepath.Join(e.Dir, a.File))
 	if err == nil {
-		e.Note("", "backup %s is in the store now", name)
+		e.Note("", "backup %s is now in the store", name)
 	}
 	return err
 }
@@ -111,8 +111,8 @@ func prune(ctx context.Context, e *lab.Env, p backup.Prune, kind backup.Kind) er
 
 // BackupDelete deletes one backup.
 type BackupDelete struct {
-	Backup string `need:"yes" doc:"name of a backup, a label that one backup has, or latest"`
-	Store  string `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: that of the lab)"`
+	Backup string `need:"yes" doc:"backup name, a label that is unique to one backup, or latest"`
+	Store  string `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the lab's store)"`
 }
 
 func (*BackupDelete) Doc() string { return "Delete a backup" }

@@ -12,10 +12,10 @@ import (
 // Copy copies a file or directory on a host, even while a process writes to it. Drills
 // show with it that such copies are no backups.
 type Copy struct {
-	Member  lab.Selector `need:"yes" doc:"member on whose host it runs"`
+	Member  lab.Selector `need:"yes" doc:"member whose host to run it on"`
 	From    string       `need:"yes" below:"yes" doc:"file or directory, relative to the lab's directory, such as data"`
 	To      string       `need:"yes" below:"yes" doc:"path of the copy, relative to the lab's directory"`
-	Replace bool         `doc:"delete what is there first; the member must be stopped"`
+	Replace bool         `doc:"delete the destination first; the member must be stopped"`
 }
 
 func (*Copy) Doc() string { return "Copy a file or directory on a host, even while it changes" }
@@ -38,7 +38,7 @@ func (a *Copy) Do(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	if there && !a.Replace {
-		return fmt.Errorf("%s exists already on %s. Choose another name, or set `replace`", a.To, m.Name)
+		return fmt.Errorf("%s already exists on %s. Choose another name, or set `replace`", a.To, m.Name)
 	}
 	if there {
 		st, err := m.Etcd.State(ctx)

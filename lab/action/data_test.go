@@ -158,7 +158,7 @@ func TestData(t *testing.T) {
 		if got := b.value(t, "leased"); got != "(absent)" {
 			t.Errorf("leased is %q after its lease was revoked", got)
 		}
-		if err := b.do(t, &action.Keepalive{}, "name=a"); err == nil || !strings.Contains(err.Error(), "has ended") {
+		if err := b.do(t, &action.Keepalive{}, "name=a"); err == nil || !strings.Contains(err.Error(), "has expired") {
 			t.Errorf("renewal of what has ended: %v", err)
 		}
 	})
@@ -198,7 +198,7 @@ func TestData(t *testing.T) {
 		if now := b.read(t, "x").Header.Revision; err != nil || rev < now {
 			t.Errorf("revision %d, %v, want %d", rev, err, now)
 		}
-		if err := b.do(t, &action.Snapshot{}, "member=m2", "file=backup/one.db"); err == nil || !strings.Contains(err.Error(), "exists already") {
+		if err := b.do(t, &action.Snapshot{}, "member=m2", "file=backup/one.db"); err == nil || !strings.Contains(err.Error(), "already exists") {
 			t.Errorf("overwritten without being told: %v", err)
 		}
 		b.must(t, &action.Snapshot{}, "member=m2", "file=backup/one.db", "replace=true")
@@ -299,7 +299,7 @@ func TestBadArguments(t *testing.T) {
 		{&action.Snapshot{}, []string{"file=/etc/passwd"}, "relative"},
 		{&action.Snapshot{}, []string{"file=../x"}, "relative"},
 		{&action.Snapshot{}, []string{"file=a/../../x"}, "relative"},
-		{&action.SnapshotSave{}, []string{"label=a/b"}, "lower case"},
+		{&action.SnapshotSave{}, []string{"label=a/b"}, "lowercase"},
 		{&action.SnapshotSave{}, []string{"survivor=true"}, "name the member"},
 		{&action.SnapshotVerify{}, []string{"member=m1", "snapshot=/etc/passwd"}, "relative"},
 		{&action.SnapshotVerify{}, []string{"member=m1", "store=/s"}, "expected one of them"},
@@ -307,7 +307,7 @@ func TestBadArguments(t *testing.T) {
 		{&action.Watch{}, []string{"name=a", "key=k", "from-revision=-1"}, "from-revision"},
 		{&action.Watch{}, []string{"name=a", "key=k", "copies=0"}, "copies"},
 		{&action.Txn{}, []string{"key=a", "then=b", "read-revision=3"}, "with read only"},
-		{&action.Txn{}, []string{"key=a", "then=b", "also=a=c"}, "other keys"},
+		{&action.Txn{}, []string{"key=a", "then=b", "also=a=c"}, "keys other than"},
 		{&action.Txn{}, []string{"key=a", "then=b", "prefix=true"}, "with guard and is"},
 		{&action.Etcdctl{}, []string{"args=put,a", "input=b", "password=c"}, "one of them"},
 		{&action.Renew{}, []string{"pair=root"}, "server, peer, client or ca"},

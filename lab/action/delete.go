@@ -14,9 +14,9 @@ import (
 
 // Delete deletes a key, or all that begin with it.
 type Delete struct {
-	Key     string       `need:"yes" doc:"key, or prefix of keys"`
+	Key     string       `need:"yes" doc:"key or key prefix"`
 	Prefix  bool         `doc:"all keys with this prefix"`
-	Through lab.Selector `doc:"members to ask, one after the other (default: one that answers)"`
+	Through lab.Selector `doc:"members to try, in turn (default: one that responds)"`
 }
 
 func (*Delete) Doc() string { return "Delete a key or a prefix, and verify it" }

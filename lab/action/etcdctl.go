@@ -12,13 +12,13 @@ import (
 
 // Etcdctl runs any command of etcdctl.
 type Etcdctl struct {
-	Args    []string      `need:"yes" doc:"command with its arguments"`
-	Says    string        `doc:"text that the answer must contain"`
-	Through lab.Selector  `doc:"members to ask, one after the other (default: one that answers)"`
+	Args    []string      `need:"yes" doc:"command and its arguments"`
+	Says    string        `doc:"text that the output must contain"`
+	Through lab.Selector  `doc:"members to try, in turn (default: one that responds)"`
 	Timeout time.Duration `default:"5s" min:"1ms" doc:"--command-timeout of etcdctl"`
 	Input   string        `doc:"text to pass on standard input, such as the lines of a transaction"`
 	// A name and not a password, so that no record holds one.
-	Password string `doc:"name of a password to pass on standard input; the lab makes the password from the name"`
+	Password string `doc:"name of a password to pass on standard input; the lab derives the password from the name"`
 }
 
 func (c *Etcdctl) Valid() error {

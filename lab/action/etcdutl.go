@@ -11,8 +11,8 @@ import (
 
 // Etcdutl runs any command of etcdutl.
 type Etcdutl struct {
-	Member lab.Selector `need:"yes" doc:"member on whose host it runs"`
-	Args   []string     `need:"yes" doc:"command with its arguments; paths are relative to the lab's directory on the host"`
+	Member lab.Selector `need:"yes" doc:"member whose host to run it on"`
+	Args   []string     `need:"yes" doc:"command and its arguments; paths are relative to the lab's directory on the host"`
 	Says   string       `doc:"text that the output must contain"`
 }
 

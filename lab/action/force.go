@@ -11,10 +11,10 @@ import (
 
 // ForceNewCluster makes one survivor a cluster of its own.
 type ForceNewCluster struct {
-	Member lab.Selector `need:"yes" doc:"member that survived"`
+	Member lab.Selector `need:"yes" doc:"surviving member"`
 }
 
-func (*ForceNewCluster) Doc() string { return "Make one survivor a cluster of one member" }
+func (*ForceNewCluster) Doc() string { return "Turn one survivor into a single-member cluster" }
 
 // forceFlag is the setting, and the flag, in question.
 const forceFlag = "force-new-cluster"
@@ -36,7 +36,7 @@ func (a *ForceNewCluster) Do(ctx context.Context, e *lab.Env) error {
 			return fmt.Errorf("can't find out whether %s is down: %w", o.Name, err)
 		}
 		if st.Running {
-			return lab.Failf("%s runs. Before force-new-cluster on %s, stop all other members", o.Name, m.Name)
+			return lab.Failf("%s is running. Before force-new-cluster on %s, stop all other members", o.Name, m.Name)
 		}
 	}
 	for _, s := range e.Look(ctx) {

@@ -10,8 +10,8 @@ import (
 // Get reads a key and journals what it found.
 type Get struct {
 	Key          string       `need:"yes" doc:"key"`
-	Serializable bool         `doc:"ask the member alone; the answer may be old"`
-	Through      lab.Selector `doc:"members to ask, one after the other (default: one that answers)"`
+	Serializable bool         `doc:"read from the member alone; the result may be stale"`
+	Through      lab.Selector `doc:"members to try, in turn (default: one that responds)"`
 }
 
 func (*Get) Doc() string { return "Read a key" }

@@ -17,9 +17,9 @@ import (
 
 // Lease grants a lease and writes keys that die with it.
 type Lease struct {
-	Name  string        `need:"yes" doc:"name of the lease for later steps; the key lease/NAME is written with it"`
+	Name  string        `need:"yes" doc:"lease name for later steps; the key lease/NAME is attached to it"`
 	TTL   time.Duration `need:"yes" min:"1s" doc:"time to live, in whole seconds"`
-	Key   string        `doc:"also write this key with the lease"`
+	Key   string        `doc:"also write this key and attach it to the lease"`
 	Value string        `doc:"value of the keys"`
 }
 

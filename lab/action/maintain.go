@@ -11,7 +11,7 @@ import (
 // Compact deletes the history below a revision.
 type Compact struct {
 	Revision int64 `min:"1" doc:"revision to compact at (default: the current one)"`
-	Physical bool  `doc:"wait until the space can be used again"`
+	Physical bool  `doc:"wait until the space is reusable"`
 }
 
 func (*Compact) Doc() string { return "Compact the history below a revision" }
@@ -38,10 +38,10 @@ func (a *Compact) Do(ctx context.Context, e *lab.Env) error {
 
 // Defrag defragments the databases of members.
 type Defrag struct {
-	Member lab.Selector `default:"all" doc:"members, one after the other, the leader last; each stops answering meanwhile"`
+	Member lab.Selector `default:"all" doc:"members to defragment one at a time, leader last; each is unresponsive while it runs"`
 }
 
-func (*Defrag) Doc() string { return "Defragment members, one after the other" }
+func (*Defrag) Doc() string { return "Defragment members one at a time" }
 
 func (a *Defrag) Do(ctx context.Context, e *lab.Env) error {
 	nodes, err := etcd.SelectNodes(e.Cluster, a.Member)

@@ -12,8 +12,8 @@ import (
 
 // MemberAdd adds a member and starts it.
 type MemberAdd struct {
-	Member  lab.Selector `default:"spare" doc:"node that becomes a member"`
-	Learner bool         `default:"true" doc:"add it as a learner, which votes only after member-promote"`
+	Member  lab.Selector `default:"spare" doc:"node to add as a member"`
+	Learner bool         `default:"true" doc:"add it as a learner, which can't vote until member-promote"`
 	URL     string       `default:"own" oneof:"own wrong" doc:"peer URL: own, or wrong (nothing listens there, and no member is started)"`
 	Start   bool         `default:"true" doc:"also start it with an empty data directory"`
 }
@@ -57,8 +57,8 @@ func old(m *lab.Node) string {
 // MemberPromote makes a learner a voting member.
 type MemberPromote struct {
 	Member lab.Selector `default:"learner" doc:"learner to promote"`
-	Lag    int          `default:"100" doc:"raft entries that it may be behind the leader"`
-	Now    bool         `doc:"promote at once, without waiting for the learner to catch up"`
+	Lag    int          `default:"100" doc:"maximum lag behind the leader, in raft entries"`
+	Now    bool         `doc:"promote immediately, without waiting for the learner to catch up"`
 }
 
 func (*MemberPromote) Doc() string { return "Promote a learner once it has caught up" }
@@ -95,7 +95,7 @@ type MemberUpdate struct {
 	URL    string       `need:"yes" oneof:"own lab wrong" doc:"new peer URL: own (from its configuration), lab (its host in the lab) or wrong (nothing listens there)"`
 }
 
-func (*MemberUpdate) Doc() string { return "Change the peer URL of a member" }
+func (*MemberUpdate) Doc() string { return "Change a member's peer URL" }
 
 func (a *MemberUpdate) Do(ctx context.Context, e *lab.Env) error {
 	m, err := etcd.SelectNode(e.Cluster, a.Member)
@@ -134,14 +134,14 @@ func (a *MemberUpdate) Do(ctx context.Context, e *lab.Env) error {
 		s.Delete("discovery-srv-name")
 	})
 	if err == nil {
-		e.Note(m.Name, "configuration: listens at its address in the lab from the next restart on")
+		e.Note(m.Name, "configuration: listens on its lab address after the next restart")
 	}
 	return err
 }
 
 // MoveLeader moves leadership to another member.
 type MoveLeader struct {
-	To lab.Selector `default:"follower" doc:"member that becomes the leader"`
+	To lab.Selector `default:"follower" doc:"member to transfer leadership to"`
 }
 
 func (*MoveLeader) Doc() string { return "Move leadership to another member" }

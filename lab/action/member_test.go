@@ -269,7 +269,7 @@ func TestForceNewCluster(t *testing.T) {
 	t.Parallel()
 	b := up(t, 2, 1, nil)
 	b.must(t, &action.Put{}, "key=kept", "value=yes")
-	b.refused(t, "m2 runs", &action.ForceNewCluster{}, "member=m1")
+	b.refused(t, "m2 is running", &action.ForceNewCluster{}, "member=m1")
 	if l := b.list(t); l.Voters() != 2 {
 		t.Fatal("refused, and yet it did something")
 	}

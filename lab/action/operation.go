@@ -26,7 +26,7 @@ func Operations() map[string]func() lab.Action {
 type Operation struct {
 	operation.Operation      // nil for one that consists of others
 	BackupFirst         bool `yaml:"backup-first" doc:"save a backup first"`
-	BreakQuorum         bool `yaml:"break-quorum" doc:"continue even if a step will lose the quorum"`
+	BreakQuorum         bool `yaml:"break-quorum" doc:"continue even if a step will lose quorum"`
 	Killed
 
 	kind operation.Kind
@@ -86,7 +86,7 @@ func (o *Operation) Do(ctx context.Context, e *lab.Env) error {
 // Killed is an argument of all actions that run an operation. Drills show with it that an
 // operation survives the death of etcdrill.
 type Killed struct {
-	Cut int `doc:"(for tests) stop when the journal has so many records, as if killed; resume or rollback must follow"`
+	Cut int `doc:"(for tests) stop as if killed once the journal has this many records; follow with resume or rollback"`
 }
 
 // LimitsSteps tells the engine not to limit the action, because each step of the
@@ -119,13 +119,13 @@ func (k Killed) ended(e *lab.Env, err error) error {
 	case err != nil:
 		return err
 	}
-	return lab.KeyErrorf("{cut}: the operation ended before it had so many records")
+	return lab.KeyErrorf("{cut}: the operation ended before it had that many records")
 }
 
 // Unfinished has the arguments of the actions that end an unfinished operation.
 type Unfinished struct {
 	Killed
-	LoseWrites bool `yaml:"lose-writes" json:",omitempty" doc:"roll back even if clients lose writes that a restored cluster has accepted"`
+	LoseWrites bool `yaml:"lose-writes" json:",omitempty" doc:"roll back even if that discards writes the restored cluster has accepted"`
 }
 
 func (u Unfinished) end(ctx context.Context, e *lab.Env, how func(context.Context, *lab.Env, operation.Table, operation.Options) error) error {
@@ -142,7 +142,7 @@ func (u Unfinished) end(ctx context.Context, e *lab.Env, how func(context.Contex
 // Resume continues an operation that did not end.
 type Resume struct{ Unfinished }
 
-func (*Resume) Doc() string { return "Continue an interrupted operation" }
+func (*Resume) Doc() string { return "Resume an interrupted operation" }
 
 func (a *Resume) Do(ctx context.Context, e *lab.Env) error { return a.end(ctx, e, operation.Resume) }
 

@@ -44,8 +44,8 @@ func TestOperations(t *testing.T) {
 	b.refused(t, "Use `grow`", perform("shrink"), "to=4")
 	b.refused(t, "more than 2", perform("grow"), "to=2")
 	b.refused(t, "nodes that join: want 2", perform("grow"), "to=5")
-	b.refused(t, "is a member already", perform("replace"), "member=m1", "with=m2")
-	b.refused(t, "m4 is no member", perform("replace"), "member=m4", "with=m4")
+	b.refused(t, "is already a member", perform("replace"), "member=m1", "with=m2")
+	b.refused(t, "m4 is not a member", perform("replace"), "member=m4", "with=m4")
 	b.refused(t, "on its own host", perform("replace"), "member=m1", "with=m1")
 	b.refused(t, "no unfinished operation", &action.Resume{})
 	if all, err := operation.List(b.Cluster); err != nil || len(all) > 0 {
@@ -181,7 +181,7 @@ func TestOneByOne(t *testing.T) {
 	if now := b.leader(t); now == out || pids()[out] != 0 {
 		t.Errorf("%s was suspended: leader %s, processes %v", out, now, pids())
 	}
-	b.refused(t, "would lose the quorum", perform("suspend"), "member="+b.leader(t))
+	b.refused(t, "would lose quorum", perform("suspend"), "member="+b.leader(t))
 	b.must(t, perform("unsuspend"))
 	if pids()[out] == 0 {
 		t.Errorf("%s was not started again", out)
@@ -193,7 +193,7 @@ func TestOneByOne(t *testing.T) {
 	if n := b.Notes(); strings.Count(n, "nothing to do") != 2 {
 		t.Errorf("without an alarm, without free space: %s", n)
 	}
-	if err := b.do(t, perform("free-space"), "cut=99"); err == nil || !strings.Contains(err.Error(), "before it had so many records") {
+	if err := b.do(t, perform("free-space"), "cut=99"); err == nil || !strings.Contains(err.Error(), "before it had that many records") {
 		t.Errorf("a cut behind the end: %v", err)
 	}
 	cli, err := etcd.Client(b.Cluster)

@@ -20,7 +20,7 @@ import (
 type Start struct {
 	Member lab.Selector `need:"yes" doc:"members"`
 	State  string       `oneof:"new existing" doc:"initial-cluster-state: new or existing (default: as configured)"`
-	Empty  bool         `doc:"with state new: also start members without data, which found a new, empty cluster"`
+	Empty  bool         `doc:"with state new: also start members that have no data, which bootstrap a new, empty cluster"`
 	Ready  bool         `doc:"wait until it is ready (/readyz)"`
 }
 
@@ -117,8 +117,8 @@ func (a *Stop) Do(ctx context.Context, e *lab.Env) error {
 // Restart stops and starts processes.
 type Restart struct {
 	Member  lab.Selector `need:"yes" doc:"members, or other nodes"`
-	Process string       `oneof:"PROGRAMS" doc:"program to restart (default: the first one of the node, usually etcd)"`
-	Rolling bool         `doc:"one after the other, each ready before the next"`
+	Process string       `oneof:"PROGRAMS" doc:"process to restart (default: the node's first process, usually etcd)"`
+	Rolling bool         `doc:"one at a time, waiting for each to be ready"`
 	Ready   bool         `doc:"wait until all are ready (/readyz)"`
 }
 
@@ -165,11 +165,11 @@ func restart(ctx context.Context, e *lab.Env, ps []*lab.Process, rolling, wait b
 // Reconfigure changes the configuration of members, or the flags of another program.
 type Reconfigure struct {
 	Member  lab.Selector      `need:"yes" doc:"members"`
-	Process string            `oneof:"kube-apiserver kube-controller-manager kube-scheduler" doc:"program whose flags are changed: kube-apiserver, kube-controller-manager or kube-scheduler (default: etcd)"`
-	Set     map[string]string `need:"yes" doc:"settings of etcd's configuration file, such as log-level: debug, or flags; an empty value removes a setting"`
-	Copy    bool              `doc:"keep a copy of the old file beside it, as NAME.bak"`
-	Restart bool              `default:"true" doc:"restart them, so that the change takes effect"`
-	Rolling bool              `doc:"restart one after the other, each ready before the next"`
+	Process string            `oneof:"kube-apiserver kube-controller-manager kube-scheduler" doc:"process whose flags to change: kube-apiserver, kube-controller-manager or kube-scheduler (default: etcd)"`
+	Set     map[string]string `need:"yes" doc:"etcd configuration file settings, such as log-level: debug, or flags; an empty value removes a setting"`
+	Copy    bool              `doc:"keep a copy of the old file next to it as NAME.bak"`
+	Restart bool              `default:"true" doc:"restart them so that the change takes effect"`
+	Rolling bool              `doc:"restart one at a time, waiting for each to be ready"`
 }
 
 func (a *Reconfigure) Valid() error {
@@ -184,7 +184,7 @@ func (a *Reconfigure) Valid() error {
 	return nil
 }
 
-func (*Reconfigure) Doc() string { return "Change settings of members" }
+func (*Reconfigure) Doc() string { return "Change member settings" }
 
 func (a *Reconfigure) Needs() []lab.Capability { return lab.NeedsOf(a.Process) }
 
@@ -234,7 +234,7 @@ func (a *Reconfigure) Do(ctx context.Context, e *lab.Env) error {
 		}
 		for _, c := range changes {
 			if c.Now == "" && !c.Idle && a.Set[c.Key] != "" {
-				return lab.Failf("the etcd of %s has no setting %s, or has it under another name that is set already", m.Name, c.Key)
+				return lab.Failf("etcd on %s has no setting %s, or it is already set under another name", m.Name, c.Key)
 			}
 		}
 		if err := settings.Reconfigure(ctx, m, change); err != nil {

@@ -11,7 +11,7 @@ import (
 type Put struct {
 	Key     string       `need:"yes" doc:"key"`
 	Value   string       `need:"yes" doc:"value of the key"`
-	Through lab.Selector `doc:"members to ask, one after the other (default: one that answers)"`
+	Through lab.Selector `doc:"members to try, in turn (default: one that responds)"`
 }
 
 func (*Put) Doc() string { return "Write a key and verify it" }

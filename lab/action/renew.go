@@ -16,13 +16,13 @@ type Renew struct {
 	Member  lab.Selector  `need:"yes" doc:"members"`
 	Pair    string        `oneof:"server peer client ca" doc:"certificates to renew: server, peer, client (with new keys) or ca (default: server, peer and client)"`
 	By      string        `default:"old" oneof:"old new" doc:"CA that issues them: old or new"`
-	Lasts   time.Duration `default:"8760h" min:"1s" doc:"validity from now on"`
-	Clients bool          `doc:"also renew the certificate of the lab's clients"`
+	Lasts   time.Duration `default:"8760h" min:"1s" doc:"validity period, starting now"`
+	Clients bool          `doc:"also renew the lab's client certificate"`
 }
 
 const caPair = "ca"
 
-func (*Renew) Doc() string { return "Replace certificates by new ones" }
+func (*Renew) Doc() string { return "Replace certificates with new ones" }
 
 func (a *Renew) Do(ctx context.Context, e *lab.Env) error {
 	nodes, err := etcd.SelectNodes(e.Cluster, a.Member)

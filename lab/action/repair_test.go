@@ -116,7 +116,7 @@ func TestRepair(t *testing.T) {
 		t.Errorf("repaired without damage: %s", n)
 	}
 	b.refused(t, "the same data as the majority", perform("repair"), "member=m2")
-	b.refused(t, "m4 is no member", perform("repair"), "member=m4")
+	b.refused(t, "m4 is not a member", perform("repair"), "member=m4")
 	b.refused(t, "names all members", perform("repair"), "member=voters", "force=true")
 
 	// One that does not answer is not taken for right.
@@ -127,7 +127,7 @@ func TestRepair(t *testing.T) {
 	// An alarm that a member left behind which is long gone: the data is equal.
 	m3 := id("m3")
 	b.raise(t, 0xdead)
-	b.refused(t, "`repair` ends CORRUPT", perform("shrink"), "to=2")
+	b.refused(t, "`repair` clears CORRUPT", perform("shrink"), "to=2")
 	b.Notes()
 	b.must(t, perform("repair"), "stay-away=200ms")
 	if n := b.Notes(); !strings.Contains(n, "Only the alarm") || !strings.Contains(n, "CORRUPT of dead") {
@@ -184,8 +184,8 @@ func TestRepairWithoutMajority(t *testing.T) {
 	b.rot(t, "m2", "what-is-right", "what-is-wrong")
 	b.rot(t, "m3", "what-is-right", "what-is-worse")
 	b.raise(t, 0)
-	b.refused(t, "the hashes don't tell which data is right", perform("repair"))
-	b.refused(t, "the hashes don't tell which data is right", perform("repair"), "member=m2")
+	b.refused(t, "the hashes don't show which data is right", perform("repair"))
+	b.refused(t, "the hashes don't show which data is right", perform("repair"), "member=m2")
 
 	// The removal is stored although the alarm forbids writes. So the last member goes on
 	// alone, even after it crashed at that moment.

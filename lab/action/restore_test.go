@@ -27,7 +27,7 @@ func TestRestoreActions(t *testing.T) {
 	}
 	b.must(t, &action.Copy{}, "member=m1", "from=data", "to=nightly")
 	b.must(t, &action.Copy{}, "member=m1", "from=nightly", "to=data", "replace=true")
-	if err := b.do(t, &action.Copy{}, "member=m1", "from=data", "to=nightly"); err == nil || !strings.Contains(err.Error(), "exists already") {
+	if err := b.do(t, &action.Copy{}, "member=m1", "from=data", "to=nightly"); err == nil || !strings.Contains(err.Error(), "already exists") {
 		t.Errorf("copied over another: %v", err)
 	}
 	b.must(t, &action.Start{}, "member=m1", "ready=true")

@@ -14,15 +14,15 @@ import (
 // RestoreAlone restores single members. Drills show with it what goes wrong then. The
 // right way is recovery.Restore.
 type RestoreAlone struct {
-	Member lab.Selector `need:"yes" doc:"members, each restored for itself; they must be stopped"`
+	Member lab.Selector `need:"yes" doc:"members to restore, each independently; they must be stopped"`
 	From   string       `need:"yes" doc:"node that has the snapshot"`
-	File   string       `need:"yes" doc:"file with the snapshot, below the lab's directory"`
+	File   string       `need:"yes" doc:"snapshot file under the lab's directory"`
 	Token  string       `doc:"cluster token (default: the old one)"`
-	Bump   int64        `min:"0" doc:"raise the revision by this much and mark older ones as compacted (default: don't)"`
+	Bump   int64        `min:"0" doc:"bump the revision by this much and mark older revisions as compacted (default: no bump)"`
 	Start  bool         `doc:"start the members afterwards"`
 }
 
-func (*RestoreAlone) Doc() string { return "Restore single members without any safeguard" }
+func (*RestoreAlone) Doc() string { return "Restore individual members with no safeguards" }
 
 func (a *RestoreAlone) Do(ctx context.Context, e *lab.Env) error {
 	targets, err := etcd.SelectNodes(e.Cluster, a.Member)

@@ -17,9 +17,9 @@ import (
 type Seed struct {
 	Count   int          `default:"1000" min:"1" doc:"number of keys"`
 	Size    lab.Bytes    `default:"1KiB" min:"1" max:"1MiB" doc:"bytes per value (random, so they don't compress)"`
-	Prefix  string       `default:"seed/" doc:"prefix of the keys, followed by a number"`
-	Single  bool         `doc:"write each key by itself, so that each has a revision of its own"`
-	Through lab.Selector `doc:"members to ask (default: all that answer)"`
+	Prefix  string       `default:"seed/" doc:"key prefix; a number is appended"`
+	Single  bool         `doc:"write keys one at a time, so that each gets its own revision"`
+	Through lab.Selector `doc:"members to ask (default: all that respond)"`
 }
 
 // Limits of etcd's defaults: operations per transaction, and bytes per request

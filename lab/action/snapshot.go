@@ -22,7 +22,7 @@ type Snapshot struct {
 	Replace bool         `doc:"replace an existing file"`
 }
 
-func (*Snapshot) Doc() string { return "Save a snapshot into a file on a member's host" }
+func (*Snapshot) Doc() string { return "Save a snapshot to a file on a member's host" }
 
 func (a *Snapshot) Do(ctx context.Context, e *lab.Env) error {
 	m, err := etcd.SelectNode(e.Cluster, a.Member)
@@ -36,13 +36,13 @@ func (a *Snapshot) Do(ctx context.Context, e *lab.Env) error {
 			return err
 		}
 		if there {
-			return fmt.Errorf("%s exists already on %s. Choose another name, or set `replace`", a.File, m.Name)
+			return fmt.Errorf("%s already exists on %s. Choose another name, or set `replace`", a.File, m.Name)
 		}
 	}
 	// The snapshot must have the present revision, if there is a quorum that knows it.
 	floor, err := a.floor(ctx, e)
 	if err != nil {
-		e.Note(m.Name, "the cluster has no quorum, so the snapshot may miss writes (%s)", err)
+		e.Note(m.Name, "the cluster has no quorum, so the snapshot may be missing writes (%s)", err)
 	}
 	if _, err := m.Host.Run(ctx, lab.Cmd{Argv: []string{"mkdir", "-p", "-m", "0700", path.Dir(file)}}); err != nil {
 		return err

@@ -12,14 +12,14 @@ import (
 // SnapshotSave saves and verifies a snapshot; see backup.SaveSnapshot.
 type SnapshotSave struct {
 	Member   lab.Selector  `doc:"member to save from (default: a follower that has caught up)"`
-	Label    string        `doc:"label, by which later steps find it"`
-	Store    string        `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: that of the lab)"`
-	Survivor bool          `doc:"also without a quorum: what this member knows, which may not be everything"`
+	Label    string        `doc:"label that later steps can refer to"`
+	Store    string        `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the lab's store)"`
+	Survivor bool          `doc:"save even without a quorum; this member's data may be incomplete"`
 	NoBoot   bool          `yaml:"no-boot" doc:"don't start a throwaway member from it"`
-	Timeout  time.Duration `doc:"limit for the transfer (default: by the size of the database)"`
+	Timeout  time.Duration `doc:"transfer timeout (default: based on the database size)"`
 
 	Compress   bool     `doc:"compress it (zstd)"`
-	Recipients []string `doc:"encrypt it (age) for these public keys; its index stays readable"`
+	Recipients []string `doc:"encrypt it with age to these public keys; its index stays readable"`
 }
 
 func (a *SnapshotSave) save(member string) *backup.SaveSnapshot {
@@ -48,11 +48,11 @@ func (a *SnapshotSave) Do(ctx context.Context, e *lab.Env) error {
 
 // SnapshotVerify verifies a snapshot; see backup.Verify.
 type SnapshotVerify struct {
-	Snapshot string       `default:"latest" doc:"name or label of a snapshot, latest, or the path of a file"`
-	Member   lab.Selector `doc:"the file is on the host of this member"`
-	Store    string       `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: that of the lab)"`
+	Snapshot string       `default:"latest" doc:"snapshot name or label, latest, or a file path"`
+	Member   lab.Selector `doc:"member whose host has the file"`
+	Store    string       `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the lab's store)"`
 	Boot     bool         `doc:"also start a throwaway member from it"`
-	Foreign  bool         `doc:"allow a snapshot of another cluster"`
+	Foreign  bool         `doc:"allow a snapshot from another cluster"`
 	Identity string       `doc:"file with age secret keys, for an encrypted snapshot"`
 }
 
@@ -61,7 +61,7 @@ func (a *SnapshotVerify) Valid() error {
 	case a.Member.Text != "" && a.Store != "":
 		return lab.KeyErrorf("{member}, {store}: expected one of them")
 	case a.Member.Text != "" && !lab.IsBelow(a.Snapshot):
-		return lab.KeyErrorf("{snapshot}: %q: expected a relative path below the lab's directory", a.Snapshot)
+		return lab.KeyErrorf("{snapshot}: %q: expected a relative path under the lab's directory", a.Snapshot)
 	}
 	return nil
 }

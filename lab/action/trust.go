@@ -12,12 +12,12 @@ import (
 type Trust struct {
 	Member  lab.Selector `need:"yes" doc:"members"`
 	CA      string       `yaml:"ca" need:"yes" oneof:"old new both" doc:"CA to trust: old, new or both"`
-	Clients bool         `doc:"also for the lab's clients"`
+	Clients bool         `doc:"also apply to the lab's clients"`
 }
 
 var authorities = map[string][]string{"old": {pki.OldCA}, "new": {pki.NewCA}, "both": {pki.OldCA, pki.NewCA}}
 
-func (*Trust) Doc() string { return "Change the CA that members trust; a restart applies it" }
+func (*Trust) Doc() string { return "Change the CA that members trust (applied on restart)" }
 
 func (a *Trust) Do(ctx context.Context, e *lab.Env) error {
 	nodes, err := etcd.SelectNodes(e.Cluster, a.Member)
@@ -45,13 +45,13 @@ func putTrust(ctx context.Context, e *lab.Env, nodes []*lab.Node, clients bool, 
 		if err := pki.PutTrust(ctx, m, authorities...); err != nil {
 			return err
 		}
-		e.Note(m.Name, "trusts %s from its next start on", what)
+		e.Note(m.Name, "trusts %s after its next start", what)
 	}
 	if clients {
 		if err := pki.SaveTrust(pki.Dir(e.Cluster), authorities...); err != nil {
 			return err
 		}
-		e.Note("", "the lab's clients trust %s from their next connection on", what)
+		e.Note("", "the lab's clients trust %s on new connections", what)
 	}
 	return nil
 }

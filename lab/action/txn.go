@@ -18,19 +18,19 @@ import (
 type Txn struct {
 	Key          string            `need:"yes" doc:"key to write"`
 	Guard        string            `doc:"key to compare (default: the one to write)"`
-	Prefix       bool              `doc:"compare all keys that begin with guard"`
-	Is           string            `doc:"value to compare with; empty: the key must not exist"`
-	Then         string            `need:"yes" doc:"value to write if the comparison holds"`
-	Also         map[string]string `doc:"more keys to write if the comparison holds, as KEY: VALUE"`
-	Read         string            `doc:"key to read after that, if the comparison holds"`
-	ReadRevision int64             `yaml:"read-revision" min:"1" doc:"revision at which it is read (default: the newest)"`
+	Prefix       bool              `doc:"compare all keys that have guard as a prefix"`
+	Is           string            `doc:"value to compare with; if empty, the key must not exist"`
+	Then         string            `need:"yes" doc:"value to write if the comparison succeeds"`
+	Also         map[string]string `doc:"more keys to write if the comparison succeeds, as KEY: VALUE"`
+	Read         string            `doc:"key to read after that, if the comparison succeeds"`
+	ReadRevision int64             `yaml:"read-revision" min:"1" doc:"revision to read it at (default: the latest)"`
 	Else         string            `doc:"value to write if the comparison fails (default: write nothing)"`
-	Through      lab.Selector      `doc:"member to ask (default: one that answers)"`
+	Through      lab.Selector      `doc:"member to ask (default: one that responds)"`
 }
 
 func (t *Txn) Valid() error {
 	if _, twice := t.Also[t.Key]; twice {
-		return lab.KeyErrorf("{also}: %s: expected other keys than the one of key", t.Key)
+		return lab.KeyErrorf("{also}: %s: expected keys other than the one in key", t.Key)
 	}
 	if t.Prefix && (t.Guard == "" || t.Is == "" || t.Read != "") {
 		return lab.KeyErrorf("{prefix}: expected with {guard} and {is}, and without read")

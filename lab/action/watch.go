@@ -14,12 +14,12 @@ import (
 type Watch struct {
 	Name          string       `need:"yes" doc:"name of the watch for later steps"`
 	Through       lab.Selector `doc:"members that may serve the watch (default: all voting members)"`
-	Key           string       `need:"yes" doc:"key, or prefix of keys"`
+	Key           string       `need:"yes" doc:"key or key prefix"`
 	Prefix        bool         `doc:"all keys with this prefix"`
 	RequireLeader bool         `yaml:"require-leader" doc:"end the watch if its member has no leader"`
 	FromRevision  int64        `yaml:"from-revision" min:"1" doc:"first revision to see (default: the next one)"`
-	Copies        int          `default:"1" min:"1" max:"10000" doc:"number of equal watches on one stream"`
-	Progress      bool         `doc:"ask etcd at once how far the watch is"`
+	Copies        int          `default:"1" min:"1" max:"10000" doc:"number of identical watches on one stream"`
+	Progress      bool         `doc:"request a progress notification from etcd immediately"`
 }
 
 func (*Watch) Doc() string { return "Open a watch, for later `check: watch` steps" }
@@ -60,13 +60,13 @@ func (a *Watch) Do(ctx context.Context, e *lab.Env) error {
 // Wait lets time pass.
 type Wait struct{}
 
-func (*Wait) Doc() string { return "Wait for the time that `for` says" }
+func (*Wait) Doc() string { return "Wait for the duration given in `for`" }
 
 func (*Wait) Impact() lab.Impact { return lab.ReadOnly }
 
 func (*Wait) Do(ctx context.Context, e *lab.Env) error {
 	if e.For <= 0 {
-		return fmt.Errorf("say how long with `for`")
+		return fmt.Errorf("set the duration with `for`")
 	}
 	t := time.NewTimer(e.For)
 	defer t.Stop()

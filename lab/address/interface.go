@@ -22,7 +22,7 @@ type Interface struct {
 func FindOwn(ctx context.Context, h lab.Host) (Interface, error) {
 	found, err := Find(ctx, h, h.Addr())
 	if err == nil && found.Name == "" {
-		err = fmt.Errorf("%s: no network interface has its address %s. Name one of its own in the inventory (`internal`)", h.Name(), h.Addr())
+		err = fmt.Errorf("%s: no network interface has its address %s. Set one of its own addresses in the inventory (`internal`)", h.Name(), h.Addr())
 	}
 	return found, err
 }

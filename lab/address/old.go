@@ -127,10 +127,10 @@ func writeOldAddresses(node string, changes []Change, ports []string, settled bo
 	for _, c := range changes {
 		six = six || strings.Contains(c.Old+c.New, ":")
 		if strings.Contains(c.Old, ":") != strings.Contains(c.New, ":") {
-			return "", lab.Failf("%s and %s: an address of IPv4 can't lead to one of IPv6", c.Old, c.New)
+			return "", lab.Failf("%s and %s: an IPv4 address can't be redirected to an IPv6 address", c.Old, c.New)
 		}
 		if strings.Contains(c.Old, ":") != strings.Contains(changes[0].Old, ":") {
-			return "", lab.Failf("%s and %s: expected addresses of one kind, IPv4 or IPv6", changes[0].Old, c.Old)
+			return "", lab.Failf("%s and %s: expected addresses of the same family, IPv4 or IPv6", changes[0].Old, c.Old)
 		}
 		if c.Node == node {
 			own = append(own, c)

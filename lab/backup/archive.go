@@ -57,7 +57,7 @@ func (e Entry) files() []member {
 func (e Entry) Export(ctx context.Context, to, identity string, how Packing) error {
 	snapshot := strings.HasSuffix(to, dataExt) && how.Ext() == ""
 	if want := archiveExt + how.Ext(); !snapshot && !strings.HasSuffix(to, want) {
-		return fmt.Errorf("export to %s: expected a name that ends with %s, or with %s for the snapshot alone", to, want, dataExt)
+		return fmt.Errorf("export to %s: expected a name that ends with %s, or with %s for just the snapshot", to, want, dataExt)
 	}
 	return e.with(ctx, identity, func(file string, _ *datadir.Database) error {
 		r, err := e.store.get(ctx, e.Name+indexExt)
@@ -159,9 +159,9 @@ func sumsOf(files []member) string {
 
 // Import reads an archive.
 type Import struct {
-	Store    string    `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: that of the lab)"`
+	Store    string    `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the cluster's own store)"`
 	Identity string    `doc:"file with age secret keys, for an encrypted archive"`
-	MaxSize  lab.Bytes `yaml:"max-size" default:"16GiB" doc:"limit for the unpacked size"`
+	MaxSize  lab.Bytes `yaml:"max-size" default:"16GiB" doc:"limit on the unpacked size"`
 }
 
 // Do imports the backup of an archive into the store, and returns its name. It first
@@ -288,7 +288,7 @@ func (u *unpacking) read(r io.Reader) error {
 	}
 	files := Entry{Name: u.name, Backup: b}.files()
 	if want := sumsOf(append([]member{{name: u.name + indexExt, sum: first[1]}}, files...)); want != string(sums) {
-		return u.refuse("the checksums of what its index tells of", "others")
+		return u.refuse("the checksums of the files in its index", "others")
 	}
 	left := u.max
 	for _, f := range files {
@@ -307,9 +307,9 @@ func (u *unpacking) read(r io.Reader) error {
 	}
 	switch h, err := u.in.Next(); {
 	case err == nil:
-		return u.refuse("its end, after all that the index tells of", fmt.Sprintf("%q", h.Name))
+		return u.refuse("its end, after the last file in its index", fmt.Sprintf("%q", h.Name))
 	case err != io.EOF:
-		return u.refuse("a tar archive that is whole", err.Error())
+		return u.refuse("a complete tar archive", err.Error())
 	}
 	// Read to the end, because only there the decompression reports missing data.
 	if n, err := r.Read(make([]byte, 1)); n > 0 || err != nil && err != io.EOF {
@@ -325,7 +325,7 @@ func (u *unpacking) next(name string) (size int64, err error) {
 	case err == io.EOF:
 		return 0, u.refuse(name, "its end")
 	case err != nil:
-		return 0, u.refuse("a tar archive that is whole", err.Error())
+		return 0, u.refuse("a complete tar archive", err.Error())
 	case h.Typeflag != tar.TypeReg || h.Name != name:
 		return 0, u.refuse("the plain file "+name, fmt.Sprintf("%q, type %q, to %q", h.Name, h.Typeflag, h.Linkname))
 	}
@@ -343,7 +343,7 @@ func (u *unpacking) small(name string) ([]byte, error) {
 	}
 	data, err := io.ReadAll(u.in)
 	if err != nil {
-		return nil, u.refuse("a tar archive that is whole", err.Error())
+		return nil, u.refuse("a complete tar archive", err.Error())
 	}
 	return data, nil
 }
@@ -368,7 +368,7 @@ func (u *unpacking) large(f member) error {
 		return cerr
 	}
 	if err != nil {
-		return u.refuse("a tar archive that is whole", err.Error())
+		return u.refuse("a complete tar archive", err.Error())
 	}
 	if got := hex.EncodeToString(sum.Sum(nil)); n != f.size || got != f.sum {
 		return u.refuse(f.name+" with SHA-256 "+f.sum, fmt.Sprintf("%d bytes with %s: it is damaged", n, got))

@@ -83,7 +83,7 @@ func readIndex(name string, r io.Reader) (*Backup, error) {
 		return nil, lab.Failf("the index of %s was not written by this version of etcdrill (format %d, expected 1)", name, b.Version)
 	}
 	if !b.validNames() {
-		return nil, lab.Failf("the index of %s has invalid names of hosts: %q", name, b.Names)
+		return nil, lab.Failf("the index of %s has invalid host names: %q", name, b.Names)
 	}
 	return b, nil
 }
@@ -238,7 +238,7 @@ func (b *Backup) String() string {
 	line := func(key, format string, args ...any) {
 		fmt.Fprintf(&out, "%-10s %s\n", key, fmt.Sprintf(format, args...))
 	}
-	line("saved", "%s, lab %s", b.Time.Local().Format("2006-01-02 15:04:05"), b.Lab)
+	line("saved", "%s, from %s", b.Time.Local().Format("2006-01-02 15:04:05"), b.Lab)
 	if b.Label != "" {
 		line("label", "%s", b.Label)
 	}
@@ -249,12 +249,12 @@ func (b *Backup) String() string {
 	if b.Token != "" {
 		line("token", "%s", b.Token)
 	}
-	line("highest", "revision %d, ever seen in the lab", b.Highest)
+	line("highest", "revision %d, the highest ever seen on these hosts", b.Highest)
 	for _, ca := range b.CAs {
 		line("trusts", "%s", ca)
 	}
 	if b.Survivor {
-		line("survivor", "%s: the cluster did not serve", b.Data.Source)
+		line("survivor", "%s: the cluster was not serving", b.Data.Source)
 	}
 	if b.Data == nil {
 		line("data", "none that could be restored")

@@ -60,7 +60,7 @@ func TestThereAndBack(t *testing.T) {
 		t.Fatal(err)
 	}
 	said := strings.Join(d.Lines(), "\n")
-	for _, want := range []string{"- m3 is no voter any more", "+ m4 is a voter", "~ m1: " + b.beside(0, "limits.env"), "+ m2: " + b.beside(1, "extra.conf"),
+	for _, want := range []string{"- m3 is no longer a voter", "+ m4 is a voter", "~ m1: " + b.beside(0, "limits.env"), "+ m2: " + b.beside(1, "extra.conf"),
 		"+ m2: etcd.yaml: quota-backend-bytes: 103809024", "- m3: " + b.Nodes[2].Etcd.Config, "~ kept", "+ later"} {
 		if !strings.Contains(said, want) {
 			t.Errorf("diff lacks %q:\n%s", want, said)
@@ -79,7 +79,7 @@ func TestThereAndBack(t *testing.T) {
 	}
 	var plan strings.Builder
 	operation.Plan(&plan, "backup-restore", steps)
-	for _, want := range []string{"+ m3 is a voter", "- m4 is no voter any more", "- m2: " + b.beside(1, "extra.conf"), "~ m1: " + b.beside(0, "limits.env"), "- m4: " + b.Nodes[3].Etcd.Config} {
+	for _, want := range []string{"+ m3 is a voter", "- m4 is no longer a voter", "- m2: " + b.beside(1, "extra.conf"), "~ m1: " + b.beside(0, "limits.env"), "- m4: " + b.Nodes[3].Etcd.Config} {
 		if !strings.Contains(plan.String(), want) {
 			t.Errorf("the plan lacks %q:\n%s", want, plan.String())
 		}
@@ -262,7 +262,7 @@ func TestStore(t *testing.T) {
 	b.refused(spoil(sealed, func(st *backup.Backup) { st.Hosts[0] = other.Backup.Hosts[0] }), "belongs to another backup")
 	b.refused(spoil(sealed, func(st *backup.Backup) { st.Hosts[1] = other.Backup.Hosts[1] }), "belongs to another backup")
 	b.refused(spoil(sealed, func(st *backup.Backup) { st.Data = other.Backup.Data }), "not the one in its index")
-	b.refused(spoil(sealed, func(st *backup.Backup) { st.Hosts = st.Hosts[:1] }), "the part of host m2 is missing")
+	b.refused(spoil(sealed, func(st *backup.Backup) { st.Hosts = st.Hosts[:1] }), "the part for host m2 is missing")
 	b.refused(spoil(sealed, func(st *backup.Backup) { st.Hosts[0].Member = "42" }), "backup "+sealed)
 	b.refused(spoil(sealed, func(st *backup.Backup) { st.Hosts[0].Files[0].Content = st.Hosts[0].Files[1].Content }), "backup "+sealed)
 	if err := spoil(sealed, func(*backup.Backup) {}); err != nil {

@@ -95,11 +95,11 @@ func chooseFile(ctx context.Context, dir, identity string) (string, error) {
 	case len(snapshots) == 1:
 		return filepath.Join(dir, snapshots[0]), nil
 	case len(snapshots) > 1:
-		return "", lab.Failf("directory %s has several snapshots: %s. Name the file of one of them", dir, lab.JoinFirst(snapshots, mostNames))
+		return "", lab.Failf("directory %s has several snapshots: %s. Name one of the files", dir, lab.JoinFirst(snapshots, mostNames))
 	case len(names) == 0:
-		return "", lab.Failf("directory %s is empty. Name the file of a snapshot", dir)
+		return "", lab.Failf("directory %s is empty. Name a snapshot file", dir)
 	}
-	return "", lab.Failf("directory %s has no snapshot. It has %s. Name the file of a snapshot", dir, lab.JoinFirst(names, mostNames))
+	return "", lab.Failf("directory %s has no snapshot. It has %s. Name a snapshot file", dir, lab.JoinFirst(names, mostNames))
 }
 
 // changesOnly are the files of etcd-druid with the changes after a full snapshot: the first and the last
@@ -145,13 +145,13 @@ func findNewer(ctx context.Context, s *SnapshotFile, identity string) (out []str
 	}
 	if len(changes) > 0 {
 		slices.Sort(changes)
-		out = append(out, fmt.Sprintf("changes up to revision %d lie beside it, which etcdrill can't add: %s. This snapshot ends with revision %d", last, lab.JoinFirst(changes, mostNames), revision))
+		out = append(out, fmt.Sprintf("changes up to revision %d are stored next to it, but etcdrill can't apply them: %s. This snapshot ends at revision %d", last, lab.JoinFirst(changes, mostNames), revision))
 	}
 	if highestName != "" {
-		out = append(out, fmt.Sprintf("%s beside it has revision %d. This snapshot ends with revision %d", highestName, highest, revision))
+		out = append(out, fmt.Sprintf("%s next to it has revision %d. This snapshot ends at revision %d", highestName, highest, revision))
 	}
 	if newest != nil {
-		out = append(out, fmt.Sprintf("%s beside it was written later, at %s", newest.Name(), newest.ModTime().UTC().Format(time.DateTime+" UTC")))
+		out = append(out, fmt.Sprintf("%s next to it was written later, at %s", newest.Name(), newest.ModTime().UTC().Format(time.DateTime+" UTC")))
 	}
 	return out
 }

@@ -85,7 +85,7 @@ func boot(ctx context.Context, e *lab.Env, m *lab.Node, file, name string, expec
 		out = &Boot{Host: m.Name, Keys: s.Keys, Hash: h.Hash, Compared: "equal to the source's"}
 		switch {
 		case s.Hash == 0:
-			out.Compared = "not compared: the source's is not known"
+			out.Compared = "not compared: the source's is unknown"
 		case s.HashedAt != h.Compact:
 			out.Compared = fmt.Sprintf("not compared: the source was compacted at %d, this one at %d", s.HashedAt, h.Compact)
 		case s.Hash != h.Hash:
@@ -166,9 +166,9 @@ func (t throwaway) run(ctx context.Context, look func(context.Context) error) er
 		_, err := t.m.Host.Run(life, cmd)
 		if life.Err() == nil {
 			if err == nil {
-				err = errors.New("it ended by itself")
+				err = errors.New("it exited on its own")
 			}
-			over(fmt.Errorf("the throwaway member does not run: %w", err))
+			over(fmt.Errorf("the throwaway member is not running: %w", err))
 		}
 	}()
 	err := lab.Until(looking, "the throwaway member to answer", func(ctx context.Context) error {
@@ -224,7 +224,7 @@ func (t throwaway) gone(ctx context.Context) error {
 		if open, err := lab.IsListening(ctx, t.m.Host, addr); !open {
 			return err
 		}
-		return fmt.Errorf("%s: something still listens on %s", t.m.Name, addr)
+		return fmt.Errorf("%s: something is still listening on %s", t.m.Name, addr)
 	})
 }
 

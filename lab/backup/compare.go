@@ -51,7 +51,7 @@ func diffRoles(a, b *Backup) []string {
 		case x.Role == "" && y.Role != "":
 			line("+ %s is a %s", name, y.Role)
 		case x.Role != "" && y.Role == "":
-			line("- %s is no %s any more", name, x.Role)
+			line("- %s is no longer a %s", name, x.Role)
 		case x.Role != y.Role:
 			line("~ %s: %s → %s", name, x.Role, y.Role)
 		}

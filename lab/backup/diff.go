@@ -2,9 +2,11 @@ package backup
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -97,7 +99,7 @@ func (d Diff) ToRestore(ctx context.Context, e *lab.Env, ref string) (out Differ
 		return out, err
 	}
 	if keys == nil || had == nil {
-		return out, fmt.Errorf("backup %s and the lab cannot be compared: one of them has no data that can be read", ref)
+		return out, fmt.Errorf("backup %s and the cluster cannot be compared: one of them has no data that can be read", ref)
 	}
 	if out.Keys, err = diffLive(ctx, e, "", had); err != nil {
 		return out, err
@@ -182,7 +184,20 @@ func (c Change) String() string {
 	if c.Object != "" {
 		name = c.Object
 	}
-	return fmt.Sprintf("%s %s", map[string]string{"added": "+", "changed": "~", "gone": "-"}[c.What], name)
+	return fmt.Sprintf("%s %s", map[string]string{"added": "+", "changed": "~", "gone": "-"}[c.What], lab.ShowKey(name))
+}
+
+// MarshalJSON adds keyBase64 for a key that isn't UTF-8, which a JSON string can't hold.
+func (c Change) MarshalJSON() ([]byte, error) {
+	type fields Change
+	out := struct {
+		fields
+		Exact []byte `json:"keyBase64,omitempty"`
+	}{fields: fields(c)}
+	if !utf8.ValidString(c.Key) {
+		out.Exact = []byte(c.Key)
+	}
+	return json.Marshal(out)
 }
 
 // DiffKeys lists the keys with different values, in order. It ignores etcdrill's own

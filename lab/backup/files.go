@@ -57,7 +57,7 @@ func parseStore(ref string) (*url.URL, error) {
 		// Don't print it, because it may contain a password.
 		return nil, lab.KeyErrorf("{store}: not a valid URL: %s", expected)
 	case u.User != nil:
-		return nil, lab.KeyErrorf("{store}: a user or password in a URL would end up in records: expected the keys of s3:// in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, the user of ssh:// in the inventory")
+		return nil, lab.KeyErrorf("{store}: a user or password in a URL would end up in records: expected the s3:// credentials in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and the ssh:// user in the inventory")
 	case u.Scheme != schemeS3 && u.Scheme != schemeSSH:
 		return nil, want("unknown scheme")
 	case u.Host == "":

@@ -55,7 +55,7 @@ func Inspect(ctx context.Context, e *lab.Env) (*Backup, error) {
 		now.Cluster = etcd.HexID(list.Cluster)
 		for _, l := range list.Members {
 			if l.Node == nil {
-				now.Missing = append(now.Missing, fmt.Sprintf("member %s, %s: no host of this lab has its URLs: %s", l.Name, l.HexID(), strings.Join(l.PeerURLs, ", ")))
+				now.Missing = append(now.Missing, fmt.Sprintf("member %s, %s: none of these hosts has its URLs: %s", l.Name, l.HexID(), strings.Join(l.PeerURLs, ", ")))
 				continue
 			}
 			h := now.Host(l.Node.Name)

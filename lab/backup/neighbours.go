@@ -75,7 +75,7 @@ func (r *RestorePrefix) checkNeighbours(e *lab.Env, saved iter.Seq[string], chan
 	case isKey:
 		meant = fmt.Sprintf("You probably mean --prefix %s --exact, which restores only that key.", lab.Quote([]string{r.Prefix}))
 	default:
-		meant = "If you mean one of them, give its whole name as the prefix."
+		meant = "If you mean one of them, give its full name as the prefix."
 	}
 	warning := fmt.Sprintf("prefix %q ends inside a name and matches %s. %s", r.Prefix, &names, meant)
 	if dry || !changesOthers || r.Yes || r.Ask == nil {

@@ -35,17 +35,6 @@ func (p Packing) Valid() error {
 	return err
 }
 
-func (p Packing) recipients() ([]age.Recipient, error) {
-	if len(p.Recipients) == 0 {
-		return nil, nil
-	}
-	out, err := age.ParseRecipients(strings.NewReader(strings.Join(p.Recipients, "\n")))
-	if err != nil {
-		return nil, lab.KeyErrorf("{recipients}: %w: expected age public keys, such as age1…", err)
-	}
-	return out, nil
-}
-
 // Ext is how the name of what is packed ends.
 func (p Packing) Ext() (ext string) {
 	if p.Compress {
@@ -73,7 +62,7 @@ func (p Packing) pack(file, dir string) (string, error) {
 		return errors.Join(err, seal(), out.Sync())
 	})
 	if err != nil {
-		err = fmt.Errorf("packing of a snapshot: %w", err)
+		err = fmt.Errorf("packing a snapshot: %w", err)
 	}
 	return packed, err
 }
@@ -146,7 +135,7 @@ func decrypt(kind, name string, r io.Reader, identity string) (io.Reader, error)
 		return nil, err
 	}
 	if len(ids) == 0 {
-		return nil, lab.Failf("%s %s is encrypted. Name a file with age secret keys with `identity`", kind, name)
+		return nil, lab.Failf("%s %s is encrypted. Name an age secret key file with `identity`", kind, name)
 	}
 	dec, err := age.Decrypt(r, ids...)
 	var none *age.NoIdentityMatchError
@@ -161,42 +150,4 @@ func decrypt(kind, name string, r io.Reader, identity string) (io.Reader, error)
 
 func notWhole(kind, name string, err error) error {
 	return lab.Failf("%s %s can't be unpacked: %s", kind, name, err)
-}
-
-// NewIdentity makes a file with an age secret key, and returns its public key. It never replaces a file.
-func NewIdentity(file string) (string, error) {
-	id, err := age.GenerateX25519Identity()
-	if err != nil {
-		return "", err
-	}
-	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return "", err
-	}
-	_, err = fmt.Fprintln(f, id)
-	return id.Recipient().String(), errors.Join(err, f.Close())
-}
-
-// identities reads age secret keys. A file that others may read is refused.
-func identities(file string) ([]age.Identity, error) {
-	if file == "" {
-		return nil, nil
-	}
-	f, err := os.Open(file)
-	if err != nil {
-		return nil, lab.KeyErrorf("{identity}: %w", err)
-	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return nil, lab.KeyErrorf("{identity}: %w", err)
-	}
-	if mode := info.Mode().Perm(); mode&0o077 != 0 {
-		return nil, lab.KeyErrorf("{identity}: %s: mode %04o, others may read it: expected 0600", file, mode)
-	}
-	ids, err := age.ParseIdentities(f)
-	if err != nil {
-		return nil, lab.KeyErrorf("{identity}: %s: expected age secret keys: %w", file, errors.New("it holds something else")) // its content is no word for a log
-	}
-	return ids, nil
 }

@@ -24,9 +24,9 @@ import (
 // changed, and the cluster serves meanwhile. The keys get new revisions.
 type RestorePrefix struct {
 	Snapshot string `default:"latest" doc:"name or label of a snapshot, latest, or the path of a file (with a slash)"`
-	Prefix   string `need:"yes" doc:"prefix of the keys"`
-	Store    string `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: that of the lab)"`
-	Foreign  bool   `doc:"allow a snapshot of another cluster"`
+	Prefix   string `need:"yes" doc:"key prefix"`
+	Store    string `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the cluster's own store)"`
+	Foreign  bool   `doc:"allow a snapshot from another cluster"`
 	Identity string `doc:"file with age secret keys, for an encrypted snapshot"`
 
 	LoseSecrets bool `yaml:"lose-secrets" doc:"restore even if the API servers don't have the key for the Secrets under the prefix"`
@@ -44,7 +44,7 @@ const Before = "before-restore-prefix"
 
 func (r *RestorePrefix) Valid() error {
 	if r.Prefix == "" {
-		return lab.KeyErrorf("{prefix}: expected how the keys begin. To restore all keys, use `restore`")
+		return lab.KeyErrorf("{prefix}: expected a key prefix. To restore all keys, use `restore`")
 	}
 	return ValidStore(r.Store)
 }
@@ -104,7 +104,7 @@ func (r *RestorePrefix) restore(ctx context.Context, e *lab.Env, then savedKeys,
 		e.Note("", "%s had a lease in the snapshot, and can't be restored", lab.Counted(len(then.leased), "key"))
 	}
 	if _, _, err := (&SaveSnapshot{Label: Before, NoBoot: true, before: "restore-prefix"}).Do(ctx, e); err != nil {
-		return nil, fmt.Errorf("nothing was changed, because a snapshot of the present keys could not be saved: %w", err)
+		return nil, fmt.Errorf("nothing was changed, because a snapshot of the current keys could not be saved: %w", err)
 	}
 	if err := then.write(ctx, e, changes); err != nil {
 		return nil, err
@@ -114,7 +114,7 @@ func (r *RestorePrefix) restore(ctx context.Context, e *lab.Env, then savedKeys,
 		return nil, err
 	}
 	if len(left) > 0 { // each write was acknowledged
-		e.Note("", "other clients, such as controllers of Kubernetes, have changed %s since, the first is %s", lab.Counted(len(left), "restored key"), left[0])
+		e.Note("", "other clients, such as Kubernetes controllers, have changed %s since, the first is %s", lab.Counted(len(left), "restored key"), left[0])
 	}
 	e.Note("", "restored %s from snapshot %s (%s)", etcd.NamedKey{Key: r.Prefix, Prefix: !r.Exact}, r.Snapshot, lab.Counted(len(changes), "change"))
 	return changes, nil
@@ -206,10 +206,10 @@ func writeBatch(ctx context.Context, cli clientv3.KV, changes []Change, values m
 		answer, err := cli.Txn(limit).If(seen...).Then(ops...).Commit()
 		cancel()
 		if err != nil {
-			return fmt.Errorf("keys from %s on: %w. Repeat the command", changes[0].Key, err)
+			return fmt.Errorf("keys from %s on: %w. Run the command again", lab.ShowKey(changes[0].Key), err)
 		}
 		if !answer.Succeeded {
-			return lab.Failf("another client changed keys between %s and %s. Stop the clients that write them, then repeat the command", changes[0].Key, changes[len(ops)-1].Key)
+			return lab.Failf("another client changed keys between %s and %s. Stop the clients that write them, then run the command again", lab.ShowKey(changes[0].Key), lab.ShowKey(changes[len(ops)-1].Key))
 		}
 		changes = changes[len(ops):]
 	}

@@ -16,10 +16,10 @@ import (
 // deletes nothing.
 type Prune struct {
 	Kind  Kind   `yaml:"-"`
-	Store string `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: that of the lab)"`
+	Store string `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the cluster's own store)"`
 	Retention
 
-	Automatic bool   `doc:"also delete those that etcdrill saved before an operation"`
+	Automatic bool   `doc:"also delete the ones that etcdrill saved before an operation"`
 	Identity  string `doc:"file with age secret keys, to verify encrypted snapshots"`
 }
 
@@ -40,7 +40,7 @@ type Retention struct {
 
 func (p *Retention) Valid() error {
 	if p.Keep+p.Hourly+p.Daily+p.Weekly == 0 {
-		return lab.KeyErrorf("{keep}, {hourly}, {daily}, {weekly}: expected at least one of them: what is to be kept?")
+		return lab.KeyErrorf("{keep}, {hourly}, {daily}, {weekly}: expected at least one of them, to say what to keep")
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ func s3Endpoint(u *url.URL) (host string, secure bool, region string, err error)
 	q := u.Query()
 	for key := range q {
 		if key != "endpoint" && key != "region" {
-			return "", false, "", fmt.Errorf("%s: expected endpoint and region behind ?", key)
+			return "", false, "", fmt.Errorf("%s: expected endpoint and region after ?", key)
 		}
 	}
 	at, err := url.Parse(cmp.Or(q.Get("endpoint"), "https://s3.amazonaws.com"))
@@ -51,7 +51,7 @@ func openBucket(u *url.URL) (*objects, error) {
 	}
 	for _, name := range []string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"} {
 		if os.Getenv(name) == "" {
-			return nil, fmt.Errorf("store %s: %s is not set in the environment: expected the keys of the object store there", u, name)
+			return nil, fmt.Errorf("store %s: %s is not set in the environment: expected the object store credentials there", u, name)
 		}
 	}
 	client, err := minio.New(host, &minio.Options{Creds: credentials.NewEnvAWS(), Secure: secure, Region: region, MaxRetries: 3})

@@ -25,8 +25,8 @@ import (
 
 // Save saves a backup of all hosts of a lab.
 type Save struct {
-	Label      string   `doc:"label, a part of the name"`
-	Store      string   `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: that of the lab)"`
+	Label      string   `doc:"label to include in the name"`
+	Store      string   `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the cluster's own store)"`
 	NoBoot     bool     `yaml:"no-boot" doc:"don't start a throwaway member from its snapshot"`
 	Recipients []string `doc:"also save certificates and private keys, encrypted (age) for these public keys"`
 
@@ -102,7 +102,7 @@ func (s *Save) Do(ctx context.Context, e *lab.Env) (name string, b *Backup, err 
 	}
 	if b.Served {
 		if former := b.formerMembers(); len(former) > 0 {
-			e.Note("", "the data also lists members that are on no host of this lab: %s. A restore leaves them out", strings.Join(former, ", "))
+			e.Note("", "the data also lists members that are not on any of these hosts: %s. A restore leaves them out", strings.Join(former, ", "))
 		}
 	}
 	e.Note("", "backup %s is saved: revision %d, %s", name, b.revision(), lab.Counted(len(b.Hosts), "host"))
@@ -133,7 +133,7 @@ func (b *Backup) sameMembers(ctx context.Context, e *lab.Env, cluster string) er
 		return err
 	}
 	if got := etcd.HexID(list.Cluster); got != cluster || got != b.Cluster {
-		return lab.Failf("the cluster changed while it was saved: its id was %s and is %s now", cluster, got)
+		return lab.Failf("the cluster changed while it was being saved: its ID was %s and is now %s", cluster, got)
 	}
 	var was, is []string
 	for _, h := range b.Hosts {
@@ -147,7 +147,7 @@ func (b *Backup) sameMembers(ctx context.Context, e *lab.Env, cluster string) er
 		}
 	}
 	if a, b := strings.Join(was, ", "), strings.Join(is, ", "); a != b {
-		return lab.Failf("the members changed while the cluster was saved: they were %s and are %s now", a, b)
+		return lab.Failf("the members changed while the cluster was being saved: they were %s and are now %s", a, b)
 	}
 	return nil
 }
@@ -155,7 +155,7 @@ func (b *Backup) sameMembers(ctx context.Context, e *lab.Env, cluster string) er
 // saveStopped saves a cluster that doesn't serve: the data directories of all members, and a
 // snapshot of the one with the longest log.
 func (b *Backup) saveStopped(ctx context.Context, e *lab.Env, store Store) ([]part, error) {
-	e.Note("", "the cluster does not serve, so etcdrill saves the data of the best survivor, and the directories of all members")
+	e.Note("", "the cluster is not serving, so etcdrill saves the data of the best survivor, and the directories of all members")
 	dirs := make([]part, len(b.Hosts))
 	failed := make([]error, len(b.Hosts))
 	lab.Each(e.Nodes, func(i int, m *lab.Node) error {
@@ -203,7 +203,7 @@ func (h *Host) saveDirIfQuiet(ctx context.Context, m *lab.Node, store Store) (pa
 	}
 	if after, err := datadir.ReadDataFiles(ctx, m); err != nil || after.Transaction != before.Transaction {
 		h.Dir = nil
-		return part{}, errors.Join(cmp.Or(err, errors.New("its etcd is running, and changes its database")), remove(dir.file))
+		return part{}, errors.Join(cmp.Or(err, errors.New("its etcd is running, and is changing its database")), remove(dir.file))
 	}
 	return dir, nil
 }
@@ -357,7 +357,7 @@ func SaveBefore(op string) func(ctx context.Context, e *lab.Env) error {
 		}
 		saved = true
 		if op != "readdress" { // no backup brings addresses back
-			e.Note("", "to undo %s later: etcdrill backup restore %s", op, name)
+			e.Note("", "to undo %s later: etcdrill backup restore %s %s", op, name, e.TargetFlag())
 		}
 		return nil
 	}

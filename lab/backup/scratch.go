@@ -55,7 +55,7 @@ func workspace(ctx context.Context, e *lab.Env, h lab.Host) (dir string, done fu
 	}
 	for _, old := range strings.Fields(string(out.Stdout)) {
 		if orphaned(path.Base(old)) {
-			e.Note(h.Name(), "delete %s, which a killed process has left", old)
+			e.Note(h.Name(), "delete %s, left behind by a killed process", old)
 			if err := sweep(ctx, h, old); err != nil {
 				return "", nil, err
 			}
@@ -72,7 +72,7 @@ func workspace(ctx context.Context, e *lab.Env, h lab.Host) (dir string, done fu
 // outside of the lab's.
 func sweep(ctx context.Context, h lab.Host, dir string) error {
 	if !strings.HasPrefix(path.Clean(dir), path.Clean(h.Dir())+"/") {
-		return fmt.Errorf("%s: %s is not below %s: not deleted", h.Name(), dir, h.Dir())
+		return fmt.Errorf("%s: %s is not under %s: not deleted", h.Name(), dir, h.Dir())
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 20*time.Second)
 	defer cancel()

@@ -15,8 +15,8 @@ import (
 
 // Two files in the lab's directory on this machine: the highest revision that the lab
 // ever had, and the ids of all its clusters, one per line.
-func highestFile(c *lab.Cluster) string  { return filepath.Join(c.Dir, "highest-revision") }
-func clustersFile(c *lab.Cluster) string { return filepath.Join(c.Dir, "clusters") }
+func highestFile(c *lab.Cluster) string  { return filepath.Join(c.HistoryDir(), "highest-revision") }
+func clustersFile(c *lab.Cluster) string { return filepath.Join(c.HistoryDir(), "clusters") }
 
 // Highest is the highest recorded revision of a lab, or 0. A restored cluster must
 // continue above it (FE17).

@@ -97,7 +97,7 @@ func readSound(name, file string) (*datadir.Database, error) {
 		return nil, lab.Failf("snapshot %s has damaged pages: %s", name, wrong)
 	}
 	if err != nil {
-		return nil, lab.Failf("snapshot %s is not a database of etcd: %s", name, err)
+		return nil, lab.Failf("snapshot %s is not an etcd database: %s", name, err)
 	}
 	return d, nil
 }
@@ -138,10 +138,10 @@ func (s *Snapshot) print(line func(key, format string, args ...any)) {
 	line("revision", "%d, compacted up to %d, %d right before", s.Revision, s.Compacted, s.Floor)
 	line("keys", "%d", s.Keys)
 	for _, p := range slices.Sorted(maps.Keys(s.Prefixes)) {
-		line("", "%8d %s", s.Prefixes[p], p)
+		line("", "%8d %s", s.Prefixes[p], lab.ShowKey(p))
 	}
 	if s.Leases > 0 {
-		line("leases", "%d, which start again with their full time where it is restored", s.Leases)
+		line("leases", "%d, which restart with their full TTL after a restore", s.Leases)
 	}
 	role := "follower"
 	switch {

@@ -61,8 +61,8 @@ func testFile(t *testing.T, good []byte) {
 		}
 	}
 	for file, says := range map[string]string{
-		write("end.db", good[:len(good)-5]):             "the trailer is cut off",
-		write("half.db", good[:len(good)/2]):            "it is cut off",
+		write("end.db", good[:len(good)-5]):             "the trailer is truncated",
+		write("half.db", good[:len(good)/2]):            "it is truncated",
 		write("half.db.gz", packed.Bytes()[:100]):       "can't be unpacked",
 		write("text", bytes.Repeat([]byte("no "), 999)): "something else",
 	} {
@@ -168,7 +168,7 @@ func TestSnapshot(t *testing.T) {
 			data []byte
 			says string
 		}{
-			{good[:len(good)-32], "trailer is cut off"},
+			{good[:len(good)-32], "trailer is truncated"},
 			{nil, "an empty file"},
 		} {
 			if err := os.WriteFile(file, c.data, 0o600); err != nil {
@@ -316,7 +316,7 @@ func testPacked(t *testing.T, ctx context.Context, e *lab.Env) {
 	}
 	refused(t, secret.Verify(ctx, ""), "is encrypted")
 	refused(t, secret.Verify(ctx, other), "encrypted for another key")
-	if err := secret.Verify(ctx, open); err == nil || !strings.Contains(err.Error(), "others may read it") {
+	if err := secret.Verify(ctx, open); err == nil || !strings.Contains(err.Error(), "readable by others") {
 		t.Errorf("a key that others may read: %v", err)
 	}
 	if err := secret.Verify(ctx, secret.Index()); err == nil || strings.Contains(err.Error(), "sha256") {

@@ -45,7 +45,7 @@ func OpenSnapshotFile(ctx context.Context, path, identity string) (*SnapshotFile
 			return nil, err
 		}
 	case !info.Mode().IsRegular():
-		return nil, lab.Failf("snapshot %s is no file", path)
+		return nil, lab.Failf("snapshot %s is not a file", path)
 	}
 	s := &SnapshotFile{Path: path, From: path}
 	a := &archive{ctx: ctx, name: path, identity: identity}
@@ -115,11 +115,11 @@ func (a *archive) read() error {
 	case len(a.snapshots) == 1:
 		return nil
 	case len(a.snapshots) > 1:
-		return lab.Failf("%s has several snapshots: %s. Unpack it, and name the file of one of them", a.name, lab.JoinFirst(a.snapshots, mostNames))
+		return lab.Failf("%s has several snapshots: %s. Unpack it, and name one of the files", a.name, lab.JoinFirst(a.snapshots, mostNames))
 	case changesOnly.MatchString(filepath.Base(a.name)):
-		return lab.Failf("%s has changes after a full snapshot of etcd-druid, and no snapshot. Name the file Full-… of the same directory", a.name)
+		return lab.Failf("%s is an etcd-druid delta, not a full snapshot. Name the Full-… file in the same directory", a.name)
 	}
-	return lab.Failf("%s has no snapshot. It has %s. Name the file of a snapshot", a.name, a.content())
+	return lab.Failf("%s has no snapshot. It has %s. Name a snapshot file", a.name, a.content())
 }
 
 // mostNames is how many files an error lists.
@@ -172,7 +172,7 @@ func (a *archive) save(in *bufio.Reader, size int64) (string, error) {
 		return "", fmt.Errorf("%s: %w", dir, err)
 	}
 	if free := int64(there.Bavail) * int64(there.Bsize); size > free {
-		return "", lab.Failf("snapshot %s needs %s when it is unpacked, and %s has only %s left. TMPDIR can name another directory", a.name, lab.Bytes(size), dir, lab.Bytes(free))
+		return "", lab.Failf("snapshot %s needs %s when unpacked, and %s has only %s left. Set TMPDIR to use another directory", a.name, lab.Bytes(size), dir, lab.Bytes(free))
 	}
 	return fill(dir, func(out *os.File) error {
 		n, err := io.Copy(out, io.LimitReader(in, size+growth+1))
@@ -260,7 +260,7 @@ type boundedAt struct {
 func (b *boundedAt) ReadAt(p []byte, at int64) (int, error) {
 	if b.left >= 0 {
 		if len(p) > b.left {
-			return 0, errors.New("its list of files is longer than 16 MiB")
+			return 0, errors.New("its file list is longer than 16 MiB")
 		}
 		b.left -= len(p)
 	}

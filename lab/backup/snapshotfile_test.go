@@ -144,7 +144,7 @@ func TestNoSnapshotInFile(t *testing.T) {
 		"zip with two":      {[]given{{"a.zip", zipped(t, two...)}}, []string{"has several snapshots: one, two", "Unpack it"}},
 		"tar with two":      {[]given{{"a.tar", tarred(t, two...)}}, []string{"has several snapshots: one, two"}},
 		"gzip of a text":    {[]given{{"a.gz", gzipped(t, text.data)}}, []string{"has no snapshot"}},
-		"changes alone":     {[]given{{"Incr-00000004-00000009-1798000300.gz", gzipped(t, text.data)}}, []string{"changes after a full snapshot", "Name the file Full-"}},
+		"changes alone":     {[]given{{"Incr-00000004-00000009-1798000300.gz", gzipped(t, text.data)}}, []string{"is an etcd-druid delta", "Name the Full-"}},
 		"cut off":           {[]given{{"a.gz", gzipped(t, plain)[:200]}}, []string{"can't be unpacked"}},
 		"cut off archive":   {[]given{{"a.tgz", gzipped(t, tarred(t, given{"one", plain}))[:200]}}, []string{"can't be unpacked"}},
 		"more than it says": {[]given{{"a.gz", gzipped(t, endless)}}, []string{"more data than its first page says"}},
@@ -205,12 +205,12 @@ func TestNewerBeside(t *testing.T) {
 		files []given // the first one is opened
 		says  string  // empty: nothing is newer
 	}{
-		"etcd-druid":    {[]given{{"Full-00000000-00000003-1798000000.gz", gzipped(t, first)}, {"Incr-00000004-00000007-1798000300.gz", nil}, {"Incr-00000008-00000012-1798000600.gz", nil}}, "changes up to revision 12 lie beside it"},
+		"etcd-druid":    {[]given{{"Full-00000000-00000003-1798000000.gz", gzipped(t, first)}, {"Incr-00000004-00000007-1798000300.gz", nil}, {"Incr-00000008-00000012-1798000600.gz", nil}}, "changes up to revision 12 are stored next to it"},
 		"older changes": {[]given{{"Full-00000000-00000009-1798000000.gz", gzipped(t, second)}, {"Incr-00000004-00000007-1798000300.gz", nil}}, ""},
-		"k3s":           {[]given{{"etcd-snapshot-n1-1798000000", first}, {"etcd-snapshot-n1-1798043200", second}}, "etcd-snapshot-n1-1798043200 beside it has revision 9"},
+		"k3s":           {[]given{{"etcd-snapshot-n1-1798000000", first}, {"etcd-snapshot-n1-1798043200", second}}, "etcd-snapshot-n1-1798043200 next to it has revision 9"},
 		"the last":      {[]given{{"etcd-snapshot-n1-1798043200", second}, {"etcd-snapshot-n1-1798000000", first}}, ""},
-		"packed":        {[]given{{"a.zip", zipped(t, given{"a", first})}, {"b.zip", zipped(t, given{"b", second})}}, "b.zip beside it was written later"},
-		"k0s":           {[]given{{"k0s_1.tgz", gzipped(t, tarred(t, given{"db", first}))}, {"k0s_2.tgz", gzipped(t, tarred(t, given{"db", second}))}}, "k0s_2.tgz beside it was written later"},
+		"packed":        {[]given{{"a.zip", zipped(t, given{"a", first})}, {"b.zip", zipped(t, given{"b", second})}}, "b.zip next to it was written later"},
+		"k0s":           {[]given{{"k0s_1.tgz", gzipped(t, tarred(t, given{"db", first}))}, {"k0s_2.tgz", gzipped(t, tarred(t, given{"db", second}))}}, "k0s_2.tgz next to it was written later"},
 		"other files":   {[]given{{"a.zip", zipped(t, given{"a", first})}, {"b.zip", zipped(t, given{"b", nil})}, {"c.tgz", gzipped(t, tarred(t, given{"c", nil}))}, {"d", []byte("d")}}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -20,7 +20,7 @@ func (s *SaveSnapshot) source(ctx context.Context, e *lab.Env, look []lab.Status
 		}
 		switch st := status(look, s.Member); {
 		case st.Absent:
-			return nil, nil, refused(s.Member, "it is no member")
+			return nil, nil, refused(s.Member, "it is not a member")
 		case !st.Up && !s.Survivor:
 			return nil, nil, refused(s.Member, "it does not answer ("+st.Error+")")
 		case st.Role == "learner":
@@ -52,7 +52,7 @@ func (s *SaveSnapshot) source(ctx context.Context, e *lab.Env, look []lab.Status
 	}
 	floor, err := linearizable(ctx, e, found.Name)
 	if err != nil {
-		return nil, nil, fmt.Errorf("can't read the revision of the cluster, so a snapshot might be behind: %w", err)
+		return nil, nil, fmt.Errorf("can't read the cluster's revision, so a snapshot might be behind: %w", err)
 	}
 	var last error
 	for _, m := range s.candidates(e, look, up, found.Name) {

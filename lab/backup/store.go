@@ -32,14 +32,14 @@ type Store struct {
 }
 
 // StoreDoc says what may name a store, for help.
-const StoreDoc = "where backups are kept: a directory on this machine, ssh://HOST/PATH, s3://BUCKET/PREFIX?endpoint=URL; absent: the lab's own"
+const StoreDoc = "where backups are kept: a directory on this machine, ssh://HOST/PATH, s3://BUCKET/PREFIX?endpoint=URL; absent: the cluster's own store"
 
 // OpenStore is the store of a name: a directory on this machine, ssh://HOST/PATH
 // of the inventory, s3://BUCKET/PREFIX?endpoint=URL&region=REGION, or the lab's
 // own when it is empty. Nothing is read before the store is used.
 func OpenStore(e *lab.Env, ref string) (Store, error) {
 	if ref == "" {
-		ref = filepath.Join(e.Cluster.Dir, lab.BackupsDir)
+		ref = filepath.Join(e.HistoryDir(), lab.BackupsDir)
 	}
 	u, err := parseStore(ref)
 	switch {
@@ -230,7 +230,7 @@ func validLabel(label string) error {
 		ok = ok && (r >= 'a' && r <= 'z' || r >= '0' && r <= '9' || i > 0 && r == '-')
 	}
 	if !ok {
-		return lab.KeyErrorf("{label}: %q: expected lower case letters, digits and dashes, at most 64, and not %q", label, Latest)
+		return lab.KeyErrorf("{label}: %q: expected lowercase letters, digits and dashes, at most 64, and not %q", label, Latest)
 	}
 	return nil
 }

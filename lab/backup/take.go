@@ -30,11 +30,11 @@ import (
 // SaveSnapshot saves a snapshot of a lab in a store, and verifies it.
 type SaveSnapshot struct {
 	Member   string        `doc:"member to save from (default: a follower that has caught up)"`
-	Label    string        `doc:"label, a part of the name"`
-	Store    string        `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: that of the lab)"`
+	Label    string        `doc:"label to include in the name"`
+	Store    string        `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the cluster's own store)"`
 	Survivor bool          `doc:"save what this member has, even without a quorum"`
 	NoBoot   bool          `yaml:"no-boot" doc:"don't start a throwaway member from it"`
-	Timeout  time.Duration `doc:"limit for the transfer (default: by the size of the database)"`
+	Timeout  time.Duration `doc:"timeout for the transfer (default: based on the database size)"`
 
 	Compress   bool     `doc:"compress it (zstd)"`
 	Recipients []string `doc:"encrypt it (age) for these public keys; its index stays readable"`
@@ -110,11 +110,14 @@ func (s *SaveSnapshot) take(ctx context.Context, e *lab.Env, store Store, b *Bac
 		return "", err
 	}
 	if split, found := splitbrain.FindInLab(ctx, e.Cluster, look); found && split.Separate && split.SideOf(src.Name) >= 0 {
-		e.Note("", "warning: this saves the data of %s, and not that of %s: %s", src.Name, strings.Join(split.Others(split.SideOf(src.Name)), ", "), split)
+		e.Note("", "warning: this saves the data of %s, not that of %s: %s", src.Name, strings.Join(split.Others(split.SideOf(src.Name)), ", "), split)
 	}
 	limit := s.Timeout
 	if limit == 0 {
 		limit = e.Timeout(30 * time.Second)
+	}
+	if src.Etcd.Bin == "" && e.Spec.IsDirect() {
+		s.NoBoot = true // `rehearse` boots it on this machine
 	}
 	if src.Etcd.Bin == "" && !s.NoBoot { // nothing may be put on its host
 		return "", lab.Failf("the cluster is read-only, so etcdrill can't start a throwaway member on its hosts. Set `no-boot`")
@@ -194,7 +197,7 @@ func (s *SaveSnapshot) receive(ctx context.Context, e *lab.Env, look []lab.Statu
 	}
 	revision, err := datadir.FileRevision(f.Name())
 	if err != nil {
-		return lab.Failf("snapshot %s is not a database of etcd: %s", name, err)
+		return lab.Failf("snapshot %s is not an etcd database: %s", name, err)
 	}
 	if revision < to.Floor {
 		return lab.Failf("snapshot %s is at revision %d, but the cluster was at %d before", name, revision, to.Floor)

@@ -105,7 +105,7 @@ func (b *bounded) Read(p []byte) (int, error) {
 	}
 	n, err := b.r.Read(p)
 	if b.n += int64(n); b.n > b.free && b.n/mostRatio > b.from.n {
-		return 0, lab.Failf("snapshot %s is more than %d times larger than its file, as if it was made to fill a disk. If you trust it, unpack it yourself", b.name, mostRatio)
+		return 0, lab.Failf("snapshot %s is more than %d times larger than its file, which looks like a decompression bomb. If you trust it, unpack it yourself", b.name, mostRatio)
 	}
 	return n, err
 }

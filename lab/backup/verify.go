@@ -160,7 +160,7 @@ func (v *Verify) find(ctx context.Context, e *lab.Env) (file string, known *Back
 	plain := strings.TrimSuffix(unpackedName(f.From), gzipExt)
 	known, err = readIndexBeside(strings.TrimSuffix(plain, dataExt))
 	if err == nil && known != nil && known.Data == nil {
-		err = lab.Failf("snapshot %s is not in the index beside it", v.Snapshot)
+		err = lab.Failf("snapshot %s is not in the index next to it", v.Snapshot)
 	}
 	if err != nil {
 		return "", nil, nil, errors.Join(err, f.Close())
@@ -250,7 +250,7 @@ func (e Entry) verifyHosts(ctx context.Context) error {
 func (b *Backup) verifyParts(name string) error {
 	for i, host := range b.Names {
 		if i >= len(b.Hosts) || b.Hosts[i].Name != host {
-			return refuse(name, "the part of host %s is missing", host)
+			return refuse(name, "the part for host %s is missing", host)
 		}
 	}
 	if len(b.Hosts) != len(b.Names) {
@@ -268,14 +268,14 @@ func (b *Backup) verifyParts(name string) error {
 func (b *Backup) verifyPart(name string, h *Host) error {
 	refuse := func(format string, args ...any) error { return refuse(name, format, args...) }
 	if h.Backup != b.ID {
-		return refuse("the part of host %s belongs to another backup", h.Name)
+		return refuse("the part for host %s belongs to another backup", h.Name)
 	}
 	if h.Role != "" && h.Member != "" {
 		if want := (datadir.Identity{Member: h.Member, Cluster: b.Cluster}); h.Holds.HasData() && h.Holds != want {
 			return refuse("the data directory of host %s has the data of %s, expected %s", h.Name, h.Holds, want)
 		}
 		if b.Data != nil && !b.Survivor && !slices.ContainsFunc(b.Data.Members, func(m Member) bool { return m.ID == h.Member }) {
-			return refuse("the part of host %s belongs to another backup: the data does not list member %s", h.Name, h.Member)
+			return refuse("the part for host %s belongs to another backup: the data does not list member %s", h.Name, h.Member)
 		}
 	}
 	for _, f := range h.AllFiles() {
@@ -345,10 +345,10 @@ func (v *Verify) sameCluster(e *lab.Env, look []lab.Status, b *Backup) error {
 			return err
 		}
 		if len(ids) == 0 {
-			return fmt.Errorf("snapshot %s can't be compared with lab %s, whose cluster id is unknown. `foreign` allows it", v.Snapshot, e.ID)
+			return fmt.Errorf("snapshot %s can't be compared with %s, whose cluster ID is unknown. `foreign` allows it", v.Snapshot, e.Title())
 		}
 		if !slices.Contains(ids, b.Cluster) {
-			return lab.Failf("snapshot %s is of another cluster: %s, this lab has %s. `foreign` allows it", v.Snapshot, b.Cluster, strings.Join(ids, ", "))
+			return lab.Failf("snapshot %s belongs to another cluster: %s, but this cluster is %s. `foreign` allows it", v.Snapshot, b.Cluster, strings.Join(ids, ", "))
 		}
 		v.SameCluster = true
 		return nil
@@ -365,14 +365,14 @@ func (v *Verify) sameCluster(e *lab.Env, look []lab.Status, b *Backup) error {
 		}
 	}
 	if len(now) == 0 {
-		e.Note("", "snapshot %s may be of another cluster: it has no index, and no member answers", v.Snapshot)
+		e.Note("", "snapshot %s may belong to another cluster: it has no index, and no member answers", v.Snapshot)
 		return nil
 	}
 	var has []string
 	for _, m := range b.Data.Members {
 		has = append(has, m.ID)
 	}
-	return lab.Failf("snapshot %s is of another cluster: its members are %s, this lab has %s. `foreign` allows it", v.Snapshot, strings.Join(has, ", "), strings.Join(now, ", "))
+	return lab.Failf("snapshot %s belongs to another cluster: its members are %s, but this cluster has %s. `foreign` allows it", v.Snapshot, strings.Join(has, ", "), strings.Join(now, ", "))
 }
 
 // NotNewer refuses a snapshot that was written by a newer etcd. etcdutl would restore
@@ -391,7 +391,7 @@ func NotNewer(ctx context.Context, e *lab.Env, look []lab.Status, m *lab.Node, n
 	if lowest == "" { // no member answers: ask the tool that would restore it
 		out, err := m.Host.Run(ctx, etcd.ToolCmd(e.Cluster, m, "etcdutl", "version"))
 		if err != nil {
-			return fmt.Errorf("version of etcd in this lab: %w", err)
+			return fmt.Errorf("etcd version of the cluster: %w", err)
 		}
 		line, _, _ := strings.Cut(string(out.Stdout), "\n")
 		lowest = strings.TrimSpace(strings.TrimPrefix(line, "etcdutl version:"))

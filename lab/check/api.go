@@ -19,7 +19,7 @@ import (
 type API struct {
 	Accepted bool         `doc:"an API server must accept the write (this is the default)"`
 	Refused  bool         `doc:"no API server may accept the write"`
-	Through  lab.Selector `doc:"nodes whose API servers or balancers are asked (default: the balancer, or any API server)"`
+	Through  lab.Selector `doc:"nodes whose API servers or balancers to use (default: the balancer, or any API server)"`
 }
 
 func (a *API) Valid() error { return refuseBoth(a.Accepted, a.Refused) }
@@ -65,10 +65,10 @@ func classifyAPI(ctx context.Context, err error) answer {
 // APIValue asks what a ConfigMap holds.
 type APIValue struct {
 	Name    string       `need:"yes" doc:"name of the ConfigMap"`
-	Is      string       `doc:"text that it holds"`
+	Is      string       `doc:"text to store in it"`
 	Absent  bool         `doc:"it must not exist"`
-	List    bool         `doc:"look for it in the list of all ConfigMaps, which API servers keep in memory (default: ask for it alone, which they read from etcd)"`
-	Through lab.Selector `doc:"nodes whose API servers are asked (default: all)"`
+	List    bool         `doc:"find it by listing all ConfigMaps, which API servers serve from memory (default: get it directly, which reads from etcd)"`
+	Through lab.Selector `doc:"nodes whose API servers to query (default: all)"`
 }
 
 func (v *APIValue) Valid() error {
@@ -116,7 +116,7 @@ func (v *APIValue) Holds(ctx context.Context, e *lab.Env) error {
 type APILease struct {
 	Name      string       `default:"kube-controller-manager" oneof:"kube-controller-manager kube-scheduler" doc:"the lease: kube-controller-manager or kube-scheduler"`
 	Abandoned bool         `doc:"the lease must not be renewed"`
-	Holder    lab.Selector `doc:"nodes of which one must hold the lease (default: any)"`
+	Holder    lab.Selector `doc:"one of these nodes must hold the lease (default: any)"`
 }
 
 func (l *APILease) Valid() error {
@@ -126,7 +126,7 @@ func (l *APILease) Valid() error {
 	return nil
 }
 
-func (*APILease) Doc() string { return "Does a controller manager or a scheduler do its work?" }
+func (*APILease) Doc() string { return "Is a controller manager or scheduler doing its job?" }
 
 func (*APILease) Needs() []lab.Capability { return []lab.Capability{lab.CapKube} }
 

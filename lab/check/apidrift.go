@@ -11,7 +11,7 @@ import (
 // APIDrift asks whether Kubernetes has stored only what exists.
 type APIDrift struct{}
 
-func (*APIDrift) Doc() string { return "Compare nodes, Pods, endpoints and webhooks with what exists" }
+func (*APIDrift) Doc() string { return "Compare nodes, Pods, endpoints and webhooks with reality" }
 
 func (*APIDrift) Needs() []lab.Capability { return []lab.Capability{lab.CapKube} }
 

@@ -12,10 +12,10 @@ import (
 
 // APIEndpoints asks to which API servers Pods are led.
 type APIEndpoints struct {
-	Member lab.Selector `need:"yes" doc:"nodes whose API servers are endpoints; no other one may be"`
+	Member lab.Selector `need:"yes" doc:"nodes whose API servers must be the only endpoints"`
 }
 
-func (*APIEndpoints) Doc() string { return "Compare the endpoints of the service kubernetes" }
+func (*APIEndpoints) Doc() string { return "Compare the endpoints of the kubernetes Service" }
 
 func (*APIEndpoints) Needs() []lab.Capability { return []lab.Capability{lab.CapKube} }
 

@@ -14,13 +14,13 @@ import (
 // APIPods counts Pods.
 type APIPods struct {
 	Labels  string       `need:"yes" doc:"labels of the Pods, such as app=web"`
-	Running int          `need:"yes" min:"0" doc:"number of Pods that run and are ready. Pods that are being deleted don't count"`
-	On      lab.Selector `doc:"nodes that run them all (default: any)"`
-	Ask     string       `default:"api" oneof:"api hosts" doc:"what is asked: api, or the hosts themselves, which also know Pods that Kubernetes can't reach"`
-	Once    bool         `doc:"none is left that is being deleted: on a node that is lost it may still run, beside its replacement"`
+	Running int          `need:"yes" min:"0" doc:"number of running, ready Pods; terminating Pods don't count"`
+	On      lab.Selector `doc:"nodes that all of them must run on (default: any)"`
+	Ask     string       `default:"api" oneof:"api hosts" doc:"where to look: api, or the hosts themselves, which also know about Pods that Kubernetes can't reach"`
+	Once    bool         `doc:"no terminating Pod may remain: on a lost node it could still be running alongside its replacement"`
 }
 
-func (*APIPods) Doc() string { return "Count the Pods that run" }
+func (*APIPods) Doc() string { return "Count running Pods" }
 
 func (c *APIPods) Needs() []lab.Capability {
 	if c.Ask == askHosts {

@@ -12,7 +12,7 @@ import (
 
 // APIReadable asks whether the API shows all that Kubernetes has stored in etcd.
 type APIReadable struct {
-	Except []string `doc:"kinds that the API must not show, such as PodSecurityPolicy: this release doesn't know them"`
+	Except []string `doc:"kinds that the API must not serve because this version doesn't know them, such as PodSecurityPolicy"`
 }
 
 func (*APIReadable) Doc() string { return "Read one object of each kind in etcd through the API" }

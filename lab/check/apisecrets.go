@@ -13,8 +13,8 @@ import (
 // APISecrets asks whether API servers can read the Secrets that are in etcd. They need the key
 // by which these were encrypted.
 type APISecrets struct {
-	Unreadable bool         `doc:"they must not be able to read them"`
-	Through    lab.Selector `doc:"nodes whose API servers are asked (default: all)"`
+	Unreadable bool         `doc:"the API servers must be unable to read them"`
+	Through    lab.Selector `doc:"nodes whose API servers to query (default: all)"`
 }
 
 func (*APISecrets) Doc() string { return "Can the API servers read all Secrets?" }

@@ -11,12 +11,12 @@ import (
 
 // Backup asks about saved backups of the lab.
 type Backup struct {
-	Backup string   `doc:"name or label of a backup, or latest: all its parts must be valid"`
-	Live   string   `oneof:"true false" doc:"whether the lab now has the data, configuration and members of the backup: true or false"`
-	Served string   `oneof:"true false" doc:"whether the cluster worked when it was saved: true or false"`
-	Lacks  []string `doc:"texts that the list of missing parts must contain"`
+	Backup string   `doc:"backup name or label, or latest; all its parts must be valid"`
+	Live   string   `oneof:"true false" doc:"whether the lab's data, configuration and members now match the backup: true or false"`
+	Served string   `oneof:"true false" doc:"whether the cluster was working when it was saved: true or false"`
+	Lacks  []string `doc:"strings that the list of missing parts must contain"`
 	Before string   `doc:"the operation for which etcdrill saved it"`
-	Store  string   `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: that of the lab)"`
+	Store  string   `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the lab's store)"`
 	Stored int      `default:"-1" doc:"number of backups in the store"`
 }
 

@@ -18,7 +18,7 @@ type Certificate struct {
 	Member lab.Selector  `need:"yes" doc:"members"`
 	Pair   string        `oneof:"server peer client" doc:"certificate: server, peer or client (default: all)"`
 	Left   time.Duration `doc:"they must be valid for at least this long"`
-	Finds  string        `doc:"one of them must be wrong, with this text in the finding (default: all are right)"`
+	Finds  string        `doc:"one of them must be invalid, with this text in the finding (default: all must be valid)"`
 }
 
 func (*Certificate) Doc() string { return "Verify the certificates on members' hosts" }

@@ -12,12 +12,12 @@ import (
 
 // File asks whether something is there on a host.
 type File struct {
-	Member lab.Selector `need:"yes" doc:"members whose hosts are examined"`
+	Member lab.Selector `need:"yes" doc:"members whose hosts to check"`
 	Path   string       `need:"yes" below:"yes" doc:"file or directory, relative to the lab's directory"`
 	There  string       `default:"true" oneof:"true false" doc:"whether it exists"`
 }
 
-func (*File) Doc() string { return "Find out whether a file exists on a host" }
+func (*File) Doc() string { return "Check whether a file exists on a host" }
 
 func (f *File) Holds(ctx context.Context, e *lab.Env) error {
 	nodes, err := etcd.SelectNodes(e.Cluster, f.Member)

@@ -26,11 +26,11 @@ import (
 type Handshake struct {
 	Member   lab.Selector `need:"yes" doc:"members"`
 	Port     string       `default:"client" oneof:"client peer" doc:"the port"`
-	With     string       `default:"lab" oneof:"lab old new host plain none foreign expired server" doc:"certificate of the client"`
+	With     string       `default:"lab" oneof:"lab old new host plain none foreign expired server" doc:"client certificate"`
 	Accepted bool         `doc:"the connection must be accepted"`
 	Refused  bool         `doc:"one side must refuse the other"`
-	Shows    string       `oneof:"old new" doc:"CA of the certificate that the member shows: old or new"`
-	Says     string       `doc:"text that the answer or the error must contain"`
+	Shows    string       `oneof:"old new" doc:"CA of the certificate that the member presents: old or new"`
+	Says     string       `doc:"text that the response or error must contain"`
 }
 
 func (h *Handshake) Valid() error {
@@ -85,14 +85,14 @@ func (h *Handshake) holds(ctx context.Context, e *lab.Env, m *lab.Node) error {
 	}
 	if h.Shows != "" {
 		if r.Leaf == nil {
-			return fmt.Errorf("could not look: %s showed no certificate: %s", m.Name, r.Why)
+			return fmt.Errorf("could not look: %s presented no certificate: %s", m.Name, r.Why)
 		}
 		p, err := pki.Authority(e.Cluster, h.Shows)
 		if err != nil {
 			return err
 		}
 		if !p.Issued(r.Leaf) {
-			return &lab.Failure{What: what + ": authority of the certificate that is shown", Want: h.Shows, Got: r.Leaf.Issuer.CommonName}
+			return &lab.Failure{What: what + ": CA of the presented certificate", Want: h.Shows, Got: r.Leaf.Issuer.CommonName}
 		}
 	}
 	e.Note(m.Name, "%s: %s", what, r)

@@ -14,7 +14,7 @@ import (
 // it may connect them to members that are gone, or to an empty etcd.
 type KubeadmEtcd struct{}
 
-func (*KubeadmEtcd) Doc() string { return "Ask kubeadm whether an upgrade changes where etcd is" }
+func (*KubeadmEtcd) Doc() string { return "Check whether kubeadm upgrade would change where etcd is" }
 
 func (*KubeadmEtcd) Needs() []lab.Capability { return []lab.Capability{lab.CapPods} }
 

@@ -10,10 +10,10 @@ import (
 // Leader asks about the leader: one that a quorum follows.
 type Leader struct {
 	Exists  bool         `doc:"there must be a leader"`
-	Changed bool         `doc:"another member than before the last fault must be the leader"`
-	Same    bool         `doc:"it is the same as before the last fault"`
+	Changed bool         `doc:"the leader must have changed since before the last fault"`
+	Same    bool         `doc:"the leader must be the same as before the last fault"`
 	Is      lab.Selector `doc:"this member must be the leader"`
-	None    bool         `doc:"no member may know a leader"`
+	None    bool         `doc:"no member may report a leader"`
 }
 
 func (l *Leader) Valid() error {
@@ -26,7 +26,7 @@ func (l *Leader) Valid() error {
 	return nil
 }
 
-func (*Leader) Doc() string { return "Find out which member is the leader" }
+func (*Leader) Doc() string { return "Check which member is the leader" }
 
 func (l *Leader) Holds(ctx context.Context, e *lab.Env) error {
 	now, err := lookAtCluster(ctx, e)
@@ -82,9 +82,9 @@ func findName(look []lab.Status, id string) string {
 // Term checks whether there were elections. Members report a new term a moment after
 // the election, so use `within`.
 type Term struct {
-	Grew bool `doc:"it is higher than before the last fault"`
-	Same bool `doc:"it is the same as before the last fault"`
-	By   int  `min:"1" doc:"it grew by at least this much"`
+	Grew bool `doc:"the term must be higher than before the last fault"`
+	Same bool `doc:"the leader must be the same as before the last fault"`
+	By   int  `min:"1" doc:"it must have grown by at least this much"`
 }
 
 func (t *Term) Valid() error {
@@ -94,7 +94,7 @@ func (t *Term) Valid() error {
 	return nil
 }
 
-func (*Term) Doc() string { return "Compare the raft term with that before the last fault" }
+func (*Term) Doc() string { return "Compare the raft term with the one before the last fault" }
 
 func (t *Term) Holds(ctx context.Context, e *lab.Env) error {
 	then, err := statusesBefore(e)
@@ -108,7 +108,7 @@ func (t *Term) Holds(ctx context.Context, e *lab.Env) error {
 	was, is := findHighestTerm(then), findHighestTerm(now)
 	switch by := uint64(max(t.By, 1)); {
 	case was == 0:
-		return fmt.Errorf("no member had told its term right before the last break")
+		return fmt.Errorf("no member had reported its term right before the last break")
 	case t.Same && is != was:
 		return &lab.Failure{What: "term", Want: fmt.Sprintf("%d as before", was), Got: fmt.Sprint(is)}
 	case !t.Same && is < was+by:

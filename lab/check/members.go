@@ -18,9 +18,9 @@ type Members struct {
 	Voters   int    `default:"-1" doc:"number of voting members in the list"`
 	Learners int    `default:"-1" doc:"number of learners in the list"`
 	Listed   int    `default:"-1" doc:"number of members in the list"`
-	Equal    string `oneof:"hash" doc:"hash: all have the same data: revision and HashKV at one place in the log"`
-	Differ   string `oneof:"hash" doc:"hash: their data differs: revision or HashKV at one place in the log"`
-	Cluster  string `oneof:"same other" doc:"cluster id compared with that before the last fault: same or other"`
+	Equal    string `oneof:"hash" doc:"hash: all must have the same data (revision and HashKV at the same log position)"`
+	Differ   string `oneof:"hash" doc:"hash: their data must differ (revision or HashKV at the same log position)"`
+	Cluster  string `oneof:"same other" doc:"cluster ID compared with the one before the last fault: same or other"`
 }
 
 func (m *Members) Valid() error {
@@ -33,7 +33,7 @@ func (m *Members) Valid() error {
 	return nil
 }
 
-func (*Members) Doc() string { return "Count members, and compare their data" }
+func (*Members) Doc() string { return "Count members and compare their data" }
 
 func (m *Members) Holds(ctx context.Context, e *lab.Env) error {
 	now, err := lookAtCluster(ctx, e)
@@ -91,7 +91,7 @@ func (m *Members) Holds(ctx context.Context, e *lab.Env) error {
 		}
 		was := findClusterID(then)
 		if was == "" {
-			return fmt.Errorf("no member had told its cluster id right before the last break")
+			return fmt.Errorf("no member had reported its cluster id right before the last break")
 		}
 		for _, s := range now {
 			switch {
@@ -107,7 +107,7 @@ func (m *Members) Holds(ctx context.Context, e *lab.Env) error {
 		return nil
 	}
 	if len(down) > 0 && m.Healthy < 0 {
-		return fmt.Errorf("could not compare: %s; say how many are to be healthy when that is as it should be", strings.Join(down, "; "))
+		return fmt.Errorf("could not compare: %s; if that is expected, say how many members should be healthy", strings.Join(down, "; "))
 	}
 	bound, cancel := context.WithTimeout(ctx, e.HashTimeout(compareLimit)) // then look at all members again
 	defer cancel()
@@ -165,8 +165,8 @@ func (m *Members) countHealthy(ctx context.Context, e *lab.Env, now []lab.Status
 
 // Revision asks how far the members are.
 type Revision struct {
-	Equal   bool  `doc:"all members that answer have the same revision"`
-	AtLeast int64 `yaml:"at-least" min:"1" doc:"all members that answer have reached this revision"`
+	Equal   bool  `doc:"all responding members must have the same revision"`
+	AtLeast int64 `yaml:"at-least" min:"1" doc:"all responding members must have reached this revision"`
 }
 
 func (r *Revision) Valid() error {
@@ -176,7 +176,7 @@ func (r *Revision) Valid() error {
 	return nil
 }
 
-func (*Revision) Doc() string { return "Compare the revisions of the members" }
+func (*Revision) Doc() string { return "Compare the members' revisions" }
 
 func (r *Revision) Holds(ctx context.Context, e *lab.Env) error {
 	now, err := lookAtCluster(ctx, e)
@@ -204,10 +204,10 @@ func (r *Revision) Holds(ctx context.Context, e *lab.Env) error {
 // Lag asks how far a member is behind the leader.
 type Lag struct {
 	Member lab.Selector `need:"yes" doc:"member"`
-	Max    int          `need:"yes" min:"0" doc:"raft entries that it may be behind"`
+	Max    int          `need:"yes" min:"0" doc:"maximum lag in raft entries"`
 }
 
-func (*Lag) Doc() string { return "Count the raft entries that a member is behind the leader" }
+func (*Lag) Doc() string { return "Measure how many raft entries a member lags the leader" }
 
 func (l *Lag) Holds(ctx context.Context, e *lab.Env) error {
 	nodes, err := etcd.SelectNodes(e.Cluster, l.Member)
@@ -229,7 +229,7 @@ func (l *Lag) Holds(ctx context.Context, e *lab.Env) error {
 
 // Alarms asks for alarms.
 type Alarms struct {
-	None bool   `doc:"no member may know a leader"`
+	None bool   `doc:"no member may report a leader"`
 	Is   string `oneof:"nospace corrupt" doc:"alarm that must be raised"`
 }
 
@@ -240,7 +240,7 @@ func (a *Alarms) Valid() error {
 	return nil
 }
 
-func (*Alarms) Doc() string { return "Find out whether an alarm is raised" }
+func (*Alarms) Doc() string { return "Check whether an alarm is raised" }
 
 // Alarms are read from the members' status, which also works without a quorum.
 func (a *Alarms) Holds(ctx context.Context, e *lab.Env) error {
@@ -282,9 +282,9 @@ type Listing struct {
 	Started      string       `oneof:"true false" doc:"whether it has started: true or false"`
 	Learner      string       `oneof:"true false" doc:"whether it is a learner: true or false"`
 	Absent       bool         `doc:"it must not be listed"`
-	Serializable bool         `doc:"ask each member alone, without the quorum"`
-	Refused      bool         `doc:"no member may answer with a list"`
-	Same         bool         `doc:"it must have the same id as before the last fault"`
+	Serializable bool         `doc:"ask each member directly, without a quorum"`
+	Refused      bool         `doc:"no member may return a list"`
+	Same         bool         `doc:"it must have the same ID as before the last fault"`
 }
 
 func (l *Listing) Valid() error {

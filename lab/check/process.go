@@ -15,10 +15,10 @@ import (
 // Health asks a member's own health endpoint.
 type Health struct {
 	Member  lab.Selector `need:"yes" doc:"members"`
-	Process string       `oneof:"PROGRAMS" doc:"program that is asked (default: the first one of the node, usually etcd)"`
-	Path    string       `default:"readyz" oneof:"livez readyz health" doc:"what is asked"`
+	Process string       `oneof:"PROGRAMS" doc:"process to query (default: the node's first process, usually etcd)"`
+	Path    string       `default:"readyz" oneof:"livez readyz health" doc:"endpoint to query"`
 	Status  int          `min:"100" max:"599" doc:"HTTP status (default: 200)"`
-	Says    string       `doc:"text that the verbose answer must contain, such as [-]linearizable_read"`
+	Says    string       `doc:"text that the verbose response must contain, such as [-]linearizable_read"`
 }
 
 func (*Health) Doc() string { return "Ask a member for /livez, /readyz or /health" }
@@ -53,12 +53,12 @@ func (h *Health) Holds(ctx context.Context, e *lab.Env) error {
 // Process asks about a member's process.
 type Process struct {
 	Member  lab.Selector `need:"yes" doc:"members"`
-	Process string       `oneof:"PROGRAMS" doc:"program that is looked at (default: the first one of the node, usually etcd)"`
-	Running string       `oneof:"true false" doc:"whether it runs"`
-	Log     string       `doc:"regular expression for a line of its log since the last start"`
-	Ever    bool         `doc:"log: also what it printed before its last start"`
-	Starts  int          `min:"1" doc:"how often it was started since the lab began, as its log says; 1 means never again"`
-	Exit    string       `doc:"how it ended (regular expression), such as killed or exit 2"`
+	Process string       `oneof:"PROGRAMS" doc:"process to examine (default: the node's first process, usually etcd)"`
+	Running string       `oneof:"true false" doc:"whether it is running"`
+	Log     string       `doc:"regular expression that must match a log line since the last start"`
+	Ever    bool         `doc:"log: also search the output from before its last start"`
+	Starts  int          `min:"1" doc:"number of starts since the lab was created, according to its log; 1 means no restarts"`
+	Exit    string       `doc:"how it exited (regular expression), such as killed or exit 2"`
 	Args    string       `doc:"text that its command line must contain, such as --profiling=false"`
 }
 
@@ -81,7 +81,7 @@ func (p *Process) Valid() error {
 
 func (p *Process) Needs() []lab.Capability { return lab.NeedsOf(p.Process) }
 
-func (*Process) Doc() string { return "Examine the process of a member and its log" }
+func (*Process) Doc() string { return "Examine a member's process and its log" }
 
 // tail is how much of a log is looked at.
 const tail = 4 << 20

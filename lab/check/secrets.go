@@ -17,7 +17,7 @@ import (
 // Passwords may not be in any file.
 type Secrets struct {
 	Member    lab.Selector `default:"all" doc:"members"`
-	Passwords []string     `doc:"names of passwords that etcd was given, as in do: etcdctl"`
+	Passwords []string     `doc:"names of the passwords given to etcd, as in do: etcdctl"`
 }
 
 func (*Secrets) Doc() string { return "Find private keys and passwords that others can read" }

@@ -17,10 +17,10 @@ import (
 
 // Quorum asks whether the members can still agree.
 type Quorum struct {
-	Lost bool `doc:"the quorum must be lost"`
+	Lost bool `doc:"quorum must be lost"`
 }
 
-func (*Quorum) Doc() string { return "Find out whether there is a quorum" }
+func (*Quorum) Doc() string { return "Check whether the cluster has quorum" }
 
 // It asks over the hosts, past links that are cut between clients and members.
 func (q *Quorum) Holds(ctx context.Context, e *lab.Env) error {
@@ -58,7 +58,7 @@ func (w *Writes) Holds(ctx context.Context, e *lab.Env) error {
 type Reads struct {
 	Accepted     bool         `doc:"a member must answer the read (this is the default)"`
 	Refused      bool         `doc:"no member may answer the read"`
-	Serializable bool         `doc:"ask each member alone, without the quorum"`
+	Serializable bool         `doc:"ask each member directly, without a quorum"`
 	Through      lab.Selector `doc:"members to ask (default: any)"`
 }
 
@@ -84,9 +84,9 @@ type Value struct {
 	Key          string       `need:"yes" doc:"key"`
 	Is           string       `doc:"value of the key"`
 	Absent       bool         `doc:"it must not exist"`
-	Version      int64        `min:"1" doc:"number of times that it was written since it was created"`
-	Through      lab.Selector `doc:"members to ask (default: one that answers)"`
-	Serializable bool         `doc:"ask each member alone; the answer may be old"`
+	Version      int64        `min:"1" doc:"number of times it has been written since it was created"`
+	Through      lab.Selector `doc:"members to ask (default: one that responds)"`
+	Serializable bool         `doc:"read from each member alone; the result may be stale"`
 }
 
 func (v *Value) Valid() error {
@@ -169,8 +169,8 @@ func (v *Value) Holds(ctx context.Context, e *lab.Env) error {
 type Lease struct {
 	Name    string        `need:"yes" doc:"name of the lease"`
 	Alive   string        `oneof:"true false" doc:"whether it exists: true or false"`
-	AtLeast time.Duration `yaml:"at-least" doc:"it has at least this much time left"`
-	AtMost  time.Duration `yaml:"at-most" doc:"it has at most this much time left"`
+	AtLeast time.Duration `yaml:"at-least" doc:"minimum remaining TTL"`
+	AtMost  time.Duration `yaml:"at-most" doc:"maximum remaining TTL"`
 }
 
 func (l *Lease) Valid() error {
@@ -178,12 +178,12 @@ func (l *Lease) Valid() error {
 	case l.Alive == "" && !timed:
 		return lab.KeyErrorf("expected {alive}, {at-least} or {at-most}")
 	case l.Alive == "false" && timed:
-		return lab.KeyErrorf("{alive}: false: expected alone: what has ended has no time left")
+		return lab.KeyErrorf("{alive}: false: expected alone: an expired lease has no time left")
 	}
 	return nil
 }
 
-func (*Lease) Doc() string { return "Find out whether a lease exists, and its remaining time" }
+func (*Lease) Doc() string { return "Check whether a lease exists, and its remaining TTL" }
 
 // etcd counts whole seconds.
 func (l *Lease) Holds(ctx context.Context, e *lab.Env) error {

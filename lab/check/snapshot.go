@@ -11,9 +11,9 @@ import (
 
 // Snapshot asks about snapshots in a store.
 type Snapshot struct {
-	Snapshot string `doc:"name or label of a snapshot, latest, or the path of a file: it must be valid"`
-	Live     string `oneof:"true false" doc:"whether it has the keys and values of the cluster now: true or false"`
-	Store    string `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: that of the lab)"`
+	Snapshot string `doc:"snapshot name or label, latest, or a file path; it must be valid"`
+	Live     string `oneof:"true false" doc:"whether it matches the cluster's current keys and values: true or false"`
+	Store    string `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the lab's store)"`
 	Stored   int    `default:"-1" doc:"number of snapshots in the store"`
 	Identity string `doc:"file with age secret keys, for an encrypted snapshot"`
 }

@@ -28,7 +28,7 @@ type User struct {
 // login is the time limit, because etcd checks passwords slowly on purpose.
 const login = 5 * time.Second
 
-func (*User) Doc() string { return "Try what a user may do with a key" }
+func (*User) Doc() string { return "Test what a user is allowed to do with a key" }
 
 func (*User) Impact() lab.Impact { return lab.Permanent }
 

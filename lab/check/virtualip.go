@@ -12,7 +12,7 @@ import (
 
 // VirtualIP asks which balancers have the address that they share.
 type VirtualIP struct {
-	Holder lab.Selector `need:"yes" doc:"balancers that must have the address; no other one may have it"`
+	Holder lab.Selector `need:"yes" doc:"balancers that must hold the address; no others may"`
 }
 
 func (*VirtualIP) Doc() string { return "Which balancer has the virtual IP?" }

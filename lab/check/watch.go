@@ -13,11 +13,11 @@ import (
 // Watch asks about a watch that `do: watch` opened, or about all its copies.
 type Watch struct {
 	Name     string `need:"yes" doc:"name of the watch"`
-	Ends     string `doc:"it has ended for this reason, such as no leader or compacted"`
-	Silent   bool   `doc:"it is open, and no event arrived within the last second"`
-	Events   int    `min:"1" doc:"at least this many events arrived"`
-	Complete bool   `doc:"it saw every event so far, once and in order"`
-	OrEnded  bool   `yaml:"complete-or-ended" doc:"it saw every event so far, once and in order, or it has ended with an error"`
+	Ends     string `doc:"it must have ended for this reason, such as no leader or compacted"`
+	Silent   bool   `doc:"it must be open, with no events in the last second"`
+	Events   int    `min:"1" doc:"minimum number of events received"`
+	Complete bool   `doc:"it must have seen every event so far, once and in order"`
+	OrEnded  bool   `yaml:"complete-or-ended" doc:"it must have seen every event so far, once and in order, or have ended with an error"`
 }
 
 func (w *Watch) Valid() error {
@@ -43,7 +43,7 @@ func (w *Watch) Holds(ctx context.Context, e *lab.Env) error {
 	}
 	watches, ok := e.Held.Get(etcd.WatchKey(w.Name)).(etcd.Watches)
 	if !ok {
-		return fmt.Errorf("no watch named %q was opened: use `do: watch` before", w.Name)
+		return fmt.Errorf("no watch named %q was opened: use `do: watch` first", w.Name)
 	}
 	if len(watches) == 1 {
 		return w.judge(ctx, e, watches[0])

@@ -14,7 +14,7 @@ import (
 // client of the lab writes. Like the check of writes it writes the probe key;
 // the follower takes its place back at once.
 type Wiretap struct {
-	Member  lab.Selector `default:"leader" doc:"member whose peer port is tapped"`
+	Member  lab.Selector `default:"leader" doc:"member whose peer port to tap"`
 	With    string       `default:"none" oneof:"lab old new host plain none foreign expired server" doc:"certificate of the listener"`
 	Heard   bool         `doc:"the value of a client's write must be readable there"`
 	Refused bool         `doc:"the user must be refused"`
@@ -27,7 +27,7 @@ func (w *Wiretap) Valid() error {
 	return nil
 }
 
-func (*Wiretap) Doc() string { return "Find out whether a stranger at a peer port can read writes" }
+func (*Wiretap) Doc() string { return "Check whether an eavesdropper on a peer port sees writes" }
 
 func (*Wiretap) Impact() lab.Impact { return lab.Permanent }
 

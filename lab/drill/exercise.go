@@ -18,7 +18,7 @@ func (p *parse) exercise(s *lab.Step, kind *ast.MappingValueNode, n ast.Node, pa
 	x := &lab.Exercise{}
 	s.Exercise = x
 	if text, ok := p.text(kind.Value); ok && strings.TrimSpace(text) == "" {
-		p.Bad(kind.Value, "exercise: expected what people are to do")
+		p.Bad(kind.Value, "exercise: expected a description of the task")
 	} else {
 		x.Text = strings.TrimSpace(text)
 	}
@@ -66,7 +66,7 @@ func DescribeGoal(s *lab.Step) string {
 func (p *printer) exercise(x *lab.Exercise, n, indent string) {
 	p.line("%4s  %sexercise %s", n, indent, x.Text)
 	p.steps(x.Given, n+".", indent+"  ")
-	p.line("      %s  people solve it, or etcdrill does it with %s", indent, lab.Counted(len(x.Solution), "step"))
+	p.line("      %s  you solve it, or etcdrill does it with %s", indent, lab.Counted(len(x.Solution), "step"))
 	for i := range x.Goal {
 		p.line("      %s  until %s", indent, DescribeGoal(&x.Goal[i]))
 	}

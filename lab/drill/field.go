@@ -103,7 +103,7 @@ func (f Field) check() error {
 		return nil
 	}
 	if f.Below && !lab.IsBelow(f.value.String()) {
-		return fmt.Errorf("%q: expected a relative path below the lab's directory", f.value)
+		return fmt.Errorf("%q: expected a relative path under the lab's directory", f.value)
 	}
 	if k := f.value.Kind(); f.Need && (k == reflect.Slice || k == reflect.Map) && f.value.Len() == 0 {
 		return errors.New("expected at least one")

@@ -33,9 +33,9 @@ func TestTagsSayWhatIsAllowed(t *testing.T) {
 		"size=1MiB":        "",
 		"size=2MiB":        "size: 2MiB: expected at most 1MiB",
 		"file=a/b":         "",
-		"file=a/..":        "expected a relative path below the lab's directory",
-		"file=../b":        "expected a relative path below the lab's directory",
-		"file=/etc/passwd": "expected a relative path below the lab's directory",
+		"file=a/..":        "expected a relative path under the lab's directory",
+		"file=../b":        "expected a relative path under the lab's directory",
+		"file=/etc/passwd": "expected a relative path under the lab's directory",
 	} {
 		v := shaped{Words: []string{"a"}}
 		drill.Defaults(&v)

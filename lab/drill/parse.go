@@ -263,7 +263,7 @@ func (p *parse) finish(d *lab.Drill, root ast.Node) {
 		entries, _ := p.Pairs(node("cluster"), "cluster: expected keys with values")
 		for _, kv := range entries {
 			if key := KeyOf(kv); key != "adopt" {
-				p.Bad(kv.Key, "%s: expected `adopt` alone in `cluster`: a cluster that exists already is as it is", key)
+				p.Bad(kv.Key, "%s: expected `adopt` alone in `cluster`: an existing cluster is used as it is", key)
 			}
 		}
 		// How many there are is found out, where it is not said.
@@ -330,7 +330,7 @@ func (p *parse) finish(d *lab.Drill, root ast.Node) {
 // checkTerm refuses what a run of the drill would not measure.
 func (p *parse) checkTerm(n ast.Node, e lab.Expect, d *lab.Drill) {
 	if _, ok := p.names[e.Arg]; lab.ExpectTerms[e.Term].Arg == "fault" && e.Arg != "" && !ok && !p.unnamed {
-		p.Bad(n, "%s: no step breaks under the name %q%s", e.Text, e.Arg, SuggestWord(e.Arg, slices.Sorted(maps.Keys(p.names))))
+		p.Bad(n, "%s: no step injects a fault named %q%s", e.Text, e.Arg, SuggestWord(e.Arg, slices.Sorted(maps.Keys(p.names))))
 	}
 	if d.Load == nil {
 		p.Bad(n, "%s: needs a `load`: expectations are about what its clients saw", e.Text)
@@ -366,7 +366,7 @@ func CheckSelector(selector string, nodes []string) error {
 	for _, w := range strings.Split(selector, ",") {
 		if w = strings.TrimSpace(w); !slices.Contains(nodes, w) {
 			all := append(slices.Sorted(maps.Keys(lab.Selectors)), nodes...)
-			return fmt.Errorf("no node and no selector is called %q%s", w, ListChoices(w, all))
+			return fmt.Errorf("there is no node or selector named %q%s", w, ListChoices(w, all))
 		}
 	}
 	return nil

@@ -31,7 +31,7 @@ func Plan(w io.Writer, d *lab.Drill, driver string, lacks []string) {
 		if d.Load.Rate > 0 {
 			rate = fmt.Sprintf("%g/s", d.Load.Rate)
 		}
-		p.line("load     %d clients, %s, on %d keys; outages seen to %s", d.Load.Clients, rate, d.Load.Keys, d.Load.Probe+d.Load.Backoff)
+		p.line("load     %d clients, %s, on %d keys; outage resolution %s", d.Load.Clients, rate, d.Load.Keys, d.Load.Probe+d.Load.Backoff)
 	}
 	for _, l := range lacks {
 		p.line("SKIPPED  %s", l)
@@ -48,7 +48,7 @@ func Plan(w io.Writer, d *lab.Drill, driver string, lacks []string) {
 		p.line("end      heal what is left; then %s voters, %d learners, one leader, no alarm, equal hashes",
 			map[bool]string{true: fmt.Sprint(voters), false: "as many"}[voters > 0], d.End.Learners)
 	} else {
-		p.line("end      heal what is left; nothing promised: %s", d.End.Skip)
+		p.line("end      heal what is left; final state not checked: %s", d.End.Skip)
 	}
 	for _, e := range ListExpectations(d) {
 		p.line("expect   %s%s", e.Text, map[bool]string{true: "  (in every drill)"}[e.Standard])
@@ -59,18 +59,18 @@ type printer struct{ w io.Writer }
 
 // adopted says what adopting a cluster does to its hosts.
 func (p *printer) adopted(a *lab.Adopt, driver string) {
-	hosts := "all hosts of the inventory"
+	hosts := "all hosts in the inventory"
 	if len(a.Hosts) > 0 {
 		hosts = strings.Join(a.Hosts, ", ")
 	}
 	p.line("cluster  %s, adopted by driver %s: unit %s on %s", a.Name, driver, a.FullUnit(), hosts)
 	if a.ReadOnly() {
-		p.line("         read-only: nothing is put on its hosts, nothing is written into it")
+		p.line("         read-only: nothing is installed on its hosts or written to it")
 		return
 	}
-	p.line("         hosts that are marked get an agent, which undoes every fault if etcdrill dies")
+	p.line("         marked hosts get an agent, which undoes every fault if etcdrill dies")
 	p.line("         systemd doesn't restart the unit until the lab is removed")
-	p.line("         the keys that steps name are put below %s, and deleted at the end", lab.OwnPrefix)
+	p.line("         keys named in steps are stored under %s and deleted at the end", lab.OwnPrefix)
 }
 
 func (p *printer) line(format string, args ...any) {

@@ -35,7 +35,7 @@ func NewReader(file string, src []byte) *Reader {
 		r.At(1, 1, lab.TooLarge(lab.MaxYAML))
 		return r
 	}
-	r.text = plainText(src)
+	r.text = lab.DecodeText(src)
 	r.lines = strings.Split(r.text, "\n")
 	return r
 }
@@ -131,7 +131,7 @@ func (r *Reader) Root(what string) (root ast.Node) {
 	case 1:
 		return aliases{}.resolve(docs[0])
 	}
-	r.Bad(docs[1], "expected one %s, found %d documents. The second one begins here: give it a file of its own", what, len(docs))
+	r.Bad(docs[1], "expected one %s, found %d documents. The second one begins here: move it to its own file", what, len(docs))
 	return nil
 }
 

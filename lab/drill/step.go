@@ -46,7 +46,7 @@ func (p *parse) step(n ast.Node) lab.Step {
 			case kind != nil && key == "ask":
 				continue
 			case kind != nil && KeyOf(kind) != "ask":
-				p.Bad(kv.Key, "a step has one of `do`, `break`, `check` …, this one has %s and %s: make two steps", KeyOf(kind), KeyOf(kv))
+				p.Bad(kv.Key, "a step has one of `do`, `break`, `check` …, this one has %s and %s: split it into two steps", KeyOf(kind), KeyOf(kv))
 				return s
 			}
 			kind = kv
@@ -102,9 +102,9 @@ func (p *parse) step(n ast.Node) lab.Step {
 	case "do":
 		s.Args = args(p, kind, n, p.catalog.Do, common, &s.Name)
 		if waits := s.Name == "wait"; waits && s.For == 0 && !wrongFor {
-			p.Bad(n, "do wait: expected how long with `for`, such as `for: 2s`")
+			p.Bad(n, "do wait: expected a duration in `for`, such as `for: 2s`")
 		} else if !waits && s.For > 0 {
-			p.Bad(n, "do %s: `for` has no effect here: use `within` for a limit, or `do: wait` after it", s.Name)
+			p.Bad(n, "do %s: `for` has no effect here: use `within` for a timeout, or `do: wait` after it", s.Name)
 		}
 	case "break":
 		s.Args = args(p, kind, n, p.catalog.Break, common, &s.Name)
@@ -119,9 +119,9 @@ func (p *parse) step(n ast.Node) lab.Step {
 		p.fill(&struct{}{}, n, common)
 		s.Name, _ = p.text(kind.Value)
 		if _, ok := p.names[s.Name]; !ok && !p.unnamed {
-			p.Bad(kind.Value, "heal %q: nothing before it breaks under that name%s", s.Name, SuggestWord(s.Name, slices.Sorted(maps.Keys(p.names))))
+			p.Bad(kind.Value, "heal %q: no earlier step injects a fault with that name%s", s.Name, SuggestWord(s.Name, slices.Sorted(maps.Keys(p.names))))
 		} else if line := p.ended[s.Name]; line != 0 {
-			p.Bad(kind.Value, "heal %q: the exercise of line %d has healed all faults", s.Name, line)
+			p.Bad(kind.Value, "heal %q: the exercise on line %d has healed all faults", s.Name, line)
 		}
 	case "ask":
 		p.ask(&s, kind, n, pairs, common)
@@ -131,12 +131,12 @@ func (p *parse) step(n ast.Node) lab.Step {
 		p.fill(&struct{}{}, n, common)
 		p.set(reflect.ValueOf(&s.Times).Elem(), kind.Value, "repeat")
 		if s.Times < 1 || s.Times > 10000 {
-			p.Bad(kind.Value, "repeat: expected how many times, 1 to 10000")
+			p.Bad(kind.Value, "repeat: expected a count from 1 to 10000")
 		}
 		if len(s.Steps) == 0 {
-			p.Bad(kind.Key, "repeat: `steps` is missing: what is to be repeated")
+			p.Bad(kind.Key, "repeat: `steps` is missing: list the steps to repeat")
 		}
-		p.refuse(s.Steps, "repeat", "people would get it again and again", "exercise")
+		p.refuse(s.Steps, "repeat", "it would come up in every round", "exercise")
 	case "parallel":
 		p.fill(&struct{}{}, n, common)
 		s.Steps = p.steps(kind.Value)
@@ -180,7 +180,7 @@ func (p *parse) nameFault(s *lab.Step, kind *ast.MappingValueNode) {
 			s.As, p.last[s.Name] = fmt.Sprintf("%s-%d", s.Name, i), i
 		}
 	} else if line := p.names[s.As]; line != 0 {
-		p.Bad(kind.Key, "as: %q is the name of the fault of line %d already", s.As, line)
+		p.Bad(kind.Key, "as: %q is already the name of the fault on line %d", s.As, line)
 	}
 	p.names[s.As] = s.Line
 }

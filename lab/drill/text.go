@@ -1,36 +1,11 @@
 package drill
 
 import (
-	"bytes"
-	"encoding/binary"
 	"regexp"
 	"strings"
-	"unicode/utf16"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
-
-// plainText is a file as UTF-8 with the line ends of Unix. Windows saves UTF-16, and marks of the
-// byte order.
-func plainText(src []byte) string {
-	order := binary.ByteOrder(nil)
-	switch {
-	case bytes.HasPrefix(src, []byte{0xff, 0xfe}), len(src) > 3 && src[0] != 0 && src[1] == 0 && src[3] == 0:
-		order = binary.LittleEndian
-	case bytes.HasPrefix(src, []byte{0xfe, 0xff}), len(src) > 3 && src[0] == 0 && src[1] != 0 && src[2] == 0:
-		order = binary.BigEndian
-	}
-	text := string(src)
-	if order != nil {
-		units := make([]uint16, len(src)/2)
-		for i := range units {
-			units[i] = order.Uint16(src[2*i:])
-		}
-		text = string(utf16.Decode(units))
-	}
-	text = strings.TrimPrefix(text, "\ufeff")
-	return strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n")
-}
 
 // typed are signs that web pages, chats and word processors put where YAML has plain ones.
 var typed = []struct {
@@ -56,7 +31,7 @@ func ReadForgiving[T any](src []byte, read func(src []byte) (T, error)) (T, erro
 	if err == nil || len(src) > lab.MaxYAML {
 		return v, err
 	}
-	text := plainText(src)
+	text := lab.DecodeText(src)
 	if plain := straighten(text); plain != text {
 		return read([]byte(plain))
 	}
@@ -82,12 +57,12 @@ var explanations = []struct {
 	line *regexp.Regexp
 	says string
 }{
-	{regexp.MustCompile(`^ *\t`), "a tab begins the line. YAML is indented with spaces only"},
-	{regexp.MustCompile(`^ *-[A-Za-z]`), "a space is missing behind the dash"},
-	{regexp.MustCompile(`^[ -]*[A-Za-z-]+:[^ /]`), "a space is missing behind the colon"},
+	{regexp.MustCompile(`^ *\t`), "the line starts with a tab. YAML is indented with spaces only"},
+	{regexp.MustCompile(`^ *-[A-Za-z]`), "a space is missing after the dash"},
+	{regexp.MustCompile(`^[ -]*[A-Za-z-]+:[^ /]`), "a space is missing after the colon"},
 	{regexp.MustCompile(`^[ -]*[A-Za-z-]+: +[^ "'\[{].*: `), "the text has a colon in it. Put the text in quotes"},
-	{regexp.MustCompile("^[ -]*[A-Za-z-]+: +[%@`]"), "the text begins with a sign that YAML reserves. Put the text in quotes"},
-	{regexp.MustCompile(`^[ -]*[A-Za-z-]+: +(\[.*\]|\{.*\}|".*"|'.*') *[^ #]`), "more text is behind the end of the value. Put all of it in quotes"},
+	{regexp.MustCompile("^[ -]*[A-Za-z-]+: +[%@`]"), "the text begins with a character that YAML reserves. Put the text in quotes"},
+	{regexp.MustCompile(`^[ -]*[A-Za-z-]+: +(\[.*\]|\{.*\}|".*"|'.*') *[^ #]`), "there is more text after the end of the value. Put all of it in quotes"},
 }
 
 // explainYAML says why a line is no YAML. Without an explanation it is what the parser said.

@@ -43,7 +43,7 @@ func parseTime(text string) (time.Duration, error) {
 		d, err = time.ParseDuration(m[1] + unit)
 	}
 	if err != nil || d < 0 {
-		return 0, fmt.Errorf("%q: expected a time such as 5s or 300ms", text)
+		return 0, fmt.Errorf("%q: expected a duration such as 5s or 300ms", text)
 	}
 	return d, nil
 }

@@ -4,6 +4,8 @@ import (
 	"regexp"
 
 	"github.com/goccy/go-yaml/ast"
+
+	"github.com/etcdrill/etcdrill/lab"
 )
 
 var variable = regexp.MustCompile(`\$\{var:([A-Za-z_][A-Za-z0-9_]*)(:-([^}]*))?\}`)
@@ -17,7 +19,7 @@ func (p *parse) text(n ast.Node) (string, bool) {
 			return v
 		}
 		if g[2] == "" {
-			p.Bad(n, "variable %s is not set: give --set %s=VALUE, or a default with ${var:%s:-VALUE}", g[1], g[1], g[1])
+			p.Bad(n, "variable %s is not set: pass --set %s=VALUE, or a default with ${var:%s:-VALUE}", g[1], g[1], g[1])
 			ok = false
 		}
 		return g[3]
@@ -28,7 +30,7 @@ func (p *parse) text(n ast.Node) (string, bool) {
 // ListVariables names the variables of a drill file.
 func ListVariables(src []byte) []string {
 	var out []string
-	for _, g := range variable.FindAllStringSubmatch(plainText(src), -1) {
+	for _, g := range variable.FindAllStringSubmatch(lab.DecodeText(src), -1) {
 		out = append(out, g[1])
 	}
 	return out
@@ -38,7 +40,7 @@ func ListVariables(src []byte) []string {
 // value, for looking at a drill that is not to be run.
 func FillVariables(src []byte) map[string]string {
 	vars := map[string]string{}
-	for _, g := range variable.FindAllStringSubmatch(plainText(src), -1) {
+	for _, g := range variable.FindAllStringSubmatch(lab.DecodeText(src), -1) {
 		if g[2] == "" {
 			vars[g[1]] = g[1]
 		}

@@ -137,7 +137,7 @@ func TestParts(t *testing.T) {
 func TestWaitNeedsTime(t *testing.T) {
 	for _, step := range []string{"{do: wait}", "{do: wait, for: 0ms}"} {
 		text := "apiVersion: etcdrill/v1\nkind: Drill\nname: d\ntitle: t\nsteps: [" + step + "]\n"
-		if _, err := drill.Parse("d.yaml", []byte(text), engine.NewCatalog(), nil); err == nil || !strings.Contains(err.Error(), "expected how long") {
+		if _, err := drill.Parse("d.yaml", []byte(text), engine.NewCatalog(), nil); err == nil || !strings.Contains(err.Error(), "expected a duration") {
 			t.Errorf("%s: %v", step, err)
 		}
 	}

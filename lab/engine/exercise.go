@@ -194,12 +194,12 @@ func (s *Session) runExercise(ctx context.Context, step *lab.Step, index string,
 			return err
 		}
 		if IsSolved(x.look(ctx)) && ctx.Err() == nil {
-			return errors.New("the goal is reached before the solution, so people would have nothing to do")
+			return errors.New("the goal is reached before the solution, so there would be nothing to solve")
 		}
 	} else {
 		var err error
 		if x.saved, err = s.saveLab(ctx); err != nil {
-			return fmt.Errorf("the lab could not be saved for the way back: %w", err)
+			return fmt.Errorf("could not save the lab for going back: %w", err)
 		}
 		defer x.saved.remove()
 		if err := x.perform(ctx, x.Given); err != nil {
@@ -240,7 +240,7 @@ func (x *Exercise) handOver(ctx context.Context) (solved bool, err error) {
 		return true, nil
 	}
 	if err := x.goBack(ctx); err != nil {
-		return false, fmt.Errorf("the lab could not be brought back to the beginning of the exercise: %w", err)
+		return false, fmt.Errorf("could not reset the lab to the start of the exercise: %w", err)
 	}
 	return false, nil
 }

@@ -101,8 +101,8 @@ func TestExercise(t *testing.T) {
 // An exercise that can't teach is an error, also in a run without people.
 func TestWrongExercises(t *testing.T) {
 	for name, c := range map[string]struct{ steps, reason string }{
-		"nothing to do":  {"- exercise: Repair m2.\n  solution: [{do: mend, member: m2}]\n  goal: [{check: whole, member: m2}]\n", "drill.yaml:6: exercise Repair m2.: the goal is reached before the solution, so people would have nothing to do"},
-		"fault before":   {"- break: hurt\n- exercise: Repair m1.\n  solution: [{do: mend, member: m1}]\n  goal: [{check: whole, member: m1}]\n", "drill.yaml:7: exercise Repair m1.: the goal is reached before the solution, so people would have nothing to do"},
+		"nothing to do":  {"- exercise: Repair m2.\n  solution: [{do: mend, member: m2}]\n  goal: [{check: whole, member: m2}]\n", "drill.yaml:6: exercise Repair m2.: the goal is reached before the solution, so there would be nothing to solve"},
+		"fault before":   {"- break: hurt\n- exercise: Repair m1.\n  solution: [{do: mend, member: m1}]\n  goal: [{check: whole, member: m1}]\n", "drill.yaml:7: exercise Repair m1.: the goal is reached before the solution, so there would be nothing to solve"},
 		"wrong solution": {"- exercise: Repair m2.\n  given: [{break: hurt, member: m2}]\n  solution: [{do: mend, member: m1}]\n  goal: [{check: whole, member: m2}]\n", "drill.yaml:6: exercise Repair m2.: line 9: member: want whole, got broken"},
 	} {
 		t.Run(name, func(t *testing.T) {

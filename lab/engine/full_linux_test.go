@@ -27,7 +27,7 @@ func TestRecordHasNoRoom(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r.Verdict != lab.Error || !strings.Contains(r.Reason, "the record of the run is not whole") || !strings.Contains(r.Reason, syscall.ENOSPC.Error()) {
+	if r.Verdict != lab.Error || !strings.Contains(r.Reason, "the run's record is incomplete") || !strings.Contains(r.Reason, syscall.ENOSPC.Error()) {
 		t.Errorf("%s: %s", r.Verdict, r.Reason)
 	}
 	for _, s := range []string{"heal m1", "down"} {

@@ -114,7 +114,7 @@ func Run(ctx context.Context, d *lab.Drill, drv lab.Driver, o Options) (*lab.Rep
 	if broken == nil {
 		return report, err
 	}
-	broken = lab.ExplainFullDisk(o.Out, fmt.Errorf("the record of the run is not whole: %w", broken))
+	broken = lab.ExplainFullDisk(o.Out, fmt.Errorf("the run's record is incomplete: %w", broken))
 	if err != nil {
 		return nil, errors.Join(broken, err)
 	}
@@ -229,7 +229,7 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 // startLab makes the lab and journals what it is.
 func (r *run) startLab(ctx context.Context) (c *lab.Cluster, err error) {
 	if n := r.drill.Cluster.Slower; n > 0 {
-		r.journal.Add(lab.Event{Kind: lab.EventNote, Text: fmt.Sprintf("for slow hosts: all times of the drill are %d times as long, and its load is as much thinner", n)})
+		r.journal.Add(lab.Event{Kind: lab.EventNote, Text: fmt.Sprintf("for slow hosts: all durations in the drill are %d times as long, and the load is reduced to match", n)})
 	}
 	spec := r.drill.Cluster
 	if d, ok := r.driver.(lab.EtcdFinder); ok {
@@ -286,7 +286,7 @@ func (r *run) startLoad(ctx context.Context, s *Session) (err error) {
 		return nil
 	}
 	if s.Load, err = r.parts.Load(ctx, s.Cluster, *r.drill.Load, r.history, r.journal, r.opts.Seed); err != nil {
-		return fmt.Errorf("could not load the cluster: %w", err)
+		return fmt.Errorf("could not put load on the cluster: %w", err)
 	}
 	return pause(ctx, r.drill.Load.Warmup)
 }
@@ -325,7 +325,7 @@ const OperationsDir = "operations"
 // saveFiles saves journals, logs and configurations before the lab is removed.
 func (r *run) saveFiles(ctx context.Context, c *lab.Cluster) {
 	if err := os.CopyFS(filepath.Join(r.dir, OperationsDir), os.DirFS(operation.JournalDir(c))); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		r.journal.Add(lab.Event{Kind: lab.EventNote, Text: "could not save the journals of operations: " + err.Error()})
+		r.journal.Add(lab.Event{Kind: lab.EventNote, Text: "could not save the operation journals: " + err.Error()})
 	}
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 	defer cancel()
@@ -377,7 +377,7 @@ func (r *run) removeLab(ctx context.Context, verdict lab.Verdict) {
 	}
 	labs, err := r.driver.ListLabs(ctx)
 	if err != nil {
-		left("could not look for what is left: %s", err)
+		left("could not check for leftovers: %s", err)
 	}
 	for _, l := range labs {
 		if l.ID == r.opts.ID {

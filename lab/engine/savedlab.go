@@ -64,7 +64,7 @@ func (l *savedLab) restore(ctx context.Context) error {
 			within(ctx, s.long(quickHeal), func(ctx context.Context) error { return fault.Heal(ctx, e) }) // it is healed again below
 		}
 	}
-	if err := operation.Abandon(s.Cluster, "the lab goes back to an earlier state"); err != nil {
+	if err := operation.Abandon(s.Cluster, "resetting the lab to an earlier state"); err != nil {
 		return err
 	}
 	// Without a quorum etcd takes seconds to stop, and its data is replaced anyway.

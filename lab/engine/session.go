@@ -122,7 +122,7 @@ func (s *Session) RunStep(ctx context.Context, step *lab.Step, index string) (er
 		wg.Wait()
 		return errors.Join(errs...)
 	}
-	return fmt.Errorf("step of line %d: unknown kind %q", step.Line, step.Kind)
+	return fmt.Errorf("step on line %d: unknown kind %q", step.Line, step.Kind)
 }
 
 // Ask asks people what will happen, and waits for their answer: one of the choices, if the

@@ -68,10 +68,10 @@ func AddMember(ctx context.Context, e *lab.Env, m *lab.Node, url string, learner
 	listed, there := list.Of(m)
 	switch {
 	case there && listed.Started() && listed.Learner == learner:
-		e.Note(m.Name, "is a member already (%s): nothing to add", listed.HexID())
+		e.Note(m.Name, "is already a member (%s): nothing to add", listed.HexID())
 		return nil
 	case there && listed.Started():
-		return fmt.Errorf("%s is a member already (%s). Promote or remove it (`member-promote`, `member-remove`)", m.Name, listed.HexID())
+		return fmt.Errorf("%s is already a member (%s). Promote or remove it (`member-promote`, `member-remove`)", m.Name, listed.HexID())
 	case there && listed.Learner == learner:
 		e.Note(m.Name, "was added before (%s) and never started: nothing to add", listed.HexID())
 		return nil
@@ -174,7 +174,7 @@ func PromoteMember(ctx context.Context, e *lab.Env, m *lab.Node, lag int) error 
 		return err
 	}
 	if !listed.Learner {
-		e.Note(m.Name, "is a voting member already: nothing to do")
+		e.Note(m.Name, "is already a voting member: nothing to do")
 		return waitUntilVoter(ctx, e, m)
 	}
 	if err := near(ctx, e, m, lag); err != nil {
@@ -263,7 +263,7 @@ func RemoveMember(ctx context.Context, e *lab.Env, m *lab.Node, id uint64) error
 		listed, ok = list.ByID(id)
 	}
 	if !ok {
-		e.Note(m.Name, "is no member: nothing to remove")
+		e.Note(m.Name, "is not a member: nothing to remove")
 		return nil
 	}
 	// Send it to another member: the removed one stops, perhaps before it answers.
@@ -383,7 +383,7 @@ func confirmChange(ctx context.Context, e *lab.Env, m *lab.Node, cause error, do
 	switch {
 	case err == nil && done(l):
 		if cause != nil {
-			e.Note(m.Name, "the command failed, but etcd has made the change (%s)", cause)
+			e.Note(m.Name, "the command failed, but etcd made the change (%s)", cause)
 		}
 		return nil
 	case cause != nil:

@@ -51,7 +51,7 @@ func Client(c *lab.Cluster, through ...*lab.Node) (*clientv3.Client, error) {
 		endpoints = append(endpoints, m.Etcd.ClientURL)
 	}
 	if len(endpoints) == 0 {
-		return nil, fmt.Errorf("client: the lab has no members to talk to")
+		return nil, fmt.Errorf("client: there are no members to talk to")
 	}
 	cfg := clientv3.Config{
 		Endpoints:            endpoints,
@@ -150,7 +150,7 @@ func connect(c *lab.Cluster, m *lab.Node, how ...grpc.DialOption) (*grpc.ClientC
 	creds := insecure.NewCredentials()
 	if u.Scheme == "https" {
 		if creds = Credentials(c); creds == nil {
-			return nil, fmt.Errorf("%s speaks TLS at %s and the lab has no certificates", m.Name, m.Etcd.LocalURL)
+			return nil, fmt.Errorf("%s uses TLS at %s, but etcdrill has no certificates for it", m.Name, m.Etcd.LocalURL)
 		}
 	}
 	how = append(append(dialOptions(c), ViaHosts(m), grpc.WithTransportCredentials(creds), grpc.WithDisableServiceConfig()), how...)

@@ -7,6 +7,6 @@
 // damage. If a member didn't answer, it is another error. [Observer.Final] verifies
 // the state of a cluster.
 //
-// Comments cite what etcd does by a code. FACTS.md in this folder explains the
+// Comments cite what etcd does by a code. docs/facts.md explains the
 // codes, and names the drill that shows each fact.
 package etcd

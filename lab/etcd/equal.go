@@ -213,7 +213,7 @@ func passPlaces(before, now []place) ([]place, error) {
 	byRevision := func(a, b place) int { return cmp.Compare(a.revision, b.revision) }
 	highest, lowest := slices.MaxFunc(before, byRevision).revision, slices.MinFunc(now, byRevision).revision
 	if lowest == highest {
-		return nil, errors.New("clients write while the members are compared")
+		return nil, errors.New("clients are writing while the members are being compared")
 	}
 	if lowest > highest {
 		for i := range now {

@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-// TestFacts ties the codes that comments cite to the rows of FACTS.md, and the
+// TestFacts ties the codes that comments cite to the rows of facts.md, and the
 // rows to the drills and tests that show them. Users never read a code.
 func TestFacts(t *testing.T) {
 	const root = "../.."
@@ -29,7 +29,7 @@ func TestFacts(t *testing.T) {
 			}
 			return nil
 		}
-		if !slices.Contains([]string{".go", ".md", ".sh", ".yaml"}, filepath.Ext(file)) || d.Name() == "FACTS.md" {
+		if !slices.Contains([]string{".go", ".md", ".sh", ".yaml"}, filepath.Ext(file)) || d.Name() == "facts.md" {
 			return nil
 		}
 		text, err := os.ReadFile(file)
@@ -60,7 +60,7 @@ func TestFacts(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	page, err := os.ReadFile("FACTS.md")
+	page, err := os.ReadFile("../../docs/facts.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -87,7 +87,7 @@ func TestFacts(t *testing.T) {
 	}
 	for _, c := range slices.Sorted(maps.Keys(cited)) {
 		if !rows[c] {
-			t.Errorf("%s cites %s, which has no row in FACTS.md", cited[c], c)
+			t.Errorf("%s cites %s, which has no row in facts.md", cited[c], c)
 		}
 	}
 }

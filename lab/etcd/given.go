@@ -33,7 +33,7 @@ func VerifyCommonFiles(ctx context.Context, spec lab.Spec, m *lab.Node) error {
 			return err
 		}
 		if !there {
-			return lab.Failf("the host of %s has no file %s, which the settings of the members name. Copy it from the host of another member", m.Name, file)
+			return lab.Failf("the host of %s has no file %s, which the members' settings refer to. Copy it from another member's host", m.Name, file)
 		}
 	}
 	return nil

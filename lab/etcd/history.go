@@ -26,7 +26,7 @@ import (
 // known (FE56).
 func (w *Watch) Complete(ctx context.Context, steps *Writes) error {
 	if w.From() == 0 {
-		return fmt.Errorf("it has ended before it began: %w", w.Ended())
+		return fmt.Errorf("it ended before it began: %w", w.Ended())
 	}
 	cli, err := Client(w.cluster)
 	if err != nil {
@@ -39,7 +39,7 @@ func (w *Watch) Complete(ctx context.Context, steps *Writes) error {
 	}
 	h, err := readHistory(ctx, ReadTogether(cli), w.spec, w.From(), r.Header.Revision, steps.Of(r.Header.ClusterId))
 	if err != nil {
-		return fmt.Errorf("what there was to see could not be read: %w", err)
+		return fmt.Errorf("the expected events could not be read: %w", err)
 	}
 	var found *lab.Failure
 	judged := 0

@@ -13,7 +13,7 @@ func Lag(look []lab.Status, name string) (int, error) {
 	leader, led := lab.FindLeader(look)
 	switch {
 	case !exists:
-		return 0, fmt.Errorf("no member %q in this lab", name)
+		return 0, fmt.Errorf("no member %q in this cluster", name)
 	case !led:
 		return 0, fmt.Errorf("the cluster has no leader")
 	case !member.Up:

@@ -30,7 +30,7 @@ func StartProcess(ctx context.Context, e *lab.Env, p *lab.Process) error {
 		return err
 	}
 	if !st.Running && (p.Name == lab.ProgramEtcd || st.Restarts == "") { // the kubelet starts a Pod a moment later
-		return WithCause(ctx, p, fmt.Errorf("%s ended right after its start: %s", p, st.Exit))
+		return WithCause(ctx, p, fmt.Errorf("%s exited right after starting: %s", p, st.Exit))
 	}
 	return nil
 }
@@ -176,7 +176,7 @@ func Rename(ctx context.Context, e *lab.Env, m *lab.Node, from, to string) error
 	if there, err := Exists(ctx, m, to); err != nil {
 		return err
 	} else if there {
-		return lab.Failf("%s: can't rename %s, because %s exists already", m.Name, from, to)
+		return lab.Failf("%s: can't rename %s, because %s already exists", m.Name, from, to)
 	}
 	_, err := e.Run(ctx, m.Host, hostfs.Move(from, to))
 	return err
@@ -206,7 +206,7 @@ func WaitReady(ctx context.Context, c *lab.Cluster, nodes ...*lab.Node) error {
 			next = time.Now().Add(100 * time.Millisecond)
 			for _, m := range nodes {
 				if st, serr := m.Etcd.State(ctx); serr == nil && !st.Running {
-					dead(WithCause(ctx, m.Etcd, fmt.Errorf("%s does not run: %s", m.Name, st.Exit)))
+					dead(WithCause(ctx, m.Etcd, fmt.Errorf("%s is not running: %s", m.Name, st.Exit)))
 				}
 			}
 		}

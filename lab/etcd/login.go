@@ -58,7 +58,7 @@ func ReadLogin(c *lab.Cluster) (*Login, error) {
 		err = json.Unmarshal(data, &l)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("login of lab %s: %w", c.ID, err)
+		return nil, fmt.Errorf("login for %s: %w", c.Title(), err)
 	}
 	return &l, nil
 }

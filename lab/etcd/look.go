@@ -245,7 +245,7 @@ func (v *view) status(ctx context.Context, i int, s seen) lab.Status {
 	if s.err == nil {
 		// The port of a node that is no member any more may lead to another one.
 		if other, ok := list.ByID(s.status.GetHeader().GetMemberId()); ok && other.Node != nil && other.Node != m {
-			s.err = fmt.Errorf("its port leads to %s", other.Node.Name)
+			s.err = fmt.Errorf("its port forwards to %s", other.Node.Name)
 			v.disconnect(i) // the open connection would lead there also when the node is a member again
 		}
 	}

@@ -139,5 +139,5 @@ func FreeSpace(ctx context.Context, h lab.Host, at string) (free, size int64, er
 			return kb << 10, all << 10, nil
 		}
 	}
-	return 0, 0, fmt.Errorf("%s: unexpected output of df: %.200q", h.Name(), out.Stdout)
+	return 0, 0, fmt.Errorf("%s: unexpected df output: %.200q", h.Name(), out.Stdout)
 }

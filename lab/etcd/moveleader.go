@@ -24,7 +24,7 @@ func MoveLeader(ctx context.Context, e *lab.Env, to *lab.Node) error {
 		}
 		next, _ := lab.FindStatus(look, to.Name)
 		if next.ID == "" {
-			return fmt.Errorf("%s is no member", to.Name)
+			return fmt.Errorf("%s is not a member", to.Name)
 		}
 		if leader == to {
 			e.Note(to.Name, "is the leader")

@@ -10,7 +10,7 @@ import (
 )
 
 // TestOnlyVoterReadsTooEarly shows FE51 with raft alone. It passes while raft has
-// this bug, which scenarios/FOUND.md describes.
+// this bug, which docs/found.md describes.
 func TestOnlyVoterReadsTooEarly(t *testing.T) {
 	// The member has stored entry 2, and the removed leader has acknowledged it to
 	// a client. The member only knows that entry 1 is committed.
@@ -58,6 +58,6 @@ func TestOnlyVoterReadsTooEarly(t *testing.T) {
 		t.Fatalf("committed %d, expected 3: the acknowledged entry and that of the new term", committed)
 	}
 	if len(reads) != 1 || reads[0] != 1 {
-		t.Errorf("read at index %d, expected [1]: if raft is fixed, correct scenarios/FOUND.md", reads)
+		t.Errorf("read at index %d, expected [1]: if raft is fixed, correct docs/found.md", reads)
 	}
 }

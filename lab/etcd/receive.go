@@ -63,7 +63,7 @@ type blobs struct{ encoding.CodecV2 }
 func (blobs) Unmarshal(data mem.BufferSlice, v any) error {
 	p, ok := v.(*piece)
 	if !ok {
-		return errors.New("not a piece of a snapshot")
+		return errors.New("not a snapshot chunk")
 	}
 	p.all = slices.Grow(p.all[:0], data.Len())[:data.Len()]
 	data.CopyTo(p.all)
@@ -74,7 +74,7 @@ func (blobs) Unmarshal(data mem.BufferSlice, v any) error {
 		}
 	})
 	if !whole {
-		return errors.New("a piece of a snapshot that makes no sense")
+		return errors.New("a malformed snapshot chunk")
 	}
 	return nil
 }

@@ -70,6 +70,6 @@ type ForeignKeyError struct {
 
 func (e *ForeignKeyError) Error() string {
 	own := lab.OwnPrefix + e.Named.Key
-	return fmt.Sprintf("on the adopted cluster %q, steps only work below %s, so %s would mean %q. Nothing was done. "+
+	return fmt.Sprintf("on the existing cluster %q, steps only work under %s, so %s would mean %q. Nothing was done. "+
 		"Use etcdctl for the cluster's own keys, or write %q if that is what you mean", e.Cluster, lab.OwnPrefix, e.Named, own, own)
 }

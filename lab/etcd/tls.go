@@ -105,7 +105,7 @@ func Peer(ctx context.Context, m *lab.Node) (Caller, error) {
 	}
 	who, err := NewStranger(p)
 	if err != nil {
-		return who, fmt.Errorf("certificate peer of %s: %w", m.Name, err)
+		return who, fmt.Errorf("peer certificate of %s: %w", m.Name, err)
 	}
 	file := pki.TrustFile
 	if m.IsFound() {
@@ -142,7 +142,7 @@ func VerifyTrust(ctx context.Context, c *lab.Cluster, m *lab.Node) error {
 	}
 	leaf, err := pki.ParseCertificate(p.Cert)
 	if err != nil {
-		return fmt.Errorf("certificate server of %s: %w", m.Name, err)
+		return fmt.Errorf("server certificate of %s: %w", m.Name, err)
 	}
 	if _, err := leaf.Verify(x509.VerifyOptions{Roots: who.Trust, DNSName: address.ParseURL(m.Etcd.ClientURL).Hostname()}); err != nil {
 		return lab.Failf("the clients don't trust the server certificate of %s (%s). Make them trust its CA first", m.Name, err)
@@ -175,7 +175,7 @@ func (r Reception) String() string {
 		out = fmt.Sprintf("accepted, and answered %.60s", r.Body)
 	}
 	if l := r.Leaf; l != nil {
-		out += fmt.Sprintf("; it shows %s by %s, good until %s", l.Subject, l.Issuer, l.NotAfter.UTC().Format(time.RFC3339))
+		out += fmt.Sprintf("; it presents %s issued by %s, valid until %s", l.Subject, l.Issuer, l.NotAfter.UTC().Format(time.RFC3339))
 	}
 	return out
 }
@@ -336,7 +336,7 @@ func Tap(ctx context.Context, m *lab.Node, who Caller, text string, say func(ctx
 			n, err := resp.Body.Read(part)
 			heard = append(heard, part[:n]...)
 			if err != nil {
-				return "", fmt.Errorf("the line was lost before it was heard: %s", err)
+				return "", fmt.Errorf("the connection was lost before it was received: %s", err)
 			}
 		}
 		return fmt.Sprintf("%q in what it sends to %s", text, from), nil
@@ -353,7 +353,7 @@ func refusal(err error) (string, bool) {
 	case err == nil:
 		return "", false
 	case errors.As(err, &mine):
-		return "the client does not believe it: " + mine.Err.Error(), true
+		return "the client does not trust it: " + mine.Err.Error(), true
 	case errors.As(err, &op) && op.Op == "remote error":
 		return "it says " + op.Err.Error(), true
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):

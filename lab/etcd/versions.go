@@ -59,7 +59,7 @@ func Downgrading(ctx context.Context, c *lab.Cluster, m *lab.Node) (enabled bool
 func Release(ctx context.Context, e *lab.Env, m *lab.Node, dir string) (string, error) {
 	out, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{path.Join(dir, "etcd"), "--version"}})
 	if err != nil {
-		return "", fmt.Errorf("release of etcd on %s: %w", m.Name, err)
+		return "", fmt.Errorf("etcd version on %s: %w", m.Name, err)
 	}
 	return settings.ReleaseIn(out.Stdout)
 }

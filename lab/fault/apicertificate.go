@@ -21,7 +21,7 @@ type APICertificate struct {
 	Member lab.Selector `need:"yes" doc:"nodes of the API servers"`
 }
 
-func (*APICertificate) Doc() string { return "Let the certificate of an API server for etcd expire" }
+func (*APICertificate) Doc() string { return "Expire an API server's etcd client certificate" }
 
 func (*APICertificate) Needs() []lab.Capability { return []lab.Capability{lab.CapKube, lab.CapMembers} } // its authority signs the new one
 
@@ -62,7 +62,7 @@ func (f *APICertificate) Inject(ctx context.Context, e *lab.Env) error {
 				return err
 			}
 		}
-		e.Note(p.Node.Name, "the certificate of its API server for etcd expired at %s", r.Until.UTC().Format(time.RFC3339))
+		e.Note(p.Node.Name, "its API server's etcd client certificate expired at %s", r.Until.UTC().Format(time.RFC3339))
 	}
 	return nil
 }

@@ -93,7 +93,7 @@ func TestValid(t *testing.T) {
 		{"snapshot key", &fault.Snapshot{Snapshot: "latest", What: "gzip", Key: "a"}, "flip only"},
 		{"snapshot store and member", &fault.Snapshot{Member: m, Snapshot: "a.db", Store: "/s", What: "gzip"}, "expected one of them"},
 		{"snapshot elsewhere", &fault.Snapshot{Member: m, Snapshot: "../a.db", What: "gzip"}, "relative path"},
-		{"certificate names of a client", &fault.Certificate{Member: m, Pair: "client", How: "wrong-names"}, "for no address"},
+		{"certificate names of a client", &fault.Certificate{Member: m, Pair: "client", How: "wrong-names"}, "not tied to an address"},
 	} {
 		err := drill.Check(c.f)
 		if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {

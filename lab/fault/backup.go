@@ -29,9 +29,9 @@ import (
 //
 // Healing puts the file back.
 type Backup struct {
-	Backup string `default:"latest" doc:"name of a backup, a label that one backup has, or latest"`
-	Store  string `doc:"store: a directory (default: that of the lab)"`
-	File   string `below:"yes" doc:"damage this archive instead of a backup (plain, below the lab's directory)"`
+	Backup string `default:"latest" doc:"backup name, a label that is unique to one backup, or latest"`
+	Store  string `doc:"store: a directory (default: the lab's store)"`
+	File   string `below:"yes" doc:"damage this archive instead of a backup (plain, under the lab's directory)"`
 	What   string `need:"yes" oneof:"flip truncate mixed missing outside link" doc:"the damage"`
 	Host   string `doc:"mixed, missing: the node (default: the first one)"`
 	From   string `doc:"mixed: the backup that the part is taken from"`
@@ -60,9 +60,9 @@ func (f *Backup) Valid() error {
 	data, index, archive := spoilData[f.What] != nil, spoilIndex[f.What] != nil, spoilArchive[f.What] != nil
 	switch {
 	case f.File != "" && !archive:
-		return lab.KeyErrorf("{what}: %s: expected without {file}: it is of a backup in the store", f.What)
+		return lab.KeyErrorf("{what}: %s: expected without {file}: it applies to a backup in the store", f.What)
 	case f.File == "" && !data && !index:
-		return lab.KeyErrorf("{what}: %s: expected with {file}: it is of an archive", f.What)
+		return lab.KeyErrorf("{what}: %s: expected with {file}: it applies to an archive", f.What)
 	case (f.What == "mixed") != (f.From != ""):
 		return lab.KeyErrorf("{what}: mixed, and from: expected both or none")
 	case f.Host != "" && !index:

@@ -47,7 +47,7 @@ func TestBackup(t *testing.T) {
 			}
 		}
 	}
-	for what, text := range map[string]string{"flip": "the file is damaged", "truncate": "it is cut off", "mixed": "belongs to another backup", "missing": "part of host m1"} {
+	for what, text := range map[string]string{"flip": "the file is damaged", "truncate": "it is truncated", "mixed": "belongs to another backup", "missing": "part for host m1"} {
 		t.Run(what, func(t *testing.T) {
 			in := *b
 			in.t = t

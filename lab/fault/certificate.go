@@ -27,7 +27,7 @@ import (
 // Healing puts the old certificate back, unless a valid new one was installed
 // meanwhile. It starts the member if that is down.
 type Certificate struct {
-	Member lab.Selector `need:"yes" doc:"member whose certificate is damaged"`
+	Member lab.Selector `need:"yes" doc:"member whose certificate to damage"`
 	Pair   string       `need:"yes" oneof:"server peer client" doc:"certificate: server, peer or client"`
 	How    string       `default:"expired" oneof:"expired wrong-names foreign half-rotated" doc:"damage"`
 }
@@ -39,13 +39,13 @@ const (
 	halfRotated = "half-rotated"
 )
 
-func (*Certificate) Doc() string { return "Damage a certificate of a member" }
+func (*Certificate) Doc() string { return "Damage a member's certificate" }
 
 func (*Certificate) Needs() []lab.Capability { return nil }
 
 func (f *Certificate) Valid() error {
 	if f.How == wrongNames && f.Pair == "client" {
-		return lab.KeyErrorf("{how}: %s: expected with server or peer: a client's certificate is for no address", f.How)
+		return lab.KeyErrorf("{how}: %s: expected with server or peer: a client certificate is not tied to an address", f.How)
 	}
 	return nil
 }
@@ -68,7 +68,7 @@ func (f *Certificate) Inject(ctx context.Context, e *lab.Env) error {
 	}
 	for _, m := range ms {
 		if err := etcd.Examine(ctx, m, f.Pair, time.Minute); err != nil {
-			return fmt.Errorf("it is not in order already, there is nothing to break: %w", err)
+			return fmt.Errorf("it is already invalid, so there is nothing to break: %w", err)
 		}
 	}
 	for _, m := range ms {
@@ -82,7 +82,7 @@ func (f *Certificate) Inject(ctx context.Context, e *lab.Env) error {
 		if err := pki.PutPair(ctx, m, f.Pair, bad); err != nil {
 			return err
 		}
-		e.Note(m.Name, "its certificate %s is %s now", f.Pair, f.How)
+		e.Note(m.Name, "its certificate %s is now %s", f.Pair, f.How)
 	}
 	return nil
 }
@@ -121,7 +121,7 @@ func (f *Certificate) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error
 		case err != nil:
 			return lab.Effect{}, err
 		case !st.Running && !copied && wasReplaced(ctx, e, m):
-			return report(lab.Healed, "%s is no member any more", m.Name)
+			return report(lab.Healed, "%s is no longer a member", m.Name)
 		case !st.Running:
 			return report(lab.Unclear, "%s does not run (%s)", m.Name, st.Exit)
 		}

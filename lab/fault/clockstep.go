@@ -25,9 +25,9 @@ import (
 // again. If etcdrill dies, the host does that by itself, with the time since its boot
 // as the reference.
 type ClockStep struct {
-	Member lab.Selector  `default:"follower" doc:"member whose host gets another time"`
+	Member lab.Selector  `default:"follower" doc:"member whose host clock to change"`
 	By     time.Duration `need:"yes" min:"10s" max:"2400h" doc:"how far"`
-	Back   bool          `doc:"step into the past"`
+	Back   bool          `doc:"step the clock backwards"`
 }
 
 func (*ClockStep) Doc() string { return "Step the clock of a member's host" }
@@ -171,7 +171,7 @@ func (f *ClockStep) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) 
 		case off.Abs() < tolerance:
 			state = lab.Healed
 		}
-		return report(state, "the clock of %s is %s off from where it was", m.Name, off.Round(10*time.Millisecond))
+		return report(state, "the clock on %s is off by %s from where it was", m.Name, off.Round(10*time.Millisecond))
 	})
 }
 

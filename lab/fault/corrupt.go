@@ -50,7 +50,7 @@ const kept = "kept"
 func dbFile(dir string) string { return path.Join(dir, "member", "snap", "db") }
 func walDir(dir string) string { return path.Join(dir, "member", "wal") }
 
-func (*Corrupt) Doc() string { return "Damage the database or the WAL of a member" }
+func (*Corrupt) Doc() string { return "Damage a member's database or WAL" }
 
 func (*Corrupt) Needs() []lab.Capability { return []lab.Capability{lab.CapSignal} }
 
@@ -302,7 +302,7 @@ func (f *Corrupt) heal(ctx context.Context, e *lab.Env, m *lab.Node) error {
 		return err
 	}
 	if wasReplaced(ctx, e, m) {
-		e.Note(m.Name, "joined again since, so its old data is deleted")
+		e.Note(m.Name, "has since rejoined, so its old data is deleted")
 		return removeFiles(ctx, e, m, copied)
 	}
 	if strings.HasPrefix(f.What, "wal-") {

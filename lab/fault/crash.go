@@ -18,7 +18,7 @@ import (
 // to show the restart.
 type Crash struct {
 	Member  lab.Selector `default:"leader" doc:"member to kill"`
-	Process string       `oneof:"PROGRAMS" doc:"program to kill (default: the first one of the node, usually etcd)"`
+	Process string       `oneof:"PROGRAMS" doc:"process to kill (default: the node's first process, usually etcd)"`
 	Revived bool         `doc:"let the host restart it (needs cluster: revive)"`
 
 	was map[string]lab.ServiceState // members that the supervisor should restart
@@ -72,7 +72,7 @@ func (f *Crash) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 		case !st.Running:
 			return report(lab.Unclear, "%s does not run", p)
 		case st.Started == was.Started && st.PID == was.PID:
-			return report(lab.Healed, "%s still runs as process %d", p, st.PID)
+			return report(lab.Healed, "%s is still running as process %d", p, st.PID)
 		default:
 			return report(lab.Active, "%s: process %d was killed, its supervisor has started %d", p, was.PID, st.PID)
 		}

@@ -55,14 +55,14 @@ import (
 type Cut struct {
 	linkFault
 	Member  lab.Selector `default:"leader" doc:"isolate, clients: members to cut off; halves, bridge: members of the first half"`
-	Shape   string       `default:"isolate" oneof:"isolate halves bridge ring one-way clients" doc:"shape of the cut"`
+	Shape   string       `default:"isolate" oneof:"isolate halves bridge ring one-way clients" doc:"shape of the partition"`
 	From    lab.Selector `doc:"one-way: members whose messages don't arrive"`
 	To      lab.Selector `doc:"one-way: members that receive nothing"`
-	Mode    string       `default:"drop" oneof:"drop reject" doc:"drop (no answer, requests time out) or reject (refused at once)"`
+	Mode    string       `default:"drop" oneof:"drop reject" doc:"drop (no answer, requests time out) or reject (refused immediately)"`
 	Clients bool         `doc:"isolate, halves: also cut these members off from clients"`
 }
 
-func (*Cut) Doc() string { return "Cut the network between members" }
+func (*Cut) Doc() string { return "Partition the network between members" }
 
 func (f *Cut) Valid() error {
 	if oneWay := f.Shape == "one-way"; oneWay != (f.From.Text != "") || oneWay != (f.To.Text != "") {
@@ -187,7 +187,7 @@ func (f *Cut) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 	for i, got := range probeAll(ctx, e, slices.Concat(ps, left), patience+longestDelay(l.others)) {
 		switch {
 		case i < len(ps) && got.err == nil:
-			return report(lab.Unclear, "a message still goes %s and back, in %s", ps[i], got.rtt)
+			return report(lab.Unclear, "a message still goes %s and back in %s", ps[i], got.rtt)
 		case i >= len(ps) && got.err != nil:
 			return report(lab.Unclear, "%s is not part of the cut and does not pass: %s", left[i-len(ps)], got.err)
 		}
@@ -197,7 +197,7 @@ func (f *Cut) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 	if err != nil {
 		return report(lab.Unclear, "%s", err)
 	}
-	return report(lab.Active, "no message passes %s; held back so far: %d; all that is not drawn passes (%d paths)", listPaths(ps), held, len(left))
+	return report(lab.Active, "no traffic passes %s; blocked so far: %d; all other traffic passes (%d paths)", listPaths(ps), held, len(left))
 }
 
 // findUncut lists the paths between running members that no fault cuts or changes.

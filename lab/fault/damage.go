@@ -35,7 +35,7 @@ type place struct {
 func openStore(e *lab.Env, ref string) (backup.Store, error) {
 	store, err := backup.OpenStore(e, ref)
 	if err == nil && store.Dir == "" {
-		err = lab.KeyErrorf("{store}: %s: expected one on this machine: what is elsewhere is not damaged", ref)
+		err = lab.KeyErrorf("{store}: %s: expected one on this machine: remote stores can't be damaged", ref)
 	}
 	return store, err
 }
@@ -99,7 +99,7 @@ func (p *place) keptAs(e *lab.Env) (bool, error) {
 // keep copies the files.
 func (p *place) keep() error {
 	if there, err := p.exists(p.kept); err != nil || there {
-		return errors.Join(err, fmt.Errorf("%s: a copy is kept already", p.kept))
+		return errors.Join(err, fmt.Errorf("%s: a copy already exists", p.kept))
 	}
 	for _, name := range p.files {
 		data, err := p.read(path.Join(p.dir, name))

@@ -29,9 +29,9 @@ import (
 //	both-families   service: it is in both families
 type DNS struct {
 	Record string       `oneof:"server-srv client-srv address" doc:"records: server-srv (for members), client-srv (for clients) or address"`
-	Change string       `oneof:"missing wrong stale other-name other-family both-families" doc:"damage; address: missing, wrong or stale"`
+	Change string       `oneof:"missing wrong stale other-name other-family both-families" doc:"kind of damage; for address: missing, wrong or stale"`
 	Member lab.Selector `doc:"members whose records change (default: all)"`
-	Server string       `oneof:"down" doc:"down: the server answers no question; excludes all other arguments"`
+	Server string       `oneof:"down" doc:"down: the server answers no queries; excludes all other arguments"`
 }
 
 const (
@@ -46,7 +46,7 @@ const (
 	bothKin       = "both-families"
 )
 
-func (*DNS) Doc() string { return "Damage the records of the lab's DNS, or silence it" }
+func (*DNS) Doc() string { return "Damage the lab's DNS records, or silence its server" }
 
 func (*DNS) Needs() []lab.Capability { return []lab.Capability{lab.CapDNS} }
 
@@ -84,7 +84,7 @@ func (f *DNS) change(e *lab.Env, z lab.Zone) (lab.ZoneChange, error) {
 			if f.Member.Text == "" {
 				continue // a spare
 			}
-			return c, fmt.Errorf("%s has no %s: it was no member at the start", m.Name, f.Record)
+			return c, fmt.Errorf("%s has no %s: it was not a member at the start", m.Name, f.Record)
 		}
 		now, err := f.makeBadRecords(e, z, m, was)
 		if err != nil {
@@ -334,7 +334,7 @@ func (f *DNS) verifySilence(ctx context.Context, d lab.DNS, host string, before 
 	if after.Unanswered == before.Unanswered {
 		return "", false, fmt.Errorf("lookup of %s: %w", known.Name, err)
 	}
-	return fmt.Sprintf("%s %s is not answered, of %d questions", known.Name, known.Type, after.Unanswered-before.Unanswered), false, nil
+	return fmt.Sprintf("%s %s is not answered, out of %d queries", known.Name, known.Type, after.Unanswered-before.Unanswered), false, nil
 }
 
 func (f *DNS) Heal(ctx context.Context, e *lab.Env) error {

@@ -60,7 +60,7 @@ func TestDNS(t *testing.T) {
 		t.Errorf("%v: %s", err, out)
 	}
 	e := b.env("spare")
-	if err := (&fault.DNS{Record: "server-srv", Change: "missing", Member: lab.Selector{Text: "m2", Names: []string{"m2"}}}).Inject(t.Context(), e); err == nil || !strings.Contains(err.Error(), "no member at the start") {
+	if err := (&fault.DNS{Record: "server-srv", Change: "missing", Member: lab.Selector{Text: "m2", Names: []string{"m2"}}}).Inject(t.Context(), e); err == nil || !strings.Contains(err.Error(), "not a member at the start") {
 		t.Errorf("the service record of a spare: %v", err)
 	}
 

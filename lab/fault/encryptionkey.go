@@ -19,7 +19,7 @@ type EncryptionKey struct {
 	Member lab.Selector `need:"yes" doc:"nodes of the API servers"`
 }
 
-func (*EncryptionKey) Doc() string { return "Lose the key by which API servers encrypt Secrets" }
+func (*EncryptionKey) Doc() string { return "Lose the key that API servers encrypt Secrets with" }
 
 func (*EncryptionKey) Needs() []lab.Capability { return []lab.Capability{lab.CapKube} }
 
@@ -80,7 +80,7 @@ func (f *EncryptionKey) Verify(ctx context.Context, e *lab.Env) (lab.Effect, err
 		case !kept:
 			return report(lab.Healed, "%s reads %d Secrets", p, n)
 		}
-		return report(lab.Unclear, "%s has another key and reads %d Secrets", p, n)
+		return report(lab.Unclear, "%s has a different key and reads %d Secrets", p, n)
 	})
 }
 

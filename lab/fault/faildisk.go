@@ -15,7 +15,7 @@ import (
 type FailDisk struct {
 	Member lab.Selector `need:"yes" doc:"member whose disk fails"`
 	File   string       `default:"wal" oneof:"wal db" doc:"files that fail"`
-	Call   string       `default:"write" oneof:"write sync" doc:"call that fails"`
+	Call   string       `default:"write" oneof:"write sync" doc:"system call that fails"`
 	Error  string       `default:"EIO" oneof:"EIO ENOSPC" doc:"EIO (broken) or ENOSPC (full)"`
 }
 
@@ -24,7 +24,7 @@ func (f *FailDisk) disk() disk { return disk{f.File, f.Call} }
 // The two errors, and their texts in etcd's log.
 var errnos = map[string]string{"EIO": "input/output error", "ENOSPC": "no space left on device"}
 
-func (*FailDisk) Doc() string { return "Fail the writes of a member, as a broken or full disk" }
+func (*FailDisk) Doc() string { return "Fail a member's writes, like a broken or full disk" }
 
 func (*FailDisk) Needs() []lab.Capability { return []lab.Capability{lab.CapTrace} }
 
@@ -54,7 +54,7 @@ func (f *FailDisk) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 			case err != nil:
 				return lab.Effect{}, err
 			case before == 0:
-				return report(lab.Unclear, "%s, but no call of it has failed", found.Evidence)
+				return report(lab.Unclear, "%s, but none of its calls has failed", found.Evidence)
 			case line == "":
 				return report(lab.Unclear, "%s, but its log does not say %q", found.Evidence, errnos[f.Error])
 			}

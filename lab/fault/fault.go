@@ -50,9 +50,9 @@ func requireRunning(ctx context.Context, ps []*lab.Process) (map[string]lab.Serv
 		case err != nil:
 			return nil, err
 		case !st.Running:
-			return nil, &lab.UnchangedError{Reason: fmt.Sprintf("%s does not run, so there is nothing to break. `start` starts it", p)}
+			return nil, &lab.UnchangedError{Reason: fmt.Sprintf("%s is not running, so there is nothing to break. Start it with `start`", p)}
 		case st.Paused:
-			return nil, &lab.UnchangedError{Reason: fmt.Sprintf("%s is paused already. Heal that fault first", p)}
+			return nil, &lab.UnchangedError{Reason: fmt.Sprintf("%s is already paused. Heal that fault first", p)}
 		}
 		out[p.Node.Name] = st
 	}
@@ -64,7 +64,7 @@ func requireRevived(ctx context.Context, ps []*lab.Process) (map[string]lab.Serv
 	states, err := requireRunning(ctx, ps)
 	for _, p := range ps {
 		if err == nil && states[p.Node.Name].Restarts == "" {
-			err = lab.KeyErrorf("{revived}: nothing starts %s again. The cluster needs `revive: true`", p)
+			err = lab.KeyErrorf("{revived}: nothing restarts %s. The cluster needs `revive: true`", p)
 		}
 	}
 	return states, err
@@ -84,7 +84,7 @@ func killProcess(ctx context.Context, e *lab.Env, p *lab.Process) error {
 	}
 	// Wait until it has ended, because some faults change its files next.
 	if err == nil && now.Running {
-		err = fmt.Errorf("process %d of %s still runs after SIGKILL", now.PID, p)
+		err = fmt.Errorf("process %d of %s is still running after SIGKILL", now.PID, p)
 	}
 	return err
 }
@@ -116,7 +116,7 @@ func startProcess(ctx context.Context, e *lab.Env, p *lab.Process) error {
 		return nil
 	}
 	if p.Name == lab.ProgramEtcd && wasReplaced(ctx, e, p.Node) {
-		e.Note(p.Node.Name, "was replaced since, so it is not started")
+		e.Note(p.Node.Name, "has since been replaced, so it is not started")
 		return nil
 	}
 	if err := p.Start(ctx); err != nil {
@@ -275,11 +275,11 @@ func verifyDown(ctx context.Context, e *lab.Env, ps ...*lab.Process) (lab.Effect
 			if err := checkAnswer(ctx, p, time.Second); err != nil {
 				return report(lab.Unclear, "%s runs as process %d and does not answer yet: %s", p, st.PID, err)
 			}
-			return report(lab.Healed, "%s runs as process %d and answers", p, st.PID)
+			return report(lab.Healed, "%s is running as process %d and responding", p, st.PID)
 		case slices.ContainsFunc(p.URLs, open):
-			return report(lab.Unclear, "%s does not run, but its port is still open", p)
+			return report(lab.Unclear, "%s is not running, but its port is still open", p)
 		case p.Name == lab.ProgramEtcd && wasReplaced(ctx, e, p.Node):
-			return report(lab.Healed, "%s is no member any more", p)
+			return report(lab.Healed, "%s is no longer a member", p)
 		}
 		return report(lab.Active, "%s does not run (%s), %s", p, st.Exit, ports)
 	})

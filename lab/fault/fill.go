@@ -120,9 +120,9 @@ func (f *Fill) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 	if len(alarmed) > 0 {
 		err := withLimit(ctx, func(ctx context.Context) error { return sendEmptyTxn(ctx, e, ms...) })
 		if !errors.Is(err, rpctypes.ErrNoSpace) {
-			return lab.Effect{Evidence: fmt.Sprintf("alarm NOSPACE at %s, but a write is not refused for it: %v", strings.Join(alarmed, ", "), err)}, nil
+			return lab.Effect{Evidence: fmt.Sprintf("NOSPACE alarm on %s, but a write is not refused because of it: %v", strings.Join(alarmed, ", "), err)}, nil
 		}
-		return lab.Effect{State: lab.Active, Evidence: fmt.Sprintf("alarm NOSPACE at %s; a write is refused: %s", strings.Join(alarmed, ", "), err)}, nil
+		return lab.Effect{State: lab.Active, Evidence: fmt.Sprintf("NOSPACE alarm on %s; a write is refused: %s", strings.Join(alarmed, ", "), err)}, nil
 	}
 	// Each member looks at its own database before it takes a write.
 	for _, m := range up {
@@ -131,9 +131,9 @@ func (f *Fill) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 		}
 	}
 	if len(up) == 0 {
-		return lab.Effect{Evidence: "no alarm, but no member takes writes"}, nil
+		return lab.Effect{Evidence: "no alarm, but no member accepts writes"}, nil
 	}
-	return lab.Effect{State: lab.Healed, Evidence: fmt.Sprintf("no alarm at %s, each of them takes a write", strings.Join(clear, ", "))}, nil
+	return lab.Effect{State: lab.Healed, Evidence: fmt.Sprintf("no alarm on %s, and each accepts a write", strings.Join(clear, ", "))}, nil
 }
 
 // withLimit bounds one request of a proof.
@@ -163,7 +163,7 @@ func (f *Fill) Heal(ctx context.Context, e *lab.Env) error {
 		}
 	}
 	if err == nil {
-		err = errors.New("the alarm NOSPACE returns although space was freed. Another client fills the database")
+		err = errors.New("the NOSPACE alarm came back although space was freed. Another client is filling the database")
 	}
 	return err
 }

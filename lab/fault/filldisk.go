@@ -19,10 +19,10 @@ import (
 // It only fills a filesystem that has nothing but the data directory (`cluster: {disk:
 // 512MiB}`).
 type FillDisk struct {
-	Member lab.Selector `default:"follower" doc:"member whose disk is filled"`
+	Member lab.Selector `default:"follower" doc:"member whose disk to fill"`
 }
 
-func (*FillDisk) Doc() string { return "Fill the disk of a member" }
+func (*FillDisk) Doc() string { return "Fill a member's disk" }
 
 func (*FillDisk) Needs() []lab.Capability { return []lab.Capability{lab.CapSmall, lab.CapSignal} }
 
@@ -43,7 +43,7 @@ func measureSpace(ctx context.Context, m *lab.Node) (free, size int64, err error
 		return 0, 0, fmt.Errorf("%s: df says %q", m.Name, out.Stdout)
 	}
 	if f[5] != m.Etcd.DataDir {
-		return 0, 0, fmt.Errorf("%s: %s is on the filesystem of %s, which etcdrill does not fill. The cluster needs filesystems of its own, such as `disk: 512MiB`", m.Name, m.Etcd.DataDir, f[5])
+		return 0, 0, fmt.Errorf("%s: %s is on the filesystem of %s, which etcdrill does not fill. The cluster needs its own filesystems, such as `disk: 512MiB`", m.Name, m.Etcd.DataDir, f[5])
 	}
 	if size, err = strconv.ParseInt(f[1], 10, 64); err == nil {
 		free, err = strconv.ParseInt(f[3], 10, 64)

@@ -17,7 +17,7 @@ import (
 // Healing puts the old entry back.
 type KubeadmConfig struct{}
 
-func (*KubeadmConfig) Doc() string { return "Let kubeadm forget where etcd is" }
+func (*KubeadmConfig) Doc() string { return "Make kubeadm forget where etcd is" }
 
 // Needs has CapMembers, because nothing heals a cluster that exists already if etcdrill dies.
 func (*KubeadmConfig) Needs() []lab.Capability { return []lab.Capability{lab.CapPods, lab.CapMembers} }
@@ -30,7 +30,7 @@ func (*KubeadmConfig) Inject(ctx context.Context, e *lab.Env) error {
 	if _, local, err := controlplane.ReadKubeadmEndpoints(ctx, server); err != nil {
 		return err
 	} else if local {
-		return fmt.Errorf("kubeadm expects etcd in static Pods already: move etcd out first, by `switch` or `run-by`")
+		return fmt.Errorf("kubeadm already expects etcd in static Pods: move etcd out first with `switch` or `run-by`")
 	}
 	return controlplane.ForgetEtcd(ctx, server)
 }

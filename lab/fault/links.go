@@ -34,10 +34,10 @@ func (linkFault) Heal(ctx context.Context, e *lab.Env) error {
 // Links are the links that a fault changes. Their fields are arguments of the fault.
 type Links struct {
 	linkFault
-	Member  lab.Selector `default:"all" doc:"members whose links are changed, both ways"`
+	Member  lab.Selector `default:"all" doc:"members whose links to change, in both directions"`
 	From    lab.Selector `doc:"one direction only: sending members"`
 	To      lab.Selector `doc:"one direction only: receiving members"`
-	Clients bool         `doc:"also the links to clients"`
+	Clients bool         `doc:"also affect the links to clients"`
 }
 
 // Valid refuses half a direction.
@@ -101,7 +101,7 @@ func selectLinked(e *lab.Env, t lab.Selector) ([]*lab.Node, error) {
 	nodes, err := etcd.SelectNodes(e.Cluster, t)
 	for _, m := range nodes {
 		if m.Etcd.Service == nil && e.LinksBy == "proxy" {
-			return nil, fmt.Errorf("%s has no etcd, and this lab can change only the traffic of etcd: take hosts whose kernels can do it, such as --driver docker", m.Name)
+			return nil, fmt.Errorf("%s has no etcd, and this lab can only change etcd traffic: use hosts whose kernels support it, such as --driver docker", m.Name)
 		}
 	}
 	return nodes, err
@@ -145,7 +145,7 @@ func (f Links) findPaths(e *lab.Env) ([]pathway, error) {
 	}
 	out = dropDuplicates(out)
 	if len(out) == 0 {
-		return nil, errors.New("there is no link between those members: a lab of one member has only clients")
+		return nil, errors.New("there is no link between those members: a single-member lab has only clients")
 	}
 	return out, nil
 }
@@ -247,7 +247,7 @@ func countHeld(ctx context.Context, e *lab.Env, ps []pathway) (int64, error) {
 	for _, p := range ps {
 		held += mine[p].Held
 		if err == nil && mine[p].Held == 0 && !(p.to == client && mine[pathway{p.to, p.from}].Held > 0) {
-			err = fmt.Errorf("the rule for %s has held nothing up yet", p)
+			err = fmt.Errorf("the rule for %s has not delayed anything yet", p)
 		}
 	}
 	return held, err

@@ -21,7 +21,7 @@ import (
 //
 // The clients run in this process, so it works only in a drill.
 type Overload struct {
-	Clients int       `default:"100" min:"1" max:"5000" doc:"how many clients"`
+	Clients int       `default:"100" min:"1" max:"5000" doc:"number of clients"`
 	Size    lab.Bytes `default:"1KiB" max:"1MiB" doc:"bytes per value"`
 	Kind    string    `default:"puts" oneof:"puts watchers hot-key" doc:"load: puts, watchers or hot-key (all clients change one key)"`
 }
@@ -206,9 +206,9 @@ func (f *Overload) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 	}
 	if c == nil {
 		if len(got.Kvs) > 0 {
-			return lab.Effect{Evidence: fmt.Sprintf("%d keys of it are still in the store", len(got.Kvs))}, nil
+			return lab.Effect{Evidence: fmt.Sprintf("%d of its keys are still in the store", len(got.Kvs))}, nil
 		}
-		return lab.Effect{State: lab.Healed, Evidence: fmt.Sprintf("no client of it is left, a read takes %s", took)}, nil
+		return lab.Effect{State: lab.Healed, Evidence: fmt.Sprintf("none of its clients is left, and a read takes %s", took)}, nil
 	}
 	text := fmt.Sprintf("%d of %d clients were served, %d answers and %d failures so far; the store counts %d writes of theirs; a read takes %s",
 		c.active.Load(), f.Clients, c.done.Load(), c.failed.Load(), writes, took)

@@ -15,7 +15,7 @@ import (
 // member (FF1). After SIGCONT a member may act on old knowledge for a moment (FF2).
 type Pause struct {
 	Member  lab.Selector `need:"yes" doc:"member to pause"`
-	Process string       `oneof:"PROGRAMS" doc:"program to pause (default: the first one of the node, usually etcd)"`
+	Process string       `oneof:"PROGRAMS" doc:"process to pause (default: the node's first process, usually etcd)"`
 }
 
 // Valid refuses what would have no effect.
@@ -63,18 +63,18 @@ func (f *Pause) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 		case err != nil:
 			return lab.Effect{}, err
 		case !st.Running:
-			return report(lab.Healed, "%s does not run, so nothing of it is paused", p)
+			return report(lab.Healed, "%s is not running, so nothing is paused", p)
 		case !st.Paused:
 			if err := checkAnswer(ctx, p, time.Second); err != nil {
 				return report(lab.Unclear, "%s runs again and does not answer yet: %s", p, err)
 			}
-			return report(lab.Healed, "%s runs again and answers", p)
+			return report(lab.Healed, "%s is running again and responding", p)
 		}
 		if err := checkListening(ctx, p.Node.Host, p.URLs[0]); err != nil {
-			return report(lab.Unclear, "%s is stopped, but its port does not accept: %s", p, err)
+			return report(lab.Unclear, "%s is stopped, but its port does not accept connections: %s", p, err)
 		}
 		if checkAnswer(ctx, p, patience) == nil {
-			return report(lab.Unclear, "%s is stopped and answers all the same", p)
+			return report(lab.Unclear, "%s is stopped but still responds", p)
 		}
 		return report(lab.Active, "process %d of %s is stopped, its port accepts, a request gets no answer within %s", st.PID, p, patience)
 	})

@@ -19,10 +19,10 @@ import (
 //
 // Healing turns the hosts on and starts what ran there. A boot alone does not start it.
 type PowerOff struct {
-	Member lab.Selector `default:"leader" doc:"member, or another node, whose host is switched off"`
+	Member lab.Selector `default:"leader" doc:"member or other node whose host to power off"`
 }
 
-func (*PowerOff) Doc() string { return "Switch off the host of a member or another node" }
+func (*PowerOff) Doc() string { return "Power off the host of a member or another node" }
 
 func (*PowerOff) Impact() lab.Impact { return lab.Reversible }
 
@@ -63,7 +63,7 @@ func (f *PowerOff) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 		case err == nil || errors.As(err, &exit):
 			return verifyBack(ctx, e, p, host+" runs commands")
 		case slices.ContainsFunc(p.URLs, func(url string) bool { return checkListening(ctx, p.Node.Host, url) == nil }):
-			return report(lab.Unclear, "%s runs no commands, and its port accepts", host)
+			return report(lab.Unclear, "%s runs no commands, but its port accepts connections", host)
 		}
 		return report(lab.Active, "%s runs no commands and accepts no connections", host)
 	})

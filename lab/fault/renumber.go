@@ -15,7 +15,7 @@ import (
 //
 // Healing gives the address back. A cluster that has got the new addresses meanwhile doesn't use it.
 type Renumber struct {
-	Member lab.Selector `default:"all" doc:"members, or other nodes, whose hosts get new addresses; the cluster needs leased-addresses"`
+	Member lab.Selector `default:"all" doc:"members or other nodes whose hosts get new addresses; the cluster needs leased-addresses"`
 }
 
 func (*Renumber) Doc() string { return "Give hosts new addresses" }
@@ -29,21 +29,21 @@ func (f *Renumber) Inject(ctx context.Context, e *lab.Env) error {
 	}
 	for _, m := range nodes {
 		if m.Leased == "" {
-			return &lab.UnchangedError{Reason: "the hosts have no address that can be taken away. Make the lab with `leased-addresses: true` in `cluster`, or with --leased-addresses"}
+			return &lab.UnchangedError{Reason: "the hosts have no address that can be taken away. Create the lab with `leased-addresses: true` in `cluster`, or with --leased-addresses"}
 		}
 		has, err := address.Has(ctx, m.Host, m.Leased)
 		if err != nil {
 			return err
 		}
 		if !has || m.Etcd.Service != nil && !strings.Contains(m.Etcd.PeerURL, m.Leased) {
-			return &lab.UnchangedError{Reason: m.Name + " has its new address already"}
+			return &lab.UnchangedError{Reason: m.Name + " already has its new address"}
 		}
 	}
 	return lab.Each(nodes, func(_ int, m *lab.Node) error {
 		if err := address.Lease(ctx, m.Host, m.Leased, false); err != nil {
 			return err
 		}
-		e.Note(m.Name, "was at %s, and is at %s", m.Leased, m.Host.Addr())
+		e.Note(m.Name, "was at %s and is now at %s", m.Leased, m.Host.Addr())
 		if m.Etcd.Service == nil {
 			return nil
 		}
@@ -58,7 +58,7 @@ func (f *Renumber) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 		case err != nil:
 			return lab.Effect{}, err
 		case found.Name == "":
-			return report(lab.Active, "%s is not at %s any more", m.Name, m.Leased)
+			return report(lab.Active, "%s is no longer at %s", m.Name, m.Leased)
 		}
 		return verifyBack(ctx, e, m.Processes()[0], m.Name+" is at "+m.FirstAddr())
 	})

@@ -15,9 +15,9 @@ import (
 // directions, so that a round trip takes twice the delay longer.
 type Slow struct {
 	Links
-	Delay  time.Duration `min:"5ms" doc:"delay of each message"`
+	Delay  time.Duration `min:"5ms" doc:"delay per message"`
 	Jitter time.Duration `doc:"variation of the delay"`
-	Loss   float64       `min:"0.001" max:"0.999" doc:"share of lost packets"`
+	Loss   float64       `min:"0.001" max:"0.999" doc:"share of packets to drop"`
 }
 
 // least is the smallest delay that can be distinguished from a busy machine.
@@ -27,14 +27,14 @@ const least = 5 * time.Millisecond
 // sends again.
 const again = 180 * time.Millisecond
 
-func (*Slow) Doc() string { return "Slow down or lose messages between members" }
+func (*Slow) Doc() string { return "Delay or drop messages between members" }
 
 func (f *Slow) Valid() error {
 	switch {
 	case f.Delay == 0 && f.Loss == 0:
 		return lab.KeyErrorf("{slow}: expected a `delay` or a `loss`")
 	case f.Jitter > 0 && f.Delay-f.Jitter < least:
-		return lab.KeyErrorf("{jitter}: %s: expected so little that at least %s of the delay of %s are left", f.Jitter, least, f.Delay)
+		return lab.KeyErrorf("{jitter}: %s: expected a value small enough to leave at least %s of the %s delay", f.Jitter, least, f.Delay)
 	}
 	return f.Links.Valid()
 }
@@ -80,9 +80,9 @@ func (f *Slow) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 	}
 	switch {
 	case len(open) == 0 && l.active:
-		return report(lab.Unclear, "no link it slows has two members that run")
+		return report(lab.Unclear, "none of the slowed links has two running members")
 	case len(open) == 0:
-		return report(lab.Healed, "no rule is left, and no link it slowed has two members that run")
+		return report(lab.Healed, "no rule is left, and none of the slowed links has two running members")
 	case f.Delay == 0 && l.active:
 		return f.measureDelay(ctx, e, open)
 	}
@@ -117,7 +117,7 @@ func (f *Slow) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 	if err != nil {
 		return report(lab.Unclear, "%s", err)
 	}
-	return report(lab.Active, "held up so far: %d; round trips: %s", held, describeTrips(open, rtt))
+	return report(lab.Active, "delayed so far: %d; round trips: %s", held, describeTrips(open, rtt))
 }
 
 // measureDelay proves a loss: some of many messages must be as late as TCP's
@@ -138,7 +138,7 @@ func (f *Slow) measureDelay(ctx context.Context, e *lab.Env, ps []pathway) (lab.
 	for _, r := range mine {
 		held += r.Held
 	}
-	p := lab.Effect{Evidence: fmt.Sprintf("%d of %d messages took %s and more; held up so far: %d", late, len(all), again, held)}
+	p := lab.Effect{Evidence: fmt.Sprintf("%d of %d messages took %s or more; delayed so far: %d", late, len(all), again, held)}
 	// One or two may be late because the machine is busy, and all because of another fault.
 	if held > 0 && late > 0 && late < len(all) {
 		p.State = lab.Active

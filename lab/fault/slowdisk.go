@@ -15,14 +15,14 @@ import (
 // because the page cache survives the process (FF12).
 type SlowDisk struct {
 	Member lab.Selector  `default:"leader" doc:"member whose disk is slow"`
-	File   string        `default:"wal" oneof:"wal db" doc:"files that are slow"`
-	Call   string        `default:"sync" oneof:"write sync" doc:"call that is slow"`
-	Delay  time.Duration `need:"yes" min:"5ms" doc:"delay of each call"`
+	File   string        `default:"wal" oneof:"wal db" doc:"files to slow down"`
+	Call   string        `default:"sync" oneof:"write sync" doc:"system call to slow down"`
+	Delay  time.Duration `need:"yes" min:"5ms" doc:"delay per call"`
 }
 
 func (f *SlowDisk) disk() disk { return disk{f.File, f.Call} }
 
-func (*SlowDisk) Doc() string { return "Slow down the disk of a member" }
+func (*SlowDisk) Doc() string { return "Slow down a member's disk" }
 
 func (*SlowDisk) Impact() lab.Impact { return lab.Reversible }
 
@@ -49,7 +49,7 @@ func (f *SlowDisk) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 			return lab.Effect{}, err
 		}
 		if !st.Running {
-			return report(lab.Healed, "%s does not run, so nothing of it is held up", m.Name)
+			return report(lab.Healed, "%s is not running, so nothing is delayed", m.Name)
 		}
 		took, measured, err := f.disk().measureMean(ctx, e, m, limit)
 		if err != nil {
@@ -59,7 +59,7 @@ func (f *SlowDisk) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 		if !measured { // the tracer counts
 			text = fmt.Sprintf("%s: etcd does not measure a %s", m.Name, f.disk())
 			if err := grantAndRevoke(ctx, e, limit); err != nil {
-				return report(lab.Unclear, "%s: nothing is written that could be held up: %s", m.Name, err)
+				return report(lab.Unclear, "%s: nothing is written that could be delayed: %s", m.Name, err)
 			}
 		}
 		after, err := countHits(ctx, e)
@@ -68,11 +68,11 @@ func (f *SlowDisk) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 		}
 		switch slow := took >= f.Delay; {
 		case after > 0 && (slow || !measured && after > before):
-			return report(lab.Active, "%s; %d calls held up by %s so far", text, after, f.Delay)
+			return report(lab.Active, "%s; %d calls delayed by %s so far", text, after, f.Delay)
 		case after == before && !slow:
-			return report(lab.Healed, "%s; none is held up any more", text)
+			return report(lab.Healed, "%s; none is delayed any more", text)
 		}
-		return report(lab.Unclear, "%s; %d calls held up so far", text, after)
+		return report(lab.Unclear, "%s; %d calls delayed so far", text, after)
 	})
 }
 

@@ -39,9 +39,9 @@ import (
 // With foreign and newer, the file has a valid checksum and a matching index. Healing
 // puts the file and its index back.
 type Snapshot struct {
-	Snapshot string       `default:"latest" doc:"name or label of a snapshot, latest, or a file"`
-	Member   lab.Selector `doc:"the file is on the host of this member"`
-	Store    string       `doc:"store: a directory (default: that of the lab)"`
+	Snapshot string       `default:"latest" doc:"snapshot name or label, latest, or a file"`
+	Member   lab.Selector `doc:"member whose host has the file"`
+	Store    string       `doc:"store: a directory (default: the lab's store)"`
 	What     string       `need:"yes" oneof:"flip truncate empty no-trailer gzip partial foreign newer" doc:"the damage"`
 	Key      string       `doc:"flip: the key (default: the first one with a value)"`
 }
@@ -69,7 +69,7 @@ func (f *Snapshot) Valid() error {
 	case f.Member.Text != "" && f.Store != "":
 		return lab.KeyErrorf("{member}, {store}: expected one of them")
 	case f.Member.Text != "" && !lab.IsBelow(f.Snapshot):
-		return lab.KeyErrorf("{snapshot}: %q: expected a relative path below the lab's directory", f.Snapshot)
+		return lab.KeyErrorf("{snapshot}: %q: expected a relative path under the lab's directory", f.Snapshot)
 	}
 	return nil
 }

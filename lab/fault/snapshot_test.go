@@ -38,8 +38,8 @@ func TestSnapshot(t *testing.T) {
 	if err := lab.WriteFile(t.Context(), host, "saved/one.db", 0o600, good); err != nil {
 		t.Fatal(err)
 	}
-	says := map[string]string{"flip": "the file is damaged", "truncate": "it is cut off", "empty": "an empty file", "no-trailer": "trailer is cut off",
-		"gzip": "a gzip file", "partial": "", "foreign": "of another cluster", "newer": "storage version"}
+	says := map[string]string{"flip": "the file is damaged", "truncate": "it is truncated", "empty": "an empty file", "no-trailer": "trailer is truncated",
+		"gzip": "a gzip file", "partial": "", "foreign": "to another cluster", "newer": "storage version"}
 	for what, text := range says {
 		refuse := func(v backup.Verify) func(*testing.T, *lab.Env) {
 			return func(t *testing.T, e *lab.Env) {

@@ -12,7 +12,7 @@ import (
 // leadership to another member (FE28).
 type Stop struct {
 	Member  lab.Selector `need:"yes" doc:"member to stop"`
-	Process string       `oneof:"PROGRAMS" doc:"program to stop (default: the first one of the node, usually etcd)"`
+	Process string       `oneof:"PROGRAMS" doc:"process to stop (default: the node's first process, usually etcd)"`
 }
 
 func (*Stop) Doc() string { return "Stop a member (SIGTERM)" }

@@ -120,12 +120,12 @@ func (f *TakePort) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 			return lab.Effect{}, err
 		}
 		if len(pids) == 0 {
-			return verifyBack(ctx, e, m.EtcdProcess(), "no stranger is at its port")
+			return verifyBack(ctx, e, m.EtcdProcess(), "no other process is on its port")
 		}
 		if err := checkListening(ctx, m.Host, "tcp://"+addr); err != nil || st.Running {
-			return report(lab.Unclear, "%s runs: %v; a stranger runs as process %d; %s: %v", m.Name, st.Running, pids[0], addr, err)
+			return report(lab.Unclear, "%s is running: %v; another program is running as process %d; %s: %v", m.Name, st.Running, pids[0], addr, err)
 		}
-		return report(lab.Active, "%s does not run (%s), process %d is at its %s port %s", m.Name, st.Exit, pids[0], f.Port, addr)
+		return report(lab.Active, "%s is not running (%s), process %d is on its %s port %s", m.Name, st.Exit, pids[0], f.Port, addr)
 	})
 }
 

@@ -25,7 +25,7 @@ import (
 // directions, each with the whole rate.
 type Throttle struct {
 	Links
-	Rate lab.Bytes `need:"yes" min:"4KiB" max:"4MiB" doc:"bytes per second of each link"`
+	Rate lab.Bytes `need:"yes" min:"4KiB" max:"4MiB" doc:"bytes per second per link"`
 }
 
 func (*Throttle) Doc() string { return "Limit the bandwidth between members" }
@@ -87,7 +87,7 @@ func (f *Throttle) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 	case !l.active:
 		return report(lab.Healed, "%s", strings.TrimSuffix("no rule is left; "+text, "; "))
 	case len(ps) == 0:
-		return report(lab.Unclear, "no link it throttles has two members that run")
+		return report(lab.Unclear, "none of the throttled links has two running members")
 	}
 	if _, err := countHeld(ctx, e, ps); err != nil {
 		return report(lab.Unclear, "%s", err)

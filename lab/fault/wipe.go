@@ -21,7 +21,7 @@ import (
 type Wipe struct {
 	Member    lab.Selector `default:"follower" doc:"member to kill and wipe"`
 	Permanent bool         `doc:"lose the data for good: healing doesn't bring it back, and the member must be replaced"`
-	Revived   bool         `doc:"let the host start it again without data (needs cluster: revive, or a static Pod)"`
+	Revived   bool         `doc:"let the host restart it without data (needs cluster: revive, or a static Pod)"`
 
 	was map[string]lab.ServiceState // members that the supervisor starts again
 }
@@ -33,7 +33,7 @@ func (f *Wipe) Valid() error {
 	return nil
 }
 
-func (*Wipe) Doc() string { return "Wipe the data directory of a member" }
+func (*Wipe) Doc() string { return "Wipe a member's data directory" }
 
 func (*Wipe) Needs() []lab.Capability { return []lab.Capability{lab.CapSignal} }
 
@@ -118,11 +118,11 @@ func (f *Wipe) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 		case old && revived && st.Running && (st.PID != was.PID || st.Started != was.Started):
 			return report(lab.Active, "%s: its data is gone, and %s has started it again as process %d", m.Name, was.Restarts, st.PID)
 		case old && !revived && !data && !st.Running:
-			return report(lab.Active, "%s does not run (%s) and its data directory is gone", m.Name, st.Exit)
+			return report(lab.Active, "%s is not running (%s) and its data directory is gone", m.Name, st.Exit)
 		case old:
-			return report(lab.Unclear, "%s: its old data is aside, new data there: %v, running: %v", m.Name, data, st.Running)
+			return report(lab.Unclear, "%s: its old data was moved aside, new data there: %v, running: %v", m.Name, data, st.Running)
 		case givenUp:
-			return report(lab.Healed, "%s is given up: it is to be replaced, not healed", m.Name)
+			return report(lab.Healed, "%s is permanently lost: it must be replaced, not healed", m.Name)
 		}
 		return verifyBack(ctx, e, m.EtcdProcess(), "its data was not taken away")
 	})
@@ -157,7 +157,7 @@ func putBack(ctx context.Context, e *lab.Env, m *lab.Node, kept string, force bo
 		return err
 	}
 	if !force && (wasReplaced(ctx, e, m) || data && waitUntilServing(ctx, e, m)) {
-		e.Note(m.Name, "joined again since, so its old data is deleted")
+		e.Note(m.Name, "has since rejoined, so its old data is deleted")
 		return removeFiles(ctx, e, m, kept)
 	}
 	if err := m.Etcd.Stop(ctx); err != nil {
@@ -180,7 +180,7 @@ func waitUntilServing(ctx context.Context, e *lab.Env, m *lab.Node) bool {
 			return err
 		}
 		if s, _ := lab.FindStatus(e.Look(ctx), m.Name); !s.Up {
-			return errors.New("it runs and does not serve")
+			return errors.New("it is running but not serving")
 		}
 		up = true
 		return nil

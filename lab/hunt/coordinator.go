@@ -98,7 +98,7 @@ func (h *Coordinator) Prepare(ctx context.Context, first uint64, upgradeTo strin
 // Search runs drills on this machine until a time.
 func (h *Coordinator) Search(ctx context.Context, end time.Time) error {
 	if time.Until(end) > 0 {
-		h.Say("Looking for bugs of etcd %s until %s. Ctrl-C ends it, and the same command continues.", h.Release, end.Format("15:04"))
+		h.Say("Looking for bugs in etcd %s until %s. Press Ctrl-C to stop; rerun the same command to resume.", h.Release, end.Format("15:04"))
 		if !h.slowDisks {
 			h.Say("This machine can't slow disks down, so no drill does: %s", h.Driver.Capabilities(ctx)[lab.CapTrace])
 		}
@@ -137,14 +137,14 @@ func (h *Coordinator) Open(ctx context.Context, store string, others []string) (
 	for _, dir := range append(others, h.Out) {
 		old, err := ReadResults(dir)
 		if err == nil && len(old) == 0 && dir != h.Out {
-			err = exit.Usagef("%s has no results of a hunt", dir)
+			err = exit.Usagef("%s has no hunt results", dir)
 		}
 		if err != nil {
 			return err
 		}
 		for _, r := range old {
 			if r.Etcd != h.Release {
-				return exit.Usagef("%s has results of etcd %s, and this is %s", dir, r.Etcd, h.Release).Advise("--out DIR takes another directory")
+				return exit.Usagef("%s has results for etcd %s, but this is %s", dir, r.Etcd, h.Release).Advise("choose another directory with --out DIR")
 			}
 			if r.Record != "" && dir != h.Out {
 				if r.Record, err = filepath.Rel(h.Out, filepath.Join(dir, r.Record)); err != nil {

@@ -54,13 +54,13 @@ func (m *Pods) Plan(h *Coordinator, first uint64, store, upgradeTo string, end t
 	case m.Workers < 1:
 		return exit.Usagef("--workers: expected at least 1")
 	case !strings.HasPrefix(store, "s3://"):
-		return exit.Usagef("--store: expected s3://BUCKET/PREFIX, which the Pods and this machine reach")
+		return exit.Usagef("--store: expected s3://BUCKET/PREFIX, reachable from the Pods and this machine")
 	case h.Etcd != "" && release.Parse(h.Etcd) == "":
 		return exit.Usagef("--etcd %s: Pods don't have this directory: expected a release such as 3.5.12", h.Etcd)
 	case time.Until(end) <= 0:
-		return exit.Usagef("--for: expected some time for the Pods").Advise("without --on, `etcdrill hunt --for 0s --store ...` writes the report of a hunt that is over")
+		return exit.Usagef("--for: expected some time for the Pods").Advise("without --on, `etcdrill hunt --for 0s --store ...` writes the report of a finished hunt")
 	case m.Image == "" && !released.MatchString(m.Version):
-		return exit.Usagef("--image: expected the name of an image, because this etcdrill is no release").Advise("`make dist` makes one")
+		return exit.Usagef("--image: expected an image name, because this etcdrill is not a release build").Advise("`make dist` makes one")
 	}
 	if m.api, err = kube.OpenContext(m.Kubeconfig, m.Context); err != nil {
 		return exit.Usagef("--context: %s", err)
@@ -111,11 +111,11 @@ func (m *Pods) Start(ctx context.Context, h *Coordinator) error {
 	if err == nil && found != nil {
 		last := len(m.job.Args) - 1 // the time
 		if len(found.Args) != last+1 || !slices.Equal(found.Args[:last], m.job.Args[:last]) || found.Pods != m.job.Pods || found.Image != m.job.Image {
-			return exit.Usagef("the Job %s already hunts with this store, in another way: %d workers of %s with %s", found.Name, found.Pods, found.Image, lab.Quote(found.Args)).
+			return exit.Usagef("the Job %s is already hunting with this store, with different settings: %d workers of %s with %s", found.Name, found.Pods, found.Image, lab.Quote(found.Args)).
 				Advise("repeat the command that started it, or remove it: %s", m.RemoveCommand())
 		}
 		m.job.Args = found.Args
-		h.Say("Found the Job %s, which an earlier command has started.", m.job.Name)
+		h.Say("Found the Job %s, started by an earlier command.", m.job.Name)
 	}
 	if err == nil {
 		m.end, err = time.Parse(time.RFC3339, m.job.Args[len(m.job.Args)-1])
@@ -129,7 +129,7 @@ func (m *Pods) Start(ctx context.Context, h *Coordinator) error {
 	if err != nil {
 		return err
 	}
-	h.Say("Looking for bugs of etcd %s with %s in %s until %s. Ctrl-C ends it.", h.Release, lab.Counted(m.job.Pods, "worker"), m.api, m.end.Local().Format("15:04"))
+	h.Say("Looking for bugs in etcd %s with %s in %s until %s. Press Ctrl-C to stop.", h.Release, lab.Counted(m.job.Pods, "worker"), m.api, m.end.Local().Format("15:04"))
 	return nil
 }
 
@@ -143,7 +143,7 @@ func (m *Pods) Follow(ctx context.Context, h *Coordinator) (err error) {
 		short, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaving)
 		defer cancel()
 		if rerr := m.job.Remove(short, m.api); rerr != nil {
-			err = errors.Join(err, fmt.Errorf("the Job is left: %w. `%s` removes it", rerr, m.RemoveCommand()))
+			err = errors.Join(err, fmt.Errorf("the Job was left behind: %w. `%s` removes it", rerr, m.RemoveCommand()))
 		}
 	}()
 	var said string
@@ -154,7 +154,7 @@ func (m *Pods) Follow(ctx context.Context, h *Coordinator) (err error) {
 		status, err := m.job.Look(ctx, m.api)
 		if kube.IsNotFound(err) {
 			leaves = true
-			return fmt.Errorf("the Job %s was removed before its end", m.job.Name)
+			return fmt.Errorf("the Job %s was removed before it finished", m.job.Name)
 		}
 		results := 0
 		if err == nil {
@@ -170,7 +170,7 @@ func (m *Pods) Follow(ctx context.Context, h *Coordinator) (err error) {
 			answered = time.Now()
 		case time.Since(answered) > hopelessAPI:
 			leaves = true
-			return fmt.Errorf("%w. The Job continues. The same command waits for it again, and `%s` removes it", err, m.RemoveCommand())
+			return fmt.Errorf("%w. The Job is still running. Rerun the same command to wait for it, or remove it with `%s`", err, m.RemoveCommand())
 		}
 		works = works || status.Done > 0 || h.hunt.Summary().Judged > judged
 		isBroken := slices.ContainsFunc(status.Stuck, func(s kube.StuckPods) bool { return s.Broken })

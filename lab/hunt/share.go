@@ -46,7 +46,7 @@ func (h *Coordinator) keep(ctx context.Context, r Result) error {
 		_, err = h.receive(ctx)
 	}
 	if err != nil && ctx.Err() == nil {
-		h.Say("%s. The hunt continues, and tries again", err)
+		h.Say("%s. The hunt continues and will retry", err)
 	}
 	return nil
 }
@@ -79,7 +79,7 @@ func (h *Coordinator) receive(ctx context.Context) (int, error) {
 	}
 	for _, r := range results {
 		if r.Etcd != h.Release {
-			return 0, exit.Usagef("store %s has results of etcd %s, and this is %s", h.shared.Store.Where, r.Etcd, h.Release).Advise("--store takes another prefix")
+			return 0, exit.Usagef("store %s has results for etcd %s, but this is %s", h.shared.Store.Where, r.Etcd, h.Release).Advise("--store takes another prefix")
 		}
 		h.add(&r)
 		if err := h.results.Add(r); err != nil {

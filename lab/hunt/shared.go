@@ -90,7 +90,7 @@ func (s Shared) Read(ctx context.Context, ids []string) ([]Result, error) {
 			}
 			defer f.Close()
 			if err := json.NewDecoder(f).Decode(&out[i]); err != nil || out[i].ID() != id || out[i].Record != "" && !lab.IsBelow(out[i].Record) {
-				return fmt.Errorf("store %s: %s is no result of a hunt: %w", s.Store.Where, id+resultExt, cmp.Or(err, errors.New("its content does not match its name")))
+				return fmt.Errorf("store %s: %s is not a hunt result: %w", s.Store.Where, id+resultExt, cmp.Or(err, errors.New("its content does not match its name")))
 			}
 			return nil
 		})

@@ -47,7 +47,7 @@ func (c *evaluation) measure(e lab.Expect) (string, lab.Verdict) {
 	case "latency":
 		l, ok := c.latency["write"]
 		if !ok {
-			return "no write of a client was acknowledged", lab.Error
+			return "no client write was acknowledged", lab.Error
 		}
 		v, ok := map[string]float64{"p50": l.P50, "p95": l.P95, "p99": l.P99, "max": l.Max}[e.Arg]
 		if !ok {
@@ -80,7 +80,7 @@ func (c *evaluation) measure(e lab.Expect) (string, lab.Verdict) {
 		return "unknown: " + over, lab.Inconclusive
 	case "revisions":
 		if c.orders.Count > 0 {
-			return fmt.Sprintf("%d times against the order, first: %s", c.orders.Count, c.orders.Findings[0].What), lab.Fail
+			return fmt.Sprintf("%d out of order, first: %s", c.orders.Count, c.orders.Findings[0].What), lab.Fail
 		}
 		return "always forwards", lab.Pass
 	case "watch":
@@ -106,13 +106,13 @@ func (c *evaluation) measureWatch(e lab.Expect) (string, lab.Verdict) {
 	w := c.watched
 	switch {
 	case w.Watchers == 0 && e.Standard && c.story.load() != nil && !c.story.load().Watch:
-		return "no watcher was asked for", lab.Skipped
+		return "no watchers were configured", lab.Skipped
 	case w.Watchers == 0:
 		return "no watcher ran", lab.Error
 	case w.Count > 0:
-		return fmt.Sprintf("%d times not so, first: %s", w.Count, w.Findings[0].What), lab.Fail
+		return fmt.Sprintf("%d violations, first: %s", w.Count, w.Findings[0].What), lab.Fail
 	case len(w.Behind) == w.Watchers:
-		return "no watcher came to the end of the history", lab.Inconclusive
+		return "no watcher reached the end of the history", lab.Inconclusive
 	}
 	text := fmt.Sprintf("%d watchers", w.Watchers)
 	if len(w.Behind) == 0 {
@@ -121,9 +121,9 @@ func (c *evaluation) measureWatch(e lab.Expect) (string, lab.Verdict) {
 	// A watcher can't continue when its member is down.
 	idle := slices.DeleteFunc(slices.Clone(w.Behind), func(m string) bool { return !c.story.up[m] })
 	if len(idle) > 0 {
-		return fmt.Sprintf("%s, %s did not come to the end though it was up", text, strings.Join(idle, ", ")), lab.Inconclusive
+		return fmt.Sprintf("%s, %s did not reach the end although it was up", text, strings.Join(idle, ", ")), lab.Inconclusive
 	}
-	return fmt.Sprintf("%s, %s as far as it was up", text, strings.Join(w.Behind, ", ")), lab.Pass
+	return fmt.Sprintf("%s, %s for as long as it was up", text, strings.Join(w.Behind, ", ")), lab.Pass
 }
 
 // measureOutage weighs the longest outage of a kind that counts for a fault, of all when
@@ -143,7 +143,7 @@ func (c *evaluation) measureOutage(e lab.Expect, kind, name string) (string, lab
 	}
 	text, verdict := l.String(), compareLength(e, l)
 	if l.AtMost == nil && l.AtLeast > 0 {
-		text += ", not over when the load ended"
+		text += ", still ongoing when the load ended"
 	}
 	if name == "" && c.full != nil && verdict == lab.Pass {
 		text, verdict = text+", until the load ended before the drill", lab.Inconclusive

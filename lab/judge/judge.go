@@ -212,7 +212,7 @@ func (c *evaluation) badKey(key string) lab.Finding {
 		bad := p.Ops[p.Bad]
 		return lab.Finding{Judge: "linearizable", Sign: lab.SignNotLinearizable, Key: key, What: p.Text, At: seconds(bad.Return), Client: bad.Client}
 	}
-	return lab.Finding{Judge: "linearizable", Sign: lab.SignNotLinearizable, Key: key, What: "no order explains what clients saw of this key"}
+	return lab.Finding{Judge: "linearizable", Sign: lab.SignNotLinearizable, Key: key, What: "no ordering explains what clients saw for this key"}
 }
 
 // picture shows the first violation that can be shown.
@@ -294,7 +294,7 @@ func (c *evaluation) verdict(rep *lab.Report) (lab.Verdict, string) {
 		say(lab.Error, "this machine is too slow: %s", rep.TooSlow)
 	}
 	if c.full != nil {
-		say(lab.Inconclusive, "the load ended after %s, at the limit of %s operations: what clients would have seen later is not known", lab.FormatSeconds(*c.full, ""), lab.FormatCount(lab.MaxOperations))
+		say(lab.Inconclusive, "the load ended after %s, at the limit of %s operations: what clients would have seen later is unknown", lab.FormatSeconds(*c.full, ""), lab.FormatCount(lab.MaxOperations))
 	}
 	told := s.ended && s.verdict != lab.Pass && s.verdict != ""
 	if told {

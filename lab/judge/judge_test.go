@@ -76,9 +76,9 @@ func TestRecordedHistories(t *testing.T) {
 		"watch-compacted":    {pass, not{}, nil, ""}, // etcd said so
 		"watch-resumed":      {pass, not{}, nil, ""},
 
-		"lost-probe":          {fail, not{lost: fail, linear: fail}, []string{"p2"}, `put of "p.2", acknowledged at revision 9, is not there`},
-		"lost-overwritten":    {fail, not{lost: fail, linear: fail}, []string{"k3"}, `put of "c2.6", acknowledged at revision 12, is not there: "c1.4" of revision 7 stands`},
-		"resurrected":         {fail, not{back: fail, linear: fail}, nil, "deletion, acknowledged at revision 5, is undone"},
+		"lost-probe":          {fail, not{lost: fail, linear: fail}, []string{"p2"}, `put of "p.2", acknowledged at revision 9, is missing`},
+		"lost-overwritten":    {fail, not{lost: fail, linear: fail}, []string{"k3"}, `put of "c2.6", acknowledged at revision 12, is missing: the key holds "c1.4" (written at revision 7)`},
+		"resurrected":         {fail, not{back: fail, linear: fail}, nil, "deletion, acknowledged at revision 5, was undone"},
 		"rolled-back":         {fail, not{lost: fail, linear: fail, revisions: fail, watch: errd}, []string{"p1", "p2"}, `put of "p.1"`},
 		"rolled-back-covered": {fail, not{lost: fail, revisions: fail, watch: errd}, []string{"k1", "k2"}, `put of "c1.8"`},
 		"swapped-twice":       {fail, not{lost: fail, linear: fail, revisions: fail, watch: errd}, []string{"k1"}, `txn of "c1.9"`},

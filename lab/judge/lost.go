@@ -113,11 +113,11 @@ func Lost(r *Record) Losses {
 	l.Count = len(lost)
 	for _, i := range lost[:min(len(lost), maxFindings)] {
 		o := r.restore(i)
-		l.Lost = append(l.Lost, finding(lab.SignLost, &o, "%s of %q, acknowledged at revision %d, is not there: %s", o.Kind, o.Value, o.Revision, describeFinalValue(r, i)))
+		l.Lost = append(l.Lost, finding(lab.SignLost, &o, "%s of %q, acknowledged at revision %d, is missing: %s", o.Kind, o.Value, o.Revision, describeFinalValue(r, i)))
 	}
 	for _, i := range back {
 		o := r.restore(i)
-		l.Resurrected = append(l.Resurrected, finding(lab.SignResurrected, &o, "deletion, acknowledged at revision %d, is undone: %s", o.Revision, describeFinalValue(r, i)))
+		l.Resurrected = append(l.Resurrected, finding(lab.SignResurrected, &o, "deletion, acknowledged at revision %d, was undone: %s", o.Revision, describeFinalValue(r, i)))
 	}
 	if all := append(lost, back...); len(all) > 0 {
 		pair := []lab.Op{r.restore(all[0])}
@@ -148,9 +148,9 @@ func finding(sign lab.Sign, o *lab.Op, format string, args ...any) lab.Finding {
 func describeFinalValue(r *Record, i int32) string {
 	row, last := r.row(r.at(i).key), r.at(r.final).Revision
 	if row == nil {
-		return fmt.Sprintf("nothing stands at the key at revision %d", last)
+		return fmt.Sprintf("the key does not exist at revision %d", last)
 	}
-	return fmt.Sprintf("%q of revision %d stands at the key at revision %d", r.string(row.Value), row.Mod, last)
+	return fmt.Sprintf("the key holds %q (written at revision %d) at revision %d", r.string(row.Value), row.Mod, last)
 }
 
 // deletions are the operations that may have deleted a key.

@@ -165,7 +165,7 @@ func TestOutageAtTheEndOfTheLoad(t *testing.T) {
 		want   map[string]lab.Verdict
 		text   string
 	}{
-		{0, map[string]lab.Verdict{"outage.dead < 1s": unknown, "outage.dead < 100ms": fail, "outage.dead > 100ms": pass}, "over 189ms, not over when the load ended"},
+		{0, map[string]lab.Verdict{"outage.dead < 1s": unknown, "outage.dead < 100ms": fail, "outage.dead > 100ms": pass}, "over 189ms, still ongoing when the load ended"},
 		{12_300, map[string]lab.Verdict{"outage.dead < 1s": pass, "outage.dead < 100ms": fail, "outage.dead < 300ms": unknown}, "189ms to 499ms"},
 	} {
 		var texts []string

@@ -320,7 +320,7 @@ func (c *changes) compareEvents() Orders {
 			case a.acked:
 				say(lab.SignWatchUnasked, "%q was acknowledged at revision %d and written at revision %d", value, a.revision, s.mod)
 			default:
-				say(lab.SignWatchUnasked, "the event of revision %d is of %q, which no client has written", s.mod, value)
+				say(lab.SignWatchUnasked, "the event of revision %d is of %q, which no client wrote", s.mod, value)
 			}
 		}
 	}

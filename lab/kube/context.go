@@ -116,7 +116,7 @@ func readConfig(files []string) (Kubeconfig, error) {
 		}
 		var c Kubeconfig
 		if err := lab.DecodeYAML(data, &c); err != nil {
-			return all, lab.KeyErrorf("{kubeconfig}: %s: expected a configuration of kubectl", file) // the error would quote it
+			return all, lab.KeyErrorf("{kubeconfig}: %s: expected a kubeconfig file", file) // the error would quote it
 		}
 		beside := func(name *string) {
 			if *name != "" && !filepath.IsAbs(*name) {
@@ -173,7 +173,7 @@ func OpenContext(file, name string) (*Context, error) {
 	}
 	where := strings.Join(files, ", ")
 	if len(names) == 0 {
-		return nil, fmt.Errorf("%s has no context of a cluster", where)
+		return nil, fmt.Errorf("%s has no cluster context", where)
 	}
 	if name == "" {
 		return nil, fmt.Errorf("expected the name of a cluster's context. %s has %s", where, strings.Join(names, ", "))
@@ -189,7 +189,7 @@ func (c *Context) connect(to contextCluster) error {
 		return fail(errors.New("expected a server such as https://192.0.2.1:6443"))
 	}
 	if c.user.AuthProvider != nil {
-		return fail(errors.New("it signs in with an auth-provider, which Kubernetes has given up: expected a token, a certificate or exec"))
+		return fail(errors.New("it authenticates with an auth-provider, which Kubernetes has dropped: expected a token, a certificate or exec"))
 	}
 	settings := &tls.Config{InsecureSkipVerify: to.Insecure, ServerName: to.Name}
 	ca, err := readEither(to.CA, to.CAFile)

@@ -123,7 +123,7 @@ func (j Job) Find(ctx context.Context, api API) (*Job, error) {
 		return nil, err
 	}
 	if o.Metadata.Labels[jobLabel] != j.Name || len(o.Spec.Template.Spec.Containers) != 1 {
-		return nil, fmt.Errorf("%s has a Job %s/%s that etcdrill did not make", api, j.Namespace, j.Name)
+		return nil, fmt.Errorf("%s has a Job %s/%s that etcdrill did not create", api, j.Namespace, j.Name)
 	}
 	c := o.Spec.Template.Spec.Containers[0]
 	j.Pods, j.Image, j.Args = o.Spec.Completions, c.Image, c.Args
@@ -284,7 +284,7 @@ func (p jobPod) why() (why string, broken bool) {
 	for _, c := range p.Status.Conditions {
 		if c.Type == "PodScheduled" && c.Status == "False" {
 			nodes, _, _ := strings.Cut(c.Message, " preemption:")
-			return "no node has a place: " + nodes, false
+			return "no node has room: " + nodes, false
 		}
 	}
 	for _, c := range p.Status.ContainerStatuses {

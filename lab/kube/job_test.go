@@ -103,7 +103,7 @@ func TestJob(t *testing.T) {
 	}
 
 	api.objects[jobPath] = `{"metadata": {"name": "hunt"}}`
-	if _, err := j.Find(t.Context(), api); err == nil || !strings.Contains(err.Error(), "did not make") {
+	if _, err := j.Find(t.Context(), api); err == nil || !strings.Contains(err.Error(), "did not create") {
 		t.Errorf("a Job that etcdrill did not make: %v", err)
 	}
 }

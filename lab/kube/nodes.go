@@ -135,7 +135,7 @@ func WaitForKubelets(ctx context.Context, c *lab.Cluster) error {
 		}
 		way := &lab.Process{Node: m, Name: lab.ProgramKubelet, URLs: []string{"https://" + ReadServer(config)}, TLS: Servers(c)[0].TLS}
 		if err := waitForRenewal(ctx, way, "kube-node-lease", NodeName(m)); err != nil {
-			return fmt.Errorf("the kubelet of %s does not work with the API at %s. Lead that to the control planes: %w", m.Name, way.URLs[0], err)
+			return fmt.Errorf("the kubelet of %s does not work with the API at %s. Point that address at the control planes: %w", m.Name, way.URLs[0], err)
 		}
 		return nil
 	})
@@ -229,10 +229,10 @@ func PodNodes(c *lab.Cluster) []*lab.Node {
 func CheckOwnNodes(c *lab.Cluster) error {
 	nodes := PodNodes(c)
 	if len(nodes) == 0 {
-		return lab.Failf("this lab has no nodes that kubeadm has set up. --workers 1 or --kubeadm brings a lab up with them")
+		return lab.Failf("this lab has no nodes set up by kubeadm. Start a lab with --workers 1 or --kubeadm to get them")
 	}
 	if p, err := nodes[0].Process(lab.ProgramRuntime); err != nil || p.Config == foundRuntimeConfig {
-		return lab.Failf("this Kubernetes was not set up by etcdrill. Use its own tools to upgrade it")
+		return lab.Failf("this Kubernetes cluster was not set up by etcdrill. Use its own tools to upgrade it")
 	}
 	return nil
 }

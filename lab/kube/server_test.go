@@ -109,7 +109,7 @@ func TestKubeServerWithWrongFlag(t *testing.T) {
 	wrong := map[string]string{"no-such-flag": "1"}
 	for want, change := range map[string]func(*lab.Spec){
 		"unknown flag: --no-such-flag": func(s *lab.Spec) { s.Kube.APIFlags = wrong },
-		"m1 does not run: exit 1":      func(s *lab.Spec) { s.Flags = map[string]string{"auto-compaction-mode": "none"} },
+		"m1 is not running: exit 1":    func(s *lab.Spec) { s.Flags = map[string]string{"auto-compaction-mode": "none"} },
 	} {
 		var spec lab.Spec
 		drill.Defaults(&spec)

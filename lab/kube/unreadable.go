@@ -46,7 +46,7 @@ func FindUnreadable(ctx context.Context, c *lab.Cluster, server *lab.Process) ([
 		return nil, err
 	}
 	if len(kinds) == 0 {
-		return nil, fmt.Errorf("etcd has no objects of Kubernetes below %s", registry)
+		return nil, fmt.Errorf("etcd has no Kubernetes objects under %s", registry)
 	}
 	versions, err := listVersions(ctx, server)
 	if err != nil {

@@ -49,7 +49,7 @@ func (l *load) end(ctx context.Context) error {
 	behind := l.caughtUp(ctx, marker)
 	l.journal.Add(lab.Event{Kind: lab.EventLoad, Text: text})
 	for _, w := range behind {
-		l.journal.Add(lab.Event{Kind: lab.EventLoad, Host: w.endpoint.name, Text: fmt.Sprintf("the watcher through this member did not come to the marker: it saw everything up to revision %d", w.upto.Load())})
+		l.journal.Add(lab.Event{Kind: lab.EventLoad, Host: w.endpoint.name, Text: fmt.Sprintf("the watcher through this member did not reach the marker: it saw everything up to revision %d", w.upto.Load())})
 	}
 	return nil
 }

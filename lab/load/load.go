@@ -110,7 +110,7 @@ func resolveThrough(c *lab.Cluster, t lab.Selector) ([]string, error) {
 	// A role that moves, such as the leader, has no meaning for clients that
 	// are to stay where they are: only names remain.
 	if _, role := lab.Selectors[t.Text]; role {
-		return nil, fmt.Errorf("load: through: %q: expected names of members, such as m1", t.Text)
+		return nil, fmt.Errorf("load: through: %q: expected member names, such as m1", t.Text)
 	}
 	return lab.ResolveSelector(t.Text, look, rand.New(rand.NewPCG(0, 0)))
 }
@@ -182,7 +182,7 @@ func (l *load) begin(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("load: %w", err)
 	}
-	l.journal.Add(lab.Event{Kind: lab.EventLoad, Text: fmt.Sprintf("%d clients on %d keys below %s, from revision %d", l.spec.Clients, l.spec.Keys, l.prefix, l.from)})
+	l.journal.Add(lab.Event{Kind: lab.EventLoad, Text: fmt.Sprintf("%d clients on %d keys under %s, from revision %d", l.spec.Clients, l.spec.Keys, l.prefix, l.from)})
 	if l.spec.Watch {
 		for _, s := range l.members() {
 			l.watch(s)
@@ -239,10 +239,10 @@ func (l *load) scout() {
 					next = append(next, s)
 					continue
 				}
-				l.journal.Add(lab.Event{Kind: lab.EventLoad, Host: s.name, Text: "the load talks to this host no more: it is no voting member"})
+				l.journal.Add(lab.Event{Kind: lab.EventLoad, Host: s.name, Text: "the load no longer uses this host: it is not a voting member"})
 			case (listed || err != nil && allProcessesEnded(l.ctx, now)) && l.votes(s):
 				next = append(next, s)
-				l.journal.Add(lab.Event{Kind: lab.EventLoad, Host: s.name, Text: "the load talks to this member too from now on"})
+				l.journal.Add(lab.Event{Kind: lab.EventLoad, Host: s.name, Text: "the load now uses this member too"})
 				if l.spec.Watch {
 					l.watch(s)
 				}

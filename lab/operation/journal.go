@@ -98,7 +98,7 @@ func (s State) Where() string {
 }
 
 // JournalDir has the journals of a lab's operations.
-func JournalDir(c *lab.Cluster) string { return filepath.Join(c.Dir, journals) }
+func JournalDir(c *lab.Cluster) string { return filepath.Join(c.HistoryDir(), journals) }
 
 const journals = "operations"
 
@@ -148,7 +148,7 @@ type UnfinishedError struct {
 }
 
 func (e *UnfinishedError) Error() string {
-	return fmt.Sprintf("lab %s has an unfinished operation, %s. `resume` continues it, `rollback` undoes it", e.lab, e.State)
+	return fmt.Sprintf("%s has an unfinished operation, %s. `resume` continues it, `rollback` undoes it", e.lab, e.State)
 }
 
 // Unwrap makes it a refusal.
@@ -161,7 +161,7 @@ func (e *UnfinishedError) Abandon(why string) error { return abandon(nil, e.Stat
 func RefuseUnfinished(c *lab.Cluster) error {
 	open, err := Unfinished(c)
 	if err == nil && open != nil {
-		err = &UnfinishedError{State: *open, lab: c.ID}
+		err = &UnfinishedError{State: *open, lab: c.Title()}
 	}
 	return err
 }
@@ -236,7 +236,7 @@ var errCut = errors.New("cut")
 func (j *journal) write(r Record) error {
 	r.At = time.Now().UTC()
 	if err := hostfs.Append(j.file, r); err != nil {
-		return fmt.Errorf("journal of the operation: %w", err)
+		return fmt.Errorf("operation journal: %w", err)
 	}
 	j.state.apply(r)
 	// Another machine does a step again that was done or undone: they all allow that.
@@ -244,7 +244,7 @@ func (j *journal) write(r Record) error {
 		ctx, cancel := context.WithTimeout(context.Background(), shareLimit)
 		defer cancel()
 		if err := j.shared.Save(ctx, filepath.Join(journals, filepath.Base(j.state.file))); err != nil {
-			return fmt.Errorf("journal of the operation, for other machines: %w", err)
+			return fmt.Errorf("operation journal for other machines: %w", err)
 		}
 	}
 	if j.written != nil {
@@ -269,7 +269,7 @@ func lockLab(ctx context.Context, c *lab.Cluster) (release func(), err error) {
 	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		f.Close()
 		if errors.Is(err, syscall.EWOULDBLOCK) {
-			return nil, lab.Failf("another process is running an operation on lab %s", c.ID)
+			return nil, lab.Failf("another process is running an operation on %s", c.Title())
 		}
 		return nil, err
 	}
@@ -305,7 +305,7 @@ func createJournal(c *lab.Cluster, name string) (*journal, error) {
 		if err != nil {
 			return nil, err
 		}
-		if err := errors.Join(lab.SyncDir(JournalDir(c)), lab.SyncDir(c.Dir)); err != nil {
+		if err := errors.Join(lab.SyncDir(JournalDir(c)), lab.SyncDir(c.HistoryDir())); err != nil {
 			return nil, errors.Join(err, f.Close())
 		}
 		return &journal{file: f, shared: c.Shared, state: State{ID: id, file: file}}, nil

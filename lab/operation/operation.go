@@ -57,6 +57,10 @@ type Guarded interface {
 type Step struct {
 	// Name says what is done, such as "restore m2". It is unique in its operation.
 	Name string
+	// Identity stands for the step in a confirmation code. It is needed if Name has a figure that changes by
+	// itself, or leaves out something that matters.
+	Identity string
+
 	// Details are further lines for the plan, such as what a restore changes.
 	Details []string
 	// Forecast is the predicted state of the cluster after the step. It is nil where
@@ -100,7 +104,7 @@ func Extend(steps []Step, name string, more Step) error {
 	s := &steps[i]
 	s.Details = append(s.Details, more.Details...)
 	s.Before, s.Do, s.Verify = Chain(s.Before, more.Before), Chain(s.Do, more.Do), Chain(s.Verify, more.Verify)
-	s.NoReturn = cmp.Or(more.NoReturn, s.NoReturn)
+	s.NoReturn, s.GivesUp = cmp.Or(more.NoReturn, s.NoReturn), cmp.Or(more.GivesUp, s.GivesUp)
 	return nil
 }
 
@@ -153,7 +157,7 @@ func (f Forecast) String() string {
 func checkQuorum(steps []Step) error {
 	for i, s := range steps {
 		if s.Forecast != nil && !s.Forecast.Quorate() {
-			return lab.Failf("step %d (%s) would lose the quorum: %s. `break-quorum` allows it", i+1, s.Name, s.Forecast)
+			return lab.Failf("step %d (%s) would lose quorum: %s. `break-quorum` allows it", i+1, s.Name, s.Forecast)
 		}
 	}
 	return nil

@@ -200,7 +200,7 @@ func reopenUnfinished(e *lab.Env, table Table, o Options) (*journal, []Step, err
 		return nil, nil, err
 	}
 	if s == nil {
-		return nil, nil, lab.Failf("lab %s has no unfinished operation", e.ID)
+		return nil, nil, lab.Failf("%s has no unfinished operation", e.Title())
 	}
 	op, ok := table.New(s.Name)
 	if !ok {
@@ -216,7 +216,7 @@ func reopenUnfinished(e *lab.Env, table Table, o Options) (*journal, []Step, err
 	// Another version of etcdrill may compute other steps from the same plan.
 	for i, name := range s.Done {
 		if i >= len(steps) || steps[i].Name != name {
-			return nil, nil, fmt.Errorf("operation %s was started by another version of etcdrill: this version has another step %d than %q", s.ID, i+1, name)
+			return nil, nil, fmt.Errorf("operation %s was started by another version of etcdrill: in this version, step %d is not %q", s.ID, i+1, name)
 		}
 	}
 	j, err := reopenJournal(e.Shared, *s)

@@ -15,7 +15,7 @@ type LossError struct {
 }
 
 func (e *LossError) Error() string {
-	return "the rollback would give up " + e.Writes + ". `lose-writes` rolls back all the same"
+	return "the rollback would give up " + e.Writes + ". `lose-writes` rolls back anyway"
 }
 
 // Unwrap makes it a refusal.
@@ -32,7 +32,7 @@ func (r *runner) undoSteps(ctx context.Context, cause error) error {
 	var touched []int
 	for i, s := range slices.Backward(r.steps) {
 		if s.NoReturn != "" && state.isDone(s) {
-			text := fmt.Sprintf("%s can't be rolled back past step %d, %s: %s. Remove the cause of the error, then `resume` continues", state.Name, i+1, s.Name, s.NoReturn)
+			text := fmt.Sprintf("%s can't be rolled back past step %d, %s: %s. Fix the cause of the error, then `resume` continues", state.Name, i+1, s.Name, s.NoReturn)
 			if cause != nil {
 				return fmt.Errorf("%w\n%s", cause, text) // the verdict is that of the cause
 			}
@@ -83,7 +83,7 @@ func (r *runner) checkLoss(ctx context.Context, s Step, cause error) error {
 	})
 	switch {
 	case err != nil:
-		return errors.Join(cause, fmt.Errorf("nothing was rolled back, because it can't be told whether clients would lose writes: %w. %s", err, waysOut))
+		return errors.Join(cause, fmt.Errorf("nothing was rolled back, because etcdrill can't tell whether clients would lose writes: %w. %s", err, waysOut))
 	case writes == "":
 		return nil
 	case cause != nil:

@@ -87,7 +87,7 @@ func New(valid time.Duration) (*PKI, error) { return NewNamed("etcdrill lab", va
 // NewNamed is NewPKI with another common name.
 func NewNamed(name string, valid time.Duration) (*PKI, error) {
 	if valid <= 0 {
-		return nil, fmt.Errorf("certificates valid for %s: expected a time above 0", valid)
+		return nil, fmt.Errorf("certificates valid for %s: expected a positive duration", valid)
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -308,11 +308,11 @@ func loadPKI(dir, name string) (*PKI, error) {
 	file := filepath.Join(dir, authority(name))
 	pair, err := tls.LoadX509KeyPair(file+".crt", file+".key")
 	if err != nil {
-		return nil, fmt.Errorf("authority of the lab: %w", err)
+		return nil, fmt.Errorf("the lab's CA: %w", err)
 	}
 	key, ok := pair.PrivateKey.(*ecdsa.PrivateKey)
 	if !ok {
-		return nil, fmt.Errorf("authority of the lab: %s.key: expected an ECDSA key", file)
+		return nil, fmt.Errorf("the lab's CA: %s.key: expected an ECDSA key", file)
 	}
 	return &PKI{ca: pair.Leaf, key: key, valid: time.Until(pair.Leaf.NotAfter)}, nil
 }

@@ -36,7 +36,7 @@ func Parse(ca, key []byte) (*PKI, error) {
 			return &PKI{ca: cert, key: signer, valid: time.Until(cert.NotAfter)}, nil
 		}
 	}
-	return nil, errors.New("the key is not that of the authority")
+	return nil, errors.New("the key does not match the CA certificate")
 }
 
 // Until is when the authority expires.
@@ -56,7 +56,7 @@ func (p *PKI) Reissue(cert []byte, change func(*x509.Certificate)) ([]byte, erro
 		return nil, err
 	}
 	if !p.Issued(was) {
-		return nil, fmt.Errorf("the certificate is not by %s", p.ca.Subject)
+		return nil, fmt.Errorf("the certificate was not issued by %s", p.ca.Subject)
 	}
 	until := time.Now().Add(was.NotAfter.Sub(was.NotBefore) - Early)
 	if until.After(p.Until()) {
@@ -104,7 +104,7 @@ func parseKey(data []byte) (crypto.Signer, error) {
 			}
 			return nil, errors.New("the key can't sign")
 		case "ENCRYPTED PRIVATE KEY":
-			return nil, errors.New("the key has a password")
+			return nil, errors.New("the key is password-protected")
 		}
 	}
 	return nil, errors.New("the file has no private key")

@@ -39,7 +39,7 @@ func NewRequest(name string, names ...string) (key, request []byte, err error) {
 // a CA. The certificate is valid as long as the CA, because nothing renews it.
 func SignRequest(ca []string, from io.Reader) ([]byte, error) {
 	if len(ca) != 2 {
-		return nil, errors.New("expected the certificate and the key of a CA")
+		return nil, errors.New("expected a CA certificate and its key")
 	}
 	issuer, err := tls.LoadX509KeyPair(ca[0], ca[1])
 	if err != nil {

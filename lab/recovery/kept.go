@@ -110,6 +110,12 @@ func Discard(ctx context.Context, e *lab.Env, confirm func([]Kept) error) error 
 	}))
 }
 
+// ListDiscarded lists what Discard would delete.
+func ListDiscarded(ctx context.Context, e *lab.Env) ([]Kept, error) {
+	kept, err := FindKept(ctx, e, time.Time{})
+	return kept, errors.Join(err, addOnlyCopies(ctx, e, kept))
+}
+
 // addOnlyCopies reads kept data to find the writes that the cluster lacks. Plans can't know all of these,
 // because clients write until the members stop.
 func addOnlyCopies(ctx context.Context, e *lab.Env, kept []Kept) error {

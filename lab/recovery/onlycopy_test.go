@@ -62,7 +62,7 @@ func TestOnlyCopy(t *testing.T) {
 	if err := decide(replace); err != "" || len(replace.Decided.Only) > 0 {
 		t.Errorf("a member that has nothing alone: %s, %+v", err, replace.Decided.Only)
 	}
-	if err := decide(&members.Repair{}); !strings.Contains(err, "m1 does not run") || !strings.Contains(err, "no change was found that only it has") {
+	if err := decide(&members.Repair{}); !strings.Contains(err, "m1 is not running") || !strings.Contains(err, "it has no known changes that the others lack") {
 		t.Errorf("repair: %s", err)
 	}
 

@@ -156,17 +156,17 @@ func TestRestore(t *testing.T) {
 	}
 	bad := filepath.Join(t.TempDir(), "bad.db")
 	for text, spoil := range map[string]func([]byte) []byte{
-		"an empty file": func([]byte) []byte { return nil },
-		"SHA-256":       func(d []byte) []byte { d[len(d)/2] ^= 1; return d },
-		"trailer":       func(d []byte) []byte { return d[:len(d)-32] },
-		"it is cut off": func(d []byte) []byte { return d[:len(d)/2+7] },
+		"an empty file":   func([]byte) []byte { return nil },
+		"SHA-256":         func(d []byte) []byte { d[len(d)/2] ^= 1; return d },
+		"trailer":         func(d []byte) []byte { return d[:len(d)-32] },
+		"it is truncated": func(d []byte) []byte { return d[:len(d)/2+7] },
 	} {
 		if err := os.WriteFile(bad, spoil(append([]byte(nil), data...)), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		b.refused(b.run(&restore.Restore{File: bad, Force: true}, operation.Options{}), text)
 	}
-	if err := b.run(&restore.Restore{File: saved + ".not", Force: true}, operation.Options{}); err == nil || !strings.Contains(err.Error(), "no file on this machine") {
+	if err := b.run(&restore.Restore{File: saved + ".not", Force: true}, operation.Options{}); err == nil || !strings.Contains(err.Error(), "not a file on this machine") {
 		t.Errorf("a file that is not there: %v", err)
 	}
 	if err := b.run(&restore.Restore{File: saved, Hosts: []string{"m9"}, Force: true}, operation.Options{}); err == nil || !strings.Contains(err.Error(), `no member "m9"`) {
@@ -261,7 +261,7 @@ func TestRecoverQuorum(t *testing.T) {
 	}
 	kill := func(m *lab.Node) error { return m.Etcd.Signal(t.Context(), "KILL") }
 
-	if err := operation.Run(t.Context(), b.Env, "recover-quorum", &quorum.RecoverQuorum{}, operation.Options{}); err == nil || !strings.Contains(err.Error(), "the cluster serves") {
+	if err := operation.Run(t.Context(), b.Env, "recover-quorum", &quorum.RecoverQuorum{}, operation.Options{}); err == nil || !strings.Contains(err.Error(), "the cluster is serving") {
 		t.Errorf("a cluster that serves: %v", err)
 	}
 	each(b.Nodes, kill)
@@ -419,7 +419,7 @@ func TestRestoreCopy(t *testing.T) {
 	if err := os.WriteFile(file, data[:3*4096], 0o600); err != nil {
 		t.Fatal(err)
 	}
-	b.refused(b.run(&restore.Restore{File: file, Force: true, Copy: true}, operation.Options{}), "it is cut off")
+	b.refused(b.run(&restore.Restore{File: file, Force: true, Copy: true}, operation.Options{}), "it is truncated")
 	if err := os.WriteFile(file, data, 0o600); err != nil {
 		t.Fatal(err)
 	}

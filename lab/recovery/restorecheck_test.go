@@ -45,7 +45,7 @@ func TestRestoreFullCluster(t *testing.T) {
 	if err := b.run(&restore.Restore{File: full, Force: true}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
-	if said := b.Notes(); !strings.Contains(said, "alarm NOSPACE") || !strings.Contains(said, "of the quota of m1, 4.0 MiB") {
+	if said := b.Notes(); !strings.Contains(said, "NOSPACE alarm") || !strings.Contains(said, "of the quota of m1, 4.0 MiB") {
 		t.Errorf("the alarm is not named:\n%s", said)
 	}
 	b.put("large", "small")
@@ -117,7 +117,7 @@ func TestRestoreBesideSurvivor(t *testing.T) {
 	if err := operation.DryRun(t.Context(), b.Env, &plan, "restore", &restore.Restore{File: old}); err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(plan.String(), "stop m1, m2, m3") || !strings.Contains(plan.String(), "`force` restores the snapshot all the same") {
+	if !strings.Contains(plan.String(), "stop m1, m2, m3") || !strings.Contains(plan.String(), "`force` restores the snapshot anyway") {
 		t.Errorf("plan:\n%s", &plan)
 	}
 	b.Notes()
@@ -159,7 +159,7 @@ func TestRestoreOtherPasswords(t *testing.T) {
 	login("of today")
 	b.put("color", "green")
 
-	b.refused(b.run(&restore.Restore{File: saved, Force: true}, operation.Options{}), "user root has another password in it")
+	b.refused(b.run(&restore.Restore{File: saved, Force: true}, operation.Options{}), "user root has a different password in it")
 	file := filepath.Join(t.TempDir(), "password")
 	if err := os.WriteFile(file, []byte("of that day\n"), 0o600); err != nil {
 		t.Fatal(err)
@@ -170,7 +170,7 @@ func TestRestoreOtherPasswords(t *testing.T) {
 	b.has("color", "blue")
 
 	plan := &restore.Restore{File: open, Force: true}
-	if err := plan.Decide(t.Context(), b.Env); err != nil || !strings.Contains(strings.Join(plan.Decided.Remarks, "\n"), "each client may read and write all keys") {
+	if err := plan.Decide(t.Context(), b.Env); err != nil || !strings.Contains(strings.Join(plan.Decided.Remarks, "\n"), "any client can read and write all keys") {
 		t.Errorf("a snapshot without passwords: %q, %v", plan.Decided.Remarks, err)
 	}
 }

@@ -60,7 +60,7 @@ func TestRotate(t *testing.T) {
 	}
 
 	// A single member cannot be restarted without an outage: that has to be allowed.
-	if err := rotate(true, operation.Options{}); err == nil || !strings.Contains(err.Error(), "would lose the quorum") {
+	if err := rotate(true, operation.Options{}); err == nil || !strings.Contains(err.Error(), "would lose quorum") {
 		t.Errorf("a single member is restarted unasked: %v", err)
 	}
 	// Cut when the member is down in the last round, and taken back.

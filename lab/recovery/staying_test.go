@@ -13,7 +13,7 @@ func TestStayingMember(t *testing.T) {
 	was.Members[2].Stays = true
 	for name, refused := range map[string]bool{"m2": false, "m3": true} {
 		_, err := (&members.Replace{Decided: members.ReplacePlan{Was: was, Out: name, In: "m4"}}).Steps(bare(4))
-		if refused != (err != nil && strings.Contains(err.Error(), "etcd before 3.6.4 may not start any more")) {
+		if refused != (err != nil && strings.Contains(err.Error(), "etcd before 3.6.4 may fail to start")) {
 			t.Errorf("replace %s: %v", name, err)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/recovery/move"
 	"github.com/etcdrill/etcdrill/lab/recovery/quorum"
 	"github.com/etcdrill/etcdrill/lab/recovery/readdress"
+	"github.com/etcdrill/etcdrill/lab/recovery/renew"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 	"github.com/etcdrill/etcdrill/lab/recovery/upgrade"
 )
@@ -22,10 +23,10 @@ func Operations() operation.Table {
 		Name: "recover-quorum", Doc: "Recover a cluster that lost its quorum",
 		New: func() operation.Operation { return &quorum.RecoverQuorum{} }, Backup: true,
 	}, {
-		Name: "readdress", Doc: "Bring a cluster back whose hosts have new addresses",
+		Name: "readdress", Doc: "Recover a cluster whose hosts have new addresses",
 		New: func() operation.Operation { return &readdress.Readdress{} },
 	}, {
-		Name: "replace", Doc: "Replace a member by another host",
+		Name: "replace", Doc: "Replace a member with another host",
 		New: func() operation.Operation { return &members.Replace{} }, Group: "member",
 	}, {
 		Name: "grow", Doc: "Add voting members, each as a learner first",
@@ -34,19 +35,19 @@ func Operations() operation.Table {
 		Name: "shrink", Doc: "Remove voting members, one at a time",
 		New: func() operation.Operation { return &members.Shrink{} }, Group: "member",
 	}, {
-		Name: "suspend", Doc: "Stop members for maintenance of their hosts",
+		Name: "suspend", Doc: "Stop members for host maintenance",
 		New: func() operation.Operation { return &members.Suspend{} }, Group: "member",
 	}, {
 		Name: "unsuspend", Doc: "Start members that were stopped",
 		New: func() operation.Operation { return &members.Unsuspend{} }, Group: "member",
 	}, {
-		Name: "rolling-restart", Doc: "Restart all members, one after the other",
+		Name: "rolling-restart", Doc: "Restart all members, one at a time",
 		New: func() operation.Operation { return &members.RollingRestart{} }, Group: "member",
 	}, {
-		Name: "defrag-all", Doc: "Defragment all members, one after the other",
+		Name: "defrag-all", Doc: "Defragment all members, one at a time",
 		New: func() operation.Operation { return &members.DefragAll{} }, Group: "member",
 	}, {
-		Name: "free-space", Doc: "End a NOSPACE alarm: compact, defragment, disarm",
+		Name: "free-space", Doc: "Clear a NOSPACE alarm: compact, defragment, disarm",
 		New: func() operation.Operation { return &members.FreeSpace{} }, Group: "member",
 	}, {
 		Name: "repair", Doc: "Rebuild members whose data is wrong",
@@ -55,17 +56,20 @@ func Operations() operation.Table {
 		Name: "switch", Doc: "Move the cluster to other hosts",
 		New: func() operation.Operation { return &move.Switch{} }, Backup: true,
 	}, {
-		Name: "run-by", Doc: "Take etcd out of the static Pods of kubeadm, or back",
+		Name: "run-by", Doc: "Move etcd out of kubeadm's static Pods, or back",
 		New: func() operation.Operation { return &members.RunBy{} }, Group: "member",
 	}, {
-		Name: "upgrade", Doc: "Upgrade etcd, one member after the other",
+		Name: "upgrade", Doc: "Upgrade etcd, one member at a time",
 		New: func() operation.Operation { return &upgrade.Upgrade{} },
 	}, {
-		Name: "upgrade-kubernetes", Doc: "Upgrade Kubernetes, one node after the other",
+		Name: "upgrade-kubernetes", Doc: "Upgrade Kubernetes, one node at a time",
 		New: func() operation.Operation { return &upgrade.UpgradeKubernetes{} },
 	}, {
 		Name: "rotate", Doc: "Renew all certificates, without downtime",
 		New: func() operation.Operation { return &upgrade.Rotate{} },
+	}, {
+		// A part of recover.
+		Name: renew.Name, New: func() operation.Operation { return &renew.Certificates{} },
 	}, {
 		// The parts of recover-quorum.
 		Name: quorum.MajorityPart, New: func() operation.Operation { return &quorum.StartMajority{} },

@@ -31,6 +31,7 @@ type Copy struct {
 
 	options  Options
 	voters   []string // nodes with a voting member
+	names    names
 	latency  map[etcd.Link]time.Duration
 	login    *etcd.Login
 	dir      string // a store with one snapshot
@@ -49,6 +50,10 @@ type Options struct {
 // Take copies a cluster. It changes nothing there.
 func Take(ctx context.Context, e *lab.Env, o Options) (c *Copy, err error) {
 	c = &Copy{From: e.Cluster, options: o}
+	if c.names, _ = matchNames(e.Cluster); len(c.names) > 0 {
+		all := strings.Join(e.Names(), ", ")
+		c.note("in the copy, %s are called %s", all, c.names.translate(all))
+	}
 	look := e.Look(ctx)
 	version := ""
 	for _, s := range look {
@@ -62,7 +67,7 @@ func Take(ctx context.Context, e *lab.Env, o Options) (c *Copy, err error) {
 		}
 	}
 	if len(c.voters) == 0 {
-		return nil, lab.Failf("no member of %s answers, so it can't be copied", e.ID)
+		return nil, lab.Failf("no member of %s answers, so it can't be copied", e.Title())
 	}
 	c.Spec = newSpec(e.Cluster)
 	c.Spec.Members, c.Spec.Spares = len(c.voters), len(e.Nodes)-len(c.voters)
@@ -83,15 +88,18 @@ func Take(ctx context.Context, e *lab.Env, o Options) (c *Copy, err error) {
 		return nil, err
 	}
 	if version == "" && c.Spec.Etcd == "" {
-		c.note("no member tells its release, so the copy runs etcd %s", embedded.Version)
+		c.note("no member reports its version, so the copy runs etcd %s", embedded.Version)
 	} else if version != embedded.Version && c.Spec.Etcd == "" {
 		if c.Spec.Etcd, err = fetchEtcd(ctx, e, c.voters, filepath.Join(c.dir, "programs")); err != nil {
-			c.note("the members of %s run etcd %s, which can't run here (%s). `etcdrill up --like %[1]s --etcd %[4]s` makes a copy that runs this release", e.ID, version, err, release.Core(version))
+			c.note("the members of %s run etcd %s, which can't run here (%s)", e.Title(), version, err)
+			if !e.Spec.IsDirect() {
+				c.note("`etcdrill up --like %s --etcd %s` makes a copy that runs this version", e.ID, release.Core(version))
+			}
 		}
 	}
 	save := (&backup.SaveSnapshot{Store: c.dir, NoBoot: true}).Do
 	if _, leads := lab.FindLeader(look); !leads && o.Down {
-		c.note("%s has no quorum, so the copy has the data of its best member", e.ID)
+		c.note("%s has no quorum, so the copy has the data of its best member", e.Title())
 		e = &lab.Env{Cluster: e.Cluster, Observe: e.Observe} // what this backup lacks is of no interest
 		save = (&backup.Save{Store: c.dir, NoBoot: true}).Do
 	}
@@ -100,7 +108,7 @@ func Take(ctx context.Context, e *lab.Env, o Options) (c *Copy, err error) {
 		err = lab.Failf("it lacks %s", strings.Join(saved.Missing, "; "))
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("%s can't be copied: %w", e.ID, err), c.Close())
+		return nil, errors.Join(fmt.Errorf("%s can't be copied: %w", e.Title(), err), c.Close())
 	}
 	c.snapshot, c.data = name, saved.Data
 	return c, nil

@@ -29,10 +29,10 @@ func newRehearsal(k operation.Kind, act *action.Operation, spec lab.Spec) *lab.D
 
 // renumberFirst gives the same hosts of a copy new addresses that have them in the original. Before a move, all
 // hosts get them.
-func renumberFirst(d *lab.Drill, moved []address.Change) {
+func (c *Copy) renumberFirst(d *lab.Drill, moved []address.Change) {
 	var names []string
-	for _, c := range moved {
-		names = append(names, c.Node)
+	for _, change := range moved {
+		names = append(names, c.names.translate(change.Node))
 	}
 	f := &fault.Renumber{Member: lab.Selector{Text: cmp.Or(strings.Join(names, ", "), "all")}}
 	d.Cluster.Leased, d.Steps[0].Line = true, 2
@@ -50,6 +50,8 @@ func DrillOfCopy(ctx context.Context, c *Copy, k operation.Kind, op operation.Op
 			value = c.Store
 		case f.Key == "direct" && c.From.Spec.IsAdopted(): // as the operation decides there
 			value = "true"
+		case len(c.names) > 0 && (f.Type == "selector" || f.Type == "list"):
+			value = c.names.translate(f.String())
 		}
 		if value != "" {
 			if err := f.Set(value); err != nil {
@@ -60,7 +62,7 @@ func DrillOfCopy(ctx context.Context, c *Copy, k operation.Kind, op operation.Op
 	d := newRehearsal(k, act, c.Spec)
 	if r, moves := op.(*readdress.Readdress); moves {
 		r.Addresses = nil // the copy must not know the original
-		renumberFirst(d, state.FindMoved(ctx, c.From))
+		c.renumberFirst(d, state.FindMoved(ctx, c.From))
 	}
 	return d, nil
 }

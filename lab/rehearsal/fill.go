@@ -21,7 +21,10 @@ func (c *Copy) fill(ctx context.Context, e *lab.Env) error {
 			return err
 		}
 	}
-	r := &restore.Restore{File: c.snapshot, Store: c.dir, Hosts: c.voters, Force: true, Foreign: true, Discard: true, LoseSecrets: true}
+	r := &restore.Restore{File: c.snapshot, Store: c.dir, Force: true, Foreign: true, Discard: true, LoseSecrets: true}
+	for _, name := range c.voters {
+		r.Hosts = append(r.Hosts, c.names.translate(name))
+	}
 	if err := operation.Run(ctx, e, "restore", r, operation.Options{}); err != nil {
 		return err
 	}
@@ -37,7 +40,7 @@ func (c *Copy) fill(ctx context.Context, e *lab.Env) error {
 		if roundTrip < noticeable {
 			continue
 		}
-		if err := e.Links.Set(ctx, owner, link.From, link.To, lab.Rule{Delay: roundTrip / 2}); err != nil {
+		if err := e.Links.Set(ctx, owner, c.names.translate(link.From), c.names.translate(link.To), lab.Rule{Delay: roundTrip / 2}); err != nil {
 			return fmt.Errorf("latency from %s to %s: %w", link.From, link.To, err)
 		}
 	}

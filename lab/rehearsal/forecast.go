@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/operation"
@@ -13,7 +14,7 @@ import (
 
 // forecastFile has the last forecast for an operation, in the directory of a lab.
 func forecastFile(c *lab.Cluster, op string) string {
-	return filepath.Join(c.Dir, "forecast-"+op+".json")
+	return filepath.Join(c.HistoryDir(), "forecast-"+op+".json")
 }
 
 // ReadForecasts reads all forecasts for a lab, by the names of their files.
@@ -29,6 +30,11 @@ func ReadForecasts(c *lab.Cluster) (map[string][]byte, error) {
 
 // SaveForecast keeps how long the steps of an operation took on a copy of a lab.
 func SaveForecast(c *lab.Cluster, op string, steps []operation.StepTime) error {
+	_, back := matchNames(c)
+	steps = slices.Clone(steps)
+	for i := range steps {
+		steps[i].Step = back.translate(steps[i].Step)
+	}
 	data, err := json.Marshal(steps)
 	if err != nil {
 		return err

@@ -18,7 +18,7 @@ func OpenSnapshot(ctx context.Context, e *lab.Env, name, store, identity string)
 			return nil, nil, err
 		}
 		if _, err := os.Stat(name); err != nil {
-			return nil, nil, exit.Usagef("%s: expected the file of a snapshot, or with --store its name there", err)
+			return nil, nil, exit.Usagef("%s: expected a snapshot file, or with --store its name there", err)
 		}
 		if f, err = backup.OpenSnapshotFile(ctx, name, identity); err != nil {
 			return nil, nil, err

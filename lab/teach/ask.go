@@ -42,7 +42,7 @@ func AskQuestion(ctx context.Context, q lab.Question, in *os.File, out io.Writer
 				return c, nil
 			}
 		}
-		fmt.Fprintf(out, "%q is none of them.\n", line)
+		fmt.Fprintf(out, "%q is not one of the choices.\n", line)
 	}
 }
 

@@ -49,7 +49,7 @@ func TestAskQuestion(t *testing.T) {
 	}{
 		"by number":           {question: choice, lines: []string{"2"}, want: "Nothing", says: "  2. Nothing\nYour answer, 1 to 2"},
 		"by its words":        {question: choice, lines: []string{" nothing "}, want: "Nothing"},
-		"none of them":        {question: choice, lines: []string{"0", "3", "2"}, want: "Nothing", says: "\"3\" is none of them.\n"},
+		"none of them":        {question: choice, lines: []string{"0", "3", "2"}, want: "Nothing", says: "\"3\" is not one of the choices.\n"},
 		"skipped":             {question: choice, lines: []string{""}},
 		"the end":             {question: choice},
 		"typed too early":     {question: choice, early: "1\n", lines: []string{"2"}, want: "Nothing"},

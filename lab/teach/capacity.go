@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// What a lab of three members needs, see classes.md.
+// What a lab of three members needs, see docs/benchmarks.md.
 const (
 	labMemory   = 200 << 20
 	labsPerCore = 8

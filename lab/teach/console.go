@@ -135,7 +135,7 @@ const (
 func (t *openExercise) answer(line string) string {
 	words, err := shlex.Split(line)
 	if err != nil {
-		return "A quote is not closed: " + line
+		return "Unclosed quote: " + line
 	}
 	if len(words) > 1 && words[0] == "etcdrill" {
 		words = words[1:]
@@ -171,7 +171,7 @@ func (t *openExercise) answer(line string) string {
 		if err := os.RemoveAll(t.filesDir()); err != nil {
 			return "error: " + err.Error()
 		}
-		return "The lab is as it was at the beginning of the exercise."
+		return "The lab is back at the beginning of the exercise."
 	case "skip", "exit", "quit":
 		t.once.Do(func() { close(t.skipped) })
 		return "etcdrill goes back to the beginning and does the exercise."
@@ -181,7 +181,7 @@ func (t *openExercise) answer(line string) string {
 		return "error: " + err.Error()
 	}
 	if ctx.Err() != nil && t.ctx.Err() == nil {
-		out += fmt.Sprintf("\nerror: the command was ended after %s\n", typedLimit)
+		out += fmt.Sprintf("\nerror: the command was stopped after %s\n", typedLimit)
 	}
 	return shortenOutput(out)
 }
@@ -257,7 +257,7 @@ func writeGoal(goal []lab.GoalResult) string {
 	for _, g := range goal {
 		fmt.Fprintf(&b, "%-9s %s", map[lab.Verdict]string{lab.Pass: "reached", lab.Fail: "not yet"}[g.Verdict], g.Text)
 		if g.Verdict == lab.Error {
-			b.WriteString(" (it could not be found out)")
+			b.WriteString(" (could not be checked)")
 		}
 		b.WriteByte('\n')
 		for _, found := range [][2]string{{"expected", g.Want}, {"found", g.Got}} {
@@ -284,7 +284,7 @@ func (t *openExercise) help() string {
 	row("check", "show whether the goal is reached")
 	row("hint", "get a hint")
 	row("solve", "let etcdrill do the next step")
-	row("back", "return to the beginning, whatever you did")
+	row("back", "undo everything and return to the beginning")
 	row("skip", "let etcdrill do the whole exercise")
 	return b.String()
 }

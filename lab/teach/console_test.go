@@ -58,14 +58,14 @@ func TestEtcdctlRefused(t *testing.T) {
 		"txn":                                    "not possible in an exercise",
 		"auth enable":                            "not possible in an exercise",
 		"lease keep-alive 1":                     "not possible in an exercise",
-		"get a --endpoints=10.0.0.1:2379":        `"10.0.0.1:2379" is no member of your lab`,
-		"--endpoints m1,https://other:1 get a":   `"https://other:1" is no member of your lab`,
+		"get a --endpoints=10.0.0.1:2379":        `"10.0.0.1:2379" is not a member of your lab`,
+		"--endpoints m1,https://other:1 get a":   `"https://other:1" is not a member of your lab`,
 		"get a --cacert=/etc/passwd":             "unknown flag: --cacert",
 		"get a --key /etc/passwd":                "unknown flag: --key",
 		"get a --discovery-srv=example.org":      "unknown flag: --discovery-srv",
 		"get a -d example.org":                   "unknown shorthand flag",
 		"get a --user root:x":                    "unknown flag: --user",
-		"member add m9 --peer-urls=http://other": `"http://other" is no member of your lab`,
+		"member add m9 --peer-urls=http://other": `"http://other" is not a member of your lab`,
 		"put a b --prefix":                       "--prefix is not possible here",
 		"snapshot save /tmp/x":                   "without a directory",
 		"snapshot save ../x":                     "without a directory",
@@ -136,7 +136,7 @@ func TestConsoleOnTerminal(t *testing.T) {
 	var out person
 	out.t, out.types, out.lines = t, types, []string{"'open", "etcdctl lock a", "down", "help", "skip"}
 	x.read(t.Context(), in, &out)
-	for _, want := range []string{"A quote is not closed", "not possible in an exercise", "down is not possible in this exercise", "  solve ", "does the exercise"} {
+	for _, want := range []string{"Unclosed quote", "not possible in an exercise", "down is not possible in this exercise", "  solve ", "does the exercise"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("%q is missing in\n%s", want, &out)
 		}

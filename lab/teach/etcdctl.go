@@ -68,7 +68,7 @@ func parseEtcdctl(words []string) (*etcdctlCall, error) {
 	if err := f.Parse(words); errors.Is(err, pflag.ErrHelp) {
 		return &etcdctlCall{name: "help"}, nil
 	} else if err != nil {
-		return nil, fmt.Errorf("etcdctl: %w. etcdrill connects etcdctl with your own lab, and only flags for that can be used", err)
+		return nil, fmt.Errorf("etcdctl: %w. etcdrill connects etcdctl to your own lab, and only flags that apply to it are allowed", err)
 	}
 	args := f.Args()
 	for n := min(2, len(args)); n > 0; n-- {
@@ -106,17 +106,17 @@ func (t *openExercise) runEtcdctl(ctx context.Context, words []string) (string, 
 		return "", err
 	}
 	if call.name == "help" {
-		return "You can use these commands of etcdctl: " + strings.Join(slices.Sorted(maps.Keys(etcdctlCommands)), ", ") + ".\nThey reach your lab by themselves. --endpoints=m1 asks one member.\n", nil
+		return "You can use these etcdctl commands: " + strings.Join(slices.Sorted(maps.Keys(etcdctlCommands)), ", ") + ".\nThey connect to your lab automatically. Use --endpoints=m1 to query one member.\n", nil
 	}
 	if err := errors.Join(t.connect(ctx, call), t.checkKeys(call), os.MkdirAll(t.filesDir(), 0o700)); err != nil {
 		return "", err
 	}
 	if call.name == "snapshot save" {
 		if len(call.args) != 1 || !plainName.MatchString(call.args[0]) {
-			return "", errors.New("etcdctl snapshot save: expected the name of a file without a directory, such as backup.db")
+			return "", errors.New("etcdctl snapshot save: expected a file name without a directory, such as backup.db")
 		}
 		if files, err := os.ReadDir(t.filesDir()); err != nil || len(files) >= maxFiles {
-			return "", errors.Join(err, fmt.Errorf("etcdctl snapshot save: there are %d files already. Go `back` to remove them", len(files)))
+			return "", errors.Join(err, fmt.Errorf("etcdctl snapshot save: there are already %d files. Go `back` to remove them", len(files)))
 		}
 	}
 	argv := append([]string{"etcdctl"}, strings.Fields(call.name)...)
@@ -150,7 +150,7 @@ func (t *openExercise) connect(ctx context.Context, call *etcdctlCall) error {
 		for _, name := range strings.Split(call.flags[flag], ",") {
 			i := slices.IndexFunc(t.Cluster.Nodes, func(n *lab.Node) bool { return n.Name == name || address(n) == name })
 			if i < 0 {
-				return fmt.Errorf("etcdctl: --%s: %q is no member of your lab. Expected names such as %s", flag, name, t.Cluster.Nodes[0].Name)
+				return fmt.Errorf("etcdctl: --%s: %q is not a member of your lab. Expected names such as %s", flag, name, t.Cluster.Nodes[0].Name)
 			}
 			urls = append(urls, address(t.Cluster.Nodes[i]))
 		}

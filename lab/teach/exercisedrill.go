@@ -31,7 +31,7 @@ func ExerciseDrill(catalog lab.Catalog, x class.Exercise) (*lab.Drill, error) {
 		return nil, err
 	}
 	if x.Step < 1 || x.Step > len(d.Steps) || d.Steps[x.Step-1].Exercise == nil {
-		return nil, fmt.Errorf("step %d of %s is no exercise that this etcdrill has", x.Step, x.Lesson)
+		return nil, fmt.Errorf("step %d of %s is not an exercise that this etcdrill knows", x.Step, x.Lesson)
 	}
 	var steps []lab.Step
 	for i := 0; i < x.Step-1; i++ {

@@ -49,7 +49,7 @@ func (t Rules) Check(cmd Typed) error {
 		return err
 	}
 	if cmd.Group {
-		return exit.Usagef("%s: a word is missing behind it", name).Advise("`help` lists what you can type")
+		return exit.Usagef("%s: a word is missing after it", name).Advise("`help` lists what you can type")
 	}
 	flag := "" // that waits for its value
 	for _, arg := range cmd.Args {
@@ -89,10 +89,10 @@ func (t Rules) checkValue(command, flag, value string) error {
 		return nil
 	}
 	if value != "" && !plainName.MatchString(value) {
-		return exit.Usagef("%s: %q: expected a name without special characters. Files outside of the lab can't be used", command, value)
+		return exit.Usagef("%s: %q: expected a name without special characters. Files outside the lab can't be used", command, value)
 	}
 	if _, err := os.Lstat(value); err == nil && (command == "restore" || flag == "snapshot") {
-		return exit.Usagef("%s: %q is also a file outside of the lab", command, value).Advise("`snapshot list` shows the whole name of the snapshot")
+		return exit.Usagef("%s: %q is also a file outside the lab", command, value).Advise("`snapshot list` shows the snapshot's full name")
 	}
 	return nil
 }

@@ -40,12 +40,12 @@ func (s *Site) guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host := (&url.URL{Host: r.Host}).Hostname()
 		if !slices.Contains(s.hosts, strings.ToLower(host)) {
-			http.Error(w, fmt.Sprintf("%q is no name of this server. Open the address that etcdrill printed.", host), http.StatusMisdirectedRequest)
+			http.Error(w, fmt.Sprintf("%q is not a name of this server. Open the address that etcdrill printed.", host), http.StatusMisdirectedRequest)
 			return
 		}
 		origin, site := r.Header.Get("Origin"), r.Header.Get("Sec-Fetch-Site")
 		if origin != "" && origin != "http://"+r.Host || site != "" && site != "same-origin" && (site != "none" && !isVisit(r)) {
-			http.Error(w, "Another page has asked for this. Open the address that etcdrill printed.", http.StatusForbidden)
+			http.Error(w, "This request came from another page. Open the address that etcdrill printed.", http.StatusForbidden)
 			return
 		}
 		h := w.Header()
@@ -99,7 +99,7 @@ func (may Rights) seeing(next http.HandlerFunc) http.HandlerFunc {
 func (may Rights) changing(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if may.Change == nil || !may.Change(r) {
-			http.Error(w, "This tab may only watch. Open the address that etcdrill printed.", http.StatusForbidden)
+			http.Error(w, "This tab is view-only. Open the address that etcdrill printed.", http.StatusForbidden)
 			return
 		}
 		r.Body = http.MaxBytesReader(w, r.Body, maxBody)
@@ -147,7 +147,7 @@ func (d *Door) Handle(mux *http.ServeMux, pages http.Handler) {
 	mux.HandleFunc("GET "+d.path+"enter", func(w http.ResponseWriter, r *http.Request) { WritePage(w, reports.WriteEntry) })
 	mux.HandleFunc("POST "+d.path+"enter", func(w http.ResponseWriter, r *http.Request) {
 		if !IsSecret(ReadBearer(r), d.token) {
-			http.Error(w, "This address is of an earlier start.", http.StatusForbidden)
+			http.Error(w, "This address is from an earlier start.", http.StatusForbidden)
 			return
 		}
 		http.SetCookie(w, &http.Cookie{Name: d.cookieName(), Value: d.cookie, Path: d.path, HttpOnly: true, SameSite: http.SameSiteStrictMode})

@@ -123,7 +123,7 @@ func (p *Page) drawOnce() {
 func WritePage(w http.ResponseWriter, draw func(io.Writer) error) {
 	var b bytes.Buffer
 	if err := draw(&b); err != nil {
-		http.Error(w, "The page could not be drawn: "+err.Error(), http.StatusInternalServerError)
+		http.Error(w, "The page could not be rendered: "+err.Error(), http.StatusInternalServerError)
 		return
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
@@ -182,7 +182,7 @@ func (p *Page) act(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if p.run == nil {
-		http.Error(w, "This page only shows what happens.", http.StatusForbidden)
+		http.Error(w, "This page is view-only.", http.StatusForbidden)
 		return
 	}
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
@@ -199,9 +199,9 @@ func (p *Page) answer(w http.ResponseWriter, r *http.Request) {
 	defer p.mu.Unlock()
 	switch q := p.asked; {
 	case q == nil || q.ID != given.ID:
-		http.Error(w, "The question was answered already.", http.StatusConflict)
+		http.Error(w, "The question has already been answered.", http.StatusConflict)
 	case given.Text != "" && len(q.Choices) > 0 && !slices.Contains(q.Choices, given.Text):
-		http.Error(w, "That is none of the answers.", http.StatusBadRequest)
+		http.Error(w, "That is not one of the answers.", http.StatusBadRequest)
 	default:
 		p.answers <- given.Text
 		p.asked = nil

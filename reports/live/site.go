@@ -57,7 +57,7 @@ func Open(address, dir, name string) (*Site, error) {
 	s.file = filepath.Join(dir, fmt.Sprintf("%s-%d.token", name, s.port))
 	if err := s.saveToken(); err != nil {
 		l.Close()
-		return nil, fmt.Errorf("the token of the page could not be saved: %w", err)
+		return nil, fmt.Errorf("could not save the page's token: %w", err)
 	}
 	return s, nil
 }

@@ -12,7 +12,7 @@ try {
     location.replace('./');
     return;
   }
-  said.textContent = 'This address is of an earlier start. etcdrill prints a new one each time.';
+  said.textContent = 'This address is from an earlier start. etcdrill prints a new one each time.';
 } catch (e) {
   said.textContent = 'etcdrill does not answer: it may have ended.';
 }

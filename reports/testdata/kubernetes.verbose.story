@@ -36,7 +36,7 @@ local lab, 3 members, 2 API servers, etcd 3.7.3, 4 clients, seed 42
          11.2s             m2 is leader, term 5, after 4.10s without one
          11.3s             kube-apiserver of m2 is ready
  ok      10.5s   7  check  writes accepted, within 5s                      824ms
-         11.4s             m1 doesn't renew the lease kube-controller-manager
+         11.4s             m1 is not renewing the lease kube-controller-manager
          11.6s             load is back at 10 ops/s after about 2s
          12.3s             kube-apiserver of m1 doesn't answer: connection
                            refused

@@ -4,8 +4,8 @@ kind: Drill
 name: backup-after-lost-disk
 title: "All data directories are lost: restore from a backup"
 why: >
-  All members lost their disks, with the data and everything that was kept aside on the hosts. A backup is
-  stored elsewhere and needs none of them. It brings back all members with their data and configuration.
+  All members lost their disks, including the data and everything set aside on the hosts. The backup is stored
+  elsewhere and doesn't depend on any of them. It brings back all members with their data and configuration.
 tags: [backups, recovery]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: backup-archive-damaged
-title: The backup archive was damaged on its way
+title: The backup archive was damaged in transit
 why: >
-  An archive comes back with a changed byte, cut off, with a missing part, with a path that leads out of it
-  or with a link. etcdrill refuses each of them before it unpacks anything, and no host is changed. The
-  intact archive restores the cluster after a total loss.
+  An archive comes back with a changed byte, truncated, with a part missing, with a path that escapes it, or with a
+  link. etcdrill refuses each one before unpacking anything, and no host is changed. The intact archive restores the
+  cluster after a total loss.
 tags: [backups, recovery, security]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
@@ -66,7 +66,7 @@ steps:
   - heal: link
   - check: backup
     stored: 0
-    why: nothing of a refused archive was stored
+    why: nothing from a refused archive was stored
   - do: backup-import
     file: carried.tar
   - break: wipe

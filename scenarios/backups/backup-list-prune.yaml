@@ -4,8 +4,8 @@ kind: Drill
 name: backup-list-prune
 title: "Two backups have the same label: which one is restored?"
 why: >
-  Neither. etcdrill lists both and asks for a full name, so that a guess does not restore the wrong one.
-  `backup-prune` deletes old backups, but keeps the one that etcdrill saved itself before a restore.
+  Neither. etcdrill lists both and asks for a full name, rather than guess and restore the wrong one. `backup-prune`
+  deletes old backups, but keeps the one that etcdrill saved itself before a restore.
 tags: [backups]
 cluster: {members: 1, heartbeat: 50ms, election: 500ms}
 steps:
@@ -26,7 +26,7 @@ steps:
   - do: backup-delete
     backup: dai
     refused: "Candidates: "
-    why: the beginning of a name is not enough
+    why: a name prefix is not enough
   - check: backup
     stored: 2
   - do: backup-restore

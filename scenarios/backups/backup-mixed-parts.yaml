@@ -4,9 +4,9 @@ kind: Drill
 name: backup-mixed-parts
 title: A backup contains one host's part from another day
 why: >
-  Every file is there and intact, but the parts are from two backups of the same cluster. Together they
-  would restore a cluster that never existed. Each part carries the ID of its backup, so etcdrill refuses
-  the restore and changes nothing.
+  Every file is there and intact, but the parts come from two different backups of the same cluster. Together they
+  would restore a cluster that never existed. Each part carries its backup's ID, so etcdrill refuses the restore and
+  changes nothing.
 tags: [backups, recovery]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: backup-of-broken-cluster
-title: Save a backup of a cluster that is down
+title: Back up a cluster that is down
 why: >
-  Right after a failure, save what is left before a repair makes it worse. All members are down, and one has
-  lost its data. The backup contains the data and configuration of the other members and lists what is
-  missing, and it is enough to restore the cluster.
+  Right after a failure, save what is left before a repair makes it worse. All members are down, and one has lost its
+  data. The backup contains the other members' data and configuration, and lists what is missing. It is enough to
+  restore the cluster.
 tags: [backups, recovery, teaching]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
@@ -43,7 +43,7 @@ steps:
     member: m1, m3
     permanent: true
     as: rest
-    why: a clean-up deletes the remaining data too
+    why: a cleanup deletes the remaining data too
   - do: backup-restore
     backup: disaster
     within: 120s

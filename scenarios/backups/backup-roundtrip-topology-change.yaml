@@ -4,9 +4,9 @@ kind: Drill
 name: backup-roundtrip-topology-change
 title: Restore a backup from before a member was replaced
 why: >
-  The backup has the members m1, m2 and m3, but now m4 has replaced m3 and the data is wrong. etcdrill
-  brings m3 back, removes and fences m4, and starts a new cluster from the old data. It saves a backup
-  first, so you can undo the restore.
+  The backup has members m1, m2 and m3, but m4 has since replaced m3 and the data is wrong. etcdrill brings m3 back,
+  removes and fences m4, and starts a new cluster from the old data. It saves a backup first, so you can undo the
+  restore.
 tags: [backups, recovery, membership, teaching]
 cluster: {members: 3, spares: 1, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
 steps:
@@ -70,7 +70,7 @@ steps:
   - do: backup-restore
     backup: before-backup-restore
     within: 120s
-    why: "Thursday: back to the data and the members of Wednesday"
+    why: "Thursday: back to Wednesday's data and members"
   - check: members
     healthy: 3
     voters: 3

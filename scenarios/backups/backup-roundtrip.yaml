@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: backup-roundtrip
-title: Undo a bad change of data and configuration
+title: Undo a bad data and configuration change
 why: >
-  A backup restores the keys, the settings and the members of one moment. The result is a new cluster that
-  no old member can join, with revisions above all that clients have seen. etcdrill saves the current state
-  first, so you can undo the restore too.
+  A backup restores the keys, settings and members as of one point in time. The result is a new cluster that no old
+  member can join, with revisions higher than any that clients have seen. etcdrill saves the current state first, so
+  you can undo the restore too.
 tags: [backups, recovery, teaching]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
@@ -38,7 +38,7 @@ steps:
     member: m3
     as: marker
     for: 200ms
-    why: "sets the point with which `cluster: other` compares"
+    why: "sets the baseline for `cluster: other`"
   - do: backup-restore
     backup: good
     backup-first: true

@@ -4,9 +4,9 @@ kind: Drill
 name: backup-secrets
 title: Does a backup contain private keys?
 why: >
-  By default it contains only checksums of certificates and keys, so a stolen backup reveals no key. With
-  `recipients` the keys are in the backup, encrypted for these recipients. On the hosts private keys are
-  only in key files.
+  By default it contains only checksums of certificates and keys, so a stolen backup reveals no keys. With
+  `recipients`, the backup includes the keys, encrypted for those recipients. On the hosts, private keys exist only in
+  key files.
 tags: [backups, security]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:

@@ -2,11 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: backup-there-and-back
-title: Switch between two backups again and again
+title: Switch back and forth between two backups
 why: >
-  Every restore brings back exactly what was saved. It has a new token and a new cluster ID, and its
-  revisions continue above the old ones. A watch from before the restore gets an error instead of missing
-  events.
+  Every restore brings back exactly what was saved. The cluster gets a new token and a new cluster ID, and its
+  revisions continue above the old ones. A watch from before the restore gets an error instead of missing events.
 tags: [backups, recovery]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
@@ -33,7 +32,7 @@ steps:
         member: m3
         as: marker
         for: 200ms
-        why: "sets the point with which `cluster: other` compares"
+        why: "sets the baseline for `cluster: other`"
       - do: backup-restore
         backup: a
         within: 120s

@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: backup-with-learner
-title: Restore a backup that has a learner
+title: Restore a backup that includes a learner
 why: >
-  etcd restores every member as a voting member. So etcdrill restores only the voters and then adds the
-  learner again with an empty directory. Members that joined after the backup are removed.
+  etcd restores every member as a voting member. So etcdrill restores only the voters and then re-adds the learner
+  with an empty directory. Members that joined after the backup are removed.
 tags: [backups, recovery, membership]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, spares: 2, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
@@ -63,7 +63,7 @@ steps:
     backup: then
     live: "true"
     within: 30s
-    why: data, configuration and members are those of the backup
+    why: data, configuration and members match the backup
   - check: value
     key: color
     is: blue

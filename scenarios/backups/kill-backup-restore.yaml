@@ -4,9 +4,8 @@ kind: Drill
 name: kill-backup-restore
 title: etcdrill is killed while it restores a backup
 why: >
-  The journal on disk shows which step was the last. `resume` finishes the restore, and `rollback` returns
-  to the state before it. In both cases data, configuration and members of all hosts are from the same
-  moment.
+  The journal on disk records the last step. `resume` finishes the restore, and `rollback` returns to the state before
+  it. Either way, the data, configuration and members on all hosts are from the same point in time.
 tags: [backups, recovery]
 cluster: {members: 3, spares: 1, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
 steps:

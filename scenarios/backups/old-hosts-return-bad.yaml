@@ -4,8 +4,8 @@ kind: Drill
 name: old-hosts-return-bad
 title: Old hosts come back after a restore, and two clusters accept writes
 why: >
-  No restore can fence hosts that it can't reach. The old members find each other and serve again. This drill must
-  fail: old-hosts-return shows the right way.
+  A restore can't fence hosts that it can't reach. The old members find each other and start serving again. This drill
+  must fail: old-hosts-return shows the right way.
 tags: [damage, backups, addresses]
 cluster: {members: 3, spares: 3}
 steps:
@@ -27,7 +27,7 @@ steps:
     through: m4, m5, m6
   - heal: site
     within: 2m
-    why: the old hosts have power again
+    why: the old hosts are powered back on
   - do: start
     member: m1, m2, m3
     ready: true

@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: old-hosts-return
-title: A backup runs on new hosts, and the old ones come back
+title: Restore a backup on new hosts, then the old ones return
 why: >
-  The new cluster has another ID, so old members can't disturb it. But they are a cluster of their own, and serve each
-  client that still knows them. Wipe their disks before they start.
+  The new cluster has another ID, so old members can't disturb it. But they form a cluster of their own, and serve any
+  client that still points at them. Wipe their disks before they start.
 tags: [backups, addresses]
 cluster: {members: 3, spares: 3}
 steps:
@@ -27,7 +27,7 @@ steps:
     through: m4, m5, m6
   - heal: site
     within: 2m
-    why: the old hosts have power again
+    why: the old hosts are powered back on
   - break: wipe
     member: m1, m2, m3
     permanent: true
@@ -36,7 +36,7 @@ steps:
     member: m1, m2, m3
     set: {initial-cluster-state: existing}
     restart: false
-    why: or they would found an empty cluster
+    why: otherwise they would bootstrap an empty cluster
   - do: start
     member: m1, m2, m3
   - check: writes

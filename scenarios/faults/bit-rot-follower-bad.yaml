@@ -4,9 +4,8 @@ kind: Drill
 name: bit-rot-follower-bad
 title: One member returns a wrong value and raises no alarm
 why: >
-  etcd has no checksum over the values in its database. The member starts, reports that it is ready, and
-  returns a wrong value even for linearizable reads. This drill must fail: bit-rot-follower shows how to
-  find the damage.
+  etcd doesn't checksum the values in its database. The member starts, reports ready, and returns a wrong value even
+  for linearizable reads. This drill must fail: bit-rot-follower shows how to find the damage.
 tags: [damage, disk]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:

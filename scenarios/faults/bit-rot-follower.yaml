@@ -4,9 +4,9 @@ kind: Drill
 name: bit-rot-follower
 title: Find and replace a member with corrupt data
 why: >
-  Compare the hashes of all members at one revision: the member that differs from the majority is wrong.
-  With the initial corruption check, which is off by default in etcd and on in kubeadm, such a member
-  refuses to start. Remove it and add it again.
+  Compare all members' hashes at the same revision: the member that differs from the majority is wrong. With the
+  initial corruption check, which is off by default in etcd and on in kubeadm, such a member refuses to start. Remove
+  it and re-add it.
 tags: [disk]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}

@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: clock-step
-title: The clock of one host jumps by ten minutes
+title: One host's clock jumps by ten minutes
 why: >
-  A clock can jump when it is set by hand or when time synchronisation returns. Raft counts ticks, so there
-  is no election and no outage. Certificates, tokens and the comparison of logs do depend on the clock.
+  A clock can jump when it is set by hand or when time synchronisation resumes. Raft counts ticks, so there is no
+  election and no outage. Certificates, tokens and log correlation do depend on the clock.
 tags: [clock]
 cluster: {members: 3}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}

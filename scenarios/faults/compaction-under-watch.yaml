@@ -4,9 +4,8 @@ kind: Drill
 name: compaction-under-watch
 title: 'Watch ended: "required revision has been compacted"'
 why: >
-  A watch continues from its last revision after a disconnect. If that revision has been compacted, etcd
-  ends the watch with an error, so that the client doesn't miss events silently. Read the current data and
-  start a new watch.
+  A watch resumes from its last revision after a disconnect. If that revision has been compacted, etcd cancels the
+  watch with an error, so that the client doesn't silently miss events. Read the current data and start a new watch.
 tags: [watch, teaching]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32, watch: false}
@@ -27,7 +26,7 @@ steps:
     shape: clients
     mode: reject
     as: away
-    why: the client of this watch knows no other member
+    why: this watch's client knows no other member
   - check: writes
     accepted: true
     within: 5s

@@ -4,8 +4,8 @@ kind: Drill
 name: corrupt-alarm-bad
 title: The CORRUPT alarm returns after every disarm
 why: >
-  The alarm stops writes, but clients still read the wrong value. Disarming it allows writes only until the
-  next check, because the data is still wrong. This drill must fail: corrupt-alarm shows the repair.
+  The alarm stops writes, but clients still read the wrong value. Disarming it only allows writes until the next
+  check, because the data is still wrong. This drill must fail: corrupt-alarm shows the repair.
 tags: [damage, disk]
 # corrupt-check-time is in nanoseconds.
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {corrupt-check-time: "1000000000"}}
@@ -40,5 +40,5 @@ steps:
     key: color
     is: blue
     through: m3
-    why: "the damage: a linearizable read returns a wrong value in spite of the alarm"
+    why: "the damage: a linearizable read returns a wrong value despite the alarm"
 end: {skip: "the drill ends with the damage"}

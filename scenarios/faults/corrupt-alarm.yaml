@@ -4,9 +4,9 @@ kind: Drill
 name: corrupt-alarm
 title: 'All writes fail: "etcdserver: corrupt cluster"'
 why: >
-  etcd's periodic check has found different hashes and raised the CORRUPT alarm. Every member now refuses
-  writes, but still answers reads, even with wrong data. Replace the member whose hash differs and disarm
-  the alarm, or let `repair` do it: see repair-corrupt.
+  etcd's periodic check has found a hash mismatch and raised the CORRUPT alarm. Every member now refuses writes, but
+  still answers reads, even with wrong data. Replace the member whose hash differs and disarm the alarm, or let
+  `repair` do it: see repair-corrupt.
 tags: [disk]
 # corrupt-check-time is in nanoseconds. strict-reconfig-check is off, so that the drill needn't wait: etcd
 # refuses changes until the members have been connected for 5 seconds.

@@ -4,8 +4,8 @@ kind: Drill
 name: corrupt-empty
 title: "A member panics: its database file is empty"
 why: >
-  etcd opens an empty file as a new database, and the member's log begins too late to fill it again, so etcd
-  panics. Remove the member and add it again. With a complete log it would recover by itself: see db-gone.
+  etcd opens an empty file as a new database, and the member's log doesn't go back far enough to rebuild it, so etcd
+  panics. Remove the member and re-add it. With a complete log it would recover on its own: see db-gone.
 tags: [disk]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, snapshot-count: 50, catch-up-entries: 10, flags: {strict-reconfig-check: "false"}}
@@ -19,7 +19,7 @@ steps:
   - do: seed
     count: 20000
     size: 64
-    why: about 160 log entries, so that all members have made snapshots and cut their logs
+    why: about 160 log entries, so that all members have taken snapshots and truncated their logs
   - break: corrupt
     member: m3
     what: db-empty

@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: corrupt-page
-title: "A member panics at every start: its database is damaged"
+title: "A member panics on every start: its database is damaged"
 why: >
-  The first pages of the database file are unreadable. No data is lost, because the other members have it.
-  Remove the member, add it again with an empty directory, and promote it.
+  The first pages of the database file are unreadable. No data is lost, because the other members have it. Remove the
+  member, re-add it with an empty directory, and promote it.
 tags: [disk]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}

@@ -4,8 +4,8 @@ kind: Drill
 name: corrupt-wal
 title: 'A member refuses to start: "crc mismatch"'
 why: >
-  Every record of the WAL has a checksum, so the member finds the damaged byte when it starts. The other
-  members have all data. Remove the member and add it again.
+  Every WAL record has a checksum, so the member finds the damaged byte at startup. The other members have all the
+  data. Remove the member and re-add it.
 tags: [disk]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}

@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: crash-in-defrag
-title: Does a member survive a crash in the middle of its defragmentation?
+title: Does a member survive a crash during defragmentation?
 why: >
-  Yes. etcd copies the database into a new file, and renames that one when it is whole. A member that dies before
-  has the old file, and starts with it. The unfinished copy is removed. etcd 3.5.0 to 3.5.5 could apply entries
+  Yes. etcd copies the database into a new file, and renames it once it is complete. A member that dies before then
+  still has the old file and starts from it. The unfinished copy is removed. etcd 3.5.0 to 3.5.5 could apply entries
   twice if the member died right after the defragmentation (etcd-io/etcd#14685).
 tags: [disk]
 cluster: {members: 3}
@@ -14,7 +14,7 @@ steps:
   - do: seed
     count: 500
     size: 32KiB
-    why: a defragmentation that takes long enough
+    why: makes the defragmentation take long enough
   - break: crash
     member: m3
     as: dead

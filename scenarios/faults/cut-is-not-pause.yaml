@@ -4,8 +4,8 @@ kind: Drill
 name: cut-is-not-pause
 title: "A member refuses connections: do clients notice?"
 why: >
-  A refused connection tells the client at once that its write was not sent. The client uses another member,
-  and hardly any write has an unknown outcome. A paused member is worse: see pause-is-not-cut.
+  A refused connection tells the client immediately that its write was not sent. The client switches to another
+  member, and hardly any write has an unknown outcome. A paused member is worse: see pause-is-not-cut.
 tags: [network, teaching]
 cluster: {members: 3}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32, timeout: 1s}

@@ -4,8 +4,8 @@ kind: Drill
 name: cut-until-snapshot
 title: The network fails while a member receives a snapshot
 why: >
-  A follower that was away for too long gets the whole database. If the connection breaks during the
-  transfer, the leader must start again, and the follower must not use the partial file.
+  A follower that was away for too long gets the whole database. If the connection breaks during the transfer, the
+  leader must start over, and the follower must not use the partial file.
 tags: [network]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, snapshot-count: 50, catch-up-entries: 10}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
@@ -27,12 +27,12 @@ steps:
     member: m3
     mode: reject
     as: away
-    why: resets connections. Otherwise the data that is already on its way would still arrive
+    why: resets connections. Otherwise data already in flight would still arrive
   - check: writes
     accepted: true
     within: 5s
     for: 3s
-    why: long enough for the leader to drop the log entries that m3 misses
+    why: long enough for the leader to drop the log entries that m3 is missing
   - heal: away
   - check: process
     member: leader
@@ -42,7 +42,7 @@ steps:
     member: m3
     mode: reject
     as: again
-    why: during the transfer of the snapshot
+    why: during the snapshot transfer
   - heal: thin
   - do: wait
     for: 500ms

@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: db-gone
-title: A member lost its database file, but has its WAL
+title: A member lost its database file but still has its WAL
 why: >
-  If the WAL goes back to the first entry, etcd rebuilds the database from it. The member starts, replays
-  the log and has the same hash as the others. If the WAL begins later, it cannot: see corrupt-empty.
+  If the WAL goes back to the first entry, etcd rebuilds the database from it. The member starts, replays the log and
+  ends up with the same hash as the others. If the WAL begins later, it cannot: see corrupt-empty.
 tags: [disk]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 20/s, keys: 32}

@@ -4,9 +4,9 @@ kind: Drill
 name: defrag-pause
 title: Writes stop during a defragmentation
 why: >
-  A member does not answer while it copies its database. If the member is the leader, the whole cluster
-  waits, and the larger the database the longer it takes. Defragment one member at a time and the leader
-  last, best after you have moved the leader.
+  A member doesn't respond while it copies its database. If it is the leader, the whole cluster waits, and the larger
+  the database, the longer the wait. Defragment one member at a time and the leader last, ideally after moving
+  leadership away from it.
 tags: [disk, teaching]
 cluster: {members: 3}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}

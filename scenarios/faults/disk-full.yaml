@@ -4,8 +4,8 @@ kind: Drill
 name: disk-full
 title: "A member stops: its filesystem is full"
 why: >
-  A full filesystem is not the quota of etcd: there is no alarm. The etcd process ends at the first write
-  that finds no space, and the other members keep serving. Free some space and start the member again.
+  A full filesystem is not the same as etcd's quota: there is no alarm. etcd exits at the first write that runs out of
+  space, and the other members keep serving. Free up some space and restart the member.
 tags: [disk]
 cluster: {members: 3, disk: 512MiB}
 load: {clients: 8, rate: 200/s, min-rate: 10/s, keys: 32, size: 4KiB, deletes: 0, reads: 0.2, txns: 0}

@@ -2,11 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: mixed-faults
-title: Several faults at the same time on five members
+title: Several simultaneous faults on five members
 why: >
-  Five members tolerate any two losses. This drill combines crashes, pauses, delays and cuts, but never
-  affects more than two members. Clients are served all the time, and all acknowledged writes are there at
-  the end.
+  Five members tolerate any two failures. This drill combines crashes, pauses, delays and cuts, but never affects more
+  than two members. Clients are served throughout, and all acknowledged writes are still there at the end.
 tags: [network]
 cluster: {members: 5, heartbeat: 20ms, election: 200ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}

@@ -4,9 +4,9 @@ kind: Drill
 name: nospace
 title: 'Writes fail: "mvcc: database space exceeded"'
 why: >
-  The database has reached its quota, so etcd raises the NOSPACE alarm and refuses every write that needs
-  space. Reads and deletions still work. Compact, defragment one member at a time and disarm the alarm:
-  without free space it comes back.
+  The database has reached its quota, so etcd raises the NOSPACE alarm and refuses every write that needs space. Reads
+  and deletions still work. Compact, defragment one member at a time and disarm the alarm, which comes back unless you
+  have freed space.
 tags: [disk, quota, teaching]
 cluster: {members: 3, quota: 16MiB, heartbeat: 50ms, election: 500ms}
 steps:
@@ -70,7 +70,7 @@ steps:
   - do: compact
     physical: true
   - do: defrag
-    why: one member at a time and the leader last, because a member does not answer while it defragments
+    why: one member at a time, leader last, because a member doesn't respond while it defragments
   - do: disarm
   - check: alarms
     none: true

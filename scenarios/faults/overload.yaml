@@ -4,10 +4,10 @@ kind: Drill
 name: overload
 title: Many clients send as many requests as they can
 why: >
-  500 clients write, each as soon as its last write was answered. Latency grows, but there should be no errors.
-  The cluster must keep its leader and recover when the clients are gone. Try other loads too, with --set:
-  KIND=hot-key lets all clients change one key, and most of them have to try again. With KIND=watchers etcd sends
-  every write to each client. SIZE=512KiB fills the log, the disk and the network.
+  500 clients each send a new write as soon as the last one is answered. Latency grows, but there should be no errors.
+  The cluster must keep its leader and recover once the clients are gone. Try other workloads with --set: KIND=hot-key
+  makes all clients update one key, so most of them have to retry. With KIND=watchers, etcd sends every write to every
+  client. SIZE=512KiB fills the log, the disk and the network.
 tags: [overload]
 cluster: {members: 3}
 load: {clients: 4, rate: 50/s, min-rate: 10/s, keys: 32, timeout: 5s}

@@ -4,9 +4,9 @@ kind: Drill
 name: partition-bridge
 title: Two halves can only reach each other through one member
 why: >
-  m3 reaches all members, but the two halves don't reach each other. The leader's half has a majority with
-  m3 and keeps serving. The other half gets no leader, because m3 still hears the leader and does not vote
-  for another.
+  m3 can reach every member, but the two halves can't reach each other. The leader's half has a majority with m3 and
+  keeps serving. The other half can't elect a leader, because m3 still hears from the current one and won't vote for
+  another.
 tags: [network]
 cluster: {members: 5, heartbeat: 20ms, election: 200ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}

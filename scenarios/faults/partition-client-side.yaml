@@ -25,7 +25,7 @@ steps:
     refused: true
     through: m1
   - check: quorum
-    why: measured on the hosts themselves, also on the host of m1
+    why: measured on the hosts themselves, including m1's
   - check: leader
     same: true
     for: 1s

@@ -2,7 +2,7 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: partition-flapping
-title: The leader's network fails again and again
+title: The leader's network keeps flapping
 why: >
   Each cut lasts longer than an election timeout. Another member becomes leader, and the old one returns as
   a follower. No acknowledged write may be lost.

@@ -4,8 +4,8 @@ kind: Drill
 name: partition-halves
 title: A network partition splits five members into two and three
 why: >
-  The leader is in the smaller part, so it steps down and that part refuses writes. The larger part elects a
-  new leader and serves. The two parts never accept writes at the same time.
+  The leader is on the minority side, so it steps down and that side refuses writes. The majority side elects a new
+  leader and keeps serving. The two sides never accept writes at the same time.
 tags: [network, teaching]
 cluster: {members: 5, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
@@ -42,7 +42,7 @@ steps:
     serializable: true
     through: m1, m2
     within: 10s
-    why: serializable reads still work, but the data may be old
+    why: serializable reads still work, but the data may be stale
   - heal: split
   - check: members
     healthy: 5

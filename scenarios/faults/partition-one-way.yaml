@@ -4,8 +4,8 @@ kind: Drill
 name: partition-one-way
 title: The leader's messages are lost in one direction
 why: >
-  One follower does not hear the leader and asks for an election. The other members still hear the leader
-  and refuse. A new leader is elected only if the old one reaches no member at all.
+  One follower stops hearing from the leader and calls for an election. The other members still hear from the leader
+  and refuse. A new leader is elected only if the old one can't reach any member at all.
 tags: [network]
 cluster: {members: 3}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
@@ -17,7 +17,7 @@ steps:
     from: m1
     to: m2
     as: deaf
-    why: m2 does not hear the leader
+    why: m2 doesn't hear from the leader
   - check: reads
     refused: true
     through: m2
@@ -43,7 +43,7 @@ steps:
     from: m1
     to: m2, m3
     as: mute
-    why: the leader hears all members, but no member hears the leader
+    why: the leader hears from all members, but none of them hears from the leader
   - check: leader
     changed: true
     within: 15s

@@ -4,8 +4,8 @@ kind: Drill
 name: partition-ring
 title: Each member reaches only its two neighbours
 why: >
-  The leader and its two neighbours are three of five, so they keep serving. The two members on the far side
-  have no leader. Their neighbours still hear the leader and refuse an election.
+  The leader and its two neighbours make three out of five, so they keep serving. The two members on the far side have
+  no leader. Their neighbours still hear from the leader and refuse an election.
 tags: [network]
 cluster: {members: 5, heartbeat: 20ms, election: 200ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}

@@ -4,9 +4,9 @@ kind: Drill
 name: pause-is-not-cut
 title: A member accepts connections, but requests hang
 why: >
-  The kernel still accepts connections for a paused process, so clients wait until their deadline and don't
-  know whether their writes were applied. Check the health of a member by a request, not by an open port.
-  Compare cut-is-not-pause.
+  The kernel still accepts connections for a paused process, so clients wait until their deadline and don't know
+  whether their writes were applied. Check a member's health with a request, not a port check. Compare
+  cut-is-not-pause.
 tags: [network, teaching]
 cluster: {members: 3}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32, timeout: 1s}

@@ -4,9 +4,8 @@ kind: Drill
 name: port-taken
 title: 'A member does not start: "address already in use"'
 why: >
-  While the member was down, its port was taken by another program, or by an outgoing connection if the port
-  is in the kernel's range for those. The member stops with one line in its log. Free the port and start it
-  again.
+  While the member was down, its port was taken by another program, or by an outgoing connection if the port is in the
+  kernel's ephemeral range. The member exits with one line in its log. Free the port and restart the member.
 tags: [network]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}

@@ -4,9 +4,9 @@ kind: Drill
 name: power-off
 title: A host loses power, then all hosts do
 why: >
-  A host without power does not close its connections, so the others notice it only by their timeouts. When
-  the host boots, its member catches up. After a power cut of all hosts the cluster returns from its disks
-  with every acknowledged write.
+  A host that loses power doesn't close its connections, so the others only notice through timeouts. When the host
+  boots, its member catches up. After all hosts lose power, the cluster comes back from disk with every acknowledged
+  write.
 tags: [power]
 cluster: {members: 3}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}

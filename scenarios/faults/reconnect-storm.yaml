@@ -4,8 +4,8 @@ kind: Drill
 name: reconnect-storm
 title: A thousand clients reconnect at the same time
 why: >
-  Clients wait while there is no quorum, and all return at the same moment. The first accepted write is not
-  enough: the outage ends when all clients are served again.
+  Clients wait while there is no quorum, and all come back at once. The first accepted write is not enough: the outage
+  ends when all clients are served again.
 tags: [overload, quorum-loss]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32, timeout: 2s}

@@ -4,8 +4,8 @@ kind: Drill
 name: slow-fsync
 title: The leader changes whenever its disk stalls
 why: >
-  A leader that waits for its disk sends no heartbeats. If one sync takes longer than the election timeout,
-  the others elect a new leader. Writes are fast again, because the slow disk now belongs to a follower.
+  A leader that is waiting for its disk sends no heartbeats. If one fsync takes longer than the election timeout, the
+  others elect a new leader. Writes are fast again, because the slow disk now belongs to a follower.
 tags: [disk]
 cluster: {members: 3, heartbeat: 10ms, election: 100ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}

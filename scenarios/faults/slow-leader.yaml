@@ -4,8 +4,8 @@ kind: Drill
 name: slow-leader
 title: All writes are slow, but no member is down
 why: >
-  Every write waits for the leader's disk. Find the slow disk by the fsync times of the members, then move
-  the leader to another member. The slow disk then belongs to a follower and does not delay writes.
+  Every write waits for the leader's disk. Find the slow disk by comparing the members' fsync times, then move
+  leadership to another member. The slow disk then belongs to a follower and does not delay writes.
 tags: [disk, teaching]
 cluster: {members: 3}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}

@@ -4,9 +4,8 @@ kind: Drill
 name: supervisor-revives
 title: We killed etcd, but it is running again
 why: >
-  systemd or a kubelet restarts a killed member after a second. A drill that does not notice this measures
-  nothing, so etcdrill waits until it has seen the new process. To keep a member down, its supervisor must
-  stop restarting it.
+  systemd or a kubelet restarts a killed member after a second. A drill that misses this measures nothing, so etcdrill
+  waits until it has seen the new process. To keep a member down, its supervisor must stop restarting it.
 tags: [quorum]
 cluster: {members: 3, revive: true}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
@@ -18,7 +17,7 @@ steps:
   - check: members
     healthy: 3
     within: 15s
-    why: the host has started the member again
+    why: the host has restarted the member
   - heal: killed
   - do: move-leader
     to: m1

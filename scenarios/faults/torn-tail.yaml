@@ -4,9 +4,9 @@ kind: Drill
 name: torn-tail
 title: A crash left half a record at the end of the WAL
 why: >
-  etcd cuts the incomplete record off, keeps a copy of the damaged file and continues. That is safe here,
-  because a new leader first asks each follower how far its log goes. If the leader counts on the record,
-  the member panics: see wal-tail-lost.
+  etcd truncates the incomplete record, keeps a copy of the damaged file and continues. That is safe here, because a
+  new leader first asks each follower how far its log goes. If the leader is relying on that record, the member
+  panics: see wal-tail-lost.
 tags: [disk]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
@@ -21,7 +21,7 @@ steps:
     as: torn
   - do: move-leader
     to: m2
-    why: a new leader asks how far its followers are
+    why: a new leader asks its followers how far their logs go
   - do: start
     member: m3
   - check: process

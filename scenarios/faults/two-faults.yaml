@@ -4,8 +4,8 @@ kind: Drill
 name: two-faults
 title: The leader is cut off, and the new leader freezes
 why: >
-  The second fault starts when the first has had its effect. One of three members is left, so writes stop.
-  They start again when the first member is back.
+  The second fault starts once the first has taken effect. One of three members is left, so writes stop. They resume
+  when the first member is back.
 tags: [network, quorum-loss]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}

@@ -4,8 +4,8 @@ kind: Drill
 name: wal-enospc
 title: 'A member stopped: "no space left on device"'
 why: >
-  A full disk is not the quota of etcd: there is no alarm. The process ends with a line in its log, and the
-  other members keep serving. Free some space and start the member again.
+  A full disk is not the same as etcd's quota: there is no alarm. The process logs one line and exits, and the other
+  members keep serving. Free up some space and restart the member.
 tags: [disk]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}

@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: wal-gone
-title: A member lost its WAL, but has its database
+title: A member lost its WAL but still has its database
 why: >
-  The WAL records what the member has acknowledged, so the database alone is not enough. With the state
-  `new` the member refuses to start, and with `existing` it panics. Remove it and add it again.
+  The WAL records what the member has acknowledged, so the database alone is not enough. With cluster state `new` the
+  member refuses to start, and with `existing` it panics. Remove it and re-add it.
 tags: [disk]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}

@@ -4,8 +4,8 @@ kind: Drill
 name: wal-tail-lost
 title: 'A member panics: "tocommit(...) is out of range"'
 why: >
-  The member lost a record that it had acknowledged. etcd repairs the WAL without the record, but the leader
-  counts on it, and the member panics. Remove the member and add it again.
+  The member lost a record that it had acknowledged. etcd repairs the WAL without the record, but the leader is
+  relying on it, and the member panics. Remove the member and re-add it.
 tags: [disk]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
@@ -26,7 +26,7 @@ steps:
     running: false
     log: repaired
     within: 10s
-    why: etcd cuts the damaged record off and keeps a copy of the file
+    why: etcd truncates the damaged record and keeps a copy of the file
   - check: process
     member: m3
     log: tocommit\(\d+\) is out of range

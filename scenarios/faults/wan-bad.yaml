@@ -4,8 +4,8 @@ kind: Drill
 name: wan-bad
 title: Members in distant regions cannot elect a leader
 why: >
-  With timeouts for a local network all looks well until the leader fails. Votes then take longer than the
-  election timeout, so no candidate wins. This drill must fail: wan-right-ticks shows timeouts that fit.
+  With timeouts tuned for a LAN, everything looks fine until the leader fails. Votes then take longer than the
+  election timeout, so no candidate wins. This drill must fail: wan-right-ticks shows suitable timeouts.
 tags: [network, damage]
 cluster: {members: 3, heartbeat: 10ms, election: 100ms}
 load: {clients: 4, rate: 50/s, min-rate: 10/s, keys: 32, timeout: 3s}
@@ -21,11 +21,11 @@ steps:
   - break: crash
     member: m1
     as: loss
-    why: the leader, unless another member leads by now
+    why: the leader, unless another member has taken over by now
   - check: writes
     refused: true
     within: 3s
     for: 2s
   - check: writes
     accepted: true
-    why: "the damage: two of three members run, but cannot elect a leader"
+    why: "the damage: two of three members are running but can't elect a leader"

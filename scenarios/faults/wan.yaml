@@ -4,9 +4,8 @@ kind: Drill
 name: wan
 title: Distant members with the default timeouts
 why: >
-  The network adds 80 ms in each direction and loses 1 % of the packets. Every write takes longer than a
-  round trip. The default heartbeat interval is 100 ms and the election timeout 1 s, and the report counts
-  the elections that this causes.
+  The network adds 80 ms in each direction and drops 1% of packets. Every write takes longer than a round trip. The
+  default heartbeat interval is 100 ms and the election timeout 1 s, and the report counts the elections that result.
 tags: [network]
 cluster: {members: 3}
 load: {clients: 4, rate: 50/s, min-rate: 10/s, keys: 32, timeout: 3s}

@@ -4,7 +4,7 @@ kind: Drill
 name: watch-continuity
 title: Does a watch miss events during failures?
 why: >
-  A watch that reconnects must continue where it stopped: every event once and in order. Members are killed,
+  A watch that reconnects must resume where it left off and deliver every event once and in order. Members are killed,
   paused and cut off, and the leader changes, while several watches run.
 tags: [watch, network]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}

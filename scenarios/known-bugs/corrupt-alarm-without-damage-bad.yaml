@@ -2,12 +2,12 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: corrupt-alarm-without-damage-bad
-title: A compaction stopped all writes by a wrong CORRUPT alarm
+title: A false CORRUPT alarm during compaction stops all writes
 why: >
-  All keys are deleted, and the compaction after that takes some seconds. With corrupt-check-time, etcd
-  compares the members meanwhile. It also counts what some of them have removed already and others have not,
-  raises a CORRUPT alarm, and refuses all writes. All releases have this bug. Their data is the same. This
-  drill must fail. `etcdctl alarm disarm` ends the alarm.
+  All keys are deleted, and the compaction that follows takes a few seconds. With corrupt-check-time set, etcd
+  compares the members in the meantime. The comparison includes what some members have already removed and others
+  haven't, so etcd raises a CORRUPT alarm and refuses all writes, although the members have the same data. All
+  versions have this bug. This drill must fail. `etcdctl alarm disarm` clears the alarm.
 tags: [known-bug, damage, bugs]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {corrupt-check-time: 1s, compaction-batch-limit: "10"}}
 steps:
@@ -20,7 +20,7 @@ steps:
   - do: compact
   - do: wait
     for: 5s
-    why: a write would hide the bug, because the store has a key again
+    why: a write would hide the bug, because the store would have a key again
   - check: writes
     accepted: true
     otherwise: the members have the same data, and an alarm stops all writes

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: known-bug-13766
-title: A member lacks a write for good after a crash under load
+title: A crash under load leaves a member missing a write
 why: >
-  etcd 3.5.0 to 3.5.2 has this bug, and 3.5.3 repairs it (etcd#13766). A member stores up to which entry of
-  the log it is before it stores the data of this entry. If it dies in between, it never applies the entry.
-  The drill makes this time longer with transactions that compare many keys.
+  This bug affects etcd 3.5.0 to 3.5.2 and is fixed in 3.5.3 (etcd#13766). A member records a log entry as applied
+  before it stores that entry's data. If it dies in between, it never applies the entry. The drill widens this window
+  with transactions that compare many keys.
 tags: [known-bug, versions]
 # The database is committed while a transaction compares, so that the member has stored too much about its log.
 cluster:
@@ -18,7 +18,7 @@ steps:
     size: 16
     within: 60s
   - repeat: 2
-    why: nearly every crash shows it
+    why: nearly every crash triggers it
     steps:
       - parallel:
           - repeat: 12

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: known-bug-14009
-title: Members that join after --force-new-cluster lack the last write
+title: Members that join after --force-new-cluster miss the last write
 why: >
-  etcd up to 3.5.21 and 3.6.0 has this bug. 3.5.22 and 3.6.1 repair it (etcd#14009). All members died, and
-  one was started with `--force-new-cluster`. It has the last write in its database, but drops it from its
-  log. The members that join then lack the write, and there is no alarm.
+  This bug affects etcd up to 3.5.21 and 3.6.0, and is fixed in 3.5.22 and 3.6.1 (etcd#14009). All members died, and
+  one was started with `--force-new-cluster`. It has the last write in its database, but drops it from its log.
+  Members that join afterwards are missing the write, and there is no alarm.
 tags: [known-bug, versions, recovery]
 # Each write is committed to the database at once, so that m1 has the last one there.
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {backend-batch-limit: "1", strict-reconfig-check: "false"}}

@@ -4,9 +4,8 @@ kind: Drill
 name: known-bug-14370
 title: A single member loses acknowledged writes in a crash
 why: >
-  etcd up to 3.5.4 and 3.4.20 has this bug. 3.5.5 and 3.4.21 repair it (etcd#14370). A cluster of one member
-  acknowledges a write before it is in the WAL, so a crash can lose it. A slow disk makes this moment long
-  enough.
+  This bug affects etcd up to 3.5.4 and 3.4.20, and is fixed in 3.5.5 and 3.4.21 (etcd#14370). A single-member cluster
+  acknowledges a write before it is in the WAL, so a crash can lose it. A slow disk makes the window wide enough.
 tags: [known-bug, versions, disk]
 cluster:
   members: 1

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: known-bug-14685
-title: A member that died after a defragmentation has other data
+title: A member's data diverges after a defragmentation and a crash
 why: >
-  etcd 3.5.0 to 3.5.5 has this bug, and 3.5.6 repairs it (etcd#14685). The defragmentation stores the data,
-  but not up to which entry of the log it is. If the member dies soon afterwards, it applies these entries
-  again. Then its revisions and its data differ from those of the others.
+  This bug affects etcd 3.5.0 to 3.5.5 and is fixed in 3.5.6 (etcd#14685). Defragmentation stores the data, but not
+  the index of the last applied log entry. If the member dies soon afterwards, it applies those entries again. Its
+  revisions and data then differ from the other members'.
 tags: [known-bug, versions]
 # The database is committed every 20 seconds only, so that the member dies before that.
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {backend-batch-interval: "20000000000", backend-batch-limit: "100000"}}

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: known-bug-15220
-title: etcd says that a watch is up to date, and sends older events later
+title: etcd reports a watch as up to date, then sends older events
 why: >
-  etcd up to 3.5.7 and 3.4.24 has this bug. 3.5.8 and 3.4.25 repair it (etcd#15220). A client asks how far
-  its watch is. etcd answers with its newest revision although it has not sent all events before that. A
-  cache that relies on this answer serves old data.
+  This bug affects etcd up to 3.5.7 and 3.4.24, and is fixed in 3.5.8 and 3.4.25 (etcd#15220). A client asks for its
+  watch's progress. etcd answers with its latest revision, although it hasn't sent all earlier events yet. A cache
+  that relies on this answer serves stale data.
 tags: [known-bug, versions, watch]
 cluster: {members: 1, heartbeat: 50ms, election: 500ms}
 steps:

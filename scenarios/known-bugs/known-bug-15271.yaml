@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: known-bug-15271
-title: A watch goes back in time after the network failed
+title: A watch goes back in time after a network failure
 why: >
-  etcd up to 3.5.7 and 3.4.24 has this bug. 3.5.8 and 3.4.25 repair it (etcd#15271). A member was cut off
-  for so long that it gets a snapshot from the leader. Its watches stay open, and then get events again that
-  they had got long before. A cache that follows such a watch goes back to old values.
+  This bug affects etcd up to 3.5.7 and 3.4.24, and is fixed in 3.5.8 and 3.4.25 (etcd#15271). A member is cut off for
+  so long that it gets a snapshot from the leader. Its watches stay open, and then replay events they received long
+  ago. A cache fed by such a watch reverts to old values.
 tags: [known-bug, versions, watch, network]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, snapshot-count: 500, catch-up-entries: 100}
 steps:
@@ -31,7 +31,7 @@ steps:
     single: true
     through: m1
     within: 60s
-    why: older releases keep 5,000 entries for a member that is away
+    why: older versions keep 5,000 entries for an absent member
   - heal: away
   - check: process
     member: m3

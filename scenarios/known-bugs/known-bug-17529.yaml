@@ -2,12 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: known-bug-17529
-title: Watches of a busy client lose events
+title: A busy client's watches lose events
 why: >
-  etcd up to 3.5.12 and 3.4.30 has this bug. 3.5.13 and 3.4.31 repair it (etcd#17529). A client has many
-  watches on one stream, as an API server does, and reads slowly. Meanwhile the events that it has not got
-  yet are compacted. etcd should end the watches with an error, but it continues some of them without these
-  events.
+  This bug affects etcd up to 3.5.12 and 3.4.30, and is fixed in 3.5.13 and 3.4.31 (etcd#17529). A client has many
+  watches on one stream, as an API server does, and reads slowly. Meanwhile, events it hasn't received yet are
+  compacted. etcd should cancel the watches with an error, but it continues some of them without those events.
 tags: [known-bug, versions, watch, network]
 cluster: {members: 1, heartbeat: 50ms, election: 500ms}
 steps:
@@ -28,7 +27,7 @@ steps:
   - do: compact
   - heal: slow
   - repeat: 2
-    why: the last event comes after those that are missing, so these are not only late
+    why: the last event comes after the missing ones, so they aren't just late
     steps:
       - do: wait
         for: 500ms

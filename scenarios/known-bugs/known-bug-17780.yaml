@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: known-bug-17780
-title: The revision falls after a crash during a compaction
+title: The revision drops after a crash during compaction
 why: >
-  etcd up to 3.5.13 and 3.4.31 has this bug. 3.5.14 and 3.4.32 repair it (etcd#17780). The newest revisions
-  are deletions, and a compaction removes them. If the member dies before it has stored that the compaction
-  is done, it counts from a lower revision when it starts again. Clients see revisions twice.
+  This bug affects etcd up to 3.5.13 and 3.4.31, and is fixed in 3.5.14 and 3.4.32 (etcd#17780). The latest revisions
+  are deletions, and a compaction removes them. If the member dies before it has recorded the compaction as finished,
+  it restarts from a lower revision. Clients see the same revisions twice.
 tags: [known-bug, versions]
 # The database is committed every 20 seconds only, so that the member dies before that.
 cluster: {members: 1, heartbeat: 50ms, election: 500ms, flags: {experimental-compaction-batch-limit: "1", backend-batch-interval: "20000000000", backend-batch-limit: "100000"}}

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: known-bug-18089
-title: A watch misses the deletion of a key
+title: A watch misses a key deletion
 why: >
-  etcd up to 3.5.15 and 3.4.33 has this bug. 3.5.16 and 3.4.34 repair it (etcd#18089). A watch may begin at
-  the compacted revision. If a key was deleted at this revision, the watch doesn't get the deletion, and no
-  error. A cache that follows the watch keeps the key.
+  This bug affects etcd up to 3.5.15 and 3.4.33, and is fixed in 3.5.16 and 3.4.34 (etcd#18089). A watch is allowed to
+  start at the compacted revision. If a key was deleted at that revision, the watch gets neither the deletion nor an
+  error. A cache fed by the watch keeps the key.
 tags: [known-bug, versions, watch]
 cluster: {members: 1, heartbeat: 50ms, election: 500ms}
 steps:

@@ -2,12 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: known-bug-18667
-title: A transaction was refused, and other members applied it
+title: A transaction was refused, but other members applied it
 why: >
-  All releases of etcd 3.4, 3.5 and 3.6 have this bug, and 3.7.0 repairs it (etcd#18667). The transaction
-  writes a key and reads one at a revision that was compacted. The member that the client asked refuses all
-  of it, but the other members write the key. From then on the data of the members differs, and there is no
-  alarm.
+  This bug affects all versions of etcd 3.4, 3.5 and 3.6, and is fixed in 3.7.0 (etcd#18667). The transaction writes
+  one key and reads one at a compacted revision. The member that received the request refuses the whole transaction,
+  but the other members write the key. From then on the members' data differs, and there is no alarm.
 tags: [known-bug, versions]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:

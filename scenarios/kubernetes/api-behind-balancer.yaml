@@ -4,8 +4,8 @@ kind: Drill
 name: api-behind-balancer
 title: "An API server dies: do users notice?"
 why: >
-  Behind a balancer they hardly do. The balancer sends new connections to the other API server at once. Only the
-  requests that were on their way get no answer. Each API server also works alone.
+  Behind a load balancer, hardly at all. The balancer immediately sends new connections to the other API server. Only
+  in-flight requests go unanswered. Each API server also works on its own.
 tags: [kubernetes, balancer]
 cluster: {members: 3, kubernetes: {control-planes: 2, balancer: haproxy}}
 load: {api: true, clients: 2, rate: 20/s, min-rate: 2/s, warmup: 2s, probe: 50ms}

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: api-server-comes-back
-title: "I killed the API server, and it runs again. How do I stop it?"
+title: I killed the API server and it came back. How do I stop it?
 why: >
-  kubeadm runs the control plane as static Pods: the kubelet starts each one whose manifest is in
-  /etc/kubernetes/manifests, also after a kill. To stop one, move its manifest to another directory and wait until the
-  process has ended. Move it back to start the Pod again. No API server is needed for that.
+  kubeadm runs the control plane as static Pods: the kubelet starts every Pod whose manifest is in
+  /etc/kubernetes/manifests, even after you kill it. To stop one, move its manifest to another directory and wait
+  until the process has exited. Move it back to start the Pod again. No API server is needed for that.
 tags: [kubernetes]
 cluster: {members: 1, kubernetes: {control-planes: 1, kubeadm: true}}
 steps:
@@ -26,7 +26,7 @@ steps:
     process: kube-apiserver
     as: stopped
     within: 2m
-    why: without its manifest it stays away
+    why: without its manifest, it stays down
   - check: process
     member: m1
     process: kube-apiserver

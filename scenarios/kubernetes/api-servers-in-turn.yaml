@@ -4,8 +4,8 @@ kind: Drill
 name: api-servers-in-turn
 title: Is one API server enough?
 why: >
-  API servers keep nothing themselves: all objects are in etcd. Each of them can fail, by a crash or because it
-  hangs, and the other one still accepts writes.
+  API servers are stateless: all objects are in etcd. Either one can crash or hang, and the other still accepts
+  writes.
 tags: [kubernetes]
 cluster: {members: 3, kubernetes: {control-planes: 2}}
 load: {api: true, clients: 2, rate: 20/s, probe: 50ms}
@@ -38,7 +38,7 @@ steps:
   - check: api
     refused: true
     through: m2
-    why: its port accepts connections, and no answer comes
+    why: its port accepts connections, but it never responds
   - check: api
     accepted: true
   - heal: hangs

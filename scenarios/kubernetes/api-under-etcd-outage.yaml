@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: api-under-etcd-outage
-title: "etcd loses its quorum: what does Kubernetes still do?"
+title: "etcd loses quorum: what still works in Kubernetes?"
 why: >
-  The API server runs on, but it refuses every write, and /readyz names etcd as the cause. Don't restart it.
-  When etcd has its quorum back, the API server works again by itself, with all its objects.
+  The API server keeps running, but it refuses every write, and /readyz reports etcd as the cause. Don't restart it.
+  Once etcd regains quorum, the API server recovers on its own, with all its objects.
 tags: [kubernetes, quorum]
 cluster: {members: 3, kubernetes: {control-planes: 1}}
 load: {api: true, clients: 2, rate: 20/s, probe: 50ms}
@@ -16,7 +16,7 @@ steps:
   - break: crash
     member: m2, m3
     as: outage
-    why: the API server uses m1, which runs on without a quorum
+    why: the API server uses m1, which keeps running without a quorum
   - check: api
     refused: true
   - check: health

@@ -4,8 +4,8 @@ kind: Drill
 name: balancer-cut-off
 title: "haproxy is up and its port is open: why does no API call get through?"
 why: >
-  The balancer doesn't reach the API servers. A check of its process or its port sees nothing wrong. Here keepalived
-  asks whether the balancer has an API server, and moves the address to the other balancer, which has.
+  The balancer can't reach the API servers. A process or port check sees nothing wrong. Here keepalived checks whether
+  the balancer can reach an API server, and moves the address to the other balancer, which can.
 tags: [kubernetes, balancer]
 cluster: {members: 3, kubernetes: {control-planes: 2, balancer: haproxy, virtual-ip: "${var:VIRTUAL_IP:-auto}"}}
 load: {api: true, clients: 2, rate: 20/s, min-rate: 2/s, warmup: 2s, probe: 100ms}

@@ -4,9 +4,9 @@ kind: Drill
 name: balancer-dies
 title: The Kubernetes API is unreachable, but all API servers are healthy
 why: >
-  A single balancer is a single point of failure. If it dies, no user reaches the API, and kubelets can't report
-  their nodes. The API servers and etcd are fine: talk to one of them directly until the balancer is back.
-  virtual-ip-moves shows a second balancer that takes over.
+  A single balancer is a single point of failure. If it dies, nobody can reach the API, and kubelets can't report node
+  status. The API servers and etcd are fine: talk to one of them directly until the balancer is back. virtual-ip-moves
+  shows a second balancer that takes over.
 tags: [kubernetes, balancer]
 cluster: {members: 3, kubernetes: {control-planes: 2, balancer: haproxy}}
 load: {api: true, clients: 2, rate: 20/s, min-rate: 2/s, warmup: 2s, probe: 50ms}
@@ -22,7 +22,7 @@ steps:
   - check: quorum
   - check: api
     through: m1, m2
-    why: past the balancer, everything works
+    why: everything works if you bypass the balancer
   - heal: balancer
   - check: api
     within: 5s

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: balancer-without-readyz-bad
-title: kubectl fails every second time, but all API servers are running
+title: kubectl fails every other time, but all API servers are running
 why: >
-  One of them has lost its etcd member. The free version of nginx sends no requests of its own to servers. It
-  notices only that a connection fails, and the port of this API server is open. This drill must fail:
-  api-server-without-etcd shows a balancer that asks for /readyz.
+  One of them has lost its etcd member. The free version of nginx has no active health checks. It only notices failed
+  connections, and this API server's port is open. This drill must fail: api-server-without-etcd shows a balancer that
+  checks /readyz.
 tags: [kubernetes, balancer, damage]
 cluster: {members: 3, kubernetes: {control-planes: 2, balancer: nginx}}
 steps:
@@ -14,7 +14,7 @@ steps:
     for: 1s
   - do: move-leader
     to: m3
-    why: m1 is to be lost without an election
+    why: so that losing m1 doesn't cause an election
   - break: crash
     member: m1
     as: no-etcd
@@ -30,5 +30,5 @@ steps:
   - check: api
     within: 10s
     for: 5s
-    why: "the damage: nginx still sends every second connection to m1"
+    why: "the damage: nginx still sends every other connection to m1"
 end: {skip: "the drill ends with the damage"}

@@ -4,9 +4,9 @@ kind: Drill
 name: control-plane-off
 title: "One control plane host is dead: does Kubernetes still accept writes?"
 why: >
-  The host takes an API server and an etcd member with it. The other two members have a quorum, and their API
-  servers accept writes as soon as etcd has a leader. Clients that only know the dead host wait for a timeout: give
-  them a balancer.
+  The host takes an API server and an etcd member down with it. The other two members have a quorum, and their API
+  servers accept writes as soon as etcd has a leader. Clients that only know the dead host wait for a timeout: point
+  them at a load balancer.
 tags: [kubernetes]
 cluster: {members: 3, kubernetes: {control-planes: 3}}
 steps:

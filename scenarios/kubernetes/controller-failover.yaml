@@ -4,10 +4,10 @@ kind: Drill
 name: controller-failover
 title: "The active controller manager died: when does the next one take over?"
 why: >
-  Each control plane has a controller manager and a scheduler, but only those with the lease work. If the holder dies,
-  its lease must end first, which takes 15 seconds. Until then no Deployment grows and no lost Pod is replaced. Running
-  Pods and the API are not affected. A scheduler that is stopped gives its lease back, so the next one works within
-  seconds. A controller manager doesn't do that.
+  Each control plane node has a controller manager and a scheduler, but only the lease holders are active. If the
+  holder dies, its lease has to expire first, which takes 15 seconds. Until then, Deployments don't scale up and lost
+  Pods aren't replaced. Running Pods and the API are not affected. A scheduler that is stopped gracefully releases its
+  lease, so the next one takes over within seconds. A controller manager doesn't do that.
 tags: [kubernetes]
 cluster: {members: 2, kubernetes: {control-planes: 2, controllers: true}}
 steps:
@@ -36,7 +36,7 @@ steps:
     as: died
   - check: api-lease
     abandoned: true
-    why: the dead one still has the lease
+    why: the dead one still holds the lease
   - check: api-lease
     holder: m2
     within: 30s
@@ -48,4 +48,4 @@ steps:
     name: kube-scheduler
     holder: m2
     within: 10s
-    why: less than the 15 seconds of a lease
+    why: less than the 15-second lease

@@ -5,8 +5,8 @@ name: controllers-restart
 title: "leaderelection lost: why did the controller manager restart?"
 why: >
   kube-controller-manager and kube-scheduler renew a lease through the API server. If etcd has no quorum for ten
-  seconds, they can't, and end. Nothing is wrong with them: they work again when etcd has a leader. Until then no
-  Deployment grows and no Pod is placed.
+  seconds, they can't renew it, so they exit. Nothing is wrong with them: they recover once etcd has a leader. Until
+  then, Deployments don't scale up and Pods aren't scheduled.
 tags: [kubernetes]
 cluster: {members: 3, revive: true, kubernetes: {control-planes: 1, controllers: true}}
 steps:

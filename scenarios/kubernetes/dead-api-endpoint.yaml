@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: dead-api-endpoint
-title: "An API server crashed: why do some Pods still get no connection?"
+title: "An API server crashed: why can some Pods still not connect?"
 why: >
-  Pods reach the API by the service kubernetes, which lists the API servers. Each one keeps itself on the list by a
-  lease of 15 seconds in etcd. One that crashes can't take itself off, so every second new connection fails until
-  its lease ends. Clients must try again. No step is needed from you.
+  Pods reach the API through the `kubernetes` Service, which lists the API servers. Each one keeps itself on the list
+  with a 15-second lease in etcd. One that crashes can't remove itself, so every other new connection fails until its
+  lease expires. Clients have to retry. You don't need to do anything.
 tags: [kubernetes]
 cluster: {members: 2, kubernetes: {control-planes: 2}}
 steps:

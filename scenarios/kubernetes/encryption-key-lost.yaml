@@ -4,9 +4,9 @@ kind: Drill
 name: encryption-key-lost
 title: "The snapshot is good, but the key for its Secrets is gone"
 why: >
-  API servers can encrypt Secrets before they store them in etcd. The key is in a file on their hosts, not in etcd. After the
-  hosts were set up again, a snapshot would bring all Secrets back, and no API server could read them. So etcdrill compares the key
-  before it restores, not after. `backup save --recipients` saves the key as well.
+  API servers can encrypt Secrets before they store them in etcd. The key is in a file on their hosts, not in etcd.
+  Once the hosts have been rebuilt, a snapshot would bring back all the Secrets, but no API server could read them. So
+  etcdrill compares the key before it restores, not after. `backup save --recipients` saves the key as well.
 tags: [kubernetes, backup, security]
 cluster: {members: 1, kubernetes: {control-planes: 1, encrypt: true}}
 steps:

@@ -2,12 +2,12 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: etcd-client-certificate-expired
-title: "etcd is healthy, but the API server gets no answer from it. Is its certificate expired?"
+title: etcd is healthy, but the API server gets no response. Has its certificate expired?
 why: >
-  The API server shows etcd a certificate of its own, apiserver-etcd-client. When that expires nothing happens at
-  first, since open connections stay open. The next restart of etcd ends them, and the API server only reports a
-  timeout. The log of etcd names the cause. Renew the certificate: the API server reads the new one by itself, and no
-  data is touched.
+  The API server presents its own client certificate to etcd, apiserver-etcd-client. When it expires, nothing happens
+  at first, because existing connections stay open. The next etcd restart closes them, and the API server only reports
+  a timeout. etcd's log shows the cause. Renew the certificate: the API server picks up the new one automatically, and
+  no data is touched.
 tags: [kubernetes, security]
 cluster: {members: 1, kubernetes: {control-planes: 1}}
 steps:
@@ -16,7 +16,7 @@ steps:
     as: expired
   - check: api
     accepted: true
-    why: its connections are older than the end of the certificate
+    why: its connections were opened before the certificate expired
   - do: restart
     member: m1
     ready: true

@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: etcd-restarts-under-api
-title: "etcd crashed and was restarted by systemd: must the API server be restarted too?"
+title: "etcd crashed and systemd restarted it: does the API server need a restart too?"
 why: >
-  No. The API server uses the member on its own host and connects again as soon as that one is back, which takes a few
-  seconds. Until then it refuses requests, and the API servers of the other control planes answer.
+  No. The API server uses the member on its own host and reconnects as soon as that member is back, which takes a few
+  seconds. Until then it refuses requests, and the API servers on the other control plane nodes keep serving.
 tags: [kubernetes]
 cluster: {members: 3, revive: true, kubernetes: {control-planes: 2}}
 load: {api: true, clients: 2, rate: 20/s, probe: 50ms}
@@ -14,7 +14,7 @@ steps:
     member: all
     with: none
     refused: true
-    why: only the certificates of the API servers open etcd, which holds all secrets
+    why: only the API servers' certificates grant access to etcd, which holds all secrets
   - do: api-put
     name: color
     value: blue

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: external-etcd-silent
-title: "The host of an external etcd member falls silent: API servers hang for 40 seconds"
+title: "An external etcd member's host goes silent: API servers hang for 40 seconds"
 why: >
-  Nothing tells an API server that its member is gone if no packet comes back. Its etcd client notices after 40 seconds.
-  The gateway on the control plane asks each member twice a second whether it can serve. If one can't, the gateway
-  cuts its connections, and the API server connects to another one.
+  If no packets come back, nothing tells an API server that its member is gone. Its etcd client notices after 40
+  seconds. The gateway on the control plane asks each member twice a second whether it can serve. If one can't, the
+  gateway closes the connections to it, and the API server connects to another member.
 tags: [kubernetes, switch]
 cluster: {members: 3, spares: 3, kubernetes: {control-planes: 3}}
 load: {api: true, clients: 2, rate: 20/s, probe: 50ms}
@@ -17,7 +17,7 @@ steps:
   - break: cut
     member: leader
     as: alone
-    why: it still answers, but it has lost the other members
+    why: it still responds, but has lost contact with the other members
   - check: api
     accepted: true
     through: m1, m2, m3

@@ -2,10 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: external-member-replaced
-title: "An external etcd host was replaced: do the API servers know it?"
+title: "An external etcd host was replaced: do the API servers know?"
 why: >
-  API servers that name the members themselves would keep the dead one in their list, and never use the new one. After two
-  such repairs they depend on a single member. So `replace` also gives them the new list, and restarts one after the other.
+  API servers that list the members directly would keep the dead one in their list and never use the new one. After
+  two such repairs they would depend on a single member. So `replace` also gives them the new list, and restarts them
+  one at a time.
 tags: [kubernetes, membership]
 cluster: {members: 3, spares: 2, kubernetes: {control-planes: 2, external-etcd: true}}
 load: {api: true, clients: 2, rate: 20/s, probe: 50ms}
@@ -21,7 +22,7 @@ steps:
   - break: crash
     member: m3
     as: last
-    why: the only member that the API servers had at their start
+    why: the only member the API servers had when they started
   - check: api
     accepted: true
     through: cp1, cp2

@@ -4,8 +4,8 @@ kind: Drill
 name: full-cycle
 title: Move etcd out of the control plane and back in
 why: >
-  The way back is the same operation. The members on the control planes begin with empty directories and get their data
-  from the others. Their API servers use them as soon as the other members have ended, without a restart.
+  Moving back is the same operation. The members on the control plane nodes start with empty directories and get their
+  data from the others. Their API servers use them as soon as the other members have stopped, without a restart.
 tags: [kubernetes, switch]
 cluster: {members: 3, spares: 3, kubernetes: {control-planes: 3}}
 load: {api: true, clients: 2, rate: 20/s, probe: 50ms}

@@ -2,10 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: kube-backups-there-and-back
-title: "Back to the last good state, even if etcd has moved since then"
+title: Return to the last good state, even if etcd has since moved
 why: >
-  A backup knows on which hosts the members were. One was saved with etcd in the control plane, one after it had moved out.
-  `backup restore` goes back to either of them, again and again. The API servers run on and follow the members.
+  A backup records which hosts the members were on. One was saved with etcd in the control plane, one after it had
+  moved out. `backup restore` goes back to either of them, as often as you like. The API servers keep running and
+  follow the members.
 tags: [kubernetes, backup, switch]
 cluster: {members: 3, spares: 3, kubernetes: {control-planes: 3}}
 steps:

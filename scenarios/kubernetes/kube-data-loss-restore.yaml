@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: kube-data-loss-restore
-title: "All data of etcd is gone under a running control plane: restore it"
+title: "All etcd data is gone under a running control plane: restore it"
 why: >
-  Leave the API servers and controllers running. `restore` raises the revisions and marks the old ones as compacted, so
-  their caches and watches notice and start again. Without that, a list would show deleted objects for good, and
+  Leave the API servers and controllers running. `restore` bumps the revisions and marks the old ones as compacted, so
+  their caches and watches notice and resync. Without that, a list would show deleted objects indefinitely, and
   controllers would not replace missing Pods.
 tags: [kubernetes, recovery]
 cluster: {members: 3, kubernetes: {control-planes: 3, controllers: true}}
@@ -46,5 +46,5 @@ steps:
     starts: 1
   - check: api-lease
     within: 60s
-    why: a controller manager works again
+    why: a controller manager is working again
 end: {voters: 3}

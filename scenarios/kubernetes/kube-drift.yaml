@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: kube-drift
-title: "After a restore of etcd, a worker is missing in Kubernetes, though its kubelet runs"
+title: After an etcd restore, a worker is missing from Kubernetes but its kubelet is running
 why: >
-  The worker joined after the snapshot, so the restored Kubernetes doesn't know it. Its kubelet registers only when it
-  starts, and would never notice. `restore` lists such differences at its end, and with `repair: true` it restarts that
-  kubelet. Pods that were created after the snapshot end by themselves.
+  The worker joined after the snapshot, so the restored cluster doesn't know about it. Its kubelet only registers at
+  startup, so it would never notice. `restore` lists such differences when it finishes, and with `repair: true` it
+  restarts that kubelet. Pods that were created after the snapshot are terminated automatically.
 tags: [kubernetes, recovery]
 cluster: {members: 1, kubernetes: {control-planes: 1, workers: 2}}
 steps:

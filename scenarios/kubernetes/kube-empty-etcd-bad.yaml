@@ -2,12 +2,12 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: kube-empty-etcd-bad
-title: "etcd has lost its data and runs again: what happens to my Pods?"
+title: "etcd came back without its data: what happens to my Pods?"
 why: >
-  This drill must fail. Without its data directory, the first member of a cluster founds a new and empty one. kubeadm's first
-  node does that by itself, because the kubelet starts etcd again. For an API server that starts now, no Pod exists. The Pods
-  run on until their kubelet restarts, which then ends all of them. The right way: restore a snapshot before any kubelet
-  restarts, see kube-data-loss-restore.
+  This drill must fail. Without its data directory, a cluster's first member bootstraps a new, empty cluster. On
+  kubeadm's first node this happens automatically, because the kubelet restarts etcd. An API server that starts now
+  sees no Pods. The Pods keep running until their kubelet restarts and terminates them all. The right way is to
+  restore a snapshot before any kubelet restarts: see kube-data-loss-restore.
 tags: [kubernetes, damage, recovery]
 cluster: {members: 1, revive: true, kubernetes: {control-planes: 1, workers: 1}}
 steps:
@@ -26,14 +26,14 @@ steps:
     process: kube-apiserver
     ready: true
     within: 2m
-    why: before that, it answers from its memory
+    why: until then, it answers from its cache
   - do: restart
     member: w1
     process: kubelet
-    why: before that, it waits for revisions that the new etcd doesn't have yet
+    why: until then, it waits for revisions that the new etcd doesn't have yet
   - check: api-pods
     labels: app=web
     running: 2
     ask: hosts
     for: 90s
-    why: the Pods should run on
+    why: the Pods should keep running

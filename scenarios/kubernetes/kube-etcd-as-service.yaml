@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: kube-etcd-as-service
-title: "Can etcd leave the static Pods of kubeadm without new machines?"
+title: Can etcd leave kubeadm's static Pods without new machines?
 why: >
-  Yes. `run-by systemd` stops one member after the other, and systemd starts it again on the same host, with the same
-  data and address. So the API servers need no change. kubeadm learns that etcd is external, and an upgrade of Kubernetes
-  leaves it alone. `run-by kubelet` is the way back.
+  Yes. `run-by systemd` stops one member at a time, and systemd starts it again on the same host, with the same data
+  and address. So the API servers need no change. kubeadm learns that etcd is external, and a Kubernetes upgrade
+  leaves it alone. `run-by kubelet` reverses the change.
 tags: [kubernetes, switch]
 cluster: {members: 3, kubernetes: {control-planes: 3, kubeadm: true}}
 load: {api: true, clients: 2, rate: 20/s, probe: 50ms}

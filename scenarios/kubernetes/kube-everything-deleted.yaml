@@ -4,9 +4,9 @@ kind: Drill
 name: kube-everything-deleted
 title: "A script deleted everything through the API: how much comes back?"
 why: >
-  Only the control plane itself runs on, because its Pods come from files on the hosts. With the roles, the controllers
-  have lost their rights too, so nothing would be repaired by itself. etcd is healthy and has done what it was told. A restore
-  of the last snapshot brings all objects back, with their old UIDs, while the API servers run on.
+  Only the control plane itself keeps running, because its Pods come from files on the hosts. The controllers lost
+  their permissions along with the roles, so nothing would recover on its own. etcd is healthy and did what it was
+  told. Restoring the last snapshot brings back all objects, with their old UIDs, while the API servers keep running.
 tags: [kubernetes, recovery]
 cluster: {members: 1, kubernetes: {control-planes: 1, workers: 1}}
 steps:

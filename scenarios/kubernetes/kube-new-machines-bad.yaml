@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: kube-new-machines-bad
-title: A backup without keys brings no control plane back
+title: A backup without keys can't restore a control plane
 why: >
-  The keys of the CA, of the service accounts and of the Secrets were only on the lost hosts. This drill must fail:
-  kube-new-machines shows the right way.
+  The CA key, the service account keys and the Secret encryption keys existed only on the lost hosts. This drill must
+  fail: kube-new-machines shows the right way.
 tags: [damage, kubernetes, backups, addresses]
 cluster: {members: 3, spares: 3, kubernetes: {control-planes: 3, kubeadm: true, spare-kubelets: true, encrypt: true}}
 steps:

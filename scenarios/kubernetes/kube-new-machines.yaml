@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: kube-new-machines
-title: All control planes are lost, and a backup runs on machines with other names
+title: "All control planes are lost: restore a backup on machines with new names"
 why: >
-  The backup has the keys, so the new hosts get certificates of the same CA. The old nodes are removed, and their Pods
-  start on the new ones. Old hosts that come back do no harm as long as their etcd stays stopped.
+  The backup includes the keys, so the new hosts get certificates from the same CA. The old nodes are removed, and
+  their Pods start on the new ones. Old hosts that come back do no harm as long as their etcd stays stopped.
 tags: [kubernetes, backups, addresses]
 cluster: {members: 3, spares: 3, kubernetes: {control-planes: 3, kubeadm: true, spare-kubelets: true, encrypt: true}}
 steps:
@@ -42,7 +42,7 @@ steps:
     within: 90s
   - heal: site
     within: 3m
-    why: the old hosts have power again, but their members are not started
+    why: the old hosts are powered back on, but their members are not started
   - check: api
     refused: true
     through: m1, m2, m3

@@ -2,10 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: kube-objects-deleted
-title: "A wrong kubectl delete: bring back the objects, not the whole cluster"
+title: "Accidental kubectl delete: restore the objects, not the whole cluster"
 why: >
-  A restore of etcd would undo the work of everyone since the snapshot. `restore-prefix` writes only the keys of the lost
-  objects back, while Kubernetes runs. They return with their old UIDs, so what they own still belongs to them.
+  A full etcd restore would undo everyone's work since the snapshot. `restore-prefix` writes back only the lost
+  objects' keys, while Kubernetes keeps running. The objects return with their old UIDs, so what they own still
+  belongs to them.
 tags: [kubernetes, recovery]
 cluster: {members: 3, kubernetes: {control-planes: 2, controllers: true}}
 steps:

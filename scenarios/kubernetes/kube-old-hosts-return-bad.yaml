@@ -4,7 +4,7 @@ kind: Drill
 name: kube-old-hosts-return-bad
 title: Old control planes come back after a restore, and all Pods run twice
 why: >
-  The old hosts still are a whole cluster, which starts its Pods again. Jobs run twice, and two Pods write to one
+  The old hosts still form a complete cluster, which starts its Pods again. Jobs run twice, and two Pods write to one
   volume. This drill must fail: kube-new-machines shows the right way.
 tags: [damage, kubernetes, backups, addresses]
 cluster: {members: 3, spares: 3, kubernetes: {control-planes: 3, kubeadm: true, spare-kubelets: true, encrypt: true}}
@@ -44,11 +44,11 @@ steps:
     within: 3m
   - do: start
     member: m1, m2, m3
-    why: as their boot would
+    why: as they would at boot
   - check: api-pods
     labels: app=web
     running: 3
     ask: hosts
     for: 2m
-    why: "the damage: more Pods run than the Deployment has"
+    why: "the damage: more Pods are running than the Deployment asks for"
 end: {skip: "the drill ends with the damage"}

@@ -4,8 +4,9 @@ kind: Drill
 name: kube-quorum-loss
 title: "Two of three control planes lost their disks: is the cluster gone?"
 why: >
-  No. The last member refuses writes, because it can't know whether the others are only cut off. `recover-quorum` makes a new
-  cluster of its data, on all nodes. The API servers run on and follow. What only the lost members had is counted as lost.
+  No. The last member refuses writes, because it can't know whether the others are only cut off. `recover-quorum`
+  builds a new cluster on all nodes from its data. The API servers keep running and follow along. Anything that only
+  the lost members had is counted as lost.
 tags: [kubernetes, quorum, recovery]
 cluster: {members: 3, kubernetes: {control-planes: 3}}
 steps:

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: kube-removed-kind
-title: Which objects of an old snapshot does the new Kubernetes not know?
+title: Which objects in an old snapshot can a newer Kubernetes not read?
 why: >
-  A release of Kubernetes can remove a kind. Its objects stay in etcd, and the API doesn't show them any more. No error says
-  so. To try it with your data before an upgrade, copy your cluster with the new release: `etcdrill up next --like prod
-  --kube-dir DIRECTORY`, then `etcdrill check api-readable`.
+  A Kubernetes release can remove a kind. Its objects stay in etcd, but the API no longer shows them, and there is no
+  error. To test this with your data before an upgrade, copy your cluster with the new release: `etcdrill up next
+  --like prod --kube-dir DIRECTORY`, then `etcdrill check api-readable`.
 tags: [kubernetes, recovery, upgrade]
 cluster: {members: 1, kubernetes: {control-planes: 1}}
 steps:
@@ -15,7 +15,7 @@ steps:
   - do: put
     key: /registry/podsecuritypolicy/restricted
     value: '{"apiVersion": "policy/v1beta1", "kind": "PodSecurityPolicy", "metadata": {"name": "restricted"}, "spec": {}}'
-    why: as a release before 1.25 has stored it
+    why: as a version before 1.25 stored it
   - do: api-put
     name: color
     value: blue

@@ -4,8 +4,8 @@ kind: Drill
 name: kube-renumber-all
 title: All control planes and workers have new addresses
 why: >
-  Members, manifests, kubeconfigs and kubelets name the old addresses. `readdress` brings etcd back with all its data,
-  and then changes one node after the other. The Pods run on.
+  Members, manifests, kubeconfigs and kubelets still point to the old addresses. `readdress` brings etcd back with all
+  its data, and then updates the nodes one at a time. The Pods keep running.
 tags: [kubernetes, recovery, addresses]
 cluster: {members: 3, leased-addresses: true, kubernetes: {control-planes: 3, workers: 1}}
 load: {api: true, clients: 2, rate: 20/s, min-rate: 1/s, probe: 50ms}

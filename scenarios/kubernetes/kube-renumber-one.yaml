@@ -4,8 +4,8 @@ kind: Drill
 name: kube-renumber-one
 title: One of three control planes has a new address
 why: >
-  The other two serve meanwhile. `readdress` gives its member, its API server and its kubelet the new address, so the
-  node needn't be removed and joined again.
+  The other two keep serving in the meantime. `readdress` gives its member, its API server and its kubelet the new
+  address, so the node doesn't have to be removed and rejoined.
 tags: [kubernetes, recovery, addresses]
 cluster: {members: 3, leased-addresses: true, kubernetes: {control-planes: 3, workers: 1}}
 load: {api: true, clients: 2, rate: 20/s, min-rate: 1/s, probe: 50ms}

@@ -4,8 +4,8 @@ kind: Drill
 name: kube-restore-stale-list-bad
 title: After a restore, kubectl get lists objects that don't exist
 why: >
-  A plain `etcdutl snapshot restore` sets the revisions back. The API server ran on, and its memory is of a higher
-  revision, so it never reads the list again. `kubectl get` of one object is right, a list is wrong for good, and
+  A plain `etcdutl snapshot restore` rewinds the revisions. The API server kept running and its cache is at a higher
+  revision, so it never relists. `kubectl get` is correct for a single object, but lists stay wrong indefinitely, and
   /readyz says ok. This drill must fail: kube-restore-stale-list shows the right way.
 tags: [damage, kubernetes, recovery]
 cluster: {members: 1, kubernetes: {control-planes: 1}}
@@ -32,11 +32,11 @@ steps:
     name: ghost
     absent: true
     within: 10s
-    why: asked for alone, it does not exist
+    why: requested by name, it doesn't exist
   - check: api-value
     name: ghost
     absent: true
     list: true
     within: 20s
-    why: "the damage: the list still has it"
+    why: "the damage: it is still in the list"
 end: {skip: "the drill ends with the damage"}

@@ -4,8 +4,8 @@ kind: Drill
 name: kube-restore-stale-list
 title: Restore etcd so that API servers notice
 why: >
-  `restore` continues above all revisions that the old cluster gave out, and marks them as compacted. So the watches of
-  the API server end with an error, and it reads all objects again within seconds. Nothing has to be restarted.
+  `restore` continues above all revisions that the old cluster issued, and marks them as compacted. So the API
+  server's watches end with an error, and it relists all objects within seconds. Nothing has to be restarted.
 tags: [kubernetes, recovery]
 cluster: {members: 1, kubernetes: {control-planes: 1}}
 steps:

@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: kube-switch-back
-title: "The API servers name an external etcd: move it into the control plane"
+title: "The API servers use an external etcd: move it into the control plane"
 why: >
-  API servers that name the members themselves have to be restarted with other addresses. etcdrill restarts one after
-  the other, while the old and the new members serve, so that clients of the balancer notice little.
+  API servers that list the members directly have to be restarted with the new addresses. etcdrill restarts them one
+  at a time while both the old and the new members are serving, so clients of the load balancer barely notice.
 tags: [kubernetes, switch, balancer]
 cluster: {members: 3, spares: 3, kubernetes: {control-planes: 3, balancer: haproxy}}
 load: {api: true, clients: 2, rate: 20/s, probe: 50ms}
@@ -14,7 +14,7 @@ steps:
     to: [m4, m5, m6]
     direct: true
     within: 5m
-    why: the API servers name m4, m5 and m6
+    why: the API servers point to m4, m5 and m6
   - check: process
     member: m1, m2, m3
     process: kube-apiserver

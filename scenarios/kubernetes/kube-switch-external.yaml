@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: kube-switch-external
-title: "Move etcd out of the control plane: must the API servers be restarted?"
+title: "Move etcd out of the control plane: do the API servers need a restart?"
 why: >
-  No. New members join on other hosts. Then one old member after the other ends, and a gateway takes over its port.
-  The API server on that host connects again to the same address and reaches the new members. Nothing is lost, and
-  no watch ends.
+  No. New members join on other hosts. Then the old members stop one at a time, and a gateway takes over each one's
+  port. The API server on that host reconnects to the same address and reaches the new members. Nothing is lost, and
+  no watch is cancelled.
 tags: [kubernetes, switch]
 cluster: {members: 3, spares: 3, kubernetes: {control-planes: 3}}
 load: {api: true, clients: 2, rate: 20/s, probe: 50ms}
@@ -38,7 +38,7 @@ steps:
   - break: crash
     member: m4
     as: lost
-    why: the gateways lead to the other members
+    why: the gateways forward to the other members
   - check: api
     accepted: true
     through: m1, m2, m3

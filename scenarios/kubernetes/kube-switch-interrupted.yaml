@@ -2,10 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: kube-switch-interrupted
-title: "The move of etcd out of the control plane was interrupted: which etcd is right?"
+title: "Moving etcd out of the control plane was interrupted: which etcd is right?"
 why: >
-  The old and the new members are one cluster during the whole move. So all API servers show the same objects wherever etcdrill was
-  killed. `rollback` brings etcd back to the control planes, and `resume` finishes the move. No API server is restarted.
+  The old and the new members form one cluster throughout the move, so all API servers show the same objects no matter
+  when etcdrill was killed. `rollback` brings etcd back to the control planes, and `resume` finishes the move. No API
+  server is restarted.
 tags: [kubernetes, switch]
 cluster: {members: 3, spares: 3, kubernetes: {control-planes: 2}}
 load: {api: true, clients: 2, rate: 20/s, probe: 50ms}

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: kube-upgrade
-title: "Upgrade Kubernetes with kubeadm: does the API stay, and is there a way back?"
+title: "Upgrade Kubernetes with kubeadm: does the API stay up, and can I roll back?"
 why: >
-  One control plane is upgraded after the other, and the balancer uses those that serve. Pods run on. The first attempt
-  is interrupted after one node, and rolled back: that node gets its old programs and manifests again. Name the programs
-  of both releases: --kube-dir OLD --set KUBE_NEW=NEW.
+  Control plane nodes are upgraded one at a time, and the balancer uses the ones that are serving. Pods keep running.
+  The first attempt is interrupted after one node and rolled back: that node gets its old binaries and manifests back.
+  Specify the binaries for both versions: --kube-dir OLD --set KUBE_NEW=NEW.
 tags: [kubernetes, upgrade]
 cluster: {members: 3, kubernetes: {control-planes: 3, workers: 1, balancer: haproxy}}
 load: {api: true, clients: 2, rate: 20/s, probe: 50ms}
@@ -22,7 +22,7 @@ steps:
     to-dir: ${var:KUBE_NEW}
     cut: 5
     within: 15m
-    why: killed when one control plane has the new release
+    why: killed once one control plane node runs the new version
   - check: api
     accepted: true
     through: m1, m2, m3
@@ -43,7 +43,7 @@ steps:
   - do: upgrade-kubernetes
     to-dir: ${var:KUBE_NEW}
     within: 1m
-    why: "repeated: there is nothing left to do"
+    why: "run again: there is nothing left to do"
 expect:
   - lost == 0
   - outage < 5s

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: kubeadm-config-forgotten-bad
-title: "I moved etcd by hand, and all is well: what did I forget?"
+title: "I moved etcd by hand and it all works: what did I forget?"
 why: >
-  This drill must fail. kubeadm-config still says that etcd is a static Pod on each control plane. Nothing seems wrong until
-  the next `kubeadm upgrade`: it connects the API server to a new and empty etcd. See kubeadm-config-forgotten for the
-  right way.
+  This drill must fail. kubeadm-config still says that etcd is a static Pod on each control plane. Nothing seems wrong
+  until the next `kubeadm upgrade`, which points the API server at a new, empty etcd. See kubeadm-config-forgotten for
+  the right way.
 tags: [kubernetes, damage, switch]
 cluster: {members: 1, spares: 1, kubernetes: {control-planes: 1, kubeadm: true}}
 steps:

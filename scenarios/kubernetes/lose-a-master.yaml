@@ -5,9 +5,9 @@ name: lose-a-master
 title: "One of three control planes is lost: what stops, and for how long?"
 why: >
   The API is back within a few seconds: the balancer uses the other API servers, and etcd elects a leader if it lost
-  one. Controllers and the scheduler take longer if the dead host had their leases, which last 15 seconds: until then
-  no new Pod starts. After that a new Deployment runs as fast as always. Replace the host soon: the next loss takes
-  the quorum.
+  one. Controllers and the scheduler take longer if the dead host held their leases, which last 15 seconds: until then
+  no new Pod starts. After that a new Deployment starts as fast as usual. Replace the host soon: one more failure
+  costs you the quorum.
 tags: [kubernetes]
 cluster: {members: 3, kubernetes: {control-planes: 3, workers: 1, balancer: haproxy}}
 load: {api: true, clients: 2, rate: 20/s, probe: 50ms}

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: manifest-copy-trap-bad
-title: "I changed a flag of the API server, and it still runs with the old one"
+title: I changed an API server flag, but it still runs with the old one
 why: >
-  This drill must fail. A copy of the old manifest was kept in /etc/kubernetes/manifests. The kubelet runs every file in
-  there, whatever its name ends with, and one API server at a time: that of the copy runs on, and the changed one never
-  starts. See manifest-copy-trap for the right way.
+  This drill must fail. A copy of the old manifest was kept in /etc/kubernetes/manifests. The kubelet runs every file
+  in there, whatever its extension, but only one API server at a time: the one from the copy keeps running, and the
+  changed one never starts. See manifest-copy-trap for the right way.
 tags: [kubernetes, damage]
 cluster: {members: 1, kubernetes: {control-planes: 1, kubeadm: true}}
 steps:

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: manifest-copy-trap
-title: "How do I change a flag of an API server that kubeadm set up?"
+title: How do I change an API server flag on a kubeadm cluster?
 why: >
-  Edit its manifest. The kubelet replaces the API server by itself, which takes up to a minute. Keep copies of the old
-  manifest outside of /etc/kubernetes/manifests: the kubelet runs every file in there, also one that ends with .bak. Then
-  verify the command line of the new process, and only then change the next control plane.
+  Edit its manifest. The kubelet replaces the API server automatically, which takes up to a minute. Keep copies of the
+  old manifest outside /etc/kubernetes/manifests: the kubelet runs every file in there, even one ending in .bak. Then
+  verify the new process's command line before you move on to the next control plane node.
 tags: [kubernetes]
 cluster: {members: 1, kubernetes: {control-planes: 1, kubeadm: true}}
 steps:

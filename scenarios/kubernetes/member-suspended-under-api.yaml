@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: member-suspended-under-api
-title: "I must repair the disk of one control plane: can its API server stay?"
+title: "A control plane node needs a disk repair: can its API server stay up?"
 why: >
-  Yes. `suspend` stops the etcd member and keeps its data, and a gateway leads the API server of that host to the other
-  members. Two of three members are the last quorum, so a second one can't be suspended. `unsuspend` starts the member
-  again, and waits until it has all that was written meanwhile.
+  Yes. `suspend` stops the etcd member and keeps its data, and a gateway forwards that host's API server to the other
+  members. Two of three members are the bare minimum for a quorum, so a second one can't be suspended. `unsuspend`
+  starts the member again, and waits until it has caught up on everything written in the meantime.
 tags: [kubernetes, membership]
 cluster: {members: 3, kubernetes: {control-planes: 3}}
 load: {api: true, clients: 2, rate: 20/s, probe: 50ms}
@@ -24,7 +24,7 @@ steps:
     within: 10s
   - do: suspend
     member: follower
-    refused: would lose the quorum
+    refused: would lose quorum
   - do: unsuspend
     within: 1m
   - check: members

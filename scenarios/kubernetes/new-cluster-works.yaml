@@ -4,8 +4,8 @@ kind: Drill
 name: new-cluster-works
 title: "The new cluster says Ready: is it?"
 why: >
-  Ready means that the kubelet of a node is well. Before you trust a new cluster, also ask each API server by itself
-  and through the balancer, look whether the service `kubernetes` leads to all of them, and start Pods.
+  Ready means that a node's kubelet is healthy. Before you trust a new cluster, also query each API server directly
+  and through the balancer, check that the `kubernetes` Service points to all of them, and start some Pods.
 tags: [kubernetes, balancer]
 cluster: {members: 3, kubernetes: {control-planes: 2, workers: 1, balancer: haproxy}}
 steps:

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: pods-without-etcd
-title: "etcd lost its quorum for minutes: do my Pods run on, and why does the API server restart?"
+title: "etcd lost quorum for minutes: do my Pods stay up, and why does the API server restart?"
 why: >
-  Pods run on, but a Pod that ends is not replaced on another node. After a minute and a half the kubelet takes the API
-  server for dead, because its /livez fails without etcd, and restarts it again and again with growing pauses. So the API
-  may come back some seconds after etcd. Repair etcd, and leave the API server alone.
+  Pods keep running, but a Pod that dies is not replaced on another node. After a minute and a half the kubelet
+  considers the API server dead, because its /livez fails without etcd, and keeps restarting it with increasing
+  backoff. So the API may come back a few seconds after etcd. Repair etcd, and leave the API server alone.
 tags: [kubernetes, quorum]
 cluster: {members: 3, kubernetes: {control-planes: 1, workers: 1}}
 steps:
@@ -27,7 +27,7 @@ steps:
     process: kube-apiserver
     running: false
     within: 6m
-    why: the kubelet restarts it, the second time after a pause
+    why: the kubelet restarts it, the second time after a backoff
   - check: api-pods
     labels: app=web
     running: 3

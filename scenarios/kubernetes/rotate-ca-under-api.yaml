@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: rotate-ca-under-api
-title: "Replace the CA of etcd while Kubernetes is in use"
+title: Replace the etcd CA while Kubernetes is in use
 why: >
-  API servers are clients of etcd with certificates of their own. They have to trust the new CA before a member shows a
-  certificate from it, and they read their CAs only when they start. So `rotate` restarts one after the other, between
-  the members' first and second round. Without that, all of them lose etcd at the end.
+  API servers are etcd clients with their own certificates. They have to trust the new CA before a member presents a
+  certificate from it, and they only read their CAs at startup. So `rotate` restarts them one at a time, between the
+  members' first and second round. Without that, all of them lose access to etcd at the end.
 tags: [kubernetes, security]
 cluster: {members: 3, kubernetes: {control-planes: 3, balancer: haproxy}}
 load: {api: true, clients: 2, rate: 20/s, probe: 50ms}
@@ -27,7 +27,7 @@ steps:
     starts: 2
   - do: rolling-restart
     within: 3m
-    why: every API server has to connect again
+    why: every API server has to reconnect
   - check: api
     accepted: true
     through: m1, m2, m3

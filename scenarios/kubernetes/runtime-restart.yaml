@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: runtime-restart
-title: "Restart containerd and the kubelet: do Pods and the API run on?"
+title: "Restart containerd and the kubelet: do Pods and the API stay up?"
 why: >
-  Containers don't end with containerd or the kubelet, so a restart stops neither the API server nor other Pods. An
-  update can go wrong all the same. So drain each worker before, take one node after the other, and wait until the node
-  is Ready. A Deployment then always has enough Pods elsewhere.
+  Containers outlive containerd and the kubelet, so a restart stops neither the API server nor other Pods. An update
+  can still go wrong, so drain each worker first, do one node at a time, and wait until it is Ready. That way a
+  Deployment always has enough Pods elsewhere.
 tags: [kubernetes]
 cluster: {members: 1, kubernetes: {control-planes: 1, workers: 2}}
 load: {api: true, clients: 2, rate: 20/s, probe: 50ms}
@@ -37,7 +37,7 @@ steps:
     member: w2
     process: containerd
     ready: true
-    why: not drained, its Pods run on
+    why: not drained, so its Pods keep running
   - do: restart
     member: w2
     process: kubelet

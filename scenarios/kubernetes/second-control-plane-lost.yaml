@@ -4,9 +4,9 @@ kind: Drill
 name: second-control-plane-lost
 title: "A second control plane failed before the first was repaired. What now?"
 why: >
-  One of three etcd members is left, and that is no quorum: Kubernetes refuses every write. Running Pods are not
-  affected. Don't restore a backup, and don't force the last member to go on alone. Bring one of the two hosts back with
-  its data: the API works again within seconds, and nothing is lost.
+  One of three etcd members is left, which is not a quorum: Kubernetes refuses every write. Running Pods are not
+  affected. Don't restore a backup, and don't force the last member to continue alone. Bring one of the two hosts back
+  with its data: the API works again within seconds, and nothing is lost.
 tags: [kubernetes, quorum]
 cluster: {members: 3, kubernetes: {control-planes: 3}}
 load: {api: true, clients: 2, rate: 20/s, probe: 50ms}
@@ -34,7 +34,7 @@ steps:
   - check: api
     refused: true
     through: m2
-    why: its API server has only the member on its own host
+    why: its API server only uses the member on its own host
   - heal: second
   - check: api
     accepted: true

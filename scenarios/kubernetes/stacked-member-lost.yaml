@@ -4,9 +4,9 @@ kind: Drill
 name: stacked-member-lost
 title: "One etcd member fails: why does one API server fail with it?"
 why: >
-  With stacked etcd, each API server uses only the member of its own node. If that member fails, its API server
-  can do nothing, although etcd has a quorum. The other API servers work. A balancer must ask /readyz: the port
-  of the failed API server is still open.
+  With stacked etcd, each API server uses only the member on its own node. If that member fails, its API server can't
+  do anything, although etcd has a quorum. The other API servers work. A balancer must check /readyz, because the
+  failed API server's port is still open.
 tags: [kubernetes]
 cluster: {members: 3, kubernetes: {control-planes: 2}}
 steps:

@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: virtual-ip-moves
-title: "The active balancer dies: how long is the API away?"
+title: "The active balancer dies: how long is the API down?"
 why: >
-  Two balancers share an address, which keepalived moves. It asks the balancer once a second, and notices a dead
-  host by its silence. When the first balancer is back, it takes the address back, and that closes the
+  Two balancers share a virtual IP, which keepalived moves between them. It checks the balancer once a second, and
+  detects a dead host when it goes silent. When the first balancer returns, it takes the address back, which drops the
   connections once more.
 tags: [kubernetes, balancer]
 cluster: {members: 3, kubernetes: {control-planes: 2, balancer: haproxy, virtual-ip: "${var:VIRTUAL_IP:-auto}"}}

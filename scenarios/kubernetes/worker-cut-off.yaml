@@ -4,9 +4,9 @@ kind: Drill
 name: worker-cut-off
 title: "A worker lost its network: can my only Pod run twice?"
 why: >
-  Yes. Kubernetes can't stop a Pod that it can't reach, and a Deployment doesn't wait for that: it starts a replacement
-  on another node. Until the worker is back both run. What must never run twice needs a lock of its own, or a
-  StatefulSet, which waits for the old Pod.
+  Yes. Kubernetes can't stop a Pod that it can't reach, and a Deployment doesn't wait for that: it starts a
+  replacement on another node. Until the worker is back, both run. Anything that must never run twice needs its own
+  lock, or a StatefulSet, which waits for the old Pod.
 tags: [kubernetes, network]
 cluster: {members: 1, kubernetes: {control-planes: 1, workers: 2}}
 steps:
@@ -39,11 +39,11 @@ steps:
     labels: app=only
     running: 2
     ask: hosts
-    why: Kubernetes says one
+    why: Kubernetes reports one
   - heal: cut-off
   - check: api-pods
     labels: app=only
     running: 1
     ask: hosts
     within: 60s
-    why: the worker has heard that its Pod was replaced
+    why: the worker has learned that its Pod was replaced

@@ -4,9 +4,9 @@ kind: Drill
 name: worker-lost
 title: "A worker is dead: when do its Pods run elsewhere?"
 why: >
-  Kubernetes calls the node NotReady after 40 to 50 seconds. Then each Pod stays for as long as it tolerates that, 5
-  minutes unless it says otherwise, and only then gets a replacement. These Pods say 10 seconds. The old Pods remain as
-  Terminating until the node is back, since they may still run there. For a faster move shorten the toleration, not
+  Kubernetes marks the node NotReady after 40 to 50 seconds. Each Pod then stays for as long as its toleration allows,
+  5 minutes by default, and only then is it replaced. These Pods tolerate 10 seconds. The old Pods stay Terminating
+  until the node is back, since they may still be running there. For a faster failover, shorten the toleration, not
   the time to NotReady.
 tags: [kubernetes]
 cluster: {members: 1, kubernetes: {control-planes: 1, workers: 2}}

@@ -4,9 +4,9 @@ kind: Drill
 name: lesson-01
 title: One value on three members
 why: >
-  Every member of a cluster has all data. The leader sends each write to the others, and the client gets its
-  answer when a majority has the write on disk. Members with TLS answer only clients that have a certificate.
-  Take home: it does not matter which member you ask, and three members are three copies of one database.
+  Every member of a cluster holds all the data. The leader sends each write to the others, and the client gets a
+  response once a majority has the write on disk. Members with TLS only answer clients that have a certificate.
+  Takeaway: it doesn't matter which member you ask, and three members are three copies of one database.
 tags: [lesson, beginner]
 minutes: 4
 cluster: {members: 3}
@@ -14,7 +14,7 @@ load: {clients: 2, rate: 50/s, min-rate: 5/s, keys: 16, warmup: 2s}
 steps:
   - ask: You write a value through one of three members. Which members have it a moment later?
     choices: [only that one, that one and the leader, all three]
-    because: The leader sends every write to all members. An answer needs two of three, and the third one follows at once.
+    because: The leader sends every write to all members. The response waits for two of the three, and the third follows right away.
   - do: put
     key: color
     value: blue
@@ -25,14 +25,14 @@ steps:
     serializable: true
     through: all
     within: 10s
-    why: a serializable read is answered by one member from its own data
+    why: a member answers a serializable read from its own data
   - do: etcdctl
     args: [endpoint, status, --cluster, --write-out=table]
     through: m1
     why: one member is the leader, and all have the same revision
   - ask: "You write through a member that is not the leader. What does it do?"
-    choices: [it refuses the write, it sends the write to the leader, it becomes the leader]
-    because: A follower passes writes on. Clients need not know which member is the leader.
+    choices: [it refuses the write, it forwards the write to the leader, it becomes the leader]
+    because: Followers forward writes. Clients don't need to know which member is the leader.
   - do: put
     key: color
     value: green
@@ -46,7 +46,7 @@ steps:
   - ask: What does etcdctl need if the members use TLS with client certificates?
     choices: [only an address, an address and a password, "the CA, a certificate and its key"]
     because: >
-      --cacert verifies the member, --cert and --key tell the member who you are. Where kubeadm set up etcd, the
+      --cacert verifies the member, and --cert and --key tell the member who you are. If kubeadm set up etcd, the
       files are in /etc/kubernetes/pki/etcd.
   - check: handshake
     member: all
@@ -58,4 +58,4 @@ steps:
     member: all
     with: lab
     accepted: true
-    why: with a certificate that the CA of the cluster has signed
+    why: with a certificate signed by the cluster's CA

@@ -4,9 +4,9 @@ kind: Drill
 name: lesson-03
 title: The quorum is lost
 why: >
-  Each write needs a majority, which is called the quorum. Of three members it is two. With one member left there are no
-  writes and no current reads, but the last member still shows its own data and still gives you a snapshot. Take
-  home: the data is not lost. Start one more member, and everything works again.
+  Every write needs a majority, called the quorum. With three members, that is two. With one member left, writes and
+  up-to-date reads fail, but the survivor still serves its own data and can still give you a snapshot. Takeaway: the
+  data is not lost. Start one more member and everything works again.
 tags: [lesson, beginner]
 minutes: 7
 cluster: {members: 3, election: 5s}
@@ -17,9 +17,9 @@ steps:
     value: blue
   - do: move-leader
     to: m1
-    why: "known names: m3 fails first, then m2"
-  - ask: One of three members is killed. It is not the leader. How long are there no writes?
-    choices: [not at all, 5 to 10 seconds, until it is started again]
+    why: "fixes the order: m3 fails first, then m2"
+  - ask: One of three members is killed. It is not the leader. How long are writes unavailable?
+    choices: [not at all, 5 to 10 seconds, until it is restarted]
     measure: outage.first
     because: The leader and one follower are a majority. No election is needed.
   - break: crash
@@ -28,11 +28,11 @@ steps:
   - check: writes
     accepted: true
     for: 1s
-  - ask: Now a second member is killed. What does the last one still do?
-    choices: ["everything, it is the leader", "it answers reads with current data", "it shows its own data, which may be old", nothing]
+  - ask: Now a second member is killed. What can the last one still do?
+    choices: ["everything, it is the leader", it serves up-to-date reads, "it serves its own data, which may be stale", nothing]
     because: >
-      Writes and current reads need two of three members. A serializable read (etcdctl get --consistency=s) needs
-      only the member that is asked.
+      Writes and up-to-date reads need two of the three members. A serializable read (etcdctl get --consistency=s)
+      needs only the member you ask.
   - break: crash
     member: m2
     as: second
@@ -52,7 +52,7 @@ steps:
         why: the first thing to do on a bad day
   - ask: Two of three members are down. How many must return before writes are accepted?
     choices: [one, both, "none, the last one takes over after a while"]
-    because: With one more there are two of three. A member never takes over alone, however long you wait.
+    because: One more makes two out of three. A member never takes over on its own, however long you wait.
   - heal: second
   - check: writes
     accepted: true
@@ -67,15 +67,15 @@ steps:
     healthy: 3
     equal: hash
     within: 60s
-  - exercise: The cluster refuses all writes. Bring it back to work, without losing anything.
+  - exercise: The cluster refuses all writes. Get it working again without losing anything.
     given:
       - break: crash
         member: m2, m3
         as: night
     commands: [do start, do restart, recover-quorum, etcdctl]
     hints:
-      - How many of three members must work for a write? `status` shows how many do.
-      - The data of the members that are down is still on their disks. They only need to be started.
+      - How many of the three members does a write need? `status` shows how many are up.
+      - The members that are down still have their data on disk. They only need to be started.
       - "`do start m2` starts one member. Then writes work, and the other one can follow."
     solution:
       - do: start

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: lesson-04
-title: "Who may vote: clusters of 5, 4, 3, 2 and 1"
+title: "Who gets a vote: clusters of 5, 4, 3, 2 and 1"
 why: >
-  A quorum is more than half of all voting members, also of those that are down. Of 1, 2, 3, 4 and 5 members it is 1, 2, 2,
-  3 and 3. So 0, 0, 1, 1 and 2 may fail. Take home: two of five members may fail, because three are left and three
-  are more than half. An even number of members costs one more machine and survives no more failures.
+  A quorum is more than half of all voting members, including those that are down. For 1, 2, 3, 4 and 5 members it is
+  1, 2, 2, 3 and 3, so 0, 0, 1, 1 and 2 can fail. Takeaway: five members can lose two, because the remaining three are
+  more than half. An even number of members costs an extra machine and tolerates no extra failures.
 tags: [lesson, beginner]
 minutes: 5
 cluster: {members: 5}
@@ -15,9 +15,9 @@ steps:
   - do: move-leader
     to: m1
     why: m1 stays the leader, so this lesson has no elections
-  - ask: How many of five members may fail before writes stop?
+  - ask: How many of five members can fail without stopping writes?
     choices: [one, two, three, four]
-    because: Three of five are more than half, and two are not.
+    because: Three out of five is more than half, and two is not.
   - break: crash
     member: m4, m5
     as: two-of-five
@@ -34,9 +34,9 @@ steps:
   - check: members
     healthy: 5
     within: 60s
-  - ask: One member is removed from the cluster for good. How many of the four others may fail?
+  - ask: One member is permanently removed from the cluster. How many of the remaining four can fail?
     choices: [none, one, two]
-    because: Two of four are half, not more than half. Four members need three, as five do.
+    because: Two out of four is half, not more than half. Four members need three for a quorum, just as five do.
   - do: member-remove
     member: m5
   - break: crash
@@ -71,8 +71,8 @@ steps:
   - do: member-remove
     member: m3
   - ask: Two members are left. Is that safer than one?
-    choices: ["yes, there is a spare one", "no, one failure stops it, and either may fail"]
-    because: More than half of two is two. The data exists twice, but the cluster stops if either member fails.
+    choices: ["yes, there is a spare", "no, losing either one stops the cluster"]
+    because: A majority of two is two. There are two copies of the data, but the cluster stops if either member fails.
   - break: crash
     member: m2
     as: one-of-two
@@ -87,5 +87,5 @@ steps:
   - check: writes
     accepted: true
     within: 10s
-    why: one of one is a majority, until it fails
+    why: one out of one is a majority, until it fails
 end: {voters: 1}

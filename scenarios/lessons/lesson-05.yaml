@@ -2,11 +2,12 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: lesson-05
-title: A partition
+title: A network partition
 why: >
-  The network splits five members into two and three. The old leader is among the two. It can't reach a majority, so it
-  acknowledges nothing more and steps down. The three others elect a leader of their own. Take home: at most one part has a
-  majority, so there are never two truths. Put members into three places. Of two places one has the majority, and its loss stops the cluster.
+  A partition splits five members into groups of two and three. The old leader is one of the two. It can't reach a
+  majority, so it stops acknowledging writes and steps down. The other three elect their own leader. Takeaway: at most
+  one side has a majority, so there is never a split brain. Spread members over three sites. With only two, one site
+  holds the majority, and losing it stops the cluster.
 tags: [lesson, beginner]
 minutes: 5
 cluster: {members: 5, election: 5s}
@@ -17,13 +18,13 @@ steps:
     value: blue
   - do: move-leader
     to: m1
-  - ask: The network splits the members into m1 and m2, and m3, m4 and m5. The leader is m1. Which part accepts writes a moment later?
-    choices: [both, the part with the leader, the larger part, none]
-    because: Only three of five are a majority.
-  - ask: How long does no part accept writes?
-    choices: [not at all, 5 to 10 seconds, until the network works again]
+  - ask: A partition separates m1 and m2 from m3, m4 and m5. The leader is m1. Which side accepts writes a moment later?
+    choices: [both, the side with the leader, the larger side, neither]
+    because: It takes three out of five to make a majority.
+  - ask: How long are writes unavailable on both sides?
+    choices: [not at all, 5 to 10 seconds, until the partition heals]
     measure: outage.split
-    because: The larger part has lost its leader, and needs an election first.
+    because: The larger side has lost its leader and needs an election first.
   - break: cut
     member: m1
     shape: halves
@@ -43,17 +44,17 @@ steps:
     key: color
     value: green
     through: m3
-  - ask: The value was blue, and the larger part has made it green. What does a serializable read from m1 show?
+  - ask: The value was blue, and the larger side has changed it to green. What does a serializable read from m1 return?
     choices: [blue, green, an error]
-    because: m1 answers from its own data, which is old. A linearizable read, the default, would fail there.
+    because: m1 answers from its own data, which is stale. A linearizable read, the default, would fail there.
   - check: value
     key: color
     is: blue
     serializable: true
     through: m1, m2
-  - ask: The network works again. Which value wins?
-    choices: [blue, green, "the one of the part that had the leader"]
-    because: Green was acknowledged by a majority. The two others get what they have missed.
+  - ask: The partition heals. Which value wins?
+    choices: [blue, green, the one from the old leader's side]
+    because: Green was acknowledged by a majority. The other two catch up on what they missed.
   - heal: split
   - check: value
     key: color

@@ -4,9 +4,9 @@ kind: Drill
 name: lesson-06
 title: A member returns
 why: >
-  A member that was down has missed writes. The leader keeps the last ones in its log and sends them. If they are no
-  longer there, it sends a snapshot of the whole database. This lab keeps 1,000 entries at most, so that you see both.
-  By default it is more. Take home: start the member and wait. Don't delete its data, and don't add it again.
+  A member that was down has missed writes. The leader keeps the most recent ones in its log and sends them. If they
+  are no longer there, it sends a snapshot of the whole database. This lab keeps at most 1,000 entries so that you see
+  both cases; the default is higher. Takeaway: start the member and wait. Don't delete its data, and don't re-add it.
 tags: [lesson, operator]
 minutes: 4
 cluster: {members: 3, snapshot-count: 500, catch-up-entries: 500}
@@ -14,8 +14,8 @@ load: {clients: 4, rate: 100/s, min-rate: 5/s, keys: 16}
 steps:
   - do: move-leader
     to: m1
-  - ask: A member was down for a moment and has missed a write. What must you do?
-    choices: [start it and wait, restore a snapshot on it, remove it and add it again]
+  - ask: A member was down briefly and missed a write. What do you need to do?
+    choices: [start it and wait, restore a snapshot on it, remove and re-add it]
     because: The leader has the missing entries in its log, and sends them as soon as the member is back.
   - break: crash
     member: m3
@@ -31,8 +31,8 @@ steps:
     through: m3
     within: 60s
   - ask: Now it misses more writes than the leader has in its log. What happens when it returns?
-    choices: [it refuses to start, it stays behind for good, the leader sends the whole database]
-    because: The database of the leader takes the place of the old one. With gigabytes this takes minutes, and costs bandwidth.
+    choices: [it refuses to start, it never catches up, the leader sends the whole database]
+    because: The leader's database replaces the old one. With gigabytes of data, this takes minutes and uses bandwidth.
   - break: crash
     member: m3
     as: long
@@ -45,7 +45,7 @@ steps:
     member: m3
     log: applied snapshot
     within: 60s
-    why: the log of m3 says how it caught up
+    why: m3's log shows how it caught up
   - check: lag
     member: m3
     max: 100

@@ -4,9 +4,10 @@ kind: Drill
 name: lesson-07
 title: "The disk is full: \"database space exceeded\""
 why: >
-  etcd has a quota for its database, 2 GiB by default. At the quota it raises the alarm NOSPACE and refuses writes on all members.
-  Three steps end it, in this order: compact the history, defragment each member, disarm the alarm. Take home: disarming alone
-  doesn't help. If the filesystem itself is full, there is no alarm: the process ends, and you must free space first.
+  etcd has a quota on its database size, 2 GiB by default. When it hits the quota, it raises the NOSPACE alarm and
+  refuses writes on all members. The fix has three steps, in this order: compact the history, defragment each member,
+  disarm the alarm. Takeaway: disarming alone doesn't help. If the filesystem itself is full, there is no alarm: the
+  process exits, and you have to free up space first.
 tags: [lesson, operator]
 minutes: 9
 cluster: {members: 3, quota: 16MiB}
@@ -18,8 +19,8 @@ steps:
     key: old
     value: blue
   - ask: The database reaches its quota. What still works?
-    choices: [nothing, reads and deletions, all writes that are small]
-    because: Reads need no space, and deletions are allowed, so that you can clean up.
+    choices: [nothing, reads and deletes, all small writes]
+    because: Reads need no space, and deletes are allowed so that you can clean up.
   - break: fill
     as: full
   - check: alarms
@@ -40,17 +41,17 @@ steps:
   - do: disarm
   - break: fill
     as: again
-    why: clients write on
+    why: clients keep writing
   - check: alarms
     is: nospace
     within: 10s
   - ask: What frees space in the database file?
     choices: [deleting keys, a compaction, a compaction and then a defragmentation]
-    because: A compaction forgets old revisions. Their pages stay in the file until the defragmentation writes a new file.
+    because: Compaction discards old revisions. Their pages stay in the file until defragmentation writes a new one.
   - do: compact
     physical: true
   - do: defrag
-    why: one member after the other and the leader last, because a member doesn't answer meanwhile
+    why: one member at a time, leader last, because a member doesn't respond while it defragments
   - do: disarm
   - check: alarms
     none: true
@@ -65,14 +66,14 @@ steps:
     healthy: 3
     equal: hash
     within: 60s
-  - exercise: The database is full again, and all writes are refused. Make room, and let people write again.
+  - exercise: The database is full again, and all writes are refused. Free up space and get writes working again.
     given:
       - break: fill
         as: night
     commands: [do compact, do defrag, do disarm, member free-space, etcdctl]
     hints:
-      - "`etcdctl alarm list` says why writes are refused, and `etcdctl endpoint status -w table` how large each database is."
-      - Three steps are needed, in this order. The first one forgets old revisions, the second one gives their space back.
+      - "`etcdctl alarm list` shows why writes are refused, and `etcdctl endpoint status -w table` shows the size of each database."
+      - It takes three steps, and the order matters. The first discards old revisions, and the second reclaims their space.
       - "`do compact --physical`, `do defrag`, `do disarm`. With etcdctl: compaction REVISION, defrag --cluster, alarm disarm."
     solution:
       - do: compact

@@ -4,9 +4,10 @@ kind: Drill
 name: lesson-08
 title: Save and restore a snapshot
 why: >
-  A snapshot is the database of one moment, in one file. etcdctl saves it from a running member. etcdutl reads and restores the file,
-  without a cluster. A restore makes a new data directory, and a new cluster that begins with it. Take home: save with etcdctl,
-  restore with etcdutl, always into an empty directory, and on all members from the same file.
+  A snapshot is a point-in-time copy of the database in a single file. etcdctl saves it from a running member. etcdutl
+  reads and restores the file without needing a cluster. A restore creates a new data directory, and a new cluster
+  starts from it. Takeaway: save with etcdctl and restore with etcdutl, always into an empty directory, and from the
+  same file on all members.
 tags: [lesson, operator]
 minutes: 9
 cluster: {members: 3}
@@ -18,41 +19,41 @@ steps:
   - do: snapshot
     member: m1
     file: saved/first.db
-    why: etcdctl snapshot save, with the certificates of the lab
+    why: etcdctl snapshot save, with the lab's certificates
   - do: etcdutl
     member: m1
     args: [snapshot, status, saved/first.db, --write-out=table]
     says: REVISION
-  - ask: The snapshot is saved. Now you change color from blue to red and restore the snapshot. Which value is there?
+  - ask: The snapshot is saved. Now you change color from blue to red and restore the snapshot. Which value do you get?
     choices: [blue, red, "both, as two revisions"]
-    because: A restore brings back all keys of that moment. It never merges them with newer ones.
+    because: A restore brings back all keys as they were at that moment. It never merges them with newer ones.
   - do: put
     key: color
     value: red
   - do: etcdutl
     member: m1
     args: [snapshot, restore, saved/first.db, --data-dir=saved/by-hand]
-    why: this is what the exam asks for. The running member doesn't notice it, until its data directory is replaced
+    why: this is what the exam asks for. The running member is unaffected until its data directory is replaced
   - check: file
     member: m1
     path: saved/by-hand/member/snap/db
-  - ask: You restore into the directory again, because you are not sure that it worked. What does etcdutl do?
+  - ask: You aren't sure it worked, so you restore into the same directory again. What does etcdutl do?
     choices: [it replaces the data, it adds what is missing, it refuses]
-    because: It never writes into a data directory that exists. Take a new directory, or move the old one away.
+    because: It never writes into an existing data directory. Use a new directory, or move the old one aside.
   - do: etcdutl
     member: m1
     args: [snapshot, restore, saved/first.db, --data-dir=saved/by-hand]
     refused: not empty
   - ask: Clients kept writing after the snapshot. How many of their writes does the restore discard?
-    choices: [none, all since the snapshot, only those without an answer]
+    choices: [none, all since the snapshot, only unacknowledged ones]
     measure: undone
-    because: What is not in the file is gone, although it was acknowledged. So save snapshots often.
+    because: Anything that isn't in the file is gone, even if it was acknowledged. So take snapshots often.
   - do: restore
     from: m1
     file: saved/first.db
     force: true
     within: 3m
-    why: the same on all three members, and then they start together
+    why: the same restore on all three members, which then start together
   - check: value
     key: color
     is: blue
@@ -71,7 +72,7 @@ steps:
     value: pears
   - do: snapshot-save
     label: noon
-  - exercise: Someone has deleted all keys of the shop. Bring them back. What others have written since noon must stay.
+  - exercise: Someone has deleted all the shop's keys. Bring them back without losing what others have written since noon.
     given:
       - do: put
         key: color
@@ -83,7 +84,7 @@ steps:
     commands: [restore, restore-prefix, etcdctl]
     hints:
       - "`snapshot list` shows what was saved before the keys were deleted."
-      - "`restore` brings back all keys of noon, also the old color. You need a command for some keys."
+      - "`restore` takes every key back to noon, including color. You need a command that restores only some keys."
       - "`restore-prefix --snapshot noon --prefix shop/ --dry-run` shows what it would do."
     solution:
       - do: restore-prefix

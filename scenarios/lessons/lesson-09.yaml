@@ -4,9 +4,10 @@ kind: Drill
 name: lesson-09
 title: Total loss
 why: >
-  All members have lost their disks. Only a snapshot that was kept elsewhere helps. All members are restored from the same file and
-  start as a new cluster. The revisions continue above the old ones, so that clients notice that something has happened. Take home:
-  the age of your last snapshot is what you lose, and you only know how long a restore takes if you have practised it.
+  All members have lost their disks. Only a snapshot stored elsewhere can help. All members are restored from the same
+  file and start as a new cluster. Revisions continue above the old ones, so clients notice that something has
+  happened. Takeaway: you lose everything since your last snapshot, and you only know how long a restore takes if you
+  have practised it.
 tags: [lesson, operator]
 minutes: 8
 cluster: {members: 3}
@@ -17,24 +18,24 @@ steps:
     value: blue
   - do: snapshot-save
     label: good
-    why: stored on this machine, not on the hosts of the members
+    why: stored on this machine, not on the members' hosts
   - do: put
     key: order/1
     value: green
     why: after the snapshot
-  - ask: All three members lose their disks and are started again. What do they do?
-    choices: [they serve the data from memory, "they are an empty cluster, or none", they find the snapshot by themselves]
-    because: A member without data knows nothing. If it may create a new cluster, the new cluster is healthy and empty, which is worse than an error.
+  - ask: All three members lose their disks and are restarted. What do they do?
+    choices: [they serve the data from memory, "they form an empty cluster, or none at all", they find the snapshot on their own]
+    because: A member without data knows nothing. If it is allowed to bootstrap a new cluster, that cluster is healthy and empty, which is worse than an error.
   - break: wipe
     member: all
     permanent: true
     as: loss
   - check: writes
     refused: true
-  - ask: You have the snapshot and one command. How long are there no writes in this lab?
+  - ask: You have the snapshot and one command. How long are writes unavailable in this lab?
     choices: [less than 2 seconds, 2 to 30 seconds, several minutes]
     measure: outage.loss
-    because: The database here is tiny, and the command knows each step. By hand, at night, it is as fast as you have practised.
+    because: The database here is tiny, and the command automates every step. By hand, at night, your speed depends on how much you have practised.
   - do: restore
     file: good
     within: 3m
@@ -57,7 +58,7 @@ steps:
     value: green
   - do: snapshot-save
     label: new
-    why: the old snapshot is of a cluster that no longer exists
+    why: the old snapshot is from a cluster that no longer exists
   - exercise: All members have lost their disks again. Bring the data back.
     given:
       - break: wipe
@@ -67,7 +68,7 @@ steps:
     commands: [do start, restore, etcdctl]
     hints:
       - No member has data, so no member can help the others. `snapshot list` shows what you have.
-      - Take the newest one. What was written after a snapshot is not in it.
+      - Use the newest one. A snapshot doesn't contain anything written after it was taken.
       - "`restore new` restores it on all members."
     solution:
       - do: restore

@@ -4,9 +4,9 @@ kind: Drill
 name: lesson-10
 title: Replace a member
 why: >
-  One of three members is gone for good. Remove it from the member list first, then add the new one as a learner, which gets all data but
-  has no vote. Promote it when it has caught up. Take home: remove, add, promote. In the other order etcd refuses, because
-  a cluster of four with one dead member could not lose another one.
+  One of three members is gone for good. Remove it from the member list first, then add the new one as a learner,
+  which receives all the data but doesn't vote. Promote it once it has caught up. Takeaway: remove, add, promote. etcd
+  refuses to add first, because a four-member cluster with one dead member couldn't survive another failure.
 tags: [lesson, operator]
 minutes: 8
 cluster: {members: 3, spares: 2}
@@ -17,9 +17,9 @@ steps:
     value: blue
   - do: move-leader
     to: m1
-  - ask: m3 has lost its disk and never returns. What do you do first?
+  - ask: m3 has lost its disk and isn't coming back. What do you do first?
     choices: [add the new member, remove the dead member, stop the cluster]
-    because: A dead member counts as long as it is in the list. With a new one there would be four, and three of them would have to work.
+    because: A dead member counts toward the quorum size as long as it is listed. Adding one would make four members, and three of them would have to be up.
   - break: wipe
     member: m3
     permanent: true
@@ -35,9 +35,9 @@ steps:
     voters: 2
     healthy: 2
     within: 10s
-  - ask: Two members are left, and the new one joins as a learner. Does it vote at once?
-    choices: ["yes", "no, only after it was promoted"]
-    because: A learner first gets all data. So the quorum doesn't depend on a member that is still empty.
+  - ask: Two members are left, and the new one joins as a learner. Does it vote right away?
+    choices: ["yes", "no, only once it is promoted"]
+    because: A learner gets all the data first, so the quorum doesn't depend on a member that is still empty.
   - do: member-add
     member: m4
   - do: member-promote
@@ -54,7 +54,7 @@ steps:
     serializable: true
     through: m4
     within: 10s
-  - exercise: Now m2 has lost its disk too. The host m5 is new and has no etcd yet. Put it in the place of m2.
+  - exercise: Now m2 has lost its disk too. m5 is a new host that doesn't run etcd yet. Replace m2 with it.
     given:
       - break: wipe
         member: m2
@@ -62,7 +62,7 @@ steps:
         as: night
     commands: [do member-add, do member-remove, do member-promote, member replace, etcdctl]
     hints:
-      - "`etcdctl member list -w table` still has m2. Which step comes first?"
+      - "`etcdctl member list -w table` still shows m2. Which step comes first?"
       - Remove, add, promote.
       - "`do member-remove m2`, `do member-add m5`, `do member-promote m5`. Or all at once: `member replace m2 --with m5`."
     solution:

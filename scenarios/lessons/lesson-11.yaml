@@ -4,9 +4,9 @@ kind: Drill
 name: lesson-11
 title: Move to other hosts
 why: >
-  A cluster moves while it works: a new member joins, an old one leaves, three times. There are always enough members for a quorum, and it
-  stays the same cluster with the same data. Take home: moving is replacing, one member after the other. Give the
-  clients the new addresses before the last old host goes.
+  A cluster can move while it keeps serving: a new member joins and an old one leaves, three times over. There are
+  always enough members for a quorum, and it remains the same cluster with the same data. Takeaway: a migration is
+  just replacing members one at a time. Give clients the new addresses before the last old host goes away.
 tags: [lesson, advanced]
 minutes: 5
 cluster: {members: 3, spares: 3}
@@ -15,7 +15,7 @@ steps:
   - do: put
     key: color
     value: blue
-  - ask: The cluster moves from m1, m2 and m3 to m4, m5 and m6. How long are there no writes?
+  - ask: The cluster moves from m1, m2 and m3 to m4, m5 and m6. How long are writes unavailable?
     choices: [less than a second, about 10 seconds, as long as the move takes]
     measure: outage
     because: New members join before old ones leave, and the leader hands over before it is removed.
@@ -26,11 +26,11 @@ steps:
     member: m1, m2, m3
     absent: true
     within: 10s
-  - ask: One of the old hosts is started again by mistake, with its old data. What happens?
-    choices: [it joins the cluster again, it serves old data to clients, "nothing, it was removed and its data set aside"]
+  - ask: One of the old hosts is started by mistake, with its old data. What happens?
+    choices: [it rejoins the cluster, it serves stale data to clients, "nothing, it was removed and its data set aside"]
     because: >
-      `etcdrill switch` moves the data of old members aside. etcd alone would also tell a removed member that it no longer belongs to the
-      cluster, but only if it reaches one that knows.
+      `etcdrill switch` moves the old members' data aside. etcd itself would also tell a removed member that it no
+      longer belongs to the cluster, but only if that member reaches one that knows about the removal.
   - check: process
     member: m1, m2, m3
     running: false

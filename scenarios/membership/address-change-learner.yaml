@@ -4,8 +4,8 @@ kind: Drill
 name: address-change-learner
 title: Does an address change turn a learner into a voter?
 why: >
-  `member update` changes only the peer URL. A learner stays a learner and keeps its ID. Before etcd 3.6.12
-  it could become a voting member, which counts for the quorum.
+  `member update` changes only the peer URL. A learner stays a learner and keeps its ID. Before etcd 3.6.12 it could
+  become a voting member, which counts toward the quorum.
 tags: [membership]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, spares: 1, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}

@@ -2,7 +2,7 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: address-change
-title: A member moved to a new address and stays behind
+title: A member moved to a new address and falls behind
 why: >
   The member list still has the old address. The member connects to the others itself, so the mistake stays hidden
   until it needs a snapshot, which the leader sends to the old address. `member update` corrects the list,
@@ -23,7 +23,7 @@ steps:
     through: m3
     within: 5s
     for: 500ms
-    why: m3 connects to the others itself, so all seems well
+    why: m3 connects to the others itself, so everything looks fine
   - break: crash
     member: m3
     as: away
@@ -43,7 +43,7 @@ steps:
   - do: member-update
     member: m3
     url: own
-    why: the address on which m3 listens
+    why: the address m3 listens on
   - check: listing
     member: m3
     started: true

@@ -4,9 +4,9 @@ kind: Drill
 name: five-lose-two
 title: "Two of five members are lost: how do I replace them?"
 why: >
-  Three of five members still serve, but no other may fail. Remove one dead member, add and promote its
-  replacement, then do the same for the other one. etcd refuses a wrong order: adding before removing, or
-  removing a healthy member.
+  Three of five members keep serving, but can't afford another failure. Remove one dead member, add and promote its
+  replacement, then do the same for the other one. etcd refuses the wrong order: adding before removing, or removing a
+  healthy member.
 tags: [membership]
 cluster: {members: 5, spares: 2, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
@@ -29,7 +29,7 @@ steps:
     member: m6
     start: false
     refused: unhealthy cluster
-    why: a cluster of six would need four members
+    why: a six-member cluster would need four for a quorum
   - do: member-remove
     member: m2
     refused: unhealthy cluster

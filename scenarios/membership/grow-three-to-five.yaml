@@ -4,8 +4,8 @@ kind: Drill
 name: grow-three-to-five
 title: Grow from three members to five under load
 why: >
-  Add a learner, promote it when it has caught up, then add the next one, because etcd allows one learner at
-  a time. Four members tolerate one loss, as three do. Only the fifth member adds tolerance.
+  Add a learner, promote it when it has caught up, then add the next one, because etcd allows only one learner at a
+  time. Four members tolerate one failure, just like three. Only the fifth member adds fault tolerance.
 tags: [membership]
 cluster: {members: 3, spares: 2, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
@@ -39,7 +39,7 @@ steps:
   - break: crash
     member: minority
     as: two
-    why: five members tolerate two losses, even if one of them is the leader
+    why: five members tolerate two failures, even if one of them is the leader
   - check: writes
     accepted: true
     within: 5s

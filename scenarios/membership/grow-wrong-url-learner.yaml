@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: grow-wrong-url-learner
-title: "A new learner has a wrong peer URL: what does it cost?"
+title: "A new learner has the wrong peer URL: does it do any harm?"
 why: >
-  A learner does not count for the quorum. With an address that does not answer it does no harm. Remove it
-  and add it again with the right address.
+  A learner does not count toward the quorum, so one with an unreachable address does no harm. Remove it and re-add it
+  with the right address.
 tags: [membership, teaching]
 cluster: {members: 1, spares: 1, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}

@@ -4,9 +4,9 @@ kind: Drill
 name: grow-wrong-url-voter-bad
 title: One typo in a peer URL stopped the whole cluster
 why: >
-  The member list accepts any address, and a voter counts from the moment it is listed. If no member can
-  reach it, the quorum of two is lost, and the correction would need that quorum. This drill must fail:
-  grow-wrong-url-voter shows the repair.
+  The member list accepts any address, and a voter counts from the moment it is listed. If no member can reach it, the
+  quorum of two is lost, and correcting the address would need that quorum. This drill must fail: grow-wrong-url-voter
+  shows the repair.
 tags: [damage, membership]
 cluster: {members: 1, spares: 1, heartbeat: 50ms, election: 500ms}
 steps:
@@ -24,7 +24,7 @@ steps:
     for: 500ms
   - check: reads
     refused: true
-    why: one of two is no majority
+    why: one of two is not a majority
   - do: member-remove
     member: m2
     refused: deadline exceeded

@@ -2,11 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: grow-wrong-url-voter
-title: Repair a cluster that a wrong peer URL has stopped
+title: Repair a cluster stopped by a wrong peer URL
 why: >
-  A voter that no member can reach has cost the quorum. Force a new cluster from the one member that has the
-  data, and remove the flag before clients connect. Add the next member as a learner, which cannot cost the
-  quorum.
+  An unreachable voter has cost the cluster its quorum. Force a new cluster from the one member that has the data, and
+  remove the flag before clients connect. Add the next member as a learner, which can't break the quorum.
 tags: [membership]
 cluster: {members: 1, spares: 1, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}

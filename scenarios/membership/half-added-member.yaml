@@ -28,7 +28,7 @@ steps:
     why: the member list shows the learner that never started
   - do: member-remove
     member: m4
-    why: "first way out: remove it"
+    why: "first option: remove it"
   - do: member-add
     member: m5
     start: false
@@ -40,7 +40,7 @@ steps:
     within: 10s
   - do: member-add
     member: m5
-    why: "second way out: start the learner that is listed"
+    why: "second option: start the listed learner"
   - do: member-promote
     member: m5
   - check: members

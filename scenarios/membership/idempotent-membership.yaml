@@ -4,8 +4,8 @@ kind: Drill
 name: idempotent-membership
 title: Is it safe to repeat a membership command?
 why: >
-  The answer to a command can get lost, so it must be possible to repeat it. etcd reports an error for the
-  second one, although the change was made. Trust the member list, not the error.
+  The response to a command can get lost, so retrying has to be possible. etcd returns an error for the retry, even
+  though the change was made. Trust the member list, not the error.
 tags: [membership]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, spares: 1, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
@@ -23,7 +23,7 @@ steps:
     learner: false
     start: false
     refused: already exist
-    why: the answer of etcd itself to a repeated command
+    why: etcd's own response to a repeated command
   - check: members
     learners: 1
     listed: 4
@@ -37,12 +37,12 @@ steps:
     member: m4
   - do: member-promote
     member: m4
-    why: the list shows that m4 votes already
+    why: the list shows that m4 is already a voter
   - do: member-promote
     member: m4
     now: true
     refused: can only promote a learner member
-    why: the answer of etcd itself to a repeated command
+    why: etcd's own response to a repeated command
   - check: members
     voters: 4
     learners: 0
@@ -51,7 +51,7 @@ steps:
   - break: pause
     member: m4
     as: silent
-    why: m4 answers nothing, as behind a network cut
+    why: m4 doesn't respond, as if it were partitioned
   - do: member-remove
     member: m4
     within: 20s

@@ -4,10 +4,10 @@ kind: Drill
 name: leader-of-two-removed-bad
 title: Reads went back in time after the leader was removed
 why: >
-  The leader of two members is removed, and for some milliseconds the other one answers linearizable reads
-  before it has committed anything in its new term. This is a bug of etcd 3.6 and 3.7 (MsgReadIndex in raft).
-  Clients see older data than before, but no write is lost. This drill must fail: leader-of-two-removed shows
-  the right way.
+  The leader of a two-member cluster is removed, and for a few milliseconds the other member answers linearizable
+  reads before it has committed anything in its new term. This is a bug in etcd 3.6 and 3.7 (MsgReadIndex in raft).
+  Clients see older data than before, but no write is lost. This drill must fail: leader-of-two-removed shows the
+  right way.
 tags: [membership, damage, bugs]
 cluster: {members: 2, heartbeat: 50ms, election: 500ms}
 load: {clients: 32, rate: 400/s, min-rate: 10/s, keys: 64}

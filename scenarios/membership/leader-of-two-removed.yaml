@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: leader-of-two-removed
-title: Remove the leader of two members safely
+title: Safely remove a two-member cluster's leader
 why: >
-  Move the leader first, then remove the member. The other member leads already and needs no election. So no
-  read goes back in time, as it does in leader-of-two-removed-bad.
+  Move the leader first, then remove the member. The other member is already the leader and needs no election, so
+  reads don't go back in time as they do in leader-of-two-removed-bad.
 tags: [membership]
 cluster: {members: 2, heartbeat: 50ms, election: 500ms}
 load: {clients: 32, rate: 400/s, min-rate: 10/s, keys: 64}

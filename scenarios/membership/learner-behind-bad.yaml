@@ -4,9 +4,8 @@ kind: Drill
 name: learner-behind-bad
 title: A learner was promoted too early, then one crash was enough
 why: >
-  etcd promotes a learner that has 90 % of the leader's log, even if it is unreachable. From then on it
-  counts for the quorum, so the next loss stops the cluster. This drill must fail: learner-behind shows the
-  right way.
+  etcd promotes a learner that has 90% of the leader's log, even if it is unreachable. From then on it counts toward
+  the quorum, so the next failure stops the cluster. This drill must fail: learner-behind shows the right way.
 tags: [damage, membership]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, spares: 1, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
@@ -20,7 +19,7 @@ steps:
     size: 64
     as: history
     for: 3s
-    why: a long log, so that 10 % of it is a lot
+    why: a long log, so that 10% of it is many entries
   - break: cut
     member: m4
     as: behind

@@ -4,8 +4,8 @@ kind: Drill
 name: learner-behind
 title: When is it safe to promote a learner?
 why: >
-  A learner should vote only after it has caught up. etcdrill waits until it is a few entries behind and
-  stays there. etcd itself accepts 90 % of the log: see learner-behind-bad.
+  A learner should vote only after it has caught up. etcdrill waits until it is only a few entries behind and stays
+  there. etcd itself accepts 90% of the log: see learner-behind-bad.
 tags: [membership, teaching]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, spares: 1, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}

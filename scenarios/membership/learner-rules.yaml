@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: learner-rules
-title: What can a learner do, and what not?
+title: What can and can't a learner do?
 why: >
-  A learner answers only what it knows alone: serializable reads, its status and a snapshot. It cannot lead,
-  and it cannot be promoted before it has the data. Its /readyz returns 503, so a load balancer that checks
+  A learner only serves what it can answer on its own: serializable reads, its status and a snapshot. It cannot become
+  leader, and it cannot be promoted before it has the data. Its /readyz returns 503, so a load balancer that checks
   readiness sends it no clients.
 tags: [membership, teaching]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.

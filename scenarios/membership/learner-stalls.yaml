@@ -4,9 +4,8 @@ kind: Drill
 name: learner-stalls
 title: A new member never catches up over a slow network
 why: >
-  The log grows faster than the network carries it. The learner is never promoted, and etcdrill gives up
-  after a time limit. Remove the learner: the cluster has not been affected, because a learner does not
-  count for the quorum.
+  The log grows faster than the network can carry it. The learner is never promoted, and etcdrill gives up after a
+  timeout. Remove the learner: the cluster has not been affected, because a learner does not count toward the quorum.
 tags: [membership]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, spares: 1, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
@@ -18,18 +17,18 @@ steps:
     member: m4
     rate: 64KiB
     as: thin
-    why: enough for heartbeats and the writes of clients, but for little more
+    why: enough for heartbeats and client writes, but little else
   - do: seed
     count: 2000
     size: 1KiB
-    why: 2 MiB over a link of 64 KiB per second
+    why: 2 MiB over a 64 KiB/s link
   - parallel:
       - do: member-promote
         member: m4
         lag: 5
         refused: is not promoted
         within: 4s
-        why: a short limit, to keep the drill short
+        why: a short timeout, to keep the drill short
       - check: listing
         member: m4
         learner: true

@@ -4,8 +4,8 @@ kind: Drill
 name: member-back-in
 title: Bring a repaired host back into the cluster
 why: >
-  For etcd a repaired host is a new member with a new name and an empty directory. Add it as a learner, so
-  that it cannot cost the quorum while it copies the data. Promote it when it has caught up.
+  To etcd, a repaired host is a new member with a new name and an empty directory. Add it as a learner, so that it
+  can't break the quorum while it copies the data. Promote it when it has caught up.
 tags: [membership, teaching]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, spares: 1, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
@@ -18,7 +18,7 @@ steps:
     value: blue
   - do: member-remove
     member: m3
-    why: the host goes to repair
+    why: the host goes out for repair
   - check: process
     member: m3
     running: false

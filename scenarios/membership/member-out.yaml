@@ -4,8 +4,8 @@ kind: Drill
 name: member-out
 title: Take a healthy member out for hardware repair
 why: >
-  Move the leader, remove the member, and only then switch its host off. In this order clients notice
-  nothing. If the host starts again with its old disk, the member sees that it was removed and stops.
+  Move the leader, remove the member, and only then power off its host. In this order, clients notice nothing. If the
+  host starts again with its old disk, the member sees that it was removed and stops.
 tags: [membership, teaching]
 cluster: {members: 3}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
@@ -18,7 +18,7 @@ steps:
     value: blue
   - do: move-leader
     to: m2
-    why: a planned move costs milliseconds, an election costs a second
+    why: a planned move costs milliseconds, while an election costs a second
   - do: member-remove
     member: m1
     why: etcd allows it after all three members have been connected for 5 seconds
@@ -26,7 +26,7 @@ steps:
     member: m1
     running: false
     within: 10s
-    why: a removed member stops by itself
+    why: a removed member stops on its own
   - check: listing
     member: m1
     absent: true
@@ -43,7 +43,7 @@ steps:
     within: 5s
   - do: start
     member: m1
-    why: the host is switched on again, with its old disk
+    why: the host is powered on again, with its old disk
   - check: process
     member: m1
     running: false

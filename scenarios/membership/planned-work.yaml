@@ -4,8 +4,8 @@ kind: Drill
 name: planned-work
 title: Grow, restart, defragment and shrink without an outage
 why: >
-  Change one member at a time, the leader last and after a hand-over. Wait until each member has caught up
-  before the next one. The plan shows before each step how many members may fail.
+  Change one member at a time, and the leader last, after a handover. Wait until each member has caught up before
+  moving on. Before each step, the plan shows how many members can fail.
 tags: [membership, teaching]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, spares: 2, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
@@ -44,7 +44,7 @@ steps:
     within: 2m
   - do: shrink
     to: 3
-    why: "repeated: there is nothing left to do"
+    why: "run again: there is nothing left to do"
   - check: members
     voters: 3
     learners: 0

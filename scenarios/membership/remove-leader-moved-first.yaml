@@ -4,7 +4,7 @@ kind: Drill
 name: remove-leader-moved-first
 title: Remove the leader without an election timeout
 why: >
-  Move the leader first, then remove the member. Writes stop for the milliseconds of a hand-over, not for an
+  Move the leader first, then remove the member. Writes stop for the few milliseconds a handover takes, not for an
   election timeout. Compare the outage with remove-leader.
 tags: [membership, teaching]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
@@ -15,7 +15,7 @@ steps:
     to: m1
   - do: move-leader
     to: m2
-    why: the additional command
+    why: the extra command
   - do: member-remove
     member: m1
   - check: process

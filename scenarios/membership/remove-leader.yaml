@@ -4,8 +4,8 @@ kind: Drill
 name: remove-leader
 title: Why did writes stop when we removed the leader?
 why: >
-  etcd removes a leader at once. The other members notice it only after an election timeout, and until then
-  no write is accepted. Move the leader first: see remove-leader-moved-first.
+  etcd removes a leader immediately. The other members only notice after an election timeout, and until then no write
+  is accepted. Move the leader first: see remove-leader-moved-first.
 tags: [membership, teaching]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, flags: {strict-reconfig-check: "false"}}

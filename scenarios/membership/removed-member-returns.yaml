@@ -2,7 +2,7 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: removed-member-returns
-title: "A removed member starts again: does it do harm?"
+title: "A removed member restarts: does it do any harm?"
 why: >
   The member was down when it was removed, so its disk still has the old member list. The other members tell
   it about the removal, and it stops. The leader and the term do not change.

@@ -2,11 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: replace-all-one-by-one
-title: Replace all three members, one after the other
+title: Replace all three members, one at a time
 why: >
-  New hosts or new disks for the whole cluster. For each member: move the leader, remove the member, add it
-  again with an empty directory, promote it. It stays the same cluster, and clients notice only the
-  hand-overs.
+  The whole cluster gets new hosts or new disks. For each member: move the leader, remove the member, re-add it with
+  an empty directory, promote it. It stays the same cluster, and clients notice only the handovers.
 tags: [membership]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
@@ -23,7 +22,7 @@ steps:
   - break: crash
     member: m1
     as: off
-    why: the first host is switched off before its member is removed
+    why: the first host is powered off before its member is removed
   - do: member-remove
     member: m1
   - do: member-add

@@ -4,9 +4,8 @@ kind: Drill
 name: replace-dead-member
 title: 'Adding a replacement is refused: "unhealthy cluster"'
 why: >
-  One of three members is dead. etcd refuses to add another, even as a learner, because the larger cluster
-  would need all members that are left. Remove the dead member first: its name and ID are in the member
-  list.
+  One of three members is dead. etcd refuses to add another, even as a learner, because the larger cluster would need
+  every remaining member. Remove the dead member first: its name and ID are in the member list.
 tags: [membership, teaching]
 cluster: {members: 3, spares: 1, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
@@ -32,7 +31,7 @@ steps:
     accepted: true
     within: 5s
     for: 5500ms
-    why: two of three serve. Longer than 5 seconds, so that etcd counts their connection as stable
+    why: two of three are serving. Longer than 5 seconds, so that etcd counts their connection as stable
   - do: member-add
     member: m4
     start: false

@@ -4,8 +4,8 @@ kind: Drill
 name: shrink-three-to-one
 title: Shrink from three members to one under load
 why: >
-  Remove one member at a time, the leader last. Both of the last two members must be healthy for the step
-  from two to one. If one of them is dead, no member can be removed.
+  Remove one member at a time, the leader last. To go from two to one, both remaining members must be healthy. If one
+  of them is dead, no member can be removed.
 tags: [membership]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}

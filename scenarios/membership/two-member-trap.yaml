@@ -2,11 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: two-member-trap
-title: One of two members died, and even its removal fails
+title: One of two members died, and even removing it fails
 why: >
-  A cluster of two needs both members for every write, also for a change of the member list. Remove a member
-  only while both are healthy. After a full stop start both at the same time, because neither gets ready
-  alone.
+  A two-member cluster needs both members for every write, including membership changes. Remove a member only while
+  both are healthy. After a full shutdown, start both at the same time, because neither becomes ready on its own.
 tags: [membership, teaching]
 cluster: {members: 2, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
@@ -31,7 +30,7 @@ steps:
     accepted: true
     through: m1
     within: 5s
-    why: m1 still returns its own data, which may be old
+    why: m1 still returns its own data, which may be stale
   - do: member-remove
     member: m2
     refused: deadline exceeded

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: wipe-and-restart
-title: A member lost its disk and panics at every start
+title: A member lost its disk and panics on every start
 why: >
-  The other members remember that it has acknowledged entries, so it must not return empty. With the state
-  `new` it refuses to start, and with `existing`, the usual advice, it panics. Remove it and add it again:
-  it gets a new ID and the data of the others.
+  The other members remember that it has acknowledged entries, so it must not come back empty. With cluster state
+  `new` it refuses to start, and with `existing`, the usual advice, it panics. Remove it and re-add it: it gets a new
+  ID and copies the data from the others.
 tags: [membership, teaching]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
@@ -47,7 +47,7 @@ steps:
     member: m3
   - do: member-add
     member: m3
-    why: what the failed starts left is moved aside first
+    why: leftovers from the failed starts are moved aside first
   - do: member-promote
     member: m3
   - heal: wiped

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: wiped-majority-as-new-bad
-title: The cluster is healthy, but all data is gone
+title: The cluster is healthy, but all the data is gone
 why: >
-  Two of three members lost their disks and were started as a new cluster, which has the old IDs but no
-  data. The third member joins them with other data, and there is no alarm. This drill must fail:
-  wiped-majority-as-new shows the right way.
+  Two of three members lost their disks and were started as a new cluster, which has the old IDs but no data. The
+  third member joins them with different data, and there is no alarm. This drill must fail: wiped-majority-as-new
+  shows the right way.
 tags: [damage, membership]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
@@ -58,5 +58,5 @@ steps:
     key: color
     is: blue
     through: all
-    why: "the damage: the value is missing or there, depending on the member"
+    why: "the damage: the value is missing or present, depending on the member"
 end: {skip: "the drill ends with the damage"}

@@ -4,9 +4,8 @@ kind: Drill
 name: wiped-majority-as-new
 title: Two of three disks are lost and the third member is down
 why: >
-  Only the third member has the data. If the two others were started first, as `new`, they would form a
-  healthy but empty cluster. Start the third member first, force a new cluster from it, and add the others
-  as learners.
+  Only the third member has the data. If the other two were started first, as `new`, they would form a healthy but
+  empty cluster. Start the third member first, force a new cluster from it, and add the others as learners.
 tags: [membership]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
@@ -40,7 +39,7 @@ steps:
   - check: quorum
     lost: true
     for: 1s
-    why: one of three is no majority
+    why: one of three is not a majority
   - do: force-new-cluster
     member: m3
   - check: value

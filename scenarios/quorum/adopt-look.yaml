@@ -4,9 +4,9 @@ kind: Drill
 name: adopt-look
 title: Is my cluster healthy enough for a drill?
 why: >
-  A drill needs a healthy cluster: one leader, a quorum, no alarm, equal data on all members. This drill
-  only reads, so it is safe on a production cluster. By default it inspects the members that run as the unit
-  etcd on the hosts of the inventory.
+  A drill needs a healthy cluster: one leader, a quorum, no alarms, and identical data on all members. This drill only
+  reads, so it is safe on a production cluster. By default it inspects the members that run as the etcd unit on the
+  inventory's hosts.
 tags: [adopt]
 cluster:
   adopt:
@@ -27,7 +27,7 @@ steps:
   - check: revision
     equal: true
     within: 10s
-    why: no member stays behind
+    why: no member is lagging
   - check: members
     learners: 0
     equal: hash

@@ -34,7 +34,7 @@ steps:
     through: m3
     serializable: true
     within: 10s
-    why: a serializable read shows what m3 itself knows
+    why: a serializable read shows m3's own data
   - check: lag
     member: m3
     max: 20

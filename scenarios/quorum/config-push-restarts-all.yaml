@@ -4,9 +4,9 @@ kind: Drill
 name: config-push-restarts-all
 title: Why did one config change stop the whole cluster?
 why: >
-  A tool writes a new setting to all members and restarts them at the same time, so the quorum is lost.
-  Polite stops make it worse: each leader hands over to a member that is stopping too, and the last one
-  waits over 5 seconds for a successor. Restart one member at a time instead: see config-push-rolling.
+  A tool writes a new setting to all members and restarts them at the same time, so the quorum is lost. Graceful
+  shutdowns make it worse: each leader hands over to a member that is stopping too, and the last one waits over 5
+  seconds for a successor. Restart one member at a time instead: see config-push-rolling.
 tags: [quorum, teaching]
 cluster: {members: 3, heartbeat: 10ms, election: 100ms}
 # No watches: a member that gets SIGTERM waits 5 seconds and more for open ones.

@@ -4,8 +4,8 @@ kind: Drill
 name: config-push-rolling
 title: Change a setting on all members without an outage
 why: >
-  Each member is ready again before the next one restarts, so two of three serve at every moment. A leader
-  that is stopped politely hands over first, so clients notice only milliseconds. Compare the outage with
+  Each member is ready again before the next one restarts, so two of three are serving at all times. A leader that is
+  stopped gracefully hands over first, so clients only see a pause of milliseconds. Compare the outage with
   config-push-restarts-all.
 tags: [quorum, teaching]
 cluster: {members: 3, heartbeat: 10ms, election: 100ms}

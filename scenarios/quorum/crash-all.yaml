@@ -4,8 +4,8 @@ kind: Drill
 name: crash-all
 title: "All members are killed at once: is any write lost?"
 why: >
-  No. A write is acknowledged only after a majority has synced it to its log, so it is there when the
-  members are back. This drill kills processes, for a power cut see power-off.
+  No. A write is acknowledged only after a majority has synced it to its log, so it is still there when the members
+  come back. This drill kills processes; for a power failure, see power-off.
 tags: [quorum]
 cluster: {members: 3, heartbeat: 10ms, election: 100ms}
 load: {clients: 8, rate: 400/s, min-rate: 10/s, keys: 64, reads: 0.1, warmup: 1s}

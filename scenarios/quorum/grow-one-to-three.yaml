@@ -4,9 +4,9 @@ kind: Drill
 name: grow-one-to-three
 title: Grow a cluster from one member to three
 why: >
-  A single member gets a peer URL that others can reach, and two members join. Each new member joins as a
-  learner, so the quorum is never at risk. The single steps are drills too: single-member, make-clusterable,
-  unsafe-pair and one-of-three-dies.
+  A single member gets a peer URL that others can reach, and two members join. Each new member joins as a learner, so
+  the quorum is never at risk. The individual steps are drills too: single-member, make-clusterable, unsafe-pair and
+  one-of-three-dies.
 tags: [quorum, teaching]
 cluster: {members: 1, spares: 3, peers: loopback, heartbeat: 50ms, election: 500ms}
 # No watches: a member that gets SIGTERM waits 5 seconds and more for open ones.
@@ -27,7 +27,7 @@ steps:
     within: 10s
   - do: member-add
     member: m2
-    why: as a learner, because a second voter that is not running yet would cost the quorum
+    why: as a learner, because a second voter that is not running yet would break the quorum
   - check: members
     voters: 1
     learners: 1
@@ -44,7 +44,7 @@ steps:
   - break: crash
     member: m2
     as: pair
-    why: the quorum of two members is two
+    why: with two members, the quorum is two
   - check: writes
     refused: true
   - heal: pair
@@ -54,7 +54,7 @@ steps:
   - do: member-add
     member: m3
     within: 20s
-    why: with two voters or more, etcd wants them connected for 5 seconds before it adds another
+    why: with two or more voters, etcd requires them to be connected for 5 seconds before it adds another
   - do: member-promote
     member: m3
   - check: members
@@ -67,7 +67,7 @@ steps:
     member: m2
     permanent: true
     as: fire
-    why: the quorum of three members is two, so one may be lost for good
+    why: with three members, the quorum is two, so one can be lost for good
   - check: writes
     accepted: true
     within: 10s

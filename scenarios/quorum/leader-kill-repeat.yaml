@@ -4,8 +4,8 @@ kind: Drill
 name: leader-kill-repeat
 title: How long does a failover take? Kill 15 leaders
 why: >
-  Election timeouts are random, so each failover takes a different time. One measurement says little. The
-  report lists all 15 outages, and no acknowledged write may be lost in any of them.
+  Election timeouts are random, so each failover takes a different amount of time, and one measurement doesn't tell
+  you much. The report lists all 15 outages, and no acknowledged write may be lost in any of them.
 tags: [quorum]
 cluster: {members: 3, heartbeat: 10ms, election: 100ms}
 load: {clients: 4, rate: 200/s, min-rate: 10/s, keys: 64, warmup: 1s}

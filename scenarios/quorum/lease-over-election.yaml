@@ -4,8 +4,8 @@ kind: Drill
 name: lease-over-election
 title: Why does a lease outlive its TTL after a failover?
 why: >
-  Only the leader counts the time of a lease, and by default it does not share how much is left. A new
-  leader starts again with the full TTL. So a lease can live longer than its TTL, but never shorter.
+  Only the leader tracks a lease's remaining time, and by default it does not share it with the followers. A new
+  leader starts over with the full TTL. So a lease can live longer than its TTL, but never shorter.
 tags: [quorum, teaching]
 cluster: {members: 3}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
@@ -19,7 +19,7 @@ steps:
     name: worker
     at-most: 2s
     within: 10s
-    why: half of the TTL is used
+    why: half of the TTL has elapsed
   - break: crash
     member: leader
     as: leader-dies
@@ -36,7 +36,7 @@ steps:
     key: alive/worker
     is: blue
     for: 2500ms
-    why: the key outlives the first TTL
+    why: the key outlives the original TTL
   - heal: leader-dies
 expect:
   - outage.leader-dies < 5s

@@ -4,9 +4,9 @@ kind: Drill
 name: lock-is-not-mutex
 title: "Two clients hold the same lock: how is that possible?"
 why: >
-  A lock in etcd lives as long as its holder renews a lease. A client that pauses too long loses the lock
-  without noticing it, and continues beside the next holder. Guard each write with a transaction that
-  compares the lock (fencing).
+  An etcd lock lives as long as its holder renews a lease. A client that pauses too long loses the lock without
+  noticing, and carries on alongside the next holder. Guard each write with a transaction that checks the lock
+  (fencing).
 tags: [quorum, teaching]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:

@@ -4,8 +4,8 @@ kind: Drill
 name: make-clusterable
 title: "No member can join: the peer URL is on loopback"
 why: >
-  Other members cannot reach a peer URL on loopback. The URL is in the configuration and also in the member
-  list, so change both and restart the member. It keeps its data and its ID, and a second member can join.
+  Other members cannot reach a peer URL on loopback. The URL is in the configuration as well as the member list, so
+  change both and restart the member. It keeps its data and its ID, and a second member can join.
 tags: [quorum, teaching]
 cluster: {members: 1, spares: 1, peers: loopback, heartbeat: 50ms, election: 500ms}
 # No watches: a member that gets SIGTERM waits 5 seconds and more for open ones.

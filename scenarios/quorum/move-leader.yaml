@@ -4,15 +4,15 @@ kind: Drill
 name: move-leader
 title: Move the leader before maintenance
 why: >
-  The old leader tells the new one to start its election at once. The members do not wait for an election
-  timeout, so writes stop for milliseconds instead of a second. Move the leader before you restart its host.
+  The old leader tells the new one to start its election immediately. The members do not wait for an election timeout,
+  so writes stop for milliseconds instead of a second. Move the leader before you restart its host.
 tags: [quorum, teaching]
 cluster: {members: 3}
 load: {clients: 4, rate: 200/s, min-rate: 10/s, keys: 64}
 steps:
   - do: move-leader
     to: m1
-    why: a known start
+    why: a known starting point
   - check: leader
     is: m1
   - do: move-leader

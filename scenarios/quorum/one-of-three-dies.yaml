@@ -4,8 +4,8 @@ kind: Drill
 name: one-of-three-dies
 title: Replace a member that is lost for good
 why: >
-  Two of three members keep serving, but the next loss would stop them. Remove the dead member first, then
-  add a new one as a learner and promote it. Between the two steps the quorum is two of two.
+  Two of three members keep serving, but the next failure would stop them. Remove the dead member first, then add a
+  new one as a learner and promote it. Between the two steps the quorum is two of two.
 tags: [quorum, teaching]
 cluster: {members: 3, spares: 1, heartbeat: 10ms, election: 100ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
@@ -30,7 +30,7 @@ steps:
   - do: member-add
     member: m4
     within: 20s
-    why: etcd wants all voters connected for 5 seconds before it adds another
+    why: etcd requires all voters to be connected for 5 seconds before it adds another
   - do: member-promote
     member: m4
   - check: members

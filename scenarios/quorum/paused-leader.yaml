@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: paused-leader
-title: Does a frozen leader answer reads with old data?
+title: Does a frozen leader serve stale reads?
 why: >
-  A frozen leader still believes that it leads when it continues, and requests are waiting in its sockets.
-  It must not answer them from old data. Some releases did (etcd issue 20418), so the drill checks every
-  read around that moment.
+  When a frozen leader resumes, it still believes it is the leader, and requests are waiting in its sockets. It must
+  not answer them with stale data. Some versions did (etcd issue 20418), so the drill checks every read around that
+  moment.
 tags: [quorum, teaching]
 cluster: {members: 3, heartbeat: 10ms, election: 100ms}
 load: {clients: 8, rate: 400/s, min-rate: 10/s, keys: 16, reads: 0.6, timeout: 2s, warmup: 1s}

@@ -4,8 +4,8 @@ kind: Drill
 name: put-get
 title: Write one value and read it through every member
 why: >
-  A client may use any member. Followers forward writes to the leader and ask it before they answer a read.
-  So all members return the same value at the same revision.
+  A client may use any member. Followers forward writes to the leader and check with it before they answer a read. So
+  all members return the same value at the same revision.
 tags: [quorum, teaching]
 cluster: {members: 3, heartbeat: 10ms, election: 100ms}
 steps:

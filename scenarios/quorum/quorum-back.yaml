@@ -4,8 +4,8 @@ kind: Drill
 name: quorum-back
 title: "Two of three are down: is starting one enough?"
 why: >
-  Without a majority the cluster refuses writes. One of the two dead members is enough to have a quorum
-  again. Every acknowledged write is still there.
+  Without a majority the cluster refuses writes. Starting one of the two dead members is enough to regain quorum.
+  Every acknowledged write is still there.
 tags: [quorum, teaching]
 cluster: {members: 3, heartbeat: 10ms, election: 100ms}
 load: {clients: 4, rate: 200/s, min-rate: 10/s, keys: 32}

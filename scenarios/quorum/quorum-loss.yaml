@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: quorum-loss
-title: "The quorum is lost: what does the last member answer?"
+title: "The quorum is lost: what does the last member serve?"
 why: >
-  Whatever needs a majority times out: writes, linearizable reads, the member list, leases and alarms. The
-  last member still serves its own data: old values, its status, its hash and a snapshot. Take the snapshot
-  before you do anything else.
+  Anything that needs a majority times out: writes, linearizable reads, the member list, leases and alarms. The last
+  member still serves its own data: stale values, its status, its hash and a snapshot. Take the snapshot before you do
+  anything else.
 tags: [quorum, teaching]
 cluster: {members: 3, heartbeat: 10ms, election: 100ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32, reads: 0, probe: 0}
@@ -16,7 +16,7 @@ steps:
     value: blue
   - do: move-leader
     to: m1
-    why: "known names: m1 fails first, then m2, and m3 remains"
+    why: "fixes the order: m1 fails first, then m2, and m3 remains"
   - break: crash
     member: m1
     as: first
@@ -41,12 +41,12 @@ steps:
   - check: leader
     none: true
     within: 10s
-    why: the status of m3 says "no leader"
+    why: m3's status says "no leader"
   - check: watch
     name: strict
     ends: no leader
     within: 10s
-    why: with require-leader etcd ends the watch
+    why: with require-leader, etcd cancels the watch
   - parallel:
       - check: health
         member: m3
@@ -115,7 +115,7 @@ steps:
       - do: snapshot
         member: m3
         file: saved/without-quorum.db
-        why: the start of every recovery without a quorum, while m3 still runs
+        why: the first step of any recovery from quorum loss, while m3 is still running
   - heal: second
   - check: writes
     accepted: true

@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: rejoin-no-disruption
-title: Does a member that returns disturb the leader?
+title: Does a returning member disrupt the leader?
 why: >
-  A follower that is cut off tries to start elections. Without pre-vote its term would grow, and its return
-  would depose a healthy leader. etcd uses pre-vote, so the term and the leader stay.
+  A follower that is cut off tries to start elections. Without pre-vote its term would grow, and its return would
+  depose a healthy leader. etcd uses pre-vote, so the term and the leader don't change.
 tags: [quorum, network]
 cluster: {members: 3}
 load: {clients: 4, rate: 200/s, min-rate: 10/s, keys: 32}

@@ -4,9 +4,9 @@ kind: Drill
 name: restart-without-quorum-bad
 title: "Quorum lost: we restarted the survivor and lost access"
 why: >
-  Before the restart the last member still serves old values and snapshots. After the restart its client
-  port answers nothing until there is a quorum, although /livez returns 200. This drill must fail:
-  restart-without-quorum shows the right way.
+  Before the restart the last member still serves stale values and snapshots. After the restart its client port
+  doesn't respond until there is a quorum, although /livez returns 200. This drill must fail: restart-without-quorum
+  shows the right way.
 tags: [quorum, damage, teaching]
 cluster: {members: 3, heartbeat: 10ms, election: 100ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
@@ -53,6 +53,6 @@ steps:
     accepted: true
     through: m3
     within: 2s
-    why: m3 does not even return old values
+    why: m3 does not even return stale values
 end:
   skip: "the drill ends with the damage"

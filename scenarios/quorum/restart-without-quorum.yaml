@@ -33,9 +33,9 @@ steps:
     serializable: true
     through: m3
     within: 10s
-    why: m3 is not ready, but it still has all data
+    why: m3 is not ready, but it still has all the data
   - heal: second
-    why: a second member brings the quorum back, a restart of m3 does not
+    why: starting a second member restores the quorum; restarting m3 doesn't
   - check: writes
     accepted: true
     within: 10s

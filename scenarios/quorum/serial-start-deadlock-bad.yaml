@@ -2,7 +2,7 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: serial-start-deadlock-bad
-title: The first member never gets ready after a full stop
+title: The first member never gets ready after a full shutdown
 why: >
   A script starts one member and waits until it is ready before it starts the next. A member is ready only
   with a quorum, so the script waits forever. This drill must fail: serial-start-deadlock shows the right

@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: serial-start-deadlock
-title: Start all members after a full stop
+title: Start all members after a full shutdown
 why: >
-  No member is ready before there is a quorum. Start all members at the same time and wait for readiness
-  afterwards. A start one by one waits forever: see serial-start-deadlock-bad.
+  No member is ready before there is a quorum. Start all members at the same time and wait for readiness afterwards.
+  Starting them one by one hangs forever: see serial-start-deadlock-bad.
 tags: [quorum, teaching]
 cluster: {members: 3, heartbeat: 10ms, election: 100ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}

@@ -2,7 +2,7 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: single-member
-title: What does a cluster of one member survive?
+title: What does a single-member cluster survive?
 why: >
   A single member is its own majority, so the cluster is down while the member is down. Acknowledged writes
   are on its disk. They survive a restart and a crash.
@@ -29,7 +29,7 @@ steps:
   - break: crash
     member: leader
     as: only
-    why: a cluster of one tolerates no loss
+    why: a single-member cluster tolerates no failures
   - check: writes
     refused: true
   - heal: only

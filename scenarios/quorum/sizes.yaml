@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: sizes
-title: How many members may fail in a cluster of 5, 4, 3 or 2?
+title: How many members can fail in a cluster of 5, 4, 3 or 2?
 why: >
-  A quorum is more than half of the members. Five members tolerate two losses, four and three tolerate one,
-  two tolerate none. An even size adds a member that can fail, but no tolerance.
+  A quorum is more than half of the members. Five members tolerate two failures, four and three tolerate one, two
+  tolerate none. An even size adds a member that can fail, but no fault tolerance.
 tags: [quorum, teaching]
 cluster: {members: 5, heartbeat: 10ms, election: 100ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32, warmup: 1s}
@@ -48,7 +48,7 @@ steps:
   - check: writes
     accepted: true
     within: 10s
-    why: three of four are a majority, so four tolerate one loss
+    why: three of four are a majority, so four tolerate one failure
   - break: crash
     member: m3
     as: four-two
@@ -74,7 +74,7 @@ steps:
   - check: writes
     accepted: true
     within: 10s
-    why: "two of three are a majority: as many losses as with four"
+    why: "two of three are a majority: three tolerate as many failures as four"
   - break: crash
     member: m2
     as: three-two
@@ -95,7 +95,7 @@ steps:
     as: two-one
   - check: writes
     refused: true
-    why: one of two is no majority
+    why: one of two is not a majority
   - heal: two-one
   - check: writes
     accepted: true

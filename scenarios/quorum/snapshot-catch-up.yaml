@@ -2,7 +2,7 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: snapshot-catch-up
-title: A member was away too long and gets a whole snapshot
+title: A member was down too long and gets a full snapshot
 why: >
   The leader keeps only a limited part of its log. A member that has missed more gets a snapshot of the
   whole database. By default that takes thousands of entries, so this drill shortens the log.
@@ -27,7 +27,7 @@ steps:
     member: m3
     log: applied snapshot
     within: 10s
-    why: the log of m3 shows how it caught up
+    why: m3's log shows how it caught up
   - check: lag
     member: m3
     max: 50

@@ -2,11 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: split-vote
-title: "Four members split in halves: neither side serves"
+title: "Four members split in half: neither side serves"
 why: >
-  Two of four members are no majority, so the leader steps down and neither half elects a new one. Four
-  candidates can also split their votes and must try again. With three or five members one side always has a
-  majority.
+  Two of four members are not a majority, so the leader steps down and neither half elects a new one. Four candidates
+  can also split their votes and have to retry. With three or five members one side always has a majority.
 tags: [quorum, network, teaching]
 cluster: {members: 4, heartbeat: 10ms, election: 100ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32, warmup: 1s}

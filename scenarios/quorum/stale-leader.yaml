@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: stale-leader
-title: "The leader is cut off: does it return old data?"
+title: "The leader is cut off: does it return stale data?"
 why: >
-  The old leader hears no majority any more and steps down. It refuses writes and linearizable reads, so
-  clients get an error instead of old data. A serializable read still returns the old value.
+  The old leader no longer hears from a majority and steps down. It refuses writes and linearizable reads, so clients
+  get an error instead of stale data. A serializable read still returns the old value.
 tags: [quorum, network, teaching]
 cluster: {members: 3}
 load: {clients: 6, rate: 200/s, min-rate: 10/s, keys: 32, reads: 0.5}
@@ -45,7 +45,7 @@ steps:
         refused: true
         through: m1
         for: 500ms
-        why: an error is better than an old value
+        why: an error is better than a stale value
   - check: value
     key: color
     is: blue

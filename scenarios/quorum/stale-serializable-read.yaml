@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: stale-serializable-read
-title: Why does one member return an old value?
+title: Why does one member return a stale value?
 why: >
-  A serializable read is answered by one member from its own data. A follower that is cut off answers at
-  once, but with an old value. Use linearizable reads, the default, if the value must be current.
+  A serializable read is answered by one member from its own data. A follower that is cut off answers immediately, but
+  with a stale value. Use linearizable reads, the default, if the value must be current.
 tags: [quorum, network, teaching]
 cluster: {members: 3, heartbeat: 10ms, election: 100ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
@@ -34,7 +34,7 @@ steps:
     serializable: true
     through: m3
     for: 300ms
-    why: a fast answer, but an old one
+    why: a fast answer, but a stale one
   - check: reads
     refused: true
     through: m3

@@ -55,7 +55,7 @@ steps:
     member: leader
     clients: true
     as: cut-off
-    why: the process runs, but no member or client reaches it
+    why: the process is running, but no member or client can reach it
   - check: leader
     changed: true
     within: 10s

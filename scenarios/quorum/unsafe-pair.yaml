@@ -4,9 +4,8 @@ kind: Drill
 name: unsafe-pair
 title: Why are two members worse than one?
 why: >
-  The quorum of two members is two, so the loss of either one stops the cluster. The other member refuses
-  writes and linearizable reads. It cannot even remove the dead member, so the only way back is to start
-  that member again.
+  With two members the quorum is two, so losing either one stops the cluster. The other member refuses writes and
+  linearizable reads. It cannot even remove the dead member, so the only way back is to start that member again.
 tags: [quorum, teaching]
 cluster: {members: 2, heartbeat: 10ms, election: 100ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
@@ -26,7 +25,7 @@ steps:
       - do: member-remove
         member: m2
         refused: deadline exceeded
-        why: a change of the member list needs a quorum too
+        why: a membership change needs a quorum too
   - check: value
     key: color
     is: blue

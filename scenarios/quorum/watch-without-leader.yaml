@@ -4,9 +4,9 @@ kind: Drill
 name: watch-without-leader
 title: A watch is silent after the quorum is lost
 why: >
-  A watch on a member without a leader gets no events and no error, so the client cannot see the outage.
-  With require-leader etcd ends the watch, and the client can connect to another member. When the quorum is
-  back, both watches get every event.
+  A watch on a member without a leader gets no events and no error, so the client cannot see the outage. With
+  require-leader, etcd cancels the watch, and the client can connect to another member. When the quorum is back, both
+  watches get every event.
 tags: [quorum, teaching]
 cluster: {members: 3, heartbeat: 10ms, election: 100ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
@@ -56,7 +56,7 @@ steps:
     through: m3
     require-leader: true
     from-revision: 1
-    why: the client opens the watch again and asks for all events since revision 1
+    why: the client reopens the watch and asks for all events since revision 1
   - do: put
     key: order/2
     value: green

@@ -4,8 +4,8 @@ kind: Drill
 name: backup-destroy-restore
 title: "The only member is lost: restore it on another host"
 why: >
-  A cluster of one member loses its host. The snapshot is restored on a new host, as a new cluster that the
-  old host cannot join. All writes before the snapshot are back, and all later ones are lost.
+  A single-member cluster loses its host. The snapshot is restored on a new host, as a new cluster that the old host
+  cannot join. All writes before the snapshot are back, and all later ones are lost.
 tags: [recovery, teaching]
 cluster: {members: 1, spares: 1, heartbeat: 50ms, election: 500ms}
 steps:

@@ -2,11 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: backup-off-host
-title: The host is lost, and its backup too
+title: The host is lost, and so is its backup
 why: >
-  A snapshot beside the data is lost together with the host. `snapshot-save` stores it on another machine
-  and verifies it there. The newest one is encrypted and its key is lost, so the drill restores an older one
-  by its name.
+  A snapshot stored next to the data is lost along with the host. `snapshot-save` stores it on another machine and
+  verifies it there. The newest one is encrypted and its key is lost, so the drill restores an older one by name.
 tags: [recovery]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
@@ -56,7 +55,7 @@ steps:
   - check: snapshot
     snapshot: noon
     live: true
-    why: all data of the snapshot is back
+    why: all the data in the snapshot is back
   - check: value
     key: clock
     is: "12:00"

@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: backup-schedule
-title: Which snapshots does a clean-up keep?
+title: Which snapshots does a cleanup keep?
 why: >
-  `snapshot-prune` deletes old snapshots, but never the newest valid one. A damaged snapshot does not count,
-  nor does one that can no longer be decrypted. Verify stored snapshots regularly, and not only when you need them.
+  `snapshot-prune` deletes old snapshots, but never the newest valid one. A damaged snapshot does not count, nor does
+  one that can no longer be decrypted. Verify stored snapshots regularly, not just when you need them.
 tags: [recovery]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: boot-check-different-bumps
-title: The corruption check misses different revisions
+title: The corruption check misses a revision mismatch
 why: >
-  All members were restored from the same snapshot, but one with another `--bump-revision`. The initial
-  corruption check compares hashes at a common revision, and there is none, so all members start. Compare
-  their revisions, and restore all members with the same bump.
+  All members were restored from the same snapshot, but one with a different `--bump-revision`. The initial corruption
+  check compares hashes at a common revision, and there is none, so all members start. Compare their revisions, and
+  restore all members with the same bump.
 tags: [recovery]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {feature-gates: "InitialCorruptCheck=true"}}
 steps:
@@ -37,11 +37,11 @@ steps:
   - check: members
     healthy: 3
     within: 3m
-    why: the initial corruption check has found nothing
+    why: the initial corruption check found nothing
   - check: process
     member: all
     log: starting initial corruption check
-    why: the check was made
+    why: the check did run
   - check: writes
     accepted: true
     through: all
@@ -61,7 +61,7 @@ steps:
   - check: members
     differ: hash
     within: 1m
-    why: only a comparison of the hashes shows it
+    why: only comparing the hashes reveals it
   - do: restore
     from: m1
     file: saved/first.db

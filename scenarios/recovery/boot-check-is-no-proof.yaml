@@ -4,9 +4,9 @@ kind: Drill
 name: boot-check-is-no-proof
 title: The corruption check passed, but the data differs
 why: >
-  A member that starts with the initial corruption check, as in kubeadm, compares its data with the others.
-  If all members start at the same time, there is nothing to compare with, so three different snapshots
-  start without an error. Compare the hashes of all members after a restore.
+  A member that starts with the initial corruption check, as in kubeadm, compares its data with the others. If all
+  members start at the same time, there is nothing to compare with, so three different snapshots start without an
+  error. Compare all members' hashes after a restore.
 tags: [recovery]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {feature-gates: "InitialCorruptCheck=true"}}
 steps:
@@ -53,11 +53,11 @@ steps:
   - check: members
     healthy: 3
     within: 20s
-    why: the initial corruption check has found nothing
+    why: the initial corruption check found nothing
   - check: process
     member: all
     log: starting initial corruption check
-    why: the check was made
+    why: the check did run
   - check: writes
     accepted: true
     through: all

@@ -4,9 +4,9 @@ kind: Drill
 name: copy-of-running-dir-bad
 title: A member panics after its directory was restored from a copy
 why: >
-  The copy takes the member back in time: it has lost entries that it had acknowledged, so it panics at
-  every start. With two such members acknowledged writes would be lost. This drill must fail:
-  copy-of-running-dir shows the right way.
+  The copy takes the member back in time: it has lost entries that it had acknowledged, so it panics on every start.
+  With two such members acknowledged writes would be lost. This drill must fail: copy-of-running-dir shows the right
+  way.
 tags: [damage, recovery]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
@@ -20,7 +20,7 @@ steps:
     member: m3
     from: data
     to: nightly
-    why: copied while etcd is running, as a backup of the whole host does
+    why: copied while etcd is running, as a full host backup would be
   - do: seed
     count: 200
     size: 64

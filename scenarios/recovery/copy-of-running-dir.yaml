@@ -4,8 +4,8 @@ kind: Drill
 name: copy-of-running-dir
 title: Is a copy of the data directory a backup?
 why: >
-  No. The copy has no checksum, and a member that starts from it can lose acknowledged writes. Replace a
-  lost member by an empty one, and save snapshots for the day when all members are lost.
+  No. The copy has no checksum, and a member that starts from it can lose acknowledged writes. Replace a lost member
+  with an empty one, and save snapshots for the day when all members are lost.
 tags: [recovery]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
@@ -19,7 +19,7 @@ steps:
     member: m3
     from: data
     to: nightly
-    why: copied while etcd is running, as a backup of the whole host does
+    why: copied while etcd is running, as a full host backup would be
   - do: seed
     count: 200
     size: 64

@@ -4,8 +4,8 @@ kind: Drill
 name: db-copy-restore
 title: "Only a database file is left: can I restore it?"
 why: >
-  Yes, but the file member/snap/db has no checksum and lacks the writes that were only in the WAL. etcdrill
-  restores it only if you say that it is such a copy. The report counts the lost writes.
+  Yes, but the file member/snap/db has no checksum and is missing the writes that were only in the WAL. etcdrill
+  restores it only if you confirm that it is such a copy. The report counts the lost writes.
 tags: [recovery]
 # The database is committed once a minute, so that the last writes are only in the WAL.
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {backend-batch-interval: "60000000000", backend-batch-limit: "1000000"}}

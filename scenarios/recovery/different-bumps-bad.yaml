@@ -4,9 +4,8 @@ kind: Drill
 name: different-bumps-bad
 title: Clients see older data on one member after a restore
 why: >
-  The members were restored from the same snapshot, but one with another `--bump-revision`. All are healthy,
-  but a client that changes its endpoint goes back in time. This drill must fail: different-bumps shows the
-  right way.
+  The members were restored from the same snapshot, but one with a different `--bump-revision`. All are healthy, but a
+  client that switches endpoints goes back in time. This drill must fail: different-bumps shows the right way.
 tags: [damage, recovery]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:

@@ -4,9 +4,9 @@ kind: Drill
 name: different-bumps
 title: Restore all members with the same revision bump
 why: >
-  etcdrill decides the bump once and writes it to the journal before the first step. So it is the same on
-  all hosts, even if the restore is interrupted and resumed. The restored databases are compared before they
-  replace the old ones.
+  etcdrill chooses the bump once and writes it to the journal before the first step, so it is the same on all hosts,
+  even if the restore is interrupted and resumed. The restored databases are compared before they replace the old
+  ones.
 tags: [recovery]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
@@ -25,7 +25,7 @@ steps:
     force: true
     cut: 6
     within: 60s
-    why: killed while the databases are restored
+    why: killed while the databases are being restored
   - do: resume
     within: 60s
   - check: revision

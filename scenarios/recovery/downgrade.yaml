@@ -2,11 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: downgrade
-title: Downgrade by one minor release and upgrade again
+title: Downgrade by one minor version and upgrade again
 why: >
-  An older etcd refuses data from a newer release. So etcd first has to convert the data of all members, and
-  only then may the binaries be replaced, one member at a time. Name the older release:
-  --set ETCD_36=3.6.17.
+  An older etcd refuses data from a newer version. So etcd first has to convert the data on all members, and only then
+  can the binaries be replaced, one member at a time. Specify the older version: --set ETCD_36=3.6.17.
 tags: [versions, upgrade]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 # No watches: a member that gets SIGTERM waits 5 seconds and more for open ones.
@@ -24,7 +23,7 @@ steps:
     down: true
     cut: 5
     within: 5m
-    why: killed when the data is converted and no binary has been replaced
+    why: killed after the data is converted and before any binary is replaced
   - do: rollback
     within: 2m
     why: cancels the downgrade

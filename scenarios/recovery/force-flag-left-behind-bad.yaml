@@ -4,9 +4,8 @@ kind: Drill
 name: force-flag-left-behind-bad
 title: Members disappear whenever one member restarts
 why: >
-  `--force-new-cluster` was used to recover the cluster and then stayed in the configuration. At every
-  restart the member removes all other members again. This drill must fail: force-flag-left-behind shows the
-  right way.
+  `--force-new-cluster` was used to recover the cluster and then left in the configuration. On every restart the
+  member removes all other members again. This drill must fail: force-flag-left-behind shows the right way.
 tags: [damage, recovery]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
@@ -25,7 +24,7 @@ steps:
     voters: 1
     healthy: 1
     within: 15s
-    why: m1 serves alone
+    why: m1 is serving on its own
   - do: member-add
     member: m2
     learner: true

@@ -4,9 +4,9 @@ kind: Drill
 name: force-flag-left-behind
 title: Recover from one member and remove the force flag
 why: >
-  `--force-new-cluster` works at every start, so it must not stay in the configuration. etcdrill removes the
-  flag, restarts the member without it and verifies both. An even safer way is to force only a copy of the
-  data: see survivor-quarantine.
+  `--force-new-cluster` takes effect on every start, so it must not stay in the configuration. etcdrill removes the
+  flag, restarts the member without it and verifies both. An even safer way is to force only a copy of the data: see
+  survivor-quarantine.
 tags: [recovery]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:

@@ -27,7 +27,7 @@ steps:
   - check: writes
     accepted: true
     within: 10s
-    why: m1 serves, without any error
+    why: m1 is serving, with no errors
   - check: value
     key: color
     is: blue

@@ -4,8 +4,8 @@ kind: Drill
 name: force-new-cluster-loses
 title: "All members crashed: how do I start without data loss?"
 why: >
-  Start a majority of the members with their original data directories. Together they find out what was
-  committed, so no acknowledged write is lost. You need neither a restore nor `--force-new-cluster`: see
+  Start a majority of the members with their original data directories. Together they work out what was committed, so
+  no acknowledged write is lost. You need neither a restore nor `--force-new-cluster`: see
   force-new-cluster-loses-bad.
 tags: [recovery, quorum]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {backend-batch-interval: "60000000000", backend-batch-limit: "1000000"}}

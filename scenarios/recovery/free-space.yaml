@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: free-space
-title: Free space after the quota is used up
+title: Free up space after hitting the quota
 why: >
-  `free-space` compacts, defragments one member at a time with the leader last, disarms the alarm and
-  verifies that it does not return. If the operation is interrupted, `resume` continues it. If too little
-  space can be freed, it fails and names the largest prefixes.
+  `free-space` compacts, defragments one member at a time with the leader last, disarms the alarm and verifies that it
+  does not return. If the operation is interrupted, `resume` continues it. If too little space can be freed, it fails
+  and lists the largest prefixes.
 tags: [disk, quota, recovery]
 cluster: {members: 3, quota: 16MiB, heartbeat: 50ms, election: 500ms}
 steps:

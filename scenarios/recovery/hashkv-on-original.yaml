@@ -4,8 +4,8 @@ kind: Drill
 name: hashkv-on-original
 title: Compute the hash of a snapshot without damaging it
 why: >
-  `etcdutl hashkv` changes the file that it reads, so run it on a restored copy. Without a revision bump the
-  hash is that of the members at the same revision. `snapshot-save` does all of this automatically.
+  `etcdutl hashkv` changes the file that it reads, so run it on a restored copy. Without a revision bump the hash
+  matches the members' hash at the same revision. `snapshot-save` does all of this automatically.
 tags: [recovery]
 cluster: {members: 1, heartbeat: 50ms, election: 500ms}
 steps:

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: host-dies-midway
-title: The new host fails while it replaces a member
+title: The new host fails during a member replacement
 why: >
-  etcdrill is killed when the new member has joined as a learner, and then the new host fails too. `resume`
-  waits for it until the time limit, reports the failed step and rolls back. The three old members keep
-  serving, and the operation works when the host is back.
+  etcdrill is killed once the new member has joined as a learner, and then the new host fails too. `resume` waits for
+  it until the timeout, reports the failed step and rolls back. The three old members keep serving, and the operation
+  succeeds once the host is back.
 tags: [recovery, membership, network]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, spares: 1, flags: {strict-reconfig-check: "false"}}
@@ -20,7 +20,7 @@ steps:
     catch-up: 10s
     cut: 7
     within: 3m
-    why: killed when m4 runs as a learner
+    why: killed while m4 is running as a learner
   - check: listing
     member: m4
     learner: "true"
@@ -29,7 +29,7 @@ steps:
     member: m4
     clients: true
     as: dead
-    why: no other member or client reaches m4
+    why: no other member or client can reach m4
   - do: seed
     count: 30000
     size: 16

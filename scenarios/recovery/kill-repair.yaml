@@ -4,8 +4,8 @@ kind: Drill
 name: kill-repair
 title: etcdrill is killed while it repairs a member
 why: >
-  Before the wrong member is removed, the repair can be rolled back. After that it can only be resumed,
-  because a removed member cannot return with its old data. Its old data is kept on its host.
+  Before the corrupt member is removed, the repair can be rolled back. After that it can only be resumed, because a
+  removed member cannot return with its old data. Its old data is kept on its host.
 tags: [disk, recovery]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
@@ -27,7 +27,7 @@ steps:
   - do: repair
     cut: 4
     within: 2m
-    why: killed when m3 is stopped and not yet removed
+    why: killed when m3 is stopped but not yet removed
   - check: process
     member: m3
     running: false

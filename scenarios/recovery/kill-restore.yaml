@@ -4,9 +4,8 @@ kind: Drill
 name: kill-restore
 title: etcdrill is killed during a restore
 why: >
-  The members are stopped, and their data is partly replaced. Every step was in the journal before it began,
-  so the restore can be resumed or rolled back. After a rollback the old cluster is back, with its ID and
-  all acknowledged writes.
+  The members are stopped, and their data is partly replaced. Every step is journaled before it starts, so the restore
+  can be resumed or rolled back. After a rollback the old cluster is back, with its ID and all acknowledged writes.
 tags: [recovery, teaching]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
@@ -23,17 +22,17 @@ steps:
     member: m3
     as: marker
     for: 200ms
-    why: "sets the point with which `cluster: same` compares"
+    why: "sets the baseline for `cluster: same`"
   - do: restore
     from: m2
     file: saved/first.db
     force: true
     cut: 8
     within: 60s
-    why: killed while the restored data replaces the old data
+    why: killed while the restored data is replacing the old data
   - check: writes
     refused: true
-    why: neither the old nor the new cluster serves
+    why: neither the old nor the new cluster is serving
   - do: rollback
     within: 60s
     cut: 12
@@ -63,7 +62,7 @@ steps:
     within: 60s
   - do: resume
     within: 60s
-    why: this time the restore is completed
+    why: this time the restore runs to completion
   - check: members
     healthy: 3
     equal: hash

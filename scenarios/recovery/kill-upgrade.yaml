@@ -4,9 +4,8 @@ kind: Drill
 name: kill-upgrade
 title: etcdrill is killed during an upgrade
 why: >
-  Some members run the new release and some the old one, and the cluster keeps serving. The journal shows
-  which member is next, so the upgrade can be resumed or rolled back. Name the older
-  release: --set ETCD_36=3.6.17.
+  Some members run the new version and some the old one, and the cluster keeps serving. The journal shows which member
+  is next, so the upgrade can be resumed or rolled back. Specify the older version: --set ETCD_36=3.6.17.
 tags: [versions, upgrade, recovery]
 cluster: {members: 3, etcd: "${var:ETCD_36}", heartbeat: 50ms, election: 500ms}
 # No watches: a member that gets SIGTERM waits 5 seconds and more for open ones.
@@ -18,7 +17,7 @@ steps:
   - do: upgrade
     cut: 6
     within: 3m
-    why: killed while the first binary is replaced
+    why: killed while the first binary is being replaced
   - check: writes
     accepted: true
     within: 10s
@@ -44,7 +43,7 @@ steps:
   - do: resume
     cut: 14
     within: 3m
-    why: killed again when both releases are running
+    why: killed again while both versions are running
   - check: writes
     accepted: true
     within: 10s
@@ -64,7 +63,7 @@ steps:
     within: 10s
   - do: upgrade
     within: 1m
-    why: "repeated: there is nothing left to do"
+    why: "run again: there is nothing left to do"
 expect:
   - lost == 0
   - outage < 20s

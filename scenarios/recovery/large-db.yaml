@@ -4,9 +4,9 @@ kind: Drill
 name: large-db
 title: How long does a restore take with my amount of data?
 why: >
-  The time for a save, a test, a restore and a first start grows with the size of the database. A time limit
-  that is too short stops a restore halfway, so etcdrill computes its limits from the size. The default is
-  20,000 keys of 1 KiB: set KEYS to the number that you have.
+  The time it takes to save, test, restore and first start grows with the database size. A timeout that is too short
+  aborts a restore halfway, so etcdrill derives its timeouts from the size. The default is 20,000 keys of 1 KiB: set
+  KEYS to the number you have.
 tags: [recovery, disk]
 cluster: {members: 3, heartbeat: 100ms, election: 1s, quota: 8GiB}
 steps:
@@ -33,7 +33,7 @@ steps:
   - do: restore
     file: large
     within: 20m
-    why: the time limit of each step depends on the size
+    why: each step's timeout depends on the size
   - check: members
     healthy: 3
     voters: 3

@@ -4,8 +4,8 @@ kind: Drill
 name: marker-workload
 title: How do I prove that nothing was lost?
 why: >
-  Write data that you know: keys with fixed values, a lease that holds a lock, and a counter. After a crash
-  and after a restore the drill compares all of it with a snapshot. Copy these steps into your own drills.
+  Write known data: keys with fixed values, a lease that holds a lock, and a counter. After a crash and after a
+  restore the drill compares all of it with a snapshot. Copy these steps into your own drills.
 tags: [recovery, teaching]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
@@ -39,7 +39,7 @@ steps:
   - check: writes
     accepted: true
     within: 10s
-    why: another member leads
+    why: another member is the leader
   - check: snapshot
     snapshot: marked
     live: true

@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: mixed-versions
-title: Can a cluster run with two minor releases?
+title: Can a cluster run with two minor versions?
 why: >
-  Yes, but only with the features of the oldest release. etcdrill refuses another upgrade until all members
-  have the same release. Name the older release: --set ETCD_36=3.6.17.
+  Yes, but only with the oldest version's features. etcdrill refuses another upgrade until all members run the same
+  version. Specify the older version: --set ETCD_36=3.6.17.
 tags: [versions, upgrade]
 cluster: {members: 3, etcd-of: {m3: "${var:ETCD_36}"}, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
@@ -14,11 +14,11 @@ steps:
     key: color
     value: blue
   - do: upgrade
-    refused: different minor releases
+    refused: different minor versions
     within: 1m
   - do: move-leader
     to: m3
-    why: the oldest release leads
+    why: the leader runs the oldest version
   - check: writes
     accepted: true
     through: all

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: old-disks-return
-title: "Two of three disks are replaced by older images"
+title: Two of three disks are replaced with older images
 why: >
-  The older disks are a majority, but lack a write that a client was promised. Started together with the third
-  member, they could delete it there too. `recover-quorum` finds that out from the logs, and takes the data of
-  the member that has everything.
+  The older disks are a majority, but are missing an acknowledged write. If started together with the third member,
+  they could delete it there too. `recover-quorum` detects this from the logs and uses the data from the member that
+  has everything.
 tags: [recovery, quorum, teaching]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:

@@ -4,9 +4,9 @@ kind: Drill
 name: old-members-return-after-force-bad
 title: Two clusters with the same ID accept writes
 why: >
-  One site was given up and the member of the other site was forced into a new cluster, but then the first
-  site returned without a connection to it. Its two members are a majority of the old cluster and serve
-  again. This drill must fail: old-members-return-after-force shows the right way.
+  One site was written off and the other site's member was forced into a new cluster. Then the first site came back,
+  with no connection to that member. Its two members are a majority of the old cluster and start serving again. This
+  drill must fail: old-members-return-after-force shows the right way.
 tags: [damage, recovery, partition]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
@@ -26,7 +26,7 @@ steps:
     voters: 1
     healthy: 1
     within: 15s
-    why: m1 serves alone
+    why: m1 is serving on its own
   - do: start
     member: m2, m3
     why: the failed site has power again, and its members are not fenced

@@ -4,9 +4,9 @@ kind: Drill
 name: partial-restore
 title: "One namespace was deleted: restore only that one"
 why: >
-  A restore of the whole cluster would take all other data back too. `restore-prefix` reads the keys under
-  one prefix from a snapshot and writes those that differ, while the cluster serves. It saves a snapshot
-  first, so the change can be undone.
+  Restoring the whole cluster would roll back all other data too. `restore-prefix` reads the keys under one prefix
+  from a snapshot and writes those that differ, while the cluster keeps serving. It saves a snapshot first, so the
+  change can be undone.
 tags: [recovery, teaching]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
@@ -45,7 +45,7 @@ steps:
   - check: value
     key: /registry/configmaps/shop/new
     absent: true
-    why: exactly the keys of the snapshot
+    why: exactly the keys in the snapshot
   - check: value
     key: /registry/configmaps/bank/rates
     is: green

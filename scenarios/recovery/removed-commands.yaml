@@ -4,8 +4,8 @@ kind: Drill
 name: removed-commands
 title: The restore script exits with 0, but restores nothing
 why: >
-  `etcdctl snapshot restore` and `etcdctl snapshot status` were removed in etcd 3.6. Now they only print
-  their help and exit with 0. Use `etcdutl` instead, and let the script check the result.
+  `etcdctl snapshot restore` and `etcdctl snapshot status` were removed in etcd 3.6. Now they only print their help
+  and exit with 0. Use `etcdutl` instead, and have the script check the result.
 tags: [recovery]
 cluster: {members: 1, heartbeat: 50ms, election: 500ms}
 steps:

@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: renumber-all-bad
-title: New addresses in the settings alone bring no cluster back
+title: New addresses in the config alone don't bring a cluster back
 why: >
-  The members start again, but they take the addresses of the others from their data, not from their settings. This
-  drill must fail: renumber-all shows the right way.
+  The members restart, but they read each other's addresses from their data, not from their configuration. This drill
+  must fail: renumber-all shows the right way.
 tags: [damage, recovery, addresses]
 cluster: {members: 3, leased-addresses: true}
 steps:
@@ -15,7 +15,7 @@ steps:
   - do: reconfigure
     member: all
     set: {listen-peer-urls: "https://0.0.0.0:2380"}
-    why: the members listen at their new addresses
+    why: the members listen on their new addresses
   - check: process
     member: all
     running: "true"
@@ -23,5 +23,5 @@ steps:
   - check: writes
     accepted: true
     within: 10s
-    why: "the damage: all members run, and none finds another one"
+    why: "the damage: all members are running, but none can find the others"
 end: {skip: "the drill ends with the damage"}

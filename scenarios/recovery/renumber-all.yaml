@@ -17,18 +17,18 @@ steps:
     refused: true
   - do: readdress
     cut: 10
-    why: etcdrill dies after the first host has got its new address
+    why: etcdrill dies after the first host gets its new address
   - do: rollback
   - check: writes
     refused: true
-    why: all is as it was found
+    why: everything is as it was found
   - do: readdress
     cut: 10
   - do: resume
   - do: restart
     member: all
     ready: true
-    why: the members need nothing but their new settings
+    why: the members need only their new settings
   - check: members
     healthy: 3
     cluster: same

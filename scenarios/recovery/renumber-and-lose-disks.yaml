@@ -5,7 +5,7 @@ name: renumber-and-lose-disks
 title: All hosts have new addresses, and two of three disks are lost
 why: >
   No majority can start, so new addresses alone don't help. First make the old addresses work. Then the cluster
-  continues with the data of the survivor, and gets its new addresses.
+  continues with the survivor's data and gets its new addresses.
 tags: [recovery, addresses]
 cluster: {members: 3, leased-addresses: true}
 steps:

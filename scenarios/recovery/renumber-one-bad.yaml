@@ -2,7 +2,7 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: renumber-one-bad
-title: A member with a new address seems well until it falls behind
+title: A member with a new address looks fine until it falls behind
 why: >
   Only its settings were changed. It connects to the others itself, but the leader sends snapshots to the address in
   the member list. This drill must fail: renumber-one shows the right way.
@@ -21,13 +21,13 @@ steps:
     accepted: true
     through: m3
     within: 15s
-    why: all seems well
+    why: everything looks fine
   - do: stop
     member: m3
   - do: seed
     count: 20000
     size: 64
-    why: the leader drops the log entries that m3 lacks
+    why: the leader drops the log entries that m3 is missing
   - do: start
     member: m3
   - check: reads

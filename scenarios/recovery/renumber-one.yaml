@@ -4,9 +4,9 @@ kind: Drill
 name: renumber-one
 title: One host has a new address
 why: >
-  Its member can't listen at the old address any more. The others serve meanwhile. `readdress` changes its settings
-  and the member list, and the member keeps its ID and its data. address-change shows what happens if the member list
-  is forgotten.
+  Its member can no longer listen on the old address. The others keep serving in the meantime. `readdress` changes its
+  settings and the member list, and the member keeps its ID and its data. address-change shows what happens if you
+  forget the member list.
 tags: [recovery, addresses]
 cluster: {members: 3, leased-addresses: true}
 load: {clients: 4, rate: 100/s, min-rate: 10/s}

@@ -4,9 +4,9 @@ kind: Drill
 name: repair-corrupt
 title: Repair the member that causes a CORRUPT alarm
 why: >
-  The alarm stops all writes, but the wrong member still answers reads. The alarm can name the wrong member,
-  so etcdrill compares the hashes. It stops and removes the member that differs, disarms the alarm, and adds
-  the member again with an empty directory.
+  The alarm stops all writes, but the corrupt member still answers reads. The alarm can name the wrong member, so
+  etcdrill compares the hashes. It stops and removes the member that differs, disarms the alarm, and re-adds the
+  member with an empty directory.
 tags: [disk, recovery]
 # corrupt-check-time is in nanoseconds. strict-reconfig-check is off, so that the drill needn't wait: etcd
 # refuses changes until the members have been connected for 5 seconds.
@@ -22,7 +22,7 @@ steps:
     value: blue
   - do: repair
     within: 1m
-    why: with equal data and without an alarm there is nothing to do
+    why: with matching data and no alarm, there is nothing to do
   - do: move-leader
     to: m1
   - break: corrupt
@@ -44,7 +44,7 @@ steps:
     is: blud
     through: m3
     within: 10s
-    why: "the damage: a linearizable read returns a wrong value in spite of the alarm"
+    why: "the damage: a linearizable read returns a wrong value despite the alarm"
   - do: repair
     member: m2
     refused: has the same data as the majority

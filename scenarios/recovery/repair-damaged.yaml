@@ -4,8 +4,8 @@ kind: Drill
 name: repair-damaged
 title: Repair a member that does not start
 why: >
-  A member that is down has no hash to compare, and it may have no damage at all. So etcdrill repairs it
-  only if you name it. Here the initial corruption check keeps it down, because one of its values is wrong.
+  A member that is down has no hash to compare, and it may not be damaged at all. So etcdrill repairs it only if you
+  name it. Here the initial corruption check keeps it down, because one of its values is wrong.
 tags: [disk, recovery]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false", feature-gates: "InitialCorruptCheck=true"}}

@@ -4,9 +4,8 @@ kind: Drill
 name: repair-leader
 title: The leader has corrupt data and raises no alarm
 why: >
-  By default etcd does not compare the data of its members. A wrong leader is not noticed, and new members
-  would copy its data. `repair` finds it by its hash, lets it hand over leadership, and rebuilds it from the
-  others.
+  By default, etcd doesn't compare its members' data. A corrupt leader goes unnoticed, and new members would copy its
+  data. `repair` identifies it by its hash, has it hand over leadership, and rebuilds it from the others.
 tags: [disk, recovery]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}

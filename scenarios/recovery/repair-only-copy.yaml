@@ -4,8 +4,8 @@ kind: Drill
 name: repair-only-copy
 title: "The member that differs has the only copy of a write"
 why: >
-  Two of three members came back with older disks. They are a majority, but only the third one has a write that a
-  client was promised. `repair` and `replace` say which keys would be lost, and go on only if you say so.
+  Two of three members came back with older disks. They are a majority, but only the third one has one of the
+  acknowledged writes. `repair` and `replace` list the keys that would be lost, and continue only if you confirm.
 tags: [recovery, disk, teaching]
 cluster: {members: 3, spares: 1, heartbeat: 50ms, election: 500ms}
 steps:
@@ -57,7 +57,7 @@ steps:
   - do: repair
     member: m1
     within: 90s
-    why: the old data of m1 stays on its host
+    why: m1's old data stays on its host
   - check: value
     key: color
     is: red

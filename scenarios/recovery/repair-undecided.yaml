@@ -4,8 +4,8 @@ kind: Drill
 name: repair-undecided
 title: "Two members have different data: which one is right?"
 why: >
-  Hashes give an answer only if a majority agrees. With two members you have to decide, and name the wrong
-  one. That member must still be running for its own removal, because the quorum of two is two.
+  Hashes only settle it if a majority agrees. With two members you have to decide, and specify which one is wrong.
+  That member must still be running when it is removed, because two members need both for a quorum.
 tags: [disk, recovery]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 2, heartbeat: 50ms, election: 500ms, flags: {corrupt-check-time: "1000000000", strict-reconfig-check: "false"}}
@@ -29,7 +29,7 @@ steps:
     is: corrupt
     within: 20s
   - do: repair
-    refused: the hashes don't tell which data is right
+    refused: the hashes don't show which data is right
   - check: value
     key: color
     is: blud

@@ -4,8 +4,8 @@ kind: Drill
 name: restore-all
 title: "All data is lost: restore all members at once"
 why: >
-  Every host restores the same snapshot, and all members start together. The outage lasts until the last one
-  is ready, but then the cluster tolerates the loss of one member at once. Compare restore-one-then-join.
+  Every host restores the same snapshot, and all members start together. The outage lasts until the last one is ready,
+  but from then on the cluster can already tolerate losing one member. Compare restore-one-then-join.
 tags: [recovery]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 64}

@@ -2,11 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: restore-elsewhere
-title: Restore a cluster on other hosts with another size
+title: Restore a cluster on other hosts at a different size
 why: >
-  The old site is lost, and the new hosts have other names and addresses. Names, addresses and the number of
-  members come from the restore plan, not from the snapshot. Old members that start again have no data to
-  start with.
+  The old site is lost, and the new hosts have different names and addresses. Names, addresses and the number of
+  members come from the restore plan, not from the snapshot. Old members that come back have no data to start from.
 tags: [recovery]
 cluster: {members: 3, spares: 5, heartbeat: 50ms, election: 500ms}
 steps:

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: restore-full-cluster
-title: Restore the snapshot of a cluster that had no space left
+title: Restore a snapshot of a cluster that ran out of space
 why: >
-  A snapshot has the alarms of its cluster. With the alarm NOSPACE, a restored cluster would refuse all writes,
-  whatever its quota is. `restore` leaves out the alarm and the history that filled the database, and verifies
-  that each member accepts a write.
+  A snapshot includes its cluster's alarms. With a NOSPACE alarm, a restored cluster would refuse all writes,
+  regardless of its quota. `restore` leaves out the alarm and the history that filled the database, and verifies that
+  each member accepts a write.
 tags: [recovery, quota]
 cluster: {members: 3, quota: 16MiB, heartbeat: 50ms, election: 500ms}
 steps:

@@ -4,8 +4,8 @@ kind: Drill
 name: restore-half-fails
 title: "Restore failed: one host has no space left"
 why: >
-  etcdrill checks the free space first and refuses the restore before it changes anything. If a disk fills
-  up during the restore, all members are rolled back. So old and new data never run in one cluster.
+  etcdrill checks the free space first and refuses the restore before it changes anything. If a disk fills up during
+  the restore, all members are rolled back, so old and new data never run in one cluster.
 tags: [recovery, disk]
 cluster: {members: 3, disk: 512MiB, heartbeat: 50ms, election: 500ms}
 steps:
@@ -68,7 +68,7 @@ steps:
     file: good
     force: true
     within: 60s
-    why: works when all hosts have enough space
+    why: succeeds once all hosts have enough space
   - check: members
     healthy: 3
     voters: 3

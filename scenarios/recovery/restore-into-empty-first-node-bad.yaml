@@ -4,7 +4,7 @@ kind: Drill
 name: restore-into-empty-first-node-bad
 title: The restore failed, and now the cluster is empty
 why: >
-  A member without a data directory that starts with the state `new` begins an empty cluster, without any
+  A member without a data directory that starts with cluster state `new` bootstraps an empty cluster, without any
   error. On Kubernetes every kubelet that sees an empty API stops its pods. This drill must fail:
   restore-into-empty-first-node shows the right way.
 tags: [damage, recovery]

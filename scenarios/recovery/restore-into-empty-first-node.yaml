@@ -4,9 +4,9 @@ kind: Drill
 name: restore-into-empty-first-node
 title: Why does etcdrill refuse to start an empty member?
 why: >
-  A member without data that starts with the state `new` creates an empty cluster: see
-  restore-into-empty-first-node-bad. Restore a snapshot instead. etcdrill checks the cluster ID, the
-  revision and the hash on every host before it starts the members.
+  A member without data that starts with cluster state `new` creates an empty cluster: see
+  restore-into-empty-first-node-bad. Restore a snapshot instead. etcdrill checks the cluster ID, the revision and the
+  hash on every host before it starts the members.
 tags: [recovery]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:

@@ -4,9 +4,8 @@ kind: Drill
 name: restore-leases
 title: An old lock is held again after a restore
 why: >
-  A snapshot contains leases, but not how much of their time is left. After the restore every lease has its
-  full TTL again. Locks and keys that had already expired or been released return, so check them after a
-  restore.
+  A snapshot contains leases, but not their remaining time. After the restore every lease has its full TTL again.
+  Locks and keys that had already expired or been released return, so check them after a restore.
 tags: [recovery, leases]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:

@@ -4,8 +4,8 @@ kind: Drill
 name: restore-old-peer-refused
 title: '"cluster ID mismatch" after a restore'
 why: >
-  Two members were restored with a new token, and the third, which was only down, starts with its old data.
-  Its cluster ID differs, so it is refused and does no harm. With the old token it would have joined: see
+  Two members were restored with a new token, and the third, which was only down, starts with its old data. Its
+  cluster ID doesn't match, so it is refused and does no harm. With the old token it would have joined: see
   restore-same-token-stale-dir-bad.
 tags: [recovery]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}

@@ -4,9 +4,9 @@ kind: Drill
 name: restore-one-then-join
 title: Restore one member first and let the others join it
 why: >
-  One restored member serves at once, and the others join it one by one over the network. Until the last one
-  has joined, the cluster tolerates no loss. Compare restore-all, which restores all members at once and
-  takes longer until the first write.
+  One restored member starts serving right away, and the others join it one by one over the network. Until the last
+  one has joined, the cluster can't tolerate any failure. Compare restore-all, which restores all members at once and
+  takes longer to accept its first write.
 tags: [recovery]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 64}
@@ -30,7 +30,7 @@ steps:
     accepted: true
     through: m1
     within: 10s
-    why: one member serves
+    why: one member is serving
   - check: members
     voters: 1
     listed: 1

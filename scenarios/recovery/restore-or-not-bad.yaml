@@ -16,7 +16,7 @@ steps:
     file: saved/first.db
   - do: wait
     for: 500ms
-    why: these writes are in no snapshot
+    why: these writes aren't in any snapshot
   - break: wipe
     member: m3
     as: gone
@@ -30,7 +30,7 @@ steps:
     file: saved/first.db
     force: true
     within: 60s
-    why: overrides the refusal of etcdrill
+    why: overrides etcdrill's refusal
   - check: writes
     accepted: true
     within: 10s

@@ -4,9 +4,8 @@ kind: Drill
 name: restore-or-not
 title: "Quorum lost: restore the backup or restart the members?"
 why: >
-  Restart them if a majority of the data directories is left. They contain every acknowledged write, while a
-  snapshot has none of the later ones. etcdrill refuses the restore here, and `recover-quorum` starts the
-  members again.
+  Restart them if a majority of the data directories survived. They contain every acknowledged write, while a snapshot
+  has none of the later ones. etcdrill refuses the restore here, and `recover-quorum` starts the members again.
 tags: [recovery, quorum, teaching]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 200/s, min-rate: 10/s, keys: 64}
@@ -16,7 +15,7 @@ steps:
     file: saved/first.db
   - do: wait
     for: 500ms
-    why: these writes are in no snapshot
+    why: these writes aren't in any snapshot
   - break: wipe
     member: m3
     as: gone
@@ -28,7 +27,7 @@ steps:
   - do: restore
     from: m1
     file: saved/first.db
-    refused: starts them without a loss
+    refused: starts the cluster without data loss
     within: 30s
   - do: recover-quorum
     within: 60s

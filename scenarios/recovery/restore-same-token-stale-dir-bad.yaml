@@ -4,9 +4,9 @@ kind: Drill
 name: restore-same-token-stale-dir-bad
 title: Members have different data after a restore
 why: >
-  Two members were restored with the old token, and the third was only down. Token and peer URLs determine
-  the IDs, so the third member joins with its newer data, and no alarm reports the difference. This drill
-  must fail: restore-same-token-stale-dir shows the right way.
+  Two members were restored with the old token, and the third was only down. The token and peer URLs determine the
+  IDs, so the third member joins with its newer data, and no alarm reports the difference. This drill must fail:
+  restore-same-token-stale-dir shows the right way.
 tags: [damage, recovery]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
@@ -20,7 +20,7 @@ steps:
     count: 25
     size: 64
     prefix: later/
-    why: acknowledged after the snapshot, and still on the disk of m3
+    why: acknowledged after the snapshot, and still on m3's disk
   - break: crash
     member: all
     as: down
@@ -48,5 +48,5 @@ steps:
   - check: members
     equal: hash
     within: 10s
-    why: "the damage: the data of the members differs"
+    why: "the damage: the members' data differs"
 end: {skip: "the drill ends with the damage"}

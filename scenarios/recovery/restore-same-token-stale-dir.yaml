@@ -4,9 +4,9 @@ kind: Drill
 name: restore-same-token-stale-dir
 title: Why does a restore need a new cluster token?
 why: >
-  With the old token a member that still has old data could join the restored cluster. etcdrill refuses a
-  token that was used before. With a new token the cluster has another ID, so old members cannot join: add
-  them again with empty directories.
+  With the old token a member that still has old data could join the restored cluster. etcdrill refuses a token that
+  was used before. With a new token the cluster has another ID, so old members cannot join: re-add them with empty
+  directories.
 tags: [recovery]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {initial-cluster-token: used-before}}
 steps:

@@ -2,11 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: restore-with-auth
-title: Restore a cluster that uses users and passwords
+title: Restore a cluster with authentication enabled
 why: >
-  A snapshot contains users, roles and passwords, and only root can save one. After a restore the old
-  passwords are valid again. If all of them are lost, use a client certificate with the name root: it needs
-  no password.
+  A snapshot contains users, roles and passwords, and only root can save one. After a restore the old passwords are
+  valid again. If all of them are lost, use a client certificate issued to root: it needs no password.
 tags: [recovery, security]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
@@ -93,7 +92,7 @@ steps:
     key: color
     may: both
     within: 15s
-    why: the passwords are those of the snapshot
+    why: the passwords are the ones in the snapshot
   - check: user
     name: root
     password: of-later

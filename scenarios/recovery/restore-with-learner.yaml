@@ -4,8 +4,8 @@ kind: Drill
 name: restore-with-learner
 title: Does a learner get a vote after a restore?
 why: >
-  With `etcdutl` it does: every listed member becomes a voting member. etcdrill leaves learners out of a
-  restore, because the snapshot shows which members they are. Add them again afterwards.
+  With `etcdutl` it does: every listed member becomes a voting member. etcdrill leaves learners out of a restore,
+  because the snapshot shows which members they are. Re-add them afterwards.
 tags: [recovery]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, spares: 1, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}

@@ -4,9 +4,9 @@ kind: Drill
 name: restore-without-bump-bad
 title: A watch gets no events after a restore
 why: >
-  The restore set revisions back, so a client that continues its watch from a newer revision gets neither an
-  event nor an error. Every Kubernetes controller is such a client. This drill must fail:
-  restore-without-bump shows the right way.
+  The restore rewound the revisions, so a client that resumes its watch from a newer revision gets neither an event
+  nor an error. Every Kubernetes controller is such a client. This drill must fail: restore-without-bump shows the
+  right way.
 tags: [damage, recovery, watch]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:

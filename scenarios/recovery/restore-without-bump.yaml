@@ -4,9 +4,9 @@ kind: Drill
 name: restore-without-bump
 title: Keep watches working after a restore
 why: >
-  etcdrill raises the revisions above all that the old cluster has used, and marks the older ones as
-  compacted. A watch that continues from an old revision gets an error, so its client reads all data again.
-  Compare restore-without-bump-bad.
+  etcdrill bumps the revisions above any that the old cluster used, and marks the older ones as compacted. A watch
+  that resumes from an old revision gets an error, so its client re-reads all the data. Compare
+  restore-without-bump-bad.
 tags: [recovery, watch]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:

@@ -4,8 +4,8 @@ kind: Drill
 name: skip-hash-check
 title: When is --skip-hash-check safe?
 why: >
-  Only for a copy of a database file, which never had a checksum. In etcdrill use `db-copy` for such a file.
-  It refuses a snapshot that has a checksum and every file that is damaged.
+  Only for a copy of a database file, which never had a checksum. In etcdrill use `db-copy` for such a file. It
+  refuses a snapshot that has a checksum and any damaged file.
 tags: [recovery]
 cluster: {members: 1, heartbeat: 50ms, election: 500ms}
 steps:
@@ -40,14 +40,14 @@ steps:
     from: m1
     file: saved/one.db
     force: true
-    refused: "it is cut off"
+    refused: "it is truncated"
     within: 30s
   - do: restore
     from: m1
     file: saved/one.db
     force: true
     db-copy: true
-    refused: "it is cut off"
+    refused: "it is truncated"
     within: 30s
     why: the file is damaged, whatever it is called
   - check: value

@@ -4,8 +4,8 @@ kind: Drill
 name: snapshot-empty
 title: The backup file exists, but it is empty
 why: >
-  A backup script that checks only whether the file exists does not notice it. A restore fails. Verify every
-  snapshot right after it was saved.
+  A backup script that only checks whether the file exists won't notice, and the restore fails. Verify every snapshot
+  right after saving it.
 tags: [recovery]
 cluster: {members: 1, heartbeat: 50ms, election: 500ms}
 steps:

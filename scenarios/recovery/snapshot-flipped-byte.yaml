@@ -4,9 +4,9 @@ kind: Drill
 name: snapshot-flipped-byte
 title: The snapshot looks valid, but the restore refuses it
 why: >
-  One bit of the file has changed. `etcdutl snapshot status` does not compare the checksum at the end of the
-  file, so it reports no error. `etcdutl snapshot restore` refuses the file and leaves a partial directory,
-  so use a new directory for the next attempt.
+  One bit in the file has flipped. `etcdutl snapshot status` does not verify the checksum at the end of the file, so
+  it reports no error. `etcdutl snapshot restore` refuses the file and leaves a partial directory, so use a new
+  directory for the next attempt.
 tags: [recovery]
 cluster: {members: 1, heartbeat: 50ms, election: 500ms}
 steps:

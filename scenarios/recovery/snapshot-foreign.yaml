@@ -4,8 +4,8 @@ kind: Drill
 name: snapshot-foreign
 title: The snapshot is valid, but from another cluster
 why: >
-  Two backup stores were mixed up. A restore would give a healthy cluster with the wrong data. etcdrill
-  stores the cluster ID with each snapshot and refuses it.
+  Two backup stores were mixed up. A restore would produce a healthy cluster with the wrong data. etcdrill stores the
+  cluster ID with each snapshot and refuses this one.
 tags: [recovery]
 cluster: {members: 1, heartbeat: 50ms, election: 500ms}
 steps:
@@ -22,7 +22,7 @@ steps:
     as: damage
   - do: snapshot-verify
     snapshot: ours
-    refused: "is of another cluster"
+    refused: "belongs to another cluster"
   - check: snapshot
     stored: 1
     why: refused, but not deleted

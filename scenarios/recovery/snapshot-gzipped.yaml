@@ -2,7 +2,7 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: snapshot-gzipped
-title: The snapshot is a gzip file with the name .db
+title: The snapshot is a gzip file named .db
 why: >
   A script compressed the file without changing its name. `etcdutl` reports only "missing hash". etcdrill
   recognises the format: decompress the file before the restore.

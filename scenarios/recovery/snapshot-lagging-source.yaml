@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: snapshot-lagging-source
-title: The newest writes are missing in the snapshot
+title: The latest writes are missing from the snapshot
 why: >
-  A snapshot contains only what one member knows. If that member is cut off or a learner, it may be behind,
-  but `etcdctl snapshot save` still exits with 0. etcdrill first asks the cluster for its revision and
-  refuses a member that is behind.
+  A snapshot contains only what one member knows. If that member is cut off or is a learner, it may be behind, but
+  `etcdctl snapshot save` still exits with 0. etcdrill first asks the cluster for its revision and refuses a member
+  that is behind.
 tags: [recovery]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, spares: 1, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}

@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: snapshot-newer-version
-title: The snapshot is from a newer etcd release
+title: The snapshot is from a newer etcd version
 why: >
-  `etcdutl` restores it without an error, but then etcd refuses to start. Since 3.6 the file contains the
-  version that it needs. etcdrill checks it before it changes anything: use the newer etcd for the restore.
+  `etcdutl` restores it without an error, but then etcd refuses to start. Since 3.6 the file records the version it
+  requires. etcdrill checks it before it changes anything: use the newer etcd for the restore.
 tags: [recovery]
 cluster: {members: 1, heartbeat: 50ms, election: 500ms}
 steps:

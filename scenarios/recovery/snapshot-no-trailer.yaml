@@ -4,9 +4,8 @@ kind: Drill
 name: snapshot-no-trailer
 title: 'Restore refused: "snapshot missing hash"'
 why: >
-  The file is a copy of a member's database file, or the last 32 bytes of a snapshot are missing. Nothing
-  shows whether it is complete, and `etcdutl snapshot status` reports no error. Use another snapshot if you
-  have one.
+  The file is a copy of a member's database file, or the last 32 bytes of a snapshot are missing. There is no way to
+  tell whether it is complete, and `etcdutl snapshot status` reports no error. Use another snapshot if you have one.
 tags: [recovery]
 cluster: {members: 1, heartbeat: 50ms, election: 500ms}
 steps:
@@ -30,7 +29,7 @@ steps:
   - do: snapshot-verify
     snapshot: saved/one.db
     member: m1
-    refused: "trailer is cut off"
+    refused: "trailer is truncated"
   - do: etcdutl
     member: m1
     args: [snapshot, status, saved/one.db]

@@ -4,8 +4,8 @@ kind: Drill
 name: snapshot-partial
 title: There is only a .part file instead of a snapshot
 why: >
-  `etcdctl` writes to NAME.part and renames the file when it is complete. A file that still has this name is
-  from a backup that failed. `etcdutl snapshot status` may accept it, but don't use it.
+  `etcdctl` writes to NAME.part and renames the file when it is complete. A file that still has this name is from a
+  failed backup. `etcdutl snapshot status` may accept it, but don't use it.
 tags: [recovery]
 cluster: {members: 1, heartbeat: 50ms, election: 500ms}
 steps:

@@ -4,9 +4,9 @@ kind: Drill
 name: snapshot-save-fails
 title: "The backup failed: is a broken file left behind?"
 why: >
-  The directory does not exist, there are two endpoints, the member does not answer, or the time limit is
-  too short. In all these cases etcdrill reports an error and stores no snapshot. So a file that looks like
-  a snapshot is one.
+  The directory does not exist, there are two endpoints, the member does not respond, or the timeout is too short. In
+  all these cases etcdrill reports an error and stores no snapshot. So a file that looks like a snapshot really is
+  one.
 tags: [recovery]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:

@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: snapshot-save-full-disk
-title: The disk is full while a snapshot is saved
+title: The disk fills up while saving a snapshot
 why: >
-  The save fails with an error, and no partial file is left that could be taken for a snapshot. Free some
-  space and save it again. The member itself keeps running as long as it has nothing to write.
+  The save fails with an error, and no partial file is left that could be mistaken for a snapshot. Free some space and
+  save it again. The member itself keeps running as long as it has nothing to write.
 tags: [recovery, disk]
 cluster: {members: 3, disk: 512MiB, heartbeat: 50ms, election: 500ms}
 steps:

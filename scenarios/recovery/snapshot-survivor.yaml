@@ -4,9 +4,9 @@ kind: Drill
 name: snapshot-survivor
 title: "Quorum lost: save a snapshot of the last member"
 why: >
-  Two of three members are down, and it is not certain that the last one has all acknowledged writes. So
-  etcdrill asks you to confirm with `survivor` that this member stayed up. Save the snapshot before any
-  restart, because the member does not answer afterwards.
+  Two of three members are down, and it is not certain that the last one has all acknowledged writes. So etcdrill asks
+  you to confirm with `survivor` that this member stayed up. Save the snapshot before any restart, because the member
+  won't respond afterwards.
 tags: [recovery]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
@@ -48,4 +48,4 @@ steps:
     snapshot: last
     live: true
     within: 15s
-    why: the snapshot has all data
+    why: the snapshot has all the data

@@ -4,8 +4,8 @@ kind: Drill
 name: snapshot-truncated
 title: The snapshot is incomplete
 why: >
-  The disk was full or the copy was interrupted. The first page of the file contains the size of the
-  database, so etcdrill reports that the end is missing. Use another snapshot, or copy the file again.
+  The disk was full or the copy was interrupted. The first page of the file records the database size, so etcdrill
+  reports that the end is missing. Use another snapshot, or copy the file again.
 tags: [recovery]
 cluster: {members: 1, heartbeat: 50ms, election: 500ms}
 steps:
@@ -29,7 +29,7 @@ steps:
   - do: snapshot-verify
     snapshot: saved/one.db
     member: m1
-    refused: "it is cut off"
+    refused: "it is truncated"
   - do: etcdutl
     member: m1
     args: [snapshot, restore, saved/one.db, --data-dir, target]

@@ -4,9 +4,9 @@ kind: Drill
 name: snapshot-verified
 title: How do I know that a snapshot is good?
 why: >
-  Before the save etcdrill checks that the cluster is healthy and that the member is up to date. Then it
-  verifies the checksum and the revision, and boots a temporary member from the file, which must have the
-  same keys and the same hash. The results are stored beside the snapshot.
+  Before saving, etcdrill checks that the cluster is healthy and that the member is up to date. Then it verifies the
+  checksum and the revision, and boots a temporary member from the file, which must have the same keys and the same
+  hash. The results are stored next to the snapshot.
 tags: [recovery, teaching]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
@@ -19,12 +19,12 @@ steps:
     value: blue
   - do: snapshot-save
     label: first
-    why: saved from a follower while clients write
+    why: saved from a follower while clients are writing
   - check: snapshot
     snapshot: first
     stored: 1
     live: false
-    why: valid and tested, but already older than the cluster
+    why: valid and tested, but already behind the cluster
   - do: snapshot-save
     label: second
     member: leader

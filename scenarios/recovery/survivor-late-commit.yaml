@@ -4,8 +4,8 @@ kind: Drill
 name: survivor-late-commit
 title: "All members have the last write after a recovery"
 why: >
-  etcd 3.5.0 to 3.5.12 can end `--force-new-cluster` before the last write is in the database. Members that join then
-  never get it. `recover-quorum` gives all members the same snapshot. Run it with `--etcd 3.5.12`.
+  etcd 3.5.0 to 3.5.12 can finish `--force-new-cluster` before the last write is in the database. Members that join
+  afterwards never get it. `recover-quorum` gives all members the same snapshot. Run it with `--etcd 3.5.12`.
 tags: [recovery, quorum]
 # The database is written so late that the last write is only in the log.
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {backend-batch-interval: "10000000", backend-batch-limit: "1"}}

@@ -2,7 +2,7 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: survivor-quarantine
-title: "Three of five disks are lost: save what is left"
+title: "Three of five disks are lost: salvage what is left"
 why: >
   etcdrill takes the member with the longer log, starts a copy of its data as an isolated cluster, and
   restores a snapshot of it on all hosts. The original directories stay unchanged. The report counts

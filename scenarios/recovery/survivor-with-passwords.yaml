@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: survivor-with-passwords
-title: "Recover a quorum from one member, with passwords on"
+title: Recover quorum from one member, with auth enabled
 why: >
-  Two of three disks are lost. The last member has the latest write in its log, but no proof that it was
-  committed, because it crashed right after it. etcd with `--force-new-cluster` would drop it. `recover-quorum`
-  keeps it, and needs no password for that.
+  Two of three disks are lost. The last member has the latest write in its log, but no proof that it was committed,
+  because it crashed right afterwards. etcd with `--force-new-cluster` would drop it. `recover-quorum` keeps it, and
+  doesn't need a password to do so.
 tags: [recovery, quorum, security]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
@@ -21,7 +21,7 @@ steps:
   - do: etcdctl
     args: [auth, enable]
     says: Authentication Enabled
-    why: the last entry of the log
+    why: the last log entry
   - break: crash
     member: all
     as: dead

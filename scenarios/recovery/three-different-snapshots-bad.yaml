@@ -4,9 +4,8 @@ kind: Drill
 name: three-different-snapshots-bad
 title: After the restore each member has different data
 why: >
-  Every host has restored its own backup. All members start and are healthy, and no alarm reports the
-  difference, because by default etcd does not compare data. This drill must fail: three-different-snapshots
-  shows the right way.
+  Each host was restored from its own backup. All members start and are healthy, and no alarm reports the difference,
+  because by default etcd does not compare data. This drill must fail: three-different-snapshots shows the right way.
 tags: [damage, recovery]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:

@@ -4,9 +4,9 @@ kind: Drill
 name: total-loss-restore
 title: "All data is lost: restore the cluster from a snapshot"
 why: >
-  etcdrill restores one snapshot on all members, with a new token, so that no member with old data can join.
-  It raises the revisions, so that old watches get an error instead of missing events. Writes after the
-  snapshot are lost, and the report counts them.
+  etcdrill restores one snapshot on all members, with a new token, so that no member with old data can join. It bumps
+  the revisions, so that old watches get an error instead of missing events. Writes after the snapshot are lost, and
+  the report counts them.
 tags: [recovery, teaching]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 200/s, min-rate: 10/s, keys: 64}
@@ -25,10 +25,10 @@ steps:
     name: old
     key: "load/"
     prefix: true
-    why: a client that remembers the revisions of the old cluster
+    why: a client that remembers the old cluster's revisions
   - do: wait
     for: 500ms
-    why: these writes are in no snapshot
+    why: these writes aren't in any snapshot
   - break: wipe
     member: all
     permanent: true
@@ -48,7 +48,7 @@ steps:
     equal: hash
     cluster: other
     within: 15s
-    why: a new cluster with equal data on all members
+    why: a new cluster with identical data on all members
   - check: value
     key: color
     is: blue

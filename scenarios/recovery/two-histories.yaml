@@ -4,8 +4,8 @@ kind: Drill
 name: two-histories
 title: "Each side has writes that the other never had: whose data is right?"
 why: >
-  Two of three members came back with older disks and have accepted writes since then. The third one has writes
-  from before that they lack. No rule says which data is right, so `recover-quorum` lists both and asks.
+  Two of three members came back with older disks and have accepted writes since then. The third has earlier writes
+  that they are missing. No rule says which data is right, so `recover-quorum` lists both and asks.
 tags: [recovery, quorum, teaching]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:

@@ -4,9 +4,9 @@ kind: Drill
 name: upgrade
 title: Upgrade from etcd 3.5 to 3.7 without downtime
 why: >
-  Upgrade one minor release at a time and one member at a time, the leader last. You can roll back while one
-  member still runs the old release, and after that only by a downgrade or a snapshot. Name the older
-  releases: --set ETCD_35=3.5.37 --set ETCD_36=3.6.17.
+  Upgrade one minor version at a time and one member at a time, the leader last. You can roll back as long as one
+  member still runs the old version; after that, you need a downgrade or a snapshot. Specify the older versions: --set
+  ETCD_35=3.5.37 --set ETCD_36=3.6.17.
 tags: [versions, upgrade]
 cluster: {members: 3, etcd: "${var:ETCD_35}", heartbeat: 50ms, election: 500ms}
 # No watches: a member that gets SIGTERM waits 5 seconds and more for open ones.
@@ -33,7 +33,7 @@ steps:
     to: ${var:ETCD_36}
     within: 5m
   - do: upgrade
-    refused: still has entries of etcd 3.5
+    refused: still has entries from etcd 3.5
     within: 1m
     why: refused, because 3.7 panics if the log still has entries from 3.5
   - do: reconfigure
@@ -47,7 +47,7 @@ steps:
     why: many writes make raft take a snapshot, so that etcd no longer reads the older entries
   - do: upgrade
     within: 5m
-    why: to the release that is built into etcdrill
+    why: to the version built into etcdrill
   - check: members
     voters: 3
     listed: 3
@@ -61,7 +61,7 @@ steps:
     within: 10s
   - do: upgrade
     within: 1m
-    why: "repeated: there is nothing left to do"
+    why: "run again: there is nothing left to do"
 expect:
   - lost == 0
   - outage < 20s

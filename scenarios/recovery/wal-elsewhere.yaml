@@ -4,9 +4,8 @@ kind: Drill
 name: wal-elsewhere
 title: "Restore refused: the WAL is on a separate disk"
 why: >
-  A restore would replace the data directory, but not the WAL outside of it. etcd would start with a new
-  database and the log of another cluster. etcdrill refuses restores and membership changes until the WAL is
-  inside the data directory.
+  A restore would replace the data directory, but not the WAL outside it. etcd would start with a new database and
+  another cluster's log. etcdrill refuses restores and membership changes until the WAL is inside the data directory.
 tags: [recovery, disk]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {wal-dir: log}}
 steps:

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: wipe-all-keys
-title: One command has deleted all keys
+title: One command deleted all keys
 why: >
-  Every member has applied the deletion, so all of them are healthy, equal and empty. Only a backup has the
-  data. After the restore the revisions are higher than before, so clients with a watch get an error and
-  read all data again.
+  Every member has applied the deletion, so all of them are healthy, consistent and empty. Only a backup has the data.
+  After the restore the revisions are higher than before, so clients with a watch get an error and re-read all the
+  data.
 tags: [recovery, teaching]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:

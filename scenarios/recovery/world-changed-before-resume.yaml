@@ -4,9 +4,8 @@ kind: Drill
 name: world-changed-before-resume
 title: A restore can't be resumed after a manual change
 why: >
-  A restore was interrupted, and then one member got a restored directory by hand. `resume` and `rollback`
-  refuse to continue, because that could mix the data of two clusters. Undo the manual change, then run them
-  again.
+  A restore was interrupted, and then someone restored one member's directory by hand. `resume` and `rollback` refuse
+  to continue, because that could mix data from two clusters. Undo the manual change, then run them again.
 tags: [recovery]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
@@ -22,7 +21,7 @@ steps:
     force: true
     cut: 4
     within: 60s
-    why: killed while the snapshot is copied. All members are stopped
+    why: killed while the snapshot is being copied. All members are stopped
   - do: restore-alone
     member: m2
     from: m1

@@ -4,9 +4,8 @@ kind: Drill
 name: wrong-tool-version
 title: etcd does not start after a successful restore
 why: >
-  The snapshot is from a newer release: `etcdutl` exits with 0, but etcd refuses the data. By then the old
-  data directory may be gone. etcdrill reads the version in the snapshot and refuses before it changes
-  anything.
+  The snapshot is from a newer version: `etcdutl` exits with 0, but etcd refuses the data. By then the old data
+  directory may be gone. etcdrill reads the version in the snapshot and refuses before it changes anything.
 tags: [recovery]
 cluster: {members: 1, heartbeat: 50ms, election: 500ms}
 steps:

@@ -4,9 +4,9 @@ kind: Drill
 name: auth-on
 title: Enable users and roles on a running cluster
 why: >
-  etcd takes the name in a client certificate as the user name, so these users need no passwords. After
-  `auth enable` a client without a user may do nothing, even with a valid certificate. Users and roles are
-  data: they survive the loss of the leader and reach new members.
+  etcd uses the name in a client certificate as the user name, so these users need no passwords. After `auth enable` a
+  client without a user can't do anything, even with a valid certificate. Users and roles are data: they survive the
+  loss of the leader and replicate to new members.
 tags: [security]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, spares: 1, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
@@ -19,7 +19,7 @@ steps:
     name: stranger
     key: color
     may: both
-    why: without authentication every client may do everything
+    why: without authentication, any client can do anything
   - do: etcdctl
     args: [auth, enable]
     refused: root user does not exist
@@ -89,7 +89,7 @@ steps:
     key: color
     may: read
     within: 5s
-    why: the new member leads and has the roles too
+    why: the new member is the leader and has the roles too
   - do: snapshot
     member: m4
     file: with-users.db

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: auth-root-password
-title: The password of root is lost
+title: The root password is lost
 why: >
-  Only root can set a new password, and etcd stores just a hash. If members check client certificates, a
-  certificate with the name root works without a password: issue one and set a new password. So protect the
-  key of the CA better than any password.
+  Only root can set a new password, and etcd only stores a hash. If members check client certificates, a certificate
+  issued to root works without a password: issue one and set a new password. So protect the CA key more carefully than
+  any password.
 tags: [security]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
@@ -17,7 +17,7 @@ steps:
   - do: etcdctl
     args: [user, add, root, --interactive=false]
     password: forgotten
-    why: read from standard input, so that no password is in a file, a command or a log
+    why: read from standard input, so that no password ends up in a file, a command or a log
   - do: etcdctl
     args: [user, grant-role, root, root]
   - do: etcdctl
@@ -40,7 +40,7 @@ steps:
     name: root
     key: color
     may: both
-    why: a new certificate with the name root
+    why: a new certificate issued to root
   - do: etcdctl
     args: [user, passwd, root, --interactive=false]
     password: remembered

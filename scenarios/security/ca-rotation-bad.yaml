@@ -4,8 +4,8 @@ kind: Drill
 name: ca-rotation-bad
 title: All members got new certificates, then the restart failed
 why: >
-  The new certificates are from a CA that no member trusts yet. Open connections stay open, but after the
-  restarts no member accepts another. This drill must fail: ca-rotation shows the right order.
+  The new certificates are from a CA that no member trusts yet. Open connections stay open, but after the restarts the
+  members reject each other. This drill must fail: ca-rotation shows the right order.
 tags: [security, damage]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
@@ -26,7 +26,7 @@ steps:
   - check: certificate
     member: all
     finds: certificate signed by unknown authority
-    why: a check of the files finds it
+    why: checking the files catches it
   - do: restart
     member: m3
   - check: health
@@ -45,5 +45,5 @@ steps:
     within: 20s
   - check: writes
     accepted: true
-    why: "the damage: all data is there, but no two members can connect"
+    why: "the damage: all the data is there, but no two members can connect"
 end: {skip: "the drill ends with the damage"}

@@ -4,9 +4,9 @@ kind: Drill
 name: ca-rotation
 title: Replace the CA without an outage
 why: >
-  First let all members and clients trust both CAs, then renew all certificates, and only then remove the
-  old CA. Members read the trusted CAs only when they start, so each change of that file needs a rolling
-  restart. New certificates need no restart.
+  First make all members and clients trust both CAs, then renew all certificates, and only then remove the old CA.
+  Members only read the trusted CAs at startup, so every change to that file needs a rolling restart. New certificates
+  need no restart.
 tags: [security, teaching]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 # No watches: a member that gets SIGTERM waits 5 seconds and more for open ones.

@@ -4,9 +4,9 @@ kind: Drill
 name: cert-expired-ca
 title: The CA certificate has expired
 why: >
-  All certificates become invalid at the same moment, but open connections stay open. New clients cannot
-  connect, and each member that restarts is alone. Members read the CA file only when they start: renew the
-  CA certificate, then restart all members together.
+  All certificates become invalid at the same moment, but open connections stay open. New clients cannot connect, and
+  each member that restarts is isolated. Members only read the CA file at startup: renew the CA certificate, then
+  restart all members together.
 tags: [security]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 # No watches: a member that gets SIGTERM waits 5 seconds and more for open ones.

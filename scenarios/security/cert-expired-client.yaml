@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: cert-expired-client
-title: One client gets only "context deadline exceeded"
+title: One client only gets "context deadline exceeded"
 why: >
-  Its certificate has expired. The client reports a timeout, as if the network were broken, and only the
-  member's log names the reason. Renew the certificate of this client: others are not affected.
+  Its certificate has expired. The client reports a timeout, as if the network were broken, and only the member's log
+  names the reason. Renew this client's certificate; other clients are not affected.
 tags: [security]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
@@ -19,7 +19,7 @@ steps:
     pair: client
     how: expired
     as: expired
-    why: the client certificate of the tools on this host
+    why: the client certificate that the tools on this host use
   - do: etcdctl
     args: [get, color]
     through: m2
@@ -30,7 +30,7 @@ steps:
     with: host
     refused: true
     says: expired certificate
-    why: the answer of the member in the TLS handshake
+    why: the member's response in the TLS handshake
   - check: process
     member: m2
     log: rejected connection on client endpoint.*certificate has expired
@@ -43,7 +43,7 @@ steps:
     args: [get, color]
     says: blue
     through: m1, m3
-    why: other hosts have other certificates
+    why: other hosts have their own certificates
   - check: writes
     accepted: true
     through: all

@@ -4,9 +4,9 @@ kind: Drill
 name: cert-expired-peer
 title: A member lost its peers after a restart
 why: >
-  Its peer certificate had expired long ago, but TLS checks certificates only for new connections, so the
-  member stayed ready until it restarted. Put a new certificate in place: etcd reads it without another
-  restart. Monitor the files, not only the health.
+  Its peer certificate had expired long ago, but TLS checks certificates only for new connections, so the member
+  stayed ready until it restarted. Put a new certificate in place: etcd reads it without another restart. Monitor the
+  files, not just the health checks.
 tags: [security, teaching]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 # No watches: a member that gets SIGTERM waits 5 seconds and more for open ones.
@@ -46,7 +46,7 @@ steps:
     status: 503
     within: 10s
     for: 1s
-    why: but it reaches no other member
+    why: but it can't reach any other member
   - check: process
     member: m3
     log: rejected connection on peer endpoint
@@ -55,7 +55,7 @@ steps:
     member: m1
     log: certificate has expired
     within: 10s
-    why: the logs of the other members name the reason
+    why: the other members' logs show the reason
   - check: writes
     accepted: true
     through: m1, m2

@@ -4,9 +4,9 @@ kind: Drill
 name: cert-expired-server
 title: A member is ready, but new clients can't connect
 why: >
-  Its server certificate has expired. Clients that are connected keep working, new ones get "context
-  deadline exceeded", and /readyz still returns 200 because the health port uses plain HTTP. Monitor the
-  member with a real TLS connection and renew the certificate.
+  Its server certificate has expired. Connected clients keep working, new ones get "context deadline exceeded", and
+  /readyz still returns 200 because the health port uses plain HTTP. Monitor the member with a real TLS connection and
+  renew the certificate.
 tags: [security, teaching]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 # No watches: a member that gets SIGTERM waits 5 seconds and more for open ones.

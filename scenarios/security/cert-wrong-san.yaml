@@ -2,10 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: cert-wrong-san
-title: "A member is refused: its certificate names another host"
+title: "A member is refused: its certificate is for another host"
 why: >
-  The certificate is from the right CA and has not expired, but it names another address, for example after
-  a move. The member is refused when it connects to others, and also when others connect to it. Only new
+  The certificate is from the right CA and has not expired, but it was issued for a different address, for example
+  after a move. The member is refused when it connects to others, and also when others connect to it. Only new
   connections are affected.
 tags: [security]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
@@ -47,7 +47,7 @@ steps:
     member: m1
     log: prober.*certificate is valid for 198\.51\.100\.1
     within: 15s
-    why: m1 does not accept the certificate of m3 either
+    why: m1 does not accept m3's certificate either
   - check: writes
     accepted: true
     through: m1, m2

@@ -2,11 +2,10 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: dns-both-families
-title: '"cluster ID mismatch" after a first start with DNS'
+title: "\"cluster ID mismatch\" after bootstrapping from DNS"
 why: >
-  Each member has two SRV records, one with and one without -ssl, so every member counts the other members
-  twice and itself once. Each then computes another cluster ID, and none has a quorum. Publish only one kind
-  of record.
+  Each member has two SRV records, one with and one without -ssl, so every member counts the other members twice and
+  itself once. Each then computes a different cluster ID, and none has a quorum. Publish only one kind of record.
 tags: [security]
 cluster: {members: 3, discovery: dns, heartbeat: 50ms, election: 500ms}
 steps:

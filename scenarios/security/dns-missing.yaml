@@ -4,16 +4,16 @@ kind: Drill
 name: dns-missing
 title: One of three members is missing after the first start
 why: >
-  Its SRV record or its address was missing in the DNS. The two other members form a healthy cluster without
-  it, which can't lose a member. The record alone does not repair this, because the third member now looks
-  for another cluster: wipe all members and start again.
+  Its SRV record or its address was missing from DNS. The other two members form a healthy cluster without it, which
+  can't afford to lose a member. Adding the record isn't enough to fix this, because the third member now looks for a
+  different cluster: wipe all members and start over.
 tags: [security, membership]
 cluster: {members: 3, discovery: dns, heartbeat: 50ms, election: 500ms}
 steps:
   - break: wipe
     member: m1, m2, m3
     as: first
-    why: an empty cluster, for a new first start
+    why: an empty cluster, to bootstrap again
   - break: dns
     record: server-srv
     change: missing
@@ -33,7 +33,7 @@ steps:
     healthy: 2
     listed: 2
     within: 20s
-    why: a cluster of two
+    why: a two-member cluster
   - check: writes
     accepted: true
     through: m1, m2
@@ -47,7 +47,7 @@ steps:
     running: true
     log: cluster ID mismatch
     within: 20s
-    why: m3 finds three records and computes another cluster ID than m1 and m2
+    why: m3 finds three records and computes a different cluster ID from m1 and m2
   - check: members
     healthy: 2
     listed: 2
@@ -88,7 +88,7 @@ steps:
     member: m1, m2, m3
     state: new
     empty: true
-    why: a new first start with complete records
+    why: a fresh bootstrap with complete records
   - check: members
     healthy: 3
     voters: 3

@@ -4,8 +4,8 @@ kind: Drill
 name: dns-name-mismatch
 title: The DNS record and the certificate use different names
 why: >
-  The SRV record uses another name of the host than the certificate. The other members refuse to connect to
-  it, but it connects to them, so the cluster is healthy and only the logs show the problem. A wrong
+  The SRV record uses a different hostname than the certificate does. The other members refuse to connect to this
+  member, but it connects to them, so the cluster is healthy and only the logs show the problem. A wrong
   `discovery-srv-name` is worse: the member finds no cluster and stops.
 tags: [security]
 cluster: {members: 3, discovery: dns, heartbeat: 50ms, election: 500ms}
@@ -35,7 +35,7 @@ steps:
     voters: 3
     listed: 3
     within: 20s
-    why: m3 is a member in spite of the errors
+    why: m3 is a member despite the errors
   - heal: alias
   - break: wipe
     member: m1, m2, m3

@@ -4,8 +4,8 @@ kind: Drill
 name: dns-server-dies
 title: "The DNS server is down: does etcd keep running?"
 why: >
-  Members that are connected stay connected. A member that restarts cannot look up the others and stays
-  alone until the DNS is back. A new cluster cannot start at all.
+  Connected members stay connected. A member that restarts cannot resolve the others and stays isolated until DNS is
+  back. A new cluster cannot start at all.
 tags: [security]
 cluster: {members: 3, discovery: dns, heartbeat: 50ms, election: 500ms}
 steps:
@@ -35,7 +35,7 @@ steps:
     status: 503
     within: 10s
     for: 2s
-    why: the process runs, but it is alone
+    why: the process is running, but isolated
   - check: writes
     accepted: true
     through: m1, m2
@@ -46,7 +46,7 @@ steps:
     voters: 3
     equal: hash
     within: 20s
-    why: the members connect again by themselves
+    why: the members reconnect on their own
   - check: value
     key: color
     is: blue

@@ -4,9 +4,9 @@ kind: Drill
 name: dns-srv-bootstrap
 title: Start a cluster with DNS discovery
 why: >
-  Each member looks up `_etcd-server-ssl-c1._tcp`, finds itself by its address and gets the other members
-  from the same answer. Clients use `_etcd-client-ssl-c1._tcp`. Members need the records only for their
-  first start, clients need them every time.
+  Each member looks up `_etcd-server-ssl-c1._tcp`, finds itself by its address and gets the other members from the
+  same answer. Clients use `_etcd-client-ssl-c1._tcp`. Members only need the records for their first start, but
+  clients need them every time.
 tags: [security, teaching]
 cluster: {members: 3, discovery: dns, heartbeat: 50ms, election: 500ms}
 # No watches: a member that gets SIGTERM waits 5 seconds and more for open ones.
@@ -15,7 +15,7 @@ steps:
   - check: process
     member: all
     log: get cluster for etcd-server-ssl SRV.*"found-cluster":\[.*lab\.test.*lab\.test.*lab\.test
-    why: three members, found in the DNS
+    why: three members, discovered through DNS
   - check: process
     member: m2
     log: get cluster for etcd-server-ssl SRV.*"found-cluster":\[.*"0=https.*"m2=https://m2\.lab\.test.*"1=https
@@ -29,7 +29,7 @@ steps:
   - check: certificate
     member: all
     pair: peer
-    why: the certificate names the host as the record does
+    why: the certificate has the same hostname as the record
   - do: put
     key: color
     value: blue
@@ -37,8 +37,8 @@ steps:
     args: [--discovery-srv=lab.test, --discovery-srv-name=c1, --insecure-discovery=false, endpoint, health, --cluster]
     says: m3.client.lab.test
     why: >-
-      the client also checks that the members belong to this domain. Without --cluster this command of
-      etcdctl does not ask the DNS
+      the client also checks that the members belong to this domain. Without --cluster, this etcdctl command doesn't
+      query DNS
   - do: etcdctl
     args: [--discovery-srv=lab.test, --discovery-srv-name=c1, get, color]
     says: blue
@@ -82,7 +82,7 @@ steps:
   - do: etcdctl
     args: [--discovery-srv=lab.test, --discovery-srv-name=c1, get, color]
     refused: no such host
-    why: a client looks up the records at every start
+    why: a client looks up the records on every start
   - heal: doors
   - do: etcdctl
     args: [--discovery-srv=lab.test, --discovery-srv-name=c1, get, color]

@@ -4,9 +4,9 @@ kind: Drill
 name: dns-stale
 title: The cluster started with an outdated DNS record
 why: >
-  An outdated port in an SRV record makes a cluster of three in which only two members run, and which can't
-  lose another. An outdated address is harder to see: all three are healthy, because the member connects to
-  the others itself. Compare the listed with the healthy members, and read the logs.
+  An outdated port in an SRV record gives you a three-member cluster with only two members running, which can't afford
+  to lose another. An outdated address is harder to spot: all three are healthy, because the member connects to the
+  others itself. Compare the listed members with the healthy ones, and read the logs.
 tags: [security, membership]
 cluster: {members: 3, discovery: dns, heartbeat: 50ms, election: 500ms}
 steps:

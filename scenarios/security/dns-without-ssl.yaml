@@ -4,9 +4,9 @@ kind: Drill
 name: dns-without-ssl
 title: DNS discovery fails because of missing -ssl records
 why: >
-  etcd looks up the records with and without -ssl, and uses what it finds. Without TLS only the second kind
-  exists: since 3.5 that is just an error in the log, while 3.4 stopped (etcd#11321). If only the wrong kind
-  exists, every release stops.
+  etcd looks up the records with and without -ssl, and uses what it finds. Without TLS only the second kind exists:
+  since 3.5 that is just an error in the log, while 3.4 exited (etcd#11321). If only the wrong kind exists, every
+  version exits.
 tags: [security]
 cluster: {members: 3, discovery: dns, tls: "off", heartbeat: 50ms, election: 500ms}
 steps:

@@ -4,9 +4,8 @@ kind: Drill
 name: dns-wrong
 title: "A typo in a DNS record: the cluster starts too small"
 why: >
-  A record that names an unknown host is skipped, so the cluster starts without this member. If a name has
-  the address of another member, both of them refuse to start and log the reason. Clients lose only one of
-  their endpoints.
+  A record that points to an unknown host is skipped, so the cluster starts without this member. If a name resolves to
+  another member's address, both of them refuse to start and log the reason. Clients lose only one of their endpoints.
 tags: [security, membership]
 cluster: {members: 3, discovery: dns, heartbeat: 50ms, election: 500ms}
 steps:
@@ -54,7 +53,7 @@ steps:
     healthy: 2
     listed: 2
     within: 20s
-    why: a cluster of two
+    why: a two-member cluster
   - heal: typo
   - break: wipe
     member: m1, m2
@@ -65,7 +64,7 @@ steps:
     change: wrong
     member: m3
     as: swapped
-    why: the name of m3 has the address of m1
+    why: m3's name resolves to m1's address
   - do: start
     member: m1, m2, m3
     state: new
@@ -81,7 +80,7 @@ steps:
     path: readyz
     status: 503
     within: 10s
-    why: one of three is no majority
+    why: one of three is not a majority
   - heal: swapped
   - break: wipe
     member: m2

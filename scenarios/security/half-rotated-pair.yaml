@@ -4,8 +4,8 @@ kind: Drill
 name: half-rotated-pair
 title: New connections fail with "internal error"
 why: >
-  A certificate renewal was interrupted: the key is new, the certificate is old. The member keeps running,
-  but it would not start again. Check the files before you restart anything, and finish the renewal first.
+  A certificate renewal was interrupted: the key is new, but the certificate is old. The member keeps running, but it
+  would fail to restart. Check the files before you restart anything, and finish the renewal first.
 tags: [security]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 # No watches: a member that gets SIGTERM waits 5 seconds and more for open ones.

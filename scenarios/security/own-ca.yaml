@@ -4,9 +4,9 @@ kind: Drill
 name: own-ca
 title: Which certificates does etcd accept?
 why: >
-  etcd refuses clients without TLS, without a certificate, or with one that has expired, is from another CA
-  or is for servers only. But with one CA for everything a client certificate also opens the peer port,
-  where it can read all writes in spite of users and roles. Use a separate CA for peers to prevent that.
+  etcd refuses clients without TLS, without a certificate, or with one that has expired, is from another CA or is for
+  servers only. But with one CA for everything, a client certificate is also accepted on the peer port, where it can
+  read all writes regardless of users and roles. Use a separate CA for peers to prevent that.
 tags: [security, teaching]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
@@ -17,7 +17,7 @@ steps:
   - check: certificate
     member: all
     left: 720h
-    why: key and certificate match and name the host
+    why: the key and certificate match and are issued for the host
   - check: handshake
     member: all
     with: lab
@@ -86,7 +86,7 @@ steps:
     with: lab
     heard: true
     within: 20s
-    why: it can even read the leader's stream in the place of a follower
+    why: it can even read the leader's stream by posing as a follower
   - check: secrets
     member: all
     why: only the owner can read a key, and every host has its own

@@ -4,9 +4,8 @@ kind: Drill
 name: peer-auto-tls
 title: Is auto-tls safe between members?
 why: >
-  No: connections are encrypted, but no member checks who signed a certificate. Any host that reaches the
-  peer port gets the member list and can read all writes from the leader's stream. Use certificates from
-  your own CA.
+  No: connections are encrypted, but no member checks who signed a certificate. Any host that can reach the peer port
+  gets the member list and can read all writes from the leader's stream. Use certificates from your own CA.
 tags: [security, teaching]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
@@ -61,13 +60,13 @@ steps:
     with: foreign
     accepted: true
     says: peerURLs
-    why: a certificate signed by itself is accepted too
+    why: a self-signed certificate is accepted too
   - check: wiretap
     member: leader
     with: none
     heard: true
     within: 20s
-    why: without a certificate a client reads the leader's stream in the place of a follower
+    why: a client without a certificate reads the leader's stream by posing as a follower
   - check: members
     healthy: 3
     equal: hash

@@ -63,13 +63,13 @@ steps:
     as: wiped
   - do: start
     member: m3
-    why: m3 has no WAL now, so it uses the settings of the redeploy
+    why: m3 has no WAL now, so it uses the redeployed settings
   - check: process
     member: m3
     running: true
     log: cluster ID mismatch
     within: 15s
-    why: m3 runs, but in a cluster of its own
+    why: m3 is running, but in a cluster of its own
   - check: health
     member: m3
     path: readyz

@@ -4,9 +4,9 @@ kind: Drill
 name: rotate-ca
 title: A CA rotation is interrupted, rolled back and repeated
 why: >
-  `rotate --ca` works in three rounds: all members trust both CAs, all get new certificates, and the old CA
-  is removed. It restarts one member at a time and tests its connections before it continues. The drill
-  ca-rotation shows the same steps by hand.
+  `rotate --ca` works in three rounds: all members trust both CAs, all get new certificates, and the old CA is
+  removed. It restarts one member at a time and tests its connections before it continues. The ca-rotation drill shows
+  the same steps by hand.
 tags: [security, certificates]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 # No watches: a member that gets SIGTERM waits 5 seconds and more for open ones.

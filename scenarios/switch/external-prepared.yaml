@@ -4,9 +4,9 @@ kind: Drill
 name: external-prepared
 title: Are the new hosts ready for the migration?
 why: >
-  Before a migration the new hosts have binaries and their own certificates from the same CA, but no member
-  and no running etcd. `switch` checks this before its first step. The drill stops it after the check and
-  rolls it back, and the cluster is not affected.
+  Before a migration the new hosts have binaries and their own certificates from the same CA, but no member and no
+  running etcd process. `switch` checks this before its first step. The drill stops it after the check and rolls it
+  back, and the cluster is not affected.
 tags: [switch, certificates]
 cluster: {members: 3, spares: 3, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
@@ -24,7 +24,7 @@ steps:
     to: [m4, m5, m6]
     cut: 1
     within: 1m
-    why: "the check is complete: the new hosts are free and have the same release"
+    why: "the check is complete: the new hosts are free and have the same version"
   - check: process
     member: m4, m5, m6
     running: false
@@ -42,6 +42,6 @@ steps:
     within: 10s
   - check: secrets
     member: m1, m2, m3, m4, m5, m6
-    why: every host has its own key, only the owner can read it, and the key of the CA is on no host
+    why: every host has its own key, only the owner can read it, and the CA key isn't on any host
 expect:
   - outage < 1s

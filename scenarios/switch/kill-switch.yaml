@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: kill-switch
-title: etcdrill is killed during a migration by snapshot
+title: etcdrill is killed during a snapshot migration
 why: >
-  All old members are stopped, and the new ones are being restored from a snapshot. After the crash one side
-  serves or none, never both. `rollback` returns to the old cluster with all its data, and `resume` finishes
-  the new one and fences the old members.
+  All old members are stopped, and the new ones are being restored from a snapshot. After the crash at most one side
+  is serving, never both. `rollback` returns to the old cluster with all its data, and `resume` finishes the new one
+  and fences the old members.
 tags: [switch]
 cluster: {members: 3, spares: 3, heartbeat: 50ms, election: 500ms}
 steps:
@@ -17,7 +17,7 @@ steps:
     member: follower
     as: marker
     for: 200ms
-    why: sets the point with which `cluster` compares
+    why: sets the baseline for `cluster`
   - check: members
     healthy: 3
     within: 15s
@@ -29,7 +29,7 @@ steps:
     why: killed while all members are stopped
   - check: writes
     refused: true
-    why: neither side serves
+    why: neither side is serving
   - do: switch
     to: [m4, m5, m6]
     refused: has an unfinished operation

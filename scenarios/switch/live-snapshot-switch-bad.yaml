@@ -2,7 +2,7 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: live-snapshot-switch-bad
-title: Writes are missing after a migration by snapshot
+title: Writes are missing after a snapshot migration
 why: >
   The snapshot was taken while clients were writing. They kept writing to the old hosts until they were
   moved to the new ones, and these writes are lost. This drill must fail with lost writes:
@@ -50,7 +50,7 @@ steps:
     key: color
     is: blue
     through: m4
-    why: clients of the two sides see different data
+    why: clients on the two sides see different data
   - do: stop
     member: m1, m2, m3
     why: now all clients use the new hosts

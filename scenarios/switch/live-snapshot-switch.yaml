@@ -4,9 +4,9 @@ kind: Drill
 name: live-snapshot-switch
 title: Migrate by snapshot while clients keep writing
 why: >
-  etcdrill blocks all clients before it takes the snapshot, so the snapshot contains every acknowledged
-  write. Until the new hosts serve, neither side accepts writes. Compare live-snapshot-switch-bad, where the
-  snapshot is taken too early.
+  etcdrill blocks all clients before it takes the snapshot, so the snapshot contains every acknowledged write. Until
+  the new hosts are serving, neither side accepts writes. Compare live-snapshot-switch-bad, where the snapshot is
+  taken too early.
 tags: [switch]
 cluster: {members: 3, spares: 3, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
@@ -19,7 +19,7 @@ steps:
     method: snapshot
     cut: 5
     within: 2m
-    why: the members are closed for clients, and the snapshot is taken
+    why: clients are blocked, and the snapshot is taken
   - check: writes
     refused: true
     through: m1, m2, m3

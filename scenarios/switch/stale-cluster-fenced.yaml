@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: stale-cluster-fenced
-title: The old hosts are started again after a migration
+title: The old hosts are restarted after a migration
 why: >
-  Three old hosts with empty directories would form an empty cluster with the ID of the real one. So
-  `switch` does not only stop them: it moves their data and configuration aside, and an old host has nothing
-  to start with. A removed member that is not fenced yet learns about its removal and stops.
+  Three old hosts with empty directories would form an empty cluster with the same ID as the real one. So `switch`
+  doesn't just stop them: it moves their data and configuration aside, so an old host has nothing to start from. A
+  removed member that is not fenced yet learns that it was removed and stops.
 tags: [switch, teaching]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, spares: 3, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
@@ -39,7 +39,7 @@ steps:
     within: 2m
   - do: start
     member: m1, m2, m3
-    why: all old hosts are switched on
+    why: all old hosts are powered on
   - check: process
     member: m1, m2, m3
     running: false

@@ -4,9 +4,9 @@ kind: Drill
 name: stretch-and-back
 title: Move a running cluster to other hosts and back
 why: >
-  Three times one new member joins and one old member leaves, so there are always at least three voting
-  members. It stays the same cluster: revisions and watches continue. The way back works in the same way,
-  with empty directories on the first hosts.
+  One new member joins and one old member leaves, three times over, so there are always at least three voting members.
+  It stays the same cluster: revisions and watches continue. Moving back works the same way, with empty directories on
+  the original hosts.
 tags: [switch, teaching]
 cluster: {members: 3, spares: 3, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
@@ -20,7 +20,7 @@ steps:
   - do: switch
     to: [m4, m5, m6]
     within: 3m
-    why: takes some time, because etcd wants every new voting member connected for 5 seconds
+    why: takes some time, because etcd requires every new voter to be connected for 5 seconds
   - check: members
     voters: 3
     learners: 0
@@ -58,6 +58,6 @@ steps:
     within: 10s
   - do: switch
     to: [m1, m2, m3]
-    why: "repeated: there is nothing left to do"
+    why: "run again: there is nothing left to do"
 expect:
   - outage < 2s

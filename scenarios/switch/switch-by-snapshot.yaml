@@ -4,9 +4,9 @@ kind: Drill
 name: switch-by-snapshot
 title: Move a cluster by snapshot to hosts it can't reach
 why: >
-  If the old and the new hosts can't be members of one cluster, a snapshot carries the data. etcdrill first
-  closes the members for clients and verifies that the revision no longer changes. Revisions and watches
-  continue on the new hosts and no acknowledged write is lost, but there is an outage.
+  If the old and the new hosts can't be members of one cluster, a snapshot carries the data. etcdrill first blocks
+  client access to the members and verifies that the revision no longer changes. Revisions and watches continue on the
+  new hosts and no acknowledged write is lost, but there is an outage.
 tags: [switch, teaching]
 cluster: {members: 3, spares: 3, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
@@ -39,7 +39,7 @@ steps:
     within: 20s
   - do: start
     member: m1, m2, m3
-    why: the old hosts are switched on, but they have nothing to start with
+    why: the old hosts are powered on, but they have nothing to start from
   - check: process
     member: m1, m2, m3
     running: false
@@ -65,7 +65,7 @@ steps:
     accepted: true
     within: 20s
     for: 2s
-    why: the clients write again
+    why: clients are writing again
 expect:
   - lost == 0
   - linearizable

@@ -2,11 +2,11 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: switch-foreign-ca
-title: "Migration refused: the new host has another CA"
+title: "Migration refused: the new host has a different CA"
 why: >
-  Members of one cluster must accept each other's certificates. etcdrill tests this with real connections
-  before the first step. Let all members trust both CAs, and restart them one at a time, because they read
-  the CA file only when they start.
+  Members of one cluster must accept each other's certificates. etcdrill tests this with real connections before the
+  first step. Make all members trust both CAs, and restart them one at a time, because they only read the CA file at
+  startup.
 tags: [switch, certificates]
 cluster: {members: 3, spares: 1, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
 # No watches: a member that gets SIGTERM waits 5 seconds and more for open ones.

@@ -4,9 +4,8 @@ kind: Drill
 name: switch-interrupted
 title: etcdrill is killed several times during a migration
 why: >
-  etcdrill writes every step to a journal before it starts the step. So any interrupted migration can be
-  resumed or rolled back. The cluster serves all the time, and in the end all members are on the same set of
-  hosts.
+  etcdrill writes every step to a journal before it starts the step, so any interrupted migration can be resumed or
+  rolled back. The cluster keeps serving throughout, and in the end all members are on the same set of hosts.
 tags: [switch]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, spares: 3, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
@@ -27,7 +26,7 @@ steps:
   - do: resume
     cut: 8
     within: 1m
-    why: killed when the learner runs but is not promoted
+    why: killed when the learner is running but not yet promoted
   - do: resume
     cut: 11
     within: 1m

@@ -25,7 +25,7 @@ steps:
     within: 20s
   - do: switch
     to: [m4, m5, m6]
-    refused: "runs an etcd that is no member"
+    refused: "runs an etcd that is not a member"
     within: 1m
   - check: listing
     member: m1, m2, m3
@@ -46,7 +46,7 @@ steps:
   - do: switch
     to: [m4, m5, m6]
     within: 3m
-    why: when they are stopped, etcdrill moves their data aside and adds them as empty members
+    why: once they are stopped, etcdrill moves their data aside and adds them as empty members
   - check: value
     key: color
     is: blue

@@ -41,7 +41,7 @@ steps:
     to: [m4, m5, m6]
     refused: a switch needs all members
     within: 1m
-    why: with a quorum but one dead member it is refused too
+    why: it is also refused with a quorum but one dead member
   - heal: one
   - check: members
     voters: 3

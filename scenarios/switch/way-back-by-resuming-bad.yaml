@@ -40,7 +40,7 @@ steps:
     is: blue
     through: m4, m5, m6
     within: 30s
-    why: the migration was successful
+    why: the migration succeeded
   - do: put
     key: order/1
     value: green

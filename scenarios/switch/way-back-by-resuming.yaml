@@ -22,7 +22,7 @@ steps:
     value: green
   - do: start
     member: m1, m2
-    why: the old hosts are switched on by accident
+    why: the old hosts are powered on by accident
   - check: process
     member: m1, m2
     running: false

@@ -115,7 +115,7 @@ func (s *Server) ServeDNS(w dns.ResponseWriter, q *dns.Msg) {
 // Set puts owner's change in place of an earlier one; see lab.DNS.
 func (s *Server) Set(owner string, c lab.ZoneChange) error {
 	if owner == "" {
-		return errors.New("a change of the zone needs an owner")
+		return errors.New("a zone change needs an owner")
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -226,7 +226,7 @@ func (h *Host) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 			err = ctx.Err()
 		}
 		if said := out.LastLine(); said != "" {
-			err = fmt.Errorf("%w; the last it said: %s", err, said)
+			err = fmt.Errorf("%w; its last output: %s", err, said)
 		}
 		return out, h.fail(c.String(), err)
 	}
@@ -261,7 +261,7 @@ func (h *Host) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 	out := lab.Output{Stdout: stdout.Bytes(), Stderr: stderr.Bytes()}
 	switch {
 	case err != nil:
-		return fail(out, fmt.Errorf("its end is not known: %w", err))
+		return fail(out, fmt.Errorf("its exit status is unknown: %w", err))
 	case end.Code != 0 || end.Signal != "":
 		return out, &lab.ExitError{Host: h.o.Name, Argv: c.Argv, Code: end.Code, Signal: end.Signal, Output: out}
 	}

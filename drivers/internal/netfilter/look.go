@@ -37,7 +37,7 @@ func Choose(ctx context.Context, way string, hosts []lab.Host, alone func(contex
 		}
 		yes, err := alone(ctx, h)
 		if !yes {
-			looks[i].netem = "there is another lab, which may shape the same devices"
+			looks[i].netem = "another lab exists, and may be shaping the same devices"
 		}
 		return err
 	})
@@ -129,7 +129,7 @@ func look(ctx context.Context, way string, h lab.Host, hosts []lab.Host) (a abil
 		return a, err
 	}
 	if addressType(h.Addr()) == "ip6" {
-		a.iptables = "iptables: its addresses are those of IPv6"
+		a.iptables = "iptables: its addresses are IPv6"
 	} else {
 		a.iptables = try(k.iptables(rules, true), "iptables-restore", "-w", "--noflush", "--counters")
 	}
@@ -158,7 +158,7 @@ func findOtherShaper(ctx context.Context, h lab.Host, others []End) (string, err
 			return "", err
 		}
 		if root := rootQdisc(string(out.Stdout)); root != "" {
-			return fmt.Sprintf("%s has a root qdisc already (%s)", device, root), nil
+			return fmt.Sprintf("%s already has a root qdisc (%s)", device, root), nil
 		}
 	}
 	return "", nil

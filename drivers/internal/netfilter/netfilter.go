@@ -146,7 +146,7 @@ func (k *Kernel) Reset(ctx context.Context) error {
 func (k *Kernel) reset(ctx context.Context) error {
 	argv := removal(k.names)
 	if _, err := run(ctx, "", argv[0], argv[1:]...); err != nil {
-		return fmt.Errorf("rules in the kernel of %s: %w", k.me.Name, err)
+		return fmt.Errorf("kernel rules on %s: %w", k.me.Name, err)
 	}
 	k.rules, k.leaves = nil, nil
 	return nil
@@ -188,7 +188,7 @@ func (k *Kernel) change(ctx context.Context, to func([]lab.LinkRule) []lab.LinkR
 		k.rules = was
 		k.filter(ctx, was)
 	}
-	return fmt.Errorf("rules in the kernel of %s: %w", k.me.Name, err)
+	return fmt.Errorf("kernel rules on %s: %w", k.me.Name, err)
 }
 
 // counted are the rules with what they have held by now.
@@ -198,7 +198,7 @@ func (k *Kernel) counted(ctx context.Context) ([]lab.LinkRule, error) {
 	}
 	held, err := k.counters(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("rules in the kernel of %s: %w", k.me.Name, err)
+		return nil, fmt.Errorf("kernel rules on %s: %w", k.me.Name, err)
 	}
 	rules := slices.Clone(k.rules)
 	for i := range rules {

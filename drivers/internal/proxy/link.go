@@ -73,9 +73,9 @@ func Sum(all []lab.Rule) lab.Rule {
 func Check(r lab.Rule) error {
 	switch {
 	case r.Delay < 0 || r.Jitter < 0 || r.Rate < 0:
-		return errors.New("delay, jitter and rate: expected no negative value")
+		return errors.New("delay, jitter and rate: must not be negative")
 	case !(r.Loss >= 0 && r.Loss <= 1):
-		return fmt.Errorf("loss: %g: expected a share from 0 to 1", r.Loss)
+		return fmt.Errorf("loss: %g: expected a fraction from 0 to 1", r.Loss)
 	}
 	return nil
 }

@@ -202,7 +202,7 @@ func (n *Network) valid(p pair) error {
 		}
 	}
 	if p.from == p.to {
-		return fmt.Errorf("no link leads from %s to itself", p.from)
+		return fmt.Errorf("there is no link from %s to itself", p.from)
 	}
 	return nil
 }

@@ -75,7 +75,7 @@ func (ws Methods) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var a Params
 	var result any
 	do, ok := ws[r.URL.Path]
-	err := fmt.Errorf("unknown method %s: asked by another version of etcdrill", r.URL.Path)
+	err := fmt.Errorf("unknown method %s: called by another version of etcdrill", r.URL.Path)
 	if ok {
 		if err = json.NewDecoder(r.Body).Decode(&a); err == nil {
 			result, err = do(r.Context(), a)

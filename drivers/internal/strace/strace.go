@@ -80,7 +80,7 @@ func (t *Traces) Inject(ctx context.Context, owner, host string, in lab.Injectio
 	case in.Delay <= 0 && in.Errno == "":
 		return errors.New("an injection needs a delay or an error")
 	case in.After < 0:
-		return fmt.Errorf("after: %d: expected no negative number", in.After)
+		return fmt.Errorf("after: %d: must not be negative", in.After)
 	}
 	state, err := target.State(ctx)
 	if err != nil {
@@ -92,7 +92,7 @@ func (t *Traces) Inject(ctx context.Context, owner, host string, in lab.Injectio
 	t.mu.Lock()
 	if old := t.all[host]; old != nil && old.owner != owner && old.alive() {
 		t.mu.Unlock()
-		return fmt.Errorf("%s is traced already, for %s: a process has one tracer at most", host, old.owner)
+		return fmt.Errorf("%s is already being traced, for %s: a process can have only one tracer", host, old.owner)
 	}
 	old := t.all[host]
 	running, stop := context.WithCancel(context.Background())
@@ -384,7 +384,7 @@ func verifyTraced(pid, tracer int) error {
 // beside it, which is what systems that restrict tracing forbid.
 func Probe(ctx context.Context) string {
 	if _, err := exec.LookPath("strace"); err != nil {
-		return "needs strace, which is not installed or does not exist for this system"
+		return "needs strace, which is not installed or not available for this system"
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()

@@ -83,7 +83,7 @@ func Up(t testing.TB, members, spares int, change func(*lab.Spec)) *Lab {
 	l := &Lab{}
 	l.Env = &lab.Env{
 		Cluster: c, Observe: eyes.Look, Rand: rand.New(rand.NewPCG(1, 2)), Owner: strings.ReplaceAll(t.Name(), "/", "-"), Held: held,
-		Journal: lab.NewJournal(nowhere{}, time.Now(), func(e lab.Event) {
+		Journal: lab.NewJournal(nil, time.Now(), func(e lab.Event) {
 			l.seen.mu.Lock()
 			defer l.seen.mu.Unlock()
 			l.seen.all = append(l.seen.all, e)
@@ -91,11 +91,6 @@ func Up(t testing.TB, members, spares int, change func(*lab.Spec)) *Lab {
 	}
 	return l
 }
-
-type nowhere struct{}
-
-func (nowhere) Write(p []byte) (int, error) { return len(p), nil }
-func (nowhere) Close() error                { return nil }
 
 // Notes are the notes in the journal since the last call, a line each.
 func (l *Lab) Notes() string {

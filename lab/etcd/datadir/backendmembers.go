@@ -41,7 +41,7 @@ func DatabaseMembers(ctx context.Context, m *lab.Node) ([]etcd.Listed, error) {
 		}
 		_, again, err := findMembers(ctx, m)
 		if err == nil && !bytes.Equal(bucket, again) {
-			err = errors.New("the members were changed meanwhile")
+			err = errors.New("the members changed in the meantime")
 		}
 		return err
 	})
@@ -64,7 +64,7 @@ func findMembers(ctx context.Context, m *lab.Node) (d *storedDatabase, bucket []
 	case err != nil:
 		return nil, nil, err
 	case now.last > d.last+1:
-		return nil, nil, errors.New("it was written meanwhile")
+		return nil, nil, errors.New("it was written in the meantime")
 	case bucket == nil:
 		return nil, nil, fmt.Errorf("the database of %s lists no members", m.Name)
 	}

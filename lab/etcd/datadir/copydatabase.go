@@ -50,5 +50,5 @@ func CopyDatabase(ctx context.Context, m *lab.Node, to *os.File) (missing []Entr
 		entries, err := ReadEntries(ctx, m, applied+1)
 		return slices.DeleteFunc(entries, func(e Entry) bool { return e.Index <= applied || !e.IsChange() }), err
 	}
-	return nil, errors.New("the database of " + m.Name + " changes all the time, so it can't be copied")
+	return nil, errors.New("the database of " + m.Name + " keeps changing, so it can't be copied")
 }

@@ -16,7 +16,7 @@ func CountKeys[Class comparable](file string, classify func(key, value []byte) C
 	err := inDatabase(file, func(tx *bbolt.Tx) error {
 		b := tx.Bucket([]byte("key"))
 		if b == nil {
-			return errors.New("it has no bucket of keys")
+			return errors.New("it has no key bucket")
 		}
 		return b.ForEach(func(rev, record []byte) error {
 			if len(record) == 0 {

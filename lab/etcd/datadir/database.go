@@ -96,7 +96,7 @@ func FileRevision(file string) (rev int64, err error) {
 	err = inDatabase(file, func(tx *bbolt.Tx) error {
 		b := tx.Bucket([]byte("key"))
 		if b == nil {
-			return fmt.Errorf("it has no bucket of keys")
+			return fmt.Errorf("it has no key bucket")
 		}
 		k, _ := b.Cursor().Last()
 		rev = max(1, revisionOf(k), compactedAt(tx))
@@ -140,7 +140,7 @@ func CheckPages(file string) error {
 type InUseError struct{ File string }
 
 func (e *InUseError) Error() string {
-	return e.File + " is in use by a running etcd. `etcdctl snapshot save` makes a snapshot of it"
+	return e.File + " is in use by a running etcd. `etcdctl snapshot save` takes a snapshot of it"
 }
 
 // inDatabase calls do with a database file. It turns panics of bbolt on damaged pages
@@ -149,7 +149,7 @@ func inDatabase(file string, do func(tx *bbolt.Tx) error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if p := recover(); p != nil {
-			err = fmt.Errorf("%s: its pages make no sense: %v", file, p)
+			err = fmt.Errorf("%s: its pages are corrupt: %v", file, p)
 		}
 	}()
 	db, err := bbolt.Open(file, 0o600, &bbolt.Options{ReadOnly: true, Timeout: time.Second})
@@ -184,7 +184,7 @@ func deleted(key []byte) bool { return len(key) == 18 && key[17] == 't' }
 func readKeys(tx *bbolt.Tx, k etcd.Keys, leased map[string]int64, encrypted map[string]string) (revision int64, err error) {
 	b := tx.Bucket([]byte("key"))
 	if b == nil {
-		return 0, fmt.Errorf("it has no bucket of keys")
+		return 0, fmt.Errorf("it has no key bucket")
 	}
 	err = b.ForEach(func(rev, record []byte) error {
 		revision = revisionOf(rev)
@@ -265,7 +265,7 @@ func ReadRecords(file, prefix string) (map[string]Record, error) {
 	err := inDatabase(file, func(tx *bbolt.Tx) error {
 		b := tx.Bucket([]byte("key"))
 		if b == nil {
-			return fmt.Errorf("it has no bucket of keys")
+			return fmt.Errorf("it has no key bucket")
 		}
 		return b.ForEach(func(rev, record []byte) error {
 			if len(record) == 0 {
@@ -295,7 +295,7 @@ func ReadValues(file string, keys etcd.Keys) (map[string][]byte, error) {
 	err := inDatabase(file, func(tx *bbolt.Tx) error {
 		b := tx.Bucket([]byte("key"))
 		if b == nil {
-			return fmt.Errorf("it has no bucket of keys")
+			return fmt.Errorf("it has no key bucket")
 		}
 		records := b.Cursor()
 		for name, v := range keys {
@@ -361,7 +361,7 @@ func memberOf(record []byte) (etcd.Listed, error) {
 		ClientURLs []string `json:"clientURLs"`
 	}
 	if err := json.Unmarshal(record, &m); err != nil {
-		return etcd.Listed{}, fmt.Errorf("its list of members: %w", err)
+		return etcd.Listed{}, fmt.Errorf("its member list: %w", err)
 	}
 	return etcd.Listed{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs, Learner: m.Learner}, nil
 }
@@ -375,7 +375,7 @@ func ValueAt(file string, key string, data []byte) (name string, places []int64,
 	err = inDatabase(file, func(tx *bbolt.Tx) error {
 		b := tx.Bucket([]byte("key"))
 		if b == nil {
-			return fmt.Errorf("it has no bucket of keys")
+			return fmt.Errorf("it has no key bucket")
 		}
 		return b.ForEach(func(rev, r []byte) error {
 			k, v, _, ok := keyValue(r)

@@ -129,7 +129,7 @@ func TestReadDatabase(t *testing.T) {
 			continue // nothing is on that page any more
 		}
 		hit++
-		if err := datadir.CheckPages(torn); err == nil || !strings.Contains(err.Error(), "make no sense") {
+		if err := datadir.CheckPages(torn); err == nil || !strings.Contains(err.Error(), "are corrupt") {
 			t.Errorf("page %d: %v", page, err)
 		}
 	}

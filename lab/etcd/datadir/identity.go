@@ -90,7 +90,7 @@ func WALIdentity(head []byte) (Identity, error) {
 		return false, nil
 	})
 	if err == nil && !found {
-		err = errors.New("it does not say whose it is")
+		err = errors.New("it doesn't record which member it belongs to")
 	}
 	if err != nil {
 		return id, fmt.Errorf("WAL: %w", err)

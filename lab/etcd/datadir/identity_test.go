@@ -26,8 +26,8 @@ func TestWALIdentity(t *testing.T) {
 		t.Fatal(err)
 	}
 	for text, want := range map[string]Identity{ // as journals and backups have them
-		"member 2a of cluster 2b":                   {Member: "2a", Cluster: "2b"},
-		"unknown: WAL: it does not say whose it is": {Unknown: "WAL: it does not say whose it is"},
+		"member 2a of cluster 2b":                                    {Member: "2a", Cluster: "2b"},
+		"unknown: WAL: it doesn't record which member it belongs to": {Unknown: "WAL: it doesn't record which member it belongs to"},
 		"": {},
 	} {
 		var got Identity

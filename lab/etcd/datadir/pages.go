@@ -101,10 +101,10 @@ func openPages(read func(offset, length int64) ([]byte, error)) (*storedDatabase
 	return d, nil
 }
 
-var errNoDatabase = errors.New("it does not begin as a database")
+var errNoDatabase = errors.New("it doesn't start with a database header")
 
 // errDamagedPage means that a database can't be read with storedDatabase.
-var errDamagedPage = errors.New("a page of the database makes no sense")
+var errDamagedPage = errors.New("a database page is corrupt")
 
 // find finds the record of a bucket. It returns nil if there is none.
 func (d *storedDatabase) find(bucket string) (record []byte, err error) {

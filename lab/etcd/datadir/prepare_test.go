@@ -112,7 +112,7 @@ func TestUsers(t *testing.T) {
 		t.Error("clients without a name have rights")
 	}
 	for _, login := range []struct{ user, password, says string }{
-		{"root", "of that day", ""}, {"root", "of today", "another password"}, {"admin", "of that day", "no user"}, {"guest", "of that day", "role root"},
+		{"root", "of that day", ""}, {"root", "of today", "a different password"}, {"admin", "of that day", "no user"}, {"guest", "of that day", "root role"},
 	} {
 		err := d.Users.CheckClients(c, &etcd.Login{User: login.user, Password: login.password})
 		if (err == nil) != (login.says == "") || err != nil && !strings.Contains(err.Error(), login.says) {

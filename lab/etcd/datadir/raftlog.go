@@ -75,7 +75,7 @@ func (e Entry) IsChange() bool {
 }
 
 // NoWrite is What of an entry that no client asked for.
-const NoWrite = "no write of a client"
+const NoWrite = "no client write"
 
 // walEnd is what can be put behind the last record of a WAL.
 type walEnd struct {
@@ -113,7 +113,7 @@ func (l *logReader) add(file io.Reader) error {
 	l.length = 0
 	err := eachRecord(file, func(r *walpb.Record, length int64) (bool, error) {
 		if r.GetType() == wal.CrcType && l.crc != 0 && r.GetCrc() != l.crc {
-			return false, fmt.Errorf("%w: a file does not continue the one before", ErrDamagedWAL)
+			return false, fmt.Errorf("%w: a file does not continue from the previous one", ErrDamagedWAL)
 		}
 		l.length, l.crc = l.length+length, r.GetCrc()
 		switch r.GetType() {
@@ -358,7 +358,7 @@ func eachRecord(file io.Reader, do func(r *walpb.Record, length int64) (more boo
 			sum = r.GetCrc()
 		default:
 			if sum = crc32.Update(sum, walTable(), r.Data); sum != r.GetCrc() {
-				err = fmt.Errorf("the record at byte %d has a wrong checksum", at)
+				err = fmt.Errorf("the record at byte %d has a bad checksum", at)
 			}
 		}
 		if err != nil {

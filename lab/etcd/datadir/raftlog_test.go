@@ -59,12 +59,12 @@ func TestCommitTail(t *testing.T) {
 				{normal, request(&pb.InternalRaftRequest{ID: 4, LeaseGrant: &pb.LeaseGrantRequest{TTL: 5}})},
 			},
 			torn:   60,
-			want:   []Entry{{2, `delete range "old"`, []string{"old"}}, {3, "no write of a client", nil}, {4, `txn "a" "b"`, []string{"a", "b"}}, {5, "lease grant", nil}},
+			want:   []Entry{{2, `delete range "old"`, []string{"old"}}, {3, "no client write", nil}, {4, `txn "a" "b"`, []string{"a", "b"}}, {5, "lease grant", nil}},
 			commit: 5,
 		},
 		"its own removal": {
 			tail:   []entry{{normal, nil}, {change, remove(8)}, {change, remove(7)}, {normal, nil}},
-			want:   []Entry{{2, "no write of a client", nil}, {3, "ConfChangeRemoveNode 8", nil}, {4, "ConfChangeRemoveNode 7", nil}, {5, "no write of a client", nil}},
+			want:   []Entry{{2, "no client write", nil}, {3, "ConfChangeRemoveNode 8", nil}, {4, "ConfChangeRemoveNode 7", nil}, {5, "no client write", nil}},
 			commit: 3,
 		},
 	} {

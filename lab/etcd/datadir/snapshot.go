@@ -51,16 +51,16 @@ func VerifySnapshot(name string, r io.Reader) (sum string, size int64, err error
 	}
 	switch {
 	case !known:
-		return refuse("a database", "%d bytes, fewer than a database has: it is cut off, or something else", total)
+		return refuse("a database", "%d bytes, too few for a database: it is truncated, or something else", total)
 	case total < need:
-		return refuse(fmt.Sprintf("%d bytes of database and a trailer", need), "%d bytes: it is cut off", total)
+		return refuse(fmt.Sprintf("%d bytes of database and a trailer", need), "%d bytes: it is truncated", total)
 	case total%512 == 0:
-		return "", 0, NoChecksum{&lab.Failure{What: "snapshot " + name, Want: "a SHA-256 trailer behind the database (size mod 512 = 32)",
-			Got: fmt.Sprintf("%d bytes: a copy of a member's database file, or the trailer is cut off", total)}}
+		return "", 0, NoChecksum{&lab.Failure{What: "snapshot " + name, Want: "a SHA-256 trailer after the database (size mod 512 = 32)",
+			Got: fmt.Sprintf("%d bytes: a copy of a member's database file, or the trailer is truncated", total)}}
 	case total%512 != sha256.Size:
-		return refuse("a SHA-256 trailer behind the database (size mod 512 = 32)", "%d bytes: the trailer is cut off", total)
+		return refuse("a SHA-256 trailer after the database (size mod 512 = 32)", "%d bytes: the trailer is truncated", total)
 	case !bytes.Equal(h.Sum(nil), trailer):
-		return refuse("its SHA-256 trailer to be right", "another sum: the file is damaged")
+		return refuse("a valid SHA-256 trailer", "a different checksum: the file is damaged")
 	}
 	h.Write(trailer)
 	return hex.EncodeToString(h.Sum(nil)), total, nil
@@ -105,15 +105,15 @@ func VerifyCopy(name, file string) error {
 	size, known := DatabaseSize(head)
 	switch {
 	case !known:
-		return refuse("a database", "%d bytes that do not begin as one", info.Size())
+		return refuse("a database", "%d bytes that don't start like one", info.Size())
 	case info.Size() < size:
-		return refuse(fmt.Sprintf("%d bytes of database", size), "%d bytes: it is cut off", info.Size())
+		return refuse(fmt.Sprintf("%d bytes of database", size), "%d bytes: it is truncated", info.Size())
 	}
 	if _, _, err := VerifySnapshot(name, f); err == nil {
-		return refuse("a file without a trailer", "a snapshot, whose SHA-256 trailer is right: restore it as one")
+		return refuse("a file without a trailer", "a snapshot, whose SHA-256 trailer is valid: restore it as one")
 	}
 	if err := CheckPages(file); err != nil {
-		return refuse("a database whose pages are sound", "%s", strings.ReplaceAll(err.Error(), file, name))
+		return refuse("a database whose pages are intact", "%s", strings.ReplaceAll(err.Error(), file, name))
 	}
 	return nil
 }
@@ -126,7 +126,7 @@ var wrapped = []struct{ magic, what string }{
 	{"BZh", "a bzip2 file: unpack it first, with bunzip2"},
 	{"\xfd7zXZ", "an xz file: unpack it first, with unxz"},
 	{"PK\x03\x04", "a zip file: unpack it first, with unzip"},
-	{"SQLite format 3", "an SQLite database, which some clusters of k3s and k0s have instead of etcd"},
+	{"SQLite format 3", "an SQLite database, which some k3s and k0s clusters use instead of etcd"},
 }
 
 // A tar archive has its magic in the head of its first file.

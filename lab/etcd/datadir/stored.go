@@ -32,11 +32,11 @@ func StoredIdentities(ctx context.Context, m *lab.Node, dirs ...string) ([]Ident
   echo
 done`, "sh"}, dirs...)})
 	if err != nil {
-		return nil, fmt.Errorf("%s: whose data there is: %w", m.Name, err)
+		return nil, fmt.Errorf("%s: identifying its data: %w", m.Name, err)
 	}
 	lines := strings.Split(strings.TrimSuffix(string(out.Stdout), "\n"), "\n")
 	if len(lines) != len(dirs) {
-		return nil, fmt.Errorf("%s: whose data there is: %d answers for %d directories: %.200q", m.Name, len(lines), len(dirs), out.Stdout)
+		return nil, fmt.Errorf("%s: identifying its data: %d answers for %d directories: %.200q", m.Name, len(lines), len(dirs), out.Stdout)
 	}
 	ids := make([]Identity, len(dirs))
 	for i, l := range lines {
@@ -45,7 +45,7 @@ done`, "sh"}, dirs...)})
 		}
 		head, err := hex.DecodeString(l)
 		if err != nil {
-			return nil, fmt.Errorf("%s: whose data there is: %w", m.Name, err)
+			return nil, fmt.Errorf("%s: identifying its data: %w", m.Name, err)
 		}
 		if ids[i], err = WALIdentity(head); err != nil { // the WAL is damaged, or not from etcd
 			ids[i] = Identity{Unknown: err.Error()}
@@ -76,7 +76,7 @@ func ReadStoredLog(ctx context.Context, m *lab.Node) (Log, error) {
 	case len(files) > 0 && log.End == Position{}:
 		err = fmt.Errorf("WAL: %w: it has no records", ErrDamagedWAL)
 	default:
-		err = fmt.Errorf("%s: no file in %s tells which members vote", m.Name, path.Join(m.Etcd.DataDir, "member", "wal"))
+		err = fmt.Errorf("%s: no file in %s records which members vote", m.Name, path.Join(m.Etcd.DataDir, "member", "wal"))
 	}
 	return log, err
 }

@@ -36,7 +36,7 @@ func (u Users) CheckClients(c *lab.Cluster, l *etcd.Login) error {
 		return err
 	}
 	if cfg == nil || len(cfg.Certificates) == 0 || cfg.Certificates[0].Leaf == nil {
-		return errors.New("the lab has neither a password nor a certificate for its clients")
+		return errors.New("etcdrill has neither a password nor a client certificate for this cluster")
 	}
 	return u.checkRoot(cfg.Certificates[0].Leaf.Subject.CommonName)
 }
@@ -47,7 +47,7 @@ func (u Users) checkLogin(l etcd.Login) error {
 	case user == nil:
 		return fmt.Errorf("it has no user %s", l.User)
 	case bcrypt.CompareHashAndPassword(user.GetPassword(), []byte(l.Password)) != nil:
-		return fmt.Errorf("user %s has another password in it", l.User)
+		return fmt.Errorf("user %s has a different password in it", l.User)
 	}
 	return u.checkRoot(l.User)
 }
@@ -59,7 +59,7 @@ func (u Users) checkRoot(name string) error {
 	case user == nil:
 		return fmt.Errorf("it has no user %q", name)
 	case !slices.Contains(user.GetRoles(), root):
-		return fmt.Errorf("user %s does not have the role root in it", name)
+		return fmt.Errorf("user %s does not have the root role in it", name)
 	}
 	return nil
 }

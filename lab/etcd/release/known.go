@@ -37,7 +37,7 @@ func Core(version string) string {
 // checkNumber refuses what can't be the number of a release of the etcd project.
 func checkNumber(version string) error {
 	if core := Core(version); core != version {
-		return fmt.Errorf("etcd %s is a build of another project. The release of the etcd project is %s", version, core)
+		return fmt.Errorf("etcd %s is another project's build. The upstream etcd release is %s", version, core)
 	}
 	if _, err := versions.Parse(version); err != nil {
 		return fmt.Errorf("etcd %s: expected three numbers.%s", version, suggest(version))

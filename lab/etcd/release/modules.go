@@ -21,7 +21,7 @@ var modules = []string{"go.etcd.io/etcd/server/v3", "go.etcd.io/etcd/etcdctl/v3"
 // build makes the programs of a release from its Go modules. Nothing is patched.
 func build(ctx context.Context, version, work string, o Options) error {
 	if !slices.Contains(programs(version), "etcdutl") {
-		return errors.New("releases before 3.5 are no Go modules")
+		return errors.New("releases before 3.5 are not Go modules")
 	}
 	command, err := exec.LookPath("go")
 	if err != nil {

@@ -132,7 +132,7 @@ func get(ctx context.Context, version, work string, o Options) error {
 	if near != "" {
 		near += "."
 	}
-	return fmt.Errorf("etcd %s can't be had.%s The download failed: %w. The build from Go modules failed: %w", version, near, missing, built)
+	return fmt.Errorf("etcd %s is not available.%s The download failed: %w. The build from Go modules failed: %w", version, near, missing, built)
 }
 
 // programs are what a release has.

@@ -211,10 +211,10 @@ func TestNotFound(t *testing.T) {
 	refuse("3.5.120", "The newest 3.5 that etcdrill knows is "+Newest("3.5"))
 	refuse("3.99.0", "newest releases that etcdrill knows are")
 	refuse("3.5", "The newest 3.5 that etcdrill knows is "+Newest("3.5"))
-	refuse("3.5.9-0", "The release of the etcd project is 3.5.9")
+	refuse("3.5.9-0", "The upstream etcd release is 3.5.9")
 	refuse("3.5.11", "404 Not Found")
 	refuse("3.5.11", "no go command")
-	refuse("3.4.20", "no Go modules")
+	refuse("3.4.20", "not Go modules")
 	p.truncate = true
 	refuse("3.5.12", "unexpected EOF")
 	p.truncate = false

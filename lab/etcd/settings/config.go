@@ -281,6 +281,9 @@ func (s *Settings) Delete(key string) {
 // Read reads a member's configuration file. A node that was never
 // configured gives an error that matches fs.ErrNotExist.
 func Read(ctx context.Context, m *lab.Node) (Settings, error) {
+	if hasOnlyFlags(m) {
+		return Found(m), nil
+	}
 	data, err := lab.ReadFile(ctx, m.Host, m.Etcd.Config)
 	if err != nil {
 		return nil, fmt.Errorf("configuration of %s: %w", m.Name, err)
@@ -342,16 +345,23 @@ func LogInside(ctx context.Context, m *lab.Node) error {
 	}
 	inside := path.Join(m.Etcd.DataDir, "member", "wal")
 	if dir, set := s.Get("wal-dir").(string); set && dir != "" && path.Clean(dir) != inside {
-		return lab.Failf("the WAL of %s is outside of its data directory, in %s. Stop the member, move the WAL to %s and remove the setting wal-dir", m.Name, dir, inside)
+		return lab.Failf("the WAL of %s is outside its data directory, in %s. Stop the member, move the WAL to %s and remove the wal-dir setting", m.Name, dir, inside)
 	}
 	return nil
 }
 
 // Configured tells whether a node has a configuration file.
 func Configured(ctx context.Context, m *lab.Node) (bool, error) {
+	if hasOnlyFlags(m) {
+		return true, nil
+	}
 	_, err := lab.ReadFile(ctx, m.Host, m.Etcd.Config)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
 	return err == nil, err
 }
+
+// hasOnlyFlags tells that a member is started with flags or variables, in a cluster that is only read. Otherwise
+// etcdrill has put them into a file, and plans must be the same in both cases.
+func hasOnlyFlags(m *lab.Node) bool { return m.IsFound() && m.Etcd.Config == "" }

@@ -198,7 +198,7 @@ func (s Settings) ForHost(ctx context.Context, m *lab.Node) (Settings, []KeyChan
 	}
 	out, err := m.Host.Run(ctx, lab.Cmd{Argv: []string{path.Join(m.Etcd.Bin, "etcd"), "--version"}})
 	if err != nil {
-		return nil, nil, fmt.Errorf("release of etcd on %s: %w", m.Name, err)
+		return nil, nil, fmt.Errorf("etcd version on %s: %w", m.Name, err)
 	}
 	release, err := ReleaseIn(out.Stdout)
 	if err != nil {
@@ -217,7 +217,7 @@ func ReleaseIn(said []byte) (string, error) {
 	_, version, ok := strings.Cut(string(said), "etcd Version: ")
 	version, _, _ = strings.Cut(version, "\n")
 	if version = strings.TrimSpace(version); !ok || version == "" {
-		return "", fmt.Errorf("release of etcd: it says %.200q", said)
+		return "", fmt.Errorf("etcd version: it printed %.200q", said)
 	}
 	return version, nil
 }

@@ -17,7 +17,7 @@ const (
 	textKind    settingKind = "text"
 	switchKind  settingKind = "true or false"
 	numberKind  settingKind = "a whole number"
-	countKind   settingKind = "a whole number from 0 on"
+	countKind   settingKind = "a whole number, 0 or greater"
 	timeKind    settingKind = "nanoseconds" // in a file. As a flag, a time has a unit.
 	listKind    settingKind = "a list"      // in a file. As a flag, it has commas.
 	unknownKind settingKind = ""

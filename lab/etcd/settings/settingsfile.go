@@ -97,7 +97,7 @@ func newSettings(section string, values map[string]any, order yaml11.MapSlice) (
 			value = parseNumber(number)
 		}
 		if slices.Contains(sections, key) && section == "" {
-			return nil, fmt.Errorf("%s: %v: etcd expects keys below it", key, value)
+			return nil, fmt.Errorf("%s: %v: etcd expects keys under it", key, value)
 		}
 		if err := kindOf(section + key).verify(value); err != nil && isInAllReleases(section+key) {
 			return nil, fmt.Errorf("%s%s: %w", section, key, err)

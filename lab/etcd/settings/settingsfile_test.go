@@ -37,7 +37,7 @@ func TestParseConfigFile(t *testing.T) {
 		"a number as name": {"name: 0123\n", nil, "name: 83: etcd expects text: put it in quotes"},
 		"a flag's time":    {plain + "grpc-keepalive-timeout: 40s\n", nil, "write 40000000000"},
 		"no list":          {plain + "log-outputs: stderr\n", nil, "write [stderr]"},
-		"a flag's number":  {plain + "snapshot-count: \"5\"\n", nil, "snapshot-count: 5: etcd expects a whole number from 0 on"},
+		"a flag's number":  {plain + "snapshot-count: \"5\"\n", nil, "snapshot-count: 5: etcd expects a whole number, 0 or greater"},
 		"below zero":       {plain + "max-wals: -1\n", nil, "max-wals: -1"},
 		"a half":           {plain + "max-wals: 1.5\n", nil, "max-wals: 1.5"},
 		"no section":       {plain + "client-transport-security: on\n", nil, "client-transport-security: true"},

@@ -225,13 +225,13 @@ func ReadStart(ctx context.Context, h lab.Host, argv, env []string, dir string) 
 func ParseFlags(argv []string) (map[string]string, error) {
 	out := map[string]string{}
 	if len(argv) > 0 && slices.Contains([]string{"sh", "bash", "dash", "ash"}, path.Base(argv[0])) {
-		return nil, fmt.Errorf("a shell starts etcd (%s), so its settings are not known", strings.Join(argv[:min(2, len(argv))], " "))
+		return nil, fmt.Errorf("a shell starts etcd (%s), so its settings are unknown", strings.Join(argv[:min(2, len(argv))], " "))
 	}
 	for i := 1; i < len(argv); i++ {
 		word := argv[i]
 		name, value, ok := strings.Cut(strings.TrimPrefix(strings.TrimPrefix(word, "-"), "-"), "=")
 		if !strings.HasPrefix(word, "-") || name == "" {
-			return nil, fmt.Errorf("%q is no flag: etcd does not start with it", word)
+			return nil, fmt.Errorf("%q is not a flag: etcd won't start with it", word)
 		}
 		kind := kindOf(keyOf(name))
 		switch {
@@ -242,7 +242,7 @@ func ParseFlags(argv []string) (map[string]string, error) {
 			i++
 			value = argv[i]
 		case kind != unknownKind:
-			return nil, fmt.Errorf("--%s has no value: etcd does not start without it", name)
+			return nil, fmt.Errorf("--%s has no value: etcd won't start without it", name)
 		default:
 			value = "true"
 		}

@@ -48,64 +48,64 @@ func table() []row {
 	return []row{{
 		kind: DiskFull, fatal: []string{"no space left on device", "disk quota exceeded"},
 		says: "its disk is full",
-		fix:  []string{"df -h {data}", "# free some space or enlarge the disk. Never delete files below {data}/member"},
+		fix:  []string{"df -h {data}", "# free some space or enlarge the disk. Never delete files under {data}/member"},
 	}, {
 		kind: Permission, fatal: []string{"permission denied", "error listing data dir", "read-only file system"},
-		says: "it isn't allowed to use one of its files",
-		fix:  []string{"chown -R {user}: {data}", "# if etcd names a key or a certificate, let {user} read that. A read-only disk must be mounted again"},
+		says: "it doesn't have permission to use one of its files",
+		fix:  []string{"chown -R {user}: {data}", "# if etcd names a key or a certificate, make it readable by {user}. A read-only disk must be remounted"},
 	}, {
 		kind: Locked, fatal: []string{"file already locked"}, waiting: []string{"db file is flocked by another process", "another etcd process is using"},
 		says: "another process has locked its data",
 		fix:  []string{"fuser -v {data}/member/snap/db {data}/member/wal/*.wal", "# stop the other process"},
 	}, {
 		kind: PortInUse, fatal: []string{"address already in use"},
-		says: "another process listens on its port",
-		fix:  []string{"ss -ltnp", "# stop the process that has the port"},
+		says: "another process is listening on its port",
+		fix:  []string{"ss -ltnp", "# stop the process that holds the port"},
 	}, {
 		kind: AddressGone, fatal: []string{"cannot assign requested address"},
-		says: "it is set to listen on an address that its host doesn't have",
+		says: "it is configured to listen on an address that its host doesn't have",
 		fix:  []string{"ip address", "# give the host that address, or correct the listen URLs"},
 	}, {
 		kind: Certificate, fatal: []string{"tls: ", "x509: ", ".crt: no such file", ".key: no such file", ".pem: no such file", "cannot listen on TLS", "KeyFile and CertFile"},
 		says: "a certificate or its key is missing or unusable",
-		fix:  []string{"# put back the certificate and the key that belongs to it, or issue a new pair with the same CA"},
+		fix:  []string{"# restore the certificate and its matching key, or issue a new pair with the same CA"},
 	}, {
 		kind: PeerCertificate, waiting: []string{"x509: ", "remote error: tls: "},
 		says: "it and the other members don't accept each other's certificates",
-		fix:  []string{"# all members must trust the CA of each peer certificate, which must be valid now and name the address of its host"},
+		fix:  []string{"# all members must trust the CA of each peer certificate, which must be currently valid and include its host's address"},
 	}, {
 		kind: UnknownFlag, fatal: []string{"flag provided but not defined"},
 		says: "this version of etcd doesn't have one of its flags",
-		fix:  []string{"# remove the flag. If it begins with experimental-, the version may have it without that, or as a feature gate"},
+		fix:  []string{"# remove the flag. If it begins with experimental-, this version may have it without that prefix, or as a feature gate"},
 	}, {
 		kind: BadSetting, fatal: []string{"conflicting environment variable", "invalid value ", "invalid boolean value ", "failed to verify flags", "error verifying flags"},
 		says: "one of its settings is invalid",
-		fix:  []string{"# correct the setting that etcd names. It can be a flag or a variable, but not both"},
+		fix:  []string{"# correct the setting that etcd names. It can be a flag or an environment variable, but not both"},
 	}, {
 		kind: TooOld, fatal: []string{"cluster cannot be downgraded", "invalid downgrade; server version is", "Failed to validate schema", "cannot downgrade storage"},
 		says: "its etcd is older than its data",
-		fix:  []string{"# install the version that it ran before. A cluster goes back to an older one only by a downgrade of all members"},
+		fix:  []string{"# install the version that it ran before. The only way back to an older version is to downgrade the whole cluster"},
 	}, {
 		kind: Removed, fatal: []string{"permanently removed from the cluster", "data-dir used by this member must be removed"},
 		says: "its member was removed from the cluster",
 	}, {
 		kind: NoData, fatal: []string{"has already been bootstrapped"},
-		says: "it has no data, and the cluster knows it as a member that had some",
+		says: "it has no data, but the cluster knows it as a member that had data",
 	}, {
 		kind: MemberList, fatal: []string{"member count is unequal", "error validating peerURLs", "couldn't find local name", "--initial-cluster has", "cannot fetch cluster info from peer urls"},
-		says: "it has no data, and can't join the members in its setting initial-cluster",
+		says: "it has no data, and can't join the members in its initial-cluster setting",
 	}, {
 		kind: WALMissing,
 		says: "its WAL is missing", damage: true,
 	}, {
 		kind: WALIncomplete, fatal: []string{"wal: file not found", "wal: snapshot not found", "wal: slice bounds out of range", "do not increase continuously"},
-		says: "a file of its WAL or a .snap file is missing", damage: true,
+		says: "a WAL file or a .snap file is missing", damage: true,
 	}, {
 		kind: WALDamaged, fatal: []string{"crc mismatch", "max entry size limit exceeded", "cannot use none as id", "failed to read WAL", "read wal error"},
 		says: "its WAL is damaged", damage: true,
 	}, {
 		kind: LogBehind, fatal: []string{"is out of range [lastIndex(", "conflict with committed entry"},
-		says: "its WAL lacks entries that it had confirmed to the leader, as after a disk was replaced by an older copy",
+		says: "its WAL lacks entries that it had acknowledged to the leader, as happens when a disk is replaced with an older copy",
 	}, {
 		kind: DatabaseBehind, fatal: []string{"failed to find database snapshot file"},
 		says: "its database is missing, or older than its newest .snap file", damage: true,
@@ -114,6 +114,6 @@ func table() []row {
 		says: "its database is damaged", damage: true,
 	}, {
 		kind: DatabaseDiverged, fatal: []string{"found data inconsistency with peers"},
-		says: "its data differs from that of the other members",
+		says: "its data differs from the other members'",
 	}}
 }

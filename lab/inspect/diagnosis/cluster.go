@@ -236,19 +236,19 @@ func (c *cluster) explain(hosts []found.Host) []Finding {
 	case len(up) > 0 && len(alone) > 0:
 		out = append(out, c.explainCut(members, alone, up))
 	case n == 1 && complete:
-		out = append(out, Finding{Advice, "", c.label + " has one member: the loss of its host is the loss of all data since the last snapshot", []string{"# use three members"}, later})
+		out = append(out, Finding{Advice, "", c.label + " has only one member: if its host is lost, so is all data since the last snapshot", []string{"# use three members"}, later})
 	case n%2 == 0 && complete && len(lost) == 0 && len(unasked) == 0:
-		out = append(out, Finding{Advice, "", fmt.Sprintf("%s has %d members, and survives the loss of %d, as %d members would", c.label, n, lab.Tolerates(n), n-1), []string{"# add or remove one"}, later})
+		out = append(out, Finding{Advice, "", fmt.Sprintf("%s has %d members, and tolerates the loss of %d, the same as %d members", c.label, n, lab.Tolerates(n), n-1), []string{"# add or remove one"}, later})
 	}
 	if len(up) > 0 {
 		for _, m := range perhaps {
 			if m.is != works {
-				out = append(out, addPossibleMove(Finding{Unknown, m.name, "it does not work as a member of " + c.label, nil, unreachable}, []member{m}))
+				out = append(out, addPossibleMove(Finding{Unknown, m.name, "it is not working as a member of " + c.label, nil, unreachable}, []member{m}))
 			}
 		}
 		for _, m := range moved {
 			if m.is != works {
-				out = append(out, Finding{Now, m.name, fmt.Sprintf("it is a member of %s at %s, and its host has other addresses", c.label, m.findOld()), m.on.adviseReaddress(), otherAddresses})
+				out = append(out, Finding{Now, m.name, fmt.Sprintf("it is a member of %s at %s, but its host has different addresses", c.label, m.findOld()), m.on.adviseReaddress(), otherAddresses})
 			}
 		}
 	}
@@ -257,11 +257,11 @@ func (c *cluster) explain(hosts []found.Host) []Finding {
 		switch {
 		case m.on != nil || m.is != down || len(moved) > 0 || h != nil && h.Problem != "":
 		case h != nil:
-			out = append(out, Finding{Now, h.Name, fmt.Sprintf("member %s of %s does not run, as far as etcdrill sees: nothing answers at %s, and nothing shows what starts it", m.Listed.Name, c.label, strings.Join(m.PeerURLs, ", ")),
+			out = append(out, Finding{Now, h.Name, fmt.Sprintf("member %s of %s is not running, as far as etcdrill can tell: nothing answers at %s, and nothing shows what starts it", m.Listed.Name, c.label, strings.Join(m.PeerURLs, ", ")),
 				[]string{"docker ps -a", "systemctl list-units --all '*etcd*'"}, memberDown})
 		default:
 			out = append(out, Finding{Now, "", fmt.Sprintf("member %s of %s does not answer the others at %s. Its host is not in the inventory", m.name, c.label, strings.Join(m.PeerURLs, ", ")),
-				[]string{"# look at its host. Remove the member only if its host will not come back"}, memberDown})
+				[]string{"# check its host. Remove the member only if its host will not come back"}, memberDown})
 		}
 	}
 	for _, s := range c.servers {
@@ -303,7 +303,7 @@ func (c *cluster) explainQuorum(members []member, n int) Finding {
 		case m.on == nil && m.is == down:
 			why = append(why, m.name+" can't be reached")
 		case m.is == down && m.on.PID == 0:
-			why = append(why, m.name+" does not run")
+			why = append(why, m.name+" is not running")
 			if m.on.Data == found.Missing {
 				empty++
 			} else if m.on.Cause.IsDamage() {
@@ -314,27 +314,27 @@ func (c *cluster) explainQuorum(members []member, n int) Finding {
 			why = append(why, m.name+" does not answer")
 		default:
 			certain = false
-			why = append(why, m.name+" could not be asked")
+			why = append(why, m.name+" could not be queried")
 		}
 		if m.on != nil {
 			asked = *m.on
 		}
 	}
-	fix := fmt.Sprintf("# %d of the %d members must run and reach each other. All data stays on their disks meanwhile", lab.Quorum(n), n)
+	fix := fmt.Sprintf("# %d of the %d members must be running and able to reach each other. Until then, all data stays on their disks", lab.Quorum(n), n)
 	if missing := lab.Quorum(n) - started; missing > 0 && certain {
-		fix = fmt.Sprintf("# start %d more of the %d members. All data stays on their disks meanwhile", missing, n)
+		fix = fmt.Sprintf("# start %d more of the %d members. Until then, all data stays on their disks", missing, n)
 	}
 	switch {
 	case empty == n:
 		fix = "# no member has data where its settings say. Are their disks mounted?"
 	case n-empty < lab.Quorum(n):
-		fix = fmt.Sprintf("# %d of the %d members have no data. Find their disks first. If these are lost, the others still have data: `etcdrill help drivers`, Without a quorum", empty, n)
+		fix = fmt.Sprintf("# %d of the %d members have no data. Find their disks first. If these are lost, the others still have data: `etcdrill help incidents`", empty, n)
 	}
 	fixes := []string{fix}
 	if usable := n - empty - damaged; damaged > 0 && usable < lab.Quorum(n) {
-		fixes = []string{fmt.Sprintf("# only %d of the %d members can start with their data, so the cluster must be founded again from what is left. Delete no files", usable, n)}
-		if adopt := asked.adviseAdoption("what is left, and the command for that"); adopt != nil {
-			fixes = append(fixes, adopt...)
+		fixes = []string{fmt.Sprintf("# only %d of the %d members can start with their data, so the cluster must be rebuilt from what is left. Don't delete any files", usable, n)}
+		if command := asked.adviseRecover(); command != nil {
+			fixes = append(fixes, command...)
 		} else {
 			fixes = append(fixes, asked.Fill(asked.Manager.Restore)...)
 		}
@@ -360,7 +360,7 @@ func (c *cluster) explainCut(members []member, alone, up []string) Finding {
 	}
 	slices.Sort(closed)
 	if len(closed) == 0 {
-		closed = []string{"# look at the network between them, and at the log of " + alone[0]}
+		closed = []string{"# check the network between them, and the log of " + alone[0]}
 	}
 	return Finding{Now, "", fmt.Sprintf("%s can't reach the leader of %s, which %s can", join(alone), c.label, join(up)), closed, memberDown}
 }

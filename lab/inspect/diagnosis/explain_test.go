@@ -36,7 +36,7 @@ func newHosts() []found.Host {
 			API:       &found.APIServer{PID: 8, Manifest: "/etc/kubernetes/manifests/kube-apiserver.yaml", Etcd: []string{"https://127.0.0.1:2379"}},
 			Units:     map[string]string{lab.ProgramKubelet: "kubelet.service", lab.ProgramAPIServer: "", lab.ProgramEtcd: ""},
 			Manifests: []found.Manifest{{File: "/etc/kubernetes/manifests/etcd.yaml", Pod: "etcd"}, {File: "/etc/kubernetes/manifests/kube-apiserver.yaml", Pod: "kube-apiserver"}},
-			Certificates: []found.Certificate{{File: "/etc/kubernetes/pki/etcd/server.crt", For: "that etcd shows to its clients", Renew: "etcd-server",
+			Certificates: []found.Certificate{{File: "/etc/kubernetes/pki/etcd/server.crt", For: "etcd server certificate", Renew: "etcd-server",
 				Until: today.AddDate(1, 0, 0), Manager: s.Manager}},
 			Reached: map[string]found.Reach{},
 		})
@@ -119,20 +119,20 @@ func TestCauseComesFirst(t *testing.T) {
 		"expired certificate": {func(hs []found.Host) {
 			hs[1].Certificates[0].Until = today.AddDate(0, 0, -1)
 			stop(hs, "tls: certificate has expired", 1, 2)
-		}, "now m2: the certificate that etcd shows to its clients expired on 2026-11-30", "kubeadm certs renew all", "no quorum", ""},
+		}, "now m2: the etcd server certificate expired on 2026-11-30", "kubeadm certs renew all", "no quorum", ""},
 		"expired certificates of clients": {func(hs []found.Host) {
 			hs[0].Certificates[0].Until = today.AddDate(0, 0, -1)
 			refuse(hs[:1], etcd.NeedsClient, "remote error: tls: expired certificate", "")
-		}, "now m1: the certificate that etcd shows", "kubeadm certs renew", "", "unknown "},
-		"lost quorum": {func(hs []found.Host) { stop(hs, "", 1, 2) }, "now etcd has no quorum, so it refuses all writes: m1 has no leader, m2 does not run, m3 does not run", "# start 1 more of the 3 members", "m2: etcd does not run", "restore"},
+		}, "now m1: the etcd server certificate", "kubeadm certs renew", "", "unknown "},
+		"lost quorum": {func(hs []found.Host) { stop(hs, "", 1, 2) }, "now etcd has no quorum, so it refuses all writes: m1 has no leader, m2 is not running, m3 is not running", "# start 1 more of the 3 members", "m2: etcd is not running", "restore"},
 		"lost quorum, and no login to the last host": {func(hs []found.Host) {
 			stop(hs, "", 1, 2)
 			hs[0] = found.Host{Name: "machine1", Addresses: []string{"10.0.0.1"}, Problem: "login refused"}
-		}, "now etcd has no quorum, so it refuses all writes: m2 does not run, m3 does not run, machine1 could not be asked", "# 2 of the 3 members must run", "machine1: can't be read", "m1"},
+		}, "now etcd has no quorum, so it refuses all writes: m2 is not running, m3 is not running, machine1 could not be queried", "# 2 of the 3 members must be running", "machine1: can't be read", "m1"},
 		"lost quorum, with passwords": {func(hs []found.Host) {
 			stop(hs, "", 1, 2)
 			refuse(hs[:1], etcd.NeedsLogin, "", found.NoLeader)
-		}, "now etcd has no quorum", "start 1 more", "m2: etcd does not run", ""},
+		}, "now etcd has no quorum", "start 1 more", "m2: etcd is not running", ""},
 		"no space": {func(hs []found.Host) {
 			for _, h := range hs {
 				h.Servers[0].Answer.Status.Alarms = []string{"NOSPACE"}
@@ -141,7 +141,7 @@ func TestCauseComesFirst(t *testing.T) {
 		"full disk": {func(hs []found.Host) {
 			hs[2].Servers[0].Free = 5 << 20
 			stop(hs, "no space left on device", 2)
-		}, "now m3: of the disk with the data of etcd, 5 MiB are free", "du -xh", "no space left on device", ""},
+		}, "now m3: etcd's data disk has 5 MiB free", "du -xh", "no space left on device", ""},
 		"wrong port": {func(hs []found.Host) {
 			hs[0].API.Etcd, hs[0].Reached["https://127.0.0.1:2397"] = []string{"https://127.0.0.1:2397"}, found.Closed
 			hs[0].Stopped = []found.Program{{Name: lab.ProgramAPIServer}}
@@ -153,7 +153,7 @@ func TestCauseComesFirst(t *testing.T) {
 		}, "now m1: its API server looks for etcd at https://127.0.0.1:2379, where nothing answers", "only if the data is where it says", "", "quorum"},
 		"old copy of a manifest": {func(hs []found.Host) {
 			hs[0].Manifests = append(hs[0].Manifests, found.Manifest{File: "/etc/kubernetes/manifests/kube-apiserver.yaml.bak", Pod: "kube-apiserver"})
-		}, "now m1: two manifests are for the Pod kube-apiserver", "mv /etc/kubernetes/manifests/kube-apiserver.yaml.bak /root/", "", ""},
+		}, "now m1: two manifests define the Pod kube-apiserver", "mv /etc/kubernetes/manifests/kube-apiserver.yaml.bak /root/", "", ""},
 		"dead host": {func(hs []found.Host) {
 			hs[0] = found.Host{Name: "m1", Addresses: []string{"10.0.0.1"}, Problem: "no route to host"}
 			hs[1].Reached["https://10.0.0.1:2380"] = found.Silent
@@ -161,7 +161,7 @@ func TestCauseComesFirst(t *testing.T) {
 		"no login to a host": {func(hs []found.Host) {
 			hs[0] = found.Host{Name: "m1", Addresses: []string{"10.0.0.1"}, Problem: "login refused"}
 			hs[1].Reached["https://10.0.0.1:2380"] = found.Open
-		}, "unknown m1: can't be read: login refused", "the login", "", "quorum"},
+		}, "unknown m1: can't be read: login refused", "your login", "", "quorum"},
 		"a lost member elsewhere": {func(hs []found.Host) {
 			hs[2].Servers, hs[2].API, hs[2].Product, hs[2].Addresses = nil, nil, nil, nil
 			hs[1].Reached["https://10.0.0.3:2380"] = found.Closed
@@ -173,8 +173,8 @@ func TestCauseComesFirst(t *testing.T) {
 				h.Servers[0].Members[2].PeerURLs = []string{"http://etcd3:2380"}
 			}
 			hs[0].Names, hs[0].Reached["http://etcd3:2380"] = map[string]string{"etcd3": "10.0.0.3"}, found.Closed
-		}, "now m3: member m3 of etcd does not run, as far as etcdrill sees: nothing answers at http://etcd3:2380", "docker ps -a", "", "inventory"},
-		"one stopped": {func(hs []found.Host) { stop(hs, "fatal: bad flag", 0) }, "now m1: etcd does not run (static Pod /etc/kubernetes/manifests/etcd.yaml). Its log ends with: fatal: bad flag", "crictl", "", "without data"},
+		}, "now m3: member m3 of etcd is not running, as far as etcdrill can tell: nothing answers at http://etcd3:2380", "docker ps -a", "", "inventory"},
+		"one stopped": {func(hs []found.Host) { stop(hs, "fatal: bad flag", 0) }, "now m1: etcd is not running (static Pod /etc/kubernetes/manifests/etcd.yaml). Its log ends with: fatal: bad flag", "crictl", "", "without data"},
 		"no data": {func(hs []found.Host) {
 			stop(hs, "", 0)
 			hs[0].Servers[0].Data = found.Missing
@@ -183,10 +183,10 @@ func TestCauseComesFirst(t *testing.T) {
 			hs[1].StoppedUnits = []string{"kubelet.service"}
 			hs[1].Stopped = []found.Program{{Name: lab.ProgramAPIServer}}
 			stop(hs, "", 1)
-		}, "now m2: kubelet.service does not run, so no Pod starts here, and these do not run: etcd, kube-apiserver", "systemctl restart kubelet.service", "", "m2: etcd does not run"},
+		}, "now m2: kubelet.service is not running, so no Pods start here, and these are not running: etcd, kube-apiserver", "systemctl restart kubelet.service", "", "m2: etcd is not running"},
 		"API server stopped": {func(hs []found.Host) {
 			hs[2].Stopped = []found.Program{{Name: lab.ProgramAPIServer, Last: "Error: unknown flag"}}
-		}, "now m3: kube-apiserver does not run. Its log ends with: Error: unknown flag", "crictl ps", "", ""},
+		}, "now m3: kube-apiserver is not running. Its log ends with: Error: unknown flag", "crictl ps", "", ""},
 		"cut off": {func(hs []found.Host) {
 			hs[0].Servers[0].Answer.Status.Leader = ""
 			hs[0].Reached["https://10.0.0.2:2380"] = found.Silent
@@ -196,34 +196,34 @@ func TestCauseComesFirst(t *testing.T) {
 				hs[i].Addresses = []string{"127.0.0.1", fmt.Sprintf("10.9.0.%d", i+1)}
 				hs[i].Servers[0].Answer.Status.Leader = ""
 			}
-		}, "now etcd has no quorum, because hosts have new addresses. Its 3 members look for m1 at 10.0.0.1, m2 at 10.0.0.2 and m3 at 10.0.0.3", "ip address add 10.0.0.1", "", "snapshot"},
+		}, "now etcd has no quorum, because hosts have new addresses. Its 3 members are looking for m1 at 10.0.0.1, m2 at 10.0.0.2 and m3 at 10.0.0.3", "ip address add 10.0.0.1", "", "snapshot"},
 		"addresses of a router": {func(hs []found.Host) {
 			for i := range hs {
 				s, own := hs[i].Servers[0], fmt.Sprintf("10.9.0.%d", i+1)
 				hs[i].Addresses, s.Answer.Status.Leader = []string{"127.0.0.1", own}, ""
 				s.Settings.ClientURLs, s.Settings.PeerURLs = []string{"https://0.0.0.0:2379"}, []string{"https://" + own + ":2380"}
 			}
-		}, "now etcd has no quorum, so it refuses", "must run", "", "readdress"},
+		}, "now etcd has no quorum, so it refuses", "must be running", "", "readdress"},
 		"new addresses, or those of a router": {func(hs []found.Host) {
 			for i := range hs {
 				s := hs[i].Servers[0]
 				hs[i].Addresses, s.Answer.Status.Leader = []string{"127.0.0.1", fmt.Sprintf("10.9.0.%d", i+1)}, ""
 				s.Settings.ClientURLs, s.Settings.PeerURLs = []string{"https://0.0.0.0:2379"}, []string{"https://0.0.0.0:2380"}
 			}
-		}, "now members are listed at addresses that their hosts have not", "only if the hosts have moved", "", "because hosts have new"},
+		}, "now members are listed at addresses that their hosts don't have", "only if the hosts have moved", "", "because hosts have new"},
 		"a new address of one host": {func(hs []found.Host) {
 			for i := range hs {
 				hs[i].Addresses = []string{"127.0.0.1", fmt.Sprintf("10.0.0.%d", i+1)}
 			}
 			hs[2].Addresses[1] = "10.9.0.3"
 			hs[2].Servers[0].Answer.Status.Leader = ""
-		}, "now m3: it is a member of etcd at 10.0.0.3, and its host has other addresses", "etcdrill readdress", "", "no quorum"},
+		}, "now m3: it is a member of etcd at 10.0.0.3, but its host has different addresses", "etcdrill recover", "", "no quorum"},
 		"new addresses, at which etcd does not start": {func(hs []found.Host) {
 			for i := range hs {
 				s := hs[i].Servers[0]
 				hs[i].Addresses, s.PID, s.Starting, s.Answer = []string{"127.0.0.1", fmt.Sprintf("10.9.0.%d", i+1)}, 0, true, found.Answer{}
 			}
-		}, "now etcd has no quorum, because hosts have new addresses", "etcdrill readdress", "", "looks for etcd"},
+		}, "now etcd has no quorum, because hosts have new addresses", "etcdrill recover", "", "looks for etcd"},
 		"new addresses of members that are listed by names": {func(hs []found.Host) {
 			for i := range hs {
 				s := hs[i].Servers[0]
@@ -231,22 +231,22 @@ func TestCauseComesFirst(t *testing.T) {
 				s.Settings.PeerURLs, s.Members = []string{fmt.Sprintf("https://10.0.0.%d:2380", i+1)}, hs[0].Servers[0].Members
 				s.Members[i].PeerURLs = []string{fmt.Sprintf("https://m%d:2380", i+1)}
 			}
-		}, "now etcd has no quorum, because hosts have new addresses. Its 3 members look for m1 at 10.0.0.1", "etcdrill readdress", "", "unknown"},
+		}, "now etcd has no quorum, because hosts have new addresses. Its 3 members are looking for m1 at 10.0.0.1", "etcdrill recover", "", "unknown"},
 		"a member that ends at each start": {func(hs []found.Host) {
 			s := hs[0].Servers[0]
 			s.PID, s.Starting, s.Restarting, s.Answer, s.Last = 0, true, true, found.Answer{}, "fatal: no such flag"
-		}, "now m1: etcd does not run", "no such flag", "", "unknown"},
+		}, "now m1: etcd is not running", "no such flag", "", "unknown"},
 		"all stopped, no list of members": {func(hs []found.Host) {
 			stop(hs, "", 0, 1, 2)
 			for _, h := range hs {
 				h.Servers[0].Members = nil
 			}
-		}, "now m1: etcd does not run", "", "", "new addresses"},
-		"could not be asked":   {func(hs []found.Host) { refuse(hs, etcd.NeedsClient, "certificate required", "") }, "unknown m1: etcd runs and accepts none of the client certificates on its host", "endpoint status", "", "now "},
-		"passwords, no health": {func(hs []found.Host) { refuse(hs, etcd.NeedsLogin, "", "") }, "unknown m1: etcd runs and asks for a user and a password", "--user root", "", "now "},
+		}, "now m1: etcd is not running", "", "", "new addresses"},
+		"could not be asked":   {func(hs []found.Host) { refuse(hs, etcd.NeedsClient, "certificate required", "") }, "unknown m1: etcd is running but accepts none of the client certificates on its host", "endpoint status", "", "now "},
+		"passwords, no health": {func(hs []found.Host) { refuse(hs, etcd.NeedsLogin, "", "") }, "unknown m1: etcd is running but requires a user and password", "--user root", "", "now "},
 		"settings of another user": {func(hs []found.Host) {
 			hs[0].Servers[0].Problem, hs[0].Servers[0].Answer = "permission denied", found.Answer{}
-		}, "unknown m1: etcd runs as process 7, but its settings are unknown", "", "", "now "},
+		}, "unknown m1: etcd is running as process 7, but its settings are unknown", "", "", "now "},
 		"the main one of two etcds": {func(hs []found.Host) {
 			stop(hs, "", 1, 2)
 			for i := range hs {
@@ -254,12 +254,12 @@ func TestCauseComesFirst(t *testing.T) {
 				other.Cluster, other.DataDir, other.Use = "d", "/srv/app", found.UseOther
 				hs[i].Servers = append(hs[i].Servers, &other)
 			}
-		}, "now the etcd of Kubernetes has no quorum", "", "m2: the etcd of Kubernetes does not run", "/srv/app"},
+		}, "now the etcd of Kubernetes has no quorum", "", "m2: the etcd of Kubernetes is not running", "/srv/app"},
 		"no etcd at all": {func(hs []found.Host) {
 			for i := range hs {
 				hs[i] = found.Host{Name: hs[i].Name}
 			}
-		}, "unknown none of the hosts has an etcd, as far as etcdrill sees", "Talos", "", ""},
+		}, "unknown no etcd was found on any of the hosts", "Talos", "", ""},
 	} {
 		hs := newHosts()
 		c.spoil(hs)
@@ -288,8 +288,8 @@ func TestLater(t *testing.T) {
 	hs[0].Certificates[0].Until = today.AddDate(0, 0, 10)
 	hs[1].Ahead, hs[1].Margin = -3*time.Second, time.Millisecond
 	got := Explain(hs, []Upgrade{{Host: "m2", Endpoints: []string{"https://10.0.0.9:2379"}}}, today)
-	if len(got) != 4 || got[0].Urgency != Soon || got[0].rank != certificates || !strings.Contains(got[1].What, "etcd at https://10.0.0.9:2379, and now it is at https://127.0.0.1:2379") ||
-		got[2].What != "its clock is 3s behind this machine's" || got[3].Urgency != Advice || !strings.Contains(got[3].What, "2 members, and survives the loss of 0") {
+	if len(got) != 4 || got[0].Urgency != Soon || got[0].rank != certificates || !strings.Contains(got[1].What, "etcd at https://10.0.0.9:2379, but it is now at https://127.0.0.1:2379") ||
+		got[2].What != "its clock is 3s behind this machine's" || got[3].Urgency != Advice || !strings.Contains(got[3].What, "2 members, and tolerates the loss of 0") {
 		t.Errorf("%+v", got)
 	}
 }
@@ -301,7 +301,7 @@ func TestSettingsOfTheManifestAlone(t *testing.T) {
 		hs[0].Servers[0].Settings.All[key] = value
 	}
 	got := Explain(hs, []Upgrade{{Host: "m1", Args: map[string]string{"auto-compaction-retention": "8", "ETCD_MAX_TXN_OPS": "256"}}, {Host: "m2"}}, today)
-	if len(got) != 1 || got[0].Urgency != Soon || !strings.HasSuffix(got[0].What, "only its manifest has: --quota-backend-bytes=8589934592") || !slices.Contains(got[0].Fix, `# - {name: quota-backend-bytes, value: "8589934592"}`) {
+	if len(got) != 1 || got[0].Urgency != Soon || !strings.HasSuffix(got[0].What, "only in its manifest: --quota-backend-bytes=8589934592") || !slices.Contains(got[0].Fix, `# - {name: quota-backend-bytes, value: "8589934592"}`) {
 		t.Errorf("%+v", got)
 	}
 }

@@ -108,7 +108,7 @@ func explainNoEtcd(hosts []found.Host) []Finding {
 			return nil
 		}
 	}
-	return []Finding{{Unknown, "", "none of the hosts has an etcd, as far as etcdrill sees", []string{"# are these the hosts of its members? On other machines, etcd may run in a virtual one, or without a shell as in Talos: talosctl etcd status"}, quorum}}
+	return []Finding{{Unknown, "", "no etcd was found on any of the hosts", []string{"# are these the hosts of its members? etcd may also run inside a VM, or on a host without a shell, as in Talos: talosctl etcd status"}, quorum}}
 }
 
 // quoteLog continues a sentence about a program that does not run.
@@ -126,3 +126,6 @@ func join(words []string) string {
 	}
 	return strings.Join(words, "")
 }
+
+// Headline is the finding with its host, and without its fix.
+func (f Finding) Headline() string { return strings.TrimPrefix(f.Host+": "+f.What, ": ") }

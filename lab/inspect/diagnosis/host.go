@@ -20,7 +20,7 @@ const (
 
 // explainUnreadable is about a host that could not be read. Whether its member works is what the others say.
 func explainUnreadable(h *found.Host, clusters []*cluster) Finding {
-	f := Finding{Unknown, h.Name, "can't be read: " + h.Problem, []string{"# look at its power, its network, and the login to it"}, unreachable}
+	f := Finding{Unknown, h.Name, "can't be read: " + h.Problem, []string{"# check its power, its network, and your login"}, unreachable}
 	for _, c := range clusters {
 		for _, m := range c.members {
 			if isAt(*h, m.PeerURLs) && c.reach(m) == down {
@@ -39,19 +39,19 @@ func explainCertificates(h *found.Host, now time.Time) []Finding {
 		f := Finding{Host: h.Name, rank: certificates}
 		switch left := c.Until.Sub(now); {
 		case c.Problem != "":
-			f.Urgency, f.What = Unknown, fmt.Sprintf("the certificate %s can't be read: %s", c.For, c.Problem)
+			f.Urgency, f.What = Unknown, fmt.Sprintf("the %s can't be read: %s", c.For, c.Problem)
 			out = append(out, f)
 			continue
 		case left < 0:
-			f.Urgency, f.What = Now, fmt.Sprintf("the certificate %s expired on %s: %s", c.For, c.Until.Format(time.DateOnly), c.File)
+			f.Urgency, f.What = Now, fmt.Sprintf("the %s expired on %s: %s", c.For, c.Until.Format(time.DateOnly), c.File)
 		case left < renewBefore:
-			f.Urgency, f.What = Soon, fmt.Sprintf("the certificate %s expires on %s: %s", c.For, c.Until.Format(time.DateOnly), c.File)
+			f.Urgency, f.What = Soon, fmt.Sprintf("the %s expires on %s: %s", c.For, c.Until.Format(time.DateOnly), c.File)
 		default:
 			continue
 		}
 		switch {
 		case c.Renew == "":
-			f.Fix = []string{"# make a new authority, let all programs trust both, and then issue new certificates"}
+			f.Fix = []string{"# create a new CA, make all components trust both, and then issue new certificates"}
 		case c.Manager != nil:
 			f.Fix = slices.Clone(c.Manager.Renew)
 			// One command renews them all.
@@ -60,7 +60,7 @@ func explainCertificates(h *found.Host, now time.Time) []Finding {
 				continue
 			}
 		default:
-			f.Fix = []string{"# issue a new certificate with your authority, and replace the file"}
+			f.Fix = []string{"# issue a new certificate with your CA, and replace the file"}
 		}
 		out = append(out, f)
 	}
@@ -84,7 +84,7 @@ func explainManifests(h *found.Host) []Finding {
 		if path.Ext(other) != ".yaml" {
 			spare, files[pod] = other, m.File
 		}
-		out = append(out, Finding{Now, h.Name, fmt.Sprintf("two manifests are for the Pod %s, and the kubelet runs only one of them: %s and %s", m.Pod, other, m.File),
+		out = append(out, Finding{Now, h.Name, fmt.Sprintf("two manifests define the Pod %s, and the kubelet runs only one of them: %s and %s", m.Pod, other, m.File),
 			[]string{"mv " + lab.Quote([]string{spare}) + " /root/"}, manifestCopies})
 	}
 	return out
@@ -112,7 +112,7 @@ func explainEndpoints(h *found.Host, all []found.Host) []Finding {
 	}
 	if len(wrong) == 0 {
 		if len(unasked) > 0 && h.API.PID == 0 {
-			return []Finding{{Unknown, h.Name, "its API server uses etcd at " + join(unasked) + ", which could not be asked", nil, wrongEndpoints}}
+			return []Finding{{Unknown, h.Name, "its API server uses etcd at " + join(unasked) + ", which could not be queried", nil, wrongEndpoints}}
 		}
 		return nil
 	}
@@ -145,9 +145,9 @@ func adviseEndpoints(h *found.Host, all []found.Host) []string {
 	case len(right) > 0:
 		return []string{"# the API server needs --etcd-servers=" + strings.Join(right, ",")}
 	case h.API.Manifest == kube.ManifestPath(lab.ProgramAPIServer) && !slices.ContainsFunc(h.Manifests, func(m found.Manifest) bool { return m.File == kube.ManifestPath(lab.ProgramEtcd) }):
-		return []string{"# is the manifest of etcd missing? Put it back only if the data is where it says: " + kube.ManifestPath(lab.ProgramEtcd), "ls -d /var/lib/etcd*/member"}
+		return []string{"# is the etcd manifest missing? Put it back only if the data is where it says: " + kube.ManifestPath(lab.ProgramEtcd), "ls -d /var/lib/etcd*/member"}
 	}
-	return []string{"# look at the hosts of that etcd. They are not in the inventory"}
+	return []string{"# check the hosts of that etcd. They are not in the inventory"}
 }
 
 // explainPrograms finds programs of Kubernetes that do not run. Without an etcd that works, that follows.
@@ -164,9 +164,9 @@ func explainPrograms(h *found.Host, hasEtcd bool) []Finding {
 		pods = append(pods, p.Name)
 	}
 	for _, unit := range h.StoppedUnits {
-		what := unit + " does not run, so no Pod starts here"
+		what := unit + " is not running, so no Pods start here"
 		if len(pods) > 0 {
-			what += ", and these do not run: " + strings.Join(pods, ", ")
+			what += ", and these are not running: " + strings.Join(pods, ", ")
 		}
 		out = append(out, Finding{Now, h.Name, what, []string{"journalctl -u " + unit + " -n 50", "systemctl restart " + unit}, stoppedUnits})
 	}
@@ -174,7 +174,7 @@ func explainPrograms(h *found.Host, hasEtcd bool) []Finding {
 		return out
 	}
 	for _, p := range h.Stopped {
-		out = append(out, Finding{Now, h.Name, p.Name + " does not run" + quoteLog(p.Last), []string{"crictl ps -a --name " + p.Name}, stoppedPods})
+		out = append(out, Finding{Now, h.Name, p.Name + " is not running" + quoteLog(p.Last), []string{"crictl ps -a --name " + p.Name}, stoppedPods})
 	}
 	return out
 }

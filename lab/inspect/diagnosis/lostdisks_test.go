@@ -36,12 +36,12 @@ func TestRemedyOfCause(t *testing.T) {
 		stopped    []int
 		help, harm string
 	}{
-		"damage":                  {cause.WALDamaged, found.Kubeadm, []int{1}, "member replace", "crictl"},
+		"damage":                  {cause.WALDamaged, found.Kubeadm, []int{1}, Recover, "crictl"},
 		"damage without a quorum": {cause.WALDamaged, found.Kubeadm, []int{1, 2}, "only 1 of the 3 members can start", "start 1 more"},
 		"damage on k3s":           {cause.DatabaseDamaged, found.K3s, []int{1}, "mv /data/k3s/server/db /data/k3s/server/db.old", "--adopt"},
 		"k3s without a quorum":    {cause.DatabaseDamaged, found.K3s, []int{1, 2}, "or they form a second cluster", "--adopt"},
 		"k0s without a quorum":    {cause.DatabaseDamaged, "k0s", []int{1, 2}, "needs an empty data directory", "--adopt"},
-		"a full disk":             {cause.DiskFull, found.Kubeadm, []int{1, 2}, "df -h /var/lib/etcd", "founded again"},
+		"a full disk":             {cause.DiskFull, found.Kubeadm, []int{1, 2}, "df -h /var/lib/etcd", "must be rebuilt"},
 	} {
 		hosts := newHosts()
 		stop(hosts, "", c.stopped...)

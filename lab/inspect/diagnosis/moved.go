@@ -31,9 +31,9 @@ func (c *cluster) explainMoved(moved []member, n int) Finding {
 		where = append(where, fmt.Sprintf("%s at %s", m.name, m.findOld()))
 		fix = append(fix, fmt.Sprintf("# on %s: ip address add %s dev INTERFACE", m.name, m.findOld()))
 	}
-	what := fmt.Sprintf("%s has no quorum, because hosts have new addresses. Its %d members look for %s", c.label, n, join(where))
-	fix = append([]string{"# by hand: give the hosts their old addresses back, beside the new ones:"}, fix...)
-	fix = append(fix, "# then tell the members the new ones, one after the other: "+moved[0].on.Etcdctl()+" member update ID --peer-urls=URL",
+	what := fmt.Sprintf("%s has no quorum, because hosts have new addresses. Its %d members are looking for %s", c.label, n, join(where))
+	fix = append([]string{"# by hand: give the hosts their old addresses back, alongside the new ones:"}, fix...)
+	fix = append(fix, "# then tell the members the new ones, one at a time: "+moved[0].on.Etcdctl()+" member update ID --peer-urls=URL",
 		"# then change the addresses in the settings and certificates of all members, and remove the old ones")
 	fix = append(moved[0].on.adviseReaddress(), fix...)
 	return Finding{Now, "", what, fix, otherAddresses}
@@ -49,9 +49,9 @@ func addPossibleMove(f Finding, perhaps []member) Finding {
 	for _, m := range perhaps {
 		where = append(where, m.name+" at "+m.findOld())
 	}
-	f.What = fmt.Sprintf("members are listed at addresses that their hosts have not: %s. Perhaps for this reason %s", join(where), f.What)
-	f.Fix = slices.Concat([]string{"# if a router leads these addresses to the hosts, they are right"}, f.Fix,
-		[]string{"# only if the hosts have moved, the cluster needs their new addresses"}, perhaps[0].on.adviseReaddress())
+	f.What = fmt.Sprintf("members are listed at addresses that their hosts don't have: %s. That may be why %s", join(where), f.What)
+	f.Fix = slices.Concat([]string{"# if a router forwards these addresses to the hosts, they are correct"}, f.Fix,
+		[]string{"# the cluster needs the new addresses only if the hosts have moved"}, perhaps[0].on.adviseReaddress())
 	return f
 }
 
@@ -60,5 +60,5 @@ func (s *server) adviseReaddress() []string {
 	if s.WhyNotAdopted() != "" {
 		return nil
 	}
-	return []string{"# this does all of it; NAME is a name for the cluster:", "etcdrill up NAME --adopt NAME --confirm NAME", "etcdrill readdress --lab NAME"}
+	return []string{Recover}
 }

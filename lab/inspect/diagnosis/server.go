@@ -33,41 +33,41 @@ func (c *cluster) explainServer(s server, serves bool) []Finding {
 	switch {
 	case s.PID == 0 && s.InPod && slices.Contains(s.host.StoppedUnits, "kubelet.service"):
 	case s.PID == 0 && s.Starting && !s.Restarting:
-		add(Unknown, fmt.Sprintf("%s (%s) is active, but no process of etcd was found", name, s.By()), s.Fill(s.Manager.Start[:1])...)
+		add(Unknown, fmt.Sprintf("%s (%s) is active, but no etcd process was found", name, s.By()), s.Fill(s.Manager.Start[:1])...)
 	case s.PID == 0 && s.Data == found.Missing:
-		fix := []string{"# find its data before you start it: is the disk mounted? Was another directory used before?", lab.Quote([]string{"findmnt", "--target", s.DataDir}), "# an etcd without data could found an empty cluster"}
+		fix := []string{"# find its data before you start it: is the disk mounted? Was another directory used before?", lab.Quote([]string{"findmnt", "--target", s.DataDir}), "# an etcd without data could bootstrap an empty cluster"}
 		if serves {
 			fix = append(append(fix, "# only if its data is lost:"), s.adviseRebuild(true)...)
 		}
-		add(Now, fmt.Sprintf("%s does not run (%s), and there is no data in %s%s", name, s.By(), s.DataDir, quoteLog(last)), fix...)
+		add(Now, fmt.Sprintf("%s is not running (%s), and there is no data in %s%s", name, s.By(), s.DataDir, quoteLog(last)), fix...)
 	case s.PID == 0 && s.Cause.IsData():
-		add(Now, fmt.Sprintf("%s does not run (%s), because %s", name, s.By(), s.Cause), s.adviseRebuild(serves)...)
+		add(Now, fmt.Sprintf("%s is not running (%s), because %s", name, s.By(), s.Cause), s.adviseRebuild(serves)...)
 	case s.PID == 0 && s.Cause.Kind != "":
-		add(Now, fmt.Sprintf("%s does not run (%s), because %s", name, s.By(), s.Cause), append(s.Cause.Fix(s.DataDir, s.User), s.adviseStart()...)...)
+		add(Now, fmt.Sprintf("%s is not running (%s), because %s", name, s.By(), s.Cause), append(s.Cause.Fix(s.DataDir, s.User), s.adviseStart()...)...)
 	case s.PID != 0 && s.Cause.Kind != "":
-		add(Now, fmt.Sprintf("%s runs and doesn't work, because %s", name, s.Cause), s.Cause.Fix(s.DataDir, s.User)...)
+		add(Now, fmt.Sprintf("%s is running but not working, because %s", name, s.Cause), s.Cause.Fix(s.DataDir, s.User)...)
 	case s.PID == 0:
 		fix := s.Fill(s.Manager.Start)
 		if s.Data != found.Present {
-			fix = append([]string{"# where its data is could not be found out. Look before you start it"}, fix...)
+			fix = append([]string{"# etcdrill could not find out where its data is. Check before you start it"}, fix...)
 		}
-		add(Now, fmt.Sprintf("%s does not run (%s)%s", name, s.By(), quoteLog(last)), fix...)
+		add(Now, fmt.Sprintf("%s is not running (%s)%s", name, s.By(), quoteLog(last)), fix...)
 	case s.Problem != "":
-		add(Unknown, fmt.Sprintf("%s runs as process %d, but its settings are unknown, so it could not be asked: %s", name, s.PID, s.Problem))
+		add(Unknown, fmt.Sprintf("%s is running as process %d, but its settings are unknown, so it could not be queried: %s", name, s.PID, s.Problem))
 	case s.Answer.Health == found.Sick && !s.Answer.Status.Up:
-		add(Now, fmt.Sprintf("%s says of itself that it is not healthy", name), s.Etcdctl()+" alarm list"+login(s))
+		add(Now, fmt.Sprintf("%s reports that it is unhealthy", name), s.Etcdctl()+" alarm list"+login(s))
 	case s.Answer.Status.Up, s.Answer.Health != "":
 	case s.Answer.Refusal == etcd.NeedsLogin:
-		add(Unknown, fmt.Sprintf("%s runs and asks for a user and a password, so its state is unknown", name), s.Etcdctl()+" endpoint status"+login(s))
+		add(Unknown, fmt.Sprintf("%s is running but requires a user and password, so its state is unknown", name), s.Etcdctl()+" endpoint status"+login(s))
 	case s.Answer.Refusal == etcd.NeedsClient:
-		add(Unknown, fmt.Sprintf("%s runs and accepts none of the client certificates on its host, so its state is unknown: %s", name, s.Answer.Why),
-			"# ask with a certificate of the authority in "+s.HostPath(s.Settings.CA)+":", lab.Quote([]string{"etcdctl", "--endpoints=" + s.Answer.URL})+" --cacert=CA --cert=CERTIFICATE --key=KEY endpoint status")
+		add(Unknown, fmt.Sprintf("%s is running but accepts none of the client certificates on its host, so its state is unknown: %s", name, s.Answer.Why),
+			"# query it with a certificate signed by the CA in "+s.HostPath(s.Settings.CA)+":", lab.Quote([]string{"etcdctl", "--endpoints=" + s.Answer.URL})+" --cacert=CA --cert=CERTIFICATE --key=KEY endpoint status")
 	case s.Answer.Refusal == etcd.ClosedPort:
-		add(Now, fmt.Sprintf("%s runs as process %d, and nothing listens at %s", name, s.PID, s.Answer.URL), "# it may have just started. Else look at its log")
+		add(Now, fmt.Sprintf("%s is running as process %d, but nothing is listening on %s", name, s.PID, s.Answer.URL), "# it may have just started. Otherwise, check its log")
 	case s.Answer.Refusal == etcd.NoAnswer:
-		add(Now, fmt.Sprintf("%s runs as process %d and does not answer at %s", name, s.PID, s.Answer.URL), "# without a quorum, it may wait for the other members. Else look at its disk and at its log")
+		add(Now, fmt.Sprintf("%s runs as process %d and does not answer at %s", name, s.PID, s.Answer.URL), "# without a quorum, it may be waiting for the other members. Otherwise, check its disk and its log")
 	default:
-		add(Unknown, fmt.Sprintf("%s runs as process %d and could not be asked: %s", name, s.PID, s.Answer.Why), s.Etcdctl()+" endpoint status")
+		add(Unknown, fmt.Sprintf("%s is running as process %d but could not be queried: %s", name, s.PID, s.Answer.Why), s.Etcdctl()+" endpoint status")
 	}
 	return out
 }
@@ -83,10 +83,10 @@ func (s server) adviseStart() []string {
 // adviseRebuild is for a server that can't continue with its data.
 func (s server) adviseRebuild(serves bool) []string {
 	if !serves {
-		return []string{"# it can get the data of the others once they have a quorum. Until then, leave its files as they are"}
+		return []string{"# it can get the data from the others once they have a quorum. Until then, leave its files as they are"}
 	}
-	if adopt := s.adviseAdoption("the command that rebuilds it from the other members (member replace)"); adopt != nil && s.Cause.Kind != cause.Removed {
-		return adopt
+	if command := s.adviseRecover(); command != nil && s.Cause.Kind != cause.Removed {
+		return command
 	}
 	return s.Rejoin()
 }
@@ -103,8 +103,8 @@ func explainDisk(s server) []Finding {
 	if s.Size == 0 {
 		return nil
 	}
-	f := Finding{Host: s.host.Name, rank: diskFull, Fix: []string{lab.Quote([]string{"du", "-xh", "--max-depth=2", path.Dir(s.DataDir)}) + " | sort -h | tail", "# never delete files below " + path.Join(s.DataDir, "member")}}
-	what := fmt.Sprintf("of the disk with the data of etcd, %d MiB are free", s.Free>>20)
+	f := Finding{Host: s.host.Name, rank: diskFull, Fix: []string{lab.Quote([]string{"du", "-xh", "--max-depth=2", path.Dir(s.DataDir)}) + " | sort -h | tail", "# never delete files under " + path.Join(s.DataDir, "member")}}
+	what := fmt.Sprintf("etcd's data disk has %d MiB free", s.Free>>20)
 	switch {
 	case s.Free < fullBytes:
 		f.Urgency, f.What = Now, what+", and etcd needs 64 MiB for its next log file"
@@ -132,11 +132,11 @@ func (c *cluster) explainAlarms() []Finding {
 			f := Finding{Now, s.host.Name, c.label + " has the alarm " + a, []string{ctl + " alarm list"}, alarms}
 			switch a {
 			case "NOSPACE":
-				f.What = fmt.Sprintf("the database of %s has reached its quota, so it refuses writes (alarm NOSPACE)", c.label)
-				f.Fix = []string{fmt.Sprintf("%s compaction --physical %d", slow, s.Answer.Status.Revision), "# on each member, one after the other:", slow + " defrag",
+				f.What = fmt.Sprintf("the database of %s has reached its quota, so it refuses writes (NOSPACE alarm)", c.label)
+				f.Fix = []string{fmt.Sprintf("%s compaction --physical %d", slow, s.Answer.Status.Revision), "# on each member, one at a time:", slow + " defrag",
 					"# if the database is still as large, its keys fill it: delete some, or raise quota-backend-bytes. Then:", ctl + " alarm disarm"}
 			case "CORRUPT":
-				f.What = fmt.Sprintf("members of %s have different data (alarm CORRUPT)", c.label)
+				f.What = fmt.Sprintf("members of %s have different data (CORRUPT alarm)", c.label)
 				f.Fix = []string{"# on each member:", fmt.Sprintf("%s endpoint hashkv --rev=%d", slow, s.Answer.Status.Revision), "# compare their keys: the member that differs may have the only copy of a write"}
 			}
 			out = append(out, f)

@@ -19,23 +19,22 @@ func explainSplits(hosts []found.Host) (out []Finding) {
 				continue
 			}
 			seen = append(seen, s.Split)
-			byHand := fmt.Sprintf("# by hand, to continue with the data of %s: make sure that they run, and on %s:", s.Split.Sides[0].Names(), strings.Join(s.Split.Others(0), ", "))
-			fix := slices.Concat([]string{"# decide whose data you need. Save a snapshot of each side that runs"},
-				server{s, &hosts[i]}.adviseAdoption("the commands that continue with either side"), []string{byHand}, s.Rejoin())
+			byHand := fmt.Sprintf("# by hand, to continue with the data of %s: make sure that they are running, and on %s:", s.Split.Sides[0].Names(), strings.Join(s.Split.Others(0), ", "))
+			fix := slices.Concat([]string{"# decide whose data you need. Save a snapshot of each side that is running"},
+				server{s, &hosts[i]}.adviseRecover(), []string{byHand}, s.Rejoin())
 			out = append(out, Finding{Now, "", s.Split.String(), fix, splitBrain})
 		}
 	}
 	return out
 }
 
-// adviseAdoption leads to `etcdrill status`, which knows the names that operations use. It returns nothing if
-// etcdrill can't change the cluster.
-func (s server) adviseAdoption(prints string) []string {
-	switch {
-	case strings.HasPrefix(s.Unit, "etcdrill-"):
-		return []string{"# this prints " + prints + ":", "etcdrill status"}
-	case s.WhyNotAdopted() != "" || s.InContainer():
+// Recover is the line of a Fix that stands for `etcdrill recover`, on this machine and with the hosts of the cluster.
+const Recover = "etcdrill recover"
+
+// adviseRecover returns nothing if etcdrill can't replace the data of the server.
+func (s server) adviseRecover() []string {
+	if s.WhyNotAdopted() != "" || s.InContainer() {
 		return nil
 	}
-	return []string{"# this prints " + prints + "; NAME is a name for the cluster:", "etcdrill up NAME --adopt NAME"}
+	return []string{Recover}
 }

@@ -96,7 +96,7 @@ var evidence = []etcd.Refusal{"", etcd.NeedsLogin, etcd.NeedsClient, etcd.OtherR
 // ask asks one server at the URLs at which it listens, with each certificate that could do. The answer
 // that says most counts.
 func (s *Server) ask(ctx context.Context, h lab.Host, limit time.Duration) {
-	s.Answer = Answer{Refusal: etcd.OtherReason, Why: "it listens at no URL that etcdrill can ask"}
+	s.Answer = Answer{Refusal: etcd.OtherReason, Why: "it doesn't listen on any URL that etcdrill can query"}
 	var all []Answer
 	for _, u := range settings.FindReachableURLs(s.Settings.ClientURLs, h.Addr()) {
 		all = append(all, s.askAt(ctx, h, u, limit)...)
@@ -197,7 +197,7 @@ func (c client) trust(pinned []byte) *tls.Config {
 	}
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: true, VerifyPeerCertificate: func(raw [][]byte, _ [][]*x509.Certificate) error {
 		if len(raw) == 0 || !bytes.Equal(raw[0], pinned) {
-			return errors.New("the certificate there is not the one of this etcd, so something else answers")
+			return errors.New("the certificate there doesn't belong to this etcd, so something else is answering")
 		}
 		return nil
 	}}

@@ -50,8 +50,8 @@ func TestAsk(t *testing.T) {
 		"no certificate to show": {"mutual", func(s *found.Server) {
 			s.Settings.Key, s.Settings.All["peer-transport-security/key-file"] = "", ""
 		}, etcd.NeedsClient, ""},
-		"another certificate": {"mutual", func(s *found.Server) { s.Settings.Cert = s.Settings.All["peer-transport-security/cert-file"] }, etcd.OtherReason, "something else answers"},
-		"no URL":              {"off", func(s *found.Server) { s.Settings.ClientURLs = []string{"unix://x:0"} }, etcd.OtherReason, "no URL"},
+		"another certificate": {"mutual", func(s *found.Server) { s.Settings.Cert = s.Settings.All["peer-transport-security/cert-file"] }, etcd.OtherReason, "something else is answering"},
+		"no URL":              {"off", func(s *found.Server) { s.Settings.ClientURLs = []string{"unix://x:0"} }, etcd.OtherReason, "doesn't listen on any URL"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -146,13 +146,13 @@ func (s *Server) InContainer() bool { return !s.InPod && (s.Container != "" || s
 func (s *Server) whyFixed() string {
 	switch {
 	case s.Unit != "" && !s.RunsContainer:
-		return fmt.Sprintf("its unit %s starts a container, and does not show how", s.Unit)
+		return fmt.Sprintf("its unit %s starts a container, but doesn't show how", s.Unit)
 	case s.Unit == "" && s.Docker == "":
-		return "it runs in a container that neither systemd nor Docker is known to start again"
+		return "it runs in a container that neither systemd nor Docker is known to restart"
 	}
 	for _, file := range s.Settings.ListPaths() {
 		if !s.isMounted(file) {
-			return file + " may be in its container alone, and would be lost with it"
+			return file + " may exist only in its container, and would be lost with it"
 		}
 	}
 	return ""

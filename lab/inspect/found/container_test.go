@@ -10,13 +10,13 @@ func TestDockerRun(t *testing.T) {
 	for command, why := range map[string]string{
 		"docker run --rm --name etcd -v /srv/etcd:/data:rw quay.test/etcd etcd --data-dir /data":     "",
 		"/usr/bin/podman run --volume=/srv/etcd:/data -e ETCD_DATA_DIR=/data --net=host x /bin/etcd": "",
-		"docker run -v /srv/etcd:/data x etcd":                                                       "/default.etcd may be in its container alone",
-		"docker run -v /srv/etcd:/data x etcd --data-dir /data --wal-dir /wal":                       "/wal may be",
-		"docker run -v /srv/etcd:/data x etcd --data-dir /data --cert-file /a.crt":                   "/a.crt may be",
-		"docker run -v /srv/etcd:/data x etcd --data-dir /data --auth-token jwt,priv-key=/a.key":     "/a.key may be",
-		"docker run -v /srv:/data --tmpfs /data/etcd:size=1g x etcd --data-dir /data/etcd":           "/data/etcd may be",
-		"docker run -v /srv:/data --mount type=tmpfs,dst=/data/etcd x etcd --data-dir /data/etcd":    "/data/etcd may be",
-		"docker run --rm -v /srv/etcd:/data -v /data/member/wal x etcd --data-dir /data":             "/data may be",
+		"docker run -v /srv/etcd:/data x etcd":                                                       "/default.etcd may exist only in its container",
+		"docker run -v /srv/etcd:/data x etcd --data-dir /data --wal-dir /wal":                       "/wal may exist",
+		"docker run -v /srv/etcd:/data x etcd --data-dir /data --cert-file /a.crt":                   "/a.crt may exist",
+		"docker run -v /srv/etcd:/data x etcd --data-dir /data --auth-token jwt,priv-key=/a.key":     "/a.key may exist",
+		"docker run -v /srv:/data --tmpfs /data/etcd:size=1g x etcd --data-dir /data/etcd":           "/data/etcd may exist",
+		"docker run -v /srv:/data --mount type=tmpfs,dst=/data/etcd x etcd --data-dir /data/etcd":    "/data/etcd may exist",
+		"docker run --rm -v /srv/etcd:/data -v /data/member/wal x etcd --data-dir /data":             "/data may exist",
 		"docker run --mount type=bind,source=/srv/etcd,target=/data/ x etcd --data-dir /data":        "",
 	} {
 		began, s := start{}, &Server{Unit: "etcd.service", Manager: FindManager(Unit)}

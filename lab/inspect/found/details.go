@@ -46,26 +46,30 @@ func (o *Host) ReadDetails(ctx context.Context, h lab.Host) {
 	for _, s := range o.Servers {
 		s.readCause(ctx, h)
 		for _, c := range []Certificate{
-			{File: s.Settings.Cert, For: "that etcd shows to its clients", Renew: "etcd-server"},
-			{File: s.Settings.CA, For: "of the authority of etcd"},
-			{File: s.Settings.All["peer-transport-security/cert-file"], For: "that members of etcd show to each other", Renew: "etcd-peer"},
-			{File: s.Settings.All["peer-transport-security/trusted-ca-file"], For: "of the authority of etcd"},
+			{File: s.Settings.Cert, For: "etcd server certificate", Renew: "etcd-server"},
+			{File: s.Settings.CA, For: "etcd CA certificate"},
+			{File: s.Settings.All["peer-transport-security/cert-file"], For: "etcd peer certificate", Renew: "etcd-peer"},
+			{File: s.Settings.All["peer-transport-security/trusted-ca-file"], For: "etcd CA certificate"},
 		} {
 			c.File, c.Manager = s.HostPath(c.File), s.Manager
 			all = append(all, c)
 		}
 		if s.Manager.Name == Kubeadm && s.Settings.Cert != "" {
-			all = append(all, Certificate{File: besideCert(s, "healthcheck-client.crt", "").Cert, For: "of etcd's health check", Renew: "etcd-healthcheck-client", Manager: s.Manager, optional: true})
+			all = append(all, Certificate{File: besideCert(s, "healthcheck-client.crt", "").Cert, For: "etcd health check certificate", Renew: "etcd-healthcheck-client", Manager: s.Manager, optional: true})
+		}
+		for _, files := range s.ClientFiles() {
+			all = append(all, Certificate{File: files.Cert, For: "etcdctl client certificate on this host", Renew: "etcd-client", Manager: s.Manager, optional: true})
 		}
 	}
 	if a := o.API; a != nil {
 		for _, c := range []Certificate{
-			{File: a.Flags["etcd-certfile"], For: "by which the API server logs in to etcd", Renew: "apiserver-etcd-client"},
-			{File: a.Flags["etcd-cafile"], For: "of the authority by which the API server knows etcd"},
-			{File: a.Flags["tls-cert-file"], For: "of the API server", Renew: "apiserver"},
-			{File: a.Flags["client-ca-file"], For: "of the authority of Kubernetes"},
-			{File: a.Flags["kubelet-client-certificate"], For: "by which the API server logs in to kubelets", Renew: "apiserver-kubelet-client"},
-			{File: a.Flags["proxy-client-cert-file"], For: "by which the API server logs in to extension API servers", Renew: "front-proxy-client"},
+			{File: a.Flags["etcd-certfile"], For: "API server's etcd client certificate", Renew: "apiserver-etcd-client"},
+			{File: a.Flags["etcd-cafile"], For: "API server's etcd CA certificate"},
+			{File: a.Flags["tls-cert-file"], For: "API server certificate", Renew: "apiserver"},
+			{File: a.Flags["client-ca-file"], For: "Kubernetes CA certificate"},
+			{File: a.Flags["kubelet-client-certificate"], For: "API server's kubelet client certificate", Renew: "apiserver-kubelet-client"},
+			{File: a.Flags["proxy-client-cert-file"], For: "API server's front proxy client certificate", Renew: "front-proxy-client"},
+			{File: a.Flags["requestheader-client-ca-file"], For: "front proxy CA certificate"},
 		} {
 			c.File, c.Manager = a.HostPath(c.File), o.Product
 			all = append(all, c)
@@ -121,7 +125,7 @@ func (o *Host) readKubeconfigs(ctx context.Context, h lab.Host) {
 		text := strings.Trim(line[strings.LastIndexByte(line, ':')+1:], " \"'\r\n")
 		data, _ := base64.StdEncoding.DecodeString(text)
 		if parsed, err := pki.ParseCertificate(data); err == nil {
-			o.Certificates = append(o.Certificates, Certificate{File: path.Join("/etc/kubernetes", name), For: "in a kubeconfig", Renew: name, Until: parsed.NotAfter, Manager: o.Product})
+			o.Certificates = append(o.Certificates, Certificate{File: path.Join("/etc/kubernetes", name), For: "certificate in a kubeconfig", Renew: name, Until: parsed.NotAfter, Manager: o.Product})
 		}
 	}
 }

@@ -68,7 +68,7 @@ var managers = []*Manager{
 		Name: "OpenShift", Start: append([]string{"oc get clusteroperator etcd"}, lookAtPod...),
 		Save:    []string{"/usr/local/bin/cluster-backup.sh /home/core/backup"},
 		Restore: []string{"# without a quorum: /usr/local/bin/quorum-restore.sh on the control plane with the newest data", "# from a backup: /usr/local/bin/cluster-restore.sh DIRECTORY"},
-		Rejoin:  []string{"# follow \"Replacing an unhealthy etcd member\" in the documentation of OpenShift"},
+		Rejoin:  []string{"# follow \"Replacing an unhealthy etcd member\" in the OpenShift documentation"},
 		Renew:   []string{"oc get clusteroperator etcd # its operator renews certificates"}, Change: []string{"oc edit etcd cluster"},
 		Never: "change its manifests, members or certificates: an operator owns them",
 		Adopt: AdoptNothing, AdoptWhy: "an operator owns its members, and undoes changes",
@@ -80,10 +80,10 @@ var managers = []*Manager{
 		Name: "kOps", Start: []string{"tail -n 50 /var/log/etcd.log", "crictl ps -a --name etcd-manager"},
 		Save:    []string{"# etcd-manager saves one every 15 minutes: etcd-manager-ctl --backup-store=URL list-backups"},
 		Restore: []string{"etcd-manager-ctl --backup-store=URL restore-backup NAME", "# then restart etcd-manager on all control planes"},
-		Rejoin:  []string{"# replace the etcd volume of this control plane by an empty one, and keep the old one. etcd-manager adds the member again"},
-		Renew:   []string{"# restart etcd-manager: it makes new certificates"}, Change: []string{"kops edit cluster"},
-		Never: "add members or restore a snapshot with etcdctl: etcd-manager decides about members",
-		Adopt: AdoptNothing, AdoptWhy: "etcd-manager starts its members, and decides about them",
+		Rejoin:  []string{"# replace this control plane's etcd volume with an empty one, and keep the old one. etcd-manager adds the member back"},
+		Renew:   []string{"# restart etcd-manager: it issues new certificates"}, Change: []string{"kops edit cluster"},
+		Never: "add members or restore a snapshot with etcdctl: etcd-manager controls membership",
+		Adopt: AdoptNothing, AdoptWhy: "etcd-manager starts its members, and controls membership",
 		marks: []string{"/etc/kubernetes/manifests/etcd-*.manifest"},
 		is: func(_ *reader, s *Server) bool {
 			return strings.HasSuffix(s.Manifest, ".manifest") || strings.Contains(s.Binary, "/opt/etcd-v") && strings.HasPrefix(s.Settings.DataDir, "/rootfs/")
@@ -102,8 +102,8 @@ var managers = []*Manager{
 		Restore: []string{"# stop k0scontroller on all controllers. On one, because it needs an empty data directory:", "mv /var/lib/k0s /var/lib/k0s.old", "k0s restore FILE", "# the others then join with a new token"},
 		Rejoin:  []string{"# on a controller that works: k0s etcd leave --peer-address ADDRESS", "systemctl stop k0scontroller", "mv /var/lib/k0s /var/lib/k0s.old", "# then join it with a new token"},
 		Renew:   []string{"systemctl restart k0scontroller"}, Change: []string{"# change /etc/k0s/k0s.yaml, then: systemctl restart k0scontroller"},
-		Never: "trust the client URLs of its member list: all are 127.0.0.1",
-		Adopt: AdoptNothing, AdoptWhy: "k0s starts its members with settings of its own",
+		Never: "trust the client URLs in its member list: all are 127.0.0.1",
+		Adopt: AdoptNothing, AdoptWhy: "k0s starts its members with its own settings",
 		marks: []string{"/var/lib/k0s/bin", "/var/lib/k0s/etcd"},
 		is: func(_ *reader, s *Server) bool {
 			return s.Unit == "k0scontroller.service" || strings.HasPrefix(s.Binary, "/var/lib/k0s/")
@@ -116,7 +116,7 @@ var managers = []*Manager{
 		Name: "RKE1", Start: []string{"docker logs --tail 50 etcd", "docker start etcd"},
 		Save: []string{"rke etcd snapshot-save"}, Restore: []string{"rke etcd snapshot-restore --name NAME"},
 		Renew: []string{"rke cert rotate"}, Change: []string{"# change cluster.yml, then: rke up"},
-		Never: "make its containers again by hand",
+		Never: "recreate its containers by hand",
 		Adopt: AdoptNothing, AdoptWhy: "rke starts its members as containers",
 		marks: []string{"/etc/kubernetes/ssl/kube-node.pem"},
 		is: func(r *reader, s *Server) bool {
@@ -130,8 +130,8 @@ var managers = []*Manager{
 		Name: Kubeadm, Start: lookAtPod, Save: useEtcdctl,
 		Restore: []string{"# on each control plane: move the manifests away, then: etcdutl snapshot restore FILE --data-dir={data} with the name and the peer URLs of that member"},
 		Renew:   []string{"kubeadm certs renew all", "# then restart the static Pods: move their manifests out of /etc/kubernetes/manifests for 20 seconds. Copy admin.conf to ~/.kube/config again"},
-		Change:  []string{"kubectl -n kube-system edit configmap kubeadm-config # and change the manifest alike"},
-		Never:   "leave a copy of a manifest in the directory of manifests: the kubelet may run it instead",
+		Change:  []string{"kubectl -n kube-system edit configmap kubeadm-config # and change the manifest to match"},
+		Never:   "leave a copy of a manifest in the manifests directory: the kubelet may run it instead",
 		Adopt:   AdoptAll, marks: []string{"/etc/kubernetes/kubelet.conf"},
 		is: func(_ *reader, s *Server) bool { return s.Manifest != "" },
 		clients: func(s *Server) []ClientFiles {
@@ -142,7 +142,7 @@ var managers = []*Manager{
 		Name: "Kubespray", Start: lookAtUnit, Save: useEtcdctl,
 		Restore: []string{"# put the hosts of the broken members into the inventory group broken_etcd, then:", "ansible-playbook recover-control-plane.yml --limit etcd,kube_control_plane -e etcd_snapshot=FILE"},
 		Renew:   []string{"# its certificates are valid for about 100 years. Remove those that are wrong, and run the playbook"},
-		Change:  []string{"# change the variables of the playbook, and run it"},
+		Change:  []string{"# change the playbook's variables, and run it"},
 		Never:   "change only /etc/etcd.env: the next run of the playbook undoes it",
 		Adopt:   AdoptAll,
 		is:      func(r *reader, s *Server) bool { return strings.HasPrefix(s.Settings.Cert, "/etc/ssl/etcd/ssl/") },
@@ -163,15 +163,15 @@ var managers = []*Manager{
 	},
 	{
 		Name: "a Pod of Kubernetes", Start: []string{"kubectl get pods -A | grep etcd"}, Save: useEtcdctl,
-		Restore: []string{"# with the tool that has made the Pod"}, Renew: []string{"# with the tool that has made the Pod"}, Change: []string{"# with the tool that has made the Pod"},
-		Never: "take it for the etcd of the host's own cluster",
+		Restore: []string{"# use the tool that created the Pod"}, Renew: []string{"# use the tool that created the Pod"}, Change: []string{"# use the tool that created the Pod"},
+		Never: "mistake it for the etcd of the host's own cluster",
 		Adopt: AdoptNothing, AdoptWhy: "something in Kubernetes starts it",
 		is: func(_ *reader, s *Server) bool { return s.InPod },
 	},
 	{
-		Name: Container, Start: []string{"docker ps -a", "# look at its mounts before it is made again: its data may be in the container alone"}, Save: useEtcdctl,
+		Name: Container, Start: []string{"docker ps -a", "# check its mounts before it is recreated: its data may exist only in the container"}, Save: useEtcdctl,
 		Restore: restoreByHand, Renew: renewByHand, Change: []string{"# change how the container is started, and keep its data on a volume"},
-		Never: "make the container again before looking at its mounts",
+		Never: "recreate the container before checking its mounts",
 		Adopt: AdoptAll,
 		is:    func(_ *reader, s *Server) bool { return s.Container != "" },
 	},
@@ -203,8 +203,8 @@ func rancher(name, command, unit, port string, is func(*reader, *Server) bool) *
 			"# it needs `server: https://ANOTHER-SERVER:" + port + "` in its config.yaml, and no cluster-init", "systemctl start " + unit},
 		Renew:  []string{"systemctl stop " + unit, command + " certificate rotate", "systemctl start " + unit},
 		Change: []string{"# change etcd-arg in /etc/rancher/" + command + "/config.yaml, then: systemctl restart " + unit},
-		Never:  "change " + dir + "/server/db/etcd/config: each start writes it again",
-		Adopt:  AdoptNothing, AdoptWhy: "each start of " + unit + " writes the settings of etcd again",
+		Never:  "change " + dir + "/server/db/etcd/config: it is rewritten on every start",
+		Adopt:  AdoptNothing, AdoptWhy: "each start of " + unit + " rewrites the etcd settings",
 		marks:   []string{dir + "/server"},
 		is:      is,
 		clients: func(s *Server) []ClientFiles { return []ClientFiles{besideCert(s, "client.crt", "client.key")} },
@@ -273,7 +273,7 @@ func (s *Server) Rejoin() []string {
 	}
 	return s.Fill([]string{"# stop its etcd, and keep its data:", "mv {data}/member {data}/member.old",
 		"# on a member that works: etcdctl member remove ID, if it is still listed. Then: etcdctl member add NAME --peer-urls=URL",
-		"# start it with the values of initial-cluster and initial-cluster-state that this prints"})
+		"# start it with the initial-cluster and initial-cluster-state values that this prints"})
 }
 
 // FindManager finds a manager by its name; nil if there is none.

@@ -153,10 +153,10 @@ func Compare(from, to string) []string {
 	}
 	var out []string
 	if n := len(without(was.Bugs, will.Bugs)); n > 0 {
-		out = append(out, fmt.Sprintf("etcd %s repairs %s of %s", to, counted(n), from))
+		out = append(out, fmt.Sprintf("etcd %s fixes %s of %s", to, counted(n), from))
 	}
 	for _, f := range without(will.Bugs, was.Bugs) {
-		out = append(out, fmt.Sprintf("etcd %s has a known bug that %s has not, %s: %s", to, from, f.ID, strings.TrimSuffix(f.Damage, ".")))
+		out = append(out, fmt.Sprintf("etcd %s has a known bug that %s doesn't have, %s: %s", to, from, f.ID, strings.TrimSuffix(f.Damage, ".")))
 	}
 	if will.Upgrade != "" {
 		out = append(out, will.String())
@@ -175,9 +175,9 @@ func (r Release) Like(sign string) []Finding {
 func (r Release) String() string {
 	switch {
 	case !r.Known:
-		return fmt.Sprintf("etcdrill knows nothing about the bugs of etcd %s", r.Etcd)
+		return fmt.Sprintf("etcdrill has no bug data for etcd %s", r.Etcd)
 	case len(r.Bugs) == 0:
-		return fmt.Sprintf("etcd %s has no bug that etcdrill knows and that harms data or members", r.Etcd)
+		return fmt.Sprintf("etcd %s has no known bugs that can harm data or members", r.Etcd)
 	}
 	has := fmt.Sprintf("etcd %s has %s that can harm data or members", r.Etcd, counted(len(r.Bugs)))
 	switch {
@@ -186,7 +186,7 @@ func (r Release) String() string {
 	case r.Repairs == len(r.Bugs):
 		return has + ". Upgrade to " + r.Upgrade
 	}
-	return fmt.Sprintf("%s. Upgrade to %s, which repairs %d of them", has, r.Upgrade, r.Repairs)
+	return fmt.Sprintf("%s. Upgrade to %s, which fixes %d of them", has, r.Upgrade, r.Repairs)
 }
 
 func counted(n int) string {

@@ -34,7 +34,7 @@ func TestLook(t *testing.T) {
 		}
 	}
 	for _, version := range []string{"3.3.10", "3.5.999", "3.99.0", "3.7.0-rc.0", "", "latest"} {
-		if got := Look(version); got.Known || len(got.Bugs) > 0 || !strings.Contains(got.String(), "knows nothing") {
+		if got := Look(version); got.Known || len(got.Bugs) > 0 || !strings.Contains(got.String(), "has no bug data") {
 			t.Errorf("%q: %+v", version, got)
 		}
 	}
@@ -70,10 +70,10 @@ func TestUpgrades(t *testing.T) {
 
 func TestCompare(t *testing.T) {
 	for way, want := range map[[2]string]string{
-		{"3.5.12", "3.5.37"}: "etcd 3.5.37 repairs 8 known bugs of 3.5.12",
-		{"3.5.37", "3.6.17"}: "etcd 3.6.17 has a known bug that 3.5.37 has not, leader-of-two-removed: The first linearizable reads can return old data after the leader of two members was removed",
-		{"3.5.37", "3.6.8"}:  "etcd 3.6.8 has 5 known bugs that can harm data or members. Upgrade to 3.6.17, which repairs 1 of them",
-		{"3.7.4", "3.7.99"}:  "etcdrill knows nothing about the bugs of etcd 3.7.99",
+		{"3.5.12", "3.5.37"}: "etcd 3.5.37 fixes 8 known bugs of 3.5.12",
+		{"3.5.37", "3.6.17"}: "etcd 3.6.17 has a known bug that 3.5.37 doesn't have, leader-of-two-removed: The first linearizable reads can return stale data after the leader of two members was removed",
+		{"3.5.37", "3.6.8"}:  "etcd 3.6.8 has 5 known bugs that can harm data or members. Upgrade to 3.6.17, which fixes 1 of them",
+		{"3.7.4", "3.7.99"}:  "etcdrill has no bug data for etcd 3.7.99",
 		{"3.7.3", "3.7.4"}:   "",
 	} {
 		if got := strings.Join(Compare(way[0], way[1]), "\n"); !strings.Contains(got, want) || want == "" && got != "" {

@@ -144,7 +144,7 @@ func (s Split) String() string {
 	case serving > 1 && s.Separate:
 		out = append(out, "Each accepts writes that the others never see")
 	case serving == 1 && len(stopped) > 0:
-		out = append(out, "Don't start "+strings.Join(stopped, ", ")+" while the other side runs")
+		out = append(out, "Don't start "+strings.Join(stopped, ", ")+" while the other side is running")
 	case serving == 0:
 		out = append(out, "Start only the side whose data you keep")
 	}

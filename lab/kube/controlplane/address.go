@@ -79,7 +79,7 @@ func VerifyAddresses(ctx context.Context, server *lab.Process, changes []address
 		return err
 	}
 	if text := strings.Join(endpoints, ", "); address.IsNamed(text, changes) {
-		return fmt.Errorf("the service kubernetes leads to %s", text)
+		return fmt.Errorf("the kubernetes Service points to %s", text)
 	}
 	return verifyNodeAddresses(ctx, server, changes)
 }
@@ -95,7 +95,7 @@ func verifyNodeAddresses(ctx context.Context, server kube.API, changes []address
 		}
 		for _, key := range slices.Sorted(maps.Keys(n.Metadata.Annotations)) {
 			if address.IsNamed(n.Metadata.Annotations[key], changes) { // flannel and Calico write theirs when they start
-				return fmt.Errorf("node %s has an old address in the annotation %s. If that is of the network plugin, restart its Pods", n.Metadata.Name, key)
+				return fmt.Errorf("node %s has an old address in the annotation %s. If it belongs to the network plugin, restart its Pods", n.Metadata.Name, key)
 			}
 		}
 	}

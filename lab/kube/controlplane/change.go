@@ -226,7 +226,7 @@ func ChangeEtcdManifest(manifest []byte, s settings.Settings, started map[string
 		return manifest, nil
 	}
 	if unreadable != nil {
-		return nil, lab.Failf("the manifest of etcd can't get other settings (%s): %s. Let the Pod start etcd itself", strings.Join(slices.Sorted(maps.Keys(flags)), ", "), unreadable)
+		return nil, lab.Failf("can't change the settings in the etcd manifest (%s): %s. Have the Pod start etcd directly", strings.Join(slices.Sorted(maps.Keys(flags)), ", "), unreadable)
 	}
 	return changeContainer(manifest, func(c yaml.MapSlice) yaml.MapSlice {
 		if env, ok := kube.FindItem(c, "env").([]any); ok {

@@ -23,7 +23,7 @@ type Decryption struct {
 }
 
 // GiveKeyBack is the usual Remedy.
-const GiveKeyBack = "Put the old key back into the file of --encryption-provider-config first."
+const GiveKeyBack = "Put the old key back into the --encryption-provider-config file first."
 
 // Check returns a *lab.Failure if an API server lacks a key, and another error if it can't tell.
 func (d Decryption) Check(ctx context.Context, e *lab.Env) error {
@@ -39,7 +39,7 @@ func (d Decryption) Check(ctx context.Context, e *lab.Env) error {
 	case lost != "" && d.LoseSecrets:
 		e.Note("", "%s", lost)
 	case lost != "":
-		return lab.Failf("%s. %s `lose-secrets` restores the data all the same", lost, d.Remedy)
+		return lab.Failf("%s. %s `lose-secrets` restores the data anyway", lost, d.Remedy)
 	}
 	return nil
 }

@@ -124,7 +124,7 @@ func findEndpointDrift(ctx context.Context, c *lab.Cluster, server *lab.Process)
 	var out []Drift
 	for _, a := range addresses {
 		if !slices.ContainsFunc(kube.Servers(c), func(p *lab.Process) bool { return p.Node.Host.Addr() == a || p.Node.Leased == a }) {
-			out = append(out, Drift{Text: "the service kubernetes leads to " + a + ", where no API server is"})
+			out = append(out, Drift{Text: "the kubernetes Service points to " + a + ", where no API server is"})
 		}
 	}
 	return out, nil

@@ -153,7 +153,7 @@ func NameMembers(ctx context.Context, e *lab.Env, members []*lab.Node) error {
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
-			e.Note(p.Node.Name, "can't be reached, so its API server does not know the present members (%s)", err)
+			e.Note(p.Node.Name, "can't be reached, so its API server does not know the current members (%s)", err)
 			continue
 		}
 		if UsesOwnMember(p, uses) && !e.Spec.IsAdopted() { // the gateway of an adopted cluster ends with the lab

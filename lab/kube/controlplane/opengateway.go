@@ -60,14 +60,14 @@ func OpenGateway(ctx context.Context, e *lab.Env, m *lab.Node, members []*lab.No
 		c.To, names = append(c.To, address.HostPort(x.Etcd.ClientURL)), append(names, x.Name)
 	}
 	if len(c.To) == 0 {
-		return fmt.Errorf("the API server of %s has no member of etcd to use", m.Name)
+		return fmt.Errorf("the API server on %s has no etcd member to use", m.Name)
 	}
 	old, err := kube.ReadGateway(ctx, m)
 	if err != nil {
 		return err
 	}
 	if !slices.Equal(old.Listen, c.Listen) || !slices.Equal(old.To, c.To) {
-		e.Note(m.Name, "a gateway leads its API server to %s", strings.Join(names, ", "))
+		e.Note(m.Name, "a gateway forwards its API server to %s", strings.Join(names, ", "))
 		if err := errors.Join(kube.WriteGateway(ctx, m, c), lab.WriteFile(ctx, m.Host, m.Gateway.Config, 0o600, []byte(kube.GatewayFile(m)+"\n"))); err != nil {
 			return err
 		}

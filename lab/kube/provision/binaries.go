@@ -45,7 +45,7 @@ func findCommands(given string, programs []string, here, system string) (string,
 		err := cache.CheckPrograms(dir, programs)
 		if err == nil && here != "linux" && len(programs) > 0 {
 			if is, _ := lab.PlatformOf(filepath.Join(dir, programs[0])); (is.OS == "linux") != (system == "linux") {
-				err = fmt.Errorf("the programs in %s are not for %s", dir, system)
+				err = fmt.Errorf("the binaries in %s are not built for %s", dir, system)
 			}
 		}
 		if err != nil {
@@ -80,7 +80,7 @@ func findCommands(given string, programs []string, here, system string) (string,
 	if len(programs) > 1 || here != system {
 		fetch += " --pods"
 	}
-	return "", fmt.Errorf("no programs of Kubernetes: %s. `%s` downloads it, and --kube-dir names a directory that has it", strings.Join(tried, ", "), fetch)
+	return "", fmt.Errorf("no Kubernetes binaries: %s. Download them with `%s`, or point --kube-dir at a directory that has them", strings.Join(tried, ", "), fetch)
 }
 
 // UploadCommands puts programs of Kubernetes from a directory of this machine into one of a

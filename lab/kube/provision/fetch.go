@@ -33,7 +33,7 @@ func Fetch(ctx context.Context, index string, progress func(bytes int64)) (dir s
 	}
 	newest, platform := findRelease(releases)
 	if platform.Hash == nil {
-		return "", fmt.Errorf("no release of Kubernetes is offered for %s/%s", runtime.GOOS, runtime.GOARCH)
+		return "", fmt.Errorf("no Kubernetes release is available for %s/%s", runtime.GOOS, runtime.GOARCH)
 	}
 	home, err := cache.Dir(project)
 	if err != nil {

@@ -50,7 +50,7 @@ func parseConfig(data []byte) (ca []byte, user pki.Pair, err error) {
 		into *[]byte
 	}{{config.Clusters[0].Cluster.CA, &ca}, {config.Users[0].User.Cert, &user.Cert}, {config.Users[0].User.Key, &user.Key}} {
 		if *x.into, err = base64.StdEncoding.DecodeString(x.text); err != nil || len(*x.into) == 0 {
-			return nil, user, errors.New("expected certificates in it, not the names of files")
+			return nil, user, errors.New("expected embedded certificates, not file names")
 		}
 	}
 	return ca, user, nil

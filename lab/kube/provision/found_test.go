@@ -20,7 +20,7 @@ func TestParseConfig(t *testing.T) {
 	}
 	for bad, want := range map[string]string{
 		"clusters: 7": "", "{}": "one cluster",
-		strings.Replace(config, "client-key-data", "client-key", 1): "expected certificates in it",
+		strings.Replace(config, "client-key-data", "client-key", 1): "expected embedded certificates",
 	} {
 		if _, _, err := parseConfig([]byte(bad)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", bad, err, want)

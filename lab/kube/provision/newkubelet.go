@@ -126,7 +126,7 @@ func (s *Saved) CheckNewHost(ctx context.Context, h lab.Host, name string) error
 	_, kubeletErr := fmt.Sscanf(out.LastLine(), "Kubernetes v1.%d", &kubelet)
 	_, serverErr := fmt.Sscanf(s.Release, "v1.%d", &server)
 	if kubeletErr == nil && serverErr == nil && kubelet != server { // it gets the settings of the old one
-		return lab.Failf("%s has the kubelet of %s, and the backup is of %s. Install that minor release", name, out.LastLine(), s.Release)
+		return lab.Failf("%s has kubelet %s, but the backup is from %s. Install that minor version", name, out.LastLine(), s.Release)
 	}
 	return nil
 }

@@ -50,9 +50,9 @@ func inspect(ctx context.Context, m *lab.Node, bin string) (found, error) {
 	if exit := (*lab.ExitError)(nil); errors.As(err, &exit) {
 		switch exit.Code {
 		case 41:
-			return found{}, fmt.Errorf("%s can't run Pods: %s. `apt-get install %s` brings it", m.Name, exit.Output.LastLine(), hostPackages)
+			return found{}, fmt.Errorf("%s can't run Pods: %s. Install it with `apt-get install %s`", m.Name, exit.Output.LastLine(), hostPackages)
 		case 42:
-			return found{}, fmt.Errorf("%s has another Kubernetes: %s. Take another host, or `kubeadm reset` that one", m.Name, exit.Output.LastLine())
+			return found{}, fmt.Errorf("%s has another Kubernetes installation: %s. Use a different host, or run `kubeadm reset` on this one", m.Name, exit.Output.LastLine())
 		}
 	}
 	if err != nil {

@@ -23,8 +23,8 @@ func TestInspect(t *testing.T) {
 	}{
 		{"/usr/lib/cni\n/opt/kube\n2\n", 0, found{"/usr/lib/cni", "/opt/kube", true}, ""},
 		{"/opt/cni/bin\n/opt/kube\n1\n", 0, found{"/opt/cni/bin", "/opt/kube", false}, ""},
-		{"it has no containerd CNI-plugins\n", 41, found{}, "m1 can't run Pods: it has no containerd CNI-plugins. `apt-get install containerd"},
-		{"/var/lib/kubelet is in use\n", 42, found{}, "m1 has another Kubernetes: /var/lib/kubelet is in use"},
+		{"it has no containerd CNI-plugins\n", 41, found{}, "m1 can't run Pods: it has no containerd CNI-plugins. Install it with `apt-get install containerd"},
+		{"/var/lib/kubelet is in use\n", 42, found{}, "m1 has another Kubernetes installation: /var/lib/kubelet is in use"},
 		{"", 0, found{}, "expected three lines"},
 	} {
 		m := &lab.Node{Name: "m1", Host: kubetest.Scripted{Answer: func([]string) (string, error) {

@@ -94,7 +94,7 @@ func (s *Saved) findIssuer(data []byte) *pki.PKI {
 func (s *Saved) FindLack() string {
 	switch {
 	case s.ca == nil:
-		return "the key of a valid CA of Kubernetes"
+		return "the key of a valid Kubernetes CA"
 	case s.Address == "":
 		return "the address of the API server (--advertise-address)"
 	case s.Endpoint == "":
@@ -141,7 +141,7 @@ func (s *Saved) MakeEtcdSettings(n NewNode) (settings.Start, error) {
 	argv, argvErr := controlplane.ReadArgs(manifest)
 	env, envErr := controlplane.ReadVariables(manifest)
 	settings, err := settings.ParseStart(argv, env, "/", func(file string) ([]byte, error) {
-		return nil, fmt.Errorf("the Pod of etcd reads its settings from %s, which can't be moved", file)
+		return nil, fmt.Errorf("the etcd Pod reads its settings from %s, which can't be moved", file)
 	})
 	return settings, cmp.Or(argvErr, envErr, err)
 }

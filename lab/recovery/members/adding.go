@@ -51,9 +51,9 @@ func explainRefusal(c *lab.Cluster, members state.MemberList) string {
 	case len(down) == 0 || !strict:
 		return ""
 	case len(old) > 0:
-		return fmt.Sprintf("%s is down, and %s, which adds no member then", strings.Join(down, ", "), old[0])
+		return fmt.Sprintf("%s is down, and %s, which won't add a member while another is down", strings.Join(down, ", "), old[0])
 	case f.Up < need:
-		return fmt.Sprintf("etcd adds no member unless %d of %d voting members are up, and only %d are", need, f.Voters, f.Up)
+		return fmt.Sprintf("etcd won't add a member unless %d of %d voting members are up, and only %d are", need, f.Voters, f.Up)
 	}
 	return ""
 }

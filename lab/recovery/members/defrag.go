@@ -16,7 +16,7 @@ import (
 type DefragAll struct {
 	Member lab.Selector `default:"voters" doc:"members; those that don't answer are skipped"`
 	Gain   lab.Bytes    `default:"1MiB" doc:"skip members that would gain less than this"`
-	Force  bool         `doc:"defragment a member even if the cluster has no quorum meanwhile"`
+	Force  bool         `doc:"defragment a member even if the cluster loses quorum while it runs"`
 
 	Decided MemberOrder `yaml:"-"`
 }
@@ -59,7 +59,7 @@ func selectForDefrag(ctx context.Context, e *lab.Env, was state.Cluster, selecto
 		case size-used < int64(gain):
 			e.Note(name, "skipped: only %s of %s are free", lab.Bytes(size-used), lab.Bytes(size))
 		case !force && !f.Quorate():
-			e.Note(name, "skipped: during its defragmentation the cluster would have no quorum (%s)", f)
+			e.Note(name, "skipped: the cluster would lose quorum while it is defragmented (%s)", f)
 		default:
 			out = append(out, name)
 		}

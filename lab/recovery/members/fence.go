@@ -41,7 +41,7 @@ func (c *StepBuilder) fenceMember(name string) {
 	}
 	var details []string
 	if m.Gateway != nil && !slices.Contains(c.Named, name) {
-		details = []string{"a gateway takes over its port and leads its API server to " + strings.Join(remaining.Names(), ", ")}
+		details = []string{"a gateway takes over its port and forwards its API server to " + strings.Join(remaining.Names(), ", ")}
 	}
 	c.AddStep(operation.Step{
 		Name:    "fence " + name,
@@ -55,7 +55,7 @@ func (c *StepBuilder) fenceMember(name string) {
 			}
 			for _, s := range e.Look(ctx) {
 				if s.Name == name && s.Up {
-					return lab.Failf("%s was down when the operation was planned, and answers again", name)
+					return lab.Failf("%s was down when the operation was planned, but is responding again", name)
 				}
 			}
 			return nil

@@ -49,7 +49,7 @@ func (f *FreeSpace) Decide(ctx context.Context, e *lab.Env) error {
 	}
 	for _, a := range alarms {
 		if !strings.HasPrefix(a, "NOSPACE") {
-			return lab.Failf("the cluster has another alarm than NOSPACE: %s", strings.Join(alarms, ", "))
+			return lab.Failf("the cluster has an alarm other than NOSPACE: %s", strings.Join(alarms, ", "))
 		}
 	}
 	if len(alarms) == 0 {
@@ -88,8 +88,9 @@ func (f *FreeSpace) Steps(e *lab.Env) ([]operation.Step, error) {
 	}
 	revision := strconv.FormatInt(d.Revision, 10)
 	c.AddStep(operation.Step{
-		Name:  "compact the history below revision " + revision,
-		Limit: control.LargeDataLimit,
+		Name:     "compact the history below revision " + revision,
+		Identity: "compact the history",
+		Limit:    control.LargeDataLimit,
 		Do: withLeader(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
 			if gone, err := etcd.Compacted(ctx, e, m, d.Revision); err != nil || gone {
 				return err
@@ -113,7 +114,7 @@ func (f *FreeSpace) Steps(e *lab.Env) ([]operation.Step, error) {
 		Name: "disarm the alarms",
 		Do: d.unlessFull(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
 			if u, err := findFullest(ctx, e, d.Was); err == nil && u.percent() >= 100 {
-				e.Note("", "the alarm stays, because %s", u)
+				e.Note("", "the alarm stays active, because %s", u)
 				return nil
 			}
 			return etcd.Disarm(ctx, e, m)

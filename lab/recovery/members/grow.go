@@ -13,9 +13,9 @@ import (
 
 // Grow adds voting members, one at a time, each as a learner first.
 type Grow struct {
-	To      int           `need:"yes" min:"1" doc:"number of voting members afterwards"`
-	With    []string      `doc:"nodes that join (default: the first spare nodes)"`
-	CatchUp time.Duration `yaml:"catch-up" default:"5m" doc:"limit for each new member to catch up; a large database adds 1s per 5MiB"`
+	To      int           `need:"yes" min:"1" doc:"target number of voting members"`
+	With    []string      `doc:"nodes to add (default: the first spare nodes)"`
+	CatchUp time.Duration `yaml:"catch-up" default:"5m" doc:"time limit for each new member to catch up; a large database adds 1s per 5MiB"`
 
 	Decided GrowPlan `yaml:"-"`
 }
@@ -34,7 +34,7 @@ func (g *Grow) Decide(ctx context.Context, e *lab.Env) error {
 	more := g.To - len(was.Members)
 	switch {
 	case more == 0:
-		e.Note("", "the cluster has %d voting members already: nothing to do", g.To)
+		e.Note("", "the cluster already has %d voting members: nothing to do", g.To)
 		return nil
 	case more < 0:
 		return lab.Failf("the cluster has %d voting members, more than %d. Use `shrink` to remove some", len(was.Members), g.To)
@@ -50,7 +50,7 @@ func (g *Grow) Decide(ctx context.Context, e *lab.Env) error {
 	}
 	for _, name := range join {
 		if _, in := was.Members.Find(name); in {
-			return lab.Failf("%s is a member already", name)
+			return lab.Failf("%s is already a member", name)
 		}
 	}
 	if err := state.CheckNewHosts(ctx, e, was, join); err != nil {

@@ -4,10 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"math"
+	"os"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
@@ -30,7 +34,7 @@ func (u quotaUse) percent() int64 {
 func (u quotaUse) isCrowded() bool { return u.percent() >= crowdedPercent }
 
 func (u quotaUse) String() string {
-	return fmt.Sprintf("the database of %s takes %s of its quota of %s (%d%%)", u.node.Name, inMiB(u.size), inMiB(u.quota), u.percent())
+	return fmt.Sprintf("the database of %s uses %s of its %s quota (%d%%)", u.node.Name, inMiB(u.size), inMiB(u.quota), u.percent())
 }
 
 func inMiB(bytes int64) string { return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20)) }
@@ -75,8 +79,42 @@ func checkHeadroom(ctx context.Context, e *lab.Env, was state.Cluster) error {
 	}
 	lines := []string{fmt.Sprintf("too little room is left: %s, %s.", u, writes)}
 	if u.used*100/u.quota < crowdedPercent {
-		lines = append(lines, fmt.Sprintf("%s of that are free pages. `etcdrill member defrag-all --member %s --gain 0 --force` gives them back, and pauses the member meanwhile.", inMiB(u.size-u.used), u.node.Name))
+		lines = append(lines, fmt.Sprintf("%s of that is free pages. `etcdrill member defrag-all --member %s --gain 0 --force` reclaims them, and blocks the member while it runs.", inMiB(u.size-u.used), u.node.Name))
 	}
+	lines = append(lines, u.describeKeys(ctx, e)...)
+	return lab.Failf("%s. Then run `etcdrill member free-space` again", strings.Join(lines, "\n"))
+}
+
+// CheckLiveKeys returns a *lab.Failure if a compaction can't make room, because the current keys fill the quota. It
+// finds that out on a copy of the database, on this machine.
+func (f *FreeSpace) CheckLiveKeys(ctx context.Context, e *lab.Env) (err error) {
+	u, err := findFullest(ctx, e, f.Decided.Was)
+	if err != nil || u.used*100/max(1, u.quota) < crowdedPercent {
+		return err
+	}
+	ctx, stop := e.ShowProgress(ctx, u.node.Name, "measure the keys without their history")
+	defer stop()
+	file, err := os.CreateTemp(e.Dir, "keys-")
+	if err != nil {
+		return err
+	}
+	compacted := file.Name() + ".compacted"
+	defer func() { err = errors.Join(err, os.Remove(file.Name()), os.RemoveAll(compacted)) }()
+	err = etcd.ReceiveSnapshot(ctx, e.Cluster, u.node, func(r io.Reader) error {
+		_, err := io.Copy(io.MultiWriter(file, lab.CountBytes(ctx, u.size)), r)
+		return err
+	})
+	if err = errors.Join(err, file.Close()); err != nil {
+		return err
+	}
+	if u.size, err = datadir.PrepareSnapshot(file.Name(), compacted, math.MaxInt64); err != nil || !u.isCrowded() {
+		return err
+	}
+	return lab.Failf("compacting would not help: even without its history, %s.\n%s", u, strings.Join(u.describeKeys(ctx, e), "\n"))
+}
+
+// describeKeys lists what takes the room, and what to do about it.
+func (u quotaUse) describeKeys(ctx context.Context, e *lab.Env) (lines []string) {
 	e.Note(u.node.Name, "reading all keys to find the largest prefixes")
 	largest, err := etcd.FindLargestPrefixes(ctx, e.Cluster, u.node, 5)
 	if err != nil {
@@ -91,6 +129,5 @@ func checkHeadroom(ctx context.Context, e *lab.Env, was state.Cluster) error {
 		}
 		lines = append(lines, fmt.Sprintf("  %10s  %12s  %s", inMiB(p.Bytes), lab.Counted(p.Keys, "key"), name))
 	}
-	lines = append(lines, "Delete keys that you don't need (`etcdctl del --prefix PREFIX` works during the alarm), or raise quota-backend-bytes on all members and restart them one at a time. Then run `etcdrill member free-space` again")
-	return lab.Failf("%s", strings.Join(lines, "\n"))
+	return append(lines, "Delete keys that you don't need (`etcdctl del --prefix PREFIX` works during the alarm), or raise quota-backend-bytes on all members and restart them one at a time")
 }

@@ -26,10 +26,10 @@ import (
 // are a quorum without it. Then it is removed, the alarm is disarmed, and it joins
 // again with an empty data directory.
 type Repair struct {
-	Member   lab.Selector  `doc:"member to rebuild; needed if the hashes give no majority, or if the member has changes that the others never had"`
-	Force    bool          `doc:"rebuild member even if its data is that of the majority"`
-	CatchUp  time.Duration `yaml:"catch-up" default:"5m" doc:"limit for each new member to catch up; a large database adds 1s per 5MiB"`
-	StayAway time.Duration `yaml:"stay-away" default:"3s" doc:"how long the CORRUPT alarm must stay away at the end"`
+	Member   lab.Selector  `doc:"member to rebuild; required if no hash has a majority, or if the member has changes that the others never had"`
+	Force    bool          `doc:"rebuild the member even if its data matches the majority"`
+	CatchUp  time.Duration `yaml:"catch-up" default:"5m" doc:"time limit for each new member to catch up; a large database adds 1s per 5MiB"`
+	StayAway time.Duration `yaml:"stay-away" default:"3s" doc:"how long the CORRUPT alarm must stay cleared at the end"`
 
 	Decided RepairPlan `yaml:"-"`
 }
@@ -88,7 +88,7 @@ func (r *Repair) Decide(ctx context.Context, e *lab.Env) error {
 	}
 	for _, only := range d.Only {
 		if !slices.Contains(named, only.Member) {
-			return lab.Failf("the members have different histories. %s. etcdrill does not choose. If you can do without what only %s has, name it with `member`: it is rebuilt, and its old data stays on its host. %s",
+			return lab.Failf("the members have different histories. %s. etcdrill won't choose for you. If you can do without what only %s has, name it with `member`: it is rebuilt, and its old data stays on its host. %s",
 				only, only.Member, state.KeepInstead(only.Member))
 		}
 	}
@@ -106,7 +106,7 @@ func (r *Repair) Decide(ctx context.Context, e *lab.Env) error {
 			e.Note("", "alarms: %s", strings.Join(alarms, ", "))
 		}
 	case d.Alarm:
-		e.Note("", "all members have the same data (%s). Only the alarm must be disarmed: %s", etcd.Describe(hashes), strings.Join(alarms, ", "))
+		e.Note("", "all members have the same data (%s). Only the alarm needs to be disarmed: %s", etcd.Describe(hashes), strings.Join(alarms, ", "))
 	default:
 		e.Note("", "all members have the same data (%s), and there is no CORRUPT alarm: nothing to do", etcd.Describe(hashes))
 	}
@@ -153,7 +153,7 @@ func (r *Repair) findRight(ctx context.Context, e *lab.Env, was state.Cluster, n
 	most := findMajorityHash(hashes, len(was.Members))
 	for _, name := range named {
 		if slices.Contains(most, name) && !r.Force {
-			return nil, nil, lab.Failf("%s has the same data as the majority: %s. `force` rebuilds it all the same", name, etcd.Describe(hashes))
+			return nil, nil, lab.Failf("%s has the same data as the majority: %s. `force` rebuilds it anyway", name, etcd.Describe(hashes))
 		}
 	}
 	others := slices.DeleteFunc(slices.Clone(hashes), func(h etcd.Hash) bool { return slices.Contains(named, h.Node.Name) })
@@ -168,7 +168,7 @@ func (r *Repair) findRight(ctx context.Context, e *lab.Env, was state.Cluster, n
 	for _, o := range only {
 		histories += fmt.Sprintf(" Compared with %s: %s.", rest.Names()[0], o)
 	}
-	return nil, nil, errors.Join(err, lab.Failf("no data is the same on more than half of the %d members, so the hashes don't tell which data is right: %s.%s Name all members to rebuild with `member`, or `restore` a snapshot",
+	return nil, nil, errors.Join(err, lab.Failf("no majority of the %d members has the same data, so the hashes don't show which data is right: %s.%s Name all members to rebuild with `member`, or `restore` a snapshot",
 		len(was.Members), etcd.Describe(hashes), histories))
 }
 
@@ -185,7 +185,7 @@ func refuseDown(ctx context.Context, e *lab.Env, was state.Cluster, name string)
 	}
 	end := state.DescribeEnd(ctx, m)
 	if len(only) == 0 {
-		return lab.Failf("%s. Start it, or name it with `member` if it is damaged: no change was found that only it has", end)
+		return lab.Failf("%s. Start it, or name it with `member` if it is damaged: it has no known changes that the others lack", end)
 	}
 	return lab.Failf("%s. %s. If you can do without that, name it with `member`: it is rebuilt, and its old data stays on its host. %s",
 		end, only[0], state.KeepInstead(name))

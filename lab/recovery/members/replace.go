@@ -17,8 +17,8 @@ import (
 type Replace struct {
 	Member  lab.Selector  `need:"yes" doc:"member to replace"`
 	With    lab.Selector  `default:"spare" doc:"node that takes its place"`
-	CatchUp time.Duration `yaml:"catch-up" default:"5m" doc:"limit for the new member to catch up; a large database adds 1s per 5MiB"`
-	Force   bool          `doc:"replace the member even if only it has some changes of keys"`
+	CatchUp time.Duration `yaml:"catch-up" default:"5m" doc:"time limit for the new member to catch up; a large database adds 1s per 5MiB"`
+	Force   bool          `doc:"replace the member even if it has key changes that no other member has"`
 
 	Decided ReplacePlan `yaml:"-"`
 }
@@ -49,12 +49,12 @@ func (r *Replace) Decide(ctx context.Context, e *lab.Env) error {
 	_, there := was.Members.Find(to.Name)
 	switch {
 	case !in && there:
-		e.Note("", "%s is no member any more, and %s is one: nothing to do", from.Name, to.Name)
+		e.Note("", "%s is no longer a member, and %s already is one: nothing to do", from.Name, to.Name)
 		return nil
 	case !in:
-		return lab.Failf("%s is no member. Members: %s", from.Name, was.Members)
+		return lab.Failf("%s is not a member. Members: %s", from.Name, was.Members)
 	case there && to != from:
-		return lab.Failf("%s is a member already", to.Name)
+		return lab.Failf("%s is already a member", to.Name)
 	case !x.Down && to == from:
 		return lab.Failf("%s is running, so it can't be replaced on its own host. Use another host", from.Name)
 	}

@@ -42,14 +42,14 @@ func (r *RunBy) Decide(ctx context.Context, e *lab.Env) error {
 			return err
 		}
 		if m.Etcd.Runner == nil {
-			return lab.Failf("%s is on no control plane that kubeadm has set up, so the kubelet can't run it", name)
+			return lab.Failf("%s is not on a kubeadm control plane, so the kubelet can't run it", name)
 		}
 		pod, err := m.Etcd.Runner.IsPod(ctx)
 		if err != nil {
 			return err
 		}
 		if pod == r.toPod() {
-			e.Note(name, "is run by %s already", r.By)
+			e.Note(name, "is already run by %s", r.By)
 			continue
 		}
 		d.Order = append(d.Order, name)

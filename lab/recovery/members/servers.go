@@ -79,7 +79,7 @@ func noteListing(ctx context.Context, e *lab.Env, was state.Cluster, join []stri
 		urls = append(urls, m.Etcd.ClientURL)
 	}
 	for _, p := range controlplane.FindListing(ctx, e.Cluster, members) {
-		e.Note(p.Node.Name, "its API server lists the members that there are now, and stays as it is. To let it use the new ones too, add %s to --etcd-servers in %s", strings.Join(urls, ","), p.Config)
+		e.Note(p.Node.Name, "its API server lists the current members, and is left unchanged. To let it use the new ones too, add %s to --etcd-servers in %s", strings.Join(urls, ","), p.Config)
 	}
 	return nil
 }

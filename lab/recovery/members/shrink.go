@@ -15,10 +15,10 @@ import (
 // Shrink removes voting members, one at a time: those that are down first, the leader
 // last and after it has handed over leadership (FE29).
 type Shrink struct {
-	To      int           `need:"yes" min:"1" doc:"number of voting members afterwards"`
+	To      int           `need:"yes" min:"1" doc:"target number of voting members"`
 	Members []string      `doc:"members to remove (default: dead ones, then the last followers)"`
-	CatchUp time.Duration `yaml:"catch-up" default:"5m" doc:"limit for each member to catch up if it must rejoin; a large database adds 1s per 5MiB"`
-	Force   bool          `doc:"remove members even if only they have some changes of keys"`
+	CatchUp time.Duration `yaml:"catch-up" default:"5m" doc:"time limit for each member to catch up if it must rejoin; a large database adds 1s per 5MiB"`
+	Force   bool          `doc:"remove members even if they have key changes that no other member has"`
 
 	Decided ShrinkPlan `yaml:"-"`
 }
@@ -40,7 +40,7 @@ func (s *Shrink) Decide(ctx context.Context, e *lab.Env) error {
 	less := len(was.Members) - s.To
 	switch {
 	case less == 0:
-		e.Note("", "the cluster has %d voting members already: nothing to do", s.To)
+		e.Note("", "the cluster already has %d voting members: nothing to do", s.To)
 		return nil
 	case less < 0:
 		return lab.Failf("the cluster has %d voting members, fewer than %d. Use `grow` to add some", len(was.Members), s.To)
@@ -94,7 +94,11 @@ func (s *Shrink) Steps(e *lab.Env) ([]operation.Step, error) {
 func (c *StepBuilder) ShowOnlyCopy(step, name string, all []state.OnlyCopy) {
 	for _, o := range all {
 		if o.Member == name {
-			c.err = errors.Join(c.err, operation.Extend(c.steps, step, operation.Step{Details: []string{o.String()}}))
+			more := operation.Step{Details: []string{o.String()}}
+			if o.Any() {
+				more.GivesUp = "the changes that only " + name + " has"
+			}
+			c.err = errors.Join(c.err, operation.Extend(c.steps, step, more))
 		}
 	}
 }

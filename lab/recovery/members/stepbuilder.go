@@ -124,7 +124,7 @@ func (c *StepBuilder) JoinMember(name string) {
 			}
 			st, err := m.Etcd.State(ctx)
 			if err == nil && st.Running {
-				err = lab.Failf("%s runs an etcd already (pid %d)", name, st.PID)
+				err = lab.Failf("%s is already running etcd (pid %d)", name, st.PID)
 			}
 			return err
 		},
@@ -195,7 +195,7 @@ func endOwnAlarm(ctx context.Context, e *lab.Env, m *lab.Node) error {
 	if err != nil || !slices.Equal(alarms, []string{"NOSPACE of " + x.HexID()}) {
 		return err
 	}
-	e.Note(m.Name, "applied writes from before space was freed, and raised a NOSPACE alarm. So it is defragmented, and the alarm disarmed")
+	e.Note(m.Name, "applied writes from before space was freed, and raised a NOSPACE alarm. Defragmenting it and disarming the alarm")
 	if err := etcd.Defrag(ctx, e, m); err != nil {
 		return err
 	}
@@ -239,7 +239,7 @@ func (c *StepBuilder) findSuccessor(up []*lab.Node, l etcd.Membership, not *lab.
 		others = append(others, m)
 	}
 	if len(others) == 0 {
-		return nil, lab.Failf("no other voting member than %s answers, so none can lead", not.Name)
+		return nil, lab.Failf("no voting member other than %s answers, so none can take over as leader", not.Name)
 	}
 	return others[0], nil
 }
@@ -293,7 +293,7 @@ func (c *StepBuilder) removeMember(name, heir string) {
 		return
 	}
 	if x.Stays {
-		c.err = errors.Join(c.err, lab.Failf("%s joined as a learner. If such a member is removed, etcd before 3.6.4 may not start any more. Upgrade to the newest 3.6 first", name))
+		c.err = errors.Join(c.err, lab.Failf("%s joined as a learner. If such a member is removed, etcd before 3.6.4 may fail to start. Upgrade to the newest 3.6 first", name))
 	}
 	c.Members = c.Members.WithoutMember(name)
 	now := c.Members
@@ -317,7 +317,7 @@ func (c *StepBuilder) removeMember(name, heir string) {
 		s.Undo = func(ctx context.Context, e *lab.Env) error {
 			if _, l, err := state.ReadMembership(ctx, e); err == nil {
 				if _, listed := l.ByID(id); !listed {
-					e.Note(name, "is not added again, because it was down. The cluster has %s now", lab.Counted(l.Voters(), "voting member"))
+					e.Note(name, "is not added back, because it was down. The cluster now has %s", lab.Counted(l.Voters(), "voting member"))
 				}
 			}
 			return nil

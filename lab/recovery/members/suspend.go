@@ -78,7 +78,7 @@ func (u *Unsuspend) Decide(ctx context.Context, e *lab.Env) error {
 		if there, err := etcd.Exists(ctx, m, control.MemberDir(m)); err != nil {
 			return err
 		} else if !there {
-			return lab.Failf("%s has lost its data, so it can't start as the member that it was. Use `replace` or `repair`", x.Name)
+			return lab.Failf("%s has lost its data, so it can't rejoin as the same member. Use `replace` or `repair`", x.Name)
 		}
 		u.Decided.Order = append(u.Decided.Order, x.Name)
 	}

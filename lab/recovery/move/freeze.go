@@ -45,7 +45,7 @@ func (s *Switch) newRestore() *restore.Restore {
 // decideFreeze plans what only a switch by snapshot has.
 func (s *Switch) decideFreeze(ctx context.Context, e *lab.Env, plan *SwitchPlan) error {
 	if len(plan.Join) < len(s.To) {
-		return lab.Failf("one of %s is a member now. A switch by snapshot needs other hosts, or it could not be rolled back", strings.Join(s.To, ", "))
+		return lab.Failf("one of %s is currently a member. A switch by snapshot needs other hosts, or it could not be rolled back", strings.Join(s.To, ", "))
 	}
 	if err := state.CheckClientTrust(ctx, e, plan.Join); err != nil {
 		return err
@@ -59,12 +59,12 @@ func (s *Switch) decideFreeze(ctx context.Context, e *lab.Env, plan *SwitchPlan)
 	}
 	for _, s := range e.Look(ctx) {
 		if release, err := versions.Parse(s.Version); err == nil && slices.Compare(release[:], []int{3, 5, 13}) < 0 {
-			return lab.Failf("%s has etcd %s, which can't listen on a socket alone. Use method stretch, or upgrade to 3.5.13 or later first", s.Name, s.Version)
+			return lab.Failf("%s has etcd %s, which can't listen on only a Unix socket. Use method stretch, or upgrade to 3.5.13 or later first", s.Name, s.Version)
 		}
 	}
 	for _, m := range sources {
 		if d := frozenSocket(m); len(d) > maxSocketPath {
-			return lab.Failf("the path of the socket on %s is longer than %d bytes: %s", m.Name, maxSocketPath, d)
+			return lab.Failf("the socket path on %s is longer than %d bytes: %s", m.Name, maxSocketPath, d)
 		}
 	}
 	plan.Source = plan.Was.Leader
@@ -121,7 +121,7 @@ func checkLogin(ctx context.Context, e *lab.Env, m *lab.Node) error {
 	defer cli.Close()
 	r, err := cli.AuthStatus(ctx)
 	if err == nil && r.Enabled {
-		err = lab.Failf("authentication is on, and a switch by snapshot can't log in with a certificate. Run `etcdctl auth disable` first, or use method stretch")
+		err = lab.Failf("authentication is enabled, and a switch by snapshot can't log in with a certificate. Run `etcdctl auth disable` first, or use method stretch")
 	}
 	return err
 }
@@ -222,7 +222,7 @@ func (f *freeze) readContent(ctx context.Context) error {
 	}
 	var c restore.Content
 	if err := json.Unmarshal(data, &c); err != nil || c.SHA256 == "" || c.Revision == 0 {
-		return fmt.Errorf("%s: %s: expected the description of the snapshot as JSON: %.200q", f.source.Name, f.contentPath(), data)
+		return fmt.Errorf("%s: %s: expected the snapshot status as JSON: %.200q", f.source.Name, f.contentPath(), data)
 	}
 	f.restore.Decided.Content = c
 	f.restore.Decided.Highest = max(f.restore.Decided.Highest, c.Revision)

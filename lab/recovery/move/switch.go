@@ -28,13 +28,13 @@ import (
 // API servers of Kubernetes that use the member of their own node go on without a restart:
 // a gateway takes over its port. So a switch moves etcd out of a control plane, and back.
 type Switch struct {
-	To      []string      `need:"yes" doc:"nodes that are the members afterwards"`
+	To      []string      `need:"yes" doc:"nodes to move the cluster to"`
 	Method  string        `default:"stretch" oneof:"stretch snapshot" doc:"stretch (member by member, no downtime) or snapshot (writes stop, then the new members start from a snapshot)"`
-	CatchUp time.Duration `yaml:"catch-up" default:"5m" doc:"method stretch: limit for each new member to catch up; a large database adds 1s per 5MiB"`
+	CatchUp time.Duration `yaml:"catch-up" default:"5m" doc:"method stretch: time limit for each new member to catch up; a large database adds 1s per 5MiB"`
 	Still   time.Duration `default:"1s" doc:"method snapshot: how long revisions must stay unchanged before the snapshot"`
-	Force   bool          `doc:"method stretch: continue even if only a member that leaves has some changes of keys"`
-	Bump    bool          `doc:"method snapshot: raise the revisions and end old watches"`
-	Direct  bool          `doc:"restart the API servers of Kubernetes one by one, so that they name the new members (default: a gateway on their nodes leads to them, without a restart; not for adopted clusters)"`
+	Force   bool          `doc:"method stretch: continue even if a departing member has key changes that no other member has"`
+	Bump    bool          `doc:"method snapshot: bump the revision and cancel old watches"`
+	Direct  bool          `doc:"restart the Kubernetes API servers one by one, so that they list the new members (default: a gateway on their nodes forwards to them, without a restart; not for existing clusters)"`
 
 	Decided SwitchPlan `yaml:"-"`
 }
@@ -62,7 +62,7 @@ func (s *Switch) Valid() error {
 		}
 	}
 	if s.Bump && s.Method != bySnapshot {
-		return lab.KeyErrorf("{bump}: it needs method snapshot, because method stretch never changes revisions")
+		return lab.KeyErrorf("{bump}: requires method snapshot, because method stretch never changes revisions")
 	}
 	return nil
 }
@@ -92,11 +92,11 @@ func (s *Switch) Decide(ctx context.Context, e *lab.Env) error {
 		}
 	}
 	if len(join)+len(leave) == 0 {
-		e.Note("", "the cluster is on %s already: nothing to do", strings.Join(was.Members.Names(), ", "))
+		e.Note("", "the cluster is already on %s: nothing to do", strings.Join(was.Members.Names(), ", "))
 		return nil
 	}
 	if len(join) == 0 {
-		return lab.Failf("%s are members already. Use `shrink` to remove the others", strings.Join(s.To, ", "))
+		return lab.Failf("%s are already members. Use `shrink` to remove the others", strings.Join(s.To, ", "))
 	}
 	if err := state.CheckNewHosts(ctx, e, was, join); err != nil {
 		return err
@@ -108,7 +108,7 @@ func (s *Switch) Decide(ctx context.Context, e *lab.Env) error {
 	}
 	if s.Method == bySnapshot {
 		if len(plan.Servers) > 0 {
-			return lab.Failf("the API servers name the members themselves, and would have to be restarted. Use method stretch")
+			return lab.Failf("the API servers list the members directly, and would have to be restarted. Use method stretch")
 		}
 		err = s.decideFreeze(ctx, e, &plan)
 	} else if err = was.CheckPeers(ctx, e, join); err == nil {

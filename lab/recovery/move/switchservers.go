@@ -33,7 +33,7 @@ func (s *Switch) decideServers(ctx context.Context, e *lab.Env) ([]ServerPlan, e
 			return nil, err
 		}
 		if len(outside) > 0 {
-			return nil, lab.Failf("the lab lacks control planes that use this etcd: %s. They would lose it. Add their hosts to the inventory, and adopt the cluster again. If they are gone for good, remove them from Kubernetes (`kubectl delete node`)", strings.Join(outside, ", "))
+			return nil, lab.Failf("some control planes that use this etcd are missing from the host list: %s. They would lose access to it. Add their hosts to the inventory and try again (if you used `etcdrill up --adopt`, redo that first). If they are gone for good, remove them from Kubernetes (`kubectl delete node`)", strings.Join(outside, ", "))
 		}
 	}
 	direct := s.Direct || e.Spec.IsAdopted() // a gateway would end with the lab
@@ -48,7 +48,7 @@ func (s *Switch) decideServers(ctx context.Context, e *lab.Env) ([]ServerPlan, e
 		}
 		for _, raw := range was {
 			if controlplane.FindMember(ctx, e.Cluster, p, raw) == nil {
-				return nil, lab.Failf("the API server of %s uses etcd at %s, and etcdrill does not know to which member that leads. Name the members in its flag --etcd-servers first", p.Node.Name, raw)
+				return nil, lab.Failf("the API server of %s uses etcd at %s, and etcdrill can't tell which member that is. List the members in its --etcd-servers flag first", p.Node.Name, raw)
 			}
 		}
 		if to := controlplane.ChooseEndpoints(ctx, e.Cluster, p, was, nodes); !slices.Equal(was, to) {

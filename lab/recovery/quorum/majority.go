@@ -48,7 +48,7 @@ func (s *StartMajority) Decide(ctx context.Context, e *lab.Env) error {
 	}
 	for _, p := range places {
 		if p.Old.IsKnown() && !slices.Contains(have, p.Name) && p.Old.Cluster != clusterOf(places, have[0]) {
-			return lab.Failf("%s has data of another cluster than %s, and either may be newer", p.Name, strings.Join(have, ", "))
+			return lab.Failf("%s has data from a different cluster than %s, and either may be newer", p.Name, strings.Join(have, ", "))
 		}
 	}
 	loss := "so nothing is lost"
@@ -169,7 +169,7 @@ func startBest(ctx context.Context, e *lab.Env, asleep, all []*lab.Node, first [
 		return etcd.ServesNow(ctx, e.Cluster, best...)
 	})
 	if err != nil {
-		e.Note("", "%s. So the others are started too", err)
+		e.Note("", "%s. Starting the others too", err)
 	}
 	return control.Start(ctx, e, rest)
 }

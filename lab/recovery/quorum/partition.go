@@ -62,7 +62,7 @@ func describePartition(broken []brokenLink) error {
 	for _, l := range broken {
 		lines = append(lines, fmt.Sprintf("%s can't reach %s at %s", l.from, l.to, l.url))
 	}
-	return lab.Failf("the members have their data, but the network keeps them apart:\n  %s\nFix the network or the firewall. The members then elect a leader by themselves, and nothing is lost", strings.Join(lines, "\n  "))
+	return lab.Failf("the members have their data, but the network is partitioned:\n  %s\nFix the network or the firewall. The members then elect a leader on their own, and nothing is lost", strings.Join(lines, "\n  "))
 }
 
 // refusePartition refuses to start members if the network would keep them from electing a leader.
@@ -90,7 +90,7 @@ func explainNoQuorum(ctx context.Context, e *lab.Env, members []*lab.Node, cause
 		}
 	}
 	if len(found) == 0 {
-		found = []string{"all members run and reach each other, so check their certificates and logs"}
+		found = []string{"all members are running and can reach each other, so check their certificates and logs"}
 	}
 	return fmt.Errorf("%w: %s. If these members can't be fixed, `recover-quorum` with `member` continues with the data of one member", cause, strings.Join(found, "; "))
 }

@@ -22,7 +22,7 @@ import (
 // Each part is an operation of its own. If etcdrill is killed between two of them, run
 // RecoverQuorum again.
 type RecoverQuorum struct {
-	Member lab.Selector `doc:"continue with the data of this member alone; needed if members have different histories, can't be reached or can't start"`
+	Member lab.Selector `doc:"continue with only this member's data; required if members have different histories, can't be reached or can't start"`
 
 	parts []operation.Part
 }
@@ -96,7 +96,7 @@ func refuseLed(ctx context.Context, e *lab.Env, look []lab.Status) error {
 // servesError refuses an operation because the cluster has a quorum.
 type servesError struct{}
 
-func (servesError) Error() string { return "the cluster serves, so it has a quorum" }
+func (servesError) Error() string { return "the cluster is serving requests, so it has a quorum" }
 
 func (e servesError) Unwrap() error { return lab.Failf("%s", e.Error()) }
 

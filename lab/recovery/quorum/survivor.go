@@ -53,13 +53,14 @@ type SurvivorPlan struct {
 	Only  []state.OnlyCopy `json:",omitempty"`
 	// Next are members with the same changes. They are tried if etcd doesn't start with the data of Survivor.
 	Next  []string `json:",omitempty"`
+	Away  []string `json:",omitempty"` // members whose hosts can't be read
 	Token string
 	File  string // the snapshot, in the lab's directory on that node
 }
 
 func (s *SaveSurvivor) Decide(ctx context.Context, e *lab.Env) error {
 	if etcd.ServesNow(ctx, e.Cluster) == nil {
-		return lab.Failf("the cluster serves. Save a snapshot of it instead")
+		return lab.Failf("the cluster is serving requests. Save a snapshot of it instead")
 	}
 	places, silent, err := state.InspectNodes(ctx, e)
 	if err != nil {
@@ -77,7 +78,7 @@ func (s *SaveSurvivor) Decide(ctx context.Context, e *lab.Env) error {
 		}
 	}
 	if len(have) == 0 && len(away) > 0 {
-		return fmt.Errorf("it is not known whether a member has its data, because %s can't be reached", strings.Join(away, ", "))
+		return fmt.Errorf("can't tell whether any member still has its data, because %s can't be reached", strings.Join(away, ", "))
 	}
 	if len(silent) > 0 && !control.NamesMember(s.Member) {
 		return fmt.Errorf("%s can't be reached, and may have newer data than %s. Try again when they are back. If they are gone for good, name the member whose data to keep (`member`), and the cluster continues without them",
@@ -97,11 +98,11 @@ func (s *SaveSurvivor) Decide(ctx context.Context, e *lab.Env) error {
 	case control.NamesMember(s.Member):
 		why = "`member` names it"
 	case len(all.FindLost(best)) > 0:
-		why = "The databases of the others have nothing more, but their logs may have later writes"
+		why = "The other members' databases have nothing newer, but their logs may have later writes"
 	case len(have) == 1:
 		why = "No other member has data"
 		if len(away) > 0 {
-			why = fmt.Sprintf("It is the only one with data that can be reached. %s may have more", strings.Join(away, ", "))
+			why = fmt.Sprintf("It is the only reachable member with data. %s may have more", strings.Join(away, ", "))
 		}
 	}
 	found = append(found, fmt.Sprintf("The cluster continues with the data of %s. %s", survivor.Name, why))
@@ -111,23 +112,36 @@ func (s *SaveSurvivor) Decide(ctx context.Context, e *lab.Env) error {
 	}
 	for _, p := range places {
 		if p.Name == survivor.Name {
-			s.Decided = SurvivorPlan{Survivor: p.Name, Old: p.Old, Stop: p.Ran, End: all.Logs[best].End, Found: found, Only: all.FindLost(best)}
+			s.Decided = SurvivorPlan{Survivor: p.Name, Old: p.Old, Stop: p.Ran, End: all.Logs[best].End, Found: found, Only: all.FindLost(best), Away: away}
 		}
 	}
 	for _, i := range order[1:] {
 		s.Decided.Next = append(s.Decided.Next, have[i].Name)
 	}
 	if len(order) > 1 {
-		s.Decided.Found = append(found, "If etcd doesn't start with that data, it takes the same changes from "+strings.Join(s.Decided.Next, " or "))
+		s.Decided.Found = append(found, "If etcd doesn't start with that data, etcdrill takes the same changes from "+strings.Join(s.Decided.Next, " or "))
 	}
 	for _, entry := range all.Logs[best].Tail {
-		s.Decided.Tail = append(s.Decided.Tail, fmt.Sprintf("keep entry %d, which may not have been promised to a client: %s", entry.Index, entry.What))
+		s.Decided.Tail = append(s.Decided.Tail, fmt.Sprintf("keep entry %d, which may not have been acknowledged to a client: %s", entry.Index, entry.What))
 	}
 	s.Decided.Token = settings.NewToken()
 	s.Decided.File = "survivor-" + s.Decided.Token + ".snapshot"
 	s.planRestore(e, places, all, best)
 	return nil
 }
+
+// ChoiceError says that the cluster loses writes whichever member it continues with.
+type ChoiceError struct {
+	Why     string
+	Members []string // those that can start
+}
+
+func (e *ChoiceError) Error() string {
+	return e.Why + ". Name the member whose data to keep (`member`). The other members' data stays on their hosts"
+}
+
+// Unwrap makes it a refusal.
+func (e *ChoiceError) Unwrap() error { return lab.Failf("%s", e.Error()) }
 
 // choose finds the member whose data is kept, and those that can stand in for it.
 func (s *SaveSurvivor) choose(ctx context.Context, e *lab.Env, all state.Survey) ([]int, error) {
@@ -146,7 +160,13 @@ func (s *SaveSurvivor) choose(ctx context.Context, e *lab.Env, all state.Survey)
 		if slices.ContainsFunc(all.Members, func(d state.DownMember) bool { return d.Cause.IsDamage() }) {
 			what = "no member that can start is known to have all writes"
 		}
-		return nil, lab.Failf("%s. %s. Name the member whose data to keep (`member`). The data of the others stays on their hosts", what, strings.Join(all.Describe(), ". "))
+		choice := &ChoiceError{Why: what + ". " + strings.Join(all.Describe(), ". ")}
+		for i, m := range all.Nodes {
+			if all.CanStart(i) {
+				choice.Members = append(choice.Members, m.Name)
+			}
+		}
+		return nil, choice
 	}
 	m, err := state.ResolveNode(ctx, e, s.Member)
 	if err != nil {
@@ -171,7 +191,7 @@ func (s *SaveSurvivor) planRestore(e *lab.Env, places []state.Node, all state.Su
 	for _, p := range places {
 		votes := slices.ContainsFunc(all.Logs[best].Voters, func(voter uint64) bool { return etcd.HexID(voter) == p.Old.Member })
 		if p.Target = p.Config || p.Old.HasData(); p.Old.IsKnown() && p.Old.Cluster == d.Old.Cluster && !votes && p.Name != d.Survivor && s.split.SideOf(p.Name) == s.split.SideOf(d.Survivor) {
-			e.Note(p.Name, "is no voting member, but restored members always vote. So it is fenced. Add it again after the restore")
+			e.Note(p.Name, "is not a voting member, but restored members always vote, so it is fenced. Add it back after the restore")
 			p.Target = false
 		}
 		if p.Target {
@@ -195,6 +215,7 @@ func (s *SaveSurvivor) Steps(e *lab.Env) ([]operation.Step, error) {
 	save := operation.Step{
 		Name:    "save the data of " + m.Name,
 		Details: slices.Concat(d.Found, d.Tail),
+		GivesUp: d.describeLoss(),
 		Limit:   limit,
 		Before: func(ctx context.Context, e *lab.Env) error {
 			is, err := datadir.StoredIdentities(ctx, m, m.Etcd.DataDir)
@@ -228,6 +249,18 @@ func (s *SaveSurvivor) Steps(e *lab.Env) ([]operation.Step, error) {
 		save,
 		{Name: "start " + m.Name + " again", Do: start, Undo: stop},
 	}, nil
+}
+
+// describeLoss names the members that have, or may have, writes that the survivor lacks.
+func (d SurvivorPlan) describeLoss() string {
+	others := slices.Clone(d.Away)
+	for _, o := range d.Only {
+		others = append(others, o.Member)
+	}
+	if len(others) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("any writes on %s that %s lacks", strings.Join(others, ", "), d.Survivor)
 }
 
 func (d SurvivorPlan) path(m *lab.Node) string { return path.Join(m.Host.Dir(), d.File) }

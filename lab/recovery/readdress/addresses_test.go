@@ -21,8 +21,8 @@ import (
 func TestCheckChanges(t *testing.T) {
 	for says, changes := range map[string][]address.Change{
 		"": {{Node: "m1", Old: "10.0.0.1", New: "10.1.0.1"}, {Node: "m2", Old: "10.0.0.2", New: "10.1.0.2"}},
-		"was the address of m2, and is now that of m1": {{Node: "m1", Old: "10.0.0.1", New: "10.0.0.2"}, {Node: "m2", Old: "10.0.0.2", New: "10.0.0.3"}},
-		"both became 10.1.0.1":                         {{Node: "m1", Old: "10.0.0.1", New: "10.1.0.1"}, {Node: "", Old: "10.0.0.9", New: "10.1.0.1"}},
+		"used to be the address of m2, and now belongs to m1": {{Node: "m1", Old: "10.0.0.1", New: "10.0.0.2"}, {Node: "m2", Old: "10.0.0.2", New: "10.0.0.3"}},
+		"both became 10.1.0.1":                                {{Node: "m1", Old: "10.0.0.1", New: "10.1.0.1"}, {Node: "", Old: "10.0.0.9", New: "10.1.0.1"}},
 	} {
 		err := checkChanges(changes, nil)
 		if (err == nil) != (says == "") || err != nil && (lab.VerdictOf(err) != lab.Fail || !strings.Contains(err.Error(), says)) {
@@ -107,7 +107,7 @@ func (h placed) Dial(_ context.Context, place string) (net.Conn, error) {
 
 // A move is refused before it begins if it could not end with a working cluster.
 func TestFindMoves(t *testing.T) {
-	const moved = "m1 was at 10.0.0.1, and is at 10.1.0.1"
+	const moved = "m1 was at 10.0.0.1, and is now at 10.1.0.1"
 	api := func(server string) map[string]string {
 		return map[string]string{"/etc/kubernetes/kubelet.conf": "clusters: [{cluster: {server: 'https://" + server + ":6443'}}]"}
 	}
@@ -121,13 +121,13 @@ func TestFindMoves(t *testing.T) {
 		"moved":                          {finds: moved},
 		"a second network is no move":    {peer: "192.168.0.1"},
 		"listed by a name":               {peer: "one", was: "10.0.0.1", host: placed{names: map[string]string{"one": "10.1.0.1"}}, finds: moved},
-		"an old address in DNS":          {peer: "one", was: "10.0.0.1", host: placed{names: map[string]string{"one": "10.0.0.1"}}, refuses: "DNS leads one to the old address 10.0.0.1"},
+		"an old address in DNS":          {peer: "one", was: "10.0.0.1", host: placed{names: map[string]string{"one": "10.0.0.1"}}, refuses: "DNS resolves one to the old address 10.0.0.1"},
 		"the same, only to serve":        {peer: "one", was: "10.0.0.1", host: placed{names: map[string]string{"one": "10.0.0.1"}}, given: Readdress{Serve: true}, finds: moved},
 		"an old address in /etc/hosts":   {peer: "one", was: "10.0.0.1", host: placed{names: map[string]string{"one": "10.0.0.1"}, files: map[string]string{hostsFile: "10.0.0.1\tOne\r\n"}}, finds: moved},
-		"a comment in /etc/hosts":        {peer: "one", was: "10.0.0.1", host: placed{names: map[string]string{"one": "10.0.0.1"}, files: map[string]string{hostsFile: "# 10.0.0.1 one\n"}}, refuses: "DNS leads"},
-		"a worker has an old address":    {worker: "10.0.0.1", refuses: "was the address of m1, and is now that of w1"},
+		"a comment in /etc/hosts":        {peer: "one", was: "10.0.0.1", host: placed{names: map[string]string{"one": "10.0.0.1"}, files: map[string]string{hostsFile: "# 10.0.0.1 one\n"}}, refuses: "DNS resolves"},
+		"a worker has an old address":    {worker: "10.0.0.1", refuses: "used to be the address of m1, and now belongs to w1"},
 		"clients in a second network":    {clients: "10.5.0.1", refuses: "m1 also uses 10.5.0.1"},
-		"the same, with its new address": {clients: "10.5.0.1", given: Readdress{Addresses: []string{"10.5.0.1 = 10.6.0.1"}}, finds: "m1 was at 10.5.0.1, and is at 10.6.0.1, " + moved},
+		"the same, with its new address": {clients: "10.5.0.1", given: Readdress{Addresses: []string{"10.5.0.1 = 10.6.0.1"}}, finds: "m1 was at 10.5.0.1, and is now at 10.6.0.1, " + moved},
 		"a kubelet in a second network":  {host: placed{files: map[string]string{"/var/lib/kubelet/kubeadm-flags.env": "--node-ip=10.5.0.1"}}, refuses: "m1 also uses 10.5.0.1"},
 		"the API on the host":            {host: placed{files: api("10.0.0.1")}, finds: moved},
 		"the API on loopback":            {host: placed{files: api("localhost")}, finds: moved},

@@ -39,7 +39,7 @@ func (r *Readdress) verifyKubernetes(ctx context.Context, e *lab.Env) error {
 		return controlplane.VerifyAddresses(ctx, server, r.Decided.Changes)
 	})
 	if err != nil && ctx.Err() == nil { // people may manage these objects themselves, so no later try would know more
-		e.Note("", "%s. Correct that by hand", err)
+		e.Note("", "%s. Fix that by hand", err)
 	}
 	others, err := kube.ListNodes(ctx, e.Cluster, server)
 	for _, m := range kube.PodNodes(e.Cluster) {
@@ -50,7 +50,7 @@ func (r *Readdress) verifyKubernetes(ctx context.Context, e *lab.Env) error {
 		for _, c := range r.Decided.Changes {
 			pairs = append(pairs, c.Old+"="+c.New)
 		}
-		e.Note("", "nodes that the inventory lacks were not changed: %s. Add their hosts, adopt the cluster again, and run `etcdrill readdress --addresses %s`",
+		e.Note("", "nodes that are not in the inventory were not changed: %s. Add their hosts (and redo `etcdrill up --adopt` if you used it), then run `etcdrill readdress --addresses %s`",
 			lab.JoinFirst(slices.Sorted(maps.Keys(others)), 10), strings.Join(pairs, ","))
 	}
 	return err

@@ -21,9 +21,9 @@ import (
 // each other, and the cluster serves again. Then one host after the other gets the new addresses in its settings and
 // certificates, while the cluster serves.
 type Readdress struct {
-	Addresses []string `doc:"more addresses that have changed, as OLD=NEW, such as that of a balancer; OLD=OLD says that one stays (default: those of the hosts are found out)"`
+	Addresses []string `doc:"other addresses that changed, such as a load balancer's, as OLD=NEW; OLD=OLD marks one as unchanged (default: host addresses are detected)"`
 
-	Serve bool `yaml:"serve-only" doc:"only make the cluster serve again; its hosts go on with the old addresses among themselves, until this is done without serve-only"`
+	Serve bool `yaml:"serve-only" doc:"only get the cluster serving again; its hosts keep using the old addresses among themselves until you run this without serve-only"`
 
 	Decided Plan `yaml:"-"`
 }
@@ -48,7 +48,7 @@ func (r *Readdress) Valid() error {
 
 func (r *Readdress) Decide(ctx context.Context, e *lab.Env) error {
 	if !e.Spec.IsAdopted() && !e.Spec.Leased {
-		e.Note("", "etcdrill has made this lab, and its hosts keep their addresses: nothing to do")
+		e.Note("", "etcdrill created this lab, and its hosts keep their addresses: nothing to do")
 		return nil
 	}
 	d := Plan{Token: state.NewToken()}
@@ -125,7 +125,7 @@ func (r *Readdress) planMembers(ctx context.Context, e *lab.Env, d *Plan, nodes 
 				continue
 			}
 			if ids, err := datadir.StoredIdentities(ctx, m, m.Etcd.DataDir); err == nil && ids[0].HasData() {
-				e.Note(m.Name, "is a learner or can't start, so it stays listed at its old address. Remove it afterwards, and add it again")
+				e.Note(m.Name, "is a learner or can't start, so it stays listed at its old address. Remove it afterwards, and add it back")
 			}
 		}
 		return nil
@@ -143,7 +143,7 @@ func (r *Readdress) planMembers(ctx context.Context, e *lab.Env, d *Plan, nodes 
 	}
 	for _, m := range list.Members {
 		if m.Learner { // it is never ready, and before 3.5.31 and 3.6.12 `member update` would promote it
-			e.Note("", "member %s is a learner, and keeps its old address. Remove it afterwards, and add it again", m.HexID())
+			e.Note("", "member %s is a learner, and keeps its old address. Remove it afterwards, and add it back", m.HexID())
 		} else if m.Node != nil && m.Started() && slices.Contains(nodes, m.Node) {
 			d.Members = append(d.Members, m.Node.Name)
 		}
@@ -158,7 +158,7 @@ func listReachable(ctx context.Context, e *lab.Env) ([]*lab.Node, error) {
 	for _, m := range e.AllNodes() {
 		_, err := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"true"}})
 		if errors.Is(err, lab.ErrNoHost) {
-			e.Note(m.Name, "its host is not part of the lab. Replace it afterwards (`member replace`)")
+			e.Note(m.Name, "its host is not in the host list. Replace it afterwards (`member replace`)")
 			continue
 		}
 		if err != nil {

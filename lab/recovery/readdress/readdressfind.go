@@ -123,7 +123,7 @@ func (v *moves) addAddress(ctx context.Context, m *lab.Node, ip net.IP, main boo
 	case !main || slices.ContainsFunc(v.changes, func(c address.Change) bool { return c.Node == m.Name && c.New == now.String() }):
 		v.unknown = append(v.unknown, unknownAddress{old, m.Name + " also uses " + old + ", which its host does not have"})
 	case now == nil || now.IsLoopback():
-		err = lab.Failf("its new address is not known: %q. Say in the inventory at which address the other hosts reach it (`internal`)", m.Host.Addr())
+		err = lab.Failf("its new address is unknown: %q. In the inventory, set the address that the other hosts use to reach it (`internal`)", m.Host.Addr())
 	default:
 		v.changes = append(v.changes, address.Change{Node: m.Name, Old: old, New: now.String()})
 	}
@@ -141,7 +141,7 @@ func checkChanges(changes []address.Change, nodes []*lab.Node) error {
 	for i, c := range changes {
 		for j, o := range present {
 			if c.Old == o.New {
-				return lab.Failf("%s was the address of %s, and is now that of %s. Give one of them an address that none of them had, and begin again", c.Old, state.Whose(c), state.Whose(o))
+				return lab.Failf("%s used to be the address of %s, and now belongs to %s. Give one of them an address that none of them had before, and start over", c.Old, state.Whose(c), state.Whose(o))
 			}
 			if i != j && o.Old != "" && c.New == o.New {
 				return lab.Failf("%s and %s both became %s. Correct the addresses in the inventory (`internal`)", c.Old, o.Old, c.New)
@@ -186,7 +186,7 @@ func (v *moves) checkOthers(ctx context.Context, nodes []*lab.Node, serve bool) 
 	for _, u := range v.unknown {
 		lines = append(lines, u.why)
 	}
-	return lab.Failf("more addresses may have changed:\n  %s\nSay by `addresses` what each became, such as %s=NEW. If one is still right, say %[2]s=%[2]s", strings.Join(lines, "\n  "), v.unknown[0].ip)
+	return lab.Failf("more addresses may have changed:\n  %s\nGive each new address with `addresses`, such as %s=NEW. If one is still correct, use %[2]s=%[2]s", strings.Join(lines, "\n  "), v.unknown[0].ip)
 }
 
 // addEntrance looks at a place where a node looks for the API. That of a balancer seems right if it is in the network
@@ -194,7 +194,7 @@ func (v *moves) checkOthers(ctx context.Context, nodes []*lab.Node, serve bool) 
 func (v *moves) addEntrance(ctx context.Context, m *lab.Node, place *url.URL, nodes []*lab.Node) error {
 	all, err := address.Resolve(ctx, m.Host, place.Hostname())
 	if err != nil {
-		return lab.Failf("it looks for the API at %s, and does not know that name. Put the name into DNS or /etc/hosts", place.Host)
+		return lab.Failf("it looks for the API at %s, and can't resolve that name. Add the name to DNS or /etc/hosts", place.Host)
 	}
 	ip, err := netip.ParseAddr(all[0])
 	if err != nil || ip.IsLoopback() || v.isKnown(all[0]) {
@@ -218,7 +218,7 @@ func (v *moves) addEntrance(ctx context.Context, m *lab.Node, place *url.URL, no
 			return err
 		}
 	}
-	v.unknown = append(v.unknown, unknownAddress{all[0], "nodes look for the API at " + all[0] + ", which is outside of their network"})
+	v.unknown = append(v.unknown, unknownAddress{all[0], "nodes look for the API at " + all[0] + ", which is outside their network"})
 	return nil
 }
 
@@ -236,7 +236,7 @@ func (v *moves) checkNames(ctx context.Context, m *lab.Node, names []string) err
 		all, _ := address.Resolve(ctx, m.Host, name) // a container may know a name that its host does not
 		for _, ip := range all {
 			if i := v.findChange(ip); i >= 0 {
-				return lab.Failf("on %s, DNS leads %s to the old address %s. Change it to %s first. Meanwhile `serve-only` makes the cluster serve again", m.Name, name, ip, v.changes[i].New)
+				return lab.Failf("on %s, DNS resolves %s to the old address %s. Change it to %s first. Until then, `serve-only` gets the cluster serving again", m.Name, name, ip, v.changes[i].New)
 			}
 		}
 	}

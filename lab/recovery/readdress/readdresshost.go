@@ -2,7 +2,6 @@ package readdress
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -159,7 +158,8 @@ func planCertificates(ctx context.Context, all []certificate, changes []address.
 				}
 				found, known := keys[string(authority.Raw)]
 				if !known || found.Key == "" {
-					if found, err = findKey(ctx, ca); err != nil {
+					found = CertificateReissued{By: ca.node.Name, CA: ca.file}
+					if found.Key, err = pki.FindKey(ctx, ca.node.Host, ca.file, authority); err != nil {
 						return nil, err
 					}
 					keys[string(authority.Raw)] = found
@@ -178,31 +178,7 @@ func planCertificates(ctx context.Context, all []certificate, changes []address.
 		}
 	}
 	if len(missing) > 0 {
-		return nil, lab.Failf("no host has the key of the authority that has signed these certificates:\n  %s\nPut that key beside the certificate of the authority on one host, such as ca.key beside ca.crt or ca-key.pem beside ca.pem, until this is done. Or make certificates for both addresses. Meanwhile `serve-only` makes the cluster serve again", strings.Join(missing, "\n  "))
-	}
-	return out, nil
-}
-
-// findKey looks for the key of an authority beside its certificate, by the names that kubeadm, openssl and cfssl
-// give it. Key is empty if it is not there.
-func findKey(ctx context.Context, ca certificate) (CertificateReissued, error) {
-	out := CertificateReissued{By: ca.node.Name, CA: ca.file}
-	authority, err := pki.ParseCertificate(ca.data)
-	if err != nil {
-		return out, err
-	}
-	for _, file := range pki.ListKeyFiles(ca.file) {
-		key, err := lab.ReadFile(ctx, ca.node.Host, file)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-		if err != nil {
-			return out, fmt.Errorf("%s: %w", ca.node.Name, err)
-		}
-		if pki.IsKeyOf(key, authority) {
-			out.Key = file
-			return out, nil
-		}
+		return nil, lab.Failf("no host has the key of the CA that signed these certificates:\n  %s\nPut the CA key next to the CA certificate on one host, such as ca.key next to ca.crt or ca-key.pem next to ca.pem, until this is done. Or issue certificates for both addresses. Until then, `serve-only` gets the cluster serving again", strings.Join(missing, "\n  "))
 	}
 	return out, nil
 }
@@ -250,11 +226,9 @@ func (r *Readdress) reissue(ctx context.Context, e *lab.Env, m *lab.Node, all []
 		if err != nil {
 			return err
 		}
-		ca, caErr := lab.ReadFile(ctx, by.Host, c.CA)
-		key, keyErr := lab.ReadFile(ctx, by.Host, c.Key)
-		authority, err := pki.Parse(ca, key)
-		if err := cmp.Or(caErr, keyErr, err); err != nil {
-			return fmt.Errorf("%s: %w", c.By, err)
+		authority, err := pki.ReadFromHost(ctx, by.Host, c.CA, c.Key)
+		if err != nil {
+			return err
 		}
 		err = r.changeFile(ctx, e, m, c.File, func(old []byte) ([]byte, error) {
 			cert, err := pki.ParseCertificate(old)

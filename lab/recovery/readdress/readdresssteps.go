@@ -104,7 +104,7 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 				bound, cancel := context.WithTimeout(ctx, e.Spec.Long(control.BootLimit))
 				defer cancel()
 				if err := state.TellAddresses(bound, e, address.Reverse(d.Changes)); err != nil && ctx.Err() == nil { // etcd does not need them
-					e.Note("", "the objects kubeadm-config, cluster-info and kube-proxy may name the new addresses: %s", err)
+					e.Note("", "the kubeadm-config, cluster-info and kube-proxy objects may refer to the new addresses: %s", err)
 				}
 				return ctx.Err()
 			}})
@@ -144,11 +144,11 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 	}
 	last := &steps[len(steps)-1]
 	if len(kube.Servers(e.Cluster)) == 0 {
-		last.Details = []string{"Kubernetes is not verified, because the lab has no control plane"}
+		last.Details = []string{"Kubernetes is not verified, because none of these hosts is a control plane"}
 		return steps, nil
 	}
 	// A balancer that is not ready must not undo a cluster that serves.
-	last.NoReturn = "the cluster serves at its new addresses"
+	last.NoReturn = "the cluster is serving at its new addresses"
 	return append(steps, operation.Step{Name: "verify that Kubernetes works on all nodes", Limit: control.LargeDataLimit, Verify: r.verifyKubernetes}), nil
 }
 

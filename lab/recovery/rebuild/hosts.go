@@ -60,7 +60,7 @@ func (s *Source) PlanHosts(ctx context.Context, r Roles, hosts []lab.Host, labDi
 				return nil, nil, err
 			}
 			if peer := settings.All["initial-advertise-peer-urls"]; !strings.Contains(peer, "//"+net.JoinHostPort(addresses[k], "")) {
-				return nil, nil, lab.Failf("the member of %s was not at the address of its API server, but at %s. Give etcd hosts of its own, and name the others by `control-planes`", olds[k].Name, peer)
+				return nil, nil, lab.Failf("the member of %s was not at the address of its API server, but at %s. Give etcd its own hosts, and name the others with `control-planes`", olds[k].Name, peer)
 			}
 			p.Settings, p.DataDir = settings.All, cmp.Or(s.dataDirs[olds[k]], settings.DataDir)
 		}
@@ -81,7 +81,7 @@ func (s *Source) PlanHosts(ctx context.Context, r Roles, hosts []lab.Host, labDi
 	}
 	err = m.saveClient(labDir, until)
 	if planned[0].Pod && m.fresh != nil {
-		err = lab.Failf("the backup lacks the key of a valid CA of etcd. Give etcd hosts of its own, and name the others by `control-planes`")
+		err = lab.Failf("the backup has no key for a valid etcd CA. Give etcd its own hosts, and name the others with `control-planes`")
 	}
 	return planned, m.remarks, err
 }
@@ -103,7 +103,7 @@ func (s *Source) readHosts(ctx context.Context, r Roles, hosts []lab.Host) ([]la
 	})
 	for i := range out {
 		if first := slices.IndexFunc(out, func(p lab.NewHost) bool { return p.Name == out[i].Name }); err == nil && first != i {
-			err = lab.Failf("%s and %s both have the host name %q. Give one of them another one", names[first], names[i], out[i].Name)
+			err = lab.Failf("%s and %s both have the host name %q. Rename one of them", names[first], names[i], out[i].Name)
 		}
 	}
 	return out, err

@@ -37,7 +37,7 @@ func (s *Source) newMembers() (*members, error) {
 		}
 	}
 	if all == nil {
-		m.remarks = append(m.remarks, "the backup has no settings of etcd. The members get the defaults. With TLS they ask for certificates")
+		m.remarks = append(m.remarks, "the backup has no etcd settings, so the members get the defaults. With TLS, they require certificates")
 		h := s.Host(voters[0])
 		all = map[string]string{"listen-client-urls": h.Client, "listen-peer-urls": h.Peer}
 		for _, section := range []string{"client-transport-security/", "peer-transport-security/"} {
@@ -48,7 +48,7 @@ func (s *Source) newMembers() (*members, error) {
 		return nil, err
 	}
 	for _, flag := range settings.DropCommonFiles(m.model.All, func(file string) bool { return s.files[file] == nil }) {
-		m.remarks = append(m.remarks, "lost: the setting "+flag+" of etcd, because its files are not there")
+		m.remarks = append(m.remarks, "lost: the setting "+flag+" of etcd, because its files are missing")
 	}
 	return m, nil
 }
@@ -75,7 +75,7 @@ func (m *members) findAuthority(file string) (by *pki.PKI, trust []byte, err err
 		if old == nil {
 			need = "Clients must trust it, and need certificates that it has signed"
 		}
-		m.remarks = append(m.remarks, "lost: the key of the CA of etcd. A new CA is in "+settings.InstalledPKI+" on the first member, with its key. "+need)
+		m.remarks = append(m.remarks, "lost: the etcd CA key. A new CA is in "+settings.InstalledPKI+" on the first member, with its key. "+need)
 	}
 	return m.fresh, slices.Concat(m.fresh.CA(), old), nil
 }

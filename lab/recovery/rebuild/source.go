@@ -50,7 +50,7 @@ func Open(b *backup.Backup, identity string) (*Source, error) {
 		}
 		if saved == nil {
 			if len(ofKube[i]) > 0 {
-				s.Lack = cmp.Or(s.Lack, "the manifests of kubeadm")
+				s.Lack = cmp.Or(s.Lack, "the kubeadm manifests")
 			}
 			continue
 		}

@@ -21,7 +21,7 @@ const mostCompared = 256 << 20
 func findChanges(ctx context.Context, e *lab.Env, then *datadir.Database) ([]string, error) {
 	for _, s := range e.Look(ctx) {
 		if s.DBSize > mostCompared {
-			return []string{"the database is too large to list the keys that change. `etcdrill snapshot diff` does it"}, nil
+			return []string{"the database is too large to list the keys that change. `etcdrill snapshot diff` lists them"}, nil
 		}
 	}
 	now, _, err := backup.ReadKeys(ctx, e, backup.Verify{Snapshot: backup.Live})
@@ -50,7 +50,7 @@ func describeChanges(changes []backup.Change) []string {
 		out = append(out, c.String())
 	}
 	if more := len(single) - most; more > 0 {
-		out = append(out, fmt.Sprintf("and %d more. `etcdrill snapshot diff` lists all", more))
+		out = append(out, fmt.Sprintf("and %d more. `etcdrill snapshot diff` lists them all", more))
 	}
 	return out
 }
@@ -73,12 +73,12 @@ func countKinds(changes []backup.Change) string {
 	var all []count
 	for kind, n := range kinds {
 		name, _, _ := strings.Cut(kind, ".") // the rest is its group
-		all = append(all, count{nameObjects(name, n), n})
+		all = append(all, count{nameObjects(lab.ShowKey(name), n), n})
 	}
 	for prefix, n := range others.Prefixes() {
 		text := lab.Counted(int(n), "key")
 		if prefix != "" {
-			text += " below " + prefix
+			text += " below " + lab.ShowKey(prefix)
 		}
 		all = append(all, count{text, n})
 	}

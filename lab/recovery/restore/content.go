@@ -47,7 +47,7 @@ func readContent(name, file string, asCopy bool) (c Content, db *datadir.Databas
 		return Content{}, nil, err
 	}
 	if db, err = datadir.ReadDatabase(file); err != nil {
-		return Content{}, nil, lab.Failf("snapshot %s is not a database of etcd: %s", name, err)
+		return Content{}, nil, lab.Failf("snapshot %s is not an etcd database: %s", name, err)
 	}
 	c.Revision, c.Last, c.Keys, c.Index = db.Revision, db.Last, int64(len(db.Keys)), db.Index
 	for _, m := range db.Members {
@@ -109,7 +109,7 @@ func (r *Restore) withSnapshot(ctx context.Context, e *lab.Env, do func(file str
 	}
 	file, err := backup.Fetch(ctx, m.Host, there, os.TempDir())
 	if errors.Is(err, fs.ErrNotExist) && !r.isMemberFile() {
-		return fmt.Errorf("snapshot %s is not in the lab's directory on %s", r.File, r.From)
+		return fmt.Errorf("snapshot %s is not in etcdrill's directory on %s", r.File, r.From)
 	}
 	if err != nil {
 		return err
@@ -131,7 +131,7 @@ func (r *Restore) withStoredSnapshot(ctx context.Context, e *lab.Env, do func(fi
 	case ctx.Err() != nil:
 		return err
 	case err != nil:
-		return fmt.Errorf("%w. It is no file on this machine either. For a file on a host, name the host with `from`", err)
+		return fmt.Errorf("%w. It is not a file on this machine either. For a file on a host, name the host with `from`", err)
 	}
 	r.File = entry.Name // after a resume, `latest` could be another snapshot
 	file, done, err := entry.Open(ctx, r.Identity)

@@ -46,14 +46,14 @@ func reportDrift(ctx context.Context, e *lab.Env, repair bool) error {
 		return ctx.Err()
 	}
 	if !known {
-		e.Note("", "could not compare Kubernetes with what exists: %s", err)
+		e.Note("", "could not compare Kubernetes with what actually exists: %s", err)
 		return nil
 	}
 	for _, d := range drift {
 		e.Note("", "Kubernetes has drifted: %s", d.Text)
 	}
 	if !repair && slices.ContainsFunc(drift, func(d controlplane.Drift) bool { return d.Repair != nil }) {
-		e.Note("", "`etcdrill do api-repair` repairs a part of it")
+		e.Note("", "`etcdrill do api-repair` repairs some of it")
 	}
 	return nil
 }

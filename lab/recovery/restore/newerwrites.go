@@ -37,7 +37,7 @@ func (r *Restore) findNewerWrites(ctx context.Context, e *lab.Env, content *data
 			lines[i], err = describeNewerWrites(ctx, e, m, p, from, content.Revision)
 		}
 		if err != nil {
-			lines[i] = fmt.Sprintf("%s still has its data, and it can't be told what the snapshot lacks: %s", m.Name, err)
+			lines[i] = fmt.Sprintf("%s still has its data, and etcdrill can't tell what the snapshot lacks: %s", m.Name, err)
 		}
 		return nil
 	})
@@ -59,7 +59,7 @@ func findCommonEntry(p state.Node, content *datadir.Database, past []*Restore) (
 			return 0, nil
 		}
 	}
-	return 0, fmt.Errorf("they are of different clusters")
+	return 0, fmt.Errorf("they belong to different clusters")
 }
 
 // describeNewerWrites describes the writes behind an entry of a member's log; empty if there are none.

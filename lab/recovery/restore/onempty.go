@@ -29,13 +29,13 @@ func (h *OnEmpty) Check(r *BackupRestore, labNamed bool) error {
 	}
 	switch {
 	case len(h.Members) == 0:
-		return exit.Usagef("--on is missing: the hosts that get the members")
+		return exit.Usagef("--on is missing: the hosts to restore the members on")
 	case len(r.On) > 0 || labNamed:
-		return exit.Usagef("--on names hosts of the inventory, and makes a lab of its own: leave out --hosts and --lab")
+		return exit.Usagef("--on names hosts from the inventory, and creates its own lab: leave out --hosts and --lab")
 	case r.Store == "":
-		return exit.Usagef("--store is missing: where the backup is").Advise("`etcdrill backup import FILE --store DIRECTORY` makes a store of an archive")
+		return exit.Usagef("--store is missing: where the backup is").Advise("`etcdrill backup import FILE --store DIRECTORY` turns an archive into a store")
 	case h.EtcdOnly && len(h.ControlPlanes)+len(h.Workers) > 0:
-		return exit.Usagef("--etcd-only: expected without --control-planes and --workers")
+		return exit.Usagef("--etcd-only can't be combined with --control-planes or --workers")
 	}
 	for _, list := range [][]string{slices.Concat(h.Members, h.Workers), slices.Concat(h.ControlPlanes, h.Workers)} {
 		for i, name := range list {
@@ -51,23 +51,23 @@ func (h *OnEmpty) Check(r *BackupRestore, labNamed bool) error {
 func (h *OnEmpty) ChooseParts(s *rebuild.Source) (lost string, err error) {
 	switch {
 	case s.Sealed && !h.EtcdOnly:
-		return "", exit.Usagef("the keys in the backup are encrypted").Advise("--identity FILE opens them. If that file is lost, --etcd-only restores the data with a new CA")
+		return "", exit.Usagef("the keys in the backup are encrypted").Advise("--identity FILE decrypts them. If that file is lost, --etcd-only restores the data with a new CA")
 	case h.EtcdOnly:
 	case len(s.ControlPlanes) > 0:
 		if len(h.ControlPlanes) == 0 {
 			h.ControlPlanes = h.Members
 		}
 	case len(h.ControlPlanes)+len(h.Workers) > 0:
-		return "", exit.Usagef("no node can be made of the backup, because it lacks %s", cmp.Or(s.Lack, "Kubernetes")).Advise("without --control-planes and --workers, etcd is restored alone")
+		return "", exit.Usagef("can't rebuild a node from the backup, because it lacks %s", cmp.Or(s.Lack, "Kubernetes")).Advise("without --control-planes and --workers, only etcd is restored")
 	case s.Lack != "":
-		lost = "lost: the control plane, because the backup lacks " + s.Lack + ". Only etcd is restored, with all objects. Without the old keys, a new control plane accepts no old kubeconfig, kubelet or token, and reads no encrypted Secret"
+		lost = "lost: the control plane, because the backup lacks " + s.Lack + ". Only etcd is restored, with all objects. Without the old keys, a new control plane rejects the old kubeconfigs, kubelets and tokens, and can't read encrypted Secrets"
 	}
 	switch {
 	case s.UsesPods(h.Roles) && h.Etcd != "":
 		return "", exit.Usagef("--etcd: the members become static Pods, with the image that they had")
 	case s.UsesPods(h.Roles), h.Etcd != "", s.Release() == embedded.Version:
 	case s.Release() == "":
-		return "", exit.Usagef("the backup does not say which release of etcd it is of, because no member answered").Advise("name it, such as --etcd 3.5.21")
+		return "", exit.Usagef("the backup does not record its etcd version, because no member answered").Advise("specify it, such as --etcd 3.5.21")
 	default:
 		h.Etcd = release.Core(s.Release())
 	}

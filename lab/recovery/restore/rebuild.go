@@ -97,7 +97,7 @@ func (r *BackupRestore) planRebuild(ctx context.Context, e *lab.Env, found backu
 		return err
 	}
 	if len(source.ControlPlanes) == 0 {
-		return lab.Failf("no control plane can be made of backup %s, because it lacks %s. It needs `recipients` when it is saved, and `identity` now", r.Name, cmp.Or(source.Lack, "Kubernetes"))
+		return lab.Failf("can't rebuild a control plane from backup %s, because it lacks %s. It needs `recipients` when it is saved, and `identity` now", r.Name, cmp.Or(source.Lack, "Kubernetes"))
 	}
 	file, done, err := found.Open(ctx, r.Identity)
 	if err != nil {
@@ -130,9 +130,9 @@ func (r *BackupRestore) checkOldCluster(ctx context.Context, source *rebuild.Sou
 	case len(answering) == 0:
 		r.Rebuild.remark("the old cluster does not answer. It may still run where etcdrill can't see it, or start later")
 	case r.Beside:
-		r.Rebuild.remark("the old cluster may run: something answers at %s", strings.Join(answering, ", "))
+		r.Rebuild.remark("the old cluster may be running: something answers at %s", strings.Join(answering, ", "))
 	default:
-		return lab.Failf("the old cluster may still run: something answers at %s. Two clusters would do all work twice, and the old one may have newer data. Recover that one, or turn its hosts off. `beside-old` restores the backup all the same", strings.Join(answering, ", "))
+		return lab.Failf("the old cluster may still be running: something answers at %s. Two clusters would do all work twice, and the old one may have newer data. Recover that one, or turn its hosts off. `beside-old` restores the backup anyway", strings.Join(answering, ", "))
 	}
 	r.Rebuild.remark("two clusters would do all work twice. To make sure, turn the old hosts off, and wipe their disks before they get a network again")
 	return nil
@@ -216,7 +216,7 @@ func (p *RebuildPlan) chooseEndpoint(given string, olds []*provision.Saved, addr
 	host = now
 	p.Endpoint = net.JoinHostPort(host, cmp.Or(u.Port(), was.Port(), "443"))
 	if !slices.Contains(addresses, host) {
-		p.remark("nodes look for the API at %s. Lead that to %s now, or name another place by `endpoint`", p.Endpoint, strings.Join(addresses, ", "))
+		p.remark("nodes look for the API at %s. Point that at %s now, or name another address with `endpoint`", p.Endpoint, strings.Join(addresses, ", "))
 	}
 	return nil
 }
@@ -239,13 +239,13 @@ func (r *BackupRestore) planGone(ctx context.Context, nodes []*lab.Node, stored 
 		}
 	}
 	if len(unknown) > 0 {
-		r.Rebuild.remark("some nodes stay, because the backup does not show their addresses, and their kubelets can't be asked: %s. `kubectl delete node NAME` removes one that is gone", lab.JoinFirst(unknown, 10))
+		r.Rebuild.remark("some nodes are kept, because the backup does not show their addresses, and their kubelets can't be queried: %s. `kubectl delete node NAME` removes one that is gone", lab.JoinFirst(unknown, 10))
 	}
 	answering, err := rebuild.FindAnswering(ctx, ways, slices.Sorted(maps.Keys(nodesAt)), nil)
 	for _, place := range answering {
 		for _, name := range nodesAt[place] {
 			delete(stored, name)
-			r.Rebuild.remark("node %s stays, because its kubelet answers at %s. It must reach the API at %s (server in /etc/kubernetes/kubelet.conf), or its Pods start a second time elsewhere", name, place, r.Rebuild.Endpoint)
+			r.Rebuild.remark("node %s is kept, because its kubelet answers at %s. It must reach the API at %s (server in /etc/kubernetes/kubelet.conf), or its Pods start a second time elsewhere", name, place, r.Rebuild.Endpoint)
 		}
 	}
 	if !r.KeepNodes {

@@ -55,7 +55,7 @@ func TestPlanGone(t *testing.T) {
 		stored := map[string][]string{"lost": {"10.0.0.1"}, "same": {"10.0.0.2"}, "alive": {"10.0.0.3"}, "twin": {"10.0.0.3"}, "encrypted": nil}
 		err := r.planGone(t.Context(), []*lab.Node{{Name: "m1", KubeName: "same"}}, stored, []rebuild.Dial{dial})
 		said := fmt.Sprint(r.Rebuild.Remarks)
-		if err != nil || !slices.Equal(r.Rebuild.Gone, want) || !strings.Contains(said, "alive stays") || !strings.Contains(said, "asked: encrypted") {
+		if err != nil || !slices.Equal(r.Rebuild.Gone, want) || !strings.Contains(said, "alive is kept") || !strings.Contains(said, "queried: encrypted") {
 			t.Errorf("keep-nodes %t: %+v, %v", keep, r.Rebuild, err)
 		}
 	}

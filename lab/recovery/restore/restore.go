@@ -32,22 +32,22 @@ import (
 // clients may have written to it, so a rollback needs a confirmation and keeps that data.
 type Restore struct {
 	File     string    `need:"yes" doc:"name or label of a snapshot, latest, or the path of a file"`
-	Store    string    `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: that of the lab)"`
+	Store    string    `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the cluster's own store)"`
 	Identity string    `doc:"file with age secret keys, for an encrypted snapshot"`
 	From     string    `doc:"node that has the file (default: this machine)"`
-	Hosts    []string  `doc:"nodes that become the members (default: those that vote now); all others are fenced"`
+	Hosts    []string  `doc:"nodes that become the members (default: the current voting members); all others are fenced"`
 	Token    string    `doc:"cluster token (default: a new one)"`
-	Force    bool      `doc:"restore even if the cluster is running, or could run again with the data it has"`
+	Force    bool      `doc:"restore even if the cluster is running, or could run again with its own data"`
 	Copy     bool      `yaml:"db-copy" doc:"the file is a copied database (member/snap/db) without a checksum; writes that were only in the WAL are lost"`
-	Foreign  bool      `doc:"allow a snapshot of another cluster"`
-	Discard  bool      `yaml:"discard-old" doc:"remove the replaced data once the new cluster works, unless it has writes that the snapshot lacks"`
-	Quota    lab.Bytes `json:",omitempty" doc:"new quota-backend-bytes of the members, such as 8GiB, if the data fills the old one"`
-	Repair   bool      `doc:"also repair what Kubernetes has stored but does not exist, see api-repair"`
+	Foreign  bool      `doc:"allow a snapshot from another cluster"`
+	Discard  bool      `yaml:"discard-old" doc:"remove the replaced data once the new cluster works, unless it has writes that the snapshot doesn't have"`
+	Quota    lab.Bytes `json:",omitempty" doc:"new quota-backend-bytes for the members, such as 8GiB, if the data fills the old one"`
+	Repair   bool      `doc:"also repair Kubernetes objects that are stored but no longer exist; see api-repair"`
 
-	User         string `json:",omitempty" doc:"user with all rights in the snapshot, if it has other passwords than the cluster"`
-	PasswordFile string `json:",omitempty" yaml:"password-file" doc:"file on this machine with the password of this user"`
+	User         string `json:",omitempty" doc:"user with full access in the snapshot, if the snapshot has different credentials than the cluster"`
+	PasswordFile string `json:",omitempty" yaml:"password-file" doc:"local file with this user's password"`
 
-	LoseSecrets bool `yaml:"lose-secrets" doc:"restore even if the API servers have not the key for the Secrets in it"`
+	LoseSecrets bool `yaml:"lose-secrets" doc:"restore even if the API servers don't have the key for the Secrets in it"`
 
 	// Files are files of a backup to restore, by host. Source reads them. A configuration
 	// gets the members and the token of the new cluster.
@@ -60,6 +60,7 @@ type Restore struct {
 
 	newer    []string    // see backup.SnapshotFile
 	learners []*lab.Node // they join once the new cluster serves
+	given    string      // checksum of a snapshot that exists when the restore is confirmed
 	refusal  error       // see Refusal
 	onEmpty  bool        // the control planes don't exist yet, and get the keys of a backup
 	lossless bool        // writes are stopped before the snapshot is saved, so none is lost
@@ -97,7 +98,7 @@ type Plan struct {
 
 func (r *Restore) Valid() error {
 	if r.From != "" && !filepath.IsLocal(r.File) && !r.isMemberFile() {
-		return lab.KeyErrorf("{file}: %q: expected a path below the lab's directory on %s", r.File, r.From)
+		return lab.KeyErrorf("{file}: %q: expected a path under etcdrill's directory on %s", r.File, r.From)
 	}
 	if strings.ContainsFunc(r.Token, func(c rune) bool {
 		return !(c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || c == '-' || c == '_')
@@ -105,7 +106,7 @@ func (r *Restore) Valid() error {
 		return lab.KeyErrorf("{token}: %q: expected letters, digits, - and _", r.Token)
 	}
 	if (r.User == "") != (r.PasswordFile == "") {
-		return lab.KeyErrorf("{user}, {password-file}: expected both or none")
+		return lab.KeyErrorf("{user}, {password-file}: expected both or neither")
 	}
 	return backup.ValidStore(r.Store)
 }
@@ -129,6 +130,7 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
+	r.given = d.SHA256
 	d.CopyFirst = r.From == "" || r.isMemberFile()
 	look := e.Look(ctx)
 	if d.Nodes, err = r.InspectTargets(ctx, e, findLearners(content, look), findRemoved(ctx, e, look)); err != nil {
@@ -207,7 +209,7 @@ func (r *Restore) ChooseIdentities(e *lab.Env, known knownClusters) error {
 		id := ids[e.Nodes[i].MemberName()]
 		d.Nodes[i].New, d.Cluster = id, id.Cluster
 		if slices.Contains(known.ids, d.Cluster) {
-			return lab.Failf("the restored cluster would have the id %s, which this lab had before. Choose another token, so that no member with old data can join", d.Cluster)
+			return lab.Failf("the restored cluster would have the ID %s, which was used on these hosts before. Choose another token, so that no member with old data can join", d.Cluster)
 		}
 	}
 	return nil
@@ -253,7 +255,7 @@ func (r *Restore) InspectTargets(ctx context.Context, e *lab.Env, learners, remo
 	err := lab.Each(e.Nodes, func(i int, m *lab.Node) error {
 		p, err := state.AskTwice(ctx, e, func(ctx context.Context) (state.Node, error) { return state.InspectNode(ctx, m) })
 		if errors.Is(err, lab.ErrNoHost) && !slices.Contains(r.Hosts, m.Name) {
-			e.Note(m.Name, "is left out, because its host is not part of the lab. Wipe its disk before you turn it on again")
+			e.Note(m.Name, "is left out, because its host is not in the host list. Wipe its disk before you turn it on again")
 			places[i] = state.Node{Name: m.Name, Away: true}
 			return nil
 		}
@@ -262,11 +264,11 @@ func (r *Restore) InspectTargets(ctx context.Context, e *lab.Env, learners, remo
 			p, err = state.Node{Name: m.Name, Away: true}, nil
 		}
 		if err != nil && len(r.Hosts) == 0 && lab.VerdictOf(err) != lab.Fail {
-			err = fmt.Errorf("%w. To restore without %s, name the other nodes by `hosts`", err, m.Name)
+			err = fmt.Errorf("%w. To restore without %s, name the other nodes with `hosts`", err, m.Name)
 		}
 		p.Target = slices.Contains(r.Hosts, m.Name) || len(r.Hosts) == 0 && !removed[m.Name] && (p.Config || p.Old.HasData())
 		if p.Target && len(r.Hosts) == 0 && p.Old.IsKnown() && learners[p.Old.Member] {
-			e.Note(m.Name, "is a learner, but restored members always vote. So it is fenced. Add it again after the restore")
+			e.Note(m.Name, "is a learner, but restored members always vote, so it is fenced. Add it back after the restore")
 			p.Target = false
 		}
 		places[i] = p

@@ -24,20 +24,20 @@ import (
 // Before the restore is final, the new cluster is compared with the backup, key by key
 // and setting by setting.
 type BackupRestore struct {
-	Backup   string   `need:"yes" doc:"name of a backup, a label that one backup has, or latest"`
-	Store    string   `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: that of the lab)"`
-	On       []string `yaml:"hosts" doc:"nodes that become the members (default: those that voted in the backup)"`
+	Backup   string   `need:"yes" doc:"backup name, a label that only one backup has, or latest"`
+	Store    string   `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the cluster's own store)"`
+	On       []string `yaml:"hosts" doc:"nodes that become the members (default: the voting members in the backup)"`
 	Identity string   `doc:"file with age secret keys, to restore certificates and private keys too"`
-	Other    bool     `yaml:"foreign" doc:"allow a backup of another lab"`
-	Drop     bool     `yaml:"discard-old" doc:"remove the replaced data once the new cluster works, unless it has writes that the backup lacks"`
-	Clear    bool     `yaml:"repair" doc:"also repair what Kubernetes has stored but does not exist, see api-repair"`
-	NoKey    bool     `yaml:"lose-secrets" doc:"restore even if the API servers have not the key for the Secrets in it"`
+	Other    bool     `yaml:"foreign" doc:"allow a backup from another cluster"`
+	Drop     bool     `yaml:"discard-old" doc:"remove the replaced data once the new cluster works, unless it has writes that the backup doesn't have"`
+	Clear    bool     `yaml:"repair" doc:"also repair Kubernetes objects that are stored but no longer exist; see api-repair"`
+	NoKey    bool     `yaml:"lose-secrets" doc:"restore even if the API servers don't have the key for the Secrets in it"`
 
-	Login     string `yaml:"user" json:",omitempty" doc:"user with all rights in the backup, if it has other passwords than the cluster"`
-	LoginFile string `yaml:"password-file" json:",omitempty" doc:"file on this machine with the password of this user"`
+	Login     string `yaml:"user" json:",omitempty" doc:"user with full access in the backup, if the backup has different credentials than the cluster"`
+	LoginFile string `yaml:"password-file" json:",omitempty" doc:"local file with this user's password"`
 
 	Endpoint  string `json:",omitempty" doc:"on empty hosts: name or address at which nodes reach any API server (default: as before)"`
-	KeepNodes bool   `yaml:"keep-nodes" json:",omitempty" doc:"on empty hosts: don't remove the nodes of Kubernetes that are gone"`
+	KeepNodes bool   `yaml:"keep-nodes" json:",omitempty" doc:"on empty hosts: don't remove Kubernetes nodes that are gone"`
 	Beside    bool   `yaml:"beside-old" json:",omitempty" doc:"on empty hosts: restore even if something answers where the old cluster was"`
 
 	Rebuild *RebuildPlan `yaml:"-" json:",omitempty"` // nil unless the hosts are empty
@@ -119,7 +119,7 @@ func (r *BackupRestore) Decide(ctx context.Context, e *lab.Env) error {
 	}
 	if r.Rebuild == nil {
 		if r.Endpoint != "" || r.KeepNodes || r.Beside {
-			return lab.Failf("`endpoint`, `keep-nodes` and `beside-old` are for empty hosts, and this lab has none")
+			return lab.Failf("`endpoint`, `keep-nodes` and `beside-old` are for empty hosts, and none of these hosts is empty")
 		}
 		if err := r.planHosts(e, then, now); err != nil {
 			return err
@@ -147,12 +147,12 @@ func findMovedSince(then, now *backup.Backup) (out []address.Change) {
 // planHosts decides which files of the backup the hosts get back.
 func (r *BackupRestore) planHosts(e *lab.Env, then, now *backup.Backup) (err error) {
 	if r.Moved = findMovedSince(then, now); len(r.Moved) > 0 {
-		r.remark(e, "all hosts keep their settings and certificates, because those of the backup name other addresses: %s", state.DescribeMoves(r.Moved))
+		r.remark(e, "all hosts keep their settings and certificates, because the ones in the backup are for other addresses: %s", state.DescribeMoves(r.Moved))
 		return nil
 	}
 	for _, h := range now.Hosts {
 		if other := otherCertificates(then, &h); r.Identity == "" && len(other) > 0 {
-			e.Note(h.Name, "keeps its certificates, which are not those of the backup: %s", strings.Join(other, ", "))
+			e.Note(h.Name, "keeps its certificates, which differ from the ones in the backup: %s", strings.Join(other, ", "))
 		}
 		if r.Files[h.Name], err = r.planFiles(then, &h, slices.Contains(r.Hosts, h.Name)); err != nil {
 			return err
@@ -180,7 +180,7 @@ func (r *BackupRestore) checkLab(e *lab.Env, then *backup.Backup) error {
 	if err != nil || r.Other || isEmpty(e) || slices.Contains(known, then.Cluster) {
 		return err
 	}
-	return lab.Failf("backup %s is of another lab: of cluster %s of lab %s. This lab knows: %s. `foreign` allows it", r.Name, then.Cluster, then.Lab, cmp.Or(strings.Join(known, ", "), "no cluster"))
+	return lab.Failf("backup %s belongs to another cluster: %s (saved from %s). Known on these hosts: %s. `foreign` allows it", r.Name, then.Cluster, then.Lab, cmp.Or(strings.Join(known, ", "), "no cluster"))
 }
 
 // checkReachable refuses a backup whose hosts are not in this lab or can't be reached.
@@ -191,7 +191,7 @@ func (r *BackupRestore) checkReachable(e *lab.Env, now *backup.Backup, hosts []s
 	for _, name := range hosts {
 		h := now.Host(name)
 		if h == nil {
-			return lab.Failf("backup %s needs host %s, which is not in this lab. Choose others with `hosts`: %s", r.Name, name, strings.Join(e.Names(), ", "))
+			return lab.Failf("backup %s needs host %s, which is not in the host list. Choose others with `hosts`: %s", r.Name, name, strings.Join(e.Names(), ", "))
 		}
 		if h.Problem != "" {
 			return lab.Failf("backup %s needs host %s, which can't be reached: %s. Choose others with `hosts`", r.Name, name, h.Problem)

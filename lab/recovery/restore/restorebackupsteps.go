@@ -75,7 +75,7 @@ func (r *BackupRestore) findLearners(e *lab.Env) []string {
 	defer cancel()
 	found, err := r.findBackup(ctx, e, r.Name)
 	if err != nil {
-		e.Note("", "if backup %s has learners, they are not added again: %s", r.Name, err)
+		e.Note("", "if backup %s has learners, they are not added back: %s", r.Name, err)
 		return nil
 	}
 	r.index = found.Backup
@@ -143,7 +143,7 @@ func (r *BackupRestore) verifyBackup(ctx context.Context, e *lab.Env) error {
 	keys, _, err := etcd.ReadKeys(ctx, e.Cluster, m, from)
 	switch {
 	case errors.Is(err, rpctypes.ErrCompacted):
-		e.Note(m.Name, "the keys at revision %d can't be compared, because it is compacted already", from)
+		e.Note(m.Name, "the keys at revision %d can't be compared, because it has already been compacted", from)
 	case err != nil:
 		return err
 	default:

@@ -43,7 +43,7 @@ func (r *Restore) checkNeeded(ctx context.Context, e *lab.Env, look []lab.Status
 		return nil
 	}
 	if r.Decided.Served {
-		r.refusal = lab.Failf("the cluster is running, and a restore would lose all writes after the snapshot. `force` restores it all the same")
+		r.refusal = lab.Failf("the cluster is running, and a restore would lose all writes after the snapshot. `force` restores it anyway")
 		return nil
 	}
 	if !r.Force {
@@ -53,7 +53,7 @@ func (r *Restore) checkNeeded(ctx context.Context, e *lab.Env, look []lab.Status
 		}
 		r.relyOnDown(listEnds(all.Nodes, all.Logs))
 		if len(have) > 0 {
-			r.refusal = lab.Failf("%s. `recover-quorum` starts the cluster without a loss. `force` restores the snapshot all the same", state.DescribeMajority(have, of))
+			r.refusal = lab.Failf("%s. `recover-quorum` starts the cluster without data loss. `force` restores the snapshot anyway", state.DescribeMajority(have, of))
 			return nil
 		}
 	}
@@ -67,7 +67,7 @@ func (r *Restore) checkNeeded(ctx context.Context, e *lab.Env, look []lab.Status
 		}
 		return nil
 	}
-	r.refusal = lab.Failf("%s. `recover-quorum` keeps the writes of the members. `force` restores the snapshot all the same", strings.Join(newer, ". "))
+	r.refusal = lab.Failf("%s. `recover-quorum` keeps the members' writes. `force` restores the snapshot anyway", strings.Join(newer, ". "))
 	return nil
 }
 
@@ -98,7 +98,7 @@ func (r *Restore) checkCluster(k knownClusters, c *datadir.Database) error {
 		}
 		names = append(names, m.Name+" "+m.HexID())
 	}
-	return lab.Failf("snapshot %s is of another cluster, with the members %s. `foreign` allows it", r.File, strings.Join(names, ", "))
+	return lab.Failf("snapshot %s belongs to another cluster, with members %s. `foreign` allows it", r.File, strings.Join(names, ", "))
 }
 
 // remark adds a line to the plan, and notes it.
@@ -114,16 +114,16 @@ func (r *Restore) remarkContent(e *lab.Env, content *datadir.Database) {
 		r.remark(e, "%s", newer)
 	}
 	if r.Quota > 0 && slices.ContainsFunc(r.targets(e), func(m *lab.Node) bool { return m.IsFound() && m.Etcd.Runner == nil }) {
-		r.remark(e, "members that a unit starts with flags or variables get a configuration file in /etc/etcd for the new quota. Files such as /etc/default/etcd then have no effect")
+		r.remark(e, "members whose unit uses flags or environment variables get a configuration file in /etc/etcd for the new quota. Files such as /etc/default/etcd then have no effect")
 	}
 	if r.Copy {
 		r.remark(e, "%s is a copied database without a checksum, so its values can't be verified. Writes that were only in the WAL are lost", r.File)
 	}
 	if len(content.Leases) > 0 {
-		r.remark(e, "these leases start again with their full time: %s", describeLeases(content.Leases))
+		r.remark(e, "these leases restart with their full TTL: %s", describeLeases(content.Leases))
 	}
 	if slices.Contains(content.Alarms, "CORRUPT") {
-		r.remark(e, "the members had different data when the snapshot was saved (alarm CORRUPT). All of them get that of the snapshot, which may be wrong")
+		r.remark(e, "the members had different data when the snapshot was saved (CORRUPT alarm). All of them get the snapshot's data, which may be wrong")
 	}
 }
 
@@ -156,10 +156,10 @@ func (r *Restore) checkQuota(ctx context.Context, e *lab.Env, content *datadir.D
 	use := fmt.Sprintf("%.1f MiB of the quota of %s, %.1f MiB", float64(size)/(1<<20), at, float64(quota)/(1<<20))
 	// etcd itself writes a little at its start.
 	if size > quota-quota/100 {
-		return lab.Failf("the keys of the snapshot need %s, so etcd would refuse all writes. `quota` sets a larger one. Or delete keys and run `free-space` where the snapshot comes from, and save another one", use)
+		return lab.Failf("the keys in the snapshot need %s, so etcd would refuse all writes. `quota` sets a larger one. Or delete keys and run `free-space` on the source cluster, and save a new snapshot", use)
 	}
 	if full {
-		r.remark(e, "the cluster was full when the snapshot was saved (alarm NOSPACE). The restore leaves out the history of the keys and the alarm. Then the data needs %s", use)
+		r.remark(e, "the cluster was full when the snapshot was saved (NOSPACE alarm). The restore drops the key history and the alarm. The data then needs %s", use)
 	}
 	return nil
 }

@@ -21,7 +21,7 @@ import (
 func (r *Restore) checkLogin(ctx context.Context, e *lab.Env, then datadir.Users) error {
 	if !then.Enabled {
 		if etcd.AuthEnabled(ctx, e.Cluster) {
-			r.remark(e, "authentication was off when the snapshot was saved. After the restore, each client may read and write all keys")
+			r.remark(e, "authentication was disabled when the snapshot was saved. After the restore, any client can read and write all keys")
 		}
 		return nil
 	}
@@ -30,9 +30,9 @@ func (r *Restore) checkLogin(ctx context.Context, e *lab.Env, then datadir.Users
 		return err
 	}
 	if err := then.CheckClients(e.Cluster, l); err != nil {
-		return lab.Failf("etcdrill could not log in after the restore, because the snapshot brings its own users and passwords: %s. `user` and `password-file` say how to log in", err)
+		return lab.Failf("etcdrill could not log in after the restore, because the snapshot brings its own users and passwords: %s. Give the credentials with `user` and `password-file`", err)
 	}
-	r.remark(e, "users, roles and passwords become those of the snapshot")
+	r.remark(e, "users, roles and passwords are replaced with those in the snapshot")
 	return nil
 }
 
@@ -44,11 +44,11 @@ func (r *Restore) newLogin(e *lab.Env) (*etcd.Login, error) {
 	if err := makeAbsolute(&r.PasswordFile); err != nil {
 		return nil, err
 	}
-	data, err := os.ReadFile(r.PasswordFile)
+	password, err := lab.ReadPassword(r.PasswordFile)
 	if err != nil {
 		return nil, fmt.Errorf("password of %s: %w", r.User, err)
 	}
-	return &etcd.Login{User: r.User, Password: strings.TrimRight(string(data), "\r\n")}, nil
+	return &etcd.Login{User: r.User, Password: password}, nil
 }
 
 // oldLogin is the file that keeps the login of the old cluster. It is empty if there was none.

@@ -163,7 +163,7 @@ func (r *Restore) discardOld(ctx context.Context, e *lab.Env) error {
 		if !only.Any() && only.Unknown == "" {
 			return control.RemoveData(ctx, e, m, dir)
 		}
-		e.Note(m.Name, "the old data is not deleted without a question: %s", only)
+		e.Note(m.Name, "the old data is not deleted without confirmation: %s", only)
 		return ctx.Err()
 	})
 }
@@ -187,7 +187,7 @@ func (r *Restore) reportLoss(ctx context.Context, e *lab.Env) {
 	case was > d.Revision:
 		e.Note("", "all writes after revision %d are lost. The old cluster was at revision %d or later", d.Revision, was)
 	case was == 0 || !d.Served:
-		e.Note("", "writes after revision %d are lost, if there were any. It is not known at which revision the old cluster was", d.Revision)
+		e.Note("", "writes after revision %d are lost, if there were any. The old cluster's revision is unknown", d.Revision)
 	}
 }
 
@@ -223,7 +223,7 @@ func ReadOnlyCopy(ctx context.Context, m *lab.Node, dir string, clusters []strin
 		revision, index := by.findCommonPoint(cluster, past)
 		only, err = datadir.FindChangesSince(ctx, data, revision, index)
 	case !slices.Contains(clusters, cluster):
-		err = errors.New("it is the data of another cluster, " + cluster)
+		err = errors.New("the data belongs to another cluster, " + cluster)
 	}
 	return unknown(err)
 }

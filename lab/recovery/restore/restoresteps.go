@@ -24,11 +24,11 @@ import (
 func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 	d := r.Decided
 	if len(d.Nodes) != len(e.Nodes) {
-		return nil, fmt.Errorf("the restore was planned for %d hosts, but the lab has %d", len(d.Nodes), len(e.Nodes))
+		return nil, fmt.Errorf("the restore was planned for %d hosts, but there are now %d", len(d.Nodes), len(e.Nodes))
 	}
 	for i, p := range d.Nodes {
 		if p.Name != e.Nodes[i].Name {
-			return nil, fmt.Errorf("the restore was planned for host %s, but the lab has %s in its place", p.Name, e.Nodes[i].Name)
+			return nil, fmt.Errorf("the restore was planned for host %s, but %s is now in its place", p.Name, e.Nodes[i].Name)
 		}
 	}
 	all, targets := r.affectedNodes(e), r.targets(e)
@@ -60,8 +60,9 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 	steps := []operation.Step{
 		first, second,
 		{
-			Name:    "restore the snapshot on " + here + ", beside the old data",
-			Details: d.Remarks,
+			Name:     "restore the snapshot on " + here + ", beside the old data",
+			Identity: "restore " + r.given + " on " + here,
+			Details:  d.Remarks,
 			Before: func(ctx context.Context, e *lab.Env) error {
 				return errors.Join(r.verifyStoppedAt(all, restoring)(ctx, e), r.verifyUploads(ctx, e, targets))
 			},

@@ -66,7 +66,7 @@ func (r *Restore) compareNewCluster(ctx context.Context, e *lab.Env, targets []*
 	switch {
 	case errors.Is(err, rpctypes.ErrCompacted):
 		// The operation was resumed late.
-		e.Note("", "the keys at revision %d can't be counted, because it is compacted already", from)
+		e.Note("", "the keys at revision %d can't be counted, because it has already been compacted", from)
 	case err != nil:
 		return fmt.Errorf("keys at revision %d: %w", from, err)
 	case got.Count != d.Keys:
@@ -98,7 +98,7 @@ func (r *Restore) compareNewCluster(ctx context.Context, e *lab.Env, targets []*
 		return err
 	}
 	e.Journal.Add(lab.Event{Kind: lab.EventReturn, Return: &lab.Return{Revision: d.Revision, From: from}})
-	e.Note("", "cluster %s serves. It has %s, as at revision %d, and continues at revision %d", d.Cluster, lab.Counted(int(d.Keys), "key"), d.Revision, from)
+	e.Note("", "cluster %s is serving. It has %s, as of revision %d, and continues at revision %d", d.Cluster, lab.Counted(int(d.Keys), "key"), d.Revision, from)
 	return nil
 }
 
@@ -116,7 +116,7 @@ func (r *Restore) verifyUnchanged(ctx context.Context, e *lab.Env, targets []*la
 		}
 		if errors.Is(err, etcd.ErrNotComparable) && e.Look(ctx)[state.IndexOfNode(e, m.Name)].Revision > d.Revision {
 			// The operation was resumed late, and the cluster is in use.
-			e.Note(m.Name, "the data at revision %d can't be compared any more: %s", d.Revision, err)
+			e.Note(m.Name, "the data at revision %d can no longer be compared: %s", d.Revision, err)
 			return nil
 		}
 		if err == nil {

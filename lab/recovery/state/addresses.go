@@ -42,7 +42,7 @@ func FindMemberAddress(m *lab.Node) net.IP {
 }
 
 // unlessRouted is for clusters that are down, where an address of a router looks like an old one.
-const unlessRouted = "If a router leads the old addresses to the hosts, they have not moved: name these addresses in the inventory (`internal`), and adopt the cluster again"
+const unlessRouted = "If a router forwards the old addresses to the hosts, they have not moved: set these addresses in the inventory (`internal`) and try again (if you used `etcdrill up --adopt`, redo that first)"
 
 // RefuseMoved refuses to replace the data of members only because they can't find each other. They can, if their
 // hosts keep the old addresses working.
@@ -63,7 +63,7 @@ func RefuseMoved(ctx context.Context, c *lab.Cluster) error {
 func DescribeMoves(changes []address.Change) string {
 	var out []string
 	for _, c := range changes {
-		out = append(out, fmt.Sprintf("%s was at %s, and is at %s", Whose(c), c.Old, c.New))
+		out = append(out, fmt.Sprintf("%s was at %s, and is now at %s", Whose(c), c.Old, c.New))
 	}
 	return strings.Join(out, ", ")
 }

@@ -22,7 +22,29 @@ type Advice struct {
 	// Fix is what to do on the member's host before Command. A line that begins with # is for people.
 	Fix     []string `json:"fix,omitempty"`
 	Command string   `json:"command,omitempty"` // empty if etcdrill can't know what helps
+
+	Remedy Remedy     `json:"-"`
+	Cause  cause.Kind `json:"-"`
+	Way    Way        `json:"-"` // for KeepSide
+	Alone  bool       `json:"-"` // the member has writes that the cluster never had
 }
+
+// Remedy is the kind of change that helps, for programs.
+type Remedy int
+
+// The remedies, the gentlest first.
+const (
+	ByHand Remedy = iota // etcdrill has none
+	Start                // after Fix, if there is one
+	FreeSpace
+	Readdress
+	Rebuild // from the other members
+	Repair
+	RecoverQuorum
+	KeepSide
+	Restore
+	Unknown // it is not known whether anything is wrong
+)
 
 // Changes tells whether the command changes the cluster.
 func (a Advice) Changes() bool {
@@ -47,11 +69,11 @@ func Advise(ctx context.Context, c *lab.Cluster, look []lab.Status) []Advice {
 	}
 	follows := slices.IndexFunc(look, func(s lab.Status) bool { return s.Up && s.Leader != "" })
 	if moved := FindMoved(ctx, c); len(moved) > 0 {
-		what := "the cluster knows old addresses of its hosts: " + DescribeMoves(moved)
+		what := "the cluster still uses its hosts' old addresses: " + DescribeMoves(moved)
 		if c.Spec.IsAdopted() && !serves {
 			what += ". " + unlessRouted
 		}
-		return []Advice{{What: what, Command: "etcdrill readdress"}}
+		return []Advice{{What: what, Command: "etcdrill readdress", Remedy: Readdress}}
 	}
 	found := make([]DownMember, len(c.Nodes))
 	_ = lab.Each(c.Nodes, func(i int, m *lab.Node) error {
@@ -122,7 +144,9 @@ func findDifferent(ctx context.Context, c *lab.Cluster, look []lab.Status) strin
 // adviseWithoutQuorum says what helps a cluster that did not answer.
 func adviseWithoutQuorum(members []lab.Status, down []DownMember) []Advice {
 	if len(down) == len(members) && !slices.ContainsFunc(down, DownMember.isUsable) {
-		return []Advice{adviseRemains(down)}
+		remains := adviseRemains(down)
+		remains.Remedy = Restore
+		return []Advice{remains}
 	}
 	var first, last []Advice
 	unable := 0 // members that were seen to have no leader
@@ -140,13 +164,13 @@ func adviseWithoutQuorum(members []lab.Status, down []DownMember) []Advice {
 		case a.Fix != nil:
 			first = append(first, a)
 		case d.Cause.IsFound(), d.problem != nil:
-			a.Command = "" // no member can be replaced without a quorum
+			a.Command, a.Remedy = "", ByHand // no member can be replaced without a quorum
 			last = append(last, a)
 		}
 	}
-	whole := Advice{What: "the cluster has no quorum, so it refuses writes", Command: "etcdrill recover-quorum"}
+	whole := Advice{What: "the cluster has no quorum, so it refuses writes", Command: "etcdrill recover-quorum", Remedy: RecoverQuorum}
 	if !leaderless && unable <= lab.Tolerates(len(members)) {
-		whole = Advice{What: "etcdrill can't tell whether the cluster has a quorum, because it got no answer in time. The members or the way to them may be slow, so try again"}
+		whole = Advice{What: "etcdrill can't tell whether the cluster has a quorum, because it got no answer in time. The members or the way to them may be slow, so try again", Remedy: Unknown}
 	}
 	return slices.Concat(first, []Advice{whole}, last)
 }
@@ -201,10 +225,10 @@ func advise(serves bool, look []lab.Status, down []DownMember, different string)
 		})
 	}
 	if alarm("NOSPACE") {
-		out = append(out, Advice{What: "the database is full, so the cluster refuses writes", Command: "etcdrill member free-space"})
+		out = append(out, Advice{What: "the database is full, so the cluster refuses writes", Command: "etcdrill member free-space", Remedy: FreeSpace})
 	}
 	if len(down) == 0 && (alarm("CORRUPT") || different != "") {
-		out = append(out, Advice{What: strings.TrimSuffix("members have different data: "+different, ": "), Command: "etcdrill member repair"})
+		out = append(out, Advice{What: strings.TrimSuffix("members have different data: "+different, ": "), Command: "etcdrill member repair", Remedy: Repair})
 	}
 	return out
 }

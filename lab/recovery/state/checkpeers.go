@@ -47,7 +47,7 @@ func (s Cluster) CheckPeers(ctx context.Context, e *lab.Env, join []string) erro
 				continue
 			}
 			if !slices.Contains(x.PeerURLs, url) {
-				e.Note(x.Node.Name, "is in the member list with %s, where the new members can't reach it. It gets %s first", strings.Join(x.PeerURLs, ", "), url)
+				e.Note(x.Node.Name, "is listed at %s, where the new members can't reach it. Changing that to %s first", strings.Join(x.PeerURLs, ", "), url)
 				s.Members[i].PeerURL = url
 			}
 			return nil
@@ -59,7 +59,7 @@ func (s Cluster) CheckPeers(ctx context.Context, e *lab.Env, join []string) erro
 // checkPeer connects from a new host to a member, at a URL.
 func checkPeer(ctx context.Context, e *lab.Env, from *lab.Node, x etcd.Listed, url string) error {
 	if address.IsLocalURL(url) && !address.IsLocalURL(from.Etcd.PeerURL) {
-		return lab.Failf("%s can't reach %s, which listens for peers only at %s. Let it listen at an address that the other hosts reach (listen-peer-urls), and restart it", from.Name, x.Node.Name, url)
+		return lab.Failf("%s can't reach %s, which listens for peers only at %s. Make it listen on an address that the other hosts can reach (listen-peer-urls), and restart it", from.Name, x.Node.Name, url)
 	}
 	who := etcd.Caller{Plain: strings.HasPrefix(url, "http:"), From: from}
 	known := !who.Plain && from.Etcd.PKI != "" // else it gets its certificates when changes are allowed
@@ -77,11 +77,11 @@ func checkPeer(ctx context.Context, e *lab.Env, from *lab.Node, x etcd.Listed, u
 	r, err := CallMember(ctx, &to, etcd.PeerPort, who)
 	switch {
 	case err != nil && e.Spec.Peers == "loopback":
-		return lab.Failf("%s can't reach %s, which listens for peers only at %s. `member-update` with the url `lab`, and then `restart`, change that", from.Name, x.Node.Name, strings.Join(x.PeerURLs, ", "))
+		return lab.Failf("%s can't reach %s, which listens for peers only at %s. To change that, run `member-update` with the url `lab`, and then `restart`", from.Name, x.Node.Name, strings.Join(x.PeerURLs, ", "))
 	case err != nil:
 		return lab.Failf("%s can't reach %s at %s, so it can't join: %s. Correct the address, the name or the firewall, or change the URL (`etcdctl member update`)", from.Name, x.Node.Name, url, err)
 	case !r.Accepted && known:
-		return lab.Failf("%s does not trust the certificate of %s (%s). Make all members trust the CAs of both and restart them, or use method snapshot of `switch`", x.Node.Name, from.Name, r)
+		return lab.Failf("%s does not trust the certificate of %s (%s). Make all members trust both CAs and restart them, or use method snapshot of `switch`", x.Node.Name, from.Name, r)
 	}
 	return nil
 }

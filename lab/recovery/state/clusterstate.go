@@ -84,7 +84,7 @@ func InspectCluster(ctx context.Context, e *lab.Env, leaving ...*lab.Node) (Clus
 	for _, m := range l.Members {
 		switch {
 		case m.Node == nil:
-			return s, lab.Failf("member %s (%s) is not on a host of this lab: %s", m.Name, m.HexID(), strings.Join(m.PeerURLs, ", "))
+			return s, lab.Failf("member %s (%s) is not on any of these hosts: %s", m.Name, m.HexID(), strings.Join(m.PeerURLs, ", "))
 		case !m.Started() && slices.Contains(leaving, m.Node):
 		case !m.Started():
 			return s, lab.Failf("%s was added as member %s but never started. Remove it first (`member-remove`)", m.Node.Name, m.HexID())
@@ -162,7 +162,7 @@ func InspectWithoutAlarms(ctx context.Context, e *lab.Env, leaving ...*lab.Node)
 		return s, fmt.Errorf("alarms: %w", err)
 	}
 	if len(alarms) > 0 {
-		return s, lab.Failf("the cluster has an alarm: %s. `free-space` ends NOSPACE, `repair` ends CORRUPT", strings.Join(alarms, ", "))
+		return s, lab.Failf("the cluster has an alarm: %s. `free-space` clears NOSPACE, `repair` clears CORRUPT", strings.Join(alarms, ", "))
 	}
 	return s, nil
 }
@@ -209,7 +209,7 @@ func ResolveMembers(ctx context.Context, e *lab.Env, was Cluster, t lab.Selector
 	var names []string
 	for _, m := range nodes {
 		if _, in := was.Members.Find(m.Name); !in {
-			return nil, lab.Failf("%s is no member. Members: %s", m.Name, was.Members)
+			return nil, lab.Failf("%s is not a member. Members: %s", m.Name, was.Members)
 		}
 		names = append(names, m.Name)
 	}
@@ -220,7 +220,7 @@ func ResolveMembers(ctx context.Context, e *lab.Env, was Cluster, t lab.Selector
 func ResolveNode(ctx context.Context, e *lab.Env, t lab.Selector) (*lab.Node, error) {
 	nodes, err := resolveNodes(ctx, e, t)
 	if err == nil && len(nodes) != 1 {
-		err = lab.Failf("%s stands for %d nodes, expected one", t.Text, len(nodes))
+		err = lab.Failf("%s matches %d nodes, expected one", t.Text, len(nodes))
 	}
 	if err != nil {
 		return nil, err
@@ -261,7 +261,7 @@ func CheckNewHosts(ctx context.Context, e *lab.Env, s Cluster, names []string) e
 			return err
 		}
 		if st.Running {
-			got := fmt.Sprintf("%s runs an etcd that is no member of this cluster (pid %d)", name, st.PID)
+			got := fmt.Sprintf("%s runs an etcd that is not a member of this cluster (pid %d)", name, st.PID)
 			for _, look := range e.Look(ctx) {
 				if look.Name == name && look.Up {
 					got += ". It serves cluster " + look.Cluster + " at revision " + strconv.FormatInt(look.Revision, 10)
@@ -310,7 +310,7 @@ func (s Cluster) describeOldData(ctx context.Context, m *lab.Node) (string, erro
 	}
 	switch id, cluster := ids[0].Member, ids[0].Cluster; {
 	case !ids[0].IsKnown():
-		return "data of an etcd that can't be read", nil
+		return "unreadable etcd data", nil
 	case cluster == s.Cluster:
 		return "the data of member " + id + ", which was removed from this cluster", nil
 	}

@@ -57,31 +57,31 @@ func (d DownMember) isUsable() bool {
 // advise says what helps a member of a cluster that serves.
 func (d DownMember) advise() Advice {
 	rebuild, start := fmt.Sprintf("etcdrill member replace %s --with %[1]s", d.name), "etcdrill do start "+d.name
-	a := Advice{Member: d.name}
+	a := Advice{Member: d.name, Cause: d.Cause.Kind, Alone: d.only != ""}
 	fix := d.Cause.Fix(d.dataDir, "")
 	switch {
 	case d.only != "" && d.running:
-		a.What, a.Command = fmt.Sprintf("%s has %s that the cluster never had, so it can't follow the leader", d.name, d.only), rebuild
+		a.What, a.Command, a.Remedy = fmt.Sprintf("%s has %s that the cluster never had, so it can't follow the leader", d.name, d.only), rebuild, Rebuild
 	case d.only != "":
-		a.What, a.Command = fmt.Sprintf("%s has %s that the cluster never had. Don't start it: it would lose them", d.name, d.only), rebuild
+		a.What, a.Command, a.Remedy = fmt.Sprintf("%s has %s that the cluster never had. Don't start it: it would lose them", d.name, d.only), rebuild, Rebuild
 	case d.problem != nil:
-		a.What = fmt.Sprintf("%s does not answer, and its host can't tell why: %s", d.name, d.problem)
+		a.What, a.Remedy = fmt.Sprintf("%s does not answer, and its host can't tell why: %s", d.name, d.problem), Unknown
 	case d.running && fix != nil:
-		a.What, a.Fix, a.Command = fmt.Sprintf("%s runs and doesn't work, because %s", d.name, d.Cause), fix, "etcdrill do restart "+d.name
+		a.What, a.Fix, a.Command = fmt.Sprintf("%s is running but not working, because %s", d.name, d.Cause), fix, "etcdrill do restart "+d.name
 	case d.running:
 		a.What, a.Command = d.name+" runs and does not answer", readLogs+d.name
 	case !d.files.HasData() && !d.Cause.IsData():
-		a.What, a.Command = d.name+" has no data", rebuild
+		a.What, a.Command, a.Remedy = d.name+" has no data", rebuild, Rebuild
 	case d.Cause.IsData():
-		a.What, a.Command = fmt.Sprintf("%s can't start: %s", d.name, d.Cause), rebuild
+		a.What, a.Command, a.Remedy = fmt.Sprintf("%s can't start: %s", d.name, d.Cause), rebuild, Rebuild
 	case fix != nil:
-		a.What, a.Fix, a.Command = fmt.Sprintf("%s can't start: %s", d.name, d.Cause), fix, start
+		a.What, a.Fix, a.Command, a.Remedy = fmt.Sprintf("%s can't start: %s", d.name, d.Cause), fix, start, Start
 	case d.Cause.IsFound():
-		a.What, a.Command = fmt.Sprintf("%s ended with an error, and %s", d.name, d.Cause), readLogs+d.name
+		a.What, a.Command = fmt.Sprintf("%s exited with an error, and %s", d.name, d.Cause), readLogs+d.name
 	case strings.HasPrefix(d.exit, "exit ") && d.exit != "exit 0":
-		a.What, a.Command = fmt.Sprintf("%s ended with an error: %s", d.name, d.exit), readLogs+d.name
+		a.What, a.Command = fmt.Sprintf("%s exited with an error: %s", d.name, d.exit), readLogs+d.name
 	default:
-		a.What, a.Command = strings.TrimSuffix(fmt.Sprintf("%s does not run: %s", d.name, d.exit), ": "), start
+		a.What, a.Command, a.Remedy = strings.TrimSuffix(fmt.Sprintf("%s is not running: %s", d.name, d.exit), ": "), start, Start
 	}
 	return a
 }

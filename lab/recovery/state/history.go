@@ -42,7 +42,7 @@ func verifyCommitted(places []Node, logs []datadir.Log, members []string, voters
 	if len(lack) < lab.Quorum(voters) {
 		return nil
 	}
-	return lab.Failf("%s lack writes that %s knows to be committed, so their disks are from an earlier time. Started together, they would delete these writes on %s",
+	return lab.Failf("%s lack writes that %s knows to be committed, so their disks are out of date. Started together, they would delete these writes on %s",
 		strings.Join(lack, ", "), places[best].Name, places[best].Name)
 }
 

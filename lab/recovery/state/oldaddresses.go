@@ -25,7 +25,7 @@ func ReportOldAddresses(ctx context.Context, e *lab.Env, changes []address.Chang
 	}
 	keys, err := findNamingKeys(ctx, e, changes)
 	if len(keys) > 0 {
-		e.Note("", "keys of etcd still name old addresses. Change those that programs use: %s", lab.JoinFirst(keys, 20))
+		e.Note("", "some etcd keys still contain old addresses. Update the ones that applications use: %s", lab.JoinFirst(keys, 20))
 	}
 	if err != nil && ctx.Err() == nil {
 		e.Note("", "could not search all keys for old addresses: %s", err)
@@ -63,7 +63,7 @@ func WaitForKubernetes(ctx context.Context, e *lab.Env) error {
 	return lab.Each([]string{lab.ProgramControllers, lab.ProgramScheduler}, func(_ int, program string) error {
 		err := kube.WaitForHolder(ctx, servers[0], program)
 		if kube.IsNotFound(err) { // it may run without elections, so no later try would know more
-			e.Note("", "could not verify that a %s works, because there is no lease of that name", program)
+			e.Note("", "could not verify that a %s works, because there is no lease with that name", program)
 			return nil
 		}
 		return err

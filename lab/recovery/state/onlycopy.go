@@ -33,7 +33,7 @@ func (o OnlyCopy) String() string {
 		out = append(out, fmt.Sprintf("%s has %s that the other members never had", o.Member, o.OnlyCopy))
 	}
 	if o.Unknown != "" {
-		out = append(out, "It can't be told what else only "+o.Member+" has: "+o.Unknown)
+		out = append(out, "etcdrill can't tell what else only "+o.Member+" has: "+o.Unknown)
 	}
 	if o.lacks.Any() {
 		out = append(out, fmt.Sprintf("They have %s that %s never had", o.lacks, o.Member))
@@ -62,7 +62,7 @@ func FindOnlyCopies(ctx context.Context, e *lab.Env, given []string, heir string
 		switch {
 		case ctx.Err() != nil:
 		case err != nil:
-			e.Note(name, "the host can't be reached, so nothing can be told of its data: %s", err)
+			e.Note(name, "the host can't be reached, so its data can't be inspected: %s", err)
 			continue
 		case !st.Running || hashOf(name) < 0 || hashOf(heir) < 0:
 			only.OnlyCopy, err = datadir.FindStoredHistory(ctx, e.Cluster, m, to)
@@ -127,9 +127,9 @@ func DescribeEnd(ctx context.Context, m *lab.Node) string {
 		return m.Name + " runs, but does not answer"
 	}
 	if c := cause.Ask(ctx, m, st); c.IsFound() {
-		return fmt.Sprintf("%s does not run: %s", m.Name, c)
+		return fmt.Sprintf("%s is not running: %s", m.Name, c)
 	}
-	return fmt.Sprintf("%s does not run (%s)", m.Name, st.Exit)
+	return fmt.Sprintf("%s is not running (%s)", m.Name, st.Exit)
 }
 
 // ExplainEnded adds to an error which members have ended, and why. A member that finds other
@@ -144,5 +144,5 @@ func ExplainEnded(ctx context.Context, e *lab.Env, err error) error {
 	if len(ended) == 0 {
 		return err
 	}
-	return fmt.Errorf("%s. Start it. If it ends again, `recover-quorum` compares what all members have (%w)", strings.Join(ended, ". "), err)
+	return fmt.Errorf("%s. Start it. If it exits again, `recover-quorum` compares the data of all members (%w)", strings.Join(ended, ". "), err)
 }

@@ -10,6 +10,30 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
 )
 
+// Way ends a split brain with the data of one side.
+type Way struct {
+	Keep, Others []string
+	Empty        bool     // no client has ever written to the others
+	Stop, Start  []string // come first, in this order
+	// Survivor is the member from which all are rebuilt. If it is empty, the only other one is replaced.
+	Survivor string
+}
+
+func (w Way) commands() string {
+	var all []string
+	if len(w.Stop) > 0 {
+		all = append(all, "etcdrill do stop "+strings.Join(w.Stop, ","))
+	}
+	if len(w.Start) > 0 {
+		all = append(all, "etcdrill do start "+strings.Join(w.Start, ","))
+	}
+	last := "etcdrill recover-quorum --member " + w.Survivor
+	if w.Survivor == "" {
+		last = fmt.Sprintf("etcdrill member replace %s --with %[1]s --force", w.Others[0])
+	}
+	return strings.Join(append(all, last), " && ")
+}
+
 // adviseSplit says what each side has, and how to continue with it. Only people know which data they need.
 func adviseSplit(split splitbrain.Split) []Advice {
 	out := []Advice{{What: split.String()}}
@@ -22,30 +46,21 @@ func adviseSplit(split splitbrain.Split) []Advice {
 		if side.IsEmpty() && slices.ContainsFunc(split.Sides, func(s splitbrain.Side) bool { return !s.IsEmpty() }) {
 			continue
 		}
-		others := split.Others(i)
-		var commands []string
-		do := func(action string, members []string) {
-			if len(members) > 0 {
-				commands = append(commands, "etcdrill do "+action+" "+strings.Join(members, ","))
-			}
+		way := Way{Keep: side.Hosts, Others: split.Others(i), Stop: running, Survivor: side.Newest}
+		way.Empty = !slices.ContainsFunc(split.Sides, func(s splitbrain.Side) bool { return s.Names() != side.Names() && !s.IsEmpty() })
+		if side.HasQuorum() && len(way.Others) == 1 && side.Listed > len(side.Hosts) { // its clients need not wait
+			way.Stop = slices.DeleteFunc(slices.Clone(way.Others), func(h string) bool { return !slices.Contains(running, h) })
+			way.Start, way.Survivor = side.Stopped, ""
 		}
-		if side.HasQuorum() && len(others) == 1 && side.Listed > len(side.Hosts) { // its clients need not wait
-			do("stop", slices.DeleteFunc(slices.Clone(others), func(h string) bool { return !slices.Contains(running, h) }))
-			do("start", side.Stopped)
-			commands = append(commands, fmt.Sprintf("etcdrill member replace %s --with %[1]s --force", others[0]))
-		} else {
-			do("stop", running)
-			commands = append(commands, "etcdrill recover-quorum --member "+side.Newest)
-		}
-		out = append(out, Advice{What: fmt.Sprintf("to continue with the data of %s, and set aside that of %s", side.Names(), strings.Join(others, ", ")),
-			Command: strings.Join(commands, " && ")})
+		out = append(out, Advice{What: fmt.Sprintf("to continue with the data of %s, and set aside that of %s", side.Names(), strings.Join(way.Others, ", ")),
+			Command: way.commands(), Remedy: KeepSide, Way: way})
 	}
 	return out
 }
 
 // RefuseSplit is the refusal of an operation on hosts that have become several clusters.
 func RefuseSplit(split splitbrain.Split) error {
-	return lab.Failf("%s. `etcdrill status` prints the commands that make them one cluster again", split)
+	return lab.Failf("%s. `etcdrill recover` asks which side to keep, and rejoins them into one cluster", split)
 }
 
 // refuseRunningSplit refuses members that answer as several clusters.

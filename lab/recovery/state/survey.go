@@ -149,7 +149,7 @@ func (s Survey) Describe() (out []string) {
 			if o.Any() {
 				text += fmt.Sprintf(". It lacks %s, which %s has", o.OnlyCopy, o.Member)
 			} else {
-				text += fmt.Sprintf(". What it lacks of %s is not known: %s", o.Member, o.Unknown)
+				text += fmt.Sprintf(". What it lacks compared with %s is unknown: %s", o.Member, o.Unknown)
 			}
 		}
 		if len(lost) == 0 {
@@ -163,7 +163,7 @@ func (s Survey) Describe() (out []string) {
 // RefuseAll is the refusal if no member can start with its data.
 func (s Survey) RefuseAll() error {
 	if slices.ContainsFunc(s.Members, DownMember.isUsable) {
-		return errors.New("no member's log could be read, so it is not known whose data to keep")
+		return errors.New("no member's log could be read, so etcdrill can't tell whose data to keep")
 	}
 	advice := adviseRemains(s.Members)
 	return lab.Failf("%s. Next: %s", advice.What, advice.Command)

@@ -97,7 +97,7 @@ func findIssuer(ctx context.Context, e *lab.Env) (string, error) {
 			}
 			here := fmt.Sprintf("certificate %s of %s", pair, m.Name)
 			if by == "" {
-				return "", lab.Failf("%s was issued by %s, which is no CA of this lab", here, cert.Issuer)
+				return "", lab.Failf("%s was issued by %s, which is not one of this lab's CAs", here, cert.Issuer)
 			}
 			if present != "" && present != by {
 				return "", lab.Failf("%s was issued by the %s CA, but %s by the %s one", here, by, where, present)

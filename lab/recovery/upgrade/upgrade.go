@@ -32,9 +32,9 @@ import (
 // version of the cluster rises, and only a downgrade leads back. For a downgrade, etcd
 // first converts its data to the old format.
 type Upgrade struct {
-	To   string `yaml:"to" doc:"release of etcd, such as 3.6.17, or a directory with etcd, etcdctl and etcdutl (default: the embedded ones)"`
-	Dir  string `yaml:"to-dir" doc:"deprecated name of to, for directories"`
-	Down bool   `doc:"downgrade by one minor release"`
+	To   string `yaml:"to" doc:"etcd version, such as 3.6.17, or a directory with etcd, etcdctl and etcdutl (default: the embedded ones)"`
+	Dir  string `yaml:"to-dir" doc:"deprecated alias of to, for directories"`
+	Down bool   `doc:"downgrade by one minor version"`
 
 	Decided UpgradePlan `yaml:"-"`
 
@@ -95,7 +95,7 @@ func (u *Upgrade) Decide(ctx context.Context, e *lab.Env) error {
 			continue
 		}
 		if whole && !d.Was.Members.Matches(l) {
-			o.addError(m.Name, &lab.Failure{What: "its list of members", Want: d.Was.Members.String(), Got: state.DescribeMembership(l)})
+			o.addError(m.Name, &lab.Failure{What: "its member list", Want: d.Was.Members.String(), Got: state.DescribeMembership(l)})
 		}
 		if renamed := o.checkRelease(ctx, m, l, from, d.To); len(renamed) > 0 {
 			if d.Renamed == nil {
@@ -123,11 +123,11 @@ func (u *Upgrade) Decide(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	if u.refusal != nil {
-		e.Note("", "nothing stands in the way of etcd %s: not the releases, the data or the settings", d.To)
+		e.Note("", "nothing blocks etcd %s: the versions, data and settings are all compatible", d.To)
 		return nil
 	}
 	if len(d.Order) == 0 {
-		e.Note("", "all members run etcd %s already: nothing to do", d.To)
+		e.Note("", "all members already run etcd %s: nothing to do", d.To)
 		return nil
 	}
 	d.From = d.Was.Version
@@ -161,7 +161,7 @@ func (u *Upgrade) checkReleases(ctx context.Context, e *lab.Env, o *obstacles, l
 			o.add(st.Name, "does not answer, but an upgrade needs all members. Start or replace it first")
 		case versions.Minor(st.Version) != versions.Minor(leader.Version):
 			mixed = true
-			o.add("", "the members have different minor releases: %s has %s, %s has %s. Finish the upgrade of %[3]s, or undo it", leader.Name, leader.Version, st.Name, st.Version)
+			o.add("", "the members have different minor versions: %s has %s, %s has %s. Finish the upgrade of %[3]s, or undo it", leader.Name, leader.Version, st.Name, st.Version)
 		default:
 			if err := u.checkPath(st.Version, to); err != nil {
 				o.addError("", err) // the data and the settings must fit another release first
@@ -189,7 +189,7 @@ func (u *Upgrade) checkReleases(ctx context.Context, e *lab.Env, o *obstacles, l
 
 // checkPath refuses upgrades and downgrades that etcd doesn't support.
 func (u *Upgrade) checkPath(from, to string) error {
-	refuse := func(why string) error { return lab.Failf("no way from etcd %s to %s: %s", from, to, why) }
+	refuse := func(why string) error { return lab.Failf("can't go from etcd %s to %s: %s", from, to, why) }
 	a, aerr := versions.Parse(from)
 	b, berr := versions.Parse(to)
 	if err := errors.Join(aerr, berr); err != nil {
@@ -198,9 +198,9 @@ func (u *Upgrade) checkPath(from, to string) error {
 	step := b[1] - a[1]
 	switch {
 	case a[0] != b[0]:
-		return refuse("the major releases differ")
+		return refuse("the major versions differ")
 	case u.Down && step != -1:
-		return refuse("a downgrade goes exactly one minor release down")
+		return refuse("a downgrade must go down exactly one minor version")
 	case u.Down:
 		return nil
 	case step < 0:
@@ -209,7 +209,7 @@ func (u *Upgrade) checkPath(from, to string) error {
 		next := fmt.Sprintf("%d.%d", a[0], a[1]+1)
 		return refuse(fmt.Sprintf("upgrade to %s first, with `to: %s`", next, cmp.Or(release.Newest(next), next+".0")))
 	case step == 1 && slices.Compare(a[:], joins37[:]) < 0 && a[1] == joins37[1]:
-		return refuse("upgrade all members to the newest 3.6 first. 3.7 needs at least 3.6.11 beside it")
+		return refuse("upgrade all members to the newest 3.6 first. 3.7 needs the other members to run at least 3.6.11")
 	}
 	return nil
 }
@@ -263,7 +263,7 @@ func findTools(dir string) (out []Binary, size int64, err error) {
 		}
 		sum, n, err := lab.HashFile(file)
 		if err != nil {
-			return nil, 0, lab.KeyErrorf("{to}: the directory must have etcd, etcdctl and etcdutl: %w", err)
+			return nil, 0, lab.KeyErrorf("{to}: the directory must contain etcd, etcdctl and etcdutl: %w", err)
 		}
 		out = append(out, Binary{Name: name, File: file, SHA256: sum})
 		size += n

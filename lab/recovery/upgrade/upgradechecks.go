@@ -70,7 +70,7 @@ func (o *obstacles) err() error {
 	if len(lines) == 1 {
 		return lab.Failf("%s", lines[0])
 	}
-	return lab.Failf("there are %d obstacles:\n  %s", len(lines), strings.Join(lines, "\n  "))
+	return lab.Failf("found %d blockers:\n  %s", len(lines), strings.Join(lines, "\n  "))
 }
 
 // checkRelease finds what keeps a member from running another release, in its data and its
@@ -98,7 +98,7 @@ func (o *obstacles) checkRelease(ctx context.Context, m *lab.Node, l etcd.Member
 		o.addError(m.Name, o.checkMemberList(ctx, m, l, from))
 	case 7:
 		if log.Old > 0 {
-			o.add(m.Name, "the log still has entries of etcd 3.5, with which etcd 3.7 does not start. They disappear with raft's next snapshot. Lower snapshot-count and restart the members to get one soon (`reconfigure`)")
+			o.add(m.Name, "the log still has entries from etcd 3.5, and etcd 3.7 won't start with them. They disappear with raft's next snapshot. Lower snapshot-count and restart the members to get one soon (`reconfigure`)")
 		}
 	}
 	return renamed
@@ -120,12 +120,12 @@ func (o *obstacles) checkSettings(ctx context.Context, m *lab.Node, minor int) (
 			if c.Now != "" {
 				remedy = "Use " + settings.DescribeKey(settings.FlagOf(c.Now))
 			}
-			o.add(m.Name, "etcd 3.%d has no setting %s. It does not start with such a flag, and ignores it in a file or a variable. %s", minor, settings.DescribeKey(settings.FlagOf(c.Key)), remedy)
+			o.add(m.Name, "etcd 3.%d has no setting %s. It won't start with that flag, and ignores it in a file or an environment variable. %s", minor, settings.DescribeKey(settings.FlagOf(c.Key)), remedy)
 		case c.Now != "":
 			renamed = append(renamed, c.String())
 		case c.Idle:
 		case c.Key == "enable-v2":
-			o.add(m.Name, "etcd 3.%d has no API v2, and this member serves it. Move its clients to the API v3, and remove the setting enable-v2 (`reconfigure`)", minor)
+			o.add(m.Name, "etcd 3.%d has no v2 API, but this member serves it. Move its clients to the v3 API, and remove the enable-v2 setting (`reconfigure`)", minor)
 		default:
 			o.add(m.Name, "etcd 3.%d has no setting %s, or has two values for it. Remove what the member can do without (`reconfigure`)", minor, settings.DescribeKey(c.Key))
 		}
@@ -139,12 +139,12 @@ func (o *obstacles) checkV2(ctx context.Context, m *lab.Node, log datadir.Log, t
 	if err != nil {
 		return err
 	}
-	const remedy = "Delete what is left of them with `etcdctl rm --recursive` of 3.5, ETCDCTL_API=2 and the setting enable-v2. Then remove that setting, lower snapshot-count and restart the members, so that raft takes a snapshot without them (`reconfigure`)"
+	const remedy = "Delete what is left of them with `etcdctl rm --recursive` from 3.5, ETCDCTL_API=2 and the enable-v2 setting. Then remove that setting, lower snapshot-count and restart the members, so that raft takes a snapshot without them (`reconfigure`)"
 	if len(keys) > 0 {
-		o.add(m.Name, "the store of the API v2 has keys, such as %s. etcd 3.6 does not start with them. %s", keys[0], remedy)
+		o.add(m.Name, "the v2 store has keys, such as %s. etcd 3.6 won't start with them. %s", keys[0], remedy)
 	}
 	if log.V2.Index > 0 {
-		o.add(m.Name, "the log has requests of the API v2, such as %s. etcd 3.6 panics when it reads them. %s", log.V2.What, remedy)
+		o.add(m.Name, "the log has v2 API requests, such as %s. etcd 3.6 panics when it reads them. %s", log.V2.What, remedy)
 	}
 	return nil
 }
@@ -184,7 +184,7 @@ func compareMemberLists(right, stored []etcd.Listed) (wrong []string) {
 		case stored[at].Learner != x.Learner:
 			wrong = append(wrong, x.Name+" is a learner")
 		case !slices.Equal(slices.Sorted(slices.Values(stored[at].PeerURLs)), slices.Sorted(slices.Values(x.PeerURLs))):
-			wrong = append(wrong, x.Name+" has other peer URLs")
+			wrong = append(wrong, x.Name+" has different peer URLs")
 		}
 	}
 	for _, x := range stored {

@@ -24,7 +24,7 @@ func TestObstacles(t *testing.T) {
 			o.add("m2", "is %s", "old")
 			o.addError("", lab.Failf("the cluster has an alarm"))
 			o.addError("m3", unreachable)
-		}, "there are 3 obstacles:\n  m2: is old\n  the cluster has an alarm\n  not known: m3: no route to host", lab.Fail},
+		}, "found 3 blockers:\n  m2: is old\n  the cluster has an alarm\n  not known: m3: no route to host", lab.Fail},
 	} {
 		var o obstacles
 		c.find(&o)
@@ -54,7 +54,7 @@ func TestCompareMemberLists(t *testing.T) {
 		"no name":    {stored: []etcd.Listed{m(1, "m1", false), {ID: 2, PeerURLs: right[1].PeerURLs}}},
 		"a learner":  {stored: []etcd.Listed{m(1, "m1", false), m(2, "m2", true)}, wrong: []string{"m2 is a learner"}},
 		"missing":    {stored: []etcd.Listed{m(1, "m1", false)}, wrong: []string{"m2 is missing"}},
-		"moved":      {stored: []etcd.Listed{m(1, "m1", false), moved}, wrong: []string{"m2 has other peer URLs"}},
+		"moved":      {stored: []etcd.Listed{m(1, "m1", false), moved}, wrong: []string{"m2 has different peer URLs"}},
 		"comes back": {stored: append(slices.Clone(right), m(0xab, "m9", false), etcd.Listed{ID: 0xcd}), wrong: []string{"the removed member m9 ab returns", "the removed member cd returns"}},
 	} {
 		if got := compareMemberLists(right, c.stored); !slices.Equal(got, c.wrong) {
@@ -69,9 +69,9 @@ func TestSettingsOfOthers(t *testing.T) {
 		"name": "cp1", "experimental-initial-corrupt-check": "true", "experimental-watch-progress-notify-interval": "5s"}}}
 	for minor, want := range map[int]string{
 		6: "",
-		7: "there are 2 obstacles:\n" +
-			"  m1: etcd 3.7 has no setting experimental-initial-corrupt-check. It does not start with such a flag, and ignores it in a file or a variable. Use InitialCorruptCheck in feature-gates\n" +
-			"  m1: etcd 3.7 has no setting experimental-watch-progress-notify-interval. It does not start with such a flag, and ignores it in a file or a variable. Use watch-progress-notify-interval",
+		7: "found 2 blockers:\n" +
+			"  m1: etcd 3.7 has no setting experimental-initial-corrupt-check. It won't start with that flag, and ignores it in a file or an environment variable. Use InitialCorruptCheck in feature-gates\n" +
+			"  m1: etcd 3.7 has no setting experimental-watch-progress-notify-interval. It won't start with that flag, and ignores it in a file or an environment variable. Use watch-progress-notify-interval",
 	} {
 		var o obstacles
 		if _, err := o.checkSettings(t.Context(), m, minor); err != nil {

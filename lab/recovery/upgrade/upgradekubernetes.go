@@ -21,7 +21,7 @@ import (
 // It can be rolled back until all nodes have the new release: each node gets its old
 // manifests, programs and settings back. etcd stays as it is.
 type UpgradeKubernetes struct {
-	Dir   string `yaml:"to-dir" doc:"directory with the new programs of Kubernetes (default: the newest release in the cache)"`
+	Dir   string `yaml:"to-dir" doc:"directory with the new Kubernetes binaries (default: the newest release in the cache)"`
 	Drain bool   `doc:"evict the Pods of each worker before its upgrade"`
 
 	Decided KubernetesPlan `yaml:"-"`
@@ -57,14 +57,14 @@ func (u *UpgradeKubernetes) Decide(ctx context.Context, e *lab.Env) error {
 			d.From = release
 		}
 		if release != d.From {
-			return lab.Failf("the API servers have different releases: %s has %s, others have %s", p.Node.Name, release, d.From)
+			return lab.Failf("the API servers have different versions: %s has %s, others have %s", p.Node.Name, release, d.From)
 		}
 	}
 	if err := provision.CheckUpgrade(d.From, d.To); err != nil {
 		return err
 	}
 	if d.From == d.To {
-		e.Note("", "all nodes run Kubernetes %s already: nothing to do", d.To)
+		e.Note("", "all nodes already run Kubernetes %s: nothing to do", d.To)
 		return nil
 	}
 	for _, m := range kube.PodNodes(e.Cluster) {
@@ -84,7 +84,7 @@ func (u *UpgradeKubernetes) Steps(e *lab.Env) ([]operation.Step, error) {
 	}
 	nodes := slices.DeleteFunc(kube.PodNodes(e.Cluster), func(m *lab.Node) bool { return !slices.Contains(d.Nodes, m.Name) })
 	if len(nodes) != len(d.Nodes) {
-		return nil, errors.New("the upgrade was planned for other nodes than the lab has")
+		return nil, errors.New("the upgrade was planned for a different set of nodes")
 	}
 	each := func(do func(ctx context.Context, m *lab.Node) error) func(context.Context, *lab.Env) error {
 		return func(ctx context.Context, _ *lab.Env) error {
@@ -123,7 +123,7 @@ func (u *UpgradeKubernetes) Steps(e *lab.Env) ([]operation.Step, error) {
 	return append(steps, operation.Step{
 		Name:     "verify all nodes",
 		Verify:   func(ctx context.Context, e *lab.Env) error { return kube.WaitAllReady(ctx, e.Cluster) },
-		NoReturn: "the old programs are deleted",
+		NoReturn: "the old binaries are deleted",
 	}, operation.Step{
 		Name: control.CleanUp,
 		Do:   func(ctx context.Context, e *lab.Env) error { return control.RemovePaths(ctx, e, nodes, kept) },

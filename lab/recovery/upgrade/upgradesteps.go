@@ -70,7 +70,7 @@ func (c builder) uploadBinaries(d UpgradePlan, hosts []*lab.Node) {
 			return lab.Each(hosts, func(_ int, m *lab.Node) error {
 				got, err := etcd.Release(ctx, e, m, c.binariesAside(m, coming))
 				if err == nil && got != d.To {
-					err = &lab.Failure{What: "release of the new etcd on " + m.Name, Want: d.To, Got: got}
+					err = &lab.Failure{What: "version of the new etcd on " + m.Name, Want: d.To, Got: got}
 				}
 				return err
 			})
@@ -125,7 +125,7 @@ func (c builder) swapBinaries(name, to string, renamed []string) {
 		Verify: func(ctx context.Context, e *lab.Env) error {
 			got, err := etcd.Release(ctx, e, m, m.Etcd.Bin)
 			if err == nil && got != to {
-				err = &lab.Failure{What: "release of etcd on " + name, Want: to, Got: got}
+				err = &lab.Failure{What: "etcd version on " + name, Want: to, Got: got}
 			}
 			return err
 		},

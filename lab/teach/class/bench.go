@@ -155,7 +155,7 @@ func (c *Class) begin(s *student) error {
 	x := c.openExercise()
 	switch {
 	case x == nil:
-		return refusal("There is no exercise now.")
+		return refusal("There is no exercise right now.")
 	case s.bench != nil && s.bench.x == x && s.bench.state != finished && s.bench.state != elsewhere:
 		return nil // a second click
 	}
@@ -228,7 +228,7 @@ func (c *Class) follow(s *student, p Progress) error {
 	defer c.mu.Unlock()
 	x := c.openExercise()
 	if x == nil {
-		return refusal("There is no exercise now.")
+		return refusal("There is no exercise right now.")
 	}
 	if s.bench == nil || s.bench.x != x || s.bench.state != elsewhere {
 		if s.bench != nil {
@@ -249,11 +249,11 @@ func (b *Bench) describe(place int) string {
 	case b.failed != "":
 		return "the lab failed: " + b.failed
 	case b.state == waiting && b.ctx.Err() == nil:
-		return fmt.Sprintf("waits for a lab, place %d", place)
+		return fmt.Sprintf("waiting for a lab, position %d", place)
 	case b.state == working:
 		return "at work for " + formatWait(time.Since(b.began))
 	case b.state == elsewhere:
-		return "works on another machine"
+		return "working on another machine"
 	}
 	return "not solved"
 }

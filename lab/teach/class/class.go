@@ -158,9 +158,9 @@ func (c *Class) start(name string) error {
 	case lesson == nil:
 		return refusal("There is no such lesson.")
 	case lesson.Skipped != "":
-		return refusal("This lesson is not possible here: " + lesson.Skipped)
+		return refusal("This lesson can't run here: " + lesson.Skipped)
 	case c.stage != nil && !c.stage.over:
-		return refusal("A lesson runs. Stop it first.")
+		return refusal("A lesson is running. Stop it first.")
 	case c.ctx.Err() != nil:
 		return refusal("The class has ended.")
 	}

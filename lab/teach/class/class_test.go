@@ -165,7 +165,7 @@ func TestWrongCodes(t *testing.T) {
 		return text
 	}
 	for range 5 {
-		if text := try("1"); !strings.Contains(text, "not the code") {
+		if text := try("1"); !strings.Contains(text, "Wrong class code") {
 			t.Errorf("a wrong code: %q", text)
 		}
 	}
@@ -303,7 +303,7 @@ func TestExercise(t *testing.T) {
 			if answer.StatusCode == http.StatusNoContent {
 				return
 			}
-			if !strings.Contains(text, "no exercise now") {
+			if !strings.Contains(text, "no exercise right now") {
 				t.Fatalf("%s: %s %s", path, answer.Status, text)
 			}
 		}
@@ -313,7 +313,7 @@ func TestExercise(t *testing.T) {
 	act(0, "/begin", "{}") // a second click
 	act(1, "/begin", "{}")
 	act(2, "/stuck", `{"stuck": true}`)
-	if page := r.page(t); !strings.Contains(page, "waits for a lab, place 1") || !strings.Contains(page, "at work for") {
+	if page := r.page(t); !strings.Contains(page, "waiting for a lab, position 1") || !strings.Contains(page, "at work for") {
 		t.Errorf("the board does not say who works and who waits: %s", page[strings.Index(page, "<aside"):])
 	}
 	act(1, "/stuck", `{"stuck": true}`)

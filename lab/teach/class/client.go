@@ -47,7 +47,7 @@ func Join(ctx context.Context, address, code, name string) (*Client, error) {
 			return c, nil
 		}
 	}
-	return nil, fmt.Errorf("%s is no class of etcdrill", address)
+	return nil, fmt.Errorf("%s is not an etcdrill class", address)
 }
 
 // send sends a request and returns the answer, whose body is read.
@@ -138,7 +138,7 @@ func (c *Client) read(ctx context.Context, path, piece string, take func([]byte)
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode != http.StatusOK {
-		return errors.New("the class does not know this student any more")
+		return errors.New("the class no longer knows this student")
 	}
 	for lines := bufio.NewReader(answer.Body); ; {
 		line, err := lines.ReadBytes('\n')

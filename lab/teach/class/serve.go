@@ -86,7 +86,7 @@ func (c *Class) teacherPages() http.Handler {
 	see := func(next http.HandlerFunc) http.HandlerFunc {
 		return func(w http.ResponseWriter, r *http.Request) {
 			if !c.teacher.MaySee(r) {
-				http.Error(w, "This page is the teacher's.", http.StatusForbidden)
+				http.Error(w, "This page is for the teacher.", http.StatusForbidden)
 				return
 			}
 			next(w, r)
@@ -125,7 +125,7 @@ func (c *Class) teacherPages() http.Handler {
 	} {
 		mux.HandleFunc("POST /"+path, func(w http.ResponseWriter, r *http.Request) {
 			if !c.site.HasToken(r) {
-				http.Error(w, "This tab may only watch. Open the address that etcdrill printed.", http.StatusForbidden)
+				http.Error(w, "This tab is view-only. Open the address that etcdrill printed.", http.StatusForbidden)
 				return
 			}
 			answer(w, r, do)
@@ -193,7 +193,7 @@ func (c *Class) forStudent(next func(http.ResponseWriter, *http.Request, *studen
 		case s == nil:
 			http.Error(w, "You are not in this class. Join it with the code on the teacher's screen.", http.StatusUnauthorized)
 		case r.Method != http.MethodGet && r.Header.Get("Origin") == "" && r.Header.Get("Authorization") == "":
-			http.Error(w, "Another page may have asked for this.", http.StatusForbidden)
+			http.Error(w, "This request may have come from another page.", http.StatusForbidden)
 		default:
 			next(w, r, s)
 		}

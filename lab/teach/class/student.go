@@ -125,7 +125,7 @@ func (c *Class) checkCode(from, code string) error {
 		clear(c.wrong)
 	}
 	c.wrong[from] = w
-	return refusal("This is not the code of the class. The teacher's screen has it.")
+	return refusal("Wrong class code. The code is on the teacher's screen.")
 }
 
 // findSource returns where a request comes from: one host, or one network of IPv6, which has as many
@@ -167,7 +167,7 @@ func (c *Class) remove(id string) error {
 	defer c.mu.Unlock()
 	s := c.findStudent(id)
 	if s == nil {
-		return refusal("This student has left already.")
+		return refusal("This student has already left.")
 	}
 	if s.bench != nil {
 		s.bench.stop()

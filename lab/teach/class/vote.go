@@ -66,7 +66,7 @@ func (c *Class) choose(s *student, id int, text string) error {
 	case v == nil || v.id != id || v.shown:
 		return refusal("The vote is over.")
 	case text == "" || len(v.Choices) > 0 && !slices.ContainsFunc(v.Choices, func(choice string) bool { return cleanLine(choice, maxAnswer) == text }):
-		return refusal("That is none of the answers.")
+		return refusal("That is not one of the answers.")
 	}
 	v.given[s] = text
 	c.draw()
@@ -79,7 +79,7 @@ func (c *Class) show(id int) error {
 	defer c.mu.Unlock()
 	v := c.openVote()
 	if v == nil || v.id != id {
-		return refusal("This question was answered already.")
+		return refusal("This question has already been answered.")
 	}
 	v.shown = true
 	c.draw()
@@ -97,7 +97,7 @@ func (c *Class) advance(id int) error {
 	}
 	v := c.openVote()
 	if v == nil || v.id != id {
-		return refusal("The lesson has continued already.")
+		return refusal("The lesson has already moved on.")
 	}
 	v.shown = true
 	if bars := v.count(); len(bars) > 0 {

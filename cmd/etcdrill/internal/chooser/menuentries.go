@@ -2,11 +2,9 @@ package chooser
 
 import (
 	"cmp"
-	"os"
 	"slices"
 	"strings"
 
-	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/drills"
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/menu"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
@@ -17,52 +15,38 @@ import (
 // are not possible now say why.
 func (s *chooser) groups() []menu.Group {
 	name, labs := s.lab(), s.labs()
-	hostsFile := ask("file", "File with its hosts", os.Getenv("ETCDRILL_INVENTORY"))
-	newHosts := optional("spares", "How many of them, the last ones, have no etcd yet?")
-	start := menu.Group{Title: "Clusters", Entries: []menu.Entry{
-		{Title: "Set up a cluster", About: "Starts a lab and keeps it running.",
+	start := menu.Group{Title: "Labs", Entries: []menu.Entry{
+		{Title: "Start a lab", About: "Starts a disposable cluster and keeps it running.",
 			Command: []string{"up", "{name}", "--driver={driver}", "--members={members}", "--spares={spares}", "--control-planes={servers}", "--workers={workers}", "--balancer={balancer}"},
 			Questions: []menu.Question{
-				ask("name", "Name of the cluster", freeName("lab", labs)),
-				{Name: "driver", Title: "Where does it run?", Default: "local", Choices: fixed("local: processes on this machine", "local", "docker: containers as hosts", "docker", "kind: a cluster of kind", "kind", "ssh: hosts of $ETCDRILL_INVENTORY", "ssh")},
+				ask("name", "Name of the lab", freeName("lab", labs)),
+				{Name: "driver", Title: "Where does it run?", Default: "local", Choices: fixed("local: processes on this machine", "local", "docker: containers as hosts", "docker", "kind: a kind cluster", "kind", "ssh: hosts of $ETCDRILL_INVENTORY", "ssh")},
 				ask("members", "Number of etcd members", "3"),
 				optional("spares", "Spare nodes, to grow the cluster or move it"),
-				optional("servers", "Control planes of Kubernetes"),
-				optional("workers", "Workers of Kubernetes (not on local)"),
+				optional("servers", "Control planes for Kubernetes"),
+				optional("workers", "Workers for Kubernetes (not on local)"),
 				{Name: "balancer", Title: "Balancer in front of the control planes", Optional: true, Choices: fixed("none", "", "haproxy", "haproxy", "nginx", "nginx", "envoy", "envoy")},
 			}},
-		{Title: "Use a cluster that exists", About: "Adopts a cluster on ssh hosts, read-only.", Command: []string{"up", "{name}", "--adopt={name}", "--spares={spares}", "--driver=ssh", "--inventory={file}"},
-			Questions: []menu.Question{ask("name", "Name of the cluster", ""), hostsFile, newHosts}},
 	}}
 	if len(labs) > 1 {
-		start.Entries = append(start.Entries, menu.Entry{Title: "Choose another cluster", About: "All other entries use the chosen one.", Command: []string{"status", "{lab}"},
+		start.Entries = append(start.Entries, menu.Entry{Title: "Choose another lab", About: "All other entries use the chosen one.", Command: []string{"status", "{lab}"},
 			Questions: []menu.Question{{Name: "lab", Title: "Which one?", Default: name, Choices: same(labs)}},
 			Set:       func(answers map[string]string) { s.choose(answers["lab"]) }})
-	}
-	chosen := menu.Group{Title: "Drills"}
-	for _, group := range drills.ListGroups() {
-		chosen.Entries = append(chosen.Entries, menu.Entry{Title: group, About: "Runs a drill in a lab of its own and reports what happened.", Command: []string{"run", "{drill}"},
-			Questions: []menu.Question{{Name: "drill", Title: "Which drill?", Choices: func() []menu.Choice { return s.listDrills(group) }}}})
 	}
 	machine := menu.Group{Title: "This machine", Entries: []menu.Entry{
 		{Title: "Check what is missing", About: "Tells which drills can't run here, and why.", Command: []string{"doctor"}},
 		{Title: "Clean up", About: "Removes what killed runs left behind.", Command: []string{"gc"}},
 	}}
 	if name == "" {
-		return []menu.Group{start, chosen, machine}
+		return append(s.reasons(), start, machine)
 	}
 	now := s.situation()
-	if c := now.cluster; c != nil && c.Spec.IsReadOnly() {
-		start.Entries = append(start.Entries, menu.Entry{Title: "Allow changes to this cluster", About: "Until now it is read-only. What an operation changes stays.",
-			Command:   []string{"up", name, "--adopt=" + c.Spec.Adopt.Name, "--confirm={confirm}", "--spares={spares}", "--driver=ssh", "--inventory={file}"},
-			Questions: []menu.Question{ask("confirm", "Type the name of the cluster", ""), hostsFile, newHosts}})
-	}
 	start.Entries = append(start.Entries,
-		menu.Entry{Title: "Copy this cluster", About: "Starts a lab with the same members, settings and data. The original is not changed.",
+		menu.Entry{Title: "Copy this lab", About: "Starts a lab with the same members, settings and data. The original is not changed.",
 			Command: []string{"up", "{name}", "--like=" + name}, Questions: []menu.Question{ask("name", "Name of the copy", freeName(name+"-copy", labs))}},
-		menu.Entry{Title: "Remove this cluster", About: "Removes the lab with its data. An adopted cluster is left as it was found.", Command: []string{"down", name},
+		menu.Entry{Title: "Remove this lab", About: "Removes the lab with its data. An adopted cluster is left as it was found.", Command: []string{"down", name},
 			Confirm: "Remove " + name + " with its data?"})
-	return append([]menu.Group{start}, append(s.labGroups(name, now), chosen, machine)...)
+	return slices.Concat(s.reasons(), []menu.Group{start}, s.labGroups(name, now), []menu.Group{machine})
 }
 
 // labGroups are the entries about the chosen lab.
@@ -81,7 +65,7 @@ func (s *chooser) labGroups(name string, now situation) []menu.Group {
 	case now.cluster == nil:
 		block(name + " can't be opened. The entries of State say why.")
 	case now.cluster.Spec.IsReadOnly():
-		block("this cluster is read-only. `Allow changes to this cluster` is in Clusters.",
+		block("this cluster is read-only. Use `Change a cluster`.",
 			"Save a snapshot", "List snapshots", "Delete a snapshot", "Save a backup", "List backups", "Delete a backup", rehearseMove)
 	}
 	return groups
@@ -99,7 +83,7 @@ func unless(possible bool, why string) string {
 
 const (
 	noQuorum = "the cluster has no quorum. `Heal all faults` is in Havoc."
-	noSpare  = "the lab has no spare node. `Set up a cluster` asks for their number."
+	noSpare  = "the lab has no spare node. `Start a lab` asks for their number."
 )
 
 func (s *chooser) stateEntries(name string, now situation) menu.Group {
@@ -107,7 +91,7 @@ func (s *chooser) stateEntries(name string, now situation) menu.Group {
 	member := menu.Question{Name: "member", Title: "Which member?", Choices: same(now.members()), None: "no member is known."}
 	return menu.Group{Title: "State", Entries: []menu.Entry{
 		{Title: "Members, API servers, Pods", About: "Shows the members, and the control plane if there is one.", Command: []string{"status", name}},
-		{Title: "What is wrong?", About: "Reads the hosts and names causes first. It also works while nothing answers.", Command: []string{"doctor", "--cluster=" + name}},
+		{Title: "What is wrong?", About: "Reads the hosts and names causes first. It also works while nothing answers.", Command: []string{"doctor", "--lab=" + name}},
 		{Title: "Log of a member", About: "Prints the end of the log.", Command: []string{"logs", "{member}", on}, Questions: []menu.Question{member}},
 		{Title: "Operations", About: "Lists what was done, rolled back or interrupted.", Command: []string{"operations", on}},
 		{Title: "Console", About: "Opens a shell where etcdctl and kubectl use this cluster.", Command: []string{"shell", name}},

@@ -24,15 +24,15 @@ func Command(a *cli.App) *cobra.Command {
 	var labs int
 	cmd := &cobra.Command{
 		Use:   "class",
-		Short: "Teach a class with the lessons, in the browser",
-		Long: `class prints the address of the teacher's page, and an address and a code for students, who need
-nothing but a browser. All predict what a lesson will show, see it happen, and do its exercises on
-labs of their own. Without --listen, only this machine can open the pages. The class, its names and
-its labs end with Ctrl-C. ` + "`etcdrill help classes`" + ` says how to teach with it.`,
+		Short: "Teach the lessons to a class in the browser",
+		Long: `class prints the address of the teacher's page, plus an address and a join code for students, who only
+need a browser. Everyone predicts what a lesson will show, watches it happen, and does the exercises in
+their own lab. Without --listen, only this machine can open the pages. Ctrl-C ends the class and
+discards its names and labs. ` + "`etcdrill help classes`" + ` explains how to teach with it.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if labs < 0 {
-				return exit.Usagef("--labs: expected a number that is not negative")
+				return exit.Usagef("--labs: expected a non-negative number")
 			}
 			if !cmd.Flags().Changed("labs") {
 				labs = teach.CountLabs()
@@ -40,8 +40,8 @@ its labs end with Ctrl-C. ` + "`etcdrill help classes`" + ` says how to teach wi
 			return serveClass(cmd.Context(), a, listen, outDir, labs)
 		},
 	}
-	cmd.Flags().StringVar(&listen, "listen", "", "serve the class at this `address`, such as 0.0.0.0:8379, also for other machines (default: this machine only)")
-	cmd.Flags().IntVar(&labs, "labs", 0, "let this many students have a lab here at the same time (default: what the memory and the cores of this machine carry)")
+	cmd.Flags().StringVar(&listen, "listen", "", "serve the class on this `address`, such as 0.0.0.0:8379, so that other machines can join (default: this machine only)")
+	cmd.Flags().IntVar(&labs, "labs", 0, "maximum number of student labs running here at once (default: as many as this machine's memory and cores allow)")
 	drills.OutFlag(cmd, &outDir)
 	cmd.AddCommand(joinClass(a))
 	return cmd
@@ -74,19 +74,19 @@ func serveClass(ctx context.Context, a *cli.App, listen, outDir string, labs int
 	for _, l := range found {
 		o.Lessons = append(o.Lessons, class.Lesson{Name: l.Name, Title: l.Title, Level: l.Level(), Minutes: l.Minutes, Exercises: l.Exercises, Skipped: l.Drivers[a.Driver]})
 	}
-	a.Interrupts.Set(cli.Interruption{Changes: true, Cleans: "removing the labs of the class", Left: "Labs may be left.", Next: fmt.Sprintf("`%s` removes them.", a.OnDriver("etcdrill gc"))})
+	a.Interrupts.Set(cli.Interruption{Changes: true, Cleans: "removing the class's labs", Left: "Labs may be left behind.", Next: fmt.Sprintf("`%s` removes them.", a.OnDriver("etcdrill gc"))})
 	c, err := class.Start(o)
 	if err != nil {
-		return (&exit.Error{Code: exit.Trouble, Text: "the class could not be served: " + err.Error(), Err: err}).Advise("--listen ADDRESS takes another address")
+		return (&exit.Error{Code: exit.Trouble, Text: "the class could not be served: " + err.Error(), Err: err}).Advise("choose another address with --listen ADDRESS")
 	}
 	fmt.Fprintf(a.Err, "Teacher:  %s\nStudents: %s   code %s\n", c.URL(), c.Address(), c.Code())
 	if c.IsLocal() {
-		fmt.Fprintln(a.Err, "Only this machine can open the class. `etcdrill class --listen 0.0.0.0` is for a room.")
+		fmt.Fprintln(a.Err, "Only this machine can open the class. To teach a room, run `etcdrill class --listen 0.0.0.0`.")
 	} else {
 		if cli.IsTerminal(os.Stderr) {
 			fmt.Fprint(a.Err, "\n", c.TerminalQR(), "\n")
 		}
-		fmt.Fprintln(a.Err, "The teacher's address is a key: keep it to yourself. Everything is sent without encryption.")
+		fmt.Fprintln(a.Err, "The teacher's address works like a password, so keep it to yourself. Traffic is not encrypted.")
 	}
 	fmt.Fprintf(a.Err, "%s can have a lab here at the same time. The class ends when you press Ctrl-C.\n\n", lab.Counted(labs, "student"))
 	err = a.Print(map[string]string{"url": c.URL(), "students_url": c.JoinURL(), "code": c.Code(), "token_file": c.TokenFile()}, func() {})

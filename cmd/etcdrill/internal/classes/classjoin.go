@@ -45,7 +45,7 @@ code are on the teacher's screen.`,
 				}
 				if *q.value == "" {
 					if !cli.IsTerminal(os.Stdin) {
-						return exit.Usagef("class join: expected --code and --name, because there is no terminal to ask on")
+						return exit.Usagef("class join: expected --code and --name, because there is no terminal to prompt on")
 					}
 					fmt.Fprint(a.Err, q.text)
 					line, err := in.ReadString('\n')
@@ -62,8 +62,8 @@ code are on the teacher's screen.`,
 			return attend(cmd.Context(), a, student)
 		},
 	}
-	cmd.Flags().StringVar(&code, "code", "", "join with this code (default: that of the address, or a question)")
-	cmd.Flags().StringVar(&name, "name", "", "join with this name (default: a question)")
+	cmd.Flags().StringVar(&code, "code", "", "class code (default: taken from the address, or prompted for)")
+	cmd.Flags().StringVar(&name, "name", "", "your name in the class (default: prompted for)")
 	return cmd
 }
 
@@ -103,14 +103,14 @@ func (t *task) end() {
 
 // attend follows a class until it ends.
 func attend(ctx context.Context, a *cli.App, student *class.Client) error {
-	a.Say("You are in. The lesson is shown here when the teacher starts it.")
+	a.Say("You're in. The lesson will appear here when the teacher starts it.")
 	t := &attendance{app: a, student: student}
 	err := student.Follow(ctx, func(s class.State) { t.take(ctx, s) })
 	t.question.end()
 	t.exercise.end()
 	t.steps.end()
 	if err != nil && ctx.Err() == nil {
-		return (&exit.Error{Code: exit.Trouble, Text: "the class can't be followed any more: " + err.Error(), Err: err}).Advise("Join it again to keep following it.")
+		return (&exit.Error{Code: exit.Trouble, Text: "can no longer follow the class: " + err.Error(), Err: err}).Advise("Rejoin the class to keep following it.")
 	}
 	if ctx.Err() == nil {
 		a.Say("The class has ended.")
@@ -174,7 +174,7 @@ func (t *attendance) followSteps(ctx context.Context, run int) {
 		}
 	})
 	if err != nil && !errors.Is(err, context.Canceled) {
-		t.app.Say("The steps can't be followed any more: %s", err)
+		t.app.Say("Can no longer follow the steps: %s", err)
 	}
 }
 

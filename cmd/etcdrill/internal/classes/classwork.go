@@ -31,12 +31,12 @@ func workInClass(ctx context.Context, a *cli.App, drv lab.Driver, dir string, x 
 func (t *attendance) workInTerminal(ctx context.Context, x class.Exercise) {
 	d, err := teach.ExerciseDrill(t.app.Parts.Catalog, x)
 	if err != nil {
-		t.app.Say("The exercise is not possible here: %s. The browser has it: open the address of the class.", err)
+		t.app.Say("The exercise can't run here: %s. To do it in the browser, open the class address.", err)
 		return
 	}
 	drv, err := t.app.OpenNew()
 	if err != nil {
-		t.app.Say("The exercise is not possible here: %s", err)
+		t.app.Say("The exercise can't run here: %s", err)
 		return
 	}
 	how := reports.Terminal(os.Stderr, os.Getenv)
@@ -54,8 +54,8 @@ func (t *attendance) workInTerminal(ctx context.Context, x class.Exercise) {
 			return said
 		}
 	}
-	console.Also = map[string]func() string{"stuck": setStuck(true, "The teacher knows. Type `continue` when you can continue."), "continue": setStuck(false, "The teacher knows.")}
-	t.app.Say("\nThe next problem is for you. Type `stuck` if you need the teacher.")
+	console.Also = map[string]func() string{"stuck": setStuck(true, "The teacher has been notified. Type `continue` once you're unstuck."), "continue": setStuck(false, "The teacher knows.")}
+	t.app.Say("\nThe next problem is yours to solve. Type `stuck` if you need the teacher.")
 	b := &drills.Batch{App: t.app, Driver: drv, Out: drills.RunsDir(), Keep: engine.KeepNever, HandOver: func(ctx context.Context, x *engine.Exercise) error {
 		reporting := beginTask(ctx, func(ctx context.Context) { t.reportProgress(ctx, page) })
 		defer reporting.end()
@@ -78,7 +78,7 @@ func (t *attendance) workInTerminal(ctx context.Context, x class.Exercise) {
 // report tells the teacher's board how far the student is.
 func (t *attendance) report(ctx context.Context, p class.Progress) {
 	if err := t.student.Report(ctx, p); err != nil && ctx.Err() == nil {
-		t.app.Say("The teacher's board could not be told: %s", err)
+		t.app.Say("Could not update the teacher's board: %s", err)
 	}
 }
 

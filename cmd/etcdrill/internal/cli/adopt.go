@@ -67,14 +67,14 @@ func (a *Adoption) Spec(s *lab.Spec) error {
 	if err := s.Adopt.Valid(); err != nil {
 		return exit.Usagef("%s", err)
 	}
-	return askPassword(s.Adopt)
+	return askPassword(s.Adopt, "--adopt-")
 }
 
 // TakeOver is the command that allows changes to a cluster that was adopted read-only; empty for any other
 // lab.
 func TakeOver(c *lab.Cluster) string {
 	adopted := c.Spec.Adopt
-	if adopted == nil || !adopted.ReadOnly() {
+	if adopted == nil || !adopted.ReadOnly() || c.Spec.IsDirect() {
 		return ""
 	}
 	argv := []string{"etcdrill", "up", c.ID}
@@ -90,13 +90,13 @@ func TakeOver(c *lab.Cluster) string {
 }
 
 // askPassword reads the password of the user of an adopted cluster from the terminal, unless a
-// file has it.
-func askPassword(a *lab.Adopt) error {
+// file has it. prefix is that of the flags.
+func askPassword(a *lab.Adopt, prefix string) error {
 	if a.User == "" || a.PasswordFile != "" || a.Password != "" {
 		return nil
 	}
 	if !IsTerminal(os.Stdin) {
-		return exit.Usagef("--adopt-user %s: there is no terminal to ask for the password", a.User).Advise("--adopt-password-file FILE reads it from a file")
+		return exit.Usagef("%suser %s: there is no terminal to ask for the password", prefix, a.User).Advise("%spassword-file FILE reads it from a file", prefix)
 	}
 	fmt.Fprintf(os.Stderr, "Password of %s on %s: ", a.User, a.Name)
 	password, err := term.ReadPassword(os.Stdin.Fd())

@@ -41,7 +41,7 @@ func Judged(what string, err error) error {
 	case errors.As(err, &loss):
 		e.Code = exit.Usage
 	case errors.As(err, &unknown):
-		e.Code, e.Hint = exit.Usage, "`etcdrill up --spares 3` makes a lab with three nodes more"
+		e.Code, e.Hint = exit.Usage, "a new member needs a host without etcd: one of the inventory, or in a lab a spare (`etcdrill up --spares 3`)"
 	case errors.As(err, new(*etcd.ForeignKeyError)):
 		e.Code = exit.Usage
 	case lab.VerdictOf(err) == lab.Fail:
@@ -65,6 +65,9 @@ type App struct {
 	Root       *cobra.Command
 	NewRoot    func(*App) *cobra.Command // makes all commands
 	Interrupts *interrupts
+	Args       []string       // as they were typed
+	Command    *cobra.Command // that runs
+	Existing   *Existing      // nil: no command works on an existing cluster directly
 
 	Opened *lab.Cluster    // the lab that all commands use; nil: the one that is named
 	record func(lab.Event) // also gets what steps and operations do; may be nil

@@ -43,7 +43,7 @@ func (a *App) askYes(question string) bool {
 
 // ConfirmChange asks before an adopted cluster is changed for good.
 func (a *App) ConfirmChange(e *lab.Env, what string) error {
-	if !e.Spec.IsAdopted() {
+	if !e.Spec.IsAdopted() || e.Spec.IsDirect() { // which was confirmed by a code
 		return nil
 	}
 	if a.Confirm(fmt.Sprintf("%s changes the cluster %s for good. Continue?", what, e.Spec.Adopt.Name), false) != nil {

@@ -34,6 +34,9 @@ func (a *App) WithDriverOf(lab string) (*App, error) {
 // CopyLab copies a lab for labs of a driver, and says on standard error what it has copied. No
 // name means the only lab that there is.
 func (a *App) CopyLab(ctx context.Context, name string, to lab.Driver, o rehearsal.Options) (*rehearsal.Copy, error) {
+	if _, err := a.Site(ctx, name); err != nil { // while --driver is still that of the copy
+		return nil, err
+	}
 	from, err := a.WithDriverOf(name)
 	if err != nil {
 		return nil, err
@@ -44,10 +47,10 @@ func (a *App) CopyLab(ctx context.Context, name string, to lab.Driver, o rehears
 	}
 	c, err := rehearsal.Take(ctx, e, o)
 	if err = errors.Join(err, done()); err != nil {
-		return nil, Judged("copy of "+e.ID, err)
+		return nil, Judged("copy of "+e.Title(), err)
 	}
 	c.Fit(ctx, to)
-	a.Say("copied %s: %s", e.ID, c.Describe())
+	a.Say("copied %s: %s", e.Title(), c.Describe())
 	for _, n := range c.Notes {
 		a.Say("%s", n)
 	}
@@ -86,7 +89,7 @@ func NoLab(left []lab.FoundLab, args []string) error {
 	ids := LabNames(left)
 	switch {
 	case len(ids) == 0:
-		return (&exit.Error{Code: exit.Usage, Text: "there is no lab", Err: ErrNoLab}).Advise("`etcdrill up` makes one")
+		return (&exit.Error{Code: exit.Usage, Text: "there is no lab", Err: ErrNoLab}).Advise("`etcdrill up` makes one. For an existing cluster, add --inventory FILE")
 	case len(args) > 0:
 		return &exit.Error{Code: exit.Usage, Text: fmt.Sprintf("there is no lab %q%s: there is %s", args[0], drill.SuggestWord(args[0], ids), strings.Join(ids, ", ")), Err: ErrNoLab}
 	}
@@ -98,6 +101,12 @@ func NoLab(left []lab.FoundLab, args []string) error {
 func (a *App) Cluster(ctx context.Context, name string) (*lab.Cluster, error) {
 	if a.Opened != nil {
 		return a.Opened, nil
+	}
+	if site, err := a.Site(ctx, name); err != nil {
+		return nil, err
+	} else if site != nil {
+		a.Interrupts.Set(Temporary)
+		return site.Read(ctx)
 	}
 	drv, err := a.OpenFor(name)
 	if err != nil {

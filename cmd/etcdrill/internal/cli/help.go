@@ -21,7 +21,7 @@ const (
 	KubeFlags  = "Flags for Kubernetes"
 	SshFlags   = "Flags for ssh hosts"
 	EmptyFlags = "Flags for a restore on other machines"
-	adoptFlags = "Flags for clusters that exist already (ssh hosts)"
+	adoptFlags = "Flags for drills on an existing cluster (ssh hosts)"
 )
 
 // GroupFlag puts a flag under a heading.
@@ -70,11 +70,11 @@ func PrintUsage(c *cobra.Command) error {
 			flags[heading] = append(flags[heading], f)
 		}
 	})
-	for _, heading := range []string{"Flags", KubeFlags, EmptyFlags, SshFlags, adoptFlags} {
+	for _, heading := range []string{"Flags", KubeFlags, ExistingFlags, EmptyFlags, SshFlags, adoptFlags} {
 		printFlags(w, heading, flags[heading])
 	}
 	if c.HasParent() {
-		fmt.Fprintf(w, "\nFlags of all commands, such as --driver and -o: %s --help\n", c.Root().Name())
+		fmt.Fprintf(w, "\nFlags of all commands, such as --driver and -o: %s help all\n", c.Root().Name())
 	}
 	if !c.HasParent() {
 		fmt.Fprintf(w, "\nMore about a command or a topic: %s help NAME\n", c.Name())
@@ -110,7 +110,7 @@ func printCommands(w io.Writer, c *cobra.Command) {
 		other = "Other commands:"
 	}
 	list(other, func(sub *cobra.Command) bool { return sub.GroupID == "" && sub.IsAvailableCommand() })
-	list("Help topics:", func(sub *cobra.Command) bool { return sub.IsAdditionalHelpTopicCommand() })
+	list("Help topics:", func(sub *cobra.Command) bool { return sub.IsAdditionalHelpTopicCommand() && !sub.Hidden })
 }
 
 // printFlags lists flags under a heading; nothing without any.

@@ -68,8 +68,8 @@ func (a *App) Say(format string, args ...any) {
 	}
 }
 
-// tell prints what a single step does. Commands are for --verbose.
-func (a *App) tell(e lab.Event) {
+// Tell prints what a single step does. Commands are for --verbose.
+func (a *App) Tell(e lab.Event) {
 	if a.record != nil {
 		a.record(e)
 	}
@@ -87,7 +87,7 @@ func (a *App) tell(e lab.Event) {
 	case lab.EventHealed:
 		a.Say("healed: %s  (%.2fs)", e.Text, e.Seconds)
 	case lab.EventNote, lab.EventProgress:
-		a.Say("%s", strings.TrimPrefix(e.Host+": "+e.Text, ": "))
+		a.Say("%s", lab.Printable(a.Retarget(strings.TrimPrefix(e.Host+": "+e.Text, ": "))))
 	}
 }
 
@@ -124,7 +124,7 @@ func PrintError(stdout, stderr io.Writer, asJSON bool, err error, word func(stri
 			return out.Code
 		}
 	}
-	fmt.Fprintf(stderr, "%s: %s\n", out.Verdict, out.Error)
+	fmt.Fprintf(stderr, "%s: %s\n", out.Verdict, lab.Printable(out.Error))
 	if out.Hint != "" {
 		fmt.Fprintf(stderr, "hint: %s\n", out.Hint)
 	}

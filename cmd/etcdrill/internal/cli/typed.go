@@ -141,6 +141,8 @@ func WrongArguments(c *cobra.Command, args []string) *exit.Error {
 		return exit.Usagef("%s takes one argument, got %s", name, given).Advise("several values are one argument: %s %s", c.CommandPath(), strings.Join(args, ","))
 	case takes != "":
 		return exit.Usagef("%s takes %s, got %s", name, takes, given).Advise("%s", help)
+	case c.Flags().Lookup("cacert") != nil && len(args) > 1:
+		return exit.Usagef("%s takes no argument, got %s", name, given).Advise("if these are hosts, list them in a file, one per line: %s --inventory FILE", c.CommandPath())
 	case c.Flags().Lookup("lab") != nil && len(args) == 1 && c.Flags().Lookup("for") == nil:
 		return exit.Usagef("%s takes no argument, got %s", name, given).Advise("`%s --lab %s` names the lab", c.CommandPath(), given)
 	default:

@@ -95,7 +95,7 @@ func (a commands) keepLive(ctx context.Context) {
 		return
 	}
 	a.Interrupts.Set(cli.Interruption{Changes: true}) // what was done stays
-	fmt.Fprintln(a.Err, "The live page stays until you press Ctrl-C.")
+	fmt.Fprintln(a.Err, "The live page stays up until you press Ctrl-C.")
 	<-ctx.Done()
 }
 
@@ -131,7 +131,7 @@ func (a commands) askFirst(terminal, page engine.Ask) engine.Ask {
 
 // OutFlag says where the records of runs go.
 func OutFlag(cmd *cobra.Command, dir *string) {
-	cmd.Flags().StringVar(dir, "out", RunsDir(), "write reports below this `dir`; $ETCDRILL_OUT")
+	cmd.Flags().StringVar(dir, "out", RunsDir(), "write reports under this `dir`; $ETCDRILL_OUT")
 }
 
 // RunsDir is where the records of runs go if no flag says so.
@@ -209,7 +209,7 @@ func (b *Batch) run(ctx context.Context, work []Job, parallel int) error {
 // Interruption says what an interrupt does to drills. Labs are removed, unless they are kept or
 // a cluster that was there before.
 func (b *Batch) Interruption(work []Job) cli.Interruption {
-	out := cli.Interruption{Changes: true, Cleans: "healing faults and removing the lab", Left: "Faults may be active, and the lab may be left.",
+	out := cli.Interruption{Changes: true, Cleans: "healing faults and removing the lab", Left: "Faults may still be active, and the lab may be left behind.",
 		Next: fmt.Sprintf("`%s` heals and removes them.", b.App.OnDriver("etcdrill gc"))}
 	adopts := slices.ContainsFunc(work, func(j Job) bool { return j.Drill.Cluster.IsAdopted() })
 	if b.Keep != engine.KeepNever || adopts {

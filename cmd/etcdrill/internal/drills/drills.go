@@ -72,12 +72,26 @@ func find(name string) (source, error) {
 	}
 	text, err := lab.ReadInput(name, lab.MaxYAML)
 	if errors.Is(err, fs.ErrNotExist) && !isFile {
-		return source{}, exit.Usagef("no drill and no file is named %q%s", name, drill.SuggestWord(name, drillNames())).Advise("`etcdrill list` shows the drills")
+		return source{}, explainUnknown(name)
 	}
 	if err != nil {
 		return source{}, exit.Usagef("%s", err)
 	}
 	return source{name, text}, nil
+}
+
+// explainUnknown points to the drills that have a word in their name, those for beginners first.
+func explainUnknown(name string) error {
+	var alike []string
+	for _, other := range slices.Concat(first, drillNames()) {
+		if slices.Contains(strings.Split(other, "-"), strings.ToLower(name)) && !slices.Contains(alike, other) {
+			alike = append(alike, other)
+		}
+	}
+	if len(alike) > 0 {
+		return exit.Usagef("no drill and no file is named %q. Did you mean %s?", name, lab.JoinFirst(alike, 3)).Advise("`etcdrill list %s` shows their titles", strings.ToLower(name))
+	}
+	return exit.Usagef("no drill and no file is named %q%s", name, drill.SuggestWord(name, drillNames())).Advise("`etcdrill list` shows the drills")
 }
 
 // Choose finds and parses what was chosen. Every problem of every file is in

@@ -29,11 +29,11 @@ func (l listed) Level() string {
 func (a commands) lessons() *cobra.Command {
 	return &cobra.Command{
 		Use:   "lessons",
-		Short: "List lessons about etcd, in order",
-		Long: `lessons lists drills for people who learn etcd, in the order in which they build on each other.
-A lesson asks what will happen, does it, and shows what was measured. Some end with an exercise:
-a problem that you solve yourself. On a terminal and with --live it waits for you; elsewhere, and
-with --quiet, it runs by itself.`,
+		Short: "List the etcd lessons in order",
+		Long: `lessons lists the drills for learning etcd, in the order in which they build on each other.
+A lesson asks you what will happen, runs the steps, and shows what was measured. Some end with an
+exercise for you to solve. In a terminal or with --live, a lesson waits for you; otherwise, or
+with --quiet, it runs unattended.`,
 		Example: "  etcdrill lessons\n  etcdrill run lesson-01",
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

@@ -26,11 +26,11 @@ var first = []string{"leader-kill", "put-get", "quorum-loss", "total-loss-restor
 
 func (a commands) list() *cobra.Command {
 	var tags []string
-	var wide, names bool
+	var wide, names, all bool
 	cmd := &cobra.Command{
 		Use:   "list [GROUP|WORD...]",
 		Short: "List drills, by group or by words of their titles",
-		Long: `list shows the drills that run with --driver. Arguments choose a group, or drills with
+		Long: `list shows the groups of drills, and where to start. Arguments choose a group, or the drills with
 all these words in their name, title or tags. ` + "`etcdrill list steps`" + ` lists every
 action, fault and check with its arguments.`,
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
@@ -64,13 +64,16 @@ action, fault and check with its arguments.`,
 					}
 				case wide:
 					writeWide(a.Out, found)
+				case len(args)+len(tags) == 0 && !all:
+					a.writeGroups(found)
 				default:
-					a.writeList(found, len(args)+len(tags) == 0, cli.TerminalWidth(os.Stdout, cli.HelpWidth))
+					a.writeList(found, cli.TerminalWidth(os.Stdout, cli.HelpWidth))
 				}
 			})
 		},
 	}
 	cmd.Flags().StringSliceVar(&tags, "tag", nil, "list only drills with this tag")
+	cmd.Flags().BoolVar(&all, "all", false, "list every drill")
 	cmd.Flags().BoolVar(&wide, "wide", false, "also print tags, and whether each driver can run the drill")
 	cmd.Flags().BoolVar(&names, "names", false, "print only names")
 	return cmd
@@ -143,9 +146,8 @@ func matches(d *lab.Drill, f scenarios.File, words []string) bool {
 	return !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(text, strings.ToLower(w)) })
 }
 
-// writeList writes drills by group. It ends with what fits on one screen: how many can't run here,
-// and, if all drills are listed, those to start with.
-func (a commands) writeList(found []listed, all bool, width int) {
+// writeList writes drills by group. It ends with how many can't run here.
+func (a commands) writeList(found []listed, width int) {
 	column := 28
 	if width > 100 {
 		for _, l := range found {
@@ -170,10 +172,18 @@ func (a commands) writeList(found []listed, all bool, width int) {
 		fmt.Fprintln(a.Out)
 		cli.WrapColumns(a.Out, width, "", 0, text)
 	}
-	if !all {
-		return
+}
+
+// writeGroups fits one screen: the groups, and the drills to start with.
+func (a commands) writeGroups(found []listed) {
+	const column, width = 22, cli.HelpWidth
+	var groups []string
+	for _, group := range ListGroups() {
+		groups = append(groups, fmt.Sprintf("%s\x00(%d)", group, len(slices.DeleteFunc(slices.Clone(found), func(l listed) bool { return l.Group != group }))))
 	}
-	fmt.Fprintf(a.Out, "\n%d drills. Start with:\n", len(found))
+	var wrapped strings.Builder
+	cli.WrapColumns(&wrapped, width, "", 2, strings.Join(groups, ", "))
+	fmt.Fprintf(a.Out, "%d drills in these groups:\n%s\nStart with:\n", len(found), strings.ReplaceAll(wrapped.String(), "\x00", " "))
 	for _, name := range first {
 		for _, l := range found {
 			if l.Name == name {
@@ -185,8 +195,13 @@ func (a commands) writeList(found []listed, all bool, width int) {
 	if skipped := slices.ContainsFunc(found, func(l listed) bool { return l.Name == first[0] && l.Drivers[a.Driver] != "" }); skipped {
 		run += " --driver " + local.Name
 	}
-	fmt.Fprintln(a.Out, "To run one:", run)
-	fmt.Fprintln(a.Out, "To learn etcd step by step: etcdrill lessons")
+	fmt.Fprintf(a.Out, `
+To run one:                 %s
+To list a group:            etcdrill list quorum
+To search:                  etcdrill list disk full
+To list all:                etcdrill list --all
+To learn etcd step by step: etcdrill lessons
+`, run)
 }
 
 // markOf is what stands before the name of a drill: a dash if the driver can't run it.

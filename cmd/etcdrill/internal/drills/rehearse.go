@@ -19,10 +19,10 @@ func (a commands) rehearse() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rehearse FILE",
 		Short: "Test a snapshot file by restoring it in a lab",
-		Long: `rehearse verifies the file, restores it as a cluster in a lab, and compares every key
-and value. Then the members must agree and accept a write. The file is only read.
-FILE may be compressed or an archive, as k3s, RKE2, OpenShift, kOps, k0s and etcd-druid
-make them. With --store, FILE is the name or label of a snapshot there, or latest.`,
+		Long: `rehearse verifies the file, restores it into a lab cluster, and compares every key
+and value. The members must then agree and accept a write. The file is never modified.
+FILE may be compressed or an archive, as created by k3s, RKE2, OpenShift, kOps, k0s and
+etcd-druid. With --store, FILE is the name or label of a snapshot in the store, or latest.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			asJSON, err := a.JSON()
@@ -59,9 +59,9 @@ make them. With --store, FILE is the name or label of a snapshot there, or lates
 			ended := b.run(cmd.Context(), []Job{{Drill: drills[0], Seed: cli.AnySeed()}}, 1)
 			after, _, err := lab.HashFile(f.From)
 			if err != nil || after != before {
-				return errors.Join(ended, err, fmt.Errorf("%s is not what it was: SHA-256 %s before, %s now", args[0], before, after))
+				return errors.Join(ended, err, fmt.Errorf("%s has changed: SHA-256 %s before, %s now", args[0], before, after))
 			}
-			fmt.Fprintf(a.Err, "%s is as it was, SHA-256 %s\n", args[0], before)
+			fmt.Fprintf(a.Err, "%s is unchanged, SHA-256 %s\n", args[0], before)
 			for _, r := range b.reports {
 				for _, s := range r.Steps {
 					if s.Name == "restore" && s.Verdict == lab.Pass {

@@ -16,7 +16,7 @@ import (
 func (a commands) report() *cobra.Command {
 	return &cobra.Command{
 		Use:   "report [RUN-DIRECTORY]",
-		Short: "Compute the report of a saved run again",
+		Short: "Regenerate the report of a saved run",
 		Args:  cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			dir := filepath.Join("etcdrill-runs", "latest")
@@ -24,7 +24,7 @@ func (a commands) report() *cobra.Command {
 				dir = args[0]
 			}
 			if _, err := os.Stat(filepath.Join(dir, "events.ndjson")); errors.Is(err, fs.ErrNotExist) {
-				return exit.Usagef("%s is no record of a run: it has no events.ndjson", dir)
+				return exit.Usagef("%s is not a saved run: it has no events.ndjson", dir)
 			}
 			run := a.Parts.ReadRun(dir)
 			r, err := run.Judge(cmd.Context())

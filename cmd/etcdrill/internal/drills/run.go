@@ -40,10 +40,10 @@ func (a commands) run() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "run NAME|FILE...",
 		Short: "Run drills and report what happened",
-		Long: `run prints each step on standard error and the result on standard output. It
-exits with 0 if all drills passed, 1 if an expectation or a check failed, 2 for
-wrong usage, 3 for an error or if nothing ran, 4 if the result is inconclusive,
-5 if something was left behind, and 130 if it was interrupted.`,
+		Long: `run prints each step to stderr and the result to stdout. It exits with 0 if all
+drills passed, 1 if an expectation or a check failed, 2 on a usage error, 3 on an
+error or if nothing ran, 4 if the result is inconclusive, 5 if something was
+left behind, and 130 if it was interrupted.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			asJSON, err := a.JSON()
 			if err != nil {
@@ -96,7 +96,7 @@ wrong usage, 3 for an error or if nothing ran, 4 if the result is inconclusive,
 				return exit.Usagef("--listen: expected --live as well")
 			}
 			if isLive && len(work) != 1 {
-				return exit.Usagef("--live: expected one drill, and one run of it")
+				return exit.Usagef("--live: expected one drill and a single run")
 			}
 			b := &Batch{App: a.App, Driver: drv, Out: outDir, Keep: engine.Keep(keep), Quiet: a.Quiet || parallel > 1 || asJSON, Many: len(work) > 1, Json: asJSON, failFast: failFast}
 			if isLive {
@@ -124,14 +124,14 @@ wrong usage, 3 for an error or if nothing ran, 4 if the result is inconclusive,
 	f.Uint64Var(&seed, "seed", 0, "repeat the random choices of an earlier run")
 	f.StringVar(&keep, "keep", "never", "keep the lab: never, on-failure or always")
 	cli.EtcdFlag(cmd, &etcd)
-	f.StringVar(&etcdDir, "etcd-dir", "", "run the etcd, etcdctl and etcdutl of this directory")
-	_ = f.MarkDeprecated("etcd-dir", "use --etcd, which takes releases as well")
-	f.BoolVar(&dry, "dry-run", false, "print what would be done, as etcdrill plan does")
-	f.IntVar(&parallel, "parallel", 1, "run this many drills side by side")
+	f.StringVar(&etcdDir, "etcd-dir", "", "use the etcd, etcdctl and etcdutl binaries in this directory")
+	_ = f.MarkDeprecated("etcd-dir", "use --etcd, which also accepts versions")
+	f.BoolVar(&dry, "dry-run", false, "print what would be done, like etcdrill plan")
+	f.IntVar(&parallel, "parallel", 1, "run this many drills in parallel")
 	f.IntVar(&times, "times", 1, "run each drill this many times")
-	f.IntVar(&slow, "slow", 1, "for slow hosts: make all times this many times longer, and the load lighter")
+	f.IntVar(&slow, "slow", 1, "for slow hosts: multiply all durations by this factor and lighten the load")
 	f.BoolVar(&failFast, "fail-fast", false, "stop after the first drill that doesn't pass")
-	f.BoolVar(&isLive, "live", false, "show the run in the browser while it happens, and its report afterwards, until Ctrl-C")
+	f.BoolVar(&isLive, "live", false, "show the run live in the browser, then its report, until Ctrl-C")
 	cli.ListenFlag(cmd, &listen)
 	return cmd
 }

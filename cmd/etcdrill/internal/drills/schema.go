@@ -11,7 +11,7 @@ import (
 func (a commands) schema() *cobra.Command {
 	return &cobra.Command{
 		Use:   "schema",
-		Short: "Print the JSON schema of drill files, for editors",
+		Short: "Print the JSON schema of drill files for your editor",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			e := json.NewEncoder(a.Out)

@@ -34,11 +34,11 @@ func Command(a *cli.App) *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "hunt [DIRECTORY...]",
-		Short: "Look for unknown bugs of etcd with random drills",
-		Long: `hunt runs random drills until the time is over. What it finds is repeated, and the
-drill is made as small as possible. A hunt that was interrupted continues if it is
-started again with the same --out. With directories, the report also has the
-results of the hunts there.
+		Short: "Hunt for unknown etcd bugs with random drills",
+		Long: `hunt runs random drills until the time is up. It reproduces each finding and
+shrinks the drill as far as possible. To resume an interrupted hunt, run it again
+with the same --out. If you pass directories, the report also includes the
+results of the hunts in them.
 
 With --store, several machines hunt together. --on kubernetes starts them.`,
 	}
@@ -49,7 +49,7 @@ With --store, several machines hunt together. --on kubernetes starts them.`,
 		case h.Parallel < 1:
 			return exit.Usagef("--parallel: expected at least 1")
 		case h.Worker < 0:
-			return exit.Usagef("--worker: expected a number from 0 on")
+			return exit.Usagef("--worker: expected a non-negative number")
 		case until != "":
 			var err error
 			if end, err = time.Parse(time.RFC3339, until); err != nil {
@@ -85,14 +85,14 @@ With --store, several machines hunt together. --on kubernetes starts them.`,
 		return cmp.Or(failed, h.Close())
 	}
 	f := cmd.Flags()
-	f.DurationVar(&limit, "for", 30*time.Minute, "run drills for this `time`; 0s only writes the report")
+	f.DurationVar(&limit, "for", 30*time.Minute, "run drills for this much `time`; 0s only writes the report")
 	f.StringVar(&until, "until", "", "run drills until this `time` instead, such as 2027-01-31T18:00:00Z")
 	f.Uint64Var(&first, "seed", 1, "first seed")
-	f.IntVar(&h.Parallel, "parallel", max(1, runtime.NumCPU()/2), "run this many drills side by side")
-	f.StringVar(&upgradeTo, "upgrade-to", "", "let some drills upgrade to this `release` (default for etcd 3.6: the embedded one)")
+	f.IntVar(&h.Parallel, "parallel", max(1, runtime.NumCPU()/2), "run this many drills in parallel")
+	f.StringVar(&upgradeTo, "upgrade-to", "", "let some drills upgrade to this `release` (default for etcd 3.6: the embedded version)")
 	f.StringVar(&h.Out, "out", "etcdrill-hunt", "keep results in this `dir`")
-	f.StringVar(&store, "store", "", "share results with other machines in this `store`: a directory, or s3://BUCKET/PREFIX?endpoint=URL")
-	f.IntVar(&h.Worker, "worker", 0, fmt.Sprintf("be this machine of several: its seeds begin `N` x %d after --seed, and findings don't change the exit code", hunt.Block))
+	f.StringVar(&store, "store", "", "share results with other machines through this `store`: a directory, or s3://BUCKET/PREFIX?endpoint=URL")
+	f.IntVar(&h.Worker, "worker", 0, fmt.Sprintf("run as one of several workers: seeds start `N` x %d after --seed, and findings don't affect the exit code", hunt.Block))
 	podFlags(f, &many, &dry)
 	cli.EtcdFlag(cmd, &h.Etcd)
 	return cmd
@@ -126,14 +126,14 @@ func printSummary(out io.Writer, h *hunt.Coordinator, s hunt.Summary) {
 }
 
 func podFlags(f *pflag.FlagSet, m *hunt.Pods, dry *bool) {
-	f.StringVar(&m.On, "on", "", "run the drills on `"+hunt.OnKubernetes+"`, in Pods that a Job starts")
-	f.StringVar(&m.Context, "context", "", "use the cluster of this `context` of your kubeconfig")
-	f.StringVar(&m.Kubeconfig, "kubeconfig", "", "`file` with the context (default: $KUBECONFIG, then ~/.kube/config)")
-	f.StringVar(&m.Namespace, "namespace", "", "create the Job in this `namespace` (default: that of the context)")
-	f.IntVar(&m.Workers, "workers", 1, "start this many Pods. Each has two processors for each drill that --parallel allows")
-	f.StringVar(&m.Memory, "memory", "1Gi", "`size` of the memory for each drill that runs side by side")
-	f.StringVar(&m.Image, "image", "", "container `image` of the Pods (default: "+hunt.Images+" of this release)")
-	f.BoolVar(dry, "dry-run", false, "print what would be created in the cluster, and create nothing")
+	f.StringVar(&m.On, "on", "", "run the drills on `"+hunt.OnKubernetes+"`, in the Pods of a Job")
+	f.StringVar(&m.Context, "context", "", "kubeconfig `context` to use")
+	f.StringVar(&m.Kubeconfig, "kubeconfig", "", "kubeconfig `file` (default: $KUBECONFIG, then ~/.kube/config)")
+	f.StringVar(&m.Namespace, "namespace", "", "create the Job in this `namespace` (default: the context's namespace)")
+	f.IntVar(&m.Workers, "workers", 1, "number of Pods to start; each gets two CPUs per drill that --parallel allows")
+	f.StringVar(&m.Memory, "memory", "1Gi", "memory `size` for each parallel drill")
+	f.StringVar(&m.Image, "image", "", "container `image` for the Pods (default: "+hunt.Images+" of this release)")
+	f.BoolVar(dry, "dry-run", false, "print what would be created in the cluster without creating it")
 	for _, name := range []string{"on", "context", "kubeconfig", "namespace", "workers", "memory", "image", "dry-run"} {
 		cli.GroupFlag(f.Lookup(name), cli.KubeFlags)
 	}
@@ -143,12 +143,12 @@ func podFlags(f *pflag.FlagSet, m *hunt.Pods, dry *bool) {
 func runHunt(ctx context.Context, a *cli.App, h *hunt.Coordinator, pods *hunt.Pods, end time.Time) error {
 	var failed error
 	if pods.On == "" {
-		a.Interrupts.Set(cli.Interruption{Changes: true, Cleans: "healing faults and removing the labs", Left: "Faults may be active, and labs may be left.",
+		a.Interrupts.Set(cli.Interruption{Changes: true, Cleans: "healing faults and removing the labs", Left: "Faults may still be active, and labs may be left behind.",
 			Next: fmt.Sprintf("`%s` heals and removes them.", a.OnDriver("etcdrill gc"))})
 		failed = h.Search(ctx, end)
 	} else {
-		a.Interrupts.Set(cli.Interruption{Changes: true, Cleans: "removing the Job " + pods.Name(), Left: "The Job may be left.",
-			Next: fmt.Sprintf("`%s` removes it, and the same command continues it.", pods.RemoveCommand())})
+		a.Interrupts.Set(cli.Interruption{Changes: true, Cleans: "removing the Job " + pods.Name(), Left: "The Job may be left behind.",
+			Next: fmt.Sprintf("`%s` removes it; rerunning the same command resumes it.", pods.RemoveCommand())})
 		if err := pods.Start(ctx, h); err != nil {
 			return err
 		}

@@ -65,7 +65,7 @@ func parseAct(a *cli.App, words []string) (cmd *cobra.Command, call labCall, err
 	case kind == "do" && (name == "put" || name == "get"):
 		call = newStepCall(a, flags, kind, name, a.Parts.Catalog.Do[name]())
 	default:
-		return cmd, nil, exit.Usagef("%s: the page can break, heal, check, put and get", cli.CommandName(cmd))
+		return cmd, nil, exit.Usagef("%s: the page only supports break, heal, check, put and get", cli.CommandName(cmd))
 	}
 	for _, arg := range args {
 		flag, _, _ := strings.Cut(strings.TrimPrefix(arg, "--"), "=")

@@ -26,9 +26,9 @@ import (
 func (a commands) exec() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "exec [MEMBER] COMMAND [ARG...]",
-		Short: "Run a command on the host of a member, such as etcdctl",
-		Long: `exec runs a command where the member runs, with the settings that etcdctl needs to
-reach it. Without a member it takes the first one that answers.`,
+		Short: "Run a command, such as etcdctl, on a member's host",
+		Long: `exec runs a command on a member's host, with the settings etcdctl needs to reach
+that member. If you don't name a member, it uses the first one that responds.`,
 		Args:              cobra.MinimumNArgs(1),
 		ValidArgsFunction: a.CompleteNodes,
 	}
@@ -84,7 +84,7 @@ func (a commands) findExecNode(ctx context.Context, c *lab.Cluster, args []strin
 		return nil, nil, exit.Usagef("exec: expected a command, such as etcdctl member list")
 	}
 	if m != nil && strings.HasPrefix(args[0], "-") {
-		return nil, nil, exit.Usagef("exec: expected a command behind %s, got %s", m.Name, args[0]).Advise("flags of etcdrill go before the member: etcdrill exec %s %s", args[0], m.Name)
+		return nil, nil, exit.Usagef("exec: expected a command after %s, got %s", m.Name, args[0]).Advise("etcdrill's own flags go before the member: etcdrill exec %s %s", args[0], m.Name)
 	}
 	if m != nil {
 		return m, args, nil
@@ -94,7 +94,7 @@ func (a commands) findExecNode(ctx context.Context, c *lab.Cluster, args []strin
 			return c.Nodes[i], args, nil
 		}
 	}
-	return nil, nil, exit.Usagef("exec: no member answers").Advise("name the member whose host is meant: etcdrill exec %s %s", c.Nodes[0].Name, lab.Quote(args))
+	return nil, nil, exit.Usagef("exec: no member answers").Advise("name the member whose host you want: etcdrill exec %s %s", c.Nodes[0].Name, lab.Quote(args))
 }
 
 // ctlEnv is what a stock etcdctl needs to talk to a lab, with the certificates
@@ -136,9 +136,9 @@ func (a commands) clientEnv(ctx context.Context, c *lab.Cluster) ([]string, erro
 func (a commands) shell() *cobra.Command {
 	return &cobra.Command{
 		Use:   "shell [NAME]",
-		Short: "Open a shell where etcdctl and kubectl use a lab",
-		Long: `shell starts your $SHELL with the settings of ` + "`etcdrill env`" + `. If this machine has no etcdctl,
-the one in etcdrill is used. kubectl is taken from the cache of ` + "`etcdrill doctor --fetch`" + `.`,
+		Short: "Open a shell with etcdctl and kubectl set up for a lab",
+		Long: `shell starts your $SHELL with the environment from ` + "`etcdrill env`" + `. If etcdctl is not installed,
+the embedded one is used. kubectl comes from the cache filled by ` + "`etcdrill doctor --fetch`" + `.`,
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: a.CompleteLabs,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -169,14 +169,14 @@ the one in etcdrill is used. kubectl is taken from the cache of ` + "`etcdrill d
 func (a commands) env() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "env",
-		Short: "Print settings for etcdctl and kubectl",
-		Long: `env prints what makes etcdctl and kubectl use a lab. If this machine has no etcdctl, the
-one in etcdrill is added at the end of PATH. kubectl is taken from the cache of
+		Short: "Print environment variables for etcdctl and kubectl",
+		Long: `env prints the variables that point etcdctl and kubectl at a lab. If etcdctl is not installed,
+the embedded one is appended to PATH. kubectl comes from the cache filled by
 ` + "`etcdrill doctor --fetch`" + `.`,
 		Args: cobra.NoArgs,
 	}
 	name := cli.LabFlag(cmd)
-	unset := cmd.Flags().Bool("unset", false, "print what removes the settings again")
+	unset := cmd.Flags().Bool("unset", false, "print the commands that unset the variables")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if *unset {
 			keys := []string{"ETCDCTL_ENDPOINTS", "ETCDCTL_CACERT", "ETCDCTL_CERT", "ETCDCTL_KEY", "ETCDRILL_DRIVER", "ETCDRILL_LAB", "KUBECONFIG"}
@@ -226,7 +226,7 @@ func (a commands) logs() *cobra.Command {
 		ValidArgsFunction: a.CompleteNodes,
 	}
 	name := cli.LabFlag(cmd)
-	cmd.Flags().StringVar(&program, "process", lab.ProgramEtcd, "log of this program on the node, such as kube-apiserver")
+	cmd.Flags().StringVar(&program, "process", lab.ProgramEtcd, "show the log of this process on the node, such as kube-apiserver")
 	cmd.Flags().IntVar(&tail, "bytes", 64<<10, "print this many bytes")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c, err := a.Cluster(cmd.Context(), *name)

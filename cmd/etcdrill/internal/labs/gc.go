@@ -20,9 +20,9 @@ func (a commands) gc() *cobra.Command {
 	var all, dry bool
 	cmd := &cobra.Command{
 		Use:   "gc",
-		Short: "Remove what killed runs left behind",
-		Long: `gc finds labs whose etcdrill was killed. It heals their faults and removes their
-processes, network rules and files. Kept labs and running drills are not changed.`,
+		Short: "Clean up after killed runs",
+		Long: `gc finds labs whose etcdrill process was killed, heals their faults and removes their
+processes, network rules and files. It leaves kept labs and running drills alone.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			ctx := cmd.Context()
@@ -64,7 +64,7 @@ processes, network rules and files. Kept labs and running drills are not changed
 		},
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "also remove kept labs and running drills")
-	cmd.Flags().BoolVar(&dry, "dry-run", false, "print what would be removed, and remove nothing")
+	cmd.Flags().BoolVar(&dry, "dry-run", false, "print what would be removed without removing it")
 	return cmd
 }
 

@@ -21,8 +21,8 @@ import (
 func (a commands) host() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "host",
-		Short: "Allow or forbid etcdrill to break hosts of the inventory",
-		Long: `The ssh driver changes a host only if the inventory names it and its owner has
+		Short: "Control which inventory hosts etcdrill may break",
+		Long: `The ssh driver only changes a host if it is in the inventory and its owner has
 marked it. The mark is the file ` + ssh.MarkFile + `.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
@@ -40,7 +40,7 @@ marked it. The mark is the file ` + ssh.MarkFile + `.`,
 				return a.printHosts(cmd.Context(), hosts, do)
 			},
 		}
-		c.Flags().BoolVar(&all, "all", false, "choose all hosts of the inventory")
+		c.Flags().BoolVar(&all, "all", false, "select all hosts in the inventory")
 		return c
 	}
 	cmd.AddCommand(
@@ -54,7 +54,7 @@ marked it. The mark is the file ` + ssh.MarkFile + `.`,
 		each("unmark", "Remove the mark", func(ctx context.Context, h *ssh.Host) (string, error) { return "not marked", h.Unmark(ctx) }),
 		&cobra.Command{
 			Use:   "list",
-			Short: "List the hosts, and whether they answer and are marked",
+			Short: "List hosts and whether they are reachable and marked",
 			Args:  cobra.NoArgs,
 			RunE: func(cmd *cobra.Command, _ []string) error {
 				hosts, err := a.InventoryHosts(nil, true)

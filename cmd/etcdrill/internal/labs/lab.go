@@ -80,7 +80,7 @@ func (a commands) up() *cobra.Command {
 					return err
 				}
 			} else if err == nil {
-				return exit.Usagef("a lab named %q exists already", id).Advise("`etcdrill up NAME` takes another name, `etcdrill down %s` removes the lab", id)
+				return exit.Usagef("a lab named %q already exists", id).Advise("choose another name with `etcdrill up NAME`, or remove the lab with `etcdrill down %s`", id)
 			} else if err := cli.ExplainLab(cmd.Context(), drv, id, err); !errors.Is(err, cli.ErrNoLab) {
 				return err
 			}
@@ -118,7 +118,7 @@ func (a commands) up() *cobra.Command {
 			if len(kube.Servers(c)) > 0 {
 				clients = "use etcdctl and kubectl"
 			}
-			fmt.Fprintf(a.Err, `Lab %s is up after %s. Next:
+			fmt.Fprintf(a.Err, `Started lab %q in %s. Next:
   eval "$(etcdrill env)"                    %s
   %-40s  %s
   etcdrill down %s
@@ -162,7 +162,7 @@ func (a commands) down() *cobra.Command {
 				return err
 			}
 			if all && len(left) > 1 {
-				if err := a.Confirm(fmt.Sprintf("Remove %d labs with their data?", len(left)), yes); err != nil {
+				if err := a.Confirm(fmt.Sprintf("Remove %d labs and their data?", len(left)), yes); err != nil {
 					return err
 				}
 			}
@@ -181,7 +181,7 @@ func (a commands) down() *cobra.Command {
 				return cli.NoLab(left, args)
 			}
 			if slices.Contains(removed, os.Getenv("ETCDRILL_LAB")) {
-				a.Say("this shell still has the settings of that lab: eval \"$(etcdrill env --unset)\"")
+				a.Say("this shell still points at that lab: eval \"$(etcdrill env --unset)\"")
 			}
 			return errors.Join(errors.Join(errs...), a.Print(removed, func() {
 				for _, id := range removed {
@@ -190,9 +190,9 @@ func (a commands) down() *cobra.Command {
 			}))
 		},
 	}
-	cmd.Flags().BoolVar(&all, "all", false, "remove all labs of this driver, also those of other users")
-	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask before --all")
-	cmd.Flags().BoolVar(&abandon, "abandon", false, "release an existing cluster even though an operation on it is unfinished")
+	cmd.Flags().BoolVar(&all, "all", false, "remove all labs on this driver, including other users' labs")
+	cmd.Flags().BoolVar(&yes, "yes", false, "skip the confirmation for --all")
+	cmd.Flags().BoolVar(&abandon, "abandon", false, "release an existing cluster even if it has an unfinished operation")
 	return cmd
 }
 
@@ -205,7 +205,7 @@ func (a commands) removeLab(ctx context.Context, drv lab.Driver, id string, aban
 		return err
 	case !abandon:
 		refused := &exit.Error{Code: exit.Fail, Text: "nothing was removed, because members would start on half-changed data: " + open.State.String(), Err: err}
-		return refused.Advise("run `etcdrill resume --lab %s` or `etcdrill rollback --lab %[1]s` first. If neither can work any more, --abandon gives the operation up", id)
+		return refused.Advise("run `etcdrill resume --lab %s` or `etcdrill rollback --lab %[1]s` first. If neither can succeed, give up on the operation with --abandon", id)
 	}
 	a.Say("abandoning %s. Check the members' data directories before you rely on the cluster", open.State)
 	if err := open.Abandon("abandoned by down"); err != nil {

@@ -21,8 +21,8 @@ type likeness struct {
 
 func (l *likeness) flags(cmd *cobra.Command) {
 	l.cmd = cmd
-	cmd.Flags().StringVar(&l.name, "like", "", "copy this `lab` or adopted cluster, with its data; nothing is changed there")
-	cmd.Flags().BoolVar(&l.options.WithoutSecrets, "without-secrets", false, "leave the Secrets of Kubernetes out of the copy")
+	cmd.Flags().StringVar(&l.name, "like", "", "copy this `lab` or adopted cluster, including its data; the original is not changed")
+	cmd.Flags().BoolVar(&l.options.WithoutSecrets, "without-secrets", false, "leave Kubernetes Secrets out of the copy")
 }
 
 // driver makes a driver for copies, and changes the spec to that of a copy. Without --like it
@@ -35,7 +35,7 @@ func (l *likeness) driver(ctx context.Context, a *cli.App, d lab.Driver, spec *l
 		return d, func() error { return nil }, nil
 	}
 	if l.cmd.Flags().Changed("members") || spec.IsAdopted() {
-		return nil, nil, exit.Usagef("--like %s: the copy has the members of the original: leave out --members and --adopt", l.name)
+		return nil, nil, exit.Usagef("--like %s: the copy has the same members as the original: omit --members and --adopt", l.name)
 	}
 	c, err := a.CopyLab(ctx, l.name, d, l.options)
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -29,10 +28,10 @@ func (a commands) live() *cobra.Command {
 	var withLoad bool
 	cmd := &cobra.Command{
 		Use:   "live [NAME]",
-		Short: "Show a lab in the browser, and act on it there",
-		Long: `live prints the address of a page with the members of a lab, their faults and what is done
-to them, also by other commands. Its buttons do what the commands next to them do. A cluster
-that was adopted read-only is only shown. The page stays until Ctrl-C.`,
+		Short: "Watch and control a lab in the browser",
+		Long: `live prints the address of a page that shows a lab's members, their faults and everything done
+to them, including by other commands. Each button runs the command shown next to it. A cluster
+adopted read-only can only be viewed. The page stays up until Ctrl-C.`,
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: a.CompleteLabs,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -41,13 +40,13 @@ that was adopted read-only is only shown. The page stays until Ctrl-C.`,
 				return err
 			}
 			if adopted := c.Spec.Adopt; withLoad && adopted != nil && adopted.ReadOnly() {
-				return exit.Usagef("live --load: %s is adopted read-only, and clients write", adopted.Name)
+				return exit.Usagef("live --load: %s is adopted read-only, but the clients would write to it", adopted.Name)
 			}
 			return a.showLab(cmd.Context(), c, listen, withLoad)
 		},
 	}
 	cli.ListenFlag(cmd, &listen)
-	cmd.Flags().BoolVar(&withLoad, "load", false, "let clients write and read, so that the page shows rates and outages")
+	cmd.Flags().BoolVar(&withLoad, "load", false, "run read and write clients so that the page shows rates and outages")
 	return cmd
 }
 
@@ -59,12 +58,12 @@ func (a commands) showLab(ctx context.Context, c *lab.Cluster, listen string, wi
 	}
 	page.Acts = a.listActs(c)
 	acts := &acts{app: a.App, ctx: ctx, cluster: c}
-	a.Interrupts.Set(cli.Interruption{Changes: true, Cleans: "ending what the page has begun", Left: "Faults may be active.", Next: "`etcdrill status` shows them."})
+	a.Interrupts.Set(cli.Interruption{Changes: true, Cleans: "stopping what the page started", Left: "Faults may still be active.", Next: "`etcdrill status` shows them."})
 	s, err := a.ServeLive(page, live.Options{Listen: listen, Act: acts.run})
 	if err != nil {
 		return err
 	}
-	journal := lab.NewJournal(discard{io.Discard}, page.Start(), page.Tell)
+	journal := lab.NewJournal(nil, page.Start(), page.Tell)
 	var watching sync.WaitGroup
 	watching.Go(func() { a.Parts.Watch(ctx, c, journal) })
 	watching.Go(func() { followSession(ctx, c, page) })
@@ -83,10 +82,6 @@ func (a commands) showLab(ctx context.Context, c *lab.Cluster, listen string, wi
 	watching.Wait()
 	return errors.Join(err, stop())
 }
-
-type discard struct{ io.Writer }
-
-func (discard) Close() error { return nil }
 
 // startLiveLoad starts clients whose record is not kept.
 func (a commands) startLiveLoad(ctx context.Context, c *lab.Cluster, page *reports.Live, journal *lab.Journal) (stop func() error, err error) {

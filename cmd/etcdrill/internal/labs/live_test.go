@@ -71,7 +71,7 @@ func TestActsStayInTheirLab(t *testing.T) {
 		{"down", "x"}, {"exec", "m1", "--", "id"}, {"do", "etcdctl", "del", "a"}, {"break"}, {"run", "x"}, {"heal", "--lab", "other", "crash"}, {"heal", "--lab=other", "crash"},
 		{"do", "put", "a", "b", "--lab", "other"}, {"do", "put", "--", "a", "b"}, {"--driver", "ssh", "heal", "x"}, {"check", "writes", "--inventory=/etc/passwd"}, {"check", "writes", "-o", "json"},
 	} {
-		if said := a.run(words); !strings.Contains(said, "the page can") && !strings.Contains(said, "not allowed on the page") {
+		if said := a.run(words); !strings.Contains(said, "the page only supports") && !strings.Contains(said, "not allowed on the page") {
 			t.Errorf("%s: %s", strings.Join(words, " "), said)
 		}
 	}

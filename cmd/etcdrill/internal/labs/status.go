@@ -24,7 +24,7 @@ import (
 func (a commands) status() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:               "status [NAME]",
-		Short:             "Show the members and active faults of a lab, or all labs",
+		Short:             "Show the members of a cluster, or list the labs",
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: a.CompleteLabs,
 	}
@@ -32,6 +32,15 @@ func (a commands) status() *cobra.Command {
 		if a.Opened != nil { // for an exercise, which doesn't say what was broken
 			a.writeStatus(a.Opened, a.Parts.Look(cmd.Context(), a.Opened), nil, nil, nil, nil)
 			return nil
+		}
+		if site, err := a.Site(cmd.Context(), strings.Join(args, "")); err != nil {
+			return err
+		} else if site != nil {
+			c, err := a.Cluster(cmd.Context(), "")
+			if err != nil {
+				return err
+			}
+			return a.printStatus(cmd.Context(), c)
 		}
 		drv, err := a.OpenFor(strings.Join(args, ""))
 		if err != nil {
@@ -54,7 +63,7 @@ func (a commands) status() *cobra.Command {
 		}
 		return a.printStatus(cmd.Context(), c)
 	}
-	return cmd
+	return cli.AllowExisting(cmd, true, false)
 }
 
 func (a commands) printLabs(ctx context.Context, drv lab.Driver, left []lab.FoundLab) error {
@@ -116,6 +125,14 @@ func (a commands) printStatus(ctx context.Context, c *lab.Cluster) error {
 	if unfinished == nil && len(open) == 0 {
 		advice = append(advice, state.Advise(ctx, c, look)...)
 	}
+	if c.Spec.IsDirect() {
+		out["lab"] = ""
+		for i, x := range advice {
+			if x.Command != "" {
+				advice[i].Command = "etcdrill recover " + c.TargetFlag()
+			}
+		}
+	}
 	out["advice"] = advice
 	return a.Print(out, func() {
 		a.writeStatus(c, look, servers, balancers, open, unfinished)
@@ -144,14 +161,18 @@ func (a commands) writeStatus(c *lab.Cluster, look []lab.Status, servers []kube.
 	})
 	a.writeServers(servers)
 	a.writeBalancers(balancers)
-	if adopted := c.Spec.Adopt; adopted != nil {
+	if adopted := c.Spec.Adopt; adopted != nil && !c.Spec.IsDirect() {
 		fmt.Fprintf(a.Out, "adopted: %s%s\n", adopted.Name, map[bool]string{true: ", read-only", false: ", changes allowed"}[adopted.ReadOnly()])
 	}
 	for _, d := range open {
 		fmt.Fprintf(a.Out, "active fault: %s (%s). To heal it: etcdrill heal %s\n", d.Name, d.Fault, d.Name)
 	}
 	if unfinished != nil {
-		fmt.Fprintf(a.Out, "interrupted operation: %s. To continue: etcdrill resume. To undo it: etcdrill rollback\n", unfinished)
+		target := ""
+		if c.Spec.IsDirect() {
+			target = " " + c.TargetFlag()
+		}
+		fmt.Fprintf(a.Out, "interrupted operation: %s. To continue: etcdrill resume%s. To undo it: etcdrill rollback%[2]s\n", unfinished, target)
 	}
 }
 
@@ -214,7 +235,7 @@ func (a commands) writeDown(ctx context.Context, c *lab.Cluster, look []lab.Stat
 		}
 	}
 	for _, x := range advice {
-		fmt.Fprintln(a.Out, x.What)
+		fmt.Fprintln(a.Out, lab.Printable(x.What))
 		for _, line := range x.Fix {
 			fmt.Fprintf(a.Out, "  on %s: %s\n", x.Member, line)
 		}

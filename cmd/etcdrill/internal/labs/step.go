@@ -19,15 +19,15 @@ import (
 )
 
 func (a commands) do() *cobra.Command {
-	return stepCommands(a.App, "do", "Do one thing to a lab, as a drill's `do` step", a.Parts.Catalog.Do)
+	return stepCommands(a.App, "do", "Run an action on a lab, like a drill's `do` step", a.Parts.Catalog.Do)
 }
 
 func (a commands) injectFault() *cobra.Command {
-	return stepCommands(a.App, "break", "Inject a fault into a lab, as a drill's `break` step", a.Parts.Catalog.Break)
+	return stepCommands(a.App, "break", "Inject a fault into a lab, like a drill's `break` step", a.Parts.Catalog.Break)
 }
 
 func (a commands) check() *cobra.Command {
-	return stepCommands(a.App, "check", "Check something about a lab, as a drill's `check` step", a.Parts.Catalog.Check)
+	return stepCommands(a.App, "check", "Run a check on a lab, like a drill's `check` step", a.Parts.Catalog.Check)
 }
 
 // stepCommands makes a command for each action, fault or check of a table.
@@ -70,7 +70,7 @@ type stepCall struct {
 // newStepCall gives a command the flags of a step.
 func newStepCall(a *cli.App, cmd *cobra.Command, kind, name string, v any) *stepCall {
 	c := &stepCall{app: a, cmd: cmd, step: lab.Step{Kind: kind, Name: name, Args: v}}
-	cmd.Flags().Uint64Var(&c.seed, "seed", 0, "repeat the choices of selectors such as random")
+	cmd.Flags().Uint64Var(&c.seed, "seed", 0, "seed that makes selectors such as random repeatable")
 	cli.FieldFlags(cmd, v)
 	cli.AllowPlain(cmd, v)
 	if cmd.Flags().Lookup("for") == nil {
@@ -180,7 +180,7 @@ func interruptionOf(c *lab.Cluster, s *lab.Step) cli.Interruption {
 	case "heal":
 		return unhealed(c, s.Name)
 	case "do":
-		return cli.Interruption{Changes: true, Left: "What it has done until then stays."}
+		return cli.Interruption{Changes: true, Left: "Changes made so far are not undone."}
 	}
 	return cli.Interruption{}
 }

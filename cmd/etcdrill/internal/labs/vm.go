@@ -25,9 +25,9 @@ import (
 func (a commands) vm() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "vm",
-		Short: "Make virtual machines as hosts for drills",
-		Long: `These are Debian machines under QEMU for the ssh driver, with kernels, clocks
-and power switches of their own. They need no root and run until
+		Short: "Create virtual machines to use as drill hosts",
+		Long: `These are Debian VMs under QEMU for the ssh driver, each with its own kernel, clock
+and power switch. They don't need root, and they run until
 ` + "`etcdrill vm down`" + `.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
@@ -80,13 +80,13 @@ func (v *vmCommands) machines(names ...string) ([]vm.Machine, error) {
 }
 
 func (v *vmCommands) noMachine(dir string) error {
-	return exit.Usagef("there is no virtual machine in %s", dir).Advise("`etcdrill vm up 3` makes three")
+	return exit.Usagef("there is no virtual machine in %s", dir).Advise("`etcdrill vm up 3` creates three")
 }
 
 func (v *vmCommands) build() *cobra.Command {
 	return &cobra.Command{
 		Use:   "build",
-		Short: "Make the image that machines boot from",
+		Short: "Build the image that the machines boot from",
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			dir, err := v.where()
@@ -111,16 +111,16 @@ func (v *vmCommands) up() *cobra.Command {
 		Args:  cobra.ExactArgs(1),
 	}
 	cmd.Flags().StringVar(&inventory, "inventory", "", "write an inventory of the machines to this file")
-	cmd.Flags().StringVar(&o.Name, "name", "vm", "begin the names with this")
-	cmd.Flags().IntVar(&o.Memory, "memory", 1024, "memory of each machine in MiB")
-	cmd.Flags().IntVar(&o.CPUs, "cpus", 1, "processors of each machine")
+	cmd.Flags().StringVar(&o.Name, "name", "vm", "prefix for the machine names")
+	cmd.Flags().IntVar(&o.Memory, "memory", 1024, "memory per machine in MiB")
+	cmd.Flags().IntVar(&o.CPUs, "cpus", 1, "CPUs per machine")
 	cmd.Flags().BoolVar(&o.Internet, "internet", false, "allow the machines to use the network")
-	patience := cmd.Flags().Duration("within", 5*time.Minute, "limit for the boot")
+	patience := cmd.Flags().Duration("within", 5*time.Minute, "boot timeout")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx := cmd.Context()
 		var err error
 		if o.N, err = strconv.Atoi(args[0]); err != nil {
-			return exit.Usagef("vm up %q: expected how many machines", args[0])
+			return exit.Usagef("vm up %q: expected the number of machines", args[0])
 		}
 		if err := o.Valid(); err != nil {
 			return exit.Usagef("%s", err)
@@ -160,7 +160,7 @@ func (v *vmCommands) up() *cobra.Command {
 func (v *vmCommands) down() *cobra.Command {
 	return &cobra.Command{
 		Use:   "down [NAME...]",
-		Short: "Remove machines, by default all",
+		Short: "Remove machines (all of them by default)",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			dir, err := v.where()
 			if err != nil {
@@ -210,7 +210,7 @@ func (v *vmCommands) print(machines []vm.Machine) error {
 	}
 	return v.App.Print(rows, func() {
 		if len(rows) == 0 {
-			fmt.Fprintln(v.Out, "no virtual machines; `etcdrill vm up 3` makes three")
+			fmt.Fprintln(v.Out, "no virtual machines; `etcdrill vm up 3` creates three")
 			return
 		}
 		cli.WriteTable(v.Out, "MACHINE\tPOWER\tSSH\tINTERNAL\tMEMORY\tRUNS BY", rows, func(m row) []any {
@@ -257,11 +257,11 @@ func (v *vmCommands) describe(machines []vm.Machine) ([]byte, error) {
 func (v *vmCommands) power() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:       "power on|off|reset NAME",
-		Short:     "Switch a machine on or off, without a shutdown",
+		Short:     "Power a machine on or off without a clean shutdown",
 		ValidArgs: []string{"on", "off", "reset"},
 		Args:      cobra.ExactArgs(2),
 	}
-	wait := cmd.Flags().Bool("wait", false, "wait until the machine can be used")
+	wait := cmd.Flags().Bool("wait", false, "wait until the machine is ready")
 	patience := cmd.Flags().Duration("within", 5*time.Minute, "limit for that")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		press, ok := map[string]func(vm.Machine) error{

@@ -164,7 +164,7 @@ func (p prompter) choose(title string, choices []Choice, otherwise string) (stri
 				return c.Value, nil
 			}
 		}
-		fmt.Fprintf(p.out, "%q is none of them.\n", line)
+		fmt.Fprintf(p.out, "%q is not one of the choices.\n", line)
 	}
 }
 

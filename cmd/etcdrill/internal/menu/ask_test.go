@@ -50,7 +50,7 @@ func TestAsk(t *testing.T) {
 		{"Break\nWrite\n\n\nblue\nm1\n", "put color --value=blue --member=m1", "an answer is needed"},
 		{"Break\nWrite\nshape\nround\n\n", "put shape --value=round", "Enter a number between 1 and 2 [1]"},
 		{"Break\nWrite\nshape\n", "", ""}, // no answer is no default
-		{"9\nbroken\n", "", `"broken" is none of them`},
+		{"9\nbroken\n", "", `"broken" is not one of the choices`},
 	} {
 		var out bytes.Buffer
 		ran = nil

@@ -160,7 +160,7 @@ func (v *visible) Run() error {
 	if err != nil {
 		fmt.Fprintf(v.Stdout, "\nThe command failed: %s\n", err)
 	}
-	fmt.Fprint(v.Stdout, "\nEnter leads back to the menu. ")
+	fmt.Fprint(v.Stdout, "\nPress Enter to return to the menu. ")
 	bufio.NewReader(v.Stdin).ReadString('\n')
 	return err
 }

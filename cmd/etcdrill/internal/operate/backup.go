@@ -16,8 +16,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab/exit"
 )
 
-const storeHelp = `Snapshots and backups are kept in a store: --store, or the lab's own, which is
-removed with the lab.
+const storeHelp = `Snapshots and backups are kept in a store: --store, or by default a directory
+on this machine. That of a lab is removed with the lab.
 
   DIRECTORY                         on this machine
   ssh://HOST/PATH                   on a host of --inventory
@@ -38,7 +38,7 @@ A backup is named by its whole name, by a label that it alone has, or as
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
-	cmd.AddCommand(a.backupSave())
+	cmd.AddCommand(cli.AllowExisting(a.backupSave(), true, false))
 	cmd.AddCommand(a.stored(backup.OfHosts)...)
 	return cmd
 }
@@ -60,15 +60,27 @@ func (a commands) backupSave() *cobra.Command {
 		if err := errors.Join(err, done()); err != nil {
 			return cli.Judged("backup save", err)
 		}
+		a.sayStore(e, s.Store)
 		return a.Print(map[string]any{"name": saved, "backup": b}, func() { fmt.Fprintln(a.Out, saved) })
 	}
 	return cmd
 }
 
+// sayStore says where something of an existing cluster was saved, unless the user has chosen that.
+func (a commands) sayStore(e *lab.Env, store string) {
+	if e.Spec.IsDirect() && store == "" {
+		a.Say("saved in %s (--store chooses another place)", filepath.Join(e.HistoryDir(), lab.BackupsDir))
+	}
+}
+
 // stored are the commands for what is in a store, the same ones for snapshots and
 // for backups.
 func (a commands) stored(kind backup.Kind) []*cobra.Command {
-	return []*cobra.Command{a.storedList(kind), a.storedShow(kind), a.storedDiff(kind), a.storedExport(kind), a.storedImport(kind), a.storedDelete(kind), a.storedPrune(kind)}
+	all := []*cobra.Command{a.storedList(kind), a.storedShow(kind), a.storedExport(kind), a.storedImport(kind), a.storedDelete(kind), a.storedPrune(kind)}
+	for _, cmd := range all {
+		cli.AllowExisting(cmd, false, false)
+	}
+	return append(all, cli.AllowExisting(a.storedDiff(kind), true, false))
 }
 
 // storeEnv opens a lab where the store is the lab's own, and nothing else.
@@ -79,7 +91,7 @@ func (a commands) storeEnv(ctx context.Context, name, ref string) (*lab.Env, err
 		return e, nil
 	}
 	var err error
-	e.Cluster, err = a.Cluster(ctx, name)
+	e.Cluster, err = a.History(ctx, name)
 	return e, err
 }
 
@@ -184,9 +196,9 @@ func (a commands) storedDiff(kind backup.Kind) *cobra.Command {
 	var max int
 	cmd := &cobra.Command{
 		Use:   "diff BEFORE AFTER",
-		Short: fmt.Sprintf("Compare two %ss, or one with the lab", kind),
+		Short: fmt.Sprintf("Compare two %ss, or one with the cluster", kind),
 		Long: fmt.Sprintf(`diff prints what was added (+), changed (~) and is gone (-) from one %s to another.
-The word live stands for the lab as it is now.%s`, kind, map[backup.Kind]string{backup.OfData: " Files need no lab."}[kind]),
+The word live stands for the cluster as it is now.%s`, kind, map[backup.Kind]string{backup.OfData: " Files need no lab."}[kind]),
 		Args: cobra.ExactArgs(2),
 	}
 	name := cli.LabFlag(cmd)
@@ -254,7 +266,7 @@ func (a commands) storedExport(kind backup.Kind) *cobra.Command {
 FILE.json. FILE.tar gets all parts, for import.`
 	cmd.Flags().StringVar(&identity, "identity", "", cli.IdentityDoc)
 	cmd.Flags().BoolVar(&how.Compress, "compress", false, "compress the archive (zstd); FILE ends with .tar.zst")
-	cmd.Flags().StringSliceVar(&how.Recipients, "recipients", nil, "encrypt the archive (age) for the owners of these public keys; FILE ends with .age")
+	cmd.Flags().StringSliceVar(&how.Recipients, "recipients", nil, "encrypt the archive (age) for these public keys, or files with them; FILE ends with .age")
 	return cmd
 }
 

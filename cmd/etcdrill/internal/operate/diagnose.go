@@ -2,17 +2,17 @@ package operate
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"time"
+	"slices"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/drivers/local"
+	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
-	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/recovery/incident"
 )
 
 // hostFinder is a driver that finds the hosts of a cluster without a lab. leave removes what it
@@ -21,57 +21,65 @@ type hostFinder interface {
 	FindHosts(ctx context.Context, cluster string) (hosts []lab.Host, leave func() error, err error)
 }
 
-// explainCluster prints what is wrong with a cluster that exists.
-func (a commands) explainCluster(ctx context.Context, name string) (err error) {
+// explainCluster prints what is wrong with a cluster. name is empty for that of --inventory.
+func (a commands) explainCluster(ctx context.Context, name string) error {
 	a.Interrupts.Set(cli.Temporary)
-	hosts, leave, err := a.findHosts(ctx, name)
+	findings, hosts, target, err := a.examine(ctx, name)
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, leave()) }()
-	described := readHosts(ctx, hosts)
-	findings := diagnosis.Explain(described, diagnosis.ReadUpgrades(ctx, described, hosts), time.Now())
-	if err := a.Print(findings, func() { writeFindings(a.Out, findings, len(hosts)) }); err != nil {
+	for _, f := range findings {
+		if at := slices.Index(f.Fix, diagnosis.Recover); at >= 0 {
+			f.Fix[at] += " " + target
+		}
+	}
+	if err := a.Print(findings, func() { writeFindings(a.Out, findings, hosts) }); err != nil {
 		return err
 	}
-	switch {
-	case len(findings) > 0 && findings[0].Urgency == diagnosis.Now:
-		return &exit.Error{Code: exit.Fail, Text: ""}
-	case len(findings) > 0 && findings[0].Urgency == diagnosis.Unknown:
-		return &exit.Error{Code: exit.Unknown, Text: ""}
+	switch incident.Judge(findings) {
+	case lab.Fail:
+		a.Say("\n`%s %s` shows what etcdrill can repair, and asks before it does", diagnosis.Recover, target)
+		return &exit.Error{Code: exit.Fail}
+	case lab.Inconclusive:
+		return &exit.Error{Code: exit.Unknown}
 	}
 	return nil
 }
 
-// readHosts describes all hosts, and asks their etcds.
-func readHosts(ctx context.Context, hosts []lab.Host) []found.Host {
-	out := make([]found.Host, len(hosts))
-	lab.Each(hosts, func(i int, h lab.Host) error {
-		bound, cancel := context.WithTimeout(ctx, 2*time.Minute) // a host may be very busy
-		defer cancel()
-		out[i] = found.Read(bound, h)
-		return nil
-	})
-	found.FindUses(out)
-	found.Ask(ctx, out, hosts)
-	_ = lab.Each(hosts, func(i int, h lab.Host) error {
-		bound, cancel := context.WithTimeout(ctx, 2*time.Minute)
-		defer cancel()
-		out[i].ReadDetails(bound, h)
-		return nil
-	})
-	return out
-}
-
-func (a commands) findHosts(ctx context.Context, name string) ([]lab.Host, func() error, error) {
+// examine also returns the number of hosts, and the flag with which other commands find the cluster.
+func (a commands) examine(ctx context.Context, name string) (findings []diagnosis.Finding, hosts int, target string, err error) {
+	site, err := a.Site(ctx, name)
+	if err != nil {
+		return nil, 0, "", err
+	}
+	if site != nil {
+		c := site.Bare()
+		_, findings = diagnosis.Examine(ctx, c.Hosts())
+		return findings, len(c.Nodes), c.TargetFlag(), nil
+	}
+	if a.Inventory != "" && a.Root.PersistentFlags().Changed("inventory") && !a.Root.PersistentFlags().Changed("driver") {
+		a.Driver = ssh.Name // unless a lab of that name has another one
+	}
 	drv, err := a.OpenFor(name)
 	if err != nil {
-		return nil, nil, err
+		return nil, 0, "", err
 	}
 	if drv.Name() == local.Name {
-		return nil, nil, exit.Usagef("--cluster %s: expected a cluster on hosts of its own: --driver ssh --inventory FILE, or --driver kind", name).Advise("`etcdrill status` shows a lab on this machine")
+		c, err := a.Cluster(ctx, name)
+		if err != nil {
+			return nil, 0, "", err
+		}
+		return incident.ExamineLab(ctx, a.Parts.NewEnv(c)), len(c.Nodes), c.TargetFlag(), nil
 	}
-	return findHosts(ctx, drv, name)
+	all, leave, err := findHosts(ctx, drv, name)
+	if err != nil {
+		return nil, 0, "", err
+	}
+	if target = "--lab " + name; drv.Name() == ssh.Name && a.Inventory != "" {
+		target = lab.Quote([]string{"--inventory", a.Inventory})
+	}
+	_, findings = diagnosis.Examine(ctx, all)
+	return findings, len(all), target, leave()
 }
 
 // findHosts finds the hosts of a lab of this name, or else those that the driver knows. Of an adopted
@@ -93,11 +101,7 @@ func writeFindings(w io.Writer, findings []diagnosis.Finding, hosts int) {
 		return
 	}
 	for _, f := range findings {
-		what := f.What
-		if f.Host != "" {
-			what = f.Host + ": " + what
-		}
-		cli.PrintColumns(w, string(f.Urgency), 8, what)
+		cli.PrintColumns(w, string(f.Urgency), 8, lab.Printable(f.Headline()))
 		for _, command := range f.Fix {
 			fmt.Fprintf(w, "          %s\n", command)
 		}

@@ -2,6 +2,7 @@ package operate
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/drills"
@@ -28,17 +30,12 @@ func (a commands) doctor() *cobra.Command {
 	var releases []string
 	cmd := &cobra.Command{
 		Use:   "doctor",
-		Short: "Find out what is missing for drills, and how to get it",
-		Long: `doctor checks this machine, and with --driver ssh the hosts of the inventory.
+		Short: "Say what is wrong with a cluster, or with this machine",
+		Long: `With --inventory, or --lab for a lab, doctor says what is wrong with a cluster and which commands help.
+It works while etcd and the API are down, and changes nothing. The exit code is 1 if something must be done
+now, and 4 if it could not tell.
 
-Linux hosts cut links with nft or iptables and slow them with tc, if all hosts of
-a lab can. Otherwise a proxy does it. ETCDRILL_LINKS=proxy chooses the proxy,
-ETCDRILL_LINKS=kernel refuses hosts that would need it, and
-ETCDRILL_LINKS=iptables doesn't use nft and tc.
-
-With --cluster, it says what is wrong with a cluster and which commands help. It
-works while etcd and the API are down, and changes nothing. The exit code is 1 if
-something must be done now.`,
+Otherwise it checks what this machine lacks for drills, and with --driver ssh what the hosts lack.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if pods && !fetch {
@@ -49,6 +46,9 @@ something must be done now.`,
 			}
 			if cluster != "" {
 				return a.explainCluster(cmd.Context(), cluster)
+			}
+			if a.asksAboutHosts(cmd) && !fetch && len(releases) == 0 {
+				return a.explainCluster(cmd.Context(), "")
 			}
 			if len(releases) > 0 {
 				if !fetch {
@@ -71,13 +71,26 @@ something must be done now.`,
 		},
 	}
 	cmd.Flags().BoolVar(&fetch, "fetch", false, "download kube-apiserver and kubectl into your cache first; $ETCDRILL_KUBE_INDEX")
-	cmd.Flags().BoolVar(&pods, "pods", false, "with --fetch: download all programs of Kubernetes, for labs that run Pods")
+	cmd.Flags().BoolVar(&pods, "pods", false, "with --fetch: download all Kubernetes binaries, for labs that run Pods")
 	cmd.Flags().StringVar(&release, "release", "", "with --pods: download this release, such as v1.36.5 (default: "+provision.TestedRelease+", which is tested)")
-	cmd.Flags().StringSliceVar(&releases, "etcd", nil, "with --fetch: download these `releases` of etcd instead, such as 3.5.12,3.6.17; $ETCDRILL_ETCD_MIRROR")
-	cmd.Flags().StringVar(&cluster, "cluster", "", "look at this cluster instead: the `name` of a lab or of a kind cluster; with --driver ssh all hosts of the inventory")
+	cmd.Flags().StringSliceVar(&releases, "etcd", nil, "with --fetch: download these etcd `versions` instead, such as 3.5.12,3.6.17; $ETCDRILL_ETCD_MIRROR")
+	cmd.Flags().StringVar(&cluster, "lab", "", "examine the lab of this `name`, or with --driver kind that kind cluster")
+	cmd.Flags().StringVar(&cluster, "cluster", "", "the same as --lab")
+	_ = cmd.Flags().MarkHidden("cluster")
+	cmd.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
+		if bare, ok := errors.AsType[*pflag.ValueRequiredError](err); ok && slices.Contains([]string{"cluster", "lab"}, bare.GetSpecifiedName()) {
+			return exit.Usagef("which cluster?").Advise("etcdrill doctor --lab NAME, or etcdrill doctor --inventory FILE")
+		}
+		return cli.WrongFlag(c, err)
+	})
 	cli.GroupFlag(cmd.Flags().Lookup("pods"), cli.KubeFlags)
 	cli.GroupFlag(cmd.Flags().Lookup("release"), cli.KubeFlags)
 	return cmd
+}
+
+// asksAboutHosts tells the question about a cluster from that whether hosts are fit for drills, which names a driver.
+func (a commands) asksAboutHosts(cmd *cobra.Command) bool {
+	return cmd.Flags().Changed("inventory") && !cmd.Flags().Changed("driver") && os.Getenv("ETCDRILL_DRIVER") == ""
 }
 
 // fetchEtcd puts releases of etcd into the cache, for the hosts of the driver.

@@ -20,10 +20,10 @@ func (a commands) knownBugs() *cobra.Command {
 	var etcd string
 	cmd := &cobra.Command{
 		Use:   "known-bugs",
-		Short: "List known bugs of an etcd that can harm your data",
-		Long: `known-bugs says what a release of etcd can do to your data, which release repairs it, and
-which drill shows it. Without --etcd it looks at the releases that the members of the lab run,
-and without a lab at the embedded etcd.`,
+		Short: "List known etcd bugs that can harm your data",
+		Long: `known-bugs says what an etcd version can do to your data, which release fixes it, and
+which drill shows it. Without --etcd it looks at the versions that the members of the cluster run,
+and without a cluster at the embedded etcd.`,
 		Args: cobra.NoArgs,
 	}
 	labName := cli.LabFlag(cmd)
@@ -66,7 +66,7 @@ func (a commands) findReleases(ctx context.Context, given, labName string) ([]st
 		}
 	}
 	if len(out) == 0 {
-		return nil, (&exit.Error{Code: exit.Trouble, Text: fmt.Sprintf("no member of %s says which release it runs", c.ID)}).Advise("--etcd names the release")
+		return nil, (&exit.Error{Code: exit.Trouble, Text: fmt.Sprintf("no member of %s says which version it runs", c.Title())}).Advise("--etcd names the release")
 	}
 	return out, nil
 }
@@ -76,9 +76,9 @@ func writeBugs(w io.Writer, r knownbugs.Release) {
 	for _, f := range r.Bugs {
 		what := f.Damage
 		if f.RepairedIn == "" {
-			what += " No release repairs it."
+			what += " No release fixes it yet."
 		} else {
-			what += fmt.Sprintf(" Repaired in %s.", f.RepairedIn)
+			what += fmt.Sprintf(" Fixed in %s.", f.RepairedIn)
 		}
 		fmt.Fprintln(w)
 		cli.PrintColumns(w, f.ID, 14, what)

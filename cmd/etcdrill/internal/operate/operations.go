@@ -1,19 +1,25 @@
 package operate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/drivers/existing"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/renew"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
@@ -39,6 +45,11 @@ func (a commands) addOperations(root *cobra.Command) {
 			cmd.GroupID = cli.OperationGroup
 		}
 		parent.AddCommand(cmd)
+		if snapshot, _, err := root.Find([]string{"snapshot"}); err == nil && k.Name == "restore" { // as etcdctl has it
+			guessed := a.operate(k)
+			guessed.Hidden = true
+			snapshot.AddCommand(guessed)
+		}
 	}
 }
 
@@ -54,21 +65,23 @@ func (a commands) operate(k operation.Kind) *cobra.Command {
 	var op operation.Operation
 	var dry, rehearse, breakQuorum, noBackup bool
 	if k.New != nil {
-		cmd.Flags().BoolVar(&rehearse, "rehearse", false, "do it on a copy of the lab instead, and print how long each step takes")
+		cmd.Flags().BoolVar(&rehearse, "rehearse", false, "do it on a copy of the cluster instead, and print how long each step takes")
 		op = k.New()
 		cmd.Flags().BoolVar(&dry, "dry-run", false, "print the steps and do nothing")
 		cmd.Flags().BoolVar(&breakQuorum, "break-quorum", false, "continue even if a step will lose the quorum")
 		cli.FieldFlags(cmd, op)
 		cli.AllowPlain(cmd, op)
 	}
-	if k.Backup {
-		cmd.Flags().BoolVar(&noBackup, "no-backup", false, "do not back up the lab first")
+	cmd.Flags().BoolVar(&noBackup, "no-backup", false, "don't save a backup first")
+	if !k.Backup { // only existing clusters get one
+		cli.GroupFlag(cmd.Flags().Lookup("no-backup"), cli.ExistingFlags)
 	}
 	var empty restore.OnEmpty
 	restore, _ := op.(*restore.BackupRestore)
 	if restore != nil {
 		addEmptyFlags(cmd, &empty)
 	}
+	cli.AllowExisting(cmd, true, true)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if op != nil {
 			if err := cli.CheckArgs(cmd, op, args); err != nil {
@@ -78,19 +91,36 @@ func (a commands) operate(k operation.Kind) *cobra.Command {
 		if restore != nil && isOnEmpty(cmd) {
 			return a.restoreOnEmpty(cmd, k, restore, &empty, dry, rehearse)
 		}
+		a.nameSpares(op)
 		if rehearse {
 			return a.rehearseOperation(cmd.Context(), *labName, k, op, breakQuorum)
 		}
 		if dry {
 			return a.printPlan(cmd, *labName, k.Name, op)
 		}
-		err := a.OnLab(cmd.Context(), *labName, k.Name, func(ctx context.Context, e *lab.Env) error {
+		site, err := a.Site(cmd.Context(), *labName)
+		if err != nil {
+			return err
+		}
+		var confirmed []operation.Step
+		if site != nil {
+			if confirmed, err = a.confirmOnExisting(cmd, k, op, breakQuorum); err != nil {
+				return err
+			}
+			if len(confirmed) == 0 {
+				return a.PrintPass(k.Name)
+			}
+		}
+		err = a.OnLab(cmd.Context(), *labName, k.Name, func(ctx context.Context, e *lab.Env) error {
 			o := operation.Options{BreakQuorum: breakQuorum, Confirm: func(name string, steps []operation.Step) error {
 				if e.Spec.IsAdopted() && !a.Quiet {
 					operation.Plan(a.Err, name, steps)
 				}
 				return a.ConfirmChange(e, name)
 			}}
+			if site != nil {
+				o.Confirm = operation.OnlyAsPreviewed(e.Cluster, confirmed)
+			}
 			if (k.Backup || e.Spec.IsAdopted()) && !noBackup {
 				o.Backup = backup.SaveBefore(k.Name)
 			}
@@ -124,7 +154,7 @@ func (a commands) printPlan(cmd *cobra.Command, name, what string, op operation.
 	if err := errors.Join(operation.DryRun(ctx, e, &plan, what, op), done()); err != nil {
 		return cli.Judged(what, err)
 	}
-	text := cli.Typeable(cmd, plan.String())
+	text := lab.Printable(a.Retarget(cli.Typeable(cmd, plan.String())))
 	return a.Print(map[string]string{"operation": what, "plan": text}, func() { fmt.Fprint(a.Out, text) })
 }
 
@@ -141,19 +171,34 @@ func (a commands) endOperation(use, short string, do func(context.Context, *lab.
 	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.NoArgs}
 	labName := cli.LabFlag(cmd)
 	lose := cmd.Flags().Bool("lose-writes", false, "roll back even if clients lose writes that a restored cluster has accepted")
+	cli.AllowExisting(cmd, true, true)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		err := a.OnLab(cmd.Context(), *labName, use, func(ctx context.Context, e *lab.Env) error {
+		err := a.confirmOther(cmd.Context(), *labName, func(site *existing.Site) ([]string, string, error) {
+			open, err := site.Unfinished(cmd.Context())
+			if open == nil {
+				return nil, "", cli.Judged(use, cmp.Or(err, lab.Failf("the cluster has no unfinished operation")))
+			}
+			if open.Name == renew.Name {
+				return nil, "", exit.Usagef("%s was interrupted", open.ID).Advise("`etcdrill recover` resumes it or rolls it back")
+			}
+			fmt.Fprintf(a.Err, "%s %s\n", use, open)
+			return []string{use, open.ID}, "", nil
+		})
+		if err != nil {
+			return err
+		}
+		err = a.OnLab(cmd.Context(), *labName, use, func(ctx context.Context, e *lab.Env) error {
 			open, err := operation.Unfinished(e.Cluster)
 			if err != nil {
 				return err
 			}
-			err = do(ctx, e, recovery.Operations(), operation.Options{ConfirmLoss: func(writes string) error {
-				a.Say("the rollback gives up %s", writes)
-				return a.Consent("Roll back and give up these writes?", "--lose-writes", *lose)
-			}})
+			err = do(ctx, e, recovery.Operations(), operation.Options{ConfirmLoss: a.confirmLoss(lose)})
 			if err == nil && open != nil {
 				a.sayKept(ctx, e, open.Began)
 				for _, next := range state.AdviseIfDown(ctx, e) {
+					if e.Spec.IsDirect() && next.Command != "" {
+						next.Command = diagnosis.Recover + " " + e.TargetFlag()
+					}
 					a.Say("%s", strings.TrimSuffix(next.What+". Next: "+next.Command, ". Next: "))
 				}
 			}
@@ -177,17 +222,12 @@ func (a commands) operations() *cobra.Command {
 	labName := cli.LabFlag(cmd)
 	cmd.Flags().BoolVar(&discard, "discard", false, "delete the old data that finished operations have kept")
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask before --discard")
+	cli.AllowExisting(cmd, true, true)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if discard {
-			err := a.OnLab(cmd.Context(), *labName, "operations", func(ctx context.Context, e *lab.Env) error {
-				return recovery.Discard(ctx, e, func(kept []recovery.Kept) error { return a.confirmDiscard(kept, yes) })
-			})
-			if err != nil {
-				return err
-			}
-			return a.PrintPass("operations --discard")
+			return a.discard(cmd.Context(), *labName, yes)
 		}
-		c, err := a.Cluster(cmd.Context(), *labName)
+		c, err := a.History(cmd.Context(), *labName)
 		if err != nil {
 			return err
 		}
@@ -206,6 +246,46 @@ func (a commands) operations() *cobra.Command {
 		})
 	}
 	return cmd
+}
+
+// discard deletes what operations have kept. On an existing cluster it deletes only what was listed with the code.
+func (a commands) discard(ctx context.Context, name string, yes bool) error {
+	confirm := func(kept []recovery.Kept) error { return a.confirmDiscard(kept, yes) }
+	err := a.confirmOther(ctx, name, func(*existing.Site) ([]string, string, error) {
+		e, done, err := a.LabEnv(ctx, name)
+		if err != nil {
+			return nil, "", err
+		}
+		kept, err := recovery.ListDiscarded(ctx, e)
+		listed, givesUp := describeKept(kept)
+		for _, line := range listed {
+			fmt.Fprintln(a.Err, lab.Printable(line))
+		}
+		confirm = func(kept []recovery.Kept) error {
+			if now, _ := describeKept(kept); !slices.Equal(now, listed) {
+				return lab.Failf("nothing was deleted, because the old data has changed since it was listed")
+			}
+			return nil
+		}
+		return append(listed, "discard"), givesUp, errors.Join(err, done())
+	})
+	if err == nil {
+		err = a.OnLab(ctx, name, "operations", func(ctx context.Context, e *lab.Env) error { return recovery.Discard(ctx, e, confirm) })
+	}
+	if err != nil {
+		return err
+	}
+	return a.PrintPass("operations --discard")
+}
+
+func describeKept(kept []recovery.Kept) (lines []string, givesUp string) {
+	for _, k := range kept {
+		lines = append(lines, fmt.Sprintf("delete %s on %s", k.Path, k.Node))
+		for _, o := range k.Only {
+			lines, givesUp = append(lines, "  "+o.String()), "writes that only the old data has"
+		}
+	}
+	return lines, givesUp
 }
 
 // confirmDiscard asks before kept data is deleted. If that is the only copy of something, it says of
@@ -232,7 +312,7 @@ func (a commands) sayKept(ctx context.Context, e *lab.Env, since time.Time) {
 	}
 	for _, k := range kept {
 		if k.Data {
-			a.Say("the old data of %s is kept in %s on its host, until `etcdrill operations --discard`", k.Node, k.Path)
+			a.Say("the old data of %s is kept in %s on its host, until %s", k.Node, k.Path, a.Retarget("`etcdrill operations --discard`"))
 		}
 	}
 }

@@ -24,7 +24,7 @@ with a slash in it.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
-	cmd.AddCommand(a.snapshotSave(), a.snapshotVerify())
+	cmd.AddCommand(cli.AllowExisting(a.snapshotSave(), true, false), cli.AllowExisting(a.snapshotVerify(), true, false))
 	cmd.AddCommand(a.stored(backup.OfData)...)
 	return cmd
 }
@@ -57,6 +57,7 @@ func (a commands) snapshotSave() *cobra.Command {
 		if err := errors.Join(err, done()); err != nil {
 			return cli.Judged("snapshot save", err)
 		}
+		a.sayStore(e, s.Store)
 		return a.Print(map[string]any{"name": saved, "backup": b}, func() { fmt.Fprintln(a.Out, saved) })
 	}
 	return cmd
@@ -92,7 +93,11 @@ lab, and may be compressed or an archive. verify also says if newer changes lie 
 		if err := errors.Join(err, done()); err != nil {
 			return cli.Judged("snapshot verify", err)
 		}
-		p := describeVerification(v, b, e.ID)
+		compared := ""
+		if e.ID != "" {
+			compared = e.Title()
+		}
+		p := describeVerification(v, b, compared)
 		if err := a.Print(p, func() { p.print(a.Out, typed) }); err != nil || p.Verdict == lab.Pass {
 			return err
 		}

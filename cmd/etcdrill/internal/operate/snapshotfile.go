@@ -70,11 +70,11 @@ func describeVerification(v *backup.Verify, b *backup.Backup, compared string) v
 	}
 	switch {
 	case v.SameCluster:
-		p.Verified = append(p.Verified, "that it is of the cluster of lab "+compared)
+		p.Verified = append(p.Verified, "that it belongs to "+compared)
 	case compared != "":
-		p.Unverified = append(p.Unverified, "whether it is of the cluster of lab "+compared)
+		p.Unverified = append(p.Unverified, "whether it belongs to "+compared)
 	case b.Cluster == "":
-		p.Unverified = append(p.Unverified, "of which cluster it is")
+		p.Unverified = append(p.Unverified, "which cluster it belongs to")
 	}
 	switch {
 	case v.Boot:

@@ -18,7 +18,8 @@ etcdrill run leader-kill --driver docker -o json`,
 etcdrill class --listen 0.0.0.0`,
 	"class join": `etcdrill class join 192.168.1.5:8379`,
 	"list": `etcdrill list
-etcdrill list --tag quorum
+etcdrill list quorum
+etcdrill list --all
 etcdrill list steps`,
 	"show":     `etcdrill show leader-kill > my.yaml`,
 	"plan":     `etcdrill plan leader-kill`,
@@ -37,7 +38,7 @@ etcdrill up copy --like prod`,
 	"down": `etcdrill down
 etcdrill down --all`,
 	"status": `etcdrill status
-etcdrill status -o json`,
+etcdrill status --inventory hosts.yaml -o json`,
 	"live": `etcdrill live
 etcdrill live --load`,
 	"exec": `etcdrill exec m1 -- etcdctl member list`,
@@ -63,10 +64,10 @@ etcdrill snapshot diff before live`,
 etcdrill backup diff monday live
 etcdrill backup restore monday`,
 	"restore": `etcdrill restore before --dry-run
-etcdrill restore /var/backups/etcd.db`,
+etcdrill restore /var/backups/etcd.db --inventory hosts.yaml`,
 	"restore-prefix": `etcdrill restore-prefix --snapshot before --prefix /shop/ --dry-run`,
 	"switch": `etcdrill switch m4,m5,m6 --dry-run
-etcdrill switch m4,m5,m6`,
+etcdrill switch etcd4,etcd5,etcd6 --inventory hosts.yaml`,
 	"upgrade": `etcdrill upgrade --to 3.6.17 --dry-run
 etcdrill upgrade --to 3.6.17`,
 	"upgrade-kubernetes": `etcdrill upgrade-kubernetes --dry-run
@@ -74,9 +75,10 @@ etcdrill upgrade-kubernetes --to-dir ./kubernetes-v1.37.1`,
 	"rotate": `etcdrill rotate --ca`,
 	"gc": `etcdrill gc --dry-run
 etcdrill gc --driver docker`,
-	"doctor": `etcdrill doctor --driver ssh --inventory hosts.yaml
-etcdrill doctor --fetch --etcd 3.5.12,3.6.17
-etcdrill doctor --driver kind --cluster kind`,
+	"doctor": `etcdrill doctor --inventory hosts.yaml
+etcdrill doctor --driver kind --lab kind
+etcdrill doctor --driver docker
+etcdrill doctor --fetch --etcd 3.5.12,3.6.17`,
 	"known-bugs": `etcdrill known-bugs --etcd 3.5.12`,
 	"host": `etcdrill host list --inventory hosts.yaml
 etcdrill host mark rack1 rack2 --inventory hosts.yaml`,
@@ -85,7 +87,8 @@ etcdrill run leader-kill --driver ssh --inventory hosts.yaml
 etcdrill vm down`,
 	"schema": `etcdrill schema > drill.schema.json`,
 
-	"snapshot save":   `etcdrill snapshot save --label before`,
+	"snapshot save": `etcdrill snapshot save --label before
+etcdrill snapshot save --inventory hosts.yaml --store /var/backups/etcd`,
 	"snapshot verify": `etcdrill snapshot verify before --boot`,
 	"snapshot list":   `etcdrill snapshot list --store /var/backups/etcd`,
 	"snapshot show":   `etcdrill snapshot show latest`,
@@ -106,9 +109,10 @@ etcdrill backup restore latest --store /backups --identity key.txt --on a,b,c`,
 	"backup delete": `etcdrill backup delete monday`,
 	"backup prune":  `etcdrill backup prune --keep 7 --dry-run`,
 
-	"member grow":            `etcdrill member grow 5`,
-	"member shrink":          `etcdrill member shrink 3`,
-	"member replace":         `etcdrill member replace m1 --with m4`,
+	"member grow":   `etcdrill member grow 5`,
+	"member shrink": `etcdrill member shrink 3`,
+	"member replace": `etcdrill member replace m1 --with m4
+etcdrill member replace etcd2 --with etcd4 --inventory hosts.yaml`,
 	"member repair":          `etcdrill member repair --dry-run`,
 	"member suspend":         `etcdrill member suspend m2`,
 	"member unsuspend":       `etcdrill member unsuspend`,
@@ -116,10 +120,14 @@ etcdrill backup restore latest --store /backups --identity key.txt --on a,b,c`,
 	"member rolling-restart": `etcdrill member rolling-restart`,
 	"member defrag-all":      `etcdrill member defrag-all`,
 	"member free-space":      `etcdrill member free-space`,
-	"recover-quorum":         `etcdrill recover-quorum`,
-	"readdress":              `etcdrill readdress --dry-run`,
-	"resume":                 `etcdrill resume`,
-	"rollback":               `etcdrill rollback`,
+	"recover": `etcdrill recover root@etcd1 root@etcd2 root@etcd3
+etcdrill recover --inventory hosts.yaml --dry-run
+etcdrill recover etcd1 etcd2 etcd3 --snapshot /var/backups/etcd.db
+etcdrill recover --lab lab`,
+	"recover-quorum": `etcdrill recover-quorum`,
+	"readdress":      `etcdrill readdress --dry-run`,
+	"resume":         `etcdrill resume`,
+	"rollback":       `etcdrill rollback`,
 	"operations": `etcdrill operations
 etcdrill operations --discard`,
 

@@ -25,7 +25,7 @@ import (
 )
 
 func Run(args []string, out, err io.Writer) int {
-	a := &cli.App{Out: out, Err: err, Parts: engine.NewParts()}
+	a := &cli.App{Out: out, Err: err, Parts: engine.NewParts(), Args: args, Existing: &cli.Existing{}}
 	a.Parts.InventoryHost = a.InventoryHost
 	asJSON := asksForJSON(args) // a wrong flag before it keeps cobra from seeing it
 	var stop func()
@@ -37,10 +37,15 @@ func Run(args []string, out, err io.Writer) int {
 	if a.Interrupts.Ctx.Err() != nil {
 		failed = a.Interrupts.Explain(cli.CommandName(c), failed)
 	}
+	if left := a.Leave(); failed == nil {
+		failed = left
+	} else if left != nil {
+		fmt.Fprintln(err, left)
+	}
 	if failed == nil {
 		return exit.Pass
 	}
-	return cli.PrintError(out, err, asJSON || a.Output == "json", failed, func(text string) string { return cli.Typeable(c, text, failed) })
+	return cli.PrintError(out, err, asJSON || a.Output == "json", failed, func(text string) string { return a.Retarget(cli.Typeable(c, text, failed)) })
 }
 
 func asksForJSON(args []string) bool {
@@ -51,14 +56,10 @@ func asksForJSON(args []string) bool {
 // New makes all commands.
 func New(a *cli.App) *cobra.Command {
 	root := &cobra.Command{
-		Use:   "etcdrill",
-		Short: "Practise the worst day of etcd before it comes",
-		Long: `Practise the worst day of etcd before it comes. A drill brings up a real
-cluster, puts load on it, breaks it and repairs it. It reports, with evidence
-from the clients, how long writes were down and what was lost.`,
-		Example: `  etcdrill run leader-kill       run a drill
-  etcdrill list                  find a drill
-  etcdrill up                    start a lab of your own`,
+		Use:           "etcdrill",
+		Short:         "Practise the worst day of etcd before it comes",
+		Long:          frontPage,
+		Example:       "  etcdrill run leader-kill",
 		Version:       cli.Version(),
 		SilenceErrors: true,
 		SilenceUsage:  true,
@@ -71,18 +72,25 @@ from the clients, how long writes were down and what was lost.`,
 		}
 		return c.Help()
 	}
-	root.PersistentPreRunE = func(*cobra.Command, []string) error {
+	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
+		a.Command = c
 		_, err := a.JSON() // before anything is done
 		return err
 	}
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error { return cli.WrongFlag(c, err) })
-	root.SetHelpFunc(cli.PrintHelp)
+	root.SetHelpFunc(func(c *cobra.Command, args []string) {
+		if c == root {
+			fmt.Fprintln(c.OutOrStdout(), frontPage)
+		} else {
+			cli.PrintHelp(c, args)
+		}
+	})
 	root.SetUsageFunc(cli.PrintUsage)
 	root.PersistentFlags().StringVar(&a.Driver, "driver", cmp.Or(os.Getenv("ETCDRILL_DRIVER"), "local"), "run labs on local (processes), docker (containers), kind, or ssh (hosts of --inventory); $ETCDRILL_DRIVER")
 	root.PersistentFlags().StringVarP(&a.Output, "output", "o", "text", "output `format`: text or json")
 	root.PersistentFlags().BoolVarP(&a.Quiet, "quiet", "q", false, "print only the result")
 	root.PersistentFlags().BoolVarP(&a.Verbose, "verbose", "v", false, "also print the commands that run on hosts, and more of what happens")
-	root.PersistentFlags().StringVar(&a.Inventory, "inventory", os.Getenv("ETCDRILL_INVENTORY"), "`file` with the hosts; $ETCDRILL_INVENTORY")
+	root.PersistentFlags().StringVar(&a.Inventory, "inventory", os.Getenv("ETCDRILL_INVENTORY"), "`file` with ssh hosts: those of an existing cluster, or with --driver ssh those for labs (then also $ETCDRILL_INVENTORY)")
 	root.PersistentFlags().BoolVar(&a.AcceptNew, "accept-new-host-keys", false, "add unknown ssh host keys to known_hosts (changed keys are still refused)")
 	root.PersistentFlags().StringVar(&a.KubeDir, "kube-dir", "", "`directory` with kube-apiserver (default: $"+provision.AssetsVariable+", then the cache)")
 	root.PersistentFlags().StringVar(&a.Kind, "kind-config", os.Getenv("ETCDRILL_KIND_CONFIG"), "configuration `file` of kind for new clusters; $ETCDRILL_KIND_CONFIG")
@@ -95,7 +103,7 @@ from the clients, how long writes were down and what was lost.`,
 	a.Root, a.NewRoot = root, New
 	root.SetOut(a.Out)
 	root.SetErr(a.Err)
-	root.AddGroup(&cobra.Group{ID: cli.DrillGroup, Title: "Drills:"}, &cobra.Group{ID: cli.LabGroup, Title: "Interactive lab:"},
+	root.AddGroup(&cobra.Group{ID: cli.DrillGroup, Title: "Drills:"}, &cobra.Group{ID: cli.LabGroup, Title: "Labs, snapshots and backups:"},
 		&cobra.Group{ID: cli.OperationGroup, Title: "Cluster operations (resumable after a crash):"})
 	root.AddCommand(drills.Commands(a)...)
 	root.AddCommand(cli.InGroup(cli.DrillGroup, classes.Command(a), hunts.Command(a))...)

@@ -1,87 +1,87 @@
 package root
 
 import (
-	"embed"
 	"os"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/docs"
-	"github.com/etcdrill/etcdrill/drivers"
-	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/reports"
-	"github.com/etcdrill/etcdrill/scenarios"
 )
 
-// topic is a page of this repository that `etcdrill help` shows.
+// topic is a page of the manual that `etcdrill help` shows.
 type topic struct {
 	name, short string
-	file        string // in the repository, for links between pages
-	text        func() string
+	also        []string // names of pages that are now part of it
 }
 
 func topics() []topic {
-	in := func(files embed.FS, dir, name, short, file string) topic {
-		return topic{name, short, path.Join(dir, file), func() string {
-			text, err := files.ReadFile(file)
-			if err != nil {
-				panic(err) // embedded, so it is there
-			}
-			return string(text)
-		}}
-	}
 	return []topic{
-		in(lab.Pages, "lab", "drills", "Write a drill", "drill/README.md"),
-		in(lab.Pages, "lab", "numbers", "What the numbers in reports mean", "judge/README.md"),
-		{"drivers", "Where drills run: processes, containers, hosts over ssh", "drivers/README.md", func() string { return drivers.Page }},
-		in(lab.Pages, "lab", "kubernetes", "API servers beside etcd", "kube/README.md"),
-		in(lab.Pages, "lab", "backups", "Snapshots and backups", "backup/README.md"),
-		in(lab.Pages, "lab", "recovery", "Restore, replace, move and upgrade a cluster", "recovery/README.md"),
-		in(lab.Pages, "lab", "diagnosis", "Split brain, and members that can't start", "recovery/DIAGNOSIS.md"),
-		in(lab.Pages, "lab", "elsewhere", "Bring a cluster back at other addresses or on other hosts", "recovery/ELSEWHERE.md"),
-		in(lab.Pages, "lab", "facts", "Facts about etcd that matter in an incident", "etcd/FACTS.md"),
-		{"found", "Bugs in etcd that drills have found", "scenarios/FOUND.md", func() string { return scenarios.Found }},
-		in(docs.Pages, "docs", "live-page", "Runs and labs in the browser, while things happen", "live-page.md"),
-		in(docs.Pages, "docs", "classes", "Teach a class in the browser", "classes.md"),
-		{"teaching", "Teach etcd with the lessons", "scenarios/lessons/README.md", func() string { return scenarios.Teaching }},
-		in(docs.Pages, "docs", "hunting", "Look for unknown bugs of etcd", "hunting.md"),
-		in(docs.Pages, "docs", "exit-codes", "Exit codes", "exit-codes.md"),
-		in(docs.Pages, "docs", "environment", "Environment variables", "environment.md"),
+		{"getting-started", "A first drill, and a lab to break by hand", nil},
+		{"drills", "Write a drill", nil},
+		{"ci", "Drills in CI and in Go tests", nil},
+		{"incidents", "When a cluster is down: from symptom to command", []string{"diagnosis", "elsewhere"}},
+		{"moving", "Replace members, move and upgrade a cluster", []string{"recovery"}},
+		{"backups", "Save, test and restore snapshots and backups", nil},
+		{"hosts", "Inventories, authentication, confirmation codes", []string{"inventory"}},
+		{"drivers", "Where drills run: processes, containers, ssh hosts", nil},
+		{"kubernetes", "API servers, nodes and load balancers", nil},
+		{"teaching", "Lessons, exercises, and a class in the browser", []string{"classes"}},
+		{"hunting", "Look for unknown etcd bugs", nil},
+		{"live-page", "Watch runs and labs in the browser", nil},
+		{"reference", "Limits, what was tried, and more pages", nil},
+		{"glossary", "The terms", nil},
+		{"numbers", "What the numbers in reports mean", nil},
+		{"exit-codes", "Exit codes", nil},
+		{"environment", "Environment variables", nil},
+		{"facts", "Facts about etcd that matter in an incident", nil},
+		{"found", "Bugs in etcd that drills have found", nil},
+		// The reference leads to these.
+		{name: "commands"}, {name: "steps"}, {name: "catalogue"}, {name: "matrix"}, {name: "kubernetes-matrix"}, {name: "benchmarks"}, {name: "versions"},
 	}
+}
+
+func (t topic) text() []byte {
+	text, err := docs.Pages.ReadFile(t.name + ".md")
+	if err != nil {
+		panic(err) // embedded, so it is there
+	}
+	return text
 }
 
 // addTopics adds the pages as commands that only have help.
 func addTopics(a *cli.App, root *cobra.Command) {
 	for _, t := range topics() {
-		c := &cobra.Command{Use: t.name, Short: t.short}
+		c := &cobra.Command{Use: t.name, Short: t.short, Aliases: t.also, Hidden: t.short == ""}
 		c.SetHelpFunc(func(*cobra.Command, []string) {
 			o := reports.Options{}
 			if f, ok := a.Out.(*os.File); ok {
 				o = reports.Terminal(f, os.Getenv)
 			}
-			_ = reports.Manual(a.Out, []byte(t.text()), o, t.link)
+			_ = reports.Manual(a.Out, t.text(), o, t.link)
 		})
 		root.AddCommand(c)
 	}
 }
 
-// link says what stands behind a link of the page: the topic or the address.
+// link says what stands behind a link of the page: the topic, or the file in the repository.
 func (t topic) link(address string) string {
 	if strings.Contains(address, "://") {
 		return ""
 	}
 	address, _, _ = strings.Cut(address, "#") // a section of it
-	file := path.Join(path.Dir(t.file), address)
-	for _, other := range topics() {
-		if other.file == file {
-			return "etcdrill help " + other.name
-		}
+	if address == "" {
+		return "see below"
 	}
-	return "https://github.com/etcdrill/etcdrill/blob/main/" + file
+	if name := strings.TrimSuffix(address, ".md"); slices.ContainsFunc(topics(), func(other topic) bool { return other.name == name }) {
+		return "etcdrill help " + name
+	}
+	return path.Join("docs", address)
 }
 
 // helpCommand replaces cobra's command, which takes any word.
@@ -101,12 +101,16 @@ func helpCommand() *cobra.Command {
 			return names, cobra.ShellCompDirectiveNoFileComp
 		},
 		RunE: func(c *cobra.Command, args []string) error {
+			if slices.Equal(args, []string{"all"}) {
+				c.Root().InitDefaultHelpFlag()
+				return cli.PrintUsage(c.Root())
+			}
 			about, rest, err := c.Root().Find(args)
 			if err != nil {
 				return err
 			}
 			if len(rest) > 0 && about.HasSubCommands() {
-				return exit.Usagef("no command or topic %q%s: see `etcdrill help`", rest[0], cli.SuggestCommand(about, rest[0]))
+				return exit.Usagef("no command or topic %q%s: see `etcdrill help all`", rest[0], cli.SuggestCommand(about, rest[0]))
 			}
 			about.InitDefaultHelpFlag()
 			return about.Help()

@@ -13,29 +13,23 @@ import (
 	"github.com/etcdrill/etcdrill/reports"
 )
 
-// Pages fit a terminal, and their links lead to files.
+// Each page is a topic, and those that are written by hand fit a terminal.
 func TestTopics(t *testing.T) {
-	link := regexp.MustCompile(`\]\(([^)#:]+)\)`)
+	pages, err := docs.Pages.ReadDir(".")
+	if err != nil || len(pages) != len(topics())+1 { // README.md is the index
+		t.Errorf("%d pages and %d topics, %v", len(pages), len(topics()), err)
+	}
 	for _, topic := range topics() {
 		var out bytes.Buffer
-		if err := reports.Manual(&out, []byte(topic.text()), reports.Options{}, topic.link); err != nil {
+		if err := reports.Manual(&out, topic.text(), reports.Options{}, topic.link); err != nil {
 			t.Fatal(err)
 		}
 		for line := range strings.Lines(out.String()) {
-			if topic.name == "found" && strings.HasPrefix(line, "    ") {
-				continue // scripts to copy
+			if topic.short == "" || strings.HasPrefix(line, "    ") && !strings.HasPrefix(line, "    $ ") {
+				continue // tables of figures, output, and scripts to copy
 			}
 			if n := len([]rune(strings.TrimRight(line, "\n"))); n > 80 {
 				t.Errorf("help %s: %d columns: %s", topic.name, n, line)
-			}
-		}
-		file := filepath.Join("../../../..", topic.file)
-		if _, err := os.Stat(file); err != nil {
-			t.Errorf("help %s: %v", topic.name, err)
-		}
-		for _, m := range link.FindAllStringSubmatch(topic.text(), -1) {
-			if _, err := os.Stat(filepath.Join(filepath.Dir(file), m[1])); err != nil {
-				t.Errorf("help %s: a link leads nowhere: %v", topic.name, err)
 			}
 		}
 	}

@@ -87,7 +87,7 @@ func WaitReady(ctx context.Context, e *lab.Env, nodes []*lab.Node) error {
 	defer cancel()
 	for _, m := range nodes {
 		if st, serr := m.Etcd.State(ctx); serr == nil && !st.Running {
-			return lab.Failf("etcd on %s has ended: %s", m.Name, err)
+			return lab.Failf("etcd on %s has exited: %s", m.Name, err)
 		}
 	}
 	return err
@@ -125,7 +125,7 @@ func VerifyPortClosed(ctx context.Context, m *lab.Node, what, url string) error 
 		if open, err := lab.IsListening(ctx, m.Host, address.HostPort(url)); !open {
 			return err
 		}
-		return &lab.Failure{What: what + " of " + m.Name, Want: "closed", Got: "a process that listens at " + address.HostPort(url)}
+		return &lab.Failure{What: what + " of " + m.Name, Want: "closed", Got: "a process listening on " + address.HostPort(url)}
 	})
 }
 
@@ -133,7 +133,7 @@ func VerifyPortClosed(ctx context.Context, m *lab.Node, what, url string) error 
 func RequireOwnMembers(e *lab.Env) error {
 	for _, m := range e.Nodes {
 		if m.IsFound() {
-			return lab.Failf("etcd on %s was not set up by etcdrill. Use the tool that did it, such as kubeadm", m.Name)
+			return lab.Failf("etcd on %s was not set up by etcdrill. Use the tool that set it up, such as kubeadm", m.Name)
 		}
 	}
 	return nil

@@ -1,0 +1,107 @@
+package cli
+
+import (
+	"bufio"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/exit"
+)
+
+// Offer is a plan that its code confirms.
+type Offer struct {
+	Code    string
+	GivesUp string // the writes that clients lose by it
+}
+
+// ConfirmCode returns the index of the plan whose code was typed, or given by --confirm. A plan that gives up writes
+// also needs --lose-writes, or --force where the command has that. Without a terminal nothing is asked.
+func (a *App) ConfirmCode(offers ...Offer) (int, error) {
+	mayLose := a.flag("lose-writes") == "true" || a.flag("force") == "true"
+	find := func(code string) int {
+		return slices.IndexFunc(offers, func(o Offer) bool { return strings.EqualFold(o.Code, strings.TrimSpace(code)) })
+	}
+	x, code := a.Existing, a.flag("confirm")
+	unchanged := "nothing was changed"
+	if x.confirmed {
+		unchanged = "nothing more was changed"
+	}
+	refuse := func(why string, offers ...Offer) (int, error) {
+		return 0, exit.Usagef("%s, because %s", unchanged, why).Advise("%s", a.sayHowToConfirm(offers))
+	}
+	if x.confirmed && find(code) < 0 { // that was for an earlier plan
+		code = ""
+	}
+	if code == "" && (mayLose || slices.ContainsFunc(offers, func(o Offer) bool { return o.GivesUp == "" })) {
+		if !IsTerminal(os.Stdin) || a.Opened != nil {
+			return refuse("there is no terminal to confirm the plan", offers...)
+		}
+		if code = a.askCode(offers); code == "" {
+			return 0, exit.Usagef("%s", unchanged)
+		}
+	}
+	switch at := find(code); {
+	case code == "":
+		return refuse("giving up writes needs --lose-writes", offers...)
+	case at < 0:
+		return refuse(fmt.Sprintf("%.20q is not the code of this plan. A code changes with the cluster and the plan", code), offers...)
+	case offers[at].GivesUp != "" && !mayLose:
+		return refuse("giving up writes needs --lose-writes", offers[at])
+	default:
+		x.confirmed = true
+		return at, nil
+	}
+}
+
+func (a *App) askCode(offers []Offer) string {
+	defer a.Interrupts.Set(a.Interrupts.Now())
+	a.Interrupts.Set(Temporary)
+	question := fmt.Sprintf("Type %s to go ahead", offers[0].Code)
+	if len(offers) > 1 {
+		question = "Type the code of the plan that you want"
+	}
+	fmt.Fprintf(a.Err, "%s, or press Enter to stop: ", question)
+	typed := make(chan string, 1)
+	go func() {
+		line, _ := bufio.NewReader(os.Stdin).ReadString('\n')
+		typed <- line
+	}()
+	select {
+	case line := <-typed:
+		return strings.TrimSpace(line)
+	case <-a.Interrupts.Ctx.Done():
+		return ""
+	}
+}
+
+// sayHowToConfirm has the command that was typed, with the flags that confirm each plan.
+func (a *App) sayHowToConfirm(offers []Offer) string {
+	text := "to go ahead:"
+	if len(offers) > 1 {
+		text = "to go ahead, run one of these:"
+	}
+	for _, o := range offers {
+		text += "\n  " + a.Confirming(o)
+	}
+	return text
+}
+
+// Confirming is the command that was typed, with the flags that confirm a plan.
+func (a *App) Confirming(o Offer) string {
+	words := []string{"etcdrill"}
+	for i := 0; i < len(a.Args); i++ {
+		switch name, _, _ := strings.Cut(a.Args[i], "="); {
+		case a.Args[i] == "--confirm":
+			i++
+		case name != "--confirm" && name != "--dry-run" && (name != "--lose-writes" || o.GivesUp == ""):
+			words = append(words, a.Args[i])
+		}
+	}
+	if o.GivesUp != "" && a.flag("force") != "true" {
+		words = append(words, "--lose-writes")
+	}
+	return lab.Quote(append(words, "--confirm", o.Code))
+}

@@ -1,0 +1,154 @@
+package cli
+
+import (
+	"context"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/etcdrill/etcdrill/drivers/existing"
+	"github.com/etcdrill/etcdrill/drivers/lifecycle"
+	"github.com/etcdrill/etcdrill/drivers/ssh"
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+// ExistingFlags is the heading of the flags for a cluster that a command works on directly.
+const ExistingFlags = "Flags for an existing cluster, with --inventory FILE"
+
+// worksDirectly is the annotation of commands that can.
+const worksDirectly = "direct"
+
+// AllowExisting lets a command work on the cluster of --inventory. connects says that it talks to etcd, and changes
+// that it needs a confirmation. It comes after the command's own flags, because those may have the same names.
+func AllowExisting(cmd *cobra.Command, connects, changes bool) *cobra.Command {
+	cmd.Annotations = map[string]string{worksDirectly: "yes"}
+	f := pflag.NewFlagSet("", pflag.ContinueOnError)
+	if connects {
+		f.String("user", "", "etcd `user`, if authentication is enabled")
+		f.String("password-file", "", "`file` on this machine with the user's password (default: ask)")
+		f.String("unit", "", "systemd `unit` of the members, if the hosts run several clusters (default: that of Kubernetes)")
+		f.String("cacert", "", "CA `file` on the hosts (default: etcd's trusted-ca-file)")
+		f.String("cert", "", "client certificate `file` on the hosts (default: one that works)")
+		f.String("key", "", "its key `file` on the hosts")
+	}
+	if changes {
+		f.String("confirm", "", "the `code` that the plan prints, instead of typing it")
+		f.Bool("lose-writes", false, "allow a plan that gives up writes")
+	}
+	f.VisitAll(func(flag *pflag.Flag) { GroupFlag(flag, ExistingFlags) })
+	cmd.Flags().AddFlagSet(f)
+	return cmd
+}
+
+// flag is the value of a flag of the running command; empty if it has no such flag.
+func (a *App) flag(name string) string {
+	if a.Command == nil || a.Command.Flags().Lookup(name) == nil {
+		return ""
+	}
+	return a.Command.Flags().Lookup(name).Value.String()
+}
+
+// Existing is what the running command has said and opened of an existing cluster.
+type Existing struct {
+	Hosts    []string // given as arguments, instead of an inventory
+	Named    []string // see existing.Options
+	AnySpare bool
+
+	decided   bool
+	site      *existing.Site
+	confirmed bool // a change was, by its code
+}
+
+// Site returns the existing cluster that the command means. It is nil if it means a lab.
+func (a *App) Site(ctx context.Context, labName string) (_ *existing.Site, err error) {
+	x := a.Existing
+	if x == nil || labName != "" {
+		return nil, nil
+	}
+	if x.decided {
+		return x.site, nil
+	}
+	if len(x.Hosts) == 0 {
+		if direct, err := a.meansExisting(ctx); !direct || err != nil {
+			x.decided = err == nil
+			return nil, err
+		}
+	}
+	access := lab.Adopt{Name: "the cluster", Unit: a.flag("unit"), User: a.flag("user"), PasswordFile: a.flag("password-file"), CA: a.flag("cacert"), Cert: a.flag("cert"), Key: a.flag("key")}
+	if err := askPassword(&access, "--"); err != nil {
+		return nil, err
+	}
+	o := a.Options()
+	x.site, err = existing.Find(existing.Options{SSH: ssh.Options{Root: o.Root, Binary: o.Binary, Inventory: o.Inventory, AcceptNew: o.AcceptNew, Say: o.Say},
+		Hosts: x.Hosts, Access: access, Named: x.Named, AnySpare: x.AnySpare})
+	x.decided = err == nil
+	return x.site, err
+}
+
+// meansExisting is true if --inventory was typed, and no lab has to do with it. Variables alone never select a cluster
+// of somebody's. A lab that merely is there doesn't count, or its state would pass for that of the hosts.
+func (a *App) meansExisting(ctx context.Context) (bool, error) {
+	flags := a.Root.PersistentFlags()
+	if a.Opened != nil || a.Command == nil || a.Command.Annotations[worksDirectly] == "" || !flags.Changed("inventory") || a.Inventory == "" {
+		return false, nil
+	}
+	if name := os.Getenv("ETCDRILL_LAB"); name != "" {
+		a.Say("using lab %s, because $ETCDRILL_LAB is set", name)
+		return false, nil
+	}
+	kept, err := lifecycle.FindKept(a.Options().Root)
+	if err != nil || len(kept) > 0 && strings.HasPrefix(a.flag("store"), "ssh://") { // the inventory is for the store
+		return false, err
+	}
+	if flags.Changed("driver") || os.Getenv("ETCDRILL_DRIVER") != "" {
+		drv, err := a.Open()
+		if err != nil || a.Command.Name() == "status" { // which lists the labs of the driver
+			return false, err
+		}
+		labs, _ := drv.ListLabs(ctx) // a host that is down may be why the command was typed
+		labs = slices.DeleteFunc(labs, func(l lab.FoundLab) bool { return existing.IsOwn(l.ID) })
+		return len(labs) == 0 && (len(kept) == 0 || a.flag("rehearse") != "true"), nil
+	}
+	drv := ssh.New(ssh.Options{Root: a.Options().Root, Inventory: a.Inventory})
+	return !slices.ContainsFunc(kept, func(r lifecycle.Record) bool { return r.Driver == ssh.Name && drv.IsOnHosts(r.ID) }), nil
+}
+
+// History opens as much of a cluster as its journals and backups need. For an existing one, that is no host.
+func (a *App) History(ctx context.Context, name string) (*lab.Cluster, error) {
+	site, err := a.Site(ctx, name)
+	if site != nil && err == nil {
+		return site.Bare(), nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return a.Cluster(ctx, name)
+}
+
+// Leave closes the existing cluster that the command has opened, if it has.
+func (a *App) Leave() error {
+	if a.Existing == nil || a.Existing.site == nil {
+		return nil
+	}
+	return a.Existing.site.Leave(context.Background())
+}
+
+var quotedCommand = regexp.MustCompile("`etcdrill [^`]*`")
+
+// Retarget makes the commands in a message work on the existing cluster that the message is about.
+func (a *App) Retarget(text string) string {
+	if a.Existing == nil || a.Existing.site == nil {
+		return text
+	}
+	return quotedCommand.ReplaceAllStringFunc(text, func(quoted string) string {
+		words := strings.Fields(strings.Trim(quoted, "`"))
+		if c, _, err := a.Root.Find(words[1:]); err != nil || c.Annotations[worksDirectly] == "" || slices.Contains(words, "--inventory") || strings.Contains(quoted, "--confirm") {
+			return quoted
+		}
+		return strings.TrimSuffix(quoted, "`") + " " + a.Existing.site.Bare().TargetFlag() + "`"
+	})
+}

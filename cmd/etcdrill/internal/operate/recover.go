@@ -1,0 +1,99 @@
+package operate
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/recovery/incident"
+)
+
+func (a commands) recoverCluster() *cobra.Command {
+	r := &incident.Recovery{NewEnv: a.Parts.NewEnv, Tell: a.Tell}
+	cmd := &cobra.Command{
+		Use:   "recover [HOST...]",
+		Short: "Find out why a cluster is down, and repair it",
+		Long: `recover reads the hosts of an etcd cluster over ssh, and shows what is wrong, what it would do, what
+would be lost and how long it should take. Nothing is changed until you type the code of that plan. Then it
+saves a backup, repairs, verifies, and writes an incident report.
+
+Give the hosts as ssh takes them ([user@]host[:port], or an alias), or with --inventory, or a lab with --lab.
+You need root or sudo there. After an interruption, run the same command again.
+
+It chooses the gentlest repair that helps: start members, fix the owner of their data, free space, renew expired
+certificates, move to new addresses, rebuild a member, recover the quorum, or restore --snapshot. Old data is
+never deleted.
+
+Exit codes: 0 healthy, 1 still broken, 2 not confirmed, 3 an error, 4 could not tell.`,
+	}
+	name := cli.LabFlag(cmd)
+	f := cmd.Flags()
+	dry := f.Bool("dry-run", false, "stop after the plan")
+	f.String("confirm", "", "the `code` that the plan prints, instead of typing it")
+	lose := f.Bool("lose-writes", false, "allow a plan that gives up writes")
+	f.BoolVar(&r.NoBackup, "no-backup", false, "don't save a backup first")
+	f.StringVar(&r.Restore.File, "snapshot", "", "restore this snapshot `file` if no member can start with its data")
+	f.StringVar(&r.Restore.Store, "store", "", "`store` in which --snapshot is a name, a label or latest")
+	f.StringVar(&r.Restore.Identity, "identity", "", "`file` with age secret keys, for an encrypted snapshot")
+	cli.AllowExisting(cmd, true, true)
+	cmd.RunE = func(cmd *cobra.Command, hosts []string) (err error) {
+		ctx := cmd.Context()
+		if r.Target, err = a.findTarget(cmd, *name, hosts); err != nil {
+			return err
+		}
+		if _, err := os.Stat(r.Restore.File); err == nil && r.Restore.Store == "" {
+			if r.Restore.File, err = filepath.Abs(r.Restore.File); err != nil {
+				return err
+			}
+		}
+		a.Interrupts.Set(cli.Temporary)
+		s := screen{commands: a, cmd: cmd, cluster: r.Target.Bare()}
+		a.Say("reading %s", s.subject())
+		if *dry {
+			found, err := r.Assess(ctx)
+			if err != nil {
+				return err
+			}
+			return s.end(&incident.Outcome{Assessment: found, Done: []string{}})
+		}
+		r.Choose, r.ConfirmLoss = s.choose, a.confirmLoss(lose)
+		out, err := r.Run(ctx)
+		if err != nil {
+			s.writeFiles(a.Err, out)
+			return cli.Judged("", err)
+		}
+		if !s.cluster.Spec.IsDirect() && len(out.Done) > 0 {
+			if err := a.OnLab(ctx, *name, "resume", func(context.Context, *lab.Env) error { return nil }); err != nil { // it ends healed faults
+				return err
+			}
+		}
+		return s.end(out)
+	}
+	return cmd
+}
+
+// findTarget finds the cluster that recover means.
+func (a commands) findTarget(cmd *cobra.Command, name string, hosts []string) (incident.Target, error) {
+	if len(hosts) > 0 && (name != "" || cmd.Flags().Changed("inventory")) {
+		return nil, exit.Usagef("recover takes hosts, or --inventory, or --lab, but only one of them")
+	}
+	if len(hosts) == 1 && slices.Contains([]string{".yaml", ".yml", ".ini"}, filepath.Ext(hosts[0])) {
+		return nil, exit.Usagef("%s looks like a file, not a host", hosts[0]).Advise("etcdrill recover --inventory %s", lab.Quote(hosts))
+	}
+	a.Existing.Hosts = hosts
+	if site, err := a.Site(cmd.Context(), name); site != nil || err != nil {
+		return site, err
+	}
+	c, err := a.Cluster(cmd.Context(), name)
+	if errors.Is(err, cli.ErrNoLab) && name == "" {
+		return nil, exit.Usagef("which cluster? Give its hosts as ssh takes them").Advise("etcdrill recover root@host1 root@host2 root@host3, or etcdrill recover --inventory FILE")
+	}
+	return incident.Lab{Cluster: c}, err
+}

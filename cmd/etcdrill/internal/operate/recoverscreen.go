@@ -1,0 +1,165 @@
+package operate
+
+import (
+	"fmt"
+	"io"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
+	"github.com/etcdrill/etcdrill/lab/recovery/incident"
+)
+
+// screen prints what recover has found, and what it would do.
+type screen struct {
+	commands
+	cmd     *cobra.Command
+	cluster *lab.Cluster
+}
+
+func (s screen) subject() string {
+	if s.cluster.Spec.IsDirect() {
+		return lab.JoinFirst(s.cluster.Names(), 5)
+	}
+	return s.cluster.Title()
+}
+
+// choose shows the plans, and asks for a code.
+func (s screen) choose(a *incident.Assessment) (*incident.Plan, error) {
+	out := s.Out
+	if asJSON, _ := s.JSON(); asJSON {
+		out = s.Err
+	}
+	s.write(out, a)
+	var offers []cli.Offer
+	for _, p := range a.Plans {
+		offers = append(offers, cli.Offer{Code: p.Code, GivesUp: p.GivesUp})
+	}
+	at, err := s.ConfirmCode(offers...)
+	if err != nil {
+		return nil, err
+	}
+	s.Interrupts.Set(cli.Interruption{Changes: true, Left: "The repair may be unfinished.", Next: "Run the same command again to resume it or roll it back."})
+	return a.Plans[at], nil
+}
+
+// end prints how the cluster is, and returns the exit code for that.
+func (s screen) end(out *incident.Outcome) error {
+	err := s.Print(out, func() {
+		switch {
+		case out.Verdict != lab.Pass:
+			s.write(s.Out, out.Assessment)
+		case len(out.Done) > 0:
+			fmt.Fprintf(s.Out, "\nRecovered: %s is healthy again.\n", s.cluster.Title())
+		default:
+			fmt.Fprintf(s.Out, "Nothing to do: %s is healthy.\n", s.cluster.Title())
+		}
+		if out.Verdict == lab.Pass {
+			s.writeFindings(s.Out, slices.DeleteFunc(slices.Clone(out.Findings), func(f diagnosis.Finding) bool { return f.Urgency != diagnosis.Soon }), true)
+		}
+		for _, p := range out.Plans {
+			fmt.Fprintf(s.Out, "To go ahead: %s\n", s.Confirming(cli.Offer{Code: p.Code, GivesUp: p.GivesUp}))
+		}
+		s.writeFiles(s.Out, out)
+	})
+	switch {
+	case err != nil || out.Verdict == lab.Pass || len(out.Plans) > 0 && len(out.Done) == 0:
+		return err
+	case out.Verdict == lab.Inconclusive:
+		return &exit.Error{Code: exit.Unknown}
+	}
+	return &exit.Error{Code: exit.Fail}
+}
+
+func (s screen) writeFiles(w io.Writer, out *incident.Outcome) {
+	if out.Report == "" {
+		return
+	}
+	for _, kept := range out.Kept {
+		fmt.Fprintf(w, "Old data:        %s\n", lab.Printable(kept))
+	}
+	fmt.Fprintf(w, "Backups:         %s\nIncident report: %s\n", filepath.Join(s.cluster.HistoryDir(), lab.BackupsDir), out.Report)
+}
+
+// write fits an assessment with one plan on a screen. Without a plan it has the commands that help.
+func (s screen) write(w io.Writer, a *incident.Assessment) {
+	urgent := slices.DeleteFunc(slices.Clone(a.Findings), func(f diagnosis.Finding) bool { return f.Urgency != diagnosis.Now && f.Urgency != diagnosis.Unknown })
+	if len(urgent) > 0 {
+		fmt.Fprintln(w, "\nWhat is wrong")
+	}
+	s.writeFindings(w, urgent, len(a.Plans) == 0)
+	for i, p := range a.Plans {
+		title := "Plan"
+		if len(a.Plans) > 1 {
+			title = fmt.Sprintf("Plan %d, with the code %s", i+1, p.Code)
+		}
+		fmt.Fprintf(w, "\n%s\n", title)
+		s.wrap(w, "", 2, p.Summary+".")
+		for n, step := range p.Steps {
+			if len(a.Plans) == 1 || s.Verbose {
+				s.wrap(w, fmt.Sprintf("%4d", n+1), 6, step)
+			}
+		}
+		if loss := p.DescribeLoss(); loss != "" {
+			s.wrap(w, "  Data loss:", 14, loss)
+		}
+		if p.Seconds > 0 {
+			s.wrap(w, "  Time:", 14, "roughly "+describeSeconds(p.Seconds))
+		}
+	}
+	if len(a.Plans) == 0 {
+		title := "etcdrill has no repair for this, and changes nothing."
+		if a.Verdict == lab.Inconclusive {
+			title = "etcdrill can't tell what is wrong, and changes nothing."
+		}
+		fmt.Fprintf(w, "\n%s\n", title)
+		for line := range strings.Lines(s.Retarget(cli.Typeable(s.cmd, a.Refusal))) {
+			if strings.HasPrefix(line, " ") { // a command or a table
+				fmt.Fprintln(w, "  "+lab.Printable(strings.TrimSuffix(line, "\n")))
+			} else {
+				s.wrap(w, "", 2, line)
+			}
+		}
+		return
+	}
+	fmt.Fprintln(w)
+}
+
+// The findings that fit on a screen with a plan, and the length of each.
+const mostFindings, mostRunes = 4, 145
+
+func (s screen) writeFindings(w io.Writer, findings []diagnosis.Finding, withFixes bool) {
+	for i, f := range findings {
+		text, short := []rune(f.Headline()), !withFixes && !s.Verbose
+		if short && i == mostFindings {
+			fmt.Fprintf(w, "  - and %d more (-v shows all)\n", len(findings)-i)
+			return
+		}
+		if short && i > 0 && len(text) > mostRunes {
+			text = append(text[:mostRunes], '…')
+		}
+		s.wrap(w, "  -", 5, string(text))
+		for _, line := range f.Fix {
+			if withFixes && line != diagnosis.Recover {
+				fmt.Fprintf(w, "       %s\n", lab.Printable(line))
+			}
+		}
+	}
+}
+
+func (s screen) wrap(w io.Writer, name string, column int, text string) {
+	cli.PrintColumns(w, name, column, lab.Printable(text))
+}
+
+func describeSeconds(seconds int) string {
+	if seconds < 90 {
+		return fmt.Sprintf("%d seconds", (seconds+4)/5*5)
+	}
+	return fmt.Sprintf("%d minutes", (seconds+30)/60)
+}

@@ -1,0 +1,39 @@
+package root
+
+// frontPage is `etcdrill --help`. It starts from the reasons to come, and fits 40 lines. `etcdrill help all` has the rest.
+const frontPage = `etcdrill: practise the worst day of etcd before it comes, and get through it.
+
+Usage: etcdrill COMMAND [flags]
+
+Run a drill: break a disposable cluster (a lab), and measure what clients lose
+  etcdrill run leader-kill           a first drill; needs nothing else
+  etcdrill list                      find a drill
+  etcdrill show NAME > my.yaml       write your own (etcdrill help drills)
+  etcdrill up                        keep a lab: status, break, heal, down
+
+Test a backup
+  etcdrill rehearse FILE             restore a snapshot in a lab, and time it
+  etcdrill snapshot verify FILE      check a snapshot without restoring it
+  etcdrill snapshot save --inventory hosts.yaml
+
+My cluster is down
+  etcdrill recover HOST...           diagnose over ssh, show a plan, ask, repair
+  etcdrill doctor --inventory hosts.yaml      only say what is wrong
+
+Change a cluster (each shows its plan and asks first)
+  etcdrill status --inventory hosts.yaml
+  etcdrill member replace OLD --with NEW --inventory hosts.yaml
+  etcdrill switch NEW1,NEW2,NEW3 --inventory hosts.yaml
+  etcdrill restore FILE --inventory hosts.yaml
+
+Teach
+  etcdrill lessons                   drills that ask first what will happen
+  etcdrill class                     the same for a class, in the browser
+
+hosts.yaml lists your ssh hosts, one per line. An Ansible inventory works too.
+
+More help
+  etcdrill COMMAND --help            flags and examples
+  etcdrill help all                  all commands, global flags and help topics
+  etcdrill help incidents            from symptom to command
+  etcdrill menu                      choose from a menu`

@@ -1,0 +1,204 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/shlex"
+
+	"github.com/etcdrill/etcdrill/drivers/local"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/exit"
+)
+
+// operator uses etcdrill as people do on their own cluster: with --inventory or --lab, and without variables.
+type operator struct {
+	t      *testing.T
+	dir    string
+	target []string
+}
+
+func newOperator(t *testing.T, target ...string) *operator {
+	return &operator{t: t, dir: t.TempDir(), target: target}
+}
+
+func (o *operator) home() string { return filepath.Join(o.dir, "home") }
+
+func (o *operator) command(args ...string) *exec.Cmd {
+	cmd := exec.Command(os.Getenv("ETCDRILL_BINARY"), args...)
+	cmd.Dir, cmd.Env = o.dir, append(os.Environ(), "ETCDRILL_HOME="+o.home(), "ETCDRILL_DRIVER=", "ETCDRILL_INVENTORY=", "ETCDRILL_LAB=")
+	return cmd
+}
+
+// raw runs a command as it is, and wants an exit code and a text. Line breaks in the output don't count.
+func (o *operator) raw(code int, says string, args ...string) string {
+	o.t.Helper()
+	cmd := o.command(args...)
+	start := time.Now()
+	out, _ := cmd.CombinedOutput()
+	o.t.Logf("%q took %s", args, time.Since(start).Round(time.Second))
+	if cmd.ProcessState.ExitCode() != code || !strings.Contains(strings.Join(strings.Fields(string(out)), " "), says) {
+		o.t.Fatalf("%q: exit code %d, want %d and %q:\n%s", args, cmd.ProcessState.ExitCode(), code, says, out)
+	}
+	return string(out)
+}
+
+// run is raw for a command on the cluster.
+func (o *operator) run(code int, says string, args ...string) string {
+	o.t.Helper()
+	return o.raw(code, says, slices.Concat(args, o.target)...)
+}
+
+var confirming = regexp.MustCompile(`(?m)^  etcdrill (.* --confirm \w+)$`)
+
+// plan runs a change without a code, and returns the commands that it offers.
+func (o *operator) plan(says string, args ...string) (commands [][]string) {
+	o.t.Helper()
+	out := o.run(exit.Usage, says, args...)
+	for _, m := range confirming.FindAllStringSubmatch(out, -1) {
+		words, _ := shlex.Split(m[1])
+		commands = append(commands, words)
+	}
+	if len(commands) == 0 {
+		o.t.Fatalf("%q offers no command:\n%s", args, out)
+	}
+	return commands
+}
+
+// change confirms the first plan of a command.
+func (o *operator) change(planSays string, args ...string) string {
+	o.t.Helper()
+	return o.raw(0, "", o.plan(planSays, args...)[0]...)
+}
+
+// recoverKilled kills recover after some records of its operation, and repeats the very same command.
+func (o *operator) recoverKilled(planSays string, records int, args ...string) string {
+	o.t.Helper()
+	confirmed := o.plan(planSays, append([]string{"recover"}, args...)...)[0]
+	if killAfter(o.command(confirmed...), o.home(), records) == nil {
+		o.t.Fatalf("recover ended before it had written %d records", records)
+	}
+	return o.raw(0, "Recovered", confirmed...)
+}
+
+// sickLab is a local lab with 120 keys, which a test then breaks.
+func sickLab(t *testing.T, flags ...string) *operator {
+	if testing.Short() {
+		t.Skip("it starts a lab: make test-labs")
+	}
+	t.Parallel()
+	o := newOperator(t, "--lab", "sick")
+	t.Cleanup(func() { removeLabs(t, o.home()) })
+	o.raw(0, "", append([]string{"up", "sick"}, flags...)...)
+	o.fill(1, 70)
+	o.on("m1,m2", "cp data/member/snap/db old.db")
+	o.fill(71, 120)
+	return o
+}
+
+func (o *operator) fill(from, to int) {
+	o.t.Helper()
+	c, err := local.New(local.Options{Root: o.home()}).Open(o.t.Context(), "sick")
+	if err != nil {
+		o.t.Fatal(err)
+	}
+	cli, err := etcd.Client(c)
+	for i := from; i <= to && err == nil; i++ {
+		_, err = cli.Put(o.t.Context(), fmt.Sprint("shop/", i), fmt.Sprintf("item-%d-%0200d", i, 0))
+	}
+	if err != nil || cli.Close() != nil {
+		o.t.Fatal(err)
+	}
+	o.run(0, "", "check", "members", "--equal", "hash", "--within", "30s")
+}
+
+func (o *operator) on(members, script string) (out string) {
+	o.t.Helper()
+	for member := range strings.SplitSeq(members, ",") {
+		out += o.raw(0, "", "exec", member, "--", "sh", "-ec", script)
+	}
+	return out
+}
+
+func (o *operator) haveKeys(members string) {
+	o.t.Helper()
+	if got, want := strings.Count(o.on(members, "etcdctl get --prefix --keys-only shop/"), "shop/"), 120*len(strings.Split(members, ",")); got != want {
+		o.t.Errorf("%s have %d of %d keys", members, got, want)
+	}
+}
+
+// A wrong code changes nothing. The right one rebuilds the member, also after a kill, and the report tells of both runs.
+func TestRecoverDamagedWAL(t *testing.T) {
+	o := sickLab(t)
+	o.run(0, `Nothing to do: lab sick is healthy`, "recover")
+	o.run(0, "", "do", "stop", "m2")
+	o.on("m2", `f=$(ls data/member/wal/*.wal); at=$(grep -abo item-118- $f | head -1 | cut -d: -f1); printf garbage | dd of=$f bs=1 seek=$((at+20)) conv=notrunc`)
+	o.run(exit.Fail, "etcdrill member replace m2", "doctor")
+	o.run(exit.Usage, "is not the code of this plan", "recover", "--confirm", "sick")
+	o.run(0, "no operations yet", "operations")
+	said := o.recoverKilled("its WAL is damaged", 4)
+	o.haveKeys("m1,m2,m3")
+	_, file, _ := strings.Cut(said, "Incident report: ")
+	report := readAll(t, strings.TrimSpace(file))
+	for _, want := range []string{"The cluster is healthy", "its WAL is damaged", "was interrupted", "replace: None", "m2:/", "member remove"} {
+		if !strings.Contains(report, want) {
+			t.Errorf("the report lacks %q:\n%s", want, report)
+		}
+	}
+}
+
+func TestRecoverDatabasesBehind(t *testing.T) {
+	o := sickLab(t, "--snapshot-count", "50")
+	o.run(0, "", "do", "stop", "m1,m2,m3")
+	o.on("m1,m2", "cp old.db data/member/snap/db")
+	if offered := o.plan("Rebuild the cluster from the data of m3", "recover"); slices.Contains(offered[0], "--lose-writes") {
+		t.Errorf("m3 has all writes, but it offers %q", offered)
+	}
+	o.recoverKilled("", 8)
+	o.haveKeys("m1,m2,m3")
+}
+
+// Only a snapshot that is given is restored, and only if no member can start.
+func TestRecoverWithoutData(t *testing.T) {
+	o := sickLab(t, "--members", "2")
+	o.run(0, "", "snapshot", "save", "--no-boot")
+	o.run(0, "", "snapshot", "export", "latest", "night.db")
+	o.run(0, "", "do", "stop", "m1,m2")
+	o.run(0, "Start the stopped members", "recover", "--snapshot", "night.db", "--dry-run")
+	o.on("m1,m2", "rm -r data/member")
+	o.run(exit.Fail, "add --snapshot FILE", "recover")
+	o.change("Writes after the snapshot were lost", "recover", "--snapshot", "night.db")
+	o.haveKeys("m1,m2")
+}
+
+func TestRecoverPartition(t *testing.T) {
+	o := sickLab(t, "--members", "2")
+	o.run(0, "", "break", "cut", "m1")
+	o.run(0, "", "check", "leader", "--none", "--within", "30s")
+	o.run(exit.Fail, "m1 can't reach m2", "recover")
+	o.run(0, "no operations yet", "operations")
+}
+
+// History is compacted away. Live keys are not, and then nothing is changed.
+func TestRecoverFullDatabase(t *testing.T) {
+	o := sickLab(t, "--members", "2", "--quota", "4MiB")
+	const fill = `head -c %d /dev/zero | tr '\0' x >value; i=0; while etcdctl put %s <value; do i=$((i + 1)); done; :`
+	o.on("m1", fmt.Sprintf(fill, 300_000, "hot"))
+	o.change("Compact the history", "recover")
+	for _, size := range []int{300_000, 60_000, 20_000} { // large values leave many free pages
+		o.on("m1", "etcdctl defrag --cluster; etcdctl alarm disarm; "+fmt.Sprintf(fill, size, fmt.Sprintf("big/%d-$i", size)))
+	}
+	before := o.run(0, "", "operations")
+	o.run(exit.Fail, `"big/"`, "recover")
+	if after := o.run(0, "", "operations"); after != before {
+		t.Errorf("recover has changed a cluster whose keys fill the quota:\n%s", after)
+	}
+	o.haveKeys("m1")
+}

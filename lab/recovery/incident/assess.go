@@ -1,0 +1,143 @@
+package incident
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
+	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/renew"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
+)
+
+// Assessment says what is wrong with a cluster, and what could be done.
+type Assessment struct {
+	// Verdict is pass for a healthy cluster, and inconclusive if it is not known whether anything is wrong.
+	Verdict  lab.Verdict         `json:"verdict"`
+	Findings []diagnosis.Finding `json:"findings"`
+	// Plans has several if only people can choose, and none if etcdrill can't help.
+	Plans   []*Plan `json:"plans,omitempty"`
+	Refusal string  `json:"refusal,omitempty"` // why there is no plan
+}
+
+// Assess changes nothing.
+func (r *Recovery) Assess(ctx context.Context) (*Assessment, error) {
+	bare := r.Target.Bare()
+	open, err := operation.Unfinished(bare)
+	if err != nil {
+		return nil, err
+	}
+	if open != nil {
+		return r.assessInterrupted(bare, *open)
+	}
+	a, p := &Assessment{}, &planner{Recovery: r}
+	if bare.Spec.IsDirect() {
+		p.seen, a.Findings = diagnosis.Examine(ctx, bare.Hosts())
+		r.Target.Remember(p.seen)
+		if a.Verdict = Judge(a.Findings); a.Verdict == lab.Pass || ctx.Err() != nil {
+			return a, ctx.Err()
+		}
+		if plan, err := p.planRenewal(ctx, bare); plan != nil || err != nil {
+			return a.with([]*Plan{plan}, err), ctx.Err()
+		}
+	}
+	c, err := r.Target.Read(ctx)
+	if err != nil {
+		return a.with(nil, err), ctx.Err()
+	}
+	p.e = r.lookEnv(c)
+	look := p.e.Look(ctx)
+	p.advice, p.members = state.Advise(ctx, c, look), len(slices.DeleteFunc(slices.Clone(look), func(s lab.Status) bool { return s.Absent }))
+	if !bare.Spec.IsDirect() {
+		a.Findings = describeLab(look, p.advice)
+		a.Verdict = Judge(a.Findings)
+	}
+	return a.with(p.plan(ctx)), ctx.Err()
+}
+
+func (a *Assessment) with(plans []*Plan, refusal error) *Assessment {
+	if refusal != nil {
+		a.Refusal = refusal.Error()
+	} else {
+		a.Plans = plans
+	}
+	return a
+}
+
+// Judge says whether findings, the most urgent first, show a healthy cluster.
+func Judge(findings []diagnosis.Finding) lab.Verdict {
+	switch {
+	case len(findings) > 0 && findings[0].Urgency == diagnosis.Now:
+		return lab.Fail
+	case len(findings) > 0 && findings[0].Urgency == diagnosis.Unknown:
+		return lab.Inconclusive
+	}
+	return lab.Pass
+}
+
+// ExamineLab is diagnosis.Examine for a lab whose hosts are directories of this machine.
+func ExamineLab(ctx context.Context, e *lab.Env) []diagnosis.Finding {
+	look := e.Look(ctx)
+	return describeLab(look, state.Advise(ctx, e.Cluster, look))
+}
+
+func describeLab(look []lab.Status, advice []state.Advice) []diagnosis.Finding {
+	out, unknown := []diagnosis.Finding{}, []diagnosis.Finding{}
+	for _, x := range advice {
+		f := diagnosis.Finding{Urgency: diagnosis.Now, What: x.What, Fix: x.Fix}
+		if x.Command != "" {
+			f.Fix = append(slices.Clone(f.Fix), x.Command)
+		}
+		switch x.Remedy {
+		case state.KeepSide: // no finding, but a way out
+		case state.Unknown:
+			f.Urgency = diagnosis.Unknown
+			unknown = append(unknown, f)
+		default:
+			out = append(out, f)
+		}
+	}
+	members := slices.DeleteFunc(slices.Clone(look), func(s lab.Status) bool { return s.Absent })
+	if err := lab.FollowOneLeader(members); err != nil && len(advice) == 0 {
+		out = append(out, diagnosis.Finding{Urgency: diagnosis.Now, What: fmt.Sprintf("the cluster accepts writes, but not all members follow its leader: %s", err),
+			Fix: []string{"# check the network between the members"}})
+	}
+	return append(out, unknown...)
+}
+
+// The operations of plans that end an interrupted one.
+const (
+	resume   = "resume"
+	rollBack = "rollback"
+)
+
+// assessInterrupted offers to resume or to roll back. Resuming has the code with which the plan was confirmed, so
+// the command that was interrupted can be repeated as it was.
+func (r *Recovery) assessInterrupted(bare *lab.Cluster, open operation.State) (*Assessment, error) {
+	log, err := openLog(bare)
+	if err != nil {
+		return nil, err
+	}
+	end := func(name, summary string, do func(context.Context, *lab.Env, operation.Table, operation.Options) error) *Plan {
+		return &Plan{Operation: name, Summary: summary, Code: operation.Code(bare, nil, name, open.ID), ends: true, perform: func(ctx context.Context) error {
+			end := func(e *lab.Env) error {
+				return do(ctx, e, recovery.Operations(), operation.Options{ConfirmLoss: r.ConfirmLoss})
+			}
+			if open.Name == renew.Name {
+				return end(r.changeEnv(bare))
+			}
+			return r.change(ctx, open.Began, end)
+		}}
+	}
+	plans := []*Plan{end(resume, "Resume it", operation.Resume), end(rollBack, "Roll it back, if it is not past its point of no return", operation.Rollback)}
+	plans[0].Code = cmp.Or(log.codeOf(open), plans[0].Code)
+	if open.Back {
+		plans = plans[1:]
+		plans[0].Summary = "Finish the rollback"
+	}
+	return &Assessment{Verdict: lab.Fail, Plans: plans, Findings: []diagnosis.Finding{{Urgency: diagnosis.Now, What: "an operation was interrupted: " + open.String()}}}, nil
+}

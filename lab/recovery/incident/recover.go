@@ -1,0 +1,204 @@
+// Package incident is `etcdrill recover`: it finds out what is wrong with a cluster, chooses the gentlest operation
+// that helps, performs it once it is confirmed, and writes a report.
+package incident
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/renew"
+	"github.com/etcdrill/etcdrill/lab/recovery/restore"
+)
+
+// Target is a cluster in any state.
+type Target interface {
+	// Bare has the hosts and the history, and connects to nothing.
+	Bare() *lab.Cluster
+	// Remember takes what was read from the hosts of Bare.
+	Remember([]found.Host)
+	// Read opens the cluster for planning, and Change for an operation. Leave closes both.
+	Read(context.Context) (*lab.Cluster, error)
+	Change(context.Context) (*lab.Cluster, error)
+	Leave(context.Context) error
+	// Tidy removes what a killed process has left on the hosts.
+	Tidy(context.Context) error
+}
+
+// Lab is the Target for a lab, which is always open.
+type Lab struct{ Cluster *lab.Cluster }
+
+// Bare is the lab itself.
+func (l Lab) Bare() *lab.Cluster { return l.Cluster }
+
+// Remember does nothing.
+func (Lab) Remember([]found.Host) {}
+
+// Read is the lab itself.
+func (l Lab) Read(context.Context) (*lab.Cluster, error) { return l.Cluster, nil }
+
+// Change refuses a cluster that was adopted read-only.
+func (l Lab) Change(context.Context) (*lab.Cluster, error) {
+	if l.Cluster.Spec.IsReadOnly() {
+		return nil, exit.Usagef("nothing was changed, because %s was adopted read-only", l.Cluster.ID).Advise("give its hosts instead: etcdrill recover HOST...")
+	}
+	return l.Cluster, nil
+}
+
+// Leave does nothing.
+func (Lab) Leave(context.Context) error { return nil }
+
+// Tidy does nothing.
+func (Lab) Tidy(context.Context) error { return nil }
+
+// Recovery brings a cluster back, one confirmed plan after the other.
+type Recovery struct {
+	Target Target
+	NewEnv func(*lab.Cluster) *lab.Env
+	// Restore has the snapshot for a cluster in which no member can start. Without a File, nothing is restored.
+	Restore  restore.Restore
+	NoBackup bool
+	// Choose gets each assessment that has plans, and returns the one that was confirmed.
+	Choose func(*Assessment) (*Plan, error)
+	// ConfirmLoss is that of operation.Options.
+	ConfirmLoss func(writes string) error
+	// Tell gets what a plan does, and the progress of slow looks.
+	Tell func(lab.Event)
+
+	log *incidentLog
+}
+
+// Outcome is how a recovery has ended.
+type Outcome struct {
+	*Assessment          // the last one
+	Done        []string `json:"done"`             // operations
+	Kept        []string `json:"kept,omitempty"`   // where old data is
+	Report      string   `json:"report,omitempty"` // file; empty if nothing was changed
+}
+
+// settleLimit is how long the findings may take to go away after a repair. Members reconnect, and API servers restart.
+const settleLimit = 30 * time.Second
+
+// Run repairs until the cluster is healthy, no plan is left, or one is not confirmed or fails. The outcome is never nil.
+func (r *Recovery) Run(ctx context.Context) (out *Outcome, err error) {
+	out = &Outcome{Assessment: &Assessment{}, Done: []string{}}
+	if r.log, err = openLog(r.Target.Bare()); err != nil {
+		return out, err
+	}
+	defer func() {
+		var unwritten error
+		out.Report, unwritten = r.log.finish(out.Assessment, err)
+		out.Kept, err = r.log.texts(kindKept), errors.Join(err, unwritten, r.Target.Leave(ctx))
+	}()
+	var tried []string // codes
+	for patience := time.Duration(0); ; {
+		if err := r.Target.Tidy(ctx); err != nil {
+			return out, err
+		}
+		a, err := r.assessSettled(ctx, patience, out.Done)
+		if err != nil {
+			return out, err
+		}
+		if out.Assessment = a; len(a.Plans) == 1 && slices.Contains(tried, a.Plans[0].Code) && !a.Plans[0].ends {
+			a.Plans, a.Refusal = nil, "the last plan did not help, so it is not repeated"
+		}
+		if len(a.Plans) == 0 {
+			return out, nil
+		}
+		p, err := r.Choose(a)
+		if err != nil {
+			return out, err
+		}
+		r.log.addPlan(a, p)
+		if err := errors.Join(p.perform(ctx), r.Target.Leave(ctx)); err != nil {
+			return out, err
+		}
+		if out.Done, patience = append(out.Done, p.Operation), settleLimit; !p.ends {
+			tried = append(tried, p.Code)
+		}
+		if p.Operation == rollBack {
+			out.Assessment, err = r.Assess(ctx)
+			out.Assessment = cmp.Or(out.Assessment, a)
+			return out, err
+		}
+	}
+}
+
+// assessSettled assesses again while what it finds may be the aftermath of the last operation.
+func (r *Recovery) assessSettled(ctx context.Context, patience time.Duration, done []string) (*Assessment, error) {
+	renewed := len(done) > 0 && done[len(done)-1] == renew.Name // nothing has waited for the members
+	for end := time.Now().Add(patience); ; {
+		a, err := r.Assess(ctx)
+		if err != nil || a.Verdict == lab.Pass || len(a.Plans) > 0 && !renewed || time.Now().After(end) {
+			return a, err
+		}
+		if err := r.Target.Leave(ctx); err != nil {
+			return nil, err
+		}
+		select {
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		case <-time.After(time.Second):
+		}
+	}
+}
+
+// lookEnv is for planning. What operations note meanwhile would bury the plan.
+func (r *Recovery) lookEnv(c *lab.Cluster) *lab.Env {
+	return r.newEnv(c, func(event lab.Event) {
+		if event.Kind == lab.EventProgress {
+			r.Tell(event)
+		}
+	})
+}
+
+func (r *Recovery) changeEnv(c *lab.Cluster) *lab.Env {
+	return r.newEnv(c, func(event lab.Event) {
+		r.log.addEvent(event)
+		r.Tell(event)
+	})
+}
+
+func (r *Recovery) newEnv(c *lab.Cluster, tell func(lab.Event)) *lab.Env {
+	e := r.NewEnv(c)
+	e.Owner, e.Journal = "recover", lab.NewJournal(nil, time.Now(), tell)
+	return e
+}
+
+// change opens the cluster, does something, and logs where old data was kept.
+func (r *Recovery) change(ctx context.Context, since time.Time, do func(*lab.Env) error) error {
+	c, err := r.Target.Change(ctx)
+	if err != nil {
+		return err
+	}
+	e := r.changeEnv(c)
+	if err = do(e); ctx.Err() != nil {
+		return err
+	}
+	kept, unreached := recovery.FindKept(ctx, e, since)
+	if unreached != nil {
+		e.Note("", "not all old data could be listed: %s", unreached)
+	}
+	for _, k := range kept {
+		if k.Data && !isEmpty(ctx, e, k) {
+			r.log.add(kindKept, k.Node+":"+k.Path)
+		}
+	}
+	return err
+}
+
+// isEmpty tells that a member had no data to keep, as on a new disk. Its old settings are kept too.
+func isEmpty(ctx context.Context, e *lab.Env, k recovery.Kept) bool {
+	m, err := e.Node(k.Node)
+	if err != nil {
+		return false
+	}
+	out, err := m.Host.Run(ctx, lab.Cmd{Argv: []string{"find", k.Path, "-type", "f", "!", "-name", "etcd.yaml"}})
+	return err == nil && len(out.Stdout) == 0
+}

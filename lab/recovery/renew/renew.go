@@ -1,0 +1,219 @@
+// Package renew has the operation that renews expired certificates, with the CA that one of the hosts has.
+package renew
+
+import (
+	"context"
+	"crypto/x509"
+	"encoding/base64"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
+	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/pki"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
+)
+
+// Name is the name of Certificates in journals.
+const Name = "renew-certificates"
+
+// Certificates signs certificates again, with their old keys, names and lifetime. It needs only the hosts, so it works
+// while no client can connect. etcd and the API server read a certificate for each new connection.
+type Certificates struct {
+	Files []File // certificates, and kubeconfigs that have one
+	CAs   []File // those that may have signed them
+
+	Decided Plan `yaml:"-"`
+}
+
+// File is a file on a node.
+type File struct{ Node, Path string }
+
+// Plan is the plan of a renewal.
+type Plan struct {
+	Token    string
+	Renewals []Renewal
+}
+
+// Renewal says which CA renews a certificate.
+type Renewal struct {
+	File
+	Until time.Time // of the old one
+	CA    File
+	Key   string // on the node of the CA
+}
+
+// Decide finds the key of each certificate's CA.
+func (c *Certificates) Decide(ctx context.Context, e *lab.Env) error {
+	type signer struct {
+		File
+		cert *x509.Certificate
+		key  string
+	}
+	var signers []signer
+	for _, ca := range c.CAs {
+		m, cert, err := ca.read(ctx, e)
+		if err != nil {
+			return err
+		}
+		key, err := pki.FindKey(ctx, m.Host, ca.Path, cert)
+		if err != nil {
+			return err
+		}
+		if key != "" && cert.NotAfter.After(time.Now()) {
+			signers = append(signers, signer{ca, cert, key})
+		}
+	}
+	c.Decided = Plan{Token: state.NewToken()}
+	var missing []string
+	for _, f := range c.Files {
+		_, cert, err := f.read(ctx, e)
+		if err != nil {
+			return err
+		}
+		if at := slices.IndexFunc(signers, func(s signer) bool { return cert.CheckSignatureFrom(s.cert) == nil }); at >= 0 {
+			c.Decided.Renewals = append(c.Decided.Renewals, Renewal{f, cert.NotAfter, signers[at].File, signers[at].key})
+		} else {
+			missing = append(missing, f.Path+" on "+f.Node)
+		}
+	}
+	if len(missing) > 0 {
+		return lab.Failf("no host has the key of a valid CA for %s. The CA key must be in the same directory as the CA certificate on one host, such as ca.key or ca-key.pem",
+			lab.JoinFirst(missing, 3))
+	}
+	return nil
+}
+
+// Steps has one step for each node.
+func (c *Certificates) Steps(e *lab.Env) (steps []operation.Step, err error) {
+	for _, m := range e.Nodes {
+		own := slices.DeleteFunc(slices.Clone(c.Decided.Renewals), func(r Renewal) bool { return r.Node != m.Name })
+		if len(own) == 0 {
+			continue
+		}
+		each := func(do func(context.Context, *lab.Env, Renewal) error) func(context.Context, *lab.Env) error {
+			return func(ctx context.Context, e *lab.Env) error {
+				for _, r := range own {
+					if err := do(ctx, e, r); err != nil {
+						return fmt.Errorf("%s on %s: %w", r.Path, r.Node, err)
+					}
+				}
+				return nil
+			}
+		}
+		s := operation.Step{Do: each(c.renew), Verify: each(verifyRenewed), Undo: each(c.putBack)}
+		var names []string
+		for _, r := range own {
+			names, s.Details = append(names, path.Base(r.Path)), append(s.Details, r.Path)
+		}
+		s.Name = fmt.Sprintf("renew %s on %s", strings.Join(names, ", "), m.Name)
+		steps = append(steps, s)
+		if slices.Contains(names, "controller-manager.conf") || slices.Contains(names, "scheduler.conf") {
+			steps = append(steps, operation.Step{Name: "restart the controller manager and the scheduler on " + m.Name, Do: func(ctx context.Context, e *lab.Env) error {
+				_, err := e.Run(ctx, m.Host, atRoot(hostfs.Script(endKubeconfigUsers)))
+				return err
+			}})
+		}
+	}
+	return steps, nil
+}
+
+// endKubeconfigUsers ends the programs that read their certificate only once. The kubelet starts them again.
+const endKubeconfigUsers = `for p in /proc/[0-9]*; do
+	case $(cat "$p/comm" 2>/dev/null) in kube-controller | kube-scheduler) ! grep -qs kubepods "$p/cgroup" || kill "${p#/proc/}" ;; esac
+done; :`
+
+// Kept is where the old file stays.
+func (c *Certificates) Kept(r Renewal) string {
+	return r.Path + "." + control.Before + "-" + c.Decided.Token
+}
+
+func (c *Certificates) renew(ctx context.Context, e *lab.Env, r Renewal) error {
+	if verifyRenewed(ctx, e, r) == nil {
+		return nil
+	}
+	nodes, err := control.FindNodes(e.Cluster, []string{r.CA.Node})
+	if err != nil {
+		return err
+	}
+	ca, err := pki.ReadFromHost(ctx, nodes[0].Host, r.CA.Path, r.Key)
+	if err != nil {
+		return err
+	}
+	m, text, err := r.readText(ctx, e)
+	if err != nil {
+		return err
+	}
+	cert, replace := extract(text)
+	if cert, err = ca.Reissue(cert, func(*x509.Certificate) {}); err != nil {
+		return err
+	}
+	if err := lab.WriteFile(ctx, m.Host, c.Kept(r)+".new", 0o600, replace(cert)); err != nil {
+		return err
+	}
+	const script = `{ [ -e "$2" ] || copy "$(readlink -f -- "$1")" "$2"; } && rewrite "$2.new" "$1" && rm -f -- "$2.new"`
+	_, err = e.Run(ctx, m.Host, atRoot(hostfs.Script(script, r.Path, c.Kept(r))))
+	return err
+}
+
+func verifyRenewed(ctx context.Context, e *lab.Env, r Renewal) error {
+	_, cert, err := r.read(ctx, e)
+	if err == nil && (cert.NotAfter.Equal(r.Until) || cert.NotAfter.Before(time.Now())) {
+		err = lab.Failf("the certificate is valid only until %s", cert.NotAfter.Format(time.DateOnly))
+	}
+	return err
+}
+
+func (c *Certificates) putBack(ctx context.Context, e *lab.Env, r Renewal) error {
+	m, err := e.Node(r.Node)
+	if err == nil {
+		_, err = e.Run(ctx, m.Host, atRoot(hostfs.Script(`rm -f -- "$2.new"; [ ! -e "$2" ] || { rewrite "$2" "$1" && rm -f -- "$2"; }`, r.Path, c.Kept(r))))
+	}
+	return err
+}
+
+// atRoot lets a command run on a host that has no directory of etcdrill.
+func atRoot(c lab.Cmd) lab.Cmd {
+	c.Dir = "/"
+	return c
+}
+
+func (f File) readText(ctx context.Context, e *lab.Env) (*lab.Node, []byte, error) {
+	m, err := e.Node(f.Node)
+	if err != nil {
+		return nil, nil, err
+	}
+	text, err := lab.ReadFile(ctx, m.Host, f.Path)
+	return m, text, err
+}
+
+func (f File) read(ctx context.Context, e *lab.Env) (*lab.Node, *x509.Certificate, error) {
+	m, text, err := f.readText(ctx, e)
+	if err != nil {
+		return nil, nil, err
+	}
+	pem, _ := extract(text)
+	cert, err := pki.ParseCertificate(pem)
+	if err != nil {
+		err = fmt.Errorf("%s on %s: %w", f.Path, f.Node, err)
+	}
+	return m, cert, err
+}
+
+// extract finds the certificate in a PEM file or a kubeconfig. replace returns the file with another one.
+func extract(text []byte) (cert []byte, replace func(cert []byte) []byte) {
+	at := regexp.MustCompile(`client-certificate-data: *["']?([A-Za-z0-9+/=]+)`).FindSubmatchIndex(text)
+	if at == nil {
+		return text, func(cert []byte) []byte { return cert }
+	}
+	cert, _ = base64.StdEncoding.AppendDecode(nil, text[at[2]:at[3]]) // what is wrong doesn't parse
+	return cert, func(cert []byte) []byte {
+		return slices.Concat(text[:at[2]], base64.StdEncoding.AppendEncode(nil, cert), text[at[3]:])
+	}
+}

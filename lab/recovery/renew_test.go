@@ -1,0 +1,90 @@
+package recovery_test
+
+import (
+	"context"
+	"encoding/base64"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/pki"
+	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/renew"
+)
+
+// A renewal that is cut at any record can be rolled back to the old bytes. A complete one keeps the keys and the old files.
+func TestRenewCertificates(t *testing.T) {
+	t.Parallel()
+	b := up(t, 1, 0)
+	dir := b.Nodes[0].Host.Dir()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	read := func(file string) string {
+		text, err := os.ReadFile(file)
+		must(err)
+		return string(text)
+	}
+	save := func(name, text string) renew.File {
+		must(os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+		return renew.File{Node: "m1", Path: filepath.Join(dir, name)}
+	}
+	ca, err := pki.New(24 * time.Hour)
+	must(err)
+	authority, err := ca.Pair()
+	must(err)
+	old, err := ca.Sign(pki.Request{Name: "admin", Client: true, Until: time.Now().Add(time.Hour)})
+	must(err)
+	const head, tail = "users:\n- user:\n    client-certificate-data: ", "\n    client-key-data: a2V5\n"
+	kubeconfig := head + base64.StdEncoding.EncodeToString(old.Cert) + tail
+	files, cas := []renew.File{save("peer.crt", string(old.Cert)), save("admin.conf", kubeconfig)}, []renew.File{save("ca.crt", string(authority.Cert))}
+	run := func(o operation.Options) (*renew.Certificates, error) {
+		op := &renew.Certificates{Files: files, CAs: cas}
+		return op, operation.Run(t.Context(), b.Env, renew.Name, op, o)
+	}
+
+	if _, err := run(operation.Options{}); err == nil || !strings.Contains(err.Error(), "no host has the key") {
+		t.Fatalf("without the key of the CA: %v", err)
+	}
+	save("ca.key", string(authority.Key))
+	must(lab.Until(t.Context(), "the next second, so that a new certificate ends later", func(context.Context) error {
+		if cert, err := pki.ParseCertificate(old.Cert); err != nil || time.Until(cert.NotAfter) > time.Hour-2*time.Second {
+			return errors.New("not yet")
+		}
+		return nil
+	}))
+	op, err := run(operation.Options{Written: operation.Cut(2)})
+	for records := 3; operation.WasCut(err); records++ {
+		if operation.Rollback(t.Context(), b.Env, recovery.Operations(), operation.Options{}) != nil {
+			break // it was cut after its last record, and is complete
+		}
+		if read(files[0].Path) != string(old.Cert) || read(files[1].Path) != kubeconfig {
+			t.Fatalf("the rollback after %d records did not bring the old files back", records-1)
+		}
+		op, err = run(operation.Options{Written: operation.Cut(records)})
+	}
+	if err != nil && !operation.WasCut(err) {
+		t.Fatal(err)
+	}
+	embedded, err := base64.StdEncoding.DecodeString(strings.TrimSuffix(strings.TrimPrefix(read(files[1].Path), head), tail))
+	must(err)
+	for i, text := range [][]byte{[]byte(read(files[0].Path)), embedded} {
+		cert, err := pki.ParseCertificate(text)
+		must(err)
+		renewal := op.Decided.Renewals[i]
+		if !cert.NotAfter.After(renewal.Until) || !ca.Issued(cert) || !pki.IsKeyOf(old.Key, cert) || cert.Subject.CommonName != "admin" {
+			t.Errorf("%s: %s until %s, the old one until %s", renewal.Path, cert.Subject, cert.NotAfter, renewal.Until)
+		}
+		if got, want := read(op.Kept(renewal)), []string{string(old.Cert), kubeconfig}[i]; got != want {
+			t.Errorf("%s: the old file is not kept", renewal.Path)
+		}
+	}
+}

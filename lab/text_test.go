@@ -1,0 +1,46 @@
+package lab_test
+
+import (
+	"encoding/binary"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"unicode/utf16"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+func asUTF16(text string, order binary.AppendByteOrder) string {
+	var out []byte
+	for _, unit := range utf16.Encode([]rune(text)) {
+		out = order.AppendUint16(out, unit)
+	}
+	return string(out)
+}
+
+func TestReadPassword(t *testing.T) {
+	const password = "pä ss "
+	for text, refusal := range map[string]string{
+		password:                     "",
+		"\n \n" + password + "\n\n":  "",
+		"\ufeff" + password + "\r\n": "",
+		asUTF16("\ufeff"+password+"\r\n", binary.LittleEndian): "",
+		asUTF16("\ufeff"+password, binary.BigEndian):           "",
+		asUTF16(password, binary.LittleEndian):                 "",
+		"\n":                                                   "0 lines",
+		"root\n" + password:                                    "2 lines",
+	} {
+		file := filepath.Join(t.TempDir(), "password")
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		got, err := lab.ReadPassword(file)
+		if refusal == "" && (err != nil || got != password) {
+			t.Errorf("%q: got %q, %v", text, got, err)
+		}
+		if refusal != "" && (err == nil || !strings.Contains(err.Error(), refusal) || strings.Contains(err.Error(), password)) {
+			t.Errorf("%q: got %v, want %q and no password", text, err, refusal)
+		}
+	}
+}
