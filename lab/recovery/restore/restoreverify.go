@@ -75,8 +75,9 @@ func (r *Restore) compareNewCluster(ctx context.Context, e *lab.Env, targets []*
 	if d.Bump == 0 {
 		return r.verifyUnchanged(ctx, e, targets)
 	}
-	if _, err := cli.Get(ctx, "\x00", clientv3.WithRev(d.Revision)); !errors.Is(err, rpctypes.ErrCompacted) {
-		return &lab.Failure{What: fmt.Sprintf("a read at the old revision %d", d.Revision), Want: "refused as compacted", Got: fmt.Sprint(err)}
+	_, err = cli.Get(ctx, "\x00", clientv3.WithRev(d.Revision))
+	if err := judgeCompacted(fmt.Sprintf("a read at the old revision %d", d.Revision), err); err != nil {
+		return err
 	}
 	w, err := etcd.OpenWatch(ctx, e.Cluster, etcd.WatchSpec{Key: "\x00", From: d.Highest + 1}, targets...)
 	if err != nil {
@@ -91,8 +92,8 @@ func (r *Restore) compareNewCluster(ctx context.Context, e *lab.Env, targets []*
 	}); err != nil {
 		return err
 	}
-	if end := w.Ended(); !errors.Is(end, rpctypes.ErrCompacted) {
-		return &lab.Failure{What: fmt.Sprintf("a watch from the old revision %d", d.Highest+1), Want: "ended as compacted", Got: end.Error()}
+	if err := judgeCompacted(fmt.Sprintf("a watch from the old revision %d", d.Highest+1), w.Ended()); err != nil {
+		return err
 	}
 	if err := etcd.TryWrites(ctx, e.Cluster, targets...); err != nil {
 		return err
@@ -100,6 +101,17 @@ func (r *Restore) compareNewCluster(ctx context.Context, e *lab.Env, targets []*
 	e.Journal.Add(lab.Event{Kind: lab.EventReturn, Return: &lab.Return{Revision: d.Revision, From: from}})
 	e.Note("", "cluster %s is serving. It has %s, as of revision %d, and continues at revision %d", d.Cluster, lab.Counted(int(d.Keys), "key"), d.Revision, from)
 	return nil
+}
+
+// judgeCompacted judges the answer to a request that etcd must refuse as compacted. No answer is no finding.
+func judgeCompacted(what string, answer error) error {
+	switch {
+	case errors.Is(answer, rpctypes.ErrCompacted):
+		return nil
+	case answer == nil, errors.Is(answer, rpctypes.ErrFutureRev):
+		return &lab.Failure{What: what, Want: "refused as compacted", Got: fmt.Sprint(cmp.Or[any](answer, "accepted"))}
+	}
+	return fmt.Errorf("%s: %w", what, answer)
 }
 
 // verifyUnchanged verifies that the new members have the same data as the old ones
