@@ -12,6 +12,8 @@ LDFLAGS ?= -s -w -funcalign=8
 # detector needs another one.
 export CGO_ENABLED ?= 0
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
+# No test may ask for the role of the machine that it runs on.
+export AWS_EC2_METADATA_DISABLED := true
 
 .PHONY: build test test-labs test-race test-drills test-kills test-faults test-release test-museum etcd-releases kube-programs test-kube test-hunt test-kind test-browser node-image test-docker test-ssh test-zoo test-vm test-s3 bench matrix lint verify verify-all generate picture dist test-dist clean help
 
@@ -98,10 +100,12 @@ test-kube: build kube-programs ## API servers beside etcd, and kubeadm in contai
 	ETCDRILL_MUST=kube ETCDRILL_DRILLS=$(if $(ALL),kubernetes,lesson-12) $(BINARY) $(call tests,./cmd/etcdrill,-timeout 40m -parallel 1 -run 'TestKubernetes|TestDoctor|TestShippedDrills')
 	$(if $(ALL),$(MAKE) test-hunt)
 
-test-hunt: build ## a hunt in Pods, with the container image; needs a container engine and the programs of Kubernetes
+test-hunt: build ## a hunt in Pods, with the container image, and the nightly CronJob and timer; needs a container engine and the programs of Kubernetes
 	$(S3)
 	SOURCE_DATE_EPOCH=0 .ci/image $(shell $(GO) env GOHOSTARCH) bin/etcdrill bin/image.tar
 	ETCDRILL_S3=$(CURDIR)/bin/versitygw ETCDRILL_IMAGE=$(CURDIR)/bin/image.tar $(BINARY) $(call tests,./cmd/etcdrill,-timeout 15m -run TestHuntInPods)
+	ETCDRILL_S3=$(CURDIR)/bin/versitygw ETCDRILL_IMAGE=$(CURDIR)/bin/image.tar $(BINARY) fixtures/nightly/try cronjob
+	$(BINARY) fixtures/nightly/try timer
 
 # Its node image has the programs of Kubernetes and is made of node-image.
 KIND := $(CURDIR)/bin/kind
@@ -162,11 +166,13 @@ test-vm: build ## a virtual machine under QEMU, and drills on it over ssh; ALL=1
 	$(BACKEND) $(call tests,./cmd/etcdrill,-timeout 60m -run '($(if $(ALL),SameDrill|HostsAreHosts|NetworkGone|)ClockWhenKilled)Elsewhere'); \
 	code=$$?; fixtures/vm/machines down $(VMS); exit $$code
 
-test-s3: ## snapshots in an object store
+test-s3: build ## snapshots in an object store, and the alerts of restore tests; needs promtool
 	$(S3)
+	ETCDRILL_MUST=s3 ETCDRILL_S3=$(CURDIR)/bin/versitygw $(BINARY) $(call tests,./lab/rehearsal,-timeout 5m -run TestS3)
 	ETCDRILL_MUST=s3 ETCDRILL_S3=$(CURDIR)/bin/versitygw $(call tests,./lab/backup,-timeout 5m -run TestS3)
+	ETCDRILL_MUST=promtool $(call tests,./lab/rehearsal/evidence,-count 1 -timeout 5m -run TestPromtool)
 
-bench: build ## the benchmark tables; BENCH=docker,ssh chooses among local, large, docker and ssh
+bench: build ## the benchmark tables; BENCH=docker,ssh chooses among local, large, rehearse, docker and ssh
 	$(GO) run ./cmd/bench -only "$(BENCH)"
 	$(if $(BENCH),,$(GO) test ./lab/judge -run '^$$' -bench . -benchtime 1x -timeout 60m)
 

@@ -6,6 +6,7 @@ import (
 	"path"
 	"regexp"
 	"strings"
+	"sync/atomic"
 )
 
 // Adopt says which cluster, that is there already, a drill is performed on. It
@@ -42,7 +43,15 @@ type Direct struct {
 	Cluster   string // ID of the etcd cluster; empty if no host knows it
 	// Away has the names of hosts that can't be read, by their addresses. Their members count as lost.
 	Away map[string]string `json:",omitempty"`
+
+	// Endpoints replace the inventory if only the client port can be reached. Then the login is never written to a
+	// file: the password is in Adopt, and all connections share Token.
+	Endpoints []string                `json:",omitempty"`
+	Token     *atomic.Pointer[string] `json:"-"`
 }
+
+// IsEndpointsOnly tells whether the cluster is reached through client URLs alone. Its nodes may be only some of its members.
+func (s Spec) IsEndpointsOnly() bool { return s.IsDirect() && len(s.Adopt.Direct.Endpoints) > 0 }
 
 // IsDirect tells whether a single command works on an existing cluster.
 func (s Spec) IsDirect() bool { return s.IsAdopted() && s.Adopt.Direct != nil }
@@ -65,6 +74,9 @@ func (c *Cluster) Title() string {
 
 // TargetFlag is the flag that makes a command work on this cluster.
 func (c *Cluster) TargetFlag() string {
+	if c.Spec.IsEndpointsOnly() {
+		return Quote([]string{"--endpoints", strings.Join(c.Spec.Adopt.Direct.Endpoints, ",")})
+	}
 	if c.Spec.IsDirect() {
 		return Quote([]string{"--inventory", c.Spec.Adopt.Direct.Inventory})
 	}

@@ -36,12 +36,14 @@ var may = map[string]struct {
 	"lab/inspect":       {[]string{"lab", "lab/hostfs", "lab/address", "lab/pki", "lab/versions", "lab/etcd", "lab/kube", "lab/inspect"}, "one judgement, for labs and for hosts without one; it changes nothing"},
 
 	"lab/operation": {[]string{"lab", "lab/hostfs"}, "how operations survive, whatever they do"},
-	"lab/backup":    {[]string{"lab", "lab/pki", "lab/versions", "lab/etcd", "lab/inspect/splitbrain", "lab/kube", "lab/operation"}, "a backup is saved and kept whatever it is for, and refused in the middle of an operation"},
+	"lab/backup":    {[]string{"lab", "lab/pki", "lab/versions", "lab/etcd", "lab/inspect/splitbrain", "lab/kube", "lab/operation", "lab/backup/s3client"}, "a backup is saved and kept whatever it is for, and refused in the middle of an operation"},
 	"lab/recovery": {[]string{"lab", "lab/exit", "lab/drill", "lab/hostfs", "lab/address", "lab/pki", "lab/versions", "lab/etcd", "lab/kube", "lab/inspect", "lab/operation", "lab/backup", "lab/recovery"},
 		"operations see hosts, cluster and backups, and no driver"},
 	"lab/recovery/rebuild": {[]string{"lab", "lab/address", "lab/pki", "lab/versions", "lab/etcd", "lab/kube", "lab/backup"}, "what new hosts get follows from a backup, whatever puts it there"},
-	"lab/rehearsal": {[]string{"lab", "lab/exit", "lab/drill", "lab/address", "lab/etcd", "lab/kube", "lab/operation", "lab/recovery", "lab/backup", "lab/action", "lab/fault"},
+	"lab/rehearsal": {[]string{"lab", "lab/exit", "lab/drill", "lab/address", "lab/etcd", "lab/kube", "lab/operation", "lab/recovery", "lab/backup", "lab/action", "lab/fault",
+		"lab/check", "lab/cache", "lab/hostfs", "lab/versions", "lab/rehearsal/evidence"},
 		"a rehearsal is a drill on a lab with restored data"},
+	"lab/rehearsal/evidence": {[]string{"lab", "lab/hostfs", "reports"}, "evidence is made from the result of a test, however that ran"},
 
 	"lab/load":   {[]string{"lab", "lab/etcd", "lab/kube"}, "clients know the cluster, not the drill"},
 	"lab/judge":  {[]string{"lab", "lab/drill"}, "a judge sees the record and what the drill expects of it"},

@@ -78,6 +78,7 @@ type Report struct {
 	Kept          bool               `json:"kept,omitempty"`   // the lab still runs
 	Repeat        []string           `json:"repeat,omitempty"` // the command that runs the same drill with the same seed
 	Picture       *Picture           `json:"picture,omitempty"`
+	RestoreTest   *RestoreTest       `json:"restore_test,omitempty"` // only in the output of `etcdrill rehearse`
 }
 
 // StepReport is one step as it went.

@@ -21,6 +21,9 @@ func TestMain(m *testing.M) {
 	if handled, code := tools.Main(os.Args); handled {
 		os.Exit(code)
 	}
+	if err := os.Setenv("AWS_EC2_METADATA_DISABLED", "true"); err != nil { // no test may ask for the machine's role
+		panic(err)
+	}
 	testscript.Main(m, map[string]func(){"etcdrill": main})
 }
 
@@ -39,6 +42,7 @@ func TestScripts(t *testing.T) {
 			e.Setenv("ETCDRILL_BINARY", os.Getenv("ETCDRILL_BINARY"))
 			e.Setenv("RELEASE", release)
 			e.Setenv("NO_COLOR", "1")
+			e.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 			e.Setenv("GORACE", "atexit_sleep_ms=0") // commands built with -race would sleep a second at their end
 			return nil
 		},

@@ -51,7 +51,7 @@ func TestStoreNames(t *testing.T) {
 			t.Errorf("%q is taken", ref)
 		}
 	}
-	t.Setenv("AWS_ACCESS_KEY_ID", "")
+	backup.IsolateAWS(t)
 	e := &lab.Env{Cluster: &lab.Cluster{}}
 	if _, err := backup.OpenStore(e, "s3://bucket"); err == nil || !strings.Contains(err.Error(), "AWS_ACCESS_KEY_ID is not set") {
 		t.Errorf("a bucket without a key: %v", err)
@@ -135,6 +135,7 @@ func TestS3(t *testing.T) {
 	}
 	addr := l.Addr().String()
 	l.Close()
+	backup.IsolateAWS(t)
 	t.Setenv("AWS_ACCESS_KEY_ID", "drill")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "not-a-secret")
 	cmd := exec.Command(server, "--access", "drill", "--secret", "not-a-secret", "--port", addr, "posix", "--nometa", root)

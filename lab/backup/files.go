@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/backup/s3client"
 )
 
 // files stores the files of a Store. Names have no slash.
@@ -68,7 +69,7 @@ func parseStore(ref string) (*url.URL, error) {
 		return nil, want("it can't have options after ?")
 	}
 	if u.Scheme == schemeS3 {
-		if _, _, _, err := s3Endpoint(u); err != nil {
+		if _, _, _, err := s3client.ParseEndpoint(u); err != nil {
 			return nil, want(err.Error())
 		}
 	}

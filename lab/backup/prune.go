@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -66,8 +67,11 @@ func (p *Retention) buckets() []bucket {
 // without a time are kept.
 func (p *Retention) stay(saved []time.Time) []bool {
 	keep := make([]bool, len(saved))
-	for i, t := range saved {
-		keep[i] = i >= len(saved)-p.Keep || t.IsZero()
+	left := p.Keep
+	for i, t := range slices.Backward(saved) {
+		if keep[i] = left > 0 || t.IsZero(); !t.IsZero() { // a file of another tool takes no place of ours
+			left--
+		}
 	}
 	for _, b := range p.buckets() {
 		seen := map[string]bool{}
@@ -133,11 +137,47 @@ func (p *Prune) Do(ctx context.Context, e *lab.Env, dry bool) (stay, gone []Entr
 	if err != nil || dry {
 		return stay, out, err
 	}
-	for _, e := range out {
-		if err := store.Remove(ctx, e); err != nil {
-			return stay, gone, err
-		}
-		gone = append(gone, e)
+	gone, err = store.removeAll(ctx, out)
+	return stay, gone, err
+}
+
+// PruneAfter deletes the predecessors of a snapshot that was just saved and verified, so it needs no secret key. These
+// have its cluster and its label, and no higher revision: a cluster that has lost its data keeps its ID.
+func (p *Retention) PruneAfter(ctx context.Context, store Store, saved *Backup) (gone []Entry, err error) {
+	all, err := store.List(ctx, OfData)
+	if err != nil {
+		return nil, err
 	}
-	return stay, gone, nil
+	all = slices.DeleteFunc(all, func(e Entry) bool {
+		return e.Problem != nil || e.Backup.Cluster != saved.Cluster || e.Backup.Label != saved.Label || e.Backup.revision() > saved.revision()
+	})
+	_, out, err := (&Prune{Kind: OfData, Retention: *p}).choose(all, func(e Entry) error {
+		if e.Backup.ID != saved.ID {
+			return fmt.Errorf("%s is not the one that was just saved", e.Name)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return store.removeAll(ctx, out)
+}
+
+// removeAll deletes backups. It continues after those that are locked, and then returns an error that matches ErrLocked.
+func (s Store) removeAll(ctx context.Context, all []Entry) (gone []Entry, err error) {
+	var locked error
+	for _, e := range all {
+		switch err := s.Remove(ctx, e); {
+		case errors.Is(err, ErrLocked):
+			locked = cmp.Or(locked, err)
+		case err != nil:
+			return gone, err
+		default:
+			gone = append(gone, e)
+		}
+	}
+	if locked != nil {
+		return gone, fmt.Errorf("%d of %d can't be deleted yet, such as %w. Prune again after the lock has ended", len(all)-len(gone), len(all), locked)
+	}
+	return gone, nil
 }

@@ -1,8 +1,10 @@
 package backup
 
 import (
-	"cmp"
 	"context"
+	"crypto/md5"
+	"crypto/rand"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
@@ -12,12 +14,12 @@ import (
 	"os"
 	"path"
 	"strings"
+	"time"
 
 	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
 	"golang.org/x/sync/errgroup"
 
-	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/backup/s3client"
 )
 
 // objects is a store in an S3-compatible object store, under a prefix.
@@ -27,34 +29,9 @@ type objects struct {
 	prefix string // empty, or with a slash at its end
 }
 
-// s3Endpoint reads the address of the object store from a URL.
-func s3Endpoint(u *url.URL) (host string, secure bool, region string, err error) {
-	q := u.Query()
-	for key := range q {
-		if key != "endpoint" && key != "region" {
-			return "", false, "", fmt.Errorf("%s: expected endpoint and region after ?", key)
-		}
-	}
-	at, err := url.Parse(cmp.Or(q.Get("endpoint"), "https://s3.amazonaws.com"))
-	if err != nil || at.Host == "" || at.Scheme != "https" && at.Scheme != "http" || strings.Trim(at.Path, "/") != "" || at.User != nil {
-		return "", false, "", lab.KeyErrorf("{endpoint}: expected a URL such as https://s3.example.com:9000")
-	}
-	return at.Host, at.Scheme == "https", q.Get("region"), nil
-}
-
-// openBucket opens a store in S3, without a connection. The keys come from the same
-// environment variables as for AWS's own tools.
+// openBucket opens a store in S3. It gets the credentials, but doesn't connect to the store.
 func openBucket(u *url.URL) (*objects, error) {
-	host, secure, region, err := s3Endpoint(u)
-	if err != nil {
-		return nil, err
-	}
-	for _, name := range []string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"} {
-		if os.Getenv(name) == "" {
-			return nil, fmt.Errorf("store %s: %s is not set in the environment: expected the object store credentials there", u, name)
-		}
-	}
-	client, err := minio.New(host, &minio.Options{Creds: credentials.NewEnvAWS(), Secure: secure, Region: region, MaxRetries: 3})
+	client, err := s3client.New(u)
 	if err != nil {
 		return nil, fmt.Errorf("store %s: %w", u, err)
 	}
@@ -74,6 +51,10 @@ func (b *objects) told(what string, err error) error {
 		err = fs.ErrNotExist
 	case r.StatusCode == http.StatusPreconditionFailed, r.Code == "ConditionalRequestConflict":
 		err = fs.ErrExist
+	case r.Region != "" && (r.Code == minio.AuthorizationHeaderMalformed || r.StatusCode == http.StatusMovedPermanently):
+		err = fmt.Errorf("the bucket is in another region, so add region=%s to the store's URL: %w", r.Region, err)
+	case strings.Contains(strings.ToLower(r.Message), "protected by object lock"), strings.Contains(r.Message, "WORM protected"):
+		err = ErrLocked // servers have no common code for it
 	}
 	return fmt.Errorf("s3://%s/%s%s: %w", b.bucket, b.prefix, what, err)
 }
@@ -92,17 +73,28 @@ func (b *objects) put(ctx context.Context, name, file string) error {
 	if _, err := b.client.StatObject(ctx, b.bucket, b.prefix+name, minio.StatObjectOptions{}); err == nil {
 		return b.told(name, fs.ErrExist)
 	}
+	mark := map[string]string{uploadKey: rand.Text()}
 	if info.Size() > largestPut {
-		return b.told(name, b.putParts(ctx, b.prefix+name, f, info.Size()))
+		err = b.putParts(ctx, b.prefix+name, f, info.Size(), mark)
+	} else {
+		err = b.create(ctx, b.prefix+name, func(o minio.PutObjectOptions) error {
+			o.ContentType, o.UserMetadata, o.SendContentMd5 = contentType, mark, true // Object Lock needs a checksum
+			_, err := b.client.PutObject(ctx, b.bucket, b.prefix+name, io.NewSectionReader(f, 0, info.Size()), info.Size(), o)
+			return err
+		})
 	}
-	return b.told(name, b.create(ctx, b.prefix+name, func(o minio.PutObjectOptions) error {
-		o.ContentType = contentType
-		_, err := b.client.PutObject(ctx, b.bucket, b.prefix+name, io.NewSectionReader(f, 0, info.Size()), info.Size(), o)
-		return err
-	}))
+	if errors.As(err, new(minio.ErrorResponse)) { // if a response was lost, the retry runs into our own object
+		if o, statErr := b.client.StatObject(ctx, b.bucket, b.prefix+name, minio.StatObjectOptions{}); statErr == nil && o.UserMetadata[uploadKey] == mark[uploadKey] {
+			return nil
+		}
+	}
+	return b.told(name, err)
 }
 
-const contentType = "application/octet-stream"
+const (
+	contentType = "application/octet-stream"
+	uploadKey   = "Etcdrill-Upload" // metadata that tells one upload from another
+)
 
 // largestPut is the size from which on a file is sent in parts. A server may refuse
 // the condition of a large request before it has read all of it, and the client
@@ -111,13 +103,13 @@ const largestPut = 5 << 20
 
 // putParts sends a file in parts. The object is created by the last request, so that
 // one has the condition.
-func (b *objects) putParts(ctx context.Context, key string, f io.ReaderAt, size int64) (err error) {
+func (b *objects) putParts(ctx context.Context, key string, f io.ReaderAt, size int64, metadata map[string]string) (err error) {
 	count, length, _, err := minio.OptimalPartInfo(size, 0)
 	if err != nil {
 		return err
 	}
 	core := minio.Core{Client: b.client}
-	id, err := core.NewMultipartUpload(ctx, b.bucket, key, minio.PutObjectOptions{ContentType: contentType})
+	id, err := core.NewMultipartUpload(ctx, b.bucket, key, minio.PutObjectOptions{ContentType: contentType, UserMetadata: metadata})
 	if err != nil {
 		return err
 	}
@@ -133,7 +125,12 @@ func (b *objects) putParts(ctx context.Context, key string, f io.ReaderAt, size 
 		all.Go(func() error {
 			at := int64(i) * length
 			n := min(length, size-at)
-			p, err := core.PutObjectPart(sending, b.bucket, key, id, i+1, io.NewSectionReader(f, at, n), n, minio.PutObjectPartOptions{})
+			sum := md5.New()
+			if _, err := io.Copy(sum, io.NewSectionReader(f, at, n)); err != nil {
+				return err
+			}
+			o := minio.PutObjectPartOptions{Md5Base64: base64.StdEncoding.EncodeToString(sum.Sum(nil))}
+			p, err := core.PutObjectPart(sending, b.bucket, key, id, i+1, io.NewSectionReader(f, at, n), n, o)
 			parts[i] = minio.CompletePart{PartNumber: i + 1, ETag: p.ETag}
 			return err
 		})
@@ -191,6 +188,32 @@ func (b *objects) list(ctx context.Context) ([]string, error) {
 		}
 	}
 	return out, ctx.Err()
+}
+
+// ErrLocked says that a file can't be deleted yet.
+var ErrLocked = errors.New("it is protected by Object Lock")
+
+// refuseLocked fails if one of the objects is locked. Amazon would accept the deletion, and only hide the object behind a
+// delete marker.
+func (b *objects) refuseLocked(ctx context.Context, names []string) error {
+	days := 0 // of the bucket's default retention, which not every server shows on the objects
+	if _, _, n, unit, err := b.client.GetObjectLockConfig(ctx, b.bucket); err == nil && n != nil && unit != nil {
+		days = int(*n) * map[minio.ValidityUnit]int{minio.Days: 1, minio.Years: 365}[*unit]
+	}
+	for _, name := range names {
+		o, _ := b.client.StatObject(ctx, b.bucket, b.prefix+name, minio.StatObjectOptions{}) // the deletion reports errors
+		if o.Metadata.Get("X-Amz-Object-Lock-Legal-Hold") == "ON" {
+			return b.told(name, fmt.Errorf("%w (legal hold)", ErrLocked))
+		}
+		until, err := time.Parse(time.RFC3339, o.Metadata.Get("X-Amz-Object-Lock-Retain-Until-Date"))
+		if err != nil && days > 0 {
+			until = o.LastModified.AddDate(0, 0, days)
+		}
+		if time.Until(until) > 0 {
+			return b.told(name, fmt.Errorf("%w until %s", ErrLocked, until.Format(time.RFC3339)))
+		}
+	}
+	return nil
 }
 
 func (b *objects) remove(ctx context.Context, name string) error {

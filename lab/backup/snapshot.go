@@ -33,7 +33,7 @@ type Snapshot struct {
 	Source   string `json:"source"` // member whose data it is
 	SourceID string `json:"sourceId"`
 	Led      bool   `json:"led"`   // the source was the leader
-	Lag      int    `json:"lag"`   // raft entries it was behind the leader, -1 when there was none
+	Lag      int    `json:"lag"`   // raft entries it was behind the leader, -1 when none answered
 	Floor    int64  `json:"floor"` // revision of a linearizable read right before; 0 without a quorum
 	Etcd     string `json:"etcd"`  // the source's version
 
@@ -147,7 +147,7 @@ func (s *Snapshot) print(line func(key, format string, args ...any)) {
 	switch {
 	case s.Led:
 		role = "leader"
-	case s.Lag < 0:
+	case s.Lag < 0 && s.Floor == 0:
 		role = "survivor without a leader"
 	}
 	line("source", "%s (%s), %s, etcd %s, storage version %s", s.Source, s.SourceID, role, s.Etcd, s.Storage)

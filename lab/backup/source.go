@@ -46,7 +46,7 @@ func (s *SaveSnapshot) source(ctx context.Context, e *lab.Env, look []lab.Status
 		e.Note(m.Name, "saved without a quorum, so acknowledged writes may be missing")
 		return m, about(look, m, 0), nil
 	}
-	found, ok := lab.FindLeader(look)
+	found, ok := findLeading(e, look)
 	if !ok {
 		return nil, nil, lab.Failf("the cluster has no leader. To save what one member has, name it with `member` and set `survivor`")
 	}
@@ -68,6 +68,15 @@ func (s *SaveSnapshot) source(ctx context.Context, e *lab.Env, look []lab.Status
 		}
 	}
 	return nil, nil, last
+}
+
+// findLeading finds the leader. Behind a port-forward that may be out of reach, and one of its followers stands in.
+func findLeading(e *lab.Env, look []lab.Status) (lab.Status, bool) {
+	found, ok := lab.FindLeader(look)
+	if i := slices.IndexFunc(look, func(s lab.Status) bool { return s.Role == "follower" }); !ok && i >= 0 && e.Spec.IsEndpointsOnly() {
+		return look[i], true
+	}
+	return found, ok
 }
 
 func refused(member, why string) error {

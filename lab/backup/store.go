@@ -284,6 +284,11 @@ func (s Store) addAs(ctx context.Context, name string, index []byte, parts []par
 
 // Remove deletes a backup, its index first: what has none is no backup.
 func (s Store) Remove(ctx context.Context, e Entry) error {
+	if b, ok := s.files.(*objects); ok {
+		if err := b.refuseLocked(ctx, append(e.parts(), e.Name+indexExt)); err != nil {
+			return err
+		}
+	}
 	if err := s.remove(ctx, e.Name+indexExt); err != nil {
 		return err
 	}

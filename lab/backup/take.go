@@ -100,9 +100,10 @@ func (s *SaveSnapshot) Do(ctx context.Context, e *lab.Env) (name string, b *Back
 // describes it in b.
 func (s *SaveSnapshot) take(ctx context.Context, e *lab.Env, store Store, b *Backup) (file string, err error) {
 	var look []lab.Status
-	if s.Survivor {
+	if s.Survivor || e.Spec.IsEndpointsOnly() {
 		look = e.Look(ctx)
-	} else {
+	}
+	if _, led := findLeading(e, look); !led && !s.Survivor {
 		_, look, _ = etcd.WaitForLeader(ctx, e, e.Spec.Long(patience)) // source refuses a cluster without leader
 	}
 	src, data, err := s.source(ctx, e, look)
@@ -122,7 +123,7 @@ func (s *SaveSnapshot) take(ctx context.Context, e *lab.Env, store Store, b *Bac
 	if src.Etcd.Bin == "" && !s.NoBoot { // nothing may be put on its host
 		return "", lab.Failf("the cluster is read-only, so etcdrill can't start a throwaway member on its hosts. Set `no-boot`")
 	}
-	if _, led := lab.FindLeader(look); led {
+	if _, led := lab.FindLeader(look); led || e.Spec.IsEndpointsOnly() {
 		file, err = fill(store.scratch(), func(f *os.File) error { return s.receive(ctx, e, look, src, data, f, limit) })
 	} else if file, err = copySurvivor(ctx, e, src, data, b.ID, store.scratch()); err == nil {
 		err = s.bootWhile(ctx, e, src, file, data.Revision, data, func(context.Context) error { return nil })

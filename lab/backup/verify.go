@@ -178,6 +178,10 @@ func readIndexBeside(name string) (*Backup, error) {
 	if err != nil {
 		return nil, err
 	}
+	return parseIndexBeside(name, data)
+}
+
+func parseIndexBeside(name string, data []byte) (*Backup, error) {
 	var ours struct{ Version, ID, Lab any }
 	if json.Valid(data) && (json.Unmarshal(data, &ours) != nil || ours.Version == nil || ours.ID == nil || ours.Lab == nil) {
 		return nil, nil

@@ -42,15 +42,29 @@ func AskServer(ctx context.Context, h lab.Host, url string, cfg *tls.Config) (la
 		return lab.Status{}, Membership{}, OtherReason, err
 	}
 	defer conn.Close()
+	return askOn(ctx, conn, h.Name(), cfg != nil)
+}
+
+// AskNode is AskServer with the certificates and the login of a cluster.
+func AskNode(ctx context.Context, c *lab.Cluster, m *lab.Node) (lab.Status, Membership, Refusal, error) {
+	conn, err := connect(c, m)
+	if err != nil {
+		return lab.Status{}, Membership{}, OtherReason, err
+	}
+	defer func() { _ = conn.Close() }() // only read
+	return askOn(ctx, conn, m.Name, strings.HasPrefix(m.Etcd.LocalURL, "https:"))
+}
+
+func askOn(ctx context.Context, conn *grpc.ClientConn, name string, secure bool) (lab.Status, Membership, Refusal, error) {
 	st, err := pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{})
 	if err != nil {
-		return lab.Status{}, Membership{}, classifyRefusal(ctx, cfg != nil, err), err
+		return lab.Status{}, Membership{}, classifyRefusal(ctx, secure, err), err
 	}
 	var list Membership
 	if l, err := pb.NewClusterClient(conn).MemberList(ctx, &pb.MemberListRequest{}); err == nil {
 		list = listing(&lab.Cluster{}, l.GetHeader(), l.GetMembers())
 	}
-	return describeStatus(h.Name(), st), list, "", nil
+	return describeStatus(name, st), list, "", nil
 }
 
 // hangUps are what a client sees if a server doesn't accept its certificate: the server says why, and ends

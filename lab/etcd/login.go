@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -49,6 +50,9 @@ func SaveLogin(labDir string, l Login) error {
 
 // ReadLogin reads what SaveLogin saved. It returns nil if the lab needs no login.
 func ReadLogin(c *lab.Cluster) (*Login, error) {
+	if a := c.Spec.Adopt; c.Spec.IsEndpointsOnly() && a.User != "" {
+		return &Login{User: a.User, Password: a.Password, Token: *cmp.Or(a.Direct.Token.Load(), new(string))}, nil
+	}
 	data, err := os.ReadFile(LoginFile(c))
 	if c.Dir == "" || errors.Is(err, os.ErrNotExist) {
 		return nil, nil
@@ -246,6 +250,10 @@ func (s *session) replace(ctx context.Context, cc *grpc.ClientConn, refused stri
 		return fmt.Errorf("login as %s: %w", s.User, err)
 	}
 	s.keep(answer.Token, true)
+	if s.lab.Spec.IsEndpointsOnly() {
+		s.lab.Spec.Adopt.Direct.Token.Store(&answer.Token)
+		return nil
+	}
 	return SaveLogin(s.lab.Dir, Login{User: s.User, Password: s.Password, Token: answer.Token})
 }
 

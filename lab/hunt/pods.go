@@ -42,7 +42,8 @@ const Images = "ghcr.io/etcdrill/etcdrill"
 var released = regexp.MustCompile(`^v[0-9]+\.[0-9]+\.[0-9]+(-[a-z]+\.[0-9]+)?$`)
 
 // passed are the variables that Pods get from this machine.
-var passed = []string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", release.MirrorVariable, "ETCD_VERIFY"}
+var passed = []string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "AWS_REGION", "AWS_DEFAULT_REGION", "AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3",
+	release.MirrorVariable, "ETCD_VERIFY"}
 
 // Plan decides on the Job. It changes nothing.
 func (m *Pods) Plan(h *Coordinator, first uint64, store, upgradeTo string, end time.Time) (err error) {

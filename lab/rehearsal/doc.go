@@ -8,4 +8,6 @@
 // A copy can't talk to the original. It is a cluster of its own id, on hosts of its own, with
 // certificates that the original doesn't accept. Its API servers connect to nothing but etcd, so
 // webhooks in the data are never called. It has no controllers and no kubelets, so no Pod starts.
+//
+// [BackupTest] restores the snapshots of any tool in a lab, and tells whether they would save their cluster.
 package rehearsal

@@ -29,6 +29,7 @@ type Database struct {
 	Compacted int64  // up to which it is compacted, 0 when never
 	Index     uint64 // of the last entry of the raft log that it has
 	Storage   string // storage version, such as 3.6; empty before 3.6, which wrote none down (FE6)
+	Version   string // cluster version, such as 3.5.0, whose last number is always 0; empty if it has none
 	Members   []etcd.Listed
 	Keys      etcd.Keys // those that are there at Revision
 	Leases    []Lease   // by id
@@ -75,6 +76,9 @@ func ReadDatabase(file string) (*Database, error) {
 			if parts := strings.Split(d.Storage, "."); len(parts) > 2 {
 				d.Storage = strings.Join(parts[:2], ".") // as etcd compares them
 			}
+		}
+		if cluster := tx.Bucket([]byte("cluster")); cluster != nil {
+			d.Version = string(cluster.Get([]byte("clusterVersion")))
 		}
 		if d.Alarms, err = readAlarms(tx); err != nil {
 			return err

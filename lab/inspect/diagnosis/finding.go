@@ -86,6 +86,12 @@ func Explain(hosts []found.Host, upgrades []Upgrade, now time.Time) []Finding {
 	out = slices.DeleteFunc(out, func(f Finding) bool { // a server refuses what has expired
 		return f.Urgency == Unknown && f.rank == memberDown && slices.ContainsFunc(all, func(c Finding) bool { return c.rank == certificates && c.Urgency == Now && c.Host == f.Host })
 	})
+	sortFindings(out)
+	return out
+}
+
+// sortFindings orders findings, and makes their fixes safe to paste.
+func sortFindings(out []Finding) {
 	for _, f := range out { // a name on a host may have a line that would be a command
 		for i := range f.Fix {
 			f.Fix[i] = strings.Join(strings.FieldsFunc(f.Fix[i], unicode.IsControl), " ")
@@ -98,7 +104,6 @@ func Explain(hosts []found.Host, upgrades []Upgrade, now time.Time) []Finding {
 		}
 		return a.rank - b.rank
 	})
-	return out
 }
 
 // explainNoEtcd speaks only if nothing on the hosts needs an etcd, or has another database.

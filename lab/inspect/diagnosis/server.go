@@ -127,22 +127,26 @@ func (c *cluster) explainAlarms() []Finding {
 			}
 			seen[a] = true
 			// --cluster would ask one member again and again where all advertise 127.0.0.1, as with k0s.
-			ctl := s.Etcdctl()
-			slow := ctl + " --command-timeout=10m" // the default is five seconds
-			f := Finding{Now, s.host.Name, c.label + " has the alarm " + a, []string{ctl + " alarm list"}, alarms}
-			switch a {
-			case "NOSPACE":
-				f.What = fmt.Sprintf("the database of %s has reached its quota, so it refuses writes (NOSPACE alarm)", c.label)
-				f.Fix = []string{fmt.Sprintf("%s compaction --physical %d", slow, s.Answer.Status.Revision), "# on each member, one at a time:", slow + " defrag",
-					"# if the database is still as large, its keys fill it: delete some, or raise quota-backend-bytes. Then:", ctl + " alarm disarm"}
-			case "CORRUPT":
-				f.What = fmt.Sprintf("members of %s have different data (CORRUPT alarm)", c.label)
-				f.Fix = []string{"# on each member:", fmt.Sprintf("%s endpoint hashkv --rev=%d", slow, s.Answer.Status.Revision), "# compare their keys: the member that differs may have the only copy of a write"}
-			}
-			out = append(out, f)
+			out = append(out, explainAlarm(a, c.label, s.host.Name, s.Etcdctl(), s.Answer.Status.Revision))
 		}
 	}
 	return out
+}
+
+// explainAlarm says what helps against an alarm. ctl is the etcdctl command that reaches the member.
+func explainAlarm(a, label, host, ctl string, revision int64) Finding {
+	slow := ctl + " --command-timeout=10m" // the default is five seconds
+	f := Finding{Now, host, label + " has the alarm " + a, []string{ctl + " alarm list"}, alarms}
+	switch a {
+	case "NOSPACE":
+		f.What = fmt.Sprintf("the database of %s has reached its quota, so it refuses writes (NOSPACE alarm)", label)
+		f.Fix = []string{fmt.Sprintf("%s compaction --physical %d", slow, revision), "# on each member, one at a time:", slow + " defrag",
+			"# if the database is still as large, its keys fill it: delete some, or raise quota-backend-bytes. Then:", ctl + " alarm disarm"}
+	case "CORRUPT":
+		f.What = fmt.Sprintf("members of %s have different data (CORRUPT alarm)", label)
+		f.Fix = []string{"# on each member:", fmt.Sprintf("%s endpoint hashkv --rev=%d", slow, revision), "# compare their keys: the member that differs may have the only copy of a write"}
+	}
+	return f
 }
 
 // explainReleases names known bugs of the releases that the members run. No release that repairs them is

@@ -95,10 +95,11 @@ func askPassword(a *lab.Adopt, prefix string) error {
 	if a.User == "" || a.PasswordFile != "" || a.Password != "" {
 		return nil
 	}
+	name, _, _ := strings.Cut(a.User, ":") // a password may follow
 	if !IsTerminal(os.Stdin) {
-		return exit.Usagef("%suser %s: there is no terminal to ask for the password", prefix, a.User).Advise("%spassword-file FILE reads it from a file", prefix)
+		return exit.Usagef("%suser %s: there is no terminal to ask for the password", prefix, name).Advise("%spassword-file FILE reads it from a file", prefix)
 	}
-	fmt.Fprintf(os.Stderr, "Password of %s on %s: ", a.User, a.Name)
+	fmt.Fprintf(os.Stderr, "Password of %s on %s: ", name, a.Name)
 	password, err := term.ReadPassword(os.Stdin.Fd())
 	fmt.Fprintln(os.Stderr)
 	a.Password = string(password)

@@ -70,7 +70,7 @@ func PrintUsage(c *cobra.Command) error {
 			flags[heading] = append(flags[heading], f)
 		}
 	})
-	for _, heading := range []string{"Flags", KubeFlags, ExistingFlags, EmptyFlags, SshFlags, adoptFlags} {
+	for _, heading := range []string{"Flags", KubeFlags, ExistingFlags, endpointFlags, EmptyFlags, SshFlags, adoptFlags} {
 		printFlags(w, heading, flags[heading])
 	}
 	if c.HasParent() {

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
+	"github.com/etcdrill/etcdrill/lab/inspect/endpoint"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/operation"
@@ -29,6 +30,11 @@ func (a commands) status() *cobra.Command {
 		ValidArgsFunction: a.CompleteLabs,
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if c, err := a.Endpoints(cmd.Context()); err != nil {
+			return err
+		} else if c != nil {
+			return a.printEndpoints(c)
+		}
 		if a.Opened != nil { // for an exercise, which doesn't say what was broken
 			a.writeStatus(a.Opened, a.Parts.Look(cmd.Context(), a.Opened), nil, nil, nil, nil)
 			return nil
@@ -63,7 +69,37 @@ func (a commands) status() *cobra.Command {
 		}
 		return a.printStatus(cmd.Context(), c)
 	}
-	return cli.AllowExisting(cmd, true, false)
+	return cli.AllowEndpoints(cli.AllowExisting(cmd, true, false))
+}
+
+// printEndpoints is printStatus for a cluster of which only the client port is known.
+func (a commands) printEndpoints(c *endpoint.Cluster) error {
+	if err := c.Silence(); err != nil {
+		return cli.Judged("status", err)
+	}
+	none := []any{}
+	out := map[string]any{"lab": "", "driver": "", "members": c.Members, "api_servers": none, "balancers": none, "faults": none, "unfinished": nil, "advice": none}
+	return a.Print(out, func() {
+		cli.WriteTable(a.Out, statusColumns, c.Members, func(m endpoint.Member) []any {
+			return []any{lab.Printable(m.Name), m.State(), dash(m.Role), dash(m.Term), dash(m.Index), dash(m.Revision), dash(m.Version), dash(lab.Printable(m.URL))}
+		})
+		for _, m := range c.Members {
+			if !m.Up {
+				_, _ = fmt.Fprintln(a.Out, lab.Printable(m.Problem()))
+			} else if len(m.Alarms) > 0 {
+				_, _ = fmt.Fprintf(a.Out, "%s has alarms: %s\n", lab.Printable(m.Name), strings.Join(m.Alarms, ", "))
+			}
+		}
+	})
+}
+
+const statusColumns = "MEMBER\tSTATE\tROLE\tTERM\tINDEX\tREVISION\tVERSION\tENDPOINT"
+
+func dash(v any) string {
+	if t := fmt.Sprint(v); t != "" && t != "0" {
+		return t
+	}
+	return "-"
 }
 
 func (a commands) printLabs(ctx context.Context, drv lab.Driver, left []lab.FoundLab) error {
@@ -142,13 +178,7 @@ func (a commands) printStatus(ctx context.Context, c *lab.Cluster) error {
 }
 
 func (a commands) writeStatus(c *lab.Cluster, look []lab.Status, servers []kube.Status, balancers []kube.Status, open []engine.Cleanup, unfinished *operation.State) {
-	dash := func(v any) string {
-		if t := fmt.Sprint(v); t != "" && t != "0" {
-			return t
-		}
-		return "-"
-	}
-	cli.WriteTable(a.Out, "MEMBER\tSTATE\tROLE\tTERM\tINDEX\tREVISION\tVERSION\tENDPOINT", c.Nodes, func(n *lab.Node) []any {
+	cli.WriteTable(a.Out, statusColumns, c.Nodes, func(n *lab.Node) []any {
 		s, _ := lab.FindStatus(look, n.Name)
 		state := "up"
 		switch {

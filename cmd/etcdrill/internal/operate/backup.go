@@ -21,8 +21,8 @@ on this machine. That of a lab is removed with the lab.
 
   DIRECTORY                         on this machine
   ssh://HOST/PATH                   on a host of --inventory
-  s3://BUCKET/PREFIX?endpoint=URL   in an object store; its keys are those of
-                                    AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
+  s3://BUCKET/PREFIX?endpoint=URL   in an object store, with the usual AWS
+                                    variables, profiles and roles
 `
 
 func (a commands) backup() *cobra.Command {

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
+	"github.com/etcdrill/etcdrill/lab/inspect/endpoint"
 	"github.com/etcdrill/etcdrill/lab/recovery/incident"
 )
 
@@ -44,6 +45,21 @@ func (a commands) explainCluster(ctx context.Context, name string) error {
 		return &exit.Error{Code: exit.Unknown}
 	}
 	return nil
+}
+
+// explainEndpoints prints what is wrong with a cluster, as far as its client port shows that.
+func (a commands) explainEndpoints(ctx context.Context, c *endpoint.Cluster) error {
+	findings := diagnosis.ExamineEndpoints(ctx, c)
+	err := a.Print(findings, func() {
+		if findings[0].Urgency == diagnosis.Advice {
+			_, _ = fmt.Fprintln(a.Out, "etcd has a quorum and a leader, no alarms, and room in its quota")
+		}
+		writeFindings(a.Out, findings, 0)
+	})
+	if code, bad := map[lab.Verdict]int{lab.Fail: exit.Fail, lab.Inconclusive: exit.Unknown}[incident.Judge(findings)]; bad && err == nil {
+		return &exit.Error{Code: code}
+	}
+	return err
 }
 
 // examine also returns the number of hosts, and the flag with which other commands find the cluster.

@@ -33,11 +33,17 @@ func (a commands) doctor() *cobra.Command {
 		Short: "Say what is wrong with a cluster, or with this machine",
 		Long: `With --inventory, or --lab for a lab, doctor says what is wrong with a cluster and which commands help.
 It works while etcd and the API are down, and changes nothing. The exit code is 1 if something must be done
-now, and 4 if it could not tell.
+now, and 4 if it could not tell. With --endpoints it checks only what the client port shows: quorum, leader,
+alarms, quota use, known bugs and certificate expiry.
 
 Otherwise it checks what this machine lacks for drills, and with --driver ssh what the hosts lack.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if c, err := a.Endpoints(cmd.Context()); err != nil {
+				return err
+			} else if c != nil {
+				return a.explainEndpoints(cmd.Context(), c)
+			}
 			if pods && !fetch {
 				return exit.Usagef("--pods: expected with --fetch")
 			}

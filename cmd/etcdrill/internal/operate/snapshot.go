@@ -1,8 +1,10 @@
 package operate
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -24,22 +26,36 @@ with a slash in it.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
-	cmd.AddCommand(cli.AllowExisting(a.snapshotSave(), true, false), cli.AllowExisting(a.snapshotVerify(), true, false))
+	cmd.AddCommand(cli.AllowEndpoints(cli.AllowExisting(a.snapshotSave(), true, false)), cli.AllowExisting(a.snapshotVerify(), true, false))
 	cmd.AddCommand(a.stored(backup.OfData)...)
 	return cmd
 }
 
 func (a commands) snapshotSave() *cobra.Command {
-	s := &backup.SaveSnapshot{}
+	s, keep := &backup.SaveSnapshot{}, &backup.Retention{}
 	cmd := &cobra.Command{
 		Use:   "save",
 		Short: "Save a snapshot, verify it and print its name",
-		Args:  cobra.NoArgs,
+		Long: `Save a snapshot, verify it and print its name.
+
+With --keep, --hourly, --daily or --weekly, older snapshots of the same cluster and with the same label are pruned
+afterwards. That needs no secret key, and happens only if the new one is verified and stored.`,
+		Args: cobra.NoArgs,
 	}
 	name := cli.LabFlag(cmd)
 	cli.FieldFlags(cmd, s)
+	cli.FieldFlags(cmd, keep)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := cli.CheckFlags(s); err != nil {
+			return err
+		}
+		prunes := slices.ContainsFunc([]string{"keep", "hourly", "daily", "weekly"}, cmd.Flags().Changed)
+		if prunes {
+			if err := cli.CheckFlags(keep); err != nil {
+				return err
+			}
+		}
+		if err := a.OpenEndpoints(cmd.Context()); err != nil {
 			return err
 		}
 		e, done, err := a.LabEnv(cmd.Context(), *name)
@@ -58,9 +74,33 @@ func (a commands) snapshotSave() *cobra.Command {
 			return cli.Judged("snapshot save", err)
 		}
 		a.sayStore(e, s.Store)
-		return a.Print(map[string]any{"name": saved, "backup": b}, func() { fmt.Fprintln(a.Out, saved) })
+		out := map[string]any{"name": saved, "backup": b}
+		if prunes {
+			if out["pruned"], err = a.pruneAfter(cmd.Context(), e, s.Store, keep, b); err != nil {
+				return cli.Judged("snapshot save", fmt.Errorf("%s is saved, but pruning failed: %w", saved, err))
+			}
+		}
+		return a.Print(out, func() { fmt.Fprintln(a.Out, saved) })
 	}
 	return cmd
+}
+
+// pruneAfter returns the names of the snapshots that it has deleted. A lock is only a warning: a later run deletes those.
+func (a commands) pruneAfter(ctx context.Context, e *lab.Env, ref string, keep *backup.Retention, saved *backup.Backup) ([]string, error) {
+	store, err := backup.OpenStore(e, ref)
+	if err != nil {
+		return nil, err
+	}
+	gone, err := keep.PruneAfter(ctx, store, saved)
+	names := []string{}
+	for _, old := range gone {
+		a.Say("pruned %s", old.Name)
+		names = append(names, old.Name)
+	}
+	if errors.Is(err, backup.ErrLocked) {
+		_, err = fmt.Fprintf(a.Err, "warning: of the old snapshots, %s\n", err)
+	}
+	return names, err
 }
 
 func (a commands) snapshotVerify() *cobra.Command {

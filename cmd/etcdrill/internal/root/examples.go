@@ -29,7 +29,8 @@ etcdrill list steps`,
 etcdrill hunt --etcd 3.6.16 --for 8h
 etcdrill hunt --on kubernetes --context lab --workers 9 --store s3://hunts`,
 	"rehearse": `etcdrill rehearse /var/backups/etcd.db
-etcdrill rehearse latest --store /var/backups/etcd`,
+etcdrill rehearse /var/backups/etcd --max-age 26h --history tests
+etcdrill rehearse s3://backups/prod --members 1 --metrics etcdrill.prom`,
 	"up": `etcdrill up
 etcdrill up --members 5 --spares 2
 etcdrill up --etcd 3.5.12
@@ -88,7 +89,8 @@ etcdrill vm down`,
 	"schema": `etcdrill schema > drill.schema.json`,
 
 	"snapshot save": `etcdrill snapshot save --label before
-etcdrill snapshot save --inventory hosts.yaml --store /var/backups/etcd`,
+etcdrill snapshot save --inventory hosts.yaml --store /var/backups/etcd
+etcdrill snapshot save --endpoints etcd:2379 --store s3://backups --daily 30`,
 	"snapshot verify": `etcdrill snapshot verify before --boot`,
 	"snapshot list":   `etcdrill snapshot list --store /var/backups/etcd`,
 	"snapshot show":   `etcdrill snapshot show latest`,

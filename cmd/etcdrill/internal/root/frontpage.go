@@ -12,7 +12,7 @@ Run a drill: break a disposable cluster (a lab), and measure what clients lose
   etcdrill up                        keep a lab: status, break, heal, down
 
 Test a backup
-  etcdrill rehearse FILE             restore a snapshot in a lab, and time it
+  etcdrill rehearse FILE|DIR|URL     restore a snapshot in a lab, and time it
   etcdrill snapshot verify FILE      check a snapshot without restoring it
   etcdrill snapshot save --inventory hosts.yaml
 

@@ -28,6 +28,7 @@ func topics() []topic {
 		{"incidents", "When a cluster is down: from symptom to command", []string{"diagnosis", "elsewhere"}},
 		{"moving", "Replace members, move and upgrade a cluster", []string{"recovery"}},
 		{"backups", "Save, test and restore snapshots and backups", nil},
+		{"nightly", "Test backups every night, with alerts and a history", nil},
 		{"hosts", "Inventories, authentication, confirmation codes", []string{"inventory"}},
 		{"drivers", "Where drills run: processes, containers, ssh hosts", nil},
 		{"kubernetes", "API servers, nodes and load balancers", nil},

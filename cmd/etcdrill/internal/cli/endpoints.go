@@ -1,0 +1,128 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcdrill/etcdrill/drivers/lifecycle"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/inspect/endpoint"
+)
+
+const endpointFlags = "Flags for an existing cluster, with --endpoints"
+
+// AllowEndpoints lets a command work on the cluster of --endpoints. It comes after AllowExisting, whose flags it shares.
+func AllowEndpoints(cmd *cobra.Command) *cobra.Command {
+	f := cmd.Flags()
+	f.StringSlice("endpoints", nil, "client `URLs` of the cluster, as for etcdctl; needs no ssh")
+	GroupFlag(f.Lookup("endpoints"), endpointFlags)
+	for name, usage := range listAccessFlags() {
+		if shared := f.Lookup(name); shared != nil {
+			shared.Usage += ". With --endpoints: " + strings.ReplaceAll(usage, "`", "")
+		} else {
+			f.String(name, "", usage)
+			GroupFlag(f.Lookup(name), endpointFlags)
+		}
+	}
+	return cmd
+}
+
+func listAccessFlags() map[string]string {
+	return map[string]string{
+		"user":          "`name` or name:password; $ETCDCTL_USER",
+		"password-file": "`file` to use instead of $ETCDCTL_PASSWORD",
+		"cacert":        "CA `file` on this machine; $ETCDCTL_CACERT",
+		"cert":          "certificate `file` on this machine; $ETCDCTL_CERT",
+		"key":           "key `file` on this machine; $ETCDCTL_KEY",
+	}
+}
+
+// Endpoints asks the cluster of --endpoints. It returns nil without that flag: $ETCDCTL_ENDPOINTS never selects a cluster,
+// because `etcdrill env` sets it for a lab.
+func (a *App) Endpoints(ctx context.Context) (*endpoint.Cluster, error) {
+	if a.Command == nil {
+		return nil, nil
+	}
+	f := a.Command.Flags()
+	if !f.Changed("endpoints") {
+		for name := range listAccessFlags() {
+			if f.Changed(name) && f.Lookup(name).Annotations[flagGroup][0] == endpointFlags {
+				return nil, exit.Usagef("--%s: expected with --endpoints", name)
+			}
+		}
+		return nil, nil
+	}
+	for _, other := range []string{"lab", "cluster", "inventory", "driver", "unit", "fetch"} {
+		if f.Changed(other) {
+			return nil, exit.Usagef("--endpoints can't be combined with --%s: give one of them", other)
+		}
+	}
+	if f.NArg() > 0 || a.Opened != nil {
+		return nil, exit.Usagef("--endpoints can't be combined with a lab. Several endpoints are separated by commas")
+	}
+	urls, err := f.GetStringSlice("endpoints")
+	if err != nil || len(urls) == 0 {
+		return nil, exit.Usagef("--endpoints: expected client URLs, such as https://10.0.0.1:2379")
+	}
+	access, err := a.readAccess()
+	if err != nil {
+		return nil, err
+	}
+	a.Interrupts.Set(Temporary)
+	c, err := endpoint.Open(ctx, urls, access)
+	if err != nil {
+		return nil, exit.Usagef("%s", err)
+	}
+	return c, ctx.Err()
+}
+
+// readAccess reads the certificates and the login as etcdctl takes them. A flag overrides its variable.
+func (a *App) readAccess() (lab.Adopt, error) {
+	value := func(name string) string { return cmp.Or(a.flag(name), os.Getenv("ETCDCTL_"+strings.ToUpper(name))) }
+	user, password, _ := strings.Cut(value("user"), ":")
+	access := lab.Adopt{Name: "the cluster", CA: value("cacert"), Cert: value("cert"), Key: value("key"), User: user, Password: cmp.Or(password, os.Getenv("ETCDCTL_PASSWORD"))}
+	if file := a.flag("password-file"); file != "" {
+		var err error
+		if access.Password, err = lab.ReadPassword(file); err != nil {
+			return access, exit.Usagef("--password-file: %s", err)
+		}
+		if user == "" {
+			return access, exit.Usagef("--password-file: expected with --user")
+		}
+	}
+	err := askPassword(&access, "--")
+	return access, err
+}
+
+// OpenEndpoints makes the cluster of --endpoints, if there is one, the cluster that the command works on. Its history is
+// kept by its ID, because the same port-forward leads to another cluster tomorrow.
+func (a *App) OpenEndpoints(ctx context.Context) error {
+	c, err := a.Endpoints(ctx)
+	if c == nil || err != nil {
+		return err
+	}
+	if err := c.CheckAccess(ctx); err != nil {
+		return Judged(CommandName(a.Command), err)
+	}
+	for _, m := range c.Members {
+		if !m.Up {
+			a.Say("%s", lab.Printable(m.Problem()))
+		}
+	}
+	root, err := lifecycle.FindRoot(a.Options().Root)
+	c.Dir = filepath.Join(root, "clusters", c.ID)
+	if err == nil {
+		err = os.MkdirAll(c.Dir, 0o700)
+	}
+	if err != nil {
+		return (&exit.Error{Code: exit.Trouble, Text: err.Error(), Err: err}).Advise("export ETCDRILL_HOME=DIRECTORY")
+	}
+	c.Spec.Adopt.Direct.Dir, a.Opened = c.Dir, c.Cluster
+	return nil
+}

@@ -1,0 +1,169 @@
+package backup
+
+import (
+	"bytes"
+	"fmt"
+	"github.com/etcdrill/etcdrill/lab/backup/s3client"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// IsolateAWS hides the AWS settings of this machine, and switches off its instance role.
+func IsolateAWS(t *testing.T) {
+	for _, entry := range os.Environ() {
+		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "AWS_") {
+			t.Setenv(name, "")
+		}
+	}
+	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
+	t.Setenv("AWS_CONFIG_FILE", filepath.Join(t.TempDir(), "config"))
+	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", filepath.Join(t.TempDir(), "credentials"))
+}
+
+// Must ends a test at an error.
+func Must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// serveAWS plays STS, the metadata services and S3. It lists one object, which is named after the login of the request.
+func serveAWS(w http.ResponseWriter, r *http.Request) {
+	const keys = `{"Code":"Success","AccessKeyId":"%s","SecretAccessKey":"hush","Token":"token","Expiration":"2099-01-01T00:00:00Z"}`
+	_, signature, _ := strings.Cut(r.Header.Get("Authorization"), "Credential=")
+	scope := append(strings.Split(signature, "/"), "", "")
+	answer := "role"
+	switch action := r.FormValue("Action"); {
+	case strings.HasPrefix(r.URL.Path, "/broken"):
+		w.WriteHeader(http.StatusNotFound)
+	case action != "":
+		answer = fmt.Sprintf(`<%[1]sResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/"><%[1]sResult><Credentials><AccessKeyId>%s</AccessKeyId><SecretAccessKey>hush</SecretAccessKey>
+			<SessionToken>token</SessionToken><Expiration>2099-01-01T00:00:00Z</Expiration></Credentials></%[1]sResult></%[1]sResponse>`,
+			action, r.FormValue("RoleArn")+"-by-"+scope[0]+r.FormValue("WebIdentityToken"))
+	case r.URL.Path == "/container":
+		answer = fmt.Sprintf(keys, "container")
+	case strings.HasSuffix(r.URL.Path, "/role"):
+		answer = fmt.Sprintf(keys, "instance")
+	case r.URL.Query().Has("location"):
+		answer = "<LocationConstraint>asked</LocationConstraint>"
+	case strings.HasPrefix(r.URL.Path, "/bucket"):
+		answer = fmt.Sprintf("<ListBucketResult><Contents><Key>%s,%s,%s</Key></Contents></ListBucketResult>", scope[0], scope[2], r.Header.Get("X-Amz-Security-Token"))
+	}
+	_, _ = io.WriteString(w, answer)
+}
+
+func TestAWSLogin(t *testing.T) {
+	mock := httptest.NewServer(http.HandlerFunc(serveAWS))
+	defer mock.Close()
+	dir := t.TempDir()
+	expand := strings.NewReplacer("MOCK", mock.URL, "DIR", dir).Replace
+	for name, text := range map[string]string{
+		"config": `[default]
+region = home
+[profile work]
+region = office
+endpoint_url = MOCK
+[profile admin]
+role_arn = admin
+source_profile = work
+[profile orphan]
+role_arn = admin
+[profile pod]
+role_arn = pod
+web_identity_token_file = DIR/jwt`,
+		"keys":   "[default]\naws_access_key_id = me\naws_secret_access_key = hush\n[work]\naws_access_key_id = worker\naws_secret_access_key = hush\naws_session_token = token",
+		"broken": "[default]\nhush",
+		"jwt":    "jwt",
+	} {
+		Must(t, os.WriteFile(filepath.Join(dir, name), []byte(expand(text)), 0o600))
+	}
+	const keys, files = "ACCESS_KEY_ID=env SECRET_ACCESS_KEY=hush ", "CONFIG_FILE=DIR/config SHARED_CREDENTIALS_FILE=DIR/keys "
+	for _, c := range []struct{ env, query, want string }{
+		{keys, "", "env,asked,"},
+		{keys + files + "SESSION_TOKEN=token DEFAULT_REGION=b", "", "env,b,token"},
+		{keys + "REGION=a DEFAULT_REGION=b ENDPOINT_URL=wrong ENDPOINT_URL_S3=MOCK", "", "env,a,"},
+		{keys + "REGION=a ENDPOINT_URL=wrong", "?region=typed&endpoint=MOCK", "env,typed,"},
+		{files, "", "me,home,"},
+		{files + "PROFILE=work ENDPOINT_URL=", "", "worker,office,token"},
+		{files + "PROFILE=admin", "", "admin-by-worker,asked,token"},
+		{files + "PROFILE=pod", "", "pod-by-jwt,asked,token"},
+		{"WEB_IDENTITY_TOKEN_FILE=DIR/jwt ROLE_ARN=irsa", "", "irsa-by-jwt,asked,token"},
+		{"CONTAINER_CREDENTIALS_FULL_URI=MOCK/container", "", "container,asked,token"},
+		{"EC2_METADATA_DISABLED=false", "", "instance,asked,token"},
+
+		{"", "", "no S3 credentials"},
+		{"EC2_METADATA_DISABLED=false EC2_METADATA_SERVICE_ENDPOINT=MOCK/broken", "", "no S3 credentials"},
+		{"EC2_METADATA_DISABLED=false CONTAINER_CREDENTIALS_FULL_URI=MOCK/broken", "", "the container's role: 404"},
+		{files + "ACCESS_KEY_ID=env", "", "AWS_SECRET_ACCESS_KEY is not set"},
+		{files + "PROFILE=typo", "", `profile "typo" is neither in`},
+		{files + "PROFILE=orphan", "", "needs a source_profile"},
+		{"SHARED_CREDENTIALS_FILE=DIR/broken", "", "broken is malformed"},
+		{keys + "ENDPOINT_URL=http://key:hush@127.0.0.1", "", "expected a URL"},
+	} {
+		t.Run(c.want, func(t *testing.T) {
+			IsolateAWS(t)
+			for _, entry := range strings.Fields("ENDPOINT_URL=MOCK ENDPOINT_URL_STS=MOCK EC2_METADATA_SERVICE_ENDPOINT=MOCK " + c.env) {
+				name, value, _ := strings.Cut(entry, "=")
+				t.Setenv("AWS_"+name, expand(value))
+			}
+			u, err := url.Parse("s3://bucket" + expand(c.query))
+			Must(t, err)
+			var names []string
+			b, err := openBucket(u)
+			if err == nil {
+				if at := b.client.EndpointURL().String(); at != mock.URL { // before any request
+					t.Fatalf("the endpoint is %s", at)
+				}
+				names, err = b.list(t.Context())
+			}
+			if got := fmt.Sprint(names, err); !strings.Contains(got, c.want) || strings.Contains(got, "hush") {
+				t.Errorf("%s: got %s", c.env, got)
+			}
+		})
+	}
+}
+
+// TestS3Retries: the server is busy at first, and then loses the response to the request that creates the object.
+func TestS3Retries(t *testing.T) {
+	IsolateAWS(t)
+	t.Setenv("AWS_ACCESS_KEY_ID", "drill")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "not-a-secret")
+	server := &objectStore{objects: map[string][]byte{}}
+	marks := make(chan string, s3client.Attempts)
+	mock := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		const header = "X-Amz-Meta-" + uploadKey
+		switch {
+		case r.Method == http.MethodPut && r.Header.Get("Content-Md5") == "":
+			w.WriteHeader(http.StatusBadRequest) // as with Object Lock
+			return
+		case r.Method == http.MethodPut:
+			if marks <- r.Header.Get(header); len(marks) == 3 {
+				server.ServeHTTP(httptest.NewRecorder(), r)
+			}
+			if len(marks) <= 3 {
+				w.WriteHeader(http.StatusServiceUnavailable)
+				return
+			}
+		case len(marks) > 0:
+			w.Header().Set(header, <-marks)
+		}
+		server.ServeHTTP(w, r)
+	}))
+	defer mock.Close()
+	u, err := url.Parse("s3://bucket?region=here&endpoint=" + mock.URL)
+	Must(t, err)
+	b, err := openBucket(u)
+	Must(t, err)
+	file := filepath.Join(t.TempDir(), "file")
+	Must(t, os.WriteFile(file, []byte("data"), 0o600))
+	if err := b.put(t.Context(), "new", file); err != nil || !bytes.Equal(server.objects["new"], []byte("data")) {
+		t.Errorf("stored %q, %v", server.objects["new"], err)
+	}
+}

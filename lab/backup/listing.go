@@ -1,0 +1,271 @@
+package backup
+
+import (
+	"archive/tar"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+)
+
+// StoredFile is a file that any tool may have put into a store.
+type StoredFile struct {
+	Name     string // relative to the store, with slashes
+	Size     int64
+	Modified time.Time
+}
+
+// Listing is a read-only view of a store and its subdirectories. Close deletes what it has downloaded.
+type Listing struct {
+	Store
+	Files  []StoredFile // without hidden ones
+	Single bool         // the store's path named a file, which is the only one in Files
+	Atomic bool         // files appear complete or not at all, as in S3
+
+	temp string // directory of the last download
+	last string // name of that file
+	took time.Duration
+}
+
+// ListAll lists a store recursively. A directory that doesn't exist has no files.
+func (s Store) ListAll(ctx context.Context) (l *Listing, err error) {
+	l = &Listing{Store: s}
+	switch f := s.files.(type) {
+	case directory:
+		err = l.listDirectory(string(f))
+	case onHost:
+		err = l.listHost(ctx, f)
+	case *objects:
+		err = l.listBucket(ctx, f)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("can't list the snapshots: %w", err)
+	}
+	l.Files = slices.DeleteFunc(l.Files, func(f StoredFile) bool { return !l.Single && strings.Contains("/"+f.Name, "/.") })
+	return l, nil
+}
+
+func (l *Listing) listDirectory(dir string) error {
+	switch info, err := os.Stat(dir); {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return err
+	case !info.IsDir():
+		l.Dir, l.Single = filepath.Dir(dir), true
+		l.files, l.Files = directory(l.Dir), []StoredFile{{info.Name(), info.Size(), info.ModTime()}}
+		return nil
+	}
+	return fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
+		if err == nil && name != "." && d.IsDir() && (d.Name() == "lost+found" || strings.HasPrefix(d.Name(), ".")) {
+			return fs.SkipDir
+		}
+		var info fs.FileInfo
+		if err == nil {
+			info, err = os.Stat(filepath.Join(dir, name)) // follows links to files
+		}
+		if errors.Is(err, fs.ErrNotExist) { // pruned just now
+			return nil
+		}
+		if err == nil && info.Mode().IsRegular() {
+			l.Files = append(l.Files, StoredFile{name, info.Size(), info.ModTime()})
+		}
+		return err
+	})
+}
+
+func (l *Listing) listHost(ctx context.Context, o onHost) error {
+	// BusyBox has no find -printf.
+	const script = `[ ! -e "$1" ] || find -L "$1" -name lost+found -prune -o -type f -exec stat -L -c '%s %Y %n' {} +`
+	out, err := o.run(ctx, "sh", "-c", script, "sh", o.dir)
+	if err != nil {
+		return err
+	}
+	for line := range strings.Lines(out) {
+		var size, seconds int64
+		words := strings.SplitN(strings.TrimSuffix(line, "\n"), " ", 3)
+		if _, err := fmt.Sscan(line, &size, &seconds); err != nil || len(words) < 3 {
+			return fmt.Errorf("%s: expected size, time and name from stat, got %.100q", o.host.Name(), line)
+		}
+		if words[2] == o.dir {
+			o.dir = path.Dir(o.dir)
+			l.files, l.Single = o, true
+		}
+		l.Files = append(l.Files, StoredFile{strings.TrimPrefix(strings.TrimPrefix(words[2], o.dir), "/"), size, time.Unix(seconds, 0)})
+	}
+	return nil
+}
+
+func (l *Listing) listBucket(ctx context.Context, b *objects) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel() // ends the listing when we do
+	l.Atomic = true
+	for o := range b.client.ListObjects(ctx, b.bucket, minio.ListObjectsOptions{Prefix: b.prefix, Recursive: true}) {
+		if o.Err != nil {
+			return b.told("", o.Err)
+		}
+		if !strings.HasSuffix(o.Key, "/") {
+			l.Files = append(l.Files, StoredFile{strings.TrimPrefix(o.Key, b.prefix), o.Size, o.LastModified})
+		}
+	}
+	if key := strings.TrimSuffix(b.prefix, "/"); len(l.Files) == 0 && key != "" {
+		o, err := b.client.StatObject(ctx, b.bucket, key, minio.StatObjectOptions{})
+		if err == nil {
+			b.prefix, _ = path.Split(key)
+			l.Single, l.Files = true, []StoredFile{{path.Base(key), o.Size, o.LastModified}}
+		} else if minio.ToErrorResponse(err).StatusCode/100 != 4 {
+			return b.told("", err)
+		}
+	}
+	return ctx.Err()
+}
+
+// ListStream saves a stream to a temporary file, and lists that under a name.
+func ListStream(name string, r io.Reader) (*Listing, error) {
+	l := &Listing{Single: true, Atomic: true, Files: []StoredFile{{Name: name}}}
+	if err := l.save(name, r); err != nil {
+		return nil, errors.Join(err, l.Close())
+	}
+	l.files = directory(l.temp)
+	return l, nil
+}
+
+// Download returns the path of a file on this machine, and how long it took to get it there. A copy is
+// valid until the next call.
+func (l *Listing) Download(ctx context.Context, name string) (file string, took time.Duration, err error) {
+	if l.Dir != "" {
+		file, err = filepath.Abs(filepath.Join(l.Dir, name))
+		return file, 0, err
+	}
+	if name != l.last {
+		start := time.Now()
+		in, err := l.get(ctx, name)
+		if err == nil {
+			err = errors.Join(l.save(name, in), in.Close())
+		}
+		if err != nil {
+			return "", 0, fmt.Errorf("can't download %s: %w", lab.ShowKey(name), err)
+		}
+		l.took = time.Since(start)
+	}
+	return filepath.Join(l.temp, path.Base(name)), l.took, nil
+}
+
+func (l *Listing) save(name string, r io.Reader) (err error) {
+	if err := l.Close(); err != nil {
+		return err
+	}
+	if l.temp, err = tempDir(os.TempDir()); err != nil {
+		return err
+	}
+	out, err := os.OpenFile(filepath.Join(l.temp, path.Base(name)), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(out, r)
+	if err = errors.Join(err, out.Close()); err == nil {
+		l.last = name
+	}
+	return err
+}
+
+func (l *Listing) Close() error {
+	l.last = ""
+	return os.RemoveAll(l.temp)
+}
+
+// HasSnapshot tells whether a file begins like a snapshot, packed or not. Only a zip archive is downloaded for
+// that. An encrypted file counts as one unless identity shows that it is something else.
+func (l *Listing) HasSnapshot(ctx context.Context, name, identity string) (_ bool, err error) {
+	f, err := l.get(ctx, name)
+	if err != nil {
+		return false, err
+	}
+	defer func() { _ = f.Close() }()
+	raw := &readRecorder{r: f}
+	in, _, err := unpack(ctx, name, raw, identity)
+	if err != nil {
+		return bytes.HasPrefix(raw.head, []byte(ageMagic)), raw.err
+	}
+	head, _ := in.Peek(tarHead)
+	if bytes.HasPrefix(head, []byte(zipMagic)) {
+		file, _, err := l.Download(ctx, name)
+		return err == nil && readContent(ctx, file, identity) == packedSnapshot, err
+	}
+	_, found := datadir.DatabaseSize(head)
+	for files, more := tar.NewReader(in), isTar(head); more && !found; {
+		_, err := files.Next()
+		more = err == nil
+		if inner, _, err := unpack(ctx, name, files, identity); err == nil {
+			head, _ = inner.Peek(datadir.HeadSize)
+			_, found = datadir.DatabaseSize(head)
+		}
+	}
+	return found, raw.err
+}
+
+// readRecorder keeps the first bytes and the error of a reader, to tell a broken connection from a broken file.
+type readRecorder struct {
+	r    io.Reader
+	head []byte
+	err  error
+}
+
+func (r *readRecorder) Read(p []byte) (int, error) {
+	n, err := r.r.Read(p)
+	r.head = append(r.head, p[:min(n, len(ageMagic)-len(r.head))]...)
+	if err != nil && err != io.EOF {
+		r.err = err
+	}
+	return n, err
+}
+
+// ReadSmallFile reads the first 16 MiB of a file. It returns nil if the listing has no such file.
+func (l *Listing) ReadSmallFile(ctx context.Context, name string) ([]byte, error) {
+	if !slices.ContainsFunc(l.Files, func(f StoredFile) bool { return f.Name == name }) {
+		return nil, nil
+	}
+	in, err := l.get(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	data, err := io.ReadAll(io.LimitReader(in, 16<<20))
+	return data, errors.Join(err, in.Close())
+}
+
+// ReadIndex reads the index that etcdrill saved with a data file, or the index of that name. It returns nil
+// if there is none.
+func (l *Listing) ReadIndex(ctx context.Context, name string) (*Backup, error) {
+	name = strings.TrimSuffix(strings.TrimSuffix(unpackedName(name), indexExt), dataExt)
+	if l.Dir != "" {
+		return readIndexBeside(filepath.Join(l.Dir, name))
+	}
+	data, err := l.ReadSmallFile(ctx, name+indexExt)
+	if err != nil || data == nil {
+		return nil, err
+	}
+	return parseIndexBeside(name, data)
+}
+
+// InspectFile verifies a plain snapshot, compares it with its index unless that is nil, and reads it. name
+// is for errors.
+func InspectFile(name, file string, index *Backup) (*Snapshot, *datadir.Database, error) {
+	s, d, err := inspect(name, file, false)
+	if err == nil && index != nil && index.Data != nil {
+		err = index.Data.same(name, s)
+	}
+	return s, d, err
+}

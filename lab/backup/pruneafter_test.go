@@ -1,0 +1,139 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+// addNight stores a snapshot that nobody can decrypt.
+func addNight(t *testing.T, s Store, night int, size int64, change func(*Backup)) (string, *Backup) {
+	t.Helper()
+	b := &Backup{Version: 1, ID: fmt.Sprint(night), Time: time.Date(2026, 1, night, 0, 0, 0, 0, time.UTC), Cluster: "ours", Data: &Snapshot{Revision: int64(night)}}
+	if change != nil {
+		change(b)
+	}
+	file := filepath.Join(t.TempDir(), "data")
+	Must(t, os.WriteFile(file, make([]byte, size), 0o600))
+	name, err := s.add(t.Context(), b, part{dataExt + ageExt, file})
+	Must(t, err)
+	return name, b
+}
+
+func TestPruneAfter(t *testing.T) {
+	dir := t.TempDir()
+	s, err := OpenStore(nil, dir)
+	Must(t, err)
+	for _, name := range []string{"etcd-snapshot-node-1767225600", "snapshot.db", "z.db", "z.json", "20260101-000000.000-r0.db"} {
+		Must(t, os.WriteFile(filepath.Join(dir, name), []byte("{}"), 0o600))
+	}
+	old, _ := addNight(t, s, 1, 1, nil)
+	addNight(t, s, 2, 1, func(b *Backup) { b.Cluster = "theirs" })
+	addNight(t, s, 3, 1, func(b *Backup) { b.Label = "by-hand" })
+	addNight(t, s, 4, 1, func(b *Backup) { b.Before = "restore" })
+	addNight(t, s, 5, 1, func(b *Backup) { b.Data.Revision = 1000 }) // before the cluster lost its data
+	addNight(t, s, 6, 1, nil)
+	addNight(t, s, 7, 1, func(b *Backup) { b.Cluster = "theirs" })
+	_, saved := addNight(t, s, 8, 1, nil)
+	before, err := s.ListFiles(t.Context())
+	Must(t, err)
+	if gone, err := (&Retention{Keep: 1}).PruneAfter(t.Context(), s, &Backup{ID: "lost", Cluster: "ours", Data: saved.Data}); err == nil || len(gone) > 0 {
+		t.Errorf("pruned %v although the new snapshot is not in the store: %v", gone, err)
+	}
+	_, err = (&Retention{Keep: 2}).PruneAfter(t.Context(), s, saved)
+	Must(t, err)
+	want := slices.DeleteFunc(before, func(name string) bool { return strings.HasPrefix(name, old) })
+	if got, err := s.ListFiles(t.Context()); err != nil || !slices.Equal(got, want) {
+		t.Errorf("left %q, %v\nwant %q", got, err, want)
+	}
+}
+
+func TestForeignFilesDontCount(t *testing.T) {
+	now := time.Now()
+	if got := (&Retention{Keep: 2}).stay([]time.Time{now, now, now, {}, {}}); !slices.Equal(got, []bool{false, true, true, true, true}) {
+		t.Errorf("keeps %v", got)
+	}
+}
+
+// TestS3Locked uses a real bucket with Object Lock, in which ours come after more objects than one listing returns.
+func TestS3Locked(t *testing.T) {
+	if os.Getenv("ETCDRILL_S3") == "" {
+		t.Skip("needs an S3 server: see `make test-s3`")
+	}
+	IsolateAWS(t)
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	Must(t, err)
+	Must(t, l.Close())
+	root := t.TempDir()
+	server := exec.Command(os.Getenv("ETCDRILL_S3"), "--access", "drill", "--secret", "not-a-secret", "--region", "moon-1", "--port", l.Addr().String(),
+		"posix", "--sidecar", t.TempDir(), "--versioning-dir", t.TempDir(), root)
+	Must(t, server.Start())
+	t.Cleanup(func() {
+		_ = server.Process.Kill()
+		_ = server.Wait()
+	})
+	for name, value := range map[string]string{"ACCESS_KEY_ID": "drill", "SECRET_ACCESS_KEY": "not-a-secret", "REGION": "moon-1", "ENDPOINT_URL": "http://" + l.Addr().String()} {
+		t.Setenv("AWS_"+name, value)
+	}
+	s, err := OpenStore(nil, "s3://locked")
+	Must(t, err)
+	client := s.files.(*objects).client
+	if at := client.EndpointURL().Host; at != l.Addr().String() {
+		t.Fatalf("the endpoint is %s", at)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+	defer cancel()
+	Must(t, lab.Until(ctx, "a bucket", func(ctx context.Context) error {
+		return client.MakeBucket(ctx, "locked", minio.MakeBucketOptions{ObjectLocking: true})
+	}))
+	for i := range 1100 {
+		Must(t, os.WriteFile(filepath.Join(root, "locked", fmt.Sprintf("0-other-%d", i)), nil, 0o600))
+	}
+	held, _ := addNight(t, s, 1, 1, nil)
+	free, _ := addNight(t, s, 2, 1, nil)
+	on := minio.LegalHoldEnabled
+	Must(t, client.PutObjectLegalHold(ctx, "locked", held+dataExt+ageExt, minio.PutObjectLegalHoldOptions{Status: &on}))
+	_, saved := addNight(t, s, 3, 1, nil)
+	gone, err := (&Retention{Keep: 1}).PruneAfter(ctx, s, saved)
+	if !errors.Is(err, ErrLocked) || !strings.Contains(err.Error(), "legal hold") || len(gone) != 1 || gone[0].Name != free {
+		t.Errorf("pruned %v, %v", gone, err)
+	}
+
+	retained, _ := addNight(t, s, 6, 1, nil)
+	governance, until := minio.Governance, time.Now().Add(time.Hour)
+	Must(t, client.PutObjectRetention(ctx, "locked", retained+indexExt, minio.PutObjectRetentionOptions{Mode: &governance, RetainUntilDate: &until}))
+	if err := s.Remove(ctx, Entry{Name: retained}); !errors.Is(err, ErrLocked) {
+		t.Errorf("deleting a retained snapshot: %v", err)
+	}
+
+	mode, days, unit := minio.Compliance, uint(1), minio.Days
+	Must(t, client.SetObjectLockConfig(ctx, "locked", &mode, &days, &unit))
+	large, _ := addNight(t, s, 4, largestPut+1, nil)
+	addNight(t, s, 5, 1, nil)
+	e, err := s.Find(ctx, OfData, large)
+	Must(t, err)
+	if err := s.Remove(ctx, e); !errors.Is(err, ErrLocked) {
+		t.Errorf("deleting a locked snapshot: %v", err)
+	}
+	if names, err := s.ListFiles(ctx); err != nil || len(names) != 1100+5*2 {
+		t.Errorf("%d objects, %v", len(names), err)
+	}
+
+	elsewhere, err := OpenStore(nil, "s3://locked?region=mars-1")
+	Must(t, err)
+	if _, err := elsewhere.List(ctx, OfData); err == nil || !strings.Contains(err.Error(), "moon-1") {
+		t.Errorf("the wrong region: %v", err)
+	}
+}

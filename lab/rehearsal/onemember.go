@@ -1,0 +1,138 @@
+package rehearsal
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"slices"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/check"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
+)
+
+// The names of steps in the drill rehearse-my-snapshot.
+const restoreStep, verifyStep, compareStep = "restore", "snapshot-verify", "snapshot"
+
+// fitDrill adapts the drill rehearse-my-snapshot to a number of members. db is nil if the file isn't whole.
+//
+// A single member gets a plain etcdutl restore and a sample of the values. The restore operation and reading back
+// every value each take several times as long as the restore itself.
+func fitDrill(d *lab.Drill, members int, file string, db *datadir.Database) {
+	d.Cluster.Members = members
+	quick := members == 1 && db != nil
+	var steps []lab.Step
+	for _, s := range d.Steps {
+		switch c, counts := s.Args.(*check.Members); {
+		case quick && (counts || s.Name == verifyStep): // it was verified, and there is nobody to compare hashes with
+			continue
+		case counts:
+			c.Healthy, c.Voters = members, members
+		case quick && s.Name == restoreStep:
+			s.Args, s.Why = &plainRestore{File: file, db: db}, "with etcdutl, on one member"
+		case quick && s.Name == compareStep:
+			s.Kind, s.Args, s.Why = "do", &sampleKeys{db: db}, "counts the keys, and compares a sample of the values"
+		}
+		steps = append(steps, s)
+	}
+	if d.Steps = steps; quick {
+		d.Why = "Only a restore proves it. The drill restores your snapshot on one member, compares a sample of the values, and measures the time."
+		d.End.Skip = "a single member has no hashes to compare"
+	}
+}
+
+// plainRestore replaces the data of a lab's only member with a verified snapshot.
+type plainRestore struct {
+	File string `json:"file"`
+	db   *datadir.Database
+}
+
+func (*plainRestore) Doc() string { return "Restore a snapshot with etcdutl" }
+
+func (r *plainRestore) Do(ctx context.Context, e *lab.Env) error {
+	m, file := e.Nodes[0], r.File
+	e.ExpectFile(file)
+	if err := etcd.Stop(ctx, e, m); err != nil {
+		return err
+	}
+	if _, err := e.Run(ctx, m.Host, hostfs.Move(m.Etcd.DataDir, m.Etcd.DataDir+".empty")); err != nil {
+		return err
+	}
+	local := e.Driver == "local" // it reads the very file whose checksum was verified
+	if !local {
+		file = path.Join(m.Host.Dir(), "rehearsal.snapshot")
+		if err := lab.UploadFile(ctx, m.Host, file, 0o600, r.File); err != nil {
+			return err
+		}
+	}
+	peer := settings.AdvertisedPeerURL(e.Spec, m)
+	_, err := etcd.Tool(ctx, e, m, "etcdutl", "snapshot", "restore", file, fmt.Sprint("--skip-hash-check=", local), "--data-dir="+m.Etcd.DataDir,
+		"--name="+m.MemberName(), "--initial-cluster="+m.MemberName()+"="+peer, "--initial-advertise-peer-urls="+peer)
+	if err != nil {
+		return err
+	}
+	if err := etcd.Start(ctx, e, m); err != nil {
+		return err
+	}
+	if len(r.db.Alarms) > 0 { // they are about members that are gone (FE57)
+		err = etcd.WaitWhileRunning(ctx, m.EtcdProcess(), "the old alarms to be disarmed", func(ctx context.Context) error { return etcd.Disarm(ctx, e, m) })
+	}
+	if err == nil {
+		err = etcd.WaitReady(ctx, e.Cluster, m)
+	}
+	if err != nil && ctx.Err() == nil {
+		if st, unknown := m.Etcd.State(ctx); unknown == nil && !st.Running {
+			return lab.Failf("etcd does not start on the restored data: %s", err)
+		}
+	}
+	return err
+}
+
+// sampleSize is how many values sampleKeys reads.
+const sampleSize = 1000
+
+// sampleKeys compares the number of keys and some values with a snapshot. It reads at the snapshot's revision,
+// because leases may expire meanwhile.
+type sampleKeys struct{ db *datadir.Database }
+
+func (*sampleKeys) Doc() string { return "Compare a sample of the keys with a snapshot" }
+
+func (s *sampleKeys) Do(ctx context.Context, e *lab.Env) (err error) {
+	cli, err := etcd.Local(e.Cluster, e.Nodes[0])
+	if err != nil {
+		return err
+	}
+	defer func() { _ = cli.Close() }()
+	at := clientv3.WithRev(s.db.Revision)
+	all, err := cli.Get(ctx, "", clientv3.WithPrefix(), clientv3.WithCountOnly(), at)
+	if err != nil {
+		return err
+	}
+	if all.Count != int64(len(s.db.Keys)) {
+		return &lab.Failure{What: "restored keys", Want: fmt.Sprint(len(s.db.Keys)), Got: fmt.Sprint(all.Count)}
+	}
+	var reads []clientv3.Op
+	for key := range s.db.Keys { // in random order
+		if reads = append(reads, clientv3.OpGet(key, at)); len(reads) == sampleSize {
+			break
+		}
+	}
+	for batch := range slices.Chunk(reads, 50) {
+		answers, err := cli.Txn(ctx).Then(batch...).Commit()
+		if err != nil {
+			return err
+		}
+		for i, read := range batch {
+			key, got := string(read.KeyBytes()), answers.Responses[i].GetResponseRange().GetKvs()
+			if len(got) != 1 || etcd.Sum(got[0].Value) != s.db.Keys[key].Sum {
+				return lab.Failf("the restored key %s differs from the snapshot", lab.ShowKey(key))
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,322 @@
+package rehearsal
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	embedded "go.etcd.io/etcd/api/v3/version"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/cache"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/release"
+	"github.com/etcdrill/etcdrill/lab/versions"
+)
+
+// openSnapshot is a snapshot on this machine, unpacked.
+type openSnapshot struct {
+	*backup.SnapshotFile
+	index *backup.Backup    // nil unless etcdrill has saved it
+	db    *datadir.Database // nil unless it is whole
+	took  time.Duration     // to download and unpack it
+}
+
+// testSnapshot tests one snapshot. growing is true instead if the file is still being written.
+func (o *BackupTest) testSnapshot(ctx context.Context, c, newest candidate, why string, notes []string) (r Result, growing bool) {
+	r, o.newest = o.newResult(), newest.taken
+	r.File, r.Why, r.Bytes, r.Taken, r.TakenFrom = c.Name, why, c.Size, c.taken.UTC(), c.from
+	if c.taken.IsZero() {
+		r.TakenFrom = ""
+	}
+	if !o.named {
+		o.Say("Testing %s: %s", lab.ShowKey(c.Name), why)
+	}
+	found := passed("found", "%s", strings.Join(append([]string{why}, notes...), "; "))
+	found.Warning = len(notes) > 0
+	r.add(found)
+
+	s, err := o.fetchSnapshot(ctx, c, &r)
+	if s.SnapshotFile == nil && o.named {
+		r.Err = err
+	} else if s.SnapshotFile != nil {
+		defer func() {
+			if err := s.Close(); err != nil {
+				r.add(checkOfError("cleanup", err))
+			}
+		}()
+	}
+	if err != nil {
+		if lab.VerdictOf(err) == lab.Fail && !o.named && !o.list.Atomic && r.At.Sub(c.Modified).Abs() < time.Minute && isIncomplete(s, c) {
+			return r, true
+		}
+		r.add(checkOfError("whole", err))
+	} else {
+		r.add(passed("whole", "checksum and pages are valid: %s at revision %d", lab.Counted(int(r.Keys), "key"), r.Revision))
+	}
+	if c.Name == newest.Name || o.Pick != PickAll {
+		r.add(o.checkAge(c, newest, r.At))
+	}
+	if s.db != nil {
+		r.add(o.checkContent(&r.RestoreTest, s.db)...)
+	}
+	// The drill also runs on a named file that isn't whole, because scripts expect its report.
+	if s.db != nil || o.named && s.SnapshotFile != nil {
+		if err := o.restoreSnapshot(ctx, s, &r); err != nil {
+			r.add(checkOfError("restore", err))
+		}
+	}
+	return r, false
+}
+
+// fetchSnapshot downloads, unpacks and verifies a snapshot. After an error, s has what was done until then.
+func (o *BackupTest) fetchSnapshot(ctx context.Context, c candidate, r *Result) (s openSnapshot, err error) {
+	name := lab.ShowKey(c.Name)
+	if s.index, err = o.list.ReadIndex(ctx, c.Name); err != nil {
+		return s, err
+	}
+	switch {
+	case !o.named && strings.HasSuffix(c.Name, ".json"):
+		return s, lab.Failf("%s is the index of a backup whose data is missing. `etcdrill backup list` shows the others", name)
+	case !o.isPlain() && o.Identity == "" && strings.HasSuffix(c.Name, ".age"): // which doesn't make it a bad backup
+		return s, fmt.Errorf("%s is encrypted. Give the file with its age secret key as --identity", name)
+	}
+	file, download, err := o.list.Download(ctx, c.Name)
+	if err != nil {
+		return s, err
+	}
+	start := time.Now()
+	if s.SnapshotFile, err = backup.OpenSnapshotFile(ctx, file, o.Identity); lab.VerdictOf(err) == lab.Fail {
+		return s, lab.Failf("%s", lab.Printable(strings.ReplaceAll(err.Error(), file, name)))
+	} else if err != nil {
+		return s, err
+	}
+	s.took = download + time.Since(start)
+	if o.named {
+		for _, newer := range s.Newer {
+			o.Say("%s", lab.Printable(newer))
+		}
+	}
+	data, db, err := backup.InspectFile(name, s.Path, s.index)
+	if err == nil {
+		s.db = db
+		describeData(&r.RestoreTest, db)
+	}
+	// The record has the checksum of the file as it is stored, which an auditor can compare.
+	if err == nil && s.Path == s.From {
+		r.SHA256, r.Bytes = data.SHA256, data.Size
+		return s, nil
+	}
+	var unread error
+	r.SHA256, r.Bytes, unread = lab.HashFile(file)
+	return s, cmp.Or(err, unread)
+}
+
+// isIncomplete tells whether a file that isn't whole may become so by growing.
+func isIncomplete(s openSnapshot, c candidate) bool {
+	if s.SnapshotFile == nil { // it can't be unpacked
+		return true
+	}
+	f, err := os.Open(s.Path)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = f.Close() }()
+	head := make([]byte, datadir.HeadSize)
+	_, err = io.ReadFull(f, head)
+	size, known := datadir.DatabaseSize(head)
+	return s.Path == s.From && (err != nil || known && c.Size < size+32) // a SHA-256 follows the database
+}
+
+// checkAge applies MaxAge to the newest snapshot, also if another one is tested: that one is old on purpose.
+func (o *BackupTest) checkAge(c, newest candidate, now time.Time) lab.RestoreCheck {
+	age, what := now.Sub(newest.taken), "taken"
+	if c.Name != newest.Name {
+		what = "the newest snapshot, " + lab.ShowKey(newest.Name) + ", was taken"
+	}
+	text := fmt.Sprintf("%s %s ago (%s, by %s)", what, formatAge(age), newest.taken.UTC().Format("2006-01-02 15:04 UTC"), newest.from)
+	unknown := lab.Inconclusive
+	if o.MaxAge == 0 {
+		unknown = lab.Skipped
+	}
+	switch {
+	case newest.taken.IsZero():
+		return newCheck("age", unknown, "the time of the snapshot is unknown. Test a file with the time in its name")
+	case age < -5*time.Minute:
+		return newCheck("age", unknown, "%s is in the future (by %s). Check the clocks, and set TZ to the backup job's time zone", newest.taken.UTC().Format("2006-01-02 15:04 UTC"), newest.from)
+	case o.MaxAge > 0 && age > o.MaxAge:
+		return failed("age", "too old: %s, and --max-age is %s. Check that the backup job still runs", text, formatAge(o.MaxAge))
+	}
+	return passed("age", "%s", text)
+}
+
+func formatAge(d time.Duration) string {
+	switch {
+	case d >= 72*time.Hour:
+		return fmt.Sprintf("%.1f days", d.Hours()/24)
+	case d >= time.Minute:
+		return strings.Replace(strings.TrimSuffix(d.Round(time.Minute).String(), "0s"), "h0m", "h", 1)
+	}
+	return max(d, 0).Round(time.Second).String()
+}
+
+// checkContent looks for an empty cluster, and compares the snapshot with the history.
+func (o *BackupTest) checkContent(t *lab.RestoreTest, db *datadir.Database) (checks []lab.RestoreCheck) {
+	if len(t.Fingerprint) == 0 {
+		const text = "it is a snapshot of an empty cluster. Check which endpoint the backup job saves"
+		if o.isPlain() {
+			return []lab.RestoreCheck{warned("size", text)}
+		}
+		return []lab.RestoreCheck{failed("size", text)}
+	}
+	switch last := findBaseline(o.history, t); {
+	case o.History == "":
+		return nil
+	case o.historyErr != nil:
+		return []lab.RestoreCheck{checkOfError("continuity", o.historyErr)}
+	case last == nil:
+		checks = append(checks, skipped("continuity", "the history has no passed test of an older snapshot"))
+	default:
+		checks = append(checks, compareSize(last, t), compareContinuity(last, t, db))
+	}
+	again := slices.IndexFunc(o.history, func(h lab.RestoreTest) bool { return h.SHA256 == t.SHA256 && h.Taken.Equal(t.Taken) })
+	if again >= 0 && o.Pick == PickNewest && !o.named {
+		checks = append(checks, warned("new", "there has been no newer snapshot since the test of %s", o.history[again].At.Format("2006-01-02 15:04 UTC")))
+	}
+	return checks
+}
+
+// findVersion finds the etcd version that wrote a snapshot, or another one of the same minor version. It
+// is empty if that is the embedded one or unknown.
+func (o *BackupTest) findVersion(ctx context.Context, name string, s openSnapshot) (string, error) {
+	data, err := o.list.ReadSmallFile(ctx, path.Join(path.Dir(name), "_etcd_backup.meta"))
+	if err != nil {
+		return "", err
+	}
+	var meta struct{ EtcdVersion string } // of kOps
+	if json.Unmarshal(data, &meta) != nil && s.index != nil && s.index.Data != nil {
+		meta.EtcdVersion = s.index.Data.Etcd
+	}
+	version := release.Parse(release.Core(meta.EtcdVersion)) // never the path of a program
+	if minor := versions.Minor(cmp.Or(s.db.Storage, s.db.Version)); version == "" && minor != versions.Minor(embedded.Version) {
+		version = cmp.Or(findCached(minor), release.Newest(minor), release.Parse(minor))
+	}
+	if version == embedded.Version {
+		return "", nil
+	}
+	return version, nil
+}
+
+// findCached finds the newest etcd of a minor version that needs no download; empty if there is none.
+func findCached(minor string) (newest string) {
+	dir, err := cache.Dir("etcd")
+	if err != nil {
+		return ""
+	}
+	entries, _ := os.ReadDir(dir) // without a cache, a release is downloaded
+	for _, e := range entries {
+		if v := release.Parse(e.Name()); v != "" && versions.Minor(v) == minor && (newest == "" || versions.Compare(v, newest) > 0) {
+			newest = v
+		}
+	}
+	return newest
+}
+
+// chooseEtcd sets the etcd of a lab, and falls back to the embedded one.
+func (o *BackupTest) chooseEtcd(ctx context.Context, drv lab.Driver, s openSnapshot, spec *lab.Spec, r *Result) (err error) {
+	if spec.Etcd = o.Etcd; o.Etcd != "" || s.db == nil {
+		return nil
+	}
+	if spec.Etcd, err = o.findVersion(ctx, r.File, s); err != nil || spec.Etcd == "" {
+		return err
+	}
+	if finder, ok := drv.(lab.EtcdFinder); versions.Compare(spec.Etcd, "3.5.0") < 0 {
+		err = errors.New("it has no etcdutl")
+	} else if ok {
+		_, err = finder.FindEtcd(ctx, *spec)
+	}
+	switch {
+	case err == nil || ctx.Err() != nil:
+		return err
+	case s.db.Storage != "" && versions.Compare(s.db.Storage, versions.Minor(embedded.Version)) > 0:
+		return fmt.Errorf("the snapshot needs etcd %s or newer. Give a directory with its binaries as --etcd: %s", s.db.Storage, err.Error())
+	}
+	r.add(warned("version", "using the embedded etcd %s instead of %s, which is not available: %s", embedded.Version, spec.Etcd, err))
+	spec.Etcd = ""
+	return nil
+}
+
+// restoreSnapshot runs the drill, and adds the checks that need restored data.
+func (o *BackupTest) restoreSnapshot(ctx context.Context, s openSnapshot, r *Result) error {
+	d, err := o.LoadDrill(s.Path)
+	if err != nil {
+		return err
+	}
+	fitDrill(d, o.Members, s.Path, s.db)
+	drv, err := o.OpenDriver()
+	if err != nil {
+		r.Err = err
+		return err
+	}
+	if err := o.chooseEtcd(ctx, drv, s, &d.Cluster, r); err != nil {
+		return err
+	}
+	if r.Report, err = o.RunDrill(ctx, drv, d); err != nil {
+		r.Err = err
+		return err
+	}
+	if o.named && o.list.Dir != "" {
+		if r.SourceSHA256, _, err = lab.HashFile(s.From); err != nil || r.SourceSHA256 != r.SHA256 {
+			now := r.SourceSHA256
+			r.SourceSHA256 = ""
+			return errors.Join(err, fmt.Errorf("%s has changed: SHA-256 %s before, %s now", lab.ShowKey(r.File), r.SHA256, now))
+		}
+	}
+	switch {
+	case s.db == nil:
+		return nil
+	case r.Report.Verdict == lab.Skipped:
+		return errors.New(r.Report.Reason)
+	case r.Report.Verdict != lab.Pass:
+		r.add(newCheck("restore", r.Report.Verdict, "%s", r.Report.Reason))
+		return nil
+	}
+	for _, m := range r.Report.Members {
+		r.Etcd = cmp.Or(m.Version, r.Etcd)
+	}
+	for _, step := range r.Report.Steps {
+		if step.Name == restoreStep {
+			r.RestoreSeconds = s.took.Seconds() + step.Duration
+		}
+	}
+	compared := "every key and value matches"
+	if o.Members == 1 && r.Keys > sampleSize {
+		compared = "the key count and " + lab.Counted(sampleSize, "sampled value") + " match"
+	}
+	r.add(passed("restore", "on %s with etcd %s: %s, and writes work", lab.Counted(o.Members, "member"), r.Etcd, compared))
+	if took := fmt.Sprintf("%.1fs to fetch, restore and start", r.RestoreSeconds); o.MaxTime > 0 && r.RestoreSeconds > o.MaxTime.Seconds() {
+		r.add(failed("time", "too slow: %s, and --max-time is %s", took, o.MaxTime))
+	} else {
+		r.add(passed("time", "%s", took))
+	}
+	checks, err := o.checkKubernetes(ctx, drv, d.Cluster, s.Path, s.db)
+	if err != nil {
+		checks = append(checks, checkOfError("kubernetes", err))
+	}
+	for _, c := range checks {
+		if o.isPlain() && (c.Verdict == lab.Fail || c.Verdict == lab.Error) {
+			c.Verdict, c.Warning = lab.Skipped, true
+		}
+		r.add(c)
+	}
+	return nil
+}
