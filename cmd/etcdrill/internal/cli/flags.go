@@ -51,7 +51,7 @@ func suggestFlag(c *cobra.Command, err error) string {
 
 // EtcdFlag takes the etcd of a lab.
 func EtcdFlag(cmd *cobra.Command, etcd *string) {
-	cmd.Flags().StringVar(etcd, "etcd", "", "run this `release` of etcd, such as 3.5.12, or the etcd, etcdctl and etcdutl of a directory")
+	cmd.Flags().StringVar(etcd, "etcd", "", "run this etcd `version`, such as 3.5.12, or the etcd, etcdctl and etcdutl of a directory")
 }
 
 // CheckFlags refuses values that the arguments of v don't allow.

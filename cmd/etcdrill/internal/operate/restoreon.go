@@ -26,7 +26,7 @@ func addEmptyFlags(cmd *cobra.Command, h *restore.OnEmpty) {
 	f.StringSliceVar(&h.Members, "on", nil, "restore it on these empty `hosts` of the inventory instead of a lab; each gets a member")
 	f.StringSliceVar(&h.ControlPlanes, "control-planes", nil, "make these `hosts` the control planes (default: those of --on)")
 	f.StringSliceVar(&h.Workers, "workers", nil, "make these `hosts` workers")
-	f.StringVar(&h.Etcd, "etcd", "", "install this `release` of etcd, or that of a directory (default: as in the backup)")
+	f.StringVar(&h.Etcd, "etcd", "", "install this etcd `version`, or that of a directory (default: as in the backup)")
 	f.BoolVar(&h.EtcdOnly, "etcd-only", false, "restore etcd without Kubernetes, also without --identity")
 	f.BoolVar(&h.Yes, "yes", false, "do not ask whether the old hosts are off for good")
 	for _, name := range []string{"on", "control-planes", "workers", "etcd", "etcd-only", "yes", "endpoint", "keep-nodes", "beside-old"} {

@@ -109,7 +109,7 @@ func (a commands) snapshotVerify() *cobra.Command {
 		Use:   "verify NAME|FILE",
 		Short: "Check that a snapshot can be restored",
 		Long: `verify says what a snapshot has, what was verified, and what was not. A FILE needs no
-lab, and may be compressed or an archive. verify also says if newer changes lie beside it. If a lab is named, the snapshot must also be of its cluster.`,
+lab, and may be compressed or an archive. verify also says if newer changes are next to it. If a lab is named, the snapshot must also be of its cluster.`,
 		Args: cobra.ExactArgs(1),
 	}
 	name := cli.LabFlag(cmd)
