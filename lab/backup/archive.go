@@ -189,7 +189,7 @@ func (i *Import) Do(ctx context.Context, e *lab.Env, file string) (name string, 
 	if c, ok := r.(io.Closer); ok {
 		defer c.Close()
 	}
-	if u.dir, err = tempDir(store.scratch()); err != nil {
+	if u.dir, err = TempDir(store.scratch()); err != nil {
 		return "", err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(u.dir)) }()

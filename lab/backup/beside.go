@@ -34,7 +34,7 @@ func readContent(ctx context.Context, path, identity string) content {
 		return otherContent
 	}
 	defer f.Close()
-	in, packed, err := unpack(ctx, path, f, identity)
+	in, packed, err := Unpack(ctx, path, f, identity)
 	if err != nil {
 		return otherContent
 	}

@@ -168,7 +168,7 @@ func (l *Listing) save(name string, r io.Reader) (err error) {
 	if err := l.Close(); err != nil {
 		return err
 	}
-	if l.temp, err = tempDir(os.TempDir()); err != nil {
+	if l.temp, err = TempDir(os.TempDir()); err != nil {
 		return err
 	}
 	out, err := os.OpenFile(filepath.Join(l.temp, path.Base(name)), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
@@ -196,7 +196,7 @@ func (l *Listing) HasSnapshot(ctx context.Context, name, identity string) (_ boo
 	}
 	defer func() { _ = f.Close() }()
 	raw := &readRecorder{r: f}
-	in, _, err := unpack(ctx, name, raw, identity)
+	in, _, err := Unpack(ctx, name, raw, identity)
 	if err != nil {
 		return bytes.HasPrefix(raw.head, []byte(ageMagic)), raw.err
 	}
@@ -209,7 +209,7 @@ func (l *Listing) HasSnapshot(ctx context.Context, name, identity string) (_ boo
 	for files, more := tar.NewReader(in), isTar(head); more && !found; {
 		_, err := files.Next()
 		more = err == nil
-		if inner, _, err := unpack(ctx, name, files, identity); err == nil {
+		if inner, _, err := Unpack(ctx, name, files, identity); err == nil {
 			head, _ = inner.Peek(datadir.HeadSize)
 			_, found = datadir.DatabaseSize(head)
 		}

@@ -105,8 +105,8 @@ func fill(dir string, write func(f *os.File) error) (file string, err error) {
 	return f.Name(), nil
 }
 
-// tempDir makes a temporary directory in the same way.
-func tempDir(dir string) (string, error) {
+// TempDir makes a temporary directory in another one, and deletes what killed processes have left there.
+func TempDir(dir string) (string, error) {
 	if err := tidy(dir); err != nil {
 		return "", err
 	}

@@ -93,7 +93,7 @@ func (a *archive) read() error {
 		return err
 	}
 	defer f.Close()
-	in, packed, err := unpack(a.ctx, a.name, f, a.identity)
+	in, packed, err := Unpack(a.ctx, a.name, f, a.identity)
 	if err != nil {
 		return err
 	}
@@ -137,7 +137,7 @@ func (a *archive) content() string {
 
 // add looks at one file, and keeps the first snapshot.
 func (a *archive) add(name string, r io.Reader) error {
-	in, _, err := unpack(a.ctx, a.name, r, a.identity)
+	in, _, err := Unpack(a.ctx, a.name, r, a.identity)
 	if a.ctx.Err() != nil {
 		return err
 	}

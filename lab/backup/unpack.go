@@ -40,9 +40,9 @@ func openZstd(r io.Reader) (io.Reader, error) {
 // mostLayers is how often a file may be packed into another one.
 const mostLayers = 4
 
-// unpack reads through encryption and compressions, which it recognises by content. packed is false if there
+// Unpack reads through encryption and compressions, which it recognises by content. packed is false if there
 // are none. The name is for errors.
-func unpack(ctx context.Context, name string, r io.Reader, identity string) (_ *bufio.Reader, packed bool, err error) {
+func Unpack(ctx context.Context, name string, r io.Reader, identity string) (_ *bufio.Reader, packed bool, err error) {
 	for layer := range mostLayers {
 		in := bufio.NewReaderSize(r, 64<<10)
 		head, err := in.Peek(datadir.HeadSize)

@@ -1,0 +1,284 @@
+package salvage
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/versions"
+)
+
+// Source is the kind of state from which a result was made.
+type Source string
+
+// The sources.
+const (
+	FromDatabase            Source = "database"
+	FromPreviousTransaction Source = "previous-transaction"
+	FromSnapshot            Source = "snapshot"
+	FromStart               Source = "wal"
+	FromScan                Source = "scan"
+)
+
+// Account says what was salvaged, and what can't be vouched for.
+type Account struct {
+	File   string `json:"file"`
+	SHA256 string `json:"sha256"`
+	Bytes  int64  `json:"bytes"`
+	// Exact says that the snapshot is the cluster's state at Revision, and that nothing points to a later one.
+	Exact    bool   `json:"exact"`
+	Revision int64  `json:"revision"`
+	Keys     int    `json:"keys"`
+	Etcd     string `json:"etcd,omitempty"` // the minor version of the cluster
+
+	Source  Source `json:"source"`
+	From    string `json:"from,omitempty"` // its file
+	Entries int    `json:"entries"`        // of the WAL that were replayed
+	Rewound bool   `json:"rewound"`        // the state is from the history in that file
+
+	Damage []Damage `json:"damage"`
+	Doubts []Doubt  `json:"doubts"`
+	// Doubtful are the keys that have their last known change in the revisions of a doubt. Missing are keys
+	// that later requests name. Both are quoted if they aren't plain text.
+	Doubtful []string `json:"doubtful_keys"`
+	Missing  []string `json:"missing_keys"`
+	Notes    []string `json:"notes"`
+
+	// Distribution is the Kubernetes whose data it is, as far as the keys tell. It may be empty.
+	Distribution Distribution `json:"distribution,omitempty"`
+}
+
+// Distribution is a kind of Kubernetes.
+type Distribution string
+
+// Those that the keys give away.
+const (
+	Kubernetes Distribution = "kubernetes"
+	K3s        Distribution = "k3s" // or RKE2
+	OpenShift  Distribution = "openshift"
+)
+
+// Damage is what is wrong with a file.
+type Damage struct {
+	File string `json:"file"`
+	What string `json:"what"`
+}
+
+// Doubt is a reason why a snapshot is not exact. A key whose last change is in its revisions may be missing, be
+// outdated, or be there although it was deleted. A doubt about leases, users or later writes has no revisions.
+type Doubt struct {
+	From int64  `json:"from,omitempty"`
+	To   int64  `json:"to,omitempty"`
+	Why  string `json:"why"`
+}
+
+func (d Doubt) String() string {
+	switch {
+	case d.From == 0:
+		return d.Why
+	case d.From == d.To:
+		return fmt.Sprintf("revision %s: %s", count(d.From), d.Why)
+	}
+	return fmt.Sprintf("revisions %s to %s: %s", count(d.From), count(d.To), d.Why)
+}
+
+// ExactUpTo is the last revision below all doubts about keys.
+func (a *Account) ExactUpTo() int64 {
+	upTo := a.Revision
+	for _, d := range a.Doubts {
+		if d.From > 0 {
+			upTo = min(upTo, d.From-1)
+		}
+	}
+	return upTo
+}
+
+// Way says in words how the state was found.
+func (a *Account) Way() string {
+	way := map[Source]string{
+		FromDatabase:            "the database " + a.From,
+		FromPreviousTransaction: "the previous transaction of the database " + a.From,
+		FromSnapshot:            "the snapshot " + a.From,
+		FromScan:                "a scan of all pages of " + a.From,
+	}[a.Source]
+	switch {
+	case a.Source == FromStart:
+		return fmt.Sprintf("%s, from the cluster's first day", countEntries(a.Entries))
+	case a.Rewound:
+		return "the history in " + way
+	case a.Entries > 0:
+		return fmt.Sprintf("%s, and %s after it", way, countEntries(a.Entries))
+	}
+	return way
+}
+
+func (a *Account) doubt(r Range, format string, args ...any) {
+	if r.From <= a.Revision && r.From <= r.To {
+		a.Doubts = append(a.Doubts, Doubt{r.From, min(r.To, a.Revision), fmt.Sprintf(format, args...)})
+	}
+}
+
+func (f *Files) account(r *replay) (*Account, error) {
+	a := &Account{Revision: r.revision(), Source: r.base.source, Entries: r.applied, Rewound: r.rewoundFrom > 0,
+		Etcd:   versions.Minor(string(r.state.buckets["cluster"]["clusterVersion"])),
+		Damage: append([]Damage{}, f.damage...), Notes: append([]string{}, f.notes...), Doubts: []Doubt{}, Doubtful: []string{}, Missing: []string{}}
+	if r.base.file != nil {
+		a.From = r.base.file.name
+	}
+	a.doubtBase(r)
+	a.doubtReplay(r)
+	if r.until == endless {
+		if err := a.doubtEnd(r); err != nil {
+			return nil, err
+		}
+	}
+	a.Exact = len(a.Doubts) == 0
+	return a, a.listKeys(r.state)
+}
+
+func (a *Account) doubtBase(r *replay) {
+	d := r.base
+	if d.source == FromScan {
+		a.doubt(Range{1, endless}, "the records come from a scan, so deleted keys may be back and others missing")
+	} else {
+		for _, hole := range mergeRanges(d.holes) {
+			a.doubt(hole, "their pages are damaged")
+		}
+		var suspects []Range
+		for revision := range d.suspects {
+			suspects = append(suspects, Range{revision, revision})
+		}
+		for _, s := range mergeRanges(suspects) {
+			a.doubt(s, "a value looks damaged")
+		}
+		if !d.isWhole() && !mergeRanges(d.holes).contain(endless) {
+			a.doubt(Range{d.revision() + 1, endless}, "they were replayed onto a damaged database, so transactions may have gone another way")
+		}
+	}
+	if d.incomplete["lease"] {
+		a.doubt(Range{}, "leases may be missing or outdated. A key whose lease is missing never expires")
+	}
+	if d.incomplete["auth"] || d.incomplete["authUsers"] || d.incomplete["authRoles"] {
+		a.doubt(Range{}, "users and roles may be missing or outdated, and authentication may be off")
+	}
+	if !d.isComplete() && len(a.Doubts) == 0 && r.until == endless {
+		a.doubt(Range{}, "the database is damaged")
+	}
+	if r.rewoundFrom > 0 && len(d.buckets["lease"])+len(d.buckets["authUsers"]) > 0 {
+		a.doubt(Range{}, "leases, users and roles have no history, so they are those of revision %s", count(r.rewoundFrom))
+	}
+}
+
+func (a *Account) doubtReplay(r *replay) {
+	f := r.files
+	others := slices.ContainsFunc(f.databases, func(d *database) bool { return d.file != r.base.file && !d.rejected && len(d.records) > 0 })
+	switch {
+	case r.belongs || f.isBesideWAL(r.base):
+	case r.applied > 0:
+		a.doubt(Range{min(r.base.revision()+1, a.Revision), endless}, "nothing proves that %s and the WAL are from the same cluster", r.base.name())
+	case !r.base.linked && (others || len(f.log.entries) > 0):
+		a.doubt(Range{}, "nothing proves that %s and the other files are from the same cluster", r.base.name())
+	}
+	here, _ := f.log.countMembers()
+	if members := len(r.state.buckets["members"]); r.uncommitted > 0 && (members == 0 || here <= members/2) {
+		a.doubt(Range{min(r.uncommitted, a.Revision), endless}, "this WAL doesn't say that the last entries were committed. The WALs of the other members would settle it")
+	}
+	for _, from := range []int64{r.versionDependent, r.staleLogin} {
+		if from > 0 {
+			a.doubt(Range{min(from, a.Revision), endless}, "the replay refused a request that the cluster's etcd version may have accepted")
+		}
+	}
+}
+
+// doubtEnd looks for signs that the cluster had later writes.
+func (a *Account) doubtEnd(r *replay) error {
+	f, l := r.files, r.files.log
+	later, latest := map[string]bool{}, a.Revision
+	for _, e := range l.after(r.index) {
+		if e.kind == write {
+			request, err := e.request()
+			if err != nil {
+				return err
+			}
+			puts, deletes := listOps(request)
+			for _, p := range puts {
+				later[lab.ShowKey(string(p.Key))] = true
+			}
+			for _, d := range deletes {
+				later[lab.ShowKey(string(d.Key))] = true
+			}
+		}
+	}
+	a.Missing = slices.AppendSeq(a.Missing, maps.Keys(later))
+	slices.Sort(a.Missing)
+	for _, d := range f.databases {
+		if !d.rejected {
+			latest = max(latest, d.revision())
+		}
+		if len(d.spare) > 0 {
+			latest = max(latest, d.spare[len(d.spare)-1].revision)
+		}
+	}
+	here, closed := l.countMembers()
+	members := max(here, len(r.state.buckets["members"]))
+	onlySnapshots := len(f.damage)+len(l.wals) == 0 && f.raftIndex == 0 && r.base.isProven()
+	switch {
+	case latest > a.Revision:
+		a.doubt(Range{}, "later writes are missing: the cluster got at least to revision %s", count(latest))
+	case l.last() > r.index:
+		a.doubt(Range{}, "later writes are missing: the WAL has a gap after entry %s, and %s after the gap", count(r.index), countEntries(len(l.after(r.index))))
+	case l.commit > r.index:
+		a.doubt(Range{}, "later writes may be missing: the log was committed up to entry %s, and is readable up to %s", count(l.commit), count(r.index))
+	case onlySnapshots:
+	case len(l.entries) == 0:
+		a.doubt(Range{}, "later writes may be missing, because there is no WAL. A database lags up to 100 ms behind it")
+	case closed < here && closed <= members/2 || l.last() < r.index && !r.base.isProven():
+		a.doubt(Range{}, "later writes may be missing, because the end of the WAL is lost")
+	case here <= members/2:
+		a.Notes = append(a.Notes, fmt.Sprintf("These are the files of %d of %d members. The others may have later writes: add their files if you can.", here, members))
+	}
+	return nil
+}
+
+// listKeys counts the keys, and names those that doubts are about.
+func (a *Account) listKeys(state *database) error {
+	var all []Range
+	for _, d := range a.Doubts {
+		all = append(all, Range{d.From, d.To})
+	}
+	doubted, seen := mergeRanges(all), make(map[uint64]bool, len(state.records))
+	for i, r := range slices.Backward(state.records) {
+		if seen[r.key] || r.size == 0 {
+			continue
+		}
+		if seen[r.key] = true; !r.isDeletion() {
+			a.Keys++
+		}
+		const oldest = 3000 // records, among which are those that a distribution writes at its first start
+		if isDoubtful := doubted.contain(r.revision); isDoubtful || i < oldest {
+			_, c, err := r.load()
+			if err != nil {
+				return err
+			}
+			if a.recognise(c.Key); isDoubtful {
+				a.Doubtful = append(a.Doubtful, lab.ShowKey(string(c.Key)))
+			}
+		}
+	}
+	slices.Sort(a.Doubtful)
+	return nil
+}
+
+func (a *Account) recognise(key []byte) {
+	switch {
+	case bytes.HasPrefix(key, []byte("/openshift.io/")), bytes.HasPrefix(key, []byte("/kubernetes.io/")):
+		a.Distribution = OpenShift
+	case bytes.HasPrefix(key, []byte("/registry/k3s.cattle.io/")), bytes.HasSuffix(key, []byte("/addons.k3s.cattle.io")):
+		a.Distribution = K3s
+	case bytes.HasPrefix(key, []byte("/registry/")):
+		a.Distribution = cmp.Or(a.Distribution, Kubernetes)
+	}
+}

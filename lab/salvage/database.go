@@ -1,0 +1,353 @@
+package salvage
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"go.etcd.io/etcd/api/v3/authpb"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/server/v3/lease/leasepb"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+)
+
+// Range is the revisions from From to To, both included.
+type Range struct{ From, To int64 }
+
+// endless is the end of a range that has none.
+const endless = math.MaxInt64
+
+func (r Range) contains(revision int64) bool { return r.From <= revision && revision <= r.To }
+
+// database is a state from which a replay can start.
+type database struct {
+	file      *file // nil: the empty store of a new cluster
+	source    Source
+	index     uint64 // the last entry of the log that is in it, 0 if it doesn't say
+	compacted int64
+	records   []record                     // in order
+	buckets   map[string]map[string][]byte // all but that of keys
+
+	holes      []Range         // of which records are lost
+	suspects   map[int64]bool  // revisions with a value that may be wrong
+	incomplete map[string]bool // buckets
+	problems   []string        // for the account
+	lastOwn    int64           // its last revision before it is patched
+	linked     bool            // it has a record in common with another file
+	disputed   bool            // and another value in one of them
+	rejected   bool
+	spare      []record // all that a scan of the file found, if it is damaged
+}
+
+func newDatabase(f *file, source Source) *database {
+	d := &database{file: f, source: source, buckets: map[string]map[string][]byte{}, suspects: map[int64]bool{}, incomplete: map[string]bool{}}
+	for _, name := range []string{"meta", "lease", "alarm", "cluster", "members", "members_removed", "auth", "authUsers", "authRoles"} {
+		d.buckets[name] = map[string][]byte{}
+	}
+	return d
+}
+
+func (d *database) name() string {
+	if d.file == nil {
+		return "the WAL"
+	}
+	return d.file.name
+}
+
+func (d *database) revision() int64 {
+	if len(d.records) == 0 {
+		return max(1, d.compacted)
+	}
+	return max(d.compacted, d.records[len(d.records)-1].revision)
+}
+
+// isProven tells whether checksums cover all of it.
+func (d *database) isProven() bool { return d.source == FromSnapshot || d.source == FromStart }
+
+// isComplete tells whether it has all its records. Some values may still be suspect.
+func (d *database) isComplete() bool { return len(d.holes)+len(d.incomplete) == 0 }
+
+func (d *database) isWhole() bool { return d.isComplete() && len(d.suspects) == 0 }
+
+func (d *database) addHole(r Range, format string, args ...any) {
+	d.holes = append(d.holes, r)
+	d.problems = append(d.problems, fmt.Sprintf(format, args...))
+}
+
+// readDatabases reads each database, and also its previous transaction and its unused pages if it is damaged.
+func (f *Files) readDatabases(ctx context.Context) error {
+	for _, in := range f.stores {
+		f.options.Say("reading " + in.name)
+		found, err := f.readStore(ctx, in)
+		if err != nil {
+			return err
+		}
+		f.databases = append(f.databases, found...)
+	}
+	if err := f.compareDatabases(); err != nil {
+		return err
+	}
+	if f.log.fromStart {
+		f.databases = append(f.databases, newDatabase(nil, FromStart))
+	}
+	return nil
+}
+
+func (f *Files) readStore(ctx context.Context, in *file) (out []*database, err error) {
+	metas := readMetas(in)
+	hasChecksum, valid := in.size%sectorSize == sha256.Size && len(metas) > 0, false
+	if hasChecksum {
+		_, _, invalid := datadir.VerifySnapshot(in.name, io.NewSectionReader(in, 0, in.size))
+		valid = invalid == nil
+	}
+	if len(metas) == 1 {
+		f.addDamage(in.name, "one of its two meta pages is unreadable")
+	}
+	for i, m := range metas {
+		d := newDatabase(in, []Source{FromDatabase, FromPreviousTransaction}[i])
+		if valid {
+			d.source = FromSnapshot
+		}
+		if d.read(ctx, newTree(in, m)); valid && d.isComplete() {
+			return []*database{d}, ctx.Err()
+		} else if valid { // of a database that was damaged then
+			d.source = FromDatabase
+		}
+		if d.checkAgainst(f.log); hasChecksum && !valid && d.isWhole() {
+			d.addHole(Range{1, d.revision()}, "its checksum is wrong")
+		}
+		if i == 0 && !d.isWhole() {
+			f.addDamage(in.name, "%s", lab.JoinFirst(append(d.problems, describeSuspects(d)...), 3))
+		}
+		if out = append(out, d); d.isComplete() && (d.isWhole() || i > 0) || hasChecksum {
+			break
+		}
+	}
+	if len(out) == 0 {
+		f.addDamage(in.name, "it has no valid meta page")
+	} else if out[0].isComplete() {
+		return out, ctx.Err()
+	}
+	scanned := scanFile(ctx, in, metas)
+	for _, d := range out {
+		d.spare = scanned.spare
+	}
+	hasRoot := len(out) > 0 && !out[0].incomplete["meta"]
+	if out = slices.DeleteFunc(out, func(d *database) bool { return d.incomplete["meta"] }); !hasRoot && len(scanned.spare) > 0 {
+		out = append(out, scanned)
+	}
+	return out, ctx.Err()
+}
+
+func describeSuspects(d *database) []string {
+	if len(d.suspects) == 0 {
+		return nil
+	}
+	return []string{"values look damaged at " + lab.Counted(len(d.suspects), "revision")}
+}
+
+// read reads a transaction.
+func (d *database) read(ctx context.Context, t *tree) {
+	keys := d.readBuckets(t)
+	if !keys.bucket {
+		d.addHole(Range{1, endless}, "its root page %d is damaged", t.root)
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(d.incomplete)) {
+		d.problems = append(d.problems, fmt.Sprintf("its bucket %q is damaged", name))
+	}
+	finished, _, _ := decodeRevision(d.buckets["meta"]["finishedCompactRev"])
+	d.readKeys(ctx, t, keys, finished)
+}
+
+// readBuckets reads all buckets but that of keys, and returns the record of that one.
+func (d *database) readBuckets(t *tree) element {
+	roots := map[string]element{}
+	t.walk(t.root, nil, nil, 0, visitor{
+		leaf: func(elements []element) bool {
+			for _, e := range elements {
+				roots[string(e.key)] = e
+			}
+			return true
+		},
+		lost: func(uint64, []byte, []byte) {},
+	})
+	for _, name := range slices.Sorted(maps.Keys(d.buckets)) {
+		if e, ok := roots[name]; ok || !roots["key"].bucket { // etcd makes those that are missing
+			t.walkBucket(e, visitor{
+				leaf: func(elements []element) bool { return d.addToBucket(name, elements) },
+				lost: func(uint64, []byte, []byte) { d.incomplete[name] = true },
+			})
+		}
+	}
+	if index := d.buckets["meta"]["consistent_index"]; len(index) == 8 {
+		d.index = binary.BigEndian.Uint64(index) & (1<<62 - 1)
+	}
+	finished, _, _ := decodeRevision(d.buckets["meta"]["finishedCompactRev"])
+	scheduled, _, _ := decodeRevision(d.buckets["meta"]["scheduledCompactRev"])
+	d.compacted = max(0, finished, scheduled) & (1<<62 - 1)
+	return roots["key"]
+}
+
+// addToBucket takes a leaf if etcd can have written it into that bucket.
+func (d *database) addToBucket(name string, elements []element) bool {
+	for _, e := range elements {
+		var lease leasepb.Lease
+		var user authpb.User
+		var role authpb.Role
+		ok := !e.bucket && len(e.key) <= 32<<10
+		switch name {
+		case "lease":
+			ok = ok && len(e.key) == 8 && proto.Unmarshal(e.value, &lease) == nil && uint64(lease.ID) == binary.BigEndian.Uint64(e.key) && lease.TTL > 0
+		case "authUsers":
+			ok = ok && proto.Unmarshal(e.value, &user) == nil && bytes.Equal(user.Name, e.key) && !bytes.Contains(user.Password, []byte{0})
+		case "authRoles":
+			ok = ok && proto.Unmarshal(e.value, &role) == nil && bytes.Equal(role.Name, e.key)
+		case "auth":
+			ok = ok && (string(e.key) != "authRevision" || len(e.value) == 8)
+		case "alarm":
+			ok = ok && proto.Unmarshal(e.key, &pb.AlarmMember{}) == nil
+		case "members":
+			ok = ok && json.Valid(e.value)
+		case "meta":
+			_, _, isRevision := decodeRevision(e.value)
+			ok = ok && (isRevision || !strings.HasSuffix(string(e.key), "CompactRev") || len(e.value) == revisionSize && e.value[8] == '_')
+		}
+		if !ok {
+			return false
+		}
+	}
+	for _, e := range elements {
+		d.buckets[name][string(e.key)] = e.value
+	}
+	return true
+}
+
+// readKeys reads the bucket of keys. finished is the revision up to which etcd has removed the history.
+func (d *database) readKeys(ctx context.Context, t *tree, root element, finished int64) {
+	leased := map[uint64]int64{}
+	var pages []Range
+	t.walkBucket(root, visitor{
+		leaf: func(elements []element) bool {
+			before := len(d.records)
+			for i, e := range elements {
+				r, c, ok := decodeRecord(d.file, e)
+				if !ok || ctx.Err() != nil {
+					d.records = d.records[:before]
+					return false
+				}
+				if d.records = append(d.records, r); looksTorn(e, c.Value, i == len(elements)-1) {
+					d.suspects[r.revision] = true
+				}
+				if leased[r.key] = c.Lease; c.Lease == 0 {
+					delete(leased, r.key)
+				}
+			}
+			if len(elements) > 0 {
+				pages = append(pages, Range{d.records[before].revision, d.records[len(d.records)-1].revision})
+			}
+			return true
+		},
+		lost: func(page uint64, from, before []byte) {
+			lost := Range{1, endless}
+			if revision, _, ok := decodeRevision(from); ok {
+				lost.From = revision
+			}
+			if revision, sub, ok := decodeRevision(before); ok {
+				lost.To = revision - 1 + min(sub, 1)
+			}
+			d.addHole(lost, "page %d is damaged", page)
+		},
+	})
+	d.lastOwn = d.revision()
+	if many := len(d.suspects); d.isProven() || many > 20 && many > len(pages)/4 {
+		clear(d.suspects) // that is what the values of this cluster look like
+	}
+	if d.isProven() {
+		return
+	}
+	d.checkHistory(pages, finished)
+	for _, id := range leased {
+		if _, ok := d.buckets["lease"][string(binary.BigEndian.AppendUint64(nil, uint64(id)))]; !ok && len(d.holes) == 0 && d.index > 0 && !d.incomplete["lease"] {
+			d.incomplete["lease"], d.problems = true, append(d.problems, "it lacks leases that keys are attached to")
+		}
+	}
+}
+
+// checkHistory finds old pages that fit into the tree. Since the last compaction no revision may be
+// missing, and before it no key may be there twice.
+func (d *database) checkHistory(pages []Range, finished int64) {
+	previous, earlier := record{revision: max(1, d.compacted)}, map[uint64]int64{}
+	reported, known := Range{}, mergeRanges(d.holes)
+	for _, r := range d.records {
+		switch {
+		case r.size == 0 && r.revision <= d.compacted:
+		case r.revision <= finished:
+			if old, twice := earlier[r.key]; twice && old < finished && !reported.contains(old) {
+				i, _ := slices.BinarySearchFunc(pages, old, func(p Range, revision int64) int { return cmp.Compare(p.To, revision) })
+				reported = Range{pages[i].From, pages[min(i+1, len(pages)-1)].From}
+				reported.To = max(reported.To, pages[i].To)
+				d.addHole(reported, "the page with revision %s is outdated", count(old))
+			}
+			earlier[r.key] = r.revision
+		case r.revision > d.compacted && r.revision > 1:
+			if next := r.revision == previous.revision+1 && r.sub == 0 || r.revision == previous.revision && r.sub == previous.sub+1; !next && !known.contain(r.revision-1) && !known.contain(r.revision) {
+				d.addHole(Range{previous.revision, r.revision}, "records are missing after revision %s", count(previous.revision))
+			}
+			previous = r
+		}
+	}
+}
+
+// scanFile finds all records in a file. The database that it returns is what remains below the newest root
+// page that the file has, used or not.
+func scanFile(ctx context.Context, in *file, metas []meta) *database {
+	m := meta{pageSize: 4096}
+	if len(metas) > 0 {
+		m = metas[0]
+	}
+	m.pages = uint64(in.size)/m.pageSize + 1
+	var whole, torn []record
+	var roots, newest, index uint64
+	newTree(in, m).scan(func(place uint64, n node) bool {
+		if n.leaf && n.whole && roots < 100 && slices.ContainsFunc(n.elements, func(e element) bool { return e.bucket && string(e.key) == "meta" }) {
+			d := newDatabase(in, FromScan)
+			m.root, roots = place, roots+1
+			if d.readBuckets(newTree(in, m)); d.index >= index {
+				newest, index = place, d.index
+			}
+		}
+		for _, e := range n.elements {
+			if r, _, ok := decodeRecord(in, e); ok && n.whole {
+				whole = append(whole, r)
+			} else if ok {
+				torn = append(torn, r)
+			}
+		}
+		return ctx.Err() == nil
+	})
+	d := newDatabase(in, FromScan)
+	m.root = newest
+	d.read(ctx, newTree(in, m))
+	d.spare, d.holes = sortRecords(append(whole, torn...)), append(d.holes, Range{d.revision() + 1, endless})
+	d.incomplete["lease"], d.incomplete["auth"] = true, true
+	return d
+}
+
+// sortRecords sorts them, and keeps the first of those at the same place.
+func sortRecords(records []record) []record {
+	slices.SortStableFunc(records, compareRecords)
+	return slices.CompactFunc(records, func(a, b record) bool { return compareRecords(a, b) == 0 })
+}

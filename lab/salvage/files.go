@@ -1,0 +1,325 @@
+// Package salvage finds the state of etcd at a revision in whatever files are left.
+//
+// It starts from a database, a snapshot or nothing, and has etcd's own apply layer replay the WAL on a
+// copy. Databases have no checksums, so each one is checked against its own structure, the WAL and the
+// other files. Where pages are lost, records come from unused pages, and the Account says what is doubtful.
+package salvage
+
+import (
+	"archive/tar"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/exit"
+)
+
+// The limits of the input.
+const (
+	mostFiles   = 10_000
+	largestFile = 64 << 30
+)
+
+// Files are data directories, databases, WALs and snapshots of one cluster.
+type Files struct {
+	options   Options
+	temp      string
+	seen      int // files that were looked at
+	open      []*file
+	wals      []*file
+	stores    []*file // databases and snapshots
+	raftIndex uint64  // of the newest .snap file
+
+	log       *raftLog
+	databases []*database
+	damage    []Damage
+	notes     []string
+}
+
+// Options say how files are opened.
+type Options struct {
+	// Identity is the file with the age key of encrypted snapshots. It may be empty.
+	Identity string
+	// Rename turns a path into the name that messages use. It may be nil.
+	Rename func(path string) string
+	// Say is told what takes long. It may be nil.
+	Say func(what string)
+}
+
+// file is one of the input, or a copy of one that was packed.
+type file struct {
+	*os.File
+	name  string // for messages
+	size  int64
+	named bool // by the user, and not only found in a directory
+}
+
+// read returns a part of the file. Sectors that the disk can't read, and all after the end, are zeros.
+func (f *file) read(at, length int64) []byte {
+	const sector = 4096
+	out := make([]byte, length)
+	for done := int64(0); done < length; {
+		n, err := f.ReadAt(out[done:], at+done)
+		if done += int64(n); err == nil || errors.Is(err, io.EOF) {
+			break
+		}
+		done += sector - (at+done)%sector
+	}
+	return out
+}
+
+// Open reads files, directories and tar archives, and never changes them. It refuses files that don't
+// belong together with an *exit.Error.
+func Open(ctx context.Context, paths []string, o Options) (_ *Files, err error) {
+	if o.Rename == nil {
+		o.Rename = func(path string) string { return path }
+	}
+	if o.Say == nil {
+		o.Say = func(string) {}
+	}
+	f := &Files{options: o}
+	if f.temp, err = backup.TempDir(os.TempDir()); err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, f.Close())
+		}
+	}()
+	for _, p := range paths {
+		if err := f.addPath(ctx, p); err != nil {
+			return nil, err
+		}
+	}
+	if len(f.wals)+len(f.stores) == 0 {
+		return nil, unusable("no etcd database, WAL or snapshot in %s", lab.Printable(strings.Join(paths, ", "))).
+			Advise("name a data directory (it contains member/snap/db and member/wal), a tar archive of one, or a snapshot")
+	}
+	if err := f.readLog(ctx); err != nil {
+		return nil, err
+	}
+	return f, f.readDatabases(ctx)
+}
+
+// Close deletes the temporary copies.
+func (f *Files) Close() error {
+	var all error
+	for _, o := range f.open {
+		all = errors.Join(all, o.Close())
+	}
+	f.open = nil
+	return errors.Join(all, os.RemoveAll(f.temp))
+}
+
+func unusable(format string, args ...any) *exit.Error {
+	return &exit.Error{Code: exit.Fail, Text: fmt.Sprintf(format, args...)}
+}
+
+func strangers(a, b, why string) *exit.Error {
+	return exit.Usagef("%s and %s don't belong together: %s", a, b, why).
+		Advise("they are from different clusters, or from before and after a restore. Use them separately")
+}
+
+func (f *Files) addDamage(file, format string, args ...any) {
+	f.damage = append(f.damage, Damage{File: file, What: fmt.Sprintf(format, args...)})
+}
+
+func (f *Files) addPath(ctx context.Context, top string) error {
+	info, err := os.Stat(top)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return exit.Usagef("%s does not exist", lab.Printable(top))
+	case err != nil:
+		return err
+	case info.Mode().IsRegular():
+		return f.addFile(ctx, top, f.options.Rename(top), true)
+	case !info.IsDir():
+		return exit.Usagef("%s is neither a file nor a directory", lab.Printable(top)).Advise("copy it into a file first")
+	}
+	return f.addDirectory(ctx, top, 0)
+}
+
+// addDirectory follows links, because people move the WAL to another disk that way.
+func (f *Files) addDirectory(ctx context.Context, dir string, depth int) error {
+	const deepest = 8
+	if info, err := os.Stat(filepath.Join(dir, "member")); err == nil && info.IsDir() {
+		dir = filepath.Join(dir, "member") // beside it are directories that restores have set aside
+	}
+	entries, err := os.ReadDir(dir)
+	for _, e := range entries {
+		p := filepath.Join(dir, e.Name())
+		if f.seen++; f.seen > mostFiles {
+			return exit.Usagef("%s: more than %s files", lab.Printable(dir), lab.FormatCount(mostFiles)).Advise("name the data directory itself")
+		}
+		switch info, missing := os.Stat(p); {
+		case err != nil, missing != nil, e.Name() == "lost+found":
+		case info.IsDir() && depth < deepest:
+			err = f.addDirectory(ctx, p, depth+1)
+		case info.Mode().IsRegular():
+			err = f.addFile(ctx, p, f.options.Rename(p), false)
+		}
+	}
+	return err
+}
+
+// isUnfinished recognises what etcd was still writing. A half defragmented database looks whole.
+func isUnfinished(base string) bool {
+	return strings.HasPrefix(base, "db.tmp") || strings.HasPrefix(base, "tmp") || strings.HasSuffix(base, ".tmp") ||
+		strings.HasSuffix(base, ".part") || strings.HasSuffix(base, ".broken") || strings.HasPrefix(base, "._")
+}
+
+// addFile finds out what a file is. Damage may have hit its beginning, so the name counts too.
+func (f *Files) addFile(ctx context.Context, p, name string, named bool) error {
+	base := path.Base(name)
+	var term, index uint64
+	if _, err := fmt.Sscanf(base, "%16x-%16x.snap", &term, &index); err == nil {
+		f.raftIndex = max(f.raftIndex, index)
+		return nil
+	}
+	if !named && isUnfinished(base) {
+		return nil
+	}
+	in, err := f.openFile(p, name, named)
+	if in == nil {
+		return err
+	}
+	head := in.read(0, 512)
+	_, isDatabase := datadir.DatabaseSize(head)
+	_, notWAL := datadir.WALIdentity(head)
+	switch {
+	case notWAL == nil || strings.HasSuffix(base, ".wal"):
+		f.wals = append(f.wals, in)
+		return nil
+	case !isDatabase && base != "db" && !strings.HasSuffix(base, ".snap.db"):
+		if packed, err := f.addPacked(ctx, in); packed || err != nil || !named {
+			return err
+		}
+	}
+	if err := syscall.Flock(int(in.Fd()), syscall.LOCK_SH|syscall.LOCK_NB); errors.Is(err, syscall.EWOULDBLOCK) {
+		return exit.Usagef("%s is in use by a running etcd", in.name).Advise("stop that member first, or take a snapshot of it")
+	}
+	f.stores = append(f.stores, in)
+	return nil
+}
+
+// openFile returns nil for a file that is open already.
+func (f *Files) openFile(p, name string, named bool) (*file, error) {
+	info, err := os.Stat(p)
+	if err != nil {
+		return nil, err
+	}
+	for _, o := range f.open {
+		if other, err := o.Stat(); err == nil && os.SameFile(info, other) {
+			return nil, nil
+		}
+	}
+	if info.Size() > largestFile {
+		return nil, exit.Usagef("%s has %s, and the limit is %s", lab.Printable(name), lab.Bytes(info.Size()), lab.Bytes(largestFile))
+	}
+	in, err := os.Open(p)
+	if err != nil {
+		return nil, err
+	}
+	f.open = append(f.open, &file{File: in, name: lab.Printable(name), size: info.Size(), named: named})
+	return f.open[len(f.open)-1], nil
+}
+
+// addPacked unpacks an archive or a compressed file, if it is one.
+func (f *Files) addPacked(ctx context.Context, in *file) (bool, error) {
+	if strings.HasPrefix(in.Name(), f.temp) {
+		return false, nil // archives in archives could go on for ever
+	}
+	r, packed, err := backup.Unpack(ctx, in.name, io.NewSectionReader(in, 0, in.size), f.options.Identity)
+	if err == nil {
+		switch head, _ := r.Peek(512); {
+		case datadir.IsTar(head):
+			err = f.addTar(ctx, in.name, tar.NewReader(r))
+		case bytes.HasPrefix(head, []byte("PK\x03\x04")):
+			err = f.addZip(ctx, in)
+		case packed:
+			err = f.addCopy(ctx, r, in.name, in.named)
+		default:
+			return false, nil
+		}
+	}
+	// What came out of a truncated archive is still of use.
+	if refused := (*lab.Failure)(nil); ctx.Err() == nil && (errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, tar.ErrHeader) || !in.named && errors.As(err, &refused)) {
+		f.addDamage(in.name, "it can't be unpacked completely: %s", err)
+		return true, nil
+	}
+	return true, err
+}
+
+func (f *Files) addZip(ctx context.Context, in *file) error {
+	s, err := backup.OpenSnapshotFile(ctx, in.Name(), f.options.Identity)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.addFile(ctx, s.Path, in.name+"/db", in.named), s.Close()) // it stays readable while it is open
+}
+
+func (f *Files) addTar(ctx context.Context, name string, archive *tar.Reader) error {
+	for {
+		h, err := archive.Next()
+		if f.seen++; errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return err
+		} else if f.seen > mostFiles || h.Size > largestFile {
+			return exit.Usagef("%s has more than %s files, or one above %s", name, lab.FormatCount(mostFiles), lab.Bytes(largestFile)).Advise("unpack it, and name the data directory")
+		}
+		if !h.FileInfo().Mode().IsRegular() || isUnfinished(path.Base(h.Name)) {
+			continue
+		}
+		r, _, err := backup.Unpack(ctx, name, archive, f.options.Identity)
+		if err == nil {
+			err = f.addCopy(ctx, r, name+":"+path.Clean(h.Name), false)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// addCopy adds a stream. The zeros that fill a WAL take no room in the copy.
+func (f *Files) addCopy(ctx context.Context, r io.Reader, name string, named bool) error {
+	out, err := os.CreateTemp(f.temp, "")
+	if err != nil {
+		return err
+	}
+	var size int64
+	var cut error
+	for block, zeros := make([]byte, 64<<10), make([]byte, 64<<10); cut == nil && err == nil; {
+		var n int
+		if n, cut = r.Read(block); !bytes.Equal(block[:n], zeros[:n]) {
+			_, err = out.WriteAt(block[:n], size)
+		}
+		size += int64(n)
+		err = errors.Join(err, ctx.Err())
+	}
+	if err = errors.Join(err, out.Truncate(size), out.Close()); err != nil {
+		return explainTemp(err)
+	}
+	if err = f.addFile(ctx, out.Name(), name, named); err != nil || errors.Is(cut, io.EOF) {
+		return err
+	}
+	return cut
+}
+
+func explainTemp(err error) error {
+	if errors.Is(err, syscall.ENOSPC) {
+		return fmt.Errorf("%s is full: set TMPDIR to a directory with room for two copies of the database", os.TempDir())
+	}
+	return err
+}

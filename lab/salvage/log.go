@@ -1,0 +1,143 @@
+package salvage
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path"
+	"slices"
+	"sort"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+)
+
+// raftLog is the cluster's log, put together from the WALs of its members.
+type raftLog struct {
+	wals       []*memberWAL
+	entries    []entry // by index, with gaps
+	commit     uint64  // the highest index that any file names as committed
+	restoredAt uint64  // see memberWAL
+	fromStart  bool    // it begins with an empty store
+	surveyed
+}
+
+func changed(f *file) error {
+	return fmt.Errorf("%s changed while it was read: stop etcd, or copy the files first", f.name)
+}
+
+func (f *Files) readLog(ctx context.Context) error {
+	f.log = &raftLog{commit: f.raftIndex}
+	slices.SortStableFunc(f.wals, func(a, b *file) int {
+		return cmp.Or(strings.Compare(path.Dir(a.name), path.Dir(b.name)), strings.Compare(a.name, b.name))
+	})
+	var w, first *memberWAL
+	for _, in := range f.wals {
+		f.options.Say("reading " + in.name)
+		if dir := path.Dir(in.name); w == nil || w.name != dir {
+			w = &memberWAL{name: dir}
+			f.log.wals = append(f.log.wals, w)
+		}
+		before := w.cluster
+		if w.add(in); first == nil && w.cluster != 0 {
+			first = w
+		}
+		if w.cluster != 0 && w.cluster != cmp.Or(before, first.cluster) {
+			return strangers(first.name, in.name, fmt.Sprintf("their cluster IDs are %s and %s", etcd.HexID(cmp.Or(before, first.cluster)), etcd.HexID(w.cluster)))
+		}
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+	}
+	var runs []*run
+	for _, w := range f.log.wals {
+		runs = append(runs, w.runs...)
+		f.log.commit, f.log.restoredAt = max(f.log.commit, w.commit), max(f.log.restoredAt, w.restoredAt)
+		f.describeWAL(w)
+	}
+	if err := f.log.merge(runs); err != nil {
+		return err
+	}
+	return f.log.survey(ctx)
+}
+
+func (f *Files) describeWAL(w *memberWAL) {
+	for flaws := w.flaws; len(flaws) > 0; {
+		n := 1
+		for n < len(flaws) && flaws[n].file == flaws[0].file {
+			n++
+		}
+		f.addDamage(flaws[0].file.name, "unreadable in %s, from byte %s on", lab.Counted(n, "place"), count(flaws[0].at))
+		flaws = flaws[n:]
+	}
+}
+
+// merge starts with the most recent run, as an election would. Of the others it takes the entries that are
+// committed, or that the same leader wrote before one that it has already.
+func (l *raftLog) merge(runs []*run) error {
+	slices.SortStableFunc(runs, func(a, b *run) int {
+		return cmp.Or(cmp.Compare(b.last().term, a.last().term), cmp.Compare(b.last().index, a.last().index))
+	})
+	lastOfTerm := map[uint64]uint64{}
+	for i, r := range runs {
+		valid := r.entries
+		for i > 0 && len(valid) > 0 {
+			if e := valid[len(valid)-1]; e.index <= r.commit || e.index <= lastOfTerm[e.term] {
+				break
+			}
+			valid = valid[:len(valid)-1]
+		}
+		for _, e := range valid {
+			lastOfTerm[e.term] = max(lastOfTerm[e.term], e.index)
+		}
+		l.entries = append(l.entries, valid...)
+		// A restore leaves its mark before the first election.
+		l.fromStart = l.fromStart || l.restoredAt == 0 && len(valid) > 0 && valid[0].index == 1 && valid[len(valid)-1].term > 1
+	}
+	slices.SortStableFunc(l.entries, func(a, b entry) int { return cmp.Compare(a.index, b.index) })
+	for i := 1; i < len(l.entries); i++ {
+		// Each founding member writes the entries of term 1 by itself.
+		if a, b := l.entries[i-1], l.entries[i]; a.index == b.index && (a.term != b.term || a.sum != b.sum && a.term > 1) {
+			return strangers(a.file.name, b.file.name, "they have different entries at index "+count(a.index))
+		}
+	}
+	l.entries = slices.CompactFunc(l.entries, func(a, b entry) bool { return a.index == b.index })
+	return nil
+}
+
+// after returns the entries with a higher index.
+func (l *raftLog) after(index uint64) []entry {
+	return l.entries[sort.Search(len(l.entries), func(i int) bool { return l.entries[i].index > index }):]
+}
+
+// following returns the entries that follow an index without a gap.
+func (l *raftLog) following(index uint64) []entry {
+	rest := l.after(index)
+	return rest[:sort.Search(len(rest), func(i int) bool { return rest[i].index != index+1+uint64(i) })]
+}
+
+// reach is the last index to which the log leads from another one.
+func (l *raftLog) reach(index uint64) uint64 { return index + uint64(len(l.following(index))) }
+
+// last is the highest index in the log.
+func (l *raftLog) last() uint64 {
+	if len(l.entries) == 0 {
+		return 0
+	}
+	return l.entries[len(l.entries)-1].index
+}
+
+// countMembers counts the members that have a WAL here, and those whose WAL has its end.
+func (l *raftLog) countMembers() (all, closed int) {
+	ended := map[uint64]bool{}
+	for _, w := range l.wals {
+		ended[w.member] = ended[w.member] || !w.open
+	}
+	for _, ok := range ended {
+		if ok {
+			closed++
+		}
+	}
+	return len(ended), closed
+}

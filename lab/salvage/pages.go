@@ -1,0 +1,189 @@
+package salvage
+
+import (
+	"bytes"
+	"encoding/binary"
+
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+)
+
+// bbolt never sees the input: on damaged pages it panics in goroutines of its own, or loops.
+// The layout of a page is described in package datadir.
+const (
+	pageHead    = 16
+	elementSize = 16
+	bucketHead  = 16
+	branchPage  = 1
+	leafPage    = 2
+	sectorSize  = 512
+	largestPage = 64 << 10
+	largestNode = 256 << 20 // a page with those that continue it
+	deepestTree = 20
+)
+
+// meta is one of the two pages at which a database begins: one for each of the last two transactions.
+type meta struct{ pageSize, pages, root, transaction uint64 }
+
+// readMetas returns the valid ones, the newest first.
+func readMetas(f *file) (out []meta) {
+	head := f.read(0, 2*largestPage)
+	for at := uint64(0); at <= largestPage && len(out) < 2; at = max(sectorSize, 2*at) {
+		page := head[at:]
+		if _, ok := datadir.DatabaseSize(page); !ok {
+			continue
+		}
+		le := binary.LittleEndian
+		m := meta{pageSize: uint64(le.Uint32(page[24:])), root: le.Uint64(page[32:]), pages: le.Uint64(page[56:]), transaction: le.Uint64(page[64:])}
+		if m.pageSize >= sectorSize && m.pageSize <= largestPage && (at == 0 || at == m.pageSize) {
+			out = append(out, m)
+		}
+	}
+	if len(out) == 2 && out[0].transaction < out[1].transaction {
+		out[0], out[1] = out[1], out[0]
+	}
+	return out
+}
+
+// element is a key with its value, or in a branch with the page below it.
+type element struct {
+	key, value []byte
+	child      uint64
+	at         int64 // of the value in the file
+	bucket     bool
+}
+
+// node is a decoded page.
+type node struct {
+	leaf     bool
+	elements []element
+	// whole says that it is laid out as bbolt does it: sorted, without gaps, and with zeros after the
+	// end. A torn page rarely is. If it is not whole, elements are those that can be read.
+	whole bool
+}
+
+func decodeNode(page []byte, at int64) (n node) {
+	if len(page) < pageHead {
+		return n
+	}
+	le := binary.LittleEndian
+	flags, count := le.Uint16(page[8:]), int(le.Uint16(page[10:]))
+	next := pageHead + count*elementSize
+	if flags != leafPage && flags != branchPage || next > len(page) {
+		return n
+	}
+	n.leaf, n.whole = flags == leafPage, true
+	for i := range count {
+		head := page[pageHead+i*elementSize:]
+		from, keySize, valueSize := int(le.Uint32(head)), int(le.Uint32(head[4:])), 0
+		e := element{child: le.Uint64(head[8:])}
+		if n.leaf {
+			e, from, keySize, valueSize = element{bucket: from&1 == 1}, keySize, int(le.Uint32(head[8:])), int(le.Uint32(head[12:]))
+		}
+		from += pageHead + i*elementSize
+		if from != next || keySize == 0 || from+keySize+valueSize > len(page) {
+			n.whole = false
+			return n
+		}
+		next = from + keySize + valueSize
+		e.key, e.value, e.at = page[from:from+keySize], page[from+keySize:next], at+int64(from+keySize)
+		n.whole = n.whole && (i == 0 || bytes.Compare(n.elements[i-1].key, e.key) < 0)
+		n.elements = append(n.elements, e)
+	}
+	n.whole = n.whole && len(bytes.TrimRight(page[next:], "\x00")) == 0
+	return n
+}
+
+// tree reads the pages of one transaction.
+type tree struct {
+	file *file
+	meta
+	used   map[uint64]bool
+	budget int64 // bytes that may still be read, since damaged pages may claim any size
+}
+
+func newTree(f *file, m meta) *tree {
+	return &tree{file: f, meta: m, used: map[uint64]bool{}, budget: 4*f.size + largestPage}
+}
+
+// read returns the page at a place, with those that continue it, and the number that it claims to have.
+func (t *tree) read(place uint64) (n node, id, span uint64) {
+	if place >= uint64(t.file.size)/t.pageSize+1 {
+		return n, 0, 1
+	}
+	at := int64(place * t.pageSize)
+	page := t.file.read(at, int64(t.pageSize))
+	id, span = binary.LittleEndian.Uint64(page), 1+uint64(binary.LittleEndian.Uint32(page[12:]))
+	size, flags := int64(span*t.pageSize), binary.LittleEndian.Uint16(page[8:])
+	if flags != leafPage && flags != branchPage || size > min(largestNode, t.budget) {
+		return n, 0, 1
+	}
+	if span > 1 {
+		t.budget -= size
+		page = t.file.read(at, size)
+	}
+	n = decodeNode(page, at)
+	n.whole = n.whole && at+size <= t.file.size
+	for i := uint64(1); i < span; i++ { // an old page where the continuation should be
+		part := page[i*t.pageSize:]
+		n.whole = n.whole && !decodeNode(part[:t.pageSize], 0).whole && binary.LittleEndian.Uint64(part) != place+i
+	}
+	return n, id, span
+}
+
+// visitor is told the leaves of a bucket in order. If it rejects one, or a page is damaged, it is told the
+// range of keys that is lost. An end that is nil is open.
+type visitor struct {
+	leaf func(elements []element) bool
+	lost func(page uint64, from, before []byte)
+}
+
+// walkBucket reads the bucket that a record of the root describes. A small one is inside that record.
+func (t *tree) walkBucket(e element, v visitor) {
+	switch {
+	case !e.bucket || len(e.value) < bucketHead:
+		v.lost(t.root, nil, nil)
+	case binary.LittleEndian.Uint64(e.value) != 0:
+		t.walk(binary.LittleEndian.Uint64(e.value), nil, nil, 0, v)
+	default:
+		if n := decodeNode(e.value[bucketHead:], e.at+bucketHead); !n.whole || !n.leaf || !v.leaf(n.elements) {
+			v.lost(t.root, nil, nil)
+		}
+	}
+}
+
+// walk reads a page and all below it. A branch has the first key of each child, which gives away old pages.
+func (t *tree) walk(id uint64, from, before []byte, depth int, v visitor) {
+	var n node
+	if depth < deepestTree && id > 1 && id < t.pages && !t.used[id] {
+		var claimed, span uint64
+		n, claimed, span = t.read(id)
+		if last := len(n.elements) - 1; last < 0 {
+			n.whole = n.whole && depth == 0 && n.leaf
+		} else if from != nil && !bytes.Equal(n.elements[0].key, from) || before != nil && bytes.Compare(n.elements[last].key, before) >= 0 {
+			n.whole = false
+		}
+		if n.whole = n.whole && claimed == id && id+span <= t.pages; n.whole {
+			t.used[id] = true
+		}
+	}
+	if !n.whole || n.leaf && !v.leaf(n.elements) {
+		v.lost(id, from, before)
+		return
+	}
+	for i := 0; !n.leaf && i < len(n.elements); i++ {
+		end := before
+		if i+1 < len(n.elements) {
+			end = n.elements[i+1].key
+		}
+		t.walk(n.elements[i].child, n.elements[i].key, end, depth+1, v)
+	}
+}
+
+// scan calls do with each leaf in the file, in use or not, whole or not, until it returns false.
+func (t *tree) scan(do func(place uint64, n node) bool) {
+	for place := uint64(0); place*t.pageSize < uint64(t.file.size); place++ {
+		if n, _, _ := t.read(place); !do(place, n) {
+			return
+		}
+	}
+}

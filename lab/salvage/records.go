@@ -1,0 +1,123 @@
+package salvage
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"math"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/etcdrill/etcdrill/lab/etcd"
+)
+
+// record is where a database has one change of one key.
+type record struct {
+	revision int64
+	sub      int32
+	size     int32
+	file     *file
+	at       int64
+	key, sum uint64 // checksums of the key, and see sumPut
+	version  int64  // 0 for a deletion, and for the empty record that a revision bump leaves (FE14)
+}
+
+func (r record) isDeletion() bool { return r.version == 0 && r.size > 0 }
+
+func compareRecords(a, b record) int {
+	return cmp.Or(cmp.Compare(a.revision, b.revision), cmp.Compare(a.sub, b.sub))
+}
+
+// Change is a write or a deletion of one key. Its bytes are valid only during the call that gets it.
+type Change struct {
+	Revision, Sub           int64
+	Key, Value              []byte
+	Deleted                 bool
+	CreateRevision, Version int64
+	Lease                   int64
+	User                    string // empty if it is unknown, or without authentication
+}
+
+// revisionSize is that of a key in the bucket of keys: the revision, an underscore, and the place in its
+// transaction. A deletion has a t after that.
+const revisionSize = 17
+
+func encodeRevision(revision, sub int64) []byte {
+	return binary.BigEndian.AppendUint64(append(binary.BigEndian.AppendUint64(make([]byte, 0, revisionSize+1), uint64(revision)), '_'), uint64(sub))
+}
+
+func decodeRevision(key []byte) (revision, sub int64, ok bool) {
+	if len(key) < revisionSize || key[8] != '_' {
+		return 0, 0, false
+	}
+	revision, sub = int64(binary.BigEndian.Uint64(key)), int64(binary.BigEndian.Uint64(key[9:]))
+	return revision, sub, revision > 0 && revision < 1<<62 && sub >= 0 && sub < math.MaxInt32
+}
+
+// decodeChange decodes the value of a record. It is not ok unless etcd can have written it at that revision.
+func decodeChange(revision, sub int64, deleted bool, data []byte) (c Change, ok bool) {
+	c, ok = Change{Revision: revision, Sub: sub, Deleted: deleted}, true
+	var modified int64
+	var last protowire.Number
+	numbers := [...]*int64{2: &c.CreateRevision, 3: &modified, 4: &c.Version, 6: &c.Lease}
+	whole := etcd.Fields(data, func(field protowire.Number, typ protowire.Type, body []byte) {
+		switch {
+		case field <= last:
+			ok = false
+		case field == 1 && typ == protowire.BytesType:
+			c.Key, _ = protowire.ConsumeBytes(body)
+		case field == 5 && typ == protowire.BytesType:
+			c.Value, _ = protowire.ConsumeBytes(body)
+		case int(field) < len(numbers) && numbers[field] != nil && typ == protowire.VarintType:
+			n, _ := protowire.ConsumeVarint(body)
+			*numbers[field] = int64(n)
+		default:
+			ok = false
+		}
+		last = field
+	})
+	switch {
+	case !whole || !ok:
+		return c, false
+	case deleted:
+		return c, len(c.Key) > 0 && last == 1
+	}
+	return c, len(data) == 0 || len(c.Key) > 0 && modified == revision && c.Version > 0 && c.CreateRevision > 0 && c.CreateRevision <= revision
+}
+
+func decodeRecord(f *file, e element) (record, Change, bool) {
+	revision, sub, ok := decodeRevision(e.key)
+	if !ok || e.bucket || len(e.key) > revisionSize && string(e.key[revisionSize:]) != "t" {
+		return record{}, Change{}, false
+	}
+	c, ok := decodeChange(revision, sub, len(e.key) > revisionSize, e.value)
+	return record{revision: revision, sub: int32(sub), size: int32(len(e.value)), file: f, at: e.at,
+		key: etcd.Sum(c.Key), sum: sumPut(c.Key, c.Value), version: c.Version}, c, ok
+}
+
+// load reads a record again.
+func (r record) load() (data []byte, c Change, err error) {
+	data = r.file.read(r.at, int64(r.size))
+	c, ok := decodeChange(r.revision, int64(r.sub), r.isDeletion(), data)
+	if !ok || sumPut(c.Key, c.Value) != r.sum {
+		return nil, c, changed(r.file)
+	}
+	return data, c, nil
+}
+
+// looksTorn tells whether a value has what a torn write leaves in it: an empty sector, zeros up to the end of
+// the page, or a part of an older page. Values may also be like that.
+func looksTorn(e element, value []byte, lastOfPage bool) bool {
+	if zeros := len(e.value) - len(bytes.TrimRight(e.value, "\x00")); lastOfPage && zeros > 1 {
+		if end := e.at + int64(len(e.value)); zeros >= 16 || end%sectorSize != 0 && end%sectorSize <= int64(zeros) {
+			return true
+		}
+	}
+	var empty [sectorSize]byte
+	for at := int((sectorSize - e.at%sectorSize) % sectorSize); at+sectorSize <= len(e.value); at += sectorSize {
+		if bytes.Equal(e.value[at:at+sectorSize], empty[:]) {
+			return true
+		}
+	}
+	return bytes.Contains(value, []byte("_\x00\x00\x00\x00\x00\x00\x00"))
+}

@@ -1,0 +1,269 @@
+package salvage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/server/v3/auth"
+	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/versions"
+)
+
+// replay applies the log to a copy of a database.
+type replay struct {
+	files *Files
+	base  *database
+	until int64              // the last revision that is wanted
+	emit  func(Change) error // may be nil. It is first called when the base has been checked
+	begin func() error       // is called then; may be nil
+
+	state   *database // the result
+	index   uint64    // of the last entry that was applied
+	applied int       // entries
+	added   []record  // by them; they are in no file
+	// From these revisions on it can't be sure. 0: it can.
+	uncommitted, versionDependent, staleLogin int64
+	rewoundFrom                               int64 // the revision of the base, if the state is from its history
+	belongs                                   bool  // there is evidence that base and log are of one history
+}
+
+// errMismatch says that the log has writes that a database should have, and hasn't.
+var errMismatch = errors.New("the database lacks writes that it claims to have")
+
+// run sets state. The records of that are those of the base until reread is called.
+func (r *replay) run(ctx context.Context) (err error) {
+	l := r.files.log
+	r.state, r.index = r.base.clone(), r.base.index
+	if r.base.index < l.restoredAt || r.base.index == 0 && r.base.revision() > 1 {
+		r.state.index = 0 // its place in the log is unknown
+	}
+	entries, err := r.chooseEntries()
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(entries, func(e entry) bool { return e.kind != inert }) {
+		if len(entries) > 0 {
+			r.index = max(r.index, entries[len(entries)-1].index)
+		}
+		return r.start()
+	}
+	r.files.options.Say(fmt.Sprintf("replaying %s onto %s", countEntries(len(entries)), r.base.name()))
+	work, err := os.CreateTemp(r.files.temp, "replay")
+	if err != nil {
+		return err
+	}
+	r.state.file = &file{File: work, name: "the result of the replay"}
+	r.files.open = append(r.files.open, r.state.file)
+	if _, err := r.base.write(ctx, work.Name()); err != nil {
+		return err
+	}
+	defer func() {
+		if p := recover(); p != nil { // the machine holds locks then, and can't be closed
+			err = fmt.Errorf("etcd could not apply entry %d in %s, which may be full: %v", r.index+1, os.TempDir(), p)
+		}
+	}()
+	m, err := openMachine(work.Name(), r.base.compacted)
+	if err != nil {
+		return err
+	}
+	err = r.applyAll(ctx, m, entries)
+	r.state.compacted = m.keys.compacted
+	return errors.Join(err, m.close())
+}
+
+func countEntries(n int) string {
+	if n == 1 {
+		return "1 WAL entry"
+	}
+	return lab.FormatCount(n) + " WAL entries"
+}
+
+func (r *replay) start() (err error) {
+	if r.begin != nil {
+		err, r.begin = r.begin(), nil
+	}
+	return err
+}
+
+// chooseEntries begins before the database's own index, after the entry that made its last revision. If the
+// database is whole, the writes in between failed and fail again. If one doesn't, its last page is an old one, or it
+// is of another cluster. If it is known to be damaged, they are what it lacks.
+func (r *replay) chooseEntries() ([]entry, error) {
+	l, own := r.files.log, r.state.index
+	upTo := own
+	if !r.base.isComplete() && (own == 0 || r.base.source == FromScan || r.base.revision() > r.base.lastOwn) {
+		upTo = l.last()
+	}
+	from, found, err := l.locate(r.base, upTo)
+	switch r.belongs = found; {
+	case err != nil || own == 0 && !found && (r.base.revision() > 1 || !l.fromStart):
+		return nil, err
+	case from >= own:
+		r.index = from
+		return l.following(from), nil
+	case found && !r.base.isComplete() && l.reach(from) < own:
+		return l.following(from), nil
+	}
+	again := l.after(from)
+	again = again[:len(again)-len(l.after(own))]
+	first := len(again)
+	for ; first > 0 && again[first-1].index == own-uint64(len(again)-first); first-- {
+		if again[first-1].kind == gate && r.base.isComplete() {
+			break
+		}
+	}
+	again = slices.DeleteFunc(slices.Clone(again[first:]), func(e entry) bool {
+		return e.kind != write && (r.base.isComplete() || e.kind != grant && e.kind != revoke)
+	})
+	return append(again, l.following(own)...), nil
+}
+
+func (r *replay) applyAll(ctx context.Context, m *machine, entries []entry) error {
+	pending := 0
+	for _, e := range entries {
+		if e.index > r.base.index {
+			if err := r.start(); err != nil || m.keys.Rev() >= r.until {
+				return err
+			}
+			r.applied++
+		} else if m.keys.Rev() >= r.until && !r.base.isComplete() {
+			return nil
+		}
+		if err := cmp.Or(ctx.Err(), r.apply(m, e)); err != nil {
+			return err
+		}
+		r.index = max(r.index, e.index)
+		if pending += int(e.size); pending > 16<<20 {
+			m.backend.ForceCommit()
+			pending = 0
+		}
+	}
+	return r.start()
+}
+
+func (r *replay) apply(m *machine, e entry) error {
+	if e.kind == inert {
+		return nil
+	}
+	loaded, err := e.load()
+	if err != nil {
+		return err
+	}
+	request := request(loaded)
+	switch e.kind {
+	case membership:
+		applyMembership(r.state.buckets, loaded)
+		return nil
+	case version:
+		setVersion(r.state.buckets, findVersion(loaded, request))
+		return nil
+	default:
+	}
+	next := m.keys.Rev() + 1
+	changes, refused := m.apply(request)
+	if len(changes) > 0 && e.index <= r.base.index && r.base.isComplete() {
+		return errMismatch
+	}
+	if e.index > r.base.index {
+		r.noteDoubts(m, e, request, refused, next)
+	}
+	for sub, kv := range changes {
+		r.added = append(r.added, record{revision: next, sub: int32(sub), size: 1, key: etcd.Sum(kv.Key), sum: sumPut(kv.Key, kv.Value), version: kv.Version})
+		if r.emit == nil {
+			continue
+		}
+		err := r.emit(Change{Revision: next, Sub: int64(sub), Key: kv.Key, Value: kv.Value, Deleted: kv.Version == 0,
+			CreateRevision: kv.CreateRevision, Version: kv.Version, Lease: kv.Lease, User: request.Header.Username})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *replay) noteDoubts(m *machine, e entry, request *pb.InternalRaftRequest, refused error, next int64) {
+	if e.index > r.files.log.commit && refused == nil && (e.kind != write || m.keys.Rev() == next) {
+		r.uncommitted = cmp.Or(r.uncommitted, next)
+	}
+	if dependsOnVersion(request, refused) {
+		r.versionDependent = cmp.Or(r.versionDependent, next)
+	}
+	// If the cluster has counted the changes of users in another way, no login is ever new enough again.
+	if errors.Is(refused, auth.ErrAuthOldRevision) {
+		r.staleLogin = cmp.Or(r.staleLogin, next)
+	} else if request.Header.AuthRevision >= m.auth.Revision() {
+		r.staleLogin = 0
+	}
+}
+
+// revision is the last one of the result.
+func (r *replay) revision() int64 {
+	if n := len(r.added); n > 0 {
+		return r.added[n-1].revision
+	}
+	return r.base.revision()
+}
+
+// reread reads what the machine has written.
+func (r *replay) reread(ctx context.Context) error {
+	work := r.state.file
+	if work == r.base.file {
+		return nil
+	}
+	info, err := work.Stat()
+	if err != nil {
+		return err
+	}
+	work.size = info.Size()
+	d, metas := newDatabase(work, FromSnapshot), readMetas(work)
+	if len(metas) > 0 {
+		d.read(ctx, newTree(work, metas[0]))
+	}
+	if !d.isComplete() || d.revision() != r.revision() {
+		return cmp.Or(ctx.Err(), fmt.Errorf("the result of the replay in %s can't be read back", os.TempDir()))
+	}
+	r.state.records = d.records
+	for _, name := range []string{"lease", "alarm", "auth", "authUsers", "authRoles"} {
+		r.state.buckets[name] = d.buckets[name]
+	}
+	return nil
+}
+
+// applyMembership keeps the list of members. A restore replaces it, but it says how many WALs are a majority.
+func applyMembership(buckets map[string]map[string][]byte, e *raftpb.Entry) {
+	var change raftpb.ConfChange
+	if proto.Unmarshal(e.Data, &change) != nil {
+		return
+	}
+	id := fmt.Sprintf("%x", change.GetNodeId())
+	switch change.GetType() {
+	case raftpb.ConfChangeAddNode, raftpb.ConfChangeAddLearnerNode:
+		if buckets["members"][id] == nil && buckets["members_removed"][id] == nil {
+			buckets["members"][id] = change.Context
+		}
+	case raftpb.ConfChangeRemoveNode:
+		delete(buckets["members"], id)
+		buckets["members_removed"][id] = []byte("removed")
+	default:
+	}
+}
+
+func setVersion(buckets map[string]map[string][]byte, version string) {
+	v, err := versions.Parse(version)
+	if err != nil {
+		return
+	}
+	buckets["cluster"]["clusterVersion"] = []byte(version)
+	if delete(buckets["meta"], "storageVersion"); v[1] >= 6 { // FE6
+		buckets["meta"]["storageVersion"] = []byte(version)
+	}
+}

@@ -1,0 +1,167 @@
+package salvage
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"regexp"
+	"slices"
+	"sort"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/etcdrill/etcdrill/lab/etcd"
+)
+
+// entryKind says what an entry may change.
+type entryKind uint8
+
+const (
+	inert      entryKind = iota // nothing that is in a snapshot
+	write                       // keys
+	revoke                      // a lease and its keys
+	grant                       // a lease
+	compaction                  // the history
+	gate                        // which writes are accepted: users, roles and alarms
+	membership
+	version // of the cluster
+)
+
+// surveyed is what the requests in a log say about the databases that were made from it.
+type surveyed struct {
+	puts   []put              // by sum and index
+	leases map[int64][]uint64 // the indexes of their grants and revocations
+	alarms bool
+	users  bool // some requests name their user
+}
+
+// put is a write that an entry asks for. It may have been refused, or be in the branch that was not taken.
+type put struct{ sum, index uint64 }
+
+// sumPut identifies a key with a value.
+func sumPut(key, value []byte) uint64 { return etcd.Sum(key)*31 + etcd.Sum(value) }
+
+// request decodes an entry. It returns nil for all that is no request of the v3 API.
+func request(e *raftpb.Entry) *pb.InternalRaftRequest {
+	r := &pb.InternalRaftRequest{}
+	if e.GetType() != raftpb.EntryNormal || proto.Unmarshal(e.Data, r) != nil || r.Header == nil {
+		return nil
+	}
+	return r
+}
+
+// versionRequest is how etcd 3.4 and 3.5 set the cluster version, with the v2 API.
+var versionRequest = regexp.MustCompile(`^(?s:.{1,20})/0/version".([0-9]+\.[0-9]+\.[0-9]+)`)
+
+func findVersion(e *raftpb.Entry, r *pb.InternalRaftRequest) string {
+	if r != nil {
+		return r.GetClusterVersionSet().GetVer()
+	}
+	if m := versionRequest.FindSubmatch(e.Data); m != nil {
+		return string(m[1])
+	}
+	return ""
+}
+
+func classify(e *raftpb.Entry, r *pb.InternalRaftRequest) entryKind {
+	switch {
+	case e.GetType() == raftpb.EntryConfChange:
+		return membership
+	case findVersion(e, r) != "":
+		return version
+	case r == nil:
+		return inert
+	case r.Put != nil, r.DeleteRange != nil, r.Txn != nil:
+		return write
+	case r.LeaseRevoke != nil:
+		return revoke
+	case r.LeaseGrant != nil:
+		return grant
+	case r.Compaction != nil:
+		return compaction
+	case r.GetAlarm().GetAction() != pb.AlarmRequest_GET, r.AuthEnable != nil, r.AuthDisable != nil,
+		r.AuthUserAdd != nil, r.AuthUserDelete != nil, r.AuthUserChangePassword != nil, r.AuthUserGrantRole != nil, r.AuthUserRevokeRole != nil,
+		r.AuthRoleAdd != nil, r.AuthRoleDelete != nil, r.AuthRoleGrantPermission != nil, r.AuthRoleRevokePermission != nil:
+		return gate
+	}
+	return inert
+}
+
+// listOps lists the puts and deletions of a request, in both branches of all transactions.
+func listOps(r *pb.InternalRaftRequest) (puts []*pb.PutRequest, deletes []*pb.DeleteRangeRequest) {
+	ops := []*pb.RequestOp{
+		{Request: &pb.RequestOp_RequestPut{RequestPut: r.GetPut()}},
+		{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: r.GetDeleteRange()}},
+		{Request: &pb.RequestOp_RequestTxn{RequestTxn: r.GetTxn()}},
+	}
+	for i := 0; i < len(ops); i++ {
+		if p := ops[i].GetRequestPut(); p != nil {
+			puts = append(puts, p)
+		} else if d := ops[i].GetRequestDeleteRange(); d != nil {
+			deletes = append(deletes, d)
+		} else if t := ops[i].GetRequestTxn(); t != nil {
+			ops = append(append(ops, t.Success...), t.Failure...)
+		}
+	}
+	return puts, deletes
+}
+
+// mayDelete tells whether a request can have deleted a key. Its lease is 0 if it had none, and -1 if that is unknown.
+func mayDelete(r *pb.InternalRaftRequest, key []byte, lease int64) bool {
+	_, deletes := listOps(r)
+	return r.GetLeaseRevoke() != nil && (lease < 0 || lease == r.LeaseRevoke.ID) || slices.ContainsFunc(deletes, func(d *pb.DeleteRangeRequest) bool {
+		return bytes.Equal(key, d.Key) || bytes.Compare(key, d.Key) > 0 && (string(d.RangeEnd) == "\x00" || bytes.Compare(key, d.RangeEnd) < 0)
+	})
+}
+
+func (e entry) request() (*pb.InternalRaftRequest, error) {
+	loaded, err := e.load()
+	if err != nil {
+		return nil, err
+	}
+	return request(loaded), nil
+}
+
+// survey reads all requests once.
+func (l *raftLog) survey(ctx context.Context) error {
+	l.leases = map[int64][]uint64{}
+	for i := range l.entries {
+		e := &l.entries[i]
+		loaded, err := e.load()
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return err
+		}
+		r := request(loaded)
+		switch e.kind = classify(loaded, r); e.kind {
+		case write:
+			puts, _ := listOps(r)
+			for _, p := range puts {
+				if l.puts = append(l.puts, put{sumPut(p.Key, p.Value), e.index}); p.IgnoreValue {
+					l.puts[len(l.puts)-1].sum = etcd.Sum(p.Key)
+				}
+			}
+		case grant, revoke:
+			id := cmp.Or(r.GetLeaseGrant().GetID(), r.GetLeaseRevoke().GetID())
+			l.leases[id] = append(l.leases[id], e.index)
+		case gate:
+			l.alarms = l.alarms || r.Alarm != nil
+		default:
+		}
+		l.users = l.users || r.GetHeader().GetUsername() != ""
+	}
+	slices.SortFunc(l.puts, func(a, b put) int { return cmp.Or(cmp.Compare(a.sum, b.sum), cmp.Compare(a.index, b.index)) })
+	return nil
+}
+
+// findPut returns the last index up to a limit at which a record can have been written, or 0.
+func (l *raftLog) findPut(r record, upTo uint64) (index uint64) {
+	for _, sum := range []uint64{r.sum, r.key} {
+		i := sort.Search(len(l.puts), func(i int) bool { p := l.puts[i]; return p.sum > sum || p.sum == sum && p.index > upTo })
+		if i > 0 && l.puts[i-1].sum == sum {
+			index = max(index, l.puts[i-1].index)
+		}
+	}
+	return index
+}

@@ -1,0 +1,211 @@
+package salvage
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/exit"
+)
+
+// Save writes a snapshot of the state at a revision, or with until 0 of the latest state, into a new file.
+// It returns an *exit.Error if the files have no such state.
+func (f *Files) Save(ctx context.Context, target string, until int64) (*Account, error) {
+	if _, err := os.Lstat(target); err == nil {
+		return nil, exit.Usagef("%s exists already", lab.Printable(target)).Advise("choose another name")
+	}
+	r, err := f.findState(ctx, cmp.Or(until, endless))
+	if err == nil {
+		err = r.reread(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	a, err := f.account(r)
+	if err != nil {
+		return nil, err
+	}
+	// A later replay may only start from an exact state.
+	if r.state.index = r.index; !a.Exact || a.Rewound {
+		r.state.index = 0
+	}
+	clear(r.state.buckets["alarm"]) // they are about members that are gone (FE57)
+	f.options.Say("writing " + lab.Printable(target))
+	a.File = target
+	a.SHA256, a.Bytes, err = f.saveSnapshot(ctx, r.state, target)
+	return a, err
+}
+
+// rank sorts databases by how far they lead, and then by how far they can be trusted.
+func (f *Files) rank(keep func(*database) bool) []*database {
+	trust := func(d *database) int {
+		return slices.Index([]bool{d.isProven(), d.isWhole(), d.source != FromScan, true}, true)
+	}
+	out := slices.DeleteFunc(slices.Clone(f.databases), func(d *database) bool { return d.rejected || !keep(d) })
+	slices.SortStableFunc(out, func(a, b *database) int {
+		return cmp.Or(cmp.Compare(f.reach(b), f.reach(a)), cmp.Compare(trust(a), trust(b)), cmp.Compare(b.revision(), a.revision()))
+	})
+	return out
+}
+
+func (f *Files) reach(d *database) uint64 {
+	if d.index == 0 && (d.revision() > 1 || !f.log.fromStart) || d.index < f.log.restoredAt {
+		return d.index
+	}
+	return f.log.reach(d.index)
+}
+
+// findState tries what is exact first. Anything else is only taken if it gets further.
+func (f *Files) findState(ctx context.Context, until int64) (best *replay, err error) {
+	for _, d := range f.rank(func(d *database) bool { return d.isWhole() && d.revision() <= until }) {
+		r := &replay{files: f, base: d, until: until}
+		if ok, err := f.try(ctx, r); err != nil {
+			return nil, err
+		} else if ok {
+			best = r
+			break
+		}
+	}
+	earliest := int64(endless)
+	for _, d := range f.rank(func(d *database) bool { return best == nil || d != best.base }) {
+		if earliest = min(earliest, max(1, d.compacted)); best != nil && best.revision() == until || d.compacted > until {
+			continue
+		}
+		r := &replay{files: f, base: d, until: until}
+		if !d.isWhole() {
+			r.base = f.patch(d)
+		}
+		switch {
+		case best != nil && r.base.revision() <= best.revision() && (f.reach(d) <= best.index || d.isWhole()):
+			continue
+		case r.base.revision() > until:
+			r.rewind()
+		default:
+			if ok, err := f.try(ctx, r); err != nil {
+				return nil, err
+			} else if !ok {
+				continue
+			}
+		}
+		if best == nil || r.revision() > best.revision() {
+			best = r
+		}
+	}
+	return best, f.checkFound(best, until, earliest)
+}
+
+func (f *Files) checkFound(best *replay, until, earliest int64) error {
+	switch {
+	case until != endless && earliest != endless && earliest > until && (best == nil || best.revision() < until):
+		return unusable("revision %s is compacted, and no WAL leads there from an older snapshot", count(until)).
+			Advise("the database goes back to revision %s. Add a snapshot from before revision %s, and the WAL since then", count(earliest), count(until))
+	case best == nil || best.revision() <= 1 && (len(f.damage) > 0 || f.log.last() > best.index):
+		text := "nothing in these files is usable"
+		for _, d := range f.damage {
+			text += fmt.Sprintf("\n  %s: %s", d.File, d.What)
+		}
+		if len(f.log.entries) > 0 {
+			text += fmt.Sprintf("\n  The WAL has %s from index %s on, but they need a database or a snapshot to start from.", countEntries(len(f.log.entries)), count(f.log.entries[0].index))
+		}
+		return unusable("%s", text).Advise("add the files of other members, or any older snapshot of this cluster")
+	case until != endless && best.revision() < until:
+		return unusable("these files end at revision %s, before revision %s", count(best.revision()), count(until)).Advise("add the WAL of a member, or a newer snapshot")
+	}
+	return nil
+}
+
+func count[N int64 | uint64](n N) string { return lab.FormatCount(int(n)) }
+
+// rewind takes the state from the history of the database.
+func (r *replay) rewind() {
+	r.base, r.rewoundFrom = r.base.clone(), r.base.revision()
+	end, _ := slices.BinarySearchFunc(r.base.records, record{revision: r.until + 1}, compareRecords)
+	r.base.records = r.base.records[:end]
+	r.state, r.belongs = r.base, true
+}
+
+// try runs a replay, and compares its result with the other databases. It is not ok if another base should be tried.
+func (f *Files) try(ctx context.Context, r *replay) (ok bool, err error) {
+	d := r.base
+	switch err := r.run(ctx); {
+	case errors.Is(err, errMismatch) && (d.isProven() || !r.belongs && !f.isBesideWAL(d)):
+		return false, f.reject(d, nil, "the WAL has earlier writes that it lacks")
+	case errors.Is(err, errMismatch):
+		d.addHole(Range{d.revision() + 1, endless}, "")
+		f.addDamage(d.name(), "it lacks its last writes, after revision %s", count(d.revision()))
+		return false, nil
+	case err != nil || !d.isWhole():
+		return err == nil, err
+	}
+	for _, other := range f.databases {
+		if other.rejected || other.file == d.file || other.source == FromScan {
+			continue
+		}
+		o := findOverlap(other.records, r.added)
+		if !o.areStrangers() && len(o.conflict) == 0 {
+			if r.belongs = r.belongs || o.equal > 0; len(o.altered) > 0 && other.isWhole() {
+				f.addDamage(other.name(), "it has a wrong value at revision %s", count(o.altered[0]))
+			}
+			if other.isWhole() && other.revision() >= r.versionDependent && other.index >= r.index && other.revision() == r.revision() {
+				r.versionDependent, r.staleLogin = 0, 0
+			}
+			continue
+		}
+		_, fits, err := f.log.locate(other, other.index)
+		switch {
+		case err != nil:
+			return false, err
+		case r.versionDependent+r.staleLogin > 0 && fits:
+			d.rejected = true // the member's own database knows better
+			return false, nil
+		case r.belongs || d.file == nil:
+			if err := f.reject(other, nil, o.String()); err != nil {
+				return false, err
+			}
+		default:
+			return false, f.reject(d, other, o.String())
+		}
+	}
+	return true, nil
+}
+
+// saveSnapshot writes a state with its checksum. The file appears only when it is verified and on the disk.
+func (f *Files) saveSnapshot(ctx context.Context, state *database, target string) (sum string, size int64, err error) {
+	out, err := os.CreateTemp(filepath.Dir(target), "."+filepath.Base(target)+".*.part")
+	if err != nil {
+		return "", 0, fmt.Errorf("can't write %s: %w", lab.Printable(target), errors.Unwrap(err))
+	}
+	defer func() {
+		if err = errors.Join(err, out.Close()); err != nil {
+			err = errors.Join(err, os.Remove(out.Name()))
+		}
+	}()
+	if size, err = state.write(ctx, out.Name()); err != nil {
+		return "", 0, err
+	}
+	hash := sha256.New()
+	if err := out.Truncate(size); err != nil { // bbolt makes files larger than the database
+		return "", 0, err
+	}
+	if _, err := io.Copy(hash, out); err != nil {
+		return "", 0, err
+	}
+	trailer := hash.Sum(nil)
+	hash.Write(trailer)
+	if _, err := out.Write(trailer); err != nil {
+		return "", 0, err
+	}
+	revision, err := datadir.FileRevision(out.Name())
+	if err = cmp.Or(err, datadir.CheckPages(out.Name()), out.Sync()); err != nil || revision != state.revision() {
+		return "", 0, errors.Join(err, fmt.Errorf("the new snapshot has revision %d, expected %d", revision, state.revision()))
+	}
+	return fmt.Sprintf("%x", hash.Sum(nil)), size + sha256.Size, os.Rename(out.Name(), target)
+}

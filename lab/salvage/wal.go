@@ -1,0 +1,205 @@
+package salvage
+
+import (
+	"bytes"
+	"encoding/binary"
+	"hash/crc32"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/server/v3/storage/wal"
+	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
+	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/etcdrill/etcdrill/lab/etcd"
+)
+
+const (
+	largestWAL    = 512 << 20  // etcd begins a new file after segmentSize
+	largestRecord = 128 << 20  // etcd advises requests of at most 10 MiB
+	segmentSize   = 64_000_000 // etcd fills each new file with so many zeros
+)
+
+// entry is where an entry of the raft log is stored.
+type entry struct {
+	index, term uint64
+	sum         uint64 // of its request
+	file        *file
+	at          int64 // of its record
+	size        int32
+	kind        entryKind // see raftLog.survey
+}
+
+// run is a series of entries that a member's WAL has without damage between them.
+type run struct {
+	wal     *memberWAL
+	entries []entry
+	commit  uint64 // up to which they are known to be committed
+}
+
+func (r *run) last() entry { return r.entries[len(r.entries)-1] }
+
+// memberWAL is what the files in one WAL directory say.
+type memberWAL struct {
+	name            string
+	member, cluster uint64
+	runs            []*run
+	current         *run   // nil after damage or a gap
+	commit          uint64 // the highest index that it names as committed
+	restoredAt      uint64 // index at which a restore founded the cluster, else 0
+	open            bool   // its end is lost
+	crc             uint32
+	flaws           []flaw
+}
+
+// flaw is a part of a file that can't be read.
+type flaw struct {
+	file *file
+	at   int64
+}
+
+// readFrame decodes the record at the start of data, and says how many bytes it takes.
+func readFrame(data []byte) (r *walpb.Record, size int) {
+	if len(data) < 8 {
+		return nil, 0
+	}
+	length, pad := binary.LittleEndian.Uint64(data), uint64(0)
+	if length>>59 == 0x10 {
+		length, pad = length&(1<<56-1), length>>56&7
+	}
+	const typeField = 0x08
+	if length == 0 || length > largestRecord || (length+pad)%8 != 0 || 8+length+pad > uint64(len(data)) || data[8] != typeField {
+		return nil, 0
+	}
+	r = &walpb.Record{}
+	if proto.Unmarshal(data[8:8+length], r) != nil || r.GetType() < wal.MetadataType || r.GetType() > wal.SnapshotType {
+		return nil, 0
+	}
+	return r, int(8 + length + pad)
+}
+
+func continues(crc uint32, r *walpb.Record) bool {
+	return r != nil && len(r.Data) > 0 && crc32.Update(crc, crc32.MakeTable(crc32.Castagnoli), r.Data) == r.GetCrc()
+}
+
+// add reads the next file. After damage it continues at the next two records whose checksums fit each other.
+func (w *memberWAL) add(f *file) {
+	data := f.read(0, min(f.size, largestWAL))
+	end := len(bytes.TrimRight(data, "\x00"))
+	at, budget := 0, 4*len(data)
+	for at < end {
+		r, size := readFrame(data[at:])
+		if at == 0 && r.GetType() == wal.CrcType {
+			if r.GetCrc() != w.crc {
+				w.current = nil // a file is missing
+			}
+			w.crc, at = r.GetCrc(), size
+			continue
+		}
+		if continues(w.crc, r) && w.addRecord(r, f, at, size) {
+			w.crc, w.open, at = r.GetCrc(), false, at+size
+			continue
+		}
+		w.flaws, w.current, w.open = append(w.flaws, flaw{f, int64(at)}), nil, true
+		for ; at < end; at += 8 {
+			if r, size = readFrame(data[at:]); r == nil {
+				continue
+			}
+			if budget -= size; budget < 0 {
+				return
+			}
+			if next, _ := readFrame(data[at+size:]); continues(r.GetCrc(), next) {
+				w.crc, at = r.GetCrc(), at+size
+				break
+			}
+		}
+	}
+	switch {
+	case end == 0:
+		w.flaws, w.current, w.open = append(w.flaws, flaw{f, 0}), nil, true
+	case f.size >= segmentSize && at >= len(data):
+		w.open = true // etcd has finished this file, so there was another one
+	}
+}
+
+func (w *memberWAL) addRecord(r *walpb.Record, f *file, at, size int) bool {
+	switch r.GetType() {
+	case wal.MetadataType:
+		var m pb.Metadata
+		if proto.Unmarshal(r.Data, &m) != nil {
+			return false
+		}
+		w.member, w.cluster = m.GetNodeID(), m.GetClusterID()
+	case wal.EntryType:
+		var e raftpb.Entry
+		if proto.Unmarshal(r.Data, &e) != nil || e.GetIndex() == 0 || e.GetIndex() > 1<<62 {
+			return false
+		}
+		w.addEntry(entry{index: e.GetIndex(), term: e.GetTerm(), sum: etcd.Sum(e.Data), file: f, at: int64(at), size: int32(size)})
+	case wal.StateType:
+		var s raftpb.HardState
+		if proto.Unmarshal(r.Data, &s) != nil {
+			return false
+		}
+		w.commit = max(w.commit, s.GetCommit())
+		if w.current != nil && s.GetCommit() <= w.current.last().index {
+			w.current.commit = max(w.current.commit, s.GetCommit())
+		}
+	case wal.SnapshotType:
+		var s walpb.Snapshot
+		if proto.Unmarshal(r.Data, &s) != nil {
+			return false
+		}
+		w.addSnapshot(s.GetIndex(), s.GetTerm())
+	}
+	return true
+}
+
+// addEntry appends an entry. It replaces the one with the same index and all after that.
+func (w *memberWAL) addEntry(e entry) {
+	for i := len(w.runs) - 1; i >= 0 && w.runs[i].last().index >= e.index; i-- {
+		r := w.runs[i]
+		if first := r.entries[0].index; e.index > first {
+			r.entries = r.entries[:e.index-first]
+			break
+		}
+		w.runs, w.current = w.runs[:i], nil
+	}
+	if w.current == nil || w.current.last().index+1 != e.index {
+		w.current = &run{wal: w}
+		w.runs = append(w.runs, w.current)
+	}
+	w.current.entries = append(w.current.entries, e)
+}
+
+func (w *memberWAL) addSnapshot(index, term uint64) {
+	w.commit = max(w.commit, index)
+	if term == 1 { // no election has that term
+		w.restoredAt = index
+	}
+	r := w.current
+	if r == nil || index < r.entries[0].index {
+		return
+	}
+	if index <= r.last().index && r.entries[index-r.entries[0].index].term == term {
+		r.commit = max(r.commit, index)
+		return
+	}
+	// The leader has sent a snapshot. Entries that were not committed until then may be those of a deposed one.
+	w.current = nil
+	if r.commit < r.entries[0].index {
+		w.runs = w.runs[:len(w.runs)-1]
+	} else {
+		r.entries = r.entries[:min(uint64(len(r.entries)), r.commit-r.entries[0].index+1)]
+	}
+}
+
+// load reads an entry again.
+func (e entry) load() (*raftpb.Entry, error) {
+	out := &raftpb.Entry{}
+	r, _ := readFrame(e.file.read(e.at, int64(e.size)))
+	if r == nil || proto.Unmarshal(r.Data, out) != nil || etcd.Sum(out.Data) != e.sum {
+		return nil, changed(e.file)
+	}
+	return out, nil
+}

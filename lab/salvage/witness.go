@@ -1,0 +1,249 @@
+package salvage
+
+import (
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+// checkAgainst looks for what the log says can't be in a database, and clears values that it has too.
+func (d *database) checkAgainst(l *raftLog) {
+	type match struct {
+		revision int64
+		index    uint64
+	}
+	var before, previous match
+	var last record
+	unmatched := map[int64]bool{}
+	// A single value that is not in the log, between two that are.
+	judge := func(next uint64) {
+		if before.index != 0 && previous.index == 0 && next >= before.index && l.reach(before.index) >= next {
+			d.suspects[previous.revision] = true
+		}
+	}
+	for _, r := range d.records {
+		if r.version == 0 {
+			continue
+		}
+		m := match{r.revision, l.findPut(r, d.index)}
+		if m.index != 0 {
+			judge(m.index)
+		} else if d.suspects[r.revision] {
+			unmatched[r.revision] = true
+		}
+		before, previous, last = previous, m, r
+	}
+	judge(d.index)
+	maps.DeleteFunc(d.suspects, func(revision int64, _ bool) bool { return !unmatched[revision] && d.isVouched(l, revision) })
+	if len(d.holes) > 0 || d.index == 0 || l.reach(d.index-1) < d.index {
+		return
+	}
+	if last.version > 0 && previous.index == 0 && l.findPut(last, l.last()) != 0 {
+		d.addHole(Range{last.revision, endless}, "its last page is newer than the others")
+	}
+	if !d.incomplete["lease"] && !d.hasLeasesOf(l) {
+		d.incomplete["lease"], d.problems = true, append(d.problems, "its leases are outdated")
+	}
+}
+
+// at returns the records of a revision.
+func (d *database) at(revision int64) []record {
+	from, _ := slices.BinarySearchFunc(d.records, record{revision: revision}, compareRecords)
+	to, _ := slices.BinarySearchFunc(d.records, record{revision: revision + 1}, compareRecords)
+	return d.records[from:to]
+}
+
+func (d *database) isVouched(l *raftLog, revision int64) bool {
+	return !slices.ContainsFunc(d.at(revision), func(r record) bool { return r.version > 0 && l.findPut(r, d.index) == 0 })
+}
+
+// hasLeasesOf compares the leases with those that the log has granted and revoked.
+func (d *database) hasLeasesOf(l *raftLog) bool {
+	for id, indexes := range l.leases {
+		// The index of etcd 3.4 stands still while only leases change.
+		last := indexes[len(indexes)-1]
+		if last > d.index || l.reach(last) < l.last() {
+			continue
+		}
+		_, has := d.buckets["lease"][string(binary.BigEndian.AppendUint64(nil, uint64(id)))]
+		granted := l.after(last - 1)[0].kind == grant
+		mayBeRefused := granted && (l.alarms || len(d.buckets["alarm"]) > 0) || !granted && l.users
+		if has != granted && !mayBeRefused {
+			return false
+		}
+	}
+	return true
+}
+
+// locate finds the entry that made the last revision of a database, or one soon before it. found is false
+// if the log has no trace of the database's last write.
+func (l *raftLog) locate(d *database, upTo uint64) (index uint64, found bool, err error) {
+	i := len(d.records) - 1
+	for i >= 0 && d.records[i].version == 0 {
+		i--
+	}
+	if i >= 0 {
+		index = l.findPut(d.records[i], upTo)
+	}
+	found = index != 0
+	// Then later writes may have been deleted and compacted.
+	compacted := d.compacted > 0 && (i < 0 || d.records[i].revision < d.compacted)
+	key, lease, err := d.findLastDeletion()
+	for _, e := range l.after(index) {
+		if e.index > upTo || err != nil {
+			break
+		}
+		if e.kind == compaction && compacted {
+			index = e.index
+		} else if key != nil && (e.kind == write || e.kind == revoke) {
+			r, unread := e.request()
+			if err = unread; mayDelete(r, key, lease) {
+				if index = e.index; found && !compacted {
+					break
+				}
+			}
+		}
+	}
+	return index, found, err
+}
+
+// findLastDeletion returns the key that the last record deletes, if it is a deletion. For its lease see mayDelete.
+func (d *database) findLastDeletion() (key []byte, lease int64, err error) {
+	n := len(d.records) - 1
+	if n < 0 || !d.records[n].isDeletion() {
+		return nil, 0, nil
+	}
+	_, deletion, err := d.records[n].load()
+	for i := n - 1; i >= 0 && err == nil; i-- {
+		if d.records[i].key == d.records[n].key {
+			_, c, err := d.records[i].load()
+			return deletion.Key, c.Lease, err
+		}
+	}
+	return deletion.Key, -1, err
+}
+
+// overlap is what two lists of records have at the same places.
+type overlap struct {
+	equal    int
+	conflict []int64 // revisions with another key or version
+	altered  []int64 // with another value only
+}
+
+// areStrangers tells two histories from damage, which hardly leaves more than one valid record with a wrong key.
+func (o overlap) areStrangers() bool {
+	return len(o.conflict) > 1 || o.equal == 0 && len(o.conflict)+len(o.altered) > 0 || len(o.altered) > max(o.equal, 10)
+}
+
+func (o overlap) String() string {
+	return "they have different changes at revision " + lab.FormatCount(int(slices.Min(slices.Concat(o.conflict, o.altered))))
+}
+
+func findOverlap(a, b []record) (o overlap) {
+	for len(a) > 0 && len(b) > 0 {
+		switch order := compareRecords(a[0], b[0]); {
+		case order < 0:
+			a = a[1:]
+			continue
+		case order > 0:
+			b = b[1:]
+			continue
+		case a[0].key != b[0].key || a[0].version != b[0].version:
+			o.conflict = append(o.conflict, a[0].revision)
+		case a[0].sum != b[0].sum:
+			o.altered = append(o.altered, a[0].revision)
+		default:
+			o.equal++
+		}
+		a, b = a[1:], b[1:]
+	}
+	return o
+}
+
+// compareDatabases refuses databases of different histories, and doubts values on which two disagree.
+func (f *Files) compareDatabases() error {
+	for i, a := range f.databases {
+		for _, b := range f.databases[:i] {
+			if a.file == b.file || a.rejected || b.rejected {
+				continue
+			}
+			o := findOverlap(a.records, b.records)
+			if why := findDifference(a, b, o); why != "" {
+				if err := f.reject(a, b, why); err != nil {
+					return err
+				}
+				continue
+			}
+			a.linked, b.linked = a.linked || o.equal > 0, b.linked || o.equal > 0
+			for _, revision := range slices.Concat(o.conflict, o.altered) {
+				f.doubtValue(a, b, revision)
+				f.doubtValue(b, a, revision)
+			}
+		}
+	}
+	f.databases = slices.DeleteFunc(f.databases, func(d *database) bool { return d.rejected })
+	return nil
+}
+
+func (f *Files) doubtValue(d, other *database, revision int64) {
+	if d.isProven() || d.suspects[revision] || other.suspects[revision] && !other.disputed || d.isVouched(f.log, revision) {
+		return
+	}
+	if !d.disputed {
+		f.addDamage(d.name(), "it differs from %s at revision %s", other.name(), count(revision))
+	}
+	d.suspects[revision], d.disputed = true, true
+}
+
+// findDifference says why two databases can't be of the same history, if that is so.
+func findDifference(a, b *database, o overlap) string {
+	if a.index > b.index {
+		a, b = b, a
+	}
+	knows := func(d, other *database) bool {
+		return len(other.buckets["members"]) == 0 || slices.ContainsFunc(slices.Collect(maps.Keys(other.buckets["members"])), func(id string) bool {
+			return d.buckets["members"][id] != nil || d.buckets["members_removed"][id] != nil
+		})
+	}
+	switch {
+	case o.areStrangers():
+		return o.String()
+	case !a.isComplete() || !b.isComplete() || a.index == 0:
+	case len(b.buckets["members"]) > 0 && !knows(b, a):
+		return "they have no member in common"
+	case a.revision() > b.revision() && (b.isProven() || a.revision()-b.revision() > int64(b.index)):
+		return "the one with the higher revision is earlier in the log"
+	}
+	return ""
+}
+
+// reject passes over a snapshot that was only found in a directory. Anything else that doesn't fit is refused.
+// If b is nil, a doesn't fit the log.
+func (f *Files) reject(a, b *database, why string) error {
+	if b != nil && !a.isProven() {
+		a, b = b, a
+	}
+	other := "the WAL"
+	if b != nil {
+		other = b.name()
+	}
+	if !a.isProven() || a.file == nil || a.file.named || b != nil && b.isProven() {
+		return strangers(a.name(), other, why)
+	}
+	a.rejected = true
+	f.notes = append(f.notes, fmt.Sprintf("%s was not used. It doesn't belong to %s: %s.", a.name(), other, why))
+	return nil
+}
+
+// isBesideWAL tells whether a database is in the directory of a member whose WAL is here.
+func (f *Files) isBesideWAL(d *database) bool {
+	return d.file == nil || slices.ContainsFunc(f.log.wals, func(w *memberWAL) bool {
+		member, ok := strings.CutSuffix(w.name, "wal")
+		return ok && path.Dir(d.file.name) == member+"snap"
+	})
+}
