@@ -1,0 +1,302 @@
+package salvage_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/salvage"
+)
+
+const pageSize = 4096
+
+// wreck is a copy of the data directory of m1, to be damaged.
+type wreck struct {
+	t        *testing.T
+	r        *recording
+	random   *rand.Rand
+	dir      string
+	db       string
+	wals     []string
+	done     []string
+	dbHit    bool
+	walHit   bool
+	fromZero bool // the WAL has its first file
+}
+
+func (r *recording) copyMember(t *testing.T, m int, purged bool) *wreck {
+	t.Helper()
+	w := &wreck{t: t, r: r, random: r.random, dir: must(os.MkdirTemp(t.TempDir(), ""))(t), fromZero: !purged}
+	for _, from := range must(filepath.Glob(r.data(m) + "/member/*/*"))(t) {
+		to := filepath.Join(w.dir, strings.TrimPrefix(from, r.data(m)))
+		if strings.HasSuffix(to, ".tmp") || purged && strings.HasSuffix(to, datadir.FirstWAL) {
+			continue
+		}
+		if copyFile(t, from, to); strings.HasSuffix(to, ".wal") {
+			w.wals = append(w.wals, to)
+		}
+	}
+	w.db = datadir.DatabasePath(w.dir)
+	return w
+}
+
+func (w *wreck) edit(file string, change func(data []byte) []byte) {
+	if data, err := os.ReadFile(file); err == nil && len(data) > 0 {
+		data = change(data)
+		check(w.t, os.WriteFile(file, trimZeros(data), 0o600))
+		check(w.t, os.Truncate(file, int64(len(data))))
+	}
+}
+
+// damageDatabase does what a power cut or a bad disk does.
+func (w *wreck) damageDatabase() {
+	old := must(os.ReadFile(w.r.oldFiles[w.random.IntN(len(w.r.oldFiles))]))(w.t)
+	kind := []string{"zeroed", "torn", "stale", "swapped", "zeroed", "torn", "stale", "swapped", "cut", "missing", "old"}[w.random.IntN(11)]
+	w.dbHit = true
+	w.edit(w.db, func(data []byte) []byte {
+		used := max(1, len(trimZeros(data))/pageSize)
+		page := func(of []byte, n int) []byte {
+			if (n+1)*pageSize > len(of) {
+				return make([]byte, pageSize)
+			}
+			return of[n*pageSize : (n+1)*pageSize]
+		}
+		for range []int{1, 1, 1, 2, 5, 30}[w.random.IntN(6)] {
+			n := w.random.IntN(used)
+			switch w.random.IntN(4) {
+			case 0: // a meta page
+				n = w.random.IntN(2)
+			case 1: // one that was written last
+				last := must(os.ReadFile(w.r.oldFiles[len(w.r.oldFiles)-1]))(w.t)
+				for i := 0; i < used && string(page(data, n)) == string(page(last, n)); i++ {
+					n = (n + 1) % used
+				}
+			}
+			w.done = append(w.done, fmt.Sprint(kind, " page ", n))
+			switch kind {
+			case "zeroed":
+				clear(page(data, n))
+			case "torn":
+				at := 512 * (1 + w.random.IntN(7))
+				copy(page(data, n)[at:], page([][]byte{old, nil}[w.random.IntN(2)], n)[at:])
+			case "stale":
+				copy(page(data, n), page(old, n))
+			case "swapped":
+				other, was := page(data, w.random.IntN(used)), slices.Clone(page(data, n))
+				copy(page(data, n), other)
+				copy(other, was)
+			case "cut":
+				return data[:min(len(data), n*pageSize)]
+			case "old":
+				return old
+			default:
+				return nil
+			}
+		}
+		return data
+	})
+	if kind == "missing" {
+		_ = os.Remove(w.db)
+	}
+}
+
+func (w *wreck) damageLog() {
+	file, kind := w.wals[w.random.IntN(len(w.wals))], []string{"cut", "spoiled", "spoiled", "zeroed", "missing"}[w.random.IntN(5)]
+	w.walHit = true
+	w.edit(file, func(data []byte) []byte {
+		at := w.random.IntN(len(trimZeros(data)))
+		if w.random.IntN(2) == 0 { // near the end
+			at = max(0, len(trimZeros(data))-1-w.random.IntN(40_000))
+		}
+		switch w.done = append(w.done, fmt.Sprint(kind, " WAL at ", at)); kind {
+		case "cut":
+			return data[:at]
+		case "spoiled":
+			copy(data[at:], "garbage")
+		case "zeroed":
+			clear(data[at/pageSize*pageSize : min(len(data), at/pageSize*pageSize+pageSize)])
+		}
+		return data
+	})
+	if kind == "missing" {
+		_ = os.Remove(file)
+	}
+}
+
+func (w *wreck) damageRaftSnapshots() {
+	for _, file := range must(filepath.Glob(w.dir + "/member/snap/*.snap"))(w.t) {
+		switch w.random.IntN(3) {
+		case 0:
+			check(w.t, os.Remove(file))
+		case 1:
+			w.edit(file, func(data []byte) []byte { return data[:len(data)/2] })
+		default:
+			w.edit(file, func(data []byte) []byte { return append(data[:len(data)/2], make([]byte, len(data)/2)...) })
+		}
+	}
+	w.done = append(w.done, "snap files")
+}
+
+func salvageFiles(t *testing.T, until int64, paths ...string) (*salvage.Account, error) {
+	t.Helper()
+	files, err := salvage.Open(t.Context(), paths, salvage.Options{})
+	if err != nil {
+		return nil, err
+	}
+	defer func() { check(t, files.Close()) }()
+	return files.Save(t.Context(), filepath.Join(t.TempDir(), "saved.db"), until)
+}
+
+// listVersions are the directories of ETCDRILL_OLD_ETCDS, and that of the embedded etcd.
+func listVersions(t *testing.T) map[string]string {
+	t.Helper()
+	all := map[string]string{"embedded": embedded(t)}
+	for dir := range strings.FieldsSeq(os.Getenv("ETCDRILL_OLD_ETCDS")) {
+		all[filepath.Base(dir)] = dir
+	}
+	return all
+}
+
+// ETCDRILL_DAMAGED says how many directories each history gives. Then stock etcd and etcdutl are tried on them too.
+func TestDamagedDirectories(t *testing.T) {
+	t.Parallel()
+	shapes := map[string]shape{"one member": {members: 1, requests: 600, long: true}, "three members": {members: 3, requests: 600, long: true, login: true}}
+	cases, err := strconv.Atoi(os.Getenv("ETCDRILL_DAMAGED"))
+	compare := err == nil
+	if !compare {
+		cases = 8
+		delete(shapes, "three members")
+	}
+	for version, bin := range listVersions(t) {
+		for name, s := range shapes {
+			t.Run(version+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				r, tally := record(t, bin, newRandom(t), s), map[string]int{}
+				for i := range cases {
+					t.Run(strconv.Itoa(i), func(t *testing.T) { r.tryDamage(t, tally, compare) })
+				}
+				t.Logf("of %d: %v", cases, tally)
+			})
+		}
+	}
+}
+
+func (r *recording) tryDamage(t *testing.T, tally map[string]int, compare bool) {
+	t.Helper()
+	w := r.copyMember(t, 1, r.random.IntN(4) > 0)
+	n := r.random.IntN(10)
+	if n < 7 {
+		w.damageDatabase()
+	}
+	if n >= 5 && n < 9 {
+		w.damageLog()
+	}
+	if n == 9 || r.random.IntN(8) == 0 {
+		w.damageRaftSnapshots()
+	}
+	paths, reaches := []string{w.dir}, w.fromZero || !w.dbHit
+	if r.random.IntN(4) == 0 {
+		i := r.random.IntN(len(r.snapshots))
+		paths, reaches = append(paths, r.snapshots[i]), reaches || i > 0 // the first is older than the second WAL file
+	}
+	a, err := salvageFiles(t, 0, paths...)
+	var untrue []string
+	complete := false
+	if refused := (*exit.Error)(nil); errors.As(err, &refused) && refused.Code == exit.Fail {
+		tally["nothing usable"]++
+	} else if err != nil {
+		untrue = append(untrue, err.Error())
+	} else if untrue, complete = r.judge(t, a); a.Exact {
+		tally["exact"]++
+	}
+	if complete {
+		tally["complete"]++
+	} else if reaches && !w.walHit {
+		untrue = append(untrue, "incomplete, although a whole WAL reaches back to a whole state")
+	}
+	if len(untrue) > 0 {
+		t.Errorf("%v, first WAL file: %v, %d paths: %s\n%.1500s", w.done, w.fromZero, len(paths), lab.JoinFirst(untrue, 3), fmt.Sprintf("%+v", a))
+		if keep := os.Getenv("KEEP"); keep != "" {
+			out, _ := os.MkdirTemp(keep, "")
+			_ = exec.Command("cp", append(append([]string{"-r"}, paths...), out)...).Run()
+			t.Log(out)
+		}
+	}
+	if compare && w.restoresInFull() {
+		tally["complete by etcdutl"]++
+	}
+	if compare && w.startsInFull() {
+		tally["complete by etcd"]++
+	}
+}
+
+func (w *wreck) restoresInFull() bool {
+	tool, to := filepath.Join(w.r.bin, "etcdutl"), w.t.TempDir()+"/data"
+	if _, err := os.Stat(tool); err != nil {
+		tool = filepath.Join(w.r.bin, "etcdctl")
+	}
+	ctx, cancel := context.WithTimeout(w.t.Context(), 20*time.Second)
+	defer cancel()
+	if exec.CommandContext(ctx, tool, "snapshot", "restore", w.db, "--skip-hash-check", "--data-dir", to, "--name=m1",
+		"--initial-cluster=m1=http://127.0.0.1:1", "--initial-advertise-peer-urls=http://127.0.0.1:1").Run() != nil {
+		return false
+	}
+	return w.serves(to)
+}
+
+func (w *wreck) startsInFull() bool { return w.serves(w.dir, "--force-new-cluster") }
+
+// serves tells whether stock etcd starts on a directory, and has all that clients wrote.
+func (w *wreck) serves(dir string, flags ...string) bool {
+	c := newCluster(w.t, w.r.bin)
+	check(w.t, os.Symlink(dir, c.data(1)))
+	c.start(1, []int{1}, append(flags, "--heartbeat-interval=10", "--election-timeout=100")...)
+	ctx, cancel := context.WithTimeout(w.t.Context(), 30*time.Second)
+	defer cancel()
+	cmd := c.running[1]
+	delete(c.running, 1)
+	defer func() { _ = cmd.Process.Kill() }()
+	go func() { _ = cmd.Wait(); cancel() }()
+	got := state{}
+	err := lab.Until(ctx, "etcd", func(ctx context.Context) error {
+		if open, _ := isListening(c.url(1, 12379)); !open {
+			return errors.New("closed")
+		}
+		client, err := c.dial(map[bool]string{true: "root"}[w.r.login])
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+		all, err := client.Get(ctx, "", clientv3.WithPrefix())
+		for i := 0; err == nil && i < len(all.Kvs); i++ {
+			got.put(all.Kvs[i])
+		}
+		return err
+	})
+	want, _ := w.r.at(w.r.revision)
+	return err == nil && maps.Equal(got, want)
+}
+
+func isListening(url string) (bool, error) {
+	conn, err := net.Dial("tcp", strings.TrimPrefix(url, "http://"))
+	if err != nil {
+		return false, err
+	}
+	return true, conn.Close()
+}
