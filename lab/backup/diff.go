@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
@@ -246,19 +247,4 @@ func eachChange(before, after etcd.Keys, do func(Change)) {
 // API servers write /registry/KIND/…, /registry/GROUP/KIND/… for groups with a
 // dot in them, and /registry/services/specs/… and /registry/services/endpoints/…
 // for these two.
-func Object(key string) string {
-	parts := strings.Split(key, "/")
-	if len(parts) < 4 || parts[0] != "" || parts[1] != "registry" {
-		return ""
-	}
-	parts = parts[2:]
-	switch {
-	case parts[0] == "services" && len(parts) > 2 && parts[1] == "specs":
-		parts = append([]string{"services"}, parts[2:]...)
-	case parts[0] == "services" && len(parts) > 2 && parts[1] == "endpoints":
-		parts = parts[1:]
-	case strings.Contains(parts[0], ".") && len(parts) > 2:
-		parts = append([]string{parts[1] + "." + parts[0]}, parts[2:]...)
-	}
-	return strings.Join(parts, "/")
-}
+func Object(key string) string { return kube.ParseKey(key).String() }

@@ -2,6 +2,7 @@ package controlplane
 
 import (
 	"bytes"
+	"context"
 	"crypto/aes"
 	"crypto/cipher"
 	"encoding/base64"
@@ -17,7 +18,7 @@ import (
 )
 
 // The name of an encryption key says nothing about the key: most are called key1. So values are
-// decrypted to find out whether API servers can read them. Keys and plain text stay in this file.
+// decrypted to find out whether API servers can read them. The keys stay in this file.
 
 // keyring is the providers of one API server's encryption configuration.
 type keyring []provider
@@ -80,10 +81,15 @@ const (
 // IsEncrypted tells whether an API server has encrypted a value.
 func IsEncrypted(value []byte) bool { return bytes.HasPrefix(value, []byte("k8s:enc:")) }
 
-// try tries all keys that have the name in the value, as API servers do.
 func (ring keyring) try(key string, value []byte) readability {
+	_, r := ring.decrypt(key, value)
+	return r
+}
+
+// decrypt tries all keys that have the name in the value, as API servers do. It returns nil unless the value is readable.
+func (ring keyring) decrypt(key string, value []byte) ([]byte, readability) {
 	if !IsEncrypted(value) {
-		return readable
+		return value, readable
 	}
 	best, isSecret := keyLost, IsSecret(key, nil)
 	for _, p := range ring {
@@ -93,52 +99,85 @@ func (ring keyring) try(key string, value []byte) readability {
 			case !found, isSecret && !p.forSecrets:
 			case p.kind == "kms":
 				best = behindKMS
-			case p.opens(key, sealed):
-				return readable
+			default:
+				if plain, ok := p.open(key, sealed); ok {
+					return plain, readable
+				}
 			}
 		}
 	}
-	return best
+	return nil, best
 }
 
-// opens tells whether the provider's key decrypts a value. Each format begins with its nonce.
-func (p provider) opens(key string, sealed []byte) bool {
+// open decrypts a value with the provider's key. Each format begins with its nonce.
+func (p provider) open(key string, sealed []byte) (plain []byte, ok bool) {
 	if p.kind == "secretbox" {
 		if len(p.secret) != 32 || len(sealed) < 24 {
-			return false
+			return nil, false
 		}
-		_, ok := secretbox.Open(nil, sealed[24:], (*[24]byte)(sealed), (*[32]byte)(p.secret))
-		return ok
+		return secretbox.Open(nil, sealed[24:], (*[24]byte)(sealed), (*[32]byte)(p.secret))
 	}
 	block, err := aes.NewCipher(p.secret)
 	if err != nil {
-		return false
+		return nil, false
 	}
 	switch p.kind {
 	case "aesgcm":
 		gcm, err := cipher.NewGCMWithRandomNonce(block)
 		if err == nil {
-			_, err = gcm.Open(nil, nil, sealed, []byte(key))
+			plain, err = gcm.Open(nil, nil, sealed, []byte(key))
 		}
-		return err == nil
+		return plain, err == nil
 	case "aescbc":
-		return opensCBC(block, sealed)
+		return openCBC(block, sealed)
 	}
-	return false
+	return nil, false
 }
 
 // cborMagic begins objects that are stored as CBOR.
 const cborMagic = "\xd9\xd9\xf7"
 
-// opensCBC also looks at the plain text. CBC has no checksum, and one wrong key in 256 gives a valid padding.
-func opensCBC(block cipher.Block, sealed []byte) bool {
+// openCBC also looks at the plain text. CBC has no checksum, and one wrong key in 256 gives a valid padding.
+func openCBC(block cipher.Block, sealed []byte) ([]byte, bool) {
 	if len(sealed) < 2*aes.BlockSize || len(sealed)%aes.BlockSize != 0 {
-		return false
+		return nil, false
 	}
 	plain := make([]byte, len(sealed)-aes.BlockSize)
 	cipher.NewCBCDecrypter(block, sealed[:aes.BlockSize]).CryptBlocks(plain, sealed[aes.BlockSize:])
 	pad := plain[len(plain)-1]
 	plain, padded := bytes.CutSuffix(plain, bytes.Repeat([]byte{pad}, int(pad)))
-	return padded && pad > 0 && pad <= aes.BlockSize &&
+	return plain, padded && pad > 0 && pad <= aes.BlockSize &&
 		(bytes.HasPrefix(plain, kube.ProtoMagic) || bytes.HasPrefix(plain, []byte(cborMagic)) || json.Valid(plain))
+}
+
+// Keys are the encryption keys of all API servers of a cluster. The zero value knows none.
+type Keys struct{ rings []keyring }
+
+// ReadKeys reads the keys from the hosts of the API servers.
+func ReadKeys(ctx context.Context, e *lab.Env) (k Keys, err error) {
+	servers, err := Decryption{}.readKeys(ctx, e)
+	for _, s := range servers {
+		k.rings = append(k.rings, s.ring)
+	}
+	return k, err
+}
+
+// ParseKeys reads an EncryptionConfiguration.
+func ParseKeys(config []byte) (Keys, error) {
+	ring, err := parseKeyring(config)
+	return Keys{[]keyring{ring}}, err
+}
+
+// Decrypt returns a stored value in plain text, or nil if it can't. lost says that an API server can't either.
+func (k Keys) Decrypt(key string, value []byte) (plain []byte, lost bool) {
+	if !IsEncrypted(value) {
+		return value, false
+	}
+	for _, ring := range k.rings {
+		opened, r := ring.decrypt(key, value)
+		if lost = lost || r == keyLost; opened != nil {
+			plain = opened
+		}
+	}
+	return plain, lost
 }

@@ -1,0 +1,141 @@
+package kube
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/etcdrill/etcdrill/lab/etcd"
+)
+
+// Meta is the part of an object's metadata that says whether it will stay.
+type Meta struct {
+	UID    string    // empty if the value is no object, or can't be read
+	Owners []string  // their UIDs
+	Marked time.Time // when its deletion was requested, rounded down to seconds; zero if it wasn't
+}
+
+// ParseMeta reads the metadata of an object as it is in etcd.
+func ParseMeta(data []byte) (m Meta) {
+	var grace int64
+	if bytes.HasPrefix(data, ProtoMagic) {
+		meta := descend(data[len(ProtoMagic):], 2, 1)
+		m.UID, m.Marked, grace = string(descend(meta, 5)), parseTime(descend(meta, 9)), findNumber(meta, 10)
+		for _, owner := range findFields(meta, 13) {
+			m.Owners = append(m.Owners, string(descend(owner, 4)))
+		}
+	} else {
+		var object struct {
+			Metadata struct {
+				UID                        string
+				OwnerReferences            []struct{ UID string }
+				DeletionTimestamp          time.Time
+				DeletionGracePeriodSeconds int64
+			}
+		}
+		if json.Unmarshal(data, &object) != nil {
+			return Meta{}
+		}
+		m.UID, m.Marked, grace = object.Metadata.UID, object.Metadata.DeletionTimestamp, object.Metadata.DeletionGracePeriodSeconds
+		for _, owner := range object.Metadata.OwnerReferences {
+			m.Owners = append(m.Owners, owner.UID)
+		}
+	}
+	if !m.Marked.IsZero() { // deletionTimestamp is the end of the grace period
+		m.Marked = m.Marked.Add(-time.Duration(grace) * time.Second).UTC()
+	}
+	return m
+}
+
+// ParseRenewal reads the renewTime of a stored Lease. It is zero if there is none.
+func ParseRenewal(data []byte) time.Time {
+	if bytes.HasPrefix(data, ProtoMagic) {
+		return parseTime(findSpec(data, 4))
+	}
+	var lease struct{ Spec struct{ RenewTime time.Time } }
+	if json.Unmarshal(data, &lease) != nil {
+		return time.Time{}
+	}
+	return lease.Spec.RenewTime
+}
+
+// ParseVolume reads the UID of a stored PersistentVolume's claim, and its reclaim policy.
+func ParseVolume(data []byte) (claim, policy string) {
+	var volume struct {
+		Spec struct {
+			ClaimRef                      struct{ UID string }
+			PersistentVolumeReclaimPolicy string
+		}
+	}
+	if json.Unmarshal(data, &volume) == nil {
+		return volume.Spec.ClaimRef.UID, volume.Spec.PersistentVolumeReclaimPolicy
+	}
+	return string(findSpec(data, 4, 4)), string(findSpec(data, 5))
+}
+
+// ParseAllocations lists what a stored Service has for itself alone, such as "cluster IP 10.96.0.7" and "node port 30080".
+func ParseAllocations(data []byte) (all []string) {
+	type port struct{ NodePort int64 }
+	var service struct {
+		Spec struct {
+			ClusterIPs []string
+			Ports      []port
+		}
+	}
+	if spec := &service.Spec; json.Unmarshal(data, &service) != nil {
+		for _, ip := range findFields(findSpec(data), 18) {
+			spec.ClusterIPs = append(spec.ClusterIPs, string(ip))
+		}
+		for _, p := range findFields(findSpec(data), 1) {
+			spec.Ports = append(spec.Ports, port{findNumber(p, 5)})
+		}
+	}
+	for _, ip := range service.Spec.ClusterIPs {
+		if ip != "None" {
+			all = append(all, "cluster IP "+ip)
+		}
+	}
+	for _, p := range service.Spec.Ports {
+		if p.NodePort != 0 {
+			all = append(all, fmt.Sprint("node port ", p.NodePort))
+		}
+	}
+	return all
+}
+
+// findSpec finds a field in the spec of an object. The object is field 2 of the envelope, and has its spec in field 2.
+func findSpec(data []byte, path ...protowire.Number) []byte {
+	return descend(descend(bytes.TrimPrefix(data, ProtoMagic), 2, 2), path...)
+}
+
+// descend follows field numbers through nested messages. It returns nil if one is missing.
+func descend(message []byte, path ...protowire.Number) []byte {
+	for _, number := range path {
+		found := findFields(message, number)
+		if len(found) == 0 {
+			return nil
+		}
+		message = found[0]
+	}
+	return message
+}
+
+func findNumber(message []byte, number protowire.Number) (value int64) {
+	etcd.Fields(message, func(field protowire.Number, typ protowire.Type, body []byte) {
+		if field == number && typ == protowire.VarintType {
+			v, _ := protowire.ConsumeVarint(body)
+			value = int64(v)
+		}
+	})
+	return value
+}
+
+func parseTime(message []byte) time.Time {
+	if seconds := findNumber(message, 1); seconds > 0 {
+		return time.Unix(seconds, findNumber(message, 2)).UTC()
+	}
+	return time.Time{}
+}
