@@ -1,17 +1,14 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -103,8 +100,8 @@ func (r *RestorePrefix) restore(ctx context.Context, e *lab.Env, then savedKeys,
 	if len(then.leased) > 0 {
 		e.Note("", "%s had a lease in the snapshot, and can't be restored", lab.Counted(len(then.leased), "key"))
 	}
-	if _, _, err := (&SaveSnapshot{Label: Before, NoBoot: true, before: "restore-prefix"}).Do(ctx, e); err != nil {
-		return nil, fmt.Errorf("nothing was changed, because a snapshot of the current keys could not be saved: %w", err)
+	if _, err := SaveKeysBefore(ctx, e, "restore-prefix"); err != nil {
+		return nil, err
 	}
 	if err := then.write(ctx, e, changes); err != nil {
 		return nil, err
@@ -118,6 +115,15 @@ func (r *RestorePrefix) restore(ctx context.Context, e *lab.Env, then savedKeys,
 	}
 	e.Note("", "restored %s from snapshot %s (%s)", etcd.NamedKey{Key: r.Prefix, Prefix: !r.Exact}, r.Snapshot, lab.Counted(len(changes), "change"))
 	return changes, nil
+}
+
+// SaveKeysBefore saves a snapshot in the cluster's own store before a command writes keys, and returns its name.
+func SaveKeysBefore(ctx context.Context, e *lab.Env, command string) (string, error) {
+	name, _, err := (&SaveSnapshot{Label: "before-" + command, NoBoot: true, before: command}).Do(ctx, e)
+	if err != nil {
+		return "", fmt.Errorf("nothing was changed, because a snapshot of the current keys could not be saved: %w", err)
+	}
+	return name, nil
 }
 
 // differ compares the keys under the prefix with the snapshot, without those that had a
@@ -137,16 +143,6 @@ func (r *RestorePrefix) differ(ctx context.Context, e *lab.Env, then savedKeys) 
 	return changes, nil
 }
 
-// Limits of etcd's defaults: operations per transaction, and bytes per request
-// with room for the keys.
-const (
-	txnOps   = 100
-	txnBytes = 1 << 20
-)
-
-// inFlight is how many transactions are sent at a time. etcd then syncs its log once for several.
-const inFlight = 4
-
 // write makes the changes, with the values of a few batches in memory at a time.
 func (s savedKeys) write(ctx context.Context, e *lab.Env, changes []Change) error {
 	cli, err := etcd.Client(e.Cluster)
@@ -156,23 +152,13 @@ func (s savedKeys) write(ctx context.Context, e *lab.Env, changes []Change) erro
 	defer cli.Close()
 	ctx, stop := e.ShowProgress(ctx, "", "restore the keys")
 	defer stop()
-	all, writing := errgroup.WithContext(ctx)
-	all.SetLimit(inFlight)
-	var written atomic.Int64
-	for batch := range slices.Chunk(changes, txnOps) {
-		if writing.Err() != nil {
-			break
-		}
-		all.Go(func() error {
-			values, err := s.readValues(batch)
-			if err == nil {
-				err = writeBatch(writing, cli, batch, values)
-			}
-			lab.ReportProgress(ctx, written.Add(int64(len(batch))), int64(len(changes)), "keys")
+	return etcd.EachBatch(ctx, changes, etcd.TxnOps, func(ctx context.Context, batch []Change) error {
+		values, err := s.readValues(batch)
+		if err != nil {
 			return err
-		})
-	}
-	return cmp.Or(all.Wait(), ctx.Err())
+		}
+		return writeBatch(ctx, cli, batch, values)
+	})
 }
 
 func (s savedKeys) readValues(changes []Change) (map[string][]byte, error) {
@@ -192,7 +178,7 @@ func writeBatch(ctx context.Context, cli clientv3.KV, changes []Change, values m
 		var ops []clientv3.Op
 		bytes := 0
 		for _, c := range changes {
-			if bytes += len(c.Key) + len(values[c.Key]); bytes > txnBytes && len(ops) > 0 {
+			if bytes += len(c.Key) + len(values[c.Key]); bytes > etcd.TxnBytes && len(ops) > 0 {
 				break
 			}
 			seen = append(seen, clientv3.Compare(clientv3.ModRevision(c.Key), "=", c.Before))

@@ -74,6 +74,21 @@ func (v *Verify) Do(ctx context.Context, e *lab.Env) (b *Backup, err error) {
 	return b, nil
 }
 
+// Open is Do without Boot, and also returns the snapshot as a plain file. done deletes that, if it is temporary.
+func (v *Verify) Open(ctx context.Context, e *lab.Env) (file string, d *datadir.Database, done func() error, err error) {
+	file, b, done, err := v.find(ctx, e)
+	if err != nil {
+		return "", nil, nil, err
+	}
+	if b, d, err = v.compare(e, file, b); err == nil && len(e.Nodes) > 0 {
+		err = v.checkForLab(ctx, e, e.Look(ctx), b)
+	}
+	if err != nil {
+		return "", nil, nil, errors.Join(err, done())
+	}
+	return file, d, done, nil
+}
+
 // checkForLab refuses a snapshot that is sound but not for this lab: one of another
 // cluster, or one that a newer etcd has written.
 func (v *Verify) checkForLab(ctx context.Context, e *lab.Env, look []lab.Status, b *Backup) error {
@@ -106,18 +121,22 @@ func (v *Verify) with(ctx context.Context, e *lab.Env, do func(file string, b *B
 		return err
 	}
 	defer func() { err = errors.Join(err, done()) }()
-	e.ExpectFile(file)
-	now, d, err := inspect(v.Snapshot, file, v.Copy)
+	known, d, err := v.compare(e, file, known)
 	if err != nil {
-		return err
-	}
-	if known == nil {
-		known = &Backup{Data: now}
-	} else if err := known.Data.same(v.Snapshot, now); err != nil {
 		return err
 	}
 	stop()
 	return do(file, known, d)
+}
+
+// compare verifies the file, and compares it with its index if it has one.
+func (v *Verify) compare(e *lab.Env, file string, known *Backup) (*Backup, *datadir.Database, error) {
+	e.ExpectFile(file)
+	now, d, err := inspect(v.Snapshot, file, v.Copy)
+	if err != nil || known == nil {
+		return &Backup{Data: now}, d, err
+	}
+	return known, d, known.Data.same(v.Snapshot, now)
 }
 
 // find finds the file and, if it exists, its index. The file may be a temporary copy,
