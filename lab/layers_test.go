@@ -46,9 +46,13 @@ var may = map[string]struct {
 		"a rehearsal is a drill on a lab with restored data"},
 	"lab/rehearsal/evidence": {[]string{"lab", "lab/hostfs", "reports"}, "evidence is made from the result of a test, however that ran"},
 
+	"lab/history": {[]string{"lab", "lab/exit", "lab/etcd", "lab/kube", "lab/backup", "lab/salvage"}, "what happened is read from copies, and changes nothing"},
+	"lab/undelete": {[]string{"lab", "lab/etcd", "lab/kube", "lab/operation", "lab/backup", "lab/salvage", "lab/history"},
+		"deleted keys are found in the history, and written like any client's"},
+
 	"lab/load":   {[]string{"lab", "lab/etcd", "lab/kube"}, "clients know the cluster, not the drill"},
 	"lab/judge":  {[]string{"lab", "lab/drill"}, "a judge sees the record and what the drill expects of it"},
-	"lab/action": {[]string{"lab", "lab/pki", "lab/etcd", "lab/kube", "lab/operation", "lab/recovery", "lab/backup"}, "steps never see a driver"},
+	"lab/action": {[]string{"lab", "lab/pki", "lab/etcd", "lab/kube", "lab/operation", "lab/recovery", "lab/backup", "lab/undelete"}, "steps never see a driver"},
 	"lab/fault":  {[]string{"lab", "lab/pki", "lab/address", "lab/etcd", "lab/kube", "lab/backup"}, "steps never see a driver"},
 	"lab/check":  {[]string{"lab", "lab/pki", "lab/etcd", "lab/kube", "lab/backup"}, "steps never see a driver"},
 	"lab/engine": {[]string{"lab", "lab/hostfs", "lab/drill", "lab/operation", "lab/recovery", "lab/etcd", "lab/kube", "lab/load", "lab/judge", "lab/action", "lab/fault", "lab/check"}, "the engine puts together all that a drill can name"},

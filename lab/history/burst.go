@@ -1,0 +1,95 @@
+package history
+
+import (
+	"slices"
+	"time"
+)
+
+// BurstGap is how many revisions may lie between two deletions of a burst.
+const BurstGap = 100
+
+// Burst is deletions that were probably one action.
+type Burst struct {
+	From  int64     `json:"from"`
+	To    int64     `json:"to"`
+	Keys  int       `json:"keys"` // without routine ones
+	Users []string  `json:"users,omitempty"`
+	Time  time.Time `json:"time,omitzero"`
+	// One of these says where the keys were, unless they have nothing in common.
+	Namespace string `json:"namespace,omitempty"`
+	Prefix    string `json:"prefix,omitempty"`
+
+	Atomic  bool `json:"-"` // each of its revisions deleted several keys
+	created int  // keys that were created since the deletion before
+	opens   bool // a Namespace began to terminate
+	closes  bool // and is gone
+}
+
+// Splitter divides deletions into bursts. The zero value is ready.
+type Splitter struct {
+	revisions []Burst // one for each that deletes
+	created   int
+}
+
+// Add takes the next event.
+func (s *Splitter) Add(e Event) {
+	switch {
+	case e.Routine:
+		return
+	case !e.Deleted && !e.Marked:
+		if e.Version == 1 {
+			s.created++
+		}
+		return
+	}
+	one := Burst{From: e.Revision, To: e.Revision, Prefix: string(e.Key), created: s.created,
+		opens: e.Marked && e.Object.IsNamespace(), closes: e.Deleted && e.Object.IsNamespace()}
+	if s.created = 0; e.Deleted {
+		one.Keys = 1
+	}
+	if e.User != "" {
+		one.Users = []string{e.User}
+	}
+	if last := len(s.revisions) - 1; last >= 0 && s.revisions[last].To == e.Revision {
+		s.revisions[last].merge(one)
+		s.revisions[last].Atomic = true
+	} else {
+		s.revisions = append(s.revisions, one)
+	}
+}
+
+func (b *Burst) merge(next Burst) {
+	b.To, b.Keys, b.closes = next.To, b.Keys+next.Keys, b.closes || next.closes
+	for _, user := range next.Users {
+		if !slices.Contains(b.Users, user) {
+			b.Users = append(b.Users, user)
+		}
+	}
+	common := 0
+	for common < min(len(b.Prefix), len(next.Prefix)) && b.Prefix[common] == next.Prefix[common] {
+		common++
+	}
+	b.Prefix = b.Prefix[:common]
+}
+
+// takes tells whether the next deletion belongs to the burst. A Namespace's deletion is one burst, however long it
+// takes. Otherwise a pause ends it, and so does a change between single keys and ranges. So do as many new keys
+// as it has deleted, because that is how a queue looks.
+func (b *Burst) takes(next Burst) bool {
+	if b.opens {
+		return !b.closes
+	}
+	return !next.opens && next.From-b.To <= BurstGap && next.Atomic == b.Atomic && next.created < max(b.Keys, 1)
+}
+
+// Bursts returns all of them, also those of a single key, oldest first.
+func (s *Splitter) Bursts() (all []Burst) {
+	for _, next := range s.revisions {
+		if last := len(all) - 1; last >= 0 && all[last].takes(next) {
+			all[last].merge(next)
+		} else {
+			all = append(all, next)
+		}
+	}
+	return all
+}

@@ -1,0 +1,224 @@
+package history
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/salvage"
+)
+
+// Query says which changes to report.
+type Query struct {
+	Prefix    string `doc:"only keys with this prefix"`
+	Namespace string `doc:"only this Kubernetes namespace and its objects"`
+	Since     string `doc:"only changes from this revision or time on"`
+	Until     string `doc:"only changes up to this revision or time"`
+	Deleted   bool   `doc:"only deletions"`
+	Routine   bool   `doc:"also list keys with a lease, and Kubernetes Events, Leases and Pods that have an owner"`
+	Max       int    `default:"20" min:"0" doc:"how many of the last changes to list (0 = all)"`
+	Older
+}
+
+// Report is the answer to a Query.
+type Report struct {
+	Source    string   `json:"source"`
+	Last      int64    `json:"last"`      // revision
+	Compacted []Range  `json:"compacted"` // revisions of which only the surviving values are known
+	Matches   int      `json:"matches"`   // Changes has the last of them
+	Hidden    int      `json:"hidden"`    // routine changes, which are not among the matches
+	Changes   []Change `json:"changes"`
+	Bursts    []Burst  `json:"bursts"` // the largest, oldest first
+	Notes     []string `json:"notes,omitempty"`
+}
+
+// Range is the revisions from From to To, both included.
+type Range struct {
+	From int64 `json:"from"`
+	To   int64 `json:"to"`
+}
+
+func (r Range) String() string {
+	if r.From == r.To {
+		return "revision " + lab.FormatCount(int(r.From))
+	}
+	return "revisions " + lab.FormatCount(int(r.From)) + " to " + lab.FormatCount(int(r.To))
+}
+
+// Change is one line of a Report. It has no value, because values may be secret.
+type Change struct {
+	Revision int64     `json:"revision"`
+	Time     time.Time `json:"time,omitzero"`
+	User     string    `json:"user,omitempty"`
+	What     string    `json:"what"` // created, changed, terminating or deleted
+	Key
+}
+
+// Key is a key for people and for JSON.
+type Key struct {
+	Key    string `json:"key"`
+	Exact  []byte `json:"keyBase64,omitempty"` // for a key that isn't UTF-8, which a JSON string can't hold
+	Object string `json:"object,omitempty"`    // its name in Kubernetes
+}
+
+// NewKey describes a key.
+func NewKey(key, object string) Key {
+	if !utf8.ValidString(key) {
+		return Key{key, []byte(key), object}
+	}
+	return Key{Key: key, Object: object}
+}
+
+func (k Key) String() string { return lab.ShowKey(cmp.Or(k.Object, k.Key)) }
+
+// OfCluster reports on a running cluster, and changes nothing there.
+func (q *Query) OfCluster(ctx context.Context, e *lab.Env) (r *Report, err error) {
+	c, err := CopyCluster(ctx, e)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, c.Close()) }()
+	if err := c.Extend(ctx, q.Older, 3, nil); err != nil {
+		return nil, err
+	}
+	var wrong error // in the query, so other files wouldn't help
+	source, err := c.Read(ctx, func(from Source) (err error) {
+		if r, err = q.answer(ctx, from, c.Decrypt); errors.As(err, new(*momentError)) {
+			wrong, err = err, nil
+		}
+		return err
+	})
+	if err = cmp.Or(err, wrong); err != nil {
+		return nil, err
+	}
+	r.Source = source
+	return r, nil
+}
+
+// OfFiles reports on data directories, databases, WALs and snapshots.
+func (q *Query) OfFiles(ctx context.Context, paths []string) (r *Report, err error) {
+	files, err := salvage.Open(ctx, slices.Concat(paths, q.Snapshot), salvage.Options{Identity: q.Identity})
+	if err != nil {
+		return nil, err
+	}
+	if r, err = q.answer(ctx, files, nil); err == nil {
+		r.Source = lab.JoinFirst(paths, 3)
+	}
+	return r, errors.Join(err, files.Close())
+}
+
+// mostBursts is how many a report has.
+const mostBursts = 10
+
+func (q *Query) answer(ctx context.Context, from Source, decrypt Decrypter) (*Report, error) {
+	w, err := ParseWindow(q.Since, q.Until, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	r := &Report{Compacted: []Range{}, Changes: []Change{}, Bursts: []Burst{}}
+	if w.HasTime() { // the clock is only known at the end, and the changes may not fit into memory
+		t, err := Read(ctx, from, decrypt, func(Event) error { return nil })
+		if err != nil {
+			return nil, err
+		}
+		if r.Notes, err = w.Resolve(t.Clock); err != nil {
+			return nil, err
+		}
+	}
+	scopes := map[scope]*Splitter{}
+	t, err := Read(ctx, from, decrypt, func(e Event) error {
+		key := string(e.Key)
+		if !w.Overlaps(e.Revision, e.Revision) || !strings.HasPrefix(key, q.Prefix) || q.Namespace != "" && e.Object.Scope() != q.Namespace {
+			return nil
+		}
+		where := findScope(e)
+		if scopes[where] == nil && (e.Deleted || e.Marked) {
+			scopes[where] = &Splitter{}
+		}
+		if s := scopes[where]; s != nil {
+			s.Add(e)
+		}
+		q.list(r, e)
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	if q.Max > 0 {
+		r.Changes = r.Changes[max(0, len(r.Changes)-q.Max):]
+	}
+	for i, c := range r.Changes {
+		r.Changes[i].Time = t.TimeOf(c.Revision)
+	}
+	for _, gap := range t.Compacted {
+		r.Compacted = append(r.Compacted, Range(gap))
+	}
+	r.Last, r.Notes, r.Bursts = t.Last, append(r.Notes, t.Notes...), append(r.Bursts, q.findLargest(scopes, t.Clock)...)
+	return r, nil
+}
+
+func (q *Query) list(r *Report, e Event) {
+	what := "changed"
+	switch {
+	case e.Deleted:
+		what = "deleted"
+	case e.Marked:
+		what = "terminating"
+	case q.Deleted:
+		return
+	case e.Version == 1:
+		what = "created"
+	}
+	if e.Routine && !q.Routine {
+		r.Hidden++
+		return
+	}
+	if r.Matches++; q.Max > 0 && len(r.Changes) == 2*q.Max {
+		r.Changes = append(r.Changes[:0], r.Changes[q.Max:]...)
+	}
+	r.Changes = append(r.Changes, Change{Revision: e.Revision, User: e.User, What: what, Key: NewKey(string(e.Key), e.Object.String())})
+}
+
+// scope is what the deletions of a burst have in common: a namespace, a cluster-scoped resource, or a top directory.
+type scope struct{ namespace, prefix string }
+
+func findScope(e Event) scope {
+	switch key := string(e.Key); {
+	case e.Object.Scope() != "":
+		return scope{namespace: e.Object.Scope()}
+	case e.Object.IsObject():
+		return scope{prefix: strings.TrimSuffix(key, e.Object.Name)}
+	case len(key) > 1 && strings.Contains(key[1:], "/"):
+		return scope{prefix: key[:strings.IndexByte(key[1:], '/')+2]}
+	}
+	return scope{}
+}
+
+func (q *Query) findLargest(scopes map[scope]*Splitter, clock Clock) (all []Burst) {
+	for where, s := range scopes {
+		for _, b := range s.Bursts() {
+			if b.Keys < 2 {
+				continue
+			}
+			if end := strings.LastIndexByte(b.Prefix, '/'); end >= len(q.Prefix)-1 && end >= 0 {
+				b.Prefix = b.Prefix[:end+1]
+			}
+			if b.Time = clock.TimeOf(b.From); where.namespace != "" && q.Prefix == "" {
+				b.Namespace, b.Prefix = where.namespace, ""
+			}
+			all = append(all, b)
+		}
+	}
+	byTime := func(a, b Burst) int {
+		return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Prefix, b.Prefix))
+	}
+	slices.SortFunc(all, func(a, b Burst) int { return cmp.Or(cmp.Compare(b.Keys, a.Keys), byTime(b, a)) })
+	all = all[:min(len(all), mostBursts)]
+	slices.SortFunc(all, byTime)
+	return all
+}
