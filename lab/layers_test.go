@@ -38,7 +38,7 @@ var may = map[string]struct {
 	"lab/operation": {[]string{"lab", "lab/hostfs"}, "how operations survive, whatever they do"},
 	"lab/backup":    {[]string{"lab", "lab/pki", "lab/versions", "lab/etcd", "lab/inspect/splitbrain", "lab/kube", "lab/operation", "lab/backup/s3client"}, "a backup is saved and kept whatever it is for, and refused in the middle of an operation"},
 	"lab/salvage":   {[]string{"lab", "lab/exit", "lab/versions", "lab/etcd", "lab/backup"}, "files are salvaged without a host or a cluster"},
-	"lab/recovery": {[]string{"lab", "lab/salvage", "lab/exit", "lab/drill", "lab/hostfs", "lab/address", "lab/pki", "lab/versions", "lab/etcd", "lab/kube", "lab/inspect", "lab/operation", "lab/backup", "lab/recovery"},
+	"lab/recovery": {[]string{"lab", "lab/salvage", "lab/history", "lab/exit", "lab/drill", "lab/hostfs", "lab/address", "lab/pki", "lab/versions", "lab/etcd", "lab/kube", "lab/inspect", "lab/operation", "lab/backup", "lab/recovery"},
 		"operations see hosts, cluster and backups, and no driver"},
 	"lab/recovery/rebuild": {[]string{"lab", "lab/address", "lab/pki", "lab/versions", "lab/etcd", "lab/kube", "lab/backup"}, "what new hosts get follows from a backup, whatever puts it there"},
 	"lab/rehearsal": {[]string{"lab", "lab/exit", "lab/drill", "lab/address", "lab/etcd", "lab/kube", "lab/operation", "lab/recovery", "lab/backup", "lab/action", "lab/fault",

@@ -42,10 +42,12 @@ type Account struct {
 	Damage []Damage `json:"damage"`
 	Doubts []Doubt  `json:"doubts"`
 	// Doubtful are the keys that have their last known change in the revisions of a doubt. Missing are keys
-	// that later requests name. Both are quoted if they aren't plain text.
-	Doubtful []string `json:"doubtful_keys"`
-	Missing  []string `json:"missing_keys"`
-	Notes    []string `json:"notes"`
+	// that later requests name. Unverified have values in which damage would not show, and of which there is no
+	// second copy. All are quoted if they aren't plain text.
+	Unverified []string `json:"unverified_keys"`
+	Doubtful   []string `json:"doubtful_keys"`
+	Missing    []string `json:"missing_keys"`
+	Notes      []string `json:"notes"`
 
 	// Distribution is the Kubernetes whose data it is, as far as the keys tell. It may be empty.
 	Distribution Distribution `json:"distribution,omitempty"`
@@ -85,15 +87,34 @@ func (d Doubt) String() string {
 	return fmt.Sprintf("revisions %s to %s: %s", count(d.From), count(d.To), d.Why)
 }
 
-// ExactUpTo is the last revision below all doubts about keys.
-func (a *Account) ExactUpTo() int64 {
-	upTo := a.Revision
-	for _, d := range a.Doubts {
-		if d.From > 0 {
-			upTo = min(upTo, d.From-1)
-		}
+// Summary says what the snapshot has, and how far it can be trusted.
+func (a *Account) Summary() string {
+	has := fmt.Sprintf("%s at revision %s", lab.Counted(a.Keys, "key"), count(a.Revision))
+	switch {
+	case a.Exact:
+		return has + ". It is exact."
+	case slices.ContainsFunc(a.Doubts, func(d Doubt) bool { return d.From > 0 }):
+		return has + ". It is not exact: keys that were last changed in the revisions below may be missing, outdated, or back from deletion."
+	case len(a.Unverified) > 0:
+		return has + ". No key is known to be wrong, but it can't be proved exact."
 	}
-	return upTo
+	return has + ". The keys are exact up to that revision, but the snapshot may lack something."
+}
+
+// ListDamage has a line for each damaged file.
+func (a *Account) ListDamage() (out []string) {
+	for _, d := range a.Damage {
+		out = append(out, d.File+": "+d.What)
+	}
+	return out
+}
+
+// ListDoubts has a line for each doubt.
+func (a *Account) ListDoubts() (out []string) {
+	for _, d := range a.Doubts {
+		out = append(out, d.String())
+	}
+	return out
 }
 
 // Way says in words how the state was found.
@@ -106,7 +127,7 @@ func (a *Account) Way() string {
 	}[a.Source]
 	switch {
 	case a.Source == FromStart:
-		return fmt.Sprintf("%s, from the cluster's first day", countEntries(a.Entries))
+		return fmt.Sprintf("the WAL alone: %s since the cluster was founded", countEntries(a.Entries))
 	case a.Rewound:
 		return "the history in " + way
 	case a.Entries > 0:
@@ -124,7 +145,7 @@ func (a *Account) doubt(r Range, format string, args ...any) {
 func (f *Files) account(r *replay) (*Account, error) {
 	a := &Account{Revision: r.revision(), Source: r.base.source, Entries: r.applied, Rewound: r.rewoundFrom > 0,
 		Etcd:   versions.Minor(string(r.state.buckets["cluster"]["clusterVersion"])),
-		Damage: append([]Damage{}, f.damage...), Notes: append([]string{}, f.notes...), Doubts: []Doubt{}, Doubtful: []string{}, Missing: []string{}}
+		Damage: append([]Damage{}, f.damage...), Notes: append([]string{}, f.notes...), Doubts: []Doubt{}, Doubtful: []string{}, Missing: []string{}, Unverified: []string{}}
 	if r.base.file != nil {
 		a.From = r.base.file.name
 	}
@@ -135,8 +156,13 @@ func (f *Files) account(r *replay) (*Account, error) {
 			return nil, err
 		}
 	}
+	err := a.listKeys(r.state, f.findUnverified(r.base))
+	if len(a.Unverified) > 0 {
+		a.doubt(Range{}, "a database has no checksums, and damage would not show in the values of %s that the WAL no longer has. A snapshot or another member's database could confirm them",
+			lab.Counted(len(a.Unverified), "key"))
+	}
 	a.Exact = len(a.Doubts) == 0
-	return a, a.listKeys(r.state)
+	return a, err
 }
 
 func (a *Account) doubtBase(r *replay) {
@@ -244,7 +270,7 @@ func (a *Account) doubtEnd(r *replay) error {
 }
 
 // listKeys counts the keys, and names those that doubts are about.
-func (a *Account) listKeys(state *database) error {
+func (a *Account) listKeys(state *database, unverified map[uint64]bool) error {
 	var all []Range
 	for _, d := range a.Doubts {
 		all = append(all, Range{d.From, d.To})
@@ -258,17 +284,20 @@ func (a *Account) listKeys(state *database) error {
 			a.Keys++
 		}
 		const oldest = 3000 // records, among which are those that a distribution writes at its first start
-		if isDoubtful := doubted.contain(r.revision); isDoubtful || i < oldest {
+		if isDoubtful := doubted.contain(r.revision); isDoubtful || i < oldest || unverified[r.sum] {
 			_, c, err := r.load()
 			if err != nil {
 				return err
 			}
 			if a.recognise(c.Key); isDoubtful {
 				a.Doubtful = append(a.Doubtful, lab.ShowKey(string(c.Key)))
+			} else if unverified[r.sum] {
+				a.Unverified = append(a.Unverified, lab.ShowKey(string(c.Key)))
 			}
 		}
 	}
 	slices.Sort(a.Doubtful)
+	slices.Sort(a.Unverified)
 	return nil
 }
 

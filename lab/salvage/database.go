@@ -248,6 +248,10 @@ func (d *database) readKeys(ctx context.Context, t *tree, root element, finished
 					d.records = d.records[:before]
 					return false
 				}
+				crosses := func(size uint64) bool {
+					return uint64(r.at)/size != (uint64(r.at)+uint64(r.size)-1)/size && len(c.Value) > 0
+				}
+				r.spansPages, r.endsPage = crosses(t.pageSize), i == len(elements)-1 && crosses(sectorSize)
 				if d.records = append(d.records, r); looksTorn(e, c.Value, i == len(elements)-1) {
 					d.suspects[r.revision] = true
 				}

@@ -51,8 +51,8 @@ type Files struct {
 type Options struct {
 	// Identity is the file with the age key of encrypted snapshots. It may be empty.
 	Identity string
-	// Rename turns a path into the name that messages use. It may be nil.
-	Rename func(path string) string
+	// Copies is a directory whose subdirectories have copies of files. Messages leave both out of their paths.
+	Copies string
 	// Say is told what takes long. It may be nil.
 	Say func(what string)
 }
@@ -82,9 +82,6 @@ func (f *file) read(at, length int64) []byte {
 // Open reads files, directories and tar archives, and never changes them. It refuses files that don't
 // belong together with an *exit.Error.
 func Open(ctx context.Context, paths []string, o Options) (_ *Files, err error) {
-	if o.Rename == nil {
-		o.Rename = func(path string) string { return path }
-	}
 	if o.Say == nil {
 		o.Say = func(string) {}
 	}
@@ -131,6 +128,15 @@ func strangers(a, b, why string) *exit.Error {
 		Advise("they are from different clusters, or from before and after a restore. Use them separately")
 }
 
+func (f *Files) nameOf(path string) string {
+	if f.options.Copies == "" {
+		return path
+	}
+	below, _ := strings.CutPrefix(path, f.options.Copies+"/")
+	_, name, _ := strings.Cut(below, "/")
+	return name
+}
+
 func (f *Files) addDamage(file, format string, args ...any) {
 	f.damage = append(f.damage, Damage{File: file, What: fmt.Sprintf(format, args...)})
 }
@@ -143,7 +149,7 @@ func (f *Files) addPath(ctx context.Context, top string) error {
 	case err != nil:
 		return err
 	case info.Mode().IsRegular():
-		return f.addFile(ctx, top, f.options.Rename(top), true)
+		return f.addFile(ctx, top, f.nameOf(top), true)
 	case !info.IsDir():
 		return exit.Usagef("%s is neither a file nor a directory", lab.Printable(top)).Advise("copy it into a file first")
 	}
@@ -167,7 +173,7 @@ func (f *Files) addDirectory(ctx context.Context, dir string, depth int) error {
 		case info.IsDir() && depth < deepest:
 			err = f.addDirectory(ctx, p, depth+1)
 		case info.Mode().IsRegular():
-			err = f.addFile(ctx, p, f.options.Rename(p), false)
+			err = f.addFile(ctx, p, f.nameOf(p), false)
 		}
 	}
 	return err

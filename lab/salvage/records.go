@@ -20,6 +20,8 @@ type record struct {
 	at       int64
 	key, sum uint64 // checksums of the key, and see sumPut
 	version  int64  // 0 for a deletion, and for the empty record that a revision bump leaves (FE14)
+	// Old bytes at the end of a page destroy the records that follow, and that shows. After these, none follows there.
+	spansPages, endsPage bool
 }
 
 func (r record) isDeletion() bool { return r.version == 0 && r.size > 0 }

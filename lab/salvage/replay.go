@@ -1,6 +1,7 @@
 package salvage
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -247,7 +248,9 @@ func applyMembership(buckets map[string]map[string][]byte, e *raftpb.Entry) {
 	id := fmt.Sprintf("%x", change.GetNodeId())
 	switch change.GetType() {
 	case raftpb.ConfChangeAddNode, raftpb.ConfChangeAddLearnerNode:
-		if buckets["members"][id] == nil && buckets["members_removed"][id] == nil {
+		if known := buckets["members"][id]; known != nil && change.GetType() == raftpb.ConfChangeAddNode { // a promotion
+			buckets["members"][id] = bytes.Replace(known, []byte(`"isLearner":true`), []byte(`"isLearner":false`), 1)
+		} else if known == nil && buckets["members_removed"][id] == nil {
 			buckets["members"][id] = change.Context
 		}
 	case raftpb.ConfChangeRemoveNode:

@@ -165,3 +165,9 @@ func (l *raftLog) findPut(r record, upTo uint64) (index uint64) {
 	}
 	return index
 }
+
+// hasPut tells whether the log has the key and the value of a record.
+func (l *raftLog) hasPut(r record) bool {
+	_, found := slices.BinarySearchFunc(l.puts, r.sum, func(p put, sum uint64) int { return cmp.Compare(p.sum, sum) })
+	return found
+}

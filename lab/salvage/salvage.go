@@ -19,8 +19,8 @@ import (
 // Save writes a snapshot of the state at a revision, or with until 0 of the latest state, into a new file.
 // It returns an *exit.Error if the files have no such state.
 func (f *Files) Save(ctx context.Context, target string, until int64) (*Account, error) {
-	if _, err := os.Lstat(target); err == nil {
-		return nil, exit.Usagef("%s exists already", lab.Printable(target)).Advise("choose another name")
+	if err := CheckTarget(target); err != nil {
+		return nil, err
 	}
 	r, err := f.findState(ctx, cmp.Or(until, endless))
 	if err == nil {
@@ -42,6 +42,17 @@ func (f *Files) Save(ctx context.Context, target string, until int64) (*Account,
 	a.File = target
 	a.SHA256, a.Bytes, err = f.saveSnapshot(ctx, r.state, target)
 	return a, err
+}
+
+// CheckTarget refuses a file that Save would refuse, before the work of Open.
+func CheckTarget(target string) error {
+	if _, err := os.Lstat(target); err == nil {
+		return exit.Usagef("%s exists already", lab.Printable(target)).Advise("choose another name")
+	}
+	if info, err := os.Stat(filepath.Dir(target)); err != nil || !info.IsDir() {
+		return exit.Usagef("there is no directory %s", lab.Printable(filepath.Dir(target)))
+	}
+	return nil
 }
 
 // rank sorts databases by how far they lead, and then by how far they can be trusted.

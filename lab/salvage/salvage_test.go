@@ -172,7 +172,7 @@ func TestWhatPeopleBring(t *testing.T) {
 	})
 	t.Run("back in the history", func(t *testing.T) {
 		a := must(salvageFiles(t, r.compacted+5, db))(t)
-		if untrue, _ := r.judge(t, a); len(untrue) > 0 || !a.Rewound || a.Revision != r.compacted+5 || a.ExactUpTo() != a.Revision {
+		if untrue, _ := r.judge(t, a); len(untrue) > 0 || !a.Rewound || a.Revision != r.compacted+5 || len(a.Doubtful) > 0 {
 			t.Errorf("%q, %+v", untrue, a)
 		}
 		_, err := salvageFiles(t, r.compacted-1, db)

@@ -3,6 +3,7 @@ package salvage
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -27,9 +28,10 @@ func (d *database) compact() []record {
 	return out
 }
 
-// write makes a new database file with its content, and returns the size of the database in it.
+// write makes a new database file, and returns the size of the database in it. The same content gives the same
+// bytes, so that a plan can name them.
 func (d *database) write(ctx context.Context, path string) (size int64, err error) {
-	db, err := bbolt.Open(path, 0o600, &bbolt.Options{PageSize: 4096, NoSync: true, NoGrowSync: true, NoFreelistSync: true, FreelistType: bbolt.FreelistMapType})
+	db, err := bbolt.Open(path, 0o600, &bbolt.Options{PageSize: 4096, NoSync: true, NoGrowSync: true, NoFreelistSync: true})
 	if err != nil {
 		return 0, err
 	}
@@ -44,9 +46,12 @@ func (d *database) write(ctx context.Context, path string) (size int64, err erro
 	if err != nil {
 		return 0, err
 	}
-	db.NoFreelistSync = false // else etcdutl 3.4 can't read it
-	if err := db.Update(d.writeBuckets); err != nil {
-		return 0, err
+	db.NoFreelistSync = false // etcdctl 3.4 checks it
+
+	for _, name := range slices.Sorted(maps.Keys(d.buckets)) { // one transaction would write them in any order
+		if err := db.Update(func(tx *bbolt.Tx) error { return d.writeBucket(tx, name) }); err != nil {
+			return 0, fmt.Errorf("bucket %s: %w", name, err)
+		}
 	}
 	err = db.View(func(tx *bbolt.Tx) error {
 		size = tx.Size()
@@ -77,23 +82,18 @@ func writeRecords(tx *bbolt.Tx, records []record) ([]record, error) {
 	return records, nil
 }
 
-func (d *database) writeBuckets(tx *bbolt.Tx) error {
-	for name, content := range d.buckets {
-		b, err := tx.CreateBucket([]byte(name))
-		if err != nil {
-			return err
-		}
-		for _, key := range slices.Sorted(maps.Keys(content)) {
-			if err := b.Put([]byte(key), content[key]); err != nil {
-				return fmt.Errorf("bucket %s: %w", name, err)
-			}
-		}
+func (d *database) writeBucket(tx *bbolt.Tx, name string) error {
+	content := maps.Clone(d.buckets[name])
+	if name == "meta" {
+		content["consistent_index"] = binary.BigEndian.AppendUint64(nil, d.index)
 	}
-	meta := tx.Bucket([]byte("meta"))
-	err := meta.Put([]byte("consistent_index"), encodeRevision(int64(d.index), 0)[:8])
-	for _, key := range []string{"scheduledCompactRev", "finishedCompactRev"} {
-		if d.compacted > 0 {
-			err = cmp.Or(err, meta.Put([]byte(key), encodeRevision(d.compacted, 0)))
+	if name == "meta" && d.compacted > 0 {
+		content["scheduledCompactRev"], content["finishedCompactRev"] = encodeRevision(d.compacted, 0), encodeRevision(d.compacted, 0)
+	}
+	b, err := tx.CreateBucket([]byte(name))
+	for _, key := range slices.Sorted(maps.Keys(content)) {
+		if err == nil {
+			err = b.Put([]byte(key), content[key])
 		}
 	}
 	return err

@@ -78,7 +78,7 @@ func (r *recording) judge(t testing.TB, a *salvage.Account) (untrue []string, co
 	got, _ := readSnapshot(t, a.File)
 	want, changed := r.at(a.Revision)
 	for _, key := range slices.Concat(slices.Collect(maps.Keys(got)), slices.Collect(maps.Keys(want))) {
-		covered := slices.Contains(a.Doubtful, key) || slices.ContainsFunc(a.Doubts, func(d salvage.Doubt) bool { return d.From <= changed[key] && changed[key] <= d.To })
+		covered := slices.Contains(a.Doubtful, key) || slices.Contains(a.Unverified, key) || slices.ContainsFunc(a.Doubts, func(d salvage.Doubt) bool { return d.From <= changed[key] && changed[key] <= d.To })
 		if got[key] != want[key] && (a.Exact || !covered) {
 			untrue = append(untrue, fmt.Sprintf("%s, last changed at %d: %.40q, want %.40q", key, changed[key], got[key], want[key]))
 		}

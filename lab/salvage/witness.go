@@ -59,7 +59,24 @@ func (d *database) at(revision int64) []record {
 }
 
 func (d *database) isVouched(l *raftLog, revision int64) bool {
-	return !slices.ContainsFunc(d.at(revision), func(r record) bool { return r.version > 0 && l.findPut(r, d.index) == 0 })
+	return !slices.ContainsFunc(d.at(revision), func(r record) bool { return r.version > 0 && !l.hasPut(r) })
+}
+
+// findUnverified finds the values that a torn or stale page can have changed without a trace, and that nothing
+// confirms. Within one page that takes an old page with the very same layout, so it only counts in a damaged file.
+func (f *Files) findUnverified(d *database) map[uint64]bool {
+	sums := map[uint64]bool{}
+	damaged := !d.isWhole() || d.source != FromDatabase
+	for _, r := range d.records {
+		if d.isProven() || !r.spansPages && !(r.endsPage && damaged) || f.log.hasPut(r) {
+			continue
+		}
+		sums[r.sum] = !slices.ContainsFunc(f.databases, func(other *database) bool {
+			i, found := slices.BinarySearchFunc(other.records, r, compareRecords)
+			return found && other.records[i].sum == r.sum && (other.file != r.file || other.isProven())
+		})
+	}
+	return sums
 }
 
 // hasLeasesOf compares the leases with those that the log has granted and revoked.

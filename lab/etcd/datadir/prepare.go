@@ -20,8 +20,8 @@ import (
 // The new snapshot ends at a revision that is higher than any that clients know, and all of its
 // revisions are compacted. So only the present keys are in it. It has no alarms, because they are
 // about members that are gone (FE57). etcdutl can raise revisions too, but only from 3.5.10 on
-// (FE15), and it keeps the history.
-func PrepareSnapshot(file, to string, revision int64) (size int64, err error) {
+// (FE15), and it keeps the history. Users in resets get these passwords.
+func PrepareSnapshot(file, to string, revision int64, resets ...etcd.Login) (size int64, err error) {
 	out, err := os.OpenFile(to, os.O_CREATE|os.O_EXCL|os.O_RDWR, 0o600)
 	if err != nil {
 		return 0, err
@@ -32,7 +32,7 @@ func PrepareSnapshot(file, to string, revision int64) (size int64, err error) {
 		}
 	}()
 	err = inDatabase(file, func(tx *bbolt.Tx) (err error) {
-		size, err = copyPresent(tx, to, revision)
+		size, err = copyPresent(tx, to, revision, resets)
 		return err
 	})
 	if err != nil {
@@ -55,7 +55,7 @@ var alarmBucket = []byte("alarm")
 
 // copyPresent copies a database without its history and its alarms, and returns the size of the
 // new one.
-func copyPresent(from *bbolt.Tx, to string, revision int64) (size int64, err error) {
+func copyPresent(from *bbolt.Tx, to string, revision int64, resets []etcd.Login) (size int64, err error) {
 	present := etcd.Keys{}
 	last, err := readKeys(from, present, map[string]int64{}, map[string]string{})
 	if err != nil {
@@ -90,6 +90,11 @@ func copyPresent(from *bbolt.Tx, to string, revision int64) (size int64, err err
 		meta, err := tx.CreateBucketIfNotExists([]byte("meta"))
 		if err != nil {
 			return err
+		}
+		for _, l := range resets {
+			if err := resetPassword(tx, l); err != nil {
+				return err
+			}
 		}
 		return errors.Join(tx.Bucket([]byte("key")).Put(end, nil), meta.Put([]byte("scheduledCompactRev"), end))
 	})

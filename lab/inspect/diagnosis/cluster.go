@@ -334,8 +334,13 @@ func (c *cluster) explainQuorum(members []member, n int) Finding {
 	if usable := n - empty - damaged; damaged > 0 && usable < lab.Quorum(n) {
 		fixes = []string{fmt.Sprintf("# only %d of the %d members can start with their data, so the cluster must be rebuilt from what is left. Don't delete any files", usable, n)}
 		if command := asked.adviseRecover(); command != nil {
+			if usable == 0 {
+				fixes = append(fixes, "# this salvages the damaged files, as `etcdrill salvage` does with a copy of them:")
+			}
 			fixes = append(fixes, command...)
 		} else {
+			fixes = append(fixes, "# make a snapshot from the data directories of all stopped members, or take a backup:",
+				lab.Quote([]string{"etcdrill", "salvage", asked.DataDir})+" --save FILE")
 			fixes = append(fixes, asked.Fill(asked.Manager.Restore)...)
 		}
 	}

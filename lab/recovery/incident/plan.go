@@ -110,6 +110,8 @@ func (p *planner) planRemedy(ctx context.Context, remedy state.Remedy, advice []
 		}
 	case state.RecoverQuorum:
 		return p.planQuorum(ctx)
+	case state.Salvage:
+		return p.planSalvage(ctx, first)
 	case state.KeepSide:
 		return p.planSides(advice)
 	default:

@@ -25,7 +25,7 @@ import (
 // planStart starts members of a cluster that has a quorum.
 func (p *planner) planStart(ctx context.Context, advice []state.Advice) (*Plan, error) {
 	names, owners, _ := p.findStartable(ctx, advice)
-	if len(names) == 0 || len(p.adviceFor(state.RecoverQuorum))+len(p.adviceFor(state.Restore)) > 0 {
+	if len(names) == 0 || len(p.adviceFor(state.RecoverQuorum))+len(p.adviceFor(state.Salvage))+len(p.adviceFor(state.Restore)) > 0 {
 		return nil, nil
 	}
 	plan, _, err := p.preview(ctx, "unsuspend", 10, func() operation.Operation {
@@ -177,6 +177,32 @@ func (p *planner) keepSide(ctx context.Context, e *lab.Env, way state.Way, name 
 	back, cancel := e.WithTimeout(context.WithoutCancel(ctx), control.ServerLimit)
 	defer cancel()
 	return errors.Join(err, control.Stop(back, e, start), control.Start(back, e, stop))
+}
+
+// planSalvage is for members that have only damaged files. A snapshot is one more source. Unless the result is
+// exact, people may also choose the snapshot alone.
+func (p *planner) planSalvage(ctx context.Context, advice state.Advice) ([]*Plan, error) {
+	given := p.Restore
+	plan, op, err := p.preview(ctx, "restore", 30, func() operation.Operation {
+		op := restore.OfRemains()
+		op.File, op.Store, op.Identity, op.Inexact, op.Foreign = given.File, given.Store, given.Identity, true, given.File == ""
+		return op
+	})
+	var plans []*Plan
+	switch {
+	case plan != nil:
+		d := op.(*restore.Restore).Decided
+		plan.Summary = fmt.Sprintf("Salvage the members' files (revision %d, %s), and restore that on all members", d.Revision, lab.Counted(int(d.Keys), "key"))
+		if plans = append(plans, plan); d.Exact || given.File == "" {
+			return plans, p.refuseUnread()
+		}
+	case lab.VerdictOf(err) != lab.Fail:
+		return nil, err
+	default:
+		advice.What = fmt.Sprintf("the files can't be salvaged: %s", err)
+	}
+	plan, err = p.planRestore(ctx, advice)
+	return append(plans, plan), err
 }
 
 // planRestore is for a cluster in which no member can start with its data.

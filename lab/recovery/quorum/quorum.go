@@ -4,6 +4,7 @@ package quorum
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -11,18 +12,21 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
+	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
 // RecoverQuorum recovers a cluster that lost its quorum, and loses as little data as
 // possible. If a majority of the members still have their data, it starts them, and
 // nothing is lost. Otherwise it saves the data of the best member and restores that as a new
-// cluster. It decides that once: if the members don't start, it stops and says why.
+// cluster. If no member can start, it salvages their files.
+// It decides that once: if the members don't start, it stops and says why.
 //
 // Each part is an operation of its own. If etcdrill is killed between two of them, run
 // RecoverQuorum again.
 type RecoverQuorum struct {
-	Member lab.Selector `doc:"continue with only this member's data; required if members have different histories, can't be reached or can't start"`
+	Member  lab.Selector `doc:"continue with only this member's data; required if members have different histories, can't be reached or can't start"`
+	Inexact bool         `json:",omitempty" doc:"if no member can start: install what can be salvaged from their files, even if it lacks something or may"`
 
 	parts []operation.Part
 }
@@ -54,10 +58,39 @@ func (q *RecoverQuorum) Decide(ctx context.Context, e *lab.Env) error {
 		e.Note("", "no majority of the members can be started: %s", err)
 	}
 	s := &SaveSurvivor{Member: q.Member, split: split}
-	if err := s.Decide(ctx, e); err != nil {
+	err := s.Decide(ctx, e)
+	if remains := (*remainsError)(nil); errors.As(err, &remains) {
+		return q.decideSalvage(ctx, e, remains)
+	}
+	if err != nil {
 		return err
 	}
 	q.parts = []operation.Part{{Name: SurvivorPart, Operation: s}, {Name: "restore", Operation: s.restore}}
+	return nil
+}
+
+// remainsError says that members have files, but etcd can't start with any of them.
+type remainsError struct {
+	error
+	hosts []string // to restore on, if some can't be reached
+}
+
+func (e *remainsError) Unwrap() error { return e.error }
+
+func (q *RecoverQuorum) decideSalvage(ctx context.Context, e *lab.Env, remains *remainsError) error {
+	r := restore.OfRemains()
+	r.Inexact, r.Hosts = q.Inexact, remains.hosts
+	if control.NamesMember(q.Member) {
+		m, err := state.ResolveNode(ctx, e, q.Member)
+		if err != nil {
+			return err
+		}
+		r.Sources = []string{m.Name}
+	}
+	q.parts = []operation.Part{{Name: "restore", Operation: r}}
+	if err := r.Decide(ctx, e); err != nil {
+		return fmt.Errorf("%s. Salvage: %w", remains.Error(), err)
+	}
 	return nil
 }
 

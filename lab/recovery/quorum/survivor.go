@@ -87,6 +87,15 @@ func (s *SaveSurvivor) Decide(ctx context.Context, e *lab.Env) error {
 	if err := all.Compare(ctx); err != nil {
 		return err
 	}
+	if all.HasOnlyRemains() {
+		remains := &remainsError{error: all.RefuseAll()}
+		for _, p := range places {
+			if len(silent) > 0 && (p.Config || p.Old.HasData()) {
+				remains.hosts = append(remains.hosts, p.Name)
+			}
+		}
+		return remains
+	}
 	order, err := s.choose(ctx, e, all)
 	if err != nil {
 		return err
@@ -282,7 +291,7 @@ func (d SurvivorPlan) save(ctx context.Context, e *lab.Env, m *lab.Node, next []
 		err = errors.Join(err, r.Close(), datadir.RemoveSurvivor(ctx, e, other, d.path(other)))
 	}
 	if errors.Is(err, datadir.ErrDoesNotStart) {
-		err = fmt.Errorf("%w. `recover-quorum` with `member` tries another member, and `restore` with `db-copy` takes a database without its WAL", err)
+		err = fmt.Errorf("%w. `recover-quorum` with `member` tries another member, and `etcdrill salvage` makes a snapshot from a copy of the files", err)
 	}
 	return err
 }

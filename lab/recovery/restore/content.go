@@ -82,9 +82,8 @@ func makeAbsolute(paths ...*string) error {
 	return nil
 }
 
-// withSnapshot calls do with the snapshot as a file of this machine. If the snapshot is
-// on a host, that is a temporary copy.
-func (r *Restore) withSnapshot(ctx context.Context, e *lab.Env, do func(file string) error) error {
+// withFile calls do with File as a file of this machine. If it is on a host, that is a temporary copy.
+func (r *Restore) withFile(ctx context.Context, e *lab.Env, do func(file string) error) error {
 	if r.From == "" {
 		if _, err := os.Stat(r.File); errors.Is(err, fs.ErrNotExist) {
 			return r.withStoredSnapshot(ctx, e, do)
@@ -117,7 +116,7 @@ func (r *Restore) withSnapshot(ctx context.Context, e *lab.Env, do func(file str
 	return errors.Join(do(file), os.Remove(file))
 }
 
-// withStoredSnapshot is withSnapshot for a snapshot of the store.
+// withStoredSnapshot is withFile for a snapshot of the store.
 func (r *Restore) withStoredSnapshot(ctx context.Context, e *lab.Env, do func(file string) error) error {
 	if err := makeAbsolute(&r.Store, &r.Identity); err != nil {
 		return err

@@ -11,14 +11,17 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/history"
 	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
+	"github.com/etcdrill/etcdrill/lab/salvage"
 )
 
 // Restore restores one snapshot on all members, as a new cluster.
@@ -47,6 +50,15 @@ type Restore struct {
 	User         string `json:",omitempty" doc:"user with full access in the snapshot, if the snapshot has different credentials than the cluster"`
 	PasswordFile string `json:",omitempty" yaml:"password-file" doc:"local file with this user's password"`
 
+	ResetPassword bool `json:",omitempty" yaml:"reset-password" doc:"give the user (default: root) a new password, from password-file or a prompt; authentication stays on"`
+
+	Until   string `json:",omitempty" doc:"go to this revision or time, by replaying the members' WALs onto the snapshot"`
+	Inexact bool   `json:",omitempty" doc:"with until: restore even if the state at that moment can't be proved exact"`
+	// Salvage makes the snapshot from the files of members that can't start. File may be empty then.
+	Salvage bool `yaml:"-" json:",omitempty"`
+	// Sources are the nodes whose files are read. Without any, they are Hosts, or all.
+	Sources []string `yaml:"-" json:",omitempty"`
+
 	LoseSecrets bool `yaml:"lose-secrets" doc:"restore even if the API servers don't have the key for the Secrets in it"`
 
 	// Files are files of a backup to restore, by host. Source reads them. A configuration
@@ -64,6 +76,8 @@ type Restore struct {
 	refusal  error       // see Refusal
 	onEmpty  bool        // the control planes don't exist yet, and get the keys of a backup
 	lossless bool        // writes are stopped before the snapshot is saved, so none is lost
+	// account is that of a snapshot that is made from the members' files.
+	account *salvage.Account
 	// ends has the last index of each log, by node, if the snapshot was made of these logs.
 	ends map[string]uint64
 }
@@ -94,6 +108,9 @@ type Plan struct {
 	CopyFirst bool `json:",omitempty"`
 	// Down: the plan relies on the old cluster accepting no more writes, see NodeState.End.
 	Down bool `json:",omitempty"`
+	// Exact: the snapshot is salvaged, and has all that the members' files have. Doubts says why a salvaged one is not exact.
+	Exact  bool   `json:",omitempty"`
+	Doubts string `json:",omitempty"`
 }
 
 func (r *Restore) Valid() error {
@@ -105,7 +122,13 @@ func (r *Restore) Valid() error {
 	}) {
 		return lab.KeyErrorf("{token}: %q: expected letters, digits, - and _", r.Token)
 	}
-	if (r.User == "") != (r.PasswordFile == "") {
+	if _, _, err := history.ParseMoment(r.Until, time.Now()); r.Until != "" && err != nil {
+		return lab.KeyErrorf("{until}: %s", err)
+	}
+	if r.ResetPassword && r.PasswordFile == "" {
+		return lab.KeyErrorf("{reset-password} needs the new password in {password-file}")
+	}
+	if (r.User == "") != (r.PasswordFile == "") && !r.ResetPassword {
 		return lab.KeyErrorf("{user}, {password-file}: expected both or neither")
 	}
 	return backup.ValidStore(r.Store)
@@ -122,7 +145,7 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env) error {
 	var content *datadir.Database
 	err := r.withSnapshot(ctx, e, func(file string) (err error) {
 		e.ExpectFile(file)
-		if d.Content, content, err = readContent(r.File, file, r.Copy); err != nil {
+		if d.Content, content, err = readContent(r.File, file, r.Copy && !r.isSalvaged()); err != nil {
 			return err
 		}
 		return r.checkSecrets(ctx, e, file, content)
@@ -131,7 +154,12 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	r.given = d.SHA256
-	d.CopyFirst = r.From == "" || r.isMemberFile()
+	d.CopyFirst = r.From == "" || r.isMemberFile() || r.isSalvaged()
+	if r.isSalvaged() {
+		if err := r.decideSalvaged(e); err != nil {
+			return err
+		}
+	}
 	look := e.Look(ctx)
 	if d.Nodes, err = r.InspectTargets(ctx, e, findLearners(content, look), findRemoved(ctx, e, look)); err != nil {
 		return err

@@ -116,7 +116,7 @@ func (r *Restore) remarkContent(e *lab.Env, content *datadir.Database) {
 	if r.Quota > 0 && slices.ContainsFunc(r.targets(e), func(m *lab.Node) bool { return m.IsFound() && m.Etcd.Runner == nil }) {
 		r.remark(e, "members whose unit uses flags or environment variables get a configuration file in /etc/etcd for the new quota. Files such as /etc/default/etcd then have no effect")
 	}
-	if r.Copy {
+	if r.Copy && !r.isSalvaged() {
 		r.remark(e, "%s is a copied database without a checksum, so its values can't be verified. Writes that were only in the WAL are lost", r.File)
 	}
 	if len(content.Leases) > 0 {
@@ -176,11 +176,19 @@ func (r *Restore) withPrepared(ctx context.Context, e *lab.Env, do func(file str
 		if err := os.RemoveAll(to); err != nil { // a killed process has left it
 			return err
 		}
+		var resets []etcd.Login
+		if r.ResetPassword {
+			l, err := r.newLogin(e)
+			if err != nil {
+				return err
+			}
+			resets = append(resets, *l)
+		}
 		var size int64
 		var both errgroup.Group
 		both.Go(func() error { return r.verifyPlanned(file) })
 		both.Go(func() (err error) {
-			size, err = datadir.PrepareSnapshot(file, to, r.Decided.Revision+r.Decided.Bump)
+			size, err = datadir.PrepareSnapshot(file, to, r.Decided.Revision+r.Decided.Bump, resets...)
 			return err
 		})
 		err := both.Wait()

@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,9 @@ import (
 
 // checkLogin refuses a snapshot with users if the clients of this lab could not log in any more.
 func (r *Restore) checkLogin(ctx context.Context, e *lab.Env, then datadir.Users) error {
+	if r.ResetPassword {
+		return r.checkReset(e, then)
+	}
 	if !then.Enabled {
 		if etcd.AuthEnabled(ctx, e.Cluster) {
 			r.remark(e, "authentication was disabled when the snapshot was saved. After the restore, any client can read and write all keys")
@@ -30,9 +34,22 @@ func (r *Restore) checkLogin(ctx context.Context, e *lab.Env, then datadir.Users
 		return err
 	}
 	if err := then.CheckClients(e.Cluster, l); err != nil {
-		return lab.Failf("etcdrill could not log in after the restore, because the snapshot brings its own users and passwords: %s. Give the credentials with `user` and `password-file`", err)
+		return lab.Failf("etcdrill could not log in after the restore, because the snapshot brings its own users and passwords: %s. Give the credentials with `user` and `password-file`, or set a new password with `reset-password`", err)
 	}
 	r.remark(e, "users, roles and passwords are replaced with those in the snapshot")
+	return nil
+}
+
+func (r *Restore) checkReset(e *lab.Env, then datadir.Users) error {
+	r.User = cmp.Or(r.User, "root")
+	l, err := r.newLogin(e)
+	if err != nil {
+		return err
+	}
+	if err := then.CheckReset(*l); err != nil {
+		return lab.Failf("can't reset the password in %s: %s", r.File, err)
+	}
+	r.remark(e, "user %s gets the new password. Authentication stays on, and all other users and roles are those of the snapshot", r.User)
 	return nil
 }
 

@@ -19,7 +19,10 @@ import (
 
 // describeLoss names the writes that the plan gives up.
 func (r *Restore) describeLoss() string {
-	if r.lossless || r.Decided.Down || r.ends != nil || !slices.ContainsFunc(r.Decided.Nodes, func(p state.Node) bool { return p.Old.HasData() }) {
+	if r.Salvage && r.Decided.Doubts != "" {
+		return "what can't be salvaged (" + r.Decided.Doubts + ")"
+	}
+	if r.lossless || r.Decided.Exact || r.Decided.Down || r.ends != nil || !slices.ContainsFunc(r.Decided.Nodes, func(p state.Node) bool { return p.Old.HasData() }) {
 		return ""
 	}
 	return fmt.Sprintf("all writes that the snapshot (revision %d) lacks, including those until the members stop", r.Decided.Revision)

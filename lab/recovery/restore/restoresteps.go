@@ -127,7 +127,7 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 	return append(steps, operation.Step{
 		Name: control.CleanUp,
 		Do: func(ctx context.Context, e *lab.Env) error {
-			if !r.lossless {
+			if !r.lossless && !d.Exact {
 				r.reportLoss(ctx, e)
 			}
 			err := errors.Join(os.RemoveAll(r.oldLogin(e)), control.RemovePaths(ctx, e, targets, r.uploadPath, r.indexPath))

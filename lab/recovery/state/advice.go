@@ -42,6 +42,7 @@ const (
 	Repair
 	RecoverQuorum
 	KeepSide
+	Salvage // the files of members that can't start
 	Restore
 	Unknown // it is not known whether anything is wrong
 )
@@ -144,9 +145,7 @@ func findDifferent(ctx context.Context, c *lab.Cluster, look []lab.Status) strin
 // adviseWithoutQuorum says what helps a cluster that did not answer.
 func adviseWithoutQuorum(members []lab.Status, down []DownMember) []Advice {
 	if len(down) == len(members) && !slices.ContainsFunc(down, DownMember.isUsable) {
-		remains := adviseRemains(down)
-		remains.Remedy = Restore
-		return []Advice{remains}
+		return []Advice{adviseRemains(down)}
 	}
 	var first, last []Advice
 	unable := 0 // members that were seen to have no leader
@@ -177,36 +176,21 @@ func adviseWithoutQuorum(members []lab.Status, down []DownMember) []Advice {
 
 // adviseRemains says what is left if no member can start with its data.
 func adviseRemains(down []DownMember) Advice {
-	var found []string
-	var best DownMember
-	newest := int64(0) // revision
+	if !slices.ContainsFunc(down, func(d DownMember) bool { return d.files.HasData() }) {
+		return Advice{What: "no member has its data any more. Restore a backup or a snapshot", Command: listBackups, Remedy: Restore}
+	}
+	return Advice{What: describeRemains(down) + ". Data can be salvaged from these files, so don't delete any",
+		Command: "etcdrill recover-quorum", Remedy: Salvage}
+}
+
+func describeRemains(down []DownMember) string {
+	what := []string{"no member can start with its data"}
 	for _, d := range down {
-		if !d.files.HasData() {
-			continue
-		}
-		found, newest = append(found, fmt.Sprintf("%s: %s", d.name, d.Cause)), max(newest, d.files.Revision)
-		if d.files.Database && d.Cause.Kind != cause.DatabaseDamaged && d.files.Revision > best.files.Revision {
-			best = d
+		if d.files.HasData() {
+			what = append(what, fmt.Sprintf("%s: %s", d.name, d.Cause))
 		}
 	}
-	what := "no member can start with its data. " + strings.Join(found, ". ")
-	switch {
-	case len(found) == 0:
-		return Advice{What: "no member has its data any more. Restore a backup or a snapshot", Command: listBackups}
-	case best.name == "":
-		return Advice{What: what + ". Restore a backup or a snapshot. The damaged files stay on the hosts", Command: listBackups}
-	}
-	what = fmt.Sprintf("%s. The database of %s has the keys up to revision %d", what, best.name, best.files.Revision)
-	restore := lab.Quote([]string{"etcdrill", "restore", datadir.DatabasePath(best.dataDir), "--db-copy", "--from", best.name, "--force"})
-	switch {
-	case newest > best.files.Revision:
-		what += fmt.Sprintf(", but the cluster was at least at %d", newest)
-	case best.Cause.Kind == cause.DatabaseBehind:
-		what += ", but its WAL has later writes"
-	default:
-		return Advice{What: what + ". Restoring it loses later writes, which only a WAL has. The old files stay on the hosts", Command: restore}
-	}
-	return Advice{What: fmt.Sprintf("%s. Look for a newer backup first. `%s` restores that database without the later writes, and keeps the old files", what, restore), Command: listBackups}
+	return strings.Join(what, ". ")
 }
 
 // advise is Advise for what was found.

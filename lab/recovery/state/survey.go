@@ -160,10 +160,18 @@ func (s Survey) Describe() (out []string) {
 	return out
 }
 
+// HasOnlyRemains tells that there are files, and that all are known to be damaged.
+func (s Survey) HasOnlyRemains() bool {
+	return len(s.Members) > 0 && !slices.ContainsFunc(s.Members, DownMember.isUsable)
+}
+
 // RefuseAll is the refusal if no member can start with its data.
 func (s Survey) RefuseAll() error {
 	if slices.ContainsFunc(s.Members, DownMember.isUsable) {
 		return errors.New("no member's log could be read, so etcdrill can't tell whose data to keep")
+	}
+	if s.HasOnlyRemains() {
+		return lab.Failf("%s", describeRemains(s.Members))
 	}
 	advice := adviseRemains(s.Members)
 	return lab.Failf("%s. Next: %s", advice.What, advice.Command)

@@ -11,7 +11,7 @@ import (
 func Add(app *cli.App, root *cobra.Command) {
 	a := commands{app}
 	root.AddCommand(cli.InGroup(cli.LabGroup, a.snapshot(), a.backup())...)
-	root.AddCommand(cli.InGroup(cli.OperationGroup, a.recoverCluster(), a.member(), a.restorePrefix(), a.resume(), a.rollback(), a.operations())...)
+	root.AddCommand(cli.InGroup(cli.OperationGroup, a.recoverCluster(), a.salvage(), a.member(), a.restorePrefix(), a.resume(), a.rollback(), a.operations())...)
 	root.AddCommand(cli.AllowEndpoints(cli.AllowExisting(a.doctor(), false, false)), cli.AllowExisting(a.knownBugs(), true, false))
 	a.addOperations(root)
 }

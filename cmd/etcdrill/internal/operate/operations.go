@@ -77,12 +77,20 @@ func (a commands) operate(k operation.Kind) *cobra.Command {
 		cli.GroupFlag(cmd.Flags().Lookup("no-backup"), cli.ExistingFlags)
 	}
 	var empty restore.OnEmpty
+	plain, _ := op.(*restore.Restore)
 	restore, _ := op.(*restore.BackupRestore)
 	if restore != nil {
 		addEmptyFlags(cmd, &empty)
 	}
 	cli.AllowExisting(cmd, true, true)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if plain != nil && plain.ResetPassword && plain.PasswordFile == "" {
+			forget, err := a.askNewPassword(plain)
+			if err != nil {
+				return err
+			}
+			defer func() { forget(cmd.Context()) }()
+		}
 		if op != nil {
 			if err := cli.CheckArgs(cmd, op, args); err != nil {
 				return err

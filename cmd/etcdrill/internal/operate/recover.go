@@ -28,8 +28,8 @@ Give the hosts as ssh takes them ([user@]host[:port], or an alias), or with --in
 You need root or sudo there. After an interruption, run the same command again.
 
 It chooses the gentlest repair that helps: start members, fix the owner of their data, free space, renew expired
-certificates, move to new addresses, rebuild a member, recover the quorum, or restore --snapshot. Old data is
-never deleted.
+certificates, move to new addresses, rebuild a member, recover the quorum, salvage damaged files, or restore
+--snapshot. Old data is never deleted.
 
 Exit codes: 0 healthy, 1 still broken, 2 not confirmed, 3 an error, 4 could not tell.`,
 	}
@@ -39,7 +39,7 @@ Exit codes: 0 healthy, 1 still broken, 2 not confirmed, 3 an error, 4 could not 
 	f.String("confirm", "", "the `code` that the plan prints, instead of typing it")
 	lose := f.Bool("lose-writes", false, "allow a plan that gives up writes")
 	f.BoolVar(&r.NoBackup, "no-backup", false, "don't save a backup first")
-	f.StringVar(&r.Restore.File, "snapshot", "", "restore this snapshot `file` if no member can start with its data")
+	f.StringVar(&r.Restore.File, "snapshot", "", "if no member can start with its data: replay their WALs onto this snapshot `file`, or restore it")
 	f.StringVar(&r.Restore.Store, "store", "", "`store` in which --snapshot is a name, a label or latest")
 	f.StringVar(&r.Restore.Identity, "identity", "", "`file` with age secret keys, for an encrypted snapshot")
 	cli.AllowExisting(cmd, true, true)

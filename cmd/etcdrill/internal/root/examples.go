@@ -31,6 +31,9 @@ etcdrill hunt --on kubernetes --context lab --workers 9 --store s3://hunts`,
 	"rehearse": `etcdrill rehearse /var/backups/etcd.db
 etcdrill rehearse /var/backups/etcd --max-age 26h --history tests
 etcdrill rehearse s3://backups/prod --members 1 --metrics etcdrill.prom`,
+	"salvage": `etcdrill salvage /var/lib/etcd --save salvaged.db
+etcdrill salvage m1.tar.gz m2.tar.gz last-night.db --save salvaged.db
+etcdrill salvage /var/lib/etcd last-night.db --until 8111 --save before.db`,
 	"up": `etcdrill up
 etcdrill up --members 5 --spares 2
 etcdrill up --etcd 3.5.12

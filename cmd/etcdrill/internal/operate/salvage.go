@@ -1,0 +1,135 @@
+package operate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/history"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/salvage"
+)
+
+func (a commands) salvage() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "salvage PATH... --save FILE",
+		Short: "Make a snapshot from damaged files, or of an earlier moment",
+		Long: `salvage reads whatever files are left of a cluster and writes an ordinary snapshot. A PATH is the data
+directory of a stopped member, its member folder, a tar archive of these, a lone database or WAL, or an older
+snapshot. Give all that you have: they fill each other's gaps. They are only read.
+
+It says what is damaged, up to which revision the result is exact, and which keys are doubtful or missing.
+
+Exit codes: 0 exact, 4 the snapshot lacks something or may, 1 nothing is usable, 2 the files don't belong together.`,
+		Args: cobra.MinimumNArgs(1),
+	}
+	o := salvage.Options{Say: func(what string) { a.Say("%s", what) }}
+	target := cmd.Flags().String("save", "", "write the snapshot to this new `file`")
+	until := cmd.Flags().String("until", "", "stop at this `moment`: a revision, or with Kubernetes data a time (default: as late as possible)")
+	cmd.Flags().StringVar(&o.Identity, "identity", "", cli.IdentityDoc)
+	cmd.RunE = func(cmd *cobra.Command, paths []string) error {
+		if *target == "" || *target == "-" {
+			return exit.Usagef("--save is missing: where should the snapshot go?").Advise("%s", lab.Quote(append(append([]string{"etcdrill", "salvage"}, paths...), "--save", "salvaged.db")))
+		}
+		a.Interrupts.Set(cli.Temporary)
+		account, err := saveSalvaged(cmd.Context(), paths, o, *target, *until)
+		if err != nil {
+			return cli.Judged("", err)
+		}
+		if err := a.Print(account, func() { printAccount(a.Out, account, paths) }); err != nil || account.Exact {
+			return err
+		}
+		return &exit.Error{Code: exit.Unknown}
+	}
+	return cmd
+}
+
+func saveSalvaged(ctx context.Context, paths []string, o salvage.Options, target, until string) (*salvage.Account, error) {
+	if _, _, err := history.ParseMoment(until, time.Now()); until != "" && err != nil {
+		return nil, err
+	}
+	if err := salvage.CheckTarget(target); err != nil {
+		return nil, err
+	}
+	files, err := salvage.Open(ctx, paths, o)
+	if err != nil {
+		return nil, err
+	}
+	account, err := history.SaveUntil(ctx, files, target, until)
+	return account, errors.Join(err, files.Close())
+}
+
+func printAccount(out io.Writer, a *salvage.Account, paths []string) {
+	const mostLines, mostKeys = 8, 10
+	list := func(name string, lines ...string) {
+		for i, line := range lines {
+			if i == mostLines {
+				line = fmt.Sprintf("and %d more; -o json lists all", len(lines)-i)
+			}
+			if i <= mostLines {
+				cli.PrintColumns(out, name, 12, lab.Printable(line))
+			}
+			name = ""
+		}
+	}
+	keys := func(name string, all []string) {
+		if len(all) > mostKeys {
+			list(name, lab.JoinFirst(all, mostKeys)+"; -o json lists all")
+		} else if len(all) > 0 {
+			list(name, strings.Join(all, ", "))
+		}
+	}
+	cli.PrintColumns(out, "", 0, fmt.Sprintf("Saved %s: %s", lab.Printable(a.File), a.Summary()))
+	fmt.Fprintln(out)
+	list("Damaged", a.ListDamage()...)
+	list("Made from", a.Way())
+	list("Not exact", a.ListDoubts()...)
+	keys("Doubtful", a.Doubtful)
+	keys("Missing", a.Missing)
+	keys("Unverified", a.Unverified)
+	list("Note", a.Notes...)
+	fmt.Fprintln(out, "\nRestore it as a new cluster, and keep the old files until that works:")
+	for _, line := range adviseRestore(a, paths) {
+		if comment, ok := strings.CutPrefix(line, "# "); ok {
+			cli.PrintColumns(out, "", 0, comment)
+		} else {
+			fmt.Fprintln(out, "  "+lab.Printable(line))
+		}
+	}
+}
+
+// adviseRestore has the commands of whatever runs the cluster, as far as the keys and the paths tell.
+func adviseRestore(a *salvage.Account, paths []string) []string {
+	where, _ := filepath.Abs(paths[0])
+	file := a.File
+	commands := []string{"etcdrill restore FILE --inventory hosts.yaml --force"}
+	switch a.Distribution {
+	case salvage.OpenShift:
+		commands = []string{"# Copy it into the directory of a backup, in place of the snapshot_DATE.db beside static_kuberesources_DATE.tar.gz:",
+			"/usr/local/bin/cluster-restore.sh DIRECTORY"}
+	case salvage.K3s:
+		manager := found.K3s
+		if file, _ = filepath.Abs(file); strings.Contains(where, "rke2") {
+			manager = found.RKE2
+		}
+		commands = (&found.Server{}).Fill(found.FindManager(manager).Restore)
+	case salvage.Kubernetes:
+		commands = append(commands, "# Or on Talos, after wiping EPHEMERAL on the control planes:", "talosctl --nodes IP bootstrap --recover-from=FILE")
+	default:
+		commands = append(commands, "# Or by hand on each member, with its name and peer URLs:", "etcdutl snapshot restore FILE --data-dir NEW ...",
+			"# With Bitnami's Helm chart, copy it to a volume and set startFromSnapshot.")
+	}
+	for i, c := range commands {
+		commands[i] = strings.ReplaceAll(c, "FILE", lab.Quote([]string{file}))
+	}
+	return commands
+}

@@ -1,0 +1,35 @@
+package datadir
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+// CopyFiles copies the WAL and the databases of a member into a directory of this machine. Of a member that runs
+// it copies only the WAL, because its database changes meanwhile. Nothing is put on the host.
+func CopyFiles(ctx context.Context, m *lab.Node, running bool, to string) error {
+	member := path.Join(m.Etcd.DataDir, "member")
+	out, err := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", listData, "sh", member}})
+	if err != nil {
+		return fmt.Errorf("data directory of %s: %w", m.Name, err)
+	}
+	for line := range strings.Lines(string(out.Stdout)) {
+		dir, name, _ := strings.Cut(strings.TrimSpace(line), "/")
+		if dir != "wal" && (dir != "snap" || running) || !filepath.IsLocal(name) {
+			continue
+		}
+		if err := os.MkdirAll(filepath.Join(to, dir), 0o700); err != nil {
+			return err
+		}
+		if err := copyPacked(ctx, m.Host, path.Join(member, dir, name), filepath.Join(to, dir, name)); err != nil {
+			return fmt.Errorf("%s of %s: %w", name, m.Name, err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,129 @@
+package restore
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/history"
+	"github.com/etcdrill/etcdrill/lab/salvage"
+)
+
+// With Until or Salvage, the snapshot is made from the members' files and from File. It is made again whenever
+// it is needed, so no copy of the data stays on this machine, and its checksum in the plan shows if the files
+// have changed. That ends before any member is stopped.
+
+// OfRemains makes the restore of what can be salvaged from members that can't start. It is the cluster's own data,
+// so its Secrets are as readable as before.
+func OfRemains() *Restore {
+	return &Restore{Salvage: true, Force: true, Foreign: true, LoseSecrets: true}
+}
+
+func (r *Restore) isSalvaged() bool { return r.Until != "" || r.Salvage }
+
+// withSnapshot calls do with the snapshot that is restored, as a file of this machine.
+func (r *Restore) withSnapshot(ctx context.Context, e *lab.Env, do func(file string) error) error {
+	switch {
+	case !r.isSalvaged():
+		return r.withFile(ctx, e, do)
+	case r.File == "":
+		return r.withSalvaged(ctx, e, "", do)
+	}
+	return r.withFile(ctx, e, func(file string) error { return r.withSalvaged(ctx, e, file, do) })
+}
+
+func (r *Restore) withSalvaged(ctx context.Context, e *lab.Env, snapshot string, do func(file string) error) (err error) {
+	dir, err := backup.TempDir(os.TempDir())
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	shown, stop := e.ShowProgress(ctx, "", "read the members' databases and WALs")
+	err = r.salvageInto(shown, e, dir, snapshot)
+	stop()
+	if refused := (*exit.Error)(nil); errors.As(err, &refused) {
+		return lab.Failf("%s", strings.TrimSuffix(refused.Text+". Hint: "+refused.Hint, ". Hint: "))
+	} else if err != nil {
+		return err
+	}
+	if r.Until != "" { // "10m ago" is another moment each time
+		r.Until = strconv.FormatInt(r.account.Revision, 10)
+	}
+	return do(r.account.File)
+}
+
+func (r *Restore) salvageInto(ctx context.Context, e *lab.Env, dir, snapshot string) error {
+	paths := []string{filepath.Join(dir, "host")}
+	if err := r.copyFiles(ctx, e, paths[0]); err != nil {
+		return err
+	}
+	if snapshot != "" { // under the name that the user knows
+		paths = append(paths, filepath.Join(dir, "given", filepath.Base(r.File)))
+		err := makeAbsolute(&snapshot)
+		if err = errors.Join(err, os.Mkdir(filepath.Dir(paths[1]), 0o700), os.Symlink(snapshot, paths[1])); err != nil {
+			return err
+		}
+	}
+	files, err := salvage.Open(ctx, paths, salvage.Options{Copies: dir})
+	if err != nil {
+		return err
+	}
+	r.account, err = history.SaveUntil(ctx, files, filepath.Join(dir, "salvaged.db"), r.Until)
+	return errors.Join(err, files.Close())
+}
+
+func (r *Restore) copyFiles(ctx context.Context, e *lab.Env, to string) error {
+	if err := os.Mkdir(to, 0o700); err != nil {
+		return err
+	}
+	from := r.Sources
+	if len(from) == 0 {
+		from = r.Hosts
+	}
+	return lab.Each(e.Nodes, func(_ int, m *lab.Node) error {
+		if len(from) > 0 && !slices.Contains(from, m.Name) {
+			return nil
+		}
+		state, err := m.Etcd.State(ctx)
+		if err == nil {
+			err = datadir.CopyFiles(ctx, m, state.Running, filepath.Join(to, m.Name))
+		}
+		if errors.Is(err, lab.ErrNoHost) {
+			return nil
+		}
+		return err
+	})
+}
+
+// decideSalvaged puts the account into the plan.
+func (r *Restore) decideSalvaged(e *lab.Env) error {
+	a := r.account
+	for _, line := range a.ListDamage() {
+		r.remark(e, "damaged: %s", line)
+	}
+	r.remark(e, "the snapshot is made from %s", a.Way())
+	r.remark(e, "it has %s", strings.TrimSuffix(a.Summary(), "."))
+	for _, line := range slices.Concat(a.ListDoubts()[:min(len(a.Doubts), 5)], a.Notes) {
+		r.remark(e, "%s", line)
+	}
+	if r.Decided.Exact = a.Exact && r.Until == ""; a.Exact {
+		return nil
+	}
+	if r.Decided.Doubts = strings.Join(a.ListDoubts()[:min(len(a.Doubts), 3)], "; "); r.Inexact {
+		return nil
+	}
+	keys := ""
+	if all := slices.Concat(a.Doubtful, a.Missing, a.Unverified); len(all) > 0 {
+		keys = " That concerns " + lab.JoinFirst(all, 5) + "."
+	}
+	return lab.Failf("the files give %s at revision %d, which can't be proved exact: %s.%s `inexact` restores that anyway, and the old files stay on the hosts",
+		lab.Counted(a.Keys, "key"), a.Revision, r.Decided.Doubts, keys)
+}
