@@ -79,6 +79,8 @@ RELEASES = $(if $(ALL),3.5.10 3.5.35 3.6.0 3.6.16 3.7.4,3.5.35 3.6.16)
 test-museum: etcd-releases ## older etcds: their tools, their settings, what their members do, recovery with and without passwords, a downgrade and back; ALL=1: all operations and drills with older releases, and known bugs
 	fixtures/museum/test $(if $(ALL),,tools refused-txn recover-quorum downgrade)
 	ETCDRILL_MUSEUM="$(MUSEUM)" ETCDRILL_RELEASES="$(RELEASES)" $(call tests,./lab/etcd/settings,-count 1 -run OnReleases)
+	ETCDRILL_OLD_ETCDS="$(MUSEUM)/v3.5.35 $(MUSEUM)/v3.6.16 $(if $(ALL),$$(ls -d "$(MUSEUM)"/v3.4.* 2>/dev/null))" ETCDRILL_DAMAGED=$(if $(ALL),125) $(BINARY) \
+	$(call tests,./lab/salvage,-count 1 -timeout 90m -run '$(if $(ALL),TestReplayIsExact|)TestDamagedDirectories')
 	ETCDRILL_MUSEUM="$(MUSEUM)" ETCDRILL_RELEASES="$(RELEASES)" ETCDRILL_DRILLS=$(if $(ALL),all,cover) ETCDRILL_DAMAGED=$(if $(ALL),100) ETCDRILL_ETCD_MIRROR=$${ETCDRILL_ETCD_MIRROR-off} $(BINARY) \
 	$(call tests,./cmd/etcdrill,-count 1 -timeout 90m -parallel 4 -run 'Test(Operations|Causes|DamageWithoutQuorum|SplitBrain)OnReleases|TestGeneratedReleases|TestDamagedClusters$(if $(ALL),|TestKnownBugsOnReleases)' $(UPDATE))
 
@@ -172,7 +174,7 @@ test-s3: build ## snapshots in an object store, and the alerts of restore tests;
 	ETCDRILL_MUST=s3 ETCDRILL_S3=$(CURDIR)/bin/versitygw $(call tests,./lab/backup,-timeout 5m -run TestS3)
 	ETCDRILL_MUST=promtool $(call tests,./lab/rehearsal/evidence,-count 1 -timeout 5m -run TestPromtool)
 
-bench: build ## the benchmark tables; BENCH=docker,ssh chooses among local, large, rehearse, docker and ssh
+bench: build ## the benchmark tables; BENCH=docker,ssh chooses among local, large, rehearse, salvage, docker and ssh
 	$(GO) run ./cmd/bench -only "$(BENCH)"
 	$(if $(BENCH),,$(GO) test ./lab/judge -run '^$$' -bench . -benchtime 1x -timeout 60m)
 

@@ -29,8 +29,8 @@ func main() {
 		os.Exit(code)
 	}
 	n := flag.Int("n", 10, "how often each start, crash and fault is measured; what takes long is measured half as often")
-	only := flag.String("only", "", "which to measure, parted by commas: backends (local, docker, ssh), large, rehearse, or measurements such as docker/fault and large/3.6.16; all when empty")
-	keys := flag.Int("keys", 1_000_000, "how many keys the measurements of rehearse and large use; large begins with a tenth of that")
+	only := flag.String("only", "", "which to measure, parted by commas: backends (local, docker, ssh), large, rehearse, salvage, or measurements such as docker/fault and large/3.6.16; all when empty")
+	keys := flag.Int("keys", 1_000_000, "how many keys the measurements of rehearse, salvage and large use; large begins with a tenth of that")
 	binary := flag.String("binary", "bin/etcdrill", "the etcdrill to measure")
 	flag.Parse()
 	if err := run(*n, *keys, *only, *binary); err != nil {
@@ -65,6 +65,7 @@ func (b *bench) measurements() []measurement {
 		{largeGroup, "3.5.35", func(ctx context.Context) error { return b.large(ctx, "3.5.35") }},
 		{largeGroup, "3.6.16", func(ctx context.Context) error { return b.large(ctx, "3.6.16") }},
 		{"rehearse", "one-member", b.rehearse},
+		{"salvage", "replay", b.salvage},
 		{"docker", "drill", b.dockerDrill},
 		{"docker", "fault", b.dockerFault},
 		{"docker", "control-planes", b.controlPlanes},

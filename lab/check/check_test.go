@@ -52,9 +52,13 @@ func fill[V any](t *testing.T, b *bench, v V, args ...string) V {
 // one looks once.
 func (b *bench) one(t *testing.T, v lab.Check, args ...string) error {
 	t.Helper()
+	return b.look(t, fill(t, b, v, args...))
+}
+
+func (b *bench) look(t *testing.T, v lab.Check) error {
 	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
 	defer cancel()
-	return fill(t, b, v, args...).Holds(ctx, b.Env)
+	return v.Holds(ctx, b.Env)
 }
 
 // holds wants a check to hold, within some seconds.
@@ -74,9 +78,19 @@ func (b *bench) holds(t *testing.T, v lab.Check, args ...string) {
 // fails wants an explicit finding.
 func (b *bench) fails(t *testing.T, says string, v lab.Check, args ...string) {
 	t.Helper()
-	err := b.one(t, v, args...)
-	var f *lab.Failure
-	if !errors.As(err, &f) || !strings.Contains(f.Error(), says) {
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	v = fill(t, b, v, args...)
+	var err error
+	// A busy cluster may fail for another reason for a moment, such as an election.
+	late := lab.Until(ctx, "the failure", func(context.Context) error {
+		var f *lab.Failure
+		if err = b.look(t, v); err != nil && (!errors.As(err, &f) || !strings.Contains(f.Error(), says)) {
+			return err
+		}
+		return nil
+	})
+	if late != nil || err == nil {
 		t.Errorf("%T %v: want a failure that says %q, got %T: %v", v, args, says, err, err)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/fault"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 )
@@ -39,6 +40,7 @@ func faultCases() map[string][]faultCase {
 		"recover-quorum": {
 			{variant: "majority", members: 3, down: true, prepare: func(f *faultyLab) { f.kill("m1", "m2") }},
 			{variant: "survivor", members: 2, down: true, prepare: func(f *faultyLab) { f.wipe("m1") }},
+			{variant: "salvage", members: 1, down: true, once: true, prepare: destroyDatabase},
 		},
 		"readdress": {{members: 2, down: true, needs: "docker", spec: func(s *lab.Spec) { s.Leased = true }, prepare: renumber}},
 		"replace": {
@@ -97,6 +99,12 @@ func (f *faultyLab) wipe(name string) {
 	m := f.node(name)
 	_, err := m.Host.Run(f.t.Context(), lab.Cmd{Argv: []string{"rm", "-r", m.Etcd.DataDir}})
 	f.must(err)
+}
+
+func destroyDatabase(f *faultyLab) {
+	f.kill("m1")
+	m := f.node("m1")
+	f.must(m.Host.Put(f.t.Context(), datadir.DatabasePath(m.Etcd.DataDir), 0o600, strings.NewReader(strings.Repeat("garbage ", 4096))))
 }
 
 func saveSnapshot(f *faultyLab) {

@@ -169,6 +169,8 @@ func (a *Account) doubtBase(r *replay) {
 	d := r.base
 	if d.source == FromScan {
 		a.doubt(Range{1, endless}, "the records come from a scan, so deleted keys may be back and others missing")
+	} else if d.overtaken && !d.isComplete() {
+		a.doubt(Range{1, endless}, "the database is a mix of pages from different times")
 	} else {
 		for _, hole := range mergeRanges(d.holes) {
 			a.doubt(hole, "their pages are damaged")

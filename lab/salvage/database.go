@@ -4,11 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
-	"io"
 	"maps"
 	"math"
 	"slices"
@@ -18,9 +16,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/lease/leasepb"
 	"google.golang.org/protobuf/proto"
-
-	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // Range is the revisions from From to To, both included.
@@ -47,6 +42,7 @@ type database struct {
 	lastOwn    int64           // its last revision before it is patched
 	linked     bool            // it has a record in common with another file
 	disputed   bool            // and another value in one of them
+	overtaken  bool            // its file has a later transaction, so its pages may have been used again
 	rejected   bool
 	spare      []record // all that a scan of the file found, if it is damaged
 }
@@ -84,78 +80,6 @@ func (d *database) isWhole() bool { return d.isComplete() && len(d.suspects) == 
 func (d *database) addHole(r Range, format string, args ...any) {
 	d.holes = append(d.holes, r)
 	d.problems = append(d.problems, fmt.Sprintf(format, args...))
-}
-
-// readDatabases reads each database, and also its previous transaction and its unused pages if it is damaged.
-func (f *Files) readDatabases(ctx context.Context) error {
-	for _, in := range f.stores {
-		f.options.Say("reading " + in.name)
-		found, err := f.readStore(ctx, in)
-		if err != nil {
-			return err
-		}
-		f.databases = append(f.databases, found...)
-	}
-	if err := f.compareDatabases(); err != nil {
-		return err
-	}
-	if f.log.fromStart {
-		f.databases = append(f.databases, newDatabase(nil, FromStart))
-	}
-	return nil
-}
-
-func (f *Files) readStore(ctx context.Context, in *file) (out []*database, err error) {
-	metas := readMetas(in)
-	hasChecksum, valid := in.size%sectorSize == sha256.Size && len(metas) > 0, false
-	if hasChecksum {
-		_, _, invalid := datadir.VerifySnapshot(in.name, io.NewSectionReader(in, 0, in.size))
-		valid = invalid == nil
-	}
-	if len(metas) == 1 {
-		f.addDamage(in.name, "one of its two meta pages is unreadable")
-	}
-	for i, m := range metas {
-		d := newDatabase(in, []Source{FromDatabase, FromPreviousTransaction}[i])
-		if valid {
-			d.source = FromSnapshot
-		}
-		if d.read(ctx, newTree(in, m)); valid && d.isComplete() {
-			return []*database{d}, ctx.Err()
-		} else if valid { // of a database that was damaged then
-			d.source = FromDatabase
-		}
-		if d.checkAgainst(f.log); hasChecksum && !valid && d.isWhole() {
-			d.addHole(Range{1, d.revision()}, "its checksum is wrong")
-		}
-		if i == 0 && !d.isWhole() {
-			f.addDamage(in.name, "%s", lab.JoinFirst(append(d.problems, describeSuspects(d)...), 3))
-		}
-		if out = append(out, d); d.isComplete() && (d.isWhole() || i > 0) || hasChecksum {
-			break
-		}
-	}
-	if len(out) == 0 {
-		f.addDamage(in.name, "it has no valid meta page")
-	} else if out[0].isComplete() {
-		return out, ctx.Err()
-	}
-	scanned := scanFile(ctx, in, metas)
-	for _, d := range out {
-		d.spare = scanned.spare
-	}
-	hasRoot := len(out) > 0 && !out[0].incomplete["meta"]
-	if out = slices.DeleteFunc(out, func(d *database) bool { return d.incomplete["meta"] }); !hasRoot && len(scanned.spare) > 0 {
-		out = append(out, scanned)
-	}
-	return out, ctx.Err()
-}
-
-func describeSuspects(d *database) []string {
-	if len(d.suspects) == 0 {
-		return nil
-	}
-	return []string{"values look damaged at " + lab.Counted(len(d.suspects), "revision")}
 }
 
 // read reads a transaction.
@@ -308,50 +232,13 @@ func (d *database) checkHistory(pages []Range, finished int64) {
 			earlier[r.key] = r.revision
 		case r.revision > d.compacted && r.revision > 1:
 			if next := r.revision == previous.revision+1 && r.sub == 0 || r.revision == previous.revision && r.sub == previous.sub+1; !next && !known.contain(r.revision-1) && !known.contain(r.revision) {
-				d.addHole(Range{previous.revision, r.revision}, "records are missing after revision %s", count(previous.revision))
+				from := previous.revision
+				if previous.file == nil { // the pages are from another compaction than the root
+					from = 1
+				}
+				d.addHole(Range{from, r.revision}, "records are missing after revision %s", count(previous.revision))
 			}
 			previous = r
 		}
 	}
-}
-
-// scanFile finds all records in a file. The database that it returns is what remains below the newest root
-// page that the file has, used or not.
-func scanFile(ctx context.Context, in *file, metas []meta) *database {
-	m := meta{pageSize: 4096}
-	if len(metas) > 0 {
-		m = metas[0]
-	}
-	m.pages = uint64(in.size)/m.pageSize + 1
-	var whole, torn []record
-	var roots, newest, index uint64
-	newTree(in, m).scan(func(place uint64, n node) bool {
-		if n.leaf && n.whole && roots < 100 && slices.ContainsFunc(n.elements, func(e element) bool { return e.bucket && string(e.key) == "meta" }) {
-			d := newDatabase(in, FromScan)
-			m.root, roots = place, roots+1
-			if d.readBuckets(newTree(in, m)); d.index >= index {
-				newest, index = place, d.index
-			}
-		}
-		for _, e := range n.elements {
-			if r, _, ok := decodeRecord(in, e); ok && n.whole {
-				whole = append(whole, r)
-			} else if ok {
-				torn = append(torn, r)
-			}
-		}
-		return ctx.Err() == nil
-	})
-	d := newDatabase(in, FromScan)
-	m.root = newest
-	d.read(ctx, newTree(in, m))
-	d.spare, d.holes = sortRecords(append(whole, torn...)), append(d.holes, Range{d.revision() + 1, endless})
-	d.incomplete["lease"], d.incomplete["auth"] = true, true
-	return d
-}
-
-// sortRecords sorts them, and keeps the first of those at the same place.
-func sortRecords(records []record) []record {
-	slices.SortStableFunc(records, compareRecords)
-	return slices.CompactFunc(records, func(a, b record) bool { return compareRecords(a, b) == 0 })
 }

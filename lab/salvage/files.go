@@ -61,6 +61,7 @@ type Options struct {
 type file struct {
 	*os.File
 	name  string // for messages
+	info  fs.FileInfo
 	size  int64
 	named bool // by the user, and not only found in a directory
 }
@@ -226,7 +227,7 @@ func (f *Files) openFile(p, name string, named bool) (*file, error) {
 		return nil, err
 	}
 	for _, o := range f.open {
-		if other, err := o.Stat(); err == nil && os.SameFile(info, other) {
+		if os.SameFile(info, o.info) {
 			return nil, nil
 		}
 	}
@@ -234,10 +235,12 @@ func (f *Files) openFile(p, name string, named bool) (*file, error) {
 		return nil, exit.Usagef("%s has %s, and the limit is %s", lab.Printable(name), lab.Bytes(info.Size()), lab.Bytes(largestFile))
 	}
 	in, err := os.Open(p)
-	if err != nil {
+	if errors.Is(err, fs.ErrPermission) {
+		return nil, exit.Usagef("you may not read %s", lab.Printable(name)).Advise("use sudo, or a copy that belongs to you")
+	} else if err != nil {
 		return nil, err
 	}
-	f.open = append(f.open, &file{File: in, name: lab.Printable(name), size: info.Size(), named: named})
+	f.open = append(f.open, &file{File: in, name: strings.ReplaceAll(lab.Printable(name), "\n", " "), info: info, size: info.Size(), named: named})
 	return f.open[len(f.open)-1], nil
 }
 

@@ -179,11 +179,8 @@ func (t *tree) walk(id uint64, from, before []byte, depth int, v visitor) {
 	}
 }
 
-// scan calls do with each leaf in the file, in use or not, whole or not, until it returns false.
-func (t *tree) scan(do func(place uint64, n node) bool) {
-	for place := uint64(0); place*t.pageSize < uint64(t.file.size); place++ {
-		if n, _, _ := t.read(place); !do(place, n) {
-			return
-		}
-	}
+// isListOfBuckets looks at the head of a page and at its first element.
+func isListOfBuckets(head []byte) bool {
+	le := binary.LittleEndian
+	return le.Uint16(head[8:]) == leafPage && le.Uint16(head[10:]) > 0 && le.Uint32(head[pageHead:]) == 1
 }

@@ -101,7 +101,7 @@ func (r *replay) start() (err error) {
 func (r *replay) chooseEntries() ([]entry, error) {
 	l, own := r.files.log, r.state.index
 	upTo := own
-	if !r.base.isComplete() && (own == 0 || r.base.source == FromScan || r.base.revision() > r.base.lastOwn) {
+	if !r.base.isComplete() && (own == 0 || r.base.source == FromScan || r.base.overtaken || r.base.revision() > r.base.lastOwn) {
 		upTo = l.last()
 	}
 	from, found, err := l.locate(r.base, upTo)

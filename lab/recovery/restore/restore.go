@@ -56,7 +56,7 @@ type Restore struct {
 	Inexact bool   `json:",omitempty" doc:"with until: restore even if the state at that moment can't be proved exact"`
 	// Salvage makes the snapshot from the files of members that can't start. File may be empty then.
 	Salvage bool `yaml:"-" json:",omitempty"`
-	// Sources are the nodes whose files are read. Without any, they are Hosts, or all.
+	// Sources are the nodes whose files are read. Without any, all are read.
 	Sources []string `yaml:"-" json:",omitempty"`
 
 	LoseSecrets bool `yaml:"lose-secrets" doc:"restore even if the API servers don't have the key for the Secrets in it"`

@@ -84,20 +84,16 @@ func (r *Restore) copyFiles(ctx context.Context, e *lab.Env, to string) error {
 	if err := os.Mkdir(to, 0o700); err != nil {
 		return err
 	}
-	from := r.Sources
-	if len(from) == 0 {
-		from = r.Hosts
-	}
 	return lab.Each(e.Nodes, func(_ int, m *lab.Node) error {
-		if len(from) > 0 && !slices.Contains(from, m.Name) {
+		if len(r.Sources) > 0 && !slices.Contains(r.Sources, m.Name) {
 			return nil
 		}
 		state, err := m.Etcd.State(ctx)
 		if err == nil {
 			err = datadir.CopyFiles(ctx, m, state.Running, filepath.Join(to, m.Name))
 		}
-		if errors.Is(err, lab.ErrNoHost) {
-			return nil
+		if errors.Is(err, lab.ErrNoHost) || err != nil && len(r.Hosts) > 0 && !slices.Contains(r.Hosts, m.Name) {
+			return os.RemoveAll(filepath.Join(to, m.Name)) // it is left out, see InspectTargets
 		}
 		return err
 	})

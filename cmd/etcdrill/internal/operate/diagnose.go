@@ -4,15 +4,18 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"path"
 	"slices"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/drivers/local"
 	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/inspect/endpoint"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/recovery/incident"
 )
 
@@ -25,10 +28,11 @@ type hostFinder interface {
 // explainCluster prints what is wrong with a cluster. name is empty for that of --inventory.
 func (a commands) explainCluster(ctx context.Context, name string) error {
 	a.Interrupts.Set(cli.Temporary)
-	findings, hosts, target, err := a.examine(ctx, name)
+	x, err := a.examine(ctx, name)
 	if err != nil {
 		return err
 	}
+	findings, hosts, target := x.findings, x.hosts, x.target
 	for _, f := range findings {
 		if at := slices.Index(f.Fix, diagnosis.Recover); at >= 0 {
 			f.Fix[at] += " " + target
@@ -43,6 +47,9 @@ func (a commands) explainCluster(ctx context.Context, name string) error {
 		return &exit.Error{Code: exit.Fail}
 	case lab.Inconclusive:
 		return &exit.Error{Code: exit.Unknown}
+	}
+	if x.reach != "" && !a.Quiet {
+		cli.PrintColumns(a.Err, "", 0, lab.Printable(x.reach))
 	}
 	return nil
 }
@@ -62,40 +69,59 @@ func (a commands) explainEndpoints(ctx context.Context, c *endpoint.Cluster) err
 	return err
 }
 
-// examine also returns the number of hosts, and the flag with which other commands find the cluster.
-func (a commands) examine(ctx context.Context, name string) (findings []diagnosis.Finding, hosts int, target string, err error) {
+// examination is what doctor has found.
+type examination struct {
+	findings []diagnosis.Finding
+	hosts    int
+	target   string // the flag with which other commands find the cluster
+	reach    string // how far back it could go
+}
+
+func examineHosts(ctx context.Context, hosts []lab.Host, target string) examination {
+	seen, findings := diagnosis.Examine(ctx, hosts)
+	x := examination{findings: findings, hosts: len(hosts), target: target}
+	for i, h := range seen {
+		if at := slices.IndexFunc(h.Servers, func(s *found.Server) bool { return s.PID != 0 && s.Data == found.Present }); at >= 0 && x.reach == "" {
+			x.reach = datadir.DescribeReach(ctx, hosts[i], h.Servers[at].WALDir)
+		}
+	}
+	return x
+}
+
+func (a commands) examine(ctx context.Context, name string) (x examination, err error) {
 	site, err := a.Site(ctx, name)
 	if err != nil {
-		return nil, 0, "", err
+		return x, err
 	}
 	if site != nil {
 		c := site.Bare()
-		_, findings = diagnosis.Examine(ctx, c.Hosts())
-		return findings, len(c.Nodes), c.TargetFlag(), nil
+		return examineHosts(ctx, c.Hosts(), c.TargetFlag()), nil
 	}
 	if a.Inventory != "" && a.Root.PersistentFlags().Changed("inventory") && !a.Root.PersistentFlags().Changed("driver") {
 		a.Driver = ssh.Name // unless a lab of that name has another one
 	}
 	drv, err := a.OpenFor(name)
 	if err != nil {
-		return nil, 0, "", err
+		return x, err
 	}
 	if drv.Name() == local.Name {
 		c, err := a.Cluster(ctx, name)
 		if err != nil {
-			return nil, 0, "", err
+			return x, err
 		}
-		return incident.ExamineLab(ctx, a.Parts.NewEnv(c)), len(c.Nodes), c.TargetFlag(), nil
+		m := c.Nodes[0]
+		return examination{incident.ExamineLab(ctx, a.Parts.NewEnv(c)), len(c.Nodes), c.TargetFlag(), datadir.DescribeReach(ctx, m.Host, path.Join(m.Etcd.DataDir, "member", "wal"))}, nil
 	}
 	all, leave, err := findHosts(ctx, drv, name)
 	if err != nil {
-		return nil, 0, "", err
+		return x, err
 	}
-	if target = "--lab " + name; drv.Name() == ssh.Name && a.Inventory != "" {
+	target := "--lab " + name
+	if drv.Name() == ssh.Name && a.Inventory != "" {
 		target = lab.Quote([]string{"--inventory", a.Inventory})
 	}
-	_, findings = diagnosis.Examine(ctx, all)
-	return findings, len(all), target, leave()
+	x = examineHosts(ctx, all, target)
+	return x, leave()
 }
 
 // findHosts finds the hosts of a lab of this name, or else those that the driver knows. Of an adopted
