@@ -22,6 +22,9 @@ type Drill struct {
 	Expect     []Expect     `yaml:"expect" doc:"expectations about the whole run"`
 	End        End          `yaml:"end" doc:"expected cluster state at the end of the drill"`
 
+	Apps   map[string]AppSpec   `yaml:"apps" json:",omitempty" doc:"your own programs, by name, to run on this machine against the lab"`
+	Probes map[string]ProbeSpec `yaml:"probes" json:",omitempty" doc:"URLs or commands, by name, that show whether your programs work"`
+
 	File   string `yaml:"-" json:"file,omitempty"`   // where it was read from
 	Source string `yaml:"-" json:"source,omitempty"` // its text
 }
@@ -163,7 +166,9 @@ type ExpectTerm struct {
 
 // ExpectTerms is the whole language of `expect`.
 var ExpectTerms = map[string]ExpectTerm{
-	"outage":       {"longest time without an accepted write; with .NAME, only while that fault is active or has just been healed", "s", "fault"},
+	"outage":       {"longest time without an accepted write; with .NAME, only while that fault is active or has just been healed; with .PROBE or .PROBE.NAME, longest time in which that probe held nowhere", "s", "fault"},
+	"overlap":      {"with .PROBE or .PROBE.NAME: longest time in which that probe held for two targets at once", "s", "probe"},
+	"exits":        {"how often applications exited on their own; with .APP, that one. Without this term, an exit fails the drill at once", "n", "app"},
 	"read-outage":  {"longest time without an answered linearizable read; with .NAME, only while that fault is active or has just been healed", "s", "fault"},
 	"lost":         {"acknowledged writes that are missing at the end", "n", ""},
 	"undone":       {"acknowledged writes that a restore removed on purpose; 0 unless the drill says otherwise", "n", ""},

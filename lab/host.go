@@ -238,6 +238,8 @@ type ServiceState struct {
 	// Restarts names what starts the process again when it ends by itself or is
 	// killed, such as "systemd"; empty: nothing does. Stop ends it for good.
 	Restarts string
+	// Exited says that an application has ended on its own, not by a signal from etcdrill.
+	Exited bool `json:",omitempty"`
 }
 
 // Runner changes what runs an etcd that kubeadm has set up: the kubelet, as a static Pod, or systemd,

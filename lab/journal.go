@@ -35,6 +35,10 @@ const (
 	EventStatus   = "status"   // a member's status changed: Host, Status
 	EventProcess  = "process"  // the state of a process beside etcd changed: Host, Process, Text (StateReady …), Error (why), Seconds since it changed
 	EventLease    = "lease"    // a lease of Kubernetes changed: Name, Host (that holds it), Text (StateReady …), Error (why), Seconds since it changed
+	EventApp      = "app"      // the state of an application changed: Host (its name), Text (AppRunning …), Error (how it ended)
+	EventAppLog   = "app-log"  // it has printed more: Host, Output (its last lines)
+	EventAppTTL   = "app-ttl"  // it got a longer lease than before: Host, Seconds
+	EventProbe    = "probe"    // Sample: the first or the last one of a series with the same result
 	EventLoad     = "load"     // load: Rate (ops/s), every second; Text for what happened to it, such as LoadFull
 	EventNote     = "note"     // Text
 	EventProgress = "progress" // Text: how far a long task is
@@ -95,6 +99,8 @@ type Event struct {
 	Run      *RunInfo  `json:"run,omitempty"`
 	Return   *Return   `json:"return,omitempty"`
 	Question *Question `json:"question,omitempty"`
+
+	Sample *ProbeSample `json:"sample,omitempty"`
 }
 
 // Return says that the store went back to what it was at Revision, and

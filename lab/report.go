@@ -79,6 +79,8 @@ type Report struct {
 	Repeat        []string           `json:"repeat,omitempty"` // the command that runs the same drill with the same seed
 	Picture       *Picture           `json:"picture,omitempty"`
 	RestoreTest   *RestoreTest       `json:"restore_test,omitempty"` // only in the output of `etcdrill rehearse`
+	Apps          []AppReport        `json:"apps,omitempty"`
+	Probes        []ProbeReport      `json:"probes,omitempty"`
 }
 
 // StepReport is one step as it went.

@@ -138,6 +138,8 @@ type Env struct {
 	// Held keeps what a step opened for later ones, such as a watch, by name. The
 	// engine closes it at the end of the run. nil on a kept lab.
 	Held *Held
+	// Apps are the user's applications and probes. nil unless the run may run commands.
+	Apps Apps
 	// For is the step's `for:` and Within its `within:`, 0 = not given.
 	For, Within time.Duration
 }

@@ -82,6 +82,7 @@ type page struct {
 	Sentence string
 	Failed   failures
 	Faults   []faultRow
+	Probes   []probeRow
 	Writes   string // what became of them
 	Met      int    // expectations
 	Drill    *lab.Drill
@@ -147,7 +148,9 @@ func newPage(s *saved, show room) (*page, error) {
 		p.Called = command(s.Info.Command)
 	}
 	p.Failed = newFailures(s)
-	p.Faults = p.faultRows()
+	if p.Probes = probeRows(r); r.Ops > 0 || p.Probes == nil {
+		p.Faults = p.faultRows()
+	}
 	if r.Ops > 0 {
 		p.Writes = writesText(r)
 	}
@@ -345,11 +348,13 @@ func stateLook(state string) look {
 	switch state {
 	case "leader", held:
 		return look{"★", "leader"}
-	case "follower", lab.StateReady:
+	case probeOverlap:
+		return look{"✗", "overlap"}
+	case "follower", lab.StateReady, lab.AppRunning, probeHolds:
 		return look{"○", "follower"}
 	case "learner":
 		return look{"◌", "learner"}
-	case "no leader", lab.StateNotReady, noHolder, notRenewed:
+	case "no leader", lab.StateNotReady, noHolder, notRenewed, probeFails:
 		return look{"◇", "none"}
 	case "no member":
 		return look{"", "absent"}

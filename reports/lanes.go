@@ -39,6 +39,7 @@ type lane struct {
 	Name    string // of the node
 	Program string
 	ID      string // of the member
+	Label   string // stands before the name of an application, or of a probe's target
 	Periods []period
 }
 
@@ -123,7 +124,7 @@ func (l lane) Word() string {
 	if i := findLaneWord(l.Program); i >= 0 {
 		return laneWords[i][1]
 	}
-	return ""
+	return l.Label
 }
 
 // String names the lane for people: that of a member by its node alone.

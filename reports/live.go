@@ -236,7 +236,7 @@ func (l *Live) Draw() ([]Piece, error) {
 	for _, d := range []struct {
 		name string
 		data any
-	}{{"head", p}, {"injected", p.Time}, {"pins", p.Time}, {"faults", p.Time}, {"members", p.Time}, {"beside", p.Time}, {"outages", p.Time}, {"rates", p.Time}, {"steps", p}, {"story", p}, {"question", l.asked()}, {"task", x}, {"goal", x}, {"typing", x}} {
+	}{{"head", p}, {"injected", p.Time}, {"pins", p.Time}, {"faults", p.Time}, {"members", p.Time}, {"beside", p.Time}, {"outages", p.Time}, {"rates", p.Time}, {"apps", p}, {"steps", p}, {"story", p}, {"question", l.asked()}, {"task", x}, {"goal", x}, {"typing", x}} {
 		var b strings.Builder
 		if err := l.template.ExecuteTemplate(&b, d.name, d.data); err != nil {
 			return nil, err

@@ -167,6 +167,8 @@ func (s *Story) tell(e lab.Event) {
 	case lab.EventProcess:
 		state := map[string]string{lab.StateReady: "is ready", lab.StateNotReady: "is not ready", lab.StateSilent: "doesn't answer"}[e.Text]
 		s.detail(e.T, "%s of %s %s%s", e.Process, e.Host, state, describeReason(e.Error))
+	case lab.EventApp:
+		s.detail(e.T, "%s: %s%s", e.Host, e.Text, describeReason(e.Error))
 	case lab.EventLease:
 		s.lease(e)
 	case lab.EventLoad:

@@ -78,6 +78,7 @@ func Text(w io.Writer, r *lab.Report, dir string, o Options) error {
 	}
 	writeFailures(&b, r, o)
 	writeFaults(&b, r)
+	writeApps(&b, r, o)
 	if r.Ops > 0 {
 		fmt.Fprintf(&b, "\n  %s\n", writesText(r))
 	}
@@ -210,7 +211,7 @@ func writeMore(b *strings.Builder, n int) {
 // while it was active or just healed, and the limit that the drill sets. If the clients
 // use Kubernetes, etcd has a row of its own.
 func writeFaults(b *strings.Builder, r *lab.Report) {
-	if len(r.Faults) == 0 {
+	if len(r.Faults) == 0 || r.Ops == 0 && len(r.Probes) > 0 {
 		return
 	}
 	if r.Ops == 0 {

@@ -101,7 +101,7 @@ type tableRow struct {
 }
 
 func newTimeline(s *saved, show room, cut *[]string) timeline {
-	t := timeline{End: s.End, Running: s.Running(), Lanes: s.lanes(), Beside: s.kubeLanes()}
+	t := timeline{End: s.End, Running: s.Running(), Lanes: s.lanes(), Beside: append(s.kubeLanes(), s.appLanes()...)}
 	t.From, t.To = s.window()
 	t.From, t.To = roundMillis(t.From), roundMillis(t.To)
 	t.Ticks = ticks(t.From, t.To)

@@ -20,6 +20,9 @@ func CheckAdopted(d *lab.Drill) error {
 		}
 	}
 	add(1, a.Valid())
+	if len(d.Apps) > 0 {
+		add(1, fmt.Errorf("apps: not allowed on the adopted cluster %q: what an application writes can't be undone. Use a lab", a.Name))
+	}
 	if d.Load != nil && a.ReadOnly() {
 		add(1, fmt.Errorf("load: writes keys, but %s is adopted read-only. To allow it: --confirm %s", a.Name, a.Name))
 	}

@@ -220,7 +220,12 @@ func (p *parse) set(v reflect.Value, n ast.Node, key string) {
 			if m.MapIndex(reflect.ValueOf(KeyOf(kv))).IsValid() {
 				p.Bad(kv.Key, "%q is given twice", KeyOf(kv))
 			}
-			if text, ok := p.text(kv.Value); ok {
+			if v.Type().Elem().Kind() == reflect.Struct {
+				entry := reflect.New(v.Type().Elem())
+				Defaults(entry.Interface())
+				p.fill(entry.Interface(), kv.Value, nil)
+				m.SetMapIndex(reflect.ValueOf(KeyOf(kv)), entry.Elem())
+			} else if text, ok := p.text(kv.Value); ok {
 				m.SetMapIndex(reflect.ValueOf(KeyOf(kv)), reflect.ValueOf(text))
 			}
 		}
@@ -275,6 +280,7 @@ func (p *parse) finish(d *lab.Drill, root ast.Node) {
 			p.Bad(node("cluster"), "etcd-of: there is no host %q: the lab has %s", name, strings.Join(names, ", "))
 		}
 	}
+	p.checkApps(d, node, names)
 	for s := range d.Each {
 		if p.more {
 			break
@@ -283,7 +289,11 @@ func (p *parse) finish(d *lab.Drill, root ast.Node) {
 			continue
 		}
 		for _, t := range FindSelectors(s.Args) {
-			p.checkSelector(t, names)
+			if step, ok := s.Args.(lab.AppStep); ok && step.AppSelector() == t && !isAboutApps(d, s, t) {
+				p.checkSelector(t, slices.Concat(names, slices.Sorted(maps.Keys(d.Apps))))
+			} else if !isAboutApps(d, s, t) {
+				p.checkSelector(t, names)
+			}
 		}
 		if s.When != nil {
 			p.checkSelector(&s.When.Member, names)
@@ -329,6 +339,9 @@ func (p *parse) finish(d *lab.Drill, root ast.Node) {
 
 // checkTerm refuses what a run of the drill would not measure.
 func (p *parse) checkTerm(n ast.Node, e lab.Expect, d *lab.Drill) {
+	if p.checkAppTerm(n, e, d) {
+		return
+	}
 	if _, ok := p.names[e.Arg]; lab.ExpectTerms[e.Term].Arg == "fault" && e.Arg != "" && !ok && !p.unnamed {
 		p.Bad(n, "%s: no step injects a fault named %q%s", e.Text, e.Arg, SuggestWord(e.Arg, slices.Sorted(maps.Keys(p.names))))
 	}

@@ -33,6 +33,12 @@ func Plan(w io.Writer, d *lab.Drill, driver string, lacks []string) {
 		}
 		p.line("load     %d clients, %s, on %d keys; outage resolution %s", d.Load.Clients, rate, d.Load.Keys, d.Load.Probe+d.Load.Backoff)
 	}
+	for i, l := range d.ListCommands() {
+		if i == 0 {
+			p.line("commands on this machine, which need --allow-commands:")
+		}
+		p.line("         %s", l)
+	}
 	for _, l := range lacks {
 		p.line("SKIPPED  %s", l)
 	}

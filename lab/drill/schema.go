@@ -57,6 +57,8 @@ func property(f Field) map[string]any {
 		p = object(reflect.New(t).Interface())
 	case f.Type == "list":
 		p["type"], p["items"] = "array", map[string]any{"$ref": "#/$defs/scalar"}
+	case f.Type == "map" && t.Elem().Kind() == reflect.Struct:
+		p["type"], p["additionalProperties"] = "object", object(reflect.New(t.Elem()).Interface())
 	case f.Type == "map":
 		p["type"], p["additionalProperties"] = "object", map[string]any{"$ref": "#/$defs/scalar"}
 	case f.Type == "selector":

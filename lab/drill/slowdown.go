@@ -36,6 +36,10 @@ func SlowDown(d *lab.Drill, n int) error {
 			*t *= times
 		}
 	}
+	for name, p := range d.Probes {
+		p.Every, p.Timeout = p.Every*times, p.Timeout*times
+		d.Probes[name] = p
+	}
 	for s := range d.Each {
 		s.Within *= times
 		s.For *= times

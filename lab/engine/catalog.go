@@ -7,6 +7,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/action"
 	"github.com/etcdrill/etcdrill/lab/check"
 	"github.com/etcdrill/etcdrill/lab/fault"
+	"github.com/etcdrill/etcdrill/lab/fault/clientfault"
 )
 
 // NewCatalog returns the table. Each function in it makes a new action, fault or check to be filled.
@@ -72,6 +73,9 @@ func NewCatalog() lab.Catalog {
 			"api-uncordon": func() lab.Action { return &action.APIUncordon{} },
 			"api-repair":   func() lab.Action { return &action.APIRepair{} },
 
+			"run":       func() lab.Action { return &action.Run{} },
+			"start-app": func() lab.Action { return &action.StartApp{} },
+
 			"watch": func() lab.Action { return &action.Watch{} },
 			"wait":  func() lab.Action { return &action.Wait{} },
 		},
@@ -100,6 +104,13 @@ func NewCatalog() lab.Catalog {
 
 			"certificate": func() lab.Fault { return &fault.Certificate{} },
 			"dns":         func() lab.Fault { return &fault.DNS{} },
+
+			"compaction":    func() lab.Fault { return &clientfault.Compaction{} },
+			"revoke-lease":  func() lab.Fault { return &clientfault.RevokeLease{} },
+			"silence":       func() lab.Fault { return &clientfault.Silence{} },
+			"no-leader":     func() lab.Fault { return &clientfault.NoLeader{} },
+			"rewind":        func() lab.Fault { return &clientfault.Rewind{} },
+			"expire-tokens": func() lab.Fault { return &clientfault.ExpireTokens{} },
 
 			"api-certificate": func() lab.Fault { return &fault.APICertificate{} },
 			"encryption-key":  func() lab.Fault { return &fault.EncryptionKey{} },
@@ -138,6 +149,8 @@ func NewCatalog() lab.Catalog {
 			"api-readable":  func() lab.Check { return &check.APIReadable{} },
 			"kubeadm-etcd":  func() lab.Check { return &check.KubeadmEtcd{} },
 			"virtual-ip":    func() lab.Check { return &check.VirtualIP{} },
+
+			"probe": func() lab.Check { return &check.Probe{} },
 
 			"handshake":   func() lab.Check { return &check.Handshake{} },
 			"certificate": func() lab.Check { return &check.Certificate{} },

@@ -25,6 +25,10 @@ func (s *Session) injectFault(ctx context.Context, step *lab.Step, index string,
 	if err := s.checkForbidden(v, step.Name); err != nil {
 		return err
 	}
+	aimed, err := s.aimFault(v.(lab.Fault))
+	if err != nil {
+		return err
+	}
 	before := s.Parts.Look(ctx, s.Cluster)
 	s.mu.Lock()
 	s.before = before
@@ -45,7 +49,7 @@ func (s *Session) injectFault(ctx context.Context, step *lab.Step, index string,
 	}
 	e := s.env(step, owner, j, r)
 	e.StatusesBefore = before
-	p := preparedFault{step: step, fault: v.(lab.Fault), first: first, env: e, cleanup: cleanup, journal: j}
+	p := preparedFault{step: step, fault: aimed, first: first, env: e, cleanup: cleanup, journal: j}
 	if step.When != nil {
 		return s.arm(ctx, p)
 	}
@@ -193,7 +197,8 @@ func (s *Session) reopenFault(c Cleanup, j *lab.Journal) (lab.Fault, *lab.Env, e
 	}
 	e := s.NewEnv(c.Owner)
 	e.Journal, e.StatusesBefore = j, c.Before
-	return fault, e, nil
+	aimed, err := s.aimFault(fault)
+	return aimed, e, err
 }
 
 // HealEnded heals the faults of one kind whose effect has ended without it, such as the crash of a

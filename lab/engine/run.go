@@ -31,6 +31,11 @@ type Options struct {
 	Ask   Ask             // asks the questions of the drill; nil: it continues at once
 	// HandOver lets people do the exercises of the drill; nil: the run performs their solutions.
 	HandOver HandOver
+	// Apps allows the drill to run programs on this machine: its applications, probes and `run` steps. Set it to
+	// apps.Start of package drivers/apps, for drills that you trust. With nil, such a drill is refused.
+	Apps lab.AppStarter
+	// Then runs after the steps, while the lab is up, and may run more of them; may be nil.
+	Then func(ctx context.Context, s *Session) error
 	// Command, Repeat and Environment are recorded: see lab.RunInfo.
 	Command     []string
 	Repeat      []string
@@ -142,6 +147,9 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 	if err := drill.CheckAdopted(r.drill); err != nil {
 		return lab.Error, err
 	}
+	if r.opts.Apps == nil && len(r.drill.ListCommands()) > 0 {
+		return lab.Error, errors.New("the drill runs commands on this machine, which this run doesn't allow. Use `etcdrill run --allow-commands`, or Options.Apps in Go")
+	}
 	if err := r.drill.Cluster.Valid(); err != nil { // the file was valid, but not with the options of this run
 		return lab.Skipped, fmt.Errorf("not possible with these options: %w", err)
 	}
@@ -192,15 +200,24 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 		return lab.Error, errors.Join(err, r.stopLoad(lasting, session))
 	}
 
+	steps, exited := context.WithCancelCause(ctx) // by an application that ends
+	defer exited(nil)
+	if err := r.startApps(ctx, session, exited); err != nil {
+		return lab.Error, errors.Join(err, session.closeApps(), r.stopLoad(lasting, session))
+	}
+
 	r.phase("steps")
 	for i := range r.drill.Steps {
 		s := &r.drill.Steps[i]
-		if err = session.RunStep(ctx, s, fmt.Sprint(i+1)); err != nil {
+		if err = session.RunStep(steps, s, fmt.Sprint(i+1)); err != nil {
 			err = fmt.Errorf("%s:%d: %s %s: %w", filepath.Base(r.drill.File), s.Line, s.Kind, s.Name, err)
 			break
 		}
 	}
 
+	if err == nil && r.opts.Then != nil {
+		err = r.opts.Then(steps, session)
+	}
 	if err == nil {
 		err = session.awaitArmed(ctx, "")
 	}
@@ -209,7 +226,10 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 	healed := within(lasting, r.drill.Cluster.Long(deadlineHealAll), session.HealAll)
 
 	r.phase("end")
-	cleanup = errors.Join(healed, r.stopLoad(lasting, session))
+	cleanup = errors.Join(healed, session.closeApps(), r.stopLoad(lasting, session))
+	if err == nil {
+		err = lab.FindCause(steps)
+	}
 	session.Held.Close()
 	if err == nil && healed == nil && r.drill.End.Skip == "" && ctx.Err() == nil {
 		end := r.drill.End

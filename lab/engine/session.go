@@ -28,6 +28,7 @@ type Session struct {
 	Seed     uint64
 	Held     *lab.Held // nil on a kept lab
 	Load     lab.Load  // nil without one
+	Apps     lab.Apps  // nil: no commands may run
 	Ask      Ask       // nil: questions have no answer
 	HandOver HandOver  // nil: exercises are solved without people
 	// OwnerSuffix is added to the names of owners, so that a fault can be injected
@@ -166,6 +167,7 @@ func (s *Session) lastStatuses() []lab.Status {
 func (s *Session) NewEnv(owner string) *lab.Env {
 	e := s.Parts.NewEnv(s.Cluster)
 	e.Owner, e.Journal, e.Rand, e.Load, e.Held, e.StatusesBefore = owner, s.Journal, s.newRand(owner), s.Load, s.Held, s.lastStatuses()
+	e.Apps = s.Apps
 	return e
 }
 
@@ -195,6 +197,11 @@ func (s *Session) resolveSelectors(ctx context.Context, args any, index string, 
 		var names []string
 		err := lab.Until(ctx, t.Text, func(ctx context.Context) error {
 			var err error
+			if s.Apps != nil {
+				if names, err = s.Apps.Select(ctx, t.Text); names != nil || err != nil {
+					return err
+				}
+			}
 			names, err = lab.ResolveSelector(t.Text, s.findStatuses(ctx, t.Text), r)
 			return err
 		})

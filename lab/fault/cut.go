@@ -60,6 +60,7 @@ type Cut struct {
 	To      lab.Selector `doc:"one-way: members that receive nothing"`
 	Mode    string       `default:"drop" oneof:"drop reject" doc:"drop (no answer, requests time out) or reject (refused immediately)"`
 	Clients bool         `doc:"isolate, halves: also cut these members off from clients"`
+	Only    lab.Selector `json:",omitzero" doc:"if member is an application: only cut its links to these nodes"`
 }
 
 func (*Cut) Doc() string { return "Partition the network between members" }

@@ -18,6 +18,7 @@ type Slow struct {
 	Delay  time.Duration `min:"5ms" doc:"delay per message"`
 	Jitter time.Duration `doc:"variation of the delay"`
 	Loss   float64       `min:"0.001" max:"0.999" doc:"share of packets to drop"`
+	Only   lab.Selector  `json:",omitzero" doc:"if member is an application: only slow down its links to these nodes"`
 }
 
 // least is the smallest delay that can be distinguished from a busy machine.

@@ -27,6 +27,9 @@ func (c *evaluation) measure(e lab.Expect) (string, lab.Verdict) {
 	if s.ended && s.verdict == lab.Skipped {
 		return "not run", lab.Skipped
 	}
+	if text, verdict, ok := c.measureApps(e); ok {
+		return text, verdict
+	}
 	number := func(n int) (string, lab.Verdict) { return fmt.Sprint(n), compare(e, float64(n)) }
 	switch e.Term {
 	case "elections":

@@ -148,6 +148,8 @@ func (c *evaluation) report() *lab.Report {
 		Latency:       c.latency,
 		Exercises:     s.exercises,
 		Members:       s.members,
+		Apps:          s.apps,
+		Probes:        s.probes,
 		Environment:   s.run.Environment,
 		Left:          s.left,
 		Kept:          s.kept,

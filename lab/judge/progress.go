@@ -123,6 +123,10 @@ func forget(events []lab.Event) []lab.Event {
 			keep = first("status " + e.Host)
 		case lab.EventProcess:
 			keep = first("process " + e.Host + " " + e.Process)
+		case lab.EventApp, lab.EventAppLog:
+			keep = first(e.Kind + " " + e.Host)
+		case lab.EventProbe:
+			keep = e.Sample != nil && first("probe "+e.Sample.Probe+" "+e.Sample.Target)
 		case lab.EventLease:
 			keep = first("lease " + e.Name)
 		case lab.EventDone:
@@ -243,6 +247,7 @@ func (p *Progress) Report(now float64) (*lab.Report, []lab.Event) {
 	if d := s.run.Drill; d != nil {
 		rep.Drill, rep.Title, rep.Why, rep.Tags = d.Name, d.Title, d.Why, d.Tags
 	}
+	rep.Apps, rep.Probes = s.apps, readProbes(s.run.Drill, events, now)
 	var ops []lab.Op
 	for i := range waits {
 		if w := &waits[i]; w.probed {

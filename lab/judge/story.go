@@ -36,6 +36,8 @@ type story struct {
 	returned    int            // returns that people made, or that brought them back
 	open        map[string]int // steps that have not ended, with their places in steps
 	waits       waits
+	apps        []lab.AppReport
+	probes      []lab.ProbeReport
 }
 
 // readStory reads a journal. It takes whatever is there: a run may end anywhere.
@@ -237,6 +239,7 @@ func readStory(events []lab.Event) *story {
 		slices.Sort(s.members[i].Terms)
 	}
 	s.elections = len(led) - 1
+	s.apps, s.probes = readApps(events), readProbes(s.run.Drill, events, 0)
 	return s
 }
 

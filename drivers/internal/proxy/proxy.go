@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -214,6 +215,21 @@ func (n *Network) ServeClients(l net.Listener, host string) error {
 		return err
 	}
 	return Serve(l, func(c net.Conn) { n.carry(c, pair{Client, host}, 0, n.dialer(Client, h.Client), nil) })
+}
+
+// ServeWay carries what one end says to another, until l is closed. dial reaches the other end.
+func (n *Network) ServeWay(l net.Listener, from, to string, dial func(context.Context) (net.Conn, error)) error {
+	return Serve(l, func(c net.Conn) { n.carry(c, pair{from, to}, 0, dial, nil) })
+}
+
+// Close resets all connections.
+func (n *Network) Close() {
+	n.mu.Lock()
+	open := slices.Collect(maps.Keys(n.conns))
+	n.mu.Unlock()
+	for _, c := range open {
+		c.close(true)
+	}
 }
 
 // Serve calls do for each connection, until l is closed.

@@ -23,6 +23,7 @@ import (
 	"go.etcd.io/etcd/pkg/v3/cobrautl"
 	"go.etcd.io/etcd/server/v3/etcdmain"
 
+	"github.com/etcdrill/etcdrill/drivers/apps"
 	"github.com/etcdrill/etcdrill/drivers/internal/dns"
 	"github.com/etcdrill/etcdrill/drivers/internal/host"
 	"github.com/etcdrill/etcdrill/drivers/kind"
@@ -70,6 +71,8 @@ func Main(args []string) (handled bool, code int) {
 	switch args[1] {
 	case local.SuperviseWord:
 		return true, local.Supervise(args[2:])
+	case apps.KeepWord:
+		return true, apps.Keep(args[2:])
 	case host.Word:
 		return true, host.Serve(args[2:])
 	case linux.AgentWord:

@@ -163,8 +163,12 @@ type Batch struct {
 	failFast bool
 	Page     *reports.Live // nil without --live
 	Live     screen
-	HandOver engine.HandOver // nil: people do exercises on the page or the terminal
-	Tell     func(lab.Event) // also gets each event; may be nil
+	HandOver engine.HandOver                              // nil: people do exercises on the page or the terminal
+	Tell     func(lab.Event)                              // also gets each event; may be nil
+	Apps     lab.AppStarter                               // nil: drills may not run commands
+	Then     func(context.Context, *engine.Session) error // see engine.Options
+	// Ended gets each report instead of the screen, one at a time; may be nil.
+	Ended func(r *lab.Report, dir string)
 
 	mu      sync.Mutex
 	reports []*lab.Report
@@ -231,7 +235,7 @@ func (b *Batch) One(ctx context.Context, j Job) {
 	// Not the run's seed: two machines may run the same one on the same hosts, and the lab has this name.
 	o := engine.Options{
 		Out: b.Out, ID: engine.NewID(j.Drill.Name, time.Now(), cli.AnySeed()), Seed: j.Seed, Keep: b.Keep,
-		Command: os.Args, Repeat: j.Repeat, Environment: cli.Environment(), Parts: &parts,
+		Command: os.Args, Repeat: j.Repeat, Environment: cli.Environment(), Parts: &parts, Apps: b.Apps, Then: b.Then,
 	}
 	if j.number > 0 {
 		o.Environment[reports.Repetition] = strconv.Itoa(j.number + 1)
@@ -290,6 +294,8 @@ func (b *Batch) One(ctx context.Context, j Job) {
 		}
 	}
 	switch {
+	case b.Ended != nil:
+		b.Ended(r, dir)
 	case b.Json:
 	case b.Many:
 		fmt.Fprintf(b.App.Err, "%-7s %s, seed %d, %.1fs: %s\n", r.Verdict, r.Drill, r.Seed, r.Duration, r.Reason)

@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/drivers/apps"
 	"github.com/etcdrill/etcdrill/drivers/local"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
@@ -35,6 +37,7 @@ func (a commands) run() *cobra.Command {
 		failFast bool
 		dry      bool
 		isLive   bool
+		allowed  bool
 		listen   string
 	)
 	cmd := &cobra.Command{
@@ -78,6 +81,10 @@ left behind, and 130 if it was interrupted.`,
 					return exit.Usagef("--%s", err)
 				}
 			}
+			starter, err := a.allowCommands(ds, allowed)
+			if err != nil {
+				return err
+			}
 			drv, err := a.OpenNew()
 			if err != nil {
 				return err
@@ -98,7 +105,7 @@ left behind, and 130 if it was interrupted.`,
 			if isLive && len(work) != 1 {
 				return exit.Usagef("--live: expected one drill and a single run")
 			}
-			b := &Batch{App: a.App, Driver: drv, Out: outDir, Keep: engine.Keep(keep), Quiet: a.Quiet || parallel > 1 || asJSON, Many: len(work) > 1, Json: asJSON, failFast: failFast}
+			b := &Batch{App: a.App, Driver: drv, Out: outDir, Keep: engine.Keep(keep), Quiet: a.Quiet || parallel > 1 || asJSON, Many: len(work) > 1, Json: asJSON, failFast: failFast, Apps: starter}
 			if isLive {
 				if b.Page, err = reports.NewLive(work[0].Drill.Title); err != nil {
 					return err
@@ -126,6 +133,7 @@ left behind, and 130 if it was interrupted.`,
 	cli.EtcdFlag(cmd, &etcd)
 	f.StringVar(&etcdDir, "etcd-dir", "", "use the etcd, etcdctl and etcdutl binaries in this directory")
 	_ = f.MarkDeprecated("etcd-dir", "use --etcd, which also accepts versions")
+	f.BoolVar(&allowed, "allow-commands", false, "let the drills run their apps, probes and commands on this machine")
 	f.BoolVar(&dry, "dry-run", false, "print what would be done, like etcdrill plan")
 	f.IntVar(&parallel, "parallel", 1, "run this many drills in parallel")
 	f.IntVar(&times, "times", 1, "run each drill this many times")
@@ -134,6 +142,20 @@ left behind, and 130 if it was interrupted.`,
 	f.BoolVar(&isLive, "live", false, "show the run live in the browser, then its report, until Ctrl-C")
 	cli.ListenFlag(cmd, &listen)
 	return cmd
+}
+
+// allowCommands returns what starts the commands of drills, once the user has agreed to them; nil if there are none.
+func (a commands) allowCommands(ds []*lab.Drill, allowed bool) (lab.AppStarter, error) {
+	question := ""
+	for _, d := range ds {
+		if lines := d.ListCommands(); len(lines) > 0 {
+			question += fmt.Sprintf("%s runs this on your machine, with your rights:\n  %s\n", lab.Printable(d.File), strings.Join(lines, "\n  "))
+		}
+	}
+	if question == "" {
+		return nil, nil
+	}
+	return apps.Start, a.Consent(question+"Run these commands?", "--allow-commands", allowed)
 }
 
 // checkKeep refuses a word that --keep doesn't know.
@@ -155,6 +177,11 @@ func RepeatCommand(cmd *cobra.Command, args []string, d *lab.Drill, seed uint64)
 		value := f.Value.String()
 		switch f.Name {
 		case "all", "tag", "times", "parallel", "fail-fast", "keep", "out", "output", "quiet", "verbose", "seed", "set", "accept-new-host-keys", "live", "listen":
+			return
+		case "allow-commands":
+			if f.Changed && value == "true" {
+				out = append(out, "--"+f.Name)
+			}
 			return
 		case "driver", "inventory", "kind-config": // the environment may say them too
 			if value == "" || value == local.Name {

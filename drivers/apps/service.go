@@ -1,0 +1,218 @@
+package apps
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/etcdrill/etcdrill/drivers/internal/process"
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+// service is the process of an application, as a lab.Service. Signals go to its process group.
+type service struct {
+	app *app
+
+	mu      sync.Mutex
+	keepers []*keeper     // of all its starts: a daemon that it has started outlives a crash, but not the run
+	gone    chan struct{} // closed when the last start has ended, and that is recorded
+	state   lab.ServiceState
+	ending  string // lab.AppStopped or lab.AppCrashed, if etcdrill ends it
+	closed  bool
+}
+
+const (
+	grace        = 10 * time.Second // to end after SIGTERM
+	restartAfter = time.Second
+)
+
+func (s *service) record(state, how string) {
+	s.app.set.Journal.Add(lab.Event{Kind: lab.EventApp, Host: s.app.name, Text: state, Error: how})
+}
+
+func (s *service) Start(context.Context) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.state.Running || s.closed {
+		return nil
+	}
+	a := s.app
+	log, err := os.OpenFile(a.logFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	l := launch{argv: a.fillAll(a.spec.Command), env: a.environ(), dir: a.set.workDir(a.fill(a.spec.Dir, a)), output: log}
+	if a.owner != nil {
+		l.user, l.remove = a.owner.Uid+":"+a.owner.Gid, a.dir
+	}
+	k, err := startKeeper(a.set.binary, l)
+	if err = errors.Join(err, log.Close()); err != nil {
+		return fmt.Errorf("can't start %s: %w", a.name, err)
+	}
+	s.keepers, s.gone, s.ending, s.state = append(s.keepers, k), make(chan struct{}), "", lab.ServiceState{Running: true, PID: k.pid}
+	s.record(lab.AppRunning, "")
+	go s.wait(k, s.gone)
+	return nil
+}
+
+// wait records how a start ends.
+func (s *service) wait(k *keeper, gone chan struct{}) {
+	defer close(gone)
+	<-k.exited
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.state = lab.ServiceState{Exit: k.ending.How, Ended: time.Now(), Exited: s.ending == ""}
+	switch {
+	case s.closed:
+	case s.ending != "":
+		s.record(s.ending, "")
+	case s.app.spec.Restart:
+		s.record(lab.AppExited, k.ending.How)
+		_ = syscall.Kill(-k.pid, syscall.SIGKILL) // what is left of it would keep its ports
+		time.AfterFunc(restartAfter, func() {
+			if err := s.Start(context.Background()); err != nil {
+				s.app.set.Exited(s.app.name, &lab.Failure{What: err.Error()})
+			}
+		})
+	default:
+		s.record(lab.AppExited, k.ending.How)
+		log, _ := s.Log(context.Background(), 64<<10)
+		s.app.set.Exited(s.app.name, &lab.Failure{What: fmt.Sprintf("%s ended on its own (%s): %.200s", s.app.name, k.ending.How, lab.Printable(findCause(log)))})
+	}
+}
+
+// findCause finds the line of a log that most likely says why a program ended. Go prints a stack after it.
+func findCause(log []byte) string {
+	if i := bytes.LastIndex(append([]byte("\n"), log...), []byte("\npanic: ")); i >= 0 {
+		log, _, _ = bytes.Cut(log[i:], []byte("\n"))
+	}
+	if line := (lab.Output{Stdout: log}).LastLine(); line != "" {
+		return line
+	}
+	return "it printed nothing"
+}
+
+// send signals the process group. ending says why the application will end, if it will.
+func (s *service) send(ending string, signals ...syscall.Signal) (pid int, gone chan struct{}, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.state.Running {
+		return 0, nil, lab.ErrNotRunning
+	}
+	if s.ending == "" {
+		s.ending = ending
+	}
+	for _, signal := range signals {
+		if err := syscall.Kill(-s.state.PID, signal); err != nil && !errors.Is(err, syscall.ESRCH) {
+			return 0, nil, fmt.Errorf("%s to %s: %w", signal, s.app.name, err)
+		}
+	}
+	return s.state.PID, s.gone, nil
+}
+
+// awaitGroup waits until all processes of the group have ended, so that its ports are free.
+func awaitGroup(ctx context.Context, pid int, gone chan struct{}) error {
+	err := lab.Until(ctx, "its processes to end", func(context.Context) error {
+		if syscall.Kill(-pid, 0) == nil {
+			return fmt.Errorf("process group %d is still there", pid)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	select {
+	case <-gone:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (s *service) Stop(ctx context.Context) error {
+	pid, gone, err := s.send(lab.AppStopped, syscall.SIGTERM, syscall.SIGCONT)
+	if errors.Is(err, lab.ErrNotRunning) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	patient, cancel := context.WithTimeout(ctx, s.app.set.Cluster.Spec.Long(grace))
+	defer cancel()
+	if awaitGroup(patient, pid, gone) == nil {
+		return nil
+	}
+	_ = syscall.Kill(-pid, syscall.SIGKILL) // awaitGroup tells
+	return awaitGroup(ctx, pid, gone)
+}
+
+func (s *service) Signal(ctx context.Context, name string) error {
+	signal, err := process.ParseSignal(name)
+	if err != nil {
+		return err
+	}
+	if signal != syscall.SIGKILL {
+		if _, _, err = s.send("", signal); err == nil {
+			s.record(map[bool]string{true: lab.AppPaused, false: lab.AppRunning}[signal == syscall.SIGSTOP], "")
+		}
+		return err
+	}
+	pid, gone, err := s.send(lab.AppCrashed, signal)
+	if err != nil {
+		return err
+	}
+	return awaitGroup(ctx, pid, gone)
+}
+
+func (s *service) State(context.Context) (lab.ServiceState, error) {
+	s.mu.Lock()
+	state := s.state
+	s.mu.Unlock()
+	if state.Running {
+		started, letter, _ := process.State(state.PID) // if it has just ended, the next call says so
+		state.Started, state.Paused = started, letter == 'T'
+	}
+	return state, nil
+}
+
+// Log begins with a whole line.
+func (s *service) Log(_ context.Context, n int) ([]byte, error) {
+	f, err := os.Open(s.app.logFile())
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	size, serr := f.Seek(0, io.SeekEnd)
+	from := max(0, size-int64(n))
+	log, err := io.ReadAll(io.NewSectionReader(f, from, size-from))
+	if _, rest, ok := bytes.Cut(log, []byte("\n")); ok && from > 0 && len(rest) > 0 {
+		log = rest
+	}
+	return s.app.set.redact(log), errors.Join(serr, err, f.Close())
+}
+
+// listProcesses lists all that descends from the application.
+func (s *service) listProcesses() ([]int, error) {
+	s.mu.Lock()
+	var roots []int
+	for _, k := range s.keepers {
+		roots = append(roots, k.cmd.Process.Pid)
+	}
+	s.mu.Unlock()
+	return listDescendants(roots...)
+}
+
+func (s *service) close() {
+	s.mu.Lock()
+	s.closed = true
+	keepers := s.keepers
+	s.mu.Unlock()
+	_ = lab.Each(keepers, func(_ int, k *keeper) error { k.close(); return nil })
+}

@@ -1,0 +1,50 @@
+package apps
+
+import (
+	"errors"
+	"fmt"
+	"os/exec"
+	"strconv"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/drivers/internal/process"
+)
+
+// hasReaper is false: on macOS, a daemon that leaves both its parent and its process group is not found again.
+const hasReaper = false
+
+func adoptOrphans() error { return nil }
+
+// listChildren lists all processes by their parents.
+func listChildren() (map[int][]int, error) {
+	table, err := process.PS("-A", "-o", "pid=,ppid=")
+	out := map[int][]int{}
+	for line := range strings.Lines(table) {
+		var pid, parent int
+		if _, err := fmt.Sscan(line, &pid, &parent); err == nil {
+			out[parent] = append(out[parent], pid)
+		}
+	}
+	return out, err
+}
+
+// listPeers lists the addresses to which some processes have TCP connections.
+func listPeers(pids []int) ([]string, error) {
+	var list, out []string
+	for _, pid := range pids {
+		list = append(list, strconv.Itoa(pid))
+	}
+	if list == nil {
+		return nil, nil
+	}
+	table, err := exec.Command("/usr/sbin/lsof", "-nP", "-a", "-p", strings.Join(list, ","), "-iTCP", "-Fn").Output()
+	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) && exit.ExitCode() == 1 && len(exit.Stderr) == 0 {
+		err = nil // one of them has no connection
+	}
+	for line := range strings.Lines(string(table)) {
+		if _, peer, ok := strings.Cut(strings.TrimSpace(line), "->"); ok {
+			out = append(out, peer)
+		}
+	}
+	return out, err
+}

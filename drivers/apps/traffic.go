@@ -1,0 +1,130 @@
+package apps
+
+import (
+	"cmp"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+// traffic is what is known of an application's connections.
+type traffic struct {
+	app     string
+	journal *lab.Journal
+
+	mu                 sync.Mutex
+	open               map[*tracked]string // with the fault that has silenced them, if any
+	opened             int
+	connected, watched string // the members of the newest connection and the newest watch
+	leases             map[int64]bool
+	ttl                int64 // of the longest lease
+}
+
+func newTraffic(app string, j *lab.Journal) *traffic {
+	return &traffic{app: app, journal: j, open: map[*tracked]string{}, leases: map[int64]bool{}}
+}
+
+// tracked is the lab's side of a connection. Once it is silent, it drops what is written and read, and its end too.
+type tracked struct {
+	net.Conn
+	traffic *traffic
+	silent  atomic.Bool
+	closed  chan struct{}
+	once    sync.Once
+}
+
+// track counts a connection. member is empty for an API server.
+func (t *traffic) track(c net.Conn, member string) net.Conn {
+	out := &tracked{Conn: c, traffic: t, closed: make(chan struct{})}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.open[out], t.connected = "", cmp.Or(member, t.connected)
+	t.opened++
+	return out
+}
+
+func (c *tracked) Read(p []byte) (int, error) {
+	for {
+		n, err := c.Conn.Read(p)
+		if !c.silent.Load() {
+			return n, err
+		}
+		if err != nil {
+			<-c.closed
+			return 0, net.ErrClosed
+		}
+	}
+}
+
+func (c *tracked) Write(p []byte) (int, error) {
+	if c.silent.Load() {
+		return len(p), nil
+	}
+	return c.Conn.Write(p)
+}
+
+func (c *tracked) Close() error {
+	c.once.Do(func() {
+		close(c.closed)
+		c.traffic.mu.Lock()
+		defer c.traffic.mu.Unlock()
+		delete(c.traffic.open, c)
+	})
+	return c.Conn.Close()
+}
+
+func (t *traffic) noteWatch(member string) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.watched = member
+}
+
+func (t *traffic) noteLease(id, ttl int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if ttl > 0 {
+		t.leases[id] = true
+	}
+	if ttl > t.ttl {
+		t.ttl = ttl
+		t.journal.Add(lab.Event{Kind: lab.EventAppTTL, Host: t.app, Seconds: float64(ttl)})
+	}
+}
+
+func (t *traffic) Usage() lab.Usage {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	u := lab.Usage{Connections: t.opened, Serving: cmp.Or(t.watched, t.connected), Leases: slices.Sorted(maps.Keys(t.leases)), Silent: map[string]int{}}
+	for _, owner := range t.open {
+		u.Silent[owner]++
+	}
+	return u
+}
+
+func (t *traffic) Silence(owner string) int {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	n := 0
+	for c := range t.open {
+		if !c.silent.Swap(true) {
+			t.open[c] = owner
+			n++
+		}
+	}
+	return n
+}
+
+func (t *traffic) Reset(owner string) {
+	t.mu.Lock()
+	open := maps.Clone(t.open)
+	t.mu.Unlock()
+	for c, by := range open {
+		if by == owner {
+			_ = c.Close()
+		}
+	}
+}

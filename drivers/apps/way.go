@@ -1,0 +1,269 @@
+package apps
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/pki"
+)
+
+// way is how one application reaches the lab.
+type way struct {
+	app       *app
+	network   *links
+	ends      []string
+	listeners []net.Listener
+	listens   map[string]string // the nodes behind its listeners, by address
+	direct    map[string]string // nodes by the addresses that would bypass it
+	urls      map[string]string // its endpoints, by the names of the members
+	server    *tls.Config       // towards the application; nil: plain
+	nameless  *tls.Certificate  // towards members, for an application that logs in
+}
+
+// links are the rules on a way.
+type links struct {
+	*proxy.Network
+	hadRules atomic.Bool
+}
+
+func (l *links) Set(ctx context.Context, owner, from, to string, r lab.Rule) error {
+	l.hadRules.Store(true)
+	return l.Network.Set(ctx, owner, from, to, r)
+}
+
+// openWay listens, writes the application's certificates and kubeconfig, and sets its placeholders.
+func openWay(a *app) (w *way, err error) {
+	c := a.set.Cluster
+	hosts := []proxy.Host{{Name: a.name}}
+	for _, name := range c.Names() {
+		hosts = append(hosts, proxy.Host{Name: name})
+	}
+	w = &way{app: a, network: &links{Network: proxy.New(hosts, 0)}, listens: map[string]string{}, direct: map[string]string{}, urls: map[string]string{}}
+	scheme := "http://"
+	if c.TLS != nil && !a.spec.Plain {
+		scheme, err = "https://", w.makeCertificates()
+	}
+	if err == nil && a.spec.Login {
+		err = w.makeNameless()
+	}
+	if err != nil {
+		return w, err
+	}
+	var serve []func()
+	var endpoints []string
+	for i, m := range c.Nodes {
+		addr, start, err := w.listen(m, func(ctx context.Context) (net.Conn, error) { return w.dialMember(ctx, m) }, m.Etcd.ClientURL, m.Etcd.LocalURL)
+		if err != nil {
+			return w, err
+		}
+		w.urls[m.MemberName()], serve = scheme+addr, append(serve, start)
+		if i < cmp.Or(c.Spec.Members, len(c.Nodes)) {
+			endpoints = append(endpoints, scheme+addr)
+		}
+	}
+	for _, start := range serve { // relays read urls
+		start()
+	}
+	all := strings.Join(endpoints, ",")
+	a.values["etcd.endpoints"], a.values["etcd.endpoint"], a.values["etcd.hosts"] = all, endpoints[0], strings.ReplaceAll(all, scheme, "")
+	return w, w.openKubernetes()
+}
+
+// listen opens a listener for a node. It serves when start is called. urls are the node's own.
+func (w *way) listen(n *lab.Node, dial func(context.Context) (net.Conn, error), urls ...string) (addr string, start func(), err error) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return "", nil, err
+	}
+	w.listeners, w.listens[l.Addr().String()] = append(w.listeners, l), n.Name
+	if !slices.Contains(w.ends, n.Name) {
+		w.ends = append(w.ends, n.Name)
+	}
+	for _, url := range urls {
+		// Another machine's loopback address means something else here.
+		if host := address.ParseURL(url).Host; w.app.set.Cluster.Driver == "local" || !strings.HasPrefix(host, "127.") {
+			w.direct[host] = n.Name
+		}
+	}
+	return l.Addr().String(), func() { go func() { _ = w.network.ServeWay(l, w.app.name, n.Name, dial) }() }, nil
+}
+
+// makeCertificates makes a CA for the way alone, so that the application holds no key that the lab trusts.
+func (w *way) makeCertificates() error {
+	ca, err := pki.NewNamed("etcdrill, for "+w.app.name, 365*24*time.Hour)
+	if err != nil {
+		return err
+	}
+	server, serr := ca.Issue("etcd", "127.0.0.1", "localhost")
+	client, cerr := ca.IssueClient(w.app.name)
+	if err := errors.Join(serr, cerr); err != nil {
+		return err
+	}
+	for _, f := range []struct {
+		placeholder, name string
+		data              []byte
+	}{{"etcd.ca", pki.TrustFile, ca.CA()}, {"etcd.cert", pki.ClientPair + ".crt", client.Cert}, {"etcd.key", pki.ClientPair + ".key", client.Key}} {
+		if w.app.values[f.placeholder], err = w.app.writeFile(f.name, f.data); err != nil {
+			return err
+		}
+	}
+	trust, terr := pki.ClientTLS(w.app.dir)
+	cert, err := tls.X509KeyPair(server.Cert, server.Key)
+	if err = errors.Join(terr, err); err == nil {
+		w.server = &tls.Config{Certificates: []tls.Certificate{cert}, ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: trust.RootCAs}
+	}
+	return err
+}
+
+// makeNameless makes a certificate without a common name. etcd would take that of the lab's own for the user root.
+func (w *way) makeNameless() error {
+	ca, err := pki.Issuer(w.app.set.Cluster, pki.OldCA)
+	if err != nil {
+		return fmt.Errorf("login: %w", err)
+	}
+	pair, err := ca.Sign(pki.Request{Groups: []string{"etcdrill"}, Client: true})
+	if err != nil {
+		return err
+	}
+	cert, err := tls.X509KeyPair(pair.Cert, pair.Key)
+	w.nameless = &cert
+	return err
+}
+
+// dialMember connects to a member, and returns the application's side of a relay to it.
+func (w *way) dialMember(ctx context.Context, m *lab.Node) (net.Conn, error) {
+	url := address.ParseURL(m.Etcd.ClientURL)
+	secure, err := etcd.ClientConfig(w.app.set.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	if secure != nil {
+		if secure.ServerName = url.Hostname(); w.nameless != nil {
+			secure.Certificates = []tls.Certificate{*w.nameless}
+		}
+	}
+	member, err := m.Host.Dial(ctx, url.Host)
+	if err != nil {
+		return nil, err
+	}
+	outer, inner := net.Pipe()
+	r := &relay{urls: w.urls, member: m.Name, traffic: w.app.traffic}
+	go r.run(inner, member, w.server, secure)
+	return w.app.track(outer, m.Name), nil
+}
+
+// openKubernetes writes a copy of the lab's kubeconfig whose servers are listeners of the way. TLS goes through as it is.
+func (w *way) openKubernetes() error {
+	c := w.app.set.Cluster
+	data, err := os.ReadFile(filepath.Join(c.Dir, kube.ConfigFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	var config map[string]any
+	if err != nil || yaml.Unmarshal(data, &config) != nil { // that error might quote a key
+		return errors.Join(errors.New("the lab's kubeconfig can't be read"), err)
+	}
+	clusters, _ := config["clusters"].([]any)
+	for _, entry := range clusters {
+		named, _ := entry.(map[string]any)
+		cluster, _ := named["cluster"].(map[string]any)
+		server, _ := cluster["server"].(string)
+		if server == "" {
+			continue
+		}
+		url, node := address.ParseURL(server), findServer(c, server)
+		addr, start, err := w.listen(cmp.Or(node, c.Nodes[0]), func(ctx context.Context) (conn net.Conn, err error) {
+			if node != nil {
+				conn, err = node.Host.Dial(ctx, url.Host)
+			} else { // a virtual IP, or a port that kind has published
+				conn, err = new(net.Dialer).DialContext(ctx, "tcp", url.Host)
+			}
+			if err != nil {
+				return nil, err
+			}
+			return w.app.track(conn, ""), nil
+		}, server)
+		if err != nil {
+			return err
+		}
+		start()
+		if cluster["server"] = "https://" + addr; cluster["tls-server-name"] == nil {
+			cluster["tls-server-name"] = url.Hostname()
+		}
+	}
+	if data, err = yaml.Marshal(config); err == nil {
+		w.app.values["kube.config"], err = w.app.writeFile(kube.ConfigFile, data)
+	}
+	return err
+}
+
+// findServer finds the node whose API server or balancer has a URL, or nil.
+func findServer(c *lab.Cluster, url string) *lab.Node {
+	for _, n := range c.AllNodes() {
+		if slices.ContainsFunc(n.Others, func(p *lab.Process) bool { return len(p.URLs) > 0 && kube.PublicURL(p) == url }) {
+			return n
+		}
+	}
+	return nil
+}
+
+func (w *way) close() {
+	for _, l := range w.listeners {
+		_ = l.Close()
+	}
+	w.network.Close()
+}
+
+// enableLogins makes a user for each application that logs in, and enables authentication. The lab's own clients
+// are root by their certificate.
+func (s *set) enableLogins(ctx context.Context) error {
+	users := slices.DeleteFunc(slices.Clone(s.names), func(name string) bool { return !s.apps[name].spec.Login })
+	if len(users) == 0 {
+		return nil
+	}
+	cli, err := etcd.Client(s.Cluster)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = cli.Close() }()
+	ctx, cancel := s.Cluster.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	_, err = cli.RoleAdd(ctx, pki.User)
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(append(users, pki.User)))) {
+		password, perr := etcd.Password(s.Cluster, name)
+		if err = cmp.Or(err, perr); err == nil {
+			_, err = cli.UserAdd(ctx, name, password)
+		}
+		if err == nil {
+			_, err = cli.UserGrantRole(ctx, name, pki.User)
+		}
+		if a := s.apps[name]; a != nil {
+			a.values["etcd.user"], a.values["etcd.password"] = name, password
+		}
+	}
+	if err == nil {
+		_, err = cli.AuthEnable(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("enabling authentication: %w", err)
+	}
+	return nil
+}

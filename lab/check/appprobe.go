@@ -1,0 +1,64 @@
+package check
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+// Probe tries a probe of the drill.
+type Probe struct {
+	Name    string `need:"yes" doc:"name of the probe"`
+	Targets string `yaml:"holds" default:"all" oneof:"all any one none" doc:"for how many of its targets it must hold: all, any, one (with for, always the same one) or none"`
+	Says    string `doc:"text that the answer must contain"`
+
+	one *string // the target for which it held at the last look
+}
+
+func (*Probe) Doc() string { return "Check that a probe of your application holds" }
+
+func (c *Probe) ValidIn(d *lab.Drill) error {
+	if _, ok := d.Probes[c.Name]; !ok && c.Name != "" {
+		return fmt.Errorf("there is no probe %q in `probes`", c.Name)
+	}
+	return nil
+}
+
+func (c *Probe) Holds(ctx context.Context, e *lab.Env) error {
+	if e.Apps == nil {
+		return errors.New("only drills have probes: see `etcdrill help applications`")
+	}
+	samples, err := e.Apps.Probe(ctx, c.Name)
+	if err != nil {
+		return err
+	}
+	var holding, seen []string
+	for _, s := range samples {
+		switch {
+		case !s.Holds:
+		case !strings.Contains(s.Answer, c.Says):
+			s.Why = fmt.Sprintf("%.80q", strings.TrimSpace(s.Answer))
+		default:
+			holding, s.Why = append(holding, s.Target), "holds"
+		}
+		seen = append(seen, strings.TrimPrefix(s.Target+": "+s.Why, ": "))
+	}
+	n, want := len(holding), "it to hold for "+c.Targets
+	if c.Says != "" {
+		want = fmt.Sprintf("%q from %s", c.Says, c.Targets)
+	}
+	ok := map[string]bool{"all": n == len(samples), "any": n > 0, "one": n == 1, "none": n == 0}[c.Targets]
+	if ok && c.Targets == "one" {
+		if c.one != nil && *c.one != holding[0] {
+			ok, want = false, "it to stay with "+*c.one
+		}
+		c.one = &holding[0]
+	}
+	if !ok {
+		return &lab.Failure{What: "probe " + c.Name, Want: want, Got: strings.Join(seen, "; ")}
+	}
+	return nil
+}

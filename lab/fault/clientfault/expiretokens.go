@@ -1,0 +1,70 @@
+package clientfault
+
+import (
+	"context"
+	"errors"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc/metadata"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+)
+
+// ExpireTokens makes etcd refuse the tokens that applications have, as their TTL or a restart of all members
+// does. It sets each password to what it was, so the next login works.
+type ExpireTokens struct {
+	Clients
+
+	witness string // a token from before, which shows the effect
+}
+
+func (*ExpireTokens) Doc() string { return "Invalidate the auth tokens of applications" }
+
+func (f *ExpireTokens) Inject(ctx context.Context, e *lab.Env) error {
+	err := f.each(e, func(a *lab.App) error {
+		if a.User == "" {
+			return &lab.UnchangedError{Reason: a.Name + " has no token: give it `login: true`"}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return withClient(e, func(cli *clientv3.Client) error {
+		return f.each(e, func(a *lab.App) error {
+			password, err := etcd.Password(e.Cluster, a.User)
+			if err != nil {
+				return err
+			}
+			login, err := cli.Authenticate(ctx, a.User, password)
+			if err != nil {
+				return err
+			}
+			f.witness = login.Token
+			_, err = cli.UserChangePassword(ctx, a.User, password)
+			return err
+		})
+	})
+}
+
+func (f *ExpireTokens) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
+	if f.witness == "" {
+		return report(lab.Healed, "no further token is invalidated")
+	}
+	err := withClient(e, func(cli *clientv3.Client) error {
+		_, err := pb.NewKVClient(cli.ActiveConnection()).Range(metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, f.witness), &pb.RangeRequest{Key: []byte(fillerKey)})
+		return rpctypes.Error(err)
+	})
+	if errors.Is(err, rpctypes.ErrInvalidAuthToken) || errors.Is(err, rpctypes.ErrAuthOldRevision) {
+		return report(lab.Active, "a token from before is refused: %s", err)
+	}
+	return lab.Effect{Evidence: "a token from before still works"}, err
+}
+
+func (f *ExpireTokens) Heal(context.Context, *lab.Env) error {
+	f.witness = ""
+	return nil
+}

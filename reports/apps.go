@@ -1,0 +1,108 @@
+package reports
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+// The states of probes.
+const (
+	probeHolds   = "holds"
+	probeFails   = "fails"
+	probeOverlap = "overlap"
+)
+
+// appLanes has a lane for each application, for each target of a probe, and for a probe's overlaps.
+func (s *saved) appLanes() []lane {
+	var out []lane
+	end := s.labEnd()
+	add := func(word, name string, w period) {
+		i := slices.IndexFunc(out, func(l lane) bool { return l.Label == word && l.Name == name })
+		if i < 0 {
+			i, out = len(out), append(out, lane{Label: word, Name: name})
+		}
+		if n := len(out[i].Periods); n > 0 {
+			if out[i].Periods[n-1].State == w.State {
+				return
+			}
+			out[i].Periods[n-1].To = w.From
+		}
+		out[i].Periods = append(out[i].Periods, w)
+	}
+	for _, e := range s.Events {
+		switch p := e.Sample; {
+		case e.Kind == lab.EventApp:
+			add("app", e.Host, period{From: e.T, To: end, State: e.Text, Detail: oneLine(e.Error)})
+		case p != nil && p.Holds:
+			add(oneLine(p.Probe), p.Target, period{From: p.Return, To: end, State: probeHolds})
+		case p != nil:
+			add(oneLine(p.Probe), p.Target, period{From: p.Call, To: end, State: probeFails, Detail: oneLine(p.Why)})
+		}
+	}
+	for _, p := range s.Report.Probes {
+		l := lane{Label: oneLine(p.Name), Name: probeOverlap}
+		for _, o := range p.Overlaps {
+			if s.Running() && o.Open {
+				o.End = end
+			}
+			l.Periods = append(l.Periods, period{From: o.Start, To: o.End, State: probeOverlap, Detail: oneLine(strings.Join(o.Targets, " and "))})
+		}
+		if l.Periods != nil {
+			out = append(out, l)
+		}
+	}
+	isProbe := func(l lane) int { return map[bool]int{true: 1}[l.Label != "app"] }
+	slices.SortStableFunc(out, func(a, b lane) int {
+		return cmp.Or(cmp.Compare(isProbe(a), isProbe(b)), cmp.Compare(a.Label, b.Label), cmp.Compare(len(a.Name), len(b.Name)), cmp.Compare(a.Name, b.Name))
+	})
+	return out
+}
+
+// probeRow is what one fault did to one probe.
+type probeRow struct{ Fault, What, Probe, Outage, Overlap string }
+
+func probeRows(r *lab.Report) []probeRow {
+	var out []probeRow
+	for _, f := range faultOutages(r) {
+		if f.Of == lab.OfEtcd {
+			continue
+		}
+		for _, p := range r.Probes {
+			row := probeRow{f.Name, f.What, oneLine(p.Name), "never held", "-"}
+			if p.Held {
+				row.Outage = lab.FormatSpan(lab.FindLongestSpan(p.Outages, r.Faults, f.Name))
+			}
+			if p.Exclusive && p.Held {
+				row.Overlap = lab.FormatSpan(lab.FindLongestSpan(p.Overlaps, r.Faults, f.Name))
+			}
+			out, f.What = append(out, row), ""
+		}
+	}
+	return out
+}
+
+// writeApps prints the outages and overlaps of probes, and the exits of applications.
+func writeApps(b *strings.Builder, r *lab.Report, o Options) {
+	table := [][]string{{"  FAULT", "WHAT", "PROBE", "OUTAGE", "OVERLAP"}}
+	for _, row := range probeRows(r) {
+		if row.What == "" {
+			row.Fault = ""
+		}
+		table = append(table, []string{"  " + row.Fault, shorten(row.What, 26), row.Probe, row.Outage, row.Overlap})
+	}
+	if len(table) > 1 {
+		b.WriteByte('\n')
+		columns(b, table, 0)
+	}
+	var exits []string
+	for _, a := range r.Apps {
+		for _, x := range a.Exits {
+			exits = append(exits, oneLine(fmt.Sprintf("%s at %s: %s", a.Name, formatDuration(x.At), x.How)))
+		}
+	}
+	writeList(b, "Exited on its own", exits, o)
+}
