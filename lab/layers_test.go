@@ -52,7 +52,7 @@ var may = map[string]struct {
 	"lab/check":  {[]string{"lab", "lab/pki", "lab/etcd", "lab/kube", "lab/backup"}, "steps never see a driver"},
 	"lab/engine": {[]string{"lab", "lab/hostfs", "lab/drill", "lab/operation", "lab/recovery", "lab/etcd", "lab/kube", "lab/load", "lab/judge", "lab/action", "lab/fault", "lab/check"}, "the engine puts together all that a drill can name"},
 
-	"lab/fault/clientfault": {[]string{"lab", "lab/etcd", "lab/fault", "lab/action"}, "faults for clients are made of other faults and of actions"},
+	"lab/fault/clientfault": {[]string{"lab", "lab/address", "lab/etcd", "lab/fault", "lab/action"}, "faults for clients are made of other faults and of actions"},
 	"lab/suite":             {[]string{"lab", "lab/drill"}, "it writes drills and reads their reports, whatever runs them"},
 	"lab/etcdtest":          {nil, "a module of its own, which adds nothing to the go.mod of its users"},
 	"drivers/apps":          {[]string{"lab", "lab/address", "lab/drill", "lab/pki", "lab/etcd", "lab/kube", "drivers/internal"}, "applications run on this machine, whatever the driver is"},

@@ -7,9 +7,11 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
@@ -54,10 +56,18 @@ func (f *ExpireTokens) Verify(ctx context.Context, e *lab.Env) (lab.Effect, erro
 	if f.witness == "" {
 		return report(lab.Healed, "no further token is invalidated")
 	}
-	err := withClient(e, func(cli *clientv3.Client) error {
-		_, err := pb.NewKVClient(cli.ActiveConnection()).Range(metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, f.witness), &pb.RangeRequest{Key: []byte(fillerKey)})
-		return rpctypes.Error(err)
-	})
+	up, err := etcd.FindAnswering(ctx, e)
+	if err != nil {
+		return lab.Effect{}, err
+	}
+	// Not a clientv3, which would try again.
+	conn, err := grpc.NewClient("passthrough:///"+address.ParseURL(up[0].Etcd.LocalURL).Host, etcd.ViaHosts(up[0]), grpc.WithTransportCredentials(etcd.Credentials(e.Cluster)))
+	if err != nil {
+		return lab.Effect{}, err
+	}
+	defer func() { _ = conn.Close() }()
+	_, err = pb.NewKVClient(conn).Range(metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, f.witness), &pb.RangeRequest{Key: []byte(fillerKey)})
+	err = rpctypes.Error(err)
 	if errors.Is(err, rpctypes.ErrInvalidAuthToken) || errors.Is(err, rpctypes.ErrAuthOldRevision) {
 		return report(lab.Active, "a token from before is refused: %s", err)
 	}

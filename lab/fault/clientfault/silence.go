@@ -19,7 +19,7 @@ func (*Silence) Doc() string { return "Silence the open connections of applicati
 
 func (f *Silence) Inject(_ context.Context, e *lab.Env) error {
 	if err := f.each(e, func(a *lab.App) error { return a.Traffic.FindBypass() }); err != nil {
-		return &lab.UnchangedError{Reason: err.Error()}
+		return err
 	}
 	err := f.each(e, func(a *lab.App) error {
 		f.silenced += a.Traffic.Silence(e.Owner)

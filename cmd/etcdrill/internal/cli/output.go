@@ -68,6 +68,17 @@ func (a *App) Say(format string, args ...any) {
 	}
 }
 
+// Recording returns the same app, which also gives each event to record.
+func (a *App) Recording(record func(lab.Event)) *App {
+	with := *a
+	with.record = func(e lab.Event) {
+		if record(e); a.record != nil {
+			a.record(e)
+		}
+	}
+	return &with
+}
+
 // Tell prints what a single step does. Commands are for --verbose.
 func (a *App) Tell(e lab.Event) {
 	if a.record != nil {

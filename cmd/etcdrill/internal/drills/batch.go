@@ -171,6 +171,7 @@ type Batch struct {
 	Ended func(r *lab.Report, dir string)
 
 	mu      sync.Mutex
+	stopped bool // no further run begins
 	reports []*lab.Report
 	Failed  error // what kept a run from having a report, or its report from being written
 }
@@ -182,7 +183,9 @@ func (b *Batch) run(ctx context.Context, work []Job, parallel int) error {
 	for range parallel {
 		wg.Go(func() {
 			for j := range jobs {
-				b.One(ctx, j)
+				if b.Ended == nil || !b.stop() { // it was handed over before the last run had ended
+					b.One(ctx, j)
+				}
 			}
 		})
 	}
@@ -225,7 +228,7 @@ func (b *Batch) Interruption(work []Job) cli.Interruption {
 func (b *Batch) stop() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.Failed != nil || b.failFast && ExitCode(b.reports) != exit.Pass && !allSkipped(b.reports)
+	return b.Failed != nil || b.stopped || b.failFast && ExitCode(b.reports) != exit.Pass && !allSkipped(b.reports)
 }
 
 // One runs one drill and renders its report.

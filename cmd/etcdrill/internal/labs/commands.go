@@ -11,7 +11,7 @@ import (
 func Commands(app *cli.App) []*cobra.Command {
 	a := commands{app}
 	return append(cli.InGroup(cli.LabGroup, a.up(), cli.AlsoByFlag(a.down()), cli.AlsoByFlag(a.status()), a.live(), a.exec(), cli.AlsoByFlag(a.shell()), a.logs(), a.env(),
-		a.do(), a.injectFault(), a.check(), a.heal()), a.gc(), a.host(), a.vm())
+		a.do(), a.injectFault(), a.check(), a.heal(), a.with()), a.gc(), a.host(), a.vm())
 }
 
 // commands makes the commands of this package.

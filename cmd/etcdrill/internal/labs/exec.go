@@ -132,6 +132,23 @@ func (a commands) clientEnv(ctx context.Context, c *lab.Cluster) ([]string, erro
 	return env, err
 }
 
+// namedClientEnv is the environment of a client with endpoints of its own.
+func (a commands) namedClientEnv(ctx context.Context, c *lab.Cluster, name string, plain bool) (env []string, err error) {
+	if !hasServer(c) {
+		return nil, exit.Usagef("--client: only a lab of `etcdrill with` has named clients").Advise("`etcdrill with -- bash` starts a shell with such a lab")
+	}
+	variables, err := askServer(ctx, a.App, c, stepRequest{Client: name, Plain: plain})
+	if err != nil {
+		return nil, cli.Judged("--client", err)
+	}
+	for _, key := range []string{"ETCDCTL_ENDPOINTS", "ETCDCTL_CACERT", "ETCDCTL_CERT", "ETCDCTL_KEY", "KUBECONFIG"} {
+		if value := variables[key]; value != "" || key != "KUBECONFIG" { // empty ones replace those of the lab
+			env = append(env, key+"="+value)
+		}
+	}
+	return env, nil
+}
+
 // shell starts the user's shell for a lab.
 func (a commands) shell() *cobra.Command {
 	return &cobra.Command{
@@ -177,7 +194,12 @@ the embedded one is appended to PATH. kubectl comes from the cache filled by
 	}
 	name := cli.LabFlag(cmd)
 	unset := cmd.Flags().Bool("unset", false, "print the commands that unset the variables")
+	client := cmd.Flags().String("client", "", "in etcdrill with: print the endpoints of a client of this `name`, which faults can hit alone")
+	plain := cmd.Flags().Bool("plain", false, "with --client: make http endpoints, even if the lab uses TLS")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if *plain && *client == "" {
+			return exit.Usagef("--plain: expected --client as well")
+		}
 		if *unset {
 			keys := []string{"ETCDCTL_ENDPOINTS", "ETCDCTL_CACERT", "ETCDCTL_CERT", "ETCDCTL_KEY", "ETCDRILL_DRIVER", "ETCDRILL_LAB", "KUBECONFIG"}
 			path, err := a.removeTools(os.Getenv("PATH"))
@@ -195,7 +217,12 @@ the embedded one is appended to PATH. kubectl comes from the cache filled by
 		if err != nil {
 			return err
 		}
-		env, err := a.clientEnv(cmd.Context(), c)
+		var env []string
+		if *client != "" {
+			env, err = a.namedClientEnv(cmd.Context(), c, *client, *plain)
+		} else {
+			env, err = a.clientEnv(cmd.Context(), c)
+		}
 		if err != nil {
 			return err
 		}

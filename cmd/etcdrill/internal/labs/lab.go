@@ -127,11 +127,7 @@ func (a commands) up() *cobra.Command {
 			return a.printStatus(cmd.Context(), c)
 		},
 	}
-	cli.FieldFlags(cmd, &spec)
-	cli.FieldFlags(cmd, &spec.Kube)
-	for _, f := range drill.Fields(&spec.Kube) {
-		cli.GroupFlag(cmd.Flags().Lookup(f.Key), cli.KubeFlags)
-	}
+	specFlags(cmd, &spec)
 	like.flags(cmd)
 	adopts.Flags(cmd)
 	return cmd

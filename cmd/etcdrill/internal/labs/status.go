@@ -169,7 +169,13 @@ func (a commands) printStatus(ctx context.Context, c *lab.Cluster) error {
 			}
 		}
 	}
-	out["advice"] = advice
+	endpoints := []string{}
+	for _, n := range c.Nodes {
+		if s, _ := lab.FindStatus(look, n.Name); !s.Absent {
+			endpoints = append(endpoints, n.Etcd.ClientURL)
+		}
+	}
+	out["advice"], out["endpoints"] = advice, endpoints
 	return a.Print(out, func() {
 		a.writeStatus(c, look, servers, balancers, open, unfinished)
 		a.writeDown(ctx, c, look, advice)

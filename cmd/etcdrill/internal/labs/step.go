@@ -128,6 +128,12 @@ func (h *healCall) run(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
+	if hasServer(c) {
+		if _, err := askServer(ctx, h.app, c, stepRequest{}); err != nil {
+			return cli.Judged("heal --all", err)
+		}
+		return h.app.PrintPass("heal --all")
+	}
 	session, done, err := h.app.OpenSession(c, 0)
 	if err != nil {
 		return err
@@ -149,11 +155,14 @@ func (a commands) completeFaults(cmd *cobra.Command, args []string, _ string) ([
 	return names, cobra.ShellCompDirectiveNoFileComp
 }
 
-// checkNames refuses a step that names a node or a fault that the lab doesn't have.
-func checkNames(c *lab.Cluster, s *lab.Step) error {
+// checkNames refuses a step that names a node or a fault that the lab doesn't have. isClient accepts other selectors.
+func checkNames(c *lab.Cluster, s *lab.Step, isClient func(selector string) bool) error {
 	if s.Kind != "heal" {
 		for _, t := range drill.FindSelectors(s.Args) {
-			if err := drill.CheckSelector(t.Text, c.Names()); err != nil {
+			if err := drill.CheckSelector(t.Text, c.Names()); err != nil && !isClient(t.Text) {
+				if t.Text == lab.SelectApps || t.Text == lab.SelectServing {
+					return errors.New("this lab has no clients of its own. In `etcdrill with`, `etcdrill env --client NAME` makes one")
+				}
 				return err
 			}
 		}
@@ -205,20 +214,27 @@ func runStep(ctx context.Context, a *cli.App, name string, s *lab.Step, seed uin
 	if why := c.Capabilities[lab.CapChange]; why != "" && slices.Contains(needs, lab.CapChange) {
 		return exit.Usagef("%s %s: not possible with this lab: %s", s.Kind, s.Name, why)
 	}
-	if err := checkNames(c, s); err != nil {
+	if err := checkNames(c, s, func(string) bool { return hasServer(c) }); err != nil { // the server knows its clients
 		return exit.Usagef("%s %s: %s", s.Kind, s.Name, err).Advise("`etcdrill status` shows the members and active faults of the lab")
 	}
 	if r, ok := s.Args.(*action.RestorePrefix); ok {
 		r.Ask = a.AskAboutPrefix
 	}
-	h, done, err := a.OpenSession(c, seed)
-	if err != nil {
+	what := s.Kind + " " + s.Name
+	injected := map[string]any{"verdict": lab.Pass, "what": what, "fault": s.As, "members": []string{}}
+	a = a.Recording(func(e lab.Event) {
+		if e.Kind == lab.EventFault {
+			if injected["injected"] = e.Wall; e.Selector != nil {
+				injected["members"] = e.Selector.Names
+			}
+		}
+	})
+	a.Interrupts.Set(interruptionOf(c, s))
+	if err := cli.Judged(what, performStep(ctx, a, c, s, seed)); err != nil {
 		return err
 	}
-	what := s.Kind + " " + s.Name
-	a.Interrupts.Set(interruptionOf(c, s))
-	if err := cli.Judged(what, errors.Join(h.RunStep(ctx, s, "hand"), done())); err != nil {
-		return err
+	if s.Kind == "break" {
+		return a.Print(injected, func() { _ = a.PrintPass(what) })
 	}
 	var keys []string
 	for _, k := range etcd.ListPlacedKeys(c, s) {
@@ -228,4 +244,17 @@ func runStep(ctx context.Context, a *cli.App, name string, s *lab.Step, seed uin
 		return a.Print(map[string]any{"verdict": lab.Pass, "what": what, "keys": keys}, func() { _, _ = fmt.Fprintf(a.Out, "pass: %s on %q\n", what, keys) })
 	}
 	return a.PrintPass(what)
+}
+
+// performStep runs a step here, or in the `etcdrill with` that has the lab.
+func performStep(ctx context.Context, a *cli.App, c *lab.Cluster, s *lab.Step, seed uint64) error {
+	if hasServer(c) {
+		_, err := askServer(ctx, a, c, stepRequest{Step: s})
+		return err
+	}
+	h, done, err := a.OpenSession(c, seed)
+	if err != nil {
+		return err
+	}
+	return errors.Join(h.RunStep(ctx, s, "hand"), done())
 }

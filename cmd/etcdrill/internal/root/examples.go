@@ -14,6 +14,12 @@ etcdrill run --tag quorum --parallel 4
 etcdrill run leader-kill --live
 etcdrill run leader-kill --etcd 3.5.12
 etcdrill run leader-kill --driver docker -o json`,
+	"test": `etcdrill test --probe http://127.0.0.1:8080/health -- ./my-service
+etcdrill test --follows color=http://127.0.0.1:8080/color -- ./my-service
+etcdrill test --instances 2 --leader 'http://127.0.0.1:${app.port}/leader' \
+  -- ./my-service --port '${app.port}'`,
+	"with": `etcdrill with -- pytest
+etcdrill with --members 5 --etcd 3.5.12 -- go test ./...`,
 	"class": `etcdrill class
 etcdrill class --listen 0.0.0.0`,
 	"class join": `etcdrill class join 192.168.1.5:8379`,

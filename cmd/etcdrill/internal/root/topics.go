@@ -24,6 +24,7 @@ func topics() []topic {
 	return []topic{
 		{"getting-started", "A first drill, and a lab to break by hand", nil},
 		{"drills", "Write a drill", nil},
+		{"applications", "Test your own software against etcd faults", []string{"apps"}},
 		{"ci", "Drills in CI and in Go tests", nil},
 		{"incidents", "When a cluster is down: from symptom to command", []string{"diagnosis", "elsewhere"}},
 		{"moving", "Replace members, move and upgrade a cluster", []string{"recovery"}},

@@ -1,0 +1,3 @@
+module github.com/etcdrill/etcdrill/lab/etcdtest
+
+go 1.22
