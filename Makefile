@@ -29,12 +29,16 @@ SUM    = $(GO) run gotest.tools/gotestsum@v1.13.0 --format pkgname --format-hide
 tests  = $(if $(RERUN),$(GO) run ./cmd/rerun '$(1)' $(SUM) -- -vet=off $(2),$(GO) test $(1) -vet=off $(2))
 # Members run from the binary that users run, not from that of the tests.
 BINARY = ETCDRILL_BINARY=$(CURDIR)/bin/etcdrill
+# A module of its own, which ./... leaves out.
+ETCDTEST = $(GO) -C lab/etcdtest
 
 test: build ## all packages, quick: no Docker, no network, no root
 	$(BINARY) $(call tests,./...,-short -timeout 10m -p 3 -parallel 4)
+	$(BINARY) $(ETCDTEST) test -short ./...
 
 test-labs: build ## the same, and each action, fault and operation on labs of this machine
 	$(BINARY) $(call tests,./...,-timeout 10m -p 3 -parallel 4)
+	$(BINARY) $(ETCDTEST) test ./...
 
 # The packages whose own code starts goroutines, and those that are quick to compile because etcd is not in them.
 # Commands are left to ALL=1: their tests start the test binary as etcd, which is too slow with the race detector.
@@ -49,6 +53,11 @@ test-race: build ## the quick tests of the packages with goroutines, with the ra
 DRILLS ?= $(if $(ALL),all,cover)
 test-drills: ## the lessons, and drills with each other action, fault and check; ALL=1: every drill, and 50 killed runs
 	ETCDRILL_DRILLS=$(DRILLS) ETCDRILL_KILLS=50 $(call tests,./cmd/etcdrill,-timeout 40m -parallel 4 -run 'TestShippedDrills$(if $(ALL),|TestKilledRunsLeaveNothing)')
+	$(if $(filter all cover,$(DRILLS)),$(MAKE) test-apps)
+
+.PHONY: test-apps
+test-apps: ## `etcdrill test` on the example service, with and without some bugs; ALL=1: all twelve, and Patroni
+	ETCDRILL_APPS=$(if $(ALL),all,cover) $(call tests,./cmd/etcdrill,-timeout 30m -parallel 3 -run 'TestSuiteOnService|TestPatroni')
 
 # How many labs side by side, and at which records a host dies: each, each second …
 SIDE   ?= 6
@@ -96,7 +105,7 @@ S3 = GOBIN=$(CURDIR)/bin $(GO) install github.com/versity/versitygw/cmd/versityg
 
 # API servers use two cores each while they start, so one lab at a time.
 test-kube: build kube-programs ## API servers beside etcd, and kubeadm in containers; ALL=1: all drills of Kubernetes on this machine, and a hunt in Pods
-	ETCDRILL_MUST=kube $(BINARY) $(call tests,./lab/kube/... ./lab/fault ./lab/action ./lab/check ./lab/rehearsal,-timeout 15m -p 1 -run Kube)
+	ETCDRILL_MUST=kube $(BINARY) $(call tests,./lab/kube/... ./lab/fault ./lab/action ./lab/check ./lab/rehearsal ./drivers/apps,-timeout 15m -p 1 -run Kube)
 	ETCDRILL_MUST=kube ETCDRILL_DRILLS=$(if $(ALL),kubernetes,lesson-12) $(BINARY) $(call tests,./cmd/etcdrill,-timeout 40m -parallel 1 -run 'TestKubernetes|TestDoctor|TestShippedDrills')
 	$(if $(ALL),$(MAKE) test-hunt)
 
@@ -209,8 +218,10 @@ lint: build ## gofmt, shellcheck, vet, staticcheck, golangci-lint, types on macO
 	shellcheck --severity error --exclude SC2148 $$(git ls-files 'fixtures/*.sh'; git grep -l '^#!' -- .ci fixtures ':!*.go' ':!*.md')
 	$(GO) vet ./...
 	$(GO) run honnef.co/go/tools/cmd/staticcheck@v0.8.2 ./...
+	$(ETCDTEST) vet ./... && $(ETCDTEST) run honnef.co/go/tools/cmd/staticcheck@v0.8.2 ./...
 	@git cat-file -e $(LINTED)^{commit} 2>/dev/null || { since=HEAD; echo "this clone lacks commit $(LINTED): golangci-lint checks uncommitted changes only"; }; \
 	$(GOLANGCI) run --disable govet,staticcheck,unused --new-from-rev $${since-$(LINTED)}
+	cd lab/etcdtest && $(GOLANGCI) run --disable govet,staticcheck,unused --new-from-rev ""
 	$(if $(ALL),GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/etcdrill)
 	$(if $(ALL),GOOS=linux GOARCH=arm64 $(GO) build -o /dev/null ./cmd/etcdrill)
 	$(if $(ALL),,$(TYPES))

@@ -16,5 +16,6 @@ jobs:
       - run: make dist
       - run: .ci/publish
         env: {GH_TOKEN: "${{ github.token }}"}
+      - run: git push origin "HEAD:refs/tags/lab/etcdtest/$GITHUB_REF_NAME" # the version of that module
       - run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes bin/dist/*
         env: {GH_TOKEN: "${{ github.token }}"}

@@ -69,8 +69,12 @@ func (p Program) Drill(c Case) string {
 	w := &writer{Program: p}
 	w.line("apiVersion: %s\nkind: %s\nname: test-%s\ntitle: %s", lab.APIVersion, lab.Kind, c.Name, quote(c.Title))
 	w.line("why: %s", quote("If this fails, the usual cause is that "+c.Cause+". "+c.Fix))
+	w.line("cluster:\n  members: 3")
 	if p.Etcd != "" {
-		w.line("cluster: {etcd: %s}", quote(p.Etcd))
+		w.line("  etcd: %s", quote(p.Etcd))
+	}
+	if c.login {
+		w.line("  flags: {bcrypt-cost: 4} # clientv3 logs in for each stream, which would keep a small machine busy")
 	}
 	w.writeApps(c.login)
 	w.line("probes:")

@@ -1,0 +1,125 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/etcdrill/etcdrill/cmd/internal/triage"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/engine"
+	"github.com/etcdrill/etcdrill/lab/suite"
+)
+
+// The example service passes each fault, and fails it if it has that fault's bug. ETCDRILL_APPS is "all", or
+// "cover" for some that don't depend on the speed of the machine.
+func TestSuiteOnService(t *testing.T) {
+	which := os.Getenv("ETCDRILL_APPS")
+	if which == "" {
+		t.Skip("make test-apps runs it")
+	}
+	service := filepath.Join(t.TempDir(), "service")
+	if out, err := exec.Command("go", "build", "-o", service, "../../fixtures/apps/service").CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	for _, c := range suite.Cases() {
+		for bug, want := range map[string]lab.Verdict{"none": lab.Pass, c.Name: lab.Fail} {
+			if which != "all" && !slices.Contains([]string{"compaction", "expired-token"}, c.Name) && (bug != "none" || c.Name != "no-leader") {
+				continue
+			}
+			t.Run(c.Name+"/bug="+bug, func(t *testing.T) {
+				t.Parallel()
+				url, within := "http://127.0.0.1:${app.port}", map[lab.Verdict]string{lab.Pass: "2m", lab.Fail: "10s"}[want]
+				out, err := here(t).command("test", "-o", "json", "--only", c.Name, "--within", within, "--instances", "2", "--login", "--probe", url+"/health",
+					"--leader", url+"/leader", "--follows", "service/color="+url+"/value", "--", service, "-port", "${app.port}", "-bug", bug).Output()
+				var results []suite.Result
+				if jerr := json.Unmarshal(out, &results); jerr != nil || len(results) != 1 {
+					t.Fatalf("%v, %v: %s", err, jerr, out)
+				}
+				if r := results[0]; r.Verdict != want || (err == nil) != (want == lab.Pass) || (r.Cause == c.Cause) != (want == lab.Fail) {
+					t.Errorf("%v: %s, want %s: %s", err, r.Verdict, want, r.Reason)
+				}
+			})
+		}
+	}
+}
+
+const patroniDrill = "../../fixtures/apps/patroni.yaml"
+
+func TestPatroni(t *testing.T) {
+	if os.Getenv("ETCDRILL_APPS") != "all" {
+		t.Skip("make test-apps ALL=1 runs it")
+	}
+	dirs, err := filepath.Glob("/usr/lib/postgresql/*/bin")
+	file, ferr := filepath.Abs(patroniDrill)
+	if err != nil || ferr != nil || len(dirs) == 0 {
+		t.Fatalf("it needs Debian's patroni, python3-etcd and postgresql: %v", errors.Join(err, ferr))
+	}
+	here(t).settle(t, triage.JudgeRun, file, "--allow-commands", "--set", "BIN="+dirs[len(dirs)-1])
+}
+
+// A program that has not asked for it runs no command of a drill, and starts no lab for it.
+func TestEngineRefusesCommands(t *testing.T) {
+	text := readAll(t, patroniDrill)
+	d, err := drill.Parse(patroniDrill, []byte(text), engine.NewCatalog(), nil)
+	if err != nil || strings.Count(text, "\n") > 40 {
+		t.Fatalf("%v, or more than 40 lines", err)
+	}
+	r, err := engine.Run(t.Context(), d, nameOnly{}, engine.Options{Out: t.TempDir()})
+	if err != nil || r.Verdict != lab.Error || !strings.Contains(r.Reason, "--allow-commands") {
+		t.Errorf("%v, %+v", err, r)
+	}
+}
+
+// nameOnly is a driver that panics if it is asked for anything else.
+type nameOnly struct{ lab.Driver }
+
+func (nameOnly) Name() string { return "none" }
+
+func TestApplicationsEndWithAKilledRun(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts a lab")
+	}
+	t.Parallel()
+	b := here(t)
+	cmd := b.command("run", "-", "--allow-commands", "-v")
+	pids := filepath.Join(b.dir, "pids")
+	cmd.Stdin = strings.NewReader(fmt.Sprintf(`{apiVersion: etcdrill/v1, kind: Drill, name: killed, title: t, cluster: {members: 1},
+  apps: {web: {command: [sh, -c, 'trap "" TERM; setsid sleep 600 & echo $! $$ >"$0"; wait', %q]}},
+  probes: {up: {command: [test, -s, %[1]q]}},
+  steps: [{check: probe, name: up, within: 2m}, {break: pause, member: web, for: 5m}]}`, pids))
+	said, err := cmd.StderrPipe()
+	if err = errors.Join(err, cmd.Start()); err != nil {
+		t.Fatal(err)
+	}
+	all := ""
+	for lines := bufio.NewScanner(said); lines.Scan() && !strings.Contains(lines.Text(), "web: paused"); {
+		all += lines.Text() + "\n"
+	}
+	_, _ = cmd.Process.Kill(), cmd.Wait()
+	var daemon, shell int
+	if text, _ := os.ReadFile(pids); len(text) == 0 {
+		t.Fatalf("the application did not start:\n%s", all)
+	} else if _, err := fmt.Sscan(string(text), &daemon, &shell); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if err := lab.Until(ctx, "the application to end", func(context.Context) error {
+		return map[bool]error{true: errors.New("it runs")}[syscall.Kill(daemon, 0) == nil || syscall.Kill(shell, 0) == nil]
+	}); err != nil {
+		t.Error(err)
+	}
+	removeLabs(t, filepath.Join(b.dir, "home"))
+}
