@@ -204,6 +204,12 @@ type ProbeSample struct {
 	Answer string  `json:"-"`
 }
 
+// Outcome is Why without its details, such as "status 503". It is empty if the probe holds.
+func (s ProbeSample) Outcome() string {
+	outcome, _, _ := strings.Cut(s.Why, ":")
+	return outcome
+}
+
 // The states of applications.
 const (
 	AppRunning = "running"

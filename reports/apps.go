@@ -26,7 +26,7 @@ func (s *saved) appLanes() []lane {
 			i, out = len(out), append(out, lane{Label: word, Name: name})
 		}
 		if n := len(out[i].Periods); n > 0 {
-			if out[i].Periods[n-1].State == w.State {
+			if last := out[i].Periods[n-1]; last.State == w.State && (lab.ProbeSample{Why: last.Detail}).Outcome() == (lab.ProbeSample{Why: w.Detail}).Outcome() {
 				return
 			}
 			out[i].Periods[n-1].To = w.From

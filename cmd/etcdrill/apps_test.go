@@ -97,8 +97,8 @@ func TestApplicationsEndWithAKilledRun(t *testing.T) {
 	pids := filepath.Join(b.dir, "pids")
 	cmd.Stdin = strings.NewReader(fmt.Sprintf(`{apiVersion: etcdrill/v1, kind: Drill, name: killed, title: t, cluster: {members: 1},
   apps: {web: {command: [sh, -c, 'trap "" TERM; setsid sleep 600 & echo $! $$ >"$0"; wait', %q]}},
-  probes: {up: {command: [test, -s, %[1]q]}},
-  steps: [{check: probe, name: up, within: 2m}, {break: pause, member: web, for: 5m}]}`, pids))
+  probes: {ready: {command: [test, -s, %[1]q]}},
+  steps: [{check: probe, name: ready, within: 2m}, {break: pause, member: web, for: 5m}]}`, pids))
 	said, err := cmd.StderrPipe()
 	if err = errors.Join(err, cmd.Start()); err != nil {
 		t.Fatal(err)

@@ -64,7 +64,7 @@ func (p *probe) repeat(ctx context.Context, t target) {
 			}
 			break
 		}
-		if first.Probe == "" || now.Holds != last.Holds {
+		if first.Probe == "" || now.Outcome() != last.Outcome() {
 			if last != first {
 				record(last)
 			}

@@ -70,9 +70,12 @@ func openWay(a *app) (w *way, err error) {
 	var serve []func()
 	var endpoints []string
 	for i, m := range c.Nodes {
-		addr, start, err := w.listen(m, func(ctx context.Context) (net.Conn, error) { return w.dialMember(ctx, m) }, m.Etcd.ClientURL, m.Etcd.LocalURL)
+		addr, start, err := w.listen(m, func(ctx context.Context) (net.Conn, error) { return w.dialMember(ctx, m) }, m.Etcd.ClientURL)
 		if err != nil {
 			return w, err
+		}
+		if c.Driver == "local" { // elsewhere, that is the loopback address of another machine
+			w.direct[address.ParseURL(m.Etcd.LocalURL).Host] = m.Name
 		}
 		w.urls[m.MemberName()], serve = scheme+addr, append(serve, start)
 		if i < cmp.Or(c.Spec.Members, len(c.Nodes)) {
@@ -87,8 +90,8 @@ func openWay(a *app) (w *way, err error) {
 	return w, w.openKubernetes()
 }
 
-// listen opens a listener for a node. It serves when start is called. urls are the node's own.
-func (w *way) listen(n *lab.Node, dial func(context.Context) (net.Conn, error), urls ...string) (addr string, start func(), err error) {
+// listen opens a listener for a node. It serves when start is called. url is the node's own.
+func (w *way) listen(n *lab.Node, dial func(context.Context) (net.Conn, error), url string) (addr string, start func(), err error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return "", nil, err
@@ -97,12 +100,7 @@ func (w *way) listen(n *lab.Node, dial func(context.Context) (net.Conn, error), 
 	if !slices.Contains(w.ends, n.Name) {
 		w.ends = append(w.ends, n.Name)
 	}
-	for _, url := range urls {
-		// Another machine's loopback address means something else here.
-		if host := address.ParseURL(url).Host; w.app.set.Cluster.Driver == "local" || !strings.HasPrefix(host, "127.") {
-			w.direct[host] = n.Name
-		}
-	}
+	w.direct[address.ParseURL(url).Host] = n.Name
 	return l.Addr().String(), func() { go func() { _ = w.network.ServeWay(l, w.app.name, n.Name, dial) }() }, nil
 }
 

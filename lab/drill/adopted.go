@@ -20,8 +20,12 @@ func CheckAdopted(d *lab.Drill) error {
 		}
 	}
 	add(1, a.Valid())
-	if len(d.Apps) > 0 {
-		add(1, fmt.Errorf("apps: not allowed on the adopted cluster %q: what an application writes can't be undone. Use a lab", a.Name))
+	commands := len(d.Apps) > 0
+	for _, p := range d.Probes {
+		commands = commands || len(p.Command) > 0
+	}
+	if commands {
+		add(1, fmt.Errorf("apps and probes with a command: not allowed on the adopted cluster %q: what they write can't be undone. Use a lab", a.Name))
 	}
 	if d.Load != nil && a.ReadOnly() {
 		add(1, fmt.Errorf("load: writes keys, but %s is adopted read-only. To allow it: --confirm %s", a.Name, a.Name))

@@ -69,7 +69,7 @@ func TestApps(t *testing.T) {
 		}
 	}
 	d.Cluster.Adopt = &lab.Adopt{Name: "prod", Unit: "etcd", Confirmed: "prod"}
-	if err := drill.CheckAdopted(d); err == nil || !strings.Contains(err.Error(), "apps: not allowed") {
+	if err := drill.CheckAdopted(d); err == nil || !strings.Contains(err.Error(), "not allowed on the adopted") {
 		t.Errorf("on an existing cluster: %v", err)
 	}
 }

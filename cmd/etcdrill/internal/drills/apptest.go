@@ -63,9 +63,9 @@ Faults: ` + strings.Join(caseNames(), ", ") + ".",
 	}
 	f, p := cmd.Flags(), &t.program
 	f.SetInterspersed(false)
-	f.StringVar(&t.probe, "probe", "", "`URL|COMMAND` that succeeds only while the program can use etcd")
-	f.StringVar(&t.leader, "leader", "", "`URL|COMMAND` that succeeds only for the instance that leads")
-	f.StringVar(&t.follows, "follows", "", "`KEY=URL|COMMAND` that must show what etcdrill last wrote to KEY")
+	f.StringVar(&t.probe, "probe", "", "a `URL` or a command that succeeds only while the program can use etcd")
+	f.StringVar(&t.leader, "leader", "", "a `URL` or a command that succeeds only for the instance that leads")
+	f.StringVar(&t.follows, "follows", "", "in `KEY=URL`, the URL (or a command) must show what etcdrill last wrote to the key")
 	f.StringVar(&p.Value, "value", suite.Token, "what to write to that key; "+suite.Token+" stands for the word that must show")
 	f.IntVar(&p.Instances, "instances", 1, "run this many copies of the program")
 	f.DurationVar(&p.TTL, "ttl", 5*time.Second, "TTL of the program's leases")

@@ -11,9 +11,8 @@ Run a drill: break a disposable cluster (a lab), and measure what clients lose
   etcdrill show NAME > my.yaml       write your own (etcdrill help drills)
   etcdrill up                        keep a lab: status, break, heal, down
 
-Test my application (etcdrill help applications)
+Test my application, or a backup
   etcdrill test --probe URL -- CMD   twelve faults that etcd clients get wrong
-Test a backup
   etcdrill rehearse FILE|DIR|URL     restore a snapshot in a lab, and time it
   etcdrill snapshot verify FILE      check a snapshot without restoring it
   etcdrill snapshot save --inventory hosts.yaml
