@@ -11,7 +11,7 @@ jobs:
       - uses: actions/setup-go@v5
         with: {go-version: stable}
       # A tag or a commit. Pin it, so that a new etcdrill can't fail your job.
-      - run: go install github.com/etcdrill/etcdrill/cmd/etcdrill@PINNED
+      - run: go install github.com/etcdrill/etcdrill/cmd/etcdrill@f1c4e399787d
       - run: go build -o service ./fixtures/apps/service # your program
       - run: |
           url='http://127.0.0.1:${app.port}'

@@ -121,5 +121,7 @@ func TestApplicationsEndWithAKilledRun(t *testing.T) {
 	}); err != nil {
 		t.Error(err)
 	}
-	removeLabs(t, filepath.Join(b.dir, "home"))
+	if out, err := b.command("gc").CombinedOutput(); err != nil { // the pause is still in the cleanup log
+		t.Errorf("gc: %v: %s", err, out)
+	}
 }

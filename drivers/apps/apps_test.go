@@ -142,7 +142,7 @@ func TestFaultsHitOneClient(t *testing.T) {
 
 	watch := web.Watch(b.ctx, "color", clientv3.WithCreatedNotify())
 	<-watch
-	b.try(&clientfault.Compaction{Clients: clients, Key: "color", Value: "green"}, func() {})
+	b.try(&clientfault.Compaction{Clients: clients, Write: clientfault.Write{Key: "color", Value: "green"}}, func() {})
 	if r := <-watch; r.CompactRevision == 0 {
 		t.Errorf("the watch got %v in time, want a compaction", r)
 	}
@@ -159,7 +159,7 @@ func TestFaultsHitOneClient(t *testing.T) {
 			t.Errorf("leases: %v, %v", left, err)
 		}
 	})
-	b.try(&clientfault.Rewind{By: 100, Key: "color", Value: "red"}, func() { b.Has(t, "color", "green") })
+	b.try(&clientfault.Rewind{By: 100, Write: clientfault.Write{Key: "color", Value: "red"}}, func() { b.Has(t, "color", "green") })
 }
 
 func TestGatewayAndLogin(t *testing.T) {

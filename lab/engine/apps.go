@@ -49,3 +49,9 @@ func (s *Session) closeApps() error {
 
 // aimFault returns the fault that does to applications what f does to members, if f names applications.
 func (s *Session) aimFault(f lab.Fault) (lab.Fault, error) { return fault.Aim(f, s.Apps) }
+
+// hitsApps tells whether the arguments of a step name an application.
+func (s *Session) hitsApps(args any) bool {
+	step, ok := args.(lab.AppStep)
+	return ok && s.Apps != nil && slices.ContainsFunc(step.AppSelector().Names, func(name string) bool { return s.Apps.Find(name) != nil })
+}

@@ -31,6 +31,8 @@ type Cleanup struct {
 	Args   json.RawMessage `json:"args"` // the fault's struct, roles resolved
 	Before []lab.Status    `json:"before,omitempty"`
 	Done   bool            `json:"done,omitempty"` // healed, and verified
+	// OfApps says that the fault hit applications, so that it ends with the process of its run.
+	OfApps bool `json:"of_apps,omitempty"`
 }
 
 // OpenCleanupLog opens the log in a lab's directory. The first Add makes the file.

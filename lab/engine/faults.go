@@ -38,7 +38,7 @@ func (s *Session) injectFault(ctx context.Context, step *lab.Step, index string,
 	if err != nil {
 		return err
 	}
-	cleanup := Cleanup{Name: step.As, Owner: owner, Fault: step.Name, Args: args, Before: before}
+	cleanup := Cleanup{Name: step.As, Owner: owner, Fault: step.Name, Args: args, Before: before, OfApps: s.hitsApps(v)}
 	if err := s.Cleanups.Add(cleanup); err != nil {
 		return err
 	}
@@ -159,6 +159,9 @@ func (s *Session) runHeal(ctx context.Context, step *lab.Step, j *lab.Journal) e
 // healFault heals one fault, waits until its effect has ended, and records that.
 // Both may take limit, or the usual time if that is longer.
 func (s *Session) healFault(ctx context.Context, c Cleanup, limit time.Duration, j *lab.Journal) error {
+	if c.OfApps && s.Apps == nil {
+		return s.Cleanups.MarkDone(c.Owner)
+	}
 	limit = max(limit, s.long(deadlineHeal))
 	j = j.ForFault(c.Name)
 	j.Add(lab.Event{Kind: lab.EventHeal, Name: c.Fault})

@@ -85,10 +85,7 @@ func Cases() []Case {
 		Cause: "the program restarts a silent watch at the current revision, and skips what it has missed",
 		Fix:   "Resume after the last revision that was received, or read the keys again.",
 		steps: func(w *writer) {
-			w.step("break: silence")
-			w.put()
-			w.step("do: wait, for: %s", w.TTL)
-			w.step("heal: silence")
+			w.step("break: silence%s, for: %s", w.nextValue(), w.TTL)
 			w.checkValue()
 		},
 	}, {

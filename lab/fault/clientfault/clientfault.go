@@ -4,6 +4,7 @@ package clientfault
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -47,31 +48,54 @@ func withClient(e *lab.Env, do func(*clientv3.Client) error) error {
 	return do(cli)
 }
 
+// retry sends a request until it is answered.
+func retry(ctx context.Context, e *lab.Env, cli *clientv3.Client, op clientv3.Op) (answer clientv3.OpResponse, err error) {
+	err = lab.Until(ctx, "an answer", func(ctx context.Context) (err error) {
+		ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(5*time.Second))
+		defer cancel()
+		answer, err = cli.Do(ctx, op)
+		return err
+	})
+	return answer, err
+}
+
+// Write is a write that a fault makes at the moment that matters. Its fields are arguments of the fault.
+type Write struct {
+	Key   string `doc:"key to write in the middle of the fault, for those that watch it"`
+	Value string `doc:"value to write"`
+}
+
+// Valid refuses half a write.
+func (w *Write) Valid() error {
+	if (w.Key == "") != (w.Value == "") {
+		return errors.New("expected `key` and `value` together, or neither")
+	}
+	return nil
+}
+
+func (w *Write) put(ctx context.Context, e *lab.Env, cli *clientv3.Client) (err error) {
+	if w.Key != "" {
+		_, err = retry(ctx, e, cli, clientv3.OpPut(w.Key, w.Value))
+	}
+	return err
+}
+
 // fillerKey is written to use up revisions.
 const fillerKey = "etcdrill/fault/filler"
 
 // advance makes at least n revisions, leaves no key behind, and returns the last revision.
 func advance(ctx context.Context, e *lab.Env, cli *clientv3.Client, n int) (revision int64, err error) {
-	retry := func(op clientv3.Op) (answer clientv3.OpResponse, err error) {
-		err = lab.Until(ctx, "a write", func(ctx context.Context) (err error) {
-			ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(2*time.Second))
-			defer cancel()
-			answer, err = cli.Do(ctx, op)
-			return err
-		})
-		return answer, err
-	}
 	writers := min(n, 50)
 	err = lab.Each(make([]struct{}, writers), func(int, struct{}) (err error) {
 		for i := 0; i < n && err == nil; i += writers {
-			_, err = retry(clientv3.OpPut(fillerKey, ""))
+			_, err = retry(ctx, e, cli, clientv3.OpPut(fillerKey, ""))
 		}
 		return err
 	})
 	if err != nil {
 		return 0, err
 	}
-	answer, err := retry(clientv3.OpDelete(fillerKey))
+	answer, err := retry(ctx, e, cli, clientv3.OpDelete(fillerKey))
 	if err != nil {
 		return 0, err
 	}

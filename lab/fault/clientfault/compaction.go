@@ -2,12 +2,10 @@ package clientfault
 
 import (
 	"context"
-	"errors"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/action"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/fault"
 )
@@ -18,20 +16,12 @@ import (
 // The connections are reset. A cut that only drops would deliver the events later, and no watch would notice.
 type Compaction struct {
 	Clients
-	Key   string `doc:"key to write while they are disconnected"`
-	Value string `doc:"value to write"`
+	Write
 
 	revision int64
 }
 
 func (*Compaction) Doc() string { return "Make applications reconnect after a compaction" }
-
-func (f *Compaction) Valid() error {
-	if (f.Key == "") != (f.Value == "") {
-		return errors.New("expected `key` and `value` together, or neither")
-	}
-	return nil
-}
 
 func (f *Compaction) disconnect(e *lab.Env) (lab.Fault, error) {
 	if _, err := lab.SelectedApps(e.Apps, f.Member); err != nil {
@@ -45,13 +35,13 @@ func (f *Compaction) Inject(ctx context.Context, e *lab.Env) error {
 	if err == nil {
 		err = cut.Inject(ctx, e)
 	}
-	if err == nil && f.Key != "" {
-		err = (&action.Put{Key: f.Key, Value: f.Value}).Do(ctx, e)
-	}
 	if err != nil {
 		return err
 	}
 	return withClient(e, func(cli *clientv3.Client) (err error) {
+		if err := f.put(ctx, e, cli); err != nil {
+			return err
+		}
 		if f.revision, err = advance(ctx, e, cli, 2); err == nil {
 			_, err = cli.Compact(ctx, f.revision)
 		}

@@ -18,9 +18,8 @@ import (
 // without a bump. A watch that resumes at its old revision then gets neither events nor an error.
 // Healing changes nothing, and what was written after the snapshot stays lost.
 type Rewind struct {
-	By    int    `default:"1000" min:"10" max:"100000" doc:"how many revisions to go back, at least"`
-	Key   string `doc:"key to write after the snapshot, so that its watchers see a late revision"`
-	Value string `doc:"value to write"`
+	By    int `default:"1000" min:"10" max:"100000" doc:"how many revisions to go back, at least"`
+	Write     // comes last before the restore, so that its watchers see a late revision
 
 	reached int64
 }
@@ -31,8 +30,6 @@ const delivery = 500 * time.Millisecond
 func (*Rewind) Doc() string { return "Restore an older snapshot without a revision bump" }
 
 func (*Rewind) Needs() []lab.Capability { return []lab.Capability{lab.CapSignal, lab.CapMembers} }
-
-func (f *Rewind) Valid() error { return (&Compaction{Key: f.Key, Value: f.Value}).Valid() }
 
 // listMembers lists the nodes that were members before the fault.
 func listMembers(e *lab.Env) []*lab.Node {
@@ -52,12 +49,11 @@ func (f *Rewind) Inject(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	err = withClient(e, func(cli *clientv3.Client) (err error) {
-		f.reached, err = advance(ctx, e, cli, f.By)
-		return err
+		if f.reached, err = advance(ctx, e, cli, f.By); err != nil {
+			return err
+		}
+		return f.put(ctx, e, cli)
 	})
-	if err == nil && f.Key != "" {
-		err = (&action.Put{Key: f.Key, Value: f.Value}).Do(ctx, e)
-	}
 	if err != nil {
 		return err
 	}

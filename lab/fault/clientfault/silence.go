@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
+
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -11,24 +13,33 @@ import (
 // them. New connections work. Healing resets the silent ones: what was dropped never arrives.
 type Silence struct {
 	Clients
-
-	silenced int
+	Write
 }
 
 func (*Silence) Doc() string { return "Silence the open connections of applications" }
 
-func (f *Silence) Inject(_ context.Context, e *lab.Env) error {
+func (f *Silence) Inject(ctx context.Context, e *lab.Env) error {
 	if err := f.each(e, func(a *lab.App) error { return a.Traffic.FindBypass() }); err != nil {
 		return err
 	}
-	err := f.each(e, func(a *lab.App) error {
-		f.silenced += a.Traffic.Silence(e.Owner)
-		return nil
+	return withClient(e, func(cli *clientv3.Client) error {
+		// It connects first, so that the write comes before any client has noticed.
+		if _, err := retry(ctx, e, cli, clientv3.OpGet(fillerKey)); err != nil {
+			return err
+		}
+		silenced := 0
+		err := f.each(e, func(a *lab.App) error {
+			silenced += a.Traffic.Silence(e.Owner)
+			return nil
+		})
+		if err == nil && silenced == 0 {
+			err = &lab.UnchangedError{Reason: fmt.Sprintf("%s has no open connection", f.Member)}
+		}
+		if err != nil {
+			return err
+		}
+		return f.put(ctx, e, cli)
 	})
-	if err == nil && f.silenced == 0 {
-		return &lab.UnchangedError{Reason: fmt.Sprintf("%s has no open connection", f.Member)}
-	}
-	return err
 }
 
 func (f *Silence) Verify(_ context.Context, e *lab.Env) (lab.Effect, error) {
