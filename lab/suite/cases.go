@@ -92,7 +92,7 @@ func Cases() []Case {
 		Name: "rewind", Title: "Revisions go back after a restore", judges: byFollows,
 		Cause: "the watch waits for a revision that the restored cluster has not reached",
 		Fix:   "Read the keys again when a response has a lower revision than before. Operators should restore with --bump-revision.",
-		steps: func(w *writer) { w.step("break: rewind%s, for: 100ms", w.nextValue()) },
+		steps: func(w *writer) { w.step("break: rewind%s, within: 2m, for: 100ms", w.nextValue()) },
 	}, {
 		Name: "expired-token", Title: "Auth tokens expire", judges: byHealth | byFollows, login: true,
 		Cause: "the program panics or stalls when etcd refuses its token",

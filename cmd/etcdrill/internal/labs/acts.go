@@ -95,6 +95,9 @@ func (a commands) listActs(c *lab.Cluster) []reports.Act {
 	for _, name := range slices.Sorted(maps.Keys(a.Parts.Catalog.Break)) {
 		v := a.Parts.Catalog.Break[name]()
 		drill.Defaults(v)
+		if f, ok := v.(interface{ ValidIn(*lab.Drill) error }); ok && f.ValidIn(&lab.Drill{}) != nil {
+			continue // it is for applications
+		}
 		step := lab.Step{Kind: "break", Name: name, Args: v}
 		fields, needs := cli.PlainFields(v), (&lab.Drill{Steps: []lab.Step{step}}).AllNeeds()
 		if len(fields) != 1 || fields[0].Key != "member" || c.Capabilities.Lacks(needs) != nil || slices.Contains(needs, lab.CapKube) && len(kube.Servers(c)) == 0 ||
