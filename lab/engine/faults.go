@@ -25,6 +25,10 @@ func (s *Session) injectFault(ctx context.Context, step *lab.Step, index string,
 	if err := s.checkForbidden(v, step.Name); err != nil {
 		return err
 	}
+	aimed, err := s.aimFault(v.(lab.Fault))
+	if err != nil {
+		return err
+	}
 	before := s.Parts.Look(ctx, s.Cluster)
 	s.mu.Lock()
 	s.before = before
@@ -34,7 +38,7 @@ func (s *Session) injectFault(ctx context.Context, step *lab.Step, index string,
 	if err != nil {
 		return err
 	}
-	cleanup := Cleanup{Name: step.As, Owner: owner, Fault: step.Name, Args: args, Before: before}
+	cleanup := Cleanup{Name: step.As, Owner: owner, Fault: step.Name, Args: args, Before: before, OfApps: s.hitsApps(v)}
 	if err := s.Cleanups.Add(cleanup); err != nil {
 		return err
 	}
@@ -45,7 +49,7 @@ func (s *Session) injectFault(ctx context.Context, step *lab.Step, index string,
 	}
 	e := s.env(step, owner, j, r)
 	e.StatusesBefore = before
-	p := preparedFault{step: step, fault: v.(lab.Fault), first: first, env: e, cleanup: cleanup, journal: j}
+	p := preparedFault{step: step, fault: aimed, first: first, env: e, cleanup: cleanup, journal: j}
 	if step.When != nil {
 		return s.arm(ctx, p)
 	}
@@ -155,6 +159,9 @@ func (s *Session) runHeal(ctx context.Context, step *lab.Step, j *lab.Journal) e
 // healFault heals one fault, waits until its effect has ended, and records that.
 // Both may take limit, or the usual time if that is longer.
 func (s *Session) healFault(ctx context.Context, c Cleanup, limit time.Duration, j *lab.Journal) error {
+	if c.OfApps && s.Apps == nil {
+		return s.Cleanups.MarkDone(c.Owner)
+	}
 	limit = max(limit, s.long(deadlineHeal))
 	j = j.ForFault(c.Name)
 	j.Add(lab.Event{Kind: lab.EventHeal, Name: c.Fault})
@@ -193,7 +200,8 @@ func (s *Session) reopenFault(c Cleanup, j *lab.Journal) (lab.Fault, *lab.Env, e
 	}
 	e := s.NewEnv(c.Owner)
 	e.Journal, e.StatusesBefore = j, c.Before
-	return fault, e, nil
+	aimed, err := s.aimFault(fault)
+	return aimed, e, err
 }
 
 // HealEnded heals the faults of one kind whose effect has ended without it, such as the crash of a

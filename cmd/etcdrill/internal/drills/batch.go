@@ -163,10 +163,15 @@ type Batch struct {
 	failFast bool
 	Page     *reports.Live // nil without --live
 	Live     screen
-	HandOver engine.HandOver // nil: people do exercises on the page or the terminal
-	Tell     func(lab.Event) // also gets each event; may be nil
+	HandOver engine.HandOver                              // nil: people do exercises on the page or the terminal
+	Tell     func(lab.Event)                              // also gets each event; may be nil
+	Apps     lab.AppStarter                               // nil: drills may not run commands
+	Then     func(context.Context, *engine.Session) error // see engine.Options
+	// Ended gets each report instead of the screen, one at a time; may be nil.
+	Ended func(r *lab.Report, dir string)
 
 	mu      sync.Mutex
+	stopped bool // no further run begins
 	reports []*lab.Report
 	Failed  error // what kept a run from having a report, or its report from being written
 }
@@ -178,7 +183,9 @@ func (b *Batch) run(ctx context.Context, work []Job, parallel int) error {
 	for range parallel {
 		wg.Go(func() {
 			for j := range jobs {
-				b.One(ctx, j)
+				if b.Ended == nil || !b.stop() { // it was handed over before the last run had ended
+					b.One(ctx, j)
+				}
 			}
 		})
 	}
@@ -221,7 +228,7 @@ func (b *Batch) Interruption(work []Job) cli.Interruption {
 func (b *Batch) stop() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.Failed != nil || b.failFast && ExitCode(b.reports) != exit.Pass && !allSkipped(b.reports)
+	return b.Failed != nil || b.stopped || b.failFast && ExitCode(b.reports) != exit.Pass && !allSkipped(b.reports)
 }
 
 // One runs one drill and renders its report.
@@ -231,7 +238,7 @@ func (b *Batch) One(ctx context.Context, j Job) {
 	// Not the run's seed: two machines may run the same one on the same hosts, and the lab has this name.
 	o := engine.Options{
 		Out: b.Out, ID: engine.NewID(j.Drill.Name, time.Now(), cli.AnySeed()), Seed: j.Seed, Keep: b.Keep,
-		Command: os.Args, Repeat: j.Repeat, Environment: cli.Environment(), Parts: &parts,
+		Command: os.Args, Repeat: j.Repeat, Environment: cli.Environment(), Parts: &parts, Apps: b.Apps, Then: b.Then,
 	}
 	if j.number > 0 {
 		o.Environment[reports.Repetition] = strconv.Itoa(j.number + 1)
@@ -290,6 +297,8 @@ func (b *Batch) One(ctx context.Context, j Job) {
 		}
 	}
 	switch {
+	case b.Ended != nil:
+		b.Ended(r, dir)
 	case b.Json:
 	case b.Many:
 		fmt.Fprintf(b.App.Err, "%-7s %s, seed %d, %.1fs: %s\n", r.Verdict, r.Drill, r.Seed, r.Duration, r.Reason)
