@@ -50,12 +50,14 @@ var may = map[string]struct {
 	"lab/action": {[]string{"lab", "lab/pki", "lab/etcd", "lab/kube", "lab/operation", "lab/recovery", "lab/backup"}, "steps never see a driver"},
 	"lab/fault":  {[]string{"lab", "lab/pki", "lab/address", "lab/etcd", "lab/kube", "lab/backup"}, "steps never see a driver"},
 	"lab/check":  {[]string{"lab", "lab/pki", "lab/etcd", "lab/kube", "lab/backup"}, "steps never see a driver"},
-	"lab/engine": {[]string{"lab", "lab/hostfs", "lab/drill", "lab/operation", "lab/recovery", "lab/etcd", "lab/kube", "lab/load", "lab/judge", "lab/action", "lab/fault", "lab/check"}, "the engine puts together all that a drill can name"},
+	"lab/engine": {[]string{"lab", "lab/hostfs", "lab/drill", "lab/operation", "lab/recovery", "lab/etcd", "lab/kube", "lab/load", "lab/judge", "lab/action", "lab/fault", "lab/check", "lab/hunt/requests"}, "the engine puts together all that a drill can name"},
 
-	"lab/hunt": {[]string{"lab", "lab/exit", "lab/hostfs", "lab/versions", "lab/drill", "lab/engine", "lab/judge", "lab/etcd/release", "lab/kube", "lab/inspect/knownbugs", "lab/backup", "reports"},
+	"lab/hunt": {[]string{"lab", "lab/exit", "lab/hostfs", "lab/versions", "lab/drill", "lab/engine", "lab/judge", "lab/etcd/release", "lab/kube", "lab/inspect/knownbugs", "lab/backup", "lab/hunt", "reports"},
 		"a hunt runs drills on the driver that it is given, and gives reports plain data"},
-	"lab/teach":       {[]string{"lab", "lab/exit", "lab/drill", "lab/engine", "lab/teach", "reports", "scenarios"}, "exercises are steps of drills; the commands that people type come from outside"},
-	"lab/teach/class": {[]string{"lab", "reports"}, "it serves what reports draw, to many"},
+	"lab/hunt/model":    {[]string{"lab"}, "the model knows no cluster"},
+	"lab/hunt/requests": {[]string{"lab", "lab/pki", "lab/etcd", "lab/hunt/model"}, "steps never see a driver"},
+	"lab/teach":         {[]string{"lab", "lab/exit", "lab/drill", "lab/engine", "lab/teach", "reports", "scenarios"}, "exercises are steps of drills; the commands that people type come from outside"},
+	"lab/teach/class":   {[]string{"lab", "reports"}, "it serves what reports draw, to many"},
 
 	"drivers": {[]string{"lab", "lab/hostfs", "lab/address", "lab/pki", "lab/drill", "lab/etcd", "lab/kube", "lab/inspect/found", "lab/inspect/splitbrain", "drivers", "fixtures"},
 		"drivers never see an action, a fault or a check"},

@@ -22,9 +22,9 @@ type HuntPage struct {
 
 // HuntFinding is something that etcd must not do. It was seen again in Seen of Runs repetitions.
 type HuntFinding struct {
-	Name, Sign, Drill, Record, Known string
-	Seen, Runs, Steps                int
-	Confirmed, Settled, Harmless     bool
+	Name, Sign, Drill, Record, Known, Reason string
+	Seen, Runs, Steps                        int
+	Confirmed, Settled, Harmless             bool
 }
 
 // HuntReason is why nothing is known of some runs.

@@ -7,6 +7,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/action"
 	"github.com/etcdrill/etcdrill/lab/check"
 	"github.com/etcdrill/etcdrill/lab/fault"
+	"github.com/etcdrill/etcdrill/lab/hunt/requests"
 )
 
 // NewCatalog returns the table. Each function in it makes a new action, fault or check to be filled.
@@ -21,6 +22,8 @@ func NewCatalog() lab.Catalog {
 			"lease":     func() lab.Action { return &action.Lease{} },
 			"keepalive": func() lab.Action { return &action.Keepalive{} },
 			"revoke":    func() lab.Action { return &action.Revoke{} },
+
+			"requests": func() lab.Action { return &requests.Requests{} },
 
 			"member-add":     func() lab.Action { return &action.MemberAdd{} },
 			"member-promote": func() lab.Action { return &action.MemberPromote{} },

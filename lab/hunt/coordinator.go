@@ -52,7 +52,7 @@ func (h *Coordinator) target(ctx context.Context, upgradeTo string) (Target, err
 		return t, nil // hunt.New says what is wrong with the release
 	}
 	if t.UpgradeTo = release.Parse(upgradeTo); t.UpgradeTo == "" {
-		return t, exit.Usagef("--upgrade-to %s: expected a release, such as %s", upgradeTo, embedded.Version)
+		return t, exit.Usagef("--upgrade-to %s: expected a version, such as %s", upgradeTo, embedded.Version)
 	}
 	return t, nil
 }
@@ -73,7 +73,8 @@ type Coordinator struct {
 	hunt      *Hunt
 	slowDisks bool
 	results   *Results
-	written   map[string]string // drills of findings that were told, by name
+	written   map[string]string  // what was told of each finding, by name
+	saved     map[string]Finding // whose files were written, by name
 	told      time.Time
 
 	shared   *Shared // nil: this machine hunts alone
@@ -104,6 +105,12 @@ func (h *Coordinator) Search(ctx context.Context, end time.Time) error {
 		}
 	}
 	return h.hunt.Search(ctx, Search{Until: end, Parallel: h.Parallel, Run: h.run, Done: func(r Result) error {
+		if r.Record != "" && !h.hunt.isWorthKeeping(r) {
+			if err := os.RemoveAll(filepath.Join(h.Out, r.Record)); err != nil {
+				return err
+			}
+			r.Record = ""
+		}
 		if err := h.keep(ctx, r); err != nil {
 			return err
 		}
@@ -132,7 +139,7 @@ func (h *Coordinator) Open(ctx context.Context, store string, others []string) (
 			_ = h.results.Close()
 		}
 	}()
-	h.written, h.told, h.recorded = map[string]string{}, time.Now(), map[string]Result{}
+	h.written, h.saved, h.told, h.recorded = map[string]string{}, map[string]Finding{}, time.Now(), map[string]Result{}
 	var own []Result
 	for _, dir := range append(others, h.Out) {
 		old, err := ReadResults(dir)
@@ -244,11 +251,10 @@ func (h *Coordinator) tell() error {
 		return err
 	}
 	for _, f := range s.Findings {
-		if h.written[f.Name()] == f.Drill {
-			continue
+		if line := fmt.Sprintf("%s: %s, %s", f.Sign, describeOdds(f), lab.Counted(f.Steps, "step")); h.written[f.Name()] != line {
+			h.Say("%s", line)
+			h.written[f.Name()] = line
 		}
-		h.Say("%s: %s, %s", f.Sign, describeOdds(f), lab.Counted(f.Steps, "step"))
-		h.written[f.Name()] = f.Drill
 	}
 	if time.Since(h.told) > time.Minute {
 		h.told = time.Now()
@@ -278,7 +284,10 @@ func (h *Coordinator) write() (Summary, error) {
 			lab.ReplaceFile(h.Page(), 0o644, &page, false))
 	}
 	for _, f := range s.Findings {
-		err = cmp.Or(err, lab.ReplaceFile(h.FileOf(f), 0o644, strings.NewReader(f.File(h.Release)), false))
+		if h.saved[f.Name()] != f {
+			err = cmp.Or(err, lab.ReplaceFile(h.FileOf(f), 0o644, strings.NewReader(f.File(h.Release)), false))
+			h.saved[f.Name()] = f
+		}
 	}
 	return s, err
 }
@@ -303,7 +312,7 @@ func (h *Coordinator) Finish(ctx context.Context) (Summary, error) {
 func newPage(s Summary) reports.HuntPage {
 	p := reports.HuntPage{Etcd: s.Etcd, Verdict: s.Verdict(), Runs: s.Runs, Judged: s.Judged, States: s.States, Seconds: s.Seconds}
 	for _, f := range s.Findings {
-		p.Findings = append(p.Findings, reports.HuntFinding{Name: f.Name(), Sign: f.Sign, Drill: f.Drill, Record: f.Record, Known: f.Known,
+		p.Findings = append(p.Findings, reports.HuntFinding{Name: f.Name(), Sign: f.Sign, Drill: f.Drill, Record: f.Record, Known: f.Known, Reason: f.Reason,
 			Seen: f.Seen, Runs: f.Runs, Steps: f.Steps, Confirmed: f.Confirmed(), Settled: f.Settled, Harmless: f.Harmless})
 	}
 	for _, r := range s.ListReasons() {

@@ -86,7 +86,7 @@ func withSteps(f file, key string, steps []file) file {
 	return with(f, key, list)
 }
 
-// writeFile writes a drill with one line for each step.
+// writeFile writes a drill with one line for each step, except for long lists.
 func writeFile(f file) string {
 	var b strings.Builder
 	for _, i := range f {
@@ -115,7 +115,10 @@ func writeValue(v any) string {
 		for _, x := range v {
 			out = append(out, writeValue(x))
 		}
-		return "[" + strings.Join(out, ", ") + "]"
+		if line := strings.Join(out, ", "); len(line) <= 100 {
+			return "[" + line + "]"
+		}
+		return "[\n      " + strings.Join(out, ",\n      ") + "]"
 	case string:
 		if !isPlain.MatchString(v) || isWord.MatchString(v) {
 			return strconv.Quote(v)

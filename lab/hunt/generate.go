@@ -23,8 +23,25 @@ func (t Target) minor() int {
 	return n[1]
 }
 
-// Generate writes the drill that a seed stands for.
+// Generate writes the drill that a seed stands for. Every other one is a cheap drill of requests. The rest have
+// faults, in turn with requests and with concurrent clients.
 func Generate(seed Seed, target Target) string {
+	f := newFile("apiVersion", lab.APIVersion, "kind", lab.Kind, "name", "hunt-"+seed.String(), "title", "Random drill "+seed.String())
+	var cluster file
+	var steps []file
+	switch {
+	case isCheap(seed.Start):
+		cluster, steps = drawRequests(seed)
+	case seed.Start%4 == 2:
+		cluster, steps = drawRequestsWithFaults(seed, target)
+	default:
+		return writeFile(withEnd(withFaults(f, seed, target)))
+	}
+	return writeFile(withEnd(withSteps(with(f, "cluster", cluster), "steps", steps)))
+}
+
+// withFaults adds a cluster, perhaps a load, and any moves.
+func withFaults(f file, seed Seed, target Target) file {
 	cluster, members, spares := drawCluster(seed.source(partCluster))
 	cluster = append(cluster, newFile("flags", drawSettings(seed.source(partSettings), target.minor()))...)
 	load := drawLoad(seed.source(partLoad))
@@ -34,7 +51,7 @@ func Generate(seed Seed, target Target) string {
 		d.addMove()
 	}
 	d.judgeWatches()
-	f := newFile("apiVersion", lab.APIVersion, "kind", lab.Kind, "name", "hunt-"+seed.String(), "title", "Random drill "+seed.String(), "cluster", cluster)
+	f = with(f, "cluster", cluster)
 	if load != nil {
 		f = with(f, "load", load)
 	}
@@ -42,7 +59,7 @@ func Generate(seed Seed, target Target) string {
 	if d.restored && d.load {
 		f = with(f, "expect", []any{"undone >= 0"})
 	}
-	return writeFile(withEnd(f))
+	return f
 }
 
 func drawCluster(r *rand.Rand) (cluster file, members, spares int) {
@@ -102,6 +119,7 @@ type draft struct {
 	r        *rand.Rand
 	target   Target
 	load     bool
+	kinds    []any // of requests. With them a model follows the drill, so no other step may write
 	voters   []string
 	learner  string
 	spares   []string
@@ -134,16 +152,23 @@ func (d *draft) up() []string {
 
 // serve waits until the cluster accepts writes, if it may not.
 func (d *draft) serve() {
-	if d.unsure {
+	switch {
+	case d.unsure && d.kinds != nil:
+		d.request()
+	case d.unsure:
 		d.add("check", "writes", "accepted", true, "within", "30s")
-		d.unsure = false
 	}
+	d.unsure = false
 }
 
 // addMove adds what a user, an operator or bad luck does.
 func (d *draft) addMove() {
 	possible, sum := []move{}, 0
-	for _, m := range moves {
+	all := moves
+	if d.kinds != nil {
+		all = movesBetweenRequests
+	}
+	for _, m := range all {
 		if m.can == nil || m.can(d) {
 			possible, sum = append(possible, m), sum+m.weight
 		}

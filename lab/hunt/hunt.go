@@ -48,6 +48,21 @@ type finding struct {
 	less   bool   // one of them showed it
 	ended  bool   // nothing smaller shows it
 	record string
+	reason string // why the run of that record failed
+
+	smaller   []string // than the drill smallerOf; listing them parses each
+	smallerOf string
+
+	known   string // the known bugs that the drill knownOf looks like
+	steps   int    // of that drill
+	knownOf string
+}
+
+func (f *finding) listSmaller(catalog lab.Catalog) []string {
+	if f.smallerOf != f.now {
+		f.smaller, f.smallerOf = listSmaller(f.now, catalog), f.now
+	}
+	return f.smaller
 }
 
 // How often drills are run.
@@ -111,7 +126,7 @@ func (h *Hunt) Add(r *Result) {
 		if seed.Start-h.first < Block { // else it is of another machine
 			h.next = max(h.next, seed.Start+1)
 		}
-		if len(r.States) > 0 {
+		if len(r.States) > 0 && !isCheap(seed.Start) && (len(r.Found) == 0 || !hasRequests(r.Drill)) { // or variants would end at the same request
 			h.fertile = append(h.fertile, seed)
 		}
 	}
@@ -149,8 +164,14 @@ func (h *Hunt) Add(r *Result) {
 		h.findings = append(h.findings, &finding{sign: sign, seed: r.Seed, first: r.Drill, now: r.Drill})
 	}
 	if f := h.findings[i]; r.Record != "" && (f.record == "" || r.Drill == f.now) {
-		f.record = r.Record
+		f.record, f.reason = r.Record, r.Reason
 	}
+}
+
+// isWorthKeeping tells whether the record of a run that was just added may be of use. A bug that is easy to
+// hit would otherwise fill the disk.
+func (h *Hunt) isWorthKeeping(r Result) bool {
+	return slices.ContainsFunc(h.findings, func(f *finding) bool { return f.record == r.Record }) || r.Sign == "" && !hasRequests(r.Drill)
 }
 
 // Next chooses a drill to run: first to repeat what was found, then in turn a smaller drill for it and a
@@ -188,7 +209,7 @@ func (h *Hunt) Next() Job {
 	h.pending++
 	seed := Seed{Start: h.next}
 	r := rand.New(rand.NewPCG(h.next, uint64(h.searches)))
-	if len(h.fertile) > 0 && isOneIn(r, 2) {
+	if len(h.fertile) > 0 && !isCheap(h.next) && isOneIn(r, 2) {
 		seed = pick(r, h.fertile[len(h.fertile)/2:]...).Vary(r.Uint64N(1_000_000))
 	} else {
 		h.next++
@@ -233,7 +254,7 @@ func (h *Hunt) shrink(f *finding) string {
 	// So many runs that a drill with these odds would show it in nine of ten cases.
 	missed := 1 - float64(seen+1)/float64(runs+2)
 	tries := min(mostTries, int(math.Ceil(math.Log(0.1)/math.Log(missed))))
-	smaller := listSmaller(f.now, h.catalog)
+	smaller := f.listSmaller(h.catalog)
 	for {
 		if f.tried >= len(smaller) {
 			if f.less { // what had to stay before may be of no use now
@@ -247,7 +268,7 @@ func (h *Hunt) shrink(f *finding) string {
 		switch t := h.tally(drill); {
 		case t.found[f.sign] > 0:
 			f.now, f.less = drill, true
-			smaller = listSmaller(f.now, h.catalog)
+			smaller = f.listSmaller(h.catalog)
 		case t.runs >= tries || t.unclear >= tries+1:
 			f.tried++
 		case t.runs+t.pending < tries:

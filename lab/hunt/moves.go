@@ -41,6 +41,17 @@ var moves = []move{
 	{1, func(d *draft) bool { return d.away == "" && d.learner == "" && !d.restored }, (*draft).restore},
 }
 
+// movesBetweenRequests leave keys, leases and users as they are.
+var movesBetweenRequests = []move{
+	{4, nil, (*draft).hit},
+	{3, func(d *draft) bool { return d.away == "" && len(d.voters) > 2 }, (*draft).hitForLong},
+	{2, nil, (*draft).defragment},
+	{1, func(d *draft) bool { return len(d.up()) > 1 }, (*draft).moveLeader},
+	{2, func(d *draft) bool { return d.away == "" }, (*draft).restart},
+	{4, func(d *draft) bool { return d.away == "" && d.learner == "" && len(d.spares) > 0 }, (*draft).addMember},
+	{1, func(d *draft) bool { return d.away == "" && d.learner != "" }, (*draft).promote},
+}
+
 // chooseFault chooses what happens to members for some time.
 func (d *draft) chooseFault() string {
 	if len(d.voters) == 1 {
@@ -162,7 +173,7 @@ func (d *draft) readCompacted() {
 }
 
 func (d *draft) defragment() {
-	if isOneIn(d.r, 2) {
+	if d.kinds == nil && isOneIn(d.r, 2) {
 		d.write()
 	}
 	d.serve()

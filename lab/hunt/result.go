@@ -30,6 +30,7 @@ type Result struct {
 	Drill   string    `json:"drill"`
 	Sign    string    `json:"sign,omitempty"`
 	Found   []string  `json:"found,omitempty"`   // signs, the gravest first
+	Reason  string    `json:"reason,omitempty"`  // why the run failed, if something was found
 	Unclear string    `json:"unclear,omitempty"` // why nothing is known, if nothing was found
 	States  []string  `json:"states,omitempty"`  // that no run before had reached
 	Started time.Time `json:"started"`
@@ -49,7 +50,9 @@ func (r Result) ID() string {
 // NewResult judges the record of a run.
 func NewResult(etcd string, j Job, r Record) Result {
 	out := Result{Etcd: etcd, Seed: j.Seed, Drill: j.Drill, Sign: j.Sign, Found: FindSigns(r), States: FindStates(r), Started: r.Report.Started, Seconds: r.Report.Duration}
-	if len(out.Found) == 0 && r.Report.Verdict != lab.Pass {
+	if len(out.Found) > 0 {
+		out.Reason = r.Report.Reason
+	} else if r.Report.Verdict != lab.Pass {
 		out.Unclear = r.Report.Reason
 	}
 	return out

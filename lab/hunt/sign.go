@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/hunt/model"
 )
 
 // Record is what a run has recorded, as far as a hunt needs it.
@@ -51,7 +52,7 @@ func FindSigns(r Record) []string {
 	for _, f := range slices.Concat(r.Report.Lost, r.Report.Findings) {
 		seen[f.Sign] = true
 	}
-	for _, s := range signs {
+	for _, s := range slices.Concat(signs, model.Signs()) {
 		if seen[s] {
 			found = append(found, string(s))
 		}
@@ -70,8 +71,8 @@ func orAlarm(sign lab.Sign, text string) lab.Sign {
 var (
 	// frame is a function of etcd in the trace of a panic.
 	frame = regexp.MustCompile(`^go\.etcd\.io/(\S+)\([^()]*\)$`)
-	// reporter is a function that only raises the panic of its caller.
-	reporter = regexp.MustCompile(`\.(Panic|Panicf|Panicln|Fatal|Fatalf|Assert|Verify)$|/verify\.`)
+	// reporter is a function that only raises the panic of its caller, or passes on that of a job.
+	reporter = regexp.MustCompile(`\.(Panic|Panicf|Panicln|Fatal|Fatalf|Assert|Verify)$|/verify\.|/schedule\.\(\*fifo\)\.executeJob\.func1$`)
 	major    = regexp.MustCompile(`/v\d+\.`)
 )
 

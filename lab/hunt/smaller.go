@@ -16,9 +16,8 @@ func listSmaller(text string, catalog lab.Catalog) []string {
 	}
 	var out []string
 	add := func(f file) {
-		now := writeFile(withEnd(f))
-		d, err := drill.Parse("", []byte(now), catalog, nil)
-		if err == nil && d.Cluster.Valid() == nil && replacesDisks(f) && now != text && !slices.Contains(out, now) {
+		d, err := drill.Parse("", []byte(writeFile(withEnd(withoutRequests(f)))), catalog, nil)
+		if now := writeFile(withEnd(f)); err == nil && d.Cluster.Valid() == nil && replacesDisks(f) && now != text && !slices.Contains(out, now) {
 			out = append(out, now)
 		}
 	}
@@ -58,7 +57,7 @@ func listSmaller(text string, catalog lab.Catalog) []string {
 		}
 	}
 	for i, s := range steps {
-		for _, less := range listShorter(s) {
+		for _, less := range slices.Concat(listShorter(s), listFewer(s)) {
 			now := slices.Clone(steps)
 			now[i] = less
 			add(withSteps(f, "steps", now))

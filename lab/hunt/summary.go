@@ -44,6 +44,7 @@ type Finding struct {
 	Steps   int    `json:"steps"`
 	Settled bool   `json:"settled"` // no smaller drill shows it
 	Record  string `json:"record,omitempty"`
+	Reason  string `json:"reason,omitempty"` // why the run of that record failed
 	// Known has the known bugs that it looks like.
 	Known string `json:"known,omitempty"`
 	// Harmless says that no data and no client suffers. Such a bug is not repeated, and decides nothing.
@@ -106,16 +107,17 @@ func (h *Hunt) Summary() Summary {
 	s.Curve = append(slices.Clone(s.Curve), Point{s.Seconds, s.Runs, s.States})
 	for _, f := range h.findings {
 		h.shrink(f) // takes what the last results have shown
-		out := Finding{Sign: f.sign, Drill: f.now, Seed: f.seed, Settled: f.ended, Record: f.record}
+		out := Finding{Sign: f.sign, Drill: f.now, Seed: f.seed, Settled: f.ended, Record: f.record, Reason: f.reason}
 		if out.Seen, out.Runs = h.odds(f.now, f.sign); out.Seen == 0 { // a smaller drill was run once
 			out.Seen, out.Runs = h.odds(f.first, f.sign)
 		}
-		out.Known, out.Harmless = findKnown(h.known, f.sign, f.now), f.sign == harmlessSign
+		if f.knownOf != f.now {
+			d, _ := readFile(f.now) // no steps if it can't be read
+			f.known, f.steps, f.knownOf = findKnown(h.known, f.sign, spellOut(f.now)), len(stepsOf(d, "steps")), f.now
+		}
+		out.Known, out.Steps, out.Harmless = f.known, f.steps, f.sign == harmlessSign
 		if seed, err := ParseSeed(f.seed); err == nil {
 			out.RunSeed = seed.Start
-		}
-		if d, err := readFile(f.now); err == nil {
-			out.Steps = len(stepsOf(d, "steps"))
 		}
 		s.Findings = append(s.Findings, out)
 	}

@@ -89,7 +89,7 @@ With --store, several machines hunt together. --on kubernetes starts them.`,
 	f.StringVar(&until, "until", "", "run drills until this `time` instead, such as 2027-01-31T18:00:00Z")
 	f.Uint64Var(&first, "seed", 1, "first seed")
 	f.IntVar(&h.Parallel, "parallel", max(1, runtime.NumCPU()/2), "run this many drills in parallel")
-	f.StringVar(&upgradeTo, "upgrade-to", "", "let some drills upgrade to this `release` (default for etcd 3.6: the embedded version)")
+	f.StringVar(&upgradeTo, "upgrade-to", "", "let some drills upgrade to this `version` (default for etcd 3.6: the embedded version)")
 	f.StringVar(&h.Out, "out", "etcdrill-hunt", "keep results in this `dir`")
 	f.StringVar(&store, "store", "", "share results with other machines through this `store`: a directory, or s3://BUCKET/PREFIX?endpoint=URL")
 	f.IntVar(&h.Worker, "worker", 0, fmt.Sprintf("run as one of several workers: seeds start `N` x %d after --seed, and findings don't affect the exit code", hunt.Block))
