@@ -35,6 +35,8 @@ var may = map[string]struct {
 	"lab/kube":          {[]string{"lab", "lab/hostfs", "lab/address", "lab/cache", "lab/pki", "lab/versions", "lab/etcd", "lab/kube"}, "Kubernetes knowledge stands on hosts, and its etcd on ours"},
 	"lab/inspect":       {[]string{"lab", "lab/hostfs", "lab/address", "lab/pki", "lab/versions", "lab/etcd", "lab/kube", "lab/inspect"}, "one judgement, for labs and for hosts without one; it changes nothing"},
 
+	"lab/inspect/knownbugs": {[]string{"lab", "lab/versions", "lab/etcd/release", "lab/hunt/model"}, "a table of versions, with the signs by which a hunt knows their bugs"},
+
 	"lab/operation": {[]string{"lab", "lab/hostfs"}, "how operations survive, whatever they do"},
 	"lab/backup":    {[]string{"lab", "lab/pki", "lab/versions", "lab/etcd", "lab/inspect/splitbrain", "lab/kube", "lab/operation", "lab/backup/s3client"}, "a backup is saved and kept whatever it is for, and refused in the middle of an operation"},
 	"lab/recovery": {[]string{"lab", "lab/exit", "lab/drill", "lab/hostfs", "lab/address", "lab/pki", "lab/versions", "lab/etcd", "lab/kube", "lab/inspect", "lab/operation", "lab/backup", "lab/recovery"},

@@ -73,7 +73,7 @@ type Coordinator struct {
 	hunt      *Hunt
 	slowDisks bool
 	results   *Results
-	written   map[string]string  // what was told of each finding, by name
+	written   map[string]string  // how far each finding was when it was told, by name
 	saved     map[string]Finding // whose files were written, by name
 	told      time.Time
 
@@ -251,9 +251,9 @@ func (h *Coordinator) tell() error {
 		return err
 	}
 	for _, f := range s.Findings {
-		if line := fmt.Sprintf("%s: %s, %s", f.Sign, describeOdds(f), lab.Counted(f.Steps, "step")); h.written[f.Name()] != line {
-			h.Say("%s", line)
-			h.written[f.Name()] = line
+		if progress := fmt.Sprint(f.Confirmed(), f.Steps, f.Settled); h.written[f.Name()] != progress {
+			h.Say("%s: %s, %s", f.Sign, describeOdds(f), lab.Counted(f.Steps, "step"))
+			h.written[f.Name()] = progress
 		}
 	}
 	if time.Since(h.told) > time.Minute {

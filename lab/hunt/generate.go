@@ -24,21 +24,25 @@ func (t Target) minor() int {
 }
 
 // Generate writes the drill that a seed stands for. Every other one is a cheap drill of requests. The rest have
-// faults, in turn with requests and with concurrent clients.
+// faults: three in four between requests, and one with all moves and with concurrent clients.
 func Generate(seed Seed, target Target) string {
 	f := newFile("apiVersion", lab.APIVersion, "kind", lab.Kind, "name", "hunt-"+seed.String(), "title", "Random drill "+seed.String())
 	var cluster file
 	var steps []file
 	switch {
-	case isCheap(seed.Start):
-		cluster, steps = drawRequests(seed)
-	case seed.Start%4 == 2:
+	case hasAllMoves(seed.Start):
+		return writeFile(withEnd(withFaults(f, seed, target)))
+	case seed.Start%2 == 0:
 		cluster, steps = drawRequestsWithFaults(seed, target)
 	default:
-		return writeFile(withEnd(withFaults(f, seed, target)))
+		cluster, steps = drawRequests(seed)
 	}
 	return writeFile(withEnd(withSteps(with(f, "cluster", cluster), "steps", steps)))
 }
+
+// hasAllMoves tells whether a seed stands for a drill without a model. Only those are varied, because states are
+// read from logs, in which requests leave no trace.
+func hasAllMoves(start uint64) bool { return start%8 == 0 }
 
 // withFaults adds a cluster, perhaps a load, and any moves.
 func withFaults(f file, seed Seed, target Target) file {

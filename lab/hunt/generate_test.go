@@ -20,7 +20,10 @@ func TestGenerate(t *testing.T) {
 	catalog := engine.NewCatalog()
 	used, texts := map[string]int{}, map[string]bool{}
 	for n := range uint64(3000) {
-		seed := hunt.Seed{Start: n / 3}
+		seed := hunt.Seed{Start: n / 3 * 8} // those with all moves
+		if n%10 == 0 {
+			seed.Start = n/10*8 + 1 + n/10%7
+		}
 		for change := range n % 3 {
 			seed = seed.Vary(n + change)
 		}
@@ -55,7 +58,7 @@ func TestGenerate(t *testing.T) {
 		t.Errorf("3000 seeds give only %d drills", len(texts))
 	}
 	for _, step := range []string{"break crash", "break cut", "break pause", "break stop", "break slow", "break wipe", "break slow-disk", "do watch", "check watch", "do upgrade", "heal fault", "do seed", "do compact", "do defrag",
-		"do snapshot", "do lease", "do txn", "do member-add", "do member-promote", "do member-remove", "do restore", "do force-new-cluster", "do etcdctl", "do restart", "do move-leader"} {
+		"do snapshot", "do lease", "do txn", "do member-add", "do member-promote", "do member-remove", "do restore", "do force-new-cluster", "do etcdctl", "do restart", "do move-leader", "do requests"} {
 		if used[step] < 20 {
 			t.Errorf("%s occurs %d times in 3000 drills", step, used[step])
 		}

@@ -126,7 +126,7 @@ func (h *Hunt) Add(r *Result) {
 		if seed.Start-h.first < Block { // else it is of another machine
 			h.next = max(h.next, seed.Start+1)
 		}
-		if len(r.States) > 0 && !isCheap(seed.Start) && (len(r.Found) == 0 || !hasRequests(r.Drill)) { // or variants would end at the same request
+		if len(r.States) > 0 && hasAllMoves(seed.Start) {
 			h.fertile = append(h.fertile, seed)
 		}
 	}
@@ -209,7 +209,7 @@ func (h *Hunt) Next() Job {
 	h.pending++
 	seed := Seed{Start: h.next}
 	r := rand.New(rand.NewPCG(h.next, uint64(h.searches)))
-	if len(h.fertile) > 0 && !isCheap(h.next) && isOneIn(r, 2) {
+	if len(h.fertile) > 0 && hasAllMoves(h.next) && !isOneIn(r, 3) {
 		seed = pick(r, h.fertile[len(h.fertile)/2:]...).Vary(r.Uint64N(1_000_000))
 	} else {
 		h.next++

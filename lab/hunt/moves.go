@@ -43,12 +43,11 @@ var moves = []move{
 
 // movesBetweenRequests leave keys, leases and users as they are.
 var movesBetweenRequests = []move{
-	{4, nil, (*draft).hit},
+	{5, nil, (*draft).hit},
 	{3, func(d *draft) bool { return d.away == "" && len(d.voters) > 2 }, (*draft).hitForLong},
 	{2, nil, (*draft).defragment},
 	{1, func(d *draft) bool { return len(d.up()) > 1 }, (*draft).moveLeader},
-	{2, func(d *draft) bool { return d.away == "" }, (*draft).restart},
-	{4, func(d *draft) bool { return d.away == "" && d.learner == "" && len(d.spares) > 0 }, (*draft).addMember},
+	{5, func(d *draft) bool { return d.away == "" && d.learner == "" && len(d.spares) > 0 }, (*draft).addMember},
 	{1, func(d *draft) bool { return d.away == "" && d.learner != "" }, (*draft).promote},
 }
 

@@ -1,6 +1,7 @@
 package hunt
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -13,16 +14,14 @@ import (
 
 // Drills of requests, whose answers the model judges.
 
-// drawKinds leaves out a random part of the API.
-func drawKinds(r *rand.Rand) []any {
+// drawKinds chooses about so many percent of the API.
+func drawKinds(r *rand.Rand, percent int) []any {
+	// Expiry makes the client wait, and few programs keep values. Deletions and users have state of their own.
+	fixed := map[model.Kind]int{model.KindExpiry: 15, model.KindKeep: 25, model.KindDelete: 90, model.KindAuth: 50}
 	var kinds []any
 	for len(kinds) == 0 {
 		for _, k := range model.Kinds() {
-			percent := 60
-			if k == model.KindExpiry { // it makes the client wait
-				percent = 15
-			}
-			if r.IntN(100) < percent {
+			if r.IntN(100) < cmp.Or(fixed[k], percent) {
 				kinds = append(kinds, string(k))
 			}
 		}
@@ -34,18 +33,15 @@ func drawKinds(r *rand.Rand) []any {
 func drawRequestCluster(seed Seed, members, spares int) file {
 	r := seed.source(partSettings)
 	flags := newFile("strict-reconfig-check", "false", "compaction-batch-limit", pick(r, "", "", "10", "100"), "backend-batch-interval", pick(r, "", "", "1ms", "20s"))
-	return newFile("members", members, "spares", spares, "heartbeat", "50ms", "election", "500ms", "snapshot-count", pick(r, 0, 10, 100, 100), "catch-up-entries", pick(r, 5, 50), "flags", flags)
+	return newFile("members", members, "spares", spares, "heartbeat", "50ms", "election", "500ms", "snapshot-count", pick(r, 0, 10, 10, 10, 100, 100), "catch-up-entries", pick(r, 5, 50), "flags", flags)
 }
-
-// isCheap tells whether a seed stands for a drill without faults.
-func isCheap(seed uint64) bool { return seed%2 == 1 }
 
 // drawRequests draws a cheap drill: thousands of requests, and no fault.
 func drawRequests(seed Seed) (cluster file, steps []file) {
 	members := pick(seed.source(partCluster), 1, 1, 1, 3)
 	cluster = with(drawRequestCluster(seed, members, 0), "snapshot-count", nil)
 	cluster = with(cluster, "flags", with(valueOf(cluster, "flags").(file), "unsafe-no-fsync", "true"))
-	kinds := drawKinds(seed.source(partLoad))
+	kinds := drawKinds(seed.source(partLoad), 65)
 	for n := range maxMoves {
 		steps = append(steps, newFile("do", "requests", "count", 1200/members, "draw", 1+seed.source(n).IntN(1_000_000), "kinds", kinds))
 	}
@@ -54,10 +50,10 @@ func drawRequests(seed Seed) (cluster file, steps []file) {
 
 // drawRequestsWithFaults draws requests, and between them the moves that write no keys and lose none.
 func drawRequestsWithFaults(seed Seed, target Target) (cluster file, steps []file) {
-	members := pick(seed.source(partCluster), 1, 1, 2, 3, 3)
-	d := &draft{target: target, voters: names(1, members), spares: names(members+1, members+2), kinds: drawKinds(seed.source(partLoad)), unsure: true, written: true}
+	members := pick(seed.source(partCluster), 1, 1, 1, 2, 3, 3)
+	d := &draft{target: target, voters: names(1, members), spares: names(members+1, members+2), kinds: drawKinds(seed.source(partLoad), 35), unsure: true, written: true}
 	d.r = seed.source(partLength)
-	for n := range 1 + d.r.IntN(3) {
+	for n := range 2 + d.r.IntN(3) {
 		d.serve()
 		d.r = seed.source(n)
 		d.addMove()
@@ -72,7 +68,7 @@ func drawRequestsWithFaults(seed Seed, target Target) (cluster file, steps []fil
 
 // request sends some requests to the members without a fault. The step waits for them by itself.
 func (d *draft) request() {
-	d.add("do", "requests", "count", pick(d.r, 30, 100, 300), "draw", 1+d.r.IntN(1_000_000), "kinds", d.kinds, "through", strings.Join(d.up(), ", "))
+	d.add("do", "requests", "count", pick(d.r, 30, 100, 200), "draw", 1+d.r.IntN(1_000_000), "kinds", d.kinds, "through", strings.Join(d.up(), ", "))
 }
 
 // listRequests returns the requests of a step, if it has any.

@@ -14,7 +14,7 @@ func TestSmaller(t *testing.T) {
 	target := Target{Etcd: "3.6.16", UpgradeTo: "3.7.4", SlowDisks: true}
 	tried := 0
 	for n := range uint64(30) {
-		text := Generate(Seed{Start: n}, target)
+		text := Generate(Seed{Start: n * 8}, target) // those with all moves
 		for _, less := range listSmaller(text, catalog) {
 			tried++
 			d, err := drill.Parse("", []byte(less), catalog, nil)

@@ -72,6 +72,7 @@ func listDamage() map[string]damage {
 		"serial-start-deadlock-bad":          {step: "4", name: "health", says: "got 503"},
 		"skip-hash-check-bad":                {step: "9", name: "value", says: flipped},
 		"three-different-snapshots-bad":      {step: "12", name: "value", says: `got "blue"`},
+		"txn-keeps-deleted-key-bad":          {step: "1", name: "requests", says: "has crashed"},
 		"wan-bad":                            {step: "5", name: "writes", says: refused, race: true, setup: []string{"4"}},
 		"way-back-by-resuming-bad":           {step: "14", name: "value", says: missing},
 		"wiped-majority-as-new-bad":          {step: "12", name: "value", says: missing},
@@ -86,5 +87,14 @@ func listDamage() map[string]damage {
 		"known-bug-17780": {step: "9", name: "revision", race: true},
 		"known-bug-18089": {step: "6", name: "watch"},
 		"known-bug-18667": {step: "5", name: "value", says: `got "green"`},
+
+		"known-bug-14571":          {step: "5", name: "value", says: `got "old"`},
+		"known-bug-15247":          {step: "7", name: "lease", race: true},
+		"known-bug-19179":          {step: "6", name: "requests", says: "want the deletion of a", race: true},
+		"known-bug-20221":          {step: "11", name: "watch", race: true},
+		"known-bug-21845-bad":      {step: "1", name: "requests", says: "put b value=mine as=ann"},
+		"known-bug-22376-bad":      {step: "5", name: "value", says: missing},
+		"known-bug-cve-2026-33343": {step: "1", name: "requests", says: "request 4 "},
+		"known-bug-cve-2026-33413": {step: "1", name: "requests", says: "request 5 "},
 	}
 }

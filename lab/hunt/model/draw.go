@@ -60,7 +60,11 @@ func Draw(seed uint64, count int, kinds []Kind) []Request {
 	}
 	for len(out) < count {
 		r := pick(d, urn...)()
-		if grammar, _ := r.Verb.grammar(); d.has(KindAuth) && slices.Contains(grammar, "as") && d.oneIn(3) {
+		odds := 30 // for what only root may do
+		if slices.Contains([]Verb{Put, Get, Delete, Txn, Watch, Revoke}, r.Verb) {
+			odds = 3
+		}
+		if grammar, _ := r.Verb.grammar(); d.has(KindAuth) && slices.Contains(grammar, "as") && d.oneIn(odds) {
 			r.As = pick(d, "u1", "u2")
 		}
 		out = append(out, r)

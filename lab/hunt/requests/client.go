@@ -139,7 +139,7 @@ func (c *client) step(ctx context.Context, r model.Request) error {
 		err = c.ask(ctx, r)
 	}
 	if lab.SignOf(err) != "" && c.short.mayBeGone() {
-		return fmt.Errorf("lease %d may have expired meanwhile, so the answer can't be judged", c.short.id)
+		return fmt.Errorf("the answer did not come in time: lease %d may have expired before it, so it can't be judged", c.short.id)
 	}
 	return err
 }

@@ -12,7 +12,7 @@ import (
 // Each drill that shows a known bug is in the table, and each drill in the table exists.
 func TestDrills(t *testing.T) {
 	named := map[string]bool{}
-	for _, release := range []string{"3.4.0", "3.5.0", "3.5.20", "3.6.0", "3.7.0"} { // each bug is in one of them
+	for _, release := range []string{"3.4.0", "3.5.0", "3.5.5", "3.5.20", "3.6.0", "3.7.0"} { // each bug is in one of them
 		for _, bug := range knownbugs.Look(release).Bugs {
 			if bug.Drill == "" || named[bug.Drill] {
 				continue

@@ -14,8 +14,9 @@ import (
 
 // Bug is a bug of etcd.
 type Bug struct {
-	Issue    int    // at etcd-io/etcd; 0 if it was not reported there
+	Issue    int    // or pull request, at etcd-io/etcd; 0 if there is none
 	Name     string // only without an issue
+	Advisory string // ID of its security advisory, if it has one
 	Damage   string // what it does, and when
 	Spans    []Span // the releases that have it, one for each minor release
 	Evidence Evidence
@@ -77,13 +78,16 @@ func compare(version [3]int, with string) int {
 type Release struct {
 	Etcd string `json:"etcd"` // as it was given, such as 3.5.21-k3s1
 	Core string `json:"release"`
+	AsOf string `json:"as_of"` // date of the table
 	// Known is false if the table says nothing about the release: it is too old, or newer than etcdrill.
 	Known bool      `json:"known"`
 	Bugs  []Finding `json:"bugs"`
-	// Upgrade is a newer release of the same minor release that repairs some of the bugs and adds none.
+	// Upgrade is a newer release of the same minor release that repairs more of the bugs than it adds.
 	Upgrade string `json:"upgrade_to,omitempty"`
 	// Repairs is how many it repairs.
 	Repairs int `json:"repairs,omitempty"`
+	// Adds has the IDs of the bugs that come with it.
+	Adds []string `json:"adds,omitempty"`
 }
 
 // Finding is a bug that a release has.
@@ -100,7 +104,7 @@ type Finding struct {
 
 // Look finds the bugs of a release.
 func Look(version string) Release {
-	out := Release{Etcd: strings.TrimPrefix(strings.TrimSpace(version), "v"), Core: release.Core(version), Bugs: []Finding{}}
+	out := Release{Etcd: strings.TrimPrefix(strings.TrimSpace(version), "v"), Core: release.Core(version), AsOf: AsOf, Bugs: []Finding{}}
 	v, err := versions.Parse(out.Core)
 	newest := release.Newest(versions.Minor(out.Core))
 	if err != nil || newest == "" || out.Core != fmt.Sprintf("%d.%d.%d", v[0], v[1], v[2]) || compare(v, newest) > 0 {
@@ -108,21 +112,19 @@ func Look(version string) Release {
 	}
 	out.Known, out.Bugs = true, list(v)
 	better := list(versions.Numbers(newest))
-	has := func(all []Finding, f Finding) bool {
-		return slices.ContainsFunc(all, func(o Finding) bool { return o.ID == f.ID })
-	}
-	if slices.ContainsFunc(better, func(f Finding) bool { return !has(out.Bugs, f) }) {
-		return out
-	}
-	for _, f := range out.Bugs {
-		if !has(better, f) {
-			out.Repairs++
+	if repairs, adds := without(out.Bugs, better), without(better, out.Bugs); len(repairs) > len(adds) {
+		out.Upgrade, out.Repairs = newest, len(repairs)
+		for _, f := range adds {
+			out.Adds = append(out.Adds, f.ID)
 		}
 	}
-	if out.Repairs > 0 {
-		out.Upgrade = newest
-	}
 	return out
+}
+
+func without(all, others []Finding) []Finding {
+	return slices.DeleteFunc(slices.Clone(all), func(f Finding) bool {
+		return slices.ContainsFunc(others, func(o Finding) bool { return o.ID == f.ID })
+	})
 }
 
 func list(version [3]int) []Finding {
@@ -134,6 +136,8 @@ func list(version [3]int) []Finding {
 		f := Finding{ID: b.ID(), Damage: b.Damage, RepairedIn: b.repairedIn(version), Drill: b.Drill, Evidence: b.Evidence, signs: b.Signs}
 		if b.Issue > 0 {
 			f.URL = fmt.Sprintf("https://github.com/etcd-io/etcd/issues/%d", b.Issue)
+		} else if b.Advisory != "" {
+			f.URL = "https://github.com/etcd-io/etcd/security/advisories/" + b.Advisory
 		}
 		out = append(out, f)
 	}
@@ -145,11 +149,6 @@ func Compare(from, to string) []string {
 	was, will := Look(from), Look(to)
 	if !was.Known || !will.Known {
 		return []string{will.String()}
-	}
-	without := func(all, others []Finding) []Finding {
-		return slices.DeleteFunc(slices.Clone(all), func(f Finding) bool {
-			return slices.ContainsFunc(others, func(o Finding) bool { return o.ID == f.ID })
-		})
 	}
 	var out []string
 	if n := len(without(was.Bugs, will.Bugs)); n > 0 {
@@ -183,6 +182,8 @@ func (r Release) String() string {
 	switch {
 	case r.Upgrade == "":
 		return has
+	case len(r.Adds) > 0:
+		return fmt.Sprintf("%s. Upgrade to %s, which fixes %d of them but adds %s", has, r.Upgrade, r.Repairs, strings.Join(r.Adds, " and "))
 	case r.Repairs == len(r.Bugs):
 		return has + ". Upgrade to " + r.Upgrade
 	}

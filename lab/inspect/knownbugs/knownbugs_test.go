@@ -20,17 +20,22 @@ func ids(r Release) string {
 }
 
 func TestLook(t *testing.T) {
-	for version, want := range map[string]struct{ bugs, upgrade string }{
-		"3.5.12":      {"corrupt-alarm-without-damage etcd#14009 etcd#17529 etcd#17780 etcd#18055 etcd#18089 etcd#18667 etcd#19557 etcd#20271 etcd#20418 etcd#20967", release.Newest("3.5")},
-		"3.5.21-k3s1": {"corrupt-alarm-without-damage etcd#14009 etcd#18055 etcd#18667 etcd#20271 etcd#20418 etcd#20793 etcd#20967", release.Newest("3.5")},
-		"v3.5.9-0\n":  {"corrupt-alarm-without-damage etcd#14009 etcd#17529 etcd#17780 etcd#18055 etcd#18089 etcd#18667 etcd#19557 etcd#20271 etcd#20418 etcd#20967", release.Newest("3.5")},
-		"3.5.35":      {"corrupt-alarm-without-damage etcd#18055 etcd#18667", ""},
-		"3.6.8":       {"corrupt-alarm-without-damage etcd#18055 etcd#18667 etcd#20418 leader-of-two-removed", release.Newest("3.6")},
-		"3.7.4":       {"corrupt-alarm-without-damage etcd#18055 leader-of-two-removed", ""},
+	const open = "etcd#18055 etcd#21845 corrupt-alarm-without-damage txn-keeps-deleted-key "
+	const to3521 = open + "CVE-2026-33343 CVE-2026-33413 GHSA-xg4h-6gfc-h4m8 etcd#14009 etcd#18667 etcd#20221 etcd#20271 etcd#20418 etcd#20615 etcd#20967 etcd#21681 etcd#21736 etcd#22378 "
+	const to3512 = to3521 + "etcd#15247 etcd#17529 etcd#17780 etcd#18089 etcd#18799 etcd#19179 etcd#19557"
+	for version, want := range map[string]struct{ bugs, upgrade, adds string }{
+		"3.5.12":      {to3512, release.Newest("3.5"), "etcd#22376"},
+		"3.5.21-k3s1": {to3521 + "etcd#20793 etcd#22376", release.Newest("3.5"), ""},
+		"v3.5.9-0\n":  {to3512, release.Newest("3.5"), "etcd#22376"},
+		"3.4.45":      {"etcd#18055 etcd#18667 etcd#22376", "", ""},
+		"3.4.41":      {"etcd#18055 etcd#18667 etcd#22376 etcd#20418 CVE-2026-33343 CVE-2026-33413", "3.4.45", ""},
+		"3.5.35":      {open + "etcd#18667 etcd#22376", "", ""},
+		"3.6.14":      {open + "etcd#18667 etcd#22376 etcd#22378 leader-of-two-removed", release.Newest("3.6"), ""},
+		"3.7.4":       {open + "etcd#22376 leader-of-two-removed", "", ""},
 	} {
-		got := Look(version)
-		if !got.Known || ids(got) != want.bugs || got.Upgrade != want.upgrade {
-			t.Errorf("%q: %s, upgrade to %q\nwant %s, %q", version, ids(got), got.Upgrade, want.bugs, want.upgrade)
+		got, bugs := Look(version), strings.Join(slices.Sorted(strings.FieldsSeq(want.bugs)), " ")
+		if !got.Known || got.AsOf != AsOf || ids(got) != bugs || got.Upgrade != want.upgrade || strings.Join(got.Adds, " ") != want.adds {
+			t.Errorf("%q: %s, upgrade to %q, which adds %q\nwant %s, %q, %q", version, ids(got), got.Upgrade, got.Adds, bugs, want.upgrade, want.adds)
 		}
 	}
 	for _, version := range []string{"3.3.10", "3.5.999", "3.99.0", "3.7.0-rc.0", "", "latest"} {
@@ -40,7 +45,7 @@ func TestLook(t *testing.T) {
 	}
 }
 
-// No advice leaves the minor release, or leads to a bug that the other release has not.
+// No advice leaves the minor release, or leads to a new bug without saying so.
 func TestUpgrades(t *testing.T) {
 	for minor := 4; release.Newest(fmt.Sprintf("3.%d", minor)) != ""; minor++ {
 		newest, err := versions.Parse(release.Newest(fmt.Sprintf("3.%d", minor)))
@@ -60,7 +65,7 @@ func TestUpgrades(t *testing.T) {
 				t.Errorf("%s, with %s, to %s, with %s", r.Core, ids(r), r.Upgrade, ids(to))
 			}
 			for _, f := range to.Bugs {
-				if !slices.ContainsFunc(r.Bugs, func(o Finding) bool { return o.ID == f.ID }) {
+				if !slices.ContainsFunc(r.Bugs, func(o Finding) bool { return o.ID == f.ID }) && !strings.Contains(r.String(), "adds "+f.ID) {
 					t.Errorf("%s has %s, and %s has not", r.Upgrade, f.ID, r.Core)
 				}
 			}
@@ -70,9 +75,9 @@ func TestUpgrades(t *testing.T) {
 
 func TestCompare(t *testing.T) {
 	for way, want := range map[[2]string]string{
-		{"3.5.12", "3.5.37"}: "etcd 3.5.37 fixes 8 known bugs of 3.5.12",
+		{"3.5.12", "3.5.37"}: "etcd 3.5.37 fixes 19 known bugs of 3.5.12",
 		{"3.5.37", "3.6.17"}: "etcd 3.6.17 has a known bug that 3.5.37 doesn't have, leader-of-two-removed: The first linearizable reads can return stale data after the leader of two members was removed",
-		{"3.5.37", "3.6.8"}:  "etcd 3.6.8 has 5 known bugs that can harm data or members. Upgrade to 3.6.17, which fixes 1 of them",
+		{"3.5.37", "3.6.8"}:  "etcd 3.6.8 has 14 known bugs that can harm data or members. Upgrade to 3.6.17, which fixes 7 of them",
 		{"3.7.4", "3.7.99"}:  "etcdrill has no bug data for etcd 3.7.99",
 		{"3.7.3", "3.7.4"}:   "",
 	} {

@@ -21,13 +21,13 @@ func (a commands) knownBugs() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "known-bugs",
 		Short: "List known etcd bugs that can harm your data",
-		Long: `known-bugs says what an etcd version can do to your data, which release fixes it, and
+		Long: `known-bugs says what an etcd version can do to your data, which version fixes it, and
 which drill shows it. Without --etcd it looks at the versions that the members of the cluster run,
-and without a cluster at the embedded etcd.`,
+and without a cluster at the embedded etcd. The list is built in and dates from ` + knownbugs.AsOf + `.`,
 		Args: cobra.NoArgs,
 	}
 	labName := cli.LabFlag(cmd)
-	cmd.Flags().StringVar(&etcd, "etcd", "", "look at this `release`, such as 3.5.12, or at the etcd of a directory")
+	cmd.Flags().StringVar(&etcd, "etcd", "", "look at this `version`, such as 3.5.12, or at the etcd of a directory")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		versions, err := a.findReleases(cmd.Context(), etcd, *labName)
 		if err != nil {
@@ -41,6 +41,7 @@ and without a cluster at the embedded etcd.`,
 			for _, r := range all {
 				writeBugs(a.Out, r)
 			}
+			fmt.Fprintf(a.Out, "\nThis list dates from %s. etcd's changelog has newer fixes.\n", knownbugs.AsOf)
 		})
 	}
 	return cmd
@@ -66,7 +67,7 @@ func (a commands) findReleases(ctx context.Context, given, labName string) ([]st
 		}
 	}
 	if len(out) == 0 {
-		return nil, (&exit.Error{Code: exit.Trouble, Text: fmt.Sprintf("no member of %s says which version it runs", c.Title())}).Advise("--etcd names the release")
+		return nil, (&exit.Error{Code: exit.Trouble, Text: fmt.Sprintf("no member of %s says which version it runs", c.Title())}).Advise("--etcd names the version")
 	}
 	return out, nil
 }
@@ -76,7 +77,7 @@ func writeBugs(w io.Writer, r knownbugs.Release) {
 	for _, f := range r.Bugs {
 		what := f.Damage
 		if f.RepairedIn == "" {
-			what += " No release fixes it yet."
+			what += " No version fixes it yet."
 		} else {
 			what += fmt.Sprintf(" Fixed in %s.", f.RepairedIn)
 		}
