@@ -54,7 +54,7 @@ func table() []Bug {
 		Spans: []Span{{From: "3.4.0", Fixed: "3.4.31"}, {From: "3.5.0", Fixed: "3.5.13"}}, Evidence: Seen, Drill: "known-bug-15247", Signs: []lab.Sign{model.SignExpired},
 	}, {
 		Issue: 18667, Damage: "A transaction that also reads a compacted revision fails for its client, but the other members apply it. Their data then differs, and there is no alarm.",
-		Spans: []Span{{From: "3.4.0"}, {From: "3.5.0"}, {From: "3.6.0"}}, Evidence: Seen, Drill: "known-bug-18667", Signs: []lab.Sign{membersDiffer, lostWrites, revisionsBack, sameRevision, model.SignState},
+		Spans: []Span{{From: "3.4.0"}, {From: "3.5.0"}, {From: "3.6.0"}}, Evidence: Seen, Drill: "known-bug-18667", Signs: []lab.Sign{membersDiffer, lostWrites, revisionsBack, sameRevision, model.SignState, watchWrong},
 	}, {
 		Issue: 20271, Damage: "A member that is defragmented while it receives a snapshot from the leader can damage its database.",
 		Spans: []Span{{From: "3.4.0", Fixed: "3.4.38"}, {From: "3.5.0", Fixed: "3.5.23"}, {From: "3.6.0", Fixed: "3.6.5"}}, Evidence: Reported, Signs: []lab.Sign{membersDiffer, panics},
