@@ -100,17 +100,6 @@ func withRequests(s file, list []model.Request) file {
 
 func hasRequests(drill string) bool { return strings.Contains(drill, "do: requests") }
 
-// withoutRequests cuts lists of requests to one. That is as valid, and much faster to parse.
-func withoutRequests(f file) file {
-	steps := stepsOf(f, "steps")
-	for i, s := range steps {
-		if lines, _ := valueOf(s, "send").([]any); len(lines) > 1 {
-			steps[i] = with(s, "send", lines[:1])
-		}
-	}
-	return withSteps(f, "steps", steps)
-}
-
 // spellOut returns a drill in which all requests can be read.
 func spellOut(drill string) string {
 	f, err := readFile(drill)
@@ -129,10 +118,6 @@ func spellOut(drill string) string {
 // listFewer lists forms of a step with fewer requests, and when few are left, with simpler ones.
 func listFewer(s file) (out []file) {
 	list := listRequests(s)
-	if len(list) == 0 {
-		return nil
-	}
-	out = append(out, with(s, "through", nil))
 	// The requests after the failure are of no use, and those long before it seldom are.
 	for size := (len(list) + 1) / 2; size > len(list)/32 && size < len(list); size /= 2 {
 		for to := len(list); to > 0; to -= size {

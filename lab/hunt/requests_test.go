@@ -10,7 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/hunt/model"
 )
 
-// Hundreds of drawn requests shrink to the two that a bug needs, and the finding is named after the known bug.
+// Drawn requests shrink to the two that a bug needs, and the finding is named after the known bug.
 func TestRequestsShrink(t *testing.T) {
 	catalog := engine.NewCatalog()
 	h, err := New(Target{Etcd: "3.7.4"}, 1, catalog)

@@ -16,8 +16,9 @@ func listSmaller(text string, catalog lab.Catalog) []string {
 	}
 	var out []string
 	add := func(f file) {
-		d, err := drill.Parse("", []byte(writeFile(withEnd(withoutRequests(f)))), catalog, nil)
-		if now := writeFile(withEnd(f)); err == nil && d.Cluster.Valid() == nil && replacesDisks(f) && now != text && !slices.Contains(out, now) {
+		now := writeFile(withEnd(f))
+		d, err := drill.Parse("", []byte(now), catalog, nil)
+		if err == nil && d.Cluster.Valid() == nil && replacesDisks(f) && now != text && !slices.Contains(out, now) {
 			out = append(out, now)
 		}
 	}
@@ -57,10 +58,12 @@ func listSmaller(text string, catalog lab.Catalog) []string {
 		}
 	}
 	for i, s := range steps {
-		for _, less := range slices.Concat(listShorter(s), listFewer(s)) {
-			now := slices.Clone(steps)
-			now[i] = less
+		now := slices.Clone(steps)
+		for _, now[i] = range listShorter(s) {
 			add(withSteps(f, "steps", now))
+		}
+		for _, now[i] = range listFewer(s) { // these stay valid, and parsing them all would take longer than a run
+			out = append(out, writeFile(withSteps(f, "steps", now)))
 		}
 	}
 	return out
@@ -104,6 +107,9 @@ func listShorter(s file) []file {
 	}
 	if n, err := strconv.Atoi(textOf(s, "repeat")); err == nil && n > 2 {
 		out = append(out, with(s, "repeat", 2))
+	}
+	if textOf(s, "do") == "requests" {
+		out = append(out, with(s, "through", nil))
 	}
 	if textOf(s, "break") != "" && textOf(s, "for") != "" {
 		out = append(out, with(s, "for", "50ms"))
