@@ -42,6 +42,7 @@ func listDamage() map[string]damage {
 		"balancer-without-readyz-bad":        {step: "6", name: "api", race: true},
 		"bit-rot-follower-bad":               {step: "9", name: "value", says: flipped},
 		"ca-rotation-bad":                    {step: "10", name: "writes", says: refused},
+		"compaction-drops-put-event-bad":     {step: "1", name: "requests", says: "want the put of a"},
 		"copy-of-running-dir-bad":            {step: "9", name: "members", says: "want 3, got 2 (m3 "},
 		"corrupt-alarm-bad":                  {step: "9", name: "value", says: flipped},
 		"corrupt-alarm-without-damage-bad":   {step: "5", name: "writes", says: "etcdserver: corrupt cluster", race: true},

@@ -67,9 +67,23 @@ func Draw(seed uint64, count int, kinds []Kind) []Request {
 		if grammar, _ := r.Verb.grammar(); d.has(KindAuth) && slices.Contains(grammar, "as") && d.oneIn(odds) {
 			r.As = pick(d, "u1", "u2")
 		}
-		out = append(out, r)
+		if out = append(out, r); d.has(KindCompact) && slices.Contains([]Verb{Put, Delete, Txn, Revoke}, r.Verb) && d.oneIn(15) {
+			out = append(out, d.compactChange()...)
+		}
 	}
 	return out[:count]
+}
+
+// compactChange compacts at the revision of a change, and may look at what is left of it before later writes hide that.
+func (d *drawer) compactChange() []Request {
+	out := []Request{{Verb: Compact, Revision: Revision{Base: Now}, Physical: !d.oneIn(4)}}
+	if d.oneIn(2) {
+		out = append(out, Request{Verb: Get, Range: Range{Keys[:1], "i"}})
+	}
+	if d.has(KindWatch) && d.oneIn(4) {
+		out = append(out, Request{Verb: Watch, Range: d.keyRange(), Revision: Revision{Base: Compacted}, Prev: d.oneIn(2)}, Request{Verb: Await})
+	}
+	return out
 }
 
 type drawer struct {

@@ -107,6 +107,9 @@ func table() []Bug {
 		Issue: 19179, Damage: "A watch that starts at the compacted revision misses the deletions of that revision if the member crashed during the compaction.",
 		Spans: []Span{{From: "3.4.0", Fixed: "3.4.36"}, {From: "3.5.0", Fixed: "3.5.18"}}, Evidence: Seen, Drill: "known-bug-19179", Signs: []lab.Sign{watchMissing},
 	}, {
+		Name: "compaction-drops-put-event", Damage: "A watch that starts at the compacted revision misses a put of that revision if the same transaction deleted the key again.",
+		Spans: []Span{{From: "3.5.0"}, {From: "3.6.0"}, {From: "3.7.0"}}, Evidence: Seen, Drill: "compaction-drops-put-event-bad", Signs: []lab.Sign{watchMissing},
+	}, {
 		Issue: 20221, Damage: "A watch that starts at a future revision gets earlier events after its member has received a snapshot from the leader.",
 		Spans: []Span{{From: "3.4.0", Fixed: "3.4.38"}, {From: "3.5.0", Fixed: "3.5.22"}, {From: "3.6.0", Fixed: "3.6.2"}}, Evidence: Seen, Drill: "known-bug-20221", Signs: []lab.Sign{watchOrder},
 	}, {
