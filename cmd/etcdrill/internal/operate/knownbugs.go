@@ -41,7 +41,7 @@ and without a cluster at the embedded etcd. The list is built in and dates from 
 			for _, r := range all {
 				writeBugs(a.Out, r)
 			}
-			fmt.Fprintf(a.Out, "\nThis list dates from %s. etcd's changelog has newer fixes.\n", knownbugs.AsOf)
+			fmt.Fprintf(a.Out, "\nThis list dates from %s. etcd's changelog may have newer fixes.\n", knownbugs.AsOf)
 		})
 	}
 	return cmd
