@@ -257,7 +257,7 @@ func parseRange(word string, one bool) (Range, error) {
 	case one:
 		return Range{}, fmt.Errorf("%q: expected a key from a to h", word)
 	case m == nil || m[3] != "" && m[3] <= m[2]:
-		return Range{}, fmt.Errorf("%q: expected a key from a to h, or a range such as a..c or the open-ended c..", word) //nolint:staticcheck // the dots are syntax
+		return Range{}, fmt.Errorf("%q: expected a key from a to h, or a range such as c.. or a..c", word)
 	}
 	return Range{max(m[2], Unbounded), max(m[3], Unbounded)}, nil
 }
