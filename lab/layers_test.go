@@ -35,6 +35,8 @@ var may = map[string]struct {
 	"lab/kube":          {[]string{"lab", "lab/hostfs", "lab/address", "lab/cache", "lab/pki", "lab/versions", "lab/etcd", "lab/kube"}, "Kubernetes knowledge stands on hosts, and its etcd on ours"},
 	"lab/inspect":       {[]string{"lab", "lab/hostfs", "lab/address", "lab/pki", "lab/versions", "lab/etcd", "lab/kube", "lab/inspect"}, "one judgement, for labs and for hosts without one; it changes nothing"},
 
+	"lab/inspect/knownbugs": {[]string{"lab", "lab/versions", "lab/etcd/release", "lab/hunt/model"}, "a table of versions, with the signs by which a hunt knows their bugs"},
+
 	"lab/operation": {[]string{"lab", "lab/hostfs"}, "how operations survive, whatever they do"},
 	"lab/backup":    {[]string{"lab", "lab/pki", "lab/versions", "lab/etcd", "lab/inspect/splitbrain", "lab/kube", "lab/operation", "lab/backup/s3client"}, "a backup is saved and kept whatever it is for, and refused in the middle of an operation"},
 	"lab/salvage":   {[]string{"lab", "lab/exit", "lab/versions", "lab/etcd", "lab/backup"}, "files are salvaged without a host or a cluster"},
@@ -55,17 +57,19 @@ var may = map[string]struct {
 	"lab/action": {[]string{"lab", "lab/pki", "lab/etcd", "lab/kube", "lab/operation", "lab/recovery", "lab/backup", "lab/undelete"}, "steps never see a driver"},
 	"lab/fault":  {[]string{"lab", "lab/pki", "lab/address", "lab/etcd", "lab/kube", "lab/backup"}, "steps never see a driver"},
 	"lab/check":  {[]string{"lab", "lab/pki", "lab/etcd", "lab/kube", "lab/backup"}, "steps never see a driver"},
-	"lab/engine": {[]string{"lab", "lab/hostfs", "lab/drill", "lab/operation", "lab/recovery", "lab/etcd", "lab/kube", "lab/load", "lab/judge", "lab/action", "lab/fault", "lab/check"}, "the engine puts together all that a drill can name"},
+	"lab/engine": {[]string{"lab", "lab/hostfs", "lab/drill", "lab/operation", "lab/recovery", "lab/etcd", "lab/kube", "lab/load", "lab/judge", "lab/action", "lab/fault", "lab/check", "lab/hunt/requests"}, "the engine puts together all that a drill can name"},
 
 	"lab/fault/clientfault": {[]string{"lab", "lab/address", "lab/etcd", "lab/fault", "lab/action"}, "faults for clients are made of other faults and of actions"},
 	"lab/suite":             {[]string{"lab", "lab/drill"}, "it writes drills and reads their reports, whatever runs them"},
 	"lab/etcdtest":          {nil, "a module of its own, which adds nothing to the go.mod of its users"},
 	"drivers/apps":          {[]string{"lab", "lab/address", "lab/drill", "lab/pki", "lab/etcd", "lab/kube", "drivers/internal"}, "applications run on this machine, whatever the driver is"},
 
-	"lab/hunt": {[]string{"lab", "lab/exit", "lab/hostfs", "lab/versions", "lab/drill", "lab/engine", "lab/judge", "lab/etcd/release", "lab/kube", "lab/inspect/knownbugs", "lab/backup", "reports"},
+	"lab/hunt": {[]string{"lab", "lab/exit", "lab/hostfs", "lab/versions", "lab/drill", "lab/engine", "lab/judge", "lab/etcd/release", "lab/kube", "lab/inspect/knownbugs", "lab/backup", "lab/hunt", "reports"},
 		"a hunt runs drills on the driver that it is given, and gives reports plain data"},
-	"lab/teach":       {[]string{"lab", "lab/exit", "lab/drill", "lab/engine", "lab/teach", "reports", "scenarios"}, "exercises are steps of drills; the commands that people type come from outside"},
-	"lab/teach/class": {[]string{"lab", "reports"}, "it serves what reports draw, to many"},
+	"lab/hunt/model":    {[]string{"lab"}, "the model knows no cluster"},
+	"lab/hunt/requests": {[]string{"lab", "lab/pki", "lab/etcd", "lab/hunt/model"}, "steps never see a driver"},
+	"lab/teach":         {[]string{"lab", "lab/exit", "lab/drill", "lab/engine", "lab/teach", "reports", "scenarios"}, "exercises are steps of drills; the commands that people type come from outside"},
+	"lab/teach/class":   {[]string{"lab", "reports"}, "it serves what reports draw, to many"},
 
 	"drivers": {[]string{"lab", "lab/hostfs", "lab/address", "lab/pki", "lab/drill", "lab/etcd", "lab/kube", "lab/inspect/found", "lab/inspect/splitbrain", "drivers", "fixtures"},
 		"drivers never see an action, a fault or a check"},

@@ -23,8 +23,29 @@ func (t Target) minor() int {
 	return n[1]
 }
 
-// Generate writes the drill that a seed stands for.
+// Generate writes the drill that a seed stands for. Every other one is a cheap drill of requests. The rest have
+// faults: three in four between requests, and one with all moves and with concurrent clients.
 func Generate(seed Seed, target Target) string {
+	f := newFile("apiVersion", lab.APIVersion, "kind", lab.Kind, "name", "hunt-"+seed.String(), "title", "Random drill "+seed.String())
+	var cluster file
+	var steps []file
+	switch {
+	case hasAllMoves(seed.Start):
+		return writeFile(withEnd(withFaults(f, seed, target)))
+	case seed.Start%2 == 0:
+		cluster, steps = drawRequestsWithFaults(seed, target)
+	default:
+		cluster, steps = drawRequests(seed)
+	}
+	return writeFile(withEnd(withSteps(with(f, "cluster", cluster), "steps", steps)))
+}
+
+// hasAllMoves tells whether a seed stands for a drill without a model. Only those are varied, because states are
+// read from logs, in which requests leave no trace.
+func hasAllMoves(start uint64) bool { return start%8 == 0 }
+
+// withFaults adds a cluster, perhaps a load, and any moves.
+func withFaults(f file, seed Seed, target Target) file {
 	cluster, members, spares := drawCluster(seed.source(partCluster))
 	cluster = append(cluster, newFile("flags", drawSettings(seed.source(partSettings), target.minor()))...)
 	load := drawLoad(seed.source(partLoad))
@@ -34,7 +55,7 @@ func Generate(seed Seed, target Target) string {
 		d.addMove()
 	}
 	d.judgeWatches()
-	f := newFile("apiVersion", lab.APIVersion, "kind", lab.Kind, "name", "hunt-"+seed.String(), "title", "Random drill "+seed.String(), "cluster", cluster)
+	f = with(f, "cluster", cluster)
 	if load != nil {
 		f = with(f, "load", load)
 	}
@@ -42,7 +63,7 @@ func Generate(seed Seed, target Target) string {
 	if d.restored && d.load {
 		f = with(f, "expect", []any{"undone >= 0"})
 	}
-	return writeFile(withEnd(f))
+	return f
 }
 
 func drawCluster(r *rand.Rand) (cluster file, members, spares int) {
@@ -102,6 +123,7 @@ type draft struct {
 	r        *rand.Rand
 	target   Target
 	load     bool
+	kinds    []any // of requests. With them a model follows the drill, so no other step may write
 	voters   []string
 	learner  string
 	spares   []string
@@ -134,16 +156,23 @@ func (d *draft) up() []string {
 
 // serve waits until the cluster accepts writes, if it may not.
 func (d *draft) serve() {
-	if d.unsure {
+	switch {
+	case d.unsure && d.kinds != nil:
+		d.request()
+	case d.unsure:
 		d.add("check", "writes", "accepted", true, "within", "30s")
-		d.unsure = false
 	}
+	d.unsure = false
 }
 
 // addMove adds what a user, an operator or bad luck does.
 func (d *draft) addMove() {
 	possible, sum := []move{}, 0
-	for _, m := range moves {
+	all := moves
+	if d.kinds != nil {
+		all = movesBetweenRequests
+	}
+	for _, m := range all {
 		if m.can == nil || m.can(d) {
 			possible, sum = append(possible, m), sum+m.weight
 		}

@@ -58,10 +58,12 @@ func listSmaller(text string, catalog lab.Catalog) []string {
 		}
 	}
 	for i, s := range steps {
-		for _, less := range listShorter(s) {
-			now := slices.Clone(steps)
-			now[i] = less
+		now := slices.Clone(steps)
+		for _, now[i] = range listShorter(s) {
 			add(withSteps(f, "steps", now))
+		}
+		for _, now[i] = range listFewer(s) { // these stay valid, and parsing them all would take longer than a run
+			out = append(out, writeFile(withSteps(f, "steps", now)))
 		}
 	}
 	return out
@@ -105,6 +107,9 @@ func listShorter(s file) []file {
 	}
 	if n, err := strconv.Atoi(textOf(s, "repeat")); err == nil && n > 2 {
 		out = append(out, with(s, "repeat", 2))
+	}
+	if textOf(s, "do") == "requests" {
+		out = append(out, with(s, "through", nil))
 	}
 	if textOf(s, "break") != "" && textOf(s, "for") != "" {
 		out = append(out, with(s, "for", "50ms"))
