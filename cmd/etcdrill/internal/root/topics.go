@@ -27,7 +27,7 @@ func topics() []topic {
 		{"applications", "Test your own software against etcd faults", []string{"apps"}},
 		{"ci", "Drills in CI and in Go tests", nil},
 		{"incidents", "When a cluster is down: from symptom to command", []string{"diagnosis", "elsewhere"}},
-		{"salvage", "Damaged files, and going back in time", nil},
+		{"damaged", "Damaged files, and going back in time", nil},
 		{"moving", "Replace members, move and upgrade a cluster", []string{"recovery"}},
 		{"backups", "Save, test and restore snapshots and backups", nil},
 		{"nightly", "Test backups every night, with alerts and a history", nil},
