@@ -30,6 +30,8 @@ type Older struct {
 type Copy struct {
 	Now  *datadir.Database // the keys when it was copied
 	Keys controlplane.Keys // of its API servers, where they can be read
+	// Apart says that Extend got a snapshot which may have another history than the cluster, so Read uses only that.
+	Apart bool
 
 	e     *lab.Env
 	dir   string
@@ -45,7 +47,7 @@ func CopyCluster(ctx context.Context, e *lab.Env) (_ *Copy, err error) {
 		return nil, fmt.Errorf("%w. `etcdrill recover` repairs a cluster that is down, and `etcdrill history` also reads data directories", err)
 	}
 	c := &Copy{e: e}
-	if c.dir, err = os.MkdirTemp("", "etcdrill-history-"); err != nil {
+	if c.dir, err = backup.TempDir(os.TempDir()); err != nil {
 		return nil, err
 	}
 	if err := c.receive(ctx, leader); err != nil {
@@ -121,6 +123,11 @@ func (c *Copy) Extend(ctx context.Context, o Older, most int, enough func(*datad
 			continue
 		}
 		c.older, c.done = append(c.older, file), append(c.done, done)
+		if len(o.Snapshot) > 0 && (o.Foreign || d.Revision > c.Now.Revision) {
+			c.older, c.Apart = []string{file}, true
+			c.e.Note("", "using only %s, because its revisions may not be those of this cluster", name)
+			break
+		}
 		if len(o.Snapshot) == 0 && enough != nil && enough(d) {
 			c.older = []string{file}
 			break
@@ -187,11 +194,13 @@ func (c *Copy) Read(ctx context.Context, read func(Source) error) (from string, 
 	if len(c.older) > 0 {
 		ways = append(ways, way{"etcd's history and " + older, slices.Concat(c.older, now)}, way{"an older snapshot", c.older[:1]})
 	}
-	ways = append(ways, way{"etcd's history", now})
+	if ways = append(ways, way{"etcd's history", now}); c.Apart {
+		ways = []way{{"an older snapshot", c.older}}
+	}
 	for i, w := range ways {
 		var files *salvage.Files
 		if files, err = salvage.Open(ctx, w.paths, salvage.Options{}); err == nil {
-			err = errors.Join(read(files), files.Close())
+			err = errors.Join(read(limited{files, c}), files.Close())
 		}
 		if from = w.name; err == nil || ctx.Err() != nil || i == len(ways)-1 {
 			break
@@ -199,4 +208,19 @@ func (c *Copy) Read(ctx context.Context, read func(Source) error) (from string, 
 		c.e.Note("", "can't use %s: %s", w.name, err)
 	}
 	return from, err
+}
+
+// limited leaves out what happened between the copy of the database and that of the WAL.
+type limited struct {
+	Source
+	copy *Copy
+}
+
+func (l limited) History(ctx context.Context, do func(salvage.Change) error) (*salvage.Coverage, error) {
+	return l.Source.History(ctx, func(c salvage.Change) error {
+		if c.Revision > l.copy.Now.Revision && !l.copy.Apart {
+			return nil
+		}
+		return do(c)
+	})
 }
