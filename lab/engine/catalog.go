@@ -47,6 +47,7 @@ func NewCatalog() lab.Catalog {
 			"force-new-cluster": func() lab.Action { return &action.ForceNewCluster{} },
 
 			"restore-prefix": func() lab.Action { return &action.RestorePrefix{} },
+			"undelete":       func() lab.Action { return &action.Undelete{} },
 			"restore-alone":  func() lab.Action { return &action.RestoreAlone{} },
 			"resume":         func() lab.Action { return &action.Resume{} },
 			"rollback":       func() lab.Action { return &action.Rollback{} },

@@ -1,0 +1,220 @@
+package undelete
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/history"
+	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
+)
+
+// verdict says whether a key is written, and when.
+type verdict struct {
+	why      string // it is not; empty if it is
+	expected bool   // nothing is missing because of that
+	rank     int
+}
+
+// The order of writing. A Namespace follows its objects: until it exists, controllers can't create
+// replacements there, such as an empty volume or a new password. Webhooks could refuse what the others need.
+const (
+	rankCRD = iota * 100
+	rankNeeded
+	rankData
+	rankWorkload
+	rankNamespace
+	rankWebhook
+)
+
+func findRank(o kube.Name) int {
+	switch kind := o.Kind(); {
+	case o.IsCRD():
+		return rankCRD
+	case kind == "persistentvolumes", kind == "serviceaccounts": // a token Secret without its account is deleted
+		return rankNeeded
+	case o.IsNamespace():
+		return rankNamespace
+	case strings.HasSuffix(kind, "webhookconfigurations"), o.Group == "apiregistration.k8s.io":
+		return rankWebhook
+	case o.Group != "", slices.Contains([]string{"deployments", "statefulsets", "daemonsets", "replicasets", "controllers", "jobs", "cronjobs", "pods", "endpoints"}, kind):
+		return rankWorkload
+	}
+	return rankData
+}
+
+// judge decides which of the chosen keys can come back and stay.
+type judge struct {
+	*search
+	byUID     map[string]*life  // deleted objects
+	owners    map[string]bool   // UIDs that deleted objects name as their owners
+	allocated map[string]string // addresses and ports, with the Service that has them now
+	unchecked int               // encrypted values whose key could not be tried
+}
+
+// fill writes the choice into a plan.
+func (s *search) fill(p *Plan, e *lab.Env) error {
+	if s.refusal == nil && len(s.chosen) == 0 {
+		return s.explainNothing(p.Source)
+	}
+	j := s.newJudge()
+	inexact, deleted := 0, history.Range{}
+	for _, l := range slices.SortedFunc(maps.Values(s.chosen), func(a, b *life) int { return strings.Compare(a.key, b.key) }) {
+		v := j.decide(l)
+		k := Key{Key: history.NewKey(l.key, l.object.String()), Why: v.why, Expected: v.expected, rank: v.rank, single: l.meta.UID != "" || l.opaque}
+		if v.why != "" {
+			p.LeftOut = append(p.LeftOut, k)
+			continue
+		}
+		k.Revision, k.value = l.value.revision, l.value
+		p.Keys, deleted = append(p.Keys, k), history.Range{From: min(cmp.Or(deleted.From, l.from), l.from), To: max(deleted.To, l.ended)}
+		p.collected = p.collected || l.opaque || len(l.meta.Owners) > 0 || j.owners[l.meta.UID]
+		if l.guessed {
+			inexact++
+		}
+	}
+	slices.SortStableFunc(p.Keys, func(a, b Key) int { return cmp.Compare(a.rank, b.rank) })
+	p.Deleted, p.Inexact, p.Notes = deleted, inexact > 0, s.notes
+	p.noteIf(p.Inexact, "The deletion of %s is not in the history that is left. They get the last values that are known, and may have changed after that. Some may have been deleted on purpose, and newer keys may be missing.", lab.Counted(inexact, "key"))
+	p.noteIf(!p.Inexact && !s.settled && s.lastGap.To > 0 && len(p.Keys) > 0, "Part of the history is compacted, and keys that were deleted there can't be seen. If some are missing, name an older snapshot with `snapshot`.")
+	p.noteIf(j.unchecked > 0, "Not checked: whether the API servers can decrypt %s, and whether these were terminating.", lab.Counted(j.unchecked, "encrypted object"))
+	if p.collected && !s.NoRestart && len(p.Keys) > 0 {
+		for _, manager := range kube.FindProcesses(e.Cluster, lab.ProgramControllers) {
+			p.Restart = append(p.Restart, manager.Node.Name)
+		}
+		p.noteIf(len(p.Restart) == 0, "Restart kube-controller-manager before you go ahead: etcdrill can't reach it. Its garbage collector remembers deleted owners, and may delete their objects again.")
+	}
+	return s.refusal
+}
+
+func (s *search) explainNothing(source string) error {
+	what := cmp.Or(s.Object, s.Namespace, s.Prefix, "any key")
+	if s.lastGap.To == 0 {
+		return lab.Failf("found no deletion that matches %s in %s. Keys with a lease don't count. `etcdrill history --deleted --routine` lists all deletions", lab.ShowKey(what), source)
+	}
+	return lab.Failf("found no deletion that matches %s in %s, which is compacted in %s. Name a snapshot from before the deletion with `snapshot`",
+		lab.ShowKey(what), source, s.lastGap)
+}
+
+func (s *search) newJudge() *judge {
+	j := &judge{search: s, byUID: map[string]*life{}, owners: map[string]bool{}, allocated: map[string]string{}}
+	for _, l := range s.deleted {
+		j.byUID[l.meta.UID] = l
+		for _, owner := range l.meta.Owners {
+			j.owners[owner] = true
+		}
+	}
+	delete(j.byUID, "")
+	for key, l := range s.current {
+		if l.object.Kind() == "services" && l.value != nil && s.exists(key) {
+			for _, what := range kube.ParseAllocations(s.readPlain(l)) {
+				j.allocated[what] = l.object.String()
+			}
+		}
+	}
+	return j
+}
+
+func (j *judge) decide(l *life) *verdict {
+	if l.verdict != nil {
+		return l.verdict
+	}
+	v := &verdict{rank: findRank(l.object)}
+	l.verdict = v // before its owners are asked, because they may form a cycle
+	switch now := j.current[l.key]; {
+	case l.routine && l.object.IsObject():
+		v.why, v.expected = "Kubernetes recreates it if it is needed", true
+	case l.routine:
+		v.why, v.expected = "it had a lease, so only its client can write it again", true
+	case j.exists(l.key) && now.to > 0 && now.ended == 0:
+		if v.why = "it is still terminating"; l.object.IsNamespace() || l.object.IsCRD() || j.Object != "" && j.selects(l.key, l.object) {
+			j.refusal = lab.Failf("%s is still terminating, and Kubernetes would delete again what comes back. Run the command again when it is gone. If it stays, look at its finalizers", lab.ShowKey(l.object.String()))
+		}
+	case j.exists(l.key):
+		v.why, v.expected = "it exists, and is not overwritten", true
+	case l.value == nil:
+		v.why = "its value was compacted, and no snapshot has it"
+	case l.next != nil && j.Since+j.Until == "":
+		v.why = fmt.Sprintf("it was written and deleted again later. `since` %d includes it", now.from)
+	case l.object.IsObject():
+		if v.why = cmp.Or(j.checkParents(l), j.checkContent(l)); v.why == "" {
+			j.checkOwners(l, v)
+		}
+	}
+	return v
+}
+
+// willExist tells whether a key is there once the plan is applied.
+func (j *judge) willExist(key string) bool {
+	if l := j.chosen[key]; l != nil && j.decide(l).why == "" {
+		return true
+	}
+	return j.exists(key) && (j.current[key] == nil || j.current[key].to == 0)
+}
+
+func (j *judge) checkParents(l *life) string {
+	o := l.object
+	isKubernetes := j.exists(kube.Name{Root: o.Root, Namespace: "kube-system"}.NamespaceKey())
+	switch {
+	case o.Namespace != "" && isKubernetes && !j.willExist(o.NamespaceKey()):
+		return "its namespace is gone: undelete that first"
+	case j.current[o.CRDKey()] != nil && !j.willExist(o.CRDKey()):
+		return "its CRD is gone: undelete that first"
+	case l.opaque && j.Namespace+j.Object == "" && (o.IsNamespace() || o.IsCRD()):
+		return "it is encrypted, and may be terminating: undelete it by its name"
+	}
+	return ""
+}
+
+func (j *judge) checkContent(l *life) string {
+	value := j.readValue(l)
+	plain, lost := j.copy.Keys.Decrypt(l.key, value)
+	if plain == nil && controlplane.IsEncrypted(value) && !lost {
+		j.unchecked++
+		lost = true // unless a key of that name is in use
+		for name := range j.copy.Now.Encrypted {
+			lost = lost && !bytes.HasPrefix(value, []byte("k8s:enc:"+name+":"))
+		}
+	}
+	if lost && !j.LoseSecrets { // one such object breaks every list of its kind
+		return "the API servers may not have its encryption key. Give it back to them, or use `lose-secrets`"
+	}
+	switch l.object.Kind() {
+	case "persistentvolumes":
+		if _, policy := kube.ParseVolume(plain); policy == "Delete" {
+			return "its reclaim policy is Delete, so the storage is gone, and its claim will be Lost"
+		}
+	case "services":
+		for _, what := range kube.ParseAllocations(plain) {
+			if other := j.allocated[what]; other != "" {
+				return fmt.Sprintf("its %s now belongs to %s", lab.Printable(what), lab.ShowKey(other))
+			}
+		}
+	}
+	return ""
+}
+
+// checkOwners puts an object after its owners, and leaves it out if the garbage collector would delete it.
+func (j *judge) checkOwners(l *life, v *verdict) {
+	var gone []*life
+	for _, uid := range l.meta.Owners {
+		owner := j.byUID[uid]
+		if owner == nil {
+			continue
+		}
+		now := j.current[owner.key]
+		if chosen := j.chosen[owner.key]; chosen != nil && chosen.meta.UID == uid && j.decide(chosen).why == "" {
+			v.rank = max(v.rank, chosen.verdict.rank+1)
+		} else if !j.exists(owner.key) || now.value == nil || kube.ParseMeta(j.readPlain(now)).UID != uid {
+			gone = append(gone, owner)
+		}
+	}
+	if len(gone) > 0 && len(gone) == len(l.meta.Owners) {
+		v.why, v.expected = fmt.Sprintf("its owner %s is gone, or was replaced", lab.ShowKey(gone[0].object.String())), gone[0].routine
+	}
+}

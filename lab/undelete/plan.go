@@ -1,0 +1,201 @@
+package undelete
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/history"
+	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
+)
+
+// Plan is what comes back and what can't. After Apply it is what did.
+type Plan struct {
+	Source   string        `json:"source"`
+	Deleted  history.Range `json:"deleted,omitzero"` // when the keys were
+	Inexact  bool          `json:"inexact"`          // some values may be older than the deleted ones
+	Keys     []Key         `json:"keys"`             // in the order of writing
+	LeftOut  []Key         `json:"leftOut"`
+	Restart  []string      `json:"restart"` // nodes whose controller manager is restarted first
+	Notes    []string      `json:"notes,omitempty"`
+	Snapshot string        `json:"snapshot,omitempty"` // that Apply saved first
+
+	collected bool // the garbage collector of Kubernetes may know some of the objects
+	values    *spool
+}
+
+// Key is a deleted key.
+type Key struct {
+	history.Key
+	Revision int64  `json:"revision,omitempty"` // at which its value was written
+	Why      string `json:"why,omitempty"`      // it is left out
+	Expected bool   `json:"expected,omitempty"` // nothing is missing because of that
+
+	value  *version
+	rank   int
+	single bool // watches of Kubernetes expect a revision for each object
+}
+
+func (p *Plan) noteIf(is bool, format string, args ...any) {
+	if is {
+		p.Notes = append(p.Notes, fmt.Sprintf(format, args...))
+	}
+}
+
+// IsComplete tells whether all that was deleted comes back as it was, except what returns by itself.
+func (p *Plan) IsComplete() bool {
+	return !p.Inexact && !slices.ContainsFunc(p.LeftOut, func(k Key) bool { return !k.Expected })
+}
+
+// Identity is the same for plans that do the same.
+func (p *Plan) Identity() string {
+	sum := sha256.New()
+	for _, k := range p.Keys {
+		fmt.Fprintf(sum, "%q %d\n", k.Key.Key, k.Revision)
+	}
+	return fmt.Sprintf("%x %q", sum.Sum(nil), p.Restart)
+}
+
+// Close deletes the values.
+func (p *Plan) Close() error {
+	if p.values == nil {
+		return nil
+	}
+	return p.values.file.Close()
+}
+
+// Apply saves a snapshot, restarts the controller managers, and writes the keys that are still absent.
+func (p *Plan) Apply(ctx context.Context, e *lab.Env) (err error) {
+	if len(p.Keys) == 0 {
+		return nil
+	}
+	if p.Snapshot, err = backup.SaveKeysBefore(ctx, e, "undelete"); err != nil {
+		return err
+	}
+	if err := p.restartControllers(ctx, e); err != nil {
+		return fmt.Errorf("no key was written: %w. Restart kube-controller-manager yourself, then use `no-restart`", err)
+	}
+	cli, err := etcd.Client(e.Cluster)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = cli.Close() }() // all answers have come
+	writing, stop := e.ShowProgress(ctx, "", "write the keys")
+	defer stop()
+	for rest := p.Keys; len(rest) > 0; {
+		n, size := 1, etcd.TxnOps
+		for n < len(rest) && rest[n].rank == rest[0].rank && rest[n].single == rest[0].single {
+			n++
+		}
+		if rest[0].single {
+			size = 1
+		}
+		if err := etcd.EachBatch(writing, rest[:n], size, func(ctx context.Context, batch []Key) error { return p.write(ctx, cli, batch) }); err != nil {
+			return fmt.Errorf("only some keys were written: %w. Run the command again", err)
+		}
+		rest = rest[n:]
+	}
+	e.Note("", "wrote %s", lab.Counted(p.sortOut(), "key"))
+	if err := p.verify(ctx, e, cli); err != nil {
+		return fmt.Errorf("the keys were written, but can't tell whether they stay: %w", err)
+	}
+	return nil
+}
+
+// restartControllers comes before the writes: the garbage collector remembers absent owners, and would
+// delete their objects again without looking.
+func (p *Plan) restartControllers(ctx context.Context, e *lab.Env) error {
+	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(3*time.Minute))
+	defer cancel()
+	return lab.Each(kube.FindProcesses(e.Cluster, lab.ProgramControllers), func(_ int, manager *lab.Process) error {
+		if !slices.Contains(p.Restart, manager.Node.Name) {
+			return nil
+		}
+		return controlplane.RestartControllers(ctx, e, manager)
+	})
+}
+
+// write gives each key its own condition, so that one that exists doesn't hold up the others.
+func (p *Plan) write(ctx context.Context, cli clientv3.KV, batch []Key) error {
+	for len(batch) > 0 {
+		var ops []clientv3.Op
+		size := 0
+		for _, k := range batch {
+			key := k.Key.Key
+			if size += 2*len(key) + k.value.size; size > etcd.TxnBytes && len(ops) > 0 {
+				break
+			}
+			value, err := p.values.read(k.value)
+			if err != nil {
+				return err
+			}
+			ops = append(ops, clientv3.OpTxn([]clientv3.Cmp{clientv3.Compare(clientv3.CreateRevision(key), "=", 0)}, []clientv3.Op{clientv3.OpPut(key, string(value))}, nil))
+		}
+		limit, cancel := context.WithTimeout(ctx, time.Minute)
+		answer, err := cli.Txn(limit).Then(ops...).Commit()
+		cancel()
+		if err != nil {
+			return fmt.Errorf("%s: %w", batch[0].Key, err)
+		}
+		for i, r := range answer.Responses {
+			if !r.GetResponseTxn().GetSucceeded() {
+				batch[i].Why, batch[i].Expected = "another client created it in the meantime", !batch[i].single
+			}
+		}
+		batch = batch[len(ops):]
+	}
+	return nil
+}
+
+// sortOut moves the keys that have got a Why to LeftOut, and counts the others.
+func (p *Plan) sortOut() int {
+	p.Keys = slices.DeleteFunc(p.Keys, func(k Key) bool {
+		if k.Why != "" {
+			p.LeftOut = append(p.LeftOut, k)
+		}
+		return k.Why != ""
+	})
+	return len(p.Keys)
+}
+
+// collectorTime is how long a controller manager that has just begun to work may need to look at all objects.
+const collectorTime = 10 * time.Second
+
+// verify looks whether the objects are still there once the garbage collector has seen them.
+func (p *Plan) verify(ctx context.Context, e *lab.Env, cli *clientv3.Client) error {
+	if !p.collected {
+		return nil
+	}
+	ctx, cancel := e.WithTimeout(ctx, 3*time.Minute)
+	defer cancel()
+	e.Note("", "checking that the objects stay")
+	if server, err := kube.FindReady(ctx, e.Cluster); err == nil && len(p.Restart) > 0 {
+		if err := kube.WaitForHolder(ctx, server, lab.ProgramControllers); err != nil && !kube.IsNotFound(err) {
+			return err
+		}
+	}
+	select { // no condition says that nothing will happen
+	case <-time.After(collectorTime):
+	case <-ctx.Done():
+	}
+	var asks []clientv3.Op
+	for _, k := range p.Keys {
+		asks = append(asks, clientv3.OpGet(k.Key.Key, clientv3.WithCountOnly()))
+	}
+	answers, err := etcd.ReadTogether(cli)(ctx, asks)
+	for i, a := range answers {
+		if a.Count == 0 {
+			p.Keys[i].Why = "it was written, but Kubernetes deleted it again. Is its owner gone?"
+		}
+	}
+	p.sortOut()
+	return err
+}

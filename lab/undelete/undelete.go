@@ -1,0 +1,119 @@
+// Package undelete brings deleted keys and Kubernetes objects back into a running cluster.
+//
+// A Request reads copies of the cluster's history and decides on a Plan. Applying that writes each key only if it
+// is absent, so it overwrites nothing and can be repeated after any error.
+package undelete
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/history"
+	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/operation"
+)
+
+// Request says what to bring back.
+type Request struct {
+	Prefix    string `doc:"keys with this prefix"`
+	Namespace string `doc:"this Kubernetes namespace and its objects"`
+	Object    string `doc:"a Kubernetes object and what it owned, as KIND/NAME"`
+	All       bool   `doc:"any keys"`
+	Since     string `doc:"undo all deletions from this revision or time on (default: only the last burst of deletions)"`
+	Until     string `doc:"undo no deletions after this revision or time"`
+	history.Older
+	NoRestart   bool `yaml:"no-restart" doc:"don't restart the controller managers, because you have just done it"`
+	LoseSecrets bool `yaml:"lose-secrets" doc:"also write encrypted objects whose key the API servers may not have"`
+}
+
+func (r *Request) Valid() error {
+	given := slices.DeleteFunc([]bool{r.Prefix != "", r.Namespace != "" || r.Object != "", r.All}, func(is bool) bool { return !is })
+	if len(given) != 1 {
+		return lab.KeyErrorf("expected one of {prefix}, {namespace}, {all}, or an object as KIND/NAME")
+	}
+	if _, ok := kube.ParsePattern(r.Object, r.Namespace); r.Object != "" && !ok {
+		return lab.KeyErrorf("%q: expected an object as KIND/NAME, such as deployment/web. For a key, use {prefix}", r.Object)
+	}
+	_, err := history.ParseWindow(r.Since, r.Until, time.Now())
+	return errors.Join(err, backup.ValidStore(r.Store))
+}
+
+// selector returns what tells whether the request names a key.
+func (r *Request) selector() func(key string, object kube.Name) bool {
+	pattern, _ := kube.ParsePattern(r.Object, r.Namespace)
+	return func(key string, object kube.Name) bool {
+		switch {
+		case r.Object != "":
+			return pattern.Matches(object)
+		case r.Namespace != "":
+			return object.Scope() == r.Namespace
+		}
+		return strings.HasPrefix(key, r.Prefix) && (!strings.HasPrefix(key, lab.OwnPrefix) || strings.HasPrefix(r.Prefix, lab.OwnPrefix))
+	}
+}
+
+// mostSnapshots is how many snapshots of a store are searched.
+const mostSnapshots = 8
+
+// Plan finds what was deleted: in etcd's own history, else by a replay of the WAL, else in an older snapshot. It
+// changes nothing. It returns a *lab.Failure if it finds nothing. The caller closes the plan.
+func (r *Request) Plan(ctx context.Context, e *lab.Env) (_ *Plan, err error) {
+	if err := operation.RefuseUnfinished(e.Cluster); err != nil {
+		return nil, err
+	}
+	w, err := history.ParseWindow(r.Since, r.Until, time.Now())
+	if err != nil {
+		return nil, err
+	}
+	c, err := history.CopyCluster(ctx, e)
+	if err != nil {
+		return nil, err
+	}
+	p := &Plan{Keys: []Key{}, LeftOut: []Key{}, Restart: []string{}}
+	defer func() {
+		if err = errors.Join(err, c.Close()); err != nil {
+			err = errors.Join(err, p.Close())
+		}
+	}()
+	if p.values, err = newSpool(); err != nil {
+		return nil, err
+	}
+	var s *search
+	read := func(from history.Source) (err error) {
+		s = &search{Request: r, copy: c, values: p.values, window: w, selects: r.selector(), current: map[string]*life{}}
+		return s.read(ctx, from)
+	}
+	if p.Source, err = c.Read(ctx, read); err != nil {
+		return nil, err
+	}
+	if s.choose(); len(r.Snapshot) > 0 || c.Now.Compacted > 0 && !s.settled {
+		e.Note("", "etcd's own history begins at revision %s: looking further back", lab.FormatCount(int(max(1, c.Now.Compacted))))
+		if err := c.Extend(ctx, r.Older, mostSnapshots, s.hasMissingKeys); err != nil {
+			return nil, err
+		}
+		if p.Source, err = c.Read(ctx, read); err != nil {
+			return nil, err
+		}
+		s.choose()
+	}
+	return p, s.fill(p, e)
+}
+
+// hasMissingKeys tells whether a snapshot is from before a deletion that the request may mean.
+func (s *search) hasMissingKeys(d *datadir.Database) bool {
+	for key := range d.Keys {
+		if s.exists(key) || d.Leased[key] != 0 {
+			continue
+		}
+		if object := kube.ParseKey(key); s.selects(key, object) && !object.IsTransient() && (object.Kind() != "pods" || s.Object != "") {
+			return true
+		}
+	}
+	return false
+}
