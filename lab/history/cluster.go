@@ -199,7 +199,7 @@ func (c *Copy) Read(ctx context.Context, read func(Source) error) (from string, 
 	}
 	for i, w := range ways {
 		var files *salvage.Files
-		if files, err = salvage.Open(ctx, w.paths, salvage.Options{}); err == nil {
+		if files, err = salvage.Open(ctx, w.paths, salvage.Options{Copies: filepath.Dir(c.dir)}); err == nil {
 			err = errors.Join(read(limited{files, c}), files.Close())
 		}
 		if from = w.name; err == nil || ctx.Err() != nil || i == len(ways)-1 {

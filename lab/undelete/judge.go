@@ -79,7 +79,7 @@ func (s *search) fill(p *Plan, e *lab.Env) error {
 		}
 	}
 	slices.SortStableFunc(p.Keys, func(a, b Key) int { return cmp.Compare(a.rank, b.rank) })
-	p.Deleted, p.Inexact, p.Notes = deleted, inexact > 0, s.notes
+	p.Deleted, p.Inexact, p.Notes = deleted, inexact > 0, append(s.notes, s.timeline.Notes...)
 	p.noteIf(p.Inexact, "The deletion of %s is not in the history that is left. They get the last values that are known, and may have changed after that. Some may have been deleted on purpose, and newer keys may be missing.", lab.Counted(inexact, "key"))
 	p.noteIf(!p.Inexact && !s.settled && s.lastGap.To > 0 && len(p.Keys) > 0, "Part of the history is compacted, and keys that were deleted there can't be seen. If some are missing, name an older snapshot with `snapshot`.")
 	p.noteIf(j.unchecked > 0, "Not checked: whether the API servers can decrypt %s, and whether these were terminating.", lab.Counted(j.unchecked, "encrypted object"))

@@ -181,6 +181,15 @@ func TestAfterCompaction(t *testing.T) {
 	c.Has(t, "shop/a", "new")
 }
 
+func TestWithoutAnySnapshot(t *testing.T) {
+	c := up(t)
+	c.do(clientv3.OpPut("shop/a", "1"), clientv3.OpPut("shop/b", "2"), deleteAll("shop/"))
+	c.compact()
+	if p := c.plan(undelete.Request{Prefix: "shop/"}, "shop/a", "shop/b"); !p.IsComplete() || len(p.Notes) > 0 {
+		t.Errorf("%+v", p)
+	}
+}
+
 // object is a write of an object whose UID is its key. more is added to its metadata.
 func object(key, more, spec string) clientv3.Op {
 	return clientv3.OpPut("/registry/"+key, fmt.Sprintf(`{"metadata": {"uid": %q%s}, "spec": {%s}}`, key, more, spec))
