@@ -82,7 +82,7 @@ test-museum: etcd-releases ## older etcds: their tools, their settings, what the
 	ETCDRILL_OLD_ETCDS="$(MUSEUM)/v3.5.35 $(MUSEUM)/v3.6.16 $(if $(ALL),$$(ls -d "$(MUSEUM)"/v3.4.* 2>/dev/null))" ETCDRILL_DAMAGED=$(if $(ALL),125) $(BINARY) \
 	$(call tests,./lab/salvage,-count 1 -timeout 90m -run '$(if $(ALL),TestReplayIsExact|)TestDamagedDirectories')
 	ETCDRILL_MUSEUM="$(MUSEUM)" ETCDRILL_RELEASES="$(RELEASES)" ETCDRILL_DRILLS=$(if $(ALL),all,cover) ETCDRILL_DAMAGED=$(if $(ALL),100) ETCDRILL_ETCD_MIRROR=$${ETCDRILL_ETCD_MIRROR-off} $(BINARY) \
-	$(call tests,./cmd/etcdrill,-count 1 -timeout 90m -parallel 4 -run 'Test(Operations|Causes|DamageWithoutQuorum|SplitBrain)OnReleases|TestGeneratedReleases|TestDamagedClusters$(if $(ALL),|TestKnownBugsOnReleases)' $(UPDATE))
+	$(call tests,./cmd/etcdrill,-count 1 -timeout 90m -parallel 4 -run 'Test(Operations|Causes|DamageWithoutQuorum|SplitBrain|Undelete)OnReleases|TestGeneratedReleases|TestDamagedClusters$(if $(ALL),|TestKnownBugsOnReleases)' $(UPDATE))
 
 # They are built from Go modules, which are everywhere. Some machines have them under the cache's older name.
 etcd-releases: build ## the etcds of RELEASES in your cache, each built once in a minute
@@ -100,6 +100,7 @@ S3 = GOBIN=$(CURDIR)/bin $(GO) install github.com/versity/versitygw/cmd/versityg
 test-kube: build kube-programs ## API servers beside etcd, and kubeadm in containers; ALL=1: all drills of Kubernetes on this machine, and a hunt in Pods
 	ETCDRILL_MUST=kube $(BINARY) $(call tests,./lab/kube/... ./lab/fault ./lab/action ./lab/check ./lab/rehearsal,-timeout 15m -p 1 -run Kube)
 	ETCDRILL_MUST=kube ETCDRILL_DRILLS=$(if $(ALL),kubernetes,lesson-12) $(BINARY) $(call tests,./cmd/etcdrill,-timeout 40m -parallel 1 -run 'TestKubernetes|TestDoctor|TestShippedDrills')
+	$(if $(ALL),ETCDRILL_STAY=5m $(BINARY) $(call tests,./cmd/etcdrill,-timeout 30m -run TestUndeleteOnKubeadm))
 	$(if $(ALL),$(MAKE) test-hunt)
 
 test-hunt: build ## a hunt in Pods, with the container image, and the nightly CronJob and timer; needs a container engine and the programs of Kubernetes

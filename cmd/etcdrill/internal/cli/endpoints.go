@@ -63,7 +63,7 @@ func (a *App) Endpoints(ctx context.Context) (*endpoint.Cluster, error) {
 			return nil, exit.Usagef("--endpoints can't be combined with --%s: give one of them", other)
 		}
 	}
-	if f.NArg() > 0 || a.Opened != nil {
+	if f.NArg() > 0 && f.Lookup("object") == nil || a.Opened != nil { // the argument of undelete is no lab
 		return nil, exit.Usagef("--endpoints can't be combined with a lab. Several endpoints are separated by commas")
 	}
 	urls, err := f.GetStringSlice("endpoints")

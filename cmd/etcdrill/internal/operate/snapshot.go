@@ -27,6 +27,7 @@ with a slash in it.`,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	cmd.AddCommand(cli.AllowEndpoints(cli.AllowExisting(a.snapshotSave(), true, false)), cli.AllowExisting(a.snapshotVerify(), true, false))
+	cmd.AddCommand(a.snapshotGet())
 	cmd.AddCommand(a.stored(backup.OfData)...)
 	return cmd
 }

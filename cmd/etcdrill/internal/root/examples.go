@@ -70,6 +70,12 @@ etcdrill backup restore monday`,
 	"restore": `etcdrill restore before --dry-run
 etcdrill restore /var/backups/etcd.db --inventory hosts.yaml`,
 	"restore-prefix": `etcdrill restore-prefix --snapshot before --prefix /shop/ --dry-run`,
+	"undelete": `etcdrill undelete --prefix /shop/ --dry-run
+etcdrill undelete --namespace shop --inventory hosts.yaml --snapshot ./etcd.db
+etcdrill undelete deployment/web -n shop --hosts root@cp1,root@cp2,root@cp3`,
+	"history": `etcdrill history --namespace shop --inventory hosts.yaml
+etcdrill history --prefix /shop/ --deleted --max 0
+etcdrill history ./copy-of-data-dir ./last-night.db --since "2h ago"`,
 	"switch": `etcdrill switch m4,m5,m6 --dry-run
 etcdrill switch etcd4,etcd5,etcd6 --inventory hosts.yaml`,
 	"upgrade": `etcdrill upgrade --to 3.6.17 --dry-run
@@ -95,6 +101,8 @@ etcdrill vm down`,
 etcdrill snapshot save --inventory hosts.yaml --store /var/backups/etcd
 etcdrill snapshot save --endpoints etcd:2379 --store s3://backups --daily 30`,
 	"snapshot verify": `etcdrill snapshot verify before --boot`,
+	"snapshot get": `etcdrill snapshot get ./etcd.db /shop/orders/17
+etcdrill snapshot get ./etcd.db deployment/web -n shop`,
 	"snapshot list":   `etcdrill snapshot list --store /var/backups/etcd`,
 	"snapshot show":   `etcdrill snapshot show latest`,
 	"snapshot diff":   `etcdrill snapshot diff before live`,

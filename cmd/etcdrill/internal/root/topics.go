@@ -27,6 +27,7 @@ func topics() []topic {
 		{"ci", "Drills in CI and in Go tests", nil},
 		{"incidents", "When a cluster is down: from symptom to command", []string{"diagnosis", "elsewhere"}},
 		{"salvage", "Damaged files, and going back in time", nil},
+		{"deleted", "Bring back deleted keys and namespaces", nil},
 		{"moving", "Replace members, move and upgrade a cluster", []string{"recovery"}},
 		{"backups", "Save, test and restore snapshots and backups", nil},
 		{"nightly", "Test backups every night, with alerts and a history", nil},

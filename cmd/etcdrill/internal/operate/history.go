@@ -1,0 +1,108 @@
+package operate
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/history"
+)
+
+func (a commands) history() *cobra.Command {
+	q := &history.Query{}
+	cmd := &cobra.Command{
+		Use:   "history [PATH...]",
+		Short: "Show what changed and what was deleted, by revision",
+		Long: `history lists the last changes of a cluster, and its bursts of deletions with the command that undoes each. It
+reads copies of the database and of a member's WAL, and changes nothing. With PATH it reads data directories, WALs and snapshots instead.
+
+etcd records no times, so they are taken from Kubernetes Leases and deletion timestamps. Users are known for changes that
+are still in the WAL, if the client logged in or had a certificate.`,
+	}
+	open := a.clusterFlags(cmd, q, false)
+	cmd.RunE = func(cmd *cobra.Command, paths []string) (err error) {
+		var r *history.Report
+		target := ""
+		switch {
+		case len(paths) == 0:
+			e, done, failed := open()
+			if failed != nil {
+				return failed
+			}
+			r, err = q.OfCluster(cmd.Context(), e)
+			target, err = " "+e.TargetFlag(), errors.Join(err, done())
+		case slices.ContainsFunc([]string{"lab", "inventory", "hosts", "endpoints"}, cmd.Flags().Changed):
+			return exit.Usagef("history reads files or a cluster, but not both").Advise("name a cluster's older snapshots with --snapshot")
+		default:
+			if err = cli.CheckFlags(q); err == nil {
+				a.Interrupts.Set(cli.Temporary)
+				r, err = q.OfFiles(cmd.Context(), paths)
+			}
+		}
+		if err != nil {
+			return cli.Judged("history", err)
+		}
+		for _, name := range []string{"snapshot", "store", "identity", "password-file", "cacert", "cert", "key", "unit", "user"} {
+			if f := cmd.Flags().Lookup(name); f.Changed && target != "" {
+				value := f.Value.String()
+				if name == "user" {
+					value, _, _ = strings.Cut(value, ":") // not the password
+				}
+				target += " " + lab.Quote([]string{"--" + name, value})
+			}
+		}
+		return a.Print(r, func() { a.printHistory(r, target) })
+	}
+	return cmd
+}
+
+func (a commands) printHistory(r *history.Report, target string) {
+	clock := func(t time.Time) string {
+		if t.IsZero() {
+			return ""
+		}
+		return t.Local().Format(time.DateTime)
+	}
+	if len(r.Changes) > 0 {
+		cli.WriteTable(a.Out, "REVISION\tTIME\tUSER\tCHANGE\tKEY", r.Changes, func(c history.Change) []any {
+			return []any{c.Revision, cmp.Or(clock(c.Time), "-"), lab.ShowKey(cmp.Or(c.User, "-")), c.What, c.Key}
+		})
+		fmt.Fprintln(a.Out)
+	}
+	summary := fmt.Sprintf("Showing %s of %s up to revision %s, from %s.", lab.FormatCount(len(r.Changes)), lab.Counted(r.Matches, "change"), lab.FormatCount(int(r.Last)), r.Source)
+	if r.Hidden > 0 {
+		summary += fmt.Sprintf(" --routine adds %s of leased keys, Events and the like.", lab.Counted(r.Hidden, "change"))
+	}
+	for _, gap := range r.Compacted {
+		summary += fmt.Sprintf(" Deletions and overwritten values in %s are compacted.", gap)
+	}
+	for _, text := range append([]string{summary}, r.Notes...) {
+		cli.PrintColumns(a.Out, "", 0, lab.Printable(text))
+	}
+	for _, b := range r.Bursts {
+		what, flags := "", []string{"--all"}
+		if b.Namespace != "" {
+			what, flags = " of namespace "+lab.ShowKey(b.Namespace), []string{"--namespace", b.Namespace}
+		} else if b.Prefix != "" {
+			what, flags = " under "+lab.ShowKey(b.Prefix), []string{"--prefix", b.Prefix}
+		}
+		if what += " deleted"; len(b.Users) > 0 {
+			what += " by " + lab.ShowKey(lab.JoinFirst(b.Users, 3))
+		}
+		if !b.Time.IsZero() {
+			what += " at about " + clock(b.Time)
+		}
+		fmt.Fprintf(a.Out, "\n%s: %s%s\n", history.Range{From: b.From, To: b.To}, lab.Counted(b.Keys, "key"), what)
+		if lab.Printable(flags[len(flags)-1]) == flags[len(flags)-1] && !strings.Contains(b.Prefix, "\n") {
+			fmt.Fprintf(a.Out, "  etcdrill undelete %s --since %d --until %d%s\n", lab.Quote(flags), b.From, b.To, target)
+		}
+	}
+}
