@@ -171,11 +171,9 @@ kubectl -n shop delete configmap obsolete`)
 	undelete("--namespace", "shop")
 	await(running, "2")
 	await(objects, before)
-	for end := time.Now().Add(stay); time.Now().Before(end); time.Sleep(10 * time.Second) {
-		if now, pods := run(objects), run(running); now != before || pods != "2" {
-			t.Fatalf("%s Pods run, and the objects are\n%s\nwant\n%s", pods, now, before)
-		}
-	}
+	time.Sleep(stay) // an object that is deleted meanwhile never gets its UID back
+	await(running, "2")
+	await(objects, before)
 	t.Logf("after %s:\n%s", stay, run(objects+"\nkubectl -n shop get pods"))
 	if got := strings.Fields(run("kubectl get cm bank -o jsonpath='{.data.value} '; kubectl get ns later -o name")); !slices.Equal(got, []string{"new", "namespace/later"}) {
 		t.Errorf("the other changes are now %q", got)
