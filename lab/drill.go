@@ -50,7 +50,8 @@ type Step struct {
 	Refused string `json:"refused,omitempty"`
 	// Otherwise, on check: what it means if the check doesn't hold.
 	Otherwise string `json:"otherwise,omitempty"`
-	Args      any    `json:"args,omitempty"` // Action, Fault or Check
+	Proves    string `json:"proves,omitempty"` // do, check: what it shows about the last question
+	Args      any    `json:"args,omitempty"`   // Action, Fault or Check
 	Times     int    `json:"times,omitempty"`
 	Steps     []Step `json:"steps,omitempty"` // of repeat and parallel
 	// Question is what ask asks.
@@ -79,6 +80,8 @@ func (m *Moment) Valid() error {
 type Question struct {
 	Text    string   `yaml:"-" json:"text"`
 	Choices []string `yaml:"choices" json:"choices,omitempty" doc:"answers to choose from, 2 to 9 (default: any text)"`
+	Answer  string   `yaml:"answer" json:"answer,omitempty" doc:"the right answer, revealed before the next question; a choice must be proven by expect, or by steps with proves"`
+	Expect  []Expect `yaml:"expect" json:"expect,omitempty" doc:"expectations that prove the answer, measured when it is revealed"`
 	// Measure is a term of Expect without a comparison. Its value stands beside the answer.
 	Measure string `yaml:"measure" json:"measure,omitempty" doc:"what the report compares the answer with: an expect term, such as outage.first"`
 	Because string `yaml:"because" json:"because,omitempty" doc:"why that is the right answer, for the report"`
@@ -100,6 +103,12 @@ func (q *Question) Valid() error {
 			return fmt.Errorf("choices: %q is given twice", c)
 		}
 	}
+	if q.Answer != "" && len(q.Choices) > 0 && !slices.Contains(q.Choices, q.Answer) {
+		return fmt.Errorf("answer: %q: expected one of the choices, word for word", q.Answer)
+	}
+	if q.Answer == "" && len(q.Expect) > 0 {
+		return fmt.Errorf("expect: the question has no `answer` to prove")
+	}
 	return nil
 }
 
@@ -113,6 +122,7 @@ var StepKeys = map[string]string{
 	"for":       "check: it must hold for this long; break: heal after this long",
 	"refused":   "do: the tool must refuse with this message",
 	"steps":     "repeat: the steps to repeat",
+	"proves":    "do, check: what this step shows; it proves the answer to the last question",
 	"otherwise": "check: what a failure means; the verdict starts with this",
 }
 

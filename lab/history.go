@@ -115,6 +115,13 @@ func (h *History) Now() int64 { return int64(time.Since(h.start)) }
 // be quick. It is called before operations come in.
 func (h *History) Tell(tell func(Op)) { h.tell = tell }
 
+// Flush writes all operations so far, for those who read the history while it grows.
+func (h *History) Flush() error {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.flush()
+}
+
 // Add records an operation that has returned.
 func (h *History) Add(op Op) {
 	h.mu.Lock()

@@ -27,6 +27,10 @@ const (
 	EventStuck    = "stuck"    // it could not be healed: Fault, Error
 	EventAsk      = "ask"      // the run waits for an answer: Question
 	EventAnswer   = "answer"   // it continues: Text (the answer, empty if there was none), Error (why it could not ask)
+	EventReveal   = "reveal"   // the experiment of a question has ended, and the run waits while people read: Reveal
+	EventRead     = "read"     // it continues: Error (why the answer could not be shown)
+	EventReset    = "reset"    // the lab is back at the beginning of an exercise: Seconds it took
+	EventTurnout  = "turnout"  // a class has done an exercise on labs of their own: Turnout
 	EventExercise = "exercise" // people have the cluster: Text (what they are to do)
 	EventHelp     = "help"     // they were helped: Text (HelpHint …), Seconds it took
 	EventTyped    = "typed"    // they ran a command: Text, Seconds it took
@@ -100,7 +104,9 @@ type Event struct {
 	Return   *Return   `json:"return,omitempty"`
 	Question *Question `json:"question,omitempty"`
 
-	Sample *ProbeSample `json:"sample,omitempty"`
+	Sample  *ProbeSample `json:"sample,omitempty"`
+	Reveal  *Reveal      `json:"reveal,omitempty"`
+	Turnout *Turnout     `json:"turnout,omitempty"`
 }
 
 // Return says that the store went back to what it was at Revision, and

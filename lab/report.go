@@ -111,6 +111,7 @@ type FaultReport struct {
 	Healed         *float64 `json:"healed_s"` // null: its effect never ended
 	ActiveEvidence string   `json:"active_evidence,omitempty"`
 	HealedEvidence string   `json:"healed_evidence,omitempty"`
+	Reset          bool     `json:"reset,omitempty"` // it belongs to an attempt at an exercise that was started over
 	LongestOutages          // that count for this fault
 }
 
@@ -164,6 +165,9 @@ type Prediction struct {
 	Measure  string   `json:"measure,omitempty"`  // the term that was measured, such as outage.first; empty: none
 	Measured string   `json:"measured,omitempty"` // its value; "not known" and why, if there is none
 	Because  string   `json:"because,omitempty"`
+	Right    string   `json:"right_answer,omitempty"` // as the drill has it
+	Proof    Verdict  `json:"proof,omitempty"`        // of the right choice; empty: the experiment did not end, or there are no choices
+	Seen     []string `json:"seen,omitempty"`         // what the steps of the experiment have shown
 }
 
 // ExerciseReport is an exercise and how people got on with it.
@@ -176,6 +180,7 @@ type ExerciseReport struct {
 	Backs    int             `json:"backs"`           // how often they went back to the beginning
 	Typed    []string        `json:"typed,omitempty"` // their commands
 	Duration float64         `json:"duration_s"`      // until it was over, for people
+	Class    *Turnout        `json:"class,omitempty"`
 }
 
 // Note counts what the record of a run says about the exercise.
@@ -199,6 +204,7 @@ const (
 	SolvedAlone    ExerciseOutcome = "solved"
 	SolvedWithHelp ExerciseOutcome = "solved with help"
 	NotSolved      ExerciseOutcome = "not solved"
+	InClass        ExerciseOutcome = "done in class"  // see ExerciseReport.Class
 	WithoutPeople  ExerciseOutcome = "without people" // the run performed the solution
 )
 

@@ -10,6 +10,9 @@ import (
 
 // helpText says what people were given to solve an exercise.
 func helpText(x lab.ExerciseReport) string {
+	if x.Class != nil {
+		return "not recorded"
+	}
 	var out []string
 	if x.Hints > 0 {
 		out = append(out, lab.Counted(x.Hints, "hint"))
@@ -24,6 +27,18 @@ func helpText(x lab.ExerciseReport) string {
 		return "none"
 	}
 	return strings.Join(out, ", ")
+}
+
+// outcomeText says how an exercise ended.
+func outcomeText(x lab.ExerciseReport) string {
+	switch c := x.Class; {
+	case c == nil:
+		return oneLine(string(x.Outcome))
+	case c.Began == 0:
+		return "no student started it"
+	default:
+		return fmt.Sprintf("solved by %d of %s", c.Solved, lab.Counted(c.Began, "student"))
+	}
 }
 
 // exerciseTime is how long people took; empty if there were none.
@@ -44,7 +59,7 @@ func writeExercises(b *strings.Builder, r *lab.Report, o Options) {
 		for _, l := range wrap(x.Text, o.width()-4) {
 			fmt.Fprintf(b, "  %s\n", o.paint(l, "bold"))
 		}
-		fmt.Fprintf(b, "    %-10s%s, after %s and %s\n    %-10s%s\n", "Exercise:", x.Outcome, exerciseTime(x), lab.Counted(len(x.Typed), "command"), "Help:", helpText(x))
+		fmt.Fprintf(b, "    %-10s%s, after %s and %s\n    %-10s%s\n", "Exercise:", outcomeText(x), exerciseTime(x), lab.Counted(len(x.Typed), "command"), "Help:", helpText(x))
 	}
 }
 
@@ -59,7 +74,9 @@ type HandedOver struct {
 // HandOver makes the page show an exercise, or what its goal is like now; nil: none.
 func (l *Live) HandOver(x *HandedOver) {
 	l.mu.Lock()
-	l.exercise = x
+	if l.exercise = x; x == nil {
+		l.transcript = ""
+	}
 	l.mu.Unlock()
 	l.notify()
 }
@@ -72,8 +89,31 @@ func (l *Live) handedOver() *HandedOver {
 
 // Type runs a line that people typed on the page.
 func (l *Live) Type(line string) string {
-	if x := l.handedOver(); x != nil {
-		return x.Type(line)
+	x := l.handedOver()
+	if x == nil {
+		return "There is no exercise right now."
 	}
-	return "There is no exercise right now."
+	l.transcribe("$ " + line)
+	answer := x.Type(line)
+	l.transcribe(answer)
+	return answer
+}
+
+// maxTranscript is how many bytes of an exercise's transcript a reload brings back.
+const maxTranscript = 200_000
+
+// transcribe adds a line to the transcript, unless the exercise has ended meanwhile.
+func (l *Live) transcribe(text string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.exercise != nil {
+		all := l.transcript + text + "\n"
+		l.transcript = strings.ToValidUTF8(all[max(0, len(all)-maxTranscript):], "")
+	}
+}
+
+func (l *Live) readTranscript() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.transcript
 }

@@ -31,11 +31,13 @@ type Live struct {
 	changed  chan struct{}
 	template *template.Template
 
-	mu       sync.Mutex
-	counts   counts
-	phase    string
-	question *Asked
-	exercise *HandedOver
+	mu         sync.Mutex
+	counts     counts
+	phase      string
+	question   *Asked
+	reveal     *lab.Prediction
+	exercise   *HandedOver
+	transcript string // what was typed on the page for the exercise, and the answers
 }
 
 // Asked is what the page asks now.
@@ -73,11 +75,13 @@ type Piece struct {
 
 // liveParts are what only a live page has.
 type liveParts struct {
-	JS       template.JS
-	Watch    bool // without buttons
-	Acts     []Act
-	Question *Asked
-	Exercise *HandedOver
+	JS         template.JS
+	Watch      bool // without buttons
+	Acts       []Act
+	Question   *Asked
+	Reveal     *lab.Prediction
+	Exercise   *HandedOver
+	Transcript string
 }
 
 // shownLive is room for all that [judge.Progress] keeps: the last changes. The report has everything.
@@ -192,6 +196,8 @@ func (l *Live) newPage(show room) (*page, error) {
 	}
 	if p.Sentence = phaseText(phase); l.asked() != nil {
 		p.Sentence = "waiting for an answer"
+	} else if l.revealed() != nil {
+		p.Sentence = "waiting for you to continue"
 	} else if l.handedOver() != nil {
 		p.Sentence = "the cluster is yours"
 	}
@@ -236,7 +242,7 @@ func (l *Live) Draw() ([]Piece, error) {
 	for _, d := range []struct {
 		name string
 		data any
-	}{{"head", p}, {"injected", p.Time}, {"pins", p.Time}, {"faults", p.Time}, {"members", p.Time}, {"beside", p.Time}, {"outages", p.Time}, {"rates", p.Time}, {"apps", p}, {"steps", p}, {"story", p}, {"question", l.asked()}, {"task", x}, {"goal", x}, {"typing", x}} {
+	}{{"head", p}, {"injected", p.Time}, {"pins", p.Time}, {"faults", p.Time}, {"members", p.Time}, {"beside", p.Time}, {"outages", p.Time}, {"rates", p.Time}, {"apps", p}, {"steps", p}, {"story", p}, {"question", l.asked()}, {"reveal", l.revealed()}, {"task", x}, {"goal", x}, {"typing", x}} {
 		var b strings.Builder
 		if err := l.template.ExecuteTemplate(&b, d.name, d.data); err != nil {
 			return nil, err
@@ -272,7 +278,7 @@ func (l *Live) Follow(w io.Writer, watch bool) error {
 	if err != nil {
 		return err
 	}
-	return l.write(w, &liveParts{JS: js, Watch: watch, Acts: l.Acts, Question: l.asked(), Exercise: l.handedOver()})
+	return l.write(w, &liveParts{JS: js, Watch: watch, Acts: l.Acts, Question: l.asked(), Reveal: l.revealed(), Transcript: l.readTranscript(), Exercise: l.handedOver()})
 }
 
 // Write writes a page to keep, with what is known now.

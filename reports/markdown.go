@@ -85,7 +85,11 @@ func writeMarkdown(w io.Writer, s *saved, commands int) error {
 		mdRow(&b, "Question", "Answer", "Measured", "Because")
 		mdRow(&b, "---", "---", "---", "---")
 		for _, p := range r.Predictions {
-			mdRow(&b, md(p.Question), md(cmp.Or(p.Answer, noAnswer)), md(measuredText(p)), md(p.Because))
+			because := p.Because
+			if p.Right != "" {
+				because = rightText(p) + ". " + because
+			}
+			mdRow(&b, md(p.Question), md(answerText(p)), md(cmp.Or(measuredText(p), strings.Join(p.Seen, "; "))), md(because))
 		}
 		b.WriteByte('\n')
 	}
@@ -94,7 +98,7 @@ func writeMarkdown(w io.Writer, s *saved, commands int) error {
 		mdRow(&b, "Exercise", "Outcome", "Help", "Commands", "Time")
 		mdRow(&b, "---", "---", "---", "--:", "--:")
 		for _, x := range r.Exercises {
-			mdRow(&b, md(x.Text), md(string(x.Outcome)), helpText(x), fmt.Sprint(len(x.Typed)), exerciseTime(x))
+			mdRow(&b, md(x.Text), md(outcomeText(x)), helpText(x), fmt.Sprint(len(x.Typed)), exerciseTime(x))
 		}
 		b.WriteByte('\n')
 	}

@@ -41,14 +41,15 @@ func systems(r *lab.Report) []string {
 // system.
 func faultOutages(r *lab.Report) []faultOutage {
 	var out []faultOutage
-	for _, f := range r.Faults {
+	faults := slices.DeleteFunc(slices.Clone(r.Faults), func(f lab.FaultReport) bool { return f.Reset })
+	for _, f := range faults {
 		name := oneLine(f.Name)
 		if slices.ContainsFunc(out, func(o faultOutage) bool { return o.Name == name }) {
 			continue // in a repeat it is injected several times
 		}
 		for _, of := range systems(r) {
 			row := faultOutage{Name: name, What: describeFault(f, " "), Of: of,
-				Writes: lab.FindLongest(r.Faults, f.Name, "write", of), Reads: lab.FindLongest(r.Faults, f.Name, "read", of)}
+				Writes: lab.FindLongest(faults, f.Name, "write", of), Reads: lab.FindLongest(faults, f.Name, "read", of)}
 			for _, e := range r.Expect {
 				if rest, ok := strings.CutPrefix(e.Text, "outage."+f.Name+" <"); ok && of != lab.OfEtcd {
 					row.Limit = strings.TrimLeft(rest, "= ")
@@ -92,7 +93,7 @@ func (p *page) faultRows() []faultRow {
 	for _, o := range faultOutages(p.Report) {
 		row := faultRow{faultOutage: o, Start: -1}
 		for _, f := range p.Report.Faults {
-			if oneLine(f.Name) != o.Name {
+			if oneLine(f.Name) != o.Name || f.Reset {
 				continue
 			}
 			if row.Start < 0 {
@@ -101,6 +102,10 @@ func (p *page) faultRows() []faultRow {
 			end := p.End
 			if f.Healed != nil {
 				end = *f.Healed + settle
+			}
+			// As with outages, what follows a newer fault counts for that one.
+			if i := slices.IndexFunc(p.Report.Faults, func(newer lab.FaultReport) bool { return newer.Start > f.Start+settle }); i >= 0 {
+				end = min(end, p.Report.Faults[i].Start)
 			}
 			if i := slices.IndexFunc(leaders, func(l reign) bool { return l.T > f.Start }); i > 0 && leaders[i].T <= end {
 				row.Leader = max(row.Leader, leaders[i].T-f.Start)

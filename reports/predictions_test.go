@@ -15,6 +15,8 @@ func TestPredictions(t *testing.T) {
 	s.report.Predictions = []lab.Prediction{
 		{Step: "1", Question: "How long are writes down?", Choices: []string{"not at all", "a second | or two"}, Answer: "a second | or two", Measure: "outage.first", Measured: "1.18s", Because: "The others wait."},
 		{Step: "2", Question: "Which member leads?"},
+		{Step: "3", Question: "Proven?", Choices: []string{"a", "b"}, Answer: "a", Right: "b", Proof: lab.Pass, Seen: []string{"one", "two"}, Because: "So."},
+		{Step: "4", Question: "Cut short?", Choices: []string{"a", "b"}, Answer: "a", Right: "b"},
 	}
 	var text bytes.Buffer
 	if err := Text(&text, s.report, "", Options{Width: 80}); err != nil {
@@ -28,6 +30,17 @@ func TestPredictions(t *testing.T) {
 
   Which member leads?
     Answer:   none
+
+  Proven?
+    Answer:   a (wrong)
+    Right:    b
+    Seen:     one
+              two
+    Why:      So.
+
+  Cut short?
+    Answer:   a
+              Expected, but not confirmed by this run: b
 
   A leader can be replaced.
 `
@@ -60,6 +73,30 @@ func TestExercises(t *testing.T) {
 	}
 	if html := files[FileHTML]; !strings.Contains(html, "do start &lt;m3&gt;") || !strings.Contains(html, "without people") {
 		t.Error("report.html lacks the exercises")
+	}
+}
+
+// A reload brings back what was typed, as text, until the exercise ends.
+func TestTranscript(t *testing.T) {
+	l, err := NewLive("x")
+	if err != nil {
+		t.Fatal(err)
+	}
+	kept := func() bool {
+		var page strings.Builder
+		if err := l.Follow(&page, false); err != nil {
+			t.Fatal(err)
+		}
+		return strings.Contains(page.String(), "$ hint\n&lt;b&gt;look\n")
+	}
+	x := &HandedOver{Type: func(string) string { return "<b>look" }}
+	l.HandOver(x)
+	l.Type("hint")
+	if l.HandOver(x); !kept() {
+		t.Error("the page lacks the transcript")
+	}
+	if l.HandOver(nil); kept() {
+		t.Error("the transcript outlives its exercise")
 	}
 }
 

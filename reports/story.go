@@ -143,7 +143,12 @@ func (s *Story) tell(e lab.Event) {
 		if e.Error != "" {
 			s.detail(e.T, "the question could not be asked: %s", e.Error)
 		}
-	case lab.EventExercise:
+	case lab.EventRead:
+		s.asking = false
+		if e.Error != "" {
+			s.detail(e.T, "the answer could not be shown: %s", e.Error)
+		}
+	case lab.EventExercise, lab.EventReveal:
 		s.wipe()
 		s.asking = true
 	case lab.EventReturned:

@@ -243,19 +243,7 @@ func writePredictions(b *strings.Builder, r *lab.Report, o Options) {
 		return
 	}
 	for _, p := range r.Predictions {
-		b.WriteByte('\n')
-		for _, l := range wrap(p.Question, o.width()-4) {
-			fmt.Fprintf(b, "  %s\n", o.paint(l, "bold"))
-		}
-		rows := [][2]string{{"Answer:", cmp.Or(p.Answer, noAnswer)}, {"Measured:", measuredText(p)}, {"", p.Because}}
-		for _, row := range rows {
-			for i, l := range wrap(row[1], o.width()-16) {
-				if i > 0 {
-					row[0] = ""
-				}
-				fmt.Fprintf(b, "    %-10s%s\n", row[0], l)
-			}
-		}
+		WritePrediction(b, p, o)
 	}
 	b.WriteByte('\n')
 	for _, l := range wrap(r.Why, o.width()-4) {

@@ -74,7 +74,12 @@ func TestClass(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	var end class.State
+	revealed := 0
 	students[0].Follow(ctx, func(s class.State) {
+		if s.Reveal > revealed {
+			revealed = s.Reveal
+			teach("next", map[string]any{"id": s.Reveal})
+		}
 		if s.Vote != 0 {
 			for i, student := range students {
 				if err := student.Vote(ctx, s.Vote, s.Question.Choices[min(i, 1)]); err != nil {
@@ -92,7 +97,7 @@ func TestClass(t *testing.T) {
 		t.Fatalf("the lesson ended with %+v", end)
 	}
 	for _, r := range end.Results {
-		if !r.Final || len(r.Votes) != 3 || r.Because == "" {
+		if !r.Final || len(r.Votes) != 3 || r.Because == "" || !r.Revealed.IsProven() {
 			t.Errorf("the result %+v is not whole", r)
 		}
 	}

@@ -118,12 +118,7 @@ func ListChoices(word string, words []string) string {
 
 // SuggestWord is ` (did you mean "x"?)` when one of the words is near.
 func SuggestWord(word string, words []string) string {
-	best, at := 3, ""
-	for _, w := range words {
-		if d := countEdits(strings.ToLower(word), w); d < best && d < min(len(word), len(w)) {
-			best, at = d, w
-		}
-	}
+	at := FindNearest(word, words)
 	if at == "" {
 		for _, w := range words {
 			if len(word) > 2 && (strings.Contains(w, word) || strings.Contains(word, w)) {
@@ -136,6 +131,17 @@ func SuggestWord(word string, words []string) string {
 		return ""
 	}
 	return fmt.Sprintf(" (did you mean %q?)", at)
+}
+
+// FindNearest finds the word of which another one may be a misspelling; empty if there is none.
+func FindNearest(word string, words []string) string {
+	best, at := 3, ""
+	for _, w := range words {
+		if d := countEdits(strings.ToLower(word), w); d < best && d < min(len(word), len(w)) {
+			best, at = d, w
+		}
+	}
+	return at
 }
 
 // countEdits is the number of letters to change, add, drop or swap.

@@ -328,6 +328,7 @@ func (p *parse) finish(d *lab.Drill, root ast.Node) {
 			p.checkTerm(n, e, d)
 		}
 	}
+	p.checkAnswers(d.Steps)
 	for _, q := range p.measures {
 		if e, err := ParseTerm(q.text); err != nil {
 			p.Bad(q.node, "measure: %s", err)

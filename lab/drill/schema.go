@@ -120,14 +120,14 @@ func step(catalog lab.Catalog) map[string]any {
 			each = append(each, o)
 		}
 	}
-	add("do", ListDocs(catalog.Do), func(n string) map[string]any { return object(catalog.Do[n]()) }, "within", "for", "refused")
+	add("do", ListDocs(catalog.Do), func(n string) map[string]any { return object(catalog.Do[n]()) }, "within", "for", "refused", "proves")
 	add("break", ListDocs(catalog.Break), func(n string) map[string]any { return object(catalog.Break[n]()) }, "as", "within", "for")
 	for _, o := range each {
 		if props := o.(map[string]any)["properties"].(map[string]any); props["break"] != nil {
 			props["when"] = object(&lab.Moment{})
 		}
 	}
-	add("check", ListDocs(catalog.Check), func(n string) map[string]any { return object(catalog.Check[n]()) }, "within", "for", "otherwise")
+	add("check", ListDocs(catalog.Check), func(n string) map[string]any { return object(catalog.Check[n]()) }, "within", "for", "otherwise", "proves")
 	scalar := map[string]any{"$ref": "#/$defs/scalar"}
 	ask := object(&lab.Question{})
 	ask["required"] = []string{"ask"}

@@ -43,8 +43,17 @@ func SlowDown(d *lab.Drill, n int) error {
 	for s := range d.Each {
 		s.Within *= times
 		s.For *= times
+		if s.Question != nil {
+			stretchExpectations(s.Question.Expect, n)
+		}
 	}
-	for i, e := range d.Expect {
+	stretchExpectations(d.Expect, n)
+	return nil
+}
+
+// stretchExpectations makes the times in expectations n times as long.
+func stretchExpectations(all []lab.Expect, n int) {
+	for i, e := range all {
 		if lab.ExpectTerms[e.Term].Unit != "s" {
 			continue
 		}
@@ -54,7 +63,6 @@ func SlowDown(d *lab.Drill, n int) error {
 			term += "." + e.Arg
 		}
 		e.Text = fmt.Sprintf("%s %s %s", term, e.Op, time.Duration(e.Value*float64(time.Second)))
-		d.Expect[i] = e
+		all[i] = e
 	}
-	return nil
 }

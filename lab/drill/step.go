@@ -63,7 +63,7 @@ func (p *parse) step(n ast.Node) lab.Step {
 	s.Kind, s.Line = KeyOf(kind), kind.Key.GetToken().Position.Line
 	common := map[string]string{s.Kind: ""}
 	allow := map[string][]string{
-		"do": {"within", "for", "refused"}, "break": {"as", "for", "within", "when"}, "check": {"within", "for", "otherwise"},
+		"do": {"within", "for", "refused", "proves"}, "break": {"as", "for", "within", "when"}, "check": {"within", "for", "otherwise", "proves"},
 		"heal": {"within"}, "repeat": {"steps"}, "parallel": {},
 	}[s.Kind]
 	for _, k := range append(allow, "why") {
@@ -94,6 +94,8 @@ func (p *parse) step(n ast.Node) lab.Step {
 			p.set(reflect.ValueOf(&s.Refused).Elem(), kv.Value, k)
 		case "otherwise":
 			p.set(reflect.ValueOf(&s.Otherwise).Elem(), kv.Value, k)
+		case "proves":
+			p.set(reflect.ValueOf(&s.Proves).Elem(), kv.Value, k)
 		case "steps":
 			s.Steps = p.steps(kv.Value)
 		}
@@ -168,6 +170,11 @@ func (p *parse) ask(s *lab.Step, kind *ast.MappingValueNode, n ast.Node, pairs [
 	for _, kv := range pairs {
 		if KeyOf(kv) == "measure" && s.Question.Measure != "" {
 			p.measures = append(p.measures, word{kv.Value, s.Question.Measure})
+		}
+		for _, e := range s.Question.Expect {
+			if KeyOf(kv) == "expect" && e.Term != "" {
+				p.measures = append(p.measures, word{kv.Value, strings.Fields(e.Text)[0]})
+			}
 		}
 	}
 }

@@ -130,6 +130,7 @@ func NewCatalog() lab.Catalog {
 			"listing":  func() lab.Check { return &check.Listing{} },
 			"revision": func() lab.Check { return &check.Revision{} },
 			"lag":      func() lab.Check { return &check.Lag{} },
+			"db-size":  func() lab.Check { return &check.DBSize{} },
 			"alarms":   func() lab.Check { return &check.Alarms{} },
 			"health":   func() lab.Check { return &check.Health{} },
 			"process":  func() lab.Check { return &check.Process{} },

@@ -154,9 +154,11 @@ func (x *Exercise) Back(ctx context.Context) error {
 }
 
 func (x *Exercise) goBack(ctx context.Context) error {
+	start := time.Now()
 	if err := x.saved.restore(ctx); err != nil {
 		return err
 	}
+	x.journal.Add(lab.Event{Kind: lab.EventReset, Seconds: time.Since(start).Seconds()})
 	x.done = 0
 	return x.perform(ctx, x.Given)
 }
@@ -236,8 +238,8 @@ func (x *Exercise) handOver(ctx context.Context) (solved bool, err error) {
 		e.Error = err.Error()
 	}
 	x.journal.Add(e)
-	if solved {
-		return true, nil
+	if solved || x.changes.Load() == 0 { // a lab that nobody has touched is still at the beginning
+		return solved, nil
 	}
 	if err := x.goBack(ctx); err != nil {
 		return false, fmt.Errorf("could not reset the lab to the start of the exercise: %w", err)

@@ -66,8 +66,9 @@ func TestExercise(t *testing.T) {
 			}
 			return nil
 		}, slices.Concat([]string{"save", "inject m2", "mend m2", "say done"}, back, solution), lab.Pass, []string{"solve", "hint", "solve", "hint", "back", "solve", "solve"}},
-		"given up":        {func(context.Context, *engine.Exercise) error { return nil }, slices.Concat([]string{"save", "inject m2"}, back, solution), lab.Fail, nil},
-		"can't hand over": {func(context.Context, *engine.Exercise) error { return errors.New("no screen") }, slices.Concat([]string{"save", "inject m2"}, back, solution), lab.Fail, nil},
+		"given up":                {func(context.Context, *engine.Exercise) error { return nil }, slices.Concat([]string{"save", "inject m2"}, solution), lab.Fail, nil},
+		"given up after a change": {func(_ context.Context, x *engine.Exercise) error { return x.Change("stop", func() {}) }, slices.Concat([]string{"save", "inject m2"}, back, solution), lab.Fail, nil},
+		"can't hand over":         {func(context.Context, *engine.Exercise) error { return errors.New("no screen") }, slices.Concat([]string{"save", "inject m2"}, solution), lab.Fail, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, out := newWorld(t), t.TempDir()

@@ -22,13 +22,14 @@ import (
 // Options say how Run performs a drill.
 type Options struct {
 	// Parts are what the engine works with; nil: NewParts().
-	Parts *Parts
-	Out   string // directory that gets a directory per run; made when absent
-	ID    string // name of the run, see NewID; empty: a new one
-	Seed  uint64
-	Keep  Keep
-	Tell  func(lab.Event) // gets every event as it happens, one at a time; may be nil
-	Ask   Ask             // asks the questions of the drill; nil: it continues at once
+	Parts  *Parts
+	Out    string // directory that gets a directory per run; made when absent
+	ID     string // name of the run, see NewID; empty: a new one
+	Seed   uint64
+	Keep   Keep
+	Tell   func(lab.Event) // gets every event as it happens, one at a time; may be nil
+	Ask    Ask             // asks the questions of the drill; nil: it continues at once
+	Reveal Reveal          // shows their answers; nil: it continues at once
 	// HandOver lets people do the exercises of the drill; nil: the run performs their solutions.
 	HandOver HandOver
 	// Apps allows the drill to run programs on this machine: its applications, probes and `run` steps. Set it to
@@ -211,6 +212,9 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 		s := &r.drill.Steps[i]
 		if err = session.RunStep(steps, s, fmt.Sprint(i+1)); err != nil {
 			err = fmt.Errorf("%s:%d: %s %s: %w", filepath.Base(r.drill.File), s.Line, s.Kind, s.Name, err)
+			break
+		}
+		if err = r.revealAnswers(steps, session, i+1); err != nil {
 			break
 		}
 	}

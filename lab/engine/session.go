@@ -38,7 +38,8 @@ type Session struct {
 	mu      sync.Mutex
 	before  []lab.Status
 	armed   []*armedFault
-	claimed []string // keys that the drill writes into an adopted cluster
+	claimed []string          // keys that the drill writes into an adopted cluster
+	answers map[string]string // to questions, by their steps
 }
 
 // The deadlines of steps that name none.
@@ -98,7 +99,7 @@ func (s *Session) RunStep(ctx context.Context, step *lab.Step, index string) (er
 	case "heal":
 		return s.runHeal(ctx, step, j)
 	case "ask":
-		return s.ask(ctx, *step.Question, j)
+		return s.ask(ctx, *step.Question, index, j)
 	case "exercise":
 		return s.runExercise(ctx, step, index, j)
 	case "repeat":
@@ -132,7 +133,7 @@ func (s *Session) RunStep(ctx context.Context, step *lab.Step, index string) (er
 type Ask func(ctx context.Context, q lab.Question) (answer string, err error)
 
 // ask asks a question. The load continues until there is an answer.
-func (s *Session) ask(ctx context.Context, q lab.Question, j *lab.Journal) error {
+func (s *Session) ask(ctx context.Context, q lab.Question, index string, j *lab.Journal) error {
 	j.Add(lab.Event{Kind: lab.EventAsk, Question: &q})
 	e := lab.Event{Kind: lab.EventAnswer}
 	if s.Ask != nil {
@@ -144,6 +145,10 @@ func (s *Session) ask(ctx context.Context, q lab.Question, j *lab.Journal) error
 			e.Text, e.Error = "", err.Error()
 		}
 	}
+	if s.answers == nil {
+		s.answers = map[string]string{}
+	}
+	s.answers[index] = e.Text
 	j.Add(e)
 	return nil
 }

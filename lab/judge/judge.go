@@ -38,13 +38,17 @@ func Report(ctx context.Context, events []lab.Event, ops []lab.Op) *lab.Report {
 }
 
 func judge(ctx context.Context, events []lab.Event, h *history) *lab.Report {
+	return newEvaluation(ctx, events, h).report()
+}
+
+func newEvaluation(ctx context.Context, events []lab.Event, h *history) *evaluation {
 	full := slices.IndexFunc(events, func(e lab.Event) bool { return e.Kind == lab.EventLoad && e.Text == lab.LoadFull })
 	c := &evaluation{steps: budgetSteps, story: readStory(events), history: h}
 	if full >= 0 {
 		c.full = &events[full].T
 	}
 	c.measureAll(ctx)
-	return c.report()
+	return c
 }
 
 // evaluation holds what the judges say about one run.
@@ -76,7 +80,7 @@ func (c *evaluation) measureAll(ctx context.Context) {
 	for i := range s.faults {
 		s.faults[i].LongestOutages = c.outages.Faults[i]
 	}
-	c.acked, c.vague, c.undone, c.latency = AckedWrites(h), UnknownWrites(h), countTakenBack(h, s.returns), Latencies(h)
+	c.acked, c.vague, c.undone, c.latency = AckedWrites(h), UnknownWrites(h), countTakenBack(h, s.returns, s.resets...), Latencies(h)
 	if load := s.load(); load != nil && c.ran {
 		if c.minRate = float64(load.MinRate); c.minRate == 0 {
 			c.minRate = float64(load.Rate) / 2
@@ -199,8 +203,9 @@ func (c *evaluation) report() *lab.Report {
 	for _, e := range promises {
 		rep.Expect = append(rep.Expect, c.checkExpectation(e))
 	}
+	rep.Expect = append(rep.Expect, s.proofs...)
 	for _, p := range s.predictions {
-		if p.Measure != "" {
+		if p.Measure != "" && p.Measured == "" {
 			p.Measured = c.measureTerm(p.Measure)
 		}
 		rep.Predictions = append(rep.Predictions, p)

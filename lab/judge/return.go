@@ -37,12 +37,16 @@ func wasTakenBack(returns []lab.Return, rev int64) bool {
 	return false
 }
 
-// countTakenBack counts the acknowledged writes that were taken back on purpose.
-func countTakenBack(h *history, returns []lab.Return) int {
+// countTakenBack counts the acknowledged writes that were taken back on purpose. What only the resets
+// of exercises took back is not part of the drill.
+func countTakenBack(h *history, returns []lab.Return, resets ...lab.Return) int {
 	if len(returns) == 0 {
 		return 0
 	}
-	return h.countClients(func(o *op) bool { return o.madeRevision() && wasTakenBack(returns, o.Revision) })
+	own := slices.DeleteFunc(slices.Clone(returns), func(r lab.Return) bool { return slices.Contains(resets, r) })
+	return h.countClients(func(o *op) bool {
+		return o.madeRevision() && wasTakenBack(returns, o.Revision) && wasTakenBack(own, o.Revision)
+	})
 }
 
 // join adds what was found in an earlier life.

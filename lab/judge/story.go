@@ -31,7 +31,10 @@ type story struct {
 	verdict     lab.Verdict
 	err         string
 	returns     []lab.Return // of the store to earlier states, on purpose
+	returnedAt  []float64    // when each of them was
+	resets      []lab.Return // those that led back to the beginning of an exercise
 	predictions []lab.Prediction
+	proofs      []lab.ExpectReport // of the answers
 	exercises   []lab.ExerciseReport
 	returned    int            // returns that people made, or that brought them back
 	open        map[string]int // steps that have not ended, with their places in steps
@@ -159,7 +162,18 @@ func readStory(events []lab.Event) *story {
 		case lab.EventAsk:
 			asked = at
 			if q := e.Question; q != nil {
-				s.predictions = append(s.predictions, lab.Prediction{Step: e.Step, Question: q.Text, Choices: q.Choices, Measure: q.Measure, Because: q.Because})
+				s.predictions = append(s.predictions, lab.NewPrediction(e.Step, q))
+			}
+		case lab.EventReveal:
+			asked = at
+			s.reveal(e.Reveal)
+		case lab.EventRead:
+			wait(at)
+		case lab.EventReset:
+			s.reset(at - e.Seconds)
+		case lab.EventTurnout:
+			if people != nil && e.Turnout != nil {
+				people.Outcome, people.Class = lab.InClass, e.Turnout
 			}
 		case lab.EventAnswer:
 			wait(at)
@@ -211,7 +225,7 @@ func readStory(events []lab.Event) *story {
 		case lab.EventReturn:
 			// An operation that was taken up again says it again.
 			if e.Return != nil && !slices.Contains(s.returns, *e.Return) {
-				s.returns = append(s.returns, *e.Return)
+				s.returns, s.returnedAt = append(s.returns, *e.Return), append(s.returnedAt, at)
 				if people != nil {
 					s.returned++
 				}

@@ -46,6 +46,22 @@ func AskQuestion(ctx context.Context, q lab.Question, in *os.File, out io.Writer
 	}
 }
 
+// RevealAnswer prints the answer to a question, and waits for a line or the end of in.
+func RevealAnswer(ctx context.Context, p lab.Prediction, in *os.File, out io.Writer, how reports.Options) error {
+	if err := dropTyped(in); err != nil {
+		return err
+	}
+	reports.WritePrediction(out, p, how)
+	fmt.Fprint(out, "\n"+continuePrompt)
+	_, err := readTyped(ctx, in)
+	if fmt.Fprintln(out); errors.Is(err, io.EOF) {
+		return nil
+	}
+	return err
+}
+
+const continuePrompt = "Press Enter to continue: "
+
 // readTyped waits for a line. It reads only when there is one, so that nothing is taken from the next
 // question, or from another program, after ctx has ended.
 func readTyped(ctx context.Context, in *os.File) (string, error) {

@@ -143,6 +143,7 @@ func (t *openExercise) answer(line string) string {
 	if len(words) == 0 {
 		return ""
 	}
+	words[0] = strings.ToLower(words[0]) // phones capitalize it
 	defer func() {
 		select {
 		case t.look <- struct{}{}:
@@ -174,7 +175,7 @@ func (t *openExercise) answer(line string) string {
 		return "The lab is back at the beginning of the exercise."
 	case "skip", "exit", "quit":
 		t.once.Do(func() { close(t.skipped) })
-		return "etcdrill goes back to the beginning and does the exercise."
+		return "etcdrill does the exercise from the beginning."
 	}
 	var out string
 	if err := t.Change(line, func() { out = t.run(ctx, words) }); err != nil {

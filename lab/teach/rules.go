@@ -27,9 +27,12 @@ var typedFlags = strings.Fields(`absent accepted all break-quorum bytes catch-up
 type Rules struct {
 	Commands []string // that the exercise lists
 	Files    string   // directory with what people have saved
+	Members  []string // of the lab
 }
 
-func (t *openExercise) rules() Rules { return Rules{Commands: t.Commands, Files: t.filesDir()} }
+func (t *openExercise) rules() Rules {
+	return Rules{Commands: t.Commands, Files: t.filesDir(), Members: t.Cluster.Names()}
+}
 
 // allow tells why an exercise doesn't allow a command, nil if it does.
 func (t Rules) allow(name string) error {
@@ -45,11 +48,14 @@ func (t Rules) allow(name string) error {
 // Check refuses commands that the exercise doesn't allow, and arguments that lead out of the lab.
 func (t Rules) Check(cmd Typed) error {
 	name := cmd.Name
+	switch {
+	case cmd.Group && len(cmd.Args) > 0: // the first of them is none of its commands
+		return t.refuseUnknown(append(strings.Fields(strings.TrimPrefix(name, "etcdrill")), cmd.Args...))
+	case cmd.Group:
+		return exit.Usagef("%s: a word is missing after it", name).Advise("`help` lists what you can type")
+	}
 	if err := t.allow(name); err != nil {
 		return err
-	}
-	if cmd.Group {
-		return exit.Usagef("%s: a word is missing after it", name).Advise("`help` lists what you can type")
 	}
 	flag := "" // that waits for its value
 	for _, arg := range cmd.Args {

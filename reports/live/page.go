@@ -30,14 +30,15 @@ type Page struct {
 	mu      sync.Mutex
 	report  string // directory of the run, once it is over
 	asked   *reports.Asked
-	answers chan string // to asked
+	answers chan string                   // to asked
+	reading map[string]context.CancelFunc // ends the reveal of a step
 	asks    int
 }
 
 // NewPage returns a page that is drawn until Close. act runs a command of [reports.Act] and returns
 // what it said; nil: the page only shows.
 func NewPage(l *reports.Live, act func(words []string) string) *Page {
-	p := &Page{live: l, run: act}
+	p := &Page{live: l, run: act, reading: map[string]context.CancelFunc{}}
 	p.feed = NewFeed(p.drawOnce)
 	p.feed.clock = l.Now
 	p.ctx, p.stop = context.WithCancel(context.Background())
@@ -54,6 +55,7 @@ func (p *Page) Handler(may Rights) http.Handler {
 	mux.HandleFunc("GET /{file}", may.seeing(p.serveFile))
 	mux.HandleFunc("POST /act", may.changing(p.act))
 	mux.HandleFunc("POST /answer", may.changing(p.answer))
+	mux.HandleFunc("POST /next", may.changing(p.next))
 	mux.HandleFunc("POST /type", may.changing(p.typed))
 	return mux
 }

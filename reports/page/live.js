@@ -83,6 +83,7 @@ function heals(faults) {
 // People type commands for an exercise. The last answers stay, and the arrow keys bring lines back.
 const typing = document.querySelector('[data-piece="typing"]'), typed = $('typed'), lines = [];
 let at = 0;
+typed.scrollTop = typed.scrollHeight; // a reload brings the transcript back
 const answered = text => {
   typed.hidden = false;
   typed.textContent = (typed.textContent + text).slice(-200000);
@@ -106,6 +107,11 @@ typing.addEventListener('keydown', e => {
   e.preventDefault();
   at = Math.min(lines.length, Math.max(0, at + step));
   e.target.value = lines[at] || '';
+});
+
+document.querySelector('[data-piece="reveal"]').addEventListener('submit', e => {
+  e.preventDefault();
+  send('next', { step: e.target.dataset.step });
 });
 
 const question = document.querySelector('[data-piece="question"]');

@@ -9,11 +9,12 @@ why: >
   Takeaway: it doesn't matter which member you ask, and three members are three copies of one database.
 tags: [lesson, beginner]
 minutes: 4
-cluster: {members: 3}
+cluster: {members: 3, election: 5s}
 load: {clients: 2, rate: 50/s, min-rate: 5/s, keys: 16, warmup: 2s}
 steps:
   - ask: You write a value through one of three members. Which members have it a moment later?
     choices: [only that one, that one and the leader, all three]
+    answer: all three
     because: The leader sends every write to all members. The response waits for two of the three, and the third follows right away.
   - do: put
     key: color
@@ -25,26 +26,36 @@ steps:
     serializable: true
     through: all
     within: 10s
+    proves: m1, m2 and m3 each answered "blue" from their own data
     why: a member answers a serializable read from its own data
   - do: etcdctl
     args: [endpoint, status, --cluster, --write-out=table]
     through: m1
     why: one member is the leader, and all have the same revision
-  - ask: "You write through a member that is not the leader. What does it do?"
+  - do: move-leader
+    to: m1
+  - ask: m1 is the leader, and you write through m2. What does m2 do?
     choices: [it refuses the write, it forwards the write to the leader, it becomes the leader]
+    answer: it forwards the write to the leader
     because: Followers forward writes. Clients don't need to know which member is the leader.
   - do: put
     key: color
     value: green
-    through: followers
+    through: m2
+    proves: m2 accepted the write
+  - check: leader
+    is: m1
+    proves: m1 is still the leader
   - check: value
     key: color
     is: green
     serializable: true
     through: all
     within: 10s
+    proves: all three members have the new value
   - ask: What does etcdctl need if the members use TLS with client certificates?
     choices: [only an address, an address and a password, "the CA, a certificate and its key"]
+    answer: the CA, a certificate and its key
     because: >
       --cacert verifies the member, and --cert and --key tell the member who you are. If kubeadm set up etcd, the
       files are in /etc/kubernetes/pki/etcd.
@@ -54,8 +65,10 @@ steps:
     refused: true
     says: certificate required
     why: without a certificate
+    proves: every member refused a connection without a client certificate
   - check: handshake
     member: all
     with: lab
     accepted: true
     why: with a certificate signed by the cluster's CA
+    proves: every member accepted one with a certificate and its key

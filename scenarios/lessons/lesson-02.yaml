@@ -13,9 +13,11 @@ cluster: {members: 3, election: 5s}
 load: {clients: 2, rate: 50/s, min-rate: 5/s, keys: 16, warmup: 2s, watch: false} # a member waits for open watches before it stops
 steps:
   - ask: The leader is killed. How long does the cluster refuse writes?
-    choices: [not at all, "about 100 ms, one heartbeat", "5 to 10 seconds, one election timeout", until it is restarted]
+    choices: [not at all, "about 100 ms, one heartbeat", "several seconds, one election timeout", until it is restarted]
     measure: outage.killed
-    because: The other two wait for an election timeout before they vote. Together they are a majority, so they elect a new leader.
+    answer: several seconds, one election timeout
+    expect: [outage.killed > 1s, outage.killed < 30s]
+    because: The other two wait for an election timeout, 5 to 10 seconds in this lab, before they vote. Together they are a majority, so they elect a new leader.
   - break: crash
     member: leader
     as: killed
@@ -25,17 +27,21 @@ steps:
   - check: writes
     accepted: true
     within: 10s
+    proves: a new leader accepts writes while the old one is still down
   - ask: The old leader is restarted. Which member is the leader now?
     choices: [the old leader, the new leader, "none, until they have voted again"]
+    answer: the new leader
     because: A returning member follows the current leader. There is no reason for another election.
   - heal: killed
   - check: leader
     changed: true
     for: 2s
-    why: the old leader has not taken over again
+    proves: the old leader is running again, and has not taken over
   - ask: This time the leader is stopped gracefully, as with systemctl stop. How long are writes unavailable?
-    choices: [less than a second, 5 to 10 seconds, until it is restarted]
+    choices: [hardly at all, "a whole election timeout, as before", until it is restarted]
     measure: outage.stopped
+    answer: hardly at all
+    expect: [outage.stopped < 4s]
     because: A leader that gets SIGTERM hands over leadership first. So always stop etcd rather than kill it.
   - break: stop
     member: leader
@@ -51,5 +57,3 @@ steps:
     healthy: 3
     equal: hash
     within: 60s
-expect:
-  - outage.killed < 30s

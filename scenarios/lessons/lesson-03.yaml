@@ -19,8 +19,10 @@ steps:
     to: m1
     why: "fixes the order: m3 fails first, then m2"
   - ask: One of three members is killed. It is not the leader. How long are writes unavailable?
-    choices: [not at all, 5 to 10 seconds, until it is restarted]
+    choices: [not at all, "5 to 10 seconds, for an election", until it is restarted]
     measure: outage.first
+    answer: not at all
+    expect: [outage.first < 4s]
     because: The leader and one follower are a majority. No election is needed.
   - break: crash
     member: m3
@@ -28,8 +30,13 @@ steps:
   - check: writes
     accepted: true
     for: 1s
+    proves: writes are accepted with m3 down
+  - check: leader
+    same: true
+    proves: m1 is still the leader
   - ask: Now a second member is killed. What can the last one still do?
     choices: ["everything, it is the leader", it serves up-to-date reads, "it serves its own data, which may be stale", nothing]
+    answer: it serves its own data, which may be stale
     because: >
       Writes and up-to-date reads need two of the three members. A serializable read (etcdctl get --consistency=s)
       needs only the member you ask.
@@ -39,24 +46,29 @@ steps:
   - parallel:
       - check: writes
         refused: true
+        proves: m1 refused a write
       - check: reads
         refused: true
         why: a read is linearizable by default, so it needs the quorum too
+        proves: m1 refused a linearizable read
       - do: etcdctl
         args: [get, color, --consistency=s]
         says: blue
         through: m1
+        proves: m1 answered a serializable read with "blue"
       - do: snapshot
         member: m1
         file: saved/last.db
         why: the first thing to do on a bad day
   - ask: Two of three members are down. How many must return before writes are accepted?
     choices: [one, both, "none, the last one takes over after a while"]
+    answer: one
     because: One more makes two out of three. A member never takes over on its own, however long you wait.
   - heal: second
   - check: writes
     accepted: true
     within: 60s
+    proves: with m2 back and m3 still down, writes are accepted
   - heal: first
   - check: value
     key: color

@@ -17,6 +17,7 @@ steps:
     why: m1 stays the leader, so this lesson has no elections
   - ask: How many of five members can fail without stopping writes?
     choices: [one, two, three, four]
+    answer: two
     because: Three out of five is more than half, and two is not.
   - break: crash
     member: m4, m5
@@ -24,11 +25,13 @@ steps:
   - check: writes
     accepted: true
     for: 1s
+    proves: with two of five down, writes are accepted
   - break: crash
     member: m3
     as: third-of-five
   - check: writes
     refused: true
+    proves: with three down, they are refused
   - heal: third-of-five
   - heal: two-of-five
   - check: members
@@ -36,6 +39,7 @@ steps:
     within: 60s
   - ask: One member is permanently removed from the cluster. How many of the remaining four can fail?
     choices: [none, one, two]
+    answer: one
     because: Two out of four is half, not more than half. Four members need three for a quorum, just as five do.
   - do: member-remove
     member: m5
@@ -45,11 +49,13 @@ steps:
   - check: writes
     accepted: true
     within: 10s
+    proves: with one of four down, writes are accepted
   - break: crash
     member: m3
     as: second-of-four
   - check: writes
     refused: true
+    proves: with two down, they are refused
   - heal: second-of-four
   - heal: one-of-four
   - check: members
@@ -64,6 +70,7 @@ steps:
   - check: writes
     accepted: true
     within: 10s
+    proves: three members survive one failure too
   - heal: one-of-three
   - check: members
     healthy: 3
@@ -72,12 +79,14 @@ steps:
     member: m3
   - ask: Two members are left. Is that safer than one?
     choices: ["yes, there is a spare", "no, losing either one stops the cluster"]
+    answer: no, losing either one stops the cluster
     because: A majority of two is two. There are two copies of the data, but the cluster stops if either member fails.
   - break: crash
     member: m2
     as: one-of-two
   - check: writes
     refused: true
+    proves: with one of two down, writes are refused
   - heal: one-of-two
   - check: members
     healthy: 2
@@ -87,5 +96,6 @@ steps:
   - check: writes
     accepted: true
     within: 10s
+    proves: a cluster of one accepts them
     why: one out of one is a majority, until it fails
 end: {voters: 1}

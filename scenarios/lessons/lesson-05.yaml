@@ -20,10 +20,13 @@ steps:
     to: m1
   - ask: A partition separates m1 and m2 from m3, m4 and m5. The leader is m1. Which side accepts writes a moment later?
     choices: [both, the side with the leader, the larger side, neither]
+    answer: the larger side
     because: It takes three out of five to make a majority.
   - ask: How long are writes unavailable on both sides?
-    choices: [not at all, 5 to 10 seconds, until the partition heals]
+    choices: [not at all, "several seconds, for an election", until the partition heals]
     measure: outage.split
+    answer: several seconds, for an election
+    expect: [outage.split > 1s, outage.split < 45s]
     because: The larger side has lost its leader and needs an election first.
   - break: cut
     member: m1
@@ -37,23 +40,28 @@ steps:
         accepted: true
         through: m3, m4, m5
         within: 10s
+        proves: m3, m4 and m5 accept writes
       - check: writes
         refused: true
         through: m1, m2
+        proves: m1 and m2 refuse them
   - do: put
     key: color
     value: green
     through: m3
   - ask: The value was blue, and the larger side has changed it to green. What does a serializable read from m1 return?
     choices: [blue, green, an error]
+    answer: blue
     because: m1 answers from its own data, which is stale. A linearizable read, the default, would fail there.
   - check: value
     key: color
     is: blue
     serializable: true
     through: m1, m2
+    proves: m1 and m2 still answer "blue"
   - ask: The partition heals. Which value wins?
     choices: [blue, green, the one from the old leader's side]
+    answer: green
     because: Green was acknowledged by a majority. The other two catch up on what they missed.
   - heal: split
   - check: value
@@ -62,6 +70,7 @@ steps:
     serializable: true
     through: all
     within: 30s
+    proves: all five members answer "green" from their own data
   - check: members
     healthy: 5
     equal: hash

@@ -16,6 +16,7 @@ steps:
     to: m1
   - ask: A member was down briefly and missed a write. What do you need to do?
     choices: [start it and wait, restore a snapshot on it, remove and re-add it]
+    answer: start it and wait
     because: The leader has the missing entries in its log, and sends them as soon as the member is back.
   - break: crash
     member: m3
@@ -30,22 +31,26 @@ steps:
     serializable: true
     through: m3
     within: 60s
+    proves: m3 was only started, and has the write that it missed
   - ask: Now it misses more writes than the leader has in its log. What happens when it returns?
     choices: [it refuses to start, it never catches up, the leader sends the whole database]
+    answer: the leader sends the whole database
     because: The leader's database replaces the old one. With gigabytes of data, this takes minutes and uses bandwidth.
   - break: crash
     member: m3
     as: long
-  - check: writes
-    accepted: true
-    for: 12s
-    why: clients write more than 1,000 times
+  - do: seed
+    count: 1200
+    size: 64
+    single: true
+    within: 3m
+    why: more writes than the leader keeps in its log
   - heal: long
   - check: process
     member: m3
     log: applied snapshot
     within: 60s
-    why: m3's log shows how it caught up
+    proves: m3's log says "applied snapshot"
   - check: lag
     member: m3
     max: 100
@@ -54,3 +59,4 @@ steps:
     healthy: 3
     equal: hash
     within: 60s
+    proves: all three members have the same data again

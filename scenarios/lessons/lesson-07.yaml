@@ -20,6 +20,7 @@ steps:
     value: blue
   - ask: The database reaches its quota. What still works?
     choices: [nothing, reads and deletes, all small writes]
+    answer: reads and deletes
     because: Reads need no space, and deletes are allowed so that you can clean up.
   - break: fill
     as: full
@@ -30,28 +31,46 @@ steps:
     key: color
     value: green
     refused: database space exceeded
+    proves: a write of five bytes was refused with "database space exceeded"
   - check: value
     key: color
     is: blue
+    proves: a read worked
   - do: delete
     key: old
+    proves: a delete worked
   - ask: You disarm the alarm and do nothing else. What happens?
     choices: [etcd works again, the alarm returns with the next writes, etcd refuses to disarm it]
+    answer: the alarm returns with the next writes
     because: The alarm is only a flag. The database is as large as before.
   - do: disarm
+  - check: db-size
+    above: 12MiB
+    within: 10s
+    proves: the alarm was disarmed, but each database still has more than 12 of its 16 MiB
   - break: fill
     as: again
     why: clients keep writing
   - check: alarms
     is: nospace
     within: 10s
+    proves: the alarm came back when clients kept writing
   - ask: What frees space in the database file?
     choices: [deleting keys, a compaction, a compaction and then a defragmentation]
+    answer: a compaction and then a defragmentation
     because: Compaction discards old revisions. Their pages stay in the file until defragmentation writes a new one.
   - do: compact
     physical: true
+  - check: db-size
+    above: 12MiB
+    within: 10s
+    proves: after the compaction, each file still has more than 12 MiB
   - do: defrag
     why: one member at a time, leader last, because a member doesn't respond while it defragments
+  - check: db-size
+    below: 4MiB
+    within: 10s
+    proves: after the defragmentation, each has less than 4 MiB
   - do: disarm
   - check: alarms
     none: true

@@ -24,9 +24,6 @@ steps:
     member: m1
     args: [snapshot, status, saved/first.db, --write-out=table]
     says: REVISION
-  - ask: The snapshot is saved. Now you change color from blue to red and restore the snapshot. Which value do you get?
-    choices: [blue, red, "both, as two revisions"]
-    because: A restore brings back all keys as they were at that moment. It never merges them with newer ones.
   - do: put
     key: color
     value: red
@@ -37,16 +34,24 @@ steps:
   - check: file
     member: m1
     path: saved/by-hand/member/snap/db
-  - ask: You aren't sure it worked, so you restore into the same directory again. What does etcdutl do?
+  - ask: You have restored the snapshot into a new directory. You aren't sure it worked, so you restore into the same directory again. What does etcdutl do?
     choices: [it replaces the data, it adds what is missing, it refuses]
+    answer: it refuses
     because: It never writes into an existing data directory. Use a new directory, or move the old one aside.
   - do: etcdutl
     member: m1
     args: [snapshot, restore, saved/first.db, --data-dir=saved/by-hand]
     refused: not empty
+    proves: etcdutl refused, because the directory is not empty
+  - ask: color was blue in the snapshot, and is red now. You restore the snapshot on all members. Which value do you get?
+    choices: [blue, red, "both, as two revisions"]
+    answer: blue
+    because: A restore brings back all keys as they were at that moment. It never merges them with newer ones.
   - ask: Clients kept writing after the snapshot. How many of their writes does the restore discard?
     choices: [none, all since the snapshot, only unacknowledged ones]
     measure: undone
+    answer: all since the snapshot
+    expect: [undone >= 1]
     because: Anything that isn't in the file is gone, even if it was acknowledged. So take snapshots often.
   - do: restore
     from: m1
@@ -59,6 +64,7 @@ steps:
     is: blue
     through: all
     within: 60s
+    proves: color is "blue" on all members; the acknowledged write of "red" is gone
   - check: members
     healthy: 3
     equal: hash

@@ -23,18 +23,25 @@ steps:
     key: order/1
     value: green
     why: after the snapshot
-  - ask: All three members lose their disks and are restarted. What do they do?
-    choices: [they serve the data from memory, "they form an empty cluster, or none at all", they find the snapshot on their own]
+  - ask: All three members lose their disks and are restarted. Does the data come back?
+    choices: ["yes, from the other members", "yes, they find the snapshot on their own", "no"]
+    answer: "no"
     because: A member without data knows nothing. If it is allowed to bootstrap a new cluster, that cluster is healthy and empty, which is worse than an error.
   - break: wipe
     member: all
     permanent: true
     as: loss
-  - check: writes
+  - do: start
+    member: all
+    state: existing
+  - check: reads
     refused: true
+    proves: all three were started, and none of them answers a read
   - ask: You have the snapshot and one command. How long are writes unavailable in this lab?
-    choices: [less than 2 seconds, 2 to 30 seconds, several minutes]
+    choices: [not at all, some seconds, several minutes]
     measure: outage.loss
+    answer: some seconds
+    expect: [outage.loss > 500ms, outage.loss < 2m]
     because: The database here is tiny, and the command automates every step. By hand, at night, your speed depends on how much you have practised.
   - do: restore
     file: good
@@ -44,6 +51,7 @@ steps:
     is: blue
     through: all
     within: 60s
+    proves: the restore brought color back on all members
   - check: value
     key: order/1
     absent: true

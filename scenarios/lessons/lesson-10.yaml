@@ -19,6 +19,7 @@ steps:
     to: m1
   - ask: m3 has lost its disk and isn't coming back. What do you do first?
     choices: [add the new member, remove the dead member, stop the cluster]
+    answer: remove the dead member
     because: A dead member counts toward the quorum size as long as it is listed. Adding one would make four members, and three of them would have to be up.
   - break: wipe
     member: m3
@@ -29,17 +30,25 @@ steps:
     start: false
     refused: unhealthy cluster
     why: the wrong order
+    proves: etcd refused to add m4 first, with "unhealthy cluster"
   - do: member-remove
     member: m3
+    proves: it accepted the removal of m3
   - check: members
     voters: 2
     healthy: 2
     within: 10s
   - ask: Two members are left, and the new one joins as a learner. Does it vote right away?
     choices: ["yes", "no, only once it is promoted"]
+    answer: no, only once it is promoted
     because: A learner gets all the data first, so the quorum doesn't depend on a member that is still empty.
   - do: member-add
     member: m4
+  - check: members
+    voters: 2
+    learners: 1
+    within: 60s
+    proves: after m4 joined, there were two voters and one learner
   - do: member-promote
     member: m4
   - check: members
@@ -48,6 +57,7 @@ steps:
     healthy: 3
     equal: hash
     within: 60s
+    proves: after the promotion, there are three voters
   - check: value
     key: color
     is: blue

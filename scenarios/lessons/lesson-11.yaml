@@ -16,24 +16,30 @@ steps:
     key: color
     value: blue
   - ask: The cluster moves from m1, m2 and m3 to m4, m5 and m6. How long are writes unavailable?
-    choices: [less than a second, about 10 seconds, as long as the move takes]
+    choices: [a moment at most, about half a minute, as long as the move takes]
     measure: outage
+    answer: a moment at most
+    expect: [outage < 10s]
     because: New members join before old ones leave, and the leader hands over before it is removed.
   - do: switch
     to: [m4, m5, m6]
     within: 3m
+  - ask: The move is done. What has become of m1, m2 and m3?
+    choices: [they are still members and follow the new leader, they serve stale data to clients, they were removed and stopped]
+    answer: they were removed and stopped
+    because: >
+      `etcdrill switch` also moves the old members' data aside, in case a host is started by mistake. etcd itself would
+      tell a removed member that it no longer belongs to the cluster, but only if that member reaches one that
+      knows about the removal.
   - check: listing
     member: m1, m2, m3
     absent: true
     within: 10s
-  - ask: One of the old hosts is started by mistake, with its old data. What happens?
-    choices: [it rejoins the cluster, it serves stale data to clients, "nothing, it was removed and its data set aside"]
-    because: >
-      `etcdrill switch` moves the old members' data aside. etcd itself would also tell a removed member that it no
-      longer belongs to the cluster, but only if that member reaches one that knows about the removal.
+    proves: none of them is in the member list
   - check: process
     member: m1, m2, m3
     running: false
+    proves: none of them runs etcd
   - check: value
     key: color
     is: blue

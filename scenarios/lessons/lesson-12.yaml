@@ -19,18 +19,21 @@ steps:
     why: a ConfigMap
   - ask: etcd loses its quorum. What does the API server do?
     choices: [it exits, it works from its cache, it stays up but refuses changes]
+    answer: it stays up but refuses changes
     because: Every change is a write to etcd. The API server's /readyz reports etcd as the cause.
   - break: crash
     member: m2, m3
     as: quorum
   - check: api
     refused: true
+    proves: the API server refused a change
   - check: health
     member: m1
     process: kube-apiserver
     status: 500
     says: "[-]etcd failed"
     within: 60s
+    proves: it is still running, and its /readyz says "etcd failed"
   - heal: quorum
   - check: api
     accepted: true
@@ -40,12 +43,12 @@ steps:
     name: color
     is: blue
   - ask: You want to stop etcd for a restore on a kubeadm control plane. How do you do it?
-    choices: [kubectl delete pod, systemctl stop etcd, move its manifest out of /etc/kubernetes/manifests]
+    answer: move its manifest out of /etc/kubernetes/manifests
     because: >
       The kubelet runs every Pod that has a manifest in that directory, and stops it when the file is gone. kubectl
       only deletes the mirror Pod, the copy that the API shows.
   - ask: You have restored a snapshot into a new directory. What does etcd.yaml need now?
-    choices: [no change, the new directory's path in hostPath, the snapshot's name]
+    answer: the new directory's path in hostPath
     because: >
       The etcd-data volume mounts a host directory as the Pod's data directory. Change its hostPath, and the kubelet
       starts etcd with the restored data.

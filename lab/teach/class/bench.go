@@ -29,7 +29,7 @@ type sharedExercise struct {
 
 // HandOver lets each student do an exercise on a lab of their own, until the teacher continues. Then
 // these labs are removed, and the lesson performs the solution for all to see.
-func (s *Stage) HandOver(ctx context.Context, x Exercise) error {
+func (s *Stage) HandOver(ctx context.Context, x Exercise) (lab.Turnout, error) {
 	c := s.class
 	c.mu.Lock()
 	shared := &sharedExercise{Exercise: x, id: -x.Step}
@@ -38,7 +38,22 @@ func (s *Stage) HandOver(ctx context.Context, x Exercise) error {
 	c.draw()
 	c.mu.Unlock()
 	<-shared.ctx.Done()
-	return ctx.Err()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.countTurnout(shared), ctx.Err()
+}
+
+// countTurnout counts the students who began an exercise, and those who have solved it once.
+func (c *Class) countTurnout(x *sharedExercise) (out lab.Turnout) {
+	for _, s := range c.students {
+		if s.bench != nil && s.bench.x == x {
+			out.Began++
+		}
+		if s.solved == x {
+			out.Solved++
+		}
+	}
+	return out
 }
 
 // openExercise is the exercise that students can do now, nil if there is none.
@@ -57,6 +72,7 @@ type Bench struct {
 	Page *live.Page
 
 	class   *Class
+	student *student
 	number  int
 	own     http.Handler // the page for the student
 	watched http.Handler // and for the teacher
@@ -145,6 +161,7 @@ func (b *Bench) take(p Progress) {
 	p.Check = cleanLine(p.Check, maxAnswer)
 	if b.progress = p; p.Solved && b.ended.IsZero() {
 		b.ended = time.Now()
+		b.student.solved, b.student.stuck = b.x, time.Time{}
 	}
 }
 
@@ -163,7 +180,7 @@ func (c *Class) begin(s *student) error {
 		s.bench.stop()
 	}
 	c.benches++
-	s.bench = &Bench{class: c, number: c.benches, x: x, began: time.Now()}
+	s.bench = &Bench{class: c, student: s, number: c.benches, x: x, began: time.Now()}
 	s.bench.ctx, s.bench.stop = context.WithCancel(x.ctx)
 	context.AfterFunc(s.ctx, s.bench.stop)
 	c.admit()
@@ -234,7 +251,7 @@ func (c *Class) follow(s *student, p Progress) error {
 		if s.bench != nil {
 			s.bench.stop()
 		}
-		s.bench = &Bench{class: c, x: x, state: elsewhere, began: time.Now(), stop: func() {}}
+		s.bench = &Bench{class: c, student: s, x: x, state: elsewhere, began: time.Now(), stop: func() {}}
 	}
 	s.bench.take(p)
 	c.draw()

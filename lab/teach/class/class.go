@@ -10,7 +10,6 @@
 package class
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -216,12 +215,13 @@ type Stage struct {
 
 	// The rest is guarded by the class.
 	votes    []*vote // of all questions so far
+	reveal   *reveal // nil unless an answer is on the screens
 	exercise *sharedExercise
 	over     bool
 	failed   string // why it could not be performed
 }
 
-// ShowReport makes the page of the lesson its report, and puts what was measured beside the votes.
+// ShowReport makes the page of the lesson its report, and shows the answers that were not revealed before.
 func (s *Stage) ShowReport(dir string) {
 	s.page.ShowReport(dir)
 	text, err := os.ReadFile(filepath.Join(dir, reports.FileJSON))
@@ -232,10 +232,9 @@ func (s *Stage) ShowReport(dir string) {
 	s.class.mu.Lock()
 	defer s.class.mu.Unlock()
 	for i, v := range s.votes {
-		if err == nil && i < len(r.Predictions) {
-			v.measured = cmp.Or(r.Predictions[i].Measured, v.measured)
+		if err == nil && i < len(r.Predictions) && v.result == nil {
+			v.result = &r.Predictions[i]
 		}
-		v.final = true
 	}
 	s.class.draw()
 }

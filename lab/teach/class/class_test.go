@@ -283,7 +283,11 @@ func TestExercise(t *testing.T) {
 	solve := make(chan bool)
 	r := open(t, class.Options{Labs: 1,
 		Run: func(ctx context.Context, lesson string, on *class.Stage) error {
-			return on.HandOver(ctx, class.Exercise{Lesson: lesson, Step: 3, Text: "Repair it"})
+			got, err := on.HandOver(ctx, class.Exercise{Lesson: lesson, Step: 3, Text: "Repair it"})
+			if want := (lab.Turnout{Began: 2, Solved: 1}); got != want {
+				t.Errorf("the turnout is %+v, want %+v", got, want)
+			}
+			return err
 		},
 		Work: func(ctx context.Context, x class.Exercise, on *class.Bench) error {
 			begun <- x.Lesson
@@ -330,10 +334,14 @@ func TestExercise(t *testing.T) {
 			t.Errorf("%s for another student: %s", path, answer.Status)
 		}
 	}
+	act(0, "/stuck", `{"stuck": true}`)
 	solve <- true
 	<-begun // the next one has the place
 	if page := r.page(t); !strings.Contains(page, "solved after") || !strings.Contains(page, "2 of 2 goals") || !strings.Contains(page, "1 of 2") {
 		t.Error("the board does not say who has solved it")
+	}
+	if n := strings.Count(r.page(t), "stuck for"); n != 2 {
+		t.Errorf("%d students are stuck, but one of three has solved it", n)
 	}
 	r.teach(t, "continue", `{"id": -3}`)
 	if err := r.Close(); err != nil {

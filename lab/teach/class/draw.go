@@ -31,8 +31,10 @@ type view struct {
 	Next     string // the lesson that comes after the last one
 	Lesson   *lessonView
 	Vote     *voteView
+	Watched  []voteView // whose experiment runs
+	Reveal   *voteView
 	Past     []voteView // the last one first
-	Before   *voteView  // the last one of them, while the next question is asked
+	Score    *score     // when the lesson is over
 	Exercise *exerciseView
 	Stuck    bool
 	Tiles    []tile
@@ -47,29 +49,29 @@ type lessonView struct {
 
 // voteView is a question and what was chosen.
 type voteView struct {
-	ID       int
-	Text     string
-	Choices  bool // to choose from; else students type an answer
-	Bars     []bar
-	Votes    int
-	Of       int // students
-	Mine     string
-	Shown    bool
-	Answer   string
-	Measured string
-	Final    bool
-	Because  string
+	ID           int
+	Text         string
+	Choices      bool // to choose from; else students type an answer
+	Bars         []bar
+	Votes        int
+	Of           int // students
+	Mine         string
+	Shown        bool
+	Most         string          // what most have chosen
+	Measured     string          // so far
+	Result       *lab.Prediction // nil until it is revealed, and so is the rest
+	Mark         lab.Mark        // of Mine
+	Right, Wrong int             // votes
 }
 
 // exerciseView is the exercise that students can do now.
 type exerciseView struct {
-	ID      int
-	Text    string
-	Begun   bool
-	Does    string // what the student does
-	Again   bool   // the student can begin again
-	Working int    // students
-	Solved  int
+	ID    int
+	Text  string
+	Begun bool
+	Does  string // what the student does
+	Again bool   // the student can begin again
+	lab.Turnout
 }
 
 // tile is a student on the board.
@@ -157,19 +159,20 @@ func (c *Class) newView(who audience) *view {
 	if i := slices.IndexFunc(c.opts.Lessons, func(l Lesson) bool { return l.Name == c.stage.lesson.Name }); i+1 < len(c.opts.Lessons) {
 		v.Next = c.opts.Lessons[i+1].Name
 	}
-	for i, vote := range slices.Backward(c.stage.votes) {
-		seen := c.viewVote(vote, s)
-		if vote == c.openVote() {
+	for _, vote := range slices.Backward(c.stage.votes) {
+		switch seen := c.viewVote(vote, s); {
+		case vote == c.openVote():
 			v.Vote = seen
-			continue
+		case c.stage.reveal != nil && vote == c.stage.reveal.vote:
+			v.Reveal = seen
+		case vote.result == nil && !c.stage.over:
+			v.Watched = slices.Insert(v.Watched, 0, *seen)
+		default:
+			v.Past = append(v.Past, *seen)
 		}
-		if i == len(c.stage.votes)-1 && !c.stage.over {
-			seen.Because = "" // people see it happen first
-		}
-		v.Past = append(v.Past, *seen)
 	}
-	if v.Vote != nil && len(v.Past) > 0 {
-		v.Before = &v.Past[0]
+	if c.stage.over {
+		v.Score = newScore(v.Past, s)
 	}
 	if x := c.openExercise(); x != nil {
 		v.Exercise = c.viewExercise(x, s)
@@ -179,7 +182,10 @@ func (c *Class) newView(who audience) *view {
 
 func (c *Class) viewVote(v *vote, s *student) *voteView {
 	out := &voteView{ID: v.id, Text: v.Text, Choices: len(v.Choices) > 0, Bars: v.count(), Votes: len(v.given), Shown: v.shown,
-		Answer: v.answer, Measured: v.measured, Final: v.final, Because: v.Because, Mine: v.given[s]}
+		Measured: v.measured, Result: v.result, Mine: v.given[s], Mark: v.mark(v.given[s])}
+	if v.shown {
+		out.Most = v.describeMost()
+	}
 	for _, s := range c.students {
 		if v.given[s] != "" || s.screen.Readers() > 0 { // those who are away don't vote
 			out.Of++
@@ -188,6 +194,12 @@ func (c *Class) viewVote(v *vote, s *student) *voteView {
 	for i := range out.Bars {
 		b := &out.Bars[i]
 		b.Mine = out.Mine != "" && strings.EqualFold(b.Text, out.Mine)
+		switch v.mark(b.Text) {
+		case lab.MarkRight:
+			b.Right, out.Right = true, b.Votes
+		case lab.MarkWrong:
+			out.Wrong += b.Votes
+		}
 		if !v.shown { // not even in the source of the page
 			b.Votes, b.Share, b.Most = 0, 0, false
 		}
@@ -199,18 +211,10 @@ func (c *Class) viewVote(v *vote, s *student) *voteView {
 }
 
 func (c *Class) viewExercise(x *sharedExercise, s *student) *exerciseView {
-	out := &exerciseView{ID: x.id, Text: x.Text, Again: true}
-	for _, other := range c.students {
-		if b := other.bench; b != nil && b.x == x {
-			out.Working++
-			if b.progress.Solved {
-				out.Solved++
-			}
-			if other == s {
-				out.Begun, out.Does = true, c.describe(b)
-				out.Again = b.state == finished || b.state == elsewhere
-			}
-		}
+	out := &exerciseView{ID: x.id, Text: x.Text, Again: true, Turnout: c.countTurnout(x)}
+	if s != nil && s.bench != nil && s.bench.x == x {
+		out.Begun, out.Does = true, c.describe(s.bench)
+		out.Again = s.bench.state == finished || s.bench.state == elsewhere
 	}
 	return out
 }
@@ -258,6 +262,7 @@ type State struct {
 	Over     bool          `json:"over,omitempty"`
 	Vote     int           `json:"vote,omitempty"` // the question that waits for an answer
 	Question *lab.Question `json:"question,omitempty"`
+	Reveal   int           `json:"reveal,omitempty"` // the question whose answer is on the screens
 	Results  []Result      `json:"results,omitempty"`
 	Exercise *Exercise     `json:"exercise,omitempty"`
 }
@@ -269,6 +274,8 @@ type Result struct {
 	Measured string         `json:"measured,omitempty"`
 	Because  string         `json:"because,omitempty"`
 	Final    bool           `json:"final,omitempty"`
+	// Revealed has the right answer once that is known, and in Answer the student's own.
+	Revealed *lab.Prediction `json:"revealed,omitempty"`
 }
 
 func (c *Class) newState(s *student) *State {
@@ -277,6 +284,9 @@ func (c *Class) newState(s *student) *State {
 		return out
 	}
 	out.Lesson, out.Run, out.Over = c.stage.lesson.Title, c.stage.number, c.stage.over
+	if r := c.stage.reveal; r != nil {
+		out.Reveal = r.vote.id
+	}
 	for _, v := range c.stage.votes {
 		if v.answered != nil {
 			if out.Question = (&lab.Question{Text: v.Text, Choices: v.Choices}); !v.shown && (s == nil || v.given[s] == "") {
@@ -284,12 +294,14 @@ func (c *Class) newState(s *student) *State {
 			}
 			continue
 		}
-		r := Result{Question: v.Text, Votes: map[string]int{}, Final: v.final}
+		r := Result{Question: v.Text, Votes: map[string]int{}, Final: v.result != nil}
 		for _, b := range v.count() {
 			r.Votes[b.Text] = b.Votes
 		}
-		if v.final { // before, it changes all the time
-			r.Measured, r.Because = v.measured, v.Because
+		if r.Final { // before, it changes all the time
+			own := *v.result
+			own.Answer = v.given[s]
+			r.Measured, r.Because, r.Revealed = own.Measured, own.Because, &own
 		}
 		out.Results = append(out.Results, r)
 	}

@@ -112,6 +112,7 @@ func (c *Class) teacherPages() http.Handler {
 		"stop":     func(request) error { return c.end() },
 		"show":     func(q request) error { return c.show(q.ID) },
 		"continue": func(q request) error { return c.advance(q.ID) },
+		"next":     func(q request) error { return c.leaveReveal(q.ID) },
 		"remove":   func(q request) error { return c.remove(q.Student) },
 		"helped": func(q request) error {
 			c.mu.Lock()

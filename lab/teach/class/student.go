@@ -22,8 +22,9 @@ type student struct {
 	key    string // in their cookie
 	name   string
 	screen *live.Feed
-	stuck  time.Time // since when; zero: not
-	bench  *Bench    // their lab, or their place in the queue; nil: none
+	stuck  time.Time       // since when; zero: not
+	bench  *Bench          // their lab, or their place in the queue; nil: none
+	solved *sharedExercise // the last one that they have solved
 	ctx    context.Context
 	leave  context.CancelFunc // ends ctx, and with it what their browsers get
 }

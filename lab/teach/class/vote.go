@@ -14,11 +14,10 @@ type vote struct {
 	lab.Question
 	id       int
 	given    map[*student]string
-	shown    bool        // the votes; the vote is over
-	answered chan string // nil once the lesson has its answer
-	answer   string
-	measured string
-	final    bool // measured is what the judges say
+	shown    bool            // the votes; the vote is over
+	answered chan string     // nil once the lesson has its answer
+	measured string          // until now
+	result   *lab.Prediction // nil until the answer is revealed; then it never changes
 }
 
 // Ask lets the students answer a question. The lesson gets what most have chosen when the teacher
@@ -100,15 +99,25 @@ func (c *Class) advance(id int) error {
 		return refusal("The lesson has already moved on.")
 	}
 	v.shown = true
-	if bars := v.count(); len(bars) > 0 {
-		if best := slices.MaxFunc(bars, func(a, b bar) int { return cmp.Compare(a.Votes, b.Votes) }); best.Votes > 0 {
-			v.answer = best.choice
-		}
-	}
-	v.answered <- v.answer
+	v.answered <- v.describeMost()
 	v.answered = nil
 	c.draw()
 	return nil
+}
+
+// describeMost is the answer that most have chosen; empty without votes. A tie is none of the choices, so it
+// is neither right nor wrong.
+func (v *vote) describeMost() string {
+	var most []string
+	for _, b := range v.count() {
+		if b.Most {
+			most = append(most, b.choice)
+		}
+	}
+	if len(most) > 1 {
+		return "a tie between “" + strings.Join(most, "” and “") + "”"
+	}
+	return strings.Join(most, "")
 }
 
 // bar is an answer with its votes.
@@ -118,6 +127,7 @@ type bar struct {
 	Share  int  // of all votes, in percent
 	Most   bool // most students have chosen it
 	Mine   bool
+	Right  bool   // the run has proven it
 	choice string // as the lesson knows it
 }
 
@@ -159,7 +169,7 @@ func (c *Class) measure() {
 		return
 	}
 	for _, v := range c.stage.votes {
-		if v.answered == nil && v.Measure != "" && !v.final {
+		if v.answered == nil && v.Measure != "" && v.result == nil {
 			v.measured = c.stage.Measure(v.Measure)
 		}
 	}

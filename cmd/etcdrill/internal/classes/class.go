@@ -107,7 +107,9 @@ func runLesson(ctx context.Context, a *cli.App, drv lab.Driver, outDir, name str
 	}
 	seed := cli.AnySeed()
 	b := &drills.Batch{App: a, Driver: drv, Out: outDir, Keep: engine.KeepNever, Quiet: true, Many: true, Page: on.Live, Live: on, HandOver: func(ctx context.Context, x *engine.Exercise) error {
-		return on.HandOver(ctx, class.Exercise{Lesson: name, Step: teach.FindExercise(ds[0], x), Text: x.Text})
+		turnout, err := on.HandOver(ctx, class.Exercise{Lesson: name, Step: teach.FindExercise(ds[0], x), Text: x.Text})
+		x.Journal().Add(lab.Event{Kind: lab.EventTurnout, Turnout: &turnout})
+		return err
 	}}
 	b.One(ctx, drills.Job{Drill: ds[0], Seed: seed, Repeat: []string{"etcdrill", "run", name, "--seed", fmt.Sprint(seed)}})
 	return b.Failed

@@ -72,12 +72,12 @@ type attendance struct {
 	app      *cli.App
 	student  *class.Client
 	run      int
-	vote     int   // that is asked
-	steps    *task // prints the steps of the lesson
-	question *task // waits for an answer
-	exercise *task // runs on this machine
-	results  int   // that were printed
-	measured bool  // the final values were printed
+	vote     int          // that is asked
+	steps    *task        // prints the steps of the lesson
+	question *task        // waits for an answer
+	exercise *task        // runs on this machine
+	results  int          // that were printed
+	revealed map[int]bool // results whose answers were printed
 }
 
 // task runs in the background until it ends or is ended.
@@ -126,17 +126,19 @@ func (t *attendance) take(ctx context.Context, s class.State) {
 	}
 	if s.Run != t.run {
 		t.steps.end()
-		t.run, t.results, t.measured = s.Run, 0, false
+		t.run, t.results, t.revealed = s.Run, 0, map[int]bool{}
 		t.app.Say("\n%s", s.Lesson)
 		t.steps = beginTask(ctx, func(ctx context.Context) { t.followSteps(ctx, s.Run) })
 	}
 	for ; t.results < len(s.Results); t.results++ {
 		t.app.Say("\n%s", describeResult(s.Results[t.results]))
 	}
-	if !t.measured && slices.ContainsFunc(s.Results, func(r class.Result) bool { return r.Final }) {
-		t.measured = true
-		for _, r := range s.Results {
-			t.app.Say("\n%s", describeResult(r))
+	for i, r := range s.Results {
+		if r.Revealed != nil && !t.revealed[i] {
+			t.revealed[i] = true
+			var text strings.Builder
+			reports.WritePrediction(&text, *r.Revealed, reports.Terminal(os.Stderr, os.Getenv))
+			fmt.Fprintln(t.app.Err, text.String())
 		}
 	}
 	if s.Exercise == nil {
@@ -186,12 +188,6 @@ func describeResult(r class.Result) string {
 	out := []string{r.Question}
 	for _, text := range texts {
 		out = append(out, fmt.Sprintf("  %3d  %s", r.Votes[text], text))
-	}
-	if r.Measured != "" {
-		out = append(out, "  measured: "+r.Measured)
-	}
-	if r.Because != "" {
-		out = append(out, "  "+r.Because)
 	}
 	return strings.Join(out, "\n")
 }

@@ -34,7 +34,7 @@ func (a *App) RunTyped(ctx context.Context, c *lab.Cluster, words []string, allo
 	inner.Opened, inner.record = c, record
 	root := a.NewRoot(inner)
 	cmd, rest, err := root.Find(words)
-	if err == nil {
+	if err == nil || cmd == root { // the rules suggest only commands that the exercise allows
 		err = allow(teach.Typed{Name: CommandName(cmd), Group: cmd.HasSubCommands(), Flags: cmd.LocalNonPersistentFlags(), Args: rest})
 	}
 	if err == nil {

@@ -32,3 +32,13 @@ func (a *App) AskOnTerminal(how reports.Options) engine.Ask {
 		return teach.AskQuestion(ctx, q, os.Stdin, a.Err, how)
 	}
 }
+
+// RevealOnTerminal shows the answers to questions on the terminal; nil if there is none.
+func (a *App) RevealOnTerminal(how reports.Options) engine.Reveal {
+	if a.AskOnTerminal(how) == nil {
+		return nil
+	}
+	return func(ctx context.Context, p lab.Prediction) error {
+		return teach.RevealAnswer(ctx, p, os.Stdin, a.Err, how)
+	}
+}

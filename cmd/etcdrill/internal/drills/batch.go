@@ -129,6 +129,27 @@ func (a commands) askFirst(terminal, page engine.Ask) engine.Ask {
 	}
 }
 
+// revealOnBoth shows an answer on the terminal, if there is one, and on the page, until people continue in either.
+func revealOnBoth(terminal, page engine.Reveal) engine.Reveal {
+	if terminal == nil {
+		return page
+	}
+	return func(ctx context.Context, p lab.Prediction) error {
+		reading, read := context.WithCancel(ctx)
+		var both sync.WaitGroup
+		for _, show := range []engine.Reveal{terminal, page} {
+			both.Go(func() {
+				if show(reading, p) == nil {
+					read()
+				}
+			})
+		}
+		both.Wait()
+		read()
+		return ctx.Err()
+	}
+}
+
 // OutFlag says where the records of runs go.
 func OutFlag(cmd *cobra.Command, dir *string) {
 	cmd.Flags().StringVar(dir, "out", RunsDir(), "write reports under this `dir`; $ETCDRILL_OUT")
@@ -148,6 +169,7 @@ type Job struct {
 // screen asks the questions of a run, and shows its report.
 type screen interface {
 	Ask(ctx context.Context, q lab.Question) (string, error)
+	Reveal(ctx context.Context, p lab.Prediction) error
 	ShowReport(dir string)
 }
 
@@ -251,7 +273,7 @@ func (b *Batch) One(ctx context.Context, j Job) {
 		how := reports.Terminal(os.Stderr, os.Getenv)
 		how.Verbose = b.App.Verbose
 		story = reports.NewStory(b.App.Err, how)
-		o.Tell, o.Ask = story.Tell, b.App.AskOnTerminal(how)
+		o.Tell, o.Ask, o.Reveal = story.Tell, b.App.AskOnTerminal(how), b.App.RevealOnTerminal(how)
 	}
 	o.HandOver = b.HandOver
 	if c := b.App.NewConsole(b.Page, story != nil, reports.Terminal(os.Stderr, os.Getenv)); c != nil && o.HandOver == nil {
@@ -312,6 +334,7 @@ func (b *Batch) One(ctx context.Context, j Job) {
 // follow makes the live page get what happens in a run.
 func (b *Batch) follow(o *engine.Options, parts *engine.Parts) {
 	o.Ask = commands{b.App}.askFirst(o.Ask, b.Live.Ask)
+	o.Reveal = revealOnBoth(o.Reveal, b.Live.Reveal)
 	told, load := o.Tell, parts.Load
 	o.Tell = func(e lab.Event) {
 		if told != nil {
