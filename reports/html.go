@@ -36,7 +36,7 @@ type room struct {
 func parsePage() (*template.Template, error) {
 	return template.New("page.html").Funcs(template.FuncMap{
 		"at": formatTime, "dur": func(v float64) string { return lab.FormatSeconds(v, "\u202f") }, "num": lab.FormatCount, "word": verdictWord, "mark": verdictMark,
-		"line": oneLine, "counted": lab.Counted, "helpText": helpText, "outcomeText": outcomeText, "rightLabel": rightLabel, "exerciseTime": exerciseTime, "deref": func(v *float64) float64 { return *v }, "upper": strings.ToUpper,
+		"line": oneLine, "counted": lab.Counted, "helpText": helpText, "outcomeText": outcomeText, "rightLabel": rightLabel, "describeTerm": describeTerm, "exerciseTime": exerciseTime, "deref": func(v *float64) float64 { return *v }, "upper": strings.ToUpper,
 		"title": title, "fault": describeFault,
 		"f": formatCSS, "tokens": func(s string) []string { return strings.Split(s, " ") }, "span": func(a, b float64) template.CSS { return formatCSS(max(b-a, 0.001)) }, "since": func(a, b float64) float64 { return max(0, a-b) },
 		"secs4":     func(v float64) string { return fmt.Sprintf("%.4f\u202fs", v) },

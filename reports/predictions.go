@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -21,6 +22,13 @@ func rightLabel(p lab.Prediction) string {
 		return "Expected, but this run contradicts it"
 	}
 	return "Expected, but not confirmed by this run"
+}
+
+// describeTerm says in a few words what a term such as outage.first measures.
+func describeTerm(text string) string {
+	term, _, _ := strings.Cut(text, ".")
+	what, _, _ := strings.Cut(lab.ExpectTerms[term].Doc, ";")
+	return what
 }
 
 // answerText is what people answered, and whether they were right if that is known.

@@ -19,9 +19,9 @@ steps:
     to: m1
     why: "fixes the order: m3 fails first, then m2"
   - ask: One of three members is killed. It is not the leader. How long are writes unavailable?
-    choices: [not at all, "5 to 10 seconds, for an election", until it is restarted]
+    choices: [hardly at all, "5 to 10 seconds, for an election", until it is restarted]
     measure: outage.first
-    answer: not at all
+    answer: hardly at all
     expect: [outage.first < 4s]
     because: The leader and one follower are a majority. No election is needed.
   - break: crash
