@@ -24,20 +24,11 @@ func TestReveal(t *testing.T) {
 		"proven":       {question + proof + next, []string{"Is m2 whole?", "reveal whole", "Why?"}, lab.Pass, lab.MarkWrong},
 		"in a row":     {question + next + "  answer: So.\n" + proof, []string{"Is m2 whole?", "Why?", "reveal whole", "reveal So."}, lab.Pass, lab.MarkWrong},
 		"contradicted": {question + "- break: hurt\n  member: m2\n" + proof + next, []string{"Is m2 whole?"}, lab.Fail, ""},
-		"not measured": {question + "  expect: [elections == 0]\n" + proof, []string{"Is m2 whole?", "reveal whole"}, lab.Error, ""},
+		"not measured": {question + "  expect: [outage < 1s]\n" + proof + "load: {warmup: 1ms}\n", []string{"Is m2 whole?", "reveal whole"}, lab.Error, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
 			parts := w.parts()
-			look := parts.Look
-			parts.Look = func(ctx context.Context, c *lab.Cluster) []lab.Status { // without a leader, elections can't be counted
-				all := look(ctx, c)
-				for i := range all {
-					all[i].Role = "follower"
-				}
-				return all
-			}
-			parts.Watch = func(context.Context, *lab.Cluster, *lab.Journal) {}
 			parts.Judge = engine.NewParts().Judge
 			var told []string
 			var shown []lab.Prediction

@@ -212,7 +212,7 @@ func TestVotes(t *testing.T) {
 		}
 		<-measured
 		dir := t.TempDir()
-		if err := reports.Write(dir, &lab.Report{Title: "x", Verdict: lab.Pass, Predictions: []lab.Prediction{{Measured: "1.3s"}, {}}}); err != nil {
+		if err := reports.Write(dir, &lab.Report{Title: "x", Verdict: lab.Pass, Predictions: []lab.Prediction{{Measured: "1.3s", Because: "an election takes that long"}, {}}}); err != nil {
 			return err
 		}
 		on.ShowReport(dir)
