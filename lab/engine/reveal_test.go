@@ -29,6 +29,9 @@ func TestReveal(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
 			parts := w.parts()
+			parts.Load = func(context.Context, *lab.Cluster, lab.LoadSpec, *lab.History, *lab.Journal, uint64) (lab.Load, error) {
+				return nil, nil // no client ever asks
+			}
 			parts.Judge = engine.NewParts().Judge
 			var told []string
 			var shown []lab.Prediction
