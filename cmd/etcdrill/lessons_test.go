@@ -35,7 +35,7 @@ func TestConsoleSuggests(t *testing.T) {
 	} {
 		said := a.RunTyped(t.Context(), &lab.Cluster{ID: "x"}, strings.Fields(line), rules.Check, nil)
 		_, meant, _ := strings.Cut(said, "did you mean `")
-		if meant, _, _ = strings.Cut(meant, "`"); meant != want {
+		if meant, _, _ = strings.Cut(meant, "`"); strings.TrimPrefix(meant, "etcdrill ") != want { // the console takes both
 			t.Errorf("%s: %s, want %q", line, said, want)
 		}
 	}
