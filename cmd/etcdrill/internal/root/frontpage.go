@@ -20,6 +20,8 @@ Test my application, or a backup
 My cluster is down
   etcdrill recover HOST...           diagnose over ssh, show a plan, ask, repair
   etcdrill doctor --inventory hosts.yaml      only say what is wrong
+  etcdrill salvage DIR --save FILE   make a snapshot from damaged files
+  etcdrill undelete --prefix P       bring back deleted keys, or a --namespace
 
 Change a cluster (each shows its plan and asks first)
   etcdrill status --inventory hosts.yaml
