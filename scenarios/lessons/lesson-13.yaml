@@ -19,7 +19,7 @@ steps:
   - {do: put, key: bank/rates, value: green, why: other clients keep working}
   - {do: compact, physical: true, why: Kubernetes does this every five minutes}
   - ask: shop/color was blue last night, green at noon, and then deleted. The history is compacted. Which value can you get back?
-    choices: [none, "blue, from the snapshot", green]
+    choices: [no value, "blue, from the snapshot", green]
     answer: green
     because: A compaction doesn't touch the WAL. Replayed onto the snapshot, it gives the state just before the deletion.
   - {do: undelete, prefix: shop/, within: 2m}
