@@ -232,11 +232,6 @@ func (r *recording) tryDamage(t *testing.T, tally map[string]int, compare bool) 
 	}
 	if len(untrue) > 0 {
 		t.Errorf("%v, first WAL file: %v, %d paths: %s\n%.1500s", w.done, w.fromZero, len(paths), lab.JoinFirst(untrue, 3), fmt.Sprintf("%+v", a))
-		if keep := os.Getenv("KEEP"); keep != "" {
-			out, _ := os.MkdirTemp(keep, "")
-			_ = exec.Command("cp", append(append([]string{"-r"}, paths...), out)...).Run()
-			t.Log(out)
-		}
 	}
 	if compare && w.restoresInFull() {
 		tally["complete by etcdutl"]++

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"runtime"
 	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -40,6 +41,25 @@ type replay struct {
 // errMismatch says that the log has writes that a database should have, and hasn't.
 var errMismatch = errors.New("the database lacks writes that it claims to have")
 
+// errCrash says that etcd has crashed on the next entry, as the cluster did then at each start.
+var errCrash = errors.New("etcd crashes on an entry")
+
+// runToCrash is run. If an entry crashes etcd, the log ends before it.
+func (r *replay) runToCrash(ctx context.Context) error {
+	err := r.run(ctx)
+	if !errors.Is(err, errCrash) {
+		return err
+	}
+	l := r.files.log
+	at := len(l.entries) - len(l.after(r.index))
+	r.files.addDamage(l.entries[at].file.name, "entry %s is a request that crashes etcd", count(r.index+1))
+	if l.entries = slices.Delete(l.entries, at, at+1); r.emit != nil { // which has got all changes
+		return nil
+	}
+	*r = replay{files: r.files, base: r.base, until: r.until}
+	return r.run(ctx)
+}
+
 // run sets state. The records of that are those of the base until reread is called.
 func (r *replay) run(ctx context.Context) (err error) {
 	l := r.files.log
@@ -68,7 +88,10 @@ func (r *replay) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() {
-		if p := recover(); p != nil { // the machine holds locks then, and can't be closed
+		p := recover() // the machine holds locks then, and can't be closed
+		if _, bug := p.(runtime.Error); bug && r.index >= r.base.index && len(l.following(r.index)) > 0 {
+			err = errCrash
+		} else if p != nil {
 			err = fmt.Errorf("etcd could not apply entry %d in %s, which may be full: %v", r.index+1, os.TempDir(), p)
 		}
 	}()

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
@@ -203,6 +204,20 @@ func TestWhatPeopleBring(t *testing.T) {
 		}
 		_, err = salvageFiles(t, 0, c.data(1)+"/member/wal")
 		wantExit(t, exit.Fail, "need a database or a snapshot", err)
+	})
+	t.Run("a request that crashes etcd", func(t *testing.T) {
+		c := newCluster(t, bin)
+		c.start(1, []int{1})
+		c.connect()
+		must(c.client.Put(t.Context(), "color", "blue"))(t)
+		if _, err := c.client.Txn(t.Context()).Then(clientv3.OpDelete("a", clientv3.WithFromKey()), clientv3.OpPut("color", "", clientv3.WithIgnoreValue())).Commit(); err == nil || errors.Is(err, rpctypes.ErrDuplicateKey) {
+			t.Skip("this etcd survives it")
+		}
+		c.kill()
+		a := must(salvageFiles(t, 0, c.data(1)))(t)
+		if got, _ := readSnapshot(t, a.File); len(a.Damage) != 1 || !strings.HasSuffix(got["color"], " blue") {
+			t.Errorf("%v, %+v", got, a)
+		}
 	})
 	t.Run("any bytes", func(t *testing.T) {
 		wal := trimZeros(must(os.ReadFile(filepath.Join(r.data(1), datadir.FirstWAL)))(t))
