@@ -28,7 +28,7 @@ func TestLessonsHaveAnswers(t *testing.T) {
 func TestConsoleSuggests(t *testing.T) {
 	a, rules := newApp(io.Discard), teach.Rules{Commands: []string{"do start", "do member-add", "etcdctl"}, Members: []string{"m1", "m2"}}
 	for line, want := range map[string]string{
-		"start m2": "do start m2", "do strat m2": "do start m2", "strat m2": "do start m2", "stauts": "status", "hnit": "hint",
+		"start m2": "do start m2", "do strat m2": "do start m2", "strat m2": "do start m2", "stauts": "status", "hnit": "hint", //nolint:misspell // typing errors
 		"systemctl start etcd": "do start MEMBER", "sudo systemctl status etcd": "status", "journalctl -u etcd m2": "logs m2",
 		"member list": "etcdctl member list", "member add m2": "do member-add m2", "etcdclt get a": "etcdctl get a",
 		"defrag": "etcdctl defrag", "xyzzy": "", "systemctl restart etcd": "do start MEMBER",

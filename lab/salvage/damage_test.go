@@ -277,7 +277,7 @@ func (w *wreck) serves(dir string, flags ...string) bool {
 		if err != nil {
 			return err
 		}
-		defer client.Close()
+		defer func() { _ = client.Close() }()
 		all, err := client.Get(ctx, "", clientv3.WithPrefix())
 		for i := 0; err == nil && i < len(all.Kvs); i++ {
 			got.put(all.Kvs[i])

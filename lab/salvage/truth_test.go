@@ -44,7 +44,7 @@ func (r *recording) at(revision int64) (state, map[string]int64) {
 func readSnapshot(t testing.TB, file string) (s state, others string) {
 	t.Helper()
 	db := must(bbolt.Open(file, 0o600, &bbolt.Options{ReadOnly: true}))(t)
-	defer db.Close()
+	defer func() { check(t, db.Close()) }()
 	s = state{}
 	var all []string
 	check(t, db.View(func(tx *bbolt.Tx) error {
