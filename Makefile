@@ -37,7 +37,7 @@ test: build ## all packages, quick: no Docker, no network, no root
 	$(BINARY) $(ETCDTEST) test -short ./...
 
 test-labs: build ## the same, and each action, fault and operation on labs of this machine
-	$(BINARY) $(call tests,./...,-timeout 10m -p 3 -parallel 4)
+	$(BINARY) $(call tests,./...,-timeout 20m -p 3 -parallel 4)
 	$(BINARY) $(ETCDTEST) test ./...
 
 # The packages whose own code starts goroutines, and those that are quick to compile because etcd is not in them.

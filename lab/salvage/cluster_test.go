@@ -50,8 +50,8 @@ func newRandom(t *testing.T) *rand.Rand {
 	seed, err := strconv.ParseUint(os.Getenv("ETCDRILL_SEED"), 10, 64)
 	if err != nil {
 		seed = uint64(rand.Uint32())
+		t.Logf("ETCDRILL_SEED=%d", seed)
 	}
-	t.Logf("ETCDRILL_SEED=%d", seed)
 	return rand.New(rand.NewPCG(seed, uint64(len(t.Name()))))
 }
 
@@ -170,6 +170,7 @@ type recording struct {
 type shape struct {
 	members, requests int
 	long, login       bool // long: its WAL has two files
+	quiet             bool // no transaction is being written at its end
 }
 
 // record lets a cluster live through everything, and cuts its power.
@@ -192,7 +193,9 @@ func record(t *testing.T, bin string, random *rand.Rand, s shape) *recording {
 	for range 10 {
 		r.request()
 	}
-	r.catchUp()
+	if r.catchUp(); s.quiet {
+		must(r.client.Defragment(t.Context(), r.url(1, 12379)))(t)
+	}
 	r.kill()
 	return r
 }

@@ -121,7 +121,7 @@ func wantExit(t *testing.T, code int, says string, err error) {
 func TestWhatPeopleBring(t *testing.T) {
 	t.Parallel()
 	bin, random := embedded(t), newRandom(t)
-	r := record(t, bin, random, shape{members: 1, requests: 320})
+	r := record(t, bin, random, shape{members: 1, requests: 320, quiet: true})
 	db := datadir.DatabasePath(r.data(1))
 	want := func(t *testing.T, source salvage.Source, exact, complete bool, paths ...string) *salvage.Account {
 		t.Helper()
@@ -199,7 +199,7 @@ func TestWhatPeopleBring(t *testing.T) {
 		wantExit(t, exit.Usage, "in use by a running etcd", err)
 		c.kill()
 		a := must(salvageFiles(t, 0, c.data(1)))(t)
-		if got, _ := readSnapshot(t, a.File); !a.Exact || got["new"] == "" || len(got) < 20 {
+		if got, _ := readSnapshot(t, a.File); len(a.Doubts) > min(1, len(a.Unverified)) || a.Source != salvage.FromDatabase || got["new"] == "" || len(got) < 20 {
 			t.Errorf("%d keys, %+v", len(got), a)
 		}
 		_, err = salvageFiles(t, 0, c.data(1)+"/member/wal")

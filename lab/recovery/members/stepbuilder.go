@@ -191,15 +191,29 @@ func endOwnAlarm(ctx context.Context, e *lab.Env, m *lab.Node) error {
 		return err
 	}
 	x, _ := l.Of(m)
+	// That request also makes it apply its whole log.
 	alarms, err := etcd.Alarms(ctx, e, m)
-	if err != nil || !slices.Equal(alarms, []string{"NOSPACE of " + x.HexID()}) {
+	own := []string{"NOSPACE of " + x.HexID()}
+	// The alarm may also come with the next write. And a defragmentation frees nothing while it still compacts.
+	const most = 5
+	for n := 0; err == nil && n < most && (n == 0 && slices.Equal(alarms, own) || isBloated(e.Look(ctx), m.Name)); n++ {
+		e.Note(m.Name, "applied writes from before space was freed. Defragmenting it")
+		if err = etcd.Defrag(ctx, e, m); err == nil {
+			alarms, err = etcd.Alarms(ctx, e, m)
+		}
+	}
+	if err != nil || !slices.Equal(alarms, own) {
 		return err
 	}
-	e.Note(m.Name, "applied writes from before space was freed, and raised a NOSPACE alarm. Defragmenting it and disarming the alarm")
-	if err := etcd.Defrag(ctx, e, m); err != nil {
-		return err
-	}
+	e.Note(m.Name, "raised a NOSPACE alarm because of these writes. Disarming it")
 	return etcd.Disarm(ctx, e, m)
+}
+
+// isBloated tells whether a member's database is clearly larger than the leader's.
+func isBloated(look []lab.Status, name string) bool {
+	own, _ := lab.FindStatus(look, name)
+	leader, found := lab.FindLeader(look)
+	return found && own.DBSize > leader.DBSize*5/4+1<<20
 }
 
 // removeJoined removes a member that the operation has added. It never removes an older
