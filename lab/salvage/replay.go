@@ -77,7 +77,7 @@ func (r *replay) run(ctx context.Context) (err error) {
 		}
 		return r.start()
 	}
-	r.files.options.Say(fmt.Sprintf("replaying %s onto %s", countEntries(len(entries)), r.base.name()))
+	r.files.options.Say("replaying " + countEntries(len(entries)))
 	work, err := os.CreateTemp(r.files.temp, "replay")
 	if err != nil {
 		return err
