@@ -97,14 +97,17 @@ func TestDamageWithoutQuorumOnReleases(t *testing.T) {
 	cases := []row{
 		{"two databases behind", 3, "m1,m2", olderDatabase, "older than its newest .snap", "continues with the data of m3"},
 		{"two WALs damaged", 3, "m2,m3", spoilWAL, "its WAL is damaged", "continues with the data of m1"},
-		{"only a database", 1, "m1", spoilWAL, "has the keys up to revision", "a copied database"},
-		{"a database without a WAL", 1, "m1", "rm -r data/member/wal; " + wrap("false"), "its WAL is missing", "a copied database"},
+		{"only a database", 1, "m1", spoilWAL, "can be salvaged", "made from the database"},
+		{"a database without a WAL", 1, "m1", "rm -r data/member/wal; " + wrap("false"), "its WAL is missing", "because there is no WAL"},
 	}
 	eachRelease(t, cases, func(c row) string { return c.name }, func(t *testing.T, c row, release string) {
 		b := admit(t, release, c.members)
 		b.harm(c.harmed, c.harm)
 		advice := b.awaitAdvice(c.says)
 		b.on("m1", "[ ! -e bin/stock ] || "+unwrap)
+		if c.members == 1 { // the lost part of the WAL can't confirm the database, so the advised command asks for this
+			advice[0].Command += " --inexact"
+		}
 		said := b.follow(advice[0])
 		if !strings.Contains(said, c.does) || strings.Contains(said, "not in the backup: directory") {
 			t.Errorf("want %q, and all members in the backup:\n%s", c.does, said)
