@@ -31,10 +31,10 @@ func TestRestoreFullCluster(t *testing.T) {
 		t.Skip("starts etcd")
 	}
 	b := &bench{Lab: labtest.Up(t, 1, 0, func(s *lab.Spec) { s.Quota = 4 << 20 }), t: t}
-	large := strings.Repeat("x", 900<<10)
+	// Many small values, because each commit near a large one writes a new copy of it, which counts too.
 	b.Client(t, func(ctx context.Context, cli *clientv3.Client) error {
-		for range 20 {
-			if _, err := cli.Put(ctx, "large", large); errors.Is(err, rpctypes.ErrNoSpace) {
+		for i := range 1000 {
+			if _, err := cli.Put(ctx, fmt.Sprint("key", i%60), strings.Repeat("x", 16<<10)); errors.Is(err, rpctypes.ErrNoSpace) {
 				return nil
 			}
 		}
@@ -48,8 +48,7 @@ func TestRestoreFullCluster(t *testing.T) {
 	if said := b.Notes(); !strings.Contains(said, "NOSPACE alarm") || !strings.Contains(said, "of the quota of m1, 4.0 MiB") {
 		t.Errorf("the alarm is not named:\n%s", said)
 	}
-	b.put("large", "small")
-	b.put("large", large)
+	b.put("large", strings.Repeat("x", 900<<10))
 
 	if err := settings.Reconfigure(t.Context(), b.Nodes[0], func(s *settings.Settings) { s.Set("quota-backend-bytes", 800<<10) }); err != nil {
 		t.Fatal(err)
