@@ -57,29 +57,6 @@ type Options struct {
 	Say func(what string)
 }
 
-// file is one of the input, or a copy of one that was packed.
-type file struct {
-	*os.File
-	name  string // for messages
-	info  fs.FileInfo
-	size  int64
-	named bool // by the user, and not only found in a directory
-}
-
-// read returns a part of the file. Sectors that the disk can't read, and all after the end, are zeros.
-func (f *file) read(at, length int64) []byte {
-	const sector = 4096
-	out := make([]byte, length)
-	for done := int64(0); done < length; {
-		n, err := f.ReadAt(out[done:], at+done)
-		if done += int64(n); err == nil || errors.Is(err, io.EOF) {
-			break
-		}
-		done += sector - (at+done)%sector
-	}
-	return out
-}
-
 // Open reads files, directories and tar archives, and never changes them. It refuses files that don't
 // belong together with an *exit.Error.
 func Open(ctx context.Context, paths []string, o Options) (_ *Files, err error) {

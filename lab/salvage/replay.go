@@ -84,7 +84,7 @@ func (r *replay) run(ctx context.Context) (err error) {
 	}
 	r.state.file = &file{File: work, name: "the result of the replay"}
 	r.files.open = append(r.files.open, r.state.file)
-	if _, err := r.base.write(ctx, work.Name()); err != nil {
+	if _, err := r.base.write(ctx, work.Name(), largestPage); err != nil { // bbolt writes each page by itself
 		return err
 	}
 	defer func() {

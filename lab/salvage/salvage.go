@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/exit"
@@ -199,24 +201,33 @@ func (f *Files) saveSnapshot(ctx context.Context, state *database, target string
 			err = errors.Join(err, os.Remove(out.Name()))
 		}
 	}()
-	if size, err = state.write(ctx, out.Name()); err != nil {
+	if size, err = state.write(ctx, out.Name(), diskBlock); err != nil {
 		return "", 0, err
 	}
-	hash := sha256.New()
 	if err := out.Truncate(size); err != nil { // bbolt makes files larger than the database
 		return "", 0, err
 	}
-	if _, err := io.Copy(hash, out); err != nil {
+	hash := sha256.New()
+	var passes errgroup.Group
+	passes.Go(out.Sync)
+	passes.Go(func() error { return checkSnapshot(out.Name(), state.revision()) })
+	_, err = io.Copy(hash, out)
+	if err = errors.Join(err, passes.Wait()); err != nil {
 		return "", 0, err
 	}
 	trailer := hash.Sum(nil)
 	hash.Write(trailer)
-	if _, err := out.Write(trailer); err != nil {
+	_, err = out.Write(trailer)
+	if err = cmp.Or(err, out.Sync()); err != nil {
 		return "", 0, err
 	}
-	revision, err := datadir.FileRevision(out.Name())
-	if err = cmp.Or(err, datadir.CheckPages(out.Name()), out.Sync()); err != nil || revision != state.revision() {
-		return "", 0, errors.Join(err, fmt.Errorf("the new snapshot has revision %d, expected %d", revision, state.revision()))
-	}
 	return fmt.Sprintf("%x", hash.Sum(nil)), size + sha256.Size, os.Rename(out.Name(), target)
+}
+
+func checkSnapshot(file string, expected int64) error {
+	revision, err := datadir.FileRevision(file)
+	if err == nil && revision != expected {
+		return fmt.Errorf("the new snapshot has revision %d, expected %d", revision, expected)
+	}
+	return cmp.Or(err, datadir.CheckPages(file))
 }

@@ -30,8 +30,8 @@ func (d *database) compact() []record {
 
 // write makes a new database file, and returns the size of the database in it. The same content gives the same
 // bytes, so that a plan can name them.
-func (d *database) write(ctx context.Context, path string) (size int64, err error) {
-	db, err := bbolt.Open(path, 0o600, &bbolt.Options{PageSize: 4096, NoSync: true, NoGrowSync: true, NoFreelistSync: true})
+func (d *database) write(ctx context.Context, path string, pageSize int) (size int64, err error) {
+	db, err := bbolt.Open(path, 0o600, &bbolt.Options{PageSize: pageSize, NoSync: true, NoGrowSync: true, NoFreelistSync: true})
 	if err != nil {
 		return 0, err
 	}
