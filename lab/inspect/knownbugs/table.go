@@ -47,6 +47,15 @@ func table() []Bug {
 		Issue: 14571, Damage: "With authentication enabled, a member that has received a snapshot from the leader denies what users are permitted. It skips their writes, so its data differs, and there is no alarm.",
 		Spans: []Span{{From: "3.4.20", Fixed: "3.4.22"}, {From: "3.5.5", Fixed: "3.5.6"}}, Evidence: Seen, Drill: "known-bug-14571", Signs: []lab.Sign{model.SignDenied, model.SignState},
 	}, {
+		Issue: 11651, Damage: "With authentication enabled, a member that restarts after a change to users or roles can refuse writes that the others apply. Its data differs, and there is no alarm.",
+		Spans: []Span{{From: "3.4.0", Fixed: "3.4.8"}}, Evidence: Reported,
+	}, {
+		Issue: 11613, Damage: "A defragmentation that follows an interrupted one can bring back deleted keys.",
+		Spans: []Span{{From: "3.4.0", Fixed: "3.4.4"}}, Evidence: Reported,
+	}, {
+		Issue: 12535, Damage: "A member that restarts forgets leases with a negative ID. It keeps their keys when the others delete them.",
+		Spans: []Span{{From: "3.4.0", Fixed: "3.4.20"}, {From: "3.5.0", Fixed: "3.5.3"}}, Evidence: Reported,
+	}, {
 		Issue: 18799, Damage: "A transaction that fails while it is being applied can leave some of its writes behind.",
 		Spans: []Span{{From: "3.5.0", Fixed: "3.5.17"}}, Evidence: Reported,
 	}, {
@@ -130,6 +139,9 @@ func table() []Bug {
 	}, {
 		Issue: 22378, Damage: "A power failure can make a member lose the snapshot that it has just received from the leader.",
 		Spans: []Span{{From: "3.5.0", Fixed: "3.5.35"}, {From: "3.6.0", Fixed: "3.6.15"}, {From: "3.7.0", Fixed: "3.7.2"}}, Evidence: Reported,
+	}, {
+		Issue: 10219, Damage: "A member can fail to start if it crashed while it was saving a snapshot from the leader.",
+		Spans: []Span{{From: "3.4.0", Fixed: "3.4.8"}}, Evidence: Reported,
 	}, {
 		Issue: 14429, Damage: "A member can fail to start after a power failure if alarms were listed before it.",
 		Spans: []Span{{From: "3.5.0", Fixed: "3.5.5"}}, Evidence: Reported,
