@@ -32,6 +32,8 @@ func helpText(x lab.ExerciseReport) string {
 // outcomeText says how an exercise ended.
 func outcomeText(x lab.ExerciseReport) string {
 	switch c := x.Class; {
+	case c == nil && x.Outcome == lab.WithoutPeople:
+		return "etcdrill ran the solution"
 	case c == nil:
 		return oneLine(string(x.Outcome))
 	case c.Began == 0:

@@ -82,7 +82,7 @@ func writeMarkdown(w io.Writer, s *saved, commands int) error {
 	}
 	if len(r.Predictions) > 0 {
 		b.WriteString("### Predictions\n\n")
-		mdRow(&b, "Question", "Answer", "Measured", "Because")
+		mdRow(&b, "Question", "Predicted", "Measured", "Because")
 		mdRow(&b, "---", "---", "---", "---")
 		for _, p := range r.Predictions {
 			because := p.Because

@@ -71,7 +71,7 @@ func TestExercises(t *testing.T) {
 	if row := "| Repair m3. | solved with help | 2 hints, 1 step of the solution, back to the beginning once | 2 | 2m11s |"; !strings.Contains(files[FileMarkdown], row) {
 		t.Errorf("got\n%s\nwant in it\n%s", files[FileMarkdown], row)
 	}
-	if html := files[FileHTML]; !strings.Contains(html, "do start &lt;m3&gt;") || !strings.Contains(html, "without people") {
+	if html := files[FileHTML]; !strings.Contains(html, "do start &lt;m3&gt;") || !strings.Contains(html, "etcdrill ran the solution") {
 		t.Error("report.html lacks the exercises")
 	}
 }

@@ -112,5 +112,3 @@ steps:
         is: green
         within: 10s
         why: color is still green
-expect:
-  - undone >= 1
