@@ -23,7 +23,7 @@ func TestFileRead(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer opened.Close()
+	defer func() { _ = opened.Close() }()
 	f, padded := &file{File: opened}, append(content, make([]byte, 4*largestWindow)...)
 	var at int64
 	var previous, wanted []byte
