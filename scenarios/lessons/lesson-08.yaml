@@ -112,3 +112,5 @@ steps:
         is: green
         within: 10s
         why: color is still green
+expect:
+  - undone >= 1
