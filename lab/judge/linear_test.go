@@ -44,6 +44,11 @@ func TestGuessAndSearchAgree(t *testing.T) {
 		if seed%4 > 0 {
 			damage(rand.New(rand.NewPCG(seed, 2)), ops)
 		}
+		for i := range ops {
+			if seed%5 == 0 && ops[i].Kind == lab.OpGet {
+				ops[i].Revision = 0 // as through an API server
+			}
+		}
 		r := NewRecord(ops)
 		with, without := linearizable(context.Background(), r, 1_000_000, true), linearizable(context.Background(), r, 1_000_000, false)
 		if with.Answer != without.Answer || !slices.Equal(with.Bad, without.Bad) {
@@ -215,5 +220,26 @@ func TestDeletionOfNothingFollowsRevisions(t *testing.T) {
 	})
 	if k := newRegister(r, 0); !k.followsRevisions(k.count()) {
 		t.Error("the order of the revisions is not found")
+	}
+}
+
+// An API server doesn't say at which revision it has read. After a stall, more reads of one key are under way than
+// a search can order.
+func TestReadsWithoutRevision(t *testing.T) {
+	const key, reads = "k", 60
+	ops := []lab.Op{{Client: 1, Kind: lab.OpPut, Key: key, Value: "v", Revision: 5, Outcome: lab.OK, Call: 1, Return: 1000}}
+	for i := range int64(reads) {
+		read := lab.Op{Client: lab.ClientReadProbe, Kind: lab.OpGet, Key: key, Outcome: lab.OK, Call: 10 + i, Return: 900 + i}
+		if i < reads-1 {
+			read.Value, read.Mod = "v", 5
+		}
+		ops = append(ops, read)
+	}
+	if l := Linearizable(t.Context(), NewRecord(ops), budgetSteps); l.Answer != "yes" {
+		t.Errorf("the last read can have come first: %+v", l)
+	}
+	stale := append(ops, lab.Op{Client: 2, Kind: lab.OpGet, Key: key, Outcome: lab.OK, Call: 2000, Return: 2001})
+	if l := Linearizable(t.Context(), NewRecord(stale), budgetSteps); l.Answer == "yes" {
+		t.Errorf("a read after the write found nothing: %+v", l)
 	}
 }

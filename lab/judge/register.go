@@ -127,6 +127,10 @@ func (k *register) item(i int32) (it item, counts bool) {
 	case o.kind() == kindFinal:
 		final := k.r.at(k.r.final)
 		it.call, it.ret, it.rev = final.Call, final.Return, final.Revision
+	case o.kind() == kindGet && o.Revision == 0: // through an API server
+		if it.rev = o.Mod; o.Value == 0 {
+			it.rev = 1 // before all writes
+		}
 	case o.outcome() == outcomeUnknown:
 		it.pending, it.ret, it.rev = true, forever, 0
 		if w := k.writes[o.Value]; w != nil && w.op == i {
@@ -265,7 +269,7 @@ func (k *register) followsRevisions(count int) bool {
 // then what saw it: reads, and deletions that found nothing.
 func (k *register) compareRevisions(a, b int32) int {
 	x, y := k.r.at(a), k.r.at(b)
-	if x.Revision != y.Revision && x.outcome() != outcomeUnknown && y.outcome() != outcomeUnknown {
+	if x.Revision != y.Revision && min(x.Revision, y.Revision) > 0 && x.outcome() != outcomeUnknown && y.outcome() != outcomeUnknown {
 		return cmp.Compare(x.Revision, y.Revision)
 	}
 	one, _ := k.item(a)
