@@ -19,6 +19,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
+	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/teach"
 	"github.com/etcdrill/etcdrill/scenarios"
 )
@@ -188,6 +189,27 @@ func TestKnownBugsOnReleases(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A release that never reports the progress of a watch doesn't hide that the watch has missed an event.
+func TestKnownBugsOnReleasesWithoutProgress(t *testing.T) {
+	if os.Getenv("ETCDRILL_MUSEUM") == "" {
+		t.Skip("make test-museum runs it")
+	}
+	b := here(t)
+	drill := `apiVersion: etcdrill/v1
+kind: Drill
+name: silent
+title: The only event of a watch is missing
+cluster: {members: 1}
+steps:
+  - {do: requests, send: [put a, del a, compact rev=now physical, watch a rev=compacted no-put]}
+`
+	if err := os.WriteFile(filepath.Join(b.dir, "silent.yaml"), []byte(drill), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	b.expect(t, exit.Fail, "the deletion of a at revision 3", "run", "silent.yaml", "--etcd", "3.5.12", "-o", "json")
+	b.expect(t, exit.Pass, "", "run", "silent.yaml", "--etcd", "3.5.35")
 }
 
 // A run that is killed at any moment leaves nothing that gc does not remove.

@@ -23,7 +23,7 @@ var causes = map[string]*regexp.Regexp{
 	"etcd#15271":                 regexp.MustCompile(`break: `),
 	"etcd#17780":                 regexp.MustCompile(`(?s)(do: compact|auto-compaction).*break: crash`),
 	"etcd#18055":                 regexp.MustCompile(`break: .*snapshot|snapshot-count`),
-	"etcd#18667":                 regexp.MustCompile(`do: txn|txn .*get [^()]*rev=`),
+	"etcd#18667":                 regexp.MustCompile(`do: txn|txn .*get [^()]*rev=|txn as=.*\(get `),
 	"etcd#14571":                 regexp.MustCompile(`(?s)snapshot-count.*auth-on.*(member-add|break: )`),
 	"etcd#15247":                 regexp.MustCompile(`break: `),
 	"etcd#17529":                 regexp.MustCompile(`copies: |load: `),

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
@@ -17,12 +18,17 @@ import (
 // mostWatches is how many watches may be open. Then they are judged, and the older half is closed.
 const mostWatches = 32
 
+// progressTimeout is how long a watch may be behind before it gets a later event.
+const progressTimeout = 2 * time.Second
+
 // watch is a stream with one watch. It stays open during faults, until its member ends it.
 type watch struct {
 	*model.Watcher
 	member string
 	stream pb.Watch_WatchClient
 	close  context.CancelFunc
+
+	overtaken bool
 
 	mu      sync.Mutex
 	arrived []model.Delivery // not judged yet
@@ -102,6 +108,7 @@ func (w *watch) judge() (waits bool, err error) {
 func (c *client) await(ctx context.Context) (failure error) {
 	ctx, cancel := c.limit(ctx)
 	defer cancel()
+	patience := time.Now().Add(c.cluster.Spec.Long(progressTimeout))
 	err := lab.Until(ctx, "the events of all watches", func(context.Context) (late error) {
 		for _, w := range c.watches {
 			waits, err := w.judge()
@@ -109,9 +116,15 @@ func (c *client) await(ctx context.Context) (failure error) {
 				failure = fmt.Errorf("on %s: %w", w.member, err)
 				return nil
 			}
-			if waits && slices.ContainsFunc(c.members, func(m *lab.Node) bool { return m.Name == w.member }) {
-				_ = w.stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{ProgressRequest: &pb.WatchProgressRequest{}}}) // receive notices a broken stream
-				late = fmt.Errorf("a watch on %s is behind", w.member)
+			if !waits || !slices.ContainsFunc(c.members, func(m *lab.Node) bool { return m.Name == w.member }) {
+				continue
+			}
+			_ = w.stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{ProgressRequest: &pb.WatchProgressRequest{}}}) // receive notices a broken stream
+			late = fmt.Errorf("a watch on %s is behind", w.member)
+			if time.Now().After(patience) && !w.overtaken {
+				if failure = c.overtake(ctx, w); failure != nil {
+					return nil
+				}
 			}
 		}
 		return late
@@ -120,4 +133,16 @@ func (c *client) await(ctx context.Context) (failure error) {
 		return failure
 	}
 	return err
+}
+
+// overtake causes a later event than the one that a watch waits for, whatever its filters are. Some releases
+// send no progress notification to a watch that has had no event.
+func (c *client) overtake(ctx context.Context, w *watch) error {
+	w.overtaken = true
+	missing, _ := w.Pending()
+	key := model.Range{Key: missing.Key}
+	if err := c.ask(ctx, model.Request{Verb: model.Put, Range: key}); err != nil {
+		return err
+	}
+	return c.ask(ctx, model.Request{Verb: model.Delete, Range: key})
 }

@@ -62,7 +62,7 @@ func table() []Bug {
 		Issue: 15247, Damage: "A leader that was stuck, for example on a slow disk, revokes leases that clients have kept alive. Their keys are deleted.",
 		Spans: []Span{{From: "3.4.0", Fixed: "3.4.31"}, {From: "3.5.0", Fixed: "3.5.13"}}, Evidence: Seen, Drill: "known-bug-15247", Signs: []lab.Sign{model.SignExpired},
 	}, {
-		Issue: 18667, Damage: "A transaction that also reads a compacted revision fails for its client, but the other members apply it. Their data then differs, and there is no alarm.",
+		Issue: 18667, Damage: "A transaction that also reads a compacted revision, or a key that its user may not read, fails for its client, but the other members apply it. Their data then differs, and there is no alarm.",
 		Spans: []Span{{From: "3.4.0"}, {From: "3.5.0"}, {From: "3.6.0"}}, Evidence: Seen, Drill: "known-bug-18667", Signs: []lab.Sign{membersDiffer, lostWrites, revisionsBack, sameRevision, model.SignState, watchWrong},
 	}, {
 		Issue: 20271, Damage: "A member that is defragmented while it receives a snapshot from the leader can damage its database.",
