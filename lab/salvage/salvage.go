@@ -190,6 +190,9 @@ func (f *Files) try(ctx context.Context, r *replay) (ok bool, err error) {
 	return true, nil
 }
 
+// snapshotPage is the page size of the result. It is fixed, so that every machine writes the same bytes.
+const snapshotPage = 4096
+
 // saveSnapshot writes a state with its checksum. The file appears only when it is verified and on the disk.
 func (f *Files) saveSnapshot(ctx context.Context, state *database, target string) (sum string, size int64, err error) {
 	out, err := os.CreateTemp(filepath.Dir(target), "."+filepath.Base(target)+".*.part")
@@ -201,7 +204,7 @@ func (f *Files) saveSnapshot(ctx context.Context, state *database, target string
 			err = errors.Join(err, os.Remove(out.Name()))
 		}
 	}()
-	if size, err = state.write(ctx, out.Name(), diskBlock); err != nil {
+	if size, err = state.write(ctx, out.Name(), snapshotPage); err != nil {
 		return "", 0, err
 	}
 	if err := out.Truncate(size); err != nil { // bbolt makes files larger than the database
@@ -226,8 +229,11 @@ func (f *Files) saveSnapshot(ctx context.Context, state *database, target string
 
 func checkSnapshot(file string, expected int64) error {
 	revision, err := datadir.FileRevision(file)
-	if err == nil && revision != expected {
+	if err != nil {
+		return err
+	}
+	if revision != expected {
 		return fmt.Errorf("the new snapshot has revision %d, expected %d", revision, expected)
 	}
-	return cmp.Or(err, datadir.CheckPages(file))
+	return datadir.CheckPages(file)
 }
