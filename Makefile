@@ -51,8 +51,9 @@ test-race: build ## the quick tests of the packages with goroutines, with the ra
 
 # DRILLS may also be a name or a tag.
 DRILLS ?= $(if $(ALL),all,cover)
+RECORDS = $(if $(ALL),ETCDRILL_RECORDS=$(CURDIR)/bin/matrix/local)
 test-drills: ## the lessons, and drills with each other action, fault and check; ALL=1: every drill, and 50 killed runs
-	ETCDRILL_DRILLS=$(DRILLS) ETCDRILL_KILLS=50 $(call tests,./cmd/etcdrill,-timeout 40m -parallel 4 -run 'TestShippedDrills$(if $(ALL),|TestKilledRunsLeaveNothing)')
+	$(RECORDS) ETCDRILL_DRILLS=$(DRILLS) ETCDRILL_KILLS=50 $(call tests,./cmd/etcdrill,-timeout 40m -parallel 4 -run 'TestShippedDrills$(if $(ALL),|TestKilledRunsLeaveNothing)')
 	$(if $(filter all cover,$(DRILLS)),$(MAKE) test-apps)
 
 .PHONY: test-apps
@@ -108,7 +109,7 @@ S3 = GOBIN=$(CURDIR)/bin $(GO) install github.com/versity/versitygw/cmd/versityg
 # API servers use two cores each while they start, so one lab at a time.
 test-kube: build kube-programs ## API servers beside etcd, and kubeadm in containers; ALL=1: all drills of Kubernetes on this machine, and a hunt in Pods
 	ETCDRILL_MUST=kube $(BINARY) $(call tests,./lab/kube/... ./lab/fault ./lab/action ./lab/check ./lab/rehearsal ./drivers/apps,-timeout 15m -p 1 -run Kube)
-	ETCDRILL_MUST=kube ETCDRILL_DRILLS=$(if $(ALL),kubernetes,lesson-12) $(BINARY) $(call tests,./cmd/etcdrill,-timeout 40m -parallel 1 -run 'TestKubernetes|TestDoctor|TestShippedDrills')
+	$(RECORDS) ETCDRILL_MUST=kube ETCDRILL_DRILLS=$(if $(ALL),kubernetes,lesson-12) $(BINARY) $(call tests,./cmd/etcdrill,-timeout 40m -parallel 1 -run 'TestKubernetes|TestDoctor|TestShippedDrills')
 	$(if $(ALL),ETCDRILL_STAY=5m $(BINARY) $(call tests,./cmd/etcdrill,-timeout 30m -run TestUndeleteOnKubeadm))
 	$(if $(ALL),$(MAKE) test-hunt)
 
@@ -188,14 +189,12 @@ bench: build ## the benchmark tables; BENCH=docker,ssh chooses among local, larg
 	$(GO) run ./cmd/bench -only "$(BENCH)"
 	$(if $(BENCH),,$(GO) test ./lab/judge -run '^$$' -bench . -benchtime 1x -timeout 60m)
 
-# As many machines as the largest drill has members and spares. With ALL=1 it is a
-# test of the other drivers, since test-drills runs all drills on this machine. Each
-# drill on each of them takes about five hours on two cores.
-# MATRIX="-readme docs/matrix.md" writes the table into that file.
-matrix: build ## every drill on every driver, for hours, and a table; ALL=1: each on docker or ssh
+# As many machines as the largest drill has members and spares. Runs in bin/matrix count, such as those of
+# test-drills ALL=1. Each drill on each driver takes about five hours on two cores.
+matrix: build ## drills on every driver, and a table; ALL=1: renews docs/matrix.md, with a sample on docker and ssh
 	-fixtures/node/machines down $(MACHINES)
 	-fixtures/node/machines up $(MACHINES) 8
-	$(GO) run ./cmd/matrix -inventory $(MACHINES)/hosts.yaml $(if $(ALL),-once -groups "" -drivers docker$(comma)ssh -parallel 2) $(MATRIX); \
+	$(GO) run ./cmd/matrix -inventory $(MACHINES)/hosts.yaml $(if $(ALL),-sample 8 -groups "" -drivers local$(comma)docker$(comma)ssh -parallel 2 -readme docs/matrix.md) $(MATRIX); \
 	code=$$?; fixtures/node/machines down $(MACHINES); exit $$code
 
 generate: ## what is made from the code: catalogue, schema, plans

@@ -89,7 +89,7 @@ func uses(d *lab.Drill, folder string) (out []string) {
 // Every shipped drill passes, and every drill that shows damage fails for its own reason. It
 // takes minutes, so it runs only where ETCDRILL_DRILLS says so (make
 // test-drills): "all"; "cover", the lessons and few drills with each other action, fault and check; or
-// the name or the tag of the drills to run.
+// the name or the tag of the drills to run. ETCDRILL_RECORDS is a directory that keeps the records.
 func TestShippedDrills(t *testing.T) {
 	which := os.Getenv("ETCDRILL_DRILLS")
 	if which == "" {
@@ -100,7 +100,7 @@ func TestShippedDrills(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	out := os.Getenv("ETCDRILL_OUT")
+	out := os.Getenv("ETCDRILL_RECORDS")
 	if out == "" {
 		out = t.TempDir()
 	}

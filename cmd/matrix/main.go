@@ -36,7 +36,7 @@ func main() {
 	groups := flag.String("groups", "quorum,membership,security,faults", "groups of drills, parted by commas; all when empty")
 	flag.StringVar(&m.inventory, "inventory", os.Getenv("ETCDRILL_TEST_INVENTORY"), "file with the machines of the ssh driver")
 	flag.IntVar(&m.parallel, "parallel", 1, "how many drills to run side by side")
-	flag.BoolVar(&m.once, "once", false, "run each drill with one of the drivers, by turns, and not with each")
+	flag.IntVar(&m.sample, "sample", 0, "on other drivers than local, run only one drill in so many, and those that local can't run")
 	readme := flag.String("readme", "", "a file to write the table into, between its lines "+begin+" and "+end)
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -57,7 +57,7 @@ type matrix struct {
 	binary    string // the etcdrill to run
 	inventory string
 	parallel  int
-	once      bool
+	sample    int // 0: all drills on all drivers
 }
 
 // drill is one of `etcdrill list -o json`.
@@ -80,7 +80,7 @@ func (m *matrix) run(ctx context.Context, only, groups []string, readme string) 
 	}
 	// The driver that every machine has comes first.
 	columns := append([]string{local.Name}, slices.DeleteFunc(drivers.Names(), func(name string) bool { return name == local.Name })...)
-	t := table{drills: drills, runs: map[string][]*lab.Report{}, absent: map[string]string{}}
+	t := table{drills: drills, runs: map[string][]*lab.Report{}, absent: map[string]string{}, sample: m.sample}
 	var use []string
 	for _, driver := range columns {
 		if why := unusable(drills, driver); why != "" {
@@ -91,11 +91,7 @@ func (m *matrix) run(ctx context.Context, only, groups []string, readme string) 
 	}
 	for _, driver := range columns {
 		if slices.Contains(use, driver) {
-			theirs := drills
-			if m.once {
-				theirs = turns(driver, use, drills)
-			}
-			if err := m.pass(ctx, driver, theirs); err != nil {
+			if err := m.pass(ctx, driver, m.choose(driver, use, drills)); err != nil {
 				return fmt.Errorf("%s: %w", driver, err)
 			}
 		}
@@ -119,34 +115,33 @@ func (m *matrix) run(ctx context.Context, only, groups []string, readme string) 
 	} else {
 		_, err = os.Stdout.Write(text.Bytes())
 	}
-	return errors.Join(err, t.unsettled(m.once))
+	return errors.Join(err, t.unsettled())
 }
 
-// turns is the drills that are a driver's when each runs with only one of them.
-func turns(driver string, use []string, drills []drill) []drill {
+// choose returns the drills that a driver runs. The drivers beside local take turns in a sample.
+func (m *matrix) choose(driver string, use []string, drills []drill) []drill {
+	if m.sample == 0 || driver == local.Name {
+		return drills
+	}
 	return slices.DeleteFunc(slices.Clone(drills), func(d drill) bool {
-		able := slices.DeleteFunc(slices.Clone(use), func(w string) bool { return d.Drivers[w] != "" })
-		return len(able) == 0 || able[d.turn%len(able)] != driver
+		able := slices.DeleteFunc(slices.Clone(use), func(w string) bool { return w == local.Name || d.Drivers[w] != "" })
+		turn := d.turn
+		if d.Drivers[local.Name] == "" {
+			if turn%m.sample != 0 {
+				return true
+			}
+			turn /= m.sample
+		}
+		return len(able) == 0 || able[turn%len(able)] != driver
 	})
 }
 
-// unsettled names the drills that did not end as they must with a driver, or with none
-// of them when once is enough.
-func (t *table) unsettled(once bool) error {
+// unsettled names the drills that did not end as they must.
+func (t *table) unsettled() error {
 	var errs []error
 	for _, d := range t.drills {
-		var not []string
-		able := 0
-		for _, driver := range t.drivers {
-			if d.Drivers[driver] != "" {
-				continue
-			}
-			able++
-			if !settled(of(t.runs[driver], d.Name)) {
-				not = append(not, driver)
-			}
-		}
-		if len(not) > 0 && (!once || len(not) == able) {
+		not := slices.DeleteFunc(slices.Clone(t.drivers), func(driver string) bool { return d.Drivers[driver] != "" || t.cell(d, driver).good })
+		if len(not) > 0 {
 			errs = append(errs, fmt.Errorf("%s on %s did not end as it must", d.Name, strings.Join(not, " and ")))
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/etcdrill/etcdrill/lab"
 )
 
 // fake is an etcdrill that knows three drills. The report of each run has the
@@ -79,19 +81,6 @@ func TestPass(t *testing.T) {
 		t.Errorf("a lost write: %v, after\n%s", err, asked)
 	}
 
-	// Each drill runs with one of the drivers that can run it.
-	can := map[string]string{"local": "", "ssh": ""}
-	drills := []drill{{Name: "one", Drivers: can}, {Name: "new", Drivers: can, turn: 1}, {Name: "newer", Drivers: can, turn: 2}, {Name: "ours", turn: 3, Drivers: map[string]string{"local": "", "ssh": "no"}}}
-	for driver, want := range map[string]string{"local": "one newer ours", "ssh": "new"} {
-		var names []string
-		for _, d := range turns(driver, []string{"local", "ssh"}, drills) {
-			names = append(names, d.Name)
-		}
-		if strings.Join(names, " ") != want {
-			t.Errorf("%s runs %q, want %s", driver, names, want)
-		}
-	}
-
 	if err := m.run(t.Context(), []string{"moon"}, nil, ""); err == nil || !strings.Contains(err.Error(), "moon") {
 		t.Errorf("no such driver: %v", err)
 	}
@@ -105,5 +94,37 @@ func TestPass(t *testing.T) {
 	ds, err := (&matrix{binary: filepath.Join(dir, "etcdrill")}).drills(t.Context(), []string{"faults"})
 	if err != nil || len(ds) != 1 || ds[0].Name != "three" {
 		t.Errorf("drills of one group: %+v, %v", ds, err)
+	}
+}
+
+// A sample has all drills on local, some on each other driver, and each that only hosts can run.
+func TestSample(t *testing.T) {
+	use := []string{"local", "docker", "ssh"}
+	var drills []drill
+	for i, name := range strings.Fields("a b c d hosts machines") {
+		drills = append(drills, drill{Name: name, Group: "all", turn: i})
+	}
+	drills[4].Drivers = map[string]string{"local": "no power"}
+	drills[5].Drivers = map[string]string{"local": "no clock", "docker": "no clock"}
+	m := &matrix{sample: 3}
+	got := table{drills: drills, drivers: use, runs: map[string][]*lab.Report{}, sample: m.sample}
+	for driver, want := range map[string]string{"local": "a b c d hosts machines", "docker": "a hosts", "ssh": "d machines"} {
+		var names []string
+		for _, d := range m.choose(driver, use, drills) {
+			names = append(names, d.Name)
+			got.runs[driver] = append(got.runs[driver], &lab.Report{Drill: d.Name, Verdict: lab.Pass})
+		}
+		if strings.Join(names, " ") != want {
+			t.Errorf("%s runs %q, want %s", driver, names, want)
+		}
+	}
+	var text strings.Builder
+	got.write(&text)
+	if err := got.unsettled(); err != nil || !strings.Contains(text.String(), "| a | pass | pass | not tried |") || !strings.Contains(text.String(), "one drill in 3") {
+		t.Errorf("%v:\n%s", err, &text)
+	}
+	got.runs["ssh"][0].Verdict = lab.Fail
+	if err := got.unsettled(); err == nil || !strings.Contains(err.Error(), "d on ssh") {
+		t.Errorf("a drill that passes only on local: %v", err)
 	}
 }

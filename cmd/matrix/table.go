@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdrill/etcdrill/drivers/local"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -18,10 +19,14 @@ type table struct {
 	drivers []string                 // that have reports: the columns
 	runs    map[string][]*lab.Report // by driver, in order of start
 	absent  map[string]string        // drivers without any, and why
+	sample  int                      // see matrix
 }
 
 // damage is how a drill went that shows the wrong way.
 const damage = "damage"
+
+// omitted is a drill that the sample has left out.
+const omitted = "not tried"
 
 // cell is how a drill went with a driver, by its last run.
 type cell struct {
@@ -33,6 +38,9 @@ type cell struct {
 
 func (t table) cell(d drill, driver string) cell {
 	runs := of(t.runs[driver], d.Name)
+	if len(runs) == 0 && t.sample > 0 && driver != local.Name {
+		return cell{word: omitted, good: true}
+	}
 	if len(runs) == 0 {
 		return cell{word: "not run"}
 	}
@@ -78,6 +86,9 @@ func (t table) write(w io.Writer) {
 	for _, g := range groups {
 		row(fmt.Sprintf("%s: %d", g, len(byGroup[g])), func(driver string) string { return t.count(byGroup[g], driver) })
 	}
+	if t.sample > 0 {
+		_, _ = fmt.Fprintf(w, "\nThe drivers beside local ran a sample, by turns: one drill in %d, and those that local can't run.\n", t.sample)
+	}
 	fmt.Fprint(w, "\n*damage*: the drill shows the wrong way, and ended *fail*, as it must.\n\n<details><summary>Drill by drill</summary>\n\n")
 	head("drill")
 	var notes []string
@@ -121,7 +132,7 @@ func (t table) count(drills []drill, driver string) string {
 		n[t.cell(d, driver).word]++
 	}
 	var out []string
-	for _, word := range []string{string(lab.Pass), damage, string(lab.Skipped)} {
+	for _, word := range []string{string(lab.Pass), damage, string(lab.Skipped), omitted} {
 		if n[word] > 0 {
 			out = append(out, fmt.Sprintf("%d %s", n[word], word))
 		}

@@ -134,24 +134,25 @@ func TestUnsettled(t *testing.T) {
 		drills:  []drill{{Name: "good", Drivers: can}, {Name: "bad", Drivers: can}, {Name: "never", Drivers: can}, {Name: "elsewhere", Drivers: map[string]string{"local": "no hosts"}}},
 		runs:    map[string][]*lab.Report{"local": {{Drill: "good", Verdict: lab.Pass}, {Drill: "bad", Verdict: lab.Fail}}},
 	}
-	err := tb.unsettled(false)
+	err := tb.unsettled()
 	if err == nil || err.Error() != "bad on local did not end as it must\nnever on local did not end as it must" {
 		t.Errorf("%v", err)
 	}
 	tb.drills = tb.drills[:1]
-	if err := tb.unsettled(false); err != nil {
+	if err := tb.unsettled(); err != nil {
 		t.Error(err)
 	}
 	tb.drivers = []string{"local", "ssh"}
 	tb.drills[0].Drivers = map[string]string{"local": "", "ssh": ""}
-	if err := tb.unsettled(true); err != nil {
-		t.Errorf("once is enough: %v", err)
-	}
-	if err := tb.unsettled(false); err == nil {
+	if err := tb.unsettled(); err == nil {
 		t.Error("it never ran over ssh")
 	}
+	tb.sample = 8
+	if err := tb.unsettled(); err != nil {
+		t.Errorf("a sample is enough: %v", err)
+	}
 	tb.runs = nil
-	if err := tb.unsettled(true); err == nil || err.Error() != "good on local and ssh did not end as it must" {
+	if err := tb.unsettled(); err == nil || err.Error() != "good on local did not end as it must" {
 		t.Errorf("%v", err)
 	}
 }
