@@ -138,7 +138,7 @@ test-browser: ## the report in a real browser, wide and narrow, light and dark, 
 
 # The other drivers: the tests of the driver, then drills by the command.
 DRIVER    = $(@:test-%=%)
-BACKEND   = ETCDRILL_MUST=$(DRIVER) ETCDRILL_TEST_INVENTORY=$(INVENTORY) $(if $(ALL),,ETCDRILL_KILLS=3) $(BINARY)
+BACKEND   = ETCDRILL_MUST=$(DRIVER) ETCDRILL_TEST_INVENTORY=$(INVENTORY) $(if $(ALL),ETCDRILL_DRILLS=all,ETCDRILL_KILLS=2) $(BINARY)
 MACHINES := $(CURDIR)/bin/machines
 INVENTORY = $(MACHINES)/hosts.yaml
 
@@ -149,7 +149,7 @@ node-image: build ## the image of hosts in containers, made once from Debian's p
 test-docker: build ## containers as hosts; needs a container engine; ALL=1: also operations killed at all records
 	$(BACKEND) $(call tests,./drivers/docker,-timeout 20m)
 	$(BACKEND) $(call tests,./cmd/etcdrill,-timeout 30m -run Elsewhere)
-	$(if $(ALL),ETCDRILL_DRILLS=all ETCDRILL_KILLED_HOSTS=$(HOSTS) $(BACKEND) $(call tests,./cmd/etcdrill,-timeout 120m -parallel 4 -run 'TestKilled(Operations|Hosts)/^(switch|restore)'))
+	$(if $(ALL),ETCDRILL_KILLED_HOSTS=$(HOSTS) $(BACKEND) $(call tests,./cmd/etcdrill,-timeout 120m -parallel 4 -run 'TestKilled(Operations|Hosts)/^(switch|restore)'))
 
 test-ssh: node-image ## hosts over ssh: containers with an sshd, of the image that node-image makes
 	fixtures/node/machines down $(MACHINES)
@@ -159,7 +159,7 @@ test-ssh: node-image ## hosts over ssh: containers with an sshd, of the image th
 
 # Each has three machines. UPDATE=-update writes fixtures/zoo/ANSWERS.md.
 ZOOS := $(CURDIR)/bin/zoo-1 $(CURDIR)/bin/zoo-2
-test-zoo: node-image ## clusters as kubeadm, k3s, RKE2, Kubespray and Debian set them up: what doctor says, and whether they can be adopted; ALL=1: all of fixtures/zoo, and one that has lost two of three disks
+test-zoo: node-image ## clusters as kubeadm and k3s set them up: what doctor says, and whether they can be adopted; ALL=1: all of fixtures/zoo, and one that has lost two of three disks
 	for dir in $(ZOOS); do fixtures/zoo/zoo down $$dir; done
 	$(MAKE) etcd-releases RELEASES=3.5.35
 	ETCDRILL_OLD_ETCD="$(MUSEUM)/v3.5.35" ETCDRILL_MUST=zoo ETCDRILL_ZOO="$(ZOOS)" ETCDRILL_DRILLS=$(if $(ALL),all,cover) $(BINARY) \

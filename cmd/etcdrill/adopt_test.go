@@ -276,6 +276,7 @@ func TestAdoptElsewhere(t *testing.T) {
 
 // The shipped drill that looks.
 func TestAdoptLookElsewhere(t *testing.T) {
+	leaveToAll(t, "the read-only part of TestAdoptElsewhere")
 	backends(t, func(t *testing.T, b *backend) {
 		b.only(t, "ssh")
 		s := newStock(t, b)

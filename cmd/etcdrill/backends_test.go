@@ -45,6 +45,19 @@ func here(t *testing.T) *backend {
 // inventory have kernels and clocks of their own.
 func musts() []string { return strings.Split(os.Getenv("ETCDRILL_MUST"), ",") }
 
+// triesAll tells whether this is a run with ALL=1, which also has time for what cheaper tests show too.
+func triesAll() bool {
+	return slices.Contains([]string{"all", "kubernetes"}, os.Getenv("ETCDRILL_DRILLS"))
+}
+
+// leaveToAll skips a test without ALL=1. cheaper names the test that stands in for it.
+func leaveToAll(t *testing.T, cheaper string) {
+	t.Helper()
+	if !triesAll() {
+		t.Skip("ALL=1 runs it; until then there is " + cheaper)
+	}
+}
+
 // backends runs a test on every driver that ETCDRILL_MUST names, beside local.
 func backends(t *testing.T, test func(t *testing.T, b *backend)) {
 	ran := false
@@ -113,7 +126,10 @@ func story(r *lab.Report) (steps []string) {
 // The same file gives the same steps and the same verdict everywhere.
 func TestSameDrillElsewhere(t *testing.T) {
 	backends(t, func(t *testing.T, b *backend) {
-		drills := map[string][]string{"docker": {"leader-kill", "partition-one-way"}, "ssh": {"replace-dead-member", "slow-wal"}}[b.driver]
+		drills := map[string][]string{"docker": {"leader-kill", "partition-one-way"}, "ssh": {"slow-wal", "replace-dead-member"}}[b.driver]
+		if !triesAll() { // drivertest cuts links, and TestAdoptChangeElsewhere replaces a member
+			drills = drills[:1]
+		}
 		if slices.Contains(musts(), "vm") {
 			drills = []string{"leader-kill"}
 		}
@@ -127,16 +143,23 @@ func TestSameDrillElsewhere(t *testing.T) {
 	})
 }
 
-// A drill with API servers beside etcd, and some with nodes that kubeadm set up.
+// Drills with nodes that kubeadm set up. TestShippedDrills has those with API servers beside etcd.
 func TestKubernetes(t *testing.T) {
 	if !slices.Contains(musts(), "kube") && !slices.Contains(musts(), "kind") {
 		t.Skip("make test-kube and make test-kind run it")
 	}
-	for _, c := range []struct{ must, driver, drill string }{{"kube", "local", "api-under-etcd-outage"}, {"kube", "docker", "lose-a-master"}, {"kube", "docker", "kubeadm-config-forgotten-bad"}, {"kind", "kind", "api-under-etcd-outage"}} {
+	for _, c := range []struct{ must, driver, drill, cheaper string }{
+		{"kube", "docker", "lose-a-master", ""},
+		{"kube", "docker", "kubeadm-config-forgotten-bad", "doctor's test of that manifest"},
+		{"kind", "kind", "api-under-etcd-outage", ""},
+	} {
 		if !slices.Contains(musts(), c.must) {
 			continue
 		}
 		t.Run(c.driver+" "+c.drill, func(t *testing.T) {
+			if c.cheaper != "" {
+				leaveToAll(t, c.cheaper)
+			}
 			b := &backend{driver: c.driver, dir: t.TempDir(), binary: os.Getenv("ETCDRILL_BINARY")}
 			b.passes(t, c.drill)
 		})
@@ -151,10 +174,13 @@ func TestHostsAreHostsElsewhere(t *testing.T) {
 			b.own(t)
 			return
 		}
+		if b.driver == "ssh" {
+			leaveToAll(t, "the same on docker, and TestPowerOfMachines")
+		}
 		for _, drill := range []string{"disk-full", "power-off"} {
 			b.passes(t, drill)
 		}
-		if b.driver == "docker" {
+		if b.driver == "docker" && triesAll() { // TestReaddressKubeadm moves a cluster too
 			b.passes(t, "renumber-all")
 		}
 		b.settle(t, judgeOrSkip, "clock-step")

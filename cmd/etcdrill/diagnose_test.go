@@ -45,7 +45,7 @@ func TestDoctorNamesTheCause(t *testing.T) {
 		{"no kubelet", []string{"exec", "m1", "--", "sh", "-c", "systemctl stop kubelet; pkill -KILL kube-apiserver; :"}, []string{"exec", "m1", "--", "systemctl", "start", "kubelet"}, "m1: kubelet.service is not running, so no Pods start here, and these are not running: kube-apiserver", "systemctl restart kubelet", false},
 		{"no quorum", []string{"break", "crash", "majority"}, []string{"heal", "crash"}, "etcd has no quorum", "start 1 more of the 3 members", true},
 	} {
-		if c.known && os.Getenv("ETCDRILL_DRILLS") != "kubernetes" {
+		if c.known && !triesAll() {
 			continue
 		}
 		must(c.inject...)

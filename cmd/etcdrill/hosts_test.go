@@ -200,6 +200,7 @@ func (b *backend) behindRelays(t *testing.T, hosts []*ssh.Host) (relays []*relay
 
 // Another server answers in a host's place in the middle of a drill.
 func TestHostKeyChangesElsewhere(t *testing.T) {
+	leaveToAll(t, "TestHostKeyChangesInMidDrill in drivers/ssh")
 	backends(t, func(t *testing.T, b *backend) {
 		b.only(t, "ssh")
 		_, hosts := b.hosts(t)
@@ -328,6 +329,7 @@ func TestNoRoomElsewhere(t *testing.T) {
 
 // Two machines make labs on the same hosts at once.
 func TestTwoRunsElsewhere(t *testing.T) {
+	leaveToAll(t, "TestLostRace in drivers/ssh, and the labs side by side of drivertest")
 	backends(t, func(t *testing.T, b *backend) {
 		b.only(t, "ssh")
 		var both sync.WaitGroup

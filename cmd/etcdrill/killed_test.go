@@ -70,7 +70,7 @@ var killables = map[string]killable{
 // members are those of the end, or of the beginning, with all the data that was
 // promised, as one cluster, and nothing is left of what was begun.
 func TestKilledOperations(t *testing.T) {
-	kills(t, 1, func(t *testing.T, b *raised) {
+	kills(t, 1, nil, func(t *testing.T, b *raised) {
 		way, other := "rollback", "resume"
 		b.each(func(n int) {
 			b.kill(n, way)
@@ -88,7 +88,7 @@ func TestKilledOperations(t *testing.T) {
 // comes back later.
 func TestKilledHosts(t *testing.T) {
 	every, _ := strconv.Atoi(os.Getenv("ETCDRILL_KILLED_HOSTS"))
-	kills(t, max(1, every), func(t *testing.T, b *raised) {
+	kills(t, max(1, every), []string{"replace", "switch by snapshot", "restore"}, func(t *testing.T, b *raised) {
 		b.each(b.killWithHost)
 	})
 }
@@ -96,8 +96,8 @@ func TestKilledHosts(t *testing.T) {
 // kills runs a test for each operation, on this machine or, with ETCDRILL_MUST=docker,
 // in containers. With ETCDRILL_DRILLS=cover it is for a few records: the first, third,
 // seventh, fifteenth and so on, and an operation that was killed there is resumed and
-// rolled back by turns.
-func kills(t *testing.T, every int, test func(t *testing.T, b *raised)) {
+// rolled back by turns. Then it is also only for the operations in few, unless that is nil.
+func kills(t *testing.T, every int, few []string, test func(t *testing.T, b *raised)) {
 	which := os.Getenv("ETCDRILL_DRILLS")
 	if which != "all" && which != "cover" {
 		t.Skip("make test-kills runs it; it takes minutes")
@@ -108,6 +108,9 @@ func kills(t *testing.T, every int, test func(t *testing.T, b *raised)) {
 	}
 	for name, op := range killables {
 		if which == "cover" {
+			if few != nil && !slices.Contains(few, name) {
+				continue
+			}
 			op.lanes = 1
 		}
 		for lane := range max(1, op.lanes) {

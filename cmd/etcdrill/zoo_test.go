@@ -20,7 +20,7 @@ import (
 // zooCommand puts an animal on machines.
 const zooCommand = "../../fixtures/zoo/zoo"
 
-// commonAnimals are those that CI tries. With ETCDRILL_DRILLS=all the test tries all.
+// commonAnimals are those that most people have. CI tries the first two: one that can be adopted, and one that can't.
 var commonAnimals = []string{"kubeadm", "k3s", "rke2", "kubespray", "debian"}
 
 // firstFinding is what doctor has to say first in each state. Nothing is wrong with a healthy cluster.
@@ -69,7 +69,7 @@ func TestZoo(t *testing.T) {
 		free <- dir
 	}
 	for _, a := range readAnimals(t) {
-		if os.Getenv("ETCDRILL_DRILLS") != "all" && !slices.Contains(commonAnimals, a.name) {
+		if !triesAll() && !slices.Contains(commonAnimals[:2], a.name) {
 			continue
 		}
 		t.Run(a.name, func(t *testing.T) {
@@ -91,7 +91,7 @@ func (a animal) try(t *testing.T, dir string) {
 	}
 	zoo("up", dir, a.name)
 	b := &backend{driver: "ssh", dir: t.TempDir(), binary: os.Getenv("ETCDRILL_BINARY"), inventory: filepath.Join(dir, "hosts.yaml")}
-	page, all := a.startPage(), os.Getenv("ETCDRILL_DRILLS") == "all"
+	page, all := a.startPage(), triesAll()
 	adoptable := false
 	for _, state := range a.states {
 		zoo("state", dir, state)
@@ -111,7 +111,7 @@ func (a animal) try(t *testing.T, dir string) {
 			b.tryUses(page)
 		}
 		b.command("down", zooLab).Run()
-		if all || a.name == "kubeadm" || !adoptable && state == "quorum-lost" {
+		if all || state == "quorum-lost" || state == "healthy" && adoptable {
 			recoverAnimal(t, dir, state, adoptable)
 		}
 	}

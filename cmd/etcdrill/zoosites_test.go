@@ -12,7 +12,7 @@ import (
 
 // The first member has lost its disk, and founded an empty cluster with the same ID, as kubeadm's first manifest does.
 func TestZooEmptyFirstMember(t *testing.T) {
-	s := newSite(t, 3, true)
+	s := newSite(t, 3, false)
 	for i, a := range s.addresses {
 		state := "new"
 		if i > 0 {
