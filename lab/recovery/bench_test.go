@@ -47,7 +47,7 @@ func (b *bench) lock(key string, seconds int64) clientv3.LeaseID {
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	defer cli.Close()
+	defer func() { _ = cli.Close() }()
 	l, err := cli.Grant(b.t.Context(), seconds)
 	if err != nil {
 		b.t.Fatal(err)
@@ -73,7 +73,7 @@ func (b *bench) knows(node int, key, want string) {
 	if err != nil {
 		b.t.Fatal(err)
 	}
-	defer cli.Close()
+	defer func() { _ = cli.Close() }()
 	err = lab.Until(ctx, b.Nodes[node].Name+" to know "+key, func(ctx context.Context) error {
 		r, err := cli.Get(ctx, key, clientv3.WithSerializable())
 		if err == nil && (len(r.Kvs) == 0 || string(r.Kvs[0].Value) != want) {
