@@ -40,14 +40,14 @@ test-labs: build ## the same, and each action, fault and operation on labs of th
 	$(BINARY) $(call tests,./...,-timeout 20m -p 3 -parallel 4)
 	$(BINARY) $(ETCDTEST) test ./...
 
-# The packages whose own code starts goroutines, and those that are quick to compile because etcd is not in them.
+# The packages whose own code starts goroutines, without the tests that compute for minutes on one of them.
 # Commands are left to ALL=1: their tests start the test binary as etcd, which is too slow with the race detector.
 SPAWN  = ^[[:space:]]*go |\.Go\(|AfterFunc\(|lab\.Each\(
 SPAWNS = $(shell git grep --untracked -lE '$(SPAWN)' -- '*.go' ':!*_test.go' ':!cmd/')
-LIGHT  = $(shell $(GO) list -test -f '{{.ImportPath}} {{.Deps}}' ./... | grep '^[^ ]*\.test ' | grep -v 'go.etcd.io/etcd/server' | sed 's/\.test .*//')
-RACED  = $(shell $(GO) list $(sort $(dir $(SPAWNS:%=./%))) $(LIGHT))
+RACED  = $(shell $(GO) list $(sort $(dir $(SPAWNS:%=./%))))
+SERIAL = TestGenerate$$|TestSmaller|TestRequestsShrink|TestDamagedDirectories|TestPageLong|TestWhatPeopleBring/(directories|strangers)
 test-race: build ## the quick tests of the packages with goroutines, with the race detector; ALL=1: all tests
-	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(BINARY) $(call tests,$(if $(ALL),./...,$(RACED)),-race $(if $(ALL),,-short) -timeout 20m -p 3 -parallel 4)
+	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(BINARY) $(call tests,$(if $(ALL),./...,$(RACED)),-race $(if $(ALL),,-short -skip '$(SERIAL)') -timeout 20m -p 3 -parallel 4)
 
 # DRILLS may also be a name or a tag.
 DRILLS ?= $(if $(ALL),all,cover)

@@ -105,6 +105,8 @@ func kills(t *testing.T, every int, few []string, test func(t *testing.T, b *rai
 	on := here
 	if slices.Contains(musts(), "docker") {
 		on = func(t *testing.T) *backend { return elsewhere(t, "docker") }
+	} else {
+		t.Parallel() // or processors idle while the last labs of the other test end
 	}
 	for name, op := range killables {
 		if which == "cover" {

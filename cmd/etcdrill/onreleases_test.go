@@ -122,7 +122,7 @@ type attempt struct {
 
 // TestOperationsOnReleases tries the operations on the releases of etcd that ETCDRILL_RELEASES
 // names, with and without passwords. ETCDRILL_MUSEUM has their binaries. With ETCDRILL_DRILLS=cover
-// it tries only the most used operations.
+// it tries only the most used operations, and passwords on every other release.
 //
 // The table in docs/versions.md has what works. -update writes the file it is made from.
 func TestOperationsOnReleases(t *testing.T) {
@@ -139,8 +139,11 @@ func TestOperationsOnReleases(t *testing.T) {
 			now.write(t)
 		}
 	})
-	for _, release := range releases {
-		for _, login := range []string{openCluster, passwords} {
+	for i, release := range releases {
+		for j, login := range []string{passwords, openCluster} {
+			if os.Getenv("ETCDRILL_DRILLS") == "cover" && i%2 != j {
+				continue
+			}
 			t.Run(release+" "+login, func(t *testing.T) {
 				t.Parallel()
 				tryAll(t, release, login, func(operation, outcome string) {
