@@ -15,7 +15,7 @@ import (
 // A cluster as Kubespray sets it up, with passwords, has lost the disks of two members. It is adopted, looked
 // at, and recovered with all that the third disk has. A member that nothing has started stays stopped.
 func TestZooWithoutQuorum(t *testing.T) {
-	if !slices.Contains(musts(), "zoo") || os.Getenv("ETCDRILL_DRILLS") != "all" {
+	if !slices.Contains(musts(), "zoo") || !triesAll() {
 		t.Skip("make test-zoo ALL=1 runs it")
 	}
 	dir := strings.Fields(os.Getenv("ETCDRILL_ZOO"))[0] + "-lost"

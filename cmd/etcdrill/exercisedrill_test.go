@@ -37,7 +37,7 @@ func TestExercisesOfStudents(t *testing.T) {
 				t.Error(err)
 				continue
 			}
-			if lesson.Name != "lesson-07" && os.Getenv("ETCDRILL_DRILLS") != "all" {
+			if lesson.Name != "lesson-07" && !triesAll() {
 				continue // one of them is enough here
 			}
 			t.Run(lesson.Name, func(t *testing.T) {

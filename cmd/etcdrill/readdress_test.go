@@ -92,7 +92,7 @@ kubectl get configmaps -o 'jsonpath={range .items[*]}{.metadata.name}={.data.val
 // planMachines names a directory for machines that only this test uses. Such tests need ALL=1.
 func planMachines(t *testing.T, must string) (b *backend, dir string) {
 	t.Helper()
-	if !slices.Contains(musts(), must) || os.Getenv("ETCDRILL_DRILLS") != "all" {
+	if !slices.Contains(musts(), must) || !triesAll() {
 		t.Skip("make verify-all runs it")
 	}
 	dir = filepath.Join(t.TempDir(), "machines")

@@ -80,7 +80,7 @@ func (m *matrix) run(ctx context.Context, only, groups []string, readme string) 
 	}
 	// The driver that every machine has comes first.
 	columns := append([]string{local.Name}, slices.DeleteFunc(drivers.Names(), func(name string) bool { return name == local.Name })...)
-	t := table{drills: drills, runs: map[string][]*lab.Report{}, absent: map[string]string{}, sample: m.sample}
+	t := table{drills: drills, runs: map[string][]*lab.Report{}, absent: map[string]string{}, sample: m.sample, chosen: map[string][]drill{}}
 	var use []string
 	for _, driver := range columns {
 		if why := unusable(drills, driver); why != "" {
@@ -90,8 +90,9 @@ func (m *matrix) run(ctx context.Context, only, groups []string, readme string) 
 		}
 	}
 	for _, driver := range columns {
+		t.chosen[driver] = m.choose(driver, use, drills)
 		if slices.Contains(use, driver) {
-			if err := m.pass(ctx, driver, m.choose(driver, use, drills)); err != nil {
+			if err := m.pass(ctx, driver, t.chosen[driver]); err != nil {
 				return fmt.Errorf("%s: %w", driver, err)
 			}
 		}

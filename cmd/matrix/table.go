@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcdrill/etcdrill/drivers/local"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -20,6 +19,7 @@ type table struct {
 	runs    map[string][]*lab.Report // by driver, in order of start
 	absent  map[string]string        // drivers without any, and why
 	sample  int                      // see matrix
+	chosen  map[string][]drill       // by driver: what it has to run in a sample
 }
 
 // damage is how a drill went that shows the wrong way.
@@ -38,7 +38,7 @@ type cell struct {
 
 func (t table) cell(d drill, driver string) cell {
 	runs := of(t.runs[driver], d.Name)
-	if len(runs) == 0 && t.sample > 0 && driver != local.Name {
+	if len(runs) == 0 && t.sample > 0 && !slices.ContainsFunc(t.chosen[driver], func(c drill) bool { return c.Name == d.Name }) {
 		return cell{word: omitted, good: true}
 	}
 	if len(runs) == 0 {

@@ -147,7 +147,11 @@ func TestUnsettled(t *testing.T) {
 	if err := tb.unsettled(); err == nil {
 		t.Error("it never ran over ssh")
 	}
-	tb.sample = 8
+	tb.sample, tb.chosen = 8, map[string][]drill{"local": tb.drills, "ssh": tb.drills}
+	if err := tb.unsettled(); err == nil {
+		t.Error("it is in the sample, and never ran over ssh")
+	}
+	delete(tb.chosen, "ssh")
 	if err := tb.unsettled(); err != nil {
 		t.Errorf("a sample is enough: %v", err)
 	}
