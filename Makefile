@@ -9,9 +9,9 @@ comma := ,
 # Functions on 8 bytes instead of 32: the binary is 1 % smaller.
 LDFLAGS ?= -s -w -funcalign=8
 # One way to compile everything, so that it is compiled once. Only the race
-# detector needs another one.
+# detector needs another one. Debug information that the linker drops would cost a tenth of the time.
 export CGO_ENABLED ?= 0
-export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath
+export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath $(if $(filter -w,$(LDFLAGS)),-gcflags=all=-dwarf=false)
 # No test may ask for the role of the machine that it runs on.
 export AWS_EC2_METADATA_DISABLED := true
 
@@ -190,7 +190,7 @@ bench: build ## the benchmark tables; BENCH=docker,ssh chooses among local, larg
 	$(if $(BENCH),,$(GO) test ./lab/judge -run '^$$' -bench . -benchtime 1x -timeout 60m)
 
 # As many machines as the largest drill has members and spares. Runs in bin/matrix count, such as those of
-# test-drills ALL=1. Each drill on each driver takes about five hours on two cores.
+# test-drills ALL=1. Each drill on each driver takes about five hours on two cores. MATRIX has flags: `go run ./cmd/matrix -h`.
 matrix: build ## drills on every driver, and a table; ALL=1: renews docs/matrix.md, with a sample on docker and ssh
 	-fixtures/node/machines down $(MACHINES)
 	-fixtures/node/machines up $(MACHINES) 8
