@@ -1,6 +1,8 @@
 package lab
 
 import (
+	"archive/tar"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -29,4 +31,32 @@ func ReadAtMost(r io.Reader, most int) ([]byte, error) {
 		err = errors.New(TooLarge(most))
 	}
 	return data, err
+}
+
+// ReadJSON decodes a file of this machine. Its errors name the file.
+func ReadJSON(file string, v any) error {
+	data, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(data, v); err != nil {
+		return fmt.Errorf("%s: %w", file, err)
+	}
+	return nil
+}
+
+// ReadTar calls do with each regular file of an archive. The names are as the archive has them, and may lead anywhere.
+func ReadTar(archive io.Reader, do func(name string, content io.Reader) error) error {
+	for files := tar.NewReader(archive); ; {
+		h, err := files.Next()
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err == nil && h.Typeflag == tar.TypeReg {
+			err = do(h.Name, files)
+		}
+		if err != nil {
+			return err
+		}
+	}
 }

@@ -273,6 +273,14 @@ func scanLines(path string, file io.Reader, f func(line []byte) error) error {
 	}
 }
 
+// JoinAll lists things in a sentence: a, b and c.
+func JoinAll(all []string) string {
+	if n := len(all); n > 1 {
+		return strings.Join(all[:n-1], ", ") + " and " + all[n-1]
+	}
+	return strings.Join(all, "")
+}
+
 // JoinFirst names the first so many of all, and says how many more there are.
 func JoinFirst(all []string, most int) string {
 	if len(all) > most {

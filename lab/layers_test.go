@@ -39,7 +39,7 @@ var may = map[string]struct {
 
 	"lab/operation": {[]string{"lab", "lab/hostfs"}, "how operations survive, whatever they do"},
 	"lab/backup":    {[]string{"lab", "lab/pki", "lab/versions", "lab/etcd", "lab/inspect/splitbrain", "lab/kube", "lab/operation", "lab/backup/s3client"}, "a backup is saved and kept whatever it is for, and refused in the middle of an operation"},
-	"lab/salvage":   {[]string{"lab", "lab/exit", "lab/versions", "lab/etcd", "lab/backup"}, "files are salvaged without a host or a cluster"},
+	"lab/salvage":   {[]string{"lab", "lab/hostfs", "lab/exit", "lab/versions", "lab/etcd", "lab/backup"}, "files are salvaged without a host or a cluster"},
 	"lab/recovery": {[]string{"lab", "lab/salvage", "lab/history", "lab/exit", "lab/drill", "lab/hostfs", "lab/address", "lab/pki", "lab/versions", "lab/etcd", "lab/kube", "lab/inspect", "lab/operation", "lab/backup", "lab/recovery"},
 		"operations see hosts, cluster and backups, and no driver"},
 	"lab/recovery/rebuild": {[]string{"lab", "lab/address", "lab/pki", "lab/versions", "lab/etcd", "lab/kube", "lab/backup"}, "what new hosts get follows from a backup, whatever puts it there"},
@@ -73,13 +73,14 @@ var may = map[string]struct {
 
 	"drivers": {[]string{"lab", "lab/hostfs", "lab/address", "lab/pki", "lab/drill", "lab/etcd", "lab/kube", "lab/inspect/found", "lab/inspect/splitbrain", "drivers", "fixtures"},
 		"drivers never see an action, a fault or a check"},
-	"drivers/lifecycle":     {[]string{"lab", "lab/cache", "lab/pki", "lab/drill", "lab/etcd", "lab/kube", "lab/operation", "drivers"}, "no lab ends in the middle of an operation"},
+	"drivers/lifecycle":     {[]string{"lab", "lab/hostfs", "lab/cache", "lab/pki", "lab/drill", "lab/etcd", "lab/kube", "lab/operation", "drivers"}, "no lab ends in the middle of an operation"},
 	"drivers/existing":      {[]string{"lab", "lab/exit", "lab/drill", "lab/inspect/found", "lab/operation", "drivers"}, "a cluster stays open as long as its operation is unfinished"},
 	"drivers/internal/host": {[]string{"lab"}, "the way into a host is the same whatever is done there"},
 	"drivers/drivertest":    {[]string{"lab", "lab/address", "lab/etcd"}, "what makes a driver a driver knows none"},
 
 	"docs":          {nil, "files"},
 	"fixtures":      {nil, "files for hosts"},
+	"fixtures/vm":   {[]string{"lab"}, "virtual machines are hosts for any driver"},
 	"fixtures/kind": {[]string{"lab/kube"}, "the node image has the images that kubeadm asks for"},
 	"scenarios":     {nil, "files"},
 	"reports":       {[]string{"lab", "lab/drill", "lab/judge"}, "renderers see reports and records, and the words of drills"},

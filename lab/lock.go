@@ -19,3 +19,15 @@ func Lock(ctx context.Context, f *os.File, what string) error {
 		return err
 	})
 }
+
+// LockFile is Lock for a file that is only there to be locked. It makes the file if it is missing.
+func LockFile(ctx context.Context, path, what string) (release func(), err error) {
+	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	if err := Lock(ctx, f, what); err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return func() { _ = f.Close() }, nil
+}

@@ -179,12 +179,20 @@ func Until(ctx context.Context, what string, try func(ctx context.Context) error
 		if err == nil {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if Sleep(ctx, wait) != nil {
 			return fmt.Errorf("waiting for %s: %w", what, err)
-		case <-time.After(wait):
 		}
 		wait = min(wait*3/2, 50*time.Millisecond)
+	}
+}
+
+// Sleep lets time pass, or returns the error of ctx if that ends before. To wait for a condition, use Until.
+func Sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(d):
+		return nil
 	}
 }
 

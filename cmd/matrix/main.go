@@ -282,13 +282,9 @@ func (m *matrix) reports(driver string) ([]*lab.Report, error) {
 	}
 	var out []*lab.Report
 	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			return nil, err
-		}
 		r := &lab.Report{}
-		if err := json.Unmarshal(text, r); err != nil {
-			return nil, fmt.Errorf("%s: %w", file, err)
+		if err := lab.ReadJSON(file, r); err != nil {
+			return nil, err
 		}
 		if !r.Interrupted {
 			out = append(out, r)

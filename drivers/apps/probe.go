@@ -72,10 +72,7 @@ func (p *probe) repeat(ctx context.Context, t target) {
 			record(now)
 		}
 		last = now
-		select {
-		case <-ctx.Done():
-		case <-time.After(p.Every):
-		}
+		_ = lab.Sleep(ctx, p.Every)
 	}
 	if last != first {
 		record(last)

@@ -4,12 +4,13 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
 
 	"github.com/moby/moby/client"
+
+	"github.com/etcdrill/etcdrill/lab"
 )
 
 // chooseEngine finds the engine as the command docker does: DOCKER_HOST, else the context that DOCKER_CONTEXT or
@@ -19,7 +20,7 @@ func chooseEngine() ([]client.Opt, error) {
 	home, _ := os.UserHomeDir()
 	dir := cmp.Or(os.Getenv("DOCKER_CONFIG"), filepath.Join(home, ".docker"))
 	var config struct{ CurrentContext string }
-	_ = readJSON(filepath.Join(dir, "config.json"), &config) // most machines have none
+	_ = lab.ReadJSON(filepath.Join(dir, "config.json"), &config) // most machines have none
 	name := cmp.Or(os.Getenv("DOCKER_CONTEXT"), config.CurrentContext, "default")
 	if os.Getenv(client.EnvOverrideHost) != "" || name == "default" {
 		return options, nil
@@ -29,7 +30,7 @@ func chooseEngine() ([]client.Opt, error) {
 	var meta struct {
 		Endpoints struct{ Docker struct{ Host string } }
 	}
-	if err := readJSON(filepath.Join(dir, "contexts", "meta", id, "meta.json"), &meta); err != nil {
+	if err := lab.ReadJSON(filepath.Join(dir, "contexts", "meta", id, "meta.json"), &meta); err != nil {
 		return nil, fmt.Errorf("can't read the Docker context %q. Choose another one with `docker context use`, or set DOCKER_HOST: %w", name, err)
 	}
 	options = append(options, client.WithHost(meta.Endpoints.Docker.Host))
@@ -38,12 +39,4 @@ func chooseEngine() ([]client.Opt, error) {
 		options = append(options, client.WithTLSClientConfig(filepath.Join(tls, "ca.pem"), filepath.Join(tls, "cert.pem"), filepath.Join(tls, "key.pem")))
 	}
 	return options, nil
-}
-
-func readJSON(file string, to any) error {
-	data, err := os.ReadFile(file)
-	if err != nil {
-		return err
-	}
-	return json.Unmarshal(data, to)
 }

@@ -75,7 +75,7 @@ func (d *Driver) image(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	free, err := lock(ctx, one, "another process that makes the node image")
+	free, err := lab.LockFile(ctx, one, "another process that makes the node image")
 	if err != nil {
 		return "", err
 	}

@@ -1,7 +1,6 @@
 package docker
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -175,7 +174,7 @@ func TestImageLock(t *testing.T) {
 		t.Setenv("DOCKER_HOST", "tcp://"+engine.Listener.Addr().String())
 		path, err := New(Options{Root: t.TempDir()}).imageLock(limit(t))
 		must(t, err)
-		free, err := lock(limit(t), path, "nobody")
+		free, err := lab.LockFile(limit(t), path, "nobody")
 		must(t, err)
 		free()
 		return path
@@ -187,19 +186,4 @@ func TestImageLock(t *testing.T) {
 	if other := path("another"); other == one {
 		t.Errorf("two engines, one lock: %s", one)
 	}
-}
-
-func TestLock(t *testing.T) {
-	path := filepath.Join(t.TempDir(), "lock")
-	release, err := lock(limit(t), path, "nobody")
-	must(t, err)
-	short, cancel := context.WithTimeout(context.Background(), 20*time.Millisecond)
-	defer cancel()
-	if _, err := lock(short, path, "the other"); err == nil || !strings.Contains(err.Error(), "the other") {
-		t.Errorf("it was taken twice: %v", err)
-	}
-	release()
-	release, err = lock(limit(t), path, "nobody")
-	must(t, err)
-	release()
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/api/types/mount"
 	"github.com/moby/moby/client"
+
+	"github.com/etcdrill/etcdrill/lab"
 )
 
 // programsDir is where containers have the programs of Kubernetes. They are in a volume
@@ -55,7 +57,7 @@ func (d *Driver) shareCommands(ctx context.Context, image, dir string) (string, 
 	if err != nil {
 		return "", err
 	}
-	free, err := lock(ctx, file, "another process that copies the programs of Kubernetes")
+	free, err := lab.LockFile(ctx, file, "another process that copies the programs of Kubernetes")
 	if err != nil {
 		return "", err
 	}

@@ -67,22 +67,10 @@ func ReadRecord(dir string) (Record, error) {
 }
 
 // Read reads the record in a lab's directory into a driver's own type.
-func Read(dir string, record any) error { return ReadJSON(recordFile(dir), record) }
+func Read(dir string, record any) error { return lab.ReadJSON(recordFile(dir), record) }
 
 // Write replaces the record in a lab's directory.
 func Write(dir string, record any) error { return WriteJSON(recordFile(dir), record) }
-
-// ReadJSON reads a file.
-func ReadJSON(file string, v any) error {
-	data, err := os.ReadFile(file)
-	if err != nil {
-		return err
-	}
-	if err := json.Unmarshal(data, v); err != nil {
-		return fmt.Errorf("%s: %w", file, err)
-	}
-	return nil
-}
 
 // WriteJSON writes a file for this user alone.
 func WriteJSON(file string, v any) error {

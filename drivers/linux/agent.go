@@ -22,7 +22,6 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
 	"github.com/etcdrill/etcdrill/drivers/internal/rpc"
 	"github.com/etcdrill/etcdrill/drivers/internal/strace"
-	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -46,23 +45,10 @@ type agentConfig struct {
 	Pods     bool            `json:"pods"`           // the programs of Kubernetes are static Pods
 }
 
-// Agent is the agent of a host; the only argument is its configuration file. It
-// returns the exit code.
-func Agent(args []string) int {
-	if len(args) != 1 {
-		fmt.Fprintln(os.Stderr, "expected the configuration of an agent")
-		return 2
-	}
-	if err := runAgent(args[0]); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	return 0
-}
-
-func runAgent(file string) error {
+// RunAgent is the agent of a host, with its configuration file.
+func RunAgent(file string) error {
 	var c agentConfig
-	if err := lifecycle.ReadJSON(file, &c); err != nil {
+	if err := lab.ReadJSON(file, &c); err != nil {
 		return err
 	}
 	at := slices.IndexFunc(c.Nodes, func(n Node) bool { return n.Name == c.Host })

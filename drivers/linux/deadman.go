@@ -90,15 +90,8 @@ type undo struct {
 
 func openUndos(file string) (*undos, error) {
 	u := &undos{file: file}
-	data, err := os.ReadFile(file)
-	if errors.Is(err, fs.ErrNotExist) {
-		return u, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(data, &u.armed)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", file, err)
+	if err := lab.ReadJSON(file, &u.armed); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
 	}
 	return u, nil
 }

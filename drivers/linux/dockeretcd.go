@@ -17,7 +17,6 @@ import (
 	"github.com/moby/moby/api/types/network"
 	"github.com/moby/moby/client"
 
-	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -73,7 +72,7 @@ func (d *dockerEtcd) with(ctx context.Context, do func(*client.Client, container
 
 func (d *dockerEtcd) Start(ctx context.Context) error {
 	var want container.InspectResponse
-	if err := lifecycle.ReadJSON(filepath.Join(d.dir, containerFile), &want); err != nil {
+	if err := lab.ReadJSON(filepath.Join(d.dir, containerFile), &want); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute) // it ends even if etcdrill dies

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/internal/process"
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
@@ -101,10 +102,8 @@ func killLabelled(ctx context.Context, d dir) error {
 		if len(left) == 0 {
 			return nil
 		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("still there: %s: %w", strings.Join(left, ", "), ctx.Err())
-		case <-time.After(2 * time.Millisecond):
+		if err := lab.Sleep(ctx, 2*time.Millisecond); err != nil {
+			return fmt.Errorf("still there: %s: %w", strings.Join(left, ", "), err)
 		}
 	}
 }

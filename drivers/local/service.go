@@ -12,7 +12,6 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/agent"
 	"github.com/etcdrill/etcdrill/drivers/internal/process"
 	"github.com/etcdrill/etcdrill/drivers/internal/rpc"
-	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -40,7 +39,7 @@ func (s *service) State(ctx context.Context) (lab.ServiceState, error) {
 		out.Restarts = s.restarts
 		return out, err
 	}
-	err = lifecycle.ReadJSON(s.dir.life(s.Host, s.Name), &out)
+	err = lab.ReadJSON(s.dir.life(s.Host, s.Name), &out)
 	if errors.Is(err, fs.ErrNotExist) {
 		return lab.ServiceState{}, nil
 	}

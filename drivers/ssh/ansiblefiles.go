@@ -74,30 +74,19 @@ func unquote(value string) string {
 // isAnsible tells an inventory of Ansible, which has groups at its top, from the native one.
 func isAnsible(root ast.Node) bool {
 	found := false
-	for _, group := range pairsOf(root) {
+	for _, group := range drill.EntriesOf(root) {
 		switch drill.KeyOf(group) {
 		case "hosts", "defaults", "ssh-config":
 			return false
 		case "all":
 			found = true
 		}
-		for _, part := range pairsOf(group.Value) {
+		for _, part := range drill.EntriesOf(group.Value) {
 			key := drill.KeyOf(part)
 			found = found || key == "hosts" || key == "children" || key == "vars"
 		}
 	}
 	return found
-}
-
-// pairsOf are the entries of a mapping. Anything else has none.
-func pairsOf(n ast.Node) []*ast.MappingValueNode {
-	switch n := n.(type) {
-	case *ast.MappingNode:
-		return n.Values
-	case *ast.MappingValueNode:
-		return []*ast.MappingValueNode{n}
-	}
-	return nil
 }
 
 // readYAML reads an inventory of Ansible with groups as keys.

@@ -58,7 +58,6 @@ type knownKey struct {
 	file   string
 	line   int
 	marker string // "cert-authority", "revoked" or empty
-	hosts  []string
 	key    ssh.PublicKey
 	// other is set if the line is for the same address with ssh's own port. As with
 	// ssh, it can confirm a key, but not refuse one.
@@ -116,7 +115,7 @@ func (k *known) read(file, text string) error {
 			continue
 		}
 		readable = true
-		found := knownKey{file: file, line: i + 1, marker: marker, hosts: hosts, key: key}
+		found := knownKey{file: file, line: i + 1, marker: marker, key: key}
 		if !matchHost(hosts, k.name) {
 			if k.login.HostKeyAlias != "" || !matchHost(hosts, strings.ToLower(k.login.Address)) {
 				continue

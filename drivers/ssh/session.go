@@ -56,10 +56,8 @@ func (l *link) open(ctx context.Context) (*ssh.Session, error) {
 		if full.Reason == ssh.Prohibited || time.Now().After(deadline) {
 			return nil, fmt.Errorf("the server won't open a session for the command (MaxSessions?): %w", err)
 		}
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-time.After(20 * time.Millisecond):
+		if err := lab.Sleep(ctx, 20*time.Millisecond); err != nil {
+			return nil, err
 		}
 	}
 }

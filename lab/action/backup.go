@@ -50,20 +50,11 @@ func (a *BackupExport) Valid() error {
 func (*BackupExport) Doc() string { return "Export a backup to an archive" }
 
 func (a *BackupExport) Do(ctx context.Context, e *lab.Env) error {
-	_, found, err := findBackup(ctx, e, a.Store, a.Backup)
+	_, found, err := backup.FindOfHosts(ctx, e, a.Store, a.Backup)
 	if err != nil {
 		return err
 	}
 	return found.Export(ctx, filepath.Join(e.Dir, a.File), "", a.packing())
-}
-
-func findBackup(ctx context.Context, e *lab.Env, ref, name string) (backup.Store, backup.Entry, error) {
-	store, err := backup.OpenStore(e, ref)
-	if err != nil {
-		return store, backup.Entry{}, err
-	}
-	found, err := store.Find(ctx, backup.OfHosts, name)
-	return store, found, err
 }
 
 // BackupImport takes a backup from an archive.
@@ -118,7 +109,7 @@ type BackupDelete struct {
 func (*BackupDelete) Doc() string { return "Delete a backup" }
 
 func (a *BackupDelete) Do(ctx context.Context, e *lab.Env) error {
-	store, found, err := findBackup(ctx, e, a.Store, a.Backup)
+	store, found, err := backup.FindOfHosts(ctx, e, a.Store, a.Backup)
 	if err != nil {
 		return err
 	}

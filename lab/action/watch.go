@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -68,12 +67,5 @@ func (*Wait) Do(ctx context.Context, e *lab.Env) error {
 	if e.For <= 0 {
 		return fmt.Errorf("set the duration with `for`")
 	}
-	t := time.NewTimer(e.For)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-t.C:
-		return nil
-	}
+	return lab.Sleep(ctx, e.For)
 }

@@ -131,11 +131,7 @@ func (d Diff) read(ctx context.Context, e *lab.Env, ref string) (b *Backup, keys
 		}
 		return b, etcd.Keys{}, nil
 	}
-	store, err := OpenStore(e, d.Store)
-	if err != nil {
-		return nil, nil, err
-	}
-	found, err := store.Find(ctx, OfHosts, ref)
+	_, found, err := FindOfHosts(ctx, e, d.Store, ref)
 	if err != nil {
 		return nil, nil, err
 	}

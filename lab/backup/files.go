@@ -84,7 +84,7 @@ func (d directory) put(_ context.Context, name, file string) error {
 	if err := os.Link(file, filepath.Join(string(d), name)); err != nil {
 		return err
 	}
-	return syncDir(string(d))
+	return lab.SyncDir(string(d))
 }
 
 func (d directory) get(_ context.Context, name string) (io.ReadCloser, error) {
@@ -106,16 +106,7 @@ func (d directory) list(context.Context) ([]string, error) {
 }
 
 func (d directory) remove(_ context.Context, name string) error {
-	return errors.Join(remove(filepath.Join(string(d), name)), syncDir(string(d)))
-}
-
-// syncDir syncs a directory.
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(d.Sync(), d.Close())
+	return errors.Join(remove(filepath.Join(string(d), name)), lab.SyncDir(string(d)))
 }
 
 // onHost is a store in a directory of a host.

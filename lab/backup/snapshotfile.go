@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"archive/tar"
 	"archive/zip"
 	"bufio"
 	"bytes"
@@ -194,21 +193,7 @@ func isTar(head []byte) bool {
 }
 
 func (a *archive) readTar(r io.Reader) error {
-	for in := tar.NewReader(r); ; {
-		h, err := in.Next()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		if h.Typeflag != tar.TypeReg {
-			continue
-		}
-		if err := a.add(strings.TrimPrefix(h.Name, "./"), in); err != nil {
-			return err
-		}
-	}
+	return lab.ReadTar(r, func(name string, content io.Reader) error { return a.add(strings.TrimPrefix(name, "./"), content) })
 }
 
 // readZip reads the files of a zip archive, which needs no decompression of the others.

@@ -364,3 +364,13 @@ func remove(file string) error {
 	}
 	return nil
 }
+
+// FindOfHosts opens a store, and finds a backup of hosts in it. See OpenStore and Store.Find.
+func FindOfHosts(ctx context.Context, e *lab.Env, ref, name string) (Store, Entry, error) {
+	store, err := OpenStore(e, ref)
+	if err != nil {
+		return store, Entry{}, err
+	}
+	found, err := store.Find(ctx, OfHosts, name)
+	return store, found, err
+}

@@ -3,7 +3,6 @@
 package cache
 
 import (
-	"archive/tar"
 	"compress/gzip"
 	"context"
 	"errors"
@@ -71,22 +70,12 @@ func Unpack(archive io.Reader, dir string, names ...string) error {
 	if err != nil {
 		return err
 	}
-	for files := tar.NewReader(plain); ; {
-		h, err := files.Next()
-		if errors.Is(err, io.EOF) {
+	return lab.ReadTar(plain, func(name string, content io.Reader) error {
+		if name = filepath.Base(name); len(names) > 0 && !slices.Contains(names, name) {
 			return nil
 		}
-		if err != nil {
-			return err
-		}
-		name := filepath.Base(h.Name)
-		if h.Typeflag != tar.TypeReg || len(names) > 0 && !slices.Contains(names, name) {
-			continue
-		}
-		if err := WriteProgram(filepath.Join(dir, name), files); err != nil {
-			return err
-		}
-	}
+		return WriteProgram(filepath.Join(dir, name), content)
+	})
 }
 
 // WriteProgram writes a new executable file.

@@ -17,7 +17,6 @@ import (
 // StatusError is the answer of a server that has not sent a file.
 type StatusError struct {
 	URL    string
-	Code   int
 	Status string
 }
 
@@ -55,7 +54,7 @@ func Download(ctx context.Context, url string, to io.Writer) error {
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
-		return &StatusError{URL: url, Code: resp.StatusCode, Status: resp.Status}
+		return &StatusError{URL: url, Status: resp.Status}
 	}
 	_, err = io.Copy(io.MultiWriter(to, Count(func(int64) { silence.Reset(patience) })), resp.Body)
 	return explain(err)

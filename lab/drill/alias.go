@@ -63,7 +63,7 @@ func (a aliases) merge(entries []*ast.MappingValueNode) []*ast.MappingValueNode 
 			continue
 		}
 		for _, n := range from {
-			for _, other := range entriesOf(n) {
+			for _, other := range EntriesOf(n) {
 				if key := KeyOf(other); !own[key] {
 					own[key] = true
 					out = append(out, other)
@@ -74,10 +74,10 @@ func (a aliases) merge(entries []*ast.MappingValueNode) []*ast.MappingValueNode 
 	return out
 }
 
-func isMap(n ast.Node) bool { return entriesOf(n) != nil }
+func isMap(n ast.Node) bool { return EntriesOf(n) != nil }
 
-// entriesOf returns the entries of a map, nil if it is none.
-func entriesOf(n ast.Node) []*ast.MappingValueNode {
+// EntriesOf returns the entries of a map, nil if it is none.
+func EntriesOf(n ast.Node) []*ast.MappingValueNode {
 	switch n := n.(type) {
 	case *ast.MappingNode:
 		return n.Values

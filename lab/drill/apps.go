@@ -51,7 +51,7 @@ func (p *parse) checkApps(d *lab.Drill, node func(key string) ast.Node, nodes []
 	}
 	each := func(key string, check func(name string) error) {
 		if n := node(key); n != node("") {
-			for _, kv := range entriesOf(n) {
+			for _, kv := range EntriesOf(n) {
 				name := KeyOf(kv)
 				if err := CheckAppName(name, nodes); err != nil {
 					p.Bad(kv.Key, "%s: %s", key, err)

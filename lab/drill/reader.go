@@ -139,7 +139,7 @@ func (r *Reader) Root(what string) (root ast.Node) {
 // is the problem.
 func (r *Reader) Pairs(n ast.Node, says string) (entries []*ast.MappingValueNode, ok bool) {
 	if _, empty := n.(*ast.MappingNode); empty || isMap(n) {
-		return entriesOf(n), true
+		return EntriesOf(n), true
 	}
 	r.Bad(n, "%s", says)
 	return nil, false

@@ -93,7 +93,7 @@ func (s *Session) inject(ctx context.Context, p preparedFault) error {
 		return errors.Join(err, s.healFault(clean, p.cleanup, 0, j))
 	}
 	if step.For > 0 {
-		wait := pause(ctx, step.For)
+		wait := lab.Sleep(ctx, step.For)
 		clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.long(deadlineHeal))
 		defer cancel()
 		return errors.Join(wait, s.healFault(clean, p.cleanup, 0, j))

@@ -64,7 +64,7 @@ func (r *run) measureQuestion(ctx context.Context, q *lab.Question, shown *lab.R
 		return nil
 	}
 	for end := time.Now().Add(r.drill.Cluster.Long(deadlineMeasure)); ; {
-		if err := errors.Join(pause(ctx, measureEvery), r.history.Flush()); err != nil {
+		if err := errors.Join(lab.Sleep(ctx, measureEvery), r.history.Flush()); err != nil {
 			return err
 		}
 		shown.Measured, shown.Expect, err = judge.ReadRun(r.dir).MeasureQuestion(ctx, q)

@@ -310,7 +310,7 @@ func (s *Session) runCheck(ctx context.Context, step *lab.Step, index string, j 
 		if err := look(ctx); err != nil {
 			return fmt.Errorf("%s into the %s for which it must hold: %w", start.Sub(begin).Round(time.Millisecond), step.For, err)
 		}
-		if err := pause(ctx, min(max(20*time.Millisecond-time.Since(start), 0), step.For)); err != nil {
+		if err := lab.Sleep(ctx, min(max(20*time.Millisecond-time.Since(start), 0), step.For)); err != nil {
 			return err
 		}
 	}
@@ -332,16 +332,4 @@ func (s *Session) limitAction(ctx context.Context, step *lab.Step, action any) (
 		return context.WithCancel(ctx)
 	}
 	return s.Cluster.WithTimeout(ctx, deadlineDo+step.For/s.long(1)) // `for` is stretched for slow hosts already
-}
-
-// pause waits, or returns ctx's error when it ends before.
-func pause(ctx context.Context, d time.Duration) error {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-t.C:
-		return nil
-	}
 }

@@ -88,7 +88,7 @@ func AddMember(ctx context.Context, e *lab.Env, m *lab.Node, url string, learner
 		// etcd makes the id from the URLs and the present second (FE1). If the same
 		// member was added and removed within this second, its id can't be used again.
 		e.Note(m.Name, "was added and removed in the same second. Trying again in the next one")
-		if pause(ctx, time.Second) {
+		if lab.Sleep(ctx, time.Second) == nil {
 			cause = retryWhileUnhealthy(ctx, e, up[0], "", enough, args...)
 		}
 	}
@@ -326,7 +326,7 @@ func retryWhileUnhealthy(ctx context.Context, e *lab.Env, m *lab.Node, except st
 		}
 		if printed(exit, disturbed...) {
 			e.Note(m.Name, "etcd did not confirm the change in time. Trying again")
-			if !pause(ctx, 500*time.Millisecond) {
+			if lab.Sleep(ctx, 500*time.Millisecond) != nil {
 				return err
 			}
 			continue
@@ -347,7 +347,7 @@ func retryWhileUnhealthy(ctx context.Context, e *lab.Env, m *lab.Node, except st
 			e.Note(m.Name, "etcd refuses changes until all members have been connected for 5s. Trying again until then")
 			told = true
 		}
-		if !pause(ctx, 500*time.Millisecond) {
+		if lab.Sleep(ctx, 500*time.Millisecond) != nil {
 			return err
 		}
 	}
@@ -356,18 +356,6 @@ func retryWhileUnhealthy(ctx context.Context, e *lab.Env, m *lab.Node, except st
 // printed tells whether a tool that refused has printed one of the texts.
 func printed(exit *lab.ExitError, texts ...string) bool {
 	return slices.ContainsFunc(texts, func(t string) bool { return strings.Contains(exit.Text(), t) })
-}
-
-// pause waits. It returns false if ctx ended.
-func pause(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-t.C:
-		return true
-	}
 }
 
 // confirmChange reads the member list to find out whether a command had an effect.

@@ -53,13 +53,10 @@ func ReadLogin(c *lab.Cluster) (*Login, error) {
 	if a := c.Spec.Adopt; c.Spec.IsEndpointsOnly() && a.User != "" {
 		return &Login{User: a.User, Password: a.Password, Token: *cmp.Or(a.Direct.Token.Load(), new(string))}, nil
 	}
-	data, err := os.ReadFile(LoginFile(c))
+	var l Login
+	err := lab.ReadJSON(LoginFile(c), &l)
 	if c.Dir == "" || errors.Is(err, os.ErrNotExist) {
 		return nil, nil
-	}
-	var l Login
-	if err == nil {
-		err = json.Unmarshal(data, &l)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("login for %s: %w", c.Title(), err)

@@ -41,7 +41,6 @@ func HexID(id uint64) string { return strconv.FormatUint(id, 16) }
 // Membership is a member list and where it came from.
 type Membership struct {
 	Cluster uint64 // cluster id
-	From    uint64 // id of the member that answered
 	Members []Listed
 }
 
@@ -103,7 +102,7 @@ func (l Membership) Initial() map[string]string {
 // listing turns an answer into a Membership. Names and URLs are compared
 // whole, never in part.
 func listing(c *lab.Cluster, h *pb.ResponseHeader, members []*pb.Member) Membership {
-	l := Membership{Cluster: h.GetClusterId(), From: h.GetMemberId()}
+	l := Membership{Cluster: h.GetClusterId()}
 	for _, m := range members {
 		x := Listed{ID: m.GetID(), Name: m.GetName(), PeerURLs: m.GetPeerURLs(), ClientURLs: m.GetClientURLs(), Learner: m.GetIsLearner()}
 		if x.Name != "" && len(x.ClientURLs) == 0 && c.Spec.ByDNS() {

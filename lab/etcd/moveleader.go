@@ -37,7 +37,7 @@ func MoveLeader(ctx context.Context, e *lab.Env, to *lab.Node) error {
 			break
 		}
 		var exit *lab.ExitError
-		if !errors.As(err, &exit) || !printed(exit, transfer...) || !pause(ctx, 100*time.Millisecond) {
+		if !errors.As(err, &exit) || !printed(exit, transfer...) || lab.Sleep(ctx, 100*time.Millisecond) != nil {
 			return err
 		}
 		e.Note(leader.Name, "the leader did not change in time. Trying again")

@@ -63,11 +63,8 @@ func (f *Corrupt) Valid() error {
 
 // Inject kills, copies and damages.
 func (f *Corrupt) Inject(ctx context.Context, e *lab.Env) error {
-	ms, err := etcd.SelectNodes(e.Cluster, f.Member)
+	ms, err := selectWithData(ctx, e, f.Member)
 	if err != nil {
-		return err
-	}
-	if err := requireData(ctx, ms); err != nil {
 		return err
 	}
 	for _, m := range ms {

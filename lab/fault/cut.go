@@ -160,24 +160,14 @@ func (f *Cut) rule() lab.Rule {
 
 // Inject sets a rule on every path of the shape.
 func (f *Cut) Inject(ctx context.Context, e *lab.Env) error {
-	ps, err := f.findPaths(e)
-	if err != nil {
-		return err
-	}
-	e.Note("", "cut (%s, %s): %s", f.Shape, f.Mode, listPaths(ps))
-	return setRules(ctx, e, ps, f.rule())
+	return setRules(ctx, e, f, fmt.Sprintf("cut (%s, %s)", f.Shape, f.Mode))
 }
 
 // Verify sends a message on every path. The fault is active if the messages on cut
 // paths don't arrive, the rules have counted them, and the messages on the other paths
 // do arrive. It is healed if no rule is left and every message arrives.
 func (f *Cut) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
-	ps, err := f.findPaths(e)
-	if err != nil {
-		return lab.Effect{}, err
-	}
-	ps = dropUnseen(e, ps)
-	l, err := lookAtLinks(ctx, e, ps, f.rule())
+	ps, l, err := lookAtLinks(ctx, e, f)
 	if err != nil {
 		return lab.Effect{}, err
 	}

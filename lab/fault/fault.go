@@ -40,6 +40,15 @@ func readState(ctx context.Context, p *lab.Process) (lab.ServiceState, error) {
 	return st, err
 }
 
+// selectRunning finds the processes of a program that a selector names. All of them must run.
+func selectRunning(ctx context.Context, e *lab.Env, t lab.Selector, program string) ([]*lab.Process, error) {
+	ps, err := etcd.SelectProcesses(e.Cluster, t, program)
+	if err == nil {
+		_, err = requireRunning(ctx, ps)
+	}
+	return ps, err
+}
+
 // requireRunning returns the states of processes by their nodes. It returns an error
 // if one of them is down or paused, because the fault would have no effect.
 func requireRunning(ctx context.Context, ps []*lab.Process) (map[string]lab.ServiceState, error) {

@@ -169,14 +169,25 @@ func dropUnseen(e *lab.Env, ps []pathway) []pathway {
 	return out
 }
 
-// setRules puts one rule on all paths.
-func setRules(ctx context.Context, e *lab.Env, ps []pathway, r lab.Rule) error {
+// ruled is a fault that puts one rule on some paths.
+type ruled interface {
+	findPaths(e *lab.Env) ([]pathway, error)
+	rule() lab.Rule
+}
+
+// setRules puts the rule of a fault on all its paths. what describes the rule.
+func setRules(ctx context.Context, e *lab.Env, f ruled, what string) error {
+	ps, err := f.findPaths(e)
+	if err != nil {
+		return err
+	}
+	e.Note("", "%s: %s", what, listPaths(ps))
 	l, err := findLinks(e)
 	if err != nil {
 		return err
 	}
 	for _, p := range ps {
-		if err := l.Set(ctx, e.Owner, p.from, p.to, r); err != nil {
+		if err := l.Set(ctx, e.Owner, p.from, p.to, f.rule()); err != nil {
 			return fmt.Errorf("rule for %s: %w", p, err)
 		}
 	}
@@ -219,19 +230,25 @@ type linkLook struct {
 	dead   map[string]bool      // hosts that can't answer
 }
 
-// lookAtLinks reads the rules. It returns an error if the fault has some, but not on all paths.
-func lookAtLinks(ctx context.Context, e *lab.Env, ps []pathway, rule lab.Rule) (linkLook, error) {
+// lookAtLinks returns the paths of a fault on which something can answer, and reads the rules. It returns an
+// error if the fault has some, but not on all these paths.
+func lookAtLinks(ctx context.Context, e *lab.Env, f ruled) ([]pathway, linkLook, error) {
+	ps, err := f.findPaths(e)
+	if err != nil {
+		return nil, linkLook{}, err
+	}
+	ps = dropUnseen(e, ps)
 	mine, others, err := readRules(ctx, e)
 	if err != nil {
-		return linkLook{}, err
+		return nil, linkLook{}, err
 	}
 	for _, p := range ps {
-		if r, ok := mine[p]; len(mine) > 0 && (!ok || r.Rule != rule) {
-			return linkLook{}, fmt.Errorf("no rule yet for %s", p)
+		if r, ok := mine[p]; len(mine) > 0 && (!ok || r.Rule != f.rule()) {
+			return nil, linkLook{}, fmt.Errorf("no rule yet for %s", p)
 		}
 	}
 	dead, err := findDead(ctx, e)
-	return linkLook{len(mine) > 0, others, dead}, err
+	return ps, linkLook{len(mine) > 0, others, dead}, err
 }
 
 // isOpen tells whether a message on a path is answered but for this fault.

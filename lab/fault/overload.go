@@ -15,6 +15,9 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
+// afterRefusal keeps requests that are refused at once from becoming a busy loop.
+const afterRefusal = 5 * time.Millisecond
+
 // Overload starts many clients that send as many requests as they can. Each writes its
 // own keys, watches, or changes one common key. etcd may become slow or answer "too
 // many requests", but should keep its leader.
@@ -124,7 +127,7 @@ func (c *crowd) loop(ctx context.Context, do func(context.Context) error) {
 		cancel()
 		if err != nil {
 			c.failed.Add(1)
-			rest(ctx)
+			_ = lab.Sleep(ctx, afterRefusal)
 			continue
 		}
 		c.done.Add(1)
@@ -132,14 +135,6 @@ func (c *crowd) loop(ctx context.Context, do func(context.Context) error) {
 			first = false
 			c.active.Add(1)
 		}
-	}
-}
-
-// rest keeps requests that are refused at once from becoming a busy loop.
-func rest(ctx context.Context) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(5 * time.Millisecond):
 	}
 }
 
@@ -173,7 +168,7 @@ func (c *crowd) watch(ctx context.Context, cli *clientv3.Client, prefix string) 
 		}
 		if ctx.Err() == nil {
 			c.failed.Add(1)
-			rest(ctx)
+			_ = lab.Sleep(ctx, afterRefusal)
 		}
 	}
 }

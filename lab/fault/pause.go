@@ -34,11 +34,8 @@ func (f *Pause) Needs() []lab.Capability { return append(lab.NeedsOf(f.Process),
 
 // Inject pauses. All members must run.
 func (f *Pause) Inject(ctx context.Context, e *lab.Env) error {
-	ps, err := etcd.SelectProcesses(e.Cluster, f.Member, f.Process)
+	ps, err := selectRunning(ctx, e, f.Member, f.Process)
 	if err != nil {
-		return err
-	}
-	if _, err := requireRunning(ctx, ps); err != nil {
 		return err
 	}
 	for _, p := range ps {

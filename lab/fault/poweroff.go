@@ -31,11 +31,8 @@ func (*PowerOff) Needs() []lab.Capability { return []lab.Capability{lab.CapPower
 // Inject switches off. The first process of each node must run: etcd, or the kubelet of a
 // worker.
 func (f *PowerOff) Inject(ctx context.Context, e *lab.Env) error {
-	ps, err := etcd.SelectProcesses(e.Cluster, f.Member, "")
+	ps, err := selectRunning(ctx, e, f.Member, "")
 	if err != nil {
-		return err
-	}
-	if _, err := requireRunning(ctx, ps); err != nil {
 		return err
 	}
 	return lab.Each(ps, func(_ int, p *lab.Process) error {

@@ -44,12 +44,7 @@ func (f *Slow) rule() lab.Rule { return lab.Rule{Delay: f.Delay, Jitter: f.Jitte
 
 // Inject sets a rule on every path.
 func (f *Slow) Inject(ctx context.Context, e *lab.Env) error {
-	ps, err := f.findPaths(e)
-	if err != nil {
-		return err
-	}
-	e.Note("", "delay %s ± %s, loss %g: %s", f.Delay, f.Jitter, f.Loss, listPaths(ps))
-	return setRules(ctx, e, ps, f.rule())
+	return setRules(ctx, e, f, fmt.Sprintf("delay %s ± %s, loss %g", f.Delay, f.Jitter, f.Loss))
 }
 
 // Verify measures three round trips on every path and takes the shortest, because a
@@ -57,12 +52,7 @@ func (f *Slow) Inject(ctx context.Context, e *lab.Env) error {
 // both directions, and less if the fault is healed. To prove a loss without a delay,
 // see measureDelay.
 func (f *Slow) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
-	ps, err := f.findPaths(e)
-	if err != nil {
-		return lab.Effect{}, err
-	}
-	ps = dropUnseen(e, ps)
-	l, err := lookAtLinks(ctx, e, ps, f.rule())
+	ps, l, err := lookAtLinks(ctx, e, f)
 	if err != nil {
 		return lab.Effect{}, err
 	}

@@ -23,11 +23,8 @@ func (f *Stop) Needs() []lab.Capability { return append(lab.NeedsOf(f.Process), 
 
 // Inject stops all of them at once. All members must run.
 func (f *Stop) Inject(ctx context.Context, e *lab.Env) error {
-	ps, err := etcd.SelectProcesses(e.Cluster, f.Member, f.Process)
+	ps, err := selectRunning(ctx, e, f.Member, f.Process)
 	if err != nil {
-		return err
-	}
-	if _, err := requireRunning(ctx, ps); err != nil {
 		return err
 	}
 	return lab.Each(ps, func(_ int, p *lab.Process) error {

@@ -34,12 +34,7 @@ func (f *Throttle) rule() lab.Rule { return lab.Rule{Rate: int64(f.Rate)} }
 
 // Inject sets a rule on every path.
 func (f *Throttle) Inject(ctx context.Context, e *lab.Env) error {
-	ps, err := f.findPaths(e)
-	if err != nil {
-		return err
-	}
-	e.Note("", "%s per second: %s", f.Rate, listPaths(ps))
-	return setRules(ctx, e, ps, f.rule())
+	return setRules(ctx, e, f, fmt.Sprintf("%s per second", f.Rate))
 }
 
 // sample is the size of a test message. It takes half a second, is larger than a
@@ -55,12 +50,7 @@ func (f *Throttle) bound() time.Duration {
 // Verify sends a known number of bytes over each path to a member that runs, as
 // a request, and measures how long it takes until it is answered.
 func (f *Throttle) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
-	ps, err := f.findPaths(e)
-	if err != nil {
-		return lab.Effect{}, err
-	}
-	ps = dropUnseen(e, ps)
-	l, err := lookAtLinks(ctx, e, ps, f.rule())
+	ps, l, err := lookAtLinks(ctx, e, f)
 	if err != nil {
 		return lab.Effect{}, err
 	}

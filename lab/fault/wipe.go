@@ -46,11 +46,8 @@ const (
 
 // Inject also works on a member that is down, but not on one without data.
 func (f *Wipe) Inject(ctx context.Context, e *lab.Env) error {
-	ms, err := etcd.SelectNodes(e.Cluster, f.Member)
+	ms, err := selectWithData(ctx, e, f.Member)
 	if err != nil {
-		return err
-	}
-	if err := requireData(ctx, ms); err != nil {
 		return err
 	}
 	if f.Revived {
@@ -86,18 +83,22 @@ func (f *Wipe) injectRevived(ctx context.Context, e *lab.Env, ms []*lab.Node) er
 	return nil
 }
 
-// requireData returns an error when a member has no data directory.
-func requireData(ctx context.Context, ms []*lab.Node) error {
+// selectWithData finds the nodes of a selector. Each of them must have a data directory.
+func selectWithData(ctx context.Context, e *lab.Env, t lab.Selector) ([]*lab.Node, error) {
+	ms, err := etcd.SelectNodes(e.Cluster, t)
+	if err != nil {
+		return nil, err
+	}
 	for _, m := range ms {
 		there, err := etcd.Exists(ctx, m, m.Etcd.DataDir)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if !there {
-			return fmt.Errorf("%s has no data: %s does not exist", m.Name, m.Etcd.DataDir)
+			return nil, fmt.Errorf("%s has no data: %s does not exist", m.Name, m.Etcd.DataDir)
 		}
 	}
-	return nil
+	return ms, nil
 }
 
 func (f *Wipe) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {

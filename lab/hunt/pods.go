@@ -198,9 +198,6 @@ func (m *Pods) Follow(ctx context.Context, h *Coordinator) (err error) {
 		case isBroken && !works && status.Running == 0 && time.Since(broken) > hopelessPods:
 			return fmt.Errorf("no worker can start: %s", status.Stuck[0].Why)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(followEvery):
-		}
+		_ = lab.Sleep(ctx, followEvery)
 	}
 }

@@ -149,27 +149,15 @@ func unpack(from io.Reader, dir string) error {
 		return err
 	}
 	defer root.Close()
-	for t := tar.NewReader(from); ; {
-		h, err := t.Next()
-		if errors.Is(err, io.EOF) {
-			return nil
+	return lab.ReadTar(from, func(name string, content io.Reader) error {
+		if err := root.MkdirAll(path.Dir(name), 0o755); err != nil {
+			return err
 		}
+		f, err := root.Create(name)
 		if err != nil {
 			return err
 		}
-		if h.Typeflag != tar.TypeReg {
-			continue
-		}
-		if err := root.MkdirAll(path.Dir(h.Name), 0o755); err != nil {
-			return err
-		}
-		f, err := root.Create(h.Name)
-		if err != nil {
-			return err
-		}
-		_, err = io.Copy(f, t)
-		if err := errors.Join(err, f.Close()); err != nil {
-			return err
-		}
-	}
+		_, err = io.Copy(f, content)
+		return errors.Join(err, f.Close())
+	})
 }

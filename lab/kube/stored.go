@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 // ProtoMagic begins what API servers store in etcd, unless they are told to store JSON.
@@ -57,20 +59,11 @@ func ParseType(data []byte) (version, kind string) {
 // broken message gives those before the damage.
 func findFields(message []byte, number protowire.Number) [][]byte {
 	var out [][]byte
-	for len(message) > 0 {
-		found, kind, n := protowire.ConsumeTag(message)
-		if n < 0 {
-			break
-		}
-		message = message[n:]
-		if n = protowire.ConsumeFieldValue(found, kind, message); n < 0 {
-			break
-		}
-		if found == number && kind == protowire.BytesType {
-			value, _ := protowire.ConsumeBytes(message)
+	etcd.Fields(message, func(field protowire.Number, typ protowire.Type, body []byte) {
+		if field == number && typ == protowire.BytesType {
+			value, _ := protowire.ConsumeBytes(body)
 			out = append(out, value)
 		}
-		message = message[n:]
-	}
+	})
 	return out
 }

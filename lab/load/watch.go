@@ -48,10 +48,7 @@ func (l *load) follow(w *watcher) {
 			now := l.history.Now()
 			l.history.Add(lab.Op{Client: w.id, Kind: lab.OpWatch, Call: now, Return: now, Outcome: lab.OK, Revision: w.next, Member: w.endpoint.name, Error: err.Error()})
 		}
-		select {
-		case <-l.ctx.Done():
-		case <-time.After(l.spec.Backoff):
-		}
+		_ = lab.Sleep(l.ctx, l.spec.Backoff)
 	}
 }
 

@@ -379,21 +379,6 @@ func trusted(dir string) (*x509.CertPool, error) {
 	return pool, nil
 }
 
-// Client returns a TLS configuration for a client of the lab.
-func (p *PKI) Client() (*tls.Config, error) {
-	pair, err := p.IssueClient(User)
-	if err != nil {
-		return nil, err
-	}
-	cert, err := tls.X509KeyPair(pair.Cert, pair.Key)
-	if err != nil {
-		return nil, err
-	}
-	pool := x509.NewCertPool()
-	pool.AddCert(p.ca)
-	return &tls.Config{RootCAs: pool, Certificates: []tls.Certificate{cert}, MinVersion: tls.VersionTLS12}, nil
-}
-
 // Install puts a member's certificates on its host: the CAs that it trusts,
 // and its Pairs. The keys get mode 0600.
 func (p *PKI) Install(ctx context.Context, m *lab.Node) error {

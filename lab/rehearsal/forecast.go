@@ -44,12 +44,8 @@ func SaveForecast(c *lab.Cluster, op string, steps []operation.StepTime) error {
 
 // LoadForecast reads what SaveForecast has kept. It is nil if there is nothing.
 func LoadForecast(c *lab.Cluster, op string) (steps []operation.StepTime, err error) {
-	data, err := os.ReadFile(forecastFile(c, op))
-	if errors.Is(err, fs.ErrNotExist) {
+	if err = lab.ReadJSON(forecastFile(c, op), &steps); errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(data, &steps)
 	}
 	return steps, err
 }

@@ -86,7 +86,7 @@ func (d *database) addHole(r Range, format string, args ...any) {
 func (d *database) read(ctx context.Context, t *tree) {
 	keys := d.readBuckets(t)
 	if !keys.bucket {
-		d.addHole(Range{1, endless}, "its root page %d is damaged", t.root)
+		d.addHole(Range{1, endless}, "its root page %d is damaged", t.Root)
 		return
 	}
 	for _, name := range slices.Sorted(maps.Keys(d.incomplete)) {
@@ -99,7 +99,7 @@ func (d *database) read(ctx context.Context, t *tree) {
 // readBuckets reads all buckets but that of keys, and returns the record of that one.
 func (d *database) readBuckets(t *tree) element {
 	roots := map[string]element{}
-	t.walk(t.root, nil, nil, 0, visitor{
+	t.walk(t.Root, nil, nil, 0, visitor{
 		leaf: func(elements []element) bool {
 			for _, e := range elements {
 				roots[string(e.key)] = e
@@ -175,7 +175,7 @@ func (d *database) readKeys(ctx context.Context, t *tree, root element, finished
 				crosses := func(size uint64) bool {
 					return uint64(r.at)/size != (uint64(r.at)+uint64(r.size)-1)/size && len(c.Value) > 0
 				}
-				r.spansPages, r.endsPage = crosses(t.pageSize), i == len(elements)-1 && crosses(sectorSize)
+				r.spansPages, r.endsPage = crosses(t.PageSize), i == len(elements)-1 && crosses(sectorSize)
 				if d.records = append(d.records, r); looksTorn(e, c.Value, i == len(elements)-1) {
 					d.suspects[r.revision] = true
 				}

@@ -21,28 +21,7 @@ const (
 	deepestTree = 20
 )
 
-// meta is one of the two pages at which a database begins: one for each of the last two transactions.
-type meta struct{ pageSize, pages, root, transaction uint64 }
-
-// readMetas returns the valid ones, the newest first.
-func readMetas(f *file) (out []meta) {
-	head := f.read(0, 2*largestPage)
-	for at := uint64(0); at <= largestPage && len(out) < 2; at = max(sectorSize, 2*at) {
-		page := head[at:]
-		if _, ok := datadir.DatabaseSize(page); !ok {
-			continue
-		}
-		le := binary.LittleEndian
-		m := meta{pageSize: uint64(le.Uint32(page[24:])), root: le.Uint64(page[32:]), pages: le.Uint64(page[56:]), transaction: le.Uint64(page[64:])}
-		if m.pageSize >= sectorSize && m.pageSize <= largestPage && (at == 0 || at == m.pageSize) {
-			out = append(out, m)
-		}
-	}
-	if len(out) == 2 && out[0].transaction < out[1].transaction {
-		out[0], out[1] = out[1], out[0]
-	}
-	return out
-}
+func readMetas(f *file) []datadir.Meta { return datadir.ReadMetas(f.read(0, 2*largestPage)) }
 
 // element is a key with its value, or in a branch with the page below it.
 type element struct {
@@ -96,24 +75,24 @@ func decodeNode(page []byte, at int64) (n node) {
 // tree reads the pages of one transaction.
 type tree struct {
 	file *file
-	meta
+	datadir.Meta
 	used   map[uint64]bool
 	budget int64 // bytes that may still be read, since damaged pages may claim any size
 }
 
-func newTree(f *file, m meta) *tree {
-	return &tree{file: f, meta: m, used: map[uint64]bool{}, budget: 4*f.size + largestPage}
+func newTree(f *file, m datadir.Meta) *tree {
+	return &tree{file: f, Meta: m, used: map[uint64]bool{}, budget: 4*f.size + largestPage}
 }
 
 // read returns the page at a place, with those that continue it, and the number that it claims to have.
 func (t *tree) read(place uint64) (n node, id, span uint64) {
-	if place >= uint64(t.file.size)/t.pageSize+1 {
+	if place >= uint64(t.file.size)/t.PageSize+1 {
 		return n, 0, 1
 	}
-	at := int64(place * t.pageSize)
-	page := t.file.read(at, int64(t.pageSize))
+	at := int64(place * t.PageSize)
+	page := t.file.read(at, int64(t.PageSize))
 	id, span = binary.LittleEndian.Uint64(page), 1+uint64(binary.LittleEndian.Uint32(page[12:]))
-	size, flags := int64(span*t.pageSize), binary.LittleEndian.Uint16(page[8:])
+	size, flags := int64(span*t.PageSize), binary.LittleEndian.Uint16(page[8:])
 	if flags != leafPage && flags != branchPage || size > min(largestNode, t.budget) {
 		return n, 0, 1
 	}
@@ -124,8 +103,8 @@ func (t *tree) read(place uint64) (n node, id, span uint64) {
 	n = decodeNode(page, at)
 	n.whole = n.whole && at+size <= t.file.size
 	for i := uint64(1); i < span; i++ { // an old page where the continuation should be
-		part := page[i*t.pageSize:]
-		n.whole = n.whole && !decodeNode(part[:t.pageSize], 0).whole && binary.LittleEndian.Uint64(part) != place+i
+		part := page[i*t.PageSize:]
+		n.whole = n.whole && !decodeNode(part[:t.PageSize], 0).whole && binary.LittleEndian.Uint64(part) != place+i
 	}
 	return n, id, span
 }
@@ -141,12 +120,12 @@ type visitor struct {
 func (t *tree) walkBucket(e element, v visitor) {
 	switch {
 	case !e.bucket || len(e.value) < bucketHead:
-		v.lost(t.root, nil, nil)
+		v.lost(t.Root, nil, nil)
 	case binary.LittleEndian.Uint64(e.value) != 0:
 		t.walk(binary.LittleEndian.Uint64(e.value), nil, nil, 0, v)
 	default:
 		if n := decodeNode(e.value[bucketHead:], e.at+bucketHead); !n.whole || !n.leaf || !v.leaf(n.elements) {
-			v.lost(t.root, nil, nil)
+			v.lost(t.Root, nil, nil)
 		}
 	}
 }
@@ -154,7 +133,7 @@ func (t *tree) walkBucket(e element, v visitor) {
 // walk reads a page and all below it. A branch has the first key of each child, which gives away old pages.
 func (t *tree) walk(id uint64, from, before []byte, depth int, v visitor) {
 	var n node
-	if depth < deepestTree && id > 1 && id < t.pages && !t.used[id] {
+	if depth < deepestTree && id > 1 && id < t.Pages && !t.used[id] {
 		var claimed, span uint64
 		n, claimed, span = t.read(id)
 		if last := len(n.elements) - 1; last < 0 {
@@ -162,7 +141,7 @@ func (t *tree) walk(id uint64, from, before []byte, depth int, v visitor) {
 		} else if from != nil && !bytes.Equal(n.elements[0].key, from) || before != nil && bytes.Compare(n.elements[last].key, before) >= 0 {
 			n.whole = false
 		}
-		if n.whole = n.whole && claimed == id && id+span <= t.pages; n.whole {
+		if n.whole = n.whole && claimed == id && id+span <= t.Pages; n.whole {
 			t.used[id] = true
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // Save writes a snapshot of the state at a revision, or with until 0 of the latest state, into a new file.
@@ -224,7 +225,7 @@ func (f *Files) saveSnapshot(ctx context.Context, state *database, target string
 	if err = cmp.Or(err, out.Sync()); err != nil {
 		return "", 0, err
 	}
-	return fmt.Sprintf("%x", hash.Sum(nil)), size + sha256.Size, os.Rename(out.Name(), target)
+	return fmt.Sprintf("%x", hash.Sum(nil)), size + sha256.Size, hostfs.Rename(out.Name(), target)
 }
 
 func checkSnapshot(file string, expected int64) error {

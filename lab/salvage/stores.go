@@ -29,7 +29,7 @@ func (f *Files) readDatabases(ctx context.Context) error {
 
 // readStore reads the last transaction of a file. If that is damaged, it also reads the previous one and the unused pages.
 func (f *Files) readStore(ctx context.Context, in *file) (out []*database) {
-	metas, layout := readMetas(in), meta{pageSize: 4096}
+	metas, layout := readMetas(in), datadir.Meta{PageSize: 4096}
 	if len(metas) > 0 {
 		layout = metas[0]
 	}
@@ -46,9 +46,9 @@ func (f *Files) readStore(ctx context.Context, in *file) (out []*database) {
 		}
 		valid, metas = invalid == nil, metas[:1]
 	}
-	layout.pages = uint64(in.size)/layout.pageSize + 1
+	layout.Pages = uint64(in.size)/layout.PageSize + 1
 	var newest uint64
-	layout.root, newest = f.findNewestRoot(ctx, in, layout)
+	layout.Root, newest = f.findNewestRoot(ctx, in, layout)
 	for i, m := range metas {
 		d := newDatabase(in, []Source{FromDatabase, FromPreviousTransaction}[i])
 		d.read(ctx, newTree(in, m))
@@ -86,15 +86,15 @@ func (f *Files) readStore(ctx context.Context, in *file) (out []*database) {
 }
 
 // findNewestRoot finds the page with the list of buckets that has the highest index, in use or not.
-func (f *Files) findNewestRoot(ctx context.Context, in *file, m meta) (page, index uint64) {
+func (f *Files) findNewestRoot(ctx context.Context, in *file, m datadir.Meta) (page, index uint64) {
 	const most = 100 // bbolt reuses them at once
 	roots, t := 0, newTree(in, m)
-	for place := uint64(0); place < m.pages && roots < most && ctx.Err() == nil; place++ {
-		if !isListOfBuckets(in.read(int64(place*m.pageSize), pageHead+elementSize)) {
+	for place := uint64(0); place < m.Pages && roots < most && ctx.Err() == nil; place++ {
+		if !isListOfBuckets(in.read(int64(place*m.PageSize), pageHead+elementSize)) {
 			continue
 		}
 		d := newDatabase(in, FromScan)
-		t.root, roots = place, roots+1
+		t.Root, roots = place, roots+1
 		clear(t.used)
 		// A restore counts entries anew, and leaves pages with the old numbers.
 		if d.readBuckets(t).bucket && d.index >= index && (f.log.restoredAt == 0 || d.index <= f.log.last()) {
@@ -105,10 +105,10 @@ func (f *Files) findNewestRoot(ctx context.Context, in *file, m meta) (page, ind
 }
 
 // scanRecords finds all records in a file, in pages that are in use or not, whole or not.
-func scanRecords(ctx context.Context, in *file, m meta) []record {
+func scanRecords(ctx context.Context, in *file, m datadir.Meta) []record {
 	var whole, torn []record
 	t := newTree(in, m)
-	for place := uint64(0); place < m.pages && ctx.Err() == nil; place++ {
+	for place := uint64(0); place < m.Pages && ctx.Err() == nil; place++ {
 		n, _, _ := t.read(place)
 		for _, e := range n.elements {
 			if r, _, ok := decodeRecord(in, e); ok && n.whole {

@@ -182,10 +182,7 @@ func (p *Plan) verify(ctx context.Context, e *lab.Env, cli *clientv3.Client) err
 			return err
 		}
 	}
-	select { // no condition says that nothing will happen
-	case <-time.After(collectorTime):
-	case <-ctx.Done():
-	}
+	_ = lab.Sleep(ctx, collectorTime) // no condition says that nothing will happen
 	var asks []clientv3.Op
 	for _, k := range p.Keys {
 		asks = append(asks, clientv3.OpGet(k.Key.Key, clientv3.WithCountOnly()))

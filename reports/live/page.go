@@ -104,10 +104,8 @@ func (p *Page) draw() {
 		if p.feed.Readers() > 0 {
 			p.drawOnce()
 		}
-		select {
-		case <-p.ctx.Done():
+		if lab.Sleep(p.ctx, max(drawPause, 9*time.Since(began))) != nil { // a tenth of a core is enough
 			return
-		case <-time.After(max(drawPause, 9*time.Since(began))): // a tenth of a core is enough
 		}
 	}
 }

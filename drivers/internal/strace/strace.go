@@ -55,7 +55,6 @@ func New(f process.Forker, targets map[string]Target) *Traces {
 // trace is one injection.
 type trace struct {
 	owner  string
-	host   string
 	in     lab.Injection
 	data   string       // data directory
 	life   process.Life // of the traced process
@@ -96,7 +95,7 @@ func (t *Traces) Inject(ctx context.Context, owner, host string, in lab.Injectio
 	}
 	old := t.all[host]
 	running, stop := context.WithCancel(context.Background())
-	tr := &trace{owner: owner, host: host, in: in, data: target.Data, life: process.Life{PID: state.PID, Started: state.Started},
+	tr := &trace{owner: owner, in: in, data: target.Data, life: process.Life{PID: state.PID, Started: state.Started},
 		env: target.Env, forker: t.forker,
 		passed: make(chan struct{}), stop: stop, done: make(chan struct{})}
 	t.all[host] = tr

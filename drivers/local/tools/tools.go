@@ -14,6 +14,9 @@
 package tools
 
 import (
+	"context"
+	"fmt"
+	"os"
 	"path/filepath"
 	"time"
 
@@ -52,7 +55,7 @@ func Main(args []string) (handled bool, code int) {
 		etcdmain.Main(args)
 		return true, 0
 	case lab.ProgramGateway:
-		return true, gateway.Main(args[1:])
+		return true, runWithConfig(args[1:], func(file string) error { return gateway.Run(context.Background(), file) })
 	case "etcdctl":
 		ctlv3.MustStart()
 		return true, 0
@@ -76,13 +79,26 @@ func Main(args []string) (handled bool, code int) {
 	case host.Word:
 		return true, host.Serve(args[2:])
 	case linux.AgentWord:
-		return true, linux.Agent(args[2:])
+		return true, runWithConfig(args[2:], linux.RunAgent)
 	case linux.SignWord:
 		return true, linux.Sign(args[2:])
 	case kind.CreateWord:
 		return true, kind.Create(args[2:])
 	}
 	return false, 0
+}
+
+// runWithConfig runs a program whose only argument is its configuration file, and returns the exit code.
+func runWithConfig(args []string, run func(file string) error) int {
+	if len(args) != 1 {
+		fmt.Fprintln(os.Stderr, "expected a configuration file")
+		return 2
+	}
+	if err := run(args[0]); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	return 0
 }
 
 // newEtcdutl puts the root of etcdutl together again: its own lives in a

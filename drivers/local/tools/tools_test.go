@@ -3,11 +3,13 @@ package tools_test
 import (
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
 
+	"github.com/etcdrill/etcdrill/drivers/linux"
 	"github.com/etcdrill/etcdrill/drivers/local/tools"
 	"github.com/etcdrill/etcdrill/lab/etcd/release"
 )
@@ -55,6 +57,14 @@ func TestNames(t *testing.T) {
 			if !strings.Contains(out, want) {
 				t.Errorf("%s %v: %q is not in\n%s", c.name, c.args, want, out)
 			}
+		}
+	}
+}
+
+func TestAgentNeedsItsConfiguration(t *testing.T) {
+	for want, args := range map[int][]string{2: nil, 1: {filepath.Join(t.TempDir(), "missing")}} {
+		if handled, code := tools.Main(append([]string{"etcdrill", linux.AgentWord}, args...)); !handled || code != want {
+			t.Errorf("%q: handled %t with exit code %d, want %d", args, handled, code, want)
 		}
 	}
 }

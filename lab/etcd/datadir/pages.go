@@ -79,26 +79,34 @@ func openPages(read func(offset, length int64) ([]byte, error)) (*storedDatabase
 	if err != nil {
 		return nil, err
 	}
-	d := &storedDatabase{read: read, pages: map[uint64][]byte{}}
-	for size := int64(512); size <= largestPage; size *= 2 {
-		for _, at := range []int64{0, size} {
-			if at > int64(len(head)) {
-				continue
-			}
-			meta := head[at:]
-			total, ok := DatabaseSize(meta)
-			if !ok || int64(binary.LittleEndian.Uint32(meta[metaAt+8:])) != size {
-				continue
-			}
-			if tx := binary.LittleEndian.Uint64(meta[metaPages+8:]); d.pageSize == 0 || tx > d.last {
-				d.last, d.pageSize, d.size, d.root = tx, size, total, binary.LittleEndian.Uint64(meta[metaAt+16:])
-			}
-		}
-	}
-	if d.pageSize == 0 {
+	metas := ReadMetas(head)
+	if len(metas) == 0 {
 		return nil, errNoDatabase
 	}
-	return d, nil
+	m := metas[0]
+	return &storedDatabase{read: read, pages: map[uint64][]byte{}, pageSize: int64(m.PageSize), size: int64(m.PageSize * m.Pages), last: m.Transaction, root: m.Root}, nil
+}
+
+// Meta is one of the two pages at which a database begins: one for each of the last two transactions.
+type Meta struct{ PageSize, Pages, Root, Transaction uint64 }
+
+// ReadMetas returns the valid ones in the first 128 KiB of a database, the newest first.
+func ReadMetas(head []byte) (out []Meta) {
+	const smallestPage = 512
+	for at := uint64(0); at <= min(largestPage, uint64(len(head))) && len(out) < 2; at = max(smallestPage, 2*at) {
+		page, le := head[at:], binary.LittleEndian
+		if _, ok := DatabaseSize(page); !ok {
+			continue
+		}
+		m := Meta{uint64(le.Uint32(page[metaAt+8:])), le.Uint64(page[metaPages:]), le.Uint64(page[metaAt+16:]), le.Uint64(page[metaPages+8:])}
+		if m.PageSize >= smallestPage && m.PageSize <= largestPage && (at == 0 || at == m.PageSize) {
+			out = append(out, m)
+		}
+	}
+	if len(out) == 2 && out[0].Transaction < out[1].Transaction {
+		out[0], out[1] = out[1], out[0]
+	}
+	return out
 }
 
 var errNoDatabase = errors.New("it doesn't start with a database header")

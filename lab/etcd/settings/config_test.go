@@ -260,7 +260,11 @@ func TestPKI(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	foreign, err := stranger.Client()
+	theirs := t.TempDir()
+	if err := stranger.Save(theirs); err != nil {
+		t.Fatal(err)
+	}
+	foreign, err := pki.ClientTLS(theirs)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -57,10 +57,8 @@ func (f *Rewind) Inject(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	select {
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-time.After(e.Spec.Long(delivery)):
+	if err := lab.Sleep(ctx, e.Spec.Long(delivery)); err != nil {
+		return err
 	}
 	var all lab.Selector
 	for _, m := range listMembers(e) {

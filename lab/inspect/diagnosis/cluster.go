@@ -367,5 +367,5 @@ func (c *cluster) explainCut(members []member, alone, up []string) Finding {
 	if len(closed) == 0 {
 		closed = []string{"# check the network between them, and the log of " + alone[0]}
 	}
-	return Finding{Now, "", fmt.Sprintf("%s can't reach the leader of %s, which %s can", join(alone), c.label, join(up)), closed, memberDown}
+	return Finding{Now, "", fmt.Sprintf("%s can't reach the leader of %s, which %s can", lab.JoinAll(alone), c.label, lab.JoinAll(up)), closed, memberDown}
 }

@@ -124,13 +124,5 @@ func quoteLog(last string) string {
 	return ". Its log ends with: " + last
 }
 
-// join lists things in a sentence.
-func join(words []string) string {
-	if n := len(words); n > 1 {
-		return strings.Join(words[:n-1], ", ") + " and " + words[n-1]
-	}
-	return strings.Join(words, "")
-}
-
 // Headline is the finding with its host, and without its fix.
 func (f Finding) Headline() string { return strings.TrimPrefix(f.Host+": "+f.What, ": ") }

@@ -65,7 +65,7 @@ func explainCertificates(h *found.Host, now time.Time) []Finding {
 		out = append(out, f)
 	}
 	for i, files := range more {
-		out[i].What += ". The same goes for " + join(files)
+		out[i].What += ". The same goes for " + lab.JoinAll(files)
 	}
 	return out
 }
@@ -112,11 +112,11 @@ func explainEndpoints(h *found.Host, all []found.Host) []Finding {
 	}
 	if len(wrong) == 0 {
 		if len(unasked) > 0 && h.API.PID == 0 {
-			return []Finding{{Unknown, h.Name, "its API server uses etcd at " + join(unasked) + ", which could not be queried", nil, wrongEndpoints}}
+			return []Finding{{Unknown, h.Name, "its API server uses etcd at " + lab.JoinAll(unasked) + ", which could not be queried", nil, wrongEndpoints}}
 		}
 		return nil
 	}
-	return []Finding{{Now, h.Name, fmt.Sprintf("its API server looks for etcd at %s, where nothing answers", join(wrong)), adviseEndpoints(h, all), wrongEndpoints}}
+	return []Finding{{Now, h.Name, fmt.Sprintf("its API server looks for etcd at %s, where nothing answers", lab.JoinAll(wrong)), adviseEndpoints(h, all), wrongEndpoints}}
 }
 
 // adviseEndpoints names the etcd that the API server should use, if there is one.

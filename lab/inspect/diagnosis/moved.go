@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 )
 
@@ -31,7 +32,7 @@ func (c *cluster) explainMoved(moved []member, n int) Finding {
 		where = append(where, fmt.Sprintf("%s at %s", m.name, m.findOld()))
 		fix = append(fix, fmt.Sprintf("# on %s: ip address add %s dev INTERFACE", m.name, m.findOld()))
 	}
-	what := fmt.Sprintf("%s has no quorum, because hosts have new addresses. Its %d members are looking for %s", c.label, n, join(where))
+	what := fmt.Sprintf("%s has no quorum, because hosts have new addresses. Its %d members are looking for %s", c.label, n, lab.JoinAll(where))
 	fix = append([]string{"# by hand: give the hosts their old addresses back, alongside the new ones:"}, fix...)
 	fix = append(fix, "# then tell the members the new ones, one at a time: "+moved[0].on.Etcdctl()+" member update ID --peer-urls=URL",
 		"# then change the addresses in the settings and certificates of all members, and remove the old ones")
@@ -49,7 +50,7 @@ func addPossibleMove(f Finding, perhaps []member) Finding {
 	for _, m := range perhaps {
 		where = append(where, m.name+" at "+m.findOld())
 	}
-	f.What = fmt.Sprintf("members are listed at addresses that their hosts don't have: %s. That may be why %s", join(where), f.What)
+	f.What = fmt.Sprintf("members are listed at addresses that their hosts don't have: %s. That may be why %s", lab.JoinAll(where), f.What)
 	f.Fix = slices.Concat([]string{"# if a router forwards these addresses to the hosts, they are correct"}, f.Fix,
 		[]string{"# the cluster needs the new addresses only if the hosts have moved"}, perhaps[0].on.adviseReaddress())
 	return f

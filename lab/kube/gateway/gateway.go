@@ -27,6 +27,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
 )
 
 // Config is the configuration file of a gateway, as JSON. The gateway reads it again when
@@ -56,20 +58,6 @@ const (
 	lookEvery = 20 * time.Millisecond
 	tryEvery  = time.Millisecond
 )
-
-// Main is the program. Its only argument is the configuration file. It returns the exit
-// code.
-func Main(args []string) int {
-	if len(args) != 1 {
-		fmt.Fprintln(os.Stderr, "expected the configuration file of a gateway")
-		return 2
-	}
-	if err := Run(context.Background(), args[0]); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return 1
-	}
-	return 0
-}
 
 // Run runs a gateway until ctx ends, or until it has neither addresses nor connections.
 func Run(ctx context.Context, file string) error {
@@ -170,9 +158,7 @@ func (g *gateway) listen(ctx context.Context, address string) {
 		if l, err = net.Listen("tcp", address); err == nil {
 			break
 		}
-		select {
-		case <-time.After(tryEvery):
-		case <-ctx.Done():
+		if lab.Sleep(ctx, tryEvery) != nil {
 			return
 		}
 	}

@@ -192,7 +192,4 @@ func TestBadConfig(t *testing.T) {
 			t.Errorf("%s: %v, want %q", text, err, want)
 		}
 	}
-	if code := Main(nil); code != 2 {
-		t.Errorf("without an argument it ends with %d", code)
-	}
 }

@@ -141,10 +141,8 @@ func (r *Recovery) assessSettled(ctx context.Context, patience time.Duration, do
 		if err := r.Target.Leave(ctx); err != nil {
 			return nil, err
 		}
-		select {
-		case <-ctx.Done():
-			return nil, ctx.Err()
-		case <-time.After(time.Second):
+		if err := lab.Sleep(ctx, time.Second); err != nil {
+			return nil, err
 		}
 	}
 }

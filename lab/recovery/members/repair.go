@@ -267,10 +267,8 @@ func (r *Repair) Steps(e *lab.Env) ([]operation.Step, error) {
 				if err := withLeader(verifyNotCorrupt)(ctx, e); err != nil || time.Now().After(end) {
 					return err
 				}
-				select {
-				case <-ctx.Done():
-					return ctx.Err()
-				case <-time.After(100 * time.Millisecond):
+				if err := lab.Sleep(ctx, 100*time.Millisecond); err != nil {
+					return err
 				}
 			}
 		},

@@ -25,17 +25,9 @@ type MemberOrder struct {
 	Order []string // nodes, the leader last
 }
 
-func (r *RollingRestart) Decide(ctx context.Context, e *lab.Env) error {
-	was, err := state.InspectCluster(ctx, e)
-	if err != nil {
-		return err
-	}
-	order, err := runningMembers(ctx, e, was, r.Member)
-	if err != nil {
-		return err
-	}
-	r.Decided = MemberOrder{Was: was, Order: order}
-	return nil
+func (r *RollingRestart) Decide(ctx context.Context, e *lab.Env) (err error) {
+	r.Decided, err = decideOrder(ctx, e, r.Member)
+	return err
 }
 
 // runningMembers finds the members of a selector that answer, the leader last.
@@ -155,4 +147,12 @@ func waitForRevision(ctx context.Context, e *lab.Env, m *lab.Node) error {
 		return &lab.Failure{What: "revision of " + m.Name, Want: fmt.Sprintf("at least %d, as the leader had", want), Got: fmt.Sprint(got)}
 	}
 	return err
+}
+
+// decideOrder reads the cluster, and finds the members to work on.
+func decideOrder(ctx context.Context, e *lab.Env, selector lab.Selector) (d MemberOrder, err error) {
+	if d.Was, err = state.InspectCluster(ctx, e); err == nil {
+		d.Order, err = runningMembers(ctx, e, d.Was, selector)
+	}
+	return d, err
 }

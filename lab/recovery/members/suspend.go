@@ -20,17 +20,9 @@ type Suspend struct {
 	Decided MemberOrder `yaml:"-"`
 }
 
-func (s *Suspend) Decide(ctx context.Context, e *lab.Env) error {
-	was, err := state.InspectCluster(ctx, e)
-	if err != nil {
-		return err
-	}
-	order, err := runningMembers(ctx, e, was, s.Member)
-	if err != nil {
-		return err
-	}
-	s.Decided = MemberOrder{Was: was, Order: order}
-	return nil
+func (s *Suspend) Decide(ctx context.Context, e *lab.Env) (err error) {
+	s.Decided, err = decideOrder(ctx, e, s.Member)
+	return err
 }
 
 func (s *Suspend) Steps(e *lab.Env) ([]operation.Step, error) {

@@ -27,7 +27,6 @@ import (
 // freeze has what the steps of a switch by snapshot share.
 type freeze struct {
 	was     state.Cluster
-	still   time.Duration
 	sources []*lab.Node
 	source  *lab.Node        // the one that the snapshot is saved from
 	restore *restore.Restore // its Content is read after the snapshot is saved
@@ -144,7 +143,7 @@ func (s *Switch) freezeSteps(e *lab.Env) ([]operation.Step, error) {
 	if r == nil {
 		return nil, nil
 	}
-	f := &freeze{was: d.Was, still: s.Still, restore: r}
+	f := &freeze{was: d.Was, restore: r}
 	var err error
 	if f.sources, err = control.FindNodes(e.Cluster, d.Was.Members.Names()); err != nil {
 		return nil, err

@@ -49,11 +49,8 @@ type SwitchPlan struct {
 	Restore     restore.Plan     `json:",omitzero"`  // method snapshot: without Content, which is read later
 }
 
-// The methods of a Switch.
-const (
-	byStretch  = "stretch"
-	bySnapshot = "snapshot"
-)
+// bySnapshot is the method of a Switch that doesn't stretch the cluster.
+const bySnapshot = "snapshot"
 
 func (s *Switch) Valid() error {
 	for i, name := range s.To {

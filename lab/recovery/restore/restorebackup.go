@@ -63,15 +63,8 @@ func (r *BackupRestore) Valid() error {
 }
 
 func (r *BackupRestore) findBackup(ctx context.Context, e *lab.Env, name string) (backup.Entry, error) {
-	store, err := backup.OpenStore(e, r.Store)
-	if err != nil {
-		return backup.Entry{}, err
-	}
-	found, err := store.Find(ctx, backup.OfHosts, name)
-	if err == nil {
-		err = found.Problem
-	}
-	return found, err
+	_, found, err := backup.FindOfHosts(ctx, e, r.Store, name)
+	return found, cmp.Or(err, found.Problem)
 }
 
 func (r *BackupRestore) Decide(ctx context.Context, e *lab.Env) error {

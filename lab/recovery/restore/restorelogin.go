@@ -13,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // A snapshot brings its own users and passwords. If those of the cluster are others, `user` and
@@ -105,5 +106,5 @@ func (r *Restore) changeLoginBack(e *lab.Env) error {
 	case old.Size() == 0:
 		return errors.Join(os.RemoveAll(etcd.LoginFile(e.Cluster)), os.Remove(r.oldLogin(e)))
 	}
-	return os.Rename(r.oldLogin(e), etcd.LoginFile(e.Cluster))
+	return hostfs.Rename(r.oldLogin(e), etcd.LoginFile(e.Cluster))
 }

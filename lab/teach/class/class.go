@@ -12,10 +12,8 @@ package class
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"math/big"
 	"net/http"
-	"os"
 	"path/filepath"
 	"sync"
 	"time"
@@ -224,11 +222,8 @@ type Stage struct {
 // ShowReport makes the page of the lesson its report, and shows the answers that were not revealed before.
 func (s *Stage) ShowReport(dir string) {
 	s.page.ShowReport(dir)
-	text, err := os.ReadFile(filepath.Join(dir, reports.FileJSON))
 	var r lab.Report
-	if err == nil {
-		err = json.Unmarshal(text, &r)
-	}
+	err := lab.ReadJSON(filepath.Join(dir, reports.FileJSON), &r)
 	s.class.mu.Lock()
 	defer s.class.mu.Unlock()
 	for i, v := range s.votes {

@@ -202,8 +202,8 @@ func (s *chooser) havocEntries(name string, now situation) menu.Group {
 	noLeader := unless(leader != "", "the cluster has no leader.")
 	g := menu.Group{Title: "Havoc", Entries: []menu.Entry{
 		{Title: "Kill the leader", About: "Until it is healed.", Command: crash, Confirm: "Kill " + leader + ", the leader of " + name + "?", Blocked: noLeader},
-		{Title: "Lose the quorum", About: "Kills " + joinNames(victims) + ". That is no more than is needed now.", Command: []string{"break", "crash", strings.Join(victims, ","), "--as=" + freeName("no-quorum", now.faults), on},
-			Confirm: "Kill " + joinNames(victims) + ", and take the quorum of " + name + "?", Blocked: cmp.Or(unless(now.forecast().Quorate(), "the quorum is lost already."), noLeader)},
+		{Title: "Lose the quorum", About: "Kills " + lab.JoinAll(victims) + ". That is no more than is needed now.", Command: []string{"break", "crash", strings.Join(victims, ","), "--as=" + freeName("no-quorum", now.faults), on},
+			Confirm: "Kill " + lab.JoinAll(victims) + ", and take the quorum of " + name + "?", Blocked: cmp.Or(unless(now.forecast().Quorate(), "the quorum is lost already."), noLeader)},
 		{Title: "Cut the network of a member", About: "Until it is healed.", Command: cut, Questions: []menu.Question{{Name: "member", Title: "Which member?", Choices: same(now.working()), None: "no member answers."}}, Confirm: "Cut it off?"},
 	}}
 	if now.cluster != nil && len(kube.Servers(now.cluster)) > 0 {

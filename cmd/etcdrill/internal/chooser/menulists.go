@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/drills"
@@ -112,12 +111,3 @@ func freeName(name string, taken []string) string {
 
 // count is a number as the suggested answer to a question.
 func count(n int) string { return fmt.Sprint(max(1, n)) }
-
-// joinNames puts names into a sentence.
-func joinNames(names []string) string {
-	if len(names) < 2 {
-		return strings.Join(names, "")
-	}
-	last := len(names) - 1
-	return strings.Join(names[:last], ", ") + " and " + names[last]
-}

@@ -178,7 +178,7 @@ func ExplainLab(ctx context.Context, drv lab.Driver, id string, err error) error
 	case i < 0 || !gone && !errors.As(err, &syntax) && !errors.Is(err, io.ErrUnexpectedEOF):
 		return out
 	case gone:
-		out.Text = fmt.Sprintf("lab %s was removed in part, its record is missing. What is left: %s", id, shorten(left[i].What, 3))
+		out.Text = fmt.Sprintf("lab %s was removed in part, its record is missing. What is left: %s", id, lab.JoinFirst(left[i].What, 3))
 	}
 	switch {
 	case drv.Name() == ssh.Name:
@@ -188,14 +188,6 @@ func ExplainLab(ctx context.Context, drv lab.Driver, id string, err error) error
 		out.Hint = fmt.Sprintf("`etcdrill down %s` removes the lab with its data", id)
 	}
 	return out
-}
-
-// shorten lists the first things of many.
-func shorten(all []string, most int) string {
-	if len(all) <= most {
-		return strings.Join(all, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(all[:most], ", "), len(all)-most)
 }
 
 // AlsoByFlag lets a command that takes the name of a lab take it by --lab too, as others do.
