@@ -214,6 +214,9 @@ steps:
 
 // A run that is killed at any moment leaves nothing that gc does not remove.
 func TestKilledRunsLeaveNothing(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it starts a lab: make test-labs")
+	}
 	t.Parallel()
 	b := here(t)
 	drill := `apiVersion: etcdrill/v1

@@ -12,6 +12,9 @@ import (
 // A save that is killed, with any part of the file there, leaves no snapshot
 // under any name, and what it leaves the next one deletes.
 func TestSnapshotSaveKilled(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it starts a lab: make test-labs")
+	}
 	t.Parallel()
 	b := here(t)
 	run := func(args ...string) string {

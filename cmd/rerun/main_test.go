@@ -14,6 +14,9 @@ for arg; do shift; case $arg in -*) arg=-test.${arg#-} ;; esac; set -- "$@" "$ar
 exec go tool test2json -p "$pkg" "$tests" -test.v=test2json "$@" >"$GOTESTSUM_JSONFILE"`
 
 func TestRun(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it compiles tests and a tool of Go: make test-labs")
+	}
 	const pkg = module + "cmd/rerun/testdata/flaky"
 	tests := filepath.Join(t.TempDir(), "flaky")
 	if out, err := exec.Command("go", "test", "-vet=off", "-c", "-o", tests, pkg).CombinedOutput(); err != nil {

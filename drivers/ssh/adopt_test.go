@@ -54,6 +54,9 @@ func (s *site) systemctl(i int, state string, pid int, cmd *exec.Cmd) {
 
 func newTheirs(t *testing.T, members int, pki *pki.PKI) *theirs {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("it starts etcd: make test-labs")
+	}
 	s := newSite(t, make([]string, members)...)
 	c := &theirs{s: s}
 	exe, err := os.Executable()

@@ -213,6 +213,9 @@ func TestPickAndJudge(t *testing.T) {
 
 // A cluster that was full has an alarm in its snapshots. They restore, on one member and on several.
 func TestRestoreOfOwnStore(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it starts a lab: make test-labs")
+	}
 	t.Parallel()
 	l := labtest.Up(t, 1, 0, func(s *lab.Spec) { s.Quota = 1 << 20 })
 	l.Put(t, "color", "blue")

@@ -31,6 +31,9 @@ const (
 // ends with it. All hosts are addresses of its loopback, and what is tried is
 // the kernel of m1.
 func TestKernel(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it needs a network namespace: make test-labs")
+	}
 	if os.Getenv(inside) == "" {
 		unshare := []string{"unshare", "-n"}
 		if os.Geteuid() != 0 {
