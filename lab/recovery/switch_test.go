@@ -118,6 +118,23 @@ func TestDiscard(t *testing.T) {
 	b.has("key", "value")
 }
 
+// The name of the test makes the path long, as that of a user's home and of a drill may do.
+func TestSwitchBySnapshotOnHostsWhoseDirectoriesAreTooDeepForASocket(t *testing.T) {
+	t.Parallel()
+	b := up(t, 1, 1)
+	if dir := b.Nodes[0].Host.Dir(); len(dir+"/door") <= 103 {
+		t.Fatalf("%s is too short for this test", dir)
+	}
+	b.put("kept", "1")
+	if err := operation.Run(t.Context(), b.Env, "switch", &move.Switch{To: []string{"m2"}, Method: "snapshot"}, operation.Options{}); err != nil {
+		t.Fatal(err)
+	}
+	b.has("kept", "1")
+	if left := b.left("door*"); left != "" {
+		t.Errorf("left: %s", left)
+	}
+}
+
 func TestSwitchBySnapshot(t *testing.T) {
 	t.Parallel()
 	b := up(t, 2, 2)

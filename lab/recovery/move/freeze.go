@@ -62,8 +62,8 @@ func (s *Switch) decideFreeze(ctx context.Context, e *lab.Env, plan *SwitchPlan)
 		}
 	}
 	for _, m := range sources {
-		if d := frozenSocket(m); len(d) > maxSocketPath {
-			return lab.Failf("the socket path on %s is longer than %d bytes: %s", m.Name, maxSocketPath, d)
+		if e.Spec.IsAdopted() && !path.IsAbs(frozenSocket(m)) {
+			return lab.Failf("the path of a socket in %s on %s would be longer than %d bytes. Use method stretch", m.Host.Dir(), m.Name, maxSocketPath)
 		}
 	}
 	plan.Source = plan.Was.Leader

@@ -15,8 +15,14 @@ import (
 )
 
 // frozenSocket is the only address where a frozen member listens for clients. Only its
-// own user may enter the directory.
-func frozenSocket(m *lab.Node) string { return path.Join(m.Host.Dir(), "door") }
+// own user may enter the directory. If the path is too long, it is relative: the members that
+// etcdrill has set up run in that directory, as commands do.
+func frozenSocket(m *lab.Node) string {
+	if whole := path.Join(m.Host.Dir(), "door"); len(whole) <= maxSocketPath {
+		return whole
+	}
+	return "door:0" // etcd wants a port with a relative path
+}
 
 // maxSocketPath is the length that every Unix allows for the path of a socket.
 const maxSocketPath = 103
