@@ -38,7 +38,7 @@ steps:
   - check: backup
     backup: disaster
     served: "false"
-    lacks: ["data of m2: there is none", did not have them]
+    lacks: ["data of m2: there is none", does not have them]
   - break: wipe
     member: m1, m3
     permanent: true

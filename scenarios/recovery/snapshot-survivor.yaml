@@ -5,8 +5,8 @@ name: snapshot-survivor
 title: "Quorum lost: save a snapshot of the last member"
 why: >
   Two of three members are down, and it is not certain that the last one has all acknowledged writes. So etcdrill asks
-  you to confirm with `survivor` that this member stayed up. Save the snapshot before any restart, because the member
-  won't respond afterwards.
+  you to confirm with `survivor` that this member stayed up. After a restart the member no longer responds, but its
+  files still give a snapshot.
 tags: [recovery]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
@@ -37,11 +37,11 @@ steps:
     why: a temporary member boots from the snapshot, without a quorum
   - do: restart
     member: m3
-    why: the mistake
+    why: without a quorum it won't respond again
   - do: snapshot-save
     member: m3
     survivor: true
-    refused: "it does not answer"
+    label: silent
   - heal: second
   - heal: first
   - check: snapshot
@@ -49,3 +49,7 @@ steps:
     live: true
     within: 15s
     why: the snapshot has all the data
+  - check: snapshot
+    snapshot: silent
+    live: true
+    within: 15s
