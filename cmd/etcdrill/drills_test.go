@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -21,6 +22,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/teach"
+	"github.com/etcdrill/etcdrill/reports"
 	"github.com/etcdrill/etcdrill/scenarios"
 )
 
@@ -100,14 +102,8 @@ func TestShippedDrills(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	out := os.Getenv("ETCDRILL_RECORDS")
-	if out == "" {
-		out = t.TempDir()
-	}
-	drv, err := drivers.New("local", drivers.Options{Binary: exe, Root: filepath.Join(t.TempDir(), "home")})
-	if err != nil {
-		t.Fatal(err)
-	}
+	records := os.Getenv("ETCDRILL_RECORDS") // for `make matrix`
+	out, labs := cmp.Or(records, t.TempDir()), t.TempDir()
 	var drills []*lab.Drill
 	var lessons []string // those that run here; all are tried, because people meet them first
 	used := map[string][]string{}
@@ -147,6 +143,14 @@ func TestShippedDrills(t *testing.T) {
 		}
 		t.Run(d.Name, func(t *testing.T) {
 			t.Parallel()
+			root := labs
+			if d.Name == "leader-of-two-removed-bad" { // its damage lasts as long as an fsync, and TMPDIR may be in memory
+				root = makeDirOnDisk(t)
+			}
+			drv, err := drivers.New("local", drivers.Options{Binary: exe, Root: filepath.Join(root, "home")})
+			if err != nil {
+				t.Fatal(err)
+			}
 			if needsHosts(d) {
 				t.Skip(strings.Join(drv.Capabilities(t.Context()).Lacks(d.AllNeeds()), "; "))
 			}
@@ -156,6 +160,9 @@ func TestShippedDrills(t *testing.T) {
 			}
 			r, ok := settle(t, judge, func(seed uint64) *lab.Report {
 				r, err := engine.Run(t.Context(), d, drv, engine.Options{Out: out, ID: engine.NewID(d.Name, time.Now(), rand.Uint64()), Seed: seed})
+				if err == nil && records != "" {
+					err = reports.Write(filepath.Join(records, r.ID), r)
+				}
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -166,6 +173,16 @@ func TestShippedDrills(t *testing.T) {
 			}
 		})
 	}
+}
+
+func makeDirOnDisk(t *testing.T) string {
+	t.Helper()
+	dir, err := os.MkdirTemp("/var/tmp", "etcdrill-")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	return dir
 }
 
 // The drill of a known bug finds it in a release that has it, and raises no alarm in a later one.
