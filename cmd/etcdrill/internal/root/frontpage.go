@@ -10,6 +10,7 @@ Run a drill: break a disposable cluster (a lab), and measure what clients lose
   etcdrill list                      find a drill
   etcdrill show NAME > my.yaml       write your own (etcdrill help drills)
   etcdrill up                        keep a lab: status, break, heal, down
+  etcdrill hunt --for 10m            search for unknown bugs in etcd itself
 
 Test my application, or a backup
   etcdrill test --probe URL -- CMD   twelve faults that etcd clients get wrong
