@@ -70,6 +70,9 @@ func FindMember(ctx context.Context, c *lab.Cluster, server *lab.Process, raw st
 		return nil
 	}
 	serves := func(m *lab.Node, names []string) bool {
+		if raw == m.Etcd.ClientURL && !c.Spec.IsAdopted() { // the hosts of a local lab share their loopback address
+			return true
+		}
 		return slices.ContainsFunc(settings.ListClientURLs(m), func(own *url.URL) bool {
 			return own.Port() == u.Port() && slices.ContainsFunc(names, func(name string) bool {
 				return isSameHost(name, m.Host.Addr()) || !address.IsLocalURL(raw) && isSameHost(name, own.Hostname())

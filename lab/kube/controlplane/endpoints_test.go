@@ -180,3 +180,18 @@ func TestNameMembersLeavesOthersAlone(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// The API servers of a local lab reach the members of other hosts on loopback. In an adopted cluster that is their own host.
+func TestFindMemberOnSharedLoopback(t *testing.T) {
+	const url = "https://127.0.0.1:22250"
+	member := &lab.Node{Name: "m4", Host: addressed{address: "192.0.2.4"}}
+	member.Etcd.ClientURL = url
+	c, server := &lab.Cluster{Nodes: []*lab.Node{member}}, &lab.Process{Node: &lab.Node{Name: "m1"}}
+	if got := FindMember(t.Context(), c, server, url); got != member {
+		t.Errorf("in a lab: %v, want m4", got)
+	}
+	c.Spec.Adopt = &lab.Adopt{Name: "theirs"}
+	if got := FindMember(t.Context(), c, server, url); got != nil {
+		t.Errorf("in an adopted cluster: %s, want none", got.Name)
+	}
+}
