@@ -13,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/drivers/apps"
 	"github.com/etcdrill/etcdrill/drivers/local"
+	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
@@ -88,6 +89,10 @@ left behind, and 130 if it was interrupted.`,
 			drv, err := a.OpenNew()
 			if err != nil {
 				return err
+			}
+			if d := findDisturbing(drv.Name(), ds); d != nil && parallel > 1 {
+				a.Say("running one drill at a time: %s changes the power or the clock of machines that all labs share", d.Name)
+				parallel = 1
 			}
 			var work []Job
 			for n := range times {
@@ -202,4 +207,14 @@ func RepeatCommand(cmd *cobra.Command, args []string, d *lab.Drill, seed uint64)
 		}
 	}
 	return append(out, "--seed", fmt.Sprint(seed))
+}
+
+// findDisturbing finds a drill that would also hit the labs of other drills. Only those over ssh share machines that a drill can switch off.
+func findDisturbing(driver string, drills []*lab.Drill) *lab.Drill {
+	for _, d := range drills {
+		if needs := d.AllNeeds(); driver == ssh.Name && (slices.Contains(needs, lab.CapPower) || slices.Contains(needs, lab.CapClock)) {
+			return d
+		}
+	}
+	return nil
 }
