@@ -49,6 +49,6 @@ steps:
     labels: app=web
     running: 3
     ask: hosts
-    for: 2m
+    for: 5m
     why: "the damage: more Pods are running than the Deployment asks for"
 end: {skip: "the drill ends with the damage"}

@@ -23,7 +23,7 @@ steps:
     within: 10s
   - check: api
     within: 5s
-    for: 1s
+    why: open connections may be reset when the second balancer announces the address
   - heal: firewall
   - check: virtual-ip
     holder: lb1
