@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"io"
 	"net/http"
 	"net/url"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/iotest"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -45,6 +47,23 @@ func (s *suite) host(t *testing.T, c *lab.Cluster) {
 		out, err := h.Run(limit(t), lab.Cmd{Argv: []string{"cat"}, Stdin: bytes.NewReader(in)})
 		if err != nil || !bytes.Equal(out.Stdout, in) {
 			t.Errorf("%d bytes of %d came back, %v", len(out.Stdout), len(in), err)
+		}
+	})
+	t.Run("input that never ends", func(t *testing.T) {
+		ctx := limit(t)
+		in, open := io.Pipe()
+		defer open.Close()
+		context.AfterFunc(ctx, func() { _ = open.Close() })
+		_, err := h.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", "exit 7"}, Stdin: in})
+		var exit *lab.ExitError
+		if !errors.As(err, &exit) || exit.Code != 7 || ctx.Err() != nil {
+			t.Errorf("a command that has ended: %v; the context: %v", err, ctx.Err())
+		}
+	})
+	t.Run("input that breaks", func(t *testing.T) {
+		in := io.MultiReader(strings.NewReader("half"), iotest.ErrReader(errors.New("bad sector")))
+		if _, err := h.Run(limit(t), lab.Cmd{Argv: []string{"cat"}, Stdin: in}); err == nil {
+			t.Error("half of the input was taken for all of it")
 		}
 	})
 	t.Run("exit", func(t *testing.T) {

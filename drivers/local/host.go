@@ -53,6 +53,8 @@ func (h *host) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 		return fail(lab.Output{}, err)
 	}
 	bin := filepath.Join(h.Dir(), "bin")
+	ctx, kill := context.WithCancel(ctx)
+	defer kill()
 	cmd := exec.CommandContext(ctx, h.find(c.Argv[0]), c.Argv[1:]...)
 	cmd.Args[0] = c.Argv[0]
 	cmd.Env = append(environ(), "PATH="+bin+string(os.PathListSeparator)+os.Getenv("PATH"))
@@ -62,7 +64,22 @@ func (h *host) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 		cmd.Dir = h.Dir()
 	}
 	var stdout, stderr bytes.Buffer
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = c.Stdin, &stdout, &stderr
+	cmd.Stdout, cmd.Stderr = &stdout, &stderr
+	broken := make(chan error, 1)
+	if file, ok := c.Stdin.(*os.File); ok {
+		cmd.Stdin = file // what the command doesn't read is left for others
+	} else if c.Stdin != nil {
+		in, err := cmd.StdinPipe()
+		if err != nil {
+			return fail(lab.Output{}, err)
+		}
+		go func() {
+			if err := feed(in, c.Stdin); err != nil {
+				broken <- err
+				kill()
+			}
+		}()
+	}
 	if c.Stdout != nil {
 		cmd.Stdout = c.Stdout
 	}
@@ -73,6 +90,8 @@ func (h *host) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 	out := lab.Output{Stdout: stdout.Bytes(), Stderr: stderr.Bytes()}
 	var exit *exec.ExitError
 	switch {
+	case len(broken) > 0:
+		return fail(out, <-broken)
 	case err == nil, errors.Is(err, exec.ErrWaitDelay):
 		return out, nil
 	case ctx.Err() != nil:
@@ -85,6 +104,22 @@ func (h *host) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 		return out, e
 	}
 	return fail(out, err)
+}
+
+// feed gives a command its input, and returns only errors of reading it. Input that breaks is not closed, so that
+// the command can't take a part for the whole. exec.Cmd would wait for the input even after the command has ended.
+func feed(in io.WriteCloser, from io.Reader) error {
+	buf := make([]byte, 32<<10)
+	for {
+		n, err := from.Read(buf)
+		if _, gone := in.Write(buf[:n]); gone != nil || err == io.EOF {
+			_ = in.Close()
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
 }
 
 // find looks for a command in the host's bin directory first.
