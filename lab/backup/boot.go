@@ -233,11 +233,11 @@ func address(url string) string {
 	return addr
 }
 
-// freePort finds a free port on a host's loopback, outside of the range for client
-// connections.
+// freePort finds a free port on a host's loopback, below those of local labs, whose members
+// must find theirs free after a crash, and below node ports and client connections.
 func freePort(ctx context.Context, h lab.Host) (string, error) {
 	for range 50 {
-		addr := fmt.Sprintf("127.0.0.1:%d", 21000+rand.IntN(10000))
+		addr := fmt.Sprintf("127.0.0.1:%d", 17000+rand.IntN(3000))
 		quick, cancel := context.WithTimeout(ctx, 10*time.Second)
 		open, err := lab.IsListening(quick, h, addr)
 		cancel()
@@ -245,5 +245,5 @@ func freePort(ctx context.Context, h lab.Host) (string, error) {
 			return addr, err
 		}
 	}
-	return "", fmt.Errorf("%s: no free port on loopback between 21000 and 31000", h.Name())
+	return "", fmt.Errorf("%s: no free port on loopback between 17000 and 20000", h.Name())
 }
