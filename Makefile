@@ -29,8 +29,8 @@ SUM    = $(GO) run gotest.tools/gotestsum@v1.13.0 --format pkgname --format-hide
 tests  = $(if $(RERUN),$(GO) run ./cmd/rerun '$(1)' $(SUM) -- -vet=off $(2),$(GO) test $(1) -vet=off $(2))
 # Members run from the binary that users run, not from that of the tests.
 BINARY = ETCDRILL_BINARY=$(CURDIR)/bin/etcdrill
-# Where dozens of etcds share the processors, they need a quarter less of them with one thread each and fewer
-# collections. The tests keep two threads. Drills run without it, because some of them wait for a race in etcd.
+# Where dozens of etcds share the processors, they need less of them with one thread each and fewer collections.
+# The tests keep two threads. Drills run without it, because some of them wait for a race in etcd.
 CROWDED = -exec 'env GOMAXPROCS=1 GOGC=400' -cpu 2
 # A module of its own, which ./... leaves out.
 ETCDTEST = $(GO) -C lab/etcdtest
@@ -75,7 +75,7 @@ KUBE   := $${XDG_CACHE_HOME:-$$HOME/.cache}/etcdrill-kube
 test-faults: build ## operations whose calls to hosts fail, a sample; ALL=1: each call in each way, also in containers
 	$(if $(ALL),$(MAKE) kube-programs node-image && fixtures/kube/build "$(KUBE)" 1.37.0 next && fixtures/kind/make $(KIND) "$(KUBE)/v1.37.0" bin/etcdrill)
 	$(if $(ALL),PATH="$(KIND):$$PATH" ETCDRILL_KIND_CONFIG=$(KIND)/config.yaml ETCDRILL_MUST=docker$(comma)kube$(comma)kind ETCDRILL_KUBE_NEXT="$(KUBE)/next") ETCDRILL_FAULTS=$(FAULTS) $(BINARY) \
-	$(call tests,./lab/recovery,$(CROWDED) -count 1 -timeout $(if $(ALL),0,20m) -parallel 4 -run TestOperationsSurviveFailingHosts)
+	$(call tests,./lab/recovery,-count 1 -timeout $(if $(ALL),0,20m) -parallel 4 -run TestOperationsSurviveFailingHosts)
 
 # Their sources lie outside, where no test looks at them.
 RELEASE ?= 350a14c 0dc0aab
@@ -93,10 +93,9 @@ test-museum: etcd-releases ## older etcds: their tools, their settings, what the
 	fixtures/museum/test $(if $(ALL),,tools refused-txn recover-quorum downgrade)
 	ETCDRILL_MUSEUM="$(MUSEUM)" ETCDRILL_RELEASES="$(RELEASES)" $(call tests,./lab/etcd/settings,-count 1 -run OnReleases)
 	ETCDRILL_OLD_ETCDS="$(MUSEUM)/v3.5.35 $(MUSEUM)/v3.6.16 $(if $(ALL),$$(ls -d "$(MUSEUM)"/v3.4.* 2>/dev/null))" ETCDRILL_DAMAGED=$(if $(ALL),125) $(BINARY) \
-	$(call tests,./lab/salvage,$(CROWDED) -count 1 -timeout 90m -run '$(if $(ALL),TestReplayIsExact|)TestDamagedDirectories')
+	$(call tests,./lab/salvage,-count 1 -timeout 90m -run '$(if $(ALL),TestReplayIsExact|)TestDamagedDirectories')
 	ETCDRILL_MUSEUM="$(MUSEUM)" ETCDRILL_RELEASES="$(RELEASES)" ETCDRILL_DRILLS=$(if $(ALL),all,cover) ETCDRILL_DAMAGED=$(if $(ALL),100) ETCDRILL_ETCD_MIRROR=$${ETCDRILL_ETCD_MIRROR-off} $(BINARY) \
-	$(call tests,./cmd/etcdrill,$(CROWDED) -count 1 -timeout 90m -parallel 4 -run 'Test(Operations|Causes|DamageWithoutQuorum|SplitBrain|Undelete)OnReleases|TestGeneratedReleases|TestDamagedClusters' $(UPDATE))
-	$(if $(ALL),ETCDRILL_MUSEUM="$(MUSEUM)" ETCDRILL_ETCD_MIRROR=$${ETCDRILL_ETCD_MIRROR-off} $(BINARY) $(call tests,./cmd/etcdrill,-count 1 -timeout 90m -parallel 4 -run TestKnownBugsOnReleases))
+	$(call tests,./cmd/etcdrill,-count 1 -timeout 90m -parallel 4 -run 'Test(Operations|Causes|DamageWithoutQuorum|SplitBrain|Undelete)OnReleases|TestGeneratedReleases|TestDamagedClusters$(if $(ALL),|TestKnownBugsOnReleases)' $(UPDATE))
 
 # They are built from Go modules, which are everywhere. Some machines have them under the cache's older name.
 etcd-releases: build ## the etcds of RELEASES in your cache, each built once in a minute
