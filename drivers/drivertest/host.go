@@ -52,7 +52,6 @@ func (s *suite) host(t *testing.T, c *lab.Cluster) {
 	t.Run("input that never ends", func(t *testing.T) {
 		ctx := limit(t)
 		in, open := io.Pipe()
-		defer open.Close()
 		context.AfterFunc(ctx, func() { _ = open.Close() })
 		_, err := h.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", "exit 7"}, Stdin: in})
 		var exit *lab.ExitError
