@@ -40,7 +40,7 @@ test: build ## all packages, quick: no Docker, no network, no root
 	$(BINARY) $(ETCDTEST) test -short ./...
 
 test-labs: build ## the same, and each action, fault and operation on labs of this machine
-	$(BINARY) $(call tests,./...,$(CROWDED) -timeout 20m -p 3 -parallel 4)
+	$(BINARY) $(call tests,./...,-timeout 20m -p 3 -parallel 4)
 	$(BINARY) $(ETCDTEST) test ./...
 
 # The packages whose own code starts goroutines, without the tests that compute for minutes on one of them.
