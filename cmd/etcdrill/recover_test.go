@@ -189,12 +189,12 @@ func TestRecoverPartition(t *testing.T) {
 // History is compacted away. Live keys are not, and then nothing is changed.
 func TestRecoverFullDatabase(t *testing.T) {
 	o := sickLab(t, "--members", "2", "--quota", "4MiB")
-	const fill = `head -c %d /dev/zero | tr '\0' x >value; i=0; while etcdctl put %s <value; do i=$((i + 1)); done; :`
-	o.on("m1", fmt.Sprintf(fill, 300_000, "hot"))
+	o.on("m1", `head -c 300000 /dev/zero | tr '\0' x >value; while etcdctl put hot <value; do :; done`)
 	o.change("Compact the history", "recover")
-	for _, size := range []int{300_000, 60_000, 20_000} { // large values leave many free pages
-		o.on("m1", "etcdctl defrag --cluster; etcdctl alarm disarm; "+fmt.Sprintf(fill, size, fmt.Sprintf("big/%d-$i", size)))
-	}
+	// Writing until the alarm would not do: how much of the file is free pages by then depends on timing.
+	o.on("m1", `head -c 50000 value >part; for i in $(seq 20); do etcdctl put big/$i <part; done`)
+	o.run(0, "", "do", "reconfigure", "--member", "all", "--set", "quota-backend-bytes=1048576")
+	o.on("m1", "! etcdctl put one more")
 	before := o.run(0, "", "operations")
 	o.run(exit.Fail, `"big/"`, "recover")
 	if after := o.run(0, "", "operations"); after != before {
