@@ -18,7 +18,6 @@ type Manager struct {
 	Restore []string // restore a snapshot on all members
 	Rejoin  []string // let a member join again, with the data of the others; empty: by hand, see Server.Rejoin
 	Renew   []string // renew certificates
-	Change  []string // change settings
 	Never   string   // what must not be done by hand
 	// Adopt is what `up --adopt` can do. AdoptWhy is the reason if that is not everything.
 	Adopt    Adoption
@@ -69,9 +68,9 @@ var managers = []*Manager{
 		Save:    []string{"/usr/local/bin/cluster-backup.sh /home/core/backup"},
 		Restore: []string{"# without a quorum: /usr/local/bin/quorum-restore.sh on the control plane with the newest data", "# from a backup: /usr/local/bin/cluster-restore.sh DIRECTORY"},
 		Rejoin:  []string{"# follow \"Replacing an unhealthy etcd member\" in the OpenShift documentation"},
-		Renew:   []string{"oc get clusteroperator etcd # its operator renews certificates"}, Change: []string{"oc edit etcd cluster"},
-		Never: "change its manifests, members or certificates: an operator owns them",
-		Adopt: AdoptNothing, AdoptWhy: "an operator owns its members, and undoes changes",
+		Renew:   []string{"oc get clusteroperator etcd # its operator renews certificates"},
+		Never:   "change its manifests, members or certificates: an operator owns them",
+		Adopt:   AdoptNothing, AdoptWhy: "an operator owns its members, and undoes changes",
 		marks:   []string{"/etc/kubernetes/manifests/etcd-pod.yaml", "/etc/kubernetes/static-pod-resources"},
 		is:      func(_ *reader, s *Server) bool { return path.Base(s.Manifest) == "etcd-pod.yaml" },
 		clients: peerFiles,
@@ -81,9 +80,9 @@ var managers = []*Manager{
 		Save:    []string{"# etcd-manager saves one every 15 minutes: etcd-manager-ctl --backup-store=URL list-backups"},
 		Restore: []string{"etcd-manager-ctl --backup-store=URL restore-backup NAME", "# then restart etcd-manager on all control planes"},
 		Rejoin:  []string{"# replace this control plane's etcd volume with an empty one, and keep the old one. etcd-manager adds the member back"},
-		Renew:   []string{"# restart etcd-manager: it issues new certificates"}, Change: []string{"kops edit cluster"},
-		Never: "add members or restore a snapshot with etcdctl: etcd-manager controls membership",
-		Adopt: AdoptNothing, AdoptWhy: "etcd-manager starts its members, and controls membership",
+		Renew:   []string{"# restart etcd-manager: it issues new certificates"},
+		Never:   "add members or restore a snapshot with etcdctl: etcd-manager controls membership",
+		Adopt:   AdoptNothing, AdoptWhy: "etcd-manager starts its members, and controls membership",
 		marks: []string{"/etc/kubernetes/manifests/etcd-*.manifest"},
 		is: func(_ *reader, s *Server) bool {
 			return strings.HasSuffix(s.Manifest, ".manifest") || strings.Contains(s.Binary, "/opt/etcd-v") && strings.HasPrefix(s.Settings.DataDir, "/rootfs/")
@@ -101,9 +100,9 @@ var managers = []*Manager{
 		Save:    []string{"k0s backup --save-path=/root"},
 		Restore: []string{"# stop k0scontroller on all controllers. On one, because it needs an empty data directory:", "mv /var/lib/k0s /var/lib/k0s.old", "k0s restore FILE", "# the others then join with a new token"},
 		Rejoin:  []string{"# on a controller that works: k0s etcd leave --peer-address ADDRESS", "systemctl stop k0scontroller", "mv /var/lib/k0s /var/lib/k0s.old", "# then join it with a new token"},
-		Renew:   []string{"systemctl restart k0scontroller"}, Change: []string{"# change /etc/k0s/k0s.yaml, then: systemctl restart k0scontroller"},
-		Never: "trust the client URLs in its member list: all are 127.0.0.1",
-		Adopt: AdoptNothing, AdoptWhy: "k0s starts its members with its own settings",
+		Renew:   []string{"systemctl restart k0scontroller"},
+		Never:   "trust the client URLs in its member list: all are 127.0.0.1",
+		Adopt:   AdoptNothing, AdoptWhy: "k0s starts its members with its own settings",
 		marks: []string{"/var/lib/k0s/bin", "/var/lib/k0s/etcd"},
 		is: func(_ *reader, s *Server) bool {
 			return s.Unit == "k0scontroller.service" || strings.HasPrefix(s.Binary, "/var/lib/k0s/")
@@ -115,7 +114,7 @@ var managers = []*Manager{
 	{
 		Name: "RKE1", Start: []string{"docker logs --tail 50 etcd", "docker start etcd"},
 		Save: []string{"rke etcd snapshot-save"}, Restore: []string{"rke etcd snapshot-restore --name NAME"},
-		Renew: []string{"rke cert rotate"}, Change: []string{"# change cluster.yml, then: rke up"},
+		Renew: []string{"rke cert rotate"},
 		Never: "recreate its containers by hand",
 		Adopt: AdoptNothing, AdoptWhy: "rke starts its members as containers",
 		marks: []string{"/etc/kubernetes/ssl/kube-node.pem"},
@@ -130,7 +129,6 @@ var managers = []*Manager{
 		Name: Kubeadm, Start: lookAtPod, Save: useEtcdctl,
 		Restore: []string{"# on each control plane: move the manifests away, then: etcdutl snapshot restore FILE --data-dir={data} with the name and the peer URLs of that member"},
 		Renew:   []string{"kubeadm certs renew all", "# then restart the static Pods: move their manifests out of /etc/kubernetes/manifests for 20 seconds. Copy admin.conf to ~/.kube/config again"},
-		Change:  []string{"kubectl -n kube-system edit configmap kubeadm-config # and change the manifest to match"},
 		Never:   "leave a copy of a manifest in the manifests directory: the kubelet may run it instead",
 		Adopt:   AdoptAll, marks: []string{"/etc/kubernetes/kubelet.conf"},
 		is: func(_ *reader, s *Server) bool { return s.Manifest != "" },
@@ -142,7 +140,6 @@ var managers = []*Manager{
 		Name: "Kubespray", Start: lookAtUnit, Save: useEtcdctl,
 		Restore: []string{"# put the hosts of the broken members into the inventory group broken_etcd, then:", "ansible-playbook recover-control-plane.yml --limit etcd,kube_control_plane -e etcd_snapshot=FILE"},
 		Renew:   []string{"# its certificates are valid for about 100 years. Remove those that are wrong, and run the playbook"},
-		Change:  []string{"# change the playbook's variables, and run it"},
 		Never:   "change only /etc/etcd.env: the next run of the playbook undoes it",
 		Adopt:   AdoptAll,
 		is:      func(r *reader, s *Server) bool { return strings.HasPrefix(s.Settings.Cert, "/etc/ssl/etcd/ssl/") },
@@ -153,7 +150,7 @@ var managers = []*Manager{
 	},
 	{
 		Name: "etcdadm", Start: lookAtUnit, Save: useEtcdctl, Restore: restoreByHand, Renew: []string{"# issue new certificates with the CA in /etc/etcd/pki"},
-		Change: []string{"# change /etc/etcd/etcd.env, then: systemctl restart {unit}"}, Adopt: AdoptAll,
+		Adopt: AdoptAll,
 		is: func(_ *reader, s *Server) bool {
 			return strings.HasPrefix(s.Settings.Cert, "/etc/etcd/pki/") && s.Unit != ""
 		},
@@ -163,22 +160,22 @@ var managers = []*Manager{
 	},
 	{
 		Name: "a Pod of Kubernetes", Start: []string{"kubectl get pods -A | grep etcd"}, Save: useEtcdctl,
-		Restore: []string{"# use the tool that created the Pod"}, Renew: []string{"# use the tool that created the Pod"}, Change: []string{"# use the tool that created the Pod"},
+		Restore: []string{"# use the tool that created the Pod"}, Renew: []string{"# use the tool that created the Pod"},
 		Never: "mistake it for the etcd of the host's own cluster",
 		Adopt: AdoptNothing, AdoptWhy: "something in Kubernetes starts it",
 		is: func(_ *reader, s *Server) bool { return s.InPod },
 	},
 	{
 		Name: Container, Start: []string{"docker ps -a", "# check its mounts before it is recreated: its data may exist only in the container"}, Save: useEtcdctl,
-		Restore: restoreByHand, Renew: renewByHand, Change: []string{"# change how the container is started, and keep its data on a volume"},
+		Restore: restoreByHand, Renew: renewByHand,
 		Never: "recreate the container before checking its mounts",
 		Adopt: AdoptAll,
 		is:    func(_ *reader, s *Server) bool { return s.Container != "" },
 	},
 	{
 		Name: Unit, Start: lookAtUnit, Save: useEtcdctl, Restore: restoreByHand, Renew: renewByHand,
-		Change: []string{"systemctl cat {unit} # shows where its settings are"}, Adopt: AdoptAll,
-		is: func(_ *reader, s *Server) bool { return s.Unit != "" },
+		Adopt: AdoptAll,
+		is:    func(_ *reader, s *Server) bool { return s.Unit != "" },
 	},
 	{
 		Name: Unknown, Save: useEtcdctl, Restore: restoreByHand, Renew: renewByHand,
@@ -201,10 +198,9 @@ func rancher(name, command, unit, port string, is func(*reader, *Server) bool) *
 			"# start that one. Before you start the others, on each of them, or they form a second cluster with the old data:", "mv {db} {db}.old"},
 		Rejoin: []string{"# on a server that works: kubectl delete node NODE", "systemctl stop " + unit, "mv {db} {db}.old",
 			"# it needs `server: https://ANOTHER-SERVER:" + port + "` in its config.yaml, and no cluster-init", "systemctl start " + unit},
-		Renew:  []string{"systemctl stop " + unit, command + " certificate rotate", "systemctl start " + unit},
-		Change: []string{"# change etcd-arg in /etc/rancher/" + command + "/config.yaml, then: systemctl restart " + unit},
-		Never:  "change " + dir + "/server/db/etcd/config: it is rewritten on every start",
-		Adopt:  AdoptNothing, AdoptWhy: "each start of " + unit + " rewrites the etcd settings",
+		Renew: []string{"systemctl stop " + unit, command + " certificate rotate", "systemctl start " + unit},
+		Never: "change " + dir + "/server/db/etcd/config: it is rewritten on every start",
+		Adopt: AdoptNothing, AdoptWhy: "each start of " + unit + " rewrites the etcd settings",
 		marks:   []string{dir + "/server"},
 		is:      is,
 		clients: func(s *Server) []ClientFiles { return []ClientFiles{besideCert(s, "client.crt", "client.key")} },
