@@ -96,9 +96,11 @@ func TestFileSettingsOnReleases(t *testing.T) {
 	newer := map[string][]string{"feature-gates": {"InitialCorruptCheck=true"}, "corrupt-check-time": {"1h"}, "snapshot-catchup-entries": {"600"}, "downgrade-check-time": {"7s"}}
 	for _, release := range releases {
 		binary := filepath.Join(os.Getenv("ETCDRILL_MUSEUM"), "v"+release, "etcd")
-		also := older
+		also := maps.Clone(older)
 		if n, err := versions.Parse(release); err != nil || n[1] > 6 {
 			also = newer
+		} else if n[1] == 5 && n[2] <= 12 {
+			delete(also, "experimental-snapshot-catchup-entries") // they don't have the flag yet
 		}
 		for seed := range uint64(12) {
 			r := rand.New(rand.NewPCG(seed, 0))
