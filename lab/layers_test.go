@@ -75,7 +75,7 @@ var may = map[string]struct {
 		"drivers never see an action, a fault or a check"},
 	"drivers/lifecycle":     {[]string{"lab", "lab/hostfs", "lab/cache", "lab/pki", "lab/drill", "lab/etcd", "lab/kube", "lab/operation", "drivers"}, "no lab ends in the middle of an operation"},
 	"drivers/existing":      {[]string{"lab", "lab/exit", "lab/drill", "lab/inspect/found", "lab/operation", "drivers"}, "a cluster stays open as long as its operation is unfinished"},
-	"drivers/internal/host": {[]string{"lab"}, "the way into a host is the same whatever is done there"},
+	"drivers/internal/host": {[]string{"lab", "drivers/internal/process"}, "the way into a host is the same whatever is done there"},
 	"drivers/drivertest":    {[]string{"lab", "lab/address", "lab/etcd"}, "what makes a driver a driver knows none"},
 
 	"docs":          {nil, "files"},

@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -63,6 +64,13 @@ func (s *suite) host(t *testing.T, c *lab.Cluster) {
 		in := io.MultiReader(strings.NewReader("half"), iotest.ErrReader(errors.New("bad sector")))
 		if _, err := h.Run(limit(t), lab.Cmd{Argv: []string{"cat"}, Stdin: in}); err == nil {
 			t.Error("half of the input was taken for all of it")
+		}
+	})
+	t.Run("output that is taken slowly", func(t *testing.T) {
+		var got slowWriter
+		_, err := h.Run(limit(t), lab.Cmd{Argv: []string{"sh", "-c", "printf first; sleep 0.2; printf ' last'"}, Stdout: &got})
+		if err != nil || string(got) != "first last" {
+			t.Errorf("got %q, %v", got, err)
 		}
 	})
 	t.Run("exit", func(t *testing.T) {
@@ -226,3 +234,14 @@ type full struct{}
 var errFull = errors.New("full")
 
 func (full) Write([]byte) (int, error) { return 0, errFull }
+
+// slowWriter takes its first bytes later than drivers wait for the output of a command that has ended.
+type slowWriter []byte
+
+func (w *slowWriter) Write(p []byte) (int, error) {
+	if len(*w) == 0 {
+		time.Sleep(1500 * time.Millisecond)
+	}
+	*w = append(*w, p...)
+	return len(p), nil
+}

@@ -14,10 +14,10 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
-	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/etcdrill/etcdrill/drivers/internal/process"
 	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/lab"
@@ -35,10 +35,6 @@ type host struct {
 func (h *host) Name() string { return h.node.Name }
 func (h *host) Addr() string { return h.node.Addr }
 func (h *host) Dir() string  { return h.lab.host(h.node.Name) }
-
-// leftover is how long output is still read after a command has ended, when
-// something it started holds on to its pipes.
-const leftover = time.Second
 
 // Run gives the command a process group of its own, which is killed whole when
 // ctx ends. The host's bin directory is first in PATH.
@@ -85,14 +81,20 @@ func (h *host) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	cmd.WaitDelay = leftover
-	err := cmd.Run()
+	output, err := process.PassOutput(cmd)
+	if err != nil {
+		return fail(lab.Output{}, err)
+	}
+	err = cmd.Run()
+	if lost := output.Finish(); lost != nil {
+		err = lost // it is also why the command failed, if it did
+	}
 	out := lab.Output{Stdout: stdout.Bytes(), Stderr: stderr.Bytes()}
 	var exit *exec.ExitError
 	switch {
 	case len(broken) > 0:
 		return fail(out, <-broken)
-	case err == nil, errors.Is(err, exec.ErrWaitDelay):
+	case err == nil:
 		return out, nil
 	case ctx.Err() != nil:
 		return fail(out, ctx.Err())

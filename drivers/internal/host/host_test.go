@@ -22,8 +22,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 )
 
-// server is a process that serves a directory of this machine, as one on a host does.
-type process struct {
+// serving is a process that serves a directory of this machine, as one on a host does.
+type serving struct {
 	t       *testing.T
 	dir     string
 	silence time.Duration
@@ -34,7 +34,7 @@ type process struct {
 	all   sync.WaitGroup
 }
 
-func (s *process) start(context.Context) (*Process, error) {
+func (s *serving) start(context.Context) (*Process, error) {
 	in, toServer, err := os.Pipe()
 	if err != nil {
 		return nil, err
@@ -57,7 +57,7 @@ func (s *process) start(context.Context) (*Process, error) {
 }
 
 // end closes the connections and waits until the servers are done.
-func (s *process) end() {
+func (s *serving) end() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, c := range s.conns {
@@ -71,28 +71,28 @@ func (s *process) end() {
 // here is noticed on the host.
 type wire struct {
 	*os.File
-	process *process
+	serving *serving
 }
 
 func (w wire) Write(p []byte) (int, error) {
-	if w.process.frozen.Load() {
+	if w.serving.frozen.Load() {
 		return len(p), nil
 	}
 	return w.File.Write(p)
 }
 
 func (w wire) Close() error {
-	if w.process.frozen.Load() {
+	if w.serving.frozen.Load() {
 		return nil
 	}
 	return w.File.Close()
 }
 
 // served makes a host that is a directory of this machine.
-func served(t *testing.T) (*Host, *process) {
+func served(t *testing.T) (*Host, *serving) {
 	t.Helper()
 	t.Setenv("PATH", os.Getenv("PATH")) // restores it
-	s := &process{t: t, dir: t.TempDir(), silence: silence}
+	s := &serving{t: t, dir: t.TempDir(), silence: silence}
 	t.Cleanup(s.end)
 	return New(Options{Name: "m1", Addr: "192.0.2.1", Dir: s.dir, Start: s.start}), s
 }
@@ -343,5 +343,28 @@ func TestGreeting(t *testing.T) {
 	defer cancel()
 	if err := says("", false).Connect(short); !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("a silent one: %v", err)
+	}
+}
+
+// slowLink takes its first bytes long after a short command has ended.
+type slowLink struct{ *httptest.ResponseRecorder }
+
+func (l slowLink) Write(p []byte) (int, error) {
+	if l.Body.Len() == 0 {
+		time.Sleep(1500 * time.Millisecond)
+	}
+	return l.ResponseRecorder.Write(p)
+}
+
+func TestOutputOverSlowLink(t *testing.T) {
+	t.Parallel()
+	head, err := encodeHead(command{Argv: []text{"sh", "-c", "printf first; sleep 0.2; printf last"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	link := slowLink{httptest.NewRecorder()}
+	(&server{dir: t.TempDir()}).run(link, httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/", bytes.NewReader(head)))
+	if got := link.Body.String(); !strings.Contains(got, "first") || !strings.Contains(got, "last") {
+		t.Errorf("a part of the output is missing: %q", got)
 	}
 }

@@ -19,15 +19,12 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/etcdrill/etcdrill/drivers/internal/process"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
 // Word is the hidden first argument with which an executable is to call Serve.
 const Word = "__host"
-
-// leftover is how long output is still read after a command has ended, when
-// something it started holds on to its pipes.
-const leftover = time.Second
 
 // Serve plays a host over standard input and output, until they are closed or
 // the other side is silent; it returns the exit code. Its only argument is the
@@ -183,16 +180,20 @@ func (s *server) run(w http.ResponseWriter, r *http.Request) {
 	// A group of its own, so that what it starts ends with it.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
-	cmd.WaitDelay = leftover
 	frames := &frames{w: w, flush: http.NewResponseController(w).Flush}
-	defer frames.close() // a pipe that is held on to may still be copied from
 	cmd.Stdout, cmd.Stderr = frames.of(frameOut), frames.of(frameErr)
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
 		refuse(w, err)
 		return
 	}
+	output, err := process.PassOutput(cmd)
+	if err != nil {
+		refuse(w, err)
+		return
+	}
 	if err := cmd.Start(); err != nil {
+		_ = output.Finish() // there is none
 		if _, missing := os.Stat(cmd.Dir); missing != nil {
 			err = missing // which the error blames on the program
 		}
@@ -205,6 +206,7 @@ func (s *server) run(w http.ResponseWriter, r *http.Request) {
 		}
 	}()
 	err = cmd.Wait()
+	lost := output.Finish()
 	if r.Context().Err() != nil {
 		return // the caller is gone
 	}
@@ -213,7 +215,7 @@ func (s *server) run(w http.ResponseWriter, r *http.Request) {
 		end.Signal = unix.SignalName(ws.Signal())
 	}
 	var exit *exec.ExitError
-	if err != nil && !errors.As(err, &exit) && !errors.Is(err, exec.ErrWaitDelay) {
+	if lost != nil || err != nil && !errors.As(err, &exit) {
 		panic(http.ErrAbortHandler) // output was lost: no end is told
 	}
 	data, err := json.Marshal(end)

@@ -104,17 +104,11 @@ const (
 // frames writes several streams into one.
 type frames struct {
 	mu    sync.Mutex
-	w     io.Writer // nil when it is over
+	w     io.Writer
 	flush func() error
 }
 
 func (f *frames) of(kind byte) io.Writer { return frameWriter{f, kind} }
-
-func (f *frames) close() {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.w = nil
-}
 
 type frameWriter struct {
 	*frames
@@ -124,9 +118,6 @@ type frameWriter struct {
 func (f frameWriter) Write(p []byte) (int, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.w == nil {
-		return 0, io.ErrClosedPipe
-	}
 	if _, err := f.w.Write(binary.BigEndian.AppendUint32([]byte{f.kind}, uint32(len(p)))); err != nil {
 		return 0, err
 	}

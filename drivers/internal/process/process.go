@@ -1,6 +1,6 @@
 // Package process knows what the systems etcdrill runs on tell about
-// processes: which life of a pid it is, what it does, and how to start one that
-// ends with its parent.
+// processes: which life of a pid it is, what it does, how to start one that
+// ends with its parent, and how to get all of its output.
 package process
 
 import (
