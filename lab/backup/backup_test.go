@@ -426,7 +426,7 @@ func TestBroken(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := entry.Verify(ctx, ""); err != nil {
+	if err := errors.Join(entry.Verify(ctx, ""), entry.VerifyDirs(ctx)); err != nil {
 		t.Error(err)
 	}
 	for _, m := range b.Nodes {

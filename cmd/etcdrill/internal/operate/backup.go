@@ -182,6 +182,9 @@ func (a commands) storedShow(kind backup.Kind) *cobra.Command {
 		if err == nil {
 			err = e.Verify(ctx, identity)
 		}
+		if err == nil {
+			err = e.VerifyDirs(ctx)
+		}
 		if err != nil {
 			return cli.Judged(string(kind)+" show", err)
 		}
