@@ -7,9 +7,9 @@ import (
 	"io"
 )
 
-// VerifyDirs reads the archives of the data directories to their end, after [Entry.Verify]. Older versions of etcdrill
-// could lose the end of one over a slow link, and recorded the checksum of the rest. A restore doesn't need them, so
-// it doesn't ask.
+// VerifyDirs reads the archives of the data directories to their end, after [Entry.Verify]. Their checksums
+// are of what arrived, so they match even if the end was lost on the way. It is not a part of Verify, because a
+// restore needs only the snapshot.
 func (e Entry) VerifyDirs(ctx context.Context) error {
 	for _, h := range e.Backup.Hosts {
 		if h.Dir == nil {
