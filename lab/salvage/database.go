@@ -84,6 +84,7 @@ func (d *database) addHole(r Range, format string, args ...any) {
 
 // read reads a transaction.
 func (d *database) read(ctx context.Context, t *tree) {
+	t.proven = d.isProven()
 	keys := d.readBuckets(t)
 	if !keys.bucket {
 		d.addHole(Range{1, endless}, "its root page %d is damaged", t.Root)

@@ -10,15 +10,16 @@ import (
 // bbolt never sees the input: on damaged pages it panics in goroutines of its own, or loops.
 // The layout of a page is described in package datadir.
 const (
-	pageHead    = 16
-	elementSize = 16
-	bucketHead  = 16
-	branchPage  = 1
-	leafPage    = 2
-	sectorSize  = 512
-	largestPage = 64 << 10
-	largestNode = 256 << 20 // a page with those that continue it
-	deepestTree = 20
+	pageHead     = 16
+	elementSize  = 16
+	bucketHead   = 16
+	branchPage   = 1
+	leafPage     = 2
+	freelistPage = 0x10
+	sectorSize   = 512
+	largestPage  = 64 << 10
+	largestNode  = 256 << 20 // a page with those that continue it
+	deepestTree  = 20
 )
 
 func readMetas(f *file) []datadir.Meta { return datadir.ReadMetas(f.read(0, 2*largestPage)) }
@@ -78,6 +79,7 @@ type tree struct {
 	datadir.Meta
 	used   map[uint64]bool
 	budget int64 // bytes that may still be read, since damaged pages may claim any size
+	proven bool  // by a checksum, so whatever looks like a page within a value is that value
 }
 
 func newTree(f *file, m datadir.Meta) *tree {
@@ -102,11 +104,20 @@ func (t *tree) read(place uint64) (n node, id, span uint64) {
 	}
 	n = decodeNode(page, at)
 	n.whole = n.whole && at+size <= t.file.size
-	for i := uint64(1); i < span; i++ { // an old page where the continuation should be
-		part := page[i*t.PageSize:]
-		n.whole = n.whole && !decodeNode(part[:t.PageSize], 0).whole && binary.LittleEndian.Uint64(part) != place+i
+	for i := uint64(1); i < span && n.whole && !t.proven; i++ {
+		n.whole = !isStrayPage(page[i*t.PageSize:][:t.PageSize], place+i)
 	}
 	return n, id, span
+}
+
+// isStrayPage tells whether an old or misplaced page is where a long one should continue. Both its number and its kind
+// must fit, because the last few bytes of a value, with zeros after them, easily resemble one of the two.
+func isStrayPage(page []byte, place uint64) bool {
+	id, flags := binary.LittleEndian.Uint64(page), binary.LittleEndian.Uint16(page[8:])
+	if id == place {
+		return flags == branchPage || flags == leafPage || flags == freelistPage
+	}
+	return id > 1 && id < largestFile/uint64(len(page)) && decodeNode(page, 0).whole
 }
 
 // visitor is told the leaves of a bucket in order. If it rejects one, or a page is damaged, it is told the

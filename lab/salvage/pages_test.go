@@ -1,0 +1,80 @@
+package salvage
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"go.etcd.io/bbolt"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
+)
+
+// A long value continues on pages without a head, and its bytes there may resemble one.
+func TestValueThatResemblesPage(t *testing.T) {
+	head := func(id uint64, flags byte) []byte { return append(binary.LittleEndian.AppendUint64(nil, id), flags) }
+	_, own := makeSpillingDatabase(t, []byte("x"))
+	for name, c := range map[string]struct {
+		spilled         []byte
+		checksum, sound bool
+	}{
+		"text, then the flag of a leaf":  {spilled: []byte("12345678\x02"), sound: true},
+		"the number of its page":         {spilled: []byte{byte(own)}, sound: true},
+		"a head that a checksum covers":  {spilled: head(own, leafPage), checksum: true, sound: true},
+		"an old leaf":                    {spilled: append(head(own, leafPage), "\x00\xff\xff"...)},
+		"an old list of free pages":      {spilled: head(own, 0x10)},
+		"an empty leaf of another place": {spilled: head(own+7, leafPage)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			data, _ := makeSpillingDatabase(t, c.spilled)
+			if sum := sha256.Sum256(data); c.checksum {
+				data = append(data, sum[:]...)
+			}
+			path := filepath.Join(t.TempDir(), "db")
+			if err := os.WriteFile(path, data, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			files, err := Open(t.Context(), []string{path}, Options{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer func() { _ = files.Close() }()
+			if sound := len(files.damage) == 0; sound != c.sound {
+				t.Errorf("sound: %v, want %v. Damage: %v", sound, c.sound, files.damage)
+			}
+		})
+	}
+}
+
+// makeSpillingDatabase returns a database with one value, of which only spilled is on a second page, and the number of that page.
+func makeSpillingDatabase(t *testing.T, spilled []byte) (data []byte, page uint64) {
+	t.Helper()
+	kv := &mvccpb.KeyValue{Key: []byte("key"), CreateRevision: 2, ModRevision: 2, Version: 1, Value: bytes.Repeat([]byte("v"), snapshotPage)}
+	kv.Value = append(kv.Value[pageHead+elementSize+revisionSize+proto.Size(kv)-snapshotPage:], spilled...)
+	encoded, err := proto.Marshal(kv)
+	if err != nil {
+		t.Fatal(err)
+	}
+	path := filepath.Join(t.TempDir(), "db")
+	if _, err := newDatabase(nil, FromStart).write(t.Context(), path, snapshotPage); err != nil {
+		t.Fatal(err)
+	}
+	db, err := bbolt.Open(path, 0o600, &bbolt.Options{NoSync: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = db.Update(func(tx *bbolt.Tx) error { return tx.Bucket([]byte("key")).Put(encodeRevision(2, 0), encoded) })
+	if err := errors.Join(err, db.Close()); err != nil {
+		t.Fatal(err)
+	}
+	data, err = os.ReadFile(path)
+	at := bytes.Index(data, encoded) + len(encoded) - len(spilled)
+	if err != nil || at%snapshotPage != 0 {
+		t.Fatalf("the end of the value is at %d, want the start of a page: %v", at, err)
+	}
+	return data, uint64(at / snapshotPage)
+}
