@@ -245,7 +245,7 @@ func TestKilledRunsLeaveNothingElsewhere(t *testing.T) {
 	backends(t, func(t *testing.T, b *backend) {
 		drill := `apiVersion: etcdrill/v1
 kind: Drill
-name: killed
+name: ` + ownName("killed") + `
 title: To be killed
 cluster: {members: 3}
 load: {clients: 2, rate: 50/s, warmup: 100ms}
@@ -260,7 +260,7 @@ steps:
 `
 		seen := b.kills(t, drill, 20, 15*time.Second, func() (left []string) {
 			if b.driver == "docker" {
-				return inEngine(t, "killed")
+				return inEngine(t, ownName("killed"))
 			}
 			_, hosts := b.hosts(t)
 			for _, h := range hosts {
@@ -279,6 +279,9 @@ steps:
 		}
 	})
 }
+
+// ownName names a lab in the container engine. All tests share the engine, and an interrupted one leaves its labs there.
+func ownName(lab string) string { return lab + "-" + strconv.Itoa(os.Getpid()) }
 
 // inEngine lists what labs whose names begin so have in the container engine.
 func inEngine(t *testing.T, lab string) (out []string) {
@@ -314,7 +317,7 @@ iptables -w -S | grep killed-
 :
 `
 
-// kills runs a drill that is called killed several times, kills each run at any
+// kills runs a drill several times, kills each run at any
 // moment before most, and wants that gc leaves nothing and then finds nothing.
 // ETCDRILL_KILLS says how often instead, and ETCDRILL_SEED which moments. left
 // looks for what belongs to such a run, without asking etcdrill. After how many

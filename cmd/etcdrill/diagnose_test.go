@@ -27,8 +27,9 @@ func TestDoctorNamesTheCause(t *testing.T) {
 			t.Fatalf("etcdrill %s: %v\n%s", strings.Join(args, " "), err, out)
 		}
 	}
-	t.Cleanup(func() { b.command("down", "sick").Run() })
-	must("up", "sick", "--members", "3", "--control-planes", "1", "--kubeadm", "--quota", "16MiB", "--disk", "512MiB")
+	id := ownName("sick")
+	t.Cleanup(func() { b.command("down", id).Run() })
+	must("up", id, "--members", "3", "--control-planes", "1", "--kubeadm", "--quota", "16MiB", "--disk", "512MiB")
 	server := kube.ManifestPath("kube-apiserver")
 	for _, c := range []struct {
 		name        string
@@ -54,7 +55,7 @@ func TestDoctorNamesTheCause(t *testing.T) {
 			return len(found) > 0 && strings.Contains(found[0], c.says) && strings.Contains(found[0], c.fix)
 		}
 		for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(time.Second) {
-			if found = b.findings(t, "sick"); explained() {
+			if found = b.findings(t, id); explained() {
 				break
 			}
 		}

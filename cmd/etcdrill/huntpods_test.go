@@ -29,7 +29,8 @@ func TestHuntInPods(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", "drill")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "not-a-secret")
 	b := elsewhere(t, "docker")
-	t.Setenv("KUBECONFIG", filepath.Join(b.dir, "home", "docker", "hunted", "kubeconfig"))
+	id := ownName("hunted")
+	t.Setenv("KUBECONFIG", filepath.Join(b.dir, "home", "docker", id, "kubeconfig"))
 	command := func(stdin io.Reader, args ...string) string {
 		t.Helper()
 		cmd := b.command(args...)
@@ -42,8 +43,8 @@ func TestHuntInPods(t *testing.T) {
 		}
 		return string(out)
 	}
-	t.Cleanup(func() { command(nil, "down", "hunted") })
-	command(nil, "up", "hunted", "--members", "1", "--control-planes", "1", "--workers", "1")
+	t.Cleanup(func() { command(nil, "down", id) })
+	command(nil, "up", id, "--members", "1", "--control-planes", "1", "--workers", "1")
 	archive, err := os.Open(image)
 	if err != nil {
 		t.Fatal(err)

@@ -110,8 +110,8 @@ func TestUndeleteOnKubeadm(t *testing.T) {
 		t.Skip("make test-kube ALL=1 runs it")
 	}
 	b := elsewhere(t, "docker")
-	t.Cleanup(func() { b.expect(t, 0, "", "down", "undelete") })
-	b.expect(t, 0, "", "up", "undelete", "--members", "1", "--control-planes", "1", "--workers", "1", "--encrypt",
+	t.Cleanup(func() { b.expect(t, 0, "", "down", ownName("undelete")) })
+	b.expect(t, 0, "", "up", ownName("undelete"), "--members", "1", "--control-planes", "1", "--workers", "1", "--encrypt",
 		"--api-flags", "storage-media-type=application/vnd.kubernetes.protobuf") // as outside of labs
 	try := func(script string) (string, error) {
 		var said bytes.Buffer

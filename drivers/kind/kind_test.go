@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -65,15 +66,17 @@ func TestKind(t *testing.T) {
 	root := t.TempDir()
 	options := kind.Options{Root: root, Binary: os.Getenv("ETCDRILL_BINARY"), Config: os.Getenv("ETCDRILL_KIND_CONFIG"), Say: func(what string) { t.Log(what) }}
 	d, other := kind.New(options), kind.New(options)
+	id := "k" + strconv.Itoa(os.Getpid()) // an interrupted test leaves its cluster in the engine
 	t.Cleanup(func() {
-		must(t, d.Down(context.WithoutCancel(ctx), "k"))
-		if left, err := other.ListLabs(context.WithoutCancel(ctx)); err != nil || len(left) > 0 {
+		must(t, d.Down(context.WithoutCancel(ctx), id))
+		left, err := other.ListLabs(context.WithoutCancel(ctx))
+		if err != nil || slices.ContainsFunc(left, func(l lab.FoundLab) bool { return l.ID == id || l.ID == "look" }) {
 			t.Errorf("left: %v, %v", left, err)
 		}
 	})
-	made, err := d.Up(ctx, "k", newSpec(1, 1))
+	made, err := d.Up(ctx, id, newSpec(1, 1))
 	must(t, err)
-	c, err := other.Open(ctx, "k")
+	c, err := other.Open(ctx, id)
 	must(t, err)
 	if names := c.Names(); !slices.Equal(names, []string{"m1", "w1"}) || len(made.Found) != 2 {
 		t.Fatalf("nodes %q, found %q", names, made.Found)
@@ -101,7 +104,7 @@ func TestKind(t *testing.T) {
 
 	// The same cluster, as one that the user has.
 	spec := newSpec(1, 0)
-	spec.Adopt = &lab.Adopt{Name: kind.ClusterName("k"), Unit: "etcd"}
+	spec.Adopt = &lab.Adopt{Name: kind.ClusterName(id), Unit: "etcd"}
 	theirs, err := other.Up(ctx, "look", spec)
 	must(t, err)
 	must(t, etcd.Serves(ctx, theirs))
