@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path"
 	"path/filepath"
 	"slices"
@@ -142,41 +141,6 @@ func (b *raised) each(do func(n int)) {
 	for n, step := b.first, b.step; !b.over; n, step = n+step, step*b.growth {
 		do(n)
 	}
-}
-
-// killAfter runs a command and kills it when it has written n records of an operation,
-// or one more on a busy machine. home is its ETCDRILL_HOME.
-func killAfter(cmd *exec.Cmd, home string, n int) error {
-	before := countRecords(home)
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	ended := make(chan error, 1)
-	go func() { ended <- cmd.Wait() }()
-	tick := time.NewTicker(time.Millisecond) // less than the sync of a record takes
-	defer tick.Stop()
-	for {
-		select {
-		case err := <-ended:
-			return err
-		case <-tick.C:
-			if countRecords(home)-before >= n {
-				cmd.Process.Kill()
-				return <-ended
-			}
-		}
-	}
-}
-
-// countRecords counts those of all operations on all labs.
-func countRecords(home string) int {
-	files, _ := filepath.Glob(filepath.Join(home, "*", "*", "operations", "*.ndjson"))
-	n := 0
-	for _, f := range files {
-		data, _ := os.ReadFile(f)
-		n += bytes.Count(data, []byte("\n"))
-	}
-	return n
 }
 
 // begin runs the operation until it has written n records.
