@@ -182,7 +182,7 @@ func (a *Account) doubtBase(r *replay) {
 		for _, s := range mergeRanges(suspects) {
 			a.doubt(s, "a value looks damaged")
 		}
-		if !d.isWhole() && !mergeRanges(d.holes).contain(endless) {
+		if !d.isWhole() && !d.lacksEnd() {
 			a.doubt(Range{d.revision() + 1, endless}, "they were replayed onto a damaged database, so transactions may have gone another way")
 		}
 	}

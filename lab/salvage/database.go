@@ -16,6 +16,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/lease/leasepb"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // Range is the revisions from From to To, both included.
@@ -34,6 +36,8 @@ type database struct {
 	compacted int64
 	records   []record                     // in order
 	buckets   map[string]map[string][]byte // all but that of keys
+	layout    datadir.Meta
+	leaves    int // pages that its records are from
 
 	holes      []Range         // of which records are lost
 	suspects   map[int64]bool  // revisions with a value that may be wrong
@@ -84,7 +88,7 @@ func (d *database) addHole(r Range, format string, args ...any) {
 
 // read reads a transaction.
 func (d *database) read(ctx context.Context, t *tree) {
-	t.proven = d.isProven()
+	d.layout, t.proven = t.Meta, d.isProven()
 	keys := d.readBuckets(t)
 	if !keys.bucket {
 		d.addHole(Range{1, endless}, "its root page %d is damaged", t.Root)
@@ -200,7 +204,7 @@ func (d *database) readKeys(ctx context.Context, t *tree, root element, finished
 			d.addHole(lost, "page %d is damaged", page)
 		},
 	})
-	d.lastOwn = d.revision()
+	d.lastOwn, d.leaves = d.revision(), len(pages)
 	if many := len(d.suspects); d.isProven() || many > 20 && many > len(pages)/4 {
 		clear(d.suspects) // that is what the values of this cluster look like
 	}

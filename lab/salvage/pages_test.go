@@ -34,15 +34,7 @@ func TestValueThatResemblesPage(t *testing.T) {
 			if sum := sha256.Sum256(data); c.checksum {
 				data = append(data, sum[:]...)
 			}
-			path := filepath.Join(t.TempDir(), "db")
-			if err := os.WriteFile(path, data, 0o600); err != nil {
-				t.Fatal(err)
-			}
-			files, err := Open(t.Context(), []string{path}, Options{})
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer func() { _ = files.Close() }()
+			files := openDatabase(t, data)
 			if sound := len(files.damage) == 0; sound != c.sound {
 				t.Errorf("sound: %v, want %v. Damage: %v", sound, c.sound, files.damage)
 			}
@@ -55,26 +47,53 @@ func makeSpillingDatabase(t *testing.T, spilled []byte) (data []byte, page uint6
 	t.Helper()
 	kv := &mvccpb.KeyValue{Key: []byte("key"), CreateRevision: 2, ModRevision: 2, Version: 1, Value: bytes.Repeat([]byte("v"), snapshotPage)}
 	kv.Value = append(kv.Value[pageHead+elementSize+revisionSize+proto.Size(kv)-snapshotPage:], spilled...)
-	encoded, err := proto.Marshal(kv)
-	if err != nil {
-		t.Fatal(err)
+	data = makeDatabase(t, 0, kv)
+	at := bytes.Index(data, kv.Value) + len(kv.Value) - len(spilled)
+	if at%snapshotPage != 0 {
+		t.Fatalf("the end of the value is at %d, want the start of a page", at)
 	}
-	path := filepath.Join(t.TempDir(), "db")
-	if _, err := newDatabase(nil, FromStart).write(t.Context(), path, snapshotPage); err != nil {
+	return data, uint64(at / snapshotPage)
+}
+
+// makeDatabase returns a file whose last two transactions both have these keys.
+func makeDatabase(t *testing.T, compacted int64, keys ...*mvccpb.KeyValue) []byte {
+	t.Helper()
+	path, empty := filepath.Join(t.TempDir(), "db"), newDatabase(nil, FromStart)
+	empty.compacted = compacted
+	if _, err := empty.write(t.Context(), path, snapshotPage); err != nil {
 		t.Fatal(err)
 	}
 	db, err := bbolt.Open(path, 0o600, &bbolt.Options{NoSync: true})
 	if err != nil {
 		t.Fatal(err)
 	}
-	err = db.Update(func(tx *bbolt.Tx) error { return tx.Bucket([]byte("key")).Put(encodeRevision(2, 0), encoded) })
-	if err := errors.Join(err, db.Close()); err != nil {
+	err = db.Update(func(tx *bbolt.Tx) (all error) {
+		for _, kv := range keys {
+			encoded, err := proto.Marshal(kv)
+			all = errors.Join(all, err, tx.Bucket([]byte("key")).Put(encodeRevision(kv.ModRevision, 0), encoded))
+		}
+		return all
+	})
+	if err := errors.Join(err, db.Update(func(*bbolt.Tx) error { return nil }), db.Close()); err != nil {
 		t.Fatal(err)
 	}
-	data, err = os.ReadFile(path)
-	at := bytes.Index(data, encoded) + len(encoded) - len(spilled)
-	if err != nil || at%snapshotPage != 0 {
-		t.Fatalf("the end of the value is at %d, want the start of a page: %v", at, err)
+	data, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
 	}
-	return data, uint64(at / snapshotPage)
+	return data
+}
+
+func openDatabase(t *testing.T, data []byte) *Files {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "db")
+	if err := os.WriteFile(path, data, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	files, err := Open(t.Context(), []string{path}, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = files.Close() })
+	return files
 }

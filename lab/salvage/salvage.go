@@ -154,6 +154,7 @@ func (f *Files) try(ctx context.Context, r *replay) (ok bool, err error) {
 		return false, f.reject(d, nil, "the WAL has earlier writes that it lacks")
 	case errors.Is(err, errMismatch):
 		d.addHole(Range{d.revision() + 1, endless}, "")
+		d.checkRoot(ctx)
 		f.addDamage(d.name(), "it lacks its last writes, after revision %s", count(d.revision()))
 		return false, nil
 	case err != nil || !d.isWhole():

@@ -56,6 +56,7 @@ func (f *Files) readStore(ctx context.Context, in *file) (out []*database) {
 		if d.overtaken = newest > d.index; d.overtaken && len(d.records) > 0 && d.records[len(d.records)-1].revision < d.compacted {
 			d.addHole(Range{1, endless}, "its meta pages are outdated")
 		}
+		d.checkRoot(ctx)
 		if hasChecksum && !valid && d.isWhole() {
 			d.addHole(Range{1, d.revision()}, "its checksum is wrong")
 		}
