@@ -40,3 +40,5 @@ steps:
   - check: api-value
     name: color
     is: blue
+    within: 1m
+    why: if m2 and m3 have API servers too, as on kind, those reconnect to their members only after a backoff
