@@ -122,7 +122,7 @@ func kills(t *testing.T, every int, few []string, test func(t *testing.T, b *rai
 				t.Parallel()
 				backend, id := on(t), "killed"
 				if backend.driver == "docker" { // its labs have no home of their own
-					id = ownName(fmt.Sprintf("%s-%d", strings.ReplaceAll(name, " ", "-"), lane+1))
+					id = ownName(fmt.Sprintf("killed-%s-%d", strings.ReplaceAll(name, " ", "-"), lane+1))
 				}
 				b := raise(t, backend, id, op)
 				b.first, b.step, b.growth = every*(lane+1), every*max(1, op.lanes), 1
