@@ -28,7 +28,7 @@ func TestDoctorNamesTheCause(t *testing.T) {
 		}
 	}
 	id := ownName("sick")
-	t.Cleanup(func() { b.command("down", id).Run() })
+	t.Cleanup(func() { _ = b.command("down", id).Run() })
 	must("up", id, "--members", "3", "--control-planes", "1", "--kubeadm", "--quota", "16MiB", "--disk", "512MiB")
 	server := kube.ManifestPath("kube-apiserver")
 	for _, c := range []struct {
