@@ -57,7 +57,7 @@ func TestAdoptChangeElsewhere(t *testing.T) {
 		dies := b.command("member", "replace", "m4", "--with", "m3", "--lab", "prod")
 		var said bytes.Buffer
 		dies.Stdout, dies.Stderr = &said, &said
-		if err := killAfter(dies, filepath.Join(b.dir, "home"), 8); err == nil || !strings.Contains(said.String(), "then 2 of 2 voting members up") { // the plan comes first
+		if err := killAfter(dies, filepath.Join(b.dir, "home"), 8); !wasKilled(err) || !strings.Contains(said.String(), "then 2 of 2 voting members up") { // the plan comes first
 			t.Fatalf("%v:\n%s", err, said.String())
 		}
 		first := b

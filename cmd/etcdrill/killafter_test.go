@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"os"
 	"os/exec"
@@ -11,7 +12,7 @@ import (
 )
 
 // killAfter runs a command and kills it when it has written n records of an operation,
-// or one more on a busy machine. home is its ETCDRILL_HOME.
+// or one more on a busy machine. home is its ETCDRILL_HOME. Use wasKilled on the result.
 func killAfter(cmd *exec.Cmd, home string, n int) error {
 	changes, err := fsnotify.NewWatcher()
 	if err != nil {
@@ -37,7 +38,7 @@ func killAfter(cmd *exec.Cmd, home string, n int) error {
 		}
 		if err != nil || countRecords(home)-before >= n {
 			_ = cmd.Process.Kill()
-			return errors.Join(err, <-ended)
+			return cmp.Or(err, <-ended)
 		}
 		for relevant := false; !relevant; {
 			select {
@@ -50,6 +51,12 @@ func killAfter(cmd *exec.Cmd, home string, n int) error {
 			}
 		}
 	}
+}
+
+// wasKilled tells a command that a signal ended from one that failed, or that could not be started or watched.
+func wasKilled(err error) bool {
+	var exit *exec.ExitError
+	return errors.As(err, &exit) && !exit.Exited()
 }
 
 // countRecords counts those of all operations on all labs.

@@ -108,7 +108,7 @@ func killed(ts *testscript.TestScript, neg bool, args []string) {
 	home := ts.Getenv("ETCDRILL_HOME")
 	cmd := exec.Command(args[1], args[2:]...)
 	cmd.Dir, cmd.Env = ts.MkAbs("."), append(os.Environ(), "ETCDRILL_HOME="+home, "ETCDRILL_BINARY=")
-	if err := killAfter(cmd, home, n); err == nil {
-		ts.Fatalf("it ended before it had written %d records", n)
+	if err := killAfter(cmd, home, n); !wasKilled(err) {
+		ts.Fatalf("it ended before it had written %d records: %v", n, err)
 	}
 }

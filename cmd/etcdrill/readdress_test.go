@@ -48,8 +48,8 @@ for i in $(seq %d); do printf -- '---\napiVersion: v1\nkind: ConfigMap\nmetadata
 
 	killed := func(records int) {
 		t.Helper()
-		if err := killAfter(b.command("readdress", "--lab", "prod"), home, records); err == nil {
-			t.Fatalf("it has ended before it had %d records", records)
+		if err := killAfter(b.command("readdress", "--lab", "prod"), home, records); !wasKilled(err) {
+			t.Fatalf("it has ended before it had %d records: %v", records, err)
 		}
 	}
 	if n > 1 { // CI has a rollback in the drill renumber-all
@@ -197,8 +197,8 @@ func TestZooContainers(t *testing.T) {
 	b.expect(t, 1, "etcdrill recover", "doctor", "--cluster", "prod")
 	b.expect(t, 0, "etcdrill readdress", "up", "prod", "--adopt", "prod", "--confirm", "prod")
 	b.expect(t, 2, "containers", "recover-quorum")
-	if err := killAfter(b.command("readdress"), filepath.Join(b.dir, "home"), 14); err == nil {
-		t.Fatal("it has ended before the last host moved")
+	if err := killAfter(b.command("readdress"), filepath.Join(b.dir, "home"), 14); !wasKilled(err) {
+		t.Fatalf("it has ended before the last host moved: %v", err)
 	}
 	b.expect(t, 0, "undo step 6", "rollback")
 	if got := runScript(t, hosts[0], settings); strings.Contains(got, hosts[0].Addr()) {

@@ -82,8 +82,8 @@ func (o *operator) change(planSays string, args ...string) string {
 func (o *operator) recoverKilled(planSays string, records int, args ...string) string {
 	o.t.Helper()
 	confirmed := o.plan(planSays, append([]string{"recover"}, args...)...)[0]
-	if killAfter(o.command(confirmed...), o.home(), records) == nil {
-		o.t.Fatalf("recover ended before it had written %d records", records)
+	if err := killAfter(o.command(confirmed...), o.home(), records); !wasKilled(err) {
+		o.t.Fatalf("recover ended before it had written %d records: %v", records, err)
 	}
 	return o.raw(0, "Recovered", confirmed...)
 }

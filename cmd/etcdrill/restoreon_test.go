@@ -30,7 +30,7 @@ func (b *backend) killRestore(t *testing.T, restore []string, records int, then 
 	var said bytes.Buffer
 	cmd := b.command(append(restore, "--yes")...)
 	cmd.Stderr = &said
-	if err := killAfter(cmd, filepath.Join(b.dir, "home"), records); err == nil || cmd.ProcessState.Exited() {
+	if err := killAfter(cmd, filepath.Join(b.dir, "home"), records); !wasKilled(err) {
 		t.Fatalf("it has ended before it had %d records: %v\n%s", records, err, said.String())
 	}
 	b.expect(t, 0, "pass", then, "--lab", "restore", "--lose-writes")
