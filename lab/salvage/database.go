@@ -16,8 +16,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/lease/leasepb"
 	"google.golang.org/protobuf/proto"
-
-	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // Range is the revisions from From to To, both included.
@@ -36,7 +34,7 @@ type database struct {
 	compacted int64
 	records   []record                     // in order
 	buckets   map[string]map[string][]byte // all but that of keys
-	layout    datadir.Meta
+	pageSize  uint64
 	leaves    int // pages that its records are from
 
 	holes      []Range         // of which records are lost
@@ -88,7 +86,7 @@ func (d *database) addHole(r Range, format string, args ...any) {
 
 // read reads a transaction.
 func (d *database) read(ctx context.Context, t *tree) {
-	d.layout, t.proven = t.Meta, d.isProven()
+	d.pageSize = t.PageSize
 	keys := d.readBuckets(t)
 	if !keys.bucket {
 		d.addHole(Range{1, endless}, "its root page %d is damaged", t.Root)

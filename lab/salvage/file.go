@@ -22,6 +22,8 @@ type file struct {
 	size  int64
 	named bool // by the user, and not only found in a directory
 
+	scanned []record // see scanRecords
+
 	// What was read last. It grows while reads follow each other, so that they need few system calls.
 	window   []byte
 	windowAt int64

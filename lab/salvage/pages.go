@@ -79,11 +79,16 @@ type tree struct {
 	datadir.Meta
 	used   map[uint64]bool
 	budget int64 // bytes that may still be read, since damaged pages may claim any size
-	proven bool  // by a checksum, so whatever looks like a page within a value is that value
+	own    bool  // a replay has just written it, so whatever looks like a page within a value is that value
 }
 
 func newTree(f *file, m datadir.Meta) *tree {
 	return &tree{file: f, Meta: m, used: map[uint64]bool{}, budget: 4*f.size + largestPage}
+}
+
+// newScan reads all pages of a file, whatever its meta pages say.
+func newScan(f *file, pageSize uint64) *tree {
+	return newTree(f, datadir.Meta{PageSize: pageSize, Pages: uint64(f.size)/pageSize + 1})
 }
 
 // read returns the page at a place, with those that continue it, and the number that it claims to have.
@@ -104,7 +109,7 @@ func (t *tree) read(place uint64) (n node, id, span uint64) {
 	}
 	n = decodeNode(page, at)
 	n.whole = n.whole && at+size <= t.file.size
-	for i := uint64(1); i < span && n.whole && !t.proven; i++ {
+	for i := uint64(1); i < span && n.whole && !t.own; i++ {
 		n.whole = !isStrayPage(page[i*t.PageSize:][:t.PageSize], place+i)
 	}
 	return n, id, span

@@ -24,7 +24,7 @@ func TestValueThatResemblesPage(t *testing.T) {
 	}{
 		"text, then the flag of a leaf":  {spilled: []byte("12345678\x02"), sound: true},
 		"the number of its page":         {spilled: []byte{byte(own)}, sound: true},
-		"a head that a checksum covers":  {spilled: head(own, leafPage), checksum: true, sound: true},
+		"an old leaf that a member sent": {spilled: head(own, leafPage), checksum: true},
 		"an old leaf":                    {spilled: append(head(own, leafPage), "\x00\xff\xff"...)},
 		"an old list of free pages":      {spilled: head(own, 0x10)},
 		"an empty leaf of another place": {spilled: head(own+7, leafPage)},
@@ -55,26 +55,32 @@ func makeSpillingDatabase(t *testing.T, spilled []byte) (data []byte, page uint6
 	return data, uint64(at / snapshotPage)
 }
 
-// makeDatabase returns a file whose last two transactions both have these keys.
+// makeDatabase returns a file whose last two transactions both have these keys. Its index is their last revision.
 func makeDatabase(t *testing.T, compacted int64, keys ...*mvccpb.KeyValue) []byte {
 	t.Helper()
 	path, empty := filepath.Join(t.TempDir(), "db"), newDatabase(nil, FromStart)
-	empty.compacted = compacted
+	empty.compacted, empty.index = compacted, uint64(keys[len(keys)-1].ModRevision)
 	if _, err := empty.write(t.Context(), path, snapshotPage); err != nil {
 		t.Fatal(err)
 	}
-	db, err := bbolt.Open(path, 0o600, &bbolt.Options{NoSync: true})
-	if err != nil {
-		t.Fatal(err)
-	}
-	err = db.Update(func(tx *bbolt.Tx) (all error) {
+	updateFile(t, path, func(tx *bbolt.Tx) (all error) {
 		for _, kv := range keys {
 			encoded, err := proto.Marshal(kv)
 			all = errors.Join(all, err, tx.Bucket([]byte("key")).Put(encodeRevision(kv.ModRevision, 0), encoded))
 		}
 		return all
 	})
-	if err := errors.Join(err, db.Update(func(*bbolt.Tx) error { return nil }), db.Close()); err != nil {
+	return updateFile(t, path, func(*bbolt.Tx) error { return nil })
+}
+
+// updateFile commits a transaction, and returns the file's content.
+func updateFile(t *testing.T, path string, change func(*bbolt.Tx) error) []byte {
+	t.Helper()
+	db, err := bbolt.Open(path, 0o600, &bbolt.Options{NoSync: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := errors.Join(db.Update(change), db.Close()); err != nil {
 		t.Fatal(err)
 	}
 	data, err := os.ReadFile(path)
@@ -84,13 +90,13 @@ func makeDatabase(t *testing.T, compacted int64, keys ...*mvccpb.KeyValue) []byt
 	return data
 }
 
-func openDatabase(t *testing.T, data []byte) *Files {
+func openDatabase(t *testing.T, data []byte, others ...string) *Files {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "db")
 	if err := os.WriteFile(path, data, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	files, err := Open(t.Context(), []string{path}, Options{})
+	files, err := Open(t.Context(), append(others, path), Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -250,7 +250,9 @@ func (r *replay) reread(ctx context.Context) error {
 	work.size = info.Size()
 	d, metas := newDatabase(work, FromSnapshot), readMetas(work)
 	if len(metas) > 0 {
-		d.read(ctx, newTree(work, metas[0]))
+		t := newTree(work, metas[0])
+		t.own = true
+		d.read(ctx, t)
 	}
 	if !d.isComplete() || d.revision() != r.revision() {
 		return cmp.Or(ctx.Err(), fmt.Errorf("the result of the replay in %s can't be read back", os.TempDir()))

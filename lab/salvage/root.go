@@ -3,7 +3,10 @@ package salvage
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"slices"
+
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // checkRoot finds an old page in the place of the root of the keys. No branch vouches for that page, so a leaf or a
@@ -18,7 +21,7 @@ func (d *database) checkRoot(ctx context.Context) {
 	if last.revision < d.compacted && !mergeRanges(d.holes).contain(d.compacted) {
 		// Older releases leave a sound tree like that, if the compacted revision is a deletion and the last one.
 		survives := func(r record) bool { return r.revision > d.compacted || r.revision == d.compacted && r.version > 0 }
-		if d.lacksEnd() || slices.ContainsFunc(scanRecords(ctx, d.file, d.layout), survives) {
+		if d.lacksEnd() || slices.ContainsFunc(scanRecords(ctx, d.file, d.pageSize), survives) {
 			lost = append(lost, Range{last.revision, endless})
 		}
 	}
@@ -26,16 +29,43 @@ func (d *database) checkRoot(ctx context.Context) {
 		lost = append(lost, Range{1, first.revision})
 	}
 	if lost != nil {
-		d.holes, d.problems = append(d.holes, lost...), append(d.problems, "the root page of its keys looks outdated")
-		d.spare = scanRecords(ctx, d.file, d.layout)
+		d.distrustRoot(ctx, lost...)
 	}
+}
+
+// compareRoot finds such a page if it still leads to the last write: only a compaction removes records, so without one
+// the tree must begin where that of the previous transaction does.
+func (d *database) compareRoot(ctx context.Context, previous datadir.Meta) {
+	if len(d.records) == 0 || mergeRanges(d.holes).contain(d.records[0].revision-1) {
+		return
+	}
+	old, t := newDatabase(d.file, FromPreviousTransaction), newTree(d.file, previous)
+	keys := old.readBuckets(t)
+	finished, _, _ := decodeRevision(old.buckets["meta"]["finishedCompactRev"])
+	if finished != d.compacted || len(keys.value) < bucketHead {
+		return
+	}
+	// The root has the first key, so a sound file costs one more page.
+	first := d.records[0]
+	root, _, _ := t.read(binary.LittleEndian.Uint64(keys.value))
+	if len(root.elements) == 0 || bytes.Compare(root.elements[0].key, encodeRevision(first.revision, int64(first.sub))) >= 0 {
+		return
+	}
+	if old.readKeys(ctx, t, keys, finished); len(old.records) > 0 && compareRecords(old.records[0], first) < 0 {
+		d.distrustRoot(ctx, Range{1, first.revision}, Range{d.revision(), endless})
+	}
+}
+
+func (d *database) distrustRoot(ctx context.Context, lost ...Range) {
+	d.holes, d.problems = append(d.holes, lost...), append(d.problems, "the root page of its keys looks outdated")
+	d.spare = scanRecords(ctx, d.file, d.pageSize)
 }
 
 func (d *database) lacksEnd() bool { return mergeRanges(d.holes).contain(endless) }
 
 // hasSiblingBefore tells whether the file has a page of the same kind as the root, with only earlier records.
 func (d *database) hasSiblingBefore(ctx context.Context, first record) bool {
-	t, start := newTree(d.file, d.layout), encodeRevision(first.revision, int64(first.sub))
+	t, start := newScan(d.file, d.pageSize), encodeRevision(first.revision, int64(first.sub))
 	for place := uint64(0); place < t.Pages && ctx.Err() == nil; place++ {
 		n, _, _ := t.read(place)
 		if !n.whole || len(n.elements) == 0 || n.leaf && d.leaves > 1 {

@@ -57,6 +57,9 @@ func (f *Files) readStore(ctx context.Context, in *file) (out []*database) {
 			d.addHole(Range{1, endless}, "its meta pages are outdated")
 		}
 		d.checkRoot(ctx)
+		if i+1 < len(metas) {
+			d.compareRoot(ctx, metas[i+1])
+		}
 		if hasChecksum && !valid && d.isWhole() {
 			d.addHole(Range{1, d.revision()}, "its checksum is wrong")
 		}
@@ -73,7 +76,7 @@ func (f *Files) readStore(ctx context.Context, in *file) (out []*database) {
 	if len(out) > 0 && out[0].isComplete() {
 		return out
 	}
-	spare := scanRecords(ctx, in, layout)
+	spare := scanRecords(ctx, in, layout.PageSize)
 	if len(spare) > 0 && (len(out) == 0 || out[0].incomplete["meta"] || out[0].overtaken) {
 		d := newDatabase(in, FromScan)
 		d.read(ctx, newTree(in, layout))
@@ -105,11 +108,17 @@ func (f *Files) findNewestRoot(ctx context.Context, in *file, m datadir.Meta) (p
 	return page, index
 }
 
-// scanRecords finds all records in a file, in pages that are in use or not, whole or not.
-func scanRecords(ctx context.Context, in *file, m datadir.Meta) []record {
+// scanRecords finds all records in a file, in pages that are in use or not, whole or not. The file remembers them.
+func scanRecords(ctx context.Context, in *file, pageSize uint64) []record {
+	if in.scanned != nil {
+		return in.scanned
+	}
 	var whole, torn []record
-	t := newTree(in, m)
-	for place := uint64(0); place < m.Pages && ctx.Err() == nil; place++ {
+	t := newScan(in, pageSize)
+	for place := range t.Pages {
+		if ctx.Err() != nil {
+			return nil
+		}
 		n, _, _ := t.read(place)
 		for _, e := range n.elements {
 			if r, _, ok := decodeRecord(in, e); ok && n.whole {
@@ -119,7 +128,8 @@ func scanRecords(ctx context.Context, in *file, m datadir.Meta) []record {
 			}
 		}
 	}
-	return sortRecords(append(whole, torn...))
+	in.scanned = sortRecords(append(whole, torn...))
+	return in.scanned
 }
 
 // sortRecords sorts them, and keeps the first of those at the same place.
