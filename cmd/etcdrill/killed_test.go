@@ -251,8 +251,11 @@ func (b *raised) killWithHost(n int) {
 			back()
 		}
 		for try := 0; !b.last().Over; try++ {
-			if said, code = b.command("resume"); try > 2 {
+			if try == 3 {
 				b.t.Fatalf("%s; the host is back, and resume: exit %d\n%s", when, code, said)
+			}
+			if said, code = b.command("resume"); code != exit.Pass {
+				b.t.Logf("%s; the host is back, and resume: exit %d\n%s", when, code, said)
 			}
 		}
 	}
