@@ -66,7 +66,7 @@ func Advise(ctx context.Context, c *lab.Cluster, look []lab.Status) []Advice {
 	asking.Go(func() { serves = etcd.ServesNow(ctx, c) == nil })
 	split, isSplit := splitbrain.FindInLab(ctx, c, look)
 	if asking.Wait(); isSplit && split.Separate {
-		return adviseSplit(split)
+		return adviseSplit(ctx, c, look, split)
 	}
 	follows := slices.IndexFunc(look, func(s lab.Status) bool { return s.Up && s.Leader != "" })
 	if moved := FindMoved(ctx, c); len(moved) > 0 {

@@ -127,13 +127,15 @@ func InspectCluster(ctx context.Context, e *lab.Env, leaving ...*lab.Node) (Clus
 	return s, s.markStaying(ctx, e)
 }
 
-// markStaying marks the members that can't be removed from a cluster of etcd 3.6.0 to 3.6.3: its
-// members would not start any more (FE64).
+// keepsLearners tells whether a release may fail to start after a member that joined as a learner is removed (FE64).
+func keepsLearners(version string) bool {
+	n, err := versions.Parse(version)
+	return err == nil && n[0] == 3 && n[1] == 6 && n[2] < 4
+}
+
+// markStaying marks the members that can't be removed for that reason.
 func (s Cluster) markStaying(ctx context.Context, e *lab.Env) error {
-	if !slices.ContainsFunc(s.Members, func(x Member) bool {
-		n, err := versions.Parse(x.Version)
-		return err == nil && n[0] == 3 && n[1] == 6 && n[2] < 4
-	}) {
+	if !slices.ContainsFunc(s.Members, func(x Member) bool { return keepsLearners(x.Version) }) {
 		return nil
 	}
 	leader, err := e.Node(s.Leader)

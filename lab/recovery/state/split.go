@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
 )
 
@@ -34,8 +36,28 @@ func (w Way) commands() string {
 	return strings.Join(append(all, last), " && ")
 }
 
+// needsRebuild tells whether a side lists a member outside it that can't be removed (see markStaying), and can be
+// rebuilt without loss. That takes a bare quorum: in a larger side, the survivor could fall behind before all are stopped.
+func needsRebuild(ctx context.Context, c *lab.Cluster, look []lab.Status, side splitbrain.Side) bool {
+	if !side.Serves || len(side.Hosts) != lab.Quorum(etcd.Membership{Members: side.Members}.Voters()) {
+		return false
+	}
+	newest, err := c.Node(side.Newest)
+	if err != nil || !slices.ContainsFunc(look, func(s lab.Status) bool { return slices.Contains(side.Hosts, s.Name) && keepsLearners(s.Version) }) {
+		return false
+	}
+	joined, _ := datadir.JoinedMembers(ctx, newest) // if it can't be read, replace says so before it changes anything
+	return slices.ContainsFunc(side.Members, func(m etcd.Listed) bool {
+		host := m.Name
+		if m.Node != nil {
+			host = m.Node.Name
+		}
+		return !slices.Contains(side.Hosts, host) && slices.Contains(joined, m.HexID())
+	})
+}
+
 // adviseSplit says what each side has, and how to continue with it. Only people know which data they need.
-func adviseSplit(split splitbrain.Split) []Advice {
+func adviseSplit(ctx context.Context, c *lab.Cluster, look []lab.Status, split splitbrain.Split) []Advice {
 	out := []Advice{{What: split.String()}}
 	var running []string
 	for _, side := range split.Sides {
@@ -48,7 +70,7 @@ func adviseSplit(split splitbrain.Split) []Advice {
 		}
 		way := Way{Keep: side.Hosts, Others: split.Others(i), Stop: running, Survivor: side.Newest}
 		way.Empty = !slices.ContainsFunc(split.Sides, func(s splitbrain.Side) bool { return s.Names() != side.Names() && !s.IsEmpty() })
-		if side.HasQuorum() && len(way.Others) == 1 && side.Listed > len(side.Hosts) { // its clients need not wait
+		if side.HasQuorum() && len(way.Others) == 1 && side.Listed > len(side.Hosts) && !needsRebuild(ctx, c, look, side) { // its clients need not wait
 			way.Stop = slices.DeleteFunc(slices.Clone(way.Others), func(h string) bool { return !slices.Contains(running, h) })
 			way.Start, way.Survivor = side.Stopped, ""
 		}
