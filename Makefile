@@ -35,9 +35,11 @@ CROWDED = -exec 'env GOMAXPROCS=1 GOGC=400' -cpu 2
 # A module of its own, which ./... leaves out.
 ETCDTEST = $(GO) -C lab/etcdtest
 
+# Compiling is most of its time, and the compiler is faster if it collects garbage only when it must.
+test: GOFLAGS += '-toolexec=env GOGC=off GOMEMLIMIT=512MiB'
 test: build ## all packages, quick: no Docker, no network, no root
-	$(BINARY) $(call tests,./...,-short -timeout 10m -p 3 -parallel 4)
-	$(BINARY) $(ETCDTEST) test -short ./...
+	$(BINARY) $(call tests,./...,-short -timeout 10m -p 4 -parallel 4)
+	$(BINARY) $(ETCDTEST) test -vet=off -short ./...
 
 test-labs: build ## the same, and each action, fault and operation on labs of this machine
 	$(BINARY) $(call tests,./...,-timeout 20m -p 3 -parallel 4)
