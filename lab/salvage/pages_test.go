@@ -96,7 +96,12 @@ func openDatabase(t *testing.T, data []byte, others ...string) *Files {
 	if err := os.WriteFile(path, data, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	files, err := Open(t.Context(), append(others, path), Options{})
+	return openFiles(t, append(others, path)...)
+}
+
+func openFiles(t *testing.T, paths ...string) *Files {
+	t.Helper()
+	files, err := Open(t.Context(), paths, Options{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -128,7 +128,8 @@ func (r *replay) chooseEntries() ([]entry, error) {
 		upTo = l.last()
 	}
 	from, found, err := l.locate(r.base, upTo)
-	switch r.belongs = found; {
+	tied, _ := l.trace(r.base, upTo)
+	switch r.belongs = found && tied; {
 	case err != nil || own == 0 && !found && (r.base.revision() > 1 || !l.fromStart):
 		return nil, err
 	case from >= own:

@@ -166,8 +166,10 @@ func (l *raftLog) findPut(r record, upTo uint64) (index uint64) {
 	return index
 }
 
-// hasPut tells whether the log has the key and the value of a record.
-func (l *raftLog) hasPut(r record) bool {
-	_, found := slices.BinarySearchFunc(l.puts, r.sum, func(p put, sum uint64) int { return cmp.Compare(p.sum, sum) })
-	return found
+// countPuts tells how often the log has the key and the value of a record.
+func (l *raftLog) countPuts(r record) int {
+	from, _ := slices.BinarySearchFunc(l.puts, r.sum, func(p put, sum uint64) int { return cmp.Compare(p.sum, sum) })
+	return sort.Search(len(l.puts)-from, func(i int) bool { return l.puts[from+i].sum != r.sum })
 }
+
+func (l *raftLog) hasPut(r record) bool { return l.countPuts(r) > 0 }

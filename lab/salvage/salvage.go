@@ -149,6 +149,9 @@ func (r *replay) rewind() {
 // try runs a replay, and compares its result with the other databases. It is not ok if another base should be tried.
 func (f *Files) try(ctx context.Context, r *replay) (ok bool, err error) {
 	d := r.base
+	if revision := f.findForeignWrite(d); revision > 0 {
+		return false, f.reject(d, nil, "the WAL lacks the write of revision "+count(revision))
+	}
 	switch err := r.runToCrash(ctx); {
 	case errors.Is(err, errMismatch) && (d.isProven() || !r.belongs && !f.isBesideWAL(d)):
 		return false, f.reject(d, nil, "the WAL has earlier writes that it lacks")

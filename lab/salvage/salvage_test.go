@@ -183,9 +183,16 @@ func TestWhatPeopleBring(t *testing.T) {
 	})
 	t.Run("strangers", func(t *testing.T) {
 		other := record(t, bin, random, shape{members: 1, requests: 160})
-		for _, paths := range [][]string{{r.data(1), other.data(1)}, {r.data(1), other.snapshots[2]}, {r.data(1) + "/member/wal", other.snapshots[0]}, {db, other.snapshots[0]}} {
-			_, err := salvageFiles(t, 0, paths...)
-			wantExit(t, exit.Usage, "don't belong together", err)
+		for name, paths := range map[string][]string{
+			"two directories":        {r.data(1), other.data(1)},
+			"directory and snapshot": {r.data(1), other.snapshots[2]},
+			"WAL and snapshot":       {r.data(1) + "/member/wal", other.snapshots[0]},
+			"database and snapshot":  {db, other.snapshots[0]},
+		} {
+			t.Run(name, func(t *testing.T) {
+				_, err := salvageFiles(t, 0, paths...)
+				wantExit(t, exit.Usage, "don't belong together", err)
+			})
 		}
 	})
 	t.Run("a restored cluster did not begin empty", func(t *testing.T) {

@@ -4,9 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
-	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -255,12 +253,4 @@ func (f *Files) reject(a, b *database, why string) error {
 	a.rejected = true
 	f.notes = append(f.notes, fmt.Sprintf("%s was not used. It doesn't belong to %s: %s.", a.name(), other, why))
 	return nil
-}
-
-// isBesideWAL tells whether a database is in the directory of a member whose WAL is here.
-func (f *Files) isBesideWAL(d *database) bool {
-	return d.file == nil || slices.ContainsFunc(f.log.wals, func(w *memberWAL) bool {
-		member, ok := strings.CutSuffix(w.name, "wal")
-		return ok && path.Dir(d.file.name) == member+"snap"
-	})
 }

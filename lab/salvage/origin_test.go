@@ -1,0 +1,56 @@
+package salvage
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+)
+
+// The same application writes the same heartbeat to any cluster, so that doesn't tie a snapshot to a WAL.
+func TestSameLastWriteInTwoClusters(t *testing.T) {
+	writeHistory := func(cluster string) (all []*mvccpb.KeyValue) {
+		for revision := int64(1); revision <= 30; revision++ {
+			kv := &mvccpb.KeyValue{Key: fmt.Append(nil, "key", revision), Value: []byte(cluster), CreateRevision: revision, ModRevision: revision, Version: 1}
+			if revision%5 == 0 {
+				kv.Key, kv.Value, kv.CreateRevision, kv.Version = []byte("health"), []byte("ok"), 5, revision/5
+			}
+			all = append(all, kv)
+		}
+		return all
+	}
+	snapshot := makeDatabase(t, 0, writeHistory("production")[1:20]...)
+	sum := sha256.Sum256(snapshot)
+	snapshot = append(snapshot, sum[:]...)
+	for name, c := range map[string]struct {
+		wal  []*mvccpb.KeyValue
+		says string
+	}{
+		"its own WAL":                        {writeHistory("production")[10:], "It is exact"},
+		"its own WAL, from the write before": {writeHistory("production")[18:], "It is exact"},
+		"its own WAL, from the heartbeat":    {writeHistory("production")[19:], "nothing proves"},
+		"another WAL":                        {writeHistory("staging")[10:], "nothing proves"},
+		"another WAL, from the first entry":  {writeHistory("staging"), "don't belong together"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			// People copy a snapshot over the database. Its place there proves nothing either.
+			member := filepath.Dir(makeWAL(t, c.wal))
+			if err := errors.Join(os.Mkdir(member+"/snap", 0o700), os.WriteFile(member+"/snap/db", snapshot, 0o600)); err != nil {
+				t.Fatal(err)
+			}
+			a, err := openFiles(t, member+"/snap/db", member+"/wal").Save(t.Context(), t.TempDir()+"/saved.db", 0)
+			got := fmt.Sprint(err)
+			if err == nil {
+				got = fmt.Sprint(a.Summary(), a.Doubts)
+			}
+			if !strings.Contains(got, c.says) {
+				t.Errorf("got %q, want %q", got, c.says)
+			}
+		})
+	}
+}
