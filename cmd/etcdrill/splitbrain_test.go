@@ -7,6 +7,14 @@ import (
 	"github.com/etcdrill/etcdrill/lab/exit"
 )
 
+const restoreByHand = "mv data/member was; etcdutl snapshot restore s.db --data-dir new; mv new/member data/"
+
+// writeOn puts the key only/MEMBER as soon as a member has a leader.
+func (b patient) writeOn(member string) {
+	b.t.Helper()
+	b.on(member, "for try in $(seq 60); do etcdctl put only/"+member+" x && exit; sleep 0.5; done; exit 1")
+}
+
 // Hosts become several clusters. status says so, backups warn, operations refuse, and each of the advised commands
 // leads back to one cluster with the data of its side.
 func TestSplitBrainOnReleases(t *testing.T) {
@@ -14,12 +22,9 @@ func TestSplitBrainOnReleases(t *testing.T) {
 		for _, m := range members {
 			b.on(m, "etcdctl snapshot save s.db")
 		}
-		b.harm(strings.Join(members, ","), "mv data/member was; etcdutl snapshot restore s.db --data-dir new; mv new/member data/")
+		b.harm(strings.Join(members, ","), restoreByHand)
 	}
-	write := func(b patient, m string) {
-		b.on(m, "for try in $(seq 60); do etcdctl put only/"+m+" x && exit; sleep 0.5; done; exit 1")
-	}
-	onOne := func(b patient) { restore(b, "m3"); write(b, "m3"); write(b, "m1") }
+	onOne := func(b patient) { restore(b, "m3"); b.writeOn("m3"); b.writeOn("m1") }
 	type row struct {
 		name  string
 		split func(b patient)
@@ -30,11 +35,11 @@ func TestSplitBrainOnReleases(t *testing.T) {
 	cases := []row{
 		{"restored on one member", onOne, "Each accepts writes", 0, "only/m1"},
 		{"restored on one member, which is kept", onOne, "Each accepts writes", 1, "only/m3"},
-		{"restored one by one", func(b patient) { restore(b, "m1", "m2", "m3"); write(b, "m2") }, "3 different clusters", 1, "only/m2"},
+		{"restored one by one", func(b patient) { restore(b, "m1", "m2", "m3"); b.writeOn("m2") }, "3 different clusters", 1, "only/m2"},
 		{"forced to be a new cluster", func(b patient) {
 			b.must("do", "stop", "m2,m3")
 			b.harm("m1", "echo 'force-new-cluster: true' >>etcd.yaml")
-			write(b, "m1")
+			b.writeOn("m1")
 			b.on("m1", "sed -i /force-new-cluster/d etcd.yaml")
 		}, "Don't start m2, m3", 1, "only/m1"},
 		{"added again, and started as a new cluster", func(b patient) {
@@ -42,14 +47,14 @@ func TestSplitBrainOnReleases(t *testing.T) {
 			b.must("do", "member-remove", "m3")
 			b.must("do", "member-add", "m3", "--start=false")
 			b.harm("m3", `rm -rf data/member; sed -i 's/^initial-cluster-state:.*/initial-cluster-state: new/; s/^initial-cluster-token:.*/initial-cluster-token: other/' etcd.yaml`)
-			write(b, "m1")
+			b.writeOn("m1")
 		}, "m3 (no leader)", 0, "only/m1"},
 		{"one came back empty", func(b patient) {
-			write(b, "m2")
+			b.writeOn("m2")
 			b.settle()
 			b.must("do", "stop", "m2,m3")
 			b.harm("m1", `rm -r data/member; sed -i 's/,m[23]=[^,"]*//g' etcd.yaml`)
-			write(b, "m1")
+			b.writeOn("m1")
 			if said, _ := b.command("snapshot", "save", "--no-boot"); !strings.Contains(said, "warning: this saves the data of m1, not that of m2, m3") {
 				b.t.Errorf("a snapshot of the empty cluster:\n%s", said)
 			}
@@ -74,4 +79,28 @@ func TestSplitBrainOnReleases(t *testing.T) {
 			t.Errorf("afterwards:\n%s", said)
 		}
 	})
+}
+
+// Clients go on writing between the advice and its commands. If a member falls behind then, their writes are still kept.
+func TestSplitBrainKeepsLateWrites(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("it starts four members")
+	}
+	b := admit(t, "", 4)
+	b.on("m4", "etcdctl snapshot save s.db")
+	b.must("do", "stop", "m4")
+	b.must("do", "member-remove", "m4")
+	b.harm("m4", restoreByHand)
+	advice := b.awaitAdvice("Each accepts writes")[1]
+	_, named, _ := strings.Cut(advice.Command, "recover-quorum --member ")
+	behind, _, _ := strings.Cut(named, ",")
+	ahead := map[string]string{"m1": "m2", "m2": "m3", "m3": "m1"}[behind]
+	b.must("do", "stop", behind)
+	b.writeOn(ahead)
+	said := b.follow(advice)
+	b.isWell()
+	if got := strings.TrimSpace(b.on("m4", "etcdctl get --keys-only --prefix only/")); got != "only/"+ahead {
+		t.Errorf("the cluster has %q, want only/%s\n%s\n%s", got, ahead, advice.Command, said)
+	}
 }

@@ -133,9 +133,9 @@ func (p *planner) planSides(advice []state.Advice) (plans []*Plan, err error) {
 	for _, a := range advice {
 		way := a.Way
 		keep, others := strings.Join(way.Keep, ", "), strings.Join(way.Others, ", ")
-		plan := &Plan{Operation: "recover-quorum", Summary: fmt.Sprintf("Keep the data of %s. Stop all members, and rebuild them from %s", keep, way.Survivor), Seconds: p.estimate(35)}
-		var op operation.Operation = &quorum.RecoverQuorum{Member: lab.Selector{Text: way.Survivor}}
-		if way.Survivor == "" {
+		plan := &Plan{Operation: "recover-quorum", Summary: fmt.Sprintf("Keep the data of %s. Stop all members, and rebuild them from that data", keep), Seconds: p.estimate(35)}
+		var op operation.Operation = &quorum.RecoverQuorum{Member: lab.Selector{Text: keep}}
+		if !way.Rebuild {
 			other := lab.Selector{Text: others}
 			plan.Operation, plan.Summary = "replace", fmt.Sprintf("Keep the data of %s. Stop %s, and let it join again", keep, others)
 			op = &members.Replace{Member: other, With: other, CatchUp: catchUp, Force: true}

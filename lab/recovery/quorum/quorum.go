@@ -25,7 +25,7 @@ import (
 // Each part is an operation of its own. If etcdrill is killed between two of them, run
 // RecoverQuorum again.
 type RecoverQuorum struct {
-	Member  lab.Selector `doc:"continue with only this member's data; required if members have different histories, can't be reached or can't start"`
+	Member  lab.Selector `doc:"continue with only this member's data, or with the newest of several (m1,m2); required if members have different histories, can't be reached or can't start"`
 	Inexact bool         `json:",omitempty" doc:"if no member can start: install what can be salvaged from their files, even if it lacks something or may"`
 
 	parts []operation.Part
@@ -81,11 +81,13 @@ func (q *RecoverQuorum) decideSalvage(ctx context.Context, e *lab.Env, remains *
 	r := restore.OfRemains()
 	r.Inexact, r.Hosts = q.Inexact, remains.hosts
 	if control.NamesMember(q.Member) {
-		m, err := state.ResolveNode(ctx, e, q.Member)
+		named, err := state.ResolveNodes(ctx, e, q.Member)
 		if err != nil {
 			return err
 		}
-		r.Sources = []string{m.Name}
+		for _, m := range named {
+			r.Sources = append(r.Sources, m.Name)
+		}
 	}
 	q.parts = []operation.Part{{Name: "restore", Operation: r}}
 	if err := r.Decide(ctx, e); err != nil {

@@ -32,7 +32,7 @@ const SurvivorPart = "save-survivor"
 // its own. It listens only on sockets in its directory, because other members must not reach
 // it (FE18).
 type SaveSurvivor struct {
-	Member lab.Selector // the survivor (default: the best one, see findSurvivors)
+	Member lab.Selector // the survivor is the best of these (default: of all)
 
 	Decided SurvivorPlan `yaml:"-" json:",omitzero"`
 
@@ -96,7 +96,11 @@ func (s *SaveSurvivor) Decide(ctx context.Context, e *lab.Env) error {
 		}
 		return remains
 	}
-	order, err := s.choose(ctx, e, all)
+	candidates, err := s.findCandidates(ctx, e, all)
+	if err != nil {
+		return err
+	}
+	order, err := chooseSurvivor(all, candidates)
 	if err != nil {
 		return err
 	}
@@ -104,6 +108,8 @@ func (s *SaveSurvivor) Decide(ctx context.Context, e *lab.Env) error {
 	survivor := have[best]
 	why := "It has all committed changes that the others have"
 	switch {
+	case control.NamesMember(s.Member) && len(candidates) > 1:
+		why = "Its data is the newest of " + control.JoinNames(candidates)
 	case control.NamesMember(s.Member):
 		why = "`member` names it"
 	case len(all.FindLost(best)) > 0:
@@ -152,43 +158,49 @@ func (e *ChoiceError) Error() string {
 // Unwrap makes it a refusal.
 func (e *ChoiceError) Unwrap() error { return lab.Failf("%s", e.Error()) }
 
-// choose finds the member whose data is kept, and those that can stand in for it.
-func (s *SaveSurvivor) choose(ctx context.Context, e *lab.Env, all state.Survey) ([]int, error) {
-	anyStarts := false
-	for i := range all.Nodes {
-		anyStarts = anyStarts || all.CanStart(i)
-	}
-	if !anyStarts {
+// findCandidates finds the members whose data may be kept: the named ones, or else all.
+func (s *SaveSurvivor) findCandidates(ctx context.Context, e *lab.Env, all state.Survey) ([]*lab.Node, error) {
+	canStart := func(m *lab.Node) bool { return all.CanStart(slices.Index(all.Nodes, m)) }
+	if !slices.ContainsFunc(all.Nodes, canStart) {
 		return nil, all.RefuseAll()
 	}
 	if !control.NamesMember(s.Member) {
-		if order := all.FindSurvivors(); len(order) > 0 {
-			return order, nil
-		}
-		what := "the members have different histories"
-		if slices.ContainsFunc(all.Members, func(d state.DownMember) bool { return d.Cause.IsDamage() }) {
-			what = "no member that can start is known to have all writes"
-		}
-		choice := &ChoiceError{Why: what + ". " + strings.Join(all.Describe(), ". ")}
-		for i, m := range all.Nodes {
-			if all.CanStart(i) {
-				choice.Members = append(choice.Members, m.Name)
-			}
-		}
-		return nil, choice
+		return all.Nodes, nil
 	}
-	m, err := state.ResolveNode(ctx, e, s.Member)
+	named, err := state.ResolveNodes(ctx, e, s.Member)
 	if err != nil {
 		return nil, err
 	}
-	switch i := slices.Index(all.Nodes, m); {
-	case i < 0:
-		return nil, lab.Failf("%s has no data", m.Name)
-	case !all.CanStart(i):
-		return nil, lab.Failf("%s. Name another member", all.Describe()[i])
-	default:
-		return []int{i}, nil
+	var found []string
+	for _, m := range named {
+		i := slices.Index(all.Nodes, m)
+		if i < 0 {
+			return nil, lab.Failf("%s has no data", m.Name)
+		}
+		found = append(found, all.Describe()[i])
 	}
+	if !slices.ContainsFunc(named, canStart) {
+		return nil, lab.Failf("%s. Name another member", strings.Join(found, ". "))
+	}
+	return named, nil
+}
+
+// chooseSurvivor finds the candidate whose data is kept, and those that can stand in for it.
+func chooseSurvivor(all state.Survey, candidates []*lab.Node) ([]int, error) {
+	if order := all.FindSurvivors(candidates); len(order) > 0 {
+		return order, nil
+	}
+	what := "the members have different histories"
+	if slices.ContainsFunc(all.Members, func(d state.DownMember) bool { return d.Cause.IsDamage() }) {
+		what = "no member that can start is known to have all writes"
+	}
+	choice := &ChoiceError{Why: what + ". " + strings.Join(all.Describe(), ". ")}
+	for i, m := range all.Nodes {
+		if all.CanStart(i) {
+			choice.Members = append(choice.Members, m.Name)
+		}
+	}
+	return nil, choice
 }
 
 // planRestore decides which nodes become the members of the new cluster: those that can be reached and voted

@@ -184,9 +184,9 @@ func InspectForChange(ctx context.Context, e *lab.Env, leaving ...*lab.Node) (Cl
 	})
 }
 
-// resolveNodes finds the nodes of a selector. If the engine has not resolved it,
-// resolveNodes looks at the cluster.
-func resolveNodes(ctx context.Context, e *lab.Env, t lab.Selector) ([]*lab.Node, error) {
+// ResolveNodes finds the nodes of a selector. If the engine has not resolved it,
+// ResolveNodes looks at the cluster.
+func ResolveNodes(ctx context.Context, e *lab.Env, t lab.Selector) ([]*lab.Node, error) {
 	if len(t.Names) == 0 {
 		draw := e.Rand
 		if draw == nil {
@@ -204,7 +204,7 @@ func resolveNodes(ctx context.Context, e *lab.Env, t lab.Selector) ([]*lab.Node,
 
 // ResolveMembers finds the names of the members of a selector.
 func ResolveMembers(ctx context.Context, e *lab.Env, was Cluster, t lab.Selector) ([]string, error) {
-	nodes, err := resolveNodes(ctx, e, t)
+	nodes, err := ResolveNodes(ctx, e, t)
 	if err != nil {
 		return nil, err
 	}
@@ -220,7 +220,7 @@ func ResolveMembers(ctx context.Context, e *lab.Env, was Cluster, t lab.Selector
 
 // ResolveNode finds the one node of a selector.
 func ResolveNode(ctx context.Context, e *lab.Env, t lab.Selector) (*lab.Node, error) {
-	nodes, err := resolveNodes(ctx, e, t)
+	nodes, err := ResolveNodes(ctx, e, t)
 	if err == nil && len(nodes) != 1 {
 		err = lab.Failf("%s matches %d nodes, expected one", t.Text, len(nodes))
 	}

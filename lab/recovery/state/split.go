@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -17,8 +18,9 @@ type Way struct {
 	Keep, Others []string
 	Empty        bool     // no client has ever written to the others
 	Stop, Start  []string // come first, in this order
-	// Survivor is the member from which all are rebuilt. If it is empty, the only other one is replaced.
-	Survivor string
+	// Rebuild says that all are rebuilt from the member of Keep that is the newest once they have stopped. Otherwise
+	// the only other one is replaced.
+	Rebuild bool
 }
 
 func (w Way) commands() string {
@@ -29,23 +31,21 @@ func (w Way) commands() string {
 	if len(w.Start) > 0 {
 		all = append(all, "etcdrill do start "+strings.Join(w.Start, ","))
 	}
-	last := "etcdrill recover-quorum --member " + w.Survivor
-	if w.Survivor == "" {
+	last := "etcdrill recover-quorum --member " + strings.Join(w.Keep, ",")
+	if !w.Rebuild {
 		last = fmt.Sprintf("etcdrill member replace %s --with %[1]s --force", w.Others[0])
 	}
 	return strings.Join(append(all, last), " && ")
 }
 
-// needsRebuild tells whether a side lists a member outside it that can't be removed (see markStaying), and can be
-// rebuilt without loss. That takes a bare quorum: in a larger side, the survivor could fall behind before all are stopped.
+// needsRebuild tells whether a side lists a member outside it that can't be removed (see markStaying).
 func needsRebuild(ctx context.Context, c *lab.Cluster, look []lab.Status, side splitbrain.Side) bool {
-	if !side.Serves || len(side.Hosts) != lab.Quorum(etcd.Membership{Members: side.Members}.Voters()) {
-		return false
-	}
 	newest, err := c.Node(side.Newest)
-	if err != nil || !slices.ContainsFunc(look, func(s lab.Status) bool { return slices.Contains(side.Hosts, s.Name) && keepsLearners(s.Version) }) {
+	if err != nil || !side.Serves || !slices.ContainsFunc(look, func(s lab.Status) bool { return slices.Contains(side.Hosts, s.Name) && keepsLearners(s.Version) }) {
 		return false
 	}
+	ctx, cancel := context.WithTimeout(ctx, 15*time.Second) // status must not hang on a slow host
+	defer cancel()
 	joined, _ := datadir.JoinedMembers(ctx, newest) // if it can't be read, replace says so before it changes anything
 	return slices.ContainsFunc(side.Members, func(m etcd.Listed) bool {
 		host := m.Name
@@ -68,11 +68,11 @@ func adviseSplit(ctx context.Context, c *lab.Cluster, look []lab.Status, split s
 		if side.IsEmpty() && slices.ContainsFunc(split.Sides, func(s splitbrain.Side) bool { return !s.IsEmpty() }) {
 			continue
 		}
-		way := Way{Keep: side.Hosts, Others: split.Others(i), Stop: running, Survivor: side.Newest}
+		way := Way{Keep: side.Hosts, Others: split.Others(i), Stop: running, Rebuild: true}
 		way.Empty = !slices.ContainsFunc(split.Sides, func(s splitbrain.Side) bool { return s.Names() != side.Names() && !s.IsEmpty() })
 		if side.HasQuorum() && len(way.Others) == 1 && side.Listed > len(side.Hosts) && !needsRebuild(ctx, c, look, side) { // its clients need not wait
 			way.Stop = slices.DeleteFunc(slices.Clone(way.Others), func(h string) bool { return !slices.Contains(running, h) })
-			way.Start, way.Survivor = side.Stopped, ""
+			way.Start, way.Rebuild = side.Stopped, false
 		}
 		out = append(out, Advice{What: fmt.Sprintf("to continue with the data of %s, and set aside that of %s", side.Names(), strings.Join(way.Others, ", ")),
 			Command: way.commands(), Remedy: KeepSide, Way: way})

@@ -80,11 +80,14 @@ func (s Survey) CanStart(i int) bool {
 	return s.Logs[i].End != (datadir.Position{}) && !s.Members[i].Cause.IsDamage()
 }
 
-// FindSurvivors lists the members that can start and lack nothing, the longest log first. Any of them makes
-// the same cluster.
-func (s Survey) FindSurvivors() (out []int) {
-	for i := range s.Nodes {
-		if s.CanStart(i) && !slices.ContainsFunc(s.FindLost(i), func(o OnlyCopy) bool { return !o.unread }) {
+// FindSurvivors lists the candidates that can start and lack nothing that another candidate has, the longest log
+// first. Any of them makes the same cluster.
+func (s Survey) FindSurvivors(candidates []*lab.Node) (out []int) {
+	counts := func(o OnlyCopy) bool {
+		return !o.unread && slices.ContainsFunc(candidates, func(m *lab.Node) bool { return m.Name == o.Member })
+	}
+	for i, m := range s.Nodes {
+		if slices.Contains(candidates, m) && s.CanStart(i) && !slices.ContainsFunc(s.FindLost(i), counts) {
 			out = append(out, i)
 		}
 	}
