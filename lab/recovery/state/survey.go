@@ -84,7 +84,7 @@ func (s Survey) CanStart(i int) bool {
 // first. Any of them makes the same cluster.
 func (s Survey) FindSurvivors(candidates []*lab.Node) (out []int) {
 	counts := func(o OnlyCopy) bool {
-		return !o.unread && slices.ContainsFunc(candidates, func(m *lab.Node) bool { return m.Name == o.Member })
+		return !o.tolerated && slices.ContainsFunc(candidates, func(m *lab.Node) bool { return m.Name == o.Member })
 	}
 	for i, m := range s.Nodes {
 		if slices.Contains(candidates, m) && s.CanStart(i) && !slices.ContainsFunc(s.FindLost(i), counts) {
@@ -119,11 +119,12 @@ func (s Survey) FindLost(kept int) []OnlyCopy {
 		case s.Logs[i].End == datadir.Position{} && applied > end:
 			only.Unknown = fmt.Sprintf("its database has the log up to entry %d, and the log of %s ends at %d", applied, s.Nodes[kept].Name, end)
 		case s.Logs[i].End == datadir.Position{}:
-			only.Unknown, only.unread = "its log can't be read", true
+			only.Unknown, only.tolerated = "its log can't be read", true
 		default:
 			only.OnlyCopy = s.has[i][kept]
-			if later := s.findLaterChanges(i, kept); !s.CanStart(i) && len(later) > 0 && only.Unknown == "" {
+			if later := s.findLaterChanges(i, kept); len(later) > 0 && only.Unknown == "" {
 				only.Unknown = "its log ends with writes that may have been acknowledged: " + DescribeEntries(later)
+				only.tolerated = s.CanStart(i) && !only.Any() // FindSurvivors prefers that log, unless it lacks committed writes
 			}
 		}
 		if only.Any() || only.Unknown != "" {
