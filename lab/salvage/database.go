@@ -32,6 +32,7 @@ type database struct {
 	source    Source
 	index     uint64 // the last entry of the log that is in it, 0 if it doesn't say
 	compacted int64
+	finished  int64                        // the revision up to which etcd has removed the history
 	records   []record                     // in order
 	buckets   map[string]map[string][]byte // all but that of keys
 	pageSize  uint64
@@ -95,8 +96,7 @@ func (d *database) read(ctx context.Context, t *tree) {
 	for _, name := range slices.Sorted(maps.Keys(d.incomplete)) {
 		d.problems = append(d.problems, fmt.Sprintf("its bucket %q is damaged", name))
 	}
-	finished, _, _ := decodeRevision(d.buckets["meta"]["finishedCompactRev"])
-	d.readKeys(ctx, t, keys, finished)
+	d.readKeys(ctx, t, keys)
 }
 
 // readBuckets reads all buckets but that of keys, and returns the record of that one.
@@ -122,9 +122,9 @@ func (d *database) readBuckets(t *tree) element {
 	if index := d.buckets["meta"]["consistent_index"]; len(index) == 8 {
 		d.index = binary.BigEndian.Uint64(index) & (1<<62 - 1)
 	}
-	finished, _, _ := decodeRevision(d.buckets["meta"]["finishedCompactRev"])
+	d.finished, _, _ = decodeRevision(d.buckets["meta"]["finishedCompactRev"])
 	scheduled, _, _ := decodeRevision(d.buckets["meta"]["scheduledCompactRev"])
-	d.compacted = max(0, finished, scheduled) & (1<<62 - 1)
+	d.compacted = max(0, d.finished, scheduled) & (1<<62 - 1)
 	return roots["key"]
 }
 
@@ -162,8 +162,8 @@ func (d *database) addToBucket(name string, elements []element) bool {
 	return true
 }
 
-// readKeys reads the bucket of keys. finished is the revision up to which etcd has removed the history.
-func (d *database) readKeys(ctx context.Context, t *tree, root element, finished int64) {
+// readKeys reads the bucket of keys.
+func (d *database) readKeys(ctx context.Context, t *tree, root element) {
 	leased := map[uint64]int64{}
 	var pages []Range
 	t.walkBucket(root, visitor{
@@ -209,7 +209,7 @@ func (d *database) readKeys(ctx context.Context, t *tree, root element, finished
 	if d.isProven() {
 		return
 	}
-	d.checkHistory(pages, finished)
+	d.checkHistory(pages)
 	for _, id := range leased {
 		if _, ok := d.buckets["lease"][string(binary.BigEndian.AppendUint64(nil, uint64(id)))]; !ok && len(d.holes) == 0 && d.index > 0 && !d.incomplete["lease"] {
 			d.incomplete["lease"], d.problems = true, append(d.problems, "it lacks leases that keys are attached to")
@@ -219,14 +219,14 @@ func (d *database) readKeys(ctx context.Context, t *tree, root element, finished
 
 // checkHistory finds old pages that fit into the tree. Since the last compaction no revision may be
 // missing, and before it no key may be there twice.
-func (d *database) checkHistory(pages []Range, finished int64) {
+func (d *database) checkHistory(pages []Range) {
 	previous, earlier := record{revision: max(1, d.compacted)}, map[uint64]int64{}
 	reported, known := Range{}, mergeRanges(d.holes)
 	for _, r := range d.records {
 		switch {
 		case r.size == 0 && r.revision <= d.compacted:
-		case r.revision <= finished:
-			if old, twice := earlier[r.key]; twice && old < finished && !reported.contains(old) {
+		case r.revision <= d.finished:
+			if old, twice := earlier[r.key]; twice && old < d.finished && !reported.contains(old) {
 				i, _ := slices.BinarySearchFunc(pages, old, func(p Range, revision int64) int { return cmp.Compare(p.To, revision) })
 				reported = Range{pages[i].From, pages[min(i+1, len(pages)-1)].From}
 				reported.To = max(reported.To, pages[i].To)

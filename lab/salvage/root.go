@@ -41,17 +41,16 @@ func (d *database) compareRoot(ctx context.Context, previous datadir.Meta) {
 	}
 	old, t := newDatabase(d.file, FromPreviousTransaction), newTree(d.file, previous)
 	keys := old.readBuckets(t)
-	finished, _, _ := decodeRevision(old.buckets["meta"]["finishedCompactRev"])
-	if finished != d.compacted || len(keys.value) < bucketHead {
+	if old.finished != d.compacted || len(keys.value) < bucketHead {
 		return
 	}
-	// The root has the first key, so a sound file costs one more page.
+	// The root has the first key, so the other pages of a sound tree aren't read again.
 	first := d.records[0]
 	root, _, _ := t.read(binary.LittleEndian.Uint64(keys.value))
 	if len(root.elements) == 0 || bytes.Compare(root.elements[0].key, encodeRevision(first.revision, int64(first.sub))) >= 0 {
 		return
 	}
-	if old.readKeys(ctx, t, keys, finished); len(old.records) > 0 && compareRecords(old.records[0], first) < 0 {
+	if old.readKeys(ctx, t, keys); len(old.records) > 0 && compareRecords(old.records[0], first) < 0 {
 		d.distrustRoot(ctx, Range{1, first.revision}, Range{d.revision(), endless})
 	}
 }

@@ -28,6 +28,10 @@ func TestStaleRootOfKeys(t *testing.T) {
 	for revision := int64(2); revision <= last; revision++ {
 		all = append(all, &mvccpb.KeyValue{Key: fmt.Append(nil, "key", revision), Value: bytes.Repeat([]byte("v"), 900), CreateRevision: revision, ModRevision: revision, Version: 1})
 	}
+	overwriteLast := func(tx *bbolt.Tx) error {
+		kv, err := proto.Marshal(&mvccpb.KeyValue{Key: all[keys-1].Key, CreateRevision: last, ModRevision: last + 1, Version: 2})
+		return errors.Join(err, tx.Bucket([]byte("key")).Put(encodeRevision(last+1, 0), kv))
+	}
 	for name, c := range map[string]struct {
 		compacted int64
 		path      []int // from the root to the page that replaces it; -1 is the last child
@@ -36,16 +40,17 @@ func TestStaleRootOfKeys(t *testing.T) {
 		then      func(*bbolt.Tx) error
 		early     bool // the first revision is in doubt
 	}{
-		"a leaf":                              {compacted: last - 10, path: []int{1, 1}, early: true},
-		"a branch":                            {compacted: last - 10, path: []int{1}, early: true},
-		"a branch, and no writes since":       {compacted: last, path: []int{1}, early: true},
-		"the first branch":                    {compacted: last - 10, path: []int{0}},
-		"the last branch, without its end":    {compacted: last - 10, path: []int{-1}, lostEnd: true, early: true},
-		"the right root, without its end":     {compacted: last - 10, lostEnd: true},
-		"the right root, and a deletion last": {compacted: last + 1},
-		"a branch that only the WAL exposes":  {compacted: 200, path: []int{1}, wal: true, early: true},
-		"the last branch, after a write":      {compacted: last - 10, path: []int{-1}, then: rewriteLast}, // the previous transaction has all keys
-		"the right root, after a write":       {compacted: last - 10, then: rewriteLast},
+		"a leaf":                                {compacted: last - 10, path: []int{1, 1}, early: true},
+		"a branch":                              {compacted: last - 10, path: []int{1}, early: true},
+		"a branch, and no writes since":         {compacted: last, path: []int{1}, early: true},
+		"the first branch":                      {compacted: last - 10, path: []int{0}},
+		"the last branch, without its end":      {compacted: last - 10, path: []int{-1}, lostEnd: true, early: true},
+		"the right root, without its end":       {compacted: last - 10, lostEnd: true},
+		"the right root, and a deletion last":   {compacted: last + 1},
+		"a branch that only the WAL exposes":    {compacted: 200, path: []int{1}, wal: true, early: true},
+		"the last branch, after a write":        {compacted: last - 10, path: []int{-1}, then: rewriteLast}, // the previous transaction has all keys
+		"the last branch, after a new revision": {compacted: last - 10, path: []int{-1}, then: overwriteLast, early: true},
+		"the right root, after a write":         {compacted: last - 10, then: rewriteLast},
 	} {
 		t.Run(name, func(t *testing.T) {
 			data := makeDatabase(t, c.compacted, all...)
