@@ -101,10 +101,12 @@ func (r *recording) checkGap(t *testing.T) {
 	}
 }
 
-// findValue returns the last put up to a revision that has a value of some length.
+// findValue returns the last put up to a revision that has a value of some length. No other put has
+// that value, as one with WithIgnoreValue would.
 func (r *recording) findValue(upTo int64) *clientv3.Event {
 	for _, e := range slices.Backward(r.events) {
-		if e.Kv.ModRevision <= upTo && len(e.Kv.Value) > 50 && len(e.Kv.Value) < 700 {
+		repeats := func(other *clientv3.Event) bool { return other != e && bytes.Equal(other.Kv.Value, e.Kv.Value) }
+		if e.Kv.ModRevision <= upTo && len(e.Kv.Value) > 50 && len(e.Kv.Value) < 700 && !slices.ContainsFunc(r.events, repeats) {
 			return e
 		}
 	}
