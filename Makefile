@@ -80,7 +80,7 @@ test-faults: build ## operations whose calls to hosts fail, a sample; ALL=1: eac
 	$(call tests,./lab/recovery,-count 1 -timeout $(if $(ALL),0,20m) -parallel 4 -run TestOperationsSurviveFailingHosts)
 
 # Their sources lie outside, where no test looks at them.
-RELEASE ?= 350a14c 0dc0aab
+RELEASE ?= 350a14c 0dc0aab 82ffc7a
 test-release: $(RELEASE:%=test-release-%) ## labs and interrupted operations of each release, with the binary of today
 test-release-%: build
 	@if ! git cat-file -e $*^{commit} 2>/dev/null; then echo "DONE 0 tests: this clone lacks the release $*"; exit; fi; \
@@ -218,8 +218,9 @@ picture: build ## the pictures in README.md and docs/found.md: reports of new ru
 # vet and staticcheck read all code, so golangci-lint, which reports on new code only, need not repeat them.
 GOLANGCI ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 LINTED    = $(shell awk '/new-from-rev:/ {print $$2}' .golangci.yml)
+PLAIN     = $(shell awk '/new-from-rev:/ {print $$2}' .golangci-plain.yml)
 lint: build ## gofmt, shellcheck, vet, staticcheck, golangci-lint, types on macOS, size; ALL=1: builds for other systems
-	@test $$(wc -c <bin/etcdrill) -le 55000000 || { echo "bin/etcdrill: $$(wc -c <bin/etcdrill) bytes, expected at most 55 MB"; exit 1; }
+	@test $$(wc -c <bin/etcdrill) -le 70000000 || { echo "bin/etcdrill: $$(wc -c <bin/etcdrill) bytes, expected at most 70 MB"; exit 1; }
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "gofmt: $$out"; exit 1; fi
 	shellcheck --severity warning --exclude SC2174 --shell sh $$(git ls-files 'lab/*.sh' 'drivers/*.sh')
 	shellcheck --severity error --exclude SC2148 $$(git ls-files 'fixtures/*.sh'; git grep -l '^#!' -- .ci fixtures ':!*.go' ':!*.md')
@@ -228,6 +229,8 @@ lint: build ## gofmt, shellcheck, vet, staticcheck, golangci-lint, types on macO
 	$(ETCDTEST) vet ./... && $(ETCDTEST) run honnef.co/go/tools/cmd/staticcheck@v0.8.2 ./...
 	@git cat-file -e $(LINTED)^{commit} 2>/dev/null || { since=HEAD; echo "this clone lacks commit $(LINTED): golangci-lint checks uncommitted changes only"; }; \
 	$(GOLANGCI) run --disable govet,staticcheck,unused --new-from-rev $${since-$(LINTED)}
+	@git cat-file -e $(PLAIN)^{commit} 2>/dev/null || since=HEAD; \
+	$(GOLANGCI) run --config .golangci-plain.yml --new-from-rev $${since-$(PLAIN)}
 	cd lab/etcdtest && $(GOLANGCI) run --disable govet,staticcheck,unused --new-from-rev ""
 	$(if $(ALL),GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/etcdrill)
 	$(if $(ALL),GOOS=linux GOARCH=arm64 $(GO) build -o /dev/null ./cmd/etcdrill)

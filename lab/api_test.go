@@ -29,14 +29,14 @@ import (
 var record = flag.Bool("record", false, "before a release: write down what it promises, unless an older promise is broken")
 
 // promised are the packages that programs of users import.
-var promised = []string{"lab", "lab/drill", "lab/engine", "drivers", "drivers/local", "reports"}
+var promised = []string{"lab", "lab/drill", "lab/engine", "lab/etcdtest", "drivers", "drivers/local", "reports"}
 
 // unpromised are the names in those packages that may change. reports.Hunt takes the types of a
 // package that is not promised.
 var unpromised = []string{module + "reports.Hunt"}
 
 // TestAPI compares what programs of users can use now with what they could use of the
-// releases 350a14c and 0dc0aab. testdata/api has the last one, which includes all earlier ones.
+// releases 350a14c, 0dc0aab and 82ffc7a. testdata/api has the last one, which includes all earlier ones.
 func TestAPI(t *testing.T) {
 	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
 		t.Skip("the race detector changes no API, and would need everything compiled again")
@@ -104,20 +104,19 @@ func keepKeys(tag string) string {
 
 // newImporter imports packages as the go command has compiled them.
 func newImporter(t *testing.T, set *token.FileSet) types.Importer {
-	args := []string{"list", "-export", "-deps", "-f", "{{.ImportPath}}={{.Export}}"}
-	for _, name := range promised {
-		args = append(args, module+name)
-	}
-	cmd := exec.Command("go", args...)
-	cmd.Stderr = os.Stderr
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("%s: %v", cmd, err)
-	}
 	files := map[string]string{}
-	for line := range strings.Lines(string(out)) {
-		name, file, _ := strings.Cut(strings.TrimSpace(line), "=")
-		files[name] = file
+	for _, name := range promised {
+		cmd := exec.Command("go", "list", "-export", "-deps", "-f", "{{.ImportPath}}={{.Export}}", ".")
+		cmd.Dir = filepath.Join("..", name) // lab/etcdtest is a module of its own
+		cmd.Stderr = os.Stderr
+		out, err := cmd.Output()
+		if err != nil {
+			t.Fatalf("%s: %v", cmd, err)
+		}
+		for line := range strings.Lines(string(out)) {
+			name, file, _ := strings.Cut(strings.TrimSpace(line), "=")
+			files[name] = file
+		}
 	}
 	return importer.ForCompiler(set, "gc", func(name string) (io.ReadCloser, error) { return os.Open(files[name]) })
 }
