@@ -41,6 +41,8 @@ type Direct struct {
 	Dir       string // on this machine; keeps journals and backups from one command to the next
 	Inventory string // file with the hosts, for commands that are advised
 	Cluster   string // ID of the etcd cluster; empty if no host knows it
+	// Unit is the --unit that was typed. Advised commands need it too, or they would work on another cluster.
+	Unit string `json:",omitempty"`
 	// Away has the names of hosts that can't be read, by their addresses. Their members count as lost.
 	Away map[string]string `json:",omitempty"`
 
@@ -76,6 +78,9 @@ func (c *Cluster) Title() string {
 func (c *Cluster) TargetFlag() string {
 	if c.Spec.IsEndpointsOnly() {
 		return Quote([]string{"--endpoints", strings.Join(c.Spec.Adopt.Direct.Endpoints, ",")})
+	}
+	if c.Spec.IsDirect() && c.Spec.Adopt.Direct.Unit != "" {
+		return Quote([]string{"--inventory", c.Spec.Adopt.Direct.Inventory, "--unit", c.Spec.Adopt.Direct.Unit})
 	}
 	if c.Spec.IsDirect() {
 		return Quote([]string{"--inventory", c.Spec.Adopt.Direct.Inventory})

@@ -202,3 +202,28 @@ func TestRecoverFullDatabase(t *testing.T) {
 	}
 	o.haveKeys("m1")
 }
+
+// A side that was empty in the plan gets a user, which changes no revision, while the question waits. The backup before
+// the repair must cope with the data of two clusters.
+func TestRecoverCountsTheOtherSideAgain(t *testing.T) {
+	o := sickLab(t)
+	o.run(0, "", "do", "stop", "m1,m2,m3")
+	o.on("m1", `rm -r data/member; sed 's/,m[23]=[^,"]*//g' etcd.yaml >new; mv new etcd.yaml`)
+	o.run(0, "", "do", "start", "m1", "--empty", "--state", "new", "--ready")
+
+	q := o.awaitQuestion("recover")
+	if !strings.Contains(q.plan, "None.") {
+		t.Fatalf("m1 is empty, but the plan is:\n%s", q.plan)
+	}
+	o.on("m1", "etcdctl user add late:secret")
+	q.answer()
+	if said, passed := q.wait(); passed || !strings.Contains(said, "needs --lose-writes") {
+		t.Fatalf("it did not ask again:\n%s", said)
+	}
+	o.on("m1", "etcdctl user get late")
+
+	o.change("Gives up the writes that are only on m1", "recover")
+	o.haveKeys("m1,m2,m3")
+	o.run(0, "isolate-side", "operations")
+	o.run(0, "", "backup", "show", "before-replace")
+}

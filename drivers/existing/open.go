@@ -5,18 +5,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"time"
 
+	"github.com/etcdrill/etcdrill/drivers/existing/statedir"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/drivers/linux"
+	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
-	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/gate"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
 )
 
 // Read opens the cluster without changing anything on its hosts. In the middle of an operation it is the cluster that
@@ -49,107 +51,128 @@ func (s *Site) removeStaleReads() error {
 	return err
 }
 
-// changeID is the name under which the hosts know etcdrill. It is always the same, so that any machine finds an
-// operation that was interrupted.
-func (s *Site) changeID() string { return filepath.Base(s.direct.Dir) }
-
-// findHeld opens the cluster that an earlier command has left open on purpose; nil if there is none.
-func (s *Site) findHeld(ctx context.Context) (*lab.Cluster, error) {
-	c := s.opened[s.changeID()]
-	if c == nil {
-		var err error
-		if c, err = s.driver.Open(ctx, s.changeID()); errors.Is(err, fs.ErrNotExist) {
-			return nil, nil
-		} else if err != nil {
-			return nil, withoutLab(err)
-		}
-	}
-	if held, err := isHeld(c); !held || err != nil {
+// Change locks the cluster against other machines, and opens it for the gate. Leave ends that.
+func (s *Site) Change(ctx context.Context, access gate.Access) (*lab.Cluster, error) {
+	if err := s.lockThisMachine(ctx); err != nil {
 		return nil, err
 	}
-	return c, nil
-}
-
-// isHeld tells whether the hosts must keep their agents: during an operation, and while members are suspended.
-// Without an agent, stopped members start again.
-func isHeld(c *lab.Cluster) (bool, error) {
-	all, err := operation.List(c)
-	suspended := false
-	for _, op := range all {
-		switch {
-		case !op.Over:
-			return true, err
-		case op.Name == "suspend" && !op.Back:
-			suspended = true
-		case op.Name == "unsuspend" && !op.Back:
-			suspended = false
-		}
-	}
-	return suspended, err
-}
-
-// Change opens the cluster for an operation that was confirmed. Leave ends that.
-func (s *Site) Change(ctx context.Context) (*lab.Cluster, error) {
-	if err := s.Tidy(ctx); err != nil {
+	if err := s.lockHosts(ctx); err != nil {
 		return nil, err
 	}
+	if err := s.Tidy(ctx); err != nil { // it also finds what a colleague has begun while the question waited
+		return nil, err
+	}
+
+	switch access {
+	case gate.Files:
+		return s.Bare(), nil
+	case gate.Keys:
+		return s.Read(ctx)
+	}
+
 	c, err := s.findHeld(ctx)
 	if c != nil || err != nil {
-		s.opened[s.changeID()] = c
 		return c, err
 	}
-	if c, err = s.adopt(ctx, s.changeID(), true); err != nil {
+	if slices.ContainsFunc(s.seen, func(h found.Host) bool { return h.Problem != "" || len(h.Servers) == 0 }) {
+		s.seen = nil // such a host may have come back, or have got a member. The adoption reads the others anyway
+	}
+	if c, err = s.adopt(ctx, s.changeID, true); err != nil {
 		return nil, err
 	}
 	return c, withoutLab(s.driver.Keep(ctx, c.ID))
 }
 
-// Tidy removes what a killed command has left on the hosts, unless its operation is unfinished. Until Leave, no other
-// command of this machine changes the cluster.
-func (s *Site) Tidy(ctx context.Context) (err error) {
-	if s.lock == nil {
-		if s.lock, err = os.Open(s.direct.Dir); err != nil {
-			return err
-		}
-		moment, cancel := context.WithTimeout(ctx, time.Second)
-		defer cancel()
-		if lab.Lock(moment, s.lock, "another etcdrill") != nil {
-			err, s.lock = errors.Join(lab.Failf("another etcdrill process on this machine is changing the cluster"), s.lock.Close()), nil
-			return err
+func (s *Site) lockThisMachine(ctx context.Context) error {
+	if s.lock != nil {
+		return nil
+	}
+	dir, err := os.Open(s.direct.Dir)
+	if err != nil {
+		return err
+	}
+	moment, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	if lab.Lock(moment, dir, "another etcdrill") != nil {
+		return errors.Join(lab.Failf("another etcdrill process on this machine is changing the cluster"), dir.Close())
+	}
+	s.lock = dir
+	return nil
+}
+
+func (s *Site) lockHosts(ctx context.Context) (err error) {
+	if s.unlockHosts != nil {
+		return nil
+	}
+	var files []ssh.LockFile
+	for i, server := range s.findServers(s.unit) {
+		if server != nil {
+			files = append(files, ssh.MemberLock(s.hosts[i], server.DataDir))
 		}
 	}
-	if _, err := s.findHeld(ctx); err != nil { // it fetches what another machine has left
+	s.unlockHosts, err = ssh.Lock(ctx, files, s.direct.Dir, func(error) {})
+	return err
+}
+
+func (s *Site) releaseHosts() {
+	if s.unlockHosts != nil {
+		s.unlockHosts()
+		s.unlockHosts = nil
+	}
+}
+
+// Tidy removes what a killed command has left on the hosts, unless its operation is unfinished. Until Leave, no other
+// command of this machine changes the cluster.
+func (s *Site) Tidy(ctx context.Context) error {
+	if err := s.lockThisMachine(ctx); err != nil {
 		return err
+	}
+	if err := s.refreshOpen(ctx); err != nil {
+		return err
+	}
+	if s.unlockHosts == nil {
+		defer s.releaseHosts()
 	}
 	return s.removeAgents(ctx)
 }
 
 func (s *Site) removeAgents(ctx context.Context) error {
-	dir, _ := s.driver.Dir(s.changeID())
-	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+	if !s.hasOpenDir() {
 		return nil
 	}
-	if held, err := isHeld(s.Bare()); held || err != nil {
+	if held, err := s.findHeld(ctx); held != nil || err != nil {
 		return err
 	}
-	delete(s.opened, s.changeID())
-	s.seen = nil
-	return withoutLab(s.driver.Down(ctx, s.changeID()))
+	if err := s.lockHosts(ctx); err != nil { // a colleague may be about to begin an operation
+		return err
+	}
+	delete(s.opened, s.changeID)
+	if err := s.driver.Down(ctx, s.changeID); err != nil {
+		return withoutLab(err)
+	}
+
+	s.readAgain(ctx) // it may have other hosts now, or a new ID
+	return statedir.Update(ctx, s.direct.Dir, s.sight(ctx))
 }
 
 // Leave closes what Read and Change have opened, also after an interrupt. The site can be opened again.
 func (s *Site) Leave(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*lifecycle.CleanUp)
 	defer cancel()
-	if s.lock != nil {
+	if s.unlockHosts != nil {
 		if err = s.removeAgents(ctx); err != nil {
 			err = &exit.Error{Code: exit.Left, Err: err, Text: "etcdrill's agent could not be removed from all hosts: " + err.Error(),
 				Hint: fmt.Sprintf("`etcdrill recover %s` tries again", s.Bare().TargetFlag())}
 		}
-		err, s.lock = errors.Join(err, s.lock.Close()), nil
+		s.releaseHosts()
+	}
+	if s.lock != nil {
+		err = errors.Join(err, s.lock.Close())
+		s.lock = nil
 	}
 	for id := range s.opened {
-		if delete(s.opened, id); id != s.changeID() {
+		delete(s.opened, id)
+		if !IsOwn(id) {
 			err = errors.Join(err, s.driver.Down(ctx, id))
 		}
 	}
@@ -184,11 +207,3 @@ func withoutLab(err error) error { return cmp.Or(errors.Unwrap(err), err) }
 
 // IsOwn tells whether the lab of an ID on some hosts is an existing cluster that a command has opened.
 func IsOwn(id string) bool { return regexp.MustCompile(`^cluster-[0-9a-f]{10}$`).MatchString(id) }
-
-// Unfinished finds the operation that was interrupted, on this machine or another one. It is nil if there is none.
-func (s *Site) Unfinished(ctx context.Context) (*operation.State, error) {
-	if _, err := s.findHeld(ctx); err != nil { // it fetches the journals of another machine
-		return nil, err
-	}
-	return operation.Unfinished(s.Bare())
-}

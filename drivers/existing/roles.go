@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
@@ -18,25 +19,50 @@ import (
 // readLimit is how long a host may take to say what it has.
 const readLimit = 2 * time.Minute
 
+// readHosts fills seen, unless that is up to date.
+func (s *Site) readHosts(ctx context.Context) {
+	if s.seen == nil {
+		s.seen = make([]found.Host, len(s.hosts))
+		s.readAgain(ctx)
+	}
+}
+
+// readAgain doesn't wait again for hosts that could not be read.
+func (s *Site) readAgain(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, readLimit)
+	defer cancel()
+	s.seen = slices.Clone(s.seen)
+	_ = lab.Each(s.hosts, func(i int, h *ssh.Host) error {
+		if s.seen[i].Problem == "" {
+			s.seen[i] = found.Read(ctx, h, found.UnitName(cmp.Or(s.unit, s.direct.Unit)))
+		}
+		return nil
+	})
+	found.FindUses(s.seen)
+}
+
+func (s *Site) listReadable() (hosts []*ssh.Host) {
+	for i, h := range s.hosts {
+		if s.seen[i].Problem == "" {
+			hosts = append(hosts, h)
+		}
+	}
+	return hosts
+}
+
 // newSpec says what people say by flags when they adopt a cluster: which hosts count, which are spare, and what
 // starts the members.
 func (s *Site) newSpec(ctx context.Context) (spec lab.Spec, err error) {
-	if s.seen == nil {
-		bound, cancel := context.WithTimeout(ctx, readLimit)
-		defer cancel()
-		s.seen = make([]found.Host, len(s.hosts))
-		_ = lab.Each(s.hosts, func(i int, h lab.Host) error {
-			s.seen[i] = found.Read(bound, h)
-			return nil
-		})
-		found.FindUses(s.seen)
-	}
+	s.readHosts(ctx)
+	hosts := slices.Clone(s.seen)
+	found.KeepUnit(hosts, s.direct.Unit)
+
 	adopt, direct := s.options.Access, s.direct
-	adopt.Name, adopt.Direct, direct.Away = s.changeID(), &direct, map[string]string{}
-	adopt.Unit = cmp.Or(adopt.Unit, chooseUnit(s.seen))
+	adopt.Name, adopt.Direct, direct.Away = s.changeID, &direct, map[string]string{}
+	adopt.Unit = s.unit
 	var spares, unread []string
 	members := 0
-	for _, h := range s.seen {
+	for _, h := range hosts {
 		switch joins := s.options.AnySpare || slices.Contains(s.options.Named, h.Name); {
 		case h.Problem != "":
 			unread = append(unread, fmt.Sprintf("%s can't be read: %s", h.Name, h.Problem))
@@ -56,6 +82,8 @@ func (s *Site) newSpec(ctx context.Context) (spec lab.Spec, err error) {
 		return spec, ctx.Err()
 	case members == 0 && len(unread) > 0:
 		return spec, errors.New(strings.Join(unread, "\n"))
+	case members == 0 && s.direct.Unit != "":
+		return spec, fmt.Errorf("there is no unit %s with an etcd on %s", adopt.FullUnit(), lab.JoinFirst(s.options.SSH.Only, 10))
 	case members == 0:
 		return spec, fmt.Errorf("found no etcd on %s", lab.JoinFirst(s.options.SSH.Only, 10))
 	}

@@ -4,15 +4,12 @@ package existing
 
 import (
 	"bytes"
-	"crypto/sha256"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
+	"github.com/etcdrill/etcdrill/drivers/existing/statedir"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
-	"github.com/etcdrill/etcdrill/drivers/linux"
 	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
@@ -36,16 +33,24 @@ type Options struct {
 // Site is the hosts of a cluster, with what this machine remembers of them.
 type Site struct {
 	options Options
+	root    string
 	direct  lab.Direct
 	driver  *ssh.Driver
-	hosts   []lab.Host
-	seen    []found.Host // nil until the hosts are read
-	opened  map[string]*lab.Cluster
-	lock    *os.File
+	hosts   []*ssh.Host
+	places  []string // of the hosts, without those that only this command names
+	skipped []string
 	said    []string // warnings
+
+	seen     []found.Host // nil until the hosts are read
+	unit     string       // of the members, typed or found
+	changeID string       // under which the hosts know the cluster while it is open for a change
+	opened   map[string]*lab.Cluster
+
+	lock        *os.File // against other commands of this machine
+	unlockHosts func()   // nil unless the hosts are locked
 }
 
-// Find reads the inventory. It connects to nothing. The same hosts have the same directory.
+// Find reads the inventory. It connects to nothing.
 func Find(o Options) (*Site, error) {
 	root, err := lifecycle.FindRoot(o.SSH.Root)
 	if err != nil {
@@ -55,34 +60,37 @@ func Find(o Options) (*Site, error) {
 	if err != nil {
 		return nil, exit.Usagef("%s", err)
 	}
-	var places []string
+
+	s := &Site{root: root, skipped: inv.Local, opened: map[string]*lab.Cluster{}}
 	for _, c := range inv.Hosts {
 		own := len(inv.Cluster) == 0 || slices.Contains(inv.Cluster, c.Name)
 		if own {
-			places = append(places, c.Login.Place())
+			s.places = append(s.places, c.Login.Place())
 		}
 		if own || slices.Contains(o.Named, c.Name) {
 			o.SSH.Only = append(o.SSH.Only, c.Name)
 		}
 	}
-	slices.Sort(places)
-	id := fmt.Sprintf("cluster-%.5x", sha256.Sum256([]byte(strings.Join(places, "\n"))))
-	s := &Site{direct: lab.Direct{Dir: filepath.Join(root, "clusters", id), Inventory: o.SSH.Inventory}, opened: map[string]*lab.Cluster{}}
-	if err := os.MkdirAll(s.direct.Dir, 0o700); err != nil {
-		return nil, err
-	}
-	if text != nil {
-		s.direct.Inventory = filepath.Join(s.direct.Dir, "hosts.yaml")
-		if err := lifecycle.WriteFile(s.direct.Inventory, 0o600, bytes.NewReader(text)); err != nil {
+	if text != nil { // advised commands need a file
+		o.SSH.Inventory = filepath.Join(root, "inventories", statedir.HashName(string(text))+".yaml")
+		if err := lifecycle.WriteFile(o.SSH.Inventory, 0o600, bytes.NewReader(text)); err != nil {
 			return nil, err
 		}
 	}
-	o.SSH.Root, o.SSH.Inventory, o.SSH.Direct = filepath.Join(s.direct.Dir, "open"), s.direct.Inventory, &s.direct
-	s.options, s.driver = o, ssh.New(o.SSH)
-	hosts, err := s.driver.Hosts()
-	s.hosts = linux.Hosts(hosts)
+
+	s.direct = lab.Direct{Inventory: o.SSH.Inventory, Unit: o.Access.Unit}
+	o.SSH.Direct = &s.direct
+	s.options = o
+	s.driver = ssh.New(o.SSH)
+	for _, name := range s.skipped {
+		s.sayOnce(name + " is not read, because it has ansible_connection=local")
+	}
+	s.hosts, err = s.driver.Hosts()
 	return s, err
 }
+
+// Skipped names the hosts of the inventory that may have a member, and that etcdrill has no way to.
+func (s *Site) Skipped() []string { return s.skipped }
 
 // readInventory also returns the text of one that it has made from Hosts.
 func (o Options) readInventory() (inv *ssh.Inventory, text []byte, err error) {

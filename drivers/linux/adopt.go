@@ -2,14 +2,11 @@ package linux
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/url"
-	"path"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/etcdrill/etcdrill/drivers/internal/netfilter"
 	"github.com/etcdrill/etcdrill/lab"
@@ -173,9 +170,7 @@ func (r *Record) claimHosts(ctx context.Context, hosts []lab.Host) error {
 	why := ""
 	err := lab.Each(hosts, func(i int, h lab.Host) error {
 		n := &r.Nodes[i]
-		if there, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"find", path.Join(dropInDir, n.Units[lab.ProgramEtcd]+".d"), path.Dir(h.Dir()), "-maxdepth", "2", "-name", "etcdrill-*.conf", "-o", "-name", adoptedFile}}); len(there.Stdout) > 0 {
-			return fmt.Errorf("%s: already in use by another etcdrill lab or command: %s", h.Name(), strings.TrimSpace(string(there.Stdout)))
-		} else if exit := (*lab.ExitError)(nil); err != nil && !errors.As(err, &exit) { // no such directory
+		if err := refuseHeld(ctx, h, *n); err != nil {
 			return err
 		}
 		if n.Found != nil && n.Found.Address == "" {

@@ -30,6 +30,9 @@ func (r *Record) readHosts(ctx context.Context, hosts []lab.Host, unit string) e
 		return err
 	}
 	found.FindUses(seen)
+	if r.Spec.IsDirect() {
+		found.KeepUnit(seen, r.Spec.Adopt.Direct.Unit)
+	}
 	named := r.Spec.IsAdopted() && r.Spec.Adopt.Unit != "etcd" // which is the default
 	var errs []error
 	for i := range seen {
@@ -155,6 +158,15 @@ func chooseServer(node string, h found.Host, unit string) (*found.Server, error)
 	return s, nil
 }
 
+// FindServer is the etcd that an adoption with this unit would be about, also if it would be refused. It may be nil.
+func FindServer(h found.Host, unit string) *found.Server {
+	s, err := chooseServer(h.Name, h, unit)
+	if refused := (*unadoptable)(nil); errors.As(err, &refused) {
+		return refused.server
+	}
+	return s
+}
+
 func noUnit(node, unit string) error {
 	return fmt.Errorf("%s: there is no unit %s: name the member's unit with `unit`", node, unit)
 }
@@ -193,6 +205,12 @@ func newFound(node string, s *found.Server) (*Found, error) {
 	}
 	f := &Found{Start: s.Settings, Binary: s.Binary, User: s.User, PID: s.PID, Stopped: s.PID == 0 && !s.Starting, server: s}
 	f.DataDir, f.Files = s.DataDir, s.Files
+	// Operations write these settings back, and this one matters only for the next start.
+	if force := s.Next().Settings.All[settings.ForceNewCluster]; force != "" {
+		f.All[settings.ForceNewCluster] = force
+	} else {
+		delete(f.All, settings.ForceNewCluster)
+	}
 	if s.InContainer() { // the lab never writes its settings, and reads their files on the host
 		f.Contained, f.Binary, f.User, f.All = true, "", "", f.ChangePaths(s.HostPath)
 		if s.Unit == "" {

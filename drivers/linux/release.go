@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
+	"strings"
 
 	"github.com/etcdrill/etcdrill/drivers/internal/netfilter"
 	"github.com/etcdrill/etcdrill/lab"
@@ -67,6 +69,41 @@ func holdPrograms(ctx context.Context, h lab.Host, n Node, id string) error {
 	script := `mkdir -p -- "${1%/*}" && printf %s "$2" >"$1" && systemctl daemon-reload`
 	_, err = h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", dropInPath(id, unit), fmt.Sprintf(dropIn, id)}})
 	return err
+}
+
+// refuseHeld refuses a host on which another lab or command holds the same programs. Other clusters there don't count.
+func refuseHeld(ctx context.Context, h lab.Host, n Node) error {
+	unit := n.Units[lab.ProgramEtcd]
+	argv := []string{"find", path.Join(dropInDir, unit+".d"), path.Dir(h.Dir()), "-maxdepth", "2",
+		"-name", dropInName("*"), "-o", "-name", adoptedFile}
+	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: argv})
+	if exit := (*lab.ExitError)(nil); err != nil && !errors.As(err, &exit) { // no such directory
+		return err
+	}
+
+	for line := range strings.Lines(string(out.Stdout)) {
+		file := strings.TrimSpace(line)
+		var other adoption
+		data, err := lab.ReadFile(ctx, h, file)
+		if err != nil || json.Unmarshal(data, &other) != nil || other.overlaps(n) {
+			return fmt.Errorf("%s: already in use by another etcdrill lab or command: %s", h.Name(), file)
+		}
+	}
+	return nil
+}
+
+func (a adoption) overlaps(n Node) bool {
+	return a.Kubelet || a.Unit == n.Units[lab.ProgramEtcd] || a.Config == n.config()
+}
+
+// KeepStopped makes sure that the end of a single command starts no member that the command has found stopped. Either
+// a step has started it, or a rollback has stopped it again.
+func KeepStopped(ctx context.Context, r Record, h lab.Host) error {
+	at := slices.IndexFunc(r.Nodes, func(n Node) bool { return n.Name == h.Name() && n.Found != nil && n.Found.Stopped })
+	if at < 0 || !r.Spec.IsDirect() {
+		return nil
+	}
+	return lab.WriteFile(ctx, h, path.Join(r.Nodes[at].Dir, stoppedFile), 0o600, nil)
 }
 
 // releasePods puts the manifests of stopped Pods back and resumes what is paused. An etcd

@@ -216,6 +216,9 @@ func (a *ansible) entries() []entry {
 		}
 		if c, _ := find("ansible_connection"); c.text == "local" {
 			a.notes = append(a.notes, fmt.Sprintf("%s is left out: ansible_connection=local says that it is this machine", host.text))
+			if a.groups["etcd"] == nil || a.isOfCluster(host.text) {
+				a.local = append(a.local, host.text)
+			}
 			continue
 		}
 		e := entry{node: host.node(), given: map[string]bool{}, alias: host.text, cluster: a.isOfCluster(host.text), config: HostConfig{Login: Login{Port: 22}, Sudo: SudoAuto}}

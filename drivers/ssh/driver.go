@@ -65,11 +65,18 @@ func New(o Options) *Driver {
 		o.Prefix = "/var/lib/etcdrill"
 	}
 	d := &Driver{options: o, net: newNetwork(o.AcceptNew), known: map[string]*Host{}}
+	d.SetRoot(o.Root)
+	return d
+}
+
+// SetRoot changes Options.Root, before any lab is used. The connections stay.
+func (d *Driver) SetRoot(root string) {
+	d.options.Root = root
+	o := d.options
 	d.Labs = lifecycle.New(lifecycle.Parts{
 		Driver: Name, Root: o.Root, Drill: o.Drill, Binary: o.Binary, Shared: true,
 		Platform: d.platform, Make: d.make, Open: d.open, Keep: d.keep, Remove: d.remove, Find: d.find, Fetch: d.fetch, Say: o.Say,
 	})
-	return d
 }
 
 // Name is the word for --driver.

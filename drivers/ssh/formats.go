@@ -100,6 +100,7 @@ func parseText(file string, src []byte) (_ *Inventory, err error) {
 		return nil, err
 	}
 	inv.Notes = r.notes
+	inv.Local = r.local
 	for i := range inv.Hosts {
 		if form != nativeYAML {
 			inv.Hosts[i].from = origin{form, file}

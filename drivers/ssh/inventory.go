@@ -26,6 +26,8 @@ type Inventory struct {
 	// Cluster names the hosts of Ansible's group etcd, and those of Kubespray's control planes. It is empty
 	// without such a group.
 	Cluster []string
+	// Local names the hosts with ansible_connection=local that may have a member. They are not among Hosts.
+	Local []string
 }
 
 // HostConfig is one of them, with how to log in. It holds no secret.
@@ -150,6 +152,7 @@ type reader struct {
 	file    string
 	ansible bool     // it is YAML of Ansible
 	notes   []string // see Inventory
+	local   []string // see Inventory
 }
 
 // read is the part of reading an inventory that looks at its text alone.

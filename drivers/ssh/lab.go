@@ -248,7 +248,9 @@ func addHostParts(c *lab.Cluster, hosts []*Host) {
 		return !slices.ContainsFunc(hosts, func(h *Host) bool { return h.name == member && h.config.Allows(fault) })
 	}
 	c.Halts = append(c.Halts, waitForDistrust(hosts))
-	c.Shared = newShared(c.Spec, c.Dir, hosts)
+	if s := newShared(c, hosts); s != nil {
+		c.Shared = s
+	}
 }
 
 // waitForDistrust waits for a host that shows another key than before. A connection
@@ -301,7 +303,7 @@ func (d *Driver) keep(ctx context.Context, base lifecycle.Record) error {
 		return err
 	}
 	r.Keep = true
-	if s := newShared(r.Spec, r.Dir, hosts); s != nil {
+	if s := newShared(&lab.Cluster{Spec: r.Spec, Dir: r.Dir}, hosts); s != nil {
 		if err := s.Save(ctx, recordFile); err != nil {
 			return err
 		}
@@ -333,6 +335,9 @@ func (d *Driver) remove(ctx context.Context, base lifecycle.Record) error {
 			} else if err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return err
 			}
+		}
+		if err := linux.KeepStopped(ctx, r, h); err != nil {
+			return err
 		}
 		return linux.ReleasePrograms(ctx, h, base.ID)
 	})

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	_ "embed"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -17,7 +16,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/drivers/linux"
@@ -40,17 +38,24 @@ const sharedHosts = 3
 // shared is a lab.Shared.
 type shared struct {
 	hosts   []*Host
+	members []LockFile            // of a lab. A single command locks its members before it opens the cluster
 	dir     string                // of the lab, on this machine
 	history string                // has its journals
 	taken   atomic.Pointer[error] // another machine has the lock, because this one was silent for too long
 }
 
 // newShared returns nil for a lab that only this machine can use.
-func newShared(spec lab.Spec, dir string, hosts []*Host) lab.Shared {
-	if !spec.IsAdopted() || spec.Adopt.ReadOnly() {
+func newShared(c *lab.Cluster, hosts []*Host) *shared {
+	if !c.Spec.IsAdopted() || c.Spec.IsReadOnly() {
 		return nil
 	}
-	return &shared{hosts: hosts[:min(len(hosts), sharedHosts)], dir: dir, history: (&lab.Cluster{Dir: dir, Spec: spec}).HistoryDir()}
+	s := &shared{hosts: hosts[:min(len(hosts), sharedHosts)], dir: c.Dir, history: c.HistoryDir()}
+	for _, h := range hosts {
+		if m, err := c.Node(h.name); err == nil && m.IsFound() && !c.Spec.IsDirect() {
+			s.members = append(s.members, MemberLock(h, m.Etcd.DataDir))
+		}
+	}
+	return s
 }
 
 // local is where this machine has a file.
@@ -133,68 +138,15 @@ func (s *shared) readJournals(ctx context.Context) error {
 	return nil
 }
 
-// lockScript takes or renews a lock, unless another machine has it and has renewed it lately.
-//
-//	$1 file  $2 the owner
-//
-//go:embed lock.sh
-var lockScript string
-
-// renewLock is how often a lock is renewed. It ends after 20 seconds without that.
-const renewLock = 5 * time.Second
-
 func (s *shared) Lock(ctx context.Context) (release func(), err error) {
-	machine, err := os.Hostname()
-	if err != nil {
-		return nil, err
-	}
-	owner := machine + ":" + s.dir // processes of one machine have a lock there
-	file := path.Join(sharedDir, "lock")
-	take := func(ctx context.Context) error {
-		errs := s.onHosts(func(h *Host) error {
-			_, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", lockScript, "sh", path.Join(h.Dir(), file), owner}})
-			return err
-		})
-		for _, err := range errs {
-			if exit := (*lab.ExitError)(nil); errors.As(err, &exit) && exit.Code == 44 {
-				return lab.Failf("another machine is changing this cluster: %s", exit.Text())
-			}
-		}
-		return checkAny(errs)
-	}
-	if err := take(ctx); err != nil {
-		return nil, err
+	files := slices.Clone(s.members)
+	for _, h := range s.hosts {
+		files = append(files, LockFile{host: h, path: path.Join(h.Dir(), sharedDir, "lock")})
 	}
 	s.taken.Store(nil)
-	held, end := context.WithCancel(context.WithoutCancel(ctx))
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		tick := time.NewTicker(renewLock)
-		defer tick.Stop()
-		for {
-			select {
-			case <-tick.C:
-				if err := take(held); lab.VerdictOf(err) == lab.Fail {
-					s.taken.Store(&err) // the operation ends before its next step
-				}
-			case <-held.Done():
-				return
-			}
-		}
-	}()
-	release = func() {
-		end()
-		<-ended
-		if s.taken.Load() != nil {
-			return
-		}
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), renewLock)
-		defer cancel()
-		s.onHosts(func(h *Host) error {
-			_, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"rm", "-f", "--", path.Join(h.Dir(), file)}})
-			return err
-		})
+	release, err = Lock(ctx, files, s.dir, func(err error) { s.taken.Store(&err) }) // the operation then ends before its next step
+	if err != nil {
+		return nil, err
 	}
 	if err := s.readJournals(ctx); err != nil {
 		release()
@@ -239,7 +191,7 @@ func (d *Driver) fetch(ctx context.Context, id, dir string) (err error) {
 		return err
 	}
 	for _, name := range slices.Collect(maps.Keys(reach)) {
-		if reach[name], err = inv.Host(reach[name].Name); err != nil {
+		if reach[name], err = inv.findSame(reach[name]); err != nil {
 			return err
 		}
 	}
@@ -264,4 +216,67 @@ func (d *Driver) fetch(ctx context.Context, id, dir string) (err error) {
 		err = linux.CopyAccess(ctx, r, linux.Hosts(hosts))
 	}
 	return err
+}
+
+// findSame finds a host of another machine's inventory, where it may have another name.
+func (i *Inventory) findSame(other HostConfig) (HostConfig, error) {
+	for _, c := range i.Hosts {
+		if c.Login.Place() == other.Login.Place() {
+			return c, nil
+		}
+	}
+	c, err := i.Host(other.Name)
+	if err != nil {
+		err = fmt.Errorf("another machine has opened this cluster with the host %s (%s). Add it to your hosts: %w", other.Name, other.Login, err)
+	}
+	return c, err
+}
+
+// ListOpen reads the records of the existing clusters that commands have opened on these hosts, from any machine.
+func (d *Driver) ListOpen(ctx context.Context, hosts []*Host) []lifecycle.Record {
+	found := make([][]lifecycle.Record, len(hosts))
+	_ = lab.Each(hosts, func(i int, h *Host) error {
+		argv := []string{"sh", "-c", `cat -- "$1"/cluster-*/"$2"`, "sh", d.options.Prefix, path.Join(sharedDir, recordFile)}
+		out, _ := h.Run(ctx, lab.Cmd{Dir: "/", Argv: argv}) // usually there is none
+		for records := json.NewDecoder(bytes.NewReader(out.Stdout)); ; {
+			var r lifecycle.Record
+			if records.Decode(&r) != nil {
+				return nil
+			}
+			if r.Spec.IsDirect() {
+				found[i] = append(found[i], r)
+			}
+		}
+	})
+	return slices.Concat(found...)
+}
+
+// Refresh updates this machine's journals of an open cluster from its hosts. stillOpen is false if most hosts answer,
+// and none has it any more.
+func (d *Driver) Refresh(ctx context.Context, id string) (stillOpen bool, err error) {
+	dir, _ := d.Dir(id)
+	r, hosts, err := d.read(dir)
+	if err != nil || !r.Keep { // no other machine knows of it before that
+		return true, err
+	}
+
+	var mu sync.Mutex
+	var having []*Host
+	lacking := 0
+	_ = lab.Each(hosts, func(_ int, h *Host) error {
+		there, err := h.readOwner(ctx, h.dir)
+		mu.Lock()
+		defer mu.Unlock()
+		switch {
+		case err == nil && there.SameLab(r.Record):
+			having = append(having, h)
+		case err == nil, errors.Is(err, fs.ErrNotExist):
+			lacking++
+		}
+		return nil
+	})
+	if len(having) == 0 {
+		return 2*lacking <= len(hosts), nil
+	}
+	return true, (&shared{hosts: having, dir: dir, history: r.Spec.Adopt.Direct.Dir}).readJournals(ctx)
 }

@@ -31,7 +31,7 @@ func (a *BackupSave) Do(ctx context.Context, e *lab.Env) error {
 
 // BackupExport writes a backup into one archive.
 type BackupExport struct {
-	Backup string `default:"latest" doc:"backup name, a label that is unique to one backup, or latest"`
+	Backup string `doc:"backup name, a label that is unique to one backup, or latest (default: the last one that you saved)"`
 	Store  string `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the lab's store)"`
 	File   string `need:"yes" below:"yes" doc:"archive file to create under the lab's directory"`
 
@@ -50,7 +50,11 @@ func (a *BackupExport) Valid() error {
 func (*BackupExport) Doc() string { return "Export a backup to an archive" }
 
 func (a *BackupExport) Do(ctx context.Context, e *lab.Env) error {
-	_, found, err := backup.FindOfHosts(ctx, e, a.Store, a.Backup)
+	name, err := backup.NameOrDefault(ctx, e, a.Store, backup.OfHosts, a.Backup)
+	if err != nil {
+		return err
+	}
+	_, found, err := backup.FindOfHosts(ctx, e, a.Store, name)
 	if err != nil {
 		return err
 	}
@@ -109,10 +113,9 @@ type BackupDelete struct {
 func (*BackupDelete) Doc() string { return "Delete a backup" }
 
 func (a *BackupDelete) Do(ctx context.Context, e *lab.Env) error {
-	store, found, err := backup.FindOfHosts(ctx, e, a.Store, a.Backup)
-	if err != nil {
-		return err
+	deleted, err := backup.Delete(ctx, e, a.Store, backup.OfHosts, a.Backup)
+	if err == nil {
+		e.Note("", "backup %s is deleted", deleted.Name)
 	}
-	e.Note("", "backup %s is deleted", found.Name)
-	return store.Remove(ctx, found)
+	return err
 }

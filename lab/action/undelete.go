@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/undelete"
 )
 
@@ -18,7 +19,7 @@ func (a *Undelete) Do(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	err = errors.Join(plan.Apply(ctx, e), plan.Close())
+	err = errors.Join(gate.PassUnasked(ctx, e, plan), plan.Close())
 	for _, k := range plan.LeftOut[:min(len(plan.LeftOut), 10)] {
 		e.Note("", "left out %s: %s", k.Key, k.Why)
 	}

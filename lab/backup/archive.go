@@ -238,7 +238,7 @@ func (s Store) replaceDamaged(ctx context.Context, name string, index []byte, pa
 	if err := there.Verify(ctx, identity); err == nil || strings.HasSuffix(there.File, ageExt) {
 		return err
 	}
-	if err := s.Remove(ctx, there); err != nil {
+	if err := s.removeEntry(ctx, there); err != nil {
 		return err
 	}
 	return s.addAs(ctx, name, index, parts)

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
@@ -161,7 +162,7 @@ func TestThereAndBack(t *testing.T) {
 		t.Errorf("members %s", members)
 	}
 	b.has("kept", "1")
-	if err := recovery.Discard(ctx, b.Env, nil); err != nil {
+	if err := gate.PassUnasked(ctx, b.Env, &recovery.Discard{}); err != nil {
 		t.Error(err)
 	}
 }

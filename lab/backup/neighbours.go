@@ -41,7 +41,7 @@ func (n *matchedNames) String() string {
 // checkNeighbours points out a prefix that ends inside a name and matches several. It asks only if
 // the restore would change more than what was probably meant. saved are the snapshot's keys with the
 // prefix. Those that only the cluster has are among the changes.
-func (r *RestorePrefix) checkNeighbours(e *lab.Env, saved iter.Seq[string], changes []Change, dry bool) error {
+func (r *RestorePrefix) checkNeighbours(e *lab.Env, saved iter.Seq[string], changes []Change) error {
 	if !r.Exact && !etcd.EndsInsideName(r.Prefix) {
 		return nil
 	}
@@ -78,7 +78,7 @@ func (r *RestorePrefix) checkNeighbours(e *lab.Env, saved iter.Seq[string], chan
 		meant = "If you mean one of them, give its full name as the prefix."
 	}
 	warning := fmt.Sprintf("prefix %q ends inside a name and matches %s. %s", r.Prefix, &names, meant)
-	if dry || !changesOthers || r.Yes || r.Ask == nil {
+	if !changesOthers || r.Yes || r.Ask == nil {
 		e.Note("", "%s", warning)
 		return nil
 	}

@@ -2,6 +2,7 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,14 +14,14 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
-	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
+	"github.com/etcdrill/etcdrill/lab/gate"
 )
 
 // RestorePrefix writes the keys below one prefix back from a snapshot, for
 // example one namespace that was deleted by accident. Other keys are not
 // changed, and the cluster serves meanwhile. The keys get new revisions.
 type RestorePrefix struct {
-	Snapshot string `default:"latest" doc:"name or label of a snapshot, latest, or the path of a file (with a slash)"`
+	Snapshot string `doc:"name or label of a snapshot, latest, or the path of a file (with a slash) (default: the last one that you saved)"`
 	Prefix   string `need:"yes" doc:"key prefix"`
 	Store    string `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the cluster's own store)"`
 	Foreign  bool   `doc:"allow a snapshot from another cluster"`
@@ -53,22 +54,14 @@ func (r *RestorePrefix) Valid() error {
 //
 // Keys that had a lease in the snapshot are not changed, because the lease has expired.
 func (r *RestorePrefix) Do(ctx context.Context, e *lab.Env, dry bool) (changes []Change, err error) {
-	v := Verify{Snapshot: r.Snapshot, Store: r.Store, Foreign: r.Foreign, Identity: r.Identity}
-	err = v.with(ctx, e, func(file string, b *Backup, d *datadir.Database) error {
-		if err := v.checkForLab(ctx, e, e.Look(ctx), b); err != nil {
-			return err
-		}
-		secrets := controlplane.Decryption{File: file, Prefix: r.Prefix, Remedy: controlplane.GiveKeyBack, LoseSecrets: r.LoseSecrets}
-		if err := secrets.Check(ctx, e); err != nil {
-			return err
-		}
-		then, err := r.selectKeys(file, d)
-		if err == nil {
-			changes, err = r.restore(ctx, e, then, dry)
-		}
-		return err
-	})
-	return changes, err
+	c := &PrefixChange{RestorePrefix: *r}
+	if dry {
+		c.Ask = nil
+		_, err = c.Plan(ctx, e)
+	} else {
+		err = gate.PassUnasked(ctx, e, c)
+	}
+	return c.Changes, errors.Join(err, c.Close())
 }
 
 // savedKeys are the keys of a snapshot below the prefix. Their values stay in the file, because
@@ -87,34 +80,6 @@ func (r *RestorePrefix) selectKeys(file string, d *datadir.Database) (savedKeys,
 		return savedKeys{}, lab.Failf("snapshot %s has no key that begins with %s, so a restore would delete them all", r.Snapshot, r.Prefix)
 	}
 	return savedKeys{file: file, keys: d.Keys, leased: d.Leased}, nil
-}
-
-func (r *RestorePrefix) restore(ctx context.Context, e *lab.Env, then savedKeys, dry bool) ([]Change, error) {
-	changes, err := r.differ(ctx, e, then)
-	if err == nil {
-		err = r.checkNeighbours(e, maps.Keys(then.keys), changes, dry)
-	}
-	if err != nil || dry || len(changes) == 0 {
-		return changes, err
-	}
-	if len(then.leased) > 0 {
-		e.Note("", "%s had a lease in the snapshot, and can't be restored", lab.Counted(len(then.leased), "key"))
-	}
-	if _, err := SaveKeysBefore(ctx, e, "restore-prefix"); err != nil {
-		return nil, err
-	}
-	if err := then.write(ctx, e, changes); err != nil {
-		return nil, err
-	}
-	left, err := r.differ(ctx, e, then)
-	if err != nil {
-		return nil, err
-	}
-	if len(left) > 0 { // each write was acknowledged
-		e.Note("", "other clients, such as Kubernetes controllers, have changed %s since, the first is %s", lab.Counted(len(left), "restored key"), left[0])
-	}
-	e.Note("", "restored %s from snapshot %s (%s)", etcd.NamedKey{Key: r.Prefix, Prefix: !r.Exact}, r.Snapshot, lab.Counted(len(changes), "change"))
-	return changes, nil
 }
 
 // SaveKeysBefore saves a snapshot in the cluster's own store before a command writes keys, and returns its name.

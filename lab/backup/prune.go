@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,11 +8,13 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/gate"
 )
 
 // Prune deletes old backups of one kind. It keeps all that one of its fields selects,
 // those that etcdrill saved before an operation, and those without a readable index.
-// It always keeps the newest valid one, which it verifies first. If none is valid, it
+// Automatic saves take no place in that selection. It always keeps the user's newest
+// valid one, which it verifies first. If none is valid, it
 // deletes nothing.
 type Prune struct {
 	Kind  Kind   `yaml:"-"`
@@ -87,34 +88,19 @@ func (p *Retention) stay(saved []time.Time) []bool {
 // choose divides backups into those to keep and those to delete. sound verifies one of
 // them.
 func (p *Prune) choose(all []Entry, sound func(Entry) error) (stay, gone []Entry, err error) {
-	saved := make([]time.Time, len(all))
-	for i, e := range all {
-		if e.Backup != nil {
-			saved[i] = e.Backup.Time.UTC()
-		}
-	}
-	keep := p.stay(saved)
-	for i, e := range all {
-		keep[i] = keep[i] || e.Backup != nil && e.Backup.Before != "" && !p.Automatic
-	}
+	keep := p.selectRetained(all)
 	if !slices.Contains(keep, false) {
 		return all, nil, nil
 	}
-	var why error
-	found := false
-	for i, e := range slices.Backward(all) {
-		if err := sound(e); err != nil {
-			why = errors.Join(err, why)
-			continue
-		}
-		keep[i], found = true, true
-		break
+	valid, err := findNewestValid(all, sound)
+	if err != nil {
+		return nil, nil, fmt.Errorf("nothing is deleted, because no %s is valid: %w", p.Kind, err)
 	}
-	if !found {
-		return nil, nil, fmt.Errorf("nothing is deleted, because no %s is valid: %w", p.Kind, why)
-	}
+	keep[valid] = true
+
 	for i, e := range all {
-		if keep[i] {
+		unproved := all[valid].IsAutomatic() && !e.IsAutomatic() // it may be the user's last good one
+		if keep[i] || unproved {
 			stay = append(stay, e)
 		} else {
 			gone = append(gone, e)
@@ -123,61 +109,94 @@ func (p *Prune) choose(all []Entry, sound func(Entry) error) (stay, gone []Entry
 	return stay, gone, nil
 }
 
+// selectRetained applies the retention to the user's backups alone. If automatic saves may be deleted, they stay
+// only where the retention selects them among all.
+func (p *Prune) selectRetained(all []Entry) []bool {
+	times := make([]time.Time, len(all))
+	ownTimes := make([]time.Time, len(all))
+	for i, e := range all {
+		if e.Backup != nil {
+			times[i] = e.Backup.Time.UTC()
+		}
+		if !e.IsAutomatic() {
+			ownTimes[i] = times[i]
+		}
+	}
+
+	keep := p.stay(ownTimes)
+	for i, amongAll := range p.stay(times) {
+		if p.Automatic && all[i].IsAutomatic() {
+			keep[i] = amongAll
+		}
+	}
+	return keep
+}
+
+// findNewestValid takes an automatic save only if none of the user's is valid.
+func findNewestValid(all []Entry, sound func(Entry) error) (int, error) {
+	var problems error
+	var automatic, own []int
+	for i, e := range slices.Backward(all) {
+		if e.IsAutomatic() {
+			automatic = append(automatic, i)
+		} else {
+			own = append(own, i)
+		}
+	}
+
+	for _, i := range slices.Concat(own, automatic) {
+		err := sound(all[i])
+		if err == nil {
+			return i, nil
+		}
+		problems = errors.Join(err, problems)
+	}
+	return 0, problems
+}
+
 // Do deletes the backups, or with dry only lists them.
 func (p *Prune) Do(ctx context.Context, e *lab.Env, dry bool) (stay, gone []Entry, err error) {
 	store, err := OpenStore(e, p.Store)
 	if err != nil {
 		return nil, nil, err
 	}
-	all, err := store.List(ctx, p.Kind)
-	if err != nil {
-		return nil, nil, err
+	everything := func(Entry) bool { return true }
+	r := p.newRemoval(store, everything, func(e Entry) error { return e.Verify(ctx, p.Identity) })
+
+	if dry {
+		_, err = r.Plan(ctx, e)
+		return r.kept, r.planned, err
 	}
-	stay, out, err := p.choose(all, func(e Entry) error { return e.Verify(ctx, p.Identity) })
-	if err != nil || dry {
-		return stay, out, err
-	}
-	gone, err = store.removeAll(ctx, out)
-	return stay, gone, err
+	err = gate.PassToStore(ctx, e, store.Dir, r)
+	return r.kept, r.gone, err
 }
 
 // PruneAfter deletes the predecessors of a snapshot that was just saved and verified, so it needs no secret key. These
 // have its cluster and its label, and no higher revision: a cluster that has lost its data keeps its ID.
-func (p *Retention) PruneAfter(ctx context.Context, store Store, saved *Backup) (gone []Entry, err error) {
-	all, err := store.List(ctx, OfData)
-	if err != nil {
-		return nil, err
+func (p *Retention) PruneAfter(ctx context.Context, e *lab.Env, store Store, saved *Backup) (gone []Entry, err error) {
+	isPredecessor := func(e Entry) bool {
+		if e.Problem != nil {
+			return false
+		}
+		return e.Backup.Cluster == saved.Cluster && e.Backup.Label == saved.Label && e.Backup.revision() <= saved.revision()
 	}
-	all = slices.DeleteFunc(all, func(e Entry) bool {
-		return e.Problem != nil || e.Backup.Cluster != saved.Cluster || e.Backup.Label != saved.Label || e.Backup.revision() > saved.revision()
-	})
-	_, out, err := (&Prune{Kind: OfData, Retention: *p}).choose(all, func(e Entry) error {
+	r := (&Prune{Kind: OfData, Retention: *p}).newRemoval(store, isPredecessor, func(e Entry) error {
 		if e.Backup.ID != saved.ID {
 			return fmt.Errorf("%s is not the one that was just saved", e.Name)
 		}
 		return nil
 	})
-	if err != nil {
-		return nil, err
-	}
-	return store.removeAll(ctx, out)
+	err = gate.PassToStore(ctx, e, store.Dir, r)
+	return r.gone, err
 }
 
-// removeAll deletes backups. It continues after those that are locked, and then returns an error that matches ErrLocked.
-func (s Store) removeAll(ctx context.Context, all []Entry) (gone []Entry, err error) {
-	var locked error
-	for _, e := range all {
-		switch err := s.Remove(ctx, e); {
-		case errors.Is(err, ErrLocked):
-			locked = cmp.Or(locked, err)
-		case err != nil:
-			return gone, err
-		default:
-			gone = append(gone, e)
+// newRemoval prunes among the backups that count.
+func (p *Prune) newRemoval(store Store, counts func(Entry) bool, sound func(Entry) error) *removal {
+	return &removal{store: store, choose: func(ctx context.Context) (stay, gone []Entry, err error) {
+		all, err := store.List(ctx, p.Kind)
+		if err != nil {
+			return nil, nil, err
 		}
-	}
-	if locked != nil {
-		return gone, fmt.Errorf("%d of %d can't be deleted yet, such as %w. Prune again after the lock has ended", len(all)-len(gone), len(all), locked)
-	}
-	return gone, nil
+		return p.choose(slices.DeleteFunc(all, func(e Entry) bool { return !counts(e) }), sound)
+	}}
 }

@@ -32,6 +32,8 @@ func addNight(t *testing.T, s Store, night int, size int64, change func(*Backup)
 	return name, b
 }
 
+func noCluster() *lab.Env { return &lab.Env{Cluster: &lab.Cluster{}} }
+
 func TestPruneAfter(t *testing.T) {
 	dir := t.TempDir()
 	s, err := OpenStore(nil, dir)
@@ -49,10 +51,11 @@ func TestPruneAfter(t *testing.T) {
 	_, saved := addNight(t, s, 8, 1, nil)
 	before, err := s.ListFiles(t.Context())
 	Must(t, err)
-	if gone, err := (&Retention{Keep: 1}).PruneAfter(t.Context(), s, &Backup{ID: "lost", Cluster: "ours", Data: saved.Data}); err == nil || len(gone) > 0 {
+	lost := &Backup{ID: "lost", Cluster: "ours", Data: saved.Data}
+	if gone, err := (&Retention{Keep: 1}).PruneAfter(t.Context(), noCluster(), s, lost); err == nil || len(gone) > 0 {
 		t.Errorf("pruned %v although the new snapshot is not in the store: %v", gone, err)
 	}
-	_, err = (&Retention{Keep: 2}).PruneAfter(t.Context(), s, saved)
+	_, err = (&Retention{Keep: 2}).PruneAfter(t.Context(), noCluster(), s, saved)
 	Must(t, err)
 	want := slices.DeleteFunc(before, func(name string) bool { return strings.HasPrefix(name, old) })
 	if got, err := s.ListFiles(t.Context()); err != nil || !slices.Equal(got, want) {
@@ -106,7 +109,7 @@ func TestS3Locked(t *testing.T) {
 	on := minio.LegalHoldEnabled
 	Must(t, client.PutObjectLegalHold(ctx, "locked", held+dataExt+ageExt, minio.PutObjectLegalHoldOptions{Status: &on}))
 	_, saved := addNight(t, s, 3, 1, nil)
-	gone, err := (&Retention{Keep: 1}).PruneAfter(ctx, s, saved)
+	gone, err := (&Retention{Keep: 1}).PruneAfter(ctx, noCluster(), s, saved)
 	if !errors.Is(err, ErrLocked) || !strings.Contains(err.Error(), "legal hold") || len(gone) != 1 || gone[0].Name != free {
 		t.Errorf("pruned %v, %v", gone, err)
 	}
@@ -114,7 +117,7 @@ func TestS3Locked(t *testing.T) {
 	retained, _ := addNight(t, s, 6, 1, nil)
 	governance, until := minio.Governance, time.Now().Add(time.Hour)
 	Must(t, client.PutObjectRetention(ctx, "locked", retained+indexExt, minio.PutObjectRetentionOptions{Mode: &governance, RetainUntilDate: &until}))
-	if err := s.Remove(ctx, Entry{Name: retained}); !errors.Is(err, ErrLocked) {
+	if err := s.removeEntry(ctx, Entry{Name: retained}); !errors.Is(err, ErrLocked) {
 		t.Errorf("deleting a retained snapshot: %v", err)
 	}
 
@@ -124,7 +127,7 @@ func TestS3Locked(t *testing.T) {
 	addNight(t, s, 5, 1, nil)
 	e, err := s.Find(ctx, OfData, large)
 	Must(t, err)
-	if err := s.Remove(ctx, e); !errors.Is(err, ErrLocked) {
+	if err := s.removeEntry(ctx, e); !errors.Is(err, ErrLocked) {
 		t.Errorf("deleting a locked snapshot: %v", err)
 	}
 	if names, err := s.ListFiles(ctx); err != nil || len(names) != 1100+5*2 {

@@ -86,6 +86,9 @@ func (s *Save) Do(ctx context.Context, e *lab.Env) (name string, b *Backup, err 
 	} else if parts, err = b.saveStopped(ctx, e, store); err != nil {
 		return "", nil, err
 	}
+	if s.before != "" {
+		parts = append(parts, b.saveStrays(ctx, e, store)...)
+	}
 	for i, m := range kube.WithControlPlanes(e.Cluster) {
 		if err := b.Hosts[i].readSetup(ctx, m, len(s.Recipients) > 0); err != nil {
 			b.Missing = append(b.Missing, fmt.Sprintf("what another host needs to replace %s: %s", m.Name, err))
@@ -188,6 +191,32 @@ func (b *Backup) saveStopped(ctx context.Context, e *lab.Env, store Store) ([]pa
 	b.Survivor = true
 	b.Missing = append(b.Missing, fmt.Sprintf("writes after revision %d, if there were any: %s does not have them", b.Data.Revision, b.Data.Source))
 	return append(parts, part{dataExt, file}), nil
+}
+
+// saveStrays archives the directories of members that have the data of another cluster, as after a split brain. The
+// snapshot lacks their writes, and the operation that follows is about to set them aside.
+func (b *Backup) saveStrays(ctx context.Context, e *lab.Env, store Store) (parts []part) {
+	for i, m := range e.Nodes {
+		h := &b.Hosts[i]
+		listed := datadir.Identity{Member: h.Member, Cluster: b.Cluster}
+		if h.Member == "" || !h.Holds.HasData() || h.Holds == listed {
+			continue
+		}
+		b.Missing = append(b.Missing, fmt.Sprintf("the files of member %s: %s has those of %s instead", h.Member, h.Name, h.Holds))
+		h.Member = ""
+		if h.Dir != nil {
+			continue
+		}
+
+		dir, err := h.saveDirIfQuiet(ctx, m, store)
+		if err != nil {
+			b.Missing = append(b.Missing, "directory of "+h.Name+": "+err.Error())
+		}
+		if dir.file != "" {
+			parts = append(parts, dir)
+		}
+	}
+	return parts
 }
 
 // saveDirIfQuiet archives the data directory of a member, if it has data. One that runs without a quorum only adds

@@ -44,6 +44,11 @@ func Clusters(c *lab.Cluster) ([]string, error) {
 	return strings.Fields(string(data)), err
 }
 
+// SetClusters replaces that list.
+func SetClusters(c *lab.Cluster, ids []string) error {
+	return lab.ReplaceFile(clustersFile(c), 0o600, strings.NewReader(strings.Join(ids, "\n")+"\n"), true)
+}
+
 // Record stores the cluster ids and revisions in look, and another revision, and
 // returns the highest revision ever.
 func Record(c *lab.Cluster, look []lab.Status, revision int64) (int64, error) {
@@ -63,7 +68,7 @@ func Record(c *lab.Cluster, look []lab.Status, revision int64) (int64, error) {
 		}
 	}
 	if len(ids) > len(known) {
-		err = lab.ReplaceFile(clustersFile(c), 0o600, strings.NewReader(strings.Join(ids, "\n")+"\n"), true)
+		err = SetClusters(c, ids)
 	}
 	if now > highest && err == nil {
 		err = lab.ReplaceFile(highestFile(c), 0o600, strings.NewReader(strconv.FormatInt(now, 10)+"\n"), true)

@@ -282,8 +282,8 @@ func (s Store) addAs(ctx context.Context, name string, index []byte, parts []par
 	return nil
 }
 
-// Remove deletes a backup, its index first: what has none is no backup.
-func (s Store) Remove(ctx context.Context, e Entry) error {
+// removeEntry deletes a backup, its index first: what has none is no backup.
+func (s Store) removeEntry(ctx context.Context, e Entry) error {
 	if b, ok := s.files.(*objects); ok {
 		if err := b.refuseLocked(ctx, append(e.parts(), e.Name+indexExt)); err != nil {
 			return err

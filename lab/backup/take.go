@@ -23,6 +23,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
 	"github.com/etcdrill/etcdrill/lab/pki"
 )
@@ -71,6 +72,9 @@ const patience = 5 * time.Second
 //
 // If a check fails, Do returns a *lab.Failure and saves nothing.
 func (s *SaveSnapshot) Do(ctx context.Context, e *lab.Env) (name string, b *Backup, err error) {
+	if slices.ContainsFunc(e.Nodes, func(m *lab.Node) bool { return settings.Found(m).IsOn(settings.EnableV2) }) {
+		e.Note("", "not in the snapshot: v2 keys, which clients may have because enable-v2 is set")
+	}
 	store, err := OpenStore(e, s.Store)
 	if err != nil {
 		return "", nil, err

@@ -25,6 +25,9 @@ func (s *Session) injectFault(ctx context.Context, step *lab.Step, index string,
 	if err := s.checkForbidden(v, step.Name); err != nil {
 		return err
 	}
+	if err := s.checkNextStarts(ctx, v); err != nil {
+		return err
+	}
 	aimed, err := s.aimFault(v.(lab.Fault))
 	if err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/action"
 	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 )
@@ -120,5 +121,5 @@ func restoreLab(ctx context.Context, e *lab.Env, dir string) error {
 	if err := restore.Do(ctx, e); err != nil {
 		return err
 	}
-	return recovery.Discard(ctx, e, nil) // what was written since is meant to go
+	return gate.PassUnasked(ctx, e, &recovery.Discard{}) // what was written since is meant to go
 }

@@ -238,6 +238,9 @@ func (s *Session) runAction(ctx context.Context, step *lab.Step, index string, j
 	if err != nil {
 		return err
 	}
+	if err := s.checkNextStarts(ctx, v); err != nil {
+		return err
+	}
 	e := s.env(step, step.Name+"-"+index, j, r)
 	start := time.Now()
 	bound, cancel := s.limitAction(ctx, step, v)

@@ -5,6 +5,8 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+	"slices"
+	"strings"
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -76,7 +78,8 @@ func Local(c *lab.Cluster, m *lab.Node) (*clientv3.Client, error) {
 
 // secure makes a client that connects with the lab's certificates.
 func secure(c *lab.Cluster, cfg clientv3.Config) (*clientv3.Client, error) {
-	if creds := Credentials(c); creds != nil {
+	isPlain := !slices.ContainsFunc(cfg.Endpoints, func(url string) bool { return !strings.HasPrefix(url, "http://") })
+	if creds := Credentials(c); creds != nil && !isPlain {
 		cfg.TLS = c.TLS.Clone() // says that there is TLS; what is shown comes from creds
 		cfg.DialOptions = append(cfg.DialOptions, grpc.WithTransportCredentials(creds))
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -27,4 +28,10 @@ func FindLease(ctx context.Context, c *lab.Cluster, cli *clientv3.Client, name s
 		return 0, fmt.Errorf("lease %s: there is no key %s with a lease: it has expired, or `do: lease` never ran: %w", name, key, fs.ErrNotExist)
 	}
 	return r.Kvs[0].Lease, nil
+}
+
+// IsLastingLease tells from its TTL in seconds whether the loss of a lease counts even if it has no keys. One of a minute
+// or less doesn't: its holder must expect to lose it in any outage. Neither do etcdrill's own leases.
+func IsLastingLease(ttl int64) bool {
+	return ttl > int64(markTTL/time.Second) && ttl != int64(ownTTL/time.Second)
 }

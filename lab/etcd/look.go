@@ -364,3 +364,13 @@ func (v *view) watch(ctx context.Context, i int, journal *lab.Journal) {
 		}
 	}
 }
+
+// ClusterID is that of the first member that answered. It is empty if none did.
+func ClusterID(look []lab.Status) string {
+	for _, s := range look {
+		if s.Up && !s.Absent {
+			return s.Cluster
+		}
+	}
+	return ""
+}

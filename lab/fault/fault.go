@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
 )
 
 // patience is the time that Verify waits for one answer. It is never the only sign
@@ -127,6 +128,11 @@ func startProcess(ctx context.Context, e *lab.Env, p *lab.Process) error {
 	if p.Name == lab.ProgramEtcd && wasReplaced(ctx, e, p.Node) {
 		e.Note(p.Node.Name, "has since been replaced, so it is not started")
 		return nil
+	}
+	if p.Name == lab.ProgramEtcd {
+		if err := nextstart.CheckAgain(ctx, e, []*lab.Node{p.Node}); err != nil {
+			return err
+		}
 	}
 	if err := p.Start(ctx); err != nil {
 		return etcd.WithLog(ctx, p, fmt.Errorf("start of %s: %w", p, err))

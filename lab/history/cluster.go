@@ -106,10 +106,9 @@ func (c *Copy) Extend(ctx context.Context, o Older, most int, enough func(*datad
 	names := o.Snapshot
 	if len(names) == 0 {
 		var err error
-		if names, err = c.listStored(ctx, o.Store); err != nil {
+		if names, err = c.listStored(ctx, o.Store, most); err != nil {
 			return err
 		}
-		names = names[:min(len(names), most)]
 	}
 	for _, name := range names {
 		if info, err := os.Stat(name); err == nil && !info.IsDir() && o.Store == "" && filepath.Base(name) == name {
@@ -155,8 +154,9 @@ func (c *Copy) copyWAL(ctx context.Context) error {
 	return err
 }
 
-// listStored names this cluster's snapshots in a store, the newest first.
-func (c *Copy) listStored(ctx context.Context, ref string) (names []string, err error) {
+// listStored names this cluster's snapshots in a store, the newest first. Automatic saves have a limit of their own,
+// so that they don't displace the user's.
+func (c *Copy) listStored(ctx context.Context, ref string, most int) (names []string, err error) {
 	store, err := backup.OpenStore(c.e, ref)
 	if err != nil {
 		return nil, err
@@ -166,11 +166,19 @@ func (c *Copy) listStored(ctx context.Context, ref string) (names []string, err 
 		return nil, err
 	}
 	look := c.e.Look(ctx)
+	var automatic []string
 	for _, entry := range slices.Backward(all) {
 		if b := entry.Backup; entry.Problem == nil && b.Data != nil && slices.ContainsFunc(look, func(s lab.Status) bool { return s.Cluster == b.Cluster }) {
-			names = append(names, entry.Name)
+			if entry.IsAutomatic() {
+				automatic = append(automatic, entry.Name)
+			} else {
+				names = append(names, entry.Name)
+			}
 		}
 	}
+	names = slices.Concat(names[:min(len(names), most)], automatic[:min(len(automatic), most)])
+	slices.Sort(names)
+	slices.Reverse(names)
 	if len(names) == 0 && ref != "" {
 		c.e.Note("", "%s has no snapshot that etcdrill saved of this cluster. Name a file with `snapshot`", store.Where)
 	}

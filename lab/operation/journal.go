@@ -10,10 +10,10 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
@@ -37,25 +37,39 @@ type Record struct {
 	Plan  json.RawMessage `json:"plan,omitempty"`  // the operation's exported fields
 	Step  string          `json:"step,omitempty"`  // the step's name
 	Error string          `json:"error,omitempty"` // why the operation is rolled back
+
+	Before  []MemberState `json:"before,omitempty"`  // with the plan: what a rollback must lead back to
+	Remains []string      `json:"remains,omitempty"` // after a rollback: what is still changed
+	// Elsewhere says that another machine has ended the operation, and that it is not known how.
+	Elsewhere bool `json:"elsewhere,omitempty"`
 }
 
 // State is the state of an operation, read from its journal.
 type State struct {
-	ID      string    // name and time, such as restore-20261121-101500.123
-	Name    string    // of the operation, such as restore
-	Began   time.Time // when its plan was written
-	Plan    json.RawMessage
-	Done    []string             // steps that were verified and are not undone, in order
-	DoneAt  map[string]time.Time `json:",omitempty"` // when a step was verified last
-	Begun   string               // the step that is being done or undone; empty between two steps
-	Back    bool                 // it is being rolled back, or was
-	Reason  string               // the error that caused the rollback, if one did
-	Over    bool                 // it ended: all steps are done, or all are undone
+	ID     string    // name and time, such as restore-20261121-101500.123
+	Name   string    // of the operation, such as restore
+	Began  time.Time // when its plan was written
+	Plan   json.RawMessage
+	Done   []string             // steps that were verified and are not undone, in order
+	DoneAt map[string]time.Time `json:",omitempty"` // when a step was verified last
+	Begun  string               // the step that is being done or undone; empty between two steps
+	Back   bool                 // it is being rolled back, or was
+	Reason string               // the error that caused the rollback, if one did
+	Over   bool                 // it ended: all steps are done, or all are undone
+
+	Remains   []string `json:",omitempty"` // see Record
+	Elsewhere bool     `json:",omitempty"`
+
+	before  []MemberState
+	undone  []string // steps
 	file    string
 	records int
 }
 
 func (s State) isDone(step Step) bool { return slices.Contains(s.Done, step.Name) }
+
+// isTouched tells whether a step may have had an effect.
+func (s State) isTouched(step Step) bool { return s.isDone(step) || step.Name == s.Begun }
 
 func (s State) String() string { return s.ID + ": " + s.Where() }
 
@@ -87,6 +101,10 @@ func (s State) Where() string {
 		where += fmt.Sprintf(", in step %q", s.Begun)
 	}
 	switch {
+	case s.Elsewhere:
+		where = "ended on another machine"
+	case len(s.Remains) > 0:
+		where = "rolled back, but " + strings.Join(s.Remains, "; ")
 	case s.Over && s.Back:
 		where = "rolled back"
 	case s.Over:
@@ -169,7 +187,7 @@ func RefuseUnfinished(c *lab.Cluster) error {
 // RefuseBusy is RefuseUnfinished that also refuses an operation that is being planned, and one that
 // another machine has begun. If no host can be reached, only this machine's journals count.
 func RefuseBusy(ctx context.Context, c *lab.Cluster) error {
-	release, err := lockLab(ctx, c)
+	release, err := gate.Lock(ctx, c)
 	if lab.VerdictOf(err) == lab.Fail {
 		return err
 	}
@@ -195,6 +213,7 @@ func (s *State) apply(r Record) {
 	switch r.Mark {
 	case markPlan:
 		s.Name, s.Plan, s.Began = r.Name, r.Plan, r.At
+		s.before = r.Before
 	case markBegin:
 		s.Begun = r.Step
 	case markDone:
@@ -210,11 +229,14 @@ func (s *State) apply(r Record) {
 			s.Reason = r.Error
 		}
 	case markUndone:
+		s.undone = append(s.undone, r.Step)
 		s.Begun = ""
 	case markEnd:
 		s.Over = true
+		s.Elsewhere = r.Elsewhere
 	case markBack:
 		s.Over, s.Back = true, true
+		s.Remains = r.Remains
 	}
 }
 
@@ -256,42 +278,6 @@ func (j *journal) write(r Record) error {
 // close needs no result, because each record was synced.
 func (j *journal) close() { _ = j.file.Close() }
 
-// lockLab makes sure that one operation at a time works on a lab. The lock ends with
-// the process.
-func lockLab(ctx context.Context, c *lab.Cluster) (release func(), err error) {
-	if err := os.MkdirAll(JournalDir(c), 0o700); err != nil {
-		return nil, err
-	}
-	f, err := os.OpenFile(filepath.Join(JournalDir(c), "lock"), os.O_CREATE|os.O_RDWR, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	if err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		f.Close()
-		if errors.Is(err, syscall.EWOULDBLOCK) {
-			return nil, lab.Failf("another process is running an operation on %s", c.Title())
-		}
-		return nil, err
-	}
-	here := func() {
-		// After Close alone, a child that is being forked would still hold the lock.
-		syscall.Flock(int(f.Fd()), syscall.LOCK_UN)
-		f.Close()
-	}
-	if c.Shared == nil {
-		return here, nil
-	}
-	elsewhere, err := c.Shared.Lock(ctx)
-	if err != nil {
-		here()
-		return nil, err
-	}
-	return func() {
-		elsewhere()
-		here()
-	}, nil
-}
-
 // createJournal makes the journal of a new operation.
 func createJournal(c *lab.Cluster, name string) (*journal, error) {
 	for {
@@ -329,6 +315,19 @@ func Abandon(c *lab.Cluster, why string) error {
 		return err
 	}
 	return abandon(c.Shared, *open, why)
+}
+
+// MarkEndedElsewhere closes this machine's copy of an unfinished journal, whose operation another machine has ended.
+func MarkEndedElsewhere(c *lab.Cluster) error {
+	open, err := Unfinished(c)
+	if err != nil || open == nil {
+		return err
+	}
+	j, err := reopenJournal(nil, *open)
+	if err != nil {
+		return err
+	}
+	return errors.Join(j.write(Record{Mark: markEnd, Elsewhere: true}), j.file.Close())
 }
 
 func abandon(shared lab.Shared, s State, why string) error {

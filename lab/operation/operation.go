@@ -15,19 +15,21 @@
 // Steps refer to each other by name, see [Extend]. A [Table] declares operations:
 // the action of drills, the command and all else is made of its entries.
 //
-// One operation at a time works on a lab. A new one is refused while another is
-// unfinished.
+// Steps run only with a permit of package gate, see [Change] and [Ending]. One operation
+// at a time works on a lab. A new one is refused while another is unfinished.
 package operation
 
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
 )
 
 // Operation is a pointer to a struct whose exported fields are its arguments
@@ -80,8 +82,13 @@ type Step struct {
 	// Undo reverts what Do did, whether that was all, a part or nothing, and verifies
 	// it. It is nil if there is nothing to undo.
 	Undo func(ctx context.Context, e *lab.Env) error
+	// Lasting says what stays changed after a rollback, such as "the history stays compacted".
+	Lasting string
+	// Restarts are the members that the step or its undo stops or starts with the settings that they have.
+	// The operation is refused if such a start would do harm.
+	Restarts []*lab.Node
 	// GivesUp names the writes that clients lose by this step, for the plan. It is empty
-	// if they lose none.
+	// if they lose none. It is part of the confirmation code, so it has no figure that grows.
 	GivesUp string
 	// UndoGivesUp names the writes that clients would lose if the step was undone now. It
 	// returns an empty text only if it knows that there are none. It changes nothing.
@@ -173,10 +180,22 @@ func DryRun(ctx context.Context, e *lab.Env, w io.Writer, name string, op Operat
 		return err
 	}
 	Plan(w, name, steps)
-	if err := refusal(op); err != nil {
+	if err := errors.Join(refusal(op), nextstart.Check(ctx, e, listRestarted(steps))); err != nil {
 		fmt.Fprintf(w, "It would be refused: %s\n", err)
 	}
 	return nil
+}
+
+func listRestarted(steps []Step) []*lab.Node {
+	var members []*lab.Node
+	for _, s := range steps {
+		for _, m := range s.Restarts {
+			if !slices.Contains(members, m) {
+				members = append(members, m)
+			}
+		}
+	}
+	return members
 }
 
 func refusal(op Operation) error {

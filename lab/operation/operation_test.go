@@ -221,7 +221,7 @@ func TestConfirm(t *testing.T) {
 	var seen []string
 	for _, answer := range []error{no, nil} {
 		op := &build{Things: abc, w: w}
-		err := operation.Run(t.Context(), e, "build", op, operation.Options{Confirm: func(name string, steps []operation.Step) error {
+		err := operation.Run(t.Context(), e, "build", op, operation.Options{Planned: func(name string, steps []operation.Step) error {
 			seen = append(seen, name)
 			for _, s := range steps {
 				seen = append(seen, s.Name)

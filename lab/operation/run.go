@@ -10,15 +10,16 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
 )
 
 // Options of Run, Resume and Rollback.
 type Options struct {
 	// BreakQuorum allows steps that are predicted to lose the quorum.
 	BreakQuorum bool
-	// Confirm is called with the steps before anything is changed, and just these steps are
-	// done. If it fails, the operation ends with its error. It may be nil.
-	Confirm func(name string, steps []Step) error
+	// Planned is called under the lock, with the steps that are about to be done. If it fails, the
+	// operation ends with its error and nothing was changed. It may be nil.
+	Planned func(name string, steps []Step) error
 	// Backup is called before the first step. If it fails, the operation ends and
 	// nothing was changed. It may be nil.
 	Backup func(ctx context.Context, e *lab.Env) error
@@ -53,39 +54,6 @@ const (
 	decideLimit = 10 * time.Minute // a snapshot may have to be fetched and read
 	stepLimit   = time.Minute      // for each function of a step without a Limit
 )
-
-// Run performs an operation. If a step fails, Run undoes it and all steps before it,
-// and the error says whether that worked. If ctx ends, an undo fails or clients would
-// lose writes by it, the operation stays unfinished, for Resume or Rollback.
-func Run(ctx context.Context, e *lab.Env, name string, op Operation, o Options) error {
-	release, err := lockLab(ctx, e.Cluster)
-	if err != nil {
-		return err
-	}
-	defer release()
-	if err := RefuseUnfinished(e.Cluster); err != nil {
-		return err
-	}
-	r := &runner{e: e, Options: o}
-	planned, err := r.prepare(ctx, op)
-	if err != nil {
-		return fmt.Errorf("nothing was changed: %w", err)
-	}
-	if o.Confirm != nil {
-		if err := o.Confirm(name, planned); err != nil {
-			return err
-		}
-	}
-	if o.Backup != nil {
-		if err := o.Backup(ctx, e); err != nil {
-			return fmt.Errorf("nothing was changed: %w", err)
-		}
-	}
-	if s, ok := op.(Sequence); ok {
-		return r.performParts(ctx, name, s.Parts(), planned)
-	}
-	return r.perform(ctx, name, op, planned)
-}
 
 // runner does and undoes the steps of an operation.
 type runner struct {
@@ -127,12 +95,13 @@ func (r *runner) perform(ctx context.Context, name string, op Operation, steps [
 	if err != nil {
 		return err
 	}
+	before := r.observe(ctx)
 	if r.j, err = createJournal(r.e.Cluster, name); err != nil {
 		return err
 	}
 	defer r.j.close()
 	r.steps, r.j.written = steps, r.Written
-	if err := r.j.write(Record{Mark: markPlan, Name: name, Plan: plan}); err != nil {
+	if err := r.j.write(Record{Mark: markPlan, Name: name, Plan: plan, Before: before}); err != nil {
 		return err
 	}
 	return r.doSteps(ctx)
@@ -155,7 +124,9 @@ func (r *runner) prepare(ctx context.Context, op Operation) ([]Step, error) {
 			return nil, err
 		}
 	}
-	return steps, nil
+	return steps, r.wrap(ctx, "check the next starts", func(ctx context.Context) error {
+		return nextstart.Check(ctx, r.e, listRestarted(steps))
+	})
 }
 
 func (r *runner) wrap(ctx context.Context, what string, call func(context.Context) error) error {
@@ -193,90 +164,8 @@ func stepsOf(op Operation, e *lab.Env) ([]Step, error) {
 	return steps, nil
 }
 
-// reopenUnfinished reads the unfinished operation of a lab, to continue it.
-func reopenUnfinished(e *lab.Env, table Table, o Options) (*journal, []Step, error) {
-	s, err := Unfinished(e.Cluster)
-	if err != nil {
-		return nil, nil, err
-	}
-	if s == nil {
-		return nil, nil, lab.Failf("%s has no unfinished operation", e.Title())
-	}
-	op, ok := table.New(s.Name)
-	if !ok {
-		return nil, nil, fmt.Errorf("operation %s: this version of etcdrill has no operation %q", s.ID, s.Name)
-	}
-	if err := json.Unmarshal(s.Plan, op); err != nil {
-		return nil, nil, fmt.Errorf("operation %s: its plan: %w", s.ID, err)
-	}
-	steps, err := stepsOf(op, e)
-	if err != nil {
-		return nil, nil, err
-	}
-	// Another version of etcdrill may compute other steps from the same plan.
-	for i, name := range s.Done {
-		if i >= len(steps) || steps[i].Name != name {
-			return nil, nil, fmt.Errorf("operation %s was started by another version of etcdrill: in this version, step %d is not %q", s.ID, i+1, name)
-		}
-	}
-	j, err := reopenJournal(e.Shared, *s)
-	if err != nil {
-		return nil, nil, err
-	}
-	j.written = o.Written
-	return j, steps, nil
-}
-
-// withUnfinished calls a function with the unfinished operation of a lab, under the
-// lab's lock.
-func withUnfinished(ctx context.Context, e *lab.Env, table Table, o Options, do func(*runner) error) error {
-	release, err := lockLab(ctx, e.Cluster)
-	if err != nil {
-		return err
-	}
-	defer release()
-	j, steps, err := reopenUnfinished(e, table, o)
-	if err != nil {
-		return err
-	}
-	defer j.close()
-	return do(&runner{Options: o, e: e, j: j, steps: steps})
-}
-
-// Resume continues the unfinished operation of a lab, or its rollback. If the
-// precondition of the next step does not hold, the cluster was changed meanwhile.
-// Resume then does nothing, and the error says what differs.
-func Resume(ctx context.Context, e *lab.Env, table Table, o Options) error {
-	return withUnfinished(ctx, e, table, o, func(r *runner) error {
-		state := r.j.state
-		e.Note("", "resume %s", state)
-		if state.Back {
-			return r.undoSteps(ctx, nil)
-		}
-		if next := len(state.Done); next < len(r.steps) {
-			s := r.steps[next]
-			switch err := r.call(ctx, s, "before", s.Before); lab.VerdictOf(err) {
-			case lab.Fail:
-				return fmt.Errorf("%s is not resumed, because the cluster was changed since it stopped: step %q: %w. %s", state.ID, s.Name, err, waysOut)
-			case lab.Error:
-				return fmt.Errorf("%s is not resumed, because the precondition of step %q could not be checked: %w. %s", state.ID, s.Name, err, waysOut)
-			}
-		}
-		return r.doSteps(ctx)
-	})
-}
-
 // waysOut ends the errors that leave an operation unfinished.
 const waysOut = "Once the cause is fixed, `resume` continues the operation. `rollback` undoes it"
-
-// Rollback undoes the unfinished operation of a lab. It is refused after a step with
-// NoReturn.
-func Rollback(ctx context.Context, e *lab.Env, table Table, o Options) error {
-	return withUnfinished(ctx, e, table, o, func(r *runner) error {
-		e.Note("", "roll back %s", r.j.state)
-		return r.undoSteps(ctx, nil)
-	})
-}
 
 // doSteps does the steps that are not done yet.
 func (r *runner) doSteps(ctx context.Context) error {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -38,7 +39,7 @@ func (r *runner) undoSteps(ctx context.Context, cause error) error {
 			}
 			return lab.Failf("%s", text)
 		}
-		if state.isDone(s) || s.Name == state.Begun {
+		if state.isTouched(s) {
 			touched = append(touched, i)
 		}
 	}
@@ -62,25 +63,44 @@ func (r *runner) undoSteps(ctx context.Context, cause error) error {
 			return errors.Join(cause, err)
 		}
 	}
-	if err := r.j.write(Record{Mark: markBack}); err != nil {
+	return r.endRollback(ctx, cause)
+}
+
+// endRollback looks whether the cluster is as it was, and says so.
+func (r *runner) endRollback(ctx context.Context, cause error) error {
+	remains := r.findRemains(ctx)
+	if err := r.j.write(Record{Mark: markBack, Remains: remains}); err != nil {
 		return errors.Join(cause, err)
 	}
-	if cause == nil {
-		return nil
+
+	warning := fmt.Sprintf("not everything is as before: %s. `etcdrill recover %s` shows whether the cluster needs a repair",
+		strings.Join(remains, "; "), r.e.TargetFlag())
+	switch {
+	case cause != nil && len(remains) > 0:
+		return fmt.Errorf("%w\nIt was rolled back, but %s", cause, warning)
+	case cause != nil:
+		return fmt.Errorf("all steps were undone after an error in %w", cause)
+	case len(remains) > 0:
+		r.e.Note("", "rolled back, but %s", warning)
 	}
-	return fmt.Errorf("all steps were undone after an error in %w", cause)
+	return nil
+}
+
+// findUndoLoss names the writes that the undo of a step would take away from clients.
+func (r *runner) findUndoLoss(ctx context.Context, s Step) (writes string, err error) {
+	if s.UndoGivesUp == nil {
+		return "", nil
+	}
+	err = r.call(ctx, s, "loss", func(ctx context.Context, e *lab.Env) (err error) {
+		writes, err = s.UndoGivesUp(ctx, e)
+		return err
+	})
+	return writes, err
 }
 
 // checkLoss returns nil if the undo of a step takes no write away from clients, or if that was confirmed.
 func (r *runner) checkLoss(ctx context.Context, s Step, cause error) error {
-	if s.UndoGivesUp == nil {
-		return nil
-	}
-	writes := ""
-	err := r.call(ctx, s, "loss", func(ctx context.Context, e *lab.Env) (err error) {
-		writes, err = s.UndoGivesUp(ctx, e)
-		return err
-	})
+	writes, err := r.findUndoLoss(ctx, s)
 	switch {
 	case err != nil:
 		return errors.Join(cause, fmt.Errorf("nothing was rolled back, because etcdrill can't tell whether clients would lose writes: %w. %s", err, waysOut))

@@ -152,7 +152,7 @@ func nameSteps(steps []operation.Step) (names []string) {
 }
 
 func (f *faultyLab) perform(ctx context.Context, e *lab.Env, o operation.Options) error {
-	o.BreakQuorum, o.Confirm = true, func(_ string, steps []operation.Step) error {
+	o.BreakQuorum, o.Planned = true, func(_ string, steps []operation.Step) error {
 		f.plans = append(f.plans, steps)
 		return nil
 	}

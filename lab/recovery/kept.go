@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -80,42 +81,6 @@ func FindKept(ctx context.Context, e *lab.Env, since time.Time) ([]Kept, error) 
 	return slices.Concat(found...), err
 }
 
-// Discard deletes the old data and configurations that finished operations have kept. It first calls
-// confirm with all of that, and with the writes that only this data has. confirm may be nil. Discard is refused
-// while an operation is unfinished, because a rollback may need the data.
-func Discard(ctx context.Context, e *lab.Env, confirm func([]Kept) error) error {
-	if err := operation.RefuseUnfinished(e.Cluster); err != nil {
-		return err
-	}
-	kept, unreached := FindKept(ctx, e, time.Time{})
-	if confirm != nil {
-		if err := addOnlyCopies(ctx, e, kept); err != nil {
-			return err
-		}
-		if err := confirm(kept); err != nil {
-			return err
-		}
-	}
-	return errors.Join(unreached, lab.Each(e.Nodes, func(_ int, m *lab.Node) error {
-		var paths []string
-		for _, k := range kept {
-			if k.Node == m.Name {
-				paths = append(paths, k.Path)
-			}
-		}
-		if len(paths) == 0 {
-			return nil
-		}
-		return control.RemoveData(ctx, e, m, paths...)
-	}))
-}
-
-// ListDiscarded lists what Discard would delete.
-func ListDiscarded(ctx context.Context, e *lab.Env) ([]Kept, error) {
-	kept, err := FindKept(ctx, e, time.Time{})
-	return kept, errors.Join(err, addOnlyCopies(ctx, e, kept))
-}
-
 // addOnlyCopies reads kept data to find the writes that the cluster lacks. Plans can't know all of these,
 // because clients write until the members stop.
 func addOnlyCopies(ctx context.Context, e *lab.Env, kept []Kept) error {
@@ -158,49 +123,33 @@ func (p planContent) kept(m *lab.Node) (out []Kept) {
 	return out
 }
 
-func readPlan(s operation.State) (out planContent, err error) {
-	var plan any
-	if err = json.Unmarshal(s.Plan, &plan); err == nil {
-		err = out.read(plan)
+// storedPlan has the places in which the plans of operations name the data that they keep.
+type storedPlan struct {
+	Decided struct {
+		dataOwner              // of a restore
+		Was, Restore dataOwner // of a change of members; of the restore in a switch
+		Only         []state.OnlyCopy
 	}
-	if err != nil {
-		err = fmt.Errorf("operation %s: %w", s.ID, err)
-	}
-	return out, err
 }
 
-func (p *planContent) read(plan any) error {
-	switch plan := plan.(type) {
-	case []any:
-		for _, x := range plan {
-			if err := p.read(x); err != nil {
-				return err
-			}
+type dataOwner struct{ Token, Cluster string }
+
+func readPlan(s operation.State) (planContent, error) {
+	var plan storedPlan
+	if err := json.Unmarshal(s.Plan, &plan); err != nil {
+		return planContent{}, fmt.Errorf("operation %s: %w", s.ID, err)
+	}
+
+	d := plan.Decided
+	content := planContent{only: d.Only}
+	for _, owner := range []dataOwner{d.dataOwner, d.Was, d.Restore} {
+		if strings.Contains(owner.Token, "/") { // journals may come from the hosts
+			return planContent{}, fmt.Errorf("operation %s: its token %q is no part of a file name", s.ID, owner.Token)
 		}
-	case map[string]any:
-		for key, x := range plan {
-			if token, ok := x.(string); ok && key == "Token" && token != "" {
-				p.tokens = append(p.tokens, token)
-			}
-			if id, ok := x.(string); ok && key == "Cluster" {
-				p.clusters = append(p.clusters, id)
-			}
-			if _, ok := x.([]any); ok && key == "Only" {
-				var only []state.OnlyCopy
-				data, err := json.Marshal(x)
-				if err == nil {
-					err = json.Unmarshal(data, &only)
-				}
-				if err != nil {
-					return err
-				}
-				p.only = append(p.only, only...)
-				continue
-			}
-			if err := p.read(x); err != nil {
-				return err
-			}
+		if owner.Token != "" {
+			content.tokens = append(content.tokens, owner.Token)
+			content.clusters = append(content.clusters, owner.Cluster)
 		}
 	}
-	return nil
+	return content, nil
 }

@@ -3,7 +3,6 @@ package recovery_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -16,6 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/recovery"
 	"github.com/etcdrill/etcdrill/lab/recovery/quorum"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
+	"github.com/etcdrill/etcdrill/lab/recovery/split"
 )
 
 func (b *bench) must(err error) {
@@ -36,21 +36,11 @@ func (b *bench) says(err error, texts ...string) {
 }
 
 // onlyKept is what a discard would ask about. It deletes nothing.
-func (b *bench) onlyKept() (only string) {
+func (b *bench) onlyKept() string {
 	b.t.Helper()
-	no := errors.New("no")
-	err := recovery.Discard(b.t.Context(), b.Env, func(kept []recovery.Kept) error {
-		for _, k := range kept {
-			for _, o := range k.Only {
-				only += fmt.Sprintln(o)
-			}
-		}
-		return no
-	})
-	if err != nil && !errors.Is(err, no) {
-		b.t.Fatal(err)
-	}
-	return only
+	plan, err := (&recovery.Discard{}).Plan(b.t.Context(), b.Env)
+	b.must(err)
+	return plan.Loss.String()
 }
 
 func (b *bench) recoverQuorum(member string, o operation.Options) error {
@@ -158,7 +148,7 @@ func TestRecoverQuorumKeepsToItsPlan(t *testing.T) {
 
 	// No is no.
 	asked, no := 0, errors.New("no")
-	err := b.recoverQuorum("", operation.Options{Confirm: func(string, []operation.Step) error {
+	err := b.recoverQuorum("", operation.Options{Planned: func(string, []operation.Step) error {
 		asked++
 		return no
 	}})
@@ -192,4 +182,34 @@ func TestRecoverQuorumKeepsToItsPlan(t *testing.T) {
 	if now, _ := b.cluster(); now != old {
 		t.Errorf("cluster %x became %x", old, now)
 	}
+}
+
+// A restore without `force` gives up nothing, so it is refused if the last member has more than the snapshot.
+func TestLeasesUsersAndRolesCountAsWrites(t *testing.T) {
+	b := up(t, 2, 0)
+	b.put("color", "blue")
+	file := b.snapshot(0, "s.db")
+	for _, args := range []string{"role add readers", "user add ann:secret", "lease grant 3600", "lease grant 5"} {
+		_, err := etcd.Tool(t.Context(), b.Env, b.Nodes[0], "etcdctl", strings.Fields(args)...)
+		b.must(err)
+	}
+	for _, m := range b.Nodes {
+		b.must(etcd.Stop(t.Context(), b.Env, m))
+	}
+	b.must(os.RemoveAll(b.Nodes[1].Etcd.DataDir))
+	b.says(b.run(&restore.Restore{File: file}, operation.Options{}), "3 writes", "auth role add", "auth user add", "lease grant")
+
+	b.must(b.recoverQuorum("", operation.Options{}))
+	if notes := b.Notes(); !strings.Contains(notes, "the snapshot's 1 user and 1 role") {
+		t.Errorf("they were not checked afterwards:\n%s", notes)
+	}
+}
+
+// The last count comes after the side has stopped. If it finds a write, the side runs again.
+func TestSideIsCountedAfterItHasStopped(t *testing.T) {
+	b := up(t, 1, 0)
+	b.put("order/1", "paid")
+	isolate := &split.Isolate{Stop: []string{"m1"}, Empty: []string{"m1"}}
+	b.says(operation.Run(t.Context(), b.Env, split.IsolatePart, isolate, operation.Options{}), "all steps were undone", `"order/1"`)
+	b.has("order/1", "paid")
 }

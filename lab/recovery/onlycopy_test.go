@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
@@ -86,7 +87,7 @@ func TestOnlyCopy(t *testing.T) {
 	// Its data is kept, and the plan says what only it has.
 	began := time.Now()
 	repair := &members.Repair{Member: named("m1"), CatchUp: time.Minute}
-	err := operation.Run(t.Context(), b.Env, "repair", repair, operation.Options{Confirm: func(_ string, steps []operation.Step) error {
+	err := operation.Run(t.Context(), b.Env, "repair", repair, operation.Options{Planned: func(_ string, steps []operation.Step) error {
 		if !slices.ContainsFunc(steps, func(s operation.Step) bool { return slices.Contains(s.Details, want) }) {
 			t.Errorf("the plan does not say %s", want)
 		}
@@ -100,7 +101,7 @@ func TestOnlyCopy(t *testing.T) {
 	if err != nil || len(kept) != 2 || !kept[0].Data || kept[0].Node != "m1" || len(kept[0].Only) != 1 || kept[0].Only[0].String() != want {
 		t.Errorf("kept %+v, %v, want data of m1 with its only copy, and its configuration", kept, err)
 	}
-	if err := recovery.Discard(t.Context(), b.Env, nil); err != nil {
+	if err := gate.PassUnasked(t.Context(), b.Env, &recovery.Discard{}); err != nil {
 		t.Fatal(err)
 	}
 	if kept, err := recovery.FindKept(t.Context(), b.Env, began); len(kept) > 0 || err != nil {

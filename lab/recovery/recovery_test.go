@@ -20,6 +20,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
@@ -114,7 +115,7 @@ func TestRestore(t *testing.T) {
 	// A token, and so a cluster, is used once.
 	b.refused(b.run(&restore.Restore{File: saved, Force: true, Token: op.Decided.Token}, operation.Options{}), "was used before")
 	// What lies aside goes when it is said.
-	if err := recovery.Discard(t.Context(), b.Env, nil); err != nil {
+	if err := gate.PassUnasked(t.Context(), b.Env, &recovery.Discard{}); err != nil {
 		t.Error(err)
 	}
 	for _, m := range b.Nodes {

@@ -52,7 +52,7 @@ func TestOnePlaceRemovesData(t *testing.T) {
 	got = grepCode(t, `\bRemoveData\(`, "recovery")
 	want = map[string]int{
 		"recovery/internal/control/remove.go": 2, // itself, and restored data on which no etcd has run
-		"recovery/kept.go":                    1, // Discard, after its question
+		"recovery/discard.go":                 1, // Discard, after its question
 		"recovery/restore/restoreloss.go":     1, // discard-old, if the snapshot has everything
 	}
 	if !maps.Equal(got, want) {

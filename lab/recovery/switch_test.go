@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 	"github.com/etcdrill/etcdrill/lab/recovery/move"
@@ -108,7 +109,7 @@ func TestDiscard(t *testing.T) {
 		t.Errorf("kept %q, want data and configuration of each host", left)
 	}
 	for range 2 {
-		if err := recovery.Discard(t.Context(), b.Env, nil); err != nil {
+		if err := gate.PassUnasked(t.Context(), b.Env, &recovery.Discard{}); err != nil {
 			t.Error(err)
 		}
 	}
@@ -210,7 +211,7 @@ func TestSwitchBySnapshot(t *testing.T) {
 	if left := b.left("door", "switch-*", "restore-*", "*.open-*"); left != "" {
 		t.Errorf("left: %s", left)
 	}
-	if err := recovery.Discard(t.Context(), b.Env, nil); err != nil {
+	if err := gate.PassUnasked(t.Context(), b.Env, &recovery.Discard{}); err != nil {
 		t.Error(err)
 	}
 	if left := b.left(kept...); left != "" {

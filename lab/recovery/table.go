@@ -2,12 +2,14 @@ package recovery
 
 import (
 	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery/controllers"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
 	"github.com/etcdrill/etcdrill/lab/recovery/move"
 	"github.com/etcdrill/etcdrill/lab/recovery/quorum"
 	"github.com/etcdrill/etcdrill/lab/recovery/readdress"
 	"github.com/etcdrill/etcdrill/lab/recovery/renew"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
+	"github.com/etcdrill/etcdrill/lab/recovery/split"
 	"github.com/etcdrill/etcdrill/lab/recovery/upgrade"
 )
 
@@ -68,7 +70,12 @@ func Operations() operation.Table {
 		Name: "rotate", Doc: "Renew all certificates, without downtime",
 		New: func() operation.Operation { return &upgrade.Rotate{} },
 	}, {
-		// A part of recover.
+		// A part of undelete.
+		Name: controllers.Name, New: func() operation.Operation { return &controllers.Restart{} },
+	}, {
+		// Parts of recover.
+		Name: split.IsolatePart, New: func() operation.Operation { return &split.Isolate{} },
+	}, {
 		Name: renew.Name, New: func() operation.Operation { return &renew.Certificates{} },
 	}, {
 		// The parts of recover-quorum.

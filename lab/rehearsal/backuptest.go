@@ -259,6 +259,7 @@ func (o *BackupTest) testPicked(ctx context.Context, record func(Result)) (err e
 		record(r)
 		return nil
 	}
+	o.passOverAutomatic(ctx)
 	p := newPicker(o.list, o.Identity, time.Now())
 	for {
 		found, err := p.findSnapshots(ctx, map[string]int{PickNewest: 1}[o.Pick])

@@ -201,3 +201,13 @@ func (p *picker) findSnapshots(ctx context.Context, enough int) (found []candida
 	}
 	return found, nil
 }
+
+// passOverAutomatic drops what etcdrill saved before a change, if the user has saved snapshots there too. A fresh
+// automatic save would hide that the backup job has stopped.
+func (o *BackupTest) passOverAutomatic(ctx context.Context) {
+	own := slices.DeleteFunc(slices.Clone(o.list.Files), func(f backup.StoredFile) bool { return o.list.Store.IsAutomaticFile(ctx, f.Name) })
+	hasSnapshots := slices.ContainsFunc(own, func(f backup.StoredFile) bool { return usualName.MatchString(path.Base(f.Name)) })
+	if hasSnapshots && o.Pick != PickAll {
+		o.list.Files = own
+	}
+}

@@ -12,9 +12,11 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/history"
 	"github.com/etcdrill/etcdrill/lab/kube"
-	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
+	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery/controllers"
 )
 
 // Plan is what comes back and what can't. After Apply it is what did.
@@ -28,7 +30,8 @@ type Plan struct {
 	Notes    []string      `json:"notes,omitempty"`
 	Snapshot string        `json:"snapshot,omitempty"` // that Apply saved first
 
-	collected bool // the garbage collector of Kubernetes may know some of the objects
+	cluster   string // its ID when the history was read
+	collected bool   // the garbage collector of Kubernetes may know some of the objects
 	values    *spool
 }
 
@@ -55,13 +58,30 @@ func (p *Plan) IsComplete() bool {
 	return !p.Inexact && !slices.ContainsFunc(p.LeftOut, func(k Key) bool { return !k.Expected })
 }
 
-// Identity is the same for plans that do the same.
-func (p *Plan) Identity() string {
-	sum := sha256.New()
-	for _, k := range p.Keys {
-		fmt.Fprintf(sum, "%q %d\n", k.Key.Key, k.Revision)
+// Plan describes it for the gate. The history isn't read again for the second look: nothing is overwritten, because
+// each write has its own condition.
+func (p *Plan) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
+	if err := operation.RefuseUnfinished(e.Cluster); err != nil {
+		return gate.Plan{}, err
 	}
-	return fmt.Sprintf("%x %q", sum.Sum(nil), p.Restart)
+	if now := etcd.ClusterID(e.Look(ctx)); now != "" && p.cluster != "" && now != p.cluster {
+		return gate.Plan{}, lab.Failf("nothing was changed, because cluster %s has taken the place of %s. Run the command again", now, p.cluster)
+	}
+
+	versions := sha256.New()
+	for _, k := range p.Keys {
+		fmt.Fprintf(versions, "%q %d\n", k.Key.Key, k.Revision)
+	}
+	plan := gate.Plan{
+		Name:   "undelete",
+		Source: []string{p.cluster, fmt.Sprintf("%x", versions.Sum(nil))},
+		Steps:  append(slices.Clone(p.Restart), "write the keys"),
+		Access: gate.Keys,
+	}
+	if len(p.Restart) > 0 {
+		plan.Access = gate.Members
+	}
+	return plan, nil
 }
 
 // Close deletes the values.
@@ -73,14 +93,15 @@ func (p *Plan) Close() error {
 }
 
 // Apply saves a snapshot, restarts the controller managers, and writes the keys that are still absent.
-func (p *Plan) Apply(ctx context.Context, e *lab.Env) (err error) {
+func (p *Plan) Apply(ctx context.Context, permit gate.Permit) (err error) {
+	e := permit.Env()
 	if len(p.Keys) == 0 {
 		return nil
 	}
 	if p.Snapshot, err = backup.SaveKeysBefore(ctx, e, "undelete"); err != nil {
 		return err
 	}
-	if err := p.restartControllers(ctx, e); err != nil {
+	if err := p.restartControllers(ctx, permit); err != nil {
 		return fmt.Errorf("no key was written: %w. Restart kube-controller-manager yourself, then use `no-restart`", err)
 	}
 	cli, err := etcd.Client(e.Cluster)
@@ -112,15 +133,11 @@ func (p *Plan) Apply(ctx context.Context, e *lab.Env) (err error) {
 
 // restartControllers comes before the writes: the garbage collector remembers absent owners, and would
 // delete their objects again without looking.
-func (p *Plan) restartControllers(ctx context.Context, e *lab.Env) error {
-	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(3*time.Minute))
-	defer cancel()
-	return lab.Each(kube.FindProcesses(e.Cluster, lab.ProgramControllers), func(_ int, manager *lab.Process) error {
-		if !slices.Contains(p.Restart, manager.Node.Name) {
-			return nil
-		}
-		return controlplane.RestartControllers(ctx, e, manager)
-	})
+func (p *Plan) restartControllers(ctx context.Context, permit gate.Permit) error {
+	if len(p.Restart) == 0 {
+		return nil
+	}
+	return operation.RunPart(ctx, permit, controllers.Name, &controllers.Restart{Nodes: p.Restart}, operation.Options{})
 }
 
 // write gives each key its own condition, so that one that exists doesn't hold up the others.

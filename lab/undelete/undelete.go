@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/history"
 	"github.com/etcdrill/etcdrill/lab/kube"
@@ -75,7 +76,7 @@ func (r *Request) Plan(ctx context.Context, e *lab.Env) (_ *Plan, err error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Keys: []Key{}, LeftOut: []Key{}, Restart: []string{}}
+	p := &Plan{Keys: []Key{}, LeftOut: []Key{}, Restart: []string{}, cluster: etcd.ClusterID(e.Look(ctx))}
 	defer func() {
 		if err = errors.Join(err, c.Close()); err != nil {
 			err = errors.Join(err, p.Close())

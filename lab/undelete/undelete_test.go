@@ -14,6 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/history"
 	"github.com/etcdrill/etcdrill/lab/undelete"
 )
@@ -88,9 +89,18 @@ func (c cluster) plan(r undelete.Request, want ...string) *undelete.Plan {
 	return p
 }
 
+func (c cluster) code(p *undelete.Plan) string {
+	c.t.Helper()
+	offer, err := gate.Preview(c.t.Context(), c.Env, p)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return offer.Code()
+}
+
 func (c cluster) apply(p *undelete.Plan) {
 	c.t.Helper()
-	if err := p.Apply(c.t.Context(), c.Env); err != nil {
+	if err := gate.PassUnasked(c.t.Context(), c.Env, p); err != nil {
 		c.t.Fatal(err)
 	}
 }
@@ -173,7 +183,7 @@ func TestAfterCompaction(t *testing.T) {
 
 	c.loseWAL()
 	alone := c.plan(shop, "shop/a", "shop/b", "shop/revoked")
-	if alone.IsComplete() || alone.Identity() == replayed.Identity() || !strings.Contains(fmt.Sprint(alone.Notes), "may have changed") {
+	if alone.IsComplete() || c.code(alone) == c.code(replayed) || !strings.Contains(fmt.Sprint(alone.Notes), "may have changed") {
 		t.Errorf("values of a snapshot pass for the last ones: %+v", alone)
 	}
 	c.refuses(undelete.Request{Prefix: "shop/", Older: history.Older{Store: t.TempDir()}}, "compacted")

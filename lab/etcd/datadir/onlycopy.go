@@ -204,7 +204,7 @@ func (o *OnlyCopy) addChanges(entries []Entry, from, to uint64) {
 		switch {
 		case e.Index < from || e.Index > to || !e.IsChange():
 		case len(e.Keys) == 0:
-			o.add(e.What) // users and roles are no keys
+			o.add(e.What) // leases, users and roles are no keys
 		default:
 			o.add(e.Keys...)
 		}

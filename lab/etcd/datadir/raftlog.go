@@ -10,6 +10,7 @@ import (
 	"io"
 	"maps"
 	"math"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -54,6 +55,8 @@ type Log struct {
 	Tail []Entry
 	// Damaged says that the files were read and are no WAL that etcd accepts. All else is empty then.
 	Damaged bool
+	// v2Written has the paths that clients have written with the API v2 after the last raft snapshot.
+	v2Written []string
 	// marked is the index of the last raft snapshot too, also if etcd 3.4 has written the WAL.
 	marked uint64
 	// commit makes the member take its whole log for committed.
@@ -65,11 +68,17 @@ type Entry struct {
 	Index uint64
 	What  string   // such as "put order/1"
 	Keys  []string // that a client's request may write or delete
+
+	v2    v2Request
+	lease bool // it grants one that outlasts a repair
 }
 
-// IsChange tells whether the entry changes what clients have stored. The end of a lease does not
-// count, because a restored lease ends again.
+// IsChange tells whether the entry changes what clients have stored: keys, v2 keys, leases, users or roles.
+// The end of a lease does not count, because a restored lease ends again.
 func (e Entry) IsChange() bool {
+	if e.lease || e.v2.isChange() {
+		return true
+	}
 	request := strings.Fields(e.What) // the name of etcd's request, such as "auth user add"
 	return len(e.Keys) > 0 || len(request) > 1 && request[0] == "auth" && !slices.Contains([]string{"status", "get", "list"}, request[len(request)-1])
 }
@@ -125,9 +134,14 @@ func (l *logReader) add(file io.Reader) error {
 			// This one replaces later entries.
 			l.addSum(&e)
 			l.end = Position{Term: e.GetTerm(), Index: e.GetIndex()}
-			l.old = slices.DeleteFunc(l.old, func(at uint64) bool { return at >= e.GetIndex() })
-			l.v2 = slices.DeleteFunc(l.v2, func(o Entry) bool { return o.Index >= e.GetIndex() })
+			for n := len(l.old); n > 0 && l.old[n-1] >= e.GetIndex(); n-- {
+				l.old = l.old[:n-1]
+			}
+			for n := len(l.v2); n > 0 && l.v2[n-1].Index >= e.GetIndex(); n-- {
+				l.v2 = l.v2[:n-1]
+			}
 			var request pb.InternalRaftRequest
+			var v2 v2Request
 			if e.GetType() == raftpb.EntryNormal {
 				old := proto.Unmarshal(e.Data, &request) != nil
 				if old {
@@ -135,7 +149,8 @@ func (l *logReader) add(file io.Reader) error {
 					request.Reset()
 				}
 				if what := describeV2(e.Data, old); what != "" {
-					l.v2 = append(l.v2, Entry{Index: e.GetIndex(), What: what})
+					v2, _ = parseV2(e.Data, old)
+					l.v2 = append(l.v2, Entry{Index: e.GetIndex(), What: what, v2: v2})
 				}
 			}
 			maps.DeleteFunc(l.changes, func(at uint64, _ []*raftpb.ConfChangeSingle) bool { return at >= e.GetIndex() })
@@ -146,8 +161,7 @@ func (l *logReader) add(file io.Reader) error {
 			for n := len(l.tail); n > 0 && l.tail[n-1].Index >= e.GetIndex(); n-- {
 				l.tail = l.tail[:n-1]
 			}
-			keys := changedKeys(&request)
-			l.tail = append(l.tail, Entry{Index: e.GetIndex(), What: describeEntry(&request, keys, change), Keys: keys})
+			l.tail = append(l.tail, newEntry(e.GetIndex(), &request, v2, change))
 			return true, err
 		case wal.MetadataType:
 			var m pb.Metadata
@@ -230,6 +244,9 @@ func (l *logReader) log() (log Log, ok bool) {
 		if e.Index > l.base {
 			log.V2 = e
 		}
+		if e.Index > l.base && e.v2.isChange() && e.v2.method != http.MethodDelete {
+			log.v2Written = append(log.v2Written, e.v2.path)
+		}
 	}
 	log.Snapshot, log.marked = l.base, l.marked
 	log.Voters = slices.Sorted(maps.Keys(members))
@@ -254,6 +271,19 @@ func (l *logReader) lastUseful() uint64 {
 		}
 	}
 	return l.end.Index
+}
+
+func newEntry(index uint64, r *pb.InternalRaftRequest, v2 v2Request, changes []*raftpb.ConfChangeSingle) Entry {
+	keys := changedKeys(r)
+	e := Entry{Index: index, What: describeEntry(r, keys, changes), Keys: keys, v2: v2}
+	if v2.isChange() {
+		e.What = fmt.Sprintf("v2 %s %q", v2.method, strings.TrimPrefix(v2.path, "/1"))
+	}
+	if grant := r.GetLeaseGrant(); etcd.IsLastingLease(grant.GetTTL()) {
+		e.What += " " + etcd.HexID(uint64(grant.GetID()))
+		e.lease = true
+	}
+	return e
 }
 
 // describeEntry says what an entry of a log changes, such as `put "order/1"`.

@@ -58,13 +58,15 @@ func TestCommitTail(t *testing.T) {
 				{normal, request(&pb.InternalRaftRequest{ID: 3, Txn: &pb.TxnRequest{Success: []*pb.RequestOp{put("a")}, Failure: []*pb.RequestOp{put("b")}}})},
 				{normal, request(&pb.InternalRaftRequest{ID: 4, LeaseGrant: &pb.LeaseGrantRequest{TTL: 5}})},
 			},
-			torn:   60,
-			want:   []Entry{{2, `delete range "old"`, []string{"old"}}, {3, "no client write", nil}, {4, `txn "a" "b"`, []string{"a", "b"}}, {5, "lease grant", nil}},
+			torn: 60,
+			want: []Entry{described(2, `delete range "old"`, "old"), described(3, "no client write"),
+				described(4, `txn "a" "b"`, "a", "b"), described(5, "lease grant")},
 			commit: 5,
 		},
 		"its own removal": {
-			tail:   []entry{{normal, nil}, {change, remove(8)}, {change, remove(7)}, {normal, nil}},
-			want:   []Entry{{2, "no client write", nil}, {3, "ConfChangeRemoveNode 8", nil}, {4, "ConfChangeRemoveNode 7", nil}, {5, "no client write", nil}},
+			tail: []entry{{normal, nil}, {change, remove(8)}, {change, remove(7)}, {normal, nil}},
+			want: []Entry{described(2, "no client write"), described(3, "ConfChangeRemoveNode 8"),
+				described(4, "ConfChangeRemoveNode 7"), described(5, "no client write")},
 			commit: 3,
 		},
 	} {
@@ -128,7 +130,7 @@ func TestKeepEntries(t *testing.T) {
 	if w.err != nil {
 		t.Fatal(w.err)
 	}
-	put := func(index uint64, key string) Entry { return Entry{index, fmt.Sprintf("put %q", key), []string{key}} }
+	put := func(index uint64, key string) Entry { return described(index, fmt.Sprintf("put %q", key), key) }
 	for name, c := range map[string]struct {
 		l      logReader
 		want   []Entry
@@ -168,4 +170,8 @@ func TestAuthReadsAreNoChanges(t *testing.T) {
 			t.Errorf("%s is a change: %v, want %v", what, got, want)
 		}
 	}
+}
+
+func described(index uint64, what string, keys ...string) Entry {
+	return Entry{Index: index, What: what, Keys: keys}
 }

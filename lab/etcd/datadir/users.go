@@ -3,6 +3,7 @@ package datadir
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"go.etcd.io/bbolt"
@@ -18,8 +19,12 @@ import (
 // Users are the users in a database.
 type Users struct {
 	Enabled bool // authentication is on
+	Roles   []string
 	byName  map[string]*authpb.User
 }
+
+// Names lists the users.
+func (u Users) Names() []string { return slices.Sorted(maps.Keys(u.byName)) }
 
 // root is the role with all rights.
 const root = "root"
@@ -69,6 +74,12 @@ func readUsers(tx *bbolt.Tx) (Users, error) {
 	if b := tx.Bucket([]byte("auth")); b != nil {
 		on := b.Get([]byte("authEnabled"))
 		u.Enabled = len(on) == 1 && on[0] == 1
+	}
+	if b := tx.Bucket([]byte("authRoles")); b != nil {
+		roles := b.Cursor()
+		for name, _ := roles.First(); name != nil; name, _ = roles.Next() {
+			u.Roles = append(u.Roles, string(name))
+		}
 	}
 	b := tx.Bucket([]byte("authUsers"))
 	if b == nil {

@@ -31,30 +31,77 @@ var memberAttributes = regexp.MustCompile(`^/0/members/[[:xdigit:]]{1,16}/attrib
 
 const clusterVersion = "/0/version"
 
-// describeV2 describes an entry of a log that 3.6 refuses as one of the API v2, such as
-// `PUT "/1/color"`. It is empty for other entries. old tells that the entry is no request of the API v3.
-func describeV2(data []byte, old bool) string {
-	var method, key string
+// v2Request is a request of the API v2. Paths of clients' keys begin with /1/, those of users and roles with /2/.
+type v2Request struct{ method, path string }
+
+// parseV2 reads an entry of a log as a request of the API v2. old tells that it is no request of the API v3.
+func parseV2(data []byte, old bool) (r v2Request, ok bool) {
 	etcd.Fields(data, func(field protowire.Number, typ protowire.Type, body []byte) {
 		if typ != protowire.BytesType {
 			return
 		}
 		switch text, _ := protowire.ConsumeBytes(body); field {
 		case 2:
-			method = string(text)
+			r.method = string(text)
 		case 3:
-			key = string(text)
+			r.path = string(text)
 		}
 	})
-	switch {
-	case method == "" && !old:
-		return "" // of the API v3, or empty
-	case method != "" && !isMethod(method): // a request in another one
-		return describeV2([]byte(method), true)
-	case method == http.MethodPut && (memberAttributes.MatchString(key) || key == clusterVersion):
+	if !isMethod(r.method) { // a request in another one
+		return parseV2([]byte(r.method), true)
+	}
+	return r, old || r.method != ""
+}
+
+// isChange tells whether the request writes or deletes something of a client.
+func (r v2Request) isChange() bool {
+	writes := slices.Contains([]string{http.MethodPut, http.MethodPost, http.MethodDelete}, r.method)
+	return writes && !strings.HasPrefix(r.path, "/0/")
+}
+
+// describeV2 describes an entry of a log that 3.6 refuses as one of the API v2, such as
+// `PUT "/1/color"`. It is empty for other entries.
+func describeV2(data []byte, old bool) string {
+	r, ok := parseV2(data, old)
+	isOwn := r.method == http.MethodPut && (memberAttributes.MatchString(r.path) || r.path == clusterVersion)
+	if !ok || isOwn {
 		return ""
 	}
-	return fmt.Sprintf("%s %q", method, key)
+	return fmt.Sprintf("%s %q", r.method, r.path)
+}
+
+// FindV2Keys finds the v2 keys that a member may have: those of its last raft snapshot, and those that were written
+// since. The log doesn't say whether a deletion succeeded, so a deleted key counts until the next raft snapshot.
+func FindV2Keys(ctx context.Context, m *lab.Node, log Log) OnlyCopy {
+	var found OnlyCopy
+	add := func(path string) { found.add("v2:" + strings.TrimPrefix(path, "/1")) }
+	for _, path := range log.v2Written {
+		add(path)
+	}
+	if log.Snapshot == 0 {
+		return found
+	}
+
+	file, err := readSnapFile(ctx, m, log.Snapshot)
+	var root *v2Node
+	if err == nil {
+		root, err = parseV2Store(file)
+	}
+	if err != nil {
+		found.Unknown = "its v2 store can't be read: " + err.Error()
+		return found
+	}
+	delete(root.Children, "0") // etcd's own
+	root.eachKey(add)
+	return found
+}
+
+func readSnapFile(ctx context.Context, m *lab.Node, index uint64) ([]byte, error) {
+	var data bytes.Buffer
+	dir := path.Join(m.Etcd.DataDir, "member", "snap")
+	argv := []string{"sh", "-c", `cat "$1"/*-"$2".snap`, "sh", dir, fmt.Sprintf("%016x", index)}
+	_, err := m.Host.Run(ctx, lab.Cmd{Argv: argv, Stdout: &data})
+	return data.Bytes(), err
 }
 
 // isMethod tells whether a text is a method of the API v2, such as PUT or QGET.
@@ -68,17 +115,15 @@ func ReadV2Keys(ctx context.Context, m *lab.Node, snapshot uint64, release [3]in
 	if snapshot == 0 {
 		return nil, nil // it begins empty
 	}
-	var data bytes.Buffer
-	dir := path.Join(m.Etcd.DataDir, "member", "snap")
-	_, err := m.Host.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", `cat "$1"/*-"$2".snap`, "sh", dir, fmt.Sprintf("%016x", snapshot)}, Stdout: &data})
+	file, err := readSnapFile(ctx, m, snapshot)
 	if err != nil {
 		return nil, fmt.Errorf("raft snapshot of %s: %w", m.Name, err)
 	}
 	// The directories of users and roles stay when their last one is deleted.
 	emptyToo := slices.Compare(release[:], []int{3, 6, 3}) < 0
-	keys, err := v2Keys(data.Bytes(), emptyToo)
+	keys, err := v2Keys(file, emptyToo)
 	if err != nil {
-		return nil, fmt.Errorf("raft snapshot of %s in %s: %w", m.Name, dir, err)
+		return nil, fmt.Errorf("raft snapshot of %s in %s: %w", m.Name, m.Etcd.DataDir, err)
 	}
 	return keys, nil
 }
@@ -89,9 +134,17 @@ type v2Node struct {
 	Children map[string]*v2Node
 }
 
-// v2Keys finds keys of clients in a file with a raft snapshot. emptyToo adds those of users and
-// roles that are empty directories.
-func v2Keys(file []byte, emptyToo bool) ([]string, error) {
+func (n *v2Node) eachKey(do func(path string)) {
+	if n.Children == nil { // an empty directory has an empty map
+		do(n.Path)
+	}
+	for _, child := range n.Children {
+		child.eachKey(do)
+	}
+}
+
+// parseV2Store returns the root of the store in a file with a raft snapshot.
+func parseV2Store(file []byte) (*v2Node, error) {
 	s, err := parseRaftSnapshot(file)
 	if err != nil {
 		return nil, err
@@ -103,9 +156,19 @@ func v2Keys(file []byte, emptyToo bool) ([]string, error) {
 	if store.Root == nil {
 		return nil, errors.New("it has no store")
 	}
+	return store.Root, nil
+}
+
+// v2Keys finds keys of clients in a file with a raft snapshot. emptyToo adds those of users and
+// roles that are empty directories.
+func v2Keys(file []byte, emptyToo bool) ([]string, error) {
+	root, err := parseV2Store(file)
+	if err != nil {
+		return nil, err
+	}
 	var out []string
-	for _, name := range slices.Sorted(maps.Keys(store.Root.Children)) {
-		top := store.Root.Children[name]
+	for _, name := range slices.Sorted(maps.Keys(root.Children)) {
+		top := root.Children[name]
 		if name == "0" { // etcd's own
 			continue
 		}

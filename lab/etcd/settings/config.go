@@ -118,9 +118,7 @@ func listenURLs(spec lab.Spec, m *lab.Node) string {
 func New(spec lab.Spec, m *lab.Node, j Join) Settings {
 	if m.IsFound() {
 		s := Found(m)
-		s.Set("initial-cluster", j.String())
-		s.Set("initial-cluster-state", j.State)
-		s.Set("initial-cluster-token", j.Token)
+		s.SetJoin(j)
 		return s
 	}
 	s := Settings{

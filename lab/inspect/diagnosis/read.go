@@ -11,8 +11,8 @@ import (
 // hostLimit is how long each part of reading a host may take. It may be very busy.
 const hostLimit = 2 * time.Minute
 
-// Examine reads hosts, asks their etcd servers, and says what is wrong.
-func Examine(ctx context.Context, hosts []lab.Host) ([]found.Host, []Finding) {
+// Examine reads hosts, asks their etcd servers, and says what is wrong. If a unit is named, only its cluster counts.
+func Examine(ctx context.Context, hosts []lab.Host, unit string) ([]found.Host, []Finding) {
 	seen := make([]found.Host, len(hosts))
 	onEach := func(do func(ctx context.Context, i int)) {
 		bound, cancel := context.WithTimeout(ctx, hostLimit)
@@ -22,8 +22,9 @@ func Examine(ctx context.Context, hosts []lab.Host) ([]found.Host, []Finding) {
 			return nil
 		})
 	}
-	onEach(func(ctx context.Context, i int) { seen[i] = found.Read(ctx, hosts[i]) })
+	onEach(func(ctx context.Context, i int) { seen[i] = found.Read(ctx, hosts[i], found.UnitName(unit)) })
 	found.FindUses(seen)
+	found.KeepUnit(seen, unit)
 	found.Ask(ctx, seen, hosts)
 	onEach(func(ctx context.Context, i int) { seen[i].ReadDetails(ctx, hosts[i]) })
 	return seen, Explain(seen, ReadUpgrades(ctx, seen, hosts), time.Now())

@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/knownbugs"
@@ -22,7 +23,8 @@ const (
 // explainServer says what is wrong with one server. What follows from a kubelet that does not run is left
 // to that. serves says that the cluster has a leader.
 func (c *cluster) explainServer(s server, serves bool) []Finding {
-	out := explainDisk(s)
+	hazards := explainHazards(s)
+	out := append(explainDisk(s), hazards...)
 	add := func(u Urgency, what string, fix ...string) {
 		out = append(out, Finding{u, s.host.Name, what, fix, memberDown})
 	}
@@ -42,6 +44,8 @@ func (c *cluster) explainServer(s server, serves bool) []Finding {
 		add(Now, fmt.Sprintf("%s is not running (%s), and there is no data in %s%s", name, s.By(), s.DataDir, quoteLog(last)), fix...)
 	case s.PID == 0 && s.Cause.IsData():
 		add(Now, fmt.Sprintf("%s is not running (%s), because %s", name, s.By(), s.Cause), s.adviseRebuild(serves)...)
+	case s.PID == 0 && len(hazards) > 0: // no start is advised
+		add(Now, fmt.Sprintf("%s is not running (%s)%s", name, s.By(), quoteLog(last)))
 	case s.PID == 0 && s.Cause.Kind != "":
 		add(Now, fmt.Sprintf("%s is not running (%s), because %s", name, s.By(), s.Cause), append(s.Cause.Fix(s.DataDir, s.User), s.adviseStart()...)...)
 	case s.PID != 0 && s.Cause.Kind != "":
@@ -68,6 +72,23 @@ func (c *cluster) explainServer(s server, serves bool) []Finding {
 		add(Now, fmt.Sprintf("%s runs as process %d and does not answer at %s", name, s.PID, s.Answer.URL), "# without a quorum, it may be waiting for the other members. Otherwise, check its disk and its log")
 	default:
 		add(Unknown, fmt.Sprintf("%s is running as process %d but could not be queried: %s", name, s.PID, s.Answer.Why), s.Etcdctl()+" endpoint status")
+	}
+	return out
+}
+
+// explainHazards says what harm the next start of a server would do.
+func explainHazards(s server) []Finding {
+	urgency := Soon
+	if s.PID == 0 {
+		urgency = Now
+	}
+
+	var out []Finding
+	for _, h := range s.FindHazards() {
+		if s.PID == 0 && h.Effect == settings.FoundsCluster {
+			continue // explainServer says that it has no data
+		}
+		out = append(out, Finding{urgency, s.host.Name, "the next start of etcd would " + h.What, []string{"# " + h.Fix}, memberDown})
 	}
 	return out
 }

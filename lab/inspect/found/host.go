@@ -87,6 +87,8 @@ type Server struct {
 	Settings settings.Start
 	// Unknown are keys of settings whose values are not known.
 	Unknown []string
+	// OnDisk is what the unit or the manifest of a running server would start now. It is nil if none was understood.
+	OnDisk *Server
 
 	DataDir string // on the host; empty if it is unknown
 	WALDir  string
@@ -214,6 +216,7 @@ func (r *reader) readServers() error {
 		if same := findSame(r.out.Servers[:running], s); same != nil {
 			same.Manifest, same.Unit = cmp.Or(same.Manifest, s.Manifest), cmp.Or(same.Unit, s.Unit)
 			same.Wanted, same.RunsContainer, same.Files = same.Wanted || s.Wanted, same.RunsContainer || s.RunsContainer, append(same.Files, s.Files...)
+			same.keepOnDisk(s)
 			continue
 		}
 		r.out.Servers = append(r.out.Servers, s)

@@ -97,7 +97,8 @@ func (r *reader) findManifestServers() []*Server {
 func (r *reader) findUnitServers() []*Server {
 	var out []*Server
 	for _, u := range r.units {
-		if !strings.Contains(u["Id"], "etcd") && !slices.Contains(r.named, u["Id"]) {
+		runsEtcd := slices.ContainsFunc(r.out.Servers, func(s *Server) bool { return s.Unit == u["Id"] && s.PID == u.pid() })
+		if !strings.Contains(u["Id"], "etcd") && !slices.Contains(r.named, u["Id"]) && !runsEtcd {
 			continue
 		}
 		began, err := u.readStart(r.ctx, r.host)

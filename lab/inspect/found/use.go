@@ -1,11 +1,13 @@
 package found
 
 import (
+	"cmp"
 	"net"
 	"net/url"
 	"slices"
 	"strings"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 )
 
@@ -132,3 +134,20 @@ func HasAddress(hosts []Host, raw string) (has, known bool) {
 	}
 	return false, net.ParseIP(u.Hostname()) != nil
 }
+
+// KeepUnit drops all servers but those of a unit, such as events.service. "kubelet" stands for static Pods. The usual
+// name etcd drops nothing if no host has such a unit.
+func KeepUnit(hosts []Host, name string) {
+	unit := UnitName(name)
+	isMeant := func(s *Server) bool { return s.Unit == unit || unit == "kubelet.service" && s.InPod }
+	exists := slices.ContainsFunc(hosts, func(h Host) bool { return slices.ContainsFunc(h.Servers, isMeant) })
+	if name == "" || unit == "etcd.service" && !exists {
+		return
+	}
+	for i := range hosts {
+		hosts[i].Servers = slices.DeleteFunc(slices.Clone(hosts[i].Servers), func(s *Server) bool { return !isMeant(s) })
+	}
+}
+
+// UnitName is the full name of a unit as people type it. No name stands for the usual one.
+func UnitName(name string) string { return (&lab.Adopt{Unit: cmp.Or(name, "etcd")}).FullUnit() }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
@@ -32,11 +33,11 @@ func (r *Recovery) Assess(ctx context.Context) (*Assessment, error) {
 		return nil, err
 	}
 	if open != nil {
-		return r.assessInterrupted(bare, *open)
+		return r.assessInterrupted(ctx, bare, *open)
 	}
 	a, p := &Assessment{}, &planner{Recovery: r}
 	if bare.Spec.IsDirect() {
-		p.seen, a.Findings = diagnosis.Examine(ctx, bare.Hosts())
+		p.seen, a.Findings = diagnosis.Examine(ctx, bare.Hosts(), bare.Spec.Adopt.Direct.Unit)
 		r.Target.Remember(p.seen)
 		if a.Verdict = Judge(a.Findings); a.Verdict == lab.Pass || ctx.Err() != nil {
 			return a, ctx.Err()
@@ -61,7 +62,7 @@ func (r *Recovery) Assess(ctx context.Context) (*Assessment, error) {
 
 func (a *Assessment) with(plans []*Plan, refusal error) *Assessment {
 	if refusal != nil {
-		a.Refusal = refusal.Error()
+		a.Refusal = causeOf(refusal).Error()
 	} else {
 		a.Plans = plans
 	}
@@ -109,31 +110,35 @@ func describeLab(look []lab.Status, advice []state.Advice) []diagnosis.Finding {
 	return append(out, unknown...)
 }
 
-// The operations of plans that end an interrupted one.
-const (
-	resume   = "resume"
-	rollBack = "rollback"
-)
-
 // assessInterrupted offers to resume or to roll back. Resuming has the code with which the plan was confirmed, so
 // the command that was interrupted can be repeated as it was.
-func (r *Recovery) assessInterrupted(bare *lab.Cluster, open operation.State) (*Assessment, error) {
+func (r *Recovery) assessInterrupted(ctx context.Context, bare *lab.Cluster, open operation.State) (*Assessment, error) {
 	log, err := openLog(bare)
 	if err != nil {
 		return nil, err
 	}
-	end := func(name, summary string, do func(context.Context, *lab.Env, operation.Table, operation.Options) error) *Plan {
-		return &Plan{Operation: name, Summary: summary, Code: operation.Code(bare, nil, name, open.ID), ends: true, perform: func(ctx context.Context) error {
-			end := func(e *lab.Env) error {
-				return do(ctx, e, recovery.Operations(), operation.Options{ConfirmLoss: r.ConfirmLoss})
-			}
-			if open.Name == renew.Name {
-				return end(r.changeEnv(bare))
-			}
-			return r.change(ctx, open.Began, end)
-		}}
+	c, access := bare, gate.Files
+	if open.Name != renew.Name {
+		access = gate.Members
+		if c, err = r.Target.Read(ctx); err != nil {
+			return nil, err
+		}
 	}
-	plans := []*Plan{end(resume, "Resume it", operation.Resume), end(rollBack, "Roll it back, if it is not past its point of no return", operation.Rollback)}
+
+	var plans []*Plan
+	for _, direction := range []operation.Direction{operation.Forward, operation.Backward} {
+		ending := &operation.Ending{Direction: direction, Table: recovery.Operations(), Access: access}
+		ending.ConfirmLoss = r.ConfirmLoss
+		offer, err := gate.Preview(ctx, r.lookEnv(c), ending)
+		if err != nil {
+			return nil, err
+		}
+		plan := newPlan(offer)
+		plan.ends = &open
+		plans = append(plans, plan)
+	}
+	plans[0].Summary = "Resume it"
+	plans[1].Summary = "Roll it back, if it is not past its point of no return"
 	plans[0].Code = cmp.Or(log.codeOf(open), plans[0].Code)
 	if open.Back {
 		plans = plans[1:]

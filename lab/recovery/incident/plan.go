@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
@@ -26,15 +27,20 @@ type Plan struct {
 	Seconds   int      `json:"seconds,omitempty"`  // an estimate
 	Code      string   `json:"code"`               // confirms it
 
-	ends    bool // it ends an interrupted operation
-	perform func(context.Context) error
+	offer        gate.Offer
+	ends         *operation.State // the interrupted operation that it ends; nil for other plans
+	describeKept func() string    // says where old files are, if that isn't beside the data; may be nil
+}
+
+func newPlan(offer gate.Offer) *Plan {
+	return &Plan{Operation: offer.Name, GivesUp: offer.Loss.String(), Code: offer.Code(), offer: offer}
 }
 
 // DescribeLoss says what the plan loses, in sentences.
 func (p *Plan) DescribeLoss() string {
 	loss := "None."
 	switch {
-	case p.ends:
+	case p.ends != nil && p.GivesUp == "":
 		return ""
 	case p.GivesUp != "":
 		loss = "Gives up " + p.GivesUp + ". The old data stays on the hosts."
@@ -66,7 +72,7 @@ func (p *planner) plan(ctx context.Context) ([]*Plan, error) {
 		if plans = slices.DeleteFunc(plans, func(p *Plan) bool { return p == nil }); err == nil && len(plans) > 0 {
 			return plans, nil
 		}
-		refusals = append(refusals, err)
+		refusals = append(refusals, causeOf(err))
 	}
 	return nil, errors.Join(refusals...)
 }
@@ -113,7 +119,7 @@ func (p *planner) planRemedy(ctx context.Context, remedy state.Remedy, advice []
 	case state.Salvage:
 		return p.planSalvage(ctx, first)
 	case state.KeepSide:
-		return p.planSides(advice)
+		return p.planSides(ctx, advice)
 	default:
 		plan, err = p.planRestore(ctx, first)
 	}
@@ -126,24 +132,29 @@ const catchUp = 5 * time.Minute
 // preview makes the plan of an operation, which takes about so many seconds with little data. It also returns the
 // decided operation. The plan is nil if there is nothing to do.
 func (p *planner) preview(ctx context.Context, name string, seconds int, newOperation func() operation.Operation) (*Plan, operation.Operation, error) {
-	op := newOperation()
-	steps, err := operation.Preview(ctx, p.e, op, false)
-	if err != nil || len(steps) == 0 {
-		return nil, op, err
+	change := &operation.Change{Name: name, New: newOperation, Options: operation.Options{Backup: p.backup(name)}}
+	offer, err := gate.Preview(ctx, p.e, change)
+	if err != nil || len(offer.Steps) == 0 {
+		return nil, change.Decided(), causeOf(err)
 	}
-	plan := &Plan{Operation: name, GivesUp: operation.GivenUp(steps), Seconds: p.estimate(seconds), Code: operation.Code(p.e.Cluster, steps, name)}
-	if p.backup(name) != nil {
+
+	plan := newPlan(offer)
+	plan.Seconds = p.estimate(seconds)
+	if change.Backup != nil {
 		plan.Steps = []string{backupStep}
 	}
-	for _, s := range steps {
+	for _, s := range change.Steps() {
 		plan.Steps = append(plan.Steps, s.Name)
 	}
-	plan.perform = func(ctx context.Context) error {
-		return p.change(ctx, time.Now(), func(e *lab.Env) error {
-			return operation.Run(ctx, e, name, newOperation(), operation.Options{Confirm: operation.OnlyAsPreviewed(e.Cluster, steps), Backup: p.backup(name)})
-		})
+	return plan, change.Decided(), nil
+}
+
+// causeOf leaves out that nothing was changed, which goes without saying for a plan.
+func causeOf(err error) error {
+	if refused, ok := err.(*operation.RefusedError); ok {
+		return refused.Cause
 	}
-	return plan, op, nil
+	return err
 }
 
 const backupStep = "save a backup on this machine"

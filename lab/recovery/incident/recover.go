@@ -10,8 +10,9 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 	"github.com/etcdrill/etcdrill/lab/recovery/renew"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
@@ -21,41 +22,17 @@ import (
 type Target interface {
 	// Bare has the hosts and the history, and connects to nothing.
 	Bare() *lab.Cluster
+	// Skipped names the hosts of the inventory that etcdrill has no way to.
+	Skipped() []string
 	// Remember takes what was read from the hosts of Bare.
 	Remember([]found.Host)
-	// Read opens the cluster for planning, and Change for an operation. Leave closes both.
+	// Read opens the cluster for planning, and Change for the gate. Leave closes both.
 	Read(context.Context) (*lab.Cluster, error)
-	Change(context.Context) (*lab.Cluster, error)
+	Change(context.Context, gate.Access) (*lab.Cluster, error)
 	Leave(context.Context) error
 	// Tidy removes what a killed process has left on the hosts.
 	Tidy(context.Context) error
 }
-
-// Lab is the Target for a lab, which is always open.
-type Lab struct{ Cluster *lab.Cluster }
-
-// Bare is the lab itself.
-func (l Lab) Bare() *lab.Cluster { return l.Cluster }
-
-// Remember does nothing.
-func (Lab) Remember([]found.Host) {}
-
-// Read is the lab itself.
-func (l Lab) Read(context.Context) (*lab.Cluster, error) { return l.Cluster, nil }
-
-// Change refuses a cluster that was adopted read-only.
-func (l Lab) Change(context.Context) (*lab.Cluster, error) {
-	if l.Cluster.Spec.IsReadOnly() {
-		return nil, exit.Usagef("nothing was changed, because %s was adopted read-only", l.Cluster.ID).Advise("give its hosts instead: etcdrill recover HOST...")
-	}
-	return l.Cluster, nil
-}
-
-// Leave does nothing.
-func (Lab) Leave(context.Context) error { return nil }
-
-// Tidy does nothing.
-func (Lab) Tidy(context.Context) error { return nil }
 
 // Recovery brings a cluster back, one confirmed plan after the other.
 type Recovery struct {
@@ -64,8 +41,8 @@ type Recovery struct {
 	// Restore has the snapshot for a cluster in which no member can start. Without a File, nothing is restored.
 	Restore  restore.Restore
 	NoBackup bool
-	// Choose gets each assessment that has plans, and returns the one that was confirmed.
-	Choose func(*Assessment) (*Plan, error)
+	// Choose gets each assessment that has plans, and returns the index of the one that was confirmed.
+	Choose func(*Assessment) (int, error)
 	// ConfirmLoss is that of operation.Options.
 	ConfirmLoss func(writes string) error
 	// Tell gets what a plan does, and the progress of slow looks.
@@ -96,7 +73,7 @@ func (r *Recovery) Run(ctx context.Context) (out *Outcome, err error) {
 		out.Report, unwritten = r.log.finish(out.Assessment, err)
 		out.Kept, err = r.log.texts(kindKept), errors.Join(err, unwritten, r.Target.Leave(ctx))
 	}()
-	var tried []string // codes
+	var tried, outdated []string // codes
 	for patience := time.Duration(0); ; {
 		if err := r.Target.Tidy(ctx); err != nil {
 			return out, err
@@ -105,24 +82,31 @@ func (r *Recovery) Run(ctx context.Context) (out *Outcome, err error) {
 		if err != nil {
 			return out, err
 		}
-		if out.Assessment = a; len(a.Plans) == 1 && slices.Contains(tried, a.Plans[0].Code) && !a.Plans[0].ends {
+		out.Assessment = a
+		if len(a.Plans) == 1 && slices.Contains(tried, a.Plans[0].Code) {
 			a.Plans, a.Refusal = nil, "the last plan did not help, so it is not repeated"
 		}
 		if len(a.Plans) == 0 {
 			return out, nil
 		}
-		p, err := r.Choose(a)
+
+		p, err := r.perform(ctx, a)
+		if errors.As(err, new(*gate.OutdatedError)) && !slices.Contains(outdated, p.Code) {
+			outdated = append(outdated, p.Code)
+			r.log.dropLoss(err)
+			r.Tell(lab.Event{Kind: lab.EventNote, Text: err.Error()})
+			continue
+		}
 		if err != nil {
 			return out, err
 		}
-		r.log.addPlan(a, p)
-		if err := errors.Join(p.perform(ctx), r.Target.Leave(ctx)); err != nil {
-			return out, err
-		}
-		if out.Done, patience = append(out.Done, p.Operation), settleLimit; !p.ends {
+
+		out.Done = append(out.Done, p.Operation)
+		patience = settleLimit
+		if p.ends == nil {
 			tried = append(tried, p.Code)
 		}
-		if p.Operation == rollBack {
+		if p.Operation == string(operation.Backward) {
 			out.Assessment, err = r.Assess(ctx)
 			out.Assessment = cmp.Or(out.Assessment, a)
 			return out, err
@@ -169,16 +153,48 @@ func (r *Recovery) newEnv(c *lab.Cluster, tell func(lab.Event)) *lab.Env {
 	return e
 }
 
-// change opens the cluster, does something, and logs where old data was kept.
-func (r *Recovery) change(ctx context.Context, since time.Time, do func(*lab.Env) error) error {
-	c, err := r.Target.Change(ctx)
-	if err != nil {
-		return err
+// perform passes the plans through the gate, and returns the one that was confirmed.
+func (r *Recovery) perform(ctx context.Context, a *Assessment) (chosen *Plan, err error) {
+	var e *lab.Env
+	g := gate.Gate{
+		Ask: func([]gate.Offer) (int, error) {
+			at, err := r.Choose(a)
+			if err == nil {
+				chosen = a.Plans[at]
+				r.log.addPlan(a, chosen)
+			}
+			return at, err
+		},
+		Open: func(ctx context.Context, access gate.Access) (*lab.Env, error) {
+			c, err := r.Target.Change(ctx, access)
+			if err == nil {
+				e = r.changeEnv(c)
+			}
+			return e, err
+		},
 	}
-	e := r.changeEnv(c)
-	if err = do(e); ctx.Err() != nil {
-		return err
+	var offers []gate.Offer
+	for _, p := range a.Plans {
+		offers = append(offers, p.offer)
 	}
+
+	began := time.Now()
+	err = g.Pass(ctx, offers...)
+	switch {
+	case e == nil || ctx.Err() != nil:
+	case chosen.describeKept != nil && err == nil:
+		r.log.add(kindKept, chosen.describeKept())
+	case chosen.offer.Access != gate.Members:
+	case chosen.ends != nil:
+		r.logKept(ctx, e, chosen.ends.Began)
+	default:
+		r.logKept(ctx, e, began)
+	}
+	return chosen, errors.Join(err, r.Target.Leave(ctx))
+}
+
+// logKept logs where operations have kept old data.
+func (r *Recovery) logKept(ctx context.Context, e *lab.Env, since time.Time) {
 	kept, unreached := recovery.FindKept(ctx, e, since)
 	if unreached != nil {
 		e.Note("", "not all old data could be listed: %s", unreached)
@@ -188,7 +204,6 @@ func (r *Recovery) change(ctx context.Context, since time.Time, do func(*lab.Env
 			r.log.add(kindKept, k.Node+":"+k.Path)
 		}
 	}
-	return err
 }
 
 // isEmpty tells that a member had no data to keep, as on a new disk. Its old settings are kept too.

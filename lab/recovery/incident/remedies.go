@@ -11,14 +11,15 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/operation"
-	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
 	"github.com/etcdrill/etcdrill/lab/recovery/quorum"
 	"github.com/etcdrill/etcdrill/lab/recovery/renew"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
+	"github.com/etcdrill/etcdrill/lab/recovery/split"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
@@ -110,73 +111,60 @@ func (p *planner) previewQuorum(ctx context.Context, member string) (*Plan, erro
 	d := survivor.Decided
 	plan.Summary, plan.Seconds = "Rebuild the cluster from the data of "+d.Survivor, p.estimate(35)
 	if member != "" { // the findings don't compare the members
-		plan.Summary += ". " + d.Found[slices.IndexFunc(d.Found, func(line string) bool { return strings.HasPrefix(line, member+":") })]
+		plan.Summary += ". " + survivor.Describe()
 	}
 	if plan.GivesUp == "" {
 		plan.Caveat = "A write that never reached " + d.Survivor + " was lost with the data of the others."
 	}
-	return plan, cmp.Or(p.refuseUnread(), p.refuseContainers())
+	return plan, cmp.Or(p.refuseUnread(ctx), p.refuseContainers())
 }
 
 // refuseUnread refuses to replace data while a host that may have newer data can't be read.
-func (p *planner) refuseUnread() error {
+func (p *planner) refuseUnread(ctx context.Context) error {
 	for _, h := range p.seen {
 		if h.Problem != "" {
 			return fmt.Errorf("%s can't be read, and may have the newest data. Try again when it is back. If it is gone for good, leave it out of the hosts", h.Name)
 		}
 	}
+
+	skipped := p.Target.Skipped()
+	if len(skipped) == 0 {
+		return nil
+	}
+	for _, m := range p.e.Nodes {
+		if _, err := m.Etcd.State(ctx); errors.Is(err, lab.ErrNoHost) {
+			return fmt.Errorf("%s was not read because of ansible_connection=local, and may be member %s with the newest data. "+
+				"Remove that variable, so that it is reached over ssh. If it is no member, leave it out", strings.Join(skipped, ", "), m.Name)
+		}
+	}
 	return nil
 }
 
-// planSides has a plan for each side of a split brain. Their steps can't be listed before members are stopped.
-func (p *planner) planSides(advice []state.Advice) (plans []*Plan, err error) {
+// planSides has a plan for each side of a split brain.
+func (p *planner) planSides(ctx context.Context, advice []state.Advice) ([]*Plan, error) {
+	var plans []*Plan
 	for _, a := range advice {
-		way := a.Way
-		keep, others := strings.Join(way.Keep, ", "), strings.Join(way.Others, ", ")
-		plan := &Plan{Operation: "recover-quorum", Summary: fmt.Sprintf("Keep the data of %s. Stop all members, and rebuild them from that data", keep), Seconds: p.estimate(35)}
-		var op operation.Operation = &quorum.RecoverQuorum{Member: lab.Selector{Text: keep}}
-		if !way.Rebuild {
-			other := lab.Selector{Text: others}
-			plan.Operation, plan.Summary = "replace", fmt.Sprintf("Keep the data of %s. Stop %s, and let it join again", keep, others)
-			op = &members.Replace{Member: other, With: other, CatchUp: catchUp, Force: true}
+		change := &split.KeepSide{Way: a.Way}
+		change.Backup = p.backup(change.Operation())
+		offer, err := gate.Preview(ctx, p.e, change)
+		if err != nil {
+			return nil, err // the other sides alone would be no fair choice
 		}
-		if !way.Empty {
-			plan.GivesUp = "the writes that are only on " + others
+
+		plan := newPlan(offer)
+		plan.Seconds = p.estimate(35)
+		plan.Steps = slices.Clone(offer.Steps)
+		if change.Backup != nil {
+			plan.Steps = slices.Insert(plan.Steps, len(plan.Steps)-1, backupStep)
 		}
-		plan.Code = operation.Code(p.e.Cluster, nil, plan.Operation, keep, others, plan.GivesUp)
-		plan.perform = func(ctx context.Context) error {
-			return p.change(ctx, time.Now(), func(e *lab.Env) error { return p.keepSide(ctx, e, way, plan.Operation, op) })
+		how := fmt.Sprintf("Stop %s, and let it join again", strings.Join(a.Way.Others, ", "))
+		if a.Way.Rebuild {
+			how = "Stop all members, and rebuild them from that data"
 		}
+		plan.Summary = fmt.Sprintf("Keep the data of %s. %s", strings.Join(a.Way.Keep, ", "), how)
 		plans = append(plans, plan)
 	}
-	return plans, p.refuseUnread()
-}
-
-// keepSide stops and starts members, and performs the operation. If that changes nothing, they run as before.
-func (p *planner) keepSide(ctx context.Context, e *lab.Env, way state.Way, name string, op operation.Operation) error {
-	stop, stopErr := control.FindNodes(e.Cluster, way.Stop)
-	start, startErr := control.FindNodes(e.Cluster, way.Start)
-	if err := cmp.Or(stopErr, startErr); err != nil {
-		return err
-	}
-	limited, cancel := e.WithTimeout(ctx, control.ServerLimit)
-	defer cancel()
-	err := control.Stop(limited, e, stop)
-	if err == nil {
-		err = control.Start(limited, e, start)
-	}
-	if err == nil && len(start) > 0 {
-		err = control.WaitReady(limited, e, start)
-	}
-	if err == nil {
-		err = operation.Run(ctx, e, name, op, operation.Options{Backup: p.backup(name)})
-	}
-	if open, unknown := operation.Unfinished(e.Cluster); err == nil || open != nil || unknown != nil {
-		return err
-	}
-	back, cancel := e.WithTimeout(context.WithoutCancel(ctx), control.ServerLimit)
-	defer cancel()
-	return errors.Join(err, control.Stop(back, e, start), control.Start(back, e, stop))
+	return plans, p.refuseUnread(ctx)
 }
 
 // planSalvage is for members that have only damaged files. A snapshot is one more source. Unless the result is
@@ -194,7 +182,7 @@ func (p *planner) planSalvage(ctx context.Context, advice state.Advice) ([]*Plan
 		d := op.(*restore.Restore).Decided
 		plan.Summary = fmt.Sprintf("Salvage the members' files (revision %d, %s), and restore that on all members", d.Revision, lab.Counted(int(d.Keys), "key"))
 		if plans = append(plans, plan); d.Exact || given.File == "" {
-			return plans, p.refuseUnread()
+			return plans, p.refuseUnread(ctx)
 		}
 	case lab.VerdictOf(err) != lab.Fail:
 		return nil, err
@@ -229,7 +217,7 @@ func (p *planner) planRestore(ctx context.Context, advice state.Advice) (*Plan, 
 	if plan.GivesUp == "" {
 		plan.Caveat = "Writes after the snapshot were lost with the members' data."
 	}
-	return plan, p.refuseUnread()
+	return plan, p.refuseUnread(ctx)
 }
 
 // renewWithin is how soon other certificates may expire to be renewed with those that have.
@@ -256,24 +244,23 @@ func (p *planner) planRenewal(ctx context.Context, bare *lab.Cluster) (*Plan, er
 	if !expired {
 		return nil, nil
 	}
-	steps, err := operation.Preview(ctx, p.lookEnv(bare), op, false)
+	change := &operation.Change{Name: renew.Name, Access: gate.Files, New: func() operation.Operation {
+		return &renew.Certificates{Files: op.Files, CAs: op.CAs}
+	}}
+	offer, err := gate.Preview(ctx, p.lookEnv(bare), change)
 	if err != nil {
 		return nil, err
 	}
-	plan := &Plan{Operation: renew.Name, Summary: fmt.Sprintf("Renew %s with the cluster's CA, and keep the old files", lab.Counted(len(op.Files), "certificate")),
-		Seconds: 10, Code: operation.Code(bare, steps, renew.Name)}
-	for _, s := range steps {
-		plan.Steps = append(plan.Steps, s.Name)
-	}
+	plan := newPlan(offer)
+	plan.Summary = fmt.Sprintf("Renew %s with the cluster's CA, and keep the old files", lab.Counted(len(op.Files), "certificate"))
+	plan.Seconds = 10
+	plan.Steps = offer.Steps
 	if slices.ContainsFunc(op.Files, func(f renew.File) bool { return path.Base(f.Path) == "admin.conf" }) {
 		plan.Caveat = "Afterwards, copy admin.conf to ~/.kube/config again."
 	}
-	plan.perform = func(ctx context.Context) error {
-		err := operation.Run(ctx, p.changeEnv(bare), renew.Name, op, operation.Options{Confirm: operation.OnlyAsPreviewed(bare, steps)})
-		if err == nil {
-			p.log.add(kindKept, "beside each renewed certificate, as "+op.Kept(renew.Renewal{File: renew.File{Path: "FILE"}}))
-		}
-		return err
+	plan.describeKept = func() string {
+		example := renew.Renewal{File: renew.File{Path: "FILE"}}
+		return "beside each renewed certificate, as " + change.Decided().(*renew.Certificates).Kept(example)
 	}
 	return plan, nil
 }

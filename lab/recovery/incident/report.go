@@ -83,7 +83,7 @@ func (l *incidentLog) append(e entry) {
 }
 
 func (l *incidentLog) addPlan(a *Assessment, p *Plan) {
-	if n := len(l.entries); n > 0 && !p.ends && time.Since(l.entries[n-1].At) > staleAfter {
+	if n := len(l.entries); n > 0 && p.ends == nil && time.Since(l.entries[n-1].At) > staleAfter {
 		l.err, l.entries = l.close(), nil
 	}
 	for _, f := range a.Findings {
@@ -93,6 +93,11 @@ func (l *incidentLog) addPlan(a *Assessment, p *Plan) {
 	if loss := p.DescribeLoss(); loss != "" {
 		l.add(kindLoss, p.Operation+": "+loss)
 	}
+}
+
+// dropLoss takes back what the last plan would have lost, because it was not begun.
+func (l *incidentLog) dropLoss(why error) {
+	l.add(kindLoss, "The plan above was not performed: "+why.Error())
 }
 
 func (l *incidentLog) addEvent(e lab.Event) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
@@ -89,6 +90,10 @@ func (c *StepBuilder) fenceMember(name string) {
 			there, err := etcd.Exists(ctx, m, control.MemberDir(m))
 			if err != nil || !there {
 				return err
+			}
+			if err := nextstart.CheckAgain(ctx, e, []*lab.Node{m}); err != nil {
+				e.Note(name, "stays stopped: %s", err)
+				return nil
 			}
 			return m.Etcd.Start(ctx) // it may have been only cut off, so it is not waited for
 		}),

@@ -90,6 +90,7 @@ func (f *FreeSpace) Steps(e *lab.Env) ([]operation.Step, error) {
 	c.AddStep(operation.Step{
 		Name:     "compact the history below revision " + revision,
 		Identity: "compact the history",
+		Lasting:  "a compaction can't be undone",
 		Limit:    control.LargeDataLimit,
 		Do: withLeader(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
 			if gone, err := etcd.Compacted(ctx, e, m, d.Revision); err != nil || gone {

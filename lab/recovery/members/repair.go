@@ -282,8 +282,9 @@ func (r *Repair) Steps(e *lab.Env) ([]operation.Step, error) {
 func (c *StepBuilder) disarmCorrupt() {
 	now := c.Members
 	c.AddStep(operation.Step{
-		Name:   "disarm the alarms",
-		Before: func(ctx context.Context, e *lab.Env) error { return state.VerifyEqualData(ctx, e, now) },
+		Name:    "disarm the alarms",
+		Lasting: "the alarms are not raised again",
+		Before:  func(ctx context.Context, e *lab.Env) error { return state.VerifyEqualData(ctx, e, now) },
 		Do: withLeader(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
 			if alarms, err := readCorruptAlarms(ctx, e, m); err != nil || len(alarms) == 0 {
 				return err

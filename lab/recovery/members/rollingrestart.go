@@ -78,7 +78,8 @@ func (c *StepBuilder) StopMember(name, why string) {
 	c.Members = all.WithMember(x)
 	others := c.Members
 	c.AddStep(operation.Step{
-		Name: "stop " + name + why,
+		Name:     "stop " + name + why,
+		Restarts: []*lab.Node{m},
 		Before: func(ctx context.Context, e *lab.Env) error {
 			if !others.Forecast().Quorate() {
 				return nil // without a quorum, the next check could not be made after a stop
@@ -110,6 +111,7 @@ func (c *StepBuilder) StartMember(name string, s operation.Step) {
 	x, _ := c.Members.Find(name)
 	x.Down = false
 	c.Members = c.Members.WithMember(x)
+	s.Restarts = []*lab.Node{m}
 	s.Do = func(ctx context.Context, e *lab.Env) error {
 		if err := etcd.Start(ctx, e, m); err != nil {
 			return err

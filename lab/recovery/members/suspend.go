@@ -43,6 +43,7 @@ type Unsuspend struct {
 	Member lab.Selector `default:"down" doc:"members to start"`
 
 	Decided MemberOrder `yaml:"-"`
+	Running []string    `yaml:"-" json:",omitempty"` // these only didn't answer, so a rollback doesn't stop them
 }
 
 func (u *Unsuspend) Decide(ctx context.Context, e *lab.Env) error {
@@ -72,6 +73,13 @@ func (u *Unsuspend) Decide(ctx context.Context, e *lab.Env) error {
 		} else if !there {
 			return lab.Failf("%s has lost its data, so it can't rejoin as the same member. Use `replace` or `repair`", x.Name)
 		}
+		process, err := m.Etcd.State(ctx)
+		if err != nil {
+			return err
+		}
+		if process.Running {
+			u.Running = append(u.Running, x.Name)
+		}
 		u.Decided.Order = append(u.Decided.Order, x.Name)
 	}
 	return nil
@@ -80,7 +88,11 @@ func (u *Unsuspend) Decide(ctx context.Context, e *lab.Env) error {
 func (u *Unsuspend) Steps(e *lab.Env) ([]operation.Step, error) {
 	c := NewStepBuilder(e, u.Decided.Was, 0)
 	for _, name := range u.Decided.Order {
-		c.StartMember(name, operation.Step{Name: "start " + name})
+		step := operation.Step{Name: "start " + name}
+		if !slices.Contains(u.Running, name) {
+			step.Undo = func(ctx context.Context, e *lab.Env) error { return etcd.Stop(ctx, e, c.FindNode(name)) }
+		}
+		c.StartMember(name, step)
 	}
 	return c.Finish()
 }

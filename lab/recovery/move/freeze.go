@@ -66,6 +66,9 @@ func (s *Switch) decideFreeze(ctx context.Context, e *lab.Env, plan *SwitchPlan)
 			return lab.Failf("the path of a socket in %s on %s would be longer than %d bytes. Use method stretch", m.Host.Dir(), m.Name, maxSocketPath)
 		}
 	}
+	if v2 := state.FindV2Servers(ctx, sources); len(v2) > 0 {
+		return lab.Failf("enable-v2 is set on %s, and a snapshot has no v2 keys. Use method stretch", control.JoinNames(v2))
+	}
 	plan.Source = plan.Was.Leader
 	if x, ok := plan.Was.FindSuccessor(); ok {
 		plan.Source = x // the leader has more to do
@@ -159,10 +162,11 @@ func (s *Switch) freezeSteps(e *lab.Env) ([]operation.Step, error) {
 	e.ExpectData(d.Restore.Size)
 	limit := time.Minute + s.Still
 	steps := []operation.Step{{
-		Name:   "close " + here + " to clients",
-		Limit:  limit,
-		Before: func(ctx context.Context, e *lab.Env) error { return r.VerifyStage(ctx, e, restore.Untouched) },
-		Do:     f.freezeMembers,
+		Name:     "close " + here + " to clients",
+		Restarts: f.sources,
+		Limit:    limit,
+		Before:   func(ctx context.Context, e *lab.Env) error { return r.VerifyStage(ctx, e, restore.Untouched) },
+		Do:       f.freezeMembers,
 		Verify: func(ctx context.Context, e *lab.Env) error {
 			c, err := f.waitForStandstill(ctx, e, s.Still)
 			if err == nil {

@@ -107,6 +107,7 @@ func (s *StartMajority) Steps(e *lab.Env) ([]operation.Step, error) {
 	return []operation.Step{{
 		Name:     "start " + control.JoinNames(asleep),
 		Details:  s.Decided.Found,
+		Restarts: have,
 		Forecast: &operation.Forecast{Voters: len(have), Up: len(have)},
 		Limit:    control.ServerLimit,
 		Before:   same,

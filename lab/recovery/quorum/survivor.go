@@ -36,9 +36,13 @@ type SaveSurvivor struct {
 
 	Decided SurvivorPlan `yaml:"-" json:",omitzero"`
 
-	restore *restore.Restore // of the snapshot; it is not decided yet, but knows its nodes
-	split   splitbrain.Split
+	restore     *restore.Restore // of the snapshot; it is not decided yet, but knows its nodes
+	split       splitbrain.Split
+	description string
 }
+
+// Describe says after Decide what the survivor has, and what it lacks.
+func (s *SaveSurvivor) Describe() string { return s.description }
 
 // SurvivorPlan is the plan of a SaveSurvivor.
 type SurvivorPlan struct {
@@ -54,6 +58,7 @@ type SurvivorPlan struct {
 	// Next are members with the same changes. They are tried if etcd doesn't start with the data of Survivor.
 	Next  []string `json:",omitempty"`
 	Away  []string `json:",omitempty"` // members whose hosts can't be read
+	V2    bool     `json:",omitempty"` // the members have v2 keys
 	Token string
 	File  string // the snapshot, in the lab's directory on that node
 }
@@ -106,6 +111,7 @@ func (s *SaveSurvivor) Decide(ctx context.Context, e *lab.Env) error {
 	}
 	best, found := order[0], all.Describe()
 	survivor := have[best]
+	s.description = found[best]
 	why := "It has all committed changes that the others have"
 	switch {
 	case control.NamesMember(s.Member) && len(candidates) > 1:
@@ -138,6 +144,10 @@ func (s *SaveSurvivor) Decide(ctx context.Context, e *lab.Env) error {
 	}
 	for _, entry := range all.Logs[best].Tail {
 		s.Decided.Tail = append(s.Decided.Tail, fmt.Sprintf("keep entry %d, which may not have been acknowledged to a client: %s", entry.Index, entry.What))
+	}
+	if v2 := all.DescribeV2Keys(ctx); v2 != "" {
+		s.Decided.V2 = true
+		s.Decided.Found = append(s.Decided.Found, v2)
 	}
 	s.Decided.Token = settings.NewToken()
 	s.Decided.File = "survivor-" + s.Decided.Token + ".snapshot"
@@ -175,6 +185,9 @@ func (s *SaveSurvivor) findCandidates(ctx context.Context, e *lab.Env, all state
 	for _, m := range named {
 		i := slices.Index(all.Nodes, m)
 		if i < 0 {
+			if _, err := m.Etcd.State(ctx); err != nil {
+				return nil, fmt.Errorf("%s can't be reached, so its data is unknown: %w", m.Name, err)
+			}
 			return nil, lab.Failf("%s has no data", m.Name)
 		}
 		found = append(found, all.Describe()[i])
@@ -268,20 +281,28 @@ func (s *SaveSurvivor) Steps(e *lab.Env) ([]operation.Step, error) {
 	return []operation.Step{
 		{Name: "stop " + m.Name, Do: stop, Undo: start, Verify: func(ctx context.Context, _ *lab.Env) error { return control.VerifyStopped(ctx, node) }},
 		save,
-		{Name: "start " + m.Name + " again", Do: start, Undo: stop},
+		{Name: "start " + m.Name + " again", Restarts: node, Do: start, Undo: stop},
 	}, nil
 }
 
-// describeLoss names the members that have, or may have, writes that the survivor lacks.
-func (d SurvivorPlan) describeLoss() string {
+// GivenUp names the members that have, or may have, writes that the survivor lacks.
+func (d SurvivorPlan) GivenUp() []string {
 	others := slices.Clone(d.Away)
 	for _, o := range d.Only {
 		others = append(others, o.Member)
 	}
-	if len(others) == 0 {
-		return ""
+	return others
+}
+
+func (d SurvivorPlan) describeLoss() string {
+	var losses []string
+	if others := d.GivenUp(); len(others) > 0 {
+		losses = append(losses, fmt.Sprintf("any writes on %s that %s lacks", strings.Join(others, ", "), d.Survivor))
 	}
-	return fmt.Sprintf("any writes on %s that %s lacks", strings.Join(others, ", "), d.Survivor)
+	if d.V2 {
+		losses = append(losses, state.GivesUpV2)
+	}
+	return strings.Join(losses, "; ")
 }
 
 func (d SurvivorPlan) path(m *lab.Node) string { return path.Join(m.Host.Dir(), d.File) }

@@ -235,8 +235,13 @@ func (r *Readdress) moveStep(m *lab.Node, forecast *operation.Forecast) operatio
 		}
 		return etcd.Ready(ctx, e, m)
 	}
+	var restarts []*lab.Node
+	if member {
+		restarts = append(restarts, m)
+	}
 	return operation.Step{
 		Name: "give " + m.Name + " the new addresses", Details: r.of(m).Files, Limit: control.LargeDataLimit, Forecast: forecast,
+		Restarts: restarts,
 		Do: func(ctx context.Context, e *lab.Env) error {
 			err := move(ctx, e, true, func() error {
 				for _, file := range r.files(m) {

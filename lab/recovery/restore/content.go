@@ -31,6 +31,10 @@ type Content struct {
 	// stopped before the snapshot. Otherwise 0.
 	Hash      uint32 `json:",omitempty"`
 	Compacted int64  `json:",omitempty"`
+
+	Users  []string `json:",omitempty"`
+	Roles  []string `json:",omitempty"`
+	Leases int      `json:",omitempty"`
 }
 
 // readContent verifies and reads a snapshot, or the copy of a database, in a file of this
@@ -50,6 +54,9 @@ func readContent(name, file string, asCopy bool) (c Content, db *datadir.Databas
 		return Content{}, nil, lab.Failf("snapshot %s is not an etcd database: %s", name, err)
 	}
 	c.Revision, c.Last, c.Keys, c.Index = db.Revision, db.Last, int64(len(db.Keys)), db.Index
+	c.Users = db.Users.Names()
+	c.Roles = db.Users.Roles
+	c.Leases = len(db.Leases)
 	for _, m := range db.Members {
 		c.IDs = append(c.IDs, m.HexID())
 	}
@@ -131,6 +138,9 @@ func (r *Restore) withStoredSnapshot(ctx context.Context, e *lab.Env, do func(fi
 		return err
 	case err != nil:
 		return fmt.Errorf("%w. It is not a file on this machine either. For a file on a host, name the host with `from`", err)
+	}
+	if warning := entry.WarnIfAutomatic(); warning != "" && r.Decided.Token == "" {
+		r.newer = []string{warning}
 	}
 	r.File = entry.Name // after a resume, `latest` could be another snapshot
 	file, done, err := entry.Open(ctx, r.Identity)

@@ -73,7 +73,7 @@ func describeNewerWrites(ctx context.Context, e *lab.Env, m *lab.Node, p state.N
 		return "", err
 	}
 	whole := len(entries) > 0 && entries[0].Index == from+1
-	writes := slices.DeleteFunc(entries, func(entry datadir.Entry) bool { return len(entry.Keys) == 0 })
+	writes := slices.DeleteFunc(entries, func(entry datadir.Entry) bool { return !entry.IsChange() })
 	if len(writes) > 0 {
 		least := ""
 		if !whole { // etcd deletes old files of its log

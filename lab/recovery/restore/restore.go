@@ -70,7 +70,7 @@ type Restore struct {
 
 	Decided Plan `yaml:"-" json:",omitzero"`
 
-	newer    []string    // see backup.SnapshotFile
+	newer    []string    // warnings that it may not be the snapshot that was meant
 	learners []*lab.Node // they join once the new cluster serves
 	given    string      // checksum of a snapshot that exists when the restore is confirmed
 	refusal  error       // see Refusal
@@ -111,6 +111,8 @@ type Plan struct {
 	// Exact: the snapshot is salvaged, and has all that the members' files have. Doubts says why a salvaged one is not exact.
 	Exact  bool   `json:",omitempty"`
 	Doubts string `json:",omitempty"`
+	// V2: the old members have v2 keys.
+	V2 bool `json:",omitempty"`
 }
 
 func (r *Restore) Valid() error {
@@ -203,6 +205,10 @@ func (r *Restore) decideContinuation(ctx context.Context, e *lab.Env, look []lab
 		return err
 	}
 	r.remarkContent(e, content)
+	if v2 := state.DescribeV2Keys(ctx, r.affectedNodes(e)); v2 != "" {
+		d.V2 = true
+		r.remark(e, "%s", v2)
+	}
 	if d.Served {
 		d.Changes, err = findChanges(ctx, e, content)
 	}

@@ -53,13 +53,13 @@ func (r *Restore) newSettings(ctx context.Context, e *lab.Env, m *lab.Node) (set
 	if s == nil {
 		s = settings.New(e.Spec, m, j)
 	}
-	if s.Get("discovery-srv") == nil { // etcd refuses both, and ignores both once it has data (FE5)
-		s.Set("initial-cluster", j.String())
+	domain, _ := s.Get("discovery-srv").(string)
+	s.SetJoin(j)
+	if domain != "" { // etcd refuses both, and ignores both once it has data (FE5)
+		s.Set("discovery-srv", domain)
+		s.Delete("initial-cluster")
 	}
-	s.Set("initial-cluster-state", j.State)
-	s.Set("initial-cluster-token", j.Token)
 	s.Set("initial-advertise-peer-urls", r.peerURL(e, m))
-	s.Delete("force-new-cluster") // or each start would make a new cluster (FE19)
 	if r.Quota > 0 {
 		s.Set("quota-backend-bytes", int64(r.Quota))
 	}

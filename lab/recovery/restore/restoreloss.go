@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -19,13 +20,34 @@ import (
 
 // describeLoss names the writes that the plan gives up.
 func (r *Restore) describeLoss() string {
-	if r.Salvage && r.Decided.Doubts != "" {
-		return "what can't be salvaged (" + r.Decided.Doubts + ")"
+	if r.lossless || r.ends != nil {
+		return "" // the operation that has made the snapshot says what it lacks
 	}
-	if r.lossless || r.Decided.Exact || r.Decided.Down || r.ends != nil || !slices.ContainsFunc(r.Decided.Nodes, func(p state.Node) bool { return p.Old.HasData() }) {
-		return ""
+
+	d := r.Decided
+	var losses, unread []string
+	hasData := false
+	for _, p := range d.Nodes {
+		hasData = hasData || p.Old.HasData()
+		if p.Away {
+			unread = append(unread, p.Name)
+		}
 	}
-	return fmt.Sprintf("all writes that the snapshot (revision %d) lacks, including those until the members stop", r.Decided.Revision)
+
+	switch {
+	case r.Salvage && d.Doubts != "":
+		losses = append(losses, "what can't be salvaged ("+d.Doubts+")")
+	case hasData && !d.Exact && !d.Down:
+		losses = append(losses, fmt.Sprintf("all writes that the snapshot (revision %d) lacks, including those until the members stop",
+			d.Revision))
+	}
+	if len(unread) > 0 {
+		losses = append(losses, state.DescribeUnread(unread))
+	}
+	if d.V2 {
+		losses = append(losses, state.GivesUpV2)
+	}
+	return strings.Join(losses, "; ")
 }
 
 // listEnds lists the last index of each log that could be read, by node.
@@ -189,6 +211,7 @@ func (r *Restore) reportLoss(ctx context.Context, e *lab.Env) {
 		e.Note("", "all writes after revision %d are lost. The old cluster was at revision %d", d.Revision, was)
 	case was > d.Revision:
 		e.Note("", "all writes after revision %d are lost. The old cluster was at revision %d or later", d.Revision, was)
+	case r.ends != nil: // verifyNoNewWrites has compared the logs
 	case was == 0 || !d.Served:
 		e.Note("", "writes after revision %d are lost, if there were any. The old cluster's revision is unknown", d.Revision)
 	}
@@ -225,8 +248,21 @@ func ReadOnlyCopy(ctx context.Context, m *lab.Node, dir string, clusters []strin
 	case by != nil && !by.lossless:
 		revision, index := by.findCommonPoint(cluster, past)
 		only, err = datadir.FindChangesSince(ctx, data, revision, index)
+		if err == nil && !only.Any() && only.Unknown == "" {
+			only, err = findKeptV2Keys(ctx, data)
+		}
 	case !slices.Contains(clusters, cluster):
 		err = errors.New("the data belongs to another cluster, " + cluster)
 	}
 	return unknown(err)
+}
+
+// findKeptV2Keys finds the v2 keys in old data. No restored cluster has them.
+func findKeptV2Keys(ctx context.Context, data *lab.Node) (datadir.OnlyCopy, error) {
+	log, err := datadir.ReadStoredLog(ctx, data)
+	keys := datadir.FindV2Keys(ctx, data, log)
+	if !keys.Any() && len(state.FindV2Servers(ctx, []*lab.Node{data})) == 0 {
+		return datadir.OnlyCopy{}, err // newer etcd versions may have no such store
+	}
+	return keys, err
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -43,6 +44,7 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 		Verify:  func(ctx context.Context, e *lab.Env) error { return control.VerifyStopped(ctx, all) },
 		Undo:    func(ctx context.Context, e *lab.Env) error { return r.startOldMembers(ctx, e, ran) },
 	}
+	stop.Restarts = r.selectNodes(e, func(p state.Node) bool { return p.Ran && p.Old.HasData() })
 	upload := operation.Step{
 		Name:   r.copyStep(e),
 		Before: r.verifyStoppedAt(all, Untouched),
@@ -125,7 +127,8 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 		})
 	}
 	return append(steps, operation.Step{
-		Name: control.CleanUp,
+		Name:    control.CleanUp,
+		Outcome: r.verifyBesideKeys,
 		Do: func(ctx context.Context, e *lab.Env) error {
 			if !r.lossless && !d.Exact {
 				r.reportLoss(ctx, e)
@@ -408,6 +411,8 @@ func (r *Restore) startOldMembers(ctx context.Context, e *lab.Env, ran []*lab.No
 	if err := r.VerifyStage(ctx, e, Untouched); err != nil {
 		return err
 	}
+	// One whose files were deleted while it ran could found an empty cluster.
+	ran = slices.DeleteFunc(slices.Clone(ran), func(m *lab.Node) bool { return m.IsFound() && !r.nodeState(m).Old.HasData() })
 	if err := control.Start(ctx, e, ran); err != nil {
 		return err
 	}

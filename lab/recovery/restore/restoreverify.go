@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -136,4 +137,43 @@ func (r *Restore) verifyUnchanged(ctx context.Context, e *lab.Env, targets []*la
 		}
 		return err
 	})
+}
+
+// verifyBesideKeys compares the users, roles and leases of the new cluster with those of the snapshot. It comes after the
+// point of no return, because clients may have changed them since. Leases end by themselves, so they are only counted.
+func (r *Restore) verifyBesideKeys(ctx context.Context, e *lab.Env) error {
+	d := r.Decided
+	if len(d.Users)+len(d.Roles)+d.Leases == 0 {
+		return nil
+	}
+	cli, err := etcd.Client(e.Cluster, r.targets(e)...)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = cli.Close() }()
+
+	users, usersErr := cli.UserList(ctx)
+	roles, rolesErr := cli.RoleList(ctx)
+	leases, leasesErr := cli.Leases(ctx)
+	if err := cmp.Or(usersErr, rolesErr, leasesErr); err != nil {
+		e.Note("", "not checked: the users, roles and leases of the new cluster (%s)", err)
+		return nil
+	}
+
+	missing := slices.Concat(listMissing("user", d.Users, users.Users), listMissing("role", d.Roles, roles.Roles))
+	if len(missing) > 0 {
+		return lab.Failf("the restored cluster serves, but lacks what the snapshot has: %s", lab.JoinFirst(missing, 10))
+	}
+	e.Note("", "it has the snapshot's %s and %s. Leases: %d in the snapshot, %d now",
+		lab.Counted(len(d.Users), "user"), lab.Counted(len(d.Roles), "role"), d.Leases, len(leases.Leases))
+	return nil
+}
+
+func listMissing(kind string, want, got []string) (missing []string) {
+	for _, name := range want {
+		if !slices.Contains(got, name) {
+			missing = append(missing, fmt.Sprintf("%s %q", kind, name))
+		}
+	}
+	return missing
 }

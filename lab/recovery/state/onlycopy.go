@@ -146,3 +146,8 @@ func ExplainEnded(ctx context.Context, e *lab.Env, err error) error {
 	}
 	return fmt.Errorf("%s. Start it. If it exits again, `recover-quorum` compares the data of all members (%w)", strings.Join(ended, ". "), err)
 }
+
+// DescribeUnread is what a plan gives up if it replaces the cluster without having read some members.
+func DescribeUnread(members []string) string {
+	return "an unknown number of writes on " + strings.Join(members, ", ") + ", whose data was not read"
+}

@@ -36,7 +36,7 @@ func (a *App) ConfirmCode(offers ...Offer) (int, error) {
 		code = ""
 	}
 	if code == "" && (mayLose || slices.ContainsFunc(offers, func(o Offer) bool { return o.GivesUp == "" })) {
-		if !IsTerminal(os.Stdin) || a.Opened != nil && !a.Opened.Spec.IsEndpointsOnly() {
+		if !a.CanAsk() {
 			return refuse("there is no terminal to confirm the plan", offers...)
 		}
 		if code = a.askCode(offers); code == "" {

@@ -4,12 +4,11 @@ import (
 	"cmp"
 	"context"
 	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"github.com/etcdrill/etcdrill/drivers/lifecycle"
+	"github.com/etcdrill/etcdrill/drivers/existing"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/inspect/endpoint"
@@ -46,7 +45,7 @@ func listAccessFlags() map[string]string {
 // Endpoints asks the cluster of --endpoints. It returns nil without that flag: $ETCDCTL_ENDPOINTS never selects a cluster,
 // because `etcdrill env` sets it for a lab.
 func (a *App) Endpoints(ctx context.Context) (*endpoint.Cluster, error) {
-	if a.Command == nil {
+	if a.Command == nil || a.Command.Annotations[worksDirectly] == "" || a.Command.Flags().Lookup("endpoints") == nil {
 		return nil, nil
 	}
 	f := a.Command.Flags()
@@ -100,29 +99,18 @@ func (a *App) readAccess() (lab.Adopt, error) {
 	return access, err
 }
 
-// OpenEndpoints makes the cluster of --endpoints, if there is one, the cluster that the command works on. Its history is
-// kept by its ID, because the same port-forward leads to another cluster tomorrow.
-func (a *App) OpenEndpoints(ctx context.Context) error {
-	c, err := a.Endpoints(ctx)
-	if c == nil || err != nil {
-		return err
-	}
+// openEndpoints makes a target of the cluster of --endpoints.
+func (a *App) openEndpoints(ctx context.Context, c *endpoint.Cluster) (Target, error) {
 	if err := c.CheckAccess(ctx); err != nil {
-		return Judged(CommandName(a.Command), err)
+		return nil, Judged(CommandName(a.Command), err)
 	}
 	for _, m := range c.Members {
 		if !m.Up {
 			a.Say("%s", lab.Printable(m.Problem()))
 		}
 	}
-	root, err := lifecycle.FindRoot(a.Options().Root)
-	c.Dir = filepath.Join(root, "clusters", c.ID)
-	if err == nil {
-		err = os.MkdirAll(c.Dir, 0o700)
+	if err := existing.IdentifyEndpoints(ctx, a.Options().Root, c); err != nil {
+		return nil, (&exit.Error{Code: exit.Trouble, Text: err.Error(), Err: err}).Advise("export ETCDRILL_HOME=DIRECTORY")
 	}
-	if err != nil {
-		return (&exit.Error{Code: exit.Trouble, Text: err.Error(), Err: err}).Advise("export ETCDRILL_HOME=DIRECTORY")
-	}
-	c.Spec.Adopt.Direct.Dir, a.Opened = c.Dir, c.Cluster
-	return nil
+	return openCluster{c.Cluster}, nil
 }

@@ -27,10 +27,10 @@ const worksDirectly = "direct"
 func AllowExisting(cmd *cobra.Command, connects, changes bool) *cobra.Command {
 	cmd.Annotations = map[string]string{worksDirectly: "yes"}
 	f := pflag.NewFlagSet("", pflag.ContinueOnError)
+	f.String("unit", "", "systemd `unit` of the members, if the hosts run several clusters (default: that of Kubernetes)")
 	if connects {
 		f.String("user", "", "etcd `user`, if authentication is enabled")
 		f.String("password-file", "", "`file` on this machine with the user's password (default: ask)")
-		f.String("unit", "", "systemd `unit` of the members, if the hosts run several clusters (default: that of Kubernetes)")
 		f.String("cacert", "", "CA `file` on the hosts (default: etcd's trusted-ca-file)")
 		f.String("cert", "", "client certificate `file` on the hosts (default: one that works)")
 		f.String("key", "", "its key `file` on the hosts")
@@ -60,10 +60,11 @@ type Existing struct {
 
 	decided   bool
 	site      *existing.Site
+	target    Target
 	confirmed bool // a change was, by its code
 }
 
-// Site returns the existing cluster that the command means. It is nil if it means a lab.
+// Site returns the ssh hosts that the command means, without connecting. It is nil if it means a lab.
 func (a *App) Site(ctx context.Context, labName string) (_ *existing.Site, err error) {
 	x := a.Existing
 	if x == nil || labName != "" {
@@ -115,18 +116,6 @@ func (a *App) meansExisting(ctx context.Context) (bool, error) {
 	}
 	drv := ssh.New(ssh.Options{Root: a.Options().Root, Inventory: a.Inventory})
 	return !slices.ContainsFunc(kept, func(r lifecycle.Record) bool { return r.Driver == ssh.Name && drv.IsOnHosts(r.ID) }), nil
-}
-
-// History opens as much of a cluster as its journals and backups need. For an existing one, that is no host.
-func (a *App) History(ctx context.Context, name string) (*lab.Cluster, error) {
-	site, err := a.Site(ctx, name)
-	if site != nil && err == nil {
-		return site.Bare(), nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	return a.Cluster(ctx, name)
 }
 
 // Leave closes the existing cluster that the command has opened, if it has.

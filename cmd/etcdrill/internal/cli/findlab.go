@@ -96,18 +96,9 @@ func NoLab(left []lab.FoundLab, args []string) error {
 	return exit.Usagef("which lab? there is %s", strings.Join(ids, ", ")).Advise("name one, by --lab where the command takes other names")
 }
 
-// Cluster opens the lab that is meant: by name, by $ETCDRILL_LAB, or the only
+// openLab opens the lab that is meant: by name, by $ETCDRILL_LAB, or the only
 // one that stays, or the only one there is.
-func (a *App) Cluster(ctx context.Context, name string) (*lab.Cluster, error) {
-	if a.Opened != nil {
-		return a.Opened, nil
-	}
-	if site, err := a.Site(ctx, name); err != nil {
-		return nil, err
-	} else if site != nil {
-		a.Interrupts.Set(Temporary)
-		return site.Read(ctx)
-	}
+func (a *App) openLab(ctx context.Context, name string) (*lab.Cluster, error) {
 	drv, err := a.OpenFor(name)
 	if err != nil {
 		return nil, err

@@ -157,8 +157,8 @@ func (a commands) down() *cobra.Command {
 			if err != nil && (all || len(args) == 0 || !slices.Contains(cli.LabNames(left), args[0])) {
 				return err
 			}
-			if all && len(left) > 1 {
-				if err := a.Confirm(fmt.Sprintf("Remove %d labs and their data?", len(left)), yes); err != nil {
+			if all && len(left) > 1 && a.CanAsk() {
+				if err := a.Consent(fmt.Sprintf("Remove %d labs and their data?", len(left)), "--yes", yes); err != nil {
 					return err
 				}
 			}

@@ -166,8 +166,8 @@ func columns(e backup.Entry) []string {
 	if b.Kind() == backup.OfHosts {
 		notes = append(notes, "voters "+strings.Join(b.Members(backup.Voter), ","))
 		note(!b.Served, "the cluster did not serve")
-		note(b.Before != "", "saved before "+b.Before)
 	}
+	note(e.IsAutomatic(), "saved before "+b.Before)
 	if b.Data == nil {
 		return []string{"-", "-", "-", "-", strings.Join(append(notes, "no data that could be restored"), "; ")}
 	}
@@ -293,16 +293,24 @@ func (a commands) storedImport(kind backup.Kind) *cobra.Command {
 }
 
 func (a commands) storedDelete(kind backup.Kind) *cobra.Command {
-	return a.storeCommand("delete NAME", fmt.Sprintf("Delete a %s", kind), cobra.ExactArgs(1), func(ctx context.Context, s backup.Store, args []string) error {
-		e, err := s.Find(ctx, kind, args[0])
-		if err == nil {
-			err = s.Remove(ctx, e)
+	cmd := &cobra.Command{Use: "delete NAME", Short: fmt.Sprintf("Delete a %s", kind), Args: cobra.ExactArgs(1)}
+	name := cli.LabFlag(cmd)
+	ref := cmd.Flags().String("store", "", backup.StoreDoc)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		e, err := a.storeEnv(cmd.Context(), *name, *ref)
+		if err != nil {
+			return err
 		}
+		if _, err := backup.OpenStore(e, *ref); err != nil {
+			return exit.Usagef("%s", err)
+		}
+		deleted, err := backup.Delete(cmd.Context(), e, *ref, kind, args[0])
 		if err != nil {
 			return cli.Judged(string(kind)+" delete", err)
 		}
-		return a.Print(e.Name, func() { fmt.Fprintln(a.Out, e.Name) })
-	})
+		return a.Print(deleted.Name, func() { fmt.Fprintln(a.Out, deleted.Name) })
+	}
+	return cmd
 }
 
 func (a commands) storedPrune(kind backup.Kind) *cobra.Command {

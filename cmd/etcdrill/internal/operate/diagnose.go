@@ -77,8 +77,8 @@ type examination struct {
 	reach    string // how far back it could go
 }
 
-func examineHosts(ctx context.Context, hosts []lab.Host, target string) examination {
-	seen, findings := diagnosis.Examine(ctx, hosts)
+func examineHosts(ctx context.Context, hosts []lab.Host, target, unit string) examination {
+	seen, findings := diagnosis.Examine(ctx, hosts, unit)
 	x := examination{findings: findings, hosts: len(hosts), target: target}
 	for i, h := range seen {
 		if at := slices.IndexFunc(h.Servers, func(s *found.Server) bool { return s.PID != 0 && s.Data == found.Present }); at >= 0 && x.reach == "" {
@@ -95,7 +95,7 @@ func (a commands) examine(ctx context.Context, name string) (x examination, err 
 	}
 	if site != nil {
 		c := site.Bare()
-		return examineHosts(ctx, c.Hosts(), c.TargetFlag()), nil
+		return examineHosts(ctx, c.Hosts(), c.TargetFlag(), c.Spec.Adopt.Direct.Unit), nil
 	}
 	if a.Inventory != "" && a.Root.PersistentFlags().Changed("inventory") && !a.Root.PersistentFlags().Changed("driver") {
 		a.Driver = ssh.Name // unless a lab of that name has another one
@@ -120,7 +120,7 @@ func (a commands) examine(ctx context.Context, name string) (x examination, err 
 	if drv.Name() == ssh.Name && a.Inventory != "" {
 		target = lab.Quote([]string{"--inventory", a.Inventory})
 	}
-	x = examineHosts(ctx, all, target)
+	x = examineHosts(ctx, all, target, "")
 	return x, leave()
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"github.com/charmbracelet/x/term"
 
-	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 )
@@ -17,7 +16,7 @@ import (
 // askNewPassword reads a password twice from the terminal. The restore gets it in a file, because its journal must
 // not have it. forget deletes that file, unless the restore was interrupted and `resume` needs it.
 func (a commands) askNewPassword(r *restore.Restore) (forget func(context.Context), err error) {
-	if !cli.IsTerminal(os.Stdin) || a.Opened != nil {
+	if !a.CanAsk() {
 		return nil, exit.Usagef("--reset-password: there is no terminal to ask for the new password").Advise("--password-file FILE reads it from a file")
 	}
 	var typed [2][]byte

@@ -1,21 +1,20 @@
 package operate
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
-	"github.com/etcdrill/etcdrill/drivers/existing"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
@@ -106,48 +105,37 @@ func (a commands) operate(k operation.Kind) *cobra.Command {
 		if dry {
 			return a.printPlan(cmd, *labName, k.Name, op)
 		}
-		site, err := a.Site(cmd.Context(), *labName)
-		if err != nil {
-			return err
-		}
-		var confirmed []operation.Step
-		if site != nil {
-			if confirmed, err = a.confirmOnExisting(cmd, k, op, breakQuorum); err != nil {
-				return err
-			}
-			if len(confirmed) == 0 {
-				return a.PrintPass(k.Name)
-			}
-		}
-		err = a.OnLab(cmd.Context(), *labName, k.Name, func(ctx context.Context, e *lab.Env) error {
-			o := operation.Options{BreakQuorum: breakQuorum, Confirm: func(name string, steps []operation.Step) error {
-				if e.Spec.IsAdopted() && !a.Quiet {
-					operation.Plan(a.Err, name, steps)
-				}
-				return a.ConfirmChange(e, name)
-			}}
-			if site != nil {
-				o.Confirm = operation.OnlyAsPreviewed(e.Cluster, confirmed)
-			}
-			if (k.Backup || e.Spec.IsAdopted()) && !noBackup {
-				o.Backup = backup.SaveBefore(k.Name)
-			}
-			began := time.Now()
-			if err := k.Perform(ctx, e, op, o); err != nil {
-				return err
-			}
-			a.sayKept(ctx, e, began)
-			if err := a.compareForecast(e.Cluster, k.Name); err != nil {
-				a.Say("forecast: %s", err) // the operation is done all the same
-			}
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-		return a.PrintPass(k.Name)
+		change := newChange(k, op)
+		change.BreakQuorum = breakQuorum
+		return a.perform(cmd.Context(), *labName, k, change, noBackup)
 	}
 	return cmd
+}
+
+// newChange leaves op as it was typed: each plan is made by a copy.
+func newChange(k operation.Kind, op operation.Operation) *operation.Change {
+	return &operation.Change{Name: k.Name, New: func() operation.Operation { return drill.Copy(op).(operation.Operation) }}
+}
+
+func (a commands) perform(ctx context.Context, labName string, k operation.Kind, change *operation.Change, noBackup bool) error {
+	change.Backup = func(ctx context.Context, e *lab.Env) error {
+		if noBackup || !k.Backup && !e.Spec.IsAdopted() {
+			return nil
+		}
+		return backup.SaveBefore(k.Name)(ctx, e)
+	}
+
+	began := time.Now()
+	done := func(ctx context.Context, e *lab.Env) {
+		a.sayKept(ctx, e, began)
+		if err := a.compareForecast(e.Cluster, k.Name); err != nil {
+			a.Say("forecast: %s", err) // the operation is done all the same
+		}
+	}
+	if err := a.Pass(ctx, cli.Request{Name: k.Name, Lab: labName, Change: change, OnAdopted: cli.YesAtTerminal, Done: done}); err != nil {
+		return err
+	}
+	return a.PrintPass(k.Name)
 }
 
 // printPlan prints the steps of an operation. It changes nothing, so the lab may be a cluster that
@@ -168,56 +156,52 @@ func (a commands) printPlan(cmd *cobra.Command, name, what string, op operation.
 
 // resume and rollback end an operation that did not end.
 func (a commands) resume() *cobra.Command {
-	return a.endOperation("resume", "Continue an interrupted operation", operation.Resume)
+	return a.endOperation(operation.Forward, "Continue an interrupted operation")
 }
 
 func (a commands) rollback() *cobra.Command {
-	return a.endOperation("rollback", "Undo an interrupted operation", operation.Rollback)
+	return a.endOperation(operation.Backward, "Undo an interrupted operation")
 }
 
-func (a commands) endOperation(use, short string, do func(context.Context, *lab.Env, operation.Table, operation.Options) error) *cobra.Command {
+func (a commands) endOperation(direction operation.Direction, short string) *cobra.Command {
+	use := string(direction)
 	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.NoArgs}
 	labName := cli.LabFlag(cmd)
 	lose := cmd.Flags().Bool("lose-writes", false, "roll back even if clients lose writes that a restored cluster has accepted")
 	cli.AllowExisting(cmd, true, true)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		err := a.confirmOther(cmd.Context(), *labName, func(site *existing.Site) ([]string, string, error) {
-			open, err := site.Unfinished(cmd.Context())
-			if open == nil {
-				return nil, "", cli.Judged(use, cmp.Or(err, lab.Failf("the cluster has no unfinished operation")))
-			}
-			if open.Name == renew.Name {
-				return nil, "", exit.Usagef("%s was interrupted", open.ID).Advise("`etcdrill recover` resumes it or rolls it back")
-			}
-			fmt.Fprintf(a.Err, "%s %s\n", use, open)
-			return []string{use, open.ID}, "", nil
-		})
+		c, err := a.History(cmd.Context(), *labName)
 		if err != nil {
 			return err
 		}
-		err = a.OnLab(cmd.Context(), *labName, use, func(ctx context.Context, e *lab.Env) error {
-			open, err := operation.Unfinished(e.Cluster)
-			if err != nil {
-				return err
-			}
-			err = do(ctx, e, recovery.Operations(), operation.Options{ConfirmLoss: a.confirmLoss(lose)})
-			if err == nil && open != nil {
-				a.sayKept(ctx, e, open.Began)
-				for _, next := range state.AdviseIfDown(ctx, e) {
-					if e.Spec.IsDirect() && next.Command != "" {
-						next.Command = diagnosis.Recover + " " + e.TargetFlag()
-					}
-					a.Say("%s", strings.TrimSuffix(next.What+". Next: "+next.Command, ". Next: "))
-				}
-			}
+		switch open, err := operation.Unfinished(c); {
+		case err != nil:
 			return err
-		})
-		if err != nil {
+		case open != nil && open.Name == renew.Name:
+			return exit.Usagef("%s was interrupted", open.ID).Advise("`etcdrill recover` resumes it or rolls it back")
+		}
+
+		ending := &operation.Ending{Direction: direction, Table: recovery.Operations()}
+		ending.ConfirmLoss = a.confirmLoss(lose)
+		done := func(ctx context.Context, e *lab.Env) {
+			a.sayKept(ctx, e, ending.State().Began)
+			a.sayIfDown(ctx, e)
+		}
+		if err := a.Pass(cmd.Context(), cli.Request{Name: use, Lab: *labName, Change: ending, Done: done}); err != nil {
 			return err
 		}
 		return a.PrintPass(use)
 	}
 	return cmd
+}
+
+func (a commands) sayIfDown(ctx context.Context, e *lab.Env) {
+	for _, next := range state.AdviseIfDown(ctx, e) {
+		if e.Spec.IsDirect() && next.Command != "" {
+			next.Command = diagnosis.Recover + " " + e.TargetFlag()
+		}
+		a.Say("%s", strings.TrimSuffix(next.What+". Next: "+next.Command, ". Next: "))
+	}
 }
 
 func (a commands) operations() *cobra.Command {
@@ -256,60 +240,18 @@ func (a commands) operations() *cobra.Command {
 	return cmd
 }
 
-// discard deletes what operations have kept. On an existing cluster it deletes only what was listed with the code.
+// discard deletes what operations have kept. On a lab, a script needs --yes only for the only copy of something.
 func (a commands) discard(ctx context.Context, name string, yes bool) error {
-	confirm := func(kept []recovery.Kept) error { return a.confirmDiscard(kept, yes) }
-	err := a.confirmOther(ctx, name, func(*existing.Site) ([]string, string, error) {
-		e, done, err := a.LabEnv(ctx, name)
-		if err != nil {
-			return nil, "", err
+	ask := func(plan gate.Plan) error {
+		if len(plan.Loss.Writes) > 0 {
+			return a.Consent("The old data may be the only copy of these changes. Delete it?", "--yes", yes)
 		}
-		kept, err := recovery.ListDiscarded(ctx, e)
-		listed, givesUp := describeKept(kept)
-		for _, line := range listed {
-			fmt.Fprintln(a.Err, lab.Printable(line))
-		}
-		confirm = func(kept []recovery.Kept) error {
-			if now, _ := describeKept(kept); !slices.Equal(now, listed) {
-				return lab.Failf("nothing was deleted, because the old data has changed since it was listed")
-			}
-			return nil
-		}
-		return append(listed, "discard"), givesUp, errors.Join(err, done())
-	})
-	if err == nil {
-		err = a.OnLab(ctx, name, "operations", func(ctx context.Context, e *lab.Env) error { return recovery.Discard(ctx, e, confirm) })
+		return a.Consent("Delete the old data that finished operations have kept?", "--yes", yes || !a.CanAsk())
 	}
-	if err != nil {
+	if err := a.Pass(ctx, cli.Request{Name: "operations", Lab: name, Change: &recovery.Discard{}, OnLab: ask}); err != nil {
 		return err
 	}
 	return a.PrintPass("operations --discard")
-}
-
-func describeKept(kept []recovery.Kept) (lines []string, givesUp string) {
-	for _, k := range kept {
-		lines = append(lines, fmt.Sprintf("delete %s on %s", k.Path, k.Node))
-		for _, o := range k.Only {
-			lines, givesUp = append(lines, "  "+o.String()), "writes that only the old data has"
-		}
-	}
-	return lines, givesUp
-}
-
-// confirmDiscard asks before kept data is deleted. If that is the only copy of something, it says of
-// what, and no answer means no.
-func (a commands) confirmDiscard(kept []recovery.Kept, yes bool) error {
-	lost := false
-	for _, k := range kept {
-		for _, o := range k.Only {
-			lost = true
-			a.Say("%s on %s: %s", k.Path, k.Node, o)
-		}
-	}
-	if lost {
-		return a.Consent("The old data may be the only copy of these changes. Delete it?", "--yes", yes)
-	}
-	return a.Confirm("Delete the old data that finished operations have kept?", yes)
 }
 
 // sayKept says where an operation has kept old data.

@@ -1,7 +1,6 @@
 package operate
 
 import (
-	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -31,7 +30,7 @@ It chooses the gentlest repair that helps: start members, fix the owner of their
 certificates, move to new addresses, rebuild a member, recover the quorum, salvage damaged files, or restore
 --snapshot. Old data is never deleted.
 
-Exit codes: 0 healthy, 1 still broken, 2 not confirmed, 3 an error, 4 could not tell.`,
+Exit codes: 0 healthy (or, with --dry-run, there is a plan), 1 still broken, 2 not confirmed, 3 an error, 4 could not tell.`,
 	}
 	name := cli.LabFlag(cmd)
 	f := cmd.Flags()
@@ -70,7 +69,7 @@ Exit codes: 0 healthy, 1 still broken, 2 not confirmed, 3 an error, 4 could not 
 			return cli.Judged("", err)
 		}
 		if !s.cluster.Spec.IsDirect() && len(out.Done) > 0 {
-			if err := a.OnLab(ctx, *name, "resume", func(context.Context, *lab.Env) error { return nil }); err != nil { // it ends healed faults
+			if err := a.HealEnded(ctx, s.cluster); err != nil {
 				return err
 			}
 		}
@@ -88,12 +87,9 @@ func (a commands) findTarget(cmd *cobra.Command, name string, hosts []string) (i
 		return nil, exit.Usagef("%s looks like a file, not a host", hosts[0]).Advise("etcdrill recover --inventory %s", lab.Quote(hosts))
 	}
 	a.Existing.Hosts = hosts
-	if site, err := a.Site(cmd.Context(), name); site != nil || err != nil {
-		return site, err
-	}
-	c, err := a.Cluster(cmd.Context(), name)
+	target, err := a.Target(cmd.Context(), name)
 	if errors.Is(err, cli.ErrNoLab) && name == "" {
 		return nil, exit.Usagef("which cluster? Give its hosts as ssh takes them").Advise("etcdrill recover root@host1 root@host2 root@host3, or etcdrill recover --inventory FILE")
 	}
-	return incident.Lab{Cluster: c}, err
+	return target, err
 }

@@ -31,7 +31,7 @@ func (s screen) subject() string {
 }
 
 // choose shows the plans, and asks for a code.
-func (s screen) choose(a *incident.Assessment) (*incident.Plan, error) {
+func (s screen) choose(a *incident.Assessment) (int, error) {
 	out := s.Out
 	if asJSON, _ := s.JSON(); asJSON {
 		out = s.Err
@@ -43,10 +43,10 @@ func (s screen) choose(a *incident.Assessment) (*incident.Plan, error) {
 	}
 	at, err := s.ConfirmCode(offers...)
 	if err != nil {
-		return nil, err
+		return 0, err
 	}
 	s.Interrupts.Set(cli.Interruption{Changes: true, Left: "The repair may be unfinished.", Next: "Run the same command again to resume it or roll it back."})
-	return a.Plans[at], nil
+	return at, nil
 }
 
 // end prints how the cluster is, and returns the exit code for that.

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -15,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 	"github.com/etcdrill/etcdrill/lab/rehearsal"
@@ -81,12 +80,14 @@ func (a commands) restoreOnEmpty(cmd *cobra.Command, k operation.Kind, r *restor
 	if dry {
 		return errors.Join(a.printPlan(cmd, id, k.Name, r), drv.Down(context.WithoutCancel(ctx), id))
 	}
+	change := newChange(k, r)
+	decided := func() *restore.RebuildPlan { return change.Decided().(*restore.BackupRestore).Rebuild }
+	request := cli.Request{Name: k.Name, Lab: id, Change: change}
+	if !h.Yes {
+		request.OnLab = func(gate.Plan) error { return a.confirmGone(decided().Gone) }
+	}
 	if err = drv.Keep(ctx, id); err == nil {
-		err = a.OnLab(ctx, id, k.Name, func(ctx context.Context, e *lab.Env) error {
-			return k.Perform(ctx, e, r, operation.Options{Confirm: func(name string, steps []operation.Step) error {
-				return a.confirmGone(cmd, name, steps, r.Rebuild.Gone, h.Yes)
-			}})
-		})
+		err = a.Pass(ctx, request)
 	}
 	if open, openErr := operation.Unfinished(c); open != nil || openErr != nil {
 		a.Say("lab %s stays for `etcdrill resume --lab %[1]s`. Afterwards `etcdrill down %[1]s` removes it, and the cluster stays", id)
@@ -99,23 +100,18 @@ func (a commands) restoreOnEmpty(cmd *cobra.Command, k operation.Kind, r *restor
 		a.Say("etcd serves at %s", m.Etcd.ClientURL)
 	}
 	if len(h.ControlPlanes) > 0 {
-		a.Say("Kubernetes serves at https://%s. Old kubeconfigs work with this address", r.Rebuild.Endpoint)
+		a.Say("Kubernetes serves at https://%s. Old kubeconfigs work with this address", decided().Endpoint)
 	}
 	return a.PrintPass(k.Name)
 }
 
-// confirmGone shows the plan, and asks what only people can know. No answer means no.
-func (a commands) confirmGone(cmd *cobra.Command, name string, steps []operation.Step, nodes []string, yes bool) error {
-	if !a.Quiet {
-		var plan strings.Builder
-		operation.Plan(&plan, name, steps)
-		fmt.Fprint(a.Err, cli.Typeable(cmd, plan.String()))
-	}
+// confirmGone asks what only people can know. No answer means no.
+func (a commands) confirmGone(nodes []string) error {
 	question := "Are the old hosts off for good?"
 	if len(nodes) > 0 {
 		question = fmt.Sprintf("Kubernetes will remove %s, and start their Pods elsewhere.\n%s", lab.JoinFirst(nodes, 10), question)
 	}
-	if !yes && !cli.IsTerminal(os.Stdin) || a.Confirm(question, yes) != nil {
+	if a.Consent(question, "--yes", false) != nil {
 		return lab.Failf("nothing was changed. Make sure that the old hosts are off for good. `yes` says that they are")
 	}
 	return nil

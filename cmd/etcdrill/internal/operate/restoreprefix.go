@@ -1,15 +1,14 @@
 package operate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
-	"github.com/etcdrill/etcdrill/drivers/existing"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 )
@@ -35,32 +34,7 @@ before it changes such neighbours.`,
 		if err := cli.CheckFlags(r); err != nil {
 			return err
 		}
-		var changes []backup.Change
-		plan := func() error {
-			e, done, err := a.LabEnv(cmd.Context(), *name)
-			if err != nil {
-				return err
-			}
-			changes, err = r.Do(cmd.Context(), e, true)
-			return cli.Judged("restore-prefix", errors.Join(err, done()))
-		}
-		var err error
-		if *dry {
-			err = plan()
-		} else if err = a.confirmOther(cmd.Context(), *name, func(*existing.Site) ([]string, string, error) {
-			if err := plan(); err != nil {
-				return nil, "", err
-			}
-			return a.describePrefix(r, changes)
-		}); err == nil {
-			err = a.OnLab(cmd.Context(), *name, "restore-prefix", func(ctx context.Context, e *lab.Env) (err error) {
-				if err := a.ConfirmChange(e, "restore-prefix"); err != nil {
-					return err
-				}
-				changes, err = r.Do(ctx, e, false)
-				return err
-			})
-		}
+		changes, err := a.changePrefix(cmd.Context(), *name, r, *dry)
 		if err != nil {
 			return err
 		}
@@ -74,16 +48,18 @@ before it changes such neighbours.`,
 	return cmd
 }
 
-// describePrefix prints what would change on an existing cluster. The code is for the prefix and the snapshot, because
-// clients may keep changing single keys.
-func (a commands) describePrefix(r *backup.RestorePrefix, changes []backup.Change) (what []string, givesUp string, err error) {
-	const most = 20
-	for _, c := range changes[:min(most, len(changes))] {
-		fmt.Fprintln(a.Err, c)
+func (a commands) changePrefix(ctx context.Context, labName string, r *backup.RestorePrefix, dry bool) ([]backup.Change, error) {
+	const name = "restore-prefix"
+	if !dry {
+		change := &backup.PrefixChange{RestorePrefix: *r}
+		err := a.Pass(ctx, cli.Request{Name: name, Lab: labName, Change: change, OnAdopted: cli.YesAtTerminal})
+		return change.Changes, cmp.Or(err, change.Close())
 	}
-	fmt.Fprintf(a.Err, "restore-prefix changes %s. --dry-run lists all\n", lab.Counted(len(changes), "key"))
-	if slices.ContainsFunc(changes, func(c backup.Change) bool { return c.What != "added" }) {
-		givesUp = "the current values of keys that the snapshot lacks or has differently"
+
+	e, done, err := a.LabEnv(ctx, labName)
+	if err != nil {
+		return nil, err
 	}
-	return []string{"restore-prefix", r.Snapshot, r.Store, r.Prefix, fmt.Sprint(r.Exact), givesUp}, givesUp, nil
+	changes, err := r.Do(ctx, e, true)
+	return changes, cli.Judged(name, errors.Join(err, done()))
 }

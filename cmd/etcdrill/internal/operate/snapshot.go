@@ -56,9 +56,6 @@ afterwards. That needs no secret key, and happens only if the new one is verifie
 				return err
 			}
 		}
-		if err := a.OpenEndpoints(cmd.Context()); err != nil {
-			return err
-		}
 		e, done, err := a.LabEnv(cmd.Context(), *name)
 		if err != nil {
 			return err
@@ -92,7 +89,7 @@ func (a commands) pruneAfter(ctx context.Context, e *lab.Env, ref string, keep *
 	if err != nil {
 		return nil, err
 	}
-	gone, err := keep.PruneAfter(ctx, store, saved)
+	gone, err := keep.PruneAfter(ctx, e, store, saved)
 	names := []string{}
 	for _, old := range gone {
 		a.Say("pruned %s", old.Name)

@@ -1,7 +1,6 @@
 package operate
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,7 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
-	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/undelete"
 )
 
@@ -50,7 +49,6 @@ More: etcdrill help deleted`,
 		defer func() { err = errors.Join(err, plan.Close()) }()
 		verb := "would come back"
 		if !*dry && len(plan.Keys) > 0 {
-			a.printUndelete(cmd, a.Err, plan, 20, "will come back")
 			if err := a.applyUndelete(cmd, e, plan, *yes); err != nil {
 				return err
 			}
@@ -85,34 +83,22 @@ func (a commands) clusterFlags(cmd *cobra.Command, v any, changes bool) func() (
 			}
 			a.Existing.Hosts = *hosts
 		}
-		if err := a.OpenEndpoints(cmd.Context()); err != nil {
-			return nil, nil, err
-		}
 		return a.LabEnv(cmd.Context(), *name)
 	}
 }
 
 // applyUndelete asks, and applies the plan.
-func (a commands) applyUndelete(cmd *cobra.Command, e *lab.Env, plan *undelete.Plan, yes bool) (err error) {
-	switch {
-	case e.Spec.IsReadOnly() && !e.Spec.IsDirect():
-		err = exit.Usagef("nothing was changed, because %s is adopted read-only", e.Title()).Advise("name the cluster with --inventory FILE instead")
-	case e.Spec.IsAdopted():
-		_, err = a.ConfirmCode(cli.Offer{Code: operation.Code(e.Cluster, nil, "undelete", plan.Identity())})
-	default:
-		err = a.Consent(fmt.Sprintf("Write %s to %s?", lab.Counted(len(plan.Keys), "key"), e.Title()), "--yes", yes)
-	}
-	if err != nil {
-		return err
-	}
-	apply := func(ctx context.Context, e *lab.Env) error {
-		a.Interrupts.Set(cli.Interruption{Changes: true, Left: "Only some keys may have been written.", Next: "Run the command again."})
-		return plan.Apply(ctx, e)
-	}
-	if e.Spec.IsDirect() && len(plan.Restart) > 0 { // only that changes the hosts
-		return a.OnLab(cmd.Context(), "", "undelete", apply)
-	}
-	return apply(cmd.Context(), e)
+func (a commands) applyUndelete(cmd *cobra.Command, e *lab.Env, plan *undelete.Plan, yes bool) error {
+	return a.Pass(cmd.Context(), cli.Request{
+		Name:   "undelete",
+		Lab:    cmd.Flag("lab").Value.String(),
+		Change: plan,
+		Show:   func() { a.printUndelete(cmd, a.Err, plan, 20, "will come back") },
+		OnLab: func(gate.Plan) error {
+			return a.Consent(fmt.Sprintf("Write %s to %s?", lab.Counted(len(plan.Keys), "key"), e.Title()), "--yes", yes)
+		},
+		OnAdopted: cli.CodeOfPlan,
+	})
 }
 
 // printUndelete lists at most so many of the keys that come back; all if most is negative.

@@ -1,0 +1,91 @@
+package ssh
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"sync"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+
+	_ "embed"
+)
+
+// LockFile is a file on a host that one machine at a time can own.
+type LockFile struct {
+	host *Host
+	path string
+}
+
+// MemberLock is the lock of the member with a data directory. It is the same for all machines, whatever they call the host.
+func MemberLock(h *Host, dataDir string) LockFile {
+	return LockFile{host: h, path: fmt.Sprintf("/run/etcdrill-%.5x.lock", sha256.Sum256([]byte(path.Clean(dataDir))))}
+}
+
+// lockScript takes, renews or releases a lock, unless another machine has it and has renewed it lately.
+//
+//	$1 file  $2 the owner  $3 take or release
+//
+//go:embed lock.sh
+var lockScript string
+
+// lockedByOther is the exit code of that script.
+const lockedByOther = 44
+
+// renewLock is how often a lock is renewed. It ends after 20 seconds without that.
+const renewLock = 5 * time.Second
+
+// Lock takes the files on all hosts that answer, and renews them until release is called. The error is a *lab.Failure if
+// another machine has one. The owner is a directory of this machine, whose processes must exclude each other. lost is
+// called if this machine was silent for so long that another one has taken over.
+func Lock(ctx context.Context, files []LockFile, dir string, lost func(error)) (release func(), err error) {
+	machine, err := os.Hostname()
+	if err != nil {
+		return nil, err
+	}
+	owner := machine + ":" + dir
+	unlock := func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), renewLock)
+		defer cancel()
+		_ = runLockScript(ctx, files, owner, "release") // what is left ends by itself
+	}
+	if err := runLockScript(ctx, files, owner, "take"); err != nil {
+		unlock()
+		return nil, err
+	}
+
+	held, end := context.WithCancel(context.WithoutCancel(ctx))
+	var renewing sync.WaitGroup
+	for _, file := range files { // each on its own, so that a silent host doesn't let the others expire
+		renewing.Go(func() {
+			for lab.Sleep(held, renewLock) == nil {
+				if err := runLockScript(held, []LockFile{file}, owner, "take"); lab.VerdictOf(err) == lab.Fail {
+					lost(err)
+				}
+			}
+		})
+	}
+	return func() {
+		end()
+		renewing.Wait()
+		unlock()
+	}, nil
+}
+
+func runLockScript(ctx context.Context, files []LockFile, owner, action string) error {
+	errs := make([]error, len(files))
+	_ = lab.Each(files, func(i int, f LockFile) error {
+		_, errs[i] = f.host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", lockScript, "sh", f.path, owner, action}})
+		return nil
+	})
+	for _, err := range errs {
+		if exit := (*lab.ExitError)(nil); errors.As(err, &exit) && exit.Code == lockedByOther {
+			return lab.Failf("another machine is changing this cluster: %s", exit.Text())
+		}
+	}
+	return checkAny(errs)
+}

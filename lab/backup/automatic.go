@@ -1,0 +1,58 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+// etcdrill saves a backup or a snapshot before each change. Such a save usually has the accident in it, so it never
+// takes the place of one that the user has saved.
+
+// IsAutomatic tells whether etcdrill saved it by itself.
+func (e Entry) IsAutomatic() bool { return e.Backup != nil && e.Backup.Before != "" }
+
+// WarnIfAutomatic is a line for a plan that restores the entry. It is empty if the user saved it.
+func (e Entry) WarnIfAutomatic() string { return warnIfAutomatic(e.Name, e.Backup) }
+
+func warnIfAutomatic(name string, b *Backup) string {
+	if b == nil || b.Before == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s is an automatic save from before %s, so it has what that command replaced", name, b.Before)
+}
+
+// IsAutomaticFile tells whether a file of the store is the data or the index of an automatic save.
+func (s Store) IsAutomaticFile(ctx context.Context, file string) bool {
+	if !strings.Contains(file, "-"+automatic) {
+		return false
+	}
+	name := strings.TrimSuffix(strings.TrimSuffix(unpackedName(file), dataExt), indexExt)
+	return s.entry(ctx, name, nil).IsAutomatic() // users may have such labels too
+}
+
+// NameOrDefault returns the name, if there is one. Otherwise it finds the last backup of a kind that the user saved in
+// a store. The data of a backup counts as a snapshot if there is no other.
+func NameOrDefault(ctx context.Context, e *lab.Env, store string, kind Kind, name string) (string, error) {
+	if name != "" {
+		return name, nil
+	}
+	s, err := OpenStore(e, store)
+	if err != nil {
+		return "", err
+	}
+
+	for _, k := range []Kind{kind, OfHosts} {
+		all, err := s.List(ctx, k)
+		if err != nil {
+			return "", err
+		}
+		if own := slices.DeleteFunc(all, Entry.IsAutomatic); len(own) > 0 {
+			return own[len(own)-1].Name, nil
+		}
+	}
+	return "", lab.Failf("%s has no %s that you saved. An automatic save is used only if you name it", s.Where, kind)
+}

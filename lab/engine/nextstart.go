@@ -1,0 +1,45 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/action"
+	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/fault"
+	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
+)
+
+// checkNextStarts refuses a step that would lead to a harmful start of a member of an adopted cluster. args are those of
+// the step, with their selectors resolved.
+func (s *Session) checkNextStarts(ctx context.Context, args any) error {
+	process := cmp.Or(drill.FindValue(args, "process"), lab.ProgramEtcd)
+	if !s.Cluster.Spec.IsAdopted() || process != lab.ProgramEtcd {
+		return nil
+	}
+
+	var members []*lab.Node
+	for _, selector := range drill.FindSelectors(args) {
+		members = append(members, s.Cluster.Only(func(m *lab.Node) bool { return slices.Contains(selector.Names, m.Name) }).Nodes...)
+	}
+
+	e := s.NewEnv("")
+	switch step := args.(type) {
+	case *action.Start:
+		if step.Empty {
+			return nextstart.CheckAgain(ctx, e, members)
+		}
+		return nextstart.Check(ctx, e, members)
+	case *action.Stop, *action.Restart, *fault.Crash, *fault.Stop:
+		return nextstart.Check(ctx, e, members)
+	case *fault.PowerOff:
+		return nextstart.CheckPowerCut(ctx, e, members)
+	case lab.Fault:
+		if e.Spec.Kube.HasPods() { // a kubelet restarts a member that doesn't answer
+			return nextstart.CheckAgain(ctx, e, members)
+		}
+	}
+	return nil
+}

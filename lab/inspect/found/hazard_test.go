@@ -1,0 +1,46 @@
+package found
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+)
+
+func TestHazardsFollowTheSettingsOnDisk(t *testing.T) {
+	parse := func(flags string) *Server {
+		start, err := settings.ParseStart(strings.Fields("etcd --data-dir=/d "+flags), nil, "/", nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return &Server{Settings: start}
+	}
+	for _, c := range []struct {
+		running, onDisk string
+		members         int
+		data            Presence
+		want            string
+	}{
+		{"", "--log-level=warn --data-dir=/d/ --wal-dir=/d/member/wal", 3, Present, ""},
+		{"--force-new-cluster", "", 3, Present, ""},
+		{"", "--force-new-cluster=false", 3, Present, ""},
+		{"", "--force-new-cluster", 1, Present, ""},
+		{"", "--force-new-cluster", 3, Present, "force-new-cluster"},
+		{"", "--force-new-cluster=1", 0, Present, "force-new-cluster"},
+		{"", "--data-dir=/e", 3, Present, "data-dir"},
+		{"--wal-dir=/w", "", 3, Present, "wal-dir"},
+		{"", "--v2-deprecation=write-only-drop-data", 3, Present, "v2-deprecation"},
+		{"", "", 3, Missing, "initial-cluster-state is new"},
+		{"", "--discovery-srv=lab", 3, Missing, "discovery-srv"},
+	} {
+		s := parse(c.running)
+		s.keepOnDisk(parse(c.onDisk))
+		s.Members = make([]etcd.Listed, c.members)
+		s.Data = c.data
+		if got := s.FindHazards(); (len(got) == 0) != (c.want == "") || !strings.Contains(fmt.Sprint(got), c.want) {
+			t.Errorf("%+v: %v", c, got)
+		}
+	}
+}

@@ -1,0 +1,98 @@
+// Package nextstart refuses to stop or start a member whose next start would do harm. It is for members that
+// etcdrill did not set up: people edit their settings, and a running process doesn't show that.
+// settings.EffectOf has the table of the settings that matter.
+package nextstart
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+)
+
+// readLimit is how long a host may take to show its settings.
+const readLimit = time.Minute
+
+// Check returns a *lab.Failure that names the setting, or another error if a host can't be read.
+func Check(ctx context.Context, e *lab.Env, members []*lab.Node) error {
+	return lab.Each(members, func(_ int, m *lab.Node) error {
+		hazards, err := findHazards(ctx, e, m)
+		if len(hazards) > 0 {
+			return refuse(m, hazards[0])
+		}
+		return err
+	})
+}
+
+// CheckAgain is Check in the middle of an operation or a fault. Data may have been moved on purpose by then, and a host
+// that can't be read is left to the step that needs it.
+func CheckAgain(ctx context.Context, e *lab.Env, members []*lab.Node) error {
+	return lab.Each(members, func(_ int, m *lab.Node) error {
+		hazards, _ := findHazards(ctx, e, m)
+		for _, h := range hazards {
+			if h.Effect == settings.DropsMembers {
+				return refuse(m, h)
+			}
+		}
+		return nil
+	})
+}
+
+// CheckPowerCut is Check for members whose hosts are about to lose power.
+func CheckPowerCut(ctx context.Context, e *lab.Env, members []*lab.Node) error {
+	for _, m := range members {
+		if e.Spec.IsAdopted() && m.Etcd.Started[settings.NoFsync] == "true" {
+			return lab.Failf("%s runs with %s, so a power cut could destroy its data", m.Name, settings.NoFsync)
+		}
+	}
+	return Check(ctx, e, members)
+}
+
+func refuse(m *lab.Node, h found.Hazard) error {
+	return lab.Failf("etcdrill won't stop or start %s: its next start would %s. %s", m.Name, h.What, h.Fix)
+}
+
+func findHazards(ctx context.Context, e *lab.Env, m *lab.Node) ([]found.Hazard, error) {
+	if !e.Spec.IsAdopted() || !m.IsFound() {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(readLimit))
+	defer cancel()
+
+	unit := e.Spec.Adopt.FullUnit()
+	host := found.Read(ctx, m.Host, unit)
+	if host.Problem != "" {
+		return nil, fmt.Errorf("can't read the settings with which %s would start: %s", m.Name, host.Problem)
+	}
+	s := findServer(host, m, unit)
+	if s == nil {
+		return nil, nil // etcdrill has set its manifest aside, after it checked that
+	}
+	if s.PID != 0 && s.OnDisk == nil && s.Docker == "" {
+		e.Note(m.Name, "etcdrill can't follow how it is started, and assumes that its next start has the same settings")
+	}
+
+	if len(s.FindHazards()) > 0 {
+		s.Members, _ = datadir.DatabaseMembers(ctx, m) // an unknown list may have other members
+	}
+	return s.FindHazards(), nil
+}
+
+// findServer finds a member among the servers of its host. An old unit that is disabled may name the same directory.
+func findServer(host found.Host, m *lab.Node, unit string) *found.Server {
+	var byData, byUnit *found.Server
+	for _, s := range host.Servers {
+		switch {
+		case s.DataDir == m.Etcd.DataDir:
+			byData = cmp.Or(byData, s) // those that run come first
+		case s.Unit == unit:
+			byUnit = s
+		}
+	}
+	return cmp.Or(byData, byUnit)
+}

@@ -1,0 +1,104 @@
+package operation
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/gate"
+)
+
+// Change is a new operation on its way through the gate.
+type Change struct {
+	Name string
+	// New returns the operation with its arguments, before it has decided. It is called for each plan.
+	New func() Operation
+	Options
+	Access gate.Access
+
+	decided Operation
+	steps   []Step
+}
+
+// Run performs an operation on a lab, without a question.
+func Run(ctx context.Context, e *lab.Env, name string, op Operation, o Options) error {
+	return gate.PassUnasked(ctx, e, &Change{Name: name, New: func() Operation { return op }, Options: o})
+}
+
+// Decided is the operation of the last plan, also if that was refused.
+func (c *Change) Decided() Operation { return c.decided }
+
+// Steps are those of the last plan.
+func (c *Change) Steps() []Step { return c.steps }
+
+// RefusedError says that an operation ended before its first step.
+type RefusedError struct {
+	Cause error
+}
+
+func (e *RefusedError) Error() string { return "nothing was changed: " + e.Cause.Error() }
+func (e *RefusedError) Unwrap() error { return e.Cause }
+
+// Plan decides the operation.
+func (c *Change) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
+	c.decided = c.New()
+	if err := RefuseUnfinished(e.Cluster); err != nil {
+		return gate.Plan{}, err
+	}
+	arguments, err := json.Marshal(c.decided)
+	if err != nil {
+		return gate.Plan{}, err
+	}
+	c.steps, err = (&runner{e: e, Options: c.Options}).prepare(ctx, c.decided)
+	if err != nil {
+		return gate.Plan{}, &RefusedError{Cause: err}
+	}
+
+	var text strings.Builder
+	Plan(&text, c.Name, c.steps)
+	plan := gate.Plan{Name: c.Name, Source: []string{string(arguments)}, Access: c.Access, Text: text.String()}
+	for _, s := range c.steps {
+		plan.Steps = append(plan.Steps, cmp.Or(s.Identity, s.Name))
+		if s.GivesUp != "" {
+			plan.Loss.Writes = append(plan.Loss.Writes, s.GivesUp)
+		}
+	}
+	return plan, nil
+}
+
+// Apply does the steps. If one fails, Apply undoes it and all steps before it, and the error says whether that worked.
+// If ctx ends, an undo fails or clients would lose writes by it, the operation stays unfinished, for an [Ending].
+func (c *Change) Apply(ctx context.Context, permit gate.Permit) error {
+	r := &runner{e: permit.Env(), Options: c.Options}
+	if c.Planned != nil {
+		if err := c.Planned(c.Name, c.steps); err != nil {
+			return err
+		}
+	}
+	if c.Backup != nil {
+		if err := c.Backup(ctx, r.e); err != nil {
+			return &RefusedError{Cause: err}
+		}
+	}
+
+	if s, ok := c.decided.(Sequence); ok {
+		return r.performParts(ctx, c.Name, s.Parts(), c.steps)
+	}
+	return r.perform(ctx, c.Name, c.decided, c.steps)
+}
+
+// RunPart performs an operation that is one step of a larger change, under the permit of that change. One that gives
+// up writes is refused, unless Options.Planned is there to compare them with the confirmed plan.
+func RunPart(ctx context.Context, permit gate.Permit, name string, op Operation, o Options) error {
+	part := &Change{Name: name, New: func() Operation { return op }, Options: o}
+	plan, err := part.Plan(ctx, permit.Env())
+	if err != nil {
+		return err
+	}
+	if len(plan.Loss.Writes) > 0 && o.Planned == nil {
+		return &RefusedError{Cause: lab.Failf("%s would give up %s, which was not confirmed", name, plan.Loss)}
+	}
+	return part.Apply(ctx, permit)
+}

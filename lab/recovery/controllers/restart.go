@@ -1,0 +1,66 @@
+// Package controllers has the operation that restarts kube-controller-manager, so that it forgets what it has cached.
+package controllers
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
+	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
+)
+
+// Name is that of Restart in journals.
+const Name = "restart-controllers"
+
+// Restart restarts the controller managers of nodes, all at once.
+type Restart struct {
+	Nodes []string
+}
+
+// Decide leaves out those that are stopped. They stay so.
+func (r *Restart) Decide(ctx context.Context, e *lab.Env) error {
+	var running []string
+	for _, manager := range r.findManagers(e) {
+		process, err := manager.State(ctx)
+		if err != nil {
+			return err
+		}
+		if process.Running {
+			running = append(running, manager.Node.Name)
+		}
+	}
+	r.Nodes = running
+	return nil
+}
+
+// Steps is one step. It starts a manager that an interrupted restart has left stopped, and so does its undo.
+func (r *Restart) Steps(e *lab.Env) ([]operation.Step, error) {
+	onEach := func(do func(context.Context, *lab.Env, *lab.Process) error) func(context.Context, *lab.Env) error {
+		return func(ctx context.Context, e *lab.Env) error {
+			return lab.Each(r.findManagers(e), func(_ int, manager *lab.Process) error { return do(ctx, e, manager) })
+		}
+	}
+	return []operation.Step{{
+		Name:  "restart kube-controller-manager on " + strings.Join(r.Nodes, ", "),
+		Limit: control.ServerLimit,
+		Do:    operation.Chain(onEach(controlplane.RestartControllers), onEach(startIfStopped)),
+		Undo:  onEach(startIfStopped),
+	}}, nil
+}
+
+func (r *Restart) findManagers(e *lab.Env) []*lab.Process {
+	all := kube.FindProcesses(e.Cluster, lab.ProgramControllers)
+	return slices.DeleteFunc(all, func(manager *lab.Process) bool { return !slices.Contains(r.Nodes, manager.Node.Name) })
+}
+
+func startIfStopped(ctx context.Context, e *lab.Env, manager *lab.Process) error {
+	if process, err := manager.State(ctx); err != nil || process.Running {
+		return err
+	}
+	return etcd.StartProcess(ctx, e, manager)
+}

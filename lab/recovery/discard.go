@@ -1,0 +1,86 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/gate"
+	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
+)
+
+// Discard deletes the old data and configurations that finished operations have kept. It is refused while an
+// operation is unfinished, because a rollback may need the data.
+type Discard struct {
+	kept      []Kept
+	unreached error
+}
+
+// Plan lists that data, with the writes that only it has.
+func (d *Discard) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
+	if err := operation.RefuseUnfinished(e.Cluster); err != nil {
+		return gate.Plan{}, err
+	}
+	d.kept, d.unreached = FindKept(ctx, e, time.Time{})
+	if len(d.kept) == 0 && d.unreached != nil {
+		return gate.Plan{}, d.unreached
+	}
+	if err := addOnlyCopies(ctx, e, d.kept); err != nil {
+		return gate.Plan{}, err
+	}
+	if err := d.addLostCluster(ctx, e); err != nil {
+		return gate.Plan{}, err
+	}
+
+	plan := gate.Plan{Name: "discard", Steps: []string{"delete the old data"}}
+	for _, k := range d.kept {
+		place := k.Path + " on " + k.Node
+		plan.Items = append(plan.Items, place)
+		plan.Text += "delete " + place
+		for _, only := range k.Only {
+			plan.Loss.Writes = append(plan.Loss.Writes, fmt.Sprintf("%s: %s", place, only))
+			plan.Text += ": " + only.String()
+		}
+		plan.Text += "\n"
+	}
+	slices.Sort(plan.Items)
+	return plan, nil
+}
+
+// addLostCluster marks all old data as a possible only copy unless the cluster serves: what it had may be gone since.
+func (d *Discard) addLostCluster(ctx context.Context, e *lab.Env) error {
+	if etcd.ServesNow(ctx, e.Cluster) == nil {
+		return nil
+	}
+	for i, k := range d.kept {
+		if k.Data {
+			unknown := datadir.OnlyCopy{Unknown: "the cluster is not serving"}
+			d.kept[i].Only = append(k.Only, state.OnlyCopy{Member: k.Node, OnlyCopy: unknown, Kept: true})
+		}
+	}
+	return ctx.Err()
+}
+
+// Apply deletes what Plan has listed. If a host could not be reached, that is an error after the others are done.
+func (d *Discard) Apply(ctx context.Context, permit gate.Permit) error {
+	e := permit.Env()
+	return errors.Join(d.unreached, lab.Each(e.Nodes, func(_ int, m *lab.Node) error {
+		var paths []string
+		for _, k := range d.kept {
+			if k.Node == m.Name {
+				paths = append(paths, k.Path)
+			}
+		}
+		if len(paths) == 0 {
+			return nil
+		}
+		return control.RemoveData(ctx, e, m, paths...)
+	}))
+}
