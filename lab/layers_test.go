@@ -74,7 +74,8 @@ var may = map[string]struct {
 
 	"drivers": {[]string{"lab", "lab/hostfs", "lab/address", "lab/pki", "lab/drill", "lab/etcd", "lab/kube", "lab/inspect/found", "lab/inspect/splitbrain", "drivers", "fixtures"},
 		"drivers never see an action, a fault or a check"},
-	"drivers/lifecycle": {[]string{"lab", "lab/hostfs", "lab/cache", "lab/pki", "lab/drill", "lab/etcd", "lab/kube", "lab/operation", "drivers"},
+	"drivers/lifecycle": {[]string{"lab", "lab/hostfs", "lab/cache", "lab/pki", "lab/drill", "lab/etcd", "lab/kube",
+		"lab/operation", "drivers"},
 		"no lab ends in the middle of an operation"},
 	"drivers/existing": {[]string{"lab", "lab/exit", "lab/drill", "lab/address", "lab/hostfs", "lab/etcd", "lab/inspect", "lab/backup",
 		"lab/operation", "drivers"}, "a cluster stays open as long as its operation is unfinished"},

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/creack/pty"
 	"github.com/spf13/cobra"
@@ -31,14 +33,18 @@ func listSituations() map[string]situation {
 	deleteKey := func(c *twoClusters) { c.ctl("del shop/7") }
 	loseQuorum := func(c *twoClusters) { c.on("systemctl stop events; rm -r /var/lib/events", 2, 3) }
 	loseDisk := func(c *twoClusters) { c.on("systemctl stop events; rm -r /var/lib/events", 3) }
-	saveAgain := func(kind string) func(*twoClusters) {
-		return func(c *twoClusters) { c.first.run(0, "", kind, "save", "--no-boot", "--label", "newer") }
+	save := func(kind string, labels ...string) func(*twoClusters) {
+		return func(c *twoClusters) {
+			for _, label := range labels {
+				c.first.save(kind, label)
+			}
+		}
 	}
 	return map[string]situation{
 		"recover":            {prepare: loseDisk},
 		"recover-quorum":     {prepare: loseQuorum},
 		"restore":            {args: "good --force", prepare: deleteKey},
-		"backup restore":     {args: "whole", prepare: deleteKey},
+		"backup restore":     {args: "whole", prepare: save("backup", "whole")},
 		"restore-prefix":     {args: "--prefix shop/", prepare: func(c *twoClusters) { c.ctl("put shop/7 wrong") }},
 		"undelete":           {args: "--prefix shop/", prepare: deleteKey},
 		"resume":             {prepare: (*twoClusters).interruptRestart},
@@ -62,10 +68,10 @@ func listSituations() map[string]situation {
 		"member run-by":          {args: "systemd", refusal: "nothing was changed"},
 
 		"snapshot save":   {args: "--no-boot --label good --keep 1"},
-		"snapshot prune":  {args: "--keep 1", prepare: saveAgain("snapshot")},
-		"snapshot delete": {args: "newer", prepare: saveAgain("snapshot")},
-		"backup prune":    {args: "--keep 1", prepare: saveAgain("backup")},
-		"backup delete":   {args: "newer", prepare: saveAgain("backup")},
+		"snapshot prune":  {args: "--keep 1", prepare: save("snapshot", "newer")},
+		"snapshot delete": {args: "newer", prepare: save("snapshot", "newer")},
+		"backup prune":    {args: "--keep 1", prepare: save("backup", "whole", "newer")},
+		"backup delete":   {args: "newer", prepare: save("backup", "whole", "newer")},
 	}
 }
 
@@ -126,6 +132,7 @@ type twoClusters struct {
 	*site
 	first, colleague *operator
 	other            *operator // the first one, on the other cluster
+	ownDir, otherDir string    // with their histories
 	otherBefore      string
 	acknowledged     []string // keys that no confirmed plan has given up
 }
@@ -141,12 +148,23 @@ systemctl enable -q --now --no-block events`, 1, 2, 3)
 	c.first = &operator{t: t, dir: c.other.dir, target: []string{"--inventory", s.inventory, "--unit", "events"}}
 	c.colleague = newOperator(t, "--inventory", s.renamed(), "--unit", "events")
 	s.on("for i in $(seq 9); do retry etcdctl --endpoints 127.0.0.1:2479 put shop/$i value-$i; done; etcdctl del shop/7", 1)
-	for _, o := range []*operator{c.other, c.first} {
-		o.run(0, "", "snapshot", "save", "--no-boot", "--label", "good")
-		o.run(0, "", "backup", "save", "--no-boot", "--label", "whole")
-	}
+	c.otherDir = c.other.save("snapshot", "good")
+	c.ownDir = c.first.save("snapshot", "good")
 	c.otherBefore = c.describeOther()
 	return c
+}
+
+// save saves a snapshot or a backup, and returns the directory of the cluster.
+func (o *operator) save(kind, label string) string {
+	o.t.Helper()
+	_, store, _ := strings.Cut(o.run(0, "saved in ", kind, "save", "--no-boot", "--label", label), "saved in ")
+	return filepath.Dir(strings.Fields(store)[0])
+}
+
+// listHistory lists the backups and journals in the directory of a cluster.
+func listHistory(dir string) string {
+	files, _ := fs.Glob(os.DirFS(dir), "*/*json")
+	return strings.Join(files, "\n")
 }
 
 // renamed writes an inventory that has other names for the same machines.
@@ -167,8 +185,7 @@ func (c *twoClusters) ctl(args string) string {
 func (c *twoClusters) describeOther() string {
 	const script = `systemctl show -p MainPID,DropInPaths,UnitFileState etcd; ls /var/lib/etcd
 retry etcdctl member list; retry etcdctl get --prefix ""`
-	return c.on(script, 1, 2, 3) + c.other.run(0, "", "snapshot", "list") + c.other.run(0, "", "backup", "list") +
-		c.other.run(0, "no operations yet", "operations")
+	return c.on(script, 1, 2, 3) + listHistory(c.otherDir)
 }
 
 func (c *twoClusters) interruptRestart() {
@@ -208,10 +225,18 @@ func (o *operator) attempt(args ...string) (said string, passed bool) {
 
 func (c *twoClusters) removeTwice(args []string) {
 	c.write("shop/before")
-	c.colleague.run(0, "", "snapshot", "save", "--no-boot", "--label", "theirs")
+	theirs := c.colleague.save("snapshot", "good")
+	before := listHistory(c.ownDir)
 	c.first.run(0, "", args...)
+	once := listHistory(c.ownDir)
 	c.first.attempt(args...)
-	c.colleague.run(0, "theirs", "snapshot", "list")
+
+	if twice := listHistory(c.ownDir); once == before || len(strings.Fields(twice)) != len(strings.Fields(once)) {
+		c.t.Errorf("the store had\n%s\nthen\n%s\nand after the second run\n%s", before, once, twice)
+	}
+	if listHistory(theirs) == "" {
+		c.t.Error("the colleague's snapshot is gone")
+	}
 }
 
 var codeToConfirm = regexp.MustCompile(`--confirm (\w+)`)
@@ -230,14 +255,15 @@ func (c *twoClusters) changeTwice(args []string, refusal string) {
 	theirPlan, _ := c.colleague.attempt("undelete", "--prefix", "theirs")
 
 	q.answer()
-	c.colleague.attempt("status")
+	c.awaitLock(q)
 	if code := codeToConfirm.FindStringSubmatch(theirPlan); code != nil {
 		if _, passed := c.colleague.attempt("undelete", "--prefix", "theirs", "--confirm", code[1]); passed {
 			c.acknowledged = append(c.acknowledged, "theirs")
 		}
 	}
+	c.colleague.attempt("operations")
 	said, passed := q.wait()
-	if !passed && !regexp.MustCompile(`since the plan was confirmed|another machine is changing`).MatchString(said) {
+	if !passed && !strings.Contains(said, "since the plan was confirmed") {
 		c.t.Errorf("the confirmed plan has failed:\n%s", said)
 	}
 	givesUp := strings.Contains(q.plan, "gives up all writes")
@@ -251,6 +277,13 @@ func (c *twoClusters) changeTwice(args []string, refusal string) {
 	}
 }
 
+// awaitLock lets the confirmed command go first, so that the colleague meets it at work.
+func (c *twoClusters) awaitLock(q *question) {
+	for len(q.rest) == 0 && c.on("find /run -maxdepth 1 -name 'etcdrill-*.lock' -newermt '-10 seconds'", 1) == "" {
+		time.Sleep(200 * time.Millisecond)
+	}
+}
+
 func (c *twoClusters) verify() {
 	keys := strings.Fields(c.ctl(`get --prefix --keys-only ""`))
 	for _, key := range append(c.acknowledged, "shop/1", "shop/9") {
@@ -261,13 +294,11 @@ func (c *twoClusters) verify() {
 	if now := c.describeOther(); now != c.otherBefore {
 		c.t.Errorf("the other cluster was\n%s\nand is\n%s", c.otherBefore, now)
 	}
-	for _, o := range []*operator{c.first, c.colleague} {
-		o.run(0, `"unfinished":null`, "status", "-o", "json")
+	if said := c.colleague.run(0, "", "operations", "-o", "json"); strings.Contains(said, `"Over":false`) {
+		c.t.Errorf("for the colleague, an operation is unfinished: %s", said)
 	}
-	for _, kind := range []string{"snapshot", "backup"} {
-		if list := c.first.run(0, "", kind, "list"); !regexp.MustCompile(`-(good|whole|newer) `).MatchString(list) {
-			c.t.Errorf("no %s of the user is left:\n%s", kind, list)
-		}
+	if list := listHistory(c.ownDir); !regexp.MustCompile(`-(good|newer).json`).MatchString(list) {
+		c.t.Errorf("no snapshot of the user is left:\n%s", list)
 	}
 }
 

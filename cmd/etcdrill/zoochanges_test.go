@@ -12,7 +12,7 @@ import (
 
 // The settings on disk count, not those of the running process.
 func TestZooHarmfulStartsAreRefused(t *testing.T) {
-	s := newSite(t, 3, true)
+	s := newSite(t, 3, false)
 	s.plainUnits(3)
 	o := s.operator()
 	const unit = "/etc/systemd/system/etcd.service"
