@@ -56,3 +56,6 @@ func NameOrDefault(ctx context.Context, e *lab.Env, store string, kind Kind, nam
 	}
 	return "", lab.Failf("%s has no %s that you saved. An automatic save is used only if you name it", s.Where, kind)
 }
+
+// CanSaveBefore is false for the operation that repairs members with different data, of which no snapshot is taken.
+func CanSaveBefore(op string) bool { return op != "repair" }

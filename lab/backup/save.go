@@ -379,6 +379,10 @@ func SaveBefore(op string) func(ctx context.Context, e *lab.Env) error {
 		if saved {
 			return nil
 		}
+		if !CanSaveBefore(op) {
+			e.Note("", "no backup is saved of members whose data differs. What is replaced stays on its host")
+			return nil
+		}
 		s := &Save{Label: automatic + op, NoBoot: true, before: op}
 		name, _, err := s.Do(ctx, e)
 		if err != nil {
