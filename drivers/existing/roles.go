@@ -120,6 +120,10 @@ func chooseUnit(hosts []found.Host) string {
 	for _, h := range hosts {
 		all = append(all, h.Servers...)
 	}
+	isRetired := func(s *found.Server) bool { return !s.Wanted && !strings.Contains(s.Unit, "etcd") }
+	if inUse := slices.DeleteFunc(slices.Clone(all), isRetired); len(inUse) > 0 {
+		all = inUse
+	}
 	const usual = "etcd.service"
 	hasUsual := slices.ContainsFunc(all, func(s *found.Server) bool { return s.Unit == usual })
 	if at := slices.IndexFunc(all, func(s *found.Server) bool { return s.Use == found.UseKubernetes }); at >= 0 {

@@ -106,8 +106,9 @@ func (o Options) readInventory() (inv *ssh.Inventory, text []byte, err error) {
 
 // Bare is the cluster with nothing but its hosts and its history. It is there whatever state etcd is in.
 func (s *Site) Bare() *lab.Cluster {
-	direct := s.direct
-	c := &lab.Cluster{ID: filepath.Base(direct.Dir), Driver: ssh.Name, Dir: direct.Dir, Spec: lab.Spec{Adopt: &lab.Adopt{Direct: &direct}}}
+	direct, access := s.direct, s.options.Access
+	access.Direct = &direct
+	c := &lab.Cluster{ID: filepath.Base(direct.Dir), Driver: ssh.Name, Dir: direct.Dir, Spec: lab.Spec{Adopt: &access}}
 	for _, h := range s.hosts {
 		c.Nodes = append(c.Nodes, &lab.Node{Name: h.Name(), Host: h})
 	}

@@ -60,6 +60,9 @@ func (r *Record) readMembership(ctx context.Context, hosts []lab.Host) error {
 			return fmt.Errorf("%s and %s are both member %s: they are the same host, or the cluster was copied", other, n.Name, listed.HexID())
 		}
 		by[listed.ID] = n.Name
+		if own := f.advertised().ClientURLs; len(listed.ClientURLs) == 0 && own[0] != "" { // it was added, and has never started
+			listed.ClientURLs = own
+		}
 		if len(listed.PeerURLs) == 0 || len(listed.ClientURLs) == 0 {
 			return fmt.Errorf("%s: member %s has no peer URL or no client URL", n.Name, listed.HexID())
 		}

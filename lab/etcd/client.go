@@ -13,6 +13,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -152,7 +153,11 @@ func connect(c *lab.Cluster, m *lab.Node, how ...grpc.DialOption) (*grpc.ClientC
 	u := address.ParseURL(m.Etcd.LocalURL)
 	creds := insecure.NewCredentials()
 	if u.Scheme == "https" {
-		if creds = Credentials(c); creds == nil {
+		creds = Credentials(c)
+		if creds == nil && m.Etcd.HealthTLS != nil { // each host has its own client certificate
+			creds = credentials.NewTLS(m.Etcd.HealthTLS)
+		}
+		if creds == nil {
 			return nil, fmt.Errorf("%s uses TLS at %s, but etcdrill has no certificates for it", m.Name, m.Etcd.LocalURL)
 		}
 	}

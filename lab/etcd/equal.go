@@ -80,12 +80,9 @@ func Equal(hashes []Hash) bool {
 // data identifies what a member has.
 func (h Hash) data() [2]int64 { return [2]int64{h.Revision, int64(h.Hash)} }
 
-// Describe lists what members have: "4f2a09c1 (m1, m2) at revision 7".
-func Describe(hashes []Hash) string {
-	if len(hashes) == 0 {
-		return "none"
-	}
-	var groups [][]Hash // with the same data
+// GroupByData puts members with the same data together.
+func GroupByData(hashes []Hash) [][]Hash {
+	var groups [][]Hash
 	for _, h := range hashes {
 		i := slices.IndexFunc(groups, func(g []Hash) bool { return g[0].data() == h.data() })
 		if i < 0 {
@@ -93,6 +90,15 @@ func Describe(hashes []Hash) string {
 		}
 		groups[i] = append(groups[i], h)
 	}
+	return groups
+}
+
+// Describe lists what members have: "4f2a09c1 (m1, m2) at revision 7".
+func Describe(hashes []Hash) string {
+	if len(hashes) == 0 {
+		return "none"
+	}
+	groups := GroupByData(hashes)
 	oneRevision := !slices.ContainsFunc(hashes, func(h Hash) bool { return h.Revision != hashes[0].Revision })
 	var out []string
 	for _, g := range groups {

@@ -50,7 +50,7 @@ func SaveLogin(labDir string, l Login) error {
 
 // ReadLogin reads what SaveLogin saved. It returns nil if the lab needs no login.
 func ReadLogin(c *lab.Cluster) (*Login, error) {
-	if a := c.Spec.Adopt; c.Spec.IsEndpointsOnly() && a.User != "" {
+	if a := c.Spec.Adopt; keepsLoginInMemory(c) && a.User != "" {
 		return &Login{User: a.User, Password: a.Password, Token: *cmp.Or(a.Direct.Token.Load(), new(string))}, nil
 	}
 	var l Login
@@ -62,6 +62,10 @@ func ReadLogin(c *lab.Cluster) (*Login, error) {
 		return nil, fmt.Errorf("login for %s: %w", c.Title(), err)
 	}
 	return &l, nil
+}
+
+func keepsLoginInMemory(c *lab.Cluster) bool {
+	return c.Spec.IsDirect() && c.Spec.Adopt.Direct.Token != nil
 }
 
 // session logs in on a connection as soon as a request is refused without it. A login needs a
@@ -90,7 +94,9 @@ func LoginOptions(c *lab.Cluster) []grpc.DialOption {
 
 // refusals are the answers to requests without a valid login.
 var refusals = []error{rpctypes.ErrGRPCUserEmpty, rpctypes.ErrGRPCUserNotFound, rpctypes.ErrGRPCPermissionDenied, rpctypes.ErrGRPCInvalidAuthToken,
-	rpctypes.ErrGRPCAuthOldRevision}
+	rpctypes.ErrGRPCAuthOldRevision,
+	errors.New("auth: user not found"), // the maintenance calls of etcd 3.5, for a certificate whose name is no user
+}
 
 func needsLogin(err error) bool {
 	return err != nil && slices.ContainsFunc(refusals, func(r error) bool { return refusalText(r) == refusalText(err) })
@@ -247,7 +253,7 @@ func (s *session) replace(ctx context.Context, cc *grpc.ClientConn, refused stri
 		return fmt.Errorf("login as %s: %w", s.User, err)
 	}
 	s.keep(answer.Token, true)
-	if s.lab.Spec.IsEndpointsOnly() {
+	if keepsLoginInMemory(s.lab) {
 		s.lab.Spec.Adopt.Direct.Token.Store(&answer.Token)
 		return nil
 	}

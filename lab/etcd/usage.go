@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,23 +17,17 @@ import (
 // DefaultQuota is quota-backend-bytes if it isn't set.
 const DefaultQuota = 2 << 30
 
-var quotaMetric = regexp.MustCompile(`(?m)^etcd_server_quota_backend_bytes (\S+)$`)
-
 // ReadQuota reads the quota of a running member from its metrics, or else from its configuration.
 // The status has it only since etcd 3.6. A negative quota is none.
 func ReadQuota(ctx context.Context, m *lab.Node) (int64, error) {
-	quick, cancel := context.WithTimeout(ctx, patienceForMetrics)
-	defer cancel()
-	text := ""
-	if _, body, err := m.EtcdProcess().Get(quick, "/metrics"); err == nil && quotaMetric.MatchString(body) {
-		text = quotaMetric.FindStringSubmatch(body)[1]
-	} else {
-		s, err := settings.Read(ctx, m)
-		if err != nil {
-			return 0, fmt.Errorf("the metrics of %s don't have its quota: %w", m.Name, err)
-		}
-		text = fmt.Sprint(cmp.Or(s.Get("quota-backend-bytes"), any(0)))
+	if quota, ok := ReadMetrics(ctx, m)["etcd_server_quota_backend_bytes"]; ok {
+		return cmp.Or(int64(quota), DefaultQuota), nil
 	}
+	s, err := settings.Read(ctx, m)
+	if err != nil {
+		return 0, fmt.Errorf("the metrics of %s don't have its quota: %w", m.Name, err)
+	}
+	text := fmt.Sprint(cmp.Or(s.Get("quota-backend-bytes"), any(0)))
 	quota, err := strconv.ParseFloat(text, 64)
 	if err != nil {
 		return 0, fmt.Errorf("quota of %s: %w", m.Name, err)

@@ -66,6 +66,14 @@ func (c Cause) Fix(dataDir, user string) (lines []string) {
 func FromLog(log string, running bool) Cause {
 	messages, fatal := etcd.FindLastRun(log)
 	kind := match(fatal, func(r row) []string { return r.fatal })
+	if kind == MemberList { // etcd says only before that why it could not ask the others
+		isRefusal := func(line string) bool {
+			return match(line, func(r row) []string { return r.waiting }) == PeerCertificate
+		}
+		if at := slices.IndexFunc(messages, isRefusal); at >= 0 {
+			return Cause{PeerCertificate, messages[at]}
+		}
+	}
 	if !running && kind != "" {
 		return Cause{kind, fatal}
 	}

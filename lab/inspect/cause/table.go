@@ -15,6 +15,7 @@ const (
 	UnknownFlag      Kind = "unknown-flag"
 	BadSetting       Kind = "bad-setting"
 	TooOld           Kind = "too-old"
+	V2Content        Kind = "v2-content"
 	MemberList       Kind = "member-list"
 	Removed          Kind = "removed"
 	NoData           Kind = "no-data"
@@ -85,6 +86,11 @@ func table() []row {
 		kind: TooOld, fatal: []string{"cluster cannot be downgraded", "invalid downgrade; server version is", "Failed to validate schema", "cannot downgrade storage"},
 		says: "its etcd is older than its data",
 		fix:  []string{"# install the version that it ran before. The only way back to an older version is to downgrade the whole cluster"},
+	}, {
+		kind: V2Content, fatal: []string{"disallowed custom content in v2store", "disallowed v2 WAL"},
+		says: "its data has v2 keys, with which etcd 3.6 doesn't start",
+		fix: []string{"# install etcd 3.5 again. Its data is intact",
+			"# before the next upgrade, delete the v2 keys, and let raft take a snapshot without them"},
 	}, {
 		kind: Removed, fatal: []string{"permanently removed from the cluster", "data-dir used by this member must be removed"},
 		says: "its member was removed from the cluster",

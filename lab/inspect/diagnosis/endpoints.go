@@ -18,7 +18,7 @@ import (
 const fullShare = 0.8
 
 // ExamineEndpoints is Examine for a cluster of which only the client port is known. The last finding says what that hides.
-func ExamineEndpoints(ctx context.Context, c *endpoint.Cluster) (out []Finding) {
+func ExamineEndpoints(ctx context.Context, c *endpoint.Cluster) (out []Finding, evidence Evidence) {
 	up, now := cluster{label: "etcd"}, time.Now()
 	certs := &found.Host{}
 	addCertificate := func(what string, x *x509.Certificate, where string) {
@@ -26,7 +26,7 @@ func ExamineEndpoints(ctx context.Context, c *endpoint.Cluster) (out []Finding) 
 		if x.IsCA {
 			cert = found.Certificate{For: "CA certificate", File: x.Subject.String(), Until: x.NotAfter}
 		}
-		if !slices.Contains(certs.Certificates, cert) {
+		if !slices.ContainsFunc(certs.Certificates, func(c found.Certificate) bool { return c.File == cert.File && c.Until.Equal(cert.Until) }) {
 			certs.Certificates = append(certs.Certificates, cert)
 		}
 	}
@@ -47,15 +47,15 @@ func ExamineEndpoints(ctx context.Context, c *endpoint.Cluster) (out []Finding) 
 			}
 		}
 	}
-	if slices.ContainsFunc(c.Members, func(m endpoint.Member) bool { return m.Leader != "" }) {
-		if _, err := etcd.Members(ctx, c.Cluster, false); err != nil { // linearizable
-			out = append(out, Finding{Unknown, "", "no member confirms that etcd has a quorum: " + strings.ReplaceAll(err.Error(), "\n", "; "), nil, quorum})
-		}
+	var look []lab.Status
+	for _, m := range c.Members {
+		look = append(look, m.Status)
 	}
+	out = evidence.Prove(ctx, c.Cluster, look, out)
 	out = slices.Concat(out, explainCertificates(certs, now), up.explainReleases(), []Finding{{Advice, "",
 		"not checked, because an endpoint doesn't show them: disks, clocks, logs, peer certificates and Kubernetes", []string{"# with ssh access: etcdrill doctor --inventory FILE"}, later}})
 	sortFindings(out)
-	return out
+	return out, evidence
 }
 
 // explainEndpoint says what is wrong with one member.

@@ -50,6 +50,8 @@ func explainCertificates(h *found.Host, now time.Time) []Finding {
 			continue
 		}
 		switch {
+		case c.Fix != nil:
+			f.Fix = slices.Clone(c.Fix)
 		case c.Renew == "":
 			f.Fix = []string{"# create a new CA, make all components trust both, and then issue new certificates"}
 		case c.Manager != nil:

@@ -36,7 +36,8 @@ func (c *cluster) explainServer(s server, serves bool) []Finding {
 	case s.PID == 0 && s.InPod && slices.Contains(s.host.StoppedUnits, "kubelet.service"):
 	case s.PID == 0 && s.Starting && !s.Restarting:
 		add(Unknown, fmt.Sprintf("%s (%s) is active, but no etcd process was found", name, s.By()), s.Fill(s.Manager.Start[:1])...)
-	case s.PID == 0 && s.Data == found.Missing:
+	case s.PID == 0 && s.Unmounted != "": // the hazard says so
+	case s.PID == 0 && s.Data == found.Missing && s.Cause.Kind != cause.PeerCertificate:
 		fix := []string{"# find its data before you start it: is the disk mounted? Was another directory used before?", lab.Quote([]string{"findmnt", "--target", s.DataDir}), "# an etcd without data could bootstrap an empty cluster"}
 		if serves {
 			fix = append(append(fix, "# only if its data is lost:"), s.adviseRebuild(true)...)

@@ -34,6 +34,8 @@ type Answer struct {
 	Status  lab.Status
 	// Health is what it says of itself, if it wants a login for its status.
 	Health Health
+
+	tls *tls.Config // with which it was asked
 }
 
 // Health is the answer of /health.
@@ -130,7 +132,7 @@ func (s *Server) askAt(ctx context.Context, h lab.Host, u string, limit time.Dur
 		bound, cancel := context.WithTimeout(ctx, limit)
 		status, list, refusal, err := etcd.AskServer(bound, h, u, c.trust(pinned))
 		cancel()
-		a := Answer{URL: u, Client: c.ClientFiles, Refusal: refusal, Status: status}
+		a := Answer{URL: u, Client: c.ClientFiles, Refusal: refusal, Status: status, tls: c.trust(pinned)}
 		if err != nil {
 			a.Why = etcd.RefusalText(err)
 		}
@@ -269,6 +271,19 @@ func (s *Server) hasUsualFiles() bool {
 // node is enough of a node to read the server's files.
 func (s *Server) node(h lab.Host) *lab.Node {
 	return &lab.Node{Name: h.Name(), Host: atRoot{h}, Etcd: lab.Etcd{DataDir: s.DataDir}}
+}
+
+// IsReachable tells whether the server has answered a client, if only by asking for a login.
+func (s *Server) IsReachable() bool { return s.Answer.Status.Up || s.Answer.Refusal == etcd.NeedsLogin }
+
+// AsClientSees is enough of a node to send requests in the way that Ask has found.
+func (s *Server) AsClientSees(h lab.Host) *lab.Node {
+	m := s.node(h)
+	m.Etcd.ClientURL = s.Answer.URL
+	m.Etcd.LocalURL = s.Answer.URL
+	m.Etcd.HealthURL = append(settings.FindReachableURLs(s.Settings.MetricsURLs, h.Addr()), s.Answer.URL)[0]
+	m.Etcd.HealthTLS = s.Answer.tls
+	return m
 }
 
 // listOthers lists the URLs that a host should reach, and whose servers are elsewhere: the other members

@@ -1,6 +1,7 @@
 package found
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"errors"
@@ -26,6 +27,7 @@ type Certificate struct {
 	Until   time.Time
 	Problem string   // why it can't be read
 	Manager *Manager // that renews it; nil if it is unknown
+	Fix     []string // how to renew it, if neither its manager nor etcdrill does
 
 	optional bool // it need not exist
 }
@@ -79,6 +81,9 @@ func (o *Host) ReadDetails(ctx context.Context, h lab.Host) {
 	if o.Product != nil && o.Product.Name == Kubeadm {
 		o.readKubeconfigs(ctx, h)
 	}
+	if _, has := o.Units[lab.ProgramKubelet]; has {
+		o.readKubeletCertificate(ctx, h)
+	}
 	for _, name := range []string{lab.ProgramAPIServer, lab.ProgramControllers, lab.ProgramScheduler} {
 		if unit, expected := o.Units[name]; expected && unit == "" && o.PIDs[name] == 0 && (name != lab.ProgramAPIServer || o.API == nil || o.API.PID == 0) {
 			log, _ := kube.ReadPodLog(ctx, h, name, logBytes)
@@ -128,6 +133,24 @@ func (o *Host) readKubeconfigs(ctx context.Context, h lab.Host) {
 			o.Certificates = append(o.Certificates, Certificate{File: path.Join("/etc/kubernetes", name), For: "certificate in a kubeconfig", Renew: name, Until: parsed.NotAfter, Manager: o.Product})
 		}
 	}
+}
+
+// readKubeletCertificate reports only one that has expired, because a running kubelet renews it shortly before. The key in
+// the same file stays on the host.
+func (o *Host) readKubeletCertificate(ctx context.Context, h lab.Host) {
+	const file = "/var/lib/kubelet/pki/kubelet-client-current.pem"
+	const script = `grep -qsF "$1" /etc/kubernetes/kubelet.conf && sed -n '/BEGIN CERTIFICATE/,/END CERTIFICATE/p' "$1"`
+	out, _ := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", file}})
+	parsed, err := pki.ParseCertificate(out.Stdout)
+	if err != nil || parsed.NotAfter.After(time.Now()) {
+		return
+	}
+
+	o.Certificates = append(o.Certificates, Certificate{File: file, For: "kubelet's client certificate", Until: parsed.NotAfter, Fix: []string{
+		"# kubeadm certs renew doesn't renew it. On a control plane with the CA key, this prints a new kubelet.conf:",
+		lab.Quote([]string{"kubeadm", "kubeconfig", "user", "--org=system:nodes", "--client-name=system:node:" + cmp.Or(o.KubeName, o.NodeName)}),
+		"# install it as /etc/kubernetes/kubelet.conf, move kubelet-client*.pem aside, and restart the kubelet",
+	}})
 }
 
 const logBytes = 32 << 10

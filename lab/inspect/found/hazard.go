@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
@@ -64,6 +65,13 @@ func (s *Server) FindHazards() []Hazard {
 		}
 	}
 
+	if s.Unmounted != "" {
+		hazards = append(hazards, Hazard{
+			Effect: settings.LocatesData,
+			What:   fmt.Sprintf("not use its data disk, because %s is in %s and is not mounted", s.Unmounted, fstab),
+			Fix:    s.AdviseMount(),
+		})
+	}
 	if s.Data == Missing {
 		hazards = append(hazards, Hazard{
 			Effect: settings.FoundsCluster,
@@ -72,6 +80,12 @@ func (s *Server) FindHazards() []Hazard {
 		})
 	}
 	return hazards
+}
+
+// AdviseMount says what to do about Unmounted.
+func (s *Server) AdviseMount() string {
+	return fmt.Sprintf("While etcd is stopped, run `%s`. If that disk is gone for good, remove it from %s",
+		lab.Quote([]string{"mount", s.Unmounted}), fstab)
 }
 
 func (s *Server) adviseRemoval(key, place string) string {

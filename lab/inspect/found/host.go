@@ -96,6 +96,9 @@ type Server struct {
 	Free    int64 // bytes on the disk of its data
 	Size    int64 // bytes of that disk; 0 if unknown
 
+	// Unmounted is a mount point above its data that is in /etc/fstab, and on which nothing is mounted.
+	Unmounted string
+
 	Use    Use         // see FindUses
 	Last   string      // the last important line of its log, if it does not run
 	Cause  cause.Cause // why it doesn't run or doesn't answer, see ReadDetails
@@ -357,6 +360,7 @@ func (r *reader) readData(s *Server) error {
 	if s.DataDir == "" {
 		return nil
 	}
+	s.Unmounted = r.findUnmounted(s.DataDir, s.WALDir)
 	out, err := r.host.Run(r.ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", `for f in "$1" "$2"/*.wal; do [ -s "$f" ] && echo there && exit; done; [ -e "$2" ] && ! ls "$2" >/dev/null && exit 1; :`, "sh", datadir.DatabasePath(s.DataDir), s.WALDir}})
 	if exit := (*lab.ExitError)(nil); errors.As(err, &exit) {
 		return nil // it can't be listed

@@ -126,7 +126,7 @@ func parseFacts(text string) facts {
 
 // listFiles lists the files that are read in any case.
 func (f *facts) listFiles() []string {
-	out := []string{"/proc/self/mountinfo"}
+	out := []string{"/proc/self/mountinfo", fstab}
 	for _, p := range f.processes {
 		if isEtcdName(p.name) || embeddedServers[p.name] != "" || p.name == lab.ProgramAPIServer {
 			for _, file := range []string{"cmdline", "environ", "mountinfo"} {

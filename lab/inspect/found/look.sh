@@ -24,6 +24,11 @@ if command -v systemctl >/dev/null; then
 	for list in "list-unit-files" "list-units --all --plain"; do
 		units="$units $(systemctl $list --no-legend --no-pager '*etcd*.service' | sed 's/^[^A-Za-z0-9_]*//; s/ .*//' | grep -v '@\.service')"
 	done
+	# Units that run etcd under another name, also by a drop-in.
+	for f in $(grep -rlsE '^ExecStart *= *[-+!]*([^ ]*/)?etcd[^ /]*( |$)' /etc/systemd/system /lib/systemd/system /usr/local/lib/systemd/system); do
+		f=${f%.d/*.conf}
+		case $f in *@.service) ;; *.service) units="$units ${f##*/}" ;; esac
+	done
 	# shellcheck disable=SC2046 # one word for each unit
 	systemctl show --no-pager -p "$UNIT_PROPERTIES" $(printf '%s\n' $units | sort -u) | sed 's/^/unit /'
 fi

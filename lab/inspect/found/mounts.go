@@ -5,6 +5,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
 )
 
 // mount is a file or directory that a program sees at another path than the host.
@@ -96,4 +98,27 @@ func joinMounts(host, theirs []mounted) []mount {
 		out = append(out, m)
 	}
 	return out
+}
+
+const fstab = "/etc/fstab"
+
+// findUnmounted finds a file system that should be mounted above one of the directories, and isn't.
+func (r *reader) findUnmounted(dirs ...string) string {
+	table, _ := r.read(fstab)
+	for line := range strings.Lines(string(table)) {
+		fields := strings.Fields(line)
+		if len(fields) < 3 || strings.HasPrefix(fields[0], "#") {
+			continue
+		}
+		point := path.Clean(strings.ReplaceAll(fields[1], `\040`, " "))
+		if !slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(dir+"/", point+"/") }) {
+			continue
+		}
+
+		const script = `command -v mountpoint >/dev/null && ! mountpoint -q "$1" && echo unmounted`
+		if out, _ := r.host.Run(r.ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", point}}); len(out.Stdout) > 0 {
+			return point
+		}
+	}
+	return ""
 }

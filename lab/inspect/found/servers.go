@@ -93,11 +93,15 @@ func (r *reader) findManifestServers() []*Server {
 	return out
 }
 
+// startsEtcd matches the command of a unit whose program is etcd, or a script that is named after it.
+var startsEtcd = regexp.MustCompile(`argv\[\]=(\S*/)?etcd[^ /]* `)
+
 // findUnitServers finds the servers that systemd should run.
 func (r *reader) findUnitServers() []*Server {
 	var out []*Server
 	for _, u := range r.units {
-		runsEtcd := slices.ContainsFunc(r.out.Servers, func(s *Server) bool { return s.Unit == u["Id"] && s.PID == u.pid() })
+		runsEtcd := startsEtcd.MatchString(u["ExecStart"]) ||
+			slices.ContainsFunc(r.out.Servers, func(s *Server) bool { return s.Unit == u["Id"] && s.PID == u.pid() })
 		if !strings.Contains(u["Id"], "etcd") && !slices.Contains(r.named, u["Id"]) && !runsEtcd {
 			continue
 		}

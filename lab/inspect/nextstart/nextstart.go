@@ -53,11 +53,26 @@ func CheckPowerCut(ctx context.Context, e *lab.Env, members []*lab.Node) error {
 	return Check(ctx, e, members)
 }
 
+// CheckMounted refuses to give data to a member whose disk is not mounted. The next boot would hide that data.
+func CheckMounted(ctx context.Context, e *lab.Env, m *lab.Node) error {
+	s, err := readServer(ctx, e, m)
+	if s != nil && s.Unmounted != "" {
+		return RefuseUnmounted(m.Name, s)
+	}
+	return err
+}
+
+// RefuseUnmounted is that refusal.
+func RefuseUnmounted(host string, s *found.Server) error {
+	return lab.Failf("%s is not mounted on %s, and that disk may have its data. %s", s.Unmounted, host, s.AdviseMount())
+}
+
 func refuse(m *lab.Node, h found.Hazard) error {
 	return lab.Failf("etcdrill won't stop or start %s: its next start would %s. %s", m.Name, h.What, h.Fix)
 }
 
-func findHazards(ctx context.Context, e *lab.Env, m *lab.Node) ([]found.Hazard, error) {
+// readServer returns nil for a member of a lab, and for one whose manifest etcdrill has checked and set aside.
+func readServer(ctx context.Context, e *lab.Env, m *lab.Node) (*found.Server, error) {
 	if !e.Spec.IsAdopted() || !m.IsFound() {
 		return nil, nil
 	}
@@ -69,15 +84,21 @@ func findHazards(ctx context.Context, e *lab.Env, m *lab.Node) ([]found.Hazard, 
 	if host.Problem != "" {
 		return nil, fmt.Errorf("can't read the settings with which %s would start: %s", m.Name, host.Problem)
 	}
-	s := findServer(host, m, unit)
+	return findServer(host, m, unit), nil
+}
+
+func findHazards(ctx context.Context, e *lab.Env, m *lab.Node) ([]found.Hazard, error) {
+	s, err := readServer(ctx, e, m)
 	if s == nil {
-		return nil, nil // etcdrill has set its manifest aside, after it checked that
+		return nil, err
 	}
 	if s.PID != 0 && s.OnDisk == nil && s.Docker == "" {
 		e.Note(m.Name, "etcdrill can't follow how it is started, and assumes that its next start has the same settings")
 	}
 
 	if len(s.FindHazards()) > 0 {
+		ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(readLimit))
+		defer cancel()
 		s.Members, _ = datadir.DatabaseMembers(ctx, m) // an unknown list may have other members
 	}
 	return s.FindHazards(), nil

@@ -16,21 +16,36 @@ const hostLimit = 3 * time.Second
 
 // FindInLab is Find for the nodes of a lab. look is their status. It returns false if they agree.
 func FindInLab(ctx context.Context, c *lab.Cluster, look []lab.Status) (Split, bool) {
-	return findAmong(ctx, c, look, true)
+	return findAmong(ctx, c, look, silentToo)
 }
 
 // FindAnswering is FindInLab for the members that answer. It is quick, also if hosts are gone.
 func FindAnswering(ctx context.Context, c *lab.Cluster, look []lab.Status) (Split, bool) {
-	return findAmong(ctx, c, look, false)
+	return findAmong(ctx, c, look, answering)
 }
 
-func findAmong(ctx context.Context, c *lab.Cluster, look []lab.Status, silentToo bool) (Split, bool) {
+// FindInFiles is FindInLab, but also compares the files of members that follow one leader.
+func FindInFiles(ctx context.Context, c *lab.Cluster, look []lab.Status) (Split, bool) {
+	return findAmong(ctx, c, look, allFiles)
+}
+
+// depth is how much is read.
+type depth int
+
+const (
+	answering depth = iota
+	silentToo
+	allFiles
+)
+
+func findAmong(ctx context.Context, c *lab.Cluster, look []lab.Status, read depth) (Split, bool) {
 	ctx, cancel := context.WithTimeout(ctx, c.Spec.Long(time.Minute))
 	defer cancel()
 	hosts := make([]Host, len(c.Nodes))
 	_ = lab.Each(c.Nodes, func(i int, m *lab.Node) error {
-		if look[i].Up || silentToo {
+		if look[i].Up || read != answering {
 			hosts[i] = readNode(ctx, c, m, look[i])
+			hosts[i].doubted = read == allFiles
 		}
 		return nil
 	})

@@ -28,7 +28,8 @@ type Host struct {
 	Configured      []string   // the peer URLs in its setting initial-cluster
 	Files           *lab.Node  // to read its database
 
-	data datadir.DataFiles
+	data    datadir.DataFiles
+	doubted bool // that it has a leader is no evidence
 }
 
 // Find compares hosts. It returns a Split for each group of them that belong together and disagree. Hosts belong
@@ -102,6 +103,9 @@ func (h *Host) hasOtherList(other *Host) bool {
 
 // follows tells that two members work together, so that their files need no look.
 func (h *Host) follows(other *Host) bool {
+	if h.doubted {
+		return h == other
+	}
 	a, b := h.Status, other.Status
 	return h == other || h.Serves && other.Serves && h.Cluster == other.Cluster && h.Member != other.Member && !h.hasOtherList(other) &&
 		(!a.Up || !b.Up || a.Leader == b.Leader && (a.Applied != b.Applied || a.Revision == b.Revision))

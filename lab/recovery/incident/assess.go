@@ -20,6 +20,7 @@ type Assessment struct {
 	// Verdict is pass for a healthy cluster, and inconclusive if it is not known whether anything is wrong.
 	Verdict  lab.Verdict         `json:"verdict"`
 	Findings []diagnosis.Finding `json:"findings"`
+	diagnosis.Evidence
 	// Plans has several if only people can choose, and none if etcdrill can't help.
 	Plans   []*Plan `json:"plans,omitempty"`
 	Refusal string  `json:"refusal,omitempty"` // why there is no plan
@@ -37,7 +38,7 @@ func (r *Recovery) Assess(ctx context.Context) (*Assessment, error) {
 	}
 	a, p := &Assessment{}, &planner{Recovery: r}
 	if bare.Spec.IsDirect() {
-		p.seen, a.Findings = diagnosis.Examine(ctx, bare.Hosts(), bare.Spec.Adopt.Direct.Unit)
+		p.seen, a.Findings, a.Evidence = diagnosis.Examine(ctx, bare.Hosts(), *bare.Spec.Adopt)
 		r.Target.Remember(p.seen)
 		if a.Verdict = Judge(a.Findings); a.Verdict == lab.Pass || ctx.Err() != nil {
 			return a, ctx.Err()
@@ -54,10 +55,24 @@ func (r *Recovery) Assess(ctx context.Context) (*Assessment, error) {
 	look := p.e.Look(ctx)
 	p.advice, p.members = state.Advise(ctx, c, look), len(slices.DeleteFunc(slices.Clone(look), func(s lab.Status) bool { return s.Absent }))
 	if !bare.Spec.IsDirect() {
-		a.Findings = describeLab(look, p.advice)
+		a.Findings = a.Prove(ctx, c, look, describeLab(look, p.advice))
 		a.Verdict = Judge(a.Findings)
 	}
+	if a.Disagree {
+		p.advice = append(p.advice, state.Advice{Remedy: state.Repair})
+	}
+	if a.Stalls {
+		p.explainStall(ctx, a, look)
+	}
 	return a.with(p.plan(ctx)), ctx.Err()
+}
+
+// explainStall looks for a member with another history. It follows the leader, but can't apply its log.
+func (p *planner) explainStall(ctx context.Context, a *Assessment, look []lab.Status) {
+	if what, sides := state.AdviseSides(ctx, p.e.Cluster, look); len(sides) > 0 {
+		a.Findings = slices.Insert(a.Findings, 0, diagnosis.Finding{Urgency: diagnosis.Now, What: what})
+		p.advice = sides
+	}
 }
 
 func (a *Assessment) with(plans []*Plan, refusal error) *Assessment {
@@ -81,9 +96,10 @@ func Judge(findings []diagnosis.Finding) lab.Verdict {
 }
 
 // ExamineLab is diagnosis.Examine for a lab whose hosts are directories of this machine.
-func ExamineLab(ctx context.Context, e *lab.Env) []diagnosis.Finding {
+func ExamineLab(ctx context.Context, e *lab.Env) (findings []diagnosis.Finding, evidence diagnosis.Evidence) {
 	look := e.Look(ctx)
-	return describeLab(look, state.Advise(ctx, e.Cluster, look))
+	findings = evidence.Prove(ctx, e.Cluster, look, describeLab(look, state.Advise(ctx, e.Cluster, look)))
+	return findings, evidence
 }
 
 func describeLab(look []lab.Status, advice []state.Advice) []diagnosis.Finding {

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
 	"github.com/etcdrill/etcdrill/lab/recovery/readdress"
@@ -69,12 +70,46 @@ func (p *planner) plan(ctx context.Context) ([]*Plan, error) {
 			continue
 		}
 		plans, err := p.planRemedy(ctx, remedy, advice)
+		if needsChoice(advice[0], err) {
+			plans, err = p.planHistories(ctx, plans, err)
+		}
 		if plans = slices.DeleteFunc(plans, func(p *Plan) bool { return p == nil }); err == nil && len(plans) > 0 {
 			return plans, nil
 		}
 		refusals = append(refusals, causeOf(err))
 	}
+	for _, unknown := range p.adviceFor(state.Unknown) {
+		if p.seen != nil { // of a lab, it is among the findings
+			refusals = append(refusals, errors.New(unknown.What))
+		}
+	}
 	return nil, errors.Join(refusals...)
+}
+
+// needsChoice tells that members of one cluster have different histories. The majority may well have the wrong one.
+func needsChoice(advice state.Advice, refusal error) bool {
+	return advice.Alone || errors.As(refusal, new(*members.HistoriesError))
+}
+
+// planHistories has a plan for each history, if they can be told apart. Otherwise it returns what it was given.
+func (p *planner) planHistories(ctx context.Context, plans []*Plan, refusal error) ([]*Plan, error) {
+	_, sides := state.AdviseSides(ctx, p.e.Cluster, p.e.Look(ctx))
+	if len(sides) == 0 {
+		return plans, refusal
+	}
+	return p.planRemedy(ctx, state.KeepSide, sides)
+}
+
+// refuseUnmounted refuses to call data lost whose disk is not mounted.
+func (p *planner) refuseUnmounted() error {
+	for _, h := range p.seen {
+		for _, s := range h.Servers {
+			if s.Unmounted != "" {
+				return nextstart.RefuseUnmounted(h.Name, s)
+			}
+		}
+	}
+	return nil
 }
 
 func (p *planner) adviceFor(remedy state.Remedy) []state.Advice {
@@ -84,6 +119,11 @@ func (p *planner) adviceFor(remedy state.Remedy) []state.Advice {
 func (p *planner) planRemedy(ctx context.Context, remedy state.Remedy, advice []state.Advice) (_ []*Plan, err error) {
 	if remedy != state.Start && remedy != state.Readdress && remedy != state.RecoverQuorum {
 		if err := p.refuseContainers(); err != nil {
+			return nil, err
+		}
+	}
+	if remedy >= state.Rebuild && remedy != state.RecoverQuorum {
+		if err := p.refuseUnmounted(); err != nil {
 			return nil, err
 		}
 	}
@@ -159,9 +199,9 @@ func causeOf(err error) error {
 
 const backupStep = "save a backup on this machine"
 
-// backup is nil if none is saved. No snapshot is taken of members whose data differs.
+// backup is nil if none is saved.
 func (p *planner) backup(name string) func(context.Context, *lab.Env) error {
-	if p.NoBackup || name == "repair" {
+	if p.NoBackup || !backup.CanSaveBefore(name) {
 		return nil
 	}
 	return backup.SaveBefore(name)

@@ -116,7 +116,7 @@ func (p *planner) previewQuorum(ctx context.Context, member string) (*Plan, erro
 	if plan.GivesUp == "" {
 		plan.Caveat = "A write that never reached " + d.Survivor + " was lost with the data of the others."
 	}
-	return plan, cmp.Or(p.refuseUnread(ctx), p.refuseContainers())
+	return plan, cmp.Or(p.refuseUnread(ctx), p.refuseUnmounted(), p.refuseContainers())
 }
 
 // refuseUnread refuses to replace data while a host that may have newer data can't be read.
@@ -231,7 +231,7 @@ func (p *planner) planRenewal(ctx context.Context, bare *lab.Cluster) (*Plan, er
 		for _, c := range h.Certificates {
 			file, left := renew.File{Node: h.Name, Path: c.File}, time.Until(c.Until)-h.Ahead
 			switch {
-			case c.Problem != "":
+			case c.Problem != "", c.Fix != nil:
 			case c.Renew == "":
 				op.CAs = append(op.CAs, file)
 			case left < 0 && c.Manager != nil && c.Manager.Adopt == found.AdoptNothing:

@@ -145,8 +145,10 @@ func (l *incidentLog) finish(last *Assessment, failure error) (string, error) {
 	if len(l.entries) == 0 || !l.changed && !healthy {
 		return "", nil
 	}
-	outcome := "The cluster is healthy."
+	outcome := last.Describe()
 	switch {
+	case healthy && last.IsComplete():
+		outcome = "The cluster is healthy. " + outcome
 	case failure != nil:
 		outcome = "Not finished: " + failure.Error()
 	case !healthy:

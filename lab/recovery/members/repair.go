@@ -88,8 +88,7 @@ func (r *Repair) Decide(ctx context.Context, e *lab.Env) error {
 	}
 	for _, only := range d.Only {
 		if !slices.Contains(named, only.Member) {
-			return lab.Failf("the members have different histories. %s. etcdrill won't choose for you. If you can do without what only %s has, name it with `member`: it is rebuilt, and its old data stays on its host. %s",
-				only, only.Member, state.KeepInstead(only.Member))
+			return &HistoriesError{only}
 		}
 	}
 	for _, name := range d.Wrong {
@@ -113,6 +112,17 @@ func (r *Repair) Decide(ctx context.Context, e *lab.Env) error {
 	r.Decided = d
 	return nil
 }
+
+// HistoriesError refuses to rebuild a member that has changes which the majority never had.
+type HistoriesError struct{ only state.OnlyCopy }
+
+func (e *HistoriesError) Error() string {
+	return fmt.Sprintf("the members have different histories. %s. etcdrill won't choose for you. If you can do without what only %s has, "+
+		"name it with `member`: it is rebuilt, and its old data stays on its host. %s", e.only, e.only.Member, state.KeepInstead(e.only.Member))
+}
+
+// Unwrap makes it a refusal.
+func (e *HistoriesError) Unwrap() error { return lab.Failf("%s", e.Error()) }
 
 // resolveNamed finds the members that the argument `member` names.
 func (r *Repair) resolveNamed(ctx context.Context, e *lab.Env, was state.Cluster) ([]string, error) {

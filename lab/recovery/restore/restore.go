@@ -18,6 +18,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/history"
+	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
 	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
@@ -306,6 +307,9 @@ func (r *Restore) InspectTargets(ctx context.Context, e *lab.Env, learners, remo
 			p.Target = false
 		}
 		places[i] = p
+		if err == nil && p.Target && !p.Old.HasData() {
+			err = nextstart.CheckMounted(ctx, e, m)
+		}
 		return err
 	})
 	if err != nil {

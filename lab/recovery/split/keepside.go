@@ -81,8 +81,9 @@ func (k *KeepSide) findWay(ctx context.Context, e *lab.Env) error {
 		k.planned = true
 		return nil
 	}
-	for _, advice := range state.Advise(ctx, e.Cluster, e.Look(ctx)) {
-		if advice.Remedy == state.KeepSide && slices.Equal(advice.Way.Keep, k.Way.Keep) {
+	_, sides := state.AdviseSides(ctx, e.Cluster, e.Look(ctx))
+	for _, advice := range sides {
+		if slices.Equal(advice.Way.Keep, k.Way.Keep) {
 			k.Way = advice.Way
 			return nil
 		}

@@ -2,6 +2,7 @@ package state
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -75,6 +76,9 @@ func Advise(ctx context.Context, c *lab.Cluster, look []lab.Status) []Advice {
 			what += ". " + unlessRouted
 		}
 		return []Advice{{What: what, Command: "etcdrill readdress", Remedy: Readdress}}
+	}
+	if !serves && follows >= 0 && etcd.LacksLogin(ctx, c, c.Nodes[follows]) {
+		return []Advice{{What: "authentication is enabled, so etcdrill needs a user with the root role: add --user NAME", Remedy: Unknown}}
 	}
 	found := make([]DownMember, len(c.Nodes))
 	_ = lab.Each(c.Nodes, func(i int, m *lab.Node) error {
@@ -156,7 +160,7 @@ func adviseWithoutQuorum(members []lab.Status, down []DownMember) []Advice {
 	}
 	leaderless := unable > 0 && !slices.ContainsFunc(members, func(s lab.Status) bool { return s.Leader != "" })
 	for _, d := range down {
-		if d.isStopped() {
+		if d.isStopped() || errors.Is(d.problem, lab.ErrNoHost) { // the others can't reach such a member either
 			unable++
 		}
 		switch a := d.advise(); {

@@ -70,6 +70,9 @@ func (d DownMember) advise() Advice {
 		a.What, a.Fix, a.Command = fmt.Sprintf("%s is running but not working, because %s", d.name, d.Cause), fix, "etcdrill do restart "+d.name
 	case d.running:
 		a.What, a.Command = d.name+" runs and does not answer", readLogs+d.name
+	case !d.files.HasData() && d.Cause.Kind == cause.PeerCertificate: // a new member would be refused too
+		a.What = fmt.Sprintf("%s can't join: %s", d.name, d.Cause)
+		a.Fix = fix
 	case !d.files.HasData() && !d.Cause.IsData():
 		a.What, a.Command, a.Remedy = d.name+" has no data", rebuild, Rebuild
 	case d.Cause.IsData():

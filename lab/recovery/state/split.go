@@ -80,6 +80,48 @@ func adviseSplit(ctx context.Context, c *lab.Cluster, look []lab.Status, split s
 	return out
 }
 
+// AdviseSides has a way to continue with each side of a split brain, or with each history among members of one cluster.
+// It also says what each has.
+func AdviseSides(ctx context.Context, c *lab.Cluster, look []lab.Status) (string, []Advice) {
+	split, found := splitbrain.FindInLab(ctx, c, look)
+	if !found {
+		split, found = splitbrain.FindInFiles(ctx, c, look)
+	}
+	if !found {
+		split = splitByHash(ctx, c, look)
+	}
+	if len(split.Sides) < 2 {
+		return "", nil
+	}
+	return split.String(), adviseSplit(ctx, c, look, split)[1:]
+}
+
+// splitByHash finds the sides among members that all follow one leader.
+func splitByHash(ctx context.Context, c *lab.Cluster, look []lab.Status) (split splitbrain.Split) {
+	ctx, cancel := context.WithTimeout(ctx, c.HashTimeout(compareWithin))
+	defer cancel()
+	var members []*lab.Node
+	for i, s := range look {
+		if s.Up {
+			members = append(members, c.Nodes[i])
+		}
+	}
+	list, err := etcd.Members(ctx, c, false, members...)
+	if err != nil || len(members) != len(list.Members) {
+		return split
+	}
+	hashes, _ := etcd.Hashes(ctx, c, members...) // without them there are no sides
+
+	for _, group := range etcd.GroupByData(hashes) {
+		side := splitbrain.Side{Newest: group[0].Node.Name, Serves: true, Members: list.Members, Listed: len(members)}
+		for _, h := range group {
+			side.Hosts = append(side.Hosts, h.Node.Name)
+		}
+		split.Sides = append(split.Sides, side)
+	}
+	return split
+}
+
 // RefuseSplit is the refusal of an operation on hosts that have become several clusters.
 func RefuseSplit(split splitbrain.Split) error {
 	return lab.Failf("%s. `etcdrill recover` asks which side to keep, and rejoins them into one cluster", split)

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"regexp"
 	"slices"
@@ -82,6 +83,11 @@ func (a *App) Site(ctx context.Context, labName string) (_ *existing.Site, err e
 	access := lab.Adopt{Name: "the cluster", Unit: a.flag("unit"), User: a.flag("user"), PasswordFile: a.flag("password-file"), CA: a.flag("cacert"), Cert: a.flag("cert"), Key: a.flag("key")}
 	if err := askPassword(&access, "--"); err != nil {
 		return nil, err
+	}
+	if access.User != "" && access.PasswordFile != "" {
+		if access.Password, err = lab.ReadPassword(access.PasswordFile); err != nil {
+			return nil, fmt.Errorf("password of %s: %w", access.User, err)
+		}
 	}
 	o := a.Options()
 	x.site, err = existing.Find(existing.Options{SSH: ssh.Options{Root: o.Root, Binary: o.Binary, Inventory: o.Inventory, AcceptNew: o.AcceptNew, Say: o.Say},

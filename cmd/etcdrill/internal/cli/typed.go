@@ -67,7 +67,7 @@ func typeableKey(c *cobra.Command, key, value string) string {
 	if value != "" && value != "true" {
 		flag += "=" + value
 	}
-	if c.Flags().Lookup(key) != nil {
+	if c.Flags().Lookup(key) != nil || key == "member" { // not the command of that name
 		return flag
 	}
 	if up, _, err := c.Root().Find([]string{"up"}); err == nil && (value != "" || ofCluster) && up.Flags().Lookup(key) != nil {

@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -32,13 +33,13 @@ func (a commands) explainCluster(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	findings, hosts, target := x.findings, x.hosts, x.target
+	findings, target := x.findings, x.target
 	for _, f := range findings {
 		if at := slices.Index(f.Fix, diagnosis.Recover); at >= 0 {
 			f.Fix[at] += " " + target
 		}
 	}
-	if err := a.Print(findings, func() { writeFindings(a.Out, findings, hosts) }); err != nil {
+	if err := a.Print(findings, func() { writeFindings(a.Out, findings, x.evidence) }); err != nil {
 		return err
 	}
 	switch incident.Judge(findings) {
@@ -56,12 +57,12 @@ func (a commands) explainCluster(ctx context.Context, name string) error {
 
 // explainEndpoints prints what is wrong with a cluster, as far as its client port shows that.
 func (a commands) explainEndpoints(ctx context.Context, c *endpoint.Cluster) error {
-	findings := diagnosis.ExamineEndpoints(ctx, c)
+	findings, evidence := diagnosis.ExamineEndpoints(ctx, c)
 	err := a.Print(findings, func() {
 		if findings[0].Urgency == diagnosis.Advice {
 			_, _ = fmt.Fprintln(a.Out, "etcd has a quorum and a leader, no alarms, and room in its quota")
 		}
-		writeFindings(a.Out, findings, 0)
+		writeFindings(a.Out, findings, evidence)
 	})
 	if code, bad := map[lab.Verdict]int{lab.Fail: exit.Fail, lab.Inconclusive: exit.Unknown}[incident.Judge(findings)]; bad && err == nil {
 		return &exit.Error{Code: code}
@@ -72,14 +73,14 @@ func (a commands) explainEndpoints(ctx context.Context, c *endpoint.Cluster) err
 // examination is what doctor has found.
 type examination struct {
 	findings []diagnosis.Finding
-	hosts    int
+	evidence diagnosis.Evidence
 	target   string // the flag with which other commands find the cluster
 	reach    string // how far back it could go
 }
 
-func examineHosts(ctx context.Context, hosts []lab.Host, target, unit string) examination {
-	seen, findings := diagnosis.Examine(ctx, hosts, unit)
-	x := examination{findings: findings, hosts: len(hosts), target: target}
+func examineHosts(ctx context.Context, hosts []lab.Host, target string, access lab.Adopt) examination {
+	seen, findings, evidence := diagnosis.Examine(ctx, hosts, access)
+	x := examination{findings: findings, evidence: evidence, target: target}
 	for i, h := range seen {
 		if at := slices.IndexFunc(h.Servers, func(s *found.Server) bool { return s.PID != 0 && s.Data == found.Present }); at >= 0 && x.reach == "" {
 			x.reach = datadir.DescribeReach(ctx, hosts[i], h.Servers[at].WALDir)
@@ -95,7 +96,7 @@ func (a commands) examine(ctx context.Context, name string) (x examination, err 
 	}
 	if site != nil {
 		c := site.Bare()
-		return examineHosts(ctx, c.Hosts(), c.TargetFlag(), c.Spec.Adopt.Direct.Unit), nil
+		return examineHosts(ctx, c.Hosts(), c.TargetFlag(), *c.Spec.Adopt), nil
 	}
 	if a.Inventory != "" && a.Root.PersistentFlags().Changed("inventory") && !a.Root.PersistentFlags().Changed("driver") {
 		a.Driver = ssh.Name // unless a lab of that name has another one
@@ -110,7 +111,10 @@ func (a commands) examine(ctx context.Context, name string) (x examination, err 
 			return x, err
 		}
 		m := c.Nodes[0]
-		return examination{incident.ExamineLab(ctx, a.Parts.NewEnv(c)), len(c.Nodes), c.TargetFlag(), datadir.DescribeReach(ctx, m.Host, path.Join(m.Etcd.DataDir, "member", "wal"))}, nil
+		x.findings, x.evidence = incident.ExamineLab(ctx, a.Parts.NewEnv(c))
+		x.target = c.TargetFlag()
+		x.reach = datadir.DescribeReach(ctx, m.Host, path.Join(m.Etcd.DataDir, "member", "wal"))
+		return x, nil
 	}
 	all, leave, err := findHosts(ctx, drv, name)
 	if err != nil {
@@ -120,7 +124,7 @@ func (a commands) examine(ctx context.Context, name string) (x examination, err 
 	if drv.Name() == ssh.Name && a.Inventory != "" {
 		target = lab.Quote([]string{"--inventory", a.Inventory})
 	}
-	x = examineHosts(ctx, all, target, "")
+	x = examineHosts(ctx, all, target, lab.Adopt{})
 	return x, leave()
 }
 
@@ -137,10 +141,9 @@ func findHosts(ctx context.Context, drv lab.Driver, name string) ([]lab.Host, fu
 	return finder.FindHosts(ctx, name)
 }
 
-func writeFindings(w io.Writer, findings []diagnosis.Finding, hosts int) {
-	if len(findings) == 0 {
-		fmt.Fprintf(w, "nothing is wrong on the %d hosts\n", hosts)
-		return
+func writeFindings(w io.Writer, findings []diagnosis.Finding, evidence diagnosis.Evidence) {
+	if incident.Judge(findings) == lab.Pass {
+		cli.PrintColumns(w, "", 0, lab.Printable(cmp.Or(evidence.Describe(), "No problem found; there is no etcd to check.")))
 	}
 	for _, f := range findings {
 		cli.PrintColumns(w, string(f.Urgency), 8, lab.Printable(f.Headline()))

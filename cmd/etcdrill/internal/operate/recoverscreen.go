@@ -55,13 +55,18 @@ func (s screen) end(out *incident.Outcome) error {
 		switch {
 		case out.Verdict != lab.Pass:
 			s.write(s.Out, out.Assessment)
+		case !out.IsComplete() && len(out.Done) > 0:
+			fmt.Fprintln(s.Out, "\nRecovered.")
+		case !out.IsComplete():
+			fmt.Fprintln(s.Out, "Nothing to do.")
 		case len(out.Done) > 0:
 			fmt.Fprintf(s.Out, "\nRecovered: %s is healthy again.\n", s.cluster.Title())
 		default:
 			fmt.Fprintf(s.Out, "Nothing to do: %s is healthy.\n", s.cluster.Title())
 		}
 		if out.Verdict == lab.Pass {
-			s.writeFindings(s.Out, slices.DeleteFunc(slices.Clone(out.Findings), func(f diagnosis.Finding) bool { return f.Urgency != diagnosis.Soon }), true)
+			s.wrap(s.Out, "", 0, out.Describe())
+			s.writeWarnings(s.Out, out.Findings)
 		}
 		for _, p := range out.Plans {
 			fmt.Fprintf(s.Out, "To go ahead: %s\n", s.Confirming(cli.Offer{Code: p.Code, GivesUp: p.GivesUp}))
@@ -94,6 +99,7 @@ func (s screen) write(w io.Writer, a *incident.Assessment) {
 		fmt.Fprintln(w, "\nWhat is wrong")
 	}
 	s.writeFindings(w, urgent, len(a.Plans) == 0)
+	s.writeWarnings(w, a.Findings)
 	for i, p := range a.Plans {
 		title := "Plan"
 		if len(a.Plans) > 1 {
@@ -129,6 +135,14 @@ func (s screen) write(w io.Writer, a *incident.Assessment) {
 		return
 	}
 	fmt.Fprintln(w)
+}
+
+func (s screen) writeWarnings(w io.Writer, findings []diagnosis.Finding) {
+	warnings := slices.DeleteFunc(slices.Clone(findings), func(f diagnosis.Finding) bool { return f.Urgency != diagnosis.Soon })
+	if len(warnings) > 0 {
+		fmt.Fprintln(w, "\nWarnings")
+		s.writeFindings(w, warnings, true)
+	}
 }
 
 // The findings that fit on a screen with a plan, and the length of each.

@@ -1,0 +1,63 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/etcdrill/etcdrill/lab/exit"
+)
+
+// Two members are restored with a revision bump and the old token, and the third is forgotten. All follow one leader.
+func TestZooMembersThatDisagreeAreNotHealthy(t *testing.T) {
+	s := newSite(t, 3, false)
+	s.plainUnits(3)
+	o := s.operator()
+	o.run(0, "the same data at revision 31", "doctor")
+
+	s.on("retry etcdctl get x; etcdctl snapshot save /root/s.db", 1, 2)
+	s.on("systemctl stop etcd", 1, 2, 3)
+	for i, a := range s.addresses[:2] {
+		s.on(fmt.Sprintf(`rm -r /var/lib/etcd; etcdutl snapshot restore /root/s.db --data-dir /var/lib/etcd --name n$n --initial-cluster %s \
+--initial-advertise-peer-urls http://%s:2380 --bump-revision 1000000 --mark-compacted`, s.cluster("http", s.addresses), a), i+1)
+	}
+	s.on("systemctl start --no-block etcd", 3, 1)
+	s.on("retry etcdctl put owner ann", 1)
+	s.on("systemctl start etcd; retry etcdctl get owner", 2)
+
+	o.run(exit.Fail, "the members disagree", "doctor")
+	o.raw(exit.Fail, "the members disagree", "doctor", "--endpoints", s.addresses[0]+":2379")
+	if said := o.change("Keep the data of machine3", "recover"); !strings.Contains(said, "is healthy again") {
+		t.Errorf("afterwards:\n%s", said)
+	}
+	s.haveKeys(1, 2, 3)
+}
+
+// A unit with another name is stopped, its disk is not mounted, and its clients need a login.
+func TestZooLooksBeforeItCallsDataLost(t *testing.T) {
+	s := newSite(t, 1, true)
+	s.plainUnits(1)
+	o := s.operator()
+	o.save("snapshot", "good")
+	s.on(`systemctl disable -q --now etcd; cd /etc/systemd/system; mv etcd.service kv.service; systemctl daemon-reload
+mv /var/lib/etcd /srv/disk; mkdir /var/lib/etcd; echo '/srv/disk /var/lib/etcd/ none bind,nofail 0 0' >>/etc/fstab`, 1)
+	o.run(exit.Fail, "mount /var/lib/etcd", "recover", "--snapshot", "good")
+	o.run(exit.Fail, "is not mounted", "restore", "good")
+
+	s.on("mount /var/lib/etcd", 1)
+	o.change("Start the stopped members", "recover", "--no-backup")
+	s.haveKeys(1)
+
+	s.on("etcdctl user add root:secret; etcdctl auth enable", 1)
+	o.run(0, "No problem found; not checked", "doctor")
+}
+
+func TestZooRestartedSurvivorHasAPlan(t *testing.T) {
+	s := newSite(t, 2, false)
+	s.plainUnits(2)
+	s.on("systemctl stop etcd", 2, 1)
+	s.on("sed -i '/^ExecStart/i TimeoutStartSec=0' /etc/systemd/system/etcd.service; systemctl daemon-reload", 1)
+	s.on("systemctl start --no-block etcd", 1)
+	newOperator(t, "--inventory", s.without("machine2")).change("Gives up any writes on n2", "recover")
+	s.haveKeys(1)
+}

@@ -1,0 +1,63 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+	"math"
+	"strconv"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+)
+
+// ErrNeedsLogin says that a member has refused a request for want of a user with the root role.
+var ErrNeedsLogin = errors.New("it needs a login")
+
+// Commit sends a request through a member that goes through raft like a write, but changes no key and no revision: it
+// lists the alarms.
+func Commit(ctx context.Context, c *lab.Cluster, m *lab.Node) error {
+	return call(ctx, c, m, func(ctx context.Context, _ pb.KVClient, maintenance pb.MaintenanceClient) error {
+		_, err := maintenance.Alarm(ctx, &pb.AlarmRequest{Action: pb.AlarmRequest_GET})
+		if needsLogin(err) {
+			return ErrNeedsLogin
+		}
+		return err
+	})
+}
+
+// LacksLogin tells that a member refuses to show its data. It asks for the hash of a future revision, which costs nothing.
+func LacksLogin(ctx context.Context, c *lab.Cluster, m *lab.Node) bool {
+	ctx, cancel := context.WithTimeout(ctx, c.Spec.Long(5*answer))
+	defer cancel()
+	refused := false
+	_ = call(ctx, c, m, func(ctx context.Context, _ pb.KVClient, maintenance pb.MaintenanceClient) error {
+		_, err := maintenance.HashKV(ctx, &pb.HashKVRequest{Revision: math.MaxInt64 - 1})
+		refused = needsLogin(err)
+		return nil
+	})
+	return refused
+}
+
+// Metrics are the values of a member's metrics that have no labels, by name.
+type Metrics map[string]float64
+
+// ReadMetrics needs no login. It returns nothing if the member doesn't show them.
+func ReadMetrics(ctx context.Context, m *lab.Node) Metrics {
+	ctx, cancel := context.WithTimeout(ctx, patienceForMetrics)
+	defer cancel()
+	_, body, err := m.EtcdProcess().Get(ctx, "/metrics")
+	if err != nil {
+		return nil
+	}
+
+	metrics := Metrics{}
+	for line := range strings.Lines(body) {
+		name, text, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if value, err := strconv.ParseFloat(text, 64); err == nil && !strings.Contains(name, "{") {
+			metrics[name] = value
+		}
+	}
+	return metrics
+}

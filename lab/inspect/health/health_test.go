@@ -1,0 +1,56 @@
+package health_test
+
+import (
+	"bytes"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/inspect/health"
+)
+
+func TestMain(m *testing.M) { labtest.Main(m) }
+
+func TestProofsCanFail(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it starts a lab: make test-labs")
+	}
+	l, ctx := labtest.Up(t, 2, 0, nil), t.Context()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	odd := l.Nodes[1]
+	_, err := etcd.Tool(ctx, l.Env, odd, "etcdctl", "put", "balance", "value-1000")
+	must(err)
+	for range 2 { // a proof changes no revision
+		r := health.Prove(ctx, l.Cluster)
+		if r.Commits.Result != health.Proved || !strings.HasSuffix(r.Agreement.Detail, "same data at revision 2") || r.Syncs[1].Count == 0 {
+			t.Fatalf("a sound cluster: %+v", r)
+		}
+	}
+
+	must(etcd.Stop(ctx, l.Env, odd))
+	if r := health.Prove(ctx, l.Only(func(m *lab.Node) bool { return m != odd })); r.Commits.Result != health.Refuted {
+		t.Errorf("without a quorum: %+v", r)
+	}
+	if r := health.Prove(ctx, l.Only(func(m *lab.Node) bool { return m == odd })); r.Commits.Result != health.Unanswered {
+		t.Errorf("without an answer: %+v", r)
+	}
+
+	file := datadir.DatabasePath(odd.Etcd.DataDir)
+	data, err := os.ReadFile(file)
+	must(err)
+	must(os.WriteFile(file, bytes.ReplaceAll(data, []byte("value-1000"), []byte("value-9000")), 0o600))
+	must(etcd.Start(ctx, l.Env, odd))
+	must(etcd.WaitReady(ctx, l.Cluster, l.Nodes...))
+	if r := health.Prove(ctx, l.Cluster); r.Agreement.Result != health.Refuted {
+		t.Errorf("with another value on one member: %+v", r)
+	}
+}
