@@ -61,7 +61,7 @@ func (e *Evidence) add(r health.Report) []Finding {
 	case health.Proved:
 		e.Proved = append(e.Proved, r.Commits.Detail)
 	case health.NeedsLogin:
-		e.NotChecked = append(e.NotChecked, "that requests commit, which needs a login")
+		e.NotChecked = append(e.NotChecked, "that requests commit (needs --user)")
 	case health.Refuted:
 		e.Stalls = true
 		fix := []string{"# check the members' disks and CPUs, and the links between them"}
@@ -72,7 +72,7 @@ func (e *Evidence) add(r health.Report) []Finding {
 
 	switch proof := r.Agreement; {
 	case proof.Result == health.NeedsLogin:
-		e.NotChecked = append(e.NotChecked, "that the members have the same data, which needs a login")
+		e.NotChecked = append(e.NotChecked, "that the members have the same data (needs --user)")
 	case proof.Result == health.Refuted:
 		e.Disagree = true
 		fix := []string{"# any of them may have the only copy of a write", "# save each with `snapshot save --survivor --member NAME`"}

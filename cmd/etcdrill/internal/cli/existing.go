@@ -30,8 +30,7 @@ func AllowExisting(cmd *cobra.Command, connects, changes bool) *cobra.Command {
 	f := pflag.NewFlagSet("", pflag.ContinueOnError)
 	f.String("unit", "", "systemd `unit` of the members, if the hosts run several clusters (default: that of Kubernetes)")
 	if connects {
-		f.String("user", "", "etcd `user`, if authentication is enabled")
-		f.String("password-file", "", "`file` on this machine with the user's password (default: ask)")
+		AllowLogin(cmd)
 		f.String("cacert", "", "CA `file` on the hosts (default: etcd's trusted-ca-file)")
 		f.String("cert", "", "client certificate `file` on the hosts (default: one that works)")
 		f.String("key", "", "its key `file` on the hosts")
@@ -40,6 +39,16 @@ func AllowExisting(cmd *cobra.Command, connects, changes bool) *cobra.Command {
 		f.String("confirm", "", "the `code` that the plan prints, instead of typing it")
 		f.Bool("lose-writes", false, "allow a plan that gives up writes")
 	}
+	f.VisitAll(func(flag *pflag.Flag) { GroupFlag(flag, ExistingFlags) })
+	cmd.Flags().AddFlagSet(f)
+	return cmd
+}
+
+// AllowLogin adds the flags with which a command logs in to the cluster of --inventory.
+func AllowLogin(cmd *cobra.Command) *cobra.Command {
+	f := pflag.NewFlagSet("", pflag.ContinueOnError)
+	f.String("user", "", "etcd `user`, if authentication is enabled")
+	f.String("password-file", "", "`file` on this machine with the user's password (default: ask)")
 	f.VisitAll(func(flag *pflag.Flag) { GroupFlag(flag, ExistingFlags) })
 	cmd.Flags().AddFlagSet(f)
 	return cmd

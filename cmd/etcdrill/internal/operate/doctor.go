@@ -33,7 +33,7 @@ func (a commands) doctor() *cobra.Command {
 		Short: "Say what is wrong with a cluster, or with this machine",
 		Long: `With --inventory, or --lab for a lab, doctor says what is wrong with a cluster and which commands help.
 It works while etcd and the API are down, and changes nothing. The exit code is 1 if something must be done
-now, and 4 if it could not tell. With --endpoints it checks only what the client port shows: quorum, leader,
+now, and 4 if it could not tell. With --endpoints it checks only what the client port shows: commits, equal data,
 alarms, quota use, known bugs and certificate expiry.
 
 Otherwise it checks what this machine lacks for drills, and with --driver ssh what the hosts lack.`,
