@@ -36,6 +36,7 @@ func TestTypeable(t *testing.T) {
 		{"check process", errors.Join(fmt.Errorf("m1: %w", keys("expected {running}, {log} or {no-flag}"))), "m1: expected --running, --log or no-flag"},
 		{"restore", errors.New("`force` restores it. Use `grow`, `recover-quorum` or `etcdctl auth disable`"), "`--force` restores it. Use `etcdrill member grow`, `etcdrill recover-quorum` or `etcdctl auth disable`"},
 		{"restore", keys("{file}: %s: expected force", "{store}"), "--file: {store}: expected force"},
+		{"recover", errors.New("use `recover-quorum` with `member: m1`"), "use `etcdrill recover-quorum` with `--member=m1`"},
 		{"validate", keys("d.yaml:3: `as`: expected {output}"), "d.yaml:3: `as`: expected output"},
 	} {
 		found, _, err := root.Find(strings.Fields(c.command))

@@ -1,0 +1,90 @@
+package main
+
+import (
+	"fmt"
+	"go/scanner"
+	"go/token"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+)
+
+// hintedCommand matches a command in a message, up to where prose or another command begins.
+var hintedCommand = regexp.MustCompile("(`|^|: |&& )etcdrill ([a-z][^`\n;&|(),#]*)")
+
+func TestHintsNameCommandsAndFlagsThatExist(t *testing.T) {
+	root := newCommands(io.Discard)
+	root.InitDefaultHelpCmd()
+	for _, wrong := range []string{"`etcdrill member machine1`", "`etcdrill mend`", "then: etcdrill recover --now"} {
+		if len(checkHints(root, wrong)) == 0 {
+			t.Errorf("%s is accepted", wrong)
+		}
+	}
+
+	err := filepath.WalkDir("../..", func(file string, _ fs.DirEntry, err error) error {
+		if !strings.HasSuffix(file, ".go") || strings.HasSuffix(file, "_test.go") {
+			return err
+		}
+		for _, text := range listStrings(readAll(t, file)) {
+			for _, problem := range checkHints(root, text) {
+				t.Errorf("%s: %s", file, problem)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// listStrings lists the string literals of Go source.
+func listStrings(source string) (texts []string) {
+	var s scanner.Scanner
+	s.Init(token.NewFileSet().AddFile("", -1, len(source)), []byte(source), nil, 0)
+	for {
+		_, kind, literal := s.Scan()
+		if kind == token.EOF {
+			return texts
+		}
+		if text, err := strconv.Unquote(literal); err == nil {
+			texts = append(texts, text)
+		}
+	}
+}
+
+func checkHints(root *cobra.Command, text string) (problems []string) {
+	for _, match := range hintedCommand.FindAllStringSubmatch(text, -1) {
+		command, rest, _ := root.Find(strings.Fields(match[2]))
+		if command == root && match[1] != "`" {
+			continue // prose, such as "etcdrill can't"
+		}
+		if word := findUnknownWord(command, rest); word != "" {
+			problems = append(problems, fmt.Sprintf("%q: %s has no %s", match[0], command.CommandPath(), word))
+		}
+	}
+	return problems
+}
+
+var (
+	commandWord = regexp.MustCompile(`^[a-z][a-z0-9-]*$`)
+	flagWord    = regexp.MustCompile(`^--([a-z][a-z0-9-]*)`)
+)
+
+func findUnknownWord(command *cobra.Command, rest []string) string {
+	if command.HasSubCommands() && len(rest) > 0 && commandWord.MatchString(rest[0]) {
+		return rest[0]
+	}
+	command.InitDefaultHelpFlag()
+	for _, word := range rest {
+		if flag := flagWord.FindStringSubmatch(word); flag != nil && command.Flag(flag[1]) == nil {
+			return word
+		}
+	}
+	return ""
+}
