@@ -68,3 +68,11 @@ func TestZooRestartedSurvivorHasAPlan(t *testing.T) {
 	newOperator(t, "--inventory", s.without("machine2")).change("Gives up any writes on n2", "recover")
 	s.haveKeys(1)
 }
+
+func TestZooSeparateWALIsRefusedByName(t *testing.T) {
+	s := newSite(t, 1, false)
+	s.plainUnits(1)
+	s.on(`systemctl stop etcd; mv /var/lib/etcd/member/wal /srv/wal
+sed -i '/^ExecStart/i Environment=ETCD_WAL_DIR=/srv/wal' /etc/systemd/system/etcd.service; systemctl daemon-reload`, 1)
+	s.operator().run(exit.Fail, "with the setting wal-dir", "recover")
+}

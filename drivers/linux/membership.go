@@ -274,12 +274,27 @@ func verifyOneCluster(nodes []Node) error {
 		}
 	}
 	if first < 0 {
-		return errors.New("no host has a member or a member's data")
+		return explainUnknownMembers(nodes)
 	}
 	for i := range nodes {
 		nodes[i].Found.Cluster = nodes[first].Found.Cluster
 	}
 	return nil
+}
+
+// explainUnknownMembers says why no host has told its cluster ID. Files that can't be read may still have all data.
+func explainUnknownMembers(nodes []Node) error {
+	at := slices.IndexFunc(nodes, func(n Node) bool { return n.Found.server.Data == found.Present })
+	if at < 0 {
+		return errors.New("no host has a member or a member's data")
+	}
+
+	name, s := nodes[at].Name, nodes[at].Found.server
+	if !s.HasUsualFiles() {
+		return fmt.Errorf("etcdrill can't repair stopped members with the setting wal-dir. The data of %s is in %s and %s: copy both "+
+			"before you change anything", name, s.DataDir, s.WALDir)
+	}
+	return fmt.Errorf("%s has data in %s, but etcdrill can't read which member it is. Try `etcdrill salvage` on a copy", name, s.DataDir)
 }
 
 // quorumLimit is how long a cluster with a leader may take to answer.

@@ -251,7 +251,7 @@ func (s *Server) askHealth(ctx context.Context, h lab.Host, limit time.Duration)
 
 // readIdentity finds out from its data which member the server is, if it did not say so itself.
 func (s *Server) readIdentity(ctx context.Context, h lab.Host) {
-	if !s.hasUsualFiles() || s.Member != "" && len(s.Members) > 0 {
+	if !s.HasUsualFiles() || s.Member != "" && len(s.Members) > 0 {
 		return
 	}
 	node := s.node(h)
@@ -263,8 +263,8 @@ func (s *Server) readIdentity(ctx context.Context, h lab.Host) {
 	}
 }
 
-// hasUsualFiles tells whether the server has data, with the WAL in its data directory.
-func (s *Server) hasUsualFiles() bool {
+// HasUsualFiles tells whether the server has data, with the WAL in its data directory.
+func (s *Server) HasUsualFiles() bool {
 	return s.Data == Present && path.Clean(s.WALDir) == path.Join(s.DataDir, "member", "wal")
 }
 

@@ -173,7 +173,7 @@ func (s *Server) readCause(ctx context.Context, h lab.Host) {
 	if s.Cause = cause.FromLog(string(log), s.PID != 0); s.PID != 0 {
 		return
 	}
-	if s.Last = findLast(log); s.hasUsualFiles() {
+	if s.Last = findLast(log); s.HasUsualFiles() {
 		files, why, err := cause.Inspect(ctx, s.node(h), s.Cause)
 		if s.Cause = why; err == nil && !files.HasData() {
 			s.Data = Missing
