@@ -178,6 +178,7 @@ type Etcd struct {
 	Advertise string // URL for clients that it tells the cluster, where that is not ClientURL; else empty
 	HealthURL string // plain http on loopback of the host: /livez, /readyz, /health, /metrics
 	DataDir   string // absolute path on the host
+	WALDir    string // the setting wal-dir, as a path on the host; empty: the WAL is in DataDir
 	Config    string // absolute path on the host of etcd's configuration file; empty: an adopted one that has none
 	PKI       string // absolute path on the host of its certificates; empty without TLS
 	Bin       string // directory on the host with etcd, etcdctl and etcdutl; empty where nothing may be put on the host

@@ -43,6 +43,8 @@ var may = map[string]struct {
 	"lab/salvage":   {[]string{"lab", "lab/hostfs", "lab/exit", "lab/versions", "lab/etcd", "lab/backup"}, "files are salvaged without a host or a cluster"},
 	"lab/recovery": {[]string{"lab", "lab/salvage", "lab/history", "lab/exit", "lab/drill", "lab/hostfs", "lab/address", "lab/pki", "lab/versions", "lab/etcd", "lab/kube", "lab/inspect", "lab/operation", "lab/backup", "lab/recovery"},
 		"operations see hosts, cluster and backups, and no driver"},
+	"lab/recovery/trial": {[]string{"lab", "lab/address", "lab/cache", "lab/versions", "lab/etcd", "lab/inspect", "lab/backup"},
+		"a copy is tried on this machine, without a lab"},
 	"lab/recovery/rebuild": {[]string{"lab", "lab/address", "lab/pki", "lab/versions", "lab/etcd", "lab/kube", "lab/backup"}, "what new hosts get follows from a backup, whatever puts it there"},
 	"lab/rehearsal": {[]string{"lab", "lab/exit", "lab/drill", "lab/address", "lab/etcd", "lab/kube", "lab/operation", "lab/recovery", "lab/backup", "lab/action", "lab/fault",
 		"lab/check", "lab/cache", "lab/hostfs", "lab/versions", "lab/rehearsal/evidence"},
@@ -102,6 +104,7 @@ var withoutEtcd = []string{"lab", "lab/drill", "lab/judge", "reports", "reports/
 var guards = map[string][]string{
 	"lab/gate": {"lab/operation", "lab/backup", "lab/recovery", "lab/undelete", "lab/action", "lab/engine",
 		"drivers/existing"},
+	"lab/inspect/survivor":     {"lab/backup"},
 	"lab/inspect/nextstart":    {"lab/engine", "lab/fault"},
 	"lab/recovery/controllers": {"lab/undelete"},
 }

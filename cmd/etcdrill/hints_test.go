@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"go/scanner"
 	"go/token"
@@ -13,6 +14,9 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
 // hintedCommand matches a command in a message, up to where prose or another command begins.
@@ -40,6 +44,23 @@ func TestHintsNameCommandsAndFlagsThatExist(t *testing.T) {
 	})
 	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+func TestCommandsOfRemediesAreParsed(t *testing.T) {
+	sides := state.Way{Keep: []string{"m1", "m2"}, Others: []string{"m3"}, Stop: []string{"m3"}, Start: []string{"m1"}}
+	lines := strings.Split(sides.Commands()+" && "+state.Way{Keep: sides.Keep, Rebuild: true}.Commands(), " && ")
+	for kind := range diagnosis.RestoreCopy + 1 {
+		if line := (diagnosis.Remedy{Kind: kind, Member: "m1"}).Command(); line != "" {
+			lines = append(lines, line)
+		}
+	}
+	for _, line := range lines {
+		command, rest, err := newCommands(io.Discard).Find(strings.Fields(line)[1:])
+		err = errors.Join(err, command.ParseFlags(rest), command.ValidateArgs(command.Flags().Args()))
+		if err != nil || command.HasSubCommands() {
+			t.Errorf("%s: %v", line, err)
+		}
 	}
 }
 

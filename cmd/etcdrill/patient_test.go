@@ -12,7 +12,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
-	"github.com/etcdrill/etcdrill/lab/recovery/state"
+	"github.com/etcdrill/etcdrill/lab/recovery/incident"
 )
 
 // patient is a lab that is harmed, and on which the advice of `status` is followed.
@@ -63,15 +63,16 @@ func (b patient) harm(members, script string) {
 }
 
 // awaitAdvice waits until `status` says something.
-func (b patient) awaitAdvice(says string) (advice []state.Advice) {
+func (b patient) awaitAdvice(says string) (advice []incident.Advice) {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(b.t.Context(), time.Minute)
 	defer cancel()
 	err := lab.Until(ctx, "status to say "+says, func(context.Context) error {
 		out, _ := b.backend.command("status", b.id, "-o", "json").Output()
-		var status struct{ Advice []state.Advice }
+		var status struct{ Advice []incident.Advice }
 		err := json.Unmarshal(out, &status)
-		if advice = status.Advice; err == nil && !slices.ContainsFunc(advice, func(a state.Advice) bool { return strings.Contains(a.What, says) }) {
+		if advice = status.Advice; err == nil && !slices.ContainsFunc(advice,
+			func(a incident.Advice) bool { return strings.Contains(a.What, says) }) {
 			err = fmt.Errorf("it says %+v", advice)
 		}
 		return err
@@ -83,7 +84,7 @@ func (b patient) awaitAdvice(says string) (advice []state.Advice) {
 }
 
 // follow runs the commands of an advice.
-func (b patient) follow(a state.Advice) (said string) {
+func (b patient) follow(a incident.Advice) (said string) {
 	b.t.Helper()
 	if !a.Changes() {
 		b.t.Fatalf("nothing to do in %+v", a)

@@ -1,12 +1,16 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
 )
 
@@ -69,10 +73,58 @@ func TestZooRestartedSurvivorHasAPlan(t *testing.T) {
 	s.haveKeys(1)
 }
 
-func TestZooSeparateWALIsRefusedByName(t *testing.T) {
+func TestZooRestartIsProvedByWhatIsOnDisk(t *testing.T) {
 	s := newSite(t, 1, false)
 	s.plainUnits(1)
-	s.on(`systemctl stop etcd; mv /var/lib/etcd/member/wal /srv/wal
-sed -i '/^ExecStart/i Environment=ETCD_WAL_DIR=/srv/wal' /etc/systemd/system/etcd.service; systemctl daemon-reload`, 1)
-	s.operator().run(exit.Fail, "with the setting wal-dir", "recover")
+	o := s.operator()
+	o.run(0, "a restart would find the same settings", "doctor")
+
+	const unit = " /etc/systemd/system/etcd.service; systemctl daemon-reload"
+	s.on("sed -i '/^ExecStart/s/--name/--max-wals=9 &/'"+unit, 1)
+	o.run(0, "max-wals changed since it started", "doctor")
+	s.on("sed -i s/--max-wals/--max-walls/"+unit, 1)
+	o.run(0, "would fail: flag provided but not defined: -max-walls", "doctor")
+
+	s.on("sed -i s/--max-walls=9/--auto-compaction-retention=never/"+unit+"; systemctl restart etcd || :", 1)
+	o.run(exit.Fail, "starts on a copy of it", "recover")
+}
+
+func TestZooSlowMemberIsNamedWithItsCause(t *testing.T) {
+	s := newSite(t, 3, false)
+	s.plainUnits(3)
+	o := s.operator()
+
+	s.on(`systemd-run --unit slow strace -fo /dev/null -p $(pgrep -x etcd) -e trace=fdatasync -e inject=fdatasync:delay_enter=300000`, 2)
+	o.run(0, "machine2: its disk is slow", "doctor")
+	o.raw(0, "n2: its disk is slow", "doctor", "--endpoints", s.addresses[0]+":2379")
+	s.on("systemctl stop slow", 2)
+
+	const limit = `for d in /sys/fs/cgroup/cpu* /sys/fs/cgroup/memory; do mount -o remount,bind,rw $d || :; done
+systemctl daemon-reexec; systemctl set-property etcd `
+	s.on(limit+"CPUQuota=1%", 3)
+	s.awaitDoctor("machine3: it is starved of CPU")
+	s.on(limit+"CPUQuota= MemoryMax=4M; systemctl restart etcd || :", 3)
+	o.run(exit.Fail, "machine3: etcd ran out of memory", "doctor")
+}
+
+func TestDiagnosisNamesASlowLink(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make test-labs runs it")
+	}
+	t.Parallel()
+	b := admit(t, "", 3, "--election", "3s")
+	b.must("do", "move-leader", "--to", "m1")
+	b.must("break", "slow", "m2", "--delay", "200ms")
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	err := lab.Until(ctx, "doctor to name the link", func(context.Context) error { // a busy disk would come first
+		out, _ := b.backend.command("doctor", "--cluster", b.id).CombinedOutput()
+		if !strings.Contains(string(out), "m2: its link to the leader is slow") {
+			return errors.New(string(out))
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
 }

@@ -154,7 +154,7 @@ func readMember(ctx context.Context, h *ssh.Host, seen found.Host, server *found
 		m.Traits = append(m.Traits, hash(birth))
 	}
 
-	ids, err := datadir.StoredIdentities(ctx, &lab.Node{Name: h.Name(), Host: h}, server.DataDir)
+	ids, err := datadir.StoredIdentities(ctx, server.Node(h), server.DataDir)
 	if err != nil {
 		return m, ""
 	}

@@ -53,6 +53,8 @@ func (s *Site) removeStaleReads() error {
 
 // Change locks the cluster against other machines, and opens it for the gate. Leave ends that.
 func (s *Site) Change(ctx context.Context, access gate.Access) (*lab.Cluster, error) {
+	s.driver.UseSeen(nil) // the question may have waited for long
+	s.surveyed = true
 	if err := s.lockThisMachine(ctx); err != nil {
 		return nil, err
 	}
@@ -159,6 +161,7 @@ func (s *Site) removeAgents(ctx context.Context) error {
 func (s *Site) Leave(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*lifecycle.CleanUp)
 	defer cancel()
+	s.driver.UseSeen(nil)
 	if s.unlockHosts != nil {
 		if err = s.removeAgents(ctx); err != nil {
 			err = &exit.Error{Code: exit.Left, Err: err, Text: "etcdrill's agent could not be removed from all hosts: " + err.Error(),

@@ -63,6 +63,9 @@ func (s *Site) newSpec(ctx context.Context) (spec lab.Spec, err error) {
 	var spares, unread []string
 	members := 0
 	for _, h := range hosts {
+		if h.HasUnknownSettings() && h.Servers[0].Wanted {
+			h.Problem = h.Servers[0].Problem
+		}
 		switch joins := s.options.AnySpare || slices.Contains(s.options.Named, h.Name); {
 		case h.Problem != "":
 			unread = append(unread, fmt.Sprintf("%s can't be read: %s", h.Name, h.Problem))

@@ -4,6 +4,7 @@ package existing
 
 import (
 	"bytes"
+	"context"
 	"os"
 	"path/filepath"
 	"slices"
@@ -42,6 +43,7 @@ type Site struct {
 	said    []string // warnings
 
 	seen     []found.Host // nil until the hosts are read
+	surveyed bool         // seen has been given out, so it is old
 	unit     string       // of the members, typed or found
 	changeID string       // under which the hosts know the cluster while it is open for a change
 	opened   map[string]*lab.Cluster
@@ -115,5 +117,13 @@ func (s *Site) Bare() *lab.Cluster {
 	return c
 }
 
-// Remember tells the site what is on its hosts, so that it need not read them to tell members from others.
-func (s *Site) Remember(seen []found.Host) { s.seen = seen }
+// Seen is what is on the hosts now. Until Leave, Read uses what found.Ask has added to it, and doesn't ask again.
+func (s *Site) Seen(ctx context.Context) []found.Host {
+	if s.surveyed {
+		s.seen = nil
+	}
+	s.surveyed = true
+	s.readHosts(ctx)
+	s.driver.UseSeen(s.seen)
+	return s.seen
+}

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
 )
 
@@ -37,7 +38,7 @@ func Adopt(ctx context.Context, r Record, o Options, hosts []lab.Host) (c *lab.C
 	if a := r.Spec.Adopt; a != nil && a.Empty {
 		install, err = (*linuxLab).installOnEmpty, r.planEmpty(ctx, hosts, unit)
 	} else {
-		hosts, err = r.readCluster(ctx, hosts, name, unit)
+		hosts, err = r.readCluster(ctx, hosts, o.Seen, name, unit)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -100,8 +101,8 @@ func Adopt(ctx context.Context, r Record, o Options, hosts []lab.Host) (c *lab.C
 }
 
 // readCluster fills the record with what the hosts have. It returns them in the order of the nodes.
-func (r *Record) readCluster(ctx context.Context, hosts []lab.Host, name, unit string) (_ []lab.Host, err error) {
-	if err := r.readHosts(ctx, hosts, unit); err != nil {
+func (r *Record) readCluster(ctx context.Context, hosts []lab.Host, known []found.Host, name, unit string) (_ []lab.Host, err error) {
+	if err := r.readHosts(ctx, hosts, known, unit); err != nil {
 		return nil, err
 	}
 	hosts = r.sortNodes(hosts)

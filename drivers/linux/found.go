@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -35,6 +36,8 @@ type Found struct {
 	Cluster string `json:"cluster"`
 	Version string `json:"version"`
 
+	// WALDir is on the host. It is empty if the WAL is in the data directory.
+	WALDir string `json:"walDir,omitempty"`
 	// Contained says that it runs in a container, which its unit makes. Without a unit, Container is its name in Docker.
 	Contained bool     `json:"contained,omitempty"`
 	Container string   `json:"container,omitempty"`
@@ -78,6 +81,7 @@ func (r *Record) copyClientFiles(ctx context.Context, hosts []lab.Host) error {
 	}
 	var client pki.Pair
 	var trust [][]byte
+	anyServes := slices.ContainsFunc(r.Nodes, func(n Node) bool { return n.Found.serves() })
 	for i, h := range hosts {
 		f := r.Nodes[i].Found
 		if f == nil || f.Spare {
@@ -104,6 +108,9 @@ func (r *Record) copyClientFiles(ctx context.Context, hosts []lab.Host) error {
 				return fmt.Errorf("%s: etcd uses TLS for clients, but its settings don't say which files a client needs: name the files on the hosts with `%s`, `cert` and `key` (%s is missing)", h.Name(), caKey, x.what)
 			}
 			data, err := lab.ReadFile(ctx, h, *x.file)
+			if anyServes && !f.serves() && (err != nil || x.what != caKey) {
+				continue // its files may be why it is down
+			}
 			if err != nil {
 				return fmt.Errorf("%s: %s: %w", h.Name(), x.what, err)
 			}
@@ -177,6 +184,7 @@ func (r *Record) saveLogin() error {
 // setMember makes the etcd of a node the one that was found.
 func (f *Found) setMember(m *lab.Node, addr string) {
 	e := &m.Etcd
+	e.WALDir = f.WALDir
 	e.ClientURL, e.LocalURL, e.PeerURL, e.HealthURL, e.DataDir, e.Config = f.ClientURL, f.LocalURL, f.PeerURL, f.LocalURL, f.DataDir, f.Config
 	if near := settings.FindReachableURLs(f.MetricsURLs, addr); len(near) > 0 {
 		e.HealthURL = near[0]
@@ -271,6 +279,9 @@ func (p *readOnlyService) State(ctx context.Context) (st lab.ServiceState, err e
 		return st, nil
 	}
 	data, err := lab.ReadFile(ctx, p.host, fmt.Sprintf("/proc/%d/stat", st.PID))
+	if errors.Is(err, fs.ErrNotExist) { // it has just ended
+		return lab.ServiceState{Restarts: st.Restarts}, nil
+	}
 	if err != nil {
 		return st, err
 	}
@@ -316,3 +327,5 @@ func readLog(ctx context.Context, h lab.Host, node Node, program string, pods bo
 	}
 	return out.Stdout, err
 }
+
+func (f *Found) serves() bool { return f != nil && f.server != nil && f.server.Answer.Serves() }

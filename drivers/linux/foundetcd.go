@@ -2,6 +2,7 @@ package linux
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -101,7 +102,8 @@ func (u *foundEtcd) planSettings(now []byte) (c settingsChange, err error) {
 		return c, err
 	}
 	is, was := s.Flat(), settings.Found(m).Flat()
-	if wal, _ := filepath.Glob(filepath.Join(u.found.DataDir, "member", "wal", "*.wal")); len(wal) > 0 {
+	walDir := cmp.Or(u.found.WALDir, filepath.Join(u.found.DataDir, "member", "wal"))
+	if wal, _ := filepath.Glob(filepath.Join(walDir, "*.wal")); len(wal) > 0 {
 		for _, key := range []string{"initial-cluster", "initial-cluster-state", "initial-cluster-token"} {
 			delete(is, key)
 			delete(was, key)
@@ -171,18 +173,19 @@ func (c settingsChange) write() (changed bool, err error) {
 
 // giveScript gives files to a user, and adds the user if a new host lacks it.
 //
-//	$1 user  $2 data directory  $3… other files, which need not exist
+//	$1 user  $2 data directory  $3 WAL directory, if it is separate  $4… other files, which need not exist
 const giveScript = `user=$1
 shift
 id -- "$user" >/dev/null 2>&1 || PATH=$PATH:/usr/sbin useradd --system --user-group --home-dir "$1" --shell /usr/sbin/nologin -- "$user"
 mkdir -p -m 700 -- "$1"
+[ -z "$2" ] || [ -e "${2%/*}/" ] || install -d -m 700 -o "$user" -- "${2%/*}"
 for f; do [ ! -e "$f" ] || chown -RH -- "$(id -u -- "$user"):$(id -g -- "$user")" "$f"; done
 for f; do case $f in /etc/etcd/*) [ ! -e "$f" ] || chmod a+x /etc/etcd ;; esac; done`
 
 // giveFiles gives data and settings to the user that the etcd runs as. Operations write them as root.
 func (u *foundEtcd) giveFiles(ctx context.Context) error {
 	if user := u.found.User; user != "" {
-		argv := []string{"-ec", giveScript, "sh", user, u.found.DataDir, u.found.Config}
+		argv := []string{"-ec", giveScript, "sh", user, u.found.DataDir, u.found.WALDir, u.found.Config}
 		if u.found.Spare {
 			argv = append(argv, settings.InstalledPKI, u.config)
 		}

@@ -75,6 +75,7 @@ func assemble(r Record, hosts []lab.Host) (*linuxLab, error) {
 				PeerURL:   scheme + "://" + join(cmp.Or(n.Listed, n.Addr), n.Peer),
 				HealthURL: "http://" + join(r.inner(n), n.Health),
 				DataDir:   n.data(),
+				WALDir:    r.Spec.Flags["wal-dir"],
 				Config:    n.config(),
 				Bin:       n.bin(),
 			}

@@ -13,7 +13,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
-	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
 )
@@ -31,11 +30,14 @@ func (r *Record) readMembership(ctx context.Context, hosts []lab.Host) error {
 	if split := findSplit(nodes); split != nil {
 		return r.readSplitMembership(ctx, split, hosts)
 	}
-	if !slices.ContainsFunc(nodes, func(n Node) bool { return n.Found.server.Data != found.Missing || n.Found.PID != 0 }) && len(nodes) > 0 {
-		return r.useSettings(ctx, hosts)
+	if len(nodes) == 0 {
+		return errors.New("no host has a member or a member's data")
 	}
 	if err := verifyOneCluster(nodes); err != nil {
 		return err
+	}
+	if !slices.ContainsFunc(nodes, func(n Node) bool { return len(n.Found.server.Members) > 0 || n.Found.server.IsReachable() }) {
+		return r.useSettings(ctx, hosts)
 	}
 	l, err := assemble(*r, hosts)
 	if err != nil {
@@ -47,12 +49,21 @@ func (r *Record) readMembership(ctx context.Context, hosts []lab.Host) error {
 	}
 	var observer etcd.Observer
 	defer observer.Close()
-	look := observer.Look(ctx, l.Cluster)
+	look := make([]lab.Status, len(nodes))
+	if !r.Spec.IsDirect() { // only the description of a lab needs the versions of members that ask for a login
+		look = observer.Look(ctx, l.Cluster)
+	}
 	by := map[uint64]string{}
 	for i := range nodes {
 		n := &nodes[i]
 		f := n.Found
-		listed, ok := f.findListed(list)
+		listed, ok := f.server.FindListed(list)
+		if !ok && r.Spec.IsDirect() && f.server.Wanted && !address.IsLocalURL(f.advertised().PeerURLs[0]) { // it may join again
+			if err := r.useListed(ctx, i, hosts[i], f.advertised()); err != nil {
+				return err
+			}
+			continue
+		}
 		if !ok {
 			return &NoMemberError{Node: n.Name, Running: f.PID != 0, list: list}
 		}
@@ -73,9 +84,9 @@ func (r *Record) readMembership(ctx context.Context, hosts []lab.Host) error {
 	}
 	for _, m := range list {
 		switch {
-		case m.Learner && !r.NoQuorum:
+		case m.Learner && !r.NoQuorum && !r.Spec.IsDirect():
 			return fmt.Errorf("member %s is a learner: promote or remove it first", m.HexID())
-		case by[m.ID] != "", r.NoQuorum && !m.Started():
+		case by[m.ID] != "", (r.NoQuorum || r.Spec.IsDirect()) && !m.Started():
 		default:
 			if err := r.addLost(ctx, hosts[0], m); err != nil {
 				return err
@@ -97,7 +108,7 @@ func (e *NoMemberError) Error() string {
 	return fmt.Sprintf("%s: its etcd is not in the cluster's member list: %s. `etcdrill doctor --cluster` shows what it has. If it was removed, leave this host out of the host list", e.Node, etcd.Membership{Members: e.list})
 }
 
-// useSettings is readMembership for hosts that have all lost their data, so that a snapshot can be restored on them.
+// useSettings is readMembership for hosts of which none has a member list, so that a snapshot can be restored on them.
 func (r *Record) useSettings(ctx context.Context, hosts []lab.Host) error {
 	r.NoQuorum = true
 	if err := verifyAllGiven(r.Nodes); err != nil {
@@ -274,27 +285,12 @@ func verifyOneCluster(nodes []Node) error {
 		}
 	}
 	if first < 0 {
-		return explainUnknownMembers(nodes)
+		return nil // their databases or their settings have the members
 	}
 	for i := range nodes {
 		nodes[i].Found.Cluster = nodes[first].Found.Cluster
 	}
 	return nil
-}
-
-// explainUnknownMembers says why no host has told its cluster ID. Files that can't be read may still have all data.
-func explainUnknownMembers(nodes []Node) error {
-	at := slices.IndexFunc(nodes, func(n Node) bool { return n.Found.server.Data == found.Present })
-	if at < 0 {
-		return errors.New("no host has a member or a member's data")
-	}
-
-	name, s := nodes[at].Name, nodes[at].Found.server
-	if !s.HasUsualFiles() {
-		return fmt.Errorf("etcdrill can't repair stopped members with the setting wal-dir. The data of %s is in %s and %s: copy both "+
-			"before you change anything", name, s.DataDir, s.WALDir)
-	}
-	return fmt.Errorf("%s has data in %s, but etcdrill can't read which member it is. Try `etcdrill salvage` on a copy", name, s.DataDir)
 }
 
 // quorumLimit is how long a cluster with a leader may take to answer.
@@ -311,6 +307,9 @@ func (r *Record) findMembers(ctx context.Context, l *linuxLab) ([]etcd.Listed, e
 			continue
 		}
 		running = append(running, m)
+		if s.Answer.Serves() { // the others would only let it wait
+			running = slices.Insert(running[:len(running)-1], 0, m)
+		}
 		a := s.Answer
 		leads = leads || a.Status.Leader != "" || a.Health == found.Healthy
 		unknown = unknown || !a.Status.Up && a.Health != found.NoLeader
@@ -318,9 +317,9 @@ func (r *Record) findMembers(ctx context.Context, l *linuxLab) ([]etcd.Listed, e
 	if err := r.verifyLogin(len(l.Nodes)); err != nil {
 		return nil, err
 	}
-	if len(running) == 0 {
+	if len(running) == 0 || r.Spec.IsDirect() && !slices.ContainsFunc(r.listServers(l), mayServe) {
 		r.NoQuorum = true
-		return r.chooseList(ctx, l)
+		return r.chooseList(l)
 	}
 	limit := quorumLimit
 	if !leads && !unknown { // there may have been an election
@@ -342,7 +341,7 @@ func (r *Record) findMembers(ctx context.Context, l *linuxLab) ([]etcd.Listed, e
 		return nil, err
 	}
 	r.NoQuorum = true
-	return r.chooseList(ctx, l)
+	return r.chooseList(l)
 }
 
 // hasLeader asks whether there is a leader now. One that has just lost the others does not know it at once.
@@ -357,37 +356,23 @@ func hasLeader(ctx context.Context, l *linuxLab, running []*lab.Node) bool {
 	return false
 }
 
-// chooseList finds the newest of the member lists that single members have.
-func (r *Record) chooseList(ctx context.Context, l *linuxLab) ([]etcd.Listed, error) {
-	var newest []etcd.Listed
-	last := uint64(0)
-	for i, m := range l.Nodes {
-		s := r.Nodes[i].Found.server
-		if len(s.Members) == 0 {
-			continue
-		}
-		if at := max(s.Answer.Status.Applied, datadir.ReadApplied(ctx, m), 1); at > last {
-			newest, last = s.Members, at
-		}
+func mayServe(s *found.Server) bool {
+	isUnknown := s.Answer.Health == "" && s.Answer.Refusal != "" && s.Answer.Refusal != etcd.NoAnswer
+	return s.Answer.Serves() || isUnknown
+}
+
+func (r *Record) listServers(l *linuxLab) (servers []*found.Server) {
+	for i := range l.Nodes {
+		servers = append(servers, r.Nodes[i].Found.server)
 	}
+	return servers
+}
+
+// chooseList finds the newest of the member lists that single members have.
+func (r *Record) chooseList(l *linuxLab) ([]etcd.Listed, error) {
+	newest := found.FindNewest(r.listServers(l)).Members
 	if newest == nil {
 		return nil, errors.New("it has no quorum, and no host can report its members")
 	}
 	return newest, nil
-}
-
-// findListed finds the member that an etcd is, or was before it lost its data.
-func (f *Found) findListed(list []etcd.Listed) (etcd.Listed, bool) {
-	is := func(m etcd.Listed) bool { return m.HexID() == f.server.Member }
-	if f.server.Member == "" {
-		own := strings.Split(f.All["initial-advertise-peer-urls"], ",")
-		is = func(m etcd.Listed) bool {
-			return slices.ContainsFunc(m.PeerURLs, func(u string) bool { return slices.Contains(own, u) })
-		}
-	}
-	i := slices.IndexFunc(list, is)
-	if i < 0 {
-		return etcd.Listed{}, false
-	}
-	return list[i], true
 }

@@ -16,15 +16,19 @@ import (
 
 // readHosts finds out what there is on the hosts of a cluster that exists, also while its etcd is down, and
 // asks its members that run. The last hosts are spare ones. It changes nothing.
-func (r *Record) readHosts(ctx context.Context, hosts []lab.Host, unit string) error {
+func (r *Record) readHosts(ctx context.Context, hosts []lab.Host, known []found.Host, unit string) error {
 	ways := hosts[:len(hosts)-r.Spec.Spares]
 	seen := make([]found.Host, len(ways))
 	err := lab.Each(hosts, func(i int, h lab.Host) error {
-		if i < len(ways) {
-			seen[i] = found.Read(ctx, h, unit)
-			return nil
+		if i >= len(ways) {
+			return r.Nodes[i].readSpare(ctx, h, unit)
 		}
-		return r.Nodes[i].readSpare(ctx, h, unit)
+		if at := slices.IndexFunc(known, func(o found.Host) bool { return o.Name == h.Name() }); at >= 0 {
+			seen[i] = known[at]
+		} else {
+			seen[i] = found.Read(ctx, h, unit)
+		}
+		return nil
 	})
 	if err != nil {
 		return err
@@ -51,7 +55,9 @@ func (r *Record) readHosts(ctx context.Context, hosts []lab.Host, unit string) e
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
-	found.Ask(ctx, seen, ways) // no etcd but that of the cluster
+	if slices.ContainsFunc(seen, func(h found.Host) bool { return !h.Asked }) {
+		found.Ask(ctx, seen, ways, lab.Adopt{}) // no etcd but that of the cluster
+	}
 	for i := range seen {
 		if n := seen[i].Slower(); n > max(1, r.Spec.Slower) {
 			r.Spec.Slower = n
@@ -205,6 +211,7 @@ func newFound(node string, s *found.Server) (*Found, error) {
 	}
 	f := &Found{Start: s.Settings, Binary: s.Binary, User: s.User, PID: s.PID, Stopped: s.PID == 0 && !s.Starting, server: s}
 	f.DataDir, f.Files = s.DataDir, s.Files
+	f.WALDir = s.SeparateWAL()
 	// Operations write these settings back, and this one matters only for the next start.
 	if force := s.Next().Settings.All[settings.ForceNewCluster]; force != "" {
 		f.All[settings.ForceNewCluster] = force

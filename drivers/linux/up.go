@@ -12,6 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/internal/rpc"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
 )
 
@@ -22,6 +23,8 @@ type Options struct {
 	Binary string
 	// KubeDir has the commands of Kubernetes, see kube.FindCommands.
 	KubeDir string
+	// Seen are hosts that a survey has just read and asked. Adopt reads the others.
+	Seen []found.Host
 	// Say is told what makes a lab worth less; may be nil.
 	Say func(what string)
 }

@@ -74,6 +74,7 @@ func newNodes(where dir, r record) []*lab.Node {
 				PeerBind:  scheme + "://" + loopback(n.Peer),
 				HealthURL: "http://" + loopback(n.Health),
 				DataDir:   dataDir(h.Dir()),
+				WALDir:    r.Spec.Flags["wal-dir"],
 				Config:    configFile(h.Dir()),
 				Bin:       filepath.Join(h.Dir(), "bin"),
 			},

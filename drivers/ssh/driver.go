@@ -13,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/drivers/linux"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
 )
 
@@ -51,6 +52,8 @@ type Options struct {
 // Driver makes labs on the hosts of an inventory. Its connections live as long as
 // the process, or until Close.
 type Driver struct {
+	seen []found.Host // see UseSeen
+
 	*lifecycle.Labs
 	options Options
 	net     *network
@@ -275,3 +278,6 @@ func (d *Driver) Warnings(ctx context.Context) ([]string, error) {
 	}
 	return nil, err
 }
+
+// UseSeen spares the next adoptions to read these hosts again, see linux.Options.
+func (d *Driver) UseSeen(hosts []found.Host) { d.seen = hosts }

@@ -55,7 +55,8 @@ func (d *Driver) make(ctx context.Context, base lifecycle.Record) (*lab.Cluster,
 		up = linux.Adopt
 	}
 	r.Caps = caps
-	c, release, err := up(ctx, r, linux.Options{Binary: binary, KubeDir: d.options.KubeDir, Say: d.options.Say}, linux.Hosts(hosts))
+	options := linux.Options{Binary: binary, KubeDir: d.options.KubeDir, Say: d.options.Say, Seen: d.seen}
+	c, release, err := up(ctx, r, options, linux.Hosts(hosts))
 	if err != nil {
 		return nil, release, err
 	}

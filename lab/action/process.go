@@ -5,12 +5,12 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
@@ -89,7 +89,10 @@ func strangers(ctx context.Context, e *lab.Env, nodes []*lab.Node) error {
 // founded refuses to start a member with state new that has no data. Members that lost
 // their data would found an empty cluster, which looks healthy (FE4).
 func founded(ctx context.Context, m *lab.Node) error {
-	wal := path.Join(m.Etcd.DataDir, "member", "wal")
+	wal, err := datadir.FindWAL(ctx, m)
+	if err != nil {
+		return err
+	}
 	there, err := etcd.Exists(ctx, m, wal)
 	if err == nil && !there {
 		err = lab.Failf("%s has no data, so with state new it would begin with nothing, as a member of an empty cluster. `empty: true` allows it", m.Name)

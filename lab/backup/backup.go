@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/inspect/survivor"
 )
 
 // Backup is the index of a backup. It describes all parts. A snapshot is a backup with
@@ -43,7 +44,7 @@ type Backup struct {
 	Hosts    []Host   `json:"hosts,omitempty"`    // the parts, in the same order
 	Missing  []string `json:"missing,omitempty"`  // what could not be saved, and why
 
-	logged bool // the logs of all hosts were read
+	stored *survivor.Set // see readLogs
 }
 
 // Kind distinguishes snapshots from backups of all hosts.

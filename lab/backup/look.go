@@ -14,6 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/inspect/survivor"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 )
@@ -94,22 +95,22 @@ func (b *Backup) membership(ctx context.Context, e *lab.Env) (etcd.Membership, b
 
 // readLogs reads the logs of all hosts that have data, once.
 func (b *Backup) readLogs(ctx context.Context, e *lab.Env) {
-	if b.logged {
+	if b.stored != nil {
 		return
 	}
-	b.logged = true
 	var have []*lab.Node
 	for i, h := range b.Hosts {
 		if h.Problem == "" && h.Holds.HasData() {
 			have = append(have, e.Nodes[i])
 		}
 	}
-	logs, err := datadir.ReadStoredLogs(ctx, e, have)
+	stored, err := survivor.Read(ctx, e, have)
+	b.stored = &stored
 	if err != nil {
 		b.Missing = append(b.Missing, err.Error())
 	}
-	for i, log := range logs {
-		b.Host(have[i].Name).log = log
+	for i, log := range stored.Logs {
+		b.Host(stored.Nodes[i].Name).log = log
 	}
 }
 
@@ -153,7 +154,7 @@ func (b *Backup) readTokens(e *lab.Env) error {
 			if err != nil {
 				return err
 			}
-			token := fmt.Sprint(c.Get("initial-cluster-token"))
+			token := c.Token()
 			if b.Token == "" {
 				b.Token = token
 			}
@@ -198,7 +199,7 @@ func (h *Host) inspectEtcd(ctx context.Context, m *lab.Node) error {
 		return fmt.Errorf("process: %w", err)
 	}
 	h.Running = st.Running
-	if err := settings.LogInside(ctx, m); err != nil {
+	if err := settings.VerifyWALDir(ctx, m); err != nil {
 		return err
 	}
 	holds, err := datadir.StoredIdentities(ctx, m, m.Etcd.DataDir)

@@ -240,6 +240,10 @@ func (h *Host) saveDirIfQuiet(ctx context.Context, m *lab.Node, store Store) (pa
 // saveDir archives the data directory of a member.
 func (h *Host) saveDir(ctx context.Context, m *lab.Node, store Store) (part, error) {
 	dir := &File{Path: path.Join(m.Etcd.DataDir, "member")}
+	archive, err := newArchiveCommand(ctx, m)
+	if err != nil {
+		return part{}, err
+	}
 	file, err := fill(store.scratch(), func(f *os.File) error {
 		sum := sha256.New()
 		// Compress here, because gzip on the host would take several times as long.
@@ -247,7 +251,7 @@ func (h *Host) saveDir(ctx context.Context, m *lab.Node, store Store) (part, err
 		if err != nil {
 			return err
 		}
-		_, err = m.Host.Run(ctx, lab.Cmd{Argv: []string{"tar", "-C", m.Etcd.DataDir, "-cf", "-", "member"}, Stdout: z})
+		_, err = m.Host.Run(ctx, lab.Cmd{Argv: archive, Stdout: z})
 		if exit := (*lab.ExitError)(nil); h.Running && errors.As(err, &exit) && exit.Code == 1 {
 			err = nil // its WAL has changed while it was read
 		}
@@ -268,40 +272,42 @@ func (h *Host) saveDir(ctx context.Context, m *lab.Node, store Store) (part, err
 	return part{"." + h.Name + dirExt, file}, nil
 }
 
-// saveSurvivor saves the data of the member that etcd.FindSurvivor finds. The caller deletes the file,
-// also after an error.
+// newArchiveCommand puts the WAL at member/wal, wherever the host has it.
+func newArchiveCommand(ctx context.Context, m *lab.Node) ([]string, error) {
+	wal, err := datadir.FindWAL(ctx, m)
+	if wal == datadir.UsualWAL(m.Etcd.DataDir) {
+		return []string{"tar", "-C", m.Etcd.DataDir, "-cf", "-", "member"}, err
+	}
+	const script = `data=$1 wal=$2; set --
+[ ! -e "$data/member/snap" ] || set -- -C "$data" member/snap
+[ ! -e "$wal" ] || set -- "$@" -C "$wal" .
+exec tar -cf - --transform 's,^\.,member/wal,' "$@"`
+	return []string{"sh", "-c", script, "sh", m.Etcd.DataDir, wal}, err
+}
+
+// saveSurvivor saves the data of the best member. The caller deletes the file, also after an error.
 func (b *Backup) saveSurvivor(ctx context.Context, e *lab.Env, store Store) (file string, err error) {
 	b.readLogs(ctx, e)
-	var have []*lab.Node
-	var logs []datadir.Log
-	for i, h := range b.Hosts {
-		if h.log.End != (datadir.Position{}) {
-			have, logs = append(have, e.Nodes[i]), append(logs, h.log)
-		}
-	}
-	has, err := datadir.CompareLogs(ctx, have, logs)
-	if err != nil {
+	all := b.stored
+	if err := all.Compare(ctx); err != nil {
 		return "", err
 	}
-	best, complete := datadir.FindSurvivor(logs, has)
-	if best < 0 {
-		return "", errors.New("no member has a log that can be read")
-	}
-	if !complete {
-		e.Note(have[best].Name, "has the longest log, but lacks writes that another member has. The data directories in the backup have these")
-	}
-	for {
-		m := have[best]
+	err = errors.New("no member can start with its data")
+	for _, i := range all.Rank() {
+		m := all.Nodes[i]
+		if len(all.FindLost(i)) > 0 {
+			e.Note(m.Name, "may lack writes that another member has. The data directories in the backup have these")
+		}
 		b.Data = &Snapshot{Source: m.Name, Lag: -1}
 		b.Data.SourceID = b.Host(m.Name).Holds.Member
-		if file, err = copySurvivor(ctx, e, m, b.Data, b.ID, store.scratch()); err == nil {
+		file, err = copySurvivor(ctx, e, m, b.Data, b.ID, store.scratch())
+		if !errors.Is(err, datadir.ErrDoesNotStart) {
 			break
 		}
-		logs[best] = datadir.Log{}
-		if best, _ = datadir.FindSurvivor(logs, has); best < 0 || !errors.Is(err, datadir.ErrDoesNotStart) {
-			return file, err
-		}
-		e.Note("", "%s. Trying %s", err, have[best].Name)
+		e.Note("", "%s", err)
+	}
+	if err != nil {
+		return file, err
 	}
 	// Perhaps no member is left that knows the cluster id.
 	was := lab.Status{Up: true, Cluster: b.Cluster}

@@ -136,7 +136,8 @@ func FindTellingLines(log string) []string {
 // if the run has not ended with one.
 func FindLastRun(log string) (messages []string, fatal string) {
 	for _, m := range parseLog(log) {
-		if strings.HasPrefix(m.text, "info: Running: ") || strings.HasPrefix(strings.TrimPrefix(m.text, "info: "), "etcd Version: ") {
+		if strings.HasPrefix(m.text, "info: Running: ") || strings.HasPrefix(strings.TrimPrefix(m.text, "info: "), "etcd Version: ") ||
+			strings.HasPrefix(m.text, "Starting ") && strings.HasSuffix(m.text, "...") { // systemd, also if etcd doesn't get that far
 			messages, fatal = nil, ""
 		}
 		// Under systemd, etcd 3.4 writes to the journal itself. Its lines have no level then.

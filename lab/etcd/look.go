@@ -229,10 +229,21 @@ func (v *view) ask(outer context.Context, i int) (out seen) {
 func (v *view) learn(l Membership, st *pb.StatusResponse) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if l.Cluster == v.list.Cluster && (st.GetRaftTerm() < v.term || st.GetRaftTerm() == v.term && st.GetRaftAppliedIndex() < v.index) {
+	isOlder := st.GetRaftTerm() < v.term || st.GetRaftTerm() == v.term && st.GetRaftAppliedIndex() < v.index
+	if l.Cluster == v.list.Cluster && isOlder && !v.followsOutsider(st) {
 		return
 	}
 	v.list, v.term, v.index = l, st.GetRaftTerm(), st.GetRaftAppliedIndex()
+}
+
+// followsOutsider tells that the last list has neither a follower nor its leader. Then that list is from another cluster with the
+// same ID, as after force-new-cluster, and its term means nothing here.
+func (v *view) followsOutsider(st *pb.StatusResponse) bool {
+	member := st.GetHeader().GetMemberId()
+	_, hasMember := v.list.ByID(member)
+	_, hasLeader := v.list.ByID(st.GetLeader())
+	isFollower := st.GetLeader() != 0 && st.GetLeader() != member
+	return isFollower && !hasMember && !hasLeader
 }
 
 // status makes the Status of a node from its answer and the member list.

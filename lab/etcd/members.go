@@ -25,7 +25,7 @@ type Listed struct {
 	PeerURLs   []string
 	ClientURLs []string
 	Learner    bool
-	Node       *lab.Node // nil for a member that belongs to no node of the lab
+	Node       *lab.Node `json:"-"` // nil for a member that belongs to no node of the lab
 }
 
 // Started tells whether the member has ever started. Before that etcd doesn't know its

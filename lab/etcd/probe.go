@@ -6,25 +6,35 @@ import (
 	"math"
 	"strconv"
 	"strings"
-
-	"github.com/etcdrill/etcdrill/lab"
+	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/etcdrill/etcdrill/lab"
 )
 
 // ErrNeedsLogin says that a member has refused a request for want of a user with the root role.
 var ErrNeedsLogin = errors.New("it needs a login")
 
 // Commit sends a request through a member that goes through raft like a write, but changes no key and no revision: it
-// lists the alarms.
-func Commit(ctx context.Context, c *lab.Cluster, m *lab.Node) error {
-	return call(ctx, c, m, func(ctx context.Context, _ pb.KVClient, maintenance pb.MaintenanceClient) error {
+// lists the alarms. It returns how much longer that took than a request that the member answers alone.
+func Commit(ctx context.Context, c *lab.Cluster, m *lab.Node) (inRaft time.Duration, err error) {
+	err = call(ctx, c, m, func(ctx context.Context, _ pb.KVClient, maintenance pb.MaintenanceClient) error {
+		var alone time.Duration
+		for range 2 { // the first one connects and logs in
+			began := time.Now()
+			_, _ = maintenance.Status(ctx, &pb.StatusRequest{})
+			alone = time.Since(began)
+		}
+		began := time.Now()
 		_, err := maintenance.Alarm(ctx, &pb.AlarmRequest{Action: pb.AlarmRequest_GET})
+		inRaft = time.Since(began) - alone
 		if needsLogin(err) {
 			return ErrNeedsLogin
 		}
 		return err
 	})
+	return inRaft, err
 }
 
 // LacksLogin tells that a member refuses to show its data. It asks for the hash of a future revision, which costs nothing.
@@ -40,7 +50,7 @@ func LacksLogin(ctx context.Context, c *lab.Cluster, m *lab.Node) bool {
 	return refused
 }
 
-// Metrics are the values of a member's metrics that have no labels, by name.
+// Metrics are the values of a member's metrics by name, with the labels as etcd prints them.
 type Metrics map[string]float64
 
 // ReadMetrics needs no login. It returns nothing if the member doesn't show them.
@@ -55,7 +65,7 @@ func ReadMetrics(ctx context.Context, m *lab.Node) Metrics {
 	metrics := Metrics{}
 	for line := range strings.Lines(body) {
 		name, text, _ := strings.Cut(strings.TrimSpace(line), " ")
-		if value, err := strconv.ParseFloat(text, 64); err == nil && !strings.Contains(name, "{") {
+		if value, err := strconv.ParseFloat(text, 64); err == nil {
 			metrics[name] = value
 		}
 	}

@@ -62,6 +62,9 @@ func ClientConfig(c *lab.Cluster) (*tls.Config, error) {
 	if c.TLS == nil {
 		return nil, nil
 	}
+	if c.Dir == "" {
+		return c.TLS.Clone(), nil
+	}
 	cfg, err := pki.ClientTLS(pki.Dir(c))
 	if errors.Is(err, fs.ErrNotExist) {
 		return c.TLS.Clone(), nil

@@ -146,7 +146,7 @@ func (c *Copy) copyWAL(ctx context.Context) error {
 	if err = errors.Join(err, os.MkdirAll(dir, 0o700)); err != nil {
 		return err
 	}
-	from, err := datadir.CopyLongestWAL(ctx, c.e.Cluster, up, dir)
+	from, err := datadir.CopyLongestWAL(ctx, up, dir)
 	if err == nil {
 		c.wal = dir
 		c.e.Note(from.Name, "copied its WAL")

@@ -19,7 +19,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
-	"github.com/etcdrill/etcdrill/lab/recovery/state"
+	"github.com/etcdrill/etcdrill/lab/recovery/incident"
 )
 
 // Each operation is run again and again while a client writes, until each of its calls to a host has failed in
@@ -272,7 +272,7 @@ func (f *faultyLab) verify(done bool) {
 	ctx, cancel := context.WithTimeout(f.t.Context(), 2*time.Minute)
 	defer cancel()
 	if f.down && !done {
-		if advice := state.AdviseIfDown(ctx, f.Env); len(advice) > 0 && !advice[0].Changes() {
+		if advice := incident.AdviseIfDown(ctx, f.Env); len(advice) > 0 && !advice[0].Changes() {
 			f.fail("the cluster does not serve, and the advice is %+v", advice)
 		}
 		return

@@ -14,7 +14,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/readdress"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
-	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
 // newRehearsal is a drill that performs an operation under load.
@@ -62,7 +61,7 @@ func DrillOfCopy(ctx context.Context, c *Copy, k operation.Kind, op operation.Op
 	d := newRehearsal(k, act, c.Spec)
 	if r, moves := op.(*readdress.Readdress); moves {
 		r.Addresses = nil // the copy must not know the original
-		c.renumberFirst(d, state.FindMoved(ctx, c.From))
+		c.renumberFirst(d, address.FindMoved(ctx, c.From))
 	}
 	return d, nil
 }

@@ -17,7 +17,6 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
-	"github.com/etcdrill/etcdrill/lab/cache"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/release"
 	"github.com/etcdrill/etcdrill/lab/versions"
@@ -208,27 +207,12 @@ func (o *BackupTest) findVersion(ctx context.Context, name string, s openSnapsho
 	}
 	version := release.Parse(release.Core(meta.EtcdVersion)) // never the path of a program
 	if minor := versions.Minor(cmp.Or(s.db.Storage, s.db.Version)); version == "" && minor != versions.Minor(embedded.Version) {
-		version = cmp.Or(findCached(minor), release.Newest(minor), release.Parse(minor))
+		version = cmp.Or(release.FindCached(minor), release.Newest(minor), release.Parse(minor))
 	}
 	if version == embedded.Version {
 		return "", nil
 	}
 	return version, nil
-}
-
-// findCached finds the newest etcd of a minor version that needs no download; empty if there is none.
-func findCached(minor string) (newest string) {
-	dir, err := cache.Dir("etcd")
-	if err != nil {
-		return ""
-	}
-	entries, _ := os.ReadDir(dir) // without a cache, a release is downloaded
-	for _, e := range entries {
-		if v := release.Parse(e.Name()); v != "" && versions.Minor(v) == minor && (newest == "" || versions.Compare(v, newest) > 0) {
-			newest = v
-		}
-	}
-	return newest
 }
 
 // chooseEtcd sets the etcd of a lab, and falls back to the embedded one.

@@ -23,7 +23,7 @@ func DatabaseMembers(ctx context.Context, m *lab.Node) ([]etcd.Listed, error) {
 	var out []etcd.Listed
 	err := lab.Until(tries, "the member list in the database of "+m.Name, func(context.Context) error {
 		d, bucket, err := findMembers(ctx, m)
-		if errors.Is(err, errNoDatabase) || errors.As(err, new(*lab.ExitError)) {
+		if errors.Is(err, errNoDatabase) || errors.Is(err, errNoMembers) || errors.As(err, new(*lab.ExitError)) {
 			cancel() // waiting doesn't help
 		}
 		if err != nil {
@@ -66,7 +66,9 @@ func findMembers(ctx context.Context, m *lab.Node) (d *storedDatabase, bucket []
 	case now.last > d.last+1:
 		return nil, nil, errors.New("it was written in the meantime")
 	case bucket == nil:
-		return nil, nil, fmt.Errorf("the database of %s lists no members", m.Name)
+		return nil, nil, fmt.Errorf("%s: %w", m.Name, errNoMembers)
 	}
 	return d, bucket, nil
 }
+
+var errNoMembers = errors.New("its database lists no members")

@@ -12,6 +12,9 @@ import (
 // InDir is a node as if its data was in another directory of its host, such as one that an operation has kept.
 func InDir(m *lab.Node, dir string) *lab.Node {
 	other := *m
+	if dir != m.Etcd.DataDir {
+		other.Etcd.WALDir = ""
+	}
 	other.Etcd.DataDir = dir
 	return &other
 }

@@ -14,8 +14,16 @@ import (
 // CopyFiles copies the WAL and the databases of a member into a directory of this machine. Of a member that runs
 // it copies only the WAL, because its database changes meanwhile. Nothing is put on the host.
 func CopyFiles(ctx context.Context, m *lab.Node, running bool, to string) error {
-	member := path.Join(m.Etcd.DataDir, "member")
-	out, err := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", listData, "sh", member}})
+	place, err := FindPlace(ctx, m)
+	if err != nil {
+		return err
+	}
+	return place.CopyFiles(ctx, m, running, to)
+}
+
+// CopyFiles does the same with any copy on the host of a node.
+func (p Place) CopyFiles(ctx context.Context, m *lab.Node, running bool, to string) error {
+	out, err := p.list(ctx, m)
 	if err != nil {
 		return fmt.Errorf("data directory of %s: %w", m.Name, err)
 	}
@@ -27,7 +35,11 @@ func CopyFiles(ctx context.Context, m *lab.Node, running bool, to string) error 
 		if err := os.MkdirAll(filepath.Join(to, dir), 0o700); err != nil {
 			return err
 		}
-		if err := copyPacked(ctx, m.Host, path.Join(member, dir, name), filepath.Join(to, dir, name)); err != nil {
+		file := path.Join(p.Member, dir, name)
+		if dir == "wal" {
+			file = path.Join(p.WAL, name)
+		}
+		if err := copyPacked(ctx, m.Host, file, filepath.Join(to, dir, name)); err != nil {
 			return fmt.Errorf("%s of %s: %w", name, m.Name, err)
 		}
 	}

@@ -17,13 +17,13 @@ import (
 
 // CopyLongestWAL copies the WAL that begins earliest among those of running members into a directory of this
 // machine, and returns its member. The last record may be torn. Nothing is put on the hosts.
-func CopyLongestWAL(ctx context.Context, c *lab.Cluster, members []*lab.Node, to string) (from *lab.Node, err error) {
+func CopyLongestWAL(ctx context.Context, members []*lab.Node, to string) (from *lab.Node, err error) {
 	var dir, first string
 	var files []string
 	for _, m := range members {
-		at := cmp.Or(m.Etcd.Started["wal-dir"], c.Spec.Flags["wal-dir"], path.Join(m.Etcd.DataDir, "member", "wal"))
+		at, unknown := FindWAL(ctx, m)
 		out, failed := m.Host.Run(ctx, lab.Cmd{Argv: []string{"ls", "-1", "--", at}})
-		err = errors.Join(err, failed)
+		err = errors.Join(err, unknown, failed)
 		if found, _ := orderWAL(strings.Fields(string(out.Stdout))); len(found) > 0 {
 			if _, index, _ := strings.Cut(found[0], "-"); from == nil || index < first {
 				from, dir, files, first = m, at, found, index

@@ -22,10 +22,12 @@ type DataFiles struct {
 	Database bool // it has one that is not empty
 	// Damage says why the database can't be read. If it is empty, the database may still have damaged pages.
 	Damage      string
-	Revision    int64  // of the database
-	Applied     uint64 // the last entry of the log that is in the database
-	Size        int64  // of the database, in bytes
-	Transaction uint64 // the last one of the database
+	Revision    int64    // of the database
+	Applied     uint64   // the last entry of the log that is in the database
+	Size        int64    // of the database, in bytes
+	Transaction uint64   // the last one of the database
+	Release     string   // of its cluster, such as 3.5.0; may be empty
+	PeerURLs    []string // of the members in the database
 
 	snapshots []string // names of the files in the directory snap
 }
@@ -44,14 +46,40 @@ func (f DataFiles) IsBehind(log Log) bool {
 // DatabasePath is where a member has its database.
 func DatabasePath(dataDir string) string { return path.Join(dataDir, "member", "snap", "db") }
 
-const listData = `[ -e "$1" ] || exit 0
+const listData = `for f in "$2"/*.wal; do [ ! -e "$f" ] || echo "wal/${f##*/}"; done
+[ -e "$1" ] || exit 0
 cd "$1" || exit
-for f in wal/*.wal snap/*; do [ ! -e "$f" ] || echo "$f"; done
+for f in snap/*; do [ ! -e "$f" ] || echo "$f"; done
 [ ! -f snap/db ] || echo "size/$(wc -c <snap/db)"`
 
+// Place is where a host has a copy of a member's data.
+type Place struct {
+	Member string // has the directory snap
+	WAL    string
+}
+
+// FindPlace finds the data with which a member starts.
+func FindPlace(ctx context.Context, m *lab.Node) (Place, error) {
+	wal, err := FindWAL(ctx, m)
+	return Place{Member: memberDir(m), WAL: wal}, err
+}
+
+func (p Place) list(ctx context.Context, m *lab.Node) (lab.Output, error) {
+	return m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", listData, "sh", p.Member, p.WAL}})
+}
+
 // ReadDataFiles looks into a member's data directory. It reads only a few pages of the database, and no WAL.
-func ReadDataFiles(ctx context.Context, m *lab.Node) (f DataFiles, err error) {
-	out, err := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", listData, "sh", path.Join(m.Etcd.DataDir, "member")}})
+func ReadDataFiles(ctx context.Context, m *lab.Node) (DataFiles, error) {
+	place, err := FindPlace(ctx, m)
+	if err != nil {
+		return DataFiles{}, err
+	}
+	return place.ReadFiles(ctx, m)
+}
+
+// ReadFiles is ReadDataFiles for any copy on the host of a node.
+func (p Place) ReadFiles(ctx context.Context, m *lab.Node) (f DataFiles, err error) {
+	out, err := p.list(ctx, m)
 	if err != nil {
 		return f, fmt.Errorf("data directory of %s: %w", m.Name, err)
 	}
@@ -70,7 +98,7 @@ func ReadDataFiles(ctx context.Context, m *lab.Node) (f DataFiles, err error) {
 	if f.Database = f.Size > 0; !f.Database {
 		return f, nil
 	}
-	d, err := openStoredDatabase(ctx, m, m.Etcd.DataDir)
+	d, err := openDatabaseFile(ctx, m, path.Join(p.Member, "snap", "db"))
 	if err == nil && d.size > f.Size {
 		f.Damage = fmt.Sprintf("it has %d of its %d bytes", f.Size, d.size)
 		return f, nil
@@ -82,12 +110,31 @@ func ReadDataFiles(ctx context.Context, m *lab.Node) (f DataFiles, err error) {
 	if err == nil {
 		f.Revision, err = d.revision()
 	}
+	if err == nil {
+		f.Release, f.PeerURLs = d.describeCluster()
+	}
 	if errors.Is(err, errNoDatabase) || errors.Is(err, errDamagedPage) {
 		f.Damage, err = err.Error(), nil
 	} else if err == nil && f.Applied == 0 && f.Revision <= 1 { // a start that fails leaves one
 		f.Database = false
 	}
 	return f, err
+}
+
+// describeCluster reads as much as it can.
+func (d *storedDatabase) describeCluster() (release string, peerURLs []string) {
+	_ = d.backwards("cluster", func(key, value []byte) bool {
+		if string(key) == "clusterVersion" {
+			release = string(value)
+		}
+		return true
+	})
+	_ = d.backwards("members", func(_, record []byte) bool {
+		member, _ := memberOf(record)
+		peerURLs = append(peerURLs, member.PeerURLs...)
+		return true
+	})
+	return release, peerURLs
 }
 
 // StoredChange is a write or a deletion in a database.

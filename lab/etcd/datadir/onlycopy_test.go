@@ -241,26 +241,3 @@ func TestParted(t *testing.T) {
 		}
 	}
 }
-
-// The longest log may lack writes: older disks that were started get higher terms.
-func TestFindSurvivor(t *testing.T) {
-	log := func(term, index uint64) Log { return Log{End: Position{Term: term, Index: index}} }
-	none, some, unknown := OnlyCopy{}, OnlyCopy{Count: 1}, OnlyCopy{Unknown: "no entry in common"}
-	for name, c := range map[string]struct {
-		logs     []Log
-		has      [][]OnlyCopy // [i][j]: what i has and j lacks
-		best     int
-		complete bool
-	}{
-		"the longest":                   {[]Log{log(2, 5), log(2, 7)}, [][]OnlyCopy{{none, none}, {none, none}}, 1, true},
-		"a higher term without a write": {[]Log{log(2, 9), log(4, 7)}, [][]OnlyCopy{{none, some}, {none, none}}, 0, true},
-		"each has something":            {[]Log{log(2, 9), log(4, 7)}, [][]OnlyCopy{{none, some}, {some, none}}, 1, false},
-		"not known":                     {[]Log{log(2, 9), log(4, 7)}, [][]OnlyCopy{{none, unknown}, {unknown, none}}, 1, false},
-		"one can't be read":             {[]Log{log(2, 9), {}}, [][]OnlyCopy{{none, unknown}, {unknown, none}}, 0, false},
-		"none can be read":              {[]Log{{}}, [][]OnlyCopy{{none}}, -1, false},
-	} {
-		if best, complete := FindSurvivor(c.logs, c.has); best != c.best || complete != c.complete {
-			t.Errorf("%s: %d, %v, want %d, %v", name, best, complete, c.best, c.complete)
-		}
-	}
-}

@@ -41,7 +41,10 @@ const (
 // openStoredDatabase opens the database in a data directory of a host, usually that of its member. If
 // the member runs, its pages may change, see DatabaseMembers.
 func openStoredDatabase(ctx context.Context, m *lab.Node, dir string) (*storedDatabase, error) {
-	file := DatabasePath(dir)
+	return openDatabaseFile(ctx, m, DatabasePath(dir))
+}
+
+func openDatabaseFile(ctx context.Context, m *lab.Node, file string) (*storedDatabase, error) {
 	return openPages(func(offset, length int64) ([]byte, error) {
 		const block = 512 // divides all sizes of pages
 		out, err := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"dd", "if=" + file, "bs=" + strconv.Itoa(block),
@@ -84,7 +87,14 @@ func openPages(read func(offset, length int64) ([]byte, error)) (*storedDatabase
 		return nil, errNoDatabase
 	}
 	m := metas[0]
-	return &storedDatabase{read: read, pages: map[uint64][]byte{}, pageSize: int64(m.PageSize), size: int64(m.PageSize * m.Pages), last: m.Transaction, root: m.Root}, nil
+	readRest := func(offset, length int64) ([]byte, error) { // each read is a command on the host
+		if offset >= 0 && length >= 0 && length <= int64(len(head))-offset {
+			return head[offset : offset+length : offset+length], nil
+		}
+		return read(offset, length)
+	}
+	return &storedDatabase{read: readRest, pages: map[uint64][]byte{}, pageSize: int64(m.PageSize),
+		size: int64(m.PageSize * m.Pages), last: m.Transaction, root: m.Root}, nil
 }
 
 // Meta is one of the two pages at which a database begins: one for each of the last two transactions.

@@ -429,3 +429,18 @@ func unlessCut(err error) error {
 	}
 	return err
 }
+
+// DescribeEntries lists the first and the last writes.
+func DescribeEntries(entries []Entry) string {
+	var out []string
+	for _, e := range entries {
+		if e.What != NoWrite {
+			out = append(out, e.What)
+		}
+	}
+	const most = 6
+	if extra := len(out) - most; extra > 0 {
+		out = slices.Concat(out[:most/2], []string{fmt.Sprintf("%d more", extra)}, out[len(out)-most/2:])
+	}
+	return strings.Join(out, ", ")
+}

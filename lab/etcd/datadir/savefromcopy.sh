@@ -4,12 +4,13 @@ etcd=$1 ctl=$2 data=$3 out=$4 name=$5 limit=$6 wal=$7 length=$8 record=$9
 scratch=$(mktemp -d "$out.copy.XXXXXX")
 pid=
 trap 'if [ -n "$pid" ]; then kill "$pid" 2>/dev/null || :; wait "$pid" 2>/dev/null || :; fi; rm -rf -- "$scratch"' EXIT
-mkdir "$scratch/data"
-cp -a -- "$data/member" "$scratch/data/member"
+mkdir -p "$scratch/data/member/wal"
+cp -a -- "$data/member/snap/." "$scratch/data/member/snap"
+cp -a -- "${10}"/*.wal "$scratch/data/member/wal"
 cd "$scratch"
 db=data/member/snap/db
 tries=0
-until cmp -s -- "$data/member/snap/db" "$db"; do
+until [ ! -e "$db" ] || cmp -s -- "$data/member/snap/db" "$db"; do
   tries=$((tries + 1))
   if [ "$tries" -gt 20 ]; then echo "its database changes all the time, so it can't be copied" >&2; exit 1; fi
   sleep 0.1

@@ -52,27 +52,6 @@ func CompareLogs(ctx context.Context, nodes []*lab.Node, logs []Log) ([][]OnlyCo
 	return out, err
 }
 
-// FindSurvivor finds the member whose data loses nothing that another one has committed. has is the
-// result of CompareLogs. Of several, it is the one with the longest log, as raft compares logs. If there
-// is none, complete is false, and it is the member with the longest log of all. best is -1 if no log
-// could be read.
-func FindSurvivor(logs []Log, has [][]OnlyCopy) (best int, complete bool) {
-	best = -1
-	for i := range logs {
-		if logs[i].End == (Position{}) {
-			continue
-		}
-		all := true
-		for j := range logs {
-			all = all && (i == j || logs[j].End != (Position{}) && !has[j][i].Any() && has[j][i].Unknown == "")
-		}
-		if best < 0 || all && !complete || all == complete && logs[best].End.Behind(logs[i].End) {
-			best, complete = i, all
-		}
-	}
-	return best, complete
-}
-
 // Shared finds the last entry that two logs have in common. It compares their contents, because
 // a cluster with disks from an earlier time uses the same terms and indexes again. known is false
 // if no entry is in the files of both.

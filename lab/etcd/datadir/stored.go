@@ -26,11 +26,19 @@ import (
 
 // StoredIdentities reads the identities in the WALs of directories, with one command.
 func StoredIdentities(ctx context.Context, m *lab.Node, dirs ...string) ([]Identity, error) {
+	var wals []string
+	for _, dir := range dirs {
+		wal, err := FindWAL(ctx, InDir(m, dir))
+		if err != nil {
+			return nil, err
+		}
+		wals = append(wals, wal)
+	}
 	out, err := m.Host.Run(ctx, lab.Cmd{Argv: append([]string{"sh", "-c", `for d in "$@"; do
-  set -- "$d"/member/wal/*.wal
+  set -- "$d"/*.wal
   if [ -e "$1" ]; then head -c ` + strconv.Itoa(WALHead) + ` "$1" | od -An -v -tx1 | tr -d ' \n'; fi
   echo
-done`, "sh"}, dirs...)})
+done`, "sh"}, wals...)})
 	if err != nil {
 		return nil, fmt.Errorf("%s: identifying its data: %w", m.Name, err)
 	}
@@ -76,7 +84,7 @@ func ReadStoredLog(ctx context.Context, m *lab.Node) (Log, error) {
 	case len(files) > 0 && log.End == Position{}:
 		err = fmt.Errorf("WAL: %w: it has no records", ErrDamagedWAL)
 	default:
-		err = fmt.Errorf("%s: no file in %s records which members vote", m.Name, path.Join(m.Etcd.DataDir, "member", "wal"))
+		err = fmt.Errorf("%s: no file of its WAL records which members vote", m.Name)
 	}
 	return log, err
 }
@@ -159,14 +167,18 @@ func unlessAnswered(err error) error {
 
 // listWAL lists the files of a member's WAL, see orderWAL.
 func listWAL(ctx context.Context, m *lab.Node) (files []string, from int, err error) {
-	dir := path.Join(m.Etcd.DataDir, "member")
-	out, err := m.Host.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", `ls -1 -- "$1/wal" && { [ ! -e "$1/snap" ] || ls -1 -- "$1/snap"; }`, "sh", dir}})
+	dir, err := FindWAL(ctx, m)
+	if err != nil {
+		return nil, 0, unlessAnswered(err)
+	}
+	const script = `ls -1 -- "$2" && { [ ! -e "$1/snap" ] || ls -1 -- "$1/snap"; }`
+	out, err := m.Host.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", script, "sh", memberDir(m), dir}})
 	if err != nil {
 		return nil, 0, unlessAnswered(err)
 	}
 	files, from = orderWAL(strings.Fields(string(out.Stdout)))
 	for i := range files {
-		files[i] = path.Join(dir, "wal", files[i])
+		files[i] = path.Join(dir, files[i])
 	}
 	return files, from, nil
 }
@@ -198,13 +210,17 @@ func orderWAL(names []string) (files []string, from int) {
 	return files, from
 }
 
+// packWAL compresses each file for itself, without most of the zeros at its end, which would take the longest.
+//
+//go:embed packwal.sh
+var packWAL string
+
 // readStored reads files of a WAL on a host while they come.
 func readStored(ctx context.Context, m *lab.Node, files []string, read logReader) (Log, bool, error) {
 	r, w := io.Pipe()
 	come, ctx := errgroup.WithContext(ctx)
 	come.Go(func() error {
-		// WAL files are mostly zeros, so compress them.
-		_, err := m.Host.Run(ctx, lab.Cmd{Argv: append([]string{"gzip", "-1", "-c"}, files...), Stdout: w})
+		_, err := m.Host.Run(ctx, lab.Cmd{Argv: append([]string{"sh", "-c", packWAL, "sh"}, files...), Stdout: w})
 		w.CloseWithError(unlessAnswered(err))
 		return unlessAnswered(err)
 	})
@@ -277,13 +293,17 @@ func SaveSurvivor(ctx context.Context, e *lab.Env, m *lab.Node, file string, lim
 	if err != nil {
 		return err
 	}
+	wal, err := FindWAL(ctx, m)
+	if err != nil {
+		return err
+	}
 	end := log.commit
 	record := ""
 	for _, b := range end.record {
 		record += fmt.Sprintf(`\%03o`, b)
 	}
 	out, err := e.Run(ctx, m.Host, hostfs.Script(saveFromCopy, path.Join(m.Etcd.Bin, "etcd"), path.Join(m.Etcd.Bin, "etcdctl"),
-		m.Etcd.DataDir, file, m.Name, fmt.Sprint(int(e.Timeout(limit).Seconds())), end.file, fmt.Sprint(end.length), record))
+		m.Etcd.DataDir, file, m.Name, fmt.Sprint(int(e.Timeout(limit).Seconds())), end.file, fmt.Sprint(end.length), record, wal))
 	if exit := (*lab.ExitError)(nil); errors.As(err, &exit) && exit.Code == 41 {
 		_, fatal := etcd.FindLastRun(string(out.Stdout))
 		return fmt.Errorf("%w of %s: %s", ErrDoesNotStart, m.Name, cmp.Or(fatal, out.LastLine()))

@@ -2,9 +2,11 @@ package release
 
 import (
 	"fmt"
+	"os"
 	"regexp"
 	"strings"
 
+	"github.com/etcdrill/etcdrill/lab/cache"
 	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
@@ -57,4 +59,19 @@ func suggest(version string) string {
 		return ""
 	}
 	return fmt.Sprintf(" The newest %s that etcdrill knows is %s", minor, last)
+}
+
+// FindCached finds the newest etcd of a minor version that needs no download; empty if there is none.
+func FindCached(minor string) (newest string) {
+	dir, err := cache.Dir("etcd")
+	if err != nil {
+		return ""
+	}
+	entries, _ := os.ReadDir(dir) // without a cache, a release is downloaded
+	for _, e := range entries {
+		if v := Parse(e.Name()); v != "" && versions.Minor(v) == minor && (newest == "" || versions.Compare(v, newest) > 0) {
+			newest = v
+		}
+	}
+	return newest
 }

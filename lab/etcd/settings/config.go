@@ -177,7 +177,7 @@ func New(spec lab.Spec, m *lab.Node, j Join) Settings {
 
 // Found are the settings with which an adopted member was started.
 func Found(m *lab.Node) Settings {
-	s := Settings{{Key: "initial-cluster-token", Value: "etcd-cluster"}} // etcd's default
+	s := Settings{{Key: "initial-cluster-token", Value: defaultToken}}
 	for _, k := range sorted(m.Etcd.Started) {
 		if kind := kindOf(k); kind != unknownKind {
 			s.Set(k, kind.parseValue(m.Etcd.Started[k]))
@@ -195,6 +195,16 @@ func sorted(m map[string]string) []string {
 	}
 	sort.Strings(out)
 	return out
+}
+
+const defaultToken = "etcd-cluster"
+
+// Token is the cluster token, or etcd's default.
+func (s Settings) Token() string {
+	if token := s.Get("initial-cluster-token"); token != nil {
+		return fmt.Sprint(token)
+	}
+	return defaultToken
 }
 
 // Get returns a setting, nil when it is not there.
@@ -328,24 +338,6 @@ func Reconfigure(ctx context.Context, m *lab.Node, change func(s *Settings)) err
 	}
 	change(&s)
 	return Write(ctx, m, s)
-}
-
-// LogInside returns a *lab.Failure if a member's WAL is outside of its data directory.
-// Operations read the member's identity from the WAL, and move all data with one
-// rename.
-func LogInside(ctx context.Context, m *lab.Node) error {
-	s, err := Read(ctx, m)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	inside := path.Join(m.Etcd.DataDir, "member", "wal")
-	if dir, set := s.Get("wal-dir").(string); set && dir != "" && path.Clean(dir) != inside {
-		return lab.Failf("the WAL of %s is outside its data directory, in %s. Stop the member, move the WAL to %s and remove the wal-dir setting", m.Name, dir, inside)
-	}
-	return nil
 }
 
 // Configured tells whether a node has a configuration file.

@@ -21,7 +21,7 @@ const (
 	// restored loses the setting.
 	DropsMembers
 	// LocatesData: a start is refused if it would not find the data that the member has now. Copies and restores
-	// refuse a WAL outside the data directory, see LogInside.
+	// move a separate WAL along, see datadir.ParkWAL.
 	LocatesData
 	// FoundsCluster: it counts only if there is no WAL, and then may found an empty cluster (FE4). Such a start is
 	// refused. A member that joins or is restored gets new values.

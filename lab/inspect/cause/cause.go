@@ -41,11 +41,11 @@ func (c Cause) IsDamage() bool { return c.row().damage }
 func (c Cause) String() string {
 	switch {
 	case c.Kind == "":
-		return fmt.Sprintf("etcd says: %.400s", c.Line)
+		return fmt.Sprintf("etcd says: %.4000s", c.Line)
 	case c.Line == "":
 		return c.row().says
 	}
-	return fmt.Sprintf("%s (etcd says: %.400s)", c.row().says, c.Line)
+	return fmt.Sprintf("%s (etcd says: %.4000s)", c.row().says, c.Line)
 }
 
 // Fix lists what to do on the host before the member starts. A line that begins with # is for people. It is
@@ -129,7 +129,7 @@ func fromFiles(files datadir.DataFiles, log datadir.Log) Kind {
 	return ""
 }
 
-// Inspect reads the files of a member that doesn't run, and explains them. Its WAL must be in its data directory.
+// Inspect reads the files of a member that doesn't run, and explains them.
 func Inspect(ctx context.Context, m *lab.Node, said Cause) (datadir.DataFiles, Cause, error) {
 	files, err := datadir.ReadDataFiles(ctx, m)
 	if err != nil {

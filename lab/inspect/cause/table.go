@@ -5,6 +5,8 @@ type Kind string
 
 // The kinds. The empty one is a cause that is not in the table.
 const (
+	NoBinary         Kind = "no-binary"
+	Unusable         Kind = "unusable"
 	DiskFull         Kind = "disk-full"
 	Permission       Kind = "permission"
 	Locked           Kind = "locked"
@@ -47,6 +49,10 @@ type row struct {
 // etcd reports both with the same words: "failed to open database: permission denied".
 func table() []row {
 	return []row{{
+		kind: NoBinary, fatal: []string{"Failed at step EXEC", "Failed to locate executable"},
+		says: "its binary is missing or can't be run",
+		fix:  []string{"# install the etcd version that it ran before"},
+	}, {
 		kind: DiskFull, fatal: []string{"no space left on device", "disk quota exceeded"},
 		says: "its disk is full",
 		fix:  []string{"df -h {data}", "# free some space or enlarge the disk. Never delete files under {data}/member"},
@@ -118,6 +124,9 @@ func table() []row {
 	}, {
 		kind: DatabaseDamaged, fatal: []string{"invalid database", "checksum error", "file size too small", "freepages: ", "Page expected to be", "invalid page type", "invalid freelist page", "already freed", "fatal error: fault"},
 		says: "its database is damaged", damage: true,
+	}, {
+		kind: Unusable, // only a trial shows it
+		says: "etcd fails in the same way on a copy of its data", damage: true,
 	}, {
 		kind: DatabaseDiverged, fatal: []string{"found data inconsistency with peers"},
 		says: "its data differs from the other members'",

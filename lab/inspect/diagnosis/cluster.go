@@ -1,13 +1,14 @@
 package diagnosis
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
 )
 
 // cluster is an etcd cluster, as far as it is on the hosts.
@@ -16,6 +17,12 @@ type cluster struct {
 	label   string // tells it from others in sentences
 	servers []server
 	members []etcd.Listed // the list of the server that knows most
+
+	survey   *Survey
+	split    *splitbrain.Split // set if it stands for all sides of a split brain
+	voters   []member
+	complete bool // voters are known to be all
+	serves   bool
 }
 
 // server is a server of etcd with its host.
@@ -34,59 +41,125 @@ const (
 	down               // it was seen not to work
 )
 
-// groupServers finds out which servers are of one cluster. One that does not know its cluster belongs to
-// the one that lists its name, or is alone.
-func groupServers(hosts []found.Host) []*cluster {
-	var out []*cluster
-	var rest []server
-	for i := range hosts {
-		for _, s := range hosts[i].Servers {
-			if !s.Wanted && s.PID == 0 && !isListed(hosts, s) {
-				continue // an old one that was left there
-			}
-			if s.Split != nil {
-				continue
-			}
-			if s.Cluster == "" {
-				rest = append(rest, server{s, &hosts[i]})
-				continue
-			}
-			at := slices.IndexFunc(out, func(c *cluster) bool { return c.id == s.Cluster })
-			if at < 0 {
-				at, out = len(out), append(out, &cluster{id: s.Cluster})
-			}
-			out[at].servers = append(out[at].servers, server{s, &hosts[i]})
+func (s *Survey) listServers() (all []server) {
+	for i := range s.Hosts {
+		for _, x := range s.Hosts[i].Servers {
+			all = append(all, server{x, &s.Hosts[i]})
 		}
 	}
-	for _, c := range out {
-		c.members = c.newestList()
-	}
-	for _, s := range rest {
-		at := slices.IndexFunc(out, func(c *cluster) bool {
-			return c.id == "" && slices.Equal(initialCluster(c.servers[0]), initialCluster(s)) && initialCluster(s) != nil || slices.ContainsFunc(c.members, func(m etcd.Listed) bool { return s.isMember(m) })
-		})
-		if at < 0 {
-			at, out = len(out), append(out, &cluster{})
-		}
-		out[at].servers = append(out[at].servers, s)
-	}
-	for _, c := range out {
-		c.label = "etcd"
-		if len(out) > 1 {
-			c.label = "the etcd of " + string(c.servers[0].Use)
-			if c.servers[0].Use == "" || c.servers[0].Use == found.UseOther {
-				c.label = "the etcd with data in " + c.servers[0].DataDir
-			}
-		}
-	}
-	return out
+	return all
 }
 
-// isListed tells whether a running member knows the server as one of its cluster.
+// listClusters leaves out split brains, and old units that were left on the hosts.
+func (s *Survey) listClusters() []*cluster {
+	splits := s.listSplits()
+	servers := slices.DeleteFunc(s.listServers(), func(x server) bool {
+		isOld := !x.Wanted && x.PID == 0 && !isListed(s.Hosts, x.Server)
+		return isOld || slices.ContainsFunc(splits, func(c *cluster) bool { return slices.Contains(c.servers, x) })
+	})
+	clusters := []*cluster{{servers: servers}}
+	if s.Access == ByHosts || len(servers) == 0 {
+		clusters = groupServers(servers)
+	}
+
+	for _, c := range clusters {
+		c.survey = s
+		c.voters, c.complete = c.listMembers(s.Hosts)
+		c.serves = c.count(works) > 0 && !c.isMostlyStopped()
+		switch first := c.servers[0]; {
+		case len(clusters) == 1:
+			c.label = "etcd"
+		case first.Use == "" || first.Use == found.UseOther:
+			c.label = "the etcd with data in " + first.DataDir
+		default:
+			c.label = "the etcd of " + string(first.Use)
+		}
+	}
+	return clusters
+}
+
+// groupServers finds out which servers are of one cluster. One that does not know its cluster belongs to
+// the one that expects it, or is alone.
+func groupServers(servers []server) (clusters []*cluster) {
+	slices.SortStableFunc(servers, func(a, b server) int { return min(len(b.Cluster), 1) - min(len(a.Cluster), 1) })
+	for _, s := range servers {
+		at := slices.IndexFunc(clusters, func(c *cluster) bool {
+			if s.Cluster != "" {
+				return c.id == s.Cluster
+			}
+			return slices.ContainsFunc(c.servers, s.isRelated)
+		})
+		if at < 0 {
+			at = len(clusters)
+			clusters = append(clusters, &cluster{id: s.Cluster})
+		}
+		clusters[at].servers = append(clusters[at].servers, s)
+	}
+
+	for _, c := range clusters {
+		var all []*found.Server
+		for _, s := range c.servers {
+			all = append(all, s.Server)
+		}
+		c.members = found.FindNewest(all).Members
+	}
+	return clusters
+}
+
+func (s server) isRelated(other server) bool { return s.expects(other) || other.expects(s) }
+
+// expects tells that the member list or the settings of a server have the address of another one.
+func (s server) expects(other server) bool {
+	urls := splitbrain.ParseInitialCluster(s.Settings.All["initial-cluster"])
+	for _, m := range s.Members {
+		urls = append(urls, m.PeerURLs...)
+	}
+	if s.host != other.host {
+		urls = slices.DeleteFunc(urls, address.IsLocalURL)
+	}
+	if other.Problem != "" {
+		return other.Unit == s.Unit && isAt(*other.host, urls)
+	}
+	_, listed := other.FindListed([]etcd.Listed{{PeerURLs: urls}})
+	return listed
+}
+
+func (c *cluster) key() string { return c.servers[0].host.Name + ":" + c.servers[0].DataDir }
+
+func (c *cluster) names(is condition) (names []string) {
+	for _, m := range c.voters {
+		if m.is == is {
+			names = append(names, m.name)
+		}
+	}
+	return names
+}
+
+func (c *cluster) count(is condition) int { return len(c.names(is)) }
+
+// isMostlyStopped outweighs a leader, which notices only after an election timeout that it has lost the others.
+func (c *cluster) isMostlyStopped() bool {
+	stopped := 0
+	for _, m := range c.voters {
+		if m.is == down && m.on != nil && m.on.PID == 0 {
+			stopped++
+		}
+	}
+	return stopped > lab.Tolerates(len(c.voters))
+}
+
+func (c *cluster) isLearner(s server) bool {
+	listed, _ := s.FindListed(c.members)
+	return listed.Learner || s.Answer.Status.Role == "learner"
+}
+
+// isListed tells whether a server that should run knows another one as a member of its cluster.
 func isListed(hosts []found.Host, s *found.Server) bool {
 	for _, h := range hosts {
 		for _, o := range h.Servers {
-			if o.Answer.Status.Up && o.Cluster == s.Cluster && slices.ContainsFunc(o.Members, func(m etcd.Listed) bool { return m.HexID() == s.Member }) {
+			listed, _ := s.FindListed(o.Members)
+			isMember := o.Cluster == s.Cluster && listed.HexID() == s.Member
+			if o.Wanted && o.Member != s.Member && isMember && !hasSuccessor(hosts, s) {
 				return true
 			}
 		}
@@ -94,58 +167,39 @@ func isListed(hosts []found.Host, s *found.Server) bool {
 	return false
 }
 
-func initialCluster(s server) []string {
-	all := s.Settings.All["initial-cluster"]
-	if !strings.Contains(all, ",") {
-		return nil // one member alone is of no other cluster
-	}
-	out := strings.Split(all, ",")
-	slices.Sort(out)
-	return out
-}
-
-// newestList is the member list of the server that has applied most. One that does not answer may have
-// an old list in its data.
-func (c *cluster) newestList() []etcd.Listed {
-	best := slices.MaxFunc(c.servers, func(a, b server) int {
-		if a.Answer.Status.Up != b.Answer.Status.Up {
-			if a.Answer.Status.Up {
-				return 1
-			}
-			return -1
-		}
-		if by := int(a.Answer.Status.Term) - int(b.Answer.Status.Term); by != 0 {
-			return by
-		}
-		return len(a.Members) - len(b.Members)
-	})
-	return best.Members
-}
-
-// isMember tells whether the server is a member in a list.
-func (s server) isMember(m etcd.Listed) bool {
-	if s.Member != "" {
-		return m.HexID() == s.Member
-	}
-	if m.Name == "" || m.Name != s.Settings.Name {
-		return false
-	}
-	return slices.ContainsFunc(m.PeerURLs, func(u string) bool {
-		return slices.Contains(strings.Split(s.Settings.All["initial-advertise-peer-urls"], ","), u)
+// hasSuccessor tells that something else starts the member now.
+func hasSuccessor(hosts []found.Host, s *found.Server) bool {
+	return slices.ContainsFunc(hosts, func(h found.Host) bool {
+		return slices.ContainsFunc(h.Servers, func(o *found.Server) bool { return o.Wanted && o.Member == s.Member })
 	})
 }
 
-func (s server) condition() condition {
+// findServer finds the server of a member; nil if it is on none of the hosts.
+func (c *cluster) findServer(m etcd.Listed) *server {
+	for i, s := range c.servers {
+		listed, _ := s.FindListed(c.members)
+		if listed.ID == m.ID || s.Member == "" && s.Problem != "" && isAt(*s.host, m.PeerURLs) {
+			return &c.servers[i]
+		}
+	}
+	return nil
+}
+
+func (c *cluster) conditionOf(s server) condition {
 	a := s.Answer
 	switch {
-	case s.PID == 0 && s.Starting && !s.Restarting, s.Problem != "":
+	case s.Lost:
+		return down
+	case s.PID == 0 && s.Starting && !s.Restarting, s.PID != 0 && s.Problem != "":
 		return unknown
 	case s.PID == 0:
 		return down
-	case a.Status.Up && a.Status.Leader != "", a.Health == found.Healthy, a.Health == found.Sick:
+	case a.Serves():
 		return works // it checks for a leader first
 	case a.Status.Up, a.Health == found.NoLeader:
 		return noLeader
+	case a.Refusal == etcd.NoAnswer && c.survey.Access != ByHosts:
+		return unknown // it was given only a moment
 	case a.Refusal == etcd.NoAnswer, a.Refusal == etcd.ClosedPort:
 		return down
 	}
@@ -166,13 +220,13 @@ func (c *cluster) listMembers(hosts []found.Host) (out []member, complete bool) 
 		if m.Learner {
 			continue
 		}
-		x := member{Listed: m, name: m.Name}
-		if at := slices.IndexFunc(c.servers, func(s server) bool { return s.isMember(m) }); at >= 0 {
-			x.on = &c.servers[at]
-			x.name, x.is = x.on.host.Name, x.on.condition()
+		x := member{Listed: m, name: m.Name, on: c.findServer(m)}
+		if x.on != nil {
+			x.name = x.on.host.Name
+			x.is = c.conditionOf(*x.on)
 		} else {
 			x.is = c.reach(m)
-			if h := c.findHost(hosts, m); h != nil {
+			if h := c.findHost(hosts, m); h != nil && (m.Started() || len(h.Servers) == 0) {
 				x.name = h.Name
 			} else if x.name == "" {
 				x.name = strings.Join(m.PeerURLs, ",")
@@ -186,9 +240,11 @@ func (c *cluster) listMembers(hosts []found.Host) (out []member, complete bool) 
 	}
 	for i := range c.servers {
 		s := &c.servers[i]
-		out = append(out, member{name: s.host.Name, on: s, is: s.condition()})
+		if !c.isLearner(*s) {
+			out = append(out, member{name: s.host.Name, on: s, is: c.conditionOf(*s)})
+		}
 	}
-	return out, false
+	return out, c.survey.Access == ByNodes
 }
 
 // reach finds out whether members connect to one that is on none of the hosts. It may work although one of
@@ -206,68 +262,6 @@ func (c *cluster) reach(m etcd.Listed) condition {
 		}
 	}
 	return seen
-}
-
-// explain says what is wrong with the cluster as a whole, and then with its members.
-func (c *cluster) explain(hosts []found.Host) []Finding {
-	members, complete := c.listMembers(hosts)
-	var up, alone, lost, unasked []string
-	for _, m := range members {
-		switch m.is {
-		case works:
-			up = append(up, m.name)
-		case noLeader:
-			alone = append(alone, m.name)
-		case down:
-			lost = append(lost, m.name)
-		default:
-			unasked = append(unasked, m.name)
-		}
-	}
-	n := len(members)
-	out := append(c.explainAlarms(), c.explainReleases()...)
-	moved := findMoved(members, found.Moved)
-	perhaps := findMoved(members, found.MaybeMoved)
-	switch {
-	case len(up) == 0 && len(moved) > 0 && (len(alone)+len(lost) > 0 || slices.ContainsFunc(moved, func(m member) bool { return m.on.Starting })):
-		out = append(out, c.explainMoved(moved, n))
-	case len(up) == 0 && (len(alone) > 0 || complete && len(lost) > n-lab.Quorum(n)):
-		out = append(out, addPossibleMove(c.explainQuorum(members, n), perhaps))
-	case len(up) > 0 && len(alone) > 0:
-		out = append(out, c.explainCut(members, alone, up))
-	case n == 1 && complete:
-		out = append(out, Finding{Advice, "", c.label + " has only one member: if its host is lost, so is all data since the last snapshot", []string{"# use three members"}, later})
-	case n%2 == 0 && complete && len(lost) == 0 && len(unasked) == 0:
-		out = append(out, Finding{Advice, "", fmt.Sprintf("%s has %d members, and tolerates the loss of %d, the same as %d members", c.label, n, lab.Tolerates(n), n-1), []string{"# add or remove one"}, later})
-	}
-	if len(up) > 0 {
-		for _, m := range perhaps {
-			if m.is != works {
-				out = append(out, addPossibleMove(Finding{Unknown, m.name, "it is not working as a member of " + c.label, nil, unreachable}, []member{m}))
-			}
-		}
-		for _, m := range moved {
-			if m.is != works {
-				out = append(out, Finding{Now, m.name, fmt.Sprintf("it is a member of %s at %s, but its host has different addresses", c.label, m.findOld()), m.on.adviseReaddress(), otherAddresses})
-			}
-		}
-	}
-	for _, m := range members {
-		h := c.findHost(hosts, m.Listed)
-		switch {
-		case m.on != nil || m.is != down || len(moved) > 0 || h != nil && h.Problem != "":
-		case h != nil:
-			out = append(out, Finding{Now, h.Name, fmt.Sprintf("member %s of %s is not running, as far as etcdrill can tell: nothing answers at %s, and nothing shows what starts it", m.Listed.Name, c.label, strings.Join(m.PeerURLs, ", ")),
-				[]string{"docker ps -a", "systemctl list-units --all '*etcd*'"}, memberDown})
-		default:
-			out = append(out, Finding{Now, "", fmt.Sprintf("member %s of %s does not answer the others at %s. Its host is not in the inventory", m.name, c.label, strings.Join(m.PeerURLs, ", ")),
-				[]string{"# check its host. Remove the member only if its host will not come back"}, memberDown})
-		}
-	}
-	for _, s := range c.servers {
-		out = append(out, c.explainServer(s, len(up) > 0)...)
-	}
-	return out
 }
 
 // findHost finds the host that a member is on by its URLs; nil if it is none of them. A server may know it by
@@ -289,83 +283,4 @@ func (c *cluster) findHost(hosts []found.Host, m etcd.Listed) *found.Host {
 // isAt tells whether one of the URLs is that of a host.
 func isAt(h found.Host, urls []string) bool {
 	return slices.ContainsFunc(urls, func(u string) bool { at, _ := found.HasAddress([]found.Host{h}, u); return at })
-}
-
-// explainQuorum counts the members that have no leader, and says how many must start.
-func (c *cluster) explainQuorum(members []member, n int) Finding {
-	var why []string
-	started, certain, asked, empty, damaged := 0, true, server{}, 0, 0
-	for _, m := range members {
-		switch {
-		case m.is == noLeader:
-			started++
-			why = append(why, m.name+" has no leader")
-		case m.on == nil && m.is == down:
-			why = append(why, m.name+" can't be reached")
-		case m.is == down && m.on.PID == 0:
-			why = append(why, m.name+" is not running")
-			if m.on.Data == found.Missing {
-				empty++
-			} else if m.on.Cause.IsDamage() {
-				damaged++
-			}
-		case m.is == down:
-			started++
-			why = append(why, m.name+" does not answer")
-		default:
-			certain = false
-			why = append(why, m.name+" could not be queried")
-		}
-		if m.on != nil {
-			asked = *m.on
-		}
-	}
-	fix := fmt.Sprintf("# %d of the %d members must be running and able to reach each other. Until then, all data stays on their disks", lab.Quorum(n), n)
-	if missing := lab.Quorum(n) - started; missing > 0 && certain {
-		fix = fmt.Sprintf("# start %d more of the %d members. Until then, all data stays on their disks", missing, n)
-	}
-	switch {
-	case empty == n:
-		fix = "# no member has data where its settings say. Are their disks mounted?"
-	case n-empty < lab.Quorum(n):
-		fix = fmt.Sprintf("# %d of the %d members have no data. Find their disks first. If these are lost, the others still have data: `etcdrill help incidents`", empty, n)
-	}
-	fixes := []string{fix}
-	if usable := n - empty - damaged; damaged > 0 && usable < lab.Quorum(n) {
-		fixes = []string{fmt.Sprintf("# only %d of the %d members can start with their data, so the cluster must be rebuilt from what is left. Don't delete any files", usable, n)}
-		if command := asked.adviseRecover(); command != nil {
-			if usable == 0 {
-				fixes = append(fixes, "# this salvages the damaged files, as `etcdrill salvage` does with a copy of them:")
-			}
-			fixes = append(fixes, command...)
-		} else {
-			fixes = append(fixes, "# make a snapshot from the data directories of all stopped members, or take a backup:",
-				lab.Quote([]string{"etcdrill", "salvage", asked.DataDir})+" --save FILE")
-			fixes = append(fixes, asked.Fill(asked.Manager.Restore)...)
-		}
-	}
-	if asked.Server != nil && (asked.WhyNotAdopted() != "" || asked.InContainer()) && asked.Manager.Never != "" {
-		fixes = append(fixes, "# never "+asked.Manager.Never)
-	}
-	return Finding{Now, "", fmt.Sprintf("%s has no quorum, so it refuses all writes: %s", c.label, strings.Join(why, ", ")), fixes, quorum}
-}
-
-// explainCut is about members that can't reach the leader, which others can.
-func (c *cluster) explainCut(members []member, alone, up []string) Finding {
-	var closed []string
-	for _, m := range members {
-		if m.on == nil || m.is != noLeader {
-			continue
-		}
-		for u, r := range m.on.host.Reached {
-			if (r == found.Closed || r == found.Silent) && slices.ContainsFunc(members, func(o member) bool { return o.is == works && slices.Contains(o.PeerURLs, u) }) {
-				closed = append(closed, fmt.Sprintf("# %s can't connect to %s", m.name, u))
-			}
-		}
-	}
-	slices.Sort(closed)
-	if len(closed) == 0 {
-		closed = []string{"# check the network between them, and the log of " + alone[0]}
-	}
-	return Finding{Now, "", fmt.Sprintf("%s can't reach the leader of %s, which %s can", lab.JoinAll(alone), c.label, lab.JoinAll(up)), closed, memberDown}
 }

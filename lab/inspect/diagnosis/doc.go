@@ -1,6 +1,10 @@
-// Package diagnosis says what is wrong with a cluster that exists. [Explain] is a function of what package
-// found has read from its hosts: causes come first, each with the commands that help.
+// Package diagnosis says what is wrong with a cluster, for status, doctor and recover alike.
+//
+// A [Survey] is plain data: the hosts with their servers, the copies of their data, and the results of the tests of health.
+// There is one for each way in: [SurveyHosts], [SurveyNodes] and [SurveyEndpoints]. [Survey.Diagnose] is a pure function of
+// it, so a recorded survey is a test case. Causes come first, each with the commands that help and with its [Remedy], from
+// which recover makes its plan.
 //
 // What is wrong now was seen not to work. What could not be asked is reported as unknown, and nothing
-// destructive is advised while a member could still have the data.
+// destructive is advised while a member could still have the data. "Healthy" needs [Evidence].
 package diagnosis

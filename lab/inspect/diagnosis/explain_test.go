@@ -15,6 +15,10 @@ import (
 
 var today = time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
 
+func explain(hosts []found.Host, upgrades []Upgrade, now time.Time) []Finding {
+	return (&Survey{Access: ByHosts, At: now, Hosts: hosts, Upgrades: upgrades}).Diagnose().Findings
+}
+
 // newHosts are three healthy control planes that kubeadm has set up.
 func newHosts() []found.Host {
 	var list []etcd.Listed
@@ -102,7 +106,7 @@ func TestHealthy(t *testing.T) {
 			return hs
 		},
 	} {
-		if got := Explain(change(newHosts()), nil, today); len(got) > 0 {
+		if got := explain(change(newHosts()), nil, today); len(got) > 0 {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}
@@ -183,14 +187,15 @@ func TestCauseComesFirst(t *testing.T) {
 			hs[1].StoppedUnits = []string{"kubelet.service"}
 			hs[1].Stopped = []found.Program{{Name: lab.ProgramAPIServer}}
 			stop(hs, "", 1)
-		}, "now m2: kubelet.service is not running, so no Pods start here, and these are not running: etcd, kube-apiserver", "systemctl restart kubelet.service", "", "m2: etcd is not running"},
+		}, "now m2: kubelet.service is not running, so no Pods start here, and these are not running: etcd, kube-apiserver",
+			"systemctl restart kubelet.service", "", ""},
 		"API server stopped": {func(hs []found.Host) {
 			hs[2].Stopped = []found.Program{{Name: lab.ProgramAPIServer, Last: "Error: unknown flag"}}
 		}, "now m3: kube-apiserver is not running. Its log ends with: Error: unknown flag", "crictl ps", "", ""},
 		"cut off": {func(hs []found.Host) {
 			hs[0].Servers[0].Answer.Status.Leader = ""
 			hs[0].Reached["https://10.0.0.2:2380"] = found.Silent
-		}, "now m1 can't reach the leader of etcd, which m2 and m3 can", "m1 can't connect to https://10.0.0.2:2380", "", ""},
+		}, "now m1 can't connect to https://10.0.0.2:2380", "firewalls", "m1 can't reach the leader of etcd, which m2 and m3 can", ""},
 		"new addresses": {func(hs []found.Host) {
 			for i := range hs {
 				hs[i].Addresses = []string{"127.0.0.1", fmt.Sprintf("10.9.0.%d", i+1)}
@@ -241,7 +246,7 @@ func TestCauseComesFirst(t *testing.T) {
 			for _, h := range hs {
 				h.Servers[0].Members = nil
 			}
-		}, "now m1: etcd is not running", "", "", "new addresses"},
+		}, "now etcd has no quorum", "", "m1: etcd is not running", "new addresses"},
 		"could not be asked":   {func(hs []found.Host) { refuse(hs, etcd.NeedsClient, "certificate required", "") }, "unknown m1: etcd is running but accepts none of the client certificates on its host", "endpoint status", "", "now "},
 		"passwords, no health": {func(hs []found.Host) { refuse(hs, etcd.NeedsLogin, "", "") }, "unknown m1: etcd is running but requires a user and password", "--user root", "", "now "},
 		"settings of another user": {func(hs []found.Host) {
@@ -263,7 +268,7 @@ func TestCauseComesFirst(t *testing.T) {
 	} {
 		hs := newHosts()
 		c.spoil(hs)
-		got := Explain(hs, []Upgrade{{Host: "m1", Endpoints: []string{"https://10.0.0.9:2379"}}}, today)
+		got := explain(hs, []Upgrade{{Host: "m1", Endpoints: []string{"https://10.0.0.9:2379"}}}, today)
 		var lines []string
 		for _, f := range got {
 			if strings.Contains(f.What, "the next `kubeadm upgrade`") && c.not != "kubeadm upgrade" {
@@ -287,7 +292,7 @@ func TestLater(t *testing.T) {
 	}
 	hs[0].Certificates[0].Until = today.AddDate(0, 0, 10)
 	hs[1].Ahead, hs[1].Margin = -3*time.Second, time.Millisecond
-	got := Explain(hs, []Upgrade{{Host: "m2", Endpoints: []string{"https://10.0.0.9:2379"}}}, today)
+	got := explain(hs, []Upgrade{{Host: "m2", Endpoints: []string{"https://10.0.0.9:2379"}}}, today)
 	if len(got) != 4 || got[0].Urgency != Soon || got[0].rank != certificates || !strings.Contains(got[1].What, "etcd at https://10.0.0.9:2379, but it is now at https://127.0.0.1:2379") ||
 		got[2].What != "its clock is 3s behind this machine's" || got[3].Urgency != Advice || !strings.Contains(got[3].What, "2 members, and tolerates the loss of 0") {
 		t.Errorf("%+v", got)
@@ -300,7 +305,8 @@ func TestSettingsOfTheManifestAlone(t *testing.T) {
 	for key, value := range map[string]string{"quota-backend-bytes": "8589934592", "snapshot-count": "10000", "auto-compaction-retention": "8", "max-txn-ops": "256", "initial-cluster-token": "new"} {
 		hs[0].Servers[0].Settings.All[key] = value
 	}
-	got := Explain(hs, []Upgrade{{Host: "m1", Args: map[string]string{"auto-compaction-retention": "8", "ETCD_MAX_TXN_OPS": "256"}}, {Host: "m2"}}, today)
+	got := explain(hs, []Upgrade{{Host: "m1", Args: map[string]string{"auto-compaction-retention": "8", "ETCD_MAX_TXN_OPS": "256"}},
+		{Host: "m2"}}, today)
 	if len(got) != 1 || got[0].Urgency != Soon || !strings.HasSuffix(got[0].What, "only in its manifest: --quota-backend-bytes=8589934592") || !slices.Contains(got[0].Fix, `# - {name: quota-backend-bytes, value: "8589934592"}`) {
 		t.Errorf("%+v", got)
 	}
@@ -312,7 +318,7 @@ func TestExplainQuotes(t *testing.T) {
 	stop(hosts, "", 1)
 	s := hosts[1].Servers[0]
 	s.DataDir, s.Data, s.Free = "/srv/$(reboot) x\nreboot/etcd", found.Missing, 1
-	for _, f := range Explain(hosts, nil, today) {
+	for _, f := range explain(hosts, nil, today) {
 		for _, line := range f.Fix {
 			if strings.ContainsAny(line, "\n\r") || strings.Contains(line, "$(") && !strings.HasPrefix(line, "#") && !strings.Contains(line, "'/srv/$(reboot) x reboot") {
 				t.Errorf("%q", line)
@@ -335,7 +341,7 @@ func TestKnownBugs(t *testing.T) {
 			hs[i].Servers[0].Answer.Status.Version = v
 		}
 		var got []string
-		for _, f := range Explain(hs, nil, today) {
+		for _, f := range explain(hs, nil, today) {
 			_, what, _ := strings.Cut(f.What, ": ")
 			if f.Urgency != Advice || !strings.Contains(f.What, "Upgrade to 3.5.") {
 				t.Errorf("%s: %+v", versions, f)

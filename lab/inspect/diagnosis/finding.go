@@ -3,9 +3,10 @@ package diagnosis
 import (
 	"slices"
 	"strings"
-	"time"
 	"unicode"
 
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 )
 
@@ -29,8 +30,18 @@ type Finding struct {
 	// people.
 	Fix []string `json:"fix,omitempty"`
 
-	rank int // causes come before what follows from them
+	Remedy Remedy `json:"-"`
+
+	rank    int      // causes come before what follows from them
+	servers []server // of its cluster
 }
+
+func newFinding(urgency Urgency, host, what string, fix []string, rank int) Finding {
+	return Finding{Urgency: urgency, Host: host, What: what, Fix: fix, rank: rank}
+}
+
+// IsBackground tells that it names no fault, but helps those who repair by hand.
+func (f Finding) IsBackground() bool { return f.rank == background }
 
 // The ranks of findings.
 const (
@@ -46,18 +57,70 @@ const (
 	quorum
 	memberDown
 	stoppedPods
+	background
 	later
 )
 
-// Explain says what is wrong, the most urgent first, and causes before what follows from them. It
-// returns nothing if nothing is wrong.
-func Explain(hosts []found.Host, upgrades []Upgrade, now time.Time) []Finding {
-	out := append([]Finding{}, explainSplits(hosts)...) // an empty list in JSON
-	split := len(out) > 0
-	clusters := groupServers(hosts)
-	for _, c := range clusters {
-		out = append(out, c.explain(hosts)...)
+// Diagnosis is what a survey shows.
+type Diagnosis struct {
+	// Verdict is pass if nothing is urgent, and inconclusive if it is not known whether anything is wrong.
+	Verdict lab.Verdict `json:"verdict"`
+	// Findings has the most urgent first, and causes before what follows from them.
+	Findings []Finding `json:"findings"`
+	Evidence
+}
+
+// Diagnose touches no host.
+func (s *Survey) Diagnose() Diagnosis {
+	d := Diagnosis{Verdict: lab.Pass, Findings: append([]Finding{}, explainSplits(s)...)} // an empty list in JSON
+	clusters := s.listClusters()
+	if len(clusters) == 0 && len(d.Findings) == 0 {
+		d.Findings = append(d.Findings, explainNoEtcd(s.Hosts)...)
 	}
+	for _, c := range clusters {
+		for _, f := range slices.Concat(c.explain(), c.explainTests(&d.Evidence), c.explainSlowness(), c.explainCopies()) {
+			f.servers = c.servers
+			d.Findings = append(d.Findings, f)
+		}
+	}
+	d.Findings = s.explainHosts(d.Findings, clusters)
+	if s.Access == ByNodes {
+		d.Findings = s.adaptToNodes(d.Findings)
+	}
+
+	sortFindings(d.Findings)
+	switch {
+	case len(d.Findings) == 0:
+	case d.Findings[0].Urgency == Now:
+		d.Verdict = lab.Fail
+		d.Evidence = Evidence{}
+	case d.Findings[0].Urgency == Unknown:
+		d.Verdict = lab.Inconclusive
+	}
+	return d
+}
+
+// adaptToNodes replaces the commands for hosts by etcdrill's own, and leaves out advice about the set-up.
+func (s *Survey) adaptToNodes(findings []Finding) []Finding {
+	if len(s.Moves) > 0 && s.FindSplit() == nil {
+		what := "the cluster still uses its hosts' old addresses: " + address.DescribeMoves(s.Moves)
+		findings = []Finding{newFinding(Now, "", what, nil, otherAddresses).with(Readdress)}
+	}
+	for i := range findings {
+		f := &findings[i]
+		switch command := f.Remedy.Command(); {
+		case command != "":
+			f.Fix = append(slices.Clone(f.Remedy.Before), command)
+		case f.Remedy.Kind == KeepSide:
+			f.Fix = []string{Recover}
+		}
+	}
+	return slices.DeleteFunc(findings, func(f Finding) bool { return f.Urgency == Advice && !f.IsBackground() })
+}
+
+// explainHosts adds what is wrong beside etcd.
+func (s *Survey) explainHosts(out []Finding, clusters []*cluster) []Finding {
+	hosts := s.Hosts
 	moved := slices.ContainsFunc(out, func(f Finding) bool { return f.rank == otherAddresses })
 	writes := !moved && !slices.ContainsFunc(out, func(f Finding) bool { return f.rank == quorum })
 	for i := range hosts {
@@ -66,7 +129,7 @@ func Explain(hosts []found.Host, upgrades []Upgrade, now time.Time) []Finding {
 			out = append(out, explainUnreadable(h, clusters))
 			continue
 		}
-		out = append(out, explainCertificates(h, now)...)
+		out = append(out, explainCertificates(h, s.At)...)
 		out = append(out, explainManifests(h)...)
 		var endpoints []Finding
 		if !moved { // else API servers look there for the same reason
@@ -74,19 +137,18 @@ func Explain(hosts []found.Host, upgrades []Upgrade, now time.Time) []Finding {
 		}
 		out = append(out, endpoints...)
 		if len(endpoints) == 0 { // else the cause is known
-			out = append(out, explainUpgrades(h, upgrades)...)
+			out = append(out, explainUpgrades(h, s.Upgrades)...)
 		}
 		out = append(out, explainPrograms(h, writes && len(endpoints) == 0)...)
 		out = append(out, explainClock(h)...)
 	}
-	if len(clusters) == 0 && !split {
-		out = append(out, explainNoEtcd(hosts)...)
-	}
 	all := slices.Clone(out)
+	if s.Access == ByEndpoints {
+		return out
+	}
 	out = slices.DeleteFunc(out, func(f Finding) bool { // a server refuses what has expired
 		return f.Urgency == Unknown && f.rank == memberDown && slices.ContainsFunc(all, func(c Finding) bool { return c.rank == certificates && c.Urgency == Now && c.Host == f.Host })
 	})
-	sortFindings(out)
 	return out
 }
 
@@ -113,7 +175,8 @@ func explainNoEtcd(hosts []found.Host) []Finding {
 			return nil
 		}
 	}
-	return []Finding{{Unknown, "", "no etcd was found on any of the hosts", []string{"# are these the hosts of its members? etcd may also run inside a VM, or on a host without a shell, as in Talos: talosctl etcd status"}, quorum}}
+	return []Finding{newFinding(Unknown, "", "no etcd was found on any of the hosts", []string{"# are these the hosts of its " +
+		"members? etcd may also run inside a VM, or on a host without a shell, as in Talos: talosctl etcd status"}, quorum)}
 }
 
 // quoteLog continues a sentence about a program that does not run.

@@ -20,7 +20,7 @@ const (
 
 // explainUnreadable is about a host that could not be read. Whether its member works is what the others say.
 func explainUnreadable(h *found.Host, clusters []*cluster) Finding {
-	f := Finding{Unknown, h.Name, "can't be read: " + h.Problem, []string{"# check its power, its network, and your login"}, unreachable}
+	f := newFinding(Unknown, h.Name, "can't be read: "+h.Problem, []string{"# check its power, its network, and your login"}, unreachable)
 	for _, c := range clusters {
 		for _, m := range c.members {
 			if isAt(*h, m.PeerURLs) && c.reach(m) == down {
@@ -86,8 +86,9 @@ func explainManifests(h *found.Host) []Finding {
 		if path.Ext(other) != ".yaml" {
 			spare, files[pod] = other, m.File
 		}
-		out = append(out, Finding{Now, h.Name, fmt.Sprintf("two manifests define the Pod %s, and the kubelet runs only one of them: %s and %s", m.Pod, other, m.File),
-			[]string{"mv " + lab.Quote([]string{spare}) + " /root/"}, manifestCopies})
+		out = append(out, newFinding(Now, h.Name,
+			fmt.Sprintf("two manifests define the Pod %s, and the kubelet runs only one of them: %s and %s", m.Pod, other, m.File),
+			[]string{"mv " + lab.Quote([]string{spare}) + " /root/"}, manifestCopies))
 	}
 	return out
 }
@@ -114,11 +115,13 @@ func explainEndpoints(h *found.Host, all []found.Host) []Finding {
 	}
 	if len(wrong) == 0 {
 		if len(unasked) > 0 && h.API.PID == 0 {
-			return []Finding{{Unknown, h.Name, "its API server uses etcd at " + lab.JoinAll(unasked) + ", which could not be queried", nil, wrongEndpoints}}
+			return []Finding{newFinding(Unknown, h.Name, "its API server uses etcd at "+lab.JoinAll(unasked)+", which could not be queried",
+				nil, wrongEndpoints)}
 		}
 		return nil
 	}
-	return []Finding{{Now, h.Name, fmt.Sprintf("its API server looks for etcd at %s, where nothing answers", lab.JoinAll(wrong)), adviseEndpoints(h, all), wrongEndpoints}}
+	return []Finding{newFinding(Now, h.Name, fmt.Sprintf("its API server looks for etcd at %s, where nothing answers",
+		lab.JoinAll(wrong)), adviseEndpoints(h, all), wrongEndpoints)}
 }
 
 // adviseEndpoints names the etcd that the API server should use, if there is one.
@@ -170,13 +173,14 @@ func explainPrograms(h *found.Host, hasEtcd bool) []Finding {
 		if len(pods) > 0 {
 			what += ", and these are not running: " + strings.Join(pods, ", ")
 		}
-		out = append(out, Finding{Now, h.Name, what, []string{"journalctl -u " + unit + " -n 50", "systemctl restart " + unit}, stoppedUnits})
+		out = append(out, newFinding(Now, h.Name, what, []string{"journalctl -u " + unit + " -n 50", "systemctl restart " + unit}, stoppedUnits))
 	}
 	if len(h.StoppedUnits) > 0 || !hasEtcd {
 		return out
 	}
 	for _, p := range h.Stopped {
-		out = append(out, Finding{Now, h.Name, p.Name + " is not running" + quoteLog(p.Last), []string{"crictl ps -a --name " + p.Name}, stoppedPods})
+		out = append(out, newFinding(Now, h.Name, p.Name+" is not running"+quoteLog(p.Last), []string{"crictl ps -a --name " + p.Name},
+			stoppedPods))
 	}
 	return out
 }
@@ -190,5 +194,5 @@ func explainClock(h *found.Host) []Finding {
 	if h.Ahead < 0 {
 		what = fmt.Sprintf("its clock is %s behind this machine's", -h.Ahead.Round(100*time.Millisecond))
 	}
-	return []Finding{{Soon, h.Name, what, []string{"timedatectl set-ntp true"}, later}}
+	return []Finding{newFinding(Soon, h.Name, what, []string{"timedatectl set-ntp true"}, later)}
 }

@@ -16,13 +16,13 @@ func TestLostDisks(t *testing.T) {
 	for _, h := range hosts[1:] {
 		h.Servers[0].Data = found.Missing
 	}
-	got := Explain(hosts, nil, today)
+	got := explain(hosts, nil, today)
 	if fix := strings.Join(got[0].Fix, "\n"); !strings.Contains(got[0].What, "no quorum") || !strings.Contains(fix, "2 of the 3 members have no data") || strings.Contains(fix, "stays on their disks") {
 		t.Errorf("%s\n%s", got[0].What, fix)
 	}
 	stop(hosts, "", 0)
 	hosts[0].Servers[0].Data = found.Missing
-	got = Explain(hosts, nil, today)
+	got = explain(hosts, nil, today)
 	if fix := strings.Join(got[0].Fix, "\n"); !strings.Contains(fix, "no member has data") || strings.Contains(fix, "still have data") {
 		t.Errorf("all disks are gone: %s\n%s", got[0].What, fix)
 	}
@@ -52,7 +52,7 @@ func TestRemedyOfCause(t *testing.T) {
 				s.DataDir = "/data/k3s/server/db/etcd"
 			}
 		}
-		if got := fmt.Sprint(Explain(hosts, nil, today)); !strings.Contains(got, c.help) || strings.Contains(got, c.harm) {
+		if got := fmt.Sprint(explain(hosts, nil, today)); !strings.Contains(got, c.help) || strings.Contains(got, c.harm) {
 			t.Errorf("%s: want %q and never %q, got %s", name, c.help, c.harm, got)
 		}
 	}
@@ -66,7 +66,7 @@ func TestCertificatesOfKubeadm(t *testing.T) {
 	second := first
 	second.File, second.Renew = "/etc/kubernetes/admin.conf", "admin.conf"
 	hosts[0].Certificates = []found.Certificate{first, second}
-	if got := Explain(hosts, nil, today); len(got) != 1 || !strings.HasSuffix(got[0].What, "The same goes for admin.conf") {
+	if got := explain(hosts, nil, today); len(got) != 1 || !strings.HasSuffix(got[0].What, "The same goes for admin.conf") {
 		t.Errorf("%+v", got)
 	}
 }

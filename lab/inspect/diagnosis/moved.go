@@ -37,7 +37,7 @@ func (c *cluster) explainMoved(moved []member, n int) Finding {
 	fix = append(fix, "# then tell the members the new ones, one at a time: "+moved[0].on.Etcdctl()+" member update ID --peer-urls=URL",
 		"# then change the addresses in the settings and certificates of all members, and remove the old ones")
 	fix = append(moved[0].on.adviseReaddress(), fix...)
-	return Finding{Now, "", what, fix, otherAddresses}
+	return newFinding(Now, "", what, fix, otherAddresses)
 }
 
 // addPossibleMove puts a possible cause before a finding: these members are listed at addresses that may be old
@@ -53,7 +53,7 @@ func addPossibleMove(f Finding, perhaps []member) Finding {
 	f.What = fmt.Sprintf("members are listed at addresses that their hosts don't have: %s. That may be why %s", lab.JoinAll(where), f.What)
 	f.Fix = slices.Concat([]string{"# if a router forwards these addresses to the hosts, they are correct"}, f.Fix,
 		[]string{"# the cluster needs the new addresses only if the hosts have moved"}, perhaps[0].on.adviseReaddress())
-	return f
+	return f.with(Readdress)
 }
 
 // adviseReaddress names the commands that make the cluster use the new addresses of its hosts.
@@ -62,4 +62,18 @@ func (s *server) adviseReaddress() []string {
 		return nil
 	}
 	return []string{Recover}
+}
+
+// explainMovedMembers is about single members of a cluster that serves.
+func (c *cluster) explainMovedMembers() (out []Finding) {
+	broken := slices.DeleteFunc(slices.Clone(c.voters), func(m member) bool { return m.is == works || !c.serves })
+	for _, m := range findMoved(broken, found.MaybeMoved) {
+		f := newFinding(Unknown, m.name, "it is not working as a member of "+c.label, nil, unreachable)
+		out = append(out, addPossibleMove(f, []member{m}))
+	}
+	for _, m := range findMoved(broken, found.Moved) {
+		what := fmt.Sprintf("it is a member of %s at %s, but its host has different addresses", c.label, m.findOld())
+		out = append(out, newFinding(Now, m.name, what, m.on.adviseReaddress(), otherAddresses).with(Readdress))
+	}
+	return out
 }

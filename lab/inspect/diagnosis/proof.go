@@ -1,15 +1,13 @@
 package diagnosis
 
 import (
-	"context"
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
-	"sync/atomic"
-	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/health"
 )
 
@@ -17,12 +15,15 @@ import (
 type Evidence struct {
 	Proved     []string `json:"proved,omitempty"`
 	NotChecked []string `json:"not_checked,omitempty"` // this way in offers no proof
-	Disagree   bool     `json:"-"`                     // the members were shown to differ
-	Stalls     bool     `json:"-"`                     // a member with a leader was shown not to commit
+	// Fragile names members that are known not to survive a restart.
+	Fragile []string `json:"fragile,omitempty"`
+	Empty   bool     `json:"empty,omitempty"` // no client has ever written a key
 }
 
 // IsComplete tells whether the cluster may be called healthy, if there is no urgent finding.
-func (e Evidence) IsComplete() bool { return len(e.Proved) > 0 && len(e.NotChecked) == 0 }
+func (e Evidence) IsComplete() bool {
+	return len(e.Proved) > 0 && len(e.NotChecked)+len(e.Fragile) == 0
+}
 
 // Describe lists the proofs, and what was not checked, in sentences.
 func (e Evidence) Describe() string {
@@ -30,100 +31,92 @@ func (e Evidence) Describe() string {
 	if len(e.Proved) > 0 {
 		sentences = append(sentences, "Proved: "+strings.Join(e.Proved, "; ")+".")
 	}
+	lead := "No problem found; not checked: "
+	if len(e.Fragile) > 0 {
+		lead = "Not checked: "
+		sentences = append(sentences, "It is not safe to restart "+lab.JoinAll(e.Fragile)+".")
+	}
 	if len(e.NotChecked) > 0 {
-		sentences = append(sentences, "No problem found; not checked: "+strings.Join(e.NotChecked, "; ")+".")
+		sentences = append(sentences, lead+strings.Join(e.NotChecked, "; ")+".")
+	}
+	if e.Empty {
+		sentences = append(sentences, "It has never held a key. If it should have data, give recover --snapshot FILE.")
 	}
 	return strings.Join(sentences, " ")
 }
 
-func isBroken(findings []Finding) bool {
-	return slices.ContainsFunc(findings, func(f Finding) bool { return f.Urgency == Now })
-}
-
-// Prove tests the voting members of a cluster, unless there is an urgent finding already. It returns all findings.
-func (e *Evidence) Prove(ctx context.Context, c *lab.Cluster, look []lab.Status, findings []Finding) []Finding {
-	voters := c.Only(func(m *lab.Node) bool {
-		s, _ := lab.FindStatus(look, m.Name)
-		return s.Up && !s.Absent && s.Role != "learner"
-	})
-	if isBroken(findings) || len(voters.Nodes) == 0 {
-		return findings
+// explainTests adds what was proved to the evidence, and returns the rest as findings.
+func (c *cluster) explainTests(e *Evidence) []Finding {
+	for _, m := range c.voters {
+		if m.on == nil || !c.isTested(*m.on) {
+			e.NotChecked = append(e.NotChecked, "member "+m.name+", which could not be queried")
+		}
 	}
-	findings = append(findings, e.add(health.Prove(ctx, voters))...)
-	sortFindings(findings)
+	findings := e.add(c.survey.Tests[c.key()])
+	switch c.survey.Access {
+	case ByHosts:
+		c.proveRestarts(e)
+		e.Empty = c.isEmpty() && len(c.servers) == len(c.survey.listServers())
+	case ByEndpoints:
+		e.NotChecked = append(e.NotChecked, "that the members would survive a restart (needs ssh)")
+		const what = "not checked, because an endpoint doesn't show them: disks, clocks, logs, peer certificates and Kubernetes"
+		findings = append(findings, newFinding(Advice, "", what, []string{"# with ssh access: etcdrill doctor --inventory FILE"}, later))
+	}
 	return findings
 }
 
-// add takes what was proved, and returns the rest as findings.
+func (c *cluster) isEmpty() bool {
+	return !slices.ContainsFunc(c.servers, func(s server) bool { return s.revision() != 1 })
+}
+
+func (c *cluster) proveRestarts(e *Evidence) {
+	untested := map[string][]string{} // by the reason
+	proved := 0
+	for _, s := range c.servers {
+		switch next := s.NextStart; {
+		case len(explainHazards(s)) > 0:
+			e.Fragile = append(e.Fragile, s.host.Name)
+		case next.Untested != "" || !next.Tested:
+			why := cmp.Or(next.Untested, "the test could not be run")
+			untested[why] = append(untested[why], s.host.Name)
+		default:
+			proved++
+		}
+	}
+	for _, why := range slices.Sorted(maps.Keys(untested)) {
+		e.NotChecked = append(e.NotChecked, fmt.Sprintf("a restart of %s (%s)", lab.JoinAll(untested[why]), why))
+	}
+	if proved == len(c.servers) {
+		e.Proved = append(e.Proved, "a restart would find the same settings, and the files that they name")
+	}
+}
+
 func (e *Evidence) add(r health.Report) []Finding {
-	findings := explainSyncs(r)
 	switch r.Commits.Result {
 	case health.Proved:
 		e.Proved = append(e.Proved, r.Commits.Detail)
 	case health.NeedsLogin:
 		e.NotChecked = append(e.NotChecked, "that requests commit (needs --user)")
 	case health.Refuted:
-		e.Stalls = true
+		// A member with another history follows the leader, but can't apply its log. KeepSide has no plan for other causes.
 		fix := []string{"# check the members' disks and CPUs, and the links between them"}
-		return append(findings, Finding{Now, "", "etcd has a leader, but writes fail: " + r.Commits.Detail, fix, quorum})
-	default:
-		return append(findings, Finding{Unknown, "", "can't tell whether etcd accepts writes: " + r.Commits.Detail, nil, quorum})
+		return []Finding{newFinding(Now, "", "etcd has a leader, but writes fail: "+r.Commits.Detail, fix, quorum).with(KeepSide)}
+	case health.Unanswered:
+		return []Finding{newFinding(Unknown, "", "can't tell whether etcd accepts writes: "+r.Commits.Detail, nil, quorum)}
 	}
 
 	switch proof := r.Agreement; {
 	case proof.Result == health.NeedsLogin:
 		e.NotChecked = append(e.NotChecked, "that the members have the same data (needs --user)")
+	case proof.Result == health.NotTried:
+		e.NotChecked = append(e.NotChecked, "that the members have the same data")
 	case proof.Result == health.Refuted:
-		e.Disagree = true
 		fix := []string{"# any of them may have the only copy of a write", "# save each with `snapshot save --survivor --member NAME`"}
-		findings = append(findings, Finding{Now, "", "the members disagree: " + proof.Detail, fix, splitBrain})
+		return []Finding{newFinding(Now, "", "the members disagree: "+proof.Detail, fix, splitBrain).with(Repair)}
 	case proof.Result == health.Unanswered:
-		findings = append(findings, Finding{Unknown, "", "can't tell whether the members agree: " + proof.Detail, nil, splitBrain})
+		return []Finding{newFinding(Unknown, "", "can't tell whether the members agree: "+proof.Detail, nil, splitBrain)}
 	case proof.Detail != "":
 		e.Proved = append(e.Proved, proof.Detail)
 	}
-	return findings
-}
-
-// slowSync is etcd's default heartbeat interval. A leader that syncs for longer misses heartbeats.
-const slowSync = 100 * time.Millisecond
-
-func explainSyncs(r health.Report) (findings []Finding) {
-	for _, s := range r.Syncs {
-		isStalled := s.Mean > time.Second
-		if s.Mean <= slowSync || s.Count < 3 && !isStalled {
-			continue
-		}
-		urgency := Soon
-		if isStalled && r.Commits.Result == health.Refuted {
-			urgency = Now
-		}
-		what := fmt.Sprintf("its disk is slow: a WAL fsync takes %s (the mean of %d, from etcd's metrics). The limit is %s, "+
-			"etcd's default heartbeat interval", s.Mean.Round(time.Millisecond), s.Count, slowSync)
-		findings = append(findings, Finding{urgency, s.Member, what, []string{"# find what else uses that disk, or give etcd its own"}, diskFull})
-	}
-	return findings
-}
-
-// proveOnHosts tests each cluster on the hosts, through the certificates that its servers have accepted.
-func (e *Evidence) proveOnHosts(ctx context.Context, seen []found.Host, ways []lab.Host, login lab.Adopt, findings []Finding) []Finding {
-	for _, c := range groupServers(seen) {
-		login.Direct = &lab.Direct{Token: new(atomic.Pointer[string])}
-		reached := &lab.Cluster{Spec: lab.Spec{Adopt: &login}}
-		var look []lab.Status
-
-		members, _ := c.listMembers(seen)
-		for _, m := range members {
-			if m.on == nil || !m.on.IsReachable() {
-				e.NotChecked = append(e.NotChecked, "member "+m.name+", which could not be queried")
-				continue
-			}
-			at := slices.IndexFunc(seen, func(h found.Host) bool { return h.Name == m.name })
-			reached.Nodes = append(reached.Nodes, m.on.AsClientSees(ways[at]))
-			reached.Spec.Slower = max(reached.Spec.Slower, seen[at].Slower())
-			look = append(look, lab.Status{Name: m.name, Up: true})
-		}
-		findings = e.Prove(ctx, reached, look, findings)
-	}
-	return findings
+	return nil
 }

@@ -20,61 +20,148 @@ const (
 	lowShare  = 0.1      // of the disk
 )
 
-// explainServer says what is wrong with one server. What follows from a kubelet that does not run is left
-// to that. serves says that the cluster has a leader.
-func (c *cluster) explainServer(s server, serves bool) []Finding {
-	hazards := explainHazards(s)
-	out := append(explainDisk(s), hazards...)
-	add := func(u Urgency, what string, fix ...string) {
-		out = append(out, Finding{u, s.host.Name, what, fix, memberDown})
-	}
-	name, last := "etcd", cmp.Or(s.Cause.Line, s.Last)
+// explainServer says what is wrong with one server, and what helps.
+func (c *cluster) explainServer(s server) []Finding {
+	name := "etcd"
 	if len(s.host.Servers) > 1 {
 		name = c.label
 	}
-	switch {
-	case s.PID == 0 && s.InPod && slices.Contains(s.host.StoppedUnits, "kubelet.service"):
-	case s.PID == 0 && s.Starting && !s.Restarting:
-		add(Unknown, fmt.Sprintf("%s (%s) is active, but no etcd process was found", name, s.By()), s.Fill(s.Manager.Start[:1])...)
-	case s.PID == 0 && s.Unmounted != "": // the hazard says so
-	case s.PID == 0 && s.Data == found.Missing && s.Cause.Kind != cause.PeerCertificate:
-		fix := []string{"# find its data before you start it: is the disk mounted? Was another directory used before?", lab.Quote([]string{"findmnt", "--target", s.DataDir}), "# an etcd without data could bootstrap an empty cluster"}
-		if serves {
-			fix = append(append(fix, "# only if its data is lost:"), s.adviseRebuild(true)...)
-		}
-		add(Now, fmt.Sprintf("%s is not running (%s), and there is no data in %s%s", name, s.By(), s.DataDir, quoteLog(last)), fix...)
-	case s.PID == 0 && s.Cause.IsData():
-		add(Now, fmt.Sprintf("%s is not running (%s), because %s", name, s.By(), s.Cause), s.adviseRebuild(serves)...)
-	case s.PID == 0 && len(hazards) > 0: // no start is advised
-		add(Now, fmt.Sprintf("%s is not running (%s)%s", name, s.By(), quoteLog(last)))
-	case s.PID == 0 && s.Cause.Kind != "":
-		add(Now, fmt.Sprintf("%s is not running (%s), because %s", name, s.By(), s.Cause), append(s.Cause.Fix(s.DataDir, s.User), s.adviseStart()...)...)
-	case s.PID != 0 && s.Cause.Kind != "":
-		add(Now, fmt.Sprintf("%s is running but not working, because %s", name, s.Cause), s.Cause.Fix(s.DataDir, s.User)...)
-	case s.PID == 0:
-		fix := s.Fill(s.Manager.Start)
-		if s.Data != found.Present {
-			fix = append([]string{"# etcdrill could not find out where its data is. Check before you start it"}, fix...)
-		}
-		add(Now, fmt.Sprintf("%s is not running (%s)%s", name, s.By(), quoteLog(last)), fix...)
-	case s.Problem != "":
-		add(Unknown, fmt.Sprintf("%s is running as process %d, but its settings are unknown, so it could not be queried: %s", name, s.PID, s.Problem))
-	case s.Answer.Health == found.Sick && !s.Answer.Status.Up:
-		add(Now, fmt.Sprintf("%s reports that it is unhealthy", name), s.Etcdctl()+" alarm list"+login(s))
-	case s.Answer.Status.Up, s.Answer.Health != "":
-	case s.Answer.Refusal == etcd.NeedsLogin:
-		add(Unknown, fmt.Sprintf("%s is running but requires a user and password, so its state is unknown", name), s.Etcdctl()+" endpoint status"+login(s))
-	case s.Answer.Refusal == etcd.NeedsClient:
-		add(Unknown, fmt.Sprintf("%s is running but accepts none of the client certificates on its host, so its state is unknown: %s", name, s.Answer.Why),
-			"# query it with a certificate signed by the CA in "+s.HostPath(s.Settings.CA)+":", lab.Quote([]string{"etcdctl", "--endpoints=" + s.Answer.URL})+" --cacert=CA --cert=CERTIFICATE --key=KEY endpoint status")
-	case s.Answer.Refusal == etcd.ClosedPort:
-		add(Now, fmt.Sprintf("%s is running as process %d, but nothing is listening on %s", name, s.PID, s.Answer.URL), "# it may have just started. Otherwise, check its log")
-	case s.Answer.Refusal == etcd.NoAnswer:
-		add(Now, fmt.Sprintf("%s runs as process %d and does not answer at %s", name, s.PID, s.Answer.URL), "# without a quorum, it may be waiting for the other members. Otherwise, check its disk and its log")
-	default:
-		add(Unknown, fmt.Sprintf("%s is running as process %d but could not be queried: %s", name, s.PID, s.Answer.Why), s.Etcdctl()+" endpoint status")
+	f := c.explainRunning(s, name)
+	if s.PID == 0 {
+		f = c.explainStopped(s, name)
 	}
-	return out
+	if f.What == "" {
+		return nil
+	}
+
+	f.Remedy.Cause = s.Cause.Kind
+	f.Remedy.Failed = s.PID == 0 && s.HasFailed() && (s.Cause.Kind == "" || s.Cause.IsDamage())
+	f.Remedy.Alone = s.Only != ""
+	f.Remedy.Before = s.Cause.Fix(s.DataDir, s.User)
+	switch {
+	case c.serves:
+	case f.Remedy.Before != nil:
+		f.rank = stoppedUnits // it is a cause of the lost quorum
+	default:
+		f.Remedy.Kind = ByHand // the remedy of the quorum comes first
+	}
+	return []Finding{f}
+}
+
+func (s server) newFinding(urgency Urgency, what string, fix ...string) Finding {
+	return newFinding(urgency, s.host.Name, what, fix, memberDown).with(ByHand)
+}
+
+func (c *cluster) explainStopped(s server, name string) Finding {
+	stopped := fmt.Sprintf("%s is not running (%s)", name, s.By())
+	because := stopped + ", because " + s.Cause.String()
+	log := quoteLog(cmp.Or(s.Cause.Line, s.Last))
+	if s.Cause.Kind != "" {
+		log = ". It can't start, because " + s.Cause.String()
+	}
+	hostFix := s.Cause.Fix(s.DataDir, s.User)
+	listed, isListed := s.FindListed(c.members)
+	hasList := c.serves && len(c.members) > 0
+
+	switch {
+	case s.Starting && !s.Restarting:
+		return s.newFinding(Unknown, fmt.Sprintf("%s (%s) is active, but no etcd process was found", name, s.By()),
+			s.Fill(s.Manager.Start[:1])...)
+	case s.Unmounted != "": // the hazard says so
+		return Finding{}
+	case s.Problem != "":
+		return s.newFinding(Now, stopped+", and its settings can't be read: "+s.Problem+log, s.Fill(s.Manager.Start[:1])...)
+	case s.Only != "":
+		what := fmt.Sprintf("%s, and has %s that the cluster never had. Don't start it: it would lose them", stopped, s.Only)
+		return s.newFinding(Now, what, s.adviseRecover()...).with(Rebuild)
+	case hasList && !isListed:
+		fix := append([]string{"# if that was meant, disable its unit or remove its manifest. Otherwise:"}, s.adviseRebuild(true)...)
+		return s.newFinding(Now, stopped+", and its member was removed from the cluster"+log, fix...).with(Join)
+	case s.Data == found.Missing && s.Cause.Kind == cause.PeerCertificate: // a new member would be refused too
+		return s.newFinding(Now, because, hostFix...)
+	case s.Data == found.Missing:
+		return s.newFinding(Now, stopped+", and there is no data in "+s.DataDir+log, append(hostFix, c.adviseSearch(s)...)...).with(Rebuild)
+	case hasList && s.Member != "" && listed.HexID() != s.Member:
+		what := stopped + ", and has the data of a member that was removed from the cluster" + log
+		return s.newFinding(Now, what, append(hostFix, s.adviseRebuild(true)...)...).with(Rebuild)
+	case s.Cause.IsData():
+		return s.newFinding(Now, because, s.adviseRebuild(c.serves)...).with(Rebuild)
+	case len(s.FindHazards()) > 0 || s.Split != nil: // no start is advised
+		return s.newFinding(Now, stopped+log, hostFix...)
+	case hostFix != nil:
+		return s.newFinding(Now, because, append(hostFix, s.adviseStart()...)...).with(Start)
+	case s.HasFailed():
+		return s.newFinding(Now, stopped+", for a reason that etcdrill doesn't know"+log, s.Fill(s.Manager.Start)...).with(ReadLog)
+	case s.Data != found.Present:
+		fix := append([]string{"# etcdrill could not find out where its data is. Check before you start it"}, s.Fill(s.Manager.Start)...)
+		return s.newFinding(Now, stopped+log, fix...).with(Start)
+	}
+	return s.newFinding(Now, stopped+log, s.Fill(s.Manager.Start)...).with(Start)
+}
+
+// adviseSearch is for a server without data.
+func (c *cluster) adviseSearch(s server) []string {
+	fix := []string{"# find its data before you start it: is the disk mounted? Was another directory used before?",
+		lab.Quote([]string{"findmnt", "--target", s.DataDir}), "# an etcd without data could bootstrap an empty cluster"}
+	if c.serves {
+		return slices.Concat(fix, []string{"# only if its data is lost:"}, s.adviseRebuild(true))
+	}
+	return fix
+}
+
+func (c *cluster) explainRunning(s server, name string) Finding {
+	a := s.Answer
+	running := name + " is running"
+	if s.PID != found.SomePID {
+		running += fmt.Sprint(" as process ", s.PID)
+	}
+	_, isListed := s.FindListed(c.members)
+
+	switch {
+	case s.Only != "":
+		what := fmt.Sprintf("%s has %s that the cluster never had, so it can't follow the leader", name, s.Only)
+		return s.newFinding(Now, what, s.adviseRecover()...).with(Rebuild)
+	case s.Cause.Kind != "":
+		return s.newFinding(Now, fmt.Sprintf("%s but not working, because %s", running, s.Cause), s.Cause.Fix(s.DataDir, s.User)...).with(Restart)
+	case s.Problem != "" && c.survey.Access == ByEndpoints:
+		return newFinding(Unknown, "", s.Problem, nil, unreachable)
+	case s.Problem != "" && c.survey.Access == ByNodes:
+		return s.newFinding(Unknown, "etcd does not answer, and its host can't tell why: "+s.Problem)
+	case s.Problem != "":
+		return s.newFinding(Unknown, running+", but its settings are unknown, so it could not be queried: "+s.Problem)
+	case s.Pressure.CPU.Frozen:
+		return s.newFinding(Now, running+", but a signal has stopped it", fmt.Sprint("kill -CONT ", s.PID))
+	case c.serves && len(c.members) > 0 && !isListed && !a.Serves():
+		return s.newFinding(Now, running+", but its member was removed from the cluster", "# stop it, and run etcdrill again")
+	case a.Health == found.Sick && !a.Status.Up:
+		return s.newFinding(Now, name+" reports that it is unhealthy", "# with --user, etcdrill can tell why", s.Etcdctl()+" alarm list"+login(s))
+	case a.Status.Up, a.Health != "":
+		return Finding{}
+	}
+	return c.explainRefusal(s, name, running)
+}
+
+func (c *cluster) explainRefusal(s server, name, running string) Finding {
+	switch a := s.Answer; a.Refusal {
+	case etcd.NeedsLogin:
+		what := name + " is running but requires a user and password, so its state is unknown"
+		return s.newFinding(Unknown, what, s.Etcdctl()+" endpoint status"+login(s))
+	case etcd.NeedsClient:
+		what := name + " is running but accepts none of the client certificates on its host, so its state is unknown: " + a.Why
+		return s.newFinding(Unknown, what, "# query it with a certificate signed by the CA in "+s.HostPath(s.Settings.CA)+":",
+			lab.Quote([]string{"etcdctl", "--endpoints=" + a.URL})+" --cacert=CA --cert=CERTIFICATE --key=KEY endpoint status")
+	case etcd.ClosedPort:
+		return s.newFinding(Now, "nothing is listening on "+a.URL, "# it may have just started. Otherwise, check its log")
+	case etcd.NoAnswer:
+		f := s.newFinding(Now, running+" and does not answer at "+a.URL,
+			"# without a quorum, it may be waiting for the other members. Otherwise, check its disk and its log")
+		if c.conditionOf(s) == unknown && !c.serves {
+			f.Urgency = Unknown
+			f.What += ". etcdrill can't tell whether it is only slow"
+		}
+		return f.with(ReadLog)
+	}
+	return s.newFinding(Unknown, running+" but could not be queried: "+s.Answer.Why, s.Etcdctl()+" endpoint status")
 }
 
 // explainHazards says what harm the next start of a server would do.
@@ -85,11 +172,14 @@ func explainHazards(s server) []Finding {
 	}
 
 	var out []Finding
+	if problem := s.NextStart.Problem; problem != "" && s.Data != found.Missing {
+		out = append(out, s.newFinding(urgency, "the next start of etcd would fail: "+problem, "# correct that before it restarts"))
+	}
 	for _, h := range s.FindHazards() {
 		if s.PID == 0 && h.Effect == settings.FoundsCluster {
 			continue // explainServer says that it has no data
 		}
-		out = append(out, Finding{urgency, s.host.Name, "the next start of etcd would " + h.What, []string{"# " + h.Fix}, memberDown})
+		out = append(out, newFinding(urgency, s.host.Name, "the next start of etcd would "+h.What, []string{"# " + h.Fix}, memberDown))
 	}
 	return out
 }
@@ -107,7 +197,7 @@ func (s server) adviseRebuild(serves bool) []string {
 	if !serves {
 		return []string{"# it can get the data from the others once they have a quorum. Until then, leave its files as they are"}
 	}
-	if command := s.adviseRecover(); command != nil && s.Cause.Kind != cause.Removed {
+	if command := s.adviseRecover(); command != nil {
 		return command
 	}
 	return s.Rejoin()
@@ -149,7 +239,14 @@ func (c *cluster) explainAlarms() []Finding {
 			}
 			seen[a] = true
 			// --cluster would ask one member again and again where all advertise 127.0.0.1, as with k0s.
-			out = append(out, explainAlarm(a, c.label, s.host.Name, s.Etcdctl(), s.Answer.Status.Revision))
+			f := explainAlarm(a, c.label, s.host.Name, s.Etcdctl()+login(s), s.Answer.Status.Revision)
+			switch {
+			case a == "NOSPACE" && c.serves:
+				f = f.with(FreeSpace)
+			case a == "CORRUPT" && c.count(works) == len(c.voters):
+				f = f.with(Repair)
+			}
+			out = append(out, f)
 		}
 	}
 	return out
@@ -158,7 +255,7 @@ func (c *cluster) explainAlarms() []Finding {
 // explainAlarm says what helps against an alarm. ctl is the etcdctl command that reaches the member.
 func explainAlarm(a, label, host, ctl string, revision int64) Finding {
 	slow := ctl + " --command-timeout=10m" // the default is five seconds
-	f := Finding{Now, host, label + " has the alarm " + a, []string{ctl + " alarm list"}, alarms}
+	f := newFinding(Now, host, label+" has the alarm "+a, []string{ctl + " alarm list"}, alarms)
 	switch a {
 	case "NOSPACE":
 		f.What = fmt.Sprintf("the database of %s has reached its quota, so it refuses writes (NOSPACE alarm)", label)
@@ -182,7 +279,8 @@ func (c *cluster) explainReleases() (out []Finding) {
 		}
 		seen = append(seen, version)
 		if r := knownbugs.Look(version); r.Upgrade != "" {
-			out = append(out, Finding{Advice, "", fmt.Sprintf("%s: %s", c.label, r), []string{"# `etcdrill known-bugs --etcd " + r.Core + "` lists them"}, later})
+			out = append(out, newFinding(Advice, "", fmt.Sprintf("%s: %s", c.label, r),
+				[]string{"# `etcdrill known-bugs --etcd " + r.Core + "` lists them"}, later))
 		}
 	}
 	return out

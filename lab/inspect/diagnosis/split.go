@@ -5,27 +5,85 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
 )
 
-// explainSplits names each cluster whose hosts disagree. Nothing else is said about its members, because the usual
-// remedies, such as starting a member, do harm then.
-func explainSplits(hosts []found.Host) (out []Finding) {
-	var seen []*splitbrain.Split
-	for i := range hosts {
-		for _, s := range hosts[i].Servers {
-			if s.Split == nil || slices.Contains(seen, s.Split) || s.Split.SideOf(hosts[i].Name) == 0 {
-				continue
+// FindSplit finds hosts that have become several clusters. It may return nil.
+func (s *Survey) FindSplit() *splitbrain.Split {
+	for _, x := range s.listServers() {
+		if x.isApart() {
+			return x.Split
+		}
+	}
+	return nil
+}
+
+// isApart tells that the server is in a split brain.
+func (s server) isApart() bool { return s.Split != nil && s.Split.Separate }
+
+// listSplits has the servers of each split brain, with those that have no data and are expected by a side.
+func (s *Survey) listSplits() (splits []*cluster) {
+	for _, x := range s.listServers() {
+		if x.isApart() && !slices.ContainsFunc(splits, func(c *cluster) bool { return slices.Contains(c.servers, x) }) {
+			splits = append(splits, &cluster{survey: s, label: "etcd", split: x.Split,
+				servers: slices.DeleteFunc(s.listServers(), func(o server) bool { return !o.isInSplitOf(x) })})
+		}
+	}
+	return splits
+}
+
+func (s server) isInSplitOf(other server) bool {
+	if s.Split != nil {
+		return s.Split.String() == other.Split.String()
+	}
+	return s.Cluster == "" && s.Wanted && s.isRelated(other)
+}
+
+// explainSplits names each cluster whose hosts disagree. No start is advised for its members, because that does harm then.
+func explainSplits(s *Survey) (out []Finding) {
+	for _, c := range s.listSplits() {
+		findings := append([]Finding{c.explainSplit(c.split).with(KeepSide)}, c.explainCopies()...)
+		for _, x := range c.servers {
+			findings = slices.Concat(findings, explainDisk(x), explainHazards(x), c.explainBlocked(x))
+			if fix := x.Cause.Fix(x.DataDir, x.User); fix != nil && x.PID == 0 {
+				f := newFinding(Now, x.host.Name, "etcd can't start, because "+x.Cause.String(), fix, memberDown)
+				f.Remedy = Remedy{Member: x.host.Name, Cause: x.Cause.Kind, Before: fix}
+				findings = append(findings, f)
 			}
-			seen = append(seen, s.Split)
-			byHand := fmt.Sprintf("# by hand, to continue with the data of %s: make sure that they are running, and on %s:", s.Split.Sides[0].Names(), strings.Join(s.Split.Others(0), ", "))
-			fix := slices.Concat([]string{"# decide whose data you need. Save a snapshot of each side that is running"},
-				server{s, &hosts[i]}.adviseRecover(), []string{byHand}, s.Rejoin())
-			out = append(out, Finding{Now, "", s.Split.String(), fix, splitBrain})
+		}
+		for _, f := range findings {
+			f.servers = c.servers
+			out = append(out, f)
 		}
 	}
 	return out
+}
+
+func (c *cluster) explainSplit(split *splitbrain.Split) Finding {
+	stray := c.servers[max(0, slices.IndexFunc(c.servers, func(s server) bool { return split.SideOf(s.host.Name) > 0 }))]
+	byHand := fmt.Sprintf("# by hand, to continue with the data of %s: make sure that they are running, and on %s:",
+		split.Sides[0].Names(), strings.Join(split.Others(0), ", "))
+	fix := slices.Concat([]string{"# decide whose data you need. Save a snapshot of each side that is running"},
+		stray.adviseRecover(), []string{byHand}, stray.Rejoin())
+	return newFinding(Now, "", split.String(), fix, splitBrain)
+}
+
+// explainHistories is about members of one cluster whose data differs.
+func (c *cluster) explainHistories() []Finding {
+	at := slices.IndexFunc(c.servers, func(s server) bool { return s.Split != nil })
+	if at < 0 {
+		return nil
+	}
+	f := c.explainSplit(c.servers[at].Split)
+	switch {
+	case !c.serves:
+		f = f.with(RecoverQuorum)
+	case c.count(works) == len(c.voters):
+		f = f.with(Repair)
+	default:
+		f = f.with(KeepSide)
+	}
+	return []Finding{f}
 }
 
 // Recover is the line of a Fix that stands for `etcdrill recover`, on this machine and with the hosts of the cluster.

@@ -61,8 +61,9 @@ func explainUpgrades(h *found.Host, all []Upgrade) []Finding {
 	}
 	edit := "kubectl -n kube-system edit configmap kubeadm-config"
 	if urls := all[at].Endpoints; urls != nil {
-		return []Finding{{Soon, h.Name, fmt.Sprintf("the next `kubeadm upgrade` would connect its API server to etcd at %s, but it is now at %s", strings.Join(urls, ", "), strings.Join(h.API.Etcd, ", ")),
-			[]string{edit, "# list the serving members under etcd.external.endpoints"}, wrongEndpoints}}
+		return []Finding{newFinding(Soon, h.Name, fmt.Sprintf("the next `kubeadm upgrade` would connect its API server to etcd at "+
+			"%s, but it is now at %s", strings.Join(urls, ", "), strings.Join(h.API.Etcd, ", ")),
+			[]string{edit, "# list the serving members under etcd.external.endpoints"}, wrongEndpoints)}
 	}
 	var flags []string
 	fix := []string{edit, "# add under etcd.local.extraArgs, or with an API before v1beta4 as NAME: VALUE"}
@@ -82,7 +83,8 @@ func explainUpgrades(h *found.Host, all []Upgrade) []Finding {
 	if len(flags) == 0 {
 		return nil
 	}
-	return []Finding{{Soon, h.Name, "the next `kubeadm upgrade` removes etcd settings that are only in its manifest: " + strings.Join(flags, " "), fix, later}}
+	return []Finding{newFinding(Soon, h.Name,
+		"the next `kubeadm upgrade` removes etcd settings that are only in its manifest: "+strings.Join(flags, " "), fix, later)}
 }
 
 // kubeadmFlags are those that kubeadm gives each etcd, in any release, and one that members with data ignore.

@@ -12,12 +12,15 @@ import (
 	"net/url"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
@@ -65,14 +68,16 @@ const (
 
 // Ask asks all servers that run, each from its own host. From there it also connects to the other
 // members, and to each etcd of an API server that is on none of the hosts. ways are those to the hosts, in
-// the same order. At last it compares the hosts with each other. Nothing is changed.
-func Ask(ctx context.Context, hosts []Host, ways []lab.Host) {
+// the same order. At last it compares the hosts with each other. Nothing is changed. login may be empty.
+func Ask(ctx context.Context, hosts []Host, ways []lab.Host, login lab.Adopt) {
 	lab.Each(ways, func(i int, h lab.Host) error {
 		var wg sync.WaitGroup
 		for _, s := range hosts[i].Servers {
 			wg.Go(func() {
 				if s.PID != 0 && s.Problem == "" {
 					s.ask(ctx, h, hosts[i].stretch(askLimit))
+					s.askWithLogin(ctx, h, login, hosts[i].stretch(askLimit))
+					s.noticeEnd(ctx, h)
 				}
 				s.readIdentity(ctx, h)
 			})
@@ -81,6 +86,7 @@ func Ask(ctx context.Context, hosts []Host, ways []lab.Host) {
 		return nil
 	})
 	lab.Each(ways, func(i int, h lab.Host) error {
+		hosts[i].Asked = true
 		hosts[i].Reached = hosts[i].connect(ctx, h, hosts[i].listOthers(hosts))
 		for _, s := range hosts[i].Servers {
 			s.resolveMember(ctx, ways, hosts[i].stretch(dialLimit))
@@ -102,12 +108,15 @@ func (s *Server) ask(ctx context.Context, h lab.Host, limit time.Duration) {
 	var all []Answer
 	for _, u := range settings.FindReachableURLs(s.Settings.ClientURLs, h.Addr()) {
 		all = append(all, s.askAt(ctx, h, u, limit)...)
-		if all[len(all)-1].Refusal == "" {
+		if last := all[len(all)-1].Refusal; last == "" || last == etcd.NoAnswer && address.IsLocalURL(u) {
 			break
 		}
 	}
 	if len(all) > 0 {
 		s.Answer = slices.MinFunc(all, func(a, b Answer) int { return slices.Index(evidence, a.Refusal) - slices.Index(evidence, b.Refusal) })
+	}
+	if s.Answer.Refusal == etcd.NoAnswer {
+		limit /= 5 // it has had its time
 	}
 	if s.Answer.Refusal != "" {
 		s.Answer.Health = s.askHealth(ctx, h, limit)
@@ -232,29 +241,110 @@ func (s *Server) askHealth(ctx context.Context, h lab.Host, limit time.Duration)
 			p := lab.Process{Node: &lab.Node{Name: h.Name(), Host: h}, Name: lab.ProgramEtcd, URLs: []string{u}, TLS: c.trust(pinned)}
 			_, body, err := p.Get(bound, "/health")
 			cancel()
-			var said struct{ Health, Reason string }
-			if err != nil || json.Unmarshal([]byte(body), &said) != nil {
-				continue
+			if errors.Is(err, context.DeadlineExceeded) {
+				return ""
 			}
-			switch {
-			case said.Health == "true":
-				return Healthy
-			case strings.Contains(said.Reason, "NO LEADER"):
-				return NoLeader
-			case said.Health == "false":
-				return Sick
+			if health := ParseHealth(body); health != "" {
+				return health
 			}
 		}
 	}
 	return ""
 }
 
-// readIdentity finds out from its data which member the server is, if it did not say so itself.
-func (s *Server) readIdentity(ctx context.Context, h lab.Host) {
-	if !s.HasUsualFiles() || s.Member != "" && len(s.Members) > 0 {
+// ParseHealth reads the answer of /health.
+func ParseHealth(body string) Health {
+	var said struct{ Health, Reason string }
+	switch {
+	case json.Unmarshal([]byte(body), &said) != nil:
+	case said.Health == "true":
+		return Healthy
+	case strings.Contains(said.Reason, "NO LEADER"):
+		return NoLeader
+	case said.Health == "false":
+		return Sick
+	}
+	return ""
+}
+
+// NewClients is a cluster without nodes, for requests to those of AsClientSees. Its token is for one cluster only.
+func NewClients(login lab.Adopt) *lab.Cluster {
+	login.Direct = &lab.Direct{Token: new(atomic.Pointer[string])}
+	return &lab.Cluster{Spec: lab.Spec{Adopt: &login}}
+}
+
+func (s *Server) askWithLogin(ctx context.Context, h lab.Host, login lab.Adopt, limit time.Duration) {
+	if s.Answer.Refusal != etcd.NeedsLogin || login.Password == "" || !s.Answer.Serves() { // a login needs a quorum
 		return
 	}
-	node := s.node(h)
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	status, list, _, err := etcd.AskNode(ctx, NewClients(login), s.AsClientSees(h))
+	if err != nil {
+		return
+	}
+	s.Answer.Status = status
+	s.Member = status.ID
+	s.Cluster = status.Cluster
+	s.Members = list.Members
+}
+
+// noticeEnd corrects a server that crashes in a loop, and was seen in a moment when it ran.
+func (s *Server) noticeEnd(ctx context.Context, h lab.Host) {
+	if s.IsReachable() {
+		return
+	}
+	const script = `for _ in 1 2 3 4 5; do [ -e "/proc/$1" ] || exec echo ended; sleep 0.2; done`
+	if runScript(ctx, h, script, strconv.Itoa(s.PID)) != "" {
+		s.PID = 0
+		s.Answer = Answer{}
+		s.rest = ""
+	}
+}
+
+// runScript returns what a script prints, also if it fails.
+func runScript(ctx context.Context, h lab.Host, script string, args ...string) string {
+	out, _ := h.Run(ctx, lab.Cmd{Dir: "/", Argv: append([]string{"sh", "-c", script, "sh"}, args...)})
+	return string(out.Stdout)
+}
+
+// FindNewest finds the server whose member list counts: one that serves, or else the one that has applied most.
+func FindNewest(servers []*Server) *Server {
+	level := func(s *Server) int {
+		switch {
+		case len(s.Members) == 0:
+			return 0
+		case s.Answer.Serves():
+			return 2
+		}
+		return 1
+	}
+	applied := func(s *Server) uint64 { return max(s.Answer.Status.Applied, s.Stored.Applied) }
+	return slices.MaxFunc(servers, func(a, b *Server) int { return cmp.Or(level(a)-level(b), cmp.Compare(applied(a), applied(b))) })
+}
+
+// FindListed finds the member that the server is. If its data is gone or that of a removed member, the peer URL tells.
+func (s *Server) FindListed(list []etcd.Listed) (etcd.Listed, bool) {
+	own := strings.Split(s.Settings.All["initial-advertise-peer-urls"], ",")
+	at := slices.IndexFunc(list, func(m etcd.Listed) bool { return m.HexID() == s.Member })
+	if at < 0 {
+		at = slices.IndexFunc(list, func(m etcd.Listed) bool {
+			return slices.ContainsFunc(m.PeerURLs, func(u string) bool { return slices.Contains(own, u) })
+		})
+	}
+	if at < 0 {
+		return etcd.Listed{}, false
+	}
+	return list[at], true
+}
+
+// readIdentity finds out from its data which member the server is, if it did not say so itself.
+func (s *Server) readIdentity(ctx context.Context, h lab.Host) {
+	if s.Data != Present || s.Member != "" && len(s.Members) > 0 {
+		return
+	}
+	node := s.Node(h)
+	s.Stored, _ = datadir.ReadDataFiles(ctx, node)
 	if ids, err := datadir.StoredIdentities(ctx, node, s.DataDir); err == nil && s.Member == "" && ids[0].IsKnown() {
 		s.Member, s.Cluster = ids[0].Member, ids[0].Cluster
 	}
@@ -263,14 +353,17 @@ func (s *Server) readIdentity(ctx context.Context, h lab.Host) {
 	}
 }
 
-// HasUsualFiles tells whether the server has data, with the WAL in its data directory.
-func (s *Server) HasUsualFiles() bool {
-	return s.Data == Present && path.Clean(s.WALDir) == path.Join(s.DataDir, "member", "wal")
+// SeparateWAL is WALDir, unless that is the usual one.
+func (s *Server) SeparateWAL() string {
+	if s.WALDir == "" || path.Clean(s.WALDir) == datadir.UsualWAL(s.DataDir) {
+		return ""
+	}
+	return path.Clean(s.WALDir)
 }
 
-// node is enough of a node to read the server's files.
-func (s *Server) node(h lab.Host) *lab.Node {
-	return &lab.Node{Name: h.Name(), Host: atRoot{h}, Etcd: lab.Etcd{DataDir: s.DataDir}}
+// Node is enough of a node to read the server's files.
+func (s *Server) Node(h lab.Host) *lab.Node {
+	return &lab.Node{Name: h.Name(), Host: atRoot{h}, Etcd: lab.Etcd{DataDir: s.DataDir, WALDir: s.SeparateWAL()}}
 }
 
 // IsReachable tells whether the server has answered a client, if only by asking for a login.
@@ -278,7 +371,7 @@ func (s *Server) IsReachable() bool { return s.Answer.Status.Up || s.Answer.Refu
 
 // AsClientSees is enough of a node to send requests in the way that Ask has found.
 func (s *Server) AsClientSees(h lab.Host) *lab.Node {
-	m := s.node(h)
+	m := s.Node(h)
 	m.Etcd.ClientURL = s.Answer.URL
 	m.Etcd.LocalURL = s.Answer.URL
 	m.Etcd.HealthURL = append(settings.FindReachableURLs(s.Settings.MetricsURLs, h.Addr()), s.Answer.URL)[0]
@@ -299,7 +392,7 @@ func (h *Host) listOthers(all []Host) []string {
 	}
 	for _, s := range h.Servers {
 		for _, m := range s.Members {
-			if m.HexID() != s.Member && s.PID != 0 {
+			if m.HexID() != s.Member && !s.isLeftOver() {
 				out = append(out, m.PeerURLs...)
 			}
 		}
@@ -329,6 +422,8 @@ func (o *Host) connect(ctx context.Context, h lab.Host, urls []string) map[strin
 			reach = Closed
 		case bound.Err() != nil && ctx.Err() == nil:
 			reach = Silent
+		case strings.Contains(strings.ToLower(err.Error()), "no route to host"): // sshd passes on only the text
+			reach = Silent
 		}
 		mu.Lock()
 		defer mu.Unlock()
@@ -346,7 +441,10 @@ func (h atRoot) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 	return h.Host.Run(ctx, c)
 }
 
-// serves tells whether the member has come far enough to serve clients, with or without an alarm.
-func (a Answer) serves() bool {
-	return a.Status.Leader != "" || a.Health == Healthy || a.Health == Sick
+// Serves tells whether the member has come far enough to serve clients, with or without an alarm.
+func (a Answer) Serves() bool {
+	if a.Status.Up {
+		return a.Status.Leader != ""
+	}
+	return a.Health == Healthy || a.Health == Sick
 }

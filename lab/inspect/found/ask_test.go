@@ -61,7 +61,7 @@ func TestAsk(t *testing.T) {
 			if c.change != nil {
 				c.change(s)
 			}
-			found.Ask(t.Context(), hosts, []lab.Host{l.Nodes[0].Host})
+			found.Ask(t.Context(), hosts, []lab.Host{l.Nodes[0].Host}, lab.Adopt{})
 			a := s.Answer
 			if a.Refusal != c.want || !strings.Contains(a.Why, c.why) || c.want == "" && (!a.Status.Up || a.Status.Leader == "") || len(s.Members) != 1 || s.Member == "" {
 				t.Errorf("%+v, member %s of %d", s.Answer, s.Member, len(s.Members))
@@ -90,7 +90,7 @@ func TestAskForLogin(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	hosts := read(t, l.Nodes[0])
-	found.Ask(ctx, hosts, []lab.Host{l.Nodes[0].Host})
+	found.Ask(ctx, hosts, []lab.Host{l.Nodes[0].Host}, lab.Adopt{})
 	s := hosts[0].Servers[0]
 	if s.Answer.Refusal != etcd.NeedsLogin || s.Answer.Health != found.Healthy || len(s.Members) != 1 || s.Member == "" {
 		t.Errorf("%+v, member %s of %d", s.Answer, s.Member, len(s.Members))

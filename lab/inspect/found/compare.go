@@ -22,8 +22,8 @@ func compare(ctx context.Context, hosts []Host, ways []lab.Host) {
 			}
 			a := s.Answer
 			servers, described = append(servers, s), append(described, splitbrain.Host{
-				Name: h.Name, Member: s.Member, Cluster: s.Cluster, Members: s.Members, Status: a.Status, Files: s.node(ways[i]),
-				Running: s.PID != 0, Serves: a.serves(),
+				Name: h.Name, Member: s.Member, Cluster: s.Cluster, Members: s.Members, Status: a.Status, Files: s.Node(ways[i]),
+				Running: s.PID != 0, Serves: a.Serves(),
 				PeerURLs: s.listPeerURLs(h, hosts), Configured: splitbrain.ParseInitialCluster(s.Settings.All["initial-cluster"]),
 			})
 		}

@@ -1,13 +1,16 @@
 package found
 
 import (
+	"bytes"
 	"cmp"
 	"context"
-	"encoding/base64"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -25,6 +28,7 @@ type Certificate struct {
 	For     string // what it is used for
 	Renew   string // what kubeadm calls it; empty for that of an authority
 	Until   time.Time
+	Key     string   // a fingerprint of its public key
 	Problem string   // why it can't be read
 	Manager *Manager // that renews it; nil if it is unknown
 	Fix     []string // how to renew it, if neither its manager nor etcdrill does
@@ -46,7 +50,9 @@ func (o *Host) ReadDetails(ctx context.Context, h lab.Host) {
 	}
 	var all []Certificate
 	for _, s := range o.Servers {
+		s.testNextStart(ctx, h)
 		s.readCause(ctx, h)
+		s.findOOMKill(ctx, h)
 		for _, c := range []Certificate{
 			{File: s.Settings.Cert, For: "etcd server certificate", Renew: "etcd-server"},
 			{File: s.Settings.CA, For: "etcd CA certificate"},
@@ -112,6 +118,7 @@ func (o *Host) readCertificates(ctx context.Context, h lab.Host, all []Certifica
 			parsed, perr := pki.ParseCertificate(data)
 			if err = perr; err == nil {
 				c.Until = parsed.NotAfter
+				c.Key = fmt.Sprintf("%.6x", sha256.Sum256(parsed.RawSubjectPublicKeyInfo))
 			}
 		}
 		if err != nil {
@@ -125,10 +132,13 @@ func (o *Host) readCertificates(ctx context.Context, h lab.Host, all []Certifica
 func (o *Host) readKubeconfigs(ctx context.Context, h lab.Host) {
 	const script = `cd /etc/kubernetes && grep -H client-certificate-data: admin.conf super-admin.conf controller-manager.conf scheduler.conf; :`
 	out, _ := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script}})
+	lines := map[string]string{}
 	for line := range strings.Lines(string(out.Stdout)) {
-		name, _, _ := strings.Cut(line, ":")
-		text := strings.Trim(line[strings.LastIndexByte(line, ':')+1:], " \"'\r\n")
-		data, _ := base64.StdEncoding.DecodeString(text)
+		name, rest, _ := strings.Cut(line, ":")
+		lines[name] += rest
+	}
+	for _, name := range slices.Sorted(maps.Keys(lines)) {
+		data, _ := kube.FindOwnCertificate([]byte(lines[name]))
 		if parsed, err := pki.ParseCertificate(data); err == nil {
 			o.Certificates = append(o.Certificates, Certificate{File: path.Join("/etc/kubernetes", name), For: "certificate in a kubeconfig", Renew: name, Until: parsed.NotAfter, Manager: o.Product})
 		}
@@ -157,7 +167,7 @@ const logBytes = 32 << 10
 
 // readCause finds out why the server does not run, or has no leader.
 func (s *Server) readCause(ctx context.Context, h lab.Host) {
-	if s.isLeftOver() || s.PID != 0 && s.Answer.serves() {
+	if s.isLeftOver() || s.PID != 0 && s.Answer.Serves() {
 		return
 	}
 	var log []byte
@@ -170,15 +180,44 @@ func (s *Server) readCause(ctx context.Context, h lab.Host) {
 		out, _ := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", `docker logs --tail 2000 -- "$1" 2>&1`, "sh", s.Docker}})
 		log = out.Stdout
 	}
-	if s.Cause = cause.FromLog(string(log), s.PID != 0); s.PID != 0 {
+	s.explainLog(log)
+	if s.PID == 0 && s.Data == Present {
+		_ = s.inspectFiles(ctx, s.Node(h)) // then the log is all there is
+	}
+	s.Restarting = s.Restarting || s.Starting && s.Cause.IsFound()
+}
+
+func (s *Server) explainLog(log []byte) {
+	// In a crash loop, the next run may have begun since the host was read.
+	again := bytes.LastIndex(log, []byte("Scheduled restart job"))
+	if s.PID == 0 && again >= 0 && !regexp.MustCompile(`Main process exited|Stopped |ready to serve`).Match(log[again:]) {
+		log = log[:again]
+	}
+	s.Cause = cause.FromLog(string(log), s.PID != 0)
+	if s.PID != 0 {
 		return
 	}
-	if s.Last = findLast(log); s.HasUsualFiles() {
-		files, why, err := cause.Inspect(ctx, s.node(h), s.Cause)
-		if s.Cause = why; err == nil && !files.HasData() {
-			s.Data = Missing
-		}
+	messages, fatal := etcd.FindLastRun(string(log))
+	s.StoppedOnPurpose = fatal == "" && slices.ContainsFunc(messages, func(line string) bool {
+		return strings.Contains(line, "received signal") || strings.Contains(line, "received terminated signal")
+	})
+	s.Killed = fatal == "" && slices.ContainsFunc(messages, func(line string) bool { return strings.Contains(line, "status=9/KILL") })
+	s.Last = fatal
+	if fatal == "" && len(messages) > 0 {
+		s.Last = messages[len(messages)-1]
 	}
+}
+
+func (s *Server) inspectFiles(ctx context.Context, node *lab.Node) (err error) {
+	s.Stored, s.Cause, err = cause.Inspect(ctx, node, s.Cause)
+	switch {
+	case err != nil:
+	case s.Stored.HasData():
+		s.Data = Present
+	default:
+		s.Data = Missing
+	}
+	return err
 }
 
 func findLast(log []byte) string {
@@ -198,8 +237,8 @@ func (s *Server) By() string {
 		return "unit " + s.Unit
 	case s.Container != "":
 		return "container " + s.Container[:12]
-	case s.PID != 0:
+	case s.PID > 0:
 		return fmt.Sprintf("process %d", s.PID)
 	}
-	return s.Manager.Name
+	return cmp.Or(s.Exit, s.Manager.Name, "stopped")
 }

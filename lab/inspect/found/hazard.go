@@ -24,6 +24,9 @@ func (s *Server) keepOnDisk(configured *Server) {
 	if understood && configured.InPod == s.InPod && s.OnDisk == nil {
 		s.OnDisk = configured
 	}
+	if configured.Problem != "" {
+		s.NextStart.Untested = configured.Problem
+	}
 }
 
 // Next is the server with the settings of its next start, as far as they are known.

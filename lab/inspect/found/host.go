@@ -45,6 +45,7 @@ type Host struct {
 	Stopped      []Program
 	// Reached says what happened when the host connected to URLs of others. See Ask.
 	Reached map[string]Reach
+	Asked   bool
 
 	Ahead  time.Duration // of the clock of this machine
 	Margin time.Duration // by how much Ahead may be wrong; 0: the clock is unknown
@@ -71,7 +72,7 @@ type Server struct {
 	RunsContainer bool
 	// Files have a part in making its container, such as those of Compose.
 	Files  []string
-	PID    int    // 0 if it does not run
+	PID    int    // 0 if it does not run; see also SomePID
 	User   string // that its unit names; empty for root
 	Binary string // program of its process, or of its unit; empty if it is unknown
 	// Wanted: it should run. An old unit that is disabled is there, but it is not wanted.
@@ -114,6 +115,21 @@ type Server struct {
 	// Led has the addresses to which each host leads the name in the peer URL of its member. See Ask.
 	Led [][]string
 
+	Stored datadir.DataFiles // if it doesn't serve
+	Copies []Copy            // other data on its host
+	Exit   string            // how its process has ended, if its service tells that
+	// StoppedOnPurpose says that its last run has ended with a shutdown that was asked for.
+	StoppedOnPurpose bool
+	Killed           bool // by SIGKILL
+	// Lost says that it is on none of the hosts that were given, and that the others can't reach it.
+	Lost bool
+	// Only is what it has that the serving members never had.
+	Only      string
+	Trial     *Trial // nil if no copy was tried
+	NextStart NextStart
+	Pressure  Pressure
+
+	argv   []string
 	mounts []mount
 	rest   string // where the host has files that are in no mount, such as /proc/812/root
 }
@@ -227,6 +243,7 @@ func (r *reader) readServers() error {
 	r.addDockerServers()
 	for _, s := range r.out.Servers {
 		s.Manager, s.User = r.findManager(s), r.findUnit(s.Unit)["User"]
+		s.noteUnit(r.findUnit(s.Unit))
 		if err := r.readData(s); err != nil {
 			return err
 		}
@@ -346,11 +363,12 @@ func (r *reader) readSettings(s *Server, began start) {
 		*urls = slices.DeleteFunc(*urls, func(u string) bool { return strings.Contains(u, unknownMark) })
 	}
 	s.Settings = settings
+	s.argv = began.argv
 	if dir := settings.DataDir; dir != "" {
 		s.DataDir = s.HostPath(dir)
 		s.WALDir = path.Join(s.DataDir, "member", "wal")
 		if wal := settings.All["wal-dir"]; wal != "" {
-			s.WALDir = s.HostPath(wal)
+			s.WALDir = s.HostPath(makeAbsolute(began.dir, wal))
 		}
 	}
 }
@@ -376,4 +394,16 @@ func (r *reader) readData(s *Server) error {
 		s.Free, s.Size = 0, 0
 	}
 	return nil
+}
+
+func makeAbsolute(dir, file string) string {
+	if path.IsAbs(file) {
+		return file
+	}
+	return path.Join("/", dir, file)
+}
+
+// HasUnknownSettings tells that the only etcd of the host is stopped, and that it is not known where its data is.
+func (h *Host) HasUnknownSettings() bool {
+	return len(h.Servers) == 1 && h.Servers[0].PID == 0 && h.Servers[0].Problem != "" && h.Servers[0].WhyNotAdopted() == ""
 }

@@ -80,7 +80,7 @@ func TestAskOtherListeners(t *testing.T) {
 				if len(h.Servers) != 1 {
 					return errors.New("it is not found")
 				}
-				found.Ask(ctx, []found.Host{h}, []lab.Host{m.Host})
+				found.Ask(ctx, []found.Host{h}, []lab.Host{m.Host}, lab.Adopt{})
 				if s = h.Servers[0]; s.Answer.Refusal != c.refusal || s.Answer.Health != c.health || c.refusal == "" && s.Answer.Status.Leader == "" {
 					return errors.New("it has not started")
 				}

@@ -20,7 +20,8 @@ import (
 // specifiers are in them, variables are not replaced.
 type unit map[string]string
 
-const unitProperties = "Id,Names,LoadState,ActiveState,SubState,UnitFileState,MainPID,User,FragmentPath,ExecStart,Environment,EnvironmentFiles,WorkingDirectory,RootDirectory,BindPaths,BindReadOnlyPaths"
+const unitProperties = "Id,Names,LoadState,ActiveState,SubState,UnitFileState,NeedDaemonReload,MemoryMax,MemoryLimit,MainPID,User," +
+	"FragmentPath,ExecStart,Environment,EnvironmentFiles,WorkingDirectory,RootDirectory,BindPaths,BindReadOnlyPaths"
 
 // runs tells whether systemd has started the unit, or is about to.
 func (u unit) runs() bool {

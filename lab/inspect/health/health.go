@@ -22,7 +22,8 @@ type Result int
 
 // The results.
 const (
-	Unanswered Result = iota // it was tried, and shows nothing
+	NotTried   Result = iota
+	Unanswered        // it was tried, and shows nothing
 	Proved
 	Refuted
 	NeedsLogin
@@ -38,14 +39,7 @@ type Proof struct {
 type Report struct {
 	Commits   Proof
 	Agreement Proof
-	Syncs     []Syncs
-}
-
-// Syncs are those of a member's WAL during the tests.
-type Syncs struct {
-	Member string
-	Count  int
-	Mean   time.Duration
+	Samples   []Sample // one for each member
 }
 
 const (
@@ -57,31 +51,72 @@ const (
 	compareLimit = 15 * time.Second
 )
 
+// Scope is how much is tested.
+type Scope int
+
+// Each scope includes those before it.
+const (
+	MetricsOnly Scope = iota
+	Commits
+	Agreement
+)
+
 // Prove tests the nodes of a cluster, which must be voting members.
-func Prove(ctx context.Context, cluster *lab.Cluster) Report {
+func Prove(ctx context.Context, cluster *lab.Cluster, scope Scope) (report Report) {
 	c := *cluster
 	if !c.Spec.IsReadOnly() {
 		c.Spec.Adopt = &lab.Adopt{} // otherwise the comparison may write a mark
 	}
 
 	before := readMetrics(ctx, &c)
-	report := Report{Commits: proveCommits(ctx, &c)}
-	after := readMetrics(ctx, &c)
+	after := before
+	delays := make([]time.Duration, len(c.Nodes))
+	if scope >= Commits {
+		report.Commits = proveCommits(ctx, &c, delays)
+		after = readMetrics(ctx, &c)
+	}
 	for i, m := range c.Nodes {
-		report.Syncs = append(report.Syncs, countSyncs(m.Name, before[i], after[i]))
-		c.ExpectData(int64(after[i]["etcd_mvcc_db_total_size_in_bytes"]))
+		report.Samples = append(report.Samples, newSample(m.Name, before[i], after[i], delays[i]))
+		c.ExpectData(report.Samples[i].Size)
+	}
+	if scope < Agreement || report.Commits.Result == Refuted || report.Commits.Result == Unanswered {
+		return report
 	}
 
-	switch report.Commits.Result {
-	case NeedsLogin:
-		report.Agreement = proveAgreement(ctx, &c)
-	case Proved:
-		report.Agreement = proveAgreement(ctx, &c)
-		if behind := findBehind(c.Nodes, before, after); behind != "" && report.Agreement.Result == NeedsLogin {
-			report.Agreement = Proof{Refuted, behind}
-		}
+	report.Agreement = proveAgreement(ctx, &c)
+	behind := findBehind(c.Nodes, before, after)
+	if behind != "" && report.Commits.Result == Proved && report.Agreement.Result == NeedsLogin {
+		report.Agreement = Proof{Refuted, behind}
 	}
 	return report
+}
+
+// Glance is what status can afford. It proves nothing, and finds only what is quickly seen.
+func Glance(ctx context.Context, c *lab.Cluster, scope Scope) (report Report) {
+	switch {
+	case scope == MetricsOnly:
+		return report
+	case etcd.ServesNow(ctx, c) == nil:
+	case etcd.LacksLogin(ctx, c, c.Nodes[0]):
+		return Report{Commits: Proof{Unanswered, "authentication is enabled, so etcdrill needs a user with the root role: add --user NAME"}}
+	default:
+		return Report{Commits: Proof{Unanswered, "it gave no answer in time. The members or the way to them may be slow, so try again"}}
+	}
+	// An existing cluster may be large and in use, and a comparison reads all data and may write a mark.
+	if scope < Agreement || c.Spec.IsAdopted() {
+		return report
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, c.HashTimeout(3*time.Second))
+	defer cancel()
+	if hashes, err := etcd.Hashes(ctx, c, c.Nodes...); err == nil && !etcd.Equal(hashes) {
+		report.Agreement = refuteHashes(hashes)
+	}
+	return report
+}
+
+func refuteHashes(hashes []etcd.Hash) Proof {
+	return Proof{Refuted, "they have different data: " + etcd.Describe(hashes)}
 }
 
 func readMetrics(ctx context.Context, c *lab.Cluster) []etcd.Metrics {
@@ -93,26 +128,17 @@ func readMetrics(ctx context.Context, c *lab.Cluster) []etcd.Metrics {
 	return all
 }
 
-func countSyncs(member string, before, after etcd.Metrics) Syncs {
-	const histogram = "etcd_disk_wal_fsync_duration_seconds"
-	count := after[histogram+"_count"] - before[histogram+"_count"]
-	if count <= 0 || !isSameProcess(before, after) {
-		return Syncs{Member: member}
-	}
-	seconds := after[histogram+"_sum"] - before[histogram+"_sum"]
-	return Syncs{Member: member, Count: int(count), Mean: time.Duration(seconds / count * float64(time.Second))}
-}
-
 // isSameProcess is false after a restart, and if a balancer has led to two members.
 func isSameProcess(before, after etcd.Metrics) bool {
 	const started = "process_start_time_seconds"
 	return len(before) > 0 && before[started] == after[started]
 }
 
-func proveCommits(ctx context.Context, c *lab.Cluster) Proof {
+// proveCommits fills delays, see Sample.Delay.
+func proveCommits(ctx context.Context, c *lab.Cluster, delays []time.Duration) Proof {
 	proofs := make([]Proof, len(c.Nodes))
 	_ = lab.Each(c.Nodes, func(i int, m *lab.Node) error {
-		proofs[i] = commitThrough(ctx, c, m)
+		proofs[i], delays[i] = commitThrough(ctx, c, m)
 		return nil
 	})
 
@@ -125,24 +151,38 @@ func proveCommits(ctx context.Context, c *lab.Cluster) Proof {
 }
 
 // commitThrough forgives one failure, which an election may have caused.
-func commitThrough(ctx context.Context, c *lab.Cluster, m *lab.Node) Proof {
+func commitThrough(ctx context.Context, c *lab.Cluster, m *lab.Node) (Proof, time.Duration) {
 	limit := c.Spec.Long(commitLimit)
-	failures := 0
+	quickest := limit
+	failed := false
 	for range commits {
 		limited, cancel := context.WithTimeout(ctx, limit)
-		err := etcd.Commit(limited, c, m)
+		delay, err := etcd.Commit(limited, c, m)
 		cancel()
-		if errors.Is(err, etcd.ErrNeedsLogin) {
-			return Proof{Result: NeedsLogin}
-		}
-		if err != nil {
-			failures++
-		}
-		if failures > 1 {
-			return explainFailure(ctx, c, m, err)
+		switch {
+		case err == nil:
+			quickest = min(quickest, delay)
+		case errors.Is(err, etcd.ErrNeedsLogin):
+			return Proof{Result: NeedsLogin}, timeHealth(ctx, m, limit)
+		case failed:
+			return explainFailure(ctx, c, m, err), 0
+		default:
+			failed = true
 		}
 	}
-	return Proof{Result: Proved}
+	return Proof{Result: Proved}, quickest
+}
+
+// timeHealth measures the delay without a login: /health asks the leader, and /version doesn't.
+func timeHealth(ctx context.Context, m *lab.Node, limit time.Duration) time.Duration {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	measure := func(path string) time.Duration {
+		began := time.Now()
+		_, _, _ = m.EtcdProcess().Get(ctx, path)
+		return time.Since(began)
+	}
+	return min(measure("/health")-measure("/version"), measure("/health")-measure("/version"))
 }
 
 // explainFailure blames the cluster only if the member answers what needs no commit. Otherwise the way to it may be slow.
@@ -176,7 +216,7 @@ func proveAgreement(ctx context.Context, c *lab.Cluster) Proof {
 	case err != nil:
 		return Proof{Unanswered, err.Error()}
 	case !etcd.Equal(hashes):
-		return Proof{Refuted, "their data differs: " + etcd.Describe(hashes)}
+		return refuteHashes(hashes)
 	}
 	return Proof{Proved, fmt.Sprintf("they have the same member list, and the same data at revision %d", hashes[0].Revision)}
 }

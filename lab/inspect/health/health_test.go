@@ -30,17 +30,18 @@ func TestProofsCanFail(t *testing.T) {
 	_, err := etcd.Tool(ctx, l.Env, odd, "etcdctl", "put", "balance", "value-1000")
 	must(err)
 	for range 2 { // a proof changes no revision
-		r := health.Prove(ctx, l.Cluster)
-		if r.Commits.Result != health.Proved || !strings.HasSuffix(r.Agreement.Detail, "same data at revision 2") || r.Syncs[1].Count == 0 {
+		r := health.Prove(ctx, l.Cluster, health.Agreement)
+		if r.Commits.Result != health.Proved || !strings.HasSuffix(r.Agreement.Detail, "same data at revision 2") ||
+			r.Samples[1].WALSync.SinceStart {
 			t.Fatalf("a sound cluster: %+v", r)
 		}
 	}
 
 	must(etcd.Stop(ctx, l.Env, odd))
-	if r := health.Prove(ctx, l.Only(func(m *lab.Node) bool { return m != odd })); r.Commits.Result != health.Refuted {
+	if r := health.Prove(ctx, l.Only(func(m *lab.Node) bool { return m != odd }), health.Agreement); r.Commits.Result != health.Refuted {
 		t.Errorf("without a quorum: %+v", r)
 	}
-	if r := health.Prove(ctx, l.Only(func(m *lab.Node) bool { return m == odd })); r.Commits.Result != health.Unanswered {
+	if r := health.Prove(ctx, l.Only(func(m *lab.Node) bool { return m == odd }), health.Agreement); r.Commits.Result != health.Unanswered {
 		t.Errorf("without an answer: %+v", r)
 	}
 
@@ -50,7 +51,7 @@ func TestProofsCanFail(t *testing.T) {
 	must(os.WriteFile(file, bytes.ReplaceAll(data, []byte("value-1000"), []byte("value-9000")), 0o600))
 	must(etcd.Start(ctx, l.Env, odd))
 	must(etcd.WaitReady(ctx, l.Cluster, l.Nodes...))
-	if r := health.Prove(ctx, l.Cluster); r.Agreement.Result != health.Refuted {
+	if r := health.Prove(ctx, l.Cluster, health.Agreement); r.Agreement.Result != health.Refuted {
 		t.Errorf("with another value on one member: %+v", r)
 	}
 }

@@ -31,9 +31,9 @@ type Side struct {
 	Members []etcd.Listed // the newest list
 	Listed  int           // how many hosts of all sides are in it
 
-	revision, size int64
-	keys           int64  // negative if they weren't counted
-	lastKey        string // that was changed
+	Revision, Size int64
+	Keys           int64  // negative if they weren't counted
+	LastKey        string // that was changed
 }
 
 // Keys are counted in a copy of the database, within these limits.
@@ -61,7 +61,8 @@ func newSplit(ctx context.Context, sides [][]*Host) Split {
 }
 
 func newSide(ctx context.Context, newest *Host, hosts, all []*Host) Side {
-	s := Side{Newest: newest.Name, Cluster: newest.Cluster, Members: newest.Members, revision: newest.revision(), size: newest.data.Size, keys: -1}
+	s := Side{Newest: newest.Name, Cluster: newest.Cluster, Members: newest.Members, Revision: newest.revision(), Size: newest.data.Size,
+		Keys: -1}
 	for _, h := range slices.SortedFunc(slices.Values(hosts), func(a, b *Host) int { return strings.Compare(a.Name, b.Name) }) {
 		if s.Hosts, s.Serves = append(s.Hosts, h.Name), s.Serves || h.Serves; !h.Running {
 			s.Stopped = append(s.Stopped, h.Name)
@@ -73,13 +74,13 @@ func newSide(ctx context.Context, newest *Host, hosts, all []*Host) Side {
 		}
 	}
 	if last, _ := datadir.ReadChanges(ctx, newest.Files, 0, 1); len(last) > 0 {
-		s.lastKey = last[0].Key
+		s.LastKey = last[0].Key
 	}
-	if s.size > 0 && s.size <= countedSize {
+	if s.Size > 0 && s.Size <= countedSize {
 		ctx, cancel := context.WithTimeout(ctx, countLimit)
 		defer cancel()
 		if n, err := datadir.CountStoredKeys(ctx, newest.Files); err == nil {
-			s.keys = n
+			s.Keys = n
 		}
 	}
 	return s
@@ -92,7 +93,7 @@ func (s Side) HasQuorum() bool {
 }
 
 // IsEmpty tells that no client has ever written to it.
-func (s Side) IsEmpty() bool { return s.revision == 1 }
+func (s Side) IsEmpty() bool { return s.Revision == 1 }
 
 // Names lists its hosts.
 func (s Side) Names() string { return strings.Join(s.Hosts, ", ") }
@@ -111,16 +112,16 @@ func (s Side) String() string {
 		has[0] += " with " + lab.Counted(len(s.Members), "member")
 	}
 	switch {
-	case s.keys >= 0:
-		has = append(has, lab.Counted(int(s.keys), "key"))
-	case s.size > 0:
-		has = append(has, fmt.Sprintf("%d MiB", s.size>>20))
+	case s.Keys >= 0:
+		has = append(has, lab.Counted(int(s.Keys), "key"))
+	case s.Size > 0:
+		has = append(has, fmt.Sprintf("%d MiB", s.Size>>20))
 	}
-	if s.revision > 0 {
-		has = append(has, fmt.Sprintf("revision %d", s.revision))
+	if s.Revision > 0 {
+		has = append(has, fmt.Sprintf("revision %d", s.Revision))
 	}
-	if s.lastKey != "" {
-		has = append(has, fmt.Sprintf("last change %.80q", s.lastKey))
+	if s.LastKey != "" {
+		has = append(has, fmt.Sprintf("last change %.80q", s.LastKey))
 	}
 	return fmt.Sprintf("%s (%s): %s", s.Names(), state, strings.Join(has, ", "))
 }

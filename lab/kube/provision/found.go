@@ -42,9 +42,10 @@ func parseConfig(data []byte) (ca []byte, user pki.Pair, err error) {
 	if err := lab.DecodeYAML(data, &config); err != nil {
 		return nil, user, err
 	}
-	if len(config.Clusters) != 1 || len(config.Users) != 1 {
-		return nil, user, errors.New("expected one cluster and one user")
+	if len(config.Clusters) == 0 || len(config.Users) == 0 {
+		return nil, user, errors.New("expected at least one cluster and one user")
 	}
+	keepOwn(&config, data)
 	for _, x := range []struct {
 		text string
 		into *[]byte
@@ -54,4 +55,22 @@ func parseConfig(data []byte) (ca []byte, user pki.Pair, err error) {
 		}
 	}
 	return ca, user, nil
+}
+
+// keepOwn puts kubeadm's user first, and the cluster of a context with that user.
+func keepOwn(config *kube.Kubeconfig, text []byte) {
+	_, own := kube.FindOwnCertificate(text)
+	for _, u := range config.Users {
+		if u.User.Cert == string(own) {
+			config.Users[0] = u
+		}
+	}
+	for _, c := range config.Contexts {
+		for _, cluster := range config.Clusters {
+			if c.Context.User == config.Users[0].Name && c.Context.Cluster == cluster.Name {
+				config.Clusters[0] = cluster
+				return
+			}
+		}
+	}
 }

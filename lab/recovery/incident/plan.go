@@ -1,6 +1,7 @@
 package incident
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -10,12 +11,11 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/gate"
+	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
-	"github.com/etcdrill/etcdrill/lab/recovery/readdress"
-	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
 // Plan is one thing that can be done about an incident.
@@ -29,12 +29,14 @@ type Plan struct {
 	Code      string   `json:"code"`               // confirms it
 
 	offer        gate.Offer
+	replacesAll  bool             // the data of all members
 	ends         *operation.State // the interrupted operation that it ends; nil for other plans
 	describeKept func() string    // says where old files are, if that isn't beside the data; may be nil
 }
 
 func newPlan(offer gate.Offer) *Plan {
-	return &Plan{Operation: offer.Name, GivesUp: offer.Loss.String(), Code: offer.Code(), offer: offer}
+	return &Plan{Operation: offer.Name, GivesUp: offer.Loss.String(), Code: offer.Code(), offer: offer,
+		replacesAll: offer.Name == "restore" || offer.Name == "recover-quorum"}
 }
 
 // DescribeLoss says what the plan loses, in sentences.
@@ -51,53 +53,100 @@ func (p *Plan) DescribeLoss() string {
 	return strings.TrimSpace(loss + " " + p.Caveat)
 }
 
-// planner turns advice into plans.
+// planner turns the remedies of findings into plans. The operations look for themselves before they decide.
 type planner struct {
 	*Recovery
-	e       *lab.Env
-	seen    []found.Host // nil for a lab
-	advice  []state.Advice
-	members int
+	e        *lab.Env
+	seen     []found.Host
+	findings []diagnosis.Finding
+	sides    string // what each history has, if the plans choose among them
 }
 
-// plan finds the gentlest remedy that isn't refused. Each remedy is for a symptom of its own, so a refusal never
-// leads to a harsher remedy for the same one.
+// plan offers a newer copy of the data first. Any other plan that replaces data gives that copy up.
 func (p *planner) plan(ctx context.Context) ([]*Plan, error) {
+	plans, refusal := p.planGentlest(ctx)
+	copies := p.remedies(diagnosis.RestoreCopy)
+	if len(copies) == 0 {
+		return plans, refusal
+	}
+
+	newer := copies[0]
+	for _, plan := range plans {
+		if plan.replacesAll {
+			plan.GivesUp = strings.TrimPrefix(plan.GivesUp+"; any writes that are only in "+newer.Member+":"+newer.Copy.Member, "; ")
+			plan.Caveat = ""
+		}
+	}
+	ofCopy, err := p.planRemedy(ctx, newer)
+	switch {
+	case err == nil:
+		return append(ofCopy, plans...), nil
+	case len(plans) > 0:
+		plans[0].Caveat += " The copy can't be restored: " + err.Error()
+		return plans, nil
+	case refusal != nil && refusal.Error() == err.Error():
+		return nil, err
+	}
+	return nil, errors.Join(refusal, err)
+}
+
+// planGentlest finds the gentlest remedy that isn't refused. Each remedy is for a symptom of its own, so a refusal never
+// leads to a harsher remedy for the same one.
+func (p *planner) planGentlest(ctx context.Context) ([]*Plan, error) {
+	if moved := p.remedies(diagnosis.Readdress); len(moved) > 0 { // nothing else works before
+		return p.planRemedy(ctx, moved[0])
+	}
 	var refusals []error
-	for remedy := state.Start; remedy <= state.Restore; remedy++ {
-		advice := p.adviceFor(remedy)
-		if len(advice) == 0 {
+	for kind := diagnosis.Start; kind <= diagnosis.Restore; kind++ {
+		remedies := p.remedies(kind)
+		if len(remedies) == 0 {
 			continue
 		}
-		plans, err := p.planRemedy(ctx, remedy, advice)
-		if needsChoice(advice[0], err) {
+		plans, err := p.planRemedy(ctx, remedies[0])
+		if needsChoice(remedies[0], err) {
 			plans, err = p.planHistories(ctx, plans, err)
 		}
-		if plans = slices.DeleteFunc(plans, func(p *Plan) bool { return p == nil }); err == nil && len(plans) > 0 {
+		if err == nil && len(plans) > 0 {
 			return plans, nil
 		}
 		refusals = append(refusals, causeOf(err))
-	}
-	for _, unknown := range p.adviceFor(state.Unknown) {
-		if p.seen != nil { // of a lab, it is among the findings
-			refusals = append(refusals, errors.New(unknown.What))
-		}
 	}
 	return nil, errors.Join(refusals...)
 }
 
 // needsChoice tells that members of one cluster have different histories. The majority may well have the wrong one.
-func needsChoice(advice state.Advice, refusal error) bool {
-	return advice.Alone || errors.As(refusal, new(*members.HistoriesError))
+func needsChoice(remedy diagnosis.Remedy, refusal error) bool {
+	return remedy.Alone || errors.As(refusal, new(*members.HistoriesError))
 }
 
 // planHistories has a plan for each history, if they can be told apart. Otherwise it returns what it was given.
 func (p *planner) planHistories(ctx context.Context, plans []*Plan, refusal error) ([]*Plan, error) {
-	_, sides := state.AdviseSides(ctx, p.e.Cluster, p.e.Look(ctx))
-	if len(sides) == 0 {
+	sides, err := p.planRemedy(ctx, diagnosis.Remedy{Kind: diagnosis.KeepSide})
+	if len(sides) == 0 && err == nil {
 		return plans, refusal
 	}
-	return p.planRemedy(ctx, state.KeepSide, sides)
+	return sides, err
+}
+
+// refuseReplacing refuses to give members new data on which they could not start. An empty member stands for all.
+func (p *planner) refuseReplacing(ctx context.Context, member string) error {
+	_, _, blocked := p.findStartable(ctx, p.listHostFixes())
+	if member != "" {
+		blocked = slices.DeleteFunc(blocked, func(name string) bool { return name != member })
+	}
+	if len(blocked) > 0 {
+		return lab.Failf("fix what is named above on %s first, and then run this command again", strings.Join(blocked, ", "))
+	}
+	return cmp.Or(p.refuseContainers(), p.refuseUnmounted())
+}
+
+func (p *planner) listHostFixes() (remedies []diagnosis.Remedy) {
+	for _, f := range p.findings {
+		if needsPerson(f) && f.Urgency == diagnosis.Now {
+			remedies = append(remedies, f.Remedy)
+		}
+	}
+	return remedies
 }
 
 // refuseUnmounted refuses to call data lost whose disk is not mounted.
@@ -112,56 +161,54 @@ func (p *planner) refuseUnmounted() error {
 	return nil
 }
 
-func (p *planner) adviceFor(remedy state.Remedy) []state.Advice {
-	return slices.DeleteFunc(slices.Clone(p.advice), func(a state.Advice) bool { return a.Remedy != remedy })
+func (p *planner) remedies(kind diagnosis.RemedyKind) (remedies []diagnosis.Remedy) {
+	for _, f := range p.findings {
+		if f.Remedy.Kind == kind {
+			remedies = append(remedies, f.Remedy)
+		}
+	}
+	return remedies
 }
 
-func (p *planner) planRemedy(ctx context.Context, remedy state.Remedy, advice []state.Advice) (_ []*Plan, err error) {
-	if remedy != state.Start && remedy != state.Readdress && remedy != state.RecoverQuorum {
-		if err := p.refuseContainers(); err != nil {
-			return nil, err
-		}
-	}
-	if remedy >= state.Rebuild && remedy != state.RecoverQuorum {
-		if err := p.refuseUnmounted(); err != nil {
-			return nil, err
-		}
-	}
-	var plan *Plan
-	switch first := advice[0]; remedy {
-	case state.Start:
-		plan, err = p.planStart(ctx, advice)
-	case state.FreeSpace:
-		var op operation.Operation
-		plan, op, err = p.preview(ctx, "free-space", 15, func() operation.Operation { return &members.FreeSpace{} })
-		if plan != nil {
-			plan.Summary, plan.Caveat = "Compact the history, defragment the members and disarm the alarm", "Old revisions are gone afterwards, so watchers that are behind must list again."
-			err = op.(*members.FreeSpace).CheckLiveKeys(ctx, p.e)
-		}
-	case state.Readdress:
-		if plan, _, err = p.preview(ctx, "readdress", 45, func() operation.Operation { return &readdress.Readdress{} }); plan != nil {
-			plan.Summary = "Move the cluster to the new addresses: " + state.DescribeMoves(state.FindMoved(ctx, p.e.Cluster))
-			plan.Caveat = "If the old addresses are those of a router or NAT, the hosts have not moved: don't confirm."
-		}
-	case state.Rebuild:
-		one := lab.Selector{Text: first.Member}
-		if plan, _, err = p.preview(ctx, "replace", 20, func() operation.Operation {
-			return &members.Replace{Member: one, With: one, CatchUp: catchUp, Force: first.Alone}
-		}); plan != nil {
-			plan.Summary = "Set the data of " + first.Member + " aside, and let it join again with that of the others"
-		}
-	case state.Repair:
-		if plan, _, err = p.preview(ctx, "repair", 25, func() operation.Operation { return &members.Repair{CatchUp: catchUp, StayAway: 3 * time.Second} }); plan != nil {
-			plan.Summary = "Rebuild the members whose data differs from that of the majority"
-		}
-	case state.RecoverQuorum:
+// planRemedy returns no plans if there is nothing to do.
+func (p *planner) planRemedy(ctx context.Context, remedy diagnosis.Remedy) ([]*Plan, error) {
+	member := ""
+	switch remedy.Kind {
+	case diagnosis.Start:
+		return asList(p.planStart(ctx))
+	case diagnosis.FreeSpace:
+		return asList(p.planFreeSpace(ctx))
+	case diagnosis.Readdress:
+		return asList(p.planReaddress(ctx))
+	case diagnosis.RecoverQuorum:
 		return p.planQuorum(ctx)
-	case state.Salvage:
-		return p.planSalvage(ctx, first)
-	case state.KeepSide:
-		return p.planSides(ctx, advice)
-	default:
-		plan, err = p.planRestore(ctx, first)
+	case diagnosis.Rebuild:
+		member = remedy.Member
+	}
+
+	if err := p.refuseReplacing(ctx, member); err != nil {
+		return nil, err
+	}
+	switch remedy.Kind {
+	case diagnosis.Rebuild:
+		return asList(p.planRebuild(ctx, remedy))
+	case diagnosis.Join:
+		return asList(p.planJoin(ctx))
+	case diagnosis.Repair:
+		return asList(p.planRepair(ctx))
+	case diagnosis.KeepSide:
+		return p.planSides(ctx)
+	case diagnosis.Salvage:
+		return p.planSalvage(ctx, remedy.Sources)
+	case diagnosis.RestoreCopy:
+		return asList(p.planCopy(ctx, remedy))
+	}
+	return asList(p.planRestore(ctx, "no member has its data any more"))
+}
+
+func asList(plan *Plan, err error) ([]*Plan, error) {
+	if plan == nil {
+		return nil, err
 	}
 	return []*Plan{plan}, err
 }

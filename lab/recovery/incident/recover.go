@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/gate"
+	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
@@ -24,8 +25,8 @@ type Target interface {
 	Bare() *lab.Cluster
 	// Skipped names the hosts of the inventory that etcdrill has no way to.
 	Skipped() []string
-	// Remember takes what was read from the hosts of Bare.
-	Remember([]found.Host)
+	// Seen is what is on the hosts of Bare now. Until Leave, Read uses what a survey adds to it.
+	Seen(context.Context) []found.Host
 	// Read opens the cluster for planning, and Change for the gate. Leave closes both.
 	Read(context.Context) (*lab.Cluster, error)
 	Change(context.Context, gate.Access) (*lab.Cluster, error)
@@ -38,6 +39,9 @@ type Target interface {
 type Recovery struct {
 	Target Target
 	NewEnv func(*lab.Cluster) *lab.Env
+	Survey diagnosis.Options
+	// Confirmed says that a code was given beforehand. Only then a plan is performed on a cluster that works.
+	Confirmed bool
 	// Restore has the snapshot for a cluster in which no member can start. Without a File, nothing is restored.
 	Restore  restore.Restore
 	NoBackup bool
@@ -86,7 +90,8 @@ func (r *Recovery) Run(ctx context.Context) (out *Outcome, err error) {
 		if len(a.Plans) == 1 && slices.Contains(tried, a.Plans[0].Code) {
 			a.Plans, a.Refusal = nil, "the last plan did not help, so it is not repeated"
 		}
-		if len(a.Plans) == 0 {
+		isOptional := a.Verdict == lab.Pass && (!r.Confirmed || len(out.Done) > 0)
+		if len(a.Plans) == 0 || isOptional {
 			return out, nil
 		}
 
@@ -119,6 +124,9 @@ func (r *Recovery) assessSettled(ctx context.Context, patience time.Duration, do
 	renewed := len(done) > 0 && done[len(done)-1] == renew.Name // nothing has waited for the members
 	for end := time.Now().Add(patience); ; {
 		a, err := r.Assess(ctx)
+		if err == nil && slices.ContainsFunc(a.Findings, needsPerson) && !renewed {
+			return a, nil
+		}
 		if err != nil || a.Verdict == lab.Pass || len(a.Plans) > 0 && !renewed || time.Now().After(end) {
 			return a, err
 		}
@@ -215,3 +223,5 @@ func isEmpty(ctx context.Context, e *lab.Env, k recovery.Kept) bool {
 	out, err := m.Host.Run(ctx, lab.Cmd{Argv: []string{"find", k.Path, "-type", "f", "!", "-name", "etcd.yaml"}})
 	return err == nil && len(out.Stdout) == 0
 }
+
+func needsPerson(f diagnosis.Finding) bool { return f.Remedy.Before != nil }

@@ -5,28 +5,27 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
+	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
 	"github.com/etcdrill/etcdrill/lab/recovery/quorum"
-	"github.com/etcdrill/etcdrill/lab/recovery/renew"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 	"github.com/etcdrill/etcdrill/lab/recovery/split"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
 // planStart starts members of a cluster that has a quorum.
-func (p *planner) planStart(ctx context.Context, advice []state.Advice) (*Plan, error) {
-	names, owners, _ := p.findStartable(ctx, advice)
-	if len(names) == 0 || len(p.adviceFor(state.RecoverQuorum))+len(p.adviceFor(state.Salvage))+len(p.adviceFor(state.Restore)) > 0 {
+func (p *planner) planStart(ctx context.Context) (*Plan, error) {
+	names, owners, _ := p.findStartable(ctx, p.remedies(diagnosis.Start))
+	if len(names) == 0 || len(p.remedies(diagnosis.RecoverQuorum)) > 0 {
 		return nil, nil
 	}
 	plan, _, err := p.preview(ctx, "unsuspend", 10, func() operation.Operation {
@@ -40,15 +39,15 @@ func (p *planner) planStart(ctx context.Context, advice []state.Advice) (*Plan, 
 
 // findStartable sorts stopped members into those that can start and those whose hosts need a fix first. A wrong owner of
 // the data needs none, because a start mends it. owners continues the summary of a plan with that.
-func (p *planner) findStartable(ctx context.Context, advice []state.Advice) (names []string, owners string, blocked []string) {
-	for _, a := range advice {
+func (p *planner) findStartable(ctx context.Context, remedies []diagnosis.Remedy) (names []string, owners string, blocked []string) {
+	for _, a := range remedies {
 		switch user := p.findRightOwner(ctx, a); {
 		case user != "":
 			owners += fmt.Sprintf(". First give the data of %s back to user %s", a.Member, user)
 			fallthrough
-		case a.Fix == nil:
+		case a.Before == nil:
 			names = append(names, a.Member)
-		default:
+		case !slices.Contains(blocked, a.Member):
 			blocked = append(blocked, a.Member)
 		}
 	}
@@ -56,7 +55,7 @@ func (p *planner) findStartable(ctx context.Context, advice []state.Advice) (nam
 }
 
 // findRightOwner finds the user of a member that can't start because files in its data directory belong to another one.
-func (p *planner) findRightOwner(ctx context.Context, a state.Advice) string {
+func (p *planner) findRightOwner(ctx context.Context, a diagnosis.Remedy) string {
 	at := slices.IndexFunc(p.seen, func(h found.Host) bool { return h.Name == a.Member })
 	m, err := p.e.Node(a.Member)
 	if a.Cause != cause.Permission || at < 0 || err != nil {
@@ -76,8 +75,8 @@ func (p *planner) findRightOwner(ctx context.Context, a state.Advice) string {
 // planQuorum starts a majority, or else rebuilds the cluster from one member. If each choice loses writes, there
 // is a plan for each.
 func (p *planner) planQuorum(ctx context.Context) ([]*Plan, error) {
-	_, owners, blocked := p.findStartable(ctx, slices.DeleteFunc(slices.Clone(p.advice), func(a state.Advice) bool { return a.Fix == nil }))
-	if len(blocked) > lab.Tolerates(p.members) {
+	_, owners, blocked := p.findStartable(ctx, p.remedies(diagnosis.Start))
+	if len(blocked) > lab.Tolerates(p.countMembers()) {
 		return nil, lab.Failf("the members have their data, but the hosts of %s need a fix first", strings.Join(blocked, ", "))
 	}
 	plan, err := p.previewQuorum(ctx, "")
@@ -86,7 +85,7 @@ func (p *planner) planQuorum(ctx context.Context) ([]*Plan, error) {
 		if plan != nil {
 			plan.Summary += owners
 		}
-		return []*Plan{plan}, err
+		return asList(plan, err)
 	}
 	var plans []*Plan
 	for _, name := range choice.Members {
@@ -103,10 +102,17 @@ func (p *planner) previewQuorum(ctx context.Context, member string) (*Plan, erro
 	if plan == nil {
 		return nil, err
 	}
-	survivor, rebuilds := op.(*quorum.RecoverQuorum).Parts()[0].Operation.(*quorum.SaveSurvivor)
-	if !rebuilds {
+	var survivor *quorum.SaveSurvivor
+	switch first := op.(*quorum.RecoverQuorum).Parts()[0].Operation.(type) {
+	case *quorum.SaveSurvivor:
+		survivor = first
+	case *quorum.StartMajority:
 		plan.Summary = "Start the stopped members. A majority still has its data"
-		return plan, nil
+		plan.replacesAll = false
+		return plan, p.refuseVainStart(ctx, first.Decided)
+	default:
+		plan.Summary = "Salvage the members' files, and restore that on all members"
+		return plan, cmp.Or(p.refuseUnread(ctx), p.refuseReplacing(ctx, ""))
 	}
 	d := survivor.Decided
 	plan.Summary, plan.Seconds = "Rebuild the cluster from the data of "+d.Survivor, p.estimate(35)
@@ -116,13 +122,39 @@ func (p *planner) previewQuorum(ctx context.Context, member string) (*Plan, erro
 	if plan.GivesUp == "" {
 		plan.Caveat = "A write that never reached " + d.Survivor + " was lost with the data of the others."
 	}
-	return plan, cmp.Or(p.refuseUnread(ctx), p.refuseUnmounted(), p.refuseContainers())
+	return plan, cmp.Or(p.refuseUnread(ctx), p.refuseReplacing(ctx, ""))
+}
+
+func (p *planner) countMembers() (n int) {
+	for _, h := range p.seen {
+		n += min(1, len(h.Servers))
+	}
+	return n
+}
+
+// refuseVainStart refuses to start a majority that needs members whose last start has failed, for a reason that still holds.
+func (p *planner) refuseVainStart(ctx context.Context, majority quorum.MajorityPlan) error {
+	_, _, failing := p.findStartable(ctx, p.remedies(diagnosis.Start))
+	for _, f := range p.findings {
+		if f.Remedy.Failed {
+			failing = append(failing, f.Remedy.Member)
+		}
+	}
+	able := slices.DeleteFunc(slices.Clone(majority.Nodes), func(n state.Node) bool { return slices.Contains(failing, n.Name) })
+	switch {
+	case len(able) < len(majority.First):
+		return lab.Failf("a majority has its data, but needs %s, whose last start has failed. Fix that, and start etcd there",
+			strings.Join(failing, " or "))
+	case !slices.ContainsFunc(able, func(n state.Node) bool { return !n.Ran }):
+		return lab.Failf("a majority has its data and is running, so no data is replaced. If its members have just started, try again")
+	}
+	return nil
 }
 
 // refuseUnread refuses to replace data while a host that may have newer data can't be read.
 func (p *planner) refuseUnread(ctx context.Context) error {
 	for _, h := range p.seen {
-		if h.Problem != "" {
+		if h.Problem != "" || h.HasUnknownSettings() {
 			return fmt.Errorf("%s can't be read, and may have the newest data. Try again when it is back. If it is gone for good, leave it out of the hosts", h.Name)
 		}
 	}
@@ -141,38 +173,56 @@ func (p *planner) refuseUnread(ctx context.Context) error {
 }
 
 // planSides has a plan for each side of a split brain.
-func (p *planner) planSides(ctx context.Context, advice []state.Advice) ([]*Plan, error) {
+func (p *planner) planSides(ctx context.Context) ([]*Plan, error) {
 	var plans []*Plan
-	for _, a := range advice {
-		change := &split.KeepSide{Way: a.Way}
-		change.Backup = p.backup(change.Operation())
-		offer, err := gate.Preview(ctx, p.e, change)
-		if err != nil {
+	var ways []state.Way
+	p.sides, ways = state.FindWays(ctx, p.e.Cluster, p.e.Look(ctx))
+	for _, way := range ways {
+		plan, err := p.planSide(ctx, way)
+		switch {
+		case err == nil:
+		case lab.VerdictOf(err) == lab.Fail && !slices.ContainsFunc(way.Keep, p.canStart):
+			continue // nothing can be made of its files
+		default:
 			return nil, err // the other sides alone would be no fair choice
 		}
-
-		plan := newPlan(offer)
-		plan.Seconds = p.estimate(35)
-		plan.Steps = slices.Clone(offer.Steps)
-		if change.Backup != nil {
-			plan.Steps = slices.Insert(plan.Steps, len(plan.Steps)-1, backupStep)
-		}
-		how := fmt.Sprintf("Stop %s, and let it join again", strings.Join(a.Way.Others, ", "))
-		if a.Way.Rebuild {
-			how = "Stop all members, and rebuild them from that data"
-		}
-		plan.Summary = fmt.Sprintf("Keep the data of %s. %s", strings.Join(a.Way.Keep, ", "), how)
 		plans = append(plans, plan)
 	}
 	return plans, p.refuseUnread(ctx)
 }
 
+func (p *planner) planSide(ctx context.Context, way state.Way) (*Plan, error) {
+	if !slices.ContainsFunc(way.Keep, p.canStart) {
+		return p.planPartialSalvage(ctx, "the salvaged data of "+strings.Join(way.Keep, ", "), way.Keep, datadir.Place{})
+	}
+	change := &split.KeepSide{Way: way}
+	change.Backup = p.backup(change.Operation())
+	offer, err := gate.Preview(ctx, p.e, change)
+	if err != nil {
+		return nil, err
+	}
+
+	plan := newPlan(offer)
+	plan.Seconds = p.estimate(35)
+	plan.Steps = slices.Clone(offer.Steps)
+	if change.Backup != nil {
+		plan.Steps = slices.Insert(plan.Steps, len(plan.Steps)-1, backupStep)
+	}
+	how := fmt.Sprintf("Stop %s, and let it join again", strings.Join(way.Others, ", "))
+	if way.Rebuild {
+		how = "Stop all members, and rebuild them from that data"
+	}
+	plan.Summary = fmt.Sprintf("Keep the data of %s. %s", strings.Join(way.Keep, ", "), how)
+	return plan, nil
+}
+
 // planSalvage is for members that have only damaged files. A snapshot is one more source. Unless the result is
 // exact, people may also choose the snapshot alone.
-func (p *planner) planSalvage(ctx context.Context, advice state.Advice) ([]*Plan, error) {
+func (p *planner) planSalvage(ctx context.Context, sources []string) ([]*Plan, error) {
 	given := p.Restore
 	plan, op, err := p.preview(ctx, "restore", 30, func() operation.Operation {
 		op := restore.OfRemains()
+		op.Sources = sources
 		op.File, op.Store, op.Identity, op.Inexact, op.Foreign = given.File, given.Store, given.Identity, true, given.File == ""
 		return op
 	})
@@ -186,19 +236,64 @@ func (p *planner) planSalvage(ctx context.Context, advice state.Advice) ([]*Plan
 		}
 	case lab.VerdictOf(err) != lab.Fail:
 		return nil, err
-	default:
-		advice.What = fmt.Sprintf("the files can't be salvaged: %s", err)
 	}
-	plan, err = p.planRestore(ctx, advice)
-	return append(plans, plan), err
+	restored, err := asList(p.planRestore(ctx, fmt.Sprint("the files can't be salvaged: ", err)))
+	return append(plans, restored...), err
+}
+
+// planCopy restores a copy that somebody has set aside, with all that its WAL has.
+func (p *planner) planCopy(ctx context.Context, remedy diagnosis.Remedy) (*Plan, error) {
+	return p.planPartialSalvage(ctx, "the copy "+remedy.Member+":"+remedy.Copy.Member, []string{remedy.Member}, remedy.Copy.Place)
+}
+
+// planPartialSalvage restores what some files have, and gives up what the other members have.
+func (p *planner) planPartialSalvage(ctx context.Context, what string, sources []string, place datadir.Place) (*Plan, error) {
+	plan, op, err := p.preview(ctx, "restore", 30, func() operation.Operation {
+		op := restore.OfRemains()
+		op.Inexact = true
+		op.Hosts = p.listWithRemoved()
+		op.Sources = sources
+		op.Instead = &place
+		return op
+	})
+	if err != nil {
+		return nil, err
+	}
+	d := op.(*restore.Restore).Decided
+	if d.Keys == 0 {
+		return nil, lab.Failf("no key can be read from %s", what)
+	}
+	plan.Summary = fmt.Sprintf("Restore %s (revision %d, %s) on all members", what, d.Revision, lab.Counted(int(d.Keys), "key"))
+	return plan, p.refuseUnread(ctx)
+}
+
+// canStart is false if the survey has found that etcd can't read the data of a host.
+func (p *planner) canStart(host string) bool {
+	return !slices.ContainsFunc(p.seen, func(h found.Host) bool {
+		return h.Name == host && len(h.Servers) == 1 && h.Servers[0].Cause.IsDamage()
+	})
+}
+
+// listWithRemoved names all hosts if some should join again, because a restore would fence those. Otherwise it is nil.
+func (p *planner) listWithRemoved() (hosts []string) {
+	if len(p.remedies(diagnosis.Join))+len(p.remedies(diagnosis.KeepSide)) == 0 {
+		return nil
+	}
+	for _, h := range p.seen {
+		if _, err := p.e.Node(h.Name); err == nil && len(h.Servers) > 0 {
+			hosts = append(hosts, h.Name)
+		}
+	}
+	return hosts
 }
 
 // planRestore is for a cluster in which no member can start with its data.
-func (p *planner) planRestore(ctx context.Context, advice state.Advice) (*Plan, error) {
+func (p *planner) planRestore(ctx context.Context, why string) (*Plan, error) {
 	if p.Restore.File == "" {
-		return nil, lab.Failf("%s. To restore a snapshot, add --snapshot FILE", advice.What)
+		return nil, lab.Failf("%s. To restore a snapshot, add --snapshot FILE", why)
 	}
 	args := p.Restore
+	args.Hosts = p.listWithRemoved()
 	newRestore := func() operation.Operation {
 		op := args
 		return &op
@@ -218,49 +313,4 @@ func (p *planner) planRestore(ctx context.Context, advice state.Advice) (*Plan, 
 		plan.Caveat = "Writes after the snapshot were lost with the members' data."
 	}
 	return plan, p.refuseUnread(ctx)
-}
-
-// renewWithin is how soon other certificates may expire to be renewed with those that have.
-const renewWithin = 30 * 24 * time.Hour
-
-// planRenewal comes before all others, because no member can be asked or started with expired certificates. It
-// returns nothing if none has expired.
-func (p *planner) planRenewal(ctx context.Context, bare *lab.Cluster) (*Plan, error) {
-	op, expired := &renew.Certificates{}, false
-	for _, h := range p.seen {
-		for _, c := range h.Certificates {
-			file, left := renew.File{Node: h.Name, Path: c.File}, time.Until(c.Until)-h.Ahead
-			switch {
-			case c.Problem != "", c.Fix != nil:
-			case c.Renew == "":
-				op.CAs = append(op.CAs, file)
-			case left < 0 && c.Manager != nil && c.Manager.Adopt == found.AdoptNothing:
-				return nil, lab.Failf("%s manages these certificates, so renew them with its commands", c.Manager.Name)
-			case left < renewWithin:
-				op.Files, expired = append(op.Files, file), expired || left < 0
-			}
-		}
-	}
-	if !expired {
-		return nil, nil
-	}
-	change := &operation.Change{Name: renew.Name, Access: gate.Files, New: func() operation.Operation {
-		return &renew.Certificates{Files: op.Files, CAs: op.CAs}
-	}}
-	offer, err := gate.Preview(ctx, p.lookEnv(bare), change)
-	if err != nil {
-		return nil, err
-	}
-	plan := newPlan(offer)
-	plan.Summary = fmt.Sprintf("Renew %s with the cluster's CA, and keep the old files", lab.Counted(len(op.Files), "certificate"))
-	plan.Seconds = 10
-	plan.Steps = offer.Steps
-	if slices.ContainsFunc(op.Files, func(f renew.File) bool { return path.Base(f.Path) == "admin.conf" }) {
-		plan.Caveat = "Afterwards, copy admin.conf to ~/.kube/config again."
-	}
-	plan.describeKept = func() string {
-		example := renew.Renewal{File: renew.File{Path: "FILE"}}
-		return "beside each renewed certificate, as " + change.Decided().(*renew.Certificates).Kept(example)
-	}
-	return plan, nil
 }

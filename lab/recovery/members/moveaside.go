@@ -6,6 +6,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 )
 
@@ -25,12 +26,18 @@ func (c *StepBuilder) moveDataAside(ctx context.Context, e *lab.Env, m *lab.Node
 	if st.Running {
 		return &lab.Failure{What: "process of " + m.Name, Want: "stopped, before its data is moved", Got: fmt.Sprintf("pid %d", st.PID)}
 	}
+	if err := datadir.ParkWAL(ctx, e, m, ""); err != nil {
+		return err
+	}
 	return etcd.Rename(ctx, e, m, control.MemberDir(m), c.Was.DataAside(m, why))
 }
 
 // moveBack undoes moveAside.
 func (c *StepBuilder) moveBack(ctx context.Context, e *lab.Env, m *lab.Node, why string) error {
 	if err := etcd.Rename(ctx, e, m, c.Was.DataAside(m, why), control.MemberDir(m)); err != nil {
+		return err
+	}
+	if err := datadir.UnparkWAL(ctx, e, m); err != nil {
 		return err
 	}
 	return etcd.Rename(ctx, e, m, c.Was.ConfigAside(m, why), m.Etcd.Config)

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/inspect/survivor"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
@@ -35,6 +36,11 @@ func (s *StartMajority) Decide(ctx context.Context, e *lab.Env) error {
 	if etcd.ServesNow(ctx, e.Cluster) == nil {
 		return servesError{}
 	}
+	return s.decideDown(ctx, e)
+}
+
+// decideDown is Decide for a cluster that was just seen not to serve.
+func (s *StartMajority) decideDown(ctx context.Context, e *lab.Env) error {
 	places, silent, err := state.InspectNodes(ctx, e)
 	if err != nil {
 		return err
@@ -137,7 +143,7 @@ func sortByLog(places []state.Node, logs []datadir.Log, members []string) []stri
 		return logs[slices.IndexFunc(places, func(p state.Node) bool { return p.Name == name })].End
 	}
 	out := slices.Clone(members)
-	slices.SortStableFunc(out, func(a, b string) int { return state.CompareEnds(end(a), end(b)) })
+	slices.SortStableFunc(out, func(a, b string) int { return survivor.CompareEnds(end(a), end(b)) })
 	return out
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -45,9 +46,12 @@ func (q *RecoverQuorum) Decide(ctx context.Context, e *lab.Env) error {
 	if err := refuseLed(ctx, e, look); err != nil {
 		return err
 	}
+	if mayServe(ctx, e, look) && etcd.ServesNow(ctx, e.Cluster) == nil {
+		return servesError{}
+	}
 	if !control.NamesMember(q.Member) {
 		s := &StartMajority{}
-		err := s.Decide(ctx, e)
+		err := s.decideDown(ctx, e)
 		if err == nil {
 			q.parts = []operation.Part{{Name: MajorityPart, Operation: s}}
 			return s.refusePartition(ctx, e)
@@ -58,7 +62,7 @@ func (q *RecoverQuorum) Decide(ctx context.Context, e *lab.Env) error {
 		e.Note("", "no majority of the members can be started: %s", err)
 	}
 	s := &SaveSurvivor{Member: q.Member, split: split}
-	err := s.Decide(ctx, e)
+	err := s.decideDown(ctx, e)
 	if remains := (*remainsError)(nil); errors.As(err, &remains) {
 		return q.decideSalvage(ctx, e, remains)
 	}
@@ -105,6 +109,21 @@ func (q *RecoverQuorum) Steps(e *lab.Env) (all []operation.Step, err error) {
 		all = append(all, steps...)
 	}
 	return all, nil
+}
+
+// mayServe is false if at most one member runs, and says that it has no leader. Then a request would only wait for its timeout.
+func mayServe(ctx context.Context, e *lab.Env, look []lab.Status) bool {
+	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(time.Second))
+	defer cancel()
+	up := 0
+	for i, s := range look {
+		if s.Up && s.Leader == "" {
+			up++
+		} else if state, err := e.Nodes[i].Etcd.State(ctx); err != nil || state.Running {
+			return true
+		}
+	}
+	return up > 1
 }
 
 // refuseLed refuses a cluster in which most members have a leader. If it doesn't answer in time, it may be slow.

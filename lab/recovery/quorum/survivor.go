@@ -15,6 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
+	"github.com/etcdrill/etcdrill/lab/inspect/survivor"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
@@ -67,11 +68,16 @@ func (s *SaveSurvivor) Decide(ctx context.Context, e *lab.Env) error {
 	if etcd.ServesNow(ctx, e.Cluster) == nil {
 		return lab.Failf("the cluster is serving requests. Save a snapshot of it instead")
 	}
+	return s.decideDown(ctx, e)
+}
+
+// decideDown is Decide for a cluster that was just seen not to serve.
+func (s *SaveSurvivor) decideDown(ctx context.Context, e *lab.Env) error {
 	places, silent, err := state.InspectNodes(ctx, e)
 	if err != nil {
 		return err
 	}
-	all, err := state.SurveyData(ctx, e, places)
+	all, err := state.ReadData(ctx, e, places)
 	if err != nil {
 		return err
 	}
@@ -93,13 +99,7 @@ func (s *SaveSurvivor) Decide(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	if all.HasOnlyRemains() {
-		remains := &remainsError{error: all.RefuseAll()}
-		for _, p := range places {
-			if len(silent) > 0 && (p.Config || p.Old.HasData()) {
-				remains.hosts = append(remains.hosts, p.Name)
-			}
-		}
-		return remains
+		return newRemainsError(all, places, silent)
 	}
 	candidates, err := s.findCandidates(ctx, e, all)
 	if err != nil {
@@ -110,31 +110,21 @@ func (s *SaveSurvivor) Decide(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	best, found := order[0], all.Describe()
-	survivor := have[best]
+	kept := have[best]
 	s.description = found[best]
-	why := "It has all committed changes that the others have"
-	switch {
-	case control.NamesMember(s.Member) && len(candidates) > 1:
-		why = "Its data is the newest of " + control.JoinNames(candidates)
-	case control.NamesMember(s.Member):
-		why = "`member` names it"
-	case len(all.FindLost(best)) > 0:
-		why = "The other members' databases have nothing newer, but their logs may have later writes"
-	case len(have) == 1:
-		why = "No other member has data"
-		if len(away) > 0 {
-			why = fmt.Sprintf("It is the only reachable member with data. %s may have more", strings.Join(away, ", "))
-		}
-	}
-	found = append(found, fmt.Sprintf("The cluster continues with the data of %s. %s", survivor.Name, why))
+	why := s.explainChoice(all, best, candidates, away)
+	found = append(found, fmt.Sprintf("The cluster continues with the data of %s. %s", kept.Name, why))
 	e.Note("", "%s", found[len(found)-1])
 	if len(silent) > 0 {
 		found = append(found, strings.Join(silent, ", ")+" can't be reached, and are left out. Wipe their disks before you turn them on again")
 	}
 	for _, p := range places {
-		if p.Name == survivor.Name {
-			s.Decided = SurvivorPlan{Survivor: p.Name, Old: p.Old, Stop: p.Ran, End: all.Logs[best].End, Found: found, Only: all.FindLost(best), Away: away}
+		if p.Name == kept.Name {
+			s.Decided = SurvivorPlan{Survivor: p.Name, Old: p.Old, Stop: p.Ran, End: all.Logs[best].End, Found: found, Away: away}
 		}
+	}
+	for _, lost := range all.FindLost(best) {
+		s.Decided.Only = append(s.Decided.Only, state.OnlyCopy{Member: lost.Member, OnlyCopy: lost.OnlyCopy})
 	}
 	for _, i := range order[1:] {
 		s.Decided.Next = append(s.Decided.Next, have[i].Name)
@@ -145,7 +135,7 @@ func (s *SaveSurvivor) Decide(ctx context.Context, e *lab.Env) error {
 	for _, entry := range all.Logs[best].Tail {
 		s.Decided.Tail = append(s.Decided.Tail, fmt.Sprintf("keep entry %d, which may not have been acknowledged to a client: %s", entry.Index, entry.What))
 	}
-	if v2 := all.DescribeV2Keys(ctx); v2 != "" {
+	if v2 := state.DescribeStoredV2Keys(ctx, all); v2 != "" {
 		s.Decided.V2 = true
 		s.Decided.Found = append(s.Decided.Found, v2)
 	}
@@ -153,6 +143,34 @@ func (s *SaveSurvivor) Decide(ctx context.Context, e *lab.Env) error {
 	s.Decided.File = "survivor-" + s.Decided.Token + ".snapshot"
 	s.planRestore(e, places, all, best)
 	return nil
+}
+
+func newRemainsError(all survivor.Set, places []state.Node, silent []string) error {
+	remains := &remainsError{error: all.RefuseAll()}
+	for _, p := range places {
+		if len(silent) > 0 && (p.Config || p.Old.HasData()) {
+			remains.hosts = append(remains.hosts, p.Name)
+		}
+	}
+	return remains
+}
+
+func (s *SaveSurvivor) explainChoice(all survivor.Set, best int, candidates []*lab.Node, away []string) string {
+	why := "It has all committed changes that the others have"
+	switch {
+	case control.NamesMember(s.Member) && len(candidates) > 1:
+		why = "Its data is the newest of " + control.JoinNames(candidates)
+	case control.NamesMember(s.Member):
+		why = "`member` names it"
+	case len(all.FindLost(best)) > 0:
+		why = "The other members' databases have nothing newer, but their logs may have later writes"
+	case len(all.Nodes) == 1:
+		why = "No other member has data"
+		if len(away) > 0 {
+			why = fmt.Sprintf("It is the only reachable member with data. %s may have more", strings.Join(away, ", "))
+		}
+	}
+	return why
 }
 
 // ChoiceError says that the cluster loses writes whichever member it continues with.
@@ -169,7 +187,7 @@ func (e *ChoiceError) Error() string {
 func (e *ChoiceError) Unwrap() error { return lab.Failf("%s", e.Error()) }
 
 // findCandidates finds the members whose data may be kept: the named ones, or else all.
-func (s *SaveSurvivor) findCandidates(ctx context.Context, e *lab.Env, all state.Survey) ([]*lab.Node, error) {
+func (s *SaveSurvivor) findCandidates(ctx context.Context, e *lab.Env, all survivor.Set) ([]*lab.Node, error) {
 	canStart := func(m *lab.Node) bool { return all.CanStart(slices.Index(all.Nodes, m)) }
 	if !slices.ContainsFunc(all.Nodes, canStart) {
 		return nil, all.RefuseAll()
@@ -199,12 +217,12 @@ func (s *SaveSurvivor) findCandidates(ctx context.Context, e *lab.Env, all state
 }
 
 // chooseSurvivor finds the candidate whose data is kept, and those that can stand in for it.
-func chooseSurvivor(all state.Survey, candidates []*lab.Node) ([]int, error) {
+func chooseSurvivor(all survivor.Set, candidates []*lab.Node) ([]int, error) {
 	if order := all.FindSurvivors(candidates); len(order) > 0 {
 		return order, nil
 	}
 	what := "the members have different histories"
-	if slices.ContainsFunc(all.Members, func(d state.DownMember) bool { return d.Cause.IsDamage() }) {
+	if slices.ContainsFunc(all.Members, func(d survivor.Member) bool { return d.Cause.IsDamage() }) {
 		what = "no member that can start is known to have all writes"
 	}
 	choice := &ChoiceError{Why: what + ". " + strings.Join(all.Describe(), ". ")}
@@ -218,12 +236,15 @@ func chooseSurvivor(all state.Survey, candidates []*lab.Node) ([]int, error) {
 
 // planRestore decides which nodes become the members of the new cluster: those that can be reached and voted
 // according to the survivor's log, or have lost their data.
-func (s *SaveSurvivor) planRestore(e *lab.Env, places []state.Node, all state.Survey, best int) {
+func (s *SaveSurvivor) planRestore(e *lab.Env, places []state.Node, all survivor.Set, best int) {
 	d := s.Decided
 	// LoseSecrets: this is the cluster's own data, so its Secrets are as readable as before.
 	s.restore = restore.OfSurvivor(d.Survivor, d.File, all)
 	for _, p := range places {
 		votes := slices.ContainsFunc(all.Logs[best].Voters, func(voter uint64) bool { return etcd.HexID(voter) == p.Old.Member })
+		// The hosts of an existing cluster have a removed member only if it is still meant to run.
+		isListed := slices.Contains(all.Members[best].Files.PeerURLs, e.Nodes[state.IndexOfNode(e, p.Name)].Etcd.PeerURL)
+		votes = votes || e.Spec.IsDirect() && !isListed
 		if p.Target = p.Config || p.Old.HasData(); p.Old.IsKnown() && p.Old.Cluster == d.Old.Cluster && !votes && p.Name != d.Survivor && s.split.SideOf(p.Name) == s.split.SideOf(d.Survivor) {
 			e.Note(p.Name, "is not a voting member, but restored members always vote, so it is fenced. Add it back after the restore")
 			p.Target = false

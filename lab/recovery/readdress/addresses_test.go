@@ -150,7 +150,7 @@ func TestFindMoves(t *testing.T) {
 			if lab.VerdictOf(err) != lab.Fail || !strings.Contains(err.Error(), x.refuses) {
 				t.Errorf("%s: %v, want %q", name, err, x.refuses)
 			}
-		} else if got := state.DescribeMoves(found.changes); err != nil || got != x.finds {
+		} else if got := address.DescribeMoves(found.changes); err != nil || got != x.finds {
 			t.Errorf("%s: %q, %v, want %q", name, got, err, x.finds)
 		}
 	}

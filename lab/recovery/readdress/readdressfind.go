@@ -18,7 +18,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 	"github.com/etcdrill/etcdrill/lab/recovery/rebuild"
-	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
 // moves is what is known of the addresses of a cluster.
@@ -78,7 +77,7 @@ func (r *Readdress) findMoves(ctx context.Context, nodes []*lab.Node) (*moves, e
 func (v *moves) addNode(ctx context.Context, m *lab.Node) error {
 	var main []net.IP // each of them may be the one that the inventory has the new address for
 	if m.Etcd.Service != nil {
-		main = append(main, state.FindMemberAddress(m))
+		main = append(main, address.FindMemberAddress(m))
 	}
 	if m.Etcd.Service != nil || len(m.Others) > 0 {
 		text, err := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", `cat "$@" 2>/dev/null; :`, "sh", kube.ManifestPath(lab.ProgramAPIServer), "/var/lib/kubelet/kubeadm-flags.env", "/etc/default/kubelet", "/etc/sysconfig/kubelet"}})
@@ -92,7 +91,7 @@ func (v *moves) addNode(ctx context.Context, m *lab.Node) error {
 	all := slices.Clone(main)
 	for _, key := range []string{"listen-peer-urls", "listen-client-urls", "listen-metrics-urls"} {
 		for _, raw := range strings.Split(m.Etcd.Started[key], ",") {
-			all = append(all, state.AddressOf(raw))
+			all = append(all, address.InURL(raw))
 		}
 	}
 	for i, ip := range all {
@@ -141,7 +140,8 @@ func checkChanges(changes []address.Change, nodes []*lab.Node) error {
 	for i, c := range changes {
 		for j, o := range present {
 			if c.Old == o.New {
-				return lab.Failf("%s used to be the address of %s, and now belongs to %s. Give one of them an address that none of them had before, and start over", c.Old, state.Whose(c), state.Whose(o))
+				return lab.Failf("%s used to be the address of %s, and now belongs to %s. Give one of them an address that none of them "+
+					"had before, and start over", c.Old, address.Whose(c), address.Whose(o))
 			}
 			if i != j && o.Old != "" && c.New == o.New {
 				return lab.Failf("%s and %s both became %s. Correct the addresses in the inventory (`internal`)", c.Old, o.Old, c.New)

@@ -17,7 +17,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/pki"
-	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
 // HostChange is what names old addresses on a host.
@@ -42,7 +41,7 @@ type CertificateReissued struct {
 func isSettled(m *lab.Node, changes []address.Change) bool {
 	i := slices.IndexFunc(changes, func(c address.Change) bool { return c.Node == m.Name })
 	return i >= 0 && slices.ContainsFunc(strings.Split(m.Etcd.Started["listen-peer-urls"], ","), func(raw string) bool {
-		ip := state.AddressOf(raw)
+		ip := address.InURL(raw)
 		return ip != nil && ip.Equal(net.ParseIP(changes[i].New))
 	})
 }

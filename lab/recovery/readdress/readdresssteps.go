@@ -25,7 +25,7 @@ func (r *Readdress) Steps(e *lab.Env) ([]operation.Step, error) {
 	forecast := &operation.Forecast{Voters: len(d.Members), Up: len(d.Members)}
 	var details []string
 	for _, c := range d.Changes {
-		details = append(details, fmt.Sprintf("%s: %s became %s", state.Whose(c), c.Old, c.New))
+		details = append(details, fmt.Sprintf("%s: %s became %s", address.Whose(c), c.Old, c.New))
 	}
 	var nodes []*lab.Node
 	for _, h := range d.Hosts {

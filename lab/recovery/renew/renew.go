@@ -2,18 +2,20 @@
 package renew
 
 import (
+	"bytes"
 	"context"
 	"crypto/x509"
+	_ "embed"
 	"encoding/base64"
 	"fmt"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
+	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/pki"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
@@ -28,6 +30,9 @@ const Name = "renew-certificates"
 type Certificates struct {
 	Files []File // certificates, and kubeconfigs that have one
 	CAs   []File // those that may have signed them
+	// Servers are nodes whose API server is restarted afterwards, as kubeadm asks. Before Kubernetes 1.33, a certificate that it
+	// makes for itself expires after a year of uptime too.
+	Servers []string `json:",omitempty"`
 
 	Decided Plan `yaml:"-"`
 }
@@ -121,8 +126,19 @@ func (c *Certificates) Steps(e *lab.Env) (steps []operation.Step, err error) {
 			}})
 		}
 	}
-	return steps, nil
+	servers, err := control.FindNodes(e.Cluster, c.Servers)
+	for _, m := range servers {
+		steps = append(steps, operation.Step{Name: "restart the API server on " + m.Name, Limit: control.ServerLimit,
+			Do: func(ctx context.Context, e *lab.Env) error {
+				_, err := e.Run(ctx, m.Host, hostfs.Script(restartServer))
+				return err
+			}})
+	}
+	return steps, err
 }
+
+//go:embed restartserver.sh
+var restartServer string
 
 // endKubeconfigUsers ends the programs that read their certificate only once. The kubelet starts them again.
 const endKubeconfigUsers = `for p in /proc/[0-9]*; do
@@ -208,12 +224,11 @@ func (f File) read(ctx context.Context, e *lab.Env) (*lab.Node, *x509.Certificat
 
 // extract finds the certificate in a PEM file or a kubeconfig. replace returns the file with another one.
 func extract(text []byte) (cert []byte, replace func(cert []byte) []byte) {
-	at := regexp.MustCompile(`client-certificate-data: *["']?([A-Za-z0-9+/=]+)`).FindSubmatchIndex(text)
-	if at == nil {
+	cert, encoded := kube.FindOwnCertificate(text)
+	if encoded == nil {
 		return text, func(cert []byte) []byte { return cert }
 	}
-	cert, _ = base64.StdEncoding.AppendDecode(nil, text[at[2]:at[3]]) // what is wrong doesn't parse
 	return cert, func(cert []byte) []byte {
-		return slices.Concat(text[:at[2]], base64.StdEncoding.AppendEncode(nil, cert), text[at[3]:])
+		return bytes.ReplaceAll(text, encoded, base64.StdEncoding.AppendEncode(nil, cert))
 	}
 }

@@ -79,7 +79,8 @@ func describeNewerWrites(ctx context.Context, e *lab.Env, m *lab.Node, p state.N
 		if !whole { // etcd deletes old files of its log
 			least = "at least "
 		}
-		return fmt.Sprintf("%s has %s%s that the snapshot lacks: %s", m.Name, least, lab.Counted(len(writes), "write"), state.DescribeEntries(writes)), nil
+		return fmt.Sprintf("%s has %s%s that the snapshot lacks: %s", m.Name, least, lab.Counted(len(writes), "write"),
+			datadir.DescribeEntries(writes)), nil
 	}
 	if whole {
 		return "", nil

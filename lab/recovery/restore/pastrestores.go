@@ -56,7 +56,7 @@ func FindKnownClusters(ctx context.Context, e *lab.Env, places []state.Node, loo
 		if err != nil {
 			return k, err
 		}
-		j := settings.Join{Token: fmt.Sprint(s.Get("initial-cluster-token")), Cluster: map[string]string{}}
+		j := settings.Join{Token: s.Token(), Cluster: map[string]string{}}
 		for _, pair := range strings.Split(fmt.Sprint(s.Get("initial-cluster")), ",") {
 			if name, url, ok := strings.Cut(pair, "="); ok {
 				j.Cluster[name] = url

@@ -59,6 +59,8 @@ type Restore struct {
 	Salvage bool `yaml:"-" json:",omitempty"`
 	// Sources are the nodes whose files are read. Without any, all are read.
 	Sources []string `yaml:"-" json:",omitempty"`
+	// Instead is set if Sources replace members that have other data. Unless it is empty, it is a copy on the only source.
+	Instead *datadir.Place `yaml:"-" json:",omitempty"`
 
 	LoseSecrets bool `yaml:"lose-secrets" doc:"restore even if the API servers don't have the key for the Secrets in it"`
 

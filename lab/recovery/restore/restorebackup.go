@@ -11,7 +11,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/backup"
-	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
 // BackupRestore restores a backup on all hosts. It is a Restore that also restores
@@ -129,8 +128,9 @@ func findMovedSince(then, now *backup.Backup) (out []address.Change) {
 		if was == nil {
 			continue
 		}
-		old, present := state.AddressOf(was.Peer), state.AddressOf(h.Peer)
-		if old != nil && present != nil && !old.IsLoopback() && !slices.ContainsFunc(now.Hosts, func(o backup.Host) bool { return old.Equal(state.AddressOf(o.Peer)) }) {
+		old, present := address.InURL(was.Peer), address.InURL(h.Peer)
+		if old != nil && present != nil && !old.IsLoopback() && !slices.ContainsFunc(now.Hosts,
+			func(o backup.Host) bool { return old.Equal(address.InURL(o.Peer)) }) {
 			out = append(out, address.Change{Node: h.Name, Old: old.String(), New: present.String()})
 		}
 	}
@@ -140,7 +140,8 @@ func findMovedSince(then, now *backup.Backup) (out []address.Change) {
 // planHosts decides which files of the backup the hosts get back.
 func (r *BackupRestore) planHosts(e *lab.Env, then, now *backup.Backup) (err error) {
 	if r.Moved = findMovedSince(then, now); len(r.Moved) > 0 {
-		r.remark(e, "all hosts keep their settings and certificates, because the ones in the backup are for other addresses: %s", state.DescribeMoves(r.Moved))
+		r.remark(e, "all hosts keep their settings and certificates, because the ones in the backup are for other addresses: %s",
+			address.DescribeMoves(r.Moved))
 		return nil
 	}
 	for _, h := range now.Hosts {

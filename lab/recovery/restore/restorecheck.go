@@ -98,7 +98,8 @@ func (r *Restore) checkCluster(k knownClusters, c *datadir.Database) error {
 		}
 		names = append(names, m.Name+" "+m.HexID())
 	}
-	return lab.Failf("snapshot %s belongs to another cluster, with members %s. `foreign` allows it", r.File, strings.Join(names, ", "))
+	return lab.Failf("snapshot %s belongs to another cluster, with members %s. A `restore` with `foreign` allows it", r.File,
+		strings.Join(names, ", "))
 }
 
 // remark adds a line to the plan, and notes it.

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/inspect/survivor"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
@@ -34,10 +35,13 @@ func (r *Restore) describeLoss() string {
 		}
 	}
 
-	switch {
-	case r.Salvage && d.Doubts != "":
+	isDoubtful := r.Salvage && d.Doubts != ""
+	if isDoubtful {
 		losses = append(losses, "what can't be salvaged ("+d.Doubts+")")
-	case hasData && !d.Exact && !d.Down:
+	}
+	switch {
+	case isDoubtful && r.Instead == nil:
+	case r.Instead != nil, hasData && !d.Exact && !d.Down:
 		losses = append(losses, fmt.Sprintf("all writes that the snapshot (revision %d) lacks, including those until the members stop",
 			d.Revision))
 	}
@@ -218,7 +222,7 @@ func (r *Restore) reportLoss(ctx context.Context, e *lab.Env) {
 }
 
 // OfSurvivor makes the restore of a snapshot that was made on a node from the logs of a survey.
-func OfSurvivor(node, file string, all state.Survey) *Restore {
+func OfSurvivor(node, file string, all survivor.Set) *Restore {
 	return &Restore{From: node, File: file, Force: true, LoseSecrets: true, ends: listEnds(all.Nodes, all.Logs)}
 }
 

@@ -334,6 +334,9 @@ func (r *Restore) verifyRestoredData(ctx context.Context, e *lab.Env, targets []
 func (r *Restore) swapData(ctx context.Context, e *lab.Env, all []*lab.Node) error {
 	return lab.Each(all, func(_ int, m *lab.Node) error {
 		p, d := r.nodeState(m), control.DirsOf(m, r.Decided.Token)
+		if err := datadir.ParkWAL(ctx, e, m, d.Fresh); err != nil {
+			return err
+		}
 		is, err := control.PathsExist(ctx, m, path.Join(d.Data, control.MemberFolder), path.Join(d.Fresh, control.MemberFolder), path.Join(d.Before, control.MemberFolder), d.Fresh)
 		if err != nil {
 			return err
@@ -352,7 +355,10 @@ func (r *Restore) swapData(ctx context.Context, e *lab.Env, all []*lab.Node) err
 		if beside {
 			argvs = append(argvs, []string{"rmdir", "--", d.Fresh})
 		}
-		return control.RunAll(ctx, e, m, append(argvs, []string{"sync", d.Data}))
+		if err := control.RunAll(ctx, e, m, append(argvs, []string{"sync", d.Data})); err != nil {
+			return err
+		}
+		return datadir.UnparkWAL(ctx, e, m)
 	})
 }
 
@@ -360,13 +366,16 @@ func (r *Restore) swapData(ctx context.Context, e *lab.Env, all []*lab.Node) err
 func (r *Restore) swapDataBack(ctx context.Context, e *lab.Env, all []*lab.Node) error {
 	return lab.Each(all, func(_ int, m *lab.Node) error {
 		p, d := r.nodeState(m), control.DirsOf(m, r.Decided.Token)
+		if err := datadir.ParkWAL(ctx, e, m, d.Fresh); err != nil {
+			return err
+		}
 		is, err := control.PathsExist(ctx, m, path.Join(d.Data, control.MemberFolder), path.Join(d.Fresh, control.MemberFolder), path.Join(d.Before, control.MemberFolder), d.Before+"/.")
 		if err != nil {
 			return err
 		}
 		data, fresh, before, aside := is[0], is[1], is[2], is[3]
 		if !aside {
-			return nil // nothing to undo
+			return datadir.UnparkWAL(ctx, e, m) // nothing else to undo
 		}
 		var argvs [][]string
 		if p.Target && !fresh && data {
@@ -379,6 +388,9 @@ func (r *Restore) swapDataBack(ctx context.Context, e *lab.Env, all []*lab.Node)
 			argvs = append(argvs, moveCommand(d.Before, d.Data))
 		}
 		if err := control.RunAll(ctx, e, m, append(argvs, []string{"rmdir", "--", d.Before}, []string{"sync", d.Data})); err != nil {
+			return err
+		}
+		if err := datadir.UnparkWAL(ctx, e, m); err != nil {
 			return err
 		}
 		now, err := datadir.StoredIdentities(ctx, m, d.Data)

@@ -88,6 +88,9 @@ func (r *Restore) copyFiles(ctx context.Context, e *lab.Env, to string) error {
 		if len(r.Sources) > 0 && !slices.Contains(r.Sources, m.Name) {
 			return nil
 		}
+		if r.Instead != nil && r.Instead.Member != "" {
+			return r.Instead.CopyFiles(ctx, m, false, filepath.Join(to, m.Name))
+		}
 		state, err := m.Etcd.State(ctx)
 		if err == nil {
 			err = datadir.CopyFiles(ctx, m, state.Running, filepath.Join(to, m.Name))
@@ -110,7 +113,8 @@ func (r *Restore) decideSalvaged(e *lab.Env) error {
 	for _, line := range slices.Concat(a.ListDoubts()[:min(len(a.Doubts), 5)], a.Notes) {
 		r.remark(e, "%s", line)
 	}
-	if r.Decided.Exact = a.Exact && r.Until == ""; a.Exact {
+	r.Decided.Exact = a.Exact && r.Until == "" && r.Instead == nil
+	if a.Exact {
 		return nil
 	}
 	if r.Decided.Doubts = strings.Join(a.ListDoubts()[:min(len(a.Doubts), 3)], "; "); r.Inexact {

@@ -81,10 +81,10 @@ func (k *KeepSide) findWay(ctx context.Context, e *lab.Env) error {
 		k.planned = true
 		return nil
 	}
-	_, sides := state.AdviseSides(ctx, e.Cluster, e.Look(ctx))
-	for _, advice := range sides {
-		if slices.Equal(advice.Way.Keep, k.Way.Keep) {
-			k.Way = advice.Way
+	_, ways := state.FindWays(ctx, e.Cluster, e.Look(ctx))
+	for _, way := range ways {
+		if slices.Equal(way.Keep, k.Way.Keep) {
+			k.Way = way
 			return nil
 		}
 	}
@@ -97,7 +97,7 @@ func (k *KeepSide) countRebuildLosses(ctx context.Context, e *lab.Env) (losses [
 	if err != nil {
 		return nil, err
 	}
-	survey, err := state.SurveyData(ctx, e, nodes)
+	survey, err := state.ReadData(ctx, e, nodes)
 	if err != nil {
 		return nil, err
 	}
@@ -113,7 +113,7 @@ func (k *KeepSide) countRebuildLosses(ctx context.Context, e *lab.Env) (losses [
 		losses = append(losses, state.DescribeUnread(k.unread))
 	}
 
-	k.losesV2 = survey.DescribeV2Keys(ctx) != ""
+	k.losesV2 = state.DescribeStoredV2Keys(ctx, survey) != ""
 	if k.losesV2 {
 		losses = append(losses, state.GivesUpV2)
 	}

@@ -170,14 +170,14 @@ func InspectWithoutAlarms(ctx context.Context, e *lab.Env, leaving ...*lab.Node)
 }
 
 // InspectForChange is inspectWithoutAlarms for operations that move data directories. It
-// refuses a member whose WAL is outside of its data directory.
+// refuses a member whose WAL can't be moved.
 func InspectForChange(ctx context.Context, e *lab.Env, leaving ...*lab.Node) (Cluster, error) {
 	s, err := InspectWithoutAlarms(ctx, e, leaving...)
 	if err != nil {
 		return s, err
 	}
 	return s, lab.Each(e.Nodes, func(_ int, m *lab.Node) error {
-		if err := settings.LogInside(ctx, m); lab.VerdictOf(err) == lab.Fail {
+		if err := settings.VerifyWALDir(ctx, m); lab.VerdictOf(err) == lab.Fail {
 			return err
 		}
 		return nil // a host that can't be reached is no reason to refuse: it may be the one to replace

@@ -1,7 +1,6 @@
 package state
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -44,19 +43,4 @@ func verifyCommitted(places []Node, logs []datadir.Log, members []string, voters
 	}
 	return lab.Failf("%s lack writes that %s knows to be committed, so their disks are out of date. Started together, they would delete these writes on %s",
 		strings.Join(lack, ", "), places[best].Name, places[best].Name)
-}
-
-// DescribeEntries lists the first and the last writes.
-func DescribeEntries(entries []datadir.Entry) string {
-	var out []string
-	for _, e := range entries {
-		if e.What != datadir.NoWrite {
-			out = append(out, e.What)
-		}
-	}
-	const most = 6
-	if extra := len(out) - most; extra > 0 {
-		out = slices.Concat(out[:most/2], []string{fmt.Sprintf("%d more", extra)}, out[len(out)-most/2:])
-	}
-	return strings.Join(out, ", ")
 }

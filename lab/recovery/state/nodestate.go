@@ -27,7 +27,7 @@ type Node struct {
 }
 
 // InspectNode reads the state of a node. It returns a *lab.Failure if the WAL is
-// outside of the data directory (see settings.LogInside), and another error if the node
+// where it can't be moved from (see settings.VerifyWALDir), and another error if the node
 // can't be read.
 func InspectNode(ctx context.Context, m *lab.Node) (Node, error) {
 	p := Node{Name: m.Name}
@@ -39,7 +39,7 @@ func InspectNode(ctx context.Context, m *lab.Node) (Node, error) {
 	if p.Config, err = settings.Configured(ctx, m); err != nil {
 		return p, err
 	}
-	if err := settings.LogInside(ctx, m); err != nil {
+	if err := settings.VerifyWALDir(ctx, m); err != nil {
 		return p, err
 	}
 	if p.Dir, err = etcd.Exists(ctx, m, m.Etcd.DataDir); err != nil {

@@ -18,9 +18,8 @@ import (
 type OnlyCopy struct {
 	Member string
 	datadir.OnlyCopy
-	lacks     datadir.OnlyCopy // what the others have that it never had, as far as is known
-	tolerated bool             // it is only a possibility, and etcdrill may still choose another member
-	Kept      bool             `json:"-"` // it is about data that an operation has kept
+	lacks datadir.OnlyCopy // what the others have that it never had, as far as is known
+	Kept  bool             `json:"-"` // it is about data that an operation has kept
 }
 
 // String describes it in a sentence without an end.

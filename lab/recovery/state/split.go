@@ -10,6 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
 )
 
@@ -23,7 +24,8 @@ type Way struct {
 	Rebuild bool
 }
 
-func (w Way) commands() string {
+// Commands do it in a lab.
+func (w Way) Commands() string {
 	var all []string
 	if len(w.Stop) > 0 {
 		all = append(all, "etcdrill do stop "+strings.Join(w.Stop, ","))
@@ -38,8 +40,11 @@ func (w Way) commands() string {
 	return strings.Join(append(all, last), " && ")
 }
 
-// needsRebuild tells whether a side lists a member outside it that can't be removed (see markStaying).
+// needsRebuild tells whether a side has a damaged member, or lists one outside it that can't be removed (see markStaying).
 func needsRebuild(ctx context.Context, c *lab.Cluster, look []lab.Status, side splitbrain.Side) bool {
+	if slices.ContainsFunc(side.Stopped, func(host string) bool { return isDamaged(ctx, c, host) }) {
+		return true
+	}
 	newest, err := c.Node(side.Newest)
 	if err != nil || !side.Serves || !slices.ContainsFunc(look, func(s lab.Status) bool { return slices.Contains(side.Hosts, s.Name) && keepsLearners(s.Version) }) {
 		return false
@@ -56,9 +61,8 @@ func needsRebuild(ctx context.Context, c *lab.Cluster, look []lab.Status, side s
 	})
 }
 
-// adviseSplit says what each side has, and how to continue with it. Only people know which data they need.
-func adviseSplit(ctx context.Context, c *lab.Cluster, look []lab.Status, split splitbrain.Split) []Advice {
-	out := []Advice{{What: split.String()}}
+// ListWays has a way to continue with each side. Only people know which data they need.
+func ListWays(ctx context.Context, c *lab.Cluster, look []lab.Status, split splitbrain.Split) (out []Way) {
 	var running []string
 	for _, side := range split.Sides {
 		running = append(running, slices.DeleteFunc(slices.Clone(side.Hosts), func(h string) bool { return slices.Contains(side.Stopped, h) })...)
@@ -74,15 +78,14 @@ func adviseSplit(ctx context.Context, c *lab.Cluster, look []lab.Status, split s
 			way.Stop = slices.DeleteFunc(slices.Clone(way.Others), func(h string) bool { return !slices.Contains(running, h) })
 			way.Start, way.Rebuild = side.Stopped, false
 		}
-		out = append(out, Advice{What: fmt.Sprintf("to continue with the data of %s, and set aside that of %s", side.Names(), strings.Join(way.Others, ", ")),
-			Command: way.commands(), Remedy: KeepSide, Way: way})
+		out = append(out, way)
 	}
 	return out
 }
 
-// AdviseSides has a way to continue with each side of a split brain, or with each history among members of one cluster.
+// FindWays has a way to continue with each side of a split brain, or with each history among members of one cluster.
 // It also says what each has.
-func AdviseSides(ctx context.Context, c *lab.Cluster, look []lab.Status) (string, []Advice) {
+func FindWays(ctx context.Context, c *lab.Cluster, look []lab.Status) (string, []Way) {
 	split, found := splitbrain.FindInLab(ctx, c, look)
 	if !found {
 		split, found = splitbrain.FindInFiles(ctx, c, look)
@@ -93,7 +96,7 @@ func AdviseSides(ctx context.Context, c *lab.Cluster, look []lab.Status) (string
 	if len(split.Sides) < 2 {
 		return "", nil
 	}
-	return split.String(), adviseSplit(ctx, c, look, split)[1:]
+	return split.String(), ListWays(ctx, c, look, split)
 }
 
 // splitByHash finds the sides among members that all follow one leader.
@@ -141,4 +144,9 @@ func FindSeparate(ctx context.Context, e *lab.Env, look []lab.Status) splitbrain
 		return split
 	}
 	return splitbrain.Split{}
+}
+
+func isDamaged(ctx context.Context, c *lab.Cluster, host string) bool {
+	m, err := c.Node(host)
+	return err == nil && found.ReadNode(ctx, c, m, lab.Status{}).Servers[0].Cause.IsDamage()
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/inspect/survivor"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 )
 
@@ -46,8 +47,8 @@ func DescribeV2Keys(ctx context.Context, members []*lab.Node) string {
 	return ""
 }
 
-// DescribeV2Keys also finds keys that are left from a time when the members served that API.
-func (s Survey) DescribeV2Keys(ctx context.Context) string {
+// DescribeStoredV2Keys also finds keys that are left from a time when the members served that API.
+func DescribeStoredV2Keys(ctx context.Context, s survivor.Set) string {
 	for i, m := range s.Nodes {
 		if keys := datadir.FindV2Keys(ctx, m, s.Logs[i]); keys.Any() {
 			return describeV2Keys(m, keys)

@@ -84,7 +84,7 @@ type openCluster struct{ cluster *lab.Cluster }
 func (o openCluster) Bare() *lab.Cluster                         { return o.cluster }
 func (o openCluster) Read(context.Context) (*lab.Cluster, error) { return o.cluster, nil }
 func (openCluster) Skipped() []string                            { return nil }
-func (openCluster) Remember([]found.Host)                        {}
+func (openCluster) Seen(context.Context) []found.Host            { return nil }
 func (openCluster) Leave(context.Context) error                  { return nil }
 func (openCluster) Tidy(context.Context) error                   { return nil }
 

@@ -19,7 +19,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/operation"
-	"github.com/etcdrill/etcdrill/lab/recovery/state"
+	"github.com/etcdrill/etcdrill/lab/recovery/incident"
 )
 
 func (a commands) status() *cobra.Command {
@@ -157,9 +157,9 @@ func (a commands) printStatus(ctx context.Context, c *lab.Cluster) error {
 		}
 		out["system_pods"] = append([]kube.Pod{}, pods...)
 	}
-	advice := []state.Advice{}
+	advice := []incident.Advice{}
 	if unfinished == nil && len(open) == 0 {
-		advice = append(advice, state.Advise(ctx, c, look)...)
+		advice = append(advice, incident.Advise(ctx, c, look)...)
 	}
 	if c.Spec.IsDirect() {
 		out["lab"] = ""
@@ -249,12 +249,12 @@ func (a commands) writeBalancers(balancers []kube.Status) {
 }
 
 // writeDown prints why members are down, as far as their hosts tell, and what to do.
-func (a commands) writeDown(ctx context.Context, c *lab.Cluster, look []lab.Status, advice []state.Advice) {
+func (a commands) writeDown(ctx context.Context, c *lab.Cluster, look []lab.Status, advice []incident.Advice) {
 	ctx, cancel := context.WithTimeout(ctx, c.Spec.Long(2*time.Second))
 	defer cancel()
 	why := make([]string, len(c.Nodes))
 	_ = lab.Each(c.Nodes, func(i int, n *lab.Node) error {
-		if look[i].Up || look[i].Absent || slices.ContainsFunc(advice, func(x state.Advice) bool { return x.Member == n.Name }) {
+		if look[i].Up || look[i].Absent || slices.ContainsFunc(advice, func(x incident.Advice) bool { return x.Member == n.Name }) {
 			return nil
 		}
 		if s, err := n.Etcd.State(ctx); err == nil && !s.Running && s.Exit != "" {

@@ -17,7 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/inspect/endpoint"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
-	"github.com/etcdrill/etcdrill/lab/recovery/incident"
+	"github.com/etcdrill/etcdrill/lab/recovery/trial"
 )
 
 // hostFinder is a driver that finds the hosts of a cluster without a lab. leave removes what it
@@ -33,16 +33,16 @@ func (a commands) explainCluster(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	findings, target := x.findings, x.target
+	findings, target := x.Findings, x.target
 	for _, f := range findings {
 		if at := slices.Index(f.Fix, diagnosis.Recover); at >= 0 {
 			f.Fix[at] += " " + target
 		}
 	}
-	if err := a.Print(findings, func() { writeFindings(a.Out, findings, x.evidence) }); err != nil {
+	if err := a.Print(findings, func() { writeFindings(a.Out, x.Diagnosis) }); err != nil {
 		return err
 	}
-	switch incident.Judge(findings) {
+	switch x.Verdict {
 	case lab.Fail:
 		a.Say("\n`%s %s` shows what etcdrill can repair, and asks before it does", diagnosis.Recover, target)
 		return &exit.Error{Code: exit.Fail}
@@ -57,14 +57,15 @@ func (a commands) explainCluster(ctx context.Context, name string) error {
 
 // explainEndpoints prints what is wrong with a cluster, as far as its client port shows that.
 func (a commands) explainEndpoints(ctx context.Context, c *endpoint.Cluster) error {
-	findings, evidence := diagnosis.ExamineEndpoints(ctx, c)
+	d := diagnosis.SurveyEndpoints(ctx, c).Diagnose()
+	findings := d.Findings
 	err := a.Print(findings, func() {
 		if findings[0].Urgency == diagnosis.Advice {
 			_, _ = fmt.Fprintln(a.Out, "etcd has a quorum and a leader, no alarms, and room in its quota")
 		}
-		writeFindings(a.Out, findings, evidence)
+		writeFindings(a.Out, d)
 	})
-	if code, bad := map[lab.Verdict]int{lab.Fail: exit.Fail, lab.Inconclusive: exit.Unknown}[incident.Judge(findings)]; bad && err == nil {
+	if code, bad := map[lab.Verdict]int{lab.Fail: exit.Fail, lab.Inconclusive: exit.Unknown}[d.Verdict]; bad && err == nil {
 		return &exit.Error{Code: code}
 	}
 	return err
@@ -72,16 +73,20 @@ func (a commands) explainEndpoints(ctx context.Context, c *endpoint.Cluster) err
 
 // examination is what doctor has found.
 type examination struct {
-	findings []diagnosis.Finding
-	evidence diagnosis.Evidence
-	target   string // the flag with which other commands find the cluster
-	reach    string // how far back it could go
+	diagnosis.Diagnosis
+	target string // the flag with which other commands find the cluster
+	reach  string // how far back it could go
 }
 
-func examineHosts(ctx context.Context, hosts []lab.Host, target string, access lab.Adopt) examination {
-	seen, findings, evidence := diagnosis.Examine(ctx, hosts, access)
-	x := examination{findings: findings, evidence: evidence, target: target}
-	for i, h := range seen {
+// thorough is for the surveys of doctor and recover.
+func (a commands) thorough() diagnosis.Options {
+	return diagnosis.Options{Try: trial.New(func(text string) { cli.PrintColumns(a.Err, "", 0, lab.Printable(text)) })}
+}
+
+func (a commands) examineHosts(ctx context.Context, seen []found.Host, hosts []lab.Host, target string, access lab.Adopt) examination {
+	survey := diagnosis.SurveyHosts(ctx, seen, hosts, access, a.thorough())
+	x := examination{Diagnosis: survey.Diagnose(), target: target}
+	for i, h := range survey.Hosts {
 		if at := slices.IndexFunc(h.Servers, func(s *found.Server) bool { return s.PID != 0 && s.Data == found.Present }); at >= 0 && x.reach == "" {
 			x.reach = datadir.DescribeReach(ctx, hosts[i], h.Servers[at].WALDir)
 		}
@@ -96,7 +101,7 @@ func (a commands) examine(ctx context.Context, name string) (x examination, err 
 	}
 	if site != nil {
 		c := site.Bare()
-		return examineHosts(ctx, c.Hosts(), c.TargetFlag(), *c.Spec.Adopt), nil
+		return a.examineHosts(ctx, site.Seen(ctx), c.Hosts(), c.TargetFlag(), *c.Spec.Adopt), nil
 	}
 	if a.Inventory != "" && a.Root.PersistentFlags().Changed("inventory") && !a.Root.PersistentFlags().Changed("driver") {
 		a.Driver = ssh.Name // unless a lab of that name has another one
@@ -111,7 +116,7 @@ func (a commands) examine(ctx context.Context, name string) (x examination, err 
 			return x, err
 		}
 		m := c.Nodes[0]
-		x.findings, x.evidence = incident.ExamineLab(ctx, a.Parts.NewEnv(c))
+		x.Diagnosis = diagnosis.SurveyNodes(ctx, c, a.Parts.Look(ctx, c), a.thorough()).Diagnose()
 		x.target = c.TargetFlag()
 		x.reach = datadir.DescribeReach(ctx, m.Host, path.Join(m.Etcd.DataDir, "member", "wal"))
 		return x, nil
@@ -124,7 +129,7 @@ func (a commands) examine(ctx context.Context, name string) (x examination, err 
 	if drv.Name() == ssh.Name && a.Inventory != "" {
 		target = lab.Quote([]string{"--inventory", a.Inventory})
 	}
-	x = examineHosts(ctx, all, target, lab.Adopt{})
+	x = a.examineHosts(ctx, nil, all, target, lab.Adopt{})
 	return x, leave()
 }
 
@@ -141,11 +146,11 @@ func findHosts(ctx context.Context, drv lab.Driver, name string) ([]lab.Host, fu
 	return finder.FindHosts(ctx, name)
 }
 
-func writeFindings(w io.Writer, findings []diagnosis.Finding, evidence diagnosis.Evidence) {
-	if incident.Judge(findings) == lab.Pass {
-		cli.PrintColumns(w, "", 0, lab.Printable(cmp.Or(evidence.Describe(), "No problem found; there is no etcd to check.")))
+func writeFindings(w io.Writer, d diagnosis.Diagnosis) {
+	if d.Verdict == lab.Pass {
+		cli.PrintColumns(w, "", 0, lab.Printable(cmp.Or(d.Describe(), "No problem found; there is no etcd to check.")))
 	}
-	for _, f := range findings {
+	for _, f := range d.Findings {
 		cli.PrintColumns(w, string(f.Urgency), 8, lab.Printable(f.Headline()))
 		for _, command := range f.Fix {
 			fmt.Fprintf(w, "          %s\n", command)

@@ -18,9 +18,9 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/incident"
 	"github.com/etcdrill/etcdrill/lab/recovery/renew"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
-	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
 // The commands that change a lab that stays by an operation: one that is
@@ -196,7 +196,7 @@ func (a commands) endOperation(direction operation.Direction, short string) *cob
 }
 
 func (a commands) sayIfDown(ctx context.Context, e *lab.Env) {
-	for _, next := range state.AdviseIfDown(ctx, e) {
+	for _, next := range incident.AdviseIfDown(ctx, e) {
 		if e.Spec.IsDirect() && next.Command != "" {
 			next.Command = diagnosis.Recover + " " + e.TargetFlag()
 		}

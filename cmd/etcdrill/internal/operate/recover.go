@@ -52,6 +52,8 @@ Exit codes: 0 healthy (or, with --dry-run, there is a plan), 1 still broken, 2 n
 				return err
 			}
 		}
+		r.Survey = a.thorough()
+		r.Confirmed = f.Changed("confirm")
 		a.Interrupts.Set(cli.Temporary)
 		s := screen{commands: a, cmd: cmd, cluster: r.Target.Bare()}
 		a.Say("reading %s", s.subject())

@@ -55,6 +55,9 @@ func (s screen) end(out *incident.Outcome) error {
 		switch {
 		case out.Verdict != lab.Pass:
 			s.write(s.Out, out.Assessment)
+		case len(out.Plans) > 0:
+			_, _ = fmt.Fprintln(s.Out, "\nThe cluster works, but may lack data. Only you can tell whether it needs this plan.")
+			s.write(s.Out, out.Assessment)
 		case !out.IsComplete() && len(out.Done) > 0:
 			fmt.Fprintln(s.Out, "\nRecovered.")
 		case !out.IsComplete():
@@ -64,7 +67,7 @@ func (s screen) end(out *incident.Outcome) error {
 		default:
 			fmt.Fprintf(s.Out, "Nothing to do: %s is healthy.\n", s.cluster.Title())
 		}
-		if out.Verdict == lab.Pass {
+		if out.Verdict == lab.Pass && len(out.Plans) == 0 {
 			s.wrap(s.Out, "", 0, out.Describe())
 			s.writeWarnings(s.Out, out.Findings)
 		}
@@ -100,6 +103,11 @@ func (s screen) write(w io.Writer, a *incident.Assessment) {
 	}
 	s.writeFindings(w, urgent, len(a.Plans) == 0)
 	s.writeWarnings(w, a.Findings)
+	background := slices.DeleteFunc(slices.Clone(a.Findings), func(f diagnosis.Finding) bool { return !f.IsBackground() })
+	if len(background) > 0 && (len(a.Plans) != 1 || a.Plans[0].Operation == "restore" || s.Verbose) {
+		_, _ = fmt.Fprintln(w, "\nWhat else is known")
+		s.writeFindings(w, background, true)
+	}
 	for i, p := range a.Plans {
 		title := "Plan"
 		if len(a.Plans) > 1 {

@@ -1,0 +1,126 @@
+package diagnosis
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+)
+
+// stored is a copy of the data, with its server.
+type stored struct {
+	found.Copy
+	on server
+}
+
+func (s server) revision() int64 { return max(s.Answer.Status.Revision, s.Stored.Revision) }
+
+// listCopies has the best first.
+func (c *cluster) listCopies() (all []stored) {
+	for _, s := range c.servers {
+		for _, x := range s.Copies {
+			if x.InUse {
+				x.Files = s.Stored
+				x.Files.Revision = s.revision()
+			}
+			all = append(all, stored{x, s})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b stored) int {
+		return cmp.Or(cmp.Compare(b.Files.Revision, a.Files.Revision), a.flaws()-b.flaws())
+	})
+	return all
+}
+
+func (x stored) flaws() int {
+	switch {
+	case x.InUse && x.on.Cause.IsDamage():
+		return 2
+	case !x.InUse:
+		return 1
+	}
+	return 0
+}
+
+func (c *cluster) ageOf(x stored) time.Duration {
+	return max(0, c.survey.At.Add(x.on.host.Ahead).Sub(x.Changed))
+}
+
+func (c *cluster) describeCopy(x stored) string {
+	revision := fmt.Sprint("revision ", x.Files.Revision)
+	if x.Files.Revision == 0 {
+		revision = "no readable database"
+	}
+	return fmt.Sprintf("%s:%s (%s, changed %s ago)", x.on.host.Name, x.Member, revision, c.ageOf(x).Round(time.Second))
+}
+
+// explainCopies says where the data is, and finds a copy that may have more than the members.
+func (c *cluster) explainCopies() (out []Finding) {
+	all := c.listCopies()
+	newer := slices.IndexFunc(all, c.mayBeNewer)
+	if newer >= 0 {
+		out = append(out, c.explainNewer(all[newer]))
+	}
+	if len(all) == 0 || c.serves && c.count(down) == 0 && newer < 0 {
+		return out
+	}
+
+	var described []string
+	for _, x := range all {
+		described = append(described, c.describeCopy(x))
+	}
+	what := "the copies of the data, the highest revision first: " + strings.Join(described, ", ")
+	return append(out, newFinding(Advice, "", what, adviseSave(all[0]), background))
+}
+
+// mayBeNewer tells that a copy which no member uses is ahead of all members, or that nothing shows the opposite.
+func (c *cluster) mayBeNewer(x stored) bool {
+	const leap = 1_000_000_000 // a restore by etcdrill, whose plan has named the copy
+	highest := int64(0)
+	unbroken := false // some member has its data from before the copy was set aside
+	for _, s := range c.servers {
+		if s.PID != 0 && s.revision() == 0 && s.Answer.Serves() {
+			return false
+		}
+		highest = max(highest, s.revision())
+		unbroken = unbroken || s != x.on && (s.revision() > 1 || s.Stored.WAL && !s.isBlank())
+	}
+	switch {
+	case x.InUse || x.on.Unmounted != "" || x.IsKept() && highest > 1:
+		return false
+	case x.Files.Revision <= 1: // its WAL may have anything
+		return x.Files.WAL && !unbroken && highest < leap
+	}
+	return x.Files.Revision > highest
+}
+
+func (c *cluster) explainNewer(x stored) Finding {
+	what := "a copy that no member uses may have writes that the members lack: " + c.describeCopy(x)
+	fix := append([]string{"# if it was set aside on purpose, pack it into an archive. Otherwise:"}, x.on.adviseRecover()...)
+	fix = append(fix, lab.Quote([]string{"etcdrill", "salvage", x.Member})+" --save FILE")
+	f := newFinding(Soon, "", what, fix, splitBrain)
+	if c.isEmpty() || !c.serves && c.split == nil {
+		f.Urgency = Now
+	}
+	if !c.serves || c.isEmpty() || c.ageOf(x) < 24*time.Hour { // later, the cluster's own writes weigh more
+		f.Remedy = Remedy{Kind: RestoreCopy, Member: x.on.host.Name, Copy: x.Copy}
+	}
+	return f
+}
+
+func adviseSave(best stored) []string {
+	lead := "# to save the first one now, on " + best.on.host.Name + ", in a directory on another disk:"
+	if best.InUse && best.on.Answer.Serves() {
+		return append([]string{lead}, best.on.Fill(best.on.Manager.Save)...)
+	}
+	argv := []string{"tar", "-czf", "-", best.Member}
+	if path.Dir(best.WAL) != best.Member {
+		argv = append(argv, best.WAL)
+	}
+	return []string{lead, "(umask 077; set -C; " + lab.Quote(argv) + " >etcd-data.tar.gz)"}
+}

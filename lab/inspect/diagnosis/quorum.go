@@ -1,0 +1,236 @@
+package diagnosis
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+)
+
+// explain says what is wrong with the cluster as a whole, and then with its members.
+func (c *cluster) explain() []Finding {
+	out := slices.Concat(c.explainHistories(), c.explainAlarms(), c.explainReleases(), c.explainWhole(), c.explainMovedMembers())
+	for _, m := range c.voters {
+		out = append(out, c.explainAbsent(m)...)
+	}
+	for _, s := range c.servers {
+		out = slices.Concat(out, explainDisk(s), explainHazards(s), c.explainBlocked(s), c.explainServer(s), c.explainRuledOut(s))
+	}
+	return out
+}
+
+func (c *cluster) explainWhole() []Finding {
+	n := len(c.voters)
+	moved := findMoved(c.voters, found.Moved)
+	isStarting := slices.ContainsFunc(moved, func(m member) bool { return m.on.Starting })
+	switch {
+	case !c.serves && len(moved) > 0 && (c.count(unknown) < n || isStarting):
+		return []Finding{c.explainMoved(moved, n).with(Readdress)}
+	case c.lacksQuorum():
+		return []Finding{addPossibleMove(c.explainQuorum(), findMoved(c.voters, found.MaybeMoved))}
+	case c.serves && slices.ContainsFunc(c.voters, func(m member) bool { return m.is == noLeader && m.on.Cause.Kind == "" }):
+		return []Finding{c.explainCut()}
+	case !c.complete || c.count(works) < n:
+	case n == 1:
+		what := c.label + " has only one member: if its host is lost, so is all data since the last snapshot"
+		return []Finding{newFinding(Advice, "", what, []string{"# use three members"}, later)}
+	case n%2 == 0:
+		what := fmt.Sprintf("%s has %d members, and tolerates the loss of %d, the same as %d members", c.label, n, lab.Tolerates(n), n-1)
+		return []Finding{newFinding(Advice, "", what, []string{"# add or remove one"}, later)}
+	}
+	return nil
+}
+
+// lacksQuorum needs members that were seen to have no leader, or to be down.
+func (c *cluster) lacksQuorum() bool {
+	n := len(c.voters)
+	if !c.complete {
+		for _, s := range c.servers {
+			n = max(n, strings.Count(s.Settings.All["initial-cluster"], "="))
+		}
+	}
+	return !c.serves && (c.count(noLeader) > 0 || c.count(down) > lab.Tolerates(n))
+}
+
+// describe continues the name of a member of a cluster without a quorum.
+func (m member) describe() string {
+	switch {
+	case m.is == noLeader || m.is == works:
+		return "has no leader"
+	case m.is == unknown:
+		return "could not be queried"
+	case m.on == nil && !m.Started():
+		return "was added and never started"
+	case m.on == nil || m.on.Lost:
+		return "can't be reached"
+	case m.on.PID == 0:
+		return "is not running"
+	}
+	return "does not answer"
+}
+
+// tally counts the voting members by what they can give to a quorum.
+type tally struct {
+	running, empty, damaged, gone int
+	founders                      int // those of the empty ones that have started, as in a new cluster
+}
+
+func (c *cluster) tally() (t tally) {
+	for _, m := range c.voters {
+		switch {
+		case m.is == unknown:
+		case m.on == nil || m.on.Lost:
+			t.gone++
+		case m.on.isBlank():
+			t.empty++
+			if m.on.Stored.WAL {
+				t.founders++
+			}
+		case m.on.PID != 0:
+			t.running++
+		case m.on.Cause.IsDamage():
+			t.damaged++
+		}
+	}
+	return t
+}
+
+// isBlank tells that a server has no data, or only what it has made by starting without any.
+func (s server) isBlank() bool {
+	hasOnlyFounded := s.Stored.Revision == 1 && s.Stored.Applied <= uint64(len(s.Stored.PeerURLs))
+	return s.PID == 0 && s.Data == found.Missing || hasOnlyFounded && !s.Cause.IsDamage()
+}
+
+func (c *cluster) explainQuorum() Finding {
+	var why []string
+	for _, m := range c.voters {
+		why = append(why, m.name+" "+m.describe())
+	}
+	t := c.tally()
+	what := fmt.Sprintf("%s has no quorum, so it refuses all writes: %s", c.label, strings.Join(why, ", "))
+	f := newFinding(Now, "", what, c.adviseQuorum(t), quorum)
+	if s := c.servers[0]; s.adviseRecover() == nil && s.Manager.Never != "" {
+		f.Fix = append(f.Fix, "# never "+s.Manager.Never)
+	}
+
+	switch {
+	case t.empty+t.damaged+t.gone < len(c.voters), t.founders >= lab.Quorum(len(c.voters)) && t.damaged == 0:
+		return f.with(RecoverQuorum)
+	case t.damaged > 0:
+		f.What += ". No member can start with its data. Data can be salvaged from their files, so don't delete any"
+		for _, s := range c.servers {
+			if !s.isBlank() {
+				f.Remedy.Sources = append(f.Remedy.Sources, s.host.Name)
+			}
+		}
+		return f.with(Salvage)
+	}
+	return f.with(Restore)
+}
+
+func (c *cluster) adviseQuorum(t tally) []string {
+	n := len(c.voters)
+	need := lab.Quorum(n)
+	usable := n - t.empty - t.damaged
+	switch {
+	case t.damaged > 0 && usable < need:
+		return c.adviseSalvage(usable)
+	case t.empty == n:
+		return []string{"# no member has data where its settings say. Are their disks mounted?"}
+	case usable < need:
+		return []string{fmt.Sprintf("# %d of the %d members have no data. Find their disks first. If these are lost, the others "+
+			"still have data: "+
+			"`etcdrill help incidents`", t.empty, n)}
+	case n == 1:
+		return nil
+	case t.running < need && c.count(unknown) == 0:
+		return []string{fmt.Sprintf("# start %d more of the %d members. Until then, all data stays on their disks", need-t.running, n)}
+	}
+	return []string{fmt.Sprintf("# %d of the %d members must be running and able to reach each other. Until then, all data "+
+		"stays on their disks",
+		need, n)}
+}
+
+func (c *cluster) adviseSalvage(usable int) []string {
+	s := c.servers[len(c.servers)-1]
+	fix := []string{fmt.Sprintf("# only %d of the %d members can start with their data, so the cluster must be rebuilt from what is left. "+
+		"Don't delete any files", usable, len(c.voters))}
+	if command := s.adviseRecover(); command != nil {
+		return append(fix, command...)
+	}
+	fix = append(fix, "# make a snapshot from the data directories of all stopped members, or take a backup:",
+		lab.Quote([]string{"etcdrill", "salvage", s.DataDir})+" --save FILE")
+	return append(fix, s.Fill(s.Manager.Restore)...)
+}
+
+// explainCut is about members that can't reach the leader, which others can.
+func (c *cluster) explainCut() Finding {
+	alone := c.names(noLeader)
+	what := fmt.Sprintf("%s can't reach the leader of %s, which %s can", lab.JoinAll(alone), c.label, lab.JoinAll(c.names(works)))
+	fix := []string{"# check the network between them, and the log of " + alone[0]}
+	return newFinding(Now, "", what, fix, memberDown)
+}
+
+// explainBlocked finds peers that run, and whose ports a host doesn't reach.
+func (c *cluster) explainBlocked(s server) []Finding {
+	var blocked []string
+	for _, u := range slices.Sorted(maps.Keys(s.host.Reached)) {
+		reach := s.host.Reached[u]
+		isBlocked := slices.ContainsFunc(c.servers, func(peer server) bool {
+			listed, _ := peer.FindListed(s.Members)
+			listens := peer.IsReachable() && reach == found.Closed
+			// A container has another network than its host.
+			return slices.Contains(listed.PeerURLs, u) && isAt(*peer.host, []string{u}) && (listens || reach == found.Silent) && !s.InContainer()
+		})
+		if isBlocked {
+			blocked = append(blocked, u)
+		}
+	}
+	if len(blocked) == 0 {
+		return nil
+	}
+	what := fmt.Sprintf("%s can't connect to %s", s.host.Name, lab.JoinAll(blocked))
+	f := newFinding(Now, "", what, []string{"# check the firewalls and routes between them"}, unreachable)
+	if c.serves && s.Answer.Serves() {
+		f.Urgency = Soon
+	}
+	f.Remedy = Remedy{Member: s.host.Name, Before: f.Fix}
+	return []Finding{f}
+}
+
+// explainAbsent is about a member that is down, and for which no host has a server.
+func (c *cluster) explainAbsent(m member) []Finding {
+	if m.on != nil || m.is != down && m.Started() || len(findMoved(c.voters, found.Moved)) > 0 {
+		return nil
+	}
+	at := strings.Join(m.PeerURLs, ", ")
+	switch h := c.findHost(c.survey.Hosts, m.Listed); {
+	case !m.Started():
+		return c.explainUnstarted(m)
+	case h == nil:
+		what := fmt.Sprintf("member %s of %s does not answer the others at %s. Its host is not in the inventory", m.name, c.label, at)
+		return []Finding{newFinding(Now, "", what, []string{"# check its host. Remove the member only if its host will not come back"},
+			memberDown)}
+	case h.Problem == "":
+		what := fmt.Sprintf("member %s of %s is not running, as far as etcdrill can tell: nothing answers at %s, and nothing shows "+
+			"what starts it",
+			m.Name, c.label, at)
+		return []Finding{newFinding(Now, h.Name, what, []string{"docker ps -a", "systemctl list-units --all '*etcd*'"}, memberDown)}
+	}
+	return nil
+}
+
+func (c *cluster) explainUnstarted(m member) []Finding {
+	at := slices.IndexFunc(c.servers, func(s server) bool { return c.serves && s.Answer.Serves() })
+	if at < 0 {
+		return nil // explainQuorum names it
+	}
+	s := c.servers[at]
+	what := fmt.Sprintf("a member was added at %s and never started. It counts for the quorum", strings.Join(m.PeerURLs, ", "))
+	fix := []string{"# unless it is about to start, remove it. On " + s.host.Name + ":",
+		s.Etcdctl() + login(s) + " member remove " + m.HexID()}
+	return []Finding{newFinding(Now, "", what, fix, stoppedUnits)}
+}

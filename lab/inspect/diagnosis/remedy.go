@@ -1,0 +1,83 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/cause"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+)
+
+// Remedy is what etcdrill can do about a finding. The zero Remedy is nothing.
+type Remedy struct {
+	Kind   RemedyKind
+	Member string // the host; empty if it is for the whole cluster
+	Cause  cause.Kind
+	// Before must be done on the member's host first. A line that begins with # is for people.
+	Before  []string
+	Failed  bool       // its last start has failed, and no fix is known
+	Alone   bool       // the member has writes that the cluster never had
+	Sources []string   // for Salvage: the hosts with files of the cluster
+	Copy    found.Copy // for RestoreCopy
+}
+
+// RemedyKind is a kind of change.
+type RemedyKind int
+
+// The kinds, the gentlest first. Those before Start are left to people.
+const (
+	ByHand RemedyKind = iota
+	ReadLog
+	Restart
+	Start
+	FreeSpace
+	Readdress
+	Rebuild // from the other members
+	Join    // after its member was removed
+	Repair
+	RecoverQuorum
+	KeepSide
+	Salvage // the files of members that can't start
+	Restore
+	RestoreCopy
+)
+
+// Command does it in a lab. It is empty if there is none, or if people must choose.
+func (r Remedy) Command() string {
+	switch r.Kind {
+	case ReadLog:
+		return "etcdrill logs " + r.Member
+	case Restart:
+		return "etcdrill do restart " + r.Member
+	case Start:
+		return "etcdrill do start " + r.Member
+	case FreeSpace:
+		return "etcdrill member free-space"
+	case Readdress:
+		return "etcdrill readdress"
+	case Rebuild:
+		return fmt.Sprintf("etcdrill member replace %s --with %[1]s", r.Member)
+	case Repair:
+		return "etcdrill member repair"
+	case RecoverQuorum, Salvage:
+		return "etcdrill recover-quorum"
+	case Restore:
+		return "etcdrill backup list"
+	}
+	return ""
+}
+
+func (f Finding) with(kind RemedyKind) Finding {
+	f.Remedy.Kind = kind
+	f.Remedy.Member = f.Host
+	return f
+}
+
+// Concerns tells whether the finding is about an opened cluster, and not about another one on its hosts.
+func (f Finding) Concerns(c *lab.Cluster) bool {
+	return f.servers == nil || slices.ContainsFunc(f.servers, func(s server) bool {
+		m, err := c.Node(s.host.Name)
+		return err == nil && m.Etcd.DataDir == s.DataDir
+	})
+}

@@ -1,0 +1,62 @@
+package incident
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
+)
+
+// Advice is a finding as status shows it, with the command that helps in a lab.
+type Advice struct {
+	Member string `json:"member,omitempty"` // empty: it is about the cluster
+	What   string `json:"what"`
+	// Fix is what to do on the member's host before Command. A line that begins with # is for people.
+	Fix     []string `json:"fix,omitempty"`
+	Command string   `json:"command,omitempty"` // empty if etcdrill can't know what helps
+}
+
+// Advise says what is wrong with the members, as far as a quick survey shows it.
+func Advise(ctx context.Context, c *lab.Cluster, look []lab.Status) (advice []Advice) {
+	survey := diagnosis.SurveyNodes(ctx, c, look, diagnosis.Options{Quick: true})
+	if split := survey.FindSplit(); split != nil {
+		advice = []Advice{{What: split.String()}}
+		for _, way := range state.ListWays(ctx, c, look, *split) {
+			what := fmt.Sprintf("to continue with the data of %s, and set aside that of %s", strings.Join(way.Keep, ", "),
+				strings.Join(way.Others, ", "))
+			advice = append(advice, Advice{What: what, Command: way.Commands()})
+		}
+		return advice
+	}
+	for _, f := range survey.Diagnose().Findings {
+		a := Advice{Member: f.Host, What: f.Headline(), Fix: f.Remedy.Before, Command: f.Remedy.Command()}
+		if f.Remedy.Kind == diagnosis.Readdress && c.Spec.IsAdopted() {
+			a.What += ". " + address.UnlessRouted
+		}
+		advice = append(advice, a)
+	}
+	return advice
+}
+
+// AdviseIfDown is Advise for the end of a resume or a rollback. It returns nothing if the cluster serves.
+func AdviseIfDown(ctx context.Context, e *lab.Env) []Advice {
+	look := e.Look(ctx)
+	if _, found := lab.FindLeader(look); found {
+		return nil
+	}
+	return Advise(ctx, e.Cluster, look)
+}
+
+// Changes tells whether the command changes the cluster.
+func (a Advice) Changes() bool {
+	for _, reads := range []diagnosis.RemedyKind{diagnosis.ByHand, diagnosis.ReadLog, diagnosis.Restore} {
+		if a.Command == (diagnosis.Remedy{Kind: reads, Member: a.Member}).Command() {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,54 @@
+package trial_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/recovery/trial"
+)
+
+func TestMain(m *testing.M) { labtest.Main(m) }
+
+func TestCopyShowsDamageAndLeavesNothing(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it starts a lab: make test-labs")
+	}
+	l, ctx := labtest.Up(t, 2, 0, nil), t.Context()
+	m := l.Nodes[1]
+	if err := etcd.Stop(ctx, l.Env, m); err != nil {
+		t.Fatal(err)
+	}
+	server := found.ReadNode(ctx, l.Cluster, m, lab.Status{}).Servers[0]
+	temp := t.TempDir()
+	t.Setenv("TMPDIR", temp)
+	t.Setenv("ETCD_WAL_DIR", filepath.Join(temp, "real"))
+
+	said := ""
+	try := func() *found.Trial { return trial.New(func(text string) { said = text })(ctx, m, server) }
+	if got := try(); !got.Started || !strings.Contains(said, "Secrets") {
+		t.Errorf("sound data: %+v, after %q", got, said)
+	}
+
+	file := datadir.DatabasePath(m.Etcd.DataDir)
+	data, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	clear(data[2*os.Getpagesize():])
+	if err := os.WriteFile(file, data, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if got := try(); got.Started || !got.Cause.IsDamage() {
+		t.Errorf("without its pages: %+v", got)
+	}
+	if left, _ := os.ReadDir(temp); len(left) > 0 {
+		t.Errorf("%v is left", left)
+	}
+}
