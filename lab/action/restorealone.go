@@ -56,7 +56,7 @@ func (a *RestoreAlone) Do(ctx context.Context, e *lab.Env) error {
 			return err
 		}
 		args := []string{"snapshot", "restore", copied, "--data-dir=" + m.Etcd.DataDir, "--name=" + m.MemberName(), "--initial-cluster=" + fmt.Sprint(s.Get("initial-cluster")),
-			"--initial-cluster-token=" + fmt.Sprint(s.Get("initial-cluster-token")), "--initial-advertise-peer-urls=" + m.Etcd.PeerURL}
+			"--initial-cluster-token=" + s.Token(), "--initial-advertise-peer-urls=" + m.Etcd.PeerURL}
 		if a.Bump > 0 {
 			args = append(args, "--bump-revision="+strconv.FormatInt(a.Bump, 10), "--mark-compacted")
 		}

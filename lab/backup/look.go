@@ -154,7 +154,7 @@ func (b *Backup) readTokens(e *lab.Env) error {
 			if err != nil {
 				return err
 			}
-			token := c.Token()
+			token := fmt.Sprint(c.Get("initial-cluster-token"))
 			if b.Token == "" {
 				b.Token = token
 			}

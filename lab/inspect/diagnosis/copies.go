@@ -59,14 +59,18 @@ func (c *cluster) describeCopy(x stored) string {
 	return fmt.Sprintf("%s:%s (%s, changed %s ago)", x.on.host.Name, x.Member, revision, c.ageOf(x).Round(time.Second))
 }
 
-// explainCopies says where the data is, and finds a copy that may have more than the members.
+// explainCopies says where the data is, and finds copies that may have more than the members.
 func (c *cluster) explainCopies() (out []Finding) {
 	all := c.listCopies()
-	newer := slices.IndexFunc(all, c.mayBeNewer)
-	if newer >= 0 {
-		out = append(out, c.explainNewer(all[newer]))
+	hasReadable := false // of these, only the first one matters
+	for _, x := range all {
+		isReadable := x.Files.Revision > 1
+		if c.mayBeNewer(x) && (!isReadable || !hasReadable) {
+			out = append(out, c.explainNewer(x))
+			hasReadable = hasReadable || isReadable
+		}
 	}
-	if len(all) == 0 || c.serves && c.count(down) == 0 && newer < 0 {
+	if len(all) == 0 || c.serves && c.count(down) == 0 && len(out) == 0 {
 		return out
 	}
 
@@ -93,10 +97,10 @@ func (c *cluster) mayBeNewer(x stored) bool {
 	switch {
 	case x.InUse || x.on.Unmounted != "" || x.IsKept() && highest > 1:
 		return false
-	case x.Files.Revision <= 1: // its WAL may have anything
+	case !x.Files.Database || x.Files.Damage != "": // its WAL may have anything
 		return x.Files.WAL && !unbroken && highest < leap
 	}
-	return x.Files.Revision > highest
+	return x.Files.Revision > max(1, highest)
 }
 
 func (c *cluster) explainNewer(x stored) Finding {

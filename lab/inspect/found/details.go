@@ -190,7 +190,7 @@ func (s *Server) readCause(ctx context.Context, h lab.Host) {
 func (s *Server) explainLog(log []byte) {
 	// In a crash loop, the next run may have begun since the host was read.
 	again := bytes.LastIndex(log, []byte("Scheduled restart job"))
-	if s.PID == 0 && again >= 0 && !regexp.MustCompile(`Main process exited|Stopped |ready to serve`).Match(log[again:]) {
+	if s.PID == 0 && again >= 0 && !regexp.MustCompile(`Main process exited|Stopping |received signal|ready to serve`).Match(log[again:]) {
 		log = log[:again]
 	}
 	s.Cause = cause.FromLog(string(log), s.PID != 0)

@@ -62,39 +62,42 @@ type planner struct {
 	sides    string // what each history has, if the plans choose among them
 }
 
-// plan offers a newer copy of the data first. Any other plan that replaces data gives that copy up.
+// plan offers newer copies of the data first. Any other plan that replaces all data gives them up.
 func (p *planner) plan(ctx context.Context) ([]*Plan, error) {
 	plans, refusal := p.planGentlest(ctx)
-	copies := p.remedies(diagnosis.RestoreCopy)
-	if len(copies) == 0 {
-		return plans, refusal
-	}
-
-	newer := copies[0]
-	for _, plan := range plans {
-		if plan.replacesAll {
-			plan.GivesUp = strings.TrimPrefix(plan.GivesUp+"; any writes that are only in "+newer.Member+":"+newer.Copy.Member, "; ")
-			plan.Caveat = ""
+	var ofCopies []*Plan
+	for _, newer := range p.remedies(diagnosis.RestoreCopy) {
+		for _, plan := range plans {
+			if plan.replacesAll {
+				plan.GivesUp = strings.TrimPrefix(plan.GivesUp+"; any writes that are only in "+newer.Member+":"+newer.Copy.Member, "; ")
+				plan.Caveat = ""
+			}
+		}
+		restoring, err := p.planRemedy(ctx, newer)
+		switch {
+		case err == nil:
+			ofCopies = append(ofCopies, restoring...)
+		case len(plans) > 0:
+			plans[0].Caveat += " A copy can't be restored: " + err.Error()
+		case refusal == nil || refusal.Error() != err.Error():
+			refusal = errors.Join(refusal, err)
 		}
 	}
-	ofCopy, err := p.planRemedy(ctx, newer)
-	switch {
-	case err == nil:
-		return append(ofCopy, plans...), nil
-	case len(plans) > 0:
-		plans[0].Caveat += " The copy can't be restored: " + err.Error()
-		return plans, nil
-	case refusal != nil && refusal.Error() == err.Error():
-		return nil, err
+	if len(ofCopies) > 0 {
+		return append(ofCopies, plans...), nil
 	}
-	return nil, errors.Join(refusal, err)
+	return plans, refusal
 }
 
 // planGentlest finds the gentlest remedy that isn't refused. Each remedy is for a symptom of its own, so a refusal never
 // leads to a harsher remedy for the same one.
 func (p *planner) planGentlest(ctx context.Context) ([]*Plan, error) {
 	if moved := p.remedies(diagnosis.Readdress); len(moved) > 0 { // nothing else works before
-		return p.planRemedy(ctx, moved[0])
+		plans, err := p.planRemedy(ctx, moved[0])
+		if err != nil {
+			return nil, err
+		}
+		return plans, nil
 	}
 	var refusals []error
 	for kind := diagnosis.Start; kind <= diagnosis.Restore; kind++ {

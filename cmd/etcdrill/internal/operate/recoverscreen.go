@@ -56,7 +56,7 @@ func (s screen) end(out *incident.Outcome) error {
 		case out.Verdict != lab.Pass:
 			s.write(s.Out, out.Assessment)
 		case len(out.Plans) > 0:
-			_, _ = fmt.Fprintln(s.Out, "\nThe cluster works, but may lack data. Only you can tell whether it needs this plan.")
+			_, _ = fmt.Fprintln(s.Out, "\nThe cluster works, but may lack data. Only you can tell whether it does.")
 			s.write(s.Out, out.Assessment)
 		case !out.IsComplete() && len(out.Done) > 0:
 			fmt.Fprintln(s.Out, "\nRecovered.")
