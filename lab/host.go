@@ -226,6 +226,9 @@ type Service interface {
 	Log(ctx context.Context, n int) ([]byte, error)
 }
 
+// ContainerEnded is the Exit of a process in a container, of which no more is known.
+const ContainerEnded = "its container ended"
+
 // ServiceState is what a look at a service found. PID and Started together identify
 // one life of the process, since pids are used again.
 type ServiceState struct {

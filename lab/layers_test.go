@@ -93,6 +93,7 @@ var may = map[string]struct {
 	"reports/live":  {[]string{"lab", "reports"}, "it serves what reports draw"},
 
 	"cmd":                        {[]string{"lab", "drivers", "docs", "scenarios", "reports", "fixtures", "cmd/etcdrill/internal", "cmd/internal"}, "commands put everything together"},
+	"cmd/incidents":              {nil, "the oracle shares no code with what it grades"},
 	"cmd/internal/triage":        {[]string{"lab"}, "what may run again follows from reports and messages"},
 	"cmd/etcdrill/internal/menu": {nil, "a menu knows no commands"},
 }

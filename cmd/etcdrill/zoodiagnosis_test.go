@@ -41,7 +41,7 @@ func TestZooMembersThatDisagreeAreNotHealthy(t *testing.T) {
 
 // A unit with another name is stopped, its disk is not mounted, and its clients need a login.
 func TestZooLooksBeforeItCallsDataLost(t *testing.T) {
-	s := newSite(t, 1, true)
+	s := newSite(t, 1, false)
 	s.plainUnits(1)
 	o := s.operator()
 	o.save("snapshot", "good")
@@ -101,8 +101,8 @@ func TestZooSlowMemberIsNamedWithItsCause(t *testing.T) {
 
 	const limit = `for d in /sys/fs/cgroup/cpu* /sys/fs/cgroup/memory; do mount -o remount,bind,rw $d || :; done
 systemctl daemon-reexec; systemctl set-property etcd `
-	s.on(limit+"CPUQuota=1%", 3)
-	s.awaitDoctor("machine3: it is starved of CPU")
+	s.on(limit+"CPUQuota=2%", 3)
+	o.run(0, "machine3: it is starved of CPU", "doctor")
 	s.on(limit+"CPUQuota= MemoryMax=4M; systemctl restart etcd || :", 3)
 	o.run(exit.Fail, "machine3: etcd ran out of memory", "doctor")
 }

@@ -290,7 +290,7 @@ func (p *staticPod) Signal(ctx context.Context, name string) error {
 }
 
 func (p *staticPod) State(context.Context) (lab.ServiceState, error) {
-	ended := lab.ServiceState{Exit: "its container ended", Restarts: "the kubelet"}
+	ended := lab.ServiceState{Exit: lab.ContainerEnded, Restarts: "the kubelet"}
 	pid, err := findProcess("/proc", p.name, found.IsStaticPod)
 	if err != nil || pid == 0 {
 		return ended, err

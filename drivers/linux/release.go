@@ -47,6 +47,9 @@ func dropInPath(id, unit string) string { return path.Join(dropInDir, unit+".d",
 func holdPrograms(ctx context.Context, h lab.Host, n Node, id string) error {
 	unit := n.Units[lab.ProgramEtcd]
 	_, kubelet := n.Units[lab.ProgramKubelet]
+	if n.Found != nil && unit == "" && n.Found.Container == "" { // a kubelet that runs only etcd, and has joined no cluster
+		kubelet = true
+	}
 	var runs []string
 	for _, program := range []string{lab.ProgramRuntime, lab.ProgramKubelet} {
 		if u := n.Units[program]; u != "" {

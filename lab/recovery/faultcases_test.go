@@ -35,7 +35,11 @@ type faultCase struct {
 func faultCases() map[string][]faultCase {
 	kubeadm := func(s *lab.Spec) { s.Kube = lab.Kubernetes{ControlPlanes: 1, Kubeadm: true} }
 	return map[string][]faultCase{
-		"restore":        {{members: 2, prepare: saveSnapshot, args: "file=first store=INPUT force=true"}},
+		"restore": {
+			{members: 2, prepare: saveSnapshot, args: "file=first store=INPUT force=true"},
+			{variant: "wal-dir", members: 1, prepare: saveSnapshot, args: "file=first store=INPUT force=true",
+				spec: func(s *lab.Spec) { s.Flags = map[string]string{"wal-dir": "log"} }},
+		},
 		"backup-restore": {{members: 2, prepare: saveBackup, args: "backup=first store=INPUT"}},
 		"recover-quorum": {
 			{variant: "majority", members: 3, down: true, prepare: func(f *faultyLab) { f.kill("m1", "m2") }},

@@ -146,8 +146,9 @@ func Inspect(ctx context.Context, m *lab.Node, said Cause) (datadir.DataFiles, C
 
 // Ask reads what the etcd of a node has said, if it has ended by itself or still runs.
 func Ask(ctx context.Context, m *lab.Node, state lab.ServiceState) Cause {
-	if !state.Running && state.Exit != "" && !strings.HasPrefix(state.Exit, "exit ") {
-		return Cause{} // a signal has ended it
+	isSignal := state.Exit != "" && !strings.HasPrefix(state.Exit, "exit ") && state.Exit != lab.ContainerEnded
+	if !state.Running && isSignal {
+		return Cause{}
 	}
 	log, err := m.Etcd.Log(ctx, etcd.LogBytes)
 	if err != nil {

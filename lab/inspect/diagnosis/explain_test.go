@@ -260,6 +260,11 @@ func TestCauseComesFirst(t *testing.T) {
 				hs[i].Servers = append(hs[i].Servers, &other)
 			}
 		}, "now the etcd of Kubernetes has no quorum", "", "m2: the etcd of Kubernetes is not running", "/srv/app"},
+		"only a kubelet": {func(hs []found.Host) {
+			for i := range hs {
+				hs[i] = found.Host{Name: hs[i].Name, Units: hs[i].Units}
+			}
+		}, "unknown no etcd was found", "manifest", "", ""},
 		"no etcd at all": {func(hs []found.Host) {
 			for i := range hs {
 				hs[i] = found.Host{Name: hs[i].Name}

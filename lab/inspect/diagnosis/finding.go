@@ -171,12 +171,13 @@ func sortFindings(out []Finding) {
 // explainNoEtcd speaks only if nothing on the hosts needs an etcd, or has another database.
 func explainNoEtcd(hosts []found.Host) []Finding {
 	for _, h := range hosts {
-		if h.Problem != "" || h.API != nil || h.Product != nil || len(h.Units) > 0 {
+		if h.Problem != "" || h.API != nil || h.Product != nil && h.Product.Name != found.Kubeadm {
 			return nil
 		}
 	}
-	return []Finding{newFinding(Unknown, "", "no etcd was found on any of the hosts", []string{"# are these the hosts of its " +
-		"members? etcd may also run inside a VM, or on a host without a shell, as in Talos: talosctl etcd status"}, quorum)}
+	fix := []string{"# are these the hosts of its members? Was a manifest moved out of /etc/kubernetes/manifests?",
+		"# etcd may also run inside a VM, or on a host without a shell, as in Talos: talosctl etcd status"}
+	return []Finding{newFinding(Unknown, "", "no etcd was found on any of the hosts", fix, quorum)}
 }
 
 // quoteLog continues a sentence about a program that does not run.

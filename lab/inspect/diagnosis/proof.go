@@ -57,6 +57,10 @@ func (c *cluster) explainTests(e *Evidence) []Finding {
 	case ByHosts:
 		c.proveRestarts(e)
 		e.Empty = c.isEmpty() && len(c.servers) == len(c.survey.listServers())
+	case ByNodes:
+		if c.survey.Adopted {
+			e.NotChecked = append(e.NotChecked, "that the members would survive a restart (doctor tests that)")
+		}
 	case ByEndpoints:
 		e.NotChecked = append(e.NotChecked, "that the members would survive a restart (needs ssh)")
 		const what = "not checked, because an endpoint doesn't show them: disks, clocks, logs, peer certificates and Kubernetes"

@@ -36,7 +36,7 @@ func (c *cluster) explainSlowness() (out []Finding) {
 	}
 	for _, f := range slow {
 		if report.Commits.Result == health.Refuted {
-			f.Urgency = Now
+			f.escalate()
 		}
 		out = append(out, f)
 	}
@@ -53,7 +53,13 @@ func (c *cluster) sampleOf(s server) health.Sample {
 }
 
 func newWarning(host, what, fix string) []Finding {
-	return []Finding{newFinding(Soon, host, what, []string{"# " + fix}, diskFull)}
+	return []Finding{newFinding(Soon, host, what, []string{"# " + fix}, later)}
+}
+
+// escalate makes a warning the cause of an outage.
+func (f *Finding) escalate() {
+	f.Urgency = Now
+	f.rank = diskFull
 }
 
 func (c *cluster) explainSyncs(s server, sample health.Sample) []Finding {
@@ -113,11 +119,11 @@ func explainOOMKill(s server) []Finding {
 	if limit := s.Pressure.MemoryLimit; limit > 0 {
 		what += fmt.Sprintf(". The limit is %d MiB, set in %s", limit>>20, s.Unit)
 	}
-	found := newWarning(s.host.Name, what, "give it more memory, and look for clients that list many keys at once")
+	warning := newWarning(s.host.Name, what, "give it more memory, and look for clients that list many keys at once")
 	if s.PID == 0 && !s.StoppedOnPurpose {
-		found[0].Urgency = Now
+		warning[0].escalate()
 	}
-	return found
+	return warning
 }
 
 // explainLinks compares requests through the followers with those through the leader: they make one more round trip.

@@ -20,6 +20,7 @@ type Survey struct {
 	At       time.Time
 	Hosts    []found.Host
 	Upgrades []Upgrade                `json:",omitempty"`
+	Adopted  bool                     `json:",omitempty"` // etcdrill did not set up the nodes
 	Moves    []address.Change         `json:",omitempty"` // of nodes; hosts show their own
 	Tests    map[string]health.Report // by cluster.key
 }
@@ -118,6 +119,7 @@ func SurveyNodes(ctx context.Context, opened *lab.Cluster, look []lab.Status, o 
 		return !status.Absent || split.Separate && split.SideOf(m.Name) >= 0
 	})
 	s := &Survey{Access: ByNodes, At: time.Now(), Hosts: make([]found.Host, len(members.Nodes)), Moves: address.FindMoved(ctx, opened)}
+	s.Adopted = opened.Spec.IsAdopted()
 	_ = lab.Each(members.Nodes, func(i int, m *lab.Node) error {
 		status, _ := lab.FindStatus(look, m.Name)
 		s.Hosts[i] = found.ReadNode(ctx, opened, m, status)

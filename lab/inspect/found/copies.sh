@@ -11,6 +11,7 @@ search() {
 	search /var/lib /var/backups /var/tmp /root /tmp /srv /opt /mnt /media /data* /backup* /home /etc/kubernetes \
 		$(awk '$3 ~ /^(ext[34]|xfs|btrfs|zfs)$/ && $2 != "/" && $2 !~ /kubelet|docker|container|etcdrill/ {print $2}' /proc/mounts)
 } | while read -r snap; do
+	case $snap in /tmp/* | /var/tmp/*) [ "$(stat -c %u -- "$snap")" -lt 1000 ] || continue ;; esac # any user can put files there
 	for file in "$snap/db" "${snap%/*}"/wal/*.wal; do
 		[ ! -f "$file" ] || { echo "$(stat -c '%d:%i %Y' -- "$file") ${snap%/*}" && break; }
 	done

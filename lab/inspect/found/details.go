@@ -173,7 +173,8 @@ func (s *Server) readCause(ctx context.Context, h lab.Host) {
 	var log []byte
 	switch {
 	case s.PodLogs != "":
-		log, _ = kube.ReadLogFiles(ctx, h, s.PodLogs+"/"+lab.ProgramEtcd+"/*.log", etcd.LogBytes)
+		pod := s.PodLogs[:strings.LastIndexByte(s.PodLogs, '_')+1] // each change of its manifest gives it another ID
+		log, _ = kube.ReadLogFiles(ctx, h, pod+"*/"+lab.ProgramEtcd+"/*.log", etcd.LogBytes)
 	case s.Unit != "":
 		log, _ = etcd.ReadJournal(ctx, h, s.Unit, etcd.LogBytes)
 	case s.Docker != "":

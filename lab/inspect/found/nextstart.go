@@ -95,9 +95,10 @@ func (s *Server) describeChanges(ctx context.Context, h lab.Host) string {
 		return "etcdrill can't follow how it is started"
 	}
 	// The process doesn't show what it has read from a file.
-	const isNewer = `[ $(($(date +%s) - $(stat -Lc %Y -- "$2") + 2)) -ge $(($(ps -o etimes= -p "$1"))) ] || echo newer`
-	if file := s.HostPath(s.Settings.Config); file != "" && runScript(ctx, h, isNewer, strconv.Itoa(s.PID), file) != "" {
-		return file + " has changed since it started"
+	const isOlder = `ran=$(sed 's/.*) //' "/proc/$1/stat" | awk '{getline up <"/proc/uptime"; print int(up - $20 / 100)}') &&
+changed=$(stat -Lc %Y -- "$2") && [ $(($(date +%s) - changed + 1)) -ge "$ran" ] && echo older`
+	if file := s.HostPath(s.Settings.Config); file != "" && runScript(ctx, h, isOlder, strconv.Itoa(s.PID), file) == "" {
+		return file + " may have changed since it started"
 	}
 
 	changed := slices.DeleteFunc(ListDifferences(s.Settings.All, s.OnDisk.Settings.All), func(key string) bool {

@@ -82,7 +82,7 @@ func (r *reader) findManifestServers() []*Server {
 			continue
 		}
 		s := &Server{Manifest: m.File, Source: m.File, InPod: true, Wanted: true, mounts: began.mounts}
-		for _, file := range r.there { // the newest is the last one
+		for _, file := range r.there {
 			if strings.HasPrefix(file, path.Join(podLogs, m.Namespace+"_"+m.Pod+"-")) {
 				s.PodLogs = file
 			}

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
@@ -59,11 +60,27 @@ func Read(ctx context.Context, e *lab.Env, nodes []*lab.Node) (s Set, err error)
 
 	s.Logs, err = datadir.ReadStoredLogs(ctx, e, s.Nodes)
 	for i, m := range s.Members {
-		if !m.Running {
-			s.Members[i].Cause = cause.Explain(m.Files, s.Logs[i], m.Cause)
+		why := cause.Explain(m.Files, s.Logs[i], m.Cause)
+		if !m.Running || why.IsDamage() && endsSoon(ctx, s.Nodes[i]) {
+			s.Members[i].Running = false
+			s.Members[i].Cause = why
 		}
 	}
 	return s, cmp.Or(err, ctx.Err())
+}
+
+// endsSoon is true of a member that crashes in a loop, and was seen in a moment when it ran.
+func endsSoon(ctx context.Context, node *lab.Node) bool {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	err := lab.Until(ctx, "its process to end", func(ctx context.Context) error {
+		state, err := node.Etcd.State(ctx)
+		if state.Running {
+			return errors.New("it runs")
+		}
+		return err
+	})
+	return err == nil
 }
 
 func readMember(ctx context.Context, node *lab.Node) (m Member, err error) {

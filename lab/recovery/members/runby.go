@@ -27,6 +27,11 @@ func (r *RunBy) toPod() bool { return r.By == "kubelet" }
 func (r *RunBy) Needs() []lab.Capability { return []lab.Capability{lab.CapStacked} }
 
 func (r *RunBy) Decide(ctx context.Context, e *lab.Env) error {
+	for _, m := range e.Nodes {
+		if m.Etcd.WALDir != "" {
+			return lab.Failf("%s has the setting wal-dir, which etcdrill can't carry between a Pod and a unit", m.Name)
+		}
+	}
 	was, err := state.InspectForChange(ctx, e)
 	if err != nil {
 		return err
