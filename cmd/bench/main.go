@@ -30,7 +30,8 @@ func main() {
 	}
 	n := flag.Int("n", 10, "how often each start, crash and fault is measured; what takes long is measured half as often")
 	only := flag.String("only", "", "which to measure, parted by commas: backends (local, docker, ssh), large, rehearse, salvage, or measurements such as docker/fault and large/3.6.16; all when empty")
-	keys := flag.Int("keys", 1_000_000, "how many keys the measurements of rehearse, salvage and large use; large begins with a tenth of that")
+	keys := flag.Int("keys", 1_000_000, "how many keys the measurements of rehearse, salvage, diagnosis and large use; "+
+		"the last two begin with a tenth of that")
 	binary := flag.String("binary", "bin/etcdrill", "the etcdrill to measure")
 	flag.Parse()
 	if err := run(*n, *keys, *only, *binary); err != nil {
@@ -75,6 +76,7 @@ func (b *bench) measurements() []measurement {
 		{"ssh", "upload", b.upload},
 		{"ssh", "drill", b.sshDrill},
 		{"ssh", "fault", b.sshFault},
+		{"ssh", "diagnosis", b.diagnosis},
 	}
 }
 

@@ -1,0 +1,138 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+
+	"github.com/etcdrill/etcdrill/lab/etcd/release"
+)
+
+// stockMember sets up etcd as a package would. $1 is its name, $2 its address, $3 the initial cluster.
+const stockMember = `cat >/etc/systemd/system/etcd.service <<END
+[Service]
+ExecStart=/opt/etcd/etcd --name $1 --data-dir /var/lib/etcd --initial-cluster $3 --max-txn-ops 1000 \
+ --listen-peer-urls http://$2:2380 --initial-advertise-peer-urls http://$2:2380 \
+ --listen-client-urls http://$2:2379 --advertise-client-urls http://$2:2379
+[Install]
+WantedBy=multi-user.target
+END
+systemctl enable -q --now etcd`
+
+// stockSite is three hosts with a cluster that etcdrill did not set up.
+type stockSite struct {
+	*bench
+	dir        string
+	containers []string
+	client     *clientv3.Client
+}
+
+// diagnosis measures doctor on a sound cluster, and the plan of recover after two of three disks are lost.
+func (b *bench) diagnosis(ctx context.Context) error {
+	if _, err := b.docker(ctx); err != nil {
+		return err
+	}
+	for _, keys := range []int{b.keys / 10, b.keys} {
+		s := &stockSite{bench: b, dir: filepath.Join(b.dir, fmt.Sprint("stock-", keys))}
+		err := s.start(ctx)
+		if err == nil {
+			err = errors.Join(s.measure(ctx, keys), s.client.Close())
+		}
+		if err := errors.Join(err, exec.Command("fixtures/node/machines", "down", s.dir).Run()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *stockSite) start(ctx context.Context) error {
+	stock, err := release.Find(ctx, "3.5.35", release.Options{})
+	if err != nil {
+		return missing{err}
+	}
+	up := exec.CommandContext(ctx, "fixtures/node/machines", "up", s.dir, "3", "-v", "/var", "-v", stock+":/opt/etcd:ro")
+	if out, err := up.CombinedOutput(); err != nil {
+		return fmt.Errorf("%w: %s", err, out)
+	}
+	containers, unlisted := os.ReadFile(filepath.Join(s.dir, "containers"))
+	known, unknown := os.ReadFile(filepath.Join(s.dir, "known_hosts"))
+	if err := cmp.Or(unlisted, unknown); err != nil {
+		return err
+	}
+	s.containers = strings.Fields(string(containers))
+
+	var addresses, peers []string
+	for line := range strings.Lines(string(known)) {
+		address := strings.Fields(line)[0]
+		peers = append(peers, fmt.Sprintf("n%d=http://%s:2380", len(peers), address))
+		addresses = append(addresses, address)
+	}
+	for i, address := range addresses {
+		if err := s.on(ctx, i, stockMember, fmt.Sprint("n", i), address, strings.Join(peers, ",")); err != nil {
+			return err
+		}
+	}
+	s.client, err = clientv3.New(clientv3.Config{Endpoints: []string{addresses[0] + ":2379"}, Logger: zap.NewNop()})
+	return err
+}
+
+func (s *stockSite) on(ctx context.Context, host int, script string, args ...string) error {
+	return exec.CommandContext(ctx, "docker", append([]string{"exec", s.containers[host], "sh", "-ec", script, "sh"}, args...)...).Run()
+}
+
+func (s *stockSite) measure(ctx context.Context, keys int) error {
+	const batch = 1000
+	var term uint64
+	for first := 0; first < keys; first += batch {
+		var puts []clientv3.Op
+		for i := range batch {
+			puts = append(puts, clientv3.OpPut(fmt.Sprintf("shop/%08d", first+i), strings.Repeat(rand.Text(), 10)))
+		}
+		written, err := s.client.Txn(ctx).Then(puts...).Commit()
+		if err != nil {
+			return err
+		}
+		term = written.Header.RaftTerm
+	}
+
+	if err := s.time(ctx, fmt.Sprintf("doctor, %d keys on three hosts", keys), "Proved", "doctor"); err != nil {
+		return err
+	}
+	after, err := s.client.Get(ctx, "shop/")
+	if err != nil {
+		return err
+	}
+	row("  elections meanwhile", []float64{float64(after.Header.RaftTerm - term)}, nil, "")
+
+	const lose = "systemctl stop etcd; rm -r /var/lib/etcd/member; sleep 2"
+	if err := errors.Join(s.on(ctx, 1, lose), s.on(ctx, 2, lose)); err != nil {
+		return err
+	}
+	return s.time(ctx, "  the plan of recover, two disks lost", "Rebuild the cluster", "recover", "--dry-run")
+}
+
+func (s *stockSite) time(ctx context.Context, what, says string, args ...string) error {
+	var took []float64
+	for range max(1, s.n/2) {
+		cmd := exec.CommandContext(ctx, s.binary, append(args, "--inventory", filepath.Join(s.dir, "hosts.yaml"))...)
+		cmd.Env = append(os.Environ(), "ETCDRILL_HOME="+filepath.Join(s.dir, "home"))
+		began := time.Now()
+		out, err := cmd.CombinedOutput()
+		if err != nil || !strings.Contains(string(out), says) {
+			return errors.Join(fmt.Errorf("%s: expected %q in: %s", args[0], says, out), err)
+		}
+		took = append(took, since(began))
+	}
+	row(what, took, nil, "s")
+	return nil
+}
