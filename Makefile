@@ -171,6 +171,12 @@ test-zoo: node-image ## clusters as kubeadm and k3s set them up: what doctor say
 	$(call tests,./cmd/etcdrill,-count 1 -timeout 60m -parallel 2 -run TestZoo $(UPDATE)); \
 	code=$$?; for dir in $(ZOOS); do fixtures/zoo/zoo down $$dir; done; exit $$code
 
+# `go doc ./cmd/incidents`. With SEEDS, the same command continues an interrupted round.
+.PHONY: test-incidents
+test-incidents: node-image etcd-releases ## recover on three generated incidents; SEEDS=1-50 chooses others
+	$(if $(SEEDS),$(MAKE) kube-programs,rm -rf bin/incidents)
+	$(GO) run ./cmd/incidents -seeds $(or $(SEEDS),10$(comma)130$(comma)272)
+
 # They are emulated where there is no KVM, so what is tried is what containers
 # have not: a kernel with netem, a clock, a boot.
 VMS := $(CURDIR)/bin/vms

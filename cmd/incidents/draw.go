@@ -1,0 +1,112 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// site is how a cluster was set up.
+type site struct {
+	release       string
+	members       int
+	style         string // flags, variables, file or pod
+	unit, user    string
+	restart       string // the unit's policy
+	data, walDir  string
+	scheme        string
+	login         bool
+	snapshotCount int
+}
+
+// incident is what a seed draws.
+type incident struct {
+	seed     uint64
+	site     site
+	disaster event
+	attempts []event
+	order    []int // of the hosts: disasters hit the first ones, and the last one is spared longest
+}
+
+const stylePod = "pod"
+
+func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
+
+// draw takes the disasters in turn, so that any run of seeds has all of them.
+func draw(seed uint64, disasters []event) incident {
+	r := rand.New(rand.NewPCG(seed, 69))
+	in := incident{seed: seed, disaster: disasters[seed%uint64(len(disasters))], site: drawSite(r)}
+	for !in.disaster.fits(in.site) {
+		in.site = drawSite(r)
+	}
+	in.order = r.Perm(in.site.members)
+	if in.disaster.name == noDisaster {
+		return in
+	}
+
+	attempts := slices.DeleteFunc(listAttempts(), func(e event) bool { return !e.fits(in.site) })
+	for _, i := range r.Perm(len(attempts))[:r.IntN(3)] {
+		in.attempts = append(in.attempts, attempts[i])
+	}
+	return in
+}
+
+func drawSite(r *rand.Rand) site {
+	s := site{
+		release:       pick(r, "3.4.23", "3.5.35", "3.5.35", "3.6.16", "3.6.16"),
+		members:       pick(r, 1, 1, 3, 3, 3, 3, 3, 5),
+		style:         pick(r, "flags", "flags", "variables", "variables", "file", "file", stylePod),
+		unit:          pick(r, "etcd", "etcd", "kv-store"),
+		user:          pick(r, "root", "etcd", "kv"),
+		restart:       pick(r, "no", "on-failure", "always"),
+		data:          pick(r, "/var/lib/etcd", "/var/lib/etcd/default", "/srv/kv/data"),
+		walDir:        pick(r, "", "", "", "/var/lib/etcd-wal/wal"),
+		scheme:        pick(r, "http", "https"),
+		login:         r.IntN(4) == 0,
+		snapshotCount: pick(r, 5, 10000),
+	}
+	if s.style == stylePod {
+		s.unit = "kubelet"
+		s.user = "root"
+		s.release = pick(r, "3.5.35", "3.6.16") // Debian's 3.4 needs a libc
+	}
+	return s
+}
+
+func drawAll(seeds, disaster string) (all []incident, err error) {
+	disasters := slices.DeleteFunc(listDisasters(), func(e event) bool { return disaster != "" && e.name != disaster })
+	if len(disasters) == 0 {
+		return nil, fmt.Errorf("-disaster: there is none named %q", disaster)
+	}
+	for part := range strings.SplitSeq(seeds, ",") {
+		from, to, _ := strings.Cut(part, "-")
+		first, badFirst := strconv.ParseUint(from, 10, 20)
+		last, badLast := strconv.ParseUint(cmp.Or(to, from), 10, 20)
+		if badFirst != nil || badLast != nil || last < first {
+			return nil, fmt.Errorf("-seeds: %q: expected a number or a range, below a million", part)
+		}
+		for seed := first; seed <= last; seed++ {
+			all = append(all, draw(seed, disasters))
+		}
+	}
+	return all, nil
+}
+
+func (in incident) String() string {
+	s := in.site
+	text := fmt.Sprintf("%d: %d x %s %s %s", in.seed, s.members, s.release, s.style, s.scheme)
+	if s.login {
+		text += " login"
+	}
+	if s.walDir != "" {
+		text += " wal-dir"
+	}
+	text += ": " + in.disaster.name
+	for _, a := range in.attempts {
+		text += ", " + a.name
+	}
+	return text
+}

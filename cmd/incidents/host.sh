@@ -1,0 +1,226 @@
+# What the generator does on a host, with stock tools only. The variables of the site come before this file.
+# shellcheck shell=bash disable=SC2154
+own=/run/incident
+pki=/etc/etcd/pki
+bin=/opt/releases/v$release
+manifest=/etc/kubernetes/manifests/etcd.yaml
+wal=${wal_dir:-$data/member/wal}
+peer=$scheme://$ip:2380
+
+retry() { # SECONDS COMMAND...
+	local end=$((SECONDS + $1))
+	until "${@:2}"; do
+		((SECONDS < end)) || return 1
+		sleep 0.5
+	done
+}
+
+ctl() {
+	local flags=(--endpoints "$scheme://$ip:2379" --dial-timeout 5s --command-timeout 10s)
+	[ "$scheme" = http ] || flags+=(--cacert "$pki/ca.crt" --cert "$own/client.pem" --key "$own/client.pem")
+	[ ! -e $own/login ] || flags+=(--user root:secret)
+	"$bin/etcdctl" "${flags[@]}" "$@"
+}
+
+quickly() { ctl --dial-timeout 3s --command-timeout 3s "$@"; }
+
+# write stores a batch of keys. Its name is in each value, so that grep finds the files that have it.
+write() {
+	local part
+	for part in 1 2 3; do retry 90 write_part "$1" $part; done
+}
+write_part() { { echo; seq -f "put shop/$1/$2-%g batch-$1-$2" 10; echo; echo; } | ctl txn >/dev/null; }
+
+batches_in() { # DIRECTORY...
+	find "$@" \( -name containerd -o -name kubelet -o -name dpkg \) -prune -o -type f \( -name db -o -name '*.wal' \) -print0 2>/dev/null |
+		xargs -0r head -qc 12000000 | LC_ALL=C grep -aoE 'batch-[a-z]+-3' | cut -d- -f2 | sort -u
+}
+
+is_gone() { ! pgrep -x etcd >/dev/null; }
+stop() {
+	if [ "$style" != pod ]; then
+		systemctl stop "$unit"
+		return
+	fi
+	systemctl stop kubelet
+	pkill -x etcd || :
+	retry 5 is_gone || { pkill -KILL -x etcd; retry 20 is_gone; }
+}
+crash() {
+	[ "$style" != pod ] || systemctl stop kubelet
+	pkill -KILL -x etcd || :
+	stop
+}
+start() {
+	systemctl reset-failed "$unit" 2>/dev/null || :
+	systemctl start --no-block "$unit"
+}
+wipe() { rm -rf "$data/member" "$wal"; }
+give() { chown -R "$user" "$data" ${wal_dir:+"${wal_dir%/*}"}; }
+overwrite() { head -c "$3" /dev/zero | tr '\0' Z | dd of="$1" bs=1 seek="$2" conv=notrunc status=none; } # FILE OFFSET LENGTH
+
+restore() { # INITIAL-CLUSTER
+	local tool=$bin/etcdutl
+	[ -e "$tool" ] || tool=$bin/etcdctl
+	"$tool" snapshot restore /srv/night.db --data-dir /srv/restored --name "n$n" --initial-cluster "$1" --initial-advertise-peer-urls "$peer"
+	wipe
+	mv /srv/restored/member "$data/"
+	rmdir /srv/restored
+	[ -z "$wal_dir" ] || mv "$data/member/wal" "$wal"
+	give
+}
+
+move_aside() { # DIRECTORY
+	[ ! -e "$data/member" ] || mv "$data/member" "$1"
+	[ -z "$wal_dir" ] || [ ! -e "$wal" ] || { mkdir -p "$1" && mv "$wal" "$1/wal"; }
+}
+
+remove_member() { ctl member remove "$(ctl member list | grep -F "//$1:2380" | cut -d, -f1)"; } # ADDRESS
+
+set_up() { # KEY=VALUE...
+	local setting
+	for setting; do
+		sed -i "/^${setting%%=*}=/d" $own/settings
+		echo "$setting" >>$own/settings
+	done
+	if [ "$style" = pod ]; then write_manifest >$own/manifest && cp $own/manifest $manifest; else write_unit; fi
+}
+
+# take_out edits the files as a person would, because etcdrill may have changed them.
+take_out() {
+	local file
+	for file in /etc/etcd/*.yaml /etc/default/etcd "/etc/systemd/system/$unit.service" $manifest; do
+		[ ! -e "$file" ] || sed -i "/${1//-/.}/Id" "$file"
+	done
+	systemctl daemon-reload
+}
+
+write_unit() {
+	{
+		printf '%s\n' '[Install]' WantedBy=multi-user.target '[Service]' Type=notify "User=$user" "Restart=$restart" RestartSec=8 \
+			TimeoutStartSec=0 TimeoutStopSec=8 Environment=GOMAXPROCS=1
+		case $style in
+		flags)
+			echo "ExecStart=/usr/local/bin/etcd \\"
+			sed 's/.*/  --& \\/' $own/settings
+			echo '  --log-level=info'
+			;;
+		variables)
+			sed -E ':a; s/^([^=]*)-/\1_/; ta; s/^[^=]*/ETCD_\U&/' $own/settings >/etc/default/etcd
+			printf '%s\n' EnvironmentFile=/etc/default/etcd "ExecStart=/usr/local/bin/etcd \\"
+			;;
+		file)
+			write_file >/etc/etcd/conf.yaml
+			echo "ExecStart=/usr/local/bin/etcd --config-file /etc/etcd/conf.yaml \\"
+			;;
+		esac
+		[ "$style" = flags ] || sed -n 's/^experimental.*/  --& \\/p' $own/settings
+		echo
+	} >"/etc/systemd/system/$unit.service"
+	systemctl enable -q "$unit"
+}
+
+write_file() {
+	local tls='(cert-file|key-file|trusted-ca-file|client-cert-auth)='
+	grep -vE "$tls" $own/settings | sed 's/=/: /'
+	[ "$scheme" = https ] || return 0
+	echo client-transport-security:
+	sed -nE "s/^$tls/  \1: /p" $own/settings
+	echo peer-transport-security:
+	sed -nE "s/^peer-$tls/  \1: /p" $own/settings
+}
+
+write_manifest() {
+	local dir dirs=("$data" "$pki" ${wal_dir:+"${wal_dir%/*}"})
+	printf '%s\n' 'apiVersion: v1' 'kind: Pod' 'metadata:' '  name: etcd' '  namespace: kube-system' \
+		'  labels: {component: etcd, tier: control-plane}' 'spec:' '  hostNetwork: true' '  containers:' '  - name: etcd' \
+		"    image: localhost/incident/etcd:$release" '    imagePullPolicy: Never' '    command:' '    - etcd'
+	sed 's/^/    - --/' $own/settings
+	echo '    volumeMounts:'
+	for dir in "${dirs[@]}"; do echo "    - {name: v${dir//\//-}, mountPath: $dir}"; done
+	echo '  volumes:'
+	for dir in "${dirs[@]}"; do echo "  - {name: v${dir//\//-}, hostPath: {path: $dir, type: DirectoryOrCreate}}"; done
+}
+
+# install_kubelet sets up one without an API server, as kubeadm does on the hosts of an external etcd.
+install_kubelet() {
+	local dir
+	mkdir -p ${manifest%/*} /var/lib/kubelet
+	mount --make-rshared /
+	[ -e /dev/kmsg ] || ln -s /dev/null /dev/kmsg
+	for dir in /sys/fs/cgroup /sys/fs/cgroup/* /proc/sys; do [ -w "$dir" ] || mount -o remount,bind,rw "$dir" || :; done
+	ctr oci spec | sed 's/"rlimits"/"no-limits"/' >/etc/containerd/container.json
+	cat >/etc/containerd/config.toml <<-END
+		version = 2
+		[plugins."io.containerd.grpc.v1.cri"]
+		sandbox_image = "localhost/incident/pause:1"
+		restrict_oom_score_adj = true
+		disable_apparmor = true
+		[plugins."io.containerd.grpc.v1.cri".containerd.runtimes.runc]
+		runtime_type = "io.containerd.runc.v2"
+		base_runtime_spec = "/etc/containerd/container.json"
+	END
+	printf '%s\n' '[Service]' Type=notify ExecStart=/usr/bin/containerd Delegate=yes KillMode=process >/etc/systemd/system/containerd.service
+	cat >/var/lib/kubelet/config.yaml <<-END
+		apiVersion: kubelet.config.k8s.io/v1beta1
+		kind: KubeletConfiguration
+		authentication: {webhook: {enabled: false}}
+		authorization: {mode: AlwaysAllow}
+		enableServer: false
+		staticPodPath: ${manifest%/*}
+		cgroupRoot: /
+		cgroupDriver: cgroupfs
+		failCgroupV1: false
+		failSwapOn: false
+		imageGCHighThresholdPercent: 100
+		evictionHard: {nodefs.available: "0%", imagefs.available: "0%"}
+		featureGates: {KubeletInUserNamespace: true}
+	END
+	printf '%s\n' '[Install]' WantedBy=multi-user.target '[Service]' Restart=always KillMode=process \
+		'ExecStart=/opt/kubernetes/kubelet --config=/var/lib/kubelet/config.yaml' >/etc/systemd/system/kubelet.service
+	systemctl enable -q kubelet
+	systemctl start containerd
+	ctr -n k8s.io images ls -q | grep -q "etcd:$release" || ctr -n k8s.io images import "/opt/images/$release.tar"
+}
+
+install_etcd() {
+	sed -i '/^root:/s,/bash$,/sh,' /etc/passwd # it starts faster
+	id "$user" &>/dev/null || useradd -r "$user"
+	mkdir -p "$data" ${wal_dir:+"${wal_dir%/*}"}
+	chmod 700 "$data"
+	give
+	chown -R "$user" $pki
+	ln -sf "$bin"/etcd* /usr/local/bin/
+	[ "$style" != pod ] || install_kubelet
+	printf '%s\n' "name=n$n" "data-dir=$data" {listen,initial-advertise}-peer-urls="$peer" "advertise-client-urls=$scheme://$ip:2379" \
+		"listen-client-urls=$scheme://127.0.0.1:2379,$scheme://$ip:2379" "initial-cluster=$cluster" initial-cluster-state=new \
+		"snapshot-count=$snapshot_count" quota-backend-bytes=4000000 bcrypt-cost=4 ${wal_dir:+"wal-dir=$wal_dir"} >$own/settings
+	[ "$scheme" = http ] ||
+		printf '%s\n' {,peer-}{cert-file=$pki/server.crt,key-file=$pki/server.key,trusted-ca-file=$pki/ca.crt,client-cert-auth=true} >>$own/settings
+	set_up
+	start
+}
+
+# clean removes whatever an incident or etcdrill has left.
+clean() {
+	local units=(etcd kv-store kubelet)
+	pkill -KILL -f '^[^ ]*(etcd|etcdrill|kubelet)( |$)' || :
+	rm -rf /{etc,run}/systemd/system/{,*.wants/}{etcd,kv-store,kubelet}*
+	systemctl stop "${units[@]}" 'etcdrill*' 'incident*' 2>/dev/null || :
+	if systemctl -q is-active containerd; then
+		ctr -n k8s.io tasks ls -q | xargs -r ctr -n k8s.io tasks rm -f || :
+		ctr -n k8s.io containers ls -q | xargs -r ctr -n k8s.io containers rm || :
+		systemctl stop containerd
+	fi
+	pkill -KILL 'etcd|containerd-shim' || :
+	awk '$2 ~ "^/(var/lib/(etcd(/|$)|kubelet)|srv/)" {print $2}' /proc/mounts | sort -r | xargs -r umount -l
+	rm -rf $own /etc/{etcd,kubernetes,default/etcd,fstab,systemd/system/containerd.service} /usr/local/bin/* /srv/* /run/etcdrill* \
+		/run/lock/etcdrill* /var/lib/{etcd,etcd-wal,kubelet} /var/lib/etcdrill/* /var/backups/* /var/log/pods
+	nft delete table inet incident 2>/dev/null || :
+	systemctl daemon-reload
+	systemctl reset-failed
+	systemctl start ssh
+	journalctl -q --rotate
+	rm -f /run/log/journal/*/*@*
+	mkdir -p $own $pki
+}

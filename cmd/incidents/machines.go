@@ -1,0 +1,127 @@
+package main
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	_ "embed"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+
+	"golang.org/x/crypto/ssh"
+)
+
+//go:embed images.sh
+var imagesScript string
+
+const machinesScript = "fixtures/node/machines"
+
+// host is a container with systemd and sshd.
+type host struct {
+	number        int
+	name, address string
+	client        *ssh.Client
+}
+
+func inCache(name string) string {
+	dir, _ := os.UserCacheDir() // without one, prepare finds no release
+	return filepath.Join(dir, name)
+}
+
+func releasesDir() string   { return inCache("etcdrill-etcd") }
+func kubernetesDir() string { return inCache("etcdrill-kube/v1.37.0") }
+
+func runHere(ctx context.Context, argv ...string) error {
+	if out, err := exec.CommandContext(ctx, argv[0], argv[1:]...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w: %s", argv[0], err, out)
+	}
+	return nil
+}
+
+func exists(file string) bool {
+	_, err := os.Stat(file)
+	return err == nil
+}
+
+// prepare verifies that the releases are there, and makes what all machines share.
+func prepare(ctx context.Context, dir string, incidents []incident) error {
+	argv := []string{"sh", "-c", imagesScript, "sh", filepath.Join(dir, "images"), releasesDir()}
+	for _, in := range incidents {
+		release := filepath.Join(releasesDir(), "v"+in.site.release)
+		switch {
+		case !exists(release):
+			return fmt.Errorf("seed %d needs %s: see fixtures/museum/README.md", in.seed, release)
+		case in.site.style != stylePod:
+		case !exists(kubernetesDir()):
+			return fmt.Errorf("seed %d needs a kubelet: make kube-programs", in.seed)
+		default:
+			argv = append(argv, in.site.release)
+		}
+	}
+	return runHere(ctx, argv...)
+}
+
+func removeMachines(dir string) error {
+	return runHere(context.Background(), machinesScript, "down", dir)
+}
+
+func startMachines(ctx context.Context, dir string, size int) ([]*host, error) {
+	argv := []string{machinesScript, "up", dir, fmt.Sprint(size), "-v", "/var", "-v", "/srv",
+		"-v", releasesDir() + ":/opt/releases:ro", "-v", filepath.Dir(dir) + "/images:/opt/images:ro"}
+	// Programs start much faster from a shared directory than from the layers of an image.
+	argv = append(argv, "-v", filepath.Dir(dir)+"/images/usr:/usr:ro", "-v", "/usr/local", "-v", "/etc",
+		"-v", filepath.Dir(dir)+"/images/keys.conf:/etc/systemd/system/ssh.service.d/keys.conf:ro")
+	if exists(kubernetesDir()) {
+		argv = append(argv, "-v", kubernetesDir()+":/opt/kubernetes:ro")
+	}
+	if err := errors.Join(removeMachines(dir), runHere(ctx, argv...)); err != nil {
+		return nil, err
+	}
+
+	key, noKey := os.ReadFile(filepath.Join(dir, "id"))
+	known, noHosts := os.ReadFile(filepath.Join(dir, "known_hosts"))
+	signer, badKey := ssh.ParsePrivateKey(key)
+	if err := cmp.Or(noKey, noHosts, badKey); err != nil {
+		return nil, err
+	}
+
+	var hosts []*host
+	for line := range bytes.Lines(known) {
+		_, addresses, public, _, _, err := ssh.ParseKnownHosts(line)
+		if err != nil {
+			return nil, err
+		}
+		client, err := ssh.Dial("tcp", addresses[0]+":22", &ssh.ClientConfig{User: "root", Auth: []ssh.AuthMethod{ssh.PublicKeys(signer)},
+			HostKeyCallback: ssh.FixedHostKey(public), HostKeyAlgorithms: []string{public.Type()}})
+		if err != nil {
+			return nil, err
+		}
+		context.AfterFunc(ctx, func() { _ = client.Close() })
+		number := len(hosts) + 1
+		hosts = append(hosts, &host{number: number, name: fmt.Sprint("machine", number), address: addresses[0], client: client})
+	}
+	return hosts, nil
+}
+
+// run returns what a script prints. The script is not on a command line, where etcdrill would see it.
+func (h *host) run(script string) (string, error) {
+	session, err := h.client.NewSession()
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = session.Close() }()
+
+	var stderr strings.Builder
+	session.Stdin = strings.NewReader("{\n" + script + "\n} </dev/null")
+	session.Stderr = &stderr
+	out, err := session.Output("exec timeout 300 bash -e")
+	if err != nil {
+		said := stderr.String()
+		return string(out), fmt.Errorf("%s: %w: %q", h.name, err, said[max(0, len(said)-200):])
+	}
+	return string(out), nil
+}

@@ -1,0 +1,193 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	_ "embed"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+)
+
+//go:embed host.sh
+var hostScript string
+
+// scene is an incident on its hosts.
+type scene struct {
+	incident
+	machines, dir, binary string
+
+	all     []*host // of the worker
+	hosts   []*host // of the site, in the drawn order, without those that are gone
+	ca      *pair
+	batches []string // that etcd has acknowledged
+	damaged bool     // a file may have a batch that nothing can read
+	chores  []chore
+
+	transcript strings.Builder
+	err        error // the first of building it; later commands are skipped
+}
+
+// chore is what a person does once etcdrill has named the true cause. The script gets the pattern's first group.
+type chore struct {
+	hosts  []*host
+	cause  *regexp.Regexp
+	script string
+}
+
+func (s *scene) first() []*host { return s.hosts[:1] }
+func (s *scene) last() []*host  { return s.hosts[len(s.hosts)-1:] }
+func (s *scene) most() []*host  { return s.hosts[:len(s.hosts)/2+1] }
+
+func (s *scene) expect(hosts []*host, cause, script string) {
+	s.chores = append(s.chores, chore{hosts, regexp.MustCompile(cause), script})
+}
+
+func (s *scene) note(format string, args ...any) {
+	fmt.Fprintf(&s.transcript, "\n## %s %s\n", time.Now().Format(time.TimeOnly), fmt.Sprintf(format, args...))
+}
+
+// ask runs a script on hosts at the same time, with the functions of host.sh.
+func (s *scene) ask(hosts []*host, script string) ([]string, error) {
+	site := s.site
+	var peers []string
+	for _, h := range s.all[:site.members] {
+		peers = append(peers, fmt.Sprintf("n%d=%s://%s:2380", h.number, site.scheme, h.address))
+	}
+	variables := fmt.Sprintf("release=%s style=%s unit=%s user=%s restart=%s data=%s wal_dir=%s scheme=%s snapshot_count=%d cluster=%s",
+		site.release, site.style, site.unit, site.user, site.restart, site.data, site.walDir, site.scheme, site.snapshotCount,
+		strings.Join(peers, ","))
+
+	outputs := make([]string, len(hosts))
+	var all errgroup.Group
+	for i, h := range hosts {
+		all.Go(func() (err error) {
+			outputs[i], err = h.run(fmt.Sprintf("%s n=%d ip=%s\n%s\n%s", variables, h.number, h.address, hostScript, script))
+			return err
+		})
+	}
+	return outputs, all.Wait()
+}
+
+// on is ask for building the incident. It returns all output.
+func (s *scene) on(hosts []*host, script string) string {
+	if s.err != nil {
+		return ""
+	}
+	outputs, err := s.ask(hosts, script)
+	if err != nil {
+		s.err = fmt.Errorf("%.10q: %w", script, err)
+	}
+	return strings.Join(outputs, "")
+}
+
+func upload(file string, data []byte) string {
+	return fmt.Sprintf("base64 -d >%s <<<%s\n", file, base64.StdEncoding.EncodeToString(data))
+}
+
+func (s *scene) write(batch string) {
+	s.on(s.last(), "write "+batch)
+	s.batches = append(s.batches, batch)
+}
+
+// hitFirst lets clients go on writing after a member is hit.
+func (s *scene) hitFirst(script string) {
+	s.on(s.first(), script)
+	s.write("late")
+}
+
+func (s *scene) damage(hosts []*host, script string) {
+	s.on(hosts, script)
+	s.damaged = true
+}
+
+func (s *scene) save(name, content string) {
+	s.err = cmp.Or(s.err, os.WriteFile(filepath.Join(s.dir, name), []byte(content), 0o600))
+}
+
+// settle is how long a person watches before trying the next thing.
+func (s *scene) settle() {
+	time.Sleep(4 * time.Second)
+	if s.site.style == stylePod {
+		time.Sleep(8 * time.Second)
+	}
+}
+
+func (s *scene) build() {
+	s.err = errors.Join(os.RemoveAll(s.dir), os.MkdirAll(s.dir, 0o700))
+	for _, i := range s.order {
+		s.hosts = append(s.hosts, s.all[i])
+	}
+	s.note("%s\n%+v, first %s, last %s", s.incident, s.site, s.first()[0].name, s.last()[0].name)
+	s.writeInventory()
+	s.on(s.hosts, "mkdir -p $own $pki")
+	if hasTLS(s.site) {
+		s.issueCertificates(time.Now().AddDate(0, 6, 0))
+	}
+	s.on(s.hosts, "install_etcd")
+	s.write("old")
+	if s.site.login {
+		s.on(s.last(), "ctl user add root:secret; ctl auth enable")
+		s.on(s.hosts, "touch $own/login")
+		s.save("password", "secret\n")
+	}
+
+	snapshot := s.on(s.last(), "retry 30 ctl snapshot save /srv/night.db >&2; cat /srv/night.db")
+	s.save("night.db", snapshot)
+	s.write("new")
+	s.on(s.hosts, upload("/srv/night.db", []byte(snapshot))+"retry 60 ctl get x; sleep 0.3")
+
+	for _, e := range slices.Concat([]event{s.disaster}, s.attempts) {
+		s.note("%s", e.name)
+		e.happen(s)
+		s.settle()
+	}
+}
+
+func (s *scene) writeInventory() {
+	text := fmt.Sprintf("defaults: {user: root, identity: %s/id, known-hosts: %[1]s/known_hosts}\nhosts:\n", s.machines)
+	for _, h := range s.all {
+		if slices.Contains(s.hosts, h) {
+			text += fmt.Sprintf("  - {name: %s, address: %s}\n", h.name, h.address)
+		}
+	}
+	s.save("hosts.yaml", text)
+}
+
+// play builds the incident, lets the operator work, and grades the result. An error means that there is no grade.
+func (s *scene) play(ctx context.Context) (g grade, why string, err error) {
+	defer func() {
+		logs, _ := s.ask(s.hosts, `hostname; { journalctl -qo cat -n 12 -u $unit; tail -qn 6 /var/log/pods/*/*/*; } | cut -c-400`)
+		s.note("logs\n%s", strings.Join(logs, ""))
+		s.save("transcript", s.transcript.String())
+		_, dirty := s.ask(s.all[:s.site.members], "clean")
+		err = errors.Join(s.err, dirty, os.RemoveAll(filepath.Join(s.dir, "home")))
+	}()
+
+	s.build()
+	seen := outcome{acknowledged: s.batches, damaged: s.damaged, storedBefore: s.findStored()}
+	if s.err != nil {
+		return "", "", s.err
+	}
+	o := operator{scene: s, seen: &seen}
+	o.work(ctx)
+	s.on(s.hosts, `[ ! -e $own/load ] || kill "$(cat $own/load)" || :`)
+
+	if seen.exit == 0 {
+		seen.served, seen.unhealthy = s.verify()
+	}
+	seen.storedAfter = s.findStored()
+	g, why = seen.grade()
+	if seen.failed {
+		why += ", with an error on the way"
+	}
+	return g, why, nil
+}
