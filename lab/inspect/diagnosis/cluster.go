@@ -67,6 +67,8 @@ func (s *Survey) listClusters() []*cluster {
 		c.voters, c.complete = c.listMembers(s.Hosts)
 		c.serves = c.count(works) > 0 && !c.isMostlyStopped()
 		switch first := c.servers[0]; {
+		case s.Access == ByNodes:
+			c.label = "the cluster"
 		case len(clusters) == 1:
 			c.label = "etcd"
 		case first.Use == "" || first.Use == found.UseOther:

@@ -5,13 +5,16 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 	"github.com/etcdrill/etcdrill/lab/recovery/renew"
@@ -55,6 +58,9 @@ func (r *Recovery) Assess(ctx context.Context) (*Assessment, error) {
 		return a.with([]*Plan{plan}, err), ctx.Err()
 	}
 	c, err := r.Target.Read(ctx)
+	if err == nil {
+		err = verifyLogin(ctx, c, survey)
+	}
 	if err != nil {
 		return a.with(nil, err), ctx.Err()
 	}
@@ -76,6 +82,18 @@ func (r *Recovery) survey(ctx context.Context, bare *lab.Cluster) (*diagnosis.Su
 		return nil, err
 	}
 	return diagnosis.SurveyNodes(ctx, c, r.lookEnv(c).Look(ctx), r.Survey), ctx.Err()
+}
+
+// verifyLogin refuses before the question what would fail after it. Some members tell their status to anybody.
+func verifyLogin(ctx context.Context, c *lab.Cluster, survey *diagnosis.Survey) error {
+	for _, h := range survey.Hosts {
+		m, err := c.Node(h.Name)
+		serves := slices.ContainsFunc(h.Servers, func(s *found.Server) bool { return s.Answer.Serves() })
+		if err == nil && serves && etcd.LacksLogin(ctx, c, m) {
+			return errors.New("authentication is enabled, so etcdrill needs a user with the root role: add --user NAME")
+		}
+	}
+	return nil
 }
 
 // keepSurvey keeps the last survey that showed a problem, for bug reports. No repair waits for that.

@@ -40,9 +40,10 @@ func (w Way) Commands() string {
 	return strings.Join(append(all, last), " && ")
 }
 
-// needsRebuild tells whether a side has a damaged member, or lists one outside it that can't be removed (see markStaying).
+// needsRebuild tells whether a side has an alarm or a damaged member, or lists one outside it that can't be removed (see markStaying).
 func needsRebuild(ctx context.Context, c *lab.Cluster, look []lab.Status, side splitbrain.Side) bool {
-	if slices.ContainsFunc(side.Stopped, func(host string) bool { return isDamaged(ctx, c, host) }) {
+	hasAlarm := slices.ContainsFunc(look, func(s lab.Status) bool { return slices.Contains(side.Hosts, s.Name) && len(s.Alarms) > 0 })
+	if hasAlarm || slices.ContainsFunc(side.Stopped, func(host string) bool { return isDamaged(ctx, c, host) }) {
 		return true
 	}
 	newest, err := c.Node(side.Newest)
