@@ -143,6 +143,9 @@ func FindLastRun(log string) (messages []string, fatal string) {
 		// Under systemd, etcd 3.4 writes to the journal itself. Its lines have no level then.
 		if n := len(messages); fatal == "" && n > 0 && strings.Contains(m.text, ".service: Main process exited, code=exited") {
 			fatal = messages[n-1]
+			if strings.HasPrefix(fatal, "Start") { // the journal may miss the lines of a process that ends at once
+				fatal = m.text
+			}
 		}
 		if messages = append(messages, m.text); m.fatal {
 			fatal = m.text

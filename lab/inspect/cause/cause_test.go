@@ -53,3 +53,10 @@ func TestOnlyLastRunCounts(t *testing.T) {
 		}
 	}
 }
+
+func TestSystemdsLineCountsIfEtcdHasSaidNothing(t *testing.T) {
+	const log = "Starting kv.service...\nkv.service: Main process exited, code=exited, status=203/EXEC\nFailed to start kv.service.\n"
+	if got := FromLog(log, false); got.Kind != NoBinary {
+		t.Errorf("%+v", got)
+	}
+}

@@ -49,7 +49,7 @@ type row struct {
 // etcd reports both with the same words: "failed to open database: permission denied".
 func table() []row {
 	return []row{{
-		kind: NoBinary, fatal: []string{"Failed at step EXEC", "Failed to locate executable"},
+		kind: NoBinary, fatal: []string{"Failed at step EXEC", "Failed to locate executable", "status=203/EXEC"},
 		says: "its binary is missing or can't be run",
 		fix:  []string{"# install the etcd version that it ran before"},
 	}, {
