@@ -56,7 +56,7 @@ func (c *cluster) explainStopped(s server, name string) Finding {
 	stopped := fmt.Sprintf("%s is not running (%s)", name, s.By())
 	because := stopped + ", because " + s.Cause.String()
 	log := quoteLog(cmp.Or(s.Cause.Line, s.Last))
-	if s.Cause.Kind != "" {
+	if s.Cause.Kind != "" && s.Cause.Kind != cause.Removed {
 		log = ". It can't start, because " + s.Cause.String()
 	}
 	hostFix := s.Cause.Fix(s.DataDir, s.User)

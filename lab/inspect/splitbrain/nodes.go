@@ -63,7 +63,11 @@ func readNode(ctx context.Context, c *lab.Cluster, m *lab.Node, status lab.Statu
 			h.Members = list.Members
 		}
 	} else {
-		quick, cancel := context.WithTimeout(ctx, c.Spec.Long(hostLimit))
+		limit := hostLimit
+		if c.Spec.IsDirect() { // its hosts have just answered, so this one is only busy
+			limit *= 10
+		}
+		quick, cancel := context.WithTimeout(ctx, c.Spec.Long(limit))
 		state, err := m.Etcd.State(quick)
 		cancel()
 		if err != nil {

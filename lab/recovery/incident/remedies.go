@@ -155,7 +155,8 @@ func (p *planner) refuseVainStart(ctx context.Context, majority quorum.MajorityP
 func (p *planner) refuseUnread(ctx context.Context) error {
 	for _, h := range p.seen {
 		if h.Problem != "" || h.HasUnknownSettings() {
-			return fmt.Errorf("%s can't be read, and may have the newest data. Try again when it is back. If it is gone for good, leave it out of the hosts", h.Name)
+			return fmt.Errorf("%s can't be read, and may have the newest data. Try again when it is back. "+
+				"If it is gone for good, leave it out of the hosts", h.Name)
 		}
 	}
 

@@ -286,6 +286,9 @@ func CheckNewHosts(ctx context.Context, e *lab.Env, s Cluster, names []string) e
 		if err := etcd.VerifyCommonFiles(ctx, e.Spec, m); err != nil {
 			return err
 		}
+		if m.IsFound() && st.Exit == lab.ContainerEnded {
+			continue // its image has the etcd
+		}
 		if m.Etcd.Runner != nil {
 			if pod, err := m.Etcd.Runner.IsPod(ctx); err != nil {
 				return err
