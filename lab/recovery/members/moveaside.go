@@ -7,8 +7,23 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 )
+
+// clear prepares a host for a new member. The unit or the manifest of a removed one may still start it again and again.
+func (c *StepBuilder) clear(ctx context.Context, e *lab.Env, m *lab.Node) error {
+	if m.IsFound() {
+		isActive, err := settings.Configured(ctx, m)
+		if isActive {
+			err = etcd.Stop(ctx, e, m)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return c.moveAside(ctx, e, m, control.Before)
+}
 
 // moveAside moves a member's data and configuration under other names.
 func (c *StepBuilder) moveAside(ctx context.Context, e *lab.Env, m *lab.Node, why string) error {

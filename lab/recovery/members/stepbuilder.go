@@ -128,7 +128,7 @@ func (c *StepBuilder) JoinMember(name string) {
 			}
 			return err
 		},
-		Do:     func(ctx context.Context, e *lab.Env) error { return c.moveAside(ctx, e, m, control.Before) },
+		Do:     func(ctx context.Context, e *lab.Env) error { return c.clear(ctx, e, m) },
 		Verify: func(ctx context.Context, e *lab.Env) error { return verifyCleared(ctx, m) },
 		Undo:   func(ctx context.Context, e *lab.Env) error { return c.moveBack(ctx, e, m, control.Before) },
 	})
