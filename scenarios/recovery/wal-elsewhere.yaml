@@ -40,7 +40,6 @@ steps:
     healthy: 3
     voters: 3
     equal: hash
-    cluster: other
     within: 15s
   - check: value
     key: color
