@@ -21,15 +21,20 @@ type NextStart struct {
 	Tested   bool
 	Problem  string // why it would not
 	Untested string // why that is not known
+	ByHand   bool   // it runs beside its unit, which may start it as another user
 }
 
 //go:embed nextstart.sh
 var nextStartScript string
 
 func (s *Server) noteUnit(u unit) {
+	isIdle := u["ActiveState"] == "inactive" || u["ActiveState"] == "failed" || u["SubState"] == "auto-restart"
+	s.NextStart.ByHand = isIdle && s.PID != 0 && s.Container == "" && !s.InPod
 	switch {
 	case u["LoadState"] == "masked":
 		s.NextStart.Problem = "its unit is masked"
+	case s.NextStart.ByHand:
+		s.NextStart.Untested = "it was started by hand, outside of " + s.Unit
 	case u["NeedDaemonReload"] == "yes":
 		s.NextStart.Untested = "unit files have changed since systemctl daemon-reload"
 	}
