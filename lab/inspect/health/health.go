@@ -65,7 +65,7 @@ const (
 func Prove(ctx context.Context, cluster *lab.Cluster, scope Scope) (report Report) {
 	c := *cluster
 	if !c.Spec.IsReadOnly() {
-		c.Spec.Adopt = &lab.Adopt{} // otherwise the comparison may write a mark
+		c.Spec.Adopt = withoutWrites(c.Spec.Adopt) // otherwise the comparison may write a mark
 	}
 
 	before := readMetrics(ctx, &c)
@@ -89,6 +89,16 @@ func Prove(ctx context.Context, cluster *lab.Cluster, scope Scope) (report Repor
 		report.Agreement = Proof{Refuted, behind}
 	}
 	return report
+}
+
+// withoutWrites keeps the login.
+func withoutWrites(access *lab.Adopt) *lab.Adopt {
+	if access == nil {
+		return &lab.Adopt{}
+	}
+	reader := *access
+	reader.Confirmed = ""
+	return &reader
 }
 
 // Glance is what status can afford. It proves nothing, and finds only what is quickly seen.
