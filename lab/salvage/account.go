@@ -29,10 +29,14 @@ type Account struct {
 	SHA256 string `json:"sha256"`
 	Bytes  int64  `json:"bytes"`
 	// Exact says that the snapshot is the cluster's state at Revision, and that nothing points to a later one.
+	// That takes the Unconfirmed keys for as intact as they look.
 	Exact    bool   `json:"exact"`
 	Revision int64  `json:"revision"`
 	Keys     int    `json:"keys"`
 	Etcd     string `json:"etcd,omitempty"` // the minor version of the cluster
+
+	// Unconfirmed counts the keys whose value is in one database only, which has no checksums.
+	Unconfirmed int `json:"unconfirmed"`
 
 	Source  Source `json:"source"`
 	From    string `json:"from,omitempty"` // its file
@@ -90,13 +94,18 @@ func (d Doubt) String() string {
 // Summary says what the snapshot has, and how far it can be trusted.
 func (a *Account) Summary() string {
 	has := fmt.Sprintf("%s at revision %s", lab.Counted(a.Keys, "key"), count(a.Revision))
+	unconfirmed := "no checksum or second copy confirms " + lab.Counted(a.Unconfirmed, "key")
 	switch {
+	case a.Exact && a.Unconfirmed > 0:
+		return has + ". All look intact, but " + unconfirmed + "."
 	case a.Exact:
 		return has + ". It is exact."
 	case slices.ContainsFunc(a.Doubts, func(d Doubt) bool { return d.From > 0 }):
 		return has + ". It is not exact: keys that were last changed in the revisions below may be missing, outdated, or back from deletion."
 	case len(a.Unverified) > 0:
-		return has + ". No key is known to be wrong, but it can't be proved exact."
+		return has + ". No key is known to be wrong, but " + unconfirmed + "."
+	case a.Unconfirmed > 0:
+		return has + ". The snapshot may lack something, and " + unconfirmed + "."
 	}
 	return has + ". The keys are exact up to that revision, but the snapshot may lack something."
 }
@@ -156,7 +165,7 @@ func (f *Files) account(r *replay) (*Account, error) {
 			return nil, err
 		}
 	}
-	err := a.listKeys(r.state, f.findUnverified(r.base))
+	err := a.listKeys(r.state, f.findUnverified(r.base), r.isConfirmed)
 	if len(a.Unverified) > 0 {
 		a.doubt(Range{}, "a database has no checksums, and damage would not show in the values of %s that the WAL no longer has. A snapshot or another member's database could confirm them",
 			lab.Counted(len(a.Unverified), "key"))
@@ -272,7 +281,7 @@ func (a *Account) doubtEnd(r *replay) error {
 }
 
 // listKeys counts the keys, and names those that doubts are about.
-func (a *Account) listKeys(state *database, unverified map[uint64]bool) error {
+func (a *Account) listKeys(state *database, unverified map[uint64]bool, isConfirmed func(record) bool) error {
 	var all []Range
 	for _, d := range a.Doubts {
 		all = append(all, Range{d.From, d.To})
@@ -284,6 +293,9 @@ func (a *Account) listKeys(state *database, unverified map[uint64]bool) error {
 		}
 		if seen[r.key] = true; !r.isDeletion() {
 			a.Keys++
+			if !isConfirmed(r) {
+				a.Unconfirmed++
+			}
 		}
 		const oldest = 3000 // records, among which are those that a distribution writes at its first start
 		if isDoubtful := doubted.contain(r.revision); isDoubtful || i < oldest || unverified[r.sum] {

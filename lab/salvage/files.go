@@ -8,6 +8,7 @@ package salvage
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -255,34 +256,19 @@ func (f *Files) addZip(ctx context.Context, in *file) error {
 	return errors.Join(f.addFile(ctx, s.Path, in.name+"/db", in.named), s.Close()) // it stays readable while it is open
 }
 
-func (f *Files) addTar(ctx context.Context, name string, archive *tar.Reader) error {
-	for {
-		h, err := archive.Next()
-		if f.seen++; errors.Is(err, io.EOF) {
-			return nil
-		} else if err != nil {
-			return err
-		} else if f.seen > mostFiles || h.Size > largestFile {
-			return exit.Usagef("%s has more than %s files, or one above %s", name, lab.FormatCount(mostFiles), lab.Bytes(largestFile)).Advise("unpack it, and name the data directory")
-		}
-		if !h.FileInfo().Mode().IsRegular() || isUnfinished(path.Base(h.Name)) {
-			continue
-		}
-		r, _, err := backup.Unpack(ctx, name, archive, f.options.Identity)
-		if err == nil {
-			err = f.addCopy(ctx, r, name+":"+path.Clean(h.Name), false)
-		}
-		if err != nil {
-			return err
-		}
+func (f *Files) addCopy(ctx context.Context, r io.Reader, name string, named bool) error {
+	copied, cut := f.copyStream(ctx, r)
+	if copied == "" {
+		return cut
 	}
+	return cmp.Or(f.addFile(ctx, copied, name, named), cut)
 }
 
-// addCopy adds a stream. The zeros that fill a WAL take no room in the copy.
-func (f *Files) addCopy(ctx context.Context, r io.Reader, name string, named bool) error {
+// copyStream returns a temporary file, also beside an error if the stream breaks off. The zeros that fill a WAL take no room in it.
+func (f *Files) copyStream(ctx context.Context, r io.Reader) (string, error) {
 	out, err := os.CreateTemp(f.temp, "")
 	if err != nil {
-		return err
+		return "", err
 	}
 	var size int64
 	var cut error
@@ -295,12 +281,12 @@ func (f *Files) addCopy(ctx context.Context, r io.Reader, name string, named boo
 		err = errors.Join(err, ctx.Err())
 	}
 	if err = errors.Join(err, out.Truncate(size), out.Close()); err != nil {
-		return explainTemp(err)
+		return "", explainTemp(err)
 	}
-	if err = f.addFile(ctx, out.Name(), name, named); err != nil || errors.Is(cut, io.EOF) {
-		return err
+	if errors.Is(cut, io.EOF) {
+		return out.Name(), nil
 	}
-	return cut
+	return out.Name(), cut
 }
 
 func explainTemp(err error) error {

@@ -54,3 +54,28 @@ func TestSameLastWriteInTwoClusters(t *testing.T) {
 		})
 	}
 }
+
+func TestValuesWithoutASecondCopyAreUnconfirmed(t *testing.T) {
+	var all []*mvccpb.KeyValue
+	for revision := int64(2); revision <= 30; revision++ {
+		key := fmt.Append(nil, "key", revision)
+		all = append(all, &mvccpb.KeyValue{Key: key, Value: key, CreateRevision: revision, ModRevision: revision, Version: 1})
+	}
+	member := filepath.Dir(makeWAL(t, all[10:]))
+	second := filepath.Join(t.TempDir(), "db")
+	database := makeDatabase(t, 0, all[:20]...)
+	err := errors.Join(os.Mkdir(member+"/snap", 0o700), os.WriteFile(member+"/snap/db", database, 0o600),
+		os.WriteFile(second, database, 0o600))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for want, paths := range map[int][]string{10: {member}, 0: {member, second}} {
+		a, err := openFiles(t, paths...).Save(t.Context(), t.TempDir()+"/saved.db", 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !a.Exact || a.Unconfirmed != want || strings.Contains(a.Summary(), "exact") != (want == 0) {
+			t.Errorf("want %d keys unconfirmed: %s %+v", want, a.Summary(), a)
+		}
+	}
+}

@@ -173,3 +173,9 @@ func (l *raftLog) countPuts(r record) int {
 }
 
 func (l *raftLog) hasPut(r record) bool { return l.countPuts(r) > 0 }
+
+// hasValue is hasPut without the requests that keep a key's old value or lease.
+func (l *raftLog) hasValue(r record) bool {
+	i := sort.Search(len(l.puts), func(i int) bool { return l.puts[i].sum >= r.sum })
+	return i < len(l.puts) && l.puts[i].sum == r.sum
+}

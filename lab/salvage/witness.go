@@ -77,6 +77,20 @@ func (f *Files) findUnverified(d *database) map[uint64]bool {
 	return sums
 }
 
+// isConfirmed tells whether a checksum covers a value of the result, or another file has it too.
+func (r *replay) isConfirmed(value record) bool {
+	if r.base.isProven() || r.files.log.hasValue(value) {
+		return true
+	}
+	return slices.ContainsFunc(r.files.databases, func(other *database) bool {
+		if other.file == r.base.file || other.rejected {
+			return false
+		}
+		i, found := slices.BinarySearchFunc(other.records, value, compareRecords)
+		return found && other.records[i].sum == value.sum
+	})
+}
+
 // hasLeasesOf compares the leases with those that the log has granted and revoked.
 func (d *database) hasLeasesOf(l *raftLog) bool {
 	for id, indexes := range l.leases {
