@@ -26,8 +26,13 @@ type Adopt struct {
 
 	// Confirmed is the name that --confirm gave.
 	Confirmed string `yaml:"-"`
+	// FitElection stretches the time limits of a shipped drill, which knows nothing of the cluster's election timeout.
+	FitElection bool `yaml:"-" json:",omitempty"`
 	// Direct is nil if the cluster stays adopted, as a lab.
 	Direct *Direct `yaml:"-" json:",omitempty"`
+	// GameDay says that others will repair the cluster, which is Direct. So nothing holds its units, and nothing starts its
+	// members. The hosts need a mark. Only `etcdrill gameday` sets it, after its plan was confirmed.
+	GameDay bool `yaml:"-" json:",omitempty"`
 
 	// Empty says that the hosts have no cluster yet: a backup will be restored on them. While the lab is made, Plan
 	// says what each will run, and saves what clients need in the directory of the lab.
@@ -46,6 +51,8 @@ type Direct struct {
 	// Away has the names of hosts that can't be read, by their addresses. Their members count as lost.
 	Away map[string]string `json:",omitempty"`
 
+	// Complete says that the hosts are known to be those of all members, whatever their settings list.
+	Complete bool `json:",omitempty"`
 	// Endpoints replace the inventory if only the client port can be reached. Then the login is never written to a
 	// file: the password is in Adopt, and all connections share Token.
 	Endpoints []string                `json:",omitempty"`
@@ -57,6 +64,12 @@ func (s Spec) IsEndpointsOnly() bool { return s.IsDirect() && len(s.Adopt.Direct
 
 // IsDirect tells whether a single command works on an existing cluster.
 func (s Spec) IsDirect() bool { return s.IsAdopted() && s.Adopt.Direct != nil }
+
+// IsGameDay tells whether others will repair an existing cluster, see Adopt.GameDay.
+func (s Spec) IsGameDay() bool { return s.IsAdopted() && s.Adopt.GameDay }
+
+// GameDay is the name of a game day's drill, and so the beginning of its lab's ID. It doesn't tell the disaster.
+const GameDay = "gameday"
 
 // HistoryDir is the directory on this machine with the journals, the backups and what else is known of the past.
 func (c *Cluster) HistoryDir() string {
@@ -149,6 +162,17 @@ func (a *Adopt) FullUnit() string { return strings.TrimSuffix(a.Unit, ".service"
 // are deleted at the end.
 const OwnPrefix = "etcdrill/"
 
+// GameDayPrefix takes its place during a game day. A runbook may call etcdrill, which must treat these keys as any client's.
+const GameDayPrefix = "etcdrill-gameday/"
+
+// LoadPrefix is the one of the two that is in use.
+func (s Spec) LoadPrefix() string {
+	if s.IsGameDay() {
+		return GameDayPrefix
+	}
+	return OwnPrefix
+}
+
 // Key is where the key of a drill is in the cluster: below OwnPrefix if the
 // cluster is adopted and may be changed, so that a drill meets no key of others.
 func (c *Cluster) Key(key string) string {
@@ -198,6 +222,7 @@ func (a *Adopt) CheckStep(s *Step) error {
 		return fmt.Errorf("exercise: not possible on the adopted cluster %q: people would change it, and going back restores all its data", a.Name)
 	}
 	switch t := impactOf(s); {
+	case a.GameDay:
 	case t == Permanent, t == OnKubernetes:
 		return fmt.Errorf("%s %s: not allowed on the adopted cluster %q: it can't be undone reliably", s.Kind, s.Name, a.Name)
 	case t == Reversible && a.Direct != nil:

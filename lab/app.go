@@ -89,6 +89,9 @@ type AppStep interface{ AppSelector() *Selector }
 // UserCommand is an action that runs a program of the user's on this machine.
 type UserCommand interface{ UserCommand() []string }
 
+// LocalStep is an action or a check that needs the same permission as a UserCommand, and has no placeholders.
+type LocalStep interface{ DescribeLocal() string }
+
 // ListCommands lists what the drill runs or requests on this machine, a line each. A run needs permission for that.
 func (d *Drill) ListCommands() []string {
 	var out []string
@@ -122,8 +125,11 @@ func (d *Drill) ListCommands() []string {
 		out = append(out, fmt.Sprintf("probe %s: %s", name, what))
 	}
 	for s := range d.Each {
-		if c, ok := s.Args.(UserCommand); ok {
-			out = append(out, fmt.Sprintf("line %d: %s", s.Line, Quote(c.UserCommand())))
+		switch args := s.Args.(type) {
+		case UserCommand:
+			out = append(out, fmt.Sprintf("line %d: %s", s.Line, Quote(args.UserCommand())))
+		case LocalStep:
+			out = append(out, fmt.Sprintf("line %d: %s", s.Line, args.DescribeLocal()))
 		}
 	}
 	for i := range out {

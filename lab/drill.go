@@ -182,6 +182,8 @@ var ExpectTerms = map[string]ExpectTerm{
 	"read-outage":  {"longest time without an answered linearizable read; with .NAME, only while that fault is active or has just been healed", "s", "fault"},
 	"lost":         {"acknowledged writes that are missing at the end", "n", ""},
 	"undone":       {"acknowledged writes that a restore removed on purpose; 0 unless the drill says otherwise", "n", ""},
+	"rto":          {"time to recover: from the disaster until the check `recovered` found the cluster healthy", "s", ""},
+	"rpo":          {"data lost: how far back in time the repair of a disaster took the data", "s", ""},
 	"resurrected":  {"keys that exist although their deletion was acknowledged", "n", ""},
 	"unknown":      {"writes without an answer, whose outcome is unknown", "n", ""},
 	"acked":        {"acknowledged writes", "n", ""},

@@ -14,42 +14,48 @@ import (
 
 // The kinds of Event.
 const (
-	EventRun      = "run"      // a run began: Drill, Driver, Seed, Environment
-	EventPhase    = "phase"    // Text: up, steady, load, steps, heal, end, down
-	EventUp       = "up"       // the cluster is up: Statuses, Seconds it took, Text: what makes its links
-	EventStep     = "step"     // a step began: Step, Line, StepKind, Name, Selector, Text (why)
-	EventDone     = "done"     // a step ended: Step, Verdict, Error, Sign, Seconds
-	EventResolved = "resolved" // a selector was resolved: Selector
-	EventFault    = "fault"    // a fault was injected: Fault (its name), Name, Selector, Process
-	EventActive   = "active"   // it has its effect: Fault, Text (evidence), Seconds since Inject
-	EventHeal     = "heal"     // healing began: Fault
-	EventHealed   = "healed"   // its effect has ended: Fault, Text, Seconds since EventHeal
-	EventStuck    = "stuck"    // it could not be healed: Fault, Error
-	EventAsk      = "ask"      // the run waits for an answer: Question
-	EventAnswer   = "answer"   // it continues: Text (the answer, empty if there was none), Error (why it could not ask)
-	EventReveal   = "reveal"   // the experiment of a question has ended, and the run waits while people read: Reveal
-	EventRead     = "read"     // it continues: Error (why the answer could not be shown)
-	EventReset    = "reset"    // the lab is back at the beginning of an exercise: Seconds it took
-	EventTurnout  = "turnout"  // a class has done an exercise on labs of their own: Turnout
-	EventExercise = "exercise" // people have the cluster: Text (what they are to do)
-	EventHelp     = "help"     // they were helped: Text (HelpHint …), Seconds it took
-	EventTyped    = "typed"    // they ran a command: Text, Seconds it took
-	EventReturned = "returned" // they have the cluster no more: Verdict (pass if the exercise is solved), Error (why it could not be handed over)
-	EventCommand  = "command"  // a command ran: Host, Argv, Exit, Output, Seconds
-	EventStatus   = "status"   // a member's status changed: Host, Status
-	EventProcess  = "process"  // the state of a process beside etcd changed: Host, Process, Text (StateReady …), Error (why), Seconds since it changed
-	EventLease    = "lease"    // a lease of Kubernetes changed: Name, Host (that holds it), Text (StateReady …), Error (why), Seconds since it changed
-	EventApp      = "app"      // the state of an application changed: Host (its name), Text (AppRunning …), Error (how it ended)
-	EventAppLog   = "app-log"  // it has printed more: Host, Output (its last lines)
-	EventAppTTL   = "app-ttl"  // it got a longer lease than before: Host, Seconds
-	EventProbe    = "probe"    // Sample: the first or the last one of a series with the same result
-	EventLoad     = "load"     // load: Rate (ops/s), every second; Text for what happened to it, such as LoadFull
-	EventNote     = "note"     // Text
-	EventProgress = "progress" // Text: how far a long task is
-	EventReturn   = "return"   // the store was put back to an earlier state on purpose: Return
-	EventKept     = "kept"     // the lab was kept: Text (its id)
-	EventLeft     = "left"     // Text: something was left behind
-	EventEnd      = "end"      // the run ended: Verdict (of the steps alone), Error, Text: EndInterrupted, EndHalted or empty
+	EventRun        = "run"        // a run began: Drill, Driver, Seed, Environment
+	EventPhase      = "phase"      // Text: up, steady, load, steps, heal, end, down
+	EventUp         = "up"         // the cluster is up: Statuses, Seconds it took, Text: what makes its links
+	EventStep       = "step"       // a step began: Step, Line, StepKind, Name, Selector, Text (why)
+	EventDone       = "done"       // a step ended: Step, Verdict, Error, Sign, Seconds
+	EventResolved   = "resolved"   // a selector was resolved: Selector
+	EventFault      = "fault"      // a fault was injected: Fault (its name), Name, Selector, Process
+	EventActive     = "active"     // it has its effect: Fault, Text (evidence), Seconds since Inject
+	EventHeal       = "heal"       // healing began: Fault
+	EventHealed     = "healed"     // its effect has ended: Fault, Text, Seconds since EventHeal
+	EventStuck      = "stuck"      // it could not be healed: Fault, Error
+	EventAsk        = "ask"        // the run waits for an answer: Question
+	EventAnswer     = "answer"     // it continues: Text (the answer, empty if there was none), Error (why it could not ask)
+	EventReveal     = "reveal"     // the experiment of a question has ended, and the run waits while people read: Reveal
+	EventRead       = "read"       // it continues: Error (why the answer could not be shown)
+	EventReset      = "reset"      // the lab is back at the beginning of an exercise: Seconds it took
+	EventTurnout    = "turnout"    // a class has done an exercise on labs of their own: Turnout
+	EventExercise   = "exercise"   // people have the cluster: Text (what they are to do)
+	EventHelp       = "help"       // they were helped: Text (HelpHint …), Seconds it took
+	EventTyped      = "typed"      // they ran a command: Text, Seconds it took
+	EventReturned   = "returned"   // they gave it back: Verdict (pass if the exercise is solved), Error (why it could not be handed over)
+	EventCommand    = "command"    // a command ran: Host, Argv, Exit, Output, Seconds
+	EventStatus     = "status"     // a member's status changed: Host, Status
+	EventProcess    = "process"    // a process beside etcd changed: Host, Process, Text (StateReady …), Error (why), Seconds ago
+	EventLease      = "lease"      // a lease of Kubernetes changed: Name, Host (that holds it), Text (StateReady …), Error (why), Seconds ago
+	EventApp        = "app"        // the state of an application changed: Host (its name), Text (AppRunning …), Error (how it ended)
+	EventAppLog     = "app-log"    // it has printed more: Host, Output (its last lines)
+	EventAppTTL     = "app-ttl"    // it got a longer lease than before: Host, Seconds
+	EventProbe      = "probe"      // Sample: the first or the last one of a series with the same result
+	EventLoad       = "load"       // load: Rate (ops/s), every second; Text for what happened to it, such as LoadFull
+	EventNote       = "note"       // Text
+	EventProgress   = "progress"   // Text: how far a long task is
+	EventReturn     = "return"     // the store was put back to an earlier state on purpose: Return
+	EventFitted     = "fitted"     // the drill was fitted to an adopted cluster: Run.Drill
+	EventMilestone  = "milestone"  // of a game day: Name (MilestoneHandover …), Text
+	EventOutput     = "output"     // a runbook has printed more: Output
+	EventAcceptance = "acceptance" // a repair was judged: Acceptance
+	EventAlert      = "alert"      // Name, Text (AlertFiring or AlertResolved)
+	EventEmpty      = "empty"      // the load has found a cluster that never held a key
+	EventKept       = "kept"       // the lab was kept: Text (its id)
+	EventLeft       = "left"       // Text: something was left behind
+	EventEnd        = "end"        // the run ended: Verdict (of the steps alone), Error, Text: EndInterrupted, EndHalted or empty
 )
 
 // Why a run may end before its drill does.
@@ -107,6 +113,8 @@ type Event struct {
 	Sample  *ProbeSample `json:"sample,omitempty"`
 	Reveal  *Reveal      `json:"reveal,omitempty"`
 	Turnout *Turnout     `json:"turnout,omitempty"`
+
+	Acceptance *Acceptance `json:"acceptance,omitempty"`
 }
 
 // Return says that the store went back to what it was at Revision, and

@@ -60,7 +60,13 @@ var may = map[string]struct {
 	"lab/action": {[]string{"lab", "lab/pki", "lab/etcd", "lab/kube", "lab/operation", "lab/recovery", "lab/backup", "lab/undelete"}, "steps never see a driver"},
 	"lab/fault":  {[]string{"lab", "lab/pki", "lab/address", "lab/etcd", "lab/kube", "lab/backup"}, "steps never see a driver"},
 	"lab/check":  {[]string{"lab", "lab/pki", "lab/etcd", "lab/kube", "lab/backup"}, "steps never see a driver"},
-	"lab/engine": {[]string{"lab", "lab/hostfs", "lab/drill", "lab/operation", "lab/recovery", "lab/etcd", "lab/kube", "lab/load", "lab/judge", "lab/action", "lab/fault", "lab/check", "lab/hunt/requests"}, "the engine puts together all that a drill can name"},
+	"lab/engine": {[]string{"lab", "lab/hostfs", "lab/drill", "lab/operation", "lab/recovery", "lab/etcd", "lab/kube",
+		"lab/load", "lab/judge", "lab/action", "lab/fault", "lab/check", "lab/hunt/requests", "lab/gameday", "lab/alerts"},
+		"the engine puts together all that a drill can name"},
+
+	"lab/alerts": {[]string{"lab"}, "alerts are read from monitoring, whatever it watches"},
+	"lab/gameday": {[]string{"lab", "lab/exit", "lab/drill", "lab/hostfs", "lab/address", "lab/etcd", "lab/kube", "lab/inspect", "lab/gate",
+		"lab/operation", "lab/backup", "lab/salvage", "lab/recovery", "lab/fault", "lab/alerts"}, "steps never see a driver"},
 
 	"lab/fault/clientfault": {[]string{"lab", "lab/address", "lab/etcd", "lab/fault", "lab/action"}, "faults for clients are made of other faults and of actions"},
 	"lab/suite":             {[]string{"lab", "lab/drill"}, "it writes drills and reads their reports, whatever runs them"},

@@ -81,7 +81,14 @@ type Report struct {
 	RestoreTest   *RestoreTest       `json:"restore_test,omitempty"` // only in the output of `etcdrill rehearse`
 	Apps          []AppReport        `json:"apps,omitempty"`
 	Probes        []ProbeReport      `json:"probes,omitempty"`
+
+	GameDay  *GameDayReport `json:"gameday,omitempty"`
+	Alerts   []AlertReport  `json:"alerts,omitempty"`
+	Restores []string       `json:"restores,omitempty"` // the evidence for each one that somebody else made
 }
+
+// UntestedHosts is a key of Report.Environment: an inventory that was given, and that the drill did not use.
+const UntestedHosts = "untested-hosts"
 
 // StepReport is one step as it went.
 type StepReport struct {
@@ -243,6 +250,8 @@ func VerdictOf(err error) Verdict {
 		return Pass
 	case errors.As(err, &f):
 		return Fail
+	case errors.As(err, new(*InconclusiveError)):
+		return Inconclusive
 	}
 	return Error
 }

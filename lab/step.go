@@ -112,6 +112,11 @@ func (f *Failure) Error() string {
 	return s
 }
 
+// InconclusiveError says that a check has looked, and can't decide.
+type InconclusiveError struct{ What string }
+
+func (e *InconclusiveError) Error() string { return e.What }
+
 // Failf is a Failure with nothing but a sentence.
 func Failf(format string, args ...any) error { return &Failure{What: fmt.Sprintf(format, args...)} }
 
@@ -133,6 +138,8 @@ type Env struct {
 	Owner string
 	// StatusesBefore are those from right before the last fault.
 	StatusesBefore []Status
+	// LastFault is when that fault began. It is zero if there was none.
+	LastFault time.Time
 	// Load runs beside the drill; nil without one.
 	Load Load
 	// Held keeps what a step opened for later ones, such as a watch, by name. The

@@ -36,6 +36,7 @@ type room struct {
 func parsePage() (*template.Template, error) {
 	return template.New("page.html").Funcs(template.FuncMap{
 		"at": formatTime, "dur": func(v float64) string { return lab.FormatSeconds(v, "\u202f") }, "num": lab.FormatCount, "word": verdictWord, "mark": verdictMark,
+		"facts": listFacts, "milestones": listMilestones,
 		"line": oneLine, "counted": lab.Counted, "helpText": helpText, "outcomeText": outcomeText, "rightLabel": rightLabel, "describeTerm": describeTerm, "exerciseTime": exerciseTime, "deref": func(v *float64) float64 { return *v }, "upper": strings.ToUpper,
 		"title": title, "fault": describeFault,
 		"f": formatCSS, "tokens": func(s string) []string { return strings.Split(s, " ") }, "span": func(a, b float64) template.CSS { return formatCSS(max(b-a, 0.001)) }, "since": func(a, b float64) float64 { return max(0, a-b) },
@@ -258,6 +259,12 @@ func (p *page) story(show room) {
 			add(e.T, "%s could not be healed%s", e.Fault, describeReason(e.Error))
 		case lab.EventNote:
 			add(e.T, "%s", strings.TrimPrefix(e.Host+": "+e.Text, ": "))
+		case lab.EventOutput:
+			for line := range strings.Lines(strings.TrimSpace(PlainOutput(e.Output))) {
+				add(e.T, "runbook: %s", line)
+			}
+		case lab.EventAlert:
+			add(e.T, "alert %s: %s", e.Name, e.Text)
 		case lab.EventLeft:
 			add(e.T, "left behind: %s", e.Text)
 		case lab.EventEnd:

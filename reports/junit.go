@@ -154,6 +154,11 @@ func writeJUnit(w io.Writer, s *saved) error {
 	property("seed", "%d", r.Seed)
 	property("verdict", "%s", r.Verdict)
 	property("reason", "%s", r.Reason)
+	if g := r.GameDay; g != nil && g.RecoverySeconds != nil {
+		property("recovery_s", "%g", *g.RecoverySeconds)
+		property("data_loss", "%s", g.DescribeDataLoss())
+		property("accepted", "%s", strings.Join(nameMistakes(r, true), ","))
+	}
 	if r.WriteOutage != nil {
 		property("write_outage_s", "%g", *r.WriteOutage)
 		property("resolution_s", "%g", r.Resolution)

@@ -80,6 +80,9 @@ func writeMarkdown(w io.Writer, s *saved, commands int) error {
 		mdRow(&b, md(r.Drill), md(r.Driver), fmt.Sprint(r.Seed), outage, lostText(r), lab.FormatCount(r.UnknownWrites), md(r.Linearizable), lab.FormatSeconds(r.Duration, " "))
 		b.WriteByte('\n')
 	}
+	for _, f := range slices.Concat(listFacts(r), listMilestones(r)) {
+		fmt.Fprintf(&b, "**%s**: %s\n\n", md(f.Label), md(f.Text))
+	}
 	if len(r.Predictions) > 0 {
 		b.WriteString("### Predictions\n\n")
 		mdRow(&b, "Question", "Predicted", "Measured", "Because")

@@ -156,6 +156,14 @@ func (s *Story) tell(e lab.Event) {
 		if e.Error != "" {
 			s.detail(e.T, "the exercise could not be run: %s", e.Error)
 		}
+	case lab.EventMilestone:
+		s.milestone(e)
+	case lab.EventOutput:
+		fmt.Fprint(s.w, PlainOutput(e.Output))
+	case lab.EventAlert:
+		if !s.asking {
+			s.aside(e.T, "alert %s: %s", oneLine(e.Name), e.Text)
+		}
 	case lab.EventFault:
 		s.active = append(s.active, e.Fault)
 	case lab.EventActive:
@@ -185,6 +193,18 @@ func (s *Story) tell(e lab.Event) {
 		s.aside(e.T, "%s", strings.TrimPrefix(e.Host+": "+e.Text, ": "))
 	case lab.EventNote:
 		s.detail(e.T, "%s", strings.TrimPrefix(e.Host+": "+e.Text, ": "))
+	}
+}
+
+// milestone leaves the screen to whoever repairs.
+func (s *Story) milestone(e lab.Event) {
+	switch e.Name {
+	case lab.MilestoneHandover:
+		s.wipe()
+		s.asking = true
+	case lab.MilestoneFinished:
+		s.asking = false
+		s.aside(e.T, "%s", e.Text)
 	}
 }
 

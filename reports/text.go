@@ -10,8 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/etcdrill/etcdrill/lab"
 	"golang.org/x/sys/unix"
+
+	"github.com/etcdrill/etcdrill/lab"
 )
 
 // Options say how text is drawn. The zero value is plain text for a file.
@@ -76,7 +77,11 @@ func Text(w io.Writer, r *lab.Report, dir string, o Options) error {
 			b.WriteString("  " + l + "\n")
 		}
 	}
-	writeFailures(&b, r, o)
+	writeFacts(&b, listFacts(r), o)
+	writeFacts(&b, listMilestones(r), o)
+	if len(nameMistakes(r, false)) == 0 || r.GameDay.RecoverySeconds != nil { // otherwise the rest are symptoms
+		writeFailures(&b, r, o)
+	}
 	writeFaults(&b, r)
 	writeApps(&b, r, o)
 	if r.Ops > 0 {
@@ -84,6 +89,7 @@ func Text(w io.Writer, r *lab.Report, dir string, o Options) error {
 	}
 	writeExercises(&b, r, o)
 	writePredictions(&b, r, o)
+	writeUntested(&b, r)
 	writeList(&b, "Left behind", r.Left, o)
 	b.WriteByte('\n')
 	if dir != "" && r.Verdict != lab.Skipped {
@@ -109,6 +115,12 @@ func headline(r *lab.Report) string {
 	}
 	if r.Duration > 0 {
 		name += " in " + formatDuration(r.Duration)
+	}
+	if accepted := nameMistakes(r, true); len(accepted) > 0 {
+		name += " (accepted: " + strings.Join(accepted, ", ") + ")"
+	}
+	if mistakes := nameMistakes(r, false); len(mistakes) > 0 {
+		return name + ": " + strings.Join(mistakes, ", ")
 	}
 	if r.Verdict == lab.Pass {
 		return name + describeReason(oneLine(r.Reason))
@@ -140,7 +152,7 @@ func headline(r *lab.Report) string {
 // writeFailures prints each step that did not pass with its lines of the drill
 // file, the members at that moment, and the expectations that do not hold.
 func writeFailures(b *strings.Builder, r *lab.Report, o Options) {
-	bad := findNotPassed(r.Steps)
+	bad := slices.DeleteFunc(findNotPassed(r.Steps), func(s lab.StepReport) bool { return r.GameDay != nil && s.Name == "recovered" })
 	for _, s := range bad[:min(len(bad), 3)] {
 		b.WriteByte('\n')
 		place := "step " + oneLine(s.Index)
@@ -304,7 +316,7 @@ func suggestCommand(r *lab.Report) string {
 		return "Next:   etcdrill doctor --driver " + oneLine(r.Driver)
 	}
 	repeat := command(r.Repeat)
-	if !r.Kept && r.Verdict != lab.Pass && slices.Contains(r.Repeat, "run") { // a rehearsal keeps no lab
+	if !r.Kept && r.Verdict != lab.Pass && r.GameDay == nil && slices.Contains(r.Repeat, "run") { // a rehearsal keeps no lab
 		repeat += " --keep on-failure"
 	}
 	return "Repeat: " + repeat

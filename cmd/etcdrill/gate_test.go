@@ -42,6 +42,7 @@ func listSituations() map[string]situation {
 	}
 	return map[string]situation{
 		"recover":            {prepare: loseDisk},
+		"gameday":            {args: "partition --within 1s"},
 		"recover-quorum":     {prepare: loseQuorum},
 		"restore":            {args: "good --force", prepare: deleteKey},
 		"backup restore":     {args: "whole", prepare: save("backup", "whole")},

@@ -303,6 +303,7 @@ func TestNetworkGoneElsewhere(t *testing.T) {
 
 // A host without room for the binary is named, and nothing stays on the others.
 func TestNoRoomElsewhere(t *testing.T) {
+	leaveToAll(t, "the clean-up of TestKilledRunsLeaveNothingElsewhere")
 	backends(t, func(t *testing.T, b *backend) {
 		b.only(t, "ssh")
 		_, hosts := b.hosts(t)

@@ -39,6 +39,8 @@ type Options struct {
 	// Tunnel says that hosts are reached through the engine alone, also where
 	// this machine has a way of its own to them.
 	Tunnel bool
+	// Bare says that labs are only hosts: no agent and no etcd is put on them.
+	Bare bool
 	// Say is told about what takes long; may be nil.
 	Say func(what string)
 }
@@ -207,6 +209,13 @@ func (d *Driver) make(ctx context.Context, base lifecycle.Record) (*lab.Cluster,
 	made, direct, err := d.makeHosts(ctx, &base)
 	if err != nil {
 		return nil, nil, err
+	}
+	if d.options.Bare {
+		c := &lab.Cluster{ID: base.ID, Driver: Name, Dir: base.Dir, Spec: base.Spec}
+		for _, h := range made {
+			c.Nodes = append(c.Nodes, &lab.Node{Name: h.Name(), Host: h})
+		}
+		return c, nil, nil
 	}
 	binary, err := d.FindBinary(ctx)
 	if err != nil {

@@ -79,3 +79,11 @@ func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	}
 	return h.Host.Dial(ctx, addr)
 }
+
+// ProxyCommand is how ssh reaches the host. It is empty if this machine has a way of its own.
+func (h *Host) ProxyCommand() string {
+	if len(h.direct) > 0 {
+		return ""
+	}
+	return lab.Quote([]string{"docker", "exec", "-i", h.container, "/usr/sbin/sshd", "-i"})
+}

@@ -135,6 +135,7 @@ func (s *Site) Tidy(ctx context.Context) error {
 	if s.unlockHosts == nil {
 		defer s.releaseHosts()
 	}
+	s.removeKilledGameDays(ctx)
 	return s.removeAgents(ctx)
 }
 

@@ -76,7 +76,7 @@ func Adopt(ctx context.Context, r Record, o Options, hosts []lab.Host) (c *lab.C
 		return nil, nil, err
 	}
 	n := int64(0)
-	if !r.NoQuorum { // else a drill can't have written any lately
+	if !r.NoQuorum && !r.Spec.IsGameDay() { // without a quorum, a drill can't have written any lately
 		bound, cancel := context.WithTimeout(ctx, r.Spec.Long(quorumLimit))
 		defer cancel()
 		if n, err = etcd.CountOwn(bound, l.Cluster); err != nil && bound.Err() != nil && ctx.Err() == nil {

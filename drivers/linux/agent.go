@@ -36,13 +36,14 @@ type agentConfig struct {
 	Nodes    []Node          `json:"nodes"`
 	Inner    string          `json:"inner"` // address of the listeners for the lab alone
 	Token    string          `json:"token"`
-	Patience time.Duration   `json:"patience"`       // see proxy.New
-	DeadMan  time.Duration   `json:"deadMan"`        // silence of the lab's owner after which it counts as gone
-	Keep     bool            `json:"keep"`           // the lab is to stay without its owner
-	Links    netfilter.Means `json:"links"`          // what the kernel does for the links
-	Zone     []lab.Record    `json:"zone,omitempty"` // of the lab's DNS; none: it has no DNS
-	Programs []string        `json:"programs"`       // of this host, etcd first if it has one
-	Pods     bool            `json:"pods"`           // the programs of Kubernetes are static Pods
+	Patience time.Duration   `json:"patience"`         // see proxy.New
+	DeadMan  time.Duration   `json:"deadMan"`          // silence of the lab's owner after which it counts as gone
+	Keep     bool            `json:"keep"`             // the lab is to stay without its owner
+	Links    netfilter.Means `json:"links"`            // what the kernel does for the links
+	Zone     []lab.Record    `json:"zone,omitempty"`   // of the lab's DNS; none: it has no DNS
+	Programs []string        `json:"programs"`         // of this host, etcd first if it has one
+	Pods     bool            `json:"pods"`             // the programs of Kubernetes are static Pods
+	Unheld   bool            `json:"unheld,omitempty"` // see unheldProgram
 }
 
 // RunAgent is the agent of a host, with its configuration file.
@@ -59,6 +60,9 @@ func RunAgent(file string) error {
 	a := &hostAgent{config: c, file: file, found: me.Units != nil, programs: map[string]program{}}
 	for _, name := range c.Programs {
 		a.programs[name] = me.newProgram(c.ID, name, c.Pods)
+		if c.Unheld {
+			a.programs[name] = me.newUnheldProgram(name)
+		}
 	}
 	var err error
 	if a.armed, err = openUndos(me.undos()); err != nil {

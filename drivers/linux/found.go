@@ -32,6 +32,7 @@ type Found struct {
 	Enabled bool   `json:"enabled"`           // its unit starts when the host boots
 	PID     int    `json:"pid"`               // when it was adopted
 	Stopped bool   `json:"stopped,omitempty"` // it did not run when it was adopted
+	Parked  bool   `json:"parked,omitempty"`  // its manifest was kube.ParkedManifest
 	ID      string `json:"id"`
 	Cluster string `json:"cluster"`
 	Version string `json:"version"`

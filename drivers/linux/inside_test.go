@@ -487,7 +487,7 @@ func TestDeadMansSwitch(t *testing.T) {
 	}
 	fallen(true)
 
-	l := &linuxLab{fell: make(chan string, 1)}
+	l := &linuxLab{Cluster: &lab.Cluster{}, fell: make(chan string, 1)}
 	l.fell <- "m2"
 	if err := l.waitForDeadMan(t.Context()); err == nil || !strings.Contains(err.Error(), "m2 had not heard from etcdrill") {
 		t.Errorf("got %v", err)

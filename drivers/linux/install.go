@@ -68,7 +68,7 @@ func (l *linuxLab) install(ctx context.Context, i int, o Options) error {
 	if err := l.startAgent(ctx, h, n, links); err != nil {
 		return err
 	}
-	if n.Units == nil {
+	if n.Units == nil || l.Spec.IsGameDay() {
 		return nil
 	}
 	if f := n.Found; f != nil && f.Binary != "" {
@@ -119,7 +119,7 @@ func (l *linuxLab) writeFiles(ctx context.Context, h lab.Host, i int, write writ
 	}
 	config, err := json.Marshal(agentConfig{ID: l.ID, Host: n.Name, Nodes: l.record.Nodes, Inner: l.record.inner(n), Token: l.record.Token, Links: l.record.Links, Programs: l.record.programs(i), Pods: l.Spec.Kube.HasPods(),
 		// As patient as etcd is when it dials a peer: a second and an election.
-		Patience: time.Second + l.Spec.Election, DeadMan: deadMan, Zone: zone})
+		Patience: time.Second + l.Spec.Election, DeadMan: deadMan, Zone: zone, Unheld: l.Spec.IsGameDay()})
 	if err != nil {
 		return err
 	}

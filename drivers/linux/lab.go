@@ -184,6 +184,9 @@ func (l *linuxLab) reportAlive(ctx context.Context) {
 func (l *linuxLab) waitForDeadMan(ctx context.Context) error {
 	select {
 	case host := <-l.fell:
+		if l.Spec.IsGameDay() {
+			return fmt.Errorf("%s had not heard from etcdrill for %s, so it has ended its part of the game day", host, deadMan)
+		}
 		return fmt.Errorf("%s had not heard from etcdrill for %s: it undid all changes and %s its member. Check the load on this machine and the network between them", host, deadMan, map[bool]string{true: "started", false: "stopped"}[l.record.isFound()])
 	case <-ctx.Done():
 		return nil

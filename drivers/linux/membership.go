@@ -111,7 +111,8 @@ func (e *NoMemberError) Error() string {
 // useSettings is readMembership for hosts of which none has a member list, so that a snapshot can be restored on them.
 func (r *Record) useSettings(ctx context.Context, hosts []lab.Host) error {
 	r.NoQuorum = true
-	if err := verifyAllGiven(r.Nodes); err != nil {
+	complete := r.Spec.IsDirect() && r.Spec.Adopt.Direct.Complete
+	if err := verifyAllGiven(r.Nodes); err != nil && !complete {
 		return err
 	}
 	for i, h := range hosts {

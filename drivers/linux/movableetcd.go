@@ -49,6 +49,7 @@ func (n Node) isMovable() bool {
 
 func (n Node) newMovableEtcd(id string) *movableEtcd {
 	e := &movableEtcd{lab: id, file: path.Join(n.Dir, runnerFile), pod: &staticPod{name: lab.ProgramEtcd, config: n.config(), started: n.Found.All}}
+	e.pod.parks = n.Found.Parked
 	name, found, wasPod := n.Units[lab.ProgramEtcd], *n.Found, false
 	if name == "" {
 		name, wasPod = movedUnit, true

@@ -46,15 +46,24 @@ type staticPod struct {
 	// started has those with which it was found.
 	config  string
 	started map[string]string
+	// parks says that the manifest of the stopped etcd is kube.ParkedManifest.
+	parks bool
 
 	mu     sync.Mutex
 	cgroup string // directory of the Pod's control group, when it ran last
 }
 
+func (p *staticPod) stoppedManifest() string {
+	if p.parks {
+		return kube.ParkedManifest
+	}
+	return filepath.Join(kube.StoppedDir, p.name+".yaml")
+}
+
 // Start puts the manifest back. It gets a new annotation, or the kubelet would wait
 // because the Pod ended before.
 func (p *staticPod) Start(ctx context.Context) error {
-	from, to := filepath.Join(kube.StoppedDir, p.name+".yaml"), kube.ManifestPath(p.name)
+	from, to := p.stoppedManifest(), kube.ManifestPath(p.name)
 	data, err := os.ReadFile(from)
 	if errors.Is(err, fs.ErrNotExist) {
 		if _, err = os.Stat(to); err != nil || p.name != lab.ProgramEtcd { // it was never stopped
@@ -179,13 +188,13 @@ const gracePeriod = 10 * time.Second
 // Stop takes the manifest away and waits until the kubelet has removed the Pod: until
 // then it may start the program again.
 func (p *staticPod) Stop(ctx context.Context) error {
-	if err := os.MkdirAll(kube.StoppedDir, 0o700); err != nil {
+	if err := os.MkdirAll(filepath.Dir(p.stoppedManifest()), 0o700); err != nil {
 		return err
 	}
 	if _, err := p.State(ctx); err != nil {
 		return err
 	}
-	err := hostfs.Rename(kube.ManifestPath(p.name), filepath.Join(kube.StoppedDir, p.name+".yaml"))
+	err := hostfs.Rename(kube.ManifestPath(p.name), p.stoppedManifest())
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -238,7 +247,7 @@ func (p *staticPod) revive(ctx context.Context) error {
 	if member, err := isMember(p.config); p.config != "" && (err != nil || !member) {
 		return err
 	}
-	if _, err := os.Stat(kube.ManifestPath(p.name)); err == nil {
+	if _, err := os.Stat(kube.ManifestPath(p.name)); err == nil || p.parks {
 		return resume(ctx, p) // the rest is up to the kubelet
 	}
 	return errors.Join(resume(ctx, p), p.Start(ctx))

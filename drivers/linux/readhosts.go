@@ -12,6 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
 // readHosts finds out what there is on the hosts of a cluster that exists, also while its etcd is down, and
@@ -212,6 +213,7 @@ func newFound(node string, s *found.Server) (*Found, error) {
 	f := &Found{Start: s.Settings, Binary: s.Binary, User: s.User, PID: s.PID, Stopped: s.PID == 0 && !s.Starting, server: s}
 	f.DataDir, f.Files = s.DataDir, s.Files
 	f.WALDir = s.SeparateWAL()
+	f.Parked = s.Manifest == kube.ParkedManifest
 	// Operations write these settings back, and this one matters only for the next start.
 	if force := s.Next().Settings.All[settings.ForceNewCluster]; force != "" {
 		f.All[settings.ForceNewCluster] = force

@@ -63,7 +63,7 @@ func (r Record) programs(i int) []string {
 			out = append(out, p.Name)
 		}
 	}
-	if _, there := units[lab.ProgramAPIServer]; there && r.isChangeable(r.Nodes[i]) {
+	if _, there := units[lab.ProgramAPIServer]; there && r.isChangeable(r.Nodes[i]) && !r.Spec.IsGameDay() {
 		out = append(out, lab.ProgramGateway)
 	}
 	return out
@@ -95,7 +95,7 @@ func (n Node) newProgram(id, name string, pods bool) program {
 	case name == lab.ProgramEtcd && n.isMovable():
 		return n.newMovableEtcd(id)
 	case n.isPod(name, pods) && name == lab.ProgramEtcd:
-		return &staticPod{name: name, config: n.config(), started: n.Found.All}
+		return &staticPod{name: name, config: n.config(), started: n.Found.All, parks: n.Found.Parked}
 	case n.isPod(name, pods):
 		return &staticPod{name: name}
 	case found == "":

@@ -137,7 +137,7 @@ func (d *Driver) checkHosts(ctx context.Context, r linux.Record, hosts []*Host, 
 	states := make([]hostState, len(hosts))
 	err := lab.Each(hosts, func(i int, h *Host) error {
 		var err error
-		if !r.Spec.IsDirect() {
+		if !r.Spec.IsDirect() || r.Spec.IsGameDay() {
 			_, err = h.Marked(ctx)
 		}
 		if err == nil {

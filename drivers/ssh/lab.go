@@ -369,6 +369,10 @@ func (d *Driver) removeKeys(ctx context.Context, r linux.Record, hosts []*Host) 
 	if err != nil {
 		return err
 	}
+	if r.Spec.IsGameDay() {
+		endGameDay(ctx, c)
+		return nil
+	}
 	limit := 30 * time.Second
 	if r.NoQuorum { // perhaps it still has none
 		limit = 5 * time.Second

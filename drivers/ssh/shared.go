@@ -51,7 +51,7 @@ func newShared(c *lab.Cluster, hosts []*Host) *shared {
 	}
 	s := &shared{hosts: hosts[:min(len(hosts), sharedHosts)], dir: c.Dir, history: c.HistoryDir()}
 	for _, h := range hosts {
-		if m, err := c.Node(h.name); err == nil && m.IsFound() && !c.Spec.IsDirect() {
+		if m, err := c.Node(h.name); err == nil && m.IsFound() && (!c.Spec.IsDirect() || c.Spec.IsGameDay()) {
 			s.members = append(s.members, MemberLock(h, m.Etcd.DataDir))
 		}
 	}

@@ -57,5 +57,10 @@ func NameOrDefault(ctx context.Context, e *lab.Env, store string, kind Kind, nam
 	return "", lab.Failf("%s has no %s that you saved. An automatic save is used only if you name it", s.Where, kind)
 }
 
+// SaveAutomatic saves a backup before a change.
+func SaveAutomatic(ctx context.Context, e *lab.Env, before string) (name string, b *Backup, err error) {
+	return (&Save{Label: automatic + before, NoBoot: true, before: before}).Do(ctx, e)
+}
+
 // CanSaveBefore is false for the operation that repairs members with different data, of which no snapshot is taken.
 func CanSaveBefore(op string) bool { return op != "repair" }

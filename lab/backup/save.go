@@ -389,8 +389,7 @@ func SaveBefore(op string) func(ctx context.Context, e *lab.Env) error {
 			e.Note("", "no backup is saved of members whose data differs. What is replaced stays on its host")
 			return nil
 		}
-		s := &Save{Label: automatic + op, NoBoot: true, before: op}
-		name, _, err := s.Do(ctx, e)
+		name, _, err := SaveAutomatic(ctx, e, op)
 		if err != nil {
 			return fmt.Errorf("can't save a backup before %s: %w. `no-backup` continues without one", op, err)
 		}

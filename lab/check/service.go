@@ -87,6 +87,9 @@ type Value struct {
 	Version      int64        `min:"1" doc:"number of times it has been written since it was created"`
 	Through      lab.Selector `doc:"members to ask (default: one that responds)"`
 	Serializable bool         `doc:"read from each member alone; the result may be stale"`
+
+	// OfCluster says that the key is one of an adopted cluster itself, and not of the drill.
+	OfCluster bool `yaml:"-" json:"-"`
 }
 
 func (v *Value) Valid() error {
@@ -121,7 +124,9 @@ func (v *Value) describe(kv *mvccpb.KeyValue) string {
 }
 
 func (v *Value) Holds(ctx context.Context, e *lab.Env) error {
-	v.Key = e.Key(v.Key)
+	if !v.OfCluster {
+		v.Key = e.Key(v.Key)
+	}
 	nodes, err := etcd.SelectNodes(e.Cluster, v.Through)
 	if v.Through.Text == "" {
 		if nodes, err = etcd.ListAnswering(e.Cluster, look(ctx, e)); err == nil {

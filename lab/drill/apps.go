@@ -79,6 +79,9 @@ func (p *parse) checkApps(d *lab.Drill, node func(key string) ast.Node, nodes []
 		if c, ok := s.Args.(lab.UserCommand); ok {
 			commands, err = true, CheckPlaceholders(c.UserCommand(), apps)
 		}
+		if _, ok := s.Args.(lab.LocalStep); ok {
+			commands = true
+		}
 		if c, ok := s.Args.(interface{ ValidIn(*lab.Drill) error }); ok {
 			err = c.ValidIn(d)
 		}

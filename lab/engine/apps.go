@@ -15,7 +15,7 @@ import (
 // startApps starts the probes of the drill, and its applications unless a step does that. exited is told of an
 // application that ends on its own, unless the drill has an expectation about that.
 func (r *run) startApps(ctx context.Context, s *Session, exited context.CancelCauseFunc) error {
-	if r.opts.Apps == nil {
+	if r.opts.Apps == nil || s.Cluster.Spec.IsGameDay() {
 		return nil
 	}
 	apps, err := r.opts.Apps(ctx, lab.AppOptions{Cluster: s.Cluster, Drill: r.drill, Journal: r.journal, Logs: filepath.Join(r.dir, "apps"), Exited: func(app string, f *lab.Failure) {

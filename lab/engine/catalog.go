@@ -5,9 +5,11 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/action"
+	"github.com/etcdrill/etcdrill/lab/alerts"
 	"github.com/etcdrill/etcdrill/lab/check"
 	"github.com/etcdrill/etcdrill/lab/fault"
 	"github.com/etcdrill/etcdrill/lab/fault/clientfault"
+	"github.com/etcdrill/etcdrill/lab/gameday"
 	"github.com/etcdrill/etcdrill/lab/hunt/requests"
 )
 
@@ -77,8 +79,10 @@ func NewCatalog() lab.Catalog {
 			"api-uncordon": func() lab.Action { return &action.APIUncordon{} },
 			"api-repair":   func() lab.Action { return &action.APIRepair{} },
 
-			"run":       func() lab.Action { return &action.Run{} },
-			"start-app": func() lab.Action { return &action.StartApp{} },
+			"runbook":      func() lab.Action { return &gameday.Runbook{} },
+			"await-alerts": func() lab.Action { return &gameday.AwaitAlerts{} },
+			"run":          func() lab.Action { return &action.Run{} },
+			"start-app":    func() lab.Action { return &action.StartApp{} },
 
 			"watch": func() lab.Action { return &action.Watch{} },
 			"wait":  func() lab.Action { return &action.Wait{} },
@@ -115,6 +119,8 @@ func NewCatalog() lab.Catalog {
 			"no-leader":     func() lab.Fault { return &clientfault.NoLeader{} },
 			"rewind":        func() lab.Fault { return &clientfault.Rewind{} },
 			"expire-tokens": func() lab.Fault { return &clientfault.ExpireTokens{} },
+
+			"disaster": func() lab.Fault { return &gameday.Disaster{} },
 
 			"api-certificate": func() lab.Fault { return &fault.APICertificate{} },
 			"encryption-key":  func() lab.Fault { return &fault.EncryptionKey{} },
@@ -155,7 +161,9 @@ func NewCatalog() lab.Catalog {
 			"kubeadm-etcd":  func() lab.Check { return &check.KubeadmEtcd{} },
 			"virtual-ip":    func() lab.Check { return &check.VirtualIP{} },
 
-			"probe": func() lab.Check { return &check.Probe{} },
+			"recovered": func() lab.Check { return &gameday.Recovered{} },
+			"alert":     func() lab.Check { return &alerts.Alert{} },
+			"probe":     func() lab.Check { return &check.Probe{} },
 
 			"handshake":   func() lab.Check { return &check.Handshake{} },
 			"certificate": func() lab.Check { return &check.Certificate{} },

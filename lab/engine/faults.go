@@ -35,6 +35,7 @@ func (s *Session) injectFault(ctx context.Context, step *lab.Step, index string,
 	before := s.Parts.Look(ctx, s.Cluster)
 	s.mu.Lock()
 	s.before = before
+	s.lastFault = time.Now()
 	s.mu.Unlock()
 	owner := step.As + "-" + index + s.OwnerSuffix
 	args, err := json.Marshal(v)

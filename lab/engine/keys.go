@@ -2,11 +2,13 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/check"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
@@ -55,4 +57,17 @@ func (s *Session) explainKeys(ctx context.Context, step *lab.Step, j *lab.Journa
 		j.Add(lab.Event{Kind: lab.EventNote, Text: fmt.Sprintf("%s means %q on the adopted cluster", k, s.Cluster.Key(k.Key))})
 	}
 	return nil
+}
+
+// readOwnKey lifts the refusal of explainKeys for a step that only compares a value. It then reads the cluster's own key.
+func readOwnKey(step *lab.Step, refusal error) (*lab.Step, error) {
+	value, ok := step.Args.(*check.Value)
+	if !ok || !errors.As(refusal, new(*etcd.ForeignKeyError)) {
+		return step, refusal
+	}
+	own := *value
+	own.OfCluster = true
+	changed := *step
+	changed.Args = &own
+	return &changed, nil
 }

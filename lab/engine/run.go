@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
@@ -184,6 +185,10 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 		}
 		return lab.Skipped, fmt.Errorf("not possible with %s: %s", what, strings.Join(lacks, "; "))
 	}
+	if err := drill.CheckFits(r.drill, c); err != nil {
+		return lab.Skipped, err
+	}
+	r.fitElection(c)
 	defer r.watch(ctx, c)()
 	session := &Session{Cluster: c, Parts: r.parts, Journal: r.journal, Cleanups: OpenCleanupLog(c.Dir), Seed: r.opts.Seed, Ask: r.opts.Ask, HandOver: r.opts.HandOver, Held: &lab.Held{}}
 	defer session.Held.Close()
@@ -196,6 +201,9 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 		// A cluster that is unhealthy before the first step says nothing about
 		// etcd's behaviour under faults.
 		return lab.Error, fmt.Errorf("the cluster is not healthy before the drill: %w", err)
+	}
+	if err := r.prepareSteps(ctx, session); err != nil {
+		return lab.Error, err
 	}
 	if err := r.startLoad(ctx, session); err != nil {
 		return lab.Error, errors.Join(err, r.stopLoad(lasting, session))
@@ -276,6 +284,19 @@ func (r *run) startLab(ctx context.Context) (c *lab.Cluster, err error) {
 	return c, nil
 }
 
+// fitElection stretches the limits of a drill that was written for a shorter election timeout than an adopted cluster has.
+// The record gets the changed drill, because the judge goes by the last one.
+func (r *run) fitElection(c *lab.Cluster) {
+	fitted, times := drill.FitElection(r.drill, c.Spec)
+	if times == 1 {
+		return
+	}
+	r.drill = fitted
+	text := fmt.Sprintf("the election timeout is %s, so the drill's time limits are %d times as long", c.Spec.Election, times)
+	r.journal.Add(lab.Event{Kind: lab.EventProgress, Text: text})
+	r.journal.Add(lab.Event{Kind: lab.EventFitted, Run: &lab.RunInfo{Drill: fitted}})
+}
+
 // stopWithLab returns a context that also ends if the lab becomes useless; see
 // Cluster.Halts. stop ends it, and returns why the lab had ended it before.
 func stopWithLab(ctx context.Context, c *lab.Cluster) (_ context.Context, stop func() error) {
@@ -304,6 +325,19 @@ func (r *run) watch(ctx context.Context, c *lab.Cluster) (stop func()) {
 	return func() { cancel(); <-ended }
 }
 
+func (r *run) prepareSteps(ctx context.Context, s *Session) error {
+	for step := range r.drill.Each {
+		p, ok := step.Args.(lab.Preparer)
+		if !ok {
+			continue
+		}
+		if err := p.Prepare(ctx, s.NewEnv(step.Name)); err != nil {
+			return fmt.Errorf("%s %s: %w", step.Kind, step.Name, err)
+		}
+	}
+	return nil
+}
+
 // startLoad starts the clients and lets them warm up; nothing without a load.
 func (r *run) startLoad(ctx context.Context, s *Session) (err error) {
 	if r.drill.Load == nil {
@@ -320,7 +354,11 @@ func (r *run) stopLoad(ctx context.Context, s *Session) error {
 	if s.Load == nil {
 		return nil
 	}
-	if err := within(ctx, s.Cluster.Timeout(deadlineStopLoad), s.Load.Stop); err != nil {
+	limit := s.Cluster.Timeout(deadlineStopLoad)
+	if r.drill.HasRunbook() && etcd.ServesNow(ctx, s.Cluster) != nil {
+		limit = s.long(3 * time.Second) // the repair has failed, and nothing else will bring the cluster back
+	}
+	if err := within(ctx, limit, s.Load.Stop); err != nil {
 		return fmt.Errorf("the load could not read everything back: %w", err)
 	}
 	return nil

@@ -35,11 +35,12 @@ type Session struct {
 	// again under the same name.
 	OwnerSuffix string
 
-	mu      sync.Mutex
-	before  []lab.Status
-	armed   []*armedFault
-	claimed []string          // keys that the drill writes into an adopted cluster
-	answers map[string]string // to questions, by their steps
+	mu        sync.Mutex
+	before    []lab.Status
+	lastFault time.Time
+	armed     []*armedFault
+	claimed   []string          // keys that the drill writes into an adopted cluster
+	answers   map[string]string // to questions, by their steps
 }
 
 // The deadlines of steps that name none.
@@ -82,7 +83,8 @@ func (s *Session) RunStep(ctx context.Context, step *lab.Step, index string) (er
 		}
 		j.Add(e)
 	}()
-	if err := s.explainKeys(ctx, step, j); err != nil {
+	step, err = readOwnKey(step, s.explainKeys(ctx, step, j))
+	if err != nil {
 		return err
 	}
 	switch step.Kind {
@@ -173,6 +175,9 @@ func (s *Session) NewEnv(owner string) *lab.Env {
 	e := s.Parts.NewEnv(s.Cluster)
 	e.Owner, e.Journal, e.Rand, e.Load, e.Held, e.StatusesBefore = owner, s.Journal, s.newRand(owner), s.Load, s.Held, s.lastStatuses()
 	e.Apps = s.Apps
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e.LastFault = s.lastFault
 	return e
 }
 
@@ -245,8 +250,11 @@ func (s *Session) runAction(ctx context.Context, step *lab.Step, index string, j
 	start := time.Now()
 	bound, cancel := s.limitAction(ctx, step, v)
 	defer cancel()
-	bound, stop := e.ShowProgress(bound, "", step.Name)
-	defer stop()
+	if _, local := v.(lab.LocalStep); !local { // the terminal may be a person's
+		var stop func()
+		bound, stop = e.ShowProgress(bound, "", step.Name)
+		defer stop()
+	}
 	err = v.(lab.Action).Do(bound, e)
 	if step.Refused == "" {
 		if err != nil && bound.Err() != nil && ctx.Err() == nil {
@@ -280,6 +288,9 @@ func (s *Session) runCheck(ctx context.Context, step *lab.Step, index string, j 
 		}
 		v = resolved
 		e = s.env(step, step.Name+"-"+index, j, r)
+		if _, own := v.(interface{ LimitsSteps() }); own {
+			return v.(lab.Check).Holds(ctx, e)
+		}
 		ctx, cancel := s.Cluster.WithTimeout(ctx, deadlineCheck)
 		defer cancel()
 		ctx, stop := e.ShowProgress(ctx, "", "check "+step.Name)

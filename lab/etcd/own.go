@@ -9,14 +9,15 @@ import (
 	"strings"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
 
-// ownLeases has a key for each lease that etcdrill has granted in an adopted cluster.
-const ownLeases = lab.OwnPrefix + "lease/"
+// ownLeases, below the prefix, has a key for each lease that etcdrill has granted in an adopted cluster.
+const ownLeases = "lease/"
 
 // ownTTL is how long the keys of a load stay if etcdrill never removes them. No
 // drill runs longer.
@@ -29,15 +30,15 @@ func CountOwn(ctx context.Context, c *lab.Cluster) (int64, error) {
 		return 0, err
 	}
 	defer cli.Close()
-	n, err := countOwn(ctx, cli)
+	n, err := countOwn(ctx, c, cli)
 	if err != nil {
-		return 0, fmt.Errorf("keys below %s: %w", lab.OwnPrefix, err)
+		return 0, fmt.Errorf("keys below %s: %w", c.Spec.LoadPrefix(), err)
 	}
 	return n, nil
 }
 
-func countOwn(ctx context.Context, cli *clientv3.Client) (int64, error) {
-	r, err := cli.Get(ctx, lab.OwnPrefix, clientv3.WithPrefix(), clientv3.WithCountOnly())
+func countOwn(ctx context.Context, c *lab.Cluster, cli *clientv3.Client) (int64, error) {
+	r, err := cli.Get(ctx, c.Spec.LoadPrefix(), clientv3.WithPrefix(), clientv3.WithCountOnly())
 	if err != nil {
 		return 0, err
 	}
@@ -57,10 +58,29 @@ func GrantOwn(ctx context.Context, c *lab.Cluster, name string) (id int64, err e
 			return err
 		}
 		id = int64(lease.ID)
-		_, err = cli.Put(ctx, ownLeases+name, "", clientv3.WithLease(lease.ID))
+		_, err = cli.Put(ctx, c.Spec.LoadPrefix()+ownLeases+name, "", clientv3.WithLease(lease.ID))
 		return err
 	})
 	return id, err
+}
+
+// RegrantOwn brings the lease of GrantOwn back, if somebody has restored a snapshot from before it. missing is called
+// first, with the revision of that cluster.
+func RegrantOwn(ctx context.Context, c *lab.Cluster, cli *clientv3.Client, name string, id int64, missing func(revision int64)) error {
+	key := c.Spec.LoadPrefix() + ownLeases + name
+	conn := cli.ActiveConnection()
+	got, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte(key)})
+	if err != nil || got.Count > 0 {
+		return err
+	}
+	missing(got.Header.Revision)
+
+	_, err = pb.NewLeaseClient(conn).LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: id, TTL: int64(ownTTL / time.Second)})
+	if err != nil && !errors.Is(rpctypes.Error(err), rpctypes.ErrLeaseExist) {
+		return err
+	}
+	_, err = cli.Put(ctx, key, "", clientv3.WithLease(clientv3.LeaseID(id)))
+	return err
 }
 
 // RemoveOwn takes the keys of lab.OwnPrefix away again, with their leases, and
@@ -68,11 +88,11 @@ func GrantOwn(ctx context.Context, c *lab.Cluster, name string) (id int64, err e
 // as ctx allows.
 func RemoveOwn(ctx context.Context, c *lab.Cluster) error {
 	return withQuorum(ctx, c, func(ctx context.Context, cli *clientv3.Client) error {
-		n, err := countOwn(ctx, cli)
+		n, err := countOwn(ctx, c, cli)
 		if err != nil || n == 0 {
 			return err
 		}
-		leases, err := cli.Get(ctx, ownLeases, clientv3.WithPrefix()) // with values, or there are no leases (FE52)
+		leases, err := cli.Get(ctx, c.Spec.LoadPrefix()+ownLeases, clientv3.WithPrefix()) // with values, for the leases (FE52)
 		if err != nil {
 			return err
 		}
@@ -81,7 +101,7 @@ func RemoveOwn(ctx context.Context, c *lab.Cluster) error {
 				return err
 			}
 		}
-		_, err = cli.Delete(ctx, lab.OwnPrefix, clientv3.WithPrefix())
+		_, err = cli.Delete(ctx, c.Spec.LoadPrefix(), clientv3.WithPrefix())
 		return err
 	})
 }
@@ -104,7 +124,7 @@ func withQuorum(ctx context.Context, c *lab.Cluster, change func(context.Context
 		return err
 	})
 	if err = cmp.Or(final, err); err != nil {
-		return fmt.Errorf("keys below %s: %w", lab.OwnPrefix, err)
+		return fmt.Errorf("keys below %s: %w", c.Spec.LoadPrefix(), err)
 	}
 	return nil
 }

@@ -45,6 +45,9 @@ func (p permit) Env() *lab.Env { return p.env }
 func (p permit) Plan() Plan    { return p.plan }
 func (permit) issuedByGate()   {}
 
+// Reopened is the same permit for the same cluster, which a change has opened again while it was locked.
+func Reopened(p Permit, e *lab.Env) Permit { return permit{env: e, plan: p.Plan()} }
+
 // Offer is a change with its preview.
 type Offer struct {
 	Plan

@@ -32,6 +32,8 @@ func (c *evaluation) measure(e lab.Expect) (string, lab.Verdict) {
 	}
 	number := func(n int) (string, lab.Verdict) { return fmt.Sprint(n), compare(e, float64(n)) }
 	switch e.Term {
+	case "rto", "rpo":
+		return c.measureObjective(e)
 	case "elections":
 		if s.elections < 0 {
 			return "no leader was ever seen", lab.Error
@@ -84,6 +86,9 @@ func (c *evaluation) measure(e lab.Expect) (string, lab.Verdict) {
 	case "revisions":
 		if c.orders.Count > 0 {
 			return fmt.Sprintf("%d out of order, first: %s", c.orders.Count, c.orders.Findings[0].What), lab.Fail
+		}
+		if c.setback.revisionBack != "" {
+			return c.weighRevisionBack()
 		}
 		return "always forwards", lab.Pass
 	case "watch":

@@ -47,7 +47,12 @@ func newEvaluation(ctx context.Context, events []lab.Event, h *history) *evaluat
 	if full >= 0 {
 		c.full = &events[full].T
 	}
+	if c.story.othersMayRestore() {
+		c.restores = findRestores(events, h)
+	}
 	c.measureAll(ctx)
+	c.alerts = readAlerts(events)
+	c.gameDay = c.readGameDay(events)
 	return c
 }
 
@@ -57,17 +62,22 @@ type evaluation struct {
 	story   *story
 	history *history
 
-	ops              int      // of clients and probes
-	ran              bool     // there was load
-	full             *float64 // when the load ended at its limit, before the drill did
-	outages          Outages
-	latency          map[string]lab.Latency
-	losses           Losses
-	orders           Orders
-	watched          Watched
-	linear           Linear
-	acked, vague     int
-	undone           int     // acknowledged writes that a return of the store explains
+	ops          int      // of clients and probes
+	ran          bool     // there was load
+	full         *float64 // when the load ended at its limit, before the drill did
+	outages      Outages
+	latency      map[string]lab.Latency
+	losses       Losses
+	orders       Orders
+	watched      Watched
+	linear       Linear
+	acked, vague int
+	undone       int       // acknowledged writes that a return of the store explains
+	restores     []restore // that somebody else made
+	setback      setback
+	alerts       []lab.AlertReport
+	gameDay      *lab.GameDayReport // nil unless a repair was judged
+
 	minRate, reached float64 // in operations per second; a minRate of 0 is none
 }
 
@@ -94,11 +104,12 @@ func (c *evaluation) measureAll(ctx context.Context) {
 
 // judgeLives judges one life of the store after the other: a sorted record is large.
 func (c *evaluation) judgeLives(ctx context.Context) {
-	returns := c.story.returns
+	lives := c.listLives(ctx)
+	last := len(lives) - 1
 	var linear []Linear
 	var watched []Watched
-	for n := range len(returns) + 1 {
-		r := newRecord(c.history, lifeOf(returns, n))
+	for n, life := range lives {
+		r := newRecord(c.history, life)
 		var l Linear
 		var w Watched
 		var o Orders
@@ -109,7 +120,7 @@ func (c *evaluation) judgeLives(ctx context.Context) {
 		}, {
 			func() { o = Revisions(r) },
 			func() {
-				if n == len(returns) {
+				if n == last {
 					c.losses = Lost(r)
 				}
 			},
@@ -121,11 +132,22 @@ func (c *evaluation) judgeLives(ctx context.Context) {
 		c.orders.join(o)
 	}
 	// How far watchers came is told by the last life.
-	c.linear, c.watched = linear[len(returns)], watched[len(returns)]
-	for n := range returns {
+	c.linear, c.watched = linear[last], watched[last]
+	for n := range last {
 		c.linear.join(linear[n])
 		c.watched.join(watched[n].Orders)
 	}
+}
+
+// listLives cuts the history at our own restores, or else at those of others.
+func (c *evaluation) listLives(ctx context.Context) (lives []lifeFilter) {
+	if len(c.restores) > 0 {
+		return c.splitAtRestores(ctx)
+	}
+	for n := range len(c.story.returns) + 1 {
+		lives = append(lives, lifeOf(c.story.returns, n))
+	}
+	return lives
 }
 
 // isTooSlow tells that the machine was too slow to say anything about time.
@@ -154,6 +176,8 @@ func (c *evaluation) report() *lab.Report {
 		Members:       s.members,
 		Apps:          s.apps,
 		Probes:        s.probes,
+		GameDay:       c.gameDay,
+		Alerts:        c.alerts,
 		Environment:   s.run.Environment,
 		Left:          s.left,
 		Kept:          s.kept,
@@ -169,10 +193,14 @@ func (c *evaluation) report() *lab.Report {
 	if d := s.run.Drill; d != nil {
 		rep.Drill, rep.Title, rep.Why, rep.Tags = d.Name, d.Title, d.Why, d.Tags
 		promises = drill.ListExpectations(d)
-		if len(s.returns) > s.returned && c.ran && !slices.ContainsFunc(promises, func(e lab.Expect) bool { return e.Term == "undone" }) {
+		restored := len(s.returns) > s.returned || len(c.restores) > 0
+		if restored && c.ran && !slices.ContainsFunc(promises, func(e lab.Expect) bool { return e.Term == "undone" }) {
 			// A drill that restores says how much that may cost.
 			promises = append(promises, lab.Expect{Text: "undone == 0", Term: "undone", Op: "==", Standard: true})
 		}
+	}
+	for _, r := range c.restores {
+		rep.Restores = append(rep.Restores, r.evidence)
 	}
 	rep.LongestOutages = c.outages.Longest
 	if rep.NoWrites != nil || rep.NoReads != nil {
@@ -211,6 +239,9 @@ func (c *evaluation) report() *lab.Report {
 		rep.Predictions = append(rep.Predictions, p)
 	}
 	rep.Verdict, rep.Reason = c.verdict(rep)
+	if file := rep.Environment[lab.UntestedHosts]; file != "" {
+		rep.Reason += fmt.Sprintf(", in a %s lab. The hosts in %s were not tested", rep.Driver, file)
+	}
 	return rep
 }
 

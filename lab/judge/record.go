@@ -14,7 +14,7 @@ import (
 // their indices.
 type Record struct {
 	*history
-	includes func(revision int64) bool // nil: all
+	includes lifeFilter // nil: all
 
 	final  int32   // the final full read, none if it failed
 	rows   []int32 // what it found, by key
@@ -51,7 +51,7 @@ func newHistory(ops []lab.Op) *history {
 	return h
 }
 
-func newRecord(h *history, includes func(revision int64) bool) *Record {
+func newRecord(h *history, includes lifeFilter) *Record {
 	r := &Record{history: h, includes: includes, final: h.findLast(kindFinal, includes), marker: h.findLast(kindMarker, includes)}
 	r.rows = make([]int32, len(h.keys))
 	r.begins = make([]int32, len(h.keys)+1)
@@ -121,14 +121,14 @@ func (r *Record) tellsRevision(o *op) bool { return o.tellsRevision() && isInclu
 
 // isIncluded tells whether an operation belongs to a life of the store: its revision says
 // so. What carries none may belong to any.
-func isIncluded(includes func(revision int64) bool, o *op) bool {
+func isIncluded(includes lifeFilter, o *op) bool {
 	if includes == nil {
 		return true
 	}
 	if o.kind() == kindEvent {
-		return includes(o.Mod)
+		return includes(o.Mod, o.Return)
 	}
-	return includes(o.Revision)
+	return includes(o.Revision, o.Return)
 }
 
 func (h *history) isEtcdProbe(o *op) bool {
@@ -145,14 +145,14 @@ func (h *history) sortAnswers() {
 }
 
 // findMade lists the acknowledged writes of a life by the revisions that they made.
-func (h *history) findMade(includes func(revision int64) bool) []int32 {
+func (h *history) findMade(includes lifeFilter) []int32 {
 	made := h.choose(h.returned, func(o *op) bool { return o.tellsRevision() && o.madeRevision() && isIncluded(includes, o) })
 	h.sort(made, byRevision)
 	return made
 }
 
 // findLast finds the last marker that was acknowledged, or the last full read.
-func (h *history) findLast(kind form, includes func(revision int64) bool) int32 {
+func (h *history) findLast(kind form, includes lifeFilter) int32 {
 	for i := h.count - 1; i >= 0; i-- {
 		if o := h.at(i); o.kind() == kind && o.outcome() == outcomeOK && (kind != kindFinal || h.keys[o.key] == 0) && isIncluded(includes, o) {
 			return i

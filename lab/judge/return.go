@@ -6,6 +6,9 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 )
 
+// lifeFilter tells from the revision of an answer, and from its time, whether it belongs to one life of the store.
+type lifeFilter func(revision, at int64) bool
+
 // lifeOf tells which revisions belong to a life of the store, nil if that is all. A history
 // is cut where the store was put back to an earlier state on purpose. Each life is judged by
 // itself: it began with what the state it was put back to contains, and ended with the next
@@ -16,11 +19,11 @@ import (
 // Nothing is excused by this but what lies between the two revisions of a
 // return: a write that the snapshot contained and the restored store does not
 // is lost, and so is what the new life forgets.
-func lifeOf(returns []lab.Return, n int) func(revision int64) bool {
+func lifeOf(returns []lab.Return, n int) lifeFilter {
 	if len(returns) == 0 {
 		return nil
 	}
-	return func(revision int64) bool {
+	return func(revision, _ int64) bool {
 		return !wasTakenBack(returns[:n], revision) && (n == len(returns) || revision < returns[n].From)
 	}
 }

@@ -104,6 +104,10 @@ func readStory(events []lab.Event) *story {
 			if e.Run != nil {
 				s.run = *e.Run
 			}
+		case lab.EventFitted:
+			if e.Run != nil {
+				s.run.Drill = e.Run.Drill
+			}
 		case lab.EventUp:
 			if e.Text != "" {
 				if s.run.Environment = maps.Clone(s.run.Environment); s.run.Environment == nil {

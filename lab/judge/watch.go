@@ -108,7 +108,7 @@ func (r *Record) isInLife(s sight) bool {
 	if s.op != expected {
 		return isIncluded(r.includes, r.at(s.op))
 	}
-	return r.includes == nil || r.includes(s.mod)
+	return r.includes == nil || r.includes(s.mod, s.time)
 }
 
 // find finds the change that made a revision: an acknowledged write, or else an event.

@@ -23,6 +23,10 @@ func ManifestPath(program string) string { return ManifestDir + "/" + program + 
 // any copy would run (FK1).
 const StoppedDir = KubeadmDir + "/etcdrill-stopped"
 
+// ParkedManifest is that of an etcd which a game day has stopped. Unlike those in StoppedDir, nothing puts it back by
+// itself, because the member may have no data.
+const ParkedManifest = KubeadmDir + "/stopped/etcd.yaml"
+
 // AnnotateManifest sets an annotation of a Pod. All else stays as it is.
 func AnnotateManifest(manifest []byte, name, value string) ([]byte, error) {
 	var pod yaml.MapSlice

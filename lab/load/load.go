@@ -66,7 +66,8 @@ func Start(ctx context.Context, c *lab.Cluster, spec lab.LoadSpec, h *lab.Histor
 		if lease, err = etcd.GrantOwn(ctx, c, l.prefix); err != nil {
 			return nil, fmt.Errorf("load: %w", err)
 		}
-		l.prefix = lab.OwnPrefix + l.prefix
+		l.leaseName = l.prefix
+		l.prefix = c.Spec.LoadPrefix() + l.prefix
 	}
 	if spec.API {
 		if err := l.useServers(ctx); err != nil {
@@ -125,8 +126,10 @@ type load struct {
 	keys    []string
 	from    int64 // revision before the first write
 	through []string
-	servers []*endpoint // API servers; nil: the clients talk to etcd
-	etcdKey string      // of the probes of etcd beside those of the API servers
+
+	leaseName string      // on an adopted cluster, see etcd.GrantOwn
+	servers   []*endpoint // API servers; nil: the clients talk to etcd
+	etcdKey   string      // of the probes of etcd beside those of the API servers
 
 	ctx    context.Context // ends when the load is torn down
 	cancel context.CancelFunc
@@ -188,7 +191,11 @@ func (l *load) begin(ctx context.Context) error {
 			l.watch(s)
 		}
 	}
-	if !l.cluster.Spec.IsAdopted() { // the members of an adopted cluster stay the same
+	if l.cluster.Spec.IsAdopted() { // its members stay the same
+		for _, s := range l.members() {
+			l.watchers.wg.Go(func() { l.keepLease(s) })
+		}
+	} else {
 		l.wg.Go(l.scout)
 	}
 	start := time.Now()

@@ -19,6 +19,9 @@ import (
 // Discard deletes the old data and configurations that finished operations have kept. It is refused while an
 // operation is unfinished, because a rollback may need the data.
 type Discard struct {
+	// FindMore lists data that something else than an operation has kept. It may be nil.
+	FindMore func(context.Context, *lab.Env) []Kept
+
 	kept      []Kept
 	unreached error
 }
@@ -37,6 +40,10 @@ func (d *Discard) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
 	}
 	if err := d.addLostCluster(ctx, e); err != nil {
 		return gate.Plan{}, err
+	}
+
+	if d.FindMore != nil {
+		d.kept = append(d.kept, d.FindMore(ctx, e)...)
 	}
 
 	plan := gate.Plan{Name: "discard", Steps: []string{"delete the old data"}}

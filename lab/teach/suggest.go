@@ -16,10 +16,20 @@ var consoleWords = []string{"help", "check", "hint", "solve", "back", "skip"}
 // refuseUnknown refuses a line that is no command, and says which one may have been meant.
 func (t Rules) refuseUnknown(words []string) error {
 	err := exit.Usagef("%q is not possible in this exercise", strings.Join(words, " "))
+	if isHostCommand(words) {
+		return err.Advise("`help` lists what you can type here. For a real shell with etcdutl, leave and run `etcdrill gameday total-loss`")
+	}
 	if meant := t.suggest(words); meant != "" {
 		return err.Advise("did you mean `%s`?", meant)
 	}
 	return err.Advise("`help` lists what you can type")
+}
+
+// isHostCommand tells that a line is right as it is, but needs the files of a host.
+func isHostCommand(words []string) bool {
+	return slices.ContainsFunc(words[:min(len(words), 2)], func(word string) bool {
+		return slices.Contains([]string{"etcdutl", "vi", "vim", "nano"}, strings.ToLower(word))
+	})
 }
 
 // suggest finds the allowed command that a line is closest to, with the line's arguments; empty if there is none.

@@ -258,3 +258,12 @@ func (d *storedDatabase) revision() (revision int64, err error) {
 	})
 	return revision, err
 }
+
+// SnapshotRevision is StoredRevision for a snapshot file on the host of a node.
+func SnapshotRevision(ctx context.Context, m *lab.Node, file string) (int64, error) {
+	d, err := openDatabaseFile(ctx, m, file)
+	if err != nil {
+		return 0, err
+	}
+	return d.revision()
+}

@@ -58,6 +58,9 @@ func (o *Host) FindCopies(ctx context.Context, h lab.Host) {
 			continue
 		}
 		c.Files, _ = c.ReadFiles(ctx, o.Servers[0].Node(h))
+		if !slices.ContainsFunc(o.Servers, func(s *Server) bool { return s.mayOwn(c) }) {
+			o.OtherCopies = append(o.OtherCopies, c)
+		}
 		for _, s := range o.Servers {
 			if s.mayOwn(c) {
 				s.Copies = append(s.Copies, c)

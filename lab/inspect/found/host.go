@@ -18,6 +18,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
+	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
 // Host is what there is on a host.
@@ -40,6 +41,8 @@ type Host struct {
 	StoppedUnits []string // those that should run and do not
 	PIDs         map[string]int
 	Manifests    []Manifest
+	// OtherCopies have data of clusters that never had a member here. See FindCopies.
+	OtherCopies []Copy `json:"-"`
 
 	Certificates []Certificate // see ReadDetails, as for Stopped and Server.Last
 	Stopped      []Program
@@ -190,7 +193,8 @@ var manifestDirs = []string{"/etc/kubernetes/manifests", "/var/lib/rancher/rke2/
 
 func (r *reader) readManifests() error {
 	for _, file := range r.there {
-		if !slices.Contains(manifestDirs, path.Dir(file)) {
+		isParked := file == kube.ParkedManifest && !slices.Contains(r.there, kube.ManifestPath(lab.ProgramEtcd))
+		if !slices.Contains(manifestDirs, path.Dir(file)) && !isParked {
 			continue
 		}
 		data, err := r.read(file)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
 // Manager is what sets up an etcd and starts it. Its commands are for people, and run on the host. A line
@@ -236,7 +237,7 @@ func (r *reader) findProduct() *Manager {
 
 // filePatterns are the files that lookScript looks for.
 func filePatterns() []string {
-	out := slices.Concat([]string{"/var/log/pods/*etcd*"}, managedData, kubeletFiles)
+	out := slices.Concat([]string{"/var/log/pods/*etcd*", kube.ParkedManifest}, managedData, kubeletFiles)
 	for _, dir := range manifestDirs {
 		out = append(out, dir+"/*")
 	}

@@ -188,20 +188,28 @@ func newInitConfig(c *lab.Cluster, f found) []any {
 	if c.TLS != nil {
 		external["caFile"], external["certFile"], external["keyFile"] = kube.KubeadmPKI+"/etcd/ca.crt", kube.KubeadmPKI+"/"+kube.EtcdPair+".crt", kube.KubeadmPKI+"/"+kube.EtcdPair+".key"
 	}
+	return newKubeadmConfig(c, first, f, kube.Object{
+		"controlPlaneEndpoint": findEntrance(c),
+		"etcd":                 kube.Object{"external": external},
+		"apiServer":            kube.Object{"certSANs": append(names, "127.0.0.1", "localhost"), "extraArgs": args},
+	})
+}
+
+// newKubeadmConfig adds what all labs have to the settings of a cluster.
+func newKubeadmConfig(c *lab.Cluster, first *lab.Node, f found, cluster kube.Object) []any {
+	maps.Copy(cluster, kube.Object{"apiVersion": kubeadmAPI, "kind": "ClusterConfiguration", "clusterName": c.ID,
+		"encryptionAlgorithm": "ECDSA-P256",
+		"networking":          kube.Object{"serviceSubnet": serviceSubnet},
+		"dns":                 kube.Object{"disabled": true}, // its image can't be made here
+		"proxy":               kube.Object{"disabled": true}, // it runs on the hosts, see startProxy
+	})
 	driver := "cgroupfs"
 	if f.cgroups2 {
 		driver = "systemd"
 	}
 	return []any{
 		kube.Object{"apiVersion": kubeadmAPI, "kind": "InitConfiguration", "localAPIEndpoint": newEndpoint(first), "nodeRegistration": newRegistration(c, first), "timeouts": newTimeouts()},
-		kube.Object{"apiVersion": kubeadmAPI, "kind": "ClusterConfiguration", "clusterName": c.ID, "controlPlaneEndpoint": findEntrance(c),
-			"encryptionAlgorithm": "ECDSA-P256",
-			"etcd":                kube.Object{"external": external},
-			"networking":          kube.Object{"serviceSubnet": serviceSubnet},
-			"dns":                 kube.Object{"disabled": true}, // its image can't be made here
-			"proxy":               kube.Object{"disabled": true}, // it runs on the hosts, see startProxy
-			"apiServer":           kube.Object{"certSANs": append(names, "127.0.0.1", "localhost"), "extraArgs": args},
-		},
+		cluster,
 		kube.Object{"apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration", "cgroupDriver": driver,
 			"failCgroupV1": false, "failSwapOn": false, "nodeStatusUpdateFrequency": "2s", "featureGates": kube.Object{"KubeletInUserNamespace": true}, // containers may not change the kernel
 			// A full disk of this machine is no reason to delete images that can't be pulled.

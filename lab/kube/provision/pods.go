@@ -73,22 +73,8 @@ func startRuntime(ctx context.Context, c *lab.Cluster, i int, bin string, f foun
 	if err != nil {
 		return err
 	}
-	spec, err := newContainerSpec(ctx, m.Host, f.programs)
-	if err != nil {
+	if err := writeRuntimeFiles(ctx, kube.PodNodes(c), i, p.Config, f); err != nil {
 		return err
-	}
-	dir := path.Dir(p.Config)
-	specFile := path.Join(dir, "container.json")
-	files := map[string][]byte{
-		specFile:                   spec,
-		p.Config:                   fmt.Appendf(nil, runtimeConfig, path.Join(dir, "containerd"), path.Dir(kube.Runtime), kube.Runtime, kube.RuntimePort, kube.PauseImage, f.plugins, path.Dir(kube.NetworkFile), specFile, f.cgroups2),
-		kube.NetworkFile:           fmt.Appendf(nil, networkConfig, podSubnet(i)),
-		path.Join(dir, routesFile): newRoutes(kube.PodNodes(c), i),
-	}
-	for file, data := range files {
-		if err := lab.WriteFile(ctx, m.Host, file, 0o600, data); err != nil {
-			return err
-		}
 	}
 	if err := p.Start(ctx); err != nil {
 		return err
@@ -97,6 +83,30 @@ func startRuntime(ctx context.Context, c *lab.Cluster, i int, bin string, f foun
 		return err
 	}
 	return importImages(ctx, m, bin, kube.ProgramsDir)
+}
+
+// writeRuntimeFiles writes the configuration of the container runtime and its network on the i-th node.
+func writeRuntimeFiles(ctx context.Context, nodes []*lab.Node, i int, config string, f found) error {
+	m := nodes[i]
+	spec, err := newContainerSpec(ctx, m.Host, f.programs)
+	if err != nil {
+		return err
+	}
+	dir := path.Dir(config)
+	specFile := path.Join(dir, "container.json")
+	files := map[string][]byte{
+		specFile: spec,
+		config: fmt.Appendf(nil, runtimeConfig, path.Join(dir, "containerd"), path.Dir(kube.Runtime), kube.Runtime,
+			kube.RuntimePort, kube.PauseImage, f.plugins, path.Dir(kube.NetworkFile), specFile, f.cgroups2),
+		kube.NetworkFile:           fmt.Appendf(nil, networkConfig, podSubnet(i)),
+		path.Join(dir, routesFile): newRoutes(nodes, i),
+	}
+	for file, data := range files {
+		if err := lab.WriteFile(ctx, m.Host, file, 0o600, data); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // runtimeConfig is that of containerd 1.6 and later.

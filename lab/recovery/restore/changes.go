@@ -28,10 +28,11 @@ func findChanges(ctx context.Context, e *lab.Env, then *datadir.Database) ([]str
 	if err != nil {
 		return nil, err
 	}
-	return describeChanges(backup.DiffKeys(now, then.Keys)), nil
+	return DescribeChanges(backup.DiffKeys(now, then.Keys)), nil
 }
 
-func describeChanges(changes []backup.Change) []string {
+// DescribeChanges has the lines of a plan for the differences from the present keys to those of a snapshot.
+func DescribeChanges(changes []backup.Change) []string {
 	var out []string
 	for _, group := range []struct{ what, verb string }{{"gone", "deletes"}, {"changed", "sets back"}, {"added", "brings back"}} {
 		of := slices.DeleteFunc(slices.Clone(changes), func(c backup.Change) bool { return c.What != group.what })

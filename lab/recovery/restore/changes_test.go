@@ -31,7 +31,7 @@ func TestDescribeChanges(t *testing.T) {
 		"- pods/default/p0", "- pods/default/p1", "- pods/default/p2",
 		"- color", "- shop/orders/1",
 	}
-	if got := describeChanges(backup.DiffKeys(now, then)); !slices.Equal(got, want) {
+	if got := DescribeChanges(backup.DiffKeys(now, then)); !slices.Equal(got, want) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/scenarios"
 )
 
 // Adoption is what the command line says about a cluster that exists already.
@@ -110,6 +112,9 @@ func (a *Adoption) Of(ds []*lab.Drill) error {
 	for _, d := range ds {
 		if err := a.Spec(&d.Cluster); err != nil {
 			return err
+		}
+		if a.adopt.Name != "" { // the limits in people's own drills are their objectives
+			d.Cluster.Adopt.FitElection = slices.ContainsFunc(scenarios.All(), func(f scenarios.File) bool { return string(f.Source) == d.Source })
 		}
 	}
 	return nil

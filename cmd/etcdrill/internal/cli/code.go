@@ -91,17 +91,33 @@ func (a *App) sayHowToConfirm(offers []Offer) string {
 
 // Confirming is the command that was typed, with the flags that confirm a plan.
 func (a *App) Confirming(o Offer) string {
-	words := []string{"etcdrill"}
-	for i := 0; i < len(a.Args); i++ {
-		switch name, _, _ := strings.Cut(a.Args[i], "="); {
-		case a.Args[i] == "--confirm":
-			i++
-		case name != "--confirm" && name != "--dry-run" && (name != "--lose-writes" || o.GivesUp == ""):
-			words = append(words, a.Args[i])
-		}
-	}
+	own, rest := SplitAtDashes(a.Args)
+	words := slices.DeleteFunc(WithoutFlag(own, "--confirm"), func(word string) bool {
+		name, _, _ := strings.Cut(word, "=")
+		return name == "--dry-run" || name == "--lose-writes" && o.GivesUp != ""
+	})
 	if o.GivesUp != "" && a.flag("force") != "true" {
 		words = append(words, "--lose-writes")
 	}
-	return lab.Quote(append(words, "--confirm", o.Code))
+	return lab.Quote(slices.Concat([]string{"etcdrill"}, words, []string{"--confirm", o.Code}, rest))
+}
+
+// SplitAtDashes separates our own arguments from "--" and what follows it.
+func SplitAtDashes(args []string) (own, rest []string) {
+	if at := slices.Index(args, "--"); at >= 0 {
+		return args[:at], args[at:]
+	}
+	return args, nil
+}
+
+// WithoutFlag leaves out a flag and its value.
+func WithoutFlag(args []string, flag string) (rest []string) {
+	for i := 0; i < len(args); i++ {
+		if args[i] == flag {
+			i++
+		} else if !strings.HasPrefix(args[i], flag+"=") {
+			rest = append(rest, args[i])
+		}
+	}
+	return rest
 }

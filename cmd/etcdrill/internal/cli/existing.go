@@ -67,6 +67,7 @@ type Existing struct {
 	Hosts    []string // given as arguments, instead of an inventory
 	Named    []string // see existing.Options
 	AnySpare bool
+	NoLab    bool // the inventory is meant, whatever labs there are
 
 	decided   bool
 	site      *existing.Site
@@ -83,7 +84,7 @@ func (a *App) Site(ctx context.Context, labName string) (_ *existing.Site, err e
 	if x.decided {
 		return x.site, nil
 	}
-	if len(x.Hosts) == 0 {
+	if len(x.Hosts) == 0 && !x.NoLab {
 		if direct, err := a.meansExisting(ctx); !direct || err != nil {
 			x.decided = err == nil
 			return nil, err

@@ -19,6 +19,8 @@ type Request struct {
 	Name   string // for messages
 	Lab    string // see Target
 	Change gate.Change
+	// Bare says that the change is planned on the hosts alone, whatever state etcd is in.
+	Bare bool
 	// Show prints a plan before it is confirmed. If it is nil, the plan's own text is printed.
 	Show func()
 	// OnLab asks for consent on a lab. If it is nil, nothing is asked there.
@@ -146,9 +148,12 @@ func (c announced) Apply(ctx context.Context, permit gate.Permit) error {
 
 func (p *passage) preview(ctx context.Context) (gate.Offer, error) {
 	p.Interrupts.Set(Temporary)
-	c, err := p.target.Read(ctx)
-	if err != nil {
-		return gate.Offer{}, err
+	c := p.target.Bare()
+	if !p.Bare {
+		var err error
+		if c, err = p.target.Read(ctx); err != nil {
+			return gate.Offer{}, err
+		}
 	}
 	session, done, err := p.OpenSession(c, p.seed)
 	if err != nil {

@@ -160,6 +160,7 @@ func RunsDir() string { return cmp.Or(os.Getenv("ETCDRILL_OUT"), "etcdrill-runs"
 
 // Job is one run to be made.
 type Job struct {
+	ID     string // of the run; empty: a new one
 	Drill  *lab.Drill
 	Seed   uint64
 	Repeat []string // the command for that; nil: as etcdrill was called
@@ -183,6 +184,7 @@ type Batch struct {
 	Many     bool
 	Json     bool
 	failFast bool
+	untested string        // see lab.UntestedHosts
 	Page     *reports.Live // nil without --live
 	Live     screen
 	HandOver engine.HandOver                              // nil: people do exercises on the page or the terminal
@@ -219,6 +221,11 @@ func (b *Batch) run(ctx context.Context, work []Job, parallel int) error {
 	}
 	close(jobs)
 	wg.Wait()
+	return b.Finish()
+}
+
+// Finish prints what is about all runs, and returns the exit code.
+func (b *Batch) Finish() error {
 	if b.Json {
 		if err := reports.JSON(b.App.Out, b.reports); err != nil {
 			return err
@@ -259,8 +266,11 @@ func (b *Batch) One(ctx context.Context, j Job) {
 	parts := b.App.Parts.JudgeInto(&run)
 	// Not the run's seed: two machines may run the same one on the same hosts, and the lab has this name.
 	o := engine.Options{
-		Out: b.Out, ID: engine.NewID(j.Drill.Name, time.Now(), cli.AnySeed()), Seed: j.Seed, Keep: b.Keep,
+		Out: b.Out, ID: cmp.Or(j.ID, engine.NewID(j.Drill.Name, time.Now(), cli.AnySeed())), Seed: j.Seed, Keep: b.Keep,
 		Command: os.Args, Repeat: j.Repeat, Environment: cli.Environment(), Parts: &parts, Apps: b.Apps, Then: b.Then,
+	}
+	if b.untested != "" {
+		o.Environment[lab.UntestedHosts] = b.untested
 	}
 	if j.number > 0 {
 		o.Environment[reports.Repetition] = strconv.Itoa(j.number + 1)

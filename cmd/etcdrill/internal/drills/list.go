@@ -32,9 +32,9 @@ func (a commands) list() *cobra.Command {
 		Short: "List drills, by group or by words of their titles",
 		Long: `list shows the groups of drills, and where to start. Arguments choose a group, or the drills with
 all these words in their name, title or tags. ` + "`etcdrill list steps`" + ` lists every
-action, fault and check with its arguments.`,
+action, fault and check with its arguments. The word "existing" chooses the drills that can run on a cluster of yours.`,
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-			return append(ListGroups(), "steps"), cobra.ShellCompDirectiveNoFileComp
+			return append(ListGroups(), "steps", "existing"), cobra.ShellCompDirectiveNoFileComp
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 && args[0] == "steps" {
@@ -52,6 +52,13 @@ action, fault and check with its arguments.`,
 			found, err := Find(cmd.Context(), a.App, args, tags, ask)
 			if err != nil {
 				return err
+			}
+			isGameDay := slices.ContainsFunc(args, meansGameDay)
+			if isGameDay && !names {
+				defer a.Say("%s", describeGameDays())
+			}
+			if len(found) == 0 && isGameDay {
+				return a.Print([]listed{}, func() {})
 			}
 			if len(found) == 0 {
 				return exit.Usagef("no drill has these words in its name, title or tags: %s%s", strings.Join(args, " "), drill.SuggestWord(args[0], ListGroups()))
@@ -88,6 +95,7 @@ type listed struct {
 	Minutes   int               `json:"minutes,omitempty"`   // for a person who answers its questions
 	Exercises int               `json:"exercises,omitempty"` // that people can do
 	Drivers   map[string]string `json:"drivers"`             // "" = runs there, else why not
+	Existing  bool              `json:"existing"`            // it can run on an existing cluster
 }
 
 func ListGroups() []string {
@@ -122,6 +130,7 @@ func Find(ctx context.Context, a *cli.App, words, tags, ask []string) ([]listed,
 			continue
 		}
 		l := listed{Name: d.Name, Title: d.Title, Group: f.Group, Tags: d.Tags, Minutes: d.Minutes, Drivers: map[string]string{}}
+		l.Existing = runsOnExisting(*d)
 		for s := range d.Each {
 			if s.Exercise != nil {
 				l.Exercises++
@@ -143,6 +152,12 @@ func matches(d *lab.Drill, f scenarios.File, words []string) bool {
 		return f.Group == words[0]
 	}
 	text := strings.ToLower(strings.Join(slices.Concat([]string{d.Name, d.Title}, d.Tags, f.Also), " "))
+	if runsOnExisting(*d) {
+		text += " staging"
+	} else if slices.Contains(words, "existing") {
+		return false
+	}
+	words = slices.DeleteFunc(slices.Clone(words), func(w string) bool { return w == "existing" })
 	return !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(text, strings.ToLower(w)) })
 }
 
@@ -199,6 +214,7 @@ func (a commands) writeGroups(found []listed) {
 To run one:                 %s
 To list a group:            etcdrill list quorum
 To search:                  etcdrill list disk full
+To test your own cluster:   etcdrill list existing
 To list all:                etcdrill list --all
 To learn etcd step by step: etcdrill lessons
 `, run)

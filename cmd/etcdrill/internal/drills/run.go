@@ -111,6 +111,9 @@ left behind, and 130 if it was interrupted.`,
 				return exit.Usagef("--live: expected one drill and a single run")
 			}
 			b := &Batch{App: a.App, Driver: drv, Out: outDir, Keep: engine.Keep(keep), Quiet: a.Quiet || parallel > 1 || asJSON, Many: len(work) > 1, Json: asJSON, failFast: failFast, Apps: starter}
+			if cmd.Flags().Changed("inventory") && drv.Name() != ssh.Name {
+				b.untested = a.Inventory
+			}
 			if isLive {
 				if b.Page, err = reports.NewLive(work[0].Drill.Title); err != nil {
 					return err

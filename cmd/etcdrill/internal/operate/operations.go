@@ -14,6 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/gameday"
 	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/operation"
@@ -248,7 +249,8 @@ func (a commands) discard(ctx context.Context, name string, yes bool) error {
 		}
 		return a.Consent("Delete the old data that finished operations have kept?", "--yes", yes || !a.CanAsk())
 	}
-	if err := a.Pass(ctx, cli.Request{Name: "operations", Lab: name, Change: &recovery.Discard{}, OnLab: ask}); err != nil {
+	discard := &recovery.Discard{FindMore: gameday.FindKept}
+	if err := a.Pass(ctx, cli.Request{Name: "operations", Lab: name, Change: discard, OnLab: ask}); err != nil {
 		return err
 	}
 	return a.PrintPass("operations --discard")

@@ -18,6 +18,11 @@ etcdrill run leader-kill --driver docker -o json`,
 etcdrill test --follows color=http://127.0.0.1:8080/color -- ./my-service
 etcdrill test --instances 2 --leader 'http://127.0.0.1:${app.port}/leader' \
   -- ./my-service --port '${app.port}'`,
+	"gameday": `etcdrill gameday total-loss --inventory staging.yaml -- ./restore.sh
+etcdrill gameday total-loss --inventory staging.yaml --alerts http://prom:9090
+etcdrill gameday --inventory staging.yaml --surprise
+etcdrill gameday total-loss
+etcdrill gameday damaged-files --kubeadm`,
 	"with": `etcdrill with -- pytest
 etcdrill with --members 5 --etcd 3.5.12 -- go test ./...`,
 	"class": `etcdrill class
@@ -26,6 +31,7 @@ etcdrill class --listen 0.0.0.0`,
 	"list": `etcdrill list
 etcdrill list quorum
 etcdrill list --all
+etcdrill list existing
 etcdrill list steps`,
 	"show":     `etcdrill show leader-kill > my.yaml`,
 	"plan":     `etcdrill plan leader-kill`,

@@ -12,7 +12,8 @@ Run a drill: break a disposable cluster (a lab), and measure what clients lose
   etcdrill up                        keep a lab: status, break, heal, down
   etcdrill hunt --for 10m            search for unknown bugs in etcd itself
 
-Test my application, or a backup
+Test my runbook, my application, or a backup
+  etcdrill gameday total-loss --inventory hosts.yaml -- ./restore.sh
   etcdrill test --probe URL -- CMD   twelve faults that etcd clients get wrong
   etcdrill rehearse FILE|DIR|URL     restore a snapshot in a lab, and time it
   etcdrill snapshot verify FILE      check a snapshot without restoring it
@@ -27,7 +28,6 @@ My cluster is down
 Change a cluster (each shows its plan and asks first)
   etcdrill status --inventory hosts.yaml
   etcdrill member replace OLD --with NEW --inventory hosts.yaml
-  etcdrill switch NEW1,NEW2,NEW3 --inventory hosts.yaml
   etcdrill restore FILE --inventory hosts.yaml
 
 Teach

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/classes"
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/drills"
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/gamedays"
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/hunts"
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/labs"
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/operate"
@@ -49,6 +50,7 @@ func Run(args []string, out, err io.Writer) int {
 }
 
 func asksForJSON(args []string) bool {
+	args, _ = cli.SplitAtDashes(args)
 	joined := " " + strings.Join(args, " ") + " "
 	return slices.ContainsFunc([]string{" -o json ", " -ojson ", " -o=json ", " --output json ", " --output=json "}, func(flag string) bool { return strings.Contains(joined, flag) })
 }
@@ -106,7 +108,7 @@ func New(a *cli.App) *cobra.Command {
 	root.AddGroup(&cobra.Group{ID: cli.DrillGroup, Title: "Drills:"}, &cobra.Group{ID: cli.LabGroup, Title: "Labs, snapshots and backups:"},
 		&cobra.Group{ID: cli.OperationGroup, Title: "Cluster operations (resumable after a crash):"})
 	root.AddCommand(drills.Commands(a)...)
-	root.AddCommand(cli.InGroup(cli.DrillGroup, classes.Command(a), hunts.Command(a))...)
+	root.AddCommand(cli.InGroup(cli.DrillGroup, gamedays.Command(a), classes.Command(a), hunts.Command(a))...)
 	root.AddCommand(labs.Commands(a)...)
 	operate.Add(a, root)
 	root.AddCommand(chooser.Command(a), versionCommand(a))

@@ -25,6 +25,7 @@ func topics() []topic {
 		{"getting-started", "A first drill, and a lab to break by hand", nil},
 		{"drills", "Write a drill", nil},
 		{"applications", "Test your own software against etcd faults", []string{"apps"}},
+		{"runbooks", "Test my runbook, alerts and people: game days", []string{"runbook", "alert", "alerts", "disaster", "staging", "cka"}},
 		{"ci", "Drills in CI and in Go tests", nil},
 		{"incidents", "When a cluster is down: from symptom to command", []string{"diagnosis", "elsewhere"}},
 		{"damaged", "Damaged files, and going back in time", nil},

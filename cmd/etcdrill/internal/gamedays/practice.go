@@ -1,0 +1,50 @@
+package gamedays
+
+import (
+	"context"
+	"errors"
+	"os/exec"
+	"time"
+
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/drivers/docker"
+	"github.com/etcdrill/etcdrill/drivers/existing"
+	"github.com/etcdrill/etcdrill/drivers/practice"
+	"github.com/etcdrill/etcdrill/drivers/ssh"
+	"github.com/etcdrill/etcdrill/lab/engine"
+	"github.com/etcdrill/etcdrill/lab/exit"
+)
+
+func (c *command) playInLab(ctx context.Context) (err error) {
+	spec, err := c.planLab()
+	if err != nil {
+		return err
+	}
+	if _, err := exec.LookPath("ssh"); err != nil {
+		return errors.New("a practice lab needs the ssh command")
+	}
+	c.Interrupts.Set(cli.Interruption{Changes: true, Cleans: "removing the lab", Left: "The lab may be left behind.",
+		Next: "`etcdrill gc --driver docker` removes it."})
+	c.Say("starting a practice lab in containers")
+
+	o := c.App.Options()
+	containers := docker.Options{Root: o.Root, Binary: o.Binary, KubeDir: o.KubeDir, Say: o.Say}
+	c.practice, err = practice.Up(ctx, containers, engine.NewID("practice", time.Now(), cli.AnySeed()), spec)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		if left := c.practice.Down(ctx); left != nil {
+			err = errors.Join(err, &exit.Error{Code: exit.Left, Text: left.Error()})
+		}
+	}()
+
+	site, err := existing.Find(existing.Options{SSH: ssh.Options{Root: c.practice.Dir, Binary: o.Binary, Inventory: c.practice.SSHConfig()}})
+	if err == nil {
+		err = site.Identify(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return (&play{command: c, site: site, id: newID()}).run(ctx, spec)
+}

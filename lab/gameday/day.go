@@ -1,0 +1,95 @@
+package gameday
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/alerts"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+)
+
+// day is what the steps of one game day know of each other.
+type day struct {
+	kind    Kind
+	victims []string
+	before  baseline
+	// busy has the directories in which clients deleted keys before the disaster.
+	busy map[string]bool
+	// servers are the members of an existing cluster before the disaster, by host.
+	servers   map[string]*found.Server
+	enabled   []string // hosts whose unit starts at boot
+	snapshots []lab.DatedSnapshot
+
+	slowProcess lab.ServiceState // of a slow leader
+	fullSize    int64            // of a filled database
+	quota       int64
+
+	handedOver time.Time
+	output     string // the end of what the runbook printed
+	alerts     *alerts.Monitor
+	mistakes   []lab.Mistake // from before the acceptance
+	notChecked []string
+}
+
+func (*day) Close() error { return nil }
+
+func findDay(e *lab.Env) (*day, error) {
+	if e.Held != nil {
+		if d, ok := e.Held.Get(lab.GameDay).(*day); ok {
+			return d, nil
+		}
+	}
+	return nil, errors.New("it only works in a drill with `break: disaster`. `etcdrill gameday` runs one")
+}
+
+// newDay reads what the acceptance will compare the cluster with.
+func newDay(ctx context.Context, e *lab.Env, kind Kind) (d *day, err error) {
+	d = &day{kind: kind, servers: map[string]*found.Server{}}
+	d.before, err = readBaseline(ctx, e)
+	if err != nil || !e.Spec.IsAdopted() {
+		return d, err
+	}
+
+	var mu sync.Mutex
+	return d, lab.Each(e.Nodes, func(_ int, m *lab.Node) error {
+		server, err := readServer(ctx, e.Cluster, m)
+		if err != nil {
+			return err
+		}
+		enabled := isEnabled(ctx, m.Host, server)
+		snapshots := findSnapshots(ctx, m)
+
+		mu.Lock()
+		defer mu.Unlock()
+		d.servers[m.Name] = server
+		d.snapshots = append(d.snapshots, snapshots...)
+		if enabled {
+			d.enabled = append(d.enabled, m.Name)
+		}
+		return nil
+	})
+}
+
+func readServer(ctx context.Context, c *lab.Cluster, m *lab.Node) (*found.Server, error) {
+	host := found.Read(ctx, m.Host, c.Spec.Adopt.FullUnit())
+	for _, s := range host.Servers {
+		if s.PID != 0 && s.DataDir == m.Etcd.DataDir {
+			return s, nil
+		}
+	}
+	return nil, fmt.Errorf("%s: %s", m.Name, cmp.Or(host.Problem, "its etcd is not running"))
+}
+
+func isEnabled(ctx context.Context, h lab.Host, s *found.Server) bool {
+	out, _ := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"systemctl", "is-enabled", cmp.Or(s.Unit, "kubelet")}})
+	return out.LastLine() == "enabled"
+}
+
+func addMilestone(e *lab.Env, name, text string) {
+	e.Journal.Add(lab.Event{Kind: lab.EventMilestone, Name: name, Text: text})
+}

@@ -1,0 +1,228 @@
+package gameday
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/kube"
+)
+
+// Recovered is the acceptance of a repair. The cluster must be provably healthy, with as many members as before, each of
+// which would survive a restart. It must have its own keys, as they were at the disaster or at some earlier time. Its API
+// servers must serve. What can't be checked doesn't pass.
+type Recovered struct {
+	Accept []string `doc:"names of mistakes that are reported, but pass"`
+
+	// Hosts are all of the inventory, because a repair may use other hosts than the cluster had.
+	Hosts []lab.Host `yaml:"-" json:"-"`
+}
+
+func (*Recovered) Doc() string { return "Check that a disaster was repaired, and at what loss" }
+
+// LimitsSteps says that the check has its own time limits.
+func (*Recovered) LimitsSteps() {}
+
+func (r *Recovered) Valid() error {
+	for _, name := range r.Accept {
+		if !slices.Contains(Tolerable(), name) {
+			return lab.KeyErrorf("{accept}: %q is no mistake that can be accepted%s", name, drill.ListChoices(name, Tolerable()))
+		}
+	}
+	return nil
+}
+
+func (r *Recovered) Holds(ctx context.Context, e *lab.Env) error {
+	d, err := findDay(e)
+	if err != nil {
+		return err
+	}
+	a := &lab.Acceptance{Disaster: d.kind.Name, Story: d.tell(), Tolerated: r.Accept}
+	r.examine(ctx, e, d, a)
+	a.Mistakes = append(a.Mistakes, d.mistakes...)
+	a.NotChecked = append(a.NotChecked, d.notChecked...)
+	if !a.HealthyAt.IsZero() {
+		d.awaitResolved(ctx, e)
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+
+	var failures []string
+	for i, m := range a.Mistakes {
+		a.Mistakes[i].Accepted = slices.Contains(r.Accept, m.Name)
+		if !a.Mistakes[i].Accepted {
+			failures = append(failures, fmt.Sprintf("%s: %s. %s", m.Name, m.What, m.Fix))
+		}
+	}
+	e.Journal.Add(lab.Event{Kind: lab.EventAcceptance, Acceptance: a})
+	switch {
+	case len(failures) > 0:
+		return lab.Failf("%s", strings.Join(failures, " "))
+	case len(a.NotChecked) > 0:
+		return &lab.InconclusiveError{What: "not checked: " + strings.Join(a.NotChecked, "; ")}
+	}
+	return nil
+}
+
+func (r *Recovered) examine(ctx context.Context, e *lab.Env, d *day, a *lab.Acceptance) {
+	hosts := r.Hosts
+	if hosts == nil {
+		hosts = e.Hosts()
+	}
+	s, began, down := awaitHealth(ctx, e, d, hosts)
+	switch {
+	case s.countClusters() > 1 && s.Verdict != lab.Fail:
+		a.Mistakes = newMistake(splitBrain, "the members now form %d separate clusters", s.countClusters())
+		return
+	case s.Verdict == lab.Fail:
+		a.Mistakes = s.explainBroken()
+		return
+	case s.Verdict != lab.Pass:
+		a.NotChecked = []string{s.Findings[0].Headline()}
+		return
+	}
+
+	a.Proved = s.Proved
+	a.NotChecked = s.NotChecked
+	isOwnData := compareKeys(ctx, e, s, a)
+	if !isOwnData {
+		return
+	}
+	a.HealthyAt = began
+
+	a.Mistakes = append(a.Mistakes, s.explainFragile(ctx, hosts)...)
+	if down != nil {
+		a.Mistakes = append(a.Mistakes, newMistake(apiDown, "%s", down)...)
+	} else if len(kube.Servers(e.Cluster)) > 0 {
+		a.Proved = append(a.Proved, "the API servers are ready, and read from etcd")
+	}
+	if d.kind.harm != filled {
+		return
+	}
+	if full := d.findStillFull(ctx, e); len(full) > 0 {
+		a.Mistakes = append(a.Mistakes, newMistake(spaceNotFreed, "the database is still as large on %s", lab.JoinAll(full))...)
+	}
+}
+
+// awaitHealth gives members and API servers that a runbook has only just started the time that they need. It returns
+// the last look, when that began, and why an API server doesn't serve.
+func awaitHealth(ctx context.Context, e *lab.Env, d *day, hosts []lab.Host) (s scene, began time.Time, down error) {
+	limit := e.Timeout(10*time.Second) + 4*e.Spec.Election
+	if e.Spec.Kube.HasPods() || isPod(e, e.Nodes[0]) {
+		limit += e.Spec.Long(150 * time.Second) // a kubelet backs off from Pods that have crashed
+	}
+	end := time.Now().Add(limit)
+	_, stop := e.ShowProgress(ctx, "", fmt.Sprintf("wait up to %s for the cluster to be healthy", limit.Round(time.Second)))
+	defer stop()
+
+	for {
+		if awaitServing(ctx, e, time.Until(end)) == nil {
+			down = awaitServers(ctx, e, time.Until(end))
+		}
+		began = time.Now()
+		s = scene{day: d, survey: survey(ctx, e, hosts), members: e.Spec.Members}
+		s.Diagnosis = s.survey.Diagnose()
+		if s.Verdict == lab.Pass && down == nil {
+			down = awaitServers(ctx, e, 0)
+		}
+		settled := s.Verdict == lab.Pass && down == nil && len(s.NotChecked) == 0
+		if settled || began.After(end) || lab.Sleep(ctx, time.Second) != nil {
+			return s, began, down
+		}
+	}
+}
+
+// survey leaves out other clusters on the same hosts.
+func survey(ctx context.Context, e *lab.Env, hosts []lab.Host) *diagnosis.Survey {
+	if !e.Spec.IsAdopted() {
+		return diagnosis.SurveyNodes(ctx, e.Cluster, e.Look(ctx), diagnosis.Options{})
+	}
+	var peerPorts []string
+	for _, m := range e.Nodes {
+		peerPorts = append(peerPorts, address.ParseURL(m.Etcd.PeerURL).Port())
+	}
+	isOther := func(s *found.Server) bool {
+		urls := s.Settings.PeerURLs
+		return s.Unit != e.Spec.Adopt.FullUnit() && len(urls) > 0 && !slices.Contains(peerPorts, address.ParseURL(urls[0]).Port())
+	}
+
+	seen := make([]found.Host, len(hosts))
+	_ = lab.Each(hosts, func(i int, h lab.Host) error {
+		ctx, cancel := e.WithTimeout(ctx, time.Minute)
+		defer cancel()
+		seen[i] = found.Read(ctx, h, e.Spec.Adopt.FullUnit())
+		return nil
+	})
+	found.FindUses(seen)
+	for i := range seen {
+		seen[i].Servers = slices.DeleteFunc(seen[i].Servers, isOther)
+	}
+	access := *e.Spec.Adopt
+	access.Unit = "" // a member that was started by hand has none
+	return diagnosis.SurveyHosts(ctx, seen, hosts, access, diagnosis.Options{})
+}
+
+func awaitServers(ctx context.Context, e *lab.Env, limit time.Duration) error {
+	waiting, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return lab.Each(kube.Servers(e.Cluster), func(_ int, p *lab.Process) error {
+		for {
+			err := askServer(ctx, p)
+			if err == nil || lab.Sleep(waiting, 500*time.Millisecond) != nil {
+				return err
+			}
+		}
+	})
+}
+
+func askServer(ctx context.Context, p *lab.Process) error {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	defer cancel()
+	for _, path := range []string{"/readyz", "/api/v1/namespaces/default"} {
+		code, _, err := p.Get(ctx, path)
+		if err != nil {
+			return fmt.Errorf("the API server on %s doesn't answer: %w", p.Node.Name, err)
+		}
+		if code != http.StatusOK {
+			return fmt.Errorf("the API server on %s answers %s with status %d", p.Node.Name, path, code)
+		}
+	}
+	return nil
+}
+
+// compareKeys tells whether the cluster is known to have its own data.
+func compareKeys(ctx context.Context, e *lab.Env, s scene, a *lab.Acceptance) bool {
+	after, err := readBaseline(ctx, e)
+	if err != nil {
+		a.NotChecked = append(a.NotChecked, "the keys, which can't be read: "+err.Error())
+		return false
+	}
+	rules := keyRules{loadPrefix: "load/", busy: s.busy}
+	if e.Spec.IsAdopted() {
+		rules.loadPrefix = lab.GameDayPrefix
+	}
+	c := rules.compare(s.before, after)
+	a.Keys = &c.KeyComparison
+	a.Mistakes = c.findMistakes()
+	if c.isUndecided() {
+		a.NotChecked = append(a.NotChecked, "that this is the cluster's own data, because it had no lasting keys")
+		return false
+	}
+	if len(a.Mistakes) > 0 && a.Mistakes[0].Name != keysMissing {
+		a.Mistakes = append(s.explainMissedRestore(), a.Mistakes...)
+		return false
+	}
+	if !c.continues {
+		a.Snapshots = matchSnapshots(s.snapshots, c)
+	}
+	return true
+}

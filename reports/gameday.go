@@ -1,0 +1,151 @@
+package reports
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+// fact is a line of the result of a game day, the same in every format.
+type fact struct{ Label, Text string }
+
+// listFacts also has alerts and restores of other drills.
+func listFacts(r *lab.Report) (facts []fact) {
+	add := func(label, text string) {
+		if text != "" {
+			facts = append(facts, fact{label, oneLine(text)})
+		}
+	}
+	g := r.GameDay
+	if g != nil {
+		add("Disaster", g.Disaster+": "+g.Story)
+		for _, m := range g.Mistakes {
+			label := "Mistake"
+			if m.Accepted {
+				label = "Accepted"
+			}
+			add(label, m.Name+": "+m.What)
+			add("Fix", m.Fix)
+		}
+		add("Not checked", strings.Join(g.NotChecked, "; "))
+		add("Time to recover", describeRecovery(g))
+		add("Data lost", describeDataLoss(g))
+		add("Your keys", describeKeys(g.Keys))
+	}
+	add("Restore", strings.Join(r.Restores, "; then "))
+	for _, a := range r.Alerts {
+		end := "was still firing at the end"
+		if a.Resolved != nil {
+			end = "resolved after " + formatDuration(*a.Resolved)
+		}
+		add("Alert", fmt.Sprintf("%s fired after %s, and %s", a.Name, formatDuration(a.Fired), end))
+	}
+	if g != nil {
+		add("Proved", strings.Join(g.Proved, "; "))
+		add("recover would", g.Advice)
+	}
+	return facts
+}
+
+func describeRecovery(g *lab.GameDayReport) string {
+	if g.RecoverySeconds == nil {
+		return "no recovery was proved"
+	}
+	text := formatDuration(*g.RecoverySeconds)
+	if g.HeldSeconds > 0 {
+		text += ", including " + formatDuration(g.HeldSeconds) + " of waiting for alerts"
+	}
+	if g.NoticedSeconds != nil {
+		text += "; noticed after " + formatDuration(*g.NoticedSeconds)
+	}
+	if g.Hints > 0 {
+		text += "; " + lab.Counted(g.Hints, "hint")
+	}
+	return text
+}
+
+func describeDataLoss(g *lab.GameDayReport) string {
+	switch {
+	case g.DataLoss == nil:
+		return ""
+	case len(g.Snapshots) > 0:
+		return g.DescribeDataLoss() + ", going by the file time of " + g.Snapshots[0].File
+	}
+	return g.DescribeDataLoss()
+}
+
+func describeKeys(k *lab.KeyComparison) string {
+	if k == nil {
+		return ""
+	}
+	text := fmt.Sprintf("%s of %s as before", lab.FormatCount(k.Same), lab.FormatCount(k.Before))
+	add := func(n int, what string) {
+		if n > 0 {
+			text += ", " + lab.FormatCount(n) + " " + what
+		}
+	}
+	add(k.Missing, "missing")
+	add(k.Older, "with an older value")
+	add(k.Rewritten, "written since")
+	add(k.Transient, "short-lived and gone")
+	add(k.Returned, "deleted and back")
+	if len(k.Examples) > 0 {
+		text += ". Among the lost: " + strings.Join(k.Examples, ", ")
+	}
+	return text
+}
+
+func listMilestones(r *lab.Report) (facts []fact) {
+	if r.GameDay == nil {
+		return nil
+	}
+	for _, m := range r.GameDay.Timeline {
+		facts = append(facts, fact{"+" + formatDuration(m.Seconds), oneLine(m.What)})
+	}
+	return facts
+}
+
+func writeFacts(b *strings.Builder, facts []fact, o Options) {
+	const column = 17
+	if len(facts) > 0 {
+		b.WriteByte('\n')
+	}
+	for _, f := range facts {
+		lines := wrap(f.Text, o.width()-column-2)
+		fmt.Fprintf(b, "  %-*s%s\n", column, f.Label, strings.Join(lines, "\n  "+strings.Repeat(" ", column)))
+	}
+}
+
+// nameMistakes names those that were accepted, or the others.
+func nameMistakes(r *lab.Report, accepted bool) (names []string) {
+	if r.GameDay == nil {
+		return nil
+	}
+	for _, m := range r.GameDay.Mistakes {
+		if m.Accepted == accepted {
+			names = append(names, oneLine(m.Name))
+		}
+	}
+	return names
+}
+
+// PlainOutput is what a program has printed, without its colours and without any effect on a terminal.
+func PlainOutput(text string) string {
+	return lab.Printable(regexp.MustCompile("\x1b\\[[0-9;]*[mK]|\r").ReplaceAllString(text, ""))
+}
+
+// writeUntested says how to test the hosts that a drill did not use.
+func writeUntested(b *strings.Builder, r *lab.Report) {
+	file := r.Environment[lab.UntestedHosts]
+	if file == "" {
+		return
+	}
+	drill := r.Drill
+	if len(r.Repeat) > 2 {
+		drill = r.Repeat[2] // it may be a file
+	}
+	fmt.Fprintf(b, "\n  Your hosts were not tested. To break the cluster that runs on them:\n    %s\n",
+		command([]string{"etcdrill", "run", drill, "--driver", "ssh", "--inventory", file, "--adopt", "staging", "--confirm", "staging"}))
+}
