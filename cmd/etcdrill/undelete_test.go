@@ -51,7 +51,7 @@ func TestUndeleteThroughEndpoints(t *testing.T) {
 	_, err := c.client.Put(inTime(t), "shop/b", "new")
 	failOn(t, err)
 	runExpecting(t, exit.Usage, outdated, "is not the code of this plan")
-	runExpecting(t, 0, confirming(), "2 keys came back")
+	runExpecting(t, exit.Unknown, confirming(), "2 keys came back", "exists with another value")
 	r, err := c.client.Get(inTime(t), "shop/", clientv3.WithPrefix())
 	failOn(t, err)
 	if len(r.Kvs) != 3 || string(r.Kvs[0].Value)+string(r.Kvs[1].Value)+string(r.Kvs[2].Value) != "1new3" {

@@ -33,6 +33,7 @@ func (s *search) choose() {
 	case s.Since != "" || s.Until != "":
 		s.take(selected, func(l *life) bool { return s.window.Overlaps(l.from, l.to) })
 		s.settled = s.window.From > compacted
+		s.cutOff = compacted > 0 && !s.settled
 	case s.Object != "":
 		s.take(selected, func(*life) bool { return true })
 		s.settled = len(s.chosen) > 0
@@ -41,7 +42,9 @@ func (s *search) choose() {
 	default:
 		b := s.findBurst(selected)
 		s.take(selected, func(l *life) bool { return b.From <= l.to && l.to <= b.To })
-		s.settled = b.Keys > 1 && (b.Atomic || b.From-history.BurstGap > compacted)
+		isWhole := b.Atomic || b.From-history.BurstGap > compacted
+		s.settled = b.Keys > 1 && isWhole
+		s.cutOff = compacted > 0 && !isWhole
 	}
 	if s.Object != "" && len(s.chosen) > 1 {
 		s.refusal = lab.Failf("%s matches several deleted objects: %s. Name the namespace", s.Object, lab.JoinFirst(slices.Sorted(maps.Keys(s.chosen)), 5))
@@ -62,40 +65,6 @@ func (s *search) take(from []*life, meant func(*life) bool) {
 			s.chosen[l.key] = l
 		}
 	}
-}
-
-// findBurst finds the last burst of several keys, so that a client's next deletion doesn't hide the accident. It takes
-// the last deletion of a single key if there is no such burst, or if that was undone before.
-func (s *search) findBurst(selected []*life) (found history.Burst) {
-	bursts := s.bursts.Bursts()
-	var unknown history.Burst // of the keys whose deletion was compacted
-	for _, l := range selected {
-		if l.guessed && !l.routine {
-			unknown = history.Burst{From: cmp.Or(unknown.From, l.to), To: l.to, Keys: unknown.Keys + 1, Atomic: true}
-		}
-	}
-	if unknown.Keys > 0 {
-		bursts = append(bursts, unknown)
-		slices.SortStableFunc(bursts, func(a, b history.Burst) int { return cmp.Compare(a.To, b.To) })
-	}
-	for _, b := range bursts {
-		if b.Keys > 1 || found.Keys <= 1 {
-			found = b
-		}
-	}
-	var undone int64
-	for _, l := range selected {
-		if l.routine || l.to < found.From || l.to > found.To {
-			continue
-		} else if l.next == nil {
-			return found
-		}
-		undone = max(undone, l.next.created)
-	}
-	if len(bursts) > 0 && bursts[len(bursts)-1].From > undone {
-		return bursts[len(bursts)-1]
-	}
-	return found
 }
 
 // describe reads the metadata of an object.
@@ -138,7 +107,7 @@ func (s *search) addRelated() {
 			s.assumeStart(parent)
 		}
 		for _, l := range slices.Concat(children[parent.key], children[parent.meta.UID]) {
-			if l.created > parent.to || l.to < parent.from {
+			if !l.wentWith(parent) {
 				continue
 			}
 			if parent.object.IsNamespace() { // controllers keep changing objects while their namespace is taken apart
@@ -159,6 +128,18 @@ func (s *search) addRelated() {
 			s.notes = append(s.notes, fmt.Sprintf("The CRD %s was deleted too. For its objects elsewhere, run undelete again with crd/%[1]s.", lab.ShowKey(l.object.Kind())))
 		}
 	}
+}
+
+// wentWith tells whether an object was deleted along with what it belongs to. A volume may be deleted before its
+// claim, but then it waits for that.
+func (l *life) wentWith(parent *life) bool {
+	if l.created > parent.to {
+		return false
+	}
+	if l.object.Kind() == "persistentvolumes" {
+		return l.ended == 0 || l.ended >= parent.from
+	}
+	return l.to >= parent.from
 }
 
 // assumeStart takes the start of a deletion from the request, for a Namespace or a CRD that can't be read. Its last

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/history"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
@@ -80,6 +81,9 @@ func (s *search) fill(p *Plan, e *lab.Env) error {
 	}
 	slices.SortStableFunc(p.Keys, func(a, b Key) int { return cmp.Compare(a.rank, b.rank) })
 	p.Deleted, p.Inexact, p.Notes = deleted, inexact > 0, append(s.notes, s.timeline.Notes...)
+	p.CutOff = s.cutOff
+	p.noteIf(p.CutOff, "The deletion may have begun before revision %d, in history that is compacted. If it didn't, say so with `since`.",
+		s.lastGap.To+1)
 	p.noteIf(p.Inexact, "The deletion of %s is not in the history that is left. They get the last values that are known, and may have changed after that. Some may have been deleted on purpose, and newer keys may be missing.", lab.Counted(inexact, "key"))
 	p.noteIf(!p.Inexact && !s.settled && s.lastGap.To > 0 && len(p.Keys) > 0, "Part of the history is compacted, and keys that were deleted there can't be seen. If some are missing, name an older snapshot with `snapshot`.")
 	p.noteIf(j.unchecked > 0, "Not checked: whether the API servers can decrypt %s, and whether these were terminating.", lab.Counted(j.unchecked, "encrypted object"))
@@ -135,8 +139,11 @@ func (j *judge) decide(l *life) *verdict {
 		if v.why = "it is still terminating"; l.object.IsNamespace() || l.object.IsCRD() || j.Object != "" && j.selects(l.key, l.object) {
 			j.refusal = lab.Failf("%s is still terminating, and Kubernetes would delete again what comes back. Run the command again when it is gone. If it stays, look at its finalizers", lab.ShowKey(l.object.String()))
 		}
+	case j.isBack(l):
+		v.why = isBackAlready
+		v.expected = true
 	case j.exists(l.key):
-		v.why, v.expected = "it exists, and is not overwritten", true
+		v.why = "it exists with another value, and is not overwritten"
 	case l.value == nil:
 		v.why = "its value was compacted, and no snapshot has it"
 	case l.next != nil && j.Since+j.Until == "":
@@ -147,6 +154,23 @@ func (j *judge) decide(l *life) *verdict {
 		}
 	}
 	return v
+}
+
+const isBackAlready = "it is back already"
+
+// isBack tells whether a key has its old value again. An object with its old UID may have a newer status.
+func (j *judge) isBack(l *life) bool {
+	if !j.exists(l.key) || l.value == nil {
+		return false
+	}
+	if j.copy.Now.Keys[l.key].Sum == etcd.Sum(j.readValue(l)) {
+		return true
+	}
+	now := j.current[l.key]
+	if l.meta.UID == "" || now == l || now.value == nil {
+		return false
+	}
+	return kube.ParseMeta(j.readPlain(now)).UID == l.meta.UID
 }
 
 // willExist tells whether a key is there once the plan is applied.

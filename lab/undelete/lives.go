@@ -51,6 +51,7 @@ type search struct {
 
 	chosen  map[string]*life
 	settled bool // older history would not change the choice
+	cutOff  bool // the deletion may have begun in history that is compacted
 	notes   []string
 	refusal error
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/history"
-	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/controllers"
 )
@@ -24,6 +23,7 @@ type Plan struct {
 	Source   string        `json:"source"`
 	Deleted  history.Range `json:"deleted,omitzero"` // when the keys were
 	Inexact  bool          `json:"inexact"`          // some values may be older than the deleted ones
+	CutOff   bool          `json:"cutOff,omitempty"` // more keys may have been deleted in history that is compacted
 	Keys     []Key         `json:"keys"`             // in the order of writing
 	LeftOut  []Key         `json:"leftOut"`
 	Restart  []string      `json:"restart"` // nodes whose controller manager is restarted first
@@ -42,9 +42,10 @@ type Key struct {
 	Why      string `json:"why,omitempty"`      // it is left out
 	Expected bool   `json:"expected,omitempty"` // nothing is missing because of that
 
-	value  *version
-	rank   int
-	single bool // watches of Kubernetes expect a revision for each object
+	value   *version
+	rank    int
+	written int64 // the revision at which Apply created it; 0 if another client was faster
+	single  bool  // watches of Kubernetes expect a revision for each object
 }
 
 func (p *Plan) noteIf(is bool, format string, args ...any) {
@@ -55,7 +56,7 @@ func (p *Plan) noteIf(is bool, format string, args ...any) {
 
 // IsComplete tells whether all that was deleted comes back as it was, except what returns by itself.
 func (p *Plan) IsComplete() bool {
-	return !p.Inexact && !slices.ContainsFunc(p.LeftOut, func(k Key) bool { return !k.Expected })
+	return !p.Inexact && !p.CutOff && !slices.ContainsFunc(p.LeftOut, func(k Key) bool { return !k.Expected })
 }
 
 // Plan describes it for the gate. The history isn't read again for the second look: nothing is overwritten, because
@@ -124,10 +125,10 @@ func (p *Plan) Apply(ctx context.Context, permit gate.Permit) (err error) {
 		}
 		rest = rest[n:]
 	}
-	e.Note("", "wrote %s", lab.Counted(p.sortOut(), "key"))
 	if err := p.verify(ctx, e, cli); err != nil {
 		return fmt.Errorf("the keys were written, but can't tell whether they stay: %w", err)
 	}
+	e.Note("", "wrote %s", lab.Counted(p.sortOut(), "key"))
 	return nil
 }
 
@@ -163,8 +164,8 @@ func (p *Plan) write(ctx context.Context, cli clientv3.KV, batch []Key) error {
 			return fmt.Errorf("%s: %w", batch[0].Key, err)
 		}
 		for i, r := range answer.Responses {
-			if !r.GetResponseTxn().GetSucceeded() {
-				batch[i].Why, batch[i].Expected = "another client created it in the meantime", !batch[i].single
+			if r.GetResponseTxn().GetSucceeded() {
+				batch[i].written = answer.Header.Revision
 			}
 		}
 		batch = batch[len(ops):]
@@ -181,35 +182,4 @@ func (p *Plan) sortOut() int {
 		return k.Why != ""
 	})
 	return len(p.Keys)
-}
-
-// collectorTime is how long a controller manager that has just begun to work may need to look at all objects.
-const collectorTime = 10 * time.Second
-
-// verify looks whether the objects are still there once the garbage collector has seen them.
-func (p *Plan) verify(ctx context.Context, e *lab.Env, cli *clientv3.Client) error {
-	if !p.collected {
-		return nil
-	}
-	ctx, cancel := e.WithTimeout(ctx, 3*time.Minute)
-	defer cancel()
-	e.Note("", "checking that the objects stay")
-	if server, err := kube.FindReady(ctx, e.Cluster); err == nil && len(p.Restart) > 0 {
-		if err := kube.WaitForHolder(ctx, server, lab.ProgramControllers); err != nil && !kube.IsNotFound(err) {
-			return err
-		}
-	}
-	_ = lab.Sleep(ctx, collectorTime) // no condition says that nothing will happen
-	var asks []clientv3.Op
-	for _, k := range p.Keys {
-		asks = append(asks, clientv3.OpGet(k.Key.Key, clientv3.WithCountOnly()))
-	}
-	answers, err := etcd.ReadTogether(cli)(ctx, asks)
-	for i, a := range answers {
-		if a.Count == 0 {
-			p.Keys[i].Why = "it was written, but Kubernetes deleted it again. Is its owner gone?"
-		}
-	}
-	p.sortOut()
-	return err
 }

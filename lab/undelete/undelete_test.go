@@ -2,6 +2,7 @@ package undelete_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -132,7 +133,15 @@ func TestOnlyTheAccidentIsUndone(t *testing.T) {
 	})
 	first := c.do(clientv3.OpDelete("shop/revoked"))
 	c.do(deleteAll("shop"), clientv3.OpPut("shop/b", "new"), clientv3.OpPut("shop/temporary", "t"), clientv3.OpDelete("shop/temporary"))
-	p := c.plan(shop, "shop/a", "shop/c", "shop/d")
+	_, err := shop.Plan(t.Context(), c.Env)
+	ambiguous, ok := errors.AsType[*undelete.AmbiguousError](err)
+	if !ok || len(ambiguous.Candidates) != 2 || ambiguous.Candidates[1].Prefix != "shop/temporary" {
+		t.Fatalf("%v, want the choice between two deletions", err)
+	}
+	burst := ambiguous.Candidates[0]
+	accident := undelete.Request{Prefix: "shop/", Since: fmt.Sprint(burst.From), Until: fmt.Sprint(burst.To)}
+	p := c.plan(accident, "shop/a", "shop/c", "shop/d")
+	c.leavesOut(p, "shop/b", "another value")
 	c.leavesOut(p, "shop/lock", "lease")
 	c.Has(t, "shop/a", "")
 
@@ -142,10 +151,11 @@ func TestOnlyTheAccidentIsUndone(t *testing.T) {
 	for key, want := range map[string]string{"shop/a": "a\x00\xff", "shop/b": "new", "shop/c": "meanwhile", "shop/d": "d", "shop/revoked": "", "shop/lock": "", "shop2/a": ""} {
 		c.Has(t, key, want)
 	}
-	if !p.IsComplete() || !strings.HasSuffix(p.Snapshot, "before-undelete") || !strings.Contains(fmt.Sprint(p.Notes), "2 keys deleted separately") {
+	if p.IsComplete() || !strings.HasSuffix(p.Snapshot, "before-undelete") ||
+		!strings.Contains(fmt.Sprint(p.Notes), "2 keys deleted separately") {
 		t.Errorf("%+v", p)
 	}
-	c.plan(shop) // again
+	c.plan(accident) // again
 	c.do(clientv3.OpDelete("shop/d"))
 	c.plan(shop, "shop/d")
 	c.plan(undelete.Request{Prefix: "shop/", Since: fmt.Sprint(first)}, "shop/d", "shop/revoked", "shop/temporary")
@@ -328,4 +338,45 @@ func TestSnapshotOfAnotherCluster(t *testing.T) {
 		t.Errorf("%+v", p)
 	}
 	c.Has(t, "shop/c", "4")
+}
+
+func TestKeyThatIsThereAgain(t *testing.T) {
+	c := up(t)
+	for _, value := range []string{"precious", "default"} {
+		r := undelete.Request{Prefix: value}
+		c.do(clientv3.OpPut(value, "precious"), deleteAll(value))
+		early := c.plan(r, value)
+		c.Put(t, value, value)
+		late := c.plan(r)
+		c.apply(early)
+		c.Has(t, value, value)
+		if want := value == "precious"; early.IsComplete() != want || late.IsComplete() != want {
+			t.Errorf("%s: planned before it came: %+v\nand after: %+v", value, early, late)
+		}
+	}
+}
+
+func TestVolumeThatWasDeletedBeforeItsClaim(t *testing.T) {
+	c := up(t)
+	const claim = "persistentvolumeclaims/shop/a"
+	const spec = `"claimRef": {"uid": "` + claim + `"}, "persistentVolumeReclaimPolicy": "Retain"`
+	c.do(object("namespaces/shop", "", ""), object(claim, "", ""), object("persistentvolumes/a", "", spec))
+	c.do(object("persistentvolumes/a", terminating, spec), object("namespaces/shop", terminating, ""))
+	c.remove(claim, "persistentvolumes/a", "namespaces/shop")
+	c.plan(undelete.Request{Namespace: "shop"}, "persistentvolumes/a", claim, "namespaces/shop")
+}
+
+func TestHalfOfTheDeletionLeftNoTrace(t *testing.T) {
+	c := up(t)
+	c.Put(t, "shop/a", "1", "shop/b", "2", "shop/c", "3")
+	c.do(clientv3.OpDelete("shop/a"))
+	c.compact()
+	last := c.do(clientv3.OpDelete("shop/b"), clientv3.OpDelete("shop/c"))
+	c.loseWAL()
+	if p := c.plan(undelete.Request{Prefix: "shop/"}, "shop/b", "shop/c"); p.IsComplete() {
+		t.Errorf("it is complete without shop/a: %+v", p)
+	}
+	if p := c.plan(undelete.Request{Prefix: "shop/", Since: fmt.Sprint(last)}, "shop/c"); !p.IsComplete() {
+		t.Errorf("%+v", p)
+	}
 }

@@ -23,10 +23,11 @@ func (a commands) undelete() *cobra.Command {
 		Long: `undelete finds the last good version of deleted keys: in etcd's history, else by replaying a member's WAL, else in an
 older snapshot. It shows what comes back and what can't, asks, saves a snapshot, and writes each key only if it is absent.
 
-It undoes the last burst of deletions, so keys that were deleted on purpose earlier stay deleted. Kubernetes objects keep
+It undoes the last burst of deletions, so keys that were deleted on purpose earlier stay deleted. If single keys were
+deleted after it, it lists the candidates instead. Kubernetes objects keep
 their UIDs and bring back what they owned. For those, the controller managers are restarted first.
 
-Exit codes: 0 all is back, 1 nothing was found, 2 not confirmed, 3 an error, 4 some keys are missing or may have older values.
+Exit codes: 0 all is back, 1 nothing was found, 2 not confirmed or not clear, 3 an error, 4 keys may be missing or differ.
 More: etcdrill help deleted`,
 		Args: cobra.MaximumNArgs(1),
 	}
@@ -43,6 +44,9 @@ More: etcdrill help deleted`,
 		}
 		defer func() { err = cli.Judged("undelete", errors.Join(err, done())) }()
 		plan, err := r.Plan(cmd.Context(), e)
+		if ambiguous, ok := errors.AsType[*undelete.AmbiguousError](err); ok {
+			return a.offerDeletions(ambiguous)
+		}
 		if err != nil {
 			return err
 		}
@@ -56,11 +60,23 @@ More: etcdrill help deleted`,
 		}
 		err = a.Print(plan, func() { a.printUndelete(cmd, a.Out, plan, map[bool]int{true: -1}[*dry || plan.Snapshot == ""], verb) })
 		if err == nil && !plan.IsComplete() {
-			return &exit.Error{Code: exit.Unknown, Text: "undelete: some keys are missing, or may have older values"}
+			return &exit.Error{Code: exit.Unknown, Text: "undelete: some keys may be missing, or have other values than before"}
 		}
 		return err
 	}
 	return cmd
+}
+
+// offerDeletions prints the command that was typed once for each candidate.
+func (a commands) offerDeletions(e *undelete.AmbiguousError) error {
+	typed := lab.Quote(cli.WithoutFlag(a.Args, "--confirm"))
+	for _, b := range e.Candidates {
+		fmt.Fprintf(a.Err, "%s\n  etcdrill %s --since %d --until %d\n", undelete.Describe(b), typed, b.From, b.To)
+	}
+	if e.Omitted > 0 {
+		fmt.Fprintf(a.Err, "`etcdrill history --deleted` lists %s more.\n", lab.FormatCount(e.Omitted))
+	}
+	return exit.Usagef("nothing was changed, because several deletions may be meant").Advise("run one of the commands above")
 }
 
 // clusterFlags adds the flags of v and all ways to name a cluster. The result checks them, and opens the cluster for reading.

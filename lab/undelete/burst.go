@@ -1,0 +1,109 @@
+package undelete
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/history"
+)
+
+// AmbiguousError says that single keys were deleted after a burst, so any of these may be the accident.
+type AmbiguousError struct {
+	Candidates []history.Burst // the burst, and the last deletions after it
+	Omitted    int
+}
+
+func (e *AmbiguousError) Error() string {
+	var lines []string
+	for _, b := range e.Candidates {
+		lines = append(lines, Describe(b))
+	}
+	return "several deletions may be meant. Choose one with `since` and `until`: " + strings.Join(lines, "; ")
+}
+
+// Describe says when a candidate was deleted, and what it took.
+func Describe(b history.Burst) string {
+	text := history.Range{From: b.From, To: b.To}.String()
+	if !b.Time.IsZero() {
+		text += ", at about " + b.Time.Local().Format(time.DateTime)
+	}
+	text += ": " + lab.Counted(b.Keys, "key")
+	switch {
+	case b.Prefix == "":
+		return text
+	case b.Keys == 1:
+		return fmt.Sprintf("%s, %s", text, lab.ShowKey(b.Prefix))
+	}
+	return fmt.Sprintf("%s under %s", text, lab.ShowKey(b.Prefix))
+}
+
+// findBurst finds the last deletion. It refuses the plan if an earlier burst of several keys may be meant as well.
+func (s *search) findBurst(selected []*life) history.Burst {
+	bursts := s.listBursts(selected)
+	if len(bursts) == 0 {
+		return history.Burst{}
+	}
+	last := bursts[len(bursts)-1]
+	for i, b := range slices.Backward(bursts) {
+		if b.Keys <= 1 {
+			continue
+		}
+		if i == len(bursts)-1 || wasUndone(b, selected) {
+			return last
+		}
+		s.refusal = s.listCandidates(b, bursts[i+1:])
+		return b
+	}
+	return last
+}
+
+// listBursts counts the keys whose deletion was compacted as one more burst.
+func (s *search) listBursts(selected []*life) []history.Burst {
+	bursts := s.bursts.Bursts()
+	unknown := history.Burst{Atomic: true}
+	for _, l := range selected {
+		if l.guessed && !l.routine {
+			unknown.From = cmp.Or(unknown.From, l.to)
+			unknown.To = l.to
+			unknown.Keys++
+		}
+	}
+	if unknown.Keys > 0 {
+		bursts = append(bursts, unknown)
+		slices.SortStableFunc(bursts, func(a, b history.Burst) int { return cmp.Compare(a.To, b.To) })
+	}
+	return bursts
+}
+
+// wasUndone tells whether all keys of a burst were written again before the last deletion.
+func wasUndone(b history.Burst, selected []*life) bool {
+	var lastDeletion, lastReturn int64
+	for _, l := range selected {
+		if l.routine {
+			continue
+		}
+		lastDeletion = max(lastDeletion, l.to)
+		if l.to < b.From || l.to > b.To {
+			continue
+		}
+		if l.next == nil {
+			return false
+		}
+		lastReturn = max(lastReturn, l.next.created)
+	}
+	return lastReturn < lastDeletion
+}
+
+func (s *search) listCandidates(burst history.Burst, later []history.Burst) *AmbiguousError {
+	const mostLater = 9
+	e := &AmbiguousError{Omitted: max(0, len(later)-mostLater)}
+	e.Candidates = append([]history.Burst{burst}, later[e.Omitted:]...)
+	for i, b := range e.Candidates {
+		e.Candidates[i].Time = s.timeline.Clock.TimeOf(b.From)
+	}
+	return e
+}
