@@ -264,7 +264,7 @@ func TestEndpoints(t *testing.T) {
 		}
 		return nil
 	}))
-	runExpecting(t, exit.Fail, "doctor"+at, "m1 has no leader")
+	runExpecting(t, exit.Fail, "doctor"+at, fmt.Sprintf("m%d has no leader", follower+1))
 
 	for _, dir := range []string{home, store} {
 		failOn(t, filepath.WalkDir(dir, func(file string, _ fs.DirEntry, err error) error {
