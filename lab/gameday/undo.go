@@ -149,10 +149,16 @@ func (u *Undo) salvageKept(ctx context.Context) (string, error) {
 	if err = errors.Join(err, files.Close(), os.RemoveAll(copies)); err != nil {
 		return "", err
 	}
-	if !account.Exact || account.Revision < u.Record.Revision {
+	if !isWhole(account) || account.Revision < u.Record.Revision {
 		return "", errors.New(account.Summary())
 	}
 	return account.File, nil
+}
+
+// isWhole accepts large values without a second copy, as a single member has them: the backup is from the same file.
+func isWhole(a *salvage.Account) bool {
+	onlyLacksCopy := len(a.Unverified) > 0 && len(a.Doubts) == 1 && len(a.Damage) == 0
+	return a.Exact || onlyLacksCopy
 }
 
 // listChanges names the keys that change.
