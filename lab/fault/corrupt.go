@@ -17,6 +17,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/ondisk"
 )
 
 // Corrupt kills a member and damages its files. It leaves the member down, so that the
@@ -355,30 +356,20 @@ func lastEntries(ctx context.Context, m *lab.Node) (string, []entry, error) {
 	return "", nil, fmt.Errorf("no entry in %s: write something first", walDir(m.Etcd.DataDir))
 }
 
-// walEntries finds the records of raft entries in a WAL segment. A segment is
-// a row of frames: eight bytes little-endian, of which the lower 56 bits are
-// the length of the record and the upper ones say how many bytes of padding
-// follow; then the record, a protobuf message whose first field is its type,
-// 2 for an entry, and whose last is the data. A length of zero is the
-// preallocated rest.
+// walEntries finds the records of raft entries in a WAL segment.
 func walEntries(data []byte) []entry {
 	const entryType = 2
 	var out []entry
-	for at := 0; at+8 <= len(data); {
-		frame := binary.LittleEndian.Uint64(data[at:])
-		size, pad := int(frame&(1<<56-1)), 0
-		if frame>>63 == 1 {
-			pad = int(frame>>56) & 7
+	for at := 0; ; {
+		record, frame := ondisk.DecodeRecord(data[at:])
+		if record == nil {
+			return out
 		}
-		start := at + 8
-		if size == 0 || size > len(data)-start {
-			break
+		if record.GetType() == entryType {
+			start := at + ondisk.FrameHead
+			end := start + int(frame.Length)
+			out = append(out, entry{start: start, end: end, last: data[end-1]})
 		}
-		record := data[start : start+size]
-		if len(record) > 2 && record[0] == 1<<3 && record[1] == entryType {
-			out = append(out, entry{start: start, end: start + size, last: record[size-1]})
-		}
-		at = start + size + pad
+		at += int(frame.Size())
 	}
-	return out
 }

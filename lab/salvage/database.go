@@ -16,6 +16,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/lease/leasepb"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/etcdrill/etcdrill/lab/etcd/ondisk"
 )
 
 // Range is the revisions from From to To, both included.
@@ -89,7 +91,7 @@ func (d *database) addHole(r Range, format string, args ...any) {
 func (d *database) read(ctx context.Context, t *tree) {
 	d.pageSize = t.PageSize
 	keys := d.readBuckets(t)
-	if !keys.bucket {
+	if !keys.IsBucket {
 		d.addHole(Range{1, endless}, "its root page %d is damaged", t.Root)
 		return
 	}
@@ -100,21 +102,21 @@ func (d *database) read(ctx context.Context, t *tree) {
 }
 
 // readBuckets reads all buckets but that of keys, and returns the record of that one.
-func (d *database) readBuckets(t *tree) element {
-	roots := map[string]element{}
+func (d *database) readBuckets(t *tree) ondisk.Element {
+	roots := map[string]ondisk.Element{}
 	t.walk(t.Root, nil, nil, 0, visitor{
-		leaf: func(elements []element) bool {
+		leaf: func(elements []ondisk.Element) bool {
 			for _, e := range elements {
-				roots[string(e.key)] = e
+				roots[string(e.Key)] = e
 			}
 			return true
 		},
 		lost: func(uint64, []byte, []byte) {},
 	})
 	for _, name := range slices.Sorted(maps.Keys(d.buckets)) {
-		if e, ok := roots[name]; ok || !roots["key"].bucket { // etcd makes those that are missing
+		if e, ok := roots[name]; ok || !roots["key"].IsBucket { // etcd makes those that are missing
 			t.walkBucket(e, visitor{
-				leaf: func(elements []element) bool { return d.addToBucket(name, elements) },
+				leaf: func(elements []ondisk.Element) bool { return d.addToBucket(name, elements) },
 				lost: func(uint64, []byte, []byte) { d.incomplete[name] = true },
 			})
 		}
@@ -129,45 +131,45 @@ func (d *database) readBuckets(t *tree) element {
 }
 
 // addToBucket takes a leaf if etcd can have written it into that bucket.
-func (d *database) addToBucket(name string, elements []element) bool {
+func (d *database) addToBucket(name string, elements []ondisk.Element) bool {
 	for _, e := range elements {
 		var lease leasepb.Lease
 		var user authpb.User
 		var role authpb.Role
-		ok := !e.bucket && len(e.key) <= 32<<10
+		ok := !e.IsBucket && len(e.Key) <= 32<<10
 		switch name {
 		case "lease":
-			ok = ok && len(e.key) == 8 && proto.Unmarshal(e.value, &lease) == nil && uint64(lease.ID) == binary.BigEndian.Uint64(e.key) && lease.TTL > 0
+			ok = ok && len(e.Key) == 8 && proto.Unmarshal(e.Value, &lease) == nil && uint64(lease.ID) == binary.BigEndian.Uint64(e.Key) && lease.TTL > 0
 		case "authUsers":
-			ok = ok && proto.Unmarshal(e.value, &user) == nil && bytes.Equal(user.Name, e.key) && !bytes.Contains(user.Password, []byte{0})
+			ok = ok && proto.Unmarshal(e.Value, &user) == nil && bytes.Equal(user.Name, e.Key) && !bytes.Contains(user.Password, []byte{0})
 		case "authRoles":
-			ok = ok && proto.Unmarshal(e.value, &role) == nil && bytes.Equal(role.Name, e.key)
+			ok = ok && proto.Unmarshal(e.Value, &role) == nil && bytes.Equal(role.Name, e.Key)
 		case "auth":
-			ok = ok && (string(e.key) != "authRevision" || len(e.value) == 8)
+			ok = ok && (string(e.Key) != "authRevision" || len(e.Value) == 8)
 		case "alarm":
-			ok = ok && proto.Unmarshal(e.key, &pb.AlarmMember{}) == nil
+			ok = ok && proto.Unmarshal(e.Key, &pb.AlarmMember{}) == nil
 		case "members":
-			ok = ok && json.Valid(e.value)
+			ok = ok && json.Valid(e.Value)
 		case "meta":
-			_, _, isRevision := decodeRevision(e.value)
-			ok = ok && (isRevision || !strings.HasSuffix(string(e.key), "CompactRev") || len(e.value) == revisionSize && e.value[8] == '_')
+			_, _, isRevision := decodeRevision(e.Value)
+			ok = ok && (isRevision || !strings.HasSuffix(string(e.Key), "CompactRev") || len(e.Value) == revisionSize && e.Value[8] == '_')
 		}
 		if !ok {
 			return false
 		}
 	}
 	for _, e := range elements {
-		d.buckets[name][string(e.key)] = e.value
+		d.buckets[name][string(e.Key)] = e.Value
 	}
 	return true
 }
 
 // readKeys reads the bucket of keys.
-func (d *database) readKeys(ctx context.Context, t *tree, root element) {
+func (d *database) readKeys(ctx context.Context, t *tree, root ondisk.Element) {
 	leased := map[uint64]int64{}
 	var pages []Range
 	t.walkBucket(root, visitor{
-		leaf: func(elements []element) bool {
+		leaf: func(elements []ondisk.Element) bool {
 			before := len(d.records)
 			for i, e := range elements {
 				r, c, ok := decodeRecord(d.file, e)

@@ -12,6 +12,8 @@ import (
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/etcdrill/etcdrill/lab/etcd/ondisk"
 )
 
 // A long value continues on pages without a head, and its bytes there may resemble one.
@@ -24,10 +26,10 @@ func TestValueThatResemblesPage(t *testing.T) {
 	}{
 		"text, then the flag of a leaf":  {spilled: []byte("12345678\x02"), sound: true},
 		"the number of its page":         {spilled: []byte{byte(own)}, sound: true},
-		"an old leaf that a member sent": {spilled: head(own, leafPage), checksum: true},
-		"an old leaf":                    {spilled: append(head(own, leafPage), "\x00\xff\xff"...)},
+		"an old leaf that a member sent": {spilled: head(own, ondisk.Leaf), checksum: true},
+		"an old leaf":                    {spilled: append(head(own, ondisk.Leaf), "\x00\xff\xff"...)},
 		"an old list of free pages":      {spilled: head(own, 0x10)},
-		"an empty leaf of another place": {spilled: head(own+7, leafPage)},
+		"an empty leaf of another place": {spilled: head(own+7, ondisk.Leaf)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			data, _ := makeSpillingDatabase(t, c.spilled)
@@ -46,7 +48,7 @@ func TestValueThatResemblesPage(t *testing.T) {
 func makeSpillingDatabase(t *testing.T, spilled []byte) (data []byte, page uint64) {
 	t.Helper()
 	kv := &mvccpb.KeyValue{Key: []byte("key"), CreateRevision: 2, ModRevision: 2, Version: 1, Value: bytes.Repeat([]byte("v"), snapshotPage)}
-	kv.Value = append(kv.Value[pageHead+elementSize+revisionSize+proto.Size(kv)-snapshotPage:], spilled...)
+	kv.Value = append(kv.Value[ondisk.PageHead+ondisk.ElementSize+revisionSize+proto.Size(kv)-snapshotPage:], spilled...)
 	data = makeDatabase(t, 0, kv)
 	at := bytes.Index(data, kv.Value) + len(kv.Value) - len(spilled)
 	if at%snapshotPage != 0 {

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/ondisk"
 )
 
 // record is where a database has one change of one key.
@@ -87,13 +88,13 @@ func decodeChange(revision, sub int64, deleted bool, data []byte) (c Change, ok 
 	return c, len(data) == 0 || len(c.Key) > 0 && modified == revision && c.Version > 0 && c.CreateRevision > 0 && c.CreateRevision <= revision
 }
 
-func decodeRecord(f *file, e element) (record, Change, bool) {
-	revision, sub, ok := decodeRevision(e.key)
-	if !ok || e.bucket || len(e.key) > revisionSize && string(e.key[revisionSize:]) != "t" {
+func decodeRecord(f *file, e ondisk.Element) (record, Change, bool) {
+	revision, sub, ok := decodeRevision(e.Key)
+	if !ok || e.IsBucket || len(e.Key) > revisionSize && string(e.Key[revisionSize:]) != "t" {
 		return record{}, Change{}, false
 	}
-	c, ok := decodeChange(revision, sub, len(e.key) > revisionSize, e.value)
-	return record{revision: revision, sub: int32(sub), size: int32(len(e.value)), file: f, at: e.at,
+	c, ok := decodeChange(revision, sub, len(e.Key) > revisionSize, e.Value)
+	return record{revision: revision, sub: int32(sub), size: int32(len(e.Value)), file: f, at: e.At,
 		key: etcd.Sum(c.Key), sum: sumPut(c.Key, c.Value), version: c.Version}, c, ok
 }
 
@@ -109,15 +110,15 @@ func (r record) load() (data []byte, c Change, err error) {
 
 // looksTorn tells whether a value has what a torn write leaves in it: an empty sector, zeros up to the end of
 // the page, or a part of an older page. Values may also be like that.
-func looksTorn(e element, value []byte, lastOfPage bool) bool {
-	if zeros := len(e.value) - len(bytes.TrimRight(e.value, "\x00")); lastOfPage && zeros > 1 {
-		if end := e.at + int64(len(e.value)); zeros >= 16 || end%sectorSize != 0 && end%sectorSize <= int64(zeros) {
+func looksTorn(e ondisk.Element, value []byte, lastOfPage bool) bool {
+	if zeros := len(e.Value) - len(bytes.TrimRight(e.Value, "\x00")); lastOfPage && zeros > 1 {
+		if end := e.At + int64(len(e.Value)); zeros >= 16 || end%sectorSize != 0 && end%sectorSize <= int64(zeros) {
 			return true
 		}
 	}
 	var empty [sectorSize]byte
-	for at := int((sectorSize - e.at%sectorSize) % sectorSize); at+sectorSize <= len(e.value); at += sectorSize {
-		if bytes.Equal(e.value[at:at+sectorSize], empty[:]) {
+	for at := int((sectorSize - e.At%sectorSize) % sectorSize); at+sectorSize <= len(e.Value); at += sectorSize {
+		if bytes.Equal(e.Value[at:at+sectorSize], empty[:]) {
 			return true
 		}
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/ondisk"
 	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
@@ -84,7 +85,7 @@ func (r *replay) run(ctx context.Context) (err error) {
 	}
 	r.state.file = &file{File: work, name: "the result of the replay"}
 	r.files.open = append(r.files.open, r.state.file)
-	if _, err := r.base.write(ctx, work.Name(), largestPage); err != nil { // bbolt writes each page by itself
+	if _, err := r.base.write(ctx, work.Name(), ondisk.LargestPage); err != nil { // bbolt writes each page by itself
 		return err
 	}
 	defer func() {

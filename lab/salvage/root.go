@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/ondisk"
 )
 
 // checkRoot finds an old page in the place of the root of the keys. No branch vouches for that page, so a leaf or a
@@ -41,13 +42,13 @@ func (d *database) compareRoot(ctx context.Context, previous datadir.Meta) {
 	}
 	old, t := newDatabase(d.file, FromPreviousTransaction), newTree(d.file, previous)
 	keys := old.readBuckets(t)
-	if old.finished != d.compacted || len(keys.value) < bucketHead {
+	if old.finished != d.compacted || len(keys.Value) < ondisk.BucketHead {
 		return
 	}
 	// The root has the first key, so the other pages of a sound tree aren't read again.
 	first := d.records[0]
-	root, _, _ := t.read(binary.LittleEndian.Uint64(keys.value))
-	if len(root.elements) == 0 || bytes.Compare(root.elements[0].key, encodeRevision(first.revision, int64(first.sub))) >= 0 {
+	root, _ := t.read(binary.LittleEndian.Uint64(keys.Value))
+	if len(root.Elements) == 0 || bytes.Compare(root.Elements[0].Key, encodeRevision(first.revision, int64(first.sub))) >= 0 {
 		return
 	}
 	if old.readKeys(ctx, t, keys); len(old.records) > 0 && compareRecords(old.records[0], first) < 0 {
@@ -66,11 +67,11 @@ func (d *database) lacksEnd() bool { return mergeRanges(d.holes).contain(endless
 func (d *database) hasSiblingBefore(ctx context.Context, first record) bool {
 	t, start := newScan(d.file, d.pageSize), encodeRevision(first.revision, int64(first.sub))
 	for place := uint64(0); place < t.Pages && ctx.Err() == nil; place++ {
-		n, _, _ := t.read(place)
-		if !n.whole || len(n.elements) == 0 || n.leaf && d.leaves > 1 {
+		n, _ := t.read(place)
+		if !n.Intact || len(n.Elements) == 0 || n.IsLeaf && d.leaves > 1 {
 			continue
 		}
-		key := n.elements[len(n.elements)-1].key
+		key := n.Elements[len(n.Elements)-1].Key
 		if _, _, ok := decodeRevision(key); ok && bytes.Compare(key, start) < 0 {
 			return true
 		}

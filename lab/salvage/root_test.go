@@ -19,6 +19,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/ondisk"
 )
 
 // An old page in the place of the root leads to a part of the keys. The others are found, or a doubt covers them.
@@ -62,13 +63,13 @@ func TestStaleRootOfKeys(t *testing.T) {
 				others = append(others, makeWAL(t, all[c.compacted:]))
 			}
 			page := func(id uint64) []byte { return data[id*snapshotPage:][:snapshotPage] }
-			buckets := decodeNode(page(datadir.ReadMetas(data)[0].Root), 0).elements
-			root := binary.LittleEndian.Uint64(buckets[slices.IndexFunc(buckets, func(e element) bool { return string(e.key) == "key" })].value)
+			buckets := ondisk.DecodeNode(page(datadir.ReadMetas(data)[0].Root), 0).Elements
+			root := binary.LittleEndian.Uint64(buckets[slices.IndexFunc(buckets, func(e ondisk.Element) bool { return string(e.Key) == "key" })].Value)
 			descend := func(path ...int) []byte {
 				p := page(root)
 				for _, i := range path {
-					children := decodeNode(p, 0).elements
-					p = page(children[(i+len(children))%len(children)].child)
+					children := ondisk.DecodeNode(p, 0).Elements
+					p = page(children[(i+len(children))%len(children)].Child)
 				}
 				return p
 			}

@@ -10,6 +10,8 @@ import (
 	"slices"
 
 	"go.etcd.io/bbolt"
+
+	"github.com/etcdrill/etcdrill/lab/etcd/ondisk"
 )
 
 // compact returns the records that etcd keeps after the database's last compaction.
@@ -77,7 +79,7 @@ func writeRecords(tx *bbolt.Tx, records []record) ([]record, error) {
 		if err = cmp.Or(err, b.Put(key, data)); err != nil {
 			return nil, err
 		}
-		size += len(key) + len(data) + elementSize
+		size += len(key) + len(data) + ondisk.ElementSize
 	}
 	return records, nil
 }

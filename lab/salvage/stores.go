@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/ondisk"
 )
 
 // readDatabases finds the states in all files from which a replay could start.
@@ -94,14 +95,14 @@ func (f *Files) findNewestRoot(ctx context.Context, in *file, m datadir.Meta) (p
 	const most = 100 // bbolt reuses them at once
 	roots, t := 0, newTree(in, m)
 	for place := uint64(0); place < m.Pages && roots < most && ctx.Err() == nil; place++ {
-		if !isListOfBuckets(in.read(int64(place*m.PageSize), pageHead+elementSize)) {
+		if !ondisk.ListsBuckets(in.read(int64(place*m.PageSize), ondisk.PageHead+ondisk.ElementSize)) {
 			continue
 		}
 		d := newDatabase(in, FromScan)
 		t.Root, roots = place, roots+1
 		clear(t.used)
 		// A restore counts entries anew, and leaves pages with the old numbers.
-		if d.readBuckets(t).bucket && d.index >= index && (f.log.restoredAt == 0 || d.index <= f.log.last()) {
+		if d.readBuckets(t).IsBucket && d.index >= index && (f.log.restoredAt == 0 || d.index <= f.log.last()) {
 			page, index = place, d.index
 		}
 	}
@@ -119,9 +120,9 @@ func scanRecords(ctx context.Context, in *file, pageSize uint64) []record {
 		if ctx.Err() != nil {
 			return nil
 		}
-		n, _, _ := t.read(place)
-		for _, e := range n.elements {
-			if r, _, ok := decodeRecord(in, e); ok && n.whole {
+		n, _ := t.read(place)
+		for _, e := range n.Elements {
+			if r, _, ok := decodeRecord(in, e); ok && n.Intact {
 				whole = append(whole, r)
 			} else if ok {
 				torn = append(torn, r)

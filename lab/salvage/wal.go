@@ -2,8 +2,6 @@ package salvage
 
 import (
 	"bytes"
-	"encoding/binary"
-	"hash/crc32"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/storage/wal"
@@ -12,12 +10,12 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/ondisk"
 )
 
 const (
-	largestWAL    = 512 << 20  // etcd begins a new file after segmentSize
-	largestRecord = 128 << 20  // etcd advises requests of at most 10 MiB
-	segmentSize   = 64_000_000 // etcd fills each new file with so many zeros
+	largestWAL  = 512 << 20  // etcd begins a new file after segmentSize
+	segmentSize = 64_000_000 // etcd fills each new file with so many zeros
 )
 
 // entry is where an entry of the raft log is stored.
@@ -60,26 +58,12 @@ type flaw struct {
 
 // readFrame decodes the record at the start of data, and says how many bytes it takes.
 func readFrame(data []byte) (r *walpb.Record, size int) {
-	if len(data) < 8 {
-		return nil, 0
-	}
-	length, pad := binary.LittleEndian.Uint64(data), uint64(0)
-	if length>>59 == 0x10 {
-		length, pad = length&(1<<56-1), length>>56&7
-	}
-	const typeField = 0x08
-	if length == 0 || length > largestRecord || (length+pad)%8 != 0 || 8+length+pad > uint64(len(data)) || data[8] != typeField {
-		return nil, 0
-	}
-	r = &walpb.Record{}
-	if proto.Unmarshal(data[8:8+length], r) != nil || r.GetType() < wal.MetadataType || r.GetType() > wal.SnapshotType {
-		return nil, 0
-	}
-	return r, int(8 + length + pad)
+	r, frame := ondisk.DecodeRecord(data)
+	return r, int(frame.Size())
 }
 
 func continues(crc uint32, r *walpb.Record) bool {
-	return r != nil && len(r.Data) > 0 && crc32.Update(crc, crc32.MakeTable(crc32.Castagnoli), r.Data) == r.GetCrc()
+	return r != nil && len(r.Data) > 0 && ondisk.Checksum(crc, r.Data) == r.GetCrc()
 }
 
 // add reads the next file. After damage it continues at the next two records whose checksums fit each other.

@@ -6,9 +6,11 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/ondisk"
 )
 
 // storedDatabase reads single pages of a member's database on its host. So a few reads tell what
@@ -23,17 +25,8 @@ type storedDatabase struct {
 	pages    map[uint64][]byte
 }
 
-// Of a page of bolt: its number (8 bytes), flags (2), number of elements (2), and of further pages
-// that belong to it (4). An element of a leaf has flags, position, and sizes of key and value (4
-// bytes each), an element of a branch position, size of key (4 each) and page (8).
+// Damaged pages may lead in a circle, or claim to be as large as the disk.
 const (
-	pageHead    = metaAt
-	elementSize = 16
-	branchPage  = 1
-	leafPage    = 2
-	bucketHead  = 16 // of the record of a bucket: page, sequence
-	largestPage = 64 << 10
-	// Damaged pages may lead in a circle, or claim to be as large as the disk.
 	deepest     = 20
 	largestItem = 512 << 20
 )
@@ -78,7 +71,7 @@ func ExpectStored(ctx context.Context, c *lab.Cluster, nodes ...*lab.Node) {
 
 // openPages finds the last transaction that was written to its end, as bolt does.
 func openPages(read func(offset, length int64) ([]byte, error)) (*storedDatabase, error) {
-	head, err := read(0, 2*largestPage)
+	head, err := read(0, 2*ondisk.LargestPage)
 	if err != nil {
 		return nil, err
 	}
@@ -103,13 +96,13 @@ type Meta struct{ PageSize, Pages, Root, Transaction uint64 }
 // ReadMetas returns the valid ones in the first 128 KiB of a database, the newest first.
 func ReadMetas(head []byte) (out []Meta) {
 	const smallestPage = 512
-	for at := uint64(0); at <= min(largestPage, uint64(len(head))) && len(out) < 2; at = max(smallestPage, 2*at) {
+	for at := uint64(0); at <= min(ondisk.LargestPage, uint64(len(head))) && len(out) < 2; at = max(smallestPage, 2*at) {
 		page, le := head[at:], binary.LittleEndian
 		if _, ok := DatabaseSize(page); !ok {
 			continue
 		}
 		m := Meta{uint64(le.Uint32(page[metaAt+8:])), le.Uint64(page[metaPages:]), le.Uint64(page[metaAt+16:]), le.Uint64(page[metaPages+8:])}
-		if m.PageSize >= smallestPage && m.PageSize <= largestPage && (at == 0 || at == m.PageSize) {
+		if m.PageSize >= smallestPage && m.PageSize <= ondisk.LargestPage && (at == 0 || at == m.PageSize) {
 			out = append(out, m)
 		}
 	}
@@ -132,7 +125,7 @@ func (d *storedDatabase) find(bucket string) (record []byte, err error) {
 		}
 		return record == nil
 	})
-	if err == nil && record != nil && len(record) < bucketHead {
+	if err == nil && record != nil && len(record) < ondisk.BucketHead {
 		err = errDamagedPage
 	}
 	return record, err
@@ -150,7 +143,7 @@ func (d *storedDatabase) backwards(bucket string, do func(key, value []byte) boo
 // elements is backwards for the record of a bucket.
 func (d *storedDatabase) elements(record []byte, do func(key, value []byte) bool) error {
 	// A small bucket is in its record: then it has no page.
-	_, err := d.walk(binary.LittleEndian.Uint64(record), record[bucketHead:], 0, do)
+	_, err := d.walk(binary.LittleEndian.Uint64(record), record[ondisk.BucketHead:], 0, do)
 	return err
 }
 
@@ -164,36 +157,18 @@ func (d *storedDatabase) walk(id uint64, page []byte, depth int, do func(key, va
 			return false, err
 		}
 	}
-	part := func(from, length uint64) []byte {
-		if from+length > uint64(len(page)) {
-			err = errDamagedPage
-			return nil
-		}
-		return page[from : from+length]
+	node := ondisk.DecodeNode(page, 0)
+	if !node.Complete {
+		return false, errDamagedPage
 	}
-	beyond := func(key []byte) bool { return d.upTo != nil && bytes.Compare(key, d.upTo) > 0 }
-	head := part(0, pageHead)
-	if err != nil {
-		return false, err
-	}
-	flags, count := binary.LittleEndian.Uint16(head[8:]), uint64(binary.LittleEndian.Uint16(head[10:]))
-	for i := count; i > 0; i-- {
-		at := pageHead + (i-1)*elementSize
-		e := part(at, elementSize)
+	for _, e := range slices.Backward(node.Elements) {
 		switch {
-		case err != nil:
-		case flags&branchPage != 0:
-			first := part(at+uint64(binary.LittleEndian.Uint32(e)), uint64(binary.LittleEndian.Uint32(e[4:])))
-			if more = beyond(first); !more && err == nil {
-				more, err = d.walk(binary.LittleEndian.Uint64(e[8:]), nil, depth+1, do)
-			}
-		case flags&leafPage != 0:
-			from := at + uint64(binary.LittleEndian.Uint32(e[4:]))
-			length := uint64(binary.LittleEndian.Uint32(e[8:]))
-			key, value := part(from, length), part(from+length, uint64(binary.LittleEndian.Uint32(e[12:])))
-			more = err == nil && (beyond(key) || do(key, value))
+		case d.upTo != nil && bytes.Compare(e.Key, d.upTo) > 0:
+			continue
+		case node.IsLeaf:
+			more = do(e.Key, e.Value)
 		default:
-			err = errDamagedPage
+			more, err = d.walk(e.Child, nil, depth+1, do)
 		}
 		if err != nil || !more {
 			return false, err
@@ -209,17 +184,18 @@ func (d *storedDatabase) page(id uint64) (page []byte, err error) {
 	}
 	defer func() {
 		const most = 16 // the first ones are near the root, and each costs a round trip
-		if err == nil && len(d.pages) < most && len(page) <= largestPage {
+		if err == nil && len(d.pages) < most && len(page) <= ondisk.LargestPage {
 			d.pages[id] = page
 		}
 	}()
 	if page, err = d.read(int64(id)*d.pageSize, d.pageSize); err != nil {
 		return nil, err
 	}
-	if len(page) < pageHead || binary.LittleEndian.Uint64(page) != id {
+	head := ondisk.DecodeHead(page)
+	if head.ID != id {
 		return nil, errDamagedPage
 	}
-	size := (1 + int64(binary.LittleEndian.Uint32(page[12:]))) * d.pageSize
+	size := int64(head.Span) * d.pageSize
 	switch {
 	case size > largestItem:
 		return nil, errDamagedPage

@@ -3,13 +3,10 @@ package datadir
 import (
 	"bufio"
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"maps"
-	"math"
 	"net/http"
 	"slices"
 	"strings"
@@ -23,6 +20,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/ondisk"
 )
 
 // Position is a place in the raft log.
@@ -360,53 +358,38 @@ var ErrDamagedWAL = errors.New("it is damaged")
 // power cut, ends the file.
 func eachRecord(file io.Reader, do func(r *walpb.Record, length int64) (more bool, err error)) error {
 	in := bufio.NewReader(file)
-	var body bytes.Buffer
-	sum, at := uint32(0), int64(0)
-	for {
-		var head [8]byte
-		if _, err := io.ReadFull(in, head[:]); err != nil {
+	var data bytes.Buffer
+	var sum uint32
+	for at := int64(0); ; at += int64(data.Len()) {
+		head, err := in.Peek(ondisk.FrameHead)
+		if err != nil {
 			return unlessCut(err)
 		}
-		length := binary.LittleEndian.Uint64(head[:])
-		pad := int64(0)
-		if length>>63 == 1 {
-			pad = int64(length>>56) & 7
-			length &= 1<<56 - 1
-		}
-		if length == 0 || length > math.MaxInt64 {
+		frame, _ := ondisk.DecodeFrame(head)
+		if frame.Length == 0 {
 			return nil
 		}
-		body.Reset()
-		if _, err := io.CopyN(&body, in, int64(length)+pad); err != nil {
+		data.Reset()
+		if _, err := io.CopyN(&data, in, frame.Size()); err != nil {
 			return unlessCut(err)
 		}
-		var r walpb.Record
-		err := proto.Unmarshal(body.Bytes()[:length], &r)
-		switch {
-		case err != nil:
-		case r.GetType() == wal.CrcType:
+
+		r, _ := ondisk.DecodeRecord(data.Bytes())
+		sum = ondisk.Checksum(sum, r.GetData())
+		if r.GetType() == wal.CrcType {
 			sum = r.GetCrc()
-		default:
-			if sum = crc32.Update(sum, walTable(), r.Data); sum != r.GetCrc() {
-				err = fmt.Errorf("the record at byte %d has a bad checksum", at)
-			}
 		}
-		if err != nil {
-			if hasEmptySector(body.Bytes(), at+int64(len(head))) {
+		if r == nil || sum != r.GetCrc() {
+			if hasEmptySector(data.Bytes()[ondisk.FrameHead:], at+ondisk.FrameHead) {
 				return nil
 			}
-			return fmt.Errorf("%w: %w", ErrDamagedWAL, err)
+			return fmt.Errorf("%w: the record at byte %d has a bad checksum", ErrDamagedWAL, at)
 		}
-		whole := int64(len(head)) + int64(length) + pad
-		if more, err := do(&r, whole); err != nil || !more {
+		if more, err := do(r, frame.Size()); err != nil || !more {
 			return err
 		}
-		at += whole
 	}
 }
-
-// walTable is for the checksums of a WAL. Each covers all records before it.
-func walTable() *crc32.Table { return crc32.MakeTable(crc32.Castagnoli) }
 
 // hasEmptySector tells whether a sector of the disk that is part of the data was never
 // written. at is the place of the data in its file.

@@ -3,7 +3,6 @@ package datadir
 import (
 	"encoding/binary"
 	"encoding/json"
-	"hash/crc32"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/client/pkg/v3/types"
@@ -13,6 +12,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/etcdrill/etcdrill/lab/etcd/ondisk"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
@@ -76,7 +76,7 @@ func (w *journal) add(kind int64, m proto.Message) {
 			return
 		}
 	}
-	w.crc = crc32.Update(w.crc, walTable(), rec.Data)
+	w.crc = ondisk.Checksum(w.crc, rec.Data)
 	rec.Crc = new(w.crc)
 	body, err := proto.Marshal(rec)
 	if err != nil {

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"maps"
 	"net/http"
 	"path"
@@ -21,6 +20,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/ondisk"
 )
 
 // Up to 3.5, etcd has a second store, of the API v2. 3.6 does not start if that has keys of clients,
@@ -188,7 +188,7 @@ func parseRaftSnapshot(file []byte) (*raftpb.Snapshot, error) {
 	if err := proto.Unmarshal(file, &packed); err != nil {
 		return nil, err
 	}
-	if len(packed.Data) == 0 || crc32.Checksum(packed.Data, walTable()) != packed.GetCrc() {
+	if len(packed.Data) == 0 || ondisk.Checksum(0, packed.Data) != packed.GetCrc() {
 		return nil, errors.New("it is damaged")
 	}
 	var s raftpb.Snapshot
