@@ -3,6 +3,7 @@ package salvage
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -35,7 +36,9 @@ type Account struct {
 	Keys     int    `json:"keys"`
 	Etcd     string `json:"etcd,omitempty"` // the minor version of the cluster
 
-	// Unconfirmed counts the keys whose value is in one database only, which has no checksums.
+	// Confirmed counts the keys for whose name and value a checksum or a second copy vouches. The others only look intact,
+	// or a doubt concerns them.
+	Confirmed   int `json:"confirmed"`
 	Unconfirmed int `json:"unconfirmed"`
 
 	Source  Source `json:"source"`
@@ -46,15 +49,19 @@ type Account struct {
 	Damage []Damage `json:"damage"`
 	Doubts []Doubt  `json:"doubts"`
 	// Doubtful are the keys that have their last known change in the revisions of a doubt. Missing are keys
-	// that later requests name. Unverified have values in which damage would not show, and of which there is no
+	// that requests or older files name. Unverified have values in which damage would not show, and of which there is no
 	// second copy. All are quoted if they aren't plain text.
 	Unverified []string `json:"unverified_keys"`
 	Doubtful   []string `json:"doubtful_keys"`
 	Missing    []string `json:"missing_keys"`
-	Notes      []string `json:"notes"`
+	// FromWAL are keys that were set or deleted as their last request says, because it certainly took effect. Their revisions may be new.
+	FromWAL []string `json:"keys_from_wal"`
+	Notes   []string `json:"notes"`
 
 	// Distribution is the Kubernetes whose data it is, as far as the keys tell. It may be empty.
 	Distribution Distribution `json:"distribution,omitempty"`
+
+	confirmed []uint64 // checksums of keys
 }
 
 // Distribution is a kind of Kubernetes.
@@ -110,6 +117,11 @@ func (a *Account) Summary() string {
 	return has + ". The keys are exact up to that revision, but the snapshot may lack something."
 }
 
+// DescribeProof says how many keys are confirmed.
+func (a *Account) DescribeProof() string {
+	return fmt.Sprintf("%s of %s, by a checksum or a second copy", lab.FormatCount(a.Confirmed), lab.Counted(a.Keys, "key"))
+}
+
 // ListDamage has a line for each damaged file.
 func (a *Account) ListDamage() (out []string) {
 	for _, d := range a.Damage {
@@ -151,10 +163,11 @@ func (a *Account) doubt(r Range, format string, args ...any) {
 	}
 }
 
-func (f *Files) account(r *replay) (*Account, error) {
+func (f *Files) account(ctx context.Context, r *replay) (*Account, error) {
 	a := &Account{Revision: r.revision(), Source: r.base.source, Entries: r.applied, Rewound: r.rewoundFrom > 0,
 		Etcd:   versions.Minor(string(r.state.buckets["cluster"]["clusterVersion"])),
-		Damage: append([]Damage{}, f.damage...), Notes: append([]string{}, f.notes...), Doubts: []Doubt{}, Doubtful: []string{}, Missing: []string{}, Unverified: []string{}}
+		Damage: append([]Damage{}, f.damage...), Notes: append([]string{}, f.notes...),
+		Doubts: []Doubt{}, FromWAL: []string{}, Doubtful: []string{}, Missing: []string{}, Unverified: []string{}}
 	if r.base.file != nil {
 		a.From = r.base.file.name
 	}
@@ -165,7 +178,10 @@ func (f *Files) account(r *replay) (*Account, error) {
 			return nil, err
 		}
 	}
-	err := a.listKeys(r.state, f.findUnverified(r.base), r.isConfirmed)
+	if r.base.mended > 0 {
+		a.Notes = append(a.Notes, fmt.Sprintf("A replay of the WAL has replaced %s.", lab.Counted(r.base.mended, "damaged record")))
+	}
+	err := r.checkKeys(ctx, a)
 	if len(a.Unverified) > 0 {
 		a.doubt(Range{}, "a database has no checksums, and damage would not show in the values of %s that the WAL no longer has. A snapshot or another member's database could confirm them",
 			lab.Counted(len(a.Unverified), "key"))
@@ -213,6 +229,9 @@ func (a *Account) doubtReplay(r *replay) {
 	f := r.files
 	others := slices.ContainsFunc(f.databases, func(d *database) bool { return d.file != r.base.file && !d.rejected && len(d.records) > 0 })
 	switch {
+	case r.base.restore == restoreOrigin && f.unprovenOrigin:
+		a.doubt(Range{}, "nothing in the files confirms that the cluster was restored from %s, or tells its revision bump", r.base.name())
+	case r.base.restore == beforeRestore && r.until == endless: // doubtEnd says so
 	case r.belongs || f.isBesideWAL(r.base):
 	case r.applied > 0:
 		a.doubt(Range{min(r.base.revision()+1, a.Revision), endless}, "nothing proves that %s and the WAL are from the same cluster", r.base.name())
@@ -250,7 +269,7 @@ func (a *Account) doubtEnd(r *replay) error {
 		}
 	}
 	a.Missing = slices.AppendSeq(a.Missing, maps.Keys(later))
-	slices.Sort(a.Missing)
+
 	for _, d := range f.databases {
 		if !d.rejected {
 			latest = max(latest, d.revision())
@@ -263,6 +282,9 @@ func (a *Account) doubtEnd(r *replay) error {
 	members := max(here, len(r.state.buckets["members"]))
 	onlySnapshots := len(f.damage)+len(l.wals) == 0 && f.raftIndex == 0 && r.base.isProven()
 	switch {
+	case r.base.restore == beforeRestore:
+		a.doubt(Range{}, "the writes since the cluster's restore are missing, because nothing proves that it was restored from %s. "+
+			"If it was, give that file to salvage with --restored-from", r.base.name())
 	case latest > a.Revision:
 		a.doubt(Range{}, "later writes are missing: the cluster got at least to revision %s", count(latest))
 	case l.last() > r.index:
@@ -280,39 +302,15 @@ func (a *Account) doubtEnd(r *replay) error {
 	return nil
 }
 
-// listKeys counts the keys, and names those that doubts are about.
-func (a *Account) listKeys(state *database, unverified map[uint64]bool, isConfirmed func(record) bool) error {
+// listDoubted returns the revisions that doubts are about.
+func (a *Account) listDoubted() ranges {
 	var all []Range
 	for _, d := range a.Doubts {
-		all = append(all, Range{d.From, d.To})
-	}
-	doubted, seen := mergeRanges(all), make(map[uint64]bool, len(state.records))
-	for i, r := range slices.Backward(state.records) {
-		if seen[r.key] || r.size == 0 {
-			continue
-		}
-		if seen[r.key] = true; !r.isDeletion() {
-			a.Keys++
-			if !isConfirmed(r) {
-				a.Unconfirmed++
-			}
-		}
-		const oldest = 3000 // records, among which are those that a distribution writes at its first start
-		if isDoubtful := doubted.contain(r.revision); isDoubtful || i < oldest || unverified[r.sum] {
-			_, c, err := r.load()
-			if err != nil {
-				return err
-			}
-			if a.recognise(c.Key); isDoubtful {
-				a.Doubtful = append(a.Doubtful, lab.ShowKey(string(c.Key)))
-			} else if unverified[r.sum] {
-				a.Unverified = append(a.Unverified, lab.ShowKey(string(c.Key)))
-			}
+		if d.From > 0 {
+			all = append(all, Range{d.From, d.To})
 		}
 	}
-	slices.Sort(a.Doubtful)
-	slices.Sort(a.Unverified)
-	return nil
+	return mergeRanges(all)
 }
 
 func (a *Account) recognise(key []byte) {

@@ -164,6 +164,7 @@ type recording struct {
 	compacted int64
 	revision  int64
 	guest     *clientv3.Client
+	restored  bool
 }
 
 // shape is the kind of a history.
@@ -171,12 +172,14 @@ type shape struct {
 	members, requests int
 	long, login       bool // long: its WAL has two files
 	quiet             bool // no transaction is being written at its end
+	restored          bool // early on, from its own snapshot. One member only
 }
 
 // record lets a cluster live through everything, and cuts its power.
 func record(t *testing.T, bin string, random *rand.Rand, s shape) *recording {
 	t.Helper()
 	r := &recording{cluster: newCluster(t, bin), random: random, members: []int{1, 2, 3}[:s.members], others: map[int64]string{}}
+	r.restored = s.restored
 	for _, m := range r.members {
 		r.start(m, r.members)
 	}
@@ -242,16 +245,41 @@ func (r *recording) disturb(phase int, s shape) {
 	if phase%2 == 1 && phase < 7 {
 		r.compacted = r.revision - r.random.Int64N(40)
 		_, _ = r.client.Compact(ctx, r.compacted, clientv3.WithCompactPhysical())
-		r.snapshots = append(r.snapshots, filepath.Join(r.dir, fmt.Sprint("snapshot", phase)))
-		r.until("a snapshot", func(ctx context.Context) error {
-			in, err := r.client.Snapshot(ctx)
-			if err != nil {
-				return err
-			}
-			data, err := io.ReadAll(in)
-			return errors.Join(err, in.Close(), os.WriteFile(r.snapshots[len(r.snapshots)-1], data, 0o600))
-		})
+		r.snapshots = append(r.snapshots, r.saveSnapshot(fmt.Sprint("snapshot", phase)))
 	}
+	if phase == 1 && s.restored {
+		r.stop(1)
+		r.restore(r.snapshots[0])
+	}
+}
+
+// restore gives the stopped m1 a new data directory, and starts it.
+func (c *cluster) restore(snapshot string, flags ...string) {
+	c.t.Helper()
+	check(c.t, os.RemoveAll(c.data(1)))
+	tool := filepath.Join(c.bin, "etcdutl")
+	if _, err := os.Stat(tool); err != nil {
+		tool = filepath.Join(c.bin, "etcdctl")
+	}
+	args := []string{"snapshot", "restore", snapshot, "--data-dir", c.data(1), "--name=m1",
+		"--initial-cluster=m1=" + c.url(1, 12380), "--initial-advertise-peer-urls=" + c.url(1, 12380)}
+	check(c.t, exec.Command(tool, append(args, flags...)...).Run())
+	c.start(1, []int{1})
+	c.connect()
+}
+
+func (c *cluster) saveSnapshot(name string) string {
+	c.t.Helper()
+	file := filepath.Join(c.dir, name)
+	c.until("a snapshot", func(ctx context.Context) error {
+		in, err := c.client.Snapshot(ctx)
+		if err != nil {
+			return err
+		}
+		data, err := io.ReadAll(in)
+		return errors.Join(err, in.Close(), os.WriteFile(file, data, 0o600))
+	})
+	return file
 }
 
 func (r *recording) enableLogin() {

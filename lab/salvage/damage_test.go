@@ -1,6 +1,7 @@
 package salvage_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -37,7 +38,8 @@ type wreck struct {
 	done     []string
 	dbHit    bool
 	walHit   bool
-	fromZero bool // the WAL has its first file
+	flipped  string // the key
+	fromZero bool   // the WAL has its first file
 }
 
 func (r *recording) copyMember(t *testing.T, m int, purged bool) *wreck {
@@ -116,6 +118,86 @@ func (w *wreck) damageDatabase() {
 	}
 }
 
+// flipBit changes one bit of a current value, in all pages that have it.
+func (w *wreck) flipBit() {
+	_, changed := w.r.at(w.r.revision)
+	for w.flipped == "" {
+		kv := w.r.events[w.random.IntN(len(w.r.events))].Kv
+		if changed[string(kv.Key)] != kv.ModRevision || len(kv.Value) < 20 {
+			continue
+		}
+		wrong := bytes.Clone(kv.Value)
+		wrong[w.random.IntN(len(wrong))] ^= 1 << w.random.IntN(8)
+		w.edit(w.db, func(data []byte) []byte { return bytes.ReplaceAll(data, kv.Value, wrong) })
+		w.flipped = string(kv.Key)
+	}
+	w.dbHit = true
+	w.done = append(w.done, "a flipped bit in "+w.flipped)
+}
+
+// judgeConfirmed wants no wrong key among the confirmed ones. Without lost revisions, it wants all of which there is a second copy.
+func (w *wreck) judgeConfirmed(a *salvage.Account, snapshots []string) (untrue []string) {
+	got, _ := readSnapshot(w.t, a.File)
+	want, _ := w.r.at(a.Revision)
+	var log []byte
+	if !w.walHit && !w.fromZero {
+		log = trimZeros(must(os.ReadFile(w.wals[0]))(w.t))
+	}
+	second := state{}
+	if len(snapshots) > 0 {
+		second, _ = readSnapshot(w.t, snapshots[0])
+	}
+	lostRevisions := slices.ContainsFunc(a.Doubts, func(d salvage.Doubt) bool { return d.From > 0 })
+
+	for key := range got {
+		value := got.value(key)
+		isRight := want[key] != "" && value == want.value(key)
+		switch {
+		case lostRevisions && w.r.putsLater(key, value, a.Revision): // the result counts too few revisions
+		case a.IsConfirmed(key) && !isRight:
+			untrue = append(untrue, key+" is wrong, and counted as confirmed")
+		case a.IsConfirmed(key), !isRight, lostRevisions:
+		case second[key] == got[key], value != "" && bytes.Contains(log, []byte(value)):
+			untrue = append(untrue, key+" has a second copy, and is not counted as confirmed")
+		}
+	}
+	return untrue
+}
+
+// countRight counts the keys of a snapshot that have their last value. A file that was not written has none.
+func (r *recording) countRight(t *testing.T, file string) (n int) {
+	t.Helper()
+	if _, err := os.Stat(file); err != nil {
+		return 0
+	}
+	got, _ := readSnapshot(t, file)
+	want, _ := r.at(r.revision)
+	for key := range want {
+		if got[key] != "" && got.value(key) == want.value(key) {
+			n++
+		}
+	}
+	return n
+}
+
+// compareRelease wants no fewer keys than the etcdrill that ETCDRILL_RELEASE names recovers.
+func (r *recording) compareRelease(t *testing.T, tally map[string]int, a *salvage.Account, paths []string) (untrue []string) {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "release.db")
+	_ = exec.Command(os.Getenv("ETCDRILL_RELEASE"), append([]string{"salvage", "--save", file}, paths...)...).Run()
+	theirs := r.countRight(t, file)
+	ours := 0
+	if a != nil {
+		ours = r.countRight(t, a.File)
+	}
+	tally["keys"] += ours
+	tally["keys by the release"] += theirs
+	if ours < theirs {
+		return []string{fmt.Sprintf("%d keys are right, and %d with the release", ours, theirs)}
+	}
+	return nil
+}
+
 func (w *wreck) damageLog() {
 	file, kind := w.wals[w.random.IntN(len(w.wals))], []string{"cut", "spoiled", "spoiled", "zeroed", "missing"}[w.random.IntN(5)]
 	w.walHit = true
@@ -173,15 +255,18 @@ func listVersions(t *testing.T) map[string]string {
 	return all
 }
 
-// ETCDRILL_DAMAGED says how many directories each history gives. Then stock etcd and etcdutl are tried on them too.
+// ETCDRILL_DAMAGED says how many directories each history gives. Then stock etcd and etcdutl are tried on them too,
+// or the etcdrill that ETCDRILL_RELEASE names.
 func TestDamagedDirectories(t *testing.T) {
 	t.Parallel()
 	shapes := map[string]shape{"one member": {members: 1, requests: 600, long: true}, "three members": {members: 3, requests: 600, long: true, login: true}}
+	shapes["restored"] = shape{members: 1, requests: 600, long: true, restored: true}
 	cases, err := strconv.Atoi(os.Getenv("ETCDRILL_DAMAGED"))
 	compare := err == nil
 	if !compare {
 		cases = 8
 		delete(shapes, "three members")
+		delete(shapes, "restored")
 	}
 	for version, bin := range listVersions(t) {
 		for name, s := range shapes {
@@ -201,7 +286,9 @@ func (r *recording) tryDamage(t *testing.T, tally map[string]int, compare bool) 
 	t.Helper()
 	w := r.copyMember(t, 1, r.random.IntN(4) > 0)
 	n := r.random.IntN(10)
-	if n < 7 {
+	if n < 2 {
+		w.flipBit()
+	} else if n < 7 {
 		w.damageDatabase()
 	}
 	if n >= 5 && n < 9 {
@@ -210,9 +297,12 @@ func (r *recording) tryDamage(t *testing.T, tally map[string]int, compare bool) 
 	if n == 9 || r.random.IntN(8) == 0 {
 		w.damageRaftSnapshots()
 	}
-	paths, reaches := []string{w.dir}, w.fromZero || !w.dbHit
+	paths, reaches := []string{w.dir}, w.fromZero && !r.restored || !w.dbHit
 	if r.random.IntN(4) == 0 {
 		i := r.random.IntN(len(r.snapshots))
+		if r.restored && !w.fromZero {
+			i = max(i, 1) // the first is from before the restore, and refused
+		}
 		paths, reaches = append(paths, r.snapshots[i]), reaches || i > 0 // the first is older than the second WAL file
 	}
 	a, err := salvageFiles(t, 0, paths...)
@@ -224,6 +314,15 @@ func (r *recording) tryDamage(t *testing.T, tally map[string]int, compare bool) 
 		untrue = append(untrue, err.Error())
 	} else if untrue, complete = r.judge(t, a); a.Exact {
 		tally["exact"]++
+	}
+	if err == nil {
+		// Nothing shows a flipped bit in the only copy of a value. Then the key must not count as confirmed.
+		untrue = slices.DeleteFunc(untrue, func(text string) bool { return strings.HasPrefix(text, w.flipped+",") })
+		untrue = append(untrue, w.judgeConfirmed(a, paths[1:])...)
+	}
+	if os.Getenv("ETCDRILL_RELEASE") != "" {
+		untrue = append(untrue, r.compareRelease(t, tally, a, paths)...)
+		compare = false
 	}
 	if complete {
 		tally["complete"]++

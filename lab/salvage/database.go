@@ -49,6 +49,8 @@ type database struct {
 	disputed   bool            // and another value in one of them
 	overtaken  bool            // its file has a later transaction, so its pages may have been used again
 	rejected   bool
+	mended     int // records that were made anew from the log
+	restore    restoreRelation
 	spare      []record // all that a scan of the file found, if it is damaged
 }
 
@@ -213,7 +215,7 @@ func (d *database) readKeys(ctx context.Context, t *tree, root ondisk.Element) {
 	}
 	d.checkHistory(pages)
 	for _, id := range leased {
-		if _, ok := d.buckets["lease"][string(binary.BigEndian.AppendUint64(nil, uint64(id)))]; !ok && len(d.holes) == 0 && d.index > 0 && !d.incomplete["lease"] {
+		if _, ok := d.buckets["lease"][leaseKey(id)]; !ok && len(d.holes) == 0 && d.index > 0 && !d.incomplete["lease"] {
 			d.incomplete["lease"], d.problems = true, append(d.problems, "it lacks leases that keys are attached to")
 		}
 	}

@@ -14,6 +14,15 @@ const (
 	largestWindow = 256 << 10
 )
 
+// fileRole is what the caller knows of a snapshot, see Options.
+type fileRole int
+
+const (
+	restoredFrom fileRole = iota
+	ordinary
+	earlier
+)
+
 // file is one of the input, or a copy of one that was packed. It is not for several goroutines.
 type file struct {
 	*os.File
@@ -21,6 +30,7 @@ type file struct {
 	info  fs.FileInfo
 	size  int64
 	named bool // by the user, and not only found in a directory
+	role  fileRole
 
 	scanned []record // see scanRecords
 
@@ -56,4 +66,12 @@ func (f *file) fill(out []byte, at int64) []byte {
 		done += lost
 	}
 	return out
+}
+
+// append writes to the end of a temporary file.
+func (f *file) append(data []byte) error {
+	n, err := f.WriteAt(data, f.size)
+	f.size += int64(n)
+	f.window = f.window[:0]
+	return err
 }

@@ -40,12 +40,15 @@ type Files struct {
 	open      []*file
 	wals      []*file
 	stores    []*file // databases and snapshots
+	made      *file   // see makeRecord
 	raftIndex uint64  // of the newest .snap file
 
 	log       *raftLog
 	databases []*database
 	damage    []Damage
 	notes     []string
+
+	unprovenOrigin bool // only Options.RestoredFrom says that the log continues a snapshot
 }
 
 // Options say how files are opened.
@@ -54,6 +57,10 @@ type Options struct {
 	Identity string
 	// Copies is a directory whose subdirectories have copies of files. Messages leave both out of their paths.
 	Copies string
+	// RestoredFrom is the snapshot from which the cluster was restored, by the user's word. It may be empty.
+	RestoredFrom string
+	// Earlier are snapshots that may have another history. One is used only if the cluster was provably restored from it.
+	Earlier []string
 	// Say is told what takes long. It may be nil.
 	Say func(what string)
 }
@@ -73,8 +80,8 @@ func Open(ctx context.Context, paths []string, o Options) (_ *Files, err error) 
 			err = errors.Join(err, f.Close())
 		}
 	}()
-	for _, p := range paths {
-		if err := f.addPath(ctx, p); err != nil {
+	for role, group := range [][]string{restoredFrom: {o.RestoredFrom}, ordinary: paths, earlier: o.Earlier} {
+		if err := f.addPaths(ctx, group, fileRole(role)); err != nil {
 			return nil, err
 		}
 	}
@@ -118,6 +125,33 @@ func (f *Files) nameOf(path string) string {
 
 func (f *Files) addDamage(file, format string, args ...any) {
 	f.damage = append(f.damage, Damage{File: file, What: fmt.Sprintf(format, args...)})
+}
+
+// createTemp makes a file that Close deletes.
+func (f *Files) createTemp() (*file, error) {
+	created, err := os.CreateTemp(f.temp, "replay")
+	if err != nil {
+		return nil, err
+	}
+	out := &file{File: created, name: "the result of the replay"}
+	f.open = append(f.open, out)
+	return out, nil
+}
+
+func (f *Files) addPaths(ctx context.Context, paths []string, role fileRole) error {
+	known := len(f.stores)
+	for _, p := range paths {
+		if p == "" {
+			continue
+		}
+		if err := f.addPath(ctx, p); err != nil {
+			return err
+		}
+	}
+	for _, in := range f.stores[known:] {
+		in.role = role
+	}
+	return nil
 }
 
 func (f *Files) addPath(ctx context.Context, top string) error {

@@ -20,6 +20,9 @@ type Coverage struct {
 // History calls do with all changes that the files know, oldest first, each once: what the oldest whole database or
 // snapshot has, what a replay of the WAL adds, and what newer databases and snapshots add to that.
 func (f *Files) History(ctx context.Context, do func(Change) error) (*Coverage, error) {
+	if err := f.mendAll(ctx); err != nil {
+		return nil, err
+	}
 	bases := f.rank((*database).isComplete)
 	slices.SortStableFunc(bases, func(a, b *database) int { return cmp.Compare(a.revision(), b.revision()) })
 	c := &Coverage{}

@@ -111,6 +111,9 @@ func (l *raftLog) after(index uint64) []entry {
 	return l.entries[sort.Search(len(l.entries), func(i int) bool { return l.entries[i].index > index }):]
 }
 
+// at returns an entry that the log has.
+func (l *raftLog) at(index uint64) entry { return l.after(index - 1)[0] }
+
 // following returns the entries that follow an index without a gap.
 func (l *raftLog) following(index uint64) []entry {
 	rest := l.after(index)

@@ -34,6 +34,7 @@ type machine struct {
 	auth    auth.AuthStore
 	keys    *keyStore
 	applier apply.UberApplier
+	pending int // bytes since the last commit
 }
 
 // openMachine and the methods of a machine panic as etcd does, for example if the disk is full.
@@ -71,7 +72,13 @@ func (m *machine) close() error {
 }
 
 // apply applies a request, and returns what it changed. A deletion has no version.
-func (m *machine) apply(r *pb.InternalRaftRequest) (changes []*mvccpb.KeyValue, refused error) {
+func (m *machine) apply(r *pb.InternalRaftRequest, size int32) (changes []*mvccpb.KeyValue, refused error) {
+	if m.pending > 16<<20 {
+		m.backend.ForceCommit()
+		m.pending = 0
+	}
+	m.pending += int(size)
+
 	m.keys.changes = nil
 	result := m.applier.Apply(&apply.InternalRaftRequestWrapper{InternalRaftRequest: r, SkipRangeExecution: true}, members.ApplyBoth)
 	return m.keys.changes, result.Err

@@ -1,6 +1,7 @@
 package salvage
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -77,5 +78,43 @@ func TestValuesWithoutASecondCopyAreUnconfirmed(t *testing.T) {
 		if !a.Exact || a.Unconfirmed != want || strings.Contains(a.Summary(), "exact") != (want == 0) {
 			t.Errorf("want %d keys unconfirmed: %s %+v", want, a.Summary(), a)
 		}
+	}
+}
+
+func TestWALSuppliesDamagedValues(t *testing.T) {
+	var all []*mvccpb.KeyValue
+	for revision := int64(2); revision <= 60; revision++ {
+		value := fmt.Appendf(nil, "value%d-%0400d", revision, 0)
+		all = append(all, &mvccpb.KeyValue{Key: fmt.Append(nil, "key", revision), Value: value,
+			CreateRevision: revision, ModRevision: revision, Version: 1})
+	}
+	zero := func(data []byte, at int) { clear(data[at/snapshotPage*snapshotPage:][:snapshotPage]) }
+	flip := func(data []byte, at int) { data[at] ^= 1 }
+	for name, c := range map[string]struct {
+		damage    func(data []byte, at int)
+		compacted int64
+		exact     bool
+	}{
+		"a lost page":                      {zero, 0, true},
+		"a flipped bit":                    {flip, 0, true},
+		"a lost page that was compacted":   {zero, 55, false},
+		"a flipped bit that was compacted": {flip, 55, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			data := makeDatabase(t, c.compacted, all...)
+			c.damage(data, bytes.Index(data, []byte("value30-")))
+
+			a, err := openDatabase(t, data, makeWAL(t, all[10:])).Save(t.Context(), t.TempDir()+"/saved.db", 0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			saved, _ := os.ReadFile(a.File)
+			if (len(a.listDoubted()) == 0) != c.exact || !bytes.Contains(saved, all[28].Value) {
+				t.Errorf("%+v", a)
+			}
+			if a.Keys != len(all) || a.Unconfirmed != 10 {
+				t.Errorf("%+v", a)
+			}
+		})
 	}
 }

@@ -6,6 +6,9 @@ import (
 	"encoding/binary"
 	"math"
 
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
+
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -124,3 +127,48 @@ func looksTorn(e ondisk.Element, value []byte, lastOfPage bool) bool {
 	}
 	return bytes.Contains(value, []byte("_\x00\x00\x00\x00\x00\x00\x00"))
 }
+
+// describeChange returns a record that is in no file.
+func describeChange(revision int64, sub int, kv *mvccpb.KeyValue) record {
+	return record{revision: revision, sub: int32(sub), size: 1, key: etcd.Sum(kv.Key), sum: sumPut(kv.Key, kv.Value), version: kv.Version}
+}
+
+func (r record) equals(kv *mvccpb.KeyValue) bool {
+	return r.version == kv.Version && r.sum == sumPut(kv.Key, kv.Value)
+}
+
+// makeRecord stores a record that the log has supplied. Without a version it is a deletion.
+func (f *Files) makeRecord(revision int64, sub int, kv *mvccpb.KeyValue) (r record, err error) {
+	if f.made == nil {
+		if f.made, err = f.createTemp(); err != nil {
+			return r, err
+		}
+	}
+	if kv.Version == 0 {
+		kv = &mvccpb.KeyValue{Key: kv.Key}
+	}
+	data, err := proto.Marshal(kv)
+	if err != nil {
+		return r, err
+	}
+
+	r = describeChange(revision, sub, kv)
+	r.file = f.made
+	r.at = f.made.size
+	r.size = int32(len(data))
+	return r, explainTemp(f.made.append(data))
+}
+
+// findLast returns the last record of each key, deletions included, by the checksum of the key.
+func findLast(records []record) map[uint64]*record {
+	last := make(map[uint64]*record, len(records))
+	for i, r := range records {
+		if r.size > 0 {
+			last[r.key] = &records[i]
+		}
+	}
+	return last
+}
+
+// isLive tells whether there is a record, and whether it has a value.
+func isLive(r *record) bool { return r != nil && r.version > 0 }

@@ -16,18 +16,18 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/ondisk"
 	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
 // replay applies the log to a copy of a database.
 type replay struct {
-	files *Files
-	base  *database
-	until int64              // the last revision that is wanted
-	emit  func(Change) error // may be nil. It is first called when the base has been checked
-	begin func() error       // is called then; may be nil
+	files  *Files
+	base   *database
+	until  int64              // the last revision that is wanted
+	emit   func(Change) error // may be nil. It is first called when the base has been checked
+	begin  func() error       // is called then; may be nil
+	guards *guardCheck        // may be nil
 
 	state   *database // the result
 	index   uint64    // of the last entry that was applied
@@ -57,7 +57,7 @@ func (r *replay) runToCrash(ctx context.Context) error {
 	if l.entries = slices.Delete(l.entries, at, at+1); r.emit != nil { // which has got all changes
 		return nil
 	}
-	*r = replay{files: r.files, base: r.base, until: r.until}
+	*r = replay{files: r.files, base: r.base, until: r.until, guards: r.guards}
 	return r.run(ctx)
 }
 
@@ -79,12 +79,11 @@ func (r *replay) run(ctx context.Context) (err error) {
 		return r.start()
 	}
 	r.files.options.Say("replaying " + countEntries(len(entries)))
-	work, err := os.CreateTemp(r.files.temp, "replay")
+	work, err := r.files.createTemp()
 	if err != nil {
 		return err
 	}
-	r.state.file = &file{File: work, name: "the result of the replay"}
-	r.files.open = append(r.files.open, r.state.file)
+	r.state.file = work
 	if _, err := r.base.write(ctx, work.Name(), ondisk.LargestPage); err != nil { // bbolt writes each page by itself
 		return err
 	}
@@ -124,6 +123,15 @@ func (r *replay) start() (err error) {
 // is of another cluster. If it is known to be damaged, they are what it lacks.
 func (r *replay) chooseEntries() ([]entry, error) {
 	l, own := r.files.log, r.state.index
+	switch r.base.restore {
+	case restoreOrigin:
+		r.belongs = true
+		return l.following(own), nil
+	case beforeRestore:
+		return nil, nil
+	case noRestore:
+	}
+
 	upTo := own
 	if !r.base.isComplete() && (own == 0 || r.base.source == FromScan || r.base.overtaken || r.base.revision() > r.base.lastOwn) {
 		upTo = l.last()
@@ -154,7 +162,6 @@ func (r *replay) chooseEntries() ([]entry, error) {
 }
 
 func (r *replay) applyAll(ctx context.Context, m *machine, entries []entry) error {
-	pending := 0
 	for _, e := range entries {
 		if e.index > r.base.index {
 			if err := r.start(); err != nil || m.keys.Rev() >= r.until {
@@ -168,10 +175,7 @@ func (r *replay) applyAll(ctx context.Context, m *machine, entries []entry) erro
 			return err
 		}
 		r.index = max(r.index, e.index)
-		if pending += int(e.size); pending > 16<<20 {
-			m.backend.ForceCommit()
-			pending = 0
-		}
+
 	}
 	return r.start()
 }
@@ -195,7 +199,9 @@ func (r *replay) apply(m *machine, e entry) error {
 	default:
 	}
 	next := m.keys.Rev() + 1
-	changes, refused := m.apply(request)
+	r.guards.observe(request)
+	changes, refused := m.apply(request, e.size)
+	r.guards.add(e.index, changes)
 	if len(changes) > 0 && e.index <= r.base.index && r.base.isComplete() {
 		return errMismatch
 	}
@@ -203,7 +209,7 @@ func (r *replay) apply(m *machine, e entry) error {
 		r.noteDoubts(m, e, request, refused, next)
 	}
 	for sub, kv := range changes {
-		r.added = append(r.added, record{revision: next, sub: int32(sub), size: 1, key: etcd.Sum(kv.Key), sum: sumPut(kv.Key, kv.Value), version: kv.Version})
+		r.added = append(r.added, describeChange(next, sub, kv))
 		if r.emit == nil {
 			continue
 		}

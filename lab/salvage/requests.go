@@ -1,7 +1,6 @@
 package salvage
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"regexp"
@@ -31,10 +30,12 @@ const (
 
 // surveyed is what the requests in a log say about the databases that were made from it.
 type surveyed struct {
-	puts   []put              // by sum and index
-	leases map[int64][]uint64 // the indexes of their grants and revocations
-	alarms bool
-	users  bool // some requests name their user
+	puts        []put              // by sum and index
+	leases      map[int64][]uint64 // the indexes of their grants and revocations
+	lastPut     map[uint64]uint64  // the sum of the last put of each key, by the checksum of the key
+	lastAlarm   uint64             // index
+	lastAuthOff uint64             // index
+	users       bool               // some requests name their user
 }
 
 // put is a write that an entry asks for. It may have been refused, or be in the branch that was not taken.
@@ -112,7 +113,7 @@ func listOps(r *pb.InternalRaftRequest) (puts []*pb.PutRequest, deletes []*pb.De
 func mayDelete(r *pb.InternalRaftRequest, key []byte, lease int64) bool {
 	_, deletes := listOps(r)
 	return r.GetLeaseRevoke() != nil && (lease < 0 || lease == r.LeaseRevoke.ID) || slices.ContainsFunc(deletes, func(d *pb.DeleteRangeRequest) bool {
-		return bytes.Equal(key, d.Key) || bytes.Compare(key, d.Key) > 0 && (string(d.RangeEnd) == "\x00" || bytes.Compare(key, d.RangeEnd) < 0)
+		return isInRange(key, d.Key, d.RangeEnd)
 	})
 }
 
@@ -127,6 +128,7 @@ func (e entry) request() (*pb.InternalRaftRequest, error) {
 // survey reads all requests once.
 func (l *raftLog) survey(ctx context.Context) error {
 	l.leases = map[int64][]uint64{}
+	l.lastPut = map[uint64]uint64{}
 	for i := range l.entries {
 		e := &l.entries[i]
 		loaded, err := e.load()
@@ -138,15 +140,18 @@ func (l *raftLog) survey(ctx context.Context) error {
 		case write:
 			puts, _ := listOps(r)
 			for _, p := range puts {
-				if l.puts = append(l.puts, put{sumPut(p.Key, p.Value), e.index}); p.IgnoreValue {
-					l.puts[len(l.puts)-1].sum = etcd.Sum(p.Key)
-				}
+				l.addPut(p, e.index)
 			}
 		case grant, revoke:
 			id := cmp.Or(r.GetLeaseGrant().GetID(), r.GetLeaseRevoke().GetID())
 			l.leases[id] = append(l.leases[id], e.index)
 		case gate:
-			l.alarms = l.alarms || r.Alarm != nil
+			if r.Alarm != nil {
+				l.lastAlarm = e.index
+			}
+			if r.AuthDisable != nil {
+				l.lastAuthOff = e.index
+			}
 		default:
 		}
 		l.users = l.users || r.GetHeader().GetUsername() != ""
@@ -155,15 +160,31 @@ func (l *raftLog) survey(ctx context.Context) error {
 	return nil
 }
 
-// findPut returns the last index up to a limit at which a record can have been written, or 0.
-func (l *raftLog) findPut(r record, upTo uint64) (index uint64) {
-	for _, sum := range []uint64{r.sum, r.key} {
-		i := sort.Search(len(l.puts), func(i int) bool { p := l.puts[i]; return p.sum > sum || p.sum == sum && p.index > upTo })
-		if i > 0 && l.puts[i-1].sum == sum {
-			index = max(index, l.puts[i-1].index)
-		}
+func (l *raftLog) addPut(p *pb.PutRequest, index uint64) {
+	key := etcd.Sum(p.Key)
+	sum := key
+	if !p.IgnoreValue {
+		sum = sumPut(p.Key, p.Value)
+		l.lastPut[key] = sum
 	}
-	return index
+	l.puts = append(l.puts, put{sum, index})
+}
+
+// findPut returns the last index up to a limit at which a record can have been written, or 0.
+func (l *raftLog) findPut(r record, upTo uint64) uint64 {
+	return max(l.findValue(r.sum, upTo), l.findValue(r.key, upTo))
+}
+
+// findValue is findPut for a sum, and so without the requests that keep a key's old value.
+func (l *raftLog) findValue(sum, upTo uint64) uint64 {
+	i := sort.Search(len(l.puts), func(i int) bool {
+		p := l.puts[i]
+		return p.sum > sum || p.sum == sum && p.index > upTo
+	})
+	if i == 0 || l.puts[i-1].sum != sum {
+		return 0
+	}
+	return l.puts[i-1].index
 }
 
 // countPuts tells how often the log has the key and the value of a record.
@@ -174,8 +195,23 @@ func (l *raftLog) countPuts(r record) int {
 
 func (l *raftLog) hasPut(r record) bool { return l.countPuts(r) > 0 }
 
-// hasValue is hasPut without the requests that keep a key's old value or lease.
-func (l *raftLog) hasValue(r record) bool {
-	i := sort.Search(len(l.puts), func(i int) bool { return l.puts[i].sum >= r.sum })
-	return i < len(l.puts) && l.puts[i].sum == r.sum
+// findGuard recognises the transaction by which Kubernetes and most other clients update a key: it takes effect only
+// if the key is still at a revision, or with revision 0 if it is absent.
+func findGuard(txn *pb.TxnRequest) (key []byte, revision int64, ok bool) {
+	if len(txn.GetCompare()) != 1 {
+		return nil, 0, false
+	}
+	c := txn.Compare[0]
+	if c.Result != pb.Compare_EQUAL || len(c.RangeEnd) > 0 {
+		return nil, 0, false
+	}
+
+	switch c.Target {
+	case pb.Compare_MOD:
+		return c.Key, c.GetModRevision(), true
+	case pb.Compare_CREATE, pb.Compare_VERSION:
+		return c.Key, 0, c.GetCreateRevision()+c.GetVersion() == 0
+	default:
+		return nil, 0, false
+	}
 }

@@ -32,12 +32,13 @@ func (f *Files) Save(ctx context.Context, target string, until int64) (*Account,
 	if err != nil {
 		return nil, err
 	}
-	a, err := f.account(r)
+	a, err := f.account(ctx, r)
 	if err != nil {
 		return nil, err
 	}
 	// A later replay may only start from an exact state.
-	if r.state.index = r.index; !a.Exact || a.Rewound {
+	r.state.index = r.index
+	if !a.Exact || a.Rewound {
 		r.state.index = 0
 	}
 	clear(r.state.buckets["alarm"]) // they are about members that are gone (FE57)
@@ -60,14 +61,33 @@ func CheckTarget(target string) error {
 
 // rank sorts databases by how far they lead, and then by how far they can be trusted.
 func (f *Files) rank(keep func(*database) bool) []*database {
-	trust := func(d *database) int {
-		return slices.Index([]bool{d.isProven(), d.isWhole(), d.source != FromScan, true}, true)
-	}
 	out := slices.DeleteFunc(slices.Clone(f.databases), func(d *database) bool { return d.rejected || !keep(d) })
 	slices.SortStableFunc(out, func(a, b *database) int {
-		return cmp.Or(cmp.Compare(f.reach(b), f.reach(a)), cmp.Compare(trust(a), trust(b)), cmp.Compare(b.revision(), a.revision()))
+		return cmp.Or(cmp.Compare(f.reach(b), f.reach(a)), cmp.Compare(b.trust(), a.trust()), cmp.Compare(b.revision(), a.revision()))
 	})
 	return out
+}
+
+// trust says how far a database can be relied on. More is better.
+type trust int
+
+const (
+	trustScanned trust = iota
+	trustDamaged
+	trustIntact
+	trustChecksum
+)
+
+func (d *database) trust() trust {
+	switch {
+	case d.isProven():
+		return trustChecksum
+	case d.isWhole():
+		return trustIntact
+	case d.source == FromScan:
+		return trustScanned
+	}
+	return trustDamaged
 }
 
 func (f *Files) reach(d *database) uint64 {
@@ -78,42 +98,73 @@ func (f *Files) reach(d *database) uint64 {
 }
 
 // findState tries what is exact first. Anything else is only taken if it gets further.
-func (f *Files) findState(ctx context.Context, until int64) (best *replay, err error) {
-	for _, d := range f.rank(func(d *database) bool { return d.isWhole() && d.revision() <= until }) {
-		r := &replay{files: f, base: d, until: until}
-		if ok, err := f.try(ctx, r); err != nil {
-			return nil, err
-		} else if ok {
-			best = r
-			break
-		}
+func (f *Files) findState(ctx context.Context, until int64) (*replay, error) {
+	best, err := f.findExactState(ctx, until)
+	if err != nil {
+		return nil, err
 	}
+
 	earliest := int64(endless)
 	for _, d := range f.rank(func(d *database) bool { return best == nil || d != best.base }) {
-		if earliest = min(earliest, max(1, d.compacted)); best != nil && best.revision() == until || d.compacted > until {
+		earliest = min(earliest, max(1, d.compacted))
+
+		reachedTarget := best != nil && best.revision() == until
+		if reachedTarget || d.compacted > until {
 			continue
 		}
-		r := &replay{files: f, base: d, until: until}
-		if !d.isWhole() {
-			r.base = f.patch(d)
-		}
-		switch {
-		case best != nil && r.base.revision() <= best.revision() && (f.reach(d) <= best.index || d.isWhole()):
-			continue
-		case r.base.revision() > until:
-			r.rewind()
-		default:
-			if ok, err := f.try(ctx, r); err != nil {
-				return nil, err
-			} else if !ok {
-				continue
-			}
-		}
-		if best == nil || r.revision() > best.revision() {
-			best = r
+		if best, err = f.improve(ctx, best, d, until); err != nil {
+			return nil, err
 		}
 	}
 	return best, f.checkFound(best, until, earliest)
+}
+
+// findExactState returns nil if no intact database fits the log.
+func (f *Files) findExactState(ctx context.Context, until int64) (found *replay, err error) {
+	for _, d := range f.rank(func(d *database) bool { return d.isWhole() && d.revision() <= until }) {
+		r := &replay{files: f, base: d, until: until}
+		if ok, err := f.try(ctx, r); ok || err != nil {
+			return r, err
+		}
+	}
+	return found, nil
+}
+
+// improve returns what can be made of a database if that gets further than best, which may be nil. Otherwise it returns best.
+func (f *Files) improve(ctx context.Context, best *replay, d *database, until int64) (*replay, error) {
+	r := &replay{files: f, base: f.patch(d), until: until}
+	rival := best
+	if best != nil && best.base.restore == beforeRestore && d.restore != beforeRestore {
+		rival = nil // its revisions may be those of an abandoned timeline
+	}
+	if rival != nil && !f.mayOvertake(r.base, rival) {
+		return best, nil
+	}
+
+	mended, err := f.mend(ctx, d)
+	if err != nil {
+		return nil, err
+	}
+	if mended != d {
+		r.base = f.patch(mended)
+	}
+
+	if r.base.revision() > until {
+		r.rewind()
+	} else if ok, err := f.try(ctx, r); !ok {
+		return best, err
+	}
+	if rival != nil && r.revision() <= rival.revision() {
+		return best, nil
+	}
+	return r, nil
+}
+
+func (f *Files) mayOvertake(d *database, r *replay) bool {
+	if d.restore == beforeRestore && r.base.restore != beforeRestore {
+		return false
+	}
+	return d.revision() > r.revision() || !d.isWhole() && f.reach(d) > r.index
 }
 
 func (f *Files) checkFound(best *replay, until, earliest int64) error {
@@ -140,10 +191,10 @@ func count[N int64 | uint64](n N) string { return lab.FormatCount(int(n)) }
 
 // rewind takes the state from the history of the database.
 func (r *replay) rewind() {
-	r.base, r.rewoundFrom = r.base.clone(), r.base.revision()
-	end, _ := slices.BinarySearchFunc(r.base.records, record{revision: r.until + 1}, compareRecords)
-	r.base.records = r.base.records[:end]
-	r.state, r.belongs = r.base, true
+	r.rewoundFrom = r.base.revision()
+	r.base = r.base.truncate(r.until)
+	r.state = r.base
+	r.belongs = true
 }
 
 // try runs a replay, and compares its result with the other databases. It is not ok if another base should be tried.
@@ -164,7 +215,7 @@ func (f *Files) try(ctx context.Context, r *replay) (ok bool, err error) {
 		return err == nil, err
 	}
 	for _, other := range f.databases {
-		if other.rejected || other.file == d.file || other.source == FromScan {
+		if other.rejected || other.file == d.file || other.source == FromScan || other.restore == beforeRestore {
 			continue
 		}
 		o := findOverlap(other.records, r.added)

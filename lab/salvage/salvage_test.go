@@ -199,10 +199,7 @@ func TestWhatPeopleBring(t *testing.T) {
 	})
 	t.Run("a restored cluster did not begin empty", func(t *testing.T) {
 		c := newCluster(t, bin)
-		check(t, exec.Command(bin+"/etcdutl", "snapshot", "restore", r.snapshots[0], "--data-dir", c.data(1), "--name=m1",
-			"--initial-cluster=m1="+c.url(1, 12380), "--initial-advertise-peer-urls="+c.url(1, 12380)).Run())
-		c.start(1, []int{1})
-		c.connect()
+		c.restore(r.snapshots[0])
 		must(c.client.Put(t.Context(), "new", "value"))(t)
 		_, err := salvageFiles(t, 0, c.data(1))
 		wantExit(t, exit.Usage, "in use by a running etcd", err)

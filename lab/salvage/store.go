@@ -112,12 +112,17 @@ func (d *database) clone() *database {
 	return &out
 }
 
-// patch returns a copy of a damaged database in which other files, and then unused pages, stand in for what is lost.
+// patch returns a database in which other files, and then unused pages, stand in for what is lost.
 func (f *Files) patch(d *database) *database {
-	out, holes := d.clone(), mergeRanges(d.holes)
+	if d.isWhole() {
+		return d
+	}
+
+	out := d.clone()
+	holes := mergeRanges(d.holes)
 	var first, last []record
 	for _, other := range f.databases {
-		if other == d || findOverlap(other.records, d.records).equal+findOverlap(other.records, d.spare).equal == 0 {
+		if other == d || other.restore == beforeRestore || findOverlap(other.records, d.records).equal+findOverlap(other.records, d.spare).equal == 0 {
 			continue
 		}
 		for _, r := range other.records {
@@ -158,3 +163,22 @@ func (all ranges) contain(revision int64) bool {
 	i, _ := slices.BinarySearchFunc(all, revision, func(r Range, revision int64) int { return cmp.Compare(r.To, revision) })
 	return i < len(all) && all[i].contains(revision)
 }
+
+// truncate returns a copy without the records after a revision.
+func (d *database) truncate(revision int64) *database {
+	out := d.clone()
+	end, _ := slices.BinarySearchFunc(d.records, record{revision: revision + 1}, compareRecords)
+	out.records = d.records[:end:end]
+	return out
+}
+
+// listDoubted returns the revisions that are lost or suspect.
+func (d *database) listDoubted() ranges {
+	all := slices.Clone(d.holes)
+	for revision := range d.suspects {
+		all = append(all, Range{revision, revision})
+	}
+	return mergeRanges(all)
+}
+
+func leaseKey(id int64) string { return string(binary.BigEndian.AppendUint64(nil, uint64(id))) }

@@ -19,6 +19,9 @@ func (f *Files) readDatabases(ctx context.Context) error {
 			return ctx.Err()
 		}
 	}
+	if err := f.followRestore(ctx); err != nil {
+		return err
+	}
 	if err := f.compareDatabases(); err != nil {
 		return err
 	}

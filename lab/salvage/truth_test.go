@@ -24,6 +24,8 @@ func (s state) put(kv *mvccpb.KeyValue) {
 	s[string(kv.Key)] = fmt.Sprintf("%d %d %d %d %s", kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease, kv.Value)
 }
 
+func (s state) value(key string) string { return strings.SplitN(s[key], " ", 5)[4] }
+
 // at returns what clients saw at a revision, and the last change of each key until then.
 func (r *recording) at(revision int64) (state, map[string]int64) {
 	s, changed := state{}, map[string]int64{}
@@ -78,7 +80,9 @@ func (r *recording) judge(t testing.TB, a *salvage.Account) (untrue []string, co
 	got, _ := readSnapshot(t, a.File)
 	want, changed := r.at(a.Revision)
 	for _, key := range slices.Concat(slices.Collect(maps.Keys(got)), slices.Collect(maps.Keys(want))) {
-		covered := slices.Contains(a.Doubtful, key) || slices.Contains(a.Unverified, key) || slices.ContainsFunc(a.Doubts, func(d salvage.Doubt) bool { return d.From <= changed[key] && changed[key] <= d.To })
+		named := slices.Concat(a.Doubtful, a.Unverified, a.FromWAL)
+		covered := slices.Contains(named, key) ||
+			slices.ContainsFunc(a.Doubts, func(d salvage.Doubt) bool { return d.From <= changed[key] && changed[key] <= d.To })
 		if got[key] != want[key] && (a.Exact || !covered) {
 			untrue = append(untrue, fmt.Sprintf("%s, last changed at %d: %.40q, want %.40q", key, changed[key], got[key], want[key]))
 		}
@@ -88,4 +92,10 @@ func (r *recording) judge(t testing.TB, a *salvage.Account) (untrue []string, co
 	}
 	last, _ := r.at(r.revision)
 	return untrue, maps.Equal(got, last)
+}
+
+func (r *recording) putsLater(key, value string, revision int64) bool {
+	return slices.ContainsFunc(r.events, func(e *clientv3.Event) bool {
+		return e.Kv.ModRevision > revision && string(e.Kv.Key) == key && string(e.Kv.Value) == value
+	})
 }

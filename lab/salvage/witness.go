@@ -1,7 +1,6 @@
 package salvage
 
 import (
-	"encoding/binary"
 	"fmt"
 	"maps"
 	"slices"
@@ -64,31 +63,14 @@ func (d *database) isVouched(l *raftLog, revision int64) bool {
 // confirms. Within one page that takes an old page with the very same layout, so it only counts in a damaged file.
 func (f *Files) findUnverified(d *database) map[uint64]bool {
 	sums := map[uint64]bool{}
-	damaged := !d.isWhole() || d.source != FromDatabase
+	damaged := !d.isWhole() || d.mended > 0 || d.source != FromDatabase
 	for _, r := range d.records {
 		if d.isProven() || !r.spansPages && !(r.endsPage && damaged) || f.log.hasPut(r) {
 			continue
 		}
-		sums[r.sum] = !slices.ContainsFunc(f.databases, func(other *database) bool {
-			i, found := slices.BinarySearchFunc(other.records, r, compareRecords)
-			return found && other.records[i].sum == r.sum && (other.file != r.file || other.isProven())
-		})
+		sums[r.sum] = !f.hasSecondCopy(r, r.file)
 	}
 	return sums
-}
-
-// isConfirmed tells whether a checksum covers a value of the result, or another file has it too.
-func (r *replay) isConfirmed(value record) bool {
-	if r.base.isProven() || r.files.log.hasValue(value) {
-		return true
-	}
-	return slices.ContainsFunc(r.files.databases, func(other *database) bool {
-		if other.file == r.base.file || other.rejected {
-			return false
-		}
-		i, found := slices.BinarySearchFunc(other.records, value, compareRecords)
-		return found && other.records[i].sum == value.sum
-	})
 }
 
 // hasLeasesOf compares the leases with those that the log has granted and revoked.
@@ -99,9 +81,9 @@ func (d *database) hasLeasesOf(l *raftLog) bool {
 		if last > d.index || l.reach(last) < l.last() {
 			continue
 		}
-		_, has := d.buckets["lease"][string(binary.BigEndian.AppendUint64(nil, uint64(id)))]
+		_, has := d.buckets["lease"][leaseKey(id)]
 		granted := l.after(last - 1)[0].kind == grant
-		mayBeRefused := granted && (l.alarms || len(d.buckets["alarm"]) > 0) || !granted && l.users
+		mayBeRefused := granted && (l.lastAlarm > 0 || len(d.buckets["alarm"]) > 0) || !granted && l.users
 		if has != granted && !mayBeRefused {
 			return false
 		}
@@ -234,16 +216,11 @@ func findDifference(a, b *database, o overlap) string {
 	if a.index > b.index {
 		a, b = b, a
 	}
-	knows := func(d, other *database) bool {
-		return len(other.buckets["members"]) == 0 || slices.ContainsFunc(slices.Collect(maps.Keys(other.buckets["members"])), func(id string) bool {
-			return d.buckets["members"][id] != nil || d.buckets["members_removed"][id] != nil
-		})
-	}
 	switch {
 	case o.areStrangers():
 		return o.String()
 	case !a.isComplete() || !b.isComplete() || a.index == 0:
-	case len(b.buckets["members"]) > 0 && !knows(b, a):
+	case len(b.buckets["members"]) > 0 && !b.knowsOneOf(a.buckets["members"]):
 		return "they have no member in common"
 	case a.revision() > b.revision() && (b.isProven() || a.revision()-b.revision() > int64(b.index)):
 		return "the one with the higher revision is earlier in the log"
@@ -267,4 +244,14 @@ func (f *Files) reject(a, b *database, why string) error {
 	a.rejected = true
 	f.notes = append(f.notes, fmt.Sprintf("%s was not used. It doesn't belong to %s: %s.", a.name(), other, why))
 	return nil
+}
+
+// knowsOneOf tells whether one of some members is or was in the cluster. It is true for none.
+func (d *database) knowsOneOf(members map[string][]byte) bool {
+	for id := range members {
+		if d.buckets["members"][id] != nil || d.buckets["members_removed"][id] != nil {
+			return true
+		}
+	}
+	return len(members) == 0
 }

@@ -200,7 +200,9 @@ func (r *Restore) decideContinuation(ctx context.Context, e *lab.Env, look []lab
 	// A lost member may have had higher revisions than all others. A billion is a week of
 	// 1,500 writes a second (FE17).
 	d.Highest = max(known.Highest, d.Revision)
-	d.Bump, d.Prepared = RevisionLeap+(d.Highest-d.Revision)*6/5, true
+	lost := (d.Highest - d.Revision) * 6 / 5
+	d.Bump = RevisionLeap + (lost+salvage.RoundBump-1)/salvage.RoundBump*salvage.RoundBump
+	d.Prepared = true
 	if err := r.checkQuota(ctx, e, content); err != nil {
 		return err
 	}

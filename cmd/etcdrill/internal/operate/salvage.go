@@ -35,6 +35,7 @@ Exit codes: 0 exact, 4 the snapshot lacks something or may, 1 nothing is usable,
 	o := salvage.Options{Say: func(what string) { a.Say("%s", what) }}
 	target := cmd.Flags().String("save", "", "write the snapshot to this new `file`")
 	until := cmd.Flags().String("until", "", "stop at this `moment`: a revision, or with Kubernetes data a time (default: as late as possible)")
+	cmd.Flags().StringVar(&o.RestoredFrom, "restored-from", "", "the snapshot `file` that the cluster was restored from, if nothing proves it")
 	cmd.Flags().StringVar(&o.Identity, "identity", "", cli.IdentityDoc)
 	cmd.RunE = func(cmd *cobra.Command, paths []string) error {
 		if *target == "" || *target == "-" {
@@ -92,7 +93,9 @@ func printAccount(out io.Writer, a *salvage.Account, paths []string) {
 	fmt.Fprintln(out)
 	list("Damaged", a.ListDamage()...)
 	list("Made from", a.Way())
+	list("Confirmed", a.DescribeProof())
 	list("Not exact", a.ListDoubts()...)
+	keys("From WAL", a.FromWAL)
 	keys("Doubtful", a.Doubtful)
 	keys("Missing", a.Missing)
 	keys("Unverified", a.Unverified)

@@ -1,0 +1,87 @@
+package salvage
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+
+	"go.etcd.io/etcd/api/v3/authpb"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
+)
+
+// effects tells from a request alone, without a replay, whether it took effect. The log also has refused ones.
+type effects struct {
+	log   *raftLog
+	state *database // after the requests
+}
+
+// isCertain tells whether all puts and deletions of the main branch of a request were made.
+func (f effects) isCertain(index uint64, r *pb.InternalRaftRequest) bool {
+	if index < f.log.lastAlarm || len(f.state.buckets["alarm"]) > 0 || f.state.incomplete["alarm"] {
+		return false
+	}
+	isOther := func(op *pb.RequestOp) bool { return op.GetRequestPut() == nil && op.GetRequestDeleteRange() == nil }
+	if len(r.GetTxn().GetCompare())+len(r.GetTxn().GetFailure()) > 0 || slices.ContainsFunc(r.GetTxn().GetSuccess(), isOther) {
+		return false
+	}
+
+	puts, deletes := listOps(r)
+	for _, p := range puts {
+		if p.IgnoreValue || p.IgnoreLease || !f.hadLease(p.Lease, index) {
+			return false
+		}
+		if !f.mayWrite(index, r.Header, p.Key, nil) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(deletes, func(d *pb.DeleteRangeRequest) bool { return !f.mayWrite(index, r.Header, d.Key, d.RangeEnd) })
+}
+
+// hadLease tells whether a lease has existed ever since an index. No lease is always there.
+func (f effects) hadLease(id int64, index uint64) bool {
+	if id == 0 {
+		return true
+	}
+	changes := f.log.leases[id]
+	return f.state.buckets["lease"][leaseKey(id)] != nil && (len(changes) == 0 || changes[len(changes)-1] < index)
+}
+
+// mayWrite knows the permissions only for requests since the last change of users and roles.
+func (f effects) mayWrite(index uint64, h *pb.RequestHeader, key, end []byte) bool {
+	auth := f.state.buckets["auth"]
+	switch {
+	case index < f.log.lastAuthOff:
+		return false
+	case f.state.incomplete["auth"]:
+		return !f.log.users
+	case !bytes.Equal(auth["authEnabled"], []byte{1}):
+		return true
+	case !bytes.Equal(auth["authRevision"], binary.BigEndian.AppendUint64(nil, h.AuthRevision)):
+		return false
+	}
+
+	var user authpb.User
+	if proto.Unmarshal(f.state.buckets["authUsers"][h.Username], &user) != nil {
+		return false
+	}
+	return slices.ContainsFunc(user.Roles, func(role string) bool { return role == "root" || len(end) == 0 && f.permits(role, key) })
+}
+
+func (f effects) permits(name string, key []byte) bool {
+	var role authpb.Role
+	if proto.Unmarshal(f.state.buckets["authRoles"][name], &role) != nil {
+		return false
+	}
+	return slices.ContainsFunc(role.KeyPermission, func(p *authpb.Permission) bool {
+		return p.PermType == authpb.Permission_READWRITE && isInRange(key, p.Key, p.RangeEnd)
+	})
+}
+
+// isInRange reads a range as etcd does: without an end it is one key, and a zero byte is no end.
+func isInRange(key, from, end []byte) bool {
+	if len(end) == 0 {
+		return bytes.Equal(key, from)
+	}
+	return bytes.Compare(key, from) >= 0 && (string(end) == "\x00" || bytes.Compare(key, end) < 0)
+}
