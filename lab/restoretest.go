@@ -24,6 +24,15 @@ type RestoreTest struct {
 
 	TakenFrom string `json:"taken_from,omitempty"` // where Taken comes from, for people
 
+	Series   string    `json:"series,omitempty"`   // set if the source has the backups of several clusters
+	Run      time.Time `json:"run,omitzero"`       // when the command began; the same for all its tests
+	Host     string    `json:"host,omitempty"`     // that ran it
+	Etcdrill string    `json:"etcdrill,omitempty"` // its version
+
+	// The objectives. 0: none was set.
+	MaxAgeSeconds  float64 `json:"max_age_seconds,omitempty"`
+	MaxTimeSeconds float64 `json:"max_time_seconds,omitempty"`
+
 	// What later tests compare their snapshots with.
 	MemberIDs    []string `json:"member_ids,omitempty"`
 	UnleasedKeys int64    `json:"unleased_keys,omitempty"` // keys that don't expire

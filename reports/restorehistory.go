@@ -15,7 +15,7 @@ type historyPage struct {
 	CSS                    template.CSS
 	Made, Since, Usual     string
 	Rows                   []historyRow // newest first
-	Last                   historyRow
+	Last                   historyRow   // the worst test of the last run
 	Tests, Passed, Gaps    int
 	Overdue                bool // the last gap has not ended
 	WorstAge, WorstRestore string
@@ -26,6 +26,27 @@ type historyRow struct {
 	lab.RestoreTest
 	When, Age, Size string
 	Gap, Until      string
+}
+
+// Warning is the text of the first check that needs a look.
+func (r historyRow) Warning() string {
+	for _, c := range r.Checks {
+		if c.Warning {
+			return c.Text
+		}
+	}
+	return ""
+}
+
+// replaces tells whether a test is of a later run than another one, or at least as bad.
+func (r historyRow) replaces(last historyRow) bool {
+	switch {
+	case r.Run.IsZero() || !r.Run.Equal(last.Run):
+		return true
+	case r.Verdict == last.Verdict:
+		return last.Warning() == ""
+	}
+	return lab.Worst(r.Verdict, last.Verdict) == r.Verdict
 }
 
 // RestoreHistory draws a printable page of restore tests, which are given oldest first. now is when the page is made.
@@ -58,7 +79,10 @@ func RestoreHistory(w io.Writer, tests []lab.RestoreTest, now time.Time) error {
 				restore, p.WorstRestore = t.RestoreSeconds, lab.FormatSeconds(t.RestoreSeconds, "\u202f")
 			}
 		}
-		p.Rows, p.Last = append(p.Rows, row), row
+		p.Rows = append(p.Rows, row)
+		if row.replaces(p.Last) {
+			p.Last = row
+		}
 		next := now
 		if i+1 < len(tests) {
 			next = tests[i+1].At

@@ -201,6 +201,9 @@ func (l *Listing) HasSnapshot(ctx context.Context, name, identity string) (_ boo
 		return bytes.HasPrefix(raw.head, []byte(ageMagic)), raw.err
 	}
 	head, _ := in.Peek(tarHead)
+	if base := path.Base(name); IsOpenSSL(head) {
+		return strings.Contains(base, "etcd") || strings.Contains(base, "snap") || strings.Contains(base, ".db"), nil
+	}
 	if bytes.HasPrefix(head, []byte(zipMagic)) {
 		file, _, err := l.Download(ctx, name)
 		return err == nil && readContent(ctx, file, identity) == packedSnapshot, err
@@ -215,6 +218,11 @@ func (l *Listing) HasSnapshot(ctx context.Context, name, identity string) (_ boo
 		}
 	}
 	return found, raw.err
+}
+
+// IsOpenSSL tells whether a file begins like the output of `openssl enc`, plain or in base64.
+func IsOpenSSL(head []byte) bool {
+	return bytes.HasPrefix(head, []byte("Salted__")) || bytes.HasPrefix(head, []byte("U2FsdGVkX1"))
 }
 
 // readRecorder keeps the first bytes and the error of a reader, to tell a broken connection from a broken file.

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -35,7 +35,9 @@ type BackupTest struct {
 	Store            string
 	Identity         string
 	Pick             string
-	Etcd             string // empty: the version that wrote the snapshot
+	Exclude          []string // patterns of files and directories
+	Version          string   // of etcdrill, for the record
+	Etcd             string   // empty: the version that wrote the snapshot
 	Members          int
 	MaxAge, MaxTime  time.Duration // 0: no limit
 	History, Metrics string
@@ -52,8 +54,9 @@ type BackupTest struct {
 	Done func(Result)
 
 	list       *backup.Listing
-	named      bool      // one snapshot was named, so there was nothing to pick
-	newest     time.Time // when the newest snapshot was taken
+	named      bool // one snapshot was named, so there was nothing to pick
+	began      time.Time
+	others     []string // files that were passed over
 	history    []lab.RestoreTest
 	historyErr error
 	encryption []byte
@@ -65,6 +68,7 @@ type Result struct {
 	Report *lab.Report // nil if no drill ran
 	Err    error       // why no snapshot was found, or the named one or its drill could not be opened
 	Page   string      // of the history
+	newest time.Time   // when the newest snapshot of its series was taken
 	// SourceSHA256 is that of a named file on this machine, which the test has left unchanged.
 	SourceSHA256 string
 }
@@ -124,6 +128,11 @@ func (o *BackupTest) validate() error {
 	case o.MaxAge < 0 || o.MaxTime < 0:
 		return exit.Usagef("--max-age and --max-time can't be negative")
 	}
+	for _, pattern := range o.Exclude {
+		if _, err := path.Match(pattern, ""); err != nil {
+			return exit.Usagef("--exclude %q: %s", pattern, err)
+		}
+	}
 	if err := backup.ValidStore(cmp.Or(o.Store, o.Source)); err != nil {
 		return exit.Usagef("%s", err)
 	}
@@ -136,6 +145,7 @@ func (o *BackupTest) Run(ctx context.Context) (results []Result, err error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
+	o.began = time.Now().UTC()
 	if o.History != "" {
 		o.history, o.historyErr = evidence.ReadHistory(o.History)
 	}
@@ -161,16 +171,27 @@ func (o *BackupTest) Run(ctx context.Context) (results []Result, err error) {
 		err = errors.Join(err, o.list.Close())
 	}
 	if o.Metrics != "" && ctx.Err() == nil {
-		worst := FindWorst(results).RestoreTest
-		if o.Pick != PickNewest { // the alert asks whether backups are still being made
-			worst.Taken = o.newest
-		}
-		err = errors.Join(err, evidence.WriteMetrics(o.Metrics, worst))
+		err = errors.Join(err, evidence.WriteMetrics(o.Metrics, summarizeSeries(results)...))
 	}
 	if len(results) == 0 {
 		return nil, errors.Join(ctx.Err(), err)
 	}
 	return results, err
+}
+
+// summarizeSeries returns the worst test of each series. It gets the time of the newest snapshot, because the alert asks
+// whether backups are still being made.
+func summarizeSeries(results []Result) (tests []lab.RestoreTest) {
+	bySeries := map[string][]Result{}
+	for _, r := range results {
+		bySeries[r.Series] = append(bySeries[r.Series], r)
+	}
+	for _, name := range slices.Sorted(maps.Keys(bySeries)) {
+		worst := FindWorst(bySeries[name])
+		worst.Taken = worst.newest
+		tests = append(tests, worst.RestoreTest)
+	}
+	return tests
 }
 
 // FindWorst returns the result with the worst verdict, and the last one of several.
@@ -188,7 +209,9 @@ func (o *BackupTest) newResult() Result {
 	if strings.Contains(source, "://") {
 		source, _, _ = strings.Cut(source, "?")
 	}
-	return Result{RestoreTest: lab.RestoreTest{Version: 1, At: time.Now().UTC(), Source: source}}
+	host, _ := os.Hostname()
+	return Result{RestoreTest: lab.RestoreTest{Version: 1, At: time.Now().UTC(), Source: source,
+		Run: o.began, Host: host, Etcdrill: o.Version, MaxAgeSeconds: o.MaxAge.Seconds(), MaxTimeSeconds: o.MaxTime.Seconds()}}
 }
 
 // openSource lists the source. only is the file that the command line names; empty if one is to be picked.
@@ -255,49 +278,44 @@ func (o *BackupTest) testPicked(ctx context.Context, record func(Result)) (err e
 	if o.named = only != ""; o.named {
 		i := slices.IndexFunc(o.list.Files, func(f backup.StoredFile) bool { return f.Name == only })
 		c := newCandidate(o.list.Files[i], time.Now())
-		r, _ := o.testSnapshot(ctx, c, c, "named on the command line", nil)
+		r := o.testSnapshot(ctx, choice{&c, "named on the command line"}, &series{files: []*candidate{&c}})
 		record(r)
 		return nil
 	}
+	return o.testAllSeries(ctx, record)
+}
+
+func (o *BackupTest) testAllSeries(ctx context.Context, record func(Result)) error {
+	o.list.Files = slices.DeleteFunc(o.list.Files, o.isExcluded)
 	o.passOverAutomatic(ctx)
 	p := newPicker(o.list, o.Identity, time.Now())
-	for {
-		found, err := p.findSnapshots(ctx, map[string]int{PickNewest: 1}[o.Pick])
-		if err != nil {
-			return err
+	found, err := p.findSnapshots(ctx)
+	if err != nil {
+		return err
+	}
+	found = slices.DeleteFunc(found, func(c candidate) bool {
+		growing := o.isGrowing(ctx, c)
+		if growing {
+			p.notes = append(p.notes, "passed over "+lab.ShowKey(c.Name)+", which is incomplete and was changed within the last minute")
 		}
-		if len(found) == 0 {
-			return o.explainNoSnapshot(p)
-		}
-		picked, why := found[:1], "the newest snapshot, by "+cmp.Or(found[0].from, "name")
-		switch of := lab.Counted(len(found), "snapshot"); o.Pick {
-		case PickOldest:
-			picked, why = found[len(found)-1:], "the oldest of "+of
-		case PickRandom:
-			picked, why = found[rand.IntN(len(found)):][:1], "picked at random from "+of
-		case PickAll:
-			picked, why = found, "one of "+of+", all of which are tested"
-		}
-		tested := false
-		for _, c := range slices.Backward(picked) { // the oldest first, so that each is compared with the one before
-			r, growing := o.testSnapshot(ctx, c, found[0], why, p.notes)
-			if growing {
-				p.files = slices.DeleteFunc(p.files, func(f candidate) bool { return f.Name == c.Name })
-				p.notes = append(p.notes, "passed over "+lab.ShowKey(c.Name)+", which is incomplete and was changed within the last minute")
-				if len(picked) > 1 && c.Name == found[0].Name && tested { // the age of the backup is still to be checked
-					o.Pick, tested = PickNewest, false
-				}
-				continue
+		return growing
+	})
+
+	all := o.dropExcluded(o.findSeries(ctx, p, found))
+	if len(all) == 0 {
+		return o.explainNoSnapshot(p)
+	}
+	nameSeries(all)
+	o.others = p.others
+	for _, s := range all {
+		s.notes = slices.Clone(p.notes)
+		for _, c := range s.choose(o.Pick) {
+			if ctx.Err() == nil {
+				record(o.testSnapshot(ctx, c, s))
 			}
-			if record(r); ctx.Err() != nil {
-				return nil
-			}
-			tested = true
-		}
-		if tested {
-			return nil
 		}
 	}
+	return nil
 }
 
 func (o *BackupTest) explainNoSnapshot(p *picker) error {
@@ -306,6 +324,9 @@ func (o *BackupTest) explainNoSnapshot(p *picker) error {
 		names = append(names, lab.ShowKey(path.Base(f.Name)))
 	}
 	has := "is empty"
+	if len(o.Exclude) > 0 {
+		has = "has nothing that is not excluded"
+	}
 	if len(names) > 0 {
 		has = "has no snapshot, only " + strings.Join(append([]string{lab.JoinFirst(names, 5)}, p.notes...), "; ")
 	}

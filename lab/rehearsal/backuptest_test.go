@@ -171,7 +171,8 @@ func TestPickAndJudge(t *testing.T) {
 				put(t, dir, name, data, ago+time.Second)
 			}
 			put(t, dir, old, sound, ago) // by modification time it is the newest
-			expect(t, rehearse(t, rehearsal.BackupTest{Source: dir}, false), c.verdict, c.texts...)
+			worst := rehearsal.FindWorst(rehearse(t, rehearsal.BackupTest{Source: dir}, false))
+			expect(t, []rehearsal.Result{worst}, c.verdict, c.texts...)
 		})
 	}
 
@@ -308,7 +309,7 @@ func TestS3ThirtyNights(t *testing.T) {
 			upload(29, empty)
 			expect(t, rehearse(t, o, false), lab.Fail, "empty cluster")
 			upload(29, foreign)
-			expect(t, rehearse(t, o, false), lab.Fail, "continuity fail: it is from another cluster")
+			expect(t, rehearse(t, o, false)[:1], lab.Fail, "continuity fail: it is from another cluster")
 		})
 	}
 	must(t, os.Mkdir(filepath.Join(root, "nothing"), 0o700))

@@ -21,7 +21,7 @@ const fingerprintSize = 32
 func newFingerprint(keys etcd.Keys, upTo int64) (out []string) {
 	var lowest []uint64
 	for key, v := range keys {
-		h := etcd.Sum([]byte(key)) ^ v.Sum*31 ^ uint64(v.Revision)*0x9e3779b97f4a7c15
+		h := hashKey(key, v)
 		if i, _ := slices.BinarySearch(lowest, h); i < fingerprintSize && v.Revision <= upTo && !strings.HasPrefix(key, lab.OwnPrefix) {
 			lowest = slices.Insert(lowest[:min(len(lowest), fingerprintSize-1)], i, h)
 		}
@@ -30,6 +30,10 @@ func newFingerprint(keys etcd.Keys, upTo int64) (out []string) {
 		out = append(out, fmt.Sprintf("%016x", h))
 	}
 	return out
+}
+
+func hashKey(key string, v etcd.Value) uint64 {
+	return etcd.Sum([]byte(key)) ^ v.Sum*31 ^ uint64(v.Revision)*0x9e3779b97f4a7c15
 }
 
 // describeData records what later tests compare with.
@@ -87,12 +91,13 @@ func compareContinuity(last, t *lab.RestoreTest, db *datadir.Database) lab.Resto
 		}
 	}
 	sameKeys := kept > 0 && kept*4 >= foreign // after a restore, revisions may be used a second time
-	sameMembers := slices.ContainsFunc(t.MemberIDs, func(id string) bool { return slices.Contains(last.MemberIDs, id) })
+	sameMembers := shareMembers(t, last)
 	name := lab.ShowKey(last.File)
 	switch {
 	case !sameKeys && (!sameMembers || foreign > 0 || t.Revision < last.Revision):
 		return failed("continuity", "it is from another cluster than %s: their keys have no common history (revision %d then, %d now). "+
-			"Check which cluster the backup job saves. Each cluster needs its own source and --history directory", name, last.Revision, t.Revision)
+			"Check which cluster the backup job saves. If it was replaced on purpose, start a new --history directory",
+			name, last.Revision, t.Revision)
 	case t.Revision == last.Revision:
 		return warned("continuity", "the revision is still %d, as in %s. Either nothing was written, or the backup job saves stale data", t.Revision, name)
 	case t.Revision < last.Revision:
@@ -101,4 +106,28 @@ func compareContinuity(last, t *lab.RestoreTest, db *datadir.Database) lab.Resto
 		return passed("continuity", "continues %s on new members (revision %d to %d)", name, last.Revision, t.Revision)
 	}
 	return passed("continuity", "continues %s (revision %d to %d)", name, last.Revision, t.Revision)
+}
+
+// listComparable returns the tests that a snapshot is compared with: those of its cluster. If there is none, a job may have
+// begun to save another cluster, so it returns those of earlier runs with such a name.
+func (o *BackupTest) listComparable(t *lab.RestoreTest, db *datadir.Database) []lab.RestoreTest {
+	if t.Series == "" && !slices.ContainsFunc(o.history, func(h lab.RestoreTest) bool { return h.Series != "" }) {
+		return o.history
+	}
+
+	var own, namedAlike []lab.RestoreTest
+	keys := newSample(db).db
+	for _, h := range o.history {
+		switch {
+		case h.Verdict != lab.Pass:
+		case shareMembers(&h, t) && compareContinuity(&h, t, keys).Verdict != lab.Fail:
+			own = append(own, h)
+		case !h.Run.Equal(t.Run) && maskTimes(h.File) == maskTimes(t.File):
+			namedAlike = append(namedAlike, h)
+		}
+	}
+	if len(own) > 0 {
+		return own
+	}
+	return namedAlike
 }

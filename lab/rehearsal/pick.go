@@ -21,10 +21,17 @@ type candidate struct {
 	order time.Time // by which candidates are sorted
 	taken time.Time // zero: unknown
 	from  string    // where taken comes from
+
+	sample      *sample // nil unless it was read, and is a snapshot with keys
+	pattern     string  // of its job, see groupJobs
+	basePattern string  // see varying
+	problem     error   // why it has no sample although it was read
 }
 
 var (
 	calendarTime = regexp.MustCompile(`(?:^|\D)(20\d\d)[-_./]?(\d\d)[-_./]?(\d\d)(?:([-_./ T]*)(\d\d)[-_:.h]?(\d\d)(?:[-_:.m]?(\d\d))?(?:\.\d{3,9})?(Z|[-_ ]?UTC|[+-]\d\d:?[0134][05])?|\d\d)?(?:\D|$)`)
+	yearLast     = regexp.MustCompile(`(^|\D)(\d\d)[-_.]?(\d\d)[-_.]?(20\d\d)(\D|$)`)
+	memberFile   = regexp.MustCompile(`(^|/)(member/(snap|wal)/|[0-9a-f]{16}-[0-9a-f]{16}\.(snap|wal)$)`)
 	number       = regexp.MustCompile(`\d+`)
 	// ownName is how etcdrill names its files. Their time is in UTC.
 	ownName = regexp.MustCompile(`(^|/)\d{8}-\d{6}\.\d{3}-r\d+[^/]*$`)
@@ -76,7 +83,17 @@ func parseNameTime(name string, now time.Time) (t time.Time, slack time.Duration
 // newCandidate decides when a file was saved. A copy has a new modification time, so the name counts first.
 func newCandidate(f backup.StoredFile, now time.Time) candidate {
 	t, slack, zoned := parseNameTime(f.Name, now)
+	// With the year last, the day or the month may come first. The reading that is nearest to the file's time wins.
+	for _, order := range []string{"$1$4-$3-$2$5", "$1$4-$2-$3$5"} {
+		other, otherSlack, otherZoned := parseNameTime(yearLast.ReplaceAllString(f.Name, order), now)
+		isPossible := !other.IsZero() && other.Before(now.Add(mostZoneOffset))
+		if isPossible && f.Modified.Sub(other).Abs() < f.Modified.Sub(t).Abs() {
+			t, slack, zoned = other, otherSlack, otherZoned
+		}
+	}
+
 	c := candidate{StoredFile: f, order: t, taken: t, from: "the time in its name"}
+	c.basePattern = varying.ReplaceAllString(path.Base(f.Name), "*")
 	switch late := f.Modified.Sub(t); {
 	case t.IsZero():
 		c.order, c.taken, c.from = f.Modified, f.Modified, "its modification time"
@@ -98,7 +115,8 @@ type picker struct {
 	identity string
 	files    []candidate     // the newest first
 	known    map[string]bool // whether files with this pattern of name are snapshots
-	notes    []string        // what was passed over
+	notes    []string        // what was passed over and needs a look
+	others   []string        // files that are no snapshots
 }
 
 func newPicker(l *backup.Listing, identity string, now time.Time) *picker {
@@ -116,6 +134,9 @@ func newPicker(l *backup.Listing, identity string, now time.Time) *picker {
 		stem, isIndex := strings.CutSuffix(f.Name, ".json")
 		switch {
 		case l.Single:
+		case memberFile.MatchString(f.Name):
+			p.others = append(p.others, lab.ShowKey(f.Name))
+			continue
 		case unfinished.MatchString(f.Name), delta.MatchString(f.Name):
 			others = append(others, c)
 			continue
@@ -130,14 +151,11 @@ func newPicker(l *backup.Listing, identity string, now time.Time) *picker {
 	}
 	for i, c := range p.files {
 		if c.order.Equal(c.Modified) && !isDated(c.Name, now) && slices.ContainsFunc(copies, func(t time.Time) bool { return t.Sub(c.Modified).Abs() < 10*time.Minute }) {
-			p.files[i] = candidate{StoredFile: c.StoredFile}
+			p.files[i] = candidate{StoredFile: c.StoredFile, basePattern: c.basePattern}
 			if usualName.MatchString(path.Base(c.Name)) {
 				p.notes = append(p.notes, lab.ShowKey(c.Name)+" has no time in its name and was copied here with older files, so its age is unknown")
 			}
 		}
-	}
-	newestFirst := func(a, b candidate) int {
-		return cmp.Or(b.order.Compare(a.order), b.taken.Compare(a.taken), strings.Compare(b.Name, a.Name))
 	}
 	slices.SortFunc(p.files, newestFirst)
 	if len(others) > 0 {
@@ -160,15 +178,15 @@ func isDated(name string, now time.Time) bool {
 // isSnapshot tells whether a file is a snapshot or should have been one. A broken file is recognized by the
 // files that are named like it, of which a few are sampled.
 func (p *picker) isSnapshot(ctx context.Context, c candidate) (bool, error) {
-	patternOf := func(c candidate) string { return varying.ReplaceAllString(path.Base(c.Name), "#") }
+
 	if p.list.Single || usualName.MatchString(path.Base(c.Name)) || ownName.MatchString(c.Name) {
 		return true, nil
 	}
-	pattern := patternOf(c)
+	pattern := c.basePattern
 	if is, ok := p.known[pattern]; ok {
 		return is, nil
 	}
-	alike := slices.DeleteFunc(slices.Clone(p.files), func(o candidate) bool { return o.Size == 0 || patternOf(o) != pattern })
+	alike := slices.DeleteFunc(slices.Clone(p.files), func(o candidate) bool { return o.Size == 0 || o.basePattern != pattern })
 	if n := len(alike); n > 4 {
 		alike = []candidate{alike[0], alike[1], alike[n/2], alike[n-1]}
 	}
@@ -186,17 +204,19 @@ func (p *picker) isSnapshot(ctx context.Context, c candidate) (bool, error) {
 	return false, nil
 }
 
-// findSnapshots returns the snapshots, the newest first. It stops looking when it has enough.
-func (p *picker) findSnapshots(ctx context.Context, enough int) (found []candidate, err error) {
+// findSnapshots returns the snapshots, the newest first.
+func (p *picker) findSnapshots(ctx context.Context) (found []candidate, err error) {
 	for _, c := range p.files {
 		is, err := p.isSnapshot(ctx, c)
-		if err != nil {
+		switch {
+		case err != nil && len(found) == 0:
 			return nil, err
-		}
-		if is {
-			if found = append(found, c); len(found) == enough {
-				break
-			}
+		case err != nil:
+			p.notes = append(p.notes, err.Error())
+		case is:
+			found = append(found, c)
+		default:
+			p.others = append(p.others, lab.ShowKey(c.Name))
 		}
 	}
 	return found, nil
@@ -210,4 +230,8 @@ func (o *BackupTest) passOverAutomatic(ctx context.Context) {
 	if hasSnapshots && o.Pick != PickAll {
 		o.list.Files = own
 	}
+}
+
+func newestFirst(a, b candidate) int {
+	return cmp.Or(b.order.Compare(a.order), b.taken.Compare(a.taken), strings.Compare(b.Name, a.Name))
 }

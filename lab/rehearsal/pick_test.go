@@ -31,6 +31,8 @@ func TestTimeOfFile(t *testing.T) {
 		"etcd-2026-12-26.db":                            "12-26 11:59", // written on that day
 		"etcd-20261226-210000.db":                       "12-26 11:59", // from a zone further east
 		"etcd-20991231-030000.db":                       "12-26 11:59",
+		"etcd-05-12-2026_02-15.db":                      "12-05 01:15",
+		"etcd-12.24.2026.db":                            "12-23 23:00",
 		"etcd-20261399.db":                              "12-26 11:59",
 		"snapshot.db":                                   "12-26 11:59",
 	} {

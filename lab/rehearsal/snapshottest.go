@@ -1,6 +1,8 @@
 package rehearsal
 
 import (
+	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -30,21 +32,33 @@ type openSnapshot struct {
 	took  time.Duration     // to download and unpack it
 }
 
-// testSnapshot tests one snapshot. growing is true instead if the file is still being written.
-func (o *BackupTest) testSnapshot(ctx context.Context, c, newest candidate, why string, notes []string) (r Result, growing bool) {
-	r, o.newest = o.newResult(), newest.taken
-	r.File, r.Why, r.Bytes, r.Taken, r.TakenFrom = c.Name, why, c.Size, c.taken.UTC(), c.from
-	if c.taken.IsZero() {
-		r.TakenFrom = ""
-	}
-	if !o.named {
-		o.Say("Testing %s: %s", lab.ShowKey(c.Name), why)
-	}
-	found := passed("found", "%s", strings.Join(append([]string{why}, notes...), "; "))
-	found.Warning = len(notes) > 0
-	r.add(found)
+// newResultOf begins the result of a snapshot, with the reason why it is tested.
+func (o *BackupTest) newResultOf(c choice, of *series) Result {
+	r := o.newResult()
+	r.File = c.Name
+	r.Why = c.why
+	r.Bytes = c.Size
+	r.Series = of.name
 
-	s, err := o.fetchSnapshot(ctx, c, &r)
+	texts := append([]string{c.why}, of.notes...)
+	if of.name != "" {
+		texts[0] += ", of the series " + lab.ShowKey(of.name)
+	}
+	if len(o.others) > 0 {
+		texts = append(texts, "no snapshots: "+lab.JoinFirst(o.others, 3))
+	}
+	found := passed("found", "%s", strings.Join(texts, "; "))
+	found.Warning = len(of.notes) > 0
+	r.add(found)
+	return r
+}
+
+func (o *BackupTest) testSnapshot(ctx context.Context, c choice, of *series) (r Result) {
+	r = o.newResultOf(c, of)
+	if !o.named {
+		o.Say("Testing %s: %s", lab.ShowKey(c.Name), c.why)
+	}
+	s, err := o.fetchSnapshot(ctx, *c.candidate, &r)
 	if s.SnapshotFile == nil && o.named {
 		r.Err = err
 	} else if s.SnapshotFile != nil {
@@ -55,16 +69,14 @@ func (o *BackupTest) testSnapshot(ctx context.Context, c, newest candidate, why 
 		}()
 	}
 	if err != nil {
-		if lab.VerdictOf(err) == lab.Fail && !o.named && !o.list.Atomic && r.At.Sub(c.Modified).Abs() < time.Minute && isIncomplete(s, c) {
-			return r, true
-		}
+
 		r.add(checkOfError("whole", err))
 	} else {
 		r.add(passed("whole", "checksum and pages are valid: %s at revision %d", lab.Counted(int(r.Keys), "key"), r.Revision))
+		c.takeTimeOf(s)
 	}
-	if c.Name == newest.Name || o.Pick != PickAll {
-		r.add(o.checkAge(c, newest, r.At))
-	}
+	o.addAge(&r, c.candidate, of)
+	r.add(o.checkResources(ctx, *c.candidate)...)
 	if s.db != nil {
 		r.add(o.checkContent(&r.RestoreTest, s.db)...)
 	}
@@ -74,7 +86,57 @@ func (o *BackupTest) testSnapshot(ctx context.Context, c, newest candidate, why 
 			r.add(checkOfError("restore", err))
 		}
 	}
-	return r, false
+	return r
+}
+
+func (o *BackupTest) addAge(r *Result, c *candidate, of *series) {
+	newest := of.findNewest()
+	r.newest = newest.taken
+	r.Taken = c.taken.UTC()
+	if !c.taken.IsZero() {
+		r.TakenFrom = c.from
+	}
+	if c != newest && o.Pick == PickAll {
+		return
+	}
+
+	age := o.checkAge(*c, *newest, r.At)
+	if age.Verdict == lab.Fail && of.name != "" {
+		age.Text += ". If this cluster is retired, add " + lab.Quote([]string{"--exclude", of.files[0].Name})
+	}
+	r.add(age)
+}
+
+// isGrowing tells whether a file is still being written.
+func (o *BackupTest) isGrowing(ctx context.Context, c candidate) bool {
+	if o.list.Atomic || time.Since(c.Modified).Abs() > time.Minute {
+		return false
+	}
+	s, err := o.fetchSnapshot(ctx, c, &Result{})
+	if s.SnapshotFile != nil {
+		defer func() { _ = s.Close() }()
+	}
+	return lab.VerdictOf(err) == lab.Fail && isIncomplete(s, c)
+}
+
+var errSQLite = lab.Failf("it is an SQLite database, and no etcd snapshot")
+
+// checkFormat recognises files that aren't damaged, and still can't be tested.
+func checkFormat(name, file string) error {
+	f, err := os.Open(file)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = f.Close() }()
+
+	head, _ := bufio.NewReader(f).Peek(16)
+	switch {
+	case backup.IsOpenSSL(head):
+		return fmt.Errorf("%s is encrypted by openssl. Decrypt it, and pipe it into `etcdrill rehearse -`", name)
+	case bytes.HasPrefix(head, []byte("SQLite format 3")):
+		return errSQLite
+	}
+	return nil
 }
 
 // fetchSnapshot downloads, unpacks and verifies a snapshot. After an error, s has what was done until then.
@@ -104,6 +166,9 @@ func (o *BackupTest) fetchSnapshot(ctx context.Context, c candidate, r *Result) 
 		for _, newer := range s.Newer {
 			o.Say("%s", lab.Printable(newer))
 		}
+	}
+	if err := checkFormat(name, s.Path); err != nil && !o.isPlain() {
+		return s, err
 	}
 	data, db, err := backup.InspectFile(name, s.Path, s.index)
 	if err == nil {
@@ -177,7 +242,7 @@ func (o *BackupTest) checkContent(t *lab.RestoreTest, db *datadir.Database) (che
 		}
 		return []lab.RestoreCheck{failed("size", text)}
 	}
-	switch last := findBaseline(o.history, t); {
+	switch last := findBaseline(o.listComparable(t, db), t); {
 	case o.History == "":
 		return nil
 	case o.historyErr != nil:

@@ -25,7 +25,7 @@ const rehearseDrill = "rehearse-my-snapshot"
 // rehearse tests the user's snapshots with the drill rehearse-my-snapshot.
 func (a commands) rehearse() *cobra.Command {
 	var out, keep string
-	t := &rehearsal.BackupTest{Stdin: os.Stdin, Say: a.Say}
+	t := &rehearsal.BackupTest{Stdin: os.Stdin, Say: a.Say, Version: cli.Version()}
 	cmd := &cobra.Command{
 		Use:   "rehearse SOURCE",
 		Short: "Test a backup by restoring it in a lab",
@@ -36,6 +36,7 @@ SOURCE is a file, a directory, s3://BUCKET/PREFIX, ssh://HOST/PATH, or - for
 standard input, and is only read. Snapshots may have any name and may be
 compressed or archived, as k3s, RKE2, OpenShift, kOps, k0s and etcd-druid do.
 With --store, SOURCE is a snapshot's name or label in that store, or latest.
+If it has the backups of several clusters, each gets a verdict.
 
 Exit code 1 means that the backup is bad or missing, and 3 that it could not
 be tested.`,
@@ -74,6 +75,7 @@ be tested.`,
 	}
 	f := cmd.Flags()
 	f.StringVar(&t.Pick, "pick", rehearsal.PickNewest, "which snapshot to test: newest, oldest, random or all")
+	f.StringArrayVar(&t.Exclude, "exclude", nil, "leave out files and directories that match this `pattern`")
 	f.DurationVar(&t.MaxAge, "max-age", 0, "fail if the newest snapshot is older, such as 26h")
 	f.DurationVar(&t.MaxTime, "max-time", 0, "fail if fetching and restoring take longer, such as 10m")
 	f.StringVar(&t.History, "history", "", "record the test in this `dir`, and compare with earlier ones")

@@ -1,0 +1,148 @@
+package rehearsal
+
+import (
+	"archive/tar"
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"errors"
+	"io"
+	"math"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/kube"
+)
+
+// sample is enough of a snapshot to tell its cluster.
+type sample struct {
+	lab.RestoreTest
+	db *datadir.Database // with a few thousand of its keys
+}
+
+func newSample(db *datadir.Database) *sample {
+	const size = 2048
+	s := &sample{db: &datadir.Database{Keys: etcd.Keys{}}}
+	describeData(&s.RestoreTest, db)
+
+	highest := math.MaxUint64 / uint64(1+len(db.Keys)/size)
+	for key, v := range db.Keys {
+		if hashKey(key, v) <= highest {
+			s.db.Keys[key] = v
+		}
+	}
+	return s
+}
+
+// continues tells whether two snapshots have a common history.
+func (s *sample) continues(other *sample) bool {
+	if s.Revision < other.Revision {
+		return other.continues(s)
+	}
+	return compareContinuity(&other.RestoreTest, &s.RestoreTest, s.db).Verdict != lab.Fail
+}
+
+func shareMembers(a, b *lab.RestoreTest) bool {
+	return slices.ContainsFunc(a.MemberIDs, func(id string) bool { return slices.Contains(b.MemberIDs, id) })
+}
+
+var errEmptyCluster = errors.New("it has no keys")
+
+// readSample gives a candidate its sample and the time in it, or a problem.
+func (o *BackupTest) readSample(ctx context.Context, c *candidate) {
+	if c.sample != nil || c.problem != nil {
+		return
+	}
+	s, err := o.fetchSnapshot(ctx, *c, &Result{})
+	if s.SnapshotFile != nil {
+		defer func() { _ = s.Close() }()
+	}
+
+	switch {
+	case err != nil:
+		c.problem = err
+	case len(s.db.Keys) == 0:
+		c.problem = errEmptyCluster
+	default:
+		c.sample = newSample(s.db)
+		c.takeTimeOf(s)
+	}
+}
+
+// takeTimeOf replaces the time of a file with that of its data. Only Kubernetes has one: it renews Leases every few seconds.
+func (c *candidate) takeTimeOf(s openSnapshot) {
+	const enough = 3 // so that one machine with a slow clock doesn't decide
+	var leases []string
+	for key := range s.db.Keys {
+		if strings.Contains(key, "/leases/") && kube.ParseKey(key).Kind() == "leases" {
+			leases = append(leases, key)
+		}
+	}
+	if len(leases) == 0 {
+		return
+	}
+	slices.SortFunc(leases, func(a, b string) int { return cmp.Compare(s.db.Keys[b].Revision, s.db.Keys[a].Revision) })
+	last := etcd.Keys{}
+	for _, key := range leases[:min(len(leases), enough)] {
+		last[key] = s.db.Keys[key]
+	}
+
+	values, _ := datadir.ReadValues(s.Path, last) // it has just been read whole
+	var renewed time.Time
+	for _, value := range values {
+		if at := kube.ParseRenewal(value); at.After(renewed) {
+			renewed = at
+		}
+	}
+	if !renewed.IsZero() {
+		c.taken = renewed
+		c.from = "the Kubernetes Leases in it"
+	}
+}
+
+// checkResources looks for the archive that OpenShift's restore needs beside the snapshot.
+func (o *BackupTest) checkResources(ctx context.Context, c candidate) []lab.RestoreCheck {
+	const name = "resources"
+	stamp, ok := strings.CutPrefix(strings.TrimSuffix(path.Base(c.Name), ".db"), "snapshot_")
+	isArchive := func(f backup.StoredFile) bool { return strings.HasPrefix(path.Base(f.Name), "static_kuberesources_") }
+	if !ok || !slices.ContainsFunc(o.list.Files, isArchive) {
+		return nil
+	}
+
+	archive := path.Join(path.Dir(c.Name), "static_kuberesources_"+stamp+".tar.gz")
+	data, err := o.list.ReadSmallFile(ctx, archive)
+	if err != nil {
+		return []lab.RestoreCheck{checkOfError(name, err)}
+	}
+	files := countArchived(data)
+	if files == 0 {
+		return []lab.RestoreCheck{failed(name, "%s is missing, empty or damaged, and OpenShift's restore needs it", lab.ShowKey(archive))}
+	}
+	return []lab.RestoreCheck{passed(name, "%s has %s", lab.ShowKey(archive), lab.Counted(files, "file"))}
+}
+
+// countArchived counts the files in a .tar.gz. One that can't be read to its end has none.
+func countArchived(data []byte) (files int) {
+	unpacked, err := gzip.NewReader(bytes.NewReader(data))
+	if err != nil {
+		return 0
+	}
+	archive := tar.NewReader(unpacked)
+	for {
+		switch h, err := archive.Next(); {
+		case errors.Is(err, io.EOF):
+			return files
+		case err != nil:
+			return 0
+		case h.Size > 0:
+			files++
+		}
+	}
+}
