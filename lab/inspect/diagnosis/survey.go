@@ -155,7 +155,10 @@ func (s *Survey) test(ctx context.Context, c *cluster, clients *lab.Cluster, o O
 	case c.count(down)+c.count(noLeader) > 0 || slices.ContainsFunc(c.servers, server.hasAlarm):
 		scope = health.Commits
 	}
-	tested := clients.Only(func(m *lab.Node) bool { return c.isTested(c.servers[slices.Index(clients.Nodes, m)]) })
+	tested := clients.Only(func(m *lab.Node) bool {
+		i := slices.Index(clients.Nodes, m) // workers are not among them
+		return i >= 0 && c.isTested(c.servers[i])
+	})
 	if len(tested.Nodes) == 0 {
 		return
 	}
