@@ -181,7 +181,7 @@ test-incidents: node-image etcd-releases ## recover on three generated incidents
 test-gameday: node-image etcd-releases ## a game day on hosts, killed and undone; ALL=1: every mistake, Ansible, and the practice labs
 	$(if $(ALL),$(MAKE) kube-programs)
 	ETCDRILL_MUST=gameday ETCDRILL_OLD_ETCD="$(MUSEUM)/v3.6.16" ETCDRILL_DRILLS=$(if $(ALL),all,cover) $(BINARY) \
-	$(call tests,./cmd/etcdrill,-count 1 -timeout 60m -parallel 3 -run TestGameDayOnHosts)
+	$(call tests,./cmd/etcdrill,-count 1 -timeout 60m -parallel 3 -run 'TestGameDayOnHosts|TestEveryCommandOnHosts')
 
 # They are emulated where there is no KVM, so what is tried is what containers
 # have not: a kernel with netem, a clock, a boot.

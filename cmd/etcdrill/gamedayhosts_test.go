@@ -21,8 +21,9 @@ import (
 // teamSite is the cluster of fixtures/gameday/site.
 type teamSite struct {
 	*backend
-	script   string
-	machines string
+	script    string
+	machines  string
+	variables []string // for the script
 }
 
 func needsGameDayHosts(t *testing.T) {
@@ -33,10 +34,10 @@ func needsGameDayHosts(t *testing.T) {
 	t.Parallel()
 }
 
-func newTeamSite(t *testing.T, flags string) *teamSite {
+func newTeamSite(t *testing.T, flags string, variables ...string) *teamSite {
 	t.Helper()
 	needsGameDayHosts(t)
-	s := &teamSite{backend: elsewhere(t, "local"), machines: t.TempDir()}
+	s := &teamSite{backend: elsewhere(t, "local"), machines: t.TempDir(), variables: variables}
 	s.script, _ = filepath.Abs("../../fixtures/gameday/site")
 	const machines = "../../fixtures/node/machines"
 	t.Cleanup(func() { s.exec(t, machines, "down", s.machines) })
@@ -47,7 +48,7 @@ func newTeamSite(t *testing.T, flags string) *teamSite {
 
 func (s *teamSite) exec(t *testing.T, argv ...string) string {
 	t.Helper()
-	out, err := exec.Command("env", append([]string{"SITE=" + s.machines}, argv...)...).CombinedOutput()
+	out, err := exec.Command("env", slices.Concat([]string{"SITE=" + s.machines}, s.variables, argv)...).CombinedOutput()
 	if err != nil {
 		t.Fatalf("%q: %v\n%s", argv, err, out)
 	}

@@ -48,6 +48,7 @@ func listSituations() map[string]situation {
 		"backup restore":     {args: "whole", prepare: save("backup", "whole")},
 		"restore-prefix":     {args: "--prefix shop/", prepare: func(c *twoClusters) { c.ctl("put shop/7 wrong") }},
 		"undelete":           {args: "--prefix shop/", prepare: deleteKey},
+		"revert":             {args: "--prefix shop/7 --to 1 --delete-newer"},
 		"resume":             {prepare: (*twoClusters).interruptRestart},
 		"rollback":           {prepare: (*twoClusters).interruptRestart},
 		"operations":         {args: "--discard", prepare: func(c *twoClusters) { c.first.change("", "restore", "good", "--force") }},

@@ -140,11 +140,11 @@ func TestUndeleteOnKubeadm(t *testing.T) {
 			return nil
 		}))
 	}
-	undelete := func(args ...string) {
+	change := func(args ...string) {
 		t.Helper()
 		start := time.Now()
-		out, err := b.command(append([]string{"undelete", "--yes"}, args...)...).CombinedOutput()
-		t.Logf("undelete %q took %.1fs:\n%s", args, time.Since(start).Seconds(), out)
+		out, err := b.command(append(args, "--yes")...).CombinedOutput()
+		t.Logf("%q took %.1fs:\n%s", args, time.Since(start).Seconds(), out)
 		failOn(t, err)
 	}
 	const (
@@ -168,7 +168,7 @@ kubectl -n shop delete configmap obsolete`)
 	run("kubectl delete ns shop; kubectl delete crd widgets.example.com; kubectl patch configmap bank -p '{\"data\": {\"value\": \"new\"}}'; kubectl create ns later")
 	b.expect(t, 0, "", "do", "compact", "--physical")
 	b.expect(t, 0, "of namespace shop deleted by apiserver-etcd-client at about", "history", "-n", "shop")
-	undelete("--namespace", "shop")
+	change("undelete", "--namespace", "shop")
 	await(running, "2")
 	await(objects, before)
 	time.Sleep(stay) // an object that is deleted meanwhile never gets its UID back
@@ -182,10 +182,29 @@ kubectl -n shop delete configmap obsolete`)
 	// The garbage collector has just seen these owners go.
 	run("kubectl -n shop delete deploy web; kubectl delete crd widgets.example.com")
 	await("kubectl -n shop get rs,pods,cm -o name", "configmap/kube-root-ca.crt")
-	undelete("deploy/web")
-	undelete("crd/widgets.example.com")
+	change("undelete", "deploy/web")
+	change("undelete", "crd/widgets.example.com")
 	await(running, "2")
 	await(objects, before)
+
+	// A bad apply, undone by the command that history prints.
+	const settings = `kubectl -n shop get deploy/web cm/of-blue secret/password -o custom-columns=:.spec.replicas,:..image,:.data --no-headers`
+	good := run(settings)
+	run(`kubectl -n shop get deploy/web -o yaml | sed 's/replicas: 2/replicas: 3/; s/image: .*/image: localhost\/wrong/' >/tmp/bad.yaml
+kubectl -n shop apply -f /tmp/bad.yaml -f - <<END
+# two more
+{apiVersion: v1, kind: List, items: [{apiVersion: v1, kind: ConfigMap, metadata: {name: of-blue}, data: {value: bad}},
+ {apiVersion: v1, kind: Secret, metadata: {name: password}, stringData: {value: bad}}]}
+END`)
+	await(running, "3")
+	b.expect(t, 0, "", "do", "compact", "--physical")
+	said, err := b.command("history", "-n", "shop").Output()
+	failOn(t, err)
+	change(strings.Fields(regexp.MustCompile(`revert .*`).FindString(string(said)))...)
+	time.Sleep(stay)
+	await(settings, good)
+	await("kubectl -n shop get pods --no-headers | wc -l", "2")
+	await(running, "2")
 
 	b.expect(t, 0, "", "snapshot", "export", "last-night", "old.db")
 	b.expect(t, 0, "replicas: 2", "snapshot", "get", "old.db", "deploy/web", "--driver", "local")

@@ -1,14 +1,17 @@
 package history
 
 import (
+	"cmp"
 	"slices"
 	"time"
+
+	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
 // BurstGap is how many revisions may lie between two deletions of a burst.
 const BurstGap = 100
 
-// Burst is deletions that were probably one action.
+// Burst is deletions, or overwrites, that were probably one action.
 type Burst struct {
 	From  int64     `json:"from"`
 	To    int64     `json:"to"`
@@ -19,16 +22,20 @@ type Burst struct {
 	Namespace string `json:"namespace,omitempty"`
 	Prefix    string `json:"prefix,omitempty"`
 
-	Atomic  bool `json:"-"` // each of its revisions deleted several keys
-	created int  // keys that were created since the deletion before
-	opens   bool // a Namespace began to terminate
-	closes  bool // and is gone
+	Atomic bool `json:"-"` // each of its revisions deleted several keys
+	// Parts divides it wherever a key was written in between. Each may be an action of its own.
+	Parts        []Burst `json:"-"`
+	created      int     // keys that were created since the deletion before
+	followsWrite bool
+	opens        bool // a Namespace began to terminate
+	closes       bool // and is gone
 }
 
 // Splitter divides deletions into bursts. The zero value is ready.
 type Splitter struct {
 	revisions []Burst // one for each that deletes
 	created   int
+	written   bool // a key that is no object, since the last deletion
 }
 
 // Add takes the next event.
@@ -37,25 +44,41 @@ func (s *Splitter) Add(e Event) {
 	case e.Routine:
 		return
 	case !e.Deleted && !e.Marked:
+		s.written = s.written || !e.Object.IsObject() && string(e.Key) != kube.CompactionKey
 		if e.Version == 1 {
 			s.created++
 		}
 		return
 	}
-	one := Burst{From: e.Revision, To: e.Revision, Prefix: string(e.Key), created: s.created,
-		opens: e.Marked && e.Object.IsNamespace(), closes: e.Deleted && e.Object.IsNamespace()}
-	if s.created = 0; e.Deleted {
+	one := newBurst(e, 0)
+	one.created = s.created
+	one.opens = e.Marked && e.Object.IsNamespace()
+	one.closes = e.Deleted && e.Object.IsNamespace()
+	if e.Deleted {
 		one.Keys = 1
 	}
-	if e.User != "" {
-		one.Users = []string{e.User}
-	}
+	s.created = 0
+	one.followsWrite = s.written
+	s.written = false
+
 	if last := len(s.revisions) - 1; last >= 0 && s.revisions[last].To == e.Revision {
 		s.revisions[last].merge(one)
 		s.revisions[last].Atomic = true
 	} else {
 		s.revisions = append(s.revisions, one)
 	}
+}
+
+func newBurst(e Event, keys int) Burst {
+	b := Burst{From: e.Revision, To: e.Revision, Keys: keys, Prefix: string(e.Key)}
+	if e.User != "" {
+		b.Users = []string{e.User}
+	}
+	return b
+}
+
+func compareBursts(a, b Burst) int {
+	return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Prefix, b.Prefix))
 }
 
 func (b *Burst) merge(next Burst) {
@@ -90,6 +113,15 @@ func (s *Splitter) Bursts() (all []Burst) {
 		} else {
 			all = append(all, next)
 		}
+		all[len(all)-1].addPart(next)
 	}
 	return all
+}
+
+func (b *Burst) addPart(next Burst) {
+	if next.followsWrite || len(b.Parts) == 0 {
+		b.Parts = append(b.Parts, next)
+	} else {
+		b.Parts[len(b.Parts)-1].merge(next)
+	}
 }

@@ -33,11 +33,14 @@ type Copy struct {
 	// Apart says that Extend got a snapshot which may have another history than the cluster, so Read uses only that.
 	Apart bool
 
-	e     *lab.Env
-	dir   string
-	wal   string // empty if it was not copied
-	older []string
-	done  []func() error
+	e       *lab.Env
+	dir     string
+	wal     string // empty if it was not copied
+	older   []string
+	named   bool     // by the user
+	origins []string // snapshots from which the cluster may have been restored
+	refusal error    // of a named snapshot, unless it turns out to be the origin
+	done    []func() error
 }
 
 // CopyCluster copies the database of the leader, which has etcd's own history.
@@ -104,35 +107,79 @@ func (c *Copy) Extend(ctx context.Context, o Older, most int, enough func(*datad
 		c.e.Note("", "continuing without a WAL: %s", err)
 	}
 	names := o.Snapshot
-	if len(names) == 0 {
+	c.named = len(names) > 0
+	if !c.named {
 		var err error
-		if names, err = c.listStored(ctx, o.Store, most); err != nil {
+		if names, err = c.listStored(ctx, o.Store, most, []string{etcd.ClusterID(c.e.Look(ctx))}); err != nil {
 			return err
 		}
 	}
+	if err := c.openOrigins(ctx, o, most); err != nil {
+		return err
+	}
+
 	for _, name := range names {
-		if info, err := os.Stat(name); err == nil && !info.IsDir() && o.Store == "" && filepath.Base(name) == name {
-			name = "." + string(os.PathSeparator) + name
-		}
-		file, d, done, err := (&backup.Verify{Snapshot: name, Store: o.Store, Identity: o.Identity, Foreign: o.Foreign, Copy: true}).Open(ctx, c.e)
-		if err != nil && len(o.Snapshot) > 0 {
+		file, d, err := c.open(ctx, o, name)
+		switch {
+		case err != nil && c.named && len(c.origins) == 0:
 			return err
-		} else if err != nil {
+		case err != nil && c.named:
+			c.refusal = err
+		case err != nil:
 			c.e.Note("", "skipping a snapshot: %s", err)
-			continue
-		}
-		c.older, c.done = append(c.older, file), append(c.done, done)
-		if len(o.Snapshot) > 0 && (o.Foreign || d.Revision > c.Now.Revision) {
-			c.older, c.Apart = []string{file}, true
-			c.e.Note("", "using only %s, because its revisions may not be those of this cluster", name)
-			break
-		}
-		if len(o.Snapshot) == 0 && enough != nil && enough(d) {
+		case c.named && (o.Foreign || d.Revision > c.Now.Revision):
 			c.older = []string{file}
-			break
+			c.Apart = true
+			return nil
+		case !c.named && enough != nil && enough(d):
+			c.older = []string{file}
+			return nil
+		default:
+			c.older = append(c.older, file)
 		}
 	}
 	return ctx.Err()
+}
+
+// open returns a snapshot as a plain file, which lasts until Close.
+func (c *Copy) open(ctx context.Context, o Older, name string) (string, *datadir.Database, error) {
+	info, err := os.Stat(name)
+	isFile := err == nil && !info.IsDir()
+	if isFile && o.Store == "" && filepath.Base(name) == name {
+		name = "." + string(os.PathSeparator) + name
+	}
+
+	v := backup.Verify{Snapshot: name, Store: o.Store, Identity: o.Identity, Foreign: o.Foreign, Copy: true}
+	file, d, done, err := v.Open(ctx, c.e)
+	if err == nil {
+		c.done = append(c.done, done)
+	}
+	return file, d, err
+}
+
+// openOrigins does nothing unless the WAL begins with a restore. That changes the IDs, so only a replay tells whether a snapshot fits.
+func (c *Copy) openOrigins(ctx context.Context, o Older, most int) error {
+	if c.wal == "" || !salvage.BeginsWithRestore(c.wal) {
+		return nil
+	}
+	names := o.Snapshot
+	if !c.named {
+		clusters, err := backup.Clusters(c.e.Cluster)
+		if err != nil {
+			return err
+		}
+		if names, err = c.listStored(ctx, o.Store, most, clusters); err != nil {
+			return err
+		}
+	}
+
+	o.Foreign = true
+	for _, name := range names {
+		if file, _, err := c.open(ctx, o, name); err == nil {
+			c.origins = append(c.origins, file)
+		}
+	}
+	return nil
 }
 
 func (c *Copy) copyWAL(ctx context.Context) error {
@@ -154,9 +201,9 @@ func (c *Copy) copyWAL(ctx context.Context) error {
 	return err
 }
 
-// listStored names this cluster's snapshots in a store, the newest first. Automatic saves have a limit of their own,
+// listStored names the snapshots with some cluster IDs, the newest first. Automatic saves have a limit of their own,
 // so that they don't displace the user's.
-func (c *Copy) listStored(ctx context.Context, ref string, most int) (names []string, err error) {
+func (c *Copy) listStored(ctx context.Context, ref string, most int, clusters []string) (names []string, err error) {
 	store, err := backup.OpenStore(c.e, ref)
 	if err != nil {
 		return nil, err
@@ -165,10 +212,9 @@ func (c *Copy) listStored(ctx context.Context, ref string, most int) (names []st
 	if err != nil {
 		return nil, err
 	}
-	look := c.e.Look(ctx)
 	var automatic []string
 	for _, entry := range slices.Backward(all) {
-		if b := entry.Backup; entry.Problem == nil && b.Data != nil && slices.ContainsFunc(look, func(s lab.Status) bool { return s.Cluster == b.Cluster }) {
+		if b := entry.Backup; entry.Problem == nil && b.Data != nil && slices.Contains(clusters, b.Cluster) {
 			if entry.IsAutomatic() {
 				automatic = append(automatic, entry.Name)
 			} else {
@@ -188,34 +234,77 @@ func (c *Copy) listStored(ctx context.Context, ref string, most int) (names []st
 // Read calls read with the most complete history that the copies give. If the WAL or the older snapshots can't be
 // used, it says why and calls read again without them. It returns what the history was made from.
 func (c *Copy) Read(ctx context.Context, read func(Source) error) (from string, err error) {
-	type way struct {
-		name  string
-		paths []string
+	if followed, err := c.readFromOrigin(ctx, read); followed {
+		return "etcd's history, the WAL and the snapshot that was restored", err
 	}
-	var ways []way
-	now, older := []string{c.database()}, lab.Counted(len(c.older), "older snapshot")
-	if c.wal != "" && len(c.older) > 0 {
-		ways = append(ways, way{"etcd's history, the WAL and " + older, slices.Concat(c.older, now, []string{c.wal})})
-	} else if c.wal != "" {
-		ways = append(ways, way{"etcd's history and the WAL", append(now, c.wal)})
+	if c.refusal != nil {
+		return "", c.refusal
 	}
-	if len(c.older) > 0 {
-		ways = append(ways, way{"etcd's history and " + older, slices.Concat(c.older, now)}, way{"an older snapshot", c.older[:1]})
-	}
-	if ways = append(ways, way{"etcd's history", now}); c.Apart {
-		ways = []way{{"an older snapshot", c.older}}
-	}
-	for i, w := range ways {
+
+	all := c.listFileSets()
+	for i, set := range all {
+		from = set.name
 		var files *salvage.Files
-		if files, err = salvage.Open(ctx, w.paths, salvage.Options{Copies: filepath.Dir(c.dir)}); err == nil {
+		if files, err = salvage.Open(ctx, set.paths, salvage.Options{Copies: filepath.Dir(c.dir)}); err == nil {
 			err = errors.Join(read(limited{files, c}), files.Close())
 		}
-		if from = w.name; err == nil || ctx.Err() != nil || i == len(ways)-1 {
+		if err == nil || ctx.Err() != nil || i == len(all)-1 {
 			break
 		}
-		c.e.Note("", "can't use %s: %s", w.name, err)
+		c.e.Note("", "can't use %s: %s", set.name, err)
 	}
 	return from, err
+}
+
+// readFromOrigin calls read only if the cluster was provably restored from one of the snapshots.
+func (c *Copy) readFromOrigin(ctx context.Context, read func(Source) error) (followed bool, err error) {
+	if len(c.origins) == 0 {
+		return false, nil
+	}
+	files, err := salvage.Open(ctx, []string{c.database(), c.wal}, salvage.Options{Copies: filepath.Dir(c.dir), Earlier: c.origins})
+	if err != nil {
+		return false, err
+	}
+	if !files.FollowsRestore() {
+		return false, files.Close()
+	}
+
+	c.Apart = false
+	return true, errors.Join(read(limited{files, c}), files.Close())
+}
+
+// fileSet is files that may give a history together.
+type fileSet struct {
+	name  string
+	paths []string
+}
+
+// listFileSets returns the most complete one first.
+func (c *Copy) listFileSets() (all []fileSet) {
+	if c.Apart {
+		c.e.Note("", "using only the snapshot, because its revisions may not be those of this cluster")
+		return []fileSet{{"an older snapshot", c.older}}
+	}
+
+	now := []string{c.database()}
+	older := lab.Counted(len(c.older), "older snapshot")
+	switch {
+	case len(c.older) == 0:
+	case c.wal == "":
+		all = append(all, fileSet{"etcd's history and " + older, slices.Concat(c.older, now)})
+	default:
+		all = append(all, fileSet{"etcd's history, the WAL and " + older, slices.Concat(c.older, now, []string{c.wal})})
+		if len(c.origins) == 0 { // otherwise they are refused as an abandoned timeline
+			all = append(all, fileSet{"etcd's history and " + older, slices.Concat(c.older, now)})
+		}
+	}
+	if c.named && len(c.older) > 0 {
+		all = append(all, fileSet{"an older snapshot", c.older[:1]})
+	}
+	if c.wal != "" {
+		all = append(all, fileSet{"etcd's history and the WAL", []string{c.database(), c.wal}})
+	}
+	return append(all, fileSet{"etcd's history", now})
 }
 
 // limited leaves out what happened between the copy of the database and that of the WAL.

@@ -27,14 +27,15 @@ type Query struct {
 
 // Report is the answer to a Query.
 type Report struct {
-	Source    string   `json:"source"`
-	Last      int64    `json:"last"`      // revision
-	Compacted []Range  `json:"compacted"` // revisions of which only the surviving values are known
-	Matches   int      `json:"matches"`   // Changes has the last of them
-	Hidden    int      `json:"hidden"`    // routine changes, which are not among the matches
-	Changes   []Change `json:"changes"`
-	Bursts    []Burst  `json:"bursts"` // the largest, oldest first
-	Notes     []string `json:"notes,omitempty"`
+	Source     string   `json:"source"`
+	Last       int64    `json:"last"`      // revision
+	Compacted  []Range  `json:"compacted"` // revisions of which only the surviving values are known
+	Matches    int      `json:"matches"`   // Changes has the last of them
+	Hidden     int      `json:"hidden"`    // routine changes, which are not among the matches
+	Changes    []Change `json:"changes"`
+	Bursts     []Burst  `json:"bursts"`     // the largest, oldest first
+	Overwrites []Burst  `json:"overwrites"` // the most recent, oldest first
+	Notes      []string `json:"notes,omitempty"`
 }
 
 // Range is the revisions from From to To, both included.
@@ -131,9 +132,16 @@ func (q *Query) answer(ctx context.Context, from Source, decrypt Decrypter) (*Re
 		}
 	}
 	scopes := map[scope]*Splitter{}
+	changed := overwrites{last: map[uint64]lastWrite{}, runs: map[scope][]Burst{}}
 	t, err := Read(ctx, from, decrypt, func(e Event) error {
-		key := string(e.Key)
-		if !w.Overlaps(e.Revision, e.Revision) || !strings.HasPrefix(key, q.Prefix) || q.Namespace != "" && e.Object.Scope() != q.Namespace {
+		if !q.selects(e) {
+			return nil
+		}
+		isInWindow := w.Overlaps(e.Revision, e.Revision)
+		if !q.Deleted {
+			changed.add(e, isInWindow)
+		}
+		if !isInWindow {
 			return nil
 		}
 		where := findScope(e)
@@ -149,8 +157,20 @@ func (q *Query) answer(ctx context.Context, from Source, decrypt Decrypter) (*Re
 	if err != nil {
 		return nil, err
 	}
-	if q.Max > 0 {
-		r.Changes = r.Changes[max(0, len(r.Changes)-q.Max):]
+	r.Bursts = append(r.Bursts, q.findLargest(scopes, t.Clock)...)
+	r.Overwrites = changed.listLast(q, t.Clock)
+	r.finish(t, q.Max)
+	return r, nil
+}
+
+func (q *Query) selects(e Event) bool {
+	return strings.HasPrefix(string(e.Key), q.Prefix) && (q.Namespace == "" || e.Object.Scope() == q.Namespace)
+}
+
+// finish keeps the last changes, and adds what is only known at the end.
+func (r *Report) finish(t *Timeline, most int) {
+	if most > 0 {
+		r.Changes = r.Changes[max(0, len(r.Changes)-most):]
 	}
 	for i, c := range r.Changes {
 		r.Changes[i].Time = t.TimeOf(c.Revision)
@@ -158,8 +178,8 @@ func (q *Query) answer(ctx context.Context, from Source, decrypt Decrypter) (*Re
 	for _, gap := range t.Compacted {
 		r.Compacted = append(r.Compacted, Range(gap))
 	}
-	r.Last, r.Notes, r.Bursts = t.Last, append(r.Notes, t.Notes...), append(r.Bursts, q.findLargest(scopes, t.Clock)...)
-	return r, nil
+	r.Last = t.Last
+	r.Notes = append(r.Notes, t.Notes...)
 }
 
 func (q *Query) list(r *Report, e Event) {
@@ -202,23 +222,27 @@ func findScope(e Event) scope {
 func (q *Query) findLargest(scopes map[scope]*Splitter, clock Clock) (all []Burst) {
 	for where, s := range scopes {
 		for _, b := range s.Bursts() {
-			if b.Keys < 2 {
-				continue
+			if b.Keys > 1 {
+				all = append(all, q.place(b, where, clock))
 			}
-			if end := strings.LastIndexByte(b.Prefix, '/'); end >= len(q.Prefix)-1 && end >= 0 {
-				b.Prefix = b.Prefix[:end+1]
-			}
-			if b.Time = clock.TimeOf(b.From); where.namespace != "" && q.Prefix == "" {
-				b.Namespace, b.Prefix = where.namespace, ""
-			}
-			all = append(all, b)
 		}
 	}
-	byTime := func(a, b Burst) int {
-		return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Prefix, b.Prefix))
-	}
-	slices.SortFunc(all, func(a, b Burst) int { return cmp.Or(cmp.Compare(b.Keys, a.Keys), byTime(b, a)) })
+
+	slices.SortFunc(all, func(a, b Burst) int { return cmp.Or(cmp.Compare(b.Keys, a.Keys), compareBursts(b, a)) })
 	all = all[:min(len(all), mostBursts)]
-	slices.SortFunc(all, byTime)
+	slices.SortFunc(all, compareBursts)
 	return all
+}
+
+// place gives a burst its time, and the directory or the namespace that its keys are in.
+func (q *Query) place(b Burst, where scope, clock Clock) Burst {
+	b.Time = clock.TimeOf(b.From)
+	if end := strings.LastIndexByte(b.Prefix, '/'); end >= max(0, len(q.Prefix)-1) {
+		b.Prefix = b.Prefix[:end+1]
+	}
+	if where.namespace != "" && q.Prefix == "" {
+		b.Namespace = where.namespace
+		b.Prefix = ""
+	}
+	return b
 }

@@ -28,6 +28,9 @@ func ParseKey(key string) (n Name) {
 			n.Name = rest
 		case found && resource == "services" && second == "endpoints":
 			n.Resource, n.Name = second, rest
+		case found && root == "/openshift.io" && resource == "oauth":
+			n.Resource = resource + second
+			n.Name = rest
 		case found && strings.Contains(resource, "."):
 			n.Group, n.Resource, n.Name = resource, second, rest
 		}
@@ -134,8 +137,14 @@ const shortNames = `cj=cronjob cm=configmap crd=customresourcedefinition crds=cu
 func (p Pattern) Matches(n Name) bool {
 	// The keys of built-in resources lack their group, so it can't be compared. It has no dot, or it is one of Kubernetes.
 	builtIn := n.Group == "" && (!strings.Contains(p.group, ".") || strings.HasSuffix(p.group, ".k8s.io"))
+	if n.Group == "" && n.Root == "/openshift.io" && strings.HasSuffix(p.group, ".openshift.io") {
+		builtIn = true
+	}
 	if n.Name != p.name || p.namespace != "" && n.Namespace != "" && n.Namespace != p.namespace || p.group != "" && p.group != n.Group && !builtIn {
 		return false
 	}
 	return slices.Contains([]string{p.kind, p.kind + "s", p.kind + "es", strings.TrimSuffix(p.kind, "y") + "ies"}, n.Plural())
 }
+
+// CompactionKey is the one key without an object that API servers write. They take turns to compact by it.
+const CompactionKey = "compact_rev_key"

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"strconv"
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -13,9 +14,10 @@ import (
 
 // Meta is the part of an object's metadata that says whether it will stay.
 type Meta struct {
-	UID    string    // empty if the value is no object, or can't be read
-	Owners []string  // their UIDs
-	Marked time.Time // when its deletion was requested, rounded down to seconds; zero if it wasn't
+	UID           string    // empty if the value is no object, or can't be read
+	Owners        []string  // their UIDs
+	Marked        time.Time // when its deletion was requested, rounded down to seconds; zero if it wasn't
+	HasFinalizers bool
 }
 
 // ParseMeta reads the metadata of an object as it is in etcd.
@@ -24,6 +26,7 @@ func ParseMeta(data []byte) (m Meta) {
 	if bytes.HasPrefix(data, ProtoMagic) {
 		meta := descend(data[len(ProtoMagic):], 2, 1)
 		m.UID, m.Marked, grace = string(descend(meta, 5)), parseTime(descend(meta, 9)), findNumber(meta, 10)
+		m.HasFinalizers = len(findFields(meta, 14)) > 0
 		for _, owner := range findFields(meta, 13) {
 			m.Owners = append(m.Owners, string(descend(owner, 4)))
 		}
@@ -34,12 +37,14 @@ func ParseMeta(data []byte) (m Meta) {
 				OwnerReferences            []struct{ UID string }
 				DeletionTimestamp          time.Time
 				DeletionGracePeriodSeconds int64
+				Finalizers                 []string
 			}
 		}
 		if json.Unmarshal(data, &object) != nil {
 			return Meta{}
 		}
 		m.UID, m.Marked, grace = object.Metadata.UID, object.Metadata.DeletionTimestamp, object.Metadata.DeletionGracePeriodSeconds
+		m.HasFinalizers = len(object.Metadata.Finalizers) > 0
 		for _, owner := range object.Metadata.OwnerReferences {
 			m.Owners = append(m.Owners, owner.UID)
 		}
@@ -138,4 +143,15 @@ func parseTime(message []byte) time.Time {
 		return time.Unix(seconds, findNumber(message, 2)).UTC()
 	}
 	return time.Time{}
+}
+
+// ParseGeneration returns the counter of changes to an object's spec, or 0 if it has none. It is much faster than ParseMeta.
+func ParseGeneration(data []byte) int64 {
+	if body, isProto := bytes.CutPrefix(data, ProtoMagic); isProto {
+		return findNumber(descend(body, 2, 1), 7)
+	}
+	_, rest, _ := bytes.Cut(data, []byte(`"generation":`))
+	digits := len(rest) - len(bytes.TrimLeft(rest, "0123456789"))
+	generation, _ := strconv.ParseInt(string(rest[:digits]), 10, 64)
+	return generation
 }

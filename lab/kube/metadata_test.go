@@ -25,7 +25,8 @@ func TestParseStoredObjects(t *testing.T) {
 	both := func(name, json string) [][]byte { return [][]byte{stored(t, name), []byte(json)} }
 	for _, data := range both("service", `{"metadata": {"uid": "a4cb2559-d8fd-437b-b903-7cacb51bd94a", "deletionTimestamp": "2026-12-26T15:47:53Z", "ownerReferences": [{"uid": "owner-1"}]},
 		"spec": {"clusterIPs": ["10.96.192.98"], "ports": [{"nodePort": 30080}, {"port": 1}]}}`) {
-		if got, want := ParseMeta(data), (Meta{"a4cb2559-d8fd-437b-b903-7cacb51bd94a", []string{"owner-1"}, marked}); !reflect.DeepEqual(got, want) {
+		want := Meta{UID: "a4cb2559-d8fd-437b-b903-7cacb51bd94a", Owners: []string{"owner-1"}, Marked: marked, HasFinalizers: true}
+		if got := ParseMeta(data); !reflect.DeepEqual(got, want) {
 			t.Errorf("%+v, want %+v", got, want)
 		}
 		if got := ParseAllocations(data); !slices.Equal(got, []string{"cluster IP 10.96.192.98", "node port 30080"}) {

@@ -300,7 +300,7 @@ func (r *recording) tryDamage(t *testing.T, tally map[string]int, compare bool) 
 	paths, reaches := []string{w.dir}, w.fromZero && !r.restored || !w.dbHit
 	if r.random.IntN(4) == 0 {
 		i := r.random.IntN(len(r.snapshots))
-		if r.restored && !w.fromZero {
+		if r.restored && (!w.fromZero || w.walHit) {
 			i = max(i, 1) // the first is from before the restore, and refused
 		}
 		paths, reaches = append(paths, r.snapshots[i]), reaches || i > 0 // the first is older than the second WAL file

@@ -3,12 +3,15 @@ package salvage
 import (
 	"context"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // restoreRelation says how a snapshot relates to the restore with which the log begins.
@@ -293,4 +296,17 @@ func (g *guardCheck) add(index uint64, changes []*mvccpb.KeyValue) {
 func (g *guardCheck) revisionAt(index uint64) int64 {
 	made, _ := slices.BinarySearch(g.indexes, index+1)
 	return g.after + int64(made)
+}
+
+// BeginsWithRestore tells whether the WAL in a directory goes back to a restore. It reads only its start.
+func BeginsWithRestore(dir string) bool {
+	first, err := os.Open(filepath.Join(dir, filepath.Base(datadir.FirstWAL)))
+	if err != nil {
+		return false
+	}
+	defer func() { _ = first.Close() }()
+
+	var w memberWAL
+	w.add(&file{File: first, size: 64 << 10})
+	return w.restoredAt > 0
 }

@@ -11,9 +11,9 @@ import (
 	"github.com/etcdrill/etcdrill/lab/history"
 )
 
-// AmbiguousError says that single keys were deleted after a burst, so any of these may be the accident.
+// AmbiguousError says that single keys were deleted after a burst, or that writes interrupt it. Any part may be the accident.
 type AmbiguousError struct {
-	Candidates []history.Burst // the burst, and the last deletions after it
+	Candidates []history.Burst // the largest, oldest first
 	Omitted    int
 }
 
@@ -52,10 +52,10 @@ func (s *search) findBurst(selected []*life) history.Burst {
 		if b.Keys <= 1 {
 			continue
 		}
-		if i == len(bursts)-1 || wasUndone(b, selected) {
+		if i == len(bursts)-1 && !isInterrupted(b, selected) || wasUndone(b, selected) {
 			return last
 		}
-		s.refusal = s.listCandidates(b, bursts[i+1:])
+		s.refusal = s.listCandidates(bursts, i)
 		return b
 	}
 	return last
@@ -98,12 +98,36 @@ func wasUndone(b history.Burst, selected []*life) bool {
 	return lastReturn < lastDeletion
 }
 
-func (s *search) listCandidates(burst history.Burst, later []history.Burst) *AmbiguousError {
-	const mostLater = 9
-	e := &AmbiguousError{Omitted: max(0, len(later)-mostLater)}
-	e.Candidates = append([]history.Burst{burst}, later[e.Omitted:]...)
+// listCandidates offers a burst, its parts, and the single deletions after it. If writes separate all its keys, they may have been
+// deleted on purpose, so it goes back to a burst in which they don't.
+func (s *search) listCandidates(bursts []history.Burst, first int) *AmbiguousError {
+	const most = 10
+	hasSeveralKeys := func(b history.Burst) bool { return b.Keys > 1 }
+	for first > 0 && len(bursts[first].Parts) > 0 && !slices.ContainsFunc(bursts[first].Parts, hasSeveralKeys) {
+		first--
+	}
+
+	var all []history.Burst
+	for _, b := range bursts[first:] {
+		all = append(all, b)
+		if len(b.Parts) > 1 {
+			all = append(all, b.Parts...)
+		}
+	}
+	slices.SortFunc(all, func(a, b history.Burst) int { return cmp.Or(cmp.Compare(b.Keys, a.Keys), cmp.Compare(b.From, a.From)) })
+
+	e := &AmbiguousError{Candidates: all[:min(len(all), most)], Omitted: max(0, len(all)-most)}
+	slices.SortStableFunc(e.Candidates, func(a, b history.Burst) int { return cmp.Compare(a.From, b.From) })
 	for i, b := range e.Candidates {
-		e.Candidates[i].Time = s.timeline.Clock.TimeOf(b.From)
+		e.Candidates[i].Time = s.timeline.TimeOf(b.From)
 	}
 	return e
+}
+
+// isInterrupted tells whether keys that are still gone were deleted before the last part of a burst.
+func isInterrupted(b history.Burst, selected []*life) bool {
+	return len(b.Parts) > 1 && slices.ContainsFunc(selected, func(l *life) bool {
+		isGone := !l.routine && l.next == nil
+		return isGone && l.to >= b.From && l.to < b.Parts[len(b.Parts)-1].From
+	})
 }

@@ -18,6 +18,11 @@ func (s *search) choose() {
 		return
 	}
 	slices.SortStableFunc(s.deleted, func(a, b *life) int { return cmp.Compare(a.to, b.to) })
+	if s.revert != nil {
+		s.settled = s.window.To >= s.lastGap.To
+		return
+	}
+
 	var selected []*life
 	var namespace *life
 	for _, l := range s.deleted {
@@ -103,7 +108,7 @@ func (s *search) addRelated() {
 	delete(children, "")
 	for queue := slices.Collect(maps.Values(s.chosen)); len(queue) > 0; queue = queue[1:] {
 		parent := queue[0]
-		if parent.opaque && (parent.object.IsNamespace() || parent.object.IsCRD()) {
+		if parent.opaque && s.revert == nil && (parent.object.IsNamespace() || parent.object.IsCRD()) {
 			s.assumeStart(parent)
 		}
 		for _, l := range slices.Concat(children[parent.key], children[parent.meta.UID]) {

@@ -60,7 +60,7 @@ type judge struct {
 
 // fill writes the choice into a plan.
 func (s *search) fill(p *Plan, e *lab.Env) error {
-	if s.refusal == nil && len(s.chosen) == 0 {
+	if s.refusal == nil && len(s.chosen) == 0 && s.revert == nil {
 		return s.explainNothing(p.Source)
 	}
 	j := s.newJudge()
@@ -143,7 +143,7 @@ func (j *judge) decide(l *life) *verdict {
 		v.why = isBackAlready
 		v.expected = true
 	case j.exists(l.key):
-		v.why = "it exists with another value, and is not overwritten"
+		v.why = "it exists with another value, and is not overwritten. `etcdrill revert` can do that"
 	case l.value == nil:
 		v.why = "its value was compacted, and no snapshot has it"
 	case l.next != nil && j.Since+j.Until == "":
@@ -215,7 +215,7 @@ func (j *judge) checkContent(l *life) string {
 		}
 	case "services":
 		for _, what := range kube.ParseAllocations(plain) {
-			if other := j.allocated[what]; other != "" {
+			if other := j.allocated[what]; other != "" && other != l.object.String() {
 				return fmt.Sprintf("its %s now belongs to %s", lab.Printable(what), lab.ShowKey(other))
 			}
 		}
@@ -239,6 +239,7 @@ func (j *judge) checkOwners(l *life, v *verdict) {
 		}
 	}
 	if len(gone) > 0 && len(gone) == len(l.meta.Owners) {
-		v.why, v.expected = fmt.Sprintf("its owner %s is gone, or was replaced", lab.ShowKey(gone[0].object.String())), gone[0].routine
+		v.why = fmt.Sprintf("its owner %s is gone, or was replaced", lab.ShowKey(gone[0].object.String()))
+		v.expected = gone[0].routine || j.revert != nil && j.isDerived(l)
 	}
 }

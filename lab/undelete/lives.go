@@ -22,6 +22,7 @@ type life struct {
 	guessed  bool  // it doesn't, so value may not be the last one
 	ended    int64 // 0 while it is terminating
 	next     *life // of the same key
+	previous *life
 
 	meta    kube.Meta // these are set once it may be restored
 	opaque  bool      // its metadata can't be read
@@ -32,12 +33,14 @@ type life struct {
 type version struct {
 	revision, offset int64
 	size             int
-	previous         *version // of objects only
+	routine          bool
+	previous         *version // of objects only, unless it is a revert
 }
 
 // search is one reading of the history.
 type search struct {
 	*Request
+	revert  *Revert // nil for an undelete
 	copy    *history.Copy
 	values  *spool
 	window  history.Window
@@ -106,7 +109,7 @@ func (s *search) add(e history.Event) (err error) {
 		s.end(l, e.CreateRevision-1, true)
 	}
 	if l == nil || l.ended > 0 {
-		next := &life{key: key, object: e.Object, created: e.CreateRevision}
+		next := &life{key: key, object: e.Object, created: e.CreateRevision, previous: l}
 		if l != nil {
 			l.next = next
 		}
@@ -118,12 +121,14 @@ func (s *search) add(e history.Event) (err error) {
 	case e.Terminating:
 		s.begin(l, e.Revision, false)
 	default:
-		v := &version{revision: e.Revision, offset: s.values.size, size: len(e.Value)}
-		if l.object.IsObject() && !l.routine {
+		var v *version
+		v, err = s.values.add(e.Value)
+		v.revision = e.Revision
+		v.routine = e.Routine
+		if s.revert != nil || l.object.IsObject() && !l.routine {
 			v.previous = l.value
 		}
-		l.value, s.values.size = v, s.values.size+int64(v.size)
-		_, err = s.values.Write(e.Value)
+		l.value = v
 	}
 	return err
 }
@@ -154,7 +159,18 @@ func newSpool() (*spool, error) {
 	return &spool{Writer: bufio.NewWriter(f), file: f}, os.Remove(f.Name())
 }
 
+func (s *spool) add(value []byte) (*version, error) {
+	v := &version{offset: s.size, size: len(value)}
+	s.size += int64(v.size)
+	_, err := s.Write(value)
+	return v, err
+}
+
+// read needs a Flush after the last add. A nil version is empty.
 func (s *spool) read(v *version) ([]byte, error) {
+	if v == nil {
+		return nil, nil
+	}
 	value := make([]byte, v.size)
 	if _, err := s.file.ReadAt(value, v.offset); err != nil {
 		return nil, errors.Join(errors.New("can't read a temporary file"), err)

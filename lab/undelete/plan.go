@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -14,6 +16,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/history"
+	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/controllers"
 )
@@ -30,19 +33,39 @@ type Plan struct {
 	Notes    []string      `json:"notes,omitempty"`
 	Snapshot string        `json:"snapshot,omitempty"` // that Apply saved first
 
+	To    int64         `json:"to,omitempty"`    // the revision of a Revert
+	Newer []history.Key `json:"newer,omitempty"` // than that, and left in place
+
+	name      string // of the command
+	decrypt   history.Decrypter
 	cluster   string // its ID when the history was read
 	collected bool   // the garbage collector of Kubernetes may know some of the objects
 	values    *spool
 }
 
-// Key is a deleted key.
+// Change is what a plan does to a key.
+type Change string
+
+// Only a Revert overwrites and deletes.
+const (
+	Create    Change = ""
+	Overwrite Change = "overwrite"
+	Delete    Change = "delete"
+)
+
+// Key is a key of a plan.
 type Key struct {
 	history.Key
 	Revision int64  `json:"revision,omitempty"` // at which its value was written
 	Why      string `json:"why,omitempty"`      // it is left out
 	Expected bool   `json:"expected,omitempty"` // nothing is missing because of that
 
+	Change     Change   `json:"change,omitempty"`
+	Difference []string `json:"difference,omitempty"` // from the present value to the old one
+
 	value   *version
+	seen    int64  // its revision in the plan; 0 if it was absent
+	content uint64 // the sum of what it had then
 	rank    int
 	written int64 // the revision at which Apply created it; 0 if another client was faster
 	single  bool  // watches of Kubernetes expect a revision for each object
@@ -59,7 +82,7 @@ func (p *Plan) IsComplete() bool {
 	return !p.Inexact && !p.CutOff && !slices.ContainsFunc(p.LeftOut, func(k Key) bool { return !k.Expected })
 }
 
-// Plan describes it for the gate. The history isn't read again for the second look: nothing is overwritten, because
+// Plan describes it for the gate. The history isn't read again for the second look:
 // each write has its own condition.
 func (p *Plan) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
 	if err := operation.RefuseUnfinished(e.Cluster); err != nil {
@@ -70,11 +93,19 @@ func (p *Plan) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
 	}
 
 	versions := sha256.New()
+	var loss gate.Loss
 	for _, k := range p.Keys {
 		fmt.Fprintf(versions, "%q %d\n", k.Key.Key, k.Revision)
+		if k.Change != Create {
+			fmt.Fprintln(versions, k.content)
+			loss.Keys = append(loss.Keys, k.Key.Key)
+		}
 	}
+	slices.Sort(loss.Keys)
+
 	plan := gate.Plan{
-		Name:   "undelete",
+		Name:   p.name,
+		Loss:   loss,
 		Source: []string{p.cluster, fmt.Sprintf("%x", versions.Sum(nil))},
 		Steps:  append(slices.Clone(p.Restart), "write the keys"),
 		Access: gate.Keys,
@@ -93,13 +124,13 @@ func (p *Plan) Close() error {
 	return p.values.file.Close()
 }
 
-// Apply saves a snapshot, restarts the controller managers, and writes the keys that are still absent.
+// Apply saves a snapshot, restarts the controller managers, and writes the keys that have not changed since the plan.
 func (p *Plan) Apply(ctx context.Context, permit gate.Permit) (err error) {
 	e := permit.Env()
 	if len(p.Keys) == 0 {
 		return nil
 	}
-	if p.Snapshot, err = backup.SaveKeysBefore(ctx, e, "undelete"); err != nil {
+	if p.Snapshot, err = backup.SaveKeysBefore(ctx, e, p.name); err != nil {
 		return err
 	}
 	if err := p.restartControllers(ctx, permit); err != nil {
@@ -147,15 +178,15 @@ func (p *Plan) write(ctx context.Context, cli clientv3.KV, batch []Key) error {
 		var ops []clientv3.Op
 		size := 0
 		for _, k := range batch {
-			key := k.Key.Key
-			if size += 2*len(key) + k.value.size; size > etcd.TxnBytes && len(ops) > 0 {
-				break
-			}
 			value, err := p.values.read(k.value)
 			if err != nil {
 				return err
 			}
-			ops = append(ops, clientv3.OpTxn([]clientv3.Cmp{clientv3.Compare(clientv3.CreateRevision(key), "=", 0)}, []clientv3.Op{clientv3.OpPut(key, string(value))}, nil))
+			size += 2*len(k.Key.Key) + len(value)
+			if size > etcd.TxnBytes && len(ops) > 0 {
+				break
+			}
+			ops = append(ops, k.makeOp(value))
 		}
 		limit, cancel := context.WithTimeout(ctx, time.Minute)
 		answer, err := cli.Txn(limit).Then(ops...).Commit()
@@ -168,9 +199,39 @@ func (p *Plan) write(ctx context.Context, cli clientv3.KV, batch []Key) error {
 				batch[i].written = answer.Header.Revision
 			}
 		}
-		batch = batch[len(ops):]
+		if !p.followStatus(&batch[0], answer.Responses[0].GetResponseTxn()) {
+			batch = batch[len(ops):]
+		}
 	}
 	return nil
+}
+
+func (k *Key) makeOp(value []byte) clientv3.Op {
+	key := k.Key.Key
+	change := clientv3.OpPut(key, string(value))
+	if k.Change == Delete {
+		change = clientv3.OpDelete(key)
+	}
+	var otherwise []clientv3.Op
+	if k.single && k.Change != Create {
+		otherwise = append(otherwise, clientv3.OpGet(key))
+	}
+	return clientv3.OpTxn([]clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(key), "=", k.seen)}, []clientv3.Op{change}, otherwise)
+}
+
+// followStatus tells whether the write of an object should be tried again, because only its status has changed since the plan.
+func (p *Plan) followStatus(k *Key, answer *pb.TxnResponse) bool {
+	if answer.GetSucceeded() || len(answer.GetResponses()) == 0 {
+		return false
+	}
+	now := answer.Responses[0].GetResponseRange().GetKvs()
+	if len(now) == 0 || now[0].CreateRevision > k.seen {
+		return false
+	}
+
+	isTerminating := !kube.ParseMeta(p.decrypt(k.Key.Key, now[0].Value)).Marked.IsZero()
+	k.seen = now[0].ModRevision
+	return !isTerminating && p.readContent(k.Key.Key, now[0].Value).sum() == k.content
 }
 
 // sortOut moves the keys that have got a Why to LeftOut, and counts the others.

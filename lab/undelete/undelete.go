@@ -1,7 +1,11 @@
 // Package undelete brings deleted keys and Kubernetes objects back into a running cluster.
 //
-// A Request reads copies of the cluster's history and decides on a Plan. Applying that writes each key only if it
-// is absent, so it overwrites nothing and can be repeated after any error.
+// It reads copies of the cluster's history, and divides that of each key into lives: from a creation to a deletion.
+// A Request chooses the lives that one accident has ended. A Revert chooses the values of one moment. The judge then
+// leaves out what Kubernetes would make anew or delete again, and orders the rest. That is the Plan.
+//
+// Applying a plan writes each key only if it is as the plan has seen it, so it can be repeated after any error.
+// For a Request that means absent: it overwrites nothing. Afterwards every key is read back.
 package undelete
 
 import (
@@ -64,7 +68,12 @@ const mostSnapshots = 8
 
 // Plan finds what was deleted: in etcd's own history, else by a replay of the WAL, else in an older snapshot. It
 // changes nothing. It returns a *lab.Failure if it finds nothing. The caller closes the plan.
-func (r *Request) Plan(ctx context.Context, e *lab.Env) (_ *Plan, err error) {
+func (r *Request) Plan(ctx context.Context, e *lab.Env) (*Plan, error) {
+	return r.plan(ctx, e, nil)
+}
+
+// plan also serves a Revert, which is otherwise nil.
+func (r *Request) plan(ctx context.Context, e *lab.Env, revert *Revert) (_ *Plan, err error) {
 	if err := operation.RefuseUnfinished(e.Cluster); err != nil {
 		return nil, err
 	}
@@ -76,7 +85,8 @@ func (r *Request) Plan(ctx context.Context, e *lab.Env) (_ *Plan, err error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Plan{Keys: []Key{}, LeftOut: []Key{}, Restart: []string{}, cluster: etcd.ClusterID(e.Look(ctx))}
+	p := &Plan{name: "undelete", decrypt: c.Decrypt,
+		Keys: []Key{}, LeftOut: []Key{}, Restart: []string{}, cluster: etcd.ClusterID(e.Look(ctx))}
 	defer func() {
 		if err = errors.Join(err, c.Close()); err != nil {
 			err = errors.Join(err, p.Close())
@@ -87,15 +97,16 @@ func (r *Request) Plan(ctx context.Context, e *lab.Env) (_ *Plan, err error) {
 	}
 	var s *search
 	read := func(from history.Source) (err error) {
-		s = &search{Request: r, copy: c, values: p.values, window: w, selects: r.selector(), current: map[string]*life{}}
+		s = &search{Request: r, revert: revert, copy: c, values: p.values, window: w, selects: r.selector(), current: map[string]*life{}}
 		return s.read(ctx, from)
 	}
 	if p.Source, err = c.Read(ctx, read); err != nil {
 		return nil, err
 	}
-	if s.choose(); len(r.Snapshot) > 0 || c.Now.Compacted > 0 && !s.settled {
+	s.choose()
+	if len(r.Snapshot) > 0 || c.Now.Compacted > 0 && !s.settled {
 		e.Note("", "etcd's own history begins at revision %s: looking further back", lab.FormatCount(int(max(1, c.Now.Compacted))))
-		if err := c.Extend(ctx, r.Older, mostSnapshots, s.hasMissingKeys); err != nil {
+		if err := c.Extend(ctx, r.Older, mostSnapshots, s.isEarlyEnough); err != nil {
 			return nil, err
 		}
 		if p.Source, err = c.Read(ctx, read); err != nil {
@@ -103,11 +114,17 @@ func (r *Request) Plan(ctx context.Context, e *lab.Env) (_ *Plan, err error) {
 		}
 		s.choose()
 	}
+	if revert != nil {
+		return p, s.fillRevert(p, e)
+	}
 	return p, s.fill(p, e)
 }
 
-// hasMissingKeys tells whether a snapshot is from before a deletion that the request may mean.
-func (s *search) hasMissingKeys(d *datadir.Database) bool {
+// isEarlyEnough tells whether a snapshot is from before the accident that the request may mean.
+func (s *search) isEarlyEnough(d *datadir.Database) bool {
+	if s.revert != nil {
+		return d.Revision <= s.window.To
+	}
 	for key := range d.Keys {
 		if s.exists(key) || d.Leased[key] != 0 {
 			continue

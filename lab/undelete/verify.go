@@ -39,7 +39,11 @@ func (p *Plan) verify(ctx context.Context, e *lab.Env, cli *clientv3.Client) err
 			if err != nil {
 				return err
 			}
-			batch[i].compare(old, answer.Kvs)
+			if batch[i].Change == Create {
+				batch[i].compare(old, answer.Kvs)
+			} else {
+				batch[i].Why = p.checkReverted(batch[i], old, answer.Kvs)
+			}
 		}
 		return nil
 	})
@@ -75,4 +79,20 @@ func (k *Key) compare(old []byte, now []*mvccpb.KeyValue) {
 	default:
 		k.Why = "it was written, but another client has changed it since"
 	}
+}
+
+// checkReverted says why a key that existed is not as the plan wants it. It is empty if it is.
+func (p *Plan) checkReverted(k Key, old []byte, now []*mvccpb.KeyValue) string {
+	isRight := len(now) == 0
+	if k.Change == Overwrite {
+		isRight = len(now) > 0 && p.readContent(k.Key.Key, now[0].Value).sum() == p.readContent(k.Key.Key, old).sum()
+	}
+
+	switch {
+	case isRight:
+		return ""
+	case k.written == 0:
+		return "it has changed since the plan"
+	}
+	return "it was reverted, but another client has changed it again"
 }

@@ -123,6 +123,7 @@ var wrapped = []struct{ magic, what string }{
 	{"\x1f\x8b", "a gzip file: unpack it first, with gunzip"},
 	{"\x28\xb5\x2f\xfd", "a zstd file: unpack it first, with unzstd"},
 	{"age-encryption.org/", "an encrypted file (age): decrypt it first"},
+	{"Salted__", "an encrypted file (openssl): decrypt it first"},
 	{"BZh", "a bzip2 file: unpack it first, with bunzip2"},
 	{"\xfd7zXZ", "an xz file: unpack it first, with unxz"},
 	{"PK\x03\x04", "a zip file: unpack it first, with unzip"},

@@ -53,7 +53,7 @@ type Restore struct {
 
 	ResetPassword bool `json:",omitempty" yaml:"reset-password" doc:"give the user (default: root) a new password, from password-file or a prompt; authentication stays on"`
 
-	Until   string `json:",omitempty" doc:"go to this revision or time, by replaying the members' WALs onto the snapshot"`
+	Until   string `json:",omitempty" doc:"go to this revision or time, by replaying the members' WALs; without a file, from their own data"`
 	Inexact bool   `json:",omitempty" doc:"with until: restore even if the state at that moment can't be proved exact"`
 	// Salvage makes the snapshot from the files of members that can't start. File may be empty then.
 	Salvage bool `yaml:"-" json:",omitempty"`

@@ -3,10 +3,12 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/etcdrill/etcdrill/drivers/existing"
 	"github.com/etcdrill/etcdrill/lab"
@@ -62,7 +64,8 @@ func (a *App) Endpoints(ctx context.Context) (*endpoint.Cluster, error) {
 			return nil, exit.Usagef("--endpoints can't be combined with --%s: give one of them", other)
 		}
 	}
-	if f.NArg() > 0 && f.Lookup("object") == nil || a.Opened != nil { // the argument of undelete is no lab
+	namesLab := f.NArg() > 0 && f.Lookup("store") == nil // beside a store, arguments are snapshots or objects
+	if namesLab || a.Opened != nil {
 		return nil, exit.Usagef("--endpoints can't be combined with a lab. Several endpoints are separated by commas")
 	}
 	urls, err := f.GetStringSlice("endpoints")
@@ -113,4 +116,24 @@ func (a *App) openEndpoints(ctx context.Context, c *endpoint.Cluster) (Target, e
 		return nil, (&exit.Error{Code: exit.Trouble, Text: err.Error(), Err: err}).Advise("export ETCDRILL_HOME=DIRECTORY")
 	}
 	return openCluster{c.Cluster}, nil
+}
+
+// refuseWayIn explains why a command lacks a flag by which others reach an existing cluster. It returns nil for other errors.
+func refuseWayIn(c *cobra.Command, err error) *exit.Error {
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if !ok || c.Flags().Lookup("lab") == nil {
+		return nil
+	}
+
+	name := unknown.GetSpecifiedName()
+	switch {
+	case name != "endpoints" && listAccessFlags()[name] == "":
+		return nil
+	case c.Annotations[worksDirectly] == "":
+		return exit.Usagef("%s works only on labs, so it has no --%s", CommandName(c), name).
+			Advise("`etcdrill help hosts` is about your own cluster")
+	case name == "endpoints":
+		return exit.Usagef("%s needs the hosts, which --endpoints doesn't reach", CommandName(c)).Advise("name them with --inventory FILE")
+	}
+	return exit.Usagef("%s doesn't log in to etcd, so it has no --%s", CommandName(c), name).Advise("leave it out")
 }

@@ -83,6 +83,9 @@ func typeableKey(c *cobra.Command, key, value string) string {
 
 // WrongFlag says what is wrong with a flag. err is pflag's.
 func WrongFlag(c *cobra.Command, err error) *exit.Error {
+	if refusal := refuseWayIn(c, err); refusal != nil {
+		return refusal
+	}
 	var value *pflag.InvalidValueError
 	if !errors.As(err, &value) {
 		return exit.Usagef("%s%s", err, suggestFlag(c, err)).Advise("%s --help", c.CommandPath())

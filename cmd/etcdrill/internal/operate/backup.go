@@ -80,7 +80,12 @@ func (a commands) stored(kind backup.Kind) []*cobra.Command {
 	for _, cmd := range all {
 		cli.AllowExisting(cmd, false, false)
 	}
-	return append(all, cli.AllowExisting(a.storedDiff(kind), true, false))
+	diff := cli.AllowExisting(a.storedDiff(kind), true, false)
+	if kind == backup.OfData {
+		cli.AllowEndpoints(all[0])
+		cli.AllowEndpoints(diff)
+	}
+	return append(all, diff)
 }
 
 // storeEnv opens a lab where the store is the lab's own, and nothing else.

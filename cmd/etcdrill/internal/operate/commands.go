@@ -14,7 +14,7 @@ func Add(app *cli.App, root *cobra.Command) {
 	root.AddCommand(cli.InGroup(cli.OperationGroup, a.recoverCluster(), a.salvage(), a.member(), a.restorePrefix(), a.resume(), a.rollback(), a.operations())...)
 	root.AddCommand(cli.AllowEndpoints(cli.AllowLogin(cli.AllowExisting(a.doctor(), false, false))))
 	root.AddCommand(cli.AllowExisting(a.knownBugs(), true, false))
-	root.AddCommand(cli.InGroup(cli.OperationGroup, a.undelete(), a.history())...)
+	root.AddCommand(cli.InGroup(cli.OperationGroup, a.undelete(), a.revert(), a.history())...)
 	a.addOperations(root)
 }
 

@@ -21,7 +21,7 @@ func (a commands) history() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "history [PATH...]",
 		Short: "Show what changed and what was deleted, by revision",
-		Long: `history lists the last changes of a cluster, and its bursts of deletions with the command that undoes each. It
+		Long: `history lists the last changes of a cluster, and its bursts of deletions and overwrites with the command that undoes each. It
 reads copies of the database and of a member's WAL, and changes nothing. With PATH it reads data directories, WALs and snapshots instead.
 
 etcd records no times, so they are taken from Kubernetes Leases and deletion timestamps. Users are known for changes that
@@ -87,22 +87,34 @@ func (a commands) printHistory(r *history.Report, target string) {
 	for _, text := range append([]string{summary}, r.Notes...) {
 		cli.PrintColumns(a.Out, "", 0, lab.Printable(text))
 	}
+	for _, b := range r.Overwrites {
+		a.printBurst(b, "overwritten", "revert", fmt.Sprintf("--to %d%s", b.From-1, target))
+	}
 	for _, b := range r.Bursts {
-		what, flags := "", []string{"--all"}
-		if b.Namespace != "" {
-			what, flags = " of namespace "+lab.ShowKey(b.Namespace), []string{"--namespace", b.Namespace}
-		} else if b.Prefix != "" {
-			what, flags = " under "+lab.ShowKey(b.Prefix), []string{"--prefix", b.Prefix}
-		}
-		if what += " deleted"; len(b.Users) > 0 {
-			what += " by " + lab.ShowKey(lab.JoinFirst(b.Users, 3))
-		}
-		if !b.Time.IsZero() {
-			what += " at about " + clock(b.Time)
-		}
-		fmt.Fprintf(a.Out, "\n%s: %s%s\n", history.Range{From: b.From, To: b.To}, lab.Counted(b.Keys, "key"), what)
-		if lab.Printable(flags[len(flags)-1]) == flags[len(flags)-1] && !strings.Contains(b.Prefix, "\n") {
-			fmt.Fprintf(a.Out, "  etcdrill undelete %s --since %d --until %d%s\n", lab.Quote(flags), b.From, b.To, target)
-		}
+		a.printBurst(b, "deleted", "undelete", fmt.Sprintf("--since %d --until %d%s", b.From, b.To, target))
+	}
+}
+
+// printBurst also prints the command that undoes it.
+func (a commands) printBurst(b history.Burst, verb, command, rest string) {
+	what := verb
+	flags := []string{"--all"}
+	if b.Namespace != "" {
+		what = "of namespace " + lab.ShowKey(b.Namespace) + " " + verb
+		flags = []string{"--namespace", b.Namespace}
+	} else if b.Prefix != "" {
+		what = "under " + lab.ShowKey(b.Prefix) + " " + verb
+		flags = []string{"--prefix", b.Prefix}
+	}
+	if len(b.Users) > 0 {
+		what += " by " + lab.ShowKey(lab.JoinFirst(b.Users, 3))
+	}
+	if !b.Time.IsZero() {
+		what += " at about " + b.Time.Local().Format(time.DateTime)
+	}
+
+	fmt.Fprintf(a.Out, "\n%s: %s %s\n", history.Range{From: b.From, To: b.To}, lab.Counted(b.Keys, "key"), what)
+	if last := flags[len(flags)-1]; lab.Printable(last) == last && !strings.Contains(last, "\n") {
+		fmt.Fprintf(a.Out, "  etcdrill %s %s %s\n", command, lab.Quote(flags), rest)
 	}
 }

@@ -91,6 +91,9 @@ func (a commands) operate(k operation.Kind) *cobra.Command {
 			}
 			defer func() { forget(cmd.Context()) }()
 		}
+		if plain != nil && plain.Until != "" && len(args) == 0 { // the members' files may have everything
+			cmd.Flag("file").Changed = true
+		}
 		if op != nil {
 			if err := cli.CheckArgs(cmd, op, args); err != nil {
 				return err

@@ -29,7 +29,7 @@ before it changes such neighbours.`,
 	name := cli.LabFlag(cmd)
 	dry := cmd.Flags().Bool("dry-run", false, "print what would change, and change nothing")
 	cli.FieldFlags(cmd, r)
-	cli.AllowExisting(cmd, true, true)
+	cli.AllowEndpoints(cli.AllowExisting(cmd, true, true))
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if err := cli.CheckFlags(r); err != nil {
 			return err

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -135,4 +136,16 @@ func adviseRestore(a *salvage.Account, paths []string) []string {
 		commands[i] = strings.ReplaceAll(c, "FILE", lab.Quote([]string{file}))
 	}
 	return commands
+}
+
+// adviseSalvage adds a hint to the failure of a file that is damaged.
+func adviseSalvage(err error, file string) error {
+	var failure *lab.Failure
+	info, missing := os.Stat(file)
+	if missing != nil || info.Size() == 0 || !errors.As(err, &failure) {
+		return err
+	}
+	refusal := &exit.Error{Code: exit.Fail, Text: err.Error(), Err: err}
+	command := lab.Quote([]string{"etcdrill", "salvage", file, "--save", "salvaged.db"})
+	return refusal.Advise("if it is damaged, this saves what is left:\n  %s", command)
 }

@@ -27,7 +27,7 @@ with a slash in it.`,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
 	cmd.AddCommand(cli.AllowEndpoints(cli.AllowExisting(a.snapshotSave(), true, false)), cli.AllowExisting(a.snapshotVerify(), true, false))
-	cmd.AddCommand(a.snapshotGet())
+	cmd.AddCommand(cli.AllowEndpoints(cli.AllowExisting(a.snapshotGet(), true, false)))
 	cmd.AddCommand(a.stored(backup.OfData)...)
 	return cmd
 }
@@ -129,7 +129,7 @@ lab, and may be compressed or an archive. verify also says if newer changes are 
 		v.Snapshot = args[0]
 		b, err := v.Do(cmd.Context(), e)
 		if err := errors.Join(err, done()); err != nil {
-			return cli.Judged("snapshot verify", err)
+			return cli.Judged("snapshot verify", adviseSalvage(err, typed))
 		}
 		compared := ""
 		if e.ID != "" {

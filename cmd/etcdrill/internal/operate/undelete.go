@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -31,18 +32,47 @@ Exit codes: 0 all is back, 1 nothing was found, 2 not confirmed or not clear, 3 
 More: etcdrill help deleted`,
 		Args: cobra.MaximumNArgs(1),
 	}
+	return a.addKeyPlan(cmd, r, &r.Object)
+}
+
+func (a commands) revert() *cobra.Command {
+	r := &undelete.Revert{}
+	cmd := &cobra.Command{
+		Use:   "revert [KIND/NAME] --to MOMENT",
+		Short: "Undo overwrites, such as a bad apply, without downtime",
+		Long: `revert puts a prefix, a namespace or an object back as it was at a revision or time: overwritten keys get their old
+values, and deleted ones return. Newer keys stay. ` + "`etcdrill history`" + ` prints the command for the last overwrites.
+
+It shows the difference, asks, saves a snapshot, and writes each key only if it has not changed since. An existing cluster
+needs --lose-writes.
+
+Exit codes: 0 all is as it was, 1 the history lacks that moment, 2 not confirmed, 3 an error, 4 some keys differ.
+More: etcdrill help deleted`,
+		Args: cobra.MaximumNArgs(1),
+	}
+	cmd.Flags().Bool("lose-writes", false, "allow giving up the present values on an existing cluster")
+	return a.addKeyPlan(cmd, r, &r.Object)
+}
+
+// keyPlanner is an undelete or a revert. Its fields are the flags.
+type keyPlanner interface {
+	Plan(ctx context.Context, e *lab.Env) (*undelete.Plan, error)
+}
+
+// addKeyPlan lets a command plan, ask and write. Its argument goes to object.
+func (a commands) addKeyPlan(cmd *cobra.Command, r keyPlanner, object *string) *cobra.Command {
 	dry := cmd.Flags().Bool("dry-run", false, "print the whole plan, and change nothing")
 	yes := cmd.Flags().BoolP("yes", "y", false, "don't ask on a lab; an existing cluster needs the code of the plan")
 	open := a.clusterFlags(cmd, r, true)
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
 		if len(args) > 0 {
-			r.Object = args[0]
+			*object = args[0]
 		}
 		e, done, err := open()
 		if err != nil {
 			return err
 		}
-		defer func() { err = cli.Judged("undelete", errors.Join(err, done())) }()
+		defer func() { err = cli.Judged(cmd.Name(), errors.Join(err, done())) }()
 		plan, err := r.Plan(cmd.Context(), e)
 		if ambiguous, ok := errors.AsType[*undelete.AmbiguousError](err); ok {
 			return a.offerDeletions(ambiguous)
@@ -51,20 +81,50 @@ More: etcdrill help deleted`,
 			return err
 		}
 		defer func() { err = errors.Join(err, plan.Close()) }()
-		verb := "would come back"
 		if !*dry && len(plan.Keys) > 0 {
 			if err := a.applyUndelete(cmd, e, plan, *yes); err != nil {
 				return err
 			}
-			verb = "came back"
 		}
-		err = a.Print(plan, func() { a.printUndelete(cmd, a.Out, plan, map[bool]int{true: -1}[*dry || plan.Snapshot == ""], verb) })
-		if err == nil && !plan.IsComplete() {
-			return &exit.Error{Code: exit.Unknown, Text: "undelete: some keys may be missing, or have other values than before"}
-		}
-		return err
+		return a.endKeyPlan(cmd, plan)
 	}
 	return cmd
+}
+
+func (a commands) endKeyPlan(cmd *cobra.Command, plan *undelete.Plan) error {
+	err := a.Print(plan, func() {
+		if plan.Snapshot == "" {
+			a.printUndelete(cmd, a.Out, plan, -1, "would")
+		} else {
+			a.printUndelete(cmd, a.Out, plan, 0, "")
+		}
+	})
+	if err == nil && !plan.IsComplete() {
+		return &exit.Error{Code: exit.Unknown, Text: cmd.Name() + ": some keys may be missing, or have other values than before"}
+	}
+	return err
+}
+
+func printKeyChange(out io.Writer, k undelete.Key) {
+	signs := map[undelete.Change]string{undelete.Create: "+", undelete.Overwrite: "~", undelete.Delete: "-"}
+	fmt.Fprintln(out, signs[k.Change], k.Key)
+	for _, line := range k.Difference {
+		fmt.Fprintln(out, "   ", line)
+	}
+}
+
+// summarizePlan says what a plan will or would do, or what it has done.
+func summarizePlan(p *undelete.Plan, verb string) string {
+	keys := lab.Counted(len(p.Keys), "key")
+	switch {
+	case p.To > 0 && p.Snapshot != "":
+		return fmt.Sprintf("Reverted %s to revision %d.", keys, p.To)
+	case p.To > 0:
+		return fmt.Sprintf("%s %s go back to revision %d, found in %s.", keys, verb, p.To, p.Source)
+	case p.Snapshot != "":
+		return keys + " came back."
+	}
+	return fmt.Sprintf("%s %s come back, deleted in %s and found in %s.", keys, verb, p.Deleted, p.Source)
 }
 
 // offerDeletions prints the command that was typed once for each candidate.
@@ -106,10 +166,10 @@ func (a commands) clusterFlags(cmd *cobra.Command, v any, changes bool) func() (
 // applyUndelete asks, and applies the plan.
 func (a commands) applyUndelete(cmd *cobra.Command, e *lab.Env, plan *undelete.Plan, yes bool) error {
 	return a.Pass(cmd.Context(), cli.Request{
-		Name:   "undelete",
+		Name:   cmd.Name(),
 		Lab:    cmd.Flag("lab").Value.String(),
 		Change: plan,
-		Show:   func() { a.printUndelete(cmd, a.Err, plan, 20, "will come back") },
+		Show:   func() { a.printUndelete(cmd, a.Err, plan, 20, "will") },
 		OnLab: func(gate.Plan) error {
 			return a.Consent(fmt.Sprintf("Write %s to %s?", lab.Counted(len(plan.Keys), "key"), e.Title()), "--yes", yes)
 		},
@@ -126,7 +186,7 @@ func (a commands) printUndelete(cmd *cobra.Command, out io.Writer, p *undelete.P
 		if i == most {
 			break
 		}
-		fmt.Fprintln(out, "+", k.Key)
+		printKeyChange(out, k)
 	}
 	if most > 0 && len(p.Keys) > most {
 		fmt.Fprintf(out, "  and %s more; --dry-run lists all\n", lab.FormatCount(len(p.Keys)-most))
@@ -147,7 +207,7 @@ func (a commands) printUndelete(cmd *cobra.Command, out io.Writer, p *undelete.P
 		fmt.Fprintf(out, "  %s\n", strings.ReplaceAll(lab.JoinFirst(names[why], 3), ", ", "\n  "))
 	}
 	if p.Snapshot != "" {
-		paragraph(0, "%s %s.", lab.Counted(len(p.Keys), "key"), verb)
+		paragraph(0, "%s", summarizePlan(p, verb))
 		return
 	}
 	for _, note := range p.Notes {
@@ -160,5 +220,5 @@ func (a commands) printUndelete(cmd *cobra.Command, out io.Writer, p *undelete.P
 	if len(p.Restart) > 0 {
 		paragraph(0, "kube-controller-manager is restarted first, on %s, so that its garbage collector forgets the deletion.", strings.Join(p.Restart, ", "))
 	}
-	paragraph(0, "%s %s, deleted in %s and found in %s.", lab.Counted(len(p.Keys), "key"), verb, p.Deleted, p.Source)
+	paragraph(0, "%s", summarizePlan(p, verb))
 }

@@ -82,6 +82,8 @@ etcdrill backup restore monday`,
 	"restore": `etcdrill restore before --dry-run
 etcdrill restore /var/backups/etcd.db --inventory hosts.yaml`,
 	"restore-prefix": `etcdrill restore-prefix --snapshot before --prefix /shop/ --dry-run`,
+	"revert": `etcdrill revert --prefix /shop/ --to 8111 --dry-run
+etcdrill revert -n shop --to "10m ago" --lose-writes --inventory hosts.yaml`,
 	"undelete": `etcdrill undelete --prefix /shop/ --dry-run
 etcdrill undelete --namespace shop --inventory hosts.yaml --snapshot ./etcd.db
 etcdrill undelete deployment/web -n shop --hosts root@cp1,root@cp2,root@cp3`,

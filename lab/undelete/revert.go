@@ -1,0 +1,262 @@
+package undelete
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/history"
+	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/salvage"
+)
+
+// Revert says what to put back as it was at a moment.
+type Revert struct {
+	To          string `doc:"the last good revision or time"`
+	Prefix      string `doc:"keys with this prefix"`
+	Namespace   string `doc:"this Kubernetes namespace and its objects"`
+	Object      string `doc:"a Kubernetes object, as KIND/NAME"`
+	All         bool   `doc:"all keys"`
+	DeleteNewer bool   `yaml:"delete-newer" doc:"also delete the keys that were created since"`
+	history.Older
+	NoRestart   bool `yaml:"no-restart" doc:"don't restart the controller managers, because you have just done it"`
+	LoseSecrets bool `yaml:"lose-secrets" doc:"also write encrypted objects whose key the API servers may not have"`
+}
+
+func (r *Revert) request() *Request {
+	return &Request{Prefix: r.Prefix, Namespace: r.Namespace, Object: r.Object, All: r.All, Until: r.To,
+		Older: r.Older, NoRestart: r.NoRestart, LoseSecrets: r.LoseSecrets}
+}
+
+// Valid checks the arguments.
+func (r *Revert) Valid() error {
+	if r.To == "" {
+		return lab.KeyErrorf("{to} is missing: which revision or time was the last good one? `etcdrill history` shows the changes")
+	}
+	if _, _, err := history.ParseMoment(r.To, time.Now()); err != nil {
+		return lab.KeyErrorf("{to}: %w", err)
+	}
+	return r.request().Valid()
+}
+
+// Plan compares the keys with those of the moment, and changes nothing. It returns a *lab.Failure if the history doesn't
+// have that moment exactly. The caller closes the plan.
+func (r *Revert) Plan(ctx context.Context, e *lab.Env) (*Plan, error) {
+	return r.request().plan(ctx, e, r)
+}
+
+// checkMoment refuses a revision whose state is not known.
+func (s *search) checkMoment(source string) error {
+	to := s.window.To
+	gap, isCompacted := s.timeline.FindGap(to + 1)
+	switch {
+	case s.refusal != nil:
+		return s.refusal
+	case to > s.copy.Now.Revision:
+		return lab.Failf("the cluster is only at revision %d", s.copy.Now.Revision)
+	case s.copy.Apart || s.timeline.Last < s.copy.Now.Revision:
+		return lab.Failf("the snapshot is not from the history of this cluster. `etcdrill restore-prefix` writes its keys anyway")
+	case isCompacted && gap.From <= to:
+		return lab.Failf("revision %d is not in %s, which lacks %s. With `snapshot`, name one from before it: "+
+			"a member's WAL may lead from there to it", to, source, history.Range{From: gap.From, To: gap.To - 1})
+	}
+	return nil
+}
+
+// fillRevert plans the keys that exist. Those that were deleted since go the way of an undelete.
+func (s *search) fillRevert(p *Plan, e *lab.Env) error {
+	if err := s.checkMoment(p.Source); err != nil {
+		return err
+	}
+	p.name = "revert"
+	p.To = s.window.To
+	s.settled = true
+
+	selected, err := s.listSelected()
+	if err != nil {
+		return err
+	}
+	s.chooseDeletedSince(selected)
+	j := s.newJudge()
+	for _, now := range selected {
+		if s.chosen[now.key] == nil && s.exists(now.key) {
+			j.planExisting(p, now)
+		}
+	}
+	if len(p.Newer) > 0 {
+		s.notes = append(s.notes, fmt.Sprintf("Left in place: %s created since, such as %s. `delete-newer` deletes newer keys.",
+			lab.Counted(len(p.Newer), "key"), p.Newer[0]))
+	}
+	return s.fill(p, e)
+}
+
+// listSelected returns the last life of each key that the request names.
+func (s *search) listSelected() (selected []*life, _ error) {
+	var names []string
+	for _, key := range slices.Sorted(maps.Keys(s.current)) {
+		if l := s.current[key]; s.selects(key, l.object) {
+			selected = append(selected, l)
+			names = append(names, key)
+		}
+	}
+
+	switch {
+	case len(selected) == 0:
+		return nil, lab.Failf("nothing in the history matches %s", lab.ShowKey(cmp.Or(s.Object, s.Namespace, s.Prefix, "any key")))
+	case s.Object != "" && len(selected) > 1:
+		return nil, lab.Failf("%s matches several objects: %s. Name the namespace", s.Object, lab.JoinFirst(names, 5))
+	}
+	return selected, nil
+}
+
+// findThen returns a key as it was at the moment, or nil if it did not exist. l is its last life.
+func (s *search) findThen(l *life) *life {
+	to := s.window.To
+	for l != nil && l.created > to {
+		l = l.previous
+	}
+	if l == nil || l.to > 0 && l.to <= to {
+		return nil
+	}
+	if l.guessed && s.lastGap.To <= to && l.value != nil { // it was deleted in history that is compacted
+		return nil
+	}
+
+	then := *l
+	for then.value != nil && then.value.revision > to {
+		then.value = then.value.previous
+	}
+	if then.value != nil {
+		then.routine = then.value.routine
+		// With gaps on both sides of the moment, it may have been deleted in either.
+		then.guessed = l.guessed && slices.ContainsFunc(s.timeline.Compacted, func(gap salvage.Range) bool {
+			return gap.From > then.value.revision && gap.To <= to
+		})
+	}
+	s.describe(&then)
+	return &then
+}
+
+// chooseDeletedSince chooses the keys of the moment that are gone or terminating, and what went with them.
+func (s *search) chooseDeletedSince(selected []*life) {
+	for _, l := range s.deleted {
+		s.describe(l)
+	}
+	for _, now := range selected {
+		if then := s.findThen(now); then != nil && now.to > 0 {
+			s.chosen[now.key] = then
+		}
+	}
+	if s.Namespace+s.Object == "" {
+		return
+	}
+
+	s.addRelated()
+	for key := range s.chosen {
+		now := s.current[key]
+		s.chosen[key] = s.findThen(now)
+		if s.chosen[key] == nil || now.to == 0 {
+			delete(s.chosen, key)
+		}
+	}
+}
+
+// planExisting plans a key that is there now.
+func (j *judge) planExisting(p *Plan, now *life) {
+	stored := j.copy.Now.Keys[now.key]
+	if stored.Revision <= p.To || now.value == nil {
+		return
+	}
+	j.describe(now)
+	then := j.findThen(now)
+	if cmp.Or(then, now).routine || j.isDerived(now) {
+		return
+	}
+
+	present := p.readContent(now.key, j.readValue(now))
+	k := Key{Key: history.NewKey(now.key, now.object.String()), Change: Overwrite, rank: findRank(now.object),
+		single: now.meta.UID != "" || now.opaque, seen: stored.Revision, content: present.sum()}
+	switch {
+	case then == nil && !j.revert.DeleteNewer:
+		p.Newer = append(p.Newer, k.Key)
+		return
+	case then == nil:
+		k.Change = Delete
+		k.rank = rankWebhook + 1
+		k.Why = checkDeletion(now)
+	case then.value == nil, then.guessed:
+		k.Why = "its value of that moment was compacted"
+	default:
+		wanted := p.readContent(now.key, j.readValue(then))
+		if wanted.sum() == present.sum() && !now.routine {
+			return
+		}
+		k.Difference = present.compare(wanted)
+		k.Revision = then.value.revision
+		k.value = j.keepIdentity(then, now)
+		k.Why = cmp.Or(checkOverwrite(now), j.checkContent(then), j.checkOldOwners(then, now))
+	}
+
+	if k.Why != "" {
+		p.LeftOut = append(p.LeftOut, k)
+	} else {
+		p.Keys = append(p.Keys, k)
+	}
+}
+
+// isDerived tells whether a controller makes an object follow another one. An old version would only disturb it.
+func (j *judge) isDerived(l *life) bool {
+	switch l.object.Kind() {
+	case "replicasets", "controllerrevisions", "jobs":
+		return len(l.meta.Owners) > 0
+	case "endpoints":
+		return bytes.Contains(j.readPlain(l), []byte("kube-controller-manager"))
+	}
+	return l.key == kube.CompactionKey
+}
+
+// isBound tells whether an object stands for something outside etcd, which a write to etcd would cut off from it.
+func isBound(l *life) bool {
+	return slices.Contains([]string{"persistentvolumes", "persistentvolumeclaims", "pods", "jobs", "minions"}, l.object.Kind())
+}
+
+func checkOverwrite(now *life) string {
+	if isBound(now) || now.object.IsCRD() {
+		return "volumes, nodes or stored objects depend on its present state. Change it with kubectl"
+	}
+	return ""
+}
+
+func checkDeletion(now *life) string {
+	hasContents := now.object.IsNamespace() || now.object.IsCRD()
+	if hasContents || isBound(now) || now.meta.HasFinalizers {
+		return "it is newer, but Kubernetes must clean up after it. Delete it with kubectl"
+	}
+	return ""
+}
+
+// checkOldOwners refuses a version that the garbage collector would delete.
+func (j *judge) checkOldOwners(then, now *life) string {
+	if slices.Equal(then.meta.Owners, now.meta.Owners) {
+		return ""
+	}
+	var v verdict
+	j.checkOwners(then, &v)
+	return v.why
+}
+
+// keepIdentity gives the old content of a recreated object its new UID, to which other objects refer by now. UIDs have
+// one length, so the encoding stays valid. An encrypted value keeps the old one.
+func (j *judge) keepIdentity(then, now *life) *version {
+	if then.meta.UID == now.meta.UID || len(then.meta.UID) != len(now.meta.UID) {
+		return then.value
+	}
+	v, err := j.values.add(bytes.Replace(j.readValue(then), []byte(then.meta.UID), []byte(now.meta.UID), 1))
+	j.refusal = cmp.Or(j.refusal, err, j.values.Flush())
+	return v
+}
