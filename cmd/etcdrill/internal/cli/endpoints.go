@@ -54,7 +54,7 @@ func (a *App) Endpoints(ctx context.Context) (*endpoint.Cluster, error) {
 	if !f.Changed("endpoints") {
 		for name := range listAccessFlags() {
 			if f.Changed(name) && f.Lookup(name).Annotations[flagGroup][0] == endpointFlags {
-				return nil, exit.Usagef("--%s: expected with --endpoints", name)
+				return nil, exit.Usagef("--%s: expected with --endpoints", name).Advise("leave it out")
 			}
 		}
 		return nil, nil
