@@ -62,7 +62,7 @@ test-drills: ## the lessons, and drills with each other action, fault and check;
 	$(if $(filter all cover,$(DRILLS)),$(MAKE) test-apps)
 
 .PHONY: test-apps
-test-apps: ## `etcdrill test` on the example service, with and without some bugs; ALL=1: all twelve, and Patroni
+test-apps: ## `etcdrill test` on the example service, with and without some bugs; ALL=1: all, and Patroni
 	ETCDRILL_APPS=$(if $(ALL),all,cover) $(call tests,./cmd/etcdrill,-timeout 30m -parallel 3 -run 'TestSuiteOnService|TestPatroni')
 
 # How many labs side by side, and at which records a host dies: each, each second …
@@ -213,6 +213,10 @@ matrix: build ## drills on every driver, and a table; ALL=1: renews docs/matrix.
 	-fixtures/node/machines up $(MACHINES) 8
 	$(GO) run ./cmd/matrix -inventory $(MACHINES)/hosts.yaml $(if $(ALL),-sample 8 -groups "" -drivers local$(comma)docker$(comma)ssh -parallel 2 -readme docs/matrix.md) $(MATRIX); \
 	code=$$?; fixtures/node/machines down $(MACHINES); exit $$code
+
+.PHONY: planted
+planted: build ## hunts for bugs that are planted in a copy of etcd, and a table; BUGS chooses some
+	$(GO) run ./cmd/planted $(BUGS)
 
 generate: ## what is made from the code: catalogue, schema, plans
 	$(GO) test ./cmd/etcdrill -run 'TestGenerated' -update

@@ -20,6 +20,7 @@ type AppSpec struct {
 	Plain   bool              `yaml:"plain" doc:"give it http endpoints, even if the lab uses TLS"`
 	Login   bool              `yaml:"login" doc:"enable authentication, and give it a user and a password"`
 	Restart bool              `yaml:"restart" doc:"restart it when it exits on its own, as systemd or Kubernetes would"`
+	Bridge  bool              `yaml:"bridge" json:",omitempty" doc:"give it endpoints that containers on a Docker bridge can reach"`
 }
 
 // Valid refuses files outside of the application's directory.
@@ -196,18 +197,20 @@ type Usage struct {
 	Connections int            // that it has opened so far
 	Serving     string         // see SelectServing
 	Leases      []int64        // that it was granted or has renewed
+	KeptAlive   []int64        // those that it has renewed
 	Silent      map[string]int // silenced connections, by owner
 }
 
 // ProbeSample is one try of a probe. Times are seconds since the run began.
 type ProbeSample struct {
-	Probe  string  `json:"probe"`
-	Target string  `json:"target,omitempty"` // an application or a URL; empty if the probe has a single one
-	Holds  bool    `json:"holds"`
-	Call   float64 `json:"call"`
-	Return float64 `json:"return"`
-	Why    string  `json:"why,omitempty"` // it doesn't hold
-	Answer string  `json:"-"`
+	Answered bool    `json:"answered,omitempty"` // with any status
+	Probe    string  `json:"probe"`
+	Target   string  `json:"target,omitempty"` // an application or a URL; empty if the probe has a single one
+	Holds    bool    `json:"holds"`
+	Call     float64 `json:"call"`
+	Return   float64 `json:"return"`
+	Why      string  `json:"why,omitempty"` // it doesn't hold
+	Answer   string  `json:"-"`
 }
 
 // Outcome is Why without its details, such as "status 503". It is empty if the probe holds.
@@ -231,6 +234,8 @@ type AppReport struct {
 	Exits    []AppExit `json:"exits,omitempty"`       // on its own
 	LeaseTTL float64   `json:"lease_ttl_s,omitempty"` // of its longest lease
 	Log      string    `json:"log,omitempty"`         // its last lines
+	// Last says when etcd last gave it each of the answers AnswerWatch, AnswerCompacted and AnswerLease.
+	Last map[string]float64 `json:"last_s,omitempty"`
 }
 
 // AppExit is an exit that the drill did not cause.
@@ -312,3 +317,10 @@ func FormatSpan(longest float64, open bool) string {
 	}
 	return FormatSeconds(longest, "")
 }
+
+// The answers to an application that are recorded.
+const (
+	AnswerWatch     = "watch"     // a watch was opened
+	AnswerCompacted = "compacted" // and canceled, because its revision is compacted
+	AnswerLease     = "lease"     // a new lease
+)

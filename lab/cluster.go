@@ -35,6 +35,9 @@ type Spec struct {
 	Kube      Kubernetes        `yaml:"kubernetes" json:",omitzero" doc:"run Kubernetes on the cluster's nodes"`
 	Adopt     *Adopt            `yaml:"adopt" doc:"use an existing cluster instead of creating one"`
 
+	// PowerCuts asks hosts whose page cache survives a power cut to record what their members sync. That slows every sync down.
+	PowerCuts bool `yaml:"-" json:",omitempty"`
+
 	Slower int `yaml:"-" json:"slower,omitempty"` // how many times slower its machines are than most, see drill.SlowDown; 0 when they are not
 }
 

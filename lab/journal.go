@@ -42,6 +42,7 @@ const (
 	EventApp        = "app"        // the state of an application changed: Host (its name), Text (AppRunning …), Error (how it ended)
 	EventAppLog     = "app-log"    // it has printed more: Host, Output (its last lines)
 	EventAppTTL     = "app-ttl"    // it got a longer lease than before: Host, Seconds
+	EventAppAnswer  = "app-answer" // etcd has answered it: Host, Text (AnswerWatch …)
 	EventProbe      = "probe"      // Sample: the first or the last one of a series with the same result
 	EventLoad       = "load"       // load: Rate (ops/s), every second; Text for what happened to it, such as LoadFull
 	EventNote       = "note"       // Text
@@ -53,6 +54,7 @@ const (
 	EventAcceptance = "acceptance" // a repair was judged: Acceptance
 	EventAlert      = "alert"      // Name, Text (AlertFiring or AlertResolved)
 	EventEmpty      = "empty"      // the load has found a cluster that never held a key
+	EventCacheKept  = "cache-kept" // a power cut has left the page cache of Host alone
 	EventKept       = "kept"       // the lab was kept: Text (its id)
 	EventLeft       = "left"       // Text: something was left behind
 	EventEnd        = "end"        // the run ended: Verdict (of the steps alone), Error, Text: EndInterrupted, EndHalted or empty

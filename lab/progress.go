@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,14 +20,15 @@ const progressInterval = 10 * time.Second
 type task struct {
 	cluster  *Cluster
 	describe atomic.Pointer[func() string]
-	subtasks atomic.Int32 // while one runs, it speaks instead
+	waiting  atomic.Pointer[string] // see Until
+	subtasks atomic.Int32           // while one runs, it speaks instead
 }
 
 type taskKey struct{}
 
 // ShowProgress notes every ten seconds that a task is still running, with what ReportProgress
-// said last, until stop is called. It says nothing while the data is small: a long wait then has
-// other causes. what is in the imperative, like the name of a step.
+// said last, until stop is called. While the data is small, it speaks only of what Until waits for.
+// what is in the imperative, like the name of a step.
 func (e *Env) ShowProgress(ctx context.Context, host, what string) (_ context.Context, stop func()) {
 	t, start, stopped := &task{cluster: e.Cluster}, time.Now(), make(chan struct{})
 	outer, _ := ctx.Value(taskKey{}).(*task)
@@ -41,7 +43,7 @@ func (e *Env) ShowProgress(ctx context.Context, host, what string) (_ context.Co
 				return
 			case <-tick:
 			}
-			if t.subtasks.Load() == 0 && e.dataSize() > 0 {
+			if t.waiting.Load() != nil || t.subtasks.Load() == 0 && e.dataSize() > 0 {
 				text := fmt.Sprintf("%s: %s (%s)", what, t.state(), time.Since(start).Round(time.Second))
 				e.Journal.Add(Event{Kind: EventProgress, Host: host, Text: text})
 			}
@@ -57,6 +59,9 @@ func (e *Env) ShowProgress(ctx context.Context, host, what string) (_ context.Co
 }
 
 func (t *task) state() string {
+	if waiting := t.waiting.Load(); waiting != nil {
+		return *waiting
+	}
 	text := ""
 	if describe := t.describe.Load(); describe != nil {
 		text = (*describe)()
@@ -69,6 +74,21 @@ func report(ctx context.Context, describe func() string) {
 	if t, ok := ctx.Value(taskKey{}).(*task); ok {
 		t.describe.Store(&describe)
 	}
+}
+
+// reportWait tells the task of ctx, if there is one, why it waits. With nil it doesn't any more.
+func reportWait(ctx context.Context, what string, why error) {
+	t, ok := ctx.Value(taskKey{}).(*task)
+	if !ok {
+		return
+	}
+	if why == nil {
+		t.waiting.Store(nil)
+		return
+	}
+	line, _, _ := strings.Cut(why.Error(), "\n")
+	text := fmt.Sprintf("waiting for %s: %.160s", what, line)
+	t.waiting.Store(&text)
 }
 
 // reportOffset reports how much of a file was read, while it is open. Counting in a reader

@@ -10,6 +10,7 @@ const (
 	SignMembersDiffer   Sign = "members differ"
 	SignCorruptAlarm    Sign = "a CORRUPT alarm stops all writes"
 	SignStepLost        Sign = "a step lost its write"
+	SignUnreadable      Sign = "a member can't read its data"
 	SignCompactedRead   Sign = "compacted revisions can be read"
 	SignLost            Sign = "lost writes"
 	SignResurrected     Sign = "deleted keys return"

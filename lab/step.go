@@ -181,11 +181,13 @@ func (e *Env) Look(ctx context.Context) []Status { return e.Observe(ctx, e.Clust
 // waited for.
 func Until(ctx context.Context, what string, try func(ctx context.Context) error) error {
 	wait := 5 * time.Millisecond
+	defer reportWait(ctx, what, nil)
 	for {
 		err := try(ctx)
 		if err == nil {
 			return nil
 		}
+		reportWait(ctx, what, err)
 		if Sleep(ctx, wait) != nil {
 			return fmt.Errorf("waiting for %s: %w", what, err)
 		}

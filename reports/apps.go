@@ -13,6 +13,7 @@ import (
 const (
 	probeHolds   = "holds"
 	probeFails   = "fails"
+	probeStandby = "standby"
 	probeOverlap = "overlap"
 )
 
@@ -39,6 +40,8 @@ func (s *saved) appLanes() []lane {
 			add("app", e.Host, period{From: e.T, To: end, State: e.Text, Detail: oneLine(e.Error)})
 		case p != nil && p.Holds:
 			add(oneLine(p.Probe), p.Target, period{From: p.Return, To: end, State: probeHolds})
+		case p != nil && s.isStandby(*p):
+			add(oneLine(p.Probe), p.Target, period{From: p.Call, To: end, State: probeStandby, Detail: oneLine(p.Why)})
 		case p != nil:
 			add(oneLine(p.Probe), p.Target, period{From: p.Call, To: end, State: probeFails, Detail: oneLine(p.Why)})
 		}
@@ -55,10 +58,28 @@ func (s *saved) appLanes() []lane {
 			out = append(out, l)
 		}
 	}
+	out = append(out, s.failedProbeLanes()...)
 	isProbe := func(l lane) int { return map[bool]int{true: 1}[l.Label != "app"] }
 	slices.SortStableFunc(out, func(a, b lane) int {
 		return cmp.Or(cmp.Compare(isProbe(a), isProbe(b)), cmp.Compare(a.Label, b.Label), cmp.Compare(len(a.Name), len(b.Name)), cmp.Compare(a.Name, b.Name))
 	})
+	return out
+}
+
+// isStandby tells whether a target has answered "no" to a probe that should hold for only one.
+func (s *saved) isStandby(sample lab.ProbeSample) bool {
+	isExclusive := slices.ContainsFunc(s.Report.Probes, func(p lab.ProbeReport) bool { return p.Name == sample.Probe && p.Exclusive })
+	return isExclusive && sample.Answered
+}
+
+// failedProbeLanes shows the checks that failed, because a probe may hold with the wrong answer.
+func (s *saved) failedProbeLanes() (out []lane) {
+	for _, step := range s.Report.Steps {
+		if step.Name == "probe" && step.Verdict == lab.Fail {
+			failed := period{From: step.Start, To: step.Start + step.Duration, State: probeFails, Detail: oneLine(step.Reason)}
+			out = append(out, lane{Label: "check", Name: "step " + step.Index, Periods: []period{failed}})
+		}
+	}
 	return out
 }
 

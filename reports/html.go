@@ -359,7 +359,7 @@ func stateLook(state string) look {
 		return look{"✗", "overlap"}
 	case "follower", lab.StateReady, lab.AppRunning, probeHolds:
 		return look{"○", "follower"}
-	case "learner":
+	case "learner", probeStandby:
 		return look{"◌", "learner"}
 	case "no leader", lab.StateNotReady, noHolder, notRenewed, probeFails:
 		return look{"◇", "none"}

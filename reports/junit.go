@@ -99,11 +99,14 @@ func writeJUnit(w io.Writer, s *saved) error {
 	for _, st := range r.Steps {
 		c := junitCase{Class: class + ".steps", Name: oneLine(st.Index + " " + title(st.Kind, st.Name, st.Selector)),
 			Time: seconds(st.Duration), File: file, Line: st.Line}
+		if st.Name == "probe" { // a drill has many of them
+			c.Name += ": " + oneLine(st.Arguments)
+		}
 		reason := st.Reason
 		if st.Verdict == "" {
 			reason = "not reached"
 		}
-		c.end(st.Verdict, reason, "")
+		c.end(st.Verdict, reason, st.Reason)
 		if st.Verdict != lab.Pass {
 			c.Out = text(transcript(byStep[st.Index], 20))
 		}
@@ -117,7 +120,7 @@ func writeJUnit(w io.Writer, s *saved) error {
 				found += findingText(f) + "\n"
 			}
 		}
-		c.end(e.Verdict, "measured: "+e.Measured, found)
+		c.end(e.Verdict, "measured: "+e.Measured, cmp.Or(found, e.Text+": measured "+e.Measured))
 		suite.Cases = append(suite.Cases, c)
 	}
 	var all []lab.Verdict
@@ -130,7 +133,7 @@ func writeJUnit(w io.Writer, s *saved) error {
 			name = "set-up"
 		}
 		c := junitCase{Class: class, Name: name, Time: seconds(r.Duration), File: file}
-		c.end(cmp.Or(r.Verdict, lab.Error), headline(r), "")
+		c.end(cmp.Or(r.Verdict, lab.Error), headline(r), r.Reason)
 		c.Out = text(transcript(byStep[""], 20))
 		suite.Cases = append(suite.Cases, c)
 	}
@@ -184,6 +187,11 @@ func writeJUnit(w io.Writer, s *saved) error {
 	}
 	for _, l := range s.Unread {
 		stderr += l + "\n"
+	}
+	for _, a := range r.Apps {
+		if r.Verdict != lab.Pass && a.Log != "" {
+			stderr += oneLine(a.Name) + ":\n" + cleanText(a.Log) + "\n"
+		}
 	}
 	suite.Err = text(stderr)
 

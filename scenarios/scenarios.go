@@ -87,7 +87,7 @@ func (f File) as(name string) File {
 	return f
 }
 
-var outside = regexp.MustCompile(`\$\{var:\w+\}|\badopt:`)
+var outside = regexp.MustCompile(`\$\{var:(\w+\}|ETCD_3\d:-)|\badopt:`)
 
 // NeedsOutside tells whether a drill needs something that it doesn't make: a variable without a
 // default, or a cluster that exists.

@@ -27,7 +27,7 @@ import (
 )
 
 // outside is what a drill needs from outside: a variable without a default.
-var outside = regexp.MustCompile(`\$\{var:\w+\}`)
+var outside = regexp.MustCompile(`\$\{var:(\w+\}|ETCD_3\d:-)`)
 
 // cover adds few drills to those that are picked, so that they together use everything that any drill
 // uses. The next one is always that which adds most, the shortest of equals.

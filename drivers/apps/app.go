@@ -2,6 +2,7 @@ package apps
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 // app is an application, or a client that somebody else runs.
@@ -34,7 +36,7 @@ type app struct {
 	service *service     // nil for a client
 
 	mu       sync.Mutex
-	bypassed error // the first bypass that was seen while a rule was set
+	bypassed error // the first sign that a fault has missed it
 }
 
 func (s *set) newApp(name string, spec lab.AppSpec) (_ *app, err error) {
@@ -175,6 +177,10 @@ func (a *app) environ() []string {
 	if a.owner != nil {
 		env = append(env, "HOME="+a.dir, "USER="+a.owner.Username, "LOGNAME="+a.owner.Username)
 	}
+	env = append(env, dirVariable+"="+a.dir)
+	if a.service != nil && os.Getenv("COMPOSE_PROJECT_NAME") == "" { // so that instances and parallel runs don't share containers
+		env = append(env, fmt.Sprintf("COMPOSE_PROJECT_NAME=%s%x", ownProject, etcd.Sum([]byte(a.dir))))
+	}
 	own := a.variables()
 	for name, value := range a.spec.Env {
 		own[name] = a.fill(value, a)
@@ -222,14 +228,15 @@ func (a *app) watch(ctx context.Context) {
 		case <-ctx.Done():
 		case <-tick.C:
 		}
+		check := a.service.checkQuiet
 		if rules, _ := a.way.network.Rules(ctx); len(rules) > 0 {
-			err := a.FindBypass()
-			a.mu.Lock()
-			if a.bypassed == nil {
-				a.bypassed = err
-			}
-			a.mu.Unlock()
+			check = a.FindBypass
 		}
+		err := check()
+		a.mu.Lock()
+		a.bypassed = cmp.Or(a.bypassed, err)
+		a.mu.Unlock()
+
 		if n%8 == 0 || ctx.Err() != nil {
 			if log, _ := a.service.Log(ctx, 3000); !bytes.Equal(log, last) {
 				last = log

@@ -91,6 +91,7 @@ func Keep(args []string) int {
 	reports := json.NewEncoder(os.NewFile(3, "reports"))
 	over := make(chan os.Signal, 1)
 	signal.Notify(over, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
+	started := containers{env: os.Environ(), since: time.Now()}
 	cmd := exec.Command(args[2], args[3:]...)
 	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = os.Stdout, os.Stderr, process.DieWithParent()
 	err := adoptOrphans()
@@ -111,12 +112,30 @@ func Keep(args []string) int {
 	empty := make(chan struct{})
 	go func() { reap(pid, reports); close(empty) }()
 	go func() { _, _ = io.Copy(io.Discard, os.Stdin); over <- syscall.SIGTERM }()
-	<-over
+	hadDocker := awaitEnd(over)
 	endDescendants(pid, empty)
+	if hadDocker && started.getenv(dirVariable) != "" {
+		started.end()
+	}
 	if err := os.RemoveAll(args[1]); err != nil {
 		return 1
 	}
 	return 0
+}
+
+// awaitEnd waits for a signal, and tells whether the program was seen to run docker until then.
+func awaitEnd(over <-chan os.Signal) (hadDocker bool) {
+	pause := 100 * time.Millisecond
+	for ended := false; !ended; pause = min(2*pause, 2*time.Second) {
+		select {
+		case <-over:
+			ended = true
+		case <-time.After(pause):
+		}
+		pids, _ := listDescendants(os.Getpid())
+		hadDocker = hadDocker || runsDocker(pids)
+	}
+	return hadDocker
 }
 
 // reap waits for all children, adopted ones too, and reports how the program ended.

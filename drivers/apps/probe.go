@@ -98,6 +98,12 @@ func (p *probe) try(ctx context.Context, t target) (lab.ProbeSample, error) {
 	}
 	var answer head
 	why, err := ask(limited, t.argv, &answer)
+	if unreached, ok := errors.AsType[unreachedError](err); ok {
+		why = string(unreached)
+		err = nil
+	} else {
+		s.Answered = limited.Err() == nil
+	}
 	s.Return, s.Answer = p.set.now(), string(p.set.redact(answer.text))
 	switch {
 	case ctx.Err() != nil:
@@ -113,6 +119,11 @@ func (p *probe) try(ctx context.Context, t target) (lab.ProbeSample, error) {
 	return s, nil
 }
 
+// unreachedError says why the application gave no answer.
+type unreachedError string
+
+func (e unreachedError) Error() string { return string(e) }
+
 func (p *probe) get(ctx context.Context, address []string, answer io.Writer) (why string, err error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address[0], nil)
 	if err != nil {
@@ -126,11 +137,11 @@ func (p *probe) get(ctx context.Context, address []string, answer io.Writer) (wh
 	var failed *url.Error
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return "connection refused", nil
+		return "", unreachedError("connection refused")
 	case errors.As(err, &failed):
-		return failed.Err.Error(), nil
+		return "", unreachedError(failed.Err.Error())
 	case err != nil:
-		return err.Error(), nil
+		return "", unreachedError(err.Error())
 	case resp.StatusCode/100 != 2:
 		return fmt.Sprintf("status %d", resp.StatusCode), nil
 	}

@@ -87,6 +87,7 @@ func (r *relay) copyCalls(to io.Writer, from *bufio.Reader) error {
 			switch method := h.PseudoValue("path"); {
 			case method == pb.Watch_Watch_FullMethodName, strings.HasSuffix(method, "/watch"):
 				r.traffic.noteWatch(r.member)
+				r.methods.Store(h.StreamID, method)
 			case method == pb.Cluster_MemberList_FullMethodName, strings.HasPrefix(method, "/etcdserverpb.Lease/"), strings.Contains(method, "/lease/"), strings.HasSuffix(method, "/member/list"):
 				r.methods.Store(h.StreamID, method)
 			}
@@ -141,6 +142,11 @@ func (r *relay) readAnswer(method string, frame []byte) []byte {
 	case pb.Lease_LeaseGrant_FullMethodName, pb.Lease_LeaseKeepAlive_FullMethodName:
 		if proto.Unmarshal(frame[prefix:], &lease) == nil {
 			r.traffic.noteLease(lease.ID, lease.TTL)
+		}
+	case pb.Watch_Watch_FullMethodName:
+		var watch pb.WatchResponse
+		if proto.Unmarshal(frame[prefix:], &watch) == nil {
+			r.traffic.noteWatchAnswer(watch.Created, watch.CompactRevision > 0)
 		}
 	case pb.Cluster_MemberList_FullMethodName:
 		if proto.Unmarshal(frame[prefix:], &list) != nil {
@@ -256,6 +262,7 @@ var leaseJSON = regexp.MustCompile(`"ID": ?"(-?\d+)", ?"TTL": ?"(\d+)"\}`)
 
 // readJSON notes the lease in an answer of the gateway, and returns the answer with the application's own endpoints.
 func (r *relay) readJSON(answer []byte) []byte {
+	r.traffic.noteWatchAnswer(bytes.Contains(answer, []byte(`"created":`)), bytes.Contains(answer, []byte(`"compact_revision":`)))
 	if m := leaseJSON.FindSubmatch(answer); m != nil {
 		id, _ := strconv.ParseInt(string(m[1]), 10, 64)
 		ttl, _ := strconv.ParseInt(string(m[2]), 10, 64)

@@ -2,6 +2,7 @@ package apps
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 )
 
-// service is the process of an application, as a lab.Service. Signals go to its process group.
+// service is the process of an application, as a lab.Service. For where signals go, see findReach.
 type service struct {
 	app *app
 
@@ -26,6 +27,7 @@ type service struct {
 	state   lab.ServiceState
 	ending  string // lab.AppStopped or lab.AppCrashed, if etcdrill ends it
 	closed  bool
+	quiet   time.Time // since when a fault should have silenced it; zero if none does
 }
 
 const (
@@ -57,6 +59,7 @@ func (s *service) Start(context.Context) error {
 		return fmt.Errorf("can't start %s: %w", a.name, err)
 	}
 	s.keepers, s.gone, s.ending, s.state = append(s.keepers, k), make(chan struct{}), "", lab.ServiceState{Running: true, PID: k.pid}
+	s.quiet = time.Time{}
 	s.record(lab.AppRunning, "")
 	go s.wait(k, s.gone)
 	return nil
@@ -73,6 +76,9 @@ func (s *service) wait(k *keeper, gone chan struct{}) {
 	case s.closed:
 	case s.ending != "":
 		s.record(s.ending, "")
+		if s.ending == lab.AppCrashed {
+			s.quiet = time.Now()
+		}
 	case s.app.spec.Restart:
 		s.record(lab.AppExited, k.ending.How)
 		_ = syscall.Kill(-k.pid, syscall.SIGKILL) // what is left of it would keep its ports
@@ -99,45 +105,41 @@ func findCause(log []byte) string {
 	return "it printed nothing"
 }
 
-// send signals the process group. ending says why the application will end, if it will.
-func (s *service) send(ending string, signals ...syscall.Signal) (pid int, gone chan struct{}, err error) {
+// send signals the application. ending says why it will end, if it will.
+func (s *service) send(ending string, signals ...syscall.Signal) (_ reach, gone chan struct{}, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.state.Running {
-		return 0, nil, lab.ErrNotRunning
+		return reach{}, nil, lab.ErrNotRunning
 	}
-	if s.ending == "" {
-		s.ending = ending
-	}
+	s.ending = cmp.Or(s.ending, ending)
+
+	r := s.app.findReach(s.keepers[len(s.keepers)-1])
+	s.quiet = time.Time{}
 	for _, signal := range signals {
-		if err := syscall.Kill(-s.state.PID, signal); err != nil && !errors.Is(err, syscall.ESRCH) {
-			return 0, nil, fmt.Errorf("%s to %s: %w", signal, s.app.name, err)
+		if err := r.signal(signal); err != nil {
+			return r, nil, fmt.Errorf("%s to %s: %w", signal, s.app.name, err)
+		}
+		if signal == syscall.SIGSTOP {
+			s.quiet = time.Now()
 		}
 	}
-	return s.state.PID, s.gone, nil
+	return r, s.gone, nil
 }
 
-// awaitGroup waits until all processes of the group have ended, so that its ports are free.
-func awaitGroup(ctx context.Context, pid int, gone chan struct{}) error {
-	err := lab.Until(ctx, "its processes to end", func(context.Context) error {
-		if syscall.Kill(-pid, 0) == nil {
-			return fmt.Errorf("process group %d is still there", pid)
-		}
+// checkQuiet returns an error if the application has sent something although it is paused or was killed.
+func (s *service) checkQuiet() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	inFlight := s.app.set.Cluster.Spec.Long(time.Second)
+	if s.quiet.IsZero() || s.app.lastSent.Load() < s.quiet.Add(inFlight).UnixNano() {
 		return nil
-	})
-	if err != nil {
-		return err
 	}
-	select {
-	case <-gone:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	return fmt.Errorf("the fault had no effect: %s went on talking to etcd, so the signal did not reach its program", s.app.name)
 }
 
 func (s *service) Stop(ctx context.Context) error {
-	pid, gone, err := s.send(lab.AppStopped, syscall.SIGTERM, syscall.SIGCONT)
+	reached, gone, err := s.send(lab.AppStopped, syscall.SIGTERM, syscall.SIGCONT)
 	if errors.Is(err, lab.ErrNotRunning) {
 		return nil
 	} else if err != nil {
@@ -145,11 +147,11 @@ func (s *service) Stop(ctx context.Context) error {
 	}
 	patient, cancel := context.WithTimeout(ctx, s.app.set.Cluster.Spec.Long(grace))
 	defer cancel()
-	if awaitGroup(patient, pid, gone) == nil {
+	if reached.awaitEnd(patient, gone) == nil {
 		return nil
 	}
-	_ = syscall.Kill(-pid, syscall.SIGKILL) // awaitGroup tells
-	return awaitGroup(ctx, pid, gone)
+	_ = reached.signal(syscall.SIGKILL) // awaitEnd tells
+	return reached.awaitEnd(ctx, gone)
 }
 
 func (s *service) Signal(ctx context.Context, name string) error {
@@ -158,16 +160,20 @@ func (s *service) Signal(ctx context.Context, name string) error {
 		return err
 	}
 	if signal != syscall.SIGKILL {
+		state := lab.AppRunning
+		if signal == syscall.SIGSTOP {
+			state = lab.AppPaused
+		}
 		if _, _, err = s.send("", signal); err == nil {
-			s.record(map[bool]string{true: lab.AppPaused, false: lab.AppRunning}[signal == syscall.SIGSTOP], "")
+			s.record(state, "")
 		}
 		return err
 	}
-	pid, gone, err := s.send(lab.AppCrashed, signal)
+	reached, gone, err := s.send(lab.AppCrashed, signal)
 	if err != nil {
 		return err
 	}
-	return awaitGroup(ctx, pid, gone)
+	return reached.awaitEnd(ctx, gone)
 }
 
 func (s *service) State(context.Context) (lab.ServiceState, error) {

@@ -48,3 +48,9 @@ func listPeers(pids []int) ([]string, error) {
 	}
 	return out, err
 }
+
+// readName returns the name of a process's program. It is empty if that has ended.
+func readName(pid int) string {
+	name, _ := process.PS("-c", "-o", "comm=", "-p", strconv.Itoa(pid))
+	return strings.TrimSpace(name)
+}

@@ -74,3 +74,9 @@ func parseSocketAddress(text string) string {
 	n, _ := strconv.ParseUint(port, 16, 16)
 	return netip.AddrPortFrom(addr.Unmap(), uint16(n)).String()
 }
+
+// readName returns the name of a process's program. It is empty if that has ended.
+func readName(pid int) string {
+	name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid))
+	return string(name)
+}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -19,13 +20,16 @@ type traffic struct {
 	mu                 sync.Mutex
 	open               map[*tracked]string // with the fault that has silenced them, if any
 	opened             int
-	connected, watched string // the members of the newest connection and the newest watch
-	leases             map[int64]bool
-	ttl                int64 // of the longest lease
+	connected, watched string               // the members of the newest connection and the newest watch
+	leases             map[int64]bool       // true once it was renewed
+	ttl                int64                // of the longest lease
+	recorded           map[string]time.Time // when each kind of answer last was
+
+	lastSent atomic.Int64 // by the application, in Unix nanoseconds
 }
 
 func newTraffic(app string, j *lab.Journal) *traffic {
-	return &traffic{app: app, journal: j, open: map[*tracked]string{}, leases: map[int64]bool{}}
+	return &traffic{app: app, journal: j, open: map[*tracked]string{}, leases: map[int64]bool{}, recorded: map[string]time.Time{}}
 }
 
 // tracked is the lab's side of a connection. Once it is silent, it drops what is written and read, and its end too.
@@ -61,6 +65,7 @@ func (c *tracked) Read(p []byte) (int, error) {
 }
 
 func (c *tracked) Write(p []byte) (int, error) {
+	c.traffic.lastSent.Store(time.Now().UnixNano())
 	if c.silent.Load() {
 		return len(p), nil
 	}
@@ -83,11 +88,34 @@ func (t *traffic) noteWatch(member string) {
 	t.watched = member
 }
 
+func (t *traffic) noteWatchAnswer(created, compacted bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if created {
+		t.record(lab.AnswerWatch)
+	}
+	if compacted {
+		t.record(lab.AnswerCompacted)
+	}
+}
+
+// record needs the lock. It leaves out repetitions, because a program may retry in a tight loop.
+func (t *traffic) record(answer string) {
+	if time.Since(t.recorded[answer]) > 20*time.Millisecond {
+		t.recorded[answer] = time.Now()
+		t.journal.Add(lab.Event{Kind: lab.EventAppAnswer, Host: t.app, Text: answer})
+	}
+}
+
 func (t *traffic) noteLease(id, ttl int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if ttl > 0 {
-		t.leases[id] = true
+	_, known := t.leases[id]
+	if known || ttl > 0 {
+		t.leases[id] = known
+	}
+	if !known && ttl > 0 {
+		t.record(lab.AnswerLease)
 	}
 	if ttl > t.ttl {
 		t.ttl = ttl
@@ -99,6 +127,7 @@ func (t *traffic) Usage() lab.Usage {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	u := lab.Usage{Connections: t.opened, Serving: cmp.Or(t.watched, t.connected), Leases: slices.Sorted(maps.Keys(t.leases)), Silent: map[string]int{}}
+	u.KeptAlive = slices.DeleteFunc(slices.Clone(u.Leases), func(id int64) bool { return !t.leases[id] })
 	for _, owner := range t.open {
 		u.Silent[owner]++
 	}

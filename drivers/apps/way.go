@@ -30,6 +30,7 @@ type way struct {
 	app       *app
 	network   *links
 	ends      []string
+	host      string // on which it listens
 	listeners []net.Listener
 	listens   map[string]string // the nodes behind its listeners, by address
 	direct    map[string]string // nodes by the addresses that would bypass it
@@ -57,6 +58,12 @@ func openWay(a *app) (w *way, err error) {
 		hosts = append(hosts, proxy.Host{Name: name})
 	}
 	w = &way{app: a, network: &links{Network: proxy.New(hosts, 0)}, listens: map[string]string{}, direct: map[string]string{}, urls: map[string]string{}}
+	w.host = "127.0.0.1"
+	if a.spec.Bridge {
+		if w.host, err = findBridge(); err != nil {
+			return w, err
+		}
+	}
 	scheme := "http://"
 	if c.TLS != nil && !a.spec.Plain {
 		scheme, err = "https://", w.makeCertificates()
@@ -92,7 +99,7 @@ func openWay(a *app) (w *way, err error) {
 
 // listen opens a listener for a node. It serves when start is called. url is the node's own.
 func (w *way) listen(n *lab.Node, dial func(context.Context) (net.Conn, error), url string) (addr string, start func(), err error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", net.JoinHostPort(w.host, "0"))
 	if err != nil {
 		return "", nil, err
 	}
@@ -110,7 +117,7 @@ func (w *way) makeCertificates() error {
 	if err != nil {
 		return err
 	}
-	server, serr := ca.Issue("etcd", "127.0.0.1", "localhost")
+	server, serr := ca.Issue("etcd", w.host, "localhost")
 	client, cerr := ca.IssueClient(w.app.name)
 	if err := errors.Join(serr, cerr); err != nil {
 		return err

@@ -23,6 +23,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
+	"github.com/etcdrill/etcdrill/lab/powercut"
 )
 
 // agentPatience is how long an agent may take to answer: it gives the kernel of
@@ -110,6 +111,18 @@ func (l *linuxLab) uploadTools(ctx context.Context, h lab.Host, n Node, binary s
 	return nil, nil
 }
 
+// etcdCommand is the program of a member's unit.
+func (l *linuxLab) etcdCommand(i int) string {
+	n := l.record.Nodes[i]
+	program := path.Join(n.bin(), "etcd")
+	m, err := l.Node(n.Name)
+	if err != nil || !l.Spec.PowerCuts || l.Driver != "docker" { // other hosts may be machines, which need no help
+		return program
+	}
+	disk := powercut.OfMember(n.Dir, m.Etcd.DataDir, m.Etcd.WALDir)
+	return strings.Join(disk.StartCommand(path.Join(n.bin(), "etcdrill"), program), " ")
+}
+
 // writeFiles writes the agent's configuration and the units of a node.
 func (l *linuxLab) writeFiles(ctx context.Context, h lab.Host, i int, write writeUnit) error {
 	n := l.record.Nodes[i]
@@ -139,7 +152,7 @@ func (l *linuxLab) writeFiles(ctx context.Context, h lab.Host, i int, write writ
 	if err := write(agent, text); err != nil || n.Units != nil {
 		return err
 	}
-	text = fmt.Sprintf(etcdText, strings.Join(env, " "), path.Join(n.bin(), "etcd"), n.config(), l.restarts())
+	text = fmt.Sprintf(etcdText, strings.Join(env, " "), l.etcdCommand(i), n.config(), l.restarts())
 	return write(member, l.unitText(n, lab.ProgramEtcd, text))
 }
 

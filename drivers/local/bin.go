@@ -29,6 +29,9 @@ func installTools(d dir, host, from string) error {
 	if err := os.MkdirAll(bin, 0o700); err != nil {
 		return err
 	}
+	if err := os.Symlink(d.binary(), filepath.Join(bin, "etcdrill")); err != nil {
+		return err
+	}
 	if from == "" {
 		for _, name := range toolNames {
 			if err := linkOrCopy(d.binary(), filepath.Join(bin, name)); err != nil {

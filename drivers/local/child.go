@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -26,7 +27,8 @@ type child struct {
 	program string
 	env     []string // see record.toolEnv
 	forker  process.Forker
-	revive  bool // a process that ended by itself is started again
+	wrapper []string // the command that becomes the program; may be empty
+	revive  bool     // a process that ended by itself is started again
 
 	mu      sync.Mutex
 	cmd     *exec.Cmd     // of the present or last life, nil before the first
@@ -58,7 +60,8 @@ func (c *child) begin() error {
 		return fmt.Errorf("start %s on %s: %w", c.program, c.node.Name, err)
 	}
 	defer log.Close()
-	cmd := exec.Command(filepath.Join(home, "bin", c.program), args...)
+	argv := slices.Concat(c.wrapper, []string{filepath.Join(home, "bin", c.program)}, args)
+	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = home, log, log
 	cmd.Env = append(environ(), proxy.ProxyEnv(loopback(c.node.SOCKS))...)
 	cmd.Env = append(cmd.Env, c.env...)

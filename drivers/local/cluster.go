@@ -50,6 +50,7 @@ func newCluster(where dir, r record) (*lab.Cluster, error) {
 			m.Etcd = lab.Etcd{}
 			c.Others = append(c.Others, m)
 		}
+		m.Power = power{m}
 		kube.AddProcesses(r.Spec, m, plan[i].Programs, place, newService)
 	}
 	return c, nil

@@ -48,6 +48,9 @@ func (h *host) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 	if err := ctx.Err(); err != nil {
 		return fail(lab.Output{}, err)
 	}
+	if _, err := os.Stat(offMark(h)); err == nil {
+		return fail(lab.Output{}, fmt.Errorf("it is off: %w", lab.ErrNoHost))
+	}
 	bin := filepath.Join(h.Dir(), "bin")
 	ctx, kill := context.WithCancel(ctx)
 	defer kill()

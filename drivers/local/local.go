@@ -81,7 +81,7 @@ func (d *Driver) Capabilities(ctx context.Context) lab.Capabilities {
 		lab.CapDNS:     "",
 		lab.CapSmall:   "local labs share this machine's filesystem",
 		lab.CapClock:   "local labs share this machine's clock",
-		lab.CapPower:   "local hosts are processes, not machines",
+		lab.CapPower:   whyNoPower(),
 		lab.CapUnits:   "local hosts are processes, not machines with systemd",
 
 		lab.CapKube: provision.WhyMissing(provision.FindCommands(d.options.KubeDir, lab.ProgramAPIServer)),

@@ -78,6 +78,7 @@ func supervise(d dir) error {
 		}
 		for _, program := range planned.Programs {
 			p := &child{dir: d, id: r.ID, node: n, program: program, env: r.toolEnv(n), forker: fork, revive: r.Spec.Revive && program != lab.ProgramGateway}
+			p.wrapper = r.wrap(d, n, program)
 			h.Programs[program], children = p, append(children, p)
 		}
 		c.Hosts = append(c.Hosts, h)

@@ -38,7 +38,8 @@ func (a *Compact) Do(ctx context.Context, e *lab.Env) error {
 
 // Defrag defragments the databases of members.
 type Defrag struct {
-	Member lab.Selector `default:"all" doc:"members to defragment one at a time, leader last; each is unresponsive while it runs"`
+	Member  lab.Selector `default:"all" doc:"members to defragment one at a time, leader last; each is unresponsive while it runs"`
+	MayFail bool         `yaml:"may-fail" json:",omitempty" doc:"go on if it fails, because a fault is meant to interrupt it"`
 }
 
 func (*Defrag) Doc() string { return "Defragment members one at a time" }
@@ -49,7 +50,10 @@ func (a *Defrag) Do(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	for _, m := range etcd.PutLeaderLast(nodes, e.Look(ctx)) {
-		if err := etcd.Defrag(ctx, e, m); err != nil {
+		err := etcd.Defrag(ctx, e, m)
+		if err != nil && a.MayFail {
+			e.Note(m.Name, "the defragmentation has failed: %s", err)
+		} else if err != nil {
 			return err
 		}
 	}

@@ -5,17 +5,21 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
 
 // Probe tries a probe of the drill.
 type Probe struct {
-	Name    string `need:"yes" doc:"name of the probe"`
-	Targets string `yaml:"holds" default:"all" oneof:"all any one none" doc:"for how many of its targets it must hold: all, any, one (with for, always the same one) or none"`
-	Says    string `doc:"text that the answer must contain"`
+	Name    string        `need:"yes" doc:"name of the probe"`
+	Targets string        `yaml:"holds" default:"all" oneof:"all any one none" doc:"for how many of its targets it must hold: all, any, one (with for, always the same one) or none"`
+	Says    string        `doc:"text that the answer must contain"`
+	Lacks   string        `json:",omitempty" doc:"text that the answer must not contain, whatever its status is"`
+	Steady  time.Duration `json:",omitempty" doc:"how long it must hold; other than with for, a break only starts it anew"`
 
 	one *string // the target for which it held at the last look
+
 }
 
 func (*Probe) Doc() string { return "Check that a probe of your application holds" }
@@ -28,6 +32,17 @@ func (c *Probe) ValidIn(d *lab.Drill) error {
 }
 
 func (c *Probe) Holds(ctx context.Context, e *lab.Env) error {
+	for began := time.Now(); ; {
+		if err := c.try(ctx, e); err != nil || time.Since(began) >= c.Steady {
+			return err
+		}
+		if lab.Sleep(ctx, 20*time.Millisecond) != nil {
+			return lab.Failf("probe %s has not held for %s", c.Name, c.Steady)
+		}
+	}
+}
+
+func (c *Probe) try(ctx context.Context, e *lab.Env) error {
 	if e.Apps == nil {
 		return errors.New("only drills have probes: see `etcdrill help applications`")
 	}
@@ -38,8 +53,8 @@ func (c *Probe) Holds(ctx context.Context, e *lab.Env) error {
 	var holding, seen []string
 	for _, s := range samples {
 		switch {
-		case !s.Holds:
-		case !strings.Contains(s.Answer, c.Says):
+		case !s.Holds && (c.Lacks == "" || !s.Answered):
+		case !strings.Contains(s.Answer, c.Says), c.Lacks != "" && strings.Contains(s.Answer, c.Lacks):
 			s.Why = fmt.Sprintf("%.80q", strings.TrimSpace(s.Answer))
 		default:
 			holding, s.Why = append(holding, s.Target), "holds"
@@ -49,6 +64,9 @@ func (c *Probe) Holds(ctx context.Context, e *lab.Env) error {
 	n, want := len(holding), "it to hold for "+c.Targets
 	if c.Says != "" {
 		want = fmt.Sprintf("%q from %s", c.Says, c.Targets)
+	}
+	if c.Lacks != "" {
+		want = fmt.Sprintf("no %q from %s", c.Lacks, c.Targets)
 	}
 	ok := map[string]bool{"all": n == len(samples), "any": n > 0, "one": n == 1, "none": n == 0}[c.Targets]
 	if ok && c.Targets == "one" {

@@ -161,9 +161,10 @@ func NewCatalog() lab.Catalog {
 			"kubeadm-etcd":  func() lab.Check { return &check.KubeadmEtcd{} },
 			"virtual-ip":    func() lab.Check { return &check.VirtualIP{} },
 
-			"recovered": func() lab.Check { return &gameday.Recovered{} },
-			"alert":     func() lab.Check { return &alerts.Alert{} },
-			"probe":     func() lab.Check { return &check.Probe{} },
+			"recovered":   func() lab.Check { return &gameday.Recovered{} },
+			"alert":       func() lab.Check { return &alerts.Alert{} },
+			"probe":       func() lab.Check { return &check.Probe{} },
+			"leased-keys": func() lab.Check { return &check.LeasedKeys{} },
 
 			"handshake":   func() lab.Check { return &check.Handshake{} },
 			"certificate": func() lab.Check { return &check.Certificate{} },

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -161,12 +162,12 @@ func (s *Session) runHeal(ctx context.Context, step *lab.Step, j *lab.Journal) e
 }
 
 // healFault heals one fault, waits until its effect has ended, and records that.
-// Both may take limit, or the usual time if that is longer.
+// Both may take limit, or the usual time if that is 0.
 func (s *Session) healFault(ctx context.Context, c Cleanup, limit time.Duration, j *lab.Journal) error {
 	if c.OfApps && s.Apps == nil {
 		return s.Cleanups.MarkDone(c.Owner)
 	}
-	limit = max(limit, s.long(deadlineHeal))
+	limit = cmp.Or(limit, s.long(deadlineHeal))
 	j = j.ForFault(c.Name)
 	j.Add(lab.Event{Kind: lab.EventHeal, Name: c.Fault})
 	start := time.Now()
@@ -178,18 +179,37 @@ func (s *Session) healFault(ctx context.Context, c Cleanup, limit time.Duration,
 		if err := within(ctx, limit, func(ctx context.Context) error { return fault.Heal(ctx, e) }); err != nil {
 			return err
 		}
-		p, err := s.waitForState(ctx, fault, e, lab.Healed, limit)
+		p, err := s.awaitHealed(ctx, c, fault, e, limit)
 		if err != nil {
 			return err
 		}
 		j.Add(lab.Event{Kind: lab.EventHealed, Name: c.Fault, Text: p.Evidence, Seconds: time.Since(start).Seconds()})
 		return s.Cleanups.MarkDone(c.Owner)
 	}()
+	if lab.SignOf(err) == lab.SignUnreadable {
+		err = deathError{err}
+	}
+	if errors.As(err, new(deathError)) && s.abandoned != nil { // healing it again would not help
+		err = errors.Join(err, s.Cleanups.MarkDone(c.Owner))
+	}
 	if err != nil {
 		j.Add(lab.Event{Kind: lab.EventStuck, Name: c.Fault, Error: err.Error()})
 		return fmt.Errorf("heal %s (%s): %w", c.Name, c.Fault, err)
 	}
 	return nil
+}
+
+// awaitHealed waits until the effect of a fault has ended.
+func (s *Session) awaitHealed(ctx context.Context, c Cleanup, f lab.Fault, e *lab.Env, limit time.Duration) (effect lab.Effect, err error) {
+	isHopeless := func(now census) error { return now.blocksHealing(f) }
+	err = s.awaitHealth(ctx, "heal "+c.Name, isHopeless, func(ctx context.Context) (err error) {
+		effect, err = s.waitForState(ctx, f, e, lab.Healed, limit)
+		return err
+	})
+	if errors.Is(err, errAbandoned) {
+		return lab.Effect{Evidence: "undone, but not verified, because the run was interrupted"}, nil
+	}
+	return effect, err
 }
 
 // reopenFault reads a fault from the cleanup log.

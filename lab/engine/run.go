@@ -192,12 +192,15 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 	defer r.watch(ctx, c)()
 	session := &Session{Cluster: c, Parts: r.parts, Journal: r.journal, Cleanups: OpenCleanupLog(c.Dir), Seed: r.opts.Seed, Ask: r.opts.Ask, HandOver: r.opts.HandOver, Held: &lab.Held{}}
 	defer session.Held.Close()
+	if !c.Spec.IsAdopted() && cmp.Or(r.opts.Keep, KeepNever) == KeepNever {
+		session.abandoned = ctx
+	}
 	for step := range r.drill.Each {
 		session.claimKeys(step) // a watch comes before the writes that it waits for
 	}
 
 	r.phase("steady")
-	if err := r.checkState(ctx, c, "start", lab.End{Voters: c.Spec.Members}); err != nil {
+	if err := r.checkState(ctx, session, "start", lab.End{Voters: c.Spec.Members}); err != nil {
 		// A cluster that is unhealthy before the first step says nothing about
 		// etcd's behaviour under faults.
 		return lab.Error, fmt.Errorf("the cluster is not healthy before the drill: %w", err)
@@ -246,13 +249,24 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 	if err == nil && healed == nil && r.drill.End.Skip == "" && ctx.Err() == nil {
 		end := r.drill.End
 		end.Voters = cmp.Or(end.Voters, c.Spec.Members)
-		err = r.checkState(ctx, c, "end", end)
+		err = r.checkState(ctx, session, "end", end)
 	}
 	if err == nil {
 		err = ctx.Err()
 	}
-	verdict = lab.VerdictOf(err)
-	if cleanup != nil { // a failure in here is no finding of the drill
+	return weighCleanup(err, cleanup)
+}
+
+// weighCleanup adds what went wrong after the steps. Of that, only the death of a member is a finding of the drill.
+func weighCleanup(err, cleanup error) (lab.Verdict, error) {
+	verdict := lab.VerdictOf(err)
+	death, died := errors.AsType[deathError](cleanup)
+	switch {
+	case errors.As(err, new(deathError)) && (died || errors.Is(cleanup, errNoQuorum)):
+		return verdict, err
+	case died && !errors.Is(err, context.Canceled):
+		verdict = lab.Worst(verdict, lab.VerdictOf(death))
+	case cleanup != nil:
 		verdict = lab.Worst(verdict, lab.Error)
 	}
 	return verdict, errors.Join(err, cleanup)
@@ -264,6 +278,7 @@ func (r *run) startLab(ctx context.Context) (c *lab.Cluster, err error) {
 		r.journal.Add(lab.Event{Kind: lab.EventNote, Text: fmt.Sprintf("for slow hosts: all durations in the drill are %d times as long, and the load is reduced to match", n)})
 	}
 	spec := r.drill.Cluster
+	spec.PowerCuts = !spec.IsAdopted() && slices.Contains(r.drill.AllNeeds(), lab.CapPower)
 	if d, ok := r.driver.(lab.EtcdFinder); ok {
 		if spec, err = d.FindEtcd(ctx, spec); err != nil {
 			return nil, err
@@ -358,7 +373,10 @@ func (r *run) stopLoad(ctx context.Context, s *Session) error {
 	if r.drill.HasRunbook() && etcd.ServesNow(ctx, s.Cluster) != nil {
 		limit = s.long(3 * time.Second) // the repair has failed, and nothing else will bring the cluster back
 	}
-	if err := within(ctx, limit, s.Load.Stop); err != nil {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	isHopeless := func(now census) error { return lacksQuorum(ctx, s.Cluster, now) }
+	if err := s.awaitHealth(ctx, "read everything back", isHopeless, s.Load.Stop); err != nil {
 		return fmt.Errorf("the load could not read everything back: %w", err)
 	}
 	return nil
@@ -366,12 +384,21 @@ func (r *run) stopLoad(ctx context.Context, s *Session) error {
 
 // checkState compares the cluster with what is wanted of it, as a step of its own
 // in the record.
-func (r *run) checkState(ctx context.Context, c *lab.Cluster, index string, want lab.End) error {
+func (r *run) checkState(ctx context.Context, s *Session, index string, want lab.End) error {
+	c := s.Cluster
 	j := r.journal.At(index, "")
 	j.Add(lab.Event{Kind: lab.EventStep, StepKind: "check", Name: "state",
 		Text: fmt.Sprintf("voters: %d, learners: %d, one leader, no alarm, equal hashes", want.Voters, want.Learners)})
 	start := time.Now()
-	err := within(ctx, c.Timeout(deadlineHealthy), func(ctx context.Context) error { return r.parts.Final(ctx, c, want) })
+	isHopeless := func(now census) error {
+		if expected := want.Voters + want.Learners; now.alive < expected {
+			return cmp.Or(now.explainDeath(), lab.Failf("only %d of %s run", now.alive, lab.Counted(expected, "member")))
+		}
+		return nil
+	}
+	err := within(ctx, c.Timeout(deadlineHealthy), func(ctx context.Context) error {
+		return s.awaitHealth(ctx, "check the cluster", isHopeless, func(ctx context.Context) error { return r.parts.Final(ctx, c, want) })
+	})
 	e := lab.Event{Kind: lab.EventDone, Verdict: lab.VerdictOf(err), Sign: lab.SignOf(err), Seconds: time.Since(start).Seconds()}
 	if err != nil {
 		e.Error = err.Error()

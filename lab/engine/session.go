@@ -35,6 +35,8 @@ type Session struct {
 	// again under the same name.
 	OwnerSuffix string
 
+	abandoned context.Context // ends when nobody needs the lab to be healthy any more; may be nil
+
 	mu        sync.Mutex
 	before    []lab.Status
 	lastFault time.Time
@@ -74,6 +76,7 @@ func (s *Session) RunStep(ctx context.Context, step *lab.Step, index string) (er
 		if cause := lab.FindCause(ctx); err != nil && cause != nil {
 			err = cause // the lab is gone, which says more than "context canceled"
 		}
+		err = s.blameDeath(ctx, err, start)
 		e := lab.Event{Kind: lab.EventDone, Verdict: lab.VerdictOf(err), Sign: lab.SignOf(err), Seconds: time.Since(start).Seconds()}
 		if err != nil {
 			e.Error = err.Error()
@@ -303,6 +306,7 @@ func (s *Session) runCheck(ctx context.Context, step *lab.Step, index string, j 
 	if step.Within > 0 {
 		var seen error // by the last look that was not cut short by our own deadline
 		bound, cancel := context.WithTimeout(ctx, step.Within)
+		bound, stop := s.NewEnv(index).ShowProgress(bound, "", "check "+step.Name)
 		err := lab.Until(bound, step.Name, func(c context.Context) error {
 			err := look(c)
 			if err == nil || c.Err() == nil || seen == nil {
@@ -310,6 +314,7 @@ func (s *Session) runCheck(ctx context.Context, step *lab.Step, index string, j 
 			}
 			return err
 		})
+		stop()
 		cancel()
 		if err != nil {
 			if ctx.Err() != nil {
@@ -347,3 +352,22 @@ func (s *Session) limitAction(ctx context.Context, step *lab.Step, action any) (
 	}
 	return s.Cluster.WithTimeout(ctx, deadlineDo+step.For/s.long(1)) // `for` is stretched for slow hosts already
 }
+
+// awaitHealth runs a wait for members, and says what it waits for. It ends early if that is hopeless, or if the lab is abandoned.
+func (s *Session) awaitHealth(ctx context.Context, what string, isHopeless func(census) error, wait func(context.Context) error) error {
+	const grace = 1500 * time.Millisecond // enough for a healthy lab, whose report is then complete
+	ctx, stop := s.NewEnv(what).ShowProgress(ctx, "", what)
+	defer stop()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	if s.abandoned != nil {
+		defer context.AfterFunc(s.abandoned, func() {
+			if lab.Sleep(ctx, s.long(grace)) == nil {
+				cancel(errAbandoned)
+			}
+		})()
+	}
+	return unlessHopeless(ctx, s.Cluster, isHopeless, wait)
+}
+
+var errAbandoned = errors.New("the run was interrupted, and did not wait for that")

@@ -19,20 +19,24 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"hash/crc32"
 	"os"
 	"os/exec"
+	"regexp"
 	"sort"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 )
 
 // Lab is a disposable cluster. Its methods end the test if they fail, so call them from the test's goroutine.
 type Lab struct {
-	t      testing.TB
-	binary string
-	env    []string
-	faults atomic.Int64
+	clients sync.Map // their names
+	t       testing.TB
+	binary  string
+	env     []string
+	faults  atomic.Int64
 }
 
 // Start starts a lab of three members that ends with the test, or with its process. flags are those of
@@ -105,15 +109,32 @@ func (l *Lab) Run(args ...string) []byte {
 func (l *Lab) Break(args ...string) (heal func()) {
 	l.t.Helper()
 	name := fmt.Sprintf("fault-%d", l.faults.Add(1))
-	l.Run(append(append([]string{"break"}, args...), "--as", name)...)
+	words := []string{"break"}
+	for _, arg := range args {
+		if _, isClient := l.clients.Load(arg); isClient {
+			arg = shortName(arg)
+		}
+		words = append(words, arg)
+	}
+	l.Run(append(words, "--as", name)...)
 	return func() {
 		l.t.Helper()
 		l.Run("heal", name)
 	}
 }
 
+// shortName turns a name such as that of a test into one that etcdrill takes.
+func shortName(client string) string {
+	if regexp.MustCompile(`^[a-z][a-z0-9-]{0,30}$`).MatchString(client) {
+		return client
+	}
+	return fmt.Sprintf("client-%x", crc32.ChecksumIEEE([]byte(client)))
+}
+
 func (l *Lab) connect(client string) (variables map[string]string) {
 	l.t.Helper()
+	l.clients.Store(client, true)
+	client = shortName(client)
 	if err := json.Unmarshal(l.Run("env", "--client", client, "--plain"), &variables); err != nil {
 		l.t.Fatalf("etcdtest: %v", err)
 	}

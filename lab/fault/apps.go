@@ -53,8 +53,7 @@ func Aim(f lab.Fault, all lab.Apps) (lab.Fault, error) {
 	return f, nil
 }
 
-// appSignal is a Crash, Stop or Pause of applications. The signal goes to the process group, so it reaches
-// the program behind a wrapper script, but not a daemon that has a session of its own.
+// appSignal is a Crash, Stop or Pause of applications.
 type appSignal struct {
 	lab.Fault
 	apps   []*lab.App

@@ -1,21 +1,28 @@
 package fault
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/powercut"
 )
 
 // PowerOff turns hosts off. Connections are not closed, so peers and clients wait for
 // their timeouts. Data that was not synced to disk is lost, other than after a [Crash]
-// (FF12). A container loses nothing, because its data is in the page cache of the
-// machine.
+// (FF12). The page cache of a container or a local host survives, so package powercut takes the data back there.
 //
 // Healing turns the hosts on and starts what ran there. A boot alone does not start it.
 type PowerOff struct {
@@ -33,6 +40,9 @@ func (*PowerOff) Needs() []lab.Capability { return []lab.Capability{lab.CapPower
 func (f *PowerOff) Inject(ctx context.Context, e *lab.Env) error {
 	ps, err := selectRunning(ctx, e, f.Member, "")
 	if err != nil {
+		return err
+	}
+	if err := lab.Each(ps, func(_ int, p *lab.Process) error { return noteBoot(ctx, e, p.Node) }); err != nil {
 		return err
 	}
 	return lab.Each(ps, func(_ int, p *lab.Process) error {
@@ -86,10 +96,71 @@ func (f *PowerOff) Heal(ctx context.Context, e *lab.Env) error {
 		})
 	})
 	return errors.Join(err, healEach(e, f.Member, func(m *lab.Node) (err error) {
-		err = kube.ResumeGateway(ctx, m)
+		err = errors.Join(loseUnsynced(ctx, e, m), kube.ResumeGateway(ctx, m))
+		if lost := checkLogSurvived(ctx, e, m); lost != nil {
+			return errors.Join(err, lost)
+		}
 		for _, p := range m.Processes() {
 			err = errors.Join(err, startProcess(ctx, e, p))
 		}
 		return err
 	}))
+}
+
+// bootFile exists from a power cut until its losses are settled. It has the kernel's ID of the boot before.
+func bootFile(e *lab.Env, m *lab.Node) string { return filepath.Join(e.Dir, m.Name+".boot") }
+
+// readBoot is empty if the host doesn't tell.
+func readBoot(ctx context.Context, m *lab.Node) []byte {
+	id, _ := lab.ReadFile(ctx, m.Host, "/proc/sys/kernel/random/boot_id")
+	return id
+}
+
+func noteBoot(ctx context.Context, e *lab.Env, m *lab.Node) error {
+	if !slices.Contains(e.Nodes, m) {
+		return nil
+	}
+	return os.WriteFile(bootFile(e, m), readBoot(ctx, m), 0o600)
+}
+
+// loseUnsynced does to the data of a member what the power cut has not, or records that it can't.
+func loseUnsynced(ctx context.Context, e *lab.Env, m *lab.Node) error {
+	before, err := os.ReadFile(bootFile(e, m))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err := errors.Join(err, os.Remove(bootFile(e, m))); err != nil {
+		return err
+	}
+	if now := readBoot(ctx, m); len(now) == len(before) && !bytes.Equal(now, before) {
+		return nil // the kernel went down with it
+	}
+
+	var out lab.Output
+	if state, err := m.Etcd.State(ctx); err == nil && !state.Running && e.Spec.PowerCuts {
+		disk := powercut.OfMember(m.Host.Dir(), m.Etcd.DataDir, m.Etcd.WALDir)
+		cut := disk.CutCommand(path.Join(m.Host.Dir(), "bin", "etcdrill"), e.Rand.Uint64())
+		if out, err = m.Host.Run(ctx, lab.Cmd{Argv: cut}); err != nil {
+			return err
+		}
+	}
+	if lost := strings.TrimSpace(string(out.Stdout)); lost != "" {
+		e.Journal.Add(lab.Event{Kind: lab.EventProgress, Host: m.Name, Text: "the power cut lost " + lost})
+		return nil
+	}
+	e.Note(m.Name, "its page cache has survived, so nothing was lost")
+	e.Journal.Add(lab.Event{Kind: lab.EventCacheKept, Host: m.Name})
+	return nil
+}
+
+// checkLogSurvived fails if a voting member has lost its whole log. etcd doesn't notice: it would wait for a cluster forever.
+func checkLogSurvived(ctx context.Context, e *lab.Env, m *lab.Node) error {
+	before, _ := lab.FindStatus(e.StatusesBefore, m.Name)
+	if e.Spec.IsAdopted() || before.Leader == "" || before.Role == "learner" {
+		return nil
+	}
+	if log, err := datadir.ReadStoredLog(ctx, m); err == nil && log.Commit == 0 {
+		return &lab.Failure{Sign: lab.SignUnreadable, What: fmt.Sprintf("the WAL of %s is empty, and had %d entries before", m.Name, before.Index)}
+	}
+	return nil
 }

@@ -44,6 +44,7 @@ func FindRelease(ctx context.Context, given string) (string, error) {
 // target says what drills are made for.
 func (h *Coordinator) target(ctx context.Context, upgradeTo string) (Target, error) {
 	t := Target{Etcd: h.Release, SlowDisks: h.Driver.Capabilities(ctx).Lacks([]lab.Capability{lab.CapTrace}) == nil}
+	t.PowerCuts = h.Driver.Name() == "local" && h.Driver.Capabilities(ctx).Lacks([]lab.Capability{lab.CapPower}) == nil // others boot
 	if upgradeTo == "" {
 		was, err := versions.Parse(h.Release)
 		if will, eerr := versions.Parse(embedded.Version); err == nil && eerr == nil && was[1]+1 == will[1] {

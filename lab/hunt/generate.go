@@ -15,6 +15,7 @@ type Target struct {
 	Etcd      string // release that is looked at, such as 3.6.16
 	UpgradeTo string // release that some drills upgrade it to; empty: none does
 	SlowDisks bool   // the machine can slow disks down
+	PowerCuts bool   // and cut the power of hosts
 }
 
 // minor is 6 for 3.6.16.
@@ -24,7 +25,7 @@ func (t Target) minor() int {
 }
 
 // Generate writes the drill that a seed stands for. Every other one is a cheap drill of requests. The rest have
-// faults: three in four between requests, and one with all moves and with concurrent clients.
+// faults: two in four between requests, one with all moves, and one with clients at the worst moments.
 func Generate(seed Seed, target Target) string {
 	f := newFile("apiVersion", lab.APIVersion, "kind", lab.Kind, "name", "hunt-"+seed.String(), "title", "Random drill "+seed.String())
 	var cluster file
@@ -32,6 +33,8 @@ func Generate(seed Seed, target Target) string {
 	switch {
 	case hasAllMoves(seed.Start):
 		return writeFile(withEnd(withFaults(f, seed, target)))
+	case seed.Start%4 == 0:
+		return writeFile(withEnd(withWorstMoments(f, seed, target)))
 	case seed.Start%2 == 0:
 		cluster, steps = drawRequestsWithFaults(seed, target)
 	default:
@@ -64,6 +67,27 @@ func withFaults(f file, seed Seed, target Target) file {
 		f = with(f, "expect", []any{"undone >= 0"})
 	}
 	return f
+}
+
+// withWorstMoments adds fault after fault to three members. The probes of its load never wait for an answer, so every member
+// has reads, transactions and writes under way when it is hit, and when it comes back.
+func withWorstMoments(f file, seed Seed, target Target) file {
+	d := &draft{target: target, load: true, voters: names(1, 3), r: seed.source(partCluster)}
+	moves := []func(){d.isolateLeader, d.isolateLeader, d.relieve, d.hitAll, d.hit}
+	snapshots := pick(d.r, 0, 10)
+	if snapshots > 0 && target.PowerCuts {
+		moves = append(moves, d.cutSnapshotTransfer)
+	}
+	f = with(f, "cluster", newFile("members", 3, "heartbeat", "30ms", "election", "300ms", "snapshot-count", snapshots,
+		"catch-up-entries", 5, "flags", newFile("pre-vote", pick(d.r, "true", "false"), "backend-batch-interval", pick(d.r, "", "20s"))))
+	f = with(f, "load", newFile("clients", 6, "rate", "150/s", "min-rate", "5/s", "keys", 16, "deletes", 0.1, "txns", 0.3, "probe", "15ms"))
+
+	for n := range maxMoves {
+		d.r = seed.source(n)
+		pick(d.r, moves...)()
+		d.serve()
+	}
+	return withSteps(f, "steps", d.steps)
 }
 
 func drawCluster(r *rand.Rand) (cluster file, members, spares int) {

@@ -1,6 +1,7 @@
 package hunt
 
 import (
+	"cmp"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -25,9 +26,12 @@ type Hunt struct {
 	states   map[string]bool
 	drills   map[string]*tally
 	findings []*finding
+	avoided  []string                   // the known bugs that were recognised
 	beside   map[string]map[string]bool // signs that were seen together with a graver one, by that
 	summary  Summary
-	spent    map[bool]float64 // seconds: true for new drills, false for those that were run before
+
+	// Seconds that were spent on new drills, and on repeating and shrinking new findings.
+	searching, examining float64
 }
 
 // tally counts the runs of one drill.
@@ -53,9 +57,9 @@ type finding struct {
 	smaller   []string // than the drill smallerOf; listing them parses each
 	smallerOf string
 
-	known   string // the known bugs that the drill knownOf looks like
-	steps   int    // of that drill
-	knownOf string
+	// known are the bugs whose sign and trigger the drill now has. control is the first drill without their triggers, if there is one.
+	known   []string
+	control string
 }
 
 func (f *finding) listSmaller(catalog lab.Catalog) []string {
@@ -84,7 +88,8 @@ func New(target Target, first uint64, catalog lab.Catalog) (*Hunt, error) {
 	if target.UpgradeTo != "" {
 		known = append(known, knownbugs.Look(target.UpgradeTo))
 	}
-	return &Hunt{target: target, known: known, catalog: catalog, first: first, next: first, added: map[string]bool{}, states: map[string]bool{}, drills: map[string]*tally{}, beside: map[string]map[string]bool{}, spent: map[bool]float64{},
+	return &Hunt{target: target, known: known, catalog: catalog, first: first, next: first,
+		added: map[string]bool{}, states: map[string]bool{}, drills: map[string]*tally{}, beside: map[string]map[string]bool{},
 		summary: Summary{Etcd: target.Etcd, Unclear: map[string]int{}}}, nil
 }
 
@@ -116,7 +121,7 @@ func (h *Hunt) Add(r *Result) {
 		h.states[s] = true
 	}
 	isNew := r.Sign == ""
-	h.spent[isNew] += r.Seconds
+	h.addTime(r)
 	if seed, err := ParseSeed(r.Seed); err == nil && isNew {
 		if h.pending > 0 {
 			h.pending--
@@ -139,9 +144,25 @@ func (h *Hunt) Add(r *Result) {
 	for _, sign := range r.Found {
 		t.found[sign]++
 	}
-	if len(r.Found) == 0 {
-		return
+	if len(r.Found) > 0 {
+		h.addFinding(r)
 	}
+}
+
+func (h *Hunt) addTime(r *Result) {
+	switch {
+	case r.Sign == "":
+		h.searching += r.Seconds
+	case slices.ContainsFunc(h.findings, func(f *finding) bool { return f.sign == r.Sign && f.seed == r.Seed && f.known == nil }):
+		h.examining += r.Seconds
+	default:
+
+		h.summary.KnownSeconds += r.Seconds
+	}
+}
+
+// addFinding keeps new findings apart from known bugs with the same sign.
+func (h *Hunt) addFinding(r *Result) {
 	sign := r.Found[0]
 	for _, other := range r.Found {
 		if other != harmlessSign {
@@ -155,13 +176,27 @@ func (h *Hunt) Add(r *Result) {
 	for _, other := range r.Found {
 		h.beside[sign][other] = true
 	}
-	i := slices.IndexFunc(h.findings, func(f *finding) bool { return f.sign == sign })
-	if i < 0 && h.beside[r.Sign][sign] {
+
+	known := findKnown(h.known, sign, r.Drill)
+	if known == nil { // it shows without the trigger, so the known bug only looked like it
+		h.findings = slices.DeleteFunc(h.findings, func(f *finding) bool { return f.known != nil && f.sign == sign && f.seed == r.Seed })
+	} else if r.Sign == "" && sign != harmlessSign {
+		h.summary.KnownSeconds += r.Seconds
+	}
+	for _, bug := range known {
+		if !slices.Contains(h.avoided, bug) {
+			h.avoided = append(h.avoided, bug)
+		}
+	}
+
+	i := slices.IndexFunc(h.findings, func(f *finding) bool { return f.sign == sign && (f.known == nil) == (known == nil) })
+	if i < 0 && r.Sign != sign && h.beside[r.Sign][sign] {
 		return // a smaller drill for another finding, which shows a part of the same damage
 	}
 	if i < 0 {
 		i = len(h.findings)
-		h.findings = append(h.findings, &finding{sign: sign, seed: r.Seed, first: r.Drill, now: r.Drill})
+		h.findings = append(h.findings, &finding{sign: sign, seed: r.Seed, first: r.Drill, now: r.Drill,
+			known: known, control: avoidRequests(r.Drill, known)})
 	}
 	if f := h.findings[i]; r.Record != "" && (f.record == "" || r.Drill == f.now) {
 		f.record, f.reason = r.Record, r.Reason
@@ -174,6 +209,9 @@ func (h *Hunt) isWorthKeeping(r Result) bool {
 	return slices.ContainsFunc(h.findings, func(f *finding) bool { return f.record == r.Record }) || r.Sign == "" && !hasRequests(r.Drill)
 }
 
+// knownShare is the part of the time after which known bugs are not examined further.
+const knownShare = 0.15
+
 // Next chooses a drill to run: first to repeat what was found, then in turn a smaller drill for it and a
 // new one. Several jobs may be under way.
 func (h *Hunt) Next() Job {
@@ -182,41 +220,73 @@ func (h *Hunt) Next() Job {
 		n = int(h.first / Block % uint64(n))
 		findings = slices.Concat(findings[n:], findings[:n])
 	}
-	smaller := make([]string, len(findings))
-	for i, f := range findings {
-		smaller[i] = h.shrink(f)
-	}
-	for _, f := range findings {
-		if f.sign == harmlessSign {
-			continue
-		}
-		drill := h.repeat(f, f.first)
-		if drill == "" && f.ended {
-			drill = h.repeat(f, f.now)
-		}
-		if drill != "" {
-			return h.begin(f, drill)
-		}
-	}
-	if h.spent[false] <= h.spent[true] {
-		for i, f := range findings {
-			if smaller[i] != "" {
-				return h.begin(f, smaller[i])
+
+	for _, choose := range []func(*finding) string{h.chooseRepetition, h.chooseSmaller} {
+		for _, f := range findings {
+			if drill := choose(f); drill != "" {
+				return h.begin(f, drill)
 			}
 		}
 	}
+
 	h.searches++
 	h.pending++
-	seed := Seed{Start: h.next}
-	r := rand.New(rand.NewPCG(h.next, uint64(h.searches)))
-	if len(h.fertile) > 0 && hasAllMoves(h.next) && !isOneIn(r, 3) {
-		seed = pick(r, h.fertile[len(h.fertile)/2:]...).Vary(r.Uint64N(1_000_000))
-	} else {
-		h.next++
-	}
-	j := Job{Drill: Generate(seed, h.target), Seed: seed.String()}
+	j := h.drawJob()
 	h.tally(j.Drill).pending++
 	return j
+}
+
+func (h *Hunt) hasTimeFor(f *finding) bool {
+	return f.known == nil || h.summary.KnownSeconds <= knownShare*h.summary.Seconds
+}
+
+// chooseRepetition always runs a known bug once more, and once without its trigger.
+func (h *Hunt) chooseRepetition(f *finding) string {
+	h.shrink(f)
+	switch {
+	case f.sign == harmlessSign:
+		return ""
+	case h.tally(f.first).count() < 2:
+		return f.first
+	case f.known != nil && h.tally(f.control).count() == 0:
+		return f.control
+	case !h.hasTimeFor(f):
+		return ""
+	case f.ended:
+		return cmp.Or(h.repeat(f, f.first), h.repeat(f, f.now))
+	}
+	return h.repeat(f, f.first)
+}
+
+func (t *tally) count() int { return t.runs + t.unclear + t.pending }
+
+func (h *Hunt) chooseSmaller(f *finding) string {
+	if h.examining > h.searching || !h.hasTimeFor(f) {
+		return ""
+	}
+	return h.shrink(f)
+}
+
+// drawJob draws a new drill. It mostly avoids the triggers of the known bugs that were recognised.
+func (h *Hunt) drawJob() Job {
+	r := rand.New(rand.NewPCG(h.next, uint64(h.searches)))
+	for {
+		seed := Seed{Start: h.next}
+		if len(h.fertile) > 0 && hasAllMoves(h.next) && isOneIn(r, 2) {
+			seed = pick(r, h.fertile[len(h.fertile)/2:]...).Vary(r.Uint64N(1_000_000))
+		} else {
+			h.next++
+		}
+
+		j := Job{Drill: Generate(seed, h.target), Seed: seed.String()}
+		if len(h.avoided) == 0 || isOneIn(r, 20) {
+			return j
+		}
+		j.Drill = avoidRequests(j.Drill, h.avoided)
+		if !hasTrigger(j.Drill, h.avoided) || isOneIn(r, 4) { // some triggers are as common as a crash
+			return j
+		}
+	}
 }
 
 func (h *Hunt) begin(f *finding, drill string) Job {
@@ -267,6 +337,12 @@ func (h *Hunt) shrink(f *finding) string {
 		drill := smaller[f.tried]
 		switch t := h.tally(drill); {
 		case t.found[f.sign] > 0:
+			known := findKnown(h.known, f.sign, drill)
+			if (known == nil) != (f.known == nil) { // it shows another bug
+				f.tried++
+				continue
+			}
+			f.known = known
 			f.now, f.less = drill, true
 			smaller = f.listSmaller(h.catalog)
 		case t.runs >= tries || t.unclear >= tries+1:

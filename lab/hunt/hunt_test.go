@@ -194,3 +194,26 @@ func TestKnownBug(t *testing.T) {
 		t.Errorf("beside a graver sign: %+v", s.Findings)
 	}
 }
+
+func TestKnownBugNeedsItsTrigger(t *testing.T) {
+	h, err := hunt.New(hunt.Target{Etcd: "3.7.4"}, 1, engine.NewCatalog())
+	if err != nil {
+		t.Fatal(err)
+	}
+	const drill = "steps:\n  - {do: requests, send: [\"txn then(del a..) then(put b value=1)\", compact rev=now]}\n"
+	found := []string{"wrong answer to a read"}
+	h.Add(&hunt.Result{Seed: "1", Drill: drill, Found: found, Seconds: 1})
+	if f := h.Summary().Findings[0]; f.Known != "etcd#22376" {
+		t.Fatalf("%+v", f)
+	}
+
+	again, control := h.Next(), h.Next()
+	if next := h.Next(); again.Drill != drill || next.Sign != "" || !strings.Contains(next.Drill, "avoid: [put-and-delete]") {
+		t.Errorf("after one repetition and one control, the trigger is not avoided: %+v", next)
+	}
+	h.Add(&hunt.Result{Seed: "1", Drill: control.Drill, Sign: control.Sign, Found: found})
+	h.Add(&hunt.Result{Seed: "3", Drill: drill, Found: found})
+	if all := h.Summary().Findings; len(all) != 2 || all[0].Known != "" || all[0].Name() == all[1].Name() {
+		t.Errorf("the same sign without the trigger is not a new finding, and the first: %+v", all)
+	}
+}

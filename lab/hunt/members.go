@@ -16,15 +16,14 @@ func names(from, to int) []string {
 	return out
 }
 
-// withEnd returns the drill with the number of members that its steps leave, if that is another one
-// than at the start.
-func withEnd(f file) file {
+// listMembers returns the members that the steps of a drill leave.
+func listMembers(f file) (voters, learners []string) {
 	cluster, _ := valueOf(f, "cluster").(file)
 	members, err := strconv.Atoi(textOf(cluster, "members"))
 	if err != nil {
 		members = 3
 	}
-	voters, learners := names(1, members), []string{}
+	voters = names(1, members)
 	for _, s := range stepsOf(f, "steps") {
 		who := strings.Split(textOf(s, "member"), ", ")
 		without := func(all []string) []string {
@@ -41,8 +40,15 @@ func withEnd(f file) file {
 			learners, voters = nil, who
 		}
 	}
+	return voters, learners
+}
+
+// withEnd returns the drill with the number of members that its steps leave, if that is another one than at the start.
+func withEnd(f file) file {
+	founders, _ := listMembers(with(f, "steps", nil))
+	voters, learners := listMembers(f)
 	end := newFile("voters", len(voters), "learners", len(learners))
-	if len(voters) == members {
+	if len(voters) == len(founders) {
 		end = with(end, "voters", nil)
 	}
 	if len(end) == 0 {

@@ -27,6 +27,7 @@ var moves = []move{
 	{2, func(d *draft) bool { return d.away == "" && len(d.voters) > 2 }, (*draft).crashAfterCompaction},
 	{3, nil, (*draft).readCompacted},
 	{6, nil, (*draft).defragment},
+	{3, func(d *draft) bool { return d.away == "" && d.target.PowerCuts }, (*draft).cutDefragmentation},
 	{1, nil, (*draft).saveSnapshot},
 	{2, nil, (*draft).grantLease},
 	{1, nil, (*draft).addUser},
@@ -54,9 +55,64 @@ var movesBetweenRequests = []move{
 // chooseFault chooses what happens to members for some time.
 func (d *draft) chooseFault() string {
 	if len(d.voters) == 1 {
-		return pick(d.r, "crash", "crash", "stop", "pause")
+		return pick(d.r, "crash", d.chooseCrash(), "stop", "pause")
 	}
-	return pick(d.r, "crash", "crash", "crash", "stop", "pause", "cut")
+	return pick(d.r, "crash", d.chooseCrash(), "stop", "pause", "cut")
+}
+
+func (d *draft) chooseCrash() string {
+	if d.target.PowerCuts && !isOneIn(d.r, 3) {
+		return "power-off"
+	}
+	return "crash"
+}
+
+// isolateLeader keeps the leader away until there is another one.
+func (d *draft) isolateLeader() {
+	d.add("break", pick(d.r, "cut", "pause"), "member", "leader", "for", "900ms", "as", d.number("fault"))
+	d.unsure = true
+}
+
+// relieve lets a follower fall behind, and brings it back just when the leader is gone.
+func (d *draft) relieve() {
+	behind := d.number("fault")
+	gone := d.number("fault")
+	d.add("break", pick(d.r, "cut", "pause"), "member", "follower", "as", behind)
+	d.add("do", "wait", "for", "300ms")
+	d.add("break", pick(d.r, "pause", d.chooseCrash()), "member", "leader", "as", gone)
+	d.add("heal", behind)
+	d.add("do", "wait", "for", "800ms")
+	d.add("heal", gone)
+	d.unsure = true
+}
+
+func (d *draft) hitAll() { d.crashSoon("all") }
+
+// cutDefragmentation cuts the power while a member writes its new database.
+func (d *draft) cutDefragmentation() {
+	d.write()
+	m := pick(d.r, d.voters...)
+	fault := d.number("fault")
+	d.add("break", "power-off", "member", m, "when", newFile("logs", "defragmenting"), "as", fault)
+	d.add("do", "defrag", "member", m, "may-fail", true)
+	d.add("heal", fault)
+	d.unsure = true
+}
+
+// cutSnapshotTransfer cuts the power of a member that gets the leader's database, because it has missed too much.
+func (d *draft) cutSnapshotTransfer() {
+	m := pick(d.r, d.voters...)
+	behind := d.number("fault")
+	fault := d.number("fault")
+	d.add("break", "cut", "member", m, "mode", "reject", "as", behind)
+	d.unsure = true
+	d.serve()
+	d.add("do", "wait", "for", "3s")
+	d.add("break", "power-off", "member", m, "as", fault,
+		"when", newFile("logs", pick(d.r, "receiving database snapshot", "saved database snapshot", "applying snapshot", "applied snapshot")))
+	d.add("heal", behind)
+	d.add("heal", fault)
+	d.unsure = true
 }
 
 // hit breaks some members for a short time.
@@ -185,7 +241,7 @@ func (d *draft) defragment() {
 
 // crashSoon kills a member that has just done something.
 func (d *draft) crashSoon(m string) {
-	d.add("break", "crash", "member", m, "for", "50ms", "as", d.number("fault"))
+	d.add("break", d.chooseCrash(), "member", m, "for", "50ms", "as", d.number("fault"))
 	d.unsure = true
 }
 

@@ -43,15 +43,16 @@ func drawRequests(seed Seed) (cluster file, steps []file) {
 	cluster = with(cluster, "flags", with(valueOf(cluster, "flags").(file), "unsafe-no-fsync", "true"))
 	kinds := drawKinds(seed.source(partLoad), 65)
 	for n := range maxMoves {
-		steps = append(steps, newFile("do", "requests", "count", 1200/members, "draw", 1+seed.source(n).IntN(1_000_000), "kinds", kinds))
+		steps = append(steps, newFile("do", "requests", "count", 600/members, "draw", 1+seed.source(n).IntN(1_000_000), "kinds", kinds))
 	}
 	return cluster, steps
 }
 
 // drawRequestsWithFaults draws requests, and between them the moves that write no keys and lose none.
 func drawRequestsWithFaults(seed Seed, target Target) (cluster file, steps []file) {
-	members := pick(seed.source(partCluster), 1, 1, 1, 2, 3, 3)
-	d := &draft{target: target, voters: names(1, members), spares: names(members+1, members+2), kinds: drawKinds(seed.source(partLoad), 35), unsure: true, written: true}
+	members := pick(seed.source(partCluster), 1, 1, 2, 3, 3, 3)
+	d := &draft{target: target, voters: names(1, members), spares: names(members+1, members+2), kinds: drawKinds(seed.source(partLoad), 60),
+		unsure: true, written: true}
 	d.r = seed.source(partLength)
 	for n := range 2 + d.r.IntN(3) {
 		d.serve()
@@ -80,7 +81,7 @@ func listRequests(s file) []model.Request {
 		}
 		return out
 	}
-	step := requests.Requests{Send: texts("send"), Kinds: texts("kinds")}
+	step := requests.Requests{Send: texts("send"), Kinds: texts("kinds"), Avoid: texts("avoid")}
 	step.Count, _ = strconv.Atoi(textOf(s, "count"))
 	step.Draw, _ = strconv.ParseInt(textOf(s, "draw"), 10, 64)
 	if textOf(s, "do") != "requests" || step.Valid() != nil {
@@ -95,7 +96,10 @@ func withRequests(s file, list []model.Request) file {
 	for i, r := range list {
 		lines[i] = r.String()
 	}
-	return with(with(with(with(s, "count", nil), "draw", nil), "kinds", nil), "send", lines)
+	for _, key := range []string{"count", "draw", "kinds", "avoid"} {
+		s = with(s, key, nil)
+	}
+	return with(s, "send", lines)
 }
 
 func hasRequests(drill string) bool { return strings.Contains(drill, "do: requests") }

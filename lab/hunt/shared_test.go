@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -57,7 +58,8 @@ func TestShared(t *testing.T) {
 		}
 		for _, r := range results {
 			// The drill of a seed is the same on every machine.
-			if seed, err := hunt.ParseSeed(r.Seed); err != nil || r.Sign == "" && r.Drill != hunt.Generate(seed, hunt.Target{Etcd: "3.6.16"}) {
+			drawn := strings.ReplaceAll(r.Drill, ", avoid: [failing-read]", "")
+			if seed, err := hunt.ParseSeed(r.Seed); err != nil || r.Sign == "" && drawn != hunt.Generate(seed, hunt.Target{Etcd: "3.6.16"}) {
 				t.Errorf("seed %s gave another drill elsewhere: %v\n%s", r.Seed, err, r.Drill)
 			}
 			h.Add(&r)

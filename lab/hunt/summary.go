@@ -22,6 +22,8 @@ type Summary struct {
 	Seconds  float64        `json:"seconds"` // that the runs took together
 	States   int            `json:"states"`
 	Curve    []Point        `json:"curve"`
+
+	KnownSeconds float64 `json:"known_seconds"` // of the runs that showed or examined known bugs
 }
 
 // Point says how many states had been reached after some time.
@@ -45,10 +47,12 @@ type Finding struct {
 	Settled bool   `json:"settled"` // no smaller drill shows it
 	Record  string `json:"record,omitempty"`
 	Reason  string `json:"reason,omitempty"` // why the run of that record failed
-	// Known has the known bugs that it looks like.
+	// Known has the known bugs whose sign and trigger it has.
 	Known string `json:"known,omitempty"`
 	// Harmless says that no data and no client suffers. Such a bug is not repeated, and decides nothing.
 	Harmless bool `json:"harmless,omitempty"`
+
+	hasTwin bool // it is known, and a new finding has the same sign
 }
 
 // Verdict weighs what was found.
@@ -100,7 +104,7 @@ func (s *Summary) add(r *Result, states int) {
 	s.States = states
 }
 
-// Summary tells what was found, confirmed findings first.
+// Summary tells what was found, new findings first.
 func (h *Hunt) Summary() Summary {
 	s := h.summary
 	s.Findings = []Finding{}
@@ -111,11 +115,11 @@ func (h *Hunt) Summary() Summary {
 		if out.Seen, out.Runs = h.odds(f.now, f.sign); out.Seen == 0 { // a smaller drill was run once
 			out.Seen, out.Runs = h.odds(f.first, f.sign)
 		}
-		if f.knownOf != f.now {
-			d, _ := readFile(f.now) // no steps if it can't be read
-			f.known, f.steps, f.knownOf = findKnown(h.known, f.sign, spellOut(f.now)), len(stepsOf(d, "steps")), f.now
-		}
-		out.Known, out.Steps, out.Harmless = f.known, f.steps, f.sign == harmlessSign
+		d, _ := readFile(f.now) // no steps if it can't be read
+		out.Steps = len(stepsOf(d, "steps"))
+		out.Known = strings.Join(f.known, " or ")
+		out.Harmless = f.sign == harmlessSign
+		out.hasTwin = f.known != nil && slices.ContainsFunc(h.findings, func(other *finding) bool { return other != f && other.sign == f.sign })
 		if seed, err := ParseSeed(f.seed); err == nil {
 			out.RunSeed = seed.Start
 		}
@@ -124,6 +128,8 @@ func (h *Hunt) Summary() Summary {
 	weight := func(f Finding) int {
 		switch {
 		case f.Harmless:
+			return 3
+		case f.Known != "":
 			return 2
 		case !f.Confirmed():
 			return 1
@@ -136,7 +142,11 @@ func (h *Hunt) Summary() Summary {
 
 // Name is the finding as a name of files and drills.
 func (f Finding) Name() string {
-	return strings.Trim(notName.ReplaceAllString(strings.ToLower(f.Sign), "-"), "-")
+	name := strings.Trim(notName.ReplaceAllString(strings.ToLower(f.Sign), "-"), "-")
+	if f.hasTwin {
+		return name + "-known"
+	}
+	return name
 }
 
 var notName = regexp.MustCompile(`[^a-z0-9]+`)

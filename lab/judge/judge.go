@@ -52,6 +52,7 @@ func newEvaluation(ctx context.Context, events []lab.Event, h *history) *evaluat
 	}
 	c.measureAll(ctx)
 	c.alerts = readAlerts(events)
+	c.cacheKept = slices.ContainsFunc(events, func(e lab.Event) bool { return e.Kind == lab.EventCacheKept })
 	c.gameDay = c.readGameDay(events)
 	return c
 }
@@ -64,6 +65,7 @@ type evaluation struct {
 
 	ops          int      // of clients and probes
 	ran          bool     // there was load
+	cacheKept    bool     // by a power cut
 	full         *float64 // when the load ended at its limit, before the drill did
 	outages      Outages
 	latency      map[string]lab.Latency
@@ -241,6 +243,9 @@ func (c *evaluation) report() *lab.Report {
 	rep.Verdict, rep.Reason = c.verdict(rep)
 	if file := rep.Environment[lab.UntestedHosts]; file != "" {
 		rep.Reason += fmt.Sprintf(", in a %s lab. The hosts in %s were not tested", rep.Driver, file)
+	}
+	if c.cacheKept {
+		rep.Reason += ". Durability was not tested, because the page cache survived the power cut"
 	}
 	return rep
 }

@@ -14,7 +14,7 @@ import (
 func readApps(events []lab.Event) []lab.AppReport {
 	var out []lab.AppReport
 	for _, e := range events {
-		if e.Kind != lab.EventApp && e.Kind != lab.EventAppLog && e.Kind != lab.EventAppTTL {
+		if !slices.Contains([]string{lab.EventApp, lab.EventAppLog, lab.EventAppTTL, lab.EventAppAnswer}, e.Kind) {
 			continue
 		}
 		i := slices.IndexFunc(out, func(a lab.AppReport) bool { return a.Name == e.Host })
@@ -24,6 +24,11 @@ func readApps(events []lab.Event) []lab.AppReport {
 		switch a := &out[i]; {
 		case e.Kind == lab.EventAppLog:
 			a.Log = e.Output
+		case e.Kind == lab.EventAppAnswer:
+			if a.Last == nil {
+				a.Last = map[string]float64{}
+			}
+			a.Last[e.Text] = e.T
 		case e.Kind == lab.EventAppTTL:
 			a.LeaseTTL = max(a.LeaseTTL, e.Seconds)
 		case e.Text == lab.AppExited:

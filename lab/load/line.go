@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -74,6 +75,7 @@ func (s *endpoint) close() {
 // to a connection: no peer means certainly not sent. Unavailable alone says
 // nothing, a connection that breaks under a request gives the same code.
 type line struct {
+	reads  atomic.Int64
 	client *clientv3.Client
 	kv     pb.KVClient
 	server *lab.Process // API server that gets the operations; nil: the member
@@ -242,12 +244,28 @@ func (l *line) send(ctx context.Context, op *lab.Op, size int) (lab.Outcome, err
 		}
 	case lab.OpGet:
 		var resp *pb.RangeResponse
-		if resp, err = l.kv.Range(ctx, &pb.RangeRequest{Key: key, Serializable: op.Serializable}, opts...); err == nil {
+		if resp, err = l.read(ctx, &pb.RangeRequest{Key: key, Serializable: op.Serializable}, opts); err == nil {
 			op.Revision = resp.Header.Revision
 			op.Value, op.Mod = parseValue(resp, size)
 		}
 	}
 	return outcome(err, &p), err
+}
+
+// read sends every third request as a transaction, which takes another way through etcd.
+func (l *line) read(ctx context.Context, r *pb.RangeRequest, opts []grpc.CallOption) (*pb.RangeResponse, error) {
+	if l.reads.Add(1)%3 != 0 {
+		return l.kv.Range(ctx, r, opts...)
+	}
+	txn, err := l.kv.Txn(ctx, &pb.TxnRequest{Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestRange{RequestRange: r}}}}, opts...)
+	if err != nil {
+		return nil, err
+	}
+	resp := &pb.RangeResponse{Header: txn.Header}
+	for _, inner := range txn.Responses {
+		resp.Kvs = inner.GetResponseRange().GetKvs()
+	}
+	return resp, nil
 }
 
 // performOnce is perform for an operation that stands alone.

@@ -21,6 +21,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/local/tools"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/powercut"
 )
 
 func TestMain(m *testing.M) {
@@ -71,6 +72,7 @@ type cluster struct {
 	bin, dir string
 	network  string
 	running  map[int]*exec.Cmd
+	disk     *powercut.Disk // that the only member runs on; may be nil
 	client   *clientv3.Client
 	login    bool
 }
@@ -95,6 +97,9 @@ func (c *cluster) start(m int, peers []int, flags ...string) {
 		"--initial-advertise-peer-urls=" + c.url(m, 12380), "--initial-cluster=" + strings.Join(initial, ","), "--strict-reconfig-check=false",
 		"--heartbeat-interval=50", "--election-timeout=500", "--snapshot-count=300", "--bcrypt-cost=4", "--unsafe-no-fsync", "--backend-batch-interval=20ms"}, flags...)...)
 	cmd.Env = []string{}
+	if c.disk != nil {
+		cmd.Args = c.disk.StartCommand("etcdrill", cmd.Args...)
+	}
 	check(c.t, cmd.Start())
 	c.running[m] = cmd
 }
@@ -173,6 +178,7 @@ type shape struct {
 	long, login       bool // long: its WAL has two files
 	quiet             bool // no transaction is being written at its end
 	restored          bool // early on, from its own snapshot. One member only
+	recorded          bool // its syncs are, for a power cut. One member only
 }
 
 // record lets a cluster live through everything, and cuts its power.
@@ -180,6 +186,9 @@ func record(t *testing.T, bin string, random *rand.Rand, s shape) *recording {
 	t.Helper()
 	r := &recording{cluster: newCluster(t, bin), random: random, members: []int{1, 2, 3}[:s.members], others: map[int64]string{}}
 	r.restored = s.restored
+	if s.recorded {
+		r.disk = &powercut.Disk{Roots: []string{r.data(1)}, Synced: t.TempDir()}
+	}
 	for _, m := range r.members {
 		r.start(m, r.members)
 	}

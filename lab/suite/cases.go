@@ -1,16 +1,21 @@
 package suite
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // Case is one fault, with what is usually wrong in a program that fails it.
 type Case struct {
-	Name  string
-	Title string
-	Cause string // completes "the usual cause is that"
-	Fix   string
+	Name     string
+	Title    string
+	Cause    string // completes "the usual cause is that"
+	Fix      string
+	Optional bool // it runs only if it is asked for
 
 	judges  evidence // any one of them
 	login   bool
+	resets  bool   // its last fault closes the connection that has the watch
 	expires bool   // it relies on Program.TTL
 	refusal string // what it means if the first fault finds nothing to break
 	steps   func(*writer)
@@ -19,21 +24,89 @@ type Case struct {
 // steady is how long a probe has to hold during a fault, to show that it is not just lucky.
 const steady = 2 * time.Second
 
+const (
+	fixCompacted = "When a watch is canceled as compacted, read the keys again and watch from the revision of that read."
+	fixLease     = "When the keepalive channel closes or the lease is not found, get a new lease and write the keys again."
+)
+
 // Cases lists all of them.
-func Cases() []Case {
+func Cases() []Case { return append(listHardCases(), listEverydayCases()...) }
+
+func listEverydayCases() []Case {
+	const anyProbe = byHealth | byLeader | byFollows
 	return []Case{{
-		Name: "compaction", Title: "Reconnect after a compaction", judges: byFollows,
-		Cause: "the watch retries a compacted revision forever, or gives up",
-		Fix:   "When a watch is canceled as compacted, read the keys again and watch from the revision of that read.",
+		Name: "reconnect", Title: "All connections are reset", judges: anyProbe, resets: true, Optional: true,
+		Cause: "the program gives up when a connection ends",
+		Fix:   "Reconnect, and open watches and keepalives again.",
 		steps: func(w *writer) {
+			w.step("break: cut, member: apps, mode: reject, for: 500ms")
+			w.outlastLeases()
+		},
+	}, {
+		Name: "rolling-restart", Title: "The members restart, one at a time", judges: anyProbe, resets: true, Optional: true,
+		Cause: "the program gives up when its member stops",
+		Fix:   "Configure all endpoints, and retry requests that fail as unavailable.",
+		steps: func(w *writer) {
+			for member := range strings.SplitSeq(w.listMembers(1), ", ") {
+				w.step("break: stop, member: %s, for: 100ms, as: stop-%[1]s", member)
+				w.step("check: members, healthy: %d, within: 30s", w.Members)
+			}
+			w.outlastLeases()
+		},
+	}, {
+		Name: "lost-quorum", Title: "No quorum for longer than the TTL", judges: anyProbe, Optional: true,
+		Cause: "the program gives up after some failed requests",
+		Fix:   "Retry with backoff for as long as it takes, and register again when the keepalive has ended.",
+		steps: func(w *writer) {
+			w.step("break: crash, member: majority, for: %s", w.pastTTL())
+			w.step("check: members, healthy: %d, within: 30s", w.Members)
+			w.outlastLeases()
+		},
+	}, {
+		Name: "deleted-key", Title: "The key is deleted and added again", judges: byFollows, Optional: true,
+		Cause: "the program misses a deletion, or ignores a key that it has seen before",
+		Fix:   "Handle delete events, and forget everything about a deleted key.",
+		steps: func(w *writer) {
+			w.step("do: delete, key: %s", w.key())
+			w.step("check: probe, name: value, lacks: %s, within: %s", w.token(), w.Within)
+			w.step("do: put%s", w.lastValue())
+			w.checkValue()
+		},
+	}, {
+		Name: "deleted-own-key", Title: "Its registration is deleted", judges: anyProbe, Optional: true, refusal: "the program has no leased key",
+		Cause: "the program renews its lease, and doesn't notice that its key is gone",
+		Fix:   "Watch your own key, or read it now and then, and put it again.",
+		steps: func(w *writer) {
+			w.step("do: wait, for: %s, why: until the lease was renewed", w.TTL/2)
+			w.step("break: revoke-lease, keys-only: true, for: 100ms")
+			w.step("check: leased-keys, deleted: true, within: %s", w.Within)
+		},
+	}}
+}
+
+func listHardCases() []Case {
+	return []Case{{
+		Name: "compaction", Title: "Reconnect after a compaction", judges: byFollows, resets: true,
+		Cause: "the watch retries a compacted revision forever, or gives up",
+		Fix:   fixCompacted,
+		steps: func(w *writer) {
+			// Some clients read again only after they have lost all members, so one link goes first.
+			w.step("do: seed, count: 3, single: true, prefix: etcdrill/filler/")
+			w.step("do: compact")
+			w.step("break: cut, member: apps, only: serving, mode: reject, for: 500ms")
+			w.put()
+			w.checkValue()
 			w.step("break: compaction%s, for: 100ms", w.nextValue())
 			w.checkValue()
 		},
 	}, {
 		Name: "lease-expiry", Title: "Cut off for longer than the TTL", judges: byHealth | byLeader, expires: true,
 		Cause: "the program never registers again after its lease has expired",
-		Fix:   "When the keepalive channel closes or the lease is not found, get a new lease and write the keys again.",
-		steps: func(w *writer) { w.step("break: cut, member: apps, for: %s", w.pastTTL()) },
+		Fix:   fixLease,
+		steps: func(w *writer) {
+			w.step("break: cut, member: apps, for: %s", w.pastTTL())
+			w.checkLeasedKeys()
+		},
 	}, {
 		Name: "revoked-lease", Title: "The standby loses its lease, the leader stops", judges: byRivals, refusal: "the standby holds no lease",
 		Cause: "a candidate whose lease is gone believes that it has won",
@@ -81,20 +154,21 @@ func Cases() []Case {
 			w.step("heal: cut")
 		},
 	}, {
-		Name: "silent-watch", Title: "Open connections go silent", judges: byFollows, refusal: "the program keeps no connection open",
-		Cause: "the program restarts a silent watch at the current revision, and skips what it has missed",
-		Fix:   "Resume after the last revision that was received, or read the keys again.",
+		Name: "silent-watch", Title: "Open connections go silent", judges: byFollows, resets: true,
+		refusal: "the program keeps no connection open",
+		Cause:   "the program restarts a silent watch at the current revision, and skips what it has missed",
+		Fix:     "Resume after the last revision that was received, or read the keys again.",
 		steps: func(w *writer) {
 			w.step("break: silence%s, for: %s", w.nextValue(), w.TTL)
 			w.checkValue()
 		},
 	}, {
-		Name: "rewind", Title: "Revisions go back after a restore", judges: byFollows,
+		Name: "rewind", Title: "Revisions go back after a restore", judges: byFollows, resets: true,
 		Cause: "the watch waits for a revision that the restored cluster has not reached",
 		Fix:   "Read the keys again when a response has a lower revision than before. Operators should restore with --bump-revision.",
 		steps: func(w *writer) { w.step("break: rewind%s, within: 2m, for: 100ms", w.nextValue()) },
 	}, {
-		Name: "expired-token", Title: "Auth tokens expire", judges: byHealth | byFollows, login: true,
+		Name: "expired-token", Title: "Auth tokens expire", judges: byHealth | byFollows, login: true, resets: true,
 		Cause: "the program panics or stalls when etcd refuses its token",
 		Fix:   "Authenticate again after \"invalid auth token\", also before a watch is reopened.",
 		steps: func(w *writer) {
@@ -107,7 +181,7 @@ func Cases() []Case {
 		Fix:   "Decide on leadership only with linearizable reads, and ignore answers with an older revision or term.",
 		steps: func(w *writer) {
 			w.step("break: no-leader, member: m1")
-			w.step("break: cut, member: leading, only: [m2, m3], for: %s", w.pastTTL())
+			w.step("break: cut, member: leading, only: [%s], for: %s", w.listMembers(2), w.pastTTL())
 			w.checkLeader(steady)
 			w.step("heal: no-leader")
 		},

@@ -3,6 +3,7 @@
 package suite
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -25,10 +26,12 @@ type Program struct {
 	Value     string        // that is written to Key, with Token for the part that changes
 	TTL       time.Duration // of its leases
 	Within    time.Duration // it has to recover
+	Overlap   time.Duration // of two leaders that is tolerated
+	Members   int           // 0: three
 	Etcd      string        // version; empty: the embedded one
 }
 
-// Token stands in Program.Value for a word that is new with each write.
+// Token stands in Program.Value and Program.Key for a word that is new with each write.
 const Token = "TOKEN"
 
 // evidence is a set of things that can judge a fault.
@@ -67,9 +70,10 @@ func (p Program) Lacks(c Case) string {
 // Drill is the drill file of a case.
 func (p Program) Drill(c Case) string {
 	w := &writer{Program: p}
+	w.Members = cmp.Or(p.Members, 3)
 	w.line("apiVersion: %s\nkind: %s\nname: test-%s\ntitle: %s", lab.APIVersion, lab.Kind, c.Name, quote(c.Title))
 	w.line("why: %s", quote("If this fails, the usual cause is that "+c.Cause+". "+c.Fix))
-	w.line("cluster:\n  members: 3")
+	w.line("cluster:\n  members: %d", w.Members)
 	if p.Etcd != "" {
 		w.line("  etcd: %s", quote(p.Etcd))
 	}
@@ -94,7 +98,11 @@ func (p Program) Drill(c Case) string {
 	w.put()
 	w.checkAll()
 	if p.Leader != nil && p.Instances > 1 {
-		w.line("expect: [overlap.leading == 0]")
+		limit := "== 0"
+		if p.Overlap > 0 {
+			limit = "<= " + p.Overlap.String()
+		}
+		w.line("expect: [overlap.leading %s]", limit)
 	}
 	w.line("end: {skip: only the program is tested}")
 	return w.text.String()
@@ -136,6 +144,9 @@ func (w *writer) writeApps(login bool) {
 	writeMap("env", w.App.Env)
 	writeMap("files", w.App.Files)
 	w.line("    plain: %v\n    login: %v\n    restart: %v", w.App.Plain, login, w.App.Restart)
+	if w.App.Bridge {
+		w.line("    bridge: true")
+	}
 	for n := 2; n <= w.Instances; n++ {
 		w.line("  app%d: *program", n)
 	}
@@ -151,7 +162,9 @@ func (w *writer) writeProbe(name string, p *lab.ProbeSpec, timeout time.Duration
 	}
 }
 
-func (w *writer) token() string { return fmt.Sprintf("etcdrill-%d", w.writes) }
+const tokenPrefix = "etcdrill-"
+
+func (w *writer) token() string { return fmt.Sprint(tokenPrefix, w.writes) }
 
 // nextValue returns the arguments of a step that writes a new value to the key. It is empty if none is followed.
 func (w *writer) nextValue() string {
@@ -159,7 +172,13 @@ func (w *writer) nextValue() string {
 		return ""
 	}
 	w.writes++
-	return fmt.Sprintf(", key: %s, value: %s", quote(w.Key), quote(strings.ReplaceAll(w.Value, Token, w.token())))
+	return w.lastValue()
+}
+
+func (w *writer) key() string { return quote(strings.ReplaceAll(w.Key, Token, w.token())) }
+
+func (w *writer) lastValue() string {
+	return fmt.Sprintf(", key: %s, value: %s", w.key(), quote(strings.ReplaceAll(w.Value, Token, w.token())))
 }
 
 func (w *writer) put() {
@@ -177,21 +196,38 @@ func (w *writer) checkValue() {
 // checkHealth and checkLeader want the probe to hold in time, and then for a while.
 func (w *writer) checkHealth(steady time.Duration) {
 	if w.Health != nil {
-		w.step("check: probe, name: health, within: %s%s", w.Within, formatFor(steady))
+		w.step("check: probe, name: health, within: %s%s", w.Within+steady, formatTime("steady", steady))
 	}
 }
 
 func (w *writer) checkLeader(steady time.Duration) {
 	if w.Leader != nil {
-		w.step("check: probe, name: leading, holds: one, within: %s%s", w.Within, formatFor(steady))
+		w.step("check: probe, name: leading, holds: one, within: %s%s", w.Within, formatTime("for", steady))
 	}
 }
 
-func formatFor(d time.Duration) string {
+func formatTime(key string, d time.Duration) string {
 	if d == 0 {
 		return ""
 	}
-	return ", for: " + d.String()
+	return fmt.Sprintf(", %s: %s", key, d)
+}
+
+func (w *writer) checkLeasedKeys() { w.step("check: leased-keys, within: %s", w.Within) }
+
+// outlastLeases waits until a lease that is no longer renewed has expired.
+func (w *writer) outlastLeases() {
+	w.step("do: wait, for: %s", w.pastTTL())
+	w.checkLeasedKeys()
+}
+
+// listMembers names the members from a number on.
+func (w *writer) listMembers(first int) string {
+	var names []string
+	for n := first; n <= w.Members; n++ {
+		names = append(names, fmt.Sprint("m", n))
+	}
+	return strings.Join(names, ", ")
 }
 
 func (w *writer) checkAll() {

@@ -5,7 +5,7 @@ name: downgrade
 title: Downgrade by one minor version and upgrade again
 why: >
   An older etcd refuses data from a newer version. So etcd first has to convert the data on all members, and only then
-  can the binaries be replaced, one member at a time. Specify the older version: --set ETCD_36=3.6.17.
+  can the binaries be replaced, one member at a time. To choose the older version: --set ETCD_36=3.6.17.
 tags: [versions, upgrade]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 # No watches: a member that gets SIGTERM waits 5 seconds and more for open ones.
@@ -15,11 +15,11 @@ steps:
     key: color
     value: blue
   - do: upgrade
-    to: ${var:ETCD_36}
+    to: ${var:ETCD_36:-3.6.17}
     refused: "`down`"
     within: 1m
   - do: upgrade
-    to: ${var:ETCD_36}
+    to: ${var:ETCD_36:-3.6.17}
     down: true
     cut: 5
     within: 5m
@@ -28,7 +28,7 @@ steps:
     within: 2m
     why: cancels the downgrade
   - do: upgrade
-    to: ${var:ETCD_36}
+    to: ${var:ETCD_36:-3.6.17}
     down: true
     within: 6m
   - check: members

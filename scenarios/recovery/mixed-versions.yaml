@@ -5,9 +5,9 @@ name: mixed-versions
 title: Can a cluster run with two minor versions?
 why: >
   Yes, but only with the oldest version's features. etcdrill refuses another upgrade until all members run the same
-  version. Specify the older version: --set ETCD_36=3.6.17.
+  version. To choose the older version: --set ETCD_36=3.6.17.
 tags: [versions, upgrade]
-cluster: {members: 3, etcd-of: {m3: "${var:ETCD_36}"}, heartbeat: 50ms, election: 500ms}
+cluster: {members: 3, etcd-of: {m3: "${var:ETCD_36:-3.6.17}"}, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
 steps:
   - do: put

@@ -5,10 +5,10 @@ name: upgrade
 title: Upgrade from etcd 3.5 to 3.7 without downtime
 why: >
   Upgrade one minor version at a time and one member at a time, the leader last. You can roll back as long as one
-  member still runs the old version; after that, you need a downgrade or a snapshot. Specify the older versions: --set
+  member still runs the old version; after that, you need a downgrade or a snapshot. To choose the older versions: --set
   ETCD_35=3.5.37 --set ETCD_36=3.6.17.
 tags: [versions, upgrade]
-cluster: {members: 3, etcd: "${var:ETCD_35}", heartbeat: 50ms, election: 500ms}
+cluster: {members: 3, etcd: "${var:ETCD_35:-3.5.37}", heartbeat: 50ms, election: 500ms}
 # No watches: a member that gets SIGTERM waits 5 seconds and more for open ones.
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32, watch: false}
 steps:
@@ -19,7 +19,7 @@ steps:
     refused: "upgrade to 3.6 first"
     within: 1m
   - do: upgrade
-    to: ${var:ETCD_36}
+    to: ${var:ETCD_36:-3.6.17}
     cut: 9
     within: 3m
     why: killed when the first member runs the new binary
@@ -30,7 +30,7 @@ steps:
     within: 3m
     why: the old binary can still read the data
   - do: upgrade
-    to: ${var:ETCD_36}
+    to: ${var:ETCD_36:-3.6.17}
     within: 5m
   - do: upgrade
     refused: still has entries from etcd 3.5

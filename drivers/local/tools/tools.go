@@ -34,6 +34,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/local"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/kube/gateway"
+	"github.com/etcdrill/etcdrill/lab/powercut"
 )
 
 // Main looks at how the executable was called, args being os.Args, and does
@@ -76,6 +77,8 @@ func Main(args []string) (handled bool, code int) {
 		return true, local.Supervise(args[2:])
 	case apps.KeepWord:
 		return true, apps.Keep(args[2:])
+	case powercut.Word:
+		return true, powercut.Main(args[2:])
 	case host.Word:
 		return true, host.Serve(args[2:])
 	case linux.AgentWord:

@@ -1,6 +1,7 @@
 package clientfault
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 // RevokeLease revokes the leases that applications were granted or have renewed. Healing doesn't bring them back.
 type RevokeLease struct {
 	Clients
+	KeysOnly bool `yaml:"keys-only" json:",omitempty" doc:"delete the keys of the leases, and let these live"`
 
 	revoked []clientv3.LeaseID
 }
@@ -24,7 +26,7 @@ func (f *RevokeLease) Inject(ctx context.Context, e *lab.Env) error {
 	err := withClient(e, func(cli *clientv3.Client) error {
 		return f.each(e, func(a *lab.App) error {
 			for _, id := range a.Traffic.Usage().Leases {
-				if _, err := cli.Revoke(ctx, clientv3.LeaseID(id)); err == nil {
+				if err := f.revoke(ctx, cli, clientv3.LeaseID(id)); err == nil {
 					f.revoked = append(f.revoked, clientv3.LeaseID(id))
 				} else if !errors.Is(err, rpctypes.ErrLeaseNotFound) {
 					return err
@@ -39,9 +41,27 @@ func (f *RevokeLease) Inject(ctx context.Context, e *lab.Env) error {
 	return err
 }
 
+func (f *RevokeLease) revoke(ctx context.Context, cli *clientv3.Client, id clientv3.LeaseID) error {
+	if !f.KeysOnly {
+		_, err := cli.Revoke(ctx, id)
+		return err
+	}
+	lease, err := cli.TimeToLive(ctx, id, clientv3.WithAttachedKeys())
+	if err != nil || len(lease.Keys) == 0 {
+		return cmp.Or(err, rpctypes.ErrLeaseNotFound)
+	}
+	return lab.Each(lease.Keys, func(_ int, key []byte) error {
+		_, err := cli.Delete(ctx, string(key))
+		return err
+	})
+}
+
 func (f *RevokeLease) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 	if f.revoked == nil {
 		return report(lab.Healed, "no further lease is revoked")
+	}
+	if f.KeysOnly { // they may be back already
+		return report(lab.Active, "etcd has deleted the keys of %s of %s", lab.Counted(len(f.revoked), "lease"), f.Member)
 	}
 	err := withClient(e, func(cli *clientv3.Client) error {
 		return lab.Each(f.revoked, func(_ int, id clientv3.LeaseID) error {

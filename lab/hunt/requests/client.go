@@ -110,7 +110,7 @@ func (c *client) catchUp(ctx context.Context, members ...*lab.Node) error {
 func (c *client) begin(ctx context.Context, members []*lab.Node) error {
 	c.members, c.member, c.ready = members, members[0], map[login]bool{}
 	if err := c.catchUp(ctx, members...); err != nil {
-		return err
+		return c.explain(ctx, err)
 	}
 	// Another revision than expected may also be a bug. Then there's no other key in it.
 	next, err := c.send(ctx, model.Request{Verb: model.Get, Range: model.Range{Key: model.Unbounded, End: model.Unbounded}, Revision: model.Revision{Offset: c.model.Revision() + 1}})

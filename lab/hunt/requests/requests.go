@@ -23,6 +23,7 @@ type Requests struct {
 	Count   int          `min:"1" doc:"number of random requests to send instead"`
 	Draw    int64        `min:"1" doc:"seed of the random requests (default: from the seed of the run)"`
 	Kinds   []string     `doc:"what to draw besides puts and reads: delete, txn, nested, open-range, history, keep, compact, watch, lease, expiry, auth (default: all)"`
+	Avoid   []string     `json:",omitempty" doc:"triggers of known bugs to leave out; see etcdrill help hunting"`
 	Through lab.Selector `doc:"members to send them to (default: all voting members that respond)"`
 }
 
@@ -50,6 +51,11 @@ func (s *Requests) Valid() error {
 			return lab.KeyErrorf("{kinds}: %q: expected some of %v", kind, model.Kinds())
 		}
 	}
+	for _, trigger := range s.Avoid {
+		if !slices.Contains(model.Triggers(), model.Trigger(trigger)) {
+			return lab.KeyErrorf("{avoid}: %q: expected some of %v", trigger, model.Triggers())
+		}
+	}
 	for _, line := range s.Send {
 		if _, err := model.Parse(line); err != nil {
 			return lab.KeyErrorf("{send}: %s", err)
@@ -65,7 +71,13 @@ func (s *Requests) List() (out []model.Request) {
 		out = append(out, r)
 	}
 	kinds := slices.DeleteFunc(model.Kinds(), func(k model.Kind) bool { return len(s.Kinds) > 0 && !slices.Contains(s.Kinds, string(k)) })
-	return append(out, model.Draw(uint64(s.Draw), s.Count, kinds)...)
+	out = append(out, model.Draw(uint64(s.Draw), s.Count, kinds)...)
+	for _, trigger := range s.Avoid {
+		for i, r := range out {
+			out[i] = model.Trigger(trigger).Remove(r)
+		}
+	}
+	return out
 }
 
 func (s *Requests) Do(ctx context.Context, e *lab.Env) error {

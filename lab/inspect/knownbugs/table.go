@@ -138,7 +138,23 @@ func table() []Bug {
 		Spans: []Span{{From: "3.6.0", Fixed: "3.6.4"}}, Evidence: Reported,
 	}, {
 		Issue: 22378, Damage: "A power failure can make a member lose the snapshot that it has just received from the leader.",
-		Spans: []Span{{From: "3.5.0", Fixed: "3.5.35"}, {From: "3.6.0", Fixed: "3.6.15"}, {From: "3.7.0", Fixed: "3.7.2"}}, Evidence: Reported,
+		Spans:    []Span{{From: "3.5.0", Fixed: "3.5.35"}, {From: "3.6.0", Fixed: "3.6.15"}, {From: "3.7.0", Fixed: "3.7.2"}},
+		Evidence: Reported, Signs: []lab.Sign{lab.SignUnreadable},
+	}, {
+		Name: "old-wal-entries", Damage: "A member panics at its start if its WAL still has v2 entries that 3.5 wrote, as after a quick upgrade.",
+		Spans: []Span{{From: "3.7.0", Fixed: "3.7.4"}}, Evidence: Source,
+	}, {
+		Issue: 15069, Damage: "A member can fail to start if the last record of its WAL was written in part, as in a power failure.",
+		Spans: []Span{{From: "3.5.5", Fixed: "3.5.7"}}, Evidence: Reported,
+	}, {
+		Name: "quota-ignores-nested-txn", Damage: "Writes in nested transactions are not checked against the quota, so they can fill the disk.",
+		Spans: []Span{{From: "3.5.0", Fixed: "3.5.33"}, {From: "3.6.0", Fixed: "3.6.14"}, {From: "3.7.0", Fixed: "3.7.1"}}, Evidence: Reported,
+	}, {
+		Name: "force-new-cluster-keeps-members", Damage: "--force-new-cluster can leave other members in the cluster, so that it has no quorum.",
+		Spans: []Span{{From: "3.6.0", Fixed: "3.6.1"}}, Evidence: Reported,
+	}, {
+		Issue: 20893, Damage: "--force-new-cluster leaves learners in the cluster if they are in a raft snapshot.",
+		Spans: []Span{{From: "3.6.0", Fixed: "3.6.6"}}, Evidence: Reported,
 	}, {
 		Issue: 10219, Damage: "A member can fail to start if it crashed while it was saving a snapshot from the leader.",
 		Spans: []Span{{From: "3.4.0", Fixed: "3.4.8"}}, Evidence: Reported,

@@ -2,11 +2,11 @@ package drills
 
 import (
 	"cmp"
-	"context"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -15,13 +15,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
-	"github.com/etcdrill/etcdrill/drivers/apps"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
-	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/suite"
-	"github.com/etcdrill/etcdrill/reports"
 )
 
 // appTest has the flags of `etcdrill test`.
@@ -30,8 +27,9 @@ type appTest struct {
 	program                       suite.Program
 	probe, leader, follows, setup string
 	env, files, only              []string
-	tls, print                    bool
-	parallel                      int
+	skip, accept                  []string
+	tls, print, all               bool
+	parallel, times, slow         int
 	out                           string
 }
 
@@ -39,7 +37,7 @@ func (a commands) test() *cobra.Command {
 	t := &appTest{commands: a}
 	cmd := &cobra.Command{
 		Use:   "test [flags] -- COMMAND [ARG...]",
-		Short: "Test your application against twelve etcd faults",
+		Short: "Test your application against etcd faults",
 		Long: `test starts your program against a new lab for each fault, and checks that it
 recovers. A program that exits fails. Faults that none of your probes can judge
 are skipped. The exit codes are those of run.
@@ -77,6 +75,14 @@ Faults: ` + strings.Join(caseNames(), ", ") + ".",
 	f.BoolVar(&p.App.Login, "login", false, "the program logs in if it gets $ETCDCTL_USER and $ETCDCTL_PASSWORD")
 	f.BoolVar(&p.App.Restart, "restart", false, "restart the program when it exits, instead of failing")
 	f.StringSliceVar(&t.only, "only", nil, "run only these `faults`")
+	f.BoolVar(&t.all, "all", false, "also run the everyday faults: the last five above")
+	f.StringSliceVar(&t.skip, "skip", nil, "leave out these `faults`")
+	f.StringSliceVar(&t.accept, "accept", nil, "report a failure of these `faults`, but count it as skipped")
+	f.DurationVar(&p.Overlap, "overlap", 0, "tolerate two leaders for this long")
+	f.IntVar(&p.Members, "members", 3, "size of the lab")
+	f.IntVar(&t.times, "times", 1, "run each fault this often")
+	f.IntVar(&t.slow, "slow", 1, "on a slow machine: make all times this many times as long")
+	f.BoolVar(&p.App.Bridge, "bridge", false, "the program is in a container on a Docker bridge (default: if the command says so)")
 	f.BoolVar(&t.print, "print", false, "print the drills instead of running them")
 	f.IntVar(&t.parallel, "parallel", 0, "run this many faults at once (default: 3 if the program uses ${app.port}, else 1)")
 	cli.EtcdFlag(cmd, &p.Etcd)
@@ -102,6 +108,10 @@ func (t *appTest) check(args []string) (cases []suite.Case, err error) {
 		return nil, exit.Usagef("test: nothing would tell whether %s works", args[0]).Advise("add --probe, --leader or --follows before the command")
 	case p.Instances < 1 || p.Instances > 9:
 		return nil, exit.Usagef("--instances %d: expected 1 to 9", p.Instances)
+	case p.Members < 3 || p.Members > 9:
+		return nil, exit.Usagef("--members %d: expected 3 to 9", p.Members)
+	case t.times < 1 || t.slow < 1:
+		return nil, exit.Usagef("--times, --slow: expected at least 1")
 	case p.TTL < time.Second || p.Within < 0 || t.parallel < 0:
 		return nil, exit.Usagef("expected a --ttl of at least 1s, and no negative --within or --parallel")
 	case !strings.Contains(p.Value, suite.Token):
@@ -117,13 +127,30 @@ func (t *appTest) check(args []string) (cases []suite.Case, err error) {
 	if err := t.readProbes(); err != nil {
 		return nil, err
 	}
-	for _, name := range t.only {
-		if !slices.Contains(caseNames(), strings.TrimSpace(name)) {
-			return nil, exit.Usagef("--only: there is no fault %q%s", name, drill.ListChoices(name, caseNames()))
+	p.App.Bridge = p.App.Bridge || runtime.GOOS == "linux" && usesBridge(strings.Join(args, " "))
+	return t.chooseCases()
+}
+
+func usesBridge(command string) bool {
+	startsContainer := regexp.MustCompile(`\bdocker(-compose| compose| run| container run) `)
+	return startsContainer.MatchString(command) && !regexp.MustCompile(`--net(work)?[ =]host\b`).MatchString(command)
+}
+
+func (t *appTest) chooseCases() ([]suite.Case, error) {
+	for flag, names := range map[string][]string{"--only": t.only, "--skip": t.skip, "--accept": t.accept} {
+		for i, name := range names {
+			names[i] = strings.ToLower(strings.TrimSpace(name))
+			if !slices.Contains(caseNames(), names[i]) {
+				return nil, exit.Usagef("%s: there is no fault %q%s", flag, name, drill.ListChoices(name, caseNames()))
+			}
 		}
 	}
 	return slices.DeleteFunc(suite.Cases(), func(c suite.Case) bool {
-		return t.only != nil && !slices.ContainsFunc(t.only, func(name string) bool { return strings.TrimSpace(name) == c.Name })
+		isChosen := t.all || !c.Optional
+		if t.only != nil {
+			isChosen = slices.Contains(t.only, c.Name)
+		}
+		return !isChosen || slices.Contains(t.skip, c.Name)
 	}), nil
 }
 
@@ -179,6 +206,9 @@ func (t *appTest) readProbes() error {
 		if err = cmp.Or(err, spec.Valid(), drill.CheckPlaceholders(spec.Texts(), []string{"app"})); err != nil {
 			return exit.Usagef("%s: %s", f.flag, err).Advise("expected a URL that begins with http:// or https://, or a command")
 		}
+		if slices.Contains(spec.Command, "|") || slices.Contains(spec.Command, "&&") {
+			return exit.Usagef("%s: no shell runs this command, so it can't have | or &&", f.flag).Advise(`write it as "sh -c '...'"`)
+		}
 		if p.Instances > 1 && !spec.IsPerApp() {
 			return exit.Usagef("%s %s: this is the same for all %d instances", f.flag, f.text, p.Instances).Advise("use '${app.port}' or '${app.name}' here and in the program's arguments")
 		}
@@ -200,106 +230,4 @@ func (t *appTest) printDrills(cases []suite.Case) error {
 		t.Say("a file holds one drill: choose it with --only, and run it with `etcdrill run --allow-commands FILE`")
 	}
 	return t.Print(texts, func() { fmt.Fprint(t.Out, strings.Join(texts, "---\n")) })
-}
-
-func (t *appTest) run(ctx context.Context, cases []suite.Case) error {
-	p := t.program
-	var work []Job
-	var results []suite.Result
-	byDrill := map[string]suite.Case{}
-	add := func(r suite.Result) {
-		if results = append(results, r); t.Output != "json" {
-			t.writeResult(r)
-		}
-	}
-	for _, c := range cases {
-		if p.Lacks(c) != "" {
-			add(p.Skip(c))
-			continue
-		}
-		d, err := drill.Parse(c.Name+".yaml", []byte(p.Drill(c)), t.Parts.Catalog, nil)
-		if err != nil {
-			return exit.Usagef("%s", err)
-		}
-		byDrill[d.Name], work = c, append(work, Job{Drill: d, Seed: cli.AnySeed(), Repeat: repeatOnly(t.Args, c.Name)})
-	}
-	drv, err := t.OpenNew()
-	if err != nil {
-		return err
-	}
-	if t.parallel == 0 && strings.Contains(strings.Join(p.App.Texts(), " "), "${app.port}") {
-		t.parallel = 3
-	}
-	b := &Batch{App: t.App, Driver: drv, Out: t.out, Keep: engine.KeepNever, Quiet: !t.Verbose || t.parallel > 1, Apps: apps.Start}
-	b.Ended = func(r *lab.Report, dir string) {
-		result := p.Explain(byDrill[r.Drill], r)
-		result.Report, r.Verdict = dir, result.Verdict // for the exit code
-		b.stopped = b.stopped || result.Unstarted
-		add(result)
-	}
-	start := time.Now()
-	if t.Output != "json" && len(work) > 0 {
-		t.Say("running %s, %d at a time", lab.Counted(len(work), "fault"), min(len(work), max(1, t.parallel)))
-	}
-	ended := b.run(ctx, work, max(1, t.parallel))
-	if len(work) == 0 {
-		ended = &exit.Error{Code: exit.Trouble} // nothing was tested
-	}
-	if ctx.Err() != nil {
-		ended = &exit.Error{Code: exit.Interrupted}
-	}
-	return cmp.Or(t.Print(results, func() { t.writeSummary(results, len(cases), time.Since(start)) }), ended)
-}
-
-// repeatOnly is the command line with --only for one fault.
-func repeatOnly(args []string, fault string) []string {
-	out := []string{"etcdrill"}
-	for i := 0; i < len(args); i++ {
-		switch arg := args[i]; {
-		case arg == "--":
-			return append(out, args[i:]...)
-		case arg == "--only":
-			i++
-		case arg == "test" && !slices.Contains(out, arg):
-			out = append(out, arg, "--only", fault)
-		case !strings.HasPrefix(arg, "--only="):
-			out = append(out, arg)
-		}
-	}
-	return out
-}
-
-func (t *appTest) writeResult(r suite.Result) {
-	if r.Verdict == lab.Skipped {
-		fmt.Fprintf(t.Out, "%-7s %-14s %s\n", r.Verdict, r.Fault, lab.Printable(r.Reason))
-		return
-	}
-	word := string(r.Verdict)
-	if r.Verdict != lab.Pass {
-		word = strings.ToUpper(word)
-	}
-	fmt.Fprintf(t.Out, "%-7s %-14s %-46s %5.1fs\n", word, r.Fault, r.Title, r.Duration)
-	if r.Verdict == lab.Pass {
-		return
-	}
-	for _, part := range [][2]string{{"Saw:", r.Reason}, {"Usual cause:", r.Cause}, {"Fix:", r.Fix}, {"Report:", filepath.Join(r.Report, reports.FileHTML)}} {
-		for _, line := range drill.Wrap(lab.Printable(part[1]), min(cli.TerminalWidth(os.Stdout, 80), 100)-16) {
-			fmt.Fprintf(t.Out, "  %-13s%s\n", part[0], line)
-			part[0] = ""
-		}
-	}
-}
-
-func (t *appTest) writeSummary(results []suite.Result, chosen int, took time.Duration) {
-	counts := map[lab.Verdict]int{"": chosen - len(results)}
-	for _, r := range results {
-		counts[r.Verdict]++
-	}
-	parts := []string{fmt.Sprintf("%d passed", counts[lab.Pass])}
-	for _, v := range [][2]string{{"fail", "failed"}, {"error", "could not be tested"}, {"inconclusive", "inconclusive"}, {"skipped", "skipped"}, {"", "not run"}} {
-		if n := counts[lab.Verdict(v[0])]; n > 0 {
-			parts = append(parts, fmt.Sprintf("%d %s", n, v[1]))
-		}
-	}
-	fmt.Fprintf(t.Out, "\n%s in %s\n", strings.Join(parts, ", "), took.Round(time.Second))
 }

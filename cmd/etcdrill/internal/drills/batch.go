@@ -191,6 +191,7 @@ type Batch struct {
 	Tell     func(lab.Event)                              // also gets each event; may be nil
 	Apps     lab.AppStarter                               // nil: drills may not run commands
 	Then     func(context.Context, *engine.Session) error // see engine.Options
+	Revise   func(*lab.Report)                            // is called before a report is saved; may be nil
 	// Ended gets each report instead of the screen, one at a time; may be nil.
 	Ended func(r *lab.Report, dir string)
 
@@ -305,6 +306,11 @@ func (b *Batch) One(ctx context.Context, j Job) {
 		story.Close()
 	}
 	dir := filepath.Join(b.Out, o.ID)
+	if err == nil && b.Revise != nil {
+		b.mu.Lock()
+		b.Revise(r)
+		b.mu.Unlock()
+	}
 	if err == nil {
 		err = reports.Draw(dir, run, r)
 	}

@@ -14,7 +14,7 @@ Run a drill: break a disposable cluster (a lab), and measure what clients lose
 
 Test my runbook, my application, or a backup
   etcdrill gameday total-loss --inventory hosts.yaml -- ./restore.sh
-  etcdrill test --probe URL -- CMD   twelve faults that etcd clients get wrong
+  etcdrill test --probe URL -- CMD   the faults that etcd clients get wrong
   etcdrill rehearse FILE|DIR|URL     restore a snapshot in a lab, and time it
   etcdrill snapshot verify FILE      check a snapshot without restoring it
   etcdrill snapshot save --inventory hosts.yaml

@@ -1,0 +1,189 @@
+package drills
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/drivers/apps"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/engine"
+	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/suite"
+	"github.com/etcdrill/etcdrill/reports"
+)
+
+// testRun is one call of `etcdrill test`.
+type testRun struct {
+	*appTest
+	cases   map[string]suite.Case // by the name of the drill
+	results []suite.Result
+}
+
+func (t *appTest) run(ctx context.Context, cases []suite.Case) error {
+	r := &testRun{appTest: t, cases: map[string]suite.Case{}}
+	work, err := r.listJobs(cases)
+	if err != nil {
+		return err
+	}
+	drv, err := t.OpenNew()
+	if err != nil {
+		return err
+	}
+	if t.parallel == 0 && strings.Contains(strings.Join(t.program.App.Texts(), " "), "${app.port}") {
+		t.parallel = 3
+	}
+
+	b := &Batch{App: t.App, Driver: drv, Out: t.out, Keep: engine.KeepNever, Quiet: !t.Verbose || t.parallel > 1, Apps: apps.Start}
+	b.Ended = func(*lab.Report, string) {}
+	b.Revise = func(report *lab.Report) {
+		if r.judge(report).Unstarted {
+			b.stopped = true
+		}
+	}
+	start := time.Now()
+	chosen := len(r.results) + len(work)
+	if t.Output != "json" && len(work) > 0 {
+		t.Say("running %s, %d at a time", lab.Counted(len(work), "fault"), min(len(work), max(1, t.parallel)))
+	}
+	ended := b.run(ctx, work, max(1, t.parallel))
+
+	wasTested := slices.ContainsFunc(r.results, func(one suite.Result) bool { return one.Verdict != lab.Skipped || one.Accepted })
+	switch {
+	case ctx.Err() != nil:
+		ended = &exit.Error{Code: exit.Interrupted}
+	case !wasTested:
+		ended = cmp.Or[error](ended, &exit.Error{Code: exit.Trouble})
+	}
+	return cmp.Or(r.writeEnd(summarize(r.results, chosen, time.Since(start))), ended)
+}
+
+func (r *testRun) listJobs(cases []suite.Case) (work []Job, _ error) {
+	for _, c := range cases {
+		if r.program.Lacks(c) != "" {
+			r.add(r.program.Skip(c))
+			continue
+		}
+		d, err := drill.Parse(c.Name+".yaml", []byte(r.program.Drill(c)), r.Parts.Catalog, nil)
+		if err != nil {
+			return nil, exit.Usagef("%s", err)
+		}
+		if err := drill.SlowDown(d, r.slow); err != nil {
+			return nil, exit.Usagef("--%s", err)
+		}
+
+		r.cases[d.Name] = c
+		for n := range r.times {
+			work = append(work, Job{Drill: d, Seed: cli.AnySeed(), Repeat: repeatOnly(r.Args, c.Name), number: n})
+		}
+	}
+	return work, nil
+}
+
+func (r *testRun) judge(report *lab.Report) suite.Result {
+	result := r.program.Explain(r.cases[report.Drill], report)
+	result.Report = filepath.Join(r.out, report.ID)
+	if slices.Contains(r.accept, result.Fault) {
+		result.Accept()
+	}
+	result.Revise(report)
+	r.add(result)
+	return result
+}
+
+func (r *testRun) add(result suite.Result) {
+	r.results = append(r.results, result)
+	if r.Output != "json" {
+		r.writeResult(result)
+	}
+}
+
+// writeEnd writes the page that leads to all faults, unless none ran, and prints the summary.
+func (r *testRun) writeEnd(summary string) error {
+	var rows []reports.AppTestRow
+	for _, one := range r.results {
+		_, run := filepath.Split(one.Report)
+		rows = append(rows, reports.AppTestRow{Fault: one.Fault, Title: one.Title, Verdict: one.Verdict, Reason: one.Reason,
+			Cause: labelCause(one) + " " + one.Cause, Fix: one.Fix, Log: lab.Printable(one.Log), Run: run})
+	}
+
+	if slices.ContainsFunc(rows, func(row reports.AppTestRow) bool { return row.Run != "" }) {
+		var html bytes.Buffer
+		page := filepath.Join(r.out, "test.html")
+		if err := cmp.Or(reports.AppTest(&html, r.program.App.Command, summary, rows), lab.ReplaceFile(page, 0o644, &html, false)); err != nil {
+			return err
+		}
+		summary += "\nReport: " + page
+	}
+	return r.Print(r.results, func() { fmt.Fprintf(r.Out, "\n%s\n", summary) })
+}
+
+func labelCause(r suite.Result) string {
+	if r.Seen {
+		return "Cause:"
+	}
+	return "Usual cause:"
+}
+
+// repeatOnly is the command line with --only for one fault.
+func repeatOnly(args []string, fault string) []string {
+	out := []string{"etcdrill"}
+	for i := 0; i < len(args); i++ {
+		switch arg := args[i]; {
+		case arg == "--":
+			return append(out, args[i:]...)
+		case arg == "--only":
+			i++
+		case arg == "test" && !slices.Contains(out, arg):
+			out = append(out, arg, "--only", fault)
+		case !strings.HasPrefix(arg, "--only="):
+			out = append(out, arg)
+		}
+	}
+	return out
+}
+
+func (t *appTest) writeResult(r suite.Result) {
+	if r.Verdict == lab.Skipped {
+		fmt.Fprintf(t.Out, "%-7s %-15s %s\n", r.Verdict, r.Fault, lab.Printable(r.Reason))
+		return
+	}
+	word := string(r.Verdict)
+	if r.Verdict != lab.Pass {
+		word = strings.ToUpper(word)
+	}
+	fmt.Fprintf(t.Out, "%-7s %-15s %-46s %5.1fs\n", word, r.Fault, r.Title, r.Duration)
+	if r.Verdict == lab.Pass {
+		return
+	}
+	for _, part := range [][2]string{{"Saw:", r.Reason}, {labelCause(r), r.Cause}, {"Fix:", r.Fix},
+		{"Report:", filepath.Join(r.Report, reports.FileHTML)}} {
+		for _, line := range drill.Wrap(lab.Printable(part[1]), min(cli.TerminalWidth(os.Stdout, 80), 100)-16) {
+			fmt.Fprintf(t.Out, "  %-13s%s\n", part[0], line)
+			part[0] = ""
+		}
+	}
+}
+
+func summarize(results []suite.Result, chosen int, took time.Duration) string {
+	counts := map[lab.Verdict]int{"": chosen - len(results)}
+	for _, r := range results {
+		counts[r.Verdict]++
+	}
+	parts := []string{fmt.Sprintf("%d passed", counts[lab.Pass])}
+	for _, v := range [][2]string{{"fail", "failed"}, {"error", "could not be tested"}, {"inconclusive", "inconclusive"},
+		{"skipped", "skipped"}, {"", "not run"}} {
+		if n := counts[lab.Verdict(v[0])]; n > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", n, v[1]))
+		}
+	}
+	return fmt.Sprintf("%s in %s", strings.Join(parts, ", "), took.Round(time.Second))
+}

@@ -1,0 +1,83 @@
+package check
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"path"
+	"slices"
+
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+)
+
+// LeasedKeys checks the keys that applications kept alive before the last fault. One that has gone with its lease must be back.
+// A new leased key under the same parent counts, because locks and elections name their keys after the lease.
+type LeasedKeys struct {
+	Deleted bool `doc:"the keys were deleted, so they must come back even if their lease lives"`
+}
+
+func (*LeasedKeys) Doc() string { return "Check that applications have their leased keys again" }
+
+func (*LeasedKeys) ValidIn(d *lab.Drill) error { return d.RequireApps() }
+
+func (c *LeasedKeys) Holds(ctx context.Context, e *lab.Env) error {
+	var before int64
+	for _, status := range e.StatusesBefore {
+		before = max(before, status.Revision)
+	}
+	if e.Apps == nil || before == 0 {
+		return errors.New("it needs a drill with applications, and a fault before it")
+	}
+	names, err := e.Apps.Select(ctx, lab.SelectApps)
+	if err != nil {
+		return err
+	}
+	var keptAlive []int64
+	for _, name := range names {
+		keptAlive = append(keptAlive, e.Apps.Find(name).Traffic.Usage().KeptAlive...)
+	}
+
+	cli, err := etcd.Client(e.Cluster)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = cli.Close() }()
+	lost, err := c.findLost(ctx, cli, before, keptAlive)
+	if len(lost) > 0 {
+		return lab.Failf("%s had a lease, and did not come back", lab.JoinFirst(lost, 3))
+	}
+	return err
+}
+
+func (c *LeasedKeys) findLost(ctx context.Context, cli *clientv3.Client, before int64, keptAlive []int64) (lost []string, _ error) {
+	if len(keptAlive) == 0 {
+		return nil, nil
+	}
+	then, unread := cli.Get(ctx, "", clientv3.WithPrefix(), clientv3.WithRev(before))
+	newer, err := cli.Get(ctx, "", clientv3.WithPrefix(), clientv3.WithMinModRev(before+1))
+	if err := errors.Join(err, unread); err != nil {
+		return nil, err
+	}
+
+	for _, old := range then.Kvs {
+		replaces := func(kv *mvccpb.KeyValue) bool {
+			isSibling := kv.CreateRevision > before && path.Dir(string(kv.Key)) == path.Dir(string(old.Key))
+			return kv.Lease != 0 && (isSibling || bytes.Equal(kv.Key, old.Key))
+		}
+		if !slices.Contains(keptAlive, old.Lease) || slices.ContainsFunc(newer.Kvs, replaces) {
+			continue
+		}
+		lease, err := cli.TimeToLive(ctx, clientv3.LeaseID(old.Lease))
+		if err != nil {
+			return nil, err
+		}
+		if lease.TTL < 0 || c.Deleted {
+			lost = append(lost, lab.ShowKey(string(old.Key)))
+		}
+	}
+	return lost, nil
+}

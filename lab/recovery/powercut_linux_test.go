@@ -1,0 +1,97 @@
+package recovery_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"sync"
+	"testing"
+
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/powercut"
+	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/restore"
+)
+
+// recordingHost records what commands sync while its member is stopped. A running member has a record of its own.
+type recordingHost struct {
+	lab.Host
+	member lab.Service
+	disk   powercut.Disk
+	reset  func() error
+}
+
+func (h *recordingHost) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
+	if state, err := h.member.State(ctx); err == nil && !state.Running {
+		if err := h.reset(); err != nil {
+			return lab.Output{}, err
+		}
+		c.Argv = h.disk.RunCommand("etcdrill", c.Argv...)
+	}
+	return h.Host.Run(ctx, c)
+}
+
+// The power is cut after each step. Then the restore is resumed, or rolled back .
+func TestRestoreSurvivesPowerCuts(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it starts labs: make test-labs")
+	}
+	t.Parallel()
+	const steps = 6 // up to the start of the members
+	for step := 1; step <= steps; step++ {
+		t.Run(fmt.Sprint("resume", step), func(t *testing.T) { cutRestore(t, step, "resume") })
+		if step < steps {
+			t.Run(fmt.Sprint("rollback", step), func(t *testing.T) { cutRestore(t, step, "rollback") })
+		}
+	}
+}
+
+func cutRestore(t *testing.T, step int, end string) {
+	t.Helper()
+	must := (&faultyLab{t: t}).must
+	ctx := t.Context()
+	l := labtest.Up(t, 1, 0, func(s *lab.Spec) { s.PowerCuts = true })
+	l.Put(t, "color", "blue")
+	_, _, err := (&backup.SaveSnapshot{NoBoot: true}).Do(ctx, l.Env)
+	must(err)
+	l.Put(t, "color", "green")
+
+	m := l.Nodes[0]
+	host := m.Host
+	disk := powercut.Disk{Roots: []string{m.Etcd.DataDir}, Synced: t.TempDir()}
+	m.Host = &recordingHost{host, m.Etcd.Service, disk, sync.OnceValue(disk.Reset)}
+	table := recovery.Operations()
+	kind := table[slices.IndexFunc(table, func(k operation.Kind) bool { return k.Name == "restore" })]
+	err = kind.Perform(ctx, l.Env, &restore.Restore{File: backup.Latest, Force: true}, operation.Options{Written: operation.Cut(1 + 2*step)})
+	if !operation.WasCut(err) {
+		t.Fatal(err)
+	}
+
+	m.Host = host
+	ran := m.Etcd.Signal(ctx, "KILL") == nil
+	if ran || !disk.IsRecorded() {
+		disk = powercut.OfMember(host.Dir(), m.Etcd.DataDir, "")
+	}
+	seed, _ := strconv.ParseUint(os.Getenv("ETCDRILL_SEED"), 10, 64)
+	losses, err := disk.Cut(seed + uint64(step))
+	must(err)
+	t.Logf("the cut lost %q", losses)
+	if ran { // as its unit would
+		must(errors.Join(m.Etcd.Start(ctx), lab.Until(ctx, "etcd", func(ctx context.Context) error { return etcd.ServesNow(ctx, l.Cluster) })))
+	}
+
+	if end == "resume" {
+		must(operation.Resume(ctx, l.Env, table, operation.Options{}))
+		l.Has(t, "color", "blue")
+		return
+	}
+	must(operation.Rollback(ctx, l.Env, table, operation.Options{ConfirmLoss: func(string) error { return nil }}))
+	l.Has(t, "color", "green")
+}
