@@ -11,6 +11,7 @@ const (
 	SignCorruptAlarm    Sign = "a CORRUPT alarm stops all writes"
 	SignStepLost        Sign = "a step lost its write"
 	SignUnreadable      Sign = "a member can't read its data"
+	SignRenameLost      Sign = "a power cut brings back an old database"
 	SignCompactedRead   Sign = "compacted revisions can be read"
 	SignLost            Sign = "lost writes"
 	SignResurrected     Sign = "deleted keys return"

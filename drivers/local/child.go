@@ -200,6 +200,8 @@ func (c *child) State(ctx context.Context) (lab.ServiceState, error) {
 			c.mu.Lock()
 			defer c.mu.Unlock()
 			return c.state, nil
+		case <-time.After(10 * time.Millisecond): // it also looks dead during an exec by another thread than its first
+			return c.State(ctx)
 		case <-ctx.Done():
 			return lab.ServiceState{}, ctx.Err()
 		}

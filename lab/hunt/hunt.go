@@ -156,7 +156,6 @@ func (h *Hunt) addTime(r *Result) {
 	case slices.ContainsFunc(h.findings, func(f *finding) bool { return f.sign == r.Sign && f.seed == r.Seed && f.known == nil }):
 		h.examining += r.Seconds
 	default:
-
 		h.summary.KnownSeconds += r.Seconds
 	}
 }
@@ -196,7 +195,7 @@ func (h *Hunt) addFinding(r *Result) {
 	if i < 0 {
 		i = len(h.findings)
 		h.findings = append(h.findings, &finding{sign: sign, seed: r.Seed, first: r.Drill, now: r.Drill,
-			known: known, control: avoidRequests(r.Drill, known)})
+			known: known, control: avoidPowerCuts(avoidRequests(r.Drill, known), known)})
 	}
 	if f := h.findings[i]; r.Record != "" && (f.record == "" || r.Drill == f.now) {
 		f.record, f.reason = r.Record, r.Reason
@@ -283,7 +282,11 @@ func (h *Hunt) drawJob() Job {
 			return j
 		}
 		j.Drill = avoidRequests(j.Drill, h.avoided)
-		if !hasTrigger(j.Drill, h.avoided) || isOneIn(r, 4) { // some triggers are as common as a crash
+		if isOneIn(r, 4) { // some triggers are as common as a crash
+			return j
+		}
+		j.Drill = avoidPowerCuts(j.Drill, h.avoided)
+		if !hasTrigger(j.Drill, h.avoided) {
 			return j
 		}
 	}

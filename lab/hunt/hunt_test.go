@@ -74,7 +74,7 @@ func TestHunt(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := h.Summary()
-	if len(s.Findings) != 1 {
+	if len(s.Findings) == 0 || s.Findings[0].Known != "" { // some drills have the trigger of a known bug too
 		t.Fatalf("after %d runs: findings %+v", len(results), s.Findings)
 	}
 	f := s.Findings[0]

@@ -16,6 +16,9 @@ const (
 	harmlessBug  = "etcd#21966"
 )
 
+// unsyncedRename is a known bug that a crash in place of a power cut avoids.
+const unsyncedRename = "db-rename-not-synced"
+
 // trigger is what a drill must have, and a run must show, for a known bug to be the cause. A bug without one is never blamed.
 type trigger struct {
 	steps   string // a regular expression for the drill, with its requests spelled out
@@ -55,6 +58,7 @@ func listTriggers() map[string]trigger {
 		"GHSA-xg4h-6gfc-h4m8":          {steps: `watch [a-h]?\.\. .*as=`, request: model.UncheckedCall},
 		"compaction-drops-put-event":   {steps: `txn .*put .*del (?s:.*)compact `, request: model.PutAndDelete},
 		"txn-keeps-deleted-key":        {steps: `txn .*del .*keep-`, request: model.PutAndDelete},
+		unsyncedRename:                 {steps: `break: power-off`},
 		"leader-of-two-removed":        {holds: removesOneOfTwo},
 		"corrupt-alarm-without-damage": {steps: `(?s)corrupt-check-time.*do: compact|auto-compaction.*corrupt-check-time`},
 	}
@@ -127,6 +131,14 @@ func avoidRequests(drill string, bugs []string) string {
 		}
 	}
 	return writeFile(withSteps(f, "steps", steps))
+}
+
+// avoidPowerCuts returns a drill with crashes in their place, if they trigger one of some bugs.
+func avoidPowerCuts(drill string, bugs []string) string {
+	if !slices.Contains(bugs, unsyncedRename) {
+		return drill
+	}
+	return strings.ReplaceAll(drill, "break: power-off", "break: crash")
 }
 
 // hasTrigger tells whether a drill may show one of some bugs.

@@ -17,7 +17,7 @@ func TestRequestsShrink(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	bug := regexp.MustCompile(`then\(del [a-h]\.\.\).*then\(put (?s:.*)compact rev`)
+	bug := regexp.MustCompile(`then\(del [a-d]\.\.\).*then\(put [d-h] (?s:.*)compact rev`)
 	j := Job{Seed: "1", Drill: "apiVersion: etcdrill/v1\nkind: Drill\nname: hunt-1\ntitle: Test\ncluster: {members: 1}\nsteps:\n" +
 		"  - {do: requests, count: 400, draw: 1, kinds: [delete, txn, open-range, compact]}\n"}
 	for range 400 {
@@ -49,7 +49,7 @@ func TestDrillsOfRequests(t *testing.T) {
 	faults := 0
 	for n := range uint64(200) {
 		text := Generate(Seed{Start: n}, Target{Etcd: "3.7.4"})
-		if hasRequests(text) == hasAllMoves(n) || hasRequests(text) && writes.MatchString(text) || n%2 == 1 && strings.Contains(text, "break: ") {
+		if hasRequests(text) == (n%4 == 0) || hasRequests(text) && writes.MatchString(text) || n%2 == 1 && strings.Contains(text, "break: ") {
 			t.Fatalf("seed %d:\n%s", n, text)
 		}
 		if hasRequests(text) && strings.Contains(text, "break: ") {

@@ -33,6 +33,16 @@ var signs = []lab.Sign{
 // FindSigns says what is wrong in a run, the gravest first. Runs with the same first sign probably show
 // the same bug.
 func FindSigns(r Record) []string {
+	found := listSigns(r)
+	if len(found) > 0 && slices.ContainsFunc(r.Events, func(e lab.Event) bool { return lostRename.MatchString(e.Text) }) {
+		return []string{string(lab.SignRenameLost)} // any damage may follow from that
+	}
+	return found
+}
+
+var lostRename = regexp.MustCompile(`^the power cut lost .*the rename of \S+ to db\b`)
+
+func listSigns(r Record) []string {
 	var found []string
 	for _, name := range slices.Sorted(maps.Keys(r.Logs)) {
 		if place := findPanic(r.Logs[name]); place != "" {

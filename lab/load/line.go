@@ -75,7 +75,7 @@ func (s *endpoint) close() {
 // to a connection: no peer means certainly not sent. Unavailable alone says
 // nothing, a connection that breaks under a request gives the same code.
 type line struct {
-	reads  atomic.Int64
+	reads  *atomic.Int64
 	client *clientv3.Client
 	kv     pb.KVClient
 	server *lab.Process // API server that gets the operations; nil: the member
@@ -113,6 +113,7 @@ func (l *line) open(c *lab.Cluster, m *lab.Node, pause time.Duration) error {
 		return err
 	}
 	l.client, l.kv = client, pb.NewKVClient(client.ActiveConnection())
+	l.reads = &atomic.Int64{}
 	return nil
 }
 

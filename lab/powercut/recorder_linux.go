@@ -18,6 +18,10 @@ import (
 
 // startRecorder starts a process that records the syncs of this thread. It starts first, so that the filter doesn't apply to it.
 func (d Disk) startRecorder() error {
+	// Only the first thread has inherited this, and the program takes over the current one.
+	if err := unix.Prctl(unix.PR_SET_PDEATHSIG, uintptr(unix.SIGKILL), 0, 0, 0); err != nil {
+		return err
+	}
 	binary, err := os.Executable()
 	if err != nil {
 		return err

@@ -44,7 +44,7 @@ func TestDrills(t *testing.T) {
 			ran[c.Name] = true
 		}
 	}
-	if len(ran) != 12 {
+	if len(ran) != 17 {
 		t.Errorf("%d cases ran", len(ran))
 	}
 }

@@ -14,7 +14,7 @@
       <property name="attachment" value="report.html"></property>
     </properties>
     <testcase classname="etcdrill.docker.leader-kill" name="set-up" time="1.300">
-      <error message="leader-kill in 1.30s: the lab could not be brought up: m1: docker pull node: exit 1: no space left on device" type="error"></error>
+      <error message="leader-kill in 1.30s: the lab could not be brought up: m1: docker pull node: exit 1: no space left on device" type="error"><![CDATA[the lab could not be brought up: m1: docker pull node: exit 1: no space left on device]]></error>
       <system-out><![CDATA[m1$ docker pull node
 no space left on device
 (exit 1 after 1.10s)

@@ -33,7 +33,7 @@
     <testcase classname="etcdrill.local.leader-kill.steps" name="7 check writes" time="0.824" line="29"></testcase>
     <testcase classname="etcdrill.local.leader-kill.steps" name="8 heal second" time="0.386" line="32"></testcase>
     <testcase classname="etcdrill.local.leader-kill.steps" name="9 check members" time="1.310" line="33">
-      <failure message="members: want the same hash on 3 members, got 9a3c17f2 on m1 and m2, 77d0e1b5 on m3 at revision 1911 red &lt;/script&gt;&lt;img src=x onerror=alert(1)&gt; | `tick` *bold* \x07\x00 \u202eevil ]]&gt; &amp;amp; end" type="fail"></failure>
+      <failure message="members: want the same hash on 3 members, got 9a3c17f2 on m1 and m2, 77d0e1b5 on m3 at revision 1911 red &lt;/script&gt;&lt;img src=x onerror=alert(1)&gt; | `tick` *bold* \x07\x00 \u202eevil ]]&gt; &amp;amp; end" type="fail"><![CDATA[members: want the same hash on 3 members, got 9a3c17f2 on m1 and m2, 77d0e1b5 on m3 at revision 1911 red </script><img src=x onerror=alert(1)> | `tick` *bold* \x07\x00 \u202eevil ]]]]><![CDATA[> &amp; end]]></failure>
       <system-out><![CDATA[m3$ env 'ETCDCTL_PASSWORD=[redacted]' etcdctl --user 'root:[redacted]' --password [redacted] get 'it'\''s' '</script>'
 red </script><img src=x onerror=alert(1)> | `tick` *bold* \x07\x00 \u202eevil ]]]]><![CDATA[> &amp; end
 [redacted-private-key]
@@ -56,7 +56,7 @@ lost: value 3-001899 was acknowledged at revision 1905 and is not there in the e
     <testcase classname="etcdrill.local.leader-kill.expectations" name="resurrected == 0" time="0.000"></testcase>
     <testcase classname="etcdrill.local.leader-kill.expectations" name="revisions" time="0.000"></testcase>
     <testcase classname="etcdrill.local.leader-kill.expectations" name="watch" time="0.000">
-      <error message="measured: 1 event of unknown origin" type="inconclusive"></error>
+      <error message="measured: 1 event of unknown origin" type="inconclusive"><![CDATA[watch: measured 1 event of unknown origin]]></error>
     </testcase>
     <system-out><![CDATA[[[ATTACHMENT|report.html]]
 ]]></system-out>

@@ -14,7 +14,7 @@
       <property name="attachment" value="report.html"></property>
     </properties>
     <testcase classname="etcdrill.local.slow-disk" name="verdict" time="0.000">
-      <skipped message="slow-disk: the local driver cannot do it here: trace: strace is not installed"></skipped>
+      <skipped message="slow-disk: the local driver cannot do it here: trace: strace is not installed"><![CDATA[the local driver cannot do it here: trace: strace is not installed]]></skipped>
     </testcase>
     <system-out><![CDATA[[[ATTACHMENT|report.html]]
 ]]></system-out>

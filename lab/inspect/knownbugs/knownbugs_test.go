@@ -20,7 +20,7 @@ func ids(r Release) string {
 }
 
 func TestLook(t *testing.T) {
-	const open = "compaction-drops-put-event etcd#18055 etcd#21845 corrupt-alarm-without-damage txn-keeps-deleted-key "
+	const open = "db-rename-not-synced compaction-drops-put-event etcd#18055 etcd#21845 corrupt-alarm-without-damage txn-keeps-deleted-key "
 	const to3521 = open + "CVE-2026-33343 CVE-2026-33413 GHSA-xg4h-6gfc-h4m8 etcd#14009 etcd#18667 etcd#20221 " +
 		"etcd#20271 etcd#20418 etcd#20615 etcd#20967 etcd#21681 etcd#21736 etcd#22378 quota-ignores-nested-txn "
 	const to3512 = to3521 + "etcd#15247 etcd#17529 etcd#17780 etcd#18089 etcd#18799 etcd#19179 etcd#19557"
@@ -78,9 +78,9 @@ func TestCompare(t *testing.T) {
 	for way, want := range map[[2]string]string{
 		{"3.5.12", "3.5.37"}: "etcd 3.5.37 fixes 20 known bugs of 3.5.12",
 		{"3.5.37", "3.6.17"}: "etcd 3.6.17 has a known bug that 3.5.37 doesn't have, leader-of-two-removed: The first linearizable reads can return stale data after the leader of two members was removed",
-		{"3.5.37", "3.6.8"}:  "etcd 3.6.8 has 16 known bugs that can harm data or members. Upgrade to 3.6.17, which fixes 8 of them",
+		{"3.5.37", "3.6.8"}:  "etcd 3.6.8 has 17 known bugs that can harm data or members. Upgrade to 3.6.17, which fixes 8 of them",
 		{"3.7.4", "3.7.99"}:  "etcdrill has no bug data for etcd 3.7.99",
-		{"3.7.2", "3.7.3"}:   "",
+		{"3.7.4", "3.7.4"}:   "",
 	} {
 		if got := strings.Join(Compare(way[0], way[1]), "\n"); !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("%s: %q, want %q", way, got, want)

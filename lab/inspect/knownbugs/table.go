@@ -141,6 +141,10 @@ func table() []Bug {
 		Spans:    []Span{{From: "3.5.0", Fixed: "3.5.35"}, {From: "3.6.0", Fixed: "3.6.15"}, {From: "3.7.0", Fixed: "3.7.2"}},
 		Evidence: Reported, Signs: []lab.Sign{lab.SignUnreadable},
 	}, {
+		Name:   "db-rename-not-synced",
+		Damage: "A power failure after a snapshot from the leader can bring back the old database, if the file system reorders renames.",
+		Spans:  []Span{{From: "3.5.0"}, {From: "3.6.0"}, {From: "3.7.0"}}, Evidence: Source, Signs: []lab.Sign{lab.SignRenameLost},
+	}, {
 		Name: "old-wal-entries", Damage: "A member panics at its start if its WAL still has v2 entries that 3.5 wrote, as after a quick upgrade.",
 		Spans: []Span{{From: "3.7.0", Fixed: "3.7.4"}}, Evidence: Source,
 	}, {
