@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 )
 
@@ -56,6 +57,11 @@ func (r *Restore) connectControlPlanes(ctx context.Context, e *lab.Env, members 
 	}
 	if err := controlplane.NameMembers(ctx, e, members); err != nil {
 		return err
+	}
+	if e.Spec.Kube.HasPods() {
+		if err := kube.WaitSteady(ctx, e.Cluster); err != nil {
+			return err
+		}
 	}
 	return controlplane.RecordEndpoints(ctx, e.Cluster) // the snapshot may be of a time with other members
 }
