@@ -60,6 +60,7 @@ type Account struct {
 
 	// Distribution is the Kubernetes whose data it is, as far as the keys tell. It may be empty.
 	Distribution Distribution `json:"distribution,omitempty"`
+	IsRKE2       bool         `json:"-"` // and not k3s itself
 
 	confirmed []uint64 // checksums of keys
 }
@@ -319,6 +320,7 @@ func (a *Account) recognise(key []byte) {
 		a.Distribution = OpenShift
 	case bytes.HasPrefix(key, []byte("/registry/k3s.cattle.io/")), bytes.HasSuffix(key, []byte("/addons.k3s.cattle.io")):
 		a.Distribution = K3s
+		a.IsRKE2 = a.IsRKE2 || bytes.Contains(key, []byte("/addons/kube-system/rke2-"))
 	case bytes.HasPrefix(key, []byte("/registry/")):
 		a.Distribution = cmp.Or(a.Distribution, Kubernetes)
 	}

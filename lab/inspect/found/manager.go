@@ -1,6 +1,7 @@
 package found
 
 import (
+	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -11,7 +12,7 @@ import (
 
 // Manager is what sets up an etcd and starts it. Its commands are for people, and run on the host. A line
 // that begins with # is no command. In them, {etcdctl} asks the server, {unit} is its unit, {data} its
-// data directory, and {db} the directory of k3s or RKE2 that has that.
+// data directory, and {server} that directory of k3s or RKE2.
 type Manager struct {
 	Name    string
 	Start   []string // find out why the server does not run, and start it
@@ -47,6 +48,7 @@ const (
 	Kubeadm   = "kubeadm"
 	K3s       = "k3s"
 	RKE2      = "RKE2"
+	OpenShift = "OpenShift"
 	Unit      = "systemd"
 	Container = "a container"
 	Unknown   = "unknown"
@@ -65,9 +67,9 @@ var managers = []*Manager{
 		is: func(_ *reader, s *Server) bool { return strings.HasPrefix(s.Unit, "etcdrill-") },
 	},
 	{
-		Name: "OpenShift", Start: append([]string{"oc get clusteroperator etcd"}, lookAtPod...),
+		Name: OpenShift, Start: append([]string{"oc get clusteroperator etcd"}, lookAtPod...),
 		Save:    []string{"/usr/local/bin/cluster-backup.sh /home/core/backup"},
-		Restore: []string{"# without a quorum: /usr/local/bin/quorum-restore.sh on the control plane with the newest data", "# from a backup: /usr/local/bin/cluster-restore.sh DIRECTORY"},
+		Restore: restoreOpenShift(),
 		Rejoin:  []string{"# follow \"Replacing an unhealthy etcd member\" in the OpenShift documentation"},
 		Renew:   []string{"oc get clusteroperator etcd # its operator renews certificates"},
 		Never:   "change its manifests, members or certificates: an operator owns them",
@@ -79,7 +81,7 @@ var managers = []*Manager{
 	{
 		Name: "kOps", Start: []string{"tail -n 50 /var/log/etcd.log", "crictl ps -a --name etcd-manager"},
 		Save:    []string{"# etcd-manager saves one every 15 minutes: etcd-manager-ctl --backup-store=URL list-backups"},
-		Restore: []string{"etcd-manager-ctl --backup-store=URL restore-backup NAME", "# then restart etcd-manager on all control planes"},
+		Restore: restoreKOps(),
 		Rejoin:  []string{"# replace this control plane's etcd volume with an empty one, and keep the old one. etcd-manager adds the member back"},
 		Renew:   []string{"# restart etcd-manager: it issues new certificates"},
 		Never:   "add members or restore a snapshot with etcdctl: etcd-manager controls membership",
@@ -99,7 +101,7 @@ var managers = []*Manager{
 	{
 		Name: "k0s", Start: []string{"journalctl -u k0scontroller -n 50", "systemctl start k0scontroller"},
 		Save:    []string{"k0s backup --save-path=/root"},
-		Restore: []string{"# stop k0scontroller on all controllers. On one, because it needs an empty data directory:", "mv /var/lib/k0s /var/lib/k0s.old", "k0s restore FILE", "# the others then join with a new token"},
+		Restore: restoreK0s(),
 		Rejoin:  []string{"# on a controller that works: k0s etcd leave --peer-address ADDRESS", "systemctl stop k0scontroller", "mv /var/lib/k0s /var/lib/k0s.old", "# then join it with a new token"},
 		Renew:   []string{"systemctl restart k0scontroller"},
 		Never:   "trust the client URLs in its member list: all are 127.0.0.1",
@@ -128,7 +130,7 @@ var managers = []*Manager{
 	},
 	{
 		Name: Kubeadm, Start: lookAtPod, Save: useEtcdctl,
-		Restore: []string{"# on each control plane: move the manifests away, then: etcdutl snapshot restore FILE --data-dir={data} with the name and the peer URLs of that member"},
+		Restore: restoreByHand(),
 		Renew:   []string{"kubeadm certs renew all", "# then restart the static Pods: move their manifests out of /etc/kubernetes/manifests for 20 seconds. Copy admin.conf to ~/.kube/config again"},
 		Never:   "leave a copy of a manifest in the manifests directory: the kubelet may run it instead",
 		Adopt:   AdoptAll, marks: []string{"/etc/kubernetes/kubelet.conf"},
@@ -139,7 +141,7 @@ var managers = []*Manager{
 	},
 	{
 		Name: "Kubespray", Start: lookAtUnit, Save: useEtcdctl,
-		Restore: []string{"# put the hosts of the broken members into the inventory group broken_etcd, then:", "ansible-playbook recover-control-plane.yml --limit etcd,kube_control_plane -e etcd_snapshot=FILE"},
+		Restore: append(restoreByHand(), "# avoid recover-control-plane.yml: it deletes the data, and then fails with etcd 3.6"),
 		Renew:   []string{"# its certificates are valid for about 100 years. Remove those that are wrong, and run the playbook"},
 		Never:   "change only /etc/etcd.env: the next run of the playbook undoes it",
 		Adopt:   AdoptAll,
@@ -150,7 +152,7 @@ var managers = []*Manager{
 		},
 	},
 	{
-		Name: "etcdadm", Start: lookAtUnit, Save: useEtcdctl, Restore: restoreByHand, Renew: []string{"# issue new certificates with the CA in /etc/etcd/pki"},
+		Name: "etcdadm", Start: lookAtUnit, Save: useEtcdctl, Restore: restoreByHand(), Renew: []string{"# issue new certificates with the CA in /etc/etcd/pki"},
 		Adopt: AdoptAll,
 		is: func(_ *reader, s *Server) bool {
 			return strings.HasPrefix(s.Settings.Cert, "/etc/etcd/pki/") && s.Unit != ""
@@ -168,40 +170,38 @@ var managers = []*Manager{
 	},
 	{
 		Name: Container, Start: []string{"docker ps -a", "# check its mounts before it is recreated: its data may exist only in the container"}, Save: useEtcdctl,
-		Restore: restoreByHand, Renew: renewByHand,
+		Restore: restoreByHand(), Renew: renewByHand,
 		Never: "recreate the container before checking its mounts",
 		Adopt: AdoptAll,
 		is:    func(_ *reader, s *Server) bool { return s.Container != "" },
 	},
 	{
-		Name: Unit, Start: lookAtUnit, Save: useEtcdctl, Restore: restoreByHand, Renew: renewByHand,
+		Name: Unit, Start: lookAtUnit, Save: useEtcdctl, Restore: restoreByHand(), Renew: renewByHand,
 		Adopt: AdoptAll,
 		is:    func(_ *reader, s *Server) bool { return s.Unit != "" },
 	},
 	{
-		Name: Unknown, Save: useEtcdctl, Restore: restoreByHand, Renew: renewByHand,
+		Name: Unknown, Save: useEtcdctl, Restore: restoreByHand(), Renew: renewByHand,
 		Adopt: AdoptNothing, AdoptWhy: "nothing shows what starts it",
 		is: func(*reader, *Server) bool { return true },
 	},
 }
 
 var (
-	restoreByHand = []string{"# on each member: stop it, then: etcdutl snapshot restore FILE --data-dir=NEW with its name and its peer URLs"}
-	renewByHand   = []string{"# issue a new certificate with your CA, and replace the file. etcd reads it for the next connection"}
+	renewByHand = []string{"# issue a new certificate with your CA, and replace the file. etcd reads it for the next connection"}
 )
 
 // rancher is the row of k3s or of RKE2, which share their etcd.
 func rancher(name, command, unit, port string, is func(*reader, *Server) bool) *Manager {
+	product := rancherProduct{command: command, unit: unit, port: port}
 	dir := "/var/lib/rancher/" + command
 	return &Manager{
 		Name: name, Start: []string{"journalctl -u " + unit + " -n 50", "systemctl start " + unit}, Save: []string{command + " etcd-snapshot save"},
-		Restore: []string{"# stop " + unit + " on all servers, then on one: " + command + " server --cluster-reset --cluster-reset-restore-path=FILE",
-			"# start that one. Before you start the others, on each of them, or they form a second cluster with the old data:", "mv {db} {db}.old"},
-		Rejoin: []string{"# on a server that works: kubectl delete node NODE", "systemctl stop " + unit, "mv {db} {db}.old",
-			"# it needs `server: https://ANOTHER-SERVER:" + port + "` in its config.yaml, and no cluster-init", "systemctl start " + unit},
-		Renew: []string{"systemctl stop " + unit, command + " certificate rotate", "systemctl start " + unit},
-		Never: "change " + dir + "/server/db/etcd/config: it is rewritten on every start",
-		Adopt: AdoptNothing, AdoptWhy: "each start of " + unit + " rewrites the etcd settings",
+		Restore: product.restore(),
+		Rejoin:  product.rejoin(),
+		Renew:   []string{"systemctl stop " + unit, command + " certificate rotate", "systemctl start " + unit},
+		Never:   "change " + dir + "/server/db/etcd/config: it is rewritten on every start",
+		Adopt:   AdoptNothing, AdoptWhy: "each start of " + unit + " rewrites the etcd settings",
 		marks:   []string{dir + "/server"},
 		is:      is,
 		clients: func(s *Server) []ClientFiles { return []ClientFiles{besideCert(s, "client.crt", "client.key")} },
@@ -251,11 +251,12 @@ func filePatterns() []string {
 // Fill puts the names of a server, quoted for a shell, into commands of its manager.
 func (s *Server) Fill(commands []string) []string {
 	quote := func(text string) string { return lab.Quote([]string{text}) }
-	db := "DATA-DIR/server/db"
+	server := "DATA-DIR/server"
 	if dir, ok := strings.CutSuffix(s.DataDir, "/server/db/etcd"); ok {
-		db = quote(dir + "/server/db")
+		server = quote(dir + "/server")
 	}
-	names := strings.NewReplacer("{etcdctl}", s.Etcdctl(), "{unit}", quote(s.Unit), "{data}", quote(s.DataDir), "{db}", db)
+	names := strings.NewReplacer("{etcdctl}", s.Etcdctl(), "{unit}", quote(s.Unit), "{server}", server,
+		"{data}", quote(cmp.Or(s.DataDir, "DATA-DIR")))
 	var out []string
 	for _, c := range commands {
 		out = append(out, names.Replace(c))

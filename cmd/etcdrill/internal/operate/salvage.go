@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -116,22 +117,26 @@ func adviseRestore(a *salvage.Account, paths []string) []string {
 	where, _ := filepath.Abs(paths[0])
 	file := a.File
 	commands := []string{"etcdrill restore FILE --inventory hosts.yaml --force"}
+	var server found.Server
 	switch a.Distribution {
 	case salvage.OpenShift:
-		commands = []string{"# Copy it into the directory of a backup, in place of the snapshot_DATE.db beside static_kuberesources_DATE.tar.gz:",
-			"/usr/local/bin/cluster-restore.sh DIRECTORY"}
+		commands = found.FindManager(found.OpenShift).Restore
 	case salvage.K3s:
 		manager := found.K3s
-		if file, _ = filepath.Abs(file); strings.Contains(where, "rke2") {
+		if a.IsRKE2 || strings.Contains(where, "rke2") {
 			manager = found.RKE2
 		}
-		commands = (&found.Server{}).Fill(found.FindManager(manager).Restore)
+		file, _ = filepath.Abs(file)
+		server.DataDir = "/var/lib/rancher/" + strings.ToLower(manager) + "/server/db/etcd"
+		commands = found.FindManager(manager).Restore
 	case salvage.Kubernetes:
 		commands = append(commands, "# Or on Talos, after wiping EPHEMERAL on the control planes:", "talosctl --nodes IP bootstrap --recover-from=FILE")
 	default:
-		commands = append(commands, "# Or by hand on each member, with its name and peer URLs:", "etcdutl snapshot restore FILE --data-dir NEW ...",
-			"# With Bitnami's Helm chart, copy it to a volume and set startFromSnapshot.")
+		commands = slices.Concat(commands, []string{"# Or by hand."}, found.FindManager(found.Unit).Restore,
+			[]string{"# Bitnami's Helm chart has startFromSnapshot, which only acts on empty volumes. Keep the old ones, and unset it afterwards."})
 	}
+
+	commands = server.Fill(commands)
 	for i, c := range commands {
 		commands[i] = strings.ReplaceAll(c, "FILE", lab.Quote([]string{file}))
 	}
