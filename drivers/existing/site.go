@@ -84,9 +84,6 @@ func Find(o Options) (*Site, error) {
 	o.SSH.Direct = &s.direct
 	s.options = o
 	s.driver = ssh.New(o.SSH)
-	for _, name := range s.skipped {
-		s.sayOnce(name + " is not read, because it has ansible_connection=local")
-	}
 	s.hosts, err = s.driver.Hosts()
 	return s, err
 }

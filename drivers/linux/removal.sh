@@ -10,6 +10,8 @@ umount -l "$dir/data" 2>/dev/null
 for p in "$CLAIMS"/*; do
 	[ "$(readlink "$p")" = "$dir" ] && rm -f "$p"
 done
+bin=$(readlink "$dir/bin")
+case $bin in */etcdrill-bin.??????) rm -rf "$bin" ;; esac
 rm -rf "$dir" || exit
 rmdir "${dir%/*}" 2>/dev/null
 :

@@ -28,22 +28,7 @@ func labels(d dir, id, host string) []string {
 	return []string{LabelDir + "=" + string(d), LabelLab + "=" + id, LabelHost + "=" + host}
 }
 
-// verifyVariable switches on assertions in etcd, and is no setting.
-const verifyVariable = "ETCD_VERIFY"
-
-// environ is this process's environment without what would mislead etcd and
-// its tools: their settings may be given as variables.
-func environ() []string {
-	var out []string
-	for _, v := range os.Environ() {
-		name, _, _ := strings.Cut(v, "=")
-		if name != verifyVariable && strings.HasPrefix(name, "ETCD_") || strings.HasPrefix(name, "ETCDCTL_") || strings.HasPrefix(name, "ETCDUTL_") {
-			continue
-		}
-		out = append(out, v)
-	}
-	return append(out, etcd.ArchVariables(runtime.GOARCH)...)
-}
+func environ() []string { return append(process.Environ(), etcd.ArchVariables(runtime.GOARCH)...) }
 
 // labelled is a process that carries a label.
 type labelled struct {

@@ -67,6 +67,10 @@ const mostHosts = 1000
 // addHosts adds the hosts of a pattern to a group, with their variables.
 func (a *ansible) addHosts(pattern word, group string, vars map[string]word) {
 	name, port := pattern.text, ""
+	user, host, hasUser := strings.Cut(name, "@")
+	if hasUser {
+		name = host
+	}
 	if m := hostWithPort.FindStringSubmatch(name); m != nil {
 		name, port = cmp.Or(m[1], m[2]), m[3]
 	}
@@ -83,6 +87,9 @@ func (a *ansible) addHosts(pattern word, group string, vars map[string]word) {
 			}
 			a.hosts = append(a.hosts, word{name, pattern.line, pattern.col})
 			a.vars[name] = map[string]word{}
+		}
+		if hasUser {
+			a.vars[name]["ansible_user"] = word{user, pattern.line, pattern.col}
 		}
 		if port != "" {
 			a.vars[name]["ansible_port"] = word{port, pattern.line, pattern.col}

@@ -1,7 +1,6 @@
 package ssh
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +28,8 @@ type network struct {
 
 	mu    sync.Mutex
 	jumps map[string]*client
+
+	password sudoPassword
 }
 
 func newNetwork(acceptNew bool) *network {
@@ -96,8 +97,12 @@ func (n *network) close() {
 type link struct {
 	ready chan struct{} // closed when it is up, or err says why not
 	err   error
-	ssh   *ssh.Client
-	sudo  bool // commands need it
+
+	transport   transport
+	ssh         *ssh.Client // nil for this machine
+	hasOddShell bool        // it quotes in another way than sh, as tcsh and fish do
+	sudo        []string    // comes before each command
+	password    string      // for sudo
 
 	life context.Context // ends, with why, when the connection is lost or given up
 	end  context.CancelCauseFunc
@@ -151,14 +156,7 @@ func (c *client) drop(why error) {
 func (c *client) connect(l *link) {
 	ctx, cancel := context.WithTimeout(l.life, c.net.hop*time.Duration(1+len(c.login.Jump)))
 	defer cancel()
-	if l.ssh, l.err = c.handshake(ctx); l.err == nil {
-		context.AfterFunc(l.life, func() { l.ssh.Close() })
-		if c.sudo != "" {
-			if l.sudo, l.err = c.needsSudo(ctx, l); l.err != nil {
-				l.err = fmt.Errorf("%s: %w", c.login, l.err)
-			}
-		}
-	}
+	l.err = c.logIn(ctx, l)
 	if l.err != nil {
 		if why := context.Cause(l.life); why != nil {
 			l.err = fmt.Errorf("%s: %w", c.login, why)
@@ -171,12 +169,38 @@ func (c *client) connect(l *link) {
 		return
 	}
 	close(l.ready)
+	if l.ssh == nil {
+		return
+	}
 	go l.keepAlive(c.net.every, c.net.within)
 	err := l.ssh.Wait()
 	if err == nil || errors.Is(err, io.EOF) {
 		err = errors.New("closed by the other side")
 	}
 	l.end(err)
+}
+
+func (c *client) logIn(ctx context.Context, l *link) (err error) {
+	switch c.login.Machine {
+	case "":
+		if l.ssh, err = c.handshake(ctx); err != nil {
+			return err
+		}
+		context.AfterFunc(l.life, func() { _ = l.ssh.Close() })
+		l.transport = overSSH{l.ssh}
+	case newLocalLogin().Machine:
+		l.transport = &thisMachine{life: l.life}
+	default:
+		return fmt.Errorf("it was localhost on %s: run the command there", c.login)
+	}
+
+	if c.sudo == "" {
+		return nil
+	}
+	if err := c.becomeRoot(ctx, l); err != nil {
+		return fmt.Errorf("%s: %w", c.login, err)
+	}
+	return nil
 }
 
 // handshake connects, looks at the host key, and logs in.
@@ -286,31 +310,4 @@ func (l *link) keepAlive(every, within time.Duration) {
 			return
 		}
 	}
-}
-
-// needsSudo tells whether commands have to go through sudo, and sees that it
-// asks for no password. It also finds out that commands can be run at all, and
-// that nothing else talks on their output.
-func (c *client) needsSudo(ctx context.Context, l *link) (bool, error) {
-	run := func(argv ...string) (string, error) {
-		var stdout bytes.Buffer
-		stderr, err := l.run(ctx, nil, &stdout, argv...)
-		return strings.TrimSpace(stdout.String()), explainExit(err, stderr)
-	}
-	id, err := run("id", "-u")
-	switch {
-	case ctx.Err() != nil:
-		return false, fmt.Errorf("no shell answers within %v", c.net.hop)
-	case err != nil:
-		return false, fmt.Errorf("the login works, but commands do not: %w", err)
-	case id == "" || strings.Trim(id, "0123456789") != "":
-		return false, fmt.Errorf("`id -u` printed %q, expected a number: does a login shell startup file print something?", id)
-	}
-	if c.sudo == SudoNo || c.sudo == SudoAuto && id == "0" {
-		return false, nil
-	}
-	if _, err := run("sudo", "-n", "true"); err != nil {
-		return false, fmt.Errorf("passwordless sudo does not work (%w): allow it (NOPASSWD in /etc/sudoers.d), or log in as root", err)
-	}
-	return true, nil
 }

@@ -3,6 +3,7 @@ package ssh
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -117,6 +118,10 @@ func (c *configs) inspect(file string, src []byte, home string, depth int) error
 				return fmt.Errorf("%s: %w", at, err)
 			}
 			for _, f := range files {
+				if info, err := os.Stat(f); err == nil && info.IsDir() { // ssh passes over it, and the library fails
+					c.oddHost = cmp.Or(c.oddHost, at)
+					continue
+				}
 				src, err := os.ReadFile(f)
 				if err == nil {
 					err = c.inspect(f, src, home, depth+1)

@@ -52,7 +52,8 @@ type Options struct {
 // Driver makes labs on the hosts of an inventory. Its connections live as long as
 // the process, or until Close.
 type Driver struct {
-	seen []found.Host // see UseSeen
+	seen     []found.Host // see UseSeen
+	included []HostConfig // see Include
 
 	*lifecycle.Labs
 	options Options
@@ -162,6 +163,9 @@ func (d *Driver) inventory() (*Inventory, error) {
 	inv, err := ReadInventory(d.options.Inventory)
 	if err == nil && len(d.options.Only) > 0 {
 		inv.Hosts = slices.DeleteFunc(inv.Hosts, func(c HostConfig) bool { return !slices.Contains(d.options.Only, c.Name) })
+	}
+	if err == nil {
+		inv.Hosts = slices.Concat(d.included, inv.Hosts)
 	}
 	return inv, err
 }

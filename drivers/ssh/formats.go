@@ -42,7 +42,7 @@ type origin struct {
 
 var (
 	configLine = regexp.MustCompile(`(?i)^(host|match|include)(\s+|\s*=\s*)[^\s:=]`)
-	plainHost  = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]*(\[[0-9A-Za-z:]+\][A-Za-z0-9_.-]*)*(:[0-9]+)?$`)
+	plainHost  = regexp.MustCompile(`^([\w.-]+@)?[A-Za-z0-9][A-Za-z0-9_.-]*(\[[0-9A-Za-z:]+\][A-Za-z0-9_.-]*)*(:[0-9]+)?$`)
 	hostVars   = regexp.MustCompile(`^[^\s=]*[^\s=:]\s+[A-Za-z_][A-Za-z0-9_]*=`)
 )
 
@@ -175,6 +175,9 @@ func FormatInventory(hosts []string) ([]byte, error) {
 
 // Place tells a host from all others. The way is part of it, because two sites may use the same private addresses.
 func (l Login) Place() string {
+	if l.Machine != "" {
+		return l.Machine
+	}
 	place := l.hostPort() + " " + l.ProxyCommand
 	for _, jump := range l.Jump {
 		place += " " + jump.hostPort()

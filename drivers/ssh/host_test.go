@@ -166,7 +166,6 @@ func testDial(t *testing.T, h *Host) {
 	}
 }
 
-// A lab needs no forwarding by the ssh server. Where there is none, it does.
 func TestDialWithoutForwarding(t *testing.T) {
 	l := listener(t)
 	noDial := func(s *server) { s.NoDial = true }
@@ -175,7 +174,19 @@ func TestDialWithoutForwarding(t *testing.T) {
 	must(t, err)
 	conn.Close()
 	h, _ = bareHost(t, noDial)
-	if _, err := h.Dial(limit(t), l.Addr().String()); err == nil || !strings.Contains(err.Error(), "AllowTcpForwarding") {
-		t.Errorf("forwarding is not allowed: %v", err)
+	l = listener(t)
+	conn, err = h.Dial(limit(t), l.Addr().String())
+	must(t, err)
+	accepted, err := l.Accept()
+	must(t, err)
+	_, err = io.WriteString(conn, "a\x00b")
+	must(t, err)
+	_, err = io.CopyN(accepted, accepted, 3)
+	must(t, errors.Join(err, accepted.Close(), l.Close()))
+	if got, err := io.ReadAll(conn); string(got) != "a\x00b" {
+		t.Errorf("the echo is %q, %v", got, err)
+	}
+	if _, err := h.Dial(limit(t), l.Addr().String()); !errors.Is(err, syscall.ECONNREFUSED) {
+		t.Errorf("a closed port: %v", err)
 	}
 }

@@ -44,6 +44,26 @@ func (h *Host) claim(ctx context.Context, r lifecycle.Record) error {
 	return err
 }
 
+// binScript makes the bin of the lab $1 a link to a place where programs may run, if they may not in the lab's directory.
+// linux.Remove deletes that place.
+const binScript = `
+umask 077
+runs() { : >"$1/.probe" && chmod 700 "$1/.probe" && [ -x "$1/.probe" ]; code=$?; rm -f "$1/.probe"; return $code; }
+runs "$1" && exit
+for parent in /usr/local/lib /opt; do
+	bin=$(mktemp -d "$parent/etcdrill-bin.XXXXXX") || continue
+	runs "$bin" && exec ln -s "$bin" "$1/bin"
+	rmdir "$bin"
+done
+echo "etcdrill: programs can't run in ${1%/*}, /usr/local/lib or /opt: one of them must be writable, and not noexec" >&2
+exit 125
+`
+
+func (h *Host) placePrograms(ctx context.Context) error {
+	_, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", binScript, "sh", h.dir}})
+	return err
+}
+
 // readOwner reads the record of the lab in a directory of the host.
 func (h *Host) readOwner(ctx context.Context, dir string) (lifecycle.Record, error) {
 	var r lifecycle.Record
@@ -61,7 +81,7 @@ func (h *Host) readOwner(ctx context.Context, dir string) (lifecycle.Record, err
 // listLabs finds the labs on a host, by directories and units. The record of one
 // that has no owner is empty.
 func (h *Host) listLabs(ctx context.Context, prefix string) (map[string]lifecycle.Record, error) {
-	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"find", prefix, "-mindepth", "1", "-maxdepth", "1", "-type", "d", "-printf", `%f\n`}})
+	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"find", prefix, "-mindepth", "1", "-maxdepth", "1", "-type", "d"}})
 	var exit *lab.ExitError
 	if err != nil && !errors.As(err, &exit) { // no such directory: no labs
 		return nil, err
@@ -72,6 +92,7 @@ func (h *Host) listLabs(ctx context.Context, prefix string) (map[string]lifecycl
 	}
 	found := map[string]lifecycle.Record{}
 	for _, id := range append(strings.Fields(string(out.Stdout)), ids...) {
+		id = path.Base(id)
 		if lifecycle.CheckID(id) != nil {
 			continue
 		}

@@ -59,10 +59,17 @@ type Login struct {
 	AcceptNew         bool     `json:"acceptNew,omitempty"`         // accept the key of a host that is not known
 	Jump              []Login  `json:"jump,omitempty"`              // hosts on the way, the first one is next to us
 	ProxyCommand      string   `json:"proxyCommand,omitempty"`      // for the user's shell; its input and output are the connection
+
+	// Machine is set for a host that etcdrill itself runs on. It is its host name, because records travel to other machines.
+	Machine string `json:"machine,omitempty"`
 }
 
 // String is user@address:port.
 func (l Login) String() string {
+	if l.Machine != "" {
+		return l.Machine
+	}
+
 	return l.User + "@" + net.JoinHostPort(l.Address, strconv.Itoa(l.Port))
 }
 
@@ -474,5 +481,8 @@ func (e entry) login(l *Login, a *aliases) error {
 		l.ProxyCommand = strings.NewReplacer("%%", "%", "%h", l.Address, "%p", strconv.Itoa(l.Port), "%r", l.User).Replace(e.proxy)
 	}
 	l.AcceptNew = l.AcceptNew || e.acceptNew
+	if e.isThisMachine(*l, a) {
+		*l = newLocalLogin()
+	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package ssh
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -114,6 +115,13 @@ func (d *Driver) plan(ctx context.Context, base lifecycle.Record) (linux.Record,
 	for i, c := range chosen {
 		// Adopted members tell under which address they reach each other.
 		addr, err := c.addr(ctx, !adopts && len(chosen) > 1)
+		if _, unknown := errors.AsType[*net.DNSError](err); unknown && c.Login.isIndirect() {
+			addr, err = d.outside(c).lookUpSelf(ctx)
+			if err != nil && adopts { // it may be down, and its member knows its address
+				addr = cmp.Or(c.Internal, c.Login.Address)
+				err = nil
+			}
+		}
 		if err != nil {
 			return r, fmt.Errorf("%s: %w", inv.File, err)
 		}
@@ -202,6 +210,24 @@ func (c HostConfig) addr(ctx context.Context, others bool) (string, error) {
 	return ip.String(), nil
 }
 
+func (l Login) isIndirect() bool { return len(l.Jump) > 0 || l.ProxyCommand != "" }
+
+// lookUpSelf asks a host for the address of its name, which only its own network knows.
+func (h *Host) lookUpSelf(ctx context.Context) (string, error) {
+	name := cmp.Or(h.config.Internal, h.config.Login.Address)
+	const script = `getent ahostsv4 "$0" || getent ahosts "$0"; set -- $SSH_CONNECTION; echo "$3"`
+	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, name}})
+	if err != nil {
+		return "", err
+	}
+	for word := range strings.FieldsSeq(string(out.Stdout)) {
+		if net.ParseIP(word).IsGlobalUnicast() {
+			return word, nil
+		}
+	}
+	return "", fmt.Errorf("host %s: neither it nor this machine knows the address of %s: %s", h, name, h.config.sayInternal())
+}
+
 // hostsOf are the hosts of a lab, in the order of its nodes.
 func (d *Driver) hostsOf(r linux.Record) ([]*Host, error) {
 	reach := map[string]HostConfig{}
@@ -228,6 +254,9 @@ func claimHosts(ctx context.Context, r linux.Record, hosts []*Host) error {
 	lost := map[string]bool{}
 	err := Each(ctx, hosts, func(ctx context.Context, h *Host) error {
 		err := h.claim(ctx, r.Record)
+		if err == nil {
+			return h.placePrograms(ctx)
+		}
 		if exit := (*lab.ExitError)(nil); errors.As(err, &exit) {
 			mu.Lock()
 			defer mu.Unlock()

@@ -2,69 +2,39 @@ package ssh
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"time"
-
-	"golang.org/x/crypto/ssh"
 
 	"github.com/etcdrill/etcdrill/drivers/internal/host"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
-const (
-	// leftover is how long the end of a connection may come after the end of what
-	// went over it.
-	leftover = time.Second
-	// crowded is how long a server may have no session for a command.
-	crowded = time.Minute
-)
+// leftover is how long the end of a connection may come after the end of what went over it.
+const leftover = time.Second
 
-// start starts a command in a session of its own, as root where that can be. prepare
-// sets what it reads and writes.
-func (l *link) start(ctx context.Context, prepare func(*ssh.Session), argv ...string) (*ssh.Session, error) {
-	if l.sudo {
-		argv = append([]string{"sudo", "-n", "-H", "--"}, argv...)
+// start starts a command, as root where that can be.
+func (l *link) start(ctx context.Context, stderr io.Writer, argv ...string) (*command, error) {
+	line := "exec " + lab.Quote(slices.Concat(l.sudo, argv))
+	if l.hasOddShell {
+		line = `exec sh -c 'eval "$(echo "$0" | base64 -d)"' ` + base64.StdEncoding.EncodeToString([]byte(line))
 	}
-	s, err := l.open(ctx)
-	if err != nil {
-		return nil, err
+	c, err := l.transport.start(ctx, line, stderr)
+	if err == nil && l.password != "" {
+		_, _ = io.WriteString(c.in, l.password+"\n") // if it fails, so does the command
 	}
-	prepare(s)
-	if err := s.Start("exec " + lab.Quote(argv)); err != nil {
-		s.Close()
-		return nil, l.explain(err)
-	}
-	return s, nil
-}
-
-// open opens a session. Servers allow only so many (MaxSessions), and nothing tells when
-// there is room for one more.
-func (l *link) open(ctx context.Context) (*ssh.Session, error) {
-	for deadline := time.Now().Add(crowded); ; {
-		s, err := l.ssh.NewSession()
-		if err == nil {
-			return s, nil
-		}
-		var full *ssh.OpenChannelError
-		if !errors.As(err, &full) {
-			return nil, l.explain(err)
-		}
-		if full.Reason == ssh.Prohibited || time.Now().After(deadline) {
-			return nil, fmt.Errorf("the server won't open a session for the command (MaxSessions?): %w", err)
-		}
-		if err := lab.Sleep(ctx, 20*time.Millisecond); err != nil {
-			return nil, err
-		}
-	}
+	return c, l.explain(err)
 }
 
 // explain tells whether something failed because the connection was lost, and why that was.
 func (l *link) explain(err error) error {
-	if exit := (*ssh.ExitError)(nil); err == nil || errors.As(err, &exit) {
+	if exit := exitError(nil); err == nil || errors.As(err, &exit) {
 		return err
 	}
 	select {
@@ -86,21 +56,9 @@ func (l *link) run(ctx context.Context, feed func(io.WriteCloser), out io.Writer
 	said := make(chan []byte, 1)
 	go func() {
 		var stderr bytes.Buffer
-		var in io.WriteCloser
-		s, err := l.start(ctx, func(s *ssh.Session) {
-			s.Stdout, s.Stderr = w, &stderr
-			if feed != nil {
-				in, _ = s.StdinPipe() // it fails for sessions that have begun
-			}
-		}, argv...)
+		c, err := l.start(ctx, &stderr, argv...)
 		if err == nil {
-			stop := context.AfterFunc(ctx, func() { s.Close() })
-			if feed != nil {
-				feed(in)
-			}
-			err = l.explain(s.Wait())
-			stop()
-			s.Close()
+			err = l.explain(c.finish(ctx, feed, w))
 		}
 		said <- stderr.Bytes()
 		w.CloseWithError(err)
@@ -113,20 +71,35 @@ func (l *link) run(ctx context.Context, feed func(io.WriteCloser), out io.Writer
 	return stderr, err
 }
 
+// finish feeds a command, copies its output, and waits for it.
+func (c *command) finish(ctx context.Context, feed func(io.WriteCloser), out io.Writer) error {
+	hangUp := func() { _ = c.close() }
+	defer hangUp()
+	defer context.AfterFunc(ctx, hangUp)()
+
+	copied := make(chan error, 1)
+	go func() {
+		_, err := io.Copy(out, c.out)
+		copied <- err
+	}()
+	if feed != nil {
+		feed(c.in)
+	} else {
+		_ = c.in.Close()
+	}
+	err := <-copied
+	return cmp.Or(c.wait(), err)
+}
+
 // serve starts the lab's etcdrill on the host, which serves it.
 func (l *link) serve(ctx context.Context, executable, dir string) (*host.Process, error) {
 	p := &host.Process{Stderr: &host.Tail{}}
-	var in io.WriteCloser
-	var out io.Reader
-	s, err := l.start(ctx, func(s *ssh.Session) {
-		s.Stderr = p.Stderr
-		in, _ = s.StdinPipe() // they fail for sessions that have begun
-		out, _ = s.StdoutPipe()
-	}, executable, host.Word, dir)
+	c, err := l.start(ctx, p.Stderr, executable, host.Word, dir)
 	if err != nil {
 		return nil, err
 	}
-	p.Stdin, p.Stdout = &input{to: in, link: l}, &output{out, s, l, nil}
+	p.Stdin = &input{to: c.in, link: l}
+	p.Stdout = &output{command: c, link: l}
 	return p, nil
 }
 
@@ -160,23 +133,22 @@ func (i *input) Close() error {
 }
 
 type output struct {
-	io.Reader
-	session *ssh.Session
-	link    *link
-	end     error
+	*command
+	link *link
+	end  error
 }
 
 func (o *output) Read(p []byte) (int, error) {
 	if o.end != nil {
 		return 0, o.end
 	}
-	n, err := o.Reader.Read(p)
+	n, err := o.out.Read(p)
 	if o.end = err; err != nil {
-		if why := o.link.explain(o.session.Wait()); errors.Is(why, errLost) {
+		if why := o.link.explain(o.wait()); errors.Is(why, errLost) {
 			o.end = why
 		}
 	}
 	return n, o.end
 }
 
-func (o *output) Close() error { return o.session.Close() }
+func (o *output) Close() error { return o.close() }

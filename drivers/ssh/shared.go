@@ -226,6 +226,9 @@ func (i *Inventory) findSame(other HostConfig) (HostConfig, error) {
 		}
 	}
 	c, err := i.Host(other.Name)
+	if err == nil && c.Login.Machine != "" && other.Login.Machine != "" {
+		return c, fmt.Errorf("this cluster was opened on %s, which is its host %s. Go on there", other.Login, other.Name)
+	}
 	if err != nil {
 		err = fmt.Errorf("another machine has opened this cluster with the host %s (%s). Add it to your hosts: %w", other.Name, other.Login, err)
 	}

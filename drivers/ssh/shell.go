@@ -103,7 +103,7 @@ func (s shell) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 	lifeline := func(in io.WriteCloser) { io.WriteString(in, input) } // it stays open
 	stderr, err := s.link.run(ctx, lifeline, to, append(argv, c.Argv...)...)
 	out := lab.Output{Stdout: stdout.Bytes(), Stderr: stderr}
-	var exit *ssh.ExitError
+	var exit exitError
 	switch {
 	case err == nil:
 		return out, nil
@@ -122,7 +122,7 @@ func (s shell) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 
 // explainExit is what a script of ours, or the shell before it, said.
 func explainExit(err error, stderr []byte) error {
-	var exit *ssh.ExitError
+	var exit exitError
 	if text := strings.TrimPrefix(strings.TrimSpace(string(stderr)), "etcdrill: "); errors.As(err, &exit) && text != "" {
 		return errors.New(text)
 	}
@@ -170,7 +170,7 @@ func hashAhead(r io.ReadSeeker) (string, error) {
 
 func (s shell) Get(ctx context.Context, path string, to io.Writer) error {
 	stderr, err := s.link.run(ctx, nil, to, "sh", "-c", getScript, "etcdrill", path)
-	if exit := (*ssh.ExitError)(nil); errors.As(err, &exit) && exit.ExitStatus() == absent {
+	if exit := exitError(nil); errors.As(err, &exit) && exit.ExitStatus() == absent {
 		err = fs.ErrNotExist
 	}
 	if err != nil {
@@ -179,9 +179,12 @@ func (s shell) Get(ctx context.Context, path string, to io.Writer) error {
 	return nil
 }
 
-// Dial lets the host's ssh server connect.
+// Dial lets the host's ssh server connect, or else its bash.
 func (s shell) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	conn, err := s.link.ssh.DialContext(ctx, "tcp", addr)
+	conn, err := s.link.transport.DialContext(ctx, "tcp", addr)
+	if open, ok := errors.AsType[*ssh.OpenChannelError](err); ok && open.Reason == ssh.Prohibited {
+		conn, err = s.link.relay(ctx, addr)
+	}
 	if err != nil {
 		return nil, s.fail("dial "+addr, explainForwarding(err))
 	}

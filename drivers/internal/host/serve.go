@@ -175,7 +175,7 @@ func (s *server) run(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	cmd := exec.CommandContext(r.Context(), string(c.Argv[0]), convert[string](c.Argv[1:])...)
-	cmd.Env = append(os.Environ(), convert[string](c.Env)...)
+	cmd.Env = append(process.Environ(), convert[string](c.Env)...)
 	cmd.Dir = s.path(string(c.Dir))
 	// A group of its own, so that what it starts ends with it.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

@@ -26,14 +26,20 @@ if [ -n "$record" ]; then
     if [ "$file" = "data/member/wal/$wal" ]; then later=yes; fi
   done
 fi
-timeout "$limit" "$etcd" --name "$name" --data-dir data --force-new-cluster --quota-backend-bytes=-1 \
+deadline=$(($(date +%s) + limit))
+"$etcd" --name "$name" --data-dir data --force-new-cluster --quota-backend-bytes=-1 \
   --listen-client-urls unix://client:0 --advertise-client-urls unix://client:0 \
   --listen-peer-urls unix://peer:0 --initial-advertise-peer-urls unix://peer:0 \
   --initial-cluster "$name=unix://peer:0" --log-outputs=stderr --log-level=warn 2>log &
 pid=$!
 until said=$("$ctl" --endpoints=unix://client:0 get x --keys-only 2>&1); do
   case $said in *"user name is empty"*) break ;; esac
-  kill -0 "$pid" 2>/dev/null || { tail -c 131072 log; exit 41; }
+  if ! kill -0 "$pid" 2>/dev/null; then
+    wait "$pid" || case $? in 126 | 127) cat log >&2; exit 1 ;; esac # it never saw the data
+    tail -c 131072 log
+    exit 41
+  fi
+  if [ "$(date +%s)" -gt "$deadline" ]; then kill -KILL "$pid"; echo "etcd did not answer on the copy within $limit s: $said" >&2; exit 1; fi
   sleep 0.05
 done
 kill "$pid"

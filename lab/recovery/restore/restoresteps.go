@@ -243,7 +243,7 @@ func (r *Restore) verifyPlanned(file string) error {
 func (r *Restore) verifyUploads(ctx context.Context, e *lab.Env, targets []*lab.Node) error {
 	sums := make([]string, len(targets))
 	err := lab.Each(targets, func(i int, m *lab.Node) error {
-		out, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"sha256sum", r.uploadPath(m)}})
+		out, err := e.Run(ctx, m.Host, hostfs.Sum(r.uploadPath(m)))
 		if err == nil {
 			sums[i], _, _ = strings.Cut(string(out.Stdout), " ")
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/release"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/inspect/knownbugs"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
@@ -106,7 +107,7 @@ func (u *Upgrade) Decide(ctx context.Context, e *lab.Env) error {
 		if m.IsFound() {
 			continue
 		}
-		out, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"sha256sum", path.Join(m.Etcd.Bin, "etcd")}})
+		out, err := e.Run(ctx, m.Host, hostfs.Sum(path.Join(m.Etcd.Bin, "etcd")))
 		if err != nil {
 			o.addError(m.Name, err)
 			continue

@@ -101,11 +101,16 @@ func askPassword(a *lab.Adopt, prefix string) error {
 	if !IsTerminal(os.Stdin) {
 		return exit.Usagef("%suser %s: there is no terminal to ask for the password", prefix, name).Advise("%spassword-file FILE reads it from a file", prefix)
 	}
-	fmt.Fprintf(os.Stderr, "Password of %s on %s: ", name, a.Name)
-	password, err := term.ReadPassword(os.Stdin.Fd())
-	fmt.Fprintln(os.Stderr)
-	a.Password = string(password)
+	var err error
+	a.Password, err = readHidden(fmt.Sprintf("Password of %s on %s", name, a.Name))
 	return err
+}
+
+func readHidden(question string) (string, error) {
+	fmt.Fprint(os.Stderr, question+": ")
+	answer, err := term.ReadPassword(os.Stdin.Fd())
+	fmt.Fprintln(os.Stderr)
+	return string(answer), err
 }
 
 func (a *Adoption) Of(ds []*lab.Drill) error {

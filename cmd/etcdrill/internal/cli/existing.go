@@ -75,7 +75,7 @@ type Existing struct {
 	confirmed bool // a change was, by its code
 }
 
-// Site returns the ssh hosts that the command means, without connecting. It is nil if it means a lab.
+// Site returns the ssh hosts that the command means. It is nil if it means a lab.
 func (a *App) Site(ctx context.Context, labName string) (_ *existing.Site, err error) {
 	x := a.Existing
 	if x == nil || labName != "" {
@@ -102,6 +102,14 @@ func (a *App) Site(ctx context.Context, labName string) (_ *existing.Site, err e
 	o := a.Options()
 	x.site, err = existing.Find(existing.Options{SSH: ssh.Options{Root: o.Root, Binary: o.Binary, Inventory: o.Inventory, AcceptNew: o.AcceptNew, Say: o.Say},
 		Hosts: x.Hosts, Access: access, Named: x.Named, AnySpare: x.AnySpare})
+	if err != nil {
+		return nil, err
+	}
+	var ask func(string) (string, error)
+	if IsTerminal(os.Stdin) {
+		ask = func(host string) (string, error) { return readHidden("Password for sudo on " + host) }
+	}
+	err = x.site.Reach(ctx, ask)
 	x.decided = err == nil
 	return x.site, err
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/drills"
+	"github.com/etcdrill/etcdrill/drivers/existing"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
@@ -181,6 +182,9 @@ func (a commands) diagnose(ctx context.Context) (*machineState, error) {
 		if err != nil {
 			d.Warnings = append(d.Warnings, err.Error())
 		}
+	}
+	if existing.IsOnThisMachine() {
+		d.Warnings = append(d.Warnings, "no cluster was checked; "+recoverHere)
 	}
 	left, err := drv.ListLabs(ctx)
 	for _, l := range left {

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/drivers/existing"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/recovery/incident"
@@ -91,7 +92,12 @@ func (a commands) findTarget(cmd *cobra.Command, name string, hosts []string) (i
 	a.Existing.Hosts = hosts
 	target, err := a.Target(cmd.Context(), name)
 	if errors.Is(err, cli.ErrNoLab) && name == "" {
+		if existing.IsOnThisMachine() {
+			return nil, exit.Usagef("which cluster? Give its hosts").Advise(recoverHere)
+		}
 		return nil, exit.Usagef("which cluster? Give its hosts as ssh takes them").Advise("etcdrill recover root@host1 root@host2 root@host3, or etcdrill recover --inventory FILE")
 	}
 	return target, err
 }
+
+const recoverHere = "for the etcd on this machine, followed by its other hosts: sudo etcdrill recover localhost"
