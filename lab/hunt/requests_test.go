@@ -1,6 +1,7 @@
 package hunt
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -20,6 +21,9 @@ func TestRequestsShrink(t *testing.T) {
 	bug := regexp.MustCompile(`then\(del [a-d]\.\.\).*then\(put [d-h] (?s:.*)compact rev`)
 	j := Job{Seed: "1", Drill: "apiVersion: etcdrill/v1\nkind: Drill\nname: hunt-1\ntitle: Test\ncluster: {members: 1}\nsteps:\n" +
 		"  - {do: requests, count: 400, draw: 1, kinds: [delete, txn, open-range, compact]}\n"}
+	for draw := 1; !bug.MatchString(spellOut(j.Drill)) && draw < 100; draw++ {
+		j.Drill = strings.Replace(j.Drill, fmt.Sprint("draw: ", draw), fmt.Sprint("draw: ", draw+1), 1)
+	}
 	for range 400 {
 		r := Result{Seed: j.Seed, Drill: j.Drill, Sign: j.Sign}
 		if bug.MatchString(spellOut(j.Drill)) {
