@@ -160,7 +160,8 @@ func checkLogSurvived(ctx context.Context, e *lab.Env, m *lab.Node) error {
 		return nil
 	}
 	if log, err := datadir.ReadStoredLog(ctx, m); err == nil && log.Commit == 0 {
-		return &lab.Failure{Sign: lab.SignUnreadable, What: fmt.Sprintf("the WAL of %s is empty, and had %d entries before", m.Name, before.Index)}
+		return &lab.Failure{Sign: lab.SignUnreadable,
+			What: fmt.Sprintf("the WAL of %s is empty, and had %d entries before", m.Name, before.Index)}
 	}
 	return nil
 }

@@ -23,7 +23,8 @@ func stored(t *testing.T, name string) []byte {
 func TestParseStoredObjects(t *testing.T) {
 	marked, renewed := time.Date(2026, 12, 26, 15, 47, 53, 0, time.UTC), time.Date(2026, 12, 26, 14, 5, 6, 123456000, time.UTC)
 	both := func(name, json string) [][]byte { return [][]byte{stored(t, name), []byte(json)} }
-	for _, data := range both("service", `{"metadata": {"uid": "a4cb2559-d8fd-437b-b903-7cacb51bd94a", "deletionTimestamp": "2026-12-26T15:47:53Z",
+	for _, data := range both("service", `{"metadata": {"uid": "a4cb2559-d8fd-437b-b903-7cacb51bd94a",
+		"deletionTimestamp": "2026-12-26T15:47:53Z",
 		"ownerReferences": [{"uid": "owner-1"}],
 		"finalizers": ["a"]},
 		"spec": {"clusterIPs": ["10.96.192.98"], "ports": [{"nodePort": 30080}, {"port": 1}]}}`) {

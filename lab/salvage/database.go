@@ -141,7 +141,8 @@ func (d *database) addToBucket(name string, elements []ondisk.Element) bool {
 		ok := !e.IsBucket && len(e.Key) <= 32<<10
 		switch name {
 		case "lease":
-			ok = ok && len(e.Key) == 8 && proto.Unmarshal(e.Value, &lease) == nil && uint64(lease.ID) == binary.BigEndian.Uint64(e.Key) && lease.TTL > 0
+			ok = ok && len(e.Key) == 8 && proto.Unmarshal(e.Value, &lease) == nil &&
+				uint64(lease.ID) == binary.BigEndian.Uint64(e.Key) && lease.TTL > 0
 		case "authUsers":
 			ok = ok && proto.Unmarshal(e.Value, &user) == nil && bytes.Equal(user.Name, e.Key) && !bytes.Contains(user.Password, []byte{0})
 		case "authRoles":
@@ -214,6 +215,11 @@ func (d *database) readKeys(ctx context.Context, t *tree, root ondisk.Element) {
 		return
 	}
 	d.checkHistory(pages)
+	d.checkLeases(leased)
+}
+
+// checkLeases finds an old page of leases, by the leases of keys.
+func (d *database) checkLeases(leased map[uint64]int64) {
 	for _, id := range leased {
 		if _, ok := d.buckets["lease"][leaseKey(id)]; !ok && len(d.holes) == 0 && d.index > 0 && !d.incomplete["lease"] {
 			d.incomplete["lease"], d.problems = true, append(d.problems, "it lacks leases that keys are attached to")

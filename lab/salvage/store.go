@@ -122,7 +122,10 @@ func (f *Files) patch(d *database) *database {
 	holes := mergeRanges(d.holes)
 	var first, last []record
 	for _, other := range f.databases {
-		if other == d || other.restore == beforeRestore || findOverlap(other.records, d.records).equal+findOverlap(other.records, d.spare).equal == 0 {
+		if other == d || other.restore == beforeRestore {
+			continue
+		}
+		if findOverlap(other.records, d.records).equal+findOverlap(other.records, d.spare).equal == 0 {
 			continue
 		}
 		for _, r := range other.records {

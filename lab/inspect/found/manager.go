@@ -152,7 +152,8 @@ var managers = []*Manager{
 		},
 	},
 	{
-		Name: "etcdadm", Start: lookAtUnit, Save: useEtcdctl, Restore: restoreByHand(), Renew: []string{"# issue new certificates with the CA in /etc/etcd/pki"},
+		Name: "etcdadm", Start: lookAtUnit, Save: useEtcdctl, Restore: restoreByHand(),
+		Renew: []string{"# issue new certificates with the CA in /etc/etcd/pki"},
 		Adopt: AdoptAll,
 		is: func(_ *reader, s *Server) bool {
 			return strings.HasPrefix(s.Settings.Cert, "/etc/etcd/pki/") && s.Unit != ""
