@@ -60,6 +60,15 @@ steps:
     through: all
     serializable: true
     within: 10s
+  - do: move-leader
+    to: m1
+    within: 10s
+  - {break: pause, member: m1, as: frozen, why: a paused leader doesn't notice that its time is up}
+  - {break: cut, member: m1, as: unaware}
+  - {check: writes, accepted: true, through: "m2, m3", within: 10s}
+  - heal: frozen
+  - {check: reads, refused: true, through: m1, for: 500ms, why: it still believes that it leads}
+  - heal: unaware
   - check: members
     healthy: 3
     equal: hash
