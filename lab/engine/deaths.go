@@ -129,7 +129,8 @@ func lacksQuorum(ctx context.Context, c *lab.Cluster, now census) error {
 	if now.alive > 0 {
 		ctx, cancel := context.WithTimeout(ctx, 4*c.Spec.Election)
 		defer cancel()
-		if lab.Until(ctx, "a quorum", func(ctx context.Context) error { return etcd.Serves(ctx, c) }) == nil {
+		err := lab.Until(ctx, "a quorum", func(ctx context.Context) error { return etcd.Serves(ctx, c) })
+		if err == nil || errors.Is(ctx.Err(), context.Canceled) {
 			return nil
 		}
 	}

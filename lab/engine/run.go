@@ -375,8 +375,14 @@ func (r *run) stopLoad(ctx context.Context, s *Session) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	isHopeless := func(now census) error { return lacksQuorum(ctx, s.Cluster, now) }
-	if err := s.awaitHealth(ctx, "read everything back", isHopeless, s.Load.Stop); err != nil {
+	asking, answered := context.WithCancel(ctx)
+	defer answered()
+	isHopeless := func(now census) error { return lacksQuorum(asking, s.Cluster, now) }
+	stop := func(ctx context.Context) error {
+		defer answered()
+		return s.Load.Stop(ctx)
+	}
+	if err := s.awaitHealth(ctx, "read everything back", isHopeless, stop); err != nil {
 		return fmt.Errorf("the load could not read everything back: %w", err)
 	}
 	return nil
