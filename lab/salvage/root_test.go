@@ -64,8 +64,8 @@ func TestStaleRootOfKeys(t *testing.T) {
 			}
 			page := func(id uint64) []byte { return data[id*snapshotPage:][:snapshotPage] }
 			buckets := ondisk.DecodeNode(page(datadir.ReadMetas(data)[0].Root), 0).Elements
-			keys := slices.IndexFunc(buckets, func(e ondisk.Element) bool { return string(e.Key) == "key" })
-			root := binary.LittleEndian.Uint64(buckets[keys].Value)
+			bucket := slices.IndexFunc(buckets, func(e ondisk.Element) bool { return string(e.Key) == "key" })
+			root := binary.LittleEndian.Uint64(buckets[bucket].Value)
 			descend := func(path ...int) []byte {
 				p := page(root)
 				for _, i := range path {
