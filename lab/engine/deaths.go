@@ -99,13 +99,16 @@ func (c census) blocksHealing(fault lab.Fault) error {
 	return nil
 }
 
+// hopelessness returns why a wait can't succeed any more, or nil. Its context ends with the wait.
+type hopelessness func(context.Context, census) error
+
 // unlessHopeless runs a wait, and ends it with the error of isHopeless, which is asked every second.
-func unlessHopeless(ctx context.Context, c *lab.Cluster, isHopeless func(census) error, wait func(context.Context) error) error {
+func unlessHopeless(ctx context.Context, c *lab.Cluster, isHopeless hopelessness, wait func(context.Context) error) error {
 	bound, end := context.WithCancelCause(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		for lab.Sleep(bound, c.Spec.Long(time.Second)) == nil {
-			if err := isHopeless(takeCensus(bound, c)); err != nil {
+			if err := isHopeless(bound, takeCensus(bound, c)); err != nil {
 				end(err)
 			}
 		}
@@ -129,8 +132,7 @@ func lacksQuorum(ctx context.Context, c *lab.Cluster, now census) error {
 	if now.alive > 0 {
 		ctx, cancel := context.WithTimeout(ctx, 4*c.Spec.Election)
 		defer cancel()
-		err := lab.Until(ctx, "a quorum", func(ctx context.Context) error { return etcd.Serves(ctx, c) })
-		if err == nil || errors.Is(ctx.Err(), context.Canceled) {
+		if lab.Until(ctx, "a quorum", func(ctx context.Context) error { return etcd.Serves(ctx, c) }) == nil {
 			return nil
 		}
 	}

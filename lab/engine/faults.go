@@ -201,7 +201,7 @@ func (s *Session) healFault(ctx context.Context, c Cleanup, limit time.Duration,
 
 // awaitHealed waits until the effect of a fault has ended.
 func (s *Session) awaitHealed(ctx context.Context, c Cleanup, f lab.Fault, e *lab.Env, limit time.Duration) (effect lab.Effect, err error) {
-	isHopeless := func(now census) error { return now.blocksHealing(f) }
+	isHopeless := func(_ context.Context, now census) error { return now.blocksHealing(f) }
 	err = s.awaitHealth(ctx, "heal "+c.Name, isHopeless, func(ctx context.Context) (err error) {
 		effect, err = s.waitForState(ctx, f, e, lab.Healed, limit)
 		return err

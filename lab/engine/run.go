@@ -375,14 +375,8 @@ func (r *run) stopLoad(ctx context.Context, s *Session) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	asking, answered := context.WithCancel(ctx)
-	defer answered()
-	isHopeless := func(now census) error { return lacksQuorum(asking, s.Cluster, now) }
-	stop := func(ctx context.Context) error {
-		defer answered()
-		return s.Load.Stop(ctx)
-	}
-	if err := s.awaitHealth(ctx, "read everything back", isHopeless, stop); err != nil {
+	isHopeless := func(ctx context.Context, now census) error { return lacksQuorum(ctx, s.Cluster, now) }
+	if err := s.awaitHealth(ctx, "read everything back", isHopeless, s.Load.Stop); err != nil {
 		return fmt.Errorf("the load could not read everything back: %w", err)
 	}
 	return nil
@@ -396,7 +390,7 @@ func (r *run) checkState(ctx context.Context, s *Session, index string, want lab
 	j.Add(lab.Event{Kind: lab.EventStep, StepKind: "check", Name: "state",
 		Text: fmt.Sprintf("voters: %d, learners: %d, one leader, no alarm, equal hashes", want.Voters, want.Learners)})
 	start := time.Now()
-	isHopeless := func(now census) error {
+	isHopeless := func(_ context.Context, now census) error {
 		if expected := want.Voters + want.Learners; now.alive < expected {
 			return cmp.Or(now.explainDeath(), lab.Failf("only %d of %s run", now.alive, lab.Counted(expected, "member")))
 		}

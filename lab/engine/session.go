@@ -354,7 +354,7 @@ func (s *Session) limitAction(ctx context.Context, step *lab.Step, action any) (
 }
 
 // awaitHealth runs a wait for members, and says what it waits for. It ends early if that is hopeless, or if the lab is abandoned.
-func (s *Session) awaitHealth(ctx context.Context, what string, isHopeless func(census) error, wait func(context.Context) error) error {
+func (s *Session) awaitHealth(ctx context.Context, what string, isHopeless hopelessness, wait func(context.Context) error) error {
 	const grace = 1500 * time.Millisecond // enough for a healthy lab, whose report is then complete
 	ctx, stop := s.NewEnv(what).ShowProgress(ctx, "", what)
 	defer stop()
