@@ -220,9 +220,14 @@ func (d *database) readKeys(ctx context.Context, t *tree, root ondisk.Element) {
 
 // checkLeases finds an old page of leases, by the leases of keys.
 func (d *database) checkLeases(leased map[uint64]int64) {
+	if len(d.holes) > 0 || d.index == 0 || d.incomplete["lease"] {
+		return
+	}
 	for _, id := range leased {
-		if _, ok := d.buckets["lease"][leaseKey(id)]; !ok && len(d.holes) == 0 && d.index > 0 && !d.incomplete["lease"] {
-			d.incomplete["lease"], d.problems = true, append(d.problems, "it lacks leases that keys are attached to")
+		if _, ok := d.buckets["lease"][leaseKey(id)]; !ok {
+			d.incomplete["lease"] = true
+			d.problems = append(d.problems, "it lacks leases that keys are attached to")
+			return
 		}
 	}
 }

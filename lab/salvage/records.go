@@ -93,7 +93,8 @@ func decodeChange(revision, sub int64, deleted bool, data []byte) (c Change, ok 
 
 func decodeRecord(f *file, e ondisk.Element) (record, Change, bool) {
 	revision, sub, ok := decodeRevision(e.Key)
-	if !ok || e.IsBucket || len(e.Key) > revisionSize && string(e.Key[revisionSize:]) != "t" {
+	hasWrongMark := len(e.Key) > revisionSize && string(e.Key[revisionSize:]) != "t"
+	if !ok || e.IsBucket || hasWrongMark {
 		return record{}, Change{}, false
 	}
 	c, ok := decodeChange(revision, sub, len(e.Key) > revisionSize, e.Value)
