@@ -3,7 +3,6 @@ package backup
 import (
 	"bytes"
 	"fmt"
-	"github.com/etcdrill/etcdrill/lab/backup/s3client"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -12,6 +11,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/etcdrill/etcdrill/lab/backup/s3client"
 )
 
 // IsolateAWS hides the AWS settings of this machine, and switches off its instance role.
@@ -40,6 +41,7 @@ func serveAWS(w http.ResponseWriter, r *http.Request) {
 	_, signature, _ := strings.Cut(r.Header.Get("Authorization"), "Credential=")
 	scope := append(strings.Split(signature, "/"), "", "")
 	answer := "role"
+	w.Header().Set("X-Aws-Ec2-Metadata-Token-Ttl-Seconds", "300")
 	switch action := r.FormValue("Action"); {
 	case strings.HasPrefix(r.URL.Path, "/broken"):
 		w.WriteHeader(http.StatusNotFound)
@@ -75,6 +77,19 @@ role_arn = admin
 source_profile = work
 [profile orphan]
 role_arn = admin
+[profile machine]
+role_arn = machine
+credential_source = Ec2InstanceMetadata
+[profile chained]
+role_arn = chained
+source_profile = admin
+[profile talkative]
+credential_process = echo hush
+[profile onsite]
+services = own
+[services own]
+s3 =
+  endpoint_url = MOCK
 [profile pod]
 role_arn = pod
 web_identity_token_file = DIR/jwt`,
@@ -93,6 +108,11 @@ web_identity_token_file = DIR/jwt`,
 		{files, "", "me,home,"},
 		{files + "PROFILE=work ENDPOINT_URL=", "", "worker,office,token"},
 		{files + "PROFILE=admin", "", "admin-by-worker,asked,token"},
+		{files + "PROFILE=machine EC2_METADATA_DISABLED=false", "", "machine-by-instance,asked,token"},
+		{files + "PROFILE=chained", "", "chained-by-admin-by-worker,asked,token"},
+		{files + "PROFILE=talkative", "", "credential_process has failed"},
+		{keys + files + "PROFILE=onsite ENDPOINT_URL=", "", "env,asked,"},
+		{keys + files + "PROFILE=typo", "", "env,asked,"},
 		{files + "PROFILE=pod", "", "pod-by-jwt,asked,token"},
 		{"WEB_IDENTITY_TOKEN_FILE=DIR/jwt ROLE_ARN=irsa", "", "irsa-by-jwt,asked,token"},
 		{"CONTAINER_CREDENTIALS_FULL_URI=MOCK/container", "", "container,asked,token"},
@@ -100,11 +120,11 @@ web_identity_token_file = DIR/jwt`,
 
 		{"", "", "no S3 credentials"},
 		{"EC2_METADATA_DISABLED=false EC2_METADATA_SERVICE_ENDPOINT=MOCK/broken", "", "no S3 credentials"},
-		{"EC2_METADATA_DISABLED=false CONTAINER_CREDENTIALS_FULL_URI=MOCK/broken", "", "the container's role: 404"},
+		{"EC2_METADATA_DISABLED=false CONTAINER_CREDENTIALS_FULL_URI=MOCK/broken", "", "404"},
 		{files + "ACCESS_KEY_ID=env", "", "AWS_SECRET_ACCESS_KEY is not set"},
-		{files + "PROFILE=typo", "", `profile "typo" is neither in`},
-		{files + "PROFILE=orphan", "", "needs a source_profile"},
-		{"SHARED_CREDENTIALS_FILE=DIR/broken", "", "broken is malformed"},
+		{files + "PROFILE=typo", "", "profile, typo"},
+		{files + "PROFILE=orphan", "", "can't log in"},
+		{"SHARED_CREDENTIALS_FILE=DIR/broken", "", "no S3 credentials"},
 		{keys + "ENDPOINT_URL=http://key:hush@127.0.0.1", "", "expected a URL"},
 	} {
 		t.Run(c.want, func(t *testing.T) {
