@@ -21,6 +21,7 @@ import (
 // stockMember sets up etcd as a package would. $1 is its name, $2 its address, $3 the initial cluster.
 const stockMember = `cat >/etc/systemd/system/etcd.service <<END
 [Service]
+EnvironmentFile=-/etc/default/etcd
 ExecStart=/opt/etcd/etcd --name $1 --data-dir /var/lib/etcd --initial-cluster $3 --max-txn-ops 1000 \
  --listen-peer-urls http://$2:2380 --initial-advertise-peer-urls http://$2:2380 \
  --listen-client-urls http://$2:2379 --advertise-client-urls http://$2:2379
@@ -34,11 +35,17 @@ type stockSite struct {
 	*bench
 	dir        string
 	containers []string
+	addresses  []string
+	peers      []string // as in initial-cluster
 	client     *clientv3.Client
 }
 
 // diagnosis measures doctor on a sound cluster, and the plan of recover after two of three disks are lost.
 func (b *bench) diagnosis(ctx context.Context) error {
+	return b.onStockSites(ctx, (*stockSite).measure)
+}
+
+func (b *bench) onStockSites(ctx context.Context, measure func(s *stockSite, ctx context.Context, keys int) error) error {
 	if _, err := b.docker(ctx); err != nil {
 		return err
 	}
@@ -46,7 +53,7 @@ func (b *bench) diagnosis(ctx context.Context) error {
 		s := &stockSite{bench: b, dir: filepath.Join(b.dir, fmt.Sprint("stock-", keys))}
 		err := s.start(ctx)
 		if err == nil {
-			err = errors.Join(s.measure(ctx, keys), s.client.Close())
+			err = errors.Join(measure(s, ctx, keys), s.client.Close())
 		}
 		if err := errors.Join(err, exec.Command("fixtures/node/machines", "down", s.dir).Run()); err != nil {
 			return err
@@ -71,18 +78,17 @@ func (s *stockSite) start(ctx context.Context) error {
 	}
 	s.containers = strings.Fields(string(containers))
 
-	var addresses, peers []string
 	for line := range strings.Lines(string(known)) {
 		address := strings.Fields(line)[0]
-		peers = append(peers, fmt.Sprintf("n%d=http://%s:2380", len(peers), address))
-		addresses = append(addresses, address)
+		s.peers = append(s.peers, fmt.Sprintf("n%d=http://%s:2380", len(s.peers), address))
+		s.addresses = append(s.addresses, address)
 	}
-	for i, address := range addresses {
-		if err := s.on(ctx, i, stockMember, fmt.Sprint("n", i), address, strings.Join(peers, ",")); err != nil {
+	for i, address := range s.addresses {
+		if err := s.on(ctx, i, stockMember, fmt.Sprint("n", i), address, strings.Join(s.peers, ",")); err != nil {
 			return err
 		}
 	}
-	s.client, err = clientv3.New(clientv3.Config{Endpoints: []string{addresses[0] + ":2379"}, Logger: zap.NewNop()})
+	s.client, err = clientv3.New(clientv3.Config{Endpoints: []string{s.addresses[0] + ":2379"}, Logger: zap.NewNop()})
 	return err
 }
 
@@ -90,9 +96,9 @@ func (s *stockSite) on(ctx context.Context, host int, script string, args ...str
 	return exec.CommandContext(ctx, "docker", append([]string{"exec", s.containers[host], "sh", "-ec", script, "sh"}, args...)...).Run()
 }
 
-func (s *stockSite) measure(ctx context.Context, keys int) error {
+// fill returns the raft term at its end.
+func (s *stockSite) fill(ctx context.Context, keys int) (term uint64, err error) {
 	const batch = 1000
-	var term uint64
 	for first := 0; first < keys; first += batch {
 		var puts []clientv3.Op
 		for i := range batch {
@@ -100,9 +106,28 @@ func (s *stockSite) measure(ctx context.Context, keys int) error {
 		}
 		written, err := s.client.Txn(ctx).Then(puts...).Commit()
 		if err != nil {
-			return err
+			return 0, err
 		}
 		term = written.Header.RaftTerm
+	}
+	return term, nil
+}
+
+func (s *stockSite) loseTwoDisks(ctx context.Context) error {
+	const lose = "systemctl stop etcd; rm -r /var/lib/etcd/member; sleep 2"
+	return errors.Join(s.on(ctx, 1, lose), s.on(ctx, 2, lose))
+}
+
+func (s *stockSite) etcdrill(ctx context.Context, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, s.binary, append(args, "--inventory", filepath.Join(s.dir, "hosts.yaml"))...)
+	cmd.Env = append(os.Environ(), "ETCDRILL_HOME="+filepath.Join(s.dir, "home"))
+	return cmd
+}
+
+func (s *stockSite) measure(ctx context.Context, keys int) error {
+	term, err := s.fill(ctx, keys)
+	if err != nil {
+		return err
 	}
 
 	if err := s.time(ctx, fmt.Sprintf("doctor, %d keys on three hosts", keys), "Proved", "doctor"); err != nil {
@@ -114,8 +139,7 @@ func (s *stockSite) measure(ctx context.Context, keys int) error {
 	}
 	row("  elections meanwhile", []float64{float64(after.Header.RaftTerm - term)}, nil, "")
 
-	const lose = "systemctl stop etcd; rm -r /var/lib/etcd/member; sleep 2"
-	if err := errors.Join(s.on(ctx, 1, lose), s.on(ctx, 2, lose)); err != nil {
+	if err := s.loseTwoDisks(ctx); err != nil {
 		return err
 	}
 	return s.time(ctx, "  the plan of recover, two disks lost", "Rebuild the cluster", "recover", "--dry-run")
@@ -124,8 +148,7 @@ func (s *stockSite) measure(ctx context.Context, keys int) error {
 func (s *stockSite) time(ctx context.Context, what, says string, args ...string) error {
 	var took []float64
 	for range max(1, s.n/2) {
-		cmd := exec.CommandContext(ctx, s.binary, append(args, "--inventory", filepath.Join(s.dir, "hosts.yaml"))...)
-		cmd.Env = append(os.Environ(), "ETCDRILL_HOME="+filepath.Join(s.dir, "home"))
+		cmd := s.etcdrill(ctx, args...)
 		began := time.Now()
 		out, err := cmd.CombinedOutput()
 		if err != nil || !strings.Contains(string(out), says) {

@@ -79,6 +79,7 @@ func (b *bench) measurements() []measurement {
 		{"ssh", "drill", b.sshDrill},
 		{"ssh", "fault", b.sshFault},
 		{"ssh", "diagnosis", b.diagnosis},
+		{"ssh", "first-write", b.firstWrite},
 	}
 }
 
