@@ -260,16 +260,29 @@ func (c *client) reach(ctx context.Context) (net.Conn, error) {
 		}
 		return conn, nil
 	}
+	conn, err := c.reachOverJump(ctx)
+	if errors.Is(err, errLost) { // the shared connection was dead before anybody had noticed
+		return c.reachOverJump(ctx)
+	}
+	return conn, err
+}
+
+func (c *client) reachOverJump(ctx context.Context) (net.Conn, error) {
 	jump := c.net.jump(c.login.Jump)
 	l, err := jump.link(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("%s: jump host: %w", c.login, err)
 	}
+
 	conn, err := l.ssh.DialContext(ctx, "tcp", c.login.hostPort())
-	if err != nil {
-		return nil, fmt.Errorf("%s: through jump host %s: %w", c.login, jump.login, explainForwarding(err))
+	if err == nil {
+		return conn, nil
 	}
-	return conn, nil
+	if _, answered := errors.AsType[*ssh.OpenChannelError](err); !answered && ctx.Err() == nil {
+		l.end(err)
+		err = fmt.Errorf("%w: %w", errLost, err)
+	}
+	return nil, fmt.Errorf("%s: through jump host %s: %w", c.login, jump.login, explainForwarding(err))
 }
 
 // explainForwarding says what to do about a server that does not forward, and recognises a
