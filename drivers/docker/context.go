@@ -2,11 +2,20 @@ package docker
 
 import (
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
+	"net"
+	"net/http"
+	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/drivers/internal/host"
 
 	"github.com/moby/moby/client"
 
@@ -22,6 +31,9 @@ func chooseEngine() ([]client.Opt, error) {
 	var config struct{ CurrentContext string }
 	_ = lab.ReadJSON(filepath.Join(dir, "config.json"), &config) // most machines have none
 	name := cmp.Or(os.Getenv("DOCKER_CONTEXT"), config.CurrentContext, "default")
+	if engine := os.Getenv(client.EnvOverrideHost); strings.HasPrefix(engine, "ssh://") {
+		return reachOverSSH(engine)
+	}
 	if os.Getenv(client.EnvOverrideHost) != "" || name == "default" {
 		return options, nil
 	}
@@ -33,10 +45,33 @@ func chooseEngine() ([]client.Opt, error) {
 	if err := lab.ReadJSON(filepath.Join(dir, "contexts", "meta", id, "meta.json"), &meta); err != nil {
 		return nil, fmt.Errorf("can't read the Docker context %q. Choose another one with `docker context use`, or set DOCKER_HOST: %w", name, err)
 	}
+	if engine := meta.Endpoints.Docker.Host; strings.HasPrefix(engine, "ssh://") {
+		return reachOverSSH(engine)
+	}
 	options = append(options, client.WithHost(meta.Endpoints.Docker.Host))
 	tls := filepath.Join(dir, "contexts", "tls", id, "docker")
 	if _, err := os.Stat(tls); err == nil {
 		options = append(options, client.WithTLSClientConfig(filepath.Join(tls, "ca.pem"), filepath.Join(tls, "cert.pem"), filepath.Join(tls, "key.pem")))
 	}
 	return options, nil
+}
+
+// reachOverSSH lets the command docker on the engine's machine carry each connection.
+func reachOverSSH(engine string) ([]client.Opt, error) {
+	at, err := url.Parse(engine)
+	if err != nil || at.Hostname() == "" {
+		return nil, errors.New("the Docker engine's address: expected ssh://[USER@]HOST[:PORT]")
+	}
+
+	remote := []string{"docker", "system", "dial-stdio"}
+	if strings.Trim(at.Path, "/") != "" {
+		remote = slices.Insert(remote, 1, "--host", "unix://"+at.Path)
+	}
+	at.Path = ""
+
+	dial := func(context.Context, string, string) (net.Conn, error) {
+		return host.StartProxy("ssh", "-T", "--", at.String(), lab.Quote(remote))
+	}
+	direct := &http.Client{Transport: &http.Transport{DialContext: dial}} // no HTTP proxy applies
+	return []client.Opt{client.WithHost("http://" + at.Host), client.WithHTTPClient(direct)}, nil
 }

@@ -34,3 +34,24 @@ func TestEngineOfContext(t *testing.T) {
 		}
 	}
 }
+
+func TestEngineIsReachedOverSSH(t *testing.T) {
+	dir := t.TempDir()
+	const ssh = `#!/bin/sh
+[ "$*" = "-T -- ssh://me@127.0.0.1:1 docker system dial-stdio" ] || { echo "refused $3" >&2; exit 255; }
+read -r _
+printf 'HTTP/1.1 200 OK\r\nOstype: linux\r\nApi-Version: 1.44\r\nConnection: close\r\n\r\n'`
+	if err := os.WriteFile(filepath.Join(dir, "ssh"), []byte(ssh), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", dir)
+
+	t.Setenv("DOCKER_HOST", "ssh://me@127.0.0.1:1")
+	if err := New(Options{Root: dir}).Present(t.Context()); err != nil {
+		t.Error(err)
+	}
+	t.Setenv("DOCKER_HOST", "ssh://other@127.0.0.1:1")
+	if New(Options{Root: dir}).Present(t.Context()) == nil {
+		t.Error("a refused login has reached an engine")
+	}
+}

@@ -81,15 +81,10 @@ func New(o Options) *Driver {
 // Name is the word for --driver.
 func (d *Driver) Name() string { return Name }
 
-// Capabilities looks for an engine, and whether it has or can get the hosts'
-// image.
+// Capabilities looks for an engine. It asks no registry, because listings call it.
 func (d *Driver) Capabilities(ctx context.Context) lab.Capabilities {
 	caps := d.capabilities()
-	err := d.Present(ctx)
-	if err == nil {
-		err = d.checkImage(ctx)
-	}
-	if err != nil {
+	if err := d.Present(ctx); err != nil {
 		for c := range caps {
 			caps[c] = err.Error()
 		}

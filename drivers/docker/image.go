@@ -118,23 +118,6 @@ func (d *Driver) imageLock(ctx context.Context) (string, error) {
 	return filepath.Join(dir, "engine-"+hex.EncodeToString(sum[:6])+".lock"), os.MkdirAll(dir, 0o700)
 }
 
-// checkImage tells why there cannot be an image for hosts, nil when there is
-// one or it can be made.
-func (d *Driver) checkImage(ctx context.Context) error {
-	for _, name := range []string{repository + ":" + node.Hash(), node.Base} {
-		if there, err := d.hasImage(ctx, name); there || err != nil {
-			return err
-		}
-	}
-	if _, err := exec.LookPath(node.Bootstrap("")[0]); err == nil {
-		return nil
-	}
-	if err := d.askRegistry(ctx); err != nil {
-		return fmt.Errorf("no image for hosts, and no way to build one: %s cannot be pulled (%w) and mmdebstrap is not installed", node.Base, err)
-	}
-	return nil
-}
-
 func (d *Driver) hasImage(ctx context.Context, name string) (bool, error) {
 	_, err := d.engine.ImageInspect(ctx, name)
 	if errdefs.IsNotFound(err) {

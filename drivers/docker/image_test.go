@@ -151,7 +151,7 @@ func TestImageOfPodman(t *testing.T) {
 	t.Setenv("PATH", t.TempDir()) // no mmdebstrap
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	d := New(Options{Root: t.TempDir()})
-	must(t, d.checkImage(limit(t)))
+	must(t, d.askRegistry(limit(t)))
 	if runtime.GOOS != "linux" {
 		t.Skip("this test's executable is not for Linux")
 	}

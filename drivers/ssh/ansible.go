@@ -228,7 +228,12 @@ func (a *ansible) entries() []entry {
 			}
 			continue
 		}
+		if a.groups["etcd"] != nil && !a.isOfCluster(host.text) && hasLoginTemplate(vars) {
+			a.notes = append(a.notes, host.text+" is left out: only Ansible can evaluate its variables")
+			continue
+		}
 		e := entry{node: host.node(), given: map[string]bool{}, alias: host.text, cluster: a.isOfCluster(host.text), config: HostConfig{Login: Login{Port: 22}, Sudo: SudoAuto}}
+		e.groups = slices.DeleteFunc(a.groupsOf(host.text), func(group string) bool { return !a.isRoleOf(group, host.text) })
 		set := a.entryKeys(&e)
 		set["name"](host.node())
 		if address, ok := find("ansible_host", "ansible_ssh_host"); ok {
@@ -262,19 +267,44 @@ var reference = regexp.MustCompile(`\{\{ *([A-Za-z_][A-Za-z0-9_]*) *\}\}`)
 
 // evaluate replaces the names of other variables.
 func (a *ansible) evaluate(value word, vars map[string]word) word {
+	value.text = replaceReferences(value.text, vars)
+	if isTemplate(value.text) {
+		a.At(value.line, value.col, fmt.Sprintf("%q: only Ansible can evaluate this. Use a literal value", value.text))
+		value.text = "unknown"
+	}
+	return value
+}
+
+func replaceReferences(text string, vars map[string]word) string {
 	for range 5 {
-		value.text = reference.ReplaceAllStringFunc(value.text, func(s string) string {
-			if other, ok := vars[reference.FindStringSubmatch(s)[1]]; ok && len(value.text) < 4096 {
+		text = reference.ReplaceAllStringFunc(text, func(s string) string {
+			if other, ok := vars[reference.FindStringSubmatch(s)[1]]; ok && len(text) < 4096 {
 				return other.text
 			}
 			return s
 		})
 	}
-	if strings.Contains(value.text, "{{") || strings.Contains(value.text, "{%") {
-		a.At(value.line, value.col, fmt.Sprintf("%q: only Ansible can evaluate this. Use a literal value", value.text))
-		value.text = "unknown"
+	return text
+}
+
+func isTemplate(text string) bool {
+	return strings.Contains(text, "{{") || strings.Contains(text, "{%")
+}
+
+var loginVariable = regexp.MustCompile(`^(ip|access_ip|ansible_(ssh_)?(host|port|user|private_key_file|become|common_args|extra_args))$`)
+
+func hasLoginTemplate(vars map[string]word) bool {
+	for key, value := range vars {
+		if loginVariable.MatchString(key) && isTemplate(replaceReferences(value.text, vars)) {
+			return true
+		}
 	}
-	return value
+	return false
+}
+
+// isRoleOf tells whether a group says what a host is for. Members of etcd's subgroups have one role.
+func (a *ansible) isRoleOf(group, host string) bool {
+	return group == "etcd" || group != "all" && group != "ungrouped" && a.groups[group].hosts[host]
 }
 
 // readArgs reads arguments of ssh. Those that say nothing about where a host is and who may log in are ignored.

@@ -1,12 +1,18 @@
 package ssh
 
 import (
+	"bytes"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/goccy/go-yaml/ast"
 	"github.com/google/shlex"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 )
 
@@ -14,6 +20,12 @@ var section = regexp.MustCompile(`^\[([^\[\]:]+)(?::(vars|children))?\]\s*(?:[#;
 
 // readINI reads an inventory of Ansible with sections.
 func (a *ansible) readINI() []entry {
+	a.readSections()
+	a.noteOthers()
+	return a.entries()
+}
+
+func (a *ansible) readSections() {
 	group, kind := "ungrouped", ""
 	for i, text := range a.Lines() {
 		line := strings.TrimSpace(text)
@@ -56,8 +68,6 @@ func (a *ansible) readINI() []entry {
 		}
 		a.addHosts(word{words[0], at.line, at.col}, group, vars)
 	}
-	a.noteOthers()
-	return a.entries()
 }
 
 // unquote removes quotes around a value, and a comment behind it.
@@ -163,4 +173,58 @@ func (a *ansible) readVars(n ast.Node) map[string]word {
 		}
 	}
 	return out
+}
+
+var ignoredByAnsible = regexp.MustCompile(`^\.|(~|\.(orig|bak|swp|cfg|retry|pyc|pyo|rpm|md|txt|rst))$`)
+
+// readAnsibleDirectory merges the inventories in a directory, as `ansible -i DIRECTORY` does.
+func readAnsibleDirectory(dir string) (*Inventory, error) {
+	files, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, lab.KeyErrorf("{inventory}: %w", err)
+	}
+	files = slices.DeleteFunc(files, func(f fs.DirEntry) bool {
+		info, err := os.Stat(filepath.Join(dir, f.Name())) // group_vars is often a link
+		return ignoredByAnsible.MatchString(f.Name()) || err == nil && info.IsDir()
+	})
+	switch len(files) {
+	case 0:
+		return nil, lab.KeyErrorf("{inventory}: %s is a directory without an inventory file", dir)
+	case 1:
+		return ReadInventory(filepath.Join(dir, files[0].Name()))
+	}
+
+	a := newAnsible(nil)
+	for _, f := range files {
+		if err := a.addFile(filepath.Join(dir, f.Name())); err != nil {
+			return nil, err
+		}
+	}
+
+	all := filepath.Join(dir, "*")
+	a.reader = &reader{Reader: drill.NewReader(all, nil), file: all}
+	a.noteOthers()
+	inv, err := a.finish(a.entries(), newAliases(""), ansibleINI)
+	if err == nil {
+		inv.File = dir
+	}
+	return inv, err
+}
+
+func (a *ansible) addFile(file string) error {
+	src, err := lab.ReadInput(file, lab.MaxYAML)
+	if err != nil {
+		return lab.KeyErrorf("{inventory}: %w", err)
+	}
+	if bytes.HasPrefix(src, []byte("#!")) {
+		return lab.KeyErrorf("{inventory}: etcdrill doesn't run %s. Save the output of ansible-inventory --list --yaml, and name that", file)
+	}
+
+	a.reader = &reader{Reader: drill.NewReader(file, src), file: file}
+	if findFormat(a.Lines()) == ansibleINI {
+		a.readSections()
+	} else if root := a.Root("inventory"); root != nil {
+		a.readGroups(root, "")
+	}
+	return a.Err()
 }

@@ -92,6 +92,11 @@ func parseText(file string, src []byte) (_ *Inventory, err error) {
 			form = ansibleYAML
 		}
 	}
+	return r.finish(entries, a, form)
+}
+
+// finish makes the inventory, unless a problem was found.
+func (r *reader) finish(entries []entry, a *aliases, form format) (*Inventory, error) {
 	if err := r.Err(); err != nil {
 		return nil, err
 	}
@@ -103,7 +108,7 @@ func parseText(file string, src []byte) (_ *Inventory, err error) {
 	inv.Local = r.local
 	for i := range inv.Hosts {
 		if form != nativeYAML {
-			inv.Hosts[i].from = origin{form, file}
+			inv.Hosts[i].from = origin{form, r.file}
 		}
 	}
 	return inv, nil

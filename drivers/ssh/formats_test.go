@@ -334,3 +334,24 @@ func TestHostsAsSSHTakesThem(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestAnsibleDirectoryIsMerged(t *testing.T) {
+	dir := t.TempDir()
+	write := func(name, text string) { must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600)) }
+	write("README.md", "Our hosts: see below")
+	write("10-web", "[web]\nshop ansible_host=\"{{ lookup('env', 'SHOP') }}\"\nfront ansible_host=192.0.2.1\n")
+	write("20-etcd.yml", "etcd:\n  hosts:\n    e1: {ansible_host: 192.0.2.1}\n    e2: {ansible_host: 192.0.2.2}\n")
+
+	inv, err := ReadInventory(dir)
+	must(t, err)
+	if got := fmt.Sprint(len(inv.Hosts), inv.Cluster, inv.Notes); !strings.HasPrefix(got, "2 [front e2] [shop is left out") {
+		t.Errorf("got %s", got)
+	}
+
+	for member, want := range map[string]string{"192.0.2.1": "already the host", `"{{ a | b }}"`: "only Ansible"} {
+		write("30-more", "[etcd]\ne3 ansible_host="+member)
+		if _, err := ReadInventory(dir); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("a member at %s: %v", member, err)
+		}
+	}
+}

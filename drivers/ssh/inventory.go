@@ -127,6 +127,9 @@ func (i *Inventory) Host(name string) (HostConfig, error) {
 //
 // The error is a lab.Problems with everything that is wrong.
 func ReadInventory(file string) (*Inventory, error) {
+	if info, err := os.Stat(file); err == nil && info.IsDir() {
+		return readAnsibleDirectory(file)
+	}
 	src, err := lab.ReadInput(file, lab.MaxYAML)
 	if err != nil {
 		return nil, lab.KeyErrorf("{inventory}: %w", err)
@@ -142,6 +145,8 @@ func ParseInventory(file string, src []byte) (*Inventory, error) {
 
 // entry is one host as written, before aliases are looked up.
 type entry struct {
+	groups []string // of Ansible
+
 	node   ast.Node // to blame
 	given  map[string]bool
 	alias  string
@@ -402,6 +407,7 @@ func (r *reader) entry(n ast.Node, defaults entry) entry {
 func (r *reader) resolve(entries []entry, a *aliases) *Inventory {
 	inv := &Inventory{File: r.file}
 	names, logins := map[string]bool{}, map[string]string{}
+	roles := map[string][]string{} // by place
 	errs := make([]error, len(entries))
 	lab.Each(entries, func(i int, e entry) error { // all at once: each alias may cost a process
 		errs[i] = e.login(&entries[i].config.Login, a)
@@ -424,6 +430,14 @@ func (r *reader) resolve(entries []entry, a *aliases) *Inventory {
 		key := c.Login.Place()
 		by := logins[key]
 		if by != "" && e.other {
+			continue
+		}
+		isSecondRole := areOtherRoles(roles[key], e.groups)
+		roles[key] = append(roles[key], e.groups...)
+		if isSecondRole {
+			if e.cluster && !slices.Contains(inv.Cluster, by) {
+				inv.Cluster = append(inv.Cluster, by)
+			}
 			continue
 		}
 		if by != "" {
@@ -485,4 +499,10 @@ func (e entry) login(l *Login, a *aliases) error {
 		*l = newLocalLogin()
 	}
 	return nil
+}
+
+// areOtherRoles tells that a machine has a second name for other groups. Two names in one group are a mistake that would hide a member.
+func areOtherRoles(first, second []string) bool {
+	overlap := slices.ContainsFunc(first, func(group string) bool { return slices.Contains(second, group) })
+	return len(first) > 0 && len(second) > 0 && !overlap
 }

@@ -8,6 +8,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"slices"
 	"strings"
@@ -80,7 +81,7 @@ func (c *Cluster) CheckAccess(ctx context.Context) error {
 	if err := c.Silence(); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	ctx, cancel := context.WithTimeout(ctx, c.Spec.Long(askLimit))
 	defer cancel()
 	var err error
 	for _, n := range c.Nodes {
@@ -91,21 +92,33 @@ func (c *Cluster) CheckAccess(ctx context.Context) error {
 	return fmt.Errorf("can't read from the cluster: %s. If authentication is enabled, give --user and its password, for a user with the root role", etcd.RefusalText(err))
 }
 
-const askLimit = 15 * time.Second
+// Both grow by lab.Spec.Slower.
+const (
+	askLimit     = 3 * time.Second
+	requestLimit = 5 * time.Second
+)
+
+// Options are etcdctl's --insecure-skip-tls-verify and --command-timeout.
+type Options struct {
+	SkipVerify bool
+	Timeout    time.Duration
+}
 
 // Open asks the endpoints, and then the other members at the URLs that they advertise. The paths in access are on this
 // machine. Only wrong arguments are errors; see Silence.
-func Open(ctx context.Context, endpoints []string, access lab.Adopt) (*Cluster, error) {
-	urls, err := parseURLs(endpoints, access.CA != "" || access.Cert != "")
+func Open(ctx context.Context, endpoints []string, access lab.Adopt, o Options) (*Cluster, error) {
+	urls, err := parseURLs(endpoints, access.CA != "" || access.Cert != "" || o.SkipVerify)
 	if err != nil {
 		return nil, err
 	}
 	access.Direct = &lab.Direct{Endpoints: urls, Token: new(atomic.Pointer[string])}
-	const slower = 5 // port-forwards and balancers are, and so is a login
+	slower := max(5, int(math.Ceil(o.Timeout.Seconds()/requestLimit.Seconds()))) // port-forwards and balancers are, and so is a login
 	c := &Cluster{Cluster: &lab.Cluster{Spec: lab.Spec{Adopt: &access, Slower: slower}}}
 	if c.TLS, err = loadTLS(access); err != nil {
 		return nil, err
 	}
+	c.TLS.InsecureSkipVerify = o.SkipVerify
+
 	typed := make([]Member, len(urls))
 	_ = lab.Each(urls, func(i int, url string) error {
 		typed[i] = ask(ctx, c.Cluster, url)
@@ -170,7 +183,7 @@ func (c *Cluster) findMember(ctx context.Context, l etcd.Listed, typed []Member)
 }
 
 func ask(ctx context.Context, c *lab.Cluster, url string) Member {
-	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	ctx, cancel := context.WithTimeout(ctx, c.Spec.Long(askLimit))
 	defer cancel()
 	m := Member{URL: url, Status: lab.Status{Name: address.ParseURL(url).Host}}
 	status, list, refusal, err := etcd.AskNode(ctx, c, newNode(c, m))
@@ -189,7 +202,10 @@ func ask(ctx context.Context, c *lab.Cluster, url string) Member {
 func readChain(ctx context.Context, cfg *tls.Config, url string) (chain []*x509.Certificate) {
 	cfg = cfg.Clone()
 	cfg.VerifyConnection = func(s tls.ConnectionState) error {
-		chain = s.VerifiedChains[0]
+		chain = s.PeerCertificates
+		if len(s.VerifiedChains) > 0 {
+			chain = s.VerifiedChains[0]
+		}
 		return nil
 	}
 	conn, err := (&tls.Dialer{Config: cfg, NetDialer: &net.Dialer{Timeout: dialLimit}}).DialContext(ctx, "tcp", address.ParseURL(url).Host)

@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -16,13 +18,22 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/endpoint"
 )
 
-const endpointFlags = "Flags for an existing cluster, with --endpoints"
+const (
+	endpointFlags  = "Flags for an existing cluster, with --endpoints"
+	skipVerifyFlag = "insecure-skip-tls-verify"
+	timeoutFlag    = "command-timeout"
+)
 
 // AllowEndpoints lets a command work on the cluster of --endpoints. It comes after AllowExisting, whose flags it shares.
 func AllowEndpoints(cmd *cobra.Command) *cobra.Command {
 	f := cmd.Flags()
 	f.StringSlice("endpoints", nil, "client `URLs` of the cluster, as for etcdctl; needs no ssh")
 	GroupFlag(f.Lookup("endpoints"), endpointFlags)
+	f.Bool(skipVerifyFlag, false, "accept any server certificate, as etcdctl does with this flag")
+	f.Duration(timeoutFlag, 0, "how long a request may take, if the cluster needs more than 25s")
+	GroupFlag(f.Lookup(skipVerifyFlag), endpointFlags)
+	GroupFlag(f.Lookup(timeoutFlag), endpointFlags)
+
 	for name, usage := range listAccessFlags() {
 		if shared := f.Lookup(name); shared != nil {
 			shared.Usage += ". With --endpoints: " + strings.ReplaceAll(usage, "`", "")
@@ -52,7 +63,7 @@ func (a *App) Endpoints(ctx context.Context) (*endpoint.Cluster, error) {
 	}
 	f := a.Command.Flags()
 	if !f.Changed("endpoints") {
-		for name := range listAccessFlags() {
+		for _, name := range append(slices.Collect(maps.Keys(listAccessFlags())), skipVerifyFlag, timeoutFlag) {
 			if f.Changed(name) && f.Lookup(name).Annotations[flagGroup][0] == endpointFlags {
 				return nil, exit.Usagef("--%s: expected with --endpoints", name).Advise("leave it out")
 			}
@@ -77,11 +88,32 @@ func (a *App) Endpoints(ctx context.Context) (*endpoint.Cluster, error) {
 		return nil, err
 	}
 	a.Interrupts.Set(Temporary)
-	c, err := endpoint.Open(ctx, urls, access)
+	options, err := a.readEndpointOptions()
+	if err != nil {
+		return nil, err
+	}
+	c, err := endpoint.Open(ctx, urls, access, options)
 	if err != nil {
 		return nil, exit.Usagef("%s", err)
 	}
 	return c, ctx.Err()
+}
+
+func (a *App) readEndpointOptions() (o endpoint.Options, err error) {
+	f := a.Command.Flags()
+	for name, variable := range map[string]string{skipVerifyFlag: "ETCDCTL_INSECURE_SKIP_TLS_VERIFY", timeoutFlag: "ETCDCTL_COMMAND_TIMEOUT"} {
+		value := os.Getenv(variable)
+		if value == "" || f.Changed(name) {
+			continue
+		}
+		if err := f.Lookup(name).Value.Set(value); err != nil {
+			return o, exit.Usagef("%s: %s", variable, err)
+		}
+	}
+
+	o.SkipVerify, _ = f.GetBool(skipVerifyFlag)
+	o.Timeout, _ = f.GetDuration(timeoutFlag)
+	return o, nil
 }
 
 // readAccess reads the certificates and the login as etcdctl takes them. A flag overrides its variable.
