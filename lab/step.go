@@ -151,6 +151,11 @@ type Env struct {
 	For, Within time.Duration
 }
 
+// NoteRoutine is Note for a part of a step that goes as planned. On an existing cluster, only verbose output shows it.
+func (e *Env) NoteRoutine(host, format string, args ...any) {
+	e.Journal.Add(Event{Kind: EventNote, Host: host, Text: fmt.Sprintf(format, args...), Routine: e.Cluster != nil && e.Spec.IsDirect()})
+}
+
 // Run runs a command on a host and journals it: argv, time, exit, output.
 func (e *Env) Run(ctx context.Context, h Host, c Cmd) (Output, error) {
 	start := time.Now()

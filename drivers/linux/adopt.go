@@ -205,6 +205,9 @@ func (r *Record) claimHosts(ctx context.Context, hosts []lab.Host) error {
 			why = fmt.Sprintf("the other hosts reach %s at %s", r.Nodes[i].Name, r.Nodes[i].Addr)
 		}
 	}
+	if r.Spec.IsDirect() && !r.Spec.IsGameDay() {
+		why = "no operation cuts links"
+	}
 	if why == "" {
 		if r.Links, why, err = ChooseLinks(ctx, r.ID, ends); err != nil {
 			return err

@@ -161,7 +161,11 @@ func (d *Driver) checkHosts(ctx context.Context, r linux.Record, hosts []*Host, 
 		if !r.Spec.IsDirect() || r.Spec.IsGameDay() {
 			_, err = h.Marked(ctx)
 		}
-		if err == nil {
+		switch {
+		case err != nil:
+		case r.Spec.IsDirect() && !r.Spec.IsGameDay(): // it gets no faults and no balancers
+			states[i].labs, err = h.listLabs(ctx, d.options.Prefix)
+		default:
 			states[i], err = h.inspect(ctx, d.options.Prefix)
 		}
 		if err == nil {

@@ -14,7 +14,9 @@ else
 fi
 PATH=$lab/bin:$PATH:/usr/local/sbin:/usr/sbin:/sbin
 export PATH
-for name in $(env | sed -En '/^ETCD_UNSUPPORTED_ARCH=/d; s/^(ETCD([CU]TL)?_[A-Za-z0-9_]*)=.*/\1/p'); do unset "$name"; done
+case $(export -p) in *ETCD*)
+	for name in $(env | sed -En '/^ETCD_UNSUPPORTED_ARCH=/d; s/^(ETCD([CU]TL)?_[A-Za-z0-9_]*)=.*/\1/p'); do unset "$name"; done
+esac
 exec 3<&0
 ( (
 	read -r _

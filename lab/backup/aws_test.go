@@ -65,7 +65,9 @@ func TestAWSLogin(t *testing.T) {
 	mock := httptest.NewServer(http.HandlerFunc(serveAWS))
 	defer mock.Close()
 	dir := t.TempDir()
-	expand := strings.NewReplacer("MOCK", mock.URL, "DIR", dir).Replace
+	empty := httptest.NewServer(http.NotFoundHandler())
+	defer empty.Close()
+	expand := strings.NewReplacer("EMPTY", empty.URL, "MOCK", mock.URL, "DIR", dir).Replace
 	for name, text := range map[string]string{
 		"config": `[default]
 region = home
@@ -119,8 +121,8 @@ web_identity_token_file = DIR/jwt`,
 		{"EC2_METADATA_DISABLED=false", "", "instance,asked,token"},
 
 		{"", "", "no S3 credentials"},
-		{"EC2_METADATA_DISABLED=false EC2_METADATA_SERVICE_ENDPOINT=MOCK/broken", "", "no S3 credentials"},
-		{"EC2_METADATA_DISABLED=false CONTAINER_CREDENTIALS_FULL_URI=MOCK/broken", "", "404"},
+		{"EC2_METADATA_DISABLED=false EC2_METADATA_SERVICE_ENDPOINT=EMPTY", "", "no S3 credentials"},
+		{"EC2_METADATA_DISABLED=false CONTAINER_CREDENTIALS_FULL_URI=MOCK/broken", "", "can't log in"},
 		{files + "ACCESS_KEY_ID=env", "", "AWS_SECRET_ACCESS_KEY is not set"},
 		{files + "PROFILE=typo", "", "profile, typo"},
 		{files + "PROFILE=orphan", "", "can't log in"},

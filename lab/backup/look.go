@@ -25,11 +25,15 @@ const tellTime = 30 * time.Second
 // Inspect makes the index of the present lab, without data. Host.Problem says why a
 // host could not be read.
 func Inspect(ctx context.Context, e *lab.Env) (*Backup, error) {
+	return inspectHosts(ctx, e, !isStopped(ctx, e) && etcd.ServesNow(ctx, e.Cluster) == nil)
+}
+
+func inspectHosts(ctx context.Context, e *lab.Env, serves bool) (*Backup, error) {
 	now := newBackup(e, "")
 	nodes := kube.WithControlPlanes(e.Cluster)
 	now.Hosts = make([]Host, len(nodes))
 	look := e.Look(ctx)
-	list, known := now.membership(ctx, e)
+	list, known := now.membership(ctx, e, serves)
 	lab.Each(nodes, func(i int, m *lab.Node) error {
 		h := Host{Name: m.Name, Backup: now.ID, Peer: m.Etcd.PeerURL, Client: m.Etcd.ClientURL}
 		if name := m.MemberName(); name != m.Name {
@@ -76,10 +80,20 @@ func Inspect(ctx context.Context, e *lab.Env) (*Backup, error) {
 	return now, now.readTokens(e)
 }
 
+// isStopped tells that no member has a process, so that a request would only wait for its timeout.
+func isStopped(ctx context.Context, e *lab.Env) bool {
+	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(time.Second))
+	defer cancel()
+	return !slices.ContainsFunc(e.Nodes, func(m *lab.Node) bool {
+		state, err := m.Etcd.State(ctx)
+		return err != nil || state.Running
+	})
+}
+
 // membership reads the member list. Without a quorum, it is the list that one member
 // knows.
-func (b *Backup) membership(ctx context.Context, e *lab.Env) (etcd.Membership, bool) {
-	if etcd.ServesNow(ctx, e.Cluster) == nil {
+func (b *Backup) membership(ctx context.Context, e *lab.Env, serves bool) (etcd.Membership, bool) {
+	if serves {
 		if l, err := etcd.Members(ctx, e.Cluster, false); err == nil {
 			b.Served = true
 			return l, true

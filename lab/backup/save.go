@@ -67,11 +67,7 @@ func (s *Save) Do(ctx context.Context, e *lab.Env) (name string, b *Backup, err 
 	}
 	b.Label, b.Before = s.Label, s.before
 	var parts []part
-	defer func() {
-		for _, p := range parts {
-			err = errors.Join(err, remove(p.file))
-		}
-	}()
+	defer func() { err = errors.Join(err, removeParts(parts)) }()
 	if b.Served {
 		cluster := b.Cluster
 		file, err := (&SaveSnapshot{Label: s.Label, NoBoot: s.NoBoot}).take(ctx, e, store, b)
@@ -87,21 +83,45 @@ func (s *Save) Do(ctx context.Context, e *lab.Env) (name string, b *Backup, err 
 		return "", nil, err
 	}
 	if s.before != "" {
-		parts = append(parts, b.saveStrays(ctx, e, store)...)
+		parts = append(parts, b.saveStrays(ctx, e.Nodes, store)...)
 	}
+	if err := s.addSetups(ctx, e, b); err != nil {
+		return "", nil, err
+	}
+	if name, err = b.addTo(ctx, e, store, parts); err != nil {
+		return "", nil, err
+	}
+	return name, b, nil
+}
+
+func removeParts(parts []part) (err error) {
+	for _, p := range parts {
+		err = errors.Join(err, remove(p.file))
+	}
+	return err
+}
+
+// addSetups puts the files of the hosts into the index.
+func (s *Save) addSetups(ctx context.Context, e *lab.Env, b *Backup) error {
 	for i, m := range kube.WithControlPlanes(e.Cluster) {
 		if err := b.Hosts[i].readSetup(ctx, m, len(s.Recipients) > 0); err != nil {
 			b.Missing = append(b.Missing, fmt.Sprintf("what another host needs to replace %s: %s", m.Name, err))
 		}
 		if err := s.keepFiles(&b.Hosts[i]); err != nil {
-			return "", nil, err
+			return err
 		}
 	}
-	if name, err = store.add(ctx, b, parts...); err != nil {
-		return "", nil, err
+	return nil
+}
+
+// addTo stores the backup, and says what it lacks.
+func (b *Backup) addTo(ctx context.Context, e *lab.Env, store Store, parts []part) (string, error) {
+	name, err := store.add(ctx, b, parts...)
+	if err != nil {
+		return "", err
 	}
 	if err := b.verifyParts(name); err != nil {
-		return "", nil, fmt.Errorf("the backup is saved, but can't be restored: %w", err)
+		return "", fmt.Errorf("the backup is saved, but can't be restored: %w", err)
 	}
 	if b.Served {
 		if former := b.formerMembers(); len(former) > 0 {
@@ -112,7 +132,7 @@ func (s *Save) Do(ctx context.Context, e *lab.Env) (name string, b *Backup, err 
 	for _, m := range b.Missing {
 		e.Note("", "not in the backup: %s", m)
 	}
-	return name, b, nil
+	return name, nil
 }
 
 // readHashes reads the data hashes of the members at the revision of the snapshot.
@@ -159,16 +179,37 @@ func (b *Backup) sameMembers(ctx context.Context, e *lab.Env, cluster string) er
 // snapshot of the one with the longest log.
 func (b *Backup) saveStopped(ctx context.Context, e *lab.Env, store Store) ([]part, error) {
 	e.Note("", "the cluster is not serving, so etcdrill saves the data of the best survivor, and the directories of all members")
+	parts := b.saveDirs(ctx, e.Nodes, store)
+	file, err := b.saveSurvivor(ctx, e, store)
+	if ctx.Err() != nil {
+		return parts, errors.Join(ctx.Err(), remove(file))
+	}
+	if err != nil {
+		b.Data = nil
+		b.Missing = append(b.Missing, "a snapshot to restore: "+errors.Join(err, remove(file)).Error())
+		return parts, nil
+	}
+	b.markSurvivor()
+	return append(parts, part{dataExt, file}), nil
+}
+
+func (b *Backup) markSurvivor() {
+	b.Survivor = true
+	lacks := fmt.Sprintf("writes after revision %d, if there were any: %s does not have them", b.Data.Revision, b.Data.Source)
+	b.Missing = append(b.Missing, lacks)
+}
+
+// saveDirs archives the data directories of all members.
+func (b *Backup) saveDirs(ctx context.Context, nodes []*lab.Node, store Store) (parts []part) {
 	dirs := make([]part, len(b.Hosts))
 	failed := make([]error, len(b.Hosts))
-	lab.Each(e.Nodes, func(i int, m *lab.Node) error {
+	_ = lab.Each(nodes, func(i int, m *lab.Node) error {
 		if h := &b.Hosts[i]; h.Problem == "" {
 			dirs[i], failed[i] = h.saveDirIfQuiet(ctx, m, store)
 		}
 		return nil
 	})
-	file, err := b.saveSurvivor(ctx, e, store)
-	var parts []part
+
 	for i, h := range b.Hosts {
 		if dirs[i].file != "" {
 			parts = append(parts, dirs[i])
@@ -180,23 +221,13 @@ func (b *Backup) saveStopped(ctx context.Context, e *lab.Env, store Store) ([]pa
 			b.Missing = append(b.Missing, "data of "+h.Name+": there is none")
 		}
 	}
-	if ctx.Err() != nil {
-		return parts, errors.Join(ctx.Err(), remove(file))
-	}
-	if err != nil {
-		b.Data = nil
-		b.Missing = append(b.Missing, "a snapshot to restore: "+errors.Join(err, remove(file)).Error())
-		return parts, nil
-	}
-	b.Survivor = true
-	b.Missing = append(b.Missing, fmt.Sprintf("writes after revision %d, if there were any: %s does not have them", b.Data.Revision, b.Data.Source))
-	return append(parts, part{dataExt, file}), nil
+	return parts
 }
 
 // saveStrays archives the directories of members that have the data of another cluster, as after a split brain. The
 // snapshot lacks their writes, and the operation that follows is about to set them aside.
-func (b *Backup) saveStrays(ctx context.Context, e *lab.Env, store Store) (parts []part) {
-	for i, m := range e.Nodes {
+func (b *Backup) saveStrays(ctx context.Context, nodes []*lab.Node, store Store) (parts []part) {
+	for i, m := range nodes {
 		h := &b.Hosts[i]
 		listed := datadir.Identity{Member: h.Member, Cluster: b.Cluster}
 		if h.Member == "" || !h.Holds.HasData() || h.Holds == listed {
@@ -339,11 +370,16 @@ func copySurvivor(ctx context.Context, e *lab.Env, m *lab.Node, to *Snapshot, id
 	if file, err = Fetch(ctx, m.Host, there, dir); err != nil {
 		return "", err
 	}
-	found, d, err := inspect("snapshot of "+m.Name, file, false)
+	return file, to.describe(file)
+}
+
+// describe verifies the file of a snapshot, and fills in its content.
+func (s *Snapshot) describe(file string) error {
+	found, d, err := inspect("snapshot of "+s.Source, file, false)
 	if err == nil {
-		to.fill(d, found.SHA256, found.Size)
+		s.fill(d, found.SHA256, found.Size)
 	}
-	return file, err
+	return err
 }
 
 // keepFiles puts the contents of a host's files into the backup. Certificates and
@@ -395,8 +431,12 @@ func SaveBefore(op string) func(ctx context.Context, e *lab.Env) error {
 		}
 		saved = true
 		if op != "readdress" { // no backup brings addresses back
-			e.Note("", "to undo %s later: etcdrill backup restore %s %s", op, name, e.TargetFlag())
+			noteUndo(e, op, name)
 		}
 		return nil
 	}
+}
+
+func noteUndo(e *lab.Env, op, name string) {
+	e.Note("", "to undo %s later: etcdrill backup restore %s %s", op, name, e.TargetFlag())
 }

@@ -56,7 +56,7 @@ var watchLimits = map[string]time.Duration{lab.ProgramEtcd: 2 * time.Second, lab
 
 // StopProcess is Stop for any process of a node.
 func StopProcess(ctx context.Context, e *lab.Env, p *lab.Process) error {
-	e.Note(p.Node.Name, "stop %s", p.Name)
+	e.NoteRoutine(p.Node.Name, "stop %s", p.Name)
 	stop := p.Stop
 	if limit := watchLimits[p.Name]; limit > 0 && e.Spec.Kube.ControlPlanes > 0 {
 		stop = func(ctx context.Context) error { return lab.StopWithin(ctx, p, e.Spec.Long(limit)) }

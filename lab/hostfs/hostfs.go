@@ -34,11 +34,6 @@ func Move(from, to string) lab.Cmd {
 	return lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", `mv -- "$1" "$2" && { sync "${2%/*}/" "${1%/*}/" 2>/dev/null || sync; }`, "sh", from, to}}
 }
 
-// Sum is the command that prints the SHA-256 of a file as its first word, also on macOS.
-func Sum(file string) lab.Cmd {
-	return lab.Cmd{Argv: []string{"sh", "-c", `sha256sum <"$0" 2>/dev/null || shasum -a 256 <"$0"`, file}}
-}
-
 // Rename is Move for a file of this machine.
 func Rename(from, to string) error {
 	if err := os.Rename(from, to); err != nil {

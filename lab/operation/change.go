@@ -18,8 +18,9 @@ type Change struct {
 	Options
 	Access gate.Access
 
-	decided Operation
-	steps   []Step
+	decided       Operation
+	steps         []Step
+	backsUpItself bool
 }
 
 // Run performs an operation on a lab, without a question.
@@ -32,6 +33,9 @@ func (c *Change) Decided() Operation { return c.decided }
 
 // Steps are those of the last plan.
 func (c *Change) Steps() []Step { return c.steps }
+
+// BacksUpFirst tells whether a backup precedes the steps of the last plan.
+func (c *Change) BacksUpFirst() bool { return c.Backup != nil && !c.backsUpItself }
 
 // RefusedError says that an operation ended before its first step.
 type RefusedError struct {
@@ -51,7 +55,9 @@ func (c *Change) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
 	if err != nil {
 		return gate.Plan{}, err
 	}
-	c.steps, err = (&runner{e: e, Options: c.Options}).prepare(ctx, c.decided)
+	r := &runner{e: e, Options: c.Options}
+	c.steps, err = r.prepare(ctx, c.decided)
+	c.backsUpItself = r.backsUpItself
 	if err != nil {
 		return gate.Plan{}, &RefusedError{Cause: err}
 	}
@@ -77,7 +83,7 @@ func (c *Change) Apply(ctx context.Context, permit gate.Permit) error {
 			return err
 		}
 	}
-	if c.Backup != nil {
+	if c.BacksUpFirst() {
 		if err := c.Backup(ctx, r.e); err != nil {
 			return &RefusedError{Cause: err}
 		}

@@ -54,6 +54,12 @@ type Guarded interface {
 	Refusal() error
 }
 
+// LateBackup is an operation that may leave the old data untouched, and save the backup from it once clients are served again.
+type LateBackup interface {
+	// TakeOverBackup is called after Decide. If it returns true, the backup is one of the steps.
+	TakeOverBackup() bool
+}
+
 // Step is one step of an operation. All functions may be nil, and are called
 // with a context that ends with the step's limit.
 type Step struct {

@@ -23,6 +23,8 @@ type Options struct {
 	// Backup is called before the first step. If it fails, the operation ends and
 	// nothing was changed. It may be nil.
 	Backup func(ctx context.Context, e *lab.Env) error
+	// BackupMayFollow lets a LateBackup save the backup itself.
+	BackupMayFollow bool
 	// ConfirmLoss is called before a rollback that takes writes away from clients, with a text
 	// that names them. If it fails or is nil, nothing is undone. A rollback that follows
 	// an error never calls it, and leaves the operation unfinished instead.
@@ -61,6 +63,8 @@ type runner struct {
 	e     *lab.Env
 	j     *journal
 	steps []Step
+
+	backsUpItself bool // see LateBackup
 }
 
 // performParts performs the parts of a Sequence, as long as their steps are the planned ones.
@@ -114,6 +118,9 @@ func (r *runner) prepare(ctx context.Context, op Operation) ([]Step, error) {
 	}
 	if err := refusal(op); err != nil {
 		return nil, err
+	}
+	if late, ok := op.(LateBackup); ok && r.Backup != nil && r.BackupMayFollow {
+		r.backsUpItself = late.TakeOverBackup()
 	}
 	steps, err := stepsOf(op, r.e)
 	if err != nil {

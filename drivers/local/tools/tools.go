@@ -33,6 +33,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/linux"
 	"github.com/etcdrill/etcdrill/drivers/local"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/kube/gateway"
 	"github.com/etcdrill/etcdrill/lab/powercut"
 )
@@ -77,6 +78,8 @@ func Main(args []string) (handled bool, code int) {
 		return true, local.Supervise(args[2:])
 	case apps.KeepWord:
 		return true, apps.Keep(args[2:])
+	case datadir.JobWord:
+		return true, datadir.DoJob(args[2:])
 	case powercut.Word:
 		return true, powercut.Main(args[2:])
 	case host.Word:

@@ -56,15 +56,15 @@ var alarmBucket = []byte("alarm")
 // copyPresent copies a database without its history and its alarms, and returns the size of the
 // new one.
 func copyPresent(from *bbolt.Tx, to string, revision int64, resets []etcd.Login) (size int64, err error) {
-	present := etcd.Keys{}
-	last, err := readKeys(from, present, map[string]int64{}, map[string]string{})
+	present, last, err := markPresent(from)
 	if err != nil {
 		return 0, err
 	}
 	if last >= revision {
 		return 0, fmt.Errorf("%s is at revision %d, and should continue at %d", filepath.Base(to), last, revision)
 	}
-	db, err := bbolt.Open(to, 0o600, &bbolt.Options{PageSize: from.DB().Info().PageSize, NoSync: true, NoGrowSync: true})
+	options := &bbolt.Options{PageSize: from.DB().Info().PageSize, NoSync: true, NoGrowSync: true, InitialMmapSize: int(from.Size())}
+	db, err := bbolt.Open(to, 0o600, options)
 	if err != nil {
 		return 0, err
 	}
@@ -75,9 +75,10 @@ func copyPresent(from *bbolt.Tx, to string, revision int64, resets []etcd.Login)
 		case string(alarmBucket):
 			keep = func(_, _ []byte) bool { return false }
 		case "key":
-			keep = func(rev, record []byte) bool {
-				key, _, _, ok := keyValue(record)
-				return ok && !deleted(rev) && present[string(key)].Revision == revisionOf(rev)
+			keep = func(_, _ []byte) bool {
+				isPresent := present[0]
+				present = present[1:]
+				return isPresent
 			}
 		}
 		return copyBucket(db, name, b, keep)
@@ -108,9 +109,39 @@ func copyPresent(from *bbolt.Tx, to string, revision int64, resets []etcd.Login)
 	return size, err
 }
 
+// markPresent tells for each record of the bucket of keys, in order, whether it is the present value of its key.
+func markPresent(tx *bbolt.Tx) (present []bool, last int64, err error) {
+	b := tx.Bucket([]byte("key"))
+	if b == nil {
+		return nil, 0, errors.New("it has no key bucket")
+	}
+
+	newest := map[string]int{}
+	err = b.ForEach(func(rev, record []byte) error {
+		last = revisionOf(rev)
+		present = append(present, false)
+		key, _, _, ok := keyValue(record)
+		switch {
+		case len(record) == 0: // what a revision bump leaves (FE14)
+		case !ok:
+			return fmt.Errorf("revision %d: its record cannot be read", last)
+		case deleted(rev):
+			delete(newest, string(key))
+		default:
+			newest[string(key)] = len(present) - 1
+		}
+		return nil
+	})
+
+	for _, at := range newest {
+		present[at] = true
+	}
+	return present, last, err
+}
+
 // copyBucket copies the records of a bucket that keep wants.
 func copyBucket(to *bbolt.DB, name []byte, from *bbolt.Bucket, keep func(k, v []byte) bool) error {
-	const most = 16 << 20 // bytes in a transaction, which are in memory
+	const most = 2 << 20 // bytes in a transaction, which are in memory
 	records := from.Cursor()
 	k, v := records.First()
 	for more := true; more; {

@@ -15,6 +15,7 @@ import (
 	"go.etcd.io/etcd/server/v3/storage/wal"
 	"go.etcd.io/etcd/server/v3/storage/wal/walpb"
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
@@ -67,14 +68,16 @@ type Entry struct {
 	What  string   // such as "put order/1"
 	Keys  []string // that a client's request may write or delete
 
-	v2    v2Request
-	lease bool // it grants one that outlasts a repair
+	// BesideKeys says that it changes v2 keys, or grants a lease that outlasts a repair.
+	BesideKeys bool
+
+	v2 v2Request // only while the log is read
 }
 
 // IsChange tells whether the entry changes what clients have stored: keys, v2 keys, leases, users or roles.
 // The end of a lease does not count, because a restored lease ends again.
 func (e Entry) IsChange() bool {
-	if e.lease || e.v2.isChange() {
+	if e.BesideKeys {
 		return true
 	}
 	request := strings.Fields(e.What) // the name of etcd's request, such as "auth user add"
@@ -86,9 +89,9 @@ const NoWrite = "no client write"
 
 // walEnd is what can be put behind the last record of a WAL.
 type walEnd struct {
-	file   string // the last one
-	length int64  // of all records in it
-	record []byte // nil: the WAL is right as it is
+	File   string // the last one
+	Length int64  // of all records in it
+	Record []byte // nil: the WAL is right as it is
 }
 
 // logReader reads a log from the files of a WAL, the oldest first, and keeps
@@ -108,6 +111,7 @@ type logReader struct {
 	marked       uint64                   // see Log
 	snapshot     *raftpb.SnapshotMetadata // of a .snap file. The WAL of etcd 3.4 doesn't say who votes
 	member       uint64                   // whose log it is
+	isLarge      bool                     // its database is, so the WAL may be too
 	crc          uint32                   // of all records
 	length       int64                    // of the records in the last file
 }
@@ -141,7 +145,8 @@ func (l *logReader) add(file io.Reader) error {
 			var request pb.InternalRaftRequest
 			var v2 v2Request
 			if e.GetType() == raftpb.EntryNormal {
-				old := proto.Unmarshal(e.Data, &request) != nil
+				isWanted := e.GetIndex() > l.applied && e.GetIndex() >= l.keep
+				old := (isWanted || !hasRequestHeader(e.Data)) && proto.Unmarshal(e.Data, &request) != nil
 				if old {
 					l.old = append(l.old, e.GetIndex())
 					request.Reset()
@@ -202,6 +207,13 @@ func (l *logReader) add(file io.Reader) error {
 	return nil
 }
 
+// hasRequestHeader recognises a client's request without decoding it.
+func hasRequestHeader(data []byte) (found bool) {
+	const header = 100
+	whole := etcd.Fields(data, func(field protowire.Number, _ protowire.Type, _ []byte) { found = found || field == header })
+	return whole && found
+}
+
 // addSum keeps a checksum of an entry. Those that are kept have no gap.
 func (l *logReader) addSum(e *raftpb.Entry) {
 	next := l.end.Index + 1
@@ -254,7 +266,7 @@ func (l *logReader) log() (log Log, ok bool) {
 		all.Commit = new(last)
 		w := journal{crc: l.crc}
 		w.add(wal.StateType, all)
-		log.commit = walEnd{length: l.length, record: w.data}
+		log.commit = walEnd{Length: l.length, Record: w.data}
 	}
 	return log, members != nil
 }
@@ -273,13 +285,13 @@ func (l *logReader) lastUseful() uint64 {
 
 func newEntry(index uint64, r *pb.InternalRaftRequest, v2 v2Request, changes []*raftpb.ConfChangeSingle) Entry {
 	keys := changedKeys(r)
-	e := Entry{Index: index, What: describeEntry(r, keys, changes), Keys: keys, v2: v2}
+	e := Entry{Index: index, What: describeEntry(r, keys, changes), Keys: keys, BesideKeys: v2.isChange()}
 	if v2.isChange() {
 		e.What = fmt.Sprintf("v2 %s %q", v2.method, strings.TrimPrefix(v2.path, "/1"))
 	}
 	if grant := r.GetLeaseGrant(); etcd.IsLastingLease(grant.GetTTL()) {
 		e.What += " " + etcd.HexID(uint64(grant.GetID()))
-		e.lease = true
+		e.BesideKeys = true
 	}
 	return e
 }
@@ -357,7 +369,7 @@ var ErrDamagedWAL = errors.New("it is damaged")
 // file, until do returns false. The first record that was not written to its end, as in a
 // power cut, ends the file.
 func eachRecord(file io.Reader, do func(r *walpb.Record, length int64) (more bool, err error)) error {
-	in := bufio.NewReader(file)
+	in := bufio.NewReaderSize(file, 64<<10)
 	var data bytes.Buffer
 	var sum uint32
 	for at := int64(0); ; at += int64(data.Len()) {

@@ -91,8 +91,8 @@ func TestCommitTail(t *testing.T) {
 			if err != nil || !ok || !reflect.DeepEqual(log.Tail, append([]Entry{}, c.want...)) {
 				t.Fatalf("%+v, %v, %v, want %v", log.Tail, ok, err, c.want)
 			}
-			if len(log.commit.record) > 0 {
-				file = append(file[:log.commit.length:log.commit.length], log.commit.record...)
+			if len(log.commit.Record) > 0 {
+				file = append(file[:log.commit.Length:log.commit.Length], log.commit.Record...)
 			}
 			dir := t.TempDir()
 			if err := os.WriteFile(filepath.Join(dir, filepath.Base(FirstWAL)), file, 0o600); err != nil {

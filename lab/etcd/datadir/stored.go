@@ -1,27 +1,18 @@
 package datadir
 
 import (
-	"bufio"
-	"cmp"
-	"compress/gzip"
 	"context"
-	_ "embed"
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"path"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
-	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // StoredIdentities reads the identities in the WALs of directories, with one command.
@@ -69,7 +60,11 @@ func ReadStoredLog(ctx context.Context, m *lab.Node) (Log, error) {
 	if err != nil {
 		return Log{}, err
 	}
-	read := logReader{applied: ReadApplied(ctx, m)}
+	var read logReader
+	if d, err := openStoredDatabase(ctx, m, m.Etcd.DataDir); err == nil {
+		read.applied, _ = d.applied()
+		read.isLarge = d.size > 16<<20
+	}
 	log, ok, err := readStored(ctx, m, files[from:], read)
 	if err == nil && !ok && log.marked > 0 { // etcd 3.4
 		if read.snapshot, err = readRaftSnapshot(ctx, m, log.marked); read.snapshot != nil {
@@ -210,49 +205,6 @@ func orderWAL(names []string) (files []string, from int) {
 	return files, from
 }
 
-// packWAL compresses each file for itself, without most of the zeros at its end, which would take the longest.
-//
-//go:embed packwal.sh
-var packWAL string
-
-// readStored reads files of a WAL on a host while they come.
-func readStored(ctx context.Context, m *lab.Node, files []string, read logReader) (Log, bool, error) {
-	r, w := io.Pipe()
-	come, ctx := errgroup.WithContext(ctx)
-	come.Go(func() error {
-		_, err := m.Host.Run(ctx, lab.Cmd{Argv: append([]string{"sh", "-c", packWAL, "sh"}, files...), Stdout: w})
-		w.CloseWithError(unlessAnswered(err))
-		return unlessAnswered(err)
-	})
-	var unread error // it may be what ends the command
-	come.Go(func() (err error) {
-		defer func() {
-			unread = err
-			r.CloseWithError(err)
-		}()
-		in := bufio.NewReader(r)
-		z, err := gzip.NewReader(in)
-		for ; err == nil; err = z.Reset(in) { // each file is packed for itself
-			z.Multistream(false)
-			if err := read.add(z); err != nil {
-				return err
-			}
-			if _, err := io.Copy(io.Discard, z); err != nil {
-				return err
-			}
-		}
-		return unlessCut(err)
-	})
-	if err := come.Wait(); err != nil {
-		return Log{}, false, cmp.Or(unread, err)
-	}
-	log, ok := read.log()
-	if len(files) > 0 {
-		log.commit.file = path.Base(files[len(files)-1])
-	}
-	return log, ok, nil
-}
-
 // ReadStoredLogs reads the logs of several members. A log that is damaged or missing is empty. A host that
 // does not answer is an error.
 func ReadStoredLogs(ctx context.Context, e *lab.Env, nodes []*lab.Node) ([]Log, error) {
@@ -267,55 +219,4 @@ func ReadStoredLogs(ctx context.Context, e *lab.Env, nodes []*lab.Node) ([]Log, 
 		}
 		return nil
 	})
-}
-
-// saveFromCopy copies a data directory, starts an etcd on the copy as a cluster of its
-// own, and takes the database of that. If etcdrill dies meanwhile, it ends by itself.
-//
-// The member may run. It only adds to its WAL, and the copy of that is cut where it was read.
-// Without a quorum it doesn't change its database. If it does all the same, the copy may be torn,
-// so it is compared and made again.
-//
-// --force-new-cluster drops what the member doesn't know to be committed. So the copy gets
-// one more record that says that all is. A quota would raise an alarm that stays in the data.
-// etcd asks for a user only after it has applied its log, so that answer is as good as any.
-// The last 32 bytes of a snapshot are its checksum.
-//
-//go:embed savefromcopy.sh
-var saveFromCopy string
-
-// SaveSurvivor saves a snapshot of one member on its host, without a quorum and without a login.
-// The snapshot is made from a copy of its data and has its whole log, see saveFromCopy. A running
-// member would leave out what it doesn't know to be committed.
-func SaveSurvivor(ctx context.Context, e *lab.Env, m *lab.Node, file string, limit time.Duration) error {
-	ExpectStored(ctx, e.Cluster, m)
-	log, err := ReadStoredLog(ctx, m)
-	if err != nil {
-		return err
-	}
-	wal, err := FindWAL(ctx, m)
-	if err != nil {
-		return err
-	}
-	end := log.commit
-	record := ""
-	for _, b := range end.record {
-		record += fmt.Sprintf(`\%03o`, b)
-	}
-	out, err := e.Run(ctx, m.Host, hostfs.Script(saveFromCopy, path.Join(m.Etcd.Bin, "etcd"), path.Join(m.Etcd.Bin, "etcdctl"),
-		m.Etcd.DataDir, file, m.Name, fmt.Sprint(int(e.Timeout(limit).Seconds())), end.file, fmt.Sprint(end.length), record, wal))
-	if exit := (*lab.ExitError)(nil); errors.As(err, &exit) && exit.Code == 41 {
-		_, fatal := etcd.FindLastRun(string(out.Stdout))
-		return fmt.Errorf("%w of %s: %s", ErrDoesNotStart, m.Name, cmp.Or(fatal, out.LastLine()))
-	}
-	return err
-}
-
-// ErrDoesNotStart says that SaveSurvivor has tried the data of a member, and etcd has refused it.
-var ErrDoesNotStart = errors.New("etcd does not start with the data")
-
-// RemoveSurvivor deletes the snapshot, and files that a killed SaveSurvivor has left.
-func RemoveSurvivor(ctx context.Context, e *lab.Env, m *lab.Node, file string) error {
-	_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"sh", "-c", `rm -rf -- "$1" "$1".copy.*`, "sh", file}})
-	return err
 }

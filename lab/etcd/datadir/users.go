@@ -20,11 +20,11 @@ import (
 type Users struct {
 	Enabled bool // authentication is on
 	Roles   []string
-	byName  map[string]*authpb.User
+	ByName  map[string]*authpb.User
 }
 
 // Names lists the users.
-func (u Users) Names() []string { return slices.Sorted(maps.Keys(u.byName)) }
+func (u Users) Names() []string { return slices.Sorted(maps.Keys(u.ByName)) }
 
 // root is the role with all rights.
 const root = "root"
@@ -47,7 +47,7 @@ func (u Users) CheckClients(c *lab.Cluster, l *etcd.Login) error {
 }
 
 func (u Users) checkLogin(l etcd.Login) error {
-	user := u.byName[l.User]
+	user := u.ByName[l.User]
 	switch {
 	case user == nil:
 		return fmt.Errorf("it has no user %s", l.User)
@@ -59,7 +59,7 @@ func (u Users) checkLogin(l etcd.Login) error {
 
 // checkRoot returns an error unless a user has all rights.
 func (u Users) checkRoot(name string) error {
-	user := u.byName[name]
+	user := u.ByName[name]
 	switch {
 	case user == nil:
 		return fmt.Errorf("it has no user %q", name)
@@ -70,7 +70,7 @@ func (u Users) checkRoot(name string) error {
 }
 
 func readUsers(tx *bbolt.Tx) (Users, error) {
-	u := Users{byName: map[string]*authpb.User{}}
+	u := Users{ByName: map[string]*authpb.User{}}
 	if b := tx.Bucket([]byte("auth")); b != nil {
 		on := b.Get([]byte("authEnabled"))
 		u.Enabled = len(on) == 1 && on[0] == 1
@@ -90,7 +90,7 @@ func readUsers(tx *bbolt.Tx) (Users, error) {
 		if err := proto.Unmarshal(record, user); err != nil {
 			return fmt.Errorf("its user %s: %w", name, err)
 		}
-		u.byName[string(name)] = user
+		u.ByName[string(name)] = user
 		return nil
 	})
 }

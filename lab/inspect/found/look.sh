@@ -25,7 +25,7 @@ if command -v systemctl >/dev/null; then
 		units="$units $(systemctl $list --no-legend --no-pager '*etcd*.service' | sed 's/^[^A-Za-z0-9_]*//; s/ .*//' | grep -v '@\.service')"
 	done
 	# Units that run etcd under another name, also by a drop-in.
-	for f in $(grep -rlsE '^ExecStart *= *[-+!]*([^ ]*/)?etcd[^ /]*( |$)' /etc/systemd/system /lib/systemd/system /usr/local/lib/systemd/system); do
+	for f in $(LC_ALL=C grep -rlsE '^ExecStart *= *[-+!]*([^ ]*/)?etcd[^ /]*( |$)' /etc/systemd/system /lib/systemd/system /usr/local/lib/systemd/system); do
 		f=${f%.d/*.conf}
 		case $f in *@.service) ;; *.service) units="$units ${f##*/}" ;; esac
 	done

@@ -222,7 +222,7 @@ const catchUp = 5 * time.Minute
 // preview makes the plan of an operation, which takes about so many seconds with little data. It also returns the
 // decided operation. The plan is nil if there is nothing to do.
 func (p *planner) preview(ctx context.Context, name string, seconds int, newOperation func() operation.Operation) (*Plan, operation.Operation, error) {
-	change := &operation.Change{Name: name, New: newOperation, Options: operation.Options{Backup: p.backup(name)}}
+	change := &operation.Change{Name: name, New: newOperation, Options: operation.Options{Backup: p.backup(name), BackupMayFollow: true}}
 	offer, err := gate.Preview(ctx, p.e, change)
 	if err != nil || len(offer.Steps) == 0 {
 		return nil, change.Decided(), causeOf(err)
@@ -230,7 +230,7 @@ func (p *planner) preview(ctx context.Context, name string, seconds int, newOper
 
 	plan := newPlan(offer)
 	plan.Seconds = p.estimate(seconds)
-	if change.Backup != nil {
+	if change.BacksUpFirst() {
 		plan.Steps = []string{backupStep}
 	}
 	for _, s := range change.Steps() {

@@ -115,7 +115,7 @@ func (p *planner) previewQuorum(ctx context.Context, member string) (*Plan, erro
 		return plan, cmp.Or(p.refuseUnread(ctx), p.refuseReplacing(ctx, ""))
 	}
 	d := survivor.Decided
-	plan.Summary, plan.Seconds = "Rebuild the cluster from the data of "+d.Survivor, p.estimate(35)
+	plan.Summary, plan.Seconds = "Rebuild the cluster from the data of "+d.Survivor, p.estimate(20)
 	if member != "" { // the findings don't compare the members
 		plan.Summary += ". " + survivor.Describe()
 	}

@@ -296,7 +296,7 @@ func (f *freeze) saveSnapshot(ctx context.Context, e *lab.Env) error {
 		if _, err := etcd.RunTool(ctx, e, m, frozenCtl(e, m, "snapshot", "save", f.snapshotPath(), etcd.TimeLeft(ctx))); err != nil {
 			return err
 		}
-		c, err := restore.ReadRemoteContent(ctx, m.Host, f.snapshotPath(), f.restore.File)
+		c, err := restore.ReadRemoteContent(ctx, e, m, f.snapshotPath())
 		if err != nil {
 			return err
 		}

@@ -36,16 +36,19 @@ func (s *StartMajority) Decide(ctx context.Context, e *lab.Env) error {
 	if etcd.ServesNow(ctx, e.Cluster) == nil {
 		return servesError{}
 	}
-	return s.decideDown(ctx, e)
-}
-
-// decideDown is Decide for a cluster that was just seen not to serve.
-func (s *StartMajority) decideDown(ctx context.Context, e *lab.Env) error {
-	places, silent, err := state.InspectNodes(ctx, e)
+	h, err := readHosts(ctx, e)
 	if err != nil {
 		return err
 	}
-	have, of, all, err := state.FindMajority(ctx, e, places)
+	return s.decideDown(ctx, e, h)
+}
+
+// decideDown is Decide for a cluster that was just seen not to serve.
+func (s *StartMajority) decideDown(ctx context.Context, e *lab.Env, h hosts) error {
+	places := h.nodes
+	silent := h.silent
+	all := h.data
+	have, of, err := state.FindMajority(e, places, all)
 	if err != nil {
 		return err
 	}

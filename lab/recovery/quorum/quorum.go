@@ -11,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
+	"github.com/etcdrill/etcdrill/lab/inspect/survivor"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
@@ -49,9 +50,13 @@ func (q *RecoverQuorum) Decide(ctx context.Context, e *lab.Env) error {
 	if mayServe(ctx, e, look) && etcd.ServesNow(ctx, e.Cluster) == nil {
 		return servesError{}
 	}
+	hosts, err := readHosts(ctx, e)
+	if err != nil {
+		return err
+	}
 	if !control.NamesMember(q.Member) {
 		s := &StartMajority{}
-		err := s.decideDown(ctx, e)
+		err := s.decideDown(ctx, e, hosts)
 		if err == nil {
 			q.parts = []operation.Part{{Name: MajorityPart, Operation: s}}
 			return s.refusePartition(ctx, e)
@@ -59,10 +64,10 @@ func (q *RecoverQuorum) Decide(ctx context.Context, e *lab.Env) error {
 		if lab.VerdictOf(err) != lab.Fail || Serves(err) {
 			return err
 		}
-		e.Note("", "no majority of the members can be started: %s", err)
+		e.NoteRoutine("", "no majority of the members can be started: %s", err)
 	}
 	s := &SaveSurvivor{Member: q.Member, split: split}
-	err := s.decideDown(ctx, e)
+	err = s.decideDown(ctx, e, hosts)
 	if remains := (*remainsError)(nil); errors.As(err, &remains) {
 		return q.decideSalvage(ctx, e, remains)
 	}
@@ -71,6 +76,31 @@ func (q *RecoverQuorum) Decide(ctx context.Context, e *lab.Env) error {
 	}
 	q.parts = []operation.Part{{Name: SurvivorPart, Operation: s}, {Name: "restore", Operation: s.restore}}
 	return nil
+}
+
+// TakeOverBackup implements operation.LateBackup.
+func (q *RecoverQuorum) TakeOverBackup() bool {
+	s, ok := q.parts[0].Operation.(*SaveSurvivor)
+	if ok {
+		s.Decided.BeginsBackup = true
+		s.restore.FinishesBackup = true
+	}
+	return ok
+}
+
+// hosts is what all nodes have. It is read once for each plan.
+type hosts struct {
+	nodes  []state.Node
+	silent []string
+	data   survivor.Set
+}
+
+func readHosts(ctx context.Context, e *lab.Env) (h hosts, err error) {
+	h.nodes, h.silent, err = state.InspectNodes(ctx, e)
+	if err == nil {
+		h.data, err = state.ReadData(ctx, e, h.nodes)
+	}
+	return h, err
 }
 
 // remainsError says that members have files, but etcd can't start with any of them.

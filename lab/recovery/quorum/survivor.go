@@ -4,13 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"path"
 	"slices"
 	"strings"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
@@ -28,10 +30,7 @@ const SurvivorPart = "save-survivor"
 // SaveSurvivor saves a snapshot of the member whose data loses nothing that another one has
 // committed, for a cluster without quorum.
 //
-// The member is stopped meanwhile: a snapshot of a running one (FE31) lacks what it doesn't
-// know to be committed. Its data is copied, and an etcd is started on the copy as a cluster of
-// its own. It listens only on sockets in its directory, because other members must not reach
-// it (FE18).
+// The member may run meanwhile, see datadir.SaveSurvivor. The restore that follows is refused if any log has got a write since.
 type SaveSurvivor struct {
 	Member lab.Selector // the survivor is the best of these (default: of all)
 
@@ -49,8 +48,8 @@ func (s *SaveSurvivor) Describe() string { return s.description }
 type SurvivorPlan struct {
 	Survivor string           // name of the node
 	Old      datadir.Identity // the identity in its data
-	Live     bool             // it runs meanwhile, as journals of older versions say
-	Stop     bool             // it runs, and is stopped meanwhile
+	Live     bool             // it runs meanwhile
+	Stop     bool             // it is stopped meanwhile, as journals of older versions say
 	End      datadir.Position
 	Tail     []string // entries of its log that may not have been committed
 	// Found says what each member has, and Only what is lost with the others.
@@ -62,25 +61,27 @@ type SurvivorPlan struct {
 	V2    bool     `json:",omitempty"` // the members have v2 keys
 	Token string
 	File  string // the snapshot, in the lab's directory on that node
+
+	BeginsBackup bool `json:",omitempty"` // see backup.BeginLate
 }
 
 func (s *SaveSurvivor) Decide(ctx context.Context, e *lab.Env) error {
 	if etcd.ServesNow(ctx, e.Cluster) == nil {
 		return lab.Failf("the cluster is serving requests. Save a snapshot of it instead")
 	}
-	return s.decideDown(ctx, e)
+	h, err := readHosts(ctx, e)
+	if err != nil {
+		return err
+	}
+	return s.decideDown(ctx, e, h)
 }
 
 // decideDown is Decide for a cluster that was just seen not to serve.
-func (s *SaveSurvivor) decideDown(ctx context.Context, e *lab.Env) error {
-	places, silent, err := state.InspectNodes(ctx, e)
-	if err != nil {
-		return err
-	}
-	all, err := state.ReadData(ctx, e, places)
-	if err != nil {
-		return err
-	}
+func (s *SaveSurvivor) decideDown(ctx context.Context, e *lab.Env, h hosts) error {
+	places := h.nodes
+	silent := h.silent
+	all := h.data
+
 	have := all.Nodes
 	var away []string
 	for _, p := range places {
@@ -120,7 +121,7 @@ func (s *SaveSurvivor) decideDown(ctx context.Context, e *lab.Env) error {
 	}
 	for _, p := range places {
 		if p.Name == kept.Name {
-			s.Decided = SurvivorPlan{Survivor: p.Name, Old: p.Old, Stop: p.Ran, End: all.Logs[best].End, Found: found, Away: away}
+			s.Decided = SurvivorPlan{Survivor: p.Name, Old: p.Old, Live: p.Ran, End: all.Logs[best].End, Found: found, Away: away}
 		}
 	}
 	for _, lost := range all.FindLost(best) {
@@ -238,7 +239,7 @@ func chooseSurvivor(all survivor.Set, candidates []*lab.Node) ([]int, error) {
 // according to the survivor's log, or have lost their data.
 func (s *SaveSurvivor) planRestore(e *lab.Env, places []state.Node, all survivor.Set, best int) {
 	d := s.Decided
-	// LoseSecrets: this is the cluster's own data, so its Secrets are as readable as before.
+
 	s.restore = restore.OfSurvivor(d.Survivor, d.File, all)
 	for _, p := range places {
 		votes := slices.ContainsFunc(all.Logs[best].Voters, func(voter uint64) bool { return etcd.HexID(voter) == p.Old.Member })
@@ -280,14 +281,23 @@ func (s *SaveSurvivor) Steps(e *lab.Env) ([]operation.Step, error) {
 			return err
 		},
 		Do: func(ctx context.Context, e *lab.Env) error {
-			return d.save(ctx, e, m, next, limit)
+			var both errgroup.Group
+			both.Go(func() error { return d.save(ctx, e, m, next, limit) })
+			if d.BeginsBackup {
+				both.Go(func() error { return backup.BeginLate(ctx, e, "recover-quorum", m, d.path(m)) })
+			}
+			return both.Wait()
 		},
 		Verify: func(ctx context.Context, e *lab.Env) error {
-			c, err := restore.ReadRemoteContent(ctx, m.Host, d.path(m), d.File)
-			if err == nil {
-				e.Note(m.Name, "saved %s at revision %d in %s", lab.Counted(int(c.Keys), "key"), c.Revision, d.File)
+			saved, err := datadir.Summarize(ctx, e, m, d.path(m))
+			if err != nil {
+				return err
 			}
-			return err
+			if s.restore != nil {
+				s.restore.UseSaved(saved)
+			}
+			e.NoteRoutine(m.Name, "saved %s at revision %d in %s", lab.Counted(int(saved.Count), "key"), saved.Database.Revision, d.File)
+			return nil
 		},
 		Undo: func(ctx context.Context, e *lab.Env) error {
 			return lab.Each(append(next, m), func(_ int, m *lab.Node) error { return datadir.RemoveSurvivor(ctx, e, m, d.path(m)) })
@@ -339,10 +349,7 @@ func (d SurvivorPlan) save(ctx context.Context, e *lab.Env, m *lab.Node, next []
 		if err = datadir.SaveSurvivor(ctx, e, other, d.path(other), limit); err != nil {
 			continue
 		}
-		r, w := io.Pipe()
-		go func() { w.CloseWithError(other.Host.Get(ctx, d.path(other), w)) }()
-		err = m.Host.Put(ctx, d.path(m), 0o600, r)
-		err = errors.Join(err, r.Close(), datadir.RemoveSurvivor(ctx, e, other, d.path(other)))
+		err = errors.Join(datadir.Relay(ctx, other, m, d.path), datadir.RemoveSurvivor(ctx, e, other, d.path(other)))
 	}
 	if errors.Is(err, datadir.ErrDoesNotStart) {
 		err = fmt.Errorf("%w. `recover-quorum` with `member` tries another member, and `etcdrill salvage` makes a snapshot from a copy of the files", err)

@@ -3,7 +3,6 @@ package restore
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -53,24 +52,26 @@ func readContent(name, file string, asCopy bool) (c Content, db *datadir.Databas
 	if db, err = datadir.ReadDatabase(file); err != nil {
 		return Content{}, nil, lab.Failf("snapshot %s is not an etcd database: %s", name, err)
 	}
-	c.Revision, c.Last, c.Keys, c.Index = db.Revision, db.Last, int64(len(db.Keys)), db.Index
-	c.Users = db.Users.Names()
-	c.Roles = db.Users.Roles
-	c.Leases = len(db.Leases)
+	return newContent(datadir.Summary{SHA256: c.SHA256, Size: c.Size, Count: int64(len(db.Keys)), Database: db}), db, nil
+}
+
+func newContent(s datadir.Summary) Content {
+	db := s.Database
+	c := Content{SHA256: s.SHA256, Size: s.Size, Revision: db.Revision, Last: db.Last, Keys: s.Count, Index: db.Index,
+		Users: db.Users.Names(), Roles: db.Users.Roles, Leases: len(db.Leases)}
 	for _, m := range db.Members {
 		c.IDs = append(c.IDs, m.HexID())
 	}
-	return c, db, nil
+	return c
 }
 
 // ReadRemoteContent is readContent for a snapshot on a host.
-func ReadRemoteContent(ctx context.Context, h lab.Host, path, name string) (Content, error) {
-	file, err := backup.Fetch(ctx, h, path, os.TempDir())
+func ReadRemoteContent(ctx context.Context, e *lab.Env, m *lab.Node, file string) (Content, error) {
+	summary, err := datadir.Summarize(ctx, e, m, file)
 	if err != nil {
 		return Content{}, err
 	}
-	c, _, err := readContent(name, file, false)
-	return c, errors.Join(err, os.Remove(file))
+	return newContent(summary), nil
 }
 
 // makeAbsolute makes paths of this machine absolute, because an operation may be
@@ -91,20 +92,26 @@ func makeAbsolute(paths ...*string) error {
 
 // withFile calls do with File as a file of this machine. If it is on a host, that is a temporary copy.
 func (r *Restore) withFile(ctx context.Context, e *lab.Env, do func(file string) error) error {
-	if r.From == "" {
-		if _, err := os.Stat(r.File); errors.Is(err, fs.ErrNotExist) {
-			return r.withStoredSnapshot(ctx, e, do)
-		}
-		f, err := backup.OpenSnapshotFile(ctx, r.File, r.Identity)
-		if err != nil {
-			return err
-		}
-		r.File, r.newer = f.From, f.Newer
-		if err = makeAbsolute(&r.File, &r.Identity); err == nil {
-			err = do(f.Path)
-		}
-		return errors.Join(err, f.Close())
+	switch r.findFile() {
+	case fromStore:
+		return r.withStoredSnapshot(ctx, e, do)
+	case fromHost:
+		return r.withFetched(ctx, e, do)
 	}
+
+	f, err := backup.OpenSnapshotFile(ctx, r.File, r.Identity)
+	if err != nil {
+		return err
+	}
+	r.File = f.From
+	r.newer = f.Newer
+	if err = makeAbsolute(&r.File, &r.Identity); err == nil {
+		err = do(f.Path)
+	}
+	return errors.Join(err, f.Close())
+}
+
+func (r *Restore) withFetched(ctx context.Context, e *lab.Env, do func(file string) error) error {
 	m, err := e.Node(r.From)
 	if err != nil {
 		return err
@@ -162,25 +169,6 @@ func describeLeases(leases []datadir.Lease) string {
 // ReadStoredRevision reads the revision of the database of a stopped member as etcdutl counts it: without
 // what was compacted.
 func ReadStoredRevision(ctx context.Context, e *lab.Env, m *lab.Node) (int64, error) {
-	s, err := readDatabaseStatus(ctx, e, m, path.Join(m.Etcd.DataDir, "member", "snap", "db"))
+	s, err := datadir.DigestOnHost(ctx, e, m, datadir.DatabasePath(m.Etcd.DataDir))
 	return s.Revision, err
-}
-
-// dbStatus is the answer of `etcdutl snapshot status`.
-type dbStatus struct {
-	Hash     uint32 `json:"hash"`
-	Revision int64  `json:"revision"`
-	Keys     int64  `json:"totalKey"`
-}
-
-func readDatabaseStatus(ctx context.Context, e *lab.Env, m *lab.Node, db string) (dbStatus, error) {
-	var s dbStatus
-	out, err := etcd.Tool(ctx, e, m, "etcdutl", "snapshot", "status", db, "--write-out=json")
-	if err != nil {
-		return s, err
-	}
-	if err := json.Unmarshal(out.Stdout, &s); err != nil || s.Revision == 0 {
-		return s, fmt.Errorf("%s: `etcdutl snapshot status` printed no revision: %.200q", m.Name, out.Stdout)
-	}
-	return s, nil
 }

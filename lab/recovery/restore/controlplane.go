@@ -18,12 +18,12 @@ func (r *Restore) checkSecrets(ctx context.Context, e *lab.Env, snapshot string,
 		return nil
 	}
 	d := controlplane.Decryption{File: snapshot, Remedy: controlplane.GiveKeyBack, LoseSecrets: r.LoseSecrets}
-	if r.Source != nil {
+	if r.ReadFile != nil {
 		d.Remedy = "`identity` restores the old key too, if it was saved with `recipients`."
 		d.Restored = func(node, file string) ([]byte, error) {
 			for _, f := range r.Settings[node] {
 				if f.Path == file {
-					return r.Source(f.SHA256)
+					return r.ReadFile(f.SHA256)
 				}
 			}
 			return nil, nil
@@ -45,7 +45,7 @@ func (r *Restore) connectControlPlanes(ctx context.Context, e *lab.Env, members 
 		}
 		var files []controlplane.SettingsFile
 		for _, f := range r.Settings[name] {
-			data, err := r.Source(f.SHA256)
+			data, err := r.ReadFile(f.SHA256)
 			if err != nil {
 				return err
 			}

@@ -76,6 +76,9 @@ func FindKnownClusters(ctx context.Context, e *lab.Env, places []state.Node, loo
 	for _, before := range past {
 		d := before.Decided
 		k.ids = append(append(k.ids, d.IDs...), d.Cluster)
+		for _, p := range d.Nodes {
+			k.ids = append(k.ids, p.New.Member) // units keep their first token, so the settings may not tell
+		}
 		k.tokens = append(k.tokens, d.Token)
 		k.Highest = max(k.Highest, d.Highest, d.Revision+d.Bump)
 	}
@@ -129,5 +132,5 @@ func readRestore(name string, plan []byte) (*Restore, error) {
 
 // AfterFreeze makes the restore of a snapshot that was saved on source after all writes had stopped.
 func AfterFreeze(hosts []string, source string, plan Plan) *Restore {
-	return &Restore{Hosts: hosts, From: source, File: "switch-" + plan.Token + ".snapshot", Decided: plan, lossless: true}
+	return &Restore{Hosts: hosts, From: source, File: "switch-" + plan.Token + ".snapshot", Decided: plan, Source: fromSwitch}
 }

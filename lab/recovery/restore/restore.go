@@ -55,8 +55,12 @@ type Restore struct {
 
 	Until   string `json:",omitempty" doc:"go to this revision or time, by replaying the members' WALs; without a file, from their own data"`
 	Inexact bool   `json:",omitempty" doc:"with until: restore even if the state at that moment can't be proved exact"`
-	// Salvage makes the snapshot from the files of members that can't start. File may be empty then.
+	// Source is set where the arguments don't tell it, see source.
+	Source Source `yaml:"-" json:",omitempty"`
+	// Salvage is how journals of 82ffc7a say that Source is salvage.
 	Salvage bool `yaml:"-" json:",omitempty"`
+	// FinishesBackup says that the survivor's host has the index of a backup, see backup.BeginLate.
+	FinishesBackup bool `yaml:"-" json:",omitempty"`
 	// Sources are the nodes whose files are read. Without any, all are read.
 	Sources []string `yaml:"-" json:",omitempty"`
 	// Instead is set if Sources replace members that have other data. Unless it is empty, it is a copy on the only source.
@@ -64,10 +68,10 @@ type Restore struct {
 
 	LoseSecrets bool `yaml:"lose-secrets" doc:"restore even if the API servers don't have the key for the Secrets in it"`
 
-	// Files are files of a backup to restore, by host. Source reads them. A configuration
+	// Files are files of a backup to restore, by host. ReadFile reads them. A configuration
 	// gets the members and the token of the new cluster.
-	Files  map[string][]File                `yaml:"-" json:",omitempty"`
-	Source func(sum string) ([]byte, error) `yaml:"-" json:"-"`
+	Files    map[string][]File                `yaml:"-" json:",omitempty"`
+	ReadFile func(sum string) ([]byte, error) `yaml:"-" json:"-"`
 	// Settings are the same for the control planes. They are written when the new cluster serves.
 	Settings map[string][]File `yaml:"-" json:",omitempty"`
 
@@ -78,7 +82,8 @@ type Restore struct {
 	given    string      // checksum of a snapshot that exists when the restore is confirmed
 	refusal  error       // see Refusal
 	onEmpty  bool        // the control planes don't exist yet, and get the keys of a backup
-	lossless bool        // writes are stopped before the snapshot is saved, so none is lost
+	// summary is that of a survivor's snapshot, once it has been read.
+	summary *datadir.Summary
 	// account is that of a snapshot that is made from the members' files.
 	account *salvage.Account
 	// ends has the last index of each log, by node, if the snapshot was made of these logs.
@@ -88,7 +93,7 @@ type Restore struct {
 // File is a file that a restore writes or deletes on a host.
 type File struct {
 	Path   string // absolute, on the host
-	SHA256 string // of the content, for Source; empty to delete the file
+	SHA256 string // of the content, for ReadFile; empty to delete the file
 	Mode   fs.FileMode
 }
 
@@ -147,14 +152,7 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	d := &r.Decided
-	var content *datadir.Database
-	err := r.withSnapshot(ctx, e, func(file string) (err error) {
-		e.ExpectFile(file)
-		if d.Content, content, err = readContent(r.File, file, r.Copy && !r.isSalvaged()); err != nil {
-			return err
-		}
-		return r.checkSecrets(ctx, e, file, content)
-	})
+	content, err := r.readSource(ctx, e)
 	if err != nil {
 		return err
 	}

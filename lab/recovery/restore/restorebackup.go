@@ -105,7 +105,7 @@ func (r *BackupRestore) Decide(ctx context.Context, e *lab.Env) error {
 	}
 	r.Restore = Restore{File: r.Name, Store: r.Store, Identity: r.Identity, Hosts: hosts, Force: true, Foreign: true, Discard: r.Drop, Repair: r.Clear, LoseSecrets: r.NoKey,
 		User: r.Login, PasswordFile: r.LoginFile, Files: map[string][]File{}, Settings: map[string][]File{}}
-	r.index, r.Source = then, r.readFile
+	r.index, r.ReadFile = then, r.readFile
 	if err := r.planRebuild(ctx, e, found); err != nil {
 		return err
 	}

@@ -83,7 +83,7 @@ func (r *BackupRestore) findLearners(e *lab.Env) []string {
 }
 
 func (r *BackupRestore) Steps(e *lab.Env) ([]operation.Step, error) {
-	r.Restore.Store, r.Restore.Identity, r.Source = r.Store, r.Identity, r.readFile
+	r.Restore.Store, r.Restore.Identity, r.ReadFile = r.Store, r.Identity, r.readFile
 	r.learners = nil
 	for _, name := range r.findLearners(e) {
 		if m, err := e.Node(name); err == nil && !slices.Contains(r.Hosts, name) && r.Rebuild == nil {

@@ -32,13 +32,13 @@ func (r *Restore) checkNeeded(ctx context.Context, e *lab.Env, look []lab.Status
 			break
 		}
 	}
-	if r.ends != nil {
+	if r.source() == fromSurvivor {
 		r.relyOnDown(r.ends)
 		if r.Decided.Served {
 			return lab.Failf("the cluster has a quorum again")
 		}
 	}
-	ofBackup := r.Source != nil
+	ofBackup := r.ReadFile != nil
 	if r.Force && (r.Decided.Served || !ofBackup) {
 		return nil
 	}
@@ -47,7 +47,11 @@ func (r *Restore) checkNeeded(ctx context.Context, e *lab.Env, look []lab.Status
 		return nil
 	}
 	if !r.Force {
-		have, of, all, err := state.FindMajority(ctx, e, r.Decided.Nodes)
+		all, err := state.ReadData(ctx, e, r.Decided.Nodes)
+		if err != nil {
+			return err
+		}
+		have, of, err := state.FindMajority(e, r.Decided.Nodes, all)
 		if err != nil {
 			return err
 		}
@@ -77,10 +81,15 @@ func (r *Restore) checkTools(ctx context.Context, e *lab.Env, look []lab.Status,
 	if e.Spec.IsReadOnly() {
 		return nil
 	}
-	for _, m := range r.targets(e) {
-		if _, err := etcd.Tool(ctx, e, m, "etcdutl", "version"); err != nil {
-			return err
+	err := lab.Each(r.targets(e), func(_ int, m *lab.Node) error {
+		if m.IsFound() && e.Spec.IsDirect() {
+			return nil // it has just got ours
 		}
+		_, err := etcd.Tool(ctx, e, m, "etcdutl", "version")
+		return err
+	})
+	if err != nil {
+		return err
 	}
 	return backup.NotNewer(ctx, e, look, r.targets(e)[0], r.File, content.Storage)
 }
@@ -146,11 +155,7 @@ func (r *Restore) checkQuota(ctx context.Context, e *lab.Env, content *datadir.D
 	if at == "" || !full && r.Decided.Size < quota {
 		return nil
 	}
-	var size int64
-	err := r.withPrepared(ctx, e, func(_ string, n int64) error {
-		size = n
-		return nil
-	})
+	size, err := r.measurePrepared(ctx, e)
 	if err != nil {
 		return err
 	}
@@ -163,6 +168,21 @@ func (r *Restore) checkQuota(ctx context.Context, e *lab.Env, content *datadir.D
 		r.remark(e, "the cluster was full when the snapshot was saved (NOSPACE alarm). The restore drops the key history and the alarm. The data then needs %s", use)
 	}
 	return nil
+}
+
+func (r *Restore) measurePrepared(ctx context.Context, e *lab.Env) (size int64, err error) {
+	if r.source() == fromSurvivor {
+		m, size, err := r.prepareOnSurvivor(ctx, e)
+		if err != nil {
+			return 0, err
+		}
+		return size, control.RemovePaths(ctx, e, []*lab.Node{m}, r.uploadPath)
+	}
+	err = r.withPrepared(ctx, e, func(_ string, n int64) error {
+		size = n
+		return nil
+	})
+	return size, err
 }
 
 // preparedPath is where the snapshot for the members is made, on this machine.

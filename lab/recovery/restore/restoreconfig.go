@@ -34,7 +34,7 @@ func (r *Restore) writeConfigs(ctx context.Context, e *lab.Env, all []*lab.Node)
 		if err != nil {
 			return err
 		}
-		e.Note(m.Name, "write the configuration (%s)", j.Describe())
+		e.NoteRoutine(m.Name, "write the configuration (%s)", j.Describe())
 		return settings.Write(ctx, m, s)
 	})
 }
@@ -86,7 +86,7 @@ func (r *Restore) restoreConfigs(ctx context.Context, e *lab.Env, all []*lab.Nod
 func (r *Restore) readSavedConfig(m *lab.Node) (settings.Settings, error) {
 	for _, f := range r.Files[m.Name] {
 		if f.Path == m.Etcd.Config && f.SHA256 != "" {
-			data, err := r.Source(f.SHA256)
+			data, err := r.ReadFile(f.SHA256)
 			if err != nil {
 				return nil, err
 			}
@@ -126,7 +126,7 @@ if [ -e "$1" ]; then copy "$1" "$2"; else : >"$2.none" && flush "$3"; fi`, f.Pat
 			_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"rm", "-f", "--", f.Path}})
 			return err
 		}
-		data, err := r.Source(f.SHA256)
+		data, err := r.ReadFile(f.SHA256)
 		if err != nil {
 			return err
 		}

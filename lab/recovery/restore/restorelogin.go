@@ -25,7 +25,7 @@ func (r *Restore) checkLogin(ctx context.Context, e *lab.Env, then datadir.Users
 		return r.checkReset(e, then)
 	}
 	if !then.Enabled {
-		if etcd.AuthEnabled(ctx, e.Cluster) {
+		if r.source() != fromSurvivor && etcd.AuthEnabled(ctx, e.Cluster) {
 			r.remark(e, "authentication was disabled when the snapshot was saved. After the restore, any client can read and write all keys")
 		}
 		return nil

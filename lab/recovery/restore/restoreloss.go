@@ -11,7 +11,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
-	"github.com/etcdrill/etcdrill/lab/inspect/survivor"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
@@ -21,7 +20,7 @@ import (
 
 // describeLoss names the writes that the plan gives up.
 func (r *Restore) describeLoss() string {
-	if r.lossless || r.ends != nil {
+	if r.source() == fromSwitch || r.source() == fromSurvivor {
 		return "" // the operation that has made the snapshot says what it lacks
 	}
 
@@ -35,7 +34,7 @@ func (r *Restore) describeLoss() string {
 		}
 	}
 
-	isDoubtful := r.Salvage && d.Doubts != ""
+	isDoubtful := r.source() == fromSalvage && d.Doubts != ""
 	if isDoubtful {
 		losses = append(losses, "what can't be salvaged ("+d.Doubts+")")
 	}
@@ -215,15 +214,10 @@ func (r *Restore) reportLoss(ctx context.Context, e *lab.Env) {
 		e.Note("", "all writes after revision %d are lost. The old cluster was at revision %d", d.Revision, was)
 	case was > d.Revision:
 		e.Note("", "all writes after revision %d are lost. The old cluster was at revision %d or later", d.Revision, was)
-	case r.ends != nil: // verifyNoNewWrites has compared the logs
+	case r.source() == fromSurvivor: // verifyNoNewWrites has compared the logs
 	case was == 0 || !d.Served:
 		e.Note("", "writes after revision %d are lost, if there were any. The old cluster's revision is unknown", d.Revision)
 	}
-}
-
-// OfSurvivor makes the restore of a snapshot that was made on a node from the logs of a survey.
-func OfSurvivor(node, file string, all survivor.Set) *Restore {
-	return &Restore{From: node, File: file, Force: true, LoseSecrets: true, ends: listEnds(all.Nodes, all.Logs)}
 }
 
 // ReadOnlyCopy finds the writes that only a kept directory has. clusters are those that its operation has worked
@@ -249,7 +243,7 @@ func ReadOnlyCopy(ctx context.Context, m *lab.Node, dir string, clusters []strin
 		err = errors.New("its WAL is missing or damaged")
 	case by != nil && cluster == by.Decided.Cluster: // the restore was rolled back
 		only, err = datadir.FindLoggedChanges(ctx, data, 0)
-	case by != nil && !by.lossless:
+	case by != nil && by.source() != fromSwitch:
 		revision, index := by.findCommonPoint(cluster, past)
 		only, err = datadir.FindChangesSince(ctx, data, revision, index)
 		if err == nil && !only.Any() && only.Unknown == "" {

@@ -8,7 +8,6 @@ import (
 	"path"
 	"slices"
 	"strconv"
-	"strings"
 
 	"golang.org/x/sync/errgroup"
 
@@ -126,11 +125,14 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 			Do:   func(ctx context.Context, e *lab.Env) error { return reportDrift(ctx, e, r.Repair) },
 		})
 	}
+	if r.FinishesBackup {
+		steps = append(steps, r.newBackupStep())
+	}
 	return append(steps, operation.Step{
 		Name:    control.CleanUp,
 		Outcome: r.verifyBesideKeys,
 		Do: func(ctx context.Context, e *lab.Env) error {
-			if !r.lossless && !d.Exact {
+			if r.source() != fromSwitch && !d.Exact {
 				r.reportLoss(ctx, e)
 			}
 			err := errors.Join(os.RemoveAll(r.oldLogin(e)), control.RemovePaths(ctx, e, targets, r.uploadPath, r.indexPath))
@@ -211,9 +213,12 @@ func (r *Restore) VerifyStage(ctx context.Context, e *lab.Env, s stage) error {
 
 // uploadSnapshot copies the snapshot to all hosts.
 func (r *Restore) uploadSnapshot(ctx context.Context, e *lab.Env, targets []*lab.Node) error {
+	if r.source() == fromSurvivor {
+		return r.distributeSurvivor(ctx, e)
+	}
 	upload := func(ctx context.Context, file string, size int64) error {
 		return lab.Each(targets, func(_ int, m *lab.Node) error {
-			e.Note(m.Name, "copy the snapshot (%d bytes)", size)
+			e.NoteRoutine(m.Name, "copy the snapshot (%d bytes)", size)
 			return lab.UploadFile(ctx, m.Host, r.uploadPath(m), 0o600, file)
 		})
 	}
@@ -242,11 +247,8 @@ func (r *Restore) verifyPlanned(file string) error {
 // three-different-snapshots-bad).
 func (r *Restore) verifyUploads(ctx context.Context, e *lab.Env, targets []*lab.Node) error {
 	sums := make([]string, len(targets))
-	err := lab.Each(targets, func(i int, m *lab.Node) error {
-		out, err := e.Run(ctx, m.Host, hostfs.Sum(r.uploadPath(m)))
-		if err == nil {
-			sums[i], _, _ = strings.Cut(string(out.Stdout), " ")
-		}
+	err := lab.Each(targets, func(i int, m *lab.Node) (err error) {
+		sums[i], err = datadir.SumOnHost(ctx, e, m, r.uploadPath(m))
 		return err
 	})
 	if err != nil {
@@ -307,9 +309,9 @@ func (r *Restore) verifyRestoredData(ctx context.Context, e *lab.Env, targets []
 	if err := r.VerifyStage(ctx, e, swapping); err != nil {
 		return err
 	}
-	all := make([]dbStatus, len(targets))
+	all := make([]datadir.Digest, len(targets))
 	err := lab.Each(targets, func(i int, m *lab.Node) (err error) {
-		all[i], err = readDatabaseStatus(ctx, e, m, path.Join(control.DirsOf(m, r.Decided.Token).Fresh, "member", "snap", "db"))
+		all[i], err = datadir.DigestOnHost(ctx, e, m, datadir.DatabasePath(control.DirsOf(m, r.Decided.Token).Fresh))
 		return err
 	})
 	if err != nil {

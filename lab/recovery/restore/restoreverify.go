@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -23,6 +24,9 @@ func (r *Restore) verifyNewCluster(ctx context.Context, e *lab.Env, targets []*l
 	if err := control.WaitReady(ctx, e, targets); err != nil {
 		return err
 	}
+	if r.Decided.Bump > 0 {
+		noteFirstWrite(ctx, e, targets[0])
+	}
 	// A busy cluster may leave a question without an answer.
 	var finding error
 	err := lab.Until(ctx, "the new cluster to answer", func(ctx context.Context) error {
@@ -33,6 +37,18 @@ func (r *Restore) verifyNewCluster(ctx context.Context, e *lab.Env, targets []*l
 		return err
 	})
 	return cmp.Or(finding, err)
+}
+
+// noteFirstWrite tells people at once, because the comparison of large data takes a while. That one judges the writes.
+func noteFirstWrite(ctx context.Context, e *lab.Env, m *lab.Node) {
+	if !e.Spec.IsDirect() {
+		return // the clients of a drill measure it
+	}
+	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(control.AgreeWithin))
+	defer cancel()
+	if etcd.TryWrites(ctx, e.Cluster, m) == nil {
+		e.Note("", "writes are back at %s", time.Now().Format("15:04:05 MST"))
+	}
 }
 
 // compareNewCluster is verifyNewCluster for members that are ready.

@@ -17,27 +17,14 @@ import (
 	"github.com/etcdrill/etcdrill/lab/salvage"
 )
 
-// With Until or Salvage, the snapshot is made from the members' files and from File. It is made again whenever
+// For a moment or a salvage, the snapshot is made from the members' files and from File. It is made again whenever
 // it is needed, so no copy of the data stays on this machine, and its checksum in the plan shows if the files
 // have changed. That ends before any member is stopped.
 
 // OfRemains makes the restore of what can be salvaged from members that can't start. It is the cluster's own data,
 // so its Secrets are as readable as before.
 func OfRemains() *Restore {
-	return &Restore{Salvage: true, Force: true, Foreign: true, LoseSecrets: true}
-}
-
-func (r *Restore) isSalvaged() bool { return r.Until != "" || r.Salvage }
-
-// withSnapshot calls do with the snapshot that is restored, as a file of this machine.
-func (r *Restore) withSnapshot(ctx context.Context, e *lab.Env, do func(file string) error) error {
-	switch {
-	case !r.isSalvaged():
-		return r.withFile(ctx, e, do)
-	case r.File == "":
-		return r.withSalvaged(ctx, e, "", do)
-	}
-	return r.withFile(ctx, e, func(file string) error { return r.withSalvaged(ctx, e, file, do) })
+	return &Restore{Source: fromSalvage, Force: true, Foreign: true, LoseSecrets: true}
 }
 
 func (r *Restore) withSalvaged(ctx context.Context, e *lab.Env, snapshot string, do func(file string) error) (err error) {
@@ -54,7 +41,7 @@ func (r *Restore) withSalvaged(ctx context.Context, e *lab.Env, snapshot string,
 	} else if err != nil {
 		return err
 	}
-	if r.Until != "" { // "10m ago" is another moment each time
+	if r.source() == fromMoment { // "10m ago" is another moment each time
 		r.Until = strconv.FormatInt(r.account.Revision, 10)
 	}
 	return do(r.account.File)
@@ -113,7 +100,7 @@ func (r *Restore) decideSalvaged(e *lab.Env) error {
 	for _, line := range slices.Concat(a.ListDoubts()[:min(len(a.Doubts), 5)], a.Notes) {
 		r.remark(e, "%s", line)
 	}
-	r.Decided.Exact = a.Exact && r.Until == "" && r.Instead == nil
+	r.Decided.Exact = a.Exact && r.source() == fromSalvage && r.Instead == nil
 	if a.Exact {
 		return nil
 	}

@@ -28,10 +28,7 @@ func ReadData(ctx context.Context, e *lab.Env, places []Node) (survivor.Set, err
 //
 // It returns a *lab.Failure if these could elect a leader that lacks writes which another
 // member knows to be committed. Their disks must be from an earlier time then.
-func FindMajority(ctx context.Context, e *lab.Env, places []Node) (have []string, of int, all survivor.Set, err error) {
-	if all, err = ReadData(ctx, e, places); err != nil {
-		return nil, 0, all, err
-	}
+func FindMajority(e *lab.Env, places []Node, all survivor.Set) (have []string, of int, err error) {
 	logs, starts := all.ByNode(e), make([]bool, len(places))
 	for i, m := range all.Nodes {
 		starts[IndexOfNode(e, m.Name)] = all.CanStart(i)
@@ -56,7 +53,7 @@ func FindMajority(ctx context.Context, e *lab.Env, places []Node) (have []string
 			have, of = names, voters
 		}
 	}
-	return have, of, all, verifyCommitted(places, logs, have, of)
+	return have, of, verifyCommitted(places, logs, have, of)
 }
 
 // DescribeMajority says what FindMajority has found.

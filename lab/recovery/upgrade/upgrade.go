@@ -9,14 +9,13 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"go.etcd.io/etcd/api/v3/version"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/release"
-	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/inspect/knownbugs"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
@@ -107,12 +106,12 @@ func (u *Upgrade) Decide(ctx context.Context, e *lab.Env) error {
 		if m.IsFound() {
 			continue
 		}
-		out, err := e.Run(ctx, m.Host, hostfs.Sum(path.Join(m.Etcd.Bin, "etcd")))
+		sum, err := datadir.SumOnHost(ctx, e, m, path.Join(m.Etcd.Bin, "etcd"))
 		if err != nil {
 			o.addError(m.Name, err)
 			continue
 		}
-		if sum, _, _ := strings.Cut(string(out.Stdout), " "); sum != d.Tools[0].SHA256 {
+		if sum != d.Tools[0].SHA256 {
 			d.Order = append(d.Order, m.Name)
 			o.addError("", control.CheckFreeSpace(ctx, m, m.Etcd.Bin, size))
 		}

@@ -122,6 +122,7 @@ func newChange(k operation.Kind, op operation.Operation) *operation.Change {
 }
 
 func (a commands) perform(ctx context.Context, labName string, k operation.Kind, change *operation.Change, noBackup bool) error {
+	change.BackupMayFollow = !noBackup
 	change.Backup = func(ctx context.Context, e *lab.Env) error {
 		if noBackup || !k.Backup && !e.Spec.IsAdopted() {
 			return nil

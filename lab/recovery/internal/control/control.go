@@ -68,7 +68,7 @@ func Stop(ctx context.Context, e *lab.Env, nodes []*lab.Node) error {
 // Start starts all members at once. One alone would wait for the others (FE43).
 func Start(ctx context.Context, e *lab.Env, nodes []*lab.Node) error {
 	return lab.Each(nodes, func(_ int, m *lab.Node) error {
-		e.Note(m.Name, "start etcd")
+		e.NoteRoutine(m.Name, "start etcd")
 		if err := m.Etcd.Start(ctx); err != nil {
 			return fmt.Errorf("start of %s: %w", m.Name, err)
 		}

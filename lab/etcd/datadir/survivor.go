@@ -1,0 +1,280 @@
+package datadir
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"go.etcd.io/bbolt"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
+)
+
+// ErrDoesNotStart says that SaveSurvivor has tried the data of a member, and etcd has refused it.
+var ErrDoesNotStart = errors.New("etcd does not start with the data")
+
+// SaveSurvivor saves a snapshot of one member on its host, without a quorum and without a login. The member may run.
+//
+// The snapshot has the whole log. The member itself would leave out what it doesn't know to be committed, and so would
+// --force-new-cluster. So a copy of its data gets one more record, which says that all is committed, and an etcd applies
+// that log as a cluster of its own.
+func SaveSurvivor(ctx context.Context, e *lab.Env, m *lab.Node, file string, limit time.Duration) error {
+	ExpectStored(ctx, e.Cluster, m)
+	log, err := ReadStoredLog(ctx, m)
+	if err != nil {
+		return err
+	}
+	place, err := FindPlace(ctx, m)
+	if err != nil {
+		return err
+	}
+	state, err := m.Etcd.State(ctx)
+	if err != nil {
+		return err
+	}
+
+	_, err = runJob(ctx, e, m, survivorJob{
+		Name: m.Name, Etcd: path.Join(m.Etcd.Bin, "etcd"), From: place, To: file,
+		Running: state.Running, Last: log.End.Index, Commit: log.commit, Limit: e.Timeout(limit),
+	})
+	return err
+}
+
+// RemoveSurvivor deletes the snapshot, and files that a killed SaveSurvivor has left.
+func RemoveSurvivor(ctx context.Context, e *lab.Env, m *lab.Node, file string) error {
+	_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"sh", "-c", `rm -rf -- "$1" "$1".json "$1".copy.*`, "sh", file}})
+	return err
+}
+
+type survivorJob struct {
+	Name, Etcd string
+	From       Place
+	To         string
+	Running    bool
+	Last       uint64 // index of the log's last entry
+	Commit     walEnd
+	Limit      time.Duration // it ends by itself, also if etcdrill has died
+}
+
+func (survivorJob) name() string { return "save-survivor" }
+
+// copyDir is the data directory of the copy. Paths are relative, because that of a socket must be short.
+const copyDir = "data"
+
+func (j survivorJob) do(ctx context.Context) (saved bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, j.Limit)
+	defer cancel()
+
+	scratch, err := os.MkdirTemp(filepath.Dir(j.To), filepath.Base(j.To)+".copy.")
+	if err != nil {
+		return false, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(scratch)) }()
+	if err := os.Chdir(scratch); err != nil {
+		return false, err
+	}
+
+	db := DatabasePath(copyDir)
+	if err := j.copyDatabase(ctx); err != nil {
+		return false, err
+	}
+	if !j.Running || !hasApplied(db, j.Last) {
+		if err := j.copyWAL(); err != nil {
+			return false, err
+		}
+		err := j.replay(ctx)
+		for try := 1; try < 5 && errors.Is(err, errStoppedEarly); try++ {
+			err = j.replay(ctx)
+		}
+		if err != nil {
+			return false, err
+		}
+	}
+
+	if err := appendChecksum(db); err != nil {
+		return false, err
+	}
+	return true, hostfs.Rename(db, j.To)
+}
+
+// copyDatabase copies the directory snap. A member without a quorum rarely changes its database. If it does, the copy may be torn.
+func (j survivorJob) copyDatabase(ctx context.Context) error {
+	from := filepath.Join(j.From.Member, "snap")
+	for range 20 {
+		before := readLastTransaction(filepath.Join(from, "db"))
+		if err := copyMatching(from, filepath.Dir(DatabasePath(copyDir)), func(string) bool { return true }); err != nil {
+			return err
+		}
+		if readLastTransaction(filepath.Join(from, "db")) == before {
+			return nil
+		}
+		if err := lab.Sleep(ctx, 100*time.Millisecond); err != nil {
+			return err
+		}
+	}
+	return errors.New("its database changes all the time, so it can't be copied")
+}
+
+// readLastTransaction takes no lock. It returns 0 for a database that is missing or damaged.
+func readLastTransaction(file string) uint64 {
+	f, err := os.Open(file)
+	if err != nil {
+		return 0
+	}
+	defer func() { _ = f.Close() }()
+
+	d, err := openPages(func(offset, length int64) ([]byte, error) { return io.ReadAll(io.NewSectionReader(f, offset, length)) })
+	if err != nil {
+		return 0
+	}
+	return d.last
+}
+
+// hasApplied tells that a database is intact and has the log up to an index, so that a replay would add nothing.
+func hasApplied(file string, index uint64) bool {
+	var applied []byte
+	err := inDatabase(file, func(tx *bbolt.Tx) error {
+		if meta := tx.Bucket([]byte("meta")); meta != nil {
+			applied = bytes.Clone(meta.Get([]byte("consistent_index")))
+		}
+		return nil
+	})
+	return err == nil && bytes.Equal(applied, binary.BigEndian.AppendUint64(nil, index)) && CheckPages(file) == nil
+}
+
+// copyWAL cuts the copy where the log was read, and commits all of it.
+func (j survivorJob) copyWAL() error {
+	end := j.Commit
+	isWanted := func(name string) bool { return filepath.Ext(name) == ".wal" && (end.Record == nil || name <= end.File) }
+	if err := copyMatching(j.From.WAL, UsualWAL(copyDir), isWanted); err != nil || end.Record == nil {
+		return err
+	}
+
+	f, err := os.OpenFile(filepath.Join(UsualWAL(copyDir), end.File), os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteAt(end.Record, end.Length)
+	return errors.Join(err, f.Truncate(end.Length+int64(len(end.Record))), f.Close())
+}
+
+func copyMatching(from, to string, isWanted func(name string) bool) error {
+	files, err := os.ReadDir(from)
+	if err := errors.Join(err, os.MkdirAll(to, 0o700)); err != nil {
+		return err
+	}
+
+	for _, file := range files {
+		if file.IsDir() || !isWanted(file.Name()) {
+			continue
+		}
+		f, err := os.Open(filepath.Join(from, file.Name()))
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(lab.ReplaceFile(filepath.Join(to, file.Name()), 0o600, f, false), f.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+const copySocket = "client:0"
+
+// replay runs etcd on the copy until it has applied the log. It listens only on sockets, and a dead proxy gets its requests
+// to peers, because other members must not meet it (FE18). A quota would raise an alarm that stays in the data.
+func (j survivorJob) replay(ctx context.Context) error {
+	cmd := exec.CommandContext(ctx, j.Etcd, "--name="+j.Name, "--data-dir="+copyDir, "--force-new-cluster", "--quota-backend-bytes=-1",
+		"--listen-client-urls=unix://"+copySocket, "--advertise-client-urls=unix://"+copySocket, "--listen-peer-urls=unix://peer:0",
+		"--initial-advertise-peer-urls=unix://peer:0", "--initial-cluster="+j.Name+"=unix://peer:0",
+		"--heartbeat-interval=20", "--election-timeout=200", "--log-outputs=stderr", "--log-level=info")
+	cmd.Env = append(os.Environ(), "HTTP_PROXY=http://127.0.0.1:0", "HTTPS_PROXY=http://127.0.0.1:0", "NO_PROXY=", "no_proxy=")
+	var log bytes.Buffer
+	cmd.Stderr = &log
+	if err := cmd.Start(); err != nil {
+		return fmt.Errorf("can't run etcd, which says nothing about the data: %w", err)
+	}
+
+	running, ended := context.WithCancel(ctx)
+	go func() {
+		_ = cmd.Wait() // ProcessState tells
+		ended()
+	}()
+	silence := lab.Until(running, "etcd to answer on the copy", readOnCopy)
+
+	_ = cmd.Process.Signal(syscall.SIGTERM) // it commits its database, unless it has ended
+	<-running.Done()
+	if ctx.Err() != nil {
+		return fmt.Errorf("etcd did not answer and stop on the copy within %s", j.Limit)
+	}
+	return judgeReplay(cmd.ProcessState, silence == nil, log.String())
+}
+
+// errStoppedEarly: etcd answers a moment before it handles signals. Then the database may lack the last entries.
+var errStoppedEarly = errors.New("etcd has ended on the copy without closing its database")
+
+func judgeReplay(end *os.ProcessState, answered bool, log string) error {
+	status, _ := end.Sys().(syscall.WaitStatus)
+	stoppedAsAsked := end.Success() || status.Signal() == syscall.SIGTERM
+	_, fatal := etcd.FindLastRun(log)
+	fatal = cmp.Or(fatal, lab.Output{Stderr: []byte(log)}.LastLine())
+
+	switch {
+	case answered && stoppedAsAsked && strings.Contains(log, "shutting down"):
+		return nil
+	case answered && stoppedAsAsked:
+		return errStoppedEarly
+	case status.Signal() == syscall.SIGKILL, end.ExitCode() == 126, end.ExitCode() == 127, strings.Contains(fatal, "no space left"):
+		return fmt.Errorf("etcd has ended on the copy (%s), which says nothing about the data: %s", end, fatal)
+	}
+	return fmt.Errorf("%w: %s", ErrDoesNotStart, fatal)
+}
+
+// readOnCopy returns nil once etcd has applied its log. It asks for a user only after that.
+func readOnCopy(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	conn, err := grpc.NewClient("unix:"+copySocket, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	if err != nil {
+		return err
+	}
+	defer func() { _ = conn.Close() }()
+
+	_, err = pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte("x"), KeysOnly: true})
+	if err != nil && !errors.Is(rpctypes.Error(err), rpctypes.ErrUserEmpty) {
+		return err
+	}
+	return lab.Sleep(ctx, 20*time.Millisecond) // see errStoppedEarly
+}
+
+// appendChecksum makes a snapshot of a database, and syncs it.
+func appendChecksum(file string) error {
+	f, err := os.OpenFile(file, os.O_RDWR, 0)
+	if err != nil {
+		return err
+	}
+	sum := sha256.New()
+	_, err = io.Copy(sum, f)
+	if err == nil {
+		_, err = f.Write(sum.Sum(nil))
+	}
+	return errors.Join(err, f.Sync(), f.Close())
+}
