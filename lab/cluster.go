@@ -195,7 +195,12 @@ type Etcd struct {
 	Files []string
 	// Address is that of an adopted member whose host had moved, if PeerURL does not show it. It changes with the member.
 	Address string
-	Runner  Runner // nil where the kubelet can't run it
+	// InContainer says that an adopted member runs in a container, and keeps its settings. Container is the name of that,
+	// unless a unit makes it at each start.
+	InContainer bool
+	Container   string
+
+	Runner Runner // nil where the kubelet can't run it
 }
 
 // MemberName is the name that the node's etcd has in its cluster: that of the node, unless the

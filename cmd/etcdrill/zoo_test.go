@@ -115,6 +115,10 @@ func (a animal) try(t *testing.T, dir string) {
 			recoverAnimal(t, dir, state, adoptable)
 		}
 	}
+	if a.name == "k3s" {
+		zoo("state", dir, "healthy")
+		followK3sAdvice(t, b)
+	}
 	if *update && !t.Failed() {
 		page.write(t)
 	}

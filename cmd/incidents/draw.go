@@ -13,7 +13,7 @@ import (
 type site struct {
 	release       string
 	members       int
-	style         string // flags, variables, file or pod
+	style         string // flags, variables, file, pod, milvus or apisix
 	unit, user    string
 	restart       string // the unit's policy
 	data, walDir  string
@@ -28,10 +28,39 @@ type incident struct {
 	site     site
 	disaster event
 	attempts []event
+	wayIn    string
 	order    []int // of the hosts: disasters hit the first ones, and the last one is spared longest
 }
 
-const stylePod = "pod"
+const (
+	stylePod    = "pod"
+	styleMilvus = "milvus" // Compose: an image without a shell, and a bind mount
+	styleAPISIX = "apisix" // Compose: a start script, a user, a named volume and a restart policy
+)
+
+// The ways to the hosts.
+const (
+	asRoot       = "ssh"
+	withPassword = "sudo-password" // and without TCP forwarding
+	onTheHost    = "localhost"     // the others over ssh
+)
+
+// firstWideSeed is where seeds begin to draw Compose and other ways in. Lower ones stay what the recorded surveys name.
+const firstWideSeed = 1000
+
+func (s site) isCompose() bool { return s.style == styleMilvus || s.style == styleAPISIX }
+
+func drawCompose(r *rand.Rand) site {
+	s := site{release: pick(r, "3.5.35", "3.6.16"), members: 1, style: styleMilvus, unit: "docker", user: "root", restart: "no",
+		data: "/srv/milvus/volumes/etcd", scheme: "http", snapshotCount: pick(r, 5, 10000)}
+	if r.IntN(2) == 0 {
+		s.style = styleAPISIX
+		s.user = "1001"
+		s.restart = "always"
+		s.data = "/var/lib/docker/volumes/shop_etcd_data/_data/data"
+	}
+	return s
+}
 
 func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choices))] }
 
@@ -41,6 +70,13 @@ func draw(seed uint64, disasters []event) incident {
 	in := incident{seed: seed, disaster: disasters[seed%uint64(len(disasters))], site: drawSite(r)}
 	for !in.disaster.fits(in.site) {
 		in.site = drawSite(r)
+	}
+	in.wayIn = asRoot
+	if seed >= firstWideSeed {
+		in.wayIn = pick(r, asRoot, withPassword, onTheHost)
+		if compose := drawCompose(r); in.disaster.fits(compose) && r.IntN(2) == 0 {
+			in.site = compose
+		}
 	}
 	in.order = r.Perm(in.site.members)
 	if in.disaster.name == noDisaster {
@@ -103,6 +139,9 @@ func (in incident) String() string {
 	}
 	if s.walDir != "" {
 		text += " wal-dir"
+	}
+	if in.wayIn != asRoot {
+		text += " " + in.wayIn
 	}
 	text += ": " + in.disaster.name
 	for _, a := range in.attempts {

@@ -15,8 +15,9 @@ type event struct {
 func anySite(site) bool     { return true }
 func hasPeers(s site) bool  { return s.members > 1 }
 func hasTLS(s site) bool    { return s.scheme == "https" }
-func hasUser(s site) bool   { return s.user != "root" }
-func hasBinary(s site) bool { return s.style != stylePod }
+func hasUser(s site) bool   { return s.user != "root" && onHost(s) }
+func hasBinary(s site) bool { return s.style != stylePod && onHost(s) }
+func onHost(s site) bool    { return !s.isCompose() }
 
 const noDisaster = "none"
 
@@ -45,10 +46,10 @@ func listDisasters() []event {
 		{"wrong-owner", hasUser, func(s *scene) { s.on(s.most(), `stop; chown -R root $data; start`) }}, // etcd#11925
 		{"member-removed", hasPeers, removeMember},                                                      // etcd#1488, etcd#7182
 		{"disk-rolled-back", hasPeers, rollBackDisk},                                                    // etcd#7834
-		{"disk-not-mounted", anySite, unmountDisk},                                                      // aks-engine#1515
+		{"disk-not-mounted", onHost, unmountDisk},                                                       // aks-engine#1515
 		{"firewall", hasPeers, blockPeers},                                                              // etcd#8184
-		{"unknown-flag", anySite, addUnknownFlag},                                                       // etcd#2346, etcd#4308
-		{"port-taken", anySite, takePort},                                                               // etcd#5688, etcd#13005
+		{"unknown-flag", onHost, addUnknownFlag},                                                        // etcd#2346, etcd#4308
+		{"port-taken", onHost, takePort},                                                                // etcd#5688, etcd#13005
 		{"binary-missing", hasBinary, removeBinary},
 	}
 }
@@ -60,12 +61,12 @@ func listAttempts() []event {
 			s.on(s.hosts, "start")
 		}},
 		{"moved-directory", anySite, func(s *scene) { s.on(s.first(), "stop; move_aside /var/backups/member.bak; start") }}, // etcd#2676
-		{"added-again", hasPeers, addAgain},    // etcd#1488, etcd#13387, etcd-backup-restore#847, kubespray#10441
-		{"added-member", anySite, addStranger}, // etcd#9177
+		{"added-again", hasPeers, addAgain},   // etcd#1488, etcd#13387, etcd-backup-restore#847, kubespray#10441
+		{"added-member", onHost, addStranger}, // etcd#9177
 		{"restored-on-one", anySite, func(s *scene) { // etcd#9096, etcd#6361, icp-backup#24
-			s.on(s.first(), `stop; move_aside $data/member.old; restore "n$n=$peer"; start`)
+			s.on(s.first(), `stop; move_aside $data/member.old; restore "$name=$peer"; start`)
 		}},
-		{"set-existing", anySite, func(s *scene) { s.on(s.first(), "stop; set_up initial-cluster-state=existing; start") }}, // etcd#2676
+		{"set-existing", onHost, func(s *scene) { s.on(s.first(), "stop; set_up initial-cluster-state=existing; start") }}, // etcd#2676
 		{"forced-new-cluster", hasPeers,
 			forceNewCluster}, // etcd#8169, etcd#6477
 	}

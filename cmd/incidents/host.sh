@@ -6,6 +6,10 @@ bin=/opt/releases/v$release
 manifest=/etc/kubernetes/manifests/etcd.yaml
 wal=${wal_dir:-$data/member/wal}
 peer=$scheme://$ip:2380
+name=n$n
+in_docker() { [ "$unit" = docker ]; }
+! in_docker || name=default peer=http://localhost:2380
+container=shop-etcd-1
 
 retry() { # SECONDS COMMAND...
 	local end=$((SECONDS + $1))
@@ -16,6 +20,8 @@ retry() { # SECONDS COMMAND...
 }
 
 ctl() {
+	local ip=$ip
+	! in_docker || ip=$(docker inspect -f '{{.NetworkSettings.Networks.shop.IPAddress}}' $container)
 	local flags=(--endpoints "$scheme://$ip:2379" --dial-timeout 5s --command-timeout 10s)
 	[ "$scheme" = http ] || flags+=(--cacert "$pki/ca.crt" --cert "$own/client.pem" --key "$own/client.pem")
 	[ ! -e $own/login ] || flags+=(--user root:secret)
@@ -38,6 +44,7 @@ batches_in() { # DIRECTORY...
 
 is_gone() { ! pgrep -x etcd >/dev/null; }
 stop() {
+	! in_docker || { docker stop $container; return; }
 	if [ "$style" != pod ]; then
 		systemctl stop "$unit"
 		return
@@ -47,11 +54,13 @@ stop() {
 	retry 5 is_gone || { pkill -KILL -x etcd; retry 20 is_gone; }
 }
 crash() {
+	! in_docker || { docker kill $container || stop; return; }
 	[ "$style" != pod ] || systemctl stop kubelet
 	pkill -KILL -x etcd || :
 	stop
 }
 start() {
+	! in_docker || { docker start $container; return; }
 	systemctl reset-failed "$unit" 2>/dev/null || :
 	systemctl start --no-block "$unit"
 }
@@ -62,7 +71,7 @@ overwrite() { head -c "$3" /dev/zero | tr '\0' Z | dd of="$1" bs=1 seek="$2" con
 restore() { # INITIAL-CLUSTER
 	local tool=$bin/etcdutl
 	[ -e "$tool" ] || tool=$bin/etcdctl
-	"$tool" snapshot restore /srv/night.db --data-dir /srv/restored --name "n$n" --initial-cluster "$1" --initial-advertise-peer-urls "$peer"
+	"$tool" snapshot restore /srv/night.db --data-dir /srv/restored --name "$name" --initial-cluster "$1" --initial-advertise-peer-urls "$peer"
 	wipe
 	mv /srv/restored/member "$data/"
 	rmdir /srv/restored
@@ -183,8 +192,54 @@ install_kubelet() {
 	ctr -n k8s.io images ls -q | grep -q "etcd:$release" || ctr -n k8s.io images import "/opt/images/$release.tar"
 }
 
+# install_compose makes a service as Compose does: on a bridge, without a published port, beside one that must stay untouched.
+install_compose() {
+	local dir image=$own/image run
+	for dir in /sys/fs/cgroup /sys/fs/cgroup/* /proc/sys; do [ -w "$dir" ] || mount -o remount,bind,rw "$dir" || :; done
+	ln -sf /opt/docker/* /usr/local/bin/
+	printf '%s\n' '[Install]' WantedBy=multi-user.target '[Service]' Type=notify Delegate=yes KillMode=process \
+		'ExecStart=/opt/docker/dockerd --bridge none --iptables=false --userland-proxy=false --storage-driver vfs' >/etc/systemd/system/docker.service
+	systemctl enable -q --now docker
+	docker network create --subnet 192.0.2.0/24 shop
+	tar -C /usr/bin -c catatonit | docker import - app
+	docker run -d --name shop-app-1 --network shop app /catatonit -P
+	docker inspect -f '{{.State.StartedAt}}' shop-app-1 >$own/neighbour
+
+	run=(docker run -d --name "$container" --network shop --network-alias etcd --restart "$restart" -l com.docker.compose.project=shop
+		-l com.docker.compose.project.working_dir=/srv -l com.docker.compose.project.config_files=compose.yaml
+		-e ETCD_QUOTA_BACKEND_BYTES=4000000 -e "ETCD_SNAPSHOT_COUNT=$snapshot_count")
+	if [ "$style" = milvus ]; then
+		tar -C "$bin" -ch --transform 's,^,usr/local/bin/,' etcd | docker import -c 'ENV PATH=/usr/local/bin' - etcd
+		"${run[@]}" -v "$data:/etcd" etcd etcd -advertise-client-urls=http://127.0.0.1:2379 -listen-client-urls http://0.0.0.0:2379 --data-dir /etcd
+		return
+	fi
+	install -D "$bin/etcd" $image/opt/bitnami/etcd/bin/etcd
+	install -d -m 775 $image/bitnami/etcd
+	ldd /bin/sh | grep -o '/[^ ]*' | xargs cp -L --parents -t $image /bin/sh
+	printf '%s\n' '#!/bin/sh' 'export ETCD_DATA_DIR=/bitnami/etcd/data' 'exec /opt/bitnami/etcd/bin/etcd' |
+		install -D /dev/stdin $image/opt/bitnami/scripts/etcd/run.sh
+	tar -C $image -c . | docker import -c 'USER 1001' -c 'CMD ["/opt/bitnami/scripts/etcd/run.sh"]' - etcd
+	"${run[@]}" -v shop_etcd_data:/bitnami/etcd -e ETCD_ADVERTISE_CLIENT_URLS=http://etcd:2379 -e ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 etcd
+}
+
+neighbour_is_untouched() { ! in_docker || docker inspect -f '{{if .State.Running}}{{.State.StartedAt}}{{end}}' shop-app-1 | cmp - $own/neighbour; }
+
+# add_operator makes a login whose sudo asks for a password, and for which sshd forwards nothing.
+add_operator() {
+	id ops &>/dev/null || useradd -m ops
+	chpasswd <<<ops:secret
+	echo 'ops ALL=(ALL) ALL' >/etc/sudoers.d/ops
+	sed 's/^/restrict /' /root/.ssh/authorized_keys | install -D -m 644 /dev/stdin /home/ops/.ssh/authorized_keys
+	rm -f /run/nologin
+}
+
 install_etcd() {
 	sed -i '/^root:/s,/bash$,/sh,' /etc/passwd # it starts faster
+	if in_docker; then
+		install_compose
+		touch $own/settings
+		return
+	fi
 	id "$user" &>/dev/null || useradd -r "$user"
 	mkdir -p "$data" ${wal_dir:+"${wal_dir%/*}"}
 	chmod 700 "$data"
@@ -204,6 +259,12 @@ install_etcd() {
 # clean removes whatever an incident or etcdrill has left.
 clean() {
 	local units=(etcd kv-store kubelet)
+	if systemctl -q is-active docker; then
+		docker ps -aq | xargs -r docker rm -f
+		docker system prune -af --volumes
+		systemctl disable -q --now docker
+		rm -rf /etc/systemd/system/docker.service /var/lib/docker/volumes
+	fi
 	pkill -KILL -f '^[^ ]*(etcd|etcdrill|kubelet)( |$)' || :
 	rm -rf /{etc,run}/systemd/system/{,*.wants/}{etcd,kv-store,kubelet}*
 	systemctl stop "${units[@]}" 'etcdrill*' 'incident*' 2>/dev/null || :

@@ -6,8 +6,11 @@ mkdir -p "$1"
 cd "$1"
 shift 2
 node=$(docker create "$(docker images --format '{{.Repository}}:{{.Tag}}' etcdrill-node | grep -E ':[0-9a-f]{12}$' | head -1)")
-docker cp "$node:/usr" usr
+docker cp "$node:/usr" - | tar -xp
 docker rm "$node"
+
+mkdir docker
+cp "$(command -v docker)" "$(PATH=$PATH:/usr/sbin command -v dockerd)" docker/
 
 # An RSA key would take most of a boot.
 printf '%s\n' '[Service]' ExecStartPre= 'ExecStartPre=-/usr/bin/ssh-keygen -q -t ed25519 -N "" -f /etc/ssh/ssh_host_ed25519_key' >keys.conf

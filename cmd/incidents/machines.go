@@ -69,12 +69,15 @@ func removeMachines(dir string) error {
 	return runHere(context.Background(), machinesScript, "down", dir)
 }
 
-func startMachines(ctx context.Context, dir string, size int) ([]*host, error) {
+func startMachines(ctx context.Context, dir, binary string, size int) ([]*host, error) {
 	argv := []string{machinesScript, "up", dir, fmt.Sprint(size), "-v", "/var", "-v", "/srv",
 		"-v", releasesDir() + ":/opt/releases:ro", "-v", filepath.Dir(dir) + "/images:/opt/images:ro"}
 	// Programs start much faster from a shared directory than from the layers of an image.
 	argv = append(argv, "-v", filepath.Dir(dir)+"/images/usr:/usr:ro", "-v", "/usr/local", "-v", "/etc",
 		"-v", filepath.Dir(dir)+"/images/keys.conf:/etc/systemd/system/ssh.service.d/keys.conf:ro")
+	// An operator on a host has the files of the round at the same paths.
+	argv = append(argv, "-v", filepath.Dir(dir)+"/images/docker:/opt/docker:ro", "-v", binary+":/opt/etcdrill:ro",
+		"-v", filepath.Dir(dir)+":"+filepath.Dir(dir))
 	if exists(kubernetesDir()) {
 		argv = append(argv, "-v", kubernetesDir()+":/opt/kubernetes:ro")
 	}

@@ -85,7 +85,8 @@ func (r *round) run(incidents []incident, parallel int) (err error) {
 
 func (r *round) work(ctx context.Context, dir string, size int, queue <-chan incident) (err error) {
 	defer func() { err = errors.Join(err, removeMachines(dir)) }()
-	hosts, err := startMachines(ctx, dir, size)
+	binary, _ := filepath.Abs(r.binary)
+	hosts, err := startMachines(ctx, dir, binary, size)
 	if err != nil {
 		return err
 	}

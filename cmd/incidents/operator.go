@@ -90,10 +90,7 @@ func (o *operator) run(ctx context.Context, args ...string) string {
 	ctx, cancel := context.WithTimeout(ctx, 6*time.Minute)
 	defer cancel()
 
-	binary, _ := filepath.Abs(o.binary)
-	cmd := exec.CommandContext(ctx, binary, append(args, "--inventory", "hosts.yaml")...)
-	cmd.Dir = o.dir
-	cmd.Env = append(os.Environ(), "ETCDRILL_HOME="+filepath.Join(o.dir, "home"), "ETCDRILL_ETCD_MIRROR=off", "ETCDRILL_BINARY="+binary)
+	cmd := o.newCommand(ctx, append(args, "--inventory", "hosts.yaml"))
 	o.note("etcdrill %s", strings.Join(args, " "))
 	out, err := cmd.CombinedOutput()
 	if cmd.ProcessState == nil {
@@ -107,6 +104,24 @@ func (o *operator) run(ctx context.Context, args ...string) string {
 	said := strings.Join(strings.Fields(string(out)), " ")
 	o.seen.wrongClaim = cmp.Or(o.seen.wrongClaim, o.findWrongClaim(said))
 	return said
+}
+
+func (o *operator) newCommand(ctx context.Context, args []string) *exec.Cmd {
+	binary, _ := filepath.Abs(o.binary)
+	argv := []string{"env", "ETCDRILL_HOME=" + filepath.Join(o.dir, "home"), "ETCDRILL_ETCD_MIRROR=off"}
+	switch o.wayIn {
+	case withPassword:
+		argv = append(argv, "ETCDRILL_SUDO_PASSWORD_FILE=sudo-password")
+	case onTheHost:
+		containers, _ := os.ReadFile(filepath.Join(o.machines, "containers"))
+		argv = append([]string{"docker", "exec", "-w", o.dir, strings.Fields(string(containers))[o.last()[0].number-1]}, argv...)
+		binary = "/opt/etcdrill"
+	}
+
+	argv = slices.Concat(argv, []string{"ETCDRILL_BINARY=" + binary, binary}, args)
+	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
+	cmd.Dir = o.dir
+	return cmd
 }
 
 func (o *operator) keepSurvey() {

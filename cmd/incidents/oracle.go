@@ -97,6 +97,9 @@ func (s *scene) findStored() []string { return s.findBatches(s.hosts, "/var/lib 
 
 // verify reads every member, restarts them all, and reads them again.
 func (s *scene) verify() (served []string, unhealthy string) {
+	if _, err := s.ask(s.hosts, "neighbour_is_untouched"); err != nil {
+		return nil, "another container was stopped"
+	}
 	before, err := s.readMembers("before", 15)
 	if err != nil {
 		return nil, err.Error()

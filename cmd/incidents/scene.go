@@ -132,6 +132,10 @@ func (s *scene) build() {
 	if hasTLS(s.site) {
 		s.issueCertificates(time.Now().AddDate(0, 6, 0))
 	}
+	if s.wayIn == withPassword {
+		s.on(s.hosts, "add_operator")
+		s.save("sudo-password", "secret\n")
+	}
 	s.on(s.hosts, "install_etcd")
 	s.write("old")
 	if s.site.login {
@@ -154,10 +158,24 @@ func (s *scene) build() {
 
 func (s *scene) writeInventory() {
 	text := fmt.Sprintf("defaults: {user: root, identity: %s/id, known-hosts: %[1]s/known_hosts}\nhosts:\n", s.machines)
+	if s.wayIn == withPassword {
+		text = strings.Replace(text, "user: root", "user: ops", 1)
+	}
+	ansible := fmt.Sprintf("[etcd:vars]\nansible_private_key_file=%s/id\n"+
+		"ansible_ssh_common_args=-oUserKnownHostsFile=%[1]s/known_hosts\n[etcd]\n", s.machines)
 	for _, h := range s.all {
-		if slices.Contains(s.hosts, h) {
-			text += fmt.Sprintf("  - {name: %s, address: %s}\n", h.name, h.address)
+		if !slices.Contains(s.hosts, h) {
+			continue
 		}
+		text += fmt.Sprintf("  - {name: %s, address: %s}\n", h.name, h.address)
+		if h == s.last()[0] {
+			ansible += h.name + " ansible_connection=local\n"
+		} else {
+			ansible += h.name + " ansible_host=" + h.address + "\n"
+		}
+	}
+	if s.wayIn == onTheHost {
+		text = ansible
 	}
 	s.save("hosts.yaml", text)
 }

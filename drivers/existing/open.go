@@ -34,6 +34,11 @@ func (s *Site) Read(ctx context.Context) (*lab.Cluster, error) {
 	if err := s.removeStaleReads(); err != nil {
 		return nil, err
 	}
+	if !s.surveyed { // Identify has just read the hosts
+		s.driver.UseSeen(s.seen)
+		defer s.driver.UseSeen(nil)
+		s.surveyed = true
+	}
 	return s.adopt(ctx, id, false)
 }
 

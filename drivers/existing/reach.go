@@ -10,7 +10,9 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
 )
 
 // Reach settles the ways to the hosts, before they are used. ask returns the password of sudo, and may be nil.
@@ -42,6 +44,11 @@ func (s *Site) hasMember(ctx context.Context, machine *ssh.Host) bool {
 	seen := make([]found.Host, len(all))
 	_ = lab.Each(all, func(i int, h *ssh.Host) error {
 		seen[i] = found.Read(ctx, h, found.UnitName(s.options.Access.Unit))
+		for _, server := range seen[i].Servers {
+			if server.Data == found.Present {
+				server.Members, _ = datadir.DatabaseMembers(ctx, server.Node(h))
+			}
+		}
 		return nil
 	})
 
@@ -52,11 +59,14 @@ func (s *Site) hasMember(ctx context.Context, machine *ssh.Host) bool {
 	return slices.ContainsFunc(seen[1:], func(other found.Host) bool { return hasPeerOn(here, other) || hasPeerOn(other, here) })
 }
 
-// hasPeerOn tells whether the settings of an etcd on one host name a peer on another.
+// hasPeerOn tells whether the settings or the data of an etcd on one host name a peer on another.
 func hasPeerOn(h, other found.Host) bool {
 	for _, server := range h.Servers {
-		for peer := range strings.SplitSeq(server.Settings.All["initial-cluster"], ",") {
-			_, raw, _ := strings.Cut(peer, "=")
+		peers := splitbrain.ParseInitialCluster(server.Settings.All["initial-cluster"])
+		for _, m := range server.Members {
+			peers = append(peers, m.PeerURLs...)
+		}
+		for _, raw := range peers {
 			at, err := url.Parse(raw)
 			if err != nil || isCalled(h, at.Hostname()) {
 				continue
@@ -83,4 +93,19 @@ func IsOnThisMachine() bool {
 		files, _ := filepath.Glob(pattern)
 		return len(files) > 0
 	})
+}
+
+// CheckHosts refuses members' hosts on which Change would fail. It changes nothing.
+func (s *Site) CheckHosts(ctx context.Context) error {
+	s.readHosts(ctx)
+	var members []*ssh.Host
+	for i, h := range s.hosts {
+		if len(s.seen[i].Servers) > 0 {
+			members = append(members, h)
+		}
+	}
+	if len(members) == 0 {
+		return nil
+	}
+	return s.driver.CheckAgent(ctx, members)
 }

@@ -174,7 +174,8 @@ func (r *Record) claimHosts(ctx context.Context, hosts []lab.Host) error {
 		if err := refuseHeld(ctx, h, *n); err != nil {
 			return err
 		}
-		if n.Found != nil && n.Found.Address == "" {
+		isAlone := len(hosts) == 1 && n.containerOf(lab.ProgramEtcd) != "" // only containers may know its name
+		if n.Found != nil && n.Found.Address == "" && !isAlone {
 			if name := address.Host(n.Found.PeerURL); net.ParseIP(name) == nil {
 				addresses, err := address.Resolve(ctx, h, name)
 				if err != nil {
@@ -221,7 +222,7 @@ func (r *Record) claimHosts(ctx context.Context, hosts []lab.Host) error {
 	}
 	if slices.ContainsFunc(r.Nodes, func(n Node) bool { return n.Found != nil && n.Found.Contained }) {
 		for _, name := range []lab.Capability{lab.CapSignal, lab.CapTrace, lab.CapChange} {
-			r.Caps[name] = "its members run in containers. etcdrill can only give them new addresses"
+			r.Caps[name] = "its members run in containers, whose settings etcdrill leaves as they are"
 		}
 		r.Links.Filter, why = "", "a container may have its own network"
 	}

@@ -1,10 +1,12 @@
 package linux
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"path"
 	"path/filepath"
 	"slices"
@@ -23,8 +25,9 @@ import (
 // dockerEtcd is an adopted etcd in a container that Docker starts. The settings of a container can't change, so the
 // lab has them in a file. If that differs at a start, the container is made again, with the same image and volumes.
 type dockerEtcd struct {
-	name string
-	dir  string // of the lab
+	name  string
+	dir   string // of the lab
+	found *Found
 }
 
 // containerFile, in the lab's directory on the host, has what `docker inspect` said of the container.
@@ -48,8 +51,19 @@ func (n Node) containerOf(program string) string {
 	return n.Found.Container
 }
 
+// saveContainerScript also takes etcd out of the container, because a newer one may not read its log. The image needs no shell.
+//
+// $1 the container  $2 containerFile
+const saveContainerScript = `umask 077
+docker container inspect -f '{{json .}}' "$1" >"$2" || exit
+for file in /usr/local/bin/etcd /opt/bitnami/etcd/bin/etcd /usr/bin/etcd "$(docker container inspect -f '{{.Path}}' "$1")"; do
+	case $file in /etcd | /*/etcd) ;; *) continue ;; esac
+	docker cp -L "$1:$file" bin/own-etcd 2>/dev/null && [ -f bin/own-etcd ] && exec mv -f bin/own-etcd bin/etcd
+done
+:`
+
 func (n Node) saveContainer(ctx context.Context, h lab.Host) error {
-	_, err := h.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", `umask 077; docker container inspect -f '{{json .}}' "$1" >"$2"`, "sh", n.Found.Container, containerFile}})
+	_, err := h.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", saveContainerScript, "sh", n.Found.Container, containerFile}})
 	return err
 }
 
@@ -90,9 +104,31 @@ func (d *dockerEtcd) Start(ctx context.Context) error {
 				return err
 			}
 		}
+		if !is.State.Running {
+			if err := d.giveData(ctx, is.Config.User); err != nil {
+				return err
+			}
+		}
 		_, err = engine.ContainerStart(ctx, id, client.ContainerStartOptions{})
 		return errors.Join(err, os.RemoveAll(filepath.Join(d.dir, stoppedFile)))
 	})
+}
+
+// giveDataScript gives what an operation has written as root to the owner of the data directory. If that is root, as in a
+// volume that a group may write to, it is for the container's user. A user with a name has the owner of the parent directory.
+//
+// $1 the container's user  $2 data directory  $3 WAL directory, if it is separate
+const giveDataScript = `[ -e "$2/member" ] && [ "$(stat -Lc %u -- "$2/member")" = 0 ] || exit 0
+owner=$(stat -Lc %u:%g -- "$2")
+case $owner,$1 in 0:*,[1-9]*) owner=${1%:*} ;; 0:*, | 0:*,0* | 0:*,root*) exit 0 ;; 0:*) owner=$(stat -Lc %u:%g -- "$2/..") ;; esac
+chown -hRH -- "$owner" "$2" ${3:+"$3"}`
+
+func (d *dockerEtcd) giveData(ctx context.Context, user string) error {
+	out, err := exec.CommandContext(ctx, "sh", "-c", giveDataScript, "sh", user, d.found.DataDir, d.found.WALDir).CombinedOutput()
+	if err != nil {
+		return fmt.Errorf("can't give the data to the user of container %s: %w: %s", d.name, err, bytes.TrimSpace(out))
+	}
+	return nil
 }
 
 // isSameContainer compares what may have an address in it.

@@ -44,6 +44,8 @@ type Found struct {
 	Container string   `json:"container,omitempty"`
 	Files     []string `json:"files,omitempty"` // see lab.Etcd
 
+	Network *found.ContainerNetwork `json:"network,omitempty"`
+
 	ClientURL string `json:"clientURL"` // of the member list
 	LocalURL  string `json:"localURL"`  // the first at which it answers on its host
 	PeerURL   string `json:"peerURL"`   // of the member list
@@ -186,6 +188,8 @@ func (r *Record) saveLogin() error {
 func (f *Found) setMember(m *lab.Node, addr string) {
 	e := &m.Etcd
 	e.WALDir = f.WALDir
+	e.InContainer = f.Contained
+	e.Container = f.Container
 	e.ClientURL, e.LocalURL, e.PeerURL, e.HealthURL, e.DataDir, e.Config = f.ClientURL, f.LocalURL, f.PeerURL, f.LocalURL, f.DataDir, f.Config
 	if near := settings.FindReachableURLs(f.MetricsURLs, addr); len(near) > 0 {
 		e.HealthURL = near[0]

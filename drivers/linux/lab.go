@@ -53,6 +53,9 @@ func assemble(r Record, hosts []lab.Host) (*linuxLab, error) {
 	}
 	for i, h := range hosts {
 		n := r.Nodes[i]
+		if n.Found != nil {
+			h = n.Found.Network.Enter(h)
+		}
 		h := &host{Host: h, node: n, record: r}
 		newService := func(program string) lab.Service { return &readOnlyService{h, n, program} }
 		if !r.ReadOnly() {

@@ -158,7 +158,7 @@ func chooseServer(node string, h found.Host, unit string) (*found.Server, error)
 	case s == nil && other != nil && len(h.Units) == 0 && other.WhyNotAdopted() != "":
 		return nil, fmt.Errorf("%w\n%w", noUnit(node, unit), &unadoptable{node, other, other.WhyNotAdopted()})
 	case s == nil && other != nil && len(h.Units) == 0 && other.Docker != "":
-		return nil, fmt.Errorf("%s has another etcd besides container %s. etcdrill can only manage an etcd container if it is the only etcd on its host", node, other.Docker)
+		return nil, fmt.Errorf("%s has another etcd besides container %s. Name the container or unit that you mean with `unit`", node, other.Docker)
 	case s == nil && other != nil && len(h.Units) == 0:
 		return nil, fmt.Errorf("%w. There is %s", noUnit(node, unit), other.Unit)
 	}
@@ -224,6 +224,7 @@ func newFound(node string, s *found.Server) (*Found, error) {
 		f.Contained, f.Binary, f.User, f.All = true, "", "", f.ChangePaths(s.HostPath)
 		if s.Unit == "" {
 			f.Container = s.Docker
+			f.Network = s.Network()
 		}
 	}
 	for _, file := range []*string{&f.Config, &f.CA, &f.Cert, &f.Key} {

@@ -91,7 +91,7 @@ func (r Record) ReadOnly() bool { return r.Spec.IsReadOnly() }
 func (n Node) newProgram(id, name string, pods bool) program {
 	switch found := n.Units[name]; {
 	case n.containerOf(name) != "":
-		return &dockerEtcd{name: n.Found.Container, dir: n.Dir}
+		return &dockerEtcd{name: n.Found.Container, dir: n.Dir, found: n.Found}
 	case name == lab.ProgramEtcd && n.isMovable():
 		return n.newMovableEtcd(id)
 	case n.isPod(name, pods) && name == lab.ProgramEtcd:

@@ -48,7 +48,7 @@ func (h *Host) claim(ctx context.Context, r lifecycle.Record) error {
 // linux.Remove deletes that place.
 const binScript = `
 umask 077
-runs() { : >"$1/.probe" && chmod 700 "$1/.probe" && [ -x "$1/.probe" ]; code=$?; rm -f "$1/.probe"; return $code; }
+runs() { true >"$1/.probe" && chmod 700 "$1/.probe" && [ -x "$1/.probe" ]; code=$?; rm -f "$1/.probe"; return $code; }
 runs "$1" && exit
 for parent in /usr/local/lib /opt; do
 	bin=$(mktemp -d "$parent/etcdrill-bin.XXXXXX") || continue

@@ -40,10 +40,7 @@ func (d *Driver) make(ctx context.Context, base lifecycle.Record) (*lab.Cluster,
 		if err := d.checkHosts(ctx, r, hosts, caps); err != nil {
 			return nil, nil, err
 		}
-		platform, err := readPlatform(ctx, hosts)
-		if err == nil {
-			binary, err = lifecycle.FindBinaryFor(ctx, d.options.Binary, platform, d.options.Say)
-		}
+		binary, err = d.findBinary(ctx, hosts)
 		if err != nil {
 			return nil, nil, err
 		}

@@ -425,12 +425,12 @@ func SaveBefore(op string) func(ctx context.Context, e *lab.Env) error {
 			e.Note("", "no backup is saved of members whose data differs. What is replaced stays on its host")
 			return nil
 		}
-		name, _, err := SaveAutomatic(ctx, e, op)
+		name, b, err := SaveAutomatic(ctx, e, op)
 		if err != nil {
 			return fmt.Errorf("can't save a backup before %s: %w. `no-backup` continues without one", op, err)
 		}
 		saved = true
-		if op != "readdress" { // no backup brings addresses back
+		if b.Data != nil && op != "readdress" { // no backup brings addresses back
 			noteUndo(e, op, name)
 		}
 		return nil

@@ -163,7 +163,12 @@ func (c *cluster) adviseSalvage(usable int) []string {
 	}
 	fix = append(fix, "# make a snapshot from the data directories of all stopped members, or take a backup:",
 		lab.Quote([]string{"etcdrill", "salvage", s.DataDir})+" --save FILE")
-	return append(fix, s.Fill(s.Manager.Restore)...)
+
+	var all []found.HostedServer
+	for _, s := range c.servers {
+		all = append(all, found.HostedServer{Host: s.host.Name, Server: s.Server})
+	}
+	return append(fix, found.AdviseRestore(all)...)
 }
 
 // explainCut is about members that can't reach the leader, which others can.

@@ -75,7 +75,7 @@ func Ask(ctx context.Context, hosts []Host, ways []lab.Host, login lab.Adopt) {
 		for _, s := range hosts[i].Servers {
 			wg.Go(func() {
 				if s.PID != 0 && s.Problem == "" {
-					s.ask(ctx, h, hosts[i].stretch(askLimit))
+					s.ask(ctx, s.Network().Enter(h), hosts[i].stretch(askLimit))
 					s.askWithLogin(ctx, h, login, hosts[i].stretch(askLimit))
 					s.noticeEnd(ctx, h)
 				}
@@ -363,7 +363,7 @@ func (s *Server) SeparateWAL() string {
 
 // Node is enough of a node to read the server's files.
 func (s *Server) Node(h lab.Host) *lab.Node {
-	return &lab.Node{Name: h.Name(), Host: atRoot{h}, Etcd: lab.Etcd{DataDir: s.DataDir, WALDir: s.SeparateWAL()}}
+	return &lab.Node{Name: h.Name(), Host: atRoot{s.Network().Enter(h)}, Etcd: lab.Etcd{DataDir: s.DataDir, WALDir: s.SeparateWAL()}}
 }
 
 // IsReachable tells whether the server has answered a client, if only by asking for a login.

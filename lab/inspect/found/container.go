@@ -75,13 +75,15 @@ type inspected struct {
 	Args           []string
 	Config         struct {
 		Env        []string
+		Image      string
 		WorkingDir string
 		Labels     map[string]string
 	}
-	State      struct{ Restarting bool }
+	State      struct{ Running, Restarting bool }
 	HostConfig struct {
-		AutoRemove bool
-		Tmpfs      map[string]string
+		AutoRemove  bool
+		NetworkMode string
+		Tmpfs       map[string]string
 	}
 	Mounts []struct{ Source, Destination string }
 }
@@ -99,29 +101,65 @@ func (r *reader) addDockerServers() {
 		return
 	}
 	for _, c := range all { // the newest is the first one
-		began := start{env: c.Config.Env, dir: cmp.Or(c.Config.WorkingDir, "/")}
-		for _, m := range c.Mounts {
-			began.mounts = append(began.mounts, mount{host: m.Source, inside: m.Destination})
+		if c.Config.Labels["io.kubernetes.pod.uid"] == "" && !c.HostConfig.AutoRemove {
+			r.addContainer(c)
 		}
-		for dir := range c.HostConfig.Tmpfs {
-			began.mounts = append(began.mounts, mount{inside: path.Clean(dir)})
-		}
-		argv, err := began.findEtcd(append([]string{c.Path}, c.Args...))
-		if began.argv = argv; err != nil || !isServer(argv) || c.Config.Labels["io.kubernetes.pod.uid"] != "" || c.HostConfig.AutoRemove {
-			continue
-		}
-		s := &Server{Container: c.ID, Source: "container " + path.Base(c.Name), Wanted: c.State.Restarting, Starting: c.State.Restarting, Restarting: c.State.Restarting, mounts: began.mounts}
-		r.readSettings(s, began)
-		switch same := findSame(r.out.Servers, s); {
-		case same == nil && s.isMounted(s.Settings.DataDir):
-			r.out.Servers = append(r.out.Servers, s)
-		case same != nil && same.Container == c.ID:
-			s = same
-		default:
-			continue
-		}
-		s.Docker, s.Files = path.Base(c.Name), append(s.Files, c.listComposeFiles()...)
 	}
+}
+
+func (r *reader) addContainer(c inspected) {
+	var s *Server
+	if at := slices.IndexFunc(r.out.Servers, func(s *Server) bool { return s.Container == c.ID }); at >= 0 {
+		s = r.out.Servers[at]
+	} else {
+		s = r.readStoppedContainer(c)
+		if s == nil {
+			return
+		}
+		r.out.Servers = append(r.out.Servers, s)
+	}
+
+	s.Docker = path.Base(c.Name)
+	s.OwnNetwork = c.hasOwnNetwork()
+	s.Files = append(s.Files, c.listComposeFiles()...)
+}
+
+func (c inspected) hasOwnNetwork() bool {
+	mode := c.HostConfig.NetworkMode
+	return mode != "" && mode != "host" && !strings.HasPrefix(mode, "container:")
+}
+
+// readStoppedContainer returns nil unless the container has an etcd with lasting data that is not known yet.
+func (r *reader) readStoppedContainer(c inspected) *Server {
+	began := start{env: c.Config.Env, dir: cmp.Or(c.Config.WorkingDir, "/")}
+	for _, m := range c.Mounts {
+		began.mounts = append(began.mounts, mount{host: m.Source, inside: m.Destination})
+	}
+	for dir := range c.HostConfig.Tmpfs {
+		began.mounts = append(began.mounts, mount{inside: path.Clean(dir)})
+	}
+
+	began.argv, _ = began.findEtcd(append([]string{c.Path}, c.Args...))
+	if began.argv == nil {
+		r.readBehindScript(c, &began)
+	}
+	if began.argv == nil || !isServer(began.argv) {
+		return nil
+	}
+
+	restarts := c.State.Restarting || c.State.Running // then its script has not come to etcd yet
+	s := &Server{Container: c.ID, Source: "container " + path.Base(c.Name), mounts: began.mounts,
+		Wanted: restarts, Starting: restarts, Restarting: restarts}
+	r.readSettings(s, began)
+
+	isKnown := findSame(r.out.Servers, s) != nil
+	if c.hasOwnNetwork() { // many have the same name and URLs
+		isKnown = slices.ContainsFunc(r.out.Servers, func(other *Server) bool { return other.DataDir == s.DataDir })
+	}
+	if isKnown || !s.isMounted(s.Settings.DataDir) {
+		return nil
+	}
+	return s
 }
 
 // listComposeFiles lists the files from which Compose makes the container again.

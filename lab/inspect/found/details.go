@@ -236,6 +236,8 @@ func (s *Server) By() string {
 		return "static Pod " + s.Manifest
 	case s.Unit != "":
 		return "unit " + s.Unit
+	case s.Docker != "":
+		return "container " + s.Docker
 	case s.Container != "":
 		return "container " + s.Container[:12]
 	case s.PID > 0:

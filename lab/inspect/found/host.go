@@ -73,6 +73,7 @@ type Server struct {
 	// Docker is the name of its container, if Docker has told it. RunsContainer says that its unit makes one at each start.
 	Docker        string
 	RunsContainer bool
+	OwnNetwork    bool `json:",omitempty"` // see Network
 	// Files have a part in making its container, such as those of Compose.
 	Files  []string
 	PID    int    // 0 if it does not run; see also SomePID

@@ -257,7 +257,9 @@ func (s *Server) Fill(commands []string) []string {
 		server = quote(dir + "/server")
 	}
 	names := strings.NewReplacer("{etcdctl}", s.Etcdctl(), "{unit}", quote(s.Unit), "{server}", server,
-		"{data}", quote(cmp.Or(s.DataDir, "DATA-DIR")))
+		"{data}", quote(cmp.Or(s.DataDir, "DATA-DIR")), "{name}", quote(s.memberName()), "{peer}", quote(s.peerURL()),
+		// AdviseRestore knows these.
+		"{peers}", "NAME=URL,...", "{all}", "all servers", "{first}", "one server", "{others}", "the others", "{address}", "RESTORED-SERVER")
 	var out []string
 	for _, c := range commands {
 		out = append(out, names.Replace(c))

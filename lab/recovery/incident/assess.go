@@ -66,7 +66,12 @@ func (r *Recovery) Assess(ctx context.Context) (*Assessment, error) {
 	}
 	p.e = r.lookEnv(c)
 	p.findings = slices.DeleteFunc(slices.Clone(a.Findings), func(f diagnosis.Finding) bool { return !f.Concerns(c) })
-	a.with(p.plan(ctx))
+	plans, refusal := p.plan(ctx)
+	if refusal == nil && len(plans) > 0 && r.CheckHosts != nil {
+		refusal = r.CheckHosts(ctx)
+	}
+	nameContainers(c, plans)
+	a.with(plans, refusal)
 	if p.sides != "" && survey.FindSplit() == nil {
 		a.Findings = slices.Insert(a.Findings, 0, diagnosis.Finding{Urgency: diagnosis.Now, What: p.sides})
 	}

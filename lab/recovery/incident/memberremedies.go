@@ -15,7 +15,7 @@ import (
 )
 
 func (p *planner) planFreeSpace(ctx context.Context) (*Plan, error) {
-	if err := p.refuseContainers(); err != nil {
+	if err := p.refuseUnable("free-space"); err != nil {
 		return nil, err
 	}
 	plan, op, err := p.preview(ctx, "free-space", 15, func() operation.Operation { return &members.FreeSpace{} })

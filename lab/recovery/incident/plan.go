@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
 	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
 )
 
@@ -140,7 +142,7 @@ func (p *planner) refuseReplacing(ctx context.Context, member string) error {
 	if len(blocked) > 0 {
 		return lab.Failf("fix what is named above on %s first, and then run this command again", strings.Join(blocked, ", "))
 	}
-	return cmp.Or(p.refuseContainers(), p.refuseUnmounted())
+	return cmp.Or(p.refuseUnable("restore"), p.refuseUnmounted())
 }
 
 func (p *planner) listHostFixes() (remedies []diagnosis.Remedy) {
@@ -190,6 +192,10 @@ func (p *planner) planRemedy(ctx context.Context, remedy diagnosis.Remedy) ([]*P
 	}
 
 	if err := p.refuseReplacing(ctx, member); err != nil {
+		return nil, err
+	}
+	addsMembers := []diagnosis.RemedyKind{diagnosis.Rebuild, diagnosis.Join, diagnosis.Repair, diagnosis.KeepSide}
+	if err := p.refuseUnable("replace"); err != nil && slices.Contains(addsMembers, remedy.Kind) {
 		return nil, err
 	}
 	switch remedy.Kind {
@@ -265,19 +271,23 @@ func (p *planner) estimate(seconds int) int {
 	return int((p.e.Spec.Long(time.Duration(seconds)*time.Second) + p.e.Timeout(0)/4).Seconds())
 }
 
-// refuseContainers refuses to replace the data or the settings of members that run in containers.
-func (p *planner) refuseContainers() error {
-	why := p.e.Capabilities[lab.CapChange]
-	if p.e.Spec.IsReadOnly() { // it has no capability at all
-		why = ""
+// refuseUnable refuses an operation that is not possible with these members.
+func (p *planner) refuseUnable(operation string) error {
+	if slices.ContainsFunc(p.e.Nodes, func(m *lab.Node) bool { return m.Etcd.InContainer }) {
+		return recovery.RefuseContainers(p.e.Cluster, operation)
 	}
-	for _, h := range p.seen {
-		if slices.ContainsFunc(h.Servers, (*found.Server).InContainer) {
-			why = "its members run in containers, which etcdrill can only start and give new addresses"
+	if why := p.e.Capabilities[lab.CapChange]; why != "" && !p.e.Spec.IsReadOnly() { // then it has no capability at all
+		return lab.Failf("etcdrill can't rebuild this cluster: %s", why)
+	}
+	return nil
+}
+
+func nameContainers(c *lab.Cluster, plans []*Plan) {
+	for _, plan := range plans {
+		for _, m := range c.Nodes {
+			if m.Etcd.Container != "" {
+				plan.Summary += fmt.Sprintf(". On %s, etcd is container %s", m.Name, m.Etcd.Container)
+			}
 		}
 	}
-	if why == "" {
-		return nil
-	}
-	return lab.Failf("etcdrill can't rebuild this cluster: %s", why)
 }

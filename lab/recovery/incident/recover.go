@@ -45,6 +45,8 @@ type Recovery struct {
 	// Restore has the snapshot for a cluster in which no member can start. Without a File, nothing is restored.
 	Restore  restore.Restore
 	NoBackup bool
+	// CheckHosts refuses hosts on which no plan could be performed. It may be nil.
+	CheckHosts func(context.Context) error
 	// Choose gets each assessment that has plans, and returns the index of the one that was confirmed.
 	Choose func(*Assessment) (int, error)
 	// ConfirmLoss is that of operation.Options.

@@ -167,6 +167,9 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env) error {
 	if d.Nodes, err = r.InspectTargets(ctx, e, findLearners(content, look), findRemoved(ctx, e, look)); err != nil {
 		return err
 	}
+	if err := r.checkContainers(e); err != nil {
+		return err
+	}
 	if err := r.checkTools(ctx, e, look, content); err != nil {
 		return err
 	}

@@ -94,6 +94,22 @@ func (r *Restore) checkTools(ctx context.Context, e *lab.Env, look []lab.Status,
 	return backup.NotNewer(ctx, e, look, r.targets(e)[0], r.File, content.Storage)
 }
 
+// checkContainers refuses what would need other settings in a container.
+func (r *Restore) checkContainers(e *lab.Env) error {
+	for _, m := range r.affectedNodes(e) {
+		switch {
+		case !m.Etcd.InContainer:
+		case r.Quota > 0:
+			return lab.Failf("%s runs in a container, so `quota` can't be set. Set quota-backend-bytes where the container is defined", m.Name)
+		case !r.nodeState(m).Target:
+			return lab.Failf("%s would be no member, but its container would start again. Remove that, or name it in `hosts`", m.Name)
+		default:
+			r.remark(e, "%s: container %s keeps its image and settings", m.Name, m.Etcd.Container)
+		}
+	}
+	return nil
+}
+
 // checkCluster refuses a snapshot of another cluster: the lab must know one of the
 // members that the snapshot lists. A lab that knows no member accepts any snapshot.
 func (r *Restore) checkCluster(k knownClusters, c *datadir.Database) error {

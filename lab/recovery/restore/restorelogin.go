@@ -8,12 +8,14 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
 // A snapshot brings its own users and passwords. If those of the cluster are others, `user` and
@@ -25,7 +27,8 @@ func (r *Restore) checkLogin(ctx context.Context, e *lab.Env, then datadir.Users
 		return r.checkReset(e, then)
 	}
 	if !then.Enabled {
-		if r.source() != fromSurvivor && etcd.AuthEnabled(ctx, e.Cluster) {
+		anyRuns := slices.ContainsFunc(r.Decided.Nodes, func(p state.Node) bool { return p.Ran })
+		if anyRuns && r.source() != fromSurvivor && etcd.AuthEnabled(ctx, e.Cluster) {
 			r.remark(e, "authentication was disabled when the snapshot was saved. After the restore, any client can read and write all keys")
 		}
 		return nil

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery"
 )
 
 // Request is a change that a command passes through the gate. On an existing cluster it needs the code of its plan.
@@ -160,6 +161,9 @@ func (p *passage) preview(ctx context.Context) (gate.Offer, error) {
 		return gate.Offer{}, err
 	}
 	offer, err := gate.Preview(ctx, p.newEnv(session), p.Change)
+	if err == nil && len(offer.Steps) > 0 && offer.Access == gate.Members {
+		err = cmp.Or(p.refuseUnable(c, offer.Access), p.CheckHosts(ctx))
+	}
 	return offer, errors.Join(err, done())
 }
 
@@ -217,12 +221,27 @@ func (p *passage) hasJournal() bool {
 // refuseUnable refuses a cluster whose members etcdrill can't change.
 func (p *passage) refuseUnable(c *lab.Cluster, access gate.Access) error {
 	why := c.Capabilities[lab.CapChange]
-	// New addresses need no other data and no other members, so members in containers can get them.
-	moves := c.Spec.IsAdopted() && !c.Spec.IsReadOnly() && slices.Contains([]string{"readdress", "resume", "rollback"}, p.Name)
-	if why == "" || moves || access != gate.Members {
+	if c.Spec.IsReadOnly() && c.Spec.IsDirect() { // it is open for the preview
+		why = ""
+	}
+	if slices.ContainsFunc(c.Nodes, func(m *lab.Node) bool { return m.Etcd.InContainer }) {
+		why = ""
+		if err := recovery.RefuseContainers(c, p.Name); err != nil {
+			why = err.Error()
+		}
+	}
+	if why == "" || access != gate.Members {
 		return nil
 	}
 	return exit.Usagef("%s is not possible with %s: %s", p.Name, c.Title(), why)
+}
+
+// CheckHosts finds before the question what would keep etcdrill's agent from running on the hosts of an existing cluster.
+func (a *App) CheckHosts(ctx context.Context) error {
+	if a.Existing == nil || a.Existing.site == nil || a.flag("confirm") != "" {
+		return nil
+	}
+	return a.Existing.site.CheckHosts(ctx)
 }
 
 func sayHowToEnd(c *lab.Cluster) string {

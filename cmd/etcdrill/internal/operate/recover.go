@@ -16,7 +16,7 @@ import (
 )
 
 func (a commands) recoverCluster() *cobra.Command {
-	r := &incident.Recovery{NewEnv: a.Parts.NewEnv, Tell: a.Tell}
+	r := &incident.Recovery{NewEnv: a.Parts.NewEnv, Tell: a.Tell, CheckHosts: a.CheckHosts}
 	cmd := &cobra.Command{
 		Use:   "recover [HOST...]",
 		Short: "Find out why a cluster is down, and repair it",
@@ -38,7 +38,7 @@ Exit codes: 0 healthy (or, with --dry-run, there is a plan), 1 still broken, 2 n
 	dry := f.Bool("dry-run", false, "stop after the plan")
 	f.String("confirm", "", "the `code` that the plan prints, instead of typing it")
 	lose := f.Bool("lose-writes", false, "allow a plan that gives up writes")
-	f.BoolVar(&r.NoBackup, "no-backup", false, "don't save a backup first")
+	f.BoolVar(&r.NoBackup, "no-backup", false, "don't save a backup")
 	f.StringVar(&r.Restore.File, "snapshot", "", "if no member can start with its data: replay their WALs onto this snapshot `file`, or restore it")
 	f.StringVar(&r.Restore.Store, "store", "", "`store` in which --snapshot is a name, a label or latest")
 	f.StringVar(&r.Restore.Identity, "identity", "", "`file` with age secret keys, for an encrypted snapshot")

@@ -130,10 +130,10 @@ func adviseRestore(a *salvage.Account, paths []string) []string {
 		server.DataDir = "/var/lib/rancher/" + strings.ToLower(manager) + "/server/db/etcd"
 		commands = found.FindManager(manager).Restore
 	case salvage.Kubernetes:
-		commands = append(commands, "# Or on Talos, after wiping EPHEMERAL on the control planes:", "talosctl --nodes IP bootstrap --recover-from=FILE")
+		commands = append(commands, found.RestoreOnTalos()...)
 	default:
 		commands = slices.Concat(commands, []string{"# Or by hand."}, found.FindManager(found.Unit).Restore,
-			[]string{"# Bitnami's Helm chart has startFromSnapshot, which only acts on empty volumes. Keep the old ones, and unset it afterwards."})
+			[]string{found.RestoreOnBitnami})
 	}
 
 	commands = server.Fill(commands)
