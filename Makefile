@@ -14,8 +14,9 @@ export CGO_ENABLED ?= 0
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath $(if $(filter -w,$(LDFLAGS)),-gcflags=all=-dwarf=false)
 # No test may ask for the role of the machine that it runs on.
 export AWS_EC2_METADATA_DISABLED := true
+export ETCDRILL_UPDATE := $(UPDATE)
 
-.PHONY: build test test-labs test-race test-drills test-kills test-faults test-release test-museum etcd-releases kube-programs test-kube test-hunt test-kind test-browser node-image test-docker test-ssh test-zoo test-vm test-s3 bench matrix lint verify verify-all generate picture dist test-dist clean help
+.PHONY: clean $(shell sed -n 's/^\([a-z0-9-]*\):.*/\1/p' Makefile)
 
 help: ## this list
 	@sed -n 's/^\([a-z0-9-]*\):.* ## /\1\t/p' $(MAKEFILE_LIST) | expand -t 14
@@ -23,10 +24,10 @@ help: ## this list
 build: ## the static binary, bin/etcdrill
 	$(GO) build -ldflags "$(LDFLAGS)" -o bin/etcdrill ./cmd/etcdrill
 
-# $(call tests,PACKAGES,FLAGS) runs tests; with RERUN=1, as in CI, those that only
-# missed a time limit run again: `go doc ./cmd/rerun`. `make lint` vets.
+# $(call tests,PACKAGES,FLAGS) runs tests. needs=WORD stands for those with that word in their //test:needs line.
+# With RERUN=1, as in CI, those that only missed a time limit run again: `go doc ./cmd/rerun`. `make lint` vets.
 SUM    = $(GO) run gotest.tools/gotestsum@v1.13.0 --format pkgname --format-hide-empty-pkg --hide-summary skipped
-tests  = $(if $(RERUN),$(GO) run ./cmd/rerun '$(1)' $(SUM) -- -vet=off $(2),$(GO) test $(1) -vet=off $(2))
+tests  = ALL=$(ALL) RERUN=$(RERUN) $(GO) run ./cmd/rerun '$(1)' $(SUM) -- -vet=off $(2)
 # Members run from the binary that users run, not from that of the tests.
 BINARY = ETCDRILL_BINARY=$(CURDIR)/bin/etcdrill
 # Where dozens of etcds share the processors, they need less of them with one thread each and fewer collections.
@@ -38,7 +39,7 @@ ETCDTEST = $(GO) -C lab/etcdtest
 # Compiling is most of its time, and the compiler is faster if it collects garbage only when it must.
 test: GOFLAGS += '-toolexec=env GOGC=off GOMEMLIMIT=512MiB'
 test: build ## all packages, quick: no Docker, no network, no root
-	$(BINARY) $(call tests,./...,-short -timeout 10m -p 4 -parallel 4)
+	$(BINARY) $(if $(RERUN),$(call tests,./...),$(GO) test ./... -vet=off) -short -timeout 10m -p 4 -parallel 4
 	$(BINARY) $(ETCDTEST) test -vet=off -short ./...
 
 test-labs: build ## the same, and each action, fault and operation on labs of this machine
@@ -50,26 +51,24 @@ test-labs: build ## the same, and each action, fault and operation on labs of th
 SPAWN  = ^[[:space:]]*go |\.Go\(|AfterFunc\(|lab\.Each\(
 SPAWNS = $(shell git grep --untracked -lE '$(SPAWN)' -- '*.go' ':!*_test.go' ':!cmd/')
 RACED  = $(shell $(GO) list $(sort $(dir $(SPAWNS:%=./%))))
-SERIAL = TestGenerate$$|TestSmaller|TestRequestsShrink|TestDamagedDirectories|TestPageLong|TestWhatPeopleBring/(directories|strangers)
 test-race: build ## the quick tests of the packages with goroutines, with the race detector; ALL=1: all tests
-	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(BINARY) $(call tests,$(if $(ALL),./...,$(RACED)),-race $(if $(ALL),,-short -skip '$(SERIAL)') -timeout 20m -p 3 -parallel 4)
+	CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(BINARY) $(call tests,$(if $(ALL),./...,$(RACED) lacks=speed),-race $(if $(ALL),,-short) -timeout 20m -p 3 -parallel 4)
 
 # DRILLS may also be a name or a tag.
 DRILLS ?= $(if $(ALL),all,cover)
 RECORDS = $(if $(ALL),ETCDRILL_RECORDS=$(CURDIR)/bin/matrix/local)
 test-drills: ## the lessons, and drills with each other action, fault and check; ALL=1: every drill, and 50 killed runs
-	$(RECORDS) ETCDRILL_DRILLS=$(DRILLS) ETCDRILL_KILLS=50 $(call tests,./cmd/etcdrill,-timeout 40m -parallel 4 -run 'TestShippedDrills$(if $(ALL),|TestKilledRunsLeaveNothing)')
+	$(RECORDS) ETCDRILL_DRILLS=$(DRILLS) ETCDRILL_KILLS=50 $(call tests,needs=drills,-timeout 40m -parallel 4)
 	$(if $(filter all cover,$(DRILLS)),$(MAKE) test-apps)
 
-.PHONY: test-apps
 test-apps: ## `etcdrill test` on the example service, with and without some bugs; ALL=1: all, and Patroni
-	ETCDRILL_APPS=$(if $(ALL),all,cover) $(call tests,./cmd/etcdrill,-timeout 30m -parallel 3 -run 'TestSuiteOnService|TestPatroni')
+	ETCDRILL_APPS=$(if $(ALL),all,cover) $(call tests,needs=apps,-timeout 30m -parallel 3)
 
 # How many labs side by side, and at which records a host dies: each, each second …
 SIDE   ?= 6
 HOSTS  ?= 1
 test-kills: ## operations killed at some records of their journal, then resumed or rolled back; ALL=1: at all
-	ETCDRILL_DRILLS=$(if $(ALL),all,cover) ETCDRILL_KILLED_HOSTS=$(HOSTS) $(call tests,./cmd/etcdrill,$(CROWDED) -timeout 60m -parallel $(SIDE) -run 'TestKilledOperations|TestKilledHosts')
+	ETCDRILL_DRILLS=$(if $(ALL),all,cover) ETCDRILL_KILLED_HOSTS=$(HOSTS) $(call tests,needs=kills,$(CROWDED) -timeout 60m -parallel $(SIDE))
 
 # One of so many failures is tried. run-by needs kind, upgrade-kubernetes kubeadm, and readdress containers.
 FAULTS ?= $(if $(ALL),1,100)
@@ -77,7 +76,7 @@ KUBE   := $${XDG_CACHE_HOME:-$$HOME/.cache}/etcdrill-kube
 test-faults: build ## operations whose calls to hosts fail, a sample; ALL=1: each call in each way, also in containers
 	$(if $(ALL),$(MAKE) kube-programs node-image && fixtures/kube/build "$(KUBE)" 1.37.0 next && fixtures/kind/make $(KIND) "$(KUBE)/v1.37.0" bin/etcdrill)
 	$(if $(ALL),PATH="$(KIND):$$PATH" ETCDRILL_KIND_CONFIG=$(KIND)/config.yaml ETCDRILL_MUST=docker$(comma)kube$(comma)kind ETCDRILL_KUBE_NEXT="$(KUBE)/next") ETCDRILL_FAULTS=$(FAULTS) $(BINARY) \
-	$(call tests,./lab/recovery,-count 1 -timeout $(if $(ALL),0,20m) -parallel 4 -run TestOperationsSurviveFailingHosts)
+	$(call tests,needs=faults,-count 1 -timeout $(if $(ALL),0,20m) -parallel 4)
 
 # Their sources lie outside, where no test looks at them.
 RELEASE ?= 350a14c 0dc0aab 82ffc7a
@@ -86,18 +85,16 @@ test-release-%: build
 	@if ! git cat-file -e $*^{commit} 2>/dev/null; then echo "DONE 0 tests: this clone lacks the release $*"; exit; fi; \
 	source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && git archive $* | tar -x -C "$$source" && \
 	$(GO) -C "$$source" build -ldflags "$(LDFLAGS)" -o $(CURDIR)/bin/release/$*/etcdrill-release ./cmd/etcdrill && \
-	export PATH="$(CURDIR)/bin/release/$*:$$PATH" && $(call tests,./cmd/etcdrill,-count 1 -timeout 10m -run TestScripts/upgrade)
+	export PATH="$(CURDIR)/bin/release/$*:$$PATH" && $(call tests,needs=release,-count 1 -timeout 10m)
 
-# UPDATE=-update writes what works into the table of docs/versions.md.
+# UPDATE=1 writes what works into the table of docs/versions.md.
 MUSEUM  := $${XDG_CACHE_HOME:-$$HOME/.cache}/etcdrill-etcd
 RELEASES = $(if $(ALL),3.5.10 3.5.35 3.6.0 3.6.16 3.7.4,3.5.35 3.6.16)
 test-museum: etcd-releases ## older etcds: their tools, their settings, what their members do, recovery with and without passwords, a downgrade and back; ALL=1: all operations and drills with older releases, and known bugs
 	fixtures/museum/test $(if $(ALL),,tools refused-txn recover-quorum downgrade)
-	ETCDRILL_MUSEUM="$(MUSEUM)" ETCDRILL_RELEASES="$(RELEASES)" $(call tests,./lab/etcd/settings,-count 1 -run OnReleases)
-	ETCDRILL_OLD_ETCDS="$(MUSEUM)/v3.5.35 $(MUSEUM)/v3.6.16 $(if $(ALL),$$(ls -d "$(MUSEUM)"/v3.4.* 2>/dev/null))" ETCDRILL_DAMAGED=$(if $(ALL),125) $(BINARY) \
-	$(call tests,./lab/salvage,-count 1 -timeout 90m -run '$(if $(ALL),TestReplayIsExact|)TestDamagedDirectories')
+	ETCDRILL_OLD_ETCDS="$(MUSEUM)/v3.5.35 $(MUSEUM)/v3.6.16 $(if $(ALL),$$(ls -d "$(MUSEUM)"/v3.4.* 2>/dev/null))" \
 	ETCDRILL_MUSEUM="$(MUSEUM)" ETCDRILL_RELEASES="$(RELEASES)" ETCDRILL_DRILLS=$(if $(ALL),all,cover) ETCDRILL_DAMAGED=$(if $(ALL),100) ETCDRILL_ETCD_MIRROR=$${ETCDRILL_ETCD_MIRROR-off} $(BINARY) \
-	$(call tests,./cmd/etcdrill,-count 1 -timeout 90m -parallel 4 -run 'Test(Operations|Causes|DamageWithoutQuorum|SplitBrain|Undelete)OnReleases|TestGeneratedReleases|TestDamagedClusters$(if $(ALL),|TestKnownBugsOnReleases)' $(UPDATE))
+	$(call tests,needs=old-etcds,-count 1 -timeout 90m -p 1 -parallel 4)
 
 # They are built from Go modules, which are everywhere. Some machines have them under the cache's older name.
 etcd-releases: build ## the etcds of RELEASES in your cache, each built once in a minute
@@ -113,15 +110,13 @@ S3 = GOBIN=$(CURDIR)/bin $(GO) install github.com/versity/versitygw/cmd/versityg
 
 # API servers use two cores each while they start, so one lab at a time.
 test-kube: build kube-programs ## API servers beside etcd, and kubeadm in containers; ALL=1: all drills of Kubernetes on this machine, and a hunt in Pods
-	ETCDRILL_MUST=kube $(BINARY) $(call tests,./lab/kube/... ./lab/fault ./lab/action ./lab/check ./lab/rehearsal ./drivers/apps,-timeout 15m -p 1 -run Kube)
-	$(RECORDS) ETCDRILL_MUST=kube ETCDRILL_DRILLS=$(if $(ALL),kubernetes,lesson-12) $(BINARY) $(call tests,./cmd/etcdrill,-timeout 40m -parallel 1 -run 'TestKubernetes|TestDoctor|TestShippedDrills')
-	$(if $(ALL),ETCDRILL_STAY=5m $(BINARY) $(call tests,./cmd/etcdrill,-timeout 30m -run TestUndeleteOnKubeadm))
+	ETCDRILL_STAY=5m $(RECORDS) ETCDRILL_MUST=kube ETCDRILL_DRILLS=$(if $(ALL),kubernetes,lesson-12) $(BINARY) $(call tests,needs=kube,-timeout 70m -p 1 -parallel 1)
 	$(if $(ALL),$(MAKE) test-hunt)
 
 test-hunt: build ## a hunt in Pods, with the container image, and the nightly CronJob and timer; needs a container engine and the programs of Kubernetes
 	$(S3)
 	SOURCE_DATE_EPOCH=0 .ci/image $(shell $(GO) env GOHOSTARCH) bin/etcdrill bin/image.tar
-	ETCDRILL_S3=$(CURDIR)/bin/versitygw ETCDRILL_IMAGE=$(CURDIR)/bin/image.tar $(BINARY) $(call tests,./cmd/etcdrill,-timeout 15m -run TestHuntInPods)
+	ETCDRILL_S3=$(CURDIR)/bin/versitygw ETCDRILL_IMAGE=$(CURDIR)/bin/image.tar $(BINARY) $(call tests,needs=pods,-timeout 15m)
 	ETCDRILL_S3=$(CURDIR)/bin/versitygw ETCDRILL_IMAGE=$(CURDIR)/bin/image.tar $(BINARY) fixtures/nightly/try cronjob
 	$(BINARY) fixtures/nightly/try timer
 
@@ -131,15 +126,15 @@ HAND := $(CURDIR)/bin/kubeadm
 test-kind: node-image kube-programs ## clusters that others made, by kind and by kubeadm; needs a container engine; ALL=1: also drills on them, and an external etcd
 	fixtures/kind/make $(KIND) "$${XDG_CACHE_HOME:-$$HOME/.cache}/etcdrill-kube/v1.37.0" bin/etcdrill
 	export PATH="$(KIND):$$PATH" ETCDRILL_KIND_CONFIG=$(KIND)/config.yaml ETCDRILL_MUST=kind $(BINARY); \
-	$(call tests,./drivers/kind,-timeout 15m) $(if $(ALL),&& $(call tests,./cmd/etcdrill,-timeout 30m -run TestKubernetes))
+	$(call tests,needs=kind,-timeout 30m -p 1)
 	fixtures/kind/cluster down $(HAND)
 	$(if $(ALL),$(MAKE) etcd-releases RELEASES=3.6.16)
 	ETCDRILL_OLD_ETCD="$(MUSEUM)/v3.6.16" ETCDRILL_DRILLS=$(if $(ALL),all,cover) \
-	ETCDRILL_MUST=kubeadm ETCDRILL_KUBEADM="$(HAND) $(KIND) $(if $(ALL),3,1)" $(BINARY) $(call tests,./cmd/etcdrill,-count 1 -timeout 45m -run 'TestMoveEtcdOfKubeadm|TestReaddressKubeadm|TestRestoreKubeadm'); \
+	ETCDRILL_MUST=kubeadm ETCDRILL_KUBEADM="$(HAND) $(KIND) $(if $(ALL),3,1)" $(BINARY) $(call tests,needs=kubeadm,-count 1 -timeout 45m); \
 	code=$$?; fixtures/kind/cluster down $(HAND); exit $$code
 
 test-browser: ## the report in a real browser, wide and narrow, light and dark, and on paper; needs chromium
-	ETCDRILL_MUST=browser $(call tests,./reports,-timeout 10m)
+	ETCDRILL_MUST=browser $(call tests,needs=browser,-timeout 10m)
 
 # The other drivers: the tests of the driver, then drills by the command.
 DRIVER    = $(@:test-%=%)
@@ -152,36 +147,33 @@ node-image: build ## the image of hosts in containers, made once from Debian's p
 	ETCDRILL_HOME=$(CURDIR)/bin/node-image bin/etcdrill down image --driver docker
 
 test-docker: build ## containers as hosts; needs a container engine; ALL=1: also operations killed at all records
-	$(BACKEND) $(call tests,./drivers/docker,-timeout 20m)
-	$(BACKEND) $(call tests,./cmd/etcdrill,-timeout 30m -run Elsewhere)
-	$(if $(ALL),ETCDRILL_KILLED_HOSTS=$(HOSTS) $(BACKEND) $(call tests,./cmd/etcdrill,-timeout 120m -parallel 4 -run 'TestKilled(Operations|Hosts)/^(switch|restore)'))
+	$(BACKEND) $(call tests,needs=docker,-timeout 30m -p 1)
+	$(if $(ALL),ETCDRILL_KILLED_HOSTS=$(HOSTS) $(BACKEND) $(call tests,needs=kills,-timeout 120m -parallel 4))
 
 test-ssh: node-image ## hosts over ssh: containers with an sshd, of the image that node-image makes
 	fixtures/node/machines down $(MACHINES)
 	fixtures/node/machines up $(MACHINES) 4
-	$(BACKEND) $(call tests,./drivers/ssh,-timeout 20m $(if $(ALL),,-run 'TestDriver|TestPowerOfMachines|TestOpenSSH')) && $(BACKEND) $(call tests,./cmd/etcdrill,-timeout 30m -run Elsewhere); \
+	$(BACKEND) $(call tests,needs=ssh,-timeout 30m -p 1); \
 	code=$$?; fixtures/node/machines down $(MACHINES); exit $$code
 
-# Each has three machines. UPDATE=-update writes fixtures/zoo/ANSWERS.md.
+# Each has three machines. UPDATE=1 writes fixtures/zoo/ANSWERS.md.
 ZOOS := $(CURDIR)/bin/zoo-1 $(CURDIR)/bin/zoo-2
 test-zoo: node-image ## clusters as kubeadm and k3s set them up: what doctor says, and whether they can be adopted; ALL=1: all of fixtures/zoo, and one that has lost two of three disks
 	for dir in $(ZOOS); do fixtures/zoo/zoo down $$dir; done
 	$(MAKE) etcd-releases RELEASES=3.5.35
 	ETCDRILL_OLD_ETCD="$(MUSEUM)/v3.5.35" ETCDRILL_MUST=zoo ETCDRILL_ZOO="$(ZOOS)" ETCDRILL_DRILLS=$(if $(ALL),all,cover) $(BINARY) \
-	$(call tests,./cmd/etcdrill,-count 1 -timeout 60m -parallel 2 -run TestZoo $(UPDATE)); \
+	$(call tests,needs=zoo,-count 1 -timeout 60m -parallel 2); \
 	code=$$?; for dir in $(ZOOS); do fixtures/zoo/zoo down $$dir; done; exit $$code
 
 # `go doc ./cmd/incidents`. With SEEDS, the same command continues an interrupted round.
-.PHONY: test-incidents
 test-incidents: node-image etcd-releases ## recover on three generated incidents; SEEDS=1-50 chooses others
 	$(if $(SEEDS),$(MAKE) kube-programs,rm -rf bin/incidents)
-	$(GO) run ./cmd/incidents -seeds $(or $(SEEDS),10$(comma)130$(comma)272)
+	$(GO) run ./cmd/incidents -seeds $(or $(SEEDS),10$(comma)130$(comma)1021)
 
-.PHONY: test-gameday
 test-gameday: node-image etcd-releases ## a game day on hosts, killed and undone; ALL=1: every mistake, Ansible, and the practice labs
 	$(if $(ALL),$(MAKE) kube-programs)
 	ETCDRILL_MUST=gameday ETCDRILL_OLD_ETCD="$(MUSEUM)/v3.6.16" ETCDRILL_DRILLS=$(if $(ALL),all,cover) $(BINARY) \
-	$(call tests,./cmd/etcdrill,-count 1 -timeout 60m -parallel 3 -run 'TestGameDayOnHosts|TestEveryCommandOnHosts')
+	$(call tests,needs=gameday,-count 1 -timeout 60m -parallel 3)
 
 # They are emulated where there is no KVM, so what is tried is what containers
 # have not: a kernel with netem, a clock, a boot.
@@ -189,18 +181,17 @@ VMS := $(CURDIR)/bin/vms
 test-vm: DRIVER = ssh,vm
 test-vm: INVENTORY = $(VMS)/hosts.yaml
 test-vm: build ## a virtual machine under QEMU, and drills on it over ssh; ALL=1: three of them
-	$(if $(ALL),$(BACKEND) $(call tests,./fixtures/vm,-timeout 30m))
+	$(if $(ALL),$(BACKEND) $(call tests,needs=qemu,-timeout 30m))
 	fixtures/vm/machines down $(VMS)
 	fixtures/vm/machines up $(VMS) $(if $(ALL),3,1)
-	$(BACKEND) $(call tests,./drivers/internal/netfilter,-timeout 30m -exec "$(CURDIR)/fixtures/vm/machines run $(VMS)" -run TestKernel) && \
-	$(BACKEND) $(call tests,./cmd/etcdrill,-timeout 60m -run '($(if $(ALL),SameDrill|HostsAreHosts|NetworkGone|)ClockWhenKilled)Elsewhere'); \
+	$(BACKEND) $(call tests,needs=kernel,-timeout 30m -exec "$(CURDIR)/fixtures/vm/machines run $(VMS)") && \
+	$(BACKEND) $(call tests,needs=vm,-timeout 60m); \
 	code=$$?; fixtures/vm/machines down $(VMS); exit $$code
 
 test-s3: build ## snapshots in an object store, and the alerts of restore tests; needs promtool
 	$(S3)
-	ETCDRILL_MUST=s3 ETCDRILL_S3=$(CURDIR)/bin/versitygw $(BINARY) $(call tests,./lab/rehearsal,-timeout 5m -run TestS3)
-	ETCDRILL_MUST=s3 ETCDRILL_S3=$(CURDIR)/bin/versitygw $(call tests,./lab/backup,-timeout 5m -run TestS3)
-	ETCDRILL_MUST=promtool $(call tests,./lab/rehearsal/evidence,-count 1 -timeout 5m -run TestPromtool)
+	ETCDRILL_MUST=s3 ETCDRILL_S3=$(CURDIR)/bin/versitygw $(BINARY) $(call tests,needs=s3,-timeout 5m -p 1)
+	ETCDRILL_MUST=promtool $(call tests,needs=promtool,-count 1 -timeout 5m)
 
 bench: build ## the benchmark tables; BENCH=docker,ssh chooses among local, large, rehearse, salvage, docker and ssh
 	$(GO) run ./cmd/bench -only "$(BENCH)"
@@ -214,7 +205,6 @@ matrix: build ## drills on every driver, and a table; ALL=1: renews docs/matrix.
 	$(GO) run ./cmd/matrix -inventory $(MACHINES)/hosts.yaml $(if $(ALL),-sample 8 -groups "" -drivers local$(comma)docker$(comma)ssh -parallel 2 -readme docs/matrix.md) $(MATRIX); \
 	code=$$?; fixtures/node/machines down $(MACHINES); exit $$code
 
-.PHONY: planted
 planted: build ## hunts for bugs that are planted in a copy of etcd, and a table; BUGS chooses some
 	$(GO) run ./cmd/planted $(BUGS)
 
@@ -235,7 +225,8 @@ picture: build ## the pictures in README.md and docs/found.md: reports of new ru
 GOLANGCI ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 LINTED    = $(shell awk '/new-from-rev:/ {print $$2}' .golangci.yml)
 PLAIN     = $(shell awk '/new-from-rev:/ {print $$2}' .golangci-plain.yml)
-lint: build ## gofmt, shellcheck, vet, staticcheck, golangci-lint, types on macOS, size; ALL=1: builds for other systems
+WHOLLY_PLAIN = ./lab/salvage ./lab/undelete ./lab/history ./lab/recovery/incident ./lab/hunt/model ./lab/suite ./drivers/apps
+lint: build ## gofmt, shellcheck, vet, staticcheck, golangci-lint, vet for macOS on arm64, actionlint, size
 	@test $$(wc -c <bin/etcdrill) -le 70000000 || { echo "bin/etcdrill: $$(wc -c <bin/etcdrill) bytes, expected at most 70 MB"; exit 1; }
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "gofmt: $$out"; exit 1; fi
 	shellcheck --severity warning --exclude SC2174 --shell sh $$(git ls-files 'lab/*.sh' 'drivers/*.sh')
@@ -247,14 +238,11 @@ lint: build ## gofmt, shellcheck, vet, staticcheck, golangci-lint, types on macO
 	$(GOLANGCI) run --disable govet,staticcheck,unused --new-from-rev $${since-$(LINTED)}
 	@git cat-file -e $(PLAIN)^{commit} 2>/dev/null || since=HEAD; \
 	$(GOLANGCI) run --config .golangci-plain.yml --new-from-rev $${since-$(PLAIN)}
+	$(GOLANGCI) run --config .golangci-plain.yml --new-from-rev "" $(WHOLLY_PLAIN)
 	cd lab/etcdtest && $(GOLANGCI) run --disable govet,staticcheck,unused --new-from-rev ""
-	$(if $(ALL),GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/etcdrill)
-	$(if $(ALL),GOOS=linux GOARCH=arm64 $(GO) build -o /dev/null ./cmd/etcdrill)
-	$(if $(ALL),,$(TYPES))
-
-# A build for another system compiles everything again; reading it takes seconds.
-TYPES = GOBIN=$(CURDIR)/bin $(GO) install golang.org/x/tools/go/packages/gopackages@v0.53.0 && \
-	GOOS=darwin GOARCH=arm64 bin/gopackages -mode=allsyntax -json ./... >bin/types.json && ! grep -A 9 '"Errors"' bin/types.json
+	GOOS=darwin GOARCH=arm64 $(GO) vet ./...
+	$(if $(ALL),GOOS=linux GOARCH=arm64 $(GO) vet ./...)
+	$(GO) run github.com/rhysd/actionlint/cmd/actionlint@ACTV .github/workflows/*.yml fixtures/apps/workflow.yml
 
 dist: build ## the archives and container images of a release, in bin/dist; needs mmdebstrap
 	LDFLAGS="$(LDFLAGS)" .ci/dist

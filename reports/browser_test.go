@@ -80,6 +80,7 @@ func listen(t *testing.T, ctx context.Context) func() []string {
 	}
 }
 
+//test:needs browser
 func TestScrubber(t *testing.T) {
 	ctx := browser(t)
 	dir, _ := drawn(t, failing())
@@ -212,6 +213,8 @@ func TestScrubber(t *testing.T) {
 
 // At no width does a page stick out, and no text of the time line lies on
 // another.
+//
+//test:needs browser
 func TestPageWidths(t *testing.T) {
 	ctx := browser(t)
 	complaints := listen(t, ctx)

@@ -165,6 +165,8 @@ func TestPage(t *testing.T) {
 
 // Ten minutes at 500 operations a second stay below the limit, and the page
 // says what it does not show.
+//
+//test:needs speed
 func TestPageLong(t *testing.T) {
 	s := long()
 	_, files := drawn(t, s)

@@ -115,6 +115,7 @@ func TestRestoreHistoryKeepsNamesAsText(t *testing.T) {
 	}
 }
 
+//test:needs browser
 func TestRestoreHistoryFitsTheWindow(t *testing.T) {
 	ctx := browser(t)
 	file := filepath.Join(t.TempDir(), "history.html")

@@ -3,9 +3,13 @@ name: release
 on:
   push:
     tags: ["v*"]
-permissions: {contents: write, packages: write}
+permissions: {contents: read}
 jobs:
+  test:
+    uses: ./.github/workflows/test.yml
   release:
+    needs: test
+    permissions: {contents: write, packages: write}
     runs-on: ubuntu-latest
     steps:
       - uses: actions/checkout@v4

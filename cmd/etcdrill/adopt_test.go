@@ -161,6 +161,8 @@ func (s *stock) drill(b *backend, steps string) {
 // A cluster that existed before is read-only. With --confirm it is changed, but
 // only by what can be undone. In the end it is left alone, also when etcdrill is
 // killed.
+//
+//test:needs docker ssh
 func TestAdoptElsewhere(t *testing.T) {
 	backends(t, func(t *testing.T, b *backend) {
 		b.only(t, "ssh")
@@ -275,6 +277,8 @@ func TestAdoptElsewhere(t *testing.T) {
 }
 
 // The shipped drill that looks.
+//
+//test:needs docker ssh
 func TestAdoptLookElsewhere(t *testing.T) {
 	leaveToAll(t, "the read-only part of TestAdoptElsewhere")
 	backends(t, func(t *testing.T, b *backend) {

@@ -22,6 +22,8 @@ import (
 
 // A cluster that etcdrill has not made gets a new member for a lost one, and the data of a snapshot.
 // What was changed stays when the lab is removed, and nothing else of it does.
+//
+//test:needs docker ssh
 func TestAdoptChangeElsewhere(t *testing.T) {
 	backends(t, func(t *testing.T, b *backend) {
 		b.only(t, "ssh")
@@ -141,6 +143,8 @@ func kubeadmHosts(t *testing.T, destroys bool) (b *backend, hosts []*ssh.Host, n
 // etcd moves out of a control plane that kubeadm has set up by hand, and in a later lab back again. Then
 // it becomes a service on the same hosts, and a static Pod again. Nothing that the API acknowledged is
 // lost, and kubeadm knows where etcd is. In the end all members get the data of a snapshot.
+//
+//test:needs kubeadm
 func TestMoveEtcdOfKubeadm(t *testing.T) {
 	b, hosts, n := kubeadmHosts(t, false)
 	sh := func(i int, script string) string { return runScript(t, hosts[i], "set +e; "+script) }

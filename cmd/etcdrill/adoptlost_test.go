@@ -14,6 +14,8 @@ import (
 
 // A cluster as Kubespray sets it up, with passwords, has lost the disks of two members. It is adopted, looked
 // at, and recovered with all that the third disk has. A member that nothing has started stays stopped.
+//
+//test:needs zoo
 func TestZooWithoutQuorum(t *testing.T) {
 	if !slices.Contains(musts(), "zoo") || !triesAll() {
 		t.Skip("make test-zoo ALL=1 runs it")

@@ -24,6 +24,8 @@ import (
 
 // The example service passes each fault, and fails it if it has that fault's bug. ETCDRILL_APPS is "all", or
 // "cover" for some that don't depend on the speed of the machine.
+//
+//test:needs apps
 func TestSuiteOnService(t *testing.T) {
 	which := os.Getenv("ETCDRILL_APPS")
 	if which == "" {
@@ -60,6 +62,7 @@ func TestSuiteOnService(t *testing.T) {
 
 const patroniDrill = "../../fixtures/apps/patroni.yaml"
 
+//test:needs apps:all
 func TestPatroni(t *testing.T) {
 	if os.Getenv("ETCDRILL_APPS") != "all" {
 		t.Skip("make test-apps ALL=1 runs it")

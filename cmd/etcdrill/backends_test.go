@@ -124,6 +124,8 @@ func story(r *lab.Report) (steps []string) {
 }
 
 // The same file gives the same steps and the same verdict everywhere.
+//
+//test:needs docker ssh vm:all
 func TestSameDrillElsewhere(t *testing.T) {
 	backends(t, func(t *testing.T, b *backend) {
 		drills := map[string][]string{"docker": {"leader-kill", "partition-one-way"}, "ssh": {"slow-wal", "replace-dead-member"}}[b.driver]
@@ -144,6 +146,8 @@ func TestSameDrillElsewhere(t *testing.T) {
 }
 
 // Drills with nodes that kubeadm set up. TestShippedDrills has those with API servers beside etcd.
+//
+//test:needs kube kind:all
 func TestKubernetes(t *testing.T) {
 	if !slices.Contains(musts(), "kube") && !slices.Contains(musts(), "kind") {
 		t.Skip("make test-kube and make test-kind run it")
@@ -168,6 +172,8 @@ func TestKubernetes(t *testing.T) {
 
 // What processes cannot suffer, hosts do: a full disk, no power, and where they
 // have one of their own, another time.
+//
+//test:needs docker ssh vm:all
 func TestHostsAreHostsElsewhere(t *testing.T) {
 	backends(t, func(t *testing.T, b *backend) {
 		if slices.Contains(musts(), "vm") {
@@ -241,6 +247,8 @@ func (b *backend) passes(t *testing.T, drill string) []string {
 }
 
 // A killed etcdrill leaves nothing that gc does not remove, on hosts too.
+//
+//test:needs docker ssh
 func TestKilledRunsLeaveNothingElsewhere(t *testing.T) {
 	backends(t, func(t *testing.T, b *backend) {
 		drill := `apiVersion: etcdrill/v1

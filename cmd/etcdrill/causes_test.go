@@ -25,6 +25,8 @@ func wrap(command string) string {
 
 // Each row of lab/inspect/cause, except the removed member of TestZooDebian. One member of three is harmed. Then the
 // test does what the advice tells people to do on the host, and runs its command.
+//
+//test:needs old-etcds
 func TestCausesOnReleases(t *testing.T) {
 	type row struct{ name, harm, says, fix string }
 	cases := []row{
@@ -88,6 +90,8 @@ func TestCausesOnReleases(t *testing.T) {
 }
 
 // Without a quorum, "has data" and "can start" are two questions.
+//
+//test:needs old-etcds
 func TestDamageWithoutQuorumOnReleases(t *testing.T) {
 	type row struct {
 		name                     string
@@ -133,7 +137,7 @@ func TestNextSurvivorIsTried(t *testing.T) {
 		b.on(m, "rm -r data/member")
 	}
 	said := b.follow(b.awaitAdvice("no quorum")[0])
-	if want := "etcd does not start with the data of m1: "; !strings.Contains(said, want) || !strings.Contains(said, "Trying m2") {
+	if want := "m1: etcd does not start with the data: "; !strings.Contains(said, want) || !strings.Contains(said, "Trying m2") {
 		t.Errorf("want %q, and then m2:\n%s", want, said)
 	}
 	b.isWell()

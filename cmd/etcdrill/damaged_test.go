@@ -32,6 +32,8 @@ import (
 //
 // ETCDRILL_DAMAGED says how many clusters, or which seeds, such as 7-9. ETCDRILL_RELEASES and
 // ETCDRILL_MUSEUM have the releases of etcd, by turns, as for TestOperationsOnReleases.
+//
+//test:needs old-etcds:all
 func TestDamagedClusters(t *testing.T) {
 	first, last := seeds(t, os.Getenv("ETCDRILL_DAMAGED"))
 	// 3.6.0 can't do without members that have joined as learners, so they can't be replaced again.

@@ -16,6 +16,8 @@ import (
 
 // What is wrong with a real control plane is the first thing that doctor says, also while the API
 // is down.
+//
+//test:needs kube
 func TestDoctorNamesTheCause(t *testing.T) {
 	if !slices.Contains(musts(), "kube") {
 		t.Skip("make test-kube runs it")

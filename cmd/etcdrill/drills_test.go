@@ -92,6 +92,8 @@ func uses(d *lab.Drill, folder string) (out []string) {
 // takes minutes, so it runs only where ETCDRILL_DRILLS says so (make
 // test-drills): "all"; "cover", the lessons and few drills with each other action, fault and check; or
 // the name or the tag of the drills to run. ETCDRILL_RECORDS is a directory that keeps the records.
+//
+//test:needs drills kube
 func TestShippedDrills(t *testing.T) {
 	which := os.Getenv("ETCDRILL_DRILLS")
 	if which == "" {
@@ -186,6 +188,8 @@ func makeDirOnDisk(t *testing.T) string {
 }
 
 // The drill of a known bug finds it in a release that has it, and raises no alarm in a later one.
+//
+//test:needs old-etcds:all
 func TestKnownBugsOnReleases(t *testing.T) {
 	if os.Getenv("ETCDRILL_MUSEUM") == "" {
 		t.Skip("make test-museum runs it")
@@ -209,6 +213,8 @@ func TestKnownBugsOnReleases(t *testing.T) {
 }
 
 // A release that never reports the progress of a watch doesn't hide that the watch has missed an event.
+//
+//test:needs old-etcds:all
 func TestKnownBugsOnReleasesWithoutProgress(t *testing.T) {
 	if os.Getenv("ETCDRILL_MUSEUM") == "" {
 		t.Skip("make test-museum runs it")
@@ -230,6 +236,8 @@ steps:
 }
 
 // A run that is killed at any moment leaves nothing that gc does not remove.
+//
+//test:needs drills:all
 func TestKilledRunsLeaveNothing(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it starts a lab: make test-labs")

@@ -110,6 +110,7 @@ func (s *teamSite) undo(t *testing.T, output string, keys int) {
 	}
 }
 
+//test:needs gameday
 func TestGameDayOnHostsPassesRightRunbooks(t *testing.T) {
 	leaveToAll(t, "TestGameDayOnHostsSurvivesKill")
 	for _, runbook := range []string{"restore", "playbook"} {
@@ -125,6 +126,7 @@ func TestGameDayOnHostsPassesRightRunbooks(t *testing.T) {
 	}
 }
 
+//test:needs gameday
 func TestGameDayOnHostsNamesMistakes(t *testing.T) {
 	leaveToAll(t, "TestGameDayJudgesRepairs")
 	for slip, mistake := range map[string]string{
@@ -140,6 +142,7 @@ func TestGameDayOnHostsNamesMistakes(t *testing.T) {
 	}
 }
 
+//test:needs gameday
 func TestGameDayOnHostsPassesRecover(t *testing.T) {
 	leaveToAll(t, "TestGameDayJudgesRepairs")
 	for disaster, missing := range map[string]int{
@@ -156,6 +159,8 @@ func TestGameDayOnHostsPassesRecover(t *testing.T) {
 }
 
 // A key that is written after the backup must come back too. The next game day shows that nothing of the first is in its way.
+//
+//test:needs gameday
 func TestGameDayOnHostsSurvivesKill(t *testing.T) {
 	s := newTeamSite(t, "")
 	cmd := s.begin(t, "total-loss", "--", "sh", "-c", "kill -KILL $PPID")
@@ -182,6 +187,7 @@ test ! -e /srv/kv/data/member; test ! -e /run/systemd/system/kv-store.service.d;
 	s.playGameDay(t, s.begin(t, "total-loss", "--", s.script, "restore"), "")
 }
 
+//test:needs gameday
 func TestGameDayOnHostsOfPractice(t *testing.T) {
 	leaveToAll(t, "TestGameDayOnHostsSurvivesKill")
 	const restore = "sudo etcdutl snapshot restore /var/backups/etcd/snapshot.db --data-dir /var/lib/etcd-restored"

@@ -104,6 +104,8 @@ func TestEveryChangeHasASituation(t *testing.T) {
 
 // For each command: a client writes while the question waits, it is run twice, a colleague works from another machine,
 // and the hosts have a second cluster. CI tries two commands, which ETCDRILL_SEED chooses.
+//
+//test:needs zoo
 func TestZooEveryChangeLosesOnlyWhatWasConfirmed(t *testing.T) {
 	t.Parallel()
 	commands := findChanging()

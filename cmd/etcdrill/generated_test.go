@@ -20,7 +20,7 @@ import (
 	"github.com/etcdrill/etcdrill/scenarios"
 )
 
-var update = flag.Bool("update", false, "write the generated files instead of comparing them")
+var update = flag.Bool("update", os.Getenv("ETCDRILL_UPDATE") != "", "write the generated files instead of comparing them")
 
 // golden compares with a file that is made from the code, or writes it.
 func golden(t *testing.T, file string, got []byte) {

@@ -199,6 +199,8 @@ func (b *backend) behindRelays(t *testing.T, hosts []*ssh.Host) (relays []*relay
 }
 
 // Another server answers in a host's place in the middle of a drill.
+//
+//test:needs docker ssh
 func TestHostKeyChangesElsewhere(t *testing.T) {
 	leaveToAll(t, "TestHostKeyChangesInMidDrill in drivers/ssh")
 	backends(t, func(t *testing.T, b *backend) {
@@ -239,6 +241,8 @@ func readAll(t *testing.T, file string) string {
 
 // Hosts that hear nothing more of etcdrill, which lives, undo what was done to
 // them and end their members; and when it can reach them again, that is said.
+//
+//test:needs docker ssh vm:all
 func TestNetworkGoneElsewhere(t *testing.T) {
 	backends(t, func(t *testing.T, b *backend) {
 		b.only(t, "ssh")
@@ -302,6 +306,8 @@ func TestNetworkGoneElsewhere(t *testing.T) {
 }
 
 // A host without room for the binary is named, and nothing stays on the others.
+//
+//test:needs docker ssh
 func TestNoRoomElsewhere(t *testing.T) {
 	leaveToAll(t, "the clean-up of TestKilledRunsLeaveNothingElsewhere")
 	backends(t, func(t *testing.T, b *backend) {
@@ -329,6 +335,8 @@ func TestNoRoomElsewhere(t *testing.T) {
 }
 
 // Two machines make labs on the same hosts at once.
+//
+//test:needs docker ssh
 func TestTwoRunsElsewhere(t *testing.T) {
 	leaveToAll(t, "TestLostRace in drivers/ssh, and the labs side by side of drivertest")
 	backends(t, func(t *testing.T, b *backend) {
@@ -348,6 +356,8 @@ func TestTwoRunsElsewhere(t *testing.T) {
 }
 
 // An engine that goes away takes the drill with it, and is no finding.
+//
+//test:needs docker ssh
 func TestEngineGoesAwayElsewhere(t *testing.T) {
 	backends(t, func(t *testing.T, b *backend) {
 		b.only(t, "docker")
@@ -372,6 +382,8 @@ func TestEngineGoesAwayElsewhere(t *testing.T) {
 
 // A stepped clock is set right by its host when etcdrill is killed, and a clock
 // that is off is said.
+//
+//test:needs docker ssh vm
 func TestClockWhenKilledElsewhere(t *testing.T) {
 	backends(t, func(t *testing.T, b *backend) {
 		b.only(t, "ssh")

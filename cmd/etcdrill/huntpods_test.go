@@ -21,6 +21,8 @@ import (
 )
 
 // A hunt in real Pods, with the image of `make dist` and an S3 server on this machine.
+//
+//test:needs pods
 func TestHuntInPods(t *testing.T) {
 	server, image := os.Getenv("ETCDRILL_S3"), os.Getenv("ETCDRILL_IMAGE")
 	if server == "" || image == "" {

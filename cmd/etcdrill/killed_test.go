@@ -68,6 +68,8 @@ var killables = map[string]killable{
 // well every third time. Each time the
 // members are those of the end, or of the beginning, with all the data that was
 // promised, as one cluster, and nothing is left of what was begun.
+//
+//test:needs kills
 func TestKilledOperations(t *testing.T) {
 	kills(t, 1, nil, func(t *testing.T, b *raised) {
 		way, other := "rollback", "resume"
@@ -85,6 +87,8 @@ func TestKilledOperations(t *testing.T) {
 // A host dies together with the command that works on it, after each record, or each
 // fourth with ETCDRILL_KILLED_HOSTS=4. So it is missing when the operation is resumed, and
 // comes back later.
+//
+//test:needs kills
 func TestKilledHosts(t *testing.T) {
 	every, _ := strconv.Atoi(os.Getenv("ETCDRILL_KILLED_HOSTS"))
 	kills(t, max(1, every), []string{"replace", "switch by snapshot", "restore"}, func(t *testing.T, b *raised) {
@@ -108,6 +112,10 @@ func kills(t *testing.T, every int, few []string, test func(t *testing.T, b *rai
 		t.Parallel() // or processors idle while the last labs of the other test end
 	}
 	for name, op := range killables {
+		movesData := strings.HasPrefix(name, "switch") || strings.HasPrefix(name, "restore")
+		if slices.Contains(musts(), "docker") && !movesData {
+			continue
+		}
 		if which == "cover" {
 			if few != nil && !slices.Contains(few, name) {
 				continue

@@ -27,14 +27,24 @@ func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){"etcdrill": main})
 }
 
-func TestScripts(t *testing.T) {
+func TestScripts(t *testing.T) { runScripts(t, "testdata/script") }
+
+//test:needs release
+func TestLabsOfAReleaseAreTakenOver(t *testing.T) {
+	if _, err := exec.LookPath("etcdrill-release"); err != nil {
+		t.Skip("make test-release runs it")
+	}
+	runScripts(t, "testdata/takeover")
+}
+
+func runScripts(t *testing.T, dir string) {
 	t.Parallel()
 	release, err := filepath.Abs(releaseFile(""))
 	if err != nil {
 		t.Fatal(err)
 	}
 	testscript.Run(t, testscript.Params{
-		Dir: "testdata/script",
+		Dir: dir,
 		Setup: func(e *testscript.Env) error {
 			home := filepath.Join(e.WorkDir, "home")
 			e.Setenv("ETCDRILL_HOME", home)

@@ -125,6 +125,8 @@ type attempt struct {
 // it tries only the most used operations, and passwords on every other release.
 //
 // The table in docs/versions.md has what works. -update writes the file it is made from.
+//
+//test:needs old-etcds
 func TestOperationsOnReleases(t *testing.T) {
 	releases := strings.Fields(os.Getenv("ETCDRILL_RELEASES"))
 	if len(releases) == 0 {

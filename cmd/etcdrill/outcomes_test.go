@@ -110,6 +110,7 @@ func (o outcomes) describe(x trial, release string, notes *[]string) string {
 	return cell
 }
 
+//test:needs old-etcds
 func TestGeneratedReleases(t *testing.T) {
 	page := filepath.Join("..", "..", "docs", "versions.md")
 	known := readOutcomes(t)

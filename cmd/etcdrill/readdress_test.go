@@ -18,6 +18,8 @@ import (
 // The machines of a cluster that kubeadm has set up lose power, and start at another place with other addresses.
 // etcdrill is killed in the middle of bringing the cluster back: once the way back leads to what was found, and
 // once it continues. Nothing that the API acknowledged is lost, and nothing names the old addresses any more.
+//
+//test:needs kubeadm
 func TestReaddressKubeadm(t *testing.T) {
 	b, hosts, n := kubeadmHosts(t, false)
 	sh := func(i int, script string) string { return runScript(t, hosts[i], script) }
@@ -93,7 +95,7 @@ kubectl get configmaps -o 'jsonpath={range .items[*]}{.metadata.name}={.data.val
 func planMachines(t *testing.T, must string) (b *backend, dir string) {
 	t.Helper()
 	if !slices.Contains(musts(), must) || !triesAll() {
-		t.Skip("make verify-all runs it")
+		t.Skip("ALL=1 runs it")
 	}
 	dir = filepath.Join(t.TempDir(), "machines")
 	t.Cleanup(func() { runFixture(t, "node/machines", "down", dir) })
@@ -101,6 +103,8 @@ func planMachines(t *testing.T, must string) (b *backend, dir string) {
 }
 
 // An external etcd and control planes behind a virtual IP move together. Only people know the new virtual IP.
+//
+//test:needs kubeadm
 func TestReaddressKubeadmExternal(t *testing.T) {
 	b, dir := planMachines(t, "kubeadm")
 	runFixture(t, "kind/external", dir, strings.Fields(os.Getenv("ETCDRILL_KUBEADM"))[1], os.Getenv("ETCDRILL_OLD_ETCD"))
@@ -128,6 +132,8 @@ kubectl get nodes,endpointslices -o wide; kubectl -n kube-system get configmap k
 
 // Members that are listed by names move twice. First they listen at addresses that are gone, and their names have
 // come along. Then they listen at all addresses, and /etc/hosts has the old ones.
+//
+//test:needs zoo
 func TestZooNames(t *testing.T) {
 	b, dir := planMachines(t, "zoo")
 	runFixture(t, "node/machines", "up", dir, "3")
@@ -172,6 +178,8 @@ func TestZooNames(t *testing.T) {
 }
 
 // Members in containers of Docker get new addresses, and keep their volumes. A rollback makes the old containers again.
+//
+//test:needs zoo
 func TestZooContainers(t *testing.T) {
 	b, dir := planMachines(t, "zoo")
 	runFixture(t, "node/containers", dir, filepath.Join(os.Getenv("ETCDRILL_OLD_ETCD"), "etcd"))
@@ -220,6 +228,8 @@ func TestZooContainers(t *testing.T) {
 }
 
 // systemd may start the agent once more while a lab is removed. That must not bring its leased address back.
+//
+//test:needs docker ssh
 func TestLeaseStaysRemovedElsewhere(t *testing.T) {
 	backends(t, func(t *testing.T, b *backend) {
 		b.only(t, "ssh")

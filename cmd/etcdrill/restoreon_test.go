@@ -38,6 +38,8 @@ func (b *backend) killRestore(t *testing.T, restore []string, records int, then 
 }
 
 // The backup of a cluster with passwords runs on an empty host, but not while the old cluster answers.
+//
+//test:needs docker ssh
 func TestRestoreOnEmptyElsewhere(t *testing.T) {
 	backends(t, func(t *testing.T, b *backend) {
 		b.only(t, "ssh")
@@ -72,6 +74,8 @@ func TestRestoreOnEmptyElsewhere(t *testing.T) {
 
 // All machines of a cluster of kubeadm are lost, and its backup runs on machines with other names. etcdrill is killed
 // twice: once the hosts are empty again, and once it continues.
+//
+//test:needs kubeadm
 func TestRestoreKubeadm(t *testing.T) {
 	b, hosts, n := kubeadmHosts(t, true)
 	var names []string

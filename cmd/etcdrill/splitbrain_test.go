@@ -17,6 +17,8 @@ func (b patient) writeOn(member string) {
 
 // Hosts become several clusters. status says so, backups warn, operations refuse, and each of the advised commands
 // leads back to one cluster with the data of its side.
+//
+//test:needs old-etcds
 func TestSplitBrainOnReleases(t *testing.T) {
 	restore := func(b patient, members ...string) {
 		for _, m := range members {

@@ -60,6 +60,8 @@ func TestUndeleteThroughEndpoints(t *testing.T) {
 }
 
 // Each etcd version gives the last values: from its history, and after a compaction from its WAL.
+//
+//test:needs old-etcds
 func TestUndeleteOnReleases(t *testing.T) {
 	releases := strings.Fields(os.Getenv("ETCDRILL_RELEASES"))
 	if len(releases) == 0 {
@@ -104,6 +106,8 @@ const shopManifest = `
 
 // A namespace and a CRD are deleted, other things change, and the history is compacted. ETCDRILL_STAY says for how
 // long the objects must then stay.
+//
+//test:needs kube:all
 func TestUndeleteOnKubeadm(t *testing.T) {
 	stay, err := time.ParseDuration(os.Getenv("ETCDRILL_STAY"))
 	if err != nil {

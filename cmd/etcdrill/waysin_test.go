@@ -105,6 +105,7 @@ func TestEveryCommandOnLabs(t *testing.T) {
 	}
 }
 
+//test:needs gameday
 func TestEveryCommandOnHosts(t *testing.T) {
 	needsGameDayHosts(t)
 	for _, access := range []string{"plain", "tls", "login"} {

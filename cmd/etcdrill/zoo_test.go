@@ -59,6 +59,8 @@ func readAnimals(t *testing.T) []animal {
 
 // TestZoo needs a directory for each set of machines that it may use at the same time, in
 // ETCDRILL_ZOO.
+//
+//test:needs zoo
 func TestZoo(t *testing.T) {
 	if !slices.Contains(musts(), "zoo") {
 		t.Skip("make test-zoo runs it")

@@ -11,6 +11,8 @@ import (
 )
 
 // The settings on disk count, not those of the running process.
+//
+//test:needs zoo
 func TestZooHarmfulStartsAreRefused(t *testing.T) {
 	s := newSite(t, 3, false)
 	s.plainUnits(3)
@@ -42,6 +44,7 @@ func TestZooHarmfulStartsAreRefused(t *testing.T) {
 	s.haveKeys(1, 2, 3)
 }
 
+//test:needs zoo
 func TestZooSuspendedMembersAreReleasedOneByOne(t *testing.T) {
 	s := newSite(t, 5, false)
 	s.plainUnits(5)
@@ -54,6 +57,7 @@ func TestZooSuspendedMembersAreReleasedOneByOne(t *testing.T) {
 	s.leftNothing(1, 2, 3, 4, 5)
 }
 
+//test:needs zoo
 func TestZooClustersOnTheSameHostsShareNoLock(t *testing.T) {
 	c := newTwoClusters(t, false)
 	c.other.change("", "member", "suspend", "machine3", "--no-backup")
@@ -66,6 +70,8 @@ func TestZooClustersOnTheSameHostsShareNoLock(t *testing.T) {
 
 // Its history is found with other host names, with fewer hosts, after a restore, and without data. Members that were not
 // read, and v2 keys, are never "no loss".
+//
+//test:needs zoo
 func TestZooHistoryAndLossDoNotDependOnTheHostList(t *testing.T) {
 	s := newSite(t, 2, false)
 	for i, a := range s.addresses {

@@ -15,6 +15,8 @@ import (
 )
 
 // Two members are restored with a revision bump and the old token, and the third is forgotten. All follow one leader.
+//
+//test:needs zoo
 func TestZooMembersThatDisagreeAreNotHealthy(t *testing.T) {
 	s := newSite(t, 3, false)
 	s.plainUnits(3)
@@ -40,6 +42,8 @@ func TestZooMembersThatDisagreeAreNotHealthy(t *testing.T) {
 }
 
 // A unit with another name is stopped, its disk is not mounted, and its clients need a login.
+//
+//test:needs zoo
 func TestZooLooksBeforeItCallsDataLost(t *testing.T) {
 	s := newSite(t, 1, false)
 	s.plainUnits(1)
@@ -63,6 +67,7 @@ mv /var/lib/etcd /srv/disk; mkdir /var/lib/etcd; echo '/srv/disk /var/lib/etcd/ 
 	o.run(0, "Proved: requests commit", "doctor", "--user", "root", "--password-file", password)
 }
 
+//test:needs zoo
 func TestZooRestartedSurvivorHasAPlan(t *testing.T) {
 	s := newSite(t, 2, false)
 	s.plainUnits(2)
@@ -73,6 +78,7 @@ func TestZooRestartedSurvivorHasAPlan(t *testing.T) {
 	s.haveKeys(1)
 }
 
+//test:needs zoo
 func TestZooRestartIsProvedByWhatIsOnDisk(t *testing.T) {
 	s := newSite(t, 1, false)
 	s.plainUnits(1)
@@ -89,6 +95,7 @@ func TestZooRestartIsProvedByWhatIsOnDisk(t *testing.T) {
 	o.run(exit.Fail, "starts on a copy of it", "recover")
 }
 
+//test:needs zoo
 func TestZooSlowMemberIsNamedWithItsCause(t *testing.T) {
 	s := newSite(t, 3, false)
 	s.plainUnits(3)

@@ -43,6 +43,8 @@ func (s *site) leftNothing(machines ...int) {
 }
 
 // The commands work on hosts without a mark and without a lab, under the hosts' own names.
+//
+//test:needs zoo
 func TestZooDirectly(t *testing.T) {
 	s := newSite(t, 4, true)
 	s.on("rm -f /etc/etcdrill-allowed", 1, 2, 3, 4)
@@ -76,6 +78,8 @@ func TestZooDirectly(t *testing.T) {
 }
 
 // All data is gone, and the cluster asks for passwords.
+//
+//test:needs zoo
 func TestZooAllDisksLost(t *testing.T) {
 	s := newSite(t, 2, false)
 	s.plainUnits(2)
@@ -103,6 +107,8 @@ func TestZooAllDisksLost(t *testing.T) {
 }
 
 // Nothing is rebuilt while a host that may have the newest data can't be read. Leaving it out gives its writes up.
+//
+//test:needs zoo
 func TestZooHostGone(t *testing.T) {
 	s := newSite(t, 3, false)
 	s.plainUnits(3)

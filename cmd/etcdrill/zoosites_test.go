@@ -11,6 +11,8 @@ import (
 )
 
 // The first member has lost its disk, and founded an empty cluster with the same ID, as kubeadm's first manifest does.
+//
+//test:needs zoo
 func TestZooEmptyFirstMember(t *testing.T) {
 	s := newSite(t, 3, false)
 	for i, a := range s.addresses {
@@ -42,6 +44,8 @@ func TestZooEmptyFirstMember(t *testing.T) {
 }
 
 // Debian's own package: etcd 3.4 as user etcd, with its settings in /etc/default/etcd.
+//
+//test:needs zoo
 func TestZooDebian(t *testing.T) {
 	s := newSite(t, 4, false)
 	download := exec.Command("apt-get", "download", "etcd-server")
@@ -102,6 +106,8 @@ func (s *site) loseQuorumAndRecover() {
 }
 
 // The members advertise addresses that NAT leads to their hosts.
+//
+//test:needs zoo
 func TestZooBehindNAT(t *testing.T) {
 	s := newSite(t, 4, false)
 	rules := "nft add table ip router; nft 'add chain ip router out { type nat hook output priority -100; }'"
@@ -118,6 +124,8 @@ func TestZooBehindNAT(t *testing.T) {
 }
 
 // A round trip from etcdrill to the hosts takes a second.
+//
+//test:needs zoo
 func TestZooFarAway(t *testing.T) {
 	s := newSite(t, 4, false)
 	for i, a := range s.addresses[:3] {
@@ -132,6 +140,8 @@ func TestZooFarAway(t *testing.T) {
 }
 
 // etcd has a network of its own, beside that of ssh and the default route. Then that network gets other addresses.
+//
+//test:needs zoo
 func TestZooTwoNetworks(t *testing.T) {
 	s := newSite(t, 4, false)
 	old := s.join("old")
@@ -162,6 +172,8 @@ func TestZooTwoNetworks(t *testing.T) {
 }
 
 // A learner is never ready, and `member update` would promote it on older releases. So readdress leaves it alone.
+//
+//test:needs zoo
 func TestZooLearnerMoves(t *testing.T) {
 	s := newSite(t, 2, false)
 	old := s.join("old")
@@ -182,6 +194,8 @@ func TestZooLearnerMoves(t *testing.T) {
 }
 
 // recover alone moves a cluster whose hosts have new addresses.
+//
+//test:needs zoo
 func TestZooNewAddresses(t *testing.T) {
 	s := newSite(t, 3, false)
 	old := s.join("old")

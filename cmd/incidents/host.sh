@@ -198,7 +198,7 @@ install_compose() {
 	for dir in /sys/fs/cgroup /sys/fs/cgroup/* /proc/sys; do [ -w "$dir" ] || mount -o remount,bind,rw "$dir" || :; done
 	ln -sf /opt/docker/* /usr/local/bin/
 	printf '%s\n' '[Install]' WantedBy=multi-user.target '[Service]' Type=notify Delegate=yes KillMode=process \
-		'ExecStart=/opt/docker/dockerd --bridge none --iptables=false --userland-proxy=false --storage-driver vfs' >/etc/systemd/system/docker.service
+		'ExecStart=/opt/docker/dockerd --dns 127.0.0.1 --bridge none --iptables=false --userland-proxy=false --storage-driver vfs' >/etc/systemd/system/docker.service
 	systemctl enable -q --now docker
 	docker network create --subnet 192.0.2.0/24 shop
 	tar -C /usr/bin -c catatonit | docker import - app

@@ -1,10 +1,13 @@
-// Command rerun runs tests, and runs again those that only missed a time limit.
+// Command rerun finds tests by what they need, runs them, and runs again those that only missed a time limit.
 //
 //	rerun 'PACKAGES' gotestsum [FLAG...] -- [FLAG OF go test...]
 //
-// A test runs again alone, with the same seed, twice at most. If anything else has failed, nothing
+// Among the packages, needs=WORD stands for the tests with that word in their //test:needs line, and lacks=WORD leaves
+// those out. It is a failure if a test that was chosen so is skipped.
+//
+// With RERUN=1, as in CI, a late test runs again alone, with the same seed, twice at most. If anything else has failed, nothing
 // runs again. Package triage tells the two apart. The lines that begin with RERUN say what was
-// repeated and why, and the last of them how often. The Makefile uses it when RERUN=1, as in CI.
+// repeated and why, and the last of them how often.
 package main
 
 import (
@@ -36,7 +39,14 @@ func main() {
 	if r.seed == "" {
 		r.seed = fmt.Sprint(rand.Uint32())
 	}
-	if err := r.run(strings.Fields(os.Args[1])); err != nil {
+	r.once = os.Getenv("RERUN") == ""
+	r.all = os.Getenv("ALL") != ""
+
+	packages, err := r.choose(strings.Fields(os.Args[1]))
+	if err == nil {
+		err = r.run(packages)
+	}
+	if err != nil {
 		fmt.Fprintf(os.Stderr, "rerun: %s (%s=%s)\n", err, triage.SeedVariable, r.seed)
 		os.Exit(1)
 	}
@@ -48,6 +58,35 @@ type runner struct {
 	out     io.Writer
 	sources sources
 	reruns  int // of tests, and of drills within tests
+
+	once, all bool
+	needs     needs
+	chosen    []testID
+}
+
+// choose turns needs= and lacks= into packages and flags.
+func (r *runner) choose(words []string) (packages []string, err error) {
+	r.needs, err = readNeeds(r.sources.root)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, word := range words {
+		switch key, need, _ := strings.Cut(word, "="); key {
+		case "needs":
+			r.chosen = r.needs.find(need, r.all)
+			if len(r.chosen) == 0 {
+				return nil, fmt.Errorf("no test needs %s", need)
+			}
+			packages = append(packages, listPackages(r.chosen)...)
+			r.command = append(r.command, "-run", matchAny(r.chosen))
+		case "lacks":
+			r.command = append(r.command, "-skip", matchAny(r.needs.find(need, true)))
+		default:
+			packages = append(packages, word)
+		}
+	}
+	return packages, nil
 }
 
 func (r *runner) run(packages []string) error {
@@ -56,9 +95,14 @@ func (r *runner) run(packages []string) error {
 			fmt.Fprintf(r.out, "RERUN total: %s, %s=%s\n", lab.Counted(r.reruns, "rerun"), triage.SeedVariable, r.seed)
 		}
 	}()
-	_, late, err := r.test(packages)
+	res, late, err := r.test(packages)
+	if err == nil {
+		err = errors.Join(res.checkRan(r.chosen, r.all), res.checkClaimed(r.needs))
+	}
 	for round := 1; err == nil && len(late) > 0; round++ {
 		switch {
+		case r.once:
+			return fmt.Errorf("%s missed a time limit", late[0].id)
 		case round > maxReruns:
 			return fmt.Errorf("%s failed %d times in a row", late[0].id, round)
 		case len(late) > maxLate:

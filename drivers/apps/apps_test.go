@@ -250,6 +250,7 @@ func TestProcesses(t *testing.T) {
 	}
 }
 
+//test:needs kube
 func TestKubeWay(t *testing.T) {
 	labtest.NeedsKube(t)
 	b := start(t, up(t, func(s *lab.Spec) { s.Kube.ControlPlanes = 1 }), nil)

@@ -30,6 +30,7 @@ mount -o remount,bind,ro /sys/fs/cgroup/systemd
 mount -o remount,ro /sys/fs/cgroup
 `
 
+//test:needs docker
 func TestControlGroupsVersion1(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute) // the image may have to be made
 	defer cancel()
@@ -37,7 +38,7 @@ func TestControlGroupsVersion1(t *testing.T) {
 		t.Skip("make test-docker runs it")
 	}
 	if known, err := os.ReadFile("/proc/filesystems"); err != nil || !bytes.Contains(known, []byte("\tcgroup\n")) {
-		t.Skip("this kernel has no version 1 of control groups")
+		t.Skip("optional: this kernel has no version 1 of control groups")
 	}
 	d := New(Options{Root: t.TempDir(), Binary: os.Getenv("ETCDRILL_BINARY")})
 	must(t, d.Prepare(ctx))

@@ -79,6 +79,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
+//test:needs docker
 func TestDriver(t *testing.T) {
 	needsEngine(t)
 	drivertest.Run(t, newDriver)
@@ -112,6 +113,8 @@ func up(t *testing.T, d lab.Driver, id string, members int) *lab.Cluster {
 
 // A host that lost its power comes back with its address and its disk, and its
 // member with what it knew.
+//
+//test:needs docker
 func TestPower(t *testing.T) {
 	needsEngine(t)
 	ctx := limit(t)
@@ -155,6 +158,8 @@ func TestPower(t *testing.T) {
 
 // What is to make the links makes them, and what an agent has put into the
 // kernel goes when the agent is killed: it forgets its rules.
+//
+//test:needs docker
 func TestLinksBy(t *testing.T) {
 	needsEngine(t)
 	rules := func(h lab.Host) string {
@@ -216,11 +221,13 @@ func TestLinksBy(t *testing.T) {
 }
 
 // An engine on another machine: nothing of a lab is reached but through it.
+//
+//test:needs docker
 func TestAnotherMachine(t *testing.T) {
 	needsEngine(t)
 	socket, ok := strings.CutPrefix(client.DefaultDockerHost, "unix://")
 	if os.Getenv("DOCKER_HOST") != "" || !ok {
-		t.Skip("the engine is not behind the usual socket of this machine")
+		t.Skip("optional: the engine is not behind the usual socket of this machine")
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
@@ -278,6 +285,8 @@ func forward(from net.Conn, socket string) {
 
 // Whenever it is interrupted, nothing is left: what an engine is making at that
 // moment neither.
+//
+//test:needs docker
 func TestInterrupted(t *testing.T) {
 	needsEngine(t)
 	for _, after := range []time.Duration{200, 500, 900, 1500, 2500} {
@@ -301,6 +310,8 @@ func TestInterrupted(t *testing.T) {
 
 // What is half made, or half gone, is found and can be taken down: by its
 // labels alone.
+//
+//test:needs docker
 func TestHalfALab(t *testing.T) {
 	needsEngine(t)
 	ctx := limit(t)

@@ -57,6 +57,8 @@ func TestNoEngine(t *testing.T) {
 
 // TestKind makes a cluster, breaks and heals it, adopts it a second time as a cluster of
 // the user, and removes it.
+//
+//test:needs kind
 func TestKind(t *testing.T) {
 	if !slices.Contains(strings.Split(os.Getenv("ETCDRILL_MUST"), ","), kind.Name) {
 		t.Skip("make test-kind runs it")

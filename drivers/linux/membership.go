@@ -150,7 +150,11 @@ func verifyAllGiven(nodes []Node) error {
 
 // advertised has the URLs in the settings.
 func (f *Found) advertised() etcd.Listed {
-	return etcd.Listed{PeerURLs: strings.Split(f.All["initial-advertise-peer-urls"], ","), ClientURLs: strings.Split(f.All["advertise-client-urls"], ",")}
+	clients := f.All["advertise-client-urls"]
+	if f.All["listen-client-urls"] == "" {
+		clients = cmp.Or(clients, "http://localhost:2379")
+	}
+	return etcd.Listed{PeerURLs: f.AdvertisedPeerURLs(), ClientURLs: strings.Split(clients, ",")}
 }
 
 // useListed gives the i-th node the URLs of a member.

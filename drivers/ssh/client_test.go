@@ -16,6 +16,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 )
 
+//test:needs ssh:all
 func TestConnectionLost(t *testing.T) {
 	for name, start := range ways {
 		t.Run(name, func(t *testing.T) {

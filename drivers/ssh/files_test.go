@@ -18,6 +18,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 )
 
+//test:needs ssh:all
 func TestFiles(t *testing.T) {
 	for name, start := range ways {
 		t.Run(name, func(t *testing.T) {
@@ -101,6 +102,7 @@ func TestPutsAtOnce(t *testing.T) {
 	left(t, h, ".", "same")
 }
 
+//test:needs ssh:all
 func TestPutCutInTheMiddle(t *testing.T) {
 	for name, start := range ways {
 		t.Run(name, func(t *testing.T) {
@@ -146,6 +148,8 @@ func TestPartialFiles(t *testing.T) {
 }
 
 // TestDiskFull: a host without room for a file says so, and keeps the old one.
+//
+//test:needs ssh:all
 func TestDiskFull(t *testing.T) {
 	for name, start := range ways {
 		t.Run(name, func(t *testing.T) {

@@ -104,6 +104,7 @@ func hosts(h *Host, n int) []*Host {
 	return out
 }
 
+//test:needs ssh:all
 func TestDial(t *testing.T) {
 	for name, start := range ways {
 		t.Run(name, func(t *testing.T) {

@@ -55,12 +55,15 @@ func needsMachines(t *testing.T) {
 	}
 }
 
+//test:needs ssh
 func TestDriver(t *testing.T) {
 	needsMachines(t)
 	drivertest.Run(t, newDriver)
 }
 
 // TestPowerOfMachines switches a host of a lab off and on, twice each.
+//
+//test:needs ssh
 func TestPowerOfMachines(t *testing.T) {
 	needsMachines(t)
 	d := newDriver()

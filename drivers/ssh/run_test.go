@@ -30,6 +30,7 @@ var ways = map[string]func(testing.TB, ...func(*server)) (*Host, *server){
 	},
 }
 
+//test:needs ssh:all
 func TestRun(t *testing.T) {
 	// Under nohup, commands would ignore HUP too. A process that listens for it passes on the default.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP)
@@ -291,6 +292,8 @@ func testInput(t *testing.T, h *Host) {
 }
 
 // A lab needs one session for all its commands. The shell waits for servers that allow few.
+//
+//test:needs ssh:all
 func TestFewSessions(t *testing.T) {
 	for name, start := range ways {
 		t.Run(name, func(t *testing.T) {

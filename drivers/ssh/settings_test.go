@@ -31,6 +31,8 @@ func keygen(t *testing.T, dir string, args ...string) {
 
 // TestOpenSSHAcceptsTheSame logs in with each configuration twice, by ssh and by
 // etcdrill, to servers with and without certificates.
+//
+//test:needs ssh
 func TestOpenSSHAcceptsTheSame(t *testing.T) {
 	dir, plainDir := t.TempDir(), t.TempDir()
 	t.Setenv("SSH_AUTH_SOCK", "")

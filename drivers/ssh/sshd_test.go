@@ -44,6 +44,8 @@ func startSSHD(t testing.TB, dir string, lines ...string) Login {
 }
 
 // TestOpenSSH: what holds with our own server holds with the usual one.
+//
+//test:needs ssh
 func TestOpenSSH(t *testing.T) {
 	l := newSSHD(t)
 	all := func(t *testing.T, sudo Sudo) {

@@ -63,6 +63,8 @@ func TestBackups(t *testing.T) {
 
 // A backup has the settings of the control plane. With its keys, also that of the Secrets comes
 // back.
+//
+//test:needs kube
 func TestKubeBackup(t *testing.T) {
 	labtest.NeedsKube(t)
 	b := up(t, 1, 0, func(s *lab.Spec) { s.Kube.ControlPlanes, s.Kube.Encrypt = 1, true })

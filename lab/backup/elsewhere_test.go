@@ -117,6 +117,8 @@ func TestStoreOnHost(t *testing.T) {
 
 // TestS3 needs an S3 server: the program named by ETCDRILL_S3, which is
 // versitygw; `make test-s3` builds it.
+//
+//test:needs s3
 func TestS3(t *testing.T) {
 	server := os.Getenv("ETCDRILL_S3")
 	if server == "" {

@@ -71,6 +71,8 @@ func TestForeignFilesDontCount(t *testing.T) {
 }
 
 // TestS3Locked uses a real bucket with Object Lock, in which ours come after more objects than one listing returns.
+//
+//test:needs s3
 func TestS3Locked(t *testing.T) {
 	if os.Getenv("ETCDRILL_S3") == "" {
 		t.Skip("needs an S3 server: see `make test-s3`")

@@ -244,7 +244,7 @@ func TestHashesNotComparable(t *testing.T) {
 		t.Run(says, func(t *testing.T) {
 			t.Parallel()
 			c, _ := cluster(t, members...)
-			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second) // enough for one try on a busy machine
+			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second) // enough for one try on a busy machine
 			defer cancel()
 			hashes, err := etcd.Hashes(ctx, c, c.Nodes...)
 			var f *lab.Failure

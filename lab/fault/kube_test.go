@@ -13,6 +13,8 @@ import (
 )
 
 // An API server is hit as a member is, and the member beside it runs on.
+//
+//test:needs kube
 func TestKubeProcesses(t *testing.T) {
 	labtest.NeedsKube(t)
 	s := spec(1, 0)
@@ -54,6 +56,8 @@ func TestKubeProcesses(t *testing.T) {
 }
 
 // Faults hit the balancer of a node that has no etcd.
+//
+//test:needs kube
 func TestKubeBalancer(t *testing.T) {
 	labtest.NeedsKube(t)
 	if lacks := local.New(local.Options{Root: t.TempDir()}).Capabilities(t.Context()).Lacks([]lab.Capability{lab.CapHAProxy}); lacks != nil {

@@ -16,6 +16,8 @@ import (
 
 // Every seed gives a drill that can be parsed, whose settings the release has, and whose members are
 // counted right. The same seed gives the same text.
+//
+//test:needs speed
 func TestGenerate(t *testing.T) {
 	catalog := engine.NewCatalog()
 	used, texts := map[string]int{}, map[string]bool{}

@@ -12,6 +12,8 @@ import (
 )
 
 // Drawn requests shrink to the two that a bug needs, and the finding is named after the known bug.
+//
+//test:needs speed
 func TestRequestsShrink(t *testing.T) {
 	catalog := engine.NewCatalog()
 	h, err := New(Target{Etcd: "3.7.4"}, 1, catalog)

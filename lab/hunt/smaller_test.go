@@ -9,6 +9,8 @@ import (
 )
 
 // Smaller drills are valid, do less, and never lose the disks of several members.
+//
+//test:needs speed
 func TestSmaller(t *testing.T) {
 	catalog := engine.NewCatalog()
 	target := Target{Etcd: "3.6.16", UpgradeTo: "3.7.4", SlowDisks: true}

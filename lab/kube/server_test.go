@@ -24,6 +24,8 @@ func TestMain(m *testing.M) { labtest.Main(m) }
 
 // An API server stores in the member of its own node, and ends soon though a client
 // watches.
+//
+//test:needs kube
 func TestKubeServer(t *testing.T) {
 	labtest.NeedsKube(t)
 	for _, security := range []string{"mutual", "off"} {
@@ -104,6 +106,8 @@ func checkJob(t *testing.T, p *lab.Process) {
 }
 
 // If an API server or its etcd can't start, the error says why, and nothing is left.
+//
+//test:needs kube
 func TestKubeServerWithWrongFlag(t *testing.T) {
 	labtest.NeedsKube(t)
 	wrong := map[string]string{"no-such-flag": "1"}

@@ -27,6 +27,8 @@ import (
 // given up by name and are on a disk, the steps were those of the plan, and the cluster serves or there is advice.
 //
 // ETCDRILL_FAULTS=N tries one of N failures, chosen by ETCDRILL_SEED.
+//
+//test:needs faults
 func TestOperationsSurviveFailingHosts(t *testing.T) {
 	every, _ := strconv.ParseUint(os.Getenv("ETCDRILL_FAULTS"), 10, 64)
 	if every == 0 {
@@ -196,7 +198,9 @@ func (f *faultyLab) command(at *points, name string, do func(context.Context, *l
 	p.intercept(c)
 	eyes := &etcd.Observer{}
 	defer func() { f.must(eyes.Close()) }()
-	err = do(f.t.Context(), &lab.Env{Cluster: c, Observe: eyes.Look}, operation.Options{Wrap: p.wrap})
+	noBackupFirst := func(context.Context, *lab.Env) error { return nil } // only one that is a step is saved
+	options := operation.Options{Wrap: p.wrap, Backup: noBackupFirst, BackupMayFollow: true}
+	err = do(f.t.Context(), &lab.Env{Cluster: c, Observe: eyes.Look}, options)
 
 	p.mu.Lock()
 	defer p.mu.Unlock()

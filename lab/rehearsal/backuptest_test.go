@@ -262,6 +262,7 @@ func startS3(t *testing.T, root string) (query string, stop func()) {
 	return "?region=us-east-1&endpoint=http://" + free.Addr().String(), stop
 }
 
+//test:needs s3
 func TestS3ThirtyNights(t *testing.T) {
 	root := t.TempDir()
 	query, stop := startS3(t, root)
@@ -340,6 +341,7 @@ spec:
   - {name: v2, served: true, storage: false, schema: {openAPIV3Schema: {type: object}}}
 `
 
+//test:needs kube
 func TestKubeBackup(t *testing.T) {
 	labtest.NeedsKube(t)
 	calls, address := listen(t)

@@ -46,6 +46,8 @@ webhooks:
 
 // The API server of the original asks a webhook. That of the copy has the same webhook in its
 // data, and never reaches it.
+//
+//test:needs kube
 func TestKubeCopyCallsNobody(t *testing.T) {
 	labtest.NeedsKube(t)
 	calls, address := listen(t)

@@ -257,6 +257,8 @@ func listVersions(t *testing.T) map[string]string {
 
 // ETCDRILL_DAMAGED says how many directories each history gives. Then stock etcd and etcdutl are tried on them too,
 // or the etcdrill that ETCDRILL_RELEASE names.
+//
+//test:needs old-etcds speed
 func TestDamagedDirectories(t *testing.T) {
 	t.Parallel()
 	shapes := map[string]shape{"one member": {members: 1, requests: 600, long: true}, "three members": {members: 3, requests: 600, long: true, login: true}}

@@ -21,6 +21,8 @@ import (
 )
 
 // Values, revisions, versions, leases and users are those that clients saw, from the first day and from a snapshot.
+//
+//test:needs old-etcds:all
 func TestReplayIsExact(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -120,6 +122,7 @@ func wantExit(t *testing.T, code int, says string, err error) {
 	}
 }
 
+//test:needs speed
 func TestWhatPeopleBring(t *testing.T) {
 	t.Parallel()
 	bin, random := embedded(t), newRandom(t)

@@ -30,6 +30,8 @@ const (
 // TestKernel tries the rules on real connections, in a network namespace that
 // ends with it. All hosts are addresses of its loopback, and what is tried is
 // the kernel of m1.
+//
+//test:needs kernel
 func TestKernel(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it needs a network namespace: make test-labs")

@@ -39,6 +39,8 @@ func TestEveryFlagIsClassified(t *testing.T) {
 }
 
 // All releases in ETCDRILL_MUSEUM are asked for their flags.
+//
+//test:needs old-etcds
 func TestEveryFlagIsClassifiedOnReleases(t *testing.T) {
 	museum := os.Getenv("ETCDRILL_MUSEUM")
 	if museum == "" {

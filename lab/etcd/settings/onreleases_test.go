@@ -60,6 +60,8 @@ func startAndRead(t *testing.T, dir, binary string, argv, env []string) map[stri
 
 // What released etcds log as their settings is the same with flags and variables, and with the file that
 // etcdrill makes of them. ETCDRILL_RELEASES names the releases, and ETCDRILL_MUSEUM has their binaries.
+//
+//test:needs old-etcds
 func TestFileSettingsOnReleases(t *testing.T) {
 	releases := strings.Fields(os.Getenv("ETCDRILL_RELEASES"))
 	if len(releases) == 0 {

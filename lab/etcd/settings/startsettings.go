@@ -311,3 +311,13 @@ func LinkFound(dir string, s Start) [][]string {
 	}
 	return out
 }
+
+// AdvertisedPeerURLs has at least one element, which is empty if they are unknown. An etcd without any peer settings uses localhost.
+func (s Start) AdvertisedPeerURLs() []string {
+	urls := s.All["initial-advertise-peer-urls"]
+	isDefault := urls+s.All["listen-peer-urls"]+s.All["initial-cluster"] == ""
+	if isDefault && s.All != nil {
+		urls = "http://localhost:2380"
+	}
+	return strings.Split(urls, ",")
+}

@@ -105,7 +105,7 @@ func (c *cluster) mayBeNewer(x stored) bool {
 
 func (c *cluster) explainNewer(x stored) Finding {
 	what := "a copy that no member uses may have writes that the members lack: " + c.describeCopy(x)
-	fix := append([]string{"# if it was set aside on purpose, pack it into an archive. Otherwise:"}, x.on.adviseRecover()...)
+	fix := append([]string{"# if it was set aside on purpose, pack it into an archive. Otherwise:"}, x.on.adviseRecoverAll()...)
 	fix = append(fix, lab.Quote([]string{"etcdrill", "salvage", x.Member})+" --save FILE")
 	f := newFinding(Soon, "", what, fix, splitBrain)
 	if c.isEmpty() || !c.serves && c.split == nil {

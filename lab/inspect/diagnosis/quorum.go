@@ -112,7 +112,7 @@ func (c *cluster) explainQuorum() Finding {
 	t := c.tally()
 	what := fmt.Sprintf("%s has no quorum, so it refuses all writes: %s", c.label, strings.Join(why, ", "))
 	f := newFinding(Now, "", what, c.adviseQuorum(t), quorum)
-	if s := c.servers[0]; s.adviseRecover() == nil && s.Manager.Never != "" {
+	if s := c.servers[0]; s.adviseRecoverAll() == nil && s.Manager.Never != "" {
 		f.Fix = append(f.Fix, "# never "+s.Manager.Never)
 	}
 
@@ -158,7 +158,7 @@ func (c *cluster) adviseSalvage(usable int) []string {
 	s := c.servers[len(c.servers)-1]
 	fix := []string{fmt.Sprintf("# only %d of the %d members can start with their data, so the cluster must be rebuilt from what is left. "+
 		"Don't delete any files", usable, len(c.voters))}
-	if command := s.adviseRecover(); command != nil {
+	if command := s.adviseRecoverAll(); command != nil {
 		return append(fix, command...)
 	}
 	fix = append(fix, "# make a snapshot from the data directories of all stopped members, or take a backup:",

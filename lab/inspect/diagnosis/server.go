@@ -195,7 +195,7 @@ func (s server) adviseStart() []string {
 // adviseRebuild is for a server that can't continue with its data.
 func (s server) adviseRebuild(serves bool) []string {
 	if !serves {
-		return []string{"# it can get the data from the others once they have a quorum. Until then, leave its files as they are"}
+		return []string{"# leave its files as they are. If there are other members, it can get their data once they have a quorum"}
 	}
 	if command := s.adviseRecover(); command != nil {
 		return command

@@ -91,7 +91,15 @@ const Recover = "etcdrill recover"
 
 // adviseRecover returns nothing if etcdrill can't replace the data of the server.
 func (s server) adviseRecover() []string {
-	if s.WhyNotAdopted() != "" || s.InContainer() {
+	if s.InContainer() {
+		return nil
+	}
+	return s.adviseRecoverAll()
+}
+
+// adviseRecoverAll is for new data on all members, for which their settings can stay.
+func (s server) adviseRecoverAll() []string {
+	if s.WhyNotAdopted() != "" || s.InContainer() && s.Unit != "" {
 		return nil
 	}
 	return []string{Recover}

@@ -325,7 +325,7 @@ func FindNewest(servers []*Server) *Server {
 
 // FindListed finds the member that the server is. If its data is gone or that of a removed member, the peer URL tells.
 func (s *Server) FindListed(list []etcd.Listed) (etcd.Listed, bool) {
-	own := strings.Split(s.Settings.All["initial-advertise-peer-urls"], ",")
+	own := s.Settings.AdvertisedPeerURLs()
 	at := slices.IndexFunc(list, func(m etcd.Listed) bool { return m.HexID() == s.Member })
 	if at < 0 {
 		at = slices.IndexFunc(list, func(m etcd.Listed) bool {

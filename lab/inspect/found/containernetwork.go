@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"path"
 	"slices"
 	"strings"
 	"syscall"
@@ -71,4 +72,13 @@ func (h containerHost) Dial(ctx context.Context, addr string) (net.Conn, error) 
 		}
 	}
 	return nil, fmt.Errorf("container %s has no address: %w", h.network.Container, syscall.ECONNREFUSED)
+}
+
+// Run runs etcdctl in the network of the container.
+func (h containerHost) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
+	if len(c.Argv) > 0 && path.Base(c.Argv[0]) == "etcdctl" {
+		const script = `pid=$(docker container inspect -f '{{.State.Pid}}' -- "$0") && exec nsenter --net="/proc/$pid/ns/net" -- "$@"`
+		c.Argv = append([]string{"sh", "-c", script, h.network.Container}, c.Argv...)
+	}
+	return h.Host.Run(ctx, c)
 }

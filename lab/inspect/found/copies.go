@@ -57,6 +57,9 @@ func (o *Host) FindCopies(ctx context.Context, h lab.Host) {
 			s.Copies = append(s.Copies, c)
 			continue
 		}
+		if slices.Contains(o.dataDirs, path.Dir(c.Member)) {
+			continue // another etcd uses it, whose default peer URL may be the same
+		}
 		c.Files, _ = c.ReadFiles(ctx, o.Servers[0].Node(h))
 		if !slices.ContainsFunc(o.Servers, func(s *Server) bool { return s.mayOwn(c) }) {
 			o.OtherCopies = append(o.OtherCopies, c)

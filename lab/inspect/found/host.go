@@ -52,6 +52,8 @@ type Host struct {
 
 	Ahead  time.Duration // of the clock of this machine
 	Margin time.Duration // by how much Ahead may be wrong; 0: the clock is unknown
+
+	dataDirs []string // of all servers, also of those that KeepUnit drops
 }
 
 // Slower says by how much time limits must grow for the host, because it is far away or busy. It is at least 1.
@@ -249,6 +251,9 @@ func (r *reader) readServers() error {
 	for _, s := range r.out.Servers {
 		s.Manager, s.User = r.findManager(s), r.findUnit(s.Unit)["User"]
 		s.noteUnit(r.findUnit(s.Unit))
+		if s.PID != 0 || s.Docker != "" {
+			r.out.dataDirs = append(r.out.dataDirs, s.DataDir)
+		}
 		if err := r.readData(s); err != nil {
 			return err
 		}

@@ -163,7 +163,4 @@ func (s *Server) progress() uint64 {
 
 func (s *Server) memberName() string { return cmp.Or(s.Settings.Name, "NAME") }
 
-func (s *Server) peerURL() string {
-	first, _, _ := strings.Cut(s.Settings.All["initial-advertise-peer-urls"], ",")
-	return cmp.Or(first, "URL")
-}
+func (s *Server) peerURL() string { return cmp.Or(s.Settings.AdvertisedPeerURLs()[0], "URL") }

@@ -134,6 +134,8 @@ func TestBalancers(t *testing.T) {
 }
 
 // Envoy's own types check its configuration. They take a minute to compile.
+//
+//test:needs kube
 func TestKubeEnvoy(t *testing.T) {
 	if !slices.Contains(strings.Split(os.Getenv("ETCDRILL_MUST"), ","), "kube") {
 		t.Skip("make test-kube runs it")

@@ -111,6 +111,7 @@ func promtool(t *testing.T, stdin string, args ...string) {
 	}
 }
 
+//test:needs promtool
 func TestPromtoolAcceptsAnySource(t *testing.T) {
 	test := passed(0)
 	test.Source = "/a\"} 1\nb\\n\t\xff/é"
@@ -121,11 +122,14 @@ func TestPromtoolAcceptsAnySource(t *testing.T) {
 	promtool(t, text, "check", "metrics")
 }
 
+//test:needs promtool
 func TestPromtoolRules(t *testing.T) {
 	promtool(t, "", "test", "rules", rules+"/alerts_test.yaml", rules+"/alerts-cronjob_test.yaml")
 }
 
 // The rules and the metrics agree: files that WriteMetrics wrote raise these alerts and no others.
+//
+//test:needs promtool
 func TestPromtoolAlertsOnWrittenMetrics(t *testing.T) {
 	type object = map[string]any
 	alerts, err := filepath.Abs(rules + "/alerts.yaml")

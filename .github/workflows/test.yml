@@ -1,0 +1,30 @@
+# What a pull request and a release must pass. `make verify` runs more, and needs containers.
+name: test
+on:
+  pull_request:
+  push:
+    branches: [main]
+  workflow_call:
+permissions: {contents: read}
+jobs:
+  lint:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+        with: {fetch-depth: 0} # the linters compare with releases
+      - uses: actions/setup-go@v5
+        with: {go-version-file: go.mod}
+      - run: make lint
+  test:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-latest, macos-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with: {go-version-file: go.mod}
+      - run: make test RERUN=1
