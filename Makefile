@@ -242,7 +242,7 @@ lint: build ## gofmt, shellcheck, vet, staticcheck, golangci-lint, vet for macOS
 	cd lab/etcdtest && $(GOLANGCI) run --disable govet,staticcheck,unused --new-from-rev ""
 	GOOS=darwin GOARCH=arm64 $(GO) vet ./...
 	$(if $(ALL),GOOS=linux GOARCH=arm64 $(GO) vet ./...)
-	$(GO) run github.com/rhysd/actionlint/cmd/actionlint@ACTV .github/workflows/*.yml fixtures/apps/workflow.yml
+	$(GO) run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 .github/workflows/*.yml fixtures/apps/workflow.yml
 
 dist: build ## the archives and container images of a release, in bin/dist; needs mmdebstrap
 	LDFLAGS="$(LDFLAGS)" .ci/dist

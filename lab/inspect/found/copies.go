@@ -57,7 +57,7 @@ func (o *Host) FindCopies(ctx context.Context, h lab.Host) {
 			s.Copies = append(s.Copies, c)
 			continue
 		}
-		if slices.Contains(o.dataDirs, path.Dir(c.Member)) {
+		if path.Base(c.Member) == "member" && slices.Contains(o.dataDirs, path.Dir(c.Member)) {
 			continue // another etcd uses it, whose default peer URL may be the same
 		}
 		c.Files, _ = c.ReadFiles(ctx, o.Servers[0].Node(h))
