@@ -31,7 +31,7 @@ type app struct {
 	dir     string
 	owner   *user.User        // nil: the user of this process
 	values  map[string]string // of placeholders
-	way     *way
+	route   *route
 	claim   net.Listener // of its ports
 	service *service     // nil for a client
 
@@ -46,6 +46,7 @@ func (s *set) newApp(name string, spec lab.AppSpec) (_ *app, err error) {
 			err = errors.Join(err, a.close())
 		}
 	}()
+
 	if spec.User != "" && os.Geteuid() == 0 {
 		if a.owner, err = user.Lookup(spec.User); err != nil {
 			return nil, err
@@ -54,13 +55,15 @@ func (s *set) newApp(name string, spec lab.AppSpec) (_ *app, err error) {
 	} else {
 		err = os.MkdirAll(a.dir, 0o700)
 	}
+
 	if err != nil {
 		return nil, err
 	}
 	a.values = map[string]string{"app.name": name, "app.dir": a.dir}
-	if a.way, err = openWay(a); err != nil {
+	if a.route, err = openRoute(a); err != nil {
 		return nil, err
 	}
+
 	if len(spec.Command) == 0 {
 		return a, nil
 	}
@@ -68,7 +71,9 @@ func (s *set) newApp(name string, spec lab.AppSpec) (_ *app, err error) {
 	if a.claim, port, err = claimPorts(); err != nil {
 		return nil, err
 	}
-	a.values["app.port"], a.values["app.port2"] = strconv.Itoa(port), strconv.Itoa(port+1)
+
+	a.values["app.port"] = strconv.Itoa(port)
+	a.values["app.port2"] = strconv.Itoa(port + 1)
 	a.service = &service{app: a}
 	return a, a.giveAway(a.dir)
 }
@@ -150,11 +155,12 @@ func (a *app) fillFor(texts []string, subject *app) []string {
 	return out
 }
 
-// variables lead etcd clients and Kubernetes clients to the application's way.
+// variables lead etcd clients and Kubernetes clients to the application's route.
 func (a *app) variables() map[string]string {
 	out := map[string]string{}
-	for variable, name := range map[string]string{"ETCDCTL_ENDPOINTS": "etcd.endpoints", "ETCDCTL_CACERT": "etcd.ca", "ETCDCTL_CERT": "etcd.cert",
-		"ETCDCTL_KEY": "etcd.key", "ETCDCTL_USER": "etcd.user", "ETCDCTL_PASSWORD": "etcd.password", "KUBECONFIG": "kube.config"} {
+	for variable, name := range map[string]string{"ETCDCTL_ENDPOINTS": "etcd.endpoints", "ETCDCTL_CACERT": "etcd.ca",
+		"ETCDCTL_CERT": "etcd.cert",
+		"ETCDCTL_KEY":  "etcd.key", "ETCDCTL_USER": "etcd.user", "ETCDCTL_PASSWORD": "etcd.password", "KUBECONFIG": "kube.config"} {
 		if value := a.values[name]; value != "" {
 			out[variable] = value
 		}
@@ -166,7 +172,10 @@ func (a *app) variables() map[string]string {
 // file, because clients would read ~/.kube/config without it.
 func Isolate(env []string) []string {
 	env = slices.DeleteFunc(slices.Clone(env), func(v string) bool {
-		return slices.ContainsFunc([]string{"ETCDCTL_", "ETCD_", "KUBECONFIG=", "KUBERNETES_SERVICE_", "KUBERNETES_MASTER="}, func(prefix string) bool { return strings.HasPrefix(v, prefix) })
+		return slices.ContainsFunc([]string{"ETCDCTL_", "ETCD_", "KUBECONFIG=", "KUBERNETES_SERVICE_", "KUBERNETES_MASTER="},
+			func(prefix string) bool {
+				return strings.HasPrefix(v, prefix)
+			})
 	})
 	return append(env, "KUBECONFIG="+os.DevNull)
 }
@@ -181,10 +190,12 @@ func (a *app) environ() []string {
 	if a.service != nil && os.Getenv("COMPOSE_PROJECT_NAME") == "" { // so that instances and parallel runs don't share containers
 		env = append(env, fmt.Sprintf("COMPOSE_PROJECT_NAME=%s%x", ownProject, etcd.Sum([]byte(a.dir))))
 	}
+
 	own := a.variables()
 	for name, value := range a.spec.Env {
 		own[name] = a.fill(value, a)
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(own)) {
 		env = append(env, name+"="+own[name])
 	}
@@ -193,26 +204,29 @@ func (a *app) environ() []string {
 
 func (a *app) FindBypass() error {
 	if a.service == nil {
-		return nil // close tells whether it has used its way
+		return nil // close tells whether it has used its route
 	}
 	pids, err := a.service.listProcesses()
 	var peers []string
 	if err == nil {
 		peers, err = listPeers(pids)
 	}
+
 	if err != nil {
 		return fmt.Errorf("can't tell whether %s bypasses its own endpoints: %w", a.name, err)
 	}
-	ways := map[string]string{}
-	maps.Copy(ways, a.way.direct)
+	routes := map[string]string{}
+	maps.Copy(routes, a.route.direct)
 	for _, name := range a.set.names {
 		if name != a.name {
-			maps.Copy(ways, a.set.find(name).way.listens)
+			maps.Copy(routes, a.set.find(name).route.listens)
 		}
 	}
+
 	for _, peer := range peers {
-		if node := ways[peer]; node != "" {
-			return fmt.Errorf("%s bypasses its own endpoints: it is connected to %s at %s, where a fault can't reach its traffic. Give it only ${etcd.endpoints} or ${kube.config}", a.name, node, peer)
+		if node := routes[peer]; node != "" {
+			return fmt.Errorf("%s bypasses its own endpoints: it is connected to %s at %s, where a fault can't reach its traffic. "+
+				"Give it only ${etcd.endpoints} or ${kube.config}", a.name, node, peer)
 		}
 	}
 	return nil
@@ -229,7 +243,7 @@ func (a *app) watch(ctx context.Context) {
 		case <-tick.C:
 		}
 		check := a.service.checkQuiet
-		if rules, _ := a.way.network.Rules(ctx); len(rules) > 0 {
+		if rules, _ := a.route.network.Rules(ctx); len(rules) > 0 {
 			check = a.FindBypass
 		}
 		err := check()
@@ -262,12 +276,14 @@ func (a *app) close() error {
 			errs = append(errs, os.MkdirAll(a.set.Logs, 0o755), os.WriteFile(filepath.Join(a.set.Logs, a.name+".log"), log, 0o644))
 		}
 	}
-	if a.way != nil {
-		a.way.close()
-		if a.service == nil && a.way.network.hadRules.Load() && a.Usage().Connections == 0 {
+
+	if a.route != nil {
+		a.route.close()
+		if a.service == nil && a.route.network.hadRules.Load() && a.Usage().Connections == 0 {
 			errs = append(errs, fmt.Errorf("a fault was aimed at the client %s, but nothing has ever connected through its endpoints", a.name))
 		}
 	}
+
 	if a.claim != nil {
 		errs = append(errs, a.claim.Close())
 	}

@@ -1,13 +1,13 @@
 // Package apps runs the user's own programs during a drill: applications, probes and commands. They run on this
 // machine, whichever driver has the lab.
 //
-// Each application has its own way into the lab: a loopback listener for each member and API server, behind
+// Each application has its own route into the lab: a loopback listener for each member and API server, behind
 // which faults can cut it off alone.
 //
 //	application → listener → rules of its links → relay → member
 //
 // The relay ends TLS, because it has to see and change two things: it replaces the client URLs in member lists,
-// so that an application that discovers members stays on its way, and it notes leases and watches, so that faults
+// so that an application that discovers members stays on its route, and it notes leases and watches, so that faults
 // can aim at them. All else passes frame by frame, so pings and stream errors are those of the member.
 //
 // Each program is the child of a keeper, which is this executable called with [KeepWord]. The keeper ends the
@@ -63,7 +63,7 @@ type set struct {
 	running sync.WaitGroup
 	names   []string // of the drill's applications, sorted
 	probes  map[string]*probe
-	own     *app // the way of probes and commands, which no fault can name
+	own     *app // the route of probes and commands, which no fault can name
 
 	mu   sync.Mutex
 	apps map[string]*app // with clients
@@ -77,6 +77,7 @@ func (s *set) prepare(ctx context.Context) (err error) {
 	if err := errors.Join(os.MkdirAll(s.toolsDir(), 0o700), os.Symlink(s.binary, filepath.Join(s.toolsDir(), "etcdctl"))); err != nil {
 		return err
 	}
+
 	if s.own, err = s.newApp("commands.own", lab.AppSpec{}); err != nil {
 		return err
 	}
@@ -86,6 +87,7 @@ func (s *set) prepare(ctx context.Context) (err error) {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
+
 	if err := s.enableLogins(ctx); err != nil {
 		return err
 	}
@@ -95,6 +97,7 @@ func (s *set) prepare(ctx context.Context) (err error) {
 		}
 		s.running.Go(func() { s.apps[name].watch(s.ctx) })
 	}
+
 	for name, spec := range s.Drill.Probes {
 		s.probes[name] = s.newProbe(name, spec)
 	}
@@ -120,7 +123,7 @@ func (s *set) Find(name string) *lab.App {
 	if a == nil {
 		return nil
 	}
-	out := &lab.App{Name: name, Links: a.way.network, Ends: a.way.ends, User: a.values["etcd.user"], Traffic: a}
+	out := &lab.App{Name: name, Links: a.route.network, Ends: a.route.ends, User: a.values["etcd.user"], Traffic: a}
 	if a.service != nil {
 		out.Service = a.service
 	}
@@ -159,6 +162,7 @@ func (s *set) Select(ctx context.Context, selector string) ([]string, error) {
 		}
 		return names, err
 	}
+
 	names := strings.Split(strings.ReplaceAll(selector, " ", ""), ",")
 	if slices.ContainsFunc(names, func(name string) bool { return slices.Contains(all, name) }) {
 		return names, nil
@@ -188,11 +192,13 @@ func (s *set) Run(ctx context.Context, argv []string) (lab.Output, error) {
 	if err != nil {
 		return lab.Output{}, err
 	}
+
 	select {
 	case <-k.exited:
 	case <-ctx.Done():
 		err = ctx.Err()
 	}
+
 	k.close()
 	out := lab.Output{Stdout: s.redact(printed.text)}
 	if err == nil && k.ending.Code != 0 {

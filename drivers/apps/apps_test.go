@@ -42,7 +42,10 @@ func start(t *testing.T, l *labtest.Lab, specs map[string]lab.AppSpec) *bench {
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	b := &bench{Lab: l, t: t, ctx: ctx, exits: make(chan *lab.Failure, 9)}
 	var err error
-	l.Apps, err = apps.Start(ctx, lab.AppOptions{Cluster: l.Cluster, Drill: &lab.Drill{Apps: specs}, Journal: l.Journal, Logs: t.TempDir(), Exited: func(_ string, f *lab.Failure) { b.exits <- f }})
+	l.Apps, err = apps.Start(ctx, lab.AppOptions{Cluster: l.Cluster, Drill: &lab.Drill{Apps: specs}, Journal: l.Journal,
+		Logs: t.TempDir(), Exited: func(_ string, f *lab.Failure) {
+			b.exits <- f
+		}})
 	b.must(err)
 	t.Cleanup(func() {
 		if cancel(); !b.closed {
@@ -100,7 +103,7 @@ func (b *bench) try(f lab.Fault, during func()) {
 
 func named(name string) lab.Selector { return lab.Selector{Text: name, Names: []string{name}} }
 
-// connect makes a client that discovers the members, and checks that it stays on its way.
+// connect makes a client that discovers the members, and checks that it stays on its route.
 func (b *bench) connect(name string, plain bool) *clientv3.Client {
 	env, err := b.Apps.Connect(name, plain)
 	b.must(err)
@@ -211,12 +214,14 @@ func TestBypassIsAnError(t *testing.T) {
 		if err := cut.Inject(b.ctx, b.Env); err != nil && strings.Contains(err.Error(), want) {
 			continue
 		}
-		if effect, err := cut.Verify(b.ctx, b.Env); !strings.Contains(effect.Evidence, want) || (effect.State == lab.Active) != (name == "unused") {
+		if effect, err := cut.Verify(b.ctx, b.Env); !strings.Contains(effect.Evidence, want) ||
+			(effect.State == lab.Active) != (name == "unused") {
 			t.Errorf("%s: %v, %v, want %q", name, effect, err, want)
 		}
 	}
 	b.must(b.Apps.Find("direct").Links.Set(b.ctx, "late", "direct", "m1", lab.Rule{Drop: true})) // as if it had found the member during a cut
-	if err := b.close(); err == nil || !strings.Contains(err.Error(), "direct bypasses") || !strings.Contains(err.Error(), "the client unused") {
+	if err := b.close(); err == nil || !strings.Contains(err.Error(), "direct bypasses") ||
+		!strings.Contains(err.Error(), "the client unused") {
 		t.Errorf("at the end: %v", err)
 	}
 }
@@ -251,7 +256,7 @@ func TestProcesses(t *testing.T) {
 }
 
 //test:needs kube
-func TestKubeWay(t *testing.T) {
+func TestKubeRoute(t *testing.T) {
 	labtest.NeedsKube(t)
 	b := start(t, up(t, func(s *lab.Spec) { s.Kube.ControlPlanes = 1 }), nil)
 	ask := func(name string, limit time.Duration) error {

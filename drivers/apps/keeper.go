@@ -48,12 +48,18 @@ func startKeeper(binary string, l launch) (*keeper, error) {
 		return nil, err
 	}
 	cmd := exec.Command(binary, append([]string{KeepWord, l.user, l.remove}, l.argv...)...)
-	cmd.Env, cmd.Dir, cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = l.env, l.dir, l.output, l.output, []*os.File{write}
-	cmd.SysProcAttr, cmd.WaitDelay = &syscall.SysProcAttr{Setsid: true}, time.Second // Ctrl-C is for etcdrill, which heals first
+	cmd.Env = l.env
+	cmd.Dir = l.dir
+	cmd.Stdout = l.output
+	cmd.Stderr = l.output
+	cmd.ExtraFiles = []*os.File{write}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	cmd.WaitDelay = time.Second // Ctrl-C is for etcdrill, which heals first
 	k := &keeper{cmd: cmd, exited: make(chan struct{})}
 	if k.lifeline, err = cmd.StdinPipe(); err == nil {
 		err = cmd.Start()
 	}
+
 	if err = errors.Join(err, write.Close()); err != nil {
 		return nil, errors.Join(err, read.Close())
 	}
@@ -66,7 +72,9 @@ func startKeeper(binary string, l launch) (*keeper, error) {
 		_ = reports.Decode(&k.ending)
 		_ = read.Close()
 	}()
-	if k.pid = first.PID; k.pid == 0 {
+
+	k.pid = first.PID
+	if k.pid == 0 {
 		k.close()
 		return nil, errors.New(first.How)
 	}
@@ -93,13 +101,16 @@ func Keep(args []string) int {
 	signal.Notify(over, syscall.SIGTERM, syscall.SIGINT, syscall.SIGHUP)
 	started := containers{env: os.Environ(), since: time.Now()}
 	cmd := exec.Command(args[2], args[3:]...)
-	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr = os.Stdout, os.Stderr, process.DieWithParent()
+	cmd.Stdout = os.Stdout
+	cmd.Stderr = os.Stderr
+	cmd.SysProcAttr = process.DieWithParent()
 	err := adoptOrphans()
 	if args[0] != "" && err == nil {
 		who := &syscall.Credential{}
 		_, err = fmt.Sscanf(args[0], "%d:%d", &who.Uid, &who.Gid)
 		cmd.SysProcAttr.Credential = who
 	}
+
 	if err == nil {
 		err = process.NewForker().Start(cmd)
 	}
@@ -107,6 +118,7 @@ func Keep(args []string) int {
 		_ = reports.Encode(news{How: err.Error()})
 		return 1
 	}
+
 	pid := cmd.Process.Pid
 	_ = reports.Encode(news{PID: pid})
 	empty := make(chan struct{})
@@ -117,6 +129,7 @@ func Keep(args []string) int {
 	if hadDocker && started.getenv(dirVariable) != "" {
 		started.end()
 	}
+
 	if err := os.RemoveAll(args[1]); err != nil {
 		return 1
 	}
@@ -156,7 +169,8 @@ func reap(program int, reports *json.Encoder) {
 
 // endDescendants asks first, because databases leave shared memory behind when they are killed.
 func endDescendants(group int, empty <-chan struct{}) {
-	signals, patience := []syscall.Signal{syscall.SIGTERM, syscall.SIGCONT}, 3*time.Second
+	signals := []syscall.Signal{syscall.SIGTERM, syscall.SIGCONT}
+	patience := 3 * time.Second
 	for {
 		pids, _ := listDescendants(os.Getpid())
 		if !hasReaper {
@@ -171,7 +185,8 @@ func endDescendants(group int, empty <-chan struct{}) {
 		case <-empty:
 			return
 		case <-time.After(patience):
-			signals, patience = []syscall.Signal{syscall.SIGKILL}, 50*time.Millisecond
+			signals = []syscall.Signal{syscall.SIGKILL}
+			patience = 50 * time.Millisecond
 		}
 	}
 }

@@ -96,6 +96,7 @@ func (p *probe) try(ctx context.Context, t target) (lab.ProbeSample, error) {
 	if len(p.HTTP) > 0 {
 		ask = p.get
 	}
+
 	var answer head
 	why, err := ask(limited, t.argv, &answer)
 	if unreached, ok := errors.AsType[unreachedError](err); ok {
@@ -104,7 +105,9 @@ func (p *probe) try(ctx context.Context, t target) (lab.ProbeSample, error) {
 	} else {
 		s.Answered = limited.Err() == nil
 	}
-	s.Return, s.Answer = p.set.now(), string(p.set.redact(answer.text))
+
+	s.Return = p.set.now()
+	s.Answer = string(p.set.redact(answer.text))
 	switch {
 	case ctx.Err() != nil:
 		return s, ctx.Err()
@@ -134,6 +137,7 @@ func (p *probe) get(ctx context.Context, address []string, answer io.Writer) (wh
 		_, err = io.Copy(answer, io.LimitReader(resp.Body, maxAnswer))
 		err = errors.Join(err, resp.Body.Close())
 	}
+
 	var failed *url.Error
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
@@ -154,11 +158,16 @@ func (p *probe) run(ctx context.Context, argv []string, answer io.Writer) (why s
 	if argv[0] == "etcdctl" && cmd.Err != nil {
 		cmd = exec.CommandContext(ctx, p.set.toolsDir()+"/etcdctl", argv[1:]...)
 	}
-	cmd.Env, cmd.Dir, cmd.Stdout, cmd.Stderr = p.set.own.environ(), p.set.workDir(""), answer, answer
-	cmd.SysProcAttr, cmd.WaitDelay = process.DieWithParent(), 100*time.Millisecond
+	cmd.Env = p.set.own.environ()
+	cmd.Dir = p.set.workDir("")
+	cmd.Stdout = answer
+	cmd.Stderr = answer
+	cmd.SysProcAttr = process.DieWithParent()
+	cmd.WaitDelay = 100 * time.Millisecond
 	if err := p.set.forker.Start(cmd); err != nil {
 		return "", err
 	}
+
 	_ = cmd.Wait() // ProcessState tells
 	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL)
 	if !cmd.ProcessState.Success() {

@@ -41,7 +41,7 @@ func (a *app) findReach(k *keeper) reach {
 
 func (a *app) isConnected(pid int) bool {
 	peers, _ := listPeers([]int{pid})
-	return slices.ContainsFunc(peers, func(peer string) bool { return a.way.listens[peer] != "" })
+	return slices.ContainsFunc(peers, func(peer string) bool { return a.route.listens[peer] != "" })
 }
 
 func (r reach) signal(signal syscall.Signal) error {

@@ -31,8 +31,12 @@ type relay struct {
 
 // run returns when either side has ended. Each TLS configuration may be nil.
 func (r *relay) run(app, member net.Conn, towardsApp, towardsMember *tls.Config) {
-	rawApp, rawMember := app, member
-	end := func() { _, _ = rawApp.Close(), rawMember.Close() }
+	rawApp := app
+	rawMember := member
+	end := func() {
+		_ = rawApp.Close()
+		_ = rawMember.Close()
+	}
 	defer end()
 	greet := func(protocols []string) (string, error) {
 		if towardsMember == nil {
@@ -53,18 +57,26 @@ func (r *relay) run(app, member net.Conn, towardsApp, towardsMember *tls.Config)
 			return config, err
 		}})
 	}
+
 	requests := bufio.NewReader(app)
 	first, err := requests.Peek(3)
 	isHTTP2 := string(first) == http2.ClientPreface[:3]
 	if err == nil && towardsApp == nil {
-		_, err = greet([]string{map[bool]string{true: "h2", false: "http/1.1"}[isHTTP2]})
+		protocol := "http/1.1"
+		if isHTTP2 {
+			protocol = "h2"
+		}
+		_, err = greet([]string{protocol})
 	}
+
 	if err != nil {
 		return
 	}
-	forth, back := r.copyRequests, r.copyResponses
+	forth := r.copyRequests
+	back := r.copyResponses
 	if isHTTP2 {
-		forth, back = r.copyCalls, r.copyAnswers
+		forth = r.copyCalls
+		back = r.copyAnswers
 	}
 	go func() { defer end(); _ = forth(member, requests) }()
 	_ = back(app, bufio.NewReader(member)) // the other side learns of it as the end of its connection
@@ -88,7 +100,8 @@ func (r *relay) copyCalls(to io.Writer, from *bufio.Reader) error {
 			case method == pb.Watch_Watch_FullMethodName, strings.HasSuffix(method, "/watch"):
 				r.traffic.noteWatch(r.member)
 				r.methods.Store(h.StreamID, method)
-			case method == pb.Cluster_MemberList_FullMethodName, strings.HasPrefix(method, "/etcdserverpb.Lease/"), strings.Contains(method, "/lease/"), strings.HasSuffix(method, "/member/list"):
+			case method == pb.Cluster_MemberList_FullMethodName, strings.HasPrefix(method, "/etcdserverpb.Lease/"),
+				strings.Contains(method, "/lease/"), strings.HasSuffix(method, "/member/list"):
 				r.methods.Store(h.StreamID, method)
 			}
 		}
@@ -133,6 +146,7 @@ func (r *relay) readAnswer(method string, frame []byte) []byte {
 		r.readJSON(frame) // HTTP/2 has said its length already, so a member list stays, and a cut finds the bypass
 		return nil
 	}
+
 	if len(frame) < prefix || frame[0] != 0 || int(binary.BigEndian.Uint32(frame[1:])) != len(frame)-prefix {
 		return nil
 	}
@@ -241,7 +255,8 @@ func readToBlankLine(from *bufio.Reader) (string, error) {
 	var all strings.Builder
 	for {
 		line, err := from.ReadString('\n')
-		if all.WriteString(line); err != nil || line == "\r\n" {
+		all.WriteString(line)
+		if err != nil || line == "\r\n" {
 			return all.String(), err
 		}
 	}
@@ -268,10 +283,12 @@ func (r *relay) readJSON(answer []byte) []byte {
 		ttl, _ := strconv.ParseInt(string(m[2]), 10, 64)
 		r.traffic.noteLease(id, ttl)
 	}
+
 	var list map[string]any
 	if !bytes.Contains(answer, []byte(`"clientURLs"`)) || json.Unmarshal(answer, &list) != nil {
 		return answer
 	}
+
 	members, _ := list["members"].([]any)
 	for _, entry := range members {
 		m, _ := entry.(map[string]any)
@@ -279,6 +296,7 @@ func (r *relay) readJSON(answer []byte) []byte {
 			m["clientURLs"] = []string{r.urls[name]}
 		}
 	}
+
 	if changed, err := json.Marshal(list); err == nil {
 		return changed
 	}

@@ -30,7 +30,8 @@ func TestResponsesPass(t *testing.T) {
 			if b := body(); r.IntN(2) == 0 {
 				stream += fmt.Sprintf("HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n%s", len(b), b)
 			} else {
-				stream += fmt.Sprintf("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n1\r\nx\r\n0\r\n%s\r\n", len(b), b, []string{"", "Grpc-Trailer: 1\r\n"}[r.IntN(2)])
+				stream += fmt.Sprintf("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n1\r\nx\r\n0\r\n%s\r\n", len(b), b,
+					[]string{"", "Grpc-Trailer: 1\r\n"}[r.IntN(2)])
 			}
 		}
 		for _, text := range []string{stream, stream[:r.IntN(len(stream))]} {
@@ -47,22 +48,26 @@ func TestJSONIsRead(t *testing.T) {
 	r := newRelay()
 	list := `{"members":[{"ID":"18446744073709551615","name":"m1","clientURLs":["https://192.0.2.1:2379"]}]}`
 	var out bytes.Buffer
-	_ = r.copyResponses(&out, bufio.NewReader(strings.NewReader(fmt.Sprintf("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n", len(list), list))))
+	_ = r.copyResponses(&out, bufio.NewReader(strings.NewReader(fmt.Sprintf("HTTP/1.1 200 OK\r\nTransfer-Encoding: "+
+		"chunked\r\n\r\n%x\r\n%s\r\n0\r\n\r\n", len(list), list))))
 	resp, err := http.ReadResponse(bufio.NewReader(&out), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if body, err := io.ReadAll(resp.Body); err != nil || string(body) != `{"members":[{"ID":"18446744073709551615","clientURLs":["http://own"],"name":"m1"}]}` {
+	if body, err := io.ReadAll(resp.Body); err != nil ||
+		string(body) != `{"members":[{"ID":"18446744073709551615","clientURLs":["http://own"],"name":"m1"}]}` {
 		t.Errorf("%s, %v", body, err)
 	}
-	for _, answer := range []string{`{"result":{"ID":"7", "TTL":"20"}}`, `{"ID":"8","TTL":"3","grantedTTL":"20"}`} { // the second may be another's
+	for _, answer := range []string{`{"result":{"ID":"7", "TTL":"20"}}`,
+		`{"ID":"8","TTL":"3","grantedTTL":"20"}`} { // the second may be another's
 		r.readJSON([]byte(answer))
 	}
 	if got := r.traffic.Usage().Leases; !slices.Equal(got, []int64{7}) {
 		t.Errorf("leases: %v", got)
 	}
 	out.Reset()
-	if _ = r.copyRequests(&out, bufio.NewReader(strings.NewReader("POST /v3/kv/put HTTP/1.1\r\nOrigin: http://page.test\r\n\r\n"))); out.Len() > 0 {
+	_ = r.copyRequests(&out, bufio.NewReader(strings.NewReader("POST /v3/kv/put HTTP/1.1\r\nOrigin: http://page.test\r\n\r\n")))
+	if out.Len() > 0 {
 		t.Errorf("a web page has sent %q", &out)
 	}
 }

@@ -45,20 +45,28 @@ func (s *service) Start(context.Context) error {
 	if s.state.Running || s.closed {
 		return nil
 	}
+
 	a := s.app
 	log, err := os.OpenFile(a.logFile(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
+
 	l := launch{argv: a.fillAll(a.spec.Command), env: a.environ(), dir: a.set.workDir(a.fill(a.spec.Dir, a)), output: log}
 	if a.owner != nil {
-		l.user, l.remove = a.owner.Uid+":"+a.owner.Gid, a.dir
+		l.user = a.owner.Uid + ":" + a.owner.Gid
+		l.remove = a.dir
 	}
+
 	k, err := startKeeper(a.set.binary, l)
 	if err = errors.Join(err, log.Close()); err != nil {
 		return fmt.Errorf("can't start %s: %w", a.name, err)
 	}
-	s.keepers, s.gone, s.ending, s.state = append(s.keepers, k), make(chan struct{}), "", lab.ServiceState{Running: true, PID: k.pid}
+
+	s.keepers = append(s.keepers, k)
+	s.gone = make(chan struct{})
+	s.ending = ""
+	s.state = lab.ServiceState{Running: true, PID: k.pid}
 	s.quiet = time.Time{}
 	s.record(lab.AppRunning, "")
 	go s.wait(k, s.gone)
@@ -90,7 +98,8 @@ func (s *service) wait(k *keeper, gone chan struct{}) {
 	default:
 		s.record(lab.AppExited, k.ending.How)
 		log, _ := s.Log(context.Background(), 64<<10)
-		s.app.set.Exited(s.app.name, &lab.Failure{What: fmt.Sprintf("%s ended on its own (%s): %.200s", s.app.name, k.ending.How, lab.Printable(findCause(log)))})
+		s.app.set.Exited(s.app.name, &lab.Failure{What: fmt.Sprintf("%s ended on its own (%s): %.200s", s.app.name, k.ending.How,
+			lab.Printable(findCause(log)))})
 	}
 }
 
@@ -112,6 +121,7 @@ func (s *service) send(ending string, signals ...syscall.Signal) (_ reach, gone 
 	if !s.state.Running {
 		return reach{}, nil, lab.ErrNotRunning
 	}
+
 	s.ending = cmp.Or(s.ending, ending)
 
 	r := s.app.findReach(s.keepers[len(s.keepers)-1])
@@ -169,6 +179,7 @@ func (s *service) Signal(ctx context.Context, name string) error {
 		}
 		return err
 	}
+
 	reached, gone, err := s.send(lab.AppCrashed, signal)
 	if err != nil {
 		return err
@@ -182,7 +193,8 @@ func (s *service) State(context.Context) (lab.ServiceState, error) {
 	s.mu.Unlock()
 	if state.Running {
 		started, letter, _ := process.State(state.PID) // if it has just ended, the next call says so
-		state.Started, state.Paused = started, letter == 'T'
+		state.Started = started
+		state.Paused = letter == 'T'
 	}
 	return state, nil
 }

@@ -37,10 +37,12 @@ func listPeers(pids []int) ([]string, error) {
 	if list == nil {
 		return nil, nil
 	}
+
 	table, err := exec.Command("/usr/sbin/lsof", "-nP", "-a", "-p", strings.Join(list, ","), "-iTCP", "-Fn").Output()
 	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) && exit.ExitCode() == 1 && len(exit.Stderr) == 0 {
 		err = nil // one of them has no connection
 	}
+
 	for line := range strings.Lines(string(table)) {
 		if _, peer, ok := strings.Cut(strings.TrimSpace(line), "->"); ok {
 			out = append(out, peer)

@@ -47,6 +47,7 @@ func listPeers(pids []int) ([]string, error) {
 			sockets[link] = true
 		}
 	}
+
 	var out []string
 	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
 		text, err := os.ReadFile(table)

@@ -46,7 +46,8 @@ func (t *traffic) track(c net.Conn, member string) net.Conn {
 	out := &tracked{Conn: c, traffic: t, closed: make(chan struct{})}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.open[out], t.connected = "", cmp.Or(member, t.connected)
+	t.open[out] = ""
+	t.connected = cmp.Or(member, t.connected)
 	t.opened++
 	return out
 }
@@ -126,7 +127,8 @@ func (t *traffic) noteLease(id, ttl int64) {
 func (t *traffic) Usage() lab.Usage {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	u := lab.Usage{Connections: t.opened, Serving: cmp.Or(t.watched, t.connected), Leases: slices.Sorted(maps.Keys(t.leases)), Silent: map[string]int{}}
+	u := lab.Usage{Connections: t.opened, Serving: cmp.Or(t.watched, t.connected), Leases: slices.Sorted(maps.Keys(t.leases)),
+		Silent: map[string]int{}}
 	u.KeptAlive = slices.DeleteFunc(slices.Clone(u.Leases), func(id int64) bool { return !t.leases[id] })
 	for _, owner := range t.open {
 		u.Silent[owner]++

@@ -28,7 +28,7 @@ type Burst struct {
 	created      int     // keys that were created since the deletion before
 	followsWrite bool
 	opens        bool // a Namespace began to terminate
-	closes       bool // and is gone
+	closes       bool // a Namespace is gone
 }
 
 // Splitter divides deletions into bursts. The zero value is ready.
@@ -50,6 +50,7 @@ func (s *Splitter) Add(e Event) {
 		}
 		return
 	}
+
 	one := newBurst(e, 0)
 	one.created = s.created
 	one.opens = e.Marked && e.Object.IsNamespace()
@@ -57,6 +58,7 @@ func (s *Splitter) Add(e Event) {
 	if e.Deleted {
 		one.Keys = 1
 	}
+
 	s.created = 0
 	one.followsWrite = s.written
 	s.written = false
@@ -82,7 +84,9 @@ func compareBursts(a, b Burst) int {
 }
 
 func (b *Burst) merge(next Burst) {
-	b.To, b.Keys, b.closes = next.To, b.Keys+next.Keys, b.closes || next.closes
+	b.To = next.To
+	b.Keys = b.Keys + next.Keys
+	b.closes = b.closes || next.closes
 	for _, user := range next.Users {
 		if !slices.Contains(b.Users, user) {
 			b.Users = append(b.Users, user)
@@ -102,7 +106,12 @@ func (b *Burst) takes(next Burst) bool {
 	if b.opens {
 		return !b.closes
 	}
-	return !next.opens && next.From-b.To <= BurstGap && next.Atomic == b.Atomic && next.created < max(b.Keys, 1)
+	isPause := next.From-b.To > BurstGap
+	isQueue := next.created >= max(b.Keys, 1)
+	if next.opens || isPause || isQueue {
+		return false
+	}
+	return next.Atomic == b.Atomic
 }
 
 // Bursts returns all of them, also those of a single key, oldest first.

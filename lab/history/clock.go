@@ -45,9 +45,11 @@ func newClock(ticks []tick) Clock {
 		}
 		ends[length] = i
 	}
+
 	kept := make([]tick, len(ends))
 	for n := len(ends) - 1; n >= 0; n-- {
-		if kept[n] = ticks[ends[n]]; n > 0 {
+		kept[n] = ticks[ends[n]]
+		if n > 0 {
 			ends[n-1] = previous[ends[n]]
 		}
 	}
@@ -76,17 +78,23 @@ func (c Clock) Revision(at time.Time) (revision int64, how string, err error) {
 		return fmt.Sprintf("%s (revision %s)", formatTime(t.at.In(at.Location())), lab.FormatCount(int(t.revision)))
 	}
 	if len(c.ticks) == 0 {
-		return 0, "", exit.Usagef("the revision of %s is unknown: etcd records no times, and this data has no Kubernetes Leases that do", formatTime(at)).Advise(advice)
+		return 0, "", exit.Usagef("the revision of %s is unknown: etcd records no times, and this data has no Kubernetes Leases that do",
+			formatTime(at)).Advise(advice)
 	}
+
 	i := sort.Search(len(c.ticks), func(i int) bool { return c.ticks[i].latest().After(at) })
 	if i == 0 || i == len(c.ticks) {
-		return 0, "", exit.Usagef("%s is outside the times in this data, which run from %s to %s", formatTime(at), show(c.ticks[0]), show(c.ticks[len(c.ticks)-1])).Advise(advice)
+		return 0, "", exit.Usagef("%s is outside the times in this data, which run from %s to %s", formatTime(at), show(c.ticks[0]),
+			show(c.ticks[len(c.ticks)-1])).Advise(advice)
 	}
-	t, next := c.ticks[i-1], c.ticks[i]
+
+	t := c.ticks[i-1]
+	next := c.ticks[i]
 	source := "the renewTime of a Kubernetes Lease"
 	if t.rounded {
 		source = "the deletionTimestamp of a Kubernetes object"
 	}
+
 	how = fmt.Sprintf("The last known time up to %s is %s, from %s, by the clock of the machine that wrote it. The next one is %s later",
 		formatTime(at), show(t), source, next.latest().Sub(t.at).Round(100*time.Millisecond))
 	if between := next.revision - t.revision - 1; between > 0 {

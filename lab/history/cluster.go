@@ -73,6 +73,7 @@ func (c *Copy) receive(ctx context.Context, from *lab.Node) error {
 	if err != nil {
 		return err
 	}
+
 	// etcd commits its database a little after it answers, but always before it sends a snapshot.
 	err = etcd.ReceiveSnapshot(ctx, c.e.Cluster, from, func(r io.Reader) error {
 		_, _, err := datadir.VerifySnapshot("of "+from.Name, io.TeeReader(r, io.MultiWriter(f, lab.CountBytes(ctx, 0))))
@@ -114,6 +115,7 @@ func (c *Copy) Extend(ctx context.Context, o Older, most int, enough func(*datad
 			return err
 		}
 	}
+
 	if err := c.openOrigins(ctx, o, most); err != nil {
 		return err
 	}
@@ -193,6 +195,7 @@ func (c *Copy) copyWAL(ctx context.Context) error {
 	if err = errors.Join(err, os.MkdirAll(dir, 0o700)); err != nil {
 		return err
 	}
+
 	from, err := datadir.CopyLongestWAL(ctx, up, dir)
 	if err == nil {
 		c.wal = dir
@@ -212,6 +215,7 @@ func (c *Copy) listStored(ctx context.Context, ref string, most int, clusters []
 	if err != nil {
 		return nil, err
 	}
+
 	var automatic []string
 	for _, entry := range slices.Backward(all) {
 		if b := entry.Backup; entry.Problem == nil && b.Data != nil && slices.Contains(clusters, b.Cluster) {
@@ -222,6 +226,7 @@ func (c *Copy) listStored(ctx context.Context, ref string, most int, clusters []
 			}
 		}
 	}
+
 	names = slices.Concat(names[:min(len(names), most)], automatic[:min(len(automatic), most)])
 	slices.Sort(names)
 	slices.Reverse(names)
@@ -298,6 +303,7 @@ func (c *Copy) listFileSets() (all []fileSet) {
 			all = append(all, fileSet{"etcd's history and " + older, slices.Concat(c.older, now)})
 		}
 	}
+
 	if c.named && len(c.older) > 0 {
 		all = append(all, fileSet{"an older snapshot", c.older[:1]})
 	}

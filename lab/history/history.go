@@ -1,5 +1,11 @@
 // Package history says what changed in etcd, by revision: when, by whom, and which deletions belong together.
-// It reads files, or temporary copies of what a running cluster has.
+//
+// Package salvage supplies the changes, from files or from a [Copy] of a running cluster: its database, one WAL and older
+// snapshots. [Read] turns each change into an [Event], which knows what it means to Kubernetes. A [Query] reports on them.
+//
+// A routine key comes and goes by itself, as one with a lease does. A [Burst] is deletions or overwrites that were probably one
+// action. etcd records no times, so the [Clock] takes them from Kubernetes objects. A moment is a revision or a time, and a
+// [Window] lies between two. A gap is a compacted range, of which only the surviving values are known.
 package history
 
 import (
@@ -71,16 +77,20 @@ type keyState struct{ terminating, routine bool }
 
 func (r *reader) explain(c salvage.Change) Event {
 	key := string(c.Key)
-	e, before := Event{Change: c, Object: kube.ParseKey(key)}, r.keys[key]
+	e := Event{Change: c, Object: kube.ParseKey(key)}
+	before := r.keys[key]
 	delete(r.keys, key)
-	if e.Routine = e.Object.IsTransient(); c.Deleted {
+	e.Routine = e.Object.IsTransient()
+	if c.Deleted {
 		e.Routine = e.Routine || before.routine
 		return e
 	}
+
 	value := c.Value
 	if r.decrypt != nil && e.Object.IsObject() {
 		value = r.decrypt(key, value)
 	}
+
 	var meta kube.Meta
 	switch kind := e.Object.Kind(); {
 	case kind == "leases":
@@ -92,10 +102,14 @@ func (r *reader) explain(c salvage.Change) Event {
 	case bytes.HasPrefix(value, kube.ProtoMagic) || bytes.Contains(value, []byte(`"deletionTimestamp"`)): // JSON is slow to parse
 		meta = kube.ParseMeta(value)
 	}
-	e.Routine, e.Terminating = e.Routine || c.Lease != 0, !meta.Marked.IsZero()
-	if e.Marked = e.Terminating && !before.terminating; e.Marked {
+
+	e.Routine = e.Routine || c.Lease != 0
+	e.Terminating = !meta.Marked.IsZero()
+	e.Marked = e.Terminating && !before.terminating
+	if e.Marked {
 		r.tick(c.Revision, meta.Marked, true)
 	}
+
 	if e.Terminating || e.Routine && !e.Object.IsTransient() {
 		r.keys[key] = keyState{e.Terminating, e.Routine}
 	}

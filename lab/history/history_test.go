@@ -28,10 +28,12 @@ func TestParseMoment(t *testing.T) {
 	now := time.Date(2026, 12, 26, 15, 0, 0, 0, time.FixedZone("", 3600))
 	for text, want := range map[string]string{
 		"8112": "8112", " 8,112 ": "8112", "1,000,000": "1000000",
-		"14:05": "13:05:00", "9:05": "08:05:00", "14:05:07": "13:05:07", "13:05 UTC": "13:05:00", "2026-12-26 14:05": "13:05:00", "2026-12-26t14:05": "13:05:00",
+		"14:05": "13:05:00", "9:05": "08:05:00", "14:05:07": "13:05:07", "13:05 UTC": "13:05:00", "2026-12-26 14:05": "13:05:00",
+		"2026-12-26t14:05":     "13:05:00",
 		"2026-12-26T13:05:07Z": "13:05:07", "2026-12-26T08:05:07.5-05:00": "13:05:07", "2026-12-26 15:05:07 +0200": "13:05:07",
 		"10m ago": "13:50:00", "1h30m ago": "12:30:00", "10 Minutes  ago": "13:50:00", "1 hour ago": "13:00:00",
-		"": "", "0": "", "-5": "", "81,12": "", "8.112": "", "99999999999999999999": "", "10m": "", "-10m ago": "", "15:01": "", "25:00": "", "2026-12-26": "", "2026-02-30 10:00": "",
+		"": "", "0": "", "-5": "", "81,12": "", "8.112": "", "99999999999999999999": "", "10m": "", "-10m ago": "", "15:01": "",
+		"25:00": "", "2026-12-26": "", "2026-02-30 10:00": "",
 	} {
 		revision, at, err := ParseMoment(text, now)
 		got := strings.TrimPrefix(at.UTC().Format(time.DateTime), "2026-12-26 ")
@@ -115,7 +117,8 @@ func TestRevisionOfTime(t *testing.T) {
 		case 0:
 			s.renew(written(s.revision + 1).Add(time.Duration(2*r.IntN(2)-1) * time.Hour))
 		case 1:
-			key, value := fmt.Sprint("/registry/secrets/a/", s.revision), fmt.Sprintf(`{"metadata": {"deletionTimestamp": %q}}`, written(s.revision+1).Format(time.RFC3339))
+			key, value := fmt.Sprint("/registry/secrets/a/", s.revision), fmt.Sprintf(`{"metadata": {"deletionTimestamp": %q}}`,
+				written(s.revision+1).Format(time.RFC3339))
 			s.put(key, value)
 			s.put("other", "")
 			s.put(key, value)
@@ -169,13 +172,15 @@ func TestBursts(t *testing.T) {
 	for _, b := range r.Bursts {
 		got = append(got, fmt.Sprintf("%s: %d %s%s %v %t", Range{b.From, b.To}, b.Keys, b.Prefix, b.Namespace, b.Users, b.Time.IsZero()))
 	}
-	if want := []string{"revision 12: 3 shop/ [alice] true", "revisions 15 to 16: 2 bank/rates/ [] true", "revisions 19 to 1,022: 2 web [] false"}; !reflect.DeepEqual(got, want) {
+	if want := []string{"revision 12: 3 shop/ [alice] true", "revisions 15 to 16: 2 bank/rates/ [] true",
+		"revisions 19 to 1,022: 2 web [] false"}; !reflect.DeepEqual(got, want) {
 		t.Errorf("bursts %q, want %q", got, want)
 	}
 	if len(r.Changes) != 2 || r.Changes[0].Object != "secrets/web/a" || r.Changes[1].Revision != 1022 || r.Matches != 16 || r.Hidden != 1 {
 		t.Errorf("%d matches, %d hidden, the last are %+v", r.Matches, r.Hidden, r.Changes)
 	}
-	if r, err = (&Query{Namespace: "web", Since: "18", Until: "20"}).answer(t.Context(), s, nil); err != nil || r.Matches != 2 || r.Changes[0].What != "terminating" {
+	if r, err = (&Query{Namespace: "web", Since: "18", Until: "20"}).answer(t.Context(), s, nil); err != nil || r.Matches != 2 ||
+		r.Changes[0].What != "terminating" {
 		t.Errorf("%+v, %v", r, err)
 	}
 }

@@ -23,9 +23,11 @@ func ParseMoment(text string, now time.Time) (revision int64, at time.Time, err 
 			return revision, at, nil
 		}
 	}
-	switch at = parseTime(typed, now); {
+	at = parseTime(typed, now)
+	switch {
 	case at.IsZero():
-		return 0, at, exit.Usagef(`%.60q is neither a revision nor a time: expected something like 8112, "14:05", "2026-12-26 14:05" or "10m ago"`, text)
+		return 0, at, exit.Usagef(`%.60q is neither a revision nor a time: `+
+			`expected something like 8112, "14:05", "2026-12-26 14:05" or "10m ago"`, text)
 	case at.After(now):
 		return 0, time.Time{}, exit.Usagef("%q is in the future: it is %s now. Add the date or the time zone", text, formatTime(now))
 	}
@@ -38,10 +40,13 @@ func parseTime(typed string, now time.Time) time.Time {
 			return now.Add(-d)
 		}
 	}
+
 	if m := agoText.FindStringSubmatch(strings.ToLower(typed)); m != nil {
 		n, _ := strconv.Atoi(m[1])
-		return now.Add(-time.Duration(n) * map[byte]time.Duration{'s': time.Second, 'm': time.Minute, 'h': time.Hour, 'd': 24 * time.Hour}[m[2][0]])
+		units := map[byte]time.Duration{'s': time.Second, 'm': time.Minute, 'h': time.Hour, 'd': 24 * time.Hour}
+		return now.Add(-time.Duration(n) * units[m[2][0]])
 	}
+
 	typed = strings.Replace(strings.Replace(strings.ToUpper(typed), "UTC", "Z", 1), "T", " ", 1)
 	for _, clock := range []string{"15:04:05", "15:04"} {
 		for _, zone := range []string{"", "Z07:00", " Z07:00", "Z0700", " Z0700"} {

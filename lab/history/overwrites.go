@@ -32,6 +32,7 @@ func (o *overwrites) add(e Event, isWanted bool) {
 	if existed && before.content == now.content {
 		return
 	}
+
 	o.last[key] = now
 	if !existed || !isWanted || e.Terminating {
 		return
@@ -42,6 +43,7 @@ func (o *overwrites) add(e Event, isWanted bool) {
 	if len(run) > 0 && e.Revision-run[len(run)-1].To > BurstGap {
 		run = nil
 	}
+
 	for len(run) > 0 && run[0].From <= before.revision {
 		run = run[1:]
 	}

@@ -87,10 +87,12 @@ func (q *Query) OfCluster(ctx context.Context, e *lab.Env) (r *Report, err error
 	if err := c.Extend(ctx, q.Older, 3, nil); err != nil {
 		return nil, err
 	}
+
 	var wrong error // in the query, so other files wouldn't help
 	source, err := c.Read(ctx, func(from Source) (err error) {
 		if r, err = q.answer(ctx, from, c.Decrypt); errors.As(err, new(*momentError)) {
-			wrong, err = err, nil
+			wrong = err
+			err = nil
 		}
 		return err
 	})
@@ -131,6 +133,7 @@ func (q *Query) answer(ctx context.Context, from Source, decrypt Decrypter) (*Re
 			return nil, err
 		}
 	}
+
 	scopes := map[scope]*Splitter{}
 	changed := overwrites{last: map[uint64]lastWrite{}, runs: map[scope][]Burst{}}
 	t, err := Read(ctx, from, decrypt, func(e Event) error {
@@ -157,6 +160,7 @@ func (q *Query) answer(ctx context.Context, from Source, decrypt Decrypter) (*Re
 	if err != nil {
 		return nil, err
 	}
+
 	r.Bursts = append(r.Bursts, q.findLargest(scopes, t.Clock)...)
 	r.Overwrites = changed.listLast(q, t.Clock)
 	r.finish(t, q.Max)
@@ -194,11 +198,14 @@ func (q *Query) list(r *Report, e Event) {
 	case e.Version == 1:
 		what = "created"
 	}
+
 	if e.Routine && !q.Routine {
 		r.Hidden++
 		return
 	}
-	if r.Matches++; q.Max > 0 && len(r.Changes) == 2*q.Max {
+
+	r.Matches++
+	if q.Max > 0 && len(r.Changes) == 2*q.Max {
 		r.Changes = append(r.Changes[:0], r.Changes[q.Max:]...)
 	}
 	r.Changes = append(r.Changes, Change{Revision: e.Revision, User: e.User, What: what, Key: NewKey(string(e.Key), e.Object.String())})

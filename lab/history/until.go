@@ -18,6 +18,7 @@ func SaveUntil(ctx context.Context, files *salvage.Files, target, until string) 
 	if err == nil && revision == 0 {
 		revision, how, err = FindRevision(ctx, files, at)
 	}
+
 	if err != nil {
 		return nil, err
 	}

@@ -15,17 +15,22 @@ type Window struct {
 
 // ParseWindow reads two moments as ParseMoment does. Each may be empty.
 func ParseWindow(since, until string, now time.Time) (w Window, err error) {
-	if w.To = math.MaxInt64; since != "" {
+	w.To = math.MaxInt64
+	if since != "" {
 		if w.From, w.since, err = ParseMoment(since, now); err != nil {
 			return w, lab.KeyErrorf("{since}: %w", err)
 		}
 	}
+
 	if until != "" {
 		if w.To, w.until, err = ParseMoment(until, now); err != nil {
 			return w, lab.KeyErrorf("{until}: %w", err)
 		}
 	}
-	if w.To > 0 && w.From > w.To || !w.until.IsZero() && w.since.After(w.until) {
+
+	revisionsAreSwapped := w.To > 0 && w.From > w.To
+	timesAreSwapped := !w.until.IsZero() && w.since.After(w.until)
+	if revisionsAreSwapped || timesAreSwapped {
 		return w, lab.KeyErrorf("{since} is later than {until}")
 	}
 	return w, nil
@@ -40,7 +45,8 @@ func (w *Window) Resolve(c Clock) (notes []string, err error) {
 		if !at.IsZero() && err == nil {
 			var how string
 			*into, how, err = c.Revision(at)
-			*into, notes = *into+plus, append(notes, how)
+			*into = *into + plus
+			notes = append(notes, how)
 		}
 	}
 	resolve(w.since, &w.From, 1)

@@ -139,9 +139,9 @@ func (a *Account) ListDoubts() (out []string) {
 	return out
 }
 
-// Way says in words how the state was found.
-func (a *Account) Way() string {
-	way := map[Source]string{
+// DescribeSource says in words how the state was found.
+func (a *Account) DescribeSource() string {
+	source := map[Source]string{
 		FromDatabase:            "the database " + a.From,
 		FromPreviousTransaction: "the previous transaction of the database " + a.From,
 		FromSnapshot:            "the snapshot " + a.From,
@@ -151,11 +151,11 @@ func (a *Account) Way() string {
 	case a.Source == FromStart:
 		return fmt.Sprintf("the WAL alone: %s since the cluster was founded", countEntries(a.Entries))
 	case a.Rewound:
-		return "the history in " + way
+		return "the history in " + source
 	case a.Entries > 0:
-		return fmt.Sprintf("%s, and %s after it", way, countEntries(a.Entries))
+		return fmt.Sprintf("%s, and %s after it", source, countEntries(a.Entries))
 	}
-	return way
+	return source
 }
 
 func (a *Account) doubt(r Range, format string, args ...any) {
@@ -172,6 +172,7 @@ func (f *Files) account(ctx context.Context, r *replay) (*Account, error) {
 	if r.base.file != nil {
 		a.From = r.base.file.name
 	}
+
 	a.doubtBase(r)
 	a.doubtReplay(r)
 	if r.until == endless {
@@ -179,12 +180,14 @@ func (f *Files) account(ctx context.Context, r *replay) (*Account, error) {
 			return nil, err
 		}
 	}
+
 	if r.base.mended > 0 {
 		a.Notes = append(a.Notes, fmt.Sprintf("A replay of the WAL has replaced %s.", lab.Counted(r.base.mended, "damaged record")))
 	}
 	err := r.checkKeys(ctx, a)
 	if len(a.Unverified) > 0 {
-		a.doubt(Range{}, "a database has no checksums, and damage would not show in the values of %s that the WAL no longer has. A snapshot or another member's database could confirm them",
+		a.doubt(Range{}, "a database has no checksums, and damage would not show in the values of %s that the WAL no longer has. "+
+			"A snapshot or another member's database could confirm them",
 			lab.Counted(len(a.Unverified), "key"))
 	}
 	a.Exact = len(a.Doubts) == 0
@@ -195,7 +198,7 @@ func (a *Account) doubtBase(r *replay) {
 	d := r.base
 	if d.source == FromScan {
 		a.doubt(Range{1, endless}, "the records come from a scan, so deleted keys may be back and others missing")
-	} else if d.overtaken && !d.isComplete() {
+	} else if d.overtaken && !d.hasAllRecords() {
 		a.doubt(Range{1, endless}, "the database is a mix of pages from different times")
 	} else {
 		for _, hole := range mergeRanges(d.holes) {
@@ -208,17 +211,19 @@ func (a *Account) doubtBase(r *replay) {
 		for _, s := range mergeRanges(suspects) {
 			a.doubt(s, "a value looks damaged")
 		}
-		if !d.isWhole() && !d.lacksEnd() {
+		if !d.isIntact() && !d.lacksEnd() {
 			a.doubt(Range{d.revision() + 1, endless}, "they were replayed onto a damaged database, so transactions may have gone another way")
 		}
 	}
+
 	if d.incomplete["lease"] {
 		a.doubt(Range{}, "leases may be missing or outdated. A key whose lease is missing never expires")
 	}
 	if d.incomplete["auth"] || d.incomplete["authUsers"] || d.incomplete["authRoles"] {
 		a.doubt(Range{}, "users and roles may be missing or outdated, and authentication may be off")
 	}
-	if !d.isComplete() && len(a.Doubts) == 0 && r.until == endless {
+
+	if !d.hasAllRecords() && len(a.Doubts) == 0 && r.until == endless {
 		a.doubt(Range{}, "the database is damaged")
 	}
 	if r.rewoundFrom > 0 && len(d.buckets["lease"])+len(d.buckets["authUsers"]) > 0 {
@@ -235,14 +240,18 @@ func (a *Account) doubtReplay(r *replay) {
 	case r.base.restore == beforeRestore && r.until == endless: // doubtEnd says so
 	case r.belongs || f.isBesideWAL(r.base):
 	case r.applied > 0:
-		a.doubt(Range{min(r.base.revision()+1, a.Revision), endless}, "nothing proves that %s and the WAL are from the same cluster", r.base.name())
+		a.doubt(Range{min(r.base.revision()+1, a.Revision), endless}, "nothing proves that %s and the WAL are from the same cluster",
+			r.base.name())
 	case !r.base.linked && (others || len(f.log.entries) > 0):
 		a.doubt(Range{}, "nothing proves that %s and the other files are from the same cluster", r.base.name())
 	}
+
 	here, _ := f.log.countMembers()
 	if members := len(r.state.buckets["members"]); r.uncommitted > 0 && (members == 0 || here <= members/2) {
-		a.doubt(Range{min(r.uncommitted, a.Revision), endless}, "this WAL doesn't say that the last entries were committed. The WALs of the other members would settle it")
+		a.doubt(Range{min(r.uncommitted, a.Revision), endless},
+			"this WAL doesn't say that the last entries were committed. The WALs of the other members would settle it")
 	}
+
 	for _, from := range []int64{r.versionDependent, r.staleLogin} {
 		if from > 0 {
 			a.doubt(Range{min(from, a.Revision), endless}, "the replay refused a request that the cluster's etcd version may have accepted")
@@ -252,8 +261,10 @@ func (a *Account) doubtReplay(r *replay) {
 
 // doubtEnd looks for signs that the cluster had later writes.
 func (a *Account) doubtEnd(r *replay) error {
-	f, l := r.files, r.files.log
-	later, latest := map[string]bool{}, a.Revision
+	f := r.files
+	l := r.files.log
+	later := map[string]bool{}
+	latest := a.Revision
 	for _, e := range l.after(r.index) {
 		if e.kind == write {
 			request, err := e.request()
@@ -269,6 +280,7 @@ func (a *Account) doubtEnd(r *replay) error {
 			}
 		}
 	}
+
 	a.Missing = slices.AppendSeq(a.Missing, maps.Keys(later))
 
 	for _, d := range f.databases {
@@ -279,9 +291,12 @@ func (a *Account) doubtEnd(r *replay) error {
 			latest = max(latest, d.spare[len(d.spare)-1].revision)
 		}
 	}
+
 	here, closed := l.countMembers()
 	members := max(here, len(r.state.buckets["members"]))
-	onlySnapshots := len(f.damage)+len(l.wals) == 0 && f.raftIndex == 0 && r.base.isProven()
+	mostEndsAreLost := closed < here && closed <= members/2
+	endsBeforeDatabase := l.last() < r.index && !r.base.hasChecksum()
+	onlySnapshots := len(f.damage)+len(l.wals) == 0 && f.raftIndex == 0 && r.base.hasChecksum()
 	switch {
 	case r.base.restore == beforeRestore:
 		a.doubt(Range{}, "the writes since the cluster's restore are missing, because nothing proves that it was restored from %s. "+
@@ -289,16 +304,19 @@ func (a *Account) doubtEnd(r *replay) error {
 	case latest > a.Revision:
 		a.doubt(Range{}, "later writes are missing: the cluster got at least to revision %s", count(latest))
 	case l.last() > r.index:
-		a.doubt(Range{}, "later writes are missing: the WAL has a gap after entry %s, and %s after the gap", count(r.index), countEntries(len(l.after(r.index))))
+		a.doubt(Range{}, "later writes are missing: the WAL has a gap after entry %s, and %s after the gap", count(r.index),
+			countEntries(len(l.after(r.index))))
 	case l.commit > r.index:
-		a.doubt(Range{}, "later writes may be missing: the log was committed up to entry %s, and is readable up to %s", count(l.commit), count(r.index))
+		a.doubt(Range{}, "later writes may be missing: the log was committed up to entry %s, and is readable up to %s", count(l.commit),
+			count(r.index))
 	case onlySnapshots:
 	case len(l.entries) == 0:
 		a.doubt(Range{}, "later writes may be missing, because there is no WAL. A database lags up to 100 ms behind it")
-	case closed < here && closed <= members/2 || l.last() < r.index && !r.base.isProven():
+	case mostEndsAreLost, endsBeforeDatabase:
 		a.doubt(Range{}, "later writes may be missing, because the end of the WAL is lost")
 	case here <= members/2:
-		a.Notes = append(a.Notes, fmt.Sprintf("These are the files of %d of %d members. The others may have later writes: add their files if you can.", here, members))
+		a.Notes = append(a.Notes, fmt.Sprintf("These are the files of %d of %d members. The others may have later writes: "+
+			"add their files if you can.", here, members))
 	}
 	return nil
 }

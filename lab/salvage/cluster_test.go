@@ -79,7 +79,8 @@ type cluster struct {
 
 func newCluster(t *testing.T, bin string) *cluster {
 	t.Helper()
-	c := &cluster{t: t, bin: bin, dir: t.TempDir(), running: map[int]*exec.Cmd{}, network: fmt.Sprintf("127.%d.%d.", 200+rand.IntN(50), rand.IntN(256))}
+	c := &cluster{t: t, bin: bin, dir: t.TempDir(), running: map[int]*exec.Cmd{},
+		network: fmt.Sprintf("127.%d.%d.", 200+rand.IntN(50), rand.IntN(256))}
 	t.Cleanup(c.kill)
 	return c
 }
@@ -95,7 +96,8 @@ func (c *cluster) start(m int, peers []int, flags ...string) {
 	cmd := exec.Command(filepath.Join(c.bin, "etcd"), append([]string{"--name=" + fmt.Sprint("m", m), "--data-dir=" + c.data(m),
 		"--listen-client-urls=" + c.url(m, 12379), "--advertise-client-urls=" + c.url(m, 12379), "--listen-peer-urls=" + c.url(m, 12380),
 		"--initial-advertise-peer-urls=" + c.url(m, 12380), "--initial-cluster=" + strings.Join(initial, ","), "--strict-reconfig-check=false",
-		"--heartbeat-interval=50", "--election-timeout=500", "--snapshot-count=300", "--bcrypt-cost=4", "--unsafe-no-fsync", "--backend-batch-interval=20ms"}, flags...)...)
+		"--heartbeat-interval=50", "--election-timeout=500", "--snapshot-count=300", "--bcrypt-cost=4", "--unsafe-no-fsync",
+		"--backend-batch-interval=20ms"}, flags...)...)
 	cmd.Env = []string{}
 	if c.disk != nil {
 		cmd.Args = c.disk.StartCommand("etcdrill", cmd.Args...)
@@ -225,7 +227,8 @@ func (r *recording) disturb(phase int, s shape) {
 		r.start(4, []int{1, 2, 3, 4}, "--initial-cluster-state=existing")
 	case phase == 2 && s.long: // transactions that fail change nothing but the WAL
 		for range 48 {
-			_, _ = r.client.Txn(ctx).If(clientv3.Compare(clientv3.Version("none"), ">", 0)).Then(clientv3.OpPut("none", strings.Repeat("x", 1_400_000))).Commit()
+			_, _ = r.client.Txn(ctx).If(clientv3.Compare(clientv3.Version("none"), ">", 0)).Then(clientv3.OpPut("none",
+				strings.Repeat("x", 1_400_000))).Commit()
 		}
 	case phase == 4 && s.members > 1:
 		r.stop(4)
@@ -338,12 +341,15 @@ func (r *recording) request() {
 	case n < 56:
 		_, _ = c.Delete(ctx, key[:len(key)-1], clientv3.WithPrefix())
 	case n < 66:
-		_, _ = c.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(key), "=", 0)).Then(clientv3.OpPut(key, r.value())).Else(clientv3.OpGet(key)).Commit()
+		_, _ = c.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(key), "=", 0)).Then(clientv3.OpPut(key,
+			r.value())).Else(clientv3.OpGet(key)).Commit()
 	case n < 80:
 		_, _ = c.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(key), ">", r.revision-100)).
-			Then(clientv3.OpPut(key, r.value()), clientv3.OpPut("other/"+key, r.value())).Else(clientv3.OpDelete(key), clientv3.OpPut(r.key(), r.value())).Commit()
+			Then(clientv3.OpPut(key, r.value()), clientv3.OpPut("other/"+key, r.value())).Else(clientv3.OpDelete(key),
+			clientv3.OpPut(r.key(), r.value())).Commit()
 	case n < 83 && len(r.members) == 1: // it fails if that revision is compacted. Other members of 3.5 and 3.6 would apply it
-		_, _ = c.Txn(ctx).Then(clientv3.OpPut(key, r.value()), clientv3.OpGet(key, clientv3.WithRev(max(1, r.compacted-3+r.random.Int64N(6))))).Commit()
+		_, _ = c.Txn(ctx).Then(clientv3.OpPut(key, r.value()),
+			clientv3.OpGet(key, clientv3.WithRev(max(1, r.compacted-3+r.random.Int64N(6))))).Commit()
 	case n < 89:
 		if granted, err := c.Grant(ctx, 3600+r.random.Int64N(1000)); err == nil {
 			r.leases = append(r.leases, granted.ID)

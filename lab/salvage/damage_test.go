@@ -261,7 +261,8 @@ func listVersions(t *testing.T) map[string]string {
 //test:needs old-etcds speed
 func TestDamagedDirectories(t *testing.T) {
 	t.Parallel()
-	shapes := map[string]shape{"one member": {members: 1, requests: 600, long: true}, "three members": {members: 3, requests: 600, long: true, login: true}}
+	shapes := map[string]shape{"one member": {members: 1, requests: 600, long: true},
+		"three members": {members: 3, requests: 600, long: true, login: true}}
 	shapes["restored"] = shape{members: 1, requests: 600, long: true, restored: true}
 	cases, err := strconv.Atoi(os.Getenv("ETCDRILL_DAMAGED"))
 	compare := err == nil
@@ -287,18 +288,7 @@ func TestDamagedDirectories(t *testing.T) {
 func (r *recording) tryDamage(t *testing.T, tally map[string]int, compare bool) {
 	t.Helper()
 	w := r.copyMember(t, 1, r.random.IntN(4) > 0)
-	n := r.random.IntN(10)
-	if n < 2 {
-		w.flipBit()
-	} else if n < 7 {
-		w.damageDatabase()
-	}
-	if n >= 5 && n < 9 {
-		w.damageLog()
-	}
-	if n == 9 || r.random.IntN(8) == 0 {
-		w.damageRaftSnapshots()
-	}
+	r.damageAnything(w)
 	paths, reaches := []string{w.dir}, w.fromZero && !r.restored || !w.dbHit
 	if r.random.IntN(4) == 0 {
 		i := r.random.IntN(len(r.snapshots))
@@ -395,4 +385,19 @@ func isListening(url string) (bool, error) {
 		return false, err
 	}
 	return true, conn.Close()
+}
+
+func (r *recording) damageAnything(w *wreck) {
+	n := r.random.IntN(10)
+	if n < 2 {
+		w.flipBit()
+	} else if n < 7 {
+		w.damageDatabase()
+	}
+	if n >= 5 && n < 9 {
+		w.damageLog()
+	}
+	if n == 9 || r.random.IntN(8) == 0 {
+		w.damageRaftSnapshots()
+	}
 }

@@ -46,7 +46,7 @@ type database struct {
 	problems   []string        // for the account
 	lastOwn    int64           // its last revision before it is patched
 	linked     bool            // it has a record in common with another file
-	disputed   bool            // and another value in one of them
+	disputed   bool            // another file has a different value at one of its revisions
 	overtaken  bool            // its file has a later transaction, so its pages may have been used again
 	rejected   bool
 	mended     int // records that were made anew from the log
@@ -76,13 +76,14 @@ func (d *database) revision() int64 {
 	return max(d.compacted, d.records[len(d.records)-1].revision)
 }
 
-// isProven tells whether checksums cover all of it.
-func (d *database) isProven() bool { return d.source == FromSnapshot || d.source == FromStart }
+// hasChecksum tells whether checksums cover all of it.
+func (d *database) hasChecksum() bool { return d.source == FromSnapshot || d.source == FromStart }
 
-// isComplete tells whether it has all its records. Some values may still be suspect.
-func (d *database) isComplete() bool { return len(d.holes)+len(d.incomplete) == 0 }
+// hasAllRecords tells whether it has all its records. Some values may still be suspect.
+func (d *database) hasAllRecords() bool { return len(d.holes)+len(d.incomplete) == 0 }
 
-func (d *database) isWhole() bool { return d.isComplete() && len(d.suspects) == 0 }
+// isIntact tells that it has all its records, and that no value is suspect.
+func (d *database) isIntact() bool { return d.hasAllRecords() && len(d.suspects) == 0 }
 
 func (d *database) addHole(r Range, format string, args ...any) {
 	d.holes = append(d.holes, r)
@@ -115,6 +116,7 @@ func (d *database) readBuckets(t *tree) ondisk.Element {
 		},
 		lost: func(uint64, []byte, []byte) {},
 	})
+
 	for _, name := range slices.Sorted(maps.Keys(d.buckets)) {
 		if e, ok := roots[name]; ok || !roots["key"].IsBucket { // etcd makes those that are missing
 			t.walkBucket(e, visitor{
@@ -123,6 +125,7 @@ func (d *database) readBuckets(t *tree) ondisk.Element {
 			})
 		}
 	}
+
 	if index := d.buckets["meta"]["consistent_index"]; len(index) == 8 {
 		d.index = binary.BigEndian.Uint64(index) & (1<<62 - 1)
 	}
@@ -135,34 +138,44 @@ func (d *database) readBuckets(t *tree) ondisk.Element {
 // addToBucket takes a leaf if etcd can have written it into that bucket.
 func (d *database) addToBucket(name string, elements []ondisk.Element) bool {
 	for _, e := range elements {
-		var lease leasepb.Lease
-		var user authpb.User
-		var role authpb.Role
-		ok := !e.IsBucket && len(e.Key) <= 32<<10
-		switch name {
-		case "lease":
-			ok = ok && len(e.Key) == 8 && proto.Unmarshal(e.Value, &lease) == nil &&
-				uint64(lease.ID) == binary.BigEndian.Uint64(e.Key) && lease.TTL > 0
-		case "authUsers":
-			ok = ok && proto.Unmarshal(e.Value, &user) == nil && bytes.Equal(user.Name, e.Key) && !bytes.Contains(user.Password, []byte{0})
-		case "authRoles":
-			ok = ok && proto.Unmarshal(e.Value, &role) == nil && bytes.Equal(role.Name, e.Key)
-		case "auth":
-			ok = ok && (string(e.Key) != "authRevision" || len(e.Value) == 8)
-		case "alarm":
-			ok = ok && proto.Unmarshal(e.Key, &pb.AlarmMember{}) == nil
-		case "members":
-			ok = ok && json.Valid(e.Value)
-		case "meta":
-			_, _, isRevision := decodeRevision(e.Value)
-			ok = ok && (isRevision || !strings.HasSuffix(string(e.Key), "CompactRev") || len(e.Value) == revisionSize && e.Value[8] == '_')
-		}
-		if !ok {
+		if !fitsBucket(name, e) {
 			return false
 		}
 	}
 	for _, e := range elements {
 		d.buckets[name][string(e.Key)] = e.Value
+	}
+	return true
+}
+
+func fitsBucket(name string, e ondisk.Element) bool {
+	if e.IsBucket || len(e.Key) > 32<<10 {
+		return false
+	}
+
+	switch name {
+	case "lease":
+		var lease leasepb.Lease
+		decodes := len(e.Key) == 8 && proto.Unmarshal(e.Value, &lease) == nil
+		return decodes && uint64(lease.ID) == binary.BigEndian.Uint64(e.Key) && lease.TTL > 0
+	case "authUsers":
+		var user authpb.User
+		return proto.Unmarshal(e.Value, &user) == nil && bytes.Equal(user.Name, e.Key) && !bytes.Contains(user.Password, []byte{0})
+	case "authRoles":
+		var role authpb.Role
+		return proto.Unmarshal(e.Value, &role) == nil && bytes.Equal(role.Name, e.Key)
+	case "auth":
+		return string(e.Key) != "authRevision" || len(e.Value) == 8
+	case "alarm":
+		return proto.Unmarshal(e.Key, &pb.AlarmMember{}) == nil
+	case "members":
+		return json.Valid(e.Value)
+	case "meta":
+		if !strings.HasSuffix(string(e.Key), "CompactRev") {
+			return true
+		}
+		_, _, isRevision := decodeRevision(e.Value)
+		return isRevision || len(e.Value) == revisionSize && e.Value[8] == '_'
 	}
 	return true
 }
@@ -183,11 +196,14 @@ func (d *database) readKeys(ctx context.Context, t *tree, root ondisk.Element) {
 				crosses := func(size uint64) bool {
 					return uint64(r.at)/size != (uint64(r.at)+uint64(r.size)-1)/size && len(c.Value) > 0
 				}
-				r.spansPages, r.endsPage = crosses(t.PageSize), i == len(elements)-1 && crosses(sectorSize)
-				if d.records = append(d.records, r); looksTorn(e, c.Value, i == len(elements)-1) {
+				r.spansPages = crosses(t.PageSize)
+				r.endsPage = i == len(elements)-1 && crosses(sectorSize)
+				d.records = append(d.records, r)
+				if looksTorn(e, c.Value, i == len(elements)-1) {
 					d.suspects[r.revision] = true
 				}
-				if leased[r.key] = c.Lease; c.Lease == 0 {
+				leased[r.key] = c.Lease
+				if c.Lease == 0 {
 					delete(leased, r.key)
 				}
 			}
@@ -207,11 +223,14 @@ func (d *database) readKeys(ctx context.Context, t *tree, root ondisk.Element) {
 			d.addHole(lost, "page %d is damaged", page)
 		},
 	})
-	d.lastOwn, d.leaves = d.revision(), len(pages)
-	if many := len(d.suspects); d.isProven() || many > 20 && many > len(pages)/4 {
+
+	d.lastOwn = d.revision()
+	d.leaves = len(pages)
+	if many := len(d.suspects); d.hasChecksum() || many > 20 && many > len(pages)/4 {
 		clear(d.suspects) // that is what the values of this cluster look like
 	}
-	if d.isProven() {
+
+	if d.hasChecksum() {
 		return
 	}
 	d.checkHistory(pages)
@@ -235,8 +254,10 @@ func (d *database) checkLeases(leased map[uint64]int64) {
 // checkHistory finds old pages that fit into the tree. Since the last compaction no revision may be
 // missing, and before it no key may be there twice.
 func (d *database) checkHistory(pages []Range) {
-	previous, earlier := record{revision: max(1, d.compacted)}, map[uint64]int64{}
-	reported, known := Range{}, mergeRanges(d.holes)
+	previous := record{revision: max(1, d.compacted)}
+	earlier := map[uint64]int64{}
+	reported := Range{}
+	known := mergeRanges(d.holes)
 	for _, r := range d.records {
 		switch {
 		case r.size == 0 && r.revision <= d.compacted:
@@ -249,7 +270,8 @@ func (d *database) checkHistory(pages []Range) {
 			}
 			earlier[r.key] = r.revision
 		case r.revision > d.compacted && r.revision > 1:
-			if next := r.revision == previous.revision+1 && r.sub == 0 || r.revision == previous.revision && r.sub == previous.sub+1; !next && !known.contain(r.revision-1) && !known.contain(r.revision) {
+			isKnownHole := known.contain(r.revision-1) || known.contain(r.revision)
+			if !r.follows(previous) && !isKnownHole {
 				from := previous.revision
 				if previous.file == nil { // the pages are from another compaction than the root
 					from = 1

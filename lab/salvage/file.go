@@ -49,7 +49,8 @@ func (f *file) read(at, length int64) []byte {
 		if at >= f.windowAt && at <= f.windowAt+2*have {
 			size = max(size, min(2*have, largestWindow))
 		}
-		f.window, f.windowAt = f.fill(slices.Grow(f.window[:0], int(size))[:size], at), at
+		f.window = f.fill(slices.Grow(f.window[:0], int(size))[:size], at)
+		f.windowAt = at
 	}
 	return bytes.Clone(f.window[at-f.windowAt:][:length])
 }

@@ -1,8 +1,22 @@
 // Package salvage finds the state of etcd at a revision in whatever files are left.
 //
-// It starts from a database, a snapshot or nothing, and has etcd's own apply layer replay the WAL on a
-// copy. Databases have no checksums, so each one is checked against its own structure, the WAL and the
-// other files. Where pages are lost, records come from unused pages, and the Account says what is doubtful.
+// [Open] reads the files:
+//
+//  1. The WALs of all members are merged into one log (wal.go, log.go).
+//  2. Each database file yields up to three states: its last transaction, the one before, and a scan of all its pages (stores.go).
+//  3. Databases have no checksums, so each state is checked against its own structure (database.go, root.go), the log and the
+//     other files (witness.go). Files of another cluster or timeline are refused (origin.go, restore.go).
+//
+// [Files.Save] then makes the snapshot:
+//
+//  4. It chooses the state from which the log leads furthest, intact ones first (salvage.go).
+//  5. etcd's own apply layer replays the log onto a copy of that base (replay.go, machine.go).
+//  6. Holes are filled by a replay over them (mend.go), from unused pages (store.go), or from a key's last request (keys.go).
+//  7. The [Account] names what stays doubtful.
+//
+// A record is one change of one key. A hole is a range of revisions whose records are lost, and a suspect is a revision with a
+// value that may be wrong. A witness is another file that can confirm or refute a state. The origin is the snapshot from which
+// the cluster was restored.
 package salvage
 
 import (
@@ -17,6 +31,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -80,15 +95,18 @@ func Open(ctx context.Context, paths []string, o Options) (_ *Files, err error) 
 			err = errors.Join(err, f.Close())
 		}
 	}()
+
 	for role, group := range [][]string{restoredFrom: {o.RestoredFrom}, ordinary: paths, earlier: o.Earlier} {
 		if err := f.addPaths(ctx, group, fileRole(role)); err != nil {
 			return nil, err
 		}
 	}
+
 	if len(f.wals)+len(f.stores) == 0 {
 		return nil, unusable("no etcd database, WAL or snapshot in %s", lab.Printable(strings.Join(paths, ", "))).
 			Advise("name a data directory (it contains member/snap/db and member/wal), a tar archive of one, or a snapshot")
 	}
+
 	if err := f.readLog(ctx); err != nil {
 		return nil, err
 	}
@@ -109,7 +127,7 @@ func unusable(format string, args ...any) *exit.Error {
 	return &exit.Error{Code: exit.Fail, Text: fmt.Sprintf(format, args...)}
 }
 
-func strangers(a, b, why string) *exit.Error {
+func refuseUnrelated(a, b, why string) *exit.Error {
 	return exit.Usagef("%s and %s don't belong together: %s", a, b, why).
 		Advise("they are from different clusters, or from before and after a restore. Use them separately")
 }
@@ -178,7 +196,8 @@ func (f *Files) addDirectory(ctx context.Context, dir string, depth int) error {
 	entries, err := os.ReadDir(dir)
 	for _, e := range entries {
 		p := filepath.Join(dir, e.Name())
-		if f.seen++; f.seen > mostFiles {
+		f.seen++
+		if f.seen > mostFiles {
 			return exit.Usagef("%s: more than %s files", lab.Printable(dir), lab.FormatCount(mostFiles)).Advise("name the data directory itself")
 		}
 		switch info, missing := os.Stat(p); {
@@ -194,8 +213,9 @@ func (f *Files) addDirectory(ctx context.Context, dir string, depth int) error {
 
 // isUnfinished recognises what etcd was still writing. A half defragmented database looks whole.
 func isUnfinished(base string) bool {
-	return strings.HasPrefix(base, "db.tmp") || strings.HasPrefix(base, "tmp") || strings.HasSuffix(base, ".tmp") ||
-		strings.HasSuffix(base, ".part") || strings.HasSuffix(base, ".broken") || strings.HasPrefix(base, "._")
+	hasPrefix := func(prefix string) bool { return strings.HasPrefix(base, prefix) }
+	return slices.ContainsFunc([]string{"db.tmp", "tmp", "._"}, hasPrefix) ||
+		slices.Contains([]string{".tmp", ".part", ".broken"}, path.Ext(base))
 }
 
 // addFile finds out what a file is. Damage may have hit its beginning, so the name counts too.
@@ -206,6 +226,7 @@ func (f *Files) addFile(ctx context.Context, p, name string, named bool) error {
 		f.raftIndex = max(f.raftIndex, index)
 		return nil
 	}
+
 	if !named && isUnfinished(base) {
 		return nil
 	}
@@ -213,6 +234,7 @@ func (f *Files) addFile(ctx context.Context, p, name string, named bool) error {
 	if in == nil {
 		return err
 	}
+
 	head := in.read(0, 512)
 	_, isDatabase := datadir.DatabaseSize(head)
 	_, notWAL := datadir.WALIdentity(head)
@@ -225,6 +247,7 @@ func (f *Files) addFile(ctx context.Context, p, name string, named bool) error {
 			return err
 		}
 	}
+
 	if err := syscall.Flock(int(in.Fd()), syscall.LOCK_SH|syscall.LOCK_NB); errors.Is(err, syscall.EWOULDBLOCK) {
 		return exit.Usagef("%s is in use by a running etcd", in.name).Advise("stop that member first, or take a snapshot of it")
 	}
@@ -243,6 +266,7 @@ func (f *Files) openFile(p, name string, named bool) (*file, error) {
 			return nil, nil
 		}
 	}
+
 	if info.Size() > largestFile {
 		return nil, exit.Usagef("%s has %s, and the limit is %s", lab.Printable(name), lab.Bytes(info.Size()), lab.Bytes(largestFile))
 	}
@@ -252,7 +276,8 @@ func (f *Files) openFile(p, name string, named bool) (*file, error) {
 	} else if err != nil {
 		return nil, err
 	}
-	f.open = append(f.open, &file{File: in, name: strings.ReplaceAll(lab.Printable(name), "\n", " "), info: info, size: info.Size(), named: named})
+	f.open = append(f.open, &file{File: in, name: strings.ReplaceAll(lab.Printable(name), "\n", " "), info: info, size: info.Size(),
+		named: named})
 	return f.open[len(f.open)-1], nil
 }
 
@@ -274,8 +299,11 @@ func (f *Files) addPacked(ctx context.Context, in *file) (bool, error) {
 			return false, nil
 		}
 	}
+
 	// What came out of a truncated archive is still of use.
-	if refused := (*lab.Failure)(nil); ctx.Err() == nil && (errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, tar.ErrHeader) || !in.named && errors.As(err, &refused)) {
+	isTruncated := errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, tar.ErrHeader)
+	isStray := !in.named && errors.As(err, new(*lab.Failure))
+	if ctx.Err() == nil && (isTruncated || isStray) {
 		f.addDamage(in.name, "it can't be unpacked completely: %s", err)
 		return true, nil
 	}
@@ -306,14 +334,18 @@ func (f *Files) copyStream(ctx context.Context, r io.Reader) (string, error) {
 	}
 	var size int64
 	var cut error
-	for block, zeros := make([]byte, 64<<10), make([]byte, 64<<10); cut == nil && err == nil; {
+	block := make([]byte, 64<<10)
+	zeros := make([]byte, len(block))
+	for cut == nil && err == nil {
 		var n int
-		if n, cut = r.Read(block); !bytes.Equal(block[:n], zeros[:n]) {
+		n, cut = r.Read(block)
+		if !bytes.Equal(block[:n], zeros[:n]) {
 			_, err = out.WriteAt(block[:n], size)
 		}
 		size += int64(n)
 		err = errors.Join(err, ctx.Err())
 	}
+
 	if err = errors.Join(err, out.Truncate(size), out.Close()); err != nil {
 		return "", explainTemp(err)
 	}

@@ -23,58 +23,89 @@ func (f *Files) History(ctx context.Context, do func(Change) error) (*Coverage, 
 	if err := f.mendAll(ctx); err != nil {
 		return nil, err
 	}
-	bases := f.rank((*database).isComplete)
+	bases := f.rank((*database).hasAllRecords)
 	slices.SortStableFunc(bases, func(a, b *database) int { return cmp.Compare(a.revision(), b.revision()) })
 	c := &Coverage{}
 	var index uint64
 	for _, d := range bases {
-		if d.rejected || c.Last > 0 && d.revision() <= c.Last && f.reach(d) <= index {
+		addsNothing := c.Last > 0 && d.revision() <= c.Last && f.reach(d) <= index
+		if d.rejected || addsNothing {
 			continue
 		}
-		// A replay may turn out to be of another cluster only at its end, so it is tried first.
-		if !f.isBesideWAL(d) && f.reach(d) > d.index {
-			r := &replay{files: f, base: d, until: endless}
-			ok, err := f.try(ctx, r)
-			if err != nil {
-				return nil, err
-			}
-			if r.discard(); !ok {
-				continue
-			}
-			if !r.belongs && r.applied > 0 {
-				c.Notes = append(c.Notes, fmt.Sprintf("Nothing proves that %s and the WAL are from the same cluster.", d.name()))
-			}
-		}
-		known := c.Last
-		emit := func(change Change) error {
-			if change.Revision <= known {
-				return nil
-			}
-			return do(change)
-		}
-		r := &replay{files: f, base: d, until: endless, emit: emit, begin: func() error { return f.emitRecords(ctx, d, known, do) }}
-		ok, err := f.try(ctx, r)
+		reached, err := f.extendHistory(ctx, c, d, do)
 		if err != nil {
 			return nil, err
 		}
-		if r.discard(); !ok && r.begin == nil {
-			return nil, unusable("a replay onto %s gives another history than the member's database has", d.name()).Advise("leave out the WAL")
-		} else if !ok {
-			continue
-		}
-		if d.compacted > max(1, known) {
-			c.Compacted = append(c.Compacted, Range{known + 1, d.compacted})
-		}
-		c.Last, index = max(c.Last, r.revision()), max(index, r.index)
+		index = max(index, reached)
 	}
+
 	if c.Last == 0 {
-		return nil, unusable("these files have no whole database or snapshot to start from").Advise("etcdrill salvage makes a snapshot of damaged files")
+		return nil, unusable("these files have no whole database or snapshot to start from").
+			Advise("etcdrill salvage makes a snapshot of damaged files")
 	}
+
 	for _, d := range f.damage {
 		c.Notes = append(c.Notes, fmt.Sprintf("%s: %s.", d.File, d.What))
 	}
 	c.Notes = append(c.Notes, f.notes...)
 	return c, nil
+}
+
+// extendHistory calls do with what a database and a replay onto it have beyond the coverage. It returns the last log index
+// of that, or 0 if the database doesn't fit the log.
+func (f *Files) extendHistory(ctx context.Context, c *Coverage, d *database, do func(Change) error) (uint64, error) {
+	if fits, err := f.tryBeforehand(ctx, c, d); !fits {
+		return 0, err
+	}
+
+	known := c.Last
+	r := &replay{files: f, base: d, until: endless}
+	r.begin = func() error { return f.emitRecords(ctx, d, known, do) }
+	r.emit = func(change Change) error {
+		if change.Revision <= known {
+			return nil
+		}
+		return do(change)
+	}
+	fits, err := f.try(ctx, r)
+	if err != nil {
+		return 0, err
+	}
+
+	r.discard()
+
+	hasEmitted := r.begin == nil
+	switch {
+	case !fits && hasEmitted:
+		return 0, unusable("a replay onto %s gives another history than the member's database has", d.name()).Advise("leave out the WAL")
+	case !fits:
+		return 0, nil
+	}
+
+	if d.compacted > max(1, known) {
+		c.Compacted = append(c.Compacted, Range{known + 1, d.compacted})
+	}
+	c.Last = max(c.Last, r.revision())
+	return r.index, nil
+}
+
+// tryBeforehand replays without emitting, because a database may turn out to be of another cluster only at the end.
+func (f *Files) tryBeforehand(ctx context.Context, c *Coverage, d *database) (fits bool, err error) {
+	if f.isBesideWAL(d) || f.reach(d) <= d.index {
+		return true, nil
+	}
+
+	r := &replay{files: f, base: d, until: endless}
+	fits, err = f.try(ctx, r)
+	if err != nil {
+		return false, err
+	}
+	r.discard()
+
+	if fits && !r.belongs && r.applied > 0 {
+		c.Notes = append(c.Notes, fmt.Sprintf("Nothing proves that %s and the WAL are from the same cluster.", d.name()))
+	}
+	return fits, nil
 }
 
 // discard frees the room that the result takes on the disk.
@@ -118,7 +149,8 @@ func newAuthors(l *raftLog, d *database) *authors {
 	if !l.users {
 		return nil
 	}
-	a, upTo := &authors{log: l, latest: make([]uint64, len(d.records))}, d.index
+	a := &authors{log: l, latest: make([]uint64, len(d.records))}
+	upTo := d.index
 	for i, r := range slices.Backward(d.records) {
 		if r.version > 0 {
 			upTo = l.findPut(r, upTo)
@@ -138,11 +170,13 @@ func (a *authors) find(i int, c Change) (user string, err error) {
 		r, err := a.log.after(a.from - 1)[0].request()
 		return r.GetHeader().GetUsername(), err
 	}
+
 	if a.from == 0 || a.log.reach(a.from) < a.latest[i] {
 		return "", nil
 	}
 	if a.to != a.latest[i] {
-		a.to, a.requests = a.latest[i], nil
+		a.to = a.latest[i]
+		a.requests = nil
 		for _, e := range a.log.following(a.from - 1)[:a.to+1-a.from] {
 			r, err := e.request()
 			if err != nil {
@@ -153,16 +187,19 @@ func (a *authors) find(i int, c Change) (user string, err error) {
 			}
 		}
 	}
+
 	const most = 2000 // more would take quadratic time; one user's burst shows in them too
 	users := map[string]bool{}
 	for _, r := range a.requests {
 		if len(a.requests) > most || mayDelete(r, c.Key, -1) {
-			user, users[r.Header.Username] = r.Header.Username, true
+			user = r.Header.Username
+			users[r.Header.Username] = true
 		}
 		if len(users) > 1 {
 			return "", nil
 		}
 	}
+
 	if len(a.requests) > most {
 		a.requests = []*pb.InternalRaftRequest{{Header: &pb.RequestHeader{Username: user}, LeaseRevoke: &pb.LeaseRevokeRequest{}}}
 	}

@@ -42,6 +42,7 @@ func (c *keyCheck) correct() error {
 	if len(c.doubted) > 0 {
 		revision = c.doubted[len(c.doubted)-1].To
 	}
+
 	sub := 0
 	if taken := c.state.at(revision); len(taken) > 0 {
 		sub = int(taken[len(taken)-1].sub) + 1
@@ -59,6 +60,7 @@ func (c *keyCheck) correct() error {
 		c.fromLog[r.key] = true
 		sub++
 	}
+
 	if len(made) > 0 {
 		c.state.records = sortRecords(slices.Concat(made, c.state.records))
 	}
@@ -104,7 +106,7 @@ func (c *keyCheck) makeCorrection(w *lastWord, revision int64, sub int) (record,
 		}
 		kv.CreateRevision = old.CreateRevision
 		kv.Version = old.Version + 1
-		if c.base.isComplete() && differsInOneByte(old.Value, kv.Value) {
+		if c.base.hasAllRecords() && differsInOneByte(old.Value, kv.Value) {
 			kv.ModRevision = old.Revision
 			kv.Version = old.Version
 			c.account.Damage = append(c.account.Damage, Damage{c.base.name(), "it has a wrong value at revision " + count(old.Revision)})
@@ -173,12 +175,15 @@ func (c *keyCheck) chooseList(r record, unverified map[uint64]bool) *[]string {
 
 func (c *keyCheck) isProvenByLog(r record) bool {
 	w := c.words.byKey[r.key]
-	return w != nil && w.isCertain && w.outcome == outcomePut && w.sum == r.sum
+	if w == nil {
+		return false
+	}
+	return w.isCertain && w.outcome == outcomePut && w.sum == r.sum
 }
 
 // isVouchedFor tells whether a checksum covers a value, or another file has it too.
 func (c *keyCheck) isVouchedFor(r record) bool {
-	if c.base.isProven() || c.files.hasSecondCopy(r, c.base.file) {
+	if c.base.hasChecksum() || c.files.hasSecondCopy(r, c.base.file) {
 		return true
 	}
 	w := c.words.byKey[r.key]
@@ -218,7 +223,7 @@ func (c *keyCheck) findCurrent() func(record) bool {
 // hasSecondCopy tells whether a file with a checksum, or any other than own, has a record too.
 func (f *Files) hasSecondCopy(r record, own *file) bool {
 	return slices.ContainsFunc(f.databases, func(other *database) bool {
-		if other.rejected || other.file == own && !other.isProven() {
+		if other.rejected || other.file == own && !other.hasChecksum() {
 			return false
 		}
 		i, found := slices.BinarySearchFunc(other.records, r, compareRecords)

@@ -51,7 +51,7 @@ func (r *replay) readLastWords(ctx context.Context, last map[uint64]*record, dou
 	l := r.files.log
 	w := &lastWords{effects: effects{l, r.state}, byKey: map[uint64]*lastWord{}, since: r.index + 1}
 	isTied := r.belongs || r.files.isBesideWAL(r.base)
-	if r.base.isProven() || r.rewoundFrom > 0 {
+	if r.base.hasChecksum() || r.rewoundFrom > 0 {
 		return w, nil
 	}
 
@@ -60,12 +60,14 @@ func (r *replay) readLastWords(ctx context.Context, last map[uint64]*record, dou
 			w.byKey[key] = &lastWord{record: last[key]}
 		}
 	}
+
 	if len(doubted) > 0 {
 		w.addAll(last)
 		if err := w.addOlderKeys(r, last, doubted); err != nil {
 			return nil, err
 		}
 	}
+
 	if len(w.byKey) == 0 {
 		return w, nil
 	}
@@ -74,11 +76,13 @@ func (r *replay) readLastWords(ctx context.Context, last map[uint64]*record, dou
 	if isTied {
 		entries = l.entries[:len(l.entries)-len(l.after(r.index))]
 	}
+
 	for _, e := range slices.Backward(entries) {
 		if e.index == w.since-1 {
 			w.since--
 		}
 	}
+
 	if err := w.findNames(ctx, entries); err != nil {
 		return nil, err
 	}
@@ -194,6 +198,7 @@ func (w *lastWords) follow(index uint64, r *pb.InternalRaftRequest) error {
 			word.take(s)
 		}
 	}
+
 	for _, p := range puts {
 		if err := w.followPut(s, p); err != nil {
 			return err
@@ -213,6 +218,7 @@ func (w *lastWords) followPut(s step, p *pb.PutRequest) error {
 		s.outcome = outcomeUnknown
 		s.isGuarded = false
 	}
+
 	word.take(s)
 
 	switch {

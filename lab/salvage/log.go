@@ -40,22 +40,27 @@ func (f *Files) readLog(ctx context.Context) error {
 			f.log.wals = append(f.log.wals, w)
 		}
 		before := w.cluster
-		if w.add(in); first == nil && w.cluster != 0 {
+		w.add(in)
+		if first == nil && w.cluster != 0 {
 			first = w
 		}
 		if w.cluster != 0 && w.cluster != cmp.Or(before, first.cluster) {
-			return strangers(first.name, in.name, fmt.Sprintf("their cluster IDs are %s and %s", etcd.HexID(cmp.Or(before, first.cluster)), etcd.HexID(w.cluster)))
+			return refuseUnrelated(first.name, in.name, fmt.Sprintf("their cluster IDs are %s and %s",
+				etcd.HexID(cmp.Or(before, first.cluster)), etcd.HexID(w.cluster)))
 		}
 		if err := ctx.Err(); err != nil {
 			return err
 		}
 	}
+
 	var runs []*run
 	for _, w := range f.log.wals {
 		runs = append(runs, w.runs...)
-		f.log.commit, f.log.restoredAt = max(f.log.commit, w.commit), max(f.log.restoredAt, w.restoredAt)
+		f.log.commit = max(f.log.commit, w.commit)
+		f.log.restoredAt = max(f.log.restoredAt, w.restoredAt)
 		f.describeWAL(w)
 	}
+
 	if err := f.log.merge(runs); err != nil {
 		return err
 	}
@@ -93,18 +98,27 @@ func (l *raftLog) merge(runs []*run) error {
 		}
 		l.entries = append(l.entries, valid...)
 		// A restore leaves its mark before the first election.
-		l.fromStart = l.fromStart || l.restoredAt == 0 && len(valid) > 0 && valid[0].index == 1 && valid[len(valid)-1].term > 1
+		spansFirstElection := len(valid) > 0 && valid[0].index == 1 && valid[len(valid)-1].term > 1
+		if spansFirstElection && l.restoredAt == 0 {
+			l.fromStart = true
+		}
 	}
+
 	slices.SortStableFunc(l.entries, func(a, b entry) int { return cmp.Compare(a.index, b.index) })
 	for i := 1; i < len(l.entries); i++ {
-		// Each founding member writes the entries of term 1 by itself.
-		if a, b := l.entries[i-1], l.entries[i]; a.index == b.index && (a.term != b.term || a.sum != b.sum && a.term > 1) {
-			return strangers(a.file.name, b.file.name, "they have different entries at index "+count(a.index))
+		a := l.entries[i-1]
+		b := l.entries[i]
+		differ := a.term != b.term || a.sum != b.sum && a.term > 1 // each founding member writes the entries of term 1 by itself
+		if a.index == b.index && differ {
+			return refuseUnrelated(a.file.name, b.file.name, "they have different entries at index "+count(a.index))
 		}
 	}
 	l.entries = slices.CompactFunc(l.entries, func(a, b entry) bool { return a.index == b.index })
 	return nil
 }
+
+// beginsWith tells that both the database and the start of the log are those of a new cluster.
+func (l *raftLog) beginsWith(d *database) bool { return l.fromStart && d.revision() <= 1 }
 
 // after returns the entries with a higher index.
 func (l *raftLog) after(index uint64) []entry {

@@ -41,9 +41,12 @@ type machine struct {
 func openMachine(path string, compacted int64) (*machine, error) {
 	log := zap.NewNop().WithOptions(zap.WithFatalHook(zapcore.WriteThenPanic))
 	config := backend.DefaultBackendConfig(log)
-	config.Path, config.UnsafeNoFsync, config.BackendFreelistType = path, true, bbolt.FreelistMapType
+	config.Path = path
+	config.UnsafeNoFsync = true
+	config.BackendFreelistType = bbolt.FreelistMapType
 	config.BatchInterval = math.MaxInt64 // so that only the caller's goroutine commits
-	m, cluster := &machine{backend: backend.New(config)}, members.NewCluster(log)
+	m := &machine{backend: backend.New(config)}
+	cluster := members.NewCluster(log)
 	m.lessor = lease.NewLessor(log, m.backend, cluster, lease.LessorConfig{MinLeaseTTL: defaultMinTTL})
 	m.keys = &keyStore{KV: mvcc.NewStore(log, m.backend, m.lessor, mvcc.StoreConfig{}), compacted: compacted}
 	m.lessor.SetRangeDeleter(func() lease.TxnDelete { return m.keys.Write(traceutil.TODO()) })
@@ -51,11 +54,13 @@ func openMachine(path string, compacted int64) (*machine, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	m.auth = auth.NewAuthStore(log, schema.NewAuthBackend(log, m.backend), tokens, bcrypt.DefaultCost)
 	alarms, err := v3alarm.NewAlarmStore(log, schema.NewAlarmBackend(log, m.backend))
 	if err != nil {
 		return nil, errors.Join(err, m.close())
 	}
+
 	m.applier = apply.NewUberApplier(apply.ApplierOptions{
 		Logger: log, KV: m.keys, AlarmStore: alarms, AuthStore: m.auth, Lessor: m.lessor, Cluster: cluster, RaftStatus: noRaft{},
 		Backend: m.backend, QuotaBackendBytesCfg: -1, TxnModeWriteWithSharedBuffer: true, WarningApplyDuration: time.Hour,
@@ -92,7 +97,8 @@ func dependsOnVersion(r *pb.InternalRaftRequest, refused error) bool {
 	}
 	return slices.ContainsFunc(slices.Concat(r.Txn.Success, r.Txn.Failure), func(op *pb.RequestOp) bool {
 		put := op.GetRequestPut()
-		return op.GetRequestTxn() != nil || errors.Is(refused, auth.ErrPermissionDenied) && (put.GetPrevKv() || put.GetLease() != 0)
+		needsMoreRights := put.GetPrevKv() || put.GetLease() != 0
+		return op.GetRequestTxn() != nil || needsMoreRights && errors.Is(refused, auth.ErrPermissionDenied)
 	})
 }
 
@@ -108,7 +114,7 @@ func (s *keyStore) Compact(_ *traceutil.Trace, revision int64) (<-chan struct{},
 	if revision <= s.Rev() {
 		s.compacted = max(s.compacted, revision)
 	}
-	return nil, nil //nolint:nilnil // nobody waits for it
+	return nil, nil // nobody waits for it
 }
 
 func (s *keyStore) Read(mode mvcc.ReadTxMode, trace *traceutil.Trace) mvcc.TxnRead {

@@ -40,14 +40,17 @@ func (f *Files) mend(ctx context.Context, d *database) (*database, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	entries := f.log.after(from)
 	if len(entries) == 0 || entries[0].index > d.index {
 		return d, nil
 	}
+
 	from = entries[0].index - 1
 	if err := f.log.rewindLeases(start, from); err != nil {
 		return nil, err
 	}
+
 	clear(start.buckets["alarm"])
 
 	f.options.Say("replaying the WAL over the damage in " + d.name())
@@ -116,7 +119,7 @@ func (m *mender) replay(ctx context.Context, start *database, entries []entry) e
 
 func (m *mender) applyAll(ctx context.Context, machine *machine, entries []entry) error {
 	for _, e := range entries {
-		if e.index > m.damaged.index || m.isProven(m.lost[len(m.lost)-1]) {
+		if e.index > m.damaged.index || m.hasClosed(m.lost[len(m.lost)-1]) {
 			return nil
 		}
 		if !slices.Contains([]entryKind{write, grant, revoke, compaction}, e.kind) {
@@ -156,14 +159,14 @@ func (m *mender) keep(revision int64, changes []*mvccpb.KeyValue) error {
 	return nil
 }
 
-// isProven tells whether the replay has reproduced enough of what follows a hole.
-func (m *mender) isProven(hole Range) bool {
+// hasClosed tells whether the replay has reproduced enough of what follows a hole.
+func (m *mender) hasClosed(hole Range) bool {
 	const enough = 3
 	return m.provenTo > hole.To && m.provenTo >= min(hole.To+enough, m.damaged.revision())
 }
 
 func (m *mender) result() *database {
-	closed := slices.DeleteFunc(slices.Clone(m.lost), func(hole Range) bool { return !m.isProven(hole) })
+	closed := slices.DeleteFunc(slices.Clone(m.lost), func(hole Range) bool { return !m.hasClosed(hole) })
 	if len(closed) == 0 {
 		return m.damaged
 	}

@@ -28,7 +28,8 @@ func (l *raftLog) trace(d *database, upTo uint64) (tied bool, lacking int64) {
 
 // findForeignWrite returns a revision of a database that the log would have if both were of one cluster, or 0.
 func (f *Files) findForeignWrite(d *database) int64 {
-	if !d.isWhole() || f.isBesideWAL(d) || !f.log.fromStart || d.index == 0 || f.log.reach(0) < d.index {
+	logCoversIt := f.log.fromStart && d.index > 0 && f.log.reach(0) >= d.index
+	if !logCoversIt || !d.isIntact() || f.isBesideWAL(d) {
 		return 0
 	}
 	_, lacking := f.log.trace(d, d.index)

@@ -17,7 +17,8 @@ import (
 func TestSameLastWriteInTwoClusters(t *testing.T) {
 	writeHistory := func(cluster string) (all []*mvccpb.KeyValue) {
 		for revision := int64(1); revision <= 30; revision++ {
-			kv := &mvccpb.KeyValue{Key: fmt.Append(nil, "key", revision), Value: []byte(cluster), CreateRevision: revision, ModRevision: revision, Version: 1}
+			kv := &mvccpb.KeyValue{Key: fmt.Append(nil, "key", revision), Value: []byte(cluster), CreateRevision: revision,
+				ModRevision: revision, Version: 1}
 			if revision%5 == 0 {
 				kv.Key, kv.Value, kv.CreateRevision, kv.Version = []byte("health"), []byte("ok"), 5, revision/5
 			}

@@ -47,6 +47,7 @@ func (t *tree) read(place uint64) (ondisk.Node, ondisk.Head) {
 	if !head.IsNode() || size > min(largestNode, t.budget) {
 		return ondisk.Node{}, ondisk.Head{}
 	}
+
 	if head.Span > 1 {
 		t.budget -= size
 		page = t.file.read(at, size)
@@ -98,6 +99,7 @@ func (t *tree) walk(id uint64, from, before []byte, depth int, v visitor) {
 		v.lost(id, from, before)
 		return
 	}
+
 	if n.IsLeaf {
 		return
 	}

@@ -30,6 +30,14 @@ type record struct {
 
 func (r record) isDeletion() bool { return r.version == 0 && r.size > 0 }
 
+// follows tells that no record can be between the two.
+func (r record) follows(previous record) bool {
+	if r.revision == previous.revision {
+		return r.sub == previous.sub+1
+	}
+	return r.revision == previous.revision+1 && r.sub == 0
+}
+
 func compareRecords(a, b record) int {
 	return cmp.Or(cmp.Compare(a.revision, b.revision), cmp.Compare(a.sub, b.sub))
 }
@@ -49,20 +57,27 @@ type Change struct {
 const revisionSize = 17
 
 func encodeRevision(revision, sub int64) []byte {
-	return binary.BigEndian.AppendUint64(append(binary.BigEndian.AppendUint64(make([]byte, 0, revisionSize+1), uint64(revision)), '_'), uint64(sub))
+	key := make([]byte, 0, revisionSize+1)
+	key = binary.BigEndian.AppendUint64(key, uint64(revision))
+	key = append(key, '_')
+	return binary.BigEndian.AppendUint64(key, uint64(sub))
 }
 
 func decodeRevision(key []byte) (revision, sub int64, ok bool) {
 	if len(key) < revisionSize || key[8] != '_' {
 		return 0, 0, false
 	}
-	revision, sub = int64(binary.BigEndian.Uint64(key)), int64(binary.BigEndian.Uint64(key[9:]))
-	return revision, sub, revision > 0 && revision < 1<<62 && sub >= 0 && sub < math.MaxInt32
+	revision = int64(binary.BigEndian.Uint64(key))
+	sub = int64(binary.BigEndian.Uint64(key[9:]))
+	revisionFits := revision > 0 && revision < 1<<62
+	subFits := sub >= 0 && sub < math.MaxInt32
+	return revision, sub, revisionFits && subFits
 }
 
 // decodeChange decodes the value of a record. It is not ok unless etcd can have written it at that revision.
 func decodeChange(revision, sub int64, deleted bool, data []byte) (c Change, ok bool) {
-	c, ok = Change{Revision: revision, Sub: sub, Deleted: deleted}, true
+	c = Change{Revision: revision, Sub: sub, Deleted: deleted}
+	ok = true
 	var modified int64
 	var last protowire.Number
 	numbers := [...]*int64{2: &c.CreateRevision, 3: &modified, 4: &c.Version, 6: &c.Lease}
@@ -87,8 +102,11 @@ func decodeChange(revision, sub int64, deleted bool, data []byte) (c Change, ok 
 		return c, false
 	case deleted:
 		return c, len(c.Key) > 0 && last == 1
+	case len(data) == 0: // a revision bump
+		return c, true
 	}
-	return c, len(data) == 0 || len(c.Key) > 0 && modified == revision && c.Version > 0 && c.CreateRevision > 0 && c.CreateRevision <= revision
+	revisionsFit := modified == revision && c.CreateRevision > 0 && c.CreateRevision <= revision
+	return c, len(c.Key) > 0 && c.Version > 0 && revisionsFit
 }
 
 func decodeRecord(f *file, e ondisk.Element) (record, Change, bool) {
@@ -145,6 +163,7 @@ func (f *Files) makeRecord(revision int64, sub int, kv *mvccpb.KeyValue) (r reco
 			return r, err
 		}
 	}
+
 	if kv.Version == 0 {
 		kv = &mvccpb.KeyValue{Key: kv.Key}
 	}

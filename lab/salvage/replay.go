@@ -26,14 +26,14 @@ type replay struct {
 	base   *database
 	until  int64              // the last revision that is wanted
 	emit   func(Change) error // may be nil. It is first called when the base has been checked
-	begin  func() error       // is called then; may be nil
+	begin  func() error       // is called before the first emit; may be nil
 	guards *guardCheck        // may be nil
 
 	state   *database // the result
 	index   uint64    // of the last entry that was applied
 	applied int       // entries
-	added   []record  // by them; they are in no file
-	// From these revisions on it can't be sure. 0: it can.
+	added   []record  // made by the applied entries; they are in no file
+	// The first revision that is doubtful for each of these reasons, or 0.
 	uncommitted, versionDependent, staleLogin int64
 	rewoundFrom                               int64 // the revision of the base, if the state is from its history
 	belongs                                   bool  // there is evidence that base and log are of one history
@@ -54,7 +54,8 @@ func (r *replay) runToCrash(ctx context.Context) error {
 	l := r.files.log
 	at := len(l.entries) - len(l.after(r.index))
 	r.files.addDamage(l.entries[at].file.name, "entry %s is a request that crashes etcd", count(r.index+1))
-	if l.entries = slices.Delete(l.entries, at, at+1); r.emit != nil { // which has got all changes
+	l.entries = slices.Delete(l.entries, at, at+1)
+	if r.emit != nil { // it has already got all changes
 		return nil
 	}
 	*r = replay{files: r.files, base: r.base, until: r.until, guards: r.guards}
@@ -64,25 +65,30 @@ func (r *replay) runToCrash(ctx context.Context) error {
 // run sets state. The records of that are those of the base until reread is called.
 func (r *replay) run(ctx context.Context) (err error) {
 	l := r.files.log
-	r.state, r.index = r.base.clone(), r.base.index
+	r.state = r.base.clone()
+	r.index = r.base.index
 	if r.base.index < l.restoredAt || r.base.index == 0 && r.base.revision() > 1 {
 		r.state.index = 0 // its place in the log is unknown
 	}
+
 	entries, err := r.chooseEntries()
 	if err != nil {
 		return err
 	}
+
 	if !slices.ContainsFunc(entries, func(e entry) bool { return e.kind != inert }) {
 		if len(entries) > 0 {
 			r.index = max(r.index, entries[len(entries)-1].index)
 		}
 		return r.start()
 	}
+
 	r.files.options.Say("replaying " + countEntries(len(entries)))
 	work, err := r.files.createTemp()
 	if err != nil {
 		return err
 	}
+
 	r.state.file = work
 	if _, err := r.base.write(ctx, work.Name(), ondisk.LargestPage); err != nil { // bbolt writes each page by itself
 		return err
@@ -95,6 +101,7 @@ func (r *replay) run(ctx context.Context) (err error) {
 			err = fmt.Errorf("etcd could not apply entry %d in %s, which may be full: %v", r.index+1, os.TempDir(), p)
 		}
 	}()
+
 	m, err := openMachine(work.Name(), r.base.compacted)
 	if err != nil {
 		return err
@@ -113,7 +120,8 @@ func countEntries(n int) string {
 
 func (r *replay) start() (err error) {
 	if r.begin != nil {
-		err, r.begin = r.begin(), nil
+		err = r.begin()
+		r.begin = nil
 	}
 	return err
 }
@@ -122,7 +130,8 @@ func (r *replay) start() (err error) {
 // database is whole, the writes in between failed and fail again. If one doesn't, its last page is an old one, or it
 // is of another cluster. If it is known to be damaged, they are what it lacks.
 func (r *replay) chooseEntries() ([]entry, error) {
-	l, own := r.files.log, r.state.index
+	l := r.files.log
+	own := r.state.index
 	switch r.base.restore {
 	case restoreOrigin:
 		r.belongs = true
@@ -133,30 +142,39 @@ func (r *replay) chooseEntries() ([]entry, error) {
 	}
 
 	upTo := own
-	if !r.base.isComplete() && (own == 0 || r.base.source == FromScan || r.base.overtaken || r.base.revision() > r.base.lastOwn) {
+	mayHaveLaterRecords := r.base.source == FromScan || r.base.overtaken || r.base.revision() > r.base.lastOwn
+	if !r.base.hasAllRecords() && (own == 0 || mayHaveLaterRecords) {
 		upTo = l.last()
 	}
+
 	from, found, err := l.locate(r.base, upTo)
 	tied, _ := l.trace(r.base, upTo)
-	switch r.belongs = found && tied; {
-	case err != nil || own == 0 && !found && (r.base.revision() > 1 || !l.fromStart):
+	r.belongs = found && tied
+	hasNoPlace := own == 0 && !found && !l.beginsWith(r.base)
+	switch {
+	case err != nil, hasNoPlace:
 		return nil, err
 	case from >= own:
 		r.index = from
 		return l.following(from), nil
-	case found && !r.base.isComplete() && l.reach(from) < own:
+	case found && !r.base.hasAllRecords() && l.reach(from) < own:
 		return l.following(from), nil
 	}
+
 	again := l.after(from)
 	again = again[:len(again)-len(l.after(own))]
 	first := len(again)
 	for ; first > 0 && again[first-1].index == own-uint64(len(again)-first); first-- {
-		if again[first-1].kind == gate && r.base.isComplete() {
+		if again[first-1].kind == gate && r.base.hasAllRecords() {
 			break
 		}
 	}
+
 	again = slices.DeleteFunc(slices.Clone(again[first:]), func(e entry) bool {
-		return e.kind != write && (r.base.isComplete() || e.kind != grant && e.kind != revoke)
+		if e.kind == grant || e.kind == revoke {
+			return r.base.hasAllRecords()
+		}
+		return e.kind != write
 	})
 	return append(again, l.following(own)...), nil
 }
@@ -168,7 +186,7 @@ func (r *replay) applyAll(ctx context.Context, m *machine, entries []entry) erro
 				return err
 			}
 			r.applied++
-		} else if m.keys.Rev() >= r.until && !r.base.isComplete() {
+		} else if m.keys.Rev() >= r.until && !r.base.hasAllRecords() {
 			return nil
 		}
 		if err := cmp.Or(ctx.Err(), r.apply(m, e)); err != nil {
@@ -188,6 +206,7 @@ func (r *replay) apply(m *machine, e entry) error {
 	if err != nil {
 		return err
 	}
+
 	request := request(loaded)
 	switch e.kind {
 	case membership:
@@ -198,13 +217,15 @@ func (r *replay) apply(m *machine, e entry) error {
 		return nil
 	default:
 	}
+
 	next := m.keys.Rev() + 1
 	r.guards.observe(request)
 	changes, refused := m.apply(request, e.size)
 	r.guards.add(e.index, changes)
-	if len(changes) > 0 && e.index <= r.base.index && r.base.isComplete() {
+	if len(changes) > 0 && e.index <= r.base.index && r.base.hasAllRecords() {
 		return errMismatch
 	}
+
 	if e.index > r.base.index {
 		r.noteDoubts(m, e, request, refused, next)
 	}
@@ -223,7 +244,8 @@ func (r *replay) apply(m *machine, e entry) error {
 }
 
 func (r *replay) noteDoubts(m *machine, e entry, request *pb.InternalRaftRequest, refused error, next int64) {
-	if e.index > r.files.log.commit && refused == nil && (e.kind != write || m.keys.Rev() == next) {
+	tookEffect := refused == nil && (e.kind != write || m.keys.Rev() == next)
+	if e.index > r.files.log.commit && tookEffect {
 		r.uncommitted = cmp.Or(r.uncommitted, next)
 	}
 	if dependsOnVersion(request, refused) {
@@ -255,14 +277,17 @@ func (r *replay) reread(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	work.size = info.Size()
-	d, metas := newDatabase(work, FromSnapshot), readMetas(work)
+	d := newDatabase(work, FromSnapshot)
+	metas := readMetas(work)
 	if len(metas) > 0 {
 		t := newTree(work, metas[0])
 		t.own = true
 		d.read(ctx, t)
 	}
-	if !d.isComplete() || d.revision() != r.revision() {
+
+	if !d.hasAllRecords() || d.revision() != r.revision() {
 		return cmp.Or(ctx.Err(), fmt.Errorf("the result of the replay in %s can't be read back", os.TempDir()))
 	}
 	r.state.records = d.records
@@ -299,7 +324,8 @@ func setVersion(buckets map[string]map[string][]byte, version string) {
 		return
 	}
 	buckets["cluster"]["clusterVersion"] = []byte(version)
-	if delete(buckets["meta"], "storageVersion"); v[1] >= 6 { // FE6
+	delete(buckets["meta"], "storageVersion")
+	if v[1] >= 6 { // FE6
 		buckets["meta"]["storageVersion"] = []byte(version)
 	}
 }

@@ -111,8 +111,11 @@ func listOps(r *pb.InternalRaftRequest) (puts []*pb.PutRequest, deletes []*pb.De
 
 // mayDelete tells whether a request can have deleted a key. Its lease is 0 if it had none, and -1 if that is unknown.
 func mayDelete(r *pb.InternalRaftRequest, key []byte, lease int64) bool {
+	if r.GetLeaseRevoke() != nil && (lease < 0 || lease == r.LeaseRevoke.ID) {
+		return true
+	}
 	_, deletes := listOps(r)
-	return r.GetLeaseRevoke() != nil && (lease < 0 || lease == r.LeaseRevoke.ID) || slices.ContainsFunc(deletes, func(d *pb.DeleteRangeRequest) bool {
+	return slices.ContainsFunc(deletes, func(d *pb.DeleteRangeRequest) bool {
 		return isInRange(key, d.Key, d.RangeEnd)
 	})
 }
@@ -136,7 +139,8 @@ func (l *raftLog) survey(ctx context.Context) error {
 			return err
 		}
 		r := request(loaded)
-		switch e.kind = classify(loaded, r); e.kind {
+		e.kind = classify(loaded, r)
+		switch e.kind {
 		case write:
 			puts, _ := listOps(r)
 			for _, p := range puts {

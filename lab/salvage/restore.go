@@ -90,6 +90,7 @@ func (l *raftLog) beginsAfter(d *database, founders map[string][]byte) bool {
 	if d.index > l.reach(l.restoredAt) {
 		return !slices.ContainsFunc(d.records, l.hasPut)
 	}
+
 	for _, r := range slices.Backward(d.records) {
 		if r.version > 0 {
 			return l.findPut(r, d.index) == 0 && slices.ContainsFunc(l.puts, func(p put) bool { return p.index <= d.index })
@@ -107,7 +108,7 @@ func (f *Files) placeSnapshot(ctx context.Context, d *database, founders map[str
 
 	fit := unproven
 	var origin *database
-	if f.log.restoredAt > 0 && d.isWhole() {
+	if f.log.restoredAt > 0 && d.isIntact() {
 		var err error
 		if origin, fit, err = f.tryAsOrigin(ctx, d, founders, witnesses); err != nil {
 			return err
@@ -135,13 +136,14 @@ func (f *Files) rejectAbandoned(witnesses []*database) error {
 			witnesses = append(witnesses, d)
 		}
 	}
+
 	for _, d := range f.databases {
 		if d.restore != beforeRestore || len(d.records) == 0 {
 			continue
 		}
 		last := d.records[len(d.records)-1:]
 		hasLast := func(w *database) bool { return findOverlap(last, w.records).equal > 0 }
-		if !slices.ContainsFunc(witnesses, (*database).isComplete) || slices.ContainsFunc(witnesses, hasLast) {
+		if !slices.ContainsFunc(witnesses, (*database).hasAllRecords) || slices.ContainsFunc(witnesses, hasLast) {
 			continue
 		}
 		if err := f.reject(d, nil, "the cluster was restored since, and lacks the last write of that snapshot"); err != nil {
@@ -223,6 +225,7 @@ func (r *replay) findOffset(witnesses []*database) (offset int64, known bool) {
 			revisions[added.sum] = added.revision
 		}
 	}
+
 	for _, w := range witnesses {
 		for _, own := range w.records {
 			revision, ok := revisions[own.sum]
@@ -230,7 +233,7 @@ func (r *replay) findOffset(witnesses []*database) (offset int64, known bool) {
 				return own.revision - revision, true
 			}
 		}
-		if w.isComplete() && w.index <= r.index {
+		if w.hasAllRecords() && w.index <= r.index {
 			return w.revision() - r.guards.revisionAt(w.index), true
 		}
 	}
@@ -240,10 +243,10 @@ func (r *replay) findOffset(witnesses []*database) (offset int64, known bool) {
 // isRefutedBy tells whether a later database has other records or other keys than a replay gives.
 func (r *replay) isRefutedBy(w *database) bool {
 	all := slices.Concat(r.base.records, r.added)
-	if findOverlap(all, w.records).areStrangers() {
+	if findOverlap(all, w.records).areUnrelated() {
 		return true
 	}
-	if !w.isProven() || w.revision() > r.revision() {
+	if !w.hasChecksum() || w.revision() > r.revision() {
 		return false
 	}
 

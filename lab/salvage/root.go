@@ -14,10 +14,12 @@ import (
 // lower branch passes for the whole tree, and the keys beside it look compacted. Such a tree also ends too early, and
 // only then is the file searched for the rest.
 func (d *database) checkRoot(ctx context.Context) {
-	if d.isProven() || d.source == FromScan || d.compacted == 0 || len(d.records) == 0 {
+	canHideKeys := d.compacted > 0 && len(d.records) > 0
+	if d.hasChecksum() || d.source == FromScan || !canHideKeys {
 		return
 	}
-	first, last := d.records[0], d.records[len(d.records)-1]
+	first := d.records[0]
+	last := d.records[len(d.records)-1]
 	var lost []Range
 	if last.revision < d.compacted && !mergeRanges(d.holes).contain(d.compacted) {
 		// Older releases leave a sound tree like that, if the compacted revision is a deletion and the last one.
@@ -26,7 +28,9 @@ func (d *database) checkRoot(ctx context.Context) {
 			lost = append(lost, Range{last.revision, endless})
 		}
 	}
-	if (lost != nil || d.lacksEnd()) && !mergeRanges(d.holes).contain(first.revision-1) && d.hasSiblingBefore(ctx, first) {
+
+	endsEarly := lost != nil || d.lacksEnd()
+	if endsEarly && !mergeRanges(d.holes).contain(first.revision-1) && d.hasSiblingBefore(ctx, first) {
 		lost = append(lost, Range{1, first.revision})
 	}
 	if lost != nil {
@@ -40,24 +44,29 @@ func (d *database) compareRoot(ctx context.Context, previous datadir.Meta) {
 	if len(d.records) == 0 || mergeRanges(d.holes).contain(d.records[0].revision-1) {
 		return
 	}
-	old, t := newDatabase(d.file, FromPreviousTransaction), newTree(d.file, previous)
+	old := newDatabase(d.file, FromPreviousTransaction)
+	t := newTree(d.file, previous)
 	keys := old.readBuckets(t)
 	if old.finished != d.compacted || len(keys.Value) < ondisk.BucketHead {
 		return
 	}
+
 	// The root has the first key, so the other pages of a sound tree aren't read again.
 	first := d.records[0]
 	root, _ := t.read(binary.LittleEndian.Uint64(keys.Value))
 	if len(root.Elements) == 0 || bytes.Compare(root.Elements[0].Key, encodeRevision(first.revision, int64(first.sub))) >= 0 {
 		return
 	}
-	if old.readKeys(ctx, t, keys); len(old.records) > 0 && compareRecords(old.records[0], first) < 0 {
+
+	old.readKeys(ctx, t, keys)
+	if len(old.records) > 0 && compareRecords(old.records[0], first) < 0 {
 		d.distrustRoot(ctx, Range{1, first.revision}, Range{d.revision(), endless})
 	}
 }
 
 func (d *database) distrustRoot(ctx context.Context, lost ...Range) {
-	d.holes, d.problems = append(d.holes, lost...), append(d.problems, "the root page of its keys looks outdated")
+	d.holes = append(d.holes, lost...)
+	d.problems = append(d.problems, "the root page of its keys looks outdated")
 	d.spare = scanRecords(ctx, d.file, d.pageSize)
 }
 
@@ -65,10 +74,12 @@ func (d *database) lacksEnd() bool { return mergeRanges(d.holes).contain(endless
 
 // hasSiblingBefore tells whether the file has a page of the same kind as the root, with only earlier records.
 func (d *database) hasSiblingBefore(ctx context.Context, first record) bool {
-	t, start := newScan(d.file, d.pageSize), encodeRevision(first.revision, int64(first.sub))
+	t := newScan(d.file, d.pageSize)
+	start := encodeRevision(first.revision, int64(first.sub))
 	for place := uint64(0); place < t.Pages && ctx.Err() == nil; place++ {
 		n, _ := t.read(place)
-		if !n.Intact || len(n.Elements) == 0 || n.IsLeaf && d.leaves > 1 {
+		isOtherKind := n.IsLeaf && d.leaves > 1
+		if !n.Intact || len(n.Elements) == 0 || isOtherKind {
 			continue
 		}
 		key := n.Elements[len(n.Elements)-1].Key

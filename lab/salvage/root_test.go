@@ -27,7 +27,8 @@ func TestStaleRootOfKeys(t *testing.T) {
 	const keys, last = 1000, 1001 // in a tree of three levels
 	var all []*mvccpb.KeyValue
 	for revision := int64(2); revision <= last; revision++ {
-		all = append(all, &mvccpb.KeyValue{Key: fmt.Append(nil, "key", revision), Value: bytes.Repeat([]byte("v"), 900), CreateRevision: revision, ModRevision: revision, Version: 1})
+		all = append(all, &mvccpb.KeyValue{Key: fmt.Append(nil, "key", revision), Value: bytes.Repeat([]byte("v"), 900),
+			CreateRevision: revision, ModRevision: revision, Version: 1})
 	}
 	overwriteLast := func(tx *bbolt.Tx) error {
 		kv, err := proto.Marshal(&mvccpb.KeyValue{Key: all[keys-1].Key, CreateRevision: last, ModRevision: last + 1, Version: 2})
@@ -41,15 +42,16 @@ func TestStaleRootOfKeys(t *testing.T) {
 		then      func(*bbolt.Tx) error
 		early     bool // the first revision is in doubt
 	}{
-		"a leaf":                                {compacted: last - 10, path: []int{1, 1}, early: true},
-		"a branch":                              {compacted: last - 10, path: []int{1}, early: true},
-		"a branch, and no writes since":         {compacted: last, path: []int{1}, early: true},
-		"the first branch":                      {compacted: last - 10, path: []int{0}},
-		"the last branch, without its end":      {compacted: last - 10, path: []int{-1}, lostEnd: true, early: true},
-		"the right root, without its end":       {compacted: last - 10, lostEnd: true},
-		"the right root, and a deletion last":   {compacted: last + 1},
-		"a branch that only the WAL exposes":    {compacted: 200, path: []int{1}, wal: true, early: true},
-		"the last branch, after a write":        {compacted: last - 10, path: []int{-1}, then: rewriteLast}, // the previous transaction has all keys
+		"a leaf":                              {compacted: last - 10, path: []int{1, 1}, early: true},
+		"a branch":                            {compacted: last - 10, path: []int{1}, early: true},
+		"a branch, and no writes since":       {compacted: last, path: []int{1}, early: true},
+		"the first branch":                    {compacted: last - 10, path: []int{0}},
+		"the last branch, without its end":    {compacted: last - 10, path: []int{-1}, lostEnd: true, early: true},
+		"the right root, without its end":     {compacted: last - 10, lostEnd: true},
+		"the right root, and a deletion last": {compacted: last + 1},
+		"a branch that only the WAL exposes":  {compacted: 200, path: []int{1}, wal: true, early: true},
+		"the last branch, after a write": {compacted: last - 10, path: []int{-1},
+			then: rewriteLast}, // the previous transaction has all keys
 		"the last branch, after a new revision": {compacted: last - 10, path: []int{-1}, then: overwriteLast, early: true},
 		"the right root, after a write":         {compacted: last - 10, then: rewriteLast},
 	} {
@@ -85,7 +87,8 @@ func TestStaleRootOfKeys(t *testing.T) {
 			}
 			damaged, early := c.lostEnd || c.path != nil, slices.Contains(a.Doubtful, "key2")
 			if a.Keys != keys || (len(a.Damage) > 0) != damaged || early != c.early {
-				t.Errorf("%d keys, damage %v, doubts %v; want %d keys, damage: %v, the first key in doubt: %v", a.Keys, a.Damage, a.Doubts, keys, damaged, c.early)
+				t.Errorf("%d keys, damage %v, doubts %v; want %d keys, damage: %v, the first key in doubt: %v", a.Keys, a.Damage, a.Doubts,
+					keys, damaged, c.early)
 			}
 		})
 	}
@@ -95,12 +98,14 @@ func TestStaleRootOfKeys(t *testing.T) {
 func TestCompactionIsNoStaleRoot(t *testing.T) {
 	var all []*mvccpb.KeyValue
 	for revision := int64(2); revision < 20; revision++ {
-		all = append(all, &mvccpb.KeyValue{Key: []byte("key"), Value: bytes.Repeat([]byte("v"), 900), CreateRevision: 2, ModRevision: revision, Version: revision - 1})
+		all = append(all, &mvccpb.KeyValue{Key: []byte("key"), Value: bytes.Repeat([]byte("v"), 900), CreateRevision: 2,
+			ModRevision: revision, Version: revision - 1})
 	}
 	data := makeDatabase(t, 2, all...)
 	for i, mark := range []string{"scheduledCompactRev", "scheduledCompactRev", "finishedCompactRev"} {
 		data = update(t, data, func(tx *bbolt.Tx) error {
-			return errors.Join(tx.Bucket([]byte("key")).Delete(encodeRevision(int64(2+i), 0)), tx.Bucket([]byte("meta")).Put([]byte(mark), encodeRevision(5, 0)))
+			return errors.Join(tx.Bucket([]byte("key")).Delete(encodeRevision(int64(2+i), 0)),
+				tx.Bucket([]byte("meta")).Put([]byte(mark), encodeRevision(5, 0)))
 		})
 		if damage := openDatabase(t, data).damage; len(damage) > 0 {
 			t.Errorf("after transaction %d: %v", i+1, damage)

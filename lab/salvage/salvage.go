@@ -29,6 +29,7 @@ func (f *Files) Save(ctx context.Context, target string, until int64) (*Account,
 	if err == nil {
 		err = r.reread(ctx)
 	}
+
 	if err != nil {
 		return nil, err
 	}
@@ -36,11 +37,13 @@ func (f *Files) Save(ctx context.Context, target string, until int64) (*Account,
 	if err != nil {
 		return nil, err
 	}
+
 	// A later replay may only start from an exact state.
 	r.state.index = r.index
 	if !a.Exact || a.Rewound {
 		r.state.index = 0
 	}
+
 	clear(r.state.buckets["alarm"]) // they are about members that are gone (FE57)
 	f.options.Say("writing " + lab.Printable(target))
 	a.File = target
@@ -80,9 +83,9 @@ const (
 
 func (d *database) trust() trust {
 	switch {
-	case d.isProven():
+	case d.hasChecksum():
 		return trustChecksum
-	case d.isWhole():
+	case d.isIntact():
 		return trustIntact
 	case d.source == FromScan:
 		return trustScanned
@@ -91,7 +94,8 @@ func (d *database) trust() trust {
 }
 
 func (f *Files) reach(d *database) uint64 {
-	if d.index == 0 && (d.revision() > 1 || !f.log.fromStart) || d.index < f.log.restoredAt {
+	hasNoPlace := d.index == 0 && !f.log.beginsWith(d)
+	if hasNoPlace || d.index < f.log.restoredAt {
 		return d.index
 	}
 	return f.log.reach(d.index)
@@ -121,7 +125,7 @@ func (f *Files) findState(ctx context.Context, until int64) (*replay, error) {
 
 // findExactState returns nil if no intact database fits the log.
 func (f *Files) findExactState(ctx context.Context, until int64) (found *replay, err error) {
-	for _, d := range f.rank(func(d *database) bool { return d.isWhole() && d.revision() <= until }) {
+	for _, d := range f.rank(func(d *database) bool { return d.isIntact() && d.revision() <= until }) {
 		r := &replay{files: f, base: d, until: until}
 		if ok, err := f.try(ctx, r); ok || err != nil {
 			return r, err
@@ -137,6 +141,7 @@ func (f *Files) improve(ctx context.Context, best *replay, d *database, until in
 	if best != nil && best.base.restore == beforeRestore && d.restore != beforeRestore {
 		rival = nil // its revisions may be those of an abandoned timeline
 	}
+
 	if rival != nil && !f.mayOvertake(r.base, rival) {
 		return best, nil
 	}
@@ -145,6 +150,7 @@ func (f *Files) improve(ctx context.Context, best *replay, d *database, until in
 	if err != nil {
 		return nil, err
 	}
+
 	if mended != d {
 		r.base = f.patch(mended)
 	}
@@ -154,6 +160,7 @@ func (f *Files) improve(ctx context.Context, best *replay, d *database, until in
 	} else if ok, err := f.try(ctx, r); !ok {
 		return best, err
 	}
+
 	if rival != nil && r.revision() <= rival.revision() {
 		return best, nil
 	}
@@ -164,25 +171,30 @@ func (f *Files) mayOvertake(d *database, r *replay) bool {
 	if d.restore == beforeRestore && r.base.restore != beforeRestore {
 		return false
 	}
-	return d.revision() > r.revision() || !d.isWhole() && f.reach(d) > r.index
+	return d.revision() > r.revision() || !d.isIntact() && f.reach(d) > r.index
 }
 
 func (f *Files) checkFound(best *replay, until, earliest int64) error {
+	fallsShort := until != endless && (best == nil || best.revision() < until)
+	isCompacted := earliest != endless && earliest > until
 	switch {
-	case until != endless && earliest != endless && earliest > until && (best == nil || best.revision() < until):
+	case fallsShort && isCompacted:
 		return unusable("revision %s is compacted, and no WAL leads there from an older snapshot", count(until)).
-			Advise("the database goes back to revision %s. Add a snapshot from before revision %s, and the WAL since then", count(earliest), count(until))
-	case best == nil || best.revision() <= 1 && (len(f.damage) > 0 || f.log.last() > best.index):
+			Advise("the database goes back to revision %s. Add a snapshot from before revision %s, and the WAL since then", count(earliest),
+				count(until))
+	case best == nil || best.isEmptyByLoss():
 		text := "nothing in these files is usable"
 		for _, d := range f.damage {
 			text += fmt.Sprintf("\n  %s: %s", d.File, d.What)
 		}
 		if len(f.log.entries) > 0 {
-			text += fmt.Sprintf("\n  The WAL has %s from index %s on, but they need a database or a snapshot to start from.", countEntries(len(f.log.entries)), count(f.log.entries[0].index))
+			text += fmt.Sprintf("\n  The WAL has %s from index %s on, but they need a database or a snapshot to start from.",
+				countEntries(len(f.log.entries)), count(f.log.entries[0].index))
 		}
 		return unusable("%s", text).Advise("add the files of other members, or any older snapshot of this cluster")
-	case until != endless && best.revision() < until:
-		return unusable("these files end at revision %s, before revision %s", count(best.revision()), count(until)).Advise("add the WAL of a member, or a newer snapshot")
+	case fallsShort:
+		return unusable("these files end at revision %s, before revision %s", count(best.revision()), count(until)).
+			Advise("add the WAL of a member, or a newer snapshot")
 	}
 	return nil
 }
@@ -197,53 +209,81 @@ func (r *replay) rewind() {
 	r.belongs = true
 }
 
+// isEmptyByLoss tells a result without keys from a cluster that never had any.
+func (r *replay) isEmptyByLoss() bool {
+	return r.revision() <= 1 && (len(r.files.damage) > 0 || r.files.log.last() > r.index)
+}
+
 // try runs a replay, and compares its result with the other databases. It is not ok if another base should be tried.
 func (f *Files) try(ctx context.Context, r *replay) (ok bool, err error) {
 	d := r.base
 	if revision := f.findForeignWrite(d); revision > 0 {
 		return false, f.reject(d, nil, "the WAL lacks the write of revision "+count(revision))
 	}
-	switch err := r.runToCrash(ctx); {
-	case errors.Is(err, errMismatch) && (d.isProven() || !r.belongs && !f.isBesideWAL(d)):
+
+	err = r.runToCrash(ctx)
+	mayBeDamaged := !d.hasChecksum() && (r.belongs || f.isBesideWAL(d))
+	switch {
+	case errors.Is(err, errMismatch) && !mayBeDamaged:
 		return false, f.reject(d, nil, "the WAL has earlier writes that it lacks")
 	case errors.Is(err, errMismatch):
 		d.addHole(Range{d.revision() + 1, endless}, "")
 		d.checkRoot(ctx)
 		f.addDamage(d.name(), "it lacks its last writes, after revision %s", count(d.revision()))
 		return false, nil
-	case err != nil || !d.isWhole():
+	case err != nil || !d.isIntact():
 		return err == nil, err
 	}
+
 	for _, other := range f.databases {
-		if other.rejected || other.file == d.file || other.source == FromScan || other.restore == beforeRestore {
+		isUnfit := other.rejected || other.source == FromScan || other.restore == beforeRestore
+		if isUnfit || other.file == d.file {
 			continue
 		}
-		o := findOverlap(other.records, r.added)
-		if !o.areStrangers() && len(o.conflict) == 0 {
-			if r.belongs = r.belongs || o.equal > 0; len(o.altered) > 0 && other.isWhole() {
-				f.addDamage(other.name(), "it has a wrong value at revision %s", count(o.altered[0]))
-			}
-			if other.isWhole() && other.revision() >= r.versionDependent && other.index >= r.index && other.revision() == r.revision() {
-				r.versionDependent, r.staleLogin = 0, 0
-			}
-			continue
-		}
-		_, fits, err := f.log.locate(other, other.index)
-		switch {
-		case err != nil:
+		if stands, err := f.compareReplay(r, other); !stands {
 			return false, err
-		case r.versionDependent+r.staleLogin > 0 && fits:
-			d.rejected = true // the member's own database knows better
-			return false, nil
-		case r.belongs || d.file == nil:
-			if err := f.reject(other, nil, o.String()); err != nil {
-				return false, err
-			}
-		default:
-			return false, f.reject(d, other, o.String())
 		}
 	}
 	return true, nil
+}
+
+// compareReplay tells whether a replay stands against another database. If they conflict, one of them is rejected.
+func (f *Files) compareReplay(r *replay, other *database) (stands bool, err error) {
+	o := findOverlap(other.records, r.added)
+	if !o.areUnrelated() && len(o.conflict) == 0 {
+		r.noteAgreement(other, o)
+		return true, nil
+	}
+
+	_, otherFitsLog, err := f.log.locate(other, other.index)
+	switch {
+	case err != nil:
+		return false, err
+	case r.versionDependent+r.staleLogin > 0 && otherFitsLog:
+		r.base.rejected = true // the member's own database knows better
+		return false, nil
+	case r.belongs || r.base.file == nil:
+		err := f.reject(other, nil, o.String())
+		return err == nil, err
+	}
+	return false, f.reject(r.base, other, o.String())
+}
+
+// noteAgreement takes what a database of the same history proves about the replay.
+func (r *replay) noteAgreement(other *database, o overlap) {
+	r.belongs = r.belongs || o.equal > 0
+	if !other.isIntact() {
+		return
+	}
+	if len(o.altered) > 0 {
+		r.files.addDamage(other.name(), "it has a wrong value at revision %s", count(o.altered[0]))
+	}
+
+	hasSameEnd := other.index >= r.index && other.revision() == r.revision()
+	if hasSameEnd && other.revision() >= r.versionDependent {
+		r.versionDependent = 0
+		r.staleLogin = 0
+	}
 }
 
 // snapshotPage is the page size of the result. It is fixed, so that every machine writes the same bytes.
@@ -260,12 +300,14 @@ func (f *Files) saveSnapshot(ctx context.Context, state *database, target string
 			err = errors.Join(err, os.Remove(out.Name()))
 		}
 	}()
+
 	if size, err = state.write(ctx, out.Name(), snapshotPage); err != nil {
 		return "", 0, err
 	}
 	if err := out.Truncate(size); err != nil { // bbolt makes files larger than the database
 		return "", 0, err
 	}
+
 	hash := sha256.New()
 	var passes errgroup.Group
 	passes.Go(out.Sync)
@@ -274,6 +316,7 @@ func (f *Files) saveSnapshot(ctx context.Context, state *database, target string
 	if err = errors.Join(err, passes.Wait()); err != nil {
 		return "", 0, err
 	}
+
 	trailer := hash.Sum(nil)
 	hash.Write(trailer)
 	_, err = out.Write(trailer)

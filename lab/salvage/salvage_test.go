@@ -66,7 +66,8 @@ func (r *recording) checkHistory(t *testing.T, paths ...string) {
 	defer func() { check(t, files.Close()) }()
 	i, users := 0, map[string]bool{}
 	coverage := must(files.History(t.Context(), func(c salvage.Change) error {
-		if e := r.events[i]; c.Revision != e.Kv.ModRevision || !bytes.Equal(c.Key, e.Kv.Key) || !bytes.Equal(c.Value, e.Kv.Value) || c.Deleted != (e.Type == clientv3.EventTypeDelete) {
+		if e := r.events[i]; c.Revision != e.Kv.ModRevision || !bytes.Equal(c.Key, e.Kv.Key) || !bytes.Equal(c.Value, e.Kv.Value) ||
+			c.Deleted != (e.Type == clientv3.EventTypeDelete) {
 			return fmt.Errorf("change %d is of %s at %d, want %s at %d", i, c.Key, c.Revision, e.Kv.Key, e.Kv.ModRevision)
 		}
 		if i++; c.User == "guest" && !bytes.HasPrefix(c.Key, []byte("key/0")) {
@@ -165,7 +166,8 @@ func TestWhatPeopleBring(t *testing.T) {
 			return data
 		})
 		want(t, salvage.FromStart, true, true, w.dir)
-		if d := want(t, salvage.FromDatabase, false, false, w.db).Doubts[0]; d.From > lost.Kv.ModRevision || d.To < lost.Kv.ModRevision || d.To-d.From > 30 {
+		if d := want(t, salvage.FromDatabase, false, false, w.db).Doubts[0]; d.From > lost.Kv.ModRevision || d.To < lost.Kv.ModRevision ||
+			d.To-d.From > 30 {
 			t.Errorf("revision %d is lost: %v", lost.Kv.ModRevision, d)
 		}
 	})
@@ -200,48 +202,57 @@ func TestWhatPeopleBring(t *testing.T) {
 			})
 		}
 	})
-	t.Run("a restored cluster did not begin empty", func(t *testing.T) {
-		c := newCluster(t, bin)
-		c.restore(r.snapshots[0])
-		must(c.client.Put(t.Context(), "new", "value"))(t)
-		_, err := salvageFiles(t, 0, c.data(1))
-		wantExit(t, exit.Usage, "in use by a running etcd", err)
-		c.kill()
-		a := must(salvageFiles(t, 0, c.data(1)))(t)
-		if got, _ := readSnapshot(t, a.File); len(a.Doubts) > min(1, len(a.Unverified)) || a.Source != salvage.FromDatabase || got["new"] == "" || len(got) < 20 {
-			t.Errorf("%d keys, %+v", len(got), a)
-		}
-		_, err = salvageFiles(t, 0, c.data(1)+"/member/wal")
-		wantExit(t, exit.Fail, "need a database or a snapshot", err)
-	})
-	t.Run("a request that crashes etcd", func(t *testing.T) {
-		c := newCluster(t, bin)
-		c.start(1, []int{1})
-		c.connect()
-		must(c.client.Put(t.Context(), "color", "blue"))(t)
-		if _, err := c.client.Txn(t.Context()).Then(clientv3.OpDelete("a", clientv3.WithFromKey()), clientv3.OpPut("color", "", clientv3.WithIgnoreValue())).Commit(); err == nil || errors.Is(err, rpctypes.ErrDuplicateKey) {
-			t.Skip("this etcd survives it")
-		}
-		c.kill()
-		a := must(salvageFiles(t, 0, c.data(1)))(t)
-		if got, _ := readSnapshot(t, a.File); len(a.Damage) != 1 || !strings.HasSuffix(got["color"], " blue") {
-			t.Errorf("%v, %+v", got, a)
-		}
-	})
-	t.Run("any bytes", func(t *testing.T) {
-		wal := trimZeros(must(os.ReadFile(filepath.Join(r.data(1), datadir.FirstWAL)))(t))
-		for range 30 {
-			dir := t.TempDir()
-			for name, data := range map[string][]byte{"snap/db": must(os.ReadFile(db))(t), "wal/0-0.wal": slices.Clone(wal)} {
-				for range random.IntN(200) { // mostly in the heads of pages
-					at := random.IntN(len(data))
-					data[min(len(data)-1, []int{at, at/pageSize*pageSize + random.IntN(80)}[min(1, random.IntN(4))])] = byte(random.Uint32())
-				}
-				check(t, errors.Join(os.MkdirAll(filepath.Dir(dir+"/"+name), 0o700), os.WriteFile(dir+"/"+name, data, 0o600)))
+	t.Run("a restored cluster did not begin empty", func(t *testing.T) { testRestoredCluster(t, bin, r) })
+	t.Run("a request that crashes etcd", func(t *testing.T) { testCrashingRequest(t, bin) })
+	t.Run("any bytes", func(t *testing.T) { testAnyBytes(t, r, db) })
+}
+
+func testRestoredCluster(t *testing.T, bin string, r *recording) {
+	c := newCluster(t, bin)
+	c.restore(r.snapshots[0])
+	must(c.client.Put(t.Context(), "new", "value"))(t)
+	_, err := salvageFiles(t, 0, c.data(1))
+	wantExit(t, exit.Usage, "in use by a running etcd", err)
+	c.kill()
+	a := must(salvageFiles(t, 0, c.data(1)))(t)
+	if got, _ := readSnapshot(t, a.File); len(a.Doubts) > min(1, len(a.Unverified)) || a.Source != salvage.FromDatabase ||
+		got["new"] == "" || len(got) < 20 {
+		t.Errorf("%d keys, %+v", len(got), a)
+	}
+	_, err = salvageFiles(t, 0, c.data(1)+"/member/wal")
+	wantExit(t, exit.Fail, "need a database or a snapshot", err)
+}
+
+func testCrashingRequest(t *testing.T, bin string) {
+	c := newCluster(t, bin)
+	c.start(1, []int{1})
+	c.connect()
+	must(c.client.Put(t.Context(), "color", "blue"))(t)
+	if _, err := c.client.Txn(t.Context()).Then(clientv3.OpDelete("a", clientv3.WithFromKey()),
+		clientv3.OpPut("color", "", clientv3.WithIgnoreValue())).Commit(); err == nil || errors.Is(err, rpctypes.ErrDuplicateKey) {
+		t.Skip("this etcd survives it")
+	}
+	c.kill()
+	a := must(salvageFiles(t, 0, c.data(1)))(t)
+	if got, _ := readSnapshot(t, a.File); len(a.Damage) != 1 || !strings.HasSuffix(got["color"], " blue") {
+		t.Errorf("%v, %+v", got, a)
+	}
+}
+
+func testAnyBytes(t *testing.T, r *recording, db string) {
+	random := r.random
+	wal := trimZeros(must(os.ReadFile(filepath.Join(r.data(1), datadir.FirstWAL)))(t))
+	for range 30 {
+		dir := t.TempDir()
+		for name, data := range map[string][]byte{"snap/db": must(os.ReadFile(db))(t), "wal/0-0.wal": slices.Clone(wal)} {
+			for range random.IntN(200) { // mostly in the heads of pages
+				at := random.IntN(len(data))
+				data[min(len(data)-1, []int{at, at/pageSize*pageSize + random.IntN(80)}[min(1, random.IntN(4))])] = byte(random.Uint32())
 			}
-			if _, err := salvageFiles(t, 0, dir); err != nil && !errors.As(err, new(*exit.Error)) {
-				t.Error(err)
-			}
+			check(t, errors.Join(os.MkdirAll(filepath.Dir(dir+"/"+name), 0o700), os.WriteFile(dir+"/"+name, data, 0o600)))
 		}
-	})
+		if _, err := salvageFiles(t, 0, dir); err != nil && !errors.As(err, new(*exit.Error)) {
+			t.Error(err)
+		}
+	}
 }

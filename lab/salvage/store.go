@@ -45,6 +45,7 @@ func (d *database) write(ctx context.Context, path string, pageSize int) (size i
 			return cmp.Or(err, ctx.Err())
 		})
 	}
+
 	if err != nil {
 		return 0, err
 	}
@@ -55,6 +56,7 @@ func (d *database) write(ctx context.Context, path string, pageSize int) (size i
 			return 0, fmt.Errorf("bucket %s: %w", name, err)
 		}
 	}
+
 	err = db.View(func(tx *bbolt.Tx) error {
 		size = tx.Size()
 		return nil
@@ -90,7 +92,8 @@ func (d *database) writeBucket(tx *bbolt.Tx, name string) error {
 		content["consistent_index"] = binary.BigEndian.AppendUint64(nil, d.index)
 	}
 	if name == "meta" && d.compacted > 0 {
-		content["scheduledCompactRev"], content["finishedCompactRev"] = encodeRevision(d.compacted, 0), encodeRevision(d.compacted, 0)
+		content["scheduledCompactRev"] = encodeRevision(d.compacted, 0)
+		content["finishedCompactRev"] = encodeRevision(d.compacted, 0)
 	}
 	b, err := tx.CreateBucket([]byte(name))
 	for _, key := range slices.Sorted(maps.Keys(content)) {
@@ -104,7 +107,8 @@ func (d *database) writeBucket(tx *bbolt.Tx, name string) error {
 // clone returns a copy that can be changed, but for the records that it has.
 func (d *database) clone() *database {
 	out := *d
-	out.records, out.holes = slices.Clip(d.records), slices.Clip(d.holes)
+	out.records = slices.Clip(d.records)
+	out.holes = slices.Clip(d.holes)
 	out.buckets = maps.Clone(d.buckets)
 	for name, content := range out.buckets {
 		out.buckets[name] = maps.Clone(content)
@@ -114,7 +118,7 @@ func (d *database) clone() *database {
 
 // patch returns a database in which other files, and then unused pages, stand in for what is lost.
 func (f *Files) patch(d *database) *database {
-	if d.isWhole() {
+	if d.isIntact() {
 		return d
 	}
 
@@ -139,6 +143,7 @@ func (f *Files) patch(d *database) *database {
 			}
 		}
 	}
+
 	for _, r := range d.spare {
 		if holes.contain(r.revision) {
 			last = append(last, r)

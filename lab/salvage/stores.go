@@ -15,16 +15,19 @@ import (
 func (f *Files) readDatabases(ctx context.Context) error {
 	for _, in := range f.stores {
 		f.options.Say("reading " + in.name)
-		if f.databases = append(f.databases, f.readStore(ctx, in)...); ctx.Err() != nil {
+		f.databases = append(f.databases, f.readStore(ctx, in)...)
+		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 	}
+
 	if err := f.followRestore(ctx); err != nil {
 		return err
 	}
 	if err := f.compareDatabases(); err != nil {
 		return err
 	}
+
 	if f.log.fromStart {
 		f.databases = append(f.databases, newDatabase(nil, FromStart))
 	}
@@ -33,80 +36,132 @@ func (f *Files) readDatabases(ctx context.Context) error {
 
 // readStore reads the last transaction of a file. If that is damaged, it also reads the previous one and the unused pages.
 func (f *Files) readStore(ctx context.Context, in *file) (out []*database) {
-	metas, layout := readMetas(in), datadir.Meta{PageSize: 4096}
+	metas := readMetas(in)
+	layout := datadir.Meta{PageSize: 4096}
+	switch len(metas) {
+	case 0:
+		f.addDamage(in.name, "it has no valid meta page")
+	case 1:
+		f.addDamage(in.name, "one of its two meta pages is unreadable")
+	}
+
 	if len(metas) > 0 {
 		layout = metas[0]
 	}
-	if len(metas) < 2 {
-		f.addDamage(in.name, "%s", []string{"it has no valid meta page", "one of its two meta pages is unreadable"}[len(metas)])
-	}
-	hasChecksum, valid := in.size%sectorSize == sha256.Size && len(metas) > 0, false
-	if hasChecksum {
-		_, _, invalid := datadir.VerifySnapshot(in.name, io.NewSectionReader(in, 0, in.size))
-		if d := newDatabase(in, FromSnapshot); invalid == nil {
-			if d.read(ctx, newTree(in, layout)); d.isComplete() {
-				return []*database{d}
-			}
+
+	hasWrongChecksum := false
+	if in.size%sectorSize == sha256.Size && len(metas) > 0 {
+		snapshot := readSnapshot(ctx, in, layout)
+		if snapshot != nil && snapshot.hasAllRecords() {
+			return []*database{snapshot}
 		}
-		valid, metas = invalid == nil, metas[:1]
+		hasWrongChecksum = snapshot == nil
+		metas = metas[:1]
 	}
+
 	layout.Pages = uint64(in.size)/layout.PageSize + 1
 	var newest uint64
 	layout.Root, newest = f.findNewestRoot(ctx, in, layout)
-	for i, m := range metas {
-		d := newDatabase(in, []Source{FromDatabase, FromPreviousTransaction}[i])
-		d.read(ctx, newTree(in, m))
-		d.checkAgainst(f.log)
-		if d.overtaken = newest > d.index; d.overtaken && len(d.records) > 0 && d.records[len(d.records)-1].revision < d.compacted {
-			d.addHole(Range{1, endless}, "its meta pages are outdated")
-		}
-		d.checkRoot(ctx)
-		if i+1 < len(metas) {
-			d.compareRoot(ctx, metas[i+1])
-		}
-		if hasChecksum && !valid && d.isWhole() {
+
+	for i := range metas {
+		d := f.readTransaction(ctx, in, metas, i, newest)
+		if hasWrongChecksum && d.isIntact() {
 			d.addHole(Range{1, d.revision()}, "its checksum is wrong")
 		}
-		if i == 0 && len(d.suspects) > 0 {
-			d.problems = append(d.problems, "values look damaged at "+lab.Counted(len(d.suspects), "revision"))
-		}
-		if i == 0 && !d.isWhole() {
-			f.addDamage(in.name, "%s", lab.JoinFirst(d.problems, 3))
-		}
-		if out = append(out, d); d.isWhole() {
+		out = append(out, d)
+		if d.isIntact() {
 			break
 		}
+		if i == 0 {
+			f.reportProblems(d)
+		}
 	}
-	if len(out) > 0 && out[0].isComplete() {
+
+	if len(out) > 0 && out[0].hasAllRecords() {
 		return out
 	}
+	return addScan(ctx, in, layout, out)
+}
+
+// readSnapshot returns nil if the checksum is wrong.
+func readSnapshot(ctx context.Context, in *file, meta datadir.Meta) *database {
+	if _, _, err := datadir.VerifySnapshot(in.name, io.NewSectionReader(in, 0, in.size)); err != nil {
+		return nil
+	}
+	d := newDatabase(in, FromSnapshot)
+	d.read(ctx, newTree(in, meta))
+	return d
+}
+
+// readTransaction reads and checks the tree of one meta page. newest is the highest log index on any page of the file.
+func (f *Files) readTransaction(ctx context.Context, in *file, metas []datadir.Meta, i int, newest uint64) *database {
+	source := FromDatabase
+	if i > 0 {
+		source = FromPreviousTransaction
+	}
+	d := newDatabase(in, source)
+	d.read(ctx, newTree(in, metas[i]))
+	d.checkAgainst(f.log)
+
+	d.overtaken = newest > d.index
+	endsEarly := len(d.records) > 0 && d.records[len(d.records)-1].revision < d.compacted
+	if d.overtaken && endsEarly {
+		d.addHole(Range{1, endless}, "its meta pages are outdated")
+	}
+
+	d.checkRoot(ctx)
+	if i+1 < len(metas) {
+		d.compareRoot(ctx, metas[i+1])
+	}
+	return d
+}
+
+func (f *Files) reportProblems(d *database) {
+	if len(d.suspects) > 0 {
+		d.problems = append(d.problems, "values look damaged at "+lab.Counted(len(d.suspects), "revision"))
+	}
+	f.addDamage(d.name(), "%s", lab.JoinFirst(d.problems, 3))
+}
+
+// addScan gives damaged transactions the records of all pages. Without a usable transaction, the scan is a database of its own.
+func addScan(ctx context.Context, in *file, layout datadir.Meta, damaged []*database) []*database {
 	spare := scanRecords(ctx, in, layout.PageSize)
-	if len(spare) > 0 && (len(out) == 0 || out[0].incomplete["meta"] || out[0].overtaken) {
+	noneIsUsable := len(damaged) == 0 || damaged[0].incomplete["meta"] || damaged[0].overtaken
+	if len(spare) > 0 && noneIsUsable {
 		d := newDatabase(in, FromScan)
 		d.read(ctx, newTree(in, layout))
-		d.holes, d.incomplete["lease"], d.incomplete["auth"] = append(d.holes, Range{d.revision() + 1, endless}), true, true
-		out = append(out, d)
+		d.holes = append(d.holes, Range{d.revision() + 1, endless})
+		d.incomplete["lease"] = true
+		d.incomplete["auth"] = true
+		damaged = append(damaged, d)
 	}
-	for _, d := range out {
+
+	for _, d := range damaged {
 		d.spare = spare
 	}
-	return slices.DeleteFunc(out, func(d *database) bool { return d.incomplete["meta"] && d.source != FromScan })
+	return slices.DeleteFunc(damaged, func(d *database) bool { return d.incomplete["meta"] && d.source != FromScan })
 }
 
 // findNewestRoot finds the page with the list of buckets that has the highest index, in use or not.
 func (f *Files) findNewestRoot(ctx context.Context, in *file, m datadir.Meta) (page, index uint64) {
 	const most = 100 // bbolt reuses them at once
-	roots, t := 0, newTree(in, m)
+	roots := 0
+	t := newTree(in, m)
 	for place := uint64(0); place < m.Pages && roots < most && ctx.Err() == nil; place++ {
 		if !ondisk.ListsBuckets(in.read(int64(place*m.PageSize), ondisk.PageHead+ondisk.ElementSize)) {
 			continue
 		}
 		d := newDatabase(in, FromScan)
-		t.Root, roots = place, roots+1
+		t.Root = place
+		roots = roots + 1
 		clear(t.used)
+		hasKeys := d.readBuckets(t).IsBucket
+
 		// A restore counts entries anew, and leaves pages with the old numbers.
-		if d.readBuckets(t).IsBucket && d.index >= index && (f.log.restoredAt == 0 || d.index <= f.log.last()) {
-			page, index = place, d.index
+		precedesRestore := f.log.restoredAt != 0 && d.index > f.log.last()
+		if hasKeys && d.index >= index && !precedesRestore {
+			page = place
+			index = d.index
 		}
 	}
 	return page, index

@@ -25,6 +25,7 @@ func (f *Files) addTar(ctx context.Context, name string, archive *tar.Reader) er
 			dataDirs[path.Clean(dir+"/")] = true
 		}
 	}
+
 	for _, file := range files {
 		if isSetAside(path.Clean("/"+file.name), dataDirs) {
 			continue

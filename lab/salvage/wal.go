@@ -70,37 +70,49 @@ func continues(crc uint32, r *walpb.Record) bool {
 func (w *memberWAL) add(f *file) {
 	data := f.read(0, min(f.size, largestWAL))
 	end := len(bytes.TrimRight(data, "\x00"))
-	at, budget := 0, 4*len(data)
+	at := 0
+	budget := 4 * len(data)
 	for at < end {
 		r, size := readFrame(data[at:])
 		if at == 0 && r.GetType() == wal.CrcType {
 			if r.GetCrc() != w.crc {
 				w.current = nil // a file is missing
 			}
-			w.crc, at = r.GetCrc(), size
+			w.crc = r.GetCrc()
+			at = size
 			continue
 		}
 		if continues(w.crc, r) && w.addRecord(r, f, at, size) {
-			w.crc, w.open, at = r.GetCrc(), false, at+size
+			w.crc = r.GetCrc()
+			w.open = false
+			at = at + size
 			continue
 		}
-		w.flaws, w.current, w.open = append(w.flaws, flaw{f, int64(at)}), nil, true
+		w.flaws = append(w.flaws, flaw{f, int64(at)})
+		w.current = nil
+		w.open = true
 		for ; at < end; at += 8 {
-			if r, size = readFrame(data[at:]); r == nil {
+			r, size = readFrame(data[at:])
+			if r == nil {
 				continue
 			}
-			if budget -= size; budget < 0 {
+			budget -= size
+			if budget < 0 {
 				return
 			}
 			if next, _ := readFrame(data[at+size:]); continues(r.GetCrc(), next) {
-				w.crc, at = r.GetCrc(), at+size
+				w.crc = r.GetCrc()
+				at = at + size
 				break
 			}
 		}
 	}
+
 	switch {
 	case end == 0:
-		w.flaws, w.current, w.open = append(w.flaws, flaw{f, 0}), nil, true
+		w.flaws = append(w.flaws, flaw{f, 0})
+		w.current = nil
+		w.open = true
 	case f.size >= segmentSize && at >= len(data):
 		w.open = true // etcd has finished this file, so there was another one
 	}
@@ -113,7 +125,8 @@ func (w *memberWAL) addRecord(r *walpb.Record, f *file, at, size int) bool {
 		if proto.Unmarshal(r.Data, &m) != nil {
 			return false
 		}
-		w.member, w.cluster = m.GetNodeID(), m.GetClusterID()
+		w.member = m.GetNodeID()
+		w.cluster = m.GetClusterID()
 	case wal.EntryType:
 		var e raftpb.Entry
 		if proto.Unmarshal(r.Data, &e) != nil || e.GetIndex() == 0 || e.GetIndex() > 1<<62 {
@@ -147,7 +160,8 @@ func (w *memberWAL) addEntry(e entry) {
 			r.entries = r.entries[:e.index-first]
 			break
 		}
-		w.runs, w.current = w.runs[:i], nil
+		w.runs = w.runs[:i]
+		w.current = nil
 	}
 	if w.current == nil || w.current.last().index+1 != e.index {
 		w.current = &run{wal: w}
@@ -165,10 +179,12 @@ func (w *memberWAL) addSnapshot(index, term uint64) {
 	if r == nil || index < r.entries[0].index {
 		return
 	}
+
 	if index <= r.last().index && r.entries[index-r.entries[0].index].term == term {
 		r.commit = max(r.commit, index)
 		return
 	}
+
 	// The leader has sent a snapshot. Entries that were not committed until then may be those of a deposed one.
 	w.current = nil
 	if r.commit < r.entries[0].index {

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -19,7 +21,8 @@ func (d *database) checkAgainst(l *raftLog) {
 	unmatched := map[int64]bool{}
 	// A single value that is not in the log, between two that are.
 	judge := func(next uint64) {
-		if before.index != 0 && previous.index == 0 && next >= before.index && l.reach(before.index) >= next {
+		isAlone := before.index != 0 && previous.index == 0
+		if isAlone && next >= before.index && l.reach(before.index) >= next {
 			d.suspects[previous.revision] = true
 		}
 	}
@@ -33,18 +36,23 @@ func (d *database) checkAgainst(l *raftLog) {
 		} else if d.suspects[r.revision] {
 			unmatched[r.revision] = true
 		}
-		before, previous, last = previous, m, r
+		before = previous
+		previous = m
+		last = r
 	}
+
 	judge(d.index)
 	maps.DeleteFunc(d.suspects, func(revision int64, _ bool) bool { return !unmatched[revision] && d.isVouched(l, revision) })
 	if len(d.holes) > 0 || d.index == 0 || l.reach(d.index-1) < d.index {
 		return
 	}
+
 	if last.version > 0 && previous.index == 0 && l.findPut(last, l.last()) != 0 {
 		d.addHole(Range{last.revision, endless}, "its last page is newer than the others")
 	}
 	if !d.incomplete["lease"] && !d.hasLeasesOf(l) {
-		d.incomplete["lease"], d.problems = true, append(d.problems, "its leases are outdated")
+		d.incomplete["lease"] = true
+		d.problems = append(d.problems, "its leases are outdated")
 	}
 }
 
@@ -63,9 +71,10 @@ func (d *database) isVouched(l *raftLog, revision int64) bool {
 // confirms. Within one page that takes an old page with the very same layout, so it only counts in a damaged file.
 func (f *Files) findUnverified(d *database) map[uint64]bool {
 	sums := map[uint64]bool{}
-	damaged := !d.isWhole() || d.mended > 0 || d.source != FromDatabase
+	damaged := !d.isIntact() || d.mended > 0 || d.source != FromDatabase
 	for _, r := range d.records {
-		if d.isProven() || !r.spansPages && !(r.endsPage && damaged) || f.log.hasPut(r) {
+		hidesDamage := r.spansPages || r.endsPage && damaged
+		if d.hasChecksum() || !hidesDamage || f.log.hasPut(r) {
 			continue
 		}
 		sums[r.sum] = !f.hasSecondCopy(r, r.file)
@@ -83,7 +92,10 @@ func (d *database) hasLeasesOf(l *raftLog) bool {
 		}
 		_, has := d.buckets["lease"][leaseKey(id)]
 		granted := l.after(last - 1)[0].kind == grant
-		mayBeRefused := granted && (l.lastAlarm > 0 || len(d.buckets["alarm"]) > 0) || !granted && l.users
+		mayBeRefused := l.users
+		if granted {
+			mayBeRefused = l.lastAlarm > 0 || len(d.buckets["alarm"]) > 0
+		}
 		if has != granted && !mayBeRefused {
 			return false
 		}
@@ -101,6 +113,7 @@ func (l *raftLog) locate(d *database, upTo uint64) (index uint64, found bool, er
 	if i >= 0 {
 		index = l.findPut(d.records[i], upTo)
 	}
+
 	found = index != 0
 	// Then later writes may have been deleted and compacted.
 	compacted := d.compacted > 0 && (i < 0 || d.records[i].revision < d.compacted)
@@ -111,13 +124,20 @@ func (l *raftLog) locate(d *database, upTo uint64) (index uint64, found bool, er
 		}
 		if e.kind == compaction && compacted {
 			index = e.index
-		} else if key != nil && (e.kind == write || e.kind == revoke) {
-			r, unread := e.request()
-			if err = unread; mayDelete(r, key, lease) {
-				if index = e.index; found && !compacted {
-					break
-				}
-			}
+		}
+		mayBeTheDeletion := key != nil && (e.kind == write || e.kind == revoke)
+		if !mayBeTheDeletion {
+			continue
+		}
+
+		var r *pb.InternalRaftRequest
+		r, err = e.request()
+		if !mayDelete(r, key, lease) {
+			continue
+		}
+		index = e.index
+		if found && !compacted {
+			break
 		}
 	}
 	return index, found, err
@@ -146,9 +166,10 @@ type overlap struct {
 	altered  []int64 // with another value only
 }
 
-// areStrangers tells two histories from damage, which hardly leaves more than one valid record with a wrong key.
-func (o overlap) areStrangers() bool {
-	return len(o.conflict) > 1 || o.equal == 0 && len(o.conflict)+len(o.altered) > 0 || len(o.altered) > max(o.equal, 10)
+// areUnrelated tells two histories from damage, which hardly leaves more than one valid record with a wrong key.
+func (o overlap) areUnrelated() bool {
+	neverAgree := o.equal == 0 && len(o.conflict)+len(o.altered) > 0
+	return neverAgree || len(o.conflict) > 1 || len(o.altered) > max(o.equal, 10)
 }
 
 func (o overlap) String() string {
@@ -171,7 +192,8 @@ func findOverlap(a, b []record) (o overlap) {
 		default:
 			o.equal++
 		}
-		a, b = a[1:], b[1:]
+		a = a[1:]
+		b = b[1:]
 	}
 	return o
 }
@@ -190,7 +212,8 @@ func (f *Files) compareDatabases() error {
 				}
 				continue
 			}
-			a.linked, b.linked = a.linked || o.equal > 0, b.linked || o.equal > 0
+			a.linked = a.linked || o.equal > 0
+			b.linked = b.linked || o.equal > 0
 			for _, revision := range slices.Concat(o.conflict, o.altered) {
 				f.doubtValue(a, b, revision)
 				f.doubtValue(b, a, revision)
@@ -202,13 +225,15 @@ func (f *Files) compareDatabases() error {
 }
 
 func (f *Files) doubtValue(d, other *database, revision int64) {
-	if d.isProven() || d.suspects[revision] || other.suspects[revision] && !other.disputed || d.isVouched(f.log, revision) {
+	isExplained := d.suspects[revision] || other.suspects[revision] && !other.disputed
+	if isExplained || d.hasChecksum() || d.isVouched(f.log, revision) {
 		return
 	}
 	if !d.disputed {
 		f.addDamage(d.name(), "it differs from %s at revision %s", other.name(), count(revision))
 	}
-	d.suspects[revision], d.disputed = true, true
+	d.suspects[revision] = true
+	d.disputed = true
 }
 
 // findDifference says why two databases can't be of the same history, if that is so.
@@ -217,12 +242,12 @@ func findDifference(a, b *database, o overlap) string {
 		a, b = b, a
 	}
 	switch {
-	case o.areStrangers():
+	case o.areUnrelated():
 		return o.String()
-	case !a.isComplete() || !b.isComplete() || a.index == 0:
+	case !a.hasAllRecords() || !b.hasAllRecords() || a.index == 0:
 	case len(b.buckets["members"]) > 0 && !b.knowsOneOf(a.buckets["members"]):
 		return "they have no member in common"
-	case a.revision() > b.revision() && (b.isProven() || a.revision()-b.revision() > int64(b.index)):
+	case a.revision() > b.revision() && (b.hasChecksum() || a.revision()-b.revision() > int64(b.index)):
 		return "the one with the higher revision is earlier in the log"
 	}
 	return ""
@@ -231,15 +256,16 @@ func findDifference(a, b *database, o overlap) string {
 // reject passes over a snapshot that was only found in a directory. Anything else that doesn't fit is refused.
 // If b is nil, a doesn't fit the log.
 func (f *Files) reject(a, b *database, why string) error {
-	if b != nil && !a.isProven() {
+	if b != nil && !a.hasChecksum() {
 		a, b = b, a
 	}
 	other := "the WAL"
 	if b != nil {
 		other = b.name()
 	}
-	if !a.isProven() || a.file == nil || a.file.named || b != nil && b.isProven() {
-		return strangers(a.name(), other, why)
+	isStraySnapshot := a.hasChecksum() && a.file != nil && !a.file.named
+	if !isStraySnapshot || b != nil && b.hasChecksum() {
+		return refuseUnrelated(a.name(), other, why)
 	}
 	a.rejected = true
 	f.notes = append(f.notes, fmt.Sprintf("%s was not used. It doesn't belong to %s: %s.", a.name(), other, why))

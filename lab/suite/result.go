@@ -38,6 +38,7 @@ func (p Program) Explain(c Case, r *lab.Report) Result {
 		decisive = r.Steps[i]
 		out.Reason = decisive.Reason // without the line of a file that the user has not seen
 	}
+
 	ttl := 0.0
 	for _, a := range r.Apps {
 		ttl = max(ttl, a.LeaseTTL)
@@ -74,6 +75,7 @@ func (out *Result) findCause(c Case, r *lab.Report, failed lab.StepReport) {
 	if len(r.Faults) == 0 {
 		return
 	}
+
 	last := map[string]float64{}
 	for _, a := range r.Apps {
 		for answer, at := range a.Last {

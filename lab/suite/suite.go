@@ -1,5 +1,9 @@
 // Package suite is `etcdrill test`: it writes a drill for each fault that etcd clients get wrong, around one program,
 // and says what the report of such a drill means.
+//
+// A [Program] is the user's command with its probes. A [Case] is one fault with its steps and its likely causes (cases.go). The
+// engine runs the drill like any other. A [Result] is what its report says about the program (result.go). A case that needs a
+// probe which the program lacks is skipped, and a failure that the user has accepted doesn't fail the run.
 package suite
 
 import (
@@ -60,6 +64,7 @@ func (p Program) Lacks(c Case) string {
 			flags = append(flags, e.flag)
 		}
 	}
+
 	lacks := strings.Join(flags, " or ")
 	if c.login && !p.App.Login {
 		return strings.TrimSuffix("--login, and "+lacks, ", and ")
@@ -77,6 +82,7 @@ func (p Program) Drill(c Case) string {
 	if p.Etcd != "" {
 		w.line("  etcd: %s", quote(p.Etcd))
 	}
+
 	if c.login {
 		w.line("  flags: {bcrypt-cost: 4} # clientv3 logs in for each stream, which would keep a small machine busy")
 	}
@@ -89,6 +95,7 @@ func (p Program) Drill(c Case) string {
 	if len(p.Setup) > 0 {
 		w.step("do: run, command: %s", quote(p.Setup))
 	}
+
 	w.put()
 	w.step("do: start-app")
 	w.Within += startTime

@@ -25,8 +25,9 @@ func TestDrills(t *testing.T) {
 		probe := func(bit int) *lab.ProbeSpec {
 			return map[bool]*lab.ProbeSpec{true: {Command: []string{word(), "${app.name}"}}}[flags&bit != 0]
 		}
-		p := suite.Program{App: lab.AppSpec{Command: []string{word(), word()}, Env: map[string]string{"A": word()}, Login: flags&8 != 0}, Instances: 1 + flags/16,
-			Health: probe(1), Leader: probe(2), Follows: probe(4), Key: word(), Value: suite.Token, TTL: time.Second, Within: time.Second}
+		p := suite.Program{App: lab.AppSpec{Command: []string{word(), word()}, Env: map[string]string{"A": word()}, Login: flags&8 != 0},
+			Instances: 1 + flags/16,
+			Health:    probe(1), Leader: probe(2), Follows: probe(4), Key: word(), Value: suite.Token, TTL: time.Second, Within: time.Second}
 		for _, c := range suite.Cases() {
 			if lacks := p.Lacks(c); lacks != "" {
 				if flags == 31 || !strings.HasPrefix(lacks, "--") {
@@ -66,7 +67,9 @@ func TestExplain(t *testing.T) {
 		{"revoked-lease", lab.Report{Verdict: lab.Error, Faults: healed}, lab.Error},
 	} {
 		cases := suite.Cases()
-		got := suite.Program{TTL: 5 * time.Second}.Explain(cases[slices.IndexFunc(cases, func(x suite.Case) bool { return x.Name == c.name })], &c.report)
+		got := suite.Program{TTL: 5 * time.Second}.Explain(cases[slices.IndexFunc(cases, func(x suite.Case) bool {
+			return x.Name == c.name
+		})], &c.report)
 		if got.Verdict != c.want || (got.Cause != "") != (c.want == lab.Fail) {
 			t.Errorf("%s, %+v: %+v, want %s", c.name, c.report, got, c.want)
 		}

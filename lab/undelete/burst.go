@@ -42,7 +42,7 @@ func Describe(b history.Burst) string {
 }
 
 // findBurst finds the last deletion. It refuses the plan if an earlier burst of several keys may be meant as well.
-func (s *search) findBurst(selected []*life) history.Burst {
+func (s *search) findBurst(selected []*generation) history.Burst {
 	bursts := s.listBursts(selected)
 	if len(bursts) == 0 {
 		return history.Burst{}
@@ -62,13 +62,13 @@ func (s *search) findBurst(selected []*life) history.Burst {
 }
 
 // listBursts counts the keys whose deletion was compacted as one more burst.
-func (s *search) listBursts(selected []*life) []history.Burst {
+func (s *search) listBursts(selected []*generation) []history.Burst {
 	bursts := s.bursts.Bursts()
 	unknown := history.Burst{Atomic: true}
-	for _, l := range selected {
-		if l.guessed && !l.routine {
-			unknown.From = cmp.Or(unknown.From, l.to)
-			unknown.To = l.to
+	for _, g := range selected {
+		if g.guessed && !g.routine {
+			unknown.From = cmp.Or(unknown.From, g.to)
+			unknown.To = g.to
 			unknown.Keys++
 		}
 	}
@@ -80,20 +80,20 @@ func (s *search) listBursts(selected []*life) []history.Burst {
 }
 
 // wasUndone tells whether all keys of a burst were written again before the last deletion.
-func wasUndone(b history.Burst, selected []*life) bool {
+func wasUndone(b history.Burst, selected []*generation) bool {
 	var lastDeletion, lastReturn int64
-	for _, l := range selected {
-		if l.routine {
+	for _, g := range selected {
+		if g.routine {
 			continue
 		}
-		lastDeletion = max(lastDeletion, l.to)
-		if l.to < b.From || l.to > b.To {
+		lastDeletion = max(lastDeletion, g.to)
+		if g.to < b.From || g.to > b.To {
 			continue
 		}
-		if l.next == nil {
+		if g.next == nil {
 			return false
 		}
-		lastReturn = max(lastReturn, l.next.created)
+		lastReturn = max(lastReturn, g.next.created)
 	}
 	return lastReturn < lastDeletion
 }
@@ -114,6 +114,7 @@ func (s *search) listCandidates(bursts []history.Burst, first int) *AmbiguousErr
 			all = append(all, b.Parts...)
 		}
 	}
+
 	slices.SortFunc(all, func(a, b history.Burst) int { return cmp.Or(cmp.Compare(b.Keys, a.Keys), cmp.Compare(b.From, a.From)) })
 
 	e := &AmbiguousError{Candidates: all[:min(len(all), most)], Omitted: max(0, len(all)-most)}
@@ -125,9 +126,9 @@ func (s *search) listCandidates(bursts []history.Burst, first int) *AmbiguousErr
 }
 
 // isInterrupted tells whether keys that are still gone were deleted before the last part of a burst.
-func isInterrupted(b history.Burst, selected []*life) bool {
-	return len(b.Parts) > 1 && slices.ContainsFunc(selected, func(l *life) bool {
-		isGone := !l.routine && l.next == nil
-		return isGone && l.to >= b.From && l.to < b.Parts[len(b.Parts)-1].From
+func isInterrupted(b history.Burst, selected []*generation) bool {
+	return len(b.Parts) > 1 && slices.ContainsFunc(selected, func(g *generation) bool {
+		isGone := !g.routine && g.next == nil
+		return isGone && g.to >= b.From && g.to < b.Parts[len(b.Parts)-1].From
 	})
 }

@@ -13,162 +13,200 @@ import (
 
 // choose decides which deletions to undo. Keys that were deleted on purpose at other times must stay deleted.
 func (s *search) choose() {
-	s.chosen = map[string]*life{}
-	if s.notes, s.refusal = s.window.Resolve(s.timeline.Clock); s.refusal != nil {
+	s.chosen = map[string]*generation{}
+	s.notes, s.refusal = s.window.Resolve(s.timeline.Clock)
+	if s.refusal != nil {
 		return
 	}
-	slices.SortStableFunc(s.deleted, func(a, b *life) int { return cmp.Compare(a.to, b.to) })
+
+	slices.SortStableFunc(s.deleted, func(a, b *generation) int { return cmp.Compare(a.to, b.to) })
 	if s.revert != nil {
 		s.settled = s.window.To >= s.lastGap.To
 		return
 	}
 
-	var selected []*life
-	var namespace *life
-	for _, l := range s.deleted {
-		if s.describe(l); s.selects(l.key, l.object) {
-			selected = append(selected, l)
-			if s.Namespace != "" && l.object.IsNamespace() {
-				namespace = l
+	var selected []*generation
+	var namespace *generation
+	for _, g := range s.deleted {
+		s.describe(g)
+		if s.selects(g.key, g.object) {
+			selected = append(selected, g)
+			if s.Namespace != "" && g.object.IsNamespace() {
+				namespace = g
 			}
 		}
 	}
+
 	compacted := s.lastGap.To
 	switch {
 	case s.Since != "" || s.Until != "":
-		s.take(selected, func(l *life) bool { return s.window.Overlaps(l.from, l.to) })
+		s.take(selected, func(g *generation) bool { return s.window.Overlaps(g.from, g.to) })
 		s.settled = s.window.From > compacted
 		s.cutOff = compacted > 0 && !s.settled
 	case s.Object != "":
-		s.take(selected, func(*life) bool { return true })
+		s.take(selected, func(*generation) bool { return true })
 		s.settled = len(s.chosen) > 0
 	case namespace != nil && (namespace.next == nil || namespace.next.to > 0):
-		s.chosen[namespace.key], s.settled = namespace, true
+		s.chosen[namespace.key] = namespace
+		s.settled = true
 	default:
 		b := s.findBurst(selected)
-		s.take(selected, func(l *life) bool { return b.From <= l.to && l.to <= b.To })
+		s.take(selected, func(g *generation) bool { return b.From <= g.to && g.to <= b.To })
 		isWhole := b.Atomic || b.From-history.BurstGap > compacted
 		s.settled = b.Keys > 1 && isWhole
 		s.cutOff = compacted > 0 && !isWhole
 	}
+
 	if s.Object != "" && len(s.chosen) > 1 {
-		s.refusal = lab.Failf("%s matches several deleted objects: %s. Name the namespace", s.Object, lab.JoinFirst(slices.Sorted(maps.Keys(s.chosen)), 5))
+		s.refusal = lab.Failf("%s matches several deleted objects: %s. Name the namespace", s.Object,
+			lab.JoinFirst(slices.Sorted(maps.Keys(s.chosen)), 5))
 	}
+
 	if s.Namespace != "" || s.Object != "" {
 		s.addRelated()
 	}
-	for _, l := range s.chosen {
-		s.settled = s.settled && !l.guessed
+
+	for _, g := range s.chosen {
+		s.settled = s.settled && !g.guessed
 	}
 	s.noteOthers(selected)
 }
 
 // take chooses the last deletion of each key among some.
-func (s *search) take(from []*life, meant func(*life) bool) {
-	for _, l := range from {
-		if meant(l) {
-			s.chosen[l.key] = l
+func (s *search) take(from []*generation, meant func(*generation) bool) {
+	for _, g := range from {
+		if meant(g) {
+			s.chosen[g.key] = g
 		}
 	}
 }
 
 // describe reads the metadata of an object.
-func (s *search) describe(l *life) {
-	if l.object.IsObject() && l.value != nil {
-		plain := s.readPlain(l)
-		l.meta = kube.ParseMeta(plain)
-		l.opaque = plain == nil || len(plain) > 0 && plain[0] == 0xd9 // encrypted, or CBOR
+func (s *search) describe(g *generation) {
+	if g.object.IsObject() && g.value != nil {
+		plain := s.readPlain(g)
+		g.meta = kube.ParseMeta(plain)
+		g.opaque = plain == nil || len(plain) > 0 && plain[0] == 0xd9 // encrypted, or CBOR
 	}
 }
 
 // readValue returns nil after an error, which then refuses the plan.
-func (s *search) readValue(l *life) []byte {
-	value, err := s.values.read(l.value)
+func (s *search) readValue(g *generation) []byte {
+	value, err := s.values.read(g.value)
 	s.refusal = cmp.Or(s.refusal, err)
 	return value
 }
 
-func (s *search) readPlain(l *life) []byte { return s.copy.Decrypt(l.key, s.readValue(l)) }
+func (s *search) readPlain(g *generation) []byte { return s.copy.Decrypt(g.key, s.readValue(g)) }
 
 // addRelated adds what Kubernetes deleted along with the chosen objects, and the CRDs that they need.
 func (s *search) addRelated() {
-	children := map[string][]*life{} // by the UID or the key of the parent
-	last := map[string]*life{}
-	for _, l := range s.deleted {
-		parents := append([]string{l.object.NamespaceKey(), l.object.CRDKey()}, l.meta.Owners...)
-		if l.object.Kind() == "persistentvolumes" && l.value != nil {
-			claim, _ := kube.ParseVolume(s.readPlain(l))
-			parents = append(parents, claim)
-		}
-		for _, parent := range parents {
-			children[parent] = append(children[parent], l)
-		}
-		last[l.key] = l
-	}
-	delete(children, "")
+	children := s.indexChildren()
 	for queue := slices.Collect(maps.Values(s.chosen)); len(queue) > 0; queue = queue[1:] {
 		parent := queue[0]
-		if parent.opaque && s.revert == nil && (parent.object.IsNamespace() || parent.object.IsCRD()) {
+		if parent.opaque && s.revert == nil && parent.isContainer() {
 			s.assumeStart(parent)
 		}
-		for _, l := range slices.Concat(children[parent.key], children[parent.meta.UID]) {
-			if !l.wentWith(parent) {
+
+		for _, g := range slices.Concat(children[parent.key], children[parent.meta.UID]) {
+			if !g.wentWith(parent) {
 				continue
 			}
 			if parent.object.IsNamespace() { // controllers keep changing objects while their namespace is taken apart
-				s.rewind(l, parent.to)
+				s.rewind(g, parent.to)
 			}
-			if s.chosen[l.key] == nil {
-				s.chosen[l.key], queue = l, append(queue, l)
+			if s.chosen[g.key] == nil {
+				s.chosen[g.key] = g
+				queue = append(queue, g)
 			}
 		}
 	}
-	for _, l := range slices.Collect(maps.Values(s.chosen)) {
-		if crd := l.object.CRDKey(); l.object.Group == "" || l.object.Group == "apiextensions.k8s.io" || l.object.Group == "apiregistration.k8s.io" || s.exists(crd) || s.chosen[crd] != nil {
-			continue
-		} else if last[crd] == nil {
+	s.addCRDs()
+}
+
+// indexChildren lists the deleted objects by the UID or the key of what they belong to.
+func (s *search) indexChildren() map[string][]*generation {
+	children := map[string][]*generation{}
+	for _, g := range s.deleted {
+		parents := append([]string{g.object.NamespaceKey(), g.object.CRDKey()}, g.meta.Owners...)
+		if g.object.Kind() == "persistentvolumes" && g.value != nil {
+			claim, _ := kube.ParseVolume(s.readPlain(g))
+			parents = append(parents, claim)
+		}
+		for _, parent := range parents {
+			children[parent] = append(children[parent], g)
+		}
+	}
+	delete(children, "")
+	return children
+}
+
+func (s *search) addCRDs() {
+	last := map[string]*generation{}
+	for _, g := range s.deleted {
+		last[g.key] = g
+	}
+
+	builtIn := []string{"", "apiextensions.k8s.io", "apiregistration.k8s.io"}
+	for _, g := range slices.Collect(maps.Values(s.chosen)) {
+		crd := g.object.CRDKey()
+		switch {
+		case slices.Contains(builtIn, g.object.Group), s.exists(crd), s.chosen[crd] != nil:
+		case last[crd] == nil:
 			s.settled = false
-		} else if !last[crd].opaque {
+		case !last[crd].opaque:
 			s.chosen[crd] = last[crd]
-			s.notes = append(s.notes, fmt.Sprintf("The CRD %s was deleted too. For its objects elsewhere, run undelete again with crd/%[1]s.", lab.ShowKey(l.object.Kind())))
+			const note = "The CRD %s was deleted too. For its objects elsewhere, run undelete again with crd/%[1]s."
+			s.notes = append(s.notes, fmt.Sprintf(note, lab.ShowKey(g.object.Kind())))
 		}
 	}
 }
 
+// isContainer tells whether Kubernetes deletes everything in the object before the object itself.
+func (g *generation) isContainer() bool { return g.object.IsNamespace() || g.object.IsCRD() }
+
 // wentWith tells whether an object was deleted along with what it belongs to. A volume may be deleted before its
 // claim, but then it waits for that.
-func (l *life) wentWith(parent *life) bool {
-	if l.created > parent.to {
+func (g *generation) wentWith(parent *generation) bool {
+	if g.created > parent.to {
 		return false
 	}
-	if l.object.Kind() == "persistentvolumes" {
-		return l.ended == 0 || l.ended >= parent.from
+	if g.object.Kind() == "persistentvolumes" {
+		return g.ended == 0 || g.ended >= parent.from
 	}
-	return l.to >= parent.from
+	return g.to >= parent.from
 }
 
 // assumeStart takes the start of a deletion from the request, for a Namespace or a CRD that can't be read. Its last
 // value has a deletionTimestamp, and would have Kubernetes delete everything again.
-func (s *search) assumeStart(l *life) {
-	if l.from, l.to = s.window.From, s.window.From; s.Since == "" || s.rewind(l, l.to) {
-		s.refusal = lab.Failf("%s is encrypted, so etcdrill can't see when its deletion began. Give a revision or time shortly before that with `since`", l.object)
+func (s *search) assumeStart(g *generation) {
+	g.from = s.window.From
+	g.to = s.window.From
+	if s.Since == "" || s.rewind(g, g.to) {
+		s.refusal = lab.Failf("%s is encrypted, so etcdrill can't see when its deletion began. "+
+			"Give a revision or time shortly before that with `since`", g.object)
 	}
 }
 
 // rewind goes back to the last value before a revision. It reports whether there is none.
-func (s *search) rewind(l *life, revision int64) (none bool) {
-	for l.value != nil && l.value.revision >= revision && l.value.previous != nil {
-		l.value = l.value.previous
+func (s *search) rewind(g *generation, revision int64) (none bool) {
+	for g.value != nil && g.value.revision >= revision && g.value.previous != nil {
+		g.value = g.value.previous
 	}
-	s.describe(l)
-	return l.value == nil || l.value.revision >= revision
+	s.describe(g)
+	return g.value == nil || g.value.revision >= revision
 }
 
 // noteOthers points out the deletions that stay.
-func (s *search) noteOthers(selected []*life) {
-	others := slices.DeleteFunc(selected, func(l *life) bool { return l.routine || l.next != nil || l.ended == 0 || s.chosen[l.key] != nil })
+func (s *search) noteOthers(selected []*generation) {
+	others := slices.DeleteFunc(selected, func(g *generation) bool {
+		isGone := g.ended > 0 && g.next == nil
+		return !isGone || g.routine || s.chosen[g.key] != nil
+	})
 	if len(others) > 0 {
-		s.notes = append(s.notes, fmt.Sprintf("Not included: %s deleted separately, in %s, such as %s. `etcdrill history` lists the deletions, and `since` includes them.",
-			lab.Counted(len(others), "key"), history.Range{From: others[0].from, To: others[len(others)-1].to}, lab.ShowKey(others[len(others)-1].key)))
+		s.notes = append(s.notes, fmt.Sprintf("Not included: %s deleted separately, in %s, such as %s. "+
+			"`etcdrill history` lists the deletions, and `since` includes them.",
+			lab.Counted(len(others), "key"), history.Range{From: others[0].from, To: others[len(others)-1].to},
+			lab.ShowKey(others[len(others)-1].key)))
 	}
 }

@@ -55,6 +55,7 @@ func (c content) compare(wanted content) (lines []string) {
 			lines = append(lines, fmt.Sprintf("%s: %s -> %s", lab.ShowKey(path), excerpt(from[path], to[path]), excerpt(to[path], from[path])))
 		}
 	}
+
 	if len(lines) > most {
 		return append(lines[:most], fmt.Sprintf("and %d more", len(lines)-most))
 	}
@@ -87,12 +88,14 @@ func excerpt(value, other string) string {
 	for common < min(len(value), len(other)) && value[common] == other[common] {
 		common++
 	}
+
 	from := max(0, common-lead)
 	to := min(len(value), from+width)
 	text := strconv.Quote(value[from:to])
 	if from > 0 {
 		text = "..." + text
 	}
+
 	if to < len(value) {
 		text += "..."
 	}

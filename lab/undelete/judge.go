@@ -17,8 +17,8 @@ import (
 
 // verdict says whether a key is written, and when.
 type verdict struct {
-	why      string // it is not; empty if it is
-	expected bool   // nothing is missing because of that
+	why      string // why the key is left out; empty if it is written
+	expected bool   // leaving it out loses nothing
 	rank     int
 }
 
@@ -43,7 +43,8 @@ func findRank(o kube.Name) int {
 		return rankNamespace
 	case strings.HasSuffix(kind, "webhookconfigurations"), o.Group == "apiregistration.k8s.io":
 		return rankWebhook
-	case o.Group != "", slices.Contains([]string{"deployments", "statefulsets", "daemonsets", "replicasets", "controllers", "jobs", "cronjobs", "pods", "endpoints"}, kind):
+	case o.Group != "", slices.Contains([]string{"deployments", "statefulsets", "daemonsets", "replicasets", "controllers", "jobs",
+		"cronjobs", "pods", "endpoints"}, kind):
 		return rankWorkload
 	}
 	return rankData
@@ -52,10 +53,10 @@ func findRank(o kube.Name) int {
 // judge decides which of the chosen keys can come back and stay.
 type judge struct {
 	*search
-	byUID     map[string]*life  // deleted objects
-	owners    map[string]bool   // UIDs that deleted objects name as their owners
-	allocated map[string]string // addresses and ports, with the Service that has them now
-	unchecked int               // encrypted values whose key could not be tried
+	byUID     map[string]*generation // deleted objects
+	owners    map[string]bool        // UIDs that deleted objects name as their owners
+	allocated map[string]string      // addresses and ports, with the Service that has them now
+	unchecked int                    // encrypted values whose key could not be tried
 }
 
 // fill writes the choice into a plan.
@@ -64,34 +65,51 @@ func (s *search) fill(p *Plan, e *lab.Env) error {
 		return s.explainNothing(p.Source)
 	}
 	j := s.newJudge()
-	inexact, deleted := 0, history.Range{}
-	for _, l := range slices.SortedFunc(maps.Values(s.chosen), func(a, b *life) int { return strings.Compare(a.key, b.key) }) {
-		v := j.decide(l)
-		k := Key{Key: history.NewKey(l.key, l.object.String()), Why: v.why, Expected: v.expected, rank: v.rank, single: l.meta.UID != "" || l.opaque}
+	inexact := 0
+	deleted := history.Range{}
+	for _, g := range slices.SortedFunc(maps.Values(s.chosen), func(a, b *generation) int { return strings.Compare(a.key, b.key) }) {
+		v := j.decide(g)
+		k := Key{Key: history.NewKey(g.key, g.object.String()), Why: v.why, Expected: v.expected, rank: v.rank,
+			single: g.meta.UID != "" || g.opaque}
 		if v.why != "" {
 			p.LeftOut = append(p.LeftOut, k)
 			continue
 		}
-		k.Revision, k.value = l.value.revision, l.value
-		p.Keys, deleted = append(p.Keys, k), history.Range{From: min(cmp.Or(deleted.From, l.from), l.from), To: max(deleted.To, l.ended)}
-		p.collected = p.collected || l.opaque || len(l.meta.Owners) > 0 || j.owners[l.meta.UID]
-		if l.guessed {
+		k.Revision = g.value.revision
+		k.value = g.value
+		p.Keys = append(p.Keys, k)
+		deleted = history.Range{From: min(cmp.Or(deleted.From, g.from), g.from), To: max(deleted.To, g.ended)}
+		if g.opaque || len(g.meta.Owners) > 0 || j.owners[g.meta.UID] {
+			p.collected = true
+		}
+		if g.guessed {
 			inexact++
 		}
 	}
+
 	slices.SortStableFunc(p.Keys, func(a, b Key) int { return cmp.Compare(a.rank, b.rank) })
-	p.Deleted, p.Inexact, p.Notes = deleted, inexact > 0, append(s.notes, s.timeline.Notes...)
+	p.Deleted = deleted
+	p.Inexact = inexact > 0
+	p.Notes = append(s.notes, s.timeline.Notes...)
 	p.CutOff = s.cutOff
 	p.noteIf(p.CutOff, "The deletion may have begun before revision %d, in history that is compacted. If it didn't, say so with `since`.",
 		s.lastGap.To+1)
-	p.noteIf(p.Inexact, "The deletion of %s is not in the history that is left. They get the last values that are known, and may have changed after that. Some may have been deleted on purpose, and newer keys may be missing.", lab.Counted(inexact, "key"))
-	p.noteIf(!p.Inexact && !s.settled && s.lastGap.To > 0 && len(p.Keys) > 0, "Part of the history is compacted, and keys that were deleted there can't be seen. If some are missing, name an older snapshot with `snapshot`.")
-	p.noteIf(j.unchecked > 0, "Not checked: whether the API servers can decrypt %s, and whether these were terminating.", lab.Counted(j.unchecked, "encrypted object"))
+
+	p.noteIf(p.Inexact, "The deletion of %s is not in the history that is left. They get the last values that are known, "+
+		"and may have changed after that. Some may have been deleted on purpose, and newer keys may be missing.", lab.Counted(inexact, "key"))
+	mayLackKeys := !s.settled && s.lastGap.To > 0
+	p.noteIf(mayLackKeys && !p.Inexact && len(p.Keys) > 0,
+		"Part of the history is compacted, and keys that were deleted there can't be seen. If some are missing, "+
+			"name an older snapshot with `snapshot`.")
+
+	p.noteIf(j.unchecked > 0, "Not checked: whether the API servers can decrypt %s, and whether these were terminating.",
+		lab.Counted(j.unchecked, "encrypted object"))
 	if p.collected && !s.NoRestart && len(p.Keys) > 0 {
 		for _, manager := range kube.FindProcesses(e.Cluster, lab.ProgramControllers) {
 			p.Restart = append(p.Restart, manager.Node.Name)
 		}
-		p.noteIf(len(p.Restart) == 0, "Restart kube-controller-manager before you go ahead: etcdrill can't reach it. Its garbage collector remembers deleted owners, and may delete their objects again.")
+		p.noteIf(len(p.Restart) == 0, "Restart kube-controller-manager before you go ahead: etcdrill can't reach it. "+
+			"Its garbage collector remembers deleted owners, and may delete their objects again.")
 	}
 	return s.refusal
 }
@@ -99,58 +117,66 @@ func (s *search) fill(p *Plan, e *lab.Env) error {
 func (s *search) explainNothing(source string) error {
 	what := cmp.Or(s.Object, s.Namespace, s.Prefix, "any key")
 	if s.lastGap.To == 0 {
-		return lab.Failf("found no deletion that matches %s in %s. Keys with a lease don't count. `etcdrill history --deleted --routine` lists all deletions", lab.ShowKey(what), source)
+		return lab.Failf("found no deletion that matches %s in %s. Keys with a lease don't count. "+
+			"`etcdrill history --deleted --routine` lists all deletions", lab.ShowKey(what), source)
 	}
-	return lab.Failf("found no deletion that matches %s in %s, which is compacted in %s. Name a snapshot from before the deletion with `snapshot`",
+	return lab.Failf("found no deletion that matches %s in %s, which is compacted in %s. "+
+		"Name a snapshot from before the deletion with `snapshot`",
 		lab.ShowKey(what), source, s.lastGap)
 }
 
 func (s *search) newJudge() *judge {
-	j := &judge{search: s, byUID: map[string]*life{}, owners: map[string]bool{}, allocated: map[string]string{}}
-	for _, l := range s.deleted {
-		j.byUID[l.meta.UID] = l
-		for _, owner := range l.meta.Owners {
+	j := &judge{search: s, byUID: map[string]*generation{}, owners: map[string]bool{}, allocated: map[string]string{}}
+	for _, g := range s.deleted {
+		j.byUID[g.meta.UID] = g
+		for _, owner := range g.meta.Owners {
 			j.owners[owner] = true
 		}
 	}
+
 	delete(j.byUID, "")
-	for key, l := range s.current {
-		if l.object.Kind() == "services" && l.value != nil && s.exists(key) {
-			for _, what := range kube.ParseAllocations(s.readPlain(l)) {
-				j.allocated[what] = l.object.String()
+	for key, g := range s.current {
+		if g.object.Kind() == "services" && g.value != nil && s.exists(key) {
+			for _, what := range kube.ParseAllocations(s.readPlain(g)) {
+				j.allocated[what] = g.object.String()
 			}
 		}
 	}
 	return j
 }
 
-func (j *judge) decide(l *life) *verdict {
-	if l.verdict != nil {
-		return l.verdict
+func (j *judge) decide(g *generation) *verdict {
+	if g.verdict != nil {
+		return g.verdict
 	}
-	v := &verdict{rank: findRank(l.object)}
-	l.verdict = v // before its owners are asked, because they may form a cycle
-	switch now := j.current[l.key]; {
-	case l.routine && l.object.IsObject():
-		v.why, v.expected = "Kubernetes recreates it if it is needed", true
-	case l.routine:
-		v.why, v.expected = "it had a lease, so only its client can write it again", true
-	case j.exists(l.key) && now.to > 0 && now.ended == 0:
-		if v.why = "it is still terminating"; l.object.IsNamespace() || l.object.IsCRD() || j.Object != "" && j.selects(l.key, l.object) {
-			j.refusal = lab.Failf("%s is still terminating, and Kubernetes would delete again what comes back. Run the command again when it is gone. If it stays, look at its finalizers", lab.ShowKey(l.object.String()))
+	v := &verdict{rank: findRank(g.object)}
+	g.verdict = v // before its owners are asked, because they may form a cycle
+	switch now := j.current[g.key]; {
+	case g.routine && g.object.IsObject():
+		v.why = "Kubernetes recreates it if it is needed"
+		v.expected = true
+	case g.routine:
+		v.why = "it had a lease, so only its client can write it again"
+		v.expected = true
+	case j.exists(g.key) && now.to > 0 && now.ended == 0:
+		v.why = "it is still terminating"
+		if g.isContainer() || j.Object != "" && j.selects(g.key, g.object) {
+			j.refusal = lab.Failf("%s is still terminating, and Kubernetes would delete again what comes back. "+
+				"Run the command again when it is gone. If it stays, look at its finalizers", lab.ShowKey(g.object.String()))
 		}
-	case j.isBack(l):
+	case j.isBack(g):
 		v.why = isBackAlready
 		v.expected = true
-	case j.exists(l.key):
+	case j.exists(g.key):
 		v.why = "it exists with another value, and is not overwritten. `etcdrill revert` can do that"
-	case l.value == nil:
+	case g.value == nil:
 		v.why = "its value was compacted, and no snapshot has it"
-	case l.next != nil && j.Since+j.Until == "":
+	case g.next != nil && j.Since+j.Until == "":
 		v.why = fmt.Sprintf("it was written and deleted again later. `since` %d includes it", now.from)
-	case l.object.IsObject():
-		if v.why = cmp.Or(j.checkParents(l), j.checkContent(l)); v.why == "" {
-			j.checkOwners(l, v)
+	case g.object.IsObject():
+		v.why = cmp.Or(j.checkParents(g), j.checkContent(g))
+		if v.why == "" {
+			j.checkOwners(g, v)
 		}
 	}
 	return v
@@ -159,45 +185,45 @@ func (j *judge) decide(l *life) *verdict {
 const isBackAlready = "it is back already"
 
 // isBack tells whether a key has its old value again. An object with its old UID may have a newer status.
-func (j *judge) isBack(l *life) bool {
-	if !j.exists(l.key) || l.value == nil {
+func (j *judge) isBack(g *generation) bool {
+	if !j.exists(g.key) || g.value == nil {
 		return false
 	}
-	if j.copy.Now.Keys[l.key].Sum == etcd.Sum(j.readValue(l)) {
+	if j.copy.Now.Keys[g.key].Sum == etcd.Sum(j.readValue(g)) {
 		return true
 	}
-	now := j.current[l.key]
-	if l.meta.UID == "" || now == l || now.value == nil {
+	now := j.current[g.key]
+	if g.meta.UID == "" || now == g || now.value == nil {
 		return false
 	}
-	return kube.ParseMeta(j.readPlain(now)).UID == l.meta.UID
+	return kube.ParseMeta(j.readPlain(now)).UID == g.meta.UID
 }
 
 // willExist tells whether a key is there once the plan is applied.
 func (j *judge) willExist(key string) bool {
-	if l := j.chosen[key]; l != nil && j.decide(l).why == "" {
+	if g := j.chosen[key]; g != nil && j.decide(g).why == "" {
 		return true
 	}
 	return j.exists(key) && (j.current[key] == nil || j.current[key].to == 0)
 }
 
-func (j *judge) checkParents(l *life) string {
-	o := l.object
+func (j *judge) checkParents(g *generation) string {
+	o := g.object
 	isKubernetes := j.exists(kube.Name{Root: o.Root, Namespace: "kube-system"}.NamespaceKey())
 	switch {
 	case o.Namespace != "" && isKubernetes && !j.willExist(o.NamespaceKey()):
 		return "its namespace is gone: undelete that first"
 	case j.current[o.CRDKey()] != nil && !j.willExist(o.CRDKey()):
 		return "its CRD is gone: undelete that first"
-	case l.opaque && j.Namespace+j.Object == "" && (o.IsNamespace() || o.IsCRD()):
+	case g.opaque && j.Namespace+j.Object == "" && g.isContainer():
 		return "it is encrypted, and may be terminating: undelete it by its name"
 	}
 	return ""
 }
 
-func (j *judge) checkContent(l *life) string {
-	value := j.readValue(l)
-	plain, lost := j.copy.Keys.Decrypt(l.key, value)
+func (j *judge) checkContent(g *generation) string {
+	value := j.readValue(g)
+	plain, lost := j.copy.Keys.Decrypt(g.key, value)
 	if plain == nil && controlplane.IsEncrypted(value) && !lost {
 		j.unchecked++
 		lost = true // unless a key of that name is in use
@@ -205,17 +231,18 @@ func (j *judge) checkContent(l *life) string {
 			lost = lost && !bytes.HasPrefix(value, []byte("k8s:enc:"+name+":"))
 		}
 	}
+
 	if lost && !j.LoseSecrets { // one such object breaks every list of its kind
 		return "the API servers may not have its encryption key. Give it back to them, or use `lose-secrets`"
 	}
-	switch l.object.Kind() {
+	switch g.object.Kind() {
 	case "persistentvolumes":
 		if _, policy := kube.ParseVolume(plain); policy == "Delete" {
 			return "its reclaim policy is Delete, so the storage is gone, and its claim will be Lost"
 		}
 	case "services":
 		for _, what := range kube.ParseAllocations(plain) {
-			if other := j.allocated[what]; other != "" && other != l.object.String() {
+			if other := j.allocated[what]; other != "" && other != g.object.String() {
 				return fmt.Sprintf("its %s now belongs to %s", lab.Printable(what), lab.ShowKey(other))
 			}
 		}
@@ -224,9 +251,9 @@ func (j *judge) checkContent(l *life) string {
 }
 
 // checkOwners puts an object after its owners, and leaves it out if the garbage collector would delete it.
-func (j *judge) checkOwners(l *life, v *verdict) {
-	var gone []*life
-	for _, uid := range l.meta.Owners {
+func (j *judge) checkOwners(g *generation, v *verdict) {
+	var gone []*generation
+	for _, uid := range g.meta.Owners {
 		owner := j.byUID[uid]
 		if owner == nil {
 			continue
@@ -238,8 +265,9 @@ func (j *judge) checkOwners(l *life, v *verdict) {
 			gone = append(gone, owner)
 		}
 	}
-	if len(gone) > 0 && len(gone) == len(l.meta.Owners) {
+
+	if len(gone) > 0 && len(gone) == len(g.meta.Owners) {
 		v.why = fmt.Sprintf("its owner %s is gone, or was replaced", lab.ShowKey(gone[0].object.String()))
-		v.expected = gone[0].routine || j.revert != nil && j.isDerived(l)
+		v.expected = gone[0].routine || j.revert != nil && j.isDerived(g)
 	}
 }

@@ -101,6 +101,7 @@ func (p *Plan) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
 			loss.Keys = append(loss.Keys, k.Key.Key)
 		}
 	}
+
 	slices.Sort(loss.Keys)
 
 	plan := gate.Plan{
@@ -133,6 +134,7 @@ func (p *Plan) Apply(ctx context.Context, permit gate.Permit) (err error) {
 	if p.Snapshot, err = backup.SaveKeysBefore(ctx, e, p.name); err != nil {
 		return err
 	}
+
 	if err := p.restartControllers(ctx, permit); err != nil {
 		return fmt.Errorf("no key was written: %w. Restart kube-controller-manager yourself, then use `no-restart`", err)
 	}
@@ -144,18 +146,22 @@ func (p *Plan) Apply(ctx context.Context, permit gate.Permit) (err error) {
 	writing, stop := e.ShowProgress(ctx, "", "write the keys")
 	defer stop()
 	for rest := p.Keys; len(rest) > 0; {
-		n, size := 1, etcd.TxnOps
+		n := 1
+		size := etcd.TxnOps
 		for n < len(rest) && rest[n].rank == rest[0].rank && rest[n].single == rest[0].single {
 			n++
 		}
 		if rest[0].single {
 			size = 1
 		}
-		if err := etcd.EachBatch(writing, rest[:n], size, func(ctx context.Context, batch []Key) error { return p.write(ctx, cli, batch) }); err != nil {
+		if err := etcd.EachBatch(writing, rest[:n], size, func(ctx context.Context, batch []Key) error {
+			return p.write(ctx, cli, batch)
+		}); err != nil {
 			return fmt.Errorf("only some keys were written: %w. Run the command again", err)
 		}
 		rest = rest[n:]
 	}
+
 	if err := p.verify(ctx, e, cli); err != nil {
 		return fmt.Errorf("the keys were written, but can't tell whether they stay: %w", err)
 	}

@@ -81,6 +81,7 @@ func (s *search) fillRevert(p *Plan, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
+
 	s.chooseDeletedSince(selected)
 	j := s.newJudge()
 	for _, now := range selected {
@@ -88,6 +89,7 @@ func (s *search) fillRevert(p *Plan, e *lab.Env) error {
 			j.planExisting(p, now)
 		}
 	}
+
 	if len(p.Newer) > 0 {
 		s.notes = append(s.notes, fmt.Sprintf("Left in place: %s created since, such as %s. `delete-newer` deletes newer keys.",
 			lab.Counted(len(p.Newer), "key"), p.Newer[0]))
@@ -95,12 +97,12 @@ func (s *search) fillRevert(p *Plan, e *lab.Env) error {
 	return s.fill(p, e)
 }
 
-// listSelected returns the last life of each key that the request names.
-func (s *search) listSelected() (selected []*life, _ error) {
+// listSelected returns the last generation of each key that the request names.
+func (s *search) listSelected() (selected []*generation, _ error) {
 	var names []string
 	for _, key := range slices.Sorted(maps.Keys(s.current)) {
-		if l := s.current[key]; s.selects(key, l.object) {
-			selected = append(selected, l)
+		if g := s.current[key]; s.selects(key, g.object) {
+			selected = append(selected, g)
 			names = append(names, key)
 		}
 	}
@@ -114,27 +116,29 @@ func (s *search) listSelected() (selected []*life, _ error) {
 	return selected, nil
 }
 
-// findThen returns a key as it was at the moment, or nil if it did not exist. l is its last life.
-func (s *search) findThen(l *life) *life {
+// findThen returns a key as it was at the moment, or nil if it did not exist. g is its last generation.
+func (s *search) findThen(g *generation) *generation {
 	to := s.window.To
-	for l != nil && l.created > to {
-		l = l.previous
+	for g != nil && g.created > to {
+		g = g.previous
 	}
-	if l == nil || l.to > 0 && l.to <= to {
-		return nil
-	}
-	if l.guessed && s.lastGap.To <= to && l.value != nil { // it was deleted in history that is compacted
+	if g == nil || g.to > 0 && g.to <= to {
 		return nil
 	}
 
-	then := *l
+	if g.guessed && s.lastGap.To <= to && g.value != nil { // it was deleted in history that is compacted
+		return nil
+	}
+
+	then := *g
 	for then.value != nil && then.value.revision > to {
 		then.value = then.value.previous
 	}
+
 	if then.value != nil {
 		then.routine = then.value.routine
 		// With gaps on both sides of the moment, it may have been deleted in either.
-		then.guessed = l.guessed && slices.ContainsFunc(s.timeline.Compacted, func(gap salvage.Range) bool {
+		then.guessed = g.guessed && slices.ContainsFunc(s.timeline.Compacted, func(gap salvage.Range) bool {
 			return gap.From > then.value.revision && gap.To <= to
 		})
 	}
@@ -143,15 +147,16 @@ func (s *search) findThen(l *life) *life {
 }
 
 // chooseDeletedSince chooses the keys of the moment that are gone or terminating, and what went with them.
-func (s *search) chooseDeletedSince(selected []*life) {
-	for _, l := range s.deleted {
-		s.describe(l)
+func (s *search) chooseDeletedSince(selected []*generation) {
+	for _, g := range s.deleted {
+		s.describe(g)
 	}
 	for _, now := range selected {
 		if then := s.findThen(now); then != nil && now.to > 0 {
 			s.chosen[now.key] = then
 		}
 	}
+
 	if s.Namespace+s.Object == "" {
 		return
 	}
@@ -167,7 +172,7 @@ func (s *search) chooseDeletedSince(selected []*life) {
 }
 
 // planExisting plans a key that is there now.
-func (j *judge) planExisting(p *Plan, now *life) {
+func (j *judge) planExisting(p *Plan, now *generation) {
 	stored := j.copy.Now.Keys[now.key]
 	if stored.Revision <= p.To || now.value == nil {
 		return
@@ -210,29 +215,29 @@ func (j *judge) planExisting(p *Plan, now *life) {
 }
 
 // isDerived tells whether a controller makes an object follow another one. An old version would only disturb it.
-func (j *judge) isDerived(l *life) bool {
-	switch l.object.Kind() {
+func (j *judge) isDerived(g *generation) bool {
+	switch g.object.Kind() {
 	case "replicasets", "controllerrevisions", "jobs":
-		return len(l.meta.Owners) > 0
+		return len(g.meta.Owners) > 0
 	case "endpoints":
-		return bytes.Contains(j.readPlain(l), []byte("kube-controller-manager"))
+		return bytes.Contains(j.readPlain(g), []byte("kube-controller-manager"))
 	}
-	return l.key == kube.CompactionKey
+	return g.key == kube.CompactionKey
 }
 
 // isBound tells whether an object stands for something outside etcd, which a write to etcd would cut off from it.
-func isBound(l *life) bool {
-	return slices.Contains([]string{"persistentvolumes", "persistentvolumeclaims", "pods", "jobs", "minions"}, l.object.Kind())
+func isBound(g *generation) bool {
+	return slices.Contains([]string{"persistentvolumes", "persistentvolumeclaims", "pods", "jobs", "minions"}, g.object.Kind())
 }
 
-func checkOverwrite(now *life) string {
+func checkOverwrite(now *generation) string {
 	if isBound(now) || now.object.IsCRD() {
 		return "volumes, nodes or stored objects depend on its present state. Change it with kubectl"
 	}
 	return ""
 }
 
-func checkDeletion(now *life) string {
+func checkDeletion(now *generation) string {
 	hasContents := now.object.IsNamespace() || now.object.IsCRD()
 	if hasContents || isBound(now) || now.meta.HasFinalizers {
 		return "it is newer, but Kubernetes must clean up after it. Delete it with kubectl"
@@ -241,7 +246,7 @@ func checkDeletion(now *life) string {
 }
 
 // checkOldOwners refuses a version that the garbage collector would delete.
-func (j *judge) checkOldOwners(then, now *life) string {
+func (j *judge) checkOldOwners(then, now *generation) string {
 	if slices.Equal(then.meta.Owners, now.meta.Owners) {
 		return ""
 	}
@@ -252,7 +257,7 @@ func (j *judge) checkOldOwners(then, now *life) string {
 
 // keepIdentity gives the old content of a recreated object its new UID, to which other objects refer by now. UIDs have
 // one length, so the encoding stays valid. An encrypted value keeps the old one.
-func (j *judge) keepIdentity(then, now *life) *version {
+func (j *judge) keepIdentity(then, now *generation) *version {
 	if then.meta.UID == now.meta.UID || len(then.meta.UID) != len(now.meta.UID) {
 		return then.value
 	}

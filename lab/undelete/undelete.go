@@ -1,7 +1,7 @@
 // Package undelete brings deleted keys and Kubernetes objects back into a running cluster.
 //
-// It reads copies of the cluster's history, and divides that of each key into lives: from a creation to a deletion.
-// A Request chooses the lives that one accident has ended. A Revert chooses the values of one moment. The judge then
+// It reads copies of the cluster's history, and divides that of each key into generations: from a creation to a deletion.
+// A Request chooses the generations that one accident has ended. A Revert chooses the values of one moment. The judge then
 // leaves out what Kubernetes would make anew or delete again, and orders the rest. That is the Plan.
 //
 // Applying a plan writes each key only if it is as the plan has seen it, so it can be repeated after any error.
@@ -81,10 +81,12 @@ func (r *Request) plan(ctx context.Context, e *lab.Env, revert *Revert) (_ *Plan
 	if err != nil {
 		return nil, err
 	}
+
 	c, err := history.CopyCluster(ctx, e)
 	if err != nil {
 		return nil, err
 	}
+
 	p := &Plan{name: "undelete", decrypt: c.Decrypt,
 		Keys: []Key{}, LeftOut: []Key{}, Restart: []string{}, cluster: etcd.ClusterID(e.Look(ctx))}
 	defer func() {
@@ -92,17 +94,19 @@ func (r *Request) plan(ctx context.Context, e *lab.Env, revert *Revert) (_ *Plan
 			err = errors.Join(err, p.Close())
 		}
 	}()
+
 	if p.values, err = newSpool(); err != nil {
 		return nil, err
 	}
 	var s *search
 	read := func(from history.Source) (err error) {
-		s = &search{Request: r, revert: revert, copy: c, values: p.values, window: w, selects: r.selector(), current: map[string]*life{}}
+		s = &search{Request: r, revert: revert, copy: c, values: p.values, window: w, selects: r.selector(), current: map[string]*generation{}}
 		return s.read(ctx, from)
 	}
 	if p.Source, err = c.Read(ctx, read); err != nil {
 		return nil, err
 	}
+
 	s.choose()
 	if len(r.Snapshot) > 0 || c.Now.Compacted > 0 && !s.settled {
 		e.Note("", "etcd's own history begins at revision %s: looking further back", lab.FormatCount(int(max(1, c.Now.Compacted))))
@@ -114,6 +118,7 @@ func (r *Request) plan(ctx context.Context, e *lab.Env, revert *Revert) (_ *Plan
 		}
 		s.choose()
 	}
+
 	if revert != nil {
 		return p, s.fillRevert(p, e)
 	}
@@ -129,7 +134,9 @@ func (s *search) isEarlyEnough(d *datadir.Database) bool {
 		if s.exists(key) || d.Leased[key] != 0 {
 			continue
 		}
-		if object := kube.ParseKey(key); s.selects(key, object) && !object.IsTransient() && (object.Kind() != "pods" || s.Object != "") {
+		object := kube.ParseKey(key)
+		isRecreated := object.IsTransient() || object.Kind() == "pods" && s.Object == ""
+		if s.selects(key, object) && !isRecreated {
 			return true
 		}
 	}

@@ -148,7 +148,8 @@ func TestOnlyTheAccidentIsUndone(t *testing.T) {
 	c.Put(t, "shop/c", "meanwhile")
 	c.apply(p)
 	c.leavesOut(p, "shop/c", "in the meantime")
-	for key, want := range map[string]string{"shop/a": "a\x00\xff", "shop/b": "new", "shop/c": "meanwhile", "shop/d": "d", "shop/revoked": "", "shop/lock": "", "shop2/a": ""} {
+	for key, want := range map[string]string{"shop/a": "a\x00\xff", "shop/b": "new", "shop/c": "meanwhile", "shop/d": "d",
+		"shop/revoked": "", "shop/lock": "", "shop2/a": ""} {
 		c.Has(t, key, want)
 	}
 	if p.IsComplete() || !strings.HasSuffix(p.Snapshot, "before-undelete") ||
@@ -241,30 +242,37 @@ func TestNamespace(t *testing.T) {
 	sealed := func(key, by string) clientv3.Op {
 		return clientv3.OpPut("/registry/secrets/"+key, "k8s:enc:kms:v2:"+by+":xyz")
 	}
-	c.do(object("configmaps/shop/obsolete", "", ""), object("persistentvolumeclaims/shop/a", "", ""), object("persistentvolumeclaims/shop/b", "", ""),
+	c.do(object("configmaps/shop/obsolete", "", ""), object("persistentvolumeclaims/shop/a", "", ""),
+		object("persistentvolumeclaims/shop/b", "", ""),
 		object("persistentvolumes/a", "", `"claimRef": {"uid": "persistentvolumeclaims/shop/a"}, "persistentVolumeReclaimPolicy": "Retain"`),
 		object("persistentvolumes/b", "", `"claimRef": {"uid": "persistentvolumeclaims/shop/b"}, "persistentVolumeReclaimPolicy": "Delete"`),
 		object("services/specs/shop/web", "", `"clusterIPs": ["10.0.0.7"]`), object("configmaps/shop2/a", "", ""),
 		sealed("shop/good", "now"), sealed("shop/rotated", "old"), sealed("kube-system/other", "now"))
 	c.remove("configmaps/shop/obsolete")
 	began := c.do(object("namespaces/shop", terminating, ""))
-	c.do(object("deployments/shop/web", "", `"taken": "apart"`), object("persistentvolumeclaims/shop/a", terminating, ""), sealed("shop/good", "now:terminating"))
-	c.remove("pods/shop/web-1-a", "events/shop/e", "deployments/shop/web", "replicasets/shop/web-1", "example.com/widgets/shop/blue", "configmaps/shop/of-blue", "configmaps/shop2/a",
-		"persistentvolumeclaims/shop/a", "persistentvolumeclaims/shop/b", "persistentvolumes/a", "persistentvolumes/b", "services/specs/shop/web", "secrets/shop/good", "secrets/shop/rotated")
+	c.do(object("deployments/shop/web", "", `"taken": "apart"`), object("persistentvolumeclaims/shop/a", terminating, ""),
+		sealed("shop/good", "now:terminating"))
+	c.remove("pods/shop/web-1-a", "events/shop/e", "deployments/shop/web", "replicasets/shop/web-1", "example.com/widgets/shop/blue",
+		"configmaps/shop/of-blue", "configmaps/shop2/a",
+		"persistentvolumeclaims/shop/a", "persistentvolumeclaims/shop/b", "persistentvolumes/a", "persistentvolumes/b",
+		"services/specs/shop/web", "secrets/shop/good", "secrets/shop/rotated")
 	c.refuses(shop, "still terminating")
 	c.remove("namespaces/shop", widgets)
 	c.do(object("services/specs/bank/web", "", `"clusterIPs": ["10.0.0.7"]`))
 	c.leavesOut(c.plan(undelete.Request{Object: "deploy/web"}), "deployments/shop/web", "its namespace is gone")
 
-	want := []string{"customresourcedefinitions.apiextensions.k8s.io/widgets.example.com", "persistentvolumes/a", "persistentvolumeclaims/shop/a", "persistentvolumeclaims/shop/b",
-		"secrets/shop/good", "deployments/shop/web", "widgets.example.com/shop/blue", "configmaps/shop/of-blue", "replicasets/shop/web-1", "namespaces/shop"}
+	want := []string{"customresourcedefinitions.apiextensions.k8s.io/widgets.example.com", "persistentvolumes/a",
+		"persistentvolumeclaims/shop/a", "persistentvolumeclaims/shop/b",
+		"secrets/shop/good", "deployments/shop/web", "widgets.example.com/shop/blue", "configmaps/shop/of-blue", "replicasets/shop/web-1",
+		"namespaces/shop"}
 	p := c.plan(shop, want...)
 	for _, k := range p.Keys {
 		if k.Revision >= began {
 			t.Errorf("%s gets its value of revision %d, and the deletion began at %d", k, k.Revision, began)
 		}
 	}
-	for name, why := range map[string]string{"pods/shop/web-1-a": "recreates", "persistentvolumes/b": "storage is gone", "services/shop/web": "belongs to services/bank/web", "secrets/shop/rotated": "encryption key"} {
+	for name, why := range map[string]string{"pods/shop/web-1-a": "recreates", "persistentvolumes/b": "storage is gone",
+		"services/shop/web": "belongs to services/bank/web", "secrets/shop/rotated": "encryption key"} {
 		c.leavesOut(p, name, why)
 	}
 	if p.IsComplete() || !strings.Contains(fmt.Sprint(p.Notes), "Restart kube-controller-manager") {
@@ -282,7 +290,8 @@ func TestObjectsAndWhatTheyOwn(t *testing.T) {
 	c.remove("example.com/widgets/shop/blue", "configmaps/shop/of-blue", widgets)
 	c.refuses(undelete.Request{Object: "deploy/web"}, "matches several")
 	c.plan(undelete.Request{Object: "deploy/web", Namespace: "shop"}, "deployments/shop/web", "replicasets/shop/web-1")
-	c.plan(undelete.Request{Object: "crd/widgets.example.com"}, "customresourcedefinitions.apiextensions.k8s.io/widgets.example.com", "widgets.example.com/shop/blue", "configmaps/shop/of-blue")
+	c.plan(undelete.Request{Object: "crd/widgets.example.com"}, "customresourcedefinitions.apiextensions.k8s.io/widgets.example.com",
+		"widgets.example.com/shop/blue", "configmaps/shop/of-blue")
 	c.leavesOut(c.plan(undelete.Request{Prefix: "/registry/example.com/"}), "widgets.example.com/shop/blue", "its CRD is gone")
 	c.do(clientv3.OpPut("/registry/deployments/shop/web", `{"metadata": {"uid": "another"}}`))
 	c.leavesOut(c.plan(undelete.Request{Object: "rs/web-1"}), "replicasets/shop/web-1", "its owner deployments/shop/web is gone")
@@ -299,7 +308,8 @@ func TestEncryptedNamespace(t *testing.T) {
 	c.remove("configmaps/shop/a", "namespaces/shop")
 	c.refuses(undelete.Request{Namespace: "shop"}, "is encrypted")
 	c.leavesOut(c.plan(undelete.Request{All: true}), "namespaces/shop", "may be terminating")
-	if p := c.plan(undelete.Request{Namespace: "shop", Since: fmt.Sprint(good + 1)}, "configmaps/shop/a", "namespaces/shop"); p.Keys[1].Revision != good {
+	if p := c.plan(undelete.Request{Namespace: "shop", Since: fmt.Sprint(good + 1)}, "configmaps/shop/a",
+		"namespaces/shop"); p.Keys[1].Revision != good {
 		t.Errorf("the namespace of revision %d, want %d", p.Keys[1].Revision, good)
 	}
 }

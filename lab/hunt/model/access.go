@@ -71,7 +71,8 @@ func (a *access) covers(user, may string, asked Range) bool {
 	for role := range a.users[user] {
 		for r, has := range a.roles[role] {
 			if has == may || has == "both" {
-				granted, edges = append(granted, r), append(edges, cmp.Or(r.End, r.Key+"\x00"))
+				granted = append(granted, r)
+				edges = append(edges, cmp.Or(r.End, r.Key+"\x00"))
 			}
 		}
 	}
@@ -92,7 +93,10 @@ func (m *Model) isPermitted(user string, r Request) bool {
 	case Get, Watch, IfValue, IfVersion, IfCreated, IfChanged, IfLease:
 		return may("read")
 	case Put, Delete:
-		return may("write") && ownsLease && (!r.Prev || may("read"))
+		if r.Prev && !may("read") {
+			return false
+		}
+		return may("write") && ownsLease
 	case Revoke:
 		return ownsLease
 	case Txn:

@@ -59,7 +59,8 @@ const (
 
 // FindRefusal finds the refusal in one of etcd's error messages. It is empty if there is none.
 func FindRefusal(message string) Refusal {
-	for _, r := range []Refusal{Denied, Duplicate, IsCompacted, IsFuture, NoKey, NoLease, LeaseExists, NoUser, UserExists, NoRole, RoleExists, NotAssigned, NotPermission} {
+	for _, r := range []Refusal{Denied, Duplicate, IsCompacted, IsFuture, NoKey, NoLease, LeaseExists, NoUser, UserExists, NoRole,
+		RoleExists, NotAssigned, NotPermission} {
 		if strings.HasSuffix(message, ": "+string(r)) {
 			return r
 		}
@@ -74,7 +75,8 @@ type KeyValue struct {
 }
 
 func (k KeyValue) String() string {
-	return fmt.Sprintf("%s=%q (created %d, changed %d, version %d, lease %d)", lab.ShowKey(k.Key), k.Value, k.Created, k.Changed, k.Version, k.Lease)
+	return fmt.Sprintf("%s=%q (created %d, changed %d, version %d, lease %d)", lab.ShowKey(k.Key), k.Value, k.Created, k.Changed,
+		k.Version, k.Lease)
 }
 
 // Answer is what a request returns, as far as etcd promises it.

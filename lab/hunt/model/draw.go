@@ -27,7 +27,8 @@ const (
 
 // Kinds lists them all.
 func Kinds() []Kind {
-	return []Kind{KindDelete, KindTxn, KindNested, KindOpenRange, KindHistory, KindKeep, KindCompact, KindWatch, KindLease, KindExpiry, KindAuth}
+	return []Kind{KindDelete, KindTxn, KindNested, KindOpenRange, KindHistory, KindKeep, KindCompact, KindWatch, KindLease, KindExpiry,
+		KindAuth}
 }
 
 // shortLease is the one lease that drawn requests let expire.
@@ -51,13 +52,14 @@ func Draw(seed uint64, count int, kinds []Kind) []Request {
 	add(d.has(KindTxn) || d.has(KindNested), 20, func() Request { return d.txn(0) })
 	add(d.has(KindCompact), 3, func() Request { return Request{Verb: Compact, Revision: d.revision(), Physical: d.oneIn(2)} })
 	add(d.has(KindWatch), 3, d.watch)
-	add(d.has(KindLease) || d.has(KindExpiry), 6, d.lease)
+	add(d.hasLeases(), 6, d.lease)
 	add(d.has(KindAuth), 3, func() Request { return d.admin(pick(d, Assign, Assign, Permit, Permit, Permit, Permit, "")) })
 	var out []Request
 	if d.has(KindAuth) { // without some permissions, users would be denied everything
 		out = []Request{{Verb: UserAdd, User: "u1"}, {Verb: UserAdd, User: "u2"}, {Verb: RoleAdd, Role: "r1"}, {Verb: RoleAdd, Role: "r2"},
 			d.admin(Assign), d.admin(Assign), d.admin(Permit), d.admin(Permit), {Verb: AuthOn}}
 	}
+
 	for len(out) < count {
 		r := pick(d, urn...)()
 		odds := 30 // for what only root may do
@@ -67,7 +69,8 @@ func Draw(seed uint64, count int, kinds []Kind) []Request {
 		if grammar, _ := r.Verb.grammar(); d.has(KindAuth) && slices.Contains(grammar, "as") && d.oneIn(odds) {
 			r.As = pick(d, "u1", "u2")
 		}
-		if out = append(out, r); d.has(KindCompact) && slices.Contains([]Verb{Put, Delete, Txn, Revoke}, r.Verb) && d.oneIn(15) {
+		out = append(out, r)
+		if d.has(KindCompact) && slices.Contains([]Verb{Put, Delete, Txn, Revoke}, r.Verb) && d.oneIn(15) {
 			out = append(out, d.compactChange()...)
 		}
 	}
@@ -96,6 +99,7 @@ type drawer struct {
 func pick[T any](d *drawer, from ...T) T { return from[d.IntN(len(from))] }
 
 func (d *drawer) has(k Kind) bool  { return slices.Contains(d.kinds, k) }
+func (d *drawer) hasLeases() bool  { return d.has(KindLease) || d.has(KindExpiry) }
 func (d *drawer) oneIn(n int) bool { return d.IntN(n) == 0 }
 func (d *drawer) key() string      { return string(Keys[d.IntN(d.keys)]) }
 
@@ -127,21 +131,25 @@ func (d *drawer) put() Request {
 	d.values++
 	r := Request{Verb: Put, Range: Range{Key: d.key()}, Value: fmt.Sprint(d.values), Prev: d.oneIn(4)}
 	if d.has(KindKeep) && d.oneIn(6) {
-		r.Value, r.KeepValue = "", true
+		r.Value = ""
+		r.KeepValue = true
 	}
-	if r.KeepLease = d.has(KindKeep) && d.oneIn(6); !r.KeepLease && (d.has(KindLease) || d.has(KindExpiry)) && d.oneIn(3) {
+	r.KeepLease = d.has(KindKeep) && d.oneIn(6)
+	if !r.KeepLease && d.hasLeases() && d.oneIn(3) {
 		r.Lease = d.leaseID()
 	}
 	return r
 }
 
 func (d *drawer) get() Request {
-	r := Request{Verb: Get, Range: d.keyRange(), KeysOnly: d.oneIn(6), CountOnly: d.oneIn(10), Serializable: d.oneIn(3), Limit: pick[int64](d, 0, 0, 0, 1, 2, 3)}
+	r := Request{Verb: Get, Range: d.keyRange(), KeysOnly: d.oneIn(6), CountOnly: d.oneIn(10), Serializable: d.oneIn(3),
+		Limit: pick[int64](d, 0, 0, 0, 1, 2, 3)}
 	if d.has(KindHistory) && d.oneIn(2) {
 		r.Revision = d.revision()
 	}
 	if d.oneIn(4) {
-		r.Sort, r.Descend = pick(d, "key", "value", "version", "created", "changed"), d.oneIn(2)
+		r.Sort = pick(d, "key", "value", "version", "created", "changed")
+		r.Descend = d.oneIn(2)
 	}
 	if d.oneIn(6) {
 		*pick(d, &r.MinChanged, &r.MaxChanged, &r.MinCreated, &r.MaxCreated) = d.revision()
@@ -154,18 +162,24 @@ func (d *drawer) del() Request { return Request{Verb: Delete, Range: d.keyRange(
 func (d *drawer) txn(depth int) Request {
 	r := Request{Verb: Txn}
 	for range pick(d, 0, 0, 1, 1, 2) {
-		c := pick(d, Request{Verb: IfValue, Value: fmt.Sprint(d.values - d.IntN(min(d.values, 4)+1))}, Request{Verb: IfVersion, Version: d.Int64N(4)},
-			Request{Verb: IfCreated}, Request{Verb: IfCreated, Revision: d.revision()}, Request{Verb: IfChanged, Revision: d.revision()}, Request{Verb: IfLease, Lease: d.Int64N(3)})
-		c.Range, c.Is = d.keyRange(), pick(d, "equal", "unequal", "less", "greater")
+		c := pick(d, Request{Verb: IfValue, Value: fmt.Sprint(d.values - d.IntN(min(d.values, 4)+1))},
+			Request{Verb: IfVersion, Version: d.Int64N(4)},
+			Request{Verb: IfCreated}, Request{Verb: IfCreated, Revision: d.revision()}, Request{Verb: IfChanged, Revision: d.revision()},
+			Request{Verb: IfLease, Lease: d.Int64N(3)})
+		c.Range = d.keyRange()
+		c.Is = pick(d, "equal", "unequal", "less", "greater")
 		r.If = append(r.If, c)
 	}
+
 	operations := []func() Request{d.put, d.put, d.get}
 	if d.has(KindDelete) {
 		operations = append(operations, d.del)
 	}
+
 	if d.has(KindNested) && depth < 2 {
 		operations = append(operations, func() Request { return d.txn(depth + 1) })
 	}
+
 	for range 1 + d.IntN(4-depth) {
 		r.Then = append(r.Then, pick(d, operations...)())
 	}
@@ -204,7 +218,8 @@ func (d *drawer) lease() Request {
 // admin draws a request about users and roles, with any verb if none is given.
 func (d *drawer) admin(verb Verb) Request {
 	if verb == "" {
-		verb = pick(d, UserAdd, UserAdd, UserDelete, UserGet, RoleAdd, RoleAdd, RoleDelete, Unassign, Forbid, Forbid, Forbid, AuthOn, AuthOn, AuthOff)
+		verb = pick(d, UserAdd, UserAdd, UserDelete, UserGet, RoleAdd, RoleAdd, RoleDelete, Unassign, Forbid, Forbid, Forbid, AuthOn,
+			AuthOn, AuthOff)
 	}
 	r := Request{Verb: verb}
 	grammar, _ := verb.grammar()

@@ -3,6 +3,10 @@
 // A [Request] is a line of text, and [Draw] makes random ones. A [Model] is a small sequential etcd with
 // revisions, leases, users and watches, but without a clock or a network. It judges each [Answer], and where
 // etcd may answer in several ways it accepts all of them.
+//
+// Revisions in requests are relative until [Model.Resolve], so that a sequence can shrink ([Request.Simpler]). A [Watcher] follows one
+// watch. A [Refusal] is an error after which nothing has changed. A sign names the kind of a wrong answer, and a [Trigger] is the
+// form of request that a known bug needs.
 package model
 
 import (
@@ -43,7 +47,8 @@ type Model struct {
 
 // New returns the model of a new cluster.
 func New() *Model {
-	return &Model{past: make([]store, 2), leases: map[int64]bool{}, access: access{users: map[string]map[string]bool{}, roles: map[string]map[Range]string{}}}
+	return &Model{past: make([]store, 2), leases: map[int64]bool{},
+		access: access{users: map[string]map[string]bool{}, roles: map[string]map[Range]string{}}}
 }
 
 // Revision is the current revision.
@@ -69,6 +74,7 @@ func (m *Model) Resolve(r Request) Request {
 		}
 		*v = Revision{Offset: max(1, base+v.Offset)}
 	}
+
 	for _, list := range []*[]Request{&r.If, &r.Then, &r.Else} {
 		*list = slices.Clone(*list)
 		for i, inner := range *list {
@@ -87,16 +93,19 @@ func (m *Model) Judge(r Request, got Answer) error {
 		}
 		refusals = append(refusals, Denied)
 	}
+
 	// Versions differ in which reason they name first, and in which overlapping writes they refuse.
 	if slices.Contains(refusals, got.Refusal) || got.Refusal == Duplicate && overlaps(r) {
 		return nil
 	}
+
 	var want Answer
 	if len(refusals) > 0 {
 		want.Refusal = refusals[len(refusals)-1]
 	} else {
 		want = m.apply(r)
 	}
+
 	if want.String() == got.String() {
 		return nil
 	}
@@ -141,7 +150,8 @@ func (m *Model) refusals(r Request) (out []Refusal) {
 		refuse((r.KeepValue || r.KeepLease) && m.now.at(r.Key).Version == 0, NoKey)
 	case Get, Compact:
 		refuse(revision > m.Revision(), IsFuture)
-		refuse(revision > 0 && revision < m.compacted || r.Verb == Compact && revision == m.compacted, IsCompacted)
+		refuse(revision > 0 && revision < m.compacted, IsCompacted)
+		refuse(r.Verb == Compact && revision == m.compacted, IsCompacted)
 	case Txn:
 		branch, _ := m.choose(r)
 		for _, inner := range branch {
@@ -162,17 +172,20 @@ func overlaps(r Request) bool {
 		for _, op := range branch {
 			writes := listWrites(op)
 			for _, a := range writes {
-				if slices.ContainsFunc(before, func(b Request) bool { return a.Verb == Put && b.Has(a.Key) || b.Verb == Put && a.Has(b.Key) }) {
+				if slices.ContainsFunc(before, func(b Request) bool { return a.putsInto(b.Range) || b.putsInto(a.Range) }) {
 					return true
 				}
 			}
-			if before = append(before, writes...); overlaps(op) {
+			before = append(before, writes...)
+			if overlaps(op) {
 				return true
 			}
 		}
 	}
 	return false
 }
+
+func (r Request) putsInto(keys Range) bool { return r.Verb == Put && keys.Has(r.Key) }
 
 func listWrites(r Request) (out []Request) {
 	if r.Verb == Put || r.Verb == Delete {
@@ -195,13 +208,26 @@ func (m *Model) choose(r Request) (branch []Request, failed bool) {
 			keys = []KeyValue{{}}
 		}
 		for _, k := range keys {
-			order := compareBy(string(c.Verb), k, KeyValue{Value: c.Value, Version: c.Version, Created: c.Revision.Offset, Changed: c.Revision.Offset, Lease: c.Lease})
-			if !map[string]bool{"equal": order == 0, "unequal": order != 0, "less": order < 0, "greater": order > 0}[c.Is] {
+			order := compareBy(string(c.Verb), k, KeyValue{Value: c.Value, Version: c.Version, Created: c.Revision.Offset,
+				Changed: c.Revision.Offset, Lease: c.Lease})
+			if !holds(c.Is, order) {
 				return r.Else, true
 			}
 		}
 	}
 	return r.Then, false
+}
+
+func holds(comparison string, order int) bool {
+	switch comparison {
+	case "equal":
+		return order == 0
+	case "unequal":
+		return order != 0
+	case "less":
+		return order < 0
+	}
+	return comparison == "greater" && order > 0
 }
 
 func compareBy(field string, a, b KeyValue) int {
@@ -242,7 +268,8 @@ func (m *Model) perform(r Request) (a Answer) {
 	case Delete:
 		keys := m.now.in(r.Range)
 		m.remove(keys)
-		if a.Count = int64(len(keys)); r.Prev {
+		a.Count = int64(len(keys))
+		if r.Prev {
 			a.Keys = keys
 		}
 	case Txn:
@@ -278,7 +305,8 @@ func (m *Model) attached(lease int64) []KeyValue {
 }
 
 func (m *Model) put(r Request) (a Answer) {
-	old, next := *m.now.at(r.Key), m.Revision()+1
+	old := *m.now.at(r.Key)
+	next := m.Revision() + 1
 	k := KeyValue{Key: r.Key, Value: r.Value, Created: cmp.Or(old.Created, next), Changed: next, Version: old.Version + 1, Lease: r.Lease}
 	if r.KeepValue {
 		k.Value = old.Value
@@ -311,6 +339,7 @@ func (m *Model) get(r Request) Answer {
 	if r.CountOnly {
 		return a
 	}
+
 	outside := func(n int64, low, high Revision) bool { return n < low.Offset || high.Offset > 0 && n > high.Offset }
 	keys = slices.DeleteFunc(keys, func(k KeyValue) bool {
 		return outside(k.Changed, r.MinChanged, r.MaxChanged) || outside(k.Created, r.MinCreated, r.MaxCreated)
@@ -322,11 +351,15 @@ func (m *Model) get(r Request) Answer {
 		}
 		return compareBy(r.Sort, a, b)
 	})
+
 	if r.Limit > 0 && int64(len(keys)) > r.Limit {
-		keys, a.More = keys[:r.Limit], true
+		keys = keys[:r.Limit]
+		a.More = true
 	}
+
 	for i := 0; r.KeysOnly && i < len(keys); i++ {
-		keys[i].Value, keys[i].Lease = "", 0 // since 3.7 such a read has no lease either
+		keys[i].Value = ""
+		keys[i].Lease = 0 // since 3.7 such a read has no lease either
 	}
 	a.Keys = keys
 	return a

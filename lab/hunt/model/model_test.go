@@ -71,8 +71,10 @@ func TestKeys(t *testing.T) {
 		{"put c keep-value", refused(model.NoKey), answer{Revision: 5}, model.SignWrite},
 		{"get a..b", answer{Revision: 4, Count: 1, Keys: keys{a2}}, answer{Revision: 4, Count: 2, Keys: keys{a2, b}}, model.SignRead},
 		{"get a rev=b", answer{Revision: 4, Count: 1, Keys: keys{a1}}, answer{Revision: 4, Count: 1, Keys: keys{a2}}, model.SignRead},
-		{"get .. sort=changed limit=1", answer{Revision: 4, Count: 2, More: true, Keys: keys{b}}, answer{Revision: 4, Count: 2, More: true, Keys: keys{a2}}, model.SignRead},
-		{"get a.. min-changed=4", answer{Revision: 4, Count: 2, Keys: keys{a2}}, answer{Revision: 4, Count: 2, Keys: keys{a2, b}}, model.SignRead},
+		{"get .. sort=changed limit=1", answer{Revision: 4, Count: 2, More: true, Keys: keys{b}},
+			answer{Revision: 4, Count: 2, More: true, Keys: keys{a2}}, model.SignRead},
+		{"get a.. min-changed=4", answer{Revision: 4, Count: 2, Keys: keys{a2}}, answer{Revision: 4, Count: 2, Keys: keys{a2, b}},
+			model.SignRead},
 		{"del c..", answer{Revision: 4}, answer{Revision: 5}, model.SignWrite},
 		{"compact rev=now+1", refused(model.IsFuture), answer{}, model.SignWrite},
 		{"compact rev=a", answer{}, refused(model.IsCompacted), model.SignWrite},
@@ -87,9 +89,11 @@ func TestTransactions(t *testing.T) {
 	again := key("a", "3", 3, 3, 1)
 	check(t, []exchange{
 		// A nested comparison sees the state before the transaction, and a read sees its writes.
-		{"txn then(put a value=1) then(txn if(version a is=equal) then(get a))", answer{Revision: 2, Inner: []answer{{}, {Inner: []answer{{Count: 1, Keys: keys{key("a", "1", 2, 2, 1)}}}}}},
+		{"txn then(put a value=1) then(txn if(version a is=equal) then(get a))",
+			answer{Revision: 2, Inner: []answer{{}, {Inner: []answer{{Count: 1, Keys: keys{key("a", "1", 2, 2, 1)}}}}}},
 			answer{Revision: 2, Inner: []answer{{}, {Failed: true}}}, model.SignWrite},
-		{"txn if(value b is=unequal value=x) then(put b)", answer{Revision: 2, Failed: true}, answer{Revision: 3, Inner: []answer{{}}}, model.SignWrite},
+		{"txn if(value b is=unequal value=x) then(put b)", answer{Revision: 2, Failed: true}, answer{Revision: 3, Inner: []answer{{}}},
+			model.SignWrite},
 		{"txn then(put b) then(get a rev=now+1)", refused(model.IsFuture), answer{Revision: 3, Inner: []answer{{}, {}}}, model.SignWrite},
 		// Overlapping writes may be refused. If they aren't, they count in their order.
 		{line: "txn then(del a..) then(put a value=2)", good: refused(model.Duplicate)},
@@ -216,8 +220,10 @@ func TestDraw(t *testing.T) {
 }
 
 func TestBadRequests(t *testing.T) {
-	for _, line := range []string{"", "putt a", "put", "put z", "put a..c", "get c..a", "put a limit=1", "put a value=", "put a prev=1", "put a value=1 keep-value", "compact",
-		"get a rev=soon", "get a limit=-1", "get a sort=size", "txn then(put a", "txn then(leases)", "txn then", "txn then(put a as=ann)", "get a)", "value a is=less", "user-add user=root"} {
+	for _, line := range []string{"", "putt a", "put", "put z", "put a..c", "get c..a", "put a limit=1", "put a value=",
+		"put a prev=1", "put a value=1 keep-value", "compact",
+		"get a rev=soon", "get a limit=-1", "get a sort=size", "txn then(put a", "txn then(leases)", "txn then", "txn then(put a as=ann)",
+		"get a)", "value a is=less", "user-add user=root"} {
 		if r, err := model.Parse(line); err == nil {
 			t.Errorf("%q is read as %s", line, r)
 		}
@@ -229,7 +235,8 @@ func TestSimpler(t *testing.T) {
 	for _, r := range parse(t, "txn if(version a is=less) then(put a value=1 prev)").Simpler() {
 		got = append(got, r.String())
 	}
-	want := []string{"put a value=1 prev", "txn then(put a value=1 prev)", "txn if(version a is=less)", "txn if(version a is=less) then(put a value=1)"}
+	want := []string{"put a value=1 prev", "txn then(put a value=1 prev)", "txn if(version a is=less)",
+		"txn if(version a is=less) then(put a value=1)"}
 	if !slices.Equal(got, want) {
 		t.Errorf("%q", got)
 	}

@@ -51,13 +51,36 @@ const (
 // grammar lists what may follow a verb. "!" marks what is required.
 func (v Verb) grammar() (words []string, known bool) {
 	text, known := map[Verb]string{
-		Put: "!KEY value lease prev keep-value keep-lease as", Delete: "!RANGE prev as", Txn: "if then else as",
-		Get:     "!RANGE rev limit sort descend keys-only count-only serializable min-changed max-changed min-created max-created as",
-		Compact: "!rev physical as", Watch: "!RANGE rev prev no-put no-delete as", Await: "", Via: "member",
-		Grant: "!lease short", Renew: "!lease", Revoke: "!lease as", TTL: "!lease", Leases: "", Expire: "",
-		UserAdd: "!user as", UserDelete: "!user as", UserGet: "!user", RoleAdd: "!role as", RoleDelete: "!role as", AuthOn: "", AuthOff: "",
-		Assign: "!user !role as", Unassign: "!user !role as", Permit: "!RANGE !role !may as", Forbid: "!RANGE !role as",
-		IfValue: "!RANGE !is value", IfVersion: "!RANGE !is version", IfCreated: "!RANGE !is rev", IfChanged: "!RANGE !is rev", IfLease: "!RANGE !is lease",
+		Put:        "!KEY value lease prev keep-value keep-lease as",
+		Delete:     "!RANGE prev as",
+		Txn:        "if then else as",
+		Get:        "!RANGE rev limit sort descend keys-only count-only serializable min-changed max-changed min-created max-created as",
+		Compact:    "!rev physical as",
+		Watch:      "!RANGE rev prev no-put no-delete as",
+		Await:      "",
+		Via:        "member",
+		Grant:      "!lease short",
+		Renew:      "!lease",
+		Revoke:     "!lease as",
+		TTL:        "!lease",
+		Leases:     "",
+		Expire:     "",
+		UserAdd:    "!user as",
+		UserDelete: "!user as",
+		UserGet:    "!user",
+		RoleAdd:    "!role as",
+		RoleDelete: "!role as",
+		AuthOn:     "",
+		AuthOff:    "",
+		Assign:     "!user !role as",
+		Unassign:   "!user !role as",
+		Permit:     "!RANGE !role !may as",
+		Forbid:     "!RANGE !role as",
+		IfValue:    "!RANGE !is value",
+		IfVersion:  "!RANGE !is version",
+		IfCreated:  "!RANGE !is rev",
+		IfChanged:  "!RANGE !is rev",
+		IfLease:    "!RANGE !is lease",
 	}[v]
 	return strings.Fields(text), known
 }
@@ -73,7 +96,10 @@ type Range struct{ Key, End string }
 
 // Has tells whether a key is in the range.
 func (r Range) Has(key string) bool {
-	return key == r.Key || r.End != "" && key > r.Key && (r.End == Unbounded || key < r.End)
+	if key == r.Key || r.End == "" {
+		return key == r.Key
+	}
+	return key > r.Key && (r.End == Unbounded || key < r.End)
 }
 
 // String is a, a..c, a.. or just the two dots.
@@ -130,14 +156,38 @@ type option struct {
 
 func (r *Request) options() []option {
 	const operations = "put get del txn"
-	return []option{{"user", &r.User, ""}, {"role", &r.Role, ""}, {"may", &r.May, "read write both"}, {"is", &r.Is, "equal unequal less greater"},
-		{"value", &r.Value, ""}, {"lease", &r.Lease, ""}, {"version", &r.Version, ""}, {"member", &r.Member, ""}, {"rev", &r.Revision, ""},
-		{"limit", &r.Limit, ""}, {"sort", &r.Sort, "key value version created changed"}, {"descend", &r.Descend, ""},
-		{"min-changed", &r.MinChanged, ""}, {"max-changed", &r.MaxChanged, ""}, {"min-created", &r.MinCreated, ""}, {"max-created", &r.MaxCreated, ""},
-		{"prev", &r.Prev, ""}, {"keep-value", &r.KeepValue, ""}, {"keep-lease", &r.KeepLease, ""}, {"keys-only", &r.KeysOnly, ""},
-		{"count-only", &r.CountOnly, ""}, {"serializable", &r.Serializable, ""}, {"physical", &r.Physical, ""}, {"no-put", &r.NoPut, ""},
-		{"no-delete", &r.NoDelete, ""}, {"short", &r.Short, ""}, {"as", &r.As, ""},
-		{"if", &r.If, "value version created changed lease"}, {"then", &r.Then, operations}, {"else", &r.Else, operations}}
+	return []option{
+		{"user", &r.User, ""},
+		{"role", &r.Role, ""},
+		{"may", &r.May, "read write both"},
+		{"is", &r.Is, "equal unequal less greater"},
+		{"value", &r.Value, ""},
+		{"lease", &r.Lease, ""},
+		{"version", &r.Version, ""},
+		{"member", &r.Member, ""},
+		{"rev", &r.Revision, ""},
+		{"limit", &r.Limit, ""},
+		{"sort", &r.Sort, "key value version created changed"},
+		{"descend", &r.Descend, ""},
+		{"min-changed", &r.MinChanged, ""},
+		{"max-changed", &r.MaxChanged, ""},
+		{"min-created", &r.MinCreated, ""},
+		{"max-created", &r.MaxCreated, ""},
+		{"prev", &r.Prev, ""},
+		{"keep-value", &r.KeepValue, ""},
+		{"keep-lease", &r.KeepLease, ""},
+		{"keys-only", &r.KeysOnly, ""},
+		{"count-only", &r.CountOnly, ""},
+		{"serializable", &r.Serializable, ""},
+		{"physical", &r.Physical, ""},
+		{"no-put", &r.NoPut, ""},
+		{"no-delete", &r.NoDelete, ""},
+		{"short", &r.Short, ""},
+		{"as", &r.As, ""},
+		{"if", &r.If, "value version created changed lease"},
+		{"then", &r.Then, operations},
+		{"else", &r.Else, operations},
+	}
 }
 
 // words is the option as text, or nothing if it isn't set.
@@ -207,7 +257,8 @@ type parser struct{ rest []string }
 
 func (p *parser) next() (word string) {
 	if len(p.rest) > 0 {
-		word, p.rest = p.rest[0], p.rest[1:]
+		word = p.rest[0]
+		p.rest = p.rest[1:]
 	}
 	return word
 }
@@ -218,11 +269,13 @@ func (p *parser) request() (r Request, err error) {
 	if !known {
 		return r, fmt.Errorf("unknown request %q; `etcdrill help hunting` lists them", r.Verb)
 	}
+
 	if one := slices.Contains(grammar, "!KEY"); one || slices.Contains(grammar, "!RANGE") {
 		if r.Range, err = parseRange(p.next(), one); err != nil {
 			return r, err
 		}
 	}
+
 	options := r.options()
 	for len(p.rest) > 0 && p.rest[0] != ")" {
 		word := p.next()
@@ -235,13 +288,15 @@ func (p *parser) request() (r Request, err error) {
 			return r, fmt.Errorf("%s: %w", name, err)
 		}
 	}
+
 	for _, o := range options {
 		if slices.Contains(grammar, "!"+o.name) && o.words() == nil {
 			return r, fmt.Errorf("%s needs %s=", r.Verb, o.name)
 		}
 	}
+
 	switch {
-	case r.KeepValue && r.Value != "" || r.KeepLease && r.Lease != 0:
+	case r.KeepValue && r.Value != "", r.KeepLease && r.Lease != 0:
 		return r, fmt.Errorf("%s can't both keep and set a value or a lease", r.Verb)
 	case slices.Contains([]string{r.User, r.Role, r.As}, "root"):
 		return r, fmt.Errorf("the name root is reserved for %s", AuthOn)
@@ -266,31 +321,43 @@ func (p *parser) set(o option, value string, opens bool) (err error) {
 	list, isList := o.field.(*[]Request)
 	if isList && opens {
 		inner, err := p.request()
-		if err == nil && (p.next() != ")" || inner.As != "" || !slices.Contains(strings.Fields(o.oneOf), string(inner.Verb))) {
+		isAllowed := inner.As == "" && slices.Contains(strings.Fields(o.oneOf), string(inner.Verb))
+		if err == nil && (p.next() != ")" || !isAllowed) {
 			err = fmt.Errorf("expected one of %s, without as=, and a closing parenthesis", o.oneOf)
 		}
 		*list = append(*list, inner)
 		return err
 	}
-	valid, want := false, "a request in parentheses"
+
+	valid := false
+	want := "a request in parentheses"
 	switch v := o.field.(type) {
 	case *bool:
-		*v, valid, want = true, value == "", "no value"
+		*v = true
+		valid = value == ""
+		want = "no value"
 	case *int64:
 		*v, err = strconv.ParseInt(value, 10, 32)
-		valid, want = err == nil && *v >= 0, "a number"
+		valid = err == nil && *v >= 0
+		want = "a number"
 	case *string:
-		*v, valid, want = value, nameText.MatchString(value), "lower-case letters and digits"
+		*v = value
+		valid = nameText.MatchString(value)
+		want = "lower-case letters and digits"
 		if o.oneOf != "" {
-			valid, want = slices.Contains(strings.Fields(o.oneOf), value), "one of "+o.oneOf
+			valid = slices.Contains(strings.Fields(o.oneOf), value)
+			want = "one of " + o.oneOf
 		}
 	case *Revision:
 		m := revisionText.FindStringSubmatch(value)
-		if valid, want = m != nil, "a revision such as 7, now-1, compacted, or a key for its last change"; valid {
+		valid = m != nil
+		want = "a revision such as 7, now-1, compacted, or a key for its last change"
+		if valid {
 			v.Base = m[1]
 			v.Offset, _ = strconv.ParseInt(m[2]+m[3], 10, 64) // none is 0
 		}
 	}
+
 	if !valid || opens {
 		return fmt.Errorf("expected %s", want)
 	}

@@ -47,7 +47,10 @@ func (t Trigger) Remove(r Request) Request {
 }
 
 func isUnchecked(op Request) bool {
-	return op.Verb == Txn || op.Verb == Put && (op.Prev || op.Lease != 0)
+	if op.Verb == Put {
+		return op.Prev || op.Lease != 0
+	}
+	return op.Verb == Txn
 }
 
 // has tells whether a transaction has such an operation, at any depth.

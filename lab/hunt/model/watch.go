@@ -46,7 +46,11 @@ func (m *Model) Watch(r Request) *Watcher {
 }
 
 func (w *Watcher) wants(e Event) bool {
-	return e.Changed >= w.from && w.request.Has(e.Key) && (e.Deleted && !w.request.NoDelete || !e.Deleted && !w.request.NoPut)
+	isFiltered := w.request.NoPut
+	if e.Deleted {
+		isFiltered = w.request.NoDelete
+	}
+	return e.Changed >= w.from && w.request.Has(e.Key) && !isFiltered
 }
 
 // Pending returns the next event that the watch must get, if there is one so far.
@@ -66,9 +70,11 @@ func (w *Watcher) Judge(d Delivery) error {
 			return err
 		}
 	}
+
 	switch want, pending := w.Pending(); {
 	case d.Compacted > 0 && (d.Compacted > w.model.compacted || d.Compacted <= w.last+1):
-		return w.fail(lab.SignWatchMissing, fmt.Sprintf("the events after revision %d", w.last), fmt.Sprintf("a cancellation for a compaction at %d", d.Compacted))
+		return w.fail(lab.SignWatchMissing, fmt.Sprintf("the events after revision %d", w.last),
+			fmt.Sprintf("a cancellation for a compaction at %d", d.Compacted))
 	case pending && want.Changed <= d.Progress:
 		return w.fail(lab.SignWatchMissing, want.String(), fmt.Sprintf("a progress notification for revision %d", d.Progress))
 	case pending && len(d.Events) > 0 && want.Changed == w.last: // the events of a revision come in one message
@@ -82,7 +88,8 @@ func (w *Watcher) judgeEvent(got Event) error {
 	same := func(e Event) bool { return e.KeyValue == got.KeyValue && e.Deleted == got.Deleted }
 	want, pending := w.Pending()
 	if !pending || !same(want) {
-		sign, text := lab.SignWatchWrong, "no event"
+		sign := lab.SignWatchWrong
+		text := "no event"
 		if pending {
 			text = want.String()
 		}
@@ -97,11 +104,14 @@ func (w *Watcher) judgeEvent(got Event) error {
 		}
 		return w.fail(sign, text, got.String())
 	}
-	w.next, w.last = w.next+1, got.Changed
+
+	w.next = w.next + 1
+	w.last = got.Changed
 	var prev KeyValue
 	if w.request.Prev && got.Version != 1 {
 		prev = *w.model.past[got.Changed-1].at(got.Key)
 	}
+
 	// etcd looks the previous value up when it sends the event, and leaves it out if it's compacted by then.
 	if got.Prev != prev && (got.Prev != KeyValue{} || got.Changed > w.model.compacted) {
 		return w.fail(lab.SignWatchWrong, fmt.Sprintf("%s after %s", want, prev), "it after "+got.Prev.String())

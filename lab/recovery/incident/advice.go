@@ -32,6 +32,7 @@ func Advise(ctx context.Context, c *lab.Cluster, look []lab.Status) (advice []Ad
 		}
 		return advice
 	}
+
 	for _, f := range survey.Diagnose().Findings {
 		a := Advice{Member: f.Host, What: f.Headline(), Fix: f.Remedy.Before, Command: f.Remedy.Command()}
 		if f.Remedy.Kind == diagnosis.Readdress && c.Spec.IsAdopted() {

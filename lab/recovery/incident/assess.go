@@ -35,6 +35,7 @@ func (r *Recovery) Assess(ctx context.Context) (*Assessment, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if open != nil {
 		return r.assessInterrupted(ctx, bare, *open)
 	}
@@ -42,16 +43,19 @@ func (r *Recovery) Assess(ctx context.Context) (*Assessment, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	a := &Assessment{Diagnosis: survey.Diagnose()}
 	if a.Empty && a.Verdict == lab.Pass && r.Restore.File != "" {
 		a.Verdict = lab.Fail
 		a.Findings = slices.Insert(a.Findings, 0, diagnosis.Finding{Urgency: diagnosis.Now,
 			What: "etcd serves, but has never held a key", Remedy: diagnosis.Remedy{Kind: diagnosis.Restore}})
 	}
+
 	p := &planner{Recovery: r, seen: survey.Hosts, findings: a.Findings}
 	if a.Verdict == lab.Pass && len(p.remedies(diagnosis.RestoreCopy)) == 0 {
 		return a, nil
 	}
+
 	keepSurvey(bare, survey)
 
 	if plan, err := p.planRenewal(ctx, bare); plan != nil || err != nil {
@@ -61,6 +65,7 @@ func (r *Recovery) Assess(ctx context.Context) (*Assessment, error) {
 	if err == nil {
 		err = verifyLogin(ctx, c, survey)
 	}
+
 	if err != nil {
 		return a.with(nil, err), ctx.Err()
 	}
@@ -70,6 +75,7 @@ func (r *Recovery) Assess(ctx context.Context) (*Assessment, error) {
 	if refusal == nil && len(plans) > 0 && r.CheckHosts != nil {
 		refusal = r.CheckHosts(ctx)
 	}
+
 	nameContainers(c, plans)
 	a.with(plans, refusal)
 	if p.sides != "" && survey.FindSplit() == nil {
@@ -126,7 +132,8 @@ func (r *Recovery) assessInterrupted(ctx context.Context, bare *lab.Cluster, ope
 	if err != nil {
 		return nil, err
 	}
-	c, access := bare, gate.Files
+	c := bare
+	access := gate.Files
 	if open.Name != renew.Name {
 		access = gate.Members
 		if c, err = r.Target.Read(ctx); err != nil {
@@ -146,6 +153,7 @@ func (r *Recovery) assessInterrupted(ctx context.Context, bare *lab.Cluster, ope
 		plan.ends = &open
 		plans = append(plans, plan)
 	}
+
 	plans[0].Summary = "Resume it"
 	plans[1].Summary = "Roll it back, if it is not past its point of no return"
 	plans[0].Code = cmp.Or(log.codeOf(open), plans[0].Code)

@@ -56,6 +56,7 @@ func (p *planner) planJoin(ctx context.Context) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	plan, _, err := p.preview(ctx, "grow", 20, func() operation.Operation {
 		return &members.Grow{To: len(list.Members) + len(hosts), With: hosts, CatchUp: catchUp}
 	})

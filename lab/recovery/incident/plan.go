@@ -85,6 +85,7 @@ func (p *planner) plan(ctx context.Context) ([]*Plan, error) {
 			refusal = errors.Join(refusal, err)
 		}
 	}
+
 	if len(ofCopies) > 0 {
 		return append(ofCopies, plans...), nil
 	}
@@ -101,6 +102,7 @@ func (p *planner) planGentlest(ctx context.Context) ([]*Plan, error) {
 		}
 		return plans, nil
 	}
+
 	var refusals []error
 	for kind := diagnosis.Start; kind <= diagnosis.Restore; kind++ {
 		remedies := p.remedies(kind)
@@ -198,6 +200,7 @@ func (p *planner) planRemedy(ctx context.Context, remedy diagnosis.Remedy) ([]*P
 	if err := p.refuseUnable("replace"); err != nil && slices.Contains(addsMembers, remedy.Kind) {
 		return nil, err
 	}
+
 	switch remedy.Kind {
 	case diagnosis.Rebuild:
 		return asList(p.planRebuild(ctx, remedy))
@@ -227,7 +230,8 @@ const catchUp = 5 * time.Minute
 
 // preview makes the plan of an operation, which takes about so many seconds with little data. It also returns the
 // decided operation. The plan is nil if there is nothing to do.
-func (p *planner) preview(ctx context.Context, name string, seconds int, newOperation func() operation.Operation) (*Plan, operation.Operation, error) {
+func (p *planner) preview(ctx context.Context, name string, seconds int,
+	newOperation func() operation.Operation) (*Plan, operation.Operation, error) {
 	change := &operation.Change{Name: name, New: newOperation, Options: operation.Options{Backup: p.backup(name), BackupMayFollow: true}}
 	offer, err := gate.Preview(ctx, p.e, change)
 	if err != nil || len(offer.Steps) == 0 {
@@ -239,6 +243,7 @@ func (p *planner) preview(ctx context.Context, name string, seconds int, newOper
 	if change.BacksUpFirst() {
 		plan.Steps = []string{backupStep}
 	}
+
 	for _, s := range change.Steps() {
 		plan.Steps = append(plan.Steps, s.Name)
 	}

@@ -1,5 +1,15 @@
 // Package incident is `etcdrill recover`: it finds out what is wrong with a cluster, chooses the gentlest operation
 // that helps, performs it once it is confirmed, and writes a report.
+//
+// [Recovery.Run] repeats one round until the cluster is healthy or no plan is left:
+//
+//  1. [Recovery.Assess] takes a survey of the [Target]. Package diagnosis turns that into findings, each with a remedy.
+//  2. The planner previews the operation of the gentlest remedy that is not refused (plan.go, remedies.go). Where each choice
+//     loses other writes, there is a [Plan] for each.
+//  3. The confirmed plan passes the gate, and its operation runs with a journal.
+//
+// The survey of the next round is the acceptance. An [Assessment] is the findings and the plans of one round. The incident log
+// (report.go) outlives a killed process, and becomes the report.
 package incident
 
 import (
@@ -77,8 +87,10 @@ func (r *Recovery) Run(ctx context.Context) (out *Outcome, err error) {
 	defer func() {
 		var unwritten error
 		out.Report, unwritten = r.log.finish(out.Assessment, err)
-		out.Kept, err = r.log.texts(kindKept), errors.Join(err, unwritten, r.Target.Leave(ctx))
+		out.Kept = r.log.texts(kindKept)
+		err = errors.Join(err, unwritten, r.Target.Leave(ctx))
 	}()
+
 	var tried, outdated []string // codes
 	for patience := time.Duration(0); ; {
 		if err := r.Target.Tidy(ctx); err != nil {
@@ -90,7 +102,8 @@ func (r *Recovery) Run(ctx context.Context) (out *Outcome, err error) {
 		}
 		out.Assessment = a
 		if len(a.Plans) == 1 && slices.Contains(tried, a.Plans[0].Code) {
-			a.Plans, a.Refusal = nil, "the last plan did not help, so it is not repeated"
+			a.Plans = nil
+			a.Refusal = "the last plan did not help, so it is not repeated"
 		}
 		isOptional := a.Verdict == lab.Pass && (!r.Confirmed || len(out.Done) > 0)
 		if len(a.Plans) == 0 || isOptional {
@@ -129,8 +142,12 @@ func (r *Recovery) assessSettled(ctx context.Context, patience time.Duration, do
 		if err == nil && slices.ContainsFunc(a.Findings, needsPerson) && !renewed {
 			return a, nil
 		}
-		if err != nil || a.Verdict == lab.Pass || len(a.Plans) > 0 && !renewed || time.Now().After(end) {
-			return a, err
+		if err != nil {
+			return nil, err
+		}
+		hasNextPlan := len(a.Plans) > 0 && !renewed
+		if a.Verdict == lab.Pass || hasNextPlan || time.Now().After(end) {
+			return a, nil
 		}
 		if err := r.Target.Leave(ctx); err != nil {
 			return nil, err
@@ -159,7 +176,8 @@ func (r *Recovery) changeEnv(c *lab.Cluster) *lab.Env {
 
 func (r *Recovery) newEnv(c *lab.Cluster, tell func(lab.Event)) *lab.Env {
 	e := r.NewEnv(c)
-	e.Owner, e.Journal = "recover", lab.NewJournal(nil, time.Now(), tell)
+	e.Owner = "recover"
+	e.Journal = lab.NewJournal(nil, time.Now(), tell)
 	return e
 }
 

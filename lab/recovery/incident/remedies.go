@@ -65,7 +65,8 @@ func (p *planner) findRightOwner(ctx context.Context, a diagnosis.Remedy) string
 		if s.DataDir != m.Etcd.DataDir || s.User == "" || s.InContainer() {
 			continue
 		}
-		if out, err := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"find", "-H", s.DataDir, "!", "-user", s.User, "-print", "-quit"}}); err == nil && len(out.Stdout) > 0 {
+		if out, err := m.Host.Run(ctx, lab.Cmd{Dir: "/",
+			Argv: []string{"find", "-H", s.DataDir, "!", "-user", s.User, "-print", "-quit"}}); err == nil && len(out.Stdout) > 0 {
 			return s.User
 		}
 	}
@@ -87,6 +88,7 @@ func (p *planner) planQuorum(ctx context.Context) ([]*Plan, error) {
 		}
 		return asList(plan, err)
 	}
+
 	var plans []*Plan
 	for _, name := range choice.Members {
 		if plan, err = p.previewQuorum(ctx, name); err != nil {
@@ -98,10 +100,13 @@ func (p *planner) planQuorum(ctx context.Context) ([]*Plan, error) {
 }
 
 func (p *planner) previewQuorum(ctx context.Context, member string) (*Plan, error) {
-	plan, op, err := p.preview(ctx, "recover-quorum", 10, func() operation.Operation { return &quorum.RecoverQuorum{Member: lab.Selector{Text: member}} })
+	plan, op, err := p.preview(ctx, "recover-quorum", 10, func() operation.Operation {
+		return &quorum.RecoverQuorum{Member: lab.Selector{Text: member}}
+	})
 	if plan == nil {
 		return nil, err
 	}
+
 	var survivor *quorum.SaveSurvivor
 	switch first := op.(*quorum.RecoverQuorum).Parts()[0].Operation.(type) {
 	case *quorum.SaveSurvivor:
@@ -114,11 +119,14 @@ func (p *planner) previewQuorum(ctx context.Context, member string) (*Plan, erro
 		plan.Summary = "Salvage the members' files, and restore that on all members"
 		return plan, cmp.Or(p.refuseUnread(ctx), p.refuseReplacing(ctx, ""))
 	}
+
 	d := survivor.Decided
-	plan.Summary, plan.Seconds = "Rebuild the cluster from the data of "+d.Survivor, p.estimate(20)
+	plan.Summary = "Rebuild the cluster from the data of " + d.Survivor
+	plan.Seconds = p.estimate(20)
 	if member != "" { // the findings don't compare the members
 		plan.Summary += ". " + survivor.Describe()
 	}
+
 	if plan.GivesUp == "" {
 		plan.Caveat = "A write that never reached " + d.Survivor + " was lost with the data of the others."
 	}
@@ -164,6 +172,7 @@ func (p *planner) refuseUnread(ctx context.Context) error {
 	if len(skipped) == 0 {
 		return nil
 	}
+
 	for _, m := range p.e.Nodes {
 		if _, err := m.Etcd.State(ctx); errors.Is(err, lab.ErrNoHost) {
 			return fmt.Errorf("%s was not read because of ansible_connection=local, and may be member %s with the newest data. "+
@@ -209,6 +218,7 @@ func (p *planner) planSide(ctx context.Context, way state.Way) (*Plan, error) {
 	if change.Backup != nil {
 		plan.Steps = slices.Insert(plan.Steps, len(plan.Steps)-1, backupStep)
 	}
+
 	how := fmt.Sprintf("Stop %s, and let it join again", strings.Join(way.Others, ", "))
 	if way.Rebuild {
 		how = "Stop all members, and rebuild them from that data"
@@ -224,15 +234,21 @@ func (p *planner) planSalvage(ctx context.Context, sources []string) ([]*Plan, e
 	plan, op, err := p.preview(ctx, "restore", 30, func() operation.Operation {
 		op := restore.OfRemains()
 		op.Sources = sources
-		op.File, op.Store, op.Identity, op.Inexact, op.Foreign = given.File, given.Store, given.Identity, true, given.File == ""
+		op.File = given.File
+		op.Store = given.Store
+		op.Identity = given.Identity
+		op.Inexact = true
+		op.Foreign = given.File == ""
 		return op
 	})
 	var plans []*Plan
 	switch {
 	case plan != nil:
 		d := op.(*restore.Restore).Decided
-		plan.Summary = fmt.Sprintf("Salvage the members' files (revision %d, %s), and restore that on all members", d.Revision, lab.Counted(int(d.Keys), "key"))
-		if plans = append(plans, plan); d.Exact || given.File == "" {
+		plan.Summary = fmt.Sprintf("Salvage the members' files (revision %d, %s), and restore that on all members", d.Revision,
+			lab.Counted(int(d.Keys), "key"))
+		plans = append(plans, plan)
+		if d.Exact || given.File == "" {
 			return plans, p.refuseUnread(ctx)
 		}
 	case lab.VerdictOf(err) != lab.Fail:
@@ -260,6 +276,7 @@ func (p *planner) planPartialSalvage(ctx context.Context, what string, sources [
 	if err != nil {
 		return nil, err
 	}
+
 	d := op.(*restore.Restore).Decided
 	if d.Keys == 0 {
 		return nil, lab.Failf("no key can be read from %s", what)
@@ -304,6 +321,7 @@ func (p *planner) planRestore(ctx context.Context, why string) (*Plan, error) {
 		args.Force = true
 		plan, op, err = p.preview(ctx, "restore", 25, newRestore)
 	}
+
 	if plan == nil {
 		return nil, err
 	}

@@ -21,10 +21,12 @@ const renewWithin = 30 * 24 * time.Hour
 // planRenewal comes before all others, because no member can be asked or started with expired certificates. It
 // returns nothing if none has expired.
 func (p *planner) planRenewal(ctx context.Context, bare *lab.Cluster) (*Plan, error) {
-	op, expired := &renew.Certificates{}, false
+	op := &renew.Certificates{}
+	expired := false
 	for _, h := range p.seen {
 		for _, c := range h.Certificates {
-			file, left := renew.File{Node: h.Name, Path: c.File}, time.Until(c.Until)-h.Ahead
+			file := renew.File{Node: h.Name, Path: c.File}
+			left := time.Until(c.Until) - h.Ahead
 			switch {
 			case c.Problem != "", c.Fix != nil:
 			case c.Renew == "":
@@ -32,20 +34,23 @@ func (p *planner) planRenewal(ctx context.Context, bare *lab.Cluster) (*Plan, er
 			case left < 0 && c.Manager != nil && c.Manager.Adopt == found.AdoptNothing:
 				return nil, lab.Failf("%s manages these certificates, so renew them with its commands", c.Manager.Name)
 			case left < renewWithin:
-				op.Files, expired = append(op.Files, file), expired || left < 0
+				op.Files = append(op.Files, file)
+				expired = expired || left < 0
 			}
 		}
 	}
+
 	if !expired {
 		return nil, nil
 	}
 	for _, h := range p.seen {
 		isRenewed := func(f renew.File) bool { return f.Node == h.Name && strings.HasPrefix(path.Base(f.Path), "apiserver") }
-		if h.API != nil && h.API.Manifest != "" && !slices.Contains(h.StoppedUnits, "kubelet.service") &&
-			slices.ContainsFunc(op.Files, isRenewed) {
+		runsAPIServer := h.API != nil && h.API.Manifest != "" && !slices.Contains(h.StoppedUnits, "kubelet.service")
+		if runsAPIServer && slices.ContainsFunc(op.Files, isRenewed) {
 			op.Servers = append(op.Servers, h.Name)
 		}
 	}
+
 	change := &operation.Change{Name: renew.Name, Access: gate.Files, New: func() operation.Operation {
 		return &renew.Certificates{Files: op.Files, CAs: op.CAs, Servers: op.Servers}
 	}}
@@ -53,6 +58,7 @@ func (p *planner) planRenewal(ctx context.Context, bare *lab.Cluster) (*Plan, er
 	if err != nil {
 		return nil, err
 	}
+
 	plan := newPlan(offer)
 	plan.Summary = fmt.Sprintf("Renew %s with the cluster's CA, and keep the old files", lab.Counted(len(op.Files), "certificate"))
 	plan.Seconds = 10
@@ -60,6 +66,7 @@ func (p *planner) planRenewal(ctx context.Context, bare *lab.Cluster) (*Plan, er
 	if slices.ContainsFunc(op.Files, func(f renew.File) bool { return path.Base(f.Path) == "admin.conf" }) {
 		plan.Caveat = "Afterwards, copy admin.conf to ~/.kube/config again."
 	}
+
 	plan.describeKept = func() string {
 		example := renew.Renewal{File: renew.File{Path: "FILE"}}
 		return "beside each renewed certificate, as " + change.Decided().(*renew.Certificates).Kept(example)

@@ -70,7 +70,8 @@ func (l *incidentLog) append(e entry) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e.At = time.Now().UTC()
-	l.entries, l.changed = append(l.entries, e), true
+	l.entries = append(l.entries, e)
+	l.changed = true
 	err := os.MkdirAll(filepath.Dir(l.file()), 0o700)
 	var f *os.File
 	if err == nil {
@@ -84,7 +85,8 @@ func (l *incidentLog) append(e entry) {
 
 func (l *incidentLog) addPlan(a *Assessment, p *Plan) {
 	if n := len(l.entries); n > 0 && p.ends == nil && time.Since(l.entries[n-1].At) > staleAfter {
-		l.err, l.entries = l.close(), nil
+		l.err = l.close()
+		l.entries = nil
 	}
 	for _, f := range a.Findings {
 		l.add(kindFinding, f.Headline())
@@ -157,6 +159,7 @@ func (l *incidentLog) finish(last *Assessment, failure error) (string, error) {
 			outcome += "\n" + f.Headline()
 		}
 	}
+
 	l.add(kindOutcome, outcome)
 	file := l.name() + ".md"
 	err := cmp.Or(lab.ReplaceFile(file, 0o600, strings.NewReader(l.render(outcome)), true), l.err)
@@ -192,9 +195,12 @@ func (l *incidentLog) render(outcome string) string {
 		}
 		return out
 	}
-	began, ended := l.entries[0].At, l.entries[len(l.entries)-1].At
-	fmt.Fprintf(&b, "# etcd incident of %s\n\nThe first plan was confirmed at %s UTC, and etcdrill ended %s later. The outage began earlier, at a time that etcdrill doesn't know.\n",
+	began := l.entries[0].At
+	ended := l.entries[len(l.entries)-1].At
+	fmt.Fprintf(&b, "# etcd incident of %s\n\nThe first plan was confirmed at %s UTC, and etcdrill ended %s later. "+
+		"The outage began earlier, at a time that etcdrill doesn't know.\n",
 		began.Format(time.DateOnly), began.Format(time.TimeOnly), ended.Sub(began).Round(time.Second))
+
 	section("Outcome", "", []string{outcome, "Hosts: " + strings.Join(l.cluster.Names(), ", ")})
 	section("Findings", "None.", l.texts(kindFinding))
 	section("Data loss", "Not recorded, because another command began the operation.", l.texts(kindLoss))

@@ -95,7 +95,7 @@ func (r *Restore) decideSalvaged(e *lab.Env) error {
 	for _, line := range a.ListDamage() {
 		r.remark(e, "damaged: %s", line)
 	}
-	r.remark(e, "the snapshot is made from %s", a.Way())
+	r.remark(e, "the snapshot is made from %s", a.DescribeSource())
 	r.remark(e, "it has %s", strings.TrimSuffix(a.Summary(), "."))
 	for _, line := range slices.Concat(a.ListDoubts()[:min(len(a.Doubts), 5)], a.Notes) {
 		r.remark(e, "%s", line)

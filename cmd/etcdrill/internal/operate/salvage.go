@@ -94,7 +94,7 @@ func printAccount(out io.Writer, a *salvage.Account, paths []string) {
 	cli.PrintColumns(out, "", 0, fmt.Sprintf("Saved %s: %s", lab.Printable(a.File), a.Summary()))
 	fmt.Fprintln(out)
 	list("Damaged", a.ListDamage()...)
-	list("Made from", a.Way())
+	list("Made from", a.DescribeSource())
 	list("Confirmed", a.DescribeProof())
 	list("Not exact", a.ListDoubts()...)
 	keys("From WAL", a.FromWAL)

@@ -10,8 +10,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
-// life is a key from its creation to its deletion.
-type life struct {
+// generation is a key from its creation to its deletion, as etcd calls it.
+type generation struct {
 	key     string
 	object  kube.Name
 	created int64
@@ -19,10 +19,10 @@ type life struct {
 	routine bool
 	// Its deletion began at a revision from..to. They are 0 while it lives, and equal if the history has the deletion.
 	from, to int64
-	guessed  bool  // it doesn't, so value may not be the last one
-	ended    int64 // 0 while it is terminating
-	next     *life // of the same key
-	previous *life
+	guessed  bool        // the history lacks the deletion, so value may not be the last one
+	ended    int64       // 0 while it is terminating
+	next     *generation // of the same key
+	previous *generation
 
 	meta    kube.Meta // these are set once it may be restored
 	opaque  bool      // its metadata can't be read
@@ -47,12 +47,12 @@ type search struct {
 	selects func(key string, object kube.Name) bool
 
 	timeline *history.Timeline
-	lastGap  history.Range    // the last revisions whose deletions are unknown
-	current  map[string]*life // the last life of each key that matters
-	deleted  []*life          // also those that are terminating
+	lastGap  history.Range          // the last revisions whose deletions are unknown
+	current  map[string]*generation // the last generation of each key that matters
+	deleted  []*generation          // also those that are terminating
 	bursts   history.Splitter
 
-	chosen  map[string]*life
+	chosen  map[string]*generation
 	settled bool // older history would not change the choice
 	cutOff  bool // the deletion may have begun in history that is compacted
 	notes   []string
@@ -68,20 +68,26 @@ func (s *search) read(ctx context.Context, from history.Source) (err error) {
 	if s.timeline, err = history.Read(ctx, from, s.copy.Decrypt, s.add); err != nil {
 		return err
 	}
-	if last, gaps := s.timeline.Last, s.timeline.Compacted; last < s.copy.Now.Revision || s.copy.Apart { // an older snapshot alone
+	last := s.timeline.Last
+	gaps := s.timeline.Compacted
+	if last < s.copy.Now.Revision || s.copy.Apart { // an older snapshot alone
 		s.lastGap = history.Range{From: last + 1, To: max(last+1, s.copy.Now.Revision)}
 	} else if len(gaps) > 0 {
 		s.lastGap = history.Range(gaps[len(gaps)-1])
 	}
-	for _, l := range s.current {
-		if l.ended == 0 && !s.exists(l.key) {
-			s.end(l, max(s.lastGap.To, l.created+1), true)
+
+	for _, g := range s.current {
+		if g.ended == 0 && !s.exists(g.key) {
+			s.end(g, max(s.lastGap.To, g.created+1), true)
 		}
 	}
-	for _, l := range s.deleted {
-		if _, compacted := s.timeline.FindGap(l.to); compacted || l.guessed || l.value == nil {
-			if l.guessed, l.from = true, l.created; l.value != nil {
-				l.from = min(l.value.revision+1, l.to)
+
+	for _, g := range s.deleted {
+		if _, compacted := s.timeline.FindGap(g.to); compacted || g.guessed || g.value == nil {
+			g.guessed = true
+			g.from = g.created
+			if g.value != nil {
+				g.from = min(g.value.revision+1, g.to)
 			}
 		}
 	}
@@ -91,8 +97,17 @@ func (s *search) read(ctx context.Context, from history.Source) (err error) {
 // matters tells whether an event is about a selected key, or about an object that those may depend on.
 func (s *search) matters(e history.Event, selected bool) bool {
 	o := e.Object
-	related := o.IsObject() && !o.IsTransient() && (s.Namespace == "" || o.Namespace == "" || o.Kind() == "services" || o.Namespace == s.Namespace)
-	return selected || related && (s.Prefix == "" || s.Prefix[0] == '/')
+	switch {
+	case selected:
+		return true
+	case !o.IsObject(), o.IsTransient():
+		return false
+	case s.Prefix != "" && s.Prefix[0] != '/':
+		return false
+	case s.Namespace == "", o.Kind() == "services": // those of other namespaces may have taken an address
+		return true
+	}
+	return o.Namespace == "" || o.Namespace == s.Namespace
 }
 
 func (s *search) add(e history.Event) (err error) {
@@ -101,47 +116,56 @@ func (s *search) add(e history.Event) (err error) {
 	if !s.matters(e, selected) {
 		return nil
 	}
+
 	if selected {
 		s.bursts.Add(e)
 	}
-	l := s.current[key]
-	if l != nil && l.ended == 0 && !e.Deleted && l.created != e.CreateRevision { // its deletion was compacted
-		s.end(l, e.CreateRevision-1, true)
+	g := s.current[key]
+	isAlive := g != nil && g.ended == 0
+	if isAlive && !e.Deleted && g.created != e.CreateRevision { // its deletion was compacted
+		s.end(g, e.CreateRevision-1, true)
 	}
-	if l == nil || l.ended > 0 {
-		next := &life{key: key, object: e.Object, created: e.CreateRevision, previous: l}
-		if l != nil {
-			l.next = next
+
+	if g == nil || g.ended > 0 {
+		next := &generation{key: key, object: e.Object, created: e.CreateRevision, previous: g}
+		if g != nil {
+			g.next = next
 		}
-		l, s.current[key] = next, next
+		g = next
+		s.current[key] = next
 	}
-	switch l.routine = e.Routine; {
+
+	g.routine = e.Routine
+	switch {
 	case e.Deleted:
-		s.end(l, e.Revision, false)
+		s.end(g, e.Revision, false)
 	case e.Terminating:
-		s.begin(l, e.Revision, false)
+		s.begin(g, e.Revision, false)
 	default:
 		var v *version
 		v, err = s.values.add(e.Value)
 		v.revision = e.Revision
 		v.routine = e.Routine
-		if s.revert != nil || l.object.IsObject() && !l.routine {
-			v.previous = l.value
+		if s.revert != nil || g.object.IsObject() && !g.routine {
+			v.previous = g.value
 		}
-		l.value = v
+		g.value = v
 	}
 	return err
 }
 
-func (s *search) begin(l *life, revision int64, guessed bool) {
-	if l.to == 0 {
-		l.from, l.to, l.guessed, s.deleted = revision, revision, guessed, append(s.deleted, l)
+func (s *search) begin(g *generation, revision int64, guessed bool) {
+	if g.to == 0 {
+		g.from = revision
+		g.to = revision
+		g.guessed = guessed
+		s.deleted = append(s.deleted, g)
 	}
 }
 
-func (s *search) end(l *life, revision int64, guessed bool) {
-	s.begin(l, revision, guessed)
-	l.ended = revision
+func (s *search) end(g *generation, revision int64, guessed bool) {
+	s.begin(g, revision, guessed)
+	g.ended = revision
 }
 
 // spool has the values, which may not fit into memory. Its file has no name, so not even a kill leaves it behind.

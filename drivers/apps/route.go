@@ -25,8 +25,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
-// way is how one application reaches the lab.
-type way struct {
+// route is how one application reaches the lab.
+type route struct {
 	app       *app
 	network   *links
 	ends      []string
@@ -39,7 +39,7 @@ type way struct {
 	nameless  *tls.Certificate  // towards members, for an application that logs in
 }
 
-// links are the rules on a way.
+// links are the rules on a route.
 type links struct {
 	*proxy.Network
 	hadRules atomic.Bool
@@ -50,30 +50,36 @@ func (l *links) Set(ctx context.Context, owner, from, to string, r lab.Rule) err
 	return l.Network.Set(ctx, owner, from, to, r)
 }
 
-// openWay listens, writes the application's certificates and kubeconfig, and sets its placeholders.
-func openWay(a *app) (w *way, err error) {
+// openRoute listens, writes the application's certificates and kubeconfig, and sets its placeholders.
+func openRoute(a *app) (w *route, err error) {
 	c := a.set.Cluster
 	hosts := []proxy.Host{{Name: a.name}}
 	for _, name := range c.Names() {
 		hosts = append(hosts, proxy.Host{Name: name})
 	}
-	w = &way{app: a, network: &links{Network: proxy.New(hosts, 0)}, listens: map[string]string{}, direct: map[string]string{}, urls: map[string]string{}}
+
+	w = &route{app: a, network: &links{Network: proxy.New(hosts, 0)}, listens: map[string]string{}, direct: map[string]string{},
+		urls: map[string]string{}}
 	w.host = "127.0.0.1"
 	if a.spec.Bridge {
 		if w.host, err = findBridge(); err != nil {
 			return w, err
 		}
 	}
+
 	scheme := "http://"
 	if c.TLS != nil && !a.spec.Plain {
-		scheme, err = "https://", w.makeCertificates()
+		scheme = "https://"
+		err = w.makeCertificates()
 	}
+
 	if err == nil && a.spec.Login {
 		err = w.makeNameless()
 	}
 	if err != nil {
 		return w, err
 	}
+
 	var serve []func()
 	var endpoints []string
 	for i, m := range c.Nodes {
@@ -84,26 +90,31 @@ func openWay(a *app) (w *way, err error) {
 		if c.Driver == "local" { // elsewhere, that is the loopback address of another machine
 			w.direct[address.ParseURL(m.Etcd.LocalURL).Host] = m.Name
 		}
-		w.urls[m.MemberName()], serve = scheme+addr, append(serve, start)
+		w.urls[m.MemberName()] = scheme + addr
+		serve = append(serve, start)
 		if i < cmp.Or(c.Spec.Members, len(c.Nodes)) {
 			endpoints = append(endpoints, scheme+addr)
 		}
 	}
+
 	for _, start := range serve { // relays read urls
 		start()
 	}
 	all := strings.Join(endpoints, ",")
-	a.values["etcd.endpoints"], a.values["etcd.endpoint"], a.values["etcd.hosts"] = all, endpoints[0], strings.ReplaceAll(all, scheme, "")
+	a.values["etcd.endpoints"] = all
+	a.values["etcd.endpoint"] = endpoints[0]
+	a.values["etcd.hosts"] = strings.ReplaceAll(all, scheme, "")
 	return w, w.openKubernetes()
 }
 
 // listen opens a listener for a node. It serves when start is called. url is the node's own.
-func (w *way) listen(n *lab.Node, dial func(context.Context) (net.Conn, error), url string) (addr string, start func(), err error) {
+func (w *route) listen(n *lab.Node, dial func(context.Context) (net.Conn, error), url string) (addr string, start func(), err error) {
 	l, err := net.Listen("tcp", net.JoinHostPort(w.host, "0"))
 	if err != nil {
 		return "", nil, err
 	}
-	w.listeners, w.listens[l.Addr().String()] = append(w.listeners, l), n.Name
+	w.listeners = append(w.listeners, l)
+	w.listens[l.Addr().String()] = n.Name
 	if !slices.Contains(w.ends, n.Name) {
 		w.ends = append(w.ends, n.Name)
 	}
@@ -111,8 +122,8 @@ func (w *way) listen(n *lab.Node, dial func(context.Context) (net.Conn, error), 
 	return l.Addr().String(), func() { go func() { _ = w.network.ServeWay(l, w.app.name, n.Name, dial) }() }, nil
 }
 
-// makeCertificates makes a CA for the way alone, so that the application holds no key that the lab trusts.
-func (w *way) makeCertificates() error {
+// makeCertificates makes a CA for the route alone, so that the application holds no key that the lab trusts.
+func (w *route) makeCertificates() error {
 	ca, err := pki.NewNamed("etcdrill, for "+w.app.name, 365*24*time.Hour)
 	if err != nil {
 		return err
@@ -122,14 +133,17 @@ func (w *way) makeCertificates() error {
 	if err := errors.Join(serr, cerr); err != nil {
 		return err
 	}
+
 	for _, f := range []struct {
 		placeholder, name string
 		data              []byte
-	}{{"etcd.ca", pki.TrustFile, ca.CA()}, {"etcd.cert", pki.ClientPair + ".crt", client.Cert}, {"etcd.key", pki.ClientPair + ".key", client.Key}} {
+	}{{"etcd.ca", pki.TrustFile, ca.CA()}, {"etcd.cert", pki.ClientPair + ".crt", client.Cert},
+		{"etcd.key", pki.ClientPair + ".key", client.Key}} {
 		if w.app.values[f.placeholder], err = w.app.writeFile(f.name, f.data); err != nil {
 			return err
 		}
 	}
+
 	trust, terr := pki.ClientTLS(w.app.dir)
 	cert, err := tls.X509KeyPair(server.Cert, server.Key)
 	if err = errors.Join(terr, err); err == nil {
@@ -139,7 +153,7 @@ func (w *way) makeCertificates() error {
 }
 
 // makeNameless makes a certificate without a common name. etcd would take that of the lab's own for the user root.
-func (w *way) makeNameless() error {
+func (w *route) makeNameless() error {
 	ca, err := pki.Issuer(w.app.set.Cluster, pki.OldCA)
 	if err != nil {
 		return fmt.Errorf("login: %w", err)
@@ -154,38 +168,44 @@ func (w *way) makeNameless() error {
 }
 
 // dialMember connects to a member, and returns the application's side of a relay to it.
-func (w *way) dialMember(ctx context.Context, m *lab.Node) (net.Conn, error) {
+func (w *route) dialMember(ctx context.Context, m *lab.Node) (net.Conn, error) {
 	url := address.ParseURL(m.Etcd.ClientURL)
 	secure, err := etcd.ClientConfig(w.app.set.Cluster)
 	if err != nil {
 		return nil, err
 	}
+
 	if secure != nil {
-		if secure.ServerName = url.Hostname(); w.nameless != nil {
+		secure.ServerName = url.Hostname()
+		if w.nameless != nil {
 			secure.Certificates = []tls.Certificate{*w.nameless}
 		}
 	}
+
 	member, err := m.Host.Dial(ctx, url.Host)
 	if err != nil {
 		return nil, err
 	}
+
 	outer, inner := net.Pipe()
 	r := &relay{urls: w.urls, member: m.Name, traffic: w.app.traffic}
 	go r.run(inner, member, w.server, secure)
 	return w.app.track(outer, m.Name), nil
 }
 
-// openKubernetes writes a copy of the lab's kubeconfig whose servers are listeners of the way. TLS goes through as it is.
-func (w *way) openKubernetes() error {
+// openKubernetes writes a copy of the lab's kubeconfig whose servers are listeners of the route. TLS goes through as it is.
+func (w *route) openKubernetes() error {
 	c := w.app.set.Cluster
 	data, err := os.ReadFile(filepath.Join(c.Dir, kube.ConfigFile))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
+
 	var config map[string]any
 	if err != nil || yaml.Unmarshal(data, &config) != nil { // that error might quote a key
 		return errors.Join(errors.New("the lab's kubeconfig can't be read"), err)
 	}
+
 	clusters, _ := config["clusters"].([]any)
 	for _, entry := range clusters {
 		named, _ := entry.(map[string]any)
@@ -194,7 +214,8 @@ func (w *way) openKubernetes() error {
 		if server == "" {
 			continue
 		}
-		url, node := address.ParseURL(server), findServer(c, server)
+		url := address.ParseURL(server)
+		node := findServer(c, server)
 		addr, start, err := w.listen(cmp.Or(node, c.Nodes[0]), func(ctx context.Context) (conn net.Conn, err error) {
 			if node != nil {
 				conn, err = node.Host.Dial(ctx, url.Host)
@@ -210,10 +231,12 @@ func (w *way) openKubernetes() error {
 			return err
 		}
 		start()
-		if cluster["server"] = "https://" + addr; cluster["tls-server-name"] == nil {
+		cluster["server"] = "https://" + addr
+		if cluster["tls-server-name"] == nil {
 			cluster["tls-server-name"] = url.Hostname()
 		}
 	}
+
 	if data, err = yaml.Marshal(config); err == nil {
 		w.app.values["kube.config"], err = w.app.writeFile(kube.ConfigFile, data)
 	}
@@ -230,7 +253,7 @@ func findServer(c *lab.Cluster, url string) *lab.Node {
 	return nil
 }
 
-func (w *way) close() {
+func (w *route) close() {
 	for _, l := range w.listeners {
 		_ = l.Close()
 	}
@@ -261,9 +284,11 @@ func (s *set) enableLogins(ctx context.Context) error {
 			_, err = cli.UserGrantRole(ctx, name, pki.User)
 		}
 		if a := s.apps[name]; a != nil {
-			a.values["etcd.user"], a.values["etcd.password"] = name, password
+			a.values["etcd.user"] = name
+			a.values["etcd.password"] = password
 		}
 	}
+
 	if err == nil {
 		_, err = cli.AuthEnable(ctx)
 	}
