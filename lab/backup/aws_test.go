@@ -143,7 +143,7 @@ web_identity_token_file = DIR/jwt`,
 				if at := b.client.EndpointURL().String(); at != mock.URL { // before any request
 					t.Fatalf("the endpoint is %s", at)
 				}
-				names, err = b.list(t.Context())
+				names, err = listNames(t.Context(), b)
 			}
 			if got := fmt.Sprint(names, err); !strings.Contains(got, c.want) || strings.Contains(got, "hush") {
 				t.Errorf("%s: got %s", c.env, got)

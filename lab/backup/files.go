@@ -12,6 +12,7 @@ import (
 	"path"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup/s3client"
@@ -24,10 +25,28 @@ type files interface {
 	put(ctx context.Context, name, file string) error
 	// get reads a file. If it doesn't exist, the error matches fs.ErrNotExist.
 	get(ctx context.Context, name string) (io.ReadCloser, error)
-	// list lists all files in any order. A store that doesn't exist has none.
-	list(ctx context.Context) ([]string, error)
+	// list lists files in any order. A store that doesn't exist has none. If its path names a file, a deep list has that, without a name.
+	list(ctx context.Context, d depth) ([]StoredFile, error)
+	// parent is for a store whose path names a file. It returns the store around that, and its name.
+	parent() (files, string)
 	// remove deletes a file, if it exists.
 	remove(ctx context.Context, name string) error
+}
+
+// depth says which files a list has.
+type depth int
+
+const (
+	flat depth = iota // where etcdrill saves and prunes
+	deep              // also subdirectories and links, as other tools make them
+)
+
+func listNames(ctx context.Context, f files) (names []string, err error) {
+	all, err := f.list(ctx, flat)
+	for _, file := range all {
+		names = append(names, file.Name)
+	}
+	return names, err
 }
 
 // The schemes of stores that are not on this machine.
@@ -91,18 +110,38 @@ func (d directory) get(_ context.Context, name string) (io.ReadCloser, error) {
 	return os.Open(filepath.Join(string(d), name))
 }
 
-func (d directory) list(context.Context) ([]string, error) {
-	found, err := os.ReadDir(string(d))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
+func (d directory) parent() (files, string) {
+	return directory(filepath.Dir(string(d))), filepath.Base(string(d))
+}
+
+func (d directory) list(_ context.Context, how depth) (all []StoredFile, err error) {
+	if info, err := os.Stat(string(d)); err == nil && !info.IsDir() && how == deep {
+		return []StoredFile{{Size: info.Size(), Modified: info.ModTime()}}, nil
 	}
-	var out []string
-	for _, f := range found {
-		if f.Type().IsRegular() {
-			out = append(out, f.Name())
+	stat := os.Lstat
+	if how == deep {
+		stat = os.Stat
+	}
+
+	err = fs.WalkDir(os.DirFS(string(d)), ".", func(name string, entry fs.DirEntry, err error) error {
+		var info fs.FileInfo
+		if err == nil {
+			info, err = stat(filepath.Join(string(d), name))
 		}
-	}
-	return out, err
+		switch {
+		case errors.Is(err, fs.ErrNotExist): // pruned just now
+			return nil
+		case err != nil, name == ".":
+			return err
+		case info.Mode().IsRegular():
+			all = append(all, StoredFile{name, info.Size(), info.ModTime()})
+		case !entry.IsDir():
+		case how == flat, entry.Name() == "lost+found", strings.HasPrefix(entry.Name(), "."):
+			return fs.SkipDir
+		}
+		return nil
+	})
+	return all, err
 }
 
 func (d directory) remove(_ context.Context, name string) error {
@@ -124,7 +163,7 @@ func (o onHost) put(ctx context.Context, name, file string) error {
 	if _, err := o.run(ctx, "mkdir", "-p", "-m", "0700", "--", o.dir); err != nil {
 		return err
 	}
-	there, err := o.list(ctx)
+	there, err := listNames(ctx, o)
 	if err != nil {
 		return err
 	}
@@ -167,9 +206,31 @@ type download struct {
 
 func (d download) Close() error { return d.end() }
 
-func (o onHost) list(ctx context.Context) ([]string, error) {
-	out, err := o.run(ctx, "sh", "-c", `if [ -d "$1" ]; then cd "$1" && ls -1A; fi`, "sh", o.dir)
-	return strings.Fields(out), err // ours have no blanks in them
+func (o onHost) parent() (files, string) {
+	return onHost{host: o.host, dir: path.Dir(o.dir)}, path.Base(o.dir)
+}
+
+func (o onHost) list(ctx context.Context, how depth) (all []StoredFile, err error) {
+	// BusyBox has no find -printf. Our own files have size and time in their index.
+	script := `[ ! -e "$1" ] || find -L "$1" -name lost+found -prune -o -type f -exec stat -L -c '%s %Y %n' {} +`
+	if how == flat {
+		script = `[ ! -d "$1" ] || find -H "$1" -mindepth 1 -maxdepth 1 -exec printf '0 0 %s\n' {} +`
+	}
+	out, err := o.run(ctx, "sh", "-c", script, "sh", o.dir)
+	if err != nil {
+		return nil, err
+	}
+
+	for line := range strings.Lines(out) {
+		var size, seconds int64
+		words := strings.SplitN(strings.TrimSuffix(line, "\n"), " ", 3)
+		if _, err := fmt.Sscan(line, &size, &seconds); err != nil || len(words) < 3 {
+			return nil, fmt.Errorf("%s: expected size, time and name from stat, got %.100q", o.host.Name(), line)
+		}
+		name := strings.TrimPrefix(strings.TrimPrefix(words[2], o.dir), "/")
+		all = append(all, StoredFile{name, size, time.Unix(seconds, 0)})
+	}
+	return all, nil
 }
 
 func (o onHost) remove(ctx context.Context, name string) error {

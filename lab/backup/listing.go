@@ -7,15 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/minio/minio-go/v7"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
@@ -43,94 +40,21 @@ type Listing struct {
 // ListAll lists a store recursively. A directory that doesn't exist has no files.
 func (s Store) ListAll(ctx context.Context) (l *Listing, err error) {
 	l = &Listing{Store: s}
-	switch f := s.files.(type) {
-	case directory:
-		err = l.listDirectory(string(f))
-	case onHost:
-		err = l.listHost(ctx, f)
-	case *objects:
-		err = l.listBucket(ctx, f)
-	}
+	_, l.Atomic = s.files.(*objects)
+	l.Files, err = s.list(ctx, deep)
 	if err != nil {
 		return nil, fmt.Errorf("can't list the snapshots: %w", err)
 	}
+
+	l.Single = len(l.Files) == 1 && l.Files[0].Name == ""
+	if l.Single {
+		l.files, l.Files[0].Name = s.parent()
+	}
+	if dir, ok := l.files.(directory); ok {
+		l.Dir = string(dir)
+	}
 	l.Files = slices.DeleteFunc(l.Files, func(f StoredFile) bool { return !l.Single && strings.Contains("/"+f.Name, "/.") })
 	return l, nil
-}
-
-func (l *Listing) listDirectory(dir string) error {
-	switch info, err := os.Stat(dir); {
-	case errors.Is(err, fs.ErrNotExist):
-		return nil
-	case err != nil:
-		return err
-	case !info.IsDir():
-		l.Dir, l.Single = filepath.Dir(dir), true
-		l.files, l.Files = directory(l.Dir), []StoredFile{{info.Name(), info.Size(), info.ModTime()}}
-		return nil
-	}
-	return fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
-		if err == nil && name != "." && d.IsDir() && (d.Name() == "lost+found" || strings.HasPrefix(d.Name(), ".")) {
-			return fs.SkipDir
-		}
-		var info fs.FileInfo
-		if err == nil {
-			info, err = os.Stat(filepath.Join(dir, name)) // follows links to files
-		}
-		if errors.Is(err, fs.ErrNotExist) { // pruned just now
-			return nil
-		}
-		if err == nil && info.Mode().IsRegular() {
-			l.Files = append(l.Files, StoredFile{name, info.Size(), info.ModTime()})
-		}
-		return err
-	})
-}
-
-func (l *Listing) listHost(ctx context.Context, o onHost) error {
-	// BusyBox has no find -printf.
-	const script = `[ ! -e "$1" ] || find -L "$1" -name lost+found -prune -o -type f -exec stat -L -c '%s %Y %n' {} +`
-	out, err := o.run(ctx, "sh", "-c", script, "sh", o.dir)
-	if err != nil {
-		return err
-	}
-	for line := range strings.Lines(out) {
-		var size, seconds int64
-		words := strings.SplitN(strings.TrimSuffix(line, "\n"), " ", 3)
-		if _, err := fmt.Sscan(line, &size, &seconds); err != nil || len(words) < 3 {
-			return fmt.Errorf("%s: expected size, time and name from stat, got %.100q", o.host.Name(), line)
-		}
-		if words[2] == o.dir {
-			o.dir = path.Dir(o.dir)
-			l.files, l.Single = o, true
-		}
-		l.Files = append(l.Files, StoredFile{strings.TrimPrefix(strings.TrimPrefix(words[2], o.dir), "/"), size, time.Unix(seconds, 0)})
-	}
-	return nil
-}
-
-func (l *Listing) listBucket(ctx context.Context, b *objects) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel() // ends the listing when we do
-	l.Atomic = true
-	for o := range b.client.ListObjects(ctx, b.bucket, minio.ListObjectsOptions{Prefix: b.prefix, Recursive: true}) {
-		if o.Err != nil {
-			return b.told("", o.Err)
-		}
-		if !strings.HasSuffix(o.Key, "/") {
-			l.Files = append(l.Files, StoredFile{strings.TrimPrefix(o.Key, b.prefix), o.Size, o.LastModified})
-		}
-	}
-	if key := strings.TrimSuffix(b.prefix, "/"); len(l.Files) == 0 && key != "" {
-		o, err := b.client.StatObject(ctx, b.bucket, key, minio.StatObjectOptions{})
-		if err == nil {
-			b.prefix, _ = path.Split(key)
-			l.Single, l.Files = true, []StoredFile{{path.Base(key), o.Size, o.LastModified}}
-		} else if minio.ToErrorResponse(err).StatusCode/100 != 4 {
-			return b.told("", err)
-		}
-	}
-	return ctx.Err()
 }
 
 // ListStream saves a stream to a temporary file, and lists that under a name.

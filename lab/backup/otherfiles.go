@@ -28,7 +28,7 @@ func (s Store) OpenFile(ctx context.Context, name string) (io.ReadCloser, error)
 
 // ListFiles lists the names of all files, also of those that belong to backups.
 func (s Store) ListFiles(ctx context.Context) ([]string, error) {
-	names, err := s.list(ctx)
+	names, err := listNames(ctx, s.files)
 	if err != nil {
 		return nil, fmt.Errorf("store %s: %w", s.Where, err)
 	}

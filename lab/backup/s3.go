@@ -175,19 +175,36 @@ func (b *objects) get(ctx context.Context, name string) (io.ReadCloser, error) {
 	return o, nil
 }
 
-func (b *objects) list(ctx context.Context) ([]string, error) {
+func (b *objects) parent() (files, string) {
+	prefix, name := path.Split(strings.TrimSuffix(b.prefix, "/"))
+	return &objects{client: b.client, bucket: b.bucket, prefix: prefix}, name
+}
+
+func (b *objects) list(ctx context.Context, how depth) (all []StoredFile, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel() // ends the listing when we do
-	var out []string
-	for o := range b.client.ListObjects(ctx, b.bucket, minio.ListObjectsOptions{Prefix: b.prefix}) {
+	for o := range b.client.ListObjects(ctx, b.bucket, minio.ListObjectsOptions{Prefix: b.prefix, Recursive: how == deep}) {
 		if o.Err != nil {
 			return nil, b.told("", o.Err)
 		}
-		if name := strings.TrimPrefix(o.Key, b.prefix); name != "" && !strings.Contains(name, "/") {
-			out = append(out, name)
+		name := strings.TrimPrefix(o.Key, b.prefix)
+		isTooDeep := how == flat && strings.Contains(name, "/")
+		if !strings.HasSuffix(o.Key, "/") && !isTooDeep {
+			all = append(all, StoredFile{name, o.Size, o.LastModified})
 		}
 	}
-	return out, ctx.Err()
+	if len(all) > 0 || b.prefix == "" || how == flat {
+		return all, ctx.Err()
+	}
+
+	o, err := b.client.StatObject(ctx, b.bucket, strings.TrimSuffix(b.prefix, "/"), minio.StatObjectOptions{})
+	switch {
+	case err == nil:
+		return []StoredFile{{Size: o.Size, Modified: o.LastModified}}, nil
+	case minio.ToErrorResponse(err).StatusCode/100 == 4:
+		return nil, ctx.Err()
+	}
+	return nil, b.told("", err)
 }
 
 // ErrLocked says that a file can't be deleted yet.

@@ -92,7 +92,7 @@ func (s Store) place(name string) string {
 // List lists the backups of a kind, or all if kind is empty, the oldest first. It
 // includes backups without a usable index. A store that doesn't exist has no backups.
 func (s Store) List(ctx context.Context, kind Kind) ([]Entry, error) {
-	files, err := s.list(ctx)
+	files, err := listNames(ctx, s.files)
 	if err != nil {
 		return nil, fmt.Errorf("store %s: %w", s.Where, err)
 	}
