@@ -6,7 +6,7 @@ title: "Two backups have the same label: which one is restored?"
 why: >
   Neither. etcdrill lists both and asks for a full name, rather than guess and restore the wrong one. `backup-prune`
   deletes old backups, but keeps the one that etcdrill saved itself before a restore.
-tags: [backups]
+tags: [backups, self-test]
 cluster: {members: 1, heartbeat: 50ms, election: 500ms}
 steps:
   - do: backup-save

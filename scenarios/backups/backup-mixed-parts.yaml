@@ -7,7 +7,7 @@ why: >
   Every file is there and intact, but the parts come from two different backups of the same cluster. Together they
   would restore a cluster that never existed. Each part carries its backup's ID, so etcdrill refuses the restore and
   changes nothing.
-tags: [backups, recovery]
+tags: [backups, recovery, self-test]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
   - do: put

@@ -6,7 +6,7 @@ title: etcdrill is killed while it restores a backup
 why: >
   The journal on disk records the last step. `resume` finishes the restore, and `rollback` returns to the state before
   it. Either way, the data, configuration and members on all hosts are from the same point in time.
-tags: [backups, recovery]
+tags: [backups, recovery, self-test]
 cluster: {members: 3, spares: 1, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
 steps:
   - do: put

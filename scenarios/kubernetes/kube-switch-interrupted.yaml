@@ -7,7 +7,7 @@ why: >
   The old and the new members form one cluster throughout the move, so all API servers show the same objects no matter
   when etcdrill was killed. `rollback` brings etcd back to the control planes, and `resume` finishes the move. No API
   server is restarted.
-tags: [kubernetes, switch]
+tags: [kubernetes, switch, self-test]
 cluster: {members: 3, spares: 3, kubernetes: {control-planes: 2}}
 load: {api: true, clients: 2, rate: 20/s, probe: 50ms}
 steps:

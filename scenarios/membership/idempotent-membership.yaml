@@ -6,7 +6,7 @@ title: Is it safe to repeat a membership command?
 why: >
   The response to a command can get lost, so retrying has to be possible. etcd returns an error for the retry, even
   though the change was made. Trust the member list, not the error.
-tags: [membership]
+tags: [membership, self-test]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, spares: 1, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}

@@ -7,7 +7,7 @@ why: >
   etcdrill is killed once the new member has joined as a learner, and then the new host fails too. `resume` waits for
   it until the timeout, reports the failed step and rolls back. The three old members keep serving, and the operation
   succeeds once the host is back.
-tags: [recovery, membership, network]
+tags: [recovery, membership, network, self-test]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, spares: 1, flags: {strict-reconfig-check: "false"}}
 steps:

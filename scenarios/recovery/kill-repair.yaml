@@ -6,7 +6,7 @@ title: etcdrill is killed while it repairs a member
 why: >
   Before the corrupt member is removed, the repair can be rolled back. After that it can only be resumed, because a
   removed member cannot return with its old data. Its old data is kept on its host.
-tags: [disk, recovery]
+tags: [disk, recovery, self-test]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}

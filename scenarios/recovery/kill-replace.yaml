@@ -6,7 +6,7 @@ title: etcdrill is killed while it replaces a member
 why: >
   A replacement that stops halfway leaves a learner that never started, or the cluster one voter short. Every step is
   in the journal, so it can be resumed or rolled back. A dead member is removed first, a healthy one last.
-tags: [membership, recovery]
+tags: [membership, recovery, self-test]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, spares: 1, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}

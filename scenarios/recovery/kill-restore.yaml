@@ -6,7 +6,7 @@ title: etcdrill is killed during a restore
 why: >
   The members are stopped, and their data is partly replaced. Every step is journaled before it starts, so the restore
   can be resumed or rolled back. After a rollback the old cluster is back, with its ID and all acknowledged writes.
-tags: [recovery, teaching]
+tags: [recovery, teaching, self-test]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
   - do: put

@@ -6,7 +6,7 @@ title: etcdrill is killed during an upgrade
 why: >
   Some members run the new version and some the old one, and the cluster keeps serving. The journal shows which member
   is next, so the upgrade can be resumed or rolled back. To choose the older version: --set ETCD_36=3.6.17.
-tags: [versions, upgrade, recovery]
+tags: [versions, upgrade, recovery, self-test]
 cluster: {members: 3, etcd: "${var:ETCD_36:-3.6.17}", heartbeat: 50ms, election: 500ms}
 # No watches: a member that gets SIGTERM waits 5 seconds and more for open ones.
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32, watch: false}

@@ -6,7 +6,7 @@ title: "Restore failed: one host has no space left"
 why: >
   etcdrill checks the free space first and refuses the restore before it changes anything. If a disk fills up during
   the restore, all members are rolled back, so old and new data never run in one cluster.
-tags: [recovery, disk]
+tags: [recovery, disk, self-test]
 cluster: {members: 3, disk: 512MiB, heartbeat: 50ms, election: 500ms}
 steps:
   - do: put

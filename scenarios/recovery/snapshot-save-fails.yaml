@@ -7,7 +7,7 @@ why: >
   The directory does not exist, there are two endpoints, the member does not respond, or the timeout is too short. In
   all these cases etcdrill reports an error and stores no snapshot. So a file that looks like a snapshot really is
   one.
-tags: [recovery]
+tags: [recovery, self-test]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
   - do: put

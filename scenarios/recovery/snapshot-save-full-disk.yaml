@@ -6,7 +6,7 @@ title: The disk fills up while saving a snapshot
 why: >
   The save fails with an error, and no partial file is left that could be mistaken for a snapshot. Free some space and
   save it again. The member itself keeps running as long as it has nothing to write.
-tags: [recovery, disk]
+tags: [recovery, disk, self-test]
 cluster: {members: 3, disk: 512MiB, heartbeat: 50ms, election: 500ms}
 steps:
   - do: seed

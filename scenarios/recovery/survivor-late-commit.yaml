@@ -6,7 +6,7 @@ title: "All members have the last write after a recovery"
 why: >
   etcd 3.5.0 to 3.5.12 can finish `--force-new-cluster` before the last write is in the database. Members that join
   afterwards never get it. `recover-quorum` gives all members the same snapshot. Run it with `--etcd 3.5.12`.
-tags: [recovery, quorum]
+tags: [recovery, quorum, self-test]
 # The database is written so late that the last write is only in the log.
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {backend-batch-interval: "10000000", backend-batch-limit: "1"}}
 steps:

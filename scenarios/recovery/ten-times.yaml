@@ -7,7 +7,7 @@ why: >
   A restore could leave something behind that breaks the next one: an old directory, a used token or a revision that
   was used before. The drill loses and restores all the data ten times, five times from the same old snapshot. Each
   time, the result is a new cluster with higher revisions than ever before.
-tags: [recovery]
+tags: [recovery, self-test]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
   - do: put

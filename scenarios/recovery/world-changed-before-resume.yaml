@@ -6,7 +6,7 @@ title: A restore can't be resumed after a manual change
 why: >
   A restore was interrupted, and then someone restored one member's directory by hand. `resume` and `rollback` refuse
   to continue, because that could mix data from two clusters. Undo the manual change, then run them again.
-tags: [recovery]
+tags: [recovery, self-test]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
   - do: put

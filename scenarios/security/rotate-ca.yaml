@@ -7,7 +7,7 @@ why: >
   `rotate --ca` works in three rounds: all members trust both CAs, all get new certificates, and the old CA is
   removed. It restarts one member at a time and tests its connections before it continues. The ca-rotation drill shows
   the same steps by hand.
-tags: [security, certificates]
+tags: [security, certificates, self-test]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 # No watches: a member that gets SIGTERM waits 5 seconds and more for open ones.
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32, watch: false}

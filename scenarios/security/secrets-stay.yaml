@@ -6,7 +6,7 @@ title: Are keys or passwords left on the hosts?
 why: >
   After renewals, a CA change and new passwords, the drill searches all hosts. Private keys must be in key files that
   only their owner can read, and every host must have its own. Passwords must not be in etcd's data or logs.
-tags: [security]
+tags: [security, self-test]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 # No watches: a member that gets SIGTERM waits 5 seconds and more for open ones.
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32, watch: false}

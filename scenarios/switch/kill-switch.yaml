@@ -7,7 +7,7 @@ why: >
   All old members are stopped, and the new ones are being restored from a snapshot. After the crash at most one side
   is serving, never both. `rollback` returns to the old cluster with all its data, and `resume` finishes the new one
   and fences the old members.
-tags: [switch]
+tags: [switch, self-test]
 cluster: {members: 3, spares: 3, heartbeat: 50ms, election: 500ms}
 steps:
   - do: put

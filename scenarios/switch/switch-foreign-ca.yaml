@@ -7,7 +7,7 @@ why: >
   Members of one cluster must accept each other's certificates. etcdrill tests this with real connections before the
   first step. Make all members trust both CAs, and restart them one at a time, because they only read the CA file at
   startup.
-tags: [switch, certificates]
+tags: [switch, certificates, self-test]
 cluster: {members: 3, spares: 1, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
 # No watches: a member that gets SIGTERM waits 5 seconds and more for open ones.
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32, watch: false}

@@ -6,7 +6,7 @@ title: etcdrill is killed several times during a migration
 why: >
   etcdrill writes every step to a journal before it starts the step, so any interrupted migration can be resumed or
   rolled back. The cluster keeps serving throughout, and in the end all members are on the same set of hosts.
-tags: [switch]
+tags: [switch, self-test]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, spares: 3, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}

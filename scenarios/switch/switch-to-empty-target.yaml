@@ -6,7 +6,7 @@ title: "Migration refused: the new hosts already run etcd"
 why: >
   The new hosts run a healthy but empty cluster, and clients that are moved to it would find no data.
   etcdrill refuses and changes neither side. Stop that cluster and start the migration again.
-tags: [switch]
+tags: [switch, self-test]
 cluster: {members: 3, spares: 3, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
 steps:

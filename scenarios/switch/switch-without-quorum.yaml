@@ -6,7 +6,7 @@ title: "Migration refused: the cluster has no quorum"
 why: >
   Without a quorum no member can be added or removed, so a migration would stop halfway. etcdrill refuses
   before it changes anything. Start the dead members first, because their data directories are still there.
-tags: [switch]
+tags: [switch, self-test]
 cluster: {members: 3, spares: 3, heartbeat: 50ms, election: 500ms}
 steps:
   - do: put

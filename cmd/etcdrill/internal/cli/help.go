@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -18,6 +20,7 @@ const flagGroup = "group"
 
 // The headings, behind all other flags.
 const (
+	otherFlags = "Less common flags"
 	KubeFlags  = "Flags for Kubernetes"
 	SshFlags   = "Flags for ssh hosts"
 	EmptyFlags = "Flags for a restore on other machines"
@@ -70,7 +73,8 @@ func PrintUsage(c *cobra.Command) error {
 			flags[heading] = append(flags[heading], f)
 		}
 	})
-	for _, heading := range []string{"Flags", KubeFlags, ExistingFlags, endpointFlags, EmptyFlags, SshFlags, adoptFlags} {
+	flags["Flags"], flags[otherFlags] = splitFlags(c, flags["Flags"])
+	for _, heading := range []string{"Flags", otherFlags, KubeFlags, ExistingFlags, endpointFlags, EmptyFlags, SshFlags, adoptFlags} {
 		printFlags(w, heading, flags[heading])
 	}
 	if c.HasParent() {
@@ -82,6 +86,23 @@ func PrintUsage(c *cobra.Command) error {
 		fmt.Fprintf(w, "\nMore about a command: %s COMMAND --help\n", c.CommandPath())
 	}
 	return nil
+}
+
+// splitFlags divides a long list. The flags that matter most are required, or are in the command's description or examples.
+func splitFlags(c *cobra.Command, all []*pflag.Flag) (main, others []*pflag.Flag) {
+	const short = 8
+	named := regexp.MustCompile(`--[a-z0-9-]+`).FindAllString(c.Long+" "+c.Example+" --dry-run --lab", -1)
+	for _, f := range all {
+		if len(all) <= short || slices.Contains(named, "--"+f.Name) || strings.Contains(f.Usage, "(required)") {
+			main = append(main, f)
+		} else {
+			others = append(others, f)
+		}
+	}
+	if len(main) < 3 {
+		return all, nil
+	}
+	return main, others
 }
 
 // printCommands lists the commands below a command, by group.

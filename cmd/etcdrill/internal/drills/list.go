@@ -63,6 +63,10 @@ action, fault and check with its arguments. The word "existing" chooses the dril
 			if len(found) == 0 {
 				return exit.Usagef("no drill has these words in its name, title or tags: %s%s", strings.Join(args, " "), drill.SuggestWord(args[0], ListGroups()))
 			}
+			shown := found
+			if !all && len(tags) == 0 {
+				shown = withoutSelfTests(found)
+			}
 			return a.Print(found, func() {
 				switch {
 				case names:
@@ -72,18 +76,27 @@ action, fault and check with its arguments. The word "existing" chooses the dril
 				case wide:
 					writeWide(a.Out, found)
 				case len(args)+len(tags) == 0 && !all:
-					a.writeGroups(found)
+					a.writeGroups(shown)
 				default:
-					a.writeList(found, cli.TerminalWidth(os.Stdout, cli.HelpWidth))
+					a.writeList(shown, cli.TerminalWidth(os.Stdout, cli.HelpWidth))
 				}
 			})
 		},
 	}
 	cmd.Flags().StringSliceVar(&tags, "tag", nil, "list only drills with this tag")
-	cmd.Flags().BoolVar(&all, "all", false, "list every drill")
+	cmd.Flags().BoolVar(&all, "all", false, "list every drill, also those that only test etcdrill itself")
 	cmd.Flags().BoolVar(&wide, "wide", false, "also print tags, and whether each driver can run the drill")
 	cmd.Flags().BoolVar(&names, "names", false, "print only names")
 	return cmd
+}
+
+// withoutSelfTests keeps them if a search has found nothing else.
+func withoutSelfTests(found []listed) []listed {
+	rest := slices.DeleteFunc(slices.Clone(found), func(l listed) bool { return slices.Contains(l.Tags, "self-test") })
+	if len(rest) == 0 {
+		return found
+	}
+	return rest
 }
 
 // listed is a drill in `list -o json`.

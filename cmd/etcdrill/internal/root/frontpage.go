@@ -20,10 +20,10 @@ Test my runbook, my application, or a backup
   etcdrill snapshot save --inventory hosts.yaml
 
 My cluster is down
-  etcdrill recover HOST...           diagnose over ssh, show a plan, ask, repair
+  etcdrill recover HOST...           over ssh, or localhost: plan, ask, repair
   etcdrill doctor --inventory hosts.yaml      only say what is wrong
   etcdrill salvage DIR --save FILE   make a snapshot from damaged files
-  etcdrill undelete --prefix P       bring back deleted keys, or a --namespace
+  etcdrill undelete --prefix P       undo a deletion; revert undoes overwrites
 
 Change a cluster (each shows its plan and asks first)
   etcdrill status --inventory hosts.yaml
