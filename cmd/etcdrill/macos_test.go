@@ -47,7 +47,8 @@ etcdrill snapshot save --label night
 etcdrill do put color green
 etcdrill exec m3 -- etcdctl get color
 etcdrill do stop m1,m2
-etcdrill exec m1,m2 -- rm -r data/member
+etcdrill exec m1 -- rm -r data/member
+etcdrill exec m2 -- rm -r data/member
 etcdrill recover-quorum
 has green
 etcdrill restore night --force

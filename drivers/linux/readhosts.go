@@ -158,7 +158,8 @@ func chooseServer(node string, h found.Host, unit string) (*found.Server, error)
 	case s == nil && other != nil && len(h.Units) == 0 && other.WhyNotAdopted() != "":
 		return nil, fmt.Errorf("%w\n%w", noUnit(node, unit), &unadoptable{node, other, other.WhyNotAdopted()})
 	case s == nil && other != nil && len(h.Units) == 0 && other.Docker != "":
-		return nil, fmt.Errorf("%s has another etcd besides container %s. Name the container or unit that you mean with `unit`", node, other.Docker)
+		return nil, fmt.Errorf("%s has another etcd besides container %s. Name the container or unit that you mean with `unit`", node,
+			other.Docker)
 	case s == nil && other != nil && len(h.Units) == 0:
 		return nil, fmt.Errorf("%w. There is %s", noUnit(node, unit), other.Unit)
 	}

@@ -229,7 +229,7 @@ func (l *Lag) Holds(ctx context.Context, e *lab.Env) error {
 
 // Alarms asks for alarms.
 type Alarms struct {
-	None bool   `doc:"no member may report a leader"`
+	None bool   `doc:"no alarm may be raised"`
 	Is   string `oneof:"nospace corrupt" doc:"alarm that must be raised"`
 }
 

@@ -39,8 +39,7 @@ func TestOnePlaceRemovesData(t *testing.T) {
 	want := map[string]int{
 		"recovery/internal/control/remove.go": 2, // removeData, and removePaths, which refuses data
 		"recovery/upgrade/upgradechecks.go":   1, // advice about v2 keys, which is only printed
-		"etcd/datadir/stored.go":              1, // the copy from which a survivor's snapshot is made
-		"etcd/datadir/savefromcopy.sh":        1, // the same copy
+		"etcd/datadir/survivor.go":            1, // a survivor's snapshot, and the copy from which it is made
 		"backup/scratch.go":                   1, // the copy on which a snapshot is test-booted
 		"kube/provision/upgrade.go":           1, // Kubernetes binaries and copies of manifests
 		"kube/provision/keepprograms.sh":      1, // half a copy of them

@@ -46,8 +46,11 @@ func TestRemedyOfCause(t *testing.T) {
 		hosts := newHosts()
 		stop(hosts, "", c.stopped...)
 		for _, i := range c.stopped {
-			s := hosts[i].Servers[0]
-			s.Cause, s.Manager = cause.Cause{Kind: c.kind}, found.FindManager(c.manager)
+			hosts[i].Servers[0].Cause = cause.Cause{Kind: c.kind}
+		}
+		for _, h := range hosts {
+			s := h.Servers[0]
+			s.Manager = found.FindManager(c.manager)
 			if c.manager == found.K3s {
 				s.DataDir = "/data/k3s/server/db/etcd"
 			}

@@ -28,7 +28,7 @@ const worksDirectly = "direct"
 func AllowExisting(cmd *cobra.Command, connects, changes bool) *cobra.Command {
 	cmd.Annotations = map[string]string{worksDirectly: "yes"}
 	f := pflag.NewFlagSet("", pflag.ContinueOnError)
-	f.String("unit", "", "systemd `unit` of the members, if the hosts run several clusters (default: that of Kubernetes)")
+	f.String("unit", "", "systemd `unit` or container of the members, if the hosts run several clusters (default: that of Kubernetes)")
 	if connects {
 		AllowLogin(cmd)
 		f.String("cacert", "", "CA `file` on the hosts (default: etcd's trusted-ca-file)")
