@@ -119,6 +119,34 @@ var (
 	typedLine    = regexp.MustCompile(`(?m)^\$ ((?:.*\\\n)*.*)`)
 )
 
+// whyNotRun explains the word after ```console. It is empty for an unknown word.
+func whyNotRun(word string) string {
+	switch word {
+	case "docker", "kind", "kubeadm", "kubernetes", "ssh", "systemd":
+		return "it needs containers, hosts or the programs of Kubernetes"
+	case "endpoints", "files", "program", "s3", "snapshot":
+		return "it needs something of the reader's own"
+	case "browser":
+		return "it waits for a person"
+	case "long":
+		return "it takes minutes"
+	case "network":
+		return "it downloads"
+	}
+	return ""
+}
+
+func TestManualSaysWhyABlockIsNotRun(t *testing.T) {
+	for _, page := range listPages(t) {
+		for _, block := range consoleBlock.FindAllStringSubmatch(readAll(t, page), -1) {
+			word := strings.TrimSpace(block[1])
+			if word != "" && whyNotRun(word) == "" {
+				t.Errorf("%s: %q is no reason that whyNotRun knows", page, word)
+			}
+		}
+	}
+}
+
 // All commands in the manual exist, with their flags. Those that need only this machine work, in the order of their page.
 func TestManualCommands(t *testing.T) {
 	t.Parallel()

@@ -1,0 +1,22 @@
+package incident
+
+import (
+	"testing"
+
+	"github.com/etcdrill/etcdrill/lab/operation"
+)
+
+func TestPlanNamesItsLoss(t *testing.T) {
+	interrupted := &operation.State{}
+	for want, plan := range map[string]Plan{
+		"None.":                            {},
+		"None by this plan. m2 is unread.": {Caveat: "m2 is unread."},
+		"":                                 {ends: interrupted}, // the loss is that of the first plan
+		"Gives up 3 keys. The old data stays on the hosts.":               {ends: interrupted, GivesUp: "3 keys"},
+		"Gives up 3 keys. The old data stays on the hosts. m2 is unread.": {GivesUp: "3 keys", Caveat: "m2 is unread."},
+	} {
+		if got := plan.DescribeLoss(); got != want {
+			t.Errorf("%q, want %q", got, want)
+		}
+	}
+}
