@@ -2,7 +2,7 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: backup-after-lost-disk
-title: "All data directories are lost: restore from a backup"
+title: A backup kept off the hosts survives the loss of all their disks
 why: >
   All members lost their disks, including the data and everything set aside on the hosts. The backup is stored
   elsewhere and doesn't depend on any of them. It brings back all members with their data and configuration.

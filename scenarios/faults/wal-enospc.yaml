@@ -2,7 +2,7 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: wal-enospc
-title: 'A member stopped: "no space left on device"'
+title: 'A WAL write fails with "no space left on device"'
 why: >
   A full disk is not the same as etcd's quota: there is no alarm. The process logs one line and exits, and the other
   members keep serving. Free up some space and restart the member.

@@ -2,7 +2,7 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: restore-all
-title: "All data is lost: restore all members at once"
+title: "Restore all members at once: the slowest one ends the outage"
 why: >
   Every host restores the same snapshot, and all members start together. The outage lasts until the last one is ready,
   but from then on the cluster can already tolerate losing one member. Compare restore-one-then-join.

@@ -2,7 +2,7 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: snapshot-survivor
-title: "Quorum lost: save a snapshot of the last member"
+title: Can you trust a snapshot of the last member?
 why: >
   Two of three members are down, and it is not certain that the last one has all acknowledged writes. So etcdrill asks
   you to confirm with `survivor` that this member stayed up. After a restart the member no longer responds, but its
