@@ -100,8 +100,8 @@ func TestNoImage(t *testing.T) {
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	root := t.TempDir()
 	d := New(Options{Root: root})
-	if why := d.Capabilities(limit(t))[lab.CapUnits]; !strings.Contains(why, "debian:") || !strings.Contains(why, "mmdebstrap") {
-		t.Errorf("caps: %q", why)
+	if why := d.Capabilities(limit(t))[lab.CapUnits]; why != "" {
+		t.Errorf("a listing depends on the registry: %q", why)
 	}
 	if runtime.GOOS != "linux" {
 		t.Skip("this test's executable is not for Linux")
