@@ -30,6 +30,7 @@ const SurvivorPart = "save-survivor"
 // SaveSurvivor saves a snapshot of the member whose data loses nothing that another one has
 // committed, for a cluster without quorum.
 //
+// It reads the files, because a snapshot that the member serves (FE31) lacks what it doesn't know to be committed.
 // The member may run meanwhile, see datadir.SaveSurvivor. The restore that follows is refused if any log has got a write since.
 type SaveSurvivor struct {
 	Member lab.Selector // the survivor is the best of these (default: of all)
