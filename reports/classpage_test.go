@@ -14,6 +14,8 @@ import (
 )
 
 // A teacher on a projector and a student with a phone go through a question, with buttons alone.
+//
+//test:needs browser
 func TestClassPage(t *testing.T) {
 	teacher := reports.Browser(t)
 	complaints := reports.Listen(t, teacher)

@@ -14,6 +14,8 @@ import (
 
 // The page shows what happens without being loaded again, its buttons run commands, and its token
 // is not in the address.
+//
+//test:needs browser
 func TestLivePage(t *testing.T) {
 	ctx := reports.Browser(t)
 	complaints := reports.Listen(t, ctx)

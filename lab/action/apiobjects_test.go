@@ -40,6 +40,8 @@ spec: {nodeName: m1, terminationGracePeriodSeconds: 0, containers: [{name: a, im
 
 // Objects are applied, scaled and deleted, and a node is drained. Controllers make the
 // Pods, which no kubelet runs.
+//
+//test:needs kube:all
 func TestAPIObjects(t *testing.T) {
 	labtest.NeedsKube(t)
 	b := up(t, 1, 0, func(s *lab.Spec) { s.Kube.ControlPlanes, s.Kube.Controllers = 1, true })

@@ -66,6 +66,9 @@ func (f *faultyLab) explore(runs *int) (more bool) {
 	if f.down { // otherwise the plan depends on who leads
 		op := f.newOperation()
 		f.must(op.Decide(f.t.Context(), f.Env))
+		if late, ok := op.(operation.LateBackup); ok {
+			late.TakeOverBackup()
+		}
 		steps, err := op.Steps(f.Env)
 		f.must(err)
 		f.dryRun = nameSteps(steps)
