@@ -278,6 +278,8 @@ func (v *view) status(ctx context.Context, i int, s seen) lab.Status {
 			out.Absent = !in
 		case m.Etcd.Config == "": // an adopted member that was started with flags or variables
 		default: // no member ever answered: a node without configuration is no member
+			ctx, cancel := context.WithTimeout(ctx, v.c.Spec.Long(15*time.Second))
+			defer cancel()
 			if ok, err := settings.Configured(ctx, m); err == nil && !ok {
 				out.Absent = true
 			}
