@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"time"
 
 	"github.com/fsnotify/fsnotify"
 )
@@ -47,6 +48,8 @@ func killAfter(cmd *exec.Cmd, home string, n int) error {
 			case e := <-changes.Events:
 				relevant = e.Has(fsnotify.Create) || filepath.Base(filepath.Dir(e.Name)) == "operations"
 			case err = <-changes.Errors:
+				relevant = true
+			case <-time.After(200 * time.Millisecond): // the watcher can miss a directory
 				relevant = true
 			}
 		}
