@@ -113,12 +113,20 @@ func callJob[R any](ctx context.Context, run runFunc, binary string, j job[R]) (
 
 func ownBinary(m *lab.Node) string { return path.Join(m.Etcd.Bin, "etcdrill") }
 
+// lacksJob tells that a host has an older binary, or none.
+func lacksJob(err error) bool {
+	if exit, ok := errors.AsType[*lab.ExitError](err); ok {
+		return exit.Signal == ""
+	}
+	return errors.Is(err, os.ErrNotExist)
+}
+
 // runJob does a job on a host that may be changed. A lab of an older release gets today's binary beside its own.
 func runJob[R any](ctx context.Context, e *lab.Env, m *lab.Node, j job[R]) (R, error) {
 	run := func(ctx context.Context, c lab.Cmd) (lab.Output, error) { return e.Run(ctx, m.Host, c) }
 	result, err := callJob(ctx, run, ownBinary(m), j)
 
-	if exit, ok := errors.AsType[*lab.ExitError](err); ok && exit.Signal == "" {
+	if lacksJob(err) {
 		newer := ownBinary(m) + "-newer"
 		if failed := uploadSelf(ctx, m, newer); failed != nil {
 			return result, errors.Join(err, failed)

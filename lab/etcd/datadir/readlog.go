@@ -22,7 +22,7 @@ func readStored(ctx context.Context, m *lab.Node, files []string, read logReader
 		if _, failed := errors.AsType[*jobError](err); failed {
 			return Log{}, false, err
 		}
-		if _, lacksJob := errors.AsType[*lab.ExitError](err); !lacksJob {
+		if _, hasExited := errors.AsType[*lab.ExitError](err); !hasExited && !lacksJob(err) {
 			return there.unpack(), there.Complete, unlessAnswered(err)
 		}
 	}
