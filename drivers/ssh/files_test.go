@@ -8,10 +8,10 @@ import (
 	"io/fs"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/etcdrill/etcdrill/drivers/drivertest"
@@ -162,10 +162,10 @@ func TestDiskFull(t *testing.T) {
 func testDiskFull(t *testing.T, h *Host) {
 	ctx := limit(t)
 	run(t, h, "true")
-	if err := syscall.Mount("etcdrill-test", h.Dir(), "tmpfs", 0, "size=1m"); err != nil {
+	if err := exec.Command("mount", "-t", "tmpfs", "-o", "size=1m", "etcdrill-test", h.Dir()).Run(); err != nil {
 		lacking(t, "root", "cannot mount a small filesystem: "+err.Error())
 	}
-	defer syscall.Unmount(h.Dir(), syscall.MNT_DETACH)
+	defer func() { must(t, exec.Command("umount", "-l", h.Dir()).Run()) }()
 	must(t, lab.WriteFile(ctx, h, "file", 0o600, []byte("old")))
 	binary := filepath.Join(t.TempDir(), "binary")
 	must(t, os.WriteFile(binary, make([]byte, 4<<20), 0o600))
