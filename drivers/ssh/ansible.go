@@ -304,7 +304,13 @@ func hasLoginTemplate(vars map[string]word) bool {
 
 // isRoleOf tells whether a group says what a host is for. Members of etcd's subgroups have one role.
 func (a *ansible) isRoleOf(group, host string) bool {
-	return group == "etcd" || group != "all" && group != "ungrouped" && a.groups[group].hosts[host]
+	switch group {
+	case "etcd":
+		return true
+	case "all", "ungrouped":
+		return false
+	}
+	return a.groups[group].hosts[host]
 }
 
 // readArgs reads arguments of ssh. Those that say nothing about where a host is and who may log in are ignored.
