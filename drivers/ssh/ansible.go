@@ -291,11 +291,18 @@ func isTemplate(text string) bool {
 	return strings.Contains(text, "{{") || strings.Contains(text, "{%")
 }
 
-var loginVariable = regexp.MustCompile(`^(ip|access_ip|ansible_(ssh_)?(host|port|user|private_key_file|become|common_args|extra_args))$`)
+func isLoginVariable(key string) bool {
+	name, isAnsible := strings.CutPrefix(key, "ansible_")
+	if !isAnsible {
+		return key == "ip" || key == "access_ip"
+	}
+	ofLogin := []string{"host", "port", "user", "private_key_file", "become", "common_args", "extra_args"}
+	return slices.Contains(ofLogin, strings.TrimPrefix(name, "ssh_"))
+}
 
 func hasLoginTemplate(vars map[string]word) bool {
 	for key, value := range vars {
-		if loginVariable.MatchString(key) && isTemplate(replaceReferences(value.text, vars)) {
+		if isLoginVariable(key) && isTemplate(replaceReferences(value.text, vars)) {
 			return true
 		}
 	}
