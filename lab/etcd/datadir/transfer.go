@@ -54,13 +54,16 @@ func sendDirectly(ctx context.Context, e *lab.Env, from *lab.Node, to []*lab.Nod
 	defer cancel()
 	sending.Go(func() {
 		listen := address.HostPort(cmp.Or(from.Etcd.PeerBind, from.Etcd.PeerURL))
-		_, _ = callJob(ctx, from.Host.Run, ownBinary(from), sendJob{transfer{File: pathOn(from), Address: listen, secret: secret}})
-		cancel() // it has failed, so nobody need wait for it
+		send := sendJob{transfer{File: pathOn(from), Address: listen, MaxIdle: maxTransferIdle, secret: secret}}
+		if _, err := callJob(ctx, from.Host.Run, ownBinary(from), send); err != nil {
+			cancel() // nobody need wait for it
+		}
 	})
 
 	left := slices.Clone(to)
 	_ = lab.Each(to, func(i int, m *lab.Node) error {
-		_, err := runJob(ctx, e, m, receiveJob{transfer{File: pathOn(m), Address: address.HostPort(from.Etcd.PeerURL), secret: secret}})
+		sender := address.HostPort(from.Etcd.PeerURL)
+		_, err := runJob(ctx, e, m, receiveJob{transfer{File: pathOn(m), Address: sender, MaxIdle: maxTransferIdle, secret: secret}})
 		if err == nil {
 			left[i] = nil
 		} else {
@@ -71,9 +74,28 @@ func sendDirectly(ctx context.Context, e *lab.Env, from *lab.Node, to []*lab.Nod
 	return slices.DeleteFunc(left, func(m *lab.Node) bool { return m == nil })
 }
 
+// maxTransferIdle frees the peer port also if this machine vanishes, and nothing kills the sender.
+const maxTransferIdle = 15 * time.Second
+
 type transfer struct {
 	File, Address string
+	MaxIdle       time.Duration // after so long without a byte, each side gives up
 	secret        string
+}
+
+// activity is a writer that postpones a timer.
+type activity struct {
+	timer *time.Timer
+	limit time.Duration
+}
+
+func (a activity) Write(p []byte) (int, error) {
+	a.timer.Reset(a.limit)
+	return len(p), nil
+}
+
+func (t transfer) whenIdle(giveUp func()) activity {
+	return activity{timer: time.AfterFunc(t.MaxIdle, giveUp), limit: t.MaxIdle}
 }
 
 func (t transfer) input() io.Reader { return strings.NewReader(t.secret) }
@@ -103,7 +125,7 @@ func newTransferTLS(secret io.Reader) (*tls.Config, error) {
 	}, err
 }
 
-// sendJob serves a file until it is killed.
+// sendJob serves a file until it is killed or idle.
 type sendJob struct{ transfer }
 
 func (sendJob) name() string { return "send" }
@@ -113,9 +135,31 @@ func (j sendJob) do(context.Context) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+	return true, j.serve(config)
+}
+
+func (j sendJob) serve(config *tls.Config) error {
+	file, err := os.Open(j.File)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = file.Close() }()
+	info, err := file.Stat()
+	if err != nil {
+		return err
+	}
+
 	server := http.Server{Addr: j.Address, TLSConfig: config, ReadHeaderTimeout: 10 * time.Second, ErrorLog: log.New(io.Discard, "", 0)}
-	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, j.File) })
-	return false, server.ListenAndServeTLS("", "")
+	sent := j.whenIdle(func() { _ = server.Close() })
+	defer sent.timer.Stop()
+	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Length", fmt.Sprint(info.Size())) // by which the receiver notices a failure
+		_, _ = io.Copy(io.MultiWriter(w, sent), io.NewSectionReader(file, 0, info.Size()))
+	})
+	if err := server.ListenAndServeTLS("", ""); !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return nil
 }
 
 type receiveJob struct{ transfer }
@@ -127,6 +171,17 @@ func (j receiveJob) do(ctx context.Context) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+	return true, j.fetch(ctx, config)
+}
+
+var errStalled = errors.New("the transfer has stalled")
+
+func (j receiveJob) fetch(ctx context.Context, config *tls.Config) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	received := j.whenIdle(func() { cancel(errStalled) })
+	defer received.timer.Stop()
+
 	dial := func(_ context.Context, network, addr string) (conn net.Conn, err error) {
 		ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 		defer cancel()
@@ -137,13 +192,17 @@ func (j receiveJob) do(ctx context.Context) (bool, error) {
 		return conn, err
 	}
 
-	got, err := (&http.Client{Transport: &http.Transport{DialTLSContext: dial}}).Get("https://" + j.Address + "/snapshot")
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+j.Address+"/snapshot", nil)
 	if err != nil {
-		return false, err
+		return err
+	}
+	got, err := (&http.Transport{DialTLSContext: dial}).RoundTrip(request)
+	if err != nil {
+		return err
 	}
 	defer func() { _ = got.Body.Close() }()
 	if got.StatusCode != http.StatusOK {
-		return false, fmt.Errorf("the sender says: %s", got.Status)
+		return fmt.Errorf("the sender says: %s", got.Status)
 	}
-	return true, lab.ReplaceFile(j.File, 0o600, got.Body, true)
+	return lab.ReplaceFile(j.File, 0o600, io.TeeReader(got.Body, received), true)
 }
