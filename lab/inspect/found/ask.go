@@ -70,12 +70,15 @@ const (
 // members, and to each etcd of an API server that is on none of the hosts. ways are those to the hosts, in
 // the same order. At last it compares the hosts with each other. Nothing is changed. login may be empty.
 func Ask(ctx context.Context, hosts []Host, ways []lab.Host, login lab.Adopt) {
+	isAlone := hasLoneSurvivor(hosts)
 	lab.Each(ways, func(i int, h lab.Host) error {
 		var wg sync.WaitGroup
 		for _, s := range hosts[i].Servers {
 			wg.Go(func() {
 				if s.PID != 0 && s.Problem == "" {
-					s.ask(ctx, s.Network().Enter(h), hosts[i].stretch(askLimit))
+					if !isAlone || !s.askBriefly(ctx, h, hosts[i].stretch(askLimit/5)) {
+						s.ask(ctx, s.Network().Enter(h), hosts[i].stretch(askLimit))
+					}
 					s.askWithLogin(ctx, h, login, hosts[i].stretch(askLimit))
 					s.noticeEnd(ctx, h)
 				}

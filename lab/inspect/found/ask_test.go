@@ -2,6 +2,9 @@ package found_test
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -94,5 +97,46 @@ func TestAskForLogin(t *testing.T) {
 	s := hosts[0].Servers[0]
 	if s.Answer.Refusal != etcd.NeedsLogin || s.Answer.Health != found.Healthy || len(s.Members) != 1 || s.Member == "" {
 		t.Errorf("%+v, member %s of %d", s.Answer, s.Member, len(s.Members))
+	}
+}
+
+func TestMemberThatWasStartedWithoutItsWAL(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("starts etcd")
+	}
+	l := labtest.Up(t, 1, 0, nil)
+	m := l.Nodes[0]
+	hosts := read(t, m)
+	found.Ask(t.Context(), hosts, []lab.Host{m.Host}, lab.Adopt{})
+	for range 30 {
+		l.Put(t, "order", "paid")
+	}
+	l.Client(t, func(ctx context.Context, cli *clientv3.Client) error {
+		_, err := cli.Compact(ctx, 30, clientv3.WithCompactPhysical()) // it commits the database
+		return err
+	})
+	hosts[0].ReadDetails(t.Context(), m.Host)
+	if hosts[0].Servers[0].NewWAL {
+		t.Fatal("writes after its answer were taken for a new WAL")
+	}
+
+	err := errors.Join(m.Etcd.Stop(t.Context()), os.RemoveAll(hosts[0].Servers[0].WALDir), m.Etcd.Start(t.Context()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	err = lab.Until(ctx, "the new WAL to be noticed", func(ctx context.Context) error {
+		hosts = read(t, m)
+		found.Ask(ctx, hosts, []lab.Host{m.Host}, lab.Adopt{})
+		hosts[0].ReadDetails(ctx, m.Host)
+		if s := hosts[0].Servers[0]; !s.NewWAL {
+			return fmt.Errorf("%+v", s.Answer)
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
 	}
 }

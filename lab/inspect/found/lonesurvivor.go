@@ -1,0 +1,57 @@
+package found
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+)
+
+// People restart the last member before they ask for help. It then listens, but accepts no connection until it has a quorum.
+// Waiting for its answer would only prolong the outage.
+
+// hasLoneSurvivor tells that one server runs, and others don't.
+func hasLoneSurvivor(hosts []Host) bool {
+	var running, stopped int
+	for _, h := range hosts {
+		for _, s := range h.Servers {
+			if s.PID == 0 {
+				stopped++
+			} else {
+				running++
+			}
+		}
+	}
+	return running == 1 && stopped > 0
+}
+
+// askBriefly is ask. It returns false if more time might give a better answer.
+func (s *Server) askBriefly(ctx context.Context, h lab.Host, limit time.Duration) bool {
+	s.ask(ctx, s.Network().Enter(h), limit)
+	if s.Answer.Refusal != etcd.NoAnswer {
+		return s.Answer.Refusal == "" && len(s.Members) > 0
+	}
+	port, err := strconv.Atoi(address.ParseURL(s.Answer.URL).Port())
+	if err != nil {
+		return false
+	}
+	const listeners = `grep -hs ' 0A ' "/proc/$1/net/tcp" "/proc/$1/net/tcp6"; :`
+	return hasWaitingConnections(runScript(ctx, h, listeners, strconv.Itoa(s.PID)), port)
+}
+
+// hasWaitingConnections reads listeners of /proc/net/tcp. Their receive queue counts the connections that were not accepted.
+func hasWaitingConnections(listeners string, port int) bool {
+	for line := range strings.Lines(listeners) {
+		fields := strings.Fields(line)
+		isOnPort := len(fields) > 4 && strings.HasSuffix(fields[1], fmt.Sprintf(":%04X", port))
+		if isOnPort && !strings.HasSuffix(fields[4], ":00000000") {
+			return true
+		}
+	}
+	return false
+}
