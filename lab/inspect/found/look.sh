@@ -9,10 +9,17 @@ for p in $(grep -slE "$names" /proc/[0-9]*/comm /proc/[0-9]*/cmdline | sed 's#^/
 	read -r comm <"/proc/$p/comm" || continue # it has ended
 	case $exe in */sh | */dash | */bash | */busybox | */sudo | */grep) [ "$comm" = etcd ] || continue ;; esac
 	echo "process $p $comm"
+	cwd=$(readlink "/proc/$p/cwd")
+	if [ "$(readlink "/proc/$p/ns/mnt")" != "$own" ]; then
+		echo "apart"
+		root=$(readlink "/proc/$p/root") # after a chroot, links show paths that the process doesn't see
+		exe=${exe#"${root%/}"}
+		cwd=${cwd#"${root%/}"}
+		[ -z "$root" ] || cwd=${cwd:-/}
+	fi
 	echo "exe $exe"
 	echo "began $(tr '\0' '\n' <"/proc/$p/cmdline" | head -n 1)"
-	echo "cwd $(readlink "/proc/$p/cwd")"
-	[ "$(readlink "/proc/$p/ns/mnt")" = "$own" ] || echo "apart"
+	echo "cwd $cwd"
 	sed 's/^/group /' "/proc/$p/cgroup"
 	units="$units $(grep -o '[^/]*\.service' "/proc/$p/cgroup" | tail -n 1)"
 done
