@@ -1,6 +1,7 @@
 package found
 
 import (
+	"context"
 	"fmt"
 	"path"
 	"slices"
@@ -101,6 +102,13 @@ func joinMounts(host, theirs []mounted) []mount {
 }
 
 const fstab = "/etc/fstab"
+
+// MayBeUnmounted is false if Read would find nothing Unmounted above the directories. It is much quicker.
+func MayBeUnmounted(ctx context.Context, h lab.Host, dirs ...string) bool {
+	r := reader{files: files{ctx, h, map[string]string{}}}
+	r.fetch([]string{fstab})
+	return len(r.seen) == 0 || r.findUnmounted(dirs...) != ""
+}
 
 // findUnmounted finds a file system that should be mounted above one of the directories, and isn't.
 func (r *reader) findUnmounted(dirs ...string) string {

@@ -55,6 +55,13 @@ func CheckPowerCut(ctx context.Context, e *lab.Env, members []*lab.Node) error {
 
 // CheckMounted refuses to give data to a member whose disk is not mounted. The next boot would hide that data.
 func CheckMounted(ctx context.Context, e *lab.Env, m *lab.Node) error {
+	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(readLimit))
+	defer cancel()
+	wal := cmp.Or(m.Etcd.WALDir, datadir.UsualWAL(m.Etcd.DataDir))
+	if !m.IsFound() || !found.MayBeUnmounted(ctx, m.Host, m.Etcd.DataDir, wal) {
+		return nil
+	}
+
 	s, err := readServer(ctx, e, m)
 	if s != nil && s.Unmounted != "" {
 		return RefuseUnmounted(m.Name, s)

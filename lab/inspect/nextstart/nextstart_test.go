@@ -1,0 +1,67 @@
+package nextstart
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+)
+
+type silentHost struct{ lab.Host }
+
+func (silentHost) Name() string { return "etcd1" }
+func (silentHost) Addr() string { return "127.0.0.1" }
+
+func (silentHost) Run(context.Context, lab.Cmd) (lab.Output, error) {
+	return lab.Output{}, errors.New("connection lost")
+}
+
+func newSilentCluster(started map[string]string) *lab.Env {
+	m := &lab.Node{Name: "etcd1", Host: silentHost{}, Etcd: lab.Etcd{Started: started}}
+	return &lab.Env{Cluster: &lab.Cluster{Spec: lab.Spec{Adopt: &lab.Adopt{}}, Nodes: []*lab.Node{m}}}
+}
+
+func TestUnreadSettingsDoNotPass(t *testing.T) {
+	e := newSilentCluster(map[string]string{})
+	if err := Check(t.Context(), e, e.Nodes); lab.VerdictOf(err) != lab.Error {
+		t.Errorf("Check: %v, want an error that is no failure", err)
+	}
+	if err := CheckMounted(t.Context(), e, e.Nodes[0]); lab.VerdictOf(err) != lab.Error {
+		t.Errorf("CheckMounted: %v, want an error that is no failure", err)
+	}
+	if err := CheckAgain(t.Context(), e, e.Nodes); err != nil {
+		t.Errorf("CheckAgain stops an operation that has begun: %v", err)
+	}
+}
+
+func TestPowerCutWithoutFsyncIsOnlyForLabs(t *testing.T) {
+	e := newSilentCluster(map[string]string{settings.NoFsync: "true"})
+	if err := CheckPowerCut(t.Context(), e, e.Nodes); lab.VerdictOf(err) != lab.Fail {
+		t.Errorf("an existing cluster: %v, want a refusal", err)
+	}
+	e.Spec.Adopt = nil
+	if err := CheckPowerCut(t.Context(), e, e.Nodes); err != nil {
+		t.Errorf("a lab: %v", err)
+	}
+}
+
+func TestMemberIsFoundByDataAndThenByUnit(t *testing.T) {
+	moved := &found.Server{Unit: "etcd.service", DataDir: "/srv/etcd"}
+	running := &found.Server{Unit: "main.service", DataDir: "/var/lib/etcd"}
+	disabled := &found.Server{Unit: "old.service", DataDir: "/var/lib/etcd"}
+	events := &found.Server{Unit: "events.service", DataDir: "/var/lib/events"}
+	m := &lab.Node{Etcd: lab.Etcd{DataDir: "/var/lib/etcd"}}
+
+	for want, servers := range map[*found.Server][]*found.Server{
+		running: {moved, running, disabled},
+		moved:   {events, moved},
+		nil:     {events},
+	} {
+		if got := findServer(found.Host{Servers: servers}, m, "etcd.service"); got != want {
+			t.Errorf("got %+v, want %+v", got, want)
+		}
+	}
+}
