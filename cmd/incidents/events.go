@@ -40,7 +40,7 @@ func listDisasters() []event {
 			s.damage(s.most(), `crash; rm $data/member/snap/db; start`)
 		}},
 		{"wal-damaged", anySite, func(s *scene) { s.damage(s.first(), `stop; overwrite $wal/*.wal 1100 16; start`) }}, // etcd#4012
-		{"wal-missing", anySite, func(s *scene) { s.damage(s.first(), `stop; rm -r $wal`) }},                          // etcd#4835
+		{"wal-missing", anySite, loseWAL},                                                               // etcd#4835
 		{"quota-reached", anySite, fillQuota},                                                           // etcd#11947
 		{"certificates-expired", hasTLS, expireCertificates},                                            // etcd#15740
 		{"wrong-owner", hasUser, func(s *scene) { s.on(s.most(), `stop; chown -R root $data; start`) }}, // etcd#11925
@@ -153,4 +153,9 @@ func addStranger(s *scene) {
 func forceNewCluster(s *scene) {
 	s.on(s.last(), "stop; set_up force-new-cluster=true; start")
 	s.expect(s.last(), "Remove (--)?force-new-cluster", "take_out force-new-cluster")
+}
+
+func loseWAL(s *scene) {
+	s.damage(s.first(), `stop; rm -r $wal`)
+	s.expect(s.first(), "Stop etcd, move that WAL aside", `stop; mv $wal /srv/new-wal`) // if somebody has started it since
 }

@@ -52,6 +52,9 @@ func (c *cluster) explainTests(e *Evidence) []Finding {
 			e.NotChecked = append(e.NotChecked, "member "+m.name+", which could not be queried")
 		}
 	}
+	if slices.ContainsFunc(c.servers, func(s server) bool { return s.NewWAL }) {
+		return nil // its own finding says why writes fail
+	}
 	findings := e.add(c.survey.Tests[c.key()])
 	switch c.survey.Access {
 	case ByHosts:

@@ -121,6 +121,9 @@ func (c *cluster) explainRunning(s server, name string) Finding {
 	case s.Only != "":
 		what := fmt.Sprintf("%s has %s that the cluster never had, so it can't follow the leader", name, s.Only)
 		return s.newFinding(Now, what, s.adviseRecover()...).with(Rebuild)
+	case s.NewWAL:
+		what := name + " was started without its WAL, and ignores writes: its database is ahead of the new WAL in " + s.WALDir
+		return s.newFinding(Now, what, "# keep its database, which has the keys. Stop etcd, move that WAL aside, and run etcdrill again")
 	case s.Cause.Kind != "":
 		return s.newFinding(Now, fmt.Sprintf("%s but not working, because %s", running, s.Cause), s.Cause.Fix(s.DataDir, s.User)...).with(Restart)
 	case s.Problem != "" && c.survey.Access == ByEndpoints:

@@ -53,6 +53,7 @@ func (o *Host) ReadDetails(ctx context.Context, h lab.Host) {
 		s.testNextStart(ctx, h)
 		s.readCause(ctx, h)
 		s.findOOMKill(ctx, h)
+		s.NewWAL = s.hasNewWAL(ctx, h)
 		for _, c := range []Certificate{
 			{File: s.Settings.Cert, For: "etcd server certificate", Renew: "etcd-server"},
 			{File: s.Settings.CA, For: "etcd CA certificate"},

@@ -122,6 +122,7 @@ type Server struct {
 	Led [][]string
 
 	Stored datadir.DataFiles // if it doesn't serve
+	NewWAL bool              `json:",omitempty"` // it runs with a log that is shorter than what its database has applied
 	Copies []Copy            // other data on its host
 	Exit   string            // how its process has ended, if its service tells that
 	// StoppedOnPurpose says that its last run has ended with a shutdown that was asked for.
