@@ -242,6 +242,22 @@ func NewToken() string {
 	return hex.EncodeToString(b[:])
 }
 
+// removedLifetime is how long a removed member may run until its peers tell it so.
+const removedLifetime = 5 * time.Second
+
+// endsSoon tells an etcd in a restart loop, which happens to run at this moment, from one that serves somebody.
+func endsSoon(ctx context.Context, m *lab.Node, pid int, limit time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	for lab.Sleep(ctx, 200*time.Millisecond) == nil {
+		now, err := m.Etcd.State(ctx)
+		if err == nil && (!now.Running || now.PID != pid) {
+			return true
+		}
+	}
+	return false
+}
+
 // CheckNewHosts refuses hosts that can't become members. They must be reachable, run no
 // etcd, and have binaries of the cluster's minor release (FE6, FE50). It tells what happens to
 // old data.
@@ -262,7 +278,7 @@ func CheckNewHosts(ctx context.Context, e *lab.Env, s Cluster, names []string) e
 		if err != nil {
 			return err
 		}
-		if st.Running {
+		if st.Running && !endsSoon(ctx, m, st.PID, e.Spec.Long(removedLifetime)) {
 			got := fmt.Sprintf("%s runs an etcd that is not a member of this cluster (pid %d)", name, st.PID)
 			for _, look := range e.Look(ctx) {
 				if look.Name == name && look.Up {
