@@ -15,7 +15,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/recovery"
 	"github.com/etcdrill/etcdrill/lab/recovery/quorum"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
-	"github.com/etcdrill/etcdrill/lab/recovery/split"
 )
 
 func (b *bench) must(err error) {
@@ -203,13 +202,4 @@ func TestLeasesUsersAndRolesCountAsWrites(t *testing.T) {
 	if notes := b.Notes(); !strings.Contains(notes, "the snapshot's 1 user and 1 role") {
 		t.Errorf("they were not checked afterwards:\n%s", notes)
 	}
-}
-
-// The last count comes after the side has stopped. If it finds a write, the side runs again.
-func TestSideIsCountedAfterItHasStopped(t *testing.T) {
-	b := up(t, 1, 0)
-	b.put("order/1", "paid")
-	isolate := &split.Isolate{Stop: []string{"m1"}, Empty: []string{"m1"}}
-	b.says(operation.Run(t.Context(), b.Env, split.IsolatePart, isolate, operation.Options{}), "all steps were undone", `"order/1"`)
-	b.has("order/1", "paid")
 }

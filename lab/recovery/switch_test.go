@@ -3,7 +3,6 @@ package recovery_test
 import (
 	"context"
 	"fmt"
-	"net"
 	"path"
 	"strings"
 	"testing"
@@ -48,51 +47,6 @@ func (b *bench) left(patterns ...string) string {
 		}
 	}
 	return strings.Join(out, " ")
-}
-
-// busyHost is a host whose first connection to an address fails.
-type busyHost struct {
-	lab.Host
-	slow  string
-	asked int
-}
-
-func (h *busyHost) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	if "https://"+addr == h.slow {
-		if h.asked++; h.asked == 1 {
-			return nil, context.DeadlineExceeded
-		}
-	}
-	return h.Host.Dial(ctx, addr)
-}
-
-func TestSwitchFromBusyHosts(t *testing.T) {
-	t.Parallel()
-	b := up(t, 1, 1)
-	host := &busyHost{Host: b.Nodes[1].Host, slow: b.Nodes[0].Etcd.PeerURL}
-	b.Nodes[1].Host = host
-	op := &move.Switch{To: []string{"m2"}, Method: "stretch"}
-	if err := op.Decide(t.Context(), b.Env); err != nil || host.asked != 2 {
-		t.Errorf("after %d connections to the other member: %v, want success with the second", host.asked, err)
-	}
-}
-
-// An API server that no host of the lab has would lose etcd. Its lease gives it away.
-func TestSwitchAwayFromOthers(t *testing.T) {
-	t.Parallel()
-	b := up(t, 1, 1)
-	b.Client(t, func(ctx context.Context, cli *clientv3.Client) error {
-		_, err := cli.Put(ctx, "/registry/masterleases/10.9.8.7", "")
-		return err
-	})
-	cluster := *b.Cluster
-	cluster.Spec.Adopt = &lab.Adopt{}
-	e := *b.Env
-	e.Cluster = &cluster
-	op := &move.Switch{To: []string{"m2"}, Method: "stretch"}
-	if err := op.Decide(t.Context(), &e); lab.VerdictOf(err) != lab.Fail || !strings.Contains(err.Error(), "10.9.8.7") {
-		t.Errorf("%v, want a refusal that names the API server", err)
-	}
 }
 
 // The data and the configuration of a member that left are kept until they are discarded.

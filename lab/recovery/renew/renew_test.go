@@ -1,4 +1,4 @@
-package recovery_test
+package renew_test
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/pki"
@@ -17,10 +18,12 @@ import (
 	"github.com/etcdrill/etcdrill/lab/recovery/renew"
 )
 
+func TestMain(m *testing.M) { labtest.Main(m) }
+
 // A renewal that is cut at any record can be rolled back to the old bytes. A complete one keeps the keys and the old files.
 func TestRenewCertificates(t *testing.T) {
 	t.Parallel()
-	b := up(t, 1, 0)
+	b := labtest.Up(t, 1, 0, nil)
 	dir := b.Nodes[0].Host.Dir()
 	must := func(err error) {
 		t.Helper()
