@@ -245,21 +245,32 @@ func (g *gateway) watch(ctx context.Context, address string, m *member, c Config
 	tick := time.NewTicker(askEvery)
 	defer tick.Stop()
 	for {
-		err := ask(ctx, address, c)
-		g.mu.Lock()
-		if err == nil {
-			m.failures = 0
-		} else if m.failures++; m.failures == tolerated {
-			log.Printf("%s can't serve: %s. Connections that are cut: %d", address, err, len(m.conns))
-			for c := range m.conns {
-				c.Close()
-			}
-		}
-		g.mu.Unlock()
+		g.noteAnswer(address, m, ask(ctx, address, c))
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
 			return
+		}
+	}
+}
+
+// noteAnswer counts the failures of a member, and cuts its connections if there are too many.
+func (g *gateway) noteAnswer(address string, m *member, err error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if err == nil {
+		m.failures = 0
+		return
+	}
+
+	m.failures++
+	// While no member is well, as in an election, new connections also lead to this one.
+	hasLateClients := m.failures > tolerated && len(m.conns) > 0
+	anotherIsWell := slices.ContainsFunc(g.to, func(other string) bool { return g.members[other].failures == 0 })
+	if m.failures == tolerated || hasLateClients && anotherIsWell {
+		log.Printf("%s can't serve: %s. Connections that are cut: %d", address, err, len(m.conns))
+		for c := range m.conns {
+			_ = c.Close()
 		}
 	}
 }

@@ -2,7 +2,6 @@ package gateway
 
 import (
 	"bufio"
-	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -36,9 +35,11 @@ func until(t *testing.T, what string, try func() error) {
 
 // fake is a member that is well and answers each line with its name, unless it is silent.
 type fake struct {
-	name   string
-	l      net.Listener
-	silent atomic.Bool
+	name       string
+	l          net.Listener
+	silent     atomic.Bool
+	leaderless atomic.Bool  // it answers, but its health is bad
+	refusals   atomic.Int64 // how often it has said so
 }
 
 func listen(t *testing.T, address string) net.Listener {
@@ -66,6 +67,10 @@ func (f *fake) serve() {
 			for lines := bufio.NewScanner(c); lines.Scan(); {
 				switch {
 				case f.silent.Load():
+				case f.leaderless.Load() && strings.HasPrefix(lines.Text(), "GET /health"):
+					f.refusals.Add(1)
+					_, _ = fmt.Fprint(c, "HTTP/1.0 503 Service Unavailable\r\n\r\n")
+					return
 				case strings.HasPrefix(lines.Text(), "GET /health"):
 					fmt.Fprint(c, "HTTP/1.0 200 OK\r\n\r\n")
 					return
@@ -147,17 +152,63 @@ func TestPortChangesHands(t *testing.T) {
 	}
 }
 
-// The connections to a member that is silent are cut, and the next one leads to another.
-func TestSilentMember(t *testing.T) {
-	members := map[string]*fake{"a": newFake(t, "a"), "b": newFake(t, "b")}
+// startWithTwo starts a gateway to the members a and b.
+func startWithTwo(t *testing.T) (address string, members map[string]*fake) {
+	t.Helper()
+	members = map[string]*fake{"a": newFake(t, "a"), "b": newFake(t, "b")}
 	free := listen(t, "127.0.0.1:0")
-	address := free.Addr().String()
-	free.Close()
+	address = free.Addr().String()
+	must(t, free.Close())
 	file := filepath.Join(t.TempDir(), "gateway.json")
 	configure(t, file, Config{Listen: []string{address}, To: []string{members["a"].l.Addr().String(), members["b"].l.Addr().String()}})
-	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
-	go Run(ctx, file)
+	go func() { _ = Run(t.Context(), file) }()
+	return address, members
+}
+
+// During an election no member is well, so a client may be led to the one that is cut off. It must not stay there.
+func TestConnectionMadeDuringAnElection(t *testing.T) {
+	address, members := startWithTwo(t)
+	for _, m := range members {
+		m.leaderless.Store(true)
+	}
+	awaitRefusals(t, members["a"])
+	awaitRefusals(t, members["b"])
+
+	c, err := dial(address)
+	must(t, err)
+	alone, err := c.ask()
+	must(t, err)
+	awaitRefusals(t, members[alone])
+	if _, err := c.ask(); err != nil {
+		t.Fatalf("the connection was cut, though no member is better: %v", err)
+	}
+
+	for name, m := range members {
+		m.leaderless.Store(name == alone)
+	}
+	until(t, "the connection to be cut", func() error {
+		if name, err := c.ask(); err == nil {
+			return errors.New("it still leads to " + name)
+		}
+		return nil
+	})
+}
+
+// awaitRefusals waits until the gateway has seen more failures of a member than it tolerates.
+func awaitRefusals(t *testing.T, m *fake) {
+	t.Helper()
+	m.refusals.Store(0)
+	until(t, "the gateway to ask "+m.name, func() error {
+		if n := m.refusals.Load(); n <= tolerated {
+			return fmt.Errorf("it has asked %d times", n)
+		}
+		return nil
+	})
+}
+
+// The connections to a member that is silent are cut, and the next one leads to another.
+func TestSilentMember(t *testing.T) {
+	address, members := startWithTwo(t)
 
 	var c client
 	until(t, "the gateway", func() (err error) {
