@@ -238,12 +238,17 @@ func (a *Account) doubtReplay(r *replay) {
 	case r.base.restore == restoreOrigin && f.unprovenOrigin:
 		a.doubt(Range{}, "nothing in the files confirms that the cluster was restored from %s, or tells its revision bump", r.base.name())
 	case r.base.restore == beforeRestore && r.until == endless: // doubtEnd says so
-	case r.belongs || f.isBesideWAL(r.base):
+	case r.belongs:
+	case f.isBesideWAL(r.base) && !f.log.sharesNothingWith(r.base):
 	case r.applied > 0:
 		a.doubt(Range{min(r.base.revision()+1, a.Revision), endless}, "nothing proves that %s and the WAL are from the same cluster",
 			r.base.name())
 	case !r.base.linked && (others || len(f.log.entries) > 0):
 		a.doubt(Range{}, "nothing proves that %s and the other files are from the same cluster", r.base.name())
+	}
+
+	if r.unplaced > 0 {
+		a.doubt(Range{r.base.revision() + 1, endless}, "they were replayed from WAL entries that may be older than the database")
 	}
 
 	here, _ := f.log.countMembers()

@@ -155,7 +155,7 @@ func (w *wreck) judgeConfirmed(a *salvage.Account, snapshots []string) (untrue [
 		switch {
 		case lostRevisions && w.r.putsLater(key, value, a.Revision): // the result counts too few revisions
 		case a.IsConfirmed(key) && !isRight:
-			untrue = append(untrue, key+" is wrong, and counted as confirmed")
+			untrue = append(untrue, fmt.Sprintf("%s is counted as confirmed: %.40q, want %.40q", key, got[key], want[key]))
 		case a.IsConfirmed(key), !isRight, lostRevisions:
 		case second[key] == got[key], value != "" && bytes.Contains(log, []byte(value)):
 			untrue = append(untrue, key+" has a second copy, and is not counted as confirmed")

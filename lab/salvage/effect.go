@@ -38,13 +38,32 @@ func (f effects) isCertain(index uint64, r *pb.InternalRaftRequest) bool {
 	return !slices.ContainsFunc(deletes, func(d *pb.DeleteRangeRequest) bool { return !f.mayWrite(index, r.Header, d.Key, d.RangeEnd) })
 }
 
+// madeRevision tells whether a request has certainly made a revision. A deletion may have found no key.
+func (f effects) madeRevision(index uint64, r *pb.InternalRaftRequest) bool {
+	puts, _ := listOps(r)
+	return len(puts) > 0 && f.isCertain(index, r)
+}
+
 // hadLease tells whether a lease has existed ever since an index. No lease is always there.
 func (f effects) hadLease(id int64, index uint64) bool {
 	if id == 0 {
 		return true
 	}
-	changes := f.log.leases[id]
-	return f.state.buckets["lease"][leaseKey(id)] != nil && (len(changes) == 0 || changes[len(changes)-1] < index)
+	if f.state.buckets["lease"][leaseKey(id)] == nil {
+		return false
+	}
+
+	if changes := f.log.leases[id]; len(changes) > 0 {
+		last := changes[len(changes)-1]
+		if last >= index || f.log.at(last).kind != grant {
+			return false
+		}
+		if f.log.reach(last) >= index {
+			return true
+		}
+	}
+	// A lost entry may have revoked it.
+	return !f.state.incomplete["lease"] && f.log.reach(f.state.index) >= index
 }
 
 // mayWrite knows the permissions only for requests since the last change of users and roles.

@@ -10,7 +10,7 @@
 // [Files.Save] then makes the snapshot:
 //
 //  4. It chooses the state from which the log leads furthest, intact ones first (salvage.go).
-//  5. etcd's own apply layer replays the log onto a copy of that base (replay.go, machine.go).
+//  5. etcd's own apply layer replays the log onto a copy of that base, from its place in the log (position.go, replay.go, machine.go).
 //  6. Holes are filled by a replay over them (mend.go), from unused pages (store.go), or from a key's last request (keys.go).
 //  7. The [Account] names what stays doubtful.
 //

@@ -70,8 +70,9 @@ func (c *keyCheck) correct() error {
 // needsCorrection also names the key as missing if no value can be chosen for it.
 func (c *keyCheck) needsCorrection(w *lastWord, lastDoubted int64) bool {
 	isLater := w.record != nil && w.record.revision > lastDoubted
+	mayBeLater := w.record != nil && c.unplaced > 0 && w.record.revision >= c.unplaced
 	switch {
-	case isLater:
+	case isLater, mayBeLater:
 		return false
 	case isLive(w.record):
 		return w.isCertain && (w.outcome == outcomeDeleted || w.sum != w.record.sum)
@@ -163,7 +164,7 @@ func (c *keyCheck) list(last map[uint64]*record) error {
 // chooseList returns the list of the account in which a key is named, or nil.
 func (c *keyCheck) chooseList(r record, unverified map[uint64]bool) *[]string {
 	switch {
-	case c.fromLog[r.key] && c.words.byKey[r.key].isCertain:
+	case c.fromLog[r.key] && c.words.byKey[r.key].isCertain && c.unplaced == 0:
 		return &c.account.FromWAL
 	case c.doubted.contain(r.revision):
 		return &c.account.Doubtful
@@ -175,7 +176,7 @@ func (c *keyCheck) chooseList(r record, unverified map[uint64]bool) *[]string {
 
 func (c *keyCheck) isProvenByLog(r record) bool {
 	w := c.words.byKey[r.key]
-	if w == nil {
+	if w == nil || c.unplaced > 0 {
 		return false
 	}
 	return w.isCertain && w.outcome == outcomePut && w.sum == r.sum
@@ -212,7 +213,7 @@ func (c *keyCheck) findCurrent() func(record) bool {
 			return false
 		case r.revision > threats[len(threats)-1].To:
 			return true
-		case w == nil:
+		case w == nil, c.unplaced > 0:
 			return false
 		}
 		known := max(before, l.findValue(r.sum, c.index))

@@ -36,6 +36,7 @@ type replay struct {
 	// The first revision that is doubtful for each of these reasons, or 0.
 	uncommitted, versionDependent, staleLogin int64
 	rewoundFrom                               int64 // the revision of the base, if the state is from its history
+	unplaced                                  int64 // from this revision on the base may be newer than all that was replayed, or 0
 	belongs                                   bool  // there is evidence that base and log are of one history
 }
 
@@ -141,15 +142,7 @@ func (r *replay) chooseEntries() ([]entry, error) {
 	case noRestore:
 	}
 
-	upTo := own
-	mayHaveLaterRecords := r.base.source == FromScan || r.base.overtaken || r.base.revision() > r.base.lastOwn
-	if !r.base.hasAllRecords() && (own == 0 || mayHaveLaterRecords) {
-		upTo = l.last()
-	}
-
-	from, found, err := l.locate(r.base, upTo)
-	tied, _ := l.trace(r.base, upTo)
-	r.belongs = found && tied
+	from, found, err := r.locateBase()
 	hasNoPlace := own == 0 && !found && !l.beginsWith(r.base)
 	switch {
 	case err != nil, hasNoPlace:
@@ -177,6 +170,45 @@ func (r *replay) chooseEntries() ([]entry, error) {
 		return e.kind != write
 	})
 	return append(again, l.following(own)...), nil
+}
+
+// locateBase is locate for the base. It also notes whether that ties the base to the log.
+func (r *replay) locateBase() (from uint64, found bool, err error) {
+	l := r.files.log
+	upTo := r.state.index
+	mayHaveLaterRecords := r.base.source == FromScan || r.base.overtaken || r.base.revision() > r.base.lastOwn
+	mayBeAhead := !r.base.hasAllRecords() && (upTo == 0 || mayHaveLaterRecords)
+	if mayBeAhead {
+		upTo = l.last()
+	}
+
+	from, found, err = l.locate(r.base, upTo)
+	tied, _ := l.trace(r.base, upTo)
+	r.belongs = found && tied
+	if err != nil || r.base.hasAllRecords() {
+		return from, found, err
+	}
+
+	// A replay from too early would put old values over newer ones.
+	previous, last := l.findAnchors(r.base)
+	earliest, err := l.findEarliestEnd(r.base, last)
+	if err != nil || !mayBeAhead {
+		return max(from, min(earliest, upTo)), found, err
+	}
+
+	from = max(from, earliest)
+	end := l.reach(max(from, r.state.index))
+	members, closed := l.countMembers()
+	hasOwnEnd := closed == members && r.files.isBesideWAL(r.base)
+	if hasOwnEnd && end == l.last() {
+		return from, found, nil
+	}
+
+	r.unplaced, err = l.findUnplaced(r.base, previous, end) // the last anchor may itself be from a lost entry
+	if r.unplaced > 0 && l.lacksLastPut(r.base, previous, end) {
+		from = end
+	}
+	return from, found, err
 }
 
 func (r *replay) applyAll(ctx context.Context, m *machine, entries []entry) error {

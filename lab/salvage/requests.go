@@ -199,6 +199,10 @@ func (l *raftLog) countPuts(r record) int {
 
 func (l *raftLog) hasPut(r record) bool { return l.countPuts(r) > 0 }
 
+func (l *raftLog) hasPutsUpTo(index uint64) bool {
+	return slices.ContainsFunc(l.puts, func(p put) bool { return p.index <= index })
+}
+
 // findGuard recognises the transaction by which Kubernetes and most other clients update a key: it takes effect only
 // if the key is still at a revision, or with revision 0 if it is absent.
 func findGuard(txn *pb.TxnRequest) (key []byte, revision int64, ok bool) {

@@ -93,7 +93,7 @@ func (l *raftLog) beginsAfter(d *database, founders map[string][]byte) bool {
 
 	for _, r := range slices.Backward(d.records) {
 		if r.version > 0 {
-			return l.findPut(r, d.index) == 0 && slices.ContainsFunc(l.puts, func(p put) bool { return p.index <= d.index })
+			return l.findPut(r, d.index) == 0 && l.hasPutsUpTo(d.index)
 		}
 	}
 	return false
