@@ -2,7 +2,7 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: control-plane-off
-title: "One control plane host is dead: does Kubernetes still accept writes?"
+title: An API server and its etcd member lose power together, and catch up afterwards
 why: >
   The host takes an API server and an etcd member down with it. The other two members have a quorum, and their API
   servers accept writes as soon as etcd has a leader. Clients that only know the dead host wait for a timeout: point

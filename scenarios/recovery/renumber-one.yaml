@@ -2,7 +2,7 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: renumber-one
-title: One host has a new address
+title: Readdress one host while the others serve
 why: >
   Its member can no longer listen on the old address. The others keep serving in the meantime. `readdress` changes its
   settings and the member list, and the member keeps its ID and its data. address-change shows what happens if you

@@ -64,7 +64,7 @@ func listDamage() map[string]damage {
 		"manifest-copy-trap-bad":             {step: "2", name: "process", says: "--profiling=false"},
 		"old-hosts-return-bad":               {step: "9", name: "writes", says: "want refused"},
 		"old-members-return-after-force-bad": {step: "10", name: "writes", says: "want refused"},
-		"power-off-bad":                      {step: "3", name: "blackout", says: " of m"},
+		"power-off-bad":                      {step: "4", name: "blackout", says: " of m", race: true, setup: []string{"5"}},
 		"power-cut-salvage-bad":              {step: "7", name: "value", says: `got "blue"`},
 		"renumber-all-bad":                   {step: "4", name: "writes", says: refused},
 		"renumber-one-bad":                   {step: "8", name: "reads", says: refused},
