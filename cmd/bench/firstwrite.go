@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"os/exec"
@@ -42,23 +43,44 @@ func (b *bench) firstWrite(ctx context.Context) error {
 }
 
 func (s *stockSite) compareRecovery(ctx context.Context, keys int) error {
-	if err := s.loseTwoDisks(ctx); err != nil {
-		return err
-	}
-	floor, err := s.timeFirstWrite(ctx, func() error { return s.openSSH(ctx, "ssh", s.addresses[0], forceByHand) })
+	floor, err := s.timeForceByHand(ctx)
 	if err != nil {
 		return err
 	}
 
-	if err := s.on(ctx, 0, undoForce+"; sleep 15"); err != nil {
-		return err
+	for _, survivor := range []struct{ state, script string }{
+		{"running", "sleep 5"},
+		{"restarted", "systemctl restart etcd; sleep 10"},
+	} {
+		if err := errors.Join(s.loseTwoDisks(ctx), s.on(ctx, 0, survivor.script)); err != nil {
+			return err
+		}
+		ours, err := s.timeConfirmed(ctx, "recover")
+		if err != nil {
+			return err
+		}
+		row(fmt.Sprintf("recover, %s survivor, %d keys (force-new-cluster)", survivor.state, keys), []float64{ours}, []float64{floor}, "s")
 	}
-	ours, err := s.timeConfirmed(ctx, "recover")
-	if err != nil {
-		return err
-	}
-	row(fmt.Sprintf("recover to the first write, %d keys (force-new-cluster)", keys), []float64{ours}, []float64{floor}, "s")
 	return nil
+}
+
+// timeForceByHand leaves the cluster as it has found it.
+func (s *stockSite) timeForceByHand(ctx context.Context) (float64, error) {
+	const stop = "systemctl stop etcd; sleep 2"
+	if err := errors.Join(s.on(ctx, 1, stop), s.on(ctx, 2, stop)); err != nil {
+		return 0, err
+	}
+	floor, err := s.timeFirstWrite(ctx, func() error { return s.openSSH(ctx, "ssh", s.addresses[0], forceByHand) })
+	if err != nil {
+		return 0, err
+	}
+
+	const start = "systemctl start etcd"
+	if err := s.on(ctx, 0, undoForce); err != nil {
+		return 0, err
+	}
+	_, err = s.timeFirstWrite(ctx, func() error { return errors.Join(s.on(ctx, 1, start), s.on(ctx, 2, start)) })
+	return floor, err
 }
 
 func (s *stockSite) compareRestore(ctx context.Context, keys int) error {
