@@ -40,7 +40,7 @@ func TestSuiteOnService(t *testing.T) {
 			if which != "all" && !slices.Contains([]string{"compaction", "expired-token"}, c.Name) && (bug != "none" || c.Name != "no-leader") {
 				continue
 			}
-			if c.Optional && bug != "none" { // the service has no such bugs
+			if c.Optional && bug != "none" && bug != "deleted-own-key" { // the service has no such bugs
 				continue
 			}
 			t.Run(c.Name+"/bug="+bug, func(t *testing.T) {
