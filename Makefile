@@ -162,7 +162,7 @@ test-zoo: node-image ## clusters as kubeadm and k3s set them up: what doctor say
 	for dir in $(ZOOS); do fixtures/zoo/zoo down $$dir; done
 	$(MAKE) etcd-releases RELEASES=3.5.35
 	ETCDRILL_OLD_ETCD="$(MUSEUM)/v3.5.35" ETCDRILL_MUST=zoo ETCDRILL_ZOO="$(ZOOS)" ETCDRILL_DRILLS=$(if $(ALL),all,cover) $(BINARY) \
-	$(call tests,needs=zoo,-count 1 -timeout 60m -parallel 2); \
+	$(call tests,needs=zoo,-count 1 -timeout $(if $(ALL),4h,60m) -parallel 2); \
 	code=$$?; for dir in $(ZOOS); do fixtures/zoo/zoo down $$dir; done; exit $$code
 
 # `go doc ./cmd/incidents`. With SEEDS, the same command continues an interrupted round.

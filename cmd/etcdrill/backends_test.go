@@ -338,15 +338,26 @@ func (b *backend) kills(t *testing.T, drill string, times int, most time.Duratio
 	seed := chooseSeed()
 	moments := rand.New(rand.NewPCG(seed, 0))
 	t.Logf("%d kills, ETCDRILL_SEED=%d", times, seed)
-	if err := os.WriteFile(filepath.Join(b.dir, "killed.yaml"), []byte(drill), 0o644); err != nil {
-		t.Fatal(err)
-	}
 	for i := range times {
+		// Random moments can all miss the time in which hosts have something. So the first run stays, and is killed once they have.
+		stays := i == 0 && b.driver != "local"
+		steps := drill
+		if stays {
+			steps += "  - {do: wait, for: 5m}\n"
+		}
+		if err := os.WriteFile(filepath.Join(b.dir, "killed.yaml"), []byte(steps), 0o644); err != nil {
+			t.Fatal(err)
+		}
+
 		var said bytes.Buffer
 		cmd := b.command("run", "killed.yaml", "-q", "--seed", strconv.Itoa(i+1))
 		cmd.Stderr, cmd.Stdout = &said, &said
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = cmd.Process.Kill() })
+		if stays {
+			waitFor(t, "the lab to show on its hosts", func() bool { return len(left()) > 0 })
 		}
 		after := time.Duration(moments.Int64N(int64(most)))
 		time.Sleep(after) // the moment is the point of this test

@@ -24,6 +24,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/recovery/incident"
 )
 
 // Clusters are damaged at random under load: members die, disks are replaced by older images or are
@@ -292,7 +293,7 @@ func (d *damaged) followAdvice() {
 		cmd := d.backend.command("status", d.id, "-o", "json")
 		said, err := cmd.Output()
 		var status struct {
-			Advice []struct{ What, Command string }
+			Advice []incident.Advice
 		}
 		if err == nil {
 			err = json.Unmarshal(said, &status)
@@ -303,11 +304,13 @@ func (d *damaged) followAdvice() {
 		if len(status.Advice) == 0 {
 			return
 		}
-		a := status.Advice[0]
-		args := strings.Fields(a.Command)
-		if len(args) < 2 {
+		// Different histories are first described, without a command.
+		first := slices.IndexFunc(status.Advice, func(a incident.Advice) bool { return a.Command != "" })
+		if first < 0 {
 			d.t.Fatalf("no command helps: %+v", status.Advice)
 		}
+		a := status.Advice[first]
+		args := strings.Fields(a.Command)
 		out, code := d.command(args[1:]...)
 		d.t.Logf("%s: %s: exit %d", a.What, a.Command, code)
 		if args[1] == "logs" { // it may still be starting

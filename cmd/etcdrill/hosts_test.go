@@ -187,7 +187,9 @@ func (b *backend) behindRelays(t *testing.T, hosts []*ssh.Host) (relays []*relay
 			inside = m.Login.Address
 		}
 		_, port, _ := net.SplitHostPort(r.listen.Addr().String())
-		inventory += fmt.Sprintf("  - {name: here%d, address: 127.0.0.1, port: %s, internal: %s, user: %s, identity: %s, known-hosts: known}\n", i+1, port, inside, m.Login.User, m.Login.Identity[0])
+		inventory += fmt.Sprintf(
+			"  - {name: machine%d, address: 127.0.0.1, port: %s, internal: %s, user: %s, identity: %s, known-hosts: known}\n",
+			i+1, port, inside, m.Login.User, m.Login.Identity[0])
 	}
 	for name, text := range map[string]string{"known": known, "hosts.yaml": inventory} {
 		if err := os.WriteFile(filepath.Join(b.dir, name), []byte(text), 0o600); err != nil {
@@ -214,7 +216,7 @@ func TestHostKeyChangesElsewhere(t *testing.T) {
 		}
 		relays, known := b.behindRelays(t, hosts[:3])
 		events := b.breaks(t, broken, func() { relays[1].leads("tcp", login(hosts[3])) },
-			"m2 (here2)", "CHANGED", filepath.Join(b.dir, "known")+":2", "ssh-keygen -f "+filepath.Join(b.dir, "known"))
+			"m2 (machine2)", "CHANGED", filepath.Join(b.dir, "known")+":2", "ssh-keygen -f "+filepath.Join(b.dir, "known"))
 		if !slices.ContainsFunc(events, func(e lab.Event) bool { return e.Kind == lab.EventHealed && e.Fault == "dead" }) {
 			t.Error("the member on the first host was not brought back")
 		}

@@ -230,6 +230,9 @@ func findMistake(state string, findings []diagnosis.Finding) string {
 		if text := f.What + "\n" + strings.Join(fix, "\n"); destructive.MatchString(text) {
 			return "this costs data: " + text
 		}
+		if strings.Contains(f.What, "next start") {
+			return "its next start does no harm: " + f.What
+		}
 	}
 	switch want := firstFinding[state]; {
 	case want == nil && urgent:

@@ -38,7 +38,7 @@ func TestZooHarmfulStartsAreRefused(t *testing.T) {
 	}
 
 	edit("s/^Type=.*/Environment=ETCD_FORCE_NEW_CLUSTER=True/", "systemctl daemon-reload; systemctl stop etcd")
-	o.run(exit.Fail, "won't stop or start machine1", "recover")
+	o.run(exit.Fail, "machine1: the next start of etcd would throw all other members out", "recover") // a plan would exit with 2
 	edit("", "systemctl daemon-reload")
 	o.change("Start machine1", "recover", "--no-backup")
 	s.haveKeys(1, 2, 3)

@@ -108,7 +108,7 @@ func TestZooSlowMemberIsNamedWithItsCause(t *testing.T) {
 
 	const limit = `for d in /sys/fs/cgroup/cpu* /sys/fs/cgroup/memory; do mount -o remount,bind,rw $d || :; done
 systemctl daemon-reexec; systemctl set-property etcd `
-	s.on(limit+"CPUQuota=2%", 3)
+	s.on(limit+"CPUQuota=1%", 3) // an idle etcd may get by with 2
 	o.run(0, "machine3: it is starved of CPU", "doctor")
 	s.on(limit+"CPUQuota= MemoryMax=4M; systemctl restart etcd || :", 3)
 	o.run(exit.Fail, "machine3: etcd ran out of memory", "doctor")
