@@ -14,8 +14,15 @@ const (
 	spoilWAL      = `f=$(ls data/member/wal/*.wal); at=$(grep -abo shop/00000050 $f | head -1 | cut -d: -f1); printf garbage | dd of=$f bs=1 seek=$((at+40)) conv=notrunc`
 	olderDatabase = "cp old/snap/db data/member/snap/db"
 	// Only a walk through all pages finds this, so the cause comes from etcd.
-	spoilPage = `for at in $(grep -abo shop/00000020 data/member/snap/db | cut -d: -f1); do dd if=/dev/zero of=data/member/snap/db bs=4096 seek=$((at/4096-2)) count=3 conv=notrunc; done`
-	unwrap    = "mv bin/stock bin/etcd"
+	// It spares the neighbours of the key's leaf, because any of them may be a root.
+	spoilPage = `db=data/member/snap/db
+number() { od -An -tu4 -N4 -j $((page*4096 + $1)) $db; }
+for at in $(grep -abo shop/00000020 $db | cut -d: -f1); do
+	page=$((at/4096))
+	until [ $(number 0) = $page ]; do page=$((page-1)); done # a header begins with the number of its page
+	[ $((page + $(number 12))) -lt $((at/4096)) ] || dd if=/dev/zero of=$db bs=4096 seek=$page count=1 conv=notrunc
+done`
+	unwrap = "mv bin/stock bin/etcd"
 )
 
 // wrap makes a member start by a command, in which $etcd is the stock one.
