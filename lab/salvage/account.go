@@ -234,12 +234,14 @@ func (a *Account) doubtBase(r *replay) {
 func (a *Account) doubtReplay(r *replay) {
 	f := r.files
 	others := slices.ContainsFunc(f.databases, func(d *database) bool { return d.file != r.base.file && !d.rejected && len(d.records) > 0 })
+	mixUp := r.describeMixUp()
 	switch {
 	case r.base.restore == restoreOrigin && f.unprovenOrigin:
 		a.doubt(Range{}, "nothing in the files confirms that the cluster was restored from %s, or tells its revision bump", r.base.name())
 	case r.base.restore == beforeRestore && r.until == endless: // doubtEnd says so
-	case r.belongs:
-	case f.isBesideWAL(r.base) && !f.log.sharesNothingWith(r.base):
+	case mixUp != "":
+		a.doubt(Range{1, endless}, "%s", mixUp)
+	case r.belongs, f.isBesideWAL(r.base):
 	case r.applied > 0:
 		a.doubt(Range{min(r.base.revision()+1, a.Revision), endless}, "nothing proves that %s and the WAL are from the same cluster",
 			r.base.name())

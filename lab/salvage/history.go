@@ -82,6 +82,9 @@ func (f *Files) extendHistory(ctx context.Context, c *Coverage, d *database, do 
 		return 0, nil
 	}
 
+	if mixUp := r.describeMixUp(); mixUp != "" {
+		c.Notes = append(c.Notes, "This may be a mix of two histories: "+mixUp+".")
+	}
 	if d.compacted > max(1, known) {
 		c.Compacted = append(c.Compacted, Range{known + 1, d.compacted})
 	}
@@ -102,7 +105,8 @@ func (f *Files) tryBeforehand(ctx context.Context, c *Coverage, d *database) (fi
 	}
 	r.discard()
 
-	if fits && !r.belongs && r.applied > 0 {
+	isUnproven := fits && !r.belongs && r.applied > 0
+	if isUnproven && r.describeMixUp() == "" { // extendHistory tells of a mix-up
 		c.Notes = append(c.Notes, fmt.Sprintf("Nothing proves that %s and the WAL are from the same cluster.", d.name()))
 	}
 	return fits, nil

@@ -36,21 +36,21 @@ func (f *Files) findForeignWrite(d *database) int64 {
 	return lacking
 }
 
-// sharesNothingWith tells whether the log has puts from the time of a whole database, and that has none of them.
-// Either they have all failed, or the database is of another history.
-func (l *raftLog) sharesNothingWith(d *database) bool {
-	overlaps := l.hasPutsUpTo(d.index)
-	hasLastPut := slices.ContainsFunc(d.records, func(r record) bool { return r.version > 0 && r.revision >= d.compacted })
-	if !overlaps || !hasLastPut || !d.hasAllRecords() {
-		return false
-	}
-	return !slices.ContainsFunc(d.records, l.hasPut)
+// isBesideWAL tells whether a database is in the place of a member whose WAL is here.
+func (f *Files) isBesideWAL(d *database) bool {
+	return d.file == nil || f.findWALBeside(d) != nil
 }
 
-// isBesideWAL tells whether a database is that of a member whose WAL is here. A snapshot in its place was put there by hand.
-func (f *Files) isBesideWAL(d *database) bool {
-	return d.file == nil || d.source != FromSnapshot && slices.ContainsFunc(f.log.wals, func(w *memberWAL) bool {
+// findWALBeside returns nil if there is none. A snapshot has none: it was put in that place by hand.
+func (f *Files) findWALBeside(d *database) *memberWAL {
+	if d.source == FromSnapshot {
+		return nil
+	}
+	for _, w := range f.log.wals {
 		member, ok := strings.CutSuffix(w.name, "wal")
-		return ok && path.Dir(d.file.name) == member+"snap"
-	})
+		if ok && path.Dir(d.file.name) == member+"snap" {
+			return w
+		}
+	}
+	return nil
 }

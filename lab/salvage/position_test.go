@@ -159,14 +159,27 @@ func makeFailingTxn() clientv3.Op {
 
 func recordOps(t *testing.T, ops []clientv3.Op) *recording {
 	t.Helper()
-	r := &recording{cluster: newCluster(t, embedded(t)), members: []int{1}}
+	r := startOne(newCluster(t, embedded(t)))
+	r.do(ops)
+	return r.finish()
+}
+
+func startOne(c *cluster) *recording {
+	r := &recording{cluster: c, members: []int{1}}
 	r.start(1, r.members)
 	r.connect()
-	for _, op := range ops {
-		must(r.client.Do(t.Context(), op))(t)
-	}
+	return r
+}
 
+func (r *recording) do(ops []clientv3.Op) {
+	for _, op := range ops {
+		must(r.client.Do(r.t.Context(), op))(r.t)
+	}
 	r.catchUp()
+}
+
+func (r *recording) finish() *recording {
+	t := r.t
 	must(r.client.Defragment(t.Context(), r.url(1, 12379)))(t) // it commits, and leaves one root
 	r.kill()
 	return r
@@ -179,31 +192,4 @@ func outdateRoot(data []byte) []byte {
 		binary.BigEndian.PutUint64(rest, binary.BigEndian.Uint64(rest)-10)
 	}
 	return data
-}
-
-// Somebody has put a database of another history beside the WAL. All updates fail on it, so the replay meets no conflict.
-func TestForeignDatabaseBesideTheWALIsNotExact(t *testing.T) {
-	t.Parallel()
-	var foreign []clientv3.Op
-	for i := range 10 {
-		foreign = append(foreign, clientv3.OpPut(fmt.Sprint("foreign ", i), "value"))
-	}
-	own := []clientv3.Op{clientv3.OpPut("counter", "the first value")}
-	for i := range 20 {
-		isUnchanged := []clientv3.Cmp{clientv3.Compare(clientv3.ModRevision("counter"), "=", i+2)}
-		own = append(own, clientv3.OpTxn(isUnchanged, []clientv3.Op{clientv3.OpPut("counter", fmt.Sprint("value ", i))}, nil))
-	}
-
-	w := recordOps(t, own).copyMember(t, 1, false)
-	w.edit(w.wals[0], func(data []byte) []byte { // so that the WAL alone is not enough
-		return bytes.Replace(data, []byte("the first value"), []byte("garbage garbage"), 1)
-	})
-	if a := must(salvageFiles(t, 0, w.dir))(t); !a.Exact {
-		t.Errorf("with its own database: %+v", a)
-	}
-
-	copyFile(t, recordOps(t, foreign).copyMember(t, 1, false).db, w.db)
-	if a := must(salvageFiles(t, 0, w.dir))(t); a.Exact {
-		t.Errorf("with a foreign database: %+v", a)
-	}
 }

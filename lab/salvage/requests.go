@@ -146,6 +146,8 @@ func (l *raftLog) survey(ctx context.Context) error {
 			for _, p := range puts {
 				l.addPut(p, e.index)
 			}
+			_, seenAt, _ := findGuard(r.GetTxn())
+			e.isUpdate = seenAt > 0 && len(puts) > 0
 		case grant, revoke:
 			id := cmp.Or(r.GetLeaseGrant().GetID(), r.GetLeaseRevoke().GetID())
 			l.leases[id] = append(l.leases[id], e.index)

@@ -26,6 +26,7 @@ type entry struct {
 	at          int64 // of its record
 	size        int32
 	kind        entryKind // see raftLog.survey
+	isUpdate    bool      // it puts a value if a key is still at some revision
 }
 
 // run is a series of entries that a member's WAL has without damage between them.
