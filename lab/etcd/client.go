@@ -34,10 +34,14 @@ const (
 const dialTimeout = 2 * time.Second
 
 func dialOptions(c *lab.Cluster) []grpc.DialOption {
-	return append(LoginOptions(c), grpc.WithConnectParams(grpc.ConnectParams{
-		Backoff:           backoff.Config{BaseDelay: c.Spec.Long(BackoffMin), Multiplier: 1.6, Jitter: 0.2, MaxDelay: c.Spec.Long(BackoffMax)},
+	return append(LoginOptions(c), backOffUpTo(c, BackoffMax))
+}
+
+func backOffUpTo(c *lab.Cluster, longest time.Duration) grpc.DialOption {
+	return grpc.WithConnectParams(grpc.ConnectParams{
+		Backoff:           backoff.Config{BaseDelay: c.Spec.Long(BackoffMin), Multiplier: 1.6, Jitter: 0.2, MaxDelay: c.Spec.Long(longest)},
 		MinConnectTimeout: c.Spec.Long(dialTimeout),
-	}))
+	})
 }
 
 // Client makes a client for the given members, or for all nodes. It connects with the

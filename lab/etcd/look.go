@@ -174,11 +174,15 @@ func (v *view) disconnect(i int) {
 	}
 }
 
+// idleBackoff is the longest pause between two dials of a connection that is kept. It hides no restart, because
+// ask tries the port itself, and ends the pause if that is open. A longer one would: gRPC lets a dial hang for as long.
+const idleBackoff = dialTimeout
+
 func (v *view) conn(i int) (*grpc.ClientConn, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.conns[i] == nil {
-		conn, err := connect(v.c, v.c.Nodes[i])
+		conn, err := connect(v.c, v.c.Nodes[i], backOffUpTo(v.c, idleBackoff))
 		if err != nil {
 			return nil, err
 		}
