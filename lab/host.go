@@ -290,7 +290,11 @@ func ReplaceFile(file string, mode fs.FileMode, from io.Reader, durable bool) er
 	if durable {
 		err = errors.Join(err, f.Sync())
 	}
-	if err = errors.Join(err, f.Close()); err == nil {
+	finish := (*os.File).Close
+	if mode&0o111 != 0 {
+		finish = CloseProgram
+	}
+	if err = errors.Join(err, finish(f)); err == nil {
 		err = os.Rename(f.Name(), file)
 	}
 	if err != nil {

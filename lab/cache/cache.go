@@ -85,7 +85,7 @@ func WriteProgram(file string, from io.Reader) error {
 		return err
 	}
 	_, err = io.Copy(f, from)
-	return errors.Join(err, f.Close())
+	return errors.Join(err, lab.CloseProgram(f))
 }
 
 // CheckPrograms says which of these programs a directory lacks.

@@ -95,7 +95,7 @@ func DownloadFile(ctx context.Context, url, sum, file string, count io.Writer) e
 	if got := hex.EncodeToString(hash.Sum(nil)); got != sum {
 		return &ChecksumError{URL: url, Got: got, Want: sum}
 	}
-	return f.Close()
+	return lab.CloseProgram(f)
 }
 
 // Count makes a writer that tells how many bytes were written to it. tell may be nil.

@@ -139,7 +139,7 @@ func fetchEtcd(ctx context.Context, e *lab.Env, members []string, dir string) (s
 	if err != nil {
 		return "", err
 	}
-	if err := errors.Join(m.Host.Get(ctx, fmt.Sprintf("/proc/%d/exe", state.PID), file), file.Close()); err != nil {
+	if err := errors.Join(m.Host.Get(ctx, fmt.Sprintf("/proc/%d/exe", state.PID), file), lab.CloseProgram(file)); err != nil {
 		return "", err
 	}
 	for _, tool := range []string{"etcdctl", "etcdutl"} {
