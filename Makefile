@@ -68,6 +68,7 @@ test-apps: ## `etcdrill test` on the example service, with and without some bugs
 SIDE   ?= 6
 HOSTS  ?= 1
 test-kills: ## operations killed at some records of their journal, then resumed or rolled back; ALL=1: at all
+	$(if $(ALL),$(MAKE) kube-programs)
 	ETCDRILL_DRILLS=$(if $(ALL),all,cover) ETCDRILL_KILLED_HOSTS=$(HOSTS) $(call tests,needs=kills,$(CROWDED) -timeout 60m -parallel $(SIDE))
 
 # One of so many failures is tried. run-by needs kind, upgrade-kubernetes kubeadm, and readdress containers.
@@ -148,7 +149,7 @@ node-image: build ## the image of hosts in containers, made once from Debian's p
 
 test-docker: build ## containers as hosts; needs a container engine; ALL=1: also operations killed at all records
 	$(BACKEND) $(call tests,needs=docker,-timeout 30m -p 1)
-	$(if $(ALL),ETCDRILL_KILLED_HOSTS=$(HOSTS) $(BACKEND) $(call tests,needs=kills,-timeout 120m -parallel 4))
+	$(if $(ALL),$(MAKE) kube-programs && ETCDRILL_KILLED_HOSTS=$(HOSTS) $(BACKEND) $(call tests,needs=kills,-timeout 120m -parallel 4))
 
 test-ssh: node-image ## hosts over ssh: containers with an sshd, of the image that node-image makes
 	fixtures/node/machines down $(MACHINES)

@@ -125,6 +125,9 @@ func kills(t *testing.T, every int, few []string, test func(t *testing.T, b *rai
 		for lane := range max(1, op.lanes) {
 			t.Run(fmt.Sprintf("%s %d", name, lane+1), func(t *testing.T) {
 				if why := provision.WhyMissing(provision.FindCommands("", lab.ProgramAPIServer)); op.servers > 0 && why != "" {
+					if which == "all" {
+						t.Fatal(why)
+					}
 					t.Skip(why)
 				}
 				t.Parallel()

@@ -61,7 +61,7 @@ func readOutcomes(t *testing.T) outcomes {
 func (o outcomes) write(t *testing.T) {
 	t.Helper()
 	var b bytes.Buffer
-	b.WriteString("# What operations do on releases of etcd, measured by `make test-museum ALL=1 UPDATE=-update`.\n")
+	b.WriteString("# What operations do on releases of etcd, measured by `make test-museum ALL=1 UPDATE=1`.\n")
 	for _, x := range trials {
 		keys := slices.SortedFunc(maps.Keys(o), func(a, b trialOn) int {
 			return cmp.Or(cmp.Compare(a.release, b.release), -cmp.Compare(a.login, b.login))

@@ -19,7 +19,7 @@ const (
 	answersPage = "../../fixtures/zoo/ANSWERS.md"
 	answersHead = `# What etcdrill says about clusters of other tools
 
-` + "`make test-zoo ALL=1 UPDATE=-update`" + ` writes this page from its answers about the [zoo](README.md).
+` + "`make test-zoo ALL=1 UPDATE=1`" + ` writes this page from its answers about the [zoo](README.md).
 `
 )
 
