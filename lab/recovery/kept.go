@@ -89,7 +89,8 @@ func addOnlyCopies(ctx context.Context, e *lab.Env, kept []Kept) error {
 		return err
 	}
 	return lab.Each(e.Nodes, func(_ int, m *lab.Node) error {
-		for i, k := range kept {
+		for i := range kept {
+			k := &kept[i] // a copy would read what the goroutine of another node writes
 			if k.Node != m.Name || !k.Data {
 				continue
 			}
@@ -98,7 +99,7 @@ func addOnlyCopies(ctx context.Context, e *lab.Env, kept []Kept) error {
 				by = past[at]
 			}
 			if only := restore.ReadOnlyCopy(ctx, m, k.Path, k.clusters, by, past); only.Any() || only.Unknown != "" {
-				kept[i].Only = append(k.Only, state.OnlyCopy{Member: m.Name, OnlyCopy: only, Kept: true})
+				k.Only = append(k.Only, state.OnlyCopy{Member: m.Name, OnlyCopy: only, Kept: true})
 			}
 		}
 		return ctx.Err()
