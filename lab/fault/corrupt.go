@@ -175,15 +175,28 @@ func (f *Corrupt) findValue(ctx context.Context, e *lab.Env, m *lab.Node) ([]byt
 		return nil, err
 	}
 	record := encodeValue(kv)
-	bound, cancel := context.WithTimeout(ctx, 5*time.Second)
-	defer cancel()
-	return record, lab.Until(bound, fmt.Sprintf("the value of %q to be in the database of %s", kv.Key, m.Name), func(ctx context.Context) error {
+	if err := awaitRecord(ctx, m, record); err != nil {
+		return nil, fmt.Errorf("waiting for the value of %q to be in the database of %s: %w", kv.Key, m.Name, err)
+	}
+	return record, nil
+}
+
+// awaitRecord gives etcd five seconds to write a record into its database. Reading a large one may take longer.
+func awaitRecord(ctx context.Context, m *lab.Node, record []byte) error {
+	deadline := time.Now().Add(5 * time.Second)
+	for {
+		isLastTry := time.Now().After(deadline)
 		data, err := lab.ReadFile(ctx, m.Host, dbFile(m.Etcd.DataDir))
-		if err == nil && !bytes.Contains(data, record) {
-			err = errors.New("it is not there")
+		if err != nil || bytes.Contains(data, record) {
+			return err
 		}
-		return err
-	})
+		if isLastTry {
+			return errors.New("it is not there")
+		}
+		if err := lab.Sleep(ctx, 50*time.Millisecond); err != nil {
+			return err
+		}
+	}
 }
 
 // changeValue changes the last byte of a value in all its copies, because bolt also keeps old
