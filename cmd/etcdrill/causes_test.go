@@ -134,18 +134,23 @@ func TestNextSurvivorIsTried(t *testing.T) {
 	}
 	t.Parallel()
 	b := admit(t, "", 5)
-	b.must("do", "move-leader", "--to", "m1") // so no log is longer
-	b.settle()
 	for _, members := range []string{"m3,m4,m5", "m2", "m1"} {
 		b.must("do", "stop", members)
 	}
-	b.on("m1", spoilPage)
 	for _, m := range []string{"m3", "m4", "m5"} {
 		b.on(m, "rm -r data/member")
 	}
+
+	// Elections decide whose log is longer.
+	best, next := "m1", "m2"
+	if plan, _ := b.command("recover-quorum", "--dry-run"); strings.Contains(plan, "continues with the data of m2") {
+		best, next = next, best
+	}
+	b.on(best, spoilPage)
+
 	said := b.follow(b.awaitAdvice("no quorum")[0])
-	if want := "m1: etcd does not start with the data: "; !strings.Contains(said, want) || !strings.Contains(said, "Trying m2") {
-		t.Errorf("want %q, and then m2:\n%s", want, said)
+	if want := best + ": etcd does not start with the data: "; !strings.Contains(said, want) || !strings.Contains(said, "Trying "+next) {
+		t.Errorf("want %q, and then %s:\n%s", want, next, said)
 	}
 	b.isWell()
 }
