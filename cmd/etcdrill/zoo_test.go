@@ -109,7 +109,7 @@ func (a animal) try(t *testing.T, dir string) {
 			a.judge(t, state+" adoption", a.findWrongRefusal(answer), answer)
 			page.add(state+", adopted", answer)
 		}
-		if state == "healthy" && *update && all && slices.Contains(commonAnimals, a.name) { // it takes minutes
+		if state == "healthy" && adoptable && *update && all && slices.Contains(commonAnimals, a.name) { // it takes minutes
 			b.tryUses(page)
 		}
 		b.command("down", zooLab).Run()
