@@ -17,7 +17,7 @@ func (r *replay) describeMixUp() string {
 	switch {
 	case r.lacksOwnMember():
 		sign = "it doesn't know the WAL's member"
-	case r.files.log.hasStrayPut(r.base):
+	case len(r.files.log.listStrayPuts(r.base)) > 0:
 		sign = "their last writes differ"
 	case !r.belongs && r.lacksAllUpdates():
 		sign = "none of the WAL's updates fits it"
@@ -35,12 +35,12 @@ func (r *replay) lacksOwnMember() bool {
 	return !r.state.knowsOneOf(map[string][]byte{fmt.Sprintf("%x", w.member): nil})
 }
 
-// hasStrayPut looks at a database of which the log lacks a recent put. In one history, that put is older than the entries
+// listStrayPuts looks at a database of which the log lacks a recent put. In one history, that put is older than the entries
 // that lead to the database. So each of those has either left one of the later records, or failed. A stray one has left none.
-func (l *raftLog) hasStrayPut(d *database) bool {
+func (l *raftLog) listStrayPuts(d *database) []put {
 	_, lacking := l.trace(d, d.index)
 	if lacking == 0 || lacking < d.compacted || d.suspects[lacking] {
-		return false
+		return nil
 	}
 
 	later := map[uint64]bool{}
@@ -58,8 +58,20 @@ func (l *raftLog) hasStrayPut(d *database) bool {
 			explained[p.index] = true
 		}
 	}
-	return slices.ContainsFunc(l.puts, func(p put) bool {
-		return p.index <= d.index && !explained[p.index] && l.reach(p.index) >= d.index
+	var stray []put
+	for _, p := range l.puts {
+		if p.index <= d.index && !explained[p.index] && l.reach(p.index) >= d.index {
+			stray = append(stray, p)
+		}
+	}
+	return stray
+}
+
+// hasCertainStrayPut tells whether a stray put can't have failed. Then the entries don't lead to the database.
+func (l *raftLog) hasCertainStrayPut(d *database) bool {
+	return slices.ContainsFunc(l.listStrayPuts(d), func(p put) bool {
+		request, err := l.at(p.index).request()
+		return err == nil && effects{l, d}.madeRevision(p.index, request)
 	})
 }
 

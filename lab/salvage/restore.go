@@ -90,6 +90,9 @@ func (l *raftLog) beginsAfter(d *database, founders map[string][]byte) bool {
 	if d.index > l.reach(l.restoredAt) {
 		return !slices.ContainsFunc(d.records, l.hasPut)
 	}
+	if l.hasCertainStrayPut(d) { // a client may have written the last value again
+		return true
+	}
 
 	for _, r := range slices.Backward(d.records) {
 		if r.version > 0 {

@@ -1,0 +1,87 @@
+package salvage_test
+
+import (
+	"bytes"
+	"fmt"
+	"maps"
+	"strings"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/etcdrill/etcdrill/lab/salvage"
+)
+
+// A key was deleted on a lost page. A refused request for its old value is not the one that made its record.
+func TestRepeatedValueConfirmsNoDeletedKey(t *testing.T) {
+	t.Parallel()
+	page := strings.Repeat("x", pageSize/3)
+	var ops []clientv3.Op
+	fill := func(text string) {
+		for i := range 9 {
+			ops = append(ops, clientv3.OpPut(fmt.Sprint(text, i), page))
+		}
+	}
+	fill("early ")
+	ops = append(ops, clientv3.OpPut("lock", "the same value"))
+	fill("middle ")
+	fill("lost page ")
+	ops = append(ops, clientv3.OpDelete("lock"))
+	fill("lost page again ")
+	never := []clientv3.Cmp{clientv3.Compare(clientv3.Version("none"), ">", 0)}
+	ops = append(ops, clientv3.OpTxn(never, []clientv3.Op{clientv3.OpPut("lock", "the same value")}, nil))
+	fill("late ")
+	r := recordOps(t, ops)
+
+	for _, lost := range [][]string{{"lost page 3"}, {"lost page 3", "the same value"}} {
+		w := r.copyMember(t, 1, false)
+		w.edit(w.db, func(data []byte) []byte { return clearPagesWith(data, "lost page") })
+		for _, text := range lost {
+			w.edit(w.wals[0], func(data []byte) []byte { return bytes.Replace(data, []byte(text), bytes.ToUpper([]byte(text)), 1) })
+		}
+
+		a := must(salvageFiles(t, 0, w.dir))(t)
+		if a.IsConfirmed("lock") || !a.IsConfirmed("late 8") {
+			t.Errorf("the WAL lacks %q: want the late keys confirmed, and not the lock: %+v", lost, a)
+		}
+	}
+}
+
+// An application writes its last value again after the restore. That doesn't make the snapshot a later one.
+func TestRepeatedValueHidesNoRestore(t *testing.T) {
+	t.Parallel()
+	for _, at := range []int{0, 3, 6, 9} {
+		t.Run(fmt.Sprint("after ", at), func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t, embedded(t))
+			c.start(1, []int{1})
+			c.connect()
+			for i := range 9 {
+				must(c.client.Put(t.Context(), fmt.Sprint("old", i), "v"))(t)
+			}
+			must(c.client.Put(t.Context(), "heartbeat", "alive"))(t)
+			origin := c.saveSnapshot("origin")
+			c.stop(1)
+
+			c.restore(origin)
+			for i := range 20 {
+				if i == at {
+					must(c.client.Put(t.Context(), "heartbeat", "alive"))(t)
+				}
+				must(c.client.Put(t.Context(), fmt.Sprint("new", i), "v"))(t)
+			}
+			want, _ := readSnapshot(t, c.saveSnapshot("last"))
+			c.kill()
+
+			a := must(salvageFiles(t, 0, c.data(1), origin))(t)
+			if got, _ := readSnapshot(t, a.File); !maps.Equal(got, want) || !a.Exact {
+				t.Errorf("got %v, want %v: %+v", got, want, a)
+			}
+
+			a, err := salvageFiles(t, 0, c.data(1)+"/member/wal", origin)
+			if err != nil || a.Exact && a.Keys != len(want) || a.Source != salvage.FromSnapshot {
+				t.Errorf("without the database: %v, %+v", err, a)
+			}
+		})
+	}
+}
