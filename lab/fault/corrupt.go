@@ -175,28 +175,24 @@ func (f *Corrupt) findValue(ctx context.Context, e *lab.Env, m *lab.Node) ([]byt
 		return nil, err
 	}
 	record := encodeValue(kv)
-	if err := awaitRecord(ctx, m, record); err != nil {
-		return nil, fmt.Errorf("waiting for the value of %q to be in the database of %s: %w", kv.Key, m.Name, err)
-	}
-	return record, nil
+	return record, awaitRecord(ctx, m, record, fmt.Sprintf("the value of %q to be in the database of %s", kv.Key, m.Name))
 }
 
 // awaitRecord gives etcd five seconds to write a record into its database. Reading a large one may take longer.
-func awaitRecord(ctx context.Context, m *lab.Node, record []byte) error {
+func awaitRecord(ctx context.Context, m *lab.Node, record []byte, what string) error {
 	deadline := time.Now().Add(5 * time.Second)
-	for {
-		isLastTry := time.Now().After(deadline)
+	tries, endTries := context.WithCancel(ctx)
+	defer endTries()
+	return lab.Until(tries, what, func(context.Context) error {
+		if time.Now().After(deadline) {
+			endTries() // this is the last one
+		}
 		data, err := lab.ReadFile(ctx, m.Host, dbFile(m.Etcd.DataDir))
-		if err != nil || bytes.Contains(data, record) {
-			return err
+		if err == nil && !bytes.Contains(data, record) {
+			err = errors.New("it is not there")
 		}
-		if isLastTry {
-			return errors.New("it is not there")
-		}
-		if err := lab.Sleep(ctx, 50*time.Millisecond); err != nil {
-			return err
-		}
-	}
+		return err
+	})
 }
 
 // changeValue changes the last byte of a value in all its copies, because bolt also keeps old

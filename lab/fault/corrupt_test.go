@@ -32,7 +32,7 @@ func TestValueIsFoundInALargeDatabase(t *testing.T) {
 	for record, isThere := range map[string]bool{"record": true, "another": false} {
 		synctest.Test(t, func(t *testing.T) {
 			m := &lab.Node{Host: slowDatabase{start: time.Now()}}
-			if err := awaitRecord(t.Context(), m, []byte(record)); (err == nil) != isThere {
+			if err := awaitRecord(t.Context(), m, []byte(record), record); (err == nil) != isThere {
 				t.Errorf("%s: %v", record, err)
 			}
 		})
