@@ -47,26 +47,31 @@ func TestRepeatedValueConfirmsNoDeletedKey(t *testing.T) {
 	}
 }
 
-// An application writes its last value again after the restore. That doesn't make the snapshot a later one.
+// An application writes its last values again after the restore. That doesn't make the snapshot a later one.
 func TestRepeatedValueHidesNoRestore(t *testing.T) {
 	t.Parallel()
-	for _, at := range []int{0, 3, 6, 9} {
-		t.Run(fmt.Sprint("after ", at), func(t *testing.T) {
+	for _, repeat := range []struct{ values, at int }{{1, 0}, {1, 3}, {1, 6}, {1, 9}, {3, 0}, {3, 10}} {
+		t.Run(fmt.Sprint(repeat.values, " after ", repeat.at), func(t *testing.T) {
 			t.Parallel()
 			c := newCluster(t, embedded(t))
 			c.start(1, []int{1})
 			c.connect()
+			beat := func() {
+				for i := range repeat.values {
+					must(c.client.Put(t.Context(), fmt.Sprint("heartbeat", i), "alive"))(t)
+				}
+			}
 			for i := range 9 {
 				must(c.client.Put(t.Context(), fmt.Sprint("old", i), "v"))(t)
 			}
-			must(c.client.Put(t.Context(), "heartbeat", "alive"))(t)
+			beat()
 			origin := c.saveSnapshot("origin")
 			c.stop(1)
 
 			c.restore(origin)
 			for i := range 20 {
-				if i == at {
-					must(c.client.Put(t.Context(), "heartbeat", "alive"))(t)
+				if i == repeat.at {
+					beat()
 				}
 				must(c.client.Put(t.Context(), fmt.Sprint("new", i), "v"))(t)
 			}

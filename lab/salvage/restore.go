@@ -90,7 +90,7 @@ func (l *raftLog) beginsAfter(d *database, founders map[string][]byte) bool {
 	if d.index > l.reach(l.restoredAt) {
 		return !slices.ContainsFunc(d.records, l.hasPut)
 	}
-	if l.hasCertainStrayPut(d) { // a client may have written the last value again
+	if l.hasCertainStrayPut(d) { // a client may have written the last values again
 		return true
 	}
 
