@@ -69,7 +69,12 @@ func TestClaimPorts(t *testing.T) {
 // start starts a process that carries the label of a lab and waits for nothing.
 func start(t *testing.T, d dir, host string) *exec.Cmd {
 	t.Helper()
-	cmd := exec.Command("sleep", "600")
+	return startLabelled(t, exec.Command("sleep", "600"), d, host)
+}
+
+// startLabelled returns when the label shows, which is a moment after the start.
+func startLabelled(t *testing.T, cmd *exec.Cmd, d dir, host string) *exec.Cmd {
+	t.Helper()
 	cmd.Env = append(os.Environ(), labels(d, "x", host)...)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -77,6 +82,19 @@ func start(t *testing.T, d dir, host string) *exec.Cmd {
 	gone := make(chan struct{})
 	go func() { cmd.Wait(); close(gone) }()
 	t.Cleanup(func() { cmd.Process.Kill(); <-gone })
+
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	err := lab.Until(ctx, "the label", func(context.Context) error {
+		all, err := listLabelled()
+		if slices.ContainsFunc(all, func(l labelled) bool { return l.PID == cmd.Process.Pid }) {
+			return nil
+		}
+		return errors.Join(err, errors.New("not listed"))
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
 	return cmd
 }
 
@@ -111,6 +129,26 @@ func TestKillLabelled(t *testing.T) {
 	}
 	if err := killLabelled(ctx, ours); err != nil {
 		t.Error(err)
+	}
+}
+
+// A process that is killed loses its label first. It keeps its files and ports until it has freed its memory.
+func TestKillLabelledWaitsForSlowDeath(t *testing.T) {
+	output, input, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = errors.Join(output.Close(), input.Close()) }()
+	cmd := exec.Command("dd", "if=/dev/zero", "bs=268435456", "count=1")
+	cmd.Stdout = input
+	d := dir(t.TempDir())
+	startLabelled(t, cmd, d, "m1")
+	if _, err := output.Read(make([]byte, 1)); err != nil { // its memory is filled
+		t.Fatal(err)
+	}
+
+	if err := killLabelled(t.Context(), d); err != nil || alive(cmd.Process.Pid) {
+		t.Errorf("want it gone: %v", err)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
@@ -69,25 +70,31 @@ func killLabelled(ctx context.Context, d dir) error {
 	for pid := os.Getpid(); pid > 1 && !spare[pid]; pid = process.Parent(pid) {
 		spare[pid] = true
 	}
+	var dying []labelled // they lose their labels before their files and ports
 	for {
+		dying = slices.DeleteFunc(dying, func(l labelled) bool { return !l.Alive() })
 		all, err := listLabelled()
 		if err != nil {
 			return fmt.Errorf("looking for processes of the lab: %w", err)
 		}
-		var left []string
 		for _, l := range all {
-			if l.dir != string(d) || spare[l.PID] {
+			isKilled := slices.ContainsFunc(dying, func(other labelled) bool { return other.Life == l.Life })
+			if l.dir != string(d) || spare[l.PID] || isKilled {
 				continue
 			}
-			left = append(left, l.String())
+			dying = append(dying, l)
 			if err := kill(l.Life); err != nil {
 				return fmt.Errorf("kill %s: %w", l, err)
 			}
 		}
-		if len(left) == 0 {
+		if len(dying) == 0 {
 			return nil
 		}
 		if err := lab.Sleep(ctx, 2*time.Millisecond); err != nil {
+			var left []string
+			for _, l := range dying {
+				left = append(left, l.String())
+			}
 			return fmt.Errorf("still there: %s: %w", strings.Join(left, ", "), err)
 		}
 	}
