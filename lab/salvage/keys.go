@@ -199,13 +199,7 @@ func (c *keyCheck) findCurrent() func(record) bool {
 		return func(r record) bool { return !c.doubted.contain(r.revision) }
 	}
 
-	ownPuts := c.findOwnPuts()
-	var before uint64 // an entry that precedes the threats
-	for _, r := range c.state.records {
-		if r.revision < threats[0].From {
-			before = max(before, ownPuts[r.revision])
-		}
-	}
+	before := c.findEntryBefore(threats[0].From)
 	return func(r record) bool {
 		w := c.words.byKey[r.key]
 		switch {
@@ -216,37 +210,18 @@ func (c *keyCheck) findCurrent() func(record) bool {
 		case w == nil, c.unplaced > 0:
 			return false
 		}
-		known := max(before, ownPuts[r.revision])
-		return known >= c.words.since && w.touched <= known && c.words.hadLease(w.lease, known)
+		return before >= c.words.since && w.touched <= before && c.words.hadLease(w.lease, before)
 	}
 }
 
-// findOwnPuts returns the entries that made revisions, where that is known. A request with the value of a record may
-// only repeat it, and may have failed. It is the record's own if there is no other, and the log has the put before it too.
-func (c *keyCheck) findOwnPuts() map[int64]uint64 {
-	l := c.files.log
-	indexes := map[int64]uint64{}
-	var previous *record // of an earlier revision
-	var last *record
-	for i := range c.state.records {
-		r := &c.state.records[i]
-		if r.version == 0 {
-			continue
-		}
-		if last != nil && last.revision < r.revision {
-			previous = last
-		}
-		last = r
-		if previous == nil || l.countPuts(*r) != 1 {
-			continue
-		}
-
-		index := l.findValue(r.sum, c.index)
-		if index > 0 && l.findPut(*previous, index-1) >= c.words.since {
-			indexes[r.revision] = index
-		}
+// findEntryBefore returns an entry that precedes a revision, or 0. Only the replay knows that. A request with the value
+// of a record doesn't: it may only repeat that value, and may have failed.
+func (r *replay) findEntryBefore(revision int64) uint64 {
+	replayed := revision - 1 - r.base.revision()
+	if replayed < 0 || replayed >= int64(len(r.reachedAt)) || r.base.lacksEnd() {
+		return 0
 	}
-	return indexes
+	return r.reachedAt[replayed]
 }
 
 // hasSecondCopy tells whether a file with a checksum, or any other than own, has a record too.

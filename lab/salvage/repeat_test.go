@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 
@@ -12,39 +13,50 @@ import (
 	"github.com/etcdrill/etcdrill/lab/salvage"
 )
 
-// A key was deleted on a lost page. A refused request for its old value is not the one that made its record.
+// A key was deleted on a lost page. Refused requests for old values are not those that made their records.
 func TestRepeatedValueConfirmsNoDeletedKey(t *testing.T) {
 	t.Parallel()
-	page := strings.Repeat("x", pageSize/3)
-	var ops []clientv3.Op
-	fill := func(text string) {
-		for i := range 9 {
-			ops = append(ops, clientv3.OpPut(fmt.Sprint(text, i), page))
-		}
+	for _, repeated := range [][]string{{"lock"}, {"before", "lock"}, {"before", "lock", "after"}} {
+		t.Run(strings.Join(repeated, " "), func(t *testing.T) {
+			t.Parallel()
+			r := recordRefusedRepeats(t, repeated)
+			for _, lost := range [][]string{{"lost page 3"}, {"lost page 3", "the same value"}} {
+				w := r.copyMember(t, 1, false)
+				w.edit(w.db, func(data []byte) []byte { return clearPagesWith(data, "lost page") })
+				for _, text := range lost {
+					w.edit(w.wals[0], func(data []byte) []byte {
+						return bytes.Replace(data, []byte(text), bytes.ToUpper([]byte(text)), len(repeated))
+					})
+				}
+
+				a := must(salvageFiles(t, 0, w.dir))(t)
+				if a.IsConfirmed("lock") || !a.IsConfirmed("late 8") {
+					t.Errorf("the WAL lacks %q: want the late keys confirmed, and not the lock: %+v", lost, a)
+				}
+			}
+		})
 	}
-	fill("early ")
-	ops = append(ops, clientv3.OpPut("lock", "the same value"))
-	fill("middle ")
-	fill("lost page ")
-	ops = append(ops, clientv3.OpDelete("lock"))
-	fill("lost page again ")
+}
+
+// recordRefusedRepeats writes some keys, deletes the lock among them, and asks in vain for the same values again.
+func recordRefusedRepeats(t *testing.T, keys []string) *recording {
+	t.Helper()
+	var puts, refused []clientv3.Op
 	never := []clientv3.Cmp{clientv3.Compare(clientv3.Version("none"), ">", 0)}
-	ops = append(ops, clientv3.OpTxn(never, []clientv3.Op{clientv3.OpPut("lock", "the same value")}, nil))
-	fill("late ")
-	r := recordOps(t, ops)
-
-	for _, lost := range [][]string{{"lost page 3"}, {"lost page 3", "the same value"}} {
-		w := r.copyMember(t, 1, false)
-		w.edit(w.db, func(data []byte) []byte { return clearPagesWith(data, "lost page") })
-		for _, text := range lost {
-			w.edit(w.wals[0], func(data []byte) []byte { return bytes.Replace(data, []byte(text), bytes.ToUpper([]byte(text)), 1) })
-		}
-
-		a := must(salvageFiles(t, 0, w.dir))(t)
-		if a.IsConfirmed("lock") || !a.IsConfirmed("late 8") {
-			t.Errorf("the WAL lacks %q: want the late keys confirmed, and not the lock: %+v", lost, a)
-		}
+	for _, key := range keys {
+		put := clientv3.OpPut(key, "the same value")
+		puts = append(puts, put)
+		refused = append(refused, clientv3.OpTxn(never, []clientv3.Op{put}, nil))
 	}
+	return recordOps(t, slices.Concat(fillPages("early "), puts, fillPages("middle "), fillPages("lost page "),
+		[]clientv3.Op{clientv3.OpDelete("lock")}, fillPages("lost page again "), refused, fillPages("late ")))
+}
+
+func fillPages(prefix string) (ops []clientv3.Op) {
+	for i := range 9 {
+		ops = append(ops, clientv3.OpPut(fmt.Sprint(prefix, i), strings.Repeat("x", pageSize/3)))
+	}
+	return ops
 }
 
 // An application writes its last values again after the restore. That doesn't make the snapshot a later one.

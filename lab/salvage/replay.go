@@ -33,6 +33,8 @@ type replay struct {
 	index   uint64    // of the last entry that was applied
 	applied int       // entries
 	added   []record  // made by the applied entries; they are in no file
+	// reachedAt has for the revision of the base, and for each later one, the index after which the replay was at it.
+	reachedAt []uint64
 	// The first revision that is doubtful for each of these reasons, or 0.
 	uncommitted, versionDependent, staleLogin int64
 	rewoundFrom                               int64 // the revision of the base, if the state is from its history
@@ -85,6 +87,7 @@ func (r *replay) run(ctx context.Context) (err error) {
 	}
 
 	r.files.options.Say("replaying " + countEntries(len(entries)))
+	r.reachedAt = []uint64{entries[0].index - 1}
 	work, err := r.files.createTemp()
 	if err != nil {
 		return err
@@ -260,6 +263,9 @@ func (r *replay) apply(m *machine, e entry) error {
 
 	if e.index > r.base.index {
 		r.noteDoubts(m, e, request, refused, next)
+	}
+	if len(changes) > 0 {
+		r.reachedAt = append(r.reachedAt, e.index)
 	}
 	for sub, kv := range changes {
 		r.added = append(r.added, describeChange(next, sub, kv))
