@@ -43,6 +43,7 @@ type database struct {
 	holes      []Range         // of which records are lost
 	suspects   map[int64]bool  // revisions with a value that may be wrong
 	incomplete map[string]bool // buckets
+	orphanedBy map[int64]bool  // leases that keys are attached to, and that it lacks
 	problems   []string        // for the account
 	lastOwn    int64           // its last revision before it is patched
 	linked     bool            // it has a record in common with another file
@@ -242,12 +243,15 @@ func (d *database) checkLeases(leased map[uint64]int64) {
 	if len(d.holes) > 0 || d.index == 0 || d.incomplete["lease"] {
 		return
 	}
+	d.orphanedBy = map[int64]bool{}
 	for _, id := range leased {
 		if _, ok := d.buckets["lease"][leaseKey(id)]; !ok {
-			d.incomplete["lease"] = true
-			d.problems = append(d.problems, "it lacks leases that keys are attached to")
-			return
+			d.orphanedBy[id] = true
 		}
+	}
+	if len(d.orphanedBy) > 0 {
+		d.incomplete["lease"] = true
+		d.problems = append(d.problems, "it lacks leases that keys are attached to")
 	}
 }
 

@@ -17,7 +17,7 @@ func (r *replay) describeMixUp() string {
 	switch {
 	case r.lacksOwnMember():
 		sign = "it doesn't know the WAL's member"
-	case r.files.log.hasStrayPut(r.base):
+	case r.isContradicted, r.files.log.hasStrayPut(r.base):
 		sign = "their last writes differ"
 	case !r.belongs && r.lacksAllUpdates():
 		sign = "none of the WAL's updates fits it"
@@ -35,17 +35,12 @@ func (r *replay) lacksOwnMember() bool {
 	return !r.state.knowsOneOf(map[string][]byte{fmt.Sprintf("%x", w.member): nil})
 }
 
-// hasStrayPut looks only at a database of which the log lacks a recent put.
+// hasStrayPut looks at a database of which the log lacks a recent put. In one history, that put is older than the entries
+// that lead to the database. So each of those has either left one of the later records, or failed. A stray one has left none.
 func (l *raftLog) hasStrayPut(d *database) bool {
 	_, lacking := l.trace(d, d.index)
-	return len(l.listStrayPuts(d, lacking)) > 0
-}
-
-// listStrayPuts takes the revision of a put that the log lacks. In one history, that put is older than the entries
-// that lead to the database. So each of those has either left one of the later records, or failed. A stray one has left none.
-func (l *raftLog) listStrayPuts(d *database, lacking int64) []put {
 	if lacking == 0 || lacking < d.compacted || d.suspects[lacking] {
-		return nil
+		return false
 	}
 
 	later := map[uint64]bool{}
@@ -63,27 +58,8 @@ func (l *raftLog) listStrayPuts(d *database, lacking int64) []put {
 			explained[p.index] = true
 		}
 	}
-	var stray []put
-	for _, p := range l.puts {
-		if p.index <= d.index && !explained[p.index] && l.reach(p.index) >= d.index {
-			stray = append(stray, p)
-		}
-	}
-	return stray
-}
-
-// hasCertainStrayPut tells whether a stray put can't have failed. Then the entries don't lead to the database.
-func (l *raftLog) hasCertainStrayPut(d *database) bool {
-	lacking := int64(1) // clients may have written any number of the last values again
-	for _, r := range slices.Backward(d.records) {
-		if r.version > 0 && l.findPut(r, d.index) == 0 {
-			lacking = r.revision
-			break
-		}
-	}
-	return slices.ContainsFunc(l.listStrayPuts(d, lacking), func(p put) bool {
-		request, err := l.at(p.index).request()
-		return err == nil && effects{l, d}.madeRevision(p.index, request)
+	return slices.ContainsFunc(l.puts, func(p put) bool {
+		return p.index <= d.index && !explained[p.index] && l.reach(p.index) >= d.index
 	})
 }
 

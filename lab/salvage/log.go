@@ -134,6 +134,12 @@ func (l *raftLog) following(index uint64) []entry {
 	return rest[:sort.Search(len(rest), func(i int) bool { return rest[i].index != index+1+uint64(i) })]
 }
 
+// leadingTo returns the entries that end with an index, back to a gap.
+func (l *raftLog) leadingTo(index uint64) []entry {
+	all := l.entries[:len(l.entries)-len(l.after(index))]
+	return all[sort.Search(len(all), func(i int) bool { return all[i].index+uint64(len(all)-1-i) == index }):]
+}
+
 // reach is the last index to which the log leads from another one.
 func (l *raftLog) reach(index uint64) uint64 { return index + uint64(len(l.following(index))) }
 

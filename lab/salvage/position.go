@@ -79,12 +79,8 @@ func (l *raftLog) findUnplaced(d *database, known anchor, end uint64) (int64, er
 
 // lacksLastPut tells whether no entry up to end can have written the last value of a database, while earlier values are in the log.
 func (l *raftLog) lacksLastPut(d *database, known anchor, end uint64) bool {
-	for _, r := range slices.Backward(d.records) {
-		if r.version > 0 {
-			return l.findPut(r, end) < known.index
-		}
-	}
-	return false
+	r := d.findLastPut()
+	return r != nil && l.findPut(*r, end) < known.index
 }
 
 // skipRevisions returns the lowest index at which n more revisions can have been made.

@@ -40,6 +40,7 @@ type replay struct {
 	rewoundFrom                               int64 // the revision of the base, if the state is from its history
 	unplaced                                  int64 // from this revision on the base may be newer than all that was replayed, or 0
 	belongs                                   bool  // there is evidence that base and log are of one history
+	isContradicted                            bool  // the base has a checksum, and lacks writes from before its index
 }
 
 // errMismatch says that the log has writes that a database should have, and hasn't.
@@ -185,6 +186,14 @@ func (r *replay) locateBase() (from uint64, found bool, err error) {
 		upTo = l.last()
 	}
 
+	members, closed := l.countMembers()
+	hasOwnEnd := closed == members && r.files.isBesideWAL(r.base)
+	if !mayBeAhead || hasOwnEnd && l.reach(r.state.index) == l.last() {
+		if upTo, err = r.findLatestEnd(upTo); err != nil {
+			return 0, false, err
+		}
+	}
+
 	from, found, err = l.locate(r.base, upTo)
 	tied, _ := l.trace(r.base, upTo)
 	r.belongs = found && tied
@@ -201,8 +210,6 @@ func (r *replay) locateBase() (from uint64, found bool, err error) {
 
 	from = max(from, earliest)
 	end := l.reach(max(from, r.state.index))
-	members, closed := l.countMembers()
-	hasOwnEnd := closed == members && r.files.isBesideWAL(r.base)
 	if hasOwnEnd && end == l.last() {
 		return from, found, nil
 	}

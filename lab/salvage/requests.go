@@ -1,6 +1,7 @@
 package salvage
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"regexp"
@@ -203,6 +204,23 @@ func (l *raftLog) hasPut(r record) bool { return l.countPuts(r) > 0 }
 
 func (l *raftLog) hasPutsUpTo(index uint64) bool {
 	return slices.ContainsFunc(l.puts, func(p put) bool { return p.index <= index })
+}
+
+// findGuardedChange is findGuard for a transaction that puts or deletes the key, and otherwise at most reads it.
+func findGuardedChange(txn *pb.TxnRequest) (key []byte, revision int64, ok bool) {
+	key, revision, ok = findGuard(txn)
+	if !ok || len(txn.Success) != 1 {
+		return nil, 0, false
+	}
+	put := txn.Success[0].GetRequestPut()
+	deletion := txn.Success[0].GetRequestDeleteRange()
+	changesKey := bytes.Equal(key, slices.Concat(put.GetKey(), deletion.GetKey())) && len(deletion.GetRangeEnd()) == 0
+
+	doesMore := func(op *pb.RequestOp) bool {
+		read := op.GetRequestRange()
+		return !bytes.Equal(read.GetKey(), key) || len(read.GetRangeEnd()) > 0
+	}
+	return key, revision, changesKey && !slices.ContainsFunc(txn.Failure, doesMore)
 }
 
 // findGuard recognises the transaction by which Kubernetes and most other clients update a key: it takes effect only

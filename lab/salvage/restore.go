@@ -41,7 +41,11 @@ func (f *Files) followRestore(ctx context.Context) error {
 	}
 	var witnesses []*database
 	for _, d := range f.databases {
-		if d.file.role != ordinary || f.log.beginsAfter(d, founders) {
+		isEarlier, err := f.log.beginsAfter(d, founders)
+		if err != nil {
+			return err
+		}
+		if d.file.role != ordinary || isEarlier {
 			d.restore = beforeRestore
 			d.index = 0
 		} else if len(d.records) > 0 {
@@ -78,28 +82,23 @@ func (l *raftLog) listFounders() (map[string][]byte, error) {
 }
 
 // beginsAfter tells whether a snapshot is older than the restore with which the log begins.
-func (l *raftLog) beginsAfter(d *database, founders map[string][]byte) bool {
+func (l *raftLog) beginsAfter(d *database, founders map[string][]byte) (bool, error) {
 	if l.restoredAt == 0 || d.source != FromSnapshot {
-		return false
+		return false, nil
 	}
 	if d.index < l.restoredAt || !d.knowsOneOf(founders) {
-		return true
+		return true, nil
 	}
 
 	// A restore with the same addresses and token gives the same member IDs, so the writes decide.
 	if d.index > l.reach(l.restoredAt) {
-		return !slices.ContainsFunc(d.records, l.hasPut)
+		return !slices.ContainsFunc(d.records, l.hasPut), nil
 	}
-	if l.hasCertainStrayPut(d) { // a client may have written the last values again
-		return true
+	if r := d.findLastPut(); r != nil && l.findPut(*r, d.index) == 0 && l.hasPutsUpTo(d.index) {
+		return true, nil
 	}
-
-	for _, r := range slices.Backward(d.records) {
-		if r.version > 0 {
-			return l.findPut(r, d.index) == 0 && l.hasPutsUpTo(d.index)
-		}
-	}
-	return false
+	lacked, err := l.findLacked(d, 0, d.index) // clients may have asked for the last values again
+	return lacked > 0, err
 }
 
 // placeSnapshot makes a snapshot from before the restore the origin of the log, if it is that.

@@ -1,0 +1,142 @@
+package salvage_test
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"testing"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// changeAt changes a key as Kubernetes does.
+func changeAt(revision int64, change clientv3.Op) clientv3.Op {
+	key := string(change.KeyBytes())
+	isUnchanged := clientv3.Compare(clientv3.ModRevision(key), "=", revision)
+	return clientv3.OpTxn([]clientv3.Cmp{isUnchanged}, []clientv3.Op{change}, []clientv3.Op{clientv3.OpGet(key)})
+}
+
+// putOldKeys gives a new cluster the keys old2 to old9, each at the revision in its name.
+func putOldKeys() (ops []clientv3.Op) {
+	for revision := 2; revision <= 9; revision++ {
+		ops = append(ops, clientv3.OpPut(fmt.Sprint("old", revision), fmt.Sprint("value ", revision)))
+	}
+	return ops
+}
+
+// listHiddenWrites are followed by a request for the value of revision 10, as if nothing had happened since.
+func listHiddenWrites() map[string][]clientv3.Op {
+	beat := clientv3.OpPut("heartbeat", "alive")
+	refused := changeAt(0, beat)
+	return map[string][]clientv3.Op{
+		"the same value":     {beat, beat},
+		"another value":      {clientv3.OpPut("heartbeat", "dead"), beat},
+		"a put":              {clientv3.OpPut("old5", "new"), refused},
+		"a deletion":         {clientv3.OpDelete("old5"), refused},
+		"a deleted prefix":   {clientv3.OpDelete("old", clientv3.WithPrefix()), refused},
+		"a guarded creation": {changeAt(0, clientv3.OpPut("new", "new")), refused},
+		"a guarded update":   {changeAt(5, clientv3.OpPut("old5", "new")), changeAt(11, clientv3.OpPut("old5", "value 5")), refused},
+		"a guarded deletion": {changeAt(5, clientv3.OpDelete("old5")), refused},
+		"a guarded repeat":   {changeAt(10, beat), changeAt(11, beat)},
+	}
+}
+
+// A power cut has left an old last page. Its last value is also that of the last request before the database's index.
+//
+//test:needs old-etcds
+func TestRepeatedValueHidesNoOldLastPage(t *testing.T) {
+	t.Parallel()
+	for version, bin := range listVersions(t) {
+		for name, hidden := range listHiddenWrites() {
+			t.Run(version+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				tryOldLastPage(t, bin, hidden)
+			})
+		}
+	}
+}
+
+func tryOldLastPage(t *testing.T, bin string, hidden []clientv3.Op) {
+	t.Helper()
+	r := startOne(newCluster(t, bin))
+	r.do(append(putOldKeys(), clientv3.OpPut("heartbeat", "alive")))
+	old := r.readDatabase()
+	r.do(hidden)
+	whole := r.readDatabase()
+	r.do([]clientv3.Op{clientv3.OpPut("late", "1"), changeAt(r.revision+1, clientv3.OpPut("late", "2"))})
+	r.kill()
+	want, _ := r.at(r.revision)
+
+	w := r.copyMember(t, 1, false)
+	w.edit(w.wals[0], func(data []byte) []byte { // so that the WAL alone is not enough
+		return bytes.Replace(data, []byte("value 2"), []byte("garbage"), 1)
+	})
+	for isWhole, database := range map[bool][]byte{true: whole, false: setIndex(old, whole)} {
+		check(t, os.WriteFile(w.db, database, 0o600))
+		a := must(salvageFiles(t, 0, w.dir))(t)
+		if got, _ := readSnapshot(t, a.File); !maps.Equal(got, want) || isWhole && !a.Exact {
+			t.Errorf("whole: %v\ngot  %q\nwant %q\n%+v", isWhole, got, want, a)
+		}
+	}
+}
+
+// readDatabase returns the database of the running member, with all writes and one root.
+func (r *recording) readDatabase() []byte {
+	must(r.client.Defragment(r.t.Context(), r.url(1, 12379)))(r.t)
+	return must(os.ReadFile(r.data(1) + "/member/snap/db"))(r.t)
+}
+
+// setIndex gives a database the log index of another one.
+func setIndex(data, other []byte) []byte {
+	name := []byte("consistent_index")
+	var index uint64
+	for _, rest := range bytes.Split(other, name)[1:] {
+		index = max(index, binary.BigEndian.Uint64(rest))
+	}
+	for _, rest := range bytes.Split(data, name)[1:] {
+		binary.BigEndian.PutUint64(rest, index)
+	}
+	return data
+}
+
+// A restore counts entries anew, so the index of its snapshot names an entry of the new log. Up to there, clients have
+// asked for all values of the snapshot again, or the snapshot is compacted.
+//
+//test:needs old-etcds
+func TestRepeatedValuesHideNoRestore(t *testing.T) {
+	t.Parallel()
+	for version, bin := range listVersions(t) {
+		for name, hidden := range listHiddenWrites() {
+			t.Run(version+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				tryHiddenRestore(t, bin, hidden)
+			})
+		}
+	}
+}
+
+func tryHiddenRestore(t *testing.T, bin string, hidden []clientv3.Op) {
+	t.Helper()
+	r := startOne(newCluster(t, bin))
+	r.do(append(putOldKeys(), clientv3.OpPut("heartbeat", "alive")))
+	must(r.client.Compact(t.Context(), r.revision, clientv3.WithCompactPhysical()))(t)
+	origin := r.saveSnapshot("origin")
+	r.stop(1)
+
+	r.restore(origin)
+	r.do(slices.Concat(hidden, slices.Repeat([]clientv3.Op{changeAt(0, clientv3.OpPut("heartbeat", "alive"))}, 15)))
+	later := r.saveSnapshot("later")
+	r.do([]clientv3.Op{clientv3.OpPut("late", "1"), changeAt(r.revision+1, clientv3.OpPut("late", "2"))})
+	r.kill()
+	want, _ := r.at(r.revision)
+
+	for _, snapshot := range []string{origin, later} {
+		a := must(salvageFiles(t, 0, r.data(1)+"/member/wal", snapshot))(t)
+		if got, _ := readSnapshot(t, a.File); !maps.Equal(got, want) || snapshot == origin && !a.Exact {
+			t.Errorf("got  %q\nwant %q\n%+v", got, want, a)
+		}
+	}
+}
