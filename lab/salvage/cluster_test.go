@@ -167,11 +167,12 @@ type recording struct {
 	others    map[int64]string  // leases and users at some revisions, as etcd listed them
 	snapshots []string
 	oldFiles  []string // earlier copies of the database of m1
+	recent    [][]byte // that database after each of the last requests; see shape
 	leases    []clientv3.LeaseID
 	compacted int64
 	revision  int64
 	guest     *clientv3.Client
-	restored  bool
+	shape     shape
 }
 
 // shape is the kind of a history.
@@ -180,6 +181,9 @@ type shape struct {
 	long, login       bool // long: its WAL has two files
 	quiet             bool // no transaction is being written at its end
 	restored          bool // early on, from its own snapshot. One member only
+	repeats           bool // clients write the same few values to the same few keys
+	guarded           bool // clients change keys only as Kubernetes does
+	recent            int  // so many more requests follow, and the database is copied after each
 	recorded          bool // its syncs are, for a power cut. One member only
 }
 
@@ -187,7 +191,7 @@ type shape struct {
 func record(t *testing.T, bin string, random *rand.Rand, s shape) *recording {
 	t.Helper()
 	r := &recording{cluster: newCluster(t, bin), random: random, members: []int{1, 2, 3}[:s.members], others: map[int64]string{}}
-	r.restored = s.restored
+	r.shape = s
 	if s.recorded {
 		r.disk = &powercut.Disk{Roots: []string{r.data(1)}, Synced: t.TempDir()}
 	}
@@ -206,6 +210,10 @@ func record(t *testing.T, bin string, random *rand.Rand, s shape) *recording {
 	}
 	for range 10 {
 		r.request()
+	}
+	for range s.recent {
+		r.request()
+		r.recent = append(r.recent, r.readDatabase())
 	}
 	if r.catchUp(); s.quiet {
 		must(r.client.Defragment(t.Context(), r.url(1, 12379)))(t)
@@ -309,9 +317,18 @@ func (r *recording) enableLogin() {
 	t.Cleanup(func() { _ = r.guest.Close() })
 }
 
-func (r *recording) key() string { return fmt.Sprintf("key/%03d", r.random.IntN(250)) }
+func (r *recording) key() string {
+	if r.shape.repeats && r.random.IntN(4) > 0 {
+		return fmt.Sprintf("key/%03d", r.random.IntN(6))
+	}
+	return fmt.Sprintf("key/%03d", r.random.IntN(250))
+}
 
-func (r *recording) value() string {
+// value makes one that no other key has, unless it is empty.
+func (r *recording) value(key string) string {
+	if r.shape.repeats && r.random.IntN(8) > 0 {
+		return "<" + key + strings.Repeat([]string{" on", " off"}[r.random.IntN(2)], 40)
+	}
 	size := []int{0, 20, 100, 100, 300, 300, 900, 900, 2500, 9000}[r.random.IntN(10)]
 	value := make([]byte, size+r.random.IntN(size+1))
 	for i := range value {
@@ -330,10 +347,13 @@ func (r *recording) request() {
 		lease = r.leases[len(r.leases)-1-r.random.IntN(min(len(r.leases), 12))]
 	}
 	switch {
+	case r.shape.guarded && n < 83:
+		r.changeGuarded(ctx, key, lease)
+		return
 	case n < 35:
-		_, _ = c.Put(ctx, key, r.value())
+		_, _ = c.Put(ctx, key, r.value(key))
 	case n < 45:
-		_, _ = c.Put(ctx, key, r.value(), clientv3.WithLease(lease))
+		_, _ = c.Put(ctx, key, r.value(key), clientv3.WithLease(lease))
 	case n < 47:
 		_, _ = c.Put(ctx, key, "", clientv3.WithIgnoreValue())
 	case n < 55:
@@ -342,13 +362,14 @@ func (r *recording) request() {
 		_, _ = c.Delete(ctx, key[:len(key)-1], clientv3.WithPrefix())
 	case n < 66:
 		_, _ = c.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(key), "=", 0)).Then(clientv3.OpPut(key,
-			r.value())).Else(clientv3.OpGet(key)).Commit()
+			r.value(key))).Else(clientv3.OpGet(key)).Commit()
 	case n < 80:
+		other := r.key()
 		_, _ = c.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(key), ">", r.revision-100)).
-			Then(clientv3.OpPut(key, r.value()), clientv3.OpPut("other/"+key, r.value())).Else(clientv3.OpDelete(key),
-			clientv3.OpPut(r.key(), r.value())).Commit()
+			Then(clientv3.OpPut(key, r.value(key)), clientv3.OpPut("other/"+key, r.value("other/"+key))).Else(clientv3.OpDelete(key),
+			clientv3.OpPut(other, r.value(other))).Commit()
 	case n < 83 && len(r.members) == 1: // it fails if that revision is compacted. Other members of 3.5 and 3.6 would apply it
-		_, _ = c.Txn(ctx).Then(clientv3.OpPut(key, r.value()),
+		_, _ = c.Txn(ctx).Then(clientv3.OpPut(key, r.value(key)),
 			clientv3.OpGet(key, clientv3.WithRev(max(1, r.compacted-3+r.random.Int64N(6))))).Commit()
 	case n < 89:
 		if granted, err := c.Grant(ctx, 3600+r.random.Int64N(1000)); err == nil {
@@ -361,16 +382,41 @@ func (r *recording) request() {
 	case n < 95:
 		_, _ = c.UserDelete(ctx, fmt.Sprint("user", r.random.IntN(20)))
 	case r.guest != nil:
-		_, _ = r.guest.Put(ctx, key, r.value())
+		_, _ = r.guest.Put(ctx, key, r.value(key))
 	}
 	if n < 35 && r.random.IntN(2) == 0 {
 		r.listOthers(ctx)
 	}
 }
 
+// changeGuarded creates, updates or deletes a key if it is at the revision that was read. Some readings are outdated.
+func (r *recording) changeGuarded(ctx context.Context, key string, lease clientv3.LeaseID) {
+	at := int64(0)
+	if r.random.IntN(6) == 0 {
+		at = r.revision
+	}
+	seen, err := r.client.Get(ctx, key, clientv3.WithRev(at))
+	if err != nil {
+		return
+	}
+	var revision int64
+	if len(seen.Kvs) > 0 {
+		revision = seen.Kvs[0].ModRevision
+	}
+
+	change := clientv3.OpPut(key, r.value(key))
+	switch r.random.IntN(8) {
+	case 0:
+		change = clientv3.OpDelete(key)
+	case 1:
+		change = clientv3.OpPut(key, r.value(key), clientv3.WithLease(lease))
+	}
+	_, _ = r.client.Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(key), "=", revision)).Then(change).Else(clientv3.OpGet(key)).Commit()
+}
+
 // listOthers asks for leases and users right after a put.
 func (r *recording) listOthers(ctx context.Context) {
-	now, err := r.client.Put(ctx, "mark", r.value())
+	now, err := r.client.Put(ctx, "mark", r.value("mark"))
 	leases, lerr := r.client.Leases(ctx)
 	users, uerr := r.client.UserList(ctx)
 	if errors.Join(err, lerr, uerr) != nil {

@@ -118,6 +118,16 @@ func (w *wreck) damageDatabase() {
 	}
 }
 
+// outdateEnd leaves a database that lacks the last few requests before its index.
+func (w *wreck) outdateEnd() {
+	recent := w.r.recent
+	from := w.random.IntN(len(recent))
+	to := min(len(recent)-1, from+1+w.random.IntN(8))
+	w.edit(w.db, func([]byte) []byte { return setIndex(recent[from], recent[to]) })
+	w.dbHit = true
+	w.done = append(w.done, fmt.Sprint("without the requests ", from+1, " to ", to))
+}
+
 // flipBit changes one bit of a current value, in all pages that have it.
 func (w *wreck) flipBit() {
 	_, changed := w.r.at(w.r.revision)
@@ -264,12 +274,14 @@ func TestDamagedDirectories(t *testing.T) {
 	shapes := map[string]shape{"one member": {members: 1, requests: 600, long: true},
 		"three members": {members: 3, requests: 600, long: true, login: true}}
 	shapes["restored"] = shape{members: 1, requests: 600, long: true, restored: true}
+	shapes["repeats"] = shape{members: 1, requests: 600, long: true, repeats: true}
+	shapes["restored, guarded, repeats"] = shape{members: 1, requests: 600, long: true, restored: true, repeats: true, guarded: true}
+	shapes["old last page"] = shape{members: 1, requests: 600, long: true, login: true, repeats: true, recent: 150}
 	cases, err := strconv.Atoi(os.Getenv("ETCDRILL_DAMAGED"))
 	compare := err == nil
 	if !compare {
 		cases = 8
-		delete(shapes, "three members")
-		delete(shapes, "restored")
+		shapes = map[string]shape{"one member": shapes["one member"]}
 	}
 	for version, bin := range listVersions(t) {
 		for name, s := range shapes {
@@ -289,10 +301,10 @@ func (r *recording) tryDamage(t *testing.T, tally map[string]int, compare bool) 
 	t.Helper()
 	w := r.copyMember(t, 1, r.random.IntN(4) > 0)
 	r.damageAnything(w)
-	paths, reaches := []string{w.dir}, w.fromZero && !r.restored || !w.dbHit
+	paths, reaches := []string{w.dir}, w.fromZero && !r.shape.restored || !w.dbHit
 	if r.random.IntN(4) == 0 {
 		i := r.random.IntN(len(r.snapshots))
-		if r.restored && (!w.fromZero || w.walHit) {
+		if r.shape.restored && (!w.fromZero || w.walHit) {
 			i = max(i, 1) // the first is from before the restore, and refused
 		}
 		paths, reaches = append(paths, r.snapshots[i]), reaches || i > 0 // the first is older than the second WAL file
@@ -389,7 +401,9 @@ func isListening(url string) (bool, error) {
 
 func (r *recording) damageAnything(w *wreck) {
 	n := r.random.IntN(10)
-	if n < 2 {
+	if len(r.recent) > 0 {
+		w.outdateEnd()
+	} else if n < 2 {
 		w.flipBit()
 	} else if n < 7 {
 		w.damageDatabase()

@@ -11,37 +11,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
-// findLatestEnd returns the last index up to a limit that the records of the base can have reached. Their last
-// value doesn't tell that if a client has asked for it again.
-func (r *replay) findLatestEnd(upTo uint64) (uint64, error) {
-	l := r.files.log
-	previous, last := l.findAnchors(r.base)
-	if put := r.base.findLastPut(); put == nil || put.revision == last.revision {
-		return upTo, nil
-	}
-
-	for {
-		lacked, err := l.findLacked(r.base, previous.index, upTo)
-		if lacked == 0 || err != nil {
-			return upTo, err
-		}
-		if r.base.hasChecksum() { // it has no old page, so it may be of another history
-			r.isContradicted = true
-			return upTo, nil
-		}
-		upTo = lacked - 1
-	}
-}
-
-func (d *database) findLastPut() *record {
-	for i, r := range slices.Backward(d.records) {
-		if r.version > 0 {
-			return &d.records[i]
-		}
-	}
-	return nil
-}
-
 // findLacked returns an entry between two indexes that is certainly not in a database, or 0.
 func (l *raftLog) findLacked(d *database, after, upTo uint64) (lacked uint64, err error) {
 	entries := l.leadingTo(upTo)

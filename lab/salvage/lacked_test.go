@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/etcdrill/etcdrill/lab/salvage"
 )
 
 // changeAt changes a key as Kubernetes does.
@@ -53,30 +55,85 @@ func TestRepeatedValueHidesNoOldLastPage(t *testing.T) {
 		for name, hidden := range listHiddenWrites() {
 			t.Run(version+"/"+name, func(t *testing.T) {
 				t.Parallel()
-				tryOldLastPage(t, bin, hidden)
+				r := startOne(newCluster(t, bin))
+				r.do(append(putOldKeys(), clientv3.OpPut("heartbeat", "alive")))
+				r.tryOldLastPage(func() { r.do(hidden) })
 			})
 		}
 	}
 }
 
-func tryOldLastPage(t *testing.T, bin string, hidden []clientv3.Op) {
-	t.Helper()
-	r := startOne(newCluster(t, bin))
-	r.do(append(putOldKeys(), clientv3.OpPut("heartbeat", "alive")))
+func TestOldLastPageEndsWithADeletion(t *testing.T) {
+	t.Parallel()
+	refused := []clientv3.Op{changeAt(1, clientv3.OpDelete("old5")), changeAt(0, clientv3.OpPut("old5", "new"))}
+	for name, early := range map[string][]clientv3.Op{"the only one": nil, "after refused ones": refused} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := startOne(newCluster(t, embedded(t)))
+			r.do(slices.Concat(putOldKeys(), []clientv3.Op{clientv3.OpPut("heartbeat", "alive")}, early))
+			r.do([]clientv3.Op{clientv3.OpDelete("old5")})
+			r.tryOldLastPage(func() { r.do([]clientv3.Op{clientv3.OpPut("heartbeat", "alive")}) })
+		})
+	}
+}
+
+func TestNewUserHidesNoOldLastPage(t *testing.T) {
+	t.Parallel()
+	for _, login := range []bool{false, true} {
+		t.Run(fmt.Sprint("login ", login), func(t *testing.T) {
+			t.Parallel()
+			r := startOne(newCluster(t, embedded(t)))
+			if login {
+				r.enableLogin()
+			}
+			r.do(putOldKeys())
+			r.tryOldLastPage(func() {
+				r.do([]clientv3.Op{clientv3.OpDelete("old5")})
+				must(r.client.UserAdd(t.Context(), "new", "password"))(t)
+			})
+		})
+	}
+}
+
+// An old page of leases lacks one. The WAL has its grant before the database's index, and its use and its end after it.
+func TestLaterRevocationHidesNoLostLease(t *testing.T) {
+	t.Parallel()
+	r := startOne(newCluster(t, embedded(t)))
+	r.do(putOldKeys())
 	old := r.readDatabase()
-	r.do(hidden)
+	lease := must(r.client.Grant(t.Context(), 3600))(t).ID
+	old = setIndex(old, r.readDatabase())
+	r.do([]clientv3.Op{clientv3.OpPut("old5", "leased", clientv3.WithLease(lease))})
+	must(r.client.Revoke(t.Context(), lease))(t)
+	r.catchUp()
+	r.kill()
+
+	a := r.salvageWith(old)
+	if untrue, _ := r.judge(t, a); a.Exact || len(untrue) > 0 || a.IsConfirmed("old5") {
+		t.Errorf("%q\n%+v", untrue, a)
+	}
+}
+
+// salvageWith puts a database beside the WAL. The WAL alone is not enough.
+func (r *recording) salvageWith(database []byte) *salvage.Account {
+	w := r.copyMember(r.t, 1, false)
+	w.edit(w.wals[0], func(data []byte) []byte { return bytes.Replace(data, []byte("value 2"), []byte("garbage"), 1) })
+	check(r.t, os.WriteFile(w.db, database, 0o600))
+	return must(salvageFiles(r.t, 0, w.dir))(r.t)
+}
+
+// tryOldLastPage wants all writes, from a whole database and from one that lacks those of hide.
+func (r *recording) tryOldLastPage(hide func()) {
+	t := r.t
+	old := r.readDatabase()
+	hide()
 	whole := r.readDatabase()
 	r.do([]clientv3.Op{clientv3.OpPut("late", "1"), changeAt(r.revision+1, clientv3.OpPut("late", "2"))})
 	r.kill()
 	want, _ := r.at(r.revision)
 
-	w := r.copyMember(t, 1, false)
-	w.edit(w.wals[0], func(data []byte) []byte { // so that the WAL alone is not enough
-		return bytes.Replace(data, []byte("value 2"), []byte("garbage"), 1)
-	})
 	for isWhole, database := range map[bool][]byte{true: whole, false: setIndex(old, whole)} {
-		check(t, os.WriteFile(w.db, database, 0o600))
-		a := must(salvageFiles(t, 0, w.dir))(t)
+		a := r.salvageWith(database)
 		if got, _ := readSnapshot(t, a.File); !maps.Equal(got, want) || isWhole && !a.Exact {
 			t.Errorf("whole: %v\ngot  %q\nwant %q\n%+v", isWhole, got, want, a)
 		}
@@ -92,6 +149,7 @@ func (r *recording) readDatabase() []byte {
 // setIndex gives a database the log index of another one.
 func setIndex(data, other []byte) []byte {
 	name := []byte("consistent_index")
+	data = bytes.Clone(data)
 	var index uint64
 	for _, rest := range bytes.Split(other, name)[1:] {
 		index = max(index, binary.BigEndian.Uint64(rest))

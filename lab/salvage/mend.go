@@ -23,6 +23,7 @@ type mender struct {
 	lost     ranges   // after the compaction
 	made     []record // in the lost revisions
 	provenTo int64    // the last surviving revision that the replay has reproduced
+	provenAt uint64   // the index of the entry that made it
 }
 
 // mend returns a copy of a damaged database without the holes that the log provably fills. If there are none, it returns d.
@@ -46,18 +47,22 @@ func (f *Files) mend(ctx context.Context, d *database) (*database, error) {
 		return d, nil
 	}
 
-	from = entries[0].index - 1
-	if err := f.log.rewindLeases(start, from); err != nil {
-		return nil, err
-	}
-
-	clear(start.buckets["alarm"])
-
 	f.options.Say("replaying the WAL over the damage in " + d.name())
-	if err := m.replay(ctx, start, f.log.following(from)); err != nil {
+	if err := m.replay(ctx, start, entries[0].index-1, d.index); err != nil {
 		return nil, err
 	}
 	return m.result(), nil
+}
+
+// retrace replays the history of a database from an anchor. It returns the entry that makes its last revision, or 0.
+func (f *Files) retrace(ctx context.Context, d *database, from anchor, upTo uint64) (uint64, error) {
+	m := &mender{files: f, damaged: d, lost: mergeRanges(append(d.listDoubted(), Range{d.revision() + 1, endless}))}
+	f.options.Say("looking for the last write of " + d.name() + " in the WAL")
+	err := m.replay(ctx, d.truncate(from.revision), from.index, upTo)
+	if err != nil || m.provenTo < d.revision() {
+		return 0, err
+	}
+	return m.provenAt, nil
 }
 
 // findLatestStart returns the last index at which the first lost revision can have been written, judged by the puts that follow.
@@ -98,7 +103,13 @@ func (l *raftLog) rewindLeases(d *database, index uint64) error {
 	return nil
 }
 
-func (m *mender) replay(ctx context.Context, start *database, entries []entry) error {
+// replay applies the entries after an index to an earlier state of the database.
+func (m *mender) replay(ctx context.Context, start *database, after, upTo uint64) error {
+	if err := m.files.log.rewindLeases(start, after); err != nil {
+		return err
+	}
+	clear(start.buckets["alarm"])
+
 	work, err := m.files.createTemp()
 	if err != nil {
 		return err
@@ -113,13 +124,13 @@ func (m *mender) replay(ctx context.Context, start *database, entries []entry) e
 	if err != nil {
 		return err
 	}
-	err = m.applyAll(ctx, machine, entries)
+	err = m.applyAll(ctx, machine, m.files.log.following(after), upTo)
 	return errors.Join(err, machine.close(), work.Truncate(0))
 }
 
-func (m *mender) applyAll(ctx context.Context, machine *machine, entries []entry) error {
+func (m *mender) applyAll(ctx context.Context, machine *machine, entries []entry, upTo uint64) error {
 	for _, e := range entries {
-		if e.index > m.damaged.index || m.hasClosed(m.lost[len(m.lost)-1]) {
+		if e.index > upTo || m.provenTo == m.damaged.revision() || m.hasClosed(m.lost[len(m.lost)-1]) {
 			return nil
 		}
 		if !slices.Contains([]entryKind{write, grant, revoke, compaction}, e.kind) {
@@ -130,17 +141,18 @@ func (m *mender) applyAll(ctx context.Context, machine *machine, entries []entry
 			return err
 		}
 
-		request.Header.AuthRevision = machine.auth.Revision()
+		m.files.log.renewLogin(request.Header, e.index, max(e.index, m.damaged.index), machine.auth.Revision())
 		changes, _ := machine.apply(request, e.size)
 		revision := machine.keys.Rev()
 		switch {
 		case len(changes) == 0:
+		case slices.EqualFunc(m.damaged.at(revision), changes, record.equals):
+			m.provenTo = revision
+			m.provenAt = e.index
 		case m.lost.contain(revision):
 			if err := m.keep(revision, changes); err != nil {
 				return err
 			}
-		case slices.EqualFunc(m.damaged.at(revision), changes, record.equals):
-			m.provenTo = revision
 		default:
 			return nil
 		}

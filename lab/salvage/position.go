@@ -40,7 +40,8 @@ type anchor struct {
 // findAnchors returns the last two anchors that agree, or none. One is not enough: a lost entry may have written its value again.
 func (l *raftLog) findAnchors(d *database) (previous, last anchor) {
 	for _, r := range slices.Backward(d.records) {
-		if r.version == 0 || l.countPuts(r) != 1 {
+		mayKeepOldValue := l.findValue(r.key, l.last()) > 0 // see addPut
+		if r.version == 0 || l.countPuts(r) != 1 || mayKeepOldValue {
 			continue
 		}
 		previous = anchor{r.revision, l.findValue(r.sum, l.last())}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"math"
+	"slices"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/protobuf/proto"
@@ -188,6 +189,16 @@ func findLast(records []record) map[uint64]*record {
 		}
 	}
 	return last
+}
+
+// findLastPut returns nil if no record has a value.
+func (d *database) findLastPut() *record {
+	for i, r := range slices.Backward(d.records) {
+		if r.version > 0 {
+			return &d.records[i]
+		}
+	}
+	return nil
 }
 
 // isLive tells whether there is a record, and whether it has a value.

@@ -75,7 +75,7 @@ func (r *replay) run(ctx context.Context) (err error) {
 		r.state.index = 0 // its place in the log is unknown
 	}
 
-	entries, err := r.chooseEntries()
+	entries, err := r.chooseEntries(ctx)
 	if err != nil {
 		return err
 	}
@@ -134,7 +134,7 @@ func (r *replay) start() (err error) {
 // chooseEntries begins before the database's own index, after the entry that made its last revision. If the
 // database is whole, the writes in between failed and fail again. If one doesn't, its last page is an old one, or it
 // is of another cluster. If it is known to be damaged, they are what it lacks.
-func (r *replay) chooseEntries() ([]entry, error) {
+func (r *replay) chooseEntries(ctx context.Context) ([]entry, error) {
 	l := r.files.log
 	own := r.state.index
 	switch r.base.restore {
@@ -146,7 +146,7 @@ func (r *replay) chooseEntries() ([]entry, error) {
 	case noRestore:
 	}
 
-	from, found, err := r.locateBase()
+	from, found, err := r.locateBase(ctx)
 	hasNoPlace := own == 0 && !found && !l.beginsWith(r.base)
 	switch {
 	case err != nil, hasNoPlace:
@@ -162,7 +162,7 @@ func (r *replay) chooseEntries() ([]entry, error) {
 	again = again[:len(again)-len(l.after(own))]
 	first := len(again)
 	for ; first > 0 && again[first-1].index == own-uint64(len(again)-first); first-- {
-		if again[first-1].kind == gate && r.base.hasAllRecords() {
+		if again[first-1].permitsMore && r.base.hasAllRecords() {
 			break
 		}
 	}
@@ -174,51 +174,6 @@ func (r *replay) chooseEntries() ([]entry, error) {
 		return e.kind != write
 	})
 	return append(again, l.following(own)...), nil
-}
-
-// locateBase is locate for the base. It also notes whether that ties the base to the log.
-func (r *replay) locateBase() (from uint64, found bool, err error) {
-	l := r.files.log
-	upTo := r.state.index
-	mayHaveLaterRecords := r.base.source == FromScan || r.base.overtaken || r.base.revision() > r.base.lastOwn
-	mayBeAhead := !r.base.hasAllRecords() && (upTo == 0 || mayHaveLaterRecords)
-	if mayBeAhead {
-		upTo = l.last()
-	}
-
-	members, closed := l.countMembers()
-	hasOwnEnd := closed == members && r.files.isBesideWAL(r.base)
-	if !mayBeAhead || hasOwnEnd && l.reach(r.state.index) == l.last() {
-		if upTo, err = r.findLatestEnd(upTo); err != nil {
-			return 0, false, err
-		}
-	}
-
-	from, found, err = l.locate(r.base, upTo)
-	tied, _ := l.trace(r.base, upTo)
-	r.belongs = found && tied
-	if err != nil || r.base.hasAllRecords() {
-		return from, found, err
-	}
-
-	// A replay from too early would put old values over newer ones.
-	previous, last := l.findAnchors(r.base)
-	earliest, err := l.findEarliestEnd(r.base, last)
-	if err != nil || !mayBeAhead {
-		return max(from, min(earliest, upTo)), found, err
-	}
-
-	from = max(from, earliest)
-	end := l.reach(max(from, r.state.index))
-	if hasOwnEnd && end == l.last() {
-		return from, found, nil
-	}
-
-	r.unplaced, err = l.findUnplaced(r.base, previous, end) // the last anchor may itself be from a lost entry
-	if r.unplaced > 0 && l.lacksLastPut(r.base, previous, end) {
-		from = end
-	}
-	return from, found, err
 }
 
 func (r *replay) applyAll(ctx context.Context, m *machine, entries []entry) error {
@@ -258,6 +213,10 @@ func (r *replay) apply(m *machine, e entry) error {
 		setVersion(r.state.buckets, findVersion(loaded, request))
 		return nil
 	default:
+	}
+
+	if e.index < r.base.index {
+		r.files.log.renewLogin(request.Header, e.index, r.base.index, m.auth.Revision())
 	}
 
 	next := m.keys.Rev() + 1

@@ -34,6 +34,7 @@ type surveyed struct {
 	puts        []put              // by sum and index
 	leases      map[int64][]uint64 // the indexes of their grants and revocations
 	lastPut     map[uint64]uint64  // the sum of the last put of each key, by the checksum of the key
+	authChanges []uint64           // the indexes of requests that change users or roles
 	lastAlarm   uint64             // index
 	lastAuthOff uint64             // index
 	users       bool               // some requests name their user
@@ -153,18 +154,37 @@ func (l *raftLog) survey(ctx context.Context) error {
 			id := cmp.Or(r.GetLeaseGrant().GetID(), r.GetLeaseRevoke().GetID())
 			l.leases[id] = append(l.leases[id], e.index)
 		case gate:
-			if r.Alarm != nil {
-				l.lastAlarm = e.index
-			}
-			if r.AuthDisable != nil {
-				l.lastAuthOff = e.index
-			}
+			l.addGate(e, r)
 		default:
 		}
 		l.users = l.users || r.GetHeader().GetUsername() != ""
 	}
 	slices.SortFunc(l.puts, func(a, b put) int { return cmp.Or(cmp.Compare(a.sum, b.sum), cmp.Compare(a.index, b.index)) })
 	return nil
+}
+
+func (l *raftLog) addGate(e *entry, r *pb.InternalRaftRequest) {
+	endsAlarm := r.GetAlarm().GetAction() == pb.AlarmRequest_DEACTIVATE
+	e.permitsMore = endsAlarm || r.AuthDisable != nil || r.AuthUserGrantRole != nil || r.AuthRoleGrantPermission != nil
+	if r.Alarm != nil {
+		l.lastAlarm = e.index
+		return
+	}
+	l.authChanges = append(l.authChanges, e.index)
+	if r.AuthDisable != nil {
+		l.lastAuthOff = e.index
+	}
+}
+
+// renewLogin lets a request pass with the users and roles of a later index, which have the given revision. A login
+// that was already too old at the request's own index stays so.
+func (l *raftLog) renewLogin(h *pb.RequestHeader, index, later, revision uint64) {
+	first, _ := slices.BinarySearch(l.authChanges, index+1)
+	end, _ := slices.BinarySearch(l.authChanges, later+1)
+	wasTooOld := h.AuthRevision+uint64(end-first) < revision && l.reach(index) >= later
+	if !wasTooOld {
+		h.AuthRevision = revision
+	}
 }
 
 func (l *raftLog) addPut(p *pb.PutRequest, index uint64) {

@@ -27,6 +27,7 @@ type entry struct {
 	size        int32
 	kind        entryKind // see raftLog.survey
 	isUpdate    bool      // it puts a value if a key is still at some revision
+	permitsMore bool      // writes that were refused before it may be accepted after it
 }
 
 // run is a series of entries that a member's WAL has without damage between them.

@@ -8,6 +8,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
 // checkAgainst looks for what the log says can't be in a database, and clears values that it has too.
@@ -84,10 +85,18 @@ func (f *Files) findUnverified(d *database) map[uint64]bool {
 
 // hasLeasesOf compares the leases with those that the log has granted and revoked.
 func (d *database) hasLeasesOf(l *raftLog) bool {
+	horizon := d.index // the last entry that may have changed them
+	if v, err := versions.Parse(string(d.buckets["cluster"]["clusterVersion"])); err != nil || v[1] < 5 {
+		horizon = l.last() // the index of etcd 3.4 stands still while only leases change
+	}
+
 	for id, indexes := range l.leases {
-		// The index of etcd 3.4 stands still while only leases change.
-		last := indexes[len(indexes)-1]
-		if last > d.index || l.reach(last) < l.last() {
+		changes, _ := slices.BinarySearch(indexes, horizon+1)
+		if changes == 0 {
+			continue
+		}
+		last := indexes[changes-1]
+		if last > d.index || l.reach(last) < horizon {
 			continue
 		}
 		_, has := d.buckets["lease"][leaseKey(id)]
