@@ -400,10 +400,12 @@ func isListening(url string) (bool, error) {
 }
 
 func (r *recording) damageAnything(w *wreck) {
-	n := r.random.IntN(10)
-	if len(r.recent) > 0 {
+	if len(r.recent) > 0 { // nothing would show that if the WAL lost the same writes
 		w.outdateEnd()
-	} else if n < 2 {
+		return
+	}
+	n := r.random.IntN(10)
+	if n < 2 {
 		w.flipBit()
 	} else if n < 7 {
 		w.damageDatabase()

@@ -66,6 +66,26 @@ func (f effects) hadLease(id int64, index uint64) bool {
 	return !f.state.incomplete["lease"] && f.log.reach(f.state.index) >= index
 }
 
+// mayRefuseLease tells whether a grant or a revocation may have failed. A revocation needs the right to all keys of the lease.
+func (f effects) mayRefuseLease(e entry) bool {
+	if e.kind == grant {
+		return f.log.lastAlarm > 0 || len(f.state.buckets["alarm"]) > 0
+	}
+	if !f.log.users {
+		return false
+	}
+
+	r, err := e.request()
+	if err != nil {
+		return true
+	}
+	if revision := f.state.buckets["auth"]["authRevision"]; len(revision) == 8 {
+		f.log.renewLogin(r.Header, e.index, f.state.index, binary.BigEndian.Uint64(revision))
+	}
+	everything := []byte{0}
+	return !f.mayWrite(e.index, r.Header, everything, everything)
+}
+
 // mayWrite knows the permissions only for requests since the last change of users and roles.
 func (f effects) mayWrite(index uint64, h *pb.RequestHeader, key, end []byte) bool {
 	auth := f.state.buckets["auth"]

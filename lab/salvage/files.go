@@ -10,13 +10,14 @@
 // [Files.Save] then makes the snapshot:
 //
 //  4. It chooses the state from which the log leads furthest, intact ones first (salvage.go).
-//  5. etcd's own apply layer replays the log onto a copy of that base, from its place in the log (position.go, replay.go, machine.go).
+//  5. etcd's own apply layer replays the log onto a copy of that base, from its place in the log (start.go, replay.go, machine.go).
+//     If the last values don't tell that place, the revisions and keys do (position.go, lacked.go).
 //  6. Holes are filled by a replay over them (mend.go), from unused pages (store.go), or from a key's last request (keys.go).
 //  7. The [Account] names what stays doubtful.
 //
 // A record is one change of one key. A hole is a range of revisions whose records are lost, and a suspect is a revision with a
-// value that may be wrong. A witness is another file that can confirm or refute a state. The origin is the snapshot from which
-// the cluster was restored.
+// value that may be wrong. An anchor is a revision with a value that the log has once. A witness is another file that can
+// confirm or refute a state. The origin is the snapshot from which the cluster was restored.
 package salvage
 
 import (

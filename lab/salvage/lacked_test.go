@@ -95,6 +95,25 @@ func TestNewUserHidesNoOldLastPage(t *testing.T) {
 	}
 }
 
+// Of two writes that the last page lacks, the WAL still has the first.
+func TestLostEntryHidesNoOldLastPage(t *testing.T) {
+	t.Parallel()
+	r := startOne(newCluster(t, embedded(t)))
+	r.do(putOldKeys())
+	old := r.readDatabase()
+	r.do([]clientv3.Op{clientv3.OpDelete("old5"), clientv3.OpPut("lost", "value 2")})
+	whole := r.readDatabase()
+	r.do([]clientv3.Op{clientv3.OpPut("late", "value")})
+	r.kill()
+
+	if a := r.salvageWith(whole); !a.Exact || a.Revision != r.revision {
+		t.Errorf("with the whole database: %+v", a)
+	}
+	if a := r.salvageWith(setIndex(old, whole)); a.Exact || a.IsConfirmed("old5") {
+		t.Errorf("%+v", a)
+	}
+}
+
 // An old page of leases lacks one. The WAL has its grant before the database's index, and its use and its end after it.
 func TestLaterRevocationHidesNoLostLease(t *testing.T) {
 	t.Parallel()
@@ -114,10 +133,31 @@ func TestLaterRevocationHidesNoLostLease(t *testing.T) {
 	}
 }
 
+// An old page of leases has one that root has revoked, so a replay accepts a put that etcd refused.
+func TestLoginHidesNoRevokedLease(t *testing.T) {
+	t.Parallel()
+	r := startOne(newCluster(t, embedded(t)))
+	r.enableLogin()
+	r.do(putOldKeys())
+	lease := must(r.client.Grant(t.Context(), 3600))(t).ID
+	old := r.readDatabase()
+	must(r.client.Revoke(t.Context(), lease))(t)
+	old = setIndex(old, r.readDatabase())
+	if _, err := r.client.Put(t.Context(), "refused", "value", clientv3.WithLease(lease)); err == nil {
+		t.Fatal("the lease still exists")
+	}
+	r.do([]clientv3.Op{clientv3.OpPut("late", "value")})
+	r.kill()
+
+	if a := r.salvageWith(old); a.Exact || a.IsConfirmed("refused") {
+		t.Errorf("%+v", a)
+	}
+}
+
 // salvageWith puts a database beside the WAL. The WAL alone is not enough.
 func (r *recording) salvageWith(database []byte) *salvage.Account {
 	w := r.copyMember(r.t, 1, false)
-	w.edit(w.wals[0], func(data []byte) []byte { return bytes.Replace(data, []byte("value 2"), []byte("garbage"), 1) })
+	w.edit(w.wals[0], func(data []byte) []byte { return bytes.ReplaceAll(data, []byte("value 2"), []byte("garbage")) })
 	check(r.t, os.WriteFile(w.db, database, 0o600))
 	return must(salvageFiles(r.t, 0, w.dir))(r.t)
 }

@@ -146,28 +146,32 @@ func (r *replay) chooseEntries(ctx context.Context) ([]entry, error) {
 	case noRestore:
 	}
 
-	from, found, err := r.locateBase(ctx)
-	hasNoPlace := own == 0 && !found && !l.beginsWith(r.base)
+	end, err := r.locateBase(ctx)
+	from := end.index
+	hasNoPlace := own == 0 && !end.found && !l.beginsWith(r.base)
 	switch {
 	case err != nil, hasNoPlace:
 		return nil, err
 	case from >= own:
 		r.index = from
 		return l.following(from), nil
-	case found && !r.base.hasAllRecords() && l.reach(from) < own:
+	case end.found && !r.base.hasAllRecords() && l.reach(from) < own:
 		return l.following(from), nil
 	}
 
 	again := l.after(from)
 	again = again[:len(again)-len(l.after(own))]
-	first := len(again)
-	for ; first > 0 && again[first-1].index == own-uint64(len(again)-first); first-- {
-		if again[first-1].permitsMore && r.base.hasAllRecords() {
+	if !end.isExact { // a lost entry may have made the last revision
+		again = again[max(0, len(again)-len(l.leadingTo(own))):]
+	}
+	for i, e := range slices.Backward(again) {
+		if e.permitsMore && r.base.hasAllRecords() {
+			again = again[i+1:]
 			break
 		}
 	}
 
-	again = slices.DeleteFunc(slices.Clone(again[first:]), func(e entry) bool {
+	again = slices.DeleteFunc(slices.Clone(again), func(e entry) bool {
 		if e.kind == grant || e.kind == revoke {
 			return r.base.hasAllRecords()
 		}

@@ -7,87 +7,99 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// locateBase returns the entry after which a replay starts: the one that made the last revision of the base, if that
-// can be told. found is false if the log has no trace of it. It also notes whether that ties the base to the log.
-func (r *replay) locateBase(ctx context.Context) (from uint64, found bool, err error) {
+// place is where the records of a database end in the log.
+type place struct {
+	index   uint64
+	found   bool // the log has a trace of the last put
+	isExact bool // this very entry has made the last revision
+}
+
+// locateBase returns the entry after which a replay starts. It also notes whether that ties the base to the log.
+func (r *replay) locateBase(ctx context.Context) (p place, err error) {
 	l := r.files.log
-	upTo := r.state.index
+	latest := place{index: r.state.index}
 	mayHaveLaterRecords := r.base.source == FromScan || r.base.overtaken || r.base.revision() > r.base.lastOwn
-	mayBeAhead := !r.base.hasAllRecords() && (upTo == 0 || mayHaveLaterRecords)
+	mayBeAhead := !r.base.hasAllRecords() && (latest.index == 0 || mayHaveLaterRecords)
 	if mayBeAhead {
-		upTo = l.last()
+		latest.index = l.last()
 	}
 
 	members, closed := l.countMembers()
 	hasOwnEnd := closed == members && r.files.isBesideWAL(r.base)
-	isExact := false
 	if !mayBeAhead || hasOwnEnd && l.reach(r.state.index) == l.last() {
-		if upTo, isExact, err = r.findLatestEnd(ctx, upTo); err != nil {
-			return 0, false, err
+		if latest, err = r.findLatestEnd(ctx, latest.index); err != nil {
+			return place{}, err
 		}
 	}
 
-	from, found, err = l.locate(r.base, upTo)
-	tied, _ := l.trace(r.base, upTo)
-	r.belongs = found && tied
-	if isExact {
-		return upTo, true, err
+	p.index, p.found, err = l.locate(r.base, latest.index)
+	tied, _ := l.trace(r.base, latest.index)
+	r.belongs = p.found && tied
+	if latest.isExact {
+		return latest, err
 	}
 	if err != nil || r.base.hasAllRecords() {
-		return from, found, err
+		return p, err
 	}
 
 	// A replay from too early would put old values over newer ones.
 	previous, last := l.findAnchors(r.base)
 	earliest, err := l.findEarliestEnd(r.base, last)
 	if err != nil || !mayBeAhead {
-		return max(from, min(earliest, upTo)), found, err
+		p.index = max(p.index, min(earliest, latest.index))
+		return p, err
 	}
 
-	from = max(from, earliest)
-	end := l.reach(max(from, r.state.index))
+	p.index = max(p.index, earliest)
+	end := l.reach(max(p.index, r.state.index))
 	if hasOwnEnd && end == l.last() {
-		return from, found, nil
+		return p, nil
 	}
 
 	r.unplaced, err = l.findUnplaced(r.base, previous, end) // the last anchor may itself be from a lost entry
 	if r.unplaced > 0 && l.lacksLastPut(r.base, previous, end) {
-		from = end
+		p.index = end
 	}
-	return from, found, err
+	return p, err
 }
 
-// findLatestEnd returns the last index up to a limit that the records of the base can have reached. Their last
-// change doesn't tell that if clients have asked for it more than once. isExact says that this very entry made it.
-func (r *replay) findLatestEnd(ctx context.Context, upTo uint64) (end uint64, isExact bool, err error) {
+// findLatestEnd returns the last place up to a limit that the records of the base can have reached. Their last
+// change doesn't tell that if clients have asked for it more than once, or if a lost entry may have.
+func (r *replay) findLatestEnd(ctx context.Context, upTo uint64) (place, error) {
 	l := r.files.log
 	known, _ := l.findAnchors(r.base)
 	sources, err := l.listLastSources(r.base, known.index, upTo)
 	if err != nil || len(sources) == 0 {
-		return upTo, false, err
-	}
-	if len(sources) == 1 && known.index > 0 {
-		hasLastRevision := len(r.base.at(r.base.revision())) > 0 // a compaction may have removed it
-		if hasLastRevision && l.reach(known.index) >= upTo {
-			return sources[0], true, nil
-		}
-		return upTo, false, nil
+		return place{index: upTo}, err
 	}
 
-	if r.canRetrace(known, upTo) {
-		if end, err = r.files.retrace(ctx, r.base, known, upTo); end > 0 || err != nil {
-			return end, true, err
-		}
+	hasLastRevision := len(r.base.at(r.base.revision())) > 0 // a compaction may have removed it
+	hasNoGap := known.index > 0 && l.reach(known.index) >= upTo
+	if len(sources) == 1 && hasNoGap && hasLastRevision {
+		return place{index: sources[0], found: true, isExact: true}, nil
 	}
 
+	// The last source of a put is never too early, and only an old page can make it too late.
+	mayBeWrong := !r.base.hasChecksum() || r.base.records[len(r.base.records)-1].isDeletion()
+	if mayBeWrong && r.canRetrace(known, upTo) {
+		if end, err := r.files.retrace(ctx, r.base, known, upTo); end > 0 || err != nil {
+			return place{index: end, found: true, isExact: true}, err
+		}
+	}
+	upTo, err = r.skipLacked(known.index, upTo)
+	return place{index: upTo}, err
+}
+
+// skipLacked goes back from an index until the base lacks no more entries.
+func (r *replay) skipLacked(after, upTo uint64) (uint64, error) {
 	for {
-		lacked, err := l.findLacked(r.base, known.index, upTo)
+		lacked, err := r.files.log.findLacked(r.base, after, upTo)
 		if lacked == 0 || err != nil {
-			return upTo, false, err
+			return upTo, err
 		}
 		if r.base.hasChecksum() { // it has no old page, so it may be of another history
 			r.isContradicted = true
-			return upTo, false, nil
+			return upTo, nil
 		}
 		upTo = lacked - 1
 	}

@@ -100,12 +100,8 @@ func (d *database) hasLeasesOf(l *raftLog) bool {
 			continue
 		}
 		_, has := d.buckets["lease"][leaseKey(id)]
-		granted := l.after(last - 1)[0].kind == grant
-		mayBeRefused := l.users
-		if granted {
-			mayBeRefused = l.lastAlarm > 0 || len(d.buckets["alarm"]) > 0
-		}
-		if has != granted && !mayBeRefused {
+		granted := l.at(last).kind == grant
+		if has != granted && !(effects{l, d}).mayRefuseLease(l.at(last)) {
 			return false
 		}
 	}
