@@ -213,7 +213,8 @@ func record(t *testing.T, bin string, random *rand.Rand, s shape) *recording {
 	}
 	for range s.recent {
 		r.request()
-		r.recent = append(r.recent, r.readDatabase())
+		r.saveSnapshot("recent") // it commits
+		r.recent = append(r.recent, must(os.ReadFile(r.data(1)+"/member/snap/db"))(t))
 	}
 	if r.catchUp(); s.quiet {
 		must(r.client.Defragment(t.Context(), r.url(1, 12379)))(t)

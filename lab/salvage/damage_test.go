@@ -118,14 +118,31 @@ func (w *wreck) damageDatabase() {
 	}
 }
 
-// outdateEnd leaves a database that lacks the last few requests before its index.
+// outdateEnd leaves a database that lacks the last few requests before its index, in all pages or in some.
 func (w *wreck) outdateEnd() {
 	recent := w.r.recent
 	from := w.random.IntN(len(recent))
 	to := min(len(recent)-1, from+1+w.random.IntN(8))
-	w.edit(w.db, func([]byte) []byte { return setIndex(recent[from], recent[to]) })
+	data := setIndex(recent[from], recent[to])
+	if w.random.IntN(3) > 0 {
+		data = w.mixPages(recent[from], recent[to])
+	}
+	w.edit(w.db, func([]byte) []byte { return data })
 	w.dbHit = true
 	w.done = append(w.done, fmt.Sprint("without the requests ", from+1, " to ", to))
+}
+
+// mixPages is what a disk leaves that has lost some of its last writes.
+func (w *wreck) mixPages(old, data []byte) []byte {
+	data = bytes.Clone(data)
+	oneIn := 2 + w.random.IntN(5)
+	for at := 0; at+pageSize <= min(len(old), len(data)); at += pageSize {
+		if page := old[at:][:pageSize]; !bytes.Equal(page, data[at:][:pageSize]) && w.random.IntN(oneIn) == 0 {
+			copy(data[at:], page)
+			w.done = append(w.done, fmt.Sprint("stale page ", at/pageSize))
+		}
+	}
+	return data
 }
 
 // flipBit changes one bit of a current value, in all pages that have it.
