@@ -308,6 +308,9 @@ func (a *Account) doubtEnd(r *replay) error {
 	case r.base.restore == beforeRestore:
 		a.doubt(Range{}, "the writes since the cluster's restore are missing, because nothing proves that it was restored from %s. "+
 			"If it was, give that file to salvage with --restored-from", r.base.name())
+	case r.base.mayPrecedeLog:
+		a.doubt(Range{}, "later writes may be missing, because nothing proves that %s is later than the cluster's restore. "+
+			"If the cluster was restored from it, give that file to salvage with --restored-from", r.base.name())
 	case latest > a.Revision:
 		a.doubt(Range{}, "later writes are missing: the cluster got at least to revision %s", count(latest))
 	case l.last() > r.index:

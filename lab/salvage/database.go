@@ -53,6 +53,8 @@ type database struct {
 	mended     int // records that were made anew from the log
 	restore    restoreRelation
 	spare      []record // all that a scan of the file found, if it is damaged
+
+	mayPrecedeLog bool // it looks later than the log, but may be from before the restore with which that begins
 }
 
 func newDatabase(f *file, source Source) *database {

@@ -57,6 +57,30 @@ func TestSameLastWriteInTwoClusters(t *testing.T) {
 	}
 }
 
+// A snapshot of another history has a higher index than the whole WAL. One value that both have doesn't make it the later state.
+func TestOneValueTiesNoSnapshotBeyondTheWAL(t *testing.T) {
+	writeHistory := func(cluster string, last int64) (all []*mvccpb.KeyValue) {
+		for revision := int64(2); revision <= last; revision++ {
+			all = append(all, &mvccpb.KeyValue{Key: fmt.Append(nil, "key", revision), Value: []byte(cluster), CreateRevision: revision,
+				ModRevision: revision, Version: 1})
+		}
+		all[len(all)-1].Key = []byte("health")
+		all[len(all)-1].Value = []byte("ok")
+		return all
+	}
+	snapshot := makeDatabase(t, 0, writeHistory("before the restore", 50)...)
+	sum := sha256.Sum256(snapshot)
+	file := filepath.Join(t.TempDir(), "snapshot.db")
+	if err := os.WriteFile(file, append(snapshot, sum[:]...), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	a, err := openFiles(t, file, makeWAL(t, writeHistory("after it", 30)[10:])).Save(t.Context(), t.TempDir()+"/saved.db", 0)
+	if err != nil || a.Exact {
+		t.Errorf("%v, %+v", err, a)
+	}
+}
+
 func TestValuesWithoutASecondCopyAreUnconfirmed(t *testing.T) {
 	var all []*mvccpb.KeyValue
 	for revision := int64(2); revision <= 30; revision++ {

@@ -53,6 +53,10 @@ func (f *Files) followRestore(ctx context.Context) error {
 		}
 	}
 
+	if witnesses, err = f.findHiddenOrigin(ctx, founders, witnesses); err != nil {
+		return err
+	}
+
 	for _, d := range f.databases {
 		if d.restore != beforeRestore {
 			continue
@@ -99,6 +103,32 @@ func (l *raftLog) beginsAfter(d *database, founders map[string][]byte) (bool, er
 	}
 	lacked, err := l.findLacked(d, 0, d.index) // clients may have asked for the last values again
 	return lacked > 0, err
+}
+
+// findHiddenOrigin tries the snapshots that look later than the whole log. The origin does, if it has a high index and a
+// client has written one of its values again. It returns the witnesses that are left.
+func (f *Files) findHiddenOrigin(ctx context.Context, founders map[string][]byte, witnesses []*database) ([]*database, error) {
+	looksLater := func(d *database) bool {
+		return f.log.restoredAt > 0 && d.source == FromSnapshot && d.index > f.log.last()
+	}
+	canRefute := func(d *database) bool { return d.hasAllRecords() && !looksLater(d) }
+	for _, d := range slices.Clone(witnesses) {
+		if !looksLater(d) {
+			continue
+		}
+		others := slices.DeleteFunc(slices.Clone(witnesses), func(w *database) bool { return w == d })
+		origin, fit, err := f.tryAsOrigin(ctx, d, founders, others)
+		switch {
+		case err != nil:
+			return nil, err
+		case fit == proven:
+			*d = *origin
+			witnesses = others
+		default:
+			d.mayPrecedeLog = !slices.ContainsFunc(others, canRefute)
+		}
+	}
+	return witnesses, nil
 }
 
 // placeSnapshot makes a snapshot from before the restore the origin of the log, if it is that.

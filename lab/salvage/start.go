@@ -33,8 +33,9 @@ func (r *replay) locateBase(ctx context.Context) (p place, err error) {
 	}
 
 	p.index, p.found, err = l.locate(r.base, latest.index)
-	tied, _ := l.trace(r.base, latest.index)
-	r.belongs = p.found && tied
+	tied, lacking := l.trace(r.base, latest.index)
+	mayOnlyRepeat := lacking > 0 && r.base.index > l.last() // no replay would show that
+	r.belongs = p.found && tied && !mayOnlyRepeat
 	if latest.isExact {
 		return latest, err
 	}
