@@ -249,6 +249,9 @@ func (a *Account) doubtReplay(r *replay) {
 		a.doubt(Range{}, "nothing proves that %s and the other files are from the same cluster", r.base.name())
 	}
 
+	if r.isAhead {
+		a.doubt(Range{r.base.revision(), endless}, "the database has later keys than leases and users, so transactions may have gone another way")
+	}
 	if r.unplaced > 0 {
 		a.doubt(Range{r.base.revision() + 1, endless}, "they were replayed from WAL entries that may be older than the database")
 	}

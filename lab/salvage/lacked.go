@@ -2,7 +2,6 @@ package salvage
 
 import (
 	"bytes"
-	"cmp"
 	"slices"
 	"sort"
 
@@ -14,7 +13,7 @@ import (
 // findLacked returns an entry between two indexes that is certainly not in a database, or 0.
 func (l *raftLog) findLacked(d *database, after, upTo uint64) (lacked uint64, err error) {
 	entries := l.leadingTo(upTo)
-	entries = entries[len(entries)-min(len(entries), int(upTo-min(upTo, after))):]
+	entries = entries[sort.Search(len(entries), func(i int) bool { return entries[i].index > after }):]
 	if len(entries) == 0 {
 		return 0, nil
 	}
@@ -43,8 +42,10 @@ func (l *raftLog) findLacked(d *database, after, upTo uint64) (lacked uint64, er
 	}
 
 	slices.Reverse(certain)
-	surplus := l.findSurplus(d, certain, upTo)
-	return min(cmp.Or(lacked, surplus), cmp.Or(surplus, lacked)), nil
+	if surplus := l.findSurplus(d, certain, upTo); surplus > 0 && (lacked == 0 || surplus < lacked) {
+		return surplus, nil
+	}
+	return lacked, nil
 }
 
 // findSurplus returns the first of some entries for which a database has no revision left, or 0. Each has made one.

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 
+	"go.etcd.io/bbolt"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/lab/salvage"
@@ -95,6 +97,56 @@ func TestNewUserHidesNoOldLastPage(t *testing.T) {
 	}
 }
 
+// The last page is newer than the index, so a replay from there would make its last revisions twice.
+//
+//test:needs old-etcds
+func TestRepeatedValueHidesNoNewerLastPage(t *testing.T) {
+	t.Parallel()
+	beat := clientv3.OpPut("heartbeat", "alive")
+	cases := map[string][]clientv3.Op{
+		"the same value": {beat},
+		"new values":     {clientv3.OpPut("new", "1"), clientv3.OpPut("new", "2"), beat},
+		"a deletion":     {beat, clientv3.OpDelete("old5")},
+	}
+	for version, bin := range listVersions(t) {
+		for name, newer := range cases {
+			t.Run(version+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				r := startOne(newCluster(t, bin))
+				r.do(append(putOldKeys(), beat))
+				old := r.readDatabase()
+				r.do(newer)
+				mixed := setIndex(r.readDatabase(), old)
+				r.do([]clientv3.Op{clientv3.OpPut("late", "1"), changeAt(r.revision+1, clientv3.OpPut("late", "2"))})
+				r.kill()
+
+				want, _ := r.at(r.revision)
+				a := r.salvageWith(mixed)
+				if got, _ := readSnapshot(t, a.File); !maps.Equal(got, want) || a.Exact {
+					t.Errorf("got  %q\nwant %q\n%+v", got, want, a)
+				}
+			})
+		}
+	}
+}
+
+// The WAL mends a lost page. Only then does it show that the last page is an old one.
+func TestLostPageAndOldLastPage(t *testing.T) {
+	t.Parallel()
+	r := startOne(newCluster(t, embedded(t)))
+	r.do(slices.Concat(putOldKeys(), fillPages("early "), fillPages("lost page "), fillPages("late ")))
+	old := r.readDatabase()
+	r.do([]clientv3.Op{clientv3.OpDelete("old5")})
+	old = setIndex(old, r.readDatabase())
+	r.kill()
+
+	want, _ := r.at(r.revision)
+	a := r.salvageWith(clearPagesWith(old, "lost page"))
+	if got, _ := readSnapshot(t, a.File); !maps.Equal(got, want) {
+		t.Errorf("got %d keys, want %d: %+v", len(got), len(want), a)
+	}
+}
+
 // Of two writes that the last page lacks, the WAL still has the first.
 func TestLostEntryHidesNoOldLastPage(t *testing.T) {
 	t.Parallel()
@@ -115,14 +167,27 @@ func TestLostEntryHidesNoOldLastPage(t *testing.T) {
 }
 
 // An old page of leases lacks one. The WAL has its grant before the database's index, and its use and its end after it.
+//
+//test:needs old-etcds
 func TestLaterRevocationHidesNoLostLease(t *testing.T) {
 	t.Parallel()
-	r := startOne(newCluster(t, embedded(t)))
+	for version, bin := range listVersions(t) {
+		t.Run(version, func(t *testing.T) {
+			t.Parallel()
+			tryLostLease(t, bin)
+		})
+	}
+}
+
+func tryLostLease(t *testing.T, bin string) {
+	t.Helper()
+	r := startOne(newCluster(t, bin))
 	r.do(putOldKeys())
-	old := r.readDatabase()
 	lease := must(r.client.Grant(t.Context(), 3600))(t).ID
-	old = setIndex(old, r.readDatabase())
-	r.do([]clientv3.Op{clientv3.OpPut("old5", "leased", clientv3.WithLease(lease))})
+	r.do([]clientv3.Op{clientv3.OpPut("early", "value")})
+	id := binary.BigEndian.AppendUint64(nil, uint64(lease))
+	old := deleteLease(t, r.readDatabase(), id)
+	r.do([]clientv3.Op{clientv3.OpPut("late", "value"), clientv3.OpPut("old5", "leased", clientv3.WithLease(lease))})
 	must(r.client.Revoke(t.Context(), lease))(t)
 	r.catchUp()
 	r.kill()
@@ -131,6 +196,18 @@ func TestLaterRevocationHidesNoLostLease(t *testing.T) {
 	if untrue, _ := r.judge(t, a); a.Exact || len(untrue) > 0 || a.IsConfirmed("old5") {
 		t.Errorf("%q\n%+v", untrue, a)
 	}
+}
+
+func deleteLease(t *testing.T, database, id []byte) []byte {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "db")
+	check(t, os.WriteFile(file, database, 0o600))
+	db := must(bbolt.Open(file, 0o600, nil))(t)
+	for range 2 { // the previous transaction lacks it too
+		check(t, db.Update(func(tx *bbolt.Tx) error { return tx.Bucket([]byte("lease")).Delete(id) }))
+	}
+	check(t, db.Close())
+	return must(os.ReadFile(file))(t)
 }
 
 // An old page of leases has one that root has revoked, so a replay accepts a put that etcd refused.

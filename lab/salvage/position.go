@@ -37,14 +37,19 @@ type anchor struct {
 	index    uint64
 }
 
-// findAnchors returns the last two anchors that agree, or none. One is not enough: a lost entry may have written its value again.
-func (l *raftLog) findAnchors(d *database) (previous, last anchor) {
+// findAnchors returns the last two anchors up to an index that agree, or none. One is not enough: a lost entry may have
+// written its value again.
+func (l *raftLog) findAnchors(d *database, upTo uint64) (previous, last anchor) {
 	for _, r := range slices.Backward(d.records) {
-		mayKeepOldValue := l.findValue(r.key, l.last()) > 0 // see addPut
-		if r.version == 0 || l.countPuts(r) != 1 || mayKeepOldValue {
+		if r.version == 0 || l.countPuts(r) != 1 {
 			continue
 		}
-		previous = anchor{r.revision, l.findValue(r.sum, l.last())}
+		index := l.findValue(r.sum, upTo)
+		mayKeepOldValue := l.findValue(r.key, l.last()) > 0 // see addPut
+		if index == 0 || mayKeepOldValue {
+			continue
+		}
+		previous = anchor{r.revision, index}
 		if last.index != 0 && previous.index+uint64(last.revision-r.revision) <= last.index {
 			return previous, last
 		}

@@ -41,6 +41,7 @@ type replay struct {
 	unplaced                                  int64 // from this revision on the base may be newer than all that was replayed, or 0
 	belongs                                   bool  // there is evidence that base and log are of one history
 	isContradicted                            bool  // the base has a checksum, and lacks writes from before its index
+	isAhead                                   bool  // the base has writes from after its index
 }
 
 // errMismatch says that the log has writes that a database should have, and hasn't.

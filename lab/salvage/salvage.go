@@ -157,7 +157,7 @@ func (f *Files) improve(ctx context.Context, best *replay, d *database, until in
 
 	if r.base.revision() > until {
 		r.rewind()
-	} else if ok, err := f.try(ctx, r); !ok {
+	} else if ok, err := f.tryDamaged(ctx, r); !ok {
 		return best, err
 	}
 
@@ -165,6 +165,16 @@ func (f *Files) improve(ctx context.Context, best *replay, d *database, until in
 		return best, nil
 	}
 	return r, nil
+}
+
+// tryDamaged is try. If that finds out that the base also lacks its end, it tries again.
+func (f *Files) tryDamaged(ctx context.Context, r *replay) (ok bool, err error) {
+	lackedEnd := r.base.lacksEnd()
+	if ok, err = f.try(ctx, r); ok || err != nil || lackedEnd || !r.base.lacksEnd() {
+		return ok, err
+	}
+	*r = replay{files: f, base: r.base, until: r.until}
+	return f.try(ctx, r)
 }
 
 func (f *Files) mayOvertake(d *database, r *replay) bool {

@@ -37,6 +37,7 @@ func (r *replay) locateBase(ctx context.Context) (p place, err error) {
 	mayOnlyRepeat := lacking > 0 && r.base.index > l.last() // no replay would show that
 	r.belongs = p.found && tied && !mayOnlyRepeat
 	if latest.isExact {
+		r.isAhead = r.state.index > 0 && latest.index > r.state.index
 		return latest, err
 	}
 	if err != nil || r.base.hasAllRecords() {
@@ -44,7 +45,7 @@ func (r *replay) locateBase(ctx context.Context) (p place, err error) {
 	}
 
 	// A replay from too early would put old values over newer ones.
-	previous, last := l.findAnchors(r.base)
+	previous, last := l.findAnchors(r.base, l.last())
 	earliest, err := l.findEarliestEnd(r.base, last)
 	if err != nil || !mayBeAhead {
 		p.index = max(p.index, min(earliest, latest.index))
@@ -64,26 +65,30 @@ func (r *replay) locateBase(ctx context.Context) (p place, err error) {
 	return p, err
 }
 
-// findLatestEnd returns the last place up to a limit that the records of the base can have reached. Their last
-// change doesn't tell that if clients have asked for it more than once, or if a lost entry may have.
+// findLatestEnd returns the last place that the records of the base can have reached. Their last change doesn't tell that
+// if clients have asked for it more than once, or if a lost entry may have. Only a replay can prove a place beyond the limit.
 func (r *replay) findLatestEnd(ctx context.Context, upTo uint64) (place, error) {
 	l := r.files.log
-	known, _ := l.findAnchors(r.base)
-	sources, err := l.listLastSources(r.base, known.index, upTo)
+	horizon := l.last() // the last page may be newer than the others
+	if r.base.hasChecksum() {
+		horizon = upTo
+	}
+	known, _ := l.findAnchors(r.base, upTo)
+	sources, err := l.listLastSources(r.base, known.index, horizon)
 	if err != nil || len(sources) == 0 {
 		return place{index: upTo}, err
 	}
 
 	hasLastRevision := len(r.base.at(r.base.revision())) > 0 // a compaction may have removed it
 	hasNoGap := known.index > 0 && l.reach(known.index) >= upTo
-	if len(sources) == 1 && hasNoGap && hasLastRevision {
+	if len(sources) == 1 && sources[0] <= upTo && hasNoGap && hasLastRevision {
 		return place{index: sources[0], found: true, isExact: true}, nil
 	}
 
 	// The last source of a put is never too early, and only an old page can make it too late.
 	mayBeWrong := !r.base.hasChecksum() || r.base.records[len(r.base.records)-1].isDeletion()
 	if mayBeWrong && r.canRetrace(known, upTo) {
-		if end, err := r.files.retrace(ctx, r.base, known, upTo); end > 0 || err != nil {
+		if end, err := r.files.retrace(ctx, r.base, known, horizon); end > 0 || err != nil {
 			return place{index: end, found: true, isExact: true}, err
 		}
 	}
@@ -93,7 +98,8 @@ func (r *replay) findLatestEnd(ctx context.Context, upTo uint64) (place, error) 
 
 // skipLacked goes back from an index until the base lacks no more entries.
 func (r *replay) skipLacked(after, upTo uint64) (uint64, error) {
-	for {
+	const mostSteps = 10 // each reads the log, and may gain only a few entries
+	for range mostSteps {
 		lacked, err := r.files.log.findLacked(r.base, after, upTo)
 		if lacked == 0 || err != nil {
 			return upTo, err
@@ -104,6 +110,7 @@ func (r *replay) skipLacked(after, upTo uint64) (uint64, error) {
 		}
 		upTo = lacked - 1
 	}
+	return upTo, nil
 }
 
 // canRetrace needs the history since an anchor. Alarms and permissions have none, so what was refused then must be refused now.

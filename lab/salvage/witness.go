@@ -85,11 +85,7 @@ func (f *Files) findUnverified(d *database) map[uint64]bool {
 
 // hasLeasesOf compares the leases with those that the log has granted and revoked.
 func (d *database) hasLeasesOf(l *raftLog) bool {
-	horizon := d.index // the last entry that may have changed them
-	if v, err := versions.Parse(string(d.buckets["cluster"]["clusterVersion"])); err != nil || v[1] < 5 {
-		horizon = l.last() // the index of etcd 3.4 stands still while only leases change
-	}
-
+	horizon := d.findLeaseHorizon(l)
 	for id, indexes := range l.leases {
 		changes, _ := slices.BinarySearch(indexes, horizon+1)
 		if changes == 0 {
@@ -106,6 +102,23 @@ func (d *database) hasLeasesOf(l *raftLog) bool {
 		}
 	}
 	return true
+}
+
+// findLeaseHorizon returns the last entry that may have changed the leases of a database. The index of etcd 3.4
+// stands still until a key changes.
+func (d *database) findLeaseHorizon(l *raftLog) uint64 {
+	if v, err := versions.Parse(string(d.buckets["cluster"]["clusterVersion"])); err == nil && v[1] >= 5 {
+		return d.index
+	}
+	for _, e := range l.after(d.index) {
+		if e.kind != write {
+			continue
+		}
+		if r, err := e.request(); err == nil && (effects{l, d}).madeRevision(e.index, r) {
+			return e.index
+		}
+	}
+	return l.last()
 }
 
 // locate finds the entry that made the last revision of a database, or one soon before it. found is false
