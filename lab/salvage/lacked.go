@@ -78,6 +78,37 @@ func (l *raftLog) findSurplus(d *database, certain []uint64, upTo uint64) uint64
 	return certain[first]
 }
 
+// isCutWithin tells whether a database has only the first changes of the entry that made its last revision.
+func (l *raftLog) isCutWithin(d *database, index uint64) (bool, error) {
+	r, err := l.at(index).request()
+	if err != nil {
+		return false, err
+	}
+	_, last, err := d.records[len(d.records)-1].load()
+	if err != nil {
+		return false, err
+	}
+
+	isCut := d.orphanedBy[r.GetLeaseRevoke().GetID()]
+	for _, branch := range listBranches(r) {
+		puts, deletes := listOps(branch)
+		putsLast := slices.ContainsFunc(puts, func(p *pb.PutRequest) bool { return bytes.Equal(p.Key, last.Key) })
+		if !putsLast && !mayDelete(branch, last.Key, 0) {
+			continue
+		}
+		isBulk := slices.ContainsFunc(deletes, func(d *pb.DeleteRangeRequest) bool { return len(d.RangeEnd) > 0 })
+		if len(puts)+len(deletes) == 1 && !isBulk {
+			return false, nil
+		}
+
+		c := &stateCheck{effects: effects{l, d}, last: findLast(d.records)}
+		if isCut, err = c.lacksPartOf(branch); !isCut {
+			return false, err
+		}
+	}
+	return isCut, nil
+}
+
 // stateCheck compares requests with the keys of a database, from the last request backwards.
 type stateCheck struct {
 	effects
@@ -132,6 +163,19 @@ func (c *stateCheck) lacks(index uint64, r *pb.InternalRaftRequest) (bool, error
 		}
 	}
 	return false, nil
+}
+
+// lacksPartOf takes a request that has made the last revision.
+func (c *stateCheck) lacksPartOf(r *pb.InternalRaftRequest) (bool, error) {
+	isUnchanged := func(key []byte) bool { return c.findModRevision(key) != c.state.revision() }
+	puts, deletes := listOps(r)
+	for _, d := range deletes {
+		keys, err := c.listKeys(d.Key, d.RangeEnd)
+		if err != nil || slices.ContainsFunc(keys, isUnchanged) {
+			return err == nil, err
+		}
+	}
+	return slices.ContainsFunc(puts, func(p *pb.PutRequest) bool { return isUnchanged(p.Key) }), nil
 }
 
 // explain notes the keys that a request may have left as the database has them.

@@ -130,6 +130,53 @@ func TestRepeatedValueHidesNoNewerLastPage(t *testing.T) {
 	}
 }
 
+// An old branch page leads to all leaves but the last, and that has the rest of a transaction.
+func TestDatabaseEndsWithinATransaction(t *testing.T) {
+	t.Parallel()
+	exists := []clientv3.Cmp{clientv3.Compare(clientv3.Version("old2"), ">", 0)}
+	puts := []clientv3.Op{clientv3.OpPut("a", "1"), clientv3.OpPut("b", "2")}
+	cases := map[string][]clientv3.Op{
+		"puts":          {clientv3.OpTxn(exists, puts, nil)},
+		"repeated puts": {clientv3.OpTxn(exists, puts, nil), clientv3.OpTxn(exists, puts, nil)},
+		"a deletion":    {clientv3.OpTxn(exists, []clientv3.Op{puts[0], clientv3.OpDelete("old5")}, puts)},
+		"a prefix":      {clientv3.OpDelete("old", clientv3.WithPrefix())},
+	}
+	for name, last := range cases {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := startOne(newCluster(t, embedded(t)))
+			r.do(append(putOldKeys(), last...))
+			whole := r.readDatabase()
+			r.do([]clientv3.Op{clientv3.OpPut("late", "value")})
+			r.kill()
+
+			r.wantAllWrites(whole, editBucket(t, whole, "key", deleteLastRecord))
+		})
+	}
+}
+
+func TestDatabaseEndsWithinARevocation(t *testing.T) {
+	t.Parallel()
+	r := startOne(newCluster(t, embedded(t)))
+	r.do(putOldKeys())
+	lease := must(r.client.Grant(t.Context(), 3600))(t).ID
+	r.do([]clientv3.Op{clientv3.OpPut("a", "1", clientv3.WithLease(lease)), clientv3.OpPut("b", "2", clientv3.WithLease(lease))})
+	must(r.client.Revoke(t.Context(), lease))(t)
+	r.catchUp()
+	partial := editBucket(t, r.readDatabase(), "key", deleteLastRecord)
+	r.kill()
+
+	a := r.salvageWith(partial)
+	if untrue, _ := r.judge(t, a); a.Exact || len(untrue) > 0 {
+		t.Errorf("%q\n%+v", untrue, a)
+	}
+}
+
+func deleteLastRecord(b *bbolt.Bucket) error {
+	revision, _ := b.Cursor().Last()
+	return b.Delete(revision)
+}
+
 // The WAL mends a lost page. Only then does it show that the last page is an old one.
 func TestLostPageAndOldLastPage(t *testing.T) {
 	t.Parallel()
@@ -186,7 +233,7 @@ func tryLostLease(t *testing.T, bin string) {
 	lease := must(r.client.Grant(t.Context(), 3600))(t).ID
 	r.do([]clientv3.Op{clientv3.OpPut("early", "value")})
 	id := binary.BigEndian.AppendUint64(nil, uint64(lease))
-	old := deleteLease(t, r.readDatabase(), id)
+	old := editBucket(t, r.readDatabase(), "lease", func(b *bbolt.Bucket) error { return b.Delete(id) })
 	r.do([]clientv3.Op{clientv3.OpPut("late", "value"), clientv3.OpPut("old5", "leased", clientv3.WithLease(lease))})
 	must(r.client.Revoke(t.Context(), lease))(t)
 	r.catchUp()
@@ -198,14 +245,13 @@ func tryLostLease(t *testing.T, bin string) {
 	}
 }
 
-func deleteLease(t *testing.T, database, id []byte) []byte {
+func editBucket(t *testing.T, database []byte, name string, edit func(*bbolt.Bucket) error) []byte {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "db")
 	check(t, os.WriteFile(file, database, 0o600))
 	db := must(bbolt.Open(file, 0o600, nil))(t)
-	for range 2 { // the previous transaction lacks it too
-		check(t, db.Update(func(tx *bbolt.Tx) error { return tx.Bucket([]byte("lease")).Delete(id) }))
-	}
+	check(t, db.Update(func(tx *bbolt.Tx) error { return edit(tx.Bucket([]byte(name))) }))
+	check(t, db.Update(func(*bbolt.Tx) error { return nil })) // so that the previous transaction is the same
 	check(t, db.Close())
 	return must(os.ReadFile(file))(t)
 }
@@ -239,20 +285,23 @@ func (r *recording) salvageWith(database []byte) *salvage.Account {
 	return must(salvageFiles(r.t, 0, w.dir))(r.t)
 }
 
-// tryOldLastPage wants all writes, from a whole database and from one that lacks those of hide.
+// tryOldLastPage tries a whole database, and one that lacks the writes of hide.
 func (r *recording) tryOldLastPage(hide func()) {
-	t := r.t
 	old := r.readDatabase()
 	hide()
 	whole := r.readDatabase()
 	r.do([]clientv3.Op{clientv3.OpPut("late", "1"), changeAt(r.revision+1, clientv3.OpPut("late", "2"))})
 	r.kill()
-	want, _ := r.at(r.revision)
+	r.wantAllWrites(whole, setIndex(old, whole))
+}
 
-	for isWhole, database := range map[bool][]byte{true: whole, false: setIndex(old, whole)} {
+// wantAllWrites also wants the result of the whole database to be exact.
+func (r *recording) wantAllWrites(whole, damaged []byte) {
+	want, _ := r.at(r.revision)
+	for isWhole, database := range map[bool][]byte{true: whole, false: damaged} {
 		a := r.salvageWith(database)
-		if got, _ := readSnapshot(t, a.File); !maps.Equal(got, want) || isWhole && !a.Exact {
-			t.Errorf("whole: %v\ngot  %q\nwant %q\n%+v", isWhole, got, want, a)
+		if got, _ := readSnapshot(r.t, a.File); !maps.Equal(got, want) || isWhole && !a.Exact {
+			r.t.Errorf("whole: %v\ngot  %q\nwant %q\n%+v", isWhole, got, want, a)
 		}
 	}
 }
@@ -275,81 +324,4 @@ func setIndex(data, other []byte) []byte {
 		binary.BigEndian.PutUint64(rest, index)
 	}
 	return data
-}
-
-// A restore counts entries anew, so the index of its snapshot names an entry of the new log. Up to there, clients have
-// asked for all values of the snapshot again, or the snapshot is compacted.
-//
-//test:needs old-etcds
-func TestRepeatedValuesHideNoRestore(t *testing.T) {
-	t.Parallel()
-	for version, bin := range listVersions(t) {
-		for name, hidden := range listHiddenWrites() {
-			t.Run(version+"/"+name, func(t *testing.T) {
-				t.Parallel()
-				tryHiddenRestore(t, bin, hidden)
-			})
-		}
-	}
-}
-
-func tryHiddenRestore(t *testing.T, bin string, hidden []clientv3.Op) {
-	t.Helper()
-	r := startOne(newCluster(t, bin))
-	r.do(append(putOldKeys(), clientv3.OpPut("heartbeat", "alive")))
-	must(r.client.Compact(t.Context(), r.revision, clientv3.WithCompactPhysical()))(t)
-	origin := r.saveSnapshot("origin")
-	r.stop(1)
-
-	r.restore(origin)
-	r.do(slices.Concat(hidden, slices.Repeat([]clientv3.Op{changeAt(0, clientv3.OpPut("heartbeat", "alive"))}, 15)))
-	later := r.saveSnapshot("later")
-	r.do([]clientv3.Op{clientv3.OpPut("late", "1"), changeAt(r.revision+1, clientv3.OpPut("late", "2"))})
-	r.kill()
-	want, _ := r.at(r.revision)
-
-	for _, snapshot := range []string{origin, later} {
-		a := must(salvageFiles(t, 0, r.data(1)+"/member/wal", snapshot))(t)
-		if got, _ := readSnapshot(t, a.File); !maps.Equal(got, want) || snapshot == origin && !a.Exact {
-			t.Errorf("got  %q\nwant %q\n%+v", got, want, a)
-		}
-	}
-}
-
-// The index of the restored snapshot is beyond the end of the new log, as that of a later snapshot would be.
-func TestRepeatedValueMakesNoSnapshotLater(t *testing.T) {
-	t.Parallel()
-	for _, isGuarded := range []bool{false, true} {
-		t.Run(fmt.Sprint("guarded ", isGuarded), func(t *testing.T) {
-			t.Parallel()
-			beat := clientv3.OpPut("heartbeat", "alive")
-			r := startOne(newCluster(t, embedded(t)))
-			r.do(slices.Concat(putOldKeys(), slices.Repeat([]clientv3.Op{makeFailingTxn()}, 30), []clientv3.Op{beat}))
-			origin := r.saveSnapshot("origin")
-			r.stop(1)
-
-			r.restore(origin)
-			r.do([]clientv3.Op{beat, clientv3.OpPut("new", "1")})
-			if isGuarded {
-				r.do([]clientv3.Op{changeAt(r.revision, clientv3.OpPut("new", "2"))})
-			}
-			r.readDatabase()
-			early := r.copyMember(t, 1, false)
-			want, _ := r.at(r.revision)
-			r.do([]clientv3.Op{clientv3.OpPut("late", "value")})
-			later := r.saveSnapshot("later")
-			r.kill()
-
-			for files, isProven := range map[string]bool{early.dir: true, early.dir + "/member/wal": isGuarded} {
-				a := must(salvageFiles(t, 0, files, origin))(t)
-				if got, _ := readSnapshot(t, a.File); a.Exact != isProven || isProven && !maps.Equal(got, want) {
-					t.Errorf("%s: got %q, want %q\n%+v", files, got, want, a)
-				}
-				a = must(salvageFiles(t, 0, files, later))(t)
-				if a.Revision != r.revision || files == early.dir && !a.Exact {
-					t.Errorf("%s and a later snapshot: %+v", files, a)
-				}
-			}
-		})
-	}
 }

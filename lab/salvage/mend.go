@@ -146,7 +146,7 @@ func (m *mender) applyAll(ctx context.Context, machine *machine, entries []entry
 		revision := machine.keys.Rev()
 		switch {
 		case len(changes) == 0:
-		case slices.EqualFunc(m.damaged.at(revision), changes, record.equals):
+		case m.hasRecordsOf(revision, changes):
 			m.provenTo = revision
 			m.provenAt = e.index
 		case m.lost.contain(revision):
@@ -158,6 +158,15 @@ func (m *mender) applyAll(ctx context.Context, machine *machine, entries []entry
 		}
 	}
 	return nil
+}
+
+// hasRecordsOf allows for a last revision of which the end is lost.
+func (m *mender) hasRecordsOf(revision int64, changes []*mvccpb.KeyValue) bool {
+	records := m.damaged.at(revision)
+	if revision == m.damaged.revision() && len(records) > 0 {
+		changes = changes[:min(len(changes), len(records))]
+	}
+	return slices.EqualFunc(records, changes, record.equals)
 }
 
 func (m *mender) keep(revision int64, changes []*mvccpb.KeyValue) error {

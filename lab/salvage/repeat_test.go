@@ -102,3 +102,80 @@ func TestRepeatedValueHidesNoRestore(t *testing.T) {
 		})
 	}
 }
+
+// A restore counts entries anew, so the index of its snapshot names an entry of the new log. Up to there, clients have
+// asked for all values of the snapshot again, or the snapshot is compacted.
+//
+//test:needs old-etcds
+func TestRefusedRepeatsHideNoRestore(t *testing.T) {
+	t.Parallel()
+	for version, bin := range listVersions(t) {
+		for name, hidden := range listHiddenWrites() {
+			t.Run(version+"/"+name, func(t *testing.T) {
+				t.Parallel()
+				tryHiddenRestore(t, bin, hidden)
+			})
+		}
+	}
+}
+
+func tryHiddenRestore(t *testing.T, bin string, hidden []clientv3.Op) {
+	t.Helper()
+	r := startOne(newCluster(t, bin))
+	r.do(append(putOldKeys(), clientv3.OpPut("heartbeat", "alive")))
+	must(r.client.Compact(t.Context(), r.revision, clientv3.WithCompactPhysical()))(t)
+	origin := r.saveSnapshot("origin")
+	r.stop(1)
+
+	r.restore(origin)
+	r.do(slices.Concat(hidden, slices.Repeat([]clientv3.Op{changeAt(0, clientv3.OpPut("heartbeat", "alive"))}, 15)))
+	later := r.saveSnapshot("later")
+	r.do([]clientv3.Op{clientv3.OpPut("late", "1"), changeAt(r.revision+1, clientv3.OpPut("late", "2"))})
+	r.kill()
+	want, _ := r.at(r.revision)
+
+	for _, snapshot := range []string{origin, later} {
+		a := must(salvageFiles(t, 0, r.data(1)+"/member/wal", snapshot))(t)
+		if got, _ := readSnapshot(t, a.File); !maps.Equal(got, want) || snapshot == origin && !a.Exact {
+			t.Errorf("got  %q\nwant %q\n%+v", got, want, a)
+		}
+	}
+}
+
+// The index of the restored snapshot is beyond the end of the new log, as that of a later snapshot would be.
+func TestRepeatedValueMakesNoSnapshotLater(t *testing.T) {
+	t.Parallel()
+	for _, isGuarded := range []bool{false, true} {
+		t.Run(fmt.Sprint("guarded ", isGuarded), func(t *testing.T) {
+			t.Parallel()
+			beat := clientv3.OpPut("heartbeat", "alive")
+			r := startOne(newCluster(t, embedded(t)))
+			r.do(slices.Concat(putOldKeys(), slices.Repeat([]clientv3.Op{makeFailingTxn()}, 30), []clientv3.Op{beat}))
+			origin := r.saveSnapshot("origin")
+			r.stop(1)
+
+			r.restore(origin)
+			r.do([]clientv3.Op{beat, clientv3.OpPut("new", "1")})
+			if isGuarded {
+				r.do([]clientv3.Op{changeAt(r.revision, clientv3.OpPut("new", "2"))})
+			}
+			r.readDatabase()
+			early := r.copyMember(t, 1, false)
+			want, _ := r.at(r.revision)
+			r.do([]clientv3.Op{clientv3.OpPut("late", "value")})
+			later := r.saveSnapshot("later")
+			r.kill()
+
+			for files, isProven := range map[string]bool{early.dir: true, early.dir + "/member/wal": isGuarded} {
+				a := must(salvageFiles(t, 0, files, origin))(t)
+				if got, _ := readSnapshot(t, a.File); a.Exact != isProven || isProven && !maps.Equal(got, want) {
+					t.Errorf("%s: got %q, want %q\n%+v", files, got, want, a)
+				}
+				a = must(salvageFiles(t, 0, files, later))(t)
+				if a.Revision != r.revision || files == early.dir && !a.Exact {
+					t.Errorf("%s and a later snapshot: %+v", files, a)
+				}
+			}
+		})
+	}
+}

@@ -148,6 +148,9 @@ func (r *replay) chooseEntries(ctx context.Context) ([]entry, error) {
 	}
 
 	end, err := r.locateBase(ctx)
+	if err == nil {
+		err = r.checkLastRevision(end)
+	}
 	from := end.index
 	hasNoPlace := own == 0 && !end.found && !l.beginsWith(r.base)
 	switch {

@@ -111,6 +111,18 @@ func listOps(r *pb.InternalRaftRequest) (puts []*pb.PutRequest, deletes []*pb.De
 	return puts, deletes
 }
 
+// listBranches returns what a request may do, as requests without conditions. It returns none for nested transactions.
+func listBranches(r *pb.InternalRaftRequest) []*pb.InternalRaftRequest {
+	if r.Txn == nil {
+		return []*pb.InternalRaftRequest{r}
+	}
+	isNested := func(op *pb.RequestOp) bool { return op.GetRequestTxn() != nil }
+	if slices.ContainsFunc(slices.Concat(r.Txn.Success, r.Txn.Failure), isNested) {
+		return nil
+	}
+	return []*pb.InternalRaftRequest{{Txn: &pb.TxnRequest{Success: r.Txn.Success}}, {Txn: &pb.TxnRequest{Success: r.Txn.Failure}}}
+}
+
 // mayDelete tells whether a request can have deleted a key. Its lease is 0 if it had none, and -1 if that is unknown.
 func mayDelete(r *pb.InternalRaftRequest, key []byte, lease int64) bool {
 	if r.GetLeaseRevoke() != nil && (lease < 0 || lease == r.LeaseRevoke.ID) {

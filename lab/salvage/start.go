@@ -96,6 +96,20 @@ func (r *replay) findLatestEnd(ctx context.Context, upTo uint64) (place, error) 
 	return place{index: upTo}, err
 }
 
+// checkLastRevision returns errMismatch if the base has only a part of its last revision. It drops that part.
+func (r *replay) checkLastRevision(end place) error {
+	d := r.base
+	if !end.isExact || d.hasChecksum() || d.lacksEnd() || d.revision() <= d.compacted {
+		return nil
+	}
+	isCut, err := r.files.log.isCutWithin(d, end.index)
+	if !isCut {
+		return err
+	}
+	d.records = d.truncate(d.revision() - 1).records
+	return errMismatch
+}
+
 // skipLacked goes back from an index until the base lacks no more entries.
 func (r *replay) skipLacked(after, upTo uint64) (uint64, error) {
 	const mostSteps = 10 // each reads the log, and may gain only a few entries
