@@ -236,6 +236,7 @@ func (d *database) readKeys(ctx context.Context, t *tree, root ondisk.Element) {
 	if d.hasChecksum() {
 		return
 	}
+	d.checkBeforeHoles()
 	d.checkHistory(pages)
 	d.checkLeases(leased)
 }
@@ -254,6 +255,19 @@ func (d *database) checkLeases(leased map[uint64]int64) {
 	if len(d.orphanedBy) > 0 {
 		d.incomplete["lease"] = true
 		d.problems = append(d.problems, "it lacks leases that keys are attached to")
+	}
+}
+
+// checkBeforeHoles finds a page that ends too early before a lost one.
+func (d *database) checkBeforeHoles() {
+	for _, hole := range mergeRanges(d.holes) {
+		reached := int64(1)
+		if n, _ := slices.BinarySearchFunc(d.records, record{revision: hole.From}, compareRecords); n > 0 {
+			reached = d.records[n-1].revision
+		}
+		if max(reached, d.compacted) < hole.From-1 {
+			d.addHole(Range{reached, hole.From}, "records are missing after revision %s", count(reached))
+		}
 	}
 }
 

@@ -143,3 +143,24 @@ func TestWALSuppliesDamagedValues(t *testing.T) {
 		})
 	}
 }
+
+// A leaf of another time ends too early, and the next one is lost. The doubt must begin with the first missing revision.
+func TestLostPageHidesNoEarlierGap(t *testing.T) {
+	for missing := int64(20); missing < 30; missing++ {
+		var all []*mvccpb.KeyValue
+		for revision := int64(2); revision <= 60; revision++ {
+			if revision != missing {
+				all = append(all, &mvccpb.KeyValue{Key: fmt.Append(nil, "key", revision), Value: fmt.Appendf(nil, "value%d-%0400d", revision, 0),
+					CreateRevision: revision, ModRevision: revision, Version: 1})
+			}
+		}
+		data := makeDatabase(t, 0, all...)
+		at := bytes.Index(data, fmt.Append(nil, "value", missing+1, "-"))
+		clear(data[at/snapshotPage*snapshotPage:][:snapshotPage])
+
+		a, err := openDatabase(t, data).Save(t.Context(), t.TempDir()+"/saved.db", 0)
+		if err != nil || !a.listDoubted().contain(missing) {
+			t.Errorf("without revision %d: %v, %+v", missing, err, a)
+		}
+	}
+}
