@@ -251,6 +251,9 @@ func (r *recording) disturb(phase int, s shape) {
 			return err
 		})
 	case phase == 5: // an election
+		// Before 3.7, a restart may apply a refused transaction. So the database must be past all of them.
+		_, _ = r.client.Put(ctx, "restart", "")
+		r.saveSnapshot("committed")
 		for _, m := range r.members {
 			r.stop(m)
 		}

@@ -24,6 +24,8 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 	"golang.org/x/crypto/bcrypt"
+
+	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
 // machine is etcd's state machine on a database file, without raft and without a network. It never leads,
@@ -100,6 +102,16 @@ func dependsOnVersion(r *pb.InternalRaftRequest, refused error) bool {
 		needsMoreRights := put.GetPrevKv() || put.GetLease() != 0
 		return op.GetRequestTxn() != nil || needsMoreRights && errors.Is(refused, auth.ErrPermissionDenied)
 	})
+}
+
+// dependsOnMember tells whether other members of a cluster before etcd 3.7 have applied a request that was refused. They leave out
+// the reads of a transaction if no client waits for them. So does the same member if it applies the entry again after a restart.
+func dependsOnMember(r *pb.InternalRaftRequest, refused error, clusterVersion string) bool {
+	if !errors.Is(refused, mvcc.ErrCompacted) && !errors.Is(refused, mvcc.ErrFutureRev) {
+		return false
+	}
+	puts, deletes := listOps(r)
+	return len(puts)+len(deletes) > 0 && versions.Compare(clusterVersion, "3.7.0") < 0
 }
 
 // keyStore tells what each request changes. It only notes compactions: transactions that read older

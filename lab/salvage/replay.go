@@ -260,7 +260,7 @@ func (r *replay) noteDoubts(m *machine, e entry, request *pb.InternalRaftRequest
 	if e.index > r.files.log.commit && tookEffect {
 		r.uncommitted = cmp.Or(r.uncommitted, next)
 	}
-	if dependsOnVersion(request, refused) {
+	if dependsOnVersion(request, refused) || dependsOnMember(request, refused, string(r.state.buckets["cluster"]["clusterVersion"])) {
 		r.versionDependent = cmp.Or(r.versionDependent, next)
 	}
 	// If the cluster has counted the changes of users in another way, no login is ever new enough again.
