@@ -75,12 +75,7 @@ func (r *replay) readLastWords(ctx context.Context, last map[uint64]*record, dou
 	var entries []entry
 	if isTied {
 		entries = l.entries[:len(l.entries)-len(l.after(r.index))]
-	}
-
-	for _, e := range slices.Backward(entries) {
-		if e.index == w.since-1 {
-			w.since--
-		}
+		w.since -= uint64(len(l.leadingTo(r.index)))
 	}
 
 	if err := w.findNames(ctx, entries); err != nil {

@@ -177,7 +177,8 @@ func (l *raftLog) survey(ctx context.Context) error {
 
 func (l *raftLog) addGate(e *entry, r *pb.InternalRaftRequest) {
 	endsAlarm := r.GetAlarm().GetAction() == pb.AlarmRequest_DEACTIVATE
-	e.permitsMore = endsAlarm || r.AuthDisable != nil || r.AuthUserGrantRole != nil || r.AuthRoleGrantPermission != nil
+	grantsRights := r.AuthUserGrantRole != nil || r.AuthRoleGrantPermission != nil
+	e.permitsMore = endsAlarm || grantsRights || r.AuthDisable != nil
 	if r.Alarm != nil {
 		l.lastAlarm = e.index
 		return

@@ -170,8 +170,11 @@ func (f *Files) improve(ctx context.Context, best *replay, d *database, until in
 // tryDamaged is try. If that finds out that the base also lacks its end, it tries again.
 func (f *Files) tryDamaged(ctx context.Context, r *replay) (ok bool, err error) {
 	lackedEnd := r.base.lacksEnd()
-	if ok, err = f.try(ctx, r); ok || err != nil || lackedEnd || !r.base.lacksEnd() {
+	if ok, err = f.try(ctx, r); ok || err != nil {
 		return ok, err
+	}
+	if lackedEnd || !r.base.lacksEnd() {
+		return false, nil
 	}
 	*r = replay{files: f, base: r.base, until: r.until}
 	return f.try(ctx, r)

@@ -81,7 +81,8 @@ func (r *replay) findLatestEnd(ctx context.Context, upTo uint64) (place, error) 
 
 	hasLastRevision := len(r.base.at(r.base.revision())) > 0 // a compaction may have removed it
 	hasNoGap := known.index > 0 && l.reach(known.index) >= upTo
-	if len(sources) == 1 && sources[0] <= upTo && hasNoGap && hasLastRevision {
+	hasOneSource := len(sources) == 1 && sources[0] <= upTo
+	if hasOneSource && hasNoGap && hasLastRevision {
 		return place{index: sources[0], found: true, isExact: true}, nil
 	}
 
@@ -99,7 +100,9 @@ func (r *replay) findLatestEnd(ctx context.Context, upTo uint64) (place, error) 
 // checkLastRevision returns errMismatch if the base has only a part of its last revision. It drops that part.
 func (r *replay) checkLastRevision(end place) error {
 	d := r.base
-	if !end.isExact || d.hasChecksum() || d.lacksEnd() || d.revision() <= d.compacted {
+	mayHideDamage := !d.hasChecksum() && !d.lacksEnd()
+	isCompacted := d.revision() <= d.compacted
+	if !end.isExact || !mayHideDamage || isCompacted {
 		return nil
 	}
 	isCut, err := r.files.log.isCutWithin(d, end.index)
