@@ -26,15 +26,20 @@ build: ## the static binary, bin/etcdrill
 
 # $(call tests,PACKAGES,FLAGS) runs tests. needs=WORD stands for those with that word in their //test:needs line.
 # With RERUN=1, as in CI, those that only missed a time limit run again: `go doc ./cmd/rerun`. `make lint` vets.
-SUM    = $(GO) run gotest.tools/gotestsum@v1.13.0 --format pkgname --format-hide-empty-pkg --hide-summary skipped
+SUM_MODULE = gotest.tools/gotestsum@v1.13.0
+GOTESTSUM  = $(GO) run $(SUM_MODULE)
+SUM    = $(GOTESTSUM) --format pkgname --format-hide-empty-pkg --hide-summary skipped
 tests  = ALL=$(ALL) RERUN=$(RERUN) $(GO) run ./cmd/rerun '$(1)' $(SUM) -- -vet=off $(2)
 # Members run from the binary that users run, not from that of the tests.
-BINARY = ETCDRILL_BINARY=$(CURDIR)/bin/etcdrill
+BINARY = ETCDRILL_BINARY="$(CURDIR)/bin/etcdrill"
 # Where dozens of etcds share the processors, they need less of them with one thread each and fewer collections.
 # The tests keep two threads. Drills run without it, because some of them wait for a race in etcd.
 CROWDED = -exec 'env GOMAXPROCS=1 GOGC=400' -cpu 2
 # A module of its own, which ./... leaves out.
 ETCDTEST = $(GO) -C lab/etcdtest
+
+gotestsum:
+	$(GO) install $(SUM_MODULE)
 
 # Compiling is most of its time, and the compiler is faster if it collects garbage only when it must.
 test: GOFLAGS += '-toolexec=env GOGC=off GOMEMLIMIT=512MiB'
@@ -56,7 +61,7 @@ test-race: build ## the quick tests of the packages with goroutines, with the ra
 
 # DRILLS may also be a name or a tag.
 DRILLS ?= $(if $(ALL),all,cover)
-RECORDS = $(if $(ALL),ETCDRILL_RECORDS=$(CURDIR)/bin/matrix/local)
+RECORDS = $(if $(ALL),ETCDRILL_RECORDS="$(CURDIR)/bin/matrix/local")
 test-drills: ## the lessons, and drills with each other action, fault and check; ALL=1: every drill, and 50 killed runs
 	$(RECORDS) ETCDRILL_DRILLS=$(DRILLS) ETCDRILL_KILLS=50 $(call tests,needs=drills,-timeout 40m -parallel 4)
 	$(if $(filter all cover,$(DRILLS)),$(MAKE) test-apps)
@@ -85,7 +90,7 @@ test-release: $(RELEASE:%=test-release-%) ## labs and interrupted operations of 
 test-release-%: build
 	@if ! git cat-file -e $*^{commit} 2>/dev/null; then echo "DONE 0 tests: this clone lacks the release $*"; exit; fi; \
 	source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && git archive $* | tar -x -C "$$source" && \
-	$(GO) -C "$$source" build -ldflags "$(LDFLAGS)" -o $(CURDIR)/bin/release/$*/etcdrill-release ./cmd/etcdrill && \
+	$(GO) -C "$$source" build -ldflags "$(LDFLAGS)" -o "$(CURDIR)/bin/release/$*/etcdrill-release" ./cmd/etcdrill && \
 	export PATH="$(CURDIR)/bin/release/$*:$$PATH" && $(call tests,needs=release,-count 1 -timeout 10m)
 
 # UPDATE=1 writes what works into the table of docs/versions.md.

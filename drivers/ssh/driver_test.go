@@ -36,9 +36,7 @@ type site struct {
 // host.
 func newSite(t *testing.T, hosts ...string) *site {
 	t.Helper()
-	if os.Getuid() != 0 {
-		lacking(t, "root", "hosts are used with root rights")
-	}
+	needThisMachine(t)
 	dir := t.TempDir()
 	s := &site{t: t, file: filepath.Join(dir, "hosts.yaml"), prefix: filepath.Join(dir, "labs"), root: filepath.Join(dir, "home")}
 	id := filepath.Join(dir, "id")
@@ -70,11 +68,23 @@ func (s *site) driver(change ...func(*Options)) *Driver {
 // mark marks this machine for the time of a test.
 func mark(t *testing.T) {
 	t.Helper()
+	needThisMachine(t)
 	if _, err := os.Stat(MarkFile); err == nil {
 		lacking(t, "unmarked", "this machine is marked; the test would take that away")
 	}
 	must(t, os.WriteFile(MarkFile, []byte("for a test"), 0o600))
 	t.Cleanup(func() { os.Remove(MarkFile) })
+}
+
+// needThisMachine is for tests whose hosts are this machine. The driver writes to its /etc and /run, which no quick test may.
+func needThisMachine(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("it writes outside its temporary directory: make test-labs")
+	}
+	if os.Getuid() != 0 {
+		lacking(t, "root", "hosts are used with root rights")
+	}
 }
 
 func spec(members int) lab.Spec {

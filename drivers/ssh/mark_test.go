@@ -11,9 +11,7 @@ import (
 )
 
 func TestMark(t *testing.T) {
-	if os.Getuid() != 0 {
-		lacking(t, "root", "marks lie in /etc")
-	}
+	needThisMachine(t)
 	if _, err := os.Stat(MarkFile); err == nil {
 		lacking(t, "unmarked", "this machine is marked; the test would take that away")
 	}
