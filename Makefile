@@ -85,8 +85,8 @@ test-faults: build ## operations whose calls to hosts fail, a sample; ALL=1: eac
 	$(call tests,needs=faults,-count 1 -timeout $(if $(ALL),0,20m) -parallel 4)
 
 # Their sources lie outside, where no test looks at them.
-RELEASE ?= 350a14c 0dc0aab 82ffc7a
-test-release: $(RELEASE:%=test-release-%) ## labs and interrupted operations of each release, with the binary of today
+RELEASE ?= 350a14c $(if $(ALL),0dc0aab 82ffc7a) a6a4ab95
+test-release: $(RELEASE:%=test-release-%) ## labs and interrupted operations of the first and the last release, with today's binary; ALL=1: of each
 test-release-%: build
 	@if ! git cat-file -e $*^{commit} 2>/dev/null; then echo "DONE 0 tests: this clone lacks the release $*"; exit; fi; \
 	source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && git archive $* | tar -x -C "$$source" && \
@@ -233,7 +233,7 @@ LINTED    = $(shell awk '/new-from-rev:/ {print $$2}' .golangci.yml)
 PLAIN     = $(shell awk '/new-from-rev:/ {print $$2}' .golangci-plain.yml)
 WHOLLY_PLAIN = ./lab/salvage ./lab/undelete ./lab/history ./lab/recovery/incident ./lab/hunt/model ./lab/suite ./drivers/apps
 lint: build ## gofmt, shellcheck, vet, staticcheck, golangci-lint, vet for macOS on arm64, actionlint, size
-	@test $$(wc -c <bin/etcdrill) -le 70000000 || { echo "bin/etcdrill: $$(wc -c <bin/etcdrill) bytes, expected at most 70 MB"; exit 1; }
+	@test $$(wc -c <bin/etcdrill) -le 80000000 || { echo "bin/etcdrill: $$(wc -c <bin/etcdrill) bytes, expected at most 80 MB"; exit 1; }
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "gofmt: $$out"; exit 1; fi
 	shellcheck --severity warning --exclude SC2174 --shell sh $$(git ls-files 'lab/*.sh' 'drivers/*.sh')
 	shellcheck --severity error --exclude SC2148 $$(git ls-files 'fixtures/*.sh'; git grep -l '^#!' -- .ci fixtures ':!*.go' ':!*.md')

@@ -22,7 +22,7 @@ func (onDirectory) Dir() string { return "/lab" }
 // its plan must be read whole, and must lead to the same steps. testdata has journals that
 // the releases wrote, and each operation was done to its end.
 func TestJournalsOfReleases(t *testing.T) {
-	for release, operations := range map[string]int{"350a14c": 18, "0dc0aab": 16, "82ffc7a": 11} {
+	for release, operations := range map[string]int{"350a14c": 18, "0dc0aab": 16, "82ffc7a": 11, "a6a4ab95": 11} {
 		t.Run(release, func(t *testing.T) { checkJournals(t, release, operations) })
 	}
 }
