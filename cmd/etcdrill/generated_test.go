@@ -85,10 +85,10 @@ func TestGeneratedSchemaAgreesWithParse(t *testing.T) {
 		t.Fatal(err)
 	}
 	c := jsonschema.NewCompiler()
-	if err := c.AddResource("drill.json", doc); err != nil {
+	if err := c.AddResource("file:///drill.json", doc); err != nil {
 		t.Fatal(err)
 	}
-	schema, err := c.Compile("drill.json")
+	schema, err := c.Compile("file:///drill.json")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -162,6 +162,7 @@ func TestDiskFull(t *testing.T) {
 func testDiskFull(t *testing.T, h *Host) {
 	ctx := limit(t)
 	run(t, h, "true")
+	needThisMachine(t)
 	if err := exec.Command("mount", "-t", "tmpfs", "-o", "size=1m", "etcdrill-test", h.Dir()).Run(); err != nil {
 		lacking(t, "root", "cannot mount a small filesystem: "+err.Error())
 	}
