@@ -114,7 +114,7 @@ func (s *Site) lockHosts(ctx context.Context) (err error) {
 	var files []ssh.LockFile
 	for i, server := range s.findServers(s.unit) {
 		if server != nil {
-			files = append(files, ssh.MemberLock(s.hosts[i], server.DataDir))
+			files = append(files, ssh.MemberLock(s.hosts[i], server.DataDir).Required())
 		}
 	}
 	s.unlockHosts, err = ssh.Lock(ctx, files, s.direct.Dir, func(error) {})

@@ -19,11 +19,27 @@ import (
 type LockFile struct {
 	host *Host
 	path string
+	need lockNeed
+}
+
+// lockNeed says when a lock is not held without one of its files. At least one file is always needed.
+type lockNeed int
+
+const (
+	optional  lockNeed = iota // it is on a disk that may be full
+	ifReached                 // an operation must be able to end without a host that has died
+	required
+)
+
+// Required makes it a file without which the lock is not held. Otherwise two machines that reach different hosts would both have it.
+func (f LockFile) Required() LockFile {
+	f.need = required
+	return f
 }
 
 // MemberLock is the lock of the member with a data directory. It is the same for all machines, whatever they call the host.
 func MemberLock(h *Host, dataDir string) LockFile {
-	return LockFile{host: h, path: fmt.Sprintf("/run/etcdrill-%.5x.lock", sha256.Sum256([]byte(path.Clean(dataDir))))}
+	return LockFile{host: h, need: ifReached, path: fmt.Sprintf("/run/etcdrill-%.5x.lock", sha256.Sum256([]byte(path.Clean(dataDir))))}
 }
 
 // lockScript takes, renews or releases a lock, unless another machine has it and has renewed it lately.
@@ -43,11 +59,10 @@ const renewLock = 5 * time.Second
 // another machine has one. The owner is a directory of this machine, whose processes must exclude each other. lost is
 // called if this machine was silent for so long that another one has taken over.
 func Lock(ctx context.Context, files []LockFile, dir string, lost func(error)) (release func(), err error) {
-	machine, err := os.Hostname()
+	owner, err := nameOwner(dir)
 	if err != nil {
 		return nil, err
 	}
-	owner := machine + ":" + dir
 	unlock := func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), renewLock)
 		defer cancel()
@@ -87,5 +102,19 @@ func runLockScript(ctx context.Context, files []LockFile, owner, action string) 
 			return lab.Failf("another machine is changing this cluster: %s", exit.Text())
 		}
 	}
+	for i, f := range files {
+		isNeeded := f.need == required || f.need == ifReached && errors.As(errs[i], new(*lab.ExitError))
+		if isNeeded && errs[i] != nil {
+			return fmt.Errorf("can't lock %s against other machines: %w", f.host.Name(), errs[i])
+		}
+	}
 	return checkAny(errs)
+}
+
+// nameOwner tells apart machines and containers that were cloned with their names and directories.
+func nameOwner(dir string) (string, error) {
+	machine, err := os.Hostname()
+	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id") // only Linux has these two
+	container, _ := os.Readlink("/proc/self/ns/uts")
+	return fmt.Sprintf("%s:%s (%.4x)", machine, dir, sha256.Sum256(append(boot, container...))), err
 }

@@ -24,6 +24,11 @@ var errNeedsPassword = errors.New("set " + sudoFileVariable + " to a file with t
 type sudoPassword struct {
 	typed   atomic.Pointer[string]
 	refused sync.Map // errors by Login.Place. More tries could lock the account
+
+	// Hosts often share their accounts, so only one tries the password until it is known to be right.
+	first    sync.Mutex
+	accepted bool
+	mistyped error
 }
 
 func (p *sudoPassword) read() (string, error) {
@@ -99,6 +104,26 @@ func (c *client) becomeRoot(ctx context.Context, l *link) error {
 }
 
 func (c *client) tryPassword(ctx context.Context, l *link) error {
+	p := &c.net.password
+	p.first.Lock()
+	if p.accepted {
+		p.first.Unlock()
+		return c.sendPassword(ctx, l)
+	}
+	defer p.first.Unlock()
+	if p.mistyped != nil {
+		return p.mistyped
+	}
+
+	err := c.sendPassword(ctx, l)
+	p.accepted = err == nil
+	if _, isRefused := p.refused.Load(c.login.Place()); isRefused {
+		p.mistyped = fmt.Errorf("on %s, %w. It is not tried again, which could lock the account", c.login.Address, err)
+	}
+	return err
+}
+
+func (c *client) sendPassword(ctx context.Context, l *link) error {
 	if earlier, ok := c.net.password.refused.Load(c.login.Place()); ok {
 		return earlier.(error)
 	}

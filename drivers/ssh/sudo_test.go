@@ -1,6 +1,7 @@
 package ssh
 
 import (
+	"context"
 	"os"
 	"strings"
 	"testing"
@@ -9,26 +10,29 @@ import (
 func TestSudoWithAPassword(t *testing.T) {
 	dir := t.TempDir()
 	key, _ := newKeyFile(t, dir+"/id", "")
-	s := newServer(t, key.PublicKey(), fakeSudo(t, `[ "$1" = -S ] || { echo 'sudo: a password is required' >&2; exit 1; }
+	sudo := fakeSudo(t, `[ "$1" = -S ] || { echo 'sudo: a password is required' >&2; exit 1; }
 read -r password
 [ "$password" = 'open up' ] || { echo wrong >>`+dir+`/tries; exit 1; }
 while [ "$1" != -- ]; do shift; done
 shift
-exec "$@"`))
-	withPassword := func(password string) *Host {
+exec "$@"`)
+	withPassword := func(password string) (hosts []*Host) {
 		d := New(Options{})
-		h := hostAt(t, s.login(dir+"/id"), d.net, SudoYes)
-		must(t, d.AskForSudo(limit(t), []*Host{h}, func(string) (string, error) { return password, nil }))
-		return h
+		for range 3 {
+			hosts = append(hosts, hostAt(t, newServer(t, key.PublicKey(), sudo).login(dir+"/id"), d.net, SudoYes))
+		}
+		must(t, d.AskForSudo(limit(t), hosts, func(string) (string, error) { return password, nil }))
+		return hosts
 	}
 
-	if got := run(t, withPassword("open up"), "sh", "-c", "cat; printf ran"); got != "ran" {
+	if got := run(t, withPassword("open up")[0], "sh", "-c", "cat; printf ran"); got != "ran" {
 		t.Errorf("the command printed %q", got)
 	}
 
-	h := withPassword("mistyped")
+	hosts := withPassword("mistyped")
 	for range 3 {
-		if err := h.Connect(limit(t)); err == nil || strings.Contains(err.Error(), "mistyped") {
+		err := Each(limit(t), hosts, func(ctx context.Context, h *Host) error { return h.Connect(ctx) })
+		if err == nil || strings.Contains(err.Error(), "mistyped") {
 			t.Errorf("with a wrong password: %v", err)
 		}
 	}
