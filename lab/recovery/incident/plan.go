@@ -41,6 +41,14 @@ func newPlan(offer gate.Offer) *Plan {
 		replacesAll: offer.Name == "restore" || offer.Name == "recover-quorum"}
 }
 
+// giveUp adds a loss that the operation doesn't know of. The code covers it.
+func (p *Plan) giveUp(writes string) {
+	p.offer.Loss.Writes = append(p.offer.Loss.Writes, writes)
+	p.GivesUp = p.offer.Loss.String()
+	p.Code = p.offer.Code()
+	p.Caveat = ""
+}
+
 // DescribeLoss says what the plan loses, in sentences.
 func (p *Plan) DescribeLoss() string {
 	loss := "None."
@@ -71,8 +79,7 @@ func (p *planner) plan(ctx context.Context) ([]*Plan, error) {
 	for _, newer := range p.remedies(diagnosis.RestoreCopy) {
 		for _, plan := range plans {
 			if plan.replacesAll {
-				plan.GivesUp = strings.TrimPrefix(plan.GivesUp+"; any writes that are only in "+newer.Member+":"+newer.Copy.Member, "; ")
-				plan.Caveat = ""
+				plan.giveUp("any writes that are only in " + newer.Member + ":" + newer.Copy.Member)
 			}
 		}
 		restoring, err := p.planRemedy(ctx, newer)

@@ -3,6 +3,7 @@ package incident
 import (
 	"testing"
 
+	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
@@ -18,5 +19,14 @@ func TestPlanNamesItsLoss(t *testing.T) {
 		if got := plan.DescribeLoss(); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
+	}
+}
+
+func TestCodeCoversALossThatIsAddedLater(t *testing.T) {
+	plan := newPlan(gate.Offer{})
+	lossless := plan.Code
+	plan.giveUp("a newer copy")
+	if plan.Code == lossless || plan.GivesUp != "a newer copy" {
+		t.Errorf("%+v, want that loss and another code than %s", plan, lossless)
 	}
 }
