@@ -80,7 +80,7 @@ func refuseHeld(ctx context.Context, h lab.Host, n Node) error {
 	argv := []string{"find", path.Join(dropInDir, unit+".d"), path.Dir(h.Dir()), "-maxdepth", "2",
 		"-name", dropInName("*"), "-o", "-name", adoptedFile}
 	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: argv})
-	if exit := (*lab.ExitError)(nil); err != nil && !errors.As(err, &exit) { // no such directory
+	if exit := (*lab.ExitError)(nil); err != nil && (!errors.As(err, &exit) || exit.Code != 1) { // no such directory
 		return err
 	}
 

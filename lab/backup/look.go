@@ -14,6 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/inspect/survivor"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
@@ -184,9 +185,11 @@ func (b *Backup) readTokens(e *lab.Env) error {
 // other files in its directory, certificates, keys, and systemd units that use the
 // configuration.
 const list = `[ -n "$3" ] || exit 0 # an adopted member without a configuration file
+can_list "$1"
 for f in "$1"/*.yaml "$1"/*.yml "$1"/*.conf "$1"/*.env; do if [ -f "$f" ]; then echo "beside $f"; fi; done
-if [ -n "$2" ]; then for f in "$2"/*.crt "$2"/*.key "$2"/*.pem; do if [ -f "$f" ]; then echo "pki $f"; fi; done; fi
-grep -lsF -- "$3" /etc/systemd/system/*.service | sed 's/^/unit /'
+if [ -n "$2" ] && can_list "$2"; then for f in "$2"/*.crt "$2"/*.key "$2"/*.pem; do if [ -f "$f" ]; then echo "pki $f"; fi; done; fi
+need grep
+grep -lsF -- "$3" /etc/systemd/system/*.service | must sed 's/^/unit /'
 :`
 
 // inspect reads the state of the host.
@@ -221,7 +224,7 @@ func (h *Host) inspectEtcd(ctx context.Context, m *lab.Node) error {
 		return err
 	}
 	h.Holds = holds[0]
-	out, err := m.Host.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", list, "sh", path.Dir(m.Etcd.Config), m.Etcd.PKI, m.Etcd.Config}})
+	out, err := m.Host.Run(ctx, hostfs.Read(list, path.Dir(m.Etcd.Config), m.Etcd.PKI, m.Etcd.Config))
 	if err != nil {
 		return fmt.Errorf("its files: %w", err)
 	}

@@ -139,7 +139,9 @@ func Ready(ctx context.Context, e *lab.Env, m *lab.Node) error {
 
 // Exists looks for a file or directory on a member's host.
 func Exists(ctx context.Context, m *lab.Node, path string) (bool, error) {
-	_, err := m.Host.Run(ctx, lab.Cmd{Argv: []string{"test", "-e", path}})
+	test := hostfs.Read(`exists "$1"`, path)
+	test.Dir = "" // a relative path is one in the host's directory
+	_, err := m.Host.Run(ctx, test)
 	var exit *lab.ExitError
 	if errors.As(err, &exit) && exit.Code == 1 {
 		return false, nil
@@ -185,7 +187,8 @@ func Rename(ctx context.Context, e *lab.Env, m *lab.Node, from, to string) error
 // ReadJournal returns the last n bytes that a unit of systemd printed.
 func ReadJournal(ctx context.Context, h lab.Host, unit string, n int) ([]byte, error) {
 	// No line of etcd is shorter than fifty letters.
-	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", `journalctl -q --no-pager -o cat -u "$1" -n "$2" | tail -c "$3"`, "sh", unit, strconv.Itoa(n/50 + 1), strconv.Itoa(n)}})
+	const script = `need journalctl; journalctl -q --no-pager -o cat -u "$1" -n "$2" | must tail -c "$3"`
+	out, err := h.Run(ctx, hostfs.Read(script, unit, strconv.Itoa(n/50+1), strconv.Itoa(n)))
 	return out.Stdout, err
 }
 

@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // Compact deletes the history below a revision, and verifies it. With physical it
@@ -126,7 +127,7 @@ func TimeLeft(ctx context.Context) string {
 // FreeSpace returns the free bytes for a path on a host, and the size of its filesystem. The path
 // need not exist.
 func FreeSpace(ctx context.Context, h lab.Host, at string) (free, size int64, err error) {
-	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", `d=$1; while [ ! -e "$d" ]; do d=$(dirname "$d"); done; df -Pk "$d"`, "sh", at}})
+	out, err := h.Run(ctx, hostfs.Read(`d=$1; while [ ! -e "$d" ]; do d=$(must dirname "$d"); done; must df -Pk "$d"`, at))
 	if err != nil {
 		return 0, 0, err
 	}

@@ -117,7 +117,7 @@ var settingsScript string
 
 // readFiles reads the files with a member's settings, and more if they exist.
 func readFiles(ctx context.Context, h lab.Host, unit string, more ...string) (files []File, err error) {
-	out, err := h.Run(ctx, hostfs.Script(settingsScript, append([]string{unit}, more...)...))
+	out, err := h.Run(ctx, hostfs.Read(settingsScript, append([]string{unit}, more...)...))
 	if err != nil {
 		return nil, fmt.Errorf("can't list the settings on %s: %w", h.Name(), err)
 	}

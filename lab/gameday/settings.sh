@@ -6,8 +6,8 @@ shift
 	printf '%s\n' "$@" /etc/kubernetes/manifests/etcd* /etc/kubernetes/manifests/kube-*
 	if [ -n "$unit" ]; then
 		printf '%s\n' "/etc/systemd/system/$unit" "/etc/systemd/system/$unit.d"/*.conf "/run/systemd/system/$unit.d"/*.conf
-		systemctl show -p FragmentPath -p EnvironmentFiles "$unit" | sed 's/^[A-Za-z]*=//; s/ (ignore_errors=.*//'
+		must systemctl show -p FragmentPath -p EnvironmentFiles "$unit" | must sed 's/^[A-Za-z]*=//; s/ (ignore_errors=.*//'
 	fi
-} | sort -u | while IFS= read -r file; do
+} | must sort -u | while IFS= read -r file; do
 	[ ! -f "$file" ] || stat -Lc '%a %u:%g %n' -- "$file" || exit
 done

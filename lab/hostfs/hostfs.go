@@ -1,4 +1,5 @@
 // Package hostfs changes files so that a power cut leaves the old file or the new one, and never a part of one.
+// It reads them so that a failure is never taken for an answer.
 package hostfs
 
 import (

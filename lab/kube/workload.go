@@ -106,7 +106,7 @@ func CountPods(ctx context.Context, c *lab.Cluster, nodes []string, label string
 	key, value, _ := strings.Cut(label, "=")
 	filter := fmt.Sprintf(`labels.%q==%q,labels."io.cri-containerd.kind"==sandbox`, key, value)
 	const script = `running=$(ctr -a "$1" -n k8s.io tasks list) && ctr -a "$1" -n k8s.io containers list -q "$2" | while read -r id; do
-	echo "$running" | grep -E "^$id .*RUNNING" || :
+	echo "$running" | grep -E "^$id .*RUNNING" || [ $? = 1 ] || exit
 done`
 	var runtimes []*lab.Process
 	for _, p := range FindProcesses(c, lab.ProgramRuntime) {

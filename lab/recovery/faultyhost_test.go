@@ -49,11 +49,11 @@ func (p *points) draw(key string) uint64 {
 }
 
 // next returns a way in which a point has not failed yet, if failing is possible now.
-func (p *points) next(point string, possible bool) string {
+func (p *points) next(point string, possible bool, ways ...string) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.seen[point] = true
-	for _, way := range []string{byDeath, byError, byHang} {
+	for _, way := range ways {
 		if key := way + " " + point; possible && !p.tried[key] && p.draw(key)%p.every == p.share {
 			p.tried[key] = true
 			return way
@@ -138,18 +138,31 @@ func callers() string {
 	return strings.Join(out, " ")
 }
 
+// choose returns one of the ways if a call is to fail now.
+func (p *process) choose(ctx context.Context, host, what string, ways ...string) (way, point string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	isWorking := p.part != nil && !p.dead && ctx.Err() == nil
+	if !isWorking || p.points == nil {
+		return "", ""
+	}
+	point = fmt.Sprintf("[%s] %s at %s", p.part.name, what, callers())
+	if way = p.points.next(point, !p.part.failed, ways...); way != "" {
+		p.part.failed = true
+		p.injected = append(p.injected, fmt.Sprintf("%s on %s: %s", way, host, point))
+	}
+	return way, point
+}
+
 // call makes a call to a host, or lets it fail.
 func (p *process) call(ctx context.Context, host, what string, do func() error) error {
 	p.mu.Lock()
-	now, way, point := p.part, "", ""
-	if now != nil && p.points != nil && !p.dead && ctx.Err() == nil {
-		point = fmt.Sprintf("[%s] %s at %s", now.name, what, callers())
-		if way = p.points.next(point, !now.failed); way != "" {
-			now.failed, p.injected = true, append(p.injected, fmt.Sprintf("%s on %s: %s", way, host, point))
-		}
-	}
-	dead := p.dead
+	now, dead := p.part, p.dead
 	p.mu.Unlock()
+	var way, point string
+	if now != nil {
+		way, point = p.choose(ctx, host, what, byDeath, byError, byHang)
+	}
 	if dead {
 		return errInjected
 	}
@@ -228,7 +241,14 @@ func (h faultyHost) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 	if what == "sh" {
 		what = fmt.Sprintf("sh(%d)", len(c.Argv[2])) // tells scripts apart
 	}
-	return answer(ctx, h.p, h.Name(), what, func() (lab.Output, error) { return h.Host.Run(ctx, c) })
+	return answer(ctx, h.p, h.Name(), what, func() (lab.Output, error) {
+		for _, tool := range findTools(c) {
+			if way, _ := h.p.choose(ctx, h.Name(), tool+" in "+what, byMissingTool, byReadError); way != "" {
+				return h.Host.Run(ctx, breakTool(c, tool, way))
+			}
+		}
+		return h.Host.Run(ctx, c)
+	})
 }
 
 func (h faultyHost) Put(ctx context.Context, file string, mode fs.FileMode, from io.Reader) error {

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // CopyLongestWAL copies the WAL that begins earliest among those of running members into a directory of this
@@ -49,7 +50,9 @@ func copyPacked(ctx context.Context, h lab.Host, file, to string) error {
 	}
 	r, w := io.Pipe()
 	go func() { // through a pipe, or gzip would complain about a file that grows
-		_, err := h.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", `exec < "$1" && cat | gzip -1`, "sh", file}, Stdout: w})
+		pack := hostfs.Read(`must cat -- "$1" | must gzip -1`, file)
+		pack.Stdout = w
+		_, err := h.Run(ctx, pack)
 		w.CloseWithError(err)
 	}()
 	z, err := gzip.NewReader(r)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // DataFiles describes a member's data directory. Whether it has data and whether etcd can start with it are
@@ -46,11 +47,10 @@ func (f DataFiles) IsBehind(log Log) bool {
 // DatabasePath is where a member has its database.
 func DatabasePath(dataDir string) string { return path.Join(dataDir, "member", "snap", "db") }
 
-const listData = `for f in "$2"/*.wal; do [ ! -e "$f" ] || echo "wal/${f##*/}"; done
-[ -e "$1" ] || exit 0
-cd "$1" || exit
-for f in snap/*; do [ ! -e "$f" ] || echo "$f"; done
-[ ! -f snap/db ] || echo "size/$(wc -c <snap/db)"`
+const listData = `if can_list "$2"; then for f in "$2"/*.wal; do ! exists "$f" || echo "wal/${f##*/}"; done; fi
+can_list "$1/snap" || exit 0
+for f in "$1"/snap/*; do ! exists "$f" || echo "snap/${f##*/}"; done
+[ ! -f "$1/snap/db" ] || echo "size/$(must wc -c <"$1/snap/db")"`
 
 // Place is where a host has a copy of a member's data.
 type Place struct {
@@ -65,7 +65,7 @@ func FindPlace(ctx context.Context, m *lab.Node) (Place, error) {
 }
 
 func (p Place) list(ctx context.Context, m *lab.Node) (lab.Output, error) {
-	return m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", listData, "sh", p.Member, p.WAL}})
+	return m.Host.Run(ctx, hostfs.Read(listData, p.Member, p.WAL))
 }
 
 // ReadDataFiles looks into a member's data directory. It reads only a few pages of the database, and no WAL.

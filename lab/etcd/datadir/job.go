@@ -43,7 +43,7 @@ func newJobError(err error) *jobError {
 	if err == nil {
 		return nil
 	}
-	for _, cause := range []error{ErrDamagedWAL, ErrDoesNotStart} {
+	for _, cause := range []error{ErrUnread, ErrDamagedWAL, ErrDoesNotStart} {
 		if errors.Is(err, cause) {
 			return &jobError{Text: err.Error(), Cause: cause.Error()}
 		}
@@ -113,12 +113,18 @@ func callJob[R any](ctx context.Context, run runFunc, binary string, j job[R]) (
 
 func ownBinary(m *lab.Node) string { return path.Join(m.Etcd.Bin, "etcdrill") }
 
-// lacksJob tells that a host has an older binary, or none.
-func lacksJob(err error) bool {
+// mayLackJob tells that a host has no binary, or one that has exited: because it is too old, or by a panic.
+func mayLackJob(err error) bool {
 	if exit, ok := errors.AsType[*lab.ExitError](err); ok {
 		return exit.Signal == ""
 	}
 	return errors.Is(err, os.ErrNotExist)
+}
+
+// lacksJobs tries a job that does nothing. Any other must not run again, because it may have done a part of its work.
+func lacksJobs(ctx context.Context, m *lab.Node) bool {
+	_, err := callJob(ctx, m.Host.Run, ownBinary(m), sumJob{File: os.DevNull})
+	return mayLackJob(err)
 }
 
 // runJob does a job on a host that may be changed. A lab of an older release gets today's binary beside its own.
@@ -126,7 +132,7 @@ func runJob[R any](ctx context.Context, e *lab.Env, m *lab.Node, j job[R]) (R, e
 	run := func(ctx context.Context, c lab.Cmd) (lab.Output, error) { return e.Run(ctx, m.Host, c) }
 	result, err := callJob(ctx, run, ownBinary(m), j)
 
-	if lacksJob(err) {
+	if mayLackJob(err) && lacksJobs(ctx, m) {
 		newer := ownBinary(m) + "-newer"
 		if failed := uploadSelf(ctx, m, newer); failed != nil {
 			return result, errors.Join(err, failed)

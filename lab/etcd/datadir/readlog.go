@@ -8,6 +8,7 @@ import (
 	_ "embed"
 	"errors"
 	"io"
+	"io/fs"
 	"os"
 	"path"
 	"time"
@@ -22,8 +23,8 @@ func readStored(ctx context.Context, m *lab.Node, files []string, read logReader
 		if _, failed := errors.AsType[*jobError](err); failed {
 			return Log{}, false, err
 		}
-		if _, hasExited := errors.AsType[*lab.ExitError](err); !hasExited && !lacksJob(err) {
-			return there.unpack(), there.Complete, unlessAnswered(err)
+		if !mayLackJob(err) {
+			return there.unpack(), there.Complete, markUnread(err)
 		}
 	}
 
@@ -92,23 +93,18 @@ func (l *logReader) addWhole(file io.Reader) error {
 }
 
 func streamOutput(ctx context.Context, h lab.Host, argv []string, consume func(io.Reader) error) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
 
 	r, w := io.Pipe()
 	ended := make(chan error, 1)
 	go func() {
 		_, err := h.Run(ctx, lab.Cmd{Argv: argv, Stdout: w})
-		w.CloseWithError(unlessAnswered(err))
-		ended <- unlessAnswered(err)
+		w.CloseWithError(markUnread(err))
+		ended <- markUnread(err)
 	}()
 
 	err := consume(r)
-	r.CloseWithError(err)
-	if err != nil {
-		cancel()
-	}
-	return cmp.Or(err, <-ended)
+	_, _ = io.Copy(io.Discard, r) // only the end of the command tells a damaged file from a read that was cut short
+	return cmp.Or(<-ended, err)
 }
 
 type readLogJob struct {
@@ -122,10 +118,13 @@ func (j readLogJob) do(context.Context) (packedLog, error) {
 	read := logReader{applied: j.Applied, keep: j.Keep}
 	for _, file := range j.Files {
 		f, err := os.Open(file)
-		if err != nil {
-			return packedLog{}, err
+		if err == nil {
+			err = errors.Join(read.add(f), f.Close())
 		}
-		if err := errors.Join(read.add(f), f.Close()); err != nil {
+		if errors.As(err, new(*fs.PathError)) {
+			err = markUnread(err)
+		}
+		if err != nil {
 			return packedLog{}, err
 		}
 	}

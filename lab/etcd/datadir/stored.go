@@ -1,18 +1,21 @@
 package datadir
 
 import (
+	"bytes"
 	"context"
-	"encoding/hex"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"path"
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // StoredIdentities reads the identities in the WALs of directories, with one command.
@@ -25,26 +28,24 @@ func StoredIdentities(ctx context.Context, m *lab.Node, dirs ...string) ([]Ident
 		}
 		wals = append(wals, wal)
 	}
-	out, err := m.Host.Run(ctx, lab.Cmd{Argv: append([]string{"sh", "-c", `for d in "$@"; do
-  set -- "$d"/*.wal
-  if [ -e "$1" ]; then head -c ` + strconv.Itoa(WALHead) + ` "$1" | od -An -v -tx1 | tr -d ' \n'; fi
-  echo
-done`, "sh"}, wals...)})
+	const script = `length=$1 end=$2; shift 2
+for dir; do
+	if can_list "$dir" && set -- "$dir"/*.wal && exists "$1"; then must head -c "$length" -- "$1"; fi
+	printf %s "$end"
+done`
+	end := rand.Text()
+	out, err := m.Host.Run(ctx, hostfs.Read(script, append([]string{strconv.Itoa(WALHead), end}, wals...)...))
 	if err != nil {
 		return nil, fmt.Errorf("%s: identifying its data: %w", m.Name, err)
 	}
-	lines := strings.Split(strings.TrimSuffix(string(out.Stdout), "\n"), "\n")
-	if len(lines) != len(dirs) {
-		return nil, fmt.Errorf("%s: identifying its data: %d answers for %d directories: %.200q", m.Name, len(lines), len(dirs), out.Stdout)
+	heads := bytes.Split(out.Stdout, []byte(end))
+	if len(heads) != len(dirs)+1 {
+		return nil, fmt.Errorf("%s: identifying its data: %d answers for %d directories", m.Name, len(heads)-1, len(dirs))
 	}
 	ids := make([]Identity, len(dirs))
-	for i, l := range lines {
-		if l == "" {
+	for i, head := range heads[:len(dirs)] {
+		if len(head) == 0 {
 			continue
-		}
-		head, err := hex.DecodeString(l)
-		if err != nil {
-			return nil, fmt.Errorf("%s: identifying its data: %w", m.Name, err)
 		}
 		if ids[i], err = WALIdentity(head); err != nil { // the WAL is damaged, or not from etcd
 			ids[i] = Identity{Unknown: err.Error()}
@@ -86,9 +87,10 @@ func ReadStoredLog(ctx context.Context, m *lab.Node) (Log, error) {
 
 // readRaftSnapshot reads the .snap file with an index. It returns nil if that is missing or damaged.
 func readRaftSnapshot(ctx context.Context, m *lab.Node, index uint64) (*raftpb.SnapshotMetadata, error) {
-	out, err := m.Host.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", `cat -- "$1"/*-"$2".snap || :`, "sh", path.Join(m.Etcd.DataDir, "member", "snap"), fmt.Sprintf("%016x", index)}})
+	const script = `set -- "$1"/*-"$2".snap; ! exists "$1" || must cat -- "$1"`
+	out, err := m.Host.Run(ctx, hostfs.Read(script, path.Join(memberDir(m), "snap"), fmt.Sprintf("%016x", index)))
 	if err != nil {
-		return nil, unlessAnswered(err)
+		return nil, markUnread(err)
 	}
 	s, _ := parseRaftSnapshot(out.Stdout)
 	return s.GetMetadata(), nil
@@ -149,27 +151,41 @@ func JoinedMembers(ctx context.Context, m *lab.Node) ([]string, error) {
 	return ids, err
 }
 
-// ErrNoAnswer says that a host did not answer while a log was read. That tells nothing about the log.
-var ErrNoAnswer = errors.New("its host did not answer")
+// ErrUnread says that a host did not answer, or that a command failed there. That tells nothing about the log.
+var ErrUnread = errors.New("it could not be read")
 
-// unlessAnswered marks the error of a command with ErrNoAnswer, unless the command ran and failed.
-func unlessAnswered(err error) error {
-	if exit := (*lab.ExitError)(nil); err == nil || errors.As(err, &exit) && exit.Signal == "" {
-		return err
+func markUnread(err error) error {
+	if err == nil {
+		return nil
 	}
-	return fmt.Errorf("%w: %w", ErrNoAnswer, err)
+	return fmt.Errorf("%w: %w", ErrUnread, err)
+}
+
+// ReadOnBadDisk calls read, and again after an I/O error. If that persists, it is the one failure that tells something about a
+// file: etcd can't read it either.
+func ReadOnBadDisk[T any](read func() (T, error)) (result T, isBad bool, err error) {
+	for range 2 {
+		result, err = read()
+		if err == nil || !strings.Contains(strings.ToLower(err.Error()), syscall.EIO.Error()) {
+			return result, false, err
+		}
+	}
+	return result, true, err
 }
 
 // listWAL lists the files of a member's WAL, see orderWAL.
 func listWAL(ctx context.Context, m *lab.Node) (files []string, from int, err error) {
 	dir, err := FindWAL(ctx, m)
 	if err != nil {
-		return nil, 0, unlessAnswered(err)
+		return nil, 0, markUnread(err)
 	}
-	const script = `ls -1 -- "$2" && { [ ! -e "$1/snap" ] || ls -1 -- "$1/snap"; }`
-	out, err := m.Host.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", script, "sh", memberDir(m), dir}})
+	const script = `exists "$2" || exit 0; echo .; must ls -1 -- "$2"; ! exists "$1/snap" || must ls -1 -- "$1/snap"`
+	out, err := m.Host.Run(ctx, hostfs.Read(script, memberDir(m), dir))
 	if err != nil {
-		return nil, 0, unlessAnswered(err)
+		return nil, 0, markUnread(err)
+	}
+	if len(out.Stdout) == 0 {
+		return nil, 0, fmt.Errorf("%s has no WAL in %s", m.Name, dir)
 	}
 	files, from = orderWAL(strings.Fields(string(out.Stdout)))
 	for i := range files {
@@ -205,12 +221,14 @@ func orderWAL(names []string) (files []string, from int) {
 	return files, from
 }
 
-// ReadStoredLogs reads the logs of several members. A log that is damaged or missing is empty. A host that
-// does not answer is an error.
+// ReadStoredLogs reads the logs of several members. A log that is damaged or missing is empty. One that could
+// not be read is an error.
 func ReadStoredLogs(ctx context.Context, e *lab.Env, nodes []*lab.Node) ([]Log, error) {
 	logs := make([]Log, len(nodes))
 	return logs, lab.Each(nodes, func(i int, m *lab.Node) (err error) {
-		if logs[i], err = ReadStoredLog(ctx, m); errors.Is(err, ErrNoAnswer) {
+		var isBad bool
+		logs[i], isBad, err = ReadOnBadDisk(func() (Log, error) { return ReadStoredLog(ctx, m) })
+		if errors.Is(err, ErrUnread) && !isBad {
 			return fmt.Errorf("log of %s: %w", m.Name, err)
 		}
 		if err != nil {

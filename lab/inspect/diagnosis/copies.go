@@ -61,6 +61,11 @@ func (c *cluster) describeCopy(x stored) string {
 
 // explainCopies says where the data is, and finds copies that may have more than the members.
 func (c *cluster) explainCopies() (out []Finding) {
+	for _, s := range c.servers {
+		if s.host.Unsearched != "" && !c.serves {
+			out = append(out, s.newFinding(Soon, "it may have copies of the data that could not be read: "+s.host.Unsearched))
+		}
+	}
 	all := c.listCopies()
 	hasReadable := false // of these, only the first one matters
 	for _, x := range all {

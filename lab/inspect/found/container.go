@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // cutRun finds the command of etcd in the arguments of `docker run`, and keeps the mounts and variables of its
@@ -90,21 +90,22 @@ type inspected struct {
 
 // addDockerServers asks Docker for its containers with an etcd, also for those that don't run. If it does not answer,
 // only their processes are known.
-func (r *reader) addDockerServers() {
+func (r *reader) addDockerServers() error {
 	if !r.findUnit("docker.service").runs() {
-		return // a question would start it
+		return nil // a question would start it
 	}
-	const script = `timeout 10 docker ps -aq | xargs -r timeout 10 docker inspect`
-	out, _ := r.host.Run(r.ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script}})
+	const script = `must timeout 10 docker ps -aq | xargs -r timeout 10 docker inspect`
+	out, err := r.host.Run(r.ctx, hostfs.Read(script))
 	var all []inspected
-	if json.Unmarshal(out.Stdout, &all) != nil {
-		return
+	if json.Unmarshal(out.Stdout, &all) != nil { // otherwise an error is only about a container that has just gone
+		return err
 	}
 	for _, c := range all { // the newest is the first one
 		if c.Config.Labels["io.kubernetes.pod.uid"] == "" && !c.HostConfig.AutoRemove {
 			r.addContainer(c)
 		}
 	}
+	return nil
 }
 
 func (r *reader) addContainer(c inspected) {

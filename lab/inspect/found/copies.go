@@ -13,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // Copy is a directory with data of a server's cluster.
@@ -47,7 +48,11 @@ func (o *Host) FindCopies(ctx context.Context, h lab.Host) {
 		return
 	}
 
-	copies := parseCopies(runScript(ctx, h, copiesScript, slices.Concat(own, beside)...))
+	out, err := h.Run(ctx, hostfs.Read(copiesScript, slices.Concat(own, beside)...))
+	if err != nil {
+		o.Unsearched = err.Error()
+	}
+	copies := parseCopies(string(out.Stdout))
 	for _, c := range copies[:min(len(copies), mostCopies)] {
 		user := slices.IndexFunc(o.Servers, func(s *Server) bool { return path.Join(s.DataDir, "member") == c.Member })
 		if user >= 0 {
@@ -60,7 +65,10 @@ func (o *Host) FindCopies(ctx context.Context, h lab.Host) {
 		if path.Base(c.Member) == "member" && slices.Contains(o.dataDirs, path.Dir(c.Member)) {
 			continue // another etcd uses it, whose default peer URL may be the same
 		}
-		c.Files, _ = c.ReadFiles(ctx, o.Servers[0].Node(h))
+		c.Files, err = c.ReadFiles(ctx, o.Servers[0].Node(h))
+		if err != nil {
+			o.Unsearched = err.Error()
+		}
 		if !slices.ContainsFunc(o.Servers, func(s *Server) bool { return s.mayOwn(c) }) {
 			o.OtherCopies = append(o.OtherCopies, c)
 		}

@@ -8,11 +8,12 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // readScript prints files in hexadecimal, each on a line, because those of /proc tell no length.
 const readScript = `for f; do
-	if [ -r "$f" ] && [ ! -d "$f" ]; then od -An -v -tx1 "$f" | tr -d ' \n'; elif [ ! -e "$f" ]; then printf missing; else printf other; fi
+	if exists "$f"; then { od -An -v -tx1 "$f" || echo unread; } | must tr -d ' \n'; else printf missing; fi
 	echo
 done`
 
@@ -25,7 +26,7 @@ type files struct {
 
 // fetch reads files that will be needed. It is no error if it can't.
 func (f *files) fetch(names []string) {
-	out, err := f.host.Run(f.ctx, lab.Cmd{Dir: "/", Argv: append([]string{"sh", "-c", readScript, "sh"}, names...)})
+	out, err := f.host.Run(f.ctx, hostfs.Read(readScript, names...))
 	lines := strings.Split(string(out.Stdout), "\n")
 	if err != nil || len(lines) != len(names)+1 {
 		return

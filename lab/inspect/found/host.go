@@ -16,6 +16,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
 	"github.com/etcdrill/etcdrill/lab/kube"
@@ -43,6 +44,8 @@ type Host struct {
 	Manifests    []Manifest
 	// OtherCopies have data of clusters that never had a member here. See FindCopies.
 	OtherCopies []Copy `json:"-"`
+	// Unsearched says why the search for copies has failed.
+	Unsearched string `json:",omitempty"`
 
 	Certificates []Certificate // see ReadDetails, as for Stopped and Server.Last
 	Stopped      []Program
@@ -248,7 +251,9 @@ func (r *reader) readServers() error {
 		}
 		r.out.Servers = append(r.out.Servers, s)
 	}
-	r.addDockerServers()
+	if err := r.addDockerServers(); err != nil && len(r.out.Servers) == 0 {
+		return fmt.Errorf("its containers are unknown: %w", err)
+	}
 	for _, s := range r.out.Servers {
 		s.Manager, s.User = r.findManager(s), r.findUnit(s.Unit)["User"]
 		s.noteUnit(r.findUnit(s.Unit))
@@ -389,8 +394,12 @@ func (r *reader) readData(s *Server) error {
 	if s.DataDir == "" {
 		return nil
 	}
-	s.Unmounted = r.findUnmounted(s.DataDir, s.WALDir)
-	out, err := r.host.Run(r.ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", `for f in "$1" "$2"/*.wal; do [ -s "$f" ] && echo there && exit; done; [ -e "$2" ] && ! ls "$2" >/dev/null && exit 1; :`, "sh", datadir.DatabasePath(s.DataDir), s.WALDir}})
+	var err error
+	if s.Unmounted, err = r.findUnmounted(s.DataDir, s.WALDir); err != nil {
+		return err
+	}
+	const script = `can_list "$2"; for f in "$1" "$2"/*.wal; do exists "$f" && [ -s "$f" ] && echo there && exit; done; :`
+	out, err := r.host.Run(r.ctx, hostfs.Read(script, datadir.DatabasePath(s.DataDir), s.WALDir))
 	if exit := (*lab.ExitError)(nil); errors.As(err, &exit) {
 		return nil // it can't be listed
 	}

@@ -18,7 +18,7 @@ import (
 )
 
 // lookScript prints what there is on a host that could belong to an etcd or to a control plane. Each
-// line is a word and what it is about. A missing tool or directory is no error.
+// line is a word and what it is about. A host without systemd is no error.
 //
 //	$1 an expression for names of processes  $2 names of units  $3… patterns for files
 //
@@ -53,8 +53,12 @@ type process struct {
 // look runs lookScript on a host.
 func look(ctx context.Context, h lab.Host, units []string) (facts, error) {
 	script := hostfs.Define(map[string]string{"UNIT_PROPERTIES": unitProperties}) + lookScript
-	command := lab.Cmd{Dir: "/", Argv: append([]string{"sh", "-c", script, "sh", processNames, strings.Join(slices.Concat(unitNames, units), " ")}, filePatterns()...)}
+	args := []string{processNames, strings.Join(slices.Concat(unitNames, units), " ")}
+	command := hostfs.Read(script, append(args, filePatterns()...)...)
 	out, err := h.Run(ctx, command)
+	if failed, ok := errors.AsType[*lab.ExitError](err); ok && failed.Signal == "" {
+		return facts{}, errors.New(failed.Output.LastLine())
+	}
 	if err != nil { // without the script, which tells people nothing
 		if _, cause, ok := strings.Cut(err.Error(), command.String()+": "); ok {
 			err = errors.New(cause)

@@ -1,4 +1,6 @@
-own=$(readlink /proc/self/ns/mnt)
+# A process may end while it is read, so most failures below are no error. The tools are tried here instead.
+echo tools | must grep tools | must sed p | must sort | must tr a b | must head -n 2 | must tail -n 1 >/dev/null
+[ ! -d /proc/self ] || own=$(must readlink /proc/self/ns/mnt)
 read -r name </proc/sys/kernel/hostname && echo "host $name"
 grep -B1 '/32 host LOCAL' /proc/net/fib_trie | sed -n 's/.*-- /address /p' | sort -u
 sed 's/^/inet6 /' /proc/net/if_inet6
@@ -37,6 +39,8 @@ if command -v systemctl >/dev/null; then
 		case $f in *@.service) ;; *.service) units="$units ${f##*/}" ;; esac
 	done
 	# shellcheck disable=SC2046 # one word for each unit
-	systemctl show --no-pager -p "$UNIT_PROPERTIES" $(printf '%s\n' $units | sort -u) | sed 's/^/unit /'
+	shown=$(systemctl show --no-pager -p "$UNIT_PROPERTIES" $(printf '%s\n' $units | sort -u))
+	[ -n "$shown" ] || [ ! -d /run/systemd/system ] || give_up "systemctl doesn't show its units"
+	printf '%s\n' "$shown" | sed 's/^/unit /'
 fi
 :

@@ -2,12 +2,15 @@ package found
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"path"
 	"slices"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // mount is a file or directory that a program sees at another path than the host.
@@ -107,12 +110,19 @@ const fstab = "/etc/fstab"
 func MayBeUnmounted(ctx context.Context, h lab.Host, dirs ...string) bool {
 	r := reader{files: files{ctx, h, map[string]string{}}}
 	r.fetch([]string{fstab})
-	return len(r.seen) == 0 || r.findUnmounted(dirs...) != ""
+	if len(r.seen) == 0 {
+		return true
+	}
+	point, err := r.findUnmounted(dirs...)
+	return point != "" || err != nil
 }
 
 // findUnmounted finds a file system that should be mounted above one of the directories, and isn't.
-func (r *reader) findUnmounted(dirs ...string) string {
-	table, _ := r.read(fstab)
+func (r *reader) findUnmounted(dirs ...string) (string, error) {
+	table, err := r.read(fstab)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", err
+	}
 	for line := range strings.Lines(string(table)) {
 		fields := strings.Fields(line)
 		if len(fields) < 3 || strings.HasPrefix(fields[0], "#") {
@@ -123,10 +133,14 @@ func (r *reader) findUnmounted(dirs ...string) string {
 			continue
 		}
 
-		const script = `command -v mountpoint >/dev/null && ! mountpoint -q "$1" && echo unmounted`
-		if out, _ := r.host.Run(r.ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", point}}); len(out.Stdout) > 0 {
-			return point
+		const script = `must mountpoint -q /proc; mountpoint -q "$1" || echo unmounted`
+		out, err := r.host.Run(r.ctx, hostfs.Read(script, point))
+		if err != nil {
+			return "", fmt.Errorf("can't tell whether %s is mounted: %w", point, err)
+		}
+		if len(out.Stdout) > 0 {
+			return point, nil
 		}
 	}
-	return ""
+	return "", nil
 }

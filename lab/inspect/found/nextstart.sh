@@ -3,6 +3,7 @@
 pid=$1 binary=$2 data=$3 wal=$4 files=$5
 shift 5
 ids() { sed -n "s/^$1:[[:space:]]*//p" "/proc/$pid/status" | xargs | tr ' ' ,; }
+for tool in sed xargs tr id dirname readlink timeout head; do command -v $tool >/dev/null || exit; done
 uid=$(ids Uid) gid=$(ids Gid) groups=$(ids Groups)
 as=
 if [ "${uid%%,*}" != "$(id -u)" ]; then

@@ -84,11 +84,11 @@ func endsSoon(ctx context.Context, node *lab.Node) bool {
 }
 
 func readMember(ctx context.Context, node *lab.Node) (m Member, err error) {
-	m.Files, err = datadir.ReadDataFiles(ctx, node)
-	var exit *lab.ExitError
+	var isBad bool
+	m.Files, isBad, err = datadir.ReadOnBadDisk(func() (datadir.DataFiles, error) { return datadir.ReadDataFiles(ctx, node) })
 	switch {
-	case errors.As(err, &exit) && exit.Signal == "": // as on a failing disk
-		m.Files.Damage = exit.Text()
+	case isBad:
+		m.Files.Damage = err.Error()
 		m.Files.Database = true
 	case err != nil || !m.Files.HasData():
 		return m, err

@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -97,12 +98,13 @@ func findPodDrift(ctx context.Context, c *lab.Cluster, server *lab.Process) ([]D
 		known[i.Metadata.UID], known[i.Metadata.Annotations[kube.MirrorAnnotation]] = true, true
 	}
 	// The kubelet gives each Pod a control group and a directory for logs, named after its id.
-	const script = `for id in $(cat /proc/[0-9]*/cgroup 2>/dev/null | grep -oE 'kubepods.*pod[0-9a-f_-]{32,36}' | sed 's/.*pod//; s/_/-/g' | sort -u); do
+	const script = `need cat grep sed sort
+for id in $(cat /proc/[0-9]*/cgroup 2>/dev/null | grep -oE 'kubepods.*pod[0-9a-f_-]{32,36}' | sed 's/.*pod//; s/_/-/g' | sort -u); do
 	echo "$id" "$(ls /var/log/pods 2>/dev/null | grep -F "$id" | head -n 1)"
 done`
 	found := make([][]Drift, len(nodes))
 	err := lab.Each(nodes, func(i int, m *lab.Node) error {
-		out, err := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script}})
+		out, err := m.Host.Run(ctx, hostfs.Read(script))
 		for line := range strings.Lines(string(out.Stdout)) {
 			id, name, _ := strings.Cut(strings.TrimSpace(line), " ")
 			if !known[id] {

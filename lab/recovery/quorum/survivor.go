@@ -86,6 +86,9 @@ func (s *SaveSurvivor) decideDown(ctx context.Context, e *lab.Env, h hosts) erro
 	have := all.Nodes
 	var away []string
 	for _, p := range places {
+		if p.Problem != "" && !control.NamesMember(s.Member) {
+			return fmt.Errorf("the data of %s is unknown: %s. Fix that, or stop its etcd and leave its host out", p.Name, p.Problem)
+		}
 		if p.Away {
 			away = append(away, p.Name)
 		}

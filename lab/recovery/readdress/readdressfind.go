@@ -15,6 +15,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 	"github.com/etcdrill/etcdrill/lab/recovery/rebuild"
@@ -80,7 +81,8 @@ func (v *moves) addNode(ctx context.Context, m *lab.Node) error {
 		main = append(main, address.FindMemberAddress(m))
 	}
 	if m.Etcd.Service != nil || len(m.Others) > 0 {
-		text, err := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", `cat "$@" 2>/dev/null; :`, "sh", kube.ManifestPath(lab.ProgramAPIServer), "/var/lib/kubelet/kubeadm-flags.env", "/etc/default/kubelet", "/etc/sysconfig/kubelet"}})
+		text, err := m.Host.Run(ctx, hostfs.Read(`for file; do ! exists "$file" || must cat -- "$file"; done`,
+			kube.ManifestPath(lab.ProgramAPIServer), "/var/lib/kubelet/kubeadm-flags.env", "/etc/default/kubelet", "/etc/sysconfig/kubelet"))
 		if err != nil {
 			return err
 		}

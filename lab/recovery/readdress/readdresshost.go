@@ -49,6 +49,7 @@ func isSettled(m *lab.Node, changes []address.Change) bool {
 // listNaming lists the files of a host that have one of some texts. Directories and what is not there are
 // left out.
 const listNaming = `names=$1
+need systemctl sed grep sort
 for unit in $(systemctl show --all --no-pager -p FragmentPath,DropInPaths,EnvironmentFiles '*etcd*.service' kubelet.service 2>/dev/null | sed -n 's/^[A-Za-z]*=//p' | sed 's/([^)]*)//g'); do units="$units $unit"; done
 printf '%s\n' "$names" | grep -slFf - -- $units /etc/kubernetes/*.conf /etc/kubernetes/manifests/* ` + kube.StoppedDir + `/* /var/lib/kubelet/*.yaml /var/lib/kubelet/*.env \
 	/etc/default/kubelet /etc/sysconfig/kubelet /etc/default/etcd* /etc/sysconfig/etcd* /etc/etcd.* /etc/etcd/* /etc/haproxy/*.cfg /etc/keepalived/* /etc/nginx/nginx.conf /etc/hosts /root/.kube/config | sort -u
@@ -60,7 +61,7 @@ func findNamingFiles(ctx context.Context, m *lab.Node, changes []address.Change)
 	for _, c := range changes {
 		names = append(names, c.Old)
 	}
-	out, err := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", listNaming, "sh", strings.Join(names, "\n")}})
+	out, err := m.Host.Run(ctx, hostfs.Read(listNaming, strings.Join(names, "\n")))
 	if err != nil {
 		return nil, fmt.Errorf("%s: files with old addresses: %w", m.Name, err)
 	}
@@ -112,9 +113,10 @@ func readCertificates(ctx context.Context, m *lab.Node) ([]certificate, error) {
 		}
 	}
 	slices.Sort(dirs)
-	script := `for file in $(grep -ohs '=/[^ ",]*\.\(crt\|pem\)' /etc/kubernetes/manifests/* | cut -c2-); do set -- "$@" "$(dirname "$file")"; done
+	script := `need grep cut dirname find
+for file in $(grep -ohs '=/[^ ",]*\.\(crt\|pem\)' /etc/kubernetes/manifests/* | cut -c2-); do set -- "$@" "$(dirname "$file")"; done
 find "$@" -maxdepth 1 -type f -size -64k -exec grep -sl 'BEGIN CERTIFICATE' {} + 2>/dev/null; :`
-	out, err := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: append([]string{"sh", "-c", script, "sh"}, dirs...)})
+	out, err := m.Host.Run(ctx, hostfs.Read(script, dirs...))
 	if err != nil {
 		return nil, fmt.Errorf("%s: certificates: %w", m.Name, err)
 	}

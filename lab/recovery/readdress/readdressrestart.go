@@ -44,7 +44,8 @@ func restartNode(ctx context.Context, e *lab.Env, m *lab.Node, files []string) e
 // restartBalancers restarts the balancers whose files have changed, as units or as static Pods.
 func restartBalancers(ctx context.Context, e *lab.Env, m *lab.Node, files []string) error {
 	const script = `if systemctl -q is-enabled "$1" 2>/dev/null || systemctl -q is-active "$1"; then exec systemctl restart "$1"; fi
-for p in $(pgrep -x "$1"); do if grep -qsE 'pod[0-9a-f]{32}' "/proc/$p/cgroup"; then kill "$p"; fi; done; :`
+pids=$(pgrep -x "$1") || [ $? = 1 ] || exit
+for p in $pids; do if grep -qsE 'pod[0-9a-f]{32}' "/proc/$p/cgroup"; then kill "$p"; fi; done; :`
 	for _, program := range []string{lab.ProgramKeepalived, lab.ProgramHAProxy, lab.ProgramNginx} {
 		if !slices.ContainsFunc(files, func(file string) bool { return path.Dir(file) == "/etc/"+program }) {
 			continue

@@ -134,7 +134,7 @@ func (r *Restore) findNewClusterWrites(ctx context.Context, e *lab.Env) (string,
 			return err
 		}
 		runs[i] = st.Running
-		if has[i], err = datadir.FindLoggedChanges(ctx, m, 0); err != nil && !errors.Is(err, datadir.ErrNoAnswer) {
+		if has[i], err = datadir.FindLoggedChanges(ctx, m, 0); err != nil && !errors.Is(err, datadir.ErrUnread) {
 			has[i].Unknown, err = fmt.Sprintf("the log of %s can't be read: %s", m.Name, err), nil
 		}
 		return err

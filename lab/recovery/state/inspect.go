@@ -20,6 +20,9 @@ func InspectNodes(ctx context.Context, e *lab.Env) (places []Node, silent []stri
 		if err != nil {
 			e.Note(m.Name, "can't be reached: %s", err)
 			p = Node{Name: m.Name, Away: true}
+			if errors.As(err, new(*lab.ExitError)) {
+				p.Problem = err.Error()
+			}
 			if !errors.Is(err, lab.ErrNoHost) {
 				silent[i] = m.Name
 			}

@@ -24,6 +24,8 @@ type Node struct {
 	New    datadir.Identity `json:",omitzero"`  // the identity that the restored data will have
 	// End is the index at which its log ended, if the plan relies on the cluster accepting no more writes.
 	End uint64 `json:",omitempty"`
+	// Problem says why it is Away, if its host has answered.
+	Problem string `json:"-"`
 }
 
 // InspectNode reads the state of a node. It returns a *lab.Failure if the WAL is

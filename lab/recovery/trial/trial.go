@@ -26,6 +26,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/cache"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/release"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/versions"
@@ -124,8 +125,8 @@ func copyData(ctx context.Context, m *lab.Node, to string) error {
 	if err != nil {
 		return err
 	}
-	const script = `ls -lnL -- "$1"/snap/* "$2"/*.wal | awk '{n += $5} END {printf "%.0f", n}'`
-	out, unread := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", place.Member, place.WAL}})
+	const script = `need ls; ls -lnL -- "$1"/snap/* "$2"/*.wal | awk '{n += $5} END {printf "%.0f", n}'`
+	out, unread := m.Host.Run(ctx, hostfs.Read(script, place.Member, place.WAL))
 	size, err := strconv.ParseUint(string(out.Stdout), 10, 60)
 	var disk syscall.Statfs_t
 	if err := cmp.Or(unread, err, syscall.Statfs(os.TempDir(), &disk)); err != nil {

@@ -46,7 +46,7 @@ func ClearRestored(ctx context.Context, e *lab.Env, m *lab.Node, d Dirs) error {
 	}
 	if is[1] {
 		log, err := datadir.ReadStoredLog(ctx, datadir.InDir(m, d.Fresh))
-		if errors.Is(err, datadir.ErrNoAnswer) {
+		if errors.Is(err, datadir.ErrUnread) {
 			return err
 		}
 		if err != nil || log.End.Term > restoredTerm {
