@@ -128,7 +128,8 @@ type Host struct {
 	Dir     *File  `json:"dir,omitempty"`
 	Problem string `json:"problem,omitempty"` // why it could not be inspected
 
-	log datadir.Log // of a stopped cluster
+	log        datadir.Log // of a stopped cluster
+	readFailed bool        // Problem is a command that has failed on the host
 }
 
 // The kinds of a File.

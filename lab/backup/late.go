@@ -77,7 +77,8 @@ func FinishLate(ctx context.Context, e *lab.Env, m *lab.Node, snapshot string, k
 	for _, m := range e.Nodes {
 		old = append(old, datadir.InDir(m, kept(m)))
 	}
-	parts = append(parts, b.saveDirs(ctx, old, store)...)
+	dirs, _ := b.saveDirs(ctx, old, store) // the snapshot has the data
+	parts = append(parts, dirs...)
 	parts = append(parts, b.saveStrays(ctx, old, store)...)
 	b.markSurvivor()
 	if err := ctx.Err(); err != nil {

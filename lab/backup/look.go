@@ -44,6 +44,7 @@ func inspectHosts(ctx context.Context, e *lab.Env, serves bool) (*Backup, error)
 		defer cancel()
 		if err := h.inspect(bound, m); err != nil {
 			h.Problem = err.Error()
+			h.readFailed = errors.As(err, new(*lab.ExitError))
 		}
 		if i < len(look) && look[i].Up { // the others have no etcd
 			h.Version, h.Member = look[i].Version, look[i].ID

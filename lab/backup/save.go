@@ -11,6 +11,7 @@ import (
 	"io"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"time"
 
@@ -179,7 +180,7 @@ func (b *Backup) sameMembers(ctx context.Context, e *lab.Env, cluster string) er
 // snapshot of the one with the longest log.
 func (b *Backup) saveStopped(ctx context.Context, e *lab.Env, store Store) ([]part, error) {
 	e.Note("", "the cluster is not serving, so etcdrill saves the data of the best survivor, and the directories of all members")
-	parts := b.saveDirs(ctx, e.Nodes, store)
+	parts, unsaved := b.saveDirs(ctx, e.Nodes, store)
 	file, err := b.saveSurvivor(ctx, e, store)
 	if ctx.Err() != nil {
 		return parts, errors.Join(ctx.Err(), remove(file))
@@ -187,11 +188,18 @@ func (b *Backup) saveStopped(ctx context.Context, e *lab.Env, store Store) ([]pa
 	if err != nil {
 		b.Data = nil
 		b.Missing = append(b.Missing, "a snapshot to restore: "+errors.Join(err, remove(file)).Error())
+		hasData := unsaved != nil || slices.ContainsFunc(b.Hosts, Host.mayHaveData)
+		if hasData && len(parts) == 0 {
+			return nil, fmt.Errorf("the members have data, and none of it could be saved: %w", cmp.Or(unsaved, err))
+		}
 		return parts, nil
 	}
 	b.markSurvivor()
 	return append(parts, part{dataExt, file}), nil
 }
+
+// mayHaveData is true of a host with a WAL, of one whose etcd answers, and of one on which a read has failed.
+func (h Host) mayHaveData() bool { return h.Holds.HasData() || h.Version != "" || h.readFailed }
 
 func (b *Backup) markSurvivor() {
 	b.Survivor = true
@@ -199,8 +207,8 @@ func (b *Backup) markSurvivor() {
 	b.Missing = append(b.Missing, lacks)
 }
 
-// saveDirs archives the data directories of all members.
-func (b *Backup) saveDirs(ctx context.Context, nodes []*lab.Node, store Store) (parts []part) {
+// saveDirs archives the data directories of all members. Those that are unsaved are also listed in Missing.
+func (b *Backup) saveDirs(ctx context.Context, nodes []*lab.Node, store Store) (parts []part, unsaved error) {
 	dirs := make([]part, len(b.Hosts))
 	failed := make([]error, len(b.Hosts))
 	_ = lab.Each(nodes, func(i int, m *lab.Node) error {
@@ -221,7 +229,7 @@ func (b *Backup) saveDirs(ctx context.Context, nodes []*lab.Node, store Store) (
 			b.Missing = append(b.Missing, "data of "+h.Name+": there is none")
 		}
 	}
-	return parts
+	return parts, errors.Join(failed...)
 }
 
 // saveStrays archives the directories of members that have the data of another cluster, as after a split brain. The
@@ -352,6 +360,15 @@ func (b *Backup) saveSurvivor(ctx context.Context, e *lab.Env, store Store) (fil
 func copySurvivor(ctx context.Context, e *lab.Env, m *lab.Node, to *Snapshot, id, dir string) (file string, err error) {
 	ctx, stop := e.ShowProgress(ctx, m.Name, "save its data")
 	defer stop()
+	inUse, err := findDatabaseInUse(ctx, m)
+	if err != nil {
+		return "", err
+	}
+	if inUse != "" {
+		e.Note(m.Name, "runs on deleted files. The snapshot has all that it serves, but no write that is only in its log")
+		file, _, err = streamDatabase(ctx, m, inUse, to, dir)
+		return file, err
+	}
 	if m.Etcd.Bin == "" {
 		return streamSurvivor(ctx, e, m, to, dir)
 	}

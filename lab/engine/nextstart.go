@@ -3,6 +3,7 @@ package engine
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -38,7 +39,7 @@ func (s *Session) checkNextStarts(ctx context.Context, args any) error {
 		return nextstart.CheckPowerCut(ctx, e, members)
 	case lab.Fault:
 		if e.Spec.Kube.HasPods() { // a kubelet restarts a member that doesn't answer
-			return nextstart.CheckAgain(ctx, e, members)
+			return errors.Join(nextstart.CheckAgain(ctx, e, members), nextstart.CheckStopsAgain(ctx, e, members))
 		}
 	}
 	return nil

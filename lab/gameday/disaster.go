@@ -11,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/fault"
 	"github.com/etcdrill/etcdrill/lab/gate"
+	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
 )
 
 // Disaster breaks a cluster so that somebody else has to repair it: see `etcdrill help runbooks`. It is followed by
@@ -109,6 +110,9 @@ func (d *day) tell() string { return fmt.Sprintf(d.kind.story, lab.JoinAll(d.vic
 // takeLastLook refuses to add a disaster to a real one.
 func (d *day) takeLastLook(ctx context.Context, e *lab.Env) error {
 	if err := awaitServing(ctx, e, e.Spec.Long(5*time.Second)); err != nil {
+		return err
+	}
+	if err := nextstart.CheckStops(ctx, e, e.Nodes); err != nil {
 		return err
 	}
 	now, err := readBaseline(ctx, e)

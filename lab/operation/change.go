@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -40,10 +41,25 @@ func (c *Change) BacksUpFirst() bool { return c.Backup != nil && !c.backsUpItsel
 // RefusedError says that an operation ended before its first step.
 type RefusedError struct {
 	Cause error
+	// Part names the operation if others may have come before it. Only their journals know whether something was changed.
+	Part string
 }
 
-func (e *RefusedError) Error() string { return "nothing was changed: " + e.Cause.Error() }
+func (e *RefusedError) Error() string {
+	if e.Part != "" {
+		return e.Part + " was not begun: " + e.Cause.Error()
+	}
+	return "nothing was changed: " + e.Cause.Error()
+}
+
 func (e *RefusedError) Unwrap() error { return e.Cause }
+
+// MarkAsPart keeps a refusal from saying that nothing was changed. It must be called before the error is put into another's text.
+func MarkAsPart(err error, name string) {
+	if refused, ok := errors.AsType[*RefusedError](err); ok {
+		refused.Part = name
+	}
+}
 
 // Plan decides the operation.
 func (c *Change) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
@@ -97,7 +113,8 @@ func (c *Change) Apply(ctx context.Context, permit gate.Permit) error {
 
 // RunPart performs an operation that is one step of a larger change, under the permit of that change. One that gives
 // up writes is refused, unless Options.Planned is there to compare them with the confirmed plan.
-func RunPart(ctx context.Context, permit gate.Permit, name string, op Operation, o Options) error {
+func RunPart(ctx context.Context, permit gate.Permit, name string, op Operation, o Options) (err error) {
+	defer func() { MarkAsPart(err, name) }()
 	part := &Change{Name: name, New: func() Operation { return op }, Options: o}
 	plan, err := part.Plan(ctx, permit.Env())
 	if err != nil {

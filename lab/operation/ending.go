@@ -129,6 +129,11 @@ func (n *Ending) Apply(ctx context.Context, permit gate.Permit) error {
 		r.ConfirmLoss = func(string) error { return nil }
 	}
 	err = r.wrap(ctx, "check the next starts", func(ctx context.Context) error {
+		if !n.goesBack() {
+			if err := nextstart.CheckStopsAgain(ctx, e, listStopped(n.steps[len(n.state.Done):])); err != nil {
+				return err
+			}
+		}
 		return nextstart.CheckAgain(ctx, e, listRestarted(n.steps))
 	})
 	if err != nil {

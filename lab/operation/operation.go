@@ -93,6 +93,9 @@ type Step struct {
 	// Restarts are the members that the step or its undo stops or starts with the settings that they have.
 	// The operation is refused if such a start would do harm.
 	Restarts []*lab.Node
+	// Stops are running members that the step stops, whether or not they start again with their data. The operation is
+	// refused if a stop of one of these or of Restarts would destroy data.
+	Stops []*lab.Node
 	// GivesUp names the writes that clients lose by this step, for the plan. It is empty
 	// if they lose none. It is part of the confirmation code, so it has no figure that grows.
 	GivesUp string
@@ -186,16 +189,31 @@ func DryRun(ctx context.Context, e *lab.Env, w io.Writer, name string, op Operat
 		return err
 	}
 	Plan(w, name, steps)
-	if err := errors.Join(refusal(op), nextstart.Check(ctx, e, listRestarted(steps))); err != nil {
+	if err := errors.Join(refusal(op), checkMembers(ctx, e, steps)); err != nil {
 		fmt.Fprintf(w, "It would be refused: %s\n", err)
 	}
 	return nil
 }
 
+// checkMembers refuses steps whose stops or starts would do harm.
+func checkMembers(ctx context.Context, e *lab.Env, steps []Step) error {
+	restarted := listRestarted(steps)
+	others := slices.DeleteFunc(listStopped(steps), func(m *lab.Node) bool { return slices.Contains(restarted, m) })
+	return errors.Join(nextstart.Check(ctx, e, restarted), nextstart.CheckStops(ctx, e, others))
+}
+
+func listStopped(steps []Step) []*lab.Node {
+	return listMembers(steps, func(s Step) []*lab.Node { return slices.Concat(s.Stops, s.Restarts) })
+}
+
 func listRestarted(steps []Step) []*lab.Node {
+	return listMembers(steps, func(s Step) []*lab.Node { return s.Restarts })
+}
+
+func listMembers(steps []Step, of func(Step) []*lab.Node) []*lab.Node {
 	var members []*lab.Node
 	for _, s := range steps {
-		for _, m := range s.Restarts {
+		for _, m := range of(s) {
 			if !slices.Contains(members, m) {
 				members = append(members, m)
 			}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
 )
 
 // Options of Run, Resume and Rollback.
@@ -132,7 +131,7 @@ func (r *runner) prepare(ctx context.Context, op Operation) ([]Step, error) {
 		}
 	}
 	return steps, r.wrap(ctx, "check the next starts", func(ctx context.Context) error {
-		return nextstart.Check(ctx, r.e, listRestarted(steps))
+		return checkMembers(ctx, r.e, steps)
 	})
 }
 

@@ -169,6 +169,9 @@ func (c *cluster) explainRefusal(s server, name, running string) Finding {
 
 // explainHazards says what harm the next start of a server would do.
 func explainHazards(s server) []Finding {
+	if s.Volatile.Why != "" {
+		return []Finding{explainVolatile(s)}
+	}
 	urgency := Soon
 	if s.PID == 0 {
 		urgency = Now
@@ -185,6 +188,18 @@ func explainHazards(s server) []Finding {
 		out = append(out, newFinding(urgency, s.host.Name, "the next start of etcd would "+h.What, []string{"# " + h.Fix}, memberDown))
 	}
 	return out
+}
+
+// explainVolatile is urgent although the server may work, because the usual first aid, a restart, would destroy its data.
+func explainVolatile(s server) Finding {
+	fix := slices.Concat([]string{"# save a snapshot now:"}, s.Fill(s.Manager.Save),
+		[]string{"# " + s.Volatile.Fix, "# If no other member has the data, restore that snapshot"})
+	f := newFinding(Now, s.host.Name, "don't stop or restart etcd: that would destroy its data, because "+s.Volatile.Why, fix, splitBrain)
+	if s.InPod && s.Manifest == "" {
+		f.Urgency = Soon // some charts run it that way on purpose
+	}
+	f.Remedy = Remedy{Member: s.host.Name, Before: fix}
+	return f
 }
 
 // adviseStart is the last of its manager's commands that start a server. A kubelet needs none.

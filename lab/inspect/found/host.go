@@ -137,6 +137,7 @@ type Server struct {
 	Only      string
 	Trial     *Trial // nil if no copy was tried
 	NextStart NextStart
+	Volatile  Volatile `json:",omitzero"`
 	Pressure  Pressure
 
 	argv   []string

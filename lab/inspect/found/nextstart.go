@@ -51,6 +51,9 @@ func (s *Server) testNextStart(ctx context.Context, h lab.Host) {
 	if s.PID == 0 || s.DataDir == "" {
 		return
 	}
+	if err := s.ReadVolatile(ctx, h); err != nil {
+		result.Untested = err.Error()
+	}
 	next := s.Next()
 	var files []string
 	for _, key := range slices.Sorted(maps.Keys(next.Settings.All)) {

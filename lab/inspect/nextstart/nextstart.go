@@ -1,4 +1,4 @@
-// Package nextstart refuses to stop or start a member whose next start would do harm. It is for members that
+// Package nextstart refuses to stop or start a member whose stop or next start would do harm. Above all it is for members that
 // etcdrill did not set up: people edit their settings, and a running process doesn't show that.
 // settings.EffectOf has the table of the settings that matter.
 package nextstart
@@ -21,11 +21,17 @@ const readLimit = time.Minute
 // Check returns a *lab.Failure that names the setting, or another error if a host can't be read.
 func Check(ctx context.Context, e *lab.Env, members []*lab.Node) error {
 	return lab.Each(members, func(_ int, m *lab.Node) error {
-		hazards, err := findHazards(ctx, e, m)
-		if len(hazards) > 0 {
+		s, err := readServer(ctx, e, m)
+		if err != nil {
+			return err
+		}
+		if err := CheckStop(ctx, e, m, s); err != nil {
+			return err
+		}
+		if hazards := findHazards(ctx, e, m, s); len(hazards) > 0 {
 			return refuse(m, hazards[0])
 		}
-		return err
+		return nil
 	})
 }
 
@@ -33,8 +39,8 @@ func Check(ctx context.Context, e *lab.Env, members []*lab.Node) error {
 // that can't be read is left to the step that needs it.
 func CheckAgain(ctx context.Context, e *lab.Env, members []*lab.Node) error {
 	return lab.Each(members, func(_ int, m *lab.Node) error {
-		hazards, _ := findHazards(ctx, e, m)
-		for _, h := range hazards {
+		s, _ := readServer(ctx, e, m)
+		for _, h := range findHazards(ctx, e, m, s) {
 			if h.Effect == settings.DropsMembers {
 				return refuse(m, h)
 			}
@@ -45,8 +51,11 @@ func CheckAgain(ctx context.Context, e *lab.Env, members []*lab.Node) error {
 
 // CheckPowerCut is Check for members whose hosts are about to lose power.
 func CheckPowerCut(ctx context.Context, e *lab.Env, members []*lab.Node) error {
+	if !e.Spec.IsAdopted() {
+		return nil
+	}
 	for _, m := range members {
-		if e.Spec.IsAdopted() && m.Etcd.Started[settings.NoFsync] == "true" {
+		if m.Etcd.Started[settings.NoFsync] == "true" {
 			return lab.Failf("%s runs with %s, so a power cut could destroy its data", m.Name, settings.NoFsync)
 		}
 	}
@@ -94,10 +103,9 @@ func readServer(ctx context.Context, e *lab.Env, m *lab.Node) (*found.Server, er
 	return findServer(host, m, unit), nil
 }
 
-func findHazards(ctx context.Context, e *lab.Env, m *lab.Node) ([]found.Hazard, error) {
-	s, err := readServer(ctx, e, m)
+func findHazards(ctx context.Context, e *lab.Env, m *lab.Node, s *found.Server) []found.Hazard {
 	if s == nil {
-		return nil, err
+		return nil
 	}
 	if s.PID != 0 && s.OnDisk == nil && s.Docker == "" {
 		e.Note(m.Name, "etcdrill can't follow how it is started, and assumes that its next start has the same settings")
@@ -108,7 +116,7 @@ func findHazards(ctx context.Context, e *lab.Env, m *lab.Node) ([]found.Hazard, 
 		defer cancel()
 		s.Members, _ = datadir.DatabaseMembers(ctx, m) // an unknown list may have other members
 	}
-	return s.FindHazards(), nil
+	return s.FindHazards()
 }
 
 // findServer finds a member among the servers of its host. An old unit that is disabled may name the same directory.

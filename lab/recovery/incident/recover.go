@@ -111,7 +111,14 @@ func (r *Recovery) Run(ctx context.Context) (out *Outcome, err error) {
 		}
 
 		p, err := r.perform(ctx, a)
-		if errors.As(err, new(*gate.OutdatedError)) && !slices.Contains(outdated, p.Code) {
+		if len(out.Done) > 0 {
+			operation.MarkAsPart(err, "the next repair")
+		}
+		isOutdated := errors.As(err, new(*gate.OutdatedError))
+		if isOutdated && len(out.Done) > 0 {
+			err = lab.Failf("the next repair was not begun, because the cluster has changed since its plan was confirmed")
+		}
+		if isOutdated && !slices.Contains(outdated, p.Code) {
 			outdated = append(outdated, p.Code)
 			r.log.dropLoss(err)
 			r.Tell(lab.Event{Kind: lab.EventNote, Text: err.Error()})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
 	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
 	"github.com/etcdrill/etcdrill/lab/inspect/survivor"
 	"github.com/etcdrill/etcdrill/lab/operation"
@@ -66,6 +67,9 @@ func (q *RecoverQuorum) Decide(ctx context.Context, e *lab.Env) error {
 		}
 		e.NoteRoutine("", "no majority of the members can be started: %s", err)
 	}
+	if err := nextstart.CheckStops(ctx, e, hosts.listRunningWithoutFiles(e)); err != nil {
+		return err
+	}
 	s := &SaveSurvivor{Member: q.Member, split: split}
 	err = s.decideDown(ctx, e, hosts)
 	if remains := (*remainsError)(nil); errors.As(err, &remains) {
@@ -101,6 +105,16 @@ func readHosts(ctx context.Context, e *lab.Env) (h hosts, err error) {
 		h.data, err = state.ReadData(ctx, e, h.nodes)
 	}
 	return h, err
+}
+
+// listRunningWithoutFiles lists members that seem to have no data, although their processes may have the newest.
+func (h hosts) listRunningWithoutFiles(e *lab.Env) (members []*lab.Node) {
+	for i, p := range h.nodes {
+		if p.Ran && !p.Old.HasData() {
+			members = append(members, e.Nodes[i])
+		}
+	}
+	return members
 }
 
 // remainsError says that members have files, but etcd can't start with any of them.

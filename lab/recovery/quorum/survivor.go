@@ -63,6 +63,7 @@ type SurvivorPlan struct {
 	Token string
 	File  string // the snapshot, in the lab's directory on that node
 
+	Corrupt      bool `json:",omitempty"` // its database has that alarm
 	BeginsBackup bool `json:",omitempty"` // see backup.BeginLate
 }
 
@@ -147,7 +148,9 @@ func (s *SaveSurvivor) decideDown(ctx context.Context, e *lab.Env, h hosts) erro
 	s.Decided.Token = settings.NewToken()
 	s.Decided.File = "survivor-" + s.Decided.Token + ".snapshot"
 	s.planRestore(e, places, all, best)
-	return nil
+	outline, err := restore.Precheck(ctx, e, kept, s.restore.Decided.Nodes)
+	s.Decided.Corrupt = slices.Contains(outline.Alarms, "CORRUPT")
+	return err
 }
 
 func newRemainsError(all survivor.Set, places []state.Node, silent []string) error {
@@ -333,6 +336,9 @@ func (d SurvivorPlan) describeLoss() string {
 	var losses []string
 	if others := d.GivenUp(); len(others) > 0 {
 		losses = append(losses, fmt.Sprintf("any writes on %s that %s lacks", strings.Join(others, ", "), d.Survivor))
+	}
+	if d.Corrupt {
+		losses = append(losses, "the right values of any keys that are wrong on "+d.Survivor+", whose database has a CORRUPT alarm")
 	}
 	if d.V2 {
 		losses = append(losses, state.GivesUpV2)

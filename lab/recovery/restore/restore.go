@@ -2,7 +2,6 @@
 package restore
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,8 +17,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/history"
-	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
-	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 	"github.com/etcdrill/etcdrill/lab/salvage"
@@ -204,7 +201,7 @@ func (r *Restore) decideContinuation(ctx context.Context, e *lab.Env, look []lab
 	lost := (d.Highest - d.Revision) * 6 / 5
 	d.Bump = RevisionLeap + (lost+salvage.RoundBump-1)/salvage.RoundBump*salvage.RoundBump
 	d.Prepared = true
-	if err := r.checkQuota(ctx, e, content); err != nil {
+	if err := r.checkQuota(ctx, e, content.Alarms, func() (int64, error) { return r.measurePrepared(ctx, e) }); err != nil {
 		return err
 	}
 	if err := r.CheckRoom(ctx, e); err != nil {
@@ -312,39 +309,12 @@ func (r *Restore) InspectTargets(ctx context.Context, e *lab.Env, learners, remo
 			p.Target = false
 		}
 		places[i] = p
-		if err == nil && p.Target && !p.Old.HasData() {
-			err = nextstart.CheckMounted(ctx, e, m)
-		}
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	n := 0
-	for i, p := range places {
-		if !p.Target {
-			continue
-		}
-		n++
-		if !p.Config {
-			continue
-		}
-		s, err := settings.Read(ctx, e.Nodes[i])
-		if err == nil {
-			err = controlplane.VerifyChangeable(ctx, e.Nodes[i])
-		}
-		if err != nil {
-			return nil, err
-		}
-		name, _ := s.Get("name").(string)
-		if name, want := cmp.Or(name, "default"), e.Nodes[i].MemberName(); name != want {
-			return nil, &lab.Failure{What: "name in the configuration of " + p.Name, Want: want, Got: name}
-		}
-	}
-	if n == 0 {
-		return nil, lab.Failf("no host has a configuration or data. Name the hosts to restore on with `hosts`")
-	}
-	return places, nil
+	return places, checkTargets(ctx, e, places)
 }
 
 // newJoin returns the cluster settings of the restored members. They start with data. One that loses it

@@ -18,6 +18,9 @@ import (
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
@@ -73,6 +76,36 @@ func (r *Restore) checkNeeded(ctx context.Context, e *lab.Env, look []lab.Status
 	}
 	r.refusal = lab.Failf("%s. `recover-quorum` keeps the members' writes. `force` restores the snapshot anyway", strings.Join(newer, ". "))
 	return nil
+}
+
+// checkTargets refuses nodes that can't become members.
+func checkTargets(ctx context.Context, e *lab.Env, nodes []state.Node) error {
+	if !slices.ContainsFunc(nodes, func(p state.Node) bool { return p.Target }) {
+		return lab.Failf("no host has a configuration or data. Name the hosts to restore on with `hosts`")
+	}
+	return lab.Each(nodes, func(i int, p state.Node) error {
+		m := e.Nodes[i]
+		if p.Target && !p.Old.HasData() {
+			if err := nextstart.CheckMounted(ctx, e, m); err != nil {
+				return err
+			}
+		}
+		if !p.Target || !p.Config {
+			return nil
+		}
+		s, err := settings.Read(ctx, m)
+		if err == nil {
+			err = controlplane.VerifyChangeable(ctx, m)
+		}
+		if err != nil {
+			return err
+		}
+		name, _ := s.Get("name").(string)
+		if name, want := cmp.Or(name, "default"), m.MemberName(); name != want {
+			return &lab.Failure{What: "name in the configuration of " + p.Name, Want: want, Got: name}
+		}
+		return nil
+	})
 }
 
 // checkTools refuses hosts whose tools can't restore the snapshot. A lab that is read-only has no tools there, and
@@ -155,7 +188,7 @@ func (r *Restore) remarkContent(e *lab.Env, content *datadir.Database) {
 
 // checkQuota refuses a snapshot whose keys fill the quota of a member, because etcd would refuse all
 // writes.
-func (r *Restore) checkQuota(ctx context.Context, e *lab.Env, content *datadir.Database) error {
+func (r *Restore) checkQuota(ctx context.Context, e *lab.Env, alarms []string, measure func() (int64, error)) error {
 	quota, at := int64(math.MaxInt64), ""
 	for _, m := range r.targets(e) {
 		s, err := r.newSettings(ctx, e, m)
@@ -167,11 +200,11 @@ func (r *Restore) checkQuota(ctx context.Context, e *lab.Env, content *datadir.D
 			quota, at = n, m.Name
 		}
 	}
-	full := slices.Contains(content.Alarms, "NOSPACE")
+	full := slices.Contains(alarms, "NOSPACE")
 	if at == "" || !full && r.Decided.Size < quota {
 		return nil
 	}
-	size, err := r.measurePrepared(ctx, e)
+	size, err := measure()
 	if err != nil {
 		return err
 	}

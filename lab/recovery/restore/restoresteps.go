@@ -38,6 +38,7 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 	stop := operation.Step{
 		Name:    r.StopStep(e),
 		Details: d.Changes,
+		Stops:   ran,
 		Before:  operation.Chain(r.verifyStillDown, func(ctx context.Context, e *lab.Env) error { return r.VerifyStage(ctx, e, Untouched) }),
 		Do:      func(ctx context.Context, e *lab.Env) error { return control.Stop(ctx, e, all) },
 		Verify:  func(ctx context.Context, e *lab.Env) error { return control.VerifyStopped(ctx, all) },

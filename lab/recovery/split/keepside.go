@@ -18,6 +18,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
 	"github.com/etcdrill/etcdrill/lab/recovery/quorum"
+	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
@@ -48,6 +49,10 @@ func (k *KeepSide) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
 	way := k.Way
 	others, err := control.FindNodes(e.Cluster, way.Others)
 	if err != nil {
+		return gate.Plan{}, err
+	}
+
+	if err := k.checkMembers(others[0]); err != nil {
 		return gate.Plan{}, err
 	}
 
@@ -102,6 +107,9 @@ func (k *KeepSide) countRebuildLosses(ctx context.Context, e *lab.Env) (losses [
 		return nil, err
 	}
 
+	if err := k.checkRebuild(ctx, e, nodes); err != nil {
+		return nil, err
+	}
 	k.unread = nil
 	for i, log := range survey.ByNode(e) {
 		hasUnreadLog := log.End == datadir.Position{} && slices.Contains(survey.Nodes, e.Nodes[i])
@@ -118,6 +126,33 @@ func (k *KeepSide) countRebuildLosses(ctx context.Context, e *lab.Env) (losses [
 		losses = append(losses, state.GivesUpV2)
 	}
 	return losses, nil
+}
+
+// checkMembers refuses before the stray member is stopped a member list with which it could not be replaced.
+func (k *KeepSide) checkMembers(stray *lab.Node) error {
+	for _, m := range k.Way.Members {
+		switch {
+		case k.Way.Rebuild:
+		case m.Learner:
+			return lab.Failf("%s could not join again, because member %s is a learner. Promote or remove that first", stray.Name, m.HexID())
+		case !m.Started() && !slices.Contains(m.PeerURLs, stray.Etcd.PeerURL):
+			return lab.Failf("%s could not join again, because member %s has never started. Remove that first", stray.Name, m.HexID())
+		}
+	}
+	return nil
+}
+
+// checkRebuild refuses before any member is stopped what the rebuild would refuse. The members of a side have the same users and keys.
+func (k *KeepSide) checkRebuild(ctx context.Context, e *lab.Env, nodes []state.Node) error {
+	kept, err := e.Node(k.Way.Keep[0])
+	if err != nil {
+		return err
+	}
+	for i, p := range nodes {
+		nodes[i].Target = p.Config || p.Old.HasData()
+	}
+	_, err = restore.Precheck(ctx, e, kept, nodes)
+	return err
 }
 
 // Apply isolates the side and lets the others rejoin. If that is refused, the members run as before.

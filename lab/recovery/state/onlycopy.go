@@ -11,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
+	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
 )
 
 // OnlyCopy is what a member has that the members that stay never had. It is in the plan of an
@@ -74,7 +75,14 @@ func FindOnlyCopies(ctx context.Context, e *lab.Env, given []string, heir string
 		if err != nil {
 			only.Unknown = err.Error()
 		}
-		if only.Any() || only.Unknown != "" {
+		// Without hashes the member is judged by its files, which may not be all that it has.
+		mayHaveMore := only.Any() || only.Unknown != ""
+		if st.Running && (mayHaveMore || hashOf(name) < 0) {
+			if err := nextstart.CheckStops(ctx, e, []*lab.Node{m}); err != nil {
+				return nil, err
+			}
+		}
+		if mayHaveMore {
 			out = append(out, only)
 		}
 	}

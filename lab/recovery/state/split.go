@@ -22,6 +22,8 @@ type Way struct {
 	// Rebuild says that all are rebuilt from the member of Keep that is the newest once they have stopped. Otherwise
 	// the only other one is replaced.
 	Rebuild bool
+	// Members is the member list of the side that is kept.
+	Members []etcd.Listed
 }
 
 // Commands do it in a lab.
@@ -73,7 +75,7 @@ func ListWays(ctx context.Context, c *lab.Cluster, look []lab.Status, split spli
 		if side.IsEmpty() && slices.ContainsFunc(split.Sides, func(s splitbrain.Side) bool { return !s.IsEmpty() }) {
 			continue
 		}
-		way := Way{Keep: side.Hosts, Others: split.Others(i), Stop: running, Rebuild: true}
+		way := Way{Keep: side.Hosts, Others: split.Others(i), Stop: running, Rebuild: true, Members: side.Members}
 		way.Empty = !slices.ContainsFunc(split.Sides, func(s splitbrain.Side) bool { return s.Names() != side.Names() && !s.IsEmpty() })
 		if side.HasQuorum() && len(way.Others) == 1 && side.Listed > len(side.Hosts) && !needsRebuild(ctx, c, look, side) { // its clients need not wait
 			way.Stop = slices.DeleteFunc(slices.Clone(way.Others), func(h string) bool { return !slices.Contains(running, h) })

@@ -1,0 +1,64 @@
+package datadir
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"go.etcd.io/etcd/api/v3/authpb"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+)
+
+// Outline is what a restore must know of a database before there is a snapshot of it.
+type Outline struct {
+	Size   int64
+	Users  Users // without their roles' names
+	Alarms []string
+}
+
+// ReadOutline reads a few pages of a member's database. The outline is empty if that is missing or damaged.
+func ReadOutline(ctx context.Context, m *lab.Node) (Outline, error) {
+	if there, err := etcd.Exists(ctx, m, DatabasePath(m.Etcd.DataDir)); !there {
+		return Outline{}, err
+	}
+	var o Outline
+	d, err := openStoredDatabase(ctx, m, m.Etcd.DataDir)
+	if err == nil {
+		o, err = d.readOutline()
+	}
+	if errors.Is(err, errNoDatabase) || errors.Is(err, errDamagedPage) {
+		return Outline{}, nil
+	}
+	return o, err
+}
+
+func (d *storedDatabase) readOutline() (Outline, error) {
+	o := Outline{Size: d.size, Users: Users{ByName: map[string]*authpb.User{}}}
+	var damaged error
+	decode := func(record []byte, to proto.Message) {
+		if proto.Unmarshal(record, to) != nil {
+			damaged = errDamagedPage
+		}
+	}
+	noSwitch := d.backwards("auth", func(key, value []byte) bool {
+		o.Users.Enabled = string(key) == "authEnabled" && string(value) == "\x01"
+		return !o.Users.Enabled
+	})
+	noUsers := d.backwards("authUsers", func(name, record []byte) bool {
+		user := &authpb.User{}
+		decode(record, user)
+		o.Users.ByName[string(name)] = user
+		return true
+	})
+	noAlarms := d.backwards(string(alarmBucket), func(record, _ []byte) bool {
+		var alarm pb.AlarmMember
+		decode(record, &alarm)
+		o.Alarms = append(o.Alarms, alarm.GetAlarm().String())
+		return true
+	})
+	return o, cmp.Or(noSwitch, noUsers, noAlarms, damaged)
+}

@@ -1,0 +1,60 @@
+package found
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+)
+
+// Volatile says why a stop would destroy data of a running server. It is zero if the data stays.
+type Volatile struct {
+	Why string // continues "because"
+	Fix string // a sentence about what to do once there is a snapshot
+}
+
+// ReadVolatile sets Volatile.
+func (s *Server) ReadVolatile(ctx context.Context, h lab.Host) error {
+	if s.PID <= 0 {
+		return nil
+	}
+	s.Volatile = s.findVolatileMount()
+	if s.Volatile.Why != "" {
+		return nil
+	}
+
+	const fix = "Then stop etcd yourself, and don't start it again"
+	deleted, err := datadir.FindDeleted(ctx, h, s.PID)
+	switch {
+	case deleted.Database != "":
+		s.Volatile = Volatile{Why: "its database file was deleted, and exists only as long as the process runs", Fix: fix}
+	case deleted.WAL:
+		s.Volatile = Volatile{Why: "its WAL was deleted, and exists only as long as the process runs", Fix: fix}
+	}
+	return err
+}
+
+// findVolatileMount is about Pods and units. A Docker container keeps its layer when it stops, and whyFixed keeps it from being recreated.
+func (s *Server) findVolatileMount() Volatile {
+	if s.Settings.DataDir == "" || s.InContainer() {
+		return Volatile{}
+	}
+	for _, dir := range []string{s.Settings.DataDir, s.dirOf("wal-dir")} {
+		m := findMount(s.mounts, dir)
+		isOwnLayer := m.inside == "/" && m.host != "/"
+		isImageVolume := strings.Contains(m.host, "/io.containerd.grpc.v1.cri/containers/")
+		mount := fmt.Sprintf("Then give it a hostPath volume with the mountPath %s in %s", dir, cmp.Or(s.Manifest, "its Pod"))
+		switch {
+		case s.InPod && (isOwnLayer || isImageVolume):
+			return Volatile{Why: dir + " is not on a volume, and exists only in its container", Fix: mount}
+		case strings.Contains(m.host, "/kubernetes.io~empty-dir/"):
+			return Volatile{Why: dir + " is on an emptyDir volume, which is deleted with its Pod", Fix: mount}
+		case strings.Contains(m.host, "/systemd-private-"):
+			return Volatile{Why: dir + " is in the PrivateTmp of its unit", Fix: "Then stop etcd yourself, and give it another directory"}
+		}
+	}
+	return Volatile{}
+}
