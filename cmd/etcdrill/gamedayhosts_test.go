@@ -187,6 +187,68 @@ test ! -e /srv/kv/data/member; test ! -e /run/systemd/system/kv-store.service.d;
 	s.playGameDay(t, s.begin(t, "total-loss", "--", s.script, "restore"), "")
 }
 
+// killAt kills a command when it prints some words.
+func killAt(t *testing.T, cmd *exec.Cmd, words string) {
+	t.Helper()
+	stderr, err := cmd.StderrPipe()
+	if err = errors.Join(err, cmd.Start()); err != nil {
+		t.Fatal(err)
+	}
+	output := ""
+	for lines := bufio.NewScanner(stderr); !strings.Contains(output, words) && lines.Scan(); {
+		output += lines.Text() + "\n"
+	}
+	if err := errors.Join(cmd.Process.Kill(), cmd.Wait()); !strings.Contains(output, words) {
+		t.Fatalf("it ended before %q: %v\n%s", words, err, output)
+	}
+}
+
+// The repaired cluster has 50 keys and other settings, and the one before the game day had 55 keys.
+//
+//test:needs gameday
+func TestGameDayOnHostsEndsAnInterruptedUndo(t *testing.T) {
+	leaveToAll(t, "TestDataGoesAsideAndBackHoweverOftenThatIsRepeated")
+	s := newTeamSite(t, "")
+	_, output := s.playGameDay(t, s.begin(t, "total-loss", "--", s.script, "restore"), "")
+	const unit = " /etc/systemd/system/kv-store.service"
+	s.exec(t, s.script, "all", "echo '# repaired' >>"+unit+"; systemctl daemon-reload")
+	inventory := filepath.Join(s.machines, "hosts.yaml")
+	want := func(keys int, test string) {
+		t.Helper()
+		for _, machine := range []string{"1", "2", "3"} {
+			if got := strings.Fields(s.exec(t, s.script, "ctl", machine, "get --prefix shop/ --keys-only")); len(got) != keys {
+				t.Fatalf("machine %s has %d keys, want %d", machine, len(got), keys)
+			}
+			s.exec(t, s.script, "on", machine, `test -z "$(ls /var/lib/etcdrill)"; `+test+unit)
+		}
+	}
+	interrupt := func(at, ending string) {
+		t.Helper()
+		killAt(t, s.confirmed(t, findPrinted(t, output, "--undo")...), at)
+		s.expect(t, exit.Fail, "etcdrill resume", "recover", "--inventory", inventory)
+		if out, err := s.confirmed(t, ending, "--inventory", inventory).CombinedOutput(); err != nil {
+			t.Fatalf("%s after %q: %v\n%s", ending, at, err, out)
+		}
+	}
+
+	for _, at := range []string{"gameday-undo, step 2 of", "restore, step 5 of"} {
+		interrupt(at, "rollback")
+		want(50, "grep -q repaired")
+	}
+
+	// A restore that fails takes the whole undo back.
+	const refuse = `printf '#!/bin/sh\n[ "$2" != go= ] && exec /bin/chmod "$@"' | install /dev/stdin /usr/local/bin/chmod`
+	s.exec(t, s.script, "on", "2", refuse)
+	out, err := s.confirmed(t, findPrinted(t, output, "--undo")...).CombinedOutput()
+	if err == nil || strings.Contains(string(out), "nothing was changed") {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	want(50, "rm -f /usr/local/bin/chmod; grep -q repaired")
+
+	interrupt("restore, step 4 of", "resume")
+	want(55, "! grep -q repaired")
+}
+
 //test:needs gameday
 func TestGameDayOnHostsOfPractice(t *testing.T) {
 	leaveToAll(t, "TestGameDayOnHostsSurvivesKill")

@@ -39,8 +39,10 @@ func (s *Site) ForGameDay(ctx context.Context) (lab.Driver, lab.Spec, error) {
 	return s.driver, spec, nil
 }
 
-// Reopen is Change for a caller that has the lock, and has emptied the hosts of all members under it.
-func (s *Site) Reopen(ctx context.Context) (*lab.Cluster, error) {
+// Reopen is Change for a caller that has the lock, and has emptied the hosts of all members under it. An etcd on
+// any other host no longer counts.
+func (s *Site) Reopen(ctx context.Context, members []string) (*lab.Cluster, error) {
+	s.members = members
 	s.readAgain(ctx)
 	s.direct.Complete = true
 	return s.Change(ctx, gate.Members)

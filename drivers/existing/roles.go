@@ -72,6 +72,7 @@ func (s *Site) newSpec(ctx context.Context) (spec lab.Spec, err error) {
 			for _, a := range s.addressesOf(ctx, h.Name) {
 				direct.Away[a] = h.Name
 			}
+		case len(h.Servers) > 0 && s.members != nil && !slices.Contains(s.members, h.Name):
 		case len(h.Servers) > 0:
 			adopt.Hosts, members = append(adopt.Hosts, h.Name), members+1
 		case joins && h.API == nil && (len(h.Units) == 0 || !s.options.AnySpare):

@@ -40,6 +40,7 @@ type Site struct {
 	hosts   []*ssh.Host
 	places  []string // of the hosts, without those that only this command names
 	skipped []string
+	members []string // nil unless they are known from elsewhere, see Reopen
 	said    []string // warnings
 
 	seen     []found.Host // nil until the hosts are read

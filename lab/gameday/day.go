@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -61,7 +62,10 @@ func newDay(ctx context.Context, e *lab.Env, kind Kind) (d *day, err error) {
 		if err != nil {
 			return err
 		}
-		enabled := isEnabled(ctx, m.Host, server)
+		enabled, err := readEnabled(ctx, m.Host, server.Unit)
+		if err != nil {
+			return err
+		}
 		snapshots := findSnapshots(ctx, m)
 
 		mu.Lock()
@@ -85,9 +89,10 @@ func readServer(ctx context.Context, c *lab.Cluster, m *lab.Node) (*found.Server
 	return nil, fmt.Errorf("%s: %s", m.Name, cmp.Or(host.Problem, "its etcd is not running"))
 }
 
-func isEnabled(ctx context.Context, h lab.Host, s *found.Server) bool {
-	out, _ := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"systemctl", "is-enabled", cmp.Or(s.Unit, "kubelet")}})
-	return out.LastLine() == "enabled"
+// readEnabled tells whether a member starts at boot. One without a unit is a static Pod.
+func readEnabled(ctx context.Context, h lab.Host, unit string) (bool, error) {
+	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"systemctl", "show", "-p", "UnitFileState", cmp.Or(unit, "kubelet")}})
+	return strings.TrimSpace(string(out.Stdout)) == "UnitFileState=enabled", err
 }
 
 func addMilestone(e *lab.Env, name, text string) {

@@ -192,7 +192,13 @@ func (s scene) findRestartProblem(ctx context.Context, h lab.Host, x *found.Serv
 		return ""
 	case x.NextStart.ByHand || x.Unit != was.Unit || x.InPod != was.InPod:
 		return "was started by hand, outside of " + cmp.Or(was.Unit, was.Manifest)
-	case slices.Contains(s.enabled, h.Name()) && !isEnabled(ctx, h, x):
+	case !slices.Contains(s.enabled, h.Name()):
+		return ""
+	}
+	switch enabled, err := readEnabled(ctx, h, x.Unit); {
+	case err != nil:
+		return "is not known to start at boot: " + err.Error()
+	case !enabled:
 		return "no longer starts at boot"
 	}
 	return ""

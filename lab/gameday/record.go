@@ -54,6 +54,16 @@ type File struct {
 	Content []byte      `json:"content"`
 }
 
+// filesOf returns nothing for a host that was no member.
+func (r *Record) filesOf(host string) []File {
+	for _, m := range r.Members {
+		if m.Host == host {
+			return m.Files
+		}
+	}
+	return nil
+}
+
 const recordVersion = 1
 
 func recordDir(c *lab.Cluster) string { return filepath.Join(c.HistoryDir(), "gamedays") }
@@ -80,6 +90,8 @@ func ReadRecord(c *lab.Cluster, id string) (*Record, error) {
 		return nil, err
 	case r.Version > recordVersion:
 		return nil, fmt.Errorf("game day %s was run by a newer etcdrill: use that one", id)
+	case len(r.Members) == 0:
+		return nil, fmt.Errorf("the record of game day %s lists no members", id)
 	}
 	return &r, nil
 }

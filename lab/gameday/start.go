@@ -3,6 +3,7 @@ package gameday
 import (
 	"context"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -62,7 +63,11 @@ func wrap(text string) string { return strings.Join(drill.Wrap(text, 80), "\n") 
 
 func formatSteps(steps []string) (text string) {
 	for i, step := range steps {
-		text += fmt.Sprintf("%3d  %s\n", i+1, strings.Join(drill.Wrap(step, 75), "\n     "))
+		var lines []string
+		for part := range strings.SplitSeq(step, "\n") {
+			lines = append(lines, drill.Wrap(part, 75)...)
+		}
+		text += fmt.Sprintf("%3d  %s\n", i+1, strings.Join(lines, "\n     "))
 	}
 	return text
 }
@@ -126,24 +131,40 @@ func readMember(ctx context.Context, e *lab.Env, m *lab.Node) (Member, error) {
 	if err := checkRoom(ctx, m.Host, server.DataDir, server.WALDir); err != nil {
 		return Member{}, err
 	}
+	enabled, err := readEnabled(ctx, m.Host, server.Unit)
+	if err != nil {
+		return Member{}, err
+	}
 	files, err := readFiles(ctx, m.Host, server.Unit, append(server.Files, server.HostPath(server.Settings.Config))...)
-	return Member{Host: m.Name, Unit: server.Unit, Enabled: isEnabled(ctx, m.Host, server),
+	return Member{Host: m.Name, Unit: server.Unit, Enabled: enabled,
 		DataDir: server.DataDir, WALDir: server.SeparateWAL(), PeerURL: m.Etcd.PeerURL, Files: files}, err
 }
 
 // checkRoom wants space for three copies: those of the disaster and of the undo, and the restored one.
 func checkRoom(ctx context.Context, h lab.Host, dataDir, walDir string) error {
-	out, err := h.Run(ctx, hostfs.Script(`du -skc -- "$1/member/snap" "$2" | tail -n 1`, dataDir, walDir))
+	size, err := measureData(ctx, h, dataDir, walDir)
 	if err != nil {
 		return err
 	}
-	var kibibytes int64
-	if _, err := fmt.Sscan(string(out.Stdout), &kibibytes); err != nil {
-		return fmt.Errorf("the size of the data on %s is unknown: %w", h.Name(), err)
+	return checkFree(ctx, h, keptRoot, 3*size)
+}
+
+func measureData(ctx context.Context, h lab.Host, dataDir, walDir string) (size int64, err error) {
+	const script = `n=0; for dir; do ! exists "$dir" || n=$((n + $(must du -skH -- "$dir" | must cut -f1))); done; echo $n`
+	out, err := h.Run(ctx, hostfs.Read(script, path.Join(dataDir, "member", "snap"), walDir))
+	if err == nil {
+		_, err = fmt.Sscan(string(out.Stdout), &size)
 	}
-	free, _, err := etcd.FreeSpace(ctx, h, keptRoot)
-	if need := 3 * kibibytes << 10; err == nil && free < need {
-		return fmt.Errorf("%s has %d MiB free for %s, and needs %d MiB to set data aside", h.Name(), free>>20, keptRoot, need>>20)
+	if err != nil {
+		return 0, fmt.Errorf("the size of the data on %s is unknown: %w", h.Name(), err)
+	}
+	return size << 10, nil
+}
+
+func checkFree(ctx context.Context, h lab.Host, dir string, need int64) error {
+	free, _, err := etcd.FreeSpace(ctx, h, dir)
+	if err == nil && free < need {
+		return fmt.Errorf("%s has %d MiB free for %s, and needs %d MiB", h.Name(), free>>20, dir, need>>20)
 	}
 	return err
 }

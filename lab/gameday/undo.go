@@ -1,6 +1,7 @@
 package gameday
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,89 +17,113 @@ import (
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
-	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/gate"
-	"github.com/etcdrill/etcdrill/lab/hostfs"
-	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 	"github.com/etcdrill/etcdrill/lab/salvage"
 )
 
+// Site opens the cluster on the hosts of a game day.
+type Site interface {
+	// Bare has only the hosts and the history.
+	Bare() *lab.Cluster
+	// Read opens the cluster as it is now, which may not be possible.
+	Read(context.Context) (*lab.Cluster, error)
+	// CheckHosts refuses hosts on which Reopen would fail.
+	CheckHosts(context.Context) error
+	// Reopen opens the cluster of these members for a change, and Tidy closes it. The caller has the lock.
+	Reopen(ctx context.Context, members []string) (*lab.Cluster, error)
+	Tidy(context.Context) error
+}
+
 // Undo is the gate.Change that goes back to the state before a game day. Its cluster needs only hosts, so it works
 // whatever a repair has left there.
 type Undo struct {
 	Record *Record
-	// Read opens the cluster as it is now, which may not be possible. Reopen opens it for the restore.
-	Read, Reopen func(context.Context) (*lab.Cluster, error)
+	Site   Site
 
 	dir     string // temporary
 	file    string // the snapshot
 	origin  string
 	content *datadir.Database
-	resets  []*reset
+
+	decided *undoOperation
+	change  *operation.Change
 }
 
 // Close removes the temporary files.
 func (u *Undo) Close() error { return os.RemoveAll(u.dir) }
 
-// Plan verifies the snapshot before anything is stopped.
+// Plan checks before anything is stopped what the restore will need.
 func (u *Undo) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
-	if err := operation.RefuseUnfinished(e.Cluster); err != nil {
+	if err := cmp.Or(RefuseInterruptedUndo(e.Cluster), operation.RefuseUnfinished(e.Cluster)); err != nil {
 		return gate.Plan{}, err
 	}
-	if err := u.readHosts(ctx, e); err != nil {
-		return gate.Plan{}, err
-	}
-	if u.file == "" {
-		if err := u.makeSnapshot(ctx, e); err != nil {
-			return gate.Plan{}, err
-		}
+	u.decided = &undoOperation{GameDay: u.Record.ID, site: u.Site, decide: func(ctx context.Context) error { return u.decide(ctx, e) }}
+	u.change = &operation.Change{Name: undoName, New: func() operation.Operation { return u.decided }, Access: gate.Files}
+	plan, err := u.change.Plan(ctx, withCluster(e, ofUndos(e.Cluster)))
+	if err != nil {
+		return plan, err
 	}
 
-	steps := []string{"stop etcd on " + lab.JoinAll(u.listHosts()), "set the present data aside in " + keptRoot}
-	for _, r := range u.resets {
-		steps = append(steps, r.listSteps()...)
+	var steps []string
+	for _, s := range u.change.Steps() {
+		steps = append(steps, strings.Join(append([]string{s.Name}, s.Details...), "\n"))
 	}
-	revision := u.content.Revision
-	steps = append(steps, fmt.Sprintf("restore %s (revision %d) as a new cluster, and bump the revision", u.origin, revision))
-
-	plan := gate.Plan{Name: "undo", Source: []string{u.Record.ID}, Steps: steps, Access: gate.Files}
-	plan.Loss.Writes = []string{fmt.Sprintf("all writes since revision %d, including those until the members stop", revision)}
 	plan.Text = fmt.Sprintf("Go back to before the game day of %s:\n", u.Record.Began.Local().Format(time.DateTime)) +
 		formatSteps(steps) + wrap("It gives up "+plan.Loss.String()+".") + u.listChanges(ctx, e)
 	return plan, nil
 }
 
-func (u *Undo) listHosts() (names []string) {
-	for _, m := range u.Record.Members {
-		names = append(names, m.Host)
+func (u *Undo) decide(ctx context.Context, e *lab.Env) (err error) {
+	o := u.decided
+	if o.Resets, err = planResets(ctx, e, u.Record); err != nil {
+		return err
 	}
-	return names
+	if u.file == "" {
+		if err := u.makeSnapshot(ctx, e); err != nil {
+			return err
+		}
+	}
+	o.Token = strconv.FormatInt(time.Now().Unix(), 10)
+	o.File = filepath.Join(recordDir(e.Cluster), u.Record.ID+"-"+o.Token+".db")
+	o.Origin = u.origin
+	o.Revision = u.content.Revision
+	return errors.Join(u.Site.CheckHosts(ctx), u.checkLogin(ctx, e), o.onEach(u.checkRoom)(ctx, e))
 }
 
-func (u *Undo) readHosts(ctx context.Context, e *lab.Env) error {
-	u.resets = make([]*reset, len(u.Record.Members))
-	return lab.Each(u.Record.Members, func(i int, m Member) error {
-		node, err := e.Node(m.Host)
-		if err != nil {
-			return exit.Usagef("%s was a member, and is not in the inventory. Use that of the game day", m.Host)
+// checkLogin needs the cluster only to learn of a client certificate.
+func (u *Undo) checkLogin(ctx context.Context, e *lab.Env) (err error) {
+	access := e.Spec.Adopt
+	switch users := u.content.Users; {
+	case !users.Enabled:
+	case access.User != "":
+		err = users.CheckClients(e.Cluster, &etcd.Login{User: access.User, Password: access.Password})
+	default:
+		var c *lab.Cluster
+		if c, err = u.Site.Read(ctx); err == nil {
+			err = users.CheckClients(c, nil)
 		}
-		seen := found.Read(ctx, node.Host, found.UnitName(m.Unit))
-		if seen.Problem != "" {
-			return refuse("%s can't be read: %s", m.Host, seen.Problem).
-				Advise("to go back without it: etcdrill restore %s --hosts HOST,HOST %s", u.Record.Backup, e.TargetFlag())
-		}
-		r := &reset{Member: m, host: node.Host}
-		for _, s := range seen.Servers {
-			hasURL := s.Settings.All["initial-advertise-peer-urls"] == m.PeerURL
-			if hasURL || s.DataDir == m.DataDir || m.Unit != "" && s.Unit == m.Unit {
-				r.servers = append(r.servers, s)
-			}
-		}
-		u.resets[i] = r
-		return r.compareFiles(ctx)
-	})
+	}
+	if err != nil {
+		return lab.Failf("authentication is enabled in %s, and etcdrill could not log in: %s. Give the `user` and the password of that time",
+			u.origin, err)
+	}
+	return nil
+}
+
+// checkRoom wants space for the present data, the snapshot, the restored database and its WAL. They may share a disk.
+func (u *Undo) checkRoom(r *reset, ctx context.Context, h lab.Host) error {
+	const wal = 64 << 20
+	snapshot, err := os.Stat(u.file)
+	if err != nil {
+		return err
+	}
+	present, err := measureData(ctx, h, r.DataDir, cmp.Or(r.WALDir, datadir.UsualWAL(r.DataDir)))
+	if err != nil || r.Joined {
+		return cmp.Or(err, checkFree(ctx, h, keptRoot, present))
+	}
+	return errors.Join(checkFree(ctx, h, keptRoot, present+snapshot.Size()), checkFree(ctx, h, r.DataDir, 2*snapshot.Size()+wal))
 }
 
 // makeSnapshot prefers the data that the disaster has set aside, which has the writes after the backup too.
@@ -110,7 +135,10 @@ func (u *Undo) makeSnapshot(ctx context.Context, e *lab.Env) (err error) {
 	defer stop()
 
 	u.origin = "the data as it was at the disaster"
-	u.file, err = u.salvageKept(ctx)
+	u.file, err = u.salvageKept(ctx, e)
+	if errors.Is(err, datadir.ErrUnread) {
+		return fmt.Errorf("the data from before the game day: %w", err)
+	}
 	if err != nil {
 		e.Note("", "the data that was set aside can't be used, so writes between the backup and the disaster are lost: %s", err)
 	}
@@ -130,15 +158,21 @@ func (u *Undo) makeSnapshot(ctx context.Context, e *lab.Env) (err error) {
 }
 
 // salvageKept returns no file if nothing was set aside.
-func (u *Undo) salvageKept(ctx context.Context) (string, error) {
+func (u *Undo) salvageKept(ctx context.Context, e *lab.Env) (string, error) {
 	kept := path.Join(keptRoot, u.Record.ID)
 	place := datadir.Place{Member: path.Join(kept, "member"), WAL: datadir.UsualWAL(kept)}
 	copies := filepath.Join(u.dir, "hosts")
-	err := lab.Each(u.resets, func(i int, r *reset) error {
-		return place.CopyFiles(ctx, &lab.Node{Name: r.Host, Host: r.host}, false, filepath.Join(copies, strconv.Itoa(i)))
+	err := lab.Each(e.Nodes, func(i int, m *lab.Node) error {
+		if !slices.Contains(u.decided.listMembers(), m.Name) {
+			return nil
+		}
+		return place.CopyFiles(ctx, m, false, filepath.Join(copies, strconv.Itoa(i)))
 	})
-	if _, missing := os.Stat(copies); missing != nil || err != nil {
-		return "", err
+	if err != nil {
+		return "", fmt.Errorf("%w: %w", datadir.ErrUnread, err)
+	}
+	if _, missing := os.Stat(copies); missing != nil {
+		return "", nil
 	}
 
 	files, err := salvage.Open(ctx, []string{copies}, salvage.Options{Copies: u.dir})
@@ -164,7 +198,7 @@ func isWhole(a *salvage.Account) bool {
 // listChanges names the keys that change.
 func (u *Undo) listChanges(ctx context.Context, e *lab.Env) string {
 	const unknown = "The cluster doesn't serve, so these writes can't be listed.\n"
-	c, err := u.Read(ctx)
+	c, err := u.Site.Read(ctx)
 	if err != nil || etcd.ServesNow(ctx, c) != nil {
 		return unknown
 	}
@@ -181,60 +215,17 @@ func (u *Undo) listChanges(ctx context.Context, e *lab.Env) string {
 	return "  " + strings.Join(restore.DescribeChanges(changes), "\n  ") + "\n"
 }
 
-// Apply can be repeated until the restore has begun. From then on, that is resumed like any other.
+// Apply keeps the snapshot where an interrupted undo finds it.
 func (u *Undo) Apply(ctx context.Context, permit gate.Permit) error {
-	e := *permit.Env()
-	salvaged := filepath.Join(recordDir(e.Cluster), u.Record.ID+".db") // an interrupted restore still needs it
-	if filepath.Dir(u.file) == u.dir {
-		if err := hostfs.Rename(u.file, salvaged); err != nil {
-			return err
-		}
-		u.file = salvaged
-	}
-	if err := u.resetHosts(ctx, &e); err != nil {
-		return fmt.Errorf("%w. No data was deleted. Run the command again", err)
-	}
-
-	var err error
-	if e.Cluster, err = u.Reopen(ctx); err != nil {
+	if err := os.MkdirAll(operation.JournalDir(ofUndos(u.Site.Bare())), 0o700); err != nil {
 		return err
 	}
-	op := &restore.Restore{File: u.file, Hosts: u.listHosts(), Force: true, Foreign: true}
-	if err := operation.RunPart(ctx, gate.Reopened(permit, &e), "restore", op, operation.Options{}); err != nil {
+	snapshot, err := os.Open(u.file)
+	if err != nil {
 		return err
 	}
-
-	ofGameDay := *e.Cluster
-	ofGameDay.Spec.Adopt = new(*e.Spec.Adopt)
-	ofGameDay.Spec.Adopt.GameDay = true
-	ctx, cancel := e.WithTimeout(ctx, 30*time.Second)
-	defer cancel()
-	return errors.Join(etcd.RemoveOwn(ctx, &ofGameDay), os.RemoveAll(salvaged))
-}
-
-func (u *Undo) resetHosts(ctx context.Context, e *lab.Env) error {
-	e.Note("", "stop etcd on %s", lab.JoinAll(u.listHosts()))
-	if err := lab.Each(u.resets, func(_ int, r *reset) error { return r.stop(ctx) }); err != nil {
+	if err := errors.Join(lab.ReplaceFile(u.decided.File, 0o600, snapshot, true), snapshot.Close()); err != nil {
 		return err
 	}
-
-	highest := int64(0)
-	for _, r := range u.resets {
-		node := &lab.Node{Name: r.Host, Host: r.host}
-		dirs := []string{r.DataDir}
-		for _, s := range r.servers {
-			dirs = append(dirs, s.DataDir)
-		}
-		for _, dir := range slices.Compact(dirs) {
-			revision, _ := datadir.StoredRevision(ctx, node, dir) // it may have no data
-			highest = max(highest, revision)
-		}
-	}
-	if _, err := backup.Record(e.Cluster, nil, highest); err != nil { // the restore goes on above it
-		return err
-	}
-
-	kept := path.Join(keptRoot, fmt.Sprintf("%s-undone-%d", u.Record.ID, time.Now().Unix()))
-	e.Note("", "set the present data aside in %s, until `etcdrill operations --discard`", kept)
-	return lab.Each(u.resets, func(_ int, r *reset) error { return r.apply(ctx, kept) })
+	return u.decided.apply(ctx, permit, u.change)
 }

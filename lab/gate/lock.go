@@ -14,7 +14,7 @@ import (
 // Lock makes sure that one change at a time works on a cluster. The lock ends with the process at the latest.
 // The error is a *lab.Failure if somebody else has it.
 func Lock(ctx context.Context, c *lab.Cluster) (unlock func(), err error) {
-	unlockHere, err := lockOnThisMachine(c)
+	unlockHere, err := lockOnThisMachine(ctx, c)
 	if err != nil || c.Shared == nil {
 		return unlockHere, err
 	}
@@ -30,7 +30,18 @@ func Lock(ctx context.Context, c *lab.Cluster) (unlock func(), err error) {
 	}, nil
 }
 
-func lockOnThisMachine(c *lab.Cluster) (unlock func(), err error) {
+// heldKey is the key of the history directory whose lock a context has.
+type heldKey struct{}
+
+// Lend lets a change call code that takes the lock which the change already has, such as the removal of its agents.
+func Lend(ctx context.Context, p Permit) context.Context {
+	return context.WithValue(ctx, heldKey{}, p.Env().HistoryDir())
+}
+
+func lockOnThisMachine(ctx context.Context, c *lab.Cluster) (unlock func(), err error) {
+	if ctx.Value(heldKey{}) == c.HistoryDir() {
+		return func() {}, nil
+	}
 	file := filepath.Join(c.HistoryDir(), "operations", "lock") // all releases lock this file
 	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
 		return nil, err

@@ -42,6 +42,8 @@ type Record struct {
 	Remains []string      `json:"remains,omitempty"` // after a rollback: what is still changed
 	// Elsewhere says that another machine has ended the operation, and that it is not known how.
 	Elsewhere bool `json:"elsewhere,omitempty"`
+	// SupersededBy is the operation that has taken the place of this unfinished one.
+	SupersededBy string `json:"supersededBy,omitempty"`
 }
 
 // State is the state of an operation, read from its journal.
@@ -57,8 +59,9 @@ type State struct {
 	Reason string               // the error that caused the rollback, if one did
 	Over   bool                 // it ended: all steps are done, or all are undone
 
-	Remains   []string `json:",omitempty"` // see Record
-	Elsewhere bool     `json:",omitempty"`
+	Remains      []string `json:",omitempty"` // see Record
+	Elsewhere    bool     `json:",omitempty"`
+	SupersededBy string   `json:",omitempty"`
 
 	before  []MemberState
 	undone  []string // steps
@@ -101,6 +104,8 @@ func (s State) Where() string {
 		where += fmt.Sprintf(", in step %q", s.Begun)
 	}
 	switch {
+	case s.SupersededBy != "":
+		where += ", then superseded by " + s.SupersededBy
 	case s.Elsewhere:
 		where = "ended on another machine"
 	case len(s.Remains) > 0:
@@ -234,6 +239,7 @@ func (s *State) apply(r Record) {
 	case markEnd:
 		s.Over = true
 		s.Elsewhere = r.Elsewhere
+		s.SupersededBy = r.SupersededBy
 	case markBack:
 		s.Over, s.Back = true, true
 		s.Remains = r.Remains
@@ -319,6 +325,15 @@ func Abandon(c *lab.Cluster, why string) error {
 
 // MarkEndedElsewhere closes this machine's copy of an unfinished journal, whose operation another machine has ended.
 func MarkEndedElsewhere(c *lab.Cluster) error {
+	return closeUnfinished(c, Record{Mark: markEnd, Elsewhere: true})
+}
+
+// Supersede closes an unfinished journal, because the operation with this ID has changed the cluster since.
+func Supersede(c *lab.Cluster, id string) error {
+	return closeUnfinished(c, Record{Mark: markEnd, SupersededBy: id})
+}
+
+func closeUnfinished(c *lab.Cluster, last Record) error {
 	open, err := Unfinished(c)
 	if err != nil || open == nil {
 		return err
@@ -327,7 +342,7 @@ func MarkEndedElsewhere(c *lab.Cluster) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(j.write(Record{Mark: markEnd, Elsewhere: true}), j.file.Close())
+	return errors.Join(j.write(last), j.file.Close())
 }
 
 func abandon(shared lab.Shared, s State, why string) error {

@@ -193,7 +193,7 @@ func explainHazards(s server) []Finding {
 // explainVolatile is urgent although the server may work, because the usual first aid, a restart, would destroy its data.
 func explainVolatile(s server) Finding {
 	fix := slices.Concat([]string{"# save a snapshot now:"}, s.Fill(s.Manager.Save),
-		[]string{"# " + s.Volatile.Fix, "# If no other member has the data, restore that snapshot"})
+		[]string{"# " + s.Volatile.Fix, "# run etcdrill again afterwards. It looks for the newest data"})
 	f := newFinding(Now, s.host.Name, "don't stop or restart etcd: that would destroy its data, because "+s.Volatile.Why, fix, splitBrain)
 	if s.InPod && s.Manifest == "" {
 		f.Urgency = Soon // some charts run it that way on purpose

@@ -48,7 +48,10 @@ func CheckStop(ctx context.Context, e *lab.Env, m *lab.Node, s *found.Server) er
 	if s.Volatile.Why == "" {
 		return nil
 	}
-	save := lab.Quote([]string{"etcdrill", "snapshot", "save", "--member", m.Name, "--survivor"})
-	return lab.Failf("a stop of %s would destroy its data, because %s. Save it first: `%s %s`. %s",
-		m.Name, s.Volatile.Why, save, e.TargetFlag(), s.Volatile.Fix)
+	save := []string{"etcdrill", "snapshot", "save", "--member", m.Name, "--survivor"}
+	if e.Spec.IsDirect() && e.Spec.Adopt.User != "" {
+		save = append(save, "--user", e.Spec.Adopt.User)
+	}
+	return lab.Failf("a stop of %s would destroy its data, because %s. Save it first:\n  %s %s\n%s",
+		m.Name, s.Volatile.Why, lab.Quote(save), e.TargetFlag(), s.Volatile.Fix)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/gameday"
 	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
@@ -212,7 +213,7 @@ func (p *passage) open(ctx context.Context, access gate.Access) (*lab.Env, error
 
 func (p *passage) hasJournal() bool {
 	switch p.Change.(type) {
-	case *operation.Change, *operation.Ending:
+	case *operation.Change, *operation.Ending, *gameday.Undo, *gameday.UndoEnding:
 		return true
 	}
 	return false
@@ -268,6 +269,9 @@ func (p *passage) explainInterrupt(err error) error {
 		return err
 	}
 	open, unreadable := operation.Unfinished(p.env.Cluster)
+	if undo, _ := gameday.FindInterruptedUndo(p.env.Cluster); undo != nil {
+		open = &undo.State
+	}
 	if open == nil {
 		if unreadable == nil && p.hasJournal() {
 			p.Interrupts.Set(Interruption{Changes: true})

@@ -93,7 +93,7 @@ func (c *command) goBack(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	undo := &gameday.Undo{Record: record, Read: site.Read, Reopen: site.Reopen}
+	undo := &gameday.Undo{Record: record, Site: site}
 	err = c.Pass(ctx, cli.Request{Name: "undo", Change: undo, Bare: true})
 	if err := errors.Join(err, undo.Close()); err != nil {
 		return err

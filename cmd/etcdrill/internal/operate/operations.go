@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -179,6 +180,13 @@ func (a commands) endOperation(direction operation.Direction, short string) *cob
 		if err != nil {
 			return err
 		}
+		undo, err := gameday.FindInterruptedUndo(c)
+		if err != nil {
+			return err
+		}
+		if undo != nil {
+			return a.endUndo(cmd.Context(), undo, direction)
+		}
 		switch open, err := operation.Unfinished(c); {
 		case err != nil:
 			return err
@@ -198,6 +206,20 @@ func (a commands) endOperation(direction operation.Direction, short string) *cob
 		return a.PrintPass(use)
 	}
 	return cmd
+}
+
+// endUndo ends the undo of a game day, which only existing clusters have.
+func (a commands) endUndo(ctx context.Context, undo *gameday.UndoEnding, direction operation.Direction) error {
+	target, err := a.Target(ctx, "")
+	if err != nil {
+		return err
+	}
+	undo.Site = target.(gameday.Site)
+	undo.Direction = direction
+	if err := a.Pass(ctx, cli.Request{Name: string(direction), Change: undo, Bare: true}); err != nil {
+		return err
+	}
+	return a.PrintPass(string(direction))
 }
 
 func (a commands) sayIfDown(ctx context.Context, e *lab.Env) {
@@ -229,9 +251,12 @@ func (a commands) operations() *cobra.Command {
 			return err
 		}
 		all, err := operation.List(c)
-		if err != nil {
+		undos, unread := gameday.ListUndos(c)
+		if err := errors.Join(err, unread); err != nil {
 			return err
 		}
+		all = append(all, undos...)
+		slices.SortStableFunc(all, func(a, b operation.State) int { return a.Began.Compare(b.Began) })
 		return a.Print(all, func() {
 			if len(all) == 0 {
 				a.Say("no operations yet")
@@ -252,6 +277,13 @@ func (a commands) discard(ctx context.Context, name string, yes bool) error {
 			return a.Consent("The old data may be the only copy of these changes. Delete it?", "--yes", yes)
 		}
 		return a.Consent("Delete the old data that finished operations have kept?", "--yes", yes || !a.CanAsk())
+	}
+	c, err := a.History(ctx, name)
+	if err == nil {
+		err = gameday.RefuseInterruptedUndo(c) // its rollback needs what is kept
+	}
+	if err != nil {
+		return err
 	}
 	discard := &recovery.Discard{FindMore: gameday.FindKept}
 	if err := a.Pass(ctx, cli.Request{Name: "operations", Lab: name, Change: discard, OnLab: ask}); err != nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/existing"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/gameday"
 	"github.com/etcdrill/etcdrill/lab/recovery/incident"
 )
 
@@ -47,6 +48,9 @@ Exit codes: 0 healthy (or, with --dry-run, there is a plan), 1 still broken, 2 n
 		ctx := cmd.Context()
 		if r.Target, err = a.findTarget(cmd, *name, hosts); err != nil {
 			return err
+		}
+		if err := gameday.RefuseInterruptedUndo(r.Target.Bare()); err != nil {
+			return cli.Judged("", err)
 		}
 		if _, err := os.Stat(r.Restore.File); err == nil && r.Restore.Store == "" {
 			if r.Restore.File, err = filepath.Abs(r.Restore.File); err != nil {
