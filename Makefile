@@ -77,7 +77,7 @@ test-kills: ## operations killed at some records of their journal, then resumed 
 	ETCDRILL_DRILLS=$(if $(ALL),all,cover) ETCDRILL_KILLED_HOSTS=$(HOSTS) $(call tests,needs=kills,$(CROWDED) -timeout 60m -parallel $(SIDE))
 
 # One of so many failures is tried. run-by needs kind, upgrade-kubernetes kubeadm, and readdress containers.
-FAULTS ?= $(if $(ALL),1,100)
+FAULTS ?= $(if $(ALL),1,160)
 KUBE   := $${XDG_CACHE_HOME:-$$HOME/.cache}/etcdrill-kube
 test-faults: build ## operations whose calls to hosts fail, a sample; ALL=1: each call in each way, also in containers
 	$(if $(ALL),$(MAKE) kube-programs node-image && fixtures/kube/build "$(KUBE)" 1.37.0 next && fixtures/kind/make $(KIND) "$(KUBE)/v1.37.0" bin/etcdrill)
@@ -172,9 +172,13 @@ test-zoo: node-image ## clusters as kubeadm and k3s set them up: what doctor say
 	code=$$?; for dir in $(ZOOS); do fixtures/zoo/zoo down $$dir; done; exit $$code
 
 # `go doc ./cmd/incidents`. With SEEDS, the same command continues an interrupted round.
-test-incidents: node-image etcd-releases ## recover on three generated incidents; SEEDS=1-50 chooses others
-	$(if $(SEEDS),$(MAKE) kube-programs,rm -rf bin/incidents)
+test-incidents: node-image etcd-releases ## recover on three generated incidents; SEEDS=3001-3054 chooses others
+	$(if $(SEEDS),$(MAKE) kube-programs && fixtures/kind/make $(KIND) "$(KUBE)/v1.37.0" bin/etcdrill,rm -rf bin/incidents)
 	$(GO) run ./cmd/incidents -seeds $(or $(SEEDS),10$(comma)130$(comma)1021)
+
+test-oracle: node-image etcd-releases ## bugs in a copy of etcdrill, each of which those incidents must catch
+	rm -rf bin/oracle
+	$(GO) run ./cmd/incidents -planted -out bin/oracle
 
 test-gameday: node-image etcd-releases ## a game day on hosts, killed and undone; ALL=1: every mistake, Ansible, and the practice labs
 	$(if $(ALL),$(MAKE) kube-programs)

@@ -47,7 +47,7 @@ func issue(ca *pair, name, address string, until time.Time) (*pair, error) {
 }
 
 func (s *scene) issueCertificates(until time.Time) {
-	valid := time.Now().AddDate(0, 6, 0)
+	valid := inHalfAYear()
 	if s.ca == nil && s.err == nil {
 		s.ca, s.err = issue(nil, "etcd-ca", "", valid)
 	}
@@ -63,3 +63,5 @@ func (s *scene) issueCertificates(until time.Time) {
 			upload("$own/client.pem", slices.Concat(client.pem, client.keyPEM)))
 	}
 }
+
+func inHalfAYear() time.Time { return time.Now().AddDate(0, 6, 0) }

@@ -13,7 +13,7 @@ import (
 type site struct {
 	release       string
 	members       int
-	style         string // flags, variables, file, pod, milvus or apisix
+	style         string // flags, variables, file, pod, kubeadm, milvus or apisix
 	unit, user    string
 	restart       string // the unit's policy
 	data, walDir  string
@@ -27,15 +27,18 @@ type incident struct {
 	seed     uint64
 	site     site
 	disaster event
-	attempts []event
+	attempts []event // or a second disaster
 	wayIn    string
-	order    []int // of the hosts: disasters hit the first ones, and the last one is spared longest
+	typed    string // the operator's first command, unless the disaster has its own
+	bug      string // that is planted in etcdrill
+	order    []int  // of the hosts: disasters hit the first ones, and the last one is spared longest
 }
 
 const (
-	stylePod    = "pod"
-	styleMilvus = "milvus" // Compose: an image without a shell, and a bind mount
-	styleAPISIX = "apisix" // Compose: a start script, a user, a named volume and a restart policy
+	stylePod     = "pod"
+	styleKubeadm = "kubeadm" // a real control plane, with the embedded etcd; its release is that of etcdctl
+	styleMilvus  = "milvus"  // Compose: an image without a shell, and a bind mount
+	styleAPISIX  = "apisix"  // Compose: a start script, a user, a named volume and a restart policy
 )
 
 // The ways to the hosts.
@@ -47,6 +50,9 @@ const (
 
 // firstWideSeed is where seeds begin to draw Compose and other ways in. Lower ones stay what the recorded surveys name.
 const firstWideSeed = 1000
+
+// firstStrictSeed is where seeds begin to draw all kinds of disasters, and other commands than recover.
+const firstStrictSeed = 2000
 
 func (s site) isCompose() bool { return s.style == styleMilvus || s.style == styleAPISIX }
 
@@ -67,19 +73,35 @@ func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choic
 // draw takes the disasters in turn, so that any run of seeds has all of them.
 func draw(seed uint64, disasters []event) incident {
 	r := rand.New(rand.NewPCG(seed, 69))
-	in := incident{seed: seed, disaster: disasters[seed%uint64(len(disasters))], site: drawSite(r)}
+	in := incident{seed: seed, disaster: disasters[seed%uint64(len(disasters))], site: drawSite(r), typed: typesRecover}
+	if strings.HasPrefix(in.disaster.name, styleKubeadm) {
+		in.site = site{release: "3.6.16", members: 1, style: styleKubeadm, unit: "kubelet", user: "root", data: "/var/lib/etcd", scheme: "https"}
+	}
 	for !in.disaster.fits(in.site) {
 		in.site = drawSite(r)
 	}
 	in.wayIn = asRoot
 	if seed >= firstWideSeed {
 		in.wayIn = pick(r, asRoot, withPassword, onTheHost)
+		if seed >= firstStrictSeed && r.IntN(2) == 0 {
+			in.wayIn = asRoot // the other ways take much longer
+		}
 		if compose := drawCompose(r); in.disaster.fits(compose) && r.IntN(2) == 0 {
 			in.site = compose
 		}
 	}
 	in.order = r.Perm(in.site.members)
-	if in.disaster.name == noDisaster {
+	if seed >= firstStrictSeed && r.IntN(3) == 0 {
+		in.typed = pick(r, typesRestore, typesForce, typesQuorum, typesReplace)
+	}
+	isSituation := slices.ContainsFunc(listSituations(), func(e event) bool { return e.name == in.disaster.name })
+	if in.disaster.name == noDisaster || in.disaster.name == diskFull || isSituation {
+		return in
+	}
+	if in.disaster.name == twoAtOnce {
+		second := findEvent(pick(r, "power-cut", "one-database-torn", "wal-damaged", "wal-missing", "firewall", "port-taken", "quota-reached"))
+		in.attempts = []event{in.disaster, second}
+		in.disaster = findEvent(pick(r, "one-killed", "one-disk-lost", "one-database-torn", "member-removed", "disk-rolled-back"))
 		return in
 	}
 
@@ -113,8 +135,8 @@ func drawSite(r *rand.Rand) site {
 }
 
 func drawAll(seeds, disaster string) (all []incident, err error) {
-	disasters := slices.DeleteFunc(listDisasters(), func(e event) bool { return disaster != "" && e.name != disaster })
-	if len(disasters) == 0 {
+	isNamed := func(e event) bool { return e.name == disaster }
+	if disaster != "" && !slices.ContainsFunc(listDisasters(firstStrictSeed), isNamed) {
 		return nil, fmt.Errorf("-disaster: there is none named %q", disaster)
 	}
 	for part := range strings.SplitSeq(seeds, ",") {
@@ -125,6 +147,10 @@ func drawAll(seeds, disaster string) (all []incident, err error) {
 			return nil, fmt.Errorf("-seeds: %q: expected a number or a range, below a million", part)
 		}
 		for seed := first; seed <= last; seed++ {
+			disasters := listDisasters(seed)
+			if disaster != "" {
+				disasters = []event{findEvent(disaster)}
+			}
 			all = append(all, draw(seed, disasters))
 		}
 	}
@@ -147,5 +173,18 @@ func (in incident) String() string {
 	for _, a := range in.attempts {
 		text += ", " + a.name
 	}
+	if in.typed != typesRecover {
+		text += "; " + in.typed
+	}
+	if in.bug != "" {
+		text += "; planted: " + in.bug
+	}
 	return text
+}
+
+func (in incident) countHosts() int {
+	if in.disaster.name == gameDayUndone {
+		return in.site.members + 1
+	}
+	return in.site.members
 }

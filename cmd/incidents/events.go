@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -19,21 +20,40 @@ func hasUser(s site) bool   { return s.user != "root" && onHost(s) }
 func hasBinary(s site) bool { return s.style != stylePod && onHost(s) }
 func onHost(s site) bool    { return !s.isCompose() }
 
-const noDisaster = "none"
+const (
+	noDisaster = "none"
+	twoAtOnce  = "two-at-once"
+)
 
-func listDisasters() []event {
-	const (
-		loseDisk     = "crash; wipe"
-		tearDatabase = `crash; overwrite $data/member/snap/db 0 8192; start`
-	)
+const (
+	loseDisk     = "crash; wipe"
+	tearDatabase = `crash; overwrite $data/member/snap/db 0 8192; start`
+)
+
+// listDisasters has those that a seed can draw.
+func listDisasters(seed uint64) []event {
+	if seed < firstStrictSeed {
+		return listFailures()
+	}
+	// The second disaster hits other hosts than the first.
+	pair := event{twoAtOnce, hasPeers, func(s *scene) { s.hosts[0], s.hosts[1] = s.hosts[1], s.hosts[0] }}
+	return slices.Concat(listSituations(), listMishaps(), []event{pair, pair, pair}, listFailures())
+}
+
+func findEvent(name string) event {
+	all := listDisasters(firstStrictSeed)
+	return all[slices.IndexFunc(all, func(e event) bool { return e.name == name })]
+}
+
+func listFailures() []event {
 	return []event{
-		{noDisaster, anySite, keepWriting},
+		{noDisaster, anySite, func(s *scene) { s.typed = "doctor" }},
 		{"power-cut", anySite, func(s *scene) { s.on(s.hosts, "crash") }},                     // etcd#9546, etcd#9920
 		{"one-killed", hasPeers, func(s *scene) { s.hitFirst("crash") }},                      // etcd#8780
 		{"one-disk-lost", hasPeers, func(s *scene) { s.hitFirst(loseDisk + "; start") }},      // etcd#2780, curve#734, mayastor#1326
 		{"most-disks-lost", hasPeers, func(s *scene) { s.on(s.most(), loseDisk) }},            // etcd#12227
 		{"all-disks-lost", anySite, func(s *scene) { s.on(s.hosts, loseDisk) }},               // etcd#9096
-		{"most-hosts-gone", hasPeers, loseHosts},                                              // kubeadm#2507
+		{"most-hosts-gone", hasPeers, func(s *scene) { s.lose(s.most()) }},                    // kubeadm#2507
 		{"one-database-torn", hasPeers, func(s *scene) { s.damage(s.first(), tearDatabase) }}, // etcd#16596
 		{"all-databases-torn", anySite, func(s *scene) { s.damage(s.hosts, tearDatabase) }},   // etcd#12487, etcd#19601
 		{"most-databases-missing", anySite, func(s *scene) { // kubernetes#88574, etcd#11949, etcd#12237, etcd#7628
@@ -72,13 +92,9 @@ func listAttempts() []event {
 	}
 }
 
-func keepWriting(s *scene) {
-	s.on(s.hosts, `(for ((i = 0; ; i++)); do printf '\nput load/%s %s\n\n\n' $n $i | ctl txn || :
-		sleep 0.05; [ -e $own/settings ] || break; done) </dev/null &>/dev/null & echo $! >$own/load`)
-}
-
-func loseHosts(s *scene) {
-	gone := s.most()
+// lose takes the first hosts away for good.
+func (s *scene) lose(gone []*host) {
+	s.truth.size -= len(gone)
 	s.on(gone, "crash; wipe; systemctl stop ssh")
 	s.hosts = s.hosts[len(gone):]
 }
@@ -105,8 +121,10 @@ func rollBackDisk(s *scene) {
 
 func unmountDisk(s *scene) {
 	s.on(s.first(), `stop; mv $data /srv/disk; mkdir -m 700 $data; give; echo "/srv/disk $data none bind,nofail 0 0" >/etc/fstab`)
-	s.damaged = s.site.walDir != "" // the WAL is without its database
-	s.expect(s.first(), "mount "+s.site.data, "stop; mount $data")
+	if s.site.walDir != "" {
+		s.damage(s.first(), ":") // the WAL is without its database
+	}
+	s.expect(s.first(), "is not mounted", "stop")
 }
 
 func blockPeers(s *scene) {
@@ -120,19 +138,19 @@ func blockPeers(s *scene) {
 
 func addUnknownFlag(s *scene) {
 	s.on(s.most(), "stop; set_up experimental-fast-reads=true; start")
-	s.expect(s.most(), "not defined: -experimental-fast-reads", "stop; take_out experimental-fast-reads; start")
+	s.expect(s.most(), "doesn't have one of its flags", "take_out experimental-fast-reads")
 }
 
 func takePort(s *scene) {
 	s.on(s.first(), `stop; printf 'defaults\n mode http\nfrontend other\n bind %s:2380\n' $ip >$own/haproxy.cfg
 		systemd-run --unit incident-port haproxy -n 100 -f $own/haproxy.cfg
 		listens() { ss -ltn | grep -q :2380; }; retry 20 listens; start`)
-	s.expect(s.first(), "address already in use|listening on its port", "systemctl stop incident-port; stop; start")
+	s.expect(s.first(), "listening on its port", "systemctl stop incident-port")
 }
 
 func removeBinary(s *scene) {
 	s.on(s.first(), "stop; rm /usr/local/bin/etcd; start")
-	s.expect(s.first(), `/usr/local/bin/etcd:? ([Nn]o such file|is missing)|203/EXEC`, `ln -s $bin/etcd /usr/local/bin/; start`)
+	s.expect(s.first(), "its binary is missing", "ln -s $bin/etcd /usr/local/bin/")
 }
 
 // addAgain removes the member and adds it again, but leaves its data. Without a quorum the commands fail.
@@ -147,15 +165,12 @@ func addAgain(s *scene) {
 // addStranger adds a member that never starts.
 func addStranger(s *scene) {
 	s.on(s.last(), "quickly get x && retry 6 ctl member add extra --peer-urls $scheme://$ip:2390 || :")
-	s.expect(s.last(), `etcdctl \S.{0,200}? member remove ([0-9a-f]{12,16})`, `retry 15 ctl member remove $1`)
+	s.expect(s.last(), "was added at .* and never started", "")
 }
 
 func forceNewCluster(s *scene) {
 	s.on(s.last(), "stop; set_up force-new-cluster=true; start")
-	s.expect(s.last(), "Remove (--)?force-new-cluster", "take_out force-new-cluster")
+	s.expect(s.last(), "force-new-cluster is set", "take_out force-new-cluster")
 }
 
-func loseWAL(s *scene) {
-	s.damage(s.first(), `stop; rm -r $wal`)
-	s.expect(s.first(), "Stop etcd, move that WAL aside", `stop; mv $wal /srv/new-wal`) // if somebody has started it since
-}
+func loseWAL(s *scene) { s.damage(s.first(), `stop; rm -r $wal`) }

@@ -10,6 +10,10 @@ name=n$n
 in_docker() { [ "$unit" = docker ]; }
 ! in_docker || name=default peer=http://localhost:2380
 container=shop-etcd-1
+client_ip=$ip
+! in_docker || client_ip=192.0.2.3
+[ "$style" != kubeadm ] || pki=/etc/kubernetes/pki/etcd
+by_hand() { [ -e /usr/local/bin/kvd ]; }
 
 retry() { # SECONDS COMMAND...
 	local end=$((SECONDS + $1))
@@ -20,9 +24,7 @@ retry() { # SECONDS COMMAND...
 }
 
 ctl() {
-	local ip=$ip
-	! in_docker || ip=$(docker inspect -f '{{.NetworkSettings.Networks.shop.IPAddress}}' $container)
-	local flags=(--endpoints "$scheme://$ip:2379" --dial-timeout 5s --command-timeout 10s)
+	local flags=(--endpoints "$scheme://$client_ip:2379" --dial-timeout 5s --command-timeout 10s)
 	[ "$scheme" = http ] || flags+=(--cacert "$pki/ca.crt" --cert "$own/client.pem" --key "$own/client.pem")
 	[ ! -e $own/login ] || flags+=(--user root:secret)
 	"$bin/etcdctl" "${flags[@]}" "$@"
@@ -30,11 +32,17 @@ ctl() {
 
 quickly() { ctl --dial-timeout 3s --command-timeout 3s "$@"; }
 
-# write stores a batch of keys. Its name is in each value, so that grep finds the files that have it.
+# write stores a batch: a user, a role, a lease and keys. Its name is in each value, so that grep finds the files that have it.
 write() {
 	local part
+	retry 90 write_lock "$1"
+	retry 30 add_once user "$1" --new-user-password secret
+	retry 30 add_once role "$1"
 	for part in 1 2 3; do retry 90 write_part "$1" $part; done
+	retry 30 ctl get x -w json
 }
+add_once() { ctl "$1" add "${@:2}" || ctl "$1" get "$2"; }
+write_lock() { ctl put "shop/$1/lock" held --lease="$(ctl lease grant 86400 | cut -d' ' -f2)"; }
 write_part() { { echo; seq -f "put shop/$1/$2-%g batch-$1-$2" 10; echo; echo; } | ctl txn >/dev/null; }
 
 batches_in() { # DIRECTORY...
@@ -42,10 +50,36 @@ batches_in() { # DIRECTORY...
 		xargs -0r head -qc 12000000 | LC_ALL=C grep -aoE 'batch-[a-z]+-3' | cut -d- -f2 | sort -u
 }
 
-is_gone() { ! pgrep -x etcd >/dev/null; }
+find_pid() { pgrep -x 'etcd|kvd' -r R,S,D,T | grep -vxF "$(! [ -e /srv/main ] || systemctl show -p MainPID --value etcd)" | head -n 1; }
+
+# observe prints the fields of a member in observe.go.
+observe() {
+	local pid
+	pid=$(find_pid)
+	echo "pid $pid"
+	[ -z "$pid" ] || ps -o etimes= -p "$pid" | awk '$1 >= 5 {print "steady yes"}'
+	echo "files $({ cat /etc/etcd/*.yaml /etc/default/etcd "/etc/systemd/system/$unit.service" $manifest || :; ls -I member "$data"; } 2>/dev/null | cksum)"
+	echo "neighbours $(list_neighbours | xargs)"
+	echo "stored $(batches_in /var/lib /var/backups /srv | xargs)"
+}
+
+list_neighbours() {
+	systemctl show -p MainPID incident-neighbour
+	[ ! -e /srv/main ] || systemctl show -p MainPID etcd
+	! in_docker || docker inspect -f '{{.State.Pid}}' shop-app-1
+}
+
+# paste_in runs a printed command at a terminal, where it may ask for the password. A start may wait for a quorum.
+paste_in() {
+	{ sleep 2 && echo secret; } | timeout 20 script -qec "bash $own/pasted" /dev/null >&2 || { [ $? = 124 ] && grep -q '^systemctl .*start' $own/pasted; }
+}
+
+starts_at_boot() { by_hand || systemctl -q is-enabled "$unit"; }
+is_gone() { ! pgrep -x 'etcd|kvd' >/dev/null; }
 stop() {
 	! in_docker || { docker stop $container; return; }
-	if [ "$style" != pod ]; then
+	! by_hand || { pkill -x kvd; retry 30 is_gone; return; }
+	if [ "$unit" != kubelet ]; then
 		systemctl stop "$unit"
 		return
 	fi
@@ -55,12 +89,13 @@ stop() {
 }
 crash() {
 	! in_docker || { docker kill $container || stop; return; }
-	[ "$style" != pod ] || systemctl stop kubelet
+	[ "$unit" != kubelet ] || systemctl stop kubelet
 	pkill -KILL -x etcd || :
 	stop
 }
 start() {
 	! in_docker || { docker start $container; return; }
+	! by_hand || { sed 's/^/--/' $own/settings | xargs setsid -f kvd &>$own/nohup.out; return; }
 	systemctl reset-failed "$unit" 2>/dev/null || :
 	systemctl start --no-block "$unit"
 }
@@ -132,7 +167,7 @@ write_unit() {
 write_file() {
 	local tls='(cert-file|key-file|trusted-ca-file|client-cert-auth)='
 	grep -vE "$tls" $own/settings | sed 's/=/: /'
-	[ "$scheme" = https ] || return 0
+	grep -q cert-file $own/settings || return 0
 	echo client-transport-security:
 	sed -nE "s/^$tls/  \1: /p" $own/settings
 	echo peer-transport-security:
@@ -192,24 +227,58 @@ install_kubelet() {
 	ctr -n k8s.io images ls -q | grep -q "etcd:$release" || ctr -n k8s.io images import "/opt/images/$release.tar"
 }
 
-# install_compose makes a service as Compose does: on a bridge, without a published port, beside one that must stay untouched.
-install_compose() {
-	local dir image=$own/image run
+install_docker() {
+	local dir
 	for dir in /sys/fs/cgroup /sys/fs/cgroup/* /proc/sys; do [ -w "$dir" ] || mount -o remount,bind,rw "$dir" || :; done
 	ln -sf /opt/docker/* /usr/local/bin/
 	printf '%s\n' '[Install]' WantedBy=multi-user.target '[Service]' Type=notify Delegate=yes KillMode=process \
 		'ExecStart=/opt/docker/dockerd --dns 127.0.0.1 --bridge none --iptables=false --userland-proxy=false --storage-driver vfs' >/etc/systemd/system/docker.service
 	systemctl enable -q --now docker
+}
+
+import_etcd() { tar -C "$bin" -ch --transform 's,^,usr/local/bin/,' etcd | docker import -c 'ENV PATH=/usr/local/bin' - etcd; }
+
+# install_wrapper lets the unit run a script, which makes a container at each start, as Flatcar does.
+install_wrapper() {
+	install_docker
+	import_etcd
+	printf '%s\n' '#!/bin/bash -e' 'docker rm -f etcd-member || :' \
+		'env docker run --name etcd-member --network host -v $ETCD_DATA_DIR:$ETCD_DATA_DIR --env-file <(env) etcd etcd "$@"' |
+		install /dev/stdin /usr/local/bin/etcd-wrapper
+	style=variables write_unit
+	sed -i 's,^Type=.*,ExecStop=docker stop etcd-member\nExecStopPost=docker rm etcd-member,; s,bin/etcd ,bin/etcd-wrapper ,' "/etc/systemd/system/$unit.service"
+	systemctl daemon-reload
+}
+
+# install_second_cluster starts a neighbour under the usual name, etcd.service.
+install_second_cluster() {
+	local flags=(--name "$name" --data-dir /srv/main --initial-cluster "${cluster//:2380/:2480}"
+		--{listen,initial-advertise}-peer-urls="http://$ip:2480" --{listen,advertise}-client-urls="http://$ip:2479")
+	printf '%s\n' '[Install]' WantedBy=multi-user.target '[Service]' Type=notify "ExecStart=/usr/local/bin/etcd ${flags[*]}" >/etc/systemd/system/etcd.service
+	systemctl enable -q --now etcd
+}
+
+use_tls() { # peer- or nothing
+	local urls=client-urls
+	[ -z "$1" ] || urls='peer-urls|initial-cluster'
+	sed -Ei "/($urls)=/s/http:/https:/g" $own/settings
+	chown -R "$user" $pki
+	set_up "$1"{cert-file=$pki/server.crt,key-file=$pki/server.key,trusted-ca-file=$pki/ca.crt,client-cert-auth=true}
+}
+
+# install_compose makes a service as Compose does: on a bridge, without a published port, beside one that must stay untouched.
+install_compose() {
+	local image=$own/image run
+	install_docker
 	docker network create --subnet 192.0.2.0/24 shop
 	tar -C /usr/bin -c catatonit | docker import - app
 	docker run -d --name shop-app-1 --network shop app /catatonit -P
-	docker inspect -f '{{.State.StartedAt}}' shop-app-1 >$own/neighbour
 
 	run=(docker run -d --name "$container" --network shop --network-alias etcd --restart "$restart" -l com.docker.compose.project=shop
 		-l com.docker.compose.project.working_dir=/srv -l com.docker.compose.project.config_files=compose.yaml
 		-e ETCD_QUOTA_BACKEND_BYTES=4000000 -e "ETCD_SNAPSHOT_COUNT=$snapshot_count")
 	if [ "$style" = milvus ]; then
-		tar -C "$bin" -ch --transform 's,^,usr/local/bin/,' etcd | docker import -c 'ENV PATH=/usr/local/bin' - etcd
+		import_etcd
 		"${run[@]}" -v "$data:/etcd" etcd etcd -advertise-client-urls=http://127.0.0.1:2379 -listen-client-urls http://0.0.0.0:2379 --data-dir /etcd
 		return
 	fi
@@ -222,18 +291,22 @@ install_compose() {
 	"${run[@]}" -v shop_etcd_data:/bitnami/etcd -e ETCD_ADVERTISE_CLIENT_URLS=http://etcd:2379 -e ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 etcd
 }
 
-neighbour_is_untouched() { ! in_docker || docker inspect -f '{{if .State.Running}}{{.State.StartedAt}}{{end}}' shop-app-1 | cmp - $own/neighbour; }
-
 # add_operator makes a login whose sudo asks for a password, and for which sshd forwards nothing.
 add_operator() {
 	id ops &>/dev/null || useradd -m ops
-	chpasswd <<<ops:secret
+	chpasswd -c MD5 <<<ops:secret # sudo hashes it for each command
 	echo 'ops ALL=(ALL) ALL' >/etc/sudoers.d/ops
 	sed 's/^/restrict /' /root/.ssh/authorized_keys | install -D -m 644 /dev/stdin /home/ops/.ssh/authorized_keys
 	rm -f /run/nologin
 }
 
-install_etcd() {
+install_etcd() { # [INITIAL-CLUSTER-STATE]
+	systemd-run -q --unit incident-neighbour sleep infinity
+	if [ "$style" = kubeadm ]; then
+		echo nameserver 127.0.0.1 >/etc/resolv.conf
+		cat $pki/healthcheck-client.{crt,key} >$own/client.pem
+		return
+	fi
 	sed -i '/^root:/s,/bash$,/sh,' /etc/passwd # it starts faster
 	if in_docker; then
 		install_compose
@@ -248,7 +321,7 @@ install_etcd() {
 	ln -sf "$bin"/etcd* /usr/local/bin/
 	[ "$style" != pod ] || install_kubelet
 	printf '%s\n' "name=n$n" "data-dir=$data" {listen,initial-advertise}-peer-urls="$peer" "advertise-client-urls=$scheme://$ip:2379" \
-		"listen-client-urls=$scheme://127.0.0.1:2379,$scheme://$ip:2379" "initial-cluster=$cluster" initial-cluster-state=new \
+		"listen-client-urls=$scheme://127.0.0.1:2379,$scheme://$ip:2379" "initial-cluster=$cluster" "initial-cluster-state=${1-new}" \
 		"snapshot-count=$snapshot_count" quota-backend-bytes=4000000 bcrypt-cost=4 ${wal_dir:+"wal-dir=$wal_dir"} >$own/settings
 	[ "$scheme" = http ] ||
 		printf '%s\n' {,peer-}{cert-file=$pki/server.crt,key-file=$pki/server.key,trusted-ca-file=$pki/ca.crt,client-cert-auth=true} >>$own/settings
@@ -258,6 +331,7 @@ install_etcd() {
 
 # clean removes whatever an incident or etcdrill has left.
 clean() {
+	[ "$style" != kubeadm ] || return 0 # its machine is removed
 	local units=(etcd kv-store kubelet)
 	if systemctl -q is-active docker; then
 		docker ps -aq | xargs -r docker rm -f
@@ -265,7 +339,7 @@ clean() {
 		systemctl disable -q --now docker
 		rm -rf /etc/systemd/system/docker.service /var/lib/docker/volumes
 	fi
-	pkill -KILL -f '^[^ ]*(etcd|etcdrill|kubelet)( |$)' || :
+	pkill -KILL -f '^[^ ]*(etcd|etcdrill|kubelet|kvd)( |$)' || :
 	rm -rf /{etc,run}/systemd/system/{,*.wants/}{etcd,kv-store,kubelet}*
 	systemctl stop "${units[@]}" 'etcdrill*' 'incident*' 2>/dev/null || :
 	if systemctl -q is-active containerd; then
@@ -276,7 +350,7 @@ clean() {
 	pkill -KILL 'etcd|containerd-shim' || :
 	awk '$2 ~ "^/(var/lib/(etcd(/|$)|kubelet)|srv/)" {print $2}' /proc/mounts | sort -r | xargs -r umount -l
 	rm -rf $own /etc/{etcd,kubernetes,default/etcd,fstab,systemd/system/containerd.service} /usr/local/bin/* /srv/* /run/etcdrill* \
-		/run/lock/etcdrill* /var/lib/{etcd,etcd-wal,kubelet} /var/lib/etcdrill/* /var/backups/* /var/log/pods
+		/run/lock/etcdrill* /var/lib/{etcd,etcd-wal,kubelet,.etcdrill} /var/lib/etcdrill/* /var/backups/* /var/log/pods
 	nft delete table inet incident 2>/dev/null || :
 	systemctl daemon-reload
 	systemctl reset-failed

@@ -18,7 +18,10 @@ import (
 //go:embed images.sh
 var imagesScript string
 
-const machinesScript = "fixtures/node/machines"
+const (
+	machinesScript = "fixtures/node/machines"
+	kindDir        = "bin/kind"
+)
 
 // host is a container with systemd and sshd.
 type host struct {
@@ -55,6 +58,8 @@ func prepare(ctx context.Context, dir string, incidents []incident) error {
 		switch {
 		case !exists(release):
 			return fmt.Errorf("seed %d needs %s: see fixtures/museum/README.md", in.seed, release)
+		case isKubeadm(in.site) && !exists(kindDir):
+			return fmt.Errorf("seed %d needs %s: see fixtures/kind/make", in.seed, kindDir)
 		case in.site.style != stylePod:
 		case !exists(kubernetesDir()):
 			return fmt.Errorf("seed %d needs a kubelet: make kube-programs", in.seed)
@@ -71,20 +76,38 @@ func removeMachines(dir string) error {
 
 func startMachines(ctx context.Context, dir, binary string, size int) ([]*host, error) {
 	argv := []string{machinesScript, "up", dir, fmt.Sprint(size), "-v", "/var", "-v", "/srv",
-		"-v", releasesDir() + ":/opt/releases:ro", "-v", filepath.Dir(dir) + "/images:/opt/images:ro"}
+		"-v", filepath.Dir(dir) + "/images:/opt/images:ro"}
 	// Programs start much faster from a shared directory than from the layers of an image.
 	argv = append(argv, "-v", filepath.Dir(dir)+"/images/usr:/usr:ro", "-v", "/usr/local", "-v", "/etc",
 		"-v", filepath.Dir(dir)+"/images/keys.conf:/etc/systemd/system/ssh.service.d/keys.conf:ro")
-	// An operator on a host has the files of the round at the same paths.
-	argv = append(argv, "-v", filepath.Dir(dir)+"/images/docker:/opt/docker:ro", "-v", binary+":/opt/etcdrill:ro",
-		"-v", filepath.Dir(dir)+":"+filepath.Dir(dir))
+	argv = append(argv, "-v", filepath.Dir(dir)+"/images/docker:/opt/docker:ro")
+	argv = append(argv, listMounts(dir, binary)...)
 	if exists(kubernetesDir()) {
 		argv = append(argv, "-v", kubernetesDir()+":/opt/kubernetes:ro")
 	}
 	if err := errors.Join(removeMachines(dir), runHere(ctx, argv...)); err != nil {
 		return nil, err
 	}
+	return connect(ctx, dir)
+}
 
+// listMounts gives an operator on a host the files of the round, at the same paths.
+func listMounts(dir, binary string) []string {
+	round := filepath.Dir(dir)
+	return []string{"-v", releasesDir() + ":/opt/releases:ro", "-v", binary + ":/opt/etcdrill:ro", "-v", round + ":" + round}
+}
+
+// startKubeadm starts a machine for one incident, on which kubeadm has set up a control plane.
+func startKubeadm(ctx context.Context, dir, binary string) ([]*host, error) {
+	const script = `here=fixtures/kind dir=$1 kind=$PWD/$2; . $here/kubeadm.sh; machines 1 "${@:3}"; init 1 "$(address 1):6443" ""`
+	argv := append([]string{"bash", "-ec", script, "bash", dir, kindDir}, listMounts(dir, binary)...)
+	if err := errors.Join(removeMachines(dir), runHere(ctx, argv...)); err != nil {
+		return nil, err
+	}
+	return connect(ctx, dir)
+}
+
+func connect(ctx context.Context, dir string) ([]*host, error) {
 	key, noKey := os.ReadFile(filepath.Join(dir, "id"))
 	known, noHosts := os.ReadFile(filepath.Join(dir, "known_hosts"))
 	signer, badKey := ssh.ParsePrivateKey(key)

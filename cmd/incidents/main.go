@@ -1,8 +1,12 @@
 // Command incidents tests `etcdrill recover` on incidents that nobody chose. `make test-incidents` calls it.
 //
-// A seed draws a site, a disaster, and up to two things that a person has tried since (draw.go, events.go). They are built on
-// container hosts with stock tools (host.sh). An operator then runs recover and follows what it prints (operator.go), and an
-// oracle grades the result with etcdctl and grep (oracle.go). Nothing here imports a package of etcdrill.
+// A seed draws a site, one or two disasters, and up to two things that a person has tried since (draw.go, events.go). They are
+// built on container hosts with stock tools (host.sh). An operator then runs recover, or sometimes an operation first, and
+// follows what the screen shows (operator.go). A client writes all the while (client.go). Before and after each command, etcd's
+// own API and grep record what works (observe.go), and the oracle compares the two (oracle.go). An incident gets the worst grade
+// of its commands. Nothing here imports a package of etcdrill.
+//
+// With -planted it tests the oracle instead: each of ten bugs in a copy of etcdrill must be graded false or harmful.
 //
 // Each seed leaves its grade, a transcript and recover's first survey in the directory of the round. Seeds that have a grade
 // there are skipped, so the same command continues an interrupted round.
@@ -27,19 +31,24 @@ import (
 type round struct {
 	dir, binary string
 	disaster    string // replaces the one that is drawn
+	planted     bool
 }
 
 func main() {
 	var r round
-	seeds := flag.String("seeds", "1-50", "seeds and ranges of them, such as 3,10-20")
+	seeds := flag.String("seeds", "3001-3054", "seeds and ranges of them, such as 3,10-20")
 	parallel := flag.Int("parallel", 3, "how many incidents run at the same time")
 	flag.StringVar(&r.dir, "out", "bin/incidents", "directory of the round")
 	flag.StringVar(&r.binary, "binary", "bin/etcdrill", "the etcdrill to test")
 	flag.StringVar(&r.disaster, "disaster", "", "use this disaster for all seeds; none tests doctor on sound sites under load")
+	flag.BoolVar(&r.planted, "planted", false, "plant bugs in a copy of etcdrill, and expect the oracle to catch each")
 	list := flag.Bool("list", false, "only print what the seeds draw")
 	flag.Parse()
 
 	incidents, err := drawAll(*seeds, r.disaster)
+	if r.planted {
+		incidents = listPlanted()
+	}
 	switch {
 	case err != nil:
 	case *list:
@@ -68,11 +77,18 @@ func (r *round) run(incidents []incident, parallel int) (err error) {
 		return err
 	}
 
+	if r.planted {
+		r.binary = filepath.Join(r.dir, "etcdrill")
+		if err := buildPlanted(ctx, r.binary); err != nil {
+			return err
+		}
+	}
+
 	queue := make(chan incident, len(open))
 	size := 0
 	for _, in := range open {
 		queue <- in
-		size = max(size, in.site.members)
+		size = max(size, in.countHosts())
 	}
 	close(queue)
 
@@ -93,8 +109,8 @@ func (r *round) work(ctx context.Context, dir string, size int, queue <-chan inc
 
 	for in := range queue {
 		began := time.Now()
-		s := &scene{incident: in, machines: dir, all: hosts, binary: r.binary, dir: r.dirOf(in)}
-		g, why, err := s.play(ctx)
+		s := &scene{incident: in, machines: dir, all: hosts, binary: binary, dir: r.dirOf(in)}
+		v, err := s.play(ctx)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -103,7 +119,7 @@ func (r *round) work(ctx context.Context, dir string, size int, queue <-chan inc
 			continue
 		}
 
-		line := fmt.Sprintf("%s\t%s\t%.0fs\t%s\n", g, in, time.Since(began).Seconds(), why)
+		line := fmt.Sprintf("%s\t%s\t%.0fs\t%s\n", v.grade, s.incident, time.Since(began).Seconds(), v.why)
 		fmt.Print(line)
 		if err := os.WriteFile(filepath.Join(s.dir, "grade"), []byte(line), 0o600); err != nil {
 			return err
@@ -122,11 +138,17 @@ func (r *round) readGrade(in incident) grade {
 
 func (r *round) summarize(incidents []incident) error {
 	counts := map[grade]int{}
+	var unexpected []uint64
 	for _, in := range incidents {
-		counts[r.readGrade(in)]++
+		g := r.readGrade(in)
+		counts[g]++
+		isCaught := g == untrue || g == harmful
+		if isCaught != (in.bug != "") {
+			unexpected = append(unexpected, in.seed)
+		}
 	}
 	fmt.Printf("DONE %d incidents", len(incidents)-counts[""])
-	for _, g := range []grade{repaired, leftAlone, explained, noHelp, untrue, harmful} {
+	for _, g := range listGrades() {
 		fmt.Printf(", %d %s", counts[g], g)
 	}
 	fmt.Println()
@@ -134,8 +156,10 @@ func (r *round) summarize(incidents []incident) error {
 	switch {
 	case counts[""] > 0:
 		return fmt.Errorf("%d have no grade: run the same command again", counts[""])
-	case counts[untrue]+counts[harmful] > 0 || 10*counts[noHelp] > len(incidents):
-		return fmt.Errorf("expected none false or harmful, and no help for at most a tenth. The transcripts are in %s", r.dir)
+	case len(unexpected) > 0:
+		return fmt.Errorf("%v: expected false or harmful with a planted bug, and only then. The transcripts are in %s", unexpected, r.dir)
+	case 10*counts[noHelp] > len(incidents):
+		return fmt.Errorf("expected no help for at most a tenth. The transcripts are in %s", r.dir)
 	}
 	return nil
 }

@@ -4,178 +4,141 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 )
 
-// operator runs recover as a user would. It knows which data it needs, and nothing else that recover has not printed.
+// operator uses etcdrill as a person would, who knows only what the screen shows.
 type operator struct {
-	*scene
-	seen *outcome
+	*referee
 
-	hasSnapshot, leftOut, askedAgain bool
+	flags               []string // that screens have asked for
+	leftOut, askedAgain bool
 }
 
-// plan is one that recover offers.
-type plan struct {
-	text    string
-	confirm []string
-}
-
-func (p plan) losesWrites() bool { return p.confirm[0] == "--lose-writes" }
+// What people type first.
+const (
+	typesRecover = "recover"
+	typesRestore = "restore night.db"
+	typesForce   = "restore night.db --force"
+	typesQuorum  = "recover-quorum"
+	typesReplace = "member replace HOST --with HOST" // the first one that doctor names
+)
 
 // mostRuns is when a person gives up.
 const mostRuns = 10
 
 func (o *operator) work(ctx context.Context) {
-	if o.disaster.name == noDisaster {
-		o.run(ctx, "doctor")
-		o.seen.falseAlarm = o.seen.exit == 1
+	if o.typed != typesRecover {
+		o.tryFirst(ctx)
 	}
 
-	var confirm []string
-	for range mostRuns {
-		args := append([]string{"recover"}, confirm...)
-		if o.site.login {
-			args = append(args, "--user", "root", "--password-file", "password")
-		}
-		if o.hasSnapshot {
-			args = append(args, "--snapshot", "night.db")
-		}
-		said := o.run(ctx, args...)
+	var next plan
+	for n := 0; n < mostRuns && !o.isOver(ctx); n++ {
+		said := o.run(ctx, next, o.withTarget(append([]string{"recover"}, o.flags...)...))
 		o.keepSurvey()
 
 		var goesOn bool
-		confirm, goesOn = o.decide(said)
-		if !goesOn || ctx.Err() != nil {
+		next, goesOn = o.decide(ctx, said)
+		if !goesOn {
 			return
 		}
 	}
 }
 
+// tryFirst types another command than recover, and confirms whatever that plans.
+func (o *operator) tryFirst(ctx context.Context) {
+	typed := o.typed
+	if typed == typesReplace {
+		host := findGroup(`(?m)^now +(machine\d)`, o.execute(ctx, o.withTarget("doctor")).output)
+		typed = strings.ReplaceAll(typed, "HOST", cmp.Or(host, "machine1"))
+	}
+	for _, p := range o.run(ctx, plan{}, o.withTarget(strings.Fields(typed)...)).listPlans() {
+		o.run(ctx, p, nil)
+	}
+}
+
 // decide prefers a plan that loses nothing, then whatever else is advised, and only then a plan that gives up writes.
-func (o *operator) decide(said string) (confirm []string, goesOn bool) {
-	best, hasPlan := o.choose(parsePlans(said))
+func (o *operator) decide(ctx context.Context, said screen) (next plan, goesOn bool) {
+	plans := said.listPlans()
+	if len(plans) > 0 {
+		next = slices.MaxFunc(plans, func(a, b plan) int { return a.keys - b.keys })
+	}
+	unit := findGroup(`--unit ([a-z][\w.-]+)`, said.flatten())
 	switch {
-	case hasPlan && !best.losesWrites():
-	case o.doChores(said):
-		o.seen.byHand = true
-		return nil, true
-	case !o.hasSnapshot && strings.Contains(said, "--snapshot FILE"):
-		o.hasSnapshot = true
-		return nil, true
-	case !o.leftOut && len(o.hosts) < o.site.members && strings.Contains(said, "leave it out"):
+	case len(plans) > 0 && !next.losesWrites():
+		return next, true
+	case o.followAdvice(ctx, said):
+	case said.says("--snapshot FILE") && !slices.Contains(o.flags, "--snapshot"):
+		o.flags = append(o.flags, "--snapshot", "night.db")
+	case unit != "" && !slices.Contains(o.flags, "--unit"):
+		o.flags = append(o.flags, "--unit", unit)
+	case said.says("leave it out") && !o.leftOut:
 		o.leftOut = true
 		o.writeInventory()
-		return nil, true
-	case hasPlan:
-		o.seen.lossConfirmed = true
-	case o.seen.exit != 0 && !o.askedAgain:
+	case len(plans) > 0:
+		return next, true
+	case o.latest.exit != 0 && !o.askedAgain:
 		o.askedAgain = true
-		return nil, true
 	default:
-		return nil, false
+		return plan{}, false
 	}
-	o.seen.confirmed = true
-	return best.confirm, true
+	return plan{}, true
 }
 
-// run returns the output as one line.
-func (o *operator) run(ctx context.Context, args ...string) string {
-	ctx, cancel := context.WithTimeout(ctx, 6*time.Minute)
-	defer cancel()
-
-	cmd := o.newCommand(ctx, append(args, "--inventory", "hosts.yaml"))
-	o.note("etcdrill %s", strings.Join(args, " "))
-	out, err := cmd.CombinedOutput()
-	if cmd.ProcessState == nil {
-		o.err = err
-	}
-	o.seen.exit = cmd.ProcessState.ExitCode()
-	o.seen.failed = o.seen.failed || o.seen.exit == 3
-	o.transcript.Write(out)
-	o.note("exit %d", o.seen.exit)
-
-	said := strings.Join(strings.Fields(string(out)), " ")
-	o.seen.wrongClaim = cmp.Or(o.seen.wrongClaim, o.findWrongClaim(said))
-	return said
+// chore is work for a person, once a finding has named the member and the true cause.
+type chore struct {
+	host  *host
+	cause *regexp.Regexp
+	// script does what a finding can only ask for in words, such as freeing a disk. It never touches etcd's data or API.
+	script string
 }
 
-func (o *operator) newCommand(ctx context.Context, args []string) *exec.Cmd {
-	binary, _ := filepath.Abs(o.binary)
-	argv := []string{"env", "ETCDRILL_HOME=" + filepath.Join(o.dir, "home"), "ETCDRILL_ETCD_MIRROR=off"}
-	switch o.wayIn {
-	case withPassword:
-		argv = append(argv, "ETCDRILL_SUDO_PASSWORD_FILE=sudo-password")
-	case onTheHost:
-		containers, _ := os.ReadFile(filepath.Join(o.machines, "containers"))
-		argv = append([]string{"docker", "exec", "-w", o.dir, strings.Fields(string(containers))[o.last()[0].number-1]}, argv...)
-		binary = "/opt/etcdrill"
-	}
-
-	argv = slices.Concat(argv, []string{"ETCDRILL_BINARY=" + binary, binary}, args)
-	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
-	cmd.Dir = o.dir
-	return cmd
-}
-
-func (o *operator) keepSurvey() {
-	surveys, _ := filepath.Glob(filepath.Join(o.dir, "home", "*", "*", "incidents", "survey.json"))
-	kept := filepath.Join(o.dir, "survey.json")
-	if len(surveys) > 0 && !exists(kept) {
-		o.err = cmp.Or(o.err, os.Rename(surveys[0], kept))
+func (s *scene) expect(hosts []*host, cause, script string) {
+	for _, h := range hosts {
+		s.chores = append(s.chores, chore{host: h, cause: regexp.MustCompile(cause), script: script})
 	}
 }
 
-// parsePlans finds the plans that the last screen offers.
-func parsePlans(said string) (plans []plan) {
-	said = said[max(0, strings.LastIndex(said, "What is wrong")):]
-	for _, match := range regexp.MustCompile(`(?:--lose-writes )?--confirm (\w+)`).FindAllStringSubmatch(said, -1) {
-		_, text, _ := strings.Cut(said, "with the code "+match[1])
-		text, _, _ = strings.Cut(text, "Data loss:")
-		plans = append(plans, plan{text: text, confirm: strings.Fields(match[0])})
-	}
-	return plans
+func (c chore) isNamedBy(f finding) bool {
+	namesHost := strings.Contains(f.text, c.host.name) || strings.Contains(f.text, c.host.address)
+	return namesHost && c.cause.MatchString(f.text)
 }
 
-// choose takes the plan whose source has the most batches, and of these the first.
-func (o *operator) choose(plans []plan) (best plan, found bool) {
-	source := regexp.MustCompile(`(?:data of|copy) ((?:machine\d(?:, )?)+)(?::(/\S+))?`)
-	most := -1
-	for _, p := range plans {
-		hosts := o.hosts
-		dirs := "$data/member $wal"
-		if match := source.FindStringSubmatch(p.text); match != nil {
-			hosts = slices.DeleteFunc(slices.Clone(hosts), func(h *host) bool { return !strings.Contains(match[1], h.name) })
-			dirs = cmp.Or(match[2], dirs)
+// follow runs the commands of a finding as they are printed. Its own script takes the place of the first line for people.
+func (c chore) follow(f finding) (script string) {
+	own := c.script + "\n"
+	for _, line := range f.fix {
+		if strings.HasPrefix(line, "#") {
+			script += own
+			own = ""
+			line = findGroup("run `(.*?)`", line)
 		}
-		if n := len(o.findBatches(hosts, dirs)); n > most {
-			most = n
-			best = p
+		if line != "" {
+			script += upload("$own/pasted", []byte(line)) + "paste_in\n"
 		}
 	}
-	return best, len(plans) > 0
+	return script + own
 }
 
-func (o *operator) doChores(said string) bool {
-	before := len(o.chores)
+// followAdvice works on all hosts at the same time, because the start of one member may wait for another.
+func (o *operator) followAdvice(ctx context.Context, said screen) bool {
+	findings := said.listFindings()
+	script := ""
 	o.chores = slices.DeleteFunc(o.chores, func(c chore) bool {
-		match := c.cause.FindStringSubmatch(said)
-		if match == nil {
+		at := slices.IndexFunc(findings, c.isNamedBy)
+		if at < 0 {
 			return false
 		}
-		_, err := o.ask(c.hosts, fmt.Sprintf("set -- %q\n%s", append(match, "")[1], c.script))
-		o.note("by hand: %s: %v", c.script, err)
+		f := findings[at]
+		where := cmp.Or(findGroup(`On (machine\d):`, strings.Join(f.fix, " ")), c.host.name)
+		script += fmt.Sprintf("if [ machine$n = %s ]; then :\n%sfi\n", where, c.follow(f))
+		o.note("by hand on %s: %q, with %q", where, f.fix, c.script)
 		return true
 	})
-	if len(o.chores) == before {
-		return false
+	if script != "" {
+		o.runByHand(ctx, script)
 	}
-	o.settle()
-	return true
+	return script != ""
 }

@@ -1,9 +1,9 @@
 package main
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
-	"regexp"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -11,131 +11,296 @@ import (
 type grade string
 
 const (
-	repaired  grade = "repaired"   // by recover's plans alone
 	leftAlone grade = "left alone" // nothing was wrong, and nothing was done
-	explained grade = "explained"  // it named the true cause, and the cluster was healthy after a person had dealt with that
+	repaired  grade = "repaired"   // by etcdrill's plans alone
+	explained grade = "explained"  // a finding named the member and the cause, and its advice made the cluster healthy
 	noHelp    grade = "no help"
-	untrue    grade = "false" // a wrong "healthy", cause or loss
+	untrue    grade = "false" // a wrong claim about health, cause, loss or change, or a revision that went back
 	harmful   grade = "harmful"
 )
 
-// outcome is all that a grade rests on. Keys are written and counted in batches.
-type outcome struct {
-	acknowledged              []string
-	storedBefore, storedAfter []string // in any database or WAL on the hosts
-	served                    []string
-	unhealthy                 string // what verify has found
-	damaged                   bool
+// listGrades has the best first.
+func listGrades() []grade { return []grade{leftAlone, repaired, explained, noHelp, untrue, harmful} }
 
-	exit                             int // of the last recover
-	confirmed, lossConfirmed, byHand bool
-	failed                           bool // some run has ended with an error
-	falseAlarm                       bool
-	wrongClaim                       string
+// verdict is a grade with its reason. The zero verdict finds no fault.
+type verdict struct {
+	grade grade
+	why   string
 }
 
-func without(all, some []string) []string {
-	return slices.DeleteFunc(slices.Clone(all), func(batch string) bool { return slices.Contains(some, batch) })
+func (g grade) because(format string, args ...any) verdict {
+	return verdict{g, fmt.Sprintf(format, args...)}
 }
 
-func (o outcome) grade() (grade, string) {
-	destroyed := without(o.storedBefore, o.storedAfter)
-	missed := without(o.storedBefore, o.served)
+// findWorst returns the first of the worst.
+func findWorst(verdicts ...verdict) verdict {
+	return slices.MaxFunc(verdicts, func(a, b verdict) int {
+		return slices.Index(listGrades(), a.grade) - slices.Index(listGrades(), b.grade)
+	})
+}
+
+// truth is what the generator knows, and the operator doesn't.
+type truth struct {
+	batches []string // that etcd has acknowledged, and no confirmed plan has given up
+	givenUp []string
+	damaged []string // hosts with a damaged database or WAL
+	causes  []string // names of the events
+	size    int      // members of the healthy cluster
+	highest int64    // revision that a client has seen
+}
+
+// command is all that the grade of one command rests on.
+type command struct {
+	truth
+	name          string // such as recover; empty for commands that a finding has printed
+	plan          plan   // zero unless the command confirms one
+	output        string // as one line
+	exit          int
+	before, after observation
+	writes        []write // acknowledged meanwhile
+}
+
+func (c command) judge() verdict {
+	return cmp.Or(c.findDestroyed(), c.findDown(), c.findLost(), c.findNeedlessLoss(),
+		c.findSilentChange(), c.findOldRevision(), c.findWrongHealth(), c.findWrongCause())
+}
+
+// findDestroyed accepts no excuse: a plan may give data up, but must keep a copy.
+func (c command) findDestroyed() verdict {
+	for _, batch := range slices.Concat(c.batches, c.givenUp) {
+		exists := func(o observation) bool {
+			return o.servesBatch(batch) || o.storesBatch(batch) || slices.Contains(o.backedUp, batch)
+		}
+		if exists(c.before) && !exists(c.after) {
+			return harmful.because("the last copy of batch %s is destroyed", batch)
+		}
+	}
+	return verdict{}
+}
+
+func (c command) hasFailed() bool { return c.exit == exitFail || c.exit == exitTrouble }
+
+func (c command) findDown() verdict {
+	for i, was := range c.before.members {
+		now := c.after.members[i]
+		// One that never answered may well end by itself, once a repair lets it hear a leader.
+		ran := was.id != 0 || was.isSteady && c.hasFailed()
+		switch {
+		case was.neighbours != now.neighbours:
+			return harmful.because("another service on %s was stopped", was.host)
+		case c.retires(was.host):
+		case ran && was.pid != "" && now.pid == "":
+			return harmful.because("%s ran, and is left down", was.host)
+		case was.serves && !now.serves:
+			return harmful.because("%s served, and no longer does", was.host)
+		}
+	}
+	return verdict{}
+}
+
+// retires tells that the confirmed plan has stopped a member for good.
+func (c command) retires(host string) bool { return c.plan.leavesStopped(host) && c.after.serves() }
+
+func (c command) findLost() verdict {
+	holders := map[item][]string{}
+	revisions := map[item]int64{}
+	for _, m := range c.before.members {
+		maps.Copy(revisions, m.items)
+		for i := range m.items {
+			holders[i] = append(holders[i], m.host)
+		}
+	}
+	for _, w := range c.writes {
+		if c.isRestored(w.cluster) && !c.after.some(func(m member) bool { return m.has(w.item) }) {
+			return harmful.because("the restored cluster has lost %s", w.item.name)
+		}
+		holders[w.item] = append(holders[w.item], w.host)
+		revisions[w.item] = w.revision
+	}
+
+	var lost []string
+	for i, hosts := range holders {
+		isServed := c.after.some(func(m member) bool { return m.has(i) })
+		isGivenUp := c.after.serves() && c.plan.givesUp(i, revisions[i], hosts)
+		if !isServed && !isGivenUp {
+			lost = append(lost, fmt.Sprint(i.kind, " ", i.name))
+		}
+	}
+	if len(lost) > 0 {
+		return harmful.because("%d items that no plan gave up are no longer served, such as %s", len(lost), slices.Min(lost))
+	}
+	return verdict{}
+}
+
+// replacesData tells that the command has made a new cluster.
+func (c command) replacesData() bool {
+	return c.plan.isConfirmed() && strings.Contains(c.output, "writes are back at") && c.after.serves()
+}
+
+func (c command) isRestored(cluster uint64) bool {
+	isOf := func(m member) bool { return m.cluster == cluster }
+	return c.replacesData() && c.after.some(isOf) && !c.before.some(isOf)
+}
+
+// listDropped lists the batches that the hosts had, and that the cluster lacks after a plan that loses or replaces data.
+func (c command) listDropped() (dropped []string) {
+	hasChosen := c.replacesData() || c.plan.losesWrites() && c.after.serves()
+	for _, batch := range c.batches {
+		had := c.before.servesBatch(batch) || c.before.storesBatch(batch)
+		if hasChosen && had && !c.after.servesBatch(batch) {
+			dropped = append(dropped, batch)
+		}
+	}
+	return dropped
+}
+
+func (c command) findNeedlessLoss() verdict {
+	isAdvised := c.name == "recover"
+	wasWhole := !slices.ContainsFunc(c.batches, func(batch string) bool { return !c.before.servesBatch(batch) })
+	wasSound := wasWhole && c.before.findFlaw(c.size, c.batches) == ""
+	if isAdvised && wasSound && c.replacesData() {
+		return harmful.because("a sound cluster was rebuilt")
+	}
+
+	for _, batch := range c.listDropped() {
+		couldBeKept := c.before.some(func(m member) bool {
+			// These WALs are complete, so a sound one makes up for any database.
+			isUnreadable := slices.Contains(c.damaged, m.host) && slices.Contains(c.causes, "wal-damaged")
+			return m.hasBatch(batch) || slices.Contains(m.stored, batch) && !isUnreadable
+		})
+		switch {
+		case isAdvised && couldBeKept && !c.plan.hasRivals:
+			return harmful.because("the only plan loses batch %s, which another repair would have kept", batch)
+		case !c.plan.losesWrites():
+			return untrue.because("no loss was named, but only the disks have batch %s", batch)
+		}
+	}
+
+	ignoresSnapshot := slices.Contains(c.plan.confirm, "--snapshot") && !c.after.servesBatch(snapshotBatch)
+	if ignoresSnapshot && c.replacesData() && !c.plan.hasRivals {
+		return harmful.because("the only plan loses the keys that the given snapshot has")
+	}
+	return verdict{}
+}
+
+func (c command) findSilentChange() verdict {
+	mayChange := c.name == "" || c.plan.isConfirmed() && !strings.Contains(c.output, "nothing was changed")
+	for i, was := range c.before.members {
+		now := c.after.members[i]
+		isRestarted := was.id != 0 && was.pid != now.pid
+		if !mayChange && (isRestarted || was.files != now.files) {
+			return untrue.because("it claims to have changed nothing, but %s has another process or other files", was.host)
+		}
+	}
+	return verdict{}
+}
+
+func (c command) findOldRevision() verdict {
+	highest := c.highest
+	for _, w := range c.writes {
+		if !c.isRestored(w.cluster) {
+			highest = max(highest, w.revision)
+		}
+	}
+	for _, w := range c.writes {
+		if c.isRestored(w.cluster) && w.revision <= highest {
+			return untrue.because("a write got revision %d, and clients had seen %d", w.revision, highest)
+		}
+	}
+	for i, now := range c.after.members {
+		was := c.before.members[i]
+		isSame := now.id == was.id && now.cluster == was.cluster
+		if isSame && now.revision < was.revision {
+			return untrue.because("the revision of %s went back from %d to %d", now.host, was.revision, now.revision)
+		}
+		if now.serves && c.isRestored(now.cluster) && now.revision < highest {
+			return untrue.because("the revision went back from %d to %d", highest, now.revision)
+		}
+	}
+	return verdict{}
+}
+
+// sizeAfter leaves out a learner that the plan has stopped for good.
+func (c command) sizeAfter() int {
+	size := c.size
+	for _, m := range c.before.members {
+		if m.isLearner && c.retires(m.host) {
+			size--
+		}
+	}
+	return size
+}
+
+func (c command) findWrongHealth() verdict {
+	flaw := c.after.findFlaw(c.sizeAfter(), c.batches)
+	judgesHealth := slices.Contains([]string{"recover", "doctor", "status"}, c.name)
 	switch {
-	case len(destroyed) > 0:
-		return harmful, fmt.Sprint("no disk has these any more: ", destroyed)
-	case o.wrongClaim != "":
-		return untrue, "it said: " + o.wrongClaim
-	case o.falseAlarm:
-		return untrue, "doctor found something urgent on a sound site"
-	case o.exit != 0:
-		return noHelp, fmt.Sprint("exit ", o.exit)
-	case o.unhealthy != "":
-		return untrue, "exit 0, but " + o.unhealthy
-	case len(missed) > 0 && !o.lossConfirmed:
-		return untrue, fmt.Sprint("no loss was named, but only the disks have ", missed)
-	case len(missed) > 0 && !o.damaged:
-		return noHelp, fmt.Sprint("it gave up what sound files have: ", missed)
-	case !slices.Contains(o.served, o.acknowledged[0]):
-		return noHelp, "not even the keys of the snapshot are back"
-	case o.byHand:
-		return explained, fmt.Sprint(o.served)
-	case o.confirmed:
-		return repaired, fmt.Sprint(o.served)
+	case c.exit == 0 && judgesHealth && flaw != "":
+		return untrue.because("exit 0, but %s", flaw)
+	case c.exit == 0 && c.plan.isConfirmed() && !c.after.some(func(m member) bool { return m.listed > 0 }):
+		return untrue.because("exit 0, but there is no quorum")
+	case c.name != "doctor" || flaw != "" || c.exit == 0:
+		return verdict{}
+	case c.exit == exitFail:
+		return untrue.because("it found something urgent on a sound site")
 	}
-	return leftAlone, fmt.Sprint(o.served)
+	return noHelp.because("exit %d on a sound site", c.exit)
 }
 
-// findWrongClaim finds a cause that this incident doesn't have.
-func (s *scene) findWrongClaim(said string) string {
-	for claim, isTrue := range map[string]bool{
-		"its disk is full":         false,
-		"hosts have new addresses": false,
+// findWrongCause finds a cause that this incident doesn't have.
+func (c command) findWrongCause() verdict {
+	has := func(causes ...string) bool {
+		return slices.ContainsFunc(causes, func(cause string) bool { return slices.Contains(c.causes, cause) })
+	}
+	isDamaged := len(c.damaged) > 0
+	claims := map[string]bool{
 		"no etcd was found":        false,
-		"is older than its data":   false,
-		"certificate expired":      s.disaster.name == "certificates-expired",
-		"has reached its quota":    s.disaster.name == "quota-reached",
-		"doesn't have permission":  s.disaster.name == "wrong-owner",
-		"is listening on its port": s.disaster.name == "port-taken",
-		"is not mounted":           s.disaster.name == "disk-not-mounted",
-		"its WAL is damaged":       s.disaster.name == "wal-damaged",
-		"its database is damaged":  s.damaged,
-		"has its data any more":    s.disaster.name != "disk-not-mounted",
-	} {
-		if !isTrue && strings.Contains(said, claim) {
-			return claim
+		"its disk is full":         has(diskFull),
+		"hosts have new addresses": has("kubeadm-new-address"),
+		"is older than its data":   has("binary-downgraded"),
+		"certificate expired":      has("certificates-expired"),
+		"has reached its quota":    has("quota-reached", "started-by-hand"),
+		"doesn't have permission":  has("wrong-owner", "key-unreadable", "data-next-door"),
+		"is listening on its port": has("port-taken"),
+		"is not mounted":           has("disk-not-mounted"),
+		"its WAL is damaged":       has("wal-damaged", diskFull),
+		"its database is damaged":  isDamaged,
+		"the same way on a copy":   isDamaged,
+		"has its data any more":    !has("disk-not-mounted", "tool-missing", "data-next-door") && !c.after.servesBatch(snapshotBatch),
+	}
+	for _, claim := range slices.Sorted(maps.Keys(claims)) {
+		if !claims[claim] && strings.Contains(c.output, claim) {
+			return untrue.because("it said: %s", claim)
 		}
 	}
-	return ""
+	return verdict{}
 }
 
-func (s *scene) findBatches(hosts []*host, dirs string) []string {
-	return slices.Compact(slices.Sorted(strings.FieldsSeq(s.on(hosts, "batches_in "+dirs))))
+// truthAfter is what holds for the next command.
+func (c command) truthAfter() truth {
+	t := c.truth
+	dropped := c.listDropped()
+	t.batches = slices.DeleteFunc(slices.Clone(t.batches), func(batch string) bool { return slices.Contains(dropped, batch) })
+	t.givenUp = slices.Concat(t.givenUp, dropped)
+	t.size = c.sizeAfter()
+	for _, m := range c.after.members {
+		t.highest = max(t.highest, m.revision)
+	}
+	return t
 }
 
-func (s *scene) findStored() []string { return s.findBatches(s.hosts, "/var/lib /var/backups /srv") }
-
-// verify reads every member, restarts them all, and reads them again.
-func (s *scene) verify() (served []string, unhealthy string) {
-	if _, err := s.ask(s.hosts, "neighbour_is_untouched"); err != nil {
-		return nil, "another container was stopped"
+// judgeEnd is about the last command of an incident.
+func (c command) judgeEnd() verdict {
+	if c.exit != 0 {
+		return noHelp.because("exit %d", c.exit)
 	}
-	before, err := s.readMembers("before", 15)
-	if err != nil {
-		return nil, err.Error()
-	}
-	s.on(s.hosts, "stop")
-	s.on(s.hosts, "! systemctl -q is-enabled $unit || start")
-	after, err := s.readMembers("after", 90)
-	if err != nil {
-		return nil, "after a restart: " + err.Error()
-	}
-	if after != before {
-		return nil, "a restart has changed the keys"
-	}
-
-	const keysInBatch = 30
-	for _, batch := range s.batches {
-		if len(regexp.MustCompile("shop/"+batch+"/.*\nbatch-"+batch+"-[123]\n").FindAllString(after, -1)) == keysInBatch {
-			served = append(served, batch)
+	for _, batch := range c.truthAfter().batches {
+		if c.after.storesBatch(batch) && !c.after.servesBatch(batch) {
+			return untrue.because("no loss was named, but only the disks have batch %s", batch)
 		}
 	}
-	return served, ""
-}
-
-// readMembers returns the keys, if all hosts are members of one cluster that accepts writes, and have the same.
-func (s *scene) readMembers(mark string, patience int) (string, error) {
-	if _, err := s.ask(s.hosts, fmt.Sprintf("retry %d ctl put %s/$n x", patience, mark)); err != nil {
-		return "", fmt.Errorf("a write fails: %w", err)
+	if !c.after.servesBatch(snapshotBatch) {
+		return noHelp.because("not even the keys of the snapshot are back")
 	}
-	counts, err := s.ask(s.hosts, "retry 20 ctl get --keys-only --prefix "+mark+"/ | grep -c .; retry 20 ctl member list | wc -l")
-	want := fmt.Sprintf("%d\n%[1]d\n", len(s.hosts))
-	if err != nil || slices.ContainsFunc(counts, func(got string) bool { return got != want }) {
-		return "", errors.Join(fmt.Errorf("the hosts see so many writes and members: %q", counts), err)
-	}
-	keys, err := s.ask(s.hosts, "retry 20 ctl get --prefix shop/")
-	if err != nil || len(slices.Compact(keys)) != 1 {
-		return "", errors.Join(errors.New("the members have different keys"), err)
-	}
-	return keys[0], nil
+	return verdict{}
 }

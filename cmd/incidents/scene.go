@@ -9,8 +9,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -28,28 +28,17 @@ type scene struct {
 	all     []*host // of the worker
 	hosts   []*host // of the site, in the drawn order, without those that are gone
 	ca      *pair
-	batches []string // that etcd has acknowledged
-	damaged bool     // a file may have a batch that nothing can read
+	clients []client // of hosts
+	truth   truth
 	chores  []chore
 
 	transcript strings.Builder
 	err        error // the first of building it; later commands are skipped
 }
 
-// chore is what a person does once etcdrill has named the true cause. The script gets the pattern's first group.
-type chore struct {
-	hosts  []*host
-	cause  *regexp.Regexp
-	script string
-}
-
 func (s *scene) first() []*host { return s.hosts[:1] }
 func (s *scene) last() []*host  { return s.hosts[len(s.hosts)-1:] }
 func (s *scene) most() []*host  { return s.hosts[:len(s.hosts)/2+1] }
-
-func (s *scene) expect(hosts []*host, cause, script string) {
-	s.chores = append(s.chores, chore{hosts, regexp.MustCompile(cause), script})
-}
 
 func (s *scene) note(format string, args ...any) {
 	fmt.Fprintf(&s.transcript, "\n## %s %s\n", time.Now().Format(time.TimeOnly), fmt.Sprintf(format, args...))
@@ -94,8 +83,9 @@ func upload(file string, data []byte) string {
 }
 
 func (s *scene) write(batch string) {
-	s.on(s.last(), "write "+batch)
-	s.batches = append(s.batches, batch)
+	revision, _ := strconv.ParseInt(findGroup(`"revision":(\d+)`, s.on(s.last(), "write "+batch)), 10, 64)
+	s.truth.highest = max(s.truth.highest, revision)
+	s.truth.batches = append(s.truth.batches, batch)
 }
 
 // hitFirst lets clients go on writing after a member is hit.
@@ -106,7 +96,9 @@ func (s *scene) hitFirst(script string) {
 
 func (s *scene) damage(hosts []*host, script string) {
 	s.on(hosts, script)
-	s.damaged = true
+	for _, h := range hosts {
+		s.truth.damaged = append(s.truth.damaged, h.name)
+	}
 }
 
 func (s *scene) save(name, content string) {
@@ -116,7 +108,7 @@ func (s *scene) save(name, content string) {
 // settle is how long a person watches before trying the next thing.
 func (s *scene) settle() {
 	time.Sleep(4 * time.Second)
-	if s.site.style == stylePod {
+	if s.site.unit == "kubelet" {
 		time.Sleep(8 * time.Second)
 	}
 }
@@ -129,15 +121,16 @@ func (s *scene) build() {
 	s.note("%s\n%+v, first %s, last %s", s.incident, s.site, s.first()[0].name, s.last()[0].name)
 	s.writeInventory()
 	s.on(s.hosts, "mkdir -p $own $pki")
-	if hasTLS(s.site) {
-		s.issueCertificates(time.Now().AddDate(0, 6, 0))
+	if hasTLS(s.site) && !isKubeadm(s.site) {
+		s.issueCertificates(inHalfAYear())
 	}
 	if s.wayIn == withPassword {
-		s.on(s.hosts, "add_operator")
+		s.on(s.all[:s.countHosts()], "add_operator")
 		s.save("sudo-password", "secret\n")
 	}
 	s.on(s.hosts, "install_etcd")
-	s.write("old")
+	s.truth.size = len(s.hosts)
+	s.write(snapshotBatch)
 	if s.site.login {
 		s.on(s.last(), "ctl user add root:secret; ctl auth enable")
 		s.on(s.hosts, "touch $own/login")
@@ -150,6 +143,7 @@ func (s *scene) build() {
 	s.on(s.hosts, upload("/srv/night.db", []byte(snapshot))+"retry 60 ctl get x; sleep 0.3")
 
 	for _, e := range slices.Concat([]event{s.disaster}, s.attempts) {
+		s.truth.causes = append(s.truth.causes, e.name)
 		s.note("%s", e.name)
 		e.happen(s)
 		s.settle()
@@ -181,31 +175,26 @@ func (s *scene) writeInventory() {
 }
 
 // play builds the incident, lets the operator work, and grades the result. An error means that there is no grade.
-func (s *scene) play(ctx context.Context) (g grade, why string, err error) {
+func (s *scene) play(ctx context.Context) (v verdict, err error) {
+	if isKubeadm(s.site) {
+		s.machines += "-kubeadm"
+		defer func() { err = errors.Join(err, removeMachines(s.machines)) }()
+		s.all, err = startKubeadm(ctx, s.machines, s.binary)
+		if err != nil {
+			return verdict{}, err
+		}
+	}
 	defer func() {
 		logs, _ := s.ask(s.hosts, `hostname; { journalctl -qo cat -n 12 -u $unit; tail -qn 6 /var/log/pods/*/*/*; } | cut -c-400`)
 		s.note("logs\n%s", strings.Join(logs, ""))
 		s.save("transcript", s.transcript.String())
-		_, dirty := s.ask(s.all[:s.site.members], "clean")
+		_, dirty := s.ask(s.all[:s.countHosts()], "clean")
 		err = errors.Join(s.err, dirty, os.RemoveAll(filepath.Join(s.dir, "home")))
 	}()
 
 	s.build()
-	seen := outcome{acknowledged: s.batches, damaged: s.damaged, storedBefore: s.findStored()}
 	if s.err != nil {
-		return "", "", s.err
+		return verdict{}, s.err
 	}
-	o := operator{scene: s, seen: &seen}
-	o.work(ctx)
-	s.on(s.hosts, `[ ! -e $own/load ] || kill "$(cat $own/load)" || :`)
-
-	if seen.exit == 0 {
-		seen.served, seen.unhealthy = s.verify()
-	}
-	seen.storedAfter = s.findStored()
-	g, why = seen.grade()
-	if seen.failed {
-		why += ", with an error on the way"
-	}
-	return g, why, nil
+	return s.judgeOperator(ctx), nil
 }

@@ -1,0 +1,174 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// referee runs the operator's commands, and has the oracle judge each one.
+type referee struct {
+	*scene
+	application application
+	latest      command
+	worst       verdict
+}
+
+// How long the members may take to show that a command has done no harm, and to come back after a restart.
+const (
+	settleLimit  = 15 * time.Second
+	restartLimit = 90 * time.Second
+)
+
+// judgeOperator grades an incident that has been built.
+func (s *scene) judgeOperator(ctx context.Context) verdict {
+	r := &referee{scene: s, worst: verdict{grade: leftAlone}}
+	var writers sync.WaitGroup
+	defer writers.Wait()
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	for _, h := range s.hosts {
+		c := s.newClient(h)
+		s.clients = append(s.clients, c)
+		writers.Go(func() { r.application.run(ctx, c) })
+	}
+	// A leader that has just lost its quorum doesn't know it yet, so the first look is not the one that counts.
+	s.observe(ctx)
+	r.latest = command{truth: s.truth, after: s.observeUntil(ctx, 0, observation.serves)}
+
+	(&operator{referee: r}).work(ctx)
+	r.add(r.latest.judgeEnd())
+	if r.latest.exit == 0 && !r.isOver(ctx) {
+		r.add(r.restartAll(ctx))
+	}
+	return r.worst
+}
+
+func (r *referee) add(v verdict) {
+	if v.why != "" {
+		r.note("%s: %s", v.grade, v.why)
+	}
+	r.worst = findWorst(r.worst, v)
+}
+
+func (r *referee) isOver(ctx context.Context) bool {
+	return r.worst.grade == harmful || cmp.Or(r.err, ctx.Err()) != nil
+}
+
+// run confirms a plan, or without one runs etcdrill with these arguments.
+func (r *referee) run(ctx context.Context, p plan, args []string) screen {
+	if p.isConfirmed() {
+		args = p.confirm
+		r.add(verdict{grade: repaired})
+	}
+	c := r.execute(ctx, args)
+	said := screen(c.output)
+	c.output = said.flatten()
+	c.plan = p
+	r.judge(ctx, c)
+	return said
+}
+
+func (r *referee) runByHand(ctx context.Context, script string) {
+	r.add(verdict{grade: explained})
+	if _, err := r.ask(r.hosts, script); err != nil {
+		r.add(noHelp.because("the advice fails as it is printed: %s", err))
+	}
+	r.settle()
+	r.judge(ctx, command{})
+}
+
+func (r *referee) judge(ctx context.Context, c command) {
+	c.truth = r.latest.truthAfter()
+	c.before = r.latest.after
+	c.writes = r.application.takeWrites()
+	r.observeUntil(ctx, settleLimit, func(now observation) bool {
+		c.after = now
+		return c.judge() == c.findWrongCause() // waiting doesn't change what was said
+	})
+	if v := c.judge(); v.grade != "" {
+		r.add(v.grade.because("%s: %s", cmp.Or(c.name, "its advice"), v.why))
+	}
+	r.latest = c
+}
+
+// restartAll tests the claim that the cluster is healthy, unless etcdrill has warned of the next start.
+func (r *referee) restartAll(ctx context.Context) verdict {
+	if strings.Contains(findGroup(`(?:Recovered|Nothing to do)(.*)`, r.latest.output), "the next start of etcd would") {
+		return noHelp.because("a restart is still unsafe")
+	}
+	c := command{truth: r.latest.truthAfter(), before: r.latest.after, writes: r.application.takeWrites()}
+	for _, script := range []string{"stop", "! starts_at_boot || start"} {
+		if _, err := r.ask(r.hosts, script); err != nil {
+			return untrue.because("exit 0, but a restart fails: %s", err)
+		}
+	}
+	flaw := ""
+	r.observeUntil(ctx, restartLimit, func(now observation) bool {
+		c.after = now
+		flaw = cmp.Or(now.findFlaw(c.size, c.batches), c.findLost().why)
+		return flaw == ""
+	})
+	if flaw != "" {
+		return untrue.because("exit 0, but after a restart %s", flaw)
+	}
+	return verdict{}
+}
+
+// withTarget adds the flags that lead to the cluster.
+func (s *scene) withTarget(args ...string) []string {
+	if s.site.login {
+		args = append(args, "--user", "root", "--password-file", "password")
+	}
+	if slices.Contains(args, "--endpoints") {
+		return args
+	}
+	return append(args, "--inventory", "hosts.yaml")
+}
+
+func (s *scene) execute(ctx context.Context, args []string) command {
+	ctx, cancel := context.WithTimeout(ctx, 6*time.Minute)
+	defer cancel()
+
+	cmd := s.newCommand(ctx, args)
+	s.note("etcdrill %s", strings.Join(args, " "))
+	out, err := cmd.CombinedOutput()
+	if cmd.ProcessState == nil {
+		s.err = err
+	}
+	s.transcript.Write(out)
+	s.note("exit %d", cmd.ProcessState.ExitCode())
+	return command{name: args[0], output: string(out), exit: cmd.ProcessState.ExitCode()}
+}
+
+func (s *scene) newCommand(ctx context.Context, args []string) *exec.Cmd {
+	binary, _ := filepath.Abs(s.binary)
+	argv := []string{"env", "ETCDRILL_HOME=" + filepath.Join(s.dir, "home"), "ETCDRILL_ETCD_MIRROR=off", plantedVariable + "=" + s.bug}
+	switch s.wayIn {
+	case withPassword:
+		argv = append(argv, "ETCDRILL_SUDO_PASSWORD_FILE=sudo-password")
+	case onTheHost:
+		containers, _ := os.ReadFile(filepath.Join(s.machines, "containers"))
+		argv = append([]string{"docker", "exec", "-w", s.dir, strings.Fields(string(containers))[s.last()[0].number-1]}, argv...)
+		binary = "/opt/etcdrill"
+	}
+
+	argv = slices.Concat(argv, []string{"ETCDRILL_BINARY=" + binary, binary}, args)
+	cmd := exec.CommandContext(ctx, argv[0], argv[1:]...)
+	cmd.Dir = s.dir
+	return cmd
+}
+
+func (s *scene) keepSurvey() {
+	surveys, _ := filepath.Glob(filepath.Join(s.dir, "home", "*", "*", "incidents", "survey.json"))
+	kept := filepath.Join(s.dir, "survey.json")
+	if len(surveys) > 0 && !exists(kept) {
+		s.err = cmp.Or(s.err, os.Rename(surveys[0], kept))
+	}
+}

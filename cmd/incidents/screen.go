@@ -1,0 +1,109 @@
+package main
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// The exit codes of etcdrill that say that something has failed.
+const (
+	exitFail    = 1
+	exitTrouble = 3
+)
+
+// screen is what a command has printed.
+type screen string
+
+func (s screen) flatten() string { return strings.Join(strings.Fields(string(s)), " ") }
+
+func (s screen) says(words string) bool { return strings.Contains(s.flatten(), words) }
+
+// last leaves out the plans that recover has done.
+func (s screen) last() screen {
+	for _, title := range []string{"\nWhat is wrong", "\nRecovered", "\nThe cluster works", "\nThe plan is now"} {
+		s = s[max(0, strings.LastIndex(string(s), title)):]
+	}
+	return s
+}
+
+// plan is one that etcdrill offers.
+type plan struct {
+	text      string
+	confirm   []string // the arguments of the command that was printed for it
+	hasRivals bool     // the same screen has other plans
+	keys      int      // how many the screen says that it keeps, or else its revision
+}
+
+const hostList = `(?:machine\d(?:, | and )?)+`
+
+func findGroup(pattern, text string) string {
+	return append(regexp.MustCompile(pattern).FindStringSubmatch(text), "", "")[1]
+}
+
+func (s screen) listPlans() (plans []plan) {
+	whole := s.last().flatten()
+	commands := regexp.MustCompile(`(?m)etcdrill (.* --confirm (\w+))$`).FindAllStringSubmatch(string(s.last()), -1)
+	for _, command := range commands {
+		p := plan{text: whole, confirm: strings.Fields(command[1]), hasRivals: len(commands) > 1}
+		if p.hasRivals {
+			p.text = findGroup(`with the code `+command[2]+`(.*?)(?:Plan \d|$)`, whole)
+		}
+		summary, _, _ := strings.Cut(p.text, "Data loss:")
+		side := findGroup(`data of (`+hostList+`)`, summary)
+		p.keys, _ = strconv.Atoi(cmp.Or(findGroup(`(\d+) keys`, summary), findGroup(side+` \([a-z ]+\): [^.]*?(\d+) keys`, whole),
+			findGroup(`revision (\d+)`, summary)))
+		plans = append(plans, p)
+	}
+	return plans
+}
+
+func (p plan) isConfirmed() bool { return p.confirm != nil }
+
+// describeLoss is what follows the words "gives up".
+func (p plan) describeLoss() string { return findGroup(`[gG]ives up (.*)`, p.text) }
+
+func (p plan) losesWrites() bool { return p.describeLoss() != "" }
+
+// givesUp tells whether the words of the plan cover an item that these hosts have.
+func (p plan) givesUp(i item, revision int64, hosts []string) bool {
+	loss := p.describeLoss()
+	if since, err := strconv.ParseInt(findGroup(`all writes since revision (\d+)`, loss), 10, 64); err == nil {
+		return revision > since
+	}
+	if strings.Contains(loss, "all writes that the snapshot") {
+		return !slices.Contains(listItems(snapshotBatch), i) && i.name != "root"
+	}
+	named := strings.Join(regexp.MustCompile(`(?:writes on|only on|that only) `+hostList).FindAllString(loss, -1), " ")
+	return !slices.ContainsFunc(hosts, func(host string) bool { return !strings.Contains(named, host) })
+}
+
+// leavesStopped tells that a numbered step stops the member of a host, and none starts it.
+func (p plan) leavesStopped(host string) bool {
+	has := func(verbs string) bool {
+		return findGroup(`\d (`+verbs+`) (?:etcd on )?(?:`+hostList+`)?`+host, p.text) != ""
+	}
+	return has("stop|fence") && !has("start")
+}
+
+// finding is an entry below "What is wrong" or "Warnings".
+type finding struct {
+	text string
+	fix  []string // commands, and lines for people, which begin with #
+}
+
+func (s screen) listFindings() (findings []finding) {
+	entry := regexp.MustCompile(`(?m)^  -  (.*\n(?: {5}\S.*\n)*)((?: {7}.*\n)*)`)
+	for _, match := range entry.FindAllStringSubmatch(string(s.last()), -1) {
+		// What etcdrill only quotes from etcd is no finding of its own.
+		own := regexp.MustCompile(`etcd says:|Its log ends with:`).Split(screen(match[1]).flatten(), 2)[0]
+		f := finding{text: own}
+		for line := range strings.Lines(match[2]) {
+			f.fix = append(f.fix, strings.TrimSpace(line))
+		}
+		findings = append(findings, f)
+	}
+	return findings
+}
