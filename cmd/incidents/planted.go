@@ -38,7 +38,9 @@ func listBugs() []bug {
 			{"recovery/restore/restoreloss.go", "var losses, unread []string", `return "any writes on " + d.Nodes[0].Name`}}},
 		{"rollback-leaves-member-stopped", "one-killed", typesForce, []edit{
 			{steps, "all := make([]datadir.Digest", `return errors.New("input/output error")`},
-			{steps, "if err := control.Start(ctx, e, ran)", "return control.Start(ctx, e, ran[1:])"}}},
+			// Without that file, the removal of the agent would start the member.
+			{steps, "if err := control.Start(ctx, e, ran)",
+				`lab.WriteFile(ctx, ran[0].Host, "stopped", 0o600, nil); return control.Start(ctx, e, ran[1:])`}}},
 		{"old-data-deleted", "one-killed", typesForce, []edit{
 			{"operation/change.go", "if c.BacksUpFirst() {", "c.Backup = nil"},
 			{steps, cleanUp, "for _, m := range all { control.RemoveData(ctx, e, m, control.DirsOf(m, d.Token).Before) }"}}},
