@@ -140,7 +140,11 @@ func (r *reset) verifyStopped(ctx context.Context, h lab.Host) error {
 func (r *reset) startAgain(ctx context.Context, e *lab.Env, h lab.Host) error {
 	isWanted := r.Ran && r.Hazard == ""
 	if r.Unit == "" && r.Hazard != "" {
-		if err := parkManifest(ctx, h); err != nil {
+		pids, err := r.listPIDs(ctx, h)
+		if err == nil && len(pids) == 0 { // one that was never stopped keeps running
+			err = parkManifest(ctx, h)
+		}
+		if err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,8 @@
 package incident
 
 import (
+	"errors"
+	"strings"
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab/gate"
@@ -28,5 +30,16 @@ func TestCodeCoversALossThatIsAddedLater(t *testing.T) {
 	plan.giveUp("a newer copy")
 	if plan.Code == lossless || plan.GivesUp != "a newer copy" {
 		t.Errorf("%+v, want that loss and another code than %s", plan, lossless)
+	}
+}
+
+func TestOnlyTheFirstRepairMaySayThatNothingWasChanged(t *testing.T) {
+	for _, refusal := range []error{&operation.RefusedError{Cause: errors.New("no room")}, &gate.OutdatedError{}} {
+		for _, done := range [][]string{nil, {"free-space"}} {
+			said := (&Outcome{Done: done}).reword(errors.Join(refusal)).Error()
+			if strings.Contains(said, "nothing was changed") != (done == nil) {
+				t.Errorf("after %q: %s", done, said)
+			}
+		}
 	}
 }

@@ -111,13 +111,8 @@ func (r *Recovery) Run(ctx context.Context) (out *Outcome, err error) {
 		}
 
 		p, err := r.perform(ctx, a)
-		if len(out.Done) > 0 {
-			operation.MarkAsPart(err, "the next repair")
-		}
 		isOutdated := errors.As(err, new(*gate.OutdatedError))
-		if isOutdated && len(out.Done) > 0 {
-			err = lab.Failf("the next repair was not begun, because the cluster has changed since its plan was confirmed")
-		}
+		err = out.reword(err)
 		if isOutdated && !slices.Contains(outdated, p.Code) {
 			outdated = append(outdated, p.Code)
 			r.log.dropLoss(err)
@@ -139,6 +134,18 @@ func (r *Recovery) Run(ctx context.Context) (out *Outcome, err error) {
 			return out, err
 		}
 	}
+}
+
+// reword keeps the refusal of a repair from saying that nothing was changed, if another one came before it.
+func (o *Outcome) reword(err error) error {
+	switch {
+	case len(o.Done) == 0:
+		return err
+	case errors.As(err, new(*gate.OutdatedError)):
+		return lab.Failf("the next repair was not begun, because the cluster has changed since its plan was confirmed")
+	}
+	operation.MarkAsPart(err, "the next repair")
+	return err
 }
 
 // assessSettled assesses again while what it finds may be the aftermath of the last operation.
