@@ -18,11 +18,16 @@ import (
 // in the second one after it. So the list of buckets is right if it was read before that. The bucket of
 // members changes only with them. So its pages are right if the list of buckets still names them later.
 func DatabaseMembers(ctx context.Context, m *lab.Node) ([]etcd.Listed, error) {
+	return ReadMembers(ctx, m, DatabasePath(m.Etcd.DataDir))
+}
+
+// ReadMembers is DatabaseMembers for any database on the host of a node.
+func ReadMembers(ctx context.Context, m *lab.Node, file string) ([]etcd.Listed, error) {
 	tries, cancel := context.WithTimeout(ctx, databaseLimit) // a try is not cut short, because the host may be far away
 	defer cancel()
 	var out []etcd.Listed
 	err := lab.Until(tries, "the member list in the database of "+m.Name, func(context.Context) error {
-		d, bucket, err := findMembers(ctx, m)
+		d, bucket, err := findMembers(ctx, m, file)
 		if errors.Is(err, errNoDatabase) || errors.Is(err, errNoMembers) || errors.As(err, new(*lab.ExitError)) {
 			cancel() // waiting doesn't help
 		}
@@ -39,7 +44,7 @@ func DatabaseMembers(ctx context.Context, m *lab.Node) ([]etcd.Listed, error) {
 		if err = errors.Join(err, damaged); err != nil {
 			return err
 		}
-		_, again, err := findMembers(ctx, m)
+		_, again, err := findMembers(ctx, m, file)
 		if err == nil && !bytes.Equal(bucket, again) {
 			err = errors.New("the members changed in the meantime")
 		}
@@ -52,14 +57,14 @@ func DatabaseMembers(ctx context.Context, m *lab.Node) ([]etcd.Listed, error) {
 const databaseLimit = 10 * time.Second
 
 // findMembers finds the record of the bucket of members.
-func findMembers(ctx context.Context, m *lab.Node) (d *storedDatabase, bucket []byte, err error) {
-	if d, err = openStoredDatabase(ctx, m, m.Etcd.DataDir); err != nil {
+func findMembers(ctx context.Context, m *lab.Node, file string) (d *storedDatabase, bucket []byte, err error) {
+	if d, err = openDatabaseFile(ctx, m, file); err != nil {
 		return nil, nil, err
 	}
 	if bucket, err = d.find("members"); err != nil {
 		return nil, nil, err
 	}
-	now, err := openStoredDatabase(ctx, m, m.Etcd.DataDir)
+	now, err := openDatabaseFile(ctx, m, file)
 	switch {
 	case err != nil:
 		return nil, nil, err

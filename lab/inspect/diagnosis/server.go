@@ -192,8 +192,12 @@ func explainHazards(s server) []Finding {
 
 // explainVolatile is urgent although the server may work, because the usual first aid, a restart, would destroy its data.
 func explainVolatile(s server) Finding {
-	fix := slices.Concat([]string{"# save a snapshot now:"}, s.Fill(s.Manager.Save),
-		[]string{"# " + s.Volatile.Fix, "# run etcdrill again afterwards. It looks for the newest data"})
+	fix := append([]string{"# save a snapshot now:"}, s.Fill(s.Manager.Save)...)
+	if !s.Answer.Serves() { // etcdctl could not log in, and the database doesn't change
+		fix = []string{"# copy its database now. `etcdrill restore` takes such a file with --db-copy:",
+			"(umask 077; set -C; " + lab.Quote([]string{"cat", s.Volatile.Database}) + " >/root/etcd-copy.db)"}
+	}
+	fix = append(fix, "# "+s.Volatile.Fix, "# run etcdrill again afterwards. It looks for the newest data on the hosts")
 	f := newFinding(Now, s.host.Name, "don't stop or restart etcd: that would destroy its data, because "+s.Volatile.Why, fix, splitBrain)
 	if s.InPod && s.Manifest == "" {
 		f.Urgency = Soon // some charts run it that way on purpose

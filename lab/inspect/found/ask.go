@@ -83,6 +83,7 @@ func Ask(ctx context.Context, hosts []Host, ways []lab.Host, login lab.Adopt) {
 					s.noticeEnd(ctx, h)
 				}
 				s.readIdentity(ctx, h)
+				s.readVolatileMembers(ctx, h)
 			})
 		}
 		wg.Wait()

@@ -12,8 +12,9 @@ import (
 
 // Volatile says why a stop would destroy data of a running server. It is zero if the data stays.
 type Volatile struct {
-	Why string // continues "because"
-	Fix string // a sentence about what to do once there is a snapshot
+	Why      string // continues "because"
+	Fix      string // a sentence about what to do once there is a snapshot
+	Database string // where the host can read it meanwhile
 }
 
 // ReadVolatile sets Volatile.
@@ -21,20 +22,30 @@ func (s *Server) ReadVolatile(ctx context.Context, h lab.Host) error {
 	if s.PID <= 0 {
 		return nil
 	}
-	s.Volatile = s.findVolatileMount()
-	if s.Volatile.Why != "" {
-		return nil
-	}
-
-	const fix = "Then stop etcd yourself, and don't start it again"
+	const (
+		fleeting = ", and exists only as long as the process runs"
+		fix      = "Once that has worked, stop etcd yourself, and don't start it again"
+	)
 	deleted, err := datadir.FindDeleted(ctx, h, s.PID)
+	s.Volatile = s.findVolatileMount()
 	switch {
+	case s.Volatile.Why != "":
 	case deleted.Database != "":
-		s.Volatile = Volatile{Why: "its database file was deleted, and exists only as long as the process runs", Fix: fix}
+		s.Volatile = Volatile{Why: "its database file was deleted" + fleeting, Fix: fix}
 	case deleted.WAL:
-		s.Volatile = Volatile{Why: "its WAL was deleted, and exists only as long as the process runs", Fix: fix}
+		s.Volatile = Volatile{Why: "its WAL was deleted" + fleeting, Fix: fix}
+	default:
+		return err
 	}
-	return err
+	s.Volatile.Database = cmp.Or(deleted.Database, datadir.DatabasePath(s.DataDir))
+	return nil
+}
+
+// readVolatileMembers is for a server on deleted files that doesn't tell its members, because a login needs a quorum.
+func (s *Server) readVolatileMembers(ctx context.Context, h lab.Host) {
+	if len(s.Members) == 0 && s.ReadVolatile(ctx, h) == nil && s.Volatile.Why != "" {
+		s.Members, _ = datadir.ReadMembers(ctx, s.Node(h), s.Volatile.Database) // they stay unknown
+	}
 }
 
 // findVolatileMount is about Pods and units. A Docker container keeps its layer when it stops, and whyFixed keeps it from being recreated.
@@ -46,14 +57,14 @@ func (s *Server) findVolatileMount() Volatile {
 		m := findMount(s.mounts, dir)
 		isOwnLayer := m.inside == "/" && m.host != "/"
 		isImageVolume := strings.Contains(m.host, "/io.containerd.grpc.v1.cri/containers/")
-		mount := fmt.Sprintf("Then give it a hostPath volume with the mountPath %s in %s", dir, cmp.Or(s.Manifest, "its Pod"))
+		mount := fmt.Sprintf("Once that has worked, add a hostPath volume with the mountPath %s to %s", dir, cmp.Or(s.Manifest, "its Pod"))
 		switch {
 		case s.InPod && (isOwnLayer || isImageVolume):
 			return Volatile{Why: dir + " is not on a volume, and exists only in its container", Fix: mount}
 		case strings.Contains(m.host, "/kubernetes.io~empty-dir/"):
 			return Volatile{Why: dir + " is on an emptyDir volume, which is deleted with its Pod", Fix: mount}
 		case strings.Contains(m.host, "/systemd-private-"):
-			return Volatile{Why: dir + " is in the PrivateTmp of its unit", Fix: "Then stop etcd yourself, and give it another directory"}
+			return Volatile{Why: dir + " is in the PrivateTmp of its unit", Fix: "Once that has worked, give it another directory"}
 		}
 	}
 	return Volatile{}
