@@ -1,6 +1,8 @@
 package etcdtest_test
 
 import (
+	"errors"
+	"log"
 	"net/http"
 	"os"
 	"strings"
@@ -14,6 +16,15 @@ import (
 func answers(endpoint string, limit time.Duration) bool {
 	resp, err := (&http.Client{Timeout: limit, Transport: &http.Transport{DisableKeepAlives: true}}).Get(endpoint + "/version")
 	return err == nil && resp.Body.Close() == nil && resp.StatusCode == http.StatusOK
+}
+
+func TestMain(m *testing.M) {
+	home, err := os.MkdirTemp("", "etcdrill-home-")
+	if err := errors.Join(err, os.Setenv("ETCDRILL_HOME", home)); err != nil {
+		log.Fatal(err)
+	}
+	defer func() { _ = os.RemoveAll(home) }()
+	m.Run()
 }
 
 func TestLabsInParallel(t *testing.T) {
