@@ -14,6 +14,8 @@ export CGO_ENABLED ?= 0
 export GOFLAGS := $(shell $(GO) env GOFLAGS) -trimpath $(if $(filter -w,$(LDFLAGS)),-gcflags=all=-dwarf=false)
 # No test may ask for the role of the machine that it runs on.
 export AWS_EC2_METADATA_DISABLED := true
+# Inventories need a default login, and `docker run -u 1000` gives a user no name.
+export USER ?= $(shell id -un 2>/dev/null)
 export ETCDRILL_UPDATE := $(UPDATE)
 
 .PHONY: clean $(shell sed -n 's/^\([a-z0-9-]*\):.*/\1/p' Makefile)

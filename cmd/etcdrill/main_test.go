@@ -52,6 +52,7 @@ func runScripts(t *testing.T, dir string) {
 			e.Setenv("ETCDRILL_BINARY", os.Getenv("ETCDRILL_BINARY"))
 			e.Setenv("RELEASE", release)
 			e.Setenv("NO_COLOR", "1")
+			e.Setenv("USER", os.Getenv("USER"))
 			e.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 			e.Setenv("GORACE", "atexit_sleep_ms=0") // commands built with -race would sleep a second at their end
 			return nil
