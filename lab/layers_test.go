@@ -40,12 +40,13 @@ var may = map[string]struct {
 
 	"lab/gate":      {[]string{"lab"}, "the gate is the same for every change"},
 	"lab/operation": {[]string{"lab", "lab/hostfs", "lab/inspect/nextstart"}, "how operations survive, whatever they do"},
-	"lab/backup": {[]string{"lab", "lab/pki", "lab/versions", "lab/etcd", "lab/inspect/splitbrain", "lab/kube", "lab/operation",
+	"lab/backup": {[]string{"lab", "lab/pki", "lab/versions", "lab/etcd", "lab/inspect/survey", "lab/kube", "lab/operation",
 		"lab/hostfs", "lab/backup/s3client"}, "a backup is saved and kept whatever it is for, and refused in the middle of an operation"},
 	"lab/salvage": {[]string{"lab", "lab/hostfs", "lab/exit", "lab/versions", "lab/etcd", "lab/backup"},
 		"files are salvaged without a host or a cluster"},
 	"lab/recovery": {[]string{"lab", "lab/salvage", "lab/history", "lab/exit", "lab/drill", "lab/hostfs", "lab/address", "lab/pki", "lab/versions", "lab/etcd", "lab/kube", "lab/inspect", "lab/operation", "lab/backup", "lab/recovery"},
 		"operations see hosts, cluster and backups, and no driver"},
+	"lab/recovery/plan": {[]string{"lab", "lab/address", "lab/versions", "lab/etcd", "lab/inspect"}, "a plan is a function of the survey"},
 	"lab/recovery/trial": {[]string{"lab", "lab/hostfs", "lab/address", "lab/cache", "lab/versions", "lab/etcd", "lab/inspect", "lab/backup"},
 		"a copy is tried on this machine, without a lab"},
 	"lab/recovery/rebuild": {[]string{"lab", "lab/address", "lab/pki", "lab/versions", "lab/etcd", "lab/kube", "lab/backup"}, "what new hosts get follows from a backup, whatever puts it there"},
@@ -85,7 +86,7 @@ var may = map[string]struct {
 	"lab/teach/class":   {[]string{"lab", "reports"}, "it serves what reports draw, to many"},
 
 	"drivers": {[]string{"lab", "lab/powercut",
-		"lab/hostfs", "lab/address", "lab/pki", "lab/drill", "lab/etcd", "lab/kube", "lab/inspect/found", "lab/inspect/splitbrain",
+		"lab/hostfs", "lab/address", "lab/pki", "lab/drill", "lab/etcd", "lab/kube", "lab/inspect/found", "lab/inspect/survey",
 		"drivers", "fixtures"},
 		"drivers never see an action, a fault or a check"},
 	"drivers/lifecycle": {[]string{"lab", "lab/hostfs", "lab/cache", "lab/pki", "lab/drill", "lab/etcd", "lab/kube",

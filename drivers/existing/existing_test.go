@@ -6,17 +6,18 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
 func TestWhichOfSeveralClustersIsMeant(t *testing.T) {
-	usual := &found.Server{Unit: "etcd.service", Wanted: true}
-	events := &found.Server{Unit: "etcd-events.service", Wanted: true}
+	usual := &found.Server{Unit: "etcd.service", Record: survey.Record{Wanted: true}}
+	events := &found.Server{Unit: "etcd-events.service", Record: survey.Record{Wanted: true}}
 	for want, servers := range map[string][]*found.Server{
 		"etcd":        {events, usual},
 		"etcd-events": {{Unit: "retired.service"}, events},
-		"kubelet":     {usual, {Wanted: true, Use: found.UseKubernetes}},
-		"store":       {usual, {Unit: "store.service", Wanted: true, Use: found.UseKubernetes}},
+		"kubelet":     {usual, {Record: survey.Record{Wanted: true}, Use: found.UseKubernetes}},
+		"store":       {usual, {Unit: "store.service", Use: found.UseKubernetes, Record: survey.Record{Wanted: true}}},
 	} {
 		if got := chooseUnit([]found.Host{{Servers: servers}}); got != want {
 			t.Errorf("got %s, want %s", got, want)

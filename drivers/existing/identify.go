@@ -20,7 +20,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/inspect/endpoint"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
-	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // Identify reads the hosts, and finds out which cluster is meant and where this machine keeps its history. All methods
@@ -80,7 +80,7 @@ func (s *Site) sight(ctx context.Context) statedir.Sighting {
 	for _, h := range s.seen {
 		for _, server := range h.Servers {
 			unit := cmp.Or(server.Unit, "kubelet")
-			if server.Data == found.Present && !slices.Contains(own, server) && !slices.Contains(units, unit) {
+			if server.Data == survey.Present && !slices.Contains(own, server) && !slices.Contains(units, unit) {
 				units = append(units, unit)
 				sighting.Others = append(sighting.Others, s.sightServers(ctx, unit, s.findServers(unit)))
 			}
@@ -117,7 +117,7 @@ func (s *Site) sightServers(ctx context.Context, unit string, servers []*found.S
 			sighting.IDs = append(sighting.IDs, ids[i])
 		}
 		own := listPeerURLs(server)
-		peerURLs = slices.Concat(peerURLs, own, splitbrain.ParseInitialCluster(server.Settings.All["initial-cluster"]))
+		peerURLs = slices.Concat(peerURLs, own, survey.ParseInitialCluster(server.Settings.All["initial-cluster"]))
 		if len(login.Jump) == 0 && login.ProxyCommand == "" && isAtPeer(ctx, login.Address, own) {
 			sighting.Routable = true
 		}
@@ -138,7 +138,7 @@ func readMember(ctx context.Context, h *ssh.Host, seen found.Host, server *found
 		Place:   h.Config().Login.Place(),
 		Service: cmp.Or(server.Unit, server.Manifest, server.Docker),
 		DataDir: server.DataDir,
-		HasData: server.Data == found.Present,
+		HasData: server.Data == survey.Present,
 		Traits:  listPeers(listPeerURLs(server)),
 	}
 	addresses := seen.Addresses[:len(seen.Addresses)-1] // the last one is from the inventory

@@ -12,7 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
-	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // Reach settles the ways to the hosts, before they are used. ask returns the password of sudo, and may be nil.
@@ -45,7 +45,7 @@ func (s *Site) hasMember(ctx context.Context, machine *ssh.Host) bool {
 	_ = lab.Each(all, func(i int, h *ssh.Host) error {
 		seen[i] = found.Read(ctx, h, found.UnitName(s.options.Access.Unit))
 		for _, server := range seen[i].Servers {
-			if server.Data == found.Present {
+			if server.Data == survey.Present {
 				server.Members, _ = datadir.DatabaseMembers(ctx, server.Node(h))
 			}
 		}
@@ -62,7 +62,7 @@ func (s *Site) hasMember(ctx context.Context, machine *ssh.Host) bool {
 // hasPeerOn tells whether the settings or the data of an etcd on one host name a peer on another.
 func hasPeerOn(h, other found.Host) bool {
 	for _, server := range h.Servers {
-		peers := splitbrain.ParseInitialCluster(server.Settings.All["initial-cluster"])
+		peers := survey.ParseInitialCluster(server.Settings.All["initial-cluster"])
 		for _, m := range server.Members {
 			peers = append(peers, m.PeerURLs...)
 		}

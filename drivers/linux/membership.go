@@ -14,7 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
-	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // readMembership finds out which member each etcd is, and refuses what is not one whole cluster. If the
@@ -171,7 +171,7 @@ func (r *Record) useListed(ctx context.Context, i int, h lab.Host, listed etcd.L
 }
 
 // findSplit finds out whether the nodes have become several clusters.
-func findSplit(nodes []Node) *splitbrain.Split {
+func findSplit(nodes []Node) *survey.Split {
 	for _, n := range nodes {
 		if s := n.Found.server.Split; s != nil && s.Separate {
 			return s
@@ -182,7 +182,7 @@ func findSplit(nodes []Node) *splitbrain.Split {
 
 // readSplitMembership is readMembership for a split brain, which is adopted so that operations can end it. Each node
 // gets the URLs that the original cluster has for it, or else those of its settings.
-func (r *Record) readSplitMembership(ctx context.Context, split *splitbrain.Split, hosts []lab.Host) error {
+func (r *Record) readSplitMembership(ctx context.Context, split *survey.Split, hosts []lab.Host) error {
 	r.NoQuorum = true
 	if err := r.verifyLogin(len(hosts)); err != nil {
 		return err
@@ -241,7 +241,7 @@ func (n *Node) useListedAddress(ctx context.Context, h lab.Host) error {
 	s, listed := n.Found.server, net.ParseIP(address.Host(n.Found.PeerURL))
 	own := slices.DeleteFunc(slices.Clone(n.addresses), func(a string) bool { return slices.Contains(kept, a) })
 	move, old := s.FindMove([]string{n.Found.PeerURL}, own)
-	works := s.Answer.Status.Leader != "" || s.Answer.Health == found.Healthy
+	works := s.Answer.Status.Leader != "" || s.Answer.Health == survey.Healthy
 	switch {
 	case slices.Contains(kept, old) || move == found.Moved || move == found.MaybeMoved && !works:
 		if old != listed.String() {
@@ -316,8 +316,8 @@ func (r *Record) findMembers(ctx context.Context, l *linuxLab) ([]etcd.Listed, e
 			running = slices.Insert(running[:len(running)-1], 0, m)
 		}
 		a := s.Answer
-		leads = leads || a.Status.Leader != "" || a.Health == found.Healthy
-		unknown = unknown || !a.Status.Up && a.Health != found.NoLeader
+		leads = leads || a.Status.Leader != "" || a.Health == survey.Healthy
+		unknown = unknown || !a.Status.Up && a.Health != survey.NoLeader
 	}
 	if err := r.verifyLogin(len(l.Nodes)); err != nil {
 		return nil, err

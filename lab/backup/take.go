@@ -24,7 +24,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
-	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
@@ -114,7 +114,7 @@ func (s *SaveSnapshot) take(ctx context.Context, e *lab.Env, store Store, b *Bac
 	if err != nil {
 		return "", err
 	}
-	if split, found := splitbrain.FindInLab(ctx, e.Cluster, look); found && split.Separate && split.SideOf(src.Name) >= 0 {
+	if split, found := survey.FindInLab(ctx, e.Cluster, look); found && split.Separate && split.SideOf(src.Name) >= 0 {
 		e.Note("", "warning: this saves the data of %s, not that of %s: %s", src.Name, strings.Join(split.Others(split.SideOf(src.Name)), ", "), split)
 	}
 	limit := s.Timeout

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/health"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // The names of mistakes. The judge adds lab.MistakeRevisionBack and lab.MistakeLostWrites.
@@ -87,7 +88,7 @@ func (s scene) where(is func(*found.Server) bool) (hosts []string) {
 }
 
 func serves(s *found.Server) bool    { return s.Answer.Serves() }
-func hasNoData(s *found.Server) bool { return s.Data == found.Missing }
+func hasNoData(s *found.Server) bool { return s.Data == survey.Missing }
 
 // explainBroken names the one mistake from which the findings follow.
 func (s scene) explainBroken() []lab.Mistake {

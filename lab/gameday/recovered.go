@@ -129,7 +129,7 @@ func awaitHealth(ctx context.Context, e *lab.Env, d *day, hosts []lab.Host) (s s
 			down = awaitServers(ctx, e, time.Until(end))
 		}
 		began = time.Now()
-		s = scene{day: d, survey: survey(ctx, e, hosts), members: e.Spec.Members}
+		s = scene{day: d, survey: takeSurvey(ctx, e, hosts), members: e.Spec.Members}
 		s.Diagnosis = s.survey.Diagnose()
 		if s.Verdict == lab.Pass && down == nil {
 			down = awaitServers(ctx, e, 0)
@@ -141,8 +141,8 @@ func awaitHealth(ctx context.Context, e *lab.Env, d *day, hosts []lab.Host) (s s
 	}
 }
 
-// survey leaves out other clusters on the same hosts.
-func survey(ctx context.Context, e *lab.Env, hosts []lab.Host) *diagnosis.Survey {
+// takeSurvey leaves out other clusters on the same hosts.
+func takeSurvey(ctx context.Context, e *lab.Env, hosts []lab.Host) *diagnosis.Survey {
 	if !e.Spec.IsAdopted() {
 		return diagnosis.SurveyNodes(ctx, e.Cluster, e.Look(ctx), diagnosis.Options{})
 	}

@@ -101,7 +101,7 @@ func (s *Start) listSteps() []string {
 }
 
 func (s *Start) verifyHealthy(ctx context.Context, e *lab.Env) error {
-	d := survey(ctx, e, s.Hosts).Diagnose()
+	d := takeSurvey(ctx, e, s.Hosts).Diagnose()
 	doctor := "etcdrill doctor " + e.TargetFlag()
 	switch {
 	case d.Verdict != lab.Pass:

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // planResets has one for each recorded member, and for each that has joined since.
@@ -62,7 +63,7 @@ func findJoined(seen []found.Host, own []*found.Server, record *Record) (joined 
 	all := slices.Clone(own)
 	for _, h := range seen {
 		for _, s := range h.Servers {
-			isRetired := s.PID == 0 && s.Data == found.Missing && !s.Wanted
+			isRetired := s.PID == 0 && s.Data == survey.Missing && !s.Wanted
 			if slices.Contains(own, s) || isRetired || !isRelated(s, own, urls) {
 				continue
 			}
@@ -121,7 +122,7 @@ func (r *reset) inspect(ctx context.Context, e *lab.Env, m *lab.Node, servers []
 		if !r.canStop(s) {
 			return lab.Failf("etcdrill can't keep the etcd on %s stopped (%s). Stop and disable it first", m.Name, s.By())
 		}
-		if s.Data == found.Present {
+		if s.Data == survey.Present {
 			r.Dirs = append(r.Dirs, s.DataDir)
 		}
 		if r.Joined && s.InPod {

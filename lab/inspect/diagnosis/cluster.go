@@ -8,7 +8,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
-	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // cluster is an etcd cluster, as far as it is on the hosts.
@@ -19,7 +19,7 @@ type cluster struct {
 	members []etcd.Listed // the list of the server that knows most
 
 	survey   *Survey
-	split    *splitbrain.Split // set if it stands for all sides of a split brain
+	split    *survey.Split // set if it stands for all sides of a split brain
 	voters   []member
 	complete bool // voters are known to be all
 	serves   bool
@@ -112,7 +112,7 @@ func (s server) isRelated(other server) bool { return s.expects(other) || other.
 
 // expects tells that the member list or the settings of a server have the address of another one.
 func (s server) expects(other server) bool {
-	urls := splitbrain.ParseInitialCluster(s.Settings.All["initial-cluster"])
+	urls := survey.ParseInitialCluster(s.Settings.All["initial-cluster"])
 	for _, m := range s.Members {
 		urls = append(urls, m.PeerURLs...)
 	}
@@ -198,7 +198,7 @@ func (c *cluster) conditionOf(s server) condition {
 		return down
 	case a.Serves():
 		return works // it checks for a leader first
-	case a.Status.Up, a.Health == found.NoLeader:
+	case a.Status.Up, a.Health == survey.NoLeader:
 		return noLeader
 	case a.Refusal == etcd.NoAnswer && c.survey.Access != ByHosts:
 		return unknown // it was given only a moment

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/endpoint"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // SurveyEndpoints surveys a cluster of which only the client port is known.
@@ -45,7 +46,7 @@ func readEndpoint(ctx context.Context, m endpoint.Member, node *lab.Node) *found
 	s.Answer.Health = found.ParseHealth(body)
 	switch {
 	case m.Refusal == etcd.ClosedPort && m.ID != "":
-	case s.Answer.Health == found.NoLeader: // a login needs a quorum
+	case s.Answer.Health == survey.NoLeader: // a login needs a quorum
 	case s.Answer.Health != "" && m.Refusal == etcd.NeedsLogin:
 	default:
 		s.Problem = m.Problem()

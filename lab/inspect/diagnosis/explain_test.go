@@ -11,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 var today = time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
@@ -29,11 +30,11 @@ func newHosts() []found.Host {
 	for i, m := range list {
 		address := fmt.Sprintf("10.0.0.%d", i+1)
 		s := &found.Server{
-			Manager: found.FindManager(found.Kubeadm), Manifest: "/etc/kubernetes/manifests/etcd.yaml", InPod: true, PID: 7, Wanted: true, Source: "process 7", Use: found.UseKubernetes,
-			DataDir: "/var/lib/etcd", Data: found.Present, Free: 50 << 30, Size: 100 << 30, Member: m.HexID(), Cluster: "c", Members: list,
+			Manager: found.FindManager(found.Kubeadm), Manifest: "/etc/kubernetes/manifests/etcd.yaml", InPod: true, Source: "process 7", Use: found.UseKubernetes,
+			DataDir: "/var/lib/etcd", Free: 50 << 30, Size: 100 << 30,
 			Settings: settings.Start{Name: m.Name, DataDir: "/var/lib/etcd", ClientURLs: []string{"https://127.0.0.1:2379", "https://" + address + ":2379"},
 				All: map[string]string{"advertise-client-urls": "https://" + address + ":2379"}},
-		}
+			Record: survey.Record{PID: 7, Wanted: true, Data: survey.Present, Member: m.HexID(), Cluster: "c", Members: list}}
 		s.Answer.Status = lab.Status{Name: m.Name, Up: true, ID: m.HexID(), Leader: "1", Revision: 4711}
 		out = append(out, found.Host{
 			Name: m.Name, NodeName: m.Name, Addresses: []string{"127.0.0.1", address}, Servers: []*found.Server{s}, Product: found.FindManager(found.Kubeadm),
@@ -52,7 +53,7 @@ func newHosts() []found.Host {
 func stop(hs []found.Host, last string, which ...int) {
 	for _, i := range which {
 		s := hs[i].Servers[0]
-		s.PID, s.Last, s.Answer = 0, last, found.Answer{}
+		s.PID, s.Last, s.Answer = 0, last, survey.Answer{}
 	}
 	if len(which) > 1 {
 		for _, h := range hs {
@@ -62,9 +63,9 @@ func stop(hs []found.Host, last string, which ...int) {
 }
 
 // refuse makes all servers answer nothing but this.
-func refuse(hs []found.Host, r etcd.Refusal, why string, health found.Health) {
+func refuse(hs []found.Host, r etcd.Refusal, why string, health survey.Health) {
 	for _, h := range hs {
-		h.Servers[0].Answer = found.Answer{URL: "https://127.0.0.1:2379", Refusal: r, Why: why, Health: health}
+		h.Servers[0].Answer = survey.Answer{URL: "https://127.0.0.1:2379", Refusal: r, Why: why, Health: health}
 	}
 }
 
@@ -73,11 +74,11 @@ func TestHealthy(t *testing.T) {
 	for name, change := range map[string]func(hs []found.Host) []found.Host{
 		"kubeadm": func(hs []found.Host) []found.Host { return hs },
 		"passwords": func(hs []found.Host) []found.Host {
-			refuse(hs, etcd.NeedsLogin, "etcdserver: user name is empty", found.Healthy)
+			refuse(hs, etcd.NeedsLogin, "etcdserver: user name is empty", survey.Healthy)
 			return hs
 		},
 		"no client certificate": func(hs []found.Host) []found.Host {
-			refuse(hs, etcd.NeedsClient, "certificate required", found.Healthy)
+			refuse(hs, etcd.NeedsClient, "certificate required", survey.Healthy)
 			return hs
 		},
 		"one host of three": func(hs []found.Host) []found.Host { return hs[:1] },
@@ -102,7 +103,8 @@ func TestHealthy(t *testing.T) {
 			return hs
 		},
 		"an old unit that is disabled": func(hs []found.Host) []found.Host {
-			hs[0].Servers = append(hs[0].Servers, &found.Server{Manager: found.FindManager(found.Unit), Unit: "etcd.service", Data: found.Present, DataDir: "/old"})
+			hs[0].Servers = append(hs[0].Servers, &found.Server{Manager: found.FindManager(found.Unit), Unit: "etcd.service", DataDir: "/old",
+				Record: survey.Record{Data: survey.Present}})
 			return hs
 		},
 	} {
@@ -135,7 +137,7 @@ func TestCauseComesFirst(t *testing.T) {
 		}, "now etcd has no quorum, so it refuses all writes: m2 is not running, m3 is not running, machine1 could not be queried", "# 2 of the 3 members must be running", "machine1: can't be read", "m1"},
 		"lost quorum, with passwords": {func(hs []found.Host) {
 			stop(hs, "", 1, 2)
-			refuse(hs[:1], etcd.NeedsLogin, "", found.NoLeader)
+			refuse(hs[:1], etcd.NeedsLogin, "", survey.NoLeader)
 		}, "now etcd has no quorum", "start 1 more", "m2: etcd is not running", ""},
 		"no space": {func(hs []found.Host) {
 			for _, h := range hs {
@@ -181,7 +183,7 @@ func TestCauseComesFirst(t *testing.T) {
 		"one stopped": {func(hs []found.Host) { stop(hs, "fatal: bad flag", 0) }, "now m1: etcd is not running (static Pod /etc/kubernetes/manifests/etcd.yaml). Its log ends with: fatal: bad flag", "crictl", "", "without data"},
 		"no data": {func(hs []found.Host) {
 			stop(hs, "", 0)
-			hs[0].Servers[0].Data = found.Missing
+			hs[0].Servers[0].Data = survey.Missing
 		}, "and there is no data in /var/lib/etcd", "is the disk mounted?", "", "emove"},
 		"kubelet stopped": {func(hs []found.Host) {
 			hs[1].StoppedUnits = []string{"kubelet.service"}
@@ -226,20 +228,20 @@ func TestCauseComesFirst(t *testing.T) {
 		"new addresses, at which etcd does not start": {func(hs []found.Host) {
 			for i := range hs {
 				s := hs[i].Servers[0]
-				hs[i].Addresses, s.PID, s.Starting, s.Answer = []string{"127.0.0.1", fmt.Sprintf("10.9.0.%d", i+1)}, 0, true, found.Answer{}
+				hs[i].Addresses, s.PID, s.Starting, s.Answer = []string{"127.0.0.1", fmt.Sprintf("10.9.0.%d", i+1)}, 0, true, survey.Answer{}
 			}
 		}, "now etcd has no quorum, because hosts have new addresses", "etcdrill recover", "", "looks for etcd"},
 		"new addresses of members that are listed by names": {func(hs []found.Host) {
 			for i := range hs {
 				s := hs[i].Servers[0]
-				hs[i].Addresses, s.PID, s.Starting, s.Restarting, s.Answer = []string{"127.0.0.1", fmt.Sprintf("10.9.0.%d", i+1)}, 0, true, true, found.Answer{}
+				hs[i].Addresses, s.PID, s.Starting, s.Restarting, s.Answer = []string{"127.0.0.1", fmt.Sprintf("10.9.0.%d", i+1)}, 0, true, true, survey.Answer{}
 				s.Settings.PeerURLs, s.Members = []string{fmt.Sprintf("https://10.0.0.%d:2380", i+1)}, hs[0].Servers[0].Members
 				s.Members[i].PeerURLs = []string{fmt.Sprintf("https://m%d:2380", i+1)}
 			}
 		}, "now etcd has no quorum, because hosts have new addresses. Its 3 members are looking for m1 at 10.0.0.1", "etcdrill recover", "", "unknown"},
 		"a member that ends at each start": {func(hs []found.Host) {
 			s := hs[0].Servers[0]
-			s.PID, s.Starting, s.Restarting, s.Answer, s.Last = 0, true, true, found.Answer{}, "fatal: no such flag"
+			s.PID, s.Starting, s.Restarting, s.Answer, s.Last = 0, true, true, survey.Answer{}, "fatal: no such flag"
 		}, "now m1: etcd is not running", "no such flag", "", "unknown"},
 		"all stopped, no list of members": {func(hs []found.Host) {
 			stop(hs, "", 0, 1, 2)
@@ -250,7 +252,7 @@ func TestCauseComesFirst(t *testing.T) {
 		"could not be asked":   {func(hs []found.Host) { refuse(hs, etcd.NeedsClient, "certificate required", "") }, "unknown m1: etcd is running but accepts none of the client certificates on its host", "endpoint status", "", "now "},
 		"passwords, no health": {func(hs []found.Host) { refuse(hs, etcd.NeedsLogin, "", "") }, "unknown m1: etcd is running but requires a user and password", "--user root", "", "now "},
 		"settings of another user": {func(hs []found.Host) {
-			hs[0].Servers[0].Problem, hs[0].Servers[0].Answer = "permission denied", found.Answer{}
+			hs[0].Servers[0].Problem, hs[0].Servers[0].Answer = "permission denied", survey.Answer{}
 		}, "unknown m1: etcd is running as process 7, but its settings are unknown", "", "", "now "},
 		"the main one of two etcds": {func(hs []found.Host) {
 			stop(hs, "", 1, 2)
@@ -322,7 +324,7 @@ func TestExplainQuotes(t *testing.T) {
 	hosts := newHosts()
 	stop(hosts, "", 1)
 	s := hosts[1].Servers[0]
-	s.DataDir, s.Data, s.Free = "/srv/$(reboot) x\nreboot/etcd", found.Missing, 1
+	s.DataDir, s.Data, s.Free = "/srv/$(reboot) x\nreboot/etcd", survey.Missing, 1
 	for _, f := range explain(hosts, nil, today) {
 		for _, line := range f.Fix {
 			if strings.ContainsAny(line, "\n\r") || strings.Contains(line, "$(") && !strings.HasPrefix(line, "#") && !strings.Contains(line, "'/srv/$(reboot) x reboot") {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // explain says what is wrong with the cluster as a whole, and then with its members.
@@ -101,7 +102,7 @@ func (c *cluster) tally() (t tally) {
 // isBlank tells that a server has no data, or only what it has made by starting without any.
 func (s server) isBlank() bool {
 	hasOnlyFounded := s.Stored.Revision == 1 && s.Stored.Applied <= uint64(len(s.Stored.PeerURLs))
-	return s.PID == 0 && s.Data == found.Missing || hasOnlyFounded && !s.Cause.IsDamage()
+	return s.PID == 0 && s.Data == survey.Missing || hasOnlyFounded && !s.Cause.IsDamage()
 }
 
 func (c *cluster) explainQuorum() Finding {

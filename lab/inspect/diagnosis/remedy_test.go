@@ -8,6 +8,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // No command may cost data: what is not known leads to the logs, or to nothing.
@@ -22,10 +23,11 @@ func TestCommandsInALab(t *testing.T) {
 		return s
 	}
 	ended := func(exit string, kind cause.Kind) *found.Server {
-		return &found.Server{Manager: &found.Manager{}, Wanted: true, Data: found.Present, Exit: exit, Cause: cause.Cause{Kind: kind}}
+		return &found.Server{Manager: &found.Manager{},
+			Record: survey.Record{Wanted: true, Data: survey.Present, Exit: exit, Cause: cause.Cause{Kind: kind}}}
 	}
 	empty := ended("", "")
-	empty.Data = found.Missing
+	empty.Data = survey.Missing
 	ahead := ended("killed", "")
 	ahead.Only = "changes of 1 key"
 

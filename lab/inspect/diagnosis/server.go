@@ -10,8 +10,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
-	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/knownbugs"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // The limits of a disk.
@@ -77,9 +77,9 @@ func (c *cluster) explainStopped(s server, name string) Finding {
 	case hasList && !isListed:
 		fix := append([]string{"# if that was meant, disable its unit or remove its manifest. Otherwise:"}, s.adviseRebuild(true)...)
 		return s.newFinding(Now, stopped+", and its member was removed from the cluster"+log, fix...).with(Join)
-	case s.Data == found.Missing && s.Cause.Kind == cause.PeerCertificate: // a new member would be refused too
+	case s.Data == survey.Missing && s.Cause.Kind == cause.PeerCertificate: // a new member would be refused too
 		return s.newFinding(Now, because, hostFix...)
-	case s.Data == found.Missing:
+	case s.Data == survey.Missing:
 		return s.newFinding(Now, stopped+", and there is no data in "+s.DataDir+log, append(hostFix, c.adviseSearch(s)...)...).with(Rebuild)
 	case hasList && s.Member != "" && listed.HexID() != s.Member:
 		what := stopped + ", and has the data of a member that was removed from the cluster" + log
@@ -92,7 +92,7 @@ func (c *cluster) explainStopped(s server, name string) Finding {
 		return s.newFinding(Now, because, append(hostFix, s.adviseStart()...)...).with(Start)
 	case s.HasFailed():
 		return s.newFinding(Now, stopped+", for a reason that etcdrill doesn't know"+log, s.Fill(s.Manager.Start)...).with(ReadLog)
-	case s.Data != found.Present:
+	case s.Data != survey.Present:
 		fix := append([]string{"# etcdrill could not find out where its data is. Check before you start it"}, s.Fill(s.Manager.Start)...)
 		return s.newFinding(Now, stopped+log, fix...).with(Start)
 	}
@@ -112,7 +112,7 @@ func (c *cluster) adviseSearch(s server) []string {
 func (c *cluster) explainRunning(s server, name string) Finding {
 	a := s.Answer
 	running := name + " is running"
-	if s.PID != found.SomePID {
+	if s.PID != survey.SomePID {
 		running += fmt.Sprint(" as process ", s.PID)
 	}
 	_, isListed := s.FindListed(c.members)
@@ -136,7 +136,7 @@ func (c *cluster) explainRunning(s server, name string) Finding {
 		return s.newFinding(Now, running+", but a signal has stopped it", fmt.Sprint("kill -CONT ", s.PID))
 	case c.serves && len(c.members) > 0 && !isListed && !a.Serves():
 		return s.newFinding(Now, running+", but its member was removed from the cluster", "# stop it, and run etcdrill again")
-	case a.Health == found.Sick && !a.Status.Up:
+	case a.Health == survey.Sick && !a.Status.Up:
 		return s.newFinding(Now, name+" reports that it is unhealthy", "# with --user, etcdrill can tell why", s.Etcdctl()+" alarm list"+login(s))
 	case a.Status.Up, a.Health != "":
 		return Finding{}
@@ -178,7 +178,7 @@ func explainHazards(s server) []Finding {
 	}
 
 	var out []Finding
-	if problem := s.NextStart.Problem; problem != "" && s.Data != found.Missing {
+	if problem := s.NextStart.Problem; problem != "" && s.Data != survey.Missing {
 		out = append(out, s.newFinding(urgency, "the next start of etcd would fail: "+problem, "# correct that before it restarts"))
 	}
 	for _, h := range s.FindHazards() {

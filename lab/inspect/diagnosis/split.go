@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // FindSplit finds hosts that have become several clusters. It may return nil.
-func (s *Survey) FindSplit() *splitbrain.Split {
+func (s *Survey) FindSplit() *survey.Split {
 	for _, x := range s.listServers() {
 		if x.isApart() {
 			return x.Split
@@ -59,7 +59,7 @@ func explainSplits(s *Survey) (out []Finding) {
 	return out
 }
 
-func (c *cluster) explainSplit(split *splitbrain.Split) Finding {
+func (c *cluster) explainSplit(split *survey.Split) Finding {
 	stray := c.servers[max(0, slices.IndexFunc(c.servers, func(s server) bool { return split.SideOf(s.host.Name) > 0 }))]
 	byHand := fmt.Sprintf("# by hand, to continue with the data of %s: make sure that they are running, and on %s:",
 		split.Sides[0].Names(), strings.Join(split.Others(0), ", "))

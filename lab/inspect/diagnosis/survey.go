@@ -11,7 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/health"
-	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // Survey is all that was read and tested.
@@ -113,7 +113,7 @@ func wantOnlyCluster(hosts []found.Host) {
 
 // SurveyNodes surveys a cluster that a driver has opened. look is the status of its nodes.
 func SurveyNodes(ctx context.Context, opened *lab.Cluster, look []lab.Status, o Options) *Survey {
-	split, _ := splitbrain.FindInLab(ctx, opened, look)
+	split, _ := survey.FindInLab(ctx, opened, look)
 	members := opened.Only(func(m *lab.Node) bool {
 		status, _ := lab.FindStatus(look, m.Name)
 		return !status.Absent || split.Separate && split.SideOf(m.Name) >= 0

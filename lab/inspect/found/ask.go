@@ -24,31 +24,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/pki"
-)
-
-// Answer is what a server said when it was asked from its own host. The zero Answer means that it was
-// not asked, as one that does not run.
-type Answer struct {
-	URL     string       // at which it was asked
-	Client  ClientFiles  // with which it was asked; empty: without a certificate
-	Refusal etcd.Refusal // empty if Status is its answer
-	Why     string       // text of the refusal, or why it could not be asked
-	Status  lab.Status
-	// Health is what it says of itself, if it wants a login for its status.
-	Health Health
-
-	tls *tls.Config // with which it was asked
-}
-
-// Health is the answer of /health.
-type Health string
-
-// The healths. The zero one is unknown.
-const (
-	Healthy  Health = "true"
-	NoLeader Health = "no leader"
-	Sick     Health = "false" // for another reason, such as an alarm
 )
 
 // Reach is what happened when a host connected to a port.
@@ -108,8 +85,8 @@ var evidence = []etcd.Refusal{"", etcd.NeedsLogin, etcd.NeedsClient, etcd.OtherR
 // ask asks one server at the URLs at which it listens, with each certificate that could do. The answer
 // that says most counts.
 func (s *Server) ask(ctx context.Context, h lab.Host, limit time.Duration) {
-	s.Answer = Answer{Refusal: etcd.OtherReason, Why: "it doesn't listen on any URL that etcdrill can query"}
-	var all []Answer
+	s.Answer = survey.Answer{Refusal: etcd.OtherReason, Why: "it doesn't listen on any URL that etcdrill can query"}
+	var all []survey.Answer
 	for _, u := range settings.FindReachableURLs(s.Settings.ClientURLs, h.Addr()) {
 		all = append(all, s.askAt(ctx, h, u, limit)...)
 		if last := all[len(all)-1].Refusal; last == "" || last == etcd.NoAnswer && address.IsLocalURL(u) {
@@ -117,7 +94,9 @@ func (s *Server) ask(ctx context.Context, h lab.Host, limit time.Duration) {
 		}
 	}
 	if len(all) > 0 {
-		s.Answer = slices.MinFunc(all, func(a, b Answer) int { return slices.Index(evidence, a.Refusal) - slices.Index(evidence, b.Refusal) })
+		s.Answer = slices.MinFunc(all, func(a, b survey.Answer) int {
+			return slices.Index(evidence, a.Refusal) - slices.Index(evidence, b.Refusal)
+		})
 	}
 	if s.Answer.Refusal == etcd.NoAnswer {
 		limit /= 5 // it has had its time
@@ -130,22 +109,22 @@ func (s *Server) ask(ctx context.Context, h lab.Host, limit time.Duration) {
 }
 
 // askAt asks at one URL, until the server answers. There is at least one Answer.
-func (s *Server) askAt(ctx context.Context, h lab.Host, u string, limit time.Duration) []Answer {
+func (s *Server) askAt(ctx context.Context, h lab.Host, u string, limit time.Duration) []survey.Answer {
 	clients := []client{{}}
 	var pinned []byte
 	if strings.HasPrefix(u, "https:") {
 		var err error
 		if pinned, err = s.readCertificate(ctx, h); err != nil {
-			return []Answer{{URL: u, Refusal: etcd.OtherReason, Why: err.Error()}}
+			return []survey.Answer{{URL: u, Refusal: etcd.OtherReason, Why: err.Error()}}
 		}
 		clients = append(s.readClients(ctx, h), client{})
 	}
-	var out []Answer
+	var out []survey.Answer
 	for _, c := range clients {
 		bound, cancel := context.WithTimeout(ctx, limit)
 		status, list, refusal, err := etcd.AskServer(bound, h, u, c.trust(pinned))
 		cancel()
-		a := Answer{URL: u, Client: c.ClientFiles, Refusal: refusal, Status: status, tls: c.trust(pinned)}
+		a := survey.Answer{URL: u, Client: c.ClientFiles, Refusal: refusal, Status: status, TLS: c.trust(pinned)}
 		if err != nil {
 			a.Why = etcd.RefusalText(err)
 		}
@@ -162,7 +141,7 @@ func (s *Server) askAt(ctx context.Context, h lab.Host, u string, limit time.Dur
 
 // client is a certificate with which a server is asked. The zero client has none.
 type client struct {
-	ClientFiles
+	survey.ClientFiles
 	pair *tls.Certificate
 }
 
@@ -223,7 +202,7 @@ func (c client) trust(pinned []byte) *tls.Config {
 }
 
 // askHealth asks where the server speaks HTTP. That needs no login.
-func (s *Server) askHealth(ctx context.Context, h lab.Host, limit time.Duration) Health {
+func (s *Server) askHealth(ctx context.Context, h lab.Host, limit time.Duration) survey.Health {
 	urls := s.Settings.MetricsURLs
 	if only := s.Settings.All["listen-client-http-urls"]; only != "" {
 		urls = append(slices.Clone(urls), strings.Split(only, ",")...)
@@ -257,16 +236,16 @@ func (s *Server) askHealth(ctx context.Context, h lab.Host, limit time.Duration)
 }
 
 // ParseHealth reads the answer of /health.
-func ParseHealth(body string) Health {
+func ParseHealth(body string) survey.Health {
 	var said struct{ Health, Reason string }
 	switch {
 	case json.Unmarshal([]byte(body), &said) != nil:
 	case said.Health == "true":
-		return Healthy
+		return survey.Healthy
 	case strings.Contains(said.Reason, "NO LEADER"):
-		return NoLeader
+		return survey.NoLeader
 	case said.Health == "false":
-		return Sick
+		return survey.Sick
 	}
 	return ""
 }
@@ -301,7 +280,7 @@ func (s *Server) noticeEnd(ctx context.Context, h lab.Host) {
 	const script = `for _ in 1 2 3 4 5; do [ -e "/proc/$1" ] || exec echo ended; sleep 0.2; done`
 	if runScript(ctx, h, script, strconv.Itoa(s.PID)) != "" {
 		s.PID = 0
-		s.Answer = Answer{}
+		s.Answer = survey.Answer{}
 		s.rest = ""
 	}
 }
@@ -344,7 +323,7 @@ func (s *Server) FindListed(list []etcd.Listed) (etcd.Listed, bool) {
 
 // readIdentity finds out from its data which member the server is, if it did not say so itself.
 func (s *Server) readIdentity(ctx context.Context, h lab.Host) {
-	if s.Data != Present || s.Member != "" && len(s.Members) > 0 {
+	if s.Data != survey.Present || s.Member != "" && len(s.Members) > 0 {
 		return
 	}
 	node := s.Node(h)
@@ -370,16 +349,13 @@ func (s *Server) Node(h lab.Host) *lab.Node {
 	return &lab.Node{Name: h.Name(), Host: atRoot{s.Network().Enter(h)}, Etcd: lab.Etcd{DataDir: s.DataDir, WALDir: s.SeparateWAL()}}
 }
 
-// IsReachable tells whether the server has answered a client, if only by asking for a login.
-func (s *Server) IsReachable() bool { return s.Answer.Status.Up || s.Answer.Refusal == etcd.NeedsLogin }
-
 // AsClientSees is enough of a node to send requests in the way that Ask has found.
 func (s *Server) AsClientSees(h lab.Host) *lab.Node {
 	m := s.Node(h)
 	m.Etcd.ClientURL = s.Answer.URL
 	m.Etcd.LocalURL = s.Answer.URL
 	m.Etcd.HealthURL = append(settings.FindReachableURLs(s.Settings.MetricsURLs, h.Addr()), s.Answer.URL)[0]
-	m.Etcd.HealthTLS = s.Answer.tls
+	m.Etcd.HealthTLS = s.Answer.TLS
 	return m
 }
 
@@ -443,12 +419,4 @@ type atRoot struct{ lab.Host }
 func (h atRoot) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 	c.Dir = cmp.Or(c.Dir, "/")
 	return h.Host.Run(ctx, c)
-}
-
-// Serves tells whether the member has come far enough to serve clients, with or without an alarm.
-func (a Answer) Serves() bool {
-	if a.Status.Up {
-		return a.Status.Leader != ""
-	}
-	return a.Health == Healthy || a.Health == Sick
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 func TestMain(m *testing.M) { labtest.Main(m) }
@@ -30,7 +31,7 @@ func read(t *testing.T, m *lab.Node) []found.Host {
 	h := found.Read(t.Context(), m.Host)
 	h.API = nil
 	h.Servers = slices.DeleteFunc(h.Servers, func(s *found.Server) bool { return s.PID != state.PID })
-	if len(h.Servers) != 1 || h.Servers[0].Problem != "" || h.Servers[0].Data != found.Present {
+	if len(h.Servers) != 1 || h.Servers[0].Problem != "" || h.Servers[0].Data != survey.Present {
 		t.Fatalf("expected the member: %+v", h)
 	}
 	return []found.Host{h}
@@ -95,7 +96,7 @@ func TestAskForLogin(t *testing.T) {
 	hosts := read(t, l.Nodes[0])
 	found.Ask(ctx, hosts, []lab.Host{l.Nodes[0].Host}, lab.Adopt{})
 	s := hosts[0].Servers[0]
-	if s.Answer.Refusal != etcd.NeedsLogin || s.Answer.Health != found.Healthy || len(s.Members) != 1 || s.Member == "" {
+	if s.Answer.Refusal != etcd.NeedsLogin || s.Answer.Health != survey.Healthy || len(s.Members) != 1 || s.Member == "" {
 		t.Errorf("%+v, member %s of %d", s.Answer, s.Member, len(s.Members))
 	}
 }

@@ -6,13 +6,14 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // ClientFiles are the certificates with which the server may be asked, as the host has them. Those of
 // its manager come first, then its own.
-func (s *Server) ClientFiles() []ClientFiles {
-	var out []ClientFiles
-	add := func(all ...ClientFiles) {
+func (s *Server) ClientFiles() []survey.ClientFiles {
+	var out []survey.ClientFiles
+	add := func(all ...survey.ClientFiles) {
 		for _, f := range all {
 			if f.Cert != "" && f.Key != "" && !slices.Contains(out, f) {
 				out = append(out, f)
@@ -22,7 +23,7 @@ func (s *Server) ClientFiles() []ClientFiles {
 	if s.Manager.clients != nil {
 		add(s.Manager.clients(s)...)
 	}
-	add(ClientFiles{s.HostPath(s.Settings.Cert), s.HostPath(s.Settings.Key)})
+	add(survey.ClientFiles{Cert: s.HostPath(s.Settings.Cert), Key: s.HostPath(s.Settings.Key)})
 	add(peerFiles(s)...)
 	return out
 }

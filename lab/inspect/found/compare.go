@@ -7,12 +7,12 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // compare sets Server.Split.
 func compare(ctx context.Context, hosts []Host, ways []lab.Host) {
-	var described []splitbrain.Host
+	var described []survey.Host
 	var servers []*Server
 	for i := range hosts {
 		h := &hosts[i]
@@ -21,14 +21,14 @@ func compare(ctx context.Context, hosts []Host, ways []lab.Host) {
 				continue // another one has taken its place
 			}
 			a := s.Answer
-			servers, described = append(servers, s), append(described, splitbrain.Host{
+			servers, described = append(servers, s), append(described, survey.Host{
 				Name: h.Name, Member: s.Member, Cluster: s.Cluster, Members: s.Members, Status: a.Status, Files: s.Node(ways[i]),
 				Running: s.PID != 0, Serves: a.Serves(),
-				PeerURLs: s.listPeerURLs(h, hosts), Configured: splitbrain.ParseInitialCluster(s.Settings.All["initial-cluster"]),
+				PeerURLs: s.listPeerURLs(h, hosts), Configured: survey.ParseInitialCluster(s.Settings.All["initial-cluster"]),
 			})
 		}
 	}
-	for _, split := range splitbrain.Find(ctx, described) {
+	for _, split := range survey.Find(ctx, described) {
 		var concerned []*Server
 		matters := !split.Sides[0].Serves // else old data matters only if something will start it
 		for i, s := range servers {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab/hostfs"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // cutRun finds the command of etcd in the arguments of `docker run`, and keeps the mounts and variables of its
@@ -150,7 +151,7 @@ func (r *reader) readStoppedContainer(c inspected) *Server {
 
 	restarts := c.State.Restarting || c.State.Running // then its script has not come to etcd yet
 	s := &Server{Container: c.ID, Source: "container " + path.Base(c.Name), mounts: began.mounts,
-		Wanted: restarts, Starting: restarts, Restarting: restarts}
+		Record: survey.Record{Wanted: restarts, Starting: restarts, Restarting: restarts}}
 	r.readSettings(s, began)
 
 	isKnown := findSame(r.out.Servers, s) != nil

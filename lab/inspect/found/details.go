@@ -18,6 +18,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/pki"
 )
@@ -183,7 +184,7 @@ func (s *Server) readCause(ctx context.Context, h lab.Host) {
 		log = out.Stdout
 	}
 	s.explainLog(log)
-	if s.PID == 0 && s.Data == Present {
+	if s.PID == 0 && s.Data == survey.Present {
 		_ = s.inspectFiles(ctx, s.Node(h)) // then the log is all there is
 	}
 	s.Restarting = s.Restarting || s.Starting && s.Cause.IsFound()
@@ -215,9 +216,9 @@ func (s *Server) inspectFiles(ctx context.Context, node *lab.Node) (err error) {
 	switch {
 	case err != nil:
 	case s.Stored.HasData():
-		s.Data = Present
+		s.Data = survey.Present
 	default:
-		s.Data = Missing
+		s.Data = survey.Missing
 	}
 	return err
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // Hazard is a reason why the next start of a server would do harm.
@@ -75,7 +76,7 @@ func (s *Server) FindHazards() []Hazard {
 			Fix:    s.AdviseMount(),
 		})
 	}
-	if s.Data == Missing {
+	if s.Data == survey.Missing {
 		hazards = append(hazards, Hazard{
 			Effect: settings.FoundsCluster,
 			What:   fmt.Sprintf("find no data in its data-dir %s, and %s", s.DataDir, describeEmptyStart(given)),

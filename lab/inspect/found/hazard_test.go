@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 func TestHazardsFollowTheSettingsOnDisk(t *testing.T) {
@@ -20,20 +21,20 @@ func TestHazardsFollowTheSettingsOnDisk(t *testing.T) {
 	for _, c := range []struct {
 		running, onDisk string
 		members         int
-		data            Presence
+		data            survey.Presence
 		want            string
 	}{
-		{"", "--log-level=warn --data-dir=/d/ --wal-dir=/d/member/wal", 3, Present, ""},
-		{"--force-new-cluster", "", 3, Present, ""},
-		{"", "--force-new-cluster=false", 3, Present, ""},
-		{"", "--force-new-cluster", 1, Present, ""},
-		{"", "--force-new-cluster", 3, Present, "force-new-cluster"},
-		{"", "--force-new-cluster=1", 0, Present, "force-new-cluster"},
-		{"", "--data-dir=/e", 3, Present, "data-dir"},
-		{"--wal-dir=/w", "", 3, Present, "wal-dir"},
-		{"", "--v2-deprecation=write-only-drop-data", 3, Present, "v2-deprecation"},
-		{"", "", 3, Missing, "initial-cluster-state is new"},
-		{"", "--discovery-srv=lab", 3, Missing, "discovery-srv"},
+		{"", "--log-level=warn --data-dir=/d/ --wal-dir=/d/member/wal", 3, survey.Present, ""},
+		{"--force-new-cluster", "", 3, survey.Present, ""},
+		{"", "--force-new-cluster=false", 3, survey.Present, ""},
+		{"", "--force-new-cluster", 1, survey.Present, ""},
+		{"", "--force-new-cluster", 3, survey.Present, "force-new-cluster"},
+		{"", "--force-new-cluster=1", 0, survey.Present, "force-new-cluster"},
+		{"", "--data-dir=/e", 3, survey.Present, "data-dir"},
+		{"--wal-dir=/w", "", 3, survey.Present, "wal-dir"},
+		{"", "--v2-deprecation=write-only-drop-data", 3, survey.Present, "v2-deprecation"},
+		{"", "", 3, survey.Missing, "initial-cluster-state is new"},
+		{"", "--discovery-srv=lab", 3, survey.Missing, "discovery-srv"},
 	} {
 		s := parse(c.running)
 		s.keepOnDisk(parse(c.onDisk))

@@ -17,8 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
-	"github.com/etcdrill/etcdrill/lab/inspect/cause"
-	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -69,6 +68,8 @@ func (h *Host) stretch(limit time.Duration) time.Duration { return limit * time.
 
 // Server is a server of etcd on a host.
 type Server struct {
+	survey.Record
+
 	Manager   *Manager
 	Unit      string // of systemd that starts it; empty if it is none
 	Manifest  string // file of its static Pod
@@ -81,18 +82,11 @@ type Server struct {
 	OwnNetwork    bool `json:",omitempty"` // see Network
 	// Files have a part in making its container, such as those of Compose.
 	Files  []string
-	PID    int    // 0 if it does not run; see also SomePID
 	User   string // that its unit names; empty for root
 	Binary string // program of its process, or of its unit; empty if it is unknown
-	// Wanted: it should run. An old unit that is disabled is there, but it is not wanted.
-	Wanted bool
-	// Starting says that its unit is active, although no process of etcd was found. Restarting says why: etcd has
-	// ended, and will be started again.
-	Starting, Restarting bool
 
-	// Source says where Settings are from, such as "process 812". Problem says why they are unknown.
-	Source  string
-	Problem string
+	// Source says where Settings are from, such as "process 812".
+	Source string
 	// Settings have the paths that etcd itself sees. See HostPath.
 	Settings settings.Start
 	// Unknown are keys of settings whose values are not known.
@@ -102,57 +96,32 @@ type Server struct {
 
 	DataDir string // on the host; empty if it is unknown
 	WALDir  string
-	Data    Presence
 	Free    int64 // bytes on the disk of its data
 	Size    int64 // bytes of that disk; 0 if unknown
 
 	// Unmounted is a mount point above its data that is in /etc/fstab, and on which nothing is mounted.
 	Unmounted string
 
-	Use    Use         // see FindUses
-	Last   string      // the last important line of its log, if it does not run
-	Cause  cause.Cause // why it doesn't run or doesn't answer, see ReadDetails
-	Answer Answer      // see Ask
-	// Split is set if its host disagrees with others of its cluster. Routed says that NAT leads the address of its
-	// member to its host. See Ask.
-	Split  *splitbrain.Split
+	Use  Use    // see FindUses
+	Last string // the last important line of its log, if it does not run
+	// Routed says that NAT leads the address of its member to its host. See Ask.
 	Routed bool
-	// Member and Cluster are the IDs of its member and of the cluster, from its answer or from its data.
-	// Members is the list of all, and may be that of long ago if the server did not answer.
-	Member, Cluster string
-	Members         []etcd.Listed
 	// Led has the addresses to which each host leads the name in the peer URL of its member. See Ask.
 	Led [][]string
 
-	Stored datadir.DataFiles // if it doesn't serve
-	NewWAL bool              `json:",omitempty"` // it runs with a log that is shorter than what its database has applied
-	Copies []Copy            // other data on its host
-	Exit   string            // how its process has ended, if its service tells that
+	NewWAL bool   `json:",omitempty"` // it runs with a log that is shorter than what its database has applied
+	Copies []Copy // other data on its host
 	// StoppedOnPurpose says that its last run has ended with a shutdown that was asked for.
 	StoppedOnPurpose bool
-	Killed           bool // by SIGKILL
-	// Lost says that it is on none of the hosts that were given, and that the others can't reach it.
-	Lost bool
-	// Only is what it has that the serving members never had.
-	Only      string
-	Trial     *Trial // nil if no copy was tried
-	NextStart NextStart
-	Volatile  Volatile `json:",omitzero"`
-	Pressure  Pressure
+	Killed           bool   // by SIGKILL
+	Trial            *Trial // nil if no copy was tried
+	NextStart        NextStart
+	Pressure         Pressure
 
 	argv   []string
 	mounts []mount
 	rest   string // where the host has files that are in no mount, such as /proc/812/root
 }
-
-// Presence says whether something is there.
-type Presence string
-
-// The zero Presence means that it is unknown.
-const (
-	Present Presence = "present"
-	Missing Presence = "missing"
-)
 
 // HostPath is where the host has a file that the server names in its settings.
 func (s *Server) HostPath(file string) string {
@@ -287,7 +256,8 @@ func findSame(running []*Server, s *Server) *Server {
 
 // readProcess describes a process if it is a server of etcd.
 func (r *reader) readProcess(p process) (*Server, error) {
-	s := &Server{PID: p.pid, Binary: p.exe, Unit: r.unitOf(p), Container: p.containerID(), Wanted: true, Source: fmt.Sprintf("process %d", p.pid)}
+	s := &Server{Binary: p.exe, Unit: r.unitOf(p), Container: p.containerID(), Source: fmt.Sprintf("process %d", p.pid),
+		Record: survey.Record{PID: p.pid, Wanted: true}}
 	if r.findUnit(s.Unit).pid() == p.pid { // systemd itself may be in a container
 		s.Container = ""
 	}
@@ -407,9 +377,9 @@ func (r *reader) readData(s *Server) error {
 	if err != nil {
 		return err
 	}
-	s.Data = Missing
+	s.Data = survey.Missing
 	if len(out.Stdout) > 0 {
-		s.Data = Present
+		s.Data = survey.Present
 	}
 	if s.Free, s.Size, err = etcd.FreeSpace(r.ctx, r.host, s.DataDir); err != nil {
 		s.Free, s.Size = 0, 0

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
@@ -38,13 +39,13 @@ func TestAskOtherListeners(t *testing.T) {
 	for name, c := range map[string]struct {
 		args, env []string
 		refusal   etcd.Refusal
-		health    found.Health
+		health    survey.Health
 	}{
 		"its own certificate":                {args: []string{"--auto-tls"}},
 		"its own certificate, by a variable": {env: []string{"ETCD_AUTO_TLS=True"}},
 		"no authority":                       {args: own},
 		"HTTP elsewhere, and no certificate for clients": {args: append(own, "--trusted-ca-file=other.crt", "--client-cert-auth", "--listen-client-http-urls=http://HTTP"),
-			refusal: etcd.NeedsClient, health: found.Healthy},
+			refusal: etcd.NeedsClient, health: survey.Healthy},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

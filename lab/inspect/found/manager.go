@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -27,7 +28,7 @@ type Manager struct {
 
 	marks   []string // patterns for files. One of them shows that the product is on a host
 	is      func(r *reader, s *Server) bool
-	clients func(s *Server) []ClientFiles
+	clients func(s *Server) []survey.ClientFiles
 }
 
 // Adoption says what etcdrill can do to an etcd that it has not set up.
@@ -39,9 +40,6 @@ const (
 	AdoptReadOnly Adoption = "read-only"
 	AdoptNothing  Adoption = "nothing"
 )
-
-// ClientFiles are a certificate and its key with which a client can ask a server, as the host has them.
-type ClientFiles struct{ Cert, Key string }
 
 // Names of managers that other packages ask for.
 const (
@@ -90,8 +88,8 @@ var managers = []*Manager{
 		is: func(_ *reader, s *Server) bool {
 			return strings.HasSuffix(s.Manifest, ".manifest") || strings.Contains(s.Binary, "/opt/etcd-v") && strings.HasPrefix(s.Settings.DataDir, "/rootfs/")
 		},
-		clients: func(*Server) []ClientFiles {
-			return []ClientFiles{{"/etc/kubernetes/pki/kube-apiserver/etcd-client.crt", "/etc/kubernetes/pki/kube-apiserver/etcd-client.key"}}
+		clients: func(*Server) []survey.ClientFiles {
+			return []survey.ClientFiles{{Cert: "/etc/kubernetes/pki/kube-apiserver/etcd-client.crt", Key: "/etc/kubernetes/pki/kube-apiserver/etcd-client.key"}}
 		},
 	},
 	rancher(RKE2, "rke2", "rke2-server", "9345", func(_ *reader, s *Server) bool {
@@ -110,8 +108,8 @@ var managers = []*Manager{
 		is: func(_ *reader, s *Server) bool {
 			return s.Unit == "k0scontroller.service" || strings.HasPrefix(s.Binary, "/var/lib/k0s/")
 		},
-		clients: func(*Server) []ClientFiles {
-			return []ClientFiles{{"/var/lib/k0s/pki/apiserver-etcd-client.crt", "/var/lib/k0s/pki/apiserver-etcd-client.key"}}
+		clients: func(*Server) []survey.ClientFiles {
+			return []survey.ClientFiles{{Cert: "/var/lib/k0s/pki/apiserver-etcd-client.crt", Key: "/var/lib/k0s/pki/apiserver-etcd-client.key"}}
 		},
 	},
 	{
@@ -124,8 +122,8 @@ var managers = []*Manager{
 		is: func(r *reader, s *Server) bool {
 			return s.Container != "" && !s.InPod && r.has("/etc/kubernetes/ssl/kube-node.pem")
 		},
-		clients: func(s *Server) []ClientFiles {
-			return []ClientFiles{besideCert(s, "kube-node.pem", "kube-node-key.pem")}
+		clients: func(s *Server) []survey.ClientFiles {
+			return []survey.ClientFiles{besideCert(s, "kube-node.pem", "kube-node-key.pem")}
 		},
 	},
 	{
@@ -135,8 +133,8 @@ var managers = []*Manager{
 		Never:   "leave a copy of a manifest in the manifests directory: the kubelet may run it instead",
 		Adopt:   AdoptAll, marks: []string{"/etc/kubernetes/kubelet.conf"},
 		is: func(_ *reader, s *Server) bool { return s.Manifest != "" },
-		clients: func(s *Server) []ClientFiles {
-			return []ClientFiles{besideCert(s, "healthcheck-client.crt", "healthcheck-client.key")}
+		clients: func(s *Server) []survey.ClientFiles {
+			return []survey.ClientFiles{besideCert(s, "healthcheck-client.crt", "healthcheck-client.key")}
 		},
 	},
 	{
@@ -146,9 +144,9 @@ var managers = []*Manager{
 		Never:   "change only /etc/etcd.env: the next run of the playbook undoes it",
 		Adopt:   AdoptAll,
 		is:      func(r *reader, s *Server) bool { return strings.HasPrefix(s.Settings.Cert, "/etc/ssl/etcd/ssl/") },
-		clients: func(s *Server) []ClientFiles {
+		clients: func(s *Server) []survey.ClientFiles {
 			admin := strings.Replace(path.Base(s.Settings.Cert), "member-", "admin-", 1)
-			return []ClientFiles{besideCert(s, admin, strings.Replace(admin, ".pem", "-key.pem", 1))}
+			return []survey.ClientFiles{besideCert(s, admin, strings.Replace(admin, ".pem", "-key.pem", 1))}
 		},
 	},
 	{
@@ -158,8 +156,8 @@ var managers = []*Manager{
 		is: func(_ *reader, s *Server) bool {
 			return strings.HasPrefix(s.Settings.Cert, "/etc/etcd/pki/") && s.Unit != ""
 		},
-		clients: func(s *Server) []ClientFiles {
-			return []ClientFiles{besideCert(s, "etcdctl-etcd-client.crt", "etcdctl-etcd-client.key")}
+		clients: func(s *Server) []survey.ClientFiles {
+			return []survey.ClientFiles{besideCert(s, "etcdctl-etcd-client.crt", "etcdctl-etcd-client.key")}
 		},
 	},
 	{
@@ -203,20 +201,22 @@ func rancher(name, command, unit, port string, is func(*reader, *Server) bool) *
 		Renew:   []string{"systemctl stop " + unit, command + " certificate rotate", "systemctl start " + unit},
 		Never:   "change " + dir + "/server/db/etcd/config: it is rewritten on every start",
 		Adopt:   AdoptNothing, AdoptWhy: "each start of " + unit + " rewrites the etcd settings",
-		marks:   []string{dir + "/server"},
-		is:      is,
-		clients: func(s *Server) []ClientFiles { return []ClientFiles{besideCert(s, "client.crt", "client.key")} },
+		marks: []string{dir + "/server"},
+		is:    is,
+		clients: func(s *Server) []survey.ClientFiles {
+			return []survey.ClientFiles{besideCert(s, "client.crt", "client.key")}
+		},
 	}
 }
 
 // besideCert are files in the directory of the server's certificate.
-func besideCert(s *Server, cert, key string) ClientFiles {
+func besideCert(s *Server, cert, key string) survey.ClientFiles {
 	dir := path.Dir(s.HostPath(s.Settings.Cert))
-	return ClientFiles{path.Join(dir, cert), path.Join(dir, key)}
+	return survey.ClientFiles{Cert: path.Join(dir, cert), Key: path.Join(dir, key)}
 }
 
-func peerFiles(s *Server) []ClientFiles {
-	return []ClientFiles{{s.HostPath(s.Settings.All["peer-transport-security/cert-file"]), s.HostPath(s.Settings.All["peer-transport-security/key-file"])}}
+func peerFiles(s *Server) []survey.ClientFiles {
+	return []survey.ClientFiles{{Cert: s.HostPath(s.Settings.All["peer-transport-security/cert-file"]), Key: s.HostPath(s.Settings.All["peer-transport-security/key-file"])}}
 }
 
 // findManager finds out what has set up a server.

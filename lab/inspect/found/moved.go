@@ -11,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // Move says whether a host has lost the address of its member.
@@ -108,7 +109,7 @@ func (s *Server) findRouter(ctx context.Context, host *Host, h lab.Host) {
 		return
 	}
 	u.Host = net.JoinHostPort(old, u.Port())
-	s.Routed = slices.ContainsFunc(s.askAt(ctx, h, u.String(), host.stretch(askLimit)), func(a Answer) bool {
+	s.Routed = slices.ContainsFunc(s.askAt(ctx, h, u.String(), host.stretch(askLimit)), func(a survey.Answer) bool {
 		return a.Status.ID == s.Member || a.Refusal == etcd.NeedsLogin && u.Scheme == "https" // then it has shown its certificate
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // hasNewWAL finds a single member that was started with its database and without its WAL. It begins a new log, and skips each
@@ -13,7 +14,7 @@ import (
 func (s *Server) hasNewWAL(ctx context.Context, h lab.Host) bool {
 	status := s.Answer.Status
 	runs := status.Up || s.Answer.Refusal == etcd.NoAnswer
-	if !runs || s.Data != Present || len(s.Members) != 1 {
+	if !runs || s.Data != survey.Present || len(s.Members) != 1 {
 		return false
 	}
 

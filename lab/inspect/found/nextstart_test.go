@@ -1,6 +1,10 @@
 package found
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+)
 
 func TestProcessBesideItsUnitProvesNoRestart(t *testing.T) {
 	for _, c := range []struct {
@@ -13,7 +17,7 @@ func TestProcessBesideItsUnitProvesNoRestart(t *testing.T) {
 		{"failed", "failed", true},
 		{"activating", "auto-restart", true},
 	} {
-		s := Server{PID: 7, Unit: "kv.service"}
+		s := Server{Unit: "kv.service", Record: survey.Record{PID: 7}}
 		s.noteUnit(unit{"ActiveState": c.state, "SubState": c.substate})
 		if s.NextStart.ByHand != c.byHand || (s.NextStart.Untested != "") != c.byHand {
 			t.Errorf("%+v: %+v", c, s.NextStart)

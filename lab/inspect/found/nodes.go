@@ -3,7 +3,6 @@ package found
 import (
 	"context"
 	"errors"
-	"strings"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -11,10 +10,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
-
-// SomePID stands for a process that runs, or may, and whose ID is not known.
-const SomePID = -1
 
 // ReadNode describes a node that a driver has opened, as Read, Ask and ReadDetails describe a host. It has one server.
 // The host of a member that has a leader is not read at all.
@@ -35,7 +32,7 @@ func ReadNode(ctx context.Context, c *lab.Cluster, m *lab.Node, status lab.Statu
 		err = s.readService(slow, m, state)
 	}
 	if err != nil && !status.Up {
-		s.PID = SomePID
+		s.PID = survey.SomePID
 		s.Problem = err.Error()
 		s.Lost = errors.Is(err, lab.ErrNoHost)
 	}
@@ -44,9 +41,10 @@ func ReadNode(ctx context.Context, c *lab.Cluster, m *lab.Node, status lab.Statu
 
 // NewServer describes a server of which only the status is known.
 func NewServer(url string, status lab.Status) *Server {
-	s := &Server{Manager: &Manager{}, PID: SomePID, Wanted: true, Member: status.ID, Cluster: status.Cluster}
+	s := &Server{Manager: &Manager{},
+		Record: survey.Record{PID: survey.SomePID, Wanted: true, Member: status.ID, Cluster: status.Cluster}}
 	s.Settings.ClientURLs = []string{url}
-	s.Answer = Answer{URL: url, Status: status, Why: status.Error}
+	s.Answer = survey.Answer{URL: url, Status: status, Why: status.Error}
 	if !status.Up {
 		s.Answer.Refusal = etcd.NoAnswer
 	}
@@ -60,18 +58,13 @@ func (s *Server) readService(ctx context.Context, m *lab.Node, state lab.Service
 		return err
 	}
 	s.PID = 0
-	s.Answer = Answer{}
+	s.Answer = survey.Answer{}
 	s.Exit = state.Exit
 	s.StoppedOnPurpose = !s.HasFailed() // or by a fault of the lab
 	if err := settings.VerifyWALDir(ctx, m); lab.VerdictOf(err) == lab.Fail {
 		return nil // its data is unknown
 	}
 	return s.inspectFiles(ctx, m)
-}
-
-// HasFailed tells that a stopped server has ended with an error.
-func (s *Server) HasFailed() bool {
-	return s.Cause.IsFound() || strings.HasPrefix(s.Exit, "exit ") && s.Exit != "exit 0"
 }
 
 // Trial is what happened when etcd was started on a copy of a server's data.

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // embeddedServers are programs with an etcd in them, each with its settings. {dir} is the data
@@ -81,7 +82,7 @@ func (r *reader) findManifestServers() []*Server {
 		if !ok {
 			continue
 		}
-		s := &Server{Manifest: m.File, Source: m.File, InPod: true, Wanted: true, mounts: began.mounts}
+		s := &Server{Manifest: m.File, Source: m.File, InPod: true, mounts: began.mounts, Record: survey.Record{Wanted: true}}
 		for _, file := range r.there {
 			if strings.HasPrefix(file, path.Join(podLogs, m.Namespace+"_"+m.Pod+"-")) {
 				s.PodLogs = file
@@ -109,7 +110,8 @@ func (r *reader) findUnitServers() []*Server {
 		if err == nil && !isServer(began.argv) || err != nil && !isEtcdName(strings.TrimSuffix(u["Id"], ".service")) {
 			continue
 		}
-		s := &Server{Unit: u["Id"], Source: "unit " + u["Id"], Wanted: u.isWanted(), Starting: u.runs(), mounts: began.mounts, RunsContainer: began.contained, Files: began.files}
+		s := &Server{Unit: u["Id"], Source: "unit " + u["Id"], mounts: began.mounts, RunsContainer: began.contained, Files: began.files,
+			Record: survey.Record{Wanted: u.isWanted(), Starting: u.runs()}}
 		s.Restarting = strings.HasPrefix(u["SubState"], "auto-restart")
 		if err == nil && path.IsAbs(began.argv[0]) {
 			s.Binary = s.HostPath(began.argv[0])
@@ -155,7 +157,7 @@ func (r *reader) findManagedServers() []*Server {
 		if u == nil {
 			continue
 		}
-		s := &Server{Manifest: m.File, Source: m.File, InPod: true, Wanted: true, mounts: began.mounts}
+		s := &Server{Manifest: m.File, Source: m.File, InPod: true, mounts: began.mounts, Record: survey.Record{Wanted: true}}
 		s.Settings.ClientURLs = []string{u[1] + "0.0.0.0" + u[2]}
 		if findSame(r.out.Servers, s) == nil {
 			if dir := r.findManagedData(u[2]); dir != "" {
@@ -194,7 +196,7 @@ func (r *reader) findProductServers() []*Server {
 	if _, err := r.read(file); err != nil {
 		return nil
 	}
-	s := &Server{Unit: "k3s.service", Source: file, Wanted: u.isWanted()}
+	s := &Server{Unit: "k3s.service", Source: file, Record: survey.Record{Wanted: u.isWanted()}}
 	r.readSettings(s, start{argv: []string{"etcd", "--config-file", file}, dir: "/"})
 	return []*Server{s}
 }

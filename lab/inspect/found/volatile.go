@@ -8,14 +8,8 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
-
-// Volatile says why a stop would destroy data of a running server. It is zero if the data stays.
-type Volatile struct {
-	Why      string // continues "because"
-	Fix      string // a sentence about what to do once there is a snapshot
-	Database string // where the host can read it meanwhile
-}
 
 // ReadVolatile sets Volatile.
 func (s *Server) ReadVolatile(ctx context.Context, h lab.Host) error {
@@ -31,9 +25,9 @@ func (s *Server) ReadVolatile(ctx context.Context, h lab.Host) error {
 	switch {
 	case s.Volatile.Why != "":
 	case deleted.Database != "":
-		s.Volatile = Volatile{Why: "its database file was deleted" + fleeting, Fix: fix}
+		s.Volatile = survey.Volatile{Why: "its database file was deleted" + fleeting, Fix: fix}
 	case deleted.WAL:
-		s.Volatile = Volatile{Why: "its WAL was deleted" + fleeting, Fix: fix}
+		s.Volatile = survey.Volatile{Why: "its WAL was deleted" + fleeting, Fix: fix}
 	default:
 		return err
 	}
@@ -49,9 +43,9 @@ func (s *Server) readVolatileMembers(ctx context.Context, h lab.Host) {
 }
 
 // findVolatileMount is about Pods and units. A Docker container keeps its layer when it stops, and whyFixed keeps it from being recreated.
-func (s *Server) findVolatileMount() Volatile {
+func (s *Server) findVolatileMount() survey.Volatile {
 	if s.Settings.DataDir == "" || s.InContainer() {
-		return Volatile{}
+		return survey.Volatile{}
 	}
 	for _, dir := range []string{s.Settings.DataDir, s.dirOf("wal-dir")} {
 		m := findMount(s.mounts, dir)
@@ -60,12 +54,12 @@ func (s *Server) findVolatileMount() Volatile {
 		mount := fmt.Sprintf("Once that has worked, add a hostPath volume with the mountPath %s to %s", dir, cmp.Or(s.Manifest, "its Pod"))
 		switch {
 		case s.InPod && (isOwnLayer || isImageVolume):
-			return Volatile{Why: dir + " is not on a volume, and exists only in its container", Fix: mount}
+			return survey.Volatile{Why: dir + " is not on a volume, and exists only in its container", Fix: mount}
 		case strings.Contains(m.host, "/kubernetes.io~empty-dir/"):
-			return Volatile{Why: dir + " is on an emptyDir volume, which is deleted with its Pod", Fix: mount}
+			return survey.Volatile{Why: dir + " is on an emptyDir volume, which is deleted with its Pod", Fix: mount}
 		case strings.Contains(m.host, "/systemd-private-"):
-			return Volatile{Why: dir + " is in the PrivateTmp of its unit", Fix: "Once that has worked, give it another directory"}
+			return survey.Volatile{Why: dir + " is in the PrivateTmp of its unit", Fix: "Once that has worked, give it another directory"}
 		}
 	}
-	return Volatile{}
+	return survey.Volatile{}
 }

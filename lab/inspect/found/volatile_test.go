@@ -3,6 +3,8 @@ package found
 import (
 	"strings"
 	"testing"
+
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 func TestDataThatEndsWithItsPodOrUnitIsVolatile(t *testing.T) {
@@ -19,7 +21,7 @@ func TestDataThatEndsWithItsPodOrUnitIsVolatile(t *testing.T) {
 		"a VOLUME of the image": {volume: mount{inside: "/data", host: "/io.containerd.grpc.v1.cri/containers/1/volumes/2"}, want: "not on"},
 		"PrivateTmp":            {volume: mount{inside: "/data", host: "/tmp/systemd-private-1-etcd.service/tmp"}, want: "PrivateTmp"},
 	} {
-		s := &Server{PID: 7, InPod: true, mounts: []mount{root, c.volume}}
+		s := &Server{InPod: true, mounts: []mount{root, c.volume}, Record: survey.Record{PID: 7}}
 		s.Settings.DataDir = "/data"
 		s.Settings.All = map[string]string{"wal-dir": c.wal}
 		if got := s.findVolatileMount().Why; (got == "") != (c.want == "") || !strings.Contains(got, c.want) {

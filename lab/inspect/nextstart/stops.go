@@ -6,6 +6,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // CheckStops returns a *lab.Failure if a stop would destroy a member's data, and another error if that is unknown. No flag
@@ -39,7 +40,7 @@ func CheckStop(ctx context.Context, e *lab.Env, m *lab.Node, s *found.Server) er
 		if err != nil || !process.Running {
 			return err
 		}
-		s = &found.Server{PID: process.PID}
+		s = &found.Server{Record: survey.Record{PID: process.PID}}
 	}
 
 	if err := s.ReadVolatile(ctx, m.Host); err != nil {

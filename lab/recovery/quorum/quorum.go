@@ -11,7 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
-	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/inspect/survivor"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
@@ -42,7 +42,7 @@ func (q *RecoverQuorum) Decide(ctx context.Context, e *lab.Env) error {
 	}
 	look := e.Look(ctx)
 	split := state.FindSeparate(ctx, e, look)
-	if len(split.Sides) > 0 && (!control.NamesMember(q.Member) || slices.ContainsFunc(split.Sides, func(s splitbrain.Side) bool { return s.Serves })) {
+	if len(split.Sides) > 0 && (!control.NamesMember(q.Member) || slices.ContainsFunc(split.Sides, func(s survey.Side) bool { return s.Serves })) {
 		return state.RefuseSplit(split)
 	}
 	if err := refuseLed(ctx, e, look); err != nil {

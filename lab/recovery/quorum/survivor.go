@@ -16,7 +16,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
-	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/inspect/survivor"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
@@ -38,7 +38,7 @@ type SaveSurvivor struct {
 	Decided SurvivorPlan `yaml:"-" json:",omitzero"`
 
 	restore     *restore.Restore // of the snapshot; it is not decided yet, but knows its nodes
-	split       splitbrain.Split
+	split       survey.Split
 	description string
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
-	"github.com/etcdrill/etcdrill/lab/inspect/splitbrain"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // Way ends a split brain with the data of one side.
@@ -43,7 +43,7 @@ func (w Way) Commands() string {
 }
 
 // needsRebuild tells whether a side has an alarm or a damaged member, or lists one outside it that can't be removed (see markStaying).
-func needsRebuild(ctx context.Context, c *lab.Cluster, look []lab.Status, side splitbrain.Side) bool {
+func needsRebuild(ctx context.Context, c *lab.Cluster, look []lab.Status, side survey.Side) bool {
 	hasAlarm := slices.ContainsFunc(look, func(s lab.Status) bool { return slices.Contains(side.Hosts, s.Name) && len(s.Alarms) > 0 })
 	if hasAlarm || slices.ContainsFunc(side.Stopped, func(host string) bool { return isDamaged(ctx, c, host) }) {
 		return true
@@ -65,18 +65,18 @@ func needsRebuild(ctx context.Context, c *lab.Cluster, look []lab.Status, side s
 }
 
 // ListWays has a way to continue with each side. Only people know which data they need.
-func ListWays(ctx context.Context, c *lab.Cluster, look []lab.Status, split splitbrain.Split) (out []Way) {
+func ListWays(ctx context.Context, c *lab.Cluster, look []lab.Status, split survey.Split) (out []Way) {
 	var running []string
 	for _, side := range split.Sides {
 		running = append(running, slices.DeleteFunc(slices.Clone(side.Hosts), func(h string) bool { return slices.Contains(side.Stopped, h) })...)
 	}
 	slices.Sort(running)
 	for i, side := range split.Sides {
-		if side.IsEmpty() && slices.ContainsFunc(split.Sides, func(s splitbrain.Side) bool { return !s.IsEmpty() }) {
+		if side.IsEmpty() && slices.ContainsFunc(split.Sides, func(s survey.Side) bool { return !s.IsEmpty() }) {
 			continue
 		}
 		way := Way{Keep: side.Hosts, Others: split.Others(i), Stop: running, Rebuild: true, Members: side.Members}
-		way.Empty = !slices.ContainsFunc(split.Sides, func(s splitbrain.Side) bool { return s.Names() != side.Names() && !s.IsEmpty() })
+		way.Empty = !slices.ContainsFunc(split.Sides, func(s survey.Side) bool { return s.Names() != side.Names() && !s.IsEmpty() })
 		if side.HasQuorum() && len(way.Others) == 1 && side.Listed > len(side.Hosts) && !needsRebuild(ctx, c, look, side) { // its clients need not wait
 			way.Stop = slices.DeleteFunc(slices.Clone(way.Others), func(h string) bool { return !slices.Contains(running, h) })
 			way.Start, way.Rebuild = side.Stopped, false
@@ -89,9 +89,9 @@ func ListWays(ctx context.Context, c *lab.Cluster, look []lab.Status, split spli
 // FindWays has a way to continue with each side of a split brain, or with each history among members of one cluster.
 // It also says what each has.
 func FindWays(ctx context.Context, c *lab.Cluster, look []lab.Status) (string, []Way) {
-	split, found := splitbrain.FindInLab(ctx, c, look)
+	split, found := survey.FindInLab(ctx, c, look)
 	if !found {
-		split, found = splitbrain.FindInFiles(ctx, c, look)
+		split, found = survey.FindInFiles(ctx, c, look)
 	}
 	if !found {
 		split = splitByHash(ctx, c, look)
@@ -103,7 +103,7 @@ func FindWays(ctx context.Context, c *lab.Cluster, look []lab.Status) (string, [
 }
 
 // splitByHash finds the sides among members that all follow one leader.
-func splitByHash(ctx context.Context, c *lab.Cluster, look []lab.Status) (split splitbrain.Split) {
+func splitByHash(ctx context.Context, c *lab.Cluster, look []lab.Status) (split survey.Split) {
 	ctx, cancel := context.WithTimeout(ctx, c.HashTimeout(compareWithin))
 	defer cancel()
 	var members []*lab.Node
@@ -119,7 +119,7 @@ func splitByHash(ctx context.Context, c *lab.Cluster, look []lab.Status) (split 
 	hashes, _ := etcd.Hashes(ctx, c, members...) // without them there are no sides
 
 	for _, group := range etcd.GroupByData(hashes) {
-		side := splitbrain.Side{Newest: group[0].Node.Name, Serves: true, Members: list.Members, Listed: len(members)}
+		side := survey.Side{Newest: group[0].Node.Name, Serves: true, Members: list.Members, Listed: len(members)}
 		for _, h := range group {
 			side.Hosts = append(side.Hosts, h.Node.Name)
 		}
@@ -129,24 +129,24 @@ func splitByHash(ctx context.Context, c *lab.Cluster, look []lab.Status) (split 
 }
 
 // RefuseSplit is the refusal of an operation on hosts that have become several clusters.
-func RefuseSplit(split splitbrain.Split) error {
+func RefuseSplit(split survey.Split) error {
 	return lab.Failf("%s. `etcdrill recover` asks which side to keep, and rejoins them into one cluster", split)
 }
 
 // refuseRunningSplit refuses members that answer as several clusters.
 func refuseRunningSplit(ctx context.Context, e *lab.Env) error {
-	if split, found := splitbrain.FindAnswering(ctx, e.Cluster, e.Look(ctx)); found && split.Separate {
+	if split, found := survey.FindAnswering(ctx, e.Cluster, e.Look(ctx)); found && split.Separate {
 		return RefuseSplit(split)
 	}
 	return nil
 }
 
 // FindSeparate finds clusters on all hosts, running or stopped. The Split has no sides if there is one.
-func FindSeparate(ctx context.Context, e *lab.Env, look []lab.Status) splitbrain.Split {
-	if split, found := splitbrain.FindInLab(ctx, e.Cluster, look); found && split.Separate {
+func FindSeparate(ctx context.Context, e *lab.Env, look []lab.Status) survey.Split {
+	if split, found := survey.FindInLab(ctx, e.Cluster, look); found && split.Separate {
 		return split
 	}
-	return splitbrain.Split{}
+	return survey.Split{}
 }
 
 func isDamaged(ctx context.Context, c *lab.Cluster, host string) bool {

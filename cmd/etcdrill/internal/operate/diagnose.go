@@ -17,6 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/inspect/endpoint"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/recovery/trial"
 )
 
@@ -84,10 +85,10 @@ func (a commands) thorough() diagnosis.Options {
 }
 
 func (a commands) examineHosts(ctx context.Context, seen []found.Host, hosts []lab.Host, target string, access lab.Adopt) examination {
-	survey := diagnosis.SurveyHosts(ctx, seen, hosts, access, a.thorough())
-	x := examination{Diagnosis: survey.Diagnose(), target: target}
-	for i, h := range survey.Hosts {
-		if at := slices.IndexFunc(h.Servers, func(s *found.Server) bool { return s.PID != 0 && s.Data == found.Present }); at >= 0 && x.reach == "" {
+	taken := diagnosis.SurveyHosts(ctx, seen, hosts, access, a.thorough())
+	x := examination{Diagnosis: taken.Diagnose(), target: target}
+	for i, h := range taken.Hosts {
+		if at := slices.IndexFunc(h.Servers, func(s *found.Server) bool { return s.PID != 0 && s.Data == survey.Present }); at >= 0 && x.reach == "" {
 			x.reach = datadir.DescribeReach(ctx, hosts[i], h.Servers[at].WALDir)
 		}
 	}

@@ -1,9 +1,9 @@
-// Package splitbrain finds out whether the hosts of one cluster have become several clusters. doctor, status,
+// Package survey finds out whether the hosts of one cluster have become several clusters. doctor, status,
 // adoption, backups and operations all ask it, so they can't contradict each other.
 //
 // A cluster ID proves little. It is computed from the first member list, so a member that has lost its disk
 // can found an empty cluster with the same ID. And member lists may differ only because a member is behind.
-package splitbrain
+package survey
 
 import (
 	"cmp"

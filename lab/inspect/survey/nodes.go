@@ -1,4 +1,4 @@
-package splitbrain
+package survey
 
 import (
 	"context"
