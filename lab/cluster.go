@@ -199,6 +199,8 @@ type Etcd struct {
 	// unless a unit makes it at each start.
 	InContainer bool
 	Container   string
+	// Restriction says what etcdrill can't do to an adopted member.
+	Restriction Restriction
 
 	Runner Runner // nil where the kubelet can't run it
 }

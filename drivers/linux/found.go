@@ -190,6 +190,10 @@ func (f *Found) setMember(m *lab.Node, addr string) {
 	e.WALDir = f.WALDir
 	e.InContainer = f.Contained
 	e.Container = f.Container
+	if f.Contained {
+		e.Restriction = lab.Restriction{NoReconfigure: true, NoRestore: f.Container == "",
+			Why: "it runs in a container, whose settings etcdrill leaves as they are"}
+	}
 	e.ClientURL, e.LocalURL, e.PeerURL, e.HealthURL, e.DataDir, e.Config = f.ClientURL, f.LocalURL, f.PeerURL, f.LocalURL, f.DataDir, f.Config
 	if near := settings.FindReachableURLs(f.MetricsURLs, addr); len(near) > 0 {
 		e.HealthURL = near[0]
