@@ -149,6 +149,16 @@ type Env struct {
 	Apps Apps
 	// For is the step's `for:` and Within its `within:`, 0 = not given.
 	For, Within time.Duration
+	// StopGuard may refuse the stop of a member. It is nil where the stops were checked beforehand, or are meant to do harm.
+	StopGuard func(context.Context, *Node) error
+}
+
+// CheckStops asks StopGuard about members that are about to be stopped.
+func (e *Env) CheckStops(ctx context.Context, members ...*Node) error {
+	if e.StopGuard == nil {
+		return nil
+	}
+	return Each(members, func(_ int, m *Node) error { return e.StopGuard(ctx, m) })
 }
 
 // NoteRoutine is Note for a part of a step that goes as planned. On an existing cluster, only verbose output shows it.

@@ -56,6 +56,11 @@ var watchLimits = map[string]time.Duration{lab.ProgramEtcd: 2 * time.Second, lab
 
 // StopProcess is Stop for any process of a node.
 func StopProcess(ctx context.Context, e *lab.Env, p *lab.Process) error {
+	if p.Name == lab.ProgramEtcd {
+		if err := e.CheckStops(ctx, p.Node); err != nil {
+			return err
+		}
+	}
 	e.NoteRoutine(p.Node.Name, "stop %s", p.Name)
 	stop := p.Stop
 	if limit := watchLimits[p.Name]; limit > 0 && e.Spec.Kube.ControlPlanes > 0 {

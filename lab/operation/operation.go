@@ -86,7 +86,8 @@ type Step struct {
 	// Verify returns nil if the effect is there. It changes nothing.
 	Verify func(ctx context.Context, e *lab.Env) error
 	// Undo reverts what Do did, whether that was all, a part or nothing, and verifies
-	// it. It is nil if there is nothing to undo.
+	// it. It is nil if there is nothing to undo. It stops members through the Env that it is given, which refuses a stop that
+	// would destroy data.
 	Undo func(ctx context.Context, e *lab.Env) error
 	// Lasting says what stays changed after a rollback, such as "the history stays compacted".
 	Lasting string

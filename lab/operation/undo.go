@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
 )
 
 // LossError says that a rollback was not done, because clients would lose writes and nobody has confirmed that.
@@ -55,7 +56,7 @@ func (r *runner) undoSteps(ctx context.Context, cause error) error {
 		}
 		if s.Undo != nil {
 			r.e.Note("", "%s, undo step %d: %s", state.Name, i+1, s.Name)
-			if err := r.call(ctx, s, "undo", s.Undo); err != nil {
+			if err := r.call(ctx, s, "undo", guardStops(s.Undo)); err != nil {
 				return errors.Join(cause, fmt.Errorf("the rollback is unfinished (`resume` continues it): undo of step %d, %s: %w", i+1, s.Name, err))
 			}
 		}
@@ -64,6 +65,25 @@ func (r *runner) undoSteps(ctx context.Context, cause error) error {
 		}
 	}
 	return r.endRollback(ctx, cause)
+}
+
+// guardStops keeps an undo from stopping a member whose data would end with its process. Which members an undo stops depends
+// on how far its step has come, so each stop is checked when it is due.
+func guardStops(undo func(context.Context, *lab.Env) error) func(context.Context, *lab.Env) error {
+	return func(ctx context.Context, e *lab.Env) error {
+		guarded := *e
+		guarded.StopGuard = func(ctx context.Context, m *lab.Node) error {
+			process, err := m.Etcd.State(ctx)
+			if err != nil {
+				return fmt.Errorf("process of %s: %w", m.Name, err)
+			}
+			if !process.Running {
+				return nil
+			}
+			return nextstart.CheckStops(ctx, e, []*lab.Node{m})
+		}
+		return undo(ctx, &guarded)
+	}
 }
 
 // endRollback looks whether the cluster is as it was, and says so.

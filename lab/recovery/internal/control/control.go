@@ -42,6 +42,10 @@ func NamesMember(s lab.Selector) bool { return s.Text != "" || len(s.Names) > 0 
 // over leadership first, and that takes six seconds or more if the other member stops
 // too.
 func Stop(ctx context.Context, e *lab.Env, nodes []*lab.Node) error {
+	// If one of them must keep running, it also keeps its quorum.
+	if err := e.CheckStops(ctx, nodes...); err != nil {
+		return err
+	}
 	var leader lab.Status
 	if len(nodes) > 1 {
 		leader, _ = lab.FindLeader(e.Look(ctx))
