@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -60,46 +61,16 @@ type Direct struct {
 }
 
 // IsEndpointsOnly tells whether the cluster is reached through client URLs alone. Its nodes may be only some of its members.
-func (s Spec) IsEndpointsOnly() bool { return s.IsDirect() && len(s.Adopt.Direct.Endpoints) > 0 }
+func (s Spec) IsEndpointsOnly() bool { return len(s.Target().Direct.Endpoints) > 0 }
 
 // IsDirect tells whether a single command works on an existing cluster.
-func (s Spec) IsDirect() bool { return s.IsAdopted() && s.Adopt.Direct != nil }
+func (s Spec) IsDirect() bool { return s.Target().Adopt.Direct != nil }
 
 // IsGameDay tells whether others will repair an existing cluster, see Adopt.GameDay.
-func (s Spec) IsGameDay() bool { return s.IsAdopted() && s.Adopt.GameDay }
+func (s Spec) IsGameDay() bool { return s.Target().Adopt.GameDay }
 
 // GameDay is the name of a game day's drill, and so the beginning of its lab's ID. It doesn't tell the disaster.
 const GameDay = "gameday"
-
-// HistoryDir is the directory on this machine with the journals, the backups and what else is known of the past.
-func (c *Cluster) HistoryDir() string {
-	if c.Spec.IsDirect() {
-		return c.Spec.Adopt.Direct.Dir
-	}
-	return c.Dir
-}
-
-// Title is what messages call the cluster.
-func (c *Cluster) Title() string {
-	if c.Spec.IsDirect() {
-		return "the cluster"
-	}
-	return "lab " + c.ID
-}
-
-// TargetFlag is the flag that makes a command work on this cluster.
-func (c *Cluster) TargetFlag() string {
-	if c.Spec.IsEndpointsOnly() {
-		return Quote([]string{"--endpoints", strings.Join(c.Spec.Adopt.Direct.Endpoints, ",")})
-	}
-	if c.Spec.IsDirect() && c.Spec.Adopt.Direct.Unit != "" {
-		return Quote([]string{"--inventory", c.Spec.Adopt.Direct.Inventory, "--unit", c.Spec.Adopt.Direct.Unit})
-	}
-	if c.Spec.IsDirect() {
-		return Quote([]string{"--inventory", c.Spec.Adopt.Direct.Inventory})
-	}
-	return "--lab " + c.ID
-}
 
 // NewHost is what an empty host will run.
 type NewHost struct {
@@ -150,7 +121,7 @@ func (a *Adopt) ReadOnly() bool { return a.Confirmed == "" || a.Confirmed != a.N
 func (s Spec) IsAdopted() bool { return s.Adopt != nil }
 
 // IsReadOnly tells whether the cluster is adopted, and nothing may be changed on it.
-func (s Spec) IsReadOnly() bool { return s.IsAdopted() && s.Adopt.ReadOnly() }
+func (s Spec) IsReadOnly() bool { return !s.Target().CanWrite }
 
 // IsFound tells whether another tool has set up the member of a node: in an adopted cluster, or in a lab of kind.
 func (n *Node) IsFound() bool { return n.Etcd.Started != nil }
@@ -166,17 +137,13 @@ const OwnPrefix = "etcdrill/"
 const GameDayPrefix = "etcdrill-gameday/"
 
 // LoadPrefix is the one of the two that is in use.
-func (s Spec) LoadPrefix() string {
-	if s.IsGameDay() {
-		return GameDayPrefix
-	}
-	return OwnPrefix
-}
+func (s Spec) LoadPrefix() string { return cmp.Or(s.Target().KeyPrefix, OwnPrefix) }
 
 // Key is where the key of a drill is in the cluster: below OwnPrefix if the
 // cluster is adopted and may be changed, so that a drill meets no key of others.
 func (c *Cluster) Key(key string) string {
-	if a := c.Spec.Adopt; a == nil || a.ReadOnly() || strings.HasPrefix(key, OwnPrefix) {
+	t := c.Spec.Target()
+	if t.KeyPrefix == "" || !t.CanWrite || strings.HasPrefix(key, OwnPrefix) {
 		return key
 	}
 	return OwnPrefix + key

@@ -209,7 +209,9 @@ func (s *Spec) Needs() []Capability {
 	if s.ByDNS() {
 		out = append(out, CapDNS)
 	}
-	if !s.IsAdopted() && s.hasOwnSettings() {
+	if s.IsAdopted() {
+		out = append(out, CapAdopt)
+	} else if s.hasOwnSettings() {
 		out = append(out, CapMembers)
 	}
 	if s.Kube.ControlPlanes > 0 {
@@ -224,9 +226,6 @@ func (s *Spec) Needs() []Capability {
 	}
 	if s.Kube.VirtualIP == AutoIP {
 		out = append(out, CapAddress)
-	}
-	if s.IsAdopted() {
-		out = append(out, CapAdopt)
 	}
 	return out
 }

@@ -163,7 +163,7 @@ func (e *Env) CheckStops(ctx context.Context, members ...*Node) error {
 
 // NoteRoutine is Note for a part of a step that goes as planned. On an existing cluster, only verbose output shows it.
 func (e *Env) NoteRoutine(host, format string, args ...any) {
-	e.Journal.Add(Event{Kind: EventNote, Host: host, Text: fmt.Sprintf(format, args...), Routine: e.Cluster != nil && e.Spec.IsDirect()})
+	e.Journal.Add(Event{Kind: EventNote, Host: host, Text: fmt.Sprintf(format, args...), Routine: true})
 }
 
 // Run runs a command on a host and journals it: argv, time, exit, output.

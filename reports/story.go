@@ -1,6 +1,7 @@
 package reports
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -222,8 +223,10 @@ func (s *Story) facts() {
 	}
 	out := []string{s.run.Driver + " lab"}
 	if d := s.run.Drill; d != nil {
-		if a := d.Cluster.Adopt; a != nil {
-			out[0] = a.Name + map[bool]string{true: " (read-only)"}[a.ReadOnly()]
+		target := d.Cluster.Target()
+		out[0] = cmp.Or(target.Adopt.Name, out[0])
+		if !target.CanWrite {
+			out[0] += " (read-only)"
 		}
 		if n := d.Cluster.Members; n > 0 {
 			out = append(out, lab.Counted(n, "member"))

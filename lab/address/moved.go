@@ -12,10 +12,10 @@ import (
 
 // FindMoved finds members that are listed at another address than that of their host.
 func FindMoved(ctx context.Context, c *lab.Cluster) (out []Change) {
+	if !c.Spec.Target().CanMove {
+		return nil
+	}
 	for _, m := range c.Nodes {
-		if !c.Spec.IsAdopted() && m.Leased == "" {
-			continue
-		}
 		old, now := FindMemberAddress(m), net.ParseIP(m.Host.Addr())
 		if old == nil || now == nil || old.IsLoopback() || now.IsLoopback() || old.Equal(now) {
 			continue

@@ -73,7 +73,8 @@ func (s *SaveSnapshot) source(ctx context.Context, e *lab.Env, look []lab.Status
 // findLeading finds the leader. Behind a port-forward that may be out of reach, and one of its followers stands in.
 func findLeading(e *lab.Env, look []lab.Status) (lab.Status, bool) {
 	found, ok := lab.FindLeader(look)
-	if i := slices.IndexFunc(look, func(s lab.Status) bool { return s.Role == "follower" }); !ok && i >= 0 && e.Spec.IsEndpointsOnly() {
+	i := slices.IndexFunc(look, func(s lab.Status) bool { return s.Role == "follower" })
+	if !ok && i >= 0 && !e.Spec.Target().CanReadFiles {
 		return look[i], true
 	}
 	return found, ok

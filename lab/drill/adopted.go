@@ -9,10 +9,11 @@ import (
 // CheckAdopted lists everything in a drill that is not done to the cluster that it
 // adopts, as Problems; nil when it may be performed.
 func CheckAdopted(d *lab.Drill) error {
-	a := d.Cluster.Adopt
-	if a == nil {
+	target := d.Cluster.Target()
+	if target.CanDestroy {
 		return nil
 	}
+	a := target.Adopt
 	var out Problems
 	add := func(line int, err error) {
 		if err != nil {

@@ -57,7 +57,7 @@ func findNeed(s *lab.Step, c *lab.Cluster, broken bool) string {
 
 // FitElection returns a copy of a drill whose limits are as many times as long as the election timeout of the cluster is.
 func FitElection(d *lab.Drill, found lab.Spec) (_ *lab.Drill, times int) {
-	if !d.Cluster.IsAdopted() || !d.Cluster.Adopt.FitElection || found.Election <= d.Cluster.Election {
+	if !d.Cluster.Target().Adopt.FitElection || found.Election <= d.Cluster.Election {
 		return d, 1
 	}
 	times = int(math.Ceil(float64(found.Election) / float64(d.Cluster.Election)))

@@ -17,7 +17,7 @@ import (
 // the step, with their selectors resolved.
 func (s *Session) checkNextStarts(ctx context.Context, args any) error {
 	process := cmp.Or(drill.FindValue(args, "process"), lab.ProgramEtcd)
-	if !s.Cluster.Spec.IsAdopted() || process != lab.ProgramEtcd {
+	if s.Cluster.Spec.Target().CanDestroy || process != lab.ProgramEtcd {
 		return nil
 	}
 

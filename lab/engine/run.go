@@ -179,10 +179,7 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 	}()
 	// Of some hosts it is known only now what can be done there.
 	if lacks := c.Capabilities.Lacks(r.drill.AllNeeds()); len(lacks) > 0 {
-		what := "this lab"
-		if a := c.Spec.Adopt; a != nil {
-			what = a.Name
-		}
+		what := cmp.Or(c.Spec.Target().Adopt.Name, "this lab")
 		return lab.Skipped, fmt.Errorf("not possible with %s: %s", what, strings.Join(lacks, "; "))
 	}
 	if err := drill.CheckFits(r.drill, c); err != nil {
@@ -192,7 +189,7 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 	defer r.watch(ctx, c)()
 	session := &Session{Cluster: c, Parts: r.parts, Journal: r.journal, Cleanups: OpenCleanupLog(c.Dir), Seed: r.opts.Seed, Ask: r.opts.Ask, HandOver: r.opts.HandOver, Held: &lab.Held{}}
 	defer session.Held.Close()
-	if !c.Spec.IsAdopted() && cmp.Or(r.opts.Keep, KeepNever) == KeepNever {
+	if c.Spec.Target().CanDestroy && cmp.Or(r.opts.Keep, KeepNever) == KeepNever {
 		session.abandoned = ctx
 	}
 	for step := range r.drill.Each {
@@ -278,7 +275,7 @@ func (r *run) startLab(ctx context.Context) (c *lab.Cluster, err error) {
 		r.journal.Add(lab.Event{Kind: lab.EventNote, Text: fmt.Sprintf("for slow hosts: all durations in the drill are %d times as long, and the load is reduced to match", n)})
 	}
 	spec := r.drill.Cluster
-	spec.PowerCuts = !spec.IsAdopted() && slices.Contains(r.drill.AllNeeds(), lab.CapPower)
+	spec.PowerCuts = spec.Target().CanDestroy && slices.Contains(r.drill.AllNeeds(), lab.CapPower)
 	if d, ok := r.driver.(lab.EtcdFinder); ok {
 		if spec, err = d.FindEtcd(ctx, spec); err != nil {
 			return nil, err

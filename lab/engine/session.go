@@ -61,10 +61,8 @@ func (s *Session) long(t time.Duration) time.Duration { return s.Cluster.Spec.Lo
 // *lab.Failure if something is not as it should be; any other error means that the
 // step could not be done, or could not tell.
 func (s *Session) RunStep(ctx context.Context, step *lab.Step, index string) (err error) {
-	if a := s.Cluster.Spec.Adopt; a != nil {
-		if err := a.CheckStep(step); err != nil {
-			return err
-		}
+	if err := s.Cluster.Spec.Target().CheckStep(step); err != nil {
+		return err
 	}
 	j := s.Journal.At(index, "")
 	j.Add(lab.Event{Kind: lab.EventStep, Line: step.Line, StepKind: step.Kind, Name: step.Name, Text: step.Why})

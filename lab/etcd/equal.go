@@ -204,7 +204,7 @@ func findPlaces(ctx context.Context, c *lab.Cluster, nodes []*lab.Node) (places 
 			return places, err
 		}
 	}
-	if c.Spec.IsReadOnly() {
+	if !c.Spec.Target().CanWrite {
 		return passPlaces(first, places)
 	}
 	return markPlace(ctx, c, places[0].node, read)

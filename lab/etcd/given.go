@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"maps"
 	"strconv"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -10,10 +11,10 @@ import (
 
 // given are the settings that a member was given beyond those of every lab.
 func given(spec lab.Spec, m *lab.Node) map[string]string {
-	if m.IsFound() {
-		return m.Etcd.Started
-	}
-	return spec.Flags
+	all := map[string]string{}
+	maps.Copy(all, spec.Flags)
+	maps.Copy(all, m.Etcd.Started)
+	return all
 }
 
 // IsStrict tells whether a member refuses changes of the members that could cost the quorum

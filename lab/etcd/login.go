@@ -65,7 +65,7 @@ func ReadLogin(c *lab.Cluster) (*Login, error) {
 }
 
 func keepsLoginInMemory(c *lab.Cluster) bool {
-	return c.Spec.IsDirect() && c.Spec.Adopt.Direct.Token != nil
+	return c.Spec.Target().Direct.Token != nil
 }
 
 // session logs in on a connection as soon as a request is refused without it. A login needs a

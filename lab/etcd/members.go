@@ -143,7 +143,7 @@ func FindVoters(c *lab.Cluster, list *pb.MemberListResponse) []string {
 // isOwnURL tells whether one of the URLs is the node's.
 func isOwnURL(c *lab.Cluster, node *lab.Node, urls []string) bool {
 	return slices.Contains(urls, node.Etcd.PeerURL) || slices.Contains(urls, settings.OuterPeerURL(node)) || slices.Contains(urls, settings.Loopback(node)) || slices.Contains(urls, settings.WrongPeerURL(c, node)) ||
-		c.Spec.IsAdopted() && slices.Contains(urls, movedPeerURL(node)) // others keep their addresses
+		c.Spec.Target().CanMove && slices.Contains(urls, movedPeerURL(node))
 }
 
 // movedPeerURL is the peer URL of a member whose host has another address now.

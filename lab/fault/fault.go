@@ -319,7 +319,7 @@ func asidePath(e *lab.Env, m *lab.Node, what string) string {
 // removeFiles deletes files. It refuses files outside of the lab's directory, but for the data of
 // a member that was set up for the lab.
 func removeFiles(ctx context.Context, e *lab.Env, m *lab.Node, p string) error {
-	ours := !e.Spec.IsAdopted() && path.Clean(p) == path.Clean(m.Etcd.DataDir)
+	ours := e.Spec.Target().CanDestroy && path.Clean(p) == path.Clean(m.Etcd.DataDir)
 	if dir := path.Clean(m.Host.Dir()); !ours && !strings.HasPrefix(path.Clean(p), dir+"/") {
 		return fmt.Errorf("%s: %s is not below %s: not deleted", m.Name, p, dir)
 	}

@@ -156,7 +156,7 @@ func loseUnsynced(ctx context.Context, e *lab.Env, m *lab.Node) error {
 // checkLogSurvived fails if a voting member has lost its whole log. etcd doesn't notice: it would wait for a cluster forever.
 func checkLogSurvived(ctx context.Context, e *lab.Env, m *lab.Node) error {
 	before, _ := lab.FindStatus(e.StatusesBefore, m.Name)
-	if e.Spec.IsAdopted() || before.Leader == "" || before.Role == "learner" {
+	if !e.Spec.Target().CanDestroy || before.Leader == "" || before.Role == "learner" {
 		return nil
 	}
 	if log, err := datadir.ReadStoredLog(ctx, m); err == nil && log.Commit == 0 {

@@ -32,21 +32,27 @@ type Permit interface {
 	Env() *lab.Env
 	// Plan is the plan that was made under the lock.
 	Plan() Plan
+	// IsConfirmed tells whether somebody has consented to the plan and its loss.
+	IsConfirmed() bool
 
 	issuedByGate()
 }
 
 type permit struct {
-	env  *lab.Env
-	plan Plan
+	env       *lab.Env
+	plan      Plan
+	confirmed bool
 }
 
-func (p permit) Env() *lab.Env { return p.env }
-func (p permit) Plan() Plan    { return p.plan }
-func (permit) issuedByGate()   {}
+func (p permit) Env() *lab.Env     { return p.env }
+func (p permit) Plan() Plan        { return p.plan }
+func (p permit) IsConfirmed() bool { return p.confirmed }
+func (permit) issuedByGate()       {}
 
 // Reopened is the same permit for the same cluster, which a change has opened again while it was locked.
-func Reopened(p Permit, e *lab.Env) Permit { return permit{env: e, plan: p.Plan()} }
+func Reopened(p Permit, e *lab.Env) Permit {
+	return permit{env: e, plan: p.Plan(), confirmed: p.IsConfirmed()}
+}
 
 // Offer is a change with its preview.
 type Offer struct {
@@ -103,7 +109,7 @@ func (g Gate) Pass(ctx context.Context, offers ...Offer) error {
 	if !confirmed.Covers(now.Plan) {
 		return &OutdatedError{Now: now.Plan}
 	}
-	return now.change.Apply(ctx, permit{env: e, plan: now.Plan})
+	return now.change.Apply(ctx, permit{env: e, plan: now.Plan, confirmed: true})
 }
 
 // PassUnasked applies a change to a lab, or to a cluster that was adopted for changes. Any other cluster needs consent.

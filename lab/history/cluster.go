@@ -185,7 +185,7 @@ func (c *Copy) openOrigins(ctx context.Context, o Older, most int) error {
 }
 
 func (c *Copy) copyWAL(ctx context.Context) error {
-	if c.e.Spec.IsEndpointsOnly() {
+	if !c.e.Spec.Target().CanReadFiles {
 		return errors.New("--endpoints gives no access to the files of the members")
 	}
 	ctx, cancel := c.e.WithTimeout(ctx, 10*time.Minute)

@@ -30,7 +30,7 @@ type setback struct {
 
 func (s *story) othersMayRestore() bool {
 	d := s.run.Drill
-	return d != nil && len(s.returns) == 0 && (d.Cluster.IsAdopted() || d.HasRunbook())
+	return d != nil && len(s.returns) == 0 && (d.Cluster.Target().HasOutsiders || d.HasRunbook())
 }
 
 // findRestores needs evidence for each. Only leaders give it, because any other member may be catching up. A cluster that

@@ -60,7 +60,7 @@ func Start(ctx context.Context, c *lab.Cluster, spec lab.LoadSpec, h *lab.Histor
 	}
 	l.through = through
 	var lease int64
-	if c.Spec.IsAdopted() {
+	if c.Spec.Target().KeyPrefix != "" {
 		ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 		defer cancel()
 		if lease, err = etcd.GrantOwn(ctx, c, l.prefix); err != nil {
@@ -191,7 +191,7 @@ func (l *load) begin(ctx context.Context) error {
 			l.watch(s)
 		}
 	}
-	if l.cluster.Spec.IsAdopted() { // its members stay the same
+	if l.leaseName != "" { // No drill changes the members of a cluster that others use.
 		for _, s := range l.members() {
 			l.watchers.wg.Go(func() { l.keepLease(s) })
 		}

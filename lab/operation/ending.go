@@ -62,9 +62,6 @@ func (n *Ending) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
 	}
 
 	plan.Steps = append(plan.Steps, "undo")
-	if !e.Spec.IsDirect() {
-		return plan, nil // no code confirms it, so ConfirmLoss asks
-	}
 	r := &runner{e: e, Options: n.Options}
 	for _, s := range n.steps {
 		if !n.state.isTouched(s) {
@@ -125,7 +122,7 @@ func (n *Ending) Apply(ctx context.Context, permit gate.Permit) error {
 	j.written = n.Written
 
 	r := &runner{Options: n.Options, e: e, j: j, steps: n.steps}
-	if len(permit.Plan().Loss.Writes) > 0 {
+	if permit.IsConfirmed() && len(permit.Plan().Loss.Writes) > 0 {
 		r.ConfirmLoss = func(string) error { return nil }
 	}
 	err = r.wrap(ctx, "check the next starts", func(ctx context.Context) error {

@@ -169,10 +169,8 @@ func newSpec(c *lab.Cluster) lab.Spec {
 	if c.TLS == nil {
 		s.TLS = "off"
 	}
-	if !c.Spec.IsAdopted() {
-		return s
-	}
 	s.Flags = map[string]string{}
+	maps.Copy(s.Flags, c.Spec.Flags)
 	for _, n := range c.Nodes {
 		maps.Copy(s.Flags, settings.Shared(n.Etcd.Started))
 	}

@@ -47,7 +47,7 @@ func DrillOfCopy(ctx context.Context, c *Copy, k operation.Kind, op operation.Op
 		switch {
 		case f.Key == "store" && f.Empty():
 			value = c.Store
-		case f.Key == "direct" && c.From.Spec.IsAdopted(): // as the operation decides there
+		case f.Key == "direct" && !c.From.Spec.Target().CanKeepPrograms: // as the operation decides there
 			value = "true"
 		case len(c.names) > 0 && (f.Type == "selector" || f.Type == "list"):
 			value = c.names.translate(f.String())

@@ -14,7 +14,8 @@ type names map[string]string
 func matchNames(c *lab.Cluster) (there, back names) {
 	there, back = names{}, names{}
 	for i, n := range c.Nodes {
-		if copied := fmt.Sprintf("m%d", i+1); c.Spec.IsDirect() && copied != n.Name {
+		copied := fmt.Sprintf("m%d", i+1)
+		if copied != n.Name {
 			there[n.Name], back[copied] = copied, n.Name
 		}
 	}

@@ -159,7 +159,7 @@ func NameMembers(ctx context.Context, e *lab.Env, members []*lab.Node) error {
 			e.Note(p.Node.Name, "can't be reached, so its API server does not know the current members (%s)", err)
 			continue
 		}
-		if UsesOwnMember(p, uses) && !e.Spec.IsAdopted() { // the gateway of an adopted cluster ends with the lab
+		if UsesOwnMember(p, uses) && e.Spec.Target().CanKeepPrograms { // Its gateway leads it to the members.
 			continue
 		}
 		urls := ChooseEndpoints(ctx, e.Cluster, p, uses, members)

@@ -154,7 +154,7 @@ func RemoveNode(ctx context.Context, h lab.Host, files []string) error {
 
 // StartNode starts the kubelet of a new node, now and after each boot. A node of a lab also gets its kube-proxy.
 func StartNode(ctx context.Context, c *lab.Cluster, m *lab.Node) error {
-	if c.Spec.IsAdopted() {
+	if !c.Spec.Target().CanKeepPrograms {
 		_, err := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"systemctl", "enable", "-q", "--now", "kubelet.service"}})
 		return err
 	}

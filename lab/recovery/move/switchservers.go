@@ -27,7 +27,7 @@ func (s *Switch) decideServers(ctx context.Context, e *lab.Env) ([]ServerPlan, e
 	if err != nil {
 		return nil, err
 	}
-	if e.Spec.IsAdopted() {
+	if e.Spec.Target().HasOutsiders {
 		outside, err := controlplane.FindOutsideServers(ctx, e.Cluster)
 		if err != nil {
 			return nil, err
@@ -36,7 +36,7 @@ func (s *Switch) decideServers(ctx context.Context, e *lab.Env) ([]ServerPlan, e
 			return nil, lab.Failf("some control planes that use this etcd are missing from the host list: %s. They would lose access to it. Add their hosts to the inventory and try again (if you used `etcdrill up --adopt`, redo that first). If they are gone for good, remove them from Kubernetes (`kubectl delete node`)", strings.Join(outside, ", "))
 		}
 	}
-	direct := s.Direct || e.Spec.IsAdopted() // a gateway would end with the lab
+	direct := s.Direct || !e.Spec.Target().CanKeepPrograms // a gateway would end with the lab
 	var out []ServerPlan
 	for _, p := range kube.Servers(e.Cluster) {
 		was, err := controlplane.ReadEndpoints(ctx, p)

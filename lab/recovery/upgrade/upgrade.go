@@ -103,7 +103,7 @@ func (u *Upgrade) Decide(ctx context.Context, e *lab.Env) error {
 			}
 			d.Renamed[m.Name] = renamed
 		}
-		if m.IsFound() {
+		if u.refusal != nil {
 			continue
 		}
 		sum, err := datadir.SumOnHost(ctx, e, m, path.Join(m.Etcd.Bin, "etcd"))

@@ -107,7 +107,8 @@ func (o *obstacles) checkRelease(ctx context.Context, m *lab.Node, l etcd.Member
 // checkSettings finds settings that another minor release doesn't have.
 func (o *obstacles) checkSettings(ctx context.Context, m *lab.Node, minor int) (renamed []string, err error) {
 	s := settings.Found(m)
-	if !m.IsFound() {
+	canRewrite := !m.IsFound()
+	if canRewrite {
 		if s, err = settings.Read(ctx, m); err != nil {
 			return nil, err
 		}
@@ -115,7 +116,7 @@ func (o *obstacles) checkSettings(ctx context.Context, m *lab.Node, minor int) (
 	_, changes := s.ForMinor(minor)
 	for _, c := range changes {
 		switch {
-		case m.IsFound():
+		case !canRewrite:
 			remedy := "Remove it"
 			if c.Now != "" {
 				remedy = "Use " + settings.DescribeKey(settings.FlagOf(c.Now))

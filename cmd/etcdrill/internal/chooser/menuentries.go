@@ -64,7 +64,7 @@ func (s *chooser) labGroups(name string, now situation) []menu.Group {
 	switch {
 	case now.cluster == nil:
 		block(name + " can't be opened. The entries of State say why.")
-	case now.cluster.Spec.IsReadOnly():
+	case !now.cluster.Spec.Target().CanWrite:
 		block("this cluster is read-only. Use `Change a cluster`.",
 			"Save a snapshot", "List snapshots", "Delete a snapshot", "Save a backup", "List backups", "Delete a backup", rehearseMove)
 	}

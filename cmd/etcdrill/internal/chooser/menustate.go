@@ -117,12 +117,8 @@ func (s situation) lines() []string {
 			members = append(members, m.Name+" DOWN")
 		}
 	}
-	kind := s.cluster.Driver + " lab"
-	if s.cluster.Spec.IsAdopted() {
-		kind = "adopted cluster"
-	}
 	return []string{
-		fmt.Sprintf("%s (%s): %s", s.cluster.ID, kind, s.forecast()),
+		fmt.Sprintf("%s (%s): %s", s.cluster.ID, cli.WordsFor(s.cluster).Kind, s.forecast()),
 		strings.Join(members, "   "),
 		"active faults: " + cmp.Or(strings.Join(s.faults, ", "), "none"),
 	}

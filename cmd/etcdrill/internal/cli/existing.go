@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -144,24 +143,11 @@ func (a *App) meansExisting(ctx context.Context) (bool, error) {
 
 // Leave closes the existing cluster that the command has opened, if it has.
 func (a *App) Leave() error {
-	if a.Existing == nil || a.Existing.site == nil {
+	if !a.isOnHosts() {
 		return nil
 	}
 	return a.Existing.site.Leave(context.Background())
 }
 
-var quotedCommand = regexp.MustCompile("`etcdrill [^`]*`")
-
-// Retarget makes the commands in a message work on the existing cluster that the message is about.
-func (a *App) Retarget(text string) string {
-	if a.Existing == nil || a.Existing.site == nil {
-		return text
-	}
-	return quotedCommand.ReplaceAllStringFunc(text, func(quoted string) string {
-		words := strings.Fields(strings.Trim(quoted, "`"))
-		if c, _, err := a.Root.Find(words[1:]); err != nil || c.Annotations[worksDirectly] == "" || slices.Contains(words, "--inventory") || strings.Contains(quoted, "--confirm") {
-			return quoted
-		}
-		return strings.TrimSuffix(quoted, "`") + " " + a.Existing.site.Bare().TargetFlag() + "`"
-	})
-}
+// isOnHosts tells whether the command works on the hosts of an existing cluster.
+func (a *App) isOnHosts() bool { return a.Existing != nil && a.Existing.site != nil }

@@ -239,7 +239,7 @@ func (p *passage) refuseUnable(c *lab.Cluster, access gate.Access) error {
 
 // CheckHosts finds before the question what would keep etcdrill's agent from running on the hosts of an existing cluster.
 func (a *App) CheckHosts(ctx context.Context) error {
-	if a.Existing == nil || a.Existing.site == nil || a.flag("confirm") != "" {
+	if !a.isOnHosts() || a.flag("confirm") != "" {
 		return nil
 	}
 	return a.Existing.site.CheckHosts(ctx)

@@ -98,7 +98,7 @@ func (a *App) Tell(e lab.Event) {
 	case lab.EventHealed:
 		a.Say("healed: %s  (%.2fs)", e.Text, e.Seconds)
 	case lab.EventNote, lab.EventProgress:
-		if e.Routine && !a.Verbose {
+		if e.Routine && !a.Verbose && a.isOnHosts() {
 			return
 		}
 		a.Say("%s", lab.Printable(a.Retarget(strings.TrimPrefix(e.Host+": "+e.Text, ": "))))

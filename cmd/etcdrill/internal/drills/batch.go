@@ -248,8 +248,8 @@ func (b *Batch) Finish() error {
 func (b *Batch) Interruption(work []Job) cli.Interruption {
 	out := cli.Interruption{Changes: true, Cleans: "healing faults and removing the lab", Left: "Faults may still be active, and the lab may be left behind.",
 		Next: fmt.Sprintf("`%s` heals and removes them.", b.App.OnDriver("etcdrill gc"))}
-	adopts := slices.ContainsFunc(work, func(j Job) bool { return j.Drill.Cluster.IsAdopted() })
-	if b.Keep != engine.KeepNever || adopts {
+	stays := slices.ContainsFunc(work, func(j Job) bool { return !j.Drill.Cluster.Target().CanDestroy })
+	if b.Keep != engine.KeepNever || stays {
 		out.Cleans = "healing faults"
 	}
 	return out

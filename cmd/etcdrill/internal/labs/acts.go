@@ -84,7 +84,7 @@ func parseAct(a *cli.App, words []string) (cmd *cobra.Command, call labCall, err
 
 // listActs lists what can be done to a lab with buttons; nothing if it may not be changed.
 func (a commands) listActs(c *lab.Cluster) []reports.Act {
-	if c.Spec.IsReadOnly() {
+	if !c.Spec.Target().CanWrite {
 		return nil
 	}
 	members := reports.ActPart{Label: "member"}
@@ -101,7 +101,7 @@ func (a commands) listActs(c *lab.Cluster) []reports.Act {
 		step := lab.Step{Kind: "break", Name: name, Args: v}
 		fields, needs := cli.PlainFields(v), (&lab.Drill{Steps: []lab.Step{step}}).AllNeeds()
 		if len(fields) != 1 || fields[0].Key != "member" || c.Capabilities.Lacks(needs) != nil || slices.Contains(needs, lab.CapKube) && len(kube.Servers(c)) == 0 ||
-			c.Spec.IsAdopted() && c.Spec.Adopt.CheckStep(&step) != nil {
+			c.Spec.Target().CheckStep(&step) != nil {
 			continue
 		}
 		words := []string{name}

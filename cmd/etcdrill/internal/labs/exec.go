@@ -43,8 +43,8 @@ that member. If you don't name a member, it uses the first one that responds.`,
 		if err != nil {
 			return err
 		}
-		if adopted := c.Spec.Adopt; adopted != nil && adopted.ReadOnly() {
-			return exit.Usagef("exec: %s is adopted read-only, and a command may change it", adopted.Name)
+		if target := c.Spec.Target(); !target.CanWrite {
+			return exit.Usagef("exec: %s is adopted read-only, and a command may change it", target.Adopt.Name)
 		}
 		m, argv, err := a.findExecNode(cmd.Context(), c, args)
 		if err != nil {

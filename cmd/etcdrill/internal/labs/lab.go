@@ -108,10 +108,10 @@ func (a commands) up() *cobra.Command {
 				fmt.Fprintln(a.Err, line)
 			}
 			try := [2]string{"etcdrill break crash leader", "break it"}
-			switch {
-			case spec.IsReadOnly():
+			switch target := spec.Target(); {
+			case !target.CanWrite:
 				try = [2]string{"etcdrill up copy --like " + id + " --driver local", "a copy, to break and repair"}
-			case spec.IsAdopted():
+			case !target.CanDestroy:
 				try = [2]string{"etcdrill help recovery", "restore, move, upgrade, replace"}
 			}
 			clients := "use etcdctl"
@@ -136,8 +136,9 @@ func (a commands) up() *cobra.Command {
 // takesOver tells whether a new lab is of the same cluster as one that was adopted read-only, and
 // allows changes. Then it takes the place of the other one.
 func takesOver(old *lab.Cluster, spec lab.Spec) bool {
-	was, now := old.Spec.Adopt, spec.Adopt
-	return was != nil && now != nil && was.Name == now.Name && was.ReadOnly() && !now.ReadOnly()
+	was := old.Spec.Target()
+	now := spec.Target()
+	return was.Adopt.Name == now.Adopt.Name && !was.CanWrite && now.CanWrite
 }
 
 func (a commands) down() *cobra.Command {

@@ -34,7 +34,7 @@ func (l *likeness) driver(ctx context.Context, a *cli.App, d lab.Driver, spec *l
 		}
 		return d, func() error { return nil }, nil
 	}
-	if l.cmd.Flags().Changed("members") || spec.IsAdopted() {
+	if l.cmd.Flags().Changed("members") || l.cmd.Flags().Changed("adopt") {
 		return nil, nil, exit.Usagef("--like %s: the copy has the same members as the original: omit --members and --adopt", l.name)
 	}
 	c, err := a.CopyLab(ctx, l.name, d, l.options)

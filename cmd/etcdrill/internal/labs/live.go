@@ -39,8 +39,8 @@ adopted read-only can only be viewed. The page stays up until Ctrl-C.`,
 			if err != nil {
 				return err
 			}
-			if adopted := c.Spec.Adopt; withLoad && adopted != nil && adopted.ReadOnly() {
-				return exit.Usagef("live --load: %s is adopted read-only, but the clients would write to it", adopted.Name)
+			if target := c.Spec.Target(); withLoad && !target.CanWrite {
+				return exit.Usagef("live --load: %s is adopted read-only, but the clients would write to it", target.Adopt.Name)
 			}
 			return a.showLab(cmd.Context(), c, listen, withLoad)
 		},

@@ -149,7 +149,8 @@ func (a commands) printStatus(ctx context.Context, c *lab.Cluster) error {
 		return err
 	}
 	servers, balancers := kube.Look(ctx, c), provision.LookAtBalancers(ctx, c)
-	out := map[string]any{"lab": c.ID, "driver": c.Driver, "members": look, "api_servers": servers, "balancers": balancers, "faults": append([]engine.Cleanup{}, open...), "unfinished": unfinished}
+	out := map[string]any{"lab": cli.WordsFor(c).Lab, "driver": c.Driver, "members": look, "api_servers": servers, "balancers": balancers,
+		"faults": append([]engine.Cleanup{}, open...), "unfinished": unfinished}
 	var pods []kube.Pod
 	if c.Spec.Kube.HasPods() {
 		if pods, err = kube.ListSystemPods(ctx, c); err != nil {
@@ -161,13 +162,8 @@ func (a commands) printStatus(ctx context.Context, c *lab.Cluster) error {
 	if unfinished == nil && len(open) == 0 {
 		advice = append(advice, incident.Advise(ctx, c, look)...)
 	}
-	if c.Spec.IsDirect() {
-		out["lab"] = ""
-		for i, x := range advice {
-			if x.Command != "" {
-				advice[i].Command = "etcdrill recover " + c.TargetFlag()
-			}
-		}
+	for i, x := range advice {
+		advice[i].Command = a.NextCommand(c, x.Command)
 	}
 	endpoints := []string{}
 	for _, n := range c.Nodes {
@@ -197,18 +193,13 @@ func (a commands) writeStatus(c *lab.Cluster, look []lab.Status, servers []kube.
 	})
 	a.writeServers(servers)
 	a.writeBalancers(balancers)
-	if adopted := c.Spec.Adopt; adopted != nil && !c.Spec.IsDirect() {
-		fmt.Fprintf(a.Out, "adopted: %s%s\n", adopted.Name, map[bool]string{true: ", read-only", false: ", changes allowed"}[adopted.ReadOnly()])
-	}
+	fmt.Fprint(a.Out, cli.WordsFor(c).Adoption)
 	for _, d := range open {
 		fmt.Fprintf(a.Out, "active fault: %s (%s). To heal it: etcdrill heal %s\n", d.Name, d.Fault, d.Name)
 	}
 	if unfinished != nil {
-		target := ""
-		if c.Spec.IsDirect() {
-			target = " " + c.TargetFlag()
-		}
-		fmt.Fprintf(a.Out, "interrupted operation: %s. To continue: etcdrill resume%s. To undo it: etcdrill rollback%[2]s\n", unfinished, target)
+		fmt.Fprintf(a.Out, "interrupted operation: %s. To continue: %s. To undo it: %s\n",
+			unfinished, a.OnTarget("etcdrill resume"), a.OnTarget("etcdrill rollback"))
 	}
 }
 

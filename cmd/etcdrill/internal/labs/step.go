@@ -205,10 +205,8 @@ func runStep(ctx context.Context, a *cli.App, name string, s *lab.Step, seed uin
 	if err != nil {
 		return err
 	}
-	if adopted := c.Spec.Adopt; adopted != nil {
-		if err := adopted.CheckStep(s); err != nil {
-			return exit.Usagef("%s", err)
-		}
+	if err := c.Spec.Target().CheckStep(s); err != nil {
+		return exit.Usagef("%s", err)
 	}
 	needs := (&lab.Drill{Steps: []lab.Step{*s}}).AllNeeds()
 	if why := c.Capabilities[lab.CapChange]; why != "" && slices.Contains(needs, lab.CapChange) {

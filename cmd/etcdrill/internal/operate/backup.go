@@ -68,8 +68,9 @@ func (a commands) backupSave() *cobra.Command {
 
 // sayStore says where something of an existing cluster was saved, unless the user has chosen that.
 func (a commands) sayStore(e *lab.Env, store string) {
-	if e.Spec.IsDirect() && store == "" {
-		a.Say("saved in %s (--store chooses another place)", filepath.Join(e.HistoryDir(), lab.BackupsDir))
+	dir := e.Spec.Target().Direct.Dir
+	if dir != "" && store == "" {
+		a.Say("saved in %s (--store chooses another place)", filepath.Join(dir, lab.BackupsDir))
 	}
 }
 

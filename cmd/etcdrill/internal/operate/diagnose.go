@@ -138,7 +138,7 @@ func (a commands) examine(ctx context.Context, name string) (x examination, err 
 // cluster these are all, also hosts that the lab leaves out.
 func findHosts(ctx context.Context, drv lab.Driver, name string) ([]lab.Host, func() error, error) {
 	finder, ok := drv.(hostFinder)
-	if c, err := drv.Open(ctx, name); err == nil && (!c.Spec.IsAdopted() || !ok) {
+	if c, err := drv.Open(ctx, name); err == nil && (!c.Spec.Target().HasOutsiders || !ok) {
 		return c.Hosts(), func() error { return nil }, nil
 	}
 	if !ok {

@@ -17,7 +17,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/gameday"
 	"github.com/etcdrill/etcdrill/lab/gate"
-	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 	"github.com/etcdrill/etcdrill/lab/recovery/incident"
@@ -125,7 +124,7 @@ func newChange(k operation.Kind, op operation.Operation) *operation.Change {
 func (a commands) perform(ctx context.Context, labName string, k operation.Kind, change *operation.Change, noBackup bool) error {
 	change.BackupMayFollow = !noBackup
 	change.Backup = func(ctx context.Context, e *lab.Env) error {
-		if noBackup || !k.Backup && !e.Spec.IsAdopted() {
+		if noBackup || !k.Backup && e.Spec.Target().CanDestroy {
 			return nil
 		}
 		return backup.SaveBefore(k.Name)(ctx, e)
@@ -224,10 +223,7 @@ func (a commands) endUndo(ctx context.Context, undo *gameday.UndoEnding, directi
 
 func (a commands) sayIfDown(ctx context.Context, e *lab.Env) {
 	for _, next := range incident.AdviseIfDown(ctx, e) {
-		if e.Spec.IsDirect() && next.Command != "" {
-			next.Command = diagnosis.Recover + " " + e.TargetFlag()
-		}
-		a.Say("%s", strings.TrimSuffix(next.What+". Next: "+next.Command, ". Next: "))
+		a.Say("%s", strings.TrimSuffix(next.What+". Next: "+a.NextCommand(e.Cluster, next.Command), ". Next: "))
 	}
 }
 

@@ -61,7 +61,7 @@ Exit codes: 0 healthy (or, with --dry-run, there is a plan), 1 still broken, 2 n
 		r.Confirmed = f.Changed("confirm")
 		a.Interrupts.Set(cli.Temporary)
 		s := screen{commands: a, cmd: cmd, cluster: r.Target.Bare()}
-		a.Say("reading %s", s.subject())
+		a.Say("reading %s", cli.WordsFor(s.cluster).Subject)
 		if *dry {
 			found, err := r.Assess(ctx)
 			if err != nil {
@@ -75,7 +75,7 @@ Exit codes: 0 healthy (or, with --dry-run, there is a plan), 1 still broken, 2 n
 			s.writeFiles(a.Err, out)
 			return cli.Judged("", err)
 		}
-		if !s.cluster.Spec.IsDirect() && len(out.Done) > 0 {
+		if len(out.Done) > 0 {
 			if err := a.HealEnded(ctx, s.cluster); err != nil {
 				return err
 			}

@@ -23,13 +23,6 @@ type screen struct {
 	cluster *lab.Cluster
 }
 
-func (s screen) subject() string {
-	if s.cluster.Spec.IsDirect() {
-		return lab.JoinFirst(s.cluster.Names(), 5)
-	}
-	return s.cluster.Title()
-}
-
 // choose shows the plans, and asks for a code.
 func (s screen) choose(a *incident.Assessment) (int, error) {
 	out := s.Out
