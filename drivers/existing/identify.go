@@ -196,9 +196,9 @@ func IdentifyEndpoints(ctx context.Context, root string, c *endpoint.Cluster) er
 		peerURLs = append(peerURLs, m.PeerURLs...)
 	}
 	for _, m := range c.Members {
-		if m.Up {
+		if m.Answer.Status.Up {
 			sighting.IDs = []string{m.Cluster}
-			clientURLs = append(clientURLs, m.URL)
+			clientURLs = append(clientURLs, m.Answer.URL)
 		}
 	}
 	if len(c.List.Members) == 1 { // its advertised URL may lead to another installation with the same IDs

@@ -37,6 +37,18 @@ func Commit(ctx context.Context, c *lab.Cluster, m *lab.Node) (inRaft time.Durat
 	return inRaft, err
 }
 
+// AskQuota asks a member for its quota in bytes. It returns 0 if the member doesn't tell, as before etcd 3.6.
+func AskQuota(ctx context.Context, c *lab.Cluster, m *lab.Node) (quota int64) {
+	ctx, cancel := context.WithTimeout(ctx, c.Spec.Long(answer))
+	defer cancel()
+	_ = call(ctx, c, m, func(ctx context.Context, _ pb.KVClient, maintenance pb.MaintenanceClient) error {
+		status, err := maintenance.Status(ctx, &pb.StatusRequest{})
+		quota = status.GetDbSizeQuota()
+		return err
+	})
+	return quota
+}
+
 // LacksLogin tells that a member refuses to show its data. It asks for the hash of a future revision, which costs nothing.
 func LacksLogin(ctx context.Context, c *lab.Cluster, m *lab.Node) bool {
 	ctx, cancel := context.WithTimeout(ctx, c.Spec.Long(5*answer))

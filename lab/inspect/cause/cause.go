@@ -6,18 +6,24 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
 // Cause is why a member can't start. The zero Cause means that nothing was found.
 type Cause struct {
 	Kind Kind   // empty if etcd's line is not in the table
 	Line string // what etcd itself said; empty if the cause is from the files alone
+	// Path is the directory to blame, for ClosedParent.
+	Path string `json:",omitempty"`
+	// Installed and Needed are the versions of the etcd and of its data, for TooOld. Each is empty if it is unknown.
+	Installed, Needed string `json:",omitempty"`
 }
 
 // IsFound tells whether anything is known.
@@ -43,9 +49,16 @@ func (c Cause) String() string {
 	case c.Kind == "":
 		return fmt.Sprintf("etcd says: %.4000s", c.Line)
 	case c.Line == "":
-		return c.row().says
+		return c.describe()
 	}
-	return fmt.Sprintf("%s (etcd says: %.4000s)", c.row().says, c.Line)
+	return fmt.Sprintf("%s (etcd says: %.4000s)", c.describe(), c.Line)
+}
+
+func (c Cause) describe() string {
+	if c.Installed != "" && c.Needed != "" {
+		return fmt.Sprintf("%s: it is version %s, and the data needs %s", c.row().says, c.Installed, c.Needed)
+	}
+	return strings.ReplaceAll(c.row().says, "{path}", c.Path)
 }
 
 // Fix lists what to do on the host before the member starts. A line that begins with # is for people. It is
@@ -54,7 +67,8 @@ func (c Cause) Fix(dataDir, user string) (lines []string) {
 	if user == "" {
 		user = "USER"
 	}
-	names := strings.NewReplacer("{data}", lab.Quote([]string{dataDir}), "{user}", lab.Quote([]string{user}))
+	names := strings.NewReplacer("{data}", lab.Quote([]string{dataDir}), "{user}", lab.Quote([]string{user}),
+		"{path}", lab.Quote([]string{c.Path}))
 	for _, line := range c.row().fix {
 		lines = append(lines, names.Replace(line))
 	}
@@ -71,26 +85,39 @@ func FromLog(log string, running bool) Cause {
 			return match(line, func(r row) []string { return r.waiting }) == PeerCertificate
 		}
 		if at := slices.IndexFunc(messages, isRefusal); at >= 0 {
-			return Cause{PeerCertificate, messages[at]}
+			return Cause{Kind: PeerCertificate, Line: messages[at]}
 		}
 	}
+	if !running && kind == TooOld {
+		return Cause{Kind: kind, Line: fatal, Installed: findVersion(log, `"etcd-version":"|"current-server-version":"|etcd Version: `),
+			Needed: findVersion(log, `"determined-cluster-version":"|determined cluster version: `)}
+	}
 	if !running && kind != "" {
-		return Cause{kind, fatal}
+		return Cause{Kind: kind, Line: fatal}
 	}
 	const recent = 100
 	for _, line := range slices.Backward(messages[max(0, len(messages)-recent):]) {
 		if kind = match(line, func(r row) []string { return r.waiting }); running && kind != "" {
-			return Cause{kind, line}
+			return Cause{Kind: kind, Line: line}
 		}
 		// etcd logs these as warnings, and goes on to shut down.
 		if kind = match(line, func(r row) []string { return r.fatal }); !running && (kind == Removed || kind == BadSetting) {
-			return Cause{kind, line}
+			return Cause{Kind: kind, Line: line}
 		}
 	}
 	if running {
 		return Cause{}
 	}
 	return Cause{Line: fatal}
+}
+
+// findVersion finds the last version that follows one of some labels.
+func findVersion(log, labels string) string {
+	all := regexp.MustCompile(`(?:`+labels+`)(\d+(?:\.\d+)+)`).FindAllStringSubmatch(log, -1)
+	if len(all) == 0 {
+		return ""
+	}
+	return all[len(all)-1][1]
 }
 
 func match(line string, parts func(row) []string) Kind {
@@ -105,12 +132,15 @@ func match(line string, parts func(row) []string) Kind {
 // Explain finds out why a member that doesn't run can't start. said is the result of FromLog. The files go
 // first, because they are of now, and etcd may not have tried them yet.
 func Explain(files datadir.DataFiles, log datadir.Log, said Cause) Cause {
+	if said.Kind == TooOld && said.Needed == "" && files.Release != "" {
+		said.Needed = versions.Minor(files.Release)
+	}
 	kind := fromFiles(files, log)
 	switch {
 	case kind == "":
 		return said
 	case said.Kind == kind || said.Kind == "":
-		return Cause{kind, said.Line}
+		return Cause{Kind: kind, Line: said.Line}
 	}
 	return Cause{Kind: kind}
 }

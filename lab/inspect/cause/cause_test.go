@@ -17,17 +17,18 @@ func TestFromLog(t *testing.T) {
 		want    Cause
 	}{
 		"etcd 3.4": {log: "2026-01-02 03:04:05.678901 C | mvcc/backend: cannot open database at db (invalid database)\r\npanic: cannot open database at db (invalid database)" + stack,
-			want: Cause{DatabaseDamaged, "fatal: cannot open database at db (invalid database)"}},
+			want: Cause{Kind: DatabaseDamaged, Line: "fatal: cannot open database at db (invalid database)"}},
 		"the host before the data": {log: `{"level":"panic","msg":"failed to open database","error":"open db: permission denied"}` + "\npanic: failed to open database" + stack,
-			want: Cause{Permission, "panic: failed to open database: open db: permission denied"}},
+			want: Cause{Kind: Permission, Line: "panic: failed to open database: open db: permission denied"}},
 		"unknown": {log: start + "panic: something new" + stack + "etcd.service: Failed with result 'exit-code'.\n", want: Cause{Line: "panic: something new"}},
 		"etcd 3.4 in the journal": {log: "etcd Version: 3.4.23\nmkdir snap: permission denied\netcd.service: Main process exited, code=exited, status=1/FAILURE\nFailed to start etcd.\n",
-			want: Cause{Permission, "mkdir snap: permission denied"}},
+			want: Cause{Kind: Permission, Line: "mkdir snap: permission denied"}},
 		"of an earlier run":          {log: start + crc + start},
 		"of an earlier run, running": {log: start + crc, running: true},
-		"a flag after a good run":    {log: start + "flag provided but not defined: -x\nUsage:\n", want: Cause{UnknownFlag, "flag provided but not defined: -x"}},
-		"a warning, then stopped":    {log: start + `{"level":"warn","msg":"rejected connection","error":"tls: bad certificate"}`},
-		"escape sequences":           {log: `{"level":"fatal","msg":"a\u001b[2J\nb"}`, want: Cause{Line: "fatal: a [2J b"}},
+		"a flag after a good run": {log: start + "flag provided but not defined: -x\nUsage:\n",
+			want: Cause{Kind: UnknownFlag, Line: "flag provided but not defined: -x"}},
+		"a warning, then stopped": {log: start + `{"level":"warn","msg":"rejected connection","error":"tls: bad certificate"}`},
+		"escape sequences":        {log: `{"level":"fatal","msg":"a\u001b[2J\nb"}`, want: Cause{Line: "fatal: a [2J b"}},
 	} {
 		if got := FromLog(c.log, c.running); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, []string{string(got.Kind), got.Line}, []string{string(c.want.Kind), c.want.Line})
@@ -58,5 +59,17 @@ func TestSystemdsLineCountsIfEtcdHasSaidNothing(t *testing.T) {
 	const log = "Starting kv.service...\nkv.service: Main process exited, code=exited, status=203/EXEC\nFailed to start kv.service.\n"
 	if got := FromLog(log, false); got.Kind != NoBinary {
 		t.Errorf("%+v", got)
+	}
+}
+
+func TestOldBinaryNamesBothVersions(t *testing.T) {
+	for _, log := range []string{
+		`{"level":"fatal","msg":"invalid downgrade; server version is lower",` +
+			`"current-server-version":"3.4.23","determined-cluster-version":"3.5"}`,
+		"etcd Version: 3.4.23\npanic: cluster cannot be downgraded (lower than determined cluster version: 3.5).",
+	} {
+		if got := FromLog(log, false).String(); !strings.Contains(got, "it is version 3.4.23, and the data needs 3.5 ") {
+			t.Error(got)
+		}
 	}
 }

@@ -9,6 +9,7 @@ const (
 	Unusable         Kind = "unusable"
 	DiskFull         Kind = "disk-full"
 	Permission       Kind = "permission"
+	ClosedParent     Kind = "closed-parent"
 	Locked           Kind = "locked"
 	PortInUse        Kind = "port-in-use"
 	AddressGone      Kind = "address-gone"
@@ -38,7 +39,7 @@ type row struct {
 	fatal, waiting []string
 	says           string
 	// fix is what to do on the host, with or without a quorum. After that the member starts with its data.
-	// A line that begins with # is for people. {data} is the data directory, {user} the user of etcd.
+	// A line that begins with # is for people. {data} is the data directory, {user} the user of etcd, {path} Cause.Path.
 	// Without a fix, the member needs the data of another one.
 	fix []string
 	// damage says that etcd can't read the data, whatever the other members do.
@@ -60,6 +61,10 @@ func table() []row {
 		kind: Permission, fatal: []string{"permission denied", "error listing data dir", "read-only file system"},
 		says: "it doesn't have permission to use one of its files",
 		fix:  []string{"chown -R {user}: {data}", "# if etcd names a key or a certificate, make it readable by {user}. A read-only disk must be remounted"},
+	}, {
+		kind: ClosedParent, // only its host shows it
+		says: "its user may not enter {path}, a directory above its data",
+		fix:  []string{"# let {user} pass through that directory, or move the data elsewhere", "chmod a+x {path}"},
 	}, {
 		kind: Locked, fatal: []string{"file already locked"}, waiting: []string{"db file is flocked by another process", "another etcd process is using"},
 		says: "another process has locked its data",

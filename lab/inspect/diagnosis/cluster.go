@@ -2,7 +2,6 @@ package diagnosis
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
@@ -21,6 +20,7 @@ type cluster struct {
 	survey   *Survey
 	split    *survey.Split // set if it stands for all sides of a split brain
 	voters   []member
+	learners []member
 	complete bool // voters are known to be all
 	serves   bool
 }
@@ -31,15 +31,11 @@ type server struct {
 	host *found.Host
 }
 
-// condition is what is known of a member.
-type condition int
+// isOnReadHost tells that the server's host was searched, so that its settings, disks and certificates were in reach.
+func (s server) isOnReadHost() bool { return len(s.host.Addresses) > 0 }
 
-const (
-	unknown  condition = iota
-	works              // it has a leader
-	noLeader           // it answers, and has none
-	down               // it was seen not to work
-)
+// hasOnlyClientPort tells that nothing but its answers could be read.
+func (s server) hasOnlyClientPort() bool { return !s.isOnReadHost() && s.DataDir == "" }
 
 func (s *Survey) listServers() (all []server) {
 	for i := range s.Hosts {
@@ -57,17 +53,23 @@ func (s *Survey) listClusters() []*cluster {
 		isOld := !x.Wanted && x.PID == 0 && !isListed(s.Hosts, x.Server)
 		return isOld || slices.ContainsFunc(splits, func(c *cluster) bool { return slices.Contains(c.servers, x) })
 	})
+	// A search of hosts may find any servers. Otherwise they were given as the members of one cluster.
 	clusters := []*cluster{{servers: servers}}
-	if s.Access == ByHosts || len(servers) == 0 {
+	if len(servers) == 0 || slices.ContainsFunc(servers, server.isOnReadHost) {
 		clusters = groupServers(servers)
 	}
 
+	isLab := s.Access == ByNodes // its nodes are its members
 	for _, c := range clusters {
 		c.survey = s
-		c.voters, c.complete = c.listMembers(s.Hosts)
-		c.serves = c.count(works) > 0 && !c.isMostlyStopped()
+		if !isLab {
+			c.members = c.findNewestList()
+		}
+		c.listMembers()
+		c.complete = isLab || len(c.members) > 0
+		c.serves = c.count(isServing) > 0 && !c.isMostlyStopped()
 		switch first := c.servers[0]; {
-		case s.Access == ByNodes:
+		case isLab:
 			c.label = "the cluster"
 		case len(clusters) == 1:
 			c.label = "etcd"
@@ -97,15 +99,15 @@ func groupServers(servers []server) (clusters []*cluster) {
 		}
 		clusters[at].servers = append(clusters[at].servers, s)
 	}
-
-	for _, c := range clusters {
-		var all []*found.Server
-		for _, s := range c.servers {
-			all = append(all, s.Server)
-		}
-		c.members = found.FindNewest(all).Members
-	}
 	return clusters
+}
+
+func (c *cluster) findNewestList() []etcd.Listed {
+	var all []*found.Server
+	for _, s := range c.servers {
+		all = append(all, s.Server)
+	}
+	return found.FindNewest(all).Members
 }
 
 func (s server) isRelated(other server) bool { return s.expects(other) || other.expects(s) }
@@ -128,22 +130,11 @@ func (s server) expects(other server) bool {
 
 func (c *cluster) key() string { return c.servers[0].host.Name + ":" + c.servers[0].DataDir }
 
-func (c *cluster) names(is condition) (names []string) {
-	for _, m := range c.voters {
-		if m.is == is {
-			names = append(names, m.name)
-		}
-	}
-	return names
-}
-
-func (c *cluster) count(is condition) int { return len(c.names(is)) }
-
 // isMostlyStopped outweighs a leader, which notices only after an election timeout that it has lost the others.
 func (c *cluster) isMostlyStopped() bool {
 	stopped := 0
 	for _, m := range c.voters {
-		if m.is == down && m.on != nil && m.on.PID == 0 {
+		if isDown(m.record) && m.on != nil && m.on.PID == 0 {
 			stopped++
 		}
 	}
@@ -185,85 +176,6 @@ func (c *cluster) findServer(m etcd.Listed) *server {
 		}
 	}
 	return nil
-}
-
-func (c *cluster) conditionOf(s server) condition {
-	a := s.Answer
-	switch {
-	case s.Lost:
-		return down
-	case s.PID == 0 && s.Starting && !s.Restarting, s.PID != 0 && s.Problem != "":
-		return unknown
-	case s.PID == 0:
-		return down
-	case a.Serves():
-		return works // it checks for a leader first
-	case a.Status.Up, a.Health == survey.NoLeader:
-		return noLeader
-	case a.Refusal == etcd.NoAnswer && c.survey.Access != ByHosts:
-		return unknown // it was given only a moment
-	case a.Refusal == etcd.NoAnswer, a.Refusal == etcd.ClosedPort:
-		return down
-	}
-	return unknown
-}
-
-// member is a line of the member list with what is known of it.
-type member struct {
-	etcd.Listed
-	name string // of its host, or of the member if that is on none of the hosts
-	on   *server
-	is   condition
-}
-
-// listMembers finds out how all voting members are. Without a list, they are the servers on the hosts.
-func (c *cluster) listMembers(hosts []found.Host) (out []member, complete bool) {
-	for _, m := range c.members {
-		if m.Learner {
-			continue
-		}
-		x := member{Listed: m, name: m.Name, on: c.findServer(m)}
-		if x.on != nil {
-			x.name = x.on.host.Name
-			x.is = c.conditionOf(*x.on)
-		} else {
-			x.is = c.reach(m)
-			if h := c.findHost(hosts, m); h != nil && (m.Started() || len(h.Servers) == 0) {
-				x.name = h.Name
-			} else if x.name == "" {
-				x.name = strings.Join(m.PeerURLs, ",")
-			}
-		}
-		out = append(out, x)
-	}
-	if len(out) > 0 {
-		slices.SortFunc(out, func(a, b member) int { return strings.Compare(a.name, b.name) })
-		return out, true
-	}
-	for i := range c.servers {
-		s := &c.servers[i]
-		if !c.isLearner(*s) {
-			out = append(out, member{name: s.host.Name, on: s, is: c.conditionOf(*s)})
-		}
-	}
-	return out, c.survey.Access == ByNodes
-}
-
-// reach finds out whether members connect to one that is on none of the hosts. It may work although one of
-// them can't reach it.
-func (c *cluster) reach(m etcd.Listed) condition {
-	seen := unknown
-	for _, s := range c.servers {
-		for _, u := range m.PeerURLs {
-			switch s.host.Reached[u] {
-			case found.Open:
-				return unknown // something listens there
-			case found.Closed, found.Silent:
-				seen = down
-			}
-		}
-	}
-	return seen
 }
 
 // findHost finds the host that a member is on by its URLs; nil if it is none of them. A server may know it by

@@ -18,15 +18,13 @@ type stored struct {
 	on server
 }
 
-func (s server) revision() int64 { return max(s.Answer.Status.Revision, s.Stored.Revision) }
-
 // listCopies has the best first.
 func (c *cluster) listCopies() (all []stored) {
 	for _, s := range c.servers {
 		for _, x := range s.Copies {
 			if x.InUse {
 				x.Files = s.Stored
-				x.Files.Revision = s.revision()
+				x.Files.Revision = s.Revision()
 			}
 			all = append(all, stored{x, s})
 		}
@@ -75,7 +73,7 @@ func (c *cluster) explainCopies() (out []Finding) {
 			hasReadable = hasReadable || isReadable
 		}
 	}
-	if len(all) == 0 || c.serves && c.count(down) == 0 && len(out) == 0 {
+	if len(all) == 0 || c.serves && c.count(isDown) == 0 && len(out) == 0 {
 		return out
 	}
 
@@ -93,11 +91,11 @@ func (c *cluster) mayBeNewer(x stored) bool {
 	highest := int64(0)
 	unbroken := false // some member has its data from before the copy was set aside
 	for _, s := range c.servers {
-		if s.PID != 0 && s.revision() == 0 && s.Answer.Serves() {
+		if s.PID != 0 && s.Revision() == 0 && s.Answer.Serves() {
 			return false
 		}
-		highest = max(highest, s.revision())
-		unbroken = unbroken || s != x.on && (s.revision() > 1 || s.Stored.WAL && !s.isBlank())
+		highest = max(highest, s.Revision())
+		unbroken = unbroken || s != x.on && (s.Revision() > 1 || s.Stored.WAL && !s.hasNoKeys())
 	}
 	switch {
 	case x.InUse || x.on.Unmounted != "" || x.IsKept() && highest > 1:
@@ -110,7 +108,8 @@ func (c *cluster) mayBeNewer(x stored) bool {
 
 func (c *cluster) explainNewer(x stored) Finding {
 	what := "a copy that no member uses may have writes that the members lack: " + c.describeCopy(x)
-	fix := append([]string{"# if it was set aside on purpose, pack it into an archive. Otherwise:"}, x.on.adviseRecoverAll()...)
+	fix := append([]string{"# if it was set aside on purpose, pack it into an archive. If not, restore it or make a snapshot of it"},
+		x.on.adviseRecoverAll()...)
 	fix = append(fix, lab.Quote([]string{"etcdrill", "salvage", x.Member})+" --save FILE")
 	f := newFinding(Soon, "", what, fix, splitBrain)
 	if c.isEmpty() || !c.serves && c.split == nil {

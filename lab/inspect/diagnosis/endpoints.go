@@ -10,6 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/endpoint"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/health"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
@@ -18,43 +19,66 @@ func SurveyEndpoints(ctx context.Context, opened *endpoint.Cluster) *Survey {
 	s := &Survey{Access: ByEndpoints, At: time.Now()}
 	clients := opened.Only(func(*lab.Node) bool { return false })
 	for _, m := range opened.Members {
+		x := found.NewServer(m.Answer.URL, m.Answer.Status)
+		x.Record = *m
+		listed, isListed := x.FindListed(m.Members)
+		if isListed && !listed.Started() && !x.IsReachable() {
+			continue // there is no server yet, which is a finding of its own
+		}
 		node := opened.NewNode(m)
+		readEndpoint(ctx, opened, &x.Record, node)
 		clients.Nodes = append(clients.Nodes, node)
-		s.Hosts = append(s.Hosts, found.Host{Name: m.Name, Servers: []*found.Server{readEndpoint(ctx, m, node)}})
+		s.Hosts = append(s.Hosts, found.Host{Name: node.Name, Servers: []*found.Server{x}})
 	}
-	s.Hosts = append(s.Hosts, found.Host{Certificates: listCertificates(opened)})
+	s.Hosts = append(s.Hosts, found.Host{Certificates: listCertificates(ctx, opened)})
 	for _, c := range s.listClusters() {
 		s.test(ctx, c, clients, Options{})
+		c.markLost()
 	}
 	return s
 }
 
-func readEndpoint(ctx context.Context, m endpoint.Member, node *lab.Node) *found.Server {
-	s := found.NewServer(m.URL, m.Status)
+// markLost finds members that answer neither etcdrill nor, by their metrics, the other members.
+func (c *cluster) markLost() {
+	samples := c.survey.Tests[c.key()].Samples
+	if !slices.ContainsFunc(samples, func(s health.Sample) bool { return s.Connected != nil }) {
+		return
+	}
+	for _, x := range c.servers {
+		isConnected := slices.ContainsFunc(samples, func(s health.Sample) bool { return s.Connected[x.Member] })
+		x.Lost = x.Member != "" && x.Process() == survey.ProcessUnknown && !isConnected
+	}
+}
+
+// readEndpoint completes the record of a member that has not told its status.
+func readEndpoint(ctx context.Context, opened *endpoint.Cluster, r *survey.Record, node *lab.Node) {
+	a := &r.Answer
+	problem := opened.DescribeProblem(*a)
 	switch {
-	case m.Up:
-		return s
-	case m.NotCompared:
-		s.Problem = m.Problem() + ". Add a URL that leads to it to --endpoints"
-		return s
+	case a.Status.Up:
+		r.Problem = problem
+		return
+	case opened.IsOutOfReach(*a):
+		a.Refusal = etcd.NoAnswer // a stranger may have refused
+		r.Problem = problem + ". Add a URL that leads to it to --endpoints"
+		return
 	}
 
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
 	_, body, _ := node.EtcdProcess().Get(ctx, "/health")
-	s.Answer.Refusal = m.Refusal
-	s.Answer.Health = found.ParseHealth(body)
+	a.Health = found.ParseHealth(body)
 	switch {
-	case m.Refusal == etcd.ClosedPort && m.ID != "":
-	case s.Answer.Health == survey.NoLeader: // a login needs a quorum
-	case s.Answer.Health != "" && m.Refusal == etcd.NeedsLogin:
+	case a.Refusal == etcd.ClosedPort && r.Member != "":
+	case a.Health == survey.NoLeader: // a login needs a quorum
+	case a.Health != "" && a.Refusal == etcd.NeedsLogin:
 	default:
-		s.Problem = m.Problem()
+		a.Health = ""
+		r.Problem = problem
 	}
-	return s
 }
 
-func listCertificates(c *endpoint.Cluster) (all []found.Certificate) {
+func listCertificates(ctx context.Context, c *endpoint.Cluster) (all []found.Certificate) {
 	add := func(what string, x *x509.Certificate, where string) {
 		cert := found.Certificate{For: what, File: where, Until: x.NotAfter, Renew: "by hand"}
 		if x.IsCA {
@@ -67,9 +91,14 @@ func listCertificates(c *endpoint.Cluster) (all []found.Certificate) {
 	for _, pair := range c.TLS.Certificates {
 		add("client certificate", pair.Leaf, c.Spec.Adopt.Cert)
 	}
-	for _, m := range c.Members {
-		for _, x := range m.Chain {
-			add("server certificate", x, m.URL)
+	chains := make([][]*x509.Certificate, len(c.Members))
+	_ = lab.Each(c.Members, func(i int, m *survey.Record) error {
+		chains[i] = c.ReadChain(ctx, m.Answer)
+		return nil
+	})
+	for i, chain := range chains {
+		for _, x := range chain {
+			add("server certificate", x, c.Members[i].Answer.URL)
 		}
 	}
 	return all

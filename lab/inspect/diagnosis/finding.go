@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -29,6 +30,8 @@ type Finding struct {
 	// Fix are the commands that help, to be run on the host. A line that begins with # is for
 	// people.
 	Fix []string `json:"fix,omitempty"`
+	// Detail is What with the raw text of etcd or gRPC, if What leaves some of that out.
+	Detail string `json:"detail,omitempty"`
 
 	Remedy Remedy `json:"-"`
 
@@ -88,6 +91,9 @@ func (s *Survey) Diagnose() Diagnosis {
 		d.Findings = s.adaptToNodes(d.Findings)
 	}
 
+	for i := range d.Findings {
+		d.Findings[i].finish()
+	}
 	sortFindings(d.Findings)
 	switch {
 	case len(d.Findings) == 0:
@@ -143,13 +149,27 @@ func (s *Survey) explainHosts(out []Finding, clusters []*cluster) []Finding {
 		out = append(out, explainClock(h)...)
 	}
 	all := slices.Clone(out)
-	if s.Access == ByEndpoints {
-		return out
-	}
 	out = slices.DeleteFunc(out, func(f Finding) bool { // a server refuses what has expired
 		return f.Urgency == Unknown && f.rank == memberDown && slices.ContainsFunc(all, func(c Finding) bool { return c.rank == certificates && c.Urgency == Now && c.Host == f.Host })
 	})
 	return out
+}
+
+// finish moves what only programmers can read to Detail, and leaves no urgent finding without a next step.
+func (f *Finding) finish() {
+	const goStruct = ` ?\[?&?\{[A-Z]\w*:.*\}\]?`
+	const grpcFrame = `rpc error: code = \w+ desc = |connection error: desc = |transport: (?:Error while dialing:? )?`
+	plain := f.What
+	if strings.ContainsAny(plain, "{=") || strings.Contains(plain, "transport: ") { // most findings need no expression compiled
+		plain = regexp.MustCompile(goStruct+"|"+grpcFrame).ReplaceAllString(plain, "")
+	}
+	if plain != f.What {
+		f.Detail = f.What
+		f.What = plain
+	}
+	if f.Urgency == Now && len(f.Fix) == 0 {
+		f.Fix = []string{"# leave its files as they are. Deal with the other findings first, and then read the log of etcd there"}
+	}
 }
 
 // sortFindings orders findings, and makes their fixes safe to paste.

@@ -23,7 +23,7 @@ func explainUnreadable(h *found.Host, clusters []*cluster) Finding {
 	f := newFinding(Unknown, h.Name, "can't be read: "+h.Problem, []string{"# check its power, its network, and your login"}, unreachable)
 	for _, c := range clusters {
 		for _, m := range c.members {
-			if isAt(*h, m.PeerURLs) && c.reach(m) == down {
+			if isAt(*h, m.PeerURLs) && c.isUnreached(m) {
 				f.Urgency = Now
 				f.What += fmt.Sprintf(". Its member %s does not answer the other members either", m.Name)
 			}
@@ -40,6 +40,7 @@ func explainCertificates(h *found.Host, now time.Time) []Finding {
 		switch left := c.Until.Sub(now); {
 		case c.Problem != "":
 			f.Urgency, f.What = Unknown, fmt.Sprintf("the %s can't be read: %s", c.For, c.Problem)
+			f.Fix = []string{lab.Quote([]string{"ls", "-lL", c.File})}
 			out = append(out, f)
 			continue
 		case left < 0:
@@ -116,7 +117,7 @@ func explainEndpoints(h *found.Host, all []found.Host) []Finding {
 	if len(wrong) == 0 {
 		if len(unasked) > 0 && h.API.PID == 0 {
 			return []Finding{newFinding(Unknown, h.Name, "its API server uses etcd at "+lab.JoinAll(unasked)+", which could not be queried",
-				nil, wrongEndpoints)}
+				[]string{"# add the hosts of that etcd to the inventory"}, wrongEndpoints)}
 		}
 		return nil
 	}

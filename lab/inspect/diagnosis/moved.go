@@ -33,6 +33,9 @@ func (c *cluster) explainMoved(moved []member, n int) Finding {
 		fix = append(fix, fmt.Sprintf("# on %s: ip address add %s dev INTERFACE", m.name, m.findOld()))
 	}
 	what := fmt.Sprintf("%s has no quorum, because hosts have new addresses. Its %d members are looking for %s", c.label, n, lab.JoinAll(where))
+	if n == 1 {
+		what = fmt.Sprintf("%s has no quorum, because hosts have new addresses. Its only member is still set up as %s", c.label, where[0])
+	}
 	fix = append([]string{"# by hand: give the hosts their old addresses back, alongside the new ones:"}, fix...)
 	fix = append(fix, "# then tell the members the new ones, one at a time: "+moved[0].on.Etcdctl()+" member update ID --peer-urls=URL",
 		"# then change the addresses in the settings and certificates of all members, and remove the old ones")
@@ -66,7 +69,7 @@ func (s *server) adviseReaddress() []string {
 
 // explainMovedMembers is about single members of a cluster that serves.
 func (c *cluster) explainMovedMembers() (out []Finding) {
-	broken := slices.DeleteFunc(slices.Clone(c.voters), func(m member) bool { return m.is == works || !c.serves })
+	broken := slices.DeleteFunc(slices.Clone(c.voters), func(m member) bool { return isServing(m.record) || !c.serves })
 	for _, m := range findMoved(broken, found.MaybeMoved) {
 		f := newFinding(Unknown, m.name, "it is not working as a member of "+c.label, nil, unreachable)
 		out = append(out, addPossibleMove(f, []member{m}))

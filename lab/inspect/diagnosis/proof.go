@@ -52,19 +52,25 @@ func (c *cluster) explainTests(e *Evidence) []Finding {
 			e.NotChecked = append(e.NotChecked, "member "+m.name+", which could not be queried")
 		}
 	}
+	for _, m := range c.learners {
+		if isUnknown(m.record) {
+			e.NotChecked = append(e.NotChecked, "learner "+m.name+", which could not be queried")
+		}
+	}
 	if slices.ContainsFunc(c.servers, func(s server) bool { return s.NewWAL }) {
 		return nil // its own finding says why writes fail
 	}
 	findings := e.add(c.survey.Tests[c.key()])
-	switch c.survey.Access {
-	case ByHosts:
+	switch {
+	case slices.ContainsFunc(c.servers, server.isOnReadHost):
 		c.proveRestarts(e)
 		e.Empty = c.isEmpty() && len(c.servers) == len(c.survey.listServers())
-	case ByNodes:
-		if c.survey.Adopted {
-			e.NotChecked = append(e.NotChecked, "that the members would survive a restart (doctor tests that)")
+	case c.survey.Adopted:
+		e.NotChecked = append(e.NotChecked, "that the members would survive a restart (doctor tests that)")
+	case c.servers[0].hasOnlyClientPort():
+		if slices.ContainsFunc(c.survey.Tests[c.key()].Samples, func(s health.Sample) bool { return s.Quota == 0 }) {
+			e.NotChecked = append(e.NotChecked, "the room in its quota, which the client port doesn't tell")
 		}
-	case ByEndpoints:
 		e.NotChecked = append(e.NotChecked, "that the members would survive a restart (needs ssh)")
 		const what = "not checked, because an endpoint doesn't show them: disks, clocks, logs, peer certificates and Kubernetes"
 		findings = append(findings, newFinding(Advice, "", what, []string{"# with ssh access: etcdrill doctor --inventory FILE"}, later))
@@ -73,15 +79,16 @@ func (c *cluster) explainTests(e *Evidence) []Finding {
 }
 
 func (c *cluster) isEmpty() bool {
-	return !slices.ContainsFunc(c.servers, func(s server) bool { return s.revision() != 1 })
+	return !slices.ContainsFunc(c.servers, func(s server) bool { return s.Revision() != 1 })
 }
 
 func (c *cluster) proveRestarts(e *Evidence) {
 	untested := map[string][]string{} // by the reason
 	proved := 0
 	for _, s := range c.servers {
+		isCut := slices.ContainsFunc(c.listBrokenLinks(), func(l brokenLink) bool { return l.from == s && l.failsBothWays() })
 		switch next := s.NextStart; {
-		case len(explainHazards(s)) > 0:
+		case len(explainHazards(s)) > 0, isCut:
 			e.Fragile = append(e.Fragile, s.host.Name)
 		case next.Untested != "" || !next.Tested:
 			why := cmp.Or(next.Untested, "the test could not be run")
@@ -102,6 +109,9 @@ func (e *Evidence) add(r health.Report) []Finding {
 	switch r.Commits.Result {
 	case health.Proved:
 		e.Proved = append(e.Proved, r.Commits.Detail)
+	case health.OnlyRead:
+		e.Proved = append(e.Proved, r.Commits.Detail)
+		e.NotChecked = append(e.NotChecked, "that requests commit (the test is unsafe on etcd 3.5.0 to 3.5.4)")
 	case health.NeedsLogin:
 		e.NotChecked = append(e.NotChecked, "that requests commit (needs --user)")
 	case health.Refuted:

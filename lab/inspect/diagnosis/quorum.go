@@ -2,19 +2,20 @@ package diagnosis
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // explain says what is wrong with the cluster as a whole, and then with its members.
 func (c *cluster) explain() []Finding {
-	out := slices.Concat(c.explainHistories(), c.explainAlarms(), c.explainReleases(), c.explainWhole(), c.explainMovedMembers())
-	for _, m := range c.voters {
+	out := slices.Concat(c.explainHistories(), c.explainAlarms(), c.explainReleases(), c.explainWhole(), c.explainMovedMembers(),
+		c.explainBrokenLinks(), c.explainNames(), c.explainLearners())
+	for _, m := range slices.Concat(c.voters, c.learners) {
 		out = append(out, c.explainAbsent(m)...)
 	}
 	for _, s := range c.servers {
@@ -28,16 +29,19 @@ func (c *cluster) explainWhole() []Finding {
 	moved := findMoved(c.voters, found.Moved)
 	isStarting := slices.ContainsFunc(moved, func(m member) bool { return m.on.Starting })
 	switch {
-	case !c.serves && len(moved) > 0 && (c.count(unknown) < n || isStarting):
+	case !c.serves && len(moved) > 0 && (c.count(isUnknown) < n || isStarting):
 		return []Finding{c.explainMoved(moved, n).with(Readdress)}
 	case c.lacksQuorum():
 		return []Finding{addPossibleMove(c.explainQuorum(), findMoved(c.voters, found.MaybeMoved))}
-	case c.serves && slices.ContainsFunc(c.voters, func(m member) bool { return m.is == noLeader && m.on.Cause.Kind == "" }):
+	case c.serves && slices.ContainsFunc(c.voters, func(m member) bool { return isLeaderless(m.record) && m.on.Cause.Kind == "" }):
 		return []Finding{c.explainCut()}
-	case !c.complete || c.count(works) < n:
+	case !c.complete || c.count(isServing) < n:
 	case n == 1:
 		what := c.label + " has only one member: if its host is lost, so is all data since the last snapshot"
 		return []Finding{newFinding(Advice, "", what, []string{"# use three members"}, later)}
+	case n == 2:
+		what := c.label + " has 2 members, and tolerates the loss of 0: if either one fails, it refuses all writes"
+		return []Finding{newFinding(Advice, "", what, []string{"# add a third one. If it had three, find out what has removed one"}, later)}
 	case n%2 == 0:
 		what := fmt.Sprintf("%s has %d members, and tolerates the loss of %d, the same as %d members", c.label, n, lab.Tolerates(n), n-1)
 		return []Finding{newFinding(Advice, "", what, []string{"# add or remove one"}, later)}
@@ -53,15 +57,15 @@ func (c *cluster) lacksQuorum() bool {
 			n = max(n, strings.Count(s.Settings.All["initial-cluster"], "="))
 		}
 	}
-	return !c.serves && (c.count(noLeader) > 0 || c.count(down) > lab.Tolerates(n))
+	return !c.serves && (c.count(isLeaderless) > 0 || c.count(isDown) > lab.Tolerates(n))
 }
 
 // describe continues the name of a member of a cluster without a quorum.
 func (m member) describe() string {
 	switch {
-	case m.is == noLeader || m.is == works:
+	case isLeaderless(m.record) || isServing(m.record):
 		return "has no leader"
-	case m.is == unknown:
+	case isUnknown(m.record):
 		return "could not be queried"
 	case m.on == nil && !m.Started():
 		return "was added and never started"
@@ -82,27 +86,21 @@ type tally struct {
 func (c *cluster) tally() (t tally) {
 	for _, m := range c.voters {
 		switch {
-		case m.is == unknown:
+		case isUnknown(m.record):
 		case m.on == nil || m.on.Lost:
 			t.gone++
-		case m.on.isBlank():
+		case m.on.hasNoKeys():
 			t.empty++
 			if m.on.Stored.WAL {
 				t.founders++
 			}
-		case m.on.PID != 0:
+		case m.on.PID != 0 && m.on.Answer.Refusal != etcd.ClosedPort:
 			t.running++
-		case m.on.Cause.IsDamage():
+		case m.record.DataState() == survey.Damaged:
 			t.damaged++
 		}
 	}
 	return t
-}
-
-// isBlank tells that a server has no data, or only what it has made by starting without any.
-func (s server) isBlank() bool {
-	hasOnlyFounded := s.Stored.Revision == 1 && s.Stored.Applied <= uint64(len(s.Stored.PeerURLs))
-	return s.PID == 0 && s.Data == survey.Missing || hasOnlyFounded && !s.Cause.IsDamage()
 }
 
 func (c *cluster) explainQuorum() Finding {
@@ -123,7 +121,7 @@ func (c *cluster) explainQuorum() Finding {
 	case t.damaged > 0:
 		f.What += ". No member can start with its data. Data can be salvaged from their files, so don't delete any"
 		for _, s := range c.servers {
-			if !s.isBlank() {
+			if !s.hasNoKeys() {
 				f.Remedy.Sources = append(f.Remedy.Sources, s.host.Name)
 			}
 		}
@@ -146,13 +144,34 @@ func (c *cluster) adviseQuorum(t tally) []string {
 			"still have data: "+
 			"`etcdrill help incidents`", t.empty, n)}
 	case n == 1:
-		return nil
-	case t.running < need && c.count(unknown) == 0:
-		return []string{fmt.Sprintf("# start %d more of the %d members. Until then, all data stays on their disks", need-t.running, n)}
+		return []string{"# get its only member running"}
 	}
-	return []string{fmt.Sprintf("# %d of the %d members must be running and able to reach each other. Until then, all data "+
-		"stays on their disks",
-		need, n)}
+
+	step := fmt.Sprintf("# %d of the %d members must be running and able to reach each other", need, n)
+	if t.running < need && c.count(isUnknown) == 0 {
+		step = fmt.Sprintf("# start %d more of the %d members", need-t.running, n)
+	}
+	unseen := c.names(func(r *survey.Record) bool {
+		return r.Data == "" && r.DataState() == survey.DataUnknown && !isLeaderless(r)
+	})
+	switch {
+	case len(unseen) > 0:
+		return append([]string{step, "# etcdrill can't see whether there is still data on " + lab.JoinAll(unseen)}, c.adviseSurvivor()...)
+	case usable == n:
+		step += ". Until then, all data stays on their disks"
+	}
+	return []string{step}
+}
+
+// adviseSurvivor is for a member whose files are out of reach, so that explainCopies says nothing about it.
+func (c *cluster) adviseSurvivor() (fix []string) {
+	for _, s := range c.servers {
+		if s.Answer.Status.Up && s.hasOnlyClientPort() {
+			fix = append(fix, "# "+s.host.Name+" may have the last copy. Save it before it restarts, with your flags for TLS and the login:",
+				lab.Quote([]string{"etcdrill", "snapshot", "save", "--survivor", "--member", s.host.Name, "--endpoints", s.Answer.URL}))
+		}
+	}
+	return fix
 }
 
 func (c *cluster) adviseSalvage(usable int) []string {
@@ -174,42 +193,15 @@ func (c *cluster) adviseSalvage(usable int) []string {
 
 // explainCut is about members that can't reach the leader, which others can.
 func (c *cluster) explainCut() Finding {
-	alone := c.names(noLeader)
-	what := fmt.Sprintf("%s can't reach the leader of %s, which %s can", lab.JoinAll(alone), c.label, lab.JoinAll(c.names(works)))
+	alone := c.names(isLeaderless)
+	what := fmt.Sprintf("%s can't reach the leader of %s, which %s can", lab.JoinAll(alone), c.label, lab.JoinAll(c.names(isServing)))
 	fix := []string{"# check the network between them, and the log of " + alone[0]}
 	return newFinding(Now, "", what, fix, memberDown)
 }
 
-// explainBlocked finds peers that run, and whose ports a host doesn't reach.
-func (c *cluster) explainBlocked(s server) []Finding {
-	var blocked []string
-	for _, u := range slices.Sorted(maps.Keys(s.host.Reached)) {
-		reach := s.host.Reached[u]
-		isBlocked := slices.ContainsFunc(c.servers, func(peer server) bool {
-			listed, _ := peer.FindListed(s.Members)
-			listens := peer.IsReachable() && reach == found.Closed
-			// A container has another network than its host.
-			return slices.Contains(listed.PeerURLs, u) && isAt(*peer.host, []string{u}) && (listens || reach == found.Silent) && !s.InContainer()
-		})
-		if isBlocked {
-			blocked = append(blocked, u)
-		}
-	}
-	if len(blocked) == 0 {
-		return nil
-	}
-	what := fmt.Sprintf("%s can't connect to %s", s.host.Name, lab.JoinAll(blocked))
-	f := newFinding(Now, "", what, []string{"# check the firewalls and routes between them"}, unreachable)
-	if c.serves && s.Answer.Serves() {
-		f.Urgency = Soon
-	}
-	f.Remedy = Remedy{Member: s.host.Name, Before: f.Fix}
-	return []Finding{f}
-}
-
 // explainAbsent is about a member that is down, and for which no host has a server.
 func (c *cluster) explainAbsent(m member) []Finding {
-	if m.on != nil || m.is != down && m.Started() || len(findMoved(c.voters, found.Moved)) > 0 {
+	if m.on != nil || !isDown(m.record) && m.Started() || len(findMoved(c.voters, found.Moved)) > 0 {
 		return nil
 	}
 	at := strings.Join(m.PeerURLs, ", ")
@@ -230,12 +222,15 @@ func (c *cluster) explainAbsent(m member) []Finding {
 }
 
 func (c *cluster) explainUnstarted(m member) []Finding {
-	at := slices.IndexFunc(c.servers, func(s server) bool { return c.serves && s.Answer.Serves() })
+	at := slices.IndexFunc(c.servers, c.isServingVoter)
 	if at < 0 {
 		return nil // explainQuorum names it
 	}
 	s := c.servers[at]
-	what := fmt.Sprintf("a member was added at %s and never started. It counts for the quorum", strings.Join(m.PeerURLs, ", "))
+	what := fmt.Sprintf("a member was added at %s and never started", strings.Join(m.PeerURLs, ", "))
+	if !m.Learner {
+		what += ". It counts for the quorum"
+	}
 	fix := []string{"# unless it is about to start, remove it. On " + s.host.Name + ":",
 		s.Etcdctl() + login(s) + " member remove " + m.HexID()}
 	return []Finding{newFinding(Now, "", what, fix, stoppedUnits)}

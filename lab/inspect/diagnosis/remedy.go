@@ -7,6 +7,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // Remedy is what etcdrill can do about a finding. The zero Remedy is nothing.
@@ -16,10 +17,11 @@ type Remedy struct {
 	Cause  cause.Kind
 	// Before must be done on the member's host first. A line that begins with # is for people.
 	Before  []string
-	Failed  bool       // its last start has failed, and no fix is known
-	Alone   bool       // the member has writes that the cluster never had
-	Sources []string   // for Salvage: the hosts with files of the cluster
-	Copy    found.Copy // for RestoreCopy
+	Failed  bool          // its last start has failed, and no fix is known
+	Alone   bool          // the member has writes that the cluster never had
+	Sources []string      // for Salvage: the hosts with files of the cluster
+	Copy    found.Copy    // for RestoreCopy
+	Links   []survey.Link // that fail; recover may have a repair for their cause
 }
 
 // RemedyKind is a kind of change.

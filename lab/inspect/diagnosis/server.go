@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -37,7 +38,7 @@ func (c *cluster) explainServer(s server) []Finding {
 	f.Remedy.Cause = s.Cause.Kind
 	f.Remedy.Failed = s.PID == 0 && s.HasFailed() && (s.Cause.Kind == "" || s.Cause.IsDamage())
 	f.Remedy.Alone = s.Only != ""
-	f.Remedy.Before = s.Cause.Fix(s.DataDir, s.User)
+	f.Remedy.Before = s.fixCause()
 	switch {
 	case c.serves:
 	case f.Remedy.Before != nil:
@@ -46,6 +47,14 @@ func (c *cluster) explainServer(s server) []Finding {
 		f.Remedy.Kind = ByHand // the remedy of the quorum comes first
 	}
 	return []Finding{f}
+}
+
+// fixCause is empty if etcd only could not create its data directory. Whatever gives it data does that.
+func (s server) fixCause() []string {
+	if s.Cause.Kind == cause.Permission && s.DataState() == survey.NoData && strings.Contains(s.Cause.Line, "mkdir "+s.DataDir+": perm") {
+		return nil
+	}
+	return s.Cause.Fix(s.DataDir, s.User)
 }
 
 func (s server) newFinding(urgency Urgency, what string, fix ...string) Finding {
@@ -59,7 +68,7 @@ func (c *cluster) explainStopped(s server, name string) Finding {
 	if s.Cause.Kind != "" && s.Cause.Kind != cause.Removed {
 		log = ". It can't start, because " + s.Cause.String()
 	}
-	hostFix := s.Cause.Fix(s.DataDir, s.User)
+	hostFix := s.fixCause()
 	listed, isListed := s.FindListed(c.members)
 	hasList := c.serves && len(c.members) > 0
 
@@ -75,7 +84,8 @@ func (c *cluster) explainStopped(s server, name string) Finding {
 		what := fmt.Sprintf("%s, and has %s that the cluster never had. Don't start it: it would lose them", stopped, s.Only)
 		return s.newFinding(Now, what, s.adviseRecover()...).with(Rebuild)
 	case hasList && !isListed:
-		fix := append([]string{"# if that was meant, disable its unit or remove its manifest. Otherwise:"}, s.adviseRebuild(true)...)
+		fix := append([]string{"# if that was meant, disable its unit or remove its manifest. If not, it must join again"},
+			s.adviseRebuild(true)...)
 		return s.newFinding(Now, stopped+", and its member was removed from the cluster"+log, fix...).with(Join)
 	case s.Data == survey.Missing && s.Cause.Kind == cause.PeerCertificate: // a new member would be refused too
 		return s.newFinding(Now, because, hostFix...)
@@ -101,10 +111,15 @@ func (c *cluster) explainStopped(s server, name string) Finding {
 
 // adviseSearch is for a server without data.
 func (c *cluster) adviseSearch(s server) []string {
+	for _, x := range s.Copies {
+		if !c.serves && !x.InUse && !x.IsKept() && path.Base(x.Member) == "member" && x.Files.Revision > 1 {
+			return []string{"# " + path.Dir(x.Member) + " has data of this cluster. If it is this member's, set data-dir to that directory"}
+		}
+	}
 	fix := []string{"# find its data before you start it: is the disk mounted? Was another directory used before?",
 		lab.Quote([]string{"findmnt", "--target", s.DataDir}), "# an etcd without data could bootstrap an empty cluster"}
 	if c.serves {
-		return slices.Concat(fix, []string{"# only if its data is lost:"}, s.adviseRebuild(true))
+		return slices.Concat(fix, []string{"# let it join again only if its data is lost"}, s.adviseRebuild(true))
 	}
 	return fix
 }
@@ -125,16 +140,12 @@ func (c *cluster) explainRunning(s server, name string) Finding {
 		what := name + " was started without its WAL, and ignores writes: its database is ahead of the new WAL in " + s.WALDir
 		return s.newFinding(Now, what, "# keep its database, which has the keys. Stop etcd, move that WAL aside, and run etcdrill again")
 	case s.Cause.Kind != "":
-		return s.newFinding(Now, fmt.Sprintf("%s but not working, because %s", running, s.Cause), s.Cause.Fix(s.DataDir, s.User)...).with(Restart)
-	case s.Problem != "" && c.survey.Access == ByEndpoints:
-		return newFinding(Unknown, "", s.Problem, nil, unreachable)
-	case s.Problem != "" && c.survey.Access == ByNodes:
-		return s.newFinding(Unknown, "etcd does not answer, and its host can't tell why: "+s.Problem)
+		return s.newFinding(Now, fmt.Sprintf("%s but not working, because %s", running, s.Cause), s.fixCause()...).with(Restart)
 	case s.Problem != "":
-		return s.newFinding(Unknown, running+", but its settings are unknown, so it could not be queried: "+s.Problem)
+		return explainUnread(s, running)
 	case s.Pressure.CPU.Frozen:
 		return s.newFinding(Now, running+", but a signal has stopped it", fmt.Sprint("kill -CONT ", s.PID))
-	case c.serves && len(c.members) > 0 && !isListed && !a.Serves():
+	case c.serves && len(c.members) > 0 && !isListed && !a.Serves() && (a.Status.Up || s.isOnReadHost()):
 		return s.newFinding(Now, running+", but its member was removed from the cluster", "# stop it, and run etcdrill again")
 	case a.Health == survey.Sick && !a.Status.Up:
 		return s.newFinding(Now, name+" reports that it is unhealthy", "# with --user, etcdrill can tell why", s.Etcdctl()+" alarm list"+login(s))
@@ -142,6 +153,21 @@ func (c *cluster) explainRunning(s server, name string) Finding {
 		return Finding{}
 	}
 	return c.explainRefusal(s, name, running)
+}
+
+// explainUnread is about a server of which something could not be read.
+func explainUnread(s server, running string) Finding {
+	switch {
+	case s.hasOnlyClientPort() && s.Lost:
+		what := "it is down or cut off: it doesn't answer here, and the members that do have no connection to it"
+		return s.newFinding(Now, what, "# check its process or its Pod, and its log")
+	case s.hasOnlyClientPort():
+		return newFinding(Unknown, "", s.Problem, nil, unreachable) // the problem has the next step
+	case s.PID == survey.SomePID:
+		return s.newFinding(Unknown, "etcd does not answer, and its host can't tell why: "+s.Problem, "# check the host's power and network")
+	}
+	what := running + ", but its settings are unknown, so it could not be queried: " + s.Problem
+	return s.newFinding(Unknown, what, "# log in as root, or as a user that may use sudo")
 }
 
 func (c *cluster) explainRefusal(s server, name, running string) Finding {
@@ -156,9 +182,12 @@ func (c *cluster) explainRefusal(s server, name, running string) Finding {
 	case etcd.ClosedPort:
 		return s.newFinding(Now, "nothing is listening on "+a.URL, "# it may have just started. Otherwise, check its log")
 	case etcd.NoAnswer:
+		if len(s.BrokenLinks()) > 0 {
+			return s.newFinding(Now, running+", and waits for the members that it can't reach", "# repair its links first")
+		}
 		f := s.newFinding(Now, running+" and does not answer at "+a.URL,
 			"# without a quorum, it may be waiting for the other members. Otherwise, check its disk and its log")
-		if c.conditionOf(s) == unknown && !c.serves {
+		if isUnknown(&s.Record) && !c.serves {
 			f.Urgency = Unknown
 			f.What += ". etcdrill can't tell whether it is only slow"
 		}
@@ -265,7 +294,7 @@ func (c *cluster) explainAlarms() []Finding {
 			switch {
 			case a == "NOSPACE" && c.serves:
 				f = f.with(FreeSpace)
-			case a == "CORRUPT" && c.count(works) == len(c.voters):
+			case a == "CORRUPT" && c.count(isServing) == len(c.voters):
 				f = f.with(Repair)
 			}
 			out = append(out, f)
@@ -293,17 +322,22 @@ func explainAlarm(a, label, host, ctl string, revision int64) Finding {
 // explainReleases names known bugs of the releases that the members run. No release that repairs them is
 // further away than a patch.
 func (c *cluster) explainReleases() (out []Finding) {
-	var seen []string
-	for _, s := range c.servers {
-		version := s.Answer.Status.Version
-		if slices.Contains(seen, version) {
-			continue
-		}
-		seen = append(seen, version)
+	for _, version := range c.listReleases() {
 		if r := knownbugs.Look(version); r.Upgrade != "" {
 			out = append(out, newFinding(Advice, "", fmt.Sprintf("%s: %s", c.label, r),
 				[]string{"# `etcdrill known-bugs --etcd " + r.Core + "` lists them"}, later))
 		}
 	}
 	return out
+}
+
+// listReleases has each version once that a member has told.
+func (c *cluster) listReleases() (releases []string) {
+	for _, s := range c.servers {
+		version := s.Answer.Status.Version
+		if version != "" && !slices.Contains(releases, version) {
+			releases = append(releases, version)
+		}
+	}
+	return releases
 }

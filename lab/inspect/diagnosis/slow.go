@@ -32,7 +32,7 @@ func (c *cluster) explainSlowness() (out []Finding) {
 		out = slices.Concat(out, explainOOMKill(s), c.explainQuota(s, sample))
 	}
 	if len(slow) == 0 { // each of these delays requests as a link does
-		slow = c.explainLinks(report)
+		slow = c.explainSlowLinks(report)
 	}
 	for _, f := range slow {
 		if report.Commits.Result == health.Refuted {
@@ -126,8 +126,8 @@ func explainOOMKill(s server) []Finding {
 	return warning
 }
 
-// explainLinks compares requests through the followers with those through the leader: they make one more round trip.
-func (c *cluster) explainLinks(report health.Report) (out []Finding) {
+// explainSlowLinks compares requests through the followers with those through the leader: they make one more round trip.
+func (c *cluster) explainSlowLinks(report health.Report) (out []Finding) {
 	at := slices.IndexFunc(report.Samples, func(s health.Sample) bool { return s.Leads && s.Delay != 0 })
 	if at < 0 || report.Commits.Result == health.Refuted {
 		return c.explainRoundTrips()
@@ -154,6 +154,9 @@ const checkLink = "check its network. If the members are far apart, raise heartb
 // explainRoundTrips blames a member to which all others have measured a slow link.
 func (c *cluster) explainRoundTrips() (out []Finding) {
 	for _, s := range c.servers {
+		if !s.IsReachable() {
+			continue // its peers count a probe that fails as a slow one
+		}
 		var trips []health.Mean
 		for _, other := range c.servers {
 			if trip := c.sampleOf(other).RoundTrips[s.Member]; trip.Count > 0 {
@@ -199,13 +202,9 @@ func explainChurn(samples []health.Sample) []Finding {
 
 func (c *cluster) explainQuota(s server, sample health.Sample) []Finding {
 	size := max(sample.Size, s.Answer.Status.DBSize)
-	switch {
-	case sample.Quota > 0 && float64(size) > fullShare*float64(sample.Quota):
-		what := fmt.Sprintf("its database uses %d%% of its quota of %s", 100*size/sample.Quota, lab.Bytes(sample.Quota))
-		return newWarning(s.host.Name, what, "compact and defragment it, or raise quota-backend-bytes")
-	case sample.Quota == 0 && sample.Member != "" && c.survey.Access == ByEndpoints:
-		what := fmt.Sprintf("its database has %d MiB, but its quota is unknown, because %s/metrics doesn't tell it", size>>20, s.Answer.URL)
-		return []Finding{newFinding(Unknown, s.host.Name, what, nil, diskFull)}
+	if sample.Quota <= 0 || float64(size) <= fullShare*float64(sample.Quota) {
+		return nil
 	}
-	return nil
+	what := fmt.Sprintf("its database uses %d%% of its quota of %s", 100*size/sample.Quota, lab.Bytes(sample.Quota))
+	return newWarning(s.host.Name, what, "compact and defragment it, or raise quota-backend-bytes")
 }

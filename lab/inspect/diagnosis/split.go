@@ -78,7 +78,7 @@ func (c *cluster) explainHistories() []Finding {
 	switch {
 	case !c.serves:
 		f = f.with(RecoverQuorum)
-	case c.count(works) == len(c.voters):
+	case c.count(isServing) == len(c.voters):
 		f = f.with(Repair)
 	default:
 		f = f.with(KeepSide)

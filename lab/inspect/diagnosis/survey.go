@@ -76,6 +76,7 @@ func SurveyHosts(ctx context.Context, seen []found.Host, ways []lab.Host, access
 	found.Ask(ctx, seen, ways, access)
 	onEach(ctx, ways, func(ctx context.Context, i int) {
 		seen[i].ReadDetails(ctx, ways[i])
+		seen[i].FindClosedParents(ctx, ways[i])
 		seen[i].FindCopies(ctx, ways[i])
 	})
 	s.Upgrades = ReadUpgrades(ctx, seen, ways)
@@ -136,7 +137,7 @@ func SurveyNodes(ctx context.Context, opened *lab.Cluster, look []lab.Status, o 
 
 // test does what needs the cluster as a whole. clients has a node for each of its servers, in their order.
 func (s *Survey) test(ctx context.Context, c *cluster, clients *lab.Cluster, o Options) {
-	serving := slices.IndexFunc(c.servers, func(x server) bool { return c.serves && x.Answer.Serves() })
+	serving := slices.IndexFunc(c.servers, c.isServingVoter)
 	_ = lab.Each(c.servers, func(i int, x server) error {
 		if x.Stored.WAL && !x.IsReachable() && serving >= 0 {
 			x.Only = findOnly(ctx, clients, clients.Nodes[i], clients.Nodes[serving])
@@ -148,11 +149,15 @@ func (s *Survey) test(ctx context.Context, c *cluster, clients *lab.Cluster, o O
 		return nil
 	})
 
+	if !o.Quick {
+		c.readLinks(ctx, clients)
+	}
+
 	scope := health.Agreement
 	switch {
 	case !c.serves:
 		scope = health.MetricsOnly
-	case c.count(down)+c.count(noLeader) > 0 || slices.ContainsFunc(c.servers, server.hasAlarm):
+	case c.count(isDown)+c.count(isLeaderless) > 0 || slices.ContainsFunc(c.servers, server.hasAlarm):
 		scope = health.Commits
 	}
 	tested := clients.Only(func(m *lab.Node) bool {
@@ -168,7 +173,7 @@ func (s *Survey) test(ctx context.Context, c *cluster, clients *lab.Cluster, o O
 	if o.Quick {
 		s.Tests[c.key()] = health.Glance(ctx, tested, scope)
 	} else {
-		s.Tests[c.key()] = health.Prove(ctx, tested, scope)
+		s.Tests[c.key()] = health.Prove(ctx, tested, scope, c.listReleases()...)
 	}
 }
 

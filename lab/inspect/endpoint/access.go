@@ -58,9 +58,10 @@ func loadTLS(access lab.Adopt) (*tls.Config, error) {
 }
 
 // newNode gives the node a configuration file, which can't be read, so that nothing assumes etcd's defaults.
-func newNode(c *lab.Cluster, m Member) *lab.Node {
-	h := dialer{name: m.Name, url: m.URL}
-	return &lab.Node{Name: m.Name, Host: h, Etcd: lab.Etcd{Service: h, ClientURL: m.URL, LocalURL: m.URL, HealthURL: m.URL, HealthTLS: c.TLS, DataDir: "/", Config: "/"}}
+func newNode(c *lab.Cluster, name, url string) *lab.Node {
+	h := dialer{name: name, url: url}
+	return &lab.Node{Name: name, Host: h,
+		Etcd: lab.Etcd{Service: h, ClientURL: url, LocalURL: url, HealthURL: url, HealthTLS: c.TLS, DataDir: "/", Config: "/"}}
 }
 
 // dialLimit is short, because firewalls drop connections to advertised URLs without an answer.

@@ -18,50 +18,17 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // Cluster is what the endpoints have told.
 type Cluster struct {
-	*lab.Cluster          // read-only. Its nodes are the members that answer
-	Members      []Member // all, and the endpoints that don't answer
-	List         etcd.Membership
-}
-
-// Member is a member, or an endpoint that leads to none.
-type Member struct {
-	lab.Status
-	URL string `json:"endpoint"`
-	// NotCompared says that it can't be reached from here, and nobody said that it could. It may well be up.
-	NotCompared bool `json:"notCompared,omitempty"`
-
-	Refusal etcd.Refusal        `json:"-"`
-	Chain   []*x509.Certificate `json:"-"` // of the server, its own first
-	list    etcd.Membership
-}
-
-// State is a word for a table.
-func (m Member) State() string {
-	switch {
-	case m.Up:
-		return "up"
-	case m.NotCompared:
-		return "not compared"
-	case m.Refusal == etcd.ClosedPort:
-		return "down"
-	}
-	return "unknown"
-}
-
-// Problem says why a member didn't answer, and what to do.
-func (m Member) Problem() string {
-	if m.NotCompared {
-		return fmt.Sprintf("%s is not compared, because it can't be reached from here (%s)", m.Name, m.Error)
-	}
-	return fmt.Sprintf("can't query %s: %s%s", m.URL, m.Error, map[etcd.Refusal]string{
-		etcd.NeedsLogin:  ". Authentication is enabled: give --user, with a user that has the root role",
-		etcd.NeedsClient: ". Give a client certificate that etcd accepts, with --cert and --key",
-		etcd.OtherReason: ". Check the scheme, --cacert and the password. A login also needs a quorum",
-	}[m.Refusal])
+	*lab.Cluster // read-only. Its nodes are the members that answer
+	// Members has a record for each member, and for each endpoint that leads to none. Their names are in their statuses.
+	Members []*survey.Record
+	List    etcd.Membership
+	// Proxy is the endpoint of a gRPC proxy, if no other endpoint has told the member list that it hides.
+	Proxy string
 }
 
 // Silence is an error if no endpoint has answered.
@@ -69,11 +36,7 @@ func (c *Cluster) Silence() error {
 	if len(c.Nodes) > 0 {
 		return nil
 	}
-	var errs []error
-	for _, m := range c.Members {
-		errs = append(errs, errors.New(m.Problem()))
-	}
-	return errors.Join(errs...)
+	return errors.New(strings.Join(c.ListProblems(), "\n"))
 }
 
 // CheckAccess is an error if no key can be read. Some etcd versions tell their status to anybody.
@@ -119,88 +82,147 @@ func Open(ctx context.Context, endpoints []string, access lab.Adopt, o Options) 
 	}
 	c.TLS.InsecureSkipVerify = o.SkipVerify
 
-	typed := make([]Member, len(urls))
+	typed := make([]*survey.Record, len(urls))
+	lists := make([]etcd.Membership, len(urls))
 	_ = lab.Each(urls, func(i int, url string) error {
-		typed[i] = ask(ctx, c.Cluster, url)
+		typed[i], lists[i] = ask(ctx, c.Cluster, url)
 		return nil
 	})
-	var newest Member
-	for _, m := range typed {
-		if m.Up && newest.Up && m.Cluster != newest.Cluster {
-			return nil, fmt.Errorf("--endpoints: %s and %s belong to different clusters, %s and %s: name only those of one", newest.URL, m.URL, newest.Cluster, m.Cluster)
+	if err := c.chooseList(typed, lists); err != nil {
+		return nil, err
+	}
+	c.addMembers(ctx, typed)
+	return c, nil
+}
+
+// chooseList takes the member list of the endpoint that has applied most.
+func (c *Cluster) chooseList(typed []*survey.Record, lists []etcd.Membership) error {
+	var newest survey.Answer
+	for i, m := range typed {
+		status := m.Answer.Status
+		if !status.Up {
+			continue
 		}
-		if m.Up && (len(c.List.Members) == 0 || len(m.list.Members) > 0 && m.Applied > newest.Applied) {
-			newest, c.List = m, m.list
+		if newest.Status.Up && status.Cluster != newest.Status.Cluster {
+			return fmt.Errorf("--endpoints: %s and %s belong to different clusters, %s and %s: name only those of one",
+				newest.URL, m.Answer.URL, newest.Status.Cluster, status.Cluster)
+		}
+		list := lists[i]
+		if _, isProxy := list.ByID(0); isProxy { // it lists itself, without an ID
+			c.Proxy = m.Answer.URL
+			list = etcd.Membership{}
+		}
+		if len(c.List.Members) == 0 || len(list.Members) > 0 && status.Applied > newest.Status.Applied {
+			newest = m.Answer
+			c.List = list
 		}
 	}
-	c.ID, c.Members = "endpoints-"+newest.Cluster, make([]Member, len(c.List.Members))
+	if len(c.List.Members) > 0 {
+		c.Proxy = ""
+	}
+	c.ID = "endpoints-" + newest.Status.Cluster
+	return nil
+}
+
+func (c *Cluster) addMembers(ctx context.Context, typed []*survey.Record) {
+	c.Members = make([]*survey.Record, len(c.List.Members))
 	_ = lab.Each(c.List.Members, func(i int, l etcd.Listed) error {
 		c.Members[i] = c.findMember(ctx, l, typed)
 		return nil
 	})
-	slices.SortFunc(c.Members, func(a, b Member) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(c.Members, func(a, b *survey.Record) int { return strings.Compare(a.Answer.Status.Name, b.Answer.Status.Name) })
 	for _, m := range typed {
-		if !slices.ContainsFunc(c.Members, func(o Member) bool { return o.URL == m.URL || m.Up && o.ID == m.ID }) {
+		isSame := func(o *survey.Record) bool {
+			return o.Answer.URL == m.Answer.URL || m.Answer.Status.Up && o.Member == m.Member
+		}
+		if !slices.ContainsFunc(c.Members, isSame) {
 			c.Members = append(c.Members, m)
 		}
 	}
 	for _, m := range c.Members {
-		if m.Up {
+		if m.Answer.Status.Up {
 			c.Nodes = append(c.Nodes, c.NewNode(m))
 		}
 	}
-	return c, nil
 }
 
 // findMember prefers an advertised URL, because an endpoint may be a balancer that leads to another member each time.
-func (c *Cluster) findMember(ctx context.Context, l etcd.Listed, typed []Member) Member {
-	out := Member{Status: lab.Status{Error: "it advertises no usable client URL"}, NotCompared: true}
+func (c *Cluster) findMember(ctx context.Context, l etcd.Listed, typed []*survey.Record) *survey.Record {
+	answer := c.askAdvertised(ctx, l, typed)
+	at := slices.IndexFunc(typed, func(m *survey.Record) bool { return m.Member == l.HexID() })
+	if at >= 0 && !answer.Status.Up {
+		answer = typed[at].Answer
+	}
+
+	answer.Status.Name = cmp.Or(l.Name, l.HexID())
+	answer.Status.ID = l.HexID()
+	answer.Status.Cluster = etcd.HexID(c.List.Cluster)
+	if slices.ContainsFunc(c.List.Members, func(o etcd.Listed) bool { return o.ID != l.ID && o.Name == l.Name }) {
+		answer.Status.Name = l.HexID()
+	}
+	record := newRecord(answer)
+	record.Members = c.List.Members
+	return record
+}
+
+func (c *Cluster) askAdvertised(ctx context.Context, l etcd.Listed, typed []*survey.Record) survey.Answer {
 	// An advertised URL may lead to a stranger from here, who must not get the password. Members accept the token.
-	access, guarded := *c.Spec.Adopt, *c.Cluster
-	access.Password, guarded.Spec.Adopt = "", &access
-	secure := !slices.ContainsFunc(typed, func(m Member) bool { return strings.HasPrefix(m.URL, "http:") })
+	access := *c.Spec.Adopt
+	access.Password = ""
+	guarded := *c.Cluster
+	guarded.Spec.Adopt = &access
+	allowsPlain := slices.ContainsFunc(typed, func(m *survey.Record) bool { return strings.HasPrefix(m.Answer.URL, "http:") })
+
+	answer := survey.Answer{Status: lab.Status{Error: "it advertises no usable client URL"}}
 	for _, url := range l.ClientURLs {
-		if i := slices.IndexFunc(typed, func(m Member) bool { return m.URL == url }); i >= 0 {
-			out = typed[i]
-		} else if out.NotCompared && (strings.HasPrefix(url, "https:") || strings.HasPrefix(url, "http:") && !secure) {
-			out = ask(ctx, &guarded, url)
-			out.NotCompared = !out.Up
+		at := slices.IndexFunc(typed, func(m *survey.Record) bool { return m.Answer.URL == url })
+		isAllowed := strings.HasPrefix(url, "https:") || strings.HasPrefix(url, "http:") && allowsPlain
+		switch {
+		case at >= 0:
+			answer = typed[at].Answer
+		case isAllowed && c.IsOutOfReach(answer):
+			record, _ := ask(ctx, &guarded, url)
+			answer = record.Answer
 		}
-		if out.Up && (out.ID != l.HexID() || out.Cluster != etcd.HexID(c.List.Cluster)) {
-			out = Member{Status: lab.Status{Error: "another etcd answers at " + url}, NotCompared: true}
-		} else if out.Up {
+		if !answer.Status.Up {
+			continue
+		}
+		if answer.Status.ID == l.HexID() && answer.Status.Cluster == etcd.HexID(c.List.Cluster) {
 			break
 		}
+		answer = survey.Answer{Status: lab.Status{Error: "another etcd answers at " + url}}
 	}
-	if i := slices.IndexFunc(typed, func(m Member) bool { return m.ID == l.HexID() }); i >= 0 && !out.Up {
-		out = typed[i]
-	}
-	out.Name, out.ID, out.Cluster = cmp.Or(l.Name, l.HexID()), l.HexID(), etcd.HexID(c.List.Cluster)
-	if slices.ContainsFunc(c.List.Members, func(o etcd.Listed) bool { return o.ID != l.ID && o.Name == l.Name }) {
-		out.Name = l.HexID()
-	}
-	return out
+	return answer
 }
 
-func ask(ctx context.Context, c *lab.Cluster, url string) Member {
+// IsOutOfReach tells that a member can't be reached from here, and nobody said that it could. It may well be up.
+func (c *Cluster) IsOutOfReach(a survey.Answer) bool {
+	return !a.Status.Up && !slices.Contains(c.Spec.Adopt.Direct.Endpoints, a.URL)
+}
+
+func newRecord(a survey.Answer) *survey.Record {
+	a.Why = a.Status.Error
+	return &survey.Record{PID: survey.SomePID, Wanted: true, Answer: a, Member: a.Status.ID, Cluster: a.Status.Cluster}
+}
+
+func ask(ctx context.Context, c *lab.Cluster, url string) (*survey.Record, etcd.Membership) {
 	ctx, cancel := context.WithTimeout(ctx, c.Spec.Long(askLimit))
 	defer cancel()
-	m := Member{URL: url, Status: lab.Status{Name: address.ParseURL(url).Host}}
-	status, list, refusal, err := etcd.AskNode(ctx, c, newNode(c, m))
-	if m.list, m.Refusal = list, refusal; err == nil {
-		m.Status = status
-	} else {
-		m.Error = etcd.RefusalText(err)
+	name := address.HostPort(url)
+	status, list, refusal, err := etcd.AskNode(ctx, c, newNode(c, name, url))
+	if err != nil {
+		status = lab.Status{Name: name, Error: etcd.RefusalText(err)}
 	}
-	if strings.HasPrefix(url, "https:") && (err == nil || refusal != etcd.ClosedPort && refusal != etcd.NoAnswer) {
-		m.Chain = readChain(ctx, c.TLS, url)
-	}
-	return m
+	return newRecord(survey.Answer{URL: url, Status: status, Refusal: refusal}), list
 }
 
-// readChain returns the certificates of a server, also if they have expired.
-func readChain(ctx context.Context, cfg *tls.Config, url string) (chain []*x509.Certificate) {
-	cfg = cfg.Clone()
+// ReadChain returns the certificates of the server that gave an answer, its own first, also if they have expired.
+func (c *Cluster) ReadChain(ctx context.Context, a survey.Answer) (chain []*x509.Certificate) {
+	url := a.URL
+	if !strings.HasPrefix(url, "https:") || a.Refusal == etcd.ClosedPort || a.Refusal == etcd.NoAnswer {
+		return nil
+	}
+	cfg := c.TLS.Clone()
 	cfg.VerifyConnection = func(s tls.ConnectionState) error {
 		chain = s.PeerCertificates
 		if len(s.VerifiedChains) > 0 {
@@ -219,10 +241,10 @@ func readChain(ctx context.Context, cfg *tls.Config, url string) (chain []*x509.
 }
 
 // NewNode is the node through which a member is asked.
-func (c *Cluster) NewNode(m Member) *lab.Node {
-	n := newNode(c.Cluster, m)
+func (c *Cluster) NewNode(m *survey.Record) *lab.Node {
+	n := newNode(c.Cluster, m.Answer.Status.Name, m.Answer.URL)
 	for _, l := range c.List.Members {
-		if l.HexID() == m.ID && len(l.PeerURLs) > 0 {
+		if l.HexID() == m.Member && len(l.PeerURLs) > 0 {
 			n.Etcd.PeerURL = l.PeerURLs[0]
 		}
 	}

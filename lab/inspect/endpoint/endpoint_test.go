@@ -9,6 +9,8 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
@@ -36,5 +38,14 @@ func TestRefusedEndpointIsNotRepeated(t *testing.T) {
 	_, err := parseURLs([]string{"https://root:secret@127.0.0.1:2379"}, false)
 	if err == nil || strings.Contains(fmt.Sprint(err), "secret") {
 		t.Errorf("got %v, want a refusal without the password", err)
+	}
+}
+
+func TestProxyIsNoMember(t *testing.T) {
+	proxy := newRecord(survey.Answer{URL: "http://proxy.invalid:2379", Status: lab.Status{Up: true, ID: "1"}})
+	c := &Cluster{Cluster: &lab.Cluster{}}
+	err := c.chooseList([]*survey.Record{proxy}, []etcd.Membership{{Members: []etcd.Listed{{Name: "its-host"}}}})
+	if problem := c.DescribeProblem(proxy.Answer); err != nil || len(c.List.Members) > 0 || !strings.Contains(problem, "gRPC proxy") {
+		t.Errorf("got the members %s, %q and %v", c.List, problem, err)
 	}
 }

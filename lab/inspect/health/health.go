@@ -15,6 +15,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
 // Result is how a test has ended.
@@ -27,6 +28,8 @@ const (
 	Proved
 	Refuted
 	NeedsLogin
+	// OnlyRead says that a quorum has confirmed reads, and that it would have been unsafe to test a commit.
+	OnlyRead
 )
 
 // Proof is a test with its result.
@@ -61,8 +64,8 @@ const (
 	Agreement
 )
 
-// Prove tests the nodes of a cluster, which must be voting members.
-func Prove(ctx context.Context, cluster *lab.Cluster, scope Scope) (report Report) {
+// Prove tests the nodes of a cluster, which must be voting members. releases are those that any of its members run.
+func Prove(ctx context.Context, cluster *lab.Cluster, scope Scope, releases ...string) (report Report) {
 	c := *cluster
 	if !c.Spec.IsReadOnly() {
 		c.Spec.Adopt = withoutWrites(c.Spec.Adopt) // otherwise the comparison may write a mark
@@ -71,13 +74,20 @@ func Prove(ctx context.Context, cluster *lab.Cluster, scope Scope) (report Repor
 	before := readMetrics(ctx, &c)
 	after := before
 	delays := make([]time.Duration, len(c.Nodes))
-	if scope >= Commits {
+	switch {
+	case scope < Commits:
+	case slices.ContainsFunc(releases, breaksOnAlarmList):
+		report.Commits = proveReads(ctx, &c)
+	default:
 		report.Commits = proveCommits(ctx, &c, delays)
 		after = readMetrics(ctx, &c)
 	}
 	for i, m := range c.Nodes {
 		report.Samples = append(report.Samples, newSample(m.Name, before[i], after[i], delays[i]))
 		c.ExpectData(report.Samples[i].Size)
+		if len(after[i]) == 0 && scope >= Commits { // with listen-client-http-urls, the client port has no metrics
+			report.Samples[i].Quota = etcd.AskQuota(ctx, &c, m)
+		}
 	}
 	if scope < Agreement || report.Commits.Result == Refuted || report.Commits.Result == Unanswered {
 		return report
@@ -142,6 +152,34 @@ func readMetrics(ctx context.Context, c *lab.Cluster) []etcd.Metrics {
 func isSameProcess(before, after etcd.Metrics) bool {
 	const started = "process_start_time_seconds"
 	return len(before) > 0 && before[started] == after[started]
+}
+
+// breaksOnAlarmList tells that a release may not start again if it crashes after the request of etcd.Commit (etcd#14429).
+// Every member applies that request, whichever one it was sent to.
+func breaksOnAlarmList(release string) bool {
+	return versions.Minor(release) == "3.5" && versions.Numbers(release)[2] < 5
+}
+
+// proveReads sends a linearizable read through each member, which needs a quorum and writes nothing to the log.
+func proveReads(ctx context.Context, c *lab.Cluster) Proof {
+	ctx, cancel := context.WithTimeout(ctx, c.Spec.Long(2*commitLimit))
+	defer cancel()
+	err := lab.Each(c.Nodes, func(_ int, m *lab.Node) error {
+		if etcd.LacksLogin(ctx, c, m) {
+			return etcd.ErrNeedsLogin
+		}
+		return lab.Until(ctx, "a read through "+m.Name, func(ctx context.Context) error {
+			_, err := etcd.RevisionOf(ctx, c, m, false)
+			return err
+		})
+	})
+	switch {
+	case errors.Is(err, etcd.ErrNeedsLogin):
+		return Proof{Result: NeedsLogin}
+	case err != nil:
+		return Proof{Unanswered, err.Error()}
+	}
+	return Proof{OnlyRead, "a quorum confirms reads through " + strings.Join(c.Names()[:len(c.Nodes)], ", ")}
 }
 
 // proveCommits fills delays, see Sample.Delay.

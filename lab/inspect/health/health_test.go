@@ -37,6 +37,12 @@ func TestProofsCanFail(t *testing.T) {
 		}
 	}
 
+	index := l.Env.Look(ctx)[1].Index
+	old := health.Prove(ctx, l.Cluster, health.Commits, "3.5.21", "3.5.4")
+	if old.Commits.Result != health.OnlyRead || l.Env.Look(ctx)[1].Index >= index+6 { // an election adds fewer entries than the commits
+		t.Errorf("beside a member that must not list alarms: %+v", old)
+	}
+
 	must(etcd.Stop(ctx, l.Env, odd))
 	if r := health.Prove(ctx, l.Only(func(m *lab.Node) bool { return m != odd }), health.Agreement); r.Commits.Result != health.Refuted {
 		t.Errorf("without a quorum: %+v", r)

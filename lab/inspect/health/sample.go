@@ -2,6 +2,7 @@ package health
 
 import (
 	"cmp"
+	"regexp"
 	"strings"
 	"time"
 
@@ -17,6 +18,8 @@ type Sample struct {
 	WALSync, BackendSync Mean
 	RoundTrips           map[string]Mean // to its peers, by their IDs
 	Size, Quota          int64           // of its database; 0 if unknown
+	// Connected says by their IDs which members it has a connection to. It is nil if its metrics name no peer.
+	Connected map[string]bool `json:",omitempty"`
 
 	// These count since its start.
 	Uptime                              time.Duration
@@ -57,12 +60,27 @@ func newSample(member string, before, after etcd.Metrics, delay time.Duration) S
 			s.StalledSyncs = int(after[walSync+"_count"] - value)
 		case base == "etcd_network_peer_sent_failures_total":
 			s.Unsent += int(value)
+		case base == "etcd_network_active_peers":
+			s.addPeer(labels, value > 0)
 		case base == roundTrip+"_count":
 			peer := strings.TrimSuffix(strings.TrimPrefix(labels, `To="`), `"}`)
 			s.RoundTrips[peer] = findMean(before, after, roundTrip, "{"+labels)
 		}
 	}
 	return s
+}
+
+// addPeer also counts the member that the metrics are from, because a balancer may have led to any.
+func (s *Sample) addPeer(labels string, active bool) {
+	ids := regexp.MustCompile(`Local="(\w+)",Remote="(\w+)"`).FindStringSubmatch(labels)
+	if ids == nil {
+		return
+	}
+	if s.Connected == nil {
+		s.Connected = map[string]bool{}
+	}
+	s.Connected[ids[1]] = true
+	s.Connected[ids[2]] = active
 }
 
 func findMean(before, after etcd.Metrics, histogram, labels string) (m Mean) {

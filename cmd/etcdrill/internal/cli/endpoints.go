@@ -139,10 +139,8 @@ func (a *App) openEndpoints(ctx context.Context, c *endpoint.Cluster) (Target, e
 	if err := c.CheckAccess(ctx); err != nil {
 		return nil, Judged(CommandName(a.Command), err)
 	}
-	for _, m := range c.Members {
-		if !m.Up {
-			a.Say("%s", lab.Printable(m.Problem()))
-		}
+	for _, problem := range c.ListProblems() {
+		a.Say("%s", lab.Printable(problem))
 	}
 	if err := existing.IdentifyEndpoints(ctx, a.Options().Root, c); err != nil {
 		return nil, (&exit.Error{Code: exit.Trouble, Text: err.Error(), Err: err}).Advise("export ETCDRILL_HOME=DIRECTORY")

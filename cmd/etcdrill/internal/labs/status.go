@@ -14,8 +14,11 @@ import (
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/engine"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 	"github.com/etcdrill/etcdrill/lab/inspect/endpoint"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/operation"
@@ -77,20 +80,54 @@ func (a commands) printEndpoints(c *endpoint.Cluster) error {
 	if err := c.Silence(); err != nil {
 		return cli.Judged("status", err)
 	}
+	var rows []endpointRow
+	for _, m := range c.Members {
+		rows = append(rows, newEndpointRow(c, m.Answer))
+	}
 	none := []any{}
-	out := map[string]any{"lab": "", "driver": "", "members": c.Members, "api_servers": none, "balancers": none, "faults": none, "unfinished": nil, "advice": none}
-	return a.Print(out, func() {
-		cli.WriteTable(a.Out, statusColumns, c.Members, func(m endpoint.Member) []any {
-			return []any{lab.Printable(m.Name), m.State(), dash(m.Role), dash(m.Term), dash(m.Index), dash(m.Revision), dash(m.Version), dash(lab.Printable(m.URL))}
+	out := map[string]any{"lab": "", "driver": "", "members": rows, "api_servers": none, "balancers": none, "faults": none,
+		"unfinished": nil, "advice": none}
+	err := a.Print(out, func() {
+		cli.WriteTable(a.Out, statusColumns, rows, func(m endpointRow) []any {
+			return []any{lab.Printable(m.Name), m.state, dash(m.Role), dash(m.Term), dash(m.Index), dash(m.Revision), dash(m.Version),
+				dash(lab.Printable(m.URL))}
 		})
-		for _, m := range c.Members {
-			if !m.Up {
-				_, _ = fmt.Fprintln(a.Out, lab.Printable(m.Problem()))
-			} else if len(m.Alarms) > 0 {
-				_, _ = fmt.Fprintf(a.Out, "%s has alarms: %s\n", lab.Printable(m.Name), strings.Join(m.Alarms, ", "))
+		for _, problem := range c.ListProblems() {
+			fmt.Fprintln(a.Out, lab.Printable(problem))
+		}
+		for _, m := range rows {
+			if len(m.Alarms) > 0 {
+				fmt.Fprintf(a.Out, "%s has alarms: %s\n", lab.Printable(m.Name), strings.Join(m.Alarms, ", "))
 			}
 		}
 	})
+	if err == nil && c.Proxy != "" { // the table has none of the members
+		return &exit.Error{Code: exit.Unknown}
+	}
+	return err
+}
+
+// endpointRow is a line that printEndpoints prints.
+type endpointRow struct {
+	lab.Status
+	URL         string `json:"endpoint"`
+	NotCompared bool   `json:"notCompared,omitempty"`
+	state       string
+}
+
+func newEndpointRow(c *endpoint.Cluster, a survey.Answer) endpointRow {
+	row := endpointRow{Status: a.Status, URL: a.URL, NotCompared: c.IsOutOfReach(a), state: "unknown"}
+	switch {
+	case row.Up && a.URL == c.Proxy:
+		row.state = "proxy"
+	case row.Up:
+		row.state = "up"
+	case row.NotCompared:
+		row.state = "not compared"
+	case a.Refusal == etcd.ClosedPort:
+		row.state = "down"
+	}
+	return row
 }
 
 const statusColumns = "MEMBER\tSTATE\tROLE\tTERM\tINDEX\tREVISION\tVERSION\tENDPOINT"
