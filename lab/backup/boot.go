@@ -1,10 +1,10 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"path"
 	"path/filepath"
@@ -17,6 +17,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/isolated"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
@@ -122,70 +123,37 @@ type throwaway struct {
 	token string
 }
 
-// Its peer address is a socket in its own directory, so that no other member can connect.
-const peer = "unix://peer:0"
-
-func (t throwaway) identity() []string {
-	return []string{"--name=throwaway", "--data-dir=" + path.Join(t.dir, "data"), "--initial-cluster=throwaway=" + peer,
-		"--initial-advertise-peer-urls=" + peer, "--initial-cluster-token=" + t.token}
+func (t throwaway) server() isolated.Server {
+	flags := []string{"--log-level=warn", "--unsafe-no-fsync"}
+	if pki := t.m.Etcd.PKI; pki != "" {
+		flags = append(flags, "--cert-file="+path.Join(pki, "server.crt"), "--key-file="+path.Join(pki, "server.key"),
+			"--trusted-ca-file="+path.Join(pki, "ca.crt"), "--client-cert-auth")
+	}
+	binary := path.Join(t.m.Etcd.Bin, "etcd")
+	return isolated.Server{Binary: binary, Name: "throwaway", Dir: t.dir, ClientURL: t.node.Etcd.LocalURL, Flags: flags}
 }
 
 func (t throwaway) restore(source []string) []string {
-	return slices.Concat([]string{"snapshot", "restore"}, source, t.identity())
+	return slices.Concat([]string{"snapshot", "restore"}, source, t.server().Identity(), []string{"--initial-cluster-token=" + t.token})
 }
-
-func (t throwaway) command() lab.Cmd {
-	argv := append([]string{path.Join(t.m.Etcd.Bin, "etcd")}, t.identity()...)
-	argv = append(argv, "--listen-client-urls="+t.node.Etcd.LocalURL, "--advertise-client-urls="+t.node.Etcd.LocalURL, "--listen-peer-urls="+peer,
-		"--log-level=warn", "--unsafe-no-fsync", "--heartbeat-interval=10", "--election-timeout=100") // it only has to elect itself
-	if pki := t.m.Etcd.PKI; pki != "" {
-		argv = append(argv, "--cert-file="+path.Join(pki, "server.crt"), "--key-file="+path.Join(pki, "server.key"),
-			"--trusted-ca-file="+path.Join(pki, "ca.crt"), "--client-cert-auth")
-	}
-	return lab.Cmd{Argv: append([]string{"sh", "-c", lifeline, "etcdrill"}, argv...), Dir: t.dir}
-}
-
-// lifeline runs a command and kills it, with its process group, when its input ends.
-// So the command ends if etcdrill dies.
-const lifeline = `exec 3<&0; (cat <&3; kill -KILL 0) >/dev/null 2>&1 & exec "$@" 3<&-`
 
 // run starts the member, calls look when it answers, and stops it.
 func (t throwaway) run(ctx context.Context, look func(context.Context) error) error {
-	life, kill := context.WithCancel(ctx)
-	defer kill()
-	looking, over := context.WithCancelCause(ctx)
-	defer over(nil)
-	ended := make(chan struct{})
-	cmd := t.command()
-	in, alive := io.Pipe()
-	defer alive.Close()
-	cmd.Stdin = in
 	t.e.Note(t.m.Name, "start a throwaway member from the snapshot")
-	go func() {
-		defer close(ended)
-		_, err := t.m.Host.Run(life, cmd)
-		if life.Err() == nil {
-			if err == nil {
-				err = errors.New("it exited on its own")
-			}
-			over(fmt.Errorf("the throwaway member is not running: %w", err))
-		}
-	}()
-	err := lab.Until(looking, "the throwaway member to answer", func(ctx context.Context) error {
+	process := t.server().Start(ctx, t.m.Host)
+	err := process.Await(ctx, "the throwaway member to answer", func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, t.e.Spec.Long(2*time.Second))
 		defer cancel()
 		_, err := etcd.RevisionOf(ctx, t.e.Cluster, t.node, false)
 		return err
 	})
 	if err == nil {
-		err = look(looking)
+		err = process.Use(ctx, look)
 	}
-	if cause := lab.FindCause(looking); err != nil && cause != nil {
-		err = cause
+	if errors.Is(err, isolated.ErrEnded) {
+		err = fmt.Errorf("the throwaway member is not running: %w", cmp.Or(process.Stop(), err))
 	}
-	kill()
-	alive.Close()
-	<-ended
+	process.Kill()
 	return errors.Join(err, t.gone(context.WithoutCancel(ctx)))
 }
 

@@ -10,11 +10,9 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"go.etcd.io/bbolt"
@@ -25,6 +23,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/isolated"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
@@ -76,9 +75,6 @@ type survivorJob struct {
 
 func (survivorJob) name() string { return "save-survivor" }
 
-// copyDir is the data directory of the copy. Paths are relative, because that of a socket must be short.
-const copyDir = "data"
-
 func (j survivorJob) do(ctx context.Context) (saved bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, j.Limit)
 	defer cancel()
@@ -92,7 +88,7 @@ func (j survivorJob) do(ctx context.Context) (saved bool, err error) {
 		return false, err
 	}
 
-	db := DatabasePath(copyDir)
+	db := DatabasePath(isolated.DataDir)
 	if err := j.copyDatabase(ctx); err != nil {
 		return false, err
 	}
@@ -100,9 +96,9 @@ func (j survivorJob) do(ctx context.Context) (saved bool, err error) {
 		if err := j.copyWAL(); err != nil {
 			return false, err
 		}
-		err := j.replay(ctx)
+		err := j.replay(ctx, scratch)
 		for try := 1; try < 5 && errors.Is(err, errStoppedEarly); try++ {
-			err = j.replay(ctx)
+			err = j.replay(ctx, scratch)
 		}
 		if err != nil {
 			return false, err
@@ -120,7 +116,7 @@ func (j survivorJob) copyDatabase(ctx context.Context) error {
 	from := filepath.Join(j.From.Member, "snap")
 	for range 20 {
 		before := readLastTransaction(filepath.Join(from, "db"))
-		if err := copyMatching(from, filepath.Dir(DatabasePath(copyDir)), func(string) bool { return true }); err != nil {
+		if err := copyMatching(from, filepath.Dir(DatabasePath(isolated.DataDir)), func(string) bool { return true }); err != nil {
 			return err
 		}
 		if readLastTransaction(filepath.Join(from, "db")) == before {
@@ -164,11 +160,11 @@ func hasApplied(file string, index uint64) bool {
 func (j survivorJob) copyWAL() error {
 	end := j.Commit
 	isWanted := func(name string) bool { return filepath.Ext(name) == ".wal" && (end.Record == nil || name <= end.File) }
-	if err := copyMatching(j.From.WAL, UsualWAL(copyDir), isWanted); err != nil || end.Record == nil {
+	if err := copyMatching(j.From.WAL, UsualWAL(isolated.DataDir), isWanted); err != nil || end.Record == nil {
 		return err
 	}
 
-	f, err := os.OpenFile(filepath.Join(UsualWAL(copyDir), end.File), os.O_WRONLY, 0)
+	f, err := os.OpenFile(filepath.Join(UsualWAL(isolated.DataDir), end.File), os.O_WRONLY, 0)
 	if err != nil {
 		return err
 	}
@@ -197,43 +193,27 @@ func copyMatching(from, to string, isWanted func(name string) bool) error {
 	return nil
 }
 
-const copySocket = "client:0"
-
-// replay runs etcd on the copy until it has applied the log. It listens only on sockets, and a dead proxy gets its requests
-// to peers, because other members must not meet it (FE18). A quota would raise an alarm that stays in the data.
-func (j survivorJob) replay(ctx context.Context) error {
-	cmd := exec.CommandContext(ctx, j.Etcd, "--name="+j.Name, "--data-dir="+copyDir, "--force-new-cluster", "--quota-backend-bytes=-1",
-		"--listen-client-urls=unix://"+copySocket, "--advertise-client-urls=unix://"+copySocket, "--listen-peer-urls=unix://peer:0",
-		"--initial-advertise-peer-urls=unix://peer:0", "--initial-cluster="+j.Name+"=unix://peer:0",
-		"--heartbeat-interval=20", "--election-timeout=200", "--log-outputs=stderr", "--log-level=info")
-	cmd.Env = append(os.Environ(), "HTTP_PROXY=http://127.0.0.1:0", "HTTPS_PROXY=http://127.0.0.1:0", "NO_PROXY=", "no_proxy=")
-	var log bytes.Buffer
-	cmd.Stderr = &log
-	if err := cmd.Start(); err != nil {
-		return fmt.Errorf("can't run etcd, which says nothing about the data: %w", err)
-	}
-
-	running, ended := context.WithCancel(ctx)
-	go func() {
-		_ = cmd.Wait() // ProcessState tells
-		ended()
-	}()
-	silence := lab.Until(running, "etcd to answer on the copy", readOnCopy)
-
-	_ = cmd.Process.Signal(syscall.SIGTERM) // it commits its database, unless it has ended
-	<-running.Done()
+// replay runs etcd on the copy in a directory until it has applied the log.
+func (j survivorJob) replay(ctx context.Context, dir string) error {
+	server := isolated.Server{Binary: j.Etcd, Name: j.Name, Dir: dir, Flags: []string{isolated.ForgetPeers}}
+	process := server.Start(ctx, isolated.ThisMachine{})
+	silence := process.Await(ctx, "etcd to answer on the copy", readOnCopy)
+	end := process.Stop()
 	if ctx.Err() != nil {
 		return fmt.Errorf("etcd did not answer and stop on the copy within %s", j.Limit)
 	}
-	return judgeReplay(cmd.ProcessState, silence == nil, log.String())
+	return judgeReplay(end, silence == nil, process.Log())
 }
 
 // errStoppedEarly: etcd answers a moment before it handles signals. Then the database may lack the last entries.
 var errStoppedEarly = errors.New("etcd has ended on the copy without closing its database")
 
-func judgeReplay(end *os.ProcessState, answered bool, log string) error {
-	status, _ := end.Sys().(syscall.WaitStatus)
-	stoppedAsAsked := end.Success() || status.Signal() == syscall.SIGTERM
+func judgeReplay(end error, answered bool, log string) error {
+	exit := &lab.ExitError{}
+	if end != nil && !errors.As(end, &exit) {
+		return fmt.Errorf("can't run etcd, which says nothing about the data: %w", end)
+	}
+	stoppedAsAsked := end == nil || exit.Signal == "SIGTERM"
 	_, fatal := etcd.FindLastRun(log)
 	fatal = cmp.Or(fatal, lab.Output{Stderr: []byte(log)}.LastLine())
 
@@ -242,8 +222,9 @@ func judgeReplay(end *os.ProcessState, answered bool, log string) error {
 		return nil
 	case answered && stoppedAsAsked:
 		return errStoppedEarly
-	case status.Signal() == syscall.SIGKILL, end.ExitCode() == 126, end.ExitCode() == 127, strings.Contains(fatal, "no space left"):
-		return fmt.Errorf("etcd has ended on the copy (%s), which says nothing about the data: %s", end, fatal)
+	case exit.Signal == "SIGKILL", exit.Code == 126, exit.Code == 127, strings.Contains(fatal, "no space left"):
+		how := cmp.Or(exit.Signal, fmt.Sprint("exit ", exit.Code))
+		return fmt.Errorf("etcd has ended on the copy (%s), which says nothing about the data: %s", how, fatal)
 	}
 	return fmt.Errorf("%w: %s", ErrDoesNotStart, fatal)
 }
@@ -252,7 +233,7 @@ func judgeReplay(end *os.ProcessState, answered bool, log string) error {
 func readOnCopy(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	conn, err := grpc.NewClient("unix:"+copySocket, grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := grpc.NewClient("unix:"+isolated.ClientSocket, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
 		return err
 	}

@@ -2,9 +2,11 @@ package datadir
 
 import (
 	"fmt"
-	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/isolated"
 )
 
 func TestOnlyEtcdsOwnRefusalBlamesTheData(t *testing.T) {
@@ -20,9 +22,8 @@ func TestOnlyEtcdsOwnRefusalBlamesTheData(t *testing.T) {
 		{"exit 127", "libc.so.6: not found", false, "says nothing about the data"},
 		{"exit 2", "panic: no space left on device", false, "says nothing about the data"},
 	} {
-		cmd := exec.Command("sh", "-c", c.script)
-		_ = cmd.Run()
-		if got := fmt.Sprint(judgeReplay(cmd.ProcessState, c.answered, c.log)); !strings.Contains(got, c.want) {
+		_, end := isolated.ThisMachine{}.Run(t.Context(), lab.Cmd{Argv: []string{"sh", "-c", c.script}, Stdin: strings.NewReader("")})
+		if got := fmt.Sprint(judgeReplay(end, c.answered, c.log)); !strings.Contains(got, c.want) {
 			t.Errorf("%+v: got %s", c, got)
 		}
 	}

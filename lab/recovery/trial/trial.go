@@ -3,16 +3,13 @@
 package trial
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -25,6 +22,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/cache"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/isolated"
 	"github.com/etcdrill/etcdrill/lab/etcd/release"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
@@ -36,8 +34,6 @@ const (
 	limit = 2 * time.Minute
 	// reserve stays free, because this machine may be a member itself.
 	reserve = 1 << 30
-	// lifeline ends etcd when etcdrill closes its input, or dies.
-	lifeline = `exec 3<&0; (cat <&3; kill -KILL 0) >/dev/null 2>&1 & exec "$@" 3<&- 2>&1`
 )
 
 // New returns the function that diagnosis.Options takes. It tries one copy at a time, and each state of the files once.
@@ -77,7 +73,7 @@ func try(ctx context.Context, m *lab.Node, s *found.Server, result *found.Trial)
 	if err != nil {
 		return err
 	}
-	if err := copyData(ctx, m, filepath.Join(dir, "data", "member")); err != nil {
+	if err := copyData(ctx, m, filepath.Join(dir, isolated.DataDir, "member")); err != nil {
 		return err
 	}
 	log, err := start(ctx, dir)
@@ -120,45 +116,86 @@ func linkEtcd(dir, wanted string) (string, error) {
 	return cmp.Or(cached, version.Version), os.Symlink(binary, filepath.Join(dir, "etcd"))
 }
 
+// copyData makes a copy during which the files have not changed. A supervisor may start the member at any time, and a torn copy
+// of sound data looks damaged.
 func copyData(ctx context.Context, m *lab.Node, to string) error {
 	place, err := datadir.FindPlace(ctx, m)
 	if err != nil {
 		return err
 	}
-	const script = `need ls; ls -lnL -- "$1"/snap/* "$2"/*.wal | awk '{n += $5} END {printf "%.0f", n}'`
-	out, unread := m.Host.Run(ctx, hostfs.Read(script, place.Member, place.WAL))
-	size, err := strconv.ParseUint(string(out.Stdout), 10, 60)
-	var disk syscall.Statfs_t
-	if err := cmp.Or(unread, err, syscall.Statfs(os.TempDir(), &disk)); err != nil {
+	before, err := readChecksums(ctx, m, place)
+	if err != nil {
 		return err
 	}
-	if need := 2*size + reserve; disk.Bavail*uint64(disk.Bsize) < need { // the database grows by what is in the WAL
+	if err := checkSpace(before); err != nil {
+		return err
+	}
+
+	// A member in a restart loop leaves its files alone between two starts.
+	for range 3 {
+		if err := place.CopyFiles(ctx, m, false, to); err != nil {
+			return err
+		}
+		after, err := readChecksums(ctx, m, place)
+		if err != nil || after == before {
+			return err
+		}
+		before = after
+		if err := os.RemoveAll(to); err != nil {
+			return err
+		}
+	}
+	return errors.New("its files changed while they were being copied, so etcd may have started meanwhile")
+}
+
+// readChecksums returns a line for each file, with its checksum, size and name. etcd writes in place, so sizes alone show no change.
+func readChecksums(ctx context.Context, m *lab.Node, place datadir.Place) (string, error) {
+	const script = `need cksum; for file in "$1"/snap/* "$2"/*.wal; do [ ! -f "$file" ] || must cksum "$file"; done`
+	out, err := m.Host.Run(ctx, hostfs.Read(script, place.Member, place.WAL))
+	return string(out.Stdout), err
+}
+
+func checkSpace(checksums string) error {
+	need := uint64(reserve)
+	for line := range strings.Lines(checksums) {
+		var sum, size uint64
+		if _, err := fmt.Sscan(line, &sum, &size); err != nil {
+			return fmt.Errorf("the size of its files is unknown: %w", err)
+		}
+		need += 2 * size // The database grows by what is in the WAL.
+	}
+
+	var disk syscall.Statfs_t
+	if err := syscall.Statfs(os.TempDir(), &disk); err != nil {
+		return err
+	}
+	if disk.Bavail*uint64(disk.Bsize) < need {
 		return fmt.Errorf("it needs %d MiB free in %s. Set TMPDIR to a larger disk", need>>20, os.TempDir())
 	}
-	return place.CopyFiles(ctx, m, false, to)
+	return nil
 }
 
 // start returns the log of etcd once it serves or has ended.
 func start(ctx context.Context, dir string) (string, error) {
-	cmd := exec.CommandContext(ctx, "sh", "-c", lifeline, "sh", "./etcd", "--name=trial", "--data-dir=data", "--force-new-cluster",
-		"--listen-client-urls=unix://client:0", "--advertise-client-urls=unix://client:0", "--listen-peer-urls=unix://peer:0",
-		"--initial-advertise-peer-urls=unix://peer:0", "--initial-cluster=trial=unix://peer:0", "--quota-backend-bytes=-1",
-		"--heartbeat-interval=20", "--election-timeout=200")
-	cmd.Dir = dir
-	// No ETCD_WAL_DIR may lead it to real files. While it replays its log it still knows its peers, so a dead proxy gets their requests.
-	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HTTP_PROXY=http://127.0.0.1:0", "HTTPS_PROXY=http://127.0.0.1:0"}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	alive, noInput := cmd.StdinPipe()
-	output, noOutput := cmd.StdoutPipe()
-	if err := cmp.Or(noInput, noOutput, cmd.Start()); err != nil {
+	dir, err := filepath.Abs(dir)
+	if err != nil {
 		return "", err
 	}
+	server := isolated.Server{Binary: "./etcd", Name: "trial", Dir: dir, Flags: []string{isolated.ForgetPeers}}
+	process := server.Start(ctx, isolated.ThisMachine{})
+	defer process.Kill()
 
-	var log strings.Builder
-	for lines := bufio.NewScanner(output); !strings.Contains(lines.Text(), ready) && lines.Scan(); {
-		log.WriteString(lines.Text() + "\n")
+	err = process.Await(ctx, "etcd to serve the copy", func(context.Context) error {
+		if !strings.Contains(process.Log(), ready) {
+			return errors.New("it is still starting")
+		}
+		return nil
+	})
+	if !errors.Is(err, isolated.ErrEnded) {
+		return process.Log(), err
 	}
-	_ = alive.Close()
-	_ = cmd.Wait() // it has crashed, or is killed
-	return log.String(), ctx.Err()
+	if process.Log() == "" {
+		return "", process.Stop() // It could not be run.
+	}
+	return process.Log(), nil
 }
