@@ -26,6 +26,7 @@ var may = map[string]struct {
 	"lab/drill":    {[]string{"lab"}, "the language of drill files knows nouns and nothing that runs"},
 	"lab/hostfs":   {[]string{"lab"}, "files are replaced in one way, whatever is in them"},
 	"lab/powercut": {[]string{"lab"}, "what is not synced is lost, whichever program has written it"},
+	"lab/process":  {nil, "processes of this machine, whatever they are"},
 	"lab/address":  {[]string{"lab", "lab/hostfs"}, "addresses are of hosts, whatever listens there"},
 	"lab/cache":    {[]string{"lab"}, "programs of other projects, for all that runs them"},
 	"lab/pki":      {[]string{"lab", "lab/address"}, "certificates serve etcd and Kubernetes alike"},
@@ -37,6 +38,9 @@ var may = map[string]struct {
 	"lab/inspect":       {[]string{"lab", "lab/hostfs", "lab/address", "lab/pki", "lab/versions", "lab/etcd", "lab/kube", "lab/inspect"}, "one judgement, for labs and for hosts without one; it changes nothing"},
 
 	"lab/inspect/knownbugs": {[]string{"lab", "lab/versions", "lab/etcd/release", "lab/hunt/model"}, "a table of versions, with the signs by which a hunt knows their bugs"},
+
+	"lab/supervisor": {[]string{"lab", "lab/process", "lab/hostfs", "lab/address", "lab/etcd", "lab/kube", "lab/inspect/found",
+		"lab/inspect/survey", "lab/supervisor"}, "a supervisor knows its members, and neither a driver nor an operation"},
 
 	"lab/gate":      {[]string{"lab"}, "the gate is the same for every change"},
 	"lab/operation": {[]string{"lab", "lab/hostfs", "lab/inspect/nextstart"}, "how operations survive, whatever they do"},
@@ -94,7 +98,7 @@ var may = map[string]struct {
 		"no lab ends in the middle of an operation"},
 	"drivers/existing": {[]string{"lab", "lab/exit", "lab/drill", "lab/address", "lab/hostfs", "lab/etcd", "lab/inspect", "lab/backup",
 		"lab/operation", "drivers"}, "a cluster stays open as long as its operation is unfinished"},
-	"drivers/internal/host": {[]string{"lab", "drivers/internal/process"}, "the way into a host is the same whatever is done there"},
+	"drivers/internal/host": {[]string{"lab", "lab/process"}, "the way into a host is the same whatever is done there"},
 	"drivers/drivertest":    {[]string{"lab", "lab/address", "lab/etcd"}, "what makes a driver a driver knows none"},
 
 	"docs":          {nil, "files"},
@@ -114,12 +118,18 @@ var may = map[string]struct {
 // withoutEtcd are the reports and all that they may import.
 var withoutEtcd = []string{"lab", "lab/drill", "lab/judge", "reports", "reports/live"}
 
-// guards are what must be passed before a cluster is changed, with the folders that need them.
+// wiring is the only way to a particular supervisor.
+const wiring = "lab/supervisor/supervisors"
+
+// guards are what must be passed before a cluster or a process is touched, with the folders that need them.
 var guards = map[string][]string{
 	"lab/gate": {"lab/operation", "lab/backup", "lab/recovery", "lab/undelete", "lab/action", "lab/engine",
 		"drivers/existing"},
 	"lab/inspect/survivor":     {"lab/backup"},
 	"lab/inspect/nextstart":    {"lab/engine", "lab/fault"},
+	"lab/process":              {"drivers", "drivers/apps", "drivers/lifecycle"},
+	"lab/supervisor":           {"drivers", "lab/gameday"},
+	wiring:                     {"drivers", "drivers/existing", "lab/inspect", "lab/gameday"},
 	"lab/recovery/controllers": {"lab/undelete"},
 }
 
@@ -154,6 +164,9 @@ func TestLayers(t *testing.T) {
 				t.Errorf("%s imports %s: programs that only read and draw reports would link etcd", rel, p)
 			}
 			ours, ok := strings.CutPrefix(p, module)
+			if strings.HasPrefix(ours, "lab/supervisor/") && ours != wiring && !strings.HasPrefix(dir, "lab/supervisor/") {
+				t.Errorf("%s imports %s: ask what a supervisor can do, and get it from %s", rel, ours, wiring)
+			}
 			if slices.Contains(guards[ours], rule) {
 				continue
 			}

@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/internal/dns"
-	"github.com/etcdrill/etcdrill/drivers/internal/process"
 	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
 	"github.com/etcdrill/etcdrill/drivers/internal/strace"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/process"
 )
 
 // Config is what an agent knows of its lab.

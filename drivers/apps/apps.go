@@ -27,9 +27,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/etcdrill/etcdrill/drivers/internal/process"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/process"
 )
 
 // Start is a lab.AppStarter. The running executable must begin with tools.Main; if it doesn't, use StartWith.

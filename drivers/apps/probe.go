@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/etcdrill/etcdrill/drivers/internal/process"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/process"
 )
 
 // probe is a probe of the drill with its placeholders filled.

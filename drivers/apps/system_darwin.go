@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/etcdrill/etcdrill/drivers/internal/process"
+	"github.com/etcdrill/etcdrill/lab/process"
 )
 
 // hasReaper is false: on macOS, a daemon that leaves both its parent and its process group is not found again.

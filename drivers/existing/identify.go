@@ -136,7 +136,7 @@ func readMember(ctx context.Context, h *ssh.Host, seen found.Host, server *found
 	defer cancel()
 	m = statedir.Member{
 		Place:   h.Config().Login.Place(),
-		Service: cmp.Or(server.Unit, server.Manifest, server.Docker),
+		Service: cmp.Or(server.Unit, server.Supervision.Definition),
 		DataDir: server.DataDir,
 		HasData: server.Data == survey.Present,
 		Traits:  listPeers(listPeerURLs(server)),

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
 // Reach settles the ways to the hosts, before they are used. ask returns the password of sudo, and may be nil.
@@ -43,7 +44,7 @@ func (s *Site) hasMember(ctx context.Context, machine *ssh.Host) bool {
 	all := append([]*ssh.Host{machine}, s.hosts...)
 	seen := make([]found.Host, len(all))
 	_ = lab.Each(all, func(i int, h *ssh.Host) error {
-		seen[i] = found.Read(ctx, h, found.UnitName(s.options.Access.Unit))
+		seen[i] = supervisors.Read(ctx, h, found.UnitName(s.options.Access.Unit))
 		for _, server := range seen[i].Servers {
 			if server.Data == survey.Present {
 				server.Members, _ = datadir.DatabaseMembers(ctx, server.Node(h))

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
 // readLimit is how long a host may take to say what it has.
@@ -34,7 +35,7 @@ func (s *Site) readAgain(ctx context.Context) {
 	s.seen = slices.Clone(s.seen)
 	_ = lab.Each(s.hosts, func(i int, h *ssh.Host) error {
 		if s.seen[i].Problem == "" {
-			s.seen[i] = found.Read(ctx, h, found.UnitName(cmp.Or(s.unit, s.direct.Unit)))
+			s.seen[i] = supervisors.Read(ctx, h, found.UnitName(cmp.Or(s.unit, s.direct.Unit)))
 		}
 		return nil
 	})
@@ -131,15 +132,15 @@ func chooseUnit(hosts []found.Host) string {
 	const usual = "etcd.service"
 	hasUsual := slices.ContainsFunc(all, func(s *found.Server) bool { return s.Unit == usual })
 	if at := slices.IndexFunc(all, func(s *found.Server) bool { return s.Use == found.UseKubernetes }); at >= 0 {
-		if all[at].Unit == "" && hasUsual {
+		if all[at].IsNamed("kubelet.service") && hasUsual {
 			return "kubelet"
 		}
 		all = all[at : at+1]
 	} else if hasUsual {
 		return "etcd"
 	}
-	if len(all) == 0 || all[0].Unit == "" || slices.ContainsFunc(all, func(s *found.Server) bool { return s.Unit != all[0].Unit }) {
+	if len(all) == 0 || slices.ContainsFunc(all, func(s *found.Server) bool { return s.Unit != all[0].Unit }) {
 		return "etcd"
 	}
-	return strings.TrimSuffix(all[0].Unit, ".service")
+	return strings.TrimSuffix(cmp.Or(all[0].Unit, usual), ".service")
 }

@@ -21,7 +21,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/etcdrill/etcdrill/drivers/internal/process"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/etcd/release"
@@ -29,6 +28,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/pki"
+	"github.com/etcdrill/etcdrill/lab/process"
 )
 
 // Parts are what a driver brings. The functions get a record whose ID and Dir

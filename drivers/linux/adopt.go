@@ -174,7 +174,7 @@ func (r *Record) claimHosts(ctx context.Context, hosts []lab.Host) error {
 		if err := refuseHeld(ctx, h, *n); err != nil {
 			return err
 		}
-		isAlone := len(hosts) == 1 && n.containerOf(lab.ProgramEtcd) != "" // only containers may know its name
+		isAlone := len(hosts) == 1 && n.Found.hasOwnAddresses() // only containers may know its name
 		if n.Found != nil && n.Found.Address == "" && !isAlone {
 			if name := address.Host(n.Found.PeerURL); net.ParseIP(name) == nil {
 				addresses, err := address.Resolve(ctx, h, name)
@@ -220,11 +220,16 @@ func (r *Record) claimHosts(ctx context.Context, hosts []lab.Host) error {
 	for _, name := range []lab.Capability{lab.CapKube, lab.CapPods, lab.CapStacked} {
 		r.Caps[name] = map[bool]string{false: "it has no Kubernetes set up by kubeadm"}[r.Spec.Kube.Kubeadm]
 	}
-	if slices.ContainsFunc(r.Nodes, func(n Node) bool { return n.Found != nil && n.Found.Contained }) {
-		for _, name := range []lab.Capability{lab.CapSignal, lab.CapTrace, lab.CapChange} {
-			r.Caps[name] = "its members run in containers, whose settings etcdrill leaves as they are"
+	for _, n := range r.Nodes {
+		if n.Found != nil && n.Found.Restriction.NoReconfigure {
+			for _, name := range []lab.Capability{lab.CapSignal, lab.CapTrace, lab.CapChange} {
+				r.Caps[name] = n.Name + ": " + n.Found.Restriction.Why
+			}
 		}
-		r.Links.Filter, why = "", "a container may have its own network"
+		if n.Found.hasOwnAddresses() {
+			r.Links.Filter = ""
+			why = "a container may have its own network"
+		}
 	}
 	if r.Links.Filter == "" {
 		r.Links = netfilter.Means{}

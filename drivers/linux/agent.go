@@ -23,6 +23,8 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/internal/rpc"
 	"github.com/etcdrill/etcdrill/drivers/internal/strace"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
+	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
 // AgentWord is the hidden first argument with which an executable is to call
@@ -57,9 +59,10 @@ func RunAgent(file string) error {
 		return fmt.Errorf("%s: host %q is not among its nodes", file, c.Host)
 	}
 	me := c.Nodes[at]
-	a := &hostAgent{config: c, file: file, found: me.Units != nil, programs: map[string]program{}}
+	a := &hostAgent{config: c, file: file, found: me.Units != nil, programs: map[string]supervisor.Process{}}
 	for _, name := range c.Programs {
-		a.programs[name] = me.newProgram(c.ID, name, c.Pods)
+		p := me.program(c.ID, name, c.Pods)
+		a.programs[name] = supervisors.Of(p).Control(p)
 		if c.Unheld {
 			a.programs[name] = me.newUnheldProgram(name)
 		}
@@ -160,7 +163,7 @@ type hostAgent struct {
 	config   agentConfig
 	file     string
 	found    bool // the programs were there before the lab
-	programs map[string]program
+	programs map[string]supervisor.Process
 	armed    *undos
 	keep     atomic.Bool
 

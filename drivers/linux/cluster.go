@@ -9,6 +9,8 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
+	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
 // host is a host of the driver, in its lab.
@@ -57,9 +59,8 @@ func (h *host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 type service struct {
 	agent.Service
 	host     lab.Host
-	node     Node
+	program  supervisor.Program
 	restarts string // see lab.ServiceState
-	pods     bool   // the programs of Kubernetes are static Pods
 }
 
 func (s *service) State(ctx context.Context) (lab.ServiceState, error) {
@@ -69,5 +70,5 @@ func (s *service) State(ctx context.Context) (lab.ServiceState, error) {
 }
 
 func (s *service) Log(ctx context.Context, n int) ([]byte, error) {
-	return readLog(ctx, s.host, s.node, s.Name, s.pods, n)
+	return supervisors.Of(s.program).Log(ctx, s.host, s.program, n)
 }

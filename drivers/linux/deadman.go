@@ -59,12 +59,12 @@ func (a *hostAgent) undo() error {
 	err := part(a.Heal)
 	for _, name := range slices.Backward(a.config.Programs) { // the kubelet before its Pods
 		p := a.programs[name]
-		end := p.kill
+		end := p.Kill
 		switch {
 		case name == lab.ProgramGateway:
 			end = p.Stop // it has the port of etcd
 		case a.found:
-			end = p.revive
+			end = p.Revive
 		case name == lab.ProgramKubelet, name == lab.ProgramRuntime: // systemd would start it again
 			end = p.Stop
 		}

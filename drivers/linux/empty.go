@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
 // planEmpty fills the record of a lab whose hosts have no cluster yet, see lab.Adopt. Each etcd is a spare one.
@@ -53,7 +54,7 @@ func (n *Node) planEtcd(p lab.NewHost, unit string) error {
 		return err
 	}
 	settings.DataDir = p.DataDir
-	n.Found = &Found{Spare: true, Enabled: !p.Pod, Start: settings, install: p.Files}
+	n.Found = &Found{Member: supervisor.Member{Spare: true, Enabled: !p.Pod, Start: settings}, install: p.Files}
 	if n.Units[lab.ProgramEtcd] = unit; p.Pod {
 		n.Units[lab.ProgramEtcd] = ""
 	}
@@ -65,7 +66,7 @@ func (n Node) checkEmpty(ctx context.Context, h lab.Host, unit string) error {
 	const script = `systemctl show -p FragmentPath --value "$1"; shift; for f; do [ ! -e "$f" ] || echo "$f"; done`
 	argv := []string{"sh", "-c", script, "sh", unit, path.Join(n.Found.DataDir, "member")}
 	if n.isInstalled() {
-		argv = append(argv, spareBinary, spareConfig, settings.InstalledPKI)
+		argv = append(argv, supervisor.InstalledBinary, supervisor.InstalledConfig, settings.InstalledPKI)
 	}
 	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: argv})
 	if there := strings.Fields(string(out.Stdout)); err == nil && len(there) > 0 {
@@ -82,7 +83,7 @@ func (l *linuxLab) installOnEmpty(ctx context.Context) error {
 		}
 		h := l.raw[i]
 		return n.installEtcd(ctx, h, l.record.Arch, func() error {
-			_, err := h.Run(ctx, lab.Cmd{Argv: []string{"install", "-D", path.Join(n.bin(), "etcd"), spareBinary}})
+			_, err := h.Run(ctx, lab.Cmd{Argv: []string{"install", "-D", path.Join(n.bin(), "etcd"), supervisor.InstalledBinary}})
 			for file, data := range n.Found.install {
 				err = errors.Join(err, lab.WriteFile(ctx, h, file, 0o600, data))
 			}

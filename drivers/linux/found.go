@@ -1,50 +1,31 @@
 package linux
 
 import (
-	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
-	"github.com/etcdrill/etcdrill/drivers/internal/process"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
-	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/pki"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
+	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
 // Found is an etcd that was there already: how it was started, and what its cluster
 // says of it.
 type Found struct {
-	settings.Start
-	// Spare: it was no member when the cluster was adopted. It may become one.
-	Spare   bool   `json:"spare,omitempty"`
-	Binary  string `json:"binary"`
-	User    string `json:"user,omitempty"`    // that it runs as; empty for root
-	Enabled bool   `json:"enabled"`           // its unit starts when the host boots
-	PID     int    `json:"pid"`               // when it was adopted
-	Stopped bool   `json:"stopped,omitempty"` // it did not run when it was adopted
-	Parked  bool   `json:"parked,omitempty"`  // its manifest was kube.ParkedManifest
+	supervisor.Member
 	ID      string `json:"id"`
 	Cluster string `json:"cluster"`
 	Version string `json:"version"`
-
-	// WALDir is on the host. It is empty if the WAL is in the data directory.
-	WALDir string `json:"walDir,omitempty"`
-	// Contained says that it runs in a container, which its unit makes. Without a unit, Container is its name in Docker.
-	Contained bool     `json:"contained,omitempty"`
-	Container string   `json:"container,omitempty"`
-	Files     []string `json:"files,omitempty"` // see lab.Etcd
-
-	Network *found.ContainerNetwork `json:"network,omitempty"`
 
 	ClientURL string `json:"clientURL"` // of the member list
 	LocalURL  string `json:"localURL"`  // the first at which it answers on its host
@@ -59,13 +40,14 @@ type Found struct {
 	install map[string][]byte // see lab.NewHost
 }
 
-// readUnitProperties asks systemd of a host for a unit.
-func readUnitProperties(ctx context.Context, h lab.Host, unit string) (map[string]string, error) {
-	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Env: []string{inUTC}, Argv: []string{"systemctl", "show", unit, "-p", "LoadState,ActiveState,UnitFileState,Restart," + processProperties}})
-	if err != nil {
-		return nil, err
+// UnmarshalJSON also reads the records of older versions.
+func (f *Found) UnmarshalJSON(data []byte) error {
+	type stored Found
+	if err := json.Unmarshal(data, (*stored)(f)); err != nil {
+		return err
 	}
-	return properties(string(out.Stdout)), nil
+	supervisors.Migrate(&f.Member)
+	return nil
 }
 
 // copyClientFiles copies what clients need, where members speak TLS, into the
@@ -190,10 +172,7 @@ func (f *Found) setMember(m *lab.Node, addr string) {
 	e.WALDir = f.WALDir
 	e.InContainer = f.Contained
 	e.Container = f.Container
-	if f.Contained {
-		e.Restriction = lab.Restriction{NoReconfigure: true, NoRestore: f.Container == "",
-			Why: "it runs in a container, whose settings etcdrill leaves as they are"}
-	}
+	e.Restriction = f.Restriction
 	e.ClientURL, e.LocalURL, e.PeerURL, e.HealthURL, e.DataDir, e.Config = f.ClientURL, f.LocalURL, f.PeerURL, f.LocalURL, f.DataDir, f.Config
 	if near := settings.FindReachableURLs(f.MetricsURLs, addr); len(near) > 0 {
 		e.HealthURL = near[0]
@@ -219,13 +198,8 @@ func (n Node) describe() string {
 	if f == nil {
 		return fmt.Sprintf("%s runs %s", n.Name, others)
 	}
-	unit := "unit " + n.Units[lab.ProgramEtcd]
-	if n.Units[lab.ProgramEtcd] == "" {
-		unit = "a static Pod"
-	}
-	if f.Container != "" {
-		unit = "container " + f.Container
-	}
+	member := n.program("", lab.ProgramEtcd, true)
+	unit := supervisors.Of(member).Title(member)
 	if others != "" {
 		others = "; it also runs " + others
 	}
@@ -246,8 +220,7 @@ func (n Node) describe() string {
 // readOnlyService is a program on a node that was adopted read-only.
 type readOnlyService struct {
 	host    lab.Host
-	node    Node
-	program string
+	program supervisor.Program
 }
 
 var errReadOnly = errors.New("the cluster was adopted read-only. To allow changes: --confirm NAME")
@@ -256,85 +229,17 @@ func (p *readOnlyService) Start(context.Context) error          { return errRead
 func (p *readOnlyService) Stop(context.Context) error           { return errReadOnly }
 func (p *readOnlyService) Signal(context.Context, string) error { return errReadOnly }
 
-func (p *readOnlyService) State(ctx context.Context) (st lab.ServiceState, err error) {
-	if name := p.node.containerOf(p.program); name != "" {
-		out, err := p.host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"docker", "inspect", "-f", "{{.State.Pid}}", name}})
-		if err != nil {
-			return st, err
-		}
-		if st.PID, err = strconv.Atoi(strings.TrimSpace(string(out.Stdout))); err != nil {
-			return st, err
-		}
-		st.Running = st.PID != 0
-	} else if p.node.isPod(p.program, true) {
-		pods, err := found.FindPods(ctx, p.host)
-		if err != nil {
-			return st, err
-		}
-		st = lab.ServiceState{PID: pods[p.program], Running: pods[p.program] != 0, Restarts: "the kubelet"}
-	} else {
-		shown, err := readUnitProperties(ctx, p.host, p.node.Units[p.program])
-		if err != nil {
-			return st, err
-		}
-		if st, err = parseState(shown); err != nil {
-			return st, err
-		}
-		if restart := shown["Restart"]; restart != "" && restart != "no" {
-			st.Restarts = "systemd"
-		}
-	}
-	if !st.Running {
-		return st, nil
-	}
-	data, err := lab.ReadFile(ctx, p.host, fmt.Sprintf("/proc/%d/stat", st.PID))
-	if errors.Is(err, fs.ErrNotExist) { // it has just ended
-		return lab.ServiceState{Restarts: st.Restarts}, nil
-	}
-	if err != nil {
-		return st, err
-	}
-	var letter byte
-	if st.Started, letter, err = process.ParseStat(data); err != nil {
-		return st, fmt.Errorf("%s: process %d: %w", p.host.Name(), st.PID, err)
-	}
-	st.Paused = letter == 'T'
-	return st, nil
+func (p *readOnlyService) State(ctx context.Context) (lab.ServiceState, error) {
+	return supervisors.Of(p.program).State(ctx, p.host, p.program)
 }
 
 func (p *readOnlyService) Log(ctx context.Context, n int) ([]byte, error) {
-	return readLog(ctx, p.host, p.node, p.program, true, n)
+	return supervisors.Of(p.program).Log(ctx, p.host, p.program, n)
 }
 
-// readLog returns the last n bytes of what a program printed. pods is as for isPod.
-func readLog(ctx context.Context, h lab.Host, node Node, program string, pods bool, n int) ([]byte, error) {
-	if name := node.containerOf(program); name != "" {
-		out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", `docker logs --tail "$2" "$1" 2>&1 | tail -c "$2"`, "sh", name, strconv.Itoa(n)}})
-		return out.Stdout, err
-	}
-	unit, isPod := node.Units[program], node.isPod(program, pods)
-	if program == lab.ProgramEtcd && node.isMovable() {
-		now, err := readRunner(ctx, h, node.Dir)
-		if err != nil {
-			return nil, err
-		}
-		isPod, unit = isRunAsPod(now, unit), cmp.Or(unit, movedUnit)
-	}
-	if isPod {
-		return kube.ReadPodLog(ctx, h, program, n)
-	}
-	if unit != "" {
-		return etcd.ReadJournal(ctx, h, unit, n)
-	}
-	file := node.log(program)
-	out, err := h.Run(ctx, lab.Cmd{Argv: []string{"tail", "-c", strconv.Itoa(n), file}})
-	var exit *lab.ExitError
-	if errors.As(err, &exit) {
-		if _, gerr := h.Run(ctx, lab.Cmd{Argv: []string{"test", "-e", file}}); errors.As(gerr, &exit) && exit.Code == 1 {
-			return nil, nil // never started
-		}
-	}
-	return out.Stdout, err
+// hasOwnAddresses is only known while the member is being adopted.
+func (f *Found) hasOwnAddresses() bool {
+	return f != nil && f.server != nil && f.server.Supervision.OwnAddresses
 }
 
 func (f *Found) serves() bool { return f != nil && f.server != nil && f.server.Answer.Serves() }

@@ -11,7 +11,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"reflect"
-	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -21,96 +20,9 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/internal/netfilter"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
+	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
-
-func TestParseShow(t *testing.T) {
-	at := time.Date(2026, 11, 21, 8, 0, 1, 0, time.UTC)
-	for text, want := range map[string]lab.ServiceState{
-		"MainPID=77\nExecMainCode=0\nExecMainStatus=0\nExecMainExitTimestamp=\n":                            {Running: true, PID: 77},
-		"MainPID=0\nExecMainCode=0\nExecMainStatus=0\nExecMainExitTimestamp=\n":                             {},
-		"MainPID=0\nExecMainCode=0\nExecMainStatus=0\nExecMainExitTimestamp=n/a\n":                          {},
-		"MainPID=0\nExecMainCode=2\nExecMainStatus=9\nExecMainExitTimestamp=Sat 2026-11-21 08:00:01 UTC\n":  {Exit: "killed", Ended: at},
-		"MainPID=0\nExecMainCode=1\nExecMainStatus=2\nExecMainExitTimestamp=Sat 2026-11-21 08:00:01 UTC\n":  {Exit: "exit 2", Ended: at},
-		"MainPID=0\nExecMainCode=2\nExecMainStatus=15\nExecMainExitTimestamp=Sat 2026-11-21 08:00:01 UTC\n": {Exit: "terminated", Ended: at},
-	} {
-		got, err := parseShow(text)
-		if err != nil || !got.Ended.Equal(want.Ended) {
-			t.Errorf("%q: %+v, %v", text, got, err)
-		}
-		got.Ended, want.Ended = time.Time{}, time.Time{}
-		if got != want {
-			t.Errorf("%q: %+v, want %+v", text, got, want)
-		}
-	}
-	for _, bad := range []string{"", "MainPID=x\n", "MainPID=0\nExecMainStatus=?\n", "MainPID=0\nExecMainStatus=1\nExecMainExitTimestamp=yesterday\n"} {
-		if got, err := parseShow(bad); err == nil {
-			t.Errorf("%q was read as %+v", bad, got)
-		}
-	}
-}
-
-// A process that lives is looked at without systemd; only systemd knows how one
-// has ended.
-func TestUnitState(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("looks into /proc")
-	}
-	dir := t.TempDir()
-	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
-	systemctl := func(says string) {
-		t.Helper()
-		if err := os.WriteFile(filepath.Join(dir, "systemctl"), []byte("#!/bin/sh\n"+says+"\n"), 0o755); err != nil {
-			t.Fatal(err)
-		}
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	child := exec.Command("sleep", "600")
-	if err := child.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		child.Process.Kill()
-		child.Wait()
-	})
-	u := &unit{name: "test.service"}
-	expect := func(want lab.ServiceState) {
-		t.Helper()
-		err := lab.Until(ctx, fmt.Sprintf("%+v", want), func(ctx context.Context) error {
-			got, err := u.State(ctx)
-			got.Started = ""
-			if err == nil && got != want {
-				err = fmt.Errorf("got %+v", got)
-			}
-			return err
-		})
-		if err != nil {
-			t.Error(err)
-		}
-	}
-	running := lab.ServiceState{Running: true, PID: child.Process.Pid}
-	systemctl(fmt.Sprintf("echo MainPID=%d; echo ExecMainCode=0; echo ExecMainStatus=0", running.PID))
-	expect(running)
-	systemctl("exit 1")
-	expect(running)
-	if err := u.Signal(ctx, "STOP"); err != nil {
-		t.Fatal(err)
-	}
-	expect(lab.ServiceState{Running: true, Paused: true, PID: running.PID})
-	if err := u.Signal(ctx, "CONT"); err != nil {
-		t.Fatal(err)
-	}
-	expect(running)
-	child.Process.Kill()
-	child.Wait()
-	short, stop := context.WithTimeout(ctx, 50*time.Millisecond)
-	defer stop()
-	if got, err := u.State(short); err == nil {
-		t.Errorf("systemd was not asked about a process that is gone: %+v", got)
-	}
-	systemctl("echo MainPID=0; echo ExecMainCode=2; echo ExecMainStatus=9; echo ExecMainExitTimestamp=Sat 2026-11-21 08:00:01 UTC")
-	expect(lab.ServiceState{Exit: "killed", Ended: time.Date(2026, 11, 21, 8, 0, 1, 0, time.UTC)})
-}
 
 // standIn is this machine as a host, with commands and a /sys of its own.
 type standIn struct {
@@ -134,40 +46,6 @@ func (h standIn) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 	env := append([]string{"PATH=" + h.dir + ":" + os.Getenv("PATH")}, c.Env...)
 	out, err := exec.CommandContext(ctx, "env", append(env, argv...)...).Output()
 	return lab.Output{Stdout: out}, err
-}
-
-// The systemctl of systemd 245 has no option for times, and prints them in the
-// zone of who asks.
-func TestOldSystemctl(t *testing.T) {
-	dir := t.TempDir()
-	script := `#!/bin/sh
-case "$*" in *--timestamp*) echo "unrecognized option '--timestamp'" >&2; exit 1;; esac
-echo MainPID=0; echo ExecMainCode=1; echo ExecMainStatus=2
-[ "$TZ" = UTC ] && echo "ExecMainExitTimestamp=Sat 2026-11-21 08:00:01 UTC" || echo "ExecMainExitTimestamp=Sat 2026-11-21 13:30:01 +0530"
-`
-	if err := os.WriteFile(filepath.Join(dir, "systemctl"), []byte(script), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("TZ", "Asia/Kolkata")
-	found, err := readUnitProperties(t.Context(), standIn{dir: dir}, "etcd.service")
-	if err != nil {
-		t.Fatal(err)
-	}
-	adopted, err := parseState(found)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	own, err := (&unit{name: "etcd.service"}).State(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
-	want := lab.ServiceState{Exit: "exit 2", Ended: time.Date(2026, 11, 21, 8, 0, 1, 0, time.UTC)}
-	if own != want || adopted != want {
-		t.Errorf("got %+v and %+v, want %+v", own, adopted, want)
-	}
 }
 
 func TestPrepareUnits(t *testing.T) {
@@ -461,7 +339,9 @@ func TestDeadMansSwitch(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	a := &hostAgent{Agent: common, config: agentConfig{DeadMan: time.Hour, Programs: []string{lab.ProgramEtcd}}, programs: map[string]program{lab.ProgramEtcd: &unit{name: "etcdrill-test-no-such.service"}}, armed: armed}
+	member := supervisor.Program{Unit: "etcdrill-test-no-such.service"}
+	a := &hostAgent{Agent: common, config: agentConfig{DeadMan: time.Hour, Programs: []string{lab.ProgramEtcd}},
+		programs: map[string]supervisor.Process{lab.ProgramEtcd: supervisors.Of(member).Control(member)}, armed: armed}
 	fallen := func(want bool) {
 		t.Helper()
 		a.watch()

@@ -24,6 +24,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/powercut"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
 // agentPatience is how long an agent may take to answer: it gives the kernel of
@@ -71,17 +72,6 @@ func (l *linuxLab) install(ctx context.Context, i int, o Options) error {
 	}
 	if n.Units == nil || l.Spec.IsGameDay() {
 		return nil
-	}
-	if f := n.Found; f != nil && f.Binary != "" {
-		// Its unit runs this etcd, not that of the lab, also when it joins again. That of a Pod goes with it.
-		script := `rm -f -- "$2"; if [ -z "$3" ]; then ln -s -- "$1" "$2"; else cp -- "/proc/$3/exe" "$2"; fi`
-		pid := ""
-		if n.Units[lab.ProgramEtcd] == "" {
-			pid = strconv.Itoa(f.PID)
-		}
-		if _, err := h.Run(ctx, lab.Cmd{Argv: []string{"sh", "-euc", script, "sh", f.Binary, path.Join(n.bin(), "etcd"), pid}}); err != nil {
-			return err
-		}
 	}
 	return holdPrograms(ctx, h, n, l.ID) // the agent is there to release them
 }
@@ -139,7 +129,7 @@ func (l *linuxLab) writeFiles(ctx context.Context, h lab.Host, i int, write writ
 	if err := lab.WriteFile(ctx, h, n.agent(), 0o600, config); err != nil {
 		return err
 	}
-	agent, member := agentUnit(l.ID), programUnit(l.ID, lab.ProgramEtcd)
+	agent, member := agentUnit(l.ID), supervisor.LabUnit(l.ID, lab.ProgramEtcd)
 	if n.Units != nil {
 		member = n.Units[lab.ProgramEtcd]
 	}
@@ -185,7 +175,8 @@ func (l *linuxLab) installPrograms(ctx context.Context, h lab.Host, i int, kubeD
 		case program == lab.ProgramEtcd, l.Spec.Kube.HasPods() && kube.IsStaticPod(program):
 			continue
 		case program == lab.ProgramKubelet:
-			if _, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"ln", "-s", programUnit(l.ID, program), provision.KubeletAlias}}); err != nil {
+			if _, err := h.Run(ctx, lab.Cmd{Dir: "/",
+				Argv: []string{"ln", "-s", supervisor.LabUnit(l.ID, program), provision.KubeletAlias}}); err != nil {
 				return fmt.Errorf("%s has a kubelet: %w", n.Name, err)
 			}
 			own = slices.Clone(provision.PodCommands)
@@ -207,7 +198,7 @@ func (l *linuxLab) installPrograms(ctx context.Context, h lab.Host, i int, kubeD
 			}
 			text = fmt.Sprintf(programText, n.args(program), file, l.restarts())
 		}
-		if err := write(programUnit(l.ID, program), l.unitText(n, program, text)); err != nil {
+		if err := write(supervisor.LabUnit(l.ID, program), l.unitText(n, program, text)); err != nil {
 			return err
 		}
 	}

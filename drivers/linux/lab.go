@@ -57,14 +57,15 @@ func assemble(r Record, hosts []lab.Host) (*linuxLab, error) {
 			h = n.Found.Network.Enter(h)
 		}
 		h := &host{Host: h, node: n, record: r}
-		newService := func(program string) lab.Service { return &readOnlyService{h, n, program} }
+		newService := func(program string) lab.Service { return &readOnlyService{h, n.program(r.ID, program, true)} }
 		if !r.ReadOnly() {
 			client := rpc.NewClient("the agent on "+n.Name, r.Token, true, func(ctx context.Context) (net.Conn, error) {
 				return h.Dial(ctx, join(r.inner(n), n.Agent))
 			})
 			l.agents[n.Name] = client
 			newService = func(program string) lab.Service {
-				return &service{Service: agent.Service{Agent: client, Host: n.Name, Name: program}, host: h, node: n, restarts: r.restarts(program), pods: r.Spec.Kube.HasPods()}
+				return &service{Service: agent.Service{Agent: client, Host: n.Name, Name: program}, host: h,
+					program: n.program(r.ID, program, r.Spec.Kube.HasPods()), restarts: r.restarts(program)}
 			}
 		}
 		programs := r.programs(i)
@@ -86,8 +87,8 @@ func assemble(r Record, hosts []lab.Host) (*linuxLab, error) {
 		if n.Found != nil {
 			n.Found.setMember(m, n.Addr)
 			m.Etcd.Started, m.Etcd.Files, m.Etcd.Address = n.Found.All, n.Found.Files, n.Found.Address
-			if n.Found.Container != "" {
-				m.Etcd.Files = append([]string{path.Join(n.Dir, containerFile)}, m.Etcd.Files...)
+			for _, file := range n.Found.OwnFiles {
+				m.Etcd.Files = append([]string{path.Join(n.Dir, file)}, m.Etcd.Files...)
 			}
 			if n.Found.Spare {
 				m.Etcd.Config = n.config()

@@ -264,7 +264,7 @@ func (n *Node) useAddress(listed net.IP) {
 	has := func(ip net.IP) bool {
 		return slices.ContainsFunc(own, func(a string) bool { return ip.Equal(net.ParseIP(a)) })
 	}
-	if has(listed) || n.Found.Contained {
+	if has(listed) || n.Found.hasOwnAddresses() {
 		n.Addr = listed.String()
 		return
 	}

@@ -12,7 +12,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
 // readHosts finds out what there is on the hosts of a cluster that exists, also while its etcd is down, and
@@ -27,7 +28,7 @@ func (r *Record) readHosts(ctx context.Context, hosts []lab.Host, known []found.
 		if at := slices.IndexFunc(known, func(o found.Host) bool { return o.Name == h.Name() }); at >= 0 {
 			seen[i] = known[at]
 		} else {
-			seen[i] = found.Read(ctx, h, unit)
+			seen[i] = supervisors.Read(ctx, h, unit)
 		}
 		return nil
 	})
@@ -49,6 +50,9 @@ func (r *Record) readHosts(ctx context.Context, hosts []lab.Host, known []found.
 			err = r.Nodes[i].keepServer(&seen[i], unit)
 		}
 		if refused := (*unadoptable)(nil); errors.As(err, &refused) {
+			if r.Spec.IsDirect() && len(seen[i].Servers) > 0 {
+				continue // each command asks the restriction of the member
+			}
 			return err // the other hosts are like this one
 		}
 		errs = append(errs, err)
@@ -98,22 +102,8 @@ func (n *Node) readNode(ctx context.Context, h lab.Host, seen found.Host, unit s
 		}
 		return err
 	}
-	s := seen.Servers[0]
-	if n.Found, err = newFound(n.Name, s); err != nil {
-		return err
-	}
-	n.Units[lab.ProgramEtcd] = s.Unit
-	if s.Unit != "" {
-		p, err := readUnitProperties(ctx, h, s.Unit)
-		if err != nil {
-			return err
-		}
-		n.Found.Enabled = p["UnitFileState"] == "enabled"
-		if n.Found.Binary == "" && !n.Found.Contained {
-			return fmt.Errorf("%s: unit %s doesn't show where its etcd binary is: start it, or leave this host out of the host list", n.Name, s.Unit)
-		}
-	}
-	return nil
+	n.Found, n.Units[lab.ProgramEtcd], err = newFound(n.Name, seen.Servers[0])
+	return err
 }
 
 // checkChoice refuses to guess if the unit belongs to an application, and Kubernetes uses another etcd here.
@@ -131,47 +121,59 @@ func checkChoice(node string, h found.Host, unit string) error {
 	return nil
 }
 
-// chooseServer finds the etcd of the cluster among those of a host: that of the unit, else that of
-// Kubernetes. It returns nil if there is none.
+// chooseServer finds the etcd of the cluster among those of a host: that of the unit, else that of Kubernetes, else the only
+// one, if no unit could name it. It returns nil if there is none. One that etcdrill can't restart comes with an *unadoptable.
 func chooseServer(node string, h found.Host, unit string) (*found.Server, error) {
-	var named, pod, other *found.Server
+	s, others := sortServers(h, unit)
+	switch {
+	case s != nil && s.WhyNotAdopted() != "":
+		return s, &unadoptable{node, s}
+	case s != nil || len(others) == 0 || len(h.Units) > 0:
+		return s, nil
+	}
+
+	other := others[0]
+	service := other.Supervision.Service
+	isAlone := len(others) == 1
+	switch {
+	case other.WhyNotAdopted() != "" && isAlone:
+		return other, fmt.Errorf("%w\n%w", noUnit(node, unit), &unadoptable{node, other})
+	case service == "":
+		return nil, fmt.Errorf("%w. It has several etcds. Reach one without a unit through --endpoints", noUnit(node, unit))
+	case service == other.Unit:
+		return nil, fmt.Errorf("%w. There is %s", noUnit(node, unit), service)
+	case isAlone:
+		return other, nil
+	}
+	return nil, fmt.Errorf("%s has another etcd besides %s. Name the container or unit that you mean with `unit`", node, other.By())
+}
+
+// sortServers finds the etcd of the unit or of Kubernetes, and those that could be meant without one.
+func sortServers(h found.Host, unit string) (meant *found.Server, others []*found.Server) {
+	var named, ofKubernetes *found.Server
 	for _, s := range h.Servers {
 		switch {
 		case s.Unit == unit:
 			named = s
 		case s.Use == found.UseKubernetes, s.Manifest != "" && s.Use == "":
-			pod = cmp.Or(pod, s)
-		case !strings.HasPrefix(s.Unit, "etcdrill-") && s.Manager.Name != found.Unknown:
-			other = cmp.Or(other, s)
+			ofKubernetes = cmp.Or(ofKubernetes, s)
+		case !strings.HasPrefix(s.Unit, "etcdrill-"):
+			others = append(others, s)
 		}
 	}
-	s := cmp.Or(named, pod)
-	if pod != nil && named != nil && named.PID == 0 && !named.Starting {
-		s = pod // an old unit
+	if named != nil && (named.PID != 0 || named.Starting) {
+		return named, others
 	}
-	if s == nil && len(h.Servers) == 1 && len(h.Units) == 0 && h.Servers[0].Docker != "" {
-		s = h.Servers[0] // it has no unit to be named by
+	isUnused := named != nil && !named.Wanted && named.Data == survey.Missing // a package has brought it
+	if isUnused && len(others) == 1 && others[0].Supervision.Service == "" {
+		return ofKubernetes, others
 	}
-	switch {
-	case s != nil && s.WhyNotAdopted() != "":
-		return nil, &unadoptable{node, s, s.WhyNotAdopted()}
-	case s == nil && other != nil && len(h.Units) == 0 && other.WhyNotAdopted() != "":
-		return nil, fmt.Errorf("%w\n%w", noUnit(node, unit), &unadoptable{node, other, other.WhyNotAdopted()})
-	case s == nil && other != nil && len(h.Units) == 0 && other.Docker != "":
-		return nil, fmt.Errorf("%s has another etcd besides container %s. Name the container or unit that you mean with `unit`", node,
-			other.Docker)
-	case s == nil && other != nil && len(h.Units) == 0:
-		return nil, fmt.Errorf("%w. There is %s", noUnit(node, unit), other.Unit)
-	}
-	return s, nil
+	return cmp.Or(ofKubernetes, named), others
 }
 
 // FindServer is the etcd that an adoption with this unit would be about, also if it would be refused. It may be nil.
 func FindServer(h found.Host, unit string) *found.Server {
-	s, err := chooseServer(h.Name, h, unit)
-	if refused := (*unadoptable)(nil); errors.As(err, &refused) {
-		return refused.server
-	}
+	s, _ := chooseServer(h.Name, h, unit)
 	return s
 }
 
@@ -183,53 +185,30 @@ func noUnit(node, unit string) error {
 type unadoptable struct {
 	node   string
 	server *found.Server
-	why    string
 }
 
-func (u *unadoptable) Error() string {
-	m := u.server.Manager
-	text := fmt.Sprintf("%s: etcdrill can't manage an etcd that %s runs: %s", u.node, m.Name, u.why)
-	for _, x := range []struct {
-		what     string
-		commands []string
-	}{{"To find out why it isn't running", m.Start}, {"To save a snapshot", m.Save}, {"To restore one", m.Restore}} {
-		if len(x.commands) > 0 {
-			text += fmt.Sprintf("\n%s:\n  %s", x.what, strings.Join(u.server.Fill(x.commands), "\n  "))
-		}
-	}
-	return text
-}
+func (u *unadoptable) Error() string { return u.node + ": " + u.server.Restriction().Why }
 
-// newFound takes over how an etcd is started. Its settings have the paths that it sees itself. All other
-// paths are those of its host.
-func newFound(node string, s *found.Server) (*Found, error) {
+// newFound takes over how an etcd is started, and returns its unit too.
+func newFound(node string, s *found.Server) (*Found, string, error) {
 	if s.Problem != "" {
-		return nil, fmt.Errorf("%s: its etcd settings are unknown: %s", node, s.Problem)
+		return nil, "", fmt.Errorf("%s: its etcd settings are unknown: %s", node, s.Problem)
 	}
 	for _, key := range []string{"name", "data-dir", "listen-client-urls", "listen-peer-urls", "initial-advertise-peer-urls"} {
 		if slices.Contains(s.Unknown, key) {
-			return nil, fmt.Errorf("%s: its etcd setting %s is unknown (%s)", node, key, cmp.Or(s.Source, s.By()))
+			return nil, "", fmt.Errorf("%s: its etcd setting %s is unknown (%s)", node, key, s.Source)
 		}
 	}
-	f := &Found{Start: s.Settings, Binary: s.Binary, User: s.User, PID: s.PID, Stopped: s.PID == 0 && !s.Starting, server: s}
-	f.DataDir, f.Files = s.DataDir, s.Files
-	f.WALDir = s.SeparateWAL()
-	f.Parked = s.Manifest == kube.ParkedManifest
+	member, unit, err := supervisors.Adopt(s)
+	if err != nil {
+		return nil, "", fmt.Errorf("%s: %w", node, err)
+	}
+	f := &Found{Member: member, server: s}
 	// Operations write these settings back, and this one matters only for the next start.
 	if force := s.Next().Settings.All[settings.ForceNewCluster]; force != "" {
 		f.All[settings.ForceNewCluster] = force
 	} else {
 		delete(f.All, settings.ForceNewCluster)
-	}
-	if s.InContainer() { // the lab never writes its settings, and reads their files on the host
-		f.Contained, f.Binary, f.User, f.All = true, "", "", f.ChangePaths(s.HostPath)
-		if s.Unit == "" {
-			f.Container = s.Docker
-			f.Network = s.Network()
-		}
-	}
-	for _, file := range []*string{&f.Config, &f.CA, &f.Cert, &f.Key} {
-		*file = s.HostPath(*file)
 	}
 	if files := s.Answer.Client; files.Cert != "" {
 		f.Cert, f.Key = files.Cert, files.Key
@@ -242,5 +221,5 @@ func newFound(node string, s *found.Server) (*Found, error) {
 	if urls := settings.FindReachableURLs(f.ClientURLs, ""); len(urls) > 0 {
 		f.LocalURL = cmp.Or(s.Answer.URL, urls[0])
 	}
-	return f, nil
+	return f, unit, nil
 }

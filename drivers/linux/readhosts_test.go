@@ -7,6 +7,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
 // Of several etcds on a host, the one of the cluster is adopted. One that another program owns is refused,
@@ -14,7 +15,7 @@ import (
 func TestChooseServer(t *testing.T) {
 	unit, pod := &found.Manager{Name: found.Unit, Adopt: found.AdoptAll}, &found.Manager{Name: found.Kubeadm, Adopt: found.AdoptAll}
 	k3s := &found.Manager{Name: found.K3s, Adopt: found.AdoptNothing, AdoptWhy: "it starts its own", Start: []string{"systemctl start {unit}"}, Save: []string{"k3s etcd-snapshot save"}}
-	spray := found.FindManager("Kubespray")
+	spray := supervisors.FindManager("Kubespray")
 	static := &found.Server{Manifest: "/etc/kubernetes/manifests/etcd.yaml", Manager: pod}
 	for name, c := range map[string]struct {
 		servers []*found.Server
@@ -38,6 +39,9 @@ func TestChooseServer(t *testing.T) {
 		"a unit that starts a container":   {[]*found.Server{{Unit: "etcd.service", Container: "0a1b", Manager: spray}}, 0, []string{"m1", "Kubespray", "etcd.service starts a container", "etcdctl snapshot save"}},
 		"k3s without a known use for etcd": {[]*found.Server{{Unit: "k3s.service", Manager: k3s}}, 0, []string{"there is no unit etcd.service", "it starts its own"}},
 	} {
+		for _, s := range c.servers {
+			s.Assign(supervisors.All())
+		}
 		got, err := chooseServer("m1", found.Host{Servers: c.servers}, "etcd.service")
 		for _, want := range c.err {
 			if err == nil || !strings.Contains(err.Error(), want) {
@@ -82,11 +86,12 @@ func TestNewFound(t *testing.T) {
 		"it has no command": {Unit: "etcd.service", Record: survey.Record{Problem: "it has no command"}},
 		"setting data-dir":  {Unit: "etcd.service", Source: "unit etcd.service", Unknown: []string{"data-dir"}},
 	} {
-		if _, err := newFound("m1", s); err == nil || !strings.Contains(err.Error(), want) {
+		if _, _, err := newFound("m1", s); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
-	f, err := newFound("m1", &found.Server{Unit: "etcd.service", Settings: settings, DataDir: "/srv/etcd", Manager: unit})
+	f, _, err := newFound("m1", &found.Server{Binary: "/usr/bin/etcd",
+		Unit: "etcd.service", Settings: settings, DataDir: "/srv/etcd", Manager: unit})
 	if err != nil || !f.Stopped || f.DataDir != "/srv/etcd" || f.All["data-dir"] != "/var/lib/etcd" || f.LocalURL != "https://10.0.0.1:2379" || f.CA != "/pki/server.crt" {
 		t.Errorf("a stopped member: %+v, %v", f, err)
 	}

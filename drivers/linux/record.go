@@ -13,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
 // Record is the record of a lab on Linux hosts: all that another process must
@@ -74,37 +75,31 @@ func (r Record) isFound() bool {
 	return slices.ContainsFunc(r.Nodes, func(n Node) bool { return n.Units != nil })
 }
 
-// isPod tells whether a program of the node is a static Pod. pods says that those of the
-// lab's own Kubernetes are.
-func (n Node) isPod(program string, pods bool) bool {
-	if n.Units == nil || program == lab.ProgramGateway { // the lab brings it
-		return pods && kube.IsStaticPod(program)
-	}
-	return n.Units[program] == ""
-}
-
 // ReadOnly tells that nothing of the lab is on its hosts: it is a cluster that
 // was adopted without leave to change it.
 func (r Record) ReadOnly() bool { return r.Spec.IsReadOnly() }
 
-// newProgram is a program of the node as its agent sees it.
-func (n Node) newProgram(id, name string, pods bool) program {
-	switch found := n.Units[name]; {
-	case n.containerOf(name) != "":
-		return &dockerEtcd{name: n.Found.Container, dir: n.Dir, found: n.Found}
-	case name == lab.ProgramEtcd && n.isMovable():
-		return n.newMovableEtcd(id)
-	case n.isPod(name, pods) && name == lab.ProgramEtcd:
-		return &staticPod{name: name, config: n.config(), started: n.Found.All, parks: n.Found.Parked}
-	case n.isPod(name, pods):
-		return &staticPod{name: name}
-	case found == "":
-		return &unit{name: programUnit(id, name)}
-	case name == lab.ProgramEtcd:
-		return &foundEtcd{unit: unit{name: found, dropIn: dropInPath(id, found)}, config: n.config(), found: n.Found, stopped: path.Join(n.Dir, stoppedFile)}
-	default:
-		return &unit{name: found}
+// program describes a program of the node for its supervisor. pods says that the lab's own Kubernetes has static Pods.
+func (n Node) program(id, name string, pods bool) supervisor.Program {
+	p := supervisor.Program{Name: name, Lab: id, Dir: n.Dir, Unit: n.Units[name], Config: n.config()}
+	isOwn := n.Units == nil || name == lab.ProgramGateway
+	needsNoUnit := pods && kube.IsStaticPod(name)
+	if isOwn && !needsNoUnit {
+		p.Unit = supervisor.LabUnit(id, name)
+		p.LogFile = n.log(name)
 	}
+	if name == lab.ProgramEtcd && n.Found != nil {
+		p.Member = &n.Found.Member
+		p.Parks = n.Found.Parked
+		p.Movable = n.isMovable()
+	}
+	return p
+}
+
+// isMovable tells whether the node's etcd may be a static Pod or a service.
+func (n Node) isMovable() bool {
+	_, there := n.Units[lab.ProgramAPIServer]
+	return there && n.Found != nil && !n.Found.Restriction.NoReconfigure
 }
 
 // end is the node's host as others see it.
@@ -177,7 +172,7 @@ func (n Node) args(program string) string { return path.Join(n.Dir, program+".ar
 func (n Node) config() string {
 	switch {
 	case n.isInstalled():
-		return spareConfig
+		return supervisor.InstalledConfig
 	case n.Found != nil && n.Found.Config != "":
 		return n.Found.Config
 	}
@@ -205,9 +200,4 @@ func ReadRecord(dir string) (Record, error) {
 // Write replaces the record.
 func (r Record) Write() error { return lifecycle.Write(r.Dir, r) }
 
-// programUnit is the unit that a program of a lab runs in.
-func programUnit(id, program string) string { return "etcdrill-" + id + "-" + program + ".service" }
-
 func agentUnit(id string) string { return "etcdrill-" + id + "-agent.service" }
-
-const unitDir = "/etc/systemd/system"

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
 // Remove removes all of a lab from a host: processes, paused ones too, units,
@@ -25,17 +26,18 @@ func Remove(ctx context.Context, h lab.Host, id string) error {
 	if err := ReleasePrograms(ctx, h, id); err != nil {
 		return err
 	}
-	if err := provision.RemovePods(ctx, h, programUnit(id, lab.ProgramKubelet), programUnit(id, lab.ProgramRuntime)); err != nil {
+	if err := provision.RemovePods(ctx, h, supervisor.LabUnit(id, lab.ProgramKubelet),
+		supervisor.LabUnit(id, lab.ProgramRuntime)); err != nil {
 		return err
 	}
-	if err := address.RemoveLease(ctx, h, programUnit(id, lab.ProgramEtcd), programUnit(id, lab.ProgramProxy)); err != nil {
+	if err := address.RemoveLease(ctx, h, supervisor.LabUnit(id, lab.ProgramEtcd), supervisor.LabUnit(id, lab.ProgramProxy)); err != nil {
 		return err
 	}
 	// The directory may be gone, or be that of the command itself.
-	script := hostfs.Define(map[string]string{"UNIT_DIR": unitDir, "CLAIMS": claims}) + removal
+	script := hostfs.Define(map[string]string{"UNIT_DIR": supervisor.UnitDir, "CLAIMS": claims}) + removal
 	argv := []string{"sh", "-c", script, "sh", h.Dir(), agentUnit(id)}
 	for _, program := range unitPrograms() {
-		argv = append(argv, programUnit(id, program))
+		argv = append(argv, supervisor.LabUnit(id, program))
 	}
 	_, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: argv})
 	return errors.Join(err, netfilter.Remove(ctx, h, id)) // last: the agent is gone
@@ -58,7 +60,8 @@ var removal string
 // FindLabs lists the labs on a host, by what is there: units of ours, and rules in
 // its kernel.
 func FindLabs(ctx context.Context, h lab.Host) ([]string, error) {
-	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"find", unitDir, "-maxdepth", "1", "-name", "etcdrill-*.service", "-printf", `%f\n`}})
+	out, err := h.Run(ctx, lab.Cmd{Dir: "/",
+		Argv: []string{"find", supervisor.UnitDir, "-maxdepth", "1", "-name", "etcdrill-*.service", "-printf", `%f\n`}})
 	if err != nil {
 		return nil, err
 	}

@@ -20,35 +20,10 @@ import (
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 	"github.com/etcdrill/etcdrill/lab/pki"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
-// A spare host of an adopted cluster has no etcd yet. The etcd that it gets stays when the lab is
-// removed, if it is a member then. So nothing of it is in the directory of the lab.
-const (
-	spareBinary = "/usr/local/bin/etcd"
-	spareConfig = "/etc/etcd/etcd.yaml" // only while it is a member
-)
-
-// spareUnit runs the etcd of a spare host. It doesn't start while that is no member.
-const spareUnit = `
-[Unit]
-Description=etcd
-After=network-online.target
-Wants=network-online.target
-ConditionPathExists=` + spareConfig + `
-
-[Service]
-Type=notify
-ExecStart=` + spareBinary + ` --config-file ` + spareConfig + `
-Restart=always
-RestartSec=5s
-LimitNOFILE=65536
-
-[Install]
-WantedBy=multi-user.target
-`
-
-// unitText is spareUnit for the user of the members, and the processor of the hosts.
+// unitText is supervisor.InstalledUnit for the user of the members, and the processor of the hosts.
 func (f *Found) unitText(arch string) string {
 	service := "[Service]\n"
 	if f.User != "" {
@@ -57,7 +32,7 @@ func (f *Found) unitText(arch string) string {
 	for _, variable := range etcd.ArchVariables(arch) {
 		service += "Environment=" + variable + "\n"
 	}
-	return strings.Replace(spareUnit, "[Service]\n", service, 1)
+	return strings.Replace(supervisor.InstalledUnit, "[Service]\n", service, 1)
 }
 
 // readSpare refuses a host that has an etcd.
@@ -66,7 +41,8 @@ func (n *Node) readSpare(ctx context.Context, h lab.Host, unit string) error {
 		unit = "etcd.service"
 	}
 	script := `hostname; grep -qs "^$1" "$2" && shift 3 || shift; for f; do [ -e "$f" ] && echo "$f"; done; :`
-	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", settings.InstalledMark, path.Join(unitDir, unit), spareBinary, spareConfig, path.Join(settings.InstalledData, "member")}})
+	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", settings.InstalledMark, path.Join(supervisor.UnitDir,
+		unit), supervisor.InstalledBinary, supervisor.InstalledConfig, path.Join(settings.InstalledData, "member")}})
 	if err != nil {
 		return err
 	}
@@ -75,7 +51,7 @@ func (n *Node) readSpare(ctx context.Context, h lab.Host, unit string) error {
 		return fmt.Errorf("%s: a spare host must not have etcd, but it has %s", h.Name(), strings.ReplaceAll(there, "\n", ", "))
 	}
 	n.Units = map[string]string{lab.ProgramEtcd: unit}
-	n.Found = &Found{Spare: true, Enabled: true, Start: settings.Start{Name: strings.ToLower(name)}}
+	n.Found = &Found{Member: supervisor.Member{Spare: true, Enabled: true, Start: settings.Start{Name: strings.ToLower(name)}}}
 	return nil
 }
 
@@ -94,7 +70,7 @@ func readStopped(ctx context.Context, h lab.Host) (*Found, error) {
 		return nil, err
 	}
 	settings, err := settings.ReadStart(ctx, h, argv, nil, "/")
-	return &Found{Spare: true, Start: settings}, err
+	return &Found{Member: supervisor.Member{Spare: true, Start: settings}}, err
 }
 
 // planSpares decides with which settings the etcd of each spare host will start. They are those of
@@ -110,8 +86,8 @@ func (r *Record) planSpares(ctx context.Context, hosts []lab.Host) error {
 		if f == nil || !f.Spare {
 			continue
 		}
-		if model.Contained {
-			return errors.New("its members run in containers, so etcdrill can't add others: leave out the spare hosts")
+		if model.Restriction.NoReconfigure {
+			return fmt.Errorf("etcdrill can't add members, so leave out the spare hosts. %s: %s", r.Nodes[0].Name, model.Restriction.Why)
 		}
 		if other := names[f.Name]; other != "" {
 			return fmt.Errorf("%s would get the member name %q, which the member on %s already has: rename its host", n.Name, f.Name, other)
@@ -205,15 +181,16 @@ func (l *linuxLab) installSpares(ctx context.Context) error {
 	return lab.Each(spares, func(_, i int) error {
 		h, n := l.raw[i], l.record.Nodes[i]
 		return n.installEtcd(ctx, h, l.record.Arch, func() error {
-			return errors.Join(lab.UploadFile(ctx, h, spareBinary, 0o755, binary.Name()), l.issuePairs(ctx, h, n), l.copyCommonFiles(ctx, h, n))
+			return errors.Join(lab.UploadFile(ctx, h, supervisor.InstalledBinary, 0o755, binary.Name()), l.issuePairs(ctx, h, n),
+				l.copyCommonFiles(ctx, h, n))
 		})
 	})
 }
 
 // installEtcd installs the unit of an etcd. putFiles brings its program and its certificates.
 func (n Node) installEtcd(ctx context.Context, h lab.Host, arch string, putFiles func() error) error {
-	unit := path.Join(unitDir, n.Units[lab.ProgramEtcd])
-	text := settings.InstalledMark + spareBinary + "\n"
+	unit := path.Join(supervisor.UnitDir, n.Units[lab.ProgramEtcd])
+	text := settings.InstalledMark + supervisor.InstalledBinary + "\n"
 	own := `[ ! -e "$1" ] || grep -qs "^$2$1" "$3"` // else an administrator has put certificates there
 	_, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", own, "sh", settings.InstalledPKI, settings.InstalledMark, unit}})
 	if exit := (*lab.ExitError)(nil); err != nil && !errors.As(err, &exit) {
@@ -228,7 +205,9 @@ func (n Node) installEtcd(ctx context.Context, h lab.Host, arch string, putFiles
 	if err := putFiles(); err != nil {
 		return err
 	}
-	_, err = h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-euc", `ln -sfn "$1" "$2"; systemctl daemon-reload; systemctl enable -q "$3"`, "sh", spareBinary, path.Join(n.bin(), "etcd"), n.Units[lab.ProgramEtcd]}})
+	_, err = h.Run(ctx, lab.Cmd{Dir: "/",
+		Argv: []string{"sh", "-euc", `ln -sfn "$1" "$2"; systemctl daemon-reload; systemctl enable -q "$3"`, "sh", supervisor.InstalledBinary,
+			path.Join(n.bin(), "etcd"), n.Units[lab.ProgramEtcd]}})
 	return err
 }
 

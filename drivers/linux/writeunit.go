@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
 // writeUnit writes a unit to a host.
@@ -44,7 +45,7 @@ func prepareUnits(ctx context.Context, h lab.Host, n Node) (writeUnit, error) {
 		if byShell {
 			text = logByShell(text)
 		}
-		return lab.WriteFile(ctx, h, path.Join(unitDir, name), 0o644, []byte(text))
+		return lab.WriteFile(ctx, h, path.Join(supervisor.UnitDir, name), 0o644, []byte(text))
 	}, nil
 }
 

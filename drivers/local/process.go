@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/etcdrill/etcdrill/drivers/internal/process"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/process"
 )
 
 // The environment of every process of a lab: by LabelDir it is found again,

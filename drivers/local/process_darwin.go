@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/etcdrill/etcdrill/drivers/internal/process"
+	"github.com/etcdrill/etcdrill/lab/process"
 )
 
 // listLabelled finds the processes of all labs of this user. ps shows the

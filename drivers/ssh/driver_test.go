@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcdrill/etcdrill/drivers/internal/process"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/drivers/linux"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/process"
 )
 
 var _ lab.Driver = (*Driver)(nil)

@@ -1,10 +1,8 @@
 package gameday
 
 import (
-	"cmp"
 	"context"
 	_ "embed"
-	"errors"
 	"fmt"
 	"path"
 	"time"
@@ -12,8 +10,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
-	"github.com/etcdrill/etcdrill/lab/hostfs"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
+	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
 // keptRoot has the data that game days have set aside on a host. It is hidden, so that neither `rm -rf /var/lib/etcd*`
@@ -62,21 +60,16 @@ func takeData(ctx context.Context, e *lab.Env, victims []*lab.Node, h harm) erro
 		ctx, cancel := e.WithTimeout(context.WithoutCancel(ctx), 2*time.Minute)
 		defer cancel()
 		kept := keptDir(e.Cluster, m)
-		if err := runScript(ctx, m.Host, asideScript, mode, m.Etcd.DataDir, m.Etcd.WALDir, kept); err != nil {
+		if err := supervisor.RunScript(ctx, m.Host, asideScript, mode, m.Etcd.DataDir, m.Etcd.WALDir, kept); err != nil {
 			return fmt.Errorf("can't set the data aside: %w", err)
 		}
 		e.Note(m.Name, "its data is kept in %s", kept)
-		if h == damaged && isPod(e, m) { // it can't found a cluster, so it may crash again and again, as it would in earnest
-			_, err := m.Host.Run(ctx, hostfs.Move(kube.ParkedManifest, kube.ManifestPath(lab.ProgramEtcd)))
-			return err
+		// A damaged member can't found a cluster, so it may crash again and again, as it would in earnest.
+		if d, err := findDay(e); err == nil && h == damaged && d.servers[m.Name] != nil {
+			return supervisors.ResetterOf(d.servers[m.Name].Unit).Unpark(ctx, m.Host)
 		}
 		return nil
 	})
-}
-
-func isPod(e *lab.Env, m *lab.Node) bool {
-	d, err := findDay(e)
-	return err == nil && d.servers[m.Name] != nil && d.servers[m.Name].InPod
 }
 
 // verifyTaken proves that no victim could start with its data.
@@ -91,13 +84,4 @@ func verifyTaken(ctx context.Context, victims []*lab.Node, h harm) error {
 		}
 		return nil
 	})
-}
-
-// runScript keeps the text of the script out of its error.
-func runScript(ctx context.Context, h lab.Host, script string, args ...string) error {
-	_, err := h.Run(ctx, hostfs.Script(script, args...))
-	if failed, ok := errors.AsType[*lab.ExitError](err); ok {
-		return fmt.Errorf("%s: %s", h.Name(), cmp.Or(failed.Text(), fmt.Sprint("exit ", failed.Code)))
-	}
-	return err
 }

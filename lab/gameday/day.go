@@ -12,6 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/alerts"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
 // day is what the steps of one game day know of each other.
@@ -80,7 +81,7 @@ func newDay(ctx context.Context, e *lab.Env, kind Kind) (d *day, err error) {
 }
 
 func readServer(ctx context.Context, c *lab.Cluster, m *lab.Node) (*found.Server, error) {
-	host := found.Read(ctx, m.Host, c.Spec.Adopt.FullUnit())
+	host := supervisors.Read(ctx, m.Host, c.Spec.Adopt.FullUnit())
 	for _, s := range host.Servers {
 		if s.PID != 0 && s.DataDir == m.Etcd.DataDir {
 			return s, nil
@@ -89,9 +90,10 @@ func readServer(ctx context.Context, c *lab.Cluster, m *lab.Node) (*found.Server
 	return nil, fmt.Errorf("%s: %s", m.Name, cmp.Or(host.Problem, "its etcd is not running"))
 }
 
-// readEnabled tells whether a member starts at boot. One without a unit is a static Pod.
+// readEnabled tells whether a member starts at boot.
 func readEnabled(ctx context.Context, h lab.Host, unit string) (bool, error) {
-	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"systemctl", "show", "-p", "UnitFileState", cmp.Or(unit, "kubelet")}})
+	starter := supervisors.ResetterOf(unit).Unit()
+	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"systemctl", "show", "-p", "UnitFileState", starter}})
 	return strings.TrimSpace(string(out.Stdout)) == "UnitFileState=enabled", err
 }
 

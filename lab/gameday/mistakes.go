@@ -1,7 +1,6 @@
 package gameday
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -191,8 +190,8 @@ func (s scene) findRestartProblem(ctx context.Context, h lab.Host, x *found.Serv
 		return "would not start again: " + x.NextStart.Problem
 	case was == nil:
 		return ""
-	case x.NextStart.ByHand || x.Unit != was.Unit || x.InPod != was.InPod:
-		return "was started by hand, outside of " + cmp.Or(was.Unit, was.Manifest)
+	case x.NextStart.ByHand || x.Supervision.Service != was.Supervision.Service:
+		return "was started by hand, outside of " + was.Supervision.Definition
 	case !slices.Contains(s.enabled, h.Name()):
 		return ""
 	}

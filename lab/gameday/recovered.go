@@ -14,6 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
 // Recovered is the acceptance of a repair. The cluster must be provably healthy, with as many members as before, each of
@@ -117,7 +118,8 @@ func (r *Recovered) examine(ctx context.Context, e *lab.Env, d *day, a *lab.Acce
 // the last look, when that began, and why an API server doesn't serve.
 func awaitHealth(ctx context.Context, e *lab.Env, d *day, hosts []lab.Host) (s scene, began time.Time, down error) {
 	limit := e.Timeout(10*time.Second) + 4*e.Spec.Election
-	if e.Spec.Kube.HasPods() || isPod(e, e.Nodes[0]) {
+	first := d.servers[e.Nodes[0].Name]
+	if e.Spec.Kube.HasPods() || first != nil && first.Supervision.Retries {
 		limit += e.Spec.Long(150 * time.Second) // a kubelet backs off from Pods that have crashed
 	}
 	end := time.Now().Add(limit)
@@ -159,7 +161,7 @@ func takeSurvey(ctx context.Context, e *lab.Env, hosts []lab.Host) *diagnosis.Su
 	_ = lab.Each(hosts, func(i int, h lab.Host) error {
 		ctx, cancel := e.WithTimeout(ctx, time.Minute)
 		defer cancel()
-		seen[i] = found.Read(ctx, h, e.Spec.Adopt.FullUnit())
+		seen[i] = supervisors.Read(ctx, h, e.Spec.Adopt.FullUnit())
 		return nil
 	})
 	found.FindUses(seen)

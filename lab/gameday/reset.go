@@ -17,6 +17,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
+	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
 //go:embed stop.sh
@@ -51,7 +53,7 @@ func (r *reset) findServers(seen found.Host) (servers []*found.Server) {
 }
 
 func (r *reset) read(ctx context.Context, h lab.Host) (found.Host, error) {
-	seen := found.Read(ctx, h, found.UnitName(r.Unit))
+	seen := supervisors.Read(ctx, h, found.UnitName(r.Unit))
 	if seen.Problem != "" {
 		return seen, fmt.Errorf("%s can't be read: %s", r.Host, seen.Problem)
 	}
@@ -125,7 +127,8 @@ func (r *reset) stop(ctx context.Context, h lab.Host) error {
 }
 
 func (r *reset) stopProcesses(ctx context.Context, h lab.Host, pids ...string) error {
-	return runScript(ctx, h, hostfs.Define(map[string]string{"PEER_URL": r.PeerURL})+stopScript, append([]string{r.Unit}, pids...)...)
+	return supervisor.RunScript(ctx, h, hostfs.Define(map[string]string{"PEER_URL": r.PeerURL})+stopScript,
+		append([]string{r.Unit}, pids...)...)
 }
 
 func (r *reset) verifyStopped(ctx context.Context, h lab.Host) error {
@@ -139,19 +142,19 @@ func (r *reset) verifyStopped(ctx context.Context, h lab.Host) error {
 // startAgain undoes stop, and waits until the member is as it was.
 func (r *reset) startAgain(ctx context.Context, e *lab.Env, h lab.Host) error {
 	isWanted := r.Ran && r.Hazard == ""
-	if r.Unit == "" && r.Hazard != "" {
+	if r.Hazard != "" {
 		pids, err := r.listPIDs(ctx, h)
 		if err == nil && len(pids) == 0 { // one that was never stopped keeps running
-			err = parkManifest(ctx, h)
+			err = r.resetter().Park(ctx, h)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	if r.Unit != "" && !isWanted {
-		return nil
+	if !isWanted {
+		return r.resetter().StartOthers(ctx, h)
 	}
-	if err := runScript(ctx, h, `systemctl start --no-block "$1"`, r.service()); err != nil || !isWanted {
+	if err := supervisor.RunScript(ctx, h, `systemctl start --no-block "$1"`, r.resetter().Unit()); err != nil {
 		return err
 	}
 
@@ -167,12 +170,7 @@ func (r *reset) startAgain(ctx context.Context, e *lab.Env, h lab.Host) error {
 	})
 }
 
-func (r *reset) service() string { return cmp.Or(r.Unit, "kubelet") }
-
-func parkManifest(ctx context.Context, h lab.Host) error {
-	const park = `[ -e "$1" ] || exit 0; mkdir -p -m 700 -- "${2%/*}" && move "$1" "$2"`
-	return runScript(ctx, h, park, kube.ManifestPath(lab.ProgramEtcd), kube.ParkedManifest)
-}
+func (r *reset) resetter() supervisor.Resetter { return supervisors.ResetterOf(r.Unit) }
 
 // The settings that an undo replaces are kept in a directory beside the data.
 const keptSettings = "-settings"
@@ -184,18 +182,16 @@ func (r *reset) apply(ctx context.Context, h lab.Host, recorded []File, kept str
 	if err := r.putFilesBack(ctx, h, recorded, kept+keptSettings); err != nil {
 		return err
 	}
-	if r.Unit == "" {
-		if err := parkManifest(ctx, h); err != nil {
-			return err
-		}
-	}
-	if err := runScript(ctx, h, asideScript, "move", r.DataDir, r.WALDir, kept); err != nil {
+	if err := r.resetter().Park(ctx, h); err != nil {
 		return err
 	}
-	if err := r.reload(ctx, h, r.Enabled); err != nil || r.Unit != "" {
+	if err := supervisor.RunScript(ctx, h, asideScript, "move", r.DataDir, r.WALDir, kept); err != nil {
 		return err
 	}
-	return runScript(ctx, h, "systemctl start kubelet")
+	if err := r.reload(ctx, h, r.Enabled); err != nil {
+		return err
+	}
+	return r.resetter().StartOthers(ctx, h)
 }
 
 // reload also sets whether the member starts at boot, if the undo changes that.
@@ -208,15 +204,12 @@ func (r *reset) reload(ctx context.Context, h lab.Host, enabled bool) error {
 	default:
 		script += ` && { ! systemctl -q is-enabled "$1" || systemctl disable -q "$1"; }`
 	}
-	return runScript(ctx, h, script, r.service())
+	return supervisor.RunScript(ctx, h, script, r.resetter().Unit())
 }
 
 // listReplaced lists the files that apply overwrites or removes.
 func (r *reset) listReplaced() []string {
-	files := slices.Concat(r.Changed, r.Added)
-	if r.Unit == "" {
-		files = append(files, kube.ManifestPath(lab.ProgramEtcd))
-	}
+	files := slices.Concat(r.Changed, r.Added, r.resetter().Parked())
 	return slices.DeleteFunc(files, func(file string) bool { return slices.Contains(r.Missing, file) })
 }
 
@@ -226,7 +219,7 @@ for file; do
 	[ -f "$file" ] && [ ! -e "$kept$file" ] || continue
 	mkdir -p -- "$kept${file%/*}" && copy "$(readlink -f -- "$file")" "$kept$file" || exit
 done`
-	if err := runScript(ctx, h, keep, append([]string{kept}, r.listReplaced()...)...); err != nil {
+	if err := supervisor.RunScript(ctx, h, keep, append([]string{kept}, r.listReplaced()...)...); err != nil {
 		return err
 	}
 	for _, f := range recorded {
@@ -236,11 +229,11 @@ done`
 		if err := lab.WriteFile(ctx, h, f.Path, f.Mode, f.Content); err != nil {
 			return err
 		}
-		if err := runScript(ctx, h, `chown -- "$1" "$2"`, f.Owner, f.Path); err != nil {
+		if err := supervisor.RunScript(ctx, h, `chown -- "$1" "$2"`, f.Owner, f.Path); err != nil {
 			return err
 		}
 	}
-	return runScript(ctx, h, `rm -f -- "$@"`, r.Added...)
+	return supervisor.RunScript(ctx, h, `rm -f -- "$@"`, r.Added...)
 }
 
 // revert undoes apply, or any part of it.
@@ -252,20 +245,18 @@ func (r *reset) revert(ctx context.Context, h lab.Host, kept string) error {
 	if err != nil {
 		return err
 	}
-	if err := runScript(ctx, h, asideScript, "back", r.DataDir, r.WALDir, kept); err != nil {
+	if err := supervisor.RunScript(ctx, h, asideScript, "back", r.DataDir, r.WALDir, kept); err != nil {
 		return err
 	}
 
-	if r.Unit == "" { // startAgain decides whether the Pod may start
-		if err := runScript(ctx, h, "systemctl stop kubelet"); err != nil {
-			return err
-		}
-	}
-	const putBack = `kept=$1; shift; for file; do [ ! -e "$kept$file" ] || copy "$kept$file" "$file" || exit; done`
-	if err := runScript(ctx, h, putBack, append([]string{kept + keptSettings}, r.listReplaced()...)...); err != nil {
+	if err := r.resetter().StopOthers(ctx, h); err != nil { // startAgain decides whether the member may start
 		return err
 	}
-	if err := runScript(ctx, h, `rm -f -- "$@"`, r.Missing...); err != nil {
+	const putBack = `kept=$1; shift; for file; do [ ! -e "$kept$file" ] || copy "$kept$file" "$file" || exit; done`
+	if err := supervisor.RunScript(ctx, h, putBack, append([]string{kept + keptSettings}, r.listReplaced()...)...); err != nil {
+		return err
+	}
+	if err := supervisor.RunScript(ctx, h, `rm -f -- "$@"`, r.Missing...); err != nil {
 		return err
 	}
 	return r.reload(ctx, h, r.WasEnabled)

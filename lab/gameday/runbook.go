@@ -135,7 +135,8 @@ func (r *Runbook) listVariables(e *lab.Env, d *day) []string {
 	for _, m := range e.Nodes {
 		hosts = append(hosts, m.Name)
 		addresses = append(addresses, m.Host.Addr())
-		if d.kind.harm == wiped && slices.Contains(d.victims, m.Name) && isPod(e, m) {
+		s := d.servers[m.Name]
+		if d.kind.harm == wiped && slices.Contains(d.victims, m.Name) && s != nil && s.InPod {
 			manifests = append(manifests, m.Name+":"+kube.ParkedManifest)
 		}
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
-	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
@@ -125,7 +124,7 @@ func readMember(ctx context.Context, e *lab.Env, m *lab.Node) (Member, error) {
 	if err != nil {
 		return Member{}, err
 	}
-	if server.InContainer() || server.InPod && server.Manifest != kube.ManifestPath(lab.ProgramEtcd) {
+	if !server.Supervision.Resettable || server.Restriction().NoRestore {
 		return Member{}, fmt.Errorf("etcdrill could not restore %s afterwards: it needs a systemd unit or kubeadm's static Pod", m.Name)
 	}
 	if err := checkRoom(ctx, m.Host, server.DataDir, server.WALDir); err != nil {

@@ -12,13 +12,14 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
 // planResets has one for each recorded member, and for each that has joined since.
 func planResets(ctx context.Context, e *lab.Env, record *Record) ([]*reset, error) {
 	seen := make([]found.Host, len(e.Nodes))
 	_ = lab.Each(e.Nodes, func(i int, m *lab.Node) error {
-		seen[i] = found.Read(ctx, m.Host, found.UnitName(record.Members[0].Unit))
+		seen[i] = supervisors.Read(ctx, m.Host, found.UnitName(record.Members[0].Unit))
 		return nil
 	})
 	found.Ask(ctx, seen, e.Hosts(), *e.Spec.Adopt)

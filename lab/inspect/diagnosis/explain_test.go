@@ -12,6 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
 var today = time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
@@ -30,14 +31,17 @@ func newHosts() []found.Host {
 	for i, m := range list {
 		address := fmt.Sprintf("10.0.0.%d", i+1)
 		s := &found.Server{
-			Manager: found.FindManager(found.Kubeadm), Manifest: "/etc/kubernetes/manifests/etcd.yaml", InPod: true, Source: "process 7", Use: found.UseKubernetes,
+			Manager: supervisors.FindManager(found.Kubeadm), Manifest: "/etc/kubernetes/manifests/etcd.yaml", InPod: true, Source: "process 7",
+			Use:     found.UseKubernetes,
 			DataDir: "/var/lib/etcd", Free: 50 << 30, Size: 100 << 30,
 			Settings: settings.Start{Name: m.Name, DataDir: "/var/lib/etcd", ClientURLs: []string{"https://127.0.0.1:2379", "https://" + address + ":2379"},
 				All: map[string]string{"advertise-client-urls": "https://" + address + ":2379"}},
 			Record: survey.Record{PID: 7, Wanted: true, Data: survey.Present, Member: m.HexID(), Cluster: "c", Members: list}}
+		s.Assign(supervisors.All())
 		s.Answer.Status = lab.Status{Name: m.Name, Up: true, ID: m.HexID(), Leader: "1", Revision: 4711}
 		out = append(out, found.Host{
-			Name: m.Name, NodeName: m.Name, Addresses: []string{"127.0.0.1", address}, Servers: []*found.Server{s}, Product: found.FindManager(found.Kubeadm),
+			Name: m.Name, NodeName: m.Name, Addresses: []string{"127.0.0.1", address}, Servers: []*found.Server{s},
+			Product:   supervisors.FindManager(found.Kubeadm),
 			API:       &found.APIServer{PID: 8, Manifest: "/etc/kubernetes/manifests/kube-apiserver.yaml", Etcd: []string{"https://127.0.0.1:2379"}},
 			Units:     map[string]string{lab.ProgramKubelet: "kubelet.service", lab.ProgramAPIServer: "", lab.ProgramEtcd: ""},
 			Manifests: []found.Manifest{{File: "/etc/kubernetes/manifests/etcd.yaml", Pod: "etcd"}, {File: "/etc/kubernetes/manifests/kube-apiserver.yaml", Pod: "kube-apiserver"}},
@@ -86,7 +90,8 @@ func TestHealthy(t *testing.T) {
 			return append(hs, found.Host{Name: "w1", Units: map[string]string{lab.ProgramKubelet: "kubelet.service"}})
 		},
 		"k3s with SQLite": func([]found.Host) []found.Host {
-			return []found.Host{{Name: "s1", Product: found.FindManager(found.K3s), API: &found.APIServer{PID: 4, Etcd: []string{"unix:///x.sock"}}}}
+			return []found.Host{{Name: "s1", Product: supervisors.FindManager(found.K3s),
+				API: &found.APIServer{PID: 4, Etcd: []string{"unix:///x.sock"}}}}
 		},
 		"etcd on other machines, by name": func(hs []found.Host) []found.Host {
 			for i := range hs {
@@ -103,7 +108,7 @@ func TestHealthy(t *testing.T) {
 			return hs
 		},
 		"an old unit that is disabled": func(hs []found.Host) []found.Host {
-			hs[0].Servers = append(hs[0].Servers, &found.Server{Manager: found.FindManager(found.Unit), Unit: "etcd.service", DataDir: "/old",
+			hs[0].Servers = append(hs[0].Servers, &found.Server{Manager: supervisors.FindManager(found.Unit), Unit: "etcd.service", DataDir: "/old",
 				Record: survey.Record{Data: survey.Present}})
 			return hs
 		},

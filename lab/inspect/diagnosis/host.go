@@ -161,7 +161,7 @@ func explainPrograms(h *found.Host, hasEtcd bool) []Finding {
 	var out []Finding
 	var pods []string
 	for _, s := range h.Servers {
-		if s.PID == 0 && s.InPod {
+		if s.PID == 0 && s.IsNamed("kubelet.service") {
 			pods = append(pods, lab.ProgramEtcd)
 		}
 		hasEtcd = hasEtcd && (s.PID != 0 || s.Use != found.UseKubernetes)

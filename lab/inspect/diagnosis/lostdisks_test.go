@@ -8,6 +8,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
 // Members without data give no quorum. The way on is with the data of the others.
@@ -51,7 +52,7 @@ func TestRemedyOfCause(t *testing.T) {
 		}
 		for _, h := range hosts {
 			s := h.Servers[0]
-			s.Manager = found.FindManager(c.manager)
+			s.Manager = supervisors.FindManager(c.manager)
 			if c.manager == found.K3s {
 				s.DataDir = "/data/k3s/server/db/etcd"
 			}

@@ -228,7 +228,7 @@ func explainVolatile(s server) Finding {
 	}
 	fix = append(fix, "# "+s.Volatile.Fix, "# run etcdrill again afterwards. It looks for the newest data on the hosts")
 	f := newFinding(Now, s.host.Name, "don't stop or restart etcd: that would destroy its data, because "+s.Volatile.Why, fix, splitBrain)
-	if s.InPod && s.Manifest == "" {
+	if s.Supervision.Disposable {
 		f.Urgency = Soon // some charts run it that way on purpose
 	}
 	f.Remedy = Remedy{Member: s.host.Name, Before: fix}
@@ -237,7 +237,7 @@ func explainVolatile(s server) Finding {
 
 // adviseStart is the last of its manager's commands that start a server. A kubelet needs none.
 func (s server) adviseStart() []string {
-	if all := s.Fill(s.Manager.Start); len(all) > 0 && !s.InPod {
+	if all := s.Fill(s.Manager.Start); len(all) > 0 && !s.Supervision.Retries {
 		return all[len(all)-1:]
 	}
 	return nil

@@ -91,7 +91,7 @@ const Recover = "etcdrill recover"
 
 // adviseRecover returns nothing if etcdrill can't replace the data of the server.
 func (s server) adviseRecover() []string {
-	if s.InContainer() {
+	if s.Restriction().NoReconfigure {
 		return nil
 	}
 	return s.adviseRecoverAll()
@@ -99,7 +99,7 @@ func (s server) adviseRecover() []string {
 
 // adviseRecoverAll is for new data on all members, for which their settings can stay.
 func (s server) adviseRecoverAll() []string {
-	if s.WhyNotAdopted() != "" || s.InContainer() && s.Unit != "" {
+	if s.Restriction().NoRestore {
 		return nil
 	}
 	return []string{Recover}

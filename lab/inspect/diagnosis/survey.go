@@ -12,6 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/health"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
 // Survey is all that was read and tested.
@@ -60,7 +61,9 @@ func onEach(ctx context.Context, ways []lab.Host, do func(ctx context.Context, i
 func SurveyHosts(ctx context.Context, seen []found.Host, ways []lab.Host, access lab.Adopt, o Options) *Survey {
 	if seen == nil {
 		seen = make([]found.Host, len(ways))
-		onEach(ctx, ways, func(ctx context.Context, i int) { seen[i] = found.Read(ctx, ways[i], found.UnitName(access.Unit)) })
+		onEach(ctx, ways, func(ctx context.Context, i int) {
+			seen[i] = supervisors.Read(ctx, ways[i], found.UnitName(access.Unit))
+		})
 		found.FindUses(seen)
 	}
 	found.KeepUnit(seen, access.Unit)

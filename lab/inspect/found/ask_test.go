@@ -17,6 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
 func TestMain(m *testing.M) { labtest.Main(m) }
@@ -28,7 +29,7 @@ func read(t *testing.T, m *lab.Node) []found.Host {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := found.Read(t.Context(), m.Host)
+	h := supervisors.Read(t.Context(), m.Host)
 	h.API = nil
 	h.Servers = slices.DeleteFunc(h.Servers, func(s *found.Server) bool { return s.PID != state.PID })
 	if len(h.Servers) != 1 || h.Servers[0].Problem != "" || h.Servers[0].Data != survey.Present {

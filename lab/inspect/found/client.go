@@ -20,11 +20,11 @@ func (s *Server) ClientFiles() []survey.ClientFiles {
 			}
 		}
 	}
-	if s.Manager.clients != nil {
-		add(s.Manager.clients(s)...)
+	if s.Manager.Clients != nil {
+		add(s.Manager.Clients(s)...)
 	}
 	add(survey.ClientFiles{Cert: s.HostPath(s.Settings.Cert), Key: s.HostPath(s.Settings.Key)})
-	add(peerFiles(s)...)
+	add(PeerFiles(s)...)
 	return out
 }
 

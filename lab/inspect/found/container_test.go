@@ -19,19 +19,19 @@ func TestDockerRun(t *testing.T) {
 		"docker run --rm -v /srv/etcd:/data -v /data/member/wal x etcd --data-dir /data":             "/data may exist",
 		"docker run --mount type=bind,source=/srv/etcd,target=/data/ x etcd --data-dir /data":        "",
 	} {
-		began, s := start{}, &Server{Unit: "etcd.service", Manager: FindManager(Unit)}
-		argv, err := began.findEtcd(strings.Fields(command))
+		began, s := Command{}, &Server{Unit: "etcd.service"}
+		argv, err := began.FindEtcd(strings.Fields(command))
 		if err != nil {
 			t.Fatalf("%s: %v", command, err)
 		}
-		began.argv, s.mounts, s.RunsContainer = argv, began.mounts, began.contained
-		new(reader).readSettings(s, began)
-		if got := s.WhyNotAdopted(); !strings.HasPrefix(got, why) || why == "" && (got != "" || s.DataDir != "/srv/etcd") {
+		began.Argv, s.Mounts, s.RunsContainer = argv, began.Mounts, began.MakesContainer
+		new(Reader).ReadSettings(s, began)
+		if got := s.WhyNotRecreated(); !strings.HasPrefix(got, why) || why == "" && (got != "" || s.DataDir != "/srv/etcd") {
 			t.Errorf("%s: data in %s, %q", command, s.DataDir, got)
 		}
 	}
 	for _, command := range []string{"docker run --name etcd quay.test/etcd", "docker run quay.test/etcd etcdctl get etcd", "docker run -v"} {
-		if argv, err := new(start).findEtcd(strings.Fields(command)); err == nil {
+		if argv, err := new(Command).FindEtcd(strings.Fields(command)); err == nil {
 			t.Errorf("%s: %q", command, argv)
 		}
 	}
@@ -42,9 +42,9 @@ func TestMountsInMemory(t *testing.T) {
 	host := parseMounts("1 0 8:1 / / rw - ext4\n2 1 0:5 / /run rw - tmpfs\n3 1 0:6 / /volumes/v/_data rw shared:1 - tmpfs\n")
 	theirs := parseMounts("9 0 0:9 / / rw - overlay\n10 9 8:1 /srv /srv rw - ext4\n11 10 0:7 / /srv/own rw - tmpfs\n" +
 		"12 9 0:6 / /volume rw master:1 - tmpfs\n13 9 0:5 /pki /pki rw - tmpfs\n")
-	s := &Server{mounts: joinMounts(host, theirs), rest: "/proc/7/root"}
+	s := &Server{Mounts: joinMounts(host, theirs), rest: "/proc/7/root"}
 	for file, want := range map[string]bool{"/srv/etcd": true, "/pki/a.crt": true, "/srv/own/etcd": false, "/srv": false, "/volume": false, "/etcd": false} {
-		if got := s.isMounted(file); got != want {
+		if got := s.IsMounted(file); got != want {
 			t.Errorf("%s stays: %t", file, got)
 		}
 	}

@@ -65,7 +65,8 @@ func (o *Host) ReadDetails(ctx context.Context, h lab.Host) {
 			all = append(all, c)
 		}
 		if s.Manager.Name == Kubeadm && s.Settings.Cert != "" {
-			all = append(all, Certificate{File: besideCert(s, "healthcheck-client.crt", "").Cert, For: "etcd health check certificate", Renew: "etcd-healthcheck-client", Manager: s.Manager, optional: true})
+			all = append(all, Certificate{File: s.BesideCert("healthcheck-client.crt", "").Cert, For: "etcd health check certificate",
+				Renew: "etcd-healthcheck-client", Manager: s.Manager, optional: true})
 		}
 		for _, files := range s.ClientFiles() {
 			all = append(all, Certificate{File: files.Cert, For: "etcdctl client certificate on this host", Renew: "etcd-client", Manager: s.Manager, optional: true})
@@ -112,7 +113,7 @@ func (o *Host) readCertificates(ctx context.Context, h lab.Host, all []Certifica
 	r.fetch(names)
 	for _, name := range names {
 		c := all[slices.IndexFunc(all, func(c Certificate) bool { return c.File == name })]
-		data, err := r.read(name)
+		data, err := r.ReadFile(name)
 		if c.optional && errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
@@ -173,15 +174,8 @@ func (s *Server) readCause(ctx context.Context, h lab.Host) {
 		return
 	}
 	var log []byte
-	switch {
-	case s.PodLogs != "":
-		pod := s.PodLogs[:strings.LastIndexByte(s.PodLogs, '_')+1] // each change of its manifest gives it another ID
-		log, _ = kube.ReadLogFiles(ctx, h, pod+"*/"+lab.ProgramEtcd+"/*.log", etcd.LogBytes)
-	case s.Unit != "":
-		log, _ = etcd.ReadJournal(ctx, h, s.Unit, etcd.LogBytes)
-	case s.Docker != "":
-		out, _ := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", `docker logs --tail 2000 -- "$1" 2>&1`, "sh", s.Docker}})
-		log = out.Stdout
+	if s.supervisor != nil {
+		log, _ = s.supervisor.ReadLog(ctx, h, s) // then the files are all there is
 	}
 	s.explainLog(log)
 	if s.PID == 0 && s.Data == survey.Present {
@@ -229,21 +223,4 @@ func findLast(log []byte) string {
 		return ""
 	}
 	return lines[len(lines)-1]
-}
-
-// By says what starts the server, for people.
-func (s *Server) By() string {
-	switch {
-	case s.Manifest != "":
-		return "static Pod " + s.Manifest
-	case s.Unit != "":
-		return "unit " + s.Unit
-	case s.Docker != "":
-		return "container " + s.Docker
-	case s.Container != "":
-		return "container " + s.Container[:12]
-	case s.PID > 0:
-		return fmt.Sprintf("process %d", s.PID)
-	}
-	return cmp.Or(s.Exit, s.Manager.Name, "stopped")
 }

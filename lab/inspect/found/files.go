@@ -36,7 +36,8 @@ func (f *files) fetch(names []string) {
 	}
 }
 
-func (f *files) read(name string) ([]byte, error) {
+// ReadFile reads a file of the host, unless it has been fetched.
+func (f *files) ReadFile(name string) ([]byte, error) {
 	text, fetched := f.seen[name]
 	if fetched && text == "missing" {
 		return nil, fmt.Errorf("%s: %w", name, fs.ErrNotExist)

@@ -19,10 +19,10 @@ type Hazard struct {
 	Fix    string // a sentence
 }
 
-// keepOnDisk takes what a unit or a manifest says, if that is what starts the running server.
-func (s *Server) keepOnDisk(configured *Server) {
+// KeepOnDisk takes what the supervisor of a running server would start now.
+func (s *Server) KeepOnDisk(configured *Server) {
 	understood := configured.Problem == "" && configured.Settings.All != nil
-	if understood && configured.InPod == s.InPod && s.OnDisk == nil {
+	if understood && s.OnDisk == nil {
 		s.OnDisk = configured
 	}
 	if configured.Problem != "" {
@@ -39,7 +39,7 @@ func (s *Server) FindHazards() []Hazard {
 	var hazards []Hazard
 	next := s.Next()
 	given := next.Settings.All
-	place := cmp.Or(next.Settings.Config, s.Manifest, s.Unit, s.Docker, "its command line")
+	place := cmp.Or(next.Settings.Config, s.Supervision.Definition, "its command line")
 
 	if given[settings.ForceNewCluster] == "true" && len(s.Members) != 1 {
 		hazards = append(hazards, Hazard{
@@ -96,11 +96,7 @@ func (s *Server) adviseRemoval(key, place string) string {
 	if s.Next().Settings.Config != "" {
 		return fmt.Sprintf("Remove %s from %s", key, place)
 	}
-	advice := fmt.Sprintf("Remove --%s or %s from %s", key, settings.VariableOf(key), place)
-	if s.Unit != "" {
-		advice += " and its environment files, and run systemctl daemon-reload"
-	}
-	return advice
+	return fmt.Sprintf("Remove --%s or %s from %s%s", key, settings.VariableOf(key), place, s.Supervision.AfterEdit)
 }
 
 // dirOf is the data-dir or the wal-dir as etcd sees it.
@@ -117,7 +113,7 @@ func (s *Server) hasMoved(key string) bool {
 		}
 	}
 	// An image or a start script may set variables that can't be seen from outside.
-	isWrapped := s.InContainer() || len(next.Files) > 0
+	isWrapped := s.Supervision.HiddenSettings || len(next.Files) > 0
 	return s.Problem == "" && !isWrapped && s.dirOf(key) != next.dirOf(key)
 }
 

@@ -37,7 +37,7 @@ func TestHazardsFollowTheSettingsOnDisk(t *testing.T) {
 		{"", "--discovery-srv=lab", 3, survey.Missing, "discovery-srv"},
 	} {
 		s := parse(c.running)
-		s.keepOnDisk(parse(c.onDisk))
+		s.KeepOnDisk(parse(c.onDisk))
 		s.Members = make([]etcd.Listed, c.members)
 		s.Data = c.data
 		if got := s.FindHazards(); (len(got) == 0) != (c.want == "") || !strings.Contains(fmt.Sprint(got), c.want) {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"path"
 	"regexp"
@@ -70,7 +69,10 @@ func (h *Host) stretch(limit time.Duration) time.Duration { return limit * time.
 type Server struct {
 	survey.Record
 
-	Manager   *Manager
+	Manager     *Manager
+	Supervision Supervision `json:",omitzero"`
+
+	// These fields are the notes of the supervisors. Others ask Supervision.
 	Unit      string // of systemd that starts it; empty if it is none
 	Manifest  string // file of its static Pod
 	InPod     bool   // a kubelet has started it
@@ -80,6 +82,9 @@ type Server struct {
 	Docker        string
 	RunsContainer bool
 	OwnNetwork    bool `json:",omitempty"` // see Network
+	BuiltIn       bool `json:",omitempty"` // it is a part of a program that etcdrill does not know
+	Enabled       bool `json:",omitempty"` // its unit starts when the host boots
+
 	// Files have a part in making its container, such as those of Compose.
 	Files  []string
 	User   string // that its unit names; empty for root
@@ -118,9 +123,13 @@ type Server struct {
 	NextStart        NextStart
 	Pressure         Pressure
 
-	argv   []string
-	mounts []mount
-	rest   string // where the host has files that are in no mount, such as /proc/812/root
+	// Argv, Mounts and the control groups of its process are for the supervisors.
+	Argv   []string `json:"-"`
+	Mounts []Mount  `json:"-"`
+	Groups []string `json:"-"`
+
+	supervisor Supervisor
+	rest       string // where the host has files that are in no mount, such as /proc/812/root
 }
 
 // HostPath is where the host has a file that the server names in its settings.
@@ -128,17 +137,17 @@ func (s *Server) HostPath(file string) string {
 	if file == "" || !path.IsAbs(file) {
 		return file
 	}
-	if out, ok := hostPath(s.mounts, file); ok {
+	if out, ok := hostPath(s.Mounts, file); ok {
 		return out
 	}
 	return path.Join("/", s.rest, file)
 }
 
 // Read reads what there is on a host. It changes nothing. units are those of etcd that have no etcd in
-// their names.
-func Read(ctx context.Context, h lab.Host, units ...string) Host {
+// their names. Package supervisors calls it with all supervisors.
+func Read(ctx context.Context, h lab.Host, all []Supervisor, managers Managers, units ...string) Host {
 	out := Host{Name: h.Name(), Units: map[string]string{}, Names: map[string]string{}}
-	f, err := look(ctx, h, units)
+	f, err := look(ctx, h, units, listPatterns(managers))
 	if err != nil {
 		return Host{Name: h.Name(), Addresses: []string{h.Addr()}, Problem: err.Error()}
 	}
@@ -146,9 +155,10 @@ func Read(ctx context.Context, h lab.Host, units ...string) Host {
 	if ahead, margin, err := lab.ReadClockOffset(ctx, h); err == nil {
 		out.Ahead, out.Margin = ahead, max(margin, 1)
 	}
-	r := reader{files: files{ctx, h, map[string]string{}}, facts: f, out: &out, named: units}
+	r := Reader{files: files{ctx, h, map[string]string{}}, facts: f, Host: &out, Named: units}
 	r.fetch(f.listFiles())
-	for _, read := range []func() error{r.readManifests, r.readPrograms, r.readAPIServer, r.readServers} {
+	readServers := func() error { return r.readServers(all, managers) }
+	for _, read := range []func() error{r.readManifests, r.readPrograms, r.readAPIServer, readServers} {
 		if err := read(); err != nil {
 			return Host{Name: h.Name(), Addresses: []string{h.Addr()}, Problem: err.Error()}
 		}
@@ -156,25 +166,38 @@ func Read(ctx context.Context, h lab.Host, units ...string) Host {
 	return out
 }
 
-// reader reads one host.
-type reader struct {
+// Reader reads one host. It has what all supervisors share: its processes, units and manifests.
+type Reader struct {
 	files
 	facts
-	out        *Host
-	named      []string // see Read
+	Host       *Host    // as far as it has been read
+	Named      []string // the units that Read was given
 	hostMounts []mounted
+}
+
+// PodLogs is the directory in which a kubelet keeps the logs of Pods.
+const PodLogs = "/var/log/pods"
+
+// listPatterns lists the files that lookScript looks for.
+func listPatterns(managers Managers) []string {
+	out := slices.Concat([]string{PodLogs + "/*etcd*", kube.ParkedManifest}, kubeletFiles, managers.Patterns())
+	for _, dir := range manifestDirs {
+		out = append(out, dir+"/*")
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
 }
 
 // manifestDirs are those of all kubelets that we know.
 var manifestDirs = []string{"/etc/kubernetes/manifests", "/var/lib/rancher/rke2/agent/pod-manifests"}
 
-func (r *reader) readManifests() error {
-	for _, file := range r.there {
-		isParked := file == kube.ParkedManifest && !slices.Contains(r.there, kube.ManifestPath(lab.ProgramEtcd))
+func (r *Reader) readManifests() error {
+	for _, file := range r.Paths {
+		isParked := file == kube.ParkedManifest && !slices.Contains(r.Paths, kube.ManifestPath(lab.ProgramEtcd))
 		if !slices.Contains(manifestDirs, path.Dir(file)) && !isParked {
 			continue
 		}
-		data, err := r.read(file)
+		data, err := r.ReadFile(file)
 		if errors.Is(err, fs.ErrNotExist) || err != nil && path.Ext(file) == "" {
 			continue // it has just gone, or is a directory
 		}
@@ -182,7 +205,7 @@ func (r *reader) readManifests() error {
 			return err
 		}
 		m, _ := parseManifest(file, data) // the kubelet leaves out what is no manifest, too
-		r.out.Manifests = append(r.out.Manifests, m)
+		r.Host.Manifests = append(r.Host.Manifests, m)
 	}
 	return nil
 }
@@ -190,56 +213,56 @@ func (r *reader) readManifests() error {
 // etcdName is how the program is called, also with its release.
 var etcdName = regexp.MustCompile(`^etcd(-v?[0-9][^/]*|\.bin|\.real)?$`)
 
-func isEtcdName(name string) bool { return etcdName.MatchString(name) }
+// IsEtcdName tells whether a program is called as etcd usually is.
+func IsEtcdName(name string) bool { return etcdName.MatchString(name) }
 
-// isServer tells from the arguments of an etcd whether it is a server, and not a proxy or a question.
-func isServer(argv []string) bool {
+// IsServer tells from the arguments of an etcd whether it is a server, and not a proxy or a question.
+func IsServer(argv []string) bool {
 	return len(argv) < 2 || !slices.Contains([]string{"grpc-proxy", "gateway", "--version", "-version", "--help", "-h"}, argv[1])
 }
 
 // readServers finds all servers: those that run, and those that something should start.
-func (r *reader) readServers() error {
-	for _, p := range r.processes {
-		s, err := r.readProcess(p)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue // it has just ended
-		}
-		if err != nil {
-			return err
-		}
-		if s != nil {
-			r.out.Servers = append(r.out.Servers, s)
-		}
+func (r *Reader) readServers(all []Supervisor, managers Managers) error {
+	if err := r.readProcesses(); err != nil {
+		return err
 	}
-	running := len(r.out.Servers)
-	for _, s := range slices.Concat(r.findManifestServers(), r.findManagedServers(), r.findUnitServers(), r.findProductServers()) {
-		if same := findSame(r.out.Servers[:running], s); same != nil {
-			same.Manifest, same.Unit = cmp.Or(same.Manifest, s.Manifest), cmp.Or(same.Unit, s.Unit)
-			same.Wanted, same.RunsContainer, same.Files = same.Wanted || s.Wanted, same.RunsContainer || s.RunsContainer, append(same.Files, s.Files...)
-			same.keepOnDisk(s)
-			continue
-		}
-		r.out.Servers = append(r.out.Servers, s)
+	var unsearched error
+	for _, supervisor := range all {
+		unsearched = errors.Join(unsearched, supervisor.Find(r.ctx, r.host, r))
 	}
-	if err := r.addDockerServers(); err != nil && len(r.out.Servers) == 0 {
-		return fmt.Errorf("its containers are unknown: %w", err)
+	managers.Find(r.ctx, r.host, r)
+	if len(r.Host.Servers) == 0 {
+		return unsearched
 	}
-	for _, s := range r.out.Servers {
-		s.Manager, s.User = r.findManager(s), r.findUnit(s.Unit)["User"]
-		s.noteUnit(r.findUnit(s.Unit))
-		if s.PID != 0 || s.Docker != "" {
-			r.out.dataDirs = append(r.out.dataDirs, s.DataDir)
+
+	for _, s := range r.Host.Servers {
+		s.Assign(all)
+		if s.PID != 0 || s.Supervision.Immutable {
+			r.Host.dataDirs = append(r.Host.dataDirs, s.DataDir)
 		}
 		if err := r.readData(s); err != nil {
 			return err
 		}
 	}
-	r.out.Product = r.findProduct()
 	return nil
 }
 
-// findSame finds the process that something has started.
-func findSame(running []*Server, s *Server) *Server {
+// Add adds a server that a supervisor would start. If it is running already, Add returns that server instead.
+func (r *Reader) Add(configured *Server) (running *Server) {
+	processes := slices.DeleteFunc(slices.Clone(r.Host.Servers), func(s *Server) bool { return s.PID == 0 })
+	running = FindSame(processes, configured)
+	if running == nil {
+		r.Host.Servers = append(r.Host.Servers, configured)
+		return nil
+	}
+	running.Manifest = cmp.Or(running.Manifest, configured.Manifest)
+	running.Unit = cmp.Or(running.Unit, configured.Unit)
+	running.Files = append(running.Files, configured.Files...)
+	return running
+}
+
+// FindSame finds the process that something has started.
+func FindSame(running []*Server, s *Server) *Server {
 	for _, same := range []func(p *Server) bool{
 		func(p *Server) bool { return s.Unit != "" && p.Unit == s.Unit },
 		func(p *Server) bool { return s.Manifest != "" && p.Manifest == s.Manifest },
@@ -254,82 +277,11 @@ func findSame(running []*Server, s *Server) *Server {
 	return nil
 }
 
-// readProcess describes a process if it is a server of etcd.
-func (r *reader) readProcess(p process) (*Server, error) {
-	s := &Server{Binary: p.exe, Unit: r.unitOf(p), Container: p.containerID(), Source: fmt.Sprintf("process %d", p.pid),
-		Record: survey.Record{PID: p.pid, Wanted: true}}
-	if r.findUnit(s.Unit).pid() == p.pid { // systemd itself may be in a container
-		s.Container = ""
-	}
-	file := embeddedConfig(p)
-	if !isEtcdName(p.name) && file == "" || slices.Contains(shells, path.Base(p.exe)) {
-		return nil, nil
-	}
-	words, err := r.readWords(p.pid, "cmdline")
-	if err != nil || len(words) == 0 || !isServer(words) {
-		return nil, err
-	}
-	if p.apart {
-		r.readNames(p.pid)
-	}
-	began := start{argv: words, dir: p.cwd}
-	if began.env, err = r.readWords(p.pid, "environ"); err == nil && p.apart {
-		s.mounts, err = r.readMounts(p.pid)
-		s.rest = fmt.Sprintf("/proc/%d/root", p.pid)
-	}
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, err
-	}
-	if err != nil {
-		s.Source, s.Problem = "", fmt.Sprintf("process %d can't be read: %s", p.pid, err)
-		return s, nil
-	}
-	s.Binary = s.HostPath(p.exe)
-	if file != "" {
-		if _, err := r.read(s.HostPath(file)); errors.Is(err, fs.ErrNotExist) {
-			return nil, nil // it has another database
-		}
-		began.argv, began.env = []string{"etcd", "--config-file", file}, nil
-	}
-	if p.isPod() {
-		s.Unit, s.InPod = "", true
-		s.PodLogs, s.Manifest = r.findPod(p, began)
-	}
-	r.readSettings(s, began)
-	return s, nil
-}
-
-// readNames reads by which names a process knows other hosts.
-func (r *reader) readNames(pid int) {
-	text, err := r.read(hostsFile(pid))
-	if err != nil {
-		return // then it knows those of its host
-	}
-	for line := range strings.Lines(string(text)) {
-		line, _, _ = strings.Cut(line, "#")
-		f := strings.Fields(line)
-		for i, name := range f {
-			if i > 0 && !isLoopback(f[0]) {
-				r.out.Names[name] = f[0]
-			}
-		}
-	}
-}
-
-func hostsFile(pid int) string { return fmt.Sprintf("/proc/%d/root/etc/hosts", pid) }
-
-// readWords reads a file of a process whose parts end with a zero byte.
-func (r *reader) readWords(pid int, file string) ([]string, error) {
-	data, err := r.read(fmt.Sprintf("/proc/%d/%s", pid, file))
-	if err != nil || len(data) == 0 {
-		return nil, err
-	}
-	return strings.Split(strings.TrimSuffix(string(data), "\x00"), "\x00"), nil
-}
-
-// readSettings reads the settings that a server has, or would have after its start.
-func (r *reader) readSettings(s *Server, began start) {
-	settings, err := settings.ParseStart(began.argv, began.env, began.dir, func(file string) ([]byte, error) { return r.read(s.HostPath(file)) })
+// ReadSettings reads the settings that a server has, or would have after its start.
+func (r *Reader) ReadSettings(s *Server, began Command) {
+	settings, err := settings.ParseStart(began.Argv, began.Env, began.Dir, func(file string) ([]byte, error) {
+		return r.ReadFile(s.HostPath(file))
+	})
 	if err != nil {
 		s.Source, s.Problem = "", err.Error()
 		return
@@ -350,18 +302,18 @@ func (r *reader) readSettings(s *Server, began start) {
 		*urls = slices.DeleteFunc(*urls, func(u string) bool { return strings.Contains(u, unknownMark) })
 	}
 	s.Settings = settings
-	s.argv = began.argv
+	s.Argv = began.Argv
 	if dir := settings.DataDir; dir != "" {
 		s.DataDir = s.HostPath(dir)
 		s.WALDir = path.Join(s.DataDir, "member", "wal")
 		if wal := settings.All["wal-dir"]; wal != "" {
-			s.WALDir = s.HostPath(makeAbsolute(began.dir, wal))
+			s.WALDir = s.HostPath(makeAbsolute(began.Dir, wal))
 		}
 	}
 }
 
 // readData finds out whether a server has data, and how much room there is for more.
-func (r *reader) readData(s *Server) error {
+func (r *Reader) readData(s *Server) error {
 	if s.DataDir == "" {
 		return nil
 	}

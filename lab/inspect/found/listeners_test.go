@@ -18,6 +18,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/pki"
+	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
 // An etcd may make its own certificate, and it may speak HTTP at other URLs than gRPC.
@@ -75,7 +76,7 @@ func TestAskOtherListeners(t *testing.T) {
 			defer cancel()
 			var s *found.Server
 			err = lab.Until(ctx, "its answer", func(ctx context.Context) error {
-				h := found.Read(ctx, m.Host)
+				h := supervisors.Read(ctx, m.Host)
 				h.API = nil
 				h.Servers = slices.DeleteFunc(h.Servers, func(s *found.Server) bool { return s.PID != cmd.Process.Pid })
 				if len(h.Servers) != 1 {

@@ -33,11 +33,12 @@ var unitNames = []string{"kubelet.service", "containerd.service", "crio.service"
 
 // facts are what lookScript has printed.
 type facts struct {
-	name      string   // of the host, as it calls itself
-	addresses []string // also those of loopback
-	processes []process
-	there     []string // files that match filePatterns
-	units     []unit
+	name       string   // of the host, as it calls itself
+	addresses  []string // also those of loopback
+	initGroups string   // the control groups of process 1
+	processes  []process
+	Paths      []string // files that match the patterns that were looked for
+	Units      []SystemdUnit
 }
 
 // process is a process on a host. Its files are those that it sees itself.
@@ -48,13 +49,17 @@ type process struct {
 	cwd    string
 	apart  bool // it sees other files than the host
 	groups []string
+
+	// dataDir has the database that it holds, and listeners are its URLs. Both are only read if it is not called etcd.
+	dataDir   string
+	listeners []string
 }
 
 // look runs lookScript on a host.
-func look(ctx context.Context, h lab.Host, units []string) (facts, error) {
+func look(ctx context.Context, h lab.Host, units, patterns []string) (facts, error) {
 	script := hostfs.Define(map[string]string{"UNIT_PROPERTIES": unitProperties}) + lookScript
 	args := []string{processNames, strings.Join(slices.Concat(unitNames, units), " ")}
-	command := hostfs.Read(script, append(args, filePatterns()...)...)
+	command := hostfs.Read(script, append(args, patterns...)...)
 	out, err := h.Run(ctx, command)
 	if failed, ok := errors.AsType[*lab.ExitError](err); ok && failed.Signal == "" {
 		return facts{}, errors.New(failed.Output.LastLine())
@@ -71,9 +76,9 @@ func parseFacts(text string) facts {
 	var f facts
 	properties := map[string]string{}
 	endUnit := func() {
-		again := f.findUnit(properties["Id"]) != nil // systemd shows a unit for each of its names
+		again := f.FindUnit(properties["Id"]) != nil // systemd shows a unit for each of its names
 		if !again && (properties["LoadState"] == "loaded" || properties["LoadState"] == "masked") {
-			f.units = append(f.units, unit(properties))
+			f.Units = append(f.Units, SystemdUnit(properties))
 		}
 		properties = map[string]string{}
 	}
@@ -109,9 +114,17 @@ func parseFacts(text string) facts {
 			last.apart = true
 		case "group":
 			last.groups = append(last.groups, rest)
+		case "init":
+			f.initGroups += rest + "\n"
+		case "database":
+			last.dataDir = strings.TrimSuffix(rest, "/member/snap/db")
+		case "listener":
+			if u, ok := parseListener(rest); ok {
+				last.listeners = append(last.listeners, u)
+			}
 		case "file":
-			if !f.has(rest) { // several patterns may fit it
-				f.there = append(f.there, rest)
+			if !f.Has(rest) { // several patterns may fit it
+				f.Paths = append(f.Paths, rest)
 			}
 		case "unit":
 			key, value, ok := strings.Cut(rest, "=")
@@ -132,8 +145,9 @@ func parseFacts(text string) facts {
 func (f *facts) listFiles() []string {
 	out := []string{"/proc/self/mountinfo", fstab}
 	for _, p := range f.processes {
-		if isEtcdName(p.name) || embeddedServers[p.name] != "" || p.name == lab.ProgramAPIServer {
-			for _, file := range []string{"cmdline", "environ", "mountinfo"} {
+		out = append(out, fmt.Sprintf("/proc/%d/cmdline", p.pid))
+		if p.mayBeEtcd() {
+			for _, file := range []string{"environ", "mountinfo"} {
 				out = append(out, fmt.Sprintf("/proc/%d/%s", p.pid, file))
 			}
 			if p.apart {
@@ -141,7 +155,7 @@ func (f *facts) listFiles() []string {
 			}
 		}
 	}
-	for _, file := range f.there {
+	for _, file := range f.Paths {
 		if slices.Contains(manifestDirs, path.Dir(file)) {
 			out = append(out, file)
 		}
@@ -159,7 +173,7 @@ func IsStaticPod(groups string) bool { return staticGroup.MatchString(groups) }
 // FindPods finds the processes on a host that a kubelet runs from manifests, by their names. It takes one command,
 // and [Read] many.
 func FindPods(ctx context.Context, h lab.Host) (map[string]int, error) {
-	f, err := look(ctx, h, nil)
+	f, err := look(ctx, h, nil, nil)
 	return f.findPods(), err
 }
 
@@ -173,9 +187,9 @@ func (f *facts) findPods() map[string]int {
 	return out
 }
 
-// findUnit finds a unit by any of its names.
-func (f *facts) findUnit(name string) unit {
-	for _, u := range f.units {
+// FindUnit finds a unit by any of its names.
+func (f *facts) FindUnit(name string) SystemdUnit {
+	for _, u := range f.Units {
 		if u["Id"] == name || slices.Contains(strings.Fields(u["Names"]), name) {
 			return u
 		}
@@ -183,13 +197,13 @@ func (f *facts) findUnit(name string) unit {
 	return nil
 }
 
-// has tells whether a file is there. Only those that filePatterns lists are looked for.
-func (f *facts) has(file string) bool { return slices.Contains(f.there, file) }
+// Has tells whether a file is there. Only some are looked for, see Managers.
+func (f *facts) Has(file string) bool { return slices.Contains(f.Paths, file) }
 
 // unitOf is the unit of systemd that a process belongs to; empty for a container.
 func (f *facts) unitOf(p process) string {
-	for _, u := range f.units {
-		if u.pid() == p.pid {
+	for _, u := range f.Units {
+		if u.PID() == p.pid {
 			return u["Id"]
 		}
 	}
@@ -199,11 +213,6 @@ func (f *facts) unitOf(p process) string {
 		}
 	}
 	return ""
-}
-
-// isPod tells whether a kubelet has started the process.
-func (p process) isPod() bool {
-	return slices.ContainsFunc(p.groups, func(g string) bool { return strings.Contains(g, "kubepods") })
 }
 
 // containerID is the ID of the container that a process is in; empty if it is in none.

@@ -6,7 +6,27 @@ grep -B1 '/32 host LOCAL' /proc/net/fib_trie | sed -n 's/.*-- /address /p' | sor
 sed 's/^/inet6 /' /proc/net/if_inet6
 names=$1 units=$2
 shift 2
-for p in $(grep -slE "$names" /proc/[0-9]*/comm /proc/[0-9]*/cmdline | sed 's#^/proc/##; s#/.*##' | sort -nu); do
+[ ! -r /proc/1/cgroup ] || while read -r group; do echo "init $group"; done </proc/1/cgroup
+
+# database prints the member's database that a process has open. Our own tools and copies don't count.
+database() {
+	read -r holder <"/proc/$1/comm" || return
+	case $holder in etcd | etcdrill | etcdutl | etcdctl | containerd | dockerd) return ;; esac
+	QUOTING_STYLE=literal ls -l "/proc/$1/fd" | sed -n 's/ (deleted)$//; s#.* -> \(/.*/member/snap/db\)$#\1#p'
+}
+listeners() {
+	sockets=$(ls -l "/proc/$1/fd")
+	grep -hs ' 0A ' "/proc/$1/net/tcp" "/proc/$1/net/tcp6" | while read -r _ at _ _ _ _ _ _ _ inode _; do
+		case $sockets in *"socket:[$inode]"*) echo "listener $at" ;; esac
+	done | sort -t: -k2
+}
+# Whatever etcd is called, it locks its database. So only the few processes with such a lock are searched.
+holders=
+[ ! -r /proc/locks ] || while read -r _ kind _ mode p _; do
+	[ "$kind $mode" != "FLOCK WRITE" ] || [ -z "$(database "$p")" ] || holders="$holders /proc/$p/comm"
+done </proc/locks
+
+for p in $({ [ -z "$holders" ] || grep -slE . $holders; grep -slE "$names" /proc/[0-9]*/comm /proc/[0-9]*/cmdline; } | sed 's#^/proc/##; s#/.*##' | sort -nu); do
 	exe=$(readlink "/proc/$p/exe") # only root sees it of all processes
 	read -r comm <"/proc/$p/comm" || continue # it has ended
 	case $exe in */sh | */dash | */bash | */busybox | */sudo | */grep) [ "$comm" = etcd ] || continue ;; esac
@@ -22,6 +42,7 @@ for p in $(grep -slE "$names" /proc/[0-9]*/comm /proc/[0-9]*/cmdline | sed 's#^/
 	echo "exe $exe"
 	echo "began $(tr '\0' '\n' <"/proc/$p/cmdline" | head -n 1)"
 	echo "cwd $cwd"
+	case $holders in *"/$p/"*) echo "database $(database "$p" | head -n 1)" && listeners "$p" ;; esac
 	sed 's/^/group /' "/proc/$p/cgroup"
 	units="$units $(grep -o '[^/]*\.service' "/proc/$p/cgroup" | tail -n 1)"
 done
@@ -34,7 +55,7 @@ if command -v systemctl >/dev/null; then
 		units="$units $(systemctl $list --no-legend --no-pager '*etcd*.service' | sed 's/^[^A-Za-z0-9_]*//; s/ .*//' | grep -v '@\.service')"
 	done
 	# Units that run etcd under another name, also by a drop-in.
-	for f in $(LC_ALL=C grep -rlsE '^ExecStart *= *[-+!]*([^ ]*/)?etcd[^ /]*( |$)' /etc/systemd/system /lib/systemd/system /usr/local/lib/systemd/system); do
+	for f in $(LC_ALL=C grep -rlsE '^ExecStart *= *[-+!]*([^ ]*[/_-])?etcd[^ /]*( |$)' /etc/systemd/system /lib/systemd/system /usr/local/lib/systemd/system); do
 		f=${f%.d/*.conf}
 		case $f in *@.service) ;; *.service) units="$units ${f##*/}" ;; esac
 	done

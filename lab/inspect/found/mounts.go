@@ -13,20 +13,20 @@ import (
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
-// mount is a file or directory that a program sees at another path than the host.
-type mount struct {
-	host   string // empty if the host is not known to have it
-	inside string
+// Mount is a file or directory that a program sees at another path than the host.
+type Mount struct {
+	Host   string // empty if the host is not known to have it
+	Inside string
 	tmpfs  bool // it is a whole filesystem in memory
 }
 
 // isLasting tells whether the files are known to outlive the container.
-func (m mount) isLasting() bool { return m.host != "" && m.inside != "/" && !m.tmpfs }
+func (m Mount) isLasting() bool { return m.Host != "" && m.Inside != "/" && !m.tmpfs }
 
 // findMount finds the longest mount that has a file, and of several the last.
-func findMount(mounts []mount, file string) (found mount) {
+func findMount(mounts []Mount, file string) (found Mount) {
 	for _, m := range mounts {
-		if isBelow(file, m.inside) && len(m.inside) >= len(found.inside) {
+		if isBelow(file, m.Inside) && len(m.Inside) >= len(found.Inside) {
 			found = m
 		}
 	}
@@ -34,17 +34,18 @@ func findMount(mounts []mount, file string) (found mount) {
 }
 
 // hostPath finds the path on the host.
-func hostPath(mounts []mount, file string) (string, bool) {
+func hostPath(mounts []Mount, file string) (string, bool) {
 	found := findMount(mounts, file)
-	if found.host == "" {
+	if found.Host == "" {
 		return file, false
 	}
-	return path.Join(found.host, strings.TrimPrefix(file, path.Clean(found.inside))), true
+	return path.Join(found.Host, strings.TrimPrefix(file, path.Clean(found.Inside))), true
 }
 
-// isMounted tells whether a file that the server sees, and all below it, stays when its container is made again.
-func (s *Server) isMounted(file string) bool {
-	return findMount(s.mounts, file).isLasting() && !slices.ContainsFunc(s.mounts, func(m mount) bool { return isBelow(m.inside, file) && !m.isLasting() })
+// IsMounted tells whether a file that the server sees, and all below it, stays when its container is made again.
+func (s *Server) IsMounted(file string) bool {
+	return findMount(s.Mounts, file).isLasting() &&
+		!slices.ContainsFunc(s.Mounts, func(m Mount) bool { return isBelow(m.Inside, file) && !m.isLasting() })
 }
 
 func isBelow(file, dir string) bool {
@@ -52,13 +53,13 @@ func isBelow(file, dir string) bool {
 }
 
 // readMounts reads which files of the host a process sees at which paths.
-func (r *reader) readMounts(pid int) ([]mount, error) {
-	theirs, err := r.read(fmt.Sprintf("/proc/%d/mountinfo", pid))
+func (r *Reader) readMounts(pid int) ([]Mount, error) {
+	theirs, err := r.ReadFile(fmt.Sprintf("/proc/%d/mountinfo", pid))
 	if err != nil {
 		return nil, err
 	}
 	if r.hostMounts == nil {
-		own, err := r.read("/proc/self/mountinfo")
+		own, err := r.ReadFile("/proc/self/mountinfo")
 		if err != nil {
 			return nil, err
 		}
@@ -86,8 +87,8 @@ func parseMounts(text string) []mounted {
 }
 
 // joinMounts finds for each mount of a process where the host has the same directory.
-func joinMounts(host, theirs []mounted) []mount {
-	var out []mount
+func joinMounts(host, theirs []mounted) []Mount {
+	var out []Mount
 	for _, t := range theirs {
 		best := mounted{}
 		for _, h := range host {
@@ -95,9 +96,9 @@ func joinMounts(host, theirs []mounted) []mount {
 				best = h
 			}
 		}
-		m := mount{inside: t.at, tmpfs: t.tmpfs && t.root == "/"}
+		m := Mount{Inside: t.at, tmpfs: t.tmpfs && t.root == "/"}
 		if best.at != "" {
-			m.host = path.Join(best.at, strings.TrimPrefix(t.root, strings.TrimSuffix(best.root, "/")))
+			m.Host = path.Join(best.at, strings.TrimPrefix(t.root, strings.TrimSuffix(best.root, "/")))
 		}
 		out = append(out, m)
 	}
@@ -108,7 +109,7 @@ const fstab = "/etc/fstab"
 
 // MayBeUnmounted is false if Read would find nothing Unmounted above the directories. It is much quicker.
 func MayBeUnmounted(ctx context.Context, h lab.Host, dirs ...string) bool {
-	r := reader{files: files{ctx, h, map[string]string{}}}
+	r := Reader{files: files{ctx, h, map[string]string{}}}
 	r.fetch([]string{fstab})
 	if len(r.seen) == 0 {
 		return true
@@ -118,8 +119,8 @@ func MayBeUnmounted(ctx context.Context, h lab.Host, dirs ...string) bool {
 }
 
 // findUnmounted finds a file system that should be mounted above one of the directories, and isn't.
-func (r *reader) findUnmounted(dirs ...string) (string, error) {
-	table, err := r.read(fstab)
+func (r *Reader) findUnmounted(dirs ...string) (string, error) {
+	table, err := r.ReadFile(fstab)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", err
 	}
@@ -143,4 +144,14 @@ func (r *reader) findUnmounted(dirs ...string) (string, error) {
 		}
 	}
 	return "", nil
+}
+
+// WhyNotRecreated names a file of the server that a new container might lack. It is empty if all are on lasting mounts.
+func (s *Server) WhyNotRecreated() string {
+	for _, file := range s.Settings.ListPaths() {
+		if !s.IsMounted(file) {
+			return file + " may exist only in its container, and would be lost with it"
+		}
+	}
+	return ""
 }

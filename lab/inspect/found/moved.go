@@ -47,7 +47,7 @@ func (s *Server) FindMove(listed, addresses []string) (move Move, old string) {
 	}
 	listens, listensHere := slices.IndexFunc(s.Settings.PeerURLs, gone), slices.ContainsFunc(s.Settings.PeerURLs, here)
 	switch {
-	case listens >= 0 && !listensHere && !gone(listed[0]) && !s.InContainer(): // a container may have addresses of its own
+	case listens >= 0 && !listensHere && !gone(listed[0]) && !s.Supervision.OwnAddresses:
 		return Moved, parseAddress(s.Settings.PeerURLs[listens])
 	case old == "":
 		return Stayed, ""

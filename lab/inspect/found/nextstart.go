@@ -27,24 +27,6 @@ type NextStart struct {
 //go:embed nextstart.sh
 var nextStartScript string
 
-func (s *Server) noteUnit(u unit) {
-	isIdle := u["ActiveState"] == "inactive" || u["ActiveState"] == "failed" || u["SubState"] == "auto-restart"
-	s.NextStart.ByHand = isIdle && s.PID != 0 && s.Container == "" && !s.InPod
-	switch {
-	case u["LoadState"] == "masked":
-		s.NextStart.Problem = "its unit is masked"
-	case s.NextStart.ByHand:
-		s.NextStart.Untested = "it was started by hand, outside of " + s.Unit
-	case u["NeedDaemonReload"] == "yes":
-		s.NextStart.Untested = "unit files have changed since systemctl daemon-reload"
-	}
-	for _, key := range []string{"MemoryLimit", "MemoryMax"} {
-		if limit, err := strconv.ParseInt(u[key], 10, 64); err == nil {
-			s.Pressure.MemoryLimit = limit
-		}
-	}
-}
-
 // testNextStart relies on the running process: it has started with these settings, if they are unchanged.
 func (s *Server) testNextStart(ctx context.Context, h lab.Host) {
 	result := &s.NextStart
@@ -65,7 +47,7 @@ func (s *Server) testNextStart(ctx context.Context, h lab.Host) {
 	args := []string{strconv.Itoa(s.PID), "", s.DataDir, s.WALDir, strings.Join(files, "\n")}
 	if s.startsPlainBinary(ctx, h) {
 		args[1] = next.Binary
-		args = append(args, next.argv[1:]...)
+		args = append(args, next.Argv[1:]...)
 	}
 	for line := range strings.Lines(runScript(ctx, h, nextStartScript, args...)) {
 		switch word, rest, _ := strings.Cut(strings.TrimSpace(line), " "); word {
@@ -83,7 +65,7 @@ func (s *Server) testNextStart(ctx context.Context, h lab.Host) {
 // startsPlainBinary is false for a script, which might ignore --version.
 func (s *Server) startsPlainBinary(ctx context.Context, h lab.Host) bool {
 	next := s.OnDisk
-	if next == nil || s.InPod || s.InContainer() || !isEtcdName(path.Base(next.Binary)) {
+	if next == nil || !IsEtcdName(path.Base(next.Binary)) {
 		return false
 	}
 	return len(next.Unknown) == 0 && runScript(ctx, h, `[ ! -e "$1" ] || head -c 4 -- "$1" | grep -q ELF && echo yes`, next.Binary) != ""

@@ -67,15 +67,15 @@ func parseManifest(file string, data []byte) (Manifest, error) {
 var podVariable = regexp.MustCompile(`\$\([A-Za-z_][A-Za-z0-9_.-]*\)`)
 
 // start is what the kubelet starts a container with.
-func (m Manifest) start(c container) start {
-	s := start{dir: "/"}
+func (m Manifest) start(c container) Command {
+	s := Command{Dir: "/"}
 	if c.Dir != "" {
-		s.dir = c.Dir
+		s.Dir = c.Dir
 	}
 	replace := func(text string) string {
 		return podVariable.ReplaceAllStringFunc(text, func(v string) string {
 			name := strings.Trim(v, "$()")
-			if !slices.ContainsFunc(s.env, func(e string) bool { return strings.HasPrefix(e, name+"=") }) {
+			if !slices.ContainsFunc(s.Env, func(e string) bool { return strings.HasPrefix(e, name+"=") }) {
 				return v
 			}
 			return s.variable(name)
@@ -86,49 +86,50 @@ func (m Manifest) start(c container) start {
 		if e.From != nil {
 			value = unknownMark // such as the address of the Pod
 		}
-		s.env = append(s.env, e.Name+"="+value)
+		s.Env = append(s.Env, e.Name+"="+value)
 	}
 	for _, word := range slices.Concat(c.Command, c.Args) {
-		s.argv = append(s.argv, replace(word))
+		s.Argv = append(s.Argv, replace(word))
 	}
 	for _, v := range c.Mounts {
 		if dir := m.volumes[v.Name]; dir != "" {
-			s.mounts = append(s.mounts, mount{host: path.Join(dir, v.Sub), inside: path.Clean(v.Path)})
+			s.Mounts = append(s.Mounts, Mount{Host: path.Join(dir, v.Sub), Inside: path.Clean(v.Path)})
 		}
 	}
 	return s
 }
 
-// findEtcd finds the container that runs an etcd, and how that is started.
-func (m Manifest) findEtcd() (start, bool) {
-	var out start
+// FindEtcd finds the container that runs an etcd, and how that is started.
+func (m Manifest) FindEtcd() (Command, bool) {
+	var out Command
 	ok := false
 	for _, c := range m.containers {
 		s := m.start(c)
-		if len(c.Command) == 0 && isEtcdName(path.Base(strings.SplitN(c.Image, ":", 2)[0])) && (len(c.Args) == 0 || strings.HasPrefix(c.Args[0], "-")) {
-			s.argv = append([]string{"etcd"}, s.argv...) // the image knows its program
+		if len(c.Command) == 0 && IsEtcdName(path.Base(strings.SplitN(c.Image, ":", 2)[0])) &&
+			(len(c.Args) == 0 || strings.HasPrefix(c.Args[0], "-")) {
+			s.Argv = append([]string{"etcd"}, s.Argv...) // the image knows its program
 		}
-		argv, err := s.findEtcd(s.argv)
-		if err != nil || !isServer(argv) || ok && c.Name != "etcd" {
+		argv, err := s.FindEtcd(s.Argv)
+		if err != nil || !IsServer(argv) || ok && c.Name != "etcd" {
 			continue
 		}
-		s.argv = argv
+		s.Argv = argv
 		out, ok = s, true
 	}
 	return out, ok
 }
 
-// findProgram finds the container that runs a program of Kubernetes, and how that is started.
-func (m Manifest) findProgram(name string) (start, bool) {
+// FindProgram finds the container that runs a program of Kubernetes, and how that is started.
+func (m Manifest) FindProgram(name string) (Command, bool) {
 	for _, c := range m.containers {
 		s := m.start(c)
-		if at := slices.IndexFunc(s.argv, func(a string) bool { return path.Base(a) == name }); at >= 0 {
-			s.argv = s.argv[at:]
+		if at := slices.IndexFunc(s.Argv, func(a string) bool { return path.Base(a) == name }); at >= 0 {
+			s.Argv = s.Argv[at:]
 			return s, true
 		}
 		if c.Name == name {
 			return s, true
 		}
 	}
-	return start{}, false
+	return Command{}, false
 }

@@ -63,11 +63,7 @@ func (s *Server) findOOMKill(ctx context.Context, h lab.Host) {
 	const script = `sed 's/ .*/] now/; s/^/[/' /proc/uptime
 dmesg | grep -E 'oom-kill:.*task=etcd|Killed process [0-9]+ \(etcd' | tail -n 100
 [ -z "$1" ] || journalctl -qb -n 300 -o short-monotonic _PID=1 "UNIT=$1" | grep -E 'status=9/KILL|oom-kill'`
-	group := s.Container
-	if s.PodLogs != "" {
-		group = "pod" + s.PodLogs[strings.LastIndexByte(s.PodLogs, '_')+1:]
-	}
-	s.Pressure.OOMKill = parseOOMKill(runScript(ctx, h, script, s.Unit), group)
+	s.Pressure.OOMKill = parseOOMKill(runScript(ctx, h, script, s.Unit), s.Supervision.ControlGroup)
 }
 
 // parseOOMKill takes a kill for that of the server if it was in its control group, or when its unit lost a process. The kernel

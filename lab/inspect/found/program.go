@@ -24,7 +24,7 @@ type APIServer struct {
 	// Etcd and Events are URLs of etcd. Events is empty if they are in the same one.
 	Etcd, Events []string
 
-	mounts []mount
+	mounts []Mount
 	rest   string
 }
 
@@ -39,35 +39,35 @@ func (a *APIServer) HostPath(file string) string {
 const securePort = 6443 // of an API server without a flag for it
 
 // readPrograms finds the programs of Kubernetes.
-func (r *reader) readPrograms() error {
+func (r *Reader) readPrograms() error {
 	for _, name := range []string{lab.ProgramKubelet, lab.ProgramRuntime} {
 		units := []string{name + ".service"}
 		if name == lab.ProgramRuntime {
 			units = append(units, "crio.service", "docker.service")
 		}
 		for _, of := range units {
-			u := r.findUnit(of)
-			if u == nil || r.out.Units[name] != "" {
+			u := r.FindUnit(of)
+			if u == nil || r.Host.Units[name] != "" {
 				continue
 			}
-			if u.runs() {
-				r.out.Units[name] = of
+			if u.Runs() {
+				r.Host.Units[name] = of
 			} else if name == lab.ProgramKubelet && r.hasNotJoined(u) {
 				continue
-			} else if (u.isWanted() || u.isEnabled()) && !slices.ContainsFunc(r.processes, func(p process) bool { return p.name == name }) {
-				r.out.StoppedUnits = append(r.out.StoppedUnits, of)
+			} else if (u.IsWanted() || u.isEnabled()) && !slices.ContainsFunc(r.processes, func(p process) bool { return p.name == name }) {
+				r.Host.StoppedUnits = append(r.Host.StoppedUnits, of)
 			}
 		}
-		if r.out.Units[name] != "" { // another runtime is not needed
-			r.out.StoppedUnits = slices.DeleteFunc(r.out.StoppedUnits, func(u string) bool { return slices.Contains(units, u) })
+		if r.Host.Units[name] != "" { // another runtime is not needed
+			r.Host.StoppedUnits = slices.DeleteFunc(r.Host.StoppedUnits, func(u string) bool { return slices.Contains(units, u) })
 		}
 	}
-	if r.out.Units[lab.ProgramKubelet] == "" && len(r.out.StoppedUnits) == 0 {
-		clear(r.out.Units) // a container runtime alone is no Kubernetes
+	if r.Host.Units[lab.ProgramKubelet] == "" && len(r.Host.StoppedUnits) == 0 {
+		clear(r.Host.Units) // a container runtime alone is no Kubernetes
 	}
 	for _, p := range lab.Programs {
-		if slices.ContainsFunc(r.out.Manifests, func(m Manifest) bool { return m.runs(p.Name) }) {
-			r.out.Units[p.Name] = ""
+		if slices.ContainsFunc(r.Host.Manifests, func(m Manifest) bool { return m.runs(p.Name) }) {
+			r.Host.Units[p.Name] = ""
 		}
 	}
 	for _, p := range r.processes {
@@ -76,10 +76,10 @@ func (r *reader) readPrograms() error {
 		}
 		words, _ := r.readWords(p.pid, "cmdline") // none: it has just ended
 		if name := parseFlags(words)["hostname-override"]; name != "" {
-			r.out.KubeName = strings.ToLower(name)
+			r.Host.KubeName = strings.ToLower(name)
 		}
 	}
-	r.out.PIDs = r.findPods()
+	r.Host.PIDs = r.findPods()
 	return nil
 }
 
@@ -87,42 +87,43 @@ func (r *reader) readPrograms() error {
 var kubeletFiles = []string{"/etc/kubernetes/kubelet.conf", "/etc/kubernetes/bootstrap-kubelet.conf", "/var/lib/kubelet/config.yaml"}
 
 // hasNotJoined tells whether a kubelet only waits for `kubeadm join`. Its package enables it.
-func (r *reader) hasNotJoined(u unit) bool {
-	return len(r.out.Manifests) == 0 && strings.Contains(u["ExecStart"]+u["Environment"], kubeletFiles[0]) && !slices.ContainsFunc(kubeletFiles, r.has)
+func (r *Reader) hasNotJoined(u SystemdUnit) bool {
+	return len(r.Host.Manifests) == 0 && strings.Contains(u["ExecStart"]+u["Environment"], kubeletFiles[0]) &&
+		!slices.ContainsFunc(kubeletFiles, r.Has)
 }
 
 // runs tells whether a manifest is that of a program of the control plane.
 func (m Manifest) runs(program string) bool {
 	if program == lab.ProgramEtcd {
-		_, ok := m.findEtcd()
+		_, ok := m.FindEtcd()
 		return ok
 	}
-	_, ok := m.findProgram(program)
+	_, ok := m.FindProgram(program)
 	return ok && strings.HasPrefix(m.Pod, program)
 }
 
 // readAPIServer finds out which etcd the API server uses, and how.
-func (r *reader) readAPIServer() error {
+func (r *Reader) readAPIServer() error {
 	var a *APIServer
-	var began start
-	for _, m := range r.out.Manifests {
-		if s, ok := m.findProgram(lab.ProgramAPIServer); ok && m.runs(lab.ProgramAPIServer) {
-			a, began = &APIServer{Manifest: m.File, Source: m.File, mounts: s.mounts}, s
+	var began Command
+	for _, m := range r.Host.Manifests {
+		if s, ok := m.FindProgram(lab.ProgramAPIServer); ok && m.runs(lab.ProgramAPIServer) {
+			a, began = &APIServer{Manifest: m.File, Source: m.File, mounts: s.Mounts}, s
 			break
 		}
 	}
-	if u := r.findUnit(lab.ProgramAPIServer + ".service"); a == nil && u != nil && u.isWanted() {
+	if u := r.FindUnit(lab.ProgramAPIServer + ".service"); a == nil && u != nil && u.IsWanted() {
 		s, err := u.readCommand(r.ctx, r.host)
-		a, began = &APIServer{Unit: u["Id"], Source: u["Id"], mounts: s.mounts}, s
+		a, began = &APIServer{Unit: u["Id"], Source: u["Id"], mounts: s.Mounts}, s
 		if err != nil {
 			a.Source, a.Problem = "", err.Error()
 		}
 	}
 	for _, p := range r.processes {
 		if p.name == "k3s-server" {
-			r.out.API = &APIServer{PID: p.pid, Unit: r.unitOf(p), Source: "k3s, which has it built in", Port: securePort}
-			if _, err := r.read(embeddedConfig(p)); err == nil { // else it has another database
-				r.out.API.Etcd = []string{"https://127.0.0.1:2379"}
+			r.Host.API = &APIServer{PID: p.pid, Unit: r.unitOf(p), Source: "k3s, which has it built in", Port: securePort}
+			if _, err := r.ReadFile(embeddedConfig(p)); err == nil { // else it has another database
+				r.Host.API.Etcd = []string{"https://127.0.0.1:2379"}
 			}
 			return nil
 		}
@@ -137,7 +138,7 @@ func (r *reader) readAPIServer() error {
 		if a == nil {
 			a = &APIServer{Unit: r.unitOf(p)}
 		}
-		a.PID, a.Source, a.Problem, began.argv = p.pid, fmt.Sprintf("process %d", p.pid), "", words[at:]
+		a.PID, a.Source, a.Problem, began.Argv = p.pid, fmt.Sprintf("process %d", p.pid), "", words[at:]
 		if p.apart {
 			a.rest = fmt.Sprintf("/proc/%d/root", p.pid)
 		}
@@ -146,8 +147,8 @@ func (r *reader) readAPIServer() error {
 	if a == nil {
 		return nil
 	}
-	r.out.API = a
-	return r.readAPIFlags(a, began.argv)
+	r.Host.API = a
+	return r.readAPIFlags(a, began.Argv)
 }
 
 // parseFlags reads the flags of a program of Kubernetes.
@@ -166,7 +167,7 @@ func parseFlags(argv []string) map[string]string {
 	return flags
 }
 
-func (r *reader) readAPIFlags(a *APIServer, argv []string) error {
+func (r *Reader) readAPIFlags(a *APIServer, argv []string) error {
 	a.Flags, a.Port = parseFlags(argv), securePort
 	if file := a.Flags["openshift-config"]; file != "" {
 		if err := r.readOpenShift(a, file); err != nil {
@@ -191,8 +192,8 @@ func (r *reader) readAPIFlags(a *APIServer, argv []string) error {
 }
 
 // readOpenShift reads the flags that an API server of OpenShift has in a file.
-func (r *reader) readOpenShift(a *APIServer, file string) error {
-	data, err := r.read(a.HostPath(file))
+func (r *Reader) readOpenShift(a *APIServer, file string) error {
+	data, err := r.ReadFile(a.HostPath(file))
 	if errors.Is(err, fs.ErrNotExist) {
 		a.Source, a.Problem = "", file+" does not exist"
 		return nil

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -15,22 +16,25 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 )
 
-// start is what an etcd is started with. Paths are those that it sees itself.
-type start struct {
-	argv   []string
-	env    []string // later ones count
-	dir    string
-	mounts []mount
+// Command is what an etcd is started with. Paths are those that it sees itself.
+type Command struct {
+	Argv   []string
+	Env    []string // later ones count
+	Dir    string
+	Mounts []Mount
+
+	binary    string   // a program that is known to be etcd, whatever its name
+	arguments []string // of the script that is being read
 
 	// The rest is for `docker run`.
-	contained bool
-	envFiles  []string
-	files     []string // see Server.Files
+	MakesContainer bool
+	envFiles       []string
+	Files          []string // see Server.Files
 }
 
 // variable returns the value of a variable.
-func (s start) variable(name string) string {
-	for _, v := range slices.Backward(s.env) {
+func (s Command) variable(name string) string {
+	for _, v := range slices.Backward(s.Env) {
 		if value, ok := strings.CutPrefix(v, name+"="); ok {
 			return value
 		}
@@ -40,7 +44,7 @@ func (s start) variable(name string) string {
 
 // replaceVariables replaces variables in a command as systemd does: $NAME as a word of its own stands
 // for several words, and ${NAME} is a part of one.
-func (s start) replaceVariables(words []string) []string {
+func (s Command) replaceVariables(words []string) []string {
 	var out []string
 	for _, word := range words {
 		if name, ok := strings.CutPrefix(word, "$"); ok && name != "" && strings.Trim(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_") == "" {
@@ -62,8 +66,8 @@ func (s start) replaceVariables(words []string) []string {
 	return out
 }
 
-// errNoEtcd says that a command starts something else, as far as it shows.
-var errNoEtcd = errors.New("its command doesn't show how it starts etcd")
+// ErrNoEtcd says that a command starts something else, as far as it shows.
+var ErrNoEtcd = errors.New("its command doesn't show how it starts etcd")
 
 // shells start commands that are in their arguments.
 var shells = []string{"sh", "bash", "dash", "ash", "busybox"}
@@ -71,17 +75,17 @@ var shells = []string{"sh", "bash", "dash", "ash", "busybox"}
 // unknownMark stands for text that only the shell knows that starts an etcd.
 const unknownMark = "\ue000"
 
-// findEtcd finds the command of etcd in a command. A shell may start it, after other commands.
-func (s *start) findEtcd(argv []string) ([]string, error) {
+// FindEtcd finds the command of etcd in a command. A shell may start it, after other commands.
+func (s *Command) FindEtcd(argv []string) ([]string, error) {
 	if len(argv) == 0 {
-		return nil, errNoEtcd
+		return nil, ErrNoEtcd
 	}
 	if !slices.Contains(shells, path.Base(argv[0])) {
 		return s.cutWrappers(argv)
 	}
 	at := slices.IndexFunc(argv, func(a string) bool { return strings.HasPrefix(a, "-") && strings.HasSuffix(a, "c") })
 	if at < 0 || at+1 == len(argv) {
-		return nil, errNoEtcd
+		return nil, ErrNoEtcd
 	}
 	script, err := syntax.NewParser().Parse(strings.NewReader(strings.Join(argv[at+1:], " ")), "")
 	if err != nil {
@@ -98,7 +102,7 @@ func (s *start) findEtcd(argv []string) ([]string, error) {
 			}
 			words := s.expand(n.Args)
 			if len(words) == 2 && words[0] == "cd" && path.IsAbs(words[1]) {
-				s.dir = words[1]
+				s.Dir = words[1]
 			}
 			argv, err := s.cutWrappers(words)
 			if err == nil {
@@ -111,7 +115,7 @@ func (s *start) findEtcd(argv []string) ([]string, error) {
 		return true
 	})
 	if found == nil {
-		return nil, errNoEtcd
+		return nil, ErrNoEtcd
 	}
 	return found, nil
 }
@@ -119,27 +123,74 @@ func (s *start) findEtcd(argv []string) ([]string, error) {
 // scriptBytes are enough for a script that starts an etcd. Programs are larger.
 const scriptBytes = "65536"
 
+// readHead returns nothing for a file that can't be read.
+func readHead(ctx context.Context, h lab.Host, file string) string {
+	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"head", "-c", scriptBytes, file}})
+	if err != nil {
+		return ""
+	}
+	return string(out.Stdout)
+}
+
+func isShellScript(text string) bool {
+	first, _, _ := strings.Cut(text, "\n")
+	return strings.HasPrefix(first, "#!") && strings.Contains(first, "sh")
+}
+
+// follow finds the command of etcd. The name of a program proves nothing: etcd may be renamed, and a script may be called etcd.
+func (s *Command) follow(ctx context.Context, h lab.Host) ([]string, error) {
+	if len(s.Argv) == 0 {
+		return nil, ErrNoEtcd
+	}
+	program := s.Argv[0]
+	name := path.Base(program)
+	if program != s.binary && strings.Contains(name, "etcd") {
+		text := readHead(ctx, h, program)
+		switch {
+		case isShellScript(text) && regexp.MustCompile(`(?m)^[^#\n]*\b(docker|podman|nerdctl|rkt)\b.* run\b`).MatchString(text):
+			return s.findInScripts(ctx, h)
+		case strings.HasPrefix(text, "\x7fELF") && s.hasServerSettings():
+			s.binary = program
+		}
+	}
+	argv, err := s.FindEtcd(s.Argv)
+	if errors.Is(err, ErrNoEtcd) {
+		return s.findInScripts(ctx, h)
+	}
+	return argv, err
+}
+
+// hasServerSettings tells a renamed etcd from tools such as an exporter, which may share its environment file.
+func (s *Command) hasServerSettings() bool {
+	hasFlag := func(name string) bool {
+		return slices.ContainsFunc(s.Argv[1:], func(word string) bool { return strings.HasPrefix(strings.TrimLeft(word, "-"), name) })
+	}
+	isConfigured := hasFlag("config-file") || len(s.Argv) == 1 && s.variable("ETCD_LISTEN_CLIENT_URLS") != ""
+	return hasFlag("listen-client-urls") || isConfigured && strings.HasSuffix(s.Argv[0], "etcd")
+}
+
 // findInScripts finds the command of etcd in the scripts that a command names.
-func (s *start) findInScripts(ctx context.Context, h lab.Host) ([]string, error) {
-	for _, word := range s.argv {
+func (s *Command) findInScripts(ctx context.Context, h lab.Host) ([]string, error) {
+	for i, word := range s.Argv {
 		file := strings.Trim(word, `"';&|()`)
 		if !path.IsAbs(file) || slices.Contains(shells, path.Base(file)) {
 			continue
 		}
-		out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"head", "-c", scriptBytes, file}})
-		if first, _, _ := strings.Cut(string(out.Stdout), "\n"); err != nil || !strings.HasPrefix(first, "#!") || !strings.Contains(first, "sh") {
+		text := readHead(ctx, h, file)
+		if !isShellScript(text) {
 			continue
 		}
-		if argv, err := s.findEtcd([]string{"sh", "-c", string(out.Stdout)}); err == nil {
-			s.files = append(s.files, file)
+		s.arguments = s.Argv[i+1:]
+		if argv, err := s.FindEtcd([]string{"sh", "-c", text}); err == nil {
+			s.Files = append(s.Files, file)
 			return argv, nil
 		}
 	}
-	return nil, errNoEtcd
+	return nil, ErrNoEtcd
 }
 
 // assign keeps the variables that a shell script sets.
-func (s *start) assign(to []*syntax.Assign) {
+func (s *Command) assign(to []*syntax.Assign) {
 	for _, a := range to {
 		if a.Name == nil || a.Value == nil {
 			continue
@@ -148,11 +199,11 @@ func (s *start) assign(to []*syntax.Assign) {
 		if err != nil {
 			value = unknownMark
 		}
-		s.env = append(s.env, a.Name.Value+"="+value)
+		s.Env = append(s.Env, a.Name.Value+"="+value)
 	}
 }
 
-func (s *start) expand(words []*syntax.Word) []string {
+func (s *Command) expand(words []*syntax.Word) []string {
 	var out []string
 	for _, w := range words {
 		fields, err := expand.Fields(s.shellConfig(), w)
@@ -164,10 +215,33 @@ func (s *start) expand(words []*syntax.Word) []string {
 	return out
 }
 
+// ownVariables is the file with which a script passes all its variables to a container.
+const ownVariables = "<(env)"
+
+// scriptEnviron adds the arguments of a script to its variables.
+type scriptEnviron struct {
+	expand.Environ
+	arguments []string
+}
+
+func (e scriptEnviron) Get(name string) expand.Variable {
+	if name == "@" || name == "*" {
+		return expand.Variable{Set: true, Kind: expand.Indexed, List: append([]string{}, e.arguments...)}
+	}
+	return e.Environ.Get(name)
+}
+
 // shellConfig runs no command: unknownMark stands for what it would print.
-func (s *start) shellConfig() *expand.Config {
+func (s *Command) shellConfig() *expand.Config {
 	return &expand.Config{
-		Env: expand.ListEnviron(append([]string{"HOME=/root"}, s.env...)...),
+		Env: scriptEnviron{expand.ListEnviron(append([]string{"HOME=/root"}, s.Env...)...), s.arguments},
+		ProcSubst: func(p *syntax.ProcSubst) (string, error) {
+			var text strings.Builder
+			if err := syntax.NewPrinter().Print(&text, p); err != nil || text.String() != ownVariables {
+				return unknownMark, err
+			}
+			return ownVariables, nil
+		},
 		CmdSubst: func(to io.Writer, _ *syntax.CmdSubst) error {
 			_, err := io.WriteString(to, unknownMark)
 			return err
@@ -176,19 +250,21 @@ func (s *start) shellConfig() *expand.Config {
 }
 
 // cutWrappers finds etcd behind programs such as `nice -n -19` or `exec`.
-func (s *start) cutWrappers(argv []string) ([]string, error) {
-	wrappers := []string{"exec", "nice", "ionice", "chrt", "env", "taskset", "numactl", "sudo", "setpriv", "tini", "dumb-init", "catatonit", "nohup", "time"}
+func (s *Command) cutWrappers(argv []string) ([]string, error) {
+	wrappers := []string{"exec", "nice", "ionice", "chrt", "env", "taskset", "numactl", "sudo", "setpriv", "tini", "dumb-init", "catatonit",
+		"nohup", "time", "sdnotify-proxy"}
 	for i, word := range argv {
 		switch base := path.Base(word); {
-		case base == "etcd" || (isEtcdName(base) || base == "etcd-events" || embeddedServers[base] != "") && i == 0: // of Kubespray, and others
+		case base == "etcd" || (IsEtcdName(base) || base == "etcd-events" || word == s.binary && word != "") &&
+			i == 0: // of Kubespray, and others
 			return argv[i:], nil
 		case (base == "docker" || base == "podman") && i+1 < len(argv) && argv[i+1] == "run":
 			return s.cutRun(argv[i+2:])
 		case i == 0 && !slices.Contains(wrappers, base):
-			return nil, errNoEtcd
+			return nil, ErrNoEtcd
 		case strings.Contains(word, "=") && !strings.HasPrefix(word, "-"):
-			s.env = append(s.env, word) // env NAME=VALUE etcd
+			s.Env = append(s.Env, word) // env NAME=VALUE etcd
 		}
 	}
-	return nil, errNoEtcd
+	return nil, ErrNoEtcd
 }

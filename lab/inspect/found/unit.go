@@ -16,66 +16,60 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 )
 
-// unit has the properties of a unit of systemd, as `systemctl show` prints them. Drop-ins and
+// SystemdUnit has the properties of a unit of systemd, as `systemctl show` prints them. Drop-ins and
 // specifiers are in them, variables are not replaced.
-type unit map[string]string
+type SystemdUnit map[string]string
 
 const unitProperties = "Id,Names,LoadState,ActiveState,SubState,UnitFileState,NeedDaemonReload,MemoryMax,MemoryLimit,MainPID,User," +
 	"FragmentPath,ExecStart,Environment,EnvironmentFiles,WorkingDirectory,RootDirectory,BindPaths,BindReadOnlyPaths"
 
-// runs tells whether systemd has started the unit, or is about to.
-func (u unit) runs() bool {
+// Runs tells whether systemd has started the unit, or is about to.
+func (u SystemdUnit) Runs() bool {
 	return u["ActiveState"] == "active" || u["ActiveState"] == "activating" || u["ActiveState"] == "reloading"
 }
 
-// isWanted tells whether the unit should run: it starts when the host boots, or it has
+// IsWanted tells whether the unit should run: it starts when the host boots, or it has
 // failed.
-func (u unit) isWanted() bool {
-	return u.runs() || u["ActiveState"] == "failed" || strings.HasPrefix(u["UnitFileState"], "enabled")
+func (u SystemdUnit) IsWanted() bool {
+	return u.Runs() || u["ActiveState"] == "failed" || strings.HasPrefix(u["UnitFileState"], "enabled")
 }
 
-// pid is the main process of the unit; 0 if it has none.
-func (u unit) pid() int {
+// PID is the main process of the unit; 0 if it has none.
+func (u SystemdUnit) PID() int {
 	pid, _ := strconv.Atoi(u["MainPID"])
 	return pid
 }
 
 // isEnabled is what `systemctl is-enabled` says. A unit of a lab has nothing that starts it at a boot, and
 // belongs to what was installed there.
-func (u unit) isEnabled() bool {
+func (u SystemdUnit) isEnabled() bool {
 	return slices.Contains([]string{"enabled", "enabled-runtime", "static", "alias", "indirect", "generated"}, u["UnitFileState"])
 }
 
-// readStart finds out with which command, variables and directory systemd starts the etcd of the unit.
-func (u unit) readStart(ctx context.Context, h lab.Host) (start, error) {
+// ReadStart finds out with which command, variables and directory systemd starts the etcd of the unit. binary is the
+// program of its running etcd, or empty.
+func (u SystemdUnit) ReadStart(ctx context.Context, h lab.Host, binary string) (Command, error) {
 	s, err := u.readCommand(ctx, h)
 	if err != nil {
 		return s, err
 	}
-	argv, err := s.findEtcd(s.argv)
-	if errors.Is(err, errNoEtcd) {
-		argv, err = s.findInScripts(ctx, h)
-	} else if script := s; err == nil && !s.contained && len(argv) == 1 { // that of Kubespray is named etcd
-		if inner, err := script.findInScripts(ctx, h); err == nil && script.contained {
-			s, argv = script, inner
-		}
-	}
-	s.argv = argv
+	s.binary = binary
+	s.Argv, err = s.follow(ctx, h)
 	for _, file := range slices.Backward(s.envFiles) {
 		data, err := lab.ReadFile(ctx, h, file)
 		if err != nil {
 			return s, fmt.Errorf("%s: %w", file, err)
 		}
-		s.env, s.files = append(parseEnvironmentFile(string(data)), s.env...), append(s.files, file)
+		s.Env, s.Files = append(parseEnvironmentFile(string(data)), s.Env...), append(s.Files, file)
 	}
 	return s, err
 }
 
-// readCommand is readStart for any program.
-func (u unit) readCommand(ctx context.Context, h lab.Host) (start, error) {
-	s := start{dir: cmp.Or(strings.TrimPrefix(u["WorkingDirectory"], "!"), "/"), mounts: u.mounts()}
+// readCommand is ReadStart for any program.
+func (u SystemdUnit) readCommand(ctx context.Context, h lab.Host) (Command, error) {
+	s := Command{Dir: cmp.Or(strings.TrimPrefix(u["WorkingDirectory"], "!"), "/"), Mounts: u.mounts()}
 	var err error
-	if s.env, err = shell.Fields(u["Environment"], func(string) string { return "" }); err != nil {
+	if s.Env, err = shell.Fields(u["Environment"], func(string) string { return "" }); err != nil {
 		return s, fmt.Errorf("its variables: %w", err)
 	}
 	for line := range strings.Lines(u["EnvironmentFiles"]) {
@@ -90,27 +84,27 @@ func (u unit) readCommand(ctx context.Context, h lab.Host) (start, error) {
 		if err != nil {
 			return s, fmt.Errorf("%s: %w", file, err)
 		}
-		s.env = append(s.env, parseEnvironmentFile(string(data))...)
+		s.Env = append(s.Env, parseEnvironmentFile(string(data))...)
 	}
 	_, command, there := strings.Cut(u["ExecStart"], "argv[]=")
 	if !there {
 		return s, errors.New("it has no command")
 	}
 	command, _, _ = strings.Cut(command, " ;")
-	s.argv = s.replaceVariables(strings.Fields(command))
+	s.Argv = s.replaceVariables(strings.Fields(command))
 	return s, nil
 }
 
 // mounts are the directories that the unit sees at other paths than the host.
-func (u unit) mounts() []mount {
-	var out []mount
+func (u SystemdUnit) mounts() []Mount {
+	var out []Mount
 	for _, word := range strings.Fields(u["BindPaths"] + " " + u["BindReadOnlyPaths"]) {
 		if f := strings.Split(strings.TrimPrefix(word, "-"), ":"); len(f) > 1 && path.IsAbs(f[1]) {
-			out = append(out, mount{host: f[0], inside: f[1]})
+			out = append(out, Mount{Host: f[0], Inside: f[1]})
 		}
 	}
 	if root := u["RootDirectory"]; path.IsAbs(root) && root != "/" {
-		out = append(out, mount{host: root, inside: "/"})
+		out = append(out, Mount{Host: root, Inside: "/"})
 	}
 	return out
 }

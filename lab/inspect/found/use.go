@@ -139,7 +139,7 @@ func HasAddress(hosts []Host, raw string) (has, known bool) {
 // name etcd drops nothing if no host has such a unit.
 func KeepUnit(hosts []Host, name string) {
 	unit := UnitName(name)
-	isMeant := func(s *Server) bool { return s.IsNamed(unit) || unit == "kubelet.service" && s.InPod }
+	isMeant := func(s *Server) bool { return s.IsNamed(unit) }
 	exists := slices.ContainsFunc(hosts, func(h Host) bool { return slices.ContainsFunc(h.Servers, isMeant) })
 	if name == "" || unit == "etcd.service" && !exists {
 		return
@@ -149,12 +149,10 @@ func KeepUnit(hosts []Host, name string) {
 	}
 }
 
-// IsNamed tells whether a full unit name means the server. A container without a unit goes by its own name.
+// IsNamed tells whether a full unit name means the server. One without a unit goes by Supervision.Service.
 func (s *Server) IsNamed(unit string) bool {
-	if s.Unit == "" && s.Docker != "" {
-		return UnitName(s.Docker) == unit
-	}
-	return s.Unit == unit
+	service := s.Supervision.Service
+	return s.Unit == unit || service != "" && UnitName(service) == unit
 }
 
 // UnitName is the full name of a unit as people type it. No name stands for the usual one.

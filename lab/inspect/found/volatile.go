@@ -3,8 +3,6 @@ package found
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
@@ -21,7 +19,7 @@ func (s *Server) ReadVolatile(ctx context.Context, h lab.Host) error {
 		fix      = "Once that has worked, stop etcd yourself, and don't start it again"
 	)
 	deleted, err := datadir.FindDeleted(ctx, h, s.PID)
-	s.Volatile = s.findVolatileMount()
+	s.Volatile = s.Supervision.Volatile
 	switch {
 	case s.Volatile.Why != "":
 	case deleted.Database != "":
@@ -42,24 +40,14 @@ func (s *Server) readVolatileMembers(ctx context.Context, h lab.Host) {
 	}
 }
 
-// findVolatileMount is about Pods and units. A Docker container keeps its layer when it stops, and whyFixed keeps it from being recreated.
-func (s *Server) findVolatileMount() survey.Volatile {
-	if s.Settings.DataDir == "" || s.InContainer() {
-		return survey.Volatile{}
+// DataMounts yields the data directory and the WAL directory as etcd sees them, each with the mount that has it.
+func (s *Server) DataMounts(yield func(dir string, m Mount) bool) {
+	if s.Settings.DataDir == "" {
+		return
 	}
 	for _, dir := range []string{s.Settings.DataDir, s.dirOf("wal-dir")} {
-		m := findMount(s.mounts, dir)
-		isOwnLayer := m.inside == "/" && m.host != "/"
-		isImageVolume := strings.Contains(m.host, "/io.containerd.grpc.v1.cri/containers/")
-		mount := fmt.Sprintf("Once that has worked, add a hostPath volume with the mountPath %s to %s", dir, cmp.Or(s.Manifest, "its Pod"))
-		switch {
-		case s.InPod && (isOwnLayer || isImageVolume):
-			return survey.Volatile{Why: dir + " is not on a volume, and exists only in its container", Fix: mount}
-		case strings.Contains(m.host, "/kubernetes.io~empty-dir/"):
-			return survey.Volatile{Why: dir + " is on an emptyDir volume, which is deleted with its Pod", Fix: mount}
-		case strings.Contains(m.host, "/systemd-private-"):
-			return survey.Volatile{Why: dir + " is in the PrivateTmp of its unit", Fix: "Once that has worked, give it another directory"}
+		if !yield(dir, findMount(s.Mounts, dir)) {
+			return
 		}
 	}
-	return survey.Volatile{}
 }

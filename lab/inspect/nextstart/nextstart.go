@@ -13,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
 // readLimit is how long a host may take to show its settings.
@@ -96,7 +97,7 @@ func readServer(ctx context.Context, e *lab.Env, m *lab.Node) (*found.Server, er
 	defer cancel()
 
 	unit := e.Spec.Adopt.FullUnit()
-	host := found.Read(ctx, m.Host, unit)
+	host := supervisors.Read(ctx, m.Host, unit)
 	if host.Problem != "" {
 		return nil, fmt.Errorf("can't read the settings with which %s would start: %s", m.Name, host.Problem)
 	}
@@ -107,7 +108,7 @@ func findHazards(ctx context.Context, e *lab.Env, m *lab.Node, s *found.Server) 
 	if s == nil {
 		return nil
 	}
-	if s.PID != 0 && s.OnDisk == nil && s.Docker == "" {
+	if s.PID != 0 && s.OnDisk == nil && !s.Supervision.Immutable {
 		e.Note(m.Name, "etcdrill can't follow how it is started, and assumes that its next start has the same settings")
 	}
 

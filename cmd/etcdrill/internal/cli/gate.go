@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/engine"
@@ -13,7 +12,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/gameday"
 	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/operation"
-	"github.com/etcdrill/etcdrill/lab/recovery"
 )
 
 // Request is a change that a command passes through the gate. On an existing cluster it needs the code of its plan.
@@ -157,6 +155,11 @@ func (p *passage) preview(ctx context.Context) (gate.Offer, error) {
 			return gate.Offer{}, err
 		}
 	}
+	if _, isOperation := p.Change.(*operation.Change); isOperation && c.IsRestricted() { // its plan might fail for a lesser reason
+		if err := p.refuseUnable(c, gate.Members); err != nil {
+			return gate.Offer{}, err
+		}
+	}
 	session, done, err := p.OpenSession(c, p.seed)
 	if err != nil {
 		return gate.Offer{}, err
@@ -225,9 +228,9 @@ func (p *passage) refuseUnable(c *lab.Cluster, access gate.Access) error {
 	if c.Spec.IsReadOnly() && c.Spec.IsDirect() { // it is open for the preview
 		why = ""
 	}
-	if slices.ContainsFunc(c.Nodes, func(m *lab.Node) bool { return m.Etcd.InContainer }) {
+	if c.IsRestricted() {
 		why = ""
-		if err := recovery.RefuseContainers(c, p.Name); err != nil {
+		if err := c.RefuseRestricted(p.Name); err != nil {
 			why = err.Error()
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/history"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/salvage"
+	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
 func (a commands) salvage() *cobra.Command {
@@ -120,7 +121,7 @@ func adviseRestore(a *salvage.Account, paths []string) []string {
 	var server found.Server
 	switch a.Distribution {
 	case salvage.OpenShift:
-		commands = found.FindManager(found.OpenShift).Restore
+		commands = supervisors.FindManager(found.OpenShift).Restore
 	case salvage.K3s:
 		manager := found.K3s
 		if a.IsRKE2 || strings.Contains(where, "rke2") {
@@ -128,11 +129,11 @@ func adviseRestore(a *salvage.Account, paths []string) []string {
 		}
 		file, _ = filepath.Abs(file)
 		server.DataDir = "/var/lib/rancher/" + strings.ToLower(manager) + "/server/db/etcd"
-		commands = found.FindManager(manager).Restore
+		commands = supervisors.FindManager(manager).Restore
 	case salvage.Kubernetes:
 		commands = append(commands, found.RestoreOnTalos()...)
 	default:
-		commands = slices.Concat(commands, []string{"# Or by hand."}, found.FindManager(found.Unit).Restore,
+		commands = slices.Concat(commands, []string{"# Or by hand."}, supervisors.FindManager(found.Unit).Restore,
 			[]string{found.RestoreOnBitnami})
 	}
 

@@ -1,4 +1,4 @@
-package found
+package supervisors
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 )
 
-// fakeHost has files, and facts as lookScript prints them.
+// fakeHost has files, and facts as look.sh prints them.
 type fakeHost struct {
 	name, addr string
 	facts      []string
@@ -57,7 +57,7 @@ func (h *fakeHost) Run(_ context.Context, c lab.Cmd) (lab.Output, error) {
 	switch {
 	case c.Argv[0] == "date":
 		return lab.Output{}, errors.New("it has no such clock")
-	case strings.HasSuffix(c.Argv[2], lookScript):
+	case strings.Contains(c.Argv[2], "UNIT_PROPERTIES"):
 		text = strings.Join(h.facts, "\n") + "\n"
 	case c.Argv[0] == "head":
 		text = h.files[last]
@@ -93,7 +93,7 @@ func (h *fakeHost) mount(pid int, dirs ...string) {
 	h.files["/proc/self/mountinfo"] = "1 0 8:1 / / rw - ext4 /dev/sda1 rw\n"
 }
 
-// write adds files that lookScript finds, too.
+// write adds files that look.sh finds, too.
 func (h *fakeHost) write(file, text string) {
 	h.facts, h.files[file] = append(h.facts, "file "+file), text
 }

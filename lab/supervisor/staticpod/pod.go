@@ -1,4 +1,4 @@
-package linux
+package staticpod
 
 import (
 	"bytes"
@@ -19,8 +19,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/etcdrill/etcdrill/drivers/agent"
-	"github.com/etcdrill/etcdrill/drivers/internal/process"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
@@ -28,16 +26,10 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
+	"github.com/etcdrill/etcdrill/lab/process"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
+	"github.com/etcdrill/etcdrill/lab/supervisor/systemd"
 )
-
-// program is a process of a host, as its agent sees it.
-type program interface {
-	agent.Program
-	// kill ends the process whatever state it is in.
-	kill(ctx context.Context) error
-	// revive makes a program that was there before the lab run again, as it did then.
-	revive(ctx context.Context) error
-}
 
 // staticPod is a program that the kubelet runs as long as its manifest is there.
 type staticPod struct {
@@ -93,7 +85,7 @@ func (p *staticPod) Start(ctx context.Context) error {
 
 // restartKubelet returns when the new kubelet has started the Pod.
 func (p *staticPod) restartKubelet(ctx context.Context) error {
-	if _, err := systemctl(ctx, "restart", "kubelet"); err != nil {
+	if _, err := systemd.Systemctl(ctx, "restart", "kubelet"); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, startLimit)
@@ -125,11 +117,11 @@ const kubeletPatience = 6 * time.Second
 // endHangingServer ends an API server that waits for an etcd which is gone. A kubelet that has started
 // asks it for its node first, and would wait with it. If no API server answers, the kubelet begins with
 // its manifests. It tells whether it has ended one.
-func endHangingServer(ctx context.Context, server program, serves func(ctx context.Context) bool) (bool, error) {
+func endHangingServer(ctx context.Context, server supervisor.Process, serves func(ctx context.Context) bool) (bool, error) {
 	if s, err := server.State(ctx); err != nil || !s.Running || serves(ctx) {
 		return false, err
 	}
-	return true, server.kill(ctx)
+	return true, server.Kill(ctx)
 }
 
 // serverPatience is how long an API server may take to say how its etcd is. It waits two seconds for that.
@@ -155,7 +147,7 @@ func askServer(ctx context.Context) bool {
 	if err != nil {
 		return errors.Is(err, syscall.ECONNREFUSED) // it starts or ends, so nothing waits for it
 	}
-	answer.Body.Close()
+	_ = answer.Body.Close() // only read
 	switch answer.StatusCode {
 	case http.StatusUnauthorized, http.StatusForbidden: // it answers only users that log in
 		return slices.ContainsFunc(strings.Split(servers, ","), func(url string) bool { return !address.IsLocalURL(url) })
@@ -198,7 +190,7 @@ func (p *staticPod) Stop(ctx context.Context) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err := resume(ctx, p); err != nil {
+	if err := supervisor.Resume(ctx, p); err != nil {
 		return err
 	}
 	deadline, alone := time.Now().Add(gracePeriod), false
@@ -213,7 +205,7 @@ func (p *staticPod) Stop(ctx context.Context) error {
 		}
 		if s.Running {
 			if time.Now().After(deadline) {
-				p.kill(ctx)
+				_ = p.Kill(ctx) // the next round tries again
 			}
 			return fmt.Errorf("process %d runs", s.PID)
 		}
@@ -233,60 +225,28 @@ func (p *staticPod) Stop(ctx context.Context) error {
 // endWithoutKubelet ends a Pod that has no manifest any more. A kubelet that has started without an
 // API server removes none, and starts their programs again. The next one doesn't know the Pod.
 func (p *staticPod) endWithoutKubelet(ctx context.Context) error {
-	if _, err := systemctl(ctx, "stop", "kubelet"); err != nil {
+	if _, err := systemd.Systemctl(ctx, "stop", "kubelet"); err != nil {
 		return err
 	}
-	err := p.kill(ctx)
-	_, serr := systemctl(ctx, "start", "kubelet")
+	err := p.Kill(ctx)
+	_, serr := systemd.Systemctl(ctx, "start", "kubelet")
 	return errors.Join(err, serr)
 }
 
-func (p *staticPod) kill(ctx context.Context) error { return kill(ctx, p) }
+func (p *staticPod) Kill(ctx context.Context) error { return supervisor.Kill(ctx, p) }
 
-func (p *staticPod) revive(ctx context.Context) error {
-	if member, err := isMember(p.config); p.config != "" && (err != nil || !member) {
+func (p *staticPod) Revive(ctx context.Context) error {
+	if member, err := supervisor.IsMember(p.config); p.config != "" && (err != nil || !member) {
 		return err
 	}
 	if _, err := os.Stat(kube.ManifestPath(p.name)); err == nil || p.parks {
-		return resume(ctx, p) // the rest is up to the kubelet
+		return supervisor.Resume(ctx, p) // the rest is up to the kubelet
 	}
-	return errors.Join(resume(ctx, p), p.Start(ctx))
-}
-
-// kill ends a program whatever state it is in.
-func kill(ctx context.Context, p program) error { return signalIfRunning(ctx, p, "KILL") }
-
-// resume continues a program that may be paused.
-func resume(ctx context.Context, p program) error { return signalIfRunning(ctx, p, "CONT") }
-
-func signalIfRunning(ctx context.Context, p program, name string) error {
-	if err := p.Signal(ctx, name); err != nil && !errors.Is(err, lab.ErrNotRunning) {
-		return err
-	}
-	return nil
-}
-
-// sendSignal sends a signal to the process of a program, and returns which one it was.
-func sendSignal(ctx context.Context, p program, name string) (lab.ServiceState, error) {
-	sig, err := process.ParseSignal(name)
-	if err != nil {
-		return lab.ServiceState{}, err
-	}
-	s, err := p.State(ctx)
-	if err == nil && !s.Running {
-		err = lab.ErrNotRunning
-	}
-	if err != nil {
-		return s, err
-	}
-	if err = syscall.Kill(s.PID, sig); errors.Is(err, syscall.ESRCH) {
-		err = lab.ErrNotRunning
-	}
-	return s, err
+	return errors.Join(supervisor.Resume(ctx, p), p.Start(ctx))
 }
 
 func (p *staticPod) Signal(ctx context.Context, name string) error {
-	s, err := sendSignal(ctx, p, name)
+	s, err := supervisor.SendSignal(ctx, p, name)
 	if err != nil || name != "KILL" {
 		return err
 	}

@@ -1,4 +1,4 @@
-package linux
+package systemd
 
 import (
 	"bytes"
@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
 // foundEtcd is the etcd of a unit that was there before the lab, or that stays after it. As long as
@@ -23,28 +24,15 @@ import (
 // serve again.
 type foundEtcd struct {
 	unit
-	config string // see Node.config. It doesn't exist while the etcd is no member.
-	found  *Found
+	config string // see supervisor.Program. It doesn't exist while the etcd is no member.
+	found  *supervisor.Member
 	wasPod bool // so the unit has no settings of its own
-	// stopped is a file that exists if the etcd did not run when it was adopted, as long as the lab has
-	// not started it. Without the lab it stays stopped then.
+	// stopped is the path of supervisor.StoppedFile.
 	stopped string
 }
 
-// stoppedFile is the name of that file, in the lab's directory on the host.
-const stoppedFile = "stopped"
-
-// isMember tells whether an etcd that was found is a member: only then its settings exist.
-func isMember(config string) (bool, error) {
-	_, err := os.Stat(config)
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
-	return err == nil, err
-}
-
 func (u *foundEtcd) Start(ctx context.Context) error {
-	if member, err := isMember(u.config); err != nil || !member {
+	if member, err := supervisor.IsMember(u.config); err != nil || !member {
 		return errors.Join(err, fmt.Errorf("%s is not a member: %s does not exist", u.name, u.config))
 	}
 	if err := errors.Join(u.changeSettings(ctx), u.giveFiles(ctx)); err != nil {
@@ -54,7 +42,7 @@ func (u *foundEtcd) Start(ctx context.Context) error {
 		return err
 	}
 	if u.found.Enabled {
-		if _, err := systemctl(ctx, "enable", "-q", "--no-reload", u.name); err != nil {
+		if _, err := Systemctl(ctx, "enable", "-q", "--no-reload", u.name); err != nil {
 			return err
 		}
 	}
@@ -63,21 +51,21 @@ func (u *foundEtcd) Start(ctx context.Context) error {
 
 func (u *foundEtcd) Stop(ctx context.Context) error {
 	if u.found.Enabled {
-		if _, err := systemctl(ctx, "disable", "-q", "--no-reload", u.name); err != nil {
+		if _, err := Systemctl(ctx, "disable", "-q", "--no-reload", u.name); err != nil {
 			return err
 		}
 	}
 	return u.unit.Stop(ctx)
 }
 
-func (u *foundEtcd) revive(ctx context.Context) error {
-	if member, err := isMember(u.config); err != nil || !member {
+func (u *foundEtcd) Revive(ctx context.Context) error {
+	if member, err := supervisor.IsMember(u.config); err != nil || !member {
 		return err
 	}
 	if _, err := os.Stat(u.stopped); err == nil {
-		return u.unit.release(ctx)
+		return u.release(ctx)
 	}
-	return errors.Join(resume(ctx, u), u.unit.release(ctx), u.Start(ctx))
+	return errors.Join(supervisor.Resume(ctx, u), u.release(ctx), u.Start(ctx))
 }
 
 // changedSettings is the configuration file of an etcd that was started with flags or variables,
@@ -95,7 +83,7 @@ type settingsChange struct {
 // don't count once it has data, because etcd ignores them then. So files such as /etc/default/etcd stay in effect.
 func (u *foundEtcd) planSettings(now []byte) (c settingsChange, err error) {
 	c.file = fmt.Sprintf(changedSettings, strings.TrimSuffix(u.name, ".service"))
-	c.dropIn = filepath.Join(unitDir, u.name+".d", "settings.conf")
+	c.dropIn = filepath.Join(supervisor.UnitDir, u.name+".d", "settings.conf")
 	m := &lab.Node{Name: u.name, Etcd: lab.Etcd{Config: u.config, Started: u.found.All}}
 	s, err := settings.Parse(m, now)
 	if err != nil {
@@ -117,7 +105,8 @@ func (u *foundEtcd) planSettings(now []byte) (c settingsChange, err error) {
 		return c, err
 	}
 	if !u.wasPod || len(flags) > 0 { // the unit of one that was a Pod names the file
-		c.unit = fmt.Appendf(nil, "# etcdrill has changed the settings of this member. etcd now ignores its flags and variables.\n[Service]\nExecStart=\nExecStart=%s\n", strings.Join(append([]string{u.found.Binary, "--config-file", c.file}, flags...), " "))
+		c.unit = fmt.Appendf(nil, "# etcdrill has changed the settings of this member. etcd now ignores its flags and variables.\n"+
+			"[Service]\nExecStart=\nExecStart=%s\n", strings.Join(append([]string{u.found.Binary, "--config-file", c.file}, flags...), " "))
 	}
 	return c, nil
 }
@@ -138,7 +127,7 @@ func (u *foundEtcd) changeSettings(ctx context.Context) error {
 	}
 	changed, err := c.write()
 	if changed && err == nil {
-		_, err = systemctl(ctx, "daemon-reload")
+		_, err = Systemctl(ctx, "daemon-reload")
 	}
 	return err
 }
@@ -157,7 +146,7 @@ func (c settingsChange) write() (changed bool, err error) {
 			continue
 		case len(f.data) == 0:
 			err = os.Remove(f.path)
-			os.Remove(filepath.Dir(f.path)) // unless others have something there
+			_ = os.Remove(filepath.Dir(f.path)) // unless others have something there
 		default:
 			if err = os.MkdirAll(filepath.Dir(f.path), 0o755); err == nil {
 				err = lab.ReplaceFile(f.path, 0o644, bytes.NewReader(f.data), true)
@@ -176,7 +165,8 @@ func (c settingsChange) write() (changed bool, err error) {
 //	$1 user  $2 data directory  $3 WAL directory, if it is separate  $4… other files, which need not exist
 const giveScript = `user=$1
 shift
-id -- "$user" >/dev/null 2>&1 || PATH=$PATH:/usr/sbin useradd --system --user-group --home-dir "$1" --shell /usr/sbin/nologin -- "$user"
+id -- "$user" >/dev/null 2>&1 ||
+	PATH=$PATH:/usr/sbin useradd --system --user-group --home-dir "$1" --shell /usr/sbin/nologin -- "$user"
 mkdir -p -m 700 -- "$1"
 [ -z "$2" ] || [ -e "${2%/*}/" ] || install -d -m 700 -o "$user" -- "${2%/*}"
 for f; do [ ! -e "$f" ] || chown -RH -- "$(id -u -- "$user"):$(id -g -- "$user")" "$f"; done

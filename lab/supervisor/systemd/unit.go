@@ -1,4 +1,4 @@
-package linux
+package systemd
 
 import (
 	"context"
@@ -14,8 +14,9 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/etcdrill/etcdrill/drivers/internal/process"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/process"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
 // unit is a member's process, seen by the agent on the same host: a systemd
@@ -31,7 +32,8 @@ type unit struct {
 	last   lab.ServiceState // the process that systemd named last
 }
 
-func systemctl(ctx context.Context, args ...string) (string, error) {
+// Systemctl runs systemctl on this machine, and returns what it prints.
+func Systemctl(ctx context.Context, args ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, "systemctl", args...)
 	cmd.Env = append(os.Environ(), inUTC)
 	var out, complaint strings.Builder
@@ -47,11 +49,11 @@ func systemctl(ctx context.Context, args ...string) (string, error) {
 
 func (u *unit) Start(ctx context.Context) error {
 	if u.dropIn == "" {
-		_, err := systemctl(ctx, "start", u.name)
+		_, err := Systemctl(ctx, "start", u.name)
 		return err
 	}
 	// A unit that says when it is ready would keep us waiting for a quorum.
-	if _, err := systemctl(ctx, "start", "--no-block", u.name); err != nil {
+	if _, err := Systemctl(ctx, "start", "--no-block", u.name); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
@@ -65,8 +67,8 @@ func (u *unit) Start(ctx context.Context) error {
 	})
 }
 
-func (u *unit) revive(ctx context.Context) error {
-	return errors.Join(resume(ctx, u), u.Start(ctx))
+func (u *unit) Revive(ctx context.Context) error {
+	return errors.Join(supervisor.Resume(ctx, u), u.Start(ctx))
 }
 
 // release lets systemd restart an adopted unit again.
@@ -76,29 +78,30 @@ func (u *unit) release(ctx context.Context) error {
 		return nil
 	}
 	if err == nil {
-		os.Remove(filepath.Dir(u.dropIn)) // unless others have something there
-		_, err = systemctl(ctx, "daemon-reload")
+		_ = os.Remove(filepath.Dir(u.dropIn)) // unless others have something there
+		_, err = Systemctl(ctx, "daemon-reload")
 	}
 	return err
 }
 
 // Stop: systemd sends SIGCONT after SIGTERM, so that a paused process ends too.
 func (u *unit) Stop(ctx context.Context) error {
-	_, err := systemctl(ctx, "stop", u.name)
+	_, err := Systemctl(ctx, "stop", u.name)
 	return err
 }
 
-func (u *unit) kill(ctx context.Context) error { return kill(ctx, u) }
+func (u *unit) Kill(ctx context.Context) error { return supervisor.Kill(ctx, u) }
 
 func (u *unit) Signal(ctx context.Context, name string) error {
-	s, err := sendSignal(ctx, u, name)
+	s, err := supervisor.SendSignal(ctx, u, name)
 	if err != nil {
 		return err
 	}
 	if name != "KILL" {
 		u.mu.Lock()
 		defer u.mu.Unlock()
-		if u.paused = 0; name == "STOP" {
+		u.paused = 0
+		if name == "STOP" {
 			u.paused = s.PID
 		}
 		return nil
@@ -126,7 +129,7 @@ func (u *unit) State(ctx context.Context) (lab.ServiceState, error) {
 		}
 	}
 	err := lab.Until(ctx, "systemd to notice the end of a process", func(ctx context.Context) error {
-		text, err := systemctl(ctx, "show", u.name, "-p", processProperties)
+		text, err := Systemctl(ctx, "show", u.name, "-p", processProperties)
 		if err != nil {
 			return err
 		}

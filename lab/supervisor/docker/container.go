@@ -1,4 +1,4 @@
-package linux
+package docker
 
 import (
 	"bytes"
@@ -20,6 +20,7 @@ import (
 	"github.com/moby/moby/client"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
 // dockerEtcd is an adopted etcd in a container that Docker starts. The settings of a container can't change, so the
@@ -27,45 +28,14 @@ import (
 type dockerEtcd struct {
 	name  string
 	dir   string // of the lab
-	found *Found
+	found *supervisor.Member
 }
 
-// containerFile, in the lab's directory on the host, has what `docker inspect` said of the container.
-const containerFile = "container.json"
+// ContainerFile, in the lab's directory on the host, has what `docker inspect` said of the container.
+const ContainerFile = "container.json"
 
 // nextSuffix is behind the name of a new container until the old one is removed. So one of them always exists.
 const nextSuffix = "-etcdrill-next"
-
-// releaseContainer starts a container.
-//
-//	$1 its name  $2 see foundEtcd.stopped
-const releaseContainer = `
-docker rename "$1` + nextSuffix + `" "$1" 2>/dev/null || docker rm "$1` + nextSuffix + `" 2>/dev/null
-[ -e "$2" ] || [ -z "$(docker ps -aq --filter "name=^$1\$")" ] || docker start "$1"`
-
-// containerOf is the name of the container that Docker runs a program in; empty if there is none.
-func (n Node) containerOf(program string) string {
-	if program != lab.ProgramEtcd || n.Found == nil {
-		return ""
-	}
-	return n.Found.Container
-}
-
-// saveContainerScript also takes etcd out of the container, because a newer one may not read its log. The image needs no shell.
-//
-// $1 the container  $2 containerFile
-const saveContainerScript = `umask 077
-docker container inspect -f '{{json .}}' "$1" >"$2" || exit
-for file in /usr/local/bin/etcd /opt/bitnami/etcd/bin/etcd /usr/bin/etcd "$(docker container inspect -f '{{.Path}}' "$1")"; do
-	case $file in /etcd | /*/etcd) ;; *) continue ;; esac
-	docker cp -L "$1:$file" bin/own-etcd 2>/dev/null && [ -f bin/own-etcd ] && exec mv -f bin/own-etcd bin/etcd
-done
-:`
-
-func (n Node) saveContainer(ctx context.Context, h lab.Host) error {
-	_, err := h.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", saveContainerScript, "sh", n.Found.Container, containerFile}})
-	return err
-}
 
 // with calls do with the container as it is.
 func (d *dockerEtcd) with(ctx context.Context, do func(*client.Client, container.InspectResponse) error) error {
@@ -73,7 +43,7 @@ func (d *dockerEtcd) with(ctx context.Context, do func(*client.Client, container
 	if err != nil {
 		return err
 	}
-	defer engine.Close()
+	defer func() { _ = engine.Close() }()
 	found, err := engine.ContainerInspect(ctx, d.name, client.ContainerInspectOptions{})
 	if errdefs.IsNotFound(err) {
 		found, err = engine.ContainerInspect(ctx, d.name+nextSuffix, client.ContainerInspectOptions{})
@@ -86,7 +56,7 @@ func (d *dockerEtcd) with(ctx context.Context, do func(*client.Client, container
 
 func (d *dockerEtcd) Start(ctx context.Context) error {
 	var want container.InspectResponse
-	if err := lab.ReadJSON(filepath.Join(d.dir, containerFile), &want); err != nil {
+	if err := lab.ReadJSON(filepath.Join(d.dir, ContainerFile), &want); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute) // it ends even if etcdrill dies
@@ -110,7 +80,7 @@ func (d *dockerEtcd) Start(ctx context.Context) error {
 			}
 		}
 		_, err = engine.ContainerStart(ctx, id, client.ContainerStartOptions{})
-		return errors.Join(err, os.RemoveAll(filepath.Join(d.dir, stoppedFile)))
+		return errors.Join(err, os.RemoveAll(filepath.Join(d.dir, supervisor.StoppedFile)))
 	})
 }
 
@@ -134,7 +104,8 @@ func (d *dockerEtcd) giveData(ctx context.Context, user string) error {
 // isSameContainer compares what may have an address in it.
 func isSameContainer(a, b container.InspectResponse) bool {
 	describe := func(c container.InspectResponse) string {
-		return fmt.Sprint(c.Config.Entrypoint, c.Config.Cmd, c.Config.Env, c.Config.Healthcheck, c.HostConfig.PortBindings, c.HostConfig.ExtraHosts)
+		return fmt.Sprint(c.Config.Entrypoint, c.Config.Cmd, c.Config.Env, c.Config.Healthcheck,
+			c.HostConfig.PortBindings, c.HostConfig.ExtraHosts)
 	}
 	return describe(a) == describe(b)
 }
@@ -149,10 +120,13 @@ func (d *dockerEtcd) replace(ctx context.Context, engine *client.Client, is, wan
 	for name, e := range is.NetworkSettings.Networks {
 		networks[name] = &network.EndpointSettings{IPAMConfig: e.IPAMConfig, Links: e.Links, Aliases: e.Aliases}
 	}
-	if _, err := engine.ContainerRemove(ctx, d.name+nextSuffix, client.ContainerRemoveOptions{}); err != nil && !errdefs.IsNotFound(err) {
+	_, err = engine.ContainerRemove(ctx, d.name+nextSuffix, client.ContainerRemoveOptions{})
+	if err != nil && !errdefs.IsNotFound(err) {
 		return "", err
 	}
-	made, err := engine.ContainerCreate(ctx, client.ContainerCreateOptions{Name: d.name + nextSuffix, Config: want.Config, HostConfig: want.HostConfig, NetworkingConfig: &network.NetworkingConfig{EndpointsConfig: networks}})
+	made, err := engine.ContainerCreate(ctx, client.ContainerCreateOptions{Name: d.name + nextSuffix, Config: want.Config,
+		HostConfig:       want.HostConfig,
+		NetworkingConfig: &network.NetworkingConfig{EndpointsConfig: networks}})
 	if err == nil {
 		_, err = engine.ContainerRemove(ctx, is.ID, client.ContainerRemoveOptions{})
 	}
@@ -197,14 +171,14 @@ func (d *dockerEtcd) State(ctx context.Context) (out lab.ServiceState, err error
 }
 
 func (d *dockerEtcd) Signal(ctx context.Context, name string) error {
-	_, err := sendSignal(ctx, d, name)
+	_, err := supervisor.SendSignal(ctx, d, name)
 	return err
 }
 
-func (d *dockerEtcd) kill(ctx context.Context) error { return d.Stop(ctx) }
+func (d *dockerEtcd) Kill(ctx context.Context) error { return d.Stop(ctx) }
 
-func (d *dockerEtcd) revive(ctx context.Context) error {
-	if _, err := os.Stat(filepath.Join(d.dir, stoppedFile)); err == nil {
+func (d *dockerEtcd) Revive(ctx context.Context) error {
+	if _, err := os.Stat(filepath.Join(d.dir, supervisor.StoppedFile)); err == nil {
 		return nil
 	}
 	return d.Start(ctx)

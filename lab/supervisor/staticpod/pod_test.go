@@ -1,4 +1,4 @@
-package linux
+package staticpod
 
 import (
 	"os"

@@ -1,4 +1,4 @@
-package linux
+package staticpod
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
 // A host with CRI-O has no unit containerd. When the lab leaves it, the units that it has run again.
@@ -38,7 +39,7 @@ esac
 
 // server is an API server that may hang.
 type server struct {
-	program
+	supervisor.Process
 	runs, killed bool
 }
 
@@ -46,7 +47,7 @@ func (s *server) State(context.Context) (lab.ServiceState, error) {
 	return lab.ServiceState{Running: s.runs}, nil
 }
 
-func (s *server) kill(context.Context) error {
+func (s *server) Kill(context.Context) error {
 	s.killed = true
 	return nil
 }

@@ -1,4 +1,4 @@
-package found
+package supervisors
 
 import (
 	"errors"
@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/supervisor/managed"
 )
 
 // manifest is one of a static Pod with a container for each of the given texts.
@@ -158,8 +161,8 @@ func TestManagers(t *testing.T) {
 	} {
 		h := newHost("n1", "10.1.0.1")
 		c.set(h)
-		hosts := []Host{Read(t.Context(), h)}
-		FindUses(hosts)
+		hosts := []found.Host{Read(t.Context(), h)}
+		found.FindUses(hosts)
 		var got []string
 		for _, s := range hosts[0].Servers {
 			client := ""
@@ -201,25 +204,6 @@ func TestProcessesThatCannotBeRead(t *testing.T) {
 	h.files["/proc/7/environ"] = forbidden
 	if got := Read(t.Context(), h); len(got.Servers) != 1 || !strings.Contains(got.Servers[0].Problem, "permission denied") || got.Servers[0].Source != "" {
 		t.Errorf("a process of another user: %+v", got)
-	}
-}
-
-func TestEnvironmentFile(t *testing.T) {
-	text := "\ufeff# a comment\r\n; another\r\nA=1\r\n\r\nB = \"two \\\"words\\\"\"\r\nC='$x'\r\nD=a\\\r\nb\nnothing\n"
-	want := []string{"A=1", `B=two "words"`, "C=$x", "D=ab"}
-	if got := parseEnvironmentFile(text); !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
-	}
-}
-
-// Files of a process are found on the host, whatever carries them.
-func TestMounts(t *testing.T) {
-	host := parseMounts("1 0 8:1 / / rw\n2 1 8:2 / /data rw\n3 1 0:9 / /run/rootfs\\040x rw\n")
-	got := joinMounts(host, parseMounts("9 0 0:9 / / rw\n10 9 8:2 /etcd/n1 /var/lib/etcd rw\n11 9 8:1 /etc/pki /pki rw\n12 9 0:77 / /secret rw\n"))
-	for inside, want := range map[string]string{"/var/lib/etcd/member": "/data/etcd/n1/member", "/pki/x": "/etc/pki/x", "/bin/etcd": "/run/rootfs x/bin/etcd"} {
-		if is, _ := hostPath(got, inside); is != want {
-			t.Errorf("%s: got %s, want %s", inside, is, want)
-		}
 	}
 }
 
@@ -273,19 +257,11 @@ func TestKubeletThatWaitsToJoin(t *testing.T) {
 	}
 }
 
-// The kernel keeps 15 letters of a name, and the file may be one for several programs.
-func TestLongName(t *testing.T) {
-	f := parseFacts("process 7 kube-controller\nexe /usr/bin/kubernetes\nbegan /usr/local/bin/kube-controller-manager\n")
-	if len(f.processes) != 1 || f.processes[0].name != "kube-controller-manager" {
-		t.Errorf("%+v", f.processes)
-	}
-}
-
 // A file that fits several patterns is one file.
 func TestManifestIsListedOnce(t *testing.T) {
 	for _, file := range []string{"/etc/kubernetes/manifests/etcd-pod.yaml", "/etc/kubernetes/manifests/etcd-main.manifest"} {
 		h := newHost("n1", "10.1.0.1")
-		for _, pattern := range filePatterns() {
+		for _, pattern := range append(managed.Products{}.Patterns(), "/etc/kubernetes/manifests/*") {
 			if fits, _ := path.Match(pattern, file); fits {
 				h.write(file, manifest("etcd", etcdContainer))
 			}

@@ -1,4 +1,4 @@
-package linux
+package systemd
 
 import (
 	"os"
@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
 // A member that is set up by variables gets a file when an operation changes its settings. If they are
@@ -21,7 +22,7 @@ func TestSettingsOfFoundUnit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	u := &foundEtcd{unit: unit{name: "etcd.service"}, found: &Found{Start: config, Binary: "/usr/local/bin/etcd"}}
+	u := &foundEtcd{unit: unit{name: "etcd.service"}, found: &supervisor.Member{Start: config, Binary: "/usr/local/bin/etcd"}}
 	found := settings.Found(&lab.Node{Etcd: lab.Etcd{Started: config.All}})
 	plan := func(s settings.Settings) settingsChange {
 		t.Helper()

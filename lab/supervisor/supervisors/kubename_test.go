@@ -1,6 +1,8 @@
-package found
+package supervisors
 
-import "testing"
+import (
+	"testing"
+)
 
 // `kubeadm init --node-name` gives a node another name in Kubernetes than its host has.
 func TestKubeName(t *testing.T) {

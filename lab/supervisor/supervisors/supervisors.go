@@ -1,0 +1,156 @@
+// Package supervisors is the wiring: the only package that knows all ways to run etcd. A new way is a package beside this one,
+// a line in list, and a row in the test suite here.
+package supervisors
+
+import (
+	"context"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
+	"github.com/etcdrill/etcdrill/lab/supervisor/bare"
+	"github.com/etcdrill/etcdrill/lab/supervisor/containerunit"
+	"github.com/etcdrill/etcdrill/lab/supervisor/docker"
+	"github.com/etcdrill/etcdrill/lab/supervisor/managed"
+	"github.com/etcdrill/etcdrill/lab/supervisor/movable"
+	"github.com/etcdrill/etcdrill/lab/supervisor/staticpod"
+	"github.com/etcdrill/etcdrill/lab/supervisor/systemd"
+)
+
+// entry has the parts that every supervisor needs.
+type entry struct {
+	finder found.Supervisor
+	keeper supervisor.Keeper
+}
+
+// list has the supervisors in the order in which they search. A later one refines what earlier ones have found.
+func list() []entry {
+	return []entry{
+		{bare.Supervisor{}, bare.Supervisor{}},
+		{staticpod.Supervisor{}, staticpod.Supervisor{}},
+		{systemd.Supervisor{}, systemd.Supervisor{}},
+		{containerunit.Supervisor{}, containerunit.Supervisor{}},
+		{docker.Supervisor{}, docker.Supervisor{}},
+	}
+}
+
+// All lists the reading parts of the supervisors.
+func All() (all []found.Supervisor) {
+	for _, e := range list() {
+		all = append(all, e.finder)
+	}
+	return all
+}
+
+// Read reads what there is on a host. It changes nothing. units are those of etcd that have no etcd in their names.
+func Read(ctx context.Context, h lab.Host, units ...string) found.Host {
+	return found.Read(ctx, h, All(), managed.Products{}, units...)
+}
+
+// FindManager finds a manager by its name. It returns nil if there is none.
+func FindManager(name string) *found.Manager { return managed.Named(name) }
+
+// Adopt describes a server for the record of an opened cluster. Its settings have the paths that it sees itself, unless etcdrill
+// never writes them. All other paths are those of its host.
+func Adopt(s *found.Server) (m supervisor.Member, unit string, err error) {
+	m = supervisor.Member{Start: s.Settings, Supervisor: s.Supervision.Supervisor, Restriction: s.Restriction(),
+		PID: s.PID, Stopped: s.PID == 0 && !s.Starting, WALDir: s.SeparateWAL(), Files: s.Files}
+	m.DataDir = s.DataDir
+	if m.Restriction.NoReconfigure {
+		m.All = m.ChangePaths(s.HostPath)
+	} else {
+		m.Binary = s.Binary
+		m.User = s.User
+	}
+	for _, file := range []*string{&m.Config, &m.CA, &m.Cert, &m.Key} {
+		*file = s.HostPath(*file)
+	}
+	unit, err = findKeeper(m.Supervisor, s.Unit).Adopt(s, &m)
+	return m, unit, err
+}
+
+// findKeeper goes by the unit if there is no name, as for spares and for the programs of labs and of Kubernetes. A name
+// from a newer etcdrill gets the keeper that touches nothing.
+func findKeeper(name, unit string) supervisor.Keeper {
+	for _, e := range list() {
+		if e.finder.Name() == name {
+			return e.keeper
+		}
+	}
+	switch {
+	case name != "":
+		return bare.Supervisor{}
+	case unit != "":
+		return systemd.Supervisor{}
+	}
+	return staticpod.Supervisor{}
+}
+
+// Of returns the keeper of a program.
+func Of(p supervisor.Program) supervisor.Keeper {
+	if p.Member == nil {
+		return findKeeper("", p.Unit)
+	}
+	keeper := findKeeper(p.Member.Supervisor, p.Unit)
+	switch {
+	case p.Member.Restriction.NoRestart:
+		return bare.Watch(keeper)
+	case p.Movable:
+		return movable.From(keeper)
+	}
+	return keeper
+}
+
+// ResetterOf is for a member in the record of a game day, which has only its unit.
+func ResetterOf(unit string) supervisor.Resetter {
+	if unit == "" {
+		return staticpod.NewResetter()
+	}
+	return systemd.NewResetter(unit)
+}
+
+// NewHeld says what Release will have to do for the etcd of a host, if it has one.
+func NewHeld(p supervisor.Program) supervisor.Held {
+	held := supervisor.Held{Lab: p.Lab}
+	switch {
+	case p.Member == nil:
+	case p.Member.Restriction.NoRestart:
+		held.Supervisor = bare.Supervisor{}.Name()
+	default:
+		held.Supervisor = p.Member.Supervisor
+		held.Config = p.Config
+		held.Unit = p.Unit
+		held.Enabled = p.Member.Enabled
+		held.Container = p.Member.Container
+		_, held.Kubelet = findKeeper(held.Supervisor, p.Unit).(staticpod.Supervisor) // it may have joined no cluster
+	}
+	return held
+}
+
+// Release gives the programs of a host back to their supervisors.
+func Release(ctx context.Context, h lab.Host, held supervisor.Held) (err error) {
+	if held.Supervisor == "" && held.Container != "" { // an older version has written it
+		held.Supervisor = docker.Supervisor{}.Name()
+	}
+	if held.Kubelet {
+		held, err = movable.ReleaseKubelet(ctx, h, held)
+	}
+	if err != nil {
+		return err
+	}
+	return findKeeper(held.Supervisor, held.Unit).Release(ctx, h, held)
+}
+
+// Migrate completes a member from a record that an older version has written.
+func Migrate(m *supervisor.Member) {
+	switch {
+	case m.Supervisor != "":
+	case m.Container != "":
+		m.Supervisor = docker.Supervisor{}.Name()
+		m.Restriction = docker.Restriction()
+		m.OwnFiles = []string{docker.ContainerFile}
+	case m.Contained:
+		m.Supervisor = containerunit.Supervisor{}.Name()
+		m.Restriction = containerunit.Restriction()
+	}
+}
