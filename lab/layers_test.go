@@ -50,7 +50,8 @@ var may = map[string]struct {
 		"files are salvaged without a host or a cluster"},
 	"lab/recovery": {[]string{"lab", "lab/salvage", "lab/history", "lab/exit", "lab/drill", "lab/hostfs", "lab/address", "lab/pki", "lab/versions", "lab/etcd", "lab/kube", "lab/inspect", "lab/operation", "lab/backup", "lab/recovery"},
 		"operations see hosts, cluster and backups, and no driver"},
-	"lab/recovery/plan": {[]string{"lab", "lab/address", "lab/versions", "lab/etcd", "lab/inspect"}, "a plan is a function of the survey"},
+	"lab/recovery/plan": {[]string{"lab", "lab/address", "lab/versions", "lab/etcd", "lab/inspect", "lab/recovery/state"},
+		"a plan is a function of the survey"},
 	"lab/recovery/trial": {[]string{"lab", "lab/hostfs", "lab/address", "lab/cache", "lab/versions", "lab/etcd", "lab/inspect", "lab/backup"},
 		"a copy is tried on this machine, without a lab"},
 	"lab/recovery/rebuild": {[]string{"lab", "lab/address", "lab/pki", "lab/versions", "lab/etcd", "lab/kube", "lab/backup"}, "what new hosts get follows from a backup, whatever puts it there"},
@@ -125,7 +126,6 @@ const wiring = "lab/supervisor/supervisors"
 var guards = map[string][]string{
 	"lab/gate": {"lab/operation", "lab/backup", "lab/recovery", "lab/undelete", "lab/action", "lab/engine",
 		"drivers/existing"},
-	"lab/inspect/survivor":     {"lab/backup"},
 	"lab/inspect/nextstart":    {"lab/engine", "lab/fault"},
 	"lab/process":              {"drivers", "drivers/apps", "drivers/lifecycle"},
 	"lab/supervisor":           {"drivers", "lab/gameday"},

@@ -48,8 +48,8 @@ func TestHintsNameCommandsAndFlagsThatExist(t *testing.T) {
 }
 
 func TestCommandsOfRemediesAreParsed(t *testing.T) {
-	sides := state.Way{Keep: []string{"m1", "m2"}, Others: []string{"m3"}, Stop: []string{"m3"}, Start: []string{"m1"}}
-	lines := strings.Split(sides.Commands()+" && "+state.Way{Keep: sides.Keep, Rebuild: true}.Commands(), " && ")
+	sides := plan.Way{Keep: []string{"m1", "m2"}, Others: []string{"m3"}, Stop: []string{"m3"}, Start: []string{"m1"}}
+	lines := strings.Split(sides.Commands()+" && "+plan.Way{Keep: sides.Keep, Rebuild: true}.Commands(), " && ")
 	for kind := range diagnosis.RestoreCopy + 1 {
 		if line := (diagnosis.Remedy{Kind: kind, Member: "m1"}).Command(); line != "" {
 			lines = append(lines, line)

@@ -31,7 +31,7 @@ func listBugs() []bug {
 	)
 	return []bug{
 		{"stale-survivor-chosen", "stale-survivor", typesRecover, []edit{
-			{"recovery/quorum/survivor.go", "best, found := order[0]", "order = all.Rank()[1:]"}}},
+			{"recovery/plan/survivor.go", "kept := order[0]", "order = all.Rank()[1:]"}}},
 		{"no-revision-bump", "all-disks-lost", typesRecover, []edit{
 			{"recovery/restore/restore.go", "d.Prepared = true", "d.Bump = 1"}}},
 		{"loss-understated", "one-killed", typesForce, []edit{

@@ -16,7 +16,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
-	"github.com/etcdrill/etcdrill/lab/inspect/survivor"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // Backup is the index of a backup. It describes all parts. A snapshot is a backup with
@@ -44,7 +44,7 @@ type Backup struct {
 	Hosts    []Host   `json:"hosts,omitempty"`    // the parts, in the same order
 	Missing  []string `json:"missing,omitempty"`  // what could not be saved, and why
 
-	stored *survivor.Set // see readLogs
+	survey *survey.Reader // of the cluster, while the backup is being saved
 }
 
 // Kind distinguishes snapshots from backups of all hosts.
@@ -128,8 +128,7 @@ type Host struct {
 	Dir     *File  `json:"dir,omitempty"`
 	Problem string `json:"problem,omitempty"` // why it could not be inspected
 
-	log        datadir.Log // of a stopped cluster
-	readFailed bool        // Problem is a command that has failed on the host
+	readFailed bool // Problem is a command that has failed on the host
 }
 
 // The kinds of a File.

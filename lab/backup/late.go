@@ -25,7 +25,7 @@ func BeginLate(ctx context.Context, e *lab.Env, before string, m *lab.Node, snap
 		return fmt.Errorf("can't save a backup: %w. `no-backup` continues without one", err)
 	}
 
-	b, err := inspectHosts(ctx, e, false)
+	b, err := newIndex(ctx, e)
 	if err != nil {
 		return err
 	}

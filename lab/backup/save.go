@@ -20,6 +20,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
@@ -326,15 +327,20 @@ exec tar -cf - --transform 's,^\.,member/wal,' "$@"`
 
 // saveSurvivor saves the data of the best member. The caller deletes the file, also after an error.
 func (b *Backup) saveSurvivor(ctx context.Context, e *lab.Env, store Store) (file string, err error) {
-	b.readLogs(ctx, e)
-	all := b.stored
-	if err := all.Compare(ctx); err != nil {
+	if err := b.survey.Read(ctx, survey.Overlaps); err != nil {
 		return "", err
 	}
+	for _, r := range b.survey.Records {
+		if r.Unread != nil && b.Host(r.Name).Problem == "" {
+			b.Missing = append(b.Missing, r.Unread.Why)
+		}
+	}
+
+	all := b.survey.Records.WithData()
 	err = errors.New("no member can start with its data")
-	for _, i := range all.Rank() {
-		m := all.Nodes[i]
-		if len(all.FindLost(i)) > 0 {
+	for _, r := range all.Rank() {
+		m := b.survey.Node(r)
+		if len(all.FindLost(r)) > 0 {
 			e.Note(m.Name, "may lack writes that another member has. The data directories in the backup have these")
 		}
 		b.Data = &Snapshot{Source: m.Name, Lag: -1}

@@ -104,7 +104,7 @@ func (s *SaveSnapshot) Do(ctx context.Context, e *lab.Env) (name string, b *Back
 // describes it in b.
 func (s *SaveSnapshot) take(ctx context.Context, e *lab.Env, store Store, b *Backup) (file string, err error) {
 	var look []lab.Status
-	if s.Survivor || e.Spec.IsEndpointsOnly() {
+	if s.Survivor || !e.Spec.Target().CanReadFiles {
 		look = e.Look(ctx)
 	}
 	if _, led := findLeading(e, look); !led && !s.Survivor {
@@ -114,7 +114,11 @@ func (s *SaveSnapshot) take(ctx context.Context, e *lab.Env, store Store, b *Bac
 	if err != nil {
 		return "", err
 	}
-	if split, found := survey.FindInLab(ctx, e.Cluster, look); found && split.Separate && split.SideOf(src.Name) >= 0 {
+	now := survey.Glance(e.Cluster, look)
+	if err := now.Read(ctx, survey.Sides); err != nil {
+		return "", err
+	}
+	if split := now.Split; split.Separate && split.SideOf(src.Name) >= 0 {
 		e.Note("", "warning: this saves the data of %s, not that of %s: %s", src.Name, strings.Join(split.Others(split.SideOf(src.Name)), ", "), split)
 	}
 	limit := s.Timeout
@@ -127,7 +131,7 @@ func (s *SaveSnapshot) take(ctx context.Context, e *lab.Env, store Store, b *Bac
 	if src.Etcd.Bin == "" && !s.NoBoot { // nothing may be put on its host
 		return "", lab.Failf("the cluster is read-only, so etcdrill can't start a throwaway member on its hosts. Set `no-boot`")
 	}
-	if _, led := lab.FindLeader(look); led || e.Spec.IsEndpointsOnly() {
+	if _, led := lab.FindLeader(look); led || !e.Spec.Target().CanReadFiles {
 		file, err = fill(store.scratch(), func(f *os.File) error { return s.receive(ctx, e, look, src, data, f, limit) })
 	} else if file, err = copySurvivor(ctx, e, src, data, b.ID, store.scratch()); err == nil {
 		err = s.bootWhile(ctx, e, src, file, data.Revision, data, func(context.Context) error { return nil })

@@ -15,9 +15,9 @@ import (
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
-	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
 // Start is the gate.Change that begins a game day on an existing cluster. Its plan covers the whole day, and is the same
@@ -110,7 +110,7 @@ func (s *Start) verifyHealthy(ctx context.Context, e *lab.Env) error {
 	case len(d.NotChecked) > 0:
 		return refuse("no repair could pass, because this can't be checked: %s", strings.Join(d.NotChecked, "; "))
 	}
-	if v2 := state.DescribeV2Keys(ctx, e.Nodes); v2 != "" {
+	if v2 := survey.DescribeV2Keys(ctx, e.Nodes); v2 != "" {
 		return refuse("there would be no way back: %s", v2)
 	}
 	if slices.ContainsFunc(e.Look(ctx), func(m lab.Status) bool { return m.Role == "learner" }) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 )
 
 // Whether a release adds a member is known before the first step. A dead member that was removed
@@ -50,7 +51,7 @@ func TestAddingBesideDeadMembers(t *testing.T) {
 		if len(c.down) > 0 {
 			out = c.down[0]
 		}
-		steps, err := (&members.Replace{Decided: members.ReplacePlan{Was: was, Out: out, In: "m6", Dead: len(c.down) > 0}}).Steps(e)
+		steps, err := (&members.Replace{Decided: plan.Replace{Was: was, Out: out, In: "m6", Dead: len(c.down) > 0}}).Steps(e)
 		switch {
 		case c.refused == "" && err != nil:
 			t.Errorf("%s: %s", c.name, err)

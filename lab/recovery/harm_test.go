@@ -17,7 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/gate"
-	"github.com/etcdrill/etcdrill/lab/inspect/survivor"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/quorum"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
@@ -100,11 +100,9 @@ func TestFailedReadIsNeverAnotherAnswer(t *testing.T) {
 		"identity": func(m *lab.Node) (any, error) { return datadir.StoredIdentities(ctx, m, m.Etcd.DataDir) },
 		"files":    func(m *lab.Node) (any, error) { return datadir.ReadDataFiles(ctx, m) },
 		"can start": func(m *lab.Node) (any, error) {
-			all, err := survivor.Read(ctx, b.Env, []*lab.Node{m})
-			if err != nil {
-				return nil, err
-			}
-			return all.Rank(), nil
+			var r survey.Record
+			err := r.ReadFiles(ctx, m)
+			return r.CanStart(), err
 		},
 		"copy": func(m *lab.Node) (any, error) {
 			dir := t.TempDir()

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
 	"github.com/etcdrill/etcdrill/lab/recovery/move"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 	"github.com/etcdrill/etcdrill/lab/recovery/upgrade"
 )
@@ -54,30 +55,30 @@ func TestPlans(t *testing.T) {
 		want string
 	}{
 		"a dead member goes first": {
-			&members.Replace{Decided: members.ReplacePlan{Was: standing("m2", "m1", "m2", "m3"), Out: "m2", In: "m4", Dead: true}},
+			&members.Replace{Decided: plan.Replace{Was: standing("m2", "m1", "m2", "m3"), Out: "m2", In: "m4", Dead: true}},
 			"fence m2, remove m2, clear m4, add m4 as a learner, start m4, promote m4, verify the cluster"},
 		"one that lives goes last": {
-			&members.Replace{Decided: members.ReplacePlan{Was: three, Out: "m1", In: "m4"}},
+			&members.Replace{Decided: plan.Replace{Was: three, Out: "m1", In: "m4"}},
 			"clear m4, add m4 as a learner, start m4, promote m4, move leadership from m1 to m4, remove m1, fence m1, verify the cluster"},
 		"nothing to replace": {&members.Replace{}, ""},
 		"grow": {
-			&members.Grow{Decided: members.GrowPlan{Was: standing("", "m1"), Join: []string{"m2"}}},
+			&members.Grow{Decided: plan.Grow{Was: standing("", "m1"), Join: []string{"m2"}}},
 			"clear m2, add m2 as a learner, start m2, promote m2, verify the cluster"},
 		"shrink to one": {
-			&members.Shrink{Decided: members.ShrinkPlan{Was: three, Leave: []string{"m3", "m2"}, Heir: "m1"}},
+			&members.Shrink{Decided: plan.Shrink{Was: three, Leave: []string{"m3", "m2"}, Heir: "m1"}},
 			"remove m3, fence m3, remove m2, fence m2, verify the cluster"},
 		"nothing to switch": {&move.Switch{Method: "snapshot"}, ""},
 		"switch of one": {
 			&move.Switch{Decided: move.SwitchPlan{Was: standing("", "m1"), Join: []string{"m2"}, Leave: []string{"m1"}}},
 			"clear m2, add m2 as a learner, start m2, promote m2, move leadership from m1 to m2, remove m1, fence m1, verify the cluster"},
 		"rolling restart": {
-			&members.RollingRestart{Decided: members.MemberOrder{Was: three, Order: []string{"m2", "m3", "m1"}}},
+			&members.RollingRestart{Decided: plan.MemberOrder{Was: three, Order: []string{"m2", "m3", "m1"}}},
 			"stop m2, start m2 again, stop m3, start m3 again, move leadership from m1 to m2, stop m1, start m1 again, verify the cluster"},
 		"suspend the leader": {
-			&members.Suspend{Decided: members.MemberOrder{Was: three, Order: []string{"m1"}}},
+			&members.Suspend{Decided: plan.MemberOrder{Was: three, Order: []string{"m1"}}},
 			"move leadership from m1 to m2, stop m1, verify the cluster"},
 		"unsuspend": {
-			&members.Unsuspend{Decided: members.MemberOrder{Was: standing("m2", "m1", "m2", "m3"), Order: []string{"m2"}}},
+			&members.Unsuspend{Decided: plan.MemberOrder{Was: standing("m2", "m1", "m2", "m3"), Order: []string{"m2"}}},
 			"start m2, verify the cluster"},
 		"upgrade": {
 			&upgrade.Upgrade{Decided: upgrade.UpgradePlan{Was: three, Order: []string{"m2", "m1"}, From: "3.6.16", To: "3.7.3", Tools: []upgrade.Binary{{Name: "etcd"}}}},
@@ -90,21 +91,21 @@ func TestPlans(t *testing.T) {
 			"save the old certificates, renew the certificates of m1, renew the certificates of m2, renew the certificates of m3, " +
 				"renew the certificates of m4, renew the certificates of m5, renew the certificates of m6, renew the certificate of the clients, verify the cluster, clean up"},
 		"defragmentation": {
-			&members.DefragAll{Decided: members.MemberOrder{Was: three, Order: []string{"m2", "m1"}}},
+			&members.DefragAll{Decided: plan.MemberOrder{Was: three, Order: []string{"m2", "m1"}}},
 			"defragment m2, move leadership from m1 to m2, defragment m1, verify the cluster"},
 		"free space": {
-			&members.FreeSpace{Decided: members.FreeSpacePlan{Was: three, Revision: 7, Order: []string{"m2"}}},
+			&members.FreeSpace{Decided: plan.FreeSpace{Was: three, Revision: 7, Order: []string{"m2"}}},
 			"compact the history below revision 7, defragment m2, disarm the alarms, write a key and verify that no alarm returns, verify the cluster"},
 		"nothing to repair": {&members.Repair{}, ""},
 		"an alarm without damage": {
-			&members.Repair{Decided: members.RepairPlan{Was: three, Heir: "m1", Alarm: true}},
+			&members.Repair{Decided: plan.Repair{Was: three, Heir: "m1", Alarm: true}},
 			"disarm the alarms, verify that the alarm does not return, verify the cluster"},
 		"who is wrong is stopped first": {
-			&members.Repair{Decided: members.RepairPlan{Was: standing("m4", "m1", "m2", "m3", "m4", "m5"), Wrong: []string{"m4", "m1"}, Heir: "m2"}},
+			&members.Repair{Decided: plan.Repair{Was: standing("m4", "m1", "m2", "m3", "m4", "m5"), Wrong: []string{"m4", "m1"}, Heir: "m2"}},
 			"fence m4, fence m1, remove m4, remove m1, disarm the alarms, clear m4, add m4 as a learner, start m4, promote m4, " +
 				"clear m1, add m1 as a learner, start m1, promote m1, verify that the alarm does not return, verify the cluster"},
 		"unless his vote is needed": {
-			&members.Repair{Decided: members.RepairPlan{Was: standing("m3", "m1", "m2", "m3"), Wrong: []string{"m3", "m2"}, Heir: "m1"}},
+			&members.Repair{Decided: plan.Repair{Was: standing("m3", "m1", "m2", "m3"), Wrong: []string{"m3", "m2"}, Heir: "m1"}},
 			"fence m3, remove m3, remove m2, fence m2, disarm the alarms, clear m3, add m3 as a learner, start m3, promote m3, " +
 				"clear m2, add m2 as a learner, start m2, promote m2, verify that the alarm does not return, verify the cluster"},
 	} {
@@ -127,7 +128,7 @@ func TestPlans(t *testing.T) {
 // What is written down is enough to compute the same steps again.
 func TestPlansSurviveTheJournal(t *testing.T) {
 	for name, op := range map[string]operation.Operation{
-		"replace": &members.Replace{CatchUp: time.Minute, Decided: members.ReplacePlan{Was: standing("m2", "m1", "m2", "m3"), Out: "m2", In: "m4", Dead: true}},
+		"replace": &members.Replace{CatchUp: time.Minute, Decided: plan.Replace{Was: standing("m2", "m1", "m2", "m3"), Out: "m2", In: "m4", Dead: true}},
 		"switch":  &move.Switch{To: []string{"m4"}, Decided: move.SwitchPlan{Was: standing("", "m1", "m2"), Join: []string{"m4"}, Leave: []string{"m2", "m1"}}},
 	} {
 		data, err := json.Marshal(op)
@@ -158,15 +159,15 @@ func TestPlansSurviveTheJournal(t *testing.T) {
 // What etcd's guard would refuse is foreseen (FE21), and what would lose the
 // quorum shows in the forecast.
 func TestForeseen(t *testing.T) {
-	_, err := (&members.Grow{Decided: members.GrowPlan{Was: standing("m2", "m1", "m2", "m3"), Join: []string{"m4"}}}).Steps(bare(4))
+	_, err := (&members.Grow{Decided: plan.Grow{Was: standing("m2", "m1", "m2", "m3"), Join: []string{"m4"}}}).Steps(bare(4))
 	var f *lab.Failure
 	if !errors.As(err, &f) || !strings.Contains(err.Error(), "3 of 3 voting members are up") {
 		t.Errorf("a learner beside a dead voter of three: %v", err)
 	}
-	if _, err := (&members.Grow{Decided: members.GrowPlan{Was: standing("m2", "m1", "m2", "m3", "m4", "m5"), Join: []string{"m6"}}}).Steps(bare(6)); err != nil {
+	if _, err := (&members.Grow{Decided: plan.Grow{Was: standing("m2", "m1", "m2", "m3", "m4", "m5"), Join: []string{"m6"}}}).Steps(bare(6)); err != nil {
 		t.Errorf("five can spare one: %s", err)
 	}
-	steps, err := (&members.RollingRestart{Decided: members.MemberOrder{Was: standing("", "m1", "m2"), Order: []string{"m2"}}}).Steps(bare(2))
+	steps, err := (&members.RollingRestart{Decided: plan.MemberOrder{Was: standing("", "m1", "m2"), Order: []string{"m2"}}}).Steps(bare(2))
 	if err != nil || steps[0].Forecast.Quorate() {
 		t.Errorf("one of two is stopped: %v, %v", steps[0].Forecast, err)
 	}
@@ -237,7 +238,7 @@ func TestRotationOrder(t *testing.T) {
 // No removal of a repair can be rolled back. No member joins before all wrong members
 // are removed and the alarm is off, because it would copy wrong data from a wrong leader.
 func TestRepairOrder(t *testing.T) {
-	steps, err := (&members.Repair{Decided: members.RepairPlan{Was: standing("", "m1", "m2", "m3", "m4", "m5"), Wrong: []string{"m2", "m1"}, Heir: "m3"}}).Steps(bare(5))
+	steps, err := (&members.Repair{Decided: plan.Repair{Was: standing("", "m1", "m2", "m3", "m4", "m5"), Wrong: []string{"m2", "m1"}, Heir: "m3"}}).Steps(bare(5))
 	if err != nil {
 		t.Fatal(err)
 	}

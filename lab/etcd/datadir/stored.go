@@ -220,21 +220,3 @@ func orderWAL(names []string) (files []string, from int) {
 	}
 	return files, from
 }
-
-// ReadStoredLogs reads the logs of several members. A log that is damaged or missing is empty. One that could
-// not be read is an error.
-func ReadStoredLogs(ctx context.Context, e *lab.Env, nodes []*lab.Node) ([]Log, error) {
-	logs := make([]Log, len(nodes))
-	return logs, lab.Each(nodes, func(i int, m *lab.Node) (err error) {
-		var isBad bool
-		logs[i], isBad, err = ReadOnBadDisk(func() (Log, error) { return ReadStoredLog(ctx, m) })
-		if errors.Is(err, ErrUnread) && !isBad {
-			return fmt.Errorf("log of %s: %w", m.Name, err)
-		}
-		if err != nil {
-			e.Note(m.Name, "can't read its log: %s", err)
-			logs[i] = Log{Damaged: errors.Is(err, ErrDamagedWAL)}
-		}
-		return nil
-	})
-}

@@ -24,6 +24,8 @@ type Survey struct {
 	Adopted  bool                     `json:",omitempty"` // etcdrill did not set up the nodes
 	Moves    []address.Change         `json:",omitempty"` // of nodes; hosts show their own
 	Tests    map[string]health.Report // by cluster.key
+	// Reader can read more of the nodes. It is nil if no driver has opened them.
+	Reader *survey.Reader `json:"-"`
 }
 
 // Access is a way into a cluster.
@@ -115,25 +117,30 @@ func wantOnlyCluster(hosts []found.Host) {
 	}
 }
 
-// SurveyNodes surveys a cluster that a driver has opened. look is the status of its nodes.
+// SurveyNodes surveys a cluster that a driver has opened. look is the status of its nodes. The host of a member that has a leader is
+// not read at all.
 func SurveyNodes(ctx context.Context, opened *lab.Cluster, look []lab.Status, o Options) *Survey {
-	split, _ := survey.FindInLab(ctx, opened, look)
-	members := opened.Only(func(m *lab.Node) bool {
-		status, _ := lab.FindStatus(look, m.Name)
-		return !status.Absent || split.Separate && split.SideOf(m.Name) >= 0
+	reader := survey.Glance(opened, look)
+	limited, cancel := opened.WithTimeout(ctx, hostLimit)
+	defer cancel()
+	// A record says what could not be read in time.
+	_ = reader.Read(limited, survey.Files, reader.Records.Where(func(r *survey.Record) bool { return !r.Answer.Serves() })...)
+	_ = reader.Read(ctx, survey.Sides)
+	_ = reader.Read(ctx, survey.Addresses)
+
+	s := &Survey{Access: ByNodes, At: time.Now(), Moves: reader.Moves, Adopted: !opened.Spec.Target().CanDestroy, Reader: reader}
+	split := reader.Split
+	members := reader.Records.Where(func(r *survey.Record) bool {
+		return !r.Answer.Status.Absent || split.Separate && split.SideOf(r.Name) >= 0
 	})
-	s := &Survey{Access: ByNodes, At: time.Now(), Hosts: make([]found.Host, len(members.Nodes)), Moves: address.FindMoved(ctx, opened)}
-	s.Adopted = opened.Spec.IsAdopted()
-	_ = lab.Each(members.Nodes, func(i int, m *lab.Node) error {
-		status, _ := lab.FindStatus(look, m.Name)
-		s.Hosts[i] = found.ReadNode(ctx, opened, m, status)
-		if split.Separate || split.SideOf(m.Name) >= 0 {
-			s.Hosts[i].Servers[0].Split = &split
+	for _, r := range members {
+		if split.Separate || split.SideOf(r.Name) >= 0 {
+			r.Split = &split
 		}
-		return nil
-	})
+		s.Hosts = append(s.Hosts, found.Host{Name: r.Name, Servers: []*found.Server{found.ServerOf(*r, reader.Node(r).Etcd.DataDir)}})
+	}
 	for _, c := range s.listClusters() {
-		s.test(ctx, c, members, o)
+		s.test(ctx, c, opened.Only(func(m *lab.Node) bool { return members.Find(m.Name) != nil }), o)
 	}
 	return s
 }

@@ -12,35 +12,43 @@ import (
 
 // compare sets Server.Split.
 func compare(ctx context.Context, hosts []Host, ways []lab.Host) {
-	var described []survey.Host
 	var servers []*Server
+	var records survey.Records
+	nodes := map[*survey.Record]*lab.Node{}
 	for i := range hosts {
 		h := &hosts[i]
 		for _, s := range h.Servers {
+			s.Name = h.Name
+			s.PeerURLs = s.listPeerURLs(h, hosts)
+			s.Configured = survey.ParseInitialCluster(s.Settings.All["initial-cluster"])
 			if s.isLeftOver() && slices.ContainsFunc(h.Servers, func(o *Server) bool { return !o.isLeftOver() }) {
 				continue // another one has taken its place
 			}
-			a := s.Answer
-			servers, described = append(servers, s), append(described, survey.Host{
-				Name: h.Name, Member: s.Member, Cluster: s.Cluster, Members: s.Members, Status: a.Status, Files: s.Node(ways[i]),
-				Running: s.PID != 0, Serves: a.Serves(),
-				PeerURLs: s.listPeerURLs(h, hosts), Configured: survey.ParseInitialCluster(s.Settings.All["initial-cluster"]),
-			})
+			servers = append(servers, s)
+			records = append(records, &s.Record)
+			nodes[&s.Record] = s.Node(ways[i])
 		}
 	}
-	for _, split := range survey.Find(ctx, described) {
-		var concerned []*Server
-		matters := !split.Sides[0].Serves // else old data matters only if something will start it
-		for i, s := range servers {
-			if side := split.SideOf(described[i].Name); side >= 0 && split.Sides[side].Cluster == s.Cluster {
-				concerned, matters = append(concerned, s), matters || side > 0 && !s.isLeftOver()
-			}
+	for _, split := range survey.ReadSplits(ctx, records, func(r *survey.Record) *lab.Node { return nodes[r] }) {
+		markSplit(servers, &split)
+	}
+}
+
+// markSplit ignores old data beside a cluster that serves, unless something will start it.
+func markSplit(servers []*Server, split *survey.Split) {
+	var concerned []*Server
+	matters := !split.Sides[0].Serves
+	for _, s := range servers {
+		if side := split.SideOf(s.Name); side >= 0 && split.Sides[side].Cluster == s.Cluster {
+			concerned = append(concerned, s)
+			matters = matters || side > 0 && !s.isLeftOver()
 		}
-		for _, s := range concerned {
-			if matters {
-				s.Split = &split
-			}
-		}
+	}
+	if !matters {
+		return
+	}
+	for _, s := range concerned {
+		s.Split = split
 	}
 }
 

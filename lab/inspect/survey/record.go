@@ -1,6 +1,8 @@
 package survey
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -10,6 +12,11 @@ import (
 
 // Record is all that is known of one member, whichever way it was reached.
 type Record struct {
+	Name       string `json:",omitempty"` // of its host
+	MemberName string `json:",omitempty"` // in its settings
+	// PeerURLs are those at which others look for it, and Configured those in its setting initial-cluster.
+	PeerURLs, Configured []string `json:",omitempty"`
+
 	PID int // 0 if it does not run; see also SomePID
 	// Wanted says that it should run. An old unit that is disabled is there, but it is not wanted.
 	Wanted bool
@@ -24,6 +31,8 @@ type Record struct {
 	Problem string
 	// Lost says that it is on none of the hosts that were given, and that the others can't reach it.
 	Lost bool
+	// Unread is set if a read on its host has failed. Nothing is known of its data then.
+	Unread *ReadFailure `json:",omitempty"`
 
 	// Member and Cluster are the IDs of its member and of the cluster, from its answer or from its data.
 	Member, Cluster string
@@ -37,6 +46,13 @@ type Record struct {
 	// Only is what it has that the serving members never had.
 	Only     string
 	Volatile Volatile `json:",omitzero"`
+
+	HasConfig, HasDir bool `json:",omitempty"`
+	// Unmovable says why no operation can move its WAL.
+	Unmovable string           `json:",omitempty"`
+	Identity  datadir.Identity `json:",omitzero"` // in its WAL
+	History   `json:"-"`       // names of keys and hashes of passwords stay out of recorded surveys
+	Space     Space            `json:",omitzero"`
 
 	// Links are its connections to its peers, as far as they were tried.
 	Links []Link `json:",omitempty"`
@@ -71,3 +87,77 @@ type Volatile struct {
 func (r *Record) HasFailed() bool {
 	return r.Cause.IsFound() || strings.HasPrefix(r.Exit, "exit ") && r.Exit != "exit 0"
 }
+
+// ReadFailure says why a host could not be read.
+type ReadFailure struct {
+	Why      string
+	Answered bool // the host has answered, and a command has failed there
+	Running  bool // its etcd was seen to run
+}
+
+// History is what a member's log and database have, and how that compares with other members. Its maps are by their names.
+type History struct {
+	Log datadir.Log // empty if it is missing or damaged
+	// Overlaps compares its log with the other logs.
+	Overlaps map[string]Overlap
+	// Differences compares its data with that of members that serve.
+	Differences map[string]Difference
+	// Entries is the end of its log, see Cluster.RequireEntries. UnreadEntries says why it is missing.
+	Entries       []datadir.Entry
+	UnreadEntries string
+	// Joined has the IDs of the members that its log shows to have joined as learners.
+	Joined []string
+
+	Outline datadir.Outline
+	V2Keys  string // describes them; empty if it has none
+	Keys    *int64 // nil if they weren't counted
+	LastKey string // that was changed
+}
+
+// Overlap compares a log with another one.
+type Overlap struct {
+	Known  bool             // the files of both have an entry at the same index
+	Shared uint64           // the last entry that both have
+	Only   datadir.OnlyCopy // what this log has committed, and the other one lacks
+}
+
+// Difference is what a member has that another one never had, and the reverse as far as it is known.
+type Difference struct{ Has, Lacks datadir.OnlyCopy }
+
+// Runs tells whether the member has a process, or may have one.
+func (r *Record) Runs() bool { return r.PID != 0 }
+
+// HasLog tells whether its log could be read.
+func (r *Record) HasLog() bool { return r.Log.End != datadir.Position{} }
+
+// Votes tells whether the member is a voter according to a log.
+func (r *Record) Votes(log datadir.Log) bool {
+	return slices.ContainsFunc(log.Voters, func(id uint64) bool { return etcd.HexID(id) == r.Identity.Member })
+}
+
+// Records is a list of members.
+type Records []*Record
+
+// Where lists the members of which something is true.
+func (all Records) Where(holds func(*Record) bool) Records {
+	return slices.DeleteFunc(slices.Clone(all), func(r *Record) bool { return !holds(r) })
+}
+
+// Named lists the members with one of these names.
+func (all Records) Named(names ...string) Records {
+	return all.Where(func(r *Record) bool { return slices.Contains(names, r.Name) })
+}
+
+// Find returns nil if no member has the name.
+func (all Records) Find(name string) *Record { return cmp.Or(all.Named(name)...) }
+
+// Names lists their names.
+func (all Records) Names() (names []string) {
+	for _, r := range all {
+		names = append(names, r.Name)
+	}
+	return names
+}
+
+// String joins their names.
+func (all Records) String() string { return strings.Join(all.Names(), ", ") }

@@ -2,15 +2,12 @@ package survey
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
-	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // Split is a cluster whose hosts disagree.
@@ -36,21 +33,15 @@ type Side struct {
 	LastKey        string // that was changed
 }
 
-// Keys are counted in a copy of the database, within these limits.
-const (
-	countedSize = 128 << 20
-	countLimit  = 15 * time.Second
-)
-
-func newSplit(ctx context.Context, sides [][]*Host) Split {
+func newSplit(sides []Records) Split {
 	all := slices.Concat(sides...)
 	split := Split{Sides: make([]Side, len(sides))}
 	for i, hosts := range sides {
 		newest := hosts[0]
-		if at := slices.IndexFunc(hosts, func(h *Host) bool { return len(h.Members) > 0 }); at >= 0 {
+		if at := slices.IndexFunc(hosts, func(r *Record) bool { return len(r.Members) > 0 }); at >= 0 {
 			newest = hosts[at]
 		}
-		split.Sides[i] = newSide(ctx, newest, hosts, all)
+		split.Sides[i] = newSide(newest, hosts, all)
 		first := sides[0][0]
 		split.Separate = split.Separate || i > 0 && (newest.Cluster != first.Cluster || newest.Member == first.Member || newest.hasOtherList(first))
 	}
@@ -60,30 +51,30 @@ func newSplit(ctx context.Context, sides [][]*Host) Split {
 	return split
 }
 
-func newSide(ctx context.Context, newest *Host, hosts, all []*Host) Side {
-	s := Side{Newest: newest.Name, Cluster: newest.Cluster, Members: newest.Members, Revision: newest.revision(), Size: newest.data.Size,
+func newSide(newest *Record, hosts, all Records) Side {
+	s := Side{Newest: newest.Name, Cluster: newest.Cluster, Members: newest.Members, Revision: newest.Revision(), Size: newest.Stored.Size,
 		Keys: -1}
-	for _, h := range slices.SortedFunc(slices.Values(hosts), func(a, b *Host) int { return strings.Compare(a.Name, b.Name) }) {
-		if s.Hosts, s.Serves = append(s.Hosts, h.Name), s.Serves || h.Serves; !h.Running {
-			s.Stopped = append(s.Stopped, h.Name)
+	for _, r := range slices.SortedFunc(slices.Values(hosts), func(a, b *Record) int { return strings.Compare(a.Name, b.Name) }) {
+		s.Hosts = append(s.Hosts, r.Name)
+		s.Serves = s.Serves || r.Answer.Serves()
+		if !r.Runs() {
+			s.Stopped = append(s.Stopped, r.Name)
 		}
 	}
-	for _, h := range all {
-		if newest.listsAddress(h) {
+	for _, r := range all {
+		if newest.listsAddress(r) {
 			s.Listed++
 		}
 	}
-	if last, _ := datadir.ReadChanges(ctx, newest.Files, 0, 1); len(last) > 0 {
-		s.LastKey = last[0].Key
-	}
-	if s.Size > 0 && s.Size <= countedSize {
-		ctx, cancel := context.WithTimeout(ctx, countLimit)
-		defer cancel()
-		if n, err := datadir.CountStoredKeys(ctx, newest.Files); err == nil {
-			s.Keys = n
-		}
-	}
+	s.setContent(newest)
 	return s
+}
+
+func (s *Side) setContent(newest *Record) {
+	s.LastKey = newest.LastKey
+	if newest.Keys != nil {
+		s.Keys = *newest.Keys
+	}
 }
 
 // HasQuorum tells whether its hosts are enough to elect a leader.

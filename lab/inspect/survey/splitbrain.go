@@ -1,177 +1,142 @@
-// Package survey finds out whether the hosts of one cluster have become several clusters. doctor, status,
-// adoption, backups and operations all ask it, so they can't contradict each other.
-//
-// A cluster ID proves little. It is computed from the first member list, so a member that has lost its disk
-// can found an empty cluster with the same ID. And member lists may differ only because a member is behind.
 package survey
 
 import (
 	"cmp"
-	"context"
 	"slices"
+	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
-	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
-// Host is what a host has of a member, whether that runs or not.
-type Host struct {
-	Name            string
-	Member, Cluster string        // IDs. A host without them is ignored
-	Members         []etcd.Listed // its member list; empty if that is unknown
-	Running         bool
-	Serves          bool       // it has a leader
-	Status          lab.Status // if it answered
-	PeerURLs        []string   // at which others look for it
-	Configured      []string   // the peer URLs in its setting initial-cluster
-	Files           *lab.Node  // to read its database
+// A cluster ID proves little. It is computed from the first member list, so a member that has lost its disk
+// can found an empty cluster with the same ID. And member lists may differ only because a member is behind.
 
-	data    datadir.DataFiles
-	doubted bool // that it has a leader is no evidence
-}
+// relation tells something about two members.
+type relation = func(a, b *Record) bool
 
-// Find compares hosts. It returns a Split for each group of them that belong together and disagree. Hosts belong
-// together if one of them lists the address of another. What can't be read is no evidence.
-func Find(ctx context.Context, hosts []Host) (out []Split) {
-	var known []*Host
-	for _, h := range hosts {
-		if h.Member != "" {
-			known = append(known, &h)
+// FindSplits returns a Split for each group of members that belong together and disagree. They belong together if one lists
+// the address of another. haveParted tells that two databases have different changes at one revision.
+func FindSplits(members Records, haveParted relation) (splits []Split) {
+	for _, group := range groupRelated(members.Where((*Record).isIdentified)) {
+		if sides := findSides(group, haveParted); len(sides) > 1 {
+			splits = append(splits, newSplit(sides))
 		}
 	}
-	for _, group := range groupRelated(known) {
-		if !slices.ContainsFunc(group, func(h *Host) bool { return !h.follows(group[0]) }) {
-			continue
-		}
-		_ = lab.Each(group, func(_ int, h *Host) error {
-			h.data, _ = datadir.ReadDataFiles(ctx, h.Files)
-			return nil
-		})
-		if sides := findSides(ctx, group); len(sides) > 1 {
-			out = append(out, newSplit(ctx, sides))
-		}
-	}
-	return out
+	return splits
 }
+
+func (r *Record) isIdentified() bool { return r.Member != "" }
 
 // groupRelated returns the groups that have several hosts.
-func groupRelated(hosts []*Host) (groups [][]*Host) {
-	for _, h := range hosts {
-		var merged []*Host
-		groups = slices.DeleteFunc(groups, func(g []*Host) bool {
-			related := slices.ContainsFunc(g, func(o *Host) bool { return o.Name != h.Name && (h.names(o) || o.names(h)) })
+func groupRelated(hosts Records) (groups []Records) {
+	for _, r := range hosts {
+		var merged Records
+		groups = slices.DeleteFunc(groups, func(g Records) bool {
+			related := slices.ContainsFunc(g, func(o *Record) bool { return o.Name != r.Name && (r.names(o) || o.names(r)) })
 			if related {
 				merged = append(merged, g...)
 			}
 			return related
 		})
-		groups = append(groups, append(merged, h))
+		groups = append(groups, append(merged, r))
 	}
-	return slices.DeleteFunc(groups, func(g []*Host) bool { return len(g) < 2 })
+	return slices.DeleteFunc(groups, func(g Records) bool { return len(g) < 2 })
 }
 
 // names tells whether a host expects a member at the address of another one.
-func (h *Host) names(other *Host) bool {
-	return h.listsAddress(other) || other.isAt(h.Configured)
+func (r *Record) names(other *Record) bool {
+	return r.listsAddress(other) || other.isAt(r.Configured)
 }
 
-func (h *Host) listsAddress(other *Host) bool {
-	return slices.ContainsFunc(h.Members, func(m etcd.Listed) bool { return other.isAt(m.PeerURLs) })
+func (r *Record) listsAddress(other *Record) bool {
+	return slices.ContainsFunc(r.Members, func(m etcd.Listed) bool { return other.isAt(m.PeerURLs) })
 }
 
-func (h *Host) isAt(urls []string) bool {
-	return slices.ContainsFunc(urls, func(u string) bool { return !address.IsLocalURL(u) && slices.Contains(h.PeerURLs, u) })
+func (r *Record) isAt(urls []string) bool {
+	return slices.ContainsFunc(urls, func(u string) bool { return !address.IsLocalURL(u) && slices.Contains(r.PeerURLs, u) })
 }
 
 // lacks tells that the member list of a host is known, and doesn't have the member of another one.
-func (h *Host) lacks(other *Host) bool {
-	return len(h.Members) > 0 && !slices.ContainsFunc(h.Members, func(m etcd.Listed) bool { return m.HexID() == other.Member })
+func (r *Record) lacks(other *Record) bool {
+	return len(r.Members) > 0 && !slices.ContainsFunc(r.Members, func(m etcd.Listed) bool { return m.HexID() == other.Member })
 }
 
 // hasOtherList tells that both member lists are known, and differ.
-func (h *Host) hasOtherList(other *Host) bool {
-	ids := func(h *Host) (out []uint64) {
-		for _, m := range h.Members {
+func (r *Record) hasOtherList(other *Record) bool {
+	ids := func(r *Record) (out []uint64) {
+		for _, m := range r.Members {
 			out = append(out, m.ID)
 		}
 		return slices.Sorted(slices.Values(out))
 	}
-	return len(h.Members) > 0 && len(other.Members) > 0 && !slices.Equal(ids(h), ids(other))
+	return len(r.Members) > 0 && len(other.Members) > 0 && !slices.Equal(ids(r), ids(other))
 }
 
 // follows tells that two members work together, so that their files need no look.
-func (h *Host) follows(other *Host) bool {
-	if h.doubted {
-		return h == other
+func (r *Record) follows(other *Record) bool {
+	if r == other {
+		return true
 	}
-	a, b := h.Status, other.Status
-	return h == other || h.Serves && other.Serves && h.Cluster == other.Cluster && h.Member != other.Member && !h.hasOtherList(other) &&
-		(!a.Up || !b.Up || a.Leader == b.Leader && (a.Applied != b.Applied || a.Revision == b.Revision))
+	arePeers := r.Cluster == other.Cluster && r.Member != other.Member && !r.hasOtherList(other)
+	if !arePeers || !r.Answer.Serves() || !other.Answer.Serves() {
+		return false
+	}
+	a := r.Answer.Status
+	b := other.Answer.Status
+	return !a.Up || !b.Up || a.Leader == b.Leader && (a.Applied != b.Applied || a.Revision == b.Revision)
 }
 
-func (h *Host) revision() int64 { return cmp.Or(h.Status.Revision, h.data.Revision) }
-
 // voters counts the voting members in its list.
-func (h *Host) voters() int { return etcd.Membership{Members: h.Members}.Voters() }
+func (r *Record) voters() int { return etcd.Membership{Members: r.Members}.Voters() }
 
 // findSides puts each host to the first side that has nobody from whom it is apart. The newest come first.
-func findSides(ctx context.Context, group []*Host) (sides [][]*Host) {
+func findSides(group Records, haveParted relation) (sides []Records) {
 	byRevision := slices.Clone(group)
-	slices.SortStableFunc(byRevision, func(a, b *Host) int {
-		return cmp.Or(cmp.Compare(b.revision(), a.revision()), cmp.Compare(b.data.Applied, a.data.Applied))
+	slices.SortStableFunc(byRevision, func(a, b *Record) int {
+		return cmp.Or(cmp.Compare(b.Revision(), a.Revision()), cmp.Compare(b.Stored.Applied, a.Stored.Applied))
 	})
-	for _, h := range byRevision {
-		at := slices.IndexFunc(sides, func(side []*Host) bool {
-			apart := func(o *Host) bool { return isOtherCluster(h, o, group) || isOtherCluster(o, h, group) }
-			return !slices.ContainsFunc(side, apart) && (h.follows(side[0]) || !haveParted(ctx, h, side[0]))
+	for _, r := range byRevision {
+		at := slices.IndexFunc(sides, func(side Records) bool {
+			apart := func(o *Record) bool { return isOtherCluster(r, o, group) || isOtherCluster(o, r, group) }
+			return !slices.ContainsFunc(side, apart) && !haveParted(r, side[0])
 		})
 		if at < 0 {
 			at, sides = len(sides), append(sides, nil)
 		}
-		sides[at] = append(sides[at], h)
+		sides[at] = append(sides[at], r)
 	}
 	return sides
 }
 
 // isOtherCluster tells from IDs, lists and revisions that b is not of the cluster of a.
-func isOtherCluster(a, b *Host, group []*Host) bool {
+func isOtherCluster(a, b *Record, group Records) bool {
 	switch {
 	case a.Cluster != b.Cluster:
 		return true
 	case a.Member == b.Member: // both were restored with the same flags, or a disk was copied
-		return a.Running && b.Running || len(a.Members) == 1
-	case !a.lacks(b) || !a.Serves && len(a.Members) > 1: // a single member serves as soon as it starts
+		return a.Runs() && b.Runs() || len(a.Members) == 1
+	case !a.lacks(b) || !a.Answer.Serves() && len(a.Members) > 1: // a single member serves as soon as it starts
 		return false
-	case a.Serves && b.Serves && a.Status.Up && b.Status.Up:
-		return a.Status.Leader != b.Status.Leader
-	case b.Serves:
+	case a.Answer.Serves() && b.Answer.Serves() && a.Answer.Status.Up && b.Answer.Status.Up:
+		return a.Answer.Status.Leader != b.Answer.Status.Leader
+	case b.Answer.Serves():
 		return len(a.Members) == 1
-	case a.Status.Role == "leader" && a.revision() < b.revision(): // a leader has all that was committed
+	case a.Answer.Status.Role == "leader" && a.Revision() < b.Revision(): // a leader has all that was committed
 		return true
 	}
 	// Members that were left behind, as by --force-new-cluster, elect a leader if they are enough.
-	left := slices.DeleteFunc(slices.Clone(group), func(o *Host) bool { return !a.lacks(o) || len(o.Members) == 0 || o.lacks(o) || o.hasOtherList(b) })
+	left := group.Where(func(o *Record) bool { return a.lacks(o) && len(o.Members) > 0 && !o.lacks(o) && !o.hasOtherList(b) })
 	return b.voters() > 0 && len(left) >= lab.Quorum(b.voters())
 }
 
-// haveParted tells that two databases have different changes at one revision. Another value of the same key
-// may be damage, so it counts only if the member lists differ too.
-func haveParted(ctx context.Context, a, b *Host) bool {
-	const compared = 8
-	upTo := min(a.data.Revision, b.data.Revision)
-	if upTo <= 1 {
-		return false
+// ParseInitialCluster lists the peer URLs in the setting initial-cluster.
+func ParseInitialCluster(setting string) (urls []string) {
+	for member := range strings.SplitSeq(setting, ",") {
+		if _, url, ok := strings.Cut(member, "="); ok {
+			urls = append(urls, strings.TrimSpace(url))
+		}
 	}
-	var changes [2][]datadir.StoredChange
-	_ = lab.Each([]*Host{a, b}, func(i int, h *Host) error {
-		changes[i], _ = datadir.ReadChanges(ctx, h.Files, upTo, compared)
-		return nil
-	})
-	return slices.ContainsFunc(changes[0], func(x datadir.StoredChange) bool {
-		return slices.ContainsFunc(changes[1], func(y datadir.StoredChange) bool {
-			return x.Revision == y.Revision && x.Sub == y.Sub && (x.Key != y.Key || x.Sum != y.Sum && a.hasOtherList(b))
-		})
-	})
+	return urls
 }

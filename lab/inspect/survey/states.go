@@ -2,6 +2,8 @@ package survey
 
 import (
 	"slices"
+
+	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 // Process is the state of a member's etcd process.
@@ -52,20 +54,70 @@ const (
 // DataState classifies the member's data.
 func (r *Record) DataState() DataState {
 	switch {
-	case r.Lost:
+	case r.Lost, r.Unread != nil:
 		return DataUnknown
 	case r.PID == 0 && r.Data == Missing:
 		return NoData
 	case r.Cause.IsDamage():
 		return Damaged
-	case r.Stored.Revision == 1 && r.Stored.Applied <= uint64(len(r.Stored.PeerURLs)):
+	case r.hasOnlyFounded():
 		return Blank
 	case r.Only != "":
 		return Diverged
-	case slices.Contains(r.Answer.Status.Alarms, "CORRUPT"):
+	case slices.Contains(r.Answer.Status.Alarms, "CORRUPT"), slices.Contains(r.Outline.Alarms, "CORRUPT"):
 		return Alarmed
 	case r.Stored.WAL, r.Answer.Serves():
 		return Sound
 	}
 	return DataUnknown
+}
+
+// hasOnlyFounded tells that the member has never had a leader. The database alone may lag behind the log.
+func (r *Record) hasOnlyFounded() bool {
+	const firstTerm = 1 // of the entries that add the first members
+	if r.Answer.Serves() || r.Log.End.Term > firstTerm {
+		return false
+	}
+	return r.Stored.Revision == 1 && r.Stored.Applied <= uint64(len(r.Stored.PeerURLs))
+}
+
+// Membership is a member's place in a member list.
+type Membership string
+
+// The places.
+const (
+	MembershipUnknown Membership = "unknown"
+	Voter             Membership = "voter"
+	Learner           Membership = "learner"
+	Unstarted         Membership = "added but never started"
+	Removed           Membership = "removed"
+	Stranger          Membership = "stranger" // it has the data of another cluster, or none
+)
+
+// Membership finds the member in a list: by its ID, or else by its peer URL.
+func (r *Record) Membership(list etcd.Membership) Membership {
+	at := slices.IndexFunc(list.Members, func(m etcd.Listed) bool { return m.HexID() == r.Member })
+	if at < 0 {
+		at = slices.IndexFunc(list.Members, r.isListedAs)
+	}
+	switch {
+	case len(list.Members) == 0:
+		return MembershipUnknown
+	case at < 0 && r.Cluster == etcd.HexID(list.Cluster):
+		return Removed
+	case at < 0:
+		return Stranger
+	case !list.Members[at].Started():
+		return Unstarted
+	case list.Members[at].Learner:
+		return Learner
+	}
+	return Voter
+}
+
+func (r *Record) isListedAs(m etcd.Listed) bool {
+	if m.Node != nil {
+		return m.Node.Name == r.Name
+	}
+	return slices.ContainsFunc(m.PeerURLs, func(u string) bool { return slices.Contains(r.PeerURLs, u) })
 }

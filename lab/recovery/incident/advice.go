@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
-	"github.com/etcdrill/etcdrill/lab/recovery/state"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 )
 
 // Advice is a finding as status shows it, with the command that helps in a lab.
@@ -22,10 +24,10 @@ type Advice struct {
 
 // Advise says what is wrong with the members, as far as a quick survey shows it.
 func Advise(ctx context.Context, c *lab.Cluster, look []lab.Status) (advice []Advice) {
-	survey := diagnosis.SurveyNodes(ctx, c, look, diagnosis.Options{Quick: true})
-	if split := survey.FindSplit(); split != nil {
+	taken := diagnosis.SurveyNodes(ctx, c, look, diagnosis.Options{Quick: true})
+	if split := taken.FindSplit(); split != nil {
 		advice = []Advice{{What: split.String()}}
-		for _, way := range state.ListWays(ctx, c, look, *split) {
+		for _, way := range listWays(ctx, taken.Reader, *split) {
 			what := fmt.Sprintf("to continue with the data of %s, and set aside that of %s", strings.Join(way.Keep, ", "),
 				strings.Join(way.Others, ", "))
 			advice = append(advice, Advice{What: what, Command: way.Commands()})
@@ -33,9 +35,9 @@ func Advise(ctx context.Context, c *lab.Cluster, look []lab.Status) (advice []Ad
 		return advice
 	}
 
-	for _, f := range survey.Diagnose().Findings {
+	for _, f := range taken.Diagnose().Findings {
 		a := Advice{Member: f.Host, What: f.Headline(), Fix: f.Remedy.Before, Command: f.Remedy.Command()}
-		if f.Remedy.Kind == diagnosis.Readdress && c.Spec.IsAdopted() {
+		if f.Remedy.Kind == diagnosis.Readdress && c.Spec.Target().HasOutsiders {
 			a.What += ". " + address.UnlessRouted
 		}
 		advice = append(advice, a)
@@ -60,4 +62,12 @@ func (a Advice) Changes() bool {
 		}
 	}
 	return true
+}
+
+// listWays doesn't let status hang on a slow host. An operation says later what that would have told.
+func listWays(ctx context.Context, reader *survey.Reader, split survey.Split) (ways []plan.Way) {
+	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
+	defer cancel()
+	_ = reader.Supply(ctx, func() { ways = (&plan.Planner{Cluster: reader.Cluster}).ListWays(split) })
+	return ways
 }

@@ -52,7 +52,8 @@ func (r *Recovery) Assess(ctx context.Context) (*Assessment, error) {
 	}
 
 	p := &planner{Recovery: r, seen: survey.Hosts, findings: a.Findings}
-	if a.Verdict == lab.Pass && len(p.remedies(diagnosis.RestoreCopy)) == 0 {
+	hasNewerCopy := slices.ContainsFunc(a.Findings, func(f diagnosis.Finding) bool { return f.Remedy.Kind == diagnosis.RestoreCopy })
+	if a.Verdict == lab.Pass && !hasNewerCopy {
 		return a, nil
 	}
 
@@ -111,7 +112,7 @@ func verifyLogin(ctx context.Context, c *lab.Cluster, survey *diagnosis.Survey) 
 func keepSurvey(c *lab.Cluster, survey *diagnosis.Survey) {
 	dir := filepath.Join(c.HistoryDir(), "incidents")
 	data, err := json.Marshal(survey)
-	if err == nil && c.Spec.IsDirect() && os.MkdirAll(dir, 0o700) == nil {
+	if err == nil && os.MkdirAll(dir, 0o700) == nil {
 		_ = lab.ReplaceFile(filepath.Join(dir, "survey.json"), 0o600, bytes.NewReader(data), false)
 	}
 }

@@ -4,7 +4,7 @@
 // [Recovery.Run] repeats one round until the cluster is healthy or no plan is left:
 //
 //  1. [Recovery.Assess] takes a survey of the [Target]. Package diagnosis turns that into findings, each with a remedy.
-//  2. The planner previews the operation of the gentlest remedy that is not refused (plan.go, remedies.go). Where each choice
+//  2. Package plan chooses the gentlest remedy that is not refused, and preview.go makes its operation. Where each choice
 //     loses other writes, there is a [Plan] for each.
 //  3. The confirmed plan passes the gate, and its operation runs with a journal.
 //

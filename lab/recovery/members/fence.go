@@ -8,6 +8,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
@@ -29,7 +30,7 @@ func (c *StepBuilder) fenceMember(name string) {
 	// ifReached calls a function, unless the host is gone.
 	ifReached := func(do func(context.Context, *lab.Env) error) func(context.Context, *lab.Env) error {
 		return func(ctx context.Context, e *lab.Env) error {
-			_, err := state.AskTwice(ctx, e, m.Etcd.State)
+			_, err := survey.AskTwice(ctx, e, m.Etcd.State)
 			if err == nil {
 				return do(ctx, e)
 			}
@@ -74,7 +75,7 @@ func (c *StepBuilder) fenceMember(name string) {
 		Undo: ifReached(func(ctx context.Context, e *lab.Env) error {
 			listed := false
 			if member {
-				_, l, err := state.ReadMembership(ctx, e)
+				_, l, err := survey.ReadMembership(ctx, e)
 				if err != nil {
 					return err
 				}

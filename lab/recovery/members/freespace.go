@@ -3,7 +3,6 @@ package members
 import (
 	"context"
 	"errors"
-	"fmt"
 	"strconv"
 	"strings"
 
@@ -11,7 +10,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
-	"github.com/etcdrill/etcdrill/lab/recovery/state"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 )
 
 // FreeSpace ends a NOSPACE alarm in the order that works: compact the history,
@@ -24,57 +24,13 @@ import (
 //
 // A compaction can't be undone.
 type FreeSpace struct {
-	Decided FreeSpacePlan `yaml:"-"`
+	Decided plan.FreeSpace `yaml:"-"`
 }
 
-// FreeSpacePlan is what is decided about freeing space.
-type FreeSpacePlan struct {
-	Was      state.Cluster
-	Revision int64    // the history below it is compacted; 0 if there is nothing to do
-	Order    []string // nodes, the leader last
-}
-
-func (f *FreeSpace) Decide(ctx context.Context, e *lab.Env) error {
-	was, err := state.InspectCluster(ctx, e)
-	if err != nil {
-		return err
-	}
-	m, err := e.Node(was.Leader)
-	if err != nil {
-		return err
-	}
-	alarms, err := etcd.Alarms(ctx, e, m)
-	if err != nil {
-		return fmt.Errorf("alarms: %w", err)
-	}
-	for _, a := range alarms {
-		if !strings.HasPrefix(a, "NOSPACE") {
-			return lab.Failf("the cluster has an alarm other than NOSPACE: %s", strings.Join(alarms, ", "))
-		}
-	}
-	if len(alarms) == 0 {
-		fullest, err := findFullest(ctx, e, was)
-		if err != nil {
-			return err
-		}
-		if !fullest.isCrowded() {
-			e.Note("", "the cluster has no alarm and enough room: nothing to do")
-			return nil
-		}
-		e.Note("", "the cluster has no alarm, but %s", fullest)
-	}
-	// With an alarm the cluster refuses writes already, so a pause of a member costs little. A
-	// single member can't be defragmented without a pause.
-	force := len(alarms) > 0 || len(was.Members) == 1
-	order, err := selectForDefrag(ctx, e, was, lab.Selector{Text: "voters"}, 0, force)
-	if err != nil {
-		return err
-	}
-	f.Decided = FreeSpacePlan{Was: was, Order: order}
-	for _, s := range e.Look(ctx) {
-		f.Decided.Revision = max(f.Decided.Revision, s.Revision)
-	}
-	return nil
+// Decide implements operation.Operation.
+func (f *FreeSpace) Decide(ctx context.Context, e *lab.Env) (err error) {
+	f.Decided, err = decide.With(ctx, e, (*plan.Planner).FreeSpace)
+	return err
 }
 
 // probe is the key of the test write.
@@ -113,23 +69,23 @@ func (f *FreeSpace) Steps(e *lab.Env) ([]operation.Step, error) {
 	c.defragMembers(d.Order)
 	c.AddStep(operation.Step{
 		Name: "disarm the alarms",
-		Do: d.unlessFull(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
-			if u, err := findFullest(ctx, e, d.Was); err == nil && u.percent() >= 100 {
+		Do: f.unlessFull(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
+			if u, err := findFullest(ctx, e, d.Was); err == nil && u.Percent() >= 100 {
 				e.Note("", "the alarm stays active, because %s", u)
 				return nil
 			}
 			return etcd.Disarm(ctx, e, m)
 		}),
-		Verify: d.unlessFull(verifyNoAlarm),
+		Verify: f.unlessFull(verifyNoAlarm),
 	})
 	c.AddStep(operation.Step{
 		Name:  "write a key and verify that no alarm returns",
 		Limit: control.LargeDataLimit,
-		Do: d.unlessFull(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
+		Do: f.unlessFull(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
 			_, err := etcd.Tool(ctx, e, m, "etcdctl", "put", probe, d.Was.Token)
 			return errors.Join(err, deleteProbe(ctx, e, m))
 		}),
-		Verify:  d.unlessFull(verifyNoAlarm),
+		Verify:  f.unlessFull(verifyNoAlarm),
 		Undo:    withLeader(deleteProbe),
 		Outcome: func(ctx context.Context, e *lab.Env) error { return checkHeadroom(ctx, e, d.Was) },
 	})
@@ -138,13 +94,13 @@ func (f *FreeSpace) Steps(e *lab.Env) ([]operation.Step, error) {
 
 // unlessFull is withLeader for what can't work while the database is still full. That is no reason
 // to roll back: the operation goes on to its end, and checkHeadroom reports it.
-func (d FreeSpacePlan) unlessFull(do func(context.Context, *lab.Env, *lab.Node) error) func(context.Context, *lab.Env) error {
+func (f *FreeSpace) unlessFull(do func(context.Context, *lab.Env, *lab.Node) error) func(context.Context, *lab.Env) error {
 	return withLeader(func(ctx context.Context, e *lab.Env, m *lab.Node) error {
 		err := do(ctx, e, m)
 		if err == nil || !errors.As(verifyNoAlarm(ctx, e, m), new(*lab.Failure)) {
 			return err
 		}
-		if u, unknown := findFullest(ctx, e, d.Was); unknown == nil && u.isCrowded() {
+		if u, unknown := findFullest(ctx, e, f.Decided.Was); unknown == nil && u.IsCrowded() {
 			return nil
 		}
 		return err

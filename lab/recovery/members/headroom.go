@@ -12,54 +12,32 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
-// quotaUse is how much of its quota a member uses. etcd counts the whole file, free pages too.
+// quotaUse is the space of a member.
 type quotaUse struct {
-	node              *lab.Node
-	size, used, quota int64
+	node *lab.Node
+	survey.Space
 }
 
-// crowdedPercent is the share of the quota from which the alarm is expected back soon.
-const crowdedPercent = 90
-
-func (u quotaUse) percent() int64 {
-	if u.quota <= 0 {
-		return 0
-	}
-	return u.size * 100 / u.quota
-}
-
-func (u quotaUse) isCrowded() bool { return u.percent() >= crowdedPercent }
-
-func (u quotaUse) String() string {
-	return fmt.Sprintf("the database of %s uses %s of its %s quota (%d%%)", u.node.Name, inMiB(u.size), inMiB(u.quota), u.percent())
-}
+func (u quotaUse) String() string { return u.Describe(u.node.Name) }
 
 func inMiB(bytes int64) string { return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20)) }
 
-// findFullest finds the member that is closest to its quota. Those that were down are left out.
-func findFullest(ctx context.Context, e *lab.Env, was state.Cluster) (fullest quotaUse, err error) {
-	for _, x := range was.Members {
-		if x.Down {
-			continue
-		}
-		var u quotaUse
-		if u.node, err = e.Node(x.Name); err != nil {
-			return quotaUse{}, err
-		}
-		if u.size, u.used, u.quota, err = readDatabaseSize(ctx, e, u.node); err == nil && u.quota == 0 {
-			u.quota, err = etcd.ReadQuota(ctx, u.node)
-		}
-		if err != nil {
-			return quotaUse{}, fmt.Errorf("could not tell how much room is left: %w", err)
-		}
-		if fullest.node == nil || u.percent() > fullest.percent() {
-			fullest = u
-		}
+// findFullest finds the member that is closest to its quota now. Those that were down are left out.
+func findFullest(ctx context.Context, e *lab.Env, was state.Cluster) (quotaUse, error) {
+	now := survey.Glance(e.Cluster, nil)
+	members := now.Records.Named(was.Members.Up()...)
+	if err := now.Read(ctx, survey.Room, members...); err != nil {
+		return quotaUse{}, fmt.Errorf("could not tell how much room is left: %w", err)
 	}
-	return fullest, nil
+	fullest, err := now.FindFullest(members)
+	if err != nil {
+		return quotaUse{}, err
+	}
+	return quotaUse{node: now.Node(fullest), Space: fullest.Space}, nil
 }
 
 // checkHeadroom returns a *lab.Failure if a member is still close to its quota. It says what takes
@@ -70,7 +48,7 @@ func checkHeadroom(ctx context.Context, e *lab.Env, was state.Cluster) error {
 		return err
 	}
 	alarm := verifyNoAlarm(ctx, e, u.node)
-	if !u.isCrowded() {
+	if !u.IsCrowded() {
 		return alarm
 	}
 	writes := "so etcd will soon refuse writes"
@@ -78,8 +56,9 @@ func checkHeadroom(ctx context.Context, e *lab.Env, was state.Cluster) error {
 		writes = "and etcd still refuses writes"
 	}
 	lines := []string{fmt.Sprintf("too little room is left: %s, %s.", u, writes)}
-	if u.used*100/u.quota < crowdedPercent {
-		lines = append(lines, fmt.Sprintf("%s of that is free pages. `etcdrill member defrag-all --member %s --gain 0 --force` reclaims them, and blocks the member while it runs.", inMiB(u.size-u.used), u.node.Name))
+	if u.Used*100/u.Quota < survey.CrowdedPercent {
+		lines = append(lines, fmt.Sprintf("%s of that is free pages. `etcdrill member defrag-all --member %s --gain 0 --force` "+
+			"reclaims them, and blocks the member while it runs.", inMiB(u.Size-u.Used), u.node.Name))
 	}
 	lines = append(lines, u.describeKeys(ctx, e)...)
 	return lab.Failf("%s. Then run `etcdrill member free-space` again", strings.Join(lines, "\n"))
@@ -89,7 +68,7 @@ func checkHeadroom(ctx context.Context, e *lab.Env, was state.Cluster) error {
 // finds that out on a copy of the database, on this machine.
 func (f *FreeSpace) CheckLiveKeys(ctx context.Context, e *lab.Env) (err error) {
 	u, err := findFullest(ctx, e, f.Decided.Was)
-	if err != nil || u.used*100/max(1, u.quota) < crowdedPercent {
+	if err != nil || u.Used*100/max(1, u.Quota) < survey.CrowdedPercent {
 		return err
 	}
 	ctx, stop := e.ShowProgress(ctx, u.node.Name, "measure the keys without their history")
@@ -101,13 +80,13 @@ func (f *FreeSpace) CheckLiveKeys(ctx context.Context, e *lab.Env) (err error) {
 	compacted := file.Name() + ".compacted"
 	defer func() { err = errors.Join(err, os.Remove(file.Name()), os.RemoveAll(compacted)) }()
 	err = etcd.ReceiveSnapshot(ctx, e.Cluster, u.node, func(r io.Reader) error {
-		_, err := io.Copy(io.MultiWriter(file, lab.CountBytes(ctx, u.size)), r)
+		_, err := io.Copy(io.MultiWriter(file, lab.CountBytes(ctx, u.Size)), r)
 		return err
 	})
 	if err = errors.Join(err, file.Close()); err != nil {
 		return err
 	}
-	if u.size, err = datadir.PrepareSnapshot(file.Name(), compacted, math.MaxInt64); err != nil || !u.isCrowded() {
+	if u.Size, err = datadir.PrepareSnapshot(file.Name(), compacted, math.MaxInt64); err != nil || !u.IsCrowded() {
 		return err
 	}
 	return lab.Failf("compacting would not help: even without its history, %s.\n%s", u, strings.Join(u.describeKeys(ctx, e), "\n"))

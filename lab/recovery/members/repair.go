@@ -2,7 +2,6 @@ package members
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,8 +9,10 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
-	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
@@ -31,191 +32,38 @@ type Repair struct {
 	CatchUp  time.Duration `yaml:"catch-up" default:"5m" doc:"time limit for each new member to catch up; a large database adds 1s per 5MiB"`
 	StayAway time.Duration `yaml:"stay-away" default:"3s" doc:"how long the CORRUPT alarm must stay cleared at the end"`
 
-	Decided RepairPlan `yaml:"-"`
+	Decided plan.Repair `yaml:"-"`
 }
 
-// RepairPlan is the plan of a Repair. Without a wrong member and an alarm there is
-// nothing to do.
-type RepairPlan struct {
-	Was   state.Cluster
-	Wrong []string // nodes with wrong data: those that are down first, the leader last
-	Heir  string   // a node with right data, if possible the leader
-	Alarm bool     // there is a CORRUPT alarm
-	// Only is what wrong members have that the others never had. All of these were named.
-	Only []state.OnlyCopy `json:",omitempty"`
-}
-
-func (r *Repair) Decide(ctx context.Context, e *lab.Env) error {
-	was, err := state.InspectCluster(ctx, e)
+// Decide implements operation.Operation.
+func (r *Repair) Decide(ctx context.Context, e *lab.Env) (err error) {
+	ctx, reader := survey.Take(ctx, e)
+	r.Decided, err = decide.ForMembers(ctx, e, r.Member, func(p *plan.Planner, named []string) (plan.Repair, error) {
+		return p.Repair(named, r.Force)
+	})
+	if lab.VerdictOf(err) == lab.Error && reader.Unlisted == nil {
+		return explainEnded(ctx, e, err)
+	}
 	if err != nil {
 		return err
 	}
-	leader, err := e.Node(was.Leader)
-	if err != nil {
-		return err
-	}
-	alarms, err := readCorruptAlarms(ctx, e, leader)
-	if err != nil {
-		return state.ExplainEnded(ctx, e, err)
-	}
-	named, err := r.resolveNamed(ctx, e, was)
-	if err != nil {
-		return err
-	}
-	right, hashes, err := r.findRight(ctx, e, was, named)
-	if err != nil {
-		return err
-	}
-	d := RepairPlan{Was: was, Heir: right[0], Alarm: len(alarms) > 0}
-	if slices.Contains(right, was.Leader) {
-		d.Heir = was.Leader
-	}
-	for _, x := range was.Members {
-		if slices.Contains(right, x.Name) {
-			continue
-		}
-		m, err := e.Node(x.Name)
-		if err != nil {
-			return err
-		}
-		if _, err := m.Etcd.State(ctx); err != nil {
-			return fmt.Errorf("host of %s: %w. Use `replace` to move the member to another host", x.Name, err)
-		}
-		d.Wrong = append(d.Wrong, x.Name)
-	}
-	if d.Only, err = state.FindOnlyCopies(ctx, e, d.Wrong, d.Heir, hashes); err != nil {
-		return err
-	}
-	for _, only := range d.Only {
-		if !slices.Contains(named, only.Member) {
-			return &HistoriesError{only}
-		}
-	}
-	for _, name := range d.Wrong {
-		why := "because its data is damaged"
-		if slices.Contains(named, name) {
-			why = "because `member` names it"
-		}
-		e.Note(name, "will be rebuilt, %s: %s", why, etcd.Describe(hashes))
-	}
-	was.SortForChange(d.Wrong)
-	switch {
-	case len(d.Wrong) > 0:
-		if d.Alarm {
-			e.Note("", "alarms: %s", strings.Join(alarms, ", "))
-		}
-	case d.Alarm:
-		e.Note("", "all members have the same data (%s). Only the alarm needs to be disarmed: %s", etcd.Describe(hashes), strings.Join(alarms, ", "))
-	default:
-		e.Note("", "all members have the same data (%s), and there is no CORRUPT alarm: nothing to do", etcd.Describe(hashes))
-	}
-	r.Decided = d
-	return nil
+	return decide.CheckLeaving(ctx, e, r.Decided.Wrong, r.Decided.Only)
 }
 
-// HistoriesError refuses to rebuild a member that has changes which the majority never had.
-type HistoriesError struct{ only state.OnlyCopy }
-
-func (e *HistoriesError) Error() string {
-	return fmt.Sprintf("the members have different histories. %s. etcdrill won't choose for you. If you can do without what only %s has, "+
-		"name it with `member`: it is rebuilt, and its old data stays on its host. %s", e.only, e.only.Member, state.KeepInstead(e.only.Member))
-}
-
-// Unwrap makes it a refusal.
-func (e *HistoriesError) Unwrap() error { return lab.Failf("%s", e.Error()) }
-
-// resolveNamed finds the members that the argument `member` names.
-func (r *Repair) resolveNamed(ctx context.Context, e *lab.Env, was state.Cluster) ([]string, error) {
-	if !control.NamesMember(r.Member) {
-		return nil, nil
+// explainEnded adds to an error which members have ended meanwhile, and why. A member that finds other
+// entries in its log than the leader ends at once, and the leader may end too.
+func explainEnded(ctx context.Context, e *lab.Env, err error) error {
+	now := survey.Glance(e.Cluster, e.Look(ctx))
+	_ = now.Read(ctx, survey.Files, now.Records...) // only an ended context fails
+	var ended []string
+	for _, r := range now.Records.Where(func(r *survey.Record) bool { return r.Exit != "" }) {
+		ended = append(ended, plan.DescribeEnd(r))
 	}
-	return state.ResolveMembers(ctx, e, was, r.Member)
-}
-
-// findRight finds the members with the data that is kept, and returns the hashes of all. It
-// leaves out the named members and compares all others. If they differ, it is the data of more
-// than half of the voting members. Whether the others have anything alone is not looked at.
-func (r *Repair) findRight(ctx context.Context, e *lab.Env, was state.Cluster, named []string) ([]string, []etcd.Hash, error) {
-	var up, rest state.MemberList
-	for _, x := range was.Members {
-		called := slices.Contains(named, x.Name)
-		if x.Down && !called {
-			return nil, nil, refuseDown(ctx, e, was, x.Name)
-		}
-		if !x.Down {
-			up = append(up, x)
-		}
-		if !called {
-			rest = append(rest, x)
-		}
-	}
-	if len(rest) == 0 {
-		return nil, nil, lab.Failf("`member` names all members. If all data is wrong, `restore` a snapshot")
-	}
-	hashes, err := state.CompareData(ctx, e, up)
-	if err != nil && len(rest) < len(up) {
-		e.Note("", "the named members are not compared: %s", err)
-		hashes, err = state.CompareData(ctx, e, rest)
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	most := findMajorityHash(hashes, len(was.Members))
-	for _, name := range named {
-		if slices.Contains(most, name) && !r.Force {
-			return nil, nil, lab.Failf("%s has the same data as the majority: %s. `force` rebuilds it anyway", name, etcd.Describe(hashes))
-		}
-	}
-	others := slices.DeleteFunc(slices.Clone(hashes), func(h etcd.Hash) bool { return slices.Contains(named, h.Node.Name) })
-	if etcd.Equal(others) {
-		return rest.Names(), hashes, nil
-	}
-	if right := findMajorityHash(others, len(was.Members)); right != nil {
-		return right, hashes, nil
-	}
-	histories := ""
-	only, err := state.FindOnlyCopies(ctx, e, rest.Names()[1:], rest.Names()[0], hashes)
-	for _, o := range only {
-		histories += fmt.Sprintf(" Compared with %s: %s.", rest.Names()[0], o)
-	}
-	return nil, nil, errors.Join(err, lab.Failf("no majority of the %d members has the same data, so the hashes don't show which data is right: %s.%s Name all members to rebuild with `member`, or `restore` a snapshot",
-		len(was.Members), etcd.Describe(hashes), histories))
-}
-
-// refuseDown refuses a member that does not answer, and says why it doesn't and what its files have
-// that the others never had.
-func refuseDown(ctx context.Context, e *lab.Env, was state.Cluster, name string) error {
-	m, err := e.Node(name)
-	if err != nil {
+	if len(ended) == 0 {
 		return err
 	}
-	only, err := state.FindOnlyCopies(ctx, e, []string{name}, was.Leader, nil)
-	if err != nil {
-		return err
-	}
-	end := state.DescribeEnd(ctx, m)
-	if len(only) == 0 {
-		return lab.Failf("%s. Start it, or name it with `member` if it is damaged: it has no known changes that the others lack", end)
-	}
-	return lab.Failf("%s. %s. If you can do without that, name it with `member`: it is rebuilt, and its old data stays on its host. %s",
-		end, only[0], state.KeepInstead(name))
-}
-
-// findMajorityHash finds the members with the data that more than half of the voting
-// members have. It returns nil if there is no such data.
-func findMajorityHash(hashes []etcd.Hash, voters int) []string {
-	for _, one := range hashes {
-		var names []string
-		for _, h := range hashes {
-			if etcd.Equal([]etcd.Hash{one, h}) {
-				names = append(names, h.Node.Name)
-			}
-		}
-		if len(names) >= lab.Quorum(voters) {
-			return names
-		}
-	}
-	return nil
+	return fmt.Errorf("%s. Start it. If it exits again, `recover-quorum` compares the data of all members (%w)",
+		strings.Join(ended, ". "), err)
 }
 
 func readCorruptAlarms(ctx context.Context, e *lab.Env, m *lab.Node) ([]string, error) {

@@ -5,8 +5,10 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
-	"github.com/etcdrill/etcdrill/lab/recovery/state"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 )
 
 // Replace replaces a member by a new one on another host, and fences the old one.
@@ -20,58 +22,30 @@ type Replace struct {
 	CatchUp time.Duration `yaml:"catch-up" default:"5m" doc:"time limit for the new member to catch up; a large database adds 1s per 5MiB"`
 	Force   bool          `doc:"replace the member even if it has key changes that no other member has"`
 
-	Decided ReplacePlan `yaml:"-"`
+	Decided plan.Replace `yaml:"-"`
 }
 
-// ReplacePlan is the plan of a Replace. Without an Out there is nothing to do.
-type ReplacePlan struct {
-	Was     state.Cluster
-	Out, In string // nodes
-	Dead    bool   // Out does not answer
-	// Only is what only Out has.
-	Only []state.OnlyCopy `json:",omitempty"`
-}
-
+// Decide implements operation.Operation.
 func (r *Replace) Decide(ctx context.Context, e *lab.Env) error {
-	from, err := state.ResolveNode(ctx, e, r.Member)
+	ctx, _ = survey.Take(ctx, e)
+	out, err := decide.Name(ctx, e, r.Member)
 	if err != nil {
 		return err
 	}
-	to, err := state.ResolveNode(ctx, e, r.With)
+	in, err := decide.Name(ctx, e, r.With)
 	if err != nil {
 		return err
 	}
-	was, err := state.InspectForChange(ctx, e, from)
-	if err != nil {
+	r.Decided, err = decide.With(ctx, e, func(p *plan.Planner) (plan.Replace, error) { return p.Replace(out, in, r.Force) })
+	if err != nil || r.Decided.Out == "" {
 		return err
 	}
-	x, in := was.Members.Find(from.Name)
-	_, there := was.Members.Find(to.Name)
-	switch {
-	case !in && there:
-		e.Note("", "%s is no longer a member, and %s already is one: nothing to do", from.Name, to.Name)
-		return nil
-	case !in:
-		return lab.Failf("%s is not a member. Members: %s", from.Name, was.Members)
-	case there && to != from:
-		return lab.Failf("%s is already a member", to.Name)
-	case !x.Down && to == from:
-		return lab.Failf("%s is running, so it can't be replaced on its own host. Use another host", from.Name)
-	}
-	if to != from {
-		if err := state.CheckNewHosts(ctx, e, was, []string{to.Name}); err != nil {
-			return err
-		}
-		if err := was.CheckPeers(ctx, e, []string{to.Name}); err != nil {
+	if in != out {
+		if err := checkNewHosts(ctx, e, r.Decided.Was, []string{in}); err != nil {
 			return err
 		}
 	}
-	only, err := state.CheckOnlyCopies(ctx, e, was, []string{from.Name}, was.FindHeir(from.Name), r.Force)
-	if err != nil {
-		return err
-	}
-	r.Decided = ReplacePlan{Was: was, Out: from.Name, In: to.Name, Dead: x.Down, Only: only}
-	return nil
+	return decide.CheckLeaving(ctx, e, []string{out}, r.Decided.Only)
 }
 
 func (r *Replace) Steps(e *lab.Env) ([]operation.Step, error) {

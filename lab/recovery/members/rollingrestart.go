@@ -3,11 +3,12 @@ package members
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
@@ -16,38 +17,12 @@ import (
 type RollingRestart struct {
 	Member lab.Selector `default:"voters" doc:"members; those that don't answer are skipped"`
 
-	Decided MemberOrder `yaml:"-"`
-}
-
-// MemberOrder is the plan of an operation that works on one member after the other.
-type MemberOrder struct {
-	Was   state.Cluster
-	Order []string // nodes, the leader last
+	Decided plan.MemberOrder `yaml:"-"`
 }
 
 func (r *RollingRestart) Decide(ctx context.Context, e *lab.Env) (err error) {
-	r.Decided, err = decideOrder(ctx, e, r.Member)
+	r.Decided, err = decide.ForMembers(ctx, e, r.Member, (*plan.Planner).Order)
 	return err
-}
-
-// runningMembers finds the members of a selector that answer, the leader last.
-func runningMembers(ctx context.Context, e *lab.Env, was state.Cluster, selector lab.Selector) ([]string, error) {
-	names, err := state.ResolveMembers(ctx, e, was, selector)
-	if err != nil {
-		return nil, err
-	}
-	var order []string
-	for _, x := range was.Members {
-		switch {
-		case !slices.Contains(names, x.Name):
-		case x.Down:
-			e.Note(x.Name, "skipped: it does not answer")
-		default:
-			order = append(order, x.Name)
-		}
-	}
-	was.SortForChange(order)
-	return order, nil
 }
 
 func (r *RollingRestart) Steps(e *lab.Env) ([]operation.Step, error) {
@@ -113,7 +88,7 @@ func (c *StepBuilder) StartMember(name string, s operation.Step) {
 	c.Members = c.Members.WithMember(x)
 	s.Restarts = []*lab.Node{m}
 	s.Do = func(ctx context.Context, e *lab.Env) error {
-		if err := etcd.Start(ctx, e, m); err != nil {
+		if err := etcd.Start(ctx, e, m); err != nil || x.Learner { // a learner is never ready
 			return err
 		}
 		return etcd.Ready(ctx, e, m)
@@ -149,12 +124,4 @@ func waitForRevision(ctx context.Context, e *lab.Env, m *lab.Node) error {
 		return &lab.Failure{What: "revision of " + m.Name, Want: fmt.Sprintf("at least %d, as the leader had", want), Got: fmt.Sprint(got)}
 	}
 	return err
-}
-
-// decideOrder reads the cluster, and finds the members to work on.
-func decideOrder(ctx context.Context, e *lab.Env, selector lab.Selector) (d MemberOrder, err error) {
-	if d.Was, err = state.InspectCluster(ctx, e); err == nil {
-		d.Order, err = runningMembers(ctx, e, d.Was, selector)
-	}
-	return d, err
 }

@@ -6,9 +6,11 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 	"github.com/etcdrill/etcdrill/lab/operation"
-	"github.com/etcdrill/etcdrill/lab/recovery/state"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 )
 
 // RunBy takes etcd out of the static Pods of kubeadm and back, on the same hosts. As a service,
@@ -18,7 +20,7 @@ type RunBy struct {
 	By     string       `need:"yes" oneof:"systemd kubelet" doc:"systemd (as a service, external to Kubernetes) or kubelet (as a static Pod)"`
 	Member lab.Selector `default:"voters" doc:"members to change"`
 
-	Decided MemberOrder `yaml:"-"`
+	Decided plan.MemberOrder `yaml:"-"`
 }
 
 // toPod tells whether the members are static Pods afterwards.
@@ -32,16 +34,17 @@ func (r *RunBy) Decide(ctx context.Context, e *lab.Env) error {
 			return lab.Failf("%s has the setting wal-dir, which etcdrill can't carry between a Pod and a unit", m.Name)
 		}
 	}
-	was, err := state.InspectForChange(ctx, e)
+	ctx, _ = survey.Take(ctx, e)
+	was, err := decide.Membership(ctx, e, plan.ToMoveData)
 	if err != nil {
 		return err
 	}
-	names, err := runningMembers(ctx, e, was, r.Member)
+	running, err := decide.ForMembers(ctx, e, r.Member, (*plan.Planner).Order)
 	if err != nil {
 		return err
 	}
-	d := MemberOrder{Was: was}
-	for _, name := range names {
+	d := plan.MemberOrder{Was: was}
+	for _, name := range running.Order {
 		m, err := e.Node(name)
 		if err != nil {
 			return err

@@ -13,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
@@ -171,7 +172,7 @@ func (c *StepBuilder) JoinMember(name string) {
 		},
 		Verify: func(ctx context.Context, e *lab.Env) error { return c.Was.CheckMembers(ctx, e, voter) },
 		Undo: func(ctx context.Context, e *lab.Env) error {
-			_, l, err := state.ReadMembership(ctx, e)
+			_, l, err := survey.ReadMembership(ctx, e)
 			if err != nil {
 				return err
 			}
@@ -186,7 +187,7 @@ func (c *StepBuilder) JoinMember(name string) {
 // endOwnAlarm ends a NOSPACE alarm that a new member alone has raised. If the cluster was full some
 // time ago, the new member applies the writes of that time too, and reaches its quota (FE63).
 func endOwnAlarm(ctx context.Context, e *lab.Env, m *lab.Node) error {
-	_, l, err := state.ReadMembership(ctx, e)
+	_, l, err := survey.ReadMembership(ctx, e)
 	if err != nil {
 		return err
 	}
@@ -219,7 +220,7 @@ func isBloated(look []lab.Status, name string) bool {
 // removeJoined removes a member that the operation has added. It never removes an older
 // member.
 func (c *StepBuilder) removeJoined(ctx context.Context, e *lab.Env, m *lab.Node) error {
-	up, l, err := state.ReadMembership(ctx, e)
+	up, l, err := survey.ReadMembership(ctx, e)
 	if err != nil {
 		return err
 	}
@@ -329,7 +330,7 @@ func (c *StepBuilder) removeMember(name, heir string) {
 	}
 	if old, _ := c.Was.Members.Find(name); old.Down {
 		s.Undo = func(ctx context.Context, e *lab.Env) error {
-			if _, l, err := state.ReadMembership(ctx, e); err == nil {
+			if _, l, err := survey.ReadMembership(ctx, e); err == nil {
 				if _, listed := l.ByID(id); !listed {
 					e.Note(name, "is not added back, because it was down. The cluster now has %s", lab.Counted(l.Voters(), "voting member"))
 				}
@@ -357,7 +358,7 @@ func persistRemoval(ctx context.Context, e *lab.Env, through *lab.Node) error {
 // rejoinMember undoes a removal. The node joins as a new member, because etcd never
 // accepts the data of a removed one.
 func (c *StepBuilder) rejoinMember(ctx context.Context, e *lab.Env, m *lab.Node, id uint64) error {
-	_, l, err := state.ReadMembership(ctx, e)
+	_, l, err := survey.ReadMembership(ctx, e)
 	if err != nil {
 		return err
 	}

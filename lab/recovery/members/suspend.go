@@ -6,9 +6,10 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
-	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
-	"github.com/etcdrill/etcdrill/lab/recovery/state"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 )
 
 // Suspend stops members for maintenance of their hosts, one after the other. They stay in the
@@ -17,11 +18,11 @@ import (
 type Suspend struct {
 	Member lab.Selector `need:"yes" doc:"members to stop"`
 
-	Decided MemberOrder `yaml:"-"`
+	Decided plan.MemberOrder `yaml:"-"`
 }
 
 func (s *Suspend) Decide(ctx context.Context, e *lab.Env) (err error) {
-	s.Decided, err = decideOrder(ctx, e, s.Member)
+	s.Decided, err = decide.ForMembers(ctx, e, s.Member, (*plan.Planner).Order)
 	return err
 }
 
@@ -42,47 +43,16 @@ func (s *Suspend) Steps(e *lab.Env) ([]operation.Step, error) {
 type Unsuspend struct {
 	Member lab.Selector `default:"down" doc:"members to start"`
 
-	Decided MemberOrder `yaml:"-"`
-	Running []string    `yaml:"-" json:",omitempty"` // these only didn't answer, so a rollback doesn't stop them
+	Decided plan.MemberOrder `yaml:"-"`
+	Running []string         `yaml:"-" json:",omitempty"` // these only didn't answer, so a rollback doesn't stop them
 }
 
-func (u *Unsuspend) Decide(ctx context.Context, e *lab.Env) error {
-	was, err := state.InspectCluster(ctx, e)
-	if err != nil {
-		return err
-	}
-	names, err := state.ResolveMembers(ctx, e, was, u.Member)
-	if err != nil {
-		return err
-	}
-	u.Decided = MemberOrder{Was: was}
-	for _, x := range was.Members {
-		if !slices.Contains(names, x.Name) {
-			continue
-		}
-		if !x.Down {
-			e.Note(x.Name, "runs already")
-			continue
-		}
-		m, err := e.Node(x.Name)
-		if err != nil {
-			return err
-		}
-		if there, err := etcd.Exists(ctx, m, control.MemberDir(m)); err != nil {
-			return err
-		} else if !there {
-			return lab.Failf("%s has lost its data, so it can't rejoin as the same member. Use `replace` or `repair`", x.Name)
-		}
-		process, err := m.Etcd.State(ctx)
-		if err != nil {
-			return err
-		}
-		if process.Running {
-			u.Running = append(u.Running, x.Name)
-		}
-		u.Decided.Order = append(u.Decided.Order, x.Name)
-	}
-	return nil
+// Decide implements operation.Operation.
+func (u *Unsuspend) Decide(ctx context.Context, e *lab.Env) (err error) {
+	ctx, reader := survey.Take(ctx, e)
+	u.Decided, err = decide.ForMembers(ctx, e, u.Member, (*plan.Planner).Unsuspend)
+	u.Running = reader.Records.Named(u.Decided.Order...).Where((*survey.Record).Runs).Names()
+	return err
 }
 
 func (u *Unsuspend) Steps(e *lab.Env) ([]operation.Step, error) {

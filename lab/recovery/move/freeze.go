@@ -13,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
@@ -66,7 +67,7 @@ func (s *Switch) decideFreeze(ctx context.Context, e *lab.Env, plan *SwitchPlan)
 			return lab.Failf("the path of a socket in %s on %s would be longer than %d bytes. Use method stretch", m.Host.Dir(), m.Name, maxSocketPath)
 		}
 	}
-	if v2 := state.FindV2Servers(ctx, sources); len(v2) > 0 {
+	if v2 := survey.FindV2Servers(ctx, sources); len(v2) > 0 {
 		return lab.Failf("enable-v2 is set on %s, and a snapshot has no v2 keys. Use method stretch", control.JoinNames(v2))
 	}
 	plan.Source = plan.Was.Leader
@@ -82,7 +83,7 @@ func (s *Switch) decideFreeze(ctx context.Context, e *lab.Env, plan *SwitchPlan)
 	}
 
 	r := &restore.Restore{Hosts: s.To}
-	if r.Decided.Nodes, err = r.InspectTargets(ctx, e, nil, nil); err != nil {
+	if err := r.ChooseTargets(ctx, e); err != nil {
 		return err
 	}
 	look := e.Look(ctx)

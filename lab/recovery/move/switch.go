@@ -8,8 +8,11 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
@@ -65,7 +68,8 @@ func (s *Switch) Valid() error {
 }
 
 func (s *Switch) Decide(ctx context.Context, e *lab.Env) error {
-	was, err := state.InspectForChange(ctx, e)
+	ctx, _ = survey.Take(ctx, e)
+	was, err := decide.Membership(ctx, e, plan.ToMoveData)
 	if err != nil {
 		return err
 	}
@@ -95,28 +99,45 @@ func (s *Switch) Decide(ctx context.Context, e *lab.Env) error {
 	if len(join) == 0 {
 		return lab.Failf("%s are already members. Use `shrink` to remove the others", strings.Join(s.To, ", "))
 	}
-	if err := state.CheckNewHosts(ctx, e, was, join); err != nil {
+	if err := checkJoining(ctx, e, was, join); err != nil {
 		return err
 	}
 	was.SortForChange(leave)
-	plan := SwitchPlan{Was: was, Join: join, Leave: leave}
-	if plan.Servers, err = s.decideServers(ctx, e); err != nil {
+	d := SwitchPlan{Was: was, Join: join, Leave: leave}
+	if d.Servers, err = s.decideServers(ctx, e); err != nil {
 		return err
 	}
 	if s.Method == bySnapshot {
-		if len(plan.Servers) > 0 {
+		if len(d.Servers) > 0 {
 			return lab.Failf("the API servers list the members directly, and would have to be restarted. Use method stretch")
 		}
-		err = s.decideFreeze(ctx, e, &plan)
+		err = s.decideFreeze(ctx, e, &d)
 	} else if err = was.CheckPeers(ctx, e, join); err == nil {
 		// The new members get the data of the leader, also if it leaves.
 		others := slices.DeleteFunc(slices.Clone(leave), func(name string) bool { return name == was.Leader })
-		plan.Only, err = state.CheckOnlyCopies(ctx, e, was, others, was.Leader, s.Force)
+		d.Only, err = s.checkLeaving(ctx, e, was, others)
 	}
 	if err == nil {
-		s.Decided = plan
+		s.Decided = d
 	}
 	return err
+}
+
+func checkJoining(ctx context.Context, e *lab.Env, was state.Cluster, join []string) error {
+	if err := decide.Check(ctx, e, func(p *plan.Planner) error { return p.CheckJoining(was, join) }); err != nil {
+		return err
+	}
+	return was.CheckBinaries(ctx, e, join)
+}
+
+func (s *Switch) checkLeaving(ctx context.Context, e *lab.Env, was state.Cluster, leave []string) ([]state.OnlyCopy, error) {
+	only, err := decide.With(ctx, e, func(p *plan.Planner) ([]state.OnlyCopy, error) {
+		return p.CheckOnlyCopies(was, leave, was.Leader, s.Force)
+	})
+	if err != nil {
+		return nil, err
+	}
+	return only, decide.CheckLeaving(ctx, e, leave, only)
 }
 
 func (s *Switch) Steps(e *lab.Env) ([]operation.Step, error) {

@@ -1,8 +1,10 @@
 package quorum
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -10,10 +12,11 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
-	"github.com/etcdrill/etcdrill/lab/inspect/survivor"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
-	"github.com/etcdrill/etcdrill/lab/recovery/state"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 )
 
 // MajorityPart is the name of StartMajority in journals.
@@ -22,66 +25,13 @@ const MajorityPart = "start-majority"
 // StartMajority starts the members that still have their data, if they are a majority.
 // Then nothing is lost (FE18).
 type StartMajority struct {
-	Decided MajorityPlan `yaml:"-" json:",omitzero"`
+	Decided plan.Majority `yaml:"-" json:",omitzero"`
 }
 
-// MajorityPlan is the plan of a StartMajority.
-type MajorityPlan struct {
-	Nodes []state.Node // the members to start
-	First []string     `json:",omitempty"` // a quorum of those with the longest logs, see startBest
-	Found []string     `json:",omitempty"` // what each has
-}
-
-func (s *StartMajority) Decide(ctx context.Context, e *lab.Env) error {
-	if etcd.ServesNow(ctx, e.Cluster) == nil {
-		return servesError{}
-	}
-	h, err := readHosts(ctx, e)
-	if err != nil {
-		return err
-	}
-	return s.decideDown(ctx, e, h)
-}
-
-// decideDown is Decide for a cluster that was just seen not to serve.
-func (s *StartMajority) decideDown(ctx context.Context, e *lab.Env, h hosts) error {
-	places := h.nodes
-	silent := h.silent
-	all := h.data
-	have, of, err := state.FindMajority(e, places, all)
-	if err != nil {
-		return err
-	}
-	if len(have) == 0 {
-		return lab.Failf("too few of the %d members can start with their data", of)
-	}
-	for _, p := range places {
-		if p.Old.IsKnown() && !slices.Contains(have, p.Name) && p.Old.Cluster != clusterOf(places, have[0]) {
-			return lab.Failf("%s has data from a different cluster than %s, and either may be newer", p.Name, strings.Join(have, ", "))
-		}
-	}
-	loss := "so nothing is lost"
-	if len(silent) > 0 {
-		loss = "so nothing is lost unless their disks are older than that of " + strings.Join(silent, ", ")
-	}
-	e.Note("", "%s, %s", state.DescribeMajority(have, of), loss)
-	for _, p := range places {
-		if slices.Contains(have, p.Name) {
-			s.Decided.Nodes = append(s.Decided.Nodes, p)
-		}
-	}
-	s.Decided.First = sortByLog(places, all.ByNode(e), have)[:lab.Quorum(of)]
-	if err := all.Compare(ctx); err != nil {
-		return err
-	}
-	s.Decided.Found = all.Describe()
-	return nil
-}
-
-// clusterOf is the id of the cluster whose data a node has.
-func clusterOf(places []state.Node, name string) string {
-	i := slices.IndexFunc(places, func(p state.Node) bool { return p.Name == name })
-	return places[i].Old.Cluster
+// Decide implements operation.Operation.
+func (s *StartMajority) Decide(ctx context.Context, e *lab.Env) (err error) {
+	s.Decided, err = decide.With(ctx, e, (*plan.Planner).StartMajority)
+	return err
 }
 
 func (s *StartMajority) Steps(e *lab.Env) ([]operation.Step, error) {
@@ -129,7 +79,7 @@ func (s *StartMajority) Steps(e *lab.Env) ([]operation.Step, error) {
 				return etcd.ServesNow(ctx, e.Cluster, have...)
 			})
 			if err != nil && ctx.Err() == nil {
-				err = explainNoQuorum(ctx, e, have, err)
+				err = explainNoQuorum(ctx, e, all, err)
 			}
 			return err
 		},
@@ -138,16 +88,6 @@ func (s *StartMajority) Steps(e *lab.Env) ([]operation.Step, error) {
 			return errors.Join(control.Stop(ctx, e, asleep), control.Start(ctx, e, ran))
 		},
 	}}, nil
-}
-
-// sortByLog sorts members by the end of their logs, the longest first.
-func sortByLog(places []state.Node, logs []datadir.Log, members []string) []string {
-	end := func(name string) datadir.Position {
-		return logs[slices.IndexFunc(places, func(p state.Node) bool { return p.Name == name })].End
-	}
-	out := slices.Clone(members)
-	slices.SortStableFunc(out, func(a, b string) int { return survivor.CompareEnds(end(a), end(b)) })
-	return out
 }
 
 // hashLimit is how long a member that starts waits for the hash of each other one, if it has the initial check for
@@ -182,4 +122,26 @@ func startBest(ctx context.Context, e *lab.Env, asleep, all []*lab.Node, first [
 		e.Note("", "%s. Starting the others too", err)
 	}
 	return control.Start(ctx, e, rest)
+}
+
+// explainNoQuorum says what is found when members that were started don't serve.
+func explainNoQuorum(ctx context.Context, e *lab.Env, names []string, cause error) error {
+	now := survey.Glance(e.Cluster, e.Look(ctx))
+	members := now.Records.Named(names...)
+	err := cmp.Or(now.Read(ctx, survey.Files, members...), now.Read(ctx, survey.Links, members...), plan.ExplainPartition(members))
+	if err != nil {
+		return err
+	}
+
+	var found []string
+	for _, r := range members {
+		if !r.IsReachable() {
+			found = append(found, plan.DescribeEnd(r))
+		}
+	}
+	if len(found) == 0 {
+		found = []string{"all members are running and can reach each other, so check their certificates and logs"}
+	}
+	return fmt.Errorf("%w: %s. If these members can't be fixed, `recover-quorum` with `member` continues with the data of one member",
+		cause, strings.Join(found, "; "))
 }

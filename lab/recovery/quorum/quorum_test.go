@@ -4,25 +4,13 @@ import (
 	"context"
 	"errors"
 	"net"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
-	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
-
-// The last acknowledged write may be only at the end of the longest log, so that one is started first.
-func TestSortByLog(t *testing.T) {
-	places := []state.Node{{Name: "m1"}, {Name: "m2"}, {Name: "m3"}, {Name: "m4"}}
-	logs := []datadir.Log{{End: datadir.Position{Term: 2, Index: 40}}, {End: datadir.Position{Term: 3, Index: 31}}, {End: datadir.Position{Term: 2, Index: 41}}, {}}
-	if got := sortByLog(places, logs, []string{"m1", "m2", "m3"}); !slices.Equal(got, []string{"m2", "m3", "m1"}) {
-		t.Errorf("got %q", got)
-	}
-}
 
 // awayHost is a host that can't be reached, and the etcd on it.
 type awayHost struct {
@@ -32,6 +20,7 @@ type awayHost struct {
 
 var errAway = errors.New("no answer")
 
+func (awayHost) Addr() string                                    { return "127.0.0.1" }
 func (awayHost) Name() string                                    { return "m1" }
 func (awayHost) Dial(context.Context, string) (net.Conn, error)  { return nil, errAway }
 func (awayHost) State(context.Context) (lab.ServiceState, error) { return lab.ServiceState{}, errAway }
@@ -39,7 +28,8 @@ func (awayHost) State(context.Context) (lab.ServiceState, error) { return lab.Se
 // If no host can be reached, it is unknown whether the data is gone. So no restore is advised.
 func TestSurvivorUnknown(t *testing.T) {
 	m := &lab.Node{Name: "m1", Host: awayHost{}, Etcd: lab.Etcd{Service: awayHost{}, ClientURL: "http://127.0.0.1:1", LocalURL: "http://127.0.0.1:1"}}
-	err := (&SaveSurvivor{}).Decide(t.Context(), &lab.Env{Cluster: &lab.Cluster{Nodes: []*lab.Node{m}}})
+	silence := func(context.Context, *lab.Cluster) []lab.Status { return []lab.Status{{Name: "m1"}} }
+	err := (&RecoverQuorum{}).Decide(t.Context(), &lab.Env{Cluster: &lab.Cluster{Nodes: []*lab.Node{m}}, Observe: silence})
 	if err == nil || lab.VerdictOf(err) == lab.Fail || !strings.Contains(err.Error(), "m1 can't be reached") || strings.Contains(err.Error(), "restore") {
 		t.Errorf("got %v", err)
 	}

@@ -13,9 +13,9 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
 	"github.com/etcdrill/etcdrill/lab/recovery/quorum"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
-	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
 func TestCheckChanges(t *testing.T) {
@@ -49,10 +49,10 @@ func TestMovedHosts(t *testing.T) {
 		moved     bool
 	}{{"https://10.0.0.1:2380", "10.1.0.1", true}, {"https://10.0.0.1:2380", "10.0.0.1", false}, {"https://[fd00::1]:2380", "fd00:0::1", false}, {"https://one:2380", "10.1.0.1", false}, {"http://127.0.0.1:2380", "10.1.0.1", false}} {
 		c := at(x.url, x.addr)
-		if err := state.RefuseMoved(t.Context(), c); (err != nil) != x.moved {
+		if err := decide.RefuseMoved(t.Context(), &lab.Env{Cluster: c}); (err != nil) != x.moved {
 			t.Errorf("%s on %s: %v", x.url, x.addr, err)
 		}
-		e := &lab.Env{Cluster: c}
+		e := &lab.Env{Cluster: c, Observe: func(context.Context, *lab.Cluster) []lab.Status { return nil }}
 		if !x.moved {
 			continue // the others ask the host
 		}

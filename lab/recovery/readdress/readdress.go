@@ -10,6 +10,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 	"github.com/etcdrill/etcdrill/lab/recovery/quorum"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
@@ -32,9 +34,9 @@ type Readdress struct {
 type Plan struct {
 	Token    string
 	Changes  []address.Change
-	Members  []string             // nodes with a member, the leader last
-	Peers    []PeerChange         `json:",omitempty"`
-	Majority *quorum.MajorityPlan `json:",omitempty"` // without a quorum: how the members are started
+	Members  []string       // nodes with a member, the leader last
+	Peers    []PeerChange   `json:",omitempty"`
+	Majority *plan.Majority `json:",omitempty"` // without a quorum: how the members are started
 	Hosts    []HostChange
 }
 
@@ -131,13 +133,13 @@ func (r *Readdress) planMembers(ctx context.Context, e *lab.Env, d *Plan, nodes 
 		return nil
 	case lab.VerdictOf(err) != lab.Fail:
 		return err
-	case !quorum.Serves(err) && r.Serve:
+	case !plan.Serves(err) && r.Serve:
 		e.Note("", "no member is started, because %s. Continue with `etcdrill recover-quorum`", err)
 		return nil
-	case !quorum.Serves(err):
+	case !plan.Serves(err):
 		return lab.Failf("%s. First make the old addresses work, with `serve-only`. Then run `etcdrill recover-quorum`, and `etcdrill readdress` again", err)
 	}
-	_, list, err := state.ReadMembership(ctx, e)
+	_, list, err := survey.ReadMembership(ctx, e)
 	if err != nil {
 		return err
 	}

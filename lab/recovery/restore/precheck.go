@@ -9,16 +9,21 @@ import (
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
 // Precheck refuses what Decide would refuse later, when the restore is the last part of a change and its snapshot is yet to be made
 // from the data of a member. nodes are all nodes, with their targets marked.
-func Precheck(ctx context.Context, e *lab.Env, from *lab.Node, nodes []state.Node) (datadir.Outline, error) {
-	outline, err := datadir.ReadOutline(ctx, from)
-	if err != nil {
-		return outline, err
+func Precheck(ctx context.Context, e *lab.Env, member string, nodes []state.Node) error {
+	ctx, reader := survey.Take(ctx, e)
+	source := reader.Records.Find(member)
+	if err := reader.Read(ctx, survey.Outline, source); err != nil {
+		return err
 	}
+	from := reader.Node(source)
+	outline := source.Outline
+
 	silent := *e
 	silent.Journal = nil // Decide makes the remarks
 	e = &silent
@@ -26,11 +31,11 @@ func Precheck(ctx context.Context, e *lab.Env, from *lab.Node, nodes []state.Nod
 	r := &Restore{Source: fromSurvivor, From: from.Name}
 	r.Decided.Nodes = nodes
 	r.Decided.Size = outline.Size
-	err = errors.Join(checkTargets(ctx, e, nodes), r.checkContainers(e), checkOwnLogin(e, outline.Users), r.CheckRoom(ctx, e))
+	err := errors.Join(checkTargets(ctx, e, nodes), r.checkContainers(e), checkOwnLogin(e, outline.Users), r.CheckRoom(ctx, e))
 	if err != nil {
-		return outline, err
+		return err
 	}
-	return outline, r.checkQuota(ctx, e, outline.Alarms, func() (int64, error) { return measureStored(ctx, e, from) })
+	return r.checkQuota(ctx, e, outline.Alarms, func() (int64, error) { return measureStored(ctx, e, from) })
 }
 
 // checkOwnLogin refuses data of the cluster itself, if etcdrill could not log in to it.

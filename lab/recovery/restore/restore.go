@@ -4,7 +4,6 @@ package restore
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"path"
 	"path/filepath"
@@ -17,7 +16,10 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/history"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 	"github.com/etcdrill/etcdrill/lab/salvage"
 )
@@ -83,8 +85,6 @@ type Restore struct {
 	summary *datadir.Summary
 	// account is that of a snapshot that is made from the members' files.
 	account *salvage.Account
-	// ends has the last index of each log, by node, if the snapshot was made of these logs.
-	ends map[string]uint64
 }
 
 // File is a file that a restore writes or deletes on a host.
@@ -145,7 +145,10 @@ func (r *Restore) Valid() error {
 func (r *Restore) isMemberFile() bool { return r.From != "" && r.Copy && path.IsAbs(r.File) }
 
 func (r *Restore) Decide(ctx context.Context, e *lab.Env) error {
-	if err := state.RefuseMoved(ctx, e.Cluster); err != nil {
+	if _, err := control.FindNodes(e.Cluster, r.Hosts); err != nil {
+		return err
+	}
+	if err := decide.RefuseMoved(ctx, e); err != nil {
 		return err
 	}
 	d := &r.Decided
@@ -160,8 +163,12 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env) error {
 			return err
 		}
 	}
-	look := e.Look(ctx)
-	if d.Nodes, err = r.InspectTargets(ctx, e, findLearners(content, look), findRemoved(ctx, e, look)); err != nil {
+	ctx, reader := survey.Take(ctx, e) // only now, because a large snapshot takes minutes to read
+	look := reader.Look()
+	if err := r.decideNodes(ctx, e, content); err != nil {
+		return err
+	}
+	if err := checkTargets(ctx, e, d.Nodes); err != nil {
 		return err
 	}
 	if err := r.checkContainers(e); err != nil {
@@ -173,13 +180,43 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env) error {
 	if err := r.checkLogin(ctx, e, content.Users); err != nil {
 		return err
 	}
-	if err := r.checkNeeded(ctx, e, look, content); err != nil {
-		return err
-	}
 	if err := r.decideContinuation(ctx, e, look, content); err != nil {
 		return errors.Join(r.refusal, err)
 	}
 	return nil
+}
+
+// decideNodes has the planner decide what becomes of the old cluster.
+func (r *Restore) decideNodes(ctx context.Context, e *lab.Env, content *datadir.Database) error {
+	past, err := ListRestores(e.Cluster)
+	if err != nil {
+		return err
+	}
+	request := plan.RestoreRequest{Hosts: r.Hosts, Force: r.Force, NamesNewer: r.ReadFile != nil}
+	request.Snapshot = plan.Snapshot{Revision: content.Revision, Index: content.Index, Members: content.Members}
+	for _, earlier := range past {
+		if earlier.Decided.Revision <= content.Revision {
+			request.Successors = append(request.Successors, earlier.Decided.Cluster)
+		}
+	}
+	if r.source() == fromSurvivor {
+		request.MadeOf = r.Decided.Nodes
+	}
+
+	d, err := decide.With(ctx, e, func(p *plan.Planner) (plan.Restore, error) { return p.Restore(request) })
+	r.Follow(d)
+	for _, text := range d.Remarks {
+		r.remark(e, "%s", text)
+	}
+	return err
+}
+
+// Follow takes over what the planner has decided.
+func (r *Restore) Follow(d plan.Restore) {
+	r.Decided.Nodes = d.Nodes
+	r.Decided.Served = d.Served
+	r.Decided.Down = d.Down
+	r.refusal = d.Refusal
 }
 
 // decideContinuation decides how the restored cluster continues the old one.
@@ -208,7 +245,7 @@ func (r *Restore) decideContinuation(ctx context.Context, e *lab.Env, look []lab
 		return err
 	}
 	r.remarkContent(e, content)
-	if v2 := state.DescribeV2Keys(ctx, r.affectedNodes(e)); v2 != "" {
+	if v2 := survey.DescribeV2Keys(ctx, r.affectedNodes(e)); v2 != "" {
 		d.V2 = true
 		r.remark(e, "%s", v2)
 	}
@@ -252,69 +289,13 @@ func (r *Restore) ChooseIdentities(e *lab.Env, known knownClusters) error {
 	return nil
 }
 
-// findLearners finds the learners by their member ids. Members that answer know it best;
-// for the others the snapshot tells.
-func findLearners(content *datadir.Database, look []lab.Status) map[string]bool {
-	out := map[string]bool{}
-	for _, m := range content.Members {
-		out[m.HexID()] = m.Learner
-	}
-	for _, s := range look {
-		if s.Up && s.Role != "" {
-			out[s.ID] = s.Role == "learner"
-		}
-	}
-	return out
-}
-
-// findRemoved finds the nodes that are no members, although they may have the data of one. Without a
-// leader that is not known, and neither in a split brain.
-func findRemoved(ctx context.Context, e *lab.Env, look []lab.Status) map[string]bool {
-	out := map[string]bool{}
-	if _, found := lab.FindLeader(look); !found || !slices.ContainsFunc(look, func(s lab.Status) bool { return s.Absent }) {
-		return out
-	}
-	split := state.FindSeparate(ctx, e, look)
-	for _, s := range look {
-		out[s.Name] = s.Absent && split.SideOf(s.Name) != 0
-	}
-	return out
-}
-
-// InspectTargets reads the state of all nodes and decides which become members. A
-// restored member always votes (FE14), so a learner is only a target if `hosts` names
-// it. The same is true for nodes whose member was removed.
-func (r *Restore) InspectTargets(ctx context.Context, e *lab.Env, learners, removed map[string]bool) ([]state.Node, error) {
-	places := make([]state.Node, len(e.Nodes))
-	if _, err := control.FindNodes(e.Cluster, r.Hosts); err != nil {
-		return nil, err
-	}
-	err := lab.Each(e.Nodes, func(i int, m *lab.Node) error {
-		p, err := state.AskTwice(ctx, e, func(ctx context.Context) (state.Node, error) { return state.InspectNode(ctx, m) })
-		if errors.Is(err, lab.ErrNoHost) && !slices.Contains(r.Hosts, m.Name) {
-			e.Note(m.Name, "is left out, because its host is not in the host list. Wipe its disk before you turn it on again")
-			places[i] = state.Node{Name: m.Name, Away: true}
-			return nil
-		}
-		if err != nil && len(r.Hosts) > 0 && !slices.Contains(r.Hosts, m.Name) {
-			e.Note(m.Name, "can't be reached, and is left out. Wipe its disk before you turn it on again (%s)", err)
-			p, err = state.Node{Name: m.Name, Away: true}, nil
-		}
-		if err != nil && len(r.Hosts) == 0 && lab.VerdictOf(err) != lab.Fail {
-			err = fmt.Errorf("%w. To restore without %s, name the other nodes with `hosts`", err, m.Name)
-		}
-		p.Target = slices.Contains(r.Hosts, m.Name) || len(r.Hosts) == 0 && !removed[m.Name] && (p.Config || p.Old.HasData())
-		if p.Target && len(r.Hosts) == 0 && p.Old.IsKnown() && learners[p.Old.Member] {
-			e.Note(m.Name, "is a learner, but restored members always vote, so it is fenced. Add it back after the restore")
-			p.Target = false
-		}
-		places[i] = p
-		return err
-	})
+// ChooseTargets decides only which nodes become members, for a restore whose snapshot is saved later.
+func (r *Restore) ChooseTargets(ctx context.Context, e *lab.Env) (err error) {
+	r.Decided.Nodes, err = decide.With(ctx, e, func(p *plan.Planner) ([]state.Node, error) { return p.ChooseTargets(r.Hosts, nil) })
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return places, checkTargets(ctx, e, places)
+	return checkTargets(ctx, e, r.Decided.Nodes)
 }
 
 // newJoin returns the cluster settings of the restored members. They start with data. One that loses it

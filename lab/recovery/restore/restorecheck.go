@@ -25,64 +25,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
-// checkNeeded finds out whether the restore is refused without `force`: if the cluster is running,
-// if a majority of its members could start again without a loss (FE18), or if a member has writes
-// that the snapshot lacks.
-func (r *Restore) checkNeeded(ctx context.Context, e *lab.Env, look []lab.Status, content *datadir.Database) error {
-	for _, s := range look {
-		if s.Up && s.Leader != "" && !s.Absent {
-			r.Decided.Served = etcd.ServesNow(ctx, e.Cluster) == nil
-			break
-		}
-	}
-	if r.source() == fromSurvivor {
-		r.relyOnDown(r.ends)
-		if r.Decided.Served {
-			return lab.Failf("the cluster has a quorum again")
-		}
-	}
-	ofBackup := r.ReadFile != nil
-	if r.Force && (r.Decided.Served || !ofBackup) {
-		return nil
-	}
-	if r.Decided.Served {
-		r.refusal = lab.Failf("the cluster is running, and a restore would lose all writes after the snapshot. `force` restores it anyway")
-		return nil
-	}
-	if !r.Force {
-		all, err := state.ReadData(ctx, e, r.Decided.Nodes)
-		if err != nil {
-			return err
-		}
-		have, of, err := state.FindMajority(e, r.Decided.Nodes, all)
-		if err != nil {
-			return err
-		}
-		r.relyOnDown(listEnds(all.Nodes, all.Logs))
-		if len(have) > 0 {
-			r.refusal = lab.Failf("%s. `recover-quorum` starts the cluster without data loss. `force` restores the snapshot anyway", state.DescribeMajority(have, of))
-			return nil
-		}
-	}
-	newer, err := r.findNewerWrites(ctx, e, content)
-	if err != nil || len(newer) == 0 {
-		return err
-	}
-	if r.Force {
-		for _, text := range newer {
-			r.remark(e, "%s", text)
-		}
-		return nil
-	}
-	r.refusal = lab.Failf("%s. `recover-quorum` keeps the members' writes. `force` restores the snapshot anyway", strings.Join(newer, ". "))
-	return nil
-}
-
 // checkTargets refuses nodes that can't become members.
 func checkTargets(ctx context.Context, e *lab.Env, nodes []state.Node) error {
-	if !slices.ContainsFunc(nodes, func(p state.Node) bool { return p.Target }) {
-		return lab.Failf("no host has a configuration or data. Name the hosts to restore on with `hosts`")
-	}
 	return lab.Each(nodes, func(i int, p state.Node) error {
 		m := e.Nodes[i]
 		if p.Target && !p.Old.HasData() {
@@ -111,7 +55,7 @@ func checkTargets(ctx context.Context, e *lab.Env, nodes []state.Node) error {
 // checkTools refuses hosts whose tools can't restore the snapshot. A lab that is read-only has no tools there, and
 // only shows the plan.
 func (r *Restore) checkTools(ctx context.Context, e *lab.Env, look []lab.Status, content *datadir.Database) error {
-	if e.Spec.IsReadOnly() {
+	if !e.Spec.Target().CanWrite {
 		return nil
 	}
 	err := lab.Each(r.targets(e), func(_ int, m *lab.Node) error {
@@ -131,7 +75,7 @@ func (r *Restore) checkTools(ctx context.Context, e *lab.Env, look []lab.Status,
 func (r *Restore) checkContainers(e *lab.Env) error {
 	for _, m := range r.affectedNodes(e) {
 		switch {
-		case !m.Etcd.InContainer:
+		case !m.Etcd.Restriction.NoReconfigure:
 		case r.Quota > 0:
 			return lab.Failf("%s runs in a container, so `quota` can't be set. Set quota-backend-bytes where the container is defined", m.Name)
 		case !r.nodeState(m).Target:

@@ -18,7 +18,7 @@ func (r *Restore) writeConfigs(ctx context.Context, e *lab.Env, all []*lab.Node)
 	j := r.newJoin(e)
 	return lab.Each(all, func(_ int, m *lab.Node) error {
 		p, kept := r.nodeState(m), path.Join(control.DirsOf(m, r.Decided.Token).Before, "etcd.yaml")
-		if m.Etcd.InContainer { // its data has the new members
+		if m.Etcd.Restriction.NoReconfigure { // its data has the new members
 			return r.writeFiles(ctx, e, m)
 		}
 		if p.Config {

@@ -11,7 +11,9 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
@@ -45,29 +47,12 @@ func (r *Restore) describeLoss() string {
 			d.Revision))
 	}
 	if len(unread) > 0 {
-		losses = append(losses, state.DescribeUnread(unread))
+		losses = append(losses, plan.DescribeUnread(unread))
 	}
 	if d.V2 {
-		losses = append(losses, state.GivesUpV2)
+		losses = append(losses, plan.GivesUpV2)
 	}
 	return strings.Join(losses, "; ")
-}
-
-// listEnds lists the last index of each log that could be read, by node.
-func listEnds(nodes []*lab.Node, logs []datadir.Log) map[string]uint64 {
-	ends := map[string]uint64{}
-	for i, m := range nodes {
-		ends[m.Name] = logs[i].End.Index
-	}
-	return ends
-}
-
-// relyOnDown makes the plan hold only as long as the logs get no more writes.
-func (r *Restore) relyOnDown(ends map[string]uint64) {
-	r.Decided.Down = true
-	for i, p := range r.Decided.Nodes {
-		r.Decided.Nodes[i].End = ends[p.Name]
-	}
 }
 
 // verifyStillDown refuses to stop a cluster that has come back since the plan was made.
@@ -259,7 +244,7 @@ func ReadOnlyCopy(ctx context.Context, m *lab.Node, dir string, clusters []strin
 func findKeptV2Keys(ctx context.Context, data *lab.Node) (datadir.OnlyCopy, error) {
 	log, err := datadir.ReadStoredLog(ctx, data)
 	keys := datadir.FindV2Keys(ctx, data, log)
-	if !keys.Any() && len(state.FindV2Servers(ctx, []*lab.Node{data})) == 0 {
+	if !keys.Any() && len(survey.FindV2Servers(ctx, []*lab.Node{data})) == 0 {
 		return datadir.OnlyCopy{}, err // newer etcd versions may have no such store
 	}
 	return keys, err

@@ -102,7 +102,10 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 			},
 			Verify: func(ctx context.Context, e *lab.Env) error { return r.verifyNewCluster(ctx, e, targets) },
 			Undo: func(ctx context.Context, e *lab.Env) error {
-				return errors.Join(control.Stop(ctx, e, all), control.VerifyStopped(ctx, targets), r.changeLoginBack(e))
+				if err := control.Stop(ctx, e, all); err != nil {
+					return err
+				}
+				return errors.Join(control.VerifyStopped(ctx, targets), r.changeLoginBack(e))
 			},
 			NoReturn: "the new cluster may have accepted writes",
 		},

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/history"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 	"github.com/etcdrill/etcdrill/lab/salvage"
 )
 
@@ -25,6 +26,27 @@ import (
 // so its Secrets are as readable as before.
 func OfRemains() *Restore {
 	return &Restore{Source: fromSalvage, Force: true, Foreign: true, LoseSecrets: true}
+}
+
+// For makes the restore that `recover` asks for. r has the snapshot that the user has given, if any.
+func (r *Restore) For(request plan.Request) *Restore {
+	op := OfRemains()
+	op.Inexact = true
+	op.Sources = request.Members
+	switch request.Action {
+	case plan.SalvageAll:
+		op.File = r.File
+		op.Store = r.Store
+		op.Identity = r.Identity
+		op.Foreign = r.File == ""
+	case plan.SalvagePart:
+		op.Instead = &request.Copy
+	default:
+		*op = *r
+		op.Force = r.Force || request.Force
+	}
+	op.Hosts = request.Hosts
+	return op
 }
 
 func (r *Restore) withSalvaged(ctx context.Context, e *lab.Env, snapshot string, do func(file string) error) (err error) {
@@ -83,7 +105,7 @@ func (r *Restore) copyFiles(ctx context.Context, e *lab.Env, to string) error {
 			err = datadir.CopyFiles(ctx, m, state.Running, filepath.Join(to, m.Name))
 		}
 		if errors.Is(err, lab.ErrNoHost) || err != nil && len(r.Hosts) > 0 && !slices.Contains(r.Hosts, m.Name) {
-			return os.RemoveAll(filepath.Join(to, m.Name)) // it is left out, see InspectTargets
+			return os.RemoveAll(filepath.Join(to, m.Name)) // it is left out, as in the plan
 		}
 		return err
 	})

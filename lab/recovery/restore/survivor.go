@@ -8,15 +8,18 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
-	"github.com/etcdrill/etcdrill/lab/inspect/survivor"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
-// OfSurvivor makes the restore of a snapshot that will be made on a node from the logs of a survey. It can decide after UseSaved.
+// OfSurvivor makes the restore of a snapshot that will be made on a node, for the nodes of plan.Quorum. It can decide after UseSaved.
 // It is the cluster's own data, so its Secrets are as readable as before.
-func OfSurvivor(node, file string, all survivor.Set) *Restore {
-	return &Restore{Source: fromSurvivor, From: node, File: file, Force: true, LoseSecrets: true, ends: listEnds(all.Nodes, all.Logs)}
+func OfSurvivor(node, file string, nodes []state.Node) *Restore {
+	r := &Restore{Source: fromSurvivor, From: node, File: file, Hosts: plan.Targets(nodes), Force: true, LoseSecrets: true}
+	r.Decided.Nodes = nodes
+	return r
 }
 
 // UseSaved tells the restore what is in the survivor's snapshot.

@@ -8,151 +8,63 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/gate"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 	"github.com/etcdrill/etcdrill/lab/recovery/quorum"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
-	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
 // KeepSide continues with the data of one side, and sets aside that of the others.
 type KeepSide struct {
-	Way    state.Way                             // the second plan finds it anew
-	Backup func(context.Context, *lab.Env) error // see operation.Options
+	Keep []string // the members of that side
+	// Backup returns operation.Options.Backup for the operation that lets the others rejoin.
+	Backup func(operation string) func(context.Context, *lab.Env) error
 
-	planned bool
+	side    plan.Side
 	isolate Isolate
-	unread  []string // members without a host
-	losesV2 bool
 }
 
 // Operation names the operation that lets the other members rejoin.
 func (k *KeepSide) Operation() string {
-	if k.Way.Rebuild {
+	if k.side.Rebuild {
 		return "recover-quorum"
 	}
 	return "replace"
 }
 
-// Plan counts what the other sides have.
-func (k *KeepSide) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
-	if err := k.findWay(ctx, e); err != nil {
-		return gate.Plan{}, err
+// Plan implements gate.Change.
+func (k *KeepSide) Plan(ctx context.Context, e *lab.Env) (offered gate.Plan, err error) {
+	ctx, _ = survey.Take(ctx, e)
+	k.side, err = decide.With(ctx, e, func(p *plan.Planner) (plan.Side, error) { return p.KeepSide(k.Keep) })
+	if errors.Is(err, plan.ErrNoSide) {
+		err = &gate.OutdatedError{}
 	}
-	way := k.Way
-	others, err := control.FindNodes(e.Cluster, way.Others)
+	last := "replace " + strings.Join(k.side.Others, ", ") + " on its own host"
+	if err == nil && k.side.Rebuild {
+		last = "rebuild all members from the newest data of " + strings.Join(k.Keep, ", ")
+		err = restore.Precheck(ctx, e, k.Keep[0], k.side.Nodes) // the members of a side have the same users and keys
+	}
 	if err != nil {
-		return gate.Plan{}, err
+		return offered, err
 	}
 
-	if err := k.checkMembers(others[0]); err != nil {
-		return gate.Plan{}, err
+	k.isolate = Isolate{Stop: k.side.Stop, Start: k.side.Start}
+	if k.side.Empty {
+		k.isolate.Empty = k.side.Others
 	}
-
-	var losses []string
-	k.isolate = Isolate{Stop: way.Stop, Start: way.Start}
-	if way.Empty && verifyEmpty(ctx, others) == nil {
-		k.isolate.Empty = way.Others
-	} else {
-		losses = append(losses, "the writes that are only on "+control.JoinNames(others))
-	}
-
-	last := "replace " + control.JoinNames(others) + " on its own host"
-	if way.Rebuild {
-		last = "rebuild all members from the newest data of " + strings.Join(way.Keep, ", ")
-		more, err := k.countRebuildLosses(ctx, e)
-		if err != nil {
-			return gate.Plan{}, err
-		}
-		losses = append(losses, more...)
-	}
-
-	plan, err := (&operation.Change{Name: k.Operation(), New: func() operation.Operation { return &k.isolate }}).Plan(ctx, e)
-	plan.Source = way.Keep
-	plan.Steps = append(plan.Steps, last)
-	plan.Loss.Writes = losses
-	return plan, err
-}
-
-func (k *KeepSide) findWay(ctx context.Context, e *lab.Env) error {
-	if !k.planned {
-		k.planned = true
-		return nil
-	}
-	_, ways := state.FindWays(ctx, e.Cluster, e.Look(ctx))
-	for _, way := range ways {
-		if slices.Equal(way.Keep, k.Way.Keep) {
-			k.Way = way
-			return nil
-		}
-	}
-	return &gate.OutdatedError{}
-}
-
-// countRebuildLosses names what a rebuild gives up beside the other sides.
-func (k *KeepSide) countRebuildLosses(ctx context.Context, e *lab.Env) (losses []string, err error) {
-	nodes, _, err := state.InspectNodes(ctx, e)
-	if err != nil {
-		return nil, err
-	}
-	survey, err := state.ReadData(ctx, e, nodes)
-	if err != nil {
-		return nil, err
-	}
-
-	if err := k.checkRebuild(ctx, e, nodes); err != nil {
-		return nil, err
-	}
-	k.unread = nil
-	for i, log := range survey.ByNode(e) {
-		hasUnreadLog := log.End == datadir.Position{} && slices.Contains(survey.Nodes, e.Nodes[i])
-		if nodes[i].Away || hasUnreadLog {
-			k.unread = append(k.unread, nodes[i].Name)
-		}
-	}
-	if len(k.unread) > 0 {
-		losses = append(losses, state.DescribeUnread(k.unread))
-	}
-
-	k.losesV2 = state.DescribeStoredV2Keys(ctx, survey) != ""
-	if k.losesV2 {
-		losses = append(losses, state.GivesUpV2)
-	}
-	return losses, nil
-}
-
-// checkMembers refuses before the stray member is stopped a member list with which it could not be replaced.
-func (k *KeepSide) checkMembers(stray *lab.Node) error {
-	for _, m := range k.Way.Members {
-		switch {
-		case k.Way.Rebuild:
-		case m.Learner:
-			return lab.Failf("%s could not join again, because member %s is a learner. Promote or remove that first", stray.Name, m.HexID())
-		case !m.Started() && !slices.Contains(m.PeerURLs, stray.Etcd.PeerURL):
-			return lab.Failf("%s could not join again, because member %s has never started. Remove that first", stray.Name, m.HexID())
-		}
-	}
-	return nil
-}
-
-// checkRebuild refuses before any member is stopped what the rebuild would refuse. The members of a side have the same users and keys.
-func (k *KeepSide) checkRebuild(ctx context.Context, e *lab.Env, nodes []state.Node) error {
-	kept, err := e.Node(k.Way.Keep[0])
-	if err != nil {
-		return err
-	}
-	for i, p := range nodes {
-		nodes[i].Target = p.Config || p.Old.HasData()
-	}
-	_, err = restore.Precheck(ctx, e, kept, nodes)
-	return err
+	offered, err = (&operation.Change{Name: k.Operation(), New: func() operation.Operation { return &k.isolate }}).Plan(ctx, e)
+	offered.Source = k.Keep
+	offered.Steps = append(offered.Steps, last)
+	offered.Loss.Writes = k.side.ListLosses()
+	return offered, err
 }
 
 // Apply isolates the side and lets the others rejoin. If that is refused, the members run as before.
@@ -187,16 +99,16 @@ func (k *KeepSide) rejoin(ctx context.Context, permit gate.Permit) error {
 		return &operation.RefusedError{Cause: err}
 	}
 
-	options := operation.Options{Backup: k.Backup}
-	if !k.Way.Rebuild {
-		other := lab.Selector{Text: k.Way.Others[0]}
+	options := operation.Options{Backup: k.Backup(k.Operation())}
+	if !k.side.Rebuild {
+		other := lab.Selector{Text: k.side.Others[0]}
 		options.Planned = func(string, []operation.Step) error { return nil } // it gives up only that member's data
 		return operation.RunPart(ctx, permit, k.Operation(), &members.Replace{Member: other, With: other, Force: true}, options)
 	}
 
-	rebuild := &quorum.RecoverQuorum{Member: lab.Selector{Text: strings.Join(k.Way.Keep, ",")}}
+	rebuild := &quorum.RecoverQuorum{Member: lab.Selector{Text: strings.Join(k.side.Keep, ",")}}
 	options.Planned = func(string, []operation.Step) error {
-		if more := k.findUnconfirmed(rebuild); more != "" {
+		if more := k.side.FindUnconfirmed(rebuild.Decided()); more != "" {
 			return &operation.RefusedError{Cause: lab.Failf("the rebuild would also give up %s, which was not confirmed", more)}
 		}
 		return nil
@@ -212,21 +124,4 @@ func (k *KeepSide) waitForStarted(ctx context.Context, e *lab.Env) error {
 	ctx, cancel := e.WithTimeout(ctx, control.ServerLimit)
 	defer cancel()
 	return control.WaitReady(ctx, e, started)
-}
-
-// findUnconfirmed names what a decided rebuild gives up beyond the plan.
-func (k *KeepSide) findUnconfirmed(rebuild *quorum.RecoverQuorum) string {
-	survivor, ok := rebuild.Parts()[0].Operation.(*quorum.SaveSurvivor)
-	if !ok {
-		return "what can't be salvaged from damaged files"
-	}
-	if survivor.Decided.V2 && !k.losesV2 {
-		return "v2 keys"
-	}
-	for _, name := range survivor.Decided.GivenUp() {
-		if !slices.Contains(k.Way.Others, name) && !slices.Contains(k.unread, name) {
-			return "writes on " + name
-		}
-	}
-	return ""
 }

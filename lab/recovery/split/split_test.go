@@ -3,7 +3,6 @@ package split_test
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -11,7 +10,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/split"
-	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
 func TestMain(m *testing.M) { labtest.Main(m) }
@@ -29,23 +27,11 @@ func TestSideIsCountedAfterItHasStopped(t *testing.T) {
 	b.Has(t, "order/1", "paid")
 }
 
-func TestPlanCountsASideThatTheSurveyFoundEmpty(t *testing.T) {
+func TestPlanIsOutdatedWithoutASplitBrain(t *testing.T) {
 	t.Parallel()
-	b := labtest.Up(t, 1, 1, nil)
-	way := state.Way{Keep: []string{"m2"}, Others: []string{"m1"}, Stop: []string{"m1"}, Empty: true}
-	plan, err := (&split.KeepSide{Way: way}).Plan(t.Context(), b.Env)
-	if err != nil || len(plan.Loss.Writes) > 0 {
-		t.Fatalf("an empty side gives up %q: %v", plan.Loss.Writes, err)
-	}
-
-	b.Put(t, "order/1", "paid")
-	keep := &split.KeepSide{Way: way}
-	plan, err = keep.Plan(t.Context(), b.Env)
-	if err != nil || !slices.Equal(plan.Loss.Writes, []string{"the writes that are only on m1"}) {
-		t.Fatalf("a side with a key gives up %q: %v", plan.Loss.Writes, err)
-	}
-
+	b := labtest.Up(t, 1, 0, nil)
+	keep := &split.KeepSide{Keep: []string{"m1"}}
 	if _, err := keep.Plan(t.Context(), b.Env); !errors.As(err, new(*gate.OutdatedError)) {
-		t.Errorf("the second plan finds no split brain, and says %v", err)
+		t.Errorf("the plan finds no split brain, and says %v", err)
 	}
 }

@@ -14,23 +14,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 )
 
-// RefuseMoved refuses to replace the data of members only because they can't find each other. They can, if their
-// hosts keep the old addresses working.
-func RefuseMoved(ctx context.Context, c *lab.Cluster) error {
-	moved := address.FindMoved(ctx, c)
-	for _, change := range moved {
-		m, err := c.Node(change.Node)
-		if err != nil {
-			return err
-		}
-		if kept, err := address.ListKept(ctx, m.Host); err != nil || !slices.Contains(kept, change.Old) {
-			return lab.Failf("the hosts have new addresses: %s. The members can't find each other. Use `readdress`. %s",
-				address.DescribeMoves(moved), address.UnlessRouted)
-		}
-	}
-	return nil
-}
-
 // ListPorts lists the ports at which the etcd of a node listens, but not at its new address.
 func ListPorts(m *lab.Node) (out []string) {
 	if m.Etcd.Service == nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 )
 
@@ -27,7 +28,7 @@ func (s Cluster) CheckPeers(ctx context.Context, e *lab.Env, join []string) erro
 	if err != nil {
 		return err
 	}
-	_, l, err := ReadMembership(ctx, e)
+	_, l, err := survey.ReadMembership(ctx, e)
 	if err != nil {
 		return err
 	}

@@ -18,7 +18,7 @@ type Member struct {
 	Learner bool   `json:",omitempty"`
 	Down    bool   `json:",omitempty"` // it did not answer when the operation was planned
 	Version string `json:",omitempty"` // its release then, such as 3.7.3; empty if it was down
-	Stays   bool   `json:",omitempty"` // etcd would not start any more after its removal, see markStaying
+	Stays   bool   `json:",omitempty"` // etcd would not start any more after its removal (FE64)
 	PeerURL string `json:",omitempty"` // URL that it gets before others join; empty if it keeps its own
 }
 
@@ -36,6 +36,11 @@ func (r MemberList) Names() []string {
 		out = append(out, x.Name)
 	}
 	return out
+}
+
+// Up names the members that answered.
+func (r MemberList) Up() []string {
+	return slices.DeleteFunc(slices.Clone(r), func(x Member) bool { return x.Down }).Names()
 }
 
 // WithMember returns the list with a member added, or replaced if the name is in it.

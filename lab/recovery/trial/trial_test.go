@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
-	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/recovery/trial"
 )
 
@@ -25,7 +25,10 @@ func TestCopyShowsDamageAndLeavesNothing(t *testing.T) {
 	if err := etcd.Stop(ctx, l.Env, m); err != nil {
 		t.Fatal(err)
 	}
-	server := found.ReadNode(ctx, l.Cluster, m, lab.Status{}).Servers[0]
+	server := found.ServerOf(survey.Record{}, m.Etcd.DataDir)
+	if err := server.ReadFiles(ctx, m); err != nil {
+		t.Fatal(err)
+	}
 	temp := t.TempDir()
 	t.Setenv("TMPDIR", temp)
 	t.Setenv("ETCD_WAL_DIR", filepath.Join(temp, "real"))

@@ -11,7 +11,9 @@ import (
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/pki"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
@@ -40,7 +42,7 @@ func (r *Rotate) Decide(ctx context.Context, e *lab.Env) error {
 	if err := control.RequireOwnMembers(e); err != nil {
 		return err
 	}
-	was, err := state.InspectWithoutAlarms(ctx, e)
+	was, err := decide.Membership(ctx, e, plan.ToRestart)
 	if err != nil {
 		return err
 	}

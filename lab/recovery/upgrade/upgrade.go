@@ -17,9 +17,12 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/release"
 	"github.com/etcdrill/etcdrill/lab/inspect/knownbugs"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 	"github.com/etcdrill/etcdrill/lab/versions"
 )
@@ -70,13 +73,13 @@ func (u *Upgrade) Decide(ctx context.Context, e *lab.Env) error {
 	if d.Tools, size, err = findTools(dir); err != nil {
 		return err
 	}
-	_, list, err := state.ReadMembership(ctx, e)
+	_, list, err := survey.ReadMembership(ctx, e)
 	if err != nil {
 		return err
 	}
 	var o obstacles
 	u.refusal = control.RequireOwnMembers(e)
-	d.Was, err = state.InspectWithoutAlarms(ctx, e)
+	d.Was, err = decide.Membership(ctx, e, plan.ToRestart)
 	o.addError("", err)
 	whole := err == nil || len(d.Was.Members) == len(list.Members) // an alarm is no reason not to look
 

@@ -14,10 +14,10 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
-	"github.com/etcdrill/etcdrill/lab/recovery/state"
 	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
@@ -196,7 +196,7 @@ func waitForDowngradeEnd(ctx context.Context, e *lab.Env, members []*lab.Node) e
 func (c builder) enableDowngrade(from, minor string) {
 	now := c.Members
 	ctl := func(ctx context.Context, e *lab.Env, settled string, args ...string) error {
-		up, _, err := state.ReadMembership(ctx, e)
+		up, _, err := survey.ReadMembership(ctx, e)
 		if err != nil {
 			return err
 		}

@@ -1,0 +1,234 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
+)
+
+// tellTime is the time limit for reading the state of a host, which may not answer.
+const tellTime = 30 * time.Second
+
+// Inspect makes the index of the present lab, without data. Host.Problem says why a
+// host could not be read.
+func Inspect(ctx context.Context, e *lab.Env) (*Backup, error) {
+	ctx, reader := survey.Take(ctx, e)
+	if err := reader.Read(ctx, survey.Quorum); err != nil {
+		return nil, err
+	}
+	return newIndex(ctx, e)
+}
+
+// newIndex takes a cluster to serve only if the survey in ctx has shown that.
+func newIndex(ctx context.Context, e *lab.Env) (*Backup, error) {
+	b := newBackup(e, "")
+	ctx, b.survey = survey.Take(ctx, e)
+	if err := b.survey.Read(ctx, survey.Host, b.survey.Records...); err != nil {
+		return nil, err
+	}
+	nodes := kube.WithControlPlanes(e.Cluster)
+	b.Hosts = make([]Host, len(nodes))
+	_ = lab.Each(nodes, func(i int, m *lab.Node) error {
+		b.Hosts[i] = b.newHost(ctx, e, m)
+		return nil
+	})
+	if err := cmp.Or(b.setRoles(ctx), ctx.Err()); err != nil {
+		return nil, err
+	}
+
+	for _, h := range b.Hosts {
+		b.Names = append(b.Names, h.Name)
+		if h.Problem != "" {
+			b.Missing = append(b.Missing, fmt.Sprintf("host %s: %s", h.Name, h.Problem))
+		}
+	}
+	return b, b.readTokens(e)
+}
+
+// newHost has what the survey knows of a node, and the files with its settings.
+func (b *Backup) newHost(ctx context.Context, e *lab.Env, m *lab.Node) Host {
+	h := Host{Name: m.Name, Backup: b.ID, Peer: m.Etcd.PeerURL, Client: m.Etcd.ClientURL}
+	if name := m.MemberName(); name != m.Name {
+		h.Known = name
+	}
+	if r := b.survey.Records.Find(m.Name); r != nil { // the others have no etcd
+		h.setMember(r)
+	}
+	if h.Problem != "" {
+		return h
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(tellTime))
+	defer cancel()
+	if err := h.readSettings(ctx, m); err != nil {
+		h.Problem = err.Error()
+		h.readFailed = errors.As(err, new(*lab.ExitError))
+	}
+	return h
+}
+
+func (h *Host) setMember(r *survey.Record) {
+	if status := r.Answer.Status; status.Up {
+		h.Version = status.Version
+		h.Member = status.ID
+	}
+	h.Running = r.Runs()
+	h.Holds = r.Identity
+	h.Problem = r.Unmovable
+	if r.Unread != nil {
+		h.Running = r.Unread.Running
+		h.Problem = r.Unread.Why
+		h.readFailed = r.Unread.Answered
+	}
+}
+
+// setRoles uses the member list of the leader, or else of any voter that answers, or else the logs.
+func (b *Backup) setRoles(ctx context.Context) error {
+	answering := b.survey.Records.Where(func(r *survey.Record) bool { return r.IsReachable() && !r.Answer.Status.Absent })
+	if err := b.survey.Read(ctx, survey.OwnList, answering...); err != nil {
+		return err
+	}
+	b.Served = b.survey.Serves
+	answering = answering.Where(func(r *survey.Record) bool { return len(r.Members) > 0 })
+	leader, _ := lab.FindLeader(b.survey.Look())
+	witness := cmp.Or(slices.Concat(answering.Named(leader.Name), answering)...)
+	if witness == nil {
+		return b.inferRoles(ctx)
+	}
+
+	b.Cluster = witness.Cluster
+	for _, l := range witness.Members {
+		if l.Node == nil {
+			b.Missing = append(b.Missing, fmt.Sprintf("member %s, %s: none of these hosts has its URLs: %s",
+				l.Name, l.HexID(), strings.Join(l.PeerURLs, ", ")))
+			continue
+		}
+		b.Host(l.Node.Name).setRole(l.HexID(), !l.Learner)
+	}
+	return nil
+}
+
+func (h *Host) setRole(id string, votes bool) {
+	h.Member = id
+	h.Role = Learner
+	if votes {
+		h.Role = Voter
+	}
+}
+
+// inferRoles finds the members of a cluster in which none answers: the hosts with
+// data of the cluster with the longest log, and those that have a configuration but
+// lost their data.
+func (b *Backup) inferRoles(ctx context.Context) error {
+	all := b.survey.Records
+	if err := b.survey.Read(ctx, survey.Logs, all...); err != nil {
+		return err
+	}
+	var longest datadir.Log
+	if known := all.Where(func(r *survey.Record) bool { return r.Identity.IsKnown() }).SortByLog(); len(known) > 0 {
+		longest = known[0].Log
+		b.Cluster = known[0].Identity.Cluster
+	}
+	for _, r := range all {
+		switch h := b.Host(r.Name); {
+		case r.Identity.IsKnown() && r.Identity.Cluster == b.Cluster:
+			h.setRole(r.Identity.Member, len(longest.Voters) == 0 || r.Votes(longest))
+		case slices.ContainsFunc(h.Files, func(f File) bool { return f.Kind == Config }):
+			h.Role = Voter
+		}
+	}
+	return nil
+}
+
+// readTokens reads the cluster token from the configurations. A member that joined
+// later may have another one.
+func (b *Backup) readTokens(e *lab.Env) error {
+	for i := range b.Hosts {
+		h := &b.Hosts[i]
+		for _, f := range h.Files {
+			if f.Kind != Config || h.Role == "" {
+				continue
+			}
+			c, err := settings.Parse(e.Nodes[i], f.plain)
+			if err != nil {
+				return err
+			}
+			token := fmt.Sprint(c.Get("initial-cluster-token"))
+			if b.Token == "" {
+				b.Token = token
+			}
+			if token != b.Token {
+				h.Token = token
+			}
+		}
+	}
+	return nil
+}
+
+// list lists the files of a host for a backup, with their kinds: the configuration and
+// other files in its directory, certificates, keys, and systemd units that use the
+// configuration.
+const list = `[ -n "$3" ] || exit 0 # an adopted member without a configuration file
+can_list "$1"
+for f in "$1"/*.yaml "$1"/*.yml "$1"/*.conf "$1"/*.env; do if [ -f "$f" ]; then echo "beside $f"; fi; done
+if [ -n "$2" ] && can_list "$2"; then for f in "$2"/*.crt "$2"/*.key "$2"/*.pem; do if [ -f "$f" ]; then echo "pki $f"; fi; done; fi
+need grep
+grep -lsF -- "$3" /etc/systemd/system/*.service | must sed 's/^/unit /'
+:`
+
+// readSettings reads the files of etcd and of the control plane.
+func (h *Host) readSettings(ctx context.Context, m *lab.Node) error {
+	if m.Etcd.Service != nil {
+		if err := h.readEtcdFiles(ctx, m); err != nil {
+			return err
+		}
+	}
+	settings, err := controlplane.ReadSettings(ctx, m)
+	for _, f := range settings {
+		kind := Beside
+		if f.Secret {
+			kind = PKI
+		}
+		h.Files = append(h.Files, File{Path: f.Path, Kind: kind, Kube: true, Size: int64(len(f.Data)), SHA256: checksum(f.Data), plain: f.Data})
+	}
+	return err
+}
+
+func (h *Host) readEtcdFiles(ctx context.Context, m *lab.Node) error {
+	out, err := m.Host.Run(ctx, hostfs.Read(list, path.Dir(m.Etcd.Config), m.Etcd.PKI, m.Etcd.Config))
+	if err != nil {
+		return fmt.Errorf("its files: %w", err)
+	}
+	for _, line := range strings.FieldsFunc(string(out.Stdout), func(r rune) bool { return r == '\n' }) {
+		kind, file, ok := strings.Cut(line, " ")
+		if !ok {
+			return fmt.Errorf("its files: %q", line)
+		}
+		if file == m.Etcd.Config {
+			kind = Config
+		}
+		data, err := lab.ReadFile(ctx, m.Host, file)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue // it was deleted meanwhile
+		}
+		if err != nil {
+			return err
+		}
+		h.Files = append(h.Files, File{Path: file, Kind: kind, Size: int64(len(data)), SHA256: checksum(data), plain: data})
+	}
+	return nil
+}

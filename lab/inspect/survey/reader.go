@@ -1,0 +1,143 @@
+package survey
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+)
+
+// Reader reads the survey of a cluster that a driver has opened. It changes nothing.
+type Reader struct {
+	*Cluster
+
+	env      *lab.Env
+	isQuick  bool
+	mu       sync.Mutex         // for Cluster.supplied
+	services []lab.ServiceState // by node
+}
+
+type readerKey struct{}
+
+// Take asks the members, unless ctx has a survey of them. The context that it returns has that survey, so that all parts of one
+// decision rest on the same facts. It must not be used once the cluster has been changed.
+func Take(ctx context.Context, e *lab.Env) (context.Context, *Reader) {
+	if rd, ok := ctx.Value(readerKey{}).(*Reader); ok && rd.env.Cluster == e.Cluster {
+		return ctx, rd
+	}
+	rd := newReader(e, e.Look(ctx))
+	return context.WithValue(ctx, readerKey{}, rd), rd
+}
+
+// Glance begins a survey with answers that the caller has. It doesn't wait long for a host, and decides no change.
+func Glance(c *lab.Cluster, look []lab.Status) *Reader {
+	rd := newReader(&lab.Env{Cluster: c}, look)
+	rd.isQuick = true
+	return rd
+}
+
+func newReader(e *lab.Env, look []lab.Status) *Reader {
+	s := &Cluster{supplied: map[need]bool{}, WantsAll: e.Spec.IsDirect()}
+	for _, m := range e.Nodes {
+		status, _ := lab.FindStatus(look, m.Name)
+		r := &Record{Name: m.Name, MemberName: m.MemberName(), PID: SomePID, Wanted: true}
+		r.PeerURLs = []string{m.Etcd.PeerURL, settings.OuterPeerURL(m)}
+		r.SetStatus(m.Etcd.LocalURL, status)
+		s.Records = append(s.Records, r)
+	}
+	return &Reader{Cluster: s, env: e, services: make([]lab.ServiceState, len(e.Nodes))}
+}
+
+// SetStatus records the answer to a status request, or that there was none.
+func (r *Record) SetStatus(url string, status lab.Status) {
+	r.Answer = Answer{URL: url, Status: status, Why: status.Error}
+	switch {
+	case status.Up:
+		r.Member = status.ID
+		r.Cluster = status.Cluster
+	case r.Runs():
+		r.Answer.Refusal = etcd.NoAnswer
+	}
+}
+
+// Supply calls decide until the survey has all that it requires. Only the last call counts, so decide must change nothing else.
+func (rd *Reader) Supply(ctx context.Context, decide func()) error {
+	for {
+		rd.pending = nil
+		decide()
+		if rd.pending == nil {
+			return ctx.Err()
+		}
+		if err := rd.readAll(ctx, rd.pending); err != nil {
+			return err
+		}
+	}
+}
+
+// Read adds a part to the survey. A host that can't be read is no error: its record says so.
+func (rd *Reader) Read(ctx context.Context, part Part, members ...*Record) error {
+	return rd.readAll(ctx, listNeeds(part, members))
+}
+
+func (rd *Reader) readAll(ctx context.Context, needs []need) error {
+	return lab.Each(needs, func(_ int, n need) error {
+		rd.mu.Lock()
+		isSupplied := rd.supplied[n]
+		rd.mu.Unlock()
+		if isSupplied {
+			return nil
+		}
+
+		read := rd.readOfMember
+		if n.part < Host {
+			read = rd.readOfCluster
+		}
+		if err := cmp.Or(read(ctx, n), ctx.Err()); err != nil {
+			return err
+		}
+
+		rd.mu.Lock()
+		defer rd.mu.Unlock()
+		rd.supplied[n] = true
+		return nil
+	})
+}
+
+// Node is the node of a record.
+func (rd *Reader) Node(r *Record) *lab.Node { return rd.env.Nodes[slices.Index(rd.Records, r)] }
+
+// Nodes is Node for several records.
+func (rd *Reader) Nodes(records Records) (nodes []*lab.Node) {
+	for _, r := range records {
+		nodes = append(nodes, rd.Node(r))
+	}
+	return nodes
+}
+
+// hostLimit is how long a host may take for a few short commands.
+const hostLimit = 20 * time.Second
+
+// AskTwice asks a host again after an error, because one lost connection doesn't show that the host is gone.
+func AskTwice[T any](ctx context.Context, e *lab.Env, ask func(context.Context) (T, error)) (answer T, err error) {
+	err = retry(func() error {
+		limited, cancel := context.WithTimeout(ctx, e.Spec.Long(hostLimit))
+		defer cancel()
+		answer, err = ask(limited)
+		return err
+	})
+	return answer, err
+}
+
+func retry(read func() error) error {
+	err := read()
+	if lab.VerdictOf(err) == lab.Error && !errors.Is(err, lab.ErrNoHost) {
+		return read()
+	}
+	return err
+}

@@ -1,0 +1,85 @@
+package survey
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+)
+
+// ReadSplits is FindSplits that reads the databases of members which don't work together. What can't be read is no evidence.
+func ReadSplits(ctx context.Context, members Records, nodeOf func(*Record) *lab.Node) []Split {
+	return readSplits(ctx, members, nodeOf, (*Record).follows)
+}
+
+func readSplits(ctx context.Context, members Records, nodeOf func(*Record) *lab.Node, agree relation) (splits []Split) {
+	for _, group := range groupRelated(members.Where((*Record).isIdentified)) {
+		if !slices.ContainsFunc(group, func(r *Record) bool { return !agree(r, group[0]) }) {
+			continue
+		}
+		_ = lab.Each(group, func(_ int, r *Record) error {
+			r.completeStored(ctx, nodeOf(r))
+			return nil
+		})
+		splits = append(splits, FindSplits(group, func(a, b *Record) bool { return !agree(a, b) && haveParted(ctx, nodeOf, a, b) })...)
+	}
+
+	for _, split := range splits {
+		for i, side := range split.Sides {
+			newest := members.Named(side.Newest).Where(func(r *Record) bool { return r.Cluster == side.Cluster })[0]
+			newest.readContent(ctx, nodeOf(newest))
+			split.Sides[i].setContent(newest)
+		}
+	}
+	return splits
+}
+
+// completeStored is for a member whose files were of no interest so far, because it answers.
+func (r *Record) completeStored(ctx context.Context, m *lab.Node) {
+	if !r.Stored.HasData() && r.Unread == nil {
+		r.Stored, _ = datadir.ReadDataFiles(ctx, m)
+	}
+}
+
+// haveParted tells that two databases have different changes at one revision. Another value of the same key
+// may be damage, so it counts only if the member lists differ too.
+func haveParted(ctx context.Context, nodeOf func(*Record) *lab.Node, a, b *Record) bool {
+	const compared = 8
+	upTo := min(a.Stored.Revision, b.Stored.Revision)
+	if upTo <= 1 {
+		return false
+	}
+	var changes [2][]datadir.StoredChange
+	_ = lab.Each(Records{a, b}, func(i int, r *Record) error {
+		changes[i], _ = datadir.ReadChanges(ctx, nodeOf(r), upTo, compared)
+		return nil
+	})
+	return slices.ContainsFunc(changes[0], func(x datadir.StoredChange) bool {
+		return slices.ContainsFunc(changes[1], func(y datadir.StoredChange) bool {
+			return x.Revision == y.Revision && x.Sub == y.Sub && (x.Key != y.Key || x.Sum != y.Sum && a.hasOtherList(b))
+		})
+	})
+}
+
+// Keys are counted in a copy of the database, within these limits.
+const (
+	countedSize = 128 << 20
+	countLimit  = 15 * time.Second
+)
+
+func (r *Record) readContent(ctx context.Context, m *lab.Node) {
+	r.completeStored(ctx, m)
+	if last, _ := datadir.ReadChanges(ctx, m, 0, 1); len(last) > 0 {
+		r.LastKey = last[0].Key
+	}
+	if r.Keys != nil || r.Stored.Size == 0 || r.Stored.Size > countedSize {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, countLimit)
+	defer cancel()
+	if n, err := datadir.CountStoredKeys(ctx, m); err == nil {
+		r.Keys = &n
+	}
+}

@@ -1,0 +1,228 @@
+package incident
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/gate"
+	"github.com/etcdrill/etcdrill/lab/inspect/cause"
+	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
+	"github.com/etcdrill/etcdrill/lab/recovery/members"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
+	"github.com/etcdrill/etcdrill/lab/recovery/quorum"
+	"github.com/etcdrill/etcdrill/lab/recovery/readdress"
+	"github.com/etcdrill/etcdrill/lab/recovery/restore"
+	"github.com/etcdrill/etcdrill/lab/recovery/split"
+)
+
+// planner gives package plan what it asks for, and turns its options into plans.
+type planner struct {
+	*Recovery
+	e        *lab.Env
+	seen     []found.Host
+	findings []diagnosis.Finding
+	sides    string // what each history has, if the plans choose among them
+}
+
+// plan previews all operations on one survey.
+func (p *planner) plan(ctx context.Context) ([]*Plan, error) {
+	ctx, _ = survey.Take(ctx, p.e)
+	in := plan.Incident{Hosts: p.seen, Findings: p.findings, Snapshot: p.Restore.File, Skipped: p.Target.Skipped()}
+	in.Owners = p.findRightOwners(ctx)
+	in.Previews = map[string]plan.Preview{}
+	previewed := map[string]*Plan{}
+	for {
+		advice, err := p.advise(ctx, in)
+		if err != nil {
+			return nil, err
+		}
+		if advice.Untried == nil {
+			p.sides = advice.Histories
+			return describe(advice.Options, previewed), advice.Refusal
+		}
+		key := advice.Untried.Key()
+		previewed[key], in.Previews[key] = p.preview(ctx, *advice.Untried)
+	}
+}
+
+// surveyLimit is how long the members' logs may take to be read and compared, before lab.Cluster.Timeout adds time for their size.
+const surveyLimit = 10 * time.Minute
+
+func (p *planner) advise(ctx context.Context, in plan.Incident) (plan.Advice, error) {
+	ctx, cancel := p.e.WithTimeout(ctx, surveyLimit)
+	defer cancel()
+	ctx, stop := p.e.ShowProgress(ctx, "", "compare the members")
+	defer stop()
+	return decide.With(ctx, p.e, func(pure *plan.Planner) (plan.Advice, error) { return pure.Recover(in), nil })
+}
+
+func describe(options []plan.Option, previewed map[string]*Plan) (plans []*Plan) {
+	for _, o := range options {
+		offered := previewed[o.Key()]
+		offered.Summary = o.Summary
+		offered.Caveat = strings.Join(o.Caveats, " ")
+		for _, writes := range o.AlsoGivesUp {
+			offered.giveUp(writes)
+		}
+		plans = append(plans, offered)
+	}
+	return plans
+}
+
+// findRightOwners finds the users of members that can't start because files in their data directories belong to another one.
+func (p *planner) findRightOwners(ctx context.Context) map[string]string {
+	owners := map[string]string{}
+	for _, h := range p.seen {
+		m, err := p.e.Node(h.Name)
+		if err != nil || m.Etcd.Restriction.NoReconfigure {
+			continue
+		}
+		for _, s := range h.Servers {
+			if s.Cause.Kind != cause.Permission || s.DataDir != m.Etcd.DataDir || s.User == "" {
+				continue
+			}
+			find := lab.Cmd{Dir: "/", Argv: []string{"find", "-H", s.DataDir, "!", "-user", s.User, "-print", "-quit"}}
+			if out, err := m.Host.Run(ctx, find); err == nil && len(out.Stdout) > 0 {
+				owners[h.Name] = s.User
+			}
+		}
+	}
+	return owners
+}
+
+// preview has the operation of a request decide, and test its hosts.
+func (p *planner) preview(ctx context.Context, request plan.Request) (*Plan, plan.Preview) {
+	name, seconds := findOperation(request.Action)
+	needed := name
+	if request.OnlyStarts {
+		needed = string(plan.StartMembers)
+	}
+	if err := p.refuseUnable(needed); err != nil {
+		return nil, plan.Preview{Refusal: err}
+	}
+	if request.Action == plan.KeepSide {
+		return p.previewSide(ctx, request.Members, seconds)
+	}
+
+	change := &operation.Change{Name: name, New: func() operation.Operation { return p.newOperation(request) }}
+	change.Options = operation.Options{Backup: p.backup(name), BackupMayFollow: true}
+	offer, err := gate.Preview(ctx, p.e, change)
+	result := plan.Preview{Refusal: causeOf(err), Idle: len(offer.Steps) == 0, GivesUp: len(offer.Loss.Writes) > 0}
+	switch op := change.Decided().(type) {
+	case *restore.Restore:
+		result.NeedsForce = op.Refusal() != nil
+		result.Revision = op.Decided.Revision
+		result.Keys = op.Decided.Keys
+		result.Exact = op.Decided.Exact
+	case *quorum.RecoverQuorum:
+		if op.Decided().Survivor != nil {
+			seconds *= 2
+		}
+	case *members.FreeSpace:
+		if !result.Idle {
+			result.Refusal = op.CheckLiveKeys(ctx, p.e)
+		}
+	}
+
+	offered := newPlan(offer)
+	offered.Seconds = p.estimate(seconds)
+	if change.BacksUpFirst() {
+		offered.Steps = []string{backupStep}
+	}
+	for _, s := range change.Steps() {
+		offered.Steps = append(offered.Steps, s.Name)
+	}
+	return offered, result
+}
+
+func (p *planner) previewSide(ctx context.Context, keep []string, seconds int) (*Plan, plan.Preview) {
+	offer, err := gate.Preview(ctx, p.e, &split.KeepSide{Keep: keep, Backup: p.backup})
+	if err != nil {
+		return nil, plan.Preview{Refusal: causeOf(err)}
+	}
+	offered := newPlan(offer)
+	offered.Seconds = p.estimate(seconds)
+	offered.Steps = slices.Clone(offer.Steps)
+	if p.backup(offer.Name) != nil {
+		offered.Steps = slices.Insert(offered.Steps, len(offered.Steps)-1, backupStep)
+	}
+	return offered, plan.Preview{GivesUp: offered.GivesUp != ""}
+}
+
+// findOperation names the operation that an action needs, and about how long that takes with little data.
+func findOperation(action plan.Action) (name string, seconds int) {
+	switch action {
+	case plan.KeepSide:
+		return "replace", 35
+	case plan.SalvageAll, plan.SalvagePart:
+		return "restore", 30
+	case plan.Readdress:
+		return string(action), 45
+	case plan.StartMembers, plan.RecoverQuorum:
+		return string(action), 10
+	}
+	return string(action), 20
+}
+
+func (p *planner) newOperation(request plan.Request) operation.Operation {
+	named := lab.Selector{Text: strings.Join(request.Members, ",")}
+	switch request.Action {
+	case plan.StartMembers:
+		return &members.Unsuspend{Member: named}
+	case plan.FreeUpSpace:
+		return &members.FreeSpace{}
+	case plan.Readdress:
+		return &readdress.Readdress{}
+	case plan.ReplaceMember:
+		return &members.Replace{Member: named, With: named, CatchUp: catchUp}
+	case plan.AddMembers:
+		return &members.Grow{To: request.Size, With: request.Members, CatchUp: catchUp}
+	case plan.RepairMembers:
+		return &members.Repair{CatchUp: catchUp, StayAway: 3 * time.Second}
+	case plan.RecoverQuorum:
+		return &quorum.RecoverQuorum{Member: named}
+	}
+	return p.Restore.For(request)
+}
+
+// refuseUnable refuses an operation that is not possible with these members.
+func (p *planner) refuseUnable(operation string) error {
+	if p.e.IsRestricted() {
+		return p.e.RefuseRestricted(operation)
+	}
+	onlyStarts := slices.Contains([]plan.Action{plan.StartMembers, plan.Readdress}, plan.Action(operation))
+	hasCapabilities := p.e.Spec.Target().CanWrite
+	if why := p.e.Capabilities[lab.CapChange]; why != "" && hasCapabilities && !onlyStarts {
+		return lab.Failf("etcdrill can't rebuild this cluster: %s", why)
+	}
+	return nil
+}
+
+// catchUp is the default of the operations that add a member.
+const catchUp = 5 * time.Minute
+
+const backupStep = "save a backup on this machine"
+
+// backup is nil if none is saved.
+func (p *planner) backup(name string) func(context.Context, *lab.Env) error {
+	if p.NoBackup || !backup.CanSaveBefore(name) {
+		return nil
+	}
+	return backup.SaveBefore(name)
+}
+
+// estimate adds the time for the data, which is copied about four times as fast as timeouts assume, and for kubelets.
+func (p *planner) estimate(seconds int) int {
+	if p.e.Spec.Kube.HasPods() {
+		seconds *= 3
+	}
+	return int((p.e.Spec.Long(time.Duration(seconds)*time.Second) + p.e.Timeout(0)/4).Seconds())
+}

@@ -1,0 +1,134 @@
+package plan
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
+)
+
+// MemberOrder is the plan of an operation that works on one member after the other.
+type MemberOrder struct {
+	Was   state.Cluster
+	Order []string // nodes, the leader last
+}
+
+// Order plans work on those of the named members that answer.
+func (p *Planner) Order(named []string) (d MemberOrder, err error) {
+	d.Was, err = p.Membership(ToMaintain)
+	if err := cmp.Or(err, checkMembers(d.Was, named...)); err != nil {
+		return d, err
+	}
+	for _, x := range d.Was.Members {
+		switch {
+		case !slices.Contains(named, x.Name):
+		case x.Down:
+			p.note(x.Name, "skipped: it does not answer")
+		default:
+			d.Order = append(d.Order, x.Name)
+		}
+	}
+	d.Was.SortForChange(d.Order)
+	return d, nil
+}
+
+// Unsuspend plans the start of those of the named members that don't answer.
+func (p *Planner) Unsuspend(named []string) (d MemberOrder, err error) {
+	d.Was, err = p.Membership(ToStart)
+	if err := cmp.Or(err, checkMembers(d.Was, named...)); err != nil {
+		return d, err
+	}
+	for _, r := range p.Records.Named(named...) {
+		if r.Answer.Status.Up {
+			p.note(r.Name, "runs already")
+			continue
+		}
+		switch err := p.Require(survey.Host, r); {
+		case err != nil:
+			return d, err
+		case r.Unread != nil:
+			return d, errors.New(r.Unread.Why)
+		case !r.Identity.HasData() && r.Unmovable == "":
+			return d, lab.Failf("%s has lost its data, so it can't rejoin as the same member. Use `replace` or `repair`", r.Name)
+		}
+		d.Order = append(d.Order, r.Name)
+	}
+	return d, nil
+}
+
+// Defragment leaves out members that would gain less than gain. Without force, it also leaves out those that the quorum needs.
+func (p *Planner) Defragment(named []string, gain lab.Bytes, force bool) (MemberOrder, error) {
+	d, err := p.Order(named)
+	if err := cmp.Or(err, p.Require(survey.Room, p.Records.Named(d.Order...)...)); err != nil {
+		return d, err
+	}
+	meanwhile := d.Was.Members.Forecast()
+	meanwhile.Up--
+
+	var order []string
+	for _, name := range d.Order {
+		space := p.Records.Find(name).Space
+		switch free := lab.Bytes(space.Size - space.Used); {
+		case free < gain:
+			p.note(name, "skipped: only %s of %s are free", free, lab.Bytes(space.Size))
+		case !force && !meanwhile.Quorate():
+			p.note(name, "skipped: the cluster would lose quorum while it is defragmented (%s)", meanwhile)
+		default:
+			order = append(order, name)
+		}
+	}
+	if len(order) == 0 {
+		p.note("", "no member needs defragmentation: nothing to do")
+	}
+	return MemberOrder{Was: d.Was, Order: order}, nil
+}
+
+// FreeSpace is what is decided about freeing space.
+type FreeSpace struct {
+	Was      state.Cluster
+	Revision int64    // the history below it is compacted; 0 if there is nothing to do
+	Order    []string // nodes, the leader last
+}
+
+// FreeSpace plans the end of a NOSPACE alarm, or of one that is about to come.
+func (p *Planner) FreeSpace() (FreeSpace, error) {
+	was, err := p.Membership(ToMaintain)
+	if err != nil {
+		return FreeSpace{}, err
+	}
+	if err := p.Require(survey.Alarms); err != nil {
+		return FreeSpace{}, err
+	}
+	if len(p.listAlarms("NOSPACE")) < len(p.Alarms) {
+		return FreeSpace{}, lab.Failf("the cluster has an alarm other than NOSPACE: %s", join(p.Alarms))
+	}
+	if len(p.Alarms) == 0 {
+		fullest, err := p.FindFullest(p.Records.Named(was.Members.Up()...))
+		if err != nil {
+			return FreeSpace{}, err
+		}
+		if !fullest.Space.IsCrowded() {
+			p.note("", "the cluster has no alarm and enough room: nothing to do")
+			return FreeSpace{}, nil
+		}
+		p.note("", "the cluster has no alarm, but %s", fullest.Space.Describe(fullest.Name))
+	}
+
+	// With an alarm the cluster refuses writes already, so a pause of a member costs little. A
+	// single member can't be defragmented without a pause.
+	force := len(p.Alarms) > 0 || len(was.Members) == 1
+	defragmented, err := p.Defragment(was.Members.Names(), 0, force)
+	d := FreeSpace{Was: was, Order: defragmented.Order}
+	for _, r := range p.Records.Named(was.Members.Names()...) {
+		d.Revision = max(d.Revision, r.Answer.Status.Revision)
+	}
+	return d, err
+}
+
+func (p *Planner) listAlarms(kind string) []string {
+	return slices.DeleteFunc(slices.Clone(p.Alarms), func(alarm string) bool { return !strings.HasPrefix(alarm, kind) })
+}

@@ -1,0 +1,123 @@
+package plan
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+)
+
+// This file has the options of `recover` that keep the cluster, and the choice among several clusters or histories.
+
+func (r *recovery) startMembers() ([]Option, error) {
+	names, _ := r.sortStopped()
+	if len(names) == 0 || len(r.remedies(diagnosis.RecoverQuorum)) > 0 {
+		return nil, nil
+	}
+	return r.offer(Option{Request: Request{Action: StartMembers, Members: names}, Summary: "Start " + join(names) + r.describeOwners()})
+}
+
+func (r *recovery) freeSpace() ([]Option, error) {
+	return r.offer(Option{
+		Request: Request{Action: FreeUpSpace},
+		Summary: "Compact the history, defragment the members and disarm the alarm",
+		Caveats: []string{"Old revisions are gone afterwards, so watchers that are behind must list again."},
+	})
+}
+
+func (r *recovery) readdress() ([]Option, error) {
+	if err := r.Require(survey.Addresses); err != nil {
+		return nil, err
+	}
+	return r.offer(Option{
+		Request: Request{Action: Readdress},
+		Summary: "Move the cluster to the new addresses: " + address.DescribeMoves(r.Moves),
+		Caveats: []string{"If the old addresses are those of a router or NAT, the hosts have not moved: don't confirm."},
+	})
+}
+
+// replaceMember offers a choice if the member has a history of its own. The majority may well have the wrong one.
+func (r *recovery) replaceMember(remedy diagnosis.Remedy) ([]Option, error) {
+	if err := r.refuseReplacing(remedy.Member); err != nil {
+		return nil, err
+	}
+	if remedy.Alone {
+		return r.keepEachSide()
+	}
+	return r.offer(Option{
+		Request: Request{Action: ReplaceMember, Members: []string{remedy.Member}},
+		Summary: "Set the data of " + remedy.Member + " aside, and let it join again with that of the others",
+	})
+}
+
+func (r *recovery) addMembers() ([]Option, error) {
+	var hosts []string
+	for _, remedy := range r.remedies(diagnosis.Join) {
+		hosts = append(hosts, remedy.Member)
+	}
+	if err := cmp.Or(r.refuseReplacing(r.Records.Names()...), r.Require(survey.List), r.Unlisted); err != nil {
+		return nil, err
+	}
+	return r.offer(Option{
+		Request: Request{Action: AddMembers, Members: hosts, Size: len(r.List.Members) + len(hosts)},
+		Summary: "Add " + join(hosts) + " to the cluster again, and set the old data aside",
+		Caveats: []string{"If the removal was meant, don't confirm."},
+	})
+}
+
+func (r *recovery) repairMembers() ([]Option, error) {
+	if err := r.refuseReplacing(r.Records.Names()...); err != nil {
+		return nil, err
+	}
+	if _, refusal := r.Repair(nil, false); errors.As(refusal, new(*historiesError)) {
+		if options, err := r.keepEachSide(); len(options) > 0 || err != nil {
+			return options, err
+		}
+	}
+	return r.offer(Option{
+		Request: Request{Action: RepairMembers},
+		Summary: "Rebuild the members whose data differs from that of the majority",
+	})
+}
+
+func (r *recovery) keepEachSide() (options []Option, err error) {
+	split, err := r.FindHistories()
+	if err != nil || len(split.Sides) < 2 {
+		return nil, err
+	}
+	r.advice.Histories = split.String()
+	if err := cmp.Or(r.refuseUnread(), r.refuseReplacing(r.Records.Names()...)); err != nil {
+		return nil, err
+	}
+
+	for _, way := range r.ListWays(split) {
+		ofSide, err := r.keepSide(way)
+		isUseless := lab.VerdictOf(err) == lab.Fail && !slices.ContainsFunc(way.Keep, r.canStart)
+		if err != nil && !isUseless {
+			return nil, err // the other sides alone would be no fair choice
+		}
+		options = append(options, ofSide...)
+	}
+	return options, nil
+}
+
+func (r *recovery) keepSide(way Way) ([]Option, error) {
+	if !slices.ContainsFunc(way.Keep, r.canStart) {
+		return r.salvagePart("the salvaged data of "+join(way.Keep), way.Keep, datadir.Place{})
+	}
+	how := fmt.Sprintf("Stop %s, and let it join again", join(way.Others))
+	if way.Rebuild {
+		how = "Stop all members, and rebuild them from that data"
+	}
+	return r.offer(Option{
+		Request:     Request{Action: KeepSide, Members: way.Keep},
+		Summary:     fmt.Sprintf("Keep the data of %s. %s", join(way.Keep), how),
+		ReplacesAll: way.Rebuild,
+	})
+}

@@ -1,0 +1,191 @@
+package plan
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+	"github.com/etcdrill/etcdrill/lab/recovery/state"
+)
+
+// Way ends a split brain with the data of one side.
+type Way struct {
+	Keep, Others []string
+	Empty        bool     // no client has ever written to the others
+	Stop, Start  []string // come first, in this order
+	// Rebuild says that all are rebuilt from the member of Keep that is the newest once they have stopped. Otherwise
+	// the only other one is replaced.
+	Rebuild bool
+	// Members is the member list of the side that is kept.
+	Members []etcd.Listed
+}
+
+// Commands do it in a lab.
+func (w Way) Commands() string {
+	var all []string
+	if len(w.Stop) > 0 {
+		all = append(all, "etcdrill do stop "+strings.Join(w.Stop, ","))
+	}
+	if len(w.Start) > 0 {
+		all = append(all, "etcdrill do start "+strings.Join(w.Start, ","))
+	}
+	last := "etcdrill recover-quorum --member " + strings.Join(w.Keep, ",")
+	if !w.Rebuild {
+		last = fmt.Sprintf("etcdrill member replace %s --with %[1]s --force", w.Others[0])
+	}
+	return strings.Join(append(all, last), " && ")
+}
+
+// ListWays has a way to continue with each side. Only people know which data they need.
+func (p *Planner) ListWays(split survey.Split) (ways []Way) {
+	var running []string
+	written := 0
+	for _, side := range split.Sides {
+		running = append(running, without(side.Hosts, side.Stopped...)...)
+		if !side.IsEmpty() {
+			written++
+		}
+	}
+	slices.Sort(running)
+
+	for i, side := range split.Sides {
+		if side.IsEmpty() && written > 0 {
+			continue
+		}
+		way := Way{Keep: side.Hosts, Others: split.Others(i), Empty: written <= 1, Stop: running, Rebuild: true, Members: side.Members}
+		listsOther := side.Listed > len(side.Hosts)
+		if side.HasQuorum() && len(way.Others) == 1 && listsOther && !p.needsRebuild(side) { // its clients need not wait
+			way.Stop = without(running, side.Hosts...)
+			way.Start = side.Stopped
+			way.Rebuild = false
+		}
+		ways = append(ways, way)
+	}
+	return ways
+}
+
+// needsRebuild tells whether a side has an alarm or a damaged member, or lists one outside it that can't be removed.
+func (p *Planner) needsRebuild(side survey.Side) bool {
+	members := p.Records.Named(side.Hosts...)
+	if slices.ContainsFunc(members, func(r *survey.Record) bool { return len(r.Answer.Status.Alarms) > 0 || r.Cause.IsDamage() }) {
+		return true
+	}
+	return side.Serves && slices.ContainsFunc(side.Members, func(m etcd.Listed) bool {
+		isInside := slices.ContainsFunc(members, func(r *survey.Record) bool { return r.Member == m.HexID() })
+		return !isInside && p.mustStay(m.HexID(), p.Records.Find(side.Newest))
+	})
+}
+
+// Side is the plan to continue with the data of one side. How the others rejoin can't be decided while several clusters run. So it
+// says what that later decision may give up.
+type Side struct {
+	Way
+	Unread  []string // members whose logs could not be read
+	V2      bool     // the members have v2 keys
+	Corrupt bool     // the side has that alarm
+	// Nodes are all nodes, with the targets of a rebuild.
+	Nodes []state.Node
+}
+
+// ErrNoSide says that the members whose data should be kept are no side.
+var ErrNoSide = errors.New("these members are not one side of a split brain")
+
+// KeepSide plans that for the side with these members.
+func (p *Planner) KeepSide(keep []string) (Side, error) {
+	split, err := p.FindHistories()
+	if err != nil {
+		return Side{}, err
+	}
+	ways := p.ListWays(split)
+	at := slices.IndexFunc(ways, func(w Way) bool { return slices.Equal(w.Keep, keep) })
+	if at < 0 {
+		return Side{}, ErrNoSide
+	}
+
+	d := Side{Way: ways[at]}
+	d.Empty = d.Empty && !slices.ContainsFunc(p.Records.Named(d.Others...), p.mayHaveWrites)
+	if !d.Rebuild {
+		return d, checkRejoin(d.Members, p.Records.Find(d.Others[0]))
+	}
+	return p.rebuildSide(d)
+}
+
+// mayHaveWrites is false only if the whole log of a member proves that clients have stored nothing there.
+func (p *Planner) mayHaveWrites(r *survey.Record) bool {
+	writes, isWhole, err := p.findWrites(r, 0)
+	return err != nil || !isWhole || len(writes) > 0
+}
+
+// checkRejoin refuses, before the stray member is stopped, a member list with which it could not be replaced.
+func checkRejoin(list []etcd.Listed, stray *survey.Record) error {
+	for _, m := range list {
+		switch {
+		case m.Learner:
+			return lab.Failf("%s could not join again, because member %s is a learner. Promote or remove that first", stray.Name, m.HexID())
+		case !m.Started() && !slices.Contains(m.PeerURLs, stray.PeerURLs[0]):
+			return lab.Failf("%s could not join again, because member %s has never started. Remove that first", stray.Name, m.HexID())
+		}
+	}
+	return nil
+}
+
+// rebuildSide adds what a rebuild gives up beside the other sides.
+func (p *Planner) rebuildSide(d Side) (Side, error) {
+	kept := p.Records.Named(d.Keep...)
+	err := cmp.Or(p.refuseUnmovable(), p.Require(survey.Logs, p.Records...), refuseVolatile(p.Records), p.refuseUnstoppable())
+	if err != nil {
+		return d, err
+	}
+	v2, err := p.describeV2Keys()
+	if err := cmp.Or(err, p.Require(survey.Outline, kept...)); err != nil {
+		return d, err
+	}
+
+	d.V2 = v2 != ""
+	d.Corrupt = slices.ContainsFunc(kept, is(survey.Alarmed))
+	d.Unread = p.Records.Where(func(r *survey.Record) bool { return r.Unread != nil || r.Stored.HasData() && !r.HasLog() }).Names()
+	for _, r := range p.Records {
+		node := newNode(r)
+		node.Target = isSetUp(r)
+		d.Nodes = append(d.Nodes, node)
+	}
+	return d, p.checkTargets(d.Nodes)
+}
+
+// ListLosses lists what the plan gives up.
+func (d Side) ListLosses() (losses []string) {
+	if !d.Empty {
+		losses = append(losses, "the writes that are only on "+join(d.Others))
+	}
+	if len(d.Unread) > 0 {
+		losses = append(losses, DescribeUnread(d.Unread))
+	}
+	if d.Corrupt {
+		losses = append(losses, describeCorrupt(join(d.Keep)))
+	}
+	if d.V2 {
+		losses = append(losses, GivesUpV2)
+	}
+	return losses
+}
+
+// FindUnconfirmed names what a rebuild gives up beyond this plan. It is empty if there is nothing.
+func (d Side) FindUnconfirmed(rebuild Quorum) string {
+	switch survivor := rebuild.Survivor; {
+	case survivor == nil:
+		return "what can't be salvaged from damaged files"
+	case survivor.V2 && !d.V2:
+		return "v2 keys"
+	case survivor.Corrupt && !d.Corrupt:
+		return describeCorrupt(survivor.Survivor)
+	}
+	if more := without(rebuild.Survivor.GivenUp(), slices.Concat(d.Others, d.Unread)...); len(more) > 0 {
+		return "writes on " + join(more)
+	}
+	return ""
+}
