@@ -121,10 +121,7 @@ func (s *Site) addressesOf(ctx context.Context, name string) []string {
 
 // chooseUnit finds the unit of the members. Of several clusters on the same hosts, that of Kubernetes is meant.
 func chooseUnit(hosts []found.Host) string {
-	var all []*found.Server
-	for _, h := range hosts {
-		all = append(all, h.Servers...)
-	}
+	all := found.ListServers(hosts)
 	isRetired := func(s *found.Server) bool { return !s.Wanted && !strings.Contains(s.Unit, "etcd") }
 	if inUse := slices.DeleteFunc(slices.Clone(all), isRetired); len(inUse) > 0 {
 		all = inUse

@@ -75,18 +75,7 @@ func Adopt(ctx context.Context, r Record, o Options, hosts []lab.Host) (c *lab.C
 	if err != nil {
 		return nil, nil, err
 	}
-	n := int64(0)
-	if !r.NoQuorum && !r.Spec.IsGameDay() { // without a quorum, a drill can't have written any lately
-		bound, cancel := context.WithTimeout(ctx, r.Spec.Long(quorumLimit))
-		defer cancel()
-		if n, err = etcd.CountOwn(bound, l.Cluster); err != nil && bound.Err() != nil && ctx.Err() == nil {
-			err = fmt.Errorf("no member of %s answers at the URL that it advertises to clients, such as %s. Correct advertise-client-urls: %w", name, l.Nodes[0].Etcd.ClientURL, err)
-		}
-	}
-	if err == nil && n > 0 {
-		err = fmt.Errorf("%s has %d keys under %s that this run of etcdrill didn't write: a lab is using the cluster, or a drill was killed (etcdrill gc). If nothing uses them: `etcdctl del --prefix %s`", name, n, lab.OwnPrefix, lab.OwnPrefix)
-	}
-	if err != nil {
+	if err := r.refuseOwnKeys(ctx, l.Cluster, name); err != nil {
 		return nil, nil, err
 	}
 	l, release, err = installAgents(ctx, r, o, hosts)
@@ -98,6 +87,35 @@ func Adopt(ctx context.Context, r Record, o Options, hosts []lab.Host) (c *lab.C
 		return nil, nil, err
 	}
 	return l.Cluster, release, nil
+}
+
+// refuseOwnKeys refuses a cluster that has keys of another run, because the end of this one would delete them.
+func (r *Record) refuseOwnKeys(ctx context.Context, c *lab.Cluster, name string) error {
+	mayBeElecting := r.NoQuorum && !r.Spec.IsDirect() && found.MayElect(r.seen) && findSplit(r.Nodes[:r.Spec.Members]) == nil
+	if r.Spec.IsGameDay() || r.NoQuorum && !mayBeElecting { // without a quorum, a drill can't have written any lately
+		return nil
+	}
+	isSure := !r.NoQuorum && slices.ContainsFunc(r.Nodes, func(n Node) bool { return n.Found.serves() })
+	limit := quorumLimit
+	if mayBeElecting {
+		limit /= 5
+	}
+	bound, cancel := context.WithTimeout(ctx, r.Spec.Long(limit))
+	defer cancel()
+
+	n, err := etcd.CountOwn(bound, c)
+	switch {
+	case err != nil && !isSure:
+		r.NoQuorum = true
+		return ctx.Err()
+	case err != nil && bound.Err() != nil && ctx.Err() == nil:
+		return fmt.Errorf("no member of %s answers at the URL that it advertises to clients, such as %s. Correct advertise-client-urls: %w",
+			name, c.Nodes[0].Etcd.ClientURL, err)
+	case err == nil && n > 0:
+		return fmt.Errorf("%s has %d keys under %s that this run of etcdrill didn't write: a lab is using the cluster, or a drill was "+
+			"killed (etcdrill gc). If nothing uses them: `etcdctl del --prefix %s`", name, n, lab.OwnPrefix, lab.OwnPrefix)
+	}
+	return err
 }
 
 // readCluster fills the record with what the hosts have. It returns them in the order of the nodes.

@@ -150,20 +150,27 @@ func CopyAccess(ctx context.Context, r Record, hosts []lab.Host) error {
 	return provision.WriteConfig(l.Cluster)
 }
 
+// readLogin returns what the user has given to reach the cluster, with the password itself.
+func (r *Record) readLogin() (login lab.Adopt, err error) {
+	login = r.Spec.Target().Adopt
+	if login.User == "" || login.Password != "" {
+		return login, nil
+	}
+	login.Password, err = lab.ReadPassword(login.PasswordFile)
+	if err != nil {
+		return login, fmt.Errorf("password of %s: %w", login.User, err)
+	}
+	r.Spec.Adopt = &login // the file may be a pipe
+	return login, nil
+}
+
 // saveLogin lets clients log in, if the adopted cluster asks for passwords.
 func (r *Record) saveLogin() error {
-	a := r.Spec.Adopt
-	if a == nil || a.User == "" {
-		return nil
+	login, err := r.readLogin()
+	if err != nil || login.User == "" {
+		return err
 	}
-	password := a.Password
-	if password == "" {
-		var err error
-		if password, err = lab.ReadPassword(a.PasswordFile); err != nil {
-			return fmt.Errorf("password of %s: %w", a.User, err)
-		}
-	}
-	return etcd.SaveLogin(r.Dir, etcd.Login{User: a.User, Password: password})
+	return etcd.SaveLogin(r.Dir, etcd.Login{User: login.User, Password: login.Password})
 }
 
 // setMember makes the etcd of a node the one that was found.

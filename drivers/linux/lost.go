@@ -15,6 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
 )
 
 // Lost is a member of an adopted cluster that doesn't answer, and whose host is not part of the lab.
@@ -40,14 +41,22 @@ func (r *Record) addLost(ctx context.Context, from lab.Host, m etcd.Listed) erro
 	if r.Spec.IsDirect() {
 		l.Name = r.nameLost(m)
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.Spec.Long(answerLimit))
-	defer cancel()
-	if conn, err := from.Dial(ctx, l.PeerURL[strings.LastIndex(l.PeerURL, "/")+1:]); err == nil {
-		conn.Close()
+	if r.isAnswering(ctx, from, l.PeerURL) {
 		return fmt.Errorf("member %s (%s, %s) answers, but it is not on any of these hosts: add its host", l.ID, l.Member, l.PeerURL)
 	}
 	r.Lost = append(r.Lost, l)
 	return nil
+}
+
+// isAnswering connects to a peer URL only if no host has tried it yet.
+func (r *Record) isAnswering(ctx context.Context, from lab.Host, url string) bool {
+	if slices.ContainsFunc(r.seen, func(h found.Host) bool { return h.Reached[url] != "" }) {
+		return slices.ContainsFunc(r.seen, func(h found.Host) bool { return h.Reached[url] == found.Open })
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.Spec.Long(answerLimit))
+	defer cancel()
+	listens, _ := lab.IsListening(ctx, from, url[strings.LastIndex(url, "/")+1:]) // a lost host gives an error
+	return listens
 }
 
 // nameLost names the node of a lost member as its user would: by its host, else by the member.

@@ -39,19 +39,9 @@ func (r *Record) readMembership(ctx context.Context, hosts []lab.Host) error {
 	if !slices.ContainsFunc(nodes, func(n Node) bool { return len(n.Found.server.Members) > 0 || n.Found.server.IsReachable() }) {
 		return r.useSettings(ctx, hosts)
 	}
-	l, err := assemble(*r, hosts)
+	list, err := r.findMembers(ctx, hosts)
 	if err != nil {
 		return err
-	}
-	list, err := r.findMembers(ctx, l)
-	if err != nil {
-		return err
-	}
-	var observer etcd.Observer
-	defer observer.Close()
-	look := make([]lab.Status, len(nodes))
-	if !r.Spec.IsDirect() { // only the description of a lab needs the versions of members that ask for a login
-		look = observer.Look(ctx, l.Cluster)
 	}
 	by := map[uint64]string{}
 	for i := range nodes {
@@ -77,7 +67,7 @@ func (r *Record) readMembership(ctx context.Context, hosts []lab.Host) error {
 		if len(listed.PeerURLs) == 0 || len(listed.ClientURLs) == 0 {
 			return fmt.Errorf("%s: member %s has no peer URL or no client URL", n.Name, listed.HexID())
 		}
-		f.ID, f.Version = listed.HexID(), look[i].Version
+		f.ID = listed.HexID()
 		if err := r.useListed(ctx, i, hosts[i], listed); err != nil {
 			return err
 		}
@@ -301,83 +291,46 @@ func verifyOneCluster(nodes []Node) error {
 // quorumLimit is how long a cluster with a leader may take to answer.
 const quorumLimit = 15 * time.Second
 
-// findMembers reads the member list that a quorum agrees on. Without a quorum it is the list of the member
-// that knows most.
-func (r *Record) findMembers(ctx context.Context, l *linuxLab) ([]etcd.Listed, error) {
-	var running []*lab.Node
-	leads, unknown := false, false
-	for i, m := range l.Nodes {
-		s := r.Nodes[i].Found.server
-		if s.PID == 0 {
-			continue
-		}
-		running = append(running, m)
-		if s.Answer.Serves() { // the others would only let it wait
-			running = slices.Insert(running[:len(running)-1], 0, m)
-		}
-		a := s.Answer
-		leads = leads || a.Status.Leader != "" || a.Health == survey.Healthy
-		unknown = unknown || !a.Status.Up && a.Health != survey.NoLeader
-	}
-	if err := r.verifyLogin(len(l.Nodes)); err != nil {
+// findMembers takes the member list, and whether there is a quorum, from what the hosts have shown.
+func (r *Record) findMembers(ctx context.Context, hosts []lab.Host) ([]etcd.Listed, error) {
+	if err := r.verifyLogin(len(hosts)); err != nil {
 		return nil, err
 	}
-	if len(running) == 0 || r.Spec.IsDirect() && !slices.ContainsFunc(r.listServers(l), mayServe) {
-		r.NoQuorum = true
-		return r.chooseList(l)
+	r.NoQuorum = !found.MayHaveQuorum(r.seen)
+	if err := r.verifyCredentials(ctx, hosts); err != nil {
+		return nil, err
 	}
-	limit := quorumLimit
-	if !leads && !unknown { // there may have been an election
-		limit /= 5
+	list := found.FindNewest(found.ListServers(r.seen)).Members
+	if list == nil {
+		return nil, errors.New("no host can report its members")
 	}
-	bound, cancel := context.WithTimeout(ctx, r.Spec.Long(limit))
+	return list, nil
+}
+
+// verifyCredentials tries those that the user has given, so that a wrong one fails before the question. That needs a quorum.
+func (r *Record) verifyCredentials(ctx context.Context, hosts []lab.Host) error {
+	given := r.Spec.Target().Adopt
+	if r.NoQuorum || cmp.Or(given.User, given.CA, given.Cert) == "" {
+		return nil
+	}
+	l, err := assemble(*r, hosts)
+	if err != nil {
+		return err
+	}
+	var serving []*lab.Node
+	for i, m := range l.Nodes {
+		if r.Nodes[i].Found.serves() {
+			serving = append(serving, m)
+		}
+	}
+	if len(serving) == 0 {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, r.Spec.Long(quorumLimit))
 	defer cancel()
-	var list etcd.Membership
-	err := lab.Until(bound, "the cluster to answer", func(ctx context.Context) (err error) {
-		list, err = etcd.Members(ctx, l.Cluster, false, running...)
+	return lab.Until(ctx, "the cluster to answer", func(ctx context.Context) error {
+		_, err := etcd.Members(ctx, l.Cluster, true, serving...)
 		return err
 	})
-	switch {
-	case err == nil:
-		return list.Members, nil
-	case ctx.Err() != nil:
-		return nil, ctx.Err()
-	case hasLeader(ctx, l, running):
-		return nil, err
-	}
-	r.NoQuorum = true
-	return r.chooseList(l)
-}
-
-// hasLeader asks whether there is a leader now. One that has just lost the others does not know it at once.
-func hasLeader(ctx context.Context, l *linuxLab, running []*lab.Node) bool {
-	var observer etcd.Observer
-	defer observer.Close()
-	for _, s := range observer.Look(ctx, l.Cluster) {
-		if s.Leader != "" && slices.ContainsFunc(running, func(m *lab.Node) bool { return m.Name == s.Name }) {
-			return true
-		}
-	}
-	return false
-}
-
-func mayServe(s *found.Server) bool {
-	isUnknown := s.Answer.Health == "" && s.Answer.Refusal != "" && s.Answer.Refusal != etcd.NoAnswer
-	return s.Answer.Serves() || isUnknown
-}
-
-func (r *Record) listServers(l *linuxLab) (servers []*found.Server) {
-	for i := range l.Nodes {
-		servers = append(servers, r.Nodes[i].Found.server)
-	}
-	return servers
-}
-
-// chooseList finds the newest of the member lists that single members have.
-func (r *Record) chooseList(l *linuxLab) ([]etcd.Listed, error) {
-	newest := found.FindNewest(r.listServers(l)).Members
-	if newest == nil {
-		return nil, errors.New("it has no quorum, and no host can report its members")
-	}
-	return newest, nil
 }

@@ -61,8 +61,13 @@ func (r *Record) readHosts(ctx context.Context, hosts []lab.Host, known []found.
 		return err
 	}
 	if slices.ContainsFunc(seen, func(h found.Host) bool { return !h.Asked }) {
-		found.Ask(ctx, seen, ways, lab.Adopt{}) // no etcd but that of the cluster
+		login, err := r.readLogin()
+		if err != nil {
+			return err
+		}
+		found.Ask(ctx, seen, ways, login) // no etcd but that of the cluster
 	}
+	r.seen = seen
 	for i := range seen {
 		if n := seen[i].Slower(); n > max(1, r.Spec.Slower) {
 			r.Spec.Slower = n

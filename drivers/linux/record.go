@@ -12,6 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
@@ -31,6 +32,8 @@ type Record struct {
 	Arch     string           `json:"arch,omitempty"`  // of the hosts
 	Token    string           `json:"token,omitempty"` // of the agents
 	Links    netfilter.Means  `json:"links"`           // what the hosts' kernels do for the links
+
+	seen []found.Host // with the servers of the cluster only, while it is being adopted
 }
 
 // Node is a node of the lab, with the ports on its host.

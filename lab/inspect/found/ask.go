@@ -51,6 +51,7 @@ func Ask(ctx context.Context, hosts []Host, ways []lab.Host, login lab.Adopt) {
 	lab.Each(ways, func(i int, h lab.Host) error {
 		var wg sync.WaitGroup
 		for _, s := range hosts[i].Servers {
+			s.typed = survey.ClientFiles{Cert: login.Cert, Key: login.Key}
 			wg.Go(func() {
 				if s.PID != 0 && s.Problem == "" {
 					if !isAlone || !s.askBriefly(ctx, h, hosts[i].stretch(askLimit/5)) {
@@ -289,21 +290,6 @@ func (s *Server) noticeEnd(ctx context.Context, h lab.Host) {
 func runScript(ctx context.Context, h lab.Host, script string, args ...string) string {
 	out, _ := h.Run(ctx, lab.Cmd{Dir: "/", Argv: append([]string{"sh", "-c", script, "sh"}, args...)})
 	return string(out.Stdout)
-}
-
-// FindNewest finds the server whose member list counts: one that serves, or else the one that has applied most.
-func FindNewest(servers []*Server) *Server {
-	level := func(s *Server) int {
-		switch {
-		case len(s.Members) == 0:
-			return 0
-		case s.Answer.Serves():
-			return 2
-		}
-		return 1
-	}
-	applied := func(s *Server) uint64 { return max(s.Answer.Status.Applied, s.Stored.Applied) }
-	return slices.MaxFunc(servers, func(a, b *Server) int { return cmp.Or(level(a)-level(b), cmp.Compare(applied(a), applied(b))) })
 }
 
 // FindListed finds the member that the server is. If its data is gone or that of a removed member, the peer URL tells.

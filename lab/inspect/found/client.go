@@ -9,8 +9,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
-// ClientFiles are the certificates with which the server may be asked, as the host has them. Those of
-// its manager come first, then its own.
+// ClientFiles are the certificates with which the server may be asked, as the host has them. One that the user
+// has named comes first, then those of its manager, then its own.
 func (s *Server) ClientFiles() []survey.ClientFiles {
 	var out []survey.ClientFiles
 	add := func(all ...survey.ClientFiles) {
@@ -20,6 +20,7 @@ func (s *Server) ClientFiles() []survey.ClientFiles {
 			}
 		}
 	}
+	add(s.typed)
 	if s.Manager.Clients != nil {
 		add(s.Manager.Clients(s)...)
 	}

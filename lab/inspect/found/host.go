@@ -129,7 +129,8 @@ type Server struct {
 	Groups []string `json:"-"`
 
 	supervisor Supervisor
-	rest       string // where the host has files that are in no mount, such as /proc/812/root
+	typed      survey.ClientFiles // with --cert and --key
+	rest       string             // where the host has files that are in no mount, such as /proc/812/root
 }
 
 // HostPath is where the host has a file that the server names in its settings.
