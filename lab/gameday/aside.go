@@ -23,7 +23,7 @@ var asideScript string
 
 // keptDir is where a disaster leaves the data of a victim.
 func keptDir(c *lab.Cluster, m *lab.Node) string {
-	if c.Spec.IsAdopted() {
+	if !c.Spec.Target().CanDestroy {
 		return path.Join(keptRoot, c.ID)
 	}
 	return path.Join(m.Host.Dir(), ".kept")

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -59,7 +60,7 @@ func newDay(ctx context.Context, e *lab.Env, kind Kind) (d *day, err error) {
 
 	var mu sync.Mutex
 	return d, lab.Each(e.Nodes, func(_ int, m *lab.Node) error {
-		server, err := readServer(ctx, e.Cluster, m)
+		server, err := findRunning(m, supervisors.Read(ctx, m.Host, e.Spec.Adopt.FullUnit()))
 		if err != nil {
 			return err
 		}
@@ -80,14 +81,18 @@ func newDay(ctx context.Context, e *lab.Env, kind Kind) (d *day, err error) {
 	})
 }
 
-func readServer(ctx context.Context, c *lab.Cluster, m *lab.Node) (*found.Server, error) {
-	host := supervisors.Read(ctx, m.Host, c.Spec.Adopt.FullUnit())
-	for _, s := range host.Servers {
+// findRunning finds the process of a member on hosts that have been read.
+func findRunning(m *lab.Node, seen ...found.Host) (*found.Server, error) {
+	at := slices.IndexFunc(seen, func(h found.Host) bool { return h.Name == m.Host.Name() })
+	if at < 0 {
+		return nil, fmt.Errorf("%s: %w", m.Name, lab.ErrNoHost)
+	}
+	for _, s := range seen[at].Servers {
 		if s.PID != 0 && s.DataDir == m.Etcd.DataDir {
 			return s, nil
 		}
 	}
-	return nil, fmt.Errorf("%s: %s", m.Name, cmp.Or(host.Problem, "its etcd is not running"))
+	return nil, fmt.Errorf("%s: %s", m.Name, cmp.Or(seen[at].Problem, "its etcd is not running"))
 }
 
 // readEnabled tells whether a member starts at boot.

@@ -42,7 +42,7 @@ func (o Options) WriteDrill(seed uint64, spec lab.Spec) string {
 	line("load: {clients: 1, rate: 2/s, min-rate: 0.01/s, reads: 1, deletes: 0, txns: 0,")
 	line("  probe: 100ms, backoff: 100ms, timeout: %s, warmup: 3s, watch: false}", 2*time.Second+2*spec.Election)
 	line("steps:")
-	if !spec.IsAdopted() {
+	if spec.Target().CanDestroy {
 		line("  - {do: seed, count: 100}")
 	}
 	if wait > 0 {

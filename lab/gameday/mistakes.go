@@ -180,7 +180,7 @@ func (s scene) explainFragile(ctx context.Context, hosts []lab.Host) (mistakes [
 
 func (s scene) findRestartProblem(ctx context.Context, h lab.Host, x *found.Server) string {
 	was := s.servers[h.Name()]
-	if x.PID == 0 || !s.survey.Adopted && s.survey.Access == diagnosis.ByNodes {
+	if x.PID == 0 || len(s.servers) == 0 {
 		return ""
 	}
 	switch hazards := x.FindHazards(); {

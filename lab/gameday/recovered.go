@@ -1,6 +1,7 @@
 package gameday
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -208,10 +209,7 @@ func compareKeys(ctx context.Context, e *lab.Env, s scene, a *lab.Acceptance) bo
 		a.NotChecked = append(a.NotChecked, "the keys, which can't be read: "+err.Error())
 		return false
 	}
-	rules := keyRules{loadPrefix: "load/", busy: s.busy}
-	if e.Spec.IsAdopted() {
-		rules.loadPrefix = lab.GameDayPrefix
-	}
+	rules := keyRules{loadPrefix: cmp.Or(e.Spec.Target().KeyPrefix, "load/"), busy: s.busy}
 	c := rules.compare(s.before, after)
 	a.Keys = &c.KeyComparison
 	a.Mistakes = c.findMistakes()

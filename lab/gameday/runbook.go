@@ -149,8 +149,8 @@ func (r *Runbook) listVariables(e *lab.Env, d *day) []string {
 	if !r.Secret {
 		variables = append(variables, "ETCDRILL_DISASTER="+d.kind.Name)
 	}
-	if e.Spec.IsDirect() {
-		inventory, _ := filepath.Abs(e.Spec.Adopt.Direct.Inventory)
+	if typed := e.Spec.Target().Direct.Inventory; typed != "" {
+		inventory, _ := filepath.Abs(typed)
 		return append(variables, "ETCDRILL_INVENTORY="+inventory)
 	}
 	return append(variables, "ETCDRILL_LAB="+e.ID)

@@ -15,6 +15,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
+	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
@@ -35,12 +37,16 @@ func (s *Start) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
 	if err := operation.RefuseUnfinished(e.Cluster); err != nil {
 		return gate.Plan{}, err
 	}
-	if err := s.verifyHealthy(ctx, e); err != nil {
+	if err := e.RefuseRestricted(lab.GameDay); err != nil {
+		return gate.Plan{}, refuse("etcdrill could not restore the cluster afterwards. %s", err)
+	}
+	seen := takeSurvey(ctx, e, s.Hosts)
+	if err := verifyHealthy(ctx, e, seen); err != nil {
 		return gate.Plan{}, err
 	}
 	s.members = make([]Member, len(e.Nodes))
 	err := lab.Each(e.Nodes, func(i int, m *lab.Node) (err error) {
-		s.members[i], err = readMember(ctx, e, m)
+		s.members[i], err = readMember(ctx, m, seen.Hosts)
 		return err
 	})
 	if err != nil {
@@ -99,8 +105,8 @@ func (s *Start) listSteps() []string {
 	return append(steps, fmt.Sprintf("%s, for up to %s", repair, s.Limit), "judge the cluster, and remove the agent and its keys")
 }
 
-func (s *Start) verifyHealthy(ctx context.Context, e *lab.Env) error {
-	d := takeSurvey(ctx, e, s.Hosts).Diagnose()
+func verifyHealthy(ctx context.Context, e *lab.Env, seen *diagnosis.Survey) error {
+	d := seen.Diagnose()
 	doctor := "etcdrill doctor " + e.TargetFlag()
 	switch {
 	case d.Verdict != lab.Pass:
@@ -113,18 +119,18 @@ func (s *Start) verifyHealthy(ctx context.Context, e *lab.Env) error {
 	if v2 := survey.DescribeV2Keys(ctx, e.Nodes); v2 != "" {
 		return refuse("there would be no way back: %s", v2)
 	}
-	if slices.ContainsFunc(e.Look(ctx), func(m lab.Status) bool { return m.Role == "learner" }) {
+	if slices.ContainsFunc(found.FindNewest(found.ListServers(seen.Hosts)).Members, func(m etcd.Listed) bool { return m.Learner }) {
 		return refuse("the cluster has a learner. Promote or remove it first")
 	}
 	return nil
 }
 
-func readMember(ctx context.Context, e *lab.Env, m *lab.Node) (Member, error) {
-	server, err := readServer(ctx, e.Cluster, m)
+func readMember(ctx context.Context, m *lab.Node, seen []found.Host) (Member, error) {
+	server, err := findRunning(m, seen...)
 	if err != nil {
 		return Member{}, err
 	}
-	if !server.Supervision.Resettable || server.Restriction().NoRestore {
+	if !server.Supervision.Resettable {
 		return Member{}, fmt.Errorf("etcdrill could not restore %s afterwards: it needs a systemd unit or kubeadm's static Pod", m.Name)
 	}
 	if err := checkRoom(ctx, m.Host, server.DataDir, server.WALDir); err != nil {

@@ -32,7 +32,7 @@ func withCluster(e *lab.Env, c *lab.Cluster) *lab.Env {
 
 // ListUndos reads the journals of a cluster's undos, the oldest first.
 func ListUndos(c *lab.Cluster) ([]operation.State, error) {
-	if !c.Spec.IsDirect() {
+	if c.Spec.Target().Direct.Dir == "" {
 		return nil, nil
 	}
 	return operation.List(ofUndos(c))

@@ -126,12 +126,11 @@ func (n *Ending) Apply(ctx context.Context, permit gate.Permit) error {
 		r.ConfirmLoss = func(string) error { return nil }
 	}
 	err = r.wrap(ctx, "check the next starts", func(ctx context.Context) error {
+		var stopped []*lab.Node
 		if !n.goesBack() {
-			if err := nextstart.CheckStopsAgain(ctx, e, listStopped(n.steps[len(n.state.Done):])); err != nil {
-				return err
-			}
+			stopped = listStopped(n.steps[len(n.state.Done):])
 		}
-		return nextstart.CheckAgain(ctx, e, listRestarted(n.steps))
+		return nextstart.CheckRest(ctx, e, stopped, listRestarted(n.steps))
 	})
 	if err != nil {
 		return err

@@ -7,11 +7,13 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
@@ -39,8 +41,24 @@ func Check(ctx context.Context, e *lab.Env, members []*lab.Node) error {
 // CheckAgain is Check in the middle of an operation or a fault. Data may have been moved on purpose by then, and a host
 // that can't be read is left to the step that needs it.
 func CheckAgain(ctx context.Context, e *lab.Env, members []*lab.Node) error {
-	return lab.Each(members, func(_ int, m *lab.Node) error {
-		s, _ := readServer(ctx, e, m)
+	return CheckRest(ctx, e, nil, members)
+}
+
+// CheckRest is CheckAgain for the members that are still to be started, and refuses a stop that would destroy data of those that
+// are still to be stopped. It reads each host once.
+func CheckRest(ctx context.Context, e *lab.Env, stopped, started []*lab.Node) error {
+	others := slices.DeleteFunc(slices.Clone(started), func(m *lab.Node) bool { return slices.Contains(stopped, m) })
+	return lab.Each(slices.Concat(stopped, others), func(_ int, m *lab.Node) error {
+		s, err := readServer(ctx, e, m)
+		if err == nil && slices.Contains(stopped, m) {
+			err = CheckStop(ctx, e, m, s)
+		}
+		if lab.VerdictOf(err) == lab.Fail {
+			return err
+		}
+		if !slices.Contains(started, m) {
+			return nil
+		}
 		for _, h := range findHazards(ctx, e, m, s) {
 			if h.Effect == settings.DropsMembers {
 				return refuse(m, h)
@@ -52,7 +70,7 @@ func CheckAgain(ctx context.Context, e *lab.Env, members []*lab.Node) error {
 
 // CheckPowerCut is Check for members whose hosts are about to lose power.
 func CheckPowerCut(ctx context.Context, e *lab.Env, members []*lab.Node) error {
-	if !e.Spec.IsAdopted() {
+	if e.Spec.Target().CanDestroy {
 		return nil
 	}
 	for _, m := range members {
@@ -60,7 +78,33 @@ func CheckPowerCut(ctx context.Context, e *lab.Env, members []*lab.Node) error {
 			return lab.Failf("%s runs with %s, so a power cut could destroy its data", m.Name, settings.NoFsync)
 		}
 	}
+	if err := lab.Each(members, func(_ int, m *lab.Node) error { return refuseMemory(ctx, e, m) }); err != nil {
+		return err
+	}
 	return Check(ctx, e, members)
+}
+
+// refuseMemory refuses data in the memory of its host, which outlives a stop of etcd and not a power cut.
+func refuseMemory(ctx context.Context, e *lab.Env, m *lab.Node) error {
+	if m.Etcd.DataDir == "" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(readLimit))
+	defer cancel()
+
+	const script = `for file; do
+	exists "$file" || continue
+	case $(must stat -f -c %T -- "$file") in tmpfs | ramfs) printf %s "$file" && break ;; esac
+done`
+	wal := cmp.Or(m.Etcd.WALDir, datadir.UsualWAL(m.Etcd.DataDir))
+	out, err := m.Host.Run(ctx, hostfs.Read(script, datadir.DatabasePath(m.Etcd.DataDir), wal))
+	if err != nil {
+		return fmt.Errorf("what a power cut leaves of the data of %s is unknown: %w", m.Name, err)
+	}
+	if len(out.Stdout) > 0 {
+		return lab.Failf("a power cut would destroy the data of %s, because %s is in memory (tmpfs)", m.Name, out.Stdout)
+	}
+	return nil
 }
 
 // CheckMounted refuses to give data to a member whose disk is not mounted. The next boot would hide that data.
@@ -68,7 +112,7 @@ func CheckMounted(ctx context.Context, e *lab.Env, m *lab.Node) error {
 	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(readLimit))
 	defer cancel()
 	wal := cmp.Or(m.Etcd.WALDir, datadir.UsualWAL(m.Etcd.DataDir))
-	if !m.IsFound() || !found.MayBeUnmounted(ctx, m.Host, m.Etcd.DataDir, wal) {
+	if !e.Spec.Target().HasOutsiders || !found.MayBeUnmounted(ctx, m.Host, m.Etcd.DataDir, wal) {
 		return nil
 	}
 
@@ -90,7 +134,7 @@ func refuse(m *lab.Node, h found.Hazard) error {
 
 // readServer returns nil for a member of a lab, and for one whose manifest etcdrill has checked and set aside.
 func readServer(ctx context.Context, e *lab.Env, m *lab.Node) (*found.Server, error) {
-	if !e.Spec.IsAdopted() || !m.IsFound() {
+	if !e.Spec.Target().HasOutsiders || !m.IsFound() {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(readLimit))

@@ -3,6 +3,9 @@ package nextstart
 import (
 	"context"
 	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -63,5 +66,44 @@ func TestMemberIsFoundByDataAndThenByUnit(t *testing.T) {
 		if got := findServer(found.Host{Servers: servers}, m, "etcd.service"); got != want {
 			t.Errorf("got %+v, want %+v", got, want)
 		}
+	}
+}
+
+// shellHost runs commands on this machine.
+type shellHost struct{ silentHost }
+
+func (shellHost) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
+	out, err := exec.CommandContext(ctx, c.Argv[0], c.Argv[1:]...).Output()
+	return lab.Output{Stdout: out}, err
+}
+
+func TestPowerCutIsRefusedForDataInMemory(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+	e := newSilentCluster(nil)
+	e.Nodes[0].Host = shellHost{}
+	e.Nodes[0].Etcd = lab.Etcd{Service: stoppedService{}, DataDir: dir, WALDir: dir}
+	for stat, want := range map[string]lab.Verdict{"echo tmpfs": lab.Fail, "echo xfs": lab.Pass, "exit 1": lab.Error} {
+		if err := os.WriteFile(filepath.Join(dir, "stat"), []byte("#!/bin/sh\n"+stat), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		if err := CheckPowerCut(t.Context(), e, e.Nodes); lab.VerdictOf(err) != want {
+			t.Errorf("%s: %v, want %s", stat, err, want)
+		}
+	}
+}
+
+type stoppedService struct{ lab.Service }
+
+func (stoppedService) State(context.Context) (lab.ServiceState, error) {
+	return lab.ServiceState{}, nil
+}
+
+func TestAdvisedSaveLogsInLikeTheRefusedCommand(t *testing.T) {
+	e := newSilentCluster(nil)
+	e.Spec.Adopt = &lab.Adopt{User: "root", PasswordFile: "my secret", Password: "hush", Direct: &lab.Direct{Inventory: "hosts.yaml"}}
+	const want = "etcdrill snapshot save --member etcd1 --survivor --user root --password-file 'my secret' --inventory hosts.yaml"
+	if got := adviseSave(e.Cluster, e.Nodes[0]); got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

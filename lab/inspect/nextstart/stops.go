@@ -23,12 +23,7 @@ func CheckStops(ctx context.Context, e *lab.Env, members []*lab.Node) error {
 
 // CheckStopsAgain is to CheckStops what CheckAgain is to Check: a host that can't be read is left to the step that needs it.
 func CheckStopsAgain(ctx context.Context, e *lab.Env, members []*lab.Node) error {
-	return lab.Each(members, func(_ int, m *lab.Node) error {
-		if err := CheckStops(ctx, e, []*lab.Node{m}); lab.VerdictOf(err) == lab.Fail {
-			return err
-		}
-		return nil
-	})
+	return CheckRest(ctx, e, members, nil)
 }
 
 // CheckStop is CheckStops for a member whose server has been read. Without one, it looks at the member's own process.
@@ -49,10 +44,23 @@ func CheckStop(ctx context.Context, e *lab.Env, m *lab.Node, s *found.Server) er
 	if s.Volatile.Why == "" {
 		return nil
 	}
+	return lab.Failf("a stop of %s would destroy its data, because %s. Save it first:\n  %s\n%s",
+		m.Name, s.Volatile.Why, adviseSave(e.Cluster, m), s.Volatile.Fix)
+}
+
+// adviseSave repeats all flags with which the cluster was reached. A lab has stored them.
+func adviseSave(c *lab.Cluster, m *lab.Node) string {
 	save := []string{"etcdrill", "snapshot", "save", "--member", m.Name, "--survivor"}
-	if e.Spec.IsDirect() && e.Spec.Adopt.User != "" {
-		save = append(save, "--user", e.Spec.Adopt.User)
+	target := c.Spec.Target()
+	repeat := func(flag, value string) {
+		if value != "" && len(target.Flags) > 0 {
+			save = append(save, flag, value)
+		}
 	}
-	return lab.Failf("a stop of %s would destroy its data, because %s. Save it first:\n  %s %s\n%s",
-		m.Name, s.Volatile.Why, lab.Quote(save), e.TargetFlag(), s.Volatile.Fix)
+	repeat("--user", target.Adopt.User)
+	repeat("--password-file", target.Adopt.PasswordFile)
+	repeat("--cacert", target.Adopt.CA)
+	repeat("--cert", target.Adopt.Cert)
+	repeat("--key", target.Adopt.Key)
+	return lab.Quote(save) + " " + c.TargetFlag()
 }
