@@ -18,9 +18,9 @@ type Restriction struct {
 // Allows tells whether the member can take part in an operation, such as "restore".
 func (r Restriction) Allows(operation string) bool {
 	switch operation {
-	case "free-space", "defrag-all", "resume", "rollback":
+	case "free-space", "defrag-all", "update-peer-urls", "resume", "rollback":
 		return true
-	case "readdress", "unsuspend":
+	case "readdress", "unsuspend", "start-majority":
 		return !r.NoRestart
 	case "restore", "backup-restore", "recover-quorum":
 		return !r.NoRestore

@@ -129,7 +129,7 @@ func chooseUnit(hosts []found.Host) string {
 	const usual = "etcd.service"
 	hasUsual := slices.ContainsFunc(all, func(s *found.Server) bool { return s.Unit == usual })
 	if at := slices.IndexFunc(all, func(s *found.Server) bool { return s.Use == found.UseKubernetes }); at >= 0 {
-		if all[at].IsNamed("kubelet.service") && hasUsual {
+		if all[at].Unit == "" && hasUsual {
 			return "kubelet"
 		}
 		all = all[at : at+1]

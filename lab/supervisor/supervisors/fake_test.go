@@ -17,11 +17,14 @@ type fakeHost struct {
 	name, addr string
 	facts      []string
 	files      map[string]string
+	printed    map[string]string // by a part of the command
+	ran        []string
 	broken     error // what each command ends with
 }
 
 func newHost(name, addr string) *fakeHost {
-	return &fakeHost{name: name, addr: addr, facts: []string{"host " + name, "address 127.0.0.1", "address " + addr}, files: map[string]string{}}
+	return &fakeHost{name: name, addr: addr, facts: []string{"host " + name, "address 127.0.0.1", "address " + addr},
+		files: map[string]string{}, printed: map[string]string{}}
 }
 
 func (h *fakeHost) Name() string { return h.name }
@@ -53,6 +56,13 @@ func (h *fakeHost) Run(_ context.Context, c lab.Cmd) (lab.Output, error) {
 	text := ""
 	if h.broken != nil {
 		return lab.Output{}, fmt.Errorf("%s: %s: %w", h.name, c, h.broken)
+	}
+	command := strings.Join(c.Argv, " ")
+	h.ran = append(h.ran, command)
+	for part, printed := range h.printed {
+		if strings.Contains(command, part) {
+			text = printed
+		}
 	}
 	switch {
 	case c.Argv[0] == "date":
