@@ -79,3 +79,11 @@ func TestQuote(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+func TestSizesForPeopleAreRounded(t *testing.T) {
+	for size, want := range map[lab.Bytes]string{0: "0B", 1023: "1023B", 8000000: "7.6MiB", 2 << 30: "2GiB", 1 << 41: "2048GiB"} {
+		if got := size.Rounded(); got != want {
+			t.Errorf("want %s, got %s", want, got)
+		}
+	}
+}

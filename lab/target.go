@@ -16,6 +16,8 @@ type Target struct {
 	Flags []string
 	// KeyPrefix keeps the keys of a load apart from those of other clients. It is empty if there are no others.
 	KeyPrefix string
+	// MemberPrefix makes the name of a node mean its member in a sentence. It is empty unless that name is the host's.
+	MemberPrefix string
 
 	// CanWrite says that keys may be written, and commands may change the hosts.
 	CanWrite bool
@@ -48,6 +50,7 @@ func (s Spec) Target() Target {
 	}
 
 	t.Direct = *s.Adopt.Direct
+	t.MemberPrefix = "etcd on "
 	t.title = "the cluster"
 	t.Flags = []string{"--inventory", t.Direct.Inventory}
 	switch {

@@ -64,3 +64,14 @@ func Printable(text string) string {
 		return unicode.ReplacementChar
 	}, text)
 }
+
+// Rounded is the size for people, such as 7.6MiB. Unlike String, it can't be read back.
+func (b Bytes) Rounded() string {
+	units := []string{"B", "KiB", "MiB", "GiB"}
+	size := float64(b)
+	for size >= 1024 && len(units) > 1 {
+		size /= 1024
+		units = units[1:]
+	}
+	return strings.TrimSuffix(fmt.Sprintf("%.1f", size), ".0") + units[0]
+}

@@ -21,7 +21,7 @@ func TestZooHarmfulStartsAreRefused(t *testing.T) {
 	pid := s.on("cp "+unit+" /root; systemctl show -p MainPID etcd", 1)
 	edit := func(expression, then string) { s.on("sed '"+expression+"' /root/etcd.service >"+unit+"; "+then, 1) }
 
-	restart := o.plan("stop machine1", "member", "rolling-restart", "--no-backup")[0]
+	restart := o.plan("stop etcd on machine1", "member", "rolling-restart", "--no-backup")[0]
 	edit("s/--name/--force-new-cluster --name/", ":") // systemd doesn't know it yet
 	o.raw(exit.Fail, "force-new-cluster is set", restart...)
 	o.run(0, "force-new-cluster is set", "doctor")

@@ -171,7 +171,8 @@ func (a *archive) save(in *bufio.Reader, size int64) (string, error) {
 		return "", fmt.Errorf("%s: %w", dir, err)
 	}
 	if free := int64(there.Bavail) * int64(there.Bsize); size > free {
-		return "", lab.Failf("snapshot %s needs %s when unpacked, and %s has only %s left. Set TMPDIR to use another directory", a.name, lab.Bytes(size), dir, lab.Bytes(free))
+		return "", lab.Failf("snapshot %s needs %s when unpacked, and %s has only %s left. Set TMPDIR to use another directory",
+			a.name, lab.Bytes(size).Rounded(), dir, lab.Bytes(free).Rounded())
 	}
 	return fill(dir, func(out *os.File) error {
 		n, err := io.Copy(out, io.LimitReader(in, size+growth+1))

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // streamSurvivor is copySurvivor for a cluster that was adopted read-only: nothing is put on the host, and so
@@ -44,9 +44,6 @@ func findDatabaseInUse(ctx context.Context, m *lab.Node) (string, error) {
 	if err != nil || !process.Running {
 		return "", err
 	}
-	deleted, err := datadir.FindDeleted(ctx, m.Host, process.PID)
-	if deleted == (datadir.Deleted{}) {
-		return "", err
-	}
-	return cmp.Or(deleted.Database, datadir.DatabasePath(m.Etcd.DataDir)), nil
+	volatile, err := survey.FindDeleted(ctx, m, process.PID)
+	return volatile.Database, err
 }

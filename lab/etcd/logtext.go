@@ -34,13 +34,25 @@ func readLastLines(ctx context.Context, s lab.Service) []string {
 	return all[max(0, len(all)-lastLines):]
 }
 
+// LogError is an error that ends with raw lines of a log.
+type LogError struct {
+	Cause error
+	Last  string // the last line, unless Cause has it
+
+	log string
+}
+
+func (e *LogError) Error() string { return e.Cause.Error() + "; " + e.log }
+
+func (e *LogError) Unwrap() error { return e.Cause }
+
 // WithLog adds the last lines of a service's log to an error.
 func WithLog(ctx context.Context, s lab.Service, err error) error {
 	lines := readLastLines(ctx, s)
 	if len(lines) == 0 {
 		return err
 	}
-	return fmt.Errorf("%w; the last lines of its log:\n  %s", err, strings.Join(lines, "\n  "))
+	return &LogError{Cause: err, Last: lines[len(lines)-1], log: "the last lines of its log:\n  " + strings.Join(lines, "\n  ")}
 }
 
 // WithCause puts the last line of a service's log before an error: it says why a process has ended,
@@ -59,7 +71,7 @@ func WithCause(ctx context.Context, s lab.Service, err error) error {
 	if last == 0 {
 		return err
 	}
-	return fmt.Errorf("%w; before that, its log has:\n  %s", err, strings.Join(lines[:last], "\n  "))
+	return &LogError{Cause: err, log: "before that, its log has:\n  " + strings.Join(lines[:last], "\n  ")}
 }
 
 // message is a line of a log that is no part of a stack trace.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -37,6 +38,19 @@ func (c *Change) Steps() []Step { return c.steps }
 
 // BacksUpFirst tells whether a backup precedes the steps of the last plan.
 func (c *Change) BacksUpFirst() bool { return c.Backup != nil && !c.backsUpItself }
+
+func (c *Change) hasBackupStep() bool { return c.ListsBackup && c.BacksUpFirst() }
+
+// ListSteps returns the titles of the steps of the last plan, as its progress will count them.
+func (c *Change) ListSteps() (titles []string) {
+	if c.hasBackupStep() {
+		titles = []string{BackupStep}
+	}
+	for _, s := range c.steps {
+		titles = append(titles, s.Title())
+	}
+	return titles
+}
 
 // RefusedError says that an operation ended before its first step.
 type RefusedError struct {
@@ -98,6 +112,13 @@ func (c *Change) Apply(ctx context.Context, permit gate.Permit) error {
 		if err := c.Planned(c.Name, c.steps); err != nil {
 			return err
 		}
+	}
+	if c.hasBackupStep() {
+		r.Numbering.Before++
+	}
+	r.Numbering = r.Numbering.complete(c.Name, len(c.steps))
+	if c.hasBackupStep() {
+		r.Numbering.announce(r.e, fmt.Sprint(r.Numbering.Before), BackupStep)
 	}
 	if c.BacksUpFirst() {
 		if err := c.Backup(ctx, r.e); err != nil {

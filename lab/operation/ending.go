@@ -122,6 +122,7 @@ func (n *Ending) Apply(ctx context.Context, permit gate.Permit) error {
 	j.written = n.Written
 
 	r := &runner{Options: n.Options, e: e, j: j, steps: n.steps}
+	r.Numbering = n.state.numbering.complete(n.state.Name, len(n.steps))
 	if permit.IsConfirmed() && len(permit.Plan().Loss.Writes) > 0 {
 		r.ConfirmLoss = func(string) error { return nil }
 	}

@@ -40,6 +40,8 @@ type Record struct {
 
 	Before  []MemberState `json:"before,omitempty"`  // with the plan: what a rollback must lead back to
 	Remains []string      `json:"remains,omitempty"` // after a rollback: what is still changed
+	// Numbering comes with the plan, so that a resume goes on counting.
+	Numbering Numbering `json:"numbering,omitzero"`
 	// Elsewhere says that another machine has ended the operation, and that it is not known how.
 	Elsewhere bool `json:"elsewhere,omitempty"`
 	// SupersededBy is the operation that has taken the place of this unfinished one.
@@ -63,10 +65,11 @@ type State struct {
 	Elsewhere    bool     `json:",omitempty"`
 	SupersededBy string   `json:",omitempty"`
 
-	before  []MemberState
-	undone  []string // steps
-	file    string
-	records int
+	before    []MemberState
+	numbering Numbering
+	undone    []string // steps
+	file      string
+	records   int
 }
 
 func (s State) isDone(step Step) bool { return slices.Contains(s.Done, step.Name) }
@@ -219,6 +222,7 @@ func (s *State) apply(r Record) {
 	case markPlan:
 		s.Name, s.Plan, s.Began = r.Name, r.Plan, r.At
 		s.before = r.Before
+		s.numbering = r.Numbering
 	case markBegin:
 		s.Begun = r.Step
 	case markDone:

@@ -109,6 +109,8 @@ type Step struct {
 	// Outcome is called after the whole operation has ended, and says whether it has helped. Its
 	// error is that of the operation, but nothing is undone and nothing stays unfinished.
 	Outcome func(ctx context.Context, e *lab.Env) error
+
+	title string
 }
 
 // Extend adds the functions and details of another step to the step with this name.
@@ -174,7 +176,7 @@ func (f Forecast) String() string {
 func checkQuorum(steps []Step) error {
 	for i, s := range steps {
 		if s.Forecast != nil && !s.Forecast.Quorate() {
-			return lab.Failf("step %d (%s) would lose quorum: %s. `break-quorum` allows it", i+1, s.Name, s.Forecast)
+			return lab.Failf("step %d (%s) would lose quorum: %s. `break-quorum` allows it", i+1, s.Title(), s.Forecast)
 		}
 	}
 	return nil
@@ -235,7 +237,7 @@ func Plan(w io.Writer, name string, steps []Step) {
 	fmt.Fprintf(w, "%s: %s\n", name, lab.Counted(len(steps), "step"))
 	var last Forecast
 	for i, s := range steps {
-		fmt.Fprintf(w, "%3d  %s\n", i+1, s.Name)
+		fmt.Fprintf(w, "%3d  %s\n", i+1, s.Title())
 		for _, d := range s.Details {
 			fmt.Fprintf(w, "       %s\n", d)
 		}

@@ -24,6 +24,10 @@ type Options struct {
 	Backup func(ctx context.Context, e *lab.Env) error
 	// BackupMayFollow lets a LateBackup save the backup itself.
 	BackupMayFollow bool
+	// ListsBackup says that the plan which people were shown has that backup as a step, as Change.ListSteps then does.
+	ListsBackup bool
+	// Numbering is for an operation that is only a part of that plan.
+	Numbering Numbering
 	// ConfirmLoss is called before a rollback that takes writes away from clients, with a text
 	// that names them. If it fails or is nil, nothing is undone. A rollback that follows
 	// an error never calls it, and leaves the operation unfinished instead.
@@ -88,6 +92,7 @@ func (r *runner) performParts(ctx context.Context, name string, parts []Part, pl
 			return err
 		}
 		planned = planned[len(steps):]
+		r.Numbering = r.Numbering.after(len(steps))
 	}
 	return nil
 }
@@ -104,7 +109,7 @@ func (r *runner) perform(ctx context.Context, name string, op Operation, steps [
 	}
 	defer r.j.close()
 	r.steps, r.j.written = steps, r.Written
-	if err := r.j.write(Record{Mark: markPlan, Name: name, Plan: plan, Before: before}); err != nil {
+	if err := r.j.write(Record{Mark: markPlan, Name: name, Plan: plan, Before: before, Numbering: r.Numbering}); err != nil {
 		return err
 	}
 	return r.doSteps(ctx)
@@ -157,6 +162,9 @@ func stepsOf(op Operation, e *lab.Env) ([]Step, error) {
 	if err != nil {
 		return nil, err
 	}
+	for i := range steps {
+		steps[i].title = TitleOf(e.Cluster, steps[i].Name)
+	}
 	if _, ok := op.(Sequence); ok {
 		return steps, nil // each part has its own journal
 	}
@@ -182,9 +190,9 @@ func (r *runner) doSteps(ctx context.Context) error {
 		if err := r.j.write(Record{Mark: markBegin, Step: s.Name}); err != nil {
 			return err
 		}
-		r.e.Note("", "%s, step %d of %d: %s", r.j.state.Name, i+1, len(r.steps), s.Name)
+		r.Numbering.announce(r.e, r.Numbering.of(i), s.Title())
 		if err := r.doStep(ctx, s); err != nil {
-			err = fmt.Errorf("step %d of %d, %s: %w", i+1, len(r.steps), s.Name, err)
+			err = fmt.Errorf("step %s of %d, %s: %w", r.Numbering.of(i), r.Numbering.Total, s.Title(), err)
 			if ctx.Err() != nil {
 				return fmt.Errorf("the operation is unfinished (`resume` continues it, `rollback` undoes it): %w", err)
 			}
@@ -205,9 +213,17 @@ func (r *runner) doSteps(ctx context.Context) error {
 	return nil
 }
 
+// PreconditionError says that a step was not done, because its precondition doesn't hold or can't be checked. A *lab.Failure
+// in it compares what only etcdrill's developers can interpret.
+type PreconditionError struct{ Cause error }
+
+func (e *PreconditionError) Error() string { return "precondition: " + e.Cause.Error() }
+
+func (e *PreconditionError) Unwrap() error { return e.Cause }
+
 func (r *runner) doStep(ctx context.Context, s Step) error {
 	if err := r.call(ctx, s, "before", s.Before); err != nil {
-		return fmt.Errorf("precondition: %w", err)
+		return &PreconditionError{Cause: err}
 	}
 	if err := r.call(ctx, s, "do", s.Do); err != nil {
 		return err
@@ -226,7 +242,7 @@ func (r *runner) call(ctx context.Context, s Step, part string, f func(context.C
 	return r.wrap(ctx, part+": "+s.Name, func(ctx context.Context) error {
 		ctx, cancel := e.WithTimeout(ctx, cmp.Or(s.Limit, stepLimit))
 		defer cancel()
-		ctx, stop := e.ShowProgress(ctx, "", s.Name)
+		ctx, stop := e.ShowProgress(ctx, "", s.Title())
 		defer stop()
 		return f(ctx, e)
 	})

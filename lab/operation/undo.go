@@ -34,7 +34,8 @@ func (r *runner) undoSteps(ctx context.Context, cause error) error {
 	var touched []int
 	for i, s := range slices.Backward(r.steps) {
 		if s.NoReturn != "" && state.isDone(s) {
-			text := fmt.Sprintf("%s can't be rolled back past step %d, %s: %s. Fix the cause of the error, then `resume` continues", state.Name, i+1, s.Name, s.NoReturn)
+			text := fmt.Sprintf("%s can't be rolled back past step %s, %s: %s. Fix the cause of the error, then `resume` continues",
+				r.Numbering.Name, r.Numbering.of(i), s.Title(), s.NoReturn)
 			if cause != nil {
 				return fmt.Errorf("%w\n%s", cause, text) // the verdict is that of the cause
 			}
@@ -55,9 +56,10 @@ func (r *runner) undoSteps(ctx context.Context, cause error) error {
 			return errors.Join(cause, err)
 		}
 		if s.Undo != nil {
-			r.e.Note("", "%s, undo step %d: %s", state.Name, i+1, s.Name)
+			r.e.Note("", "%s, undo step %s: %s", r.Numbering.Name, r.Numbering.of(i), s.Title())
 			if err := r.call(ctx, s, "undo", guardStops(s.Undo)); err != nil {
-				return errors.Join(cause, fmt.Errorf("the rollback is unfinished (`resume` continues it): undo of step %d, %s: %w", i+1, s.Name, err))
+				err = fmt.Errorf("undo of step %s, %s: %w", r.Numbering.of(i), s.Title(), err)
+				return errors.Join(cause, fmt.Errorf("the rollback is unfinished (`resume` continues it): %w", err))
 			}
 		}
 		if err := r.j.write(Record{Mark: markUndone, Step: s.Name}); err != nil {

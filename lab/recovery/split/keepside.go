@@ -28,9 +28,14 @@ type KeepSide struct {
 	// Backup returns operation.Options.Backup for the operation that lets the others rejoin.
 	Backup func(operation string) func(context.Context, *lab.Env) error
 
-	side    plan.Side
-	isolate Isolate
+	side      plan.Side
+	isolate   Isolate
+	steps     []string
+	isolating int // how many of the steps are those of isolate
 }
+
+// ListSteps returns the titles of the steps of the last plan, as its progress will count them.
+func (k *KeepSide) ListSteps() []string { return k.steps }
 
 // Operation names the operation that lets the other members rejoin.
 func (k *KeepSide) Operation() string {
@@ -60,8 +65,15 @@ func (k *KeepSide) Plan(ctx context.Context, e *lab.Env) (offered gate.Plan, err
 	if k.side.Empty {
 		k.isolate.Empty = k.side.Others
 	}
-	offered, err = (&operation.Change{Name: k.Operation(), New: func() operation.Operation { return &k.isolate }}).Plan(ctx, e)
+	isolating := &operation.Change{Name: k.Operation(), New: func() operation.Operation { return &k.isolate }}
+	offered, err = isolating.Plan(ctx, e)
 	offered.Source = k.Keep
+	k.steps = isolating.ListSteps()
+	k.isolating = len(k.steps)
+	if k.Backup(k.Operation()) != nil {
+		k.steps = append(k.steps, operation.BackupStep)
+	}
+	k.steps = append(k.steps, last)
 	offered.Steps = append(offered.Steps, last)
 	offered.Loss.Writes = k.side.ListLosses()
 	return offered, err
@@ -69,7 +81,8 @@ func (k *KeepSide) Plan(ctx context.Context, e *lab.Env) (offered gate.Plan, err
 
 // Apply isolates the side and lets the others rejoin. If that is refused, the members run as before.
 func (k *KeepSide) Apply(ctx context.Context, permit gate.Permit) error {
-	if err := operation.RunPart(ctx, permit, IsolatePart, &k.isolate, operation.Options{}); err != nil {
+	first := operation.Options{Numbering: operation.Numbering{Name: k.Operation(), Total: len(k.steps)}}
+	if err := operation.RunPart(ctx, permit, IsolatePart, &k.isolate, first); err != nil {
 		return err
 	}
 
@@ -99,7 +112,8 @@ func (k *KeepSide) rejoin(ctx context.Context, permit gate.Permit) error {
 		return &operation.RefusedError{Cause: err}
 	}
 
-	options := operation.Options{Backup: k.Backup(k.Operation())}
+	options := operation.Options{Backup: k.Backup(k.Operation()), ListsBackup: true}
+	options.Numbering = operation.Numbering{Before: k.isolating, Folded: true}
 	if !k.side.Rebuild {
 		other := lab.Selector{Text: k.side.Others[0]}
 		options.Planned = func(string, []operation.Step) error { return nil } // it gives up only that member's data

@@ -102,6 +102,12 @@ func (a *App) Confirming(o Offer) string {
 	return lab.Quote(slices.Concat([]string{"etcdrill"}, words, []string{"--confirm", o.Code}, rest))
 }
 
+// Repeating is the command that was typed, without its consent to a plan.
+func (a *App) Repeating() string {
+	words := slices.DeleteFunc(WithoutFlag(a.Args, "--confirm"), func(word string) bool { return hasAnyFlag([]string{word}, "lose-writes") })
+	return lab.Quote(append([]string{"etcdrill"}, words...))
+}
+
 // SplitAtDashes separates our own arguments from "--" and what follows it.
 func SplitAtDashes(args []string) (own, rest []string) {
 	if at := slices.Index(args, "--"); at >= 0 {

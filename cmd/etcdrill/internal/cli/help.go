@@ -10,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/etcdrill/etcdrill/lab"
 )
 
 // HelpWidth is the width of all help texts.
@@ -195,7 +197,16 @@ func PrintColumns(w io.Writer, name string, column int, text string) {
 
 // WrapColumns is printColumns for lines of any width.
 func WrapColumns(w io.Writer, width int, name string, column int, text string) {
-	rest := strings.Fields(text)
+	wrapWords(w, width, name, column, strings.Fields(text))
+}
+
+// PrintAdvice is PrintColumns that keeps each command in backquotes on one line, so that it can be pasted.
+func PrintAdvice(w io.Writer, name string, column int, text string) {
+	words := regexp.MustCompile(`\S*` + quotedCommand.String() + `\S*|\S+`)
+	wrapWords(w, HelpWidth, name, column, words.FindAllString(lab.Printable(text), -1))
+}
+
+func wrapWords(w io.Writer, width int, name string, column int, rest []string) {
 	line := fmt.Sprintf("%-*s", column, name)
 	if name != "" && len(name) > column-2 && len(rest) > 0 {
 		fmt.Fprintln(w, name)

@@ -59,11 +59,8 @@ func (a *App) Retarget(text string) string {
 func (a *App) OnTarget(line string) string {
 	command, comment, hasComment := strings.Cut(line, " # ")
 	words := strings.Fields(command)
-	if len(words) < 2 || words[0] != "etcdrill" || hasAnyFlag(words, "confirm", "lab") {
-		return line
-	}
-	advised, _, err := a.Root.Find(words[1:])
-	if err != nil || advised.Annotations[worksDirectly] == "" {
+	advised := a.findAdvised(words)
+	if advised == nil || advised.Annotations[worksDirectly] == "" {
 		return line
 	}
 
@@ -76,6 +73,40 @@ func (a *App) OnTarget(line string) string {
 		return command + "  # " + comment
 	}
 	return command
+}
+
+// OnNamedTarget is OnTarget that also repeats the name of a lab, if one was typed. The line may have several commands.
+func (a *App) OnNamedTarget(line, name string) string {
+	commands := strings.Split(line, " && ")
+	for i, command := range commands {
+		commands[i] = a.OnTarget(command)
+		words := strings.Fields(command)
+		if name == "" || hasAnyFlag(words, "inventory", "endpoints") || slices.Contains(words, "#") {
+			continue
+		}
+		if advised := a.findAdvised(words); advised != nil && advised.Flag("lab") != nil {
+			commands[i] += " " + lab.Quote([]string{"--lab", name})
+		}
+	}
+	return strings.Join(commands, " && ")
+}
+
+// findAdvised returns nil unless the words are a command of ours to which flags may be added.
+func (a *App) findAdvised(words []string) *cobra.Command {
+	if len(words) < 2 || words[0] != "etcdrill" || hasAnyFlag(words, "confirm", "lab") || a.Root == nil {
+		return nil
+	}
+	advised, rest, err := a.Root.Find(words[1:])
+	if err != nil {
+		return nil
+	}
+
+	// The arguments of these commands are files or hosts, which take the place of the target.
+	hasArgument := len(rest) > 0 && !strings.HasPrefix(rest[0], "-")
+	if hasArgument && slices.Contains([]string{"salvage", "history", "recover"}, advised.Name()) {
+		return nil
+	}
+	return advised
 }
 
 // listTargetFlags returns the flags that the words of an advised command lack.

@@ -2,8 +2,8 @@ package cli
 
 import (
 	"errors"
+	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -45,12 +45,8 @@ func findKeyErrors(errs []error) (out []*lab.KeyError) {
 		switch e := err.(type) {
 		case *lab.KeyError:
 			out = append(out, e)
-		case *exit.Error:
-			out = append(out, findKeyErrors(append(slices.Clone(e.Quoted), e.Err))...)
-		case interface{ Unwrap() []error }:
-			out = append(out, findKeyErrors(e.Unwrap())...)
 		default:
-			out = append(out, findKeyErrors([]error{errors.Unwrap(err)})...)
+			out = append(out, findKeyErrors(listCauses(err))...)
 		case nil:
 		}
 	}
@@ -146,6 +142,9 @@ func WrongArguments(c *cobra.Command, args []string) *exit.Error {
 		return exit.Usagef("%s takes %s, got %s", name, takes, given).Advise("%s", help)
 	case c.Flags().Lookup("cacert") != nil && len(args) > 1:
 		return exit.Usagef("%s takes no argument, got %s", name, given).Advise("if these are hosts, list them in a file, one per line: %s --inventory FILE", c.CommandPath())
+	case c.Name() == "save" && len(args) == 1: // etcdctl takes a file there.
+		return exit.Usagef("%s takes no argument, got %s", name, given).
+			Advise("etcdrill names the file itself. Choose its directory with %s", lab.Quote([]string{"--store", filepath.Dir(args[0])}))
 	case c.Flags().Lookup("lab") != nil && len(args) == 1 && c.Flags().Lookup("for") == nil:
 		return exit.Usagef("%s takes no argument, got %s", name, given).Advise("`%s --lab %s` names the lab", c.CommandPath(), given)
 	default:

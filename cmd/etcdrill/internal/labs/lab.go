@@ -124,7 +124,7 @@ func (a commands) up() *cobra.Command {
   etcdrill down %s
 
 `, id, time.Since(start).Round(time.Millisecond), clients, try[0], try[1], id)
-			return a.printStatus(cmd.Context(), c)
+			return a.printStatus(cmd.Context(), c, "")
 		},
 	}
 	specFlags(cmd, &spec)

@@ -47,9 +47,9 @@ func (a commands) status() *cobra.Command {
 		} else if site != nil {
 			c, err := a.Cluster(cmd.Context(), "")
 			if err != nil {
-				return err
+				return cli.OrAdvise(err, "`etcdrill doctor` reads the hosts whatever state etcd is in")
 			}
-			return a.printStatus(cmd.Context(), c)
+			return a.printStatus(cmd.Context(), c, "")
 		}
 		drv, err := a.OpenFor(strings.Join(args, ""))
 		if err != nil {
@@ -70,7 +70,7 @@ func (a commands) status() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return a.printStatus(cmd.Context(), c)
+		return a.printStatus(cmd.Context(), c, name)
 	}
 	return cli.AllowEndpoints(cli.AllowExisting(cmd, true, false))
 }
@@ -92,13 +92,14 @@ func (a commands) printEndpoints(c *endpoint.Cluster) error {
 			return []any{lab.Printable(m.Name), m.state, dash(m.Role), dash(m.Term), dash(m.Index), dash(m.Revision), dash(m.Version),
 				dash(lab.Printable(m.URL))}
 		})
-		for _, problem := range c.ListProblems() {
-			fmt.Fprintln(a.Out, lab.Printable(problem))
-		}
+		problems := c.ListProblems()
 		for _, m := range rows {
 			if len(m.Alarms) > 0 {
-				fmt.Fprintf(a.Out, "%s has alarms: %s\n", lab.Printable(m.Name), strings.Join(m.Alarms, ", "))
+				problems = append(problems, m.Name+" has alarms: "+strings.Join(m.Alarms, ", "))
 			}
+		}
+		if len(problems) > 0 {
+			fmt.Fprintf(a.Out, "%s\nto find out more: %s\n", lab.Printable(strings.Join(problems, "\n")), a.OnTarget("etcdrill doctor"))
 		}
 	})
 	if err == nil && c.Proxy != "" { // the table has none of the members
@@ -175,7 +176,7 @@ func (a commands) countUp(ctx context.Context, drv lab.Driver, id string) string
 	return fmt.Sprintf("%d of %d up", up, members)
 }
 
-func (a commands) printStatus(ctx context.Context, c *lab.Cluster) error {
+func (a commands) printStatus(ctx context.Context, c *lab.Cluster, typedName string) error {
 	look := a.Parts.Look(ctx, c)
 	open, err := engine.OpenCleanupLog(c.Dir).Pending()
 	if err != nil {
@@ -211,8 +212,9 @@ func (a commands) printStatus(ctx context.Context, c *lab.Cluster) error {
 	out["advice"], out["endpoints"] = advice, endpoints
 	return a.Print(out, func() {
 		a.writeStatus(c, look, servers, balancers, open, unfinished)
-		a.writeDown(ctx, c, look, advice)
 		a.writeSystemPods(pods)
+		a.writeDown(ctx, c, look, advice)
+		a.writeAdvice(c, advice, typedName)
 	})
 }
 
@@ -276,7 +278,7 @@ func (a commands) writeBalancers(balancers []kube.Status) {
 	}
 }
 
-// writeDown prints why members are down, as far as their hosts tell, and what to do.
+// writeDown prints why members are down, as far as their hosts tell.
 func (a commands) writeDown(ctx context.Context, c *lab.Cluster, look []lab.Status, advice []incident.Advice) {
 	ctx, cancel := context.WithTimeout(ctx, c.Spec.Long(2*time.Second))
 	defer cancel()
@@ -298,6 +300,10 @@ func (a commands) writeDown(ctx context.Context, c *lab.Cluster, look []lab.Stat
 			fmt.Fprintln(a.Out, w)
 		}
 	}
+}
+
+// writeAdvice ends with a command, also if none is known to help.
+func (a commands) writeAdvice(c *lab.Cluster, advice []incident.Advice, typedName string) {
 	for _, x := range advice {
 		fmt.Fprintln(a.Out, lab.Printable(x.What))
 		for _, line := range x.Fix {
@@ -307,7 +313,10 @@ func (a commands) writeDown(ctx context.Context, c *lab.Cluster, look []lab.Stat
 			if allow := cli.TakeOver(c); allow != "" && x.Changes() {
 				fmt.Fprintf(a.Out, "  first: %s\n", allow)
 			}
-			fmt.Fprintf(a.Out, "  next: %s\n", x.Command)
+			fmt.Fprintf(a.Out, "  next: %s\n", a.OnNamedTarget(x.Command, typedName))
 		}
+	}
+	if len(advice) > 0 && advice[len(advice)-1].Command == "" {
+		fmt.Fprintf(a.Out, "to find out more: %s\n", a.OnNamedTarget("etcdrill recover --dry-run", typedName))
 	}
 }

@@ -34,21 +34,14 @@ func (a commands) explainCluster(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	findings, target := x.Findings, x.target
-	for _, f := range findings {
-		if at := slices.Index(f.Fix, diagnosis.Recover); at >= 0 {
-			f.Fix[at] += " " + target
-		}
-	}
-	if err := a.Print(findings, func() { writeFindings(a.Out, x.Diagnosis) }); err != nil {
+	recovering := a.OnTarget(diagnosis.Recover + " " + x.target)
+	shown := x.Diagnosis
+	shown.Findings = a.aimFixes(x.Findings, recovering)
+	if err := a.Print(shown.Findings, func() { a.writeDiagnosis(a.Out, shown) }); err != nil {
 		return err
 	}
-	switch x.Verdict {
-	case lab.Fail:
-		a.Say("\n`%s %s` shows what etcdrill can repair, and asks before it does", diagnosis.Recover, target)
-		return &exit.Error{Code: exit.Fail}
-	case lab.Inconclusive:
-		return &exit.Error{Code: exit.Unknown}
+	if x.Verdict != lab.Pass {
+		return a.endDiagnosis(x.Diagnosis, recovering, a.Repeating())
 	}
 	if x.reach != "" && !a.Quiet {
 		cli.PrintColumns(a.Err, "", 0, lab.Printable(x.reach))
@@ -59,17 +52,51 @@ func (a commands) explainCluster(ctx context.Context, name string) error {
 // explainEndpoints prints what is wrong with a cluster, as far as its client port shows that.
 func (a commands) explainEndpoints(ctx context.Context, c *endpoint.Cluster) error {
 	d := diagnosis.SurveyEndpoints(ctx, c).Diagnose()
+	d.Findings = a.aimFixes(d.Findings, diagnosis.Recover)
 	findings := d.Findings
 	err := a.Print(findings, func() {
 		if findings[0].Urgency == diagnosis.Advice {
-			_, _ = fmt.Fprintln(a.Out, "etcd has a quorum and a leader, no alarms, and room in its quota")
+			_, _ = fmt.Fprintln(a.Out, "etcd has a quorum and a leader, and no alarms")
 		}
-		writeFindings(a.Out, d)
+		a.writeDiagnosis(a.Out, d)
 	})
-	if code, bad := map[lab.Verdict]int{lab.Fail: exit.Fail, lab.Inconclusive: exit.Unknown}[d.Verdict]; bad && err == nil {
-		return &exit.Error{Code: code}
+	if err != nil || d.Verdict == lab.Pass {
+		return err
 	}
-	return err
+	return a.endDiagnosis(d, "", a.OnTarget("etcdrill doctor")) // What was typed may have a password.
+}
+
+// aimFixes returns the findings with commands that reach this cluster.
+func (a commands) aimFixes(findings []diagnosis.Finding, recovering string) []diagnosis.Finding {
+	aimed := slices.Clone(findings)
+	for i, f := range findings {
+		aimed[i].Fix = nil
+		for _, line := range f.Fix {
+			if line == diagnosis.Recover {
+				line = recovering
+			}
+			aimed[i].Fix = append(aimed[i].Fix, a.OnTarget(line))
+		}
+	}
+	return aimed
+}
+
+// endDiagnosis says how to go on with a cluster that is not known to be healthy, and returns the exit code. recovering is empty
+// if recover has no way to it.
+func (a commands) endDiagnosis(d diagnosis.Diagnosis, recovering, again string) error {
+	if cause, found := findCause(d.Findings); found && !a.Quiet && a.Output != "json" {
+		fmt.Fprintln(a.Err)
+		if d.Verdict == lab.Fail && recovering != "" {
+			writeCause(a.Err, cause)
+			writeNext(a.Err, "Next:", "see what etcdrill can repair. It asks before it changes anything", recovering)
+		} else {
+			a.writeFix(a.Err, cause, "", again)
+		}
+	}
+	if d.Verdict == lab.Inconclusive {
+		return &exit.Error{Code: exit.Unknown}
+	}
+	return &exit.Error{Code: exit.Fail}
 }
 
 // examination is what doctor has found.
@@ -147,14 +174,14 @@ func findHosts(ctx context.Context, drv lab.Driver, name string) ([]lab.Host, fu
 	return finder.FindHosts(ctx, name)
 }
 
-func writeFindings(w io.Writer, d diagnosis.Diagnosis) {
+func (a commands) writeDiagnosis(w io.Writer, d diagnosis.Diagnosis) {
 	if d.Verdict == lab.Pass {
 		cli.PrintColumns(w, "", 0, lab.Printable(cmp.Or(d.Describe(), "No problem found; there is no etcd to check.")))
 	}
 	for _, f := range d.Findings {
-		cli.PrintColumns(w, string(f.Urgency), 8, lab.Printable(f.Headline()))
+		cli.PrintAdvice(w, string(f.Urgency), 8, a.describeFinding(f))
 		for _, command := range f.Fix {
-			fmt.Fprintf(w, "          %s\n", command)
+			fmt.Fprintf(w, "          %s\n", lab.Printable(command))
 		}
 	}
 }

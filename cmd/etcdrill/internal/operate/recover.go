@@ -60,7 +60,7 @@ Exit codes: 0 healthy (or, with --dry-run, there is a plan), 1 still broken, 2 n
 		r.Survey = a.thorough()
 		r.Confirmed = f.Changed("confirm")
 		a.Interrupts.Set(cli.Temporary)
-		s := screen{commands: a, cmd: cmd, cluster: r.Target.Bare()}
+		s := screen{commands: a, cmd: cmd, cluster: r.Target.Bare(), labName: *name}
 		a.Say("reading %s", cli.WordsFor(s.cluster).Subject)
 		if *dry {
 			found, err := r.Assess(ctx)
@@ -73,7 +73,7 @@ Exit codes: 0 healthy (or, with --dry-run, there is a plan), 1 still broken, 2 n
 		out, err := r.Run(ctx)
 		if err != nil {
 			s.writeFiles(a.Err, out)
-			return cli.Judged("", err)
+			return cli.OrAdvise(cli.Judged("", err), "to see what can be done now (--verbose adds details):\n  "+a.Repeating())
 		}
 		if len(out.Done) > 0 {
 			if err := a.HealEnded(ctx, s.cluster); err != nil {

@@ -21,6 +21,7 @@ type screen struct {
 	commands
 	cmd     *cobra.Command
 	cluster *lab.Cluster
+	labName string // as it was typed
 }
 
 // choose shows the plans, and asks for a code.
@@ -46,6 +47,10 @@ func (s screen) choose(a *incident.Assessment) (int, error) {
 func (s screen) end(out *incident.Outcome) error {
 	err := s.Print(out, func() {
 		switch {
+		case out.Verdict != lab.Pass && len(out.Plans) == 0:
+			s.writeFiles(s.Out, out)
+			s.write(s.Out, out.Assessment)
+			return
 		case out.Verdict != lab.Pass:
 			s.write(s.Out, out.Assessment)
 		case len(out.Plans) > 0:
@@ -90,7 +95,7 @@ func (s screen) writeFiles(w io.Writer, out *incident.Outcome) {
 
 // write fits an assessment with one plan on a screen. Without a plan it has the commands that help.
 func (s screen) write(w io.Writer, a *incident.Assessment) {
-	urgent := slices.DeleteFunc(slices.Clone(a.Findings), func(f diagnosis.Finding) bool { return f.Urgency != diagnosis.Now && f.Urgency != diagnosis.Unknown })
+	urgent := slices.DeleteFunc(slices.Clone(a.Findings), func(f diagnosis.Finding) bool { return !isUrgent(f) })
 	if len(urgent) > 0 {
 		fmt.Fprintln(w, "\nWhat is wrong")
 	}
@@ -121,21 +126,42 @@ func (s screen) write(w io.Writer, a *incident.Assessment) {
 		}
 	}
 	if len(a.Plans) == 0 {
-		title := "etcdrill has no repair for this, and changes nothing."
-		if a.Verdict == lab.Inconclusive {
-			title = "etcdrill can't tell what is wrong, and changes nothing."
-		}
-		fmt.Fprintf(w, "\n%s\n", title)
-		for line := range strings.Lines(s.Retarget(cli.Typeable(s.cmd, a.Refusal))) {
-			if strings.HasPrefix(line, " ") { // a command or a table
-				fmt.Fprintln(w, "  "+lab.Printable(strings.TrimSuffix(line, "\n")))
-			} else {
-				s.wrap(w, "", 2, line)
-			}
-		}
+		s.writeRefusal(w, a)
 		return
 	}
 	fmt.Fprintln(w)
+}
+
+// writeRefusal ends a screen that has no plan.
+func (s screen) writeRefusal(w io.Writer, a *incident.Assessment) {
+	title := "etcdrill has no repair for this, and changes nothing."
+	if a.Verdict == lab.Inconclusive {
+		title = "etcdrill can't tell what is wrong, and changes nothing."
+	}
+	fmt.Fprintf(w, "\n%s\n", title)
+
+	endsWithCommand := false
+	for line := range strings.Lines(s.WordError(s.cmd, a.Refusal, nil)) {
+		line = strings.TrimSuffix(line, "\n")
+		endsWithCommand = strings.HasPrefix(line, "  etcdrill ")
+		if strings.HasPrefix(line, " ") { // a command or a table
+			fmt.Fprintln(w, "  "+lab.Printable(s.OnNamedTarget(line, s.labName)))
+		} else {
+			s.wrap(w, "", 2, line)
+		}
+	}
+
+	causes := a.Findings
+	if a.Refusal != "" { // The other findings advise the very repair that is refused.
+		causes = slices.DeleteFunc(slices.Clone(causes), func(f diagnosis.Finding) bool { return !needsPerson(f) })
+	}
+	switch cause, found := findCause(causes); {
+	case endsWithCommand:
+	case found:
+		s.writeFix(w, cause, s.labName, s.Repeating())
+	default:
+		writeNext(w, "Next:", onceDealtWith, s.Repeating())
+	}
 }
 
 func (s screen) writeWarnings(w io.Writer, findings []diagnosis.Finding) {
@@ -151,7 +177,8 @@ const mostFindings, mostRunes = 4, 145
 
 func (s screen) writeFindings(w io.Writer, findings []diagnosis.Finding, withFixes bool) {
 	for i, f := range findings {
-		text, short := []rune(f.Headline()), !withFixes && !s.Verbose
+		text := []rune(s.describeFinding(f))
+		short := !withFixes && !s.Verbose
 		if short && i == mostFindings {
 			fmt.Fprintf(w, "  - and %d more (-v shows all)\n", len(findings)-i)
 			return
@@ -160,16 +187,16 @@ func (s screen) writeFindings(w io.Writer, findings []diagnosis.Finding, withFix
 			text = append(text[:mostRunes], '…')
 		}
 		s.wrap(w, "  -", 5, string(text))
-		for _, line := range f.Fix {
-			if withFixes && line != diagnosis.Recover {
-				fmt.Fprintf(w, "       %s\n", lab.Printable(line))
+		for _, line := range listFix(f) {
+			if withFixes {
+				fmt.Fprintf(w, "       %s\n", lab.Printable(s.OnNamedTarget(line, s.labName)))
 			}
 		}
 	}
 }
 
 func (s screen) wrap(w io.Writer, name string, column int, text string) {
-	cli.PrintColumns(w, name, column, lab.Printable(text))
+	cli.PrintAdvice(w, name, column, text)
 }
 
 func describeSeconds(seconds int) string {

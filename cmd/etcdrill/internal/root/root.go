@@ -46,7 +46,7 @@ func Run(args []string, out, err io.Writer) int {
 	if failed == nil {
 		return exit.Pass
 	}
-	return cli.PrintError(out, err, asJSON || a.Output == "json", failed, func(text string) string { return a.Retarget(cli.Typeable(c, text, failed)) })
+	return cli.PrintError(out, err, asJSON || a.Output == "json", failed, func(text string) string { return a.WordError(c, text, failed) })
 }
 
 func asksForJSON(args []string) bool {

@@ -1,0 +1,78 @@
+package operation_test
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/operation"
+)
+
+// named has steps that do nothing.
+type named struct{ Names []string }
+
+func (*named) Decide(context.Context, *lab.Env) error { return nil }
+
+func (n *named) Steps(*lab.Env) (steps []operation.Step, err error) {
+	for _, name := range n.Names {
+		steps = append(steps, operation.Step{Name: name})
+	}
+	return steps, nil
+}
+
+// twoParts has a journal for its first step, and one for the others.
+type twoParts struct{ named }
+
+func (s *twoParts) Parts() []operation.Part {
+	return []operation.Part{{Name: "first", Operation: &named{s.Names[:1]}}, {Name: "rest", Operation: &named{s.Names[1:]}}}
+}
+
+func TestProgressCountsAsThePlanDoesAlsoAfterAResume(t *testing.T) {
+	backup := func(context.Context, *lab.Env) error { return nil }
+	for want, options := range map[string]operation.Options{
+		"1 of 3, 2 of 3, 3 of 3":               {Backup: backup},
+		"1 of 4, 2 of 4, 3 of 4, 4 of 4":       {Backup: backup, ListsBackup: true},
+		"1 of 5, 2 of 5, 3 of 5":               {Numbering: operation.Numbering{Total: 5}},
+		"2 of 3, 3.1 of 3, 3.2 of 3, 3.3 of 3": {Backup: backup, ListsBackup: true, Numbering: operation.Numbering{Before: 1, Folded: true}},
+	} {
+		var numbers []string
+		e := env(t)
+		e.Journal = lab.NewJournal(nil, time.Now(), func(event lab.Event) {
+			if step, ok := strings.CutPrefix(event.Text, "whole, step "); ok {
+				number, _, _ := strings.Cut(step, ":")
+				numbers = append(numbers, number)
+			}
+		})
+		records := 0
+		options.Written = func(int) error {
+			records++
+			return operation.Cut(7)(records) // That is after the first step of the second journal.
+		}
+		if err := operation.Run(t.Context(), e, "whole", &twoParts{named{abc}}, options); !operation.WasCut(err) {
+			t.Fatal(err)
+		}
+		table := operation.Table{{Name: "rest", New: func() operation.Operation { return &named{} }}}
+		err := operation.Resume(t.Context(), e, table, operation.Options{})
+		if got := strings.Join(numbers, ", "); got != want || err != nil {
+			t.Errorf("want %s, got %s: %v", want, got, err)
+		}
+	}
+}
+
+func TestPlanStopsEtcdAndNotItsHost(t *testing.T) {
+	e := env(t)
+	e.Nodes = []*lab.Node{{Name: "localhost"}}
+	e.Spec.Adopt = &lab.Adopt{Direct: &lab.Direct{}}
+	names := []string{"stop localhost, other", "stop the API servers"}
+	change := &operation.Change{New: func() operation.Operation { return &named{names} }}
+	plan, err := change.Plan(t.Context(), e)
+	if err != nil || !slices.Equal(plan.Steps, names) || change.Steps()[0].Name != names[0] {
+		t.Fatalf("codes and journals must keep their names: %q, %v", plan.Steps, err)
+	}
+	if got := change.ListSteps(); !slices.Equal(got, []string{"stop etcd on localhost, other", names[1]}) {
+		t.Errorf("got %q", got)
+	}
+}
