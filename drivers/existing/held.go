@@ -21,8 +21,9 @@ import (
 // A cluster stays open after its command has ended if an operation is unfinished, or members are suspended. Its hosts
 // then have its record and its journals, so that any machine can go on.
 
-// refreshOpen finds out under which ID the cluster is open, if it is, and brings this machine's copy up to date.
-func (s *Site) refreshOpen(ctx context.Context) error {
+// refreshOpen finds out under which ID the cluster is open, if it is, and brings this machine's copy up to date. onHosts are
+// the records that the hosts have now.
+func (s *Site) refreshOpen(ctx context.Context, onHosts []lifecycle.Record) error {
 	s.changeID = statedir.HashName(filepath.Base(s.direct.Dir), found.UnitName(s.unit))
 
 	pattern, _ := s.driver.Dir("cluster-")
@@ -42,7 +43,7 @@ func (s *Site) refreshOpen(ctx context.Context) error {
 		}
 	}
 
-	for _, record := range s.driver.ListOpen(ctx, s.listReadable()) {
+	for _, record := range onHosts {
 		if !IsOwn(record.ID) || !s.isSameCluster(record) {
 			continue
 		}

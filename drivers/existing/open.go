@@ -134,7 +134,7 @@ func (s *Site) Tidy(ctx context.Context) error {
 	if err := s.lockThisMachine(ctx); err != nil {
 		return err
 	}
-	if err := s.refreshOpen(ctx); err != nil {
+	if err := s.refreshOpen(ctx, s.driver.ListOpen(ctx, s.listReadable())); err != nil {
 		return err
 	}
 	if s.unlockHosts == nil {

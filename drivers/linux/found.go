@@ -244,6 +244,15 @@ func (p *readOnlyService) Log(ctx context.Context, n int) ([]byte, error) {
 	return supervisors.Of(p.program).Log(ctx, p.host, p.program, n)
 }
 
+// previewService spares package nextstart a second look at the host.
+type previewService struct {
+	lab.Service
+	server *found.Server
+}
+
+// Server returns a copy of what was found.
+func (p previewService) Server() *found.Server { return new(*p.server) }
+
 // hasOwnAddresses is only known while the member is being adopted.
 func (f *Found) hasOwnAddresses() bool {
 	return f != nil && f.server != nil && f.server.Supervision.OwnAddresses

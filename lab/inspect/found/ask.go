@@ -273,12 +273,17 @@ func (s *Server) askWithLogin(ctx context.Context, h lab.Host, login lab.Adopt, 
 	s.Members = list.Members
 }
 
-// noticeEnd corrects a server that crashes in a loop, and was seen in a moment when it ran.
+// noticeEnd corrects a server that crashes in a loop, and was seen in a moment when it ran. It doesn't wait for one that
+// has lasted for five seconds.
 func (s *Server) noticeEnd(ctx context.Context, h lab.Host) {
 	if s.IsReachable() {
 		return
 	}
-	const script = `for _ in 1 2 3 4 5; do [ -e "/proc/$1" ] || exec echo ended; sleep 0.2; done`
+	const script = `for _ in 1 2 3 4 5; do
+	[ -e "/proc/$1" ] || exec echo ended
+	awk '{sub(/.*\) /, ""); getline up <"/proc/uptime"; exit up - $20 / 100 < 5}' "/proc/$1/stat" && exit
+	sleep 0.2
+done`
 	if runScript(ctx, h, script, strconv.Itoa(s.PID)) != "" {
 		s.PID = 0
 		s.Answer = survey.Answer{}
@@ -313,13 +318,14 @@ func (s *Server) readIdentity(ctx context.Context, h lab.Host) {
 		return
 	}
 	node := s.Node(h)
-	s.Stored, _ = datadir.ReadDataFiles(ctx, node)
-	if ids, err := datadir.StoredIdentities(ctx, node, s.DataDir); err == nil && s.Member == "" && ids[0].IsKnown() {
-		s.Member, s.Cluster = ids[0].Member, ids[0].Cluster
+	// What can't be read stays unknown. The WAL may be large, and is left to ReadDetails.
+	var wg sync.WaitGroup
+	wg.Go(func() { s.Stored, _ = datadir.ReadDataFiles(ctx, node) })
+	wg.Go(func() { _ = s.ReadIdentity(ctx, node) })
+	if len(s.Members) == 0 {
+		s.Members, _ = datadir.DatabaseMembers(ctx, node)
 	}
-	if members, err := datadir.DatabaseMembers(ctx, node); err == nil && len(s.Members) == 0 {
-		s.Members = members
-	}
+	wg.Wait()
 }
 
 // SeparateWAL is WALDir, unless that is the usual one.

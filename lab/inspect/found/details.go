@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -51,9 +52,11 @@ func (o *Host) ReadDetails(ctx context.Context, h lab.Host) {
 	}
 	var all []Certificate
 	for _, s := range o.Servers {
-		s.testNextStart(ctx, h)
-		s.readCause(ctx, h)
-		s.findOOMKill(ctx, h)
+		var wg sync.WaitGroup // each sets other fields
+		wg.Go(func() { s.testNextStart(ctx, h) })
+		wg.Go(func() { s.readCause(ctx, h) })
+		wg.Go(func() { s.findOOMKill(ctx, h) })
+		wg.Wait()
 		s.NewWAL = s.hasNewWAL(ctx, h)
 		for _, c := range []Certificate{
 			{File: s.Settings.Cert, For: "etcd server certificate", Renew: "etcd-server"},
@@ -179,7 +182,7 @@ func (s *Server) readCause(ctx context.Context, h lab.Host) {
 	}
 	s.explainLog(log)
 	if s.PID == 0 && s.Data == survey.Present {
-		_ = s.inspectFiles(ctx, s.Node(h)) // then the log is all there is
+		_ = s.ReadFiles(ctx, s.Node(h)) // then the log is all there is
 	}
 	s.Restarting = s.Restarting || s.Starting && s.Cause.IsFound()
 }
@@ -203,18 +206,6 @@ func (s *Server) explainLog(log []byte) {
 	if fatal == "" && len(messages) > 0 {
 		s.Last = messages[len(messages)-1]
 	}
-}
-
-func (s *Server) inspectFiles(ctx context.Context, node *lab.Node) (err error) {
-	s.Stored, s.Cause, err = cause.Inspect(ctx, node, s.Cause)
-	switch {
-	case err != nil:
-	case s.Stored.HasData():
-		s.Data = survey.Present
-	default:
-		s.Data = survey.Missing
-	}
-	return err
 }
 
 func findLast(log []byte) string {

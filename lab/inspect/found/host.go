@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -322,6 +323,10 @@ func (r *Reader) readData(s *Server) error {
 	if s.Unmounted, err = r.findUnmounted(s.DataDir, s.WALDir); err != nil {
 		return err
 	}
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { s.Free, s.Size, _ = etcd.FreeSpace(r.ctx, r.host, s.DataDir) }) // both are 0 if they are unknown
+
 	const script = `can_list "$2"; for f in "$1" "$2"/*.wal; do exists "$f" && [ -s "$f" ] && echo there && exit; done; :`
 	out, err := r.host.Run(r.ctx, hostfs.Read(script, datadir.DatabasePath(s.DataDir), s.WALDir))
 	if exit := (*lab.ExitError)(nil); errors.As(err, &exit) {
@@ -333,9 +338,6 @@ func (r *Reader) readData(s *Server) error {
 	s.Data = survey.Missing
 	if len(out.Stdout) > 0 {
 		s.Data = survey.Present
-	}
-	if s.Free, s.Size, err = etcd.FreeSpace(r.ctx, r.host, s.DataDir); err != nil {
-		s.Free, s.Size = 0, 0
 	}
 	return nil
 }

@@ -143,16 +143,15 @@ func parseFacts(text string) facts {
 
 // listFiles lists the files that are read in any case.
 func (f *facts) listFiles() []string {
-	out := []string{"/proc/self/mountinfo", fstab}
+	out := []string{fstab}
 	for _, p := range f.processes {
-		out = append(out, fmt.Sprintf("/proc/%d/cmdline", p.pid))
+		dir := fmt.Sprintf("/proc/%d/", p.pid)
+		out = append(out, dir+"cmdline")
 		if p.mayBeEtcd() {
-			for _, file := range []string{"environ", "mountinfo"} {
-				out = append(out, fmt.Sprintf("/proc/%d/%s", p.pid, file))
-			}
-			if p.apart {
-				out = append(out, hostsFile(p.pid))
-			}
+			out = append(out, dir+"environ")
+		}
+		if p.mayBeEtcd() && p.apart {
+			out = append(out, "/proc/self/mountinfo", dir+"mountinfo", hostsFile(p.pid))
 		}
 	}
 	for _, file := range f.Paths {

@@ -22,13 +22,14 @@ listeners() {
 }
 # Whatever etcd is called, it locks its database. So only the few processes with such a lock are searched.
 holders=
-[ ! -r /proc/locks ] || while read -r _ kind _ mode p _; do
-	[ "$kind $mode" != "FLOCK WRITE" ] || [ -z "$(database "$p")" ] || holders="$holders /proc/$p/comm"
-done </proc/locks
+[ ! -r /proc/locks ] || for p in $(sed -n 's/.*: FLOCK .* WRITE \([0-9]*\) .*/\1/p' /proc/locks); do
+	[ -z "$(database "$p")" ] || holders="$holders /proc/$p/comm"
+done
 
 for p in $({ [ -z "$holders" ] || grep -slE . $holders; grep -slE "$names" /proc/[0-9]*/comm /proc/[0-9]*/cmdline; } | sed 's#^/proc/##; s#/.*##' | sort -nu); do
-	exe=$(readlink "/proc/$p/exe") # only root sees it of all processes
 	read -r comm <"/proc/$p/comm" || continue # it has ended
+	case $comm in sh | bash | grep | sudo | etcdrill) continue ;; esac # most are our own, and each look costs several processes
+	exe=$(readlink "/proc/$p/exe") # only root sees it of all processes
 	case $exe in */sh | */dash | */bash | */busybox | */sudo | */grep) [ "$comm" = etcd ] || continue ;; esac
 	echo "process $p $comm"
 	cwd=$(readlink "/proc/$p/cwd")
@@ -40,11 +41,15 @@ for p in $({ [ -z "$holders" ] || grep -slE . $holders; grep -slE "$names" /proc
 		[ -z "$root" ] || cwd=${cwd:-/}
 	fi
 	echo "exe $exe"
-	echo "began $(tr '\0' '\n' <"/proc/$p/cmdline" | head -n 1)"
+	[ ${#comm} -lt 15 ] || echo "began $(tr '\0' '\n' <"/proc/$p/cmdline" | head -n 1)"
 	echo "cwd $cwd"
 	case $holders in *"/$p/"*) echo "database $(database "$p" | head -n 1)" && listeners "$p" ;; esac
-	sed 's/^/group /' "/proc/$p/cgroup"
-	units="$units $(grep -o '[^/]*\.service' "/proc/$p/cgroup" | tail -n 1)"
+	unit=
+	while read -r group; do
+		printf 'group %s\n' "$group"
+		case $group in *.service*) unit=${group%.service*}.service ;; esac
+	done <"/proc/$p/cgroup"
+	units="$units ${unit##*/}"
 done
 # shellcheck disable=SC2048 # they are patterns
 for f in $*; do
@@ -52,12 +57,12 @@ for f in $*; do
 done
 if command -v systemctl >/dev/null; then
 	for list in "list-unit-files" "list-units --all --plain"; do
-		units="$units $(systemctl $list --no-legend --no-pager '*etcd*.service' | sed 's/^[^A-Za-z0-9_]*//; s/ .*//' | grep -v '@\.service')"
+		units="$units $(systemctl $list --no-legend --no-pager '*etcd*.service' | sed 's/^[^A-Za-z0-9_]*//; s/ .*//; /@\.service/d; /^etcdrill-.*-agent\./d')"
 	done
 	# Units that run etcd under another name, also by a drop-in.
 	for f in $(LC_ALL=C grep -rlsE '^ExecStart *= *[-+!]*([^ ]*[/_-])?etcd[^ /]*( |$)' /etc/systemd/system /lib/systemd/system /usr/local/lib/systemd/system); do
 		f=${f%.d/*.conf}
-		case $f in *@.service) ;; *.service) units="$units ${f##*/}" ;; esac
+		case $f in *@.service | */etcdrill-*-agent.service) ;; *.service) units="$units ${f##*/}" ;; esac
 	done
 	# shellcheck disable=SC2046 # one word for each unit
 	shown=$(systemctl show --no-pager -p "$UNIT_PROPERTIES" $(printf '%s\n' $units | sort -u))

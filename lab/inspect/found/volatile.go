@@ -14,21 +14,12 @@ func (s *Server) ReadVolatile(ctx context.Context, h lab.Host) error {
 	if s.PID <= 0 {
 		return nil
 	}
-	const (
-		fleeting = ", and exists only as long as the process runs"
-		fix      = "Once that has worked, stop etcd yourself, and don't start it again"
-	)
-	deleted, err := datadir.FindDeleted(ctx, h, s.PID)
-	s.Volatile = s.Supervision.Volatile
-	switch {
-	case s.Volatile.Why != "":
-	case deleted.Database != "":
-		s.Volatile = survey.Volatile{Why: "its database file was deleted" + fleeting, Fix: fix}
-	case deleted.WAL:
-		s.Volatile = survey.Volatile{Why: "its WAL was deleted" + fleeting, Fix: fix}
-	default:
+	deleted, err := survey.FindDeleted(ctx, s.Node(h), s.PID)
+	if s.Supervision.Volatile.Why == "" {
+		s.Volatile = deleted
 		return err
 	}
+	s.Volatile = s.Supervision.Volatile
 	s.Volatile.Database = cmp.Or(deleted.Database, datadir.DatabasePath(s.DataDir))
 	return nil
 }

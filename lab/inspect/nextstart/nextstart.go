@@ -132,10 +132,17 @@ func refuse(m *lab.Node, h found.Hazard) error {
 	return lab.Failf("etcdrill won't stop or start %s: its next start would %s. %s", m.Name, h.What, h.Fix)
 }
 
+// previewed is the service of a member that has just been read, and that is open for a preview only. Before a change, the gate
+// opens the cluster anew.
+type previewed interface{ Server() *found.Server }
+
 // readServer returns nil for a member of a lab, and for one whose manifest etcdrill has checked and set aside.
 func readServer(ctx context.Context, e *lab.Env, m *lab.Node) (*found.Server, error) {
 	if !e.Spec.Target().HasOutsiders || !m.IsFound() {
 		return nil, nil
+	}
+	if service, ok := m.Etcd.Service.(previewed); ok {
+		return service.Server(), nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(readLimit))
 	defer cancel()

@@ -1,11 +1,8 @@
 # Prints the process that has a member's database open, if there is one.
 #   $1 the process that had it last   $2 the database
-need ls grep
+need ls
 # A defragmentation replaces the file, and people delete it, so for that process any file of a member counts.
-if ls -l "/proc/$1/fd" 2>/dev/null | grep -qE '/member/snap/db|\.wal'; then
-	echo "$1"
-	exit
-fi
+case $(ls -l "/proc/$1/fd" 2>/dev/null) in */member/snap/db* | *.wal*) exec echo "$1" ;; esac
 must cat /proc/locks | while read -r _ kind _ mode pid _; do
 	[ "$kind $mode" = "FLOCK WRITE" ] || continue
 	for file in "/proc/$pid/fd"/*; do

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"net"
 	"strings"
+	"sync"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -18,6 +19,7 @@ type fakeHost struct {
 	facts      []string
 	files      map[string]string
 	printed    map[string]string // by a part of the command
+	mu         sync.Mutex
 	ran        []string
 	broken     error // what each command ends with
 }
@@ -58,6 +60,8 @@ func (h *fakeHost) Run(_ context.Context, c lab.Cmd) (lab.Output, error) {
 		return lab.Output{}, fmt.Errorf("%s: %s: %w", h.name, c, h.broken)
 	}
 	command := strings.Join(c.Argv, " ")
+	h.mu.Lock()
+	defer h.mu.Unlock()
 	h.ran = append(h.ran, command)
 	for part, printed := range h.printed {
 		if strings.Contains(command, part) {
