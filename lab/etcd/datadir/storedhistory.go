@@ -21,11 +21,15 @@ import (
 func FindStoredHistory(ctx context.Context, c *lab.Cluster, stopped, running *lab.Node) (OnlyCopy, error) {
 	var only OnlyCopy
 	one, err := haveOneCluster(ctx, stopped, running)
-	if err != nil || one == nil {
+	if err != nil {
 		return only, err
+	}
+	if one == nil {
+		return findPartedChanges(ctx, c, stopped, running), ctx.Err()
 	}
 	log, err := ReadStoredLog(ctx, stopped)
 	if err != nil {
+		only = findPartedChanges(ctx, c, stopped, running)
 		only.Unknown = fmt.Sprintf("the log of %s can't be read (%s)", stopped.Name, err)
 		return only, ctx.Err()
 	}
@@ -60,6 +64,15 @@ func FindStoredHistory(ctx context.Context, c *lab.Cluster, stopped, running *la
 		l.only.Unknown = fmt.Sprintf("%s has deleted the part of its log that would tell whether the last %s of %s were there", running.Name, rest, stopped.Name)
 	}
 	return l.only, err
+}
+
+// findPartedChanges is for a member without a usable log. It finds nothing unless its database proves another history.
+func findPartedChanges(ctx context.Context, c *lab.Cluster, stopped, running *lab.Node) OnlyCopy {
+	l := &lookup{running: running, one: true}
+	if err := l.compare(ctx, c, stopped); err != nil || !l.parted {
+		return OnlyCopy{}
+	}
+	return l.only
 }
 
 // haveOneCluster tells whether two members have data of one cluster. It returns nil if the first

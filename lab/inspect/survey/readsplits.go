@@ -46,21 +46,34 @@ func (r *Record) completeStored(ctx context.Context, m *lab.Node) {
 // haveParted tells that two databases have different changes at one revision. Another value of the same key
 // may be damage, so it counts only if the member lists differ too.
 func haveParted(ctx context.Context, nodeOf func(*Record) *lab.Node, a, b *Record) bool {
-	const compared = 8
 	upTo := min(a.Stored.Revision, b.Stored.Revision)
 	if upTo <= 1 {
 		return false
 	}
-	var changes [2][]datadir.StoredChange
-	_ = lab.Each(Records{a, b}, func(i int, r *Record) error {
-		changes[i], _ = datadir.ReadChanges(ctx, nodeOf(r), upTo, compared)
-		return nil
-	})
-	return slices.ContainsFunc(changes[0], func(x datadir.StoredChange) bool {
-		return slices.ContainsFunc(changes[1], func(y datadir.StoredChange) bool {
-			return x.Revision == y.Revision && x.Sub == y.Sub && (x.Key != y.Key || x.Sum != y.Sum && a.hasOtherList(b))
+	// If transactions differ in size, their last changes have no number in common. etcd allows 128 in one by default.
+	for _, most := range []int{8, 136} {
+		var changes [2][]datadir.StoredChange
+		_ = lab.Each(Records{a, b}, func(i int, r *Record) error {
+			changes[i], _ = datadir.ReadChanges(ctx, nodeOf(r), upTo, most)
+			return nil
 		})
-	})
+		if differ, overlap := compareChanges(changes[0], changes[1], a.hasOtherList(b)); overlap {
+			return differ
+		}
+	}
+	return false
+}
+
+func compareChanges(one, other []datadir.StoredChange, valuesCount bool) (differ, overlap bool) {
+	for _, x := range one {
+		for _, y := range other {
+			if x.Revision == y.Revision && x.Sub == y.Sub {
+				overlap = true
+				differ = differ || x.Key != y.Key || x.Sum != y.Sum && valuesCount
+			}
+		}
+	}
+	return differ, overlap
 }
 
 // Keys are counted in a copy of the database, within these limits.

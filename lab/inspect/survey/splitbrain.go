@@ -99,7 +99,9 @@ func findSides(group Records, haveParted relation) (sides []Records) {
 	})
 	for _, r := range byRevision {
 		at := slices.IndexFunc(sides, func(side Records) bool {
-			apart := func(o *Record) bool { return isOtherCluster(r, o, group) || isOtherCluster(o, r, group) }
+			apart := func(o *Record) bool {
+return isOtherCluster(r, o, group) || isOtherCluster(o, r, group) || isOtherCluster(r.findLeader(group), o, group) && !r.follows(o)
+}
 			return !slices.ContainsFunc(side, apart) && !haveParted(r, side[0])
 		})
 		if at < 0 {
@@ -108,6 +110,12 @@ func findSides(group Records, haveParted relation) (sides []Records) {
 		sides[at] = append(sides[at], r)
 	}
 	return sides
+}
+
+// findLeader returns the member itself unless it works together with a leader in the group.
+func (r *Record) findLeader(group Records) *Record {
+	leaders := group.Where(func(o *Record) bool { return o.Member == r.Answer.Status.Leader && r.follows(o) })
+	return append(leaders, r)[0]
 }
 
 // isOtherCluster tells from IDs, lists and revisions that b is not of the cluster of a.

@@ -64,12 +64,17 @@ func (r *Record) DataState() DataState {
 		return Blank
 	case r.Only != "":
 		return Diverged
-	case slices.Contains(r.Answer.Status.Alarms, "CORRUPT"), slices.Contains(r.Outline.Alarms, "CORRUPT"):
+	case r.HasCorruptAlarm():
 		return Alarmed
 	case r.Stored.WAL, r.Answer.Serves():
 		return Sound
 	}
 	return DataUnknown
+}
+
+// HasCorruptAlarm asks its answer, and its database if Outline was read.
+func (r *Record) HasCorruptAlarm() bool {
+	return slices.Contains(r.Answer.Status.Alarms, "CORRUPT") || slices.Contains(r.Outline.Alarms, "CORRUPT")
 }
 
 // hasOnlyFounded tells that the member has never had a leader. The database alone may lag behind the log.

@@ -54,7 +54,9 @@ func (all Records) FindSurvivors() Records {
 // findLaterChanges lists the changes at the end of a log that a shorter one lacks. Clients may have got an
 // answer for them, although no member that is left knows that.
 func (r *Record) findLaterChanges(shorter *Record) []datadir.Entry {
-	if !shorter.Log.End.Behind(r.Log.End) {
+	// A leader was elected without them, unless force-new-cluster has thrown this member out.
+	isThrownOut := len(shorter.Log.Voters) == 1 && r.Votes(r.Log) && !r.Votes(shorter.Log)
+	if !shorter.Log.End.Behind(r.Log.End) && !isThrownOut {
 		return nil
 	}
 	shared := r.Overlaps[shorter.Name].Shared
@@ -70,6 +72,15 @@ func (all Records) FindLost(kept *Record) (losses []Loss) {
 		}
 	}
 	return losses
+}
+
+// Covers tells that nothing stands against keeping the data of this member in place of another one's.
+func (r *Record) Covers(other *Record) bool {
+	if other.DataState() == Blank || !r.HasLog() && !other.CanStart() { // a salvage reads the files of both
+		return true
+	}
+	loss := other.findLoss(r)
+	return !loss.Any() && loss.Unknown == "" || loss.tolerated && !other.HasLog()
 }
 
 func (r *Record) findLoss(kept *Record) Loss {
@@ -88,7 +99,8 @@ func (r *Record) findLoss(kept *Record) Loss {
 		loss.Certain = loss.Any() || loss.Unknown != "" && r.Log.Commit > end
 		if later := r.findLaterChanges(kept); len(later) > 0 && loss.Unknown == "" {
 			loss.Unknown = "its log ends with writes that may have been acknowledged: " + datadir.DescribeEntries(later)
-			loss.tolerated = r.CanStart() && !loss.Any() // FindSurvivors prefers that log, unless it lacks committed writes
+			// FindSurvivors prefers that log, unless it lacks committed writes.
+			loss.tolerated = r.CanStart() && !loss.Any() && kept.Log.End.Behind(r.Log.End)
 		}
 	}
 	return loss

@@ -25,16 +25,9 @@ type Advice struct {
 // Advise says what is wrong with the members, as far as a quick survey shows it.
 func Advise(ctx context.Context, c *lab.Cluster, look []lab.Status) (advice []Advice) {
 	taken := diagnosis.SurveyNodes(ctx, c, look, diagnosis.Options{Quick: true})
-	if split := taken.FindSplit(); split != nil {
-		advice = []Advice{{What: split.String()}}
-		for _, way := range listWays(ctx, taken.Reader, *split) {
-			what := fmt.Sprintf("to continue with the data of %s, and set aside that of %s", strings.Join(way.Keep, ", "),
-				strings.Join(way.Others, ", "))
-			advice = append(advice, Advice{What: what, Command: way.Commands()})
-		}
-		return advice
+	if taken.FindSplit() != nil {
+		return adviseSides(ctx, taken.Reader)
 	}
-
 	for _, f := range taken.Diagnose().Findings {
 		a := Advice{Member: f.Host, What: f.Headline(), Fix: f.Remedy.Before, Command: f.Remedy.Command()}
 		if f.Remedy.Kind == diagnosis.Readdress && c.Spec.Target().HasOutsiders {
@@ -64,10 +57,25 @@ func (a Advice) Changes() bool {
 	return true
 }
 
-// listWays doesn't let status hang on a slow host. An operation says later what that would have told.
-func listWays(ctx context.Context, reader *survey.Reader, split survey.Split) (ways []plan.Way) {
-	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
+// adviseSides has a command for each side. If a host is too slow for the comparison, it leaves the choice to `recover`.
+func adviseSides(ctx context.Context, reader *survey.Reader) (advice []Advice) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	_ = reader.Supply(ctx, func() { ways = (&plan.Planner{Cluster: reader.Cluster}).ListWays(split) })
-	return ways
+	var split survey.Split
+	var ways []plan.Way
+	err := reader.Supply(ctx, func() {
+		split, _ = reader.FindHistories() // it fails only for want of a part
+		ways = (&plan.Planner{Cluster: reader.Cluster}).ListWays(split)
+	})
+	if err != nil {
+		return []Advice{{What: reader.Split.String(), Command: diagnosis.Recover}}
+	}
+
+	advice = []Advice{{What: split.String()}}
+	for _, way := range ways {
+		what := fmt.Sprintf("to continue with the data of %s, and set aside that of %s", strings.Join(way.Keep, ", "),
+			strings.Join(way.Others, ", "))
+		advice = append(advice, Advice{What: what, Command: way.Commands()})
+	}
+	return advice
 }

@@ -74,7 +74,7 @@ func (p *Planner) Defragment(named []string, gain lab.Bytes, force bool) (Member
 		space := p.Records.Find(name).Space
 		switch free := lab.Bytes(space.Size - space.Used); {
 		case free < gain:
-			p.note(name, "skipped: only %s of %s are free", free, lab.Bytes(space.Size))
+			p.note(name, "skipped: only %s of %s are free", free.Rounded(), lab.Bytes(space.Size).Rounded())
 		case !force && !meanwhile.Quorate():
 			p.note(name, "skipped: the cluster would lose quorum while it is defragmented (%s)", meanwhile)
 		default:

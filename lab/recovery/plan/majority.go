@@ -15,15 +15,17 @@ import (
 type Majority struct {
 	Nodes []state.Node // the members to start
 	First []string     `json:",omitempty"` // a quorum of those with the longest logs, which start before the others
-	Found []string     `json:",omitempty"` // what each has
+	// Blank are running members without data. They would vote for any log, so they are stopped until First have a leader.
+	Blank []string `json:",omitempty"`
+	Found []string `json:",omitempty"` // what each has
 }
 
-// Names lists the members to start.
-func (m Majority) Names() (names []string) {
+// WithData names the members to start, without the blank ones.
+func (m Majority) WithData() (names []string) {
 	for _, node := range m.Nodes {
 		names = append(names, node.Name)
 	}
-	return names
+	return without(names, m.Blank...)
 }
 
 // StartMajority plans that start, if these members are a majority.
@@ -48,13 +50,21 @@ func (p *Planner) StartMajority() (m Majority, err error) {
 		}
 	}
 
+	if err := refuseVolatile(p.Records); err != nil { // a leader would overwrite a log that nobody has compared
+		return m, err
+	}
+
 	loss := "so nothing is lost"
 	if silent := p.Records.Where(isSilent); len(silent) > 0 {
 		loss += " unless their disks are older than that of " + silent.String()
 	}
 	p.note("", "%s, %s", describeMajority(have, voters), loss)
 
-	for _, r := range have {
+	blank := p.Records.Where(is(survey.Blank)).Where(func(r *survey.Record) bool {
+		return r.Runs() && r.Identity.Cluster == have[0].Identity.Cluster && !slices.Contains(have, r)
+	})
+	m.Blank = blank.Names()
+	for _, r := range slices.Concat(have, blank) {
 		m.Nodes = append(m.Nodes, newNode(r))
 	}
 	m.First = have.SortByLog()[:lab.Quorum(voters)].Names()
@@ -78,7 +88,20 @@ func findMajority(members survey.Records) (have survey.Records, voters int, err 
 			voters = max(voters, len(longest.Voters))
 		}
 	}
-	return have, voters, cmp.Or(refuseParted(have), refuseOutdated(have, voters))
+	return have, voters, cmp.Or(refuseParted(have), refuseOutdated(have, voters), refuseOutvoting(have, members))
+}
+
+// refuseOutvoting refuses a majority that lacks committed writes of a member outside it, such as a learner or a damaged one.
+func refuseOutvoting(majority, all survey.Records) error {
+	if len(majority) == 0 {
+		return nil
+	}
+	for _, loss := range all.FindLost(majority.SortByLog()[0]) {
+		if loss.Certain {
+			return lab.Failf("%s has committed writes that a start of %s would lose", loss.Member, majority)
+		}
+	}
+	return nil
 }
 
 // refuseParted refuses members that know different entries at one place to be committed.
@@ -120,19 +143,19 @@ func describeMajority(have survey.Records, voters int) string {
 	return fmt.Sprintf("%s still have their data. They are a majority of the %d members", have, voters)
 }
 
-// refusePartition refuses to start members if the network would keep them from electing a leader.
-func (p *Planner) refusePartition(m Majority) error {
-	members := p.Records.Named(m.Names()...)
+// findConnected finds a quorum of members that can elect a leader, with the longest log that the network allows.
+func (p *Planner) findConnected(members survey.Records, quorum int) ([]string, error) {
 	if err := p.Require(survey.Links, members...); err != nil {
-		return err
+		return nil, err
 	}
-	for _, r := range members {
-		reached := members.Where(func(other *survey.Record) bool { return !isCut(r, other) && !isCut(other, r) })
-		if len(reached) >= len(m.First) {
-			return nil
+	sorted := members.SortByLog()
+	for _, r := range sorted {
+		reached := sorted.Where(func(other *survey.Record) bool { return other != r && !isCut(r, other) && !isCut(other, r) })
+		if len(reached)+1 >= quorum {
+			return append([]string{r.Name}, reached[:quorum-1].Names()...), nil
 		}
 	}
-	return ExplainPartition(members)
+	return nil, ExplainPartition(members)
 }
 
 func isCut(from, to *survey.Record) bool {

@@ -2,6 +2,7 @@ package plan
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -45,7 +46,8 @@ func (p *Planner) RecoverQuorum(named []string) (Quorum, error) {
 	if len(named) == 0 {
 		majority, err := p.StartMajority()
 		if err == nil {
-			return Quorum{Majority: &majority}, p.refusePartition(majority)
+			majority.First, err = p.findConnected(p.Records.Named(majority.WithData()...), len(majority.First))
+			return Quorum{Majority: &majority}, err
 		}
 		p.Notes = append(p.Notes, Note{Text: "no majority of the members can be started: " + err.Error(), Routine: true})
 	}
@@ -78,6 +80,8 @@ func (p *Planner) rebuild(named []string) (Quorum, error) {
 	return Quorum{Survivor: survivor, Nodes: nodes}, p.checkTargets(nodes)
 }
 
+var errDataElsewhere = errors.New("can't tell whether any member still has its data")
+
 // refuseUnknownData refuses to choose while a member that could not be read may have the newest data.
 func (p *Planner) refuseUnknownData(named []string) error {
 	all := p.Records.WithData()
@@ -88,7 +92,7 @@ func (p *Planner) refuseUnknownData(named []string) error {
 		}
 	}
 	if len(all) == 0 && len(away) > 0 {
-		return fmt.Errorf("can't tell whether any member still has its data, because %s can't be reached", away)
+		return fmt.Errorf("%w, because %s can't be reached", errDataElsewhere, away)
 	}
 	if silent := away.Where(isSilent); len(silent) > 0 && len(named) == 0 {
 		return fmt.Errorf("%s can't be reached, and may have newer data than %s. Try again when they are back. If they are gone for good, "+

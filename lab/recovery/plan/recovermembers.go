@@ -50,6 +50,9 @@ func (r *recovery) replaceMember(remedy diagnosis.Remedy) ([]Option, error) {
 	if remedy.Alone {
 		return r.keepEachSide()
 	}
+	if slices.ContainsFunc(r.Records, func(m *survey.Record) bool { return m.Answer.Serves() && m.HasCorruptAlarm() }) {
+		return r.repairMembers() // only that works during the alarm
+	}
 	return r.offer(Option{
 		Request: Request{Action: ReplaceMember, Members: []string{remedy.Member}},
 		Summary: "Set the data of " + remedy.Member + " aside, and let it join again with that of the others",
@@ -75,13 +78,20 @@ func (r *recovery) repairMembers() ([]Option, error) {
 	if err := r.refuseReplacing(r.Records.Names()...); err != nil {
 		return nil, err
 	}
-	if _, refusal := r.Repair(nil, false); errors.As(refusal, new(*historiesError)) {
+	var broken []string
+	for _, remedy := range r.remedies(diagnosis.Rebuild) {
+		if remedy.Alone {
+			return r.keepEachSide()
+		}
+		broken = append(broken, remedy.Member)
+	}
+	if _, refusal := r.Repair(broken, false); errors.As(refusal, new(historiesError)) {
 		if options, err := r.keepEachSide(); len(options) > 0 || err != nil {
 			return options, err
 		}
 	}
 	return r.offer(Option{
-		Request: Request{Action: RepairMembers},
+		Request: Request{Action: RepairMembers, Members: broken},
 		Summary: "Rebuild the members whose data differs from that of the majority",
 	})
 }

@@ -24,9 +24,11 @@ func (r *recovery) recoverQuorum() ([]Option, error) {
 	areBlank := d.Majority != nil && len(r.Records.WithData()) == 0
 	switch {
 	case needsChoice:
-		return r.addSnapshot(r.rebuildFromEach(choice.Members))
+		return r.addSnapshot(r.addSalvage(r.rebuildFromEach(choice.Members)))
 	case errors.Is(err, noDataError{}), areBlank && r.Snapshot != "":
 		return r.restoreSnapshot(noData)
+	case errors.Is(err, errDataElsewhere) && !slices.ContainsFunc(r.Records, isSilent):
+		return r.restoreSnapshot("none of these hosts has data. If any other member's host is left, add it")
 	case err != nil:
 		return nil, err
 	case d.Majority != nil:
@@ -34,7 +36,7 @@ func (r *recovery) recoverQuorum() ([]Option, error) {
 	case d.Salvage != nil:
 		return r.salvageAll(r.Records.WithData().Names())
 	}
-	return r.addSnapshot(r.rebuildFrom(nil))
+	return r.addSnapshot(r.addSalvage(r.rebuildFrom(nil)))
 }
 
 // startMajority refuses a majority that needs members whose last start has failed, for a reason that still holds.
@@ -45,7 +47,7 @@ func (r *recovery) startMajority(majority Majority) ([]Option, error) {
 			failing = append(failing, f.Remedy.Member)
 		}
 	}
-	able := r.Records.Named(without(majority.Names(), failing...)...)
+	able := r.Records.Named(without(majority.WithData(), failing...)...)
 	switch {
 	case len(able) < len(majority.First):
 		return nil, lab.Failf("a majority has its data, but needs %s, whose last start has failed. Fix that, and start etcd there",
@@ -97,6 +99,23 @@ func (r *recovery) rebuildFrom(named []string) ([]Option, error) {
 	return prefer(corrected, err, options), nil
 }
 
+// addSalvage also offers the files of damaged members, if they have writes that all members lack which can start.
+func (r *recovery) addSalvage(options []Option, refusal error) ([]Option, error) {
+	all := r.Records.WithData()
+	able := all.Where((*survey.Record).CanStart)
+	covers := func(m, other *survey.Record) bool { return m.Covers(other) && !r.Split.Divides(m.Name, other.Name) }
+	ahead := all.Where(func(damaged *survey.Record) bool {
+		return !damaged.CanStart() && !slices.ContainsFunc(able, func(m *survey.Record) bool { return covers(m, damaged) })
+	})
+	if refusal != nil || len(ahead) == 0 {
+		return options, refusal
+	}
+	// The database of a member that is only behind may be the base for their WALs.
+	sources := slices.Concat(ahead, able.Where(func(m *survey.Record) bool { return covers(ahead.SortByLog()[0], m) }))
+	salvaged, err := r.salvagePart("the salvaged data of "+sources.String(), sources.Names(), datadir.Place{})
+	return prefer(salvaged, err, options), nil
+}
+
 // prefer puts options before others that lose more. If they are refused, the others say why.
 func prefer(better []Option, refusal error, others []Option) []Option {
 	for i, o := range others {
@@ -115,6 +134,9 @@ func (r *recovery) addSnapshot(options []Option, refusal error) ([]Option, error
 	restoring, err := r.restoreSnapshot("")
 	if len(restoring) > 0 {
 		if slices.ContainsFunc(r.Records, func(m *survey.Record) bool { return m.Revision() >= restoring[0].preview.Revision }) {
+			for i, o := range options {
+				options[i].Caveats = append(o.Caveats, r.Snapshot+" is not used, because it has no higher revision than the members.")
+			}
 			return options, nil
 		}
 		giveUp(options, "any writes that are only in "+r.Snapshot)

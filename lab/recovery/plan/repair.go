@@ -52,7 +52,7 @@ func (p *Planner) Repair(named []string, force bool) (Repair, error) {
 	}
 	for _, only := range d.Only {
 		if !slices.Contains(named, only.Member) {
-			return Repair{}, &historiesError{only}
+			return Repair{}, refuseOnlyCopy(only)
 		}
 	}
 	p.noteRepair(d, named, etcd.Describe(hashes))
@@ -119,8 +119,11 @@ func (p *Planner) findRight(was state.Cluster, hashes []etcd.Hash, named []strin
 	for _, o := range only {
 		histories += fmt.Sprintf(" Compared with %s: %s.", rest[0], o)
 	}
-	return nil, cmp.Or(err, lab.Failf("no majority of the %d members has the same data, so the hashes don't show which data is right: %s.%s "+
-		"Name all members to rebuild with `member`, or `restore` a snapshot", len(was.Members), etcd.Describe(hashes), histories))
+	if err != nil {
+		return nil, err
+	}
+	return nil, historiesError{lab.Failf("no majority of the %d members has the same data, so the hashes don't show which data is right: "+
+		"%s.%s Name all members to rebuild with `member`, or `restore` a snapshot", len(was.Members), etcd.Describe(hashes), histories)}
 }
 
 // refuseDown says why a member doesn't answer, and what its files have that the others never had.
@@ -153,13 +156,14 @@ func findMajorityHash(hashes []etcd.Hash, voters int) []string {
 	return nil
 }
 
-// historiesError refuses to rebuild a member that has changes which the majority never had.
-type historiesError struct{ only state.OnlyCopy }
+// historiesError is a refusal to choose among the data of members.
+type historiesError struct{ error }
 
-func (e *historiesError) Error() string {
-	return fmt.Sprintf("the members have different histories. %s. etcdrill won't choose for you. If you can do without what only %s has, "+
-		"name it with `member`: it is rebuilt, and its old data stays on its host. %s", e.only, e.only.Member, adviseKeeping(e.only.Member))
+func (e historiesError) Unwrap() error { return e.error }
+
+// refuseOnlyCopy refuses to rebuild a member that has changes which the majority never had.
+func refuseOnlyCopy(only state.OnlyCopy) error {
+	return historiesError{lab.Failf("the members have different histories. %s. etcdrill won't choose for you. If you can do without what "+
+		"only %s has, name it with `member`: it is rebuilt, and its old data stays on its host. %s",
+		only, only.Member, adviseKeeping(only.Member))}
 }
-
-// Unwrap makes it a refusal.
-func (e *historiesError) Unwrap() error { return lab.Failf("%s", e.Error()) }

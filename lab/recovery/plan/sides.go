@@ -69,16 +69,30 @@ func (p *Planner) ListWays(split survey.Split) (ways []Way) {
 	return ways
 }
 
-// needsRebuild tells whether a side has an alarm or a damaged member, or lists one outside it that can't be removed.
+// needsRebuild tells that a side could not let one member rejoin: it lacks another one too, has one that is not sound, or lists
+// one that can't be removed.
 func (p *Planner) needsRebuild(side survey.Side) bool {
 	members := p.Records.Named(side.Hosts...)
-	if slices.ContainsFunc(members, func(r *survey.Record) bool { return len(r.Answer.Status.Alarms) > 0 || r.Cause.IsDamage() }) {
+	outside := slices.DeleteFunc(slices.Clone(side.Members), func(m etcd.Listed) bool {
+		return slices.ContainsFunc(members, func(r *survey.Record) bool { return r.Member == m.HexID() })
+	})
+	if len(outside) != 1 || len(side.Members) != len(members)+1 || p.Require(survey.Outline, members.Named(side.Stopped...)...) != nil {
 		return true
 	}
-	return side.Serves && slices.ContainsFunc(side.Members, func(m etcd.Listed) bool {
-		isInside := slices.ContainsFunc(members, func(r *survey.Record) bool { return r.Member == m.HexID() })
-		return !isInside && p.mustStay(m.HexID(), p.Records.Find(side.Newest))
-	})
+	for _, r := range members {
+		isSound := r.DataState() == survey.Sound || r.DataState() == survey.Diverged
+		if !isSound || len(r.Members) != len(side.Members) || len(r.Answer.Status.Alarms)+len(r.Outline.Alarms) > 0 {
+			return true
+		}
+	}
+	if side.Serves {
+		return p.mustStay(outside[0].HexID(), p.Records.Find(side.Newest))
+	}
+	if slices.ContainsFunc(side.Members, func(m etcd.Listed) bool { return m.Learner }) { // without a quorum, nobody can remove it
+		return true
+	}
+	// They start together, and then the longest log is sure to win only if all their votes are needed.
+	return len(members) > lab.Quorum(len(side.Members)) && len(members.FindSurvivors()) < len(members)
 }
 
 // Side is the plan to continue with the data of one side. How the others rejoin can't be decided while several clusters run. So it
@@ -110,7 +124,8 @@ func (p *Planner) KeepSide(keep []string) (Side, error) {
 	d := Side{Way: ways[at]}
 	d.Empty = d.Empty && !slices.ContainsFunc(p.Records.Named(d.Others...), p.mayHaveWrites)
 	if !d.Rebuild {
-		return d, checkRejoin(d.Members, p.Records.Find(d.Others[0]))
+_, err := p.findConnected(p.Records.Named(d.Keep...), len(d.Keep))
+return d, cmp.Or(err, checkRejoin(d.Members, p.Records.Find(d.Others[0])))
 	}
 	return p.rebuildSide(d)
 }
@@ -147,7 +162,7 @@ func (p *Planner) rebuildSide(d Side) (Side, error) {
 	}
 
 	d.V2 = v2 != ""
-	d.Corrupt = slices.ContainsFunc(kept, is(survey.Alarmed))
+	d.Corrupt = slices.ContainsFunc(kept, (*survey.Record).HasCorruptAlarm)
 	d.Unread = p.Records.Where(func(r *survey.Record) bool { return r.Unread != nil || r.Stored.HasData() && !r.HasLog() }).Names()
 	for _, r := range p.Records {
 		node := newNode(r)

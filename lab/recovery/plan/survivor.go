@@ -101,6 +101,7 @@ func (p *Planner) chooseSurvivor(named []string) (survey.Records, error) {
 	return nil, &ChoiceError{Why: what + ". " + strings.Join(all.DescribeEach(), ". "), Members: able.Names()}
 }
 
+// checkNamed refuses named members of which one is unknown, or none can start.
 func (p *Planner) checkNamed(named []string) error {
 	all := p.Records.WithData()
 	members := p.Records.Named(named...)
@@ -110,7 +111,7 @@ func (p *Planner) checkNamed(named []string) error {
 		case r.Unread != nil:
 			return fmt.Errorf("%s can't be reached, so its data is unknown: %s", r.Name, r.Unread.Why)
 		case !slices.Contains(all, r):
-			return lab.Failf("%s has no data", r.Name)
+			found = append(found, r.Name+" has no data")
 		case !r.CanStart():
 			found = append(found, all.Describe(r))
 		}
@@ -130,7 +131,7 @@ type noDataError struct{}
 const noData = "no member has its data any more"
 
 func (noDataError) Error() string {
-	return noData + ". Restore a backup or a snapshot. Next: etcdrill backup list"
+	return noData + ". Restore a backup or a snapshot. `etcdrill backup list` shows the backups"
 }
 
 func (e noDataError) Unwrap() error { return lab.Failf("%s", e.Error()) }
@@ -163,7 +164,7 @@ func (p *Planner) newSurvivor(order survey.Records, named []string) (*Survivor, 
 	d := &Survivor{Survivor: kept.Name, Old: kept.Identity, Live: kept.Runs(), End: kept.Log.End, V2: v2 != ""}
 	d.Next = order[1:].Names()
 	d.Away = p.Records.Where(isUnread).Names()
-	d.Corrupt = kept.DataState() == survey.Alarmed
+	d.Corrupt = kept.HasCorruptAlarm()
 	for _, lost := range all.FindLost(kept) {
 		d.Only = append(d.Only, state.OnlyCopy{Member: lost.Member, OnlyCopy: lost.OnlyCopy})
 	}

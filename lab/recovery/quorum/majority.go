@@ -70,7 +70,7 @@ func (s *StartMajority) Steps(e *lab.Env) ([]operation.Step, error) {
 		Forecast: &operation.Forecast{Voters: len(have), Up: len(have)},
 		Limit:    control.ServerLimit,
 		Before:   same,
-		Do:       func(ctx context.Context, e *lab.Env) error { return startBest(ctx, e, asleep, have, s.Decided.First) },
+		Do:       func(ctx context.Context, e *lab.Env) error { return startBest(ctx, e, asleep, have, s.Decided) },
 		Verify: func(ctx context.Context, e *lab.Env) error {
 			// If one member doesn't start, the others may still be enough.
 			limited, cancel := e.WithTimeout(ctx, 30*time.Second)
@@ -97,7 +97,8 @@ const hashLimit = 7 * time.Second
 // startBest starts a quorum of the members with the longest logs, and the others once it serves. So the
 // longest log wins the election. The last acknowledged write may be only there, and not yet known to be
 // committed. A member whose disk was replaced by an older one could vote for another leader.
-func startBest(ctx context.Context, e *lab.Env, asleep, all []*lab.Node, first []string) error {
+func startBest(ctx context.Context, e *lab.Env, asleep, all []*lab.Node, d plan.Majority) error {
+	first := d.First
 	datadir.ExpectStored(ctx, e.Cluster, all...)
 	if len(first) == 0 || len(first) == len(all) { // none: as journals of older versions say
 		return control.Start(ctx, e, asleep)
@@ -120,6 +121,7 @@ func startBest(ctx context.Context, e *lab.Env, asleep, all []*lab.Node, first [
 	})
 	if err != nil {
 		e.Note("", "%s. Starting the others too", err)
+		rest = slices.DeleteFunc(rest, func(m *lab.Node) bool { return slices.Contains(d.Blank, m.Name) })
 	}
 	return control.Start(ctx, e, rest)
 }
