@@ -151,7 +151,8 @@ func (f *Found) advertised() etcd.Listed {
 func (r *Record) useListed(ctx context.Context, i int, h lab.Host, listed etcd.Listed) error {
 	f := r.Nodes[i].Found
 	f.Version = cmp.Or(f.Version, f.server.Answer.Status.Version)
-	f.PeerURL, f.ClientURL = listed.PeerURLs[0], listed.ClientURLs[0]
+	f.PeerURL = found.CorrectScheme(listed.PeerURLs[0], f.advertised().PeerURLs, f.PeerURLs)
+	f.ClientURL = found.CorrectScheme(listed.ClientURLs[0], f.advertised().ClientURLs, f.ClientURLs)
 	f.listPorts(listed.ClientURLs, listed.PeerURLs)
 	r.Spec.Heartbeat, r.Spec.Election = max(r.Spec.Heartbeat, f.Heartbeat), max(r.Spec.Election, f.Election)
 	if i == 0 {
@@ -236,6 +237,9 @@ func (n *Node) useListedAddress(ctx context.Context, h lab.Host) error {
 	case slices.Contains(kept, old) || move == found.Moved || move == found.MaybeMoved && !works:
 		if old != listed.String() {
 			n.Found.Address = old
+		}
+		if net.ParseIP(n.Addr).IsLoopback() { // it was named localhost, which says nothing about its new address
+			n.Addr = cmp.Or(found.FindMainAddress(ctx, h, own), n.Addr)
 		}
 	case listed != nil && !listed.IsLoopback():
 		n.useAddress(listed)

@@ -58,6 +58,15 @@ func (p *PKI) Reissue(cert []byte, change func(*x509.Certificate)) ([]byte, erro
 	if !p.Issued(was) {
 		return nil, fmt.Errorf("the certificate was not issued by %s", p.ca.Subject)
 	}
+	return p.SignAgain(cert, change)
+}
+
+// SignAgain is Reissue for a certificate of any authority.
+func (p *PKI) SignAgain(cert []byte, change func(*x509.Certificate)) ([]byte, error) {
+	was, err := ParseCertificate(cert)
+	if err != nil {
+		return nil, err
+	}
 	until := time.Now().Add(was.NotAfter.Sub(was.NotBefore) - Early)
 	if until.After(p.Until()) {
 		until = p.Until()

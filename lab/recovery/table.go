@@ -78,6 +78,8 @@ func Operations() operation.Table {
 	}, {
 		Name: renew.Name, New: func() operation.Operation { return &renew.Certificates{} },
 	}, {
+		Name: readdress.PeerURLsPart, New: func() operation.Operation { return &readdress.PeerURLs{} },
+	}, {
 		// The parts of recover-quorum.
 		Name: quorum.MajorityPart, New: func() operation.Operation { return &quorum.StartMajority{} },
 	}, {

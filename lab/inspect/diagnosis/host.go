@@ -20,7 +20,8 @@ const (
 
 // explainUnreadable is about a host that could not be read. Whether its member works is what the others say.
 func explainUnreadable(h *found.Host, clusters []*cluster) Finding {
-	f := newFinding(Unknown, h.Name, "can't be read: "+h.Problem, []string{"# check its power, its network, and your login"}, unreachable)
+	fix := []string{"# check its power, its network, and your login. If it is gone for good, leave it out of the hosts"}
+	f := newFinding(Unknown, h.Name, "can't be read: "+h.Problem, fix, unreachable)
 	for _, c := range clusters {
 		for _, m := range c.members {
 			if isAt(*h, m.PeerURLs) && c.isUnreached(m) {

@@ -125,6 +125,15 @@ func (c *cluster) isUrgent(l brokenLink) bool {
 	return !bothServe || l.Instead != "" || l.failsBothWays() && !l.isOfNetwork()
 }
 
+// failsBelowTLS tells that none of the server's links gets as far as a certificate.
+func (s server) failsBelowTLS() bool {
+	return len(s.Links) > 0 && !slices.ContainsFunc(s.Links, func(l survey.Link) bool { return !brokenLink{Link: l}.isOfNetwork() })
+}
+
+func (s server) explainWaiting(running string) Finding {
+	return s.newFinding(Now, running+", and waits for the members that it can't reach", "# repair its links first")
+}
+
 const checkFirewalls = "# check the firewalls and routes between them"
 
 func (c *cluster) adviseLink(l brokenLink) []string {

@@ -51,7 +51,7 @@ func (c *cluster) explainServer(s server) []Finding {
 
 // fixCause is empty if etcd only could not create its data directory. Whatever gives it data does that.
 func (s server) fixCause() []string {
-	if s.Cause.Kind == cause.Permission && s.DataState() == survey.NoData && strings.Contains(s.Cause.Line, "mkdir "+s.DataDir+": perm") {
+	if s.Cause.Kind == cause.Permission && s.DataState() == survey.NoData && strings.Contains(s.Cause.Line, s.DataDir+": permission denied") {
 		return nil
 	}
 	return s.Cause.Fix(s.DataDir, s.User)
@@ -98,6 +98,8 @@ func (c *cluster) explainStopped(s server, name string) Finding {
 		return s.newFinding(Now, because, s.adviseRebuild(c.serves)...).with(Rebuild)
 	case len(s.FindHazards()) > 0 || s.Split != nil: // no start is advised
 		return s.newFinding(Now, stopped+log, hostFix...)
+	case s.Cause.Kind == cause.ClosedParent: // nobody has seen yet whether etcd may use what is below
+		return s.newFinding(Now, because, append(hostFix, "# then run etcdrill again")...).with(Start)
 	case hostFix != nil:
 		return s.newFinding(Now, because, append(hostFix, s.adviseStart()...)...).with(Start)
 	case s.HasFailed():
@@ -139,6 +141,8 @@ func (c *cluster) explainRunning(s server, name string) Finding {
 	case s.NewWAL:
 		what := name + " was started without its WAL, and ignores writes: its database is ahead of the new WAL in " + s.WALDir
 		return s.newFinding(Now, what, "# keep its database, which has the keys. Stop etcd, move that WAL aside, and run etcdrill again")
+	case s.Cause.Kind == cause.PeerCertificate && s.failsBelowTLS(): // that line of its log is an old one
+		return s.explainWaiting(running)
 	case s.Cause.Kind != "":
 		return s.newFinding(Now, fmt.Sprintf("%s but not working, because %s", running, s.Cause), s.fixCause()...).with(Restart)
 	case s.Problem != "":
@@ -183,7 +187,7 @@ func (c *cluster) explainRefusal(s server, name, running string) Finding {
 		return s.newFinding(Now, "nothing is listening on "+a.URL, "# it may have just started. Otherwise, check its log")
 	case etcd.NoAnswer:
 		if len(s.BrokenLinks()) > 0 {
-			return s.newFinding(Now, running+", and waits for the members that it can't reach", "# repair its links first")
+			return s.explainWaiting(running)
 		}
 		f := s.newFinding(Now, running+" and does not answer at "+a.URL,
 			"# without a quorum, it may be waiting for the other members. Otherwise, check its disk and its log")

@@ -132,3 +132,25 @@ func spreadRouter(hosts []Host) {
 		}
 	}
 }
+
+// FindMainAddress chooses among a host's addresses as kubeadm does: the first on the interface with the default route.
+// Without such a route it needs a single one. The result is empty if there is no clear choice.
+func FindMainAddress(ctx context.Context, h lab.Host, addresses []string) string {
+	const script = `dev=$({ ip -4 route show default; ip -6 route show default; } | sed -n '1s/.* dev \([^ ]*\).*/\1/p')
+[ -z "$dev" ] || ip -o address show dev "$dev" scope global`
+	return chooseMainAddress(runScript(ctx, h, script), addresses)
+}
+
+func chooseMainAddress(ofDefaultRoute string, addresses []string) string {
+	global := slices.DeleteFunc(slices.Clone(addresses), func(a string) bool { return !net.ParseIP(a).IsGlobalUnicast() })
+	for word := range strings.FieldsSeq(ofDefaultRoute) {
+		ip, _, hasMask := strings.Cut(word, "/")
+		if hasMask && slices.Contains(global, ip) {
+			return ip
+		}
+	}
+	if len(slices.Compact(global)) == 1 {
+		return global[0]
+	}
+	return ""
+}

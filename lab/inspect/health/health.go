@@ -67,9 +67,7 @@ const (
 // Prove tests the nodes of a cluster, which must be voting members. releases are those that any of its members run.
 func Prove(ctx context.Context, cluster *lab.Cluster, scope Scope, releases ...string) (report Report) {
 	c := *cluster
-	if !c.Spec.IsReadOnly() {
-		c.Spec.Adopt = withoutWrites(c.Spec.Adopt) // otherwise the comparison may write a mark
-	}
+	c.Spec.Adopt = withoutWrites(c.Spec.Adopt) // otherwise the comparison may write a mark
 
 	before := readMetrics(ctx, &c)
 	after := before
@@ -123,7 +121,7 @@ func Glance(ctx context.Context, c *lab.Cluster, scope Scope) (report Report) {
 		return Report{Commits: Proof{Unanswered, "it gave no answer in time. The members or the way to them may be slow, so try again"}}
 	}
 	// An existing cluster may be large and in use, and a comparison reads all data and may write a mark.
-	if scope < Agreement || c.Spec.IsAdopted() {
+	if scope < Agreement || !c.Spec.Target().CanDestroy {
 		return report
 	}
 

@@ -49,7 +49,7 @@ func (r *Readdress) Valid() error {
 }
 
 func (r *Readdress) Decide(ctx context.Context, e *lab.Env) error {
-	if !e.Spec.IsAdopted() && !e.Spec.Leased {
+	if !e.Spec.Target().CanMove {
 		e.Note("", "etcdrill created this lab, and its hosts keep their addresses: nothing to do")
 		return nil
 	}
@@ -66,7 +66,7 @@ func (r *Readdress) Decide(ctx context.Context, e *lab.Env) error {
 	if err := checkChanges(d.Changes, nodes); err != nil {
 		return err
 	}
-	if e.Spec.IsAdopted() {
+	if e.Spec.Target().HasOutsiders {
 		if err := moves.checkOthers(ctx, nodes, r.Serve); err != nil {
 			return err
 		}

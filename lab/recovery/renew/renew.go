@@ -1,4 +1,4 @@
-// Package renew has the operation that renews expired certificates, with the CA that one of the hosts has.
+// Package renew has the operation that signs expired or refused certificates again, with the CA that one of the hosts has.
 package renew
 
 import (
@@ -33,12 +33,41 @@ type Certificates struct {
 	// Servers are nodes whose API server is restarted afterwards, as kubeadm asks. Before Kubernetes 1.33, a certificate that it
 	// makes for itself expires after a year of uptime too.
 	Servers []string `json:",omitempty"`
+	// Corrections say how some of the Files must change.
+	Corrections []Correction `json:",omitempty"`
 
 	Decided Plan `yaml:"-"`
 }
 
 // File is a file on a node.
 type File struct{ Node, Path string }
+
+// Correction is what a certificate needs so that its peers accept it.
+type Correction struct {
+	File
+	Names []string `json:",omitempty"` // host names and addresses to add
+	CA    File     `json:",omitzero"`  // signs it in place of its own CA
+}
+
+func (c *Certificates) findCorrection(f File) Correction {
+	for _, correction := range c.Corrections {
+		if correction.File == f {
+			return correction
+		}
+	}
+	return Correction{}
+}
+
+// describe continues the name of the file.
+func (c Correction) describe() (text string) {
+	if len(c.Names) > 0 {
+		text = " (also for " + strings.Join(c.Names, ", ") + ")"
+	}
+	if c.CA != (File{}) {
+		text += fmt.Sprintf(" (with the CA in %s:%s)", c.CA.Node, c.CA.Path)
+	}
+	return text
+}
 
 // Plan is the plan of a renewal.
 type Plan struct {
@@ -82,7 +111,15 @@ func (c *Certificates) Decide(ctx context.Context, e *lab.Env) error {
 		if err != nil {
 			return err
 		}
-		if at := slices.IndexFunc(signers, func(s signer) bool { return cert.CheckSignatureFrom(s.cert) == nil }); at >= 0 {
+		fits := func(s signer) bool { return cert.CheckSignatureFrom(s.cert) == nil }
+		if ca := c.findCorrection(f).CA; ca != (File{}) {
+			_, trusted, err := ca.read(ctx, e)
+			if err != nil {
+				return err
+			}
+			fits = func(s signer) bool { return s.cert.Equal(trusted) }
+		}
+		if at := slices.IndexFunc(signers, fits); at >= 0 {
 			c.Decided.Renewals = append(c.Decided.Renewals, Renewal{f, cert.NotAfter, signers[at].File, signers[at].key})
 		} else {
 			missing = append(missing, f.Path+" on "+f.Node)
@@ -112,10 +149,11 @@ func (c *Certificates) Steps(e *lab.Env) (steps []operation.Step, err error) {
 				return nil
 			}
 		}
-		s := operation.Step{Do: each(c.renew), Verify: each(verifyRenewed), Undo: each(c.putBack)}
+		s := operation.Step{Do: each(c.renew), Verify: each(c.verifyRenewed), Undo: each(c.putBack)}
 		var names []string
 		for _, r := range own {
-			names, s.Details = append(names, path.Base(r.Path)), append(s.Details, r.Path)
+			names = append(names, path.Base(r.Path)+c.findCorrection(r.File).describe())
+			s.Details = append(s.Details, r.Path)
 		}
 		s.Name = fmt.Sprintf("renew %s on %s", strings.Join(names, ", "), m.Name)
 		steps = append(steps, s)
@@ -151,7 +189,7 @@ func (c *Certificates) Kept(r Renewal) string {
 }
 
 func (c *Certificates) renew(ctx context.Context, e *lab.Env, r Renewal) error {
-	if verifyRenewed(ctx, e, r) == nil {
+	if c.verifyRenewed(ctx, e, r) == nil {
 		return nil
 	}
 	nodes, err := control.FindNodes(e.Cluster, []string{r.CA.Node})
@@ -167,7 +205,17 @@ func (c *Certificates) renew(ctx context.Context, e *lab.Env, r Renewal) error {
 		return err
 	}
 	cert, replace := extract(text)
-	if cert, err = ca.Reissue(cert, func(*x509.Certificate) {}); err != nil {
+	correction := c.findCorrection(r.File)
+	sign := ca.Reissue
+	if correction.CA != (File{}) {
+		sign = ca.SignAgain
+	}
+	cert, err = sign(cert, func(next *x509.Certificate) {
+		for _, name := range correction.Names {
+			pki.AddName(next, name)
+		}
+	})
+	if err != nil {
 		return err
 	}
 	if err := lab.WriteFile(ctx, m.Host, c.Kept(r)+".new", 0o600, replace(cert)); err != nil {
@@ -178,10 +226,28 @@ func (c *Certificates) renew(ctx context.Context, e *lab.Env, r Renewal) error {
 	return err
 }
 
-func verifyRenewed(ctx context.Context, e *lab.Env, r Renewal) error {
+func (c *Certificates) verifyRenewed(ctx context.Context, e *lab.Env, r Renewal) error {
 	_, cert, err := r.read(ctx, e)
-	if err == nil && (cert.NotAfter.Equal(r.Until) || cert.NotAfter.Before(time.Now())) {
-		err = lab.Failf("the certificate is valid only until %s", cert.NotAfter.Format(time.DateOnly))
+	if err != nil {
+		return err
+	}
+	correction := c.findCorrection(r.File)
+	// A corrected certificate may end with its CA, as the old one did.
+	isOld := correction.File != r.File && cert.NotAfter.Equal(r.Until)
+	if isOld || cert.NotAfter.Before(time.Now()) {
+		return lab.Failf("the certificate is valid only until %s", cert.NotAfter.Format(time.DateOnly))
+	}
+	for _, name := range correction.Names {
+		if cert.VerifyHostname(name) != nil {
+			return lab.Failf("the certificate is not valid for %s", name)
+		}
+	}
+	if correction.CA == (File{}) {
+		return nil
+	}
+	_, ca, err := r.CA.read(ctx, e)
+	if err == nil && cert.CheckSignatureFrom(ca) != nil {
+		return lab.Failf("the certificate is not signed by the CA in %s", r.CA.Path)
 	}
 	return err
 }

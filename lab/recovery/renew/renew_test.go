@@ -91,3 +91,36 @@ func TestRenewCertificates(t *testing.T) {
 		}
 	}
 }
+
+func TestRefusedCertificateGetsTheTrustedCAAndTheMissingName(t *testing.T) {
+	t.Parallel()
+	b := labtest.Up(t, 1, 0, nil)
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	file := renew.File{Node: "m1", Path: filepath.Join(t.TempDir(), "peer.crt")}
+	trusted := renew.File{Node: "m1", Path: filepath.Join(pki.Dir(b.Cluster), "ca.crt")}
+	foreign, err := pki.New(time.Hour)
+	must(err)
+	old, err := foreign.Issue("peer", "old.test")
+	must(err)
+	must(os.WriteFile(file.Path, old.Cert, 0o600))
+
+	op := &renew.Certificates{Files: []renew.File{file}, CAs: []renew.File{trusted},
+		Corrections: []renew.Correction{{File: file, Names: []string{"192.0.2.7"}, CA: trusted}}}
+	must(operation.Run(t.Context(), b.Env, renew.Name, op, operation.Options{}))
+
+	text, err := os.ReadFile(file.Path)
+	must(err)
+	cert, err := pki.ParseCertificate(text)
+	must(err)
+	must(errors.Join(cert.VerifyHostname("old.test"), cert.VerifyHostname("192.0.2.7")))
+	ca, err := pki.Load(pki.Dir(b.Cluster))
+	must(err)
+	if !ca.Issued(cert) || !pki.IsKeyOf(old.Key, cert) {
+		t.Errorf("the certificate is by %s, or has another key", cert.Issuer)
+	}
+}

@@ -1,0 +1,88 @@
+package plan
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+)
+
+// Relisting corrects peer URLs in the member list. The zero Relisting means that this would not help.
+type Relisting struct {
+	Links []survey.Link // one for each member, from whose URL to whose Instead the list changes
+	// Through is a host whose member serves. Without one, the list can't be changed, and all members need a rebuild.
+	Through string
+}
+
+// ChooseRelisting finds the voters that no peer reaches at their listed URL, and all at the one that they advertise.
+// members are the records of one cluster, by their hosts.
+func ChooseRelisting(members map[string]*survey.Record) (r Relisting) {
+	for _, host := range slices.Sorted(maps.Keys(members)) {
+		m := members[host]
+		if !isListedVoter(m) {
+			continue
+		}
+		if m.Process() == survey.Serving && (r.Through == "" || m.Answer.Status.Role == "leader") {
+			r.Through = host
+		}
+		links := listLinksTo(members, host)
+		if len(links) > 0 && !slices.ContainsFunc(links, func(l survey.Link) bool { return l.Instead == "" }) {
+			r.Links = append(r.Links, links[0])
+		}
+	}
+	if len(r.Links) == 0 || r.Through == "" && !hasSwitchedScheme(members) {
+		return Relisting{}
+	}
+	return r
+}
+
+func isListedVoter(m *survey.Record) bool {
+	isLearner := slices.ContainsFunc(m.Members, func(l etcd.Listed) bool { return l.Learner && l.HexID() == m.Member })
+	return !isLearner && m.Answer.Status.Role != "learner"
+}
+
+func listLinksTo(members map[string]*survey.Record, host string) (links []survey.Link) {
+	for _, m := range members {
+		for _, l := range m.Links {
+			if l.To == host {
+				links = append(links, l)
+			}
+		}
+	}
+	return links
+}
+
+// hasSwitchedScheme tells that all members are here with one sound history, and that only the scheme keeps each from each
+// other. Then they can't elect a leader by waiting, and a rebuild loses nothing.
+func hasSwitchedScheme(members map[string]*survey.Record) bool {
+	for _, m := range members {
+		isWhole := len(m.Members) == len(members) && len(m.Links) == len(members)-1
+		if !isWhole || m.DataState() != survey.Sound || m.Split != nil || !isListedVoter(m) {
+			return false
+		}
+		for _, l := range m.Links {
+			if l.Failed != survey.LayerScheme || address.HostPort(l.Instead) != address.HostPort(l.URL) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// ChooseResigning finds the certificates of broken links that a new signature would make acceptable.
+func ChooseResigning(broken []survey.Link) (refused []survey.RefusedCertificate) {
+	// If the members trust different CAs, only people know which one is meant.
+	if slices.ContainsFunc(broken, func(l survey.Link) bool { return l.Refused.Flaw == survey.DifferentCAs }) {
+		return nil
+	}
+	for _, l := range broken {
+		r := l.Refused
+		helps := r.Flaw == survey.LacksName || r.Flaw == survey.ForeignCA && !r.ServesClients
+		if helps && r.File != "" && r.CAFile != "" && l.Instead == "" {
+			refused = append(refused, r)
+		}
+	}
+	return refused
+}
