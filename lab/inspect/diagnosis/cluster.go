@@ -128,7 +128,9 @@ func (s server) expects(other server) bool {
 	return listed
 }
 
-func (c *cluster) key() string { return c.servers[0].host.Name + ":" + c.servers[0].DataDir }
+func (c *cluster) key() string { return c.servers[0].key() }
+
+func (s server) key() string { return s.host.Name + ":" + s.DataDir }
 
 // isMostlyStopped outweighs a leader, which notices only after an election timeout that it has lost the others.
 func (c *cluster) isMostlyStopped() bool {

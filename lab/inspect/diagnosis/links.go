@@ -183,7 +183,7 @@ func (c *cluster) explainBlocked(s server) []Finding {
 			wasTested := slices.ContainsFunc(s.Links, func(l survey.Link) bool { return l.To == peer.host.Name })
 			return !wasTested && slices.Contains(listed.PeerURLs, u) && isAt(*peer.host, []string{u}) && (listens || reach == found.Silent)
 		})
-		if isBlocked && s.Network() == nil {
+		if isBlocked && !s.Supervision.OwnAddresses {
 			blocked = append(blocked, u)
 		}
 	}

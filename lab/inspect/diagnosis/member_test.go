@@ -43,6 +43,10 @@ func TestFindingsSayOnlyWhatIsKnownOfMembers(t *testing.T) {
 			last.Members[2].Learner = true
 			s.Hosts = s.Hosts[2:]
 		}},
+		"an uncompared member": {verdict: lab.Fail, says: "did not end in time", never: "crictl", spoil: func(s *Survey, _ *found.Server) {
+			stop(s.Hosts, "", 2)
+			s.Uncompared = []string{"m3:/var/lib/etcd"}
+		}},
 		"a name used twice": {verdict: lab.Pass, says: "name m1 is used by m1 and m3", spoil: func(_ *Survey, last *found.Server) {
 			last.Settings.All["name"] = "m1"
 		}},

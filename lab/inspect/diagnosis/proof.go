@@ -52,19 +52,17 @@ func (c *cluster) explainTests(e *Evidence) []Finding {
 			e.NotChecked = append(e.NotChecked, "member "+m.name+", which could not be queried")
 		}
 	}
-	for _, m := range c.learners {
-		if isUnknown(m.record) {
-			e.NotChecked = append(e.NotChecked, "learner "+m.name+", which could not be queried")
-		}
+	for _, m := range c.learners { // they give no hash
+		e.NotChecked = append(e.NotChecked, "the data of the learner "+m.name)
 	}
 	if slices.ContainsFunc(c.servers, func(s server) bool { return s.NewWAL }) {
 		return nil // its own finding says why writes fail
 	}
 	findings := e.add(c.survey.Tests[c.key()])
+	e.Empty = c.isEmpty() && len(c.servers) == len(c.survey.listServers()) && !c.servers[0].hasOnlyClientPort()
 	switch {
 	case slices.ContainsFunc(c.servers, server.isOnReadHost):
 		c.proveRestarts(e)
-		e.Empty = c.isEmpty() && len(c.servers) == len(c.survey.listServers())
 	case c.survey.Adopted:
 		e.NotChecked = append(e.NotChecked, "that the members would survive a restart (doctor tests that)")
 	case c.servers[0].hasOnlyClientPort():

@@ -83,3 +83,20 @@ func (f Finding) Concerns(c *lab.Cluster) bool {
 		return err == nil && m.Etcd.DataDir == s.DataDir
 	})
 }
+
+// Unit is the value of --unit that selects the finding's cluster. It is empty if there is none.
+func (f Finding) Unit() string {
+	if len(f.servers) == 0 {
+		return ""
+	}
+	return f.servers[0].Supervision.Service
+}
+
+// Records are those of the finding's cluster, by their hosts.
+func (f Finding) Records() map[string]*survey.Record {
+	records := map[string]*survey.Record{}
+	for _, s := range f.servers {
+		records[s.host.Name] = &s.Record
+	}
+	return records
+}

@@ -24,6 +24,8 @@ type Survey struct {
 	Adopted  bool                     `json:",omitempty"` // etcdrill did not set up the nodes
 	Moves    []address.Change         `json:",omitempty"` // of nodes; hosts show their own
 	Tests    map[string]health.Report // by cluster.key
+	// Uncompared has the keys of the servers whose data could not be compared with the cluster's in time.
+	Uncompared []string `json:",omitempty"`
 	// Reader can read more of the nodes. It is nil if no driver has opened them.
 	Reader *survey.Reader `json:"-"`
 }
@@ -148,9 +150,10 @@ func SurveyNodes(ctx context.Context, opened *lab.Cluster, look []lab.Status, o 
 // test does what needs the cluster as a whole. clients has a node for each of its servers, in their order.
 func (s *Survey) test(ctx context.Context, c *cluster, clients *lab.Cluster, o Options) {
 	serving := slices.IndexFunc(c.servers, c.isServingVoter)
+	late := make([]error, len(c.servers))
 	_ = lab.Each(c.servers, func(i int, x server) error {
 		if x.Stored.WAL && !x.IsReachable() && serving >= 0 {
-			x.Only = findOnly(ctx, clients, clients.Nodes[i], clients.Nodes[serving])
+			x.Only, late[i] = findOnly(ctx, clients, clients.Nodes[i], clients.Nodes[serving], o)
 		}
 		if x.needsTrial() && o.Try != nil {
 			x.Trial = o.Try(ctx, clients.Nodes[i], x.Server)
@@ -158,6 +161,11 @@ func (s *Survey) test(ctx context.Context, c *cluster, clients *lab.Cluster, o O
 		}
 		return nil
 	})
+	for i, x := range c.servers {
+		if late[i] != nil {
+			s.Uncompared = append(s.Uncompared, x.key())
+		}
+	}
 
 	if !o.Quick {
 		c.readLinks(ctx, clients)
@@ -199,15 +207,19 @@ func (s server) needsTrial() bool {
 	return s.PID == 0 && s.Stored.WAL && !hasReason
 }
 
-// findOnly says what a member has that the cluster never had; nothing if that is not known. If such a
+// findOnly says what a member has that the cluster never had. Its error says that the time ran out. If such a
 // member starts, it never answers, or takes the data of the others and loses its own.
-func findOnly(ctx context.Context, c *lab.Cluster, m, other *lab.Node) string {
-	ctx, cancel := c.WithTimeout(ctx, 10*time.Second)
+func findOnly(ctx context.Context, c *lab.Cluster, m, other *lab.Node, o Options) (string, error) {
+	limit := hostLimit
+	if o.Quick {
+		limit = 10 * time.Second
+	}
+	ctx, cancel := c.WithTimeout(ctx, limit)
 	defer cancel()
 	asking := *c
 	asking.TLS = cmp.Or(c.TLS, other.Etcd.HealthTLS)
 	if only, err := datadir.FindStoredHistory(ctx, &asking, m, other); err == nil && only.Any() {
-		return only.String()
+		return only.String(), nil
 	}
-	return ""
+	return "", ctx.Err()
 }

@@ -13,7 +13,7 @@ import (
 func (o *Host) AsPeer(s *Server, h lab.Host, members []etcd.Listed) survey.Peer {
 	listed, _ := s.FindListed(members)
 	return survey.Peer{Name: o.Name, Host: h, Record: &s.Record, URLs: listed.PeerURLs, Names: o.Names,
-		Settings: s.Settings.ChangePaths(s.HostPath), Isolated: s.rest != "" || s.Network() != nil}
+		Settings: s.Settings.ChangePaths(s.HostPath), Isolated: s.rest != "" || s.Supervision.OwnAddresses}
 }
 
 // CorrectScheme returns the URL of a member list, or the advertised one if that differs only in a scheme with which alone

@@ -77,6 +77,10 @@ func (r *Recovery) Assess(ctx context.Context) (*Assessment, error) {
 		refusal = r.CheckHosts(ctx)
 	}
 
+	if refusal == nil && len(plans) == 0 {
+		refusal = referToOtherCluster(c, a.Findings)
+	}
+
 	nameContainers(c, plans)
 	a.with(plans, refusal)
 	if p.sides != "" && survey.FindSplit() == nil {
@@ -94,6 +98,17 @@ func (r *Recovery) survey(ctx context.Context, bare *lab.Cluster) (*diagnosis.Su
 		return nil, err
 	}
 	return diagnosis.SurveyNodes(ctx, c, r.lookEnv(c).Look(ctx), r.Survey), ctx.Err()
+}
+
+// referToOtherCluster returns an error if an urgent finding is about another cluster on the hosts than the one that was opened.
+func referToOtherCluster(opened *lab.Cluster, findings []diagnosis.Finding) error {
+	for _, f := range findings {
+		if f.Urgency == diagnosis.Now && !f.Concerns(opened) && f.Unit() != "" {
+			return lab.Failf("these hosts have several clusters, and recover changes one at a time. For the one that is named above, run `%s`",
+				lab.Quote([]string{"etcdrill", "recover", "--unit", f.Unit()}))
+		}
+	}
+	return nil
 }
 
 // verifyLogin refuses before the question what would fail after it. Some members tell their status to anybody.

@@ -166,7 +166,7 @@ func findOperation(action plan.Action) (name string, seconds int) {
 		return "restore", 30
 	case plan.Readdress:
 		return string(action), 45
-	case plan.StartMembers, plan.RecoverQuorum:
+	case plan.StartMembers, plan.RecoverQuorum, plan.UpdatePeerURLs:
 		return string(action), 10
 	}
 	return string(action), 20
@@ -181,6 +181,8 @@ func (p *planner) newOperation(request plan.Request) operation.Operation {
 		return &members.FreeSpace{}
 	case plan.Readdress:
 		return &readdress.Readdress{}
+	case plan.UpdatePeerURLs:
+		return newPeerURLs(request.Relisting)
 	case plan.ReplaceMember:
 		return &members.Replace{Member: named, With: named, CatchUp: catchUp}
 	case plan.AddMembers:
@@ -198,9 +200,9 @@ func (p *planner) refuseUnable(operation string) error {
 	if p.e.IsRestricted() {
 		return p.e.RefuseRestricted(operation)
 	}
-	onlyStarts := slices.Contains([]plan.Action{plan.StartMembers, plan.Readdress}, plan.Action(operation))
+	keepsData := slices.Contains([]plan.Action{plan.StartMembers, plan.Readdress, plan.UpdatePeerURLs}, plan.Action(operation))
 	hasCapabilities := p.e.Spec.Target().CanWrite
-	if why := p.e.Capabilities[lab.CapChange]; why != "" && hasCapabilities && !onlyStarts {
+	if why := p.e.Capabilities[lab.CapChange]; why != "" && hasCapabilities && !keepsData {
 		return lab.Failf("etcdrill can't rebuild this cluster: %s", why)
 	}
 	return nil

@@ -25,6 +25,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/readdress"
 	"github.com/etcdrill/etcdrill/lab/recovery/renew"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 )
@@ -150,16 +151,17 @@ func (o *Outcome) reword(err error) error {
 
 // assessSettled assesses again while what it finds may be the aftermath of the last operation.
 func (r *Recovery) assessSettled(ctx context.Context, patience time.Duration, done []string) (*Assessment, error) {
-	renewed := len(done) > 0 && done[len(done)-1] == renew.Name // nothing has waited for the members
+	// These operations don't wait for the members to reconnect.
+	reconnects := len(done) > 0 && slices.Contains([]string{renew.Name, readdress.PeerURLsPart}, done[len(done)-1])
 	for end := time.Now().Add(patience); ; {
 		a, err := r.Assess(ctx)
-		if err == nil && slices.ContainsFunc(a.Findings, needsPerson) && !renewed {
+		if err == nil && slices.ContainsFunc(a.Findings, needsPerson) && !reconnects {
 			return a, nil
 		}
 		if err != nil {
 			return nil, err
 		}
-		hasNextPlan := len(a.Plans) > 0 && !renewed
+		hasNextPlan := len(a.Plans) > 0 && !reconnects
 		if a.Verdict == lab.Pass || hasNextPlan || time.Now().After(end) {
 			return a, nil
 		}

@@ -19,7 +19,7 @@ import (
 const renewWithin = 30 * 24 * time.Hour
 
 // planRenewal comes before all others, because no member can be asked or started with expired certificates. It
-// returns nothing if none has expired.
+// returns nothing if none has expired, and none is refused by a peer.
 func (p *planner) planRenewal(ctx context.Context, bare *lab.Cluster) (*Plan, error) {
 	op := &renew.Certificates{}
 	expired := false
@@ -31,7 +31,7 @@ func (p *planner) planRenewal(ctx context.Context, bare *lab.Cluster) (*Plan, er
 			case c.Problem != "", c.Fix != nil:
 			case c.Renew == "":
 				op.CAs = append(op.CAs, file)
-			case left < 0 && c.Manager != nil && c.Manager.Adopt == found.AdoptNothing:
+			case left < 0 && isRenewedByManager(c):
 				return nil, lab.Failf("%s manages these certificates, so renew them with its commands", c.Manager.Name)
 			case left < renewWithin:
 				op.Files = append(op.Files, file)
@@ -41,7 +41,7 @@ func (p *planner) planRenewal(ctx context.Context, bare *lab.Cluster) (*Plan, er
 	}
 
 	if !expired {
-		return nil, nil
+		return p.planResigning(ctx, bare, op.CAs), nil
 	}
 	for _, h := range p.seen {
 		isRenewed := func(f renew.File) bool { return f.Node == h.Name && strings.HasPrefix(path.Base(f.Path), "apiserver") }
@@ -51,8 +51,12 @@ func (p *planner) planRenewal(ctx context.Context, bare *lab.Cluster) (*Plan, er
 		}
 	}
 
+	return p.previewRenewal(ctx, bare, op)
+}
+
+func (p *planner) previewRenewal(ctx context.Context, bare *lab.Cluster, op *renew.Certificates) (*Plan, error) {
 	change := &operation.Change{Name: renew.Name, Access: gate.Files, New: func() operation.Operation {
-		return &renew.Certificates{Files: op.Files, CAs: op.CAs, Servers: op.Servers}
+		return &renew.Certificates{Files: op.Files, CAs: op.CAs, Servers: op.Servers, Corrections: op.Corrections}
 	}}
 	offer, err := gate.Preview(ctx, p.lookEnv(bare), change)
 	if err != nil {
@@ -72,4 +76,8 @@ func (p *planner) planRenewal(ctx context.Context, bare *lab.Cluster) (*Plan, er
 		return "beside each renewed certificate, as " + change.Decided().(*renew.Certificates).Kept(example)
 	}
 	return plan, nil
+}
+
+func isRenewedByManager(c found.Certificate) bool {
+	return c.Manager != nil && c.Manager.Adopt == found.AdoptNothing
 }

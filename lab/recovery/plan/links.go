@@ -4,8 +4,10 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
@@ -16,9 +18,53 @@ type Relisting struct {
 	Through string
 }
 
-// ChooseRelisting finds the voters that no peer reaches at their listed URL, and all at the one that they advertise.
+// ListBrokenLinks lists the links that findings blame.
+func ListBrokenLinks(findings []diagnosis.Finding) (links []survey.Link) {
+	for _, f := range findings {
+		links = append(links, f.Remedy.Links...)
+	}
+	return links
+}
+
+// relist returns no options unless the peer URLs in the member list are why links fail.
+func (r *recovery) relist() ([]Option, error) {
+	at := slices.IndexFunc(r.Findings, func(f diagnosis.Finding) bool { return len(f.Remedy.Links) > 0 })
+	if at < 0 {
+		return nil, nil
+	}
+	members := r.Findings[at].Records()
+	relisting := chooseRelisting(members)
+	switch {
+	case len(relisting.Links) == 0:
+		return nil, nil
+	case relisting.Through == "":
+		return r.rebuildWithNewScheme(slices.Sorted(maps.Keys(members)))
+	}
+	return r.offer(Option{
+		Request: Request{Action: UpdatePeerURLs, Relisting: relisting},
+		Summary: "Correct " + lab.Counted(len(relisting.Links), "peer URL") + " in the member list. No member is restarted",
+	})
+}
+
+// rebuildWithNewScheme needs no URLs, because the nodes of an opened cluster have the scheme that their members listen with.
+func (r *recovery) rebuildWithNewScheme(hosts []string) ([]Option, error) {
+	// Broken links forbid any other rebuild. This one repairs them.
+	mended := *r
+	mended.Findings = slices.DeleteFunc(slices.Clone(r.Findings), func(f diagnosis.Finding) bool { return len(f.Remedy.Links) > 0 })
+	options, err := mended.rebuildFrom(hosts)
+	r.advice = mended.advice
+	for i := range options {
+		o := &options[i]
+		o.Summary = "Give the member list the peer URLs in the members' settings. " + o.Summary
+		o.lossless = "Watchers must list again."
+		o.Caveats = append(o.Caveats, "If the new scheme was a mistake, change the settings back instead.")
+	}
+	return options, err
+}
+
+// chooseRelisting finds the voters that no peer reaches at their listed URL, and all at the one that they advertise.
 // members are the records of one cluster, by their hosts.
-func ChooseRelisting(members map[string]*survey.Record) (r Relisting) {
+func chooseRelisting(members map[string]*survey.Record) (r Relisting) {
 	for _, host := range slices.Sorted(maps.Keys(members)) {
 		m := members[host]
 		if !isListedVoter(m) {

@@ -44,7 +44,7 @@ func TestPeerURLsChangeOnlyWhereThatWasSeenToHelp(t *testing.T) {
 	} {
 		members := newSwitchedMembers()
 		c.change(members["a"])
-		if got := ChooseRelisting(members); len(got.Links) != c.changes || got.Through != c.through {
+		if got := chooseRelisting(members); len(got.Links) != c.changes || got.Through != c.through {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

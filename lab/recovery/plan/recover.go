@@ -31,6 +31,7 @@ const (
 	StartMembers    Action = "unsuspend"
 	FreeUpSpace     Action = "free-space"
 	Readdress       Action = "readdress"
+	UpdatePeerURLs  Action = "update-peer-urls"
 	ReplaceMember   Action = "replace"
 	AddMembers      Action = "grow"
 	RepairMembers   Action = "repair"
@@ -51,6 +52,7 @@ type Request struct {
 	Force   bool
 	// OnlyStarts says that RecoverQuorum replaces no data.
 	OnlyStarts bool
+	Relisting  Relisting // for UpdatePeerURLs
 }
 
 // Key tells a request from all others.
@@ -154,7 +156,14 @@ func (r *recovery) findGentlest() ([]Option, error) {
 	if len(r.remedies(diagnosis.Readdress)) > 0 { // nothing else works before
 		return r.readdress()
 	}
+	relisting, err := r.relist()
+	if len(relisting) > 0 {
+		return relisting, nil
+	}
 	var refusals []error
+	if err != nil {
+		refusals = append(refusals, err)
+	}
 	for kind := diagnosis.Start; kind <= diagnosis.Restore; kind++ {
 		for _, remedy := range r.remedies(kind) {
 			options, err := r.follow(remedy)

@@ -101,8 +101,15 @@ func TestRefusedCertificateGetsTheTrustedCAAndTheMissingName(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	file := renew.File{Node: "m1", Path: filepath.Join(t.TempDir(), "peer.crt")}
-	trusted := renew.File{Node: "m1", Path: filepath.Join(pki.Dir(b.Cluster), "ca.crt")}
+	dir := b.Nodes[0].Host.Dir()
+	file := renew.File{Node: "m1", Path: filepath.Join(dir, "peer.crt")}
+	trusted := renew.File{Node: "m1", Path: filepath.Join(dir, "ca.crt")}
+	ca, err := pki.New(time.Hour)
+	must(err)
+	authority, err := ca.Pair()
+	must(err)
+	must(os.WriteFile(trusted.Path, authority.Cert, 0o600))
+	must(os.WriteFile(filepath.Join(dir, "ca.key"), authority.Key, 0o600))
 	foreign, err := pki.New(time.Hour)
 	must(err)
 	old, err := foreign.Issue("peer", "old.test")
@@ -118,8 +125,6 @@ func TestRefusedCertificateGetsTheTrustedCAAndTheMissingName(t *testing.T) {
 	cert, err := pki.ParseCertificate(text)
 	must(err)
 	must(errors.Join(cert.VerifyHostname("old.test"), cert.VerifyHostname("192.0.2.7")))
-	ca, err := pki.Load(pki.Dir(b.Cluster))
-	must(err)
 	if !ca.Issued(cert) || !pki.IsKeyOf(old.Key, cert) {
 		t.Errorf("the certificate is by %s, or has another key", cert.Issuer)
 	}
