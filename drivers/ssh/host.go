@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/internal/host"
+	"github.com/etcdrill/etcdrill/drivers/linux"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -48,6 +49,12 @@ func newHost(n *network, c HostConfig, inventory, name, addr, dir string, inLab 
 		}})
 	}
 	return h
+}
+
+// asNode is the same host in a lab that only reads it, without another login. A lab that changes it has a connection of its own,
+// so that an upload doesn't delay the renewal of a lock.
+func (h *Host) asNode(n linux.Node) *Host {
+	return &Host{config: h.config, inventory: h.inventory, name: n.Name, addr: n.Addr, dir: n.Dir, client: h.client}
 }
 
 func (h *Host) Name() string { return h.name }

@@ -235,7 +235,11 @@ func (d *Driver) hostsOf(r linux.Record) ([]*Host, error) {
 	}
 	var out []*Host
 	for _, n := range r.Nodes {
-		out = append(out, d.host(reach[n.Name], n.Name, n.Addr, n.Dir))
+		if r.ReadOnly() {
+			out = append(out, d.outside(reach[n.Name]).asNode(n))
+		} else {
+			out = append(out, d.host(reach[n.Name], n.Name, n.Addr, n.Dir))
+		}
 	}
 	return out, nil
 }

@@ -1,11 +1,15 @@
 umask 077
 [ "$3" = take ] || [ -e "$1" ] || exit 0
-mkdir -p "${1%/*}" && exec 9<"${1%/*}" && flock 9 || exit
+[ -d "${1%/*}" ] || mkdir -p "${1%/*}" || exit
+exec 9<"${1%/*}" && flock 9 || exit
 if [ -e "$1" ]; then
-	owner=$(cat "$1") && now=$(date +%s) && renewed=$(stat -c %Y "$1") || exit
-	if [ "$owner" != "$2" ] && [ $((now - renewed)) -lt 20 ]; then
-		printf %s "$owner"
-		exit 44
+	owner=$(cat "$1") || exit
+	if [ "$owner" != "$2" ]; then
+		now=$(date +%s) && renewed=$(stat -c %Y "$1") || exit
+		if [ $((now - renewed)) -lt 20 ]; then
+			printf %s "$owner"
+			exit 44
+		fi
 	fi
 fi
 if [ "$3" = take ]; then

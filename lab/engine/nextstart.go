@@ -3,7 +3,6 @@ package engine
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -39,7 +38,7 @@ func (s *Session) checkNextStarts(ctx context.Context, args any) error {
 		return nextstart.CheckPowerCut(ctx, e, members)
 	case lab.Fault:
 		if e.Spec.Kube.HasPods() { // a kubelet restarts a member that doesn't answer
-			return errors.Join(nextstart.CheckAgain(ctx, e, members), nextstart.CheckStopsAgain(ctx, e, members))
+			return nextstart.CheckRest(ctx, e, members, members)
 		}
 	}
 	return nil

@@ -143,6 +143,13 @@ func Chain(functions ...func(context.Context, *lab.Env) error) func(context.Cont
 	}
 }
 
+// Together makes checks that don't depend on each other at the same time, and returns all their errors.
+func Together(checks ...func(context.Context, *lab.Env) error) func(context.Context, *lab.Env) error {
+	return func(ctx context.Context, e *lab.Env) error {
+		return lab.Each(checks, func(_ int, check func(context.Context, *lab.Env) error) error { return check(ctx, e) })
+	}
+}
+
 // Forecast predicts the state of a cluster.
 type Forecast struct {
 	Voters   int // voting members in the member list

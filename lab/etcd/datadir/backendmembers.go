@@ -3,6 +3,7 @@ package datadir
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"time"
@@ -43,6 +44,9 @@ func ReadMembers(ctx context.Context, m *lab.Node, file string) ([]etcd.Listed, 
 		})
 		if err = errors.Join(err, damaged); err != nil {
 			return err
+		}
+		if binary.LittleEndian.Uint64(bucket) == 0 { // A small bucket has no pages, and was read with the list of buckets.
+			return nil
 		}
 		_, again, err := findMembers(ctx, m, file)
 		if err == nil && !bytes.Equal(bucket, again) {

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -41,12 +42,13 @@ type summaryJob struct{ File string }
 func (summaryJob) name() string { return "summarize" }
 
 func (j summaryJob) do(context.Context) (s Summary, err error) {
-	s.SHA256, s.Size, err = VerifyFile(filepath.Base(j.File), j.File)
-	if err != nil {
-		return Summary{}, err
-	}
+	var verifying errgroup.Group
+	verifying.Go(func() (err error) {
+		s.SHA256, s.Size, err = VerifyFile(filepath.Base(j.File), j.File)
+		return err
+	})
 	s.Database, err = ReadDatabase(j.File)
-	if err != nil {
+	if err := cmp.Or(verifying.Wait(), err); err != nil {
 		return Summary{}, err
 	}
 

@@ -102,7 +102,7 @@ func ReadEntries(ctx context.Context, m *lab.Node, from uint64) ([]Entry, error)
 	if err != nil {
 		return nil, err
 	}
-	log, _, err := readStored(ctx, m, files, logReader{keep: from})
+	log, _, err := readStored(ctx, m, files[findFileOf(files, from):], logReader{keep: from})
 	return log.Tail, err
 }
 
@@ -127,6 +127,14 @@ func readLogAt(ctx context.Context, m *lab.Node, index uint64) (Log, error) {
 	if err != nil {
 		return Log{}, err
 	}
+	at := findFileOf(files, index)
+	log, _, err := readStored(ctx, m, files[at:min(at+1, len(files))], logReader{})
+	return log, err
+}
+
+// findFileOf returns the position of the file at which etcd would begin to read for an entry. What earlier files have from that
+// index on was replaced.
+func findFileOf(files []string, index uint64) int {
 	at := 0
 	for i, f := range files {
 		_, first, _ := strings.Cut(strings.TrimSuffix(path.Base(f), ".wal"), "-")
@@ -134,8 +142,7 @@ func readLogAt(ctx context.Context, m *lab.Node, index uint64) (Log, error) {
 			at = i
 		}
 	}
-	log, _, err := readStored(ctx, m, files[at:min(at+1, len(files))], logReader{})
-	return log, err
+	return at
 }
 
 // JoinedMembers finds the members that joined as learners, with their IDs, in the log of one

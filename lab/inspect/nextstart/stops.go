@@ -21,11 +21,6 @@ func CheckStops(ctx context.Context, e *lab.Env, members []*lab.Node) error {
 	})
 }
 
-// CheckStopsAgain is to CheckStops what CheckAgain is to Check: a host that can't be read is left to the step that needs it.
-func CheckStopsAgain(ctx context.Context, e *lab.Env, members []*lab.Node) error {
-	return CheckRest(ctx, e, members, nil)
-}
-
 // CheckStop is CheckStops for a member whose server has been read. Without one, it looks at the member's own process.
 func CheckStop(ctx context.Context, e *lab.Env, m *lab.Node, s *found.Server) error {
 	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(readLimit))

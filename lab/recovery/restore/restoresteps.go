@@ -39,7 +39,7 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 		Name:    r.StopStep(e),
 		Details: d.Changes,
 		Stops:   ran,
-		Before:  operation.Chain(r.verifyStillDown, func(ctx context.Context, e *lab.Env) error { return r.VerifyStage(ctx, e, Untouched) }),
+		Before:  operation.Together(r.verifyStillDown, r.verifyAt(Untouched)),
 		Do:      func(ctx context.Context, e *lab.Env) error { return control.Stop(ctx, e, all) },
 		Verify:  func(ctx context.Context, e *lab.Env) error { return control.VerifyStopped(ctx, all) },
 		Undo:    func(ctx context.Context, e *lab.Env) error { return r.startOldMembers(ctx, e, ran) },
@@ -65,9 +65,9 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 			Name:     "restore the snapshot on " + here + ", beside the old data",
 			Identity: "restore " + r.given + " on " + here,
 			Details:  d.Remarks,
-			Before: func(ctx context.Context, e *lab.Env) error {
-				return errors.Join(r.verifyStoppedAt(all, restoring)(ctx, e), r.verifyUploads(ctx, e, targets))
-			},
+			Before: operation.Together(r.verifyStoppedAt(all, restoring), func(ctx context.Context, e *lab.Env) error {
+				return r.verifyUploads(ctx, e, targets)
+			}),
 			Do:     func(ctx context.Context, e *lab.Env) error { return r.restoreData(ctx, e, targets) },
 			Verify: func(ctx context.Context, e *lab.Env) error { return r.verifyRestoredData(ctx, e, targets) },
 			Undo: func(ctx context.Context, e *lab.Env) error {
@@ -93,7 +93,7 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 		{
 			Name:     r.startStep(e),
 			Forecast: &operation.Forecast{Voters: len(targets), Up: len(targets)},
-			Before:   func(ctx context.Context, e *lab.Env) error { return r.VerifyStage(ctx, e, swapped) },
+			Before:   r.verifyAt(swapped),
 			Do: func(ctx context.Context, e *lab.Env) error {
 				if err := r.changeLogin(e); err != nil {
 					return err
@@ -173,9 +173,11 @@ const (
 
 // verifyStoppedAt verifies that the members are stopped and their directories in a stage.
 func (r *Restore) verifyStoppedAt(all []*lab.Node, s stage) func(context.Context, *lab.Env) error {
-	return func(ctx context.Context, e *lab.Env) error {
-		return errors.Join(control.VerifyStopped(ctx, all), r.VerifyStage(ctx, e, s))
-	}
+	return operation.Together(func(ctx context.Context, _ *lab.Env) error { return control.VerifyStopped(ctx, all) }, r.verifyAt(s))
+}
+
+func (r *Restore) verifyAt(s stage) func(context.Context, *lab.Env) error {
+	return func(ctx context.Context, e *lab.Env) error { return r.VerifyStage(ctx, e, s) }
 }
 
 // VerifyStage compares the identities in the directories with the plan. It checks all

@@ -46,21 +46,29 @@ func Stop(ctx context.Context, e *lab.Env, nodes []*lab.Node) error {
 	if err := e.CheckStops(ctx, nodes...); err != nil {
 		return err
 	}
+	states := make([]lab.ServiceState, len(nodes))
+	unread := make([]error, len(nodes))
+	_ = lab.Each(nodes, func(i int, m *lab.Node) error {
+		states[i], unread[i] = m.Etcd.State(ctx)
+		return nil
+	})
+
+	// Asking a member that doesn't answer takes time, and one member alone has no order.
 	var leader lab.Status
-	if len(nodes) > 1 {
+	running := slices.DeleteFunc(slices.Clone(states), func(s lab.ServiceState) bool { return !s.Running })
+	if len(running) > 1 {
 		leader, _ = lab.FindLeader(e.Look(ctx))
 	}
 	var errs []error
 	for _, last := range []bool{false, true} {
-		errs = append(errs, lab.Each(nodes, func(_ int, m *lab.Node) error {
+		errs = append(errs, lab.Each(nodes, func(i int, m *lab.Node) (err error) {
 			if (m.Name == leader.Name) != last {
 				return nil
 			}
-			st, err := m.Etcd.State(ctx)
-			if err != nil {
-				return fmt.Errorf("process of %s: %w", m.Name, err)
+			if unread[i] != nil {
+				return fmt.Errorf("process of %s: %w", m.Name, unread[i])
 			}
-			if st.Running || st.Restarts != "" { // the kubelet may be about to start it again
+			if states[i].Running || states[i].Restarts != "" { // the kubelet may be about to start it again
 				err = etcd.Stop(ctx, e, m)
 			}
 			return errors.Join(err, kube.CloseGateway(ctx, m)) // nothing may answer in its place
