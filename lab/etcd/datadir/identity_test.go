@@ -208,3 +208,13 @@ func number(id Identity) uint64 {
 	n, _ := strconv.ParseUint(id.Member, 16, 64)
 	return n
 }
+
+func TestEntriesAreReadFromTheFileThatHasTheFirst(t *testing.T) {
+	// The third file begins below the second, because a new leader has replaced entries.
+	files := []string{"/w/00-10.wal", "/w/01-30.wal", "/w/02-28.wal", "/w/03-40.wal"}
+	for index, want := range map[uint64]int{1: 0, 0x27: 0, 0x28: 2, 0x3f: 2, 0x40: 3} {
+		if got := findFileOf(files, index); got != want {
+			t.Errorf("entry %#x: want file %d, got %d", index, want, got)
+		}
+	}
+}

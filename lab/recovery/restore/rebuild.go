@@ -54,7 +54,7 @@ func (r *BackupRestore) OpenSource(ctx context.Context, e *lab.Env) (*rebuild.So
 }
 
 // isEmpty tells whether a lab was made on hosts without a cluster.
-func isEmpty(e *lab.Env) bool { return e.Spec.IsAdopted() && e.Spec.Adopt.Empty }
+func isEmpty(e *lab.Env) bool { return e.Spec.Target().Adopt.Empty }
 
 // findEmptyNodes finds the nodes whose kubelets wait for a cluster, the control planes first.
 func (r *BackupRestore) findEmptyNodes(ctx context.Context, e *lab.Env) (out []*lab.Node, err error) {

@@ -432,7 +432,7 @@ func (r *Restore) startOldMembers(ctx context.Context, e *lab.Env, ran []*lab.No
 		return err
 	}
 	// One whose files were deleted while it ran could found an empty cluster.
-	ran = slices.DeleteFunc(slices.Clone(ran), func(m *lab.Node) bool { return m.IsFound() && !r.nodeState(m).Old.HasData() })
+	ran = slices.DeleteFunc(slices.Clone(ran), func(m *lab.Node) bool { return !r.nodeState(m).Old.HasData() })
 	if err := control.Start(ctx, e, ran); err != nil {
 		return err
 	}

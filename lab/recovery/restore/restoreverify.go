@@ -41,8 +41,8 @@ func (r *Restore) verifyNewCluster(ctx context.Context, e *lab.Env, targets []*l
 
 // noteFirstWrite tells people at once, because the comparison of large data takes a while. That one judges the writes.
 func noteFirstWrite(ctx context.Context, e *lab.Env, m *lab.Node) {
-	if !e.Spec.IsDirect() {
-		return // the clients of a drill measure it
+	if !e.Spec.Target().HasOutsiders {
+		return // Nobody waits but the clients of a drill, and they measure it.
 	}
 	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(control.AgreeWithin))
 	defer cancel()

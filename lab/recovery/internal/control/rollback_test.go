@@ -34,6 +34,8 @@ type openFiles struct {
 	err  error
 }
 
+func (openFiles) Name() string { return "host" }
+
 func (h openFiles) Run(context.Context, lab.Cmd) (lab.Output, error) {
 	return lab.Output{Stdout: []byte("lrwx------ 9 -> " + h.file + "\n")}, h.err
 }
