@@ -4,7 +4,6 @@ package cause
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -30,6 +29,9 @@ type Cause struct {
 func (c Cause) IsFound() bool { return c != Cause{} }
 
 func (c Cause) row() row {
+	if c.Kind == "" {
+		return row{}
+	}
 	all := table()
 	if at := slices.IndexFunc(all, func(r row) bool { return r.kind == c.Kind }); at >= 0 {
 		return all[at]
@@ -157,21 +159,6 @@ func fromFiles(files datadir.DataFiles, log datadir.Log) Kind {
 		return DatabaseBehind
 	}
 	return ""
-}
-
-// Inspect reads the files of a member that doesn't run, and explains them.
-func Inspect(ctx context.Context, m *lab.Node, said Cause) (datadir.DataFiles, Cause, error) {
-	files, err := datadir.ReadDataFiles(ctx, m)
-	if err != nil {
-		return files, said, err
-	}
-	var log datadir.Log
-	if files.WAL {
-		if log, err = datadir.ReadStoredLog(ctx, m); err != nil { // other errors say nothing about the WAL
-			log = datadir.Log{Damaged: errors.Is(err, datadir.ErrDamagedWAL)}
-		}
-	}
-	return files, Explain(files, log, said), nil
 }
 
 // Ask reads what the etcd of a node has said, if it has ended by itself or still runs.

@@ -239,7 +239,10 @@ func TestCauseComesFirst(t *testing.T) {
 		"new addresses of members that are listed by names": {func(hs []found.Host) {
 			for i := range hs {
 				s := hs[i].Servers[0]
-				hs[i].Addresses, s.PID, s.Starting, s.Restarting, s.Answer = []string{"127.0.0.1", fmt.Sprintf("10.9.0.%d", i+1)}, 0, true, true, survey.Answer{}
+				hs[i].Addresses = []string{"127.0.0.1", fmt.Sprintf("10.9.0.%d", i+1)}
+				stop(hs, "", i)
+				s.Starting = true
+				s.Restarting = true
 				s.Settings.PeerURLs, s.Members = []string{fmt.Sprintf("https://10.0.0.%d:2380", i+1)}, hs[0].Servers[0].Members
 				s.Members[i].PeerURLs = []string{fmt.Sprintf("https://m%d:2380", i+1)}
 			}

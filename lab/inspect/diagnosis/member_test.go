@@ -47,6 +47,12 @@ func TestFindingsSayOnlyWhatIsKnownOfMembers(t *testing.T) {
 			stop(s.Hosts, "", 2)
 			s.Uncompared = []string{"m3:/var/lib/etcd"}
 		}},
+		"data only on a learner": {verdict: lab.Fail, says: "files of the learner", spoil: func(s *Survey, last *found.Server) {
+			last.Members[2].Learner = true
+			stop(s.Hosts, "", 0, 1)
+			s.Hosts[0].Servers[0].Data = survey.Missing
+			s.Hosts[1].Servers[0].Data = survey.Missing
+		}},
 		"a name used twice": {verdict: lab.Pass, says: "name m1 is used by m1 and m3", spoil: func(_ *Survey, last *found.Server) {
 			last.Settings.All["name"] = "m1"
 		}},

@@ -81,6 +81,8 @@ func (m member) describe() string {
 type tally struct {
 	running, empty, damaged, gone int
 	founders                      int // those of the empty ones that have started, as in a new cluster
+	// Learners and removed members give no vote, but may have the last data.
+	othersWithData, othersDamaged int
 }
 
 func (c *cluster) tally() (t tally) {
@@ -100,6 +102,16 @@ func (c *cluster) tally() (t tally) {
 			t.damaged++
 		}
 	}
+	for _, s := range c.servers {
+		votes := slices.ContainsFunc(c.voters, func(m member) bool { return m.record == &s.Record })
+		switch {
+		case votes, s.Lost, s.hasNoKeys():
+		case s.DataState() == survey.Damaged:
+			t.othersDamaged++
+		default:
+			t.othersWithData++
+		}
+	}
 	return t
 }
 
@@ -115,10 +127,11 @@ func (c *cluster) explainQuorum() Finding {
 		f.Fix = append(f.Fix, "# never "+s.Manager.Never)
 	}
 
+	damaged := t.damaged + t.othersDamaged
 	switch {
-	case t.empty+t.damaged+t.gone < len(c.voters), t.founders >= lab.Quorum(len(c.voters)) && t.damaged == 0:
+	case t.empty+t.damaged+t.gone < len(c.voters), t.othersWithData > 0, t.founders >= lab.Quorum(len(c.voters)) && damaged == 0:
 		return f.with(RecoverQuorum)
-	case t.damaged > 0:
+	case damaged > 0:
 		f.What += ". No member can start with its data. Data can be salvaged from their files, so don't delete any"
 		for _, s := range c.servers {
 			if !s.hasNoKeys() {
@@ -137,6 +150,8 @@ func (c *cluster) adviseQuorum(t tally) []string {
 	switch {
 	case t.damaged > 0 && usable < need:
 		return c.adviseSalvage(usable)
+	case t.empty == n && t.othersWithData+t.othersDamaged > 0:
+		return []string{"# no voting member has data. Find their disks first, and keep the files of the learner or the removed member"}
 	case t.empty == n:
 		return []string{"# no member has data where its settings say. Are their disks mounted?"}
 	case usable < need:

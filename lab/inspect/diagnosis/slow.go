@@ -205,6 +205,6 @@ func (c *cluster) explainQuota(s server, sample health.Sample) []Finding {
 	if sample.Quota <= 0 || float64(size) <= fullShare*float64(sample.Quota) {
 		return nil
 	}
-	what := fmt.Sprintf("its database uses %d%% of its quota of %s", 100*size/sample.Quota, lab.Bytes(sample.Quota))
+	what := fmt.Sprintf("its database uses %d%% of its quota of %s", 100*size/sample.Quota, lab.Bytes(sample.Quota).Rounded())
 	return newWarning(s.host.Name, what, "compact and defragment it, or raise quota-backend-bytes")
 }

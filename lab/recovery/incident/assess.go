@@ -26,6 +26,7 @@ type Assessment struct {
 	// Plans has several if only people can choose, and none if etcdrill can't help.
 	Plans   []*Plan `json:"plans,omitempty"`
 	Refusal string  `json:"refusal,omitempty"` // why there is no plan
+	Refused error   `json:"-"`                 // of which Refusal is the text; may be nil
 }
 
 // Assess changes nothing.
@@ -104,7 +105,7 @@ func (r *Recovery) survey(ctx context.Context, bare *lab.Cluster) (*diagnosis.Su
 func referToOtherCluster(opened *lab.Cluster, findings []diagnosis.Finding) error {
 	for _, f := range findings {
 		if f.Urgency == diagnosis.Now && !f.Concerns(opened) && f.Unit() != "" {
-			return lab.Failf("these hosts have several clusters, and recover changes one at a time. For the one that is named above, run `%s`",
+			return lab.Failf("these hosts have several clusters, and recover changes one at a time. For the one that is named above:\n  %s",
 				lab.Quote([]string{"etcdrill", "recover", "--unit", f.Unit()}))
 		}
 	}
@@ -134,7 +135,8 @@ func keepSurvey(c *lab.Cluster, survey *diagnosis.Survey) {
 
 func (a *Assessment) with(plans []*Plan, refusal error) *Assessment {
 	if refusal != nil {
-		a.Refusal = causeOf(refusal).Error()
+		a.Refused = causeOf(refusal)
+		a.Refusal = a.Refused.Error()
 	} else {
 		a.Plans = plans
 	}

@@ -113,7 +113,7 @@ func (p *planner) preview(ctx context.Context, request plan.Request) (*Plan, pla
 	}
 
 	change := &operation.Change{Name: name, New: func() operation.Operation { return p.newOperation(request) }}
-	change.Options = operation.Options{Backup: p.backup(name), BackupMayFollow: true}
+	change.Options = operation.Options{Backup: p.backup(name), BackupMayFollow: true, ListsBackup: true}
 	offer, err := gate.Preview(ctx, p.e, change)
 	result := plan.Preview{Refusal: causeOf(err), Idle: len(offer.Steps) == 0, GivesUp: len(offer.Loss.Writes) > 0}
 	switch op := change.Decided().(type) {
@@ -134,26 +134,19 @@ func (p *planner) preview(ctx context.Context, request plan.Request) (*Plan, pla
 
 	offered := newPlan(offer)
 	offered.Seconds = p.estimate(seconds)
-	if change.BacksUpFirst() {
-		offered.Steps = []string{backupStep}
-	}
-	for _, s := range change.Steps() {
-		offered.Steps = append(offered.Steps, s.Name)
-	}
+	offered.Steps = change.ListSteps()
 	return offered, result
 }
 
 func (p *planner) previewSide(ctx context.Context, keep []string, seconds int) (*Plan, plan.Preview) {
-	offer, err := gate.Preview(ctx, p.e, &split.KeepSide{Keep: keep, Backup: p.backup})
+	side := &split.KeepSide{Keep: keep, Backup: p.backup}
+	offer, err := gate.Preview(ctx, p.e, side)
 	if err != nil {
 		return nil, plan.Preview{Refusal: causeOf(err)}
 	}
 	offered := newPlan(offer)
 	offered.Seconds = p.estimate(seconds)
-	offered.Steps = slices.Clone(offer.Steps)
-	if p.backup(offer.Name) != nil {
-		offered.Steps = slices.Insert(offered.Steps, len(offered.Steps)-1, backupStep)
-	}
+	offered.Steps = side.ListSteps()
 	return offered, plan.Preview{GivesUp: offered.GivesUp != ""}
 }
 
@@ -210,8 +203,6 @@ func (p *planner) refuseUnable(operation string) error {
 
 // catchUp is the default of the operations that add a member.
 const catchUp = 5 * time.Minute
-
-const backupStep = "save a backup on this machine"
 
 // backup is nil if none is saved.
 func (p *planner) backup(name string) func(context.Context, *lab.Env) error {

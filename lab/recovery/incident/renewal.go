@@ -66,7 +66,7 @@ func (p *planner) previewRenewal(ctx context.Context, bare *lab.Cluster, op *ren
 	plan := newPlan(offer)
 	plan.Summary = fmt.Sprintf("Renew %s with the cluster's CA, and keep the old files", lab.Counted(len(op.Files), "certificate"))
 	plan.Seconds = 10
-	plan.Steps = offer.Steps
+	plan.Steps = change.ListSteps()
 	if slices.ContainsFunc(op.Files, func(f renew.File) bool { return path.Base(f.Path) == "admin.conf" }) {
 		plan.Caveat = "Afterwards, copy admin.conf to ~/.kube/config again."
 	}

@@ -35,8 +35,10 @@ func TestPeerURLsChangeOnlyWhereThatWasSeenToHelp(t *testing.T) {
 		"no quorum, unknown data":       {change: func(a *survey.Record) { a.Stored.WAL = false }},
 		"no quorum, an untested link":   {change: func(a *survey.Record) { a.Links = a.Links[1:] }},
 		"no quorum, a member elsewhere": {change: func(a *survey.Record) { a.Members = append(a.Members, etcd.Listed{}) }},
-		"only a learner has a leader":   {change: func(a *survey.Record) { a.Answer.Status = lab.Status{Up: true, Leader: "1", Role: "learner"} }},
-		"a quorum":                      {change: func(a *survey.Record) { a.Answer.Status = serving }, changes: 3, through: "a"},
+		"only a learner has a leader": {change: func(a *survey.Record) {
+			a.Answer.Status = lab.Status{Up: true, Leader: "1", Role: "learner"}
+		}},
+		"a quorum": {change: func(a *survey.Record) { a.Answer.Status = serving }, changes: 3, through: "a"},
 		"one new URL fails from one peer": {changes: 2, through: "a", change: func(a *survey.Record) {
 			a.Answer.Status = serving
 			a.Links[0].Instead = ""

@@ -141,7 +141,7 @@ func (s screen) writeRefusal(w io.Writer, a *incident.Assessment) {
 	fmt.Fprintf(w, "\n%s\n", title)
 
 	endsWithCommand := false
-	for line := range strings.Lines(s.WordError(s.cmd, a.Refusal, nil)) {
+	for line := range strings.Lines(s.WordError(s.cmd, a.Refusal, a.Refused)) {
 		line = strings.TrimSuffix(line, "\n")
 		endsWithCommand = strings.HasPrefix(line, "  etcdrill ")
 		if strings.HasPrefix(line, " ") { // a command or a table
