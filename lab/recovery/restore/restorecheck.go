@@ -59,8 +59,8 @@ func (r *Restore) checkTools(ctx context.Context, e *lab.Env, look []lab.Status,
 		return nil
 	}
 	err := lab.Each(r.targets(e), func(_ int, m *lab.Node) error {
-		if m.IsFound() && e.Spec.IsDirect() {
-			return nil // it has just got ours
+		if e.Spec.Etcd == "" && e.Spec.EtcdOf[m.Name] == "" {
+			return nil // Its etcdutl is etcdrill itself.
 		}
 		_, err := etcd.Tool(ctx, e, m, "etcdutl", "version")
 		return err

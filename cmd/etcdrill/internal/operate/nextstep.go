@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 )
 
@@ -45,11 +47,19 @@ func (a commands) describeFinding(f diagnosis.Finding) string {
 
 func writeCause(w io.Writer, f diagnosis.Finding) { cli.PrintAdvice(w, "Cause:", 8, f.Headline()) }
 
-// writeNext writes a sentence, and below it commands that are never wrapped.
+// writeNext writes a sentence, and below it commands that can be pasted. Only their comments are wrapped.
 func writeNext(w io.Writer, label, sentence string, commands ...string) {
 	cli.PrintAdvice(w, label, 8, sentence)
 	for _, command := range commands {
-		fmt.Fprintf(w, "          %s\n", lab.Printable(command))
+		const indent = "          "
+		comment, isComment := strings.CutPrefix(lab.Printable(command), "# ")
+		if !isComment {
+			fmt.Fprintln(w, indent+lab.Printable(command))
+			continue
+		}
+		for _, line := range drill.Wrap(comment, cli.HelpWidth-len(indent+"# ")) {
+			fmt.Fprintln(w, indent+"# "+line)
+		}
 	}
 }
 
