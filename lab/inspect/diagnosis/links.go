@@ -64,7 +64,7 @@ func (l brokenLink) isOfNetwork() bool {
 // culprit is the host whose member needs the fix.
 func (l brokenLink) culprit() string {
 	switch {
-	case l.isOfNetwork():
+	case l.isOfNetwork(), l.Refused.Flaw == survey.DifferentCAs && !isServing(&l.from.Record):
 		return l.from.host.Name
 	case l.Failed == survey.LayerCertificate && l.Instead == "":
 		return l.Refused.Host
