@@ -1,0 +1,77 @@
+package plan_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
+)
+
+func surveyOf(members ...memberState) *plan.Planner {
+	return &plan.Planner{Cluster: combination{members: members}.build().survey()}
+}
+
+func TestRebuildFromAMinorityWarnsOfTheOthers(t *testing.T) {
+	sound := memberState{data: current, process: running}
+	away := memberState{data: current, oddity: isGone}
+	for third, warns := range map[memberState]bool{away: true, {data: none}: false} {
+		w := combination{members: []memberState{sound, sound, third, away, away}}.build()
+		caveats := fmt.Sprint(w.assess(w.survey()).Options[0].Caveats)
+		if strings.Contains(caveats, "are a quorum of the old cluster") != warns {
+			t.Errorf("with %v: %s, want a warning: %t", third, caveats, warns)
+		}
+	}
+}
+
+func TestMemberThatRunsIsNotLeftOut(t *testing.T) {
+	for _, runs := range []bool{false, true} {
+		p := surveyOf(memberState{data: current}, memberState{data: current, oddity: isUnreadable})
+		p.Records[1].Unread.Running = runs
+		_, ofRebuild := p.RecoverQuorum([]string{"m1"})
+		_, ofRestore := p.Restore(plan.RestoreRequest{Hosts: []string{"m1"}, Force: true})
+		if (ofRebuild != nil) != runs || (ofRestore != nil) != runs {
+			t.Errorf("m2 runs: %t; the refusals are %v and %v", runs, ofRebuild, ofRestore)
+		}
+	}
+}
+
+func TestEqualNamesAreRefusedBeforeAnyStep(t *testing.T) {
+	sound := memberState{data: current, process: running}
+	p := surveyOf(sound, sound, memberState{data: none, oddity: isUnstarted})
+	p.Records[2].MemberName = "m1"
+	if _, err := p.Replace("m3", "m3", false); !strings.Contains(fmt.Sprint(err), "m1 and m3 have the same member name") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestOnlyItsLogProvesThatASideIsEmpty(t *testing.T) {
+	for _, hasLease := range []bool{false, true} {
+		p := surveyOf(memberState{data: foreign, process: running}, memberState{data: blank})
+		p.Records[1].Entries[1].BesideKeys = hasLease
+		side, err := p.KeepSide([]string{"m1"})
+		if err != nil || (len(side.ListLosses()) > 0) != hasLease {
+			t.Errorf("with a lease: %t; it gives up %q: %v", hasLease, side.ListLosses(), err)
+		}
+	}
+}
+
+func TestGentlestPlanIsOffered(t *testing.T) {
+	sound := memberState{data: current, process: running}
+	for want, members := range map[string][]memberState{
+		"Start m3":                                {sound, sound, {data: current, oddity: isLearner}},
+		"Set the data of m3 aside":                {sound, sound, {data: badDB}},
+		"Add m3 to the cluster again":             {sound, sound, {data: behind, oddity: isRemoved}},
+		"Start the stopped members":               {{data: current}, {data: behind}, {data: badWAL}},
+		"Rebuild the cluster from the data of m2": {{data: blank}, sound, {data: none}},
+		"Keep the data of m1, m2. Stop m3":        {sound, sound, {data: parted}},
+		"Restore the data of m1 with the values":  {{data: alarmed}, {data: none}, {data: none}},
+		"Salvage the members' files":              {{data: badDB}, {data: badDB}, {data: none}},
+		"Restore night.db":                        {{data: none}, {data: none}, {data: blank, process: running}},
+	} {
+		w := combination{members: members, hasSnapshot: true}.build()
+		if a := w.assess(w.survey()); len(a.Options) == 0 || !strings.HasPrefix(a.Options[0].Summary, want) {
+			t.Errorf("%v: got %+v, want %s", members, a.Advice, want)
+		}
+	}
+}
