@@ -52,6 +52,7 @@ func listMishaps() []event {
 				s.hosts[0].address, taken))
 			s.hitFirst(fmt.Sprintf("stop; wipe; set_up name=%s initial-cluster=${cluster/$name=/%[1]s=} initial-cluster-state=existing; start",
 				taken))
+			s.expect(s.first(), "member name .* is used by", "set_up name=$name initial-cluster=$cluster")
 		}},
 	}
 }

@@ -141,8 +141,10 @@ func (s *scene) build() {
 	s.save("night.db", snapshot)
 	s.write("new")
 	s.on(s.hosts, upload("/srv/night.db", []byte(snapshot))+"retry 60 ctl get x; sleep 0.3")
+}
 
-	for _, e := range slices.Concat([]event{s.disaster}, s.attempts) {
+func (s *scene) cause(events ...event) {
+	for _, e := range events {
 		s.truth.causes = append(s.truth.causes, e.name)
 		s.note("%s", e.name)
 		e.happen(s)
@@ -193,8 +195,11 @@ func (s *scene) play(ctx context.Context) (v verdict, err error) {
 	}()
 
 	s.build()
+	s.cause(s.disaster)
+	surveyed := s.checkSurvey(ctx)
+	s.cause(s.attempts...)
 	if s.err != nil {
 		return verdict{}, s.err
 	}
-	return s.judgeOperator(ctx), nil
+	return findWorst(s.judgeOperator(ctx), surveyed), nil
 }

@@ -91,6 +91,7 @@ func listSituations() []event {
 			s.on(s.hosts, `stop; install -dm700 /srv/etcd; mv $data /srv/etcd/site.etcd; chown -R root /srv/etcd`)
 			s.site.data = "/srv/etcd/default.etcd"
 			s.on(s.hosts, "set_up data-dir=$data; start")
+			s.expect(s.hosts, "may not enter", "")
 		}},
 		{"behind-grpc-proxy", allOf(isPlainTrio, isAfter34), func(s *scene) {
 			s.hitFirst("crash")

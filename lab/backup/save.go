@@ -461,5 +461,8 @@ func SaveBefore(op string) func(ctx context.Context, e *lab.Env) error {
 }
 
 func noteUndo(e *lab.Env, op, name string) {
+	if e.RefuseRestricted("backup-restore") != nil {
+		return
+	}
 	e.Note("", "to undo %s later: etcdrill backup restore %s %s", op, name, e.TargetFlag())
 }

@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/health"
@@ -222,4 +224,15 @@ func findOnly(ctx context.Context, c *lab.Cluster, m, other *lab.Node, o Options
 		return only.String(), nil
 	}
 	return "", ctx.Err()
+}
+
+// Summarize has the states of all members.
+func (s *Survey) Summarize() (all []survey.Summary) {
+	for _, c := range slices.Concat(s.listClusters(), s.listSplits()) {
+		id, _ := strconv.ParseUint(c.id, 16, 64)
+		for _, x := range c.servers {
+			all = append(all, x.Summarize(etcd.Membership{Cluster: id, Members: c.members}))
+		}
+	}
+	return all
 }

@@ -21,6 +21,9 @@ const (
 	answerLimit = 3 * time.Second
 )
 
+// requestLimit ends a request to a member that has died or is stuck. Its client would repeat that for ever.
+const requestLimit = 30 * time.Second
+
 func (rd *Reader) readOfCluster(ctx context.Context, n need) (err error) {
 	members := rd.Records.Named(strings.Split(n.members, separator)...)
 	switch n.part {
@@ -141,6 +144,8 @@ func (rd *Reader) readAlarms(ctx context.Context) (err error) {
 	if !found {
 		return errNoLeader
 	}
+	ctx, cancel := context.WithTimeout(ctx, rd.env.Spec.Long(requestLimit))
+	defer cancel()
 	rd.Alarms, err = etcd.Alarms(ctx, rd.env, rd.Node(rd.Records.Find(leader.Name)))
 	if err != nil {
 		return fmt.Errorf("alarms: %w", err)

@@ -41,6 +41,8 @@ func (s Space) Describe(member string) string {
 
 // readSpace asks a member that runs.
 func readSpace(ctx context.Context, c *lab.Cluster, m *lab.Node) (Space, error) {
+	ctx, cancel := c.WithTimeout(ctx, requestLimit)
+	defer cancel()
 	cli, err := etcd.Local(c, m)
 	if err != nil {
 		return Space{}, err

@@ -66,7 +66,7 @@ func (r *Record) DataState() DataState {
 		return Diverged
 	case r.HasCorruptAlarm():
 		return Alarmed
-	case r.Stored.WAL, r.Answer.Serves():
+	case r.Stored.WAL, r.Answer.Serves(), r.Answer.Status.Up && r.Data == Present:
 		return Sound
 	}
 	return DataUnknown
@@ -125,4 +125,23 @@ func (r *Record) isListedAs(m etcd.Listed) bool {
 		return m.Node.Name == r.Name
 	}
 	return slices.ContainsFunc(m.PeerURLs, func(u string) bool { return slices.Contains(r.PeerURLs, u) })
+}
+
+// Summary has the states of a member, for those who read a recorded survey.
+type Summary struct {
+	Host        string
+	Membership  Membership
+	Process     Process
+	Data        DataState
+	Volatile    bool // a stop leaves nothing of its data
+	BrokenLinks []Layer
+}
+
+// Summarize classifies the member of a cluster with this list.
+func (r *Record) Summarize(list etcd.Membership) Summary {
+	s := Summary{Host: r.Name, Membership: r.Membership(list), Process: r.Process(), Data: r.DataState(), Volatile: r.Volatile.Why != ""}
+	for _, l := range r.BrokenLinks() {
+		s.BrokenLinks = append(s.BrokenLinks, l.Failed)
+	}
+	return s
 }

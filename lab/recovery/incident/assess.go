@@ -15,6 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 	"github.com/etcdrill/etcdrill/lab/recovery/renew"
@@ -40,32 +41,32 @@ func (r *Recovery) Assess(ctx context.Context) (*Assessment, error) {
 	if open != nil {
 		return r.assessInterrupted(ctx, bare, *open)
 	}
-	survey, err := r.survey(ctx, bare)
+	taken, err := r.survey(ctx, bare)
 	if err != nil {
 		return nil, err
 	}
 
-	a := &Assessment{Diagnosis: survey.Diagnose()}
+	a := &Assessment{Diagnosis: taken.Diagnose()}
 	if a.Empty && a.Verdict == lab.Pass && r.Restore.File != "" {
 		a.Verdict = lab.Fail
 		a.Findings = slices.Insert(a.Findings, 0, diagnosis.Finding{Urgency: diagnosis.Now,
 			What: "etcd serves, but has never held a key", Remedy: diagnosis.Remedy{Kind: diagnosis.Restore}})
 	}
 
-	p := &planner{Recovery: r, seen: survey.Hosts, findings: a.Findings}
+	p := &planner{Recovery: r, seen: taken.Hosts, findings: a.Findings}
 	hasNewerCopy := slices.ContainsFunc(a.Findings, func(f diagnosis.Finding) bool { return f.Remedy.Kind == diagnosis.RestoreCopy })
 	if a.Verdict == lab.Pass && !hasNewerCopy {
 		return a, nil
 	}
 
-	keepSurvey(bare, survey)
+	keepSurvey(bare, taken)
 
 	if plan, err := p.planRenewal(ctx, bare); plan != nil || err != nil {
 		return a.with([]*Plan{plan}, err), ctx.Err()
 	}
 	c, err := r.Target.Read(ctx)
 	if err == nil {
-		err = verifyLogin(ctx, c, survey)
+		err = verifyLogin(ctx, c, taken)
 	}
 
 	if err != nil {
@@ -84,7 +85,7 @@ func (r *Recovery) Assess(ctx context.Context) (*Assessment, error) {
 
 	nameContainers(c, plans)
 	a.with(plans, refusal)
-	if p.sides != "" && survey.FindSplit() == nil {
+	if p.sides != "" && taken.FindSplit() == nil {
 		a.Findings = slices.Insert(a.Findings, 0, diagnosis.Finding{Urgency: diagnosis.Now, What: p.sides})
 	}
 	return a, ctx.Err()
@@ -113,8 +114,8 @@ func referToOtherCluster(opened *lab.Cluster, findings []diagnosis.Finding) erro
 }
 
 // verifyLogin refuses before the question what would fail after it. Some members tell their status to anybody.
-func verifyLogin(ctx context.Context, c *lab.Cluster, survey *diagnosis.Survey) error {
-	for _, h := range survey.Hosts {
+func verifyLogin(ctx context.Context, c *lab.Cluster, taken *diagnosis.Survey) error {
+	for _, h := range taken.Hosts {
 		m, err := c.Node(h.Name)
 		serves := slices.ContainsFunc(h.Servers, func(s *found.Server) bool { return s.Answer.Serves() })
 		if err == nil && serves && etcd.LacksLogin(ctx, c, m) {
@@ -125,11 +126,14 @@ func verifyLogin(ctx context.Context, c *lab.Cluster, survey *diagnosis.Survey) 
 }
 
 // keepSurvey keeps the last survey that showed a problem, for bug reports. No repair waits for that.
-func keepSurvey(c *lab.Cluster, survey *diagnosis.Survey) {
+func keepSurvey(c *lab.Cluster, taken *diagnosis.Survey) {
 	dir := filepath.Join(c.HistoryDir(), "incidents")
-	data, err := json.Marshal(survey)
+	data, err := json.Marshal(struct {
+		States []survey.Summary
+		*diagnosis.Survey
+	}{States: taken.Summarize(), Survey: taken})
 	if err == nil && os.MkdirAll(dir, 0o700) == nil {
-		_ = lab.ReplaceFile(filepath.Join(dir, "survey.json"), 0o600, bytes.NewReader(data), false)
+		_ = lab.ReplaceFile(filepath.Join(dir, "taken.json"), 0o600, bytes.NewReader(data), false)
 	}
 }
 

@@ -165,13 +165,19 @@ func isCut(from, to *survey.Record) bool {
 // ExplainPartition names the links that fail. It returns nil if there are none.
 func ExplainPartition(members survey.Records) error {
 	var lines []string
+	isNetwork := true
 	for _, r := range members {
 		for _, l := range r.BrokenLinks() {
 			lines = append(lines, l.Describe(r.Name))
+			isNetwork = isNetwork && slices.Contains([]survey.Layer{survey.LayerName, survey.LayerRoute, survey.LayerPort}, l.Failed)
 		}
 	}
 	if len(lines) == 0 {
 		return nil
+	}
+	if !isNetwork {
+		return lab.Failf("the members have their data, but don't accept each other:\n  %s\nOnce that is fixed, nothing is lost",
+			strings.Join(lines, "\n  "))
 	}
 	return lab.Failf("the members have their data, but the network is partitioned:\n  %s\n"+
 		"Fix the network or the firewall. The members then elect a leader on their own, and nothing is lost", strings.Join(lines, "\n  "))

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
@@ -85,7 +86,7 @@ func (r *recovery) repairMembers() ([]Option, error) {
 		}
 		broken = append(broken, remedy.Member)
 	}
-	if _, refusal := r.Repair(broken, false); errors.As(refusal, new(historiesError)) {
+	if r.hasSeveralHistories(broken) {
 		if options, err := r.keepEachSide(); len(options) > 0 || err != nil {
 			return options, err
 		}
@@ -94,6 +95,17 @@ func (r *recovery) repairMembers() ([]Option, error) {
 		Request: Request{Action: RepairMembers, Members: broken},
 		Summary: "Rebuild the members whose data differs from that of the majority",
 	})
+}
+
+// hasSeveralHistories asks the members only if their files don't show it, because such members may be unable to answer.
+func (r *recovery) hasSeveralHistories(broken []string) bool {
+	for _, h := range r.Hosts {
+		if slices.ContainsFunc(h.Servers, func(s *found.Server) bool { return s.Split != nil }) {
+			return true
+		}
+	}
+	_, refusal := r.Repair(broken, false)
+	return errors.As(refusal, new(historiesError))
 }
 
 func (r *recovery) keepEachSide() (options []Option, err error) {
