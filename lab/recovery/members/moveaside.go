@@ -13,14 +13,12 @@ import (
 
 // clear prepares a host for a new member. The unit or the manifest of a removed one may still start it again and again.
 func (c *StepBuilder) clear(ctx context.Context, e *lab.Env, m *lab.Node) error {
-	if m.IsFound() {
-		isActive, err := settings.Configured(ctx, m)
-		if isActive {
-			err = etcd.Stop(ctx, e, m)
-		}
-		if err != nil {
-			return err
-		}
+	isActive, err := settings.Configured(ctx, m)
+	if isActive {
+		err = etcd.Stop(ctx, e, m)
+	}
+	if err != nil {
+		return err
 	}
 	return c.moveAside(ctx, e, m, control.Before)
 }

@@ -115,7 +115,8 @@ func (a commands) examineHosts(ctx context.Context, seen []found.Host, hosts []l
 	taken := diagnosis.SurveyHosts(ctx, seen, hosts, access, a.thorough())
 	x := examination{Diagnosis: taken.Diagnose(), target: target}
 	for i, h := range taken.Hosts {
-		if at := slices.IndexFunc(h.Servers, func(s *found.Server) bool { return s.PID != 0 && s.Data == survey.Present }); at >= 0 && x.reach == "" {
+		at := slices.IndexFunc(h.Servers, func(s *found.Server) bool { return s.PID != 0 && s.Data == survey.Present })
+		if at >= 0 && x.reach == "" {
 			x.reach = datadir.DescribeReach(ctx, hosts[i], h.Servers[at].WALDir)
 		}
 	}
