@@ -92,8 +92,8 @@ func (r *Recovery) Assess(ctx context.Context) (*Assessment, error) {
 }
 
 func (r *Recovery) survey(ctx context.Context, bare *lab.Cluster) (*diagnosis.Survey, error) {
-	if bare.Spec.IsDirect() {
-		return diagnosis.SurveyHosts(ctx, r.Target.Seen(ctx), bare.Hosts(), *bare.Spec.Adopt, r.Survey), ctx.Err()
+	if seen := r.Target.Seen(ctx); seen != nil {
+		return diagnosis.SurveyHosts(ctx, seen, bare.Hosts(), bare.Spec.Target().Adopt, r.Survey), ctx.Err()
 	}
 	c, err := r.Target.Read(ctx)
 	if err != nil {

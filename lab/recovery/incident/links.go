@@ -52,7 +52,7 @@ func (p *planner) planResigning(ctx context.Context, bare *lab.Cluster, cas []re
 func (p *planner) isManaged(file renew.File) bool {
 	return slices.ContainsFunc(p.seen, func(h found.Host) bool {
 		return h.Name == file.Node && slices.ContainsFunc(h.Certificates, func(c found.Certificate) bool {
-			return c.File == file.Path && isRenewedByManager(c)
+			return c.File == file.Path && plan.IsRenewedByManager(c)
 		})
 	})
 }

@@ -5,53 +5,26 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/gate"
-	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 	"github.com/etcdrill/etcdrill/lab/recovery/renew"
 )
-
-// renewWithin is how soon other certificates may expire to be renewed with those that have.
-const renewWithin = 30 * 24 * time.Hour
 
 // planRenewal comes before all others, because no member can be asked or started with expired certificates. It
 // returns nothing if none has expired, and none is refused by a peer.
 func (p *planner) planRenewal(ctx context.Context, bare *lab.Cluster) (*Plan, error) {
-	op := &renew.Certificates{}
-	expired := false
-	for _, h := range p.seen {
-		for _, c := range h.Certificates {
-			file := renew.File{Node: h.Name, Path: c.File}
-			left := time.Until(c.Until) - h.Ahead
-			switch {
-			case c.Problem != "", c.Fix != nil:
-			case c.Renew == "":
-				op.CAs = append(op.CAs, file)
-			case left < 0 && isRenewedByManager(c):
-				return nil, lab.Failf("%s manages these certificates, so renew them with its commands", c.Manager.Name)
-			case left < renewWithin:
-				op.Files = append(op.Files, file)
-				expired = expired || left < 0
-			}
-		}
+	d, err := plan.ChooseRenewal(p.seen, time.Now())
+	switch {
+	case err != nil:
+		return nil, err
+	case len(d.Files) == 0:
+		return p.planResigning(ctx, bare, toRenew(d.CAs)), nil
 	}
-
-	if !expired {
-		return p.planResigning(ctx, bare, op.CAs), nil
-	}
-	for _, h := range p.seen {
-		isRenewed := func(f renew.File) bool { return f.Node == h.Name && strings.HasPrefix(path.Base(f.Path), "apiserver") }
-		runsAPIServer := h.API != nil && h.API.Manifest != "" && !slices.Contains(h.StoppedUnits, "kubelet.service")
-		if runsAPIServer && slices.ContainsFunc(op.Files, isRenewed) {
-			op.Servers = append(op.Servers, h.Name)
-		}
-	}
-
-	return p.previewRenewal(ctx, bare, op)
+	return p.previewRenewal(ctx, bare, &renew.Certificates{Files: toRenew(d.Files), CAs: toRenew(d.CAs), Servers: d.Servers})
 }
 
 func (p *planner) previewRenewal(ctx context.Context, bare *lab.Cluster, op *renew.Certificates) (*Plan, error) {
@@ -78,6 +51,9 @@ func (p *planner) previewRenewal(ctx context.Context, bare *lab.Cluster, op *ren
 	return plan, nil
 }
 
-func isRenewedByManager(c found.Certificate) bool {
-	return c.Manager != nil && c.Manager.Adopt == found.AdoptNothing
+func toRenew(chosen []plan.File) (files []renew.File) {
+	for _, f := range chosen {
+		files = append(files, renew.File(f))
+	}
+	return files
 }
