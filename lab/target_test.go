@@ -38,5 +38,5 @@ func TestFewLinesAskForTheKindOfTarget(t *testing.T) {
 		`:= [\w.]+\.Cluster\.Adopt$|([!=]=|case) (\w+\.)?By(Hosts|Nodes|Endpoints)\b`)
 	// A cause has a method IsFound too.
 	isOther := regexp.MustCompile(`^\s*//|(?i:cause|failure).*\.IsFound\(\)`)
-	limitLines(t, 31, asks, isOther, "cmd/etcdrill/internal/cli", "drivers", "lab/gate")
+	limitLines(t, 30, asks, isOther, "cmd/etcdrill/internal/cli", "drivers", "lab/gate")
 }
