@@ -201,6 +201,8 @@ type Etcd struct {
 	Container   string
 	// Restriction says what etcdrill can't do to an adopted member.
 	Restriction Restriction
+	// SilentAt is when the driver has waited for its answer in vain, while it opened the cluster. Otherwise it is zero.
+	SilentAt time.Time
 
 	Runner Runner // nil where the kubelet can't run it
 }

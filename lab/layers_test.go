@@ -223,7 +223,7 @@ func TestFewLinesAskHowAMemberIsRun(t *testing.T) {
 		`\.(Unit|Manifest|Container|PodLogs) [!=]= ""|\.Supervisor [!=]= `)
 	// These are a typed --unit, an API server, a step's argument, a unit of measure and a Docker context.
 	isOther := regexp.MustCompile(`^\s*//|([dD]irect|API|\ba|term|Endpoints)\.(Unit|Manifest|Docker)`)
-	limitLines(t, 25, asks, isOther, "lab/supervisor")
+	limitLines(t, 20, asks, isOther, "lab/supervisor")
 }
 
 // limitLines counts the lines of the product that match asks and not isOther, outside the folders that may ask.

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -180,6 +181,9 @@ func (f *Found) setMember(m *lab.Node, addr string) {
 	e.InContainer = f.Contained
 	e.Container = f.Container
 	e.Restriction = f.Restriction
+	if f.server != nil && f.server.Answer.Refusal == etcd.NoAnswer {
+		e.SilentAt = time.Now()
+	}
 	e.ClientURL, e.LocalURL, e.PeerURL, e.HealthURL, e.DataDir, e.Config = f.ClientURL, f.LocalURL, f.PeerURL, f.LocalURL, f.DataDir, f.Config
 	if near := settings.FindReachableURLs(f.MetricsURLs, addr); len(near) > 0 {
 		e.HealthURL = near[0]

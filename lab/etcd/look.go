@@ -48,6 +48,9 @@ func (o *Observer) view(c *lab.Cluster) *view {
 	if v == nil {
 		v = &view{c: c, conns: make([]*grpc.ClientConn, len(c.Nodes)), met: make([]bool, len(c.Nodes)), silent: make([]bool, len(c.Nodes)),
 			far: make([]time.Duration, len(c.Nodes))}
+		for i, m := range c.Nodes {
+			v.silent[i] = time.Since(m.Etcd.SilentAt) < 10*time.Second // it has just had its time
+		}
 		if o.clusters == nil {
 			o.clusters = map[*lab.Cluster]*view{}
 		}

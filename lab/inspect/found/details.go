@@ -183,6 +183,7 @@ func (s *Server) readCause(ctx context.Context, h lab.Host) {
 	s.explainLog(log)
 	if s.PID == 0 && s.Data == survey.Present {
 		_ = s.ReadFiles(ctx, s.Node(h)) // then the log is all there is
+		s.Log.Tail = nil                // it names keys, and people attach surveys to bug reports
 	}
 	s.Restarting = s.Restarting || s.Starting && s.Cause.IsFound()
 }
