@@ -60,7 +60,7 @@ func (c Supervisor) Describe(s *found.Server) found.Supervision {
 // Restriction is that of a unit that shows how it makes the container, with all files on lasting mounts.
 func Restriction() lab.Restriction {
 	return lab.Restriction{NoReconfigure: true, NoRestore: true,
-		Why: "it runs in a container, which a unit makes. etcdrill can only start it, free space and give it new addresses"}
+		Why: "a unit makes its containers, so etcdrill can only start it, free space and give it new addresses"}
 }
 
 // Adopt implements supervisor.Keeper.

@@ -42,7 +42,7 @@ func (Supervisor) Describe(s *found.Server) found.Supervision {
 // Restriction is that of a container whose files are all on lasting mounts.
 func Restriction() lab.Restriction {
 	return lab.Restriction{NoReconfigure: true,
-		Why: "it runs in a container, whose settings etcdrill leaves as they are. It can restore all members, but can't add one"}
+		Why: "etcdrill leaves the settings of containers as they are. It can restore all members, but can't add one"}
 }
 
 // ReadLog implements found.Supervisor.
