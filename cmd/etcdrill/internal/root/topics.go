@@ -27,13 +27,18 @@ func topics() []topic {
 		{"applications", "Test your own software against etcd faults", []string{"apps"}},
 		{"runbooks", "Test my runbook, alerts and people: game days", []string{"runbook", "alert", "alerts", "disaster", "staging", "cka"}},
 		{"ci", "Drills in CI and in Go tests", nil},
-		{"incidents", "When a cluster is down: from symptom to command", []string{"diagnosis"}},
+		{"incidents", "When a cluster is down: from symptom to command", nil},
+		{"undo", "Which command undoes what", nil},
+		{"diagnosis", "What doctor and recover check", nil},
+		{"repairs", "Which repair recover chooses, and when it refuses", nil},
 		{"damaged", "Damaged files, and going back in time", nil},
 		{"deleted", "Bring back deleted keys and namespaces", nil},
 		{"moving", "Replace members, move and upgrade a cluster", []string{"recovery", "elsewhere"}},
 		{"backups", "Save, test and restore snapshots and backups", nil},
 		{"nightly", "Test backups every night, with alerts and a history", nil},
-		{"hosts", "Inventories, authentication, confirmation codes", []string{"inventory"}},
+		{"hosts", "Reach your cluster: ssh, logins, confirmation codes", nil},
+		{"inventory", "Inventory formats, jump hosts and NAT", nil},
+		{"safeguards", "What is checked before your cluster is changed", nil},
 		{"drivers", "Where drills run: processes, containers, ssh hosts", nil},
 		{"kubernetes", "API servers, nodes and load balancers", nil},
 		{"teaching", "Lessons, exercises, and a class in the browser", []string{"classes"}},
@@ -48,6 +53,7 @@ func topics() []topic {
 		{"found", "Bugs in etcd that drills have found", nil},
 		// The reference leads to these.
 		{name: "commands"}, {name: "steps"}, {name: "catalogue"}, {name: "matrix"}, {name: "kubernetes-matrix"}, {name: "benchmarks"}, {name: "versions"},
+		{name: "salvage-method"}, {name: "gameday-rules"}, {name: "project-ci"},
 	}
 }
 
