@@ -149,7 +149,9 @@ func (s Split) SideOf(host string) int {
 }
 
 // Divides tells that two hosts are on different sides.
-func (s Split) Divides(a, b string) bool { return min(s.SideOf(a), s.SideOf(b)) >= 0 && s.SideOf(a) != s.SideOf(b) }
+func (s Split) Divides(a, b string) bool {
+	return min(s.SideOf(a), s.SideOf(b)) >= 0 && s.SideOf(a) != s.SideOf(b)
+}
 
 // Others lists the hosts of all sides but one.
 func (s Split) Others(side int) (out []string) {

@@ -100,8 +100,8 @@ func findSides(group Records, haveParted relation) (sides []Records) {
 	for _, r := range byRevision {
 		at := slices.IndexFunc(sides, func(side Records) bool {
 			apart := func(o *Record) bool {
-return isOtherCluster(r, o, group) || isOtherCluster(o, r, group) || isOtherCluster(r.findLeader(group), o, group) && !r.follows(o)
-}
+				return isOtherCluster(r, o, group) || isOtherCluster(o, r, group) || isOtherCluster(r.findLeader(group), o, group) && !r.follows(o)
+			}
 			return !slices.ContainsFunc(side, apart) && !haveParted(r, side[0])
 		})
 		if at < 0 {

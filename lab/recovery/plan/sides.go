@@ -124,8 +124,8 @@ func (p *Planner) KeepSide(keep []string) (Side, error) {
 	d := Side{Way: ways[at]}
 	d.Empty = d.Empty && !slices.ContainsFunc(p.Records.Named(d.Others...), p.mayHaveWrites)
 	if !d.Rebuild {
-_, err := p.findConnected(p.Records.Named(d.Keep...), len(d.Keep))
-return d, cmp.Or(err, checkRejoin(d.Members, p.Records.Find(d.Others[0])))
+		_, err := p.findConnected(p.Records.Named(d.Keep...), len(d.Keep))
+		return d, cmp.Or(err, checkRejoin(d.Members, p.Records.Find(d.Others[0])))
 	}
 	return p.rebuildSide(d)
 }
