@@ -217,6 +217,24 @@ func TestPackages(t *testing.T) {
 	}
 }
 
+// Whatever reads or changes a host takes a context, so without one the planner can't reach a host through its imports either.
+func TestPlannerReachesNoHost(t *testing.T) {
+	reaches := regexp.MustCompile(`"(context|os|os/exec|net|net/http)"|\blab\.(Env|Host|Node|Cluster)\b|survey\.Reader|time\.(Now|Since)`)
+	files, err := filepath.Glob("recovery/plan/*.go")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no planner: %v", err)
+	}
+	for _, file := range files {
+		source, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if word := reaches.Find(source); word != nil && !strings.HasSuffix(file, "_test.go") {
+			t.Errorf("%s uses %s: put the fact into the survey", file, word)
+		}
+	}
+}
+
 // Each such line must be revisited for each new way to run etcd.
 func TestFewLinesAskHowAMemberIsRun(t *testing.T) {
 	asks := regexp.MustCompile(`\.(InPod|InContainer|IsPod|Contained|RunsContainer|Docker)\b|` +

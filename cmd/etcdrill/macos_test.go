@@ -17,6 +17,7 @@ const macCommands = "awk basename cat chmod cmp cp cut date dd df dirname du env
 const refuseGNU = `#!/bin/sh
 for word; do
 	case ${0##*/}:$word in
+	env:[!-]*) break ;; # the rest belongs to the command that it runs
 	*:--?* | mv:-*T | cp:-*T | ln:-*T | stat:-*c | find:-printf | sed:-i | df:-B* | du:-*b | dd:iflag=* | date:*%N*)
 		echo "${0##*/} $word" >>"${0%/*}/refused"
 		exit 64

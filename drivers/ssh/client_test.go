@@ -162,8 +162,9 @@ func TestNobodyThere(t *testing.T) {
 	h = hostAt(t, l, newNetwork(false), SudoNo)
 	ended := make(chan error)
 	go func() { ended <- h.Connect(limit(t)) }()
-	_, err = another.Accept()
+	accepted, err := another.Accept()
 	must(t, err)
+	defer func() { _ = accepted.Close() }() // or else the garbage collector may close it early
 	h.config.Power.Off, h.config.Power.On = []string{"true"}, []string{"true"}
 	must(t, h.PowerOff(limit(t)))
 	if err := <-ended; err == nil || !strings.Contains(err.Error(), "power was switched off") {

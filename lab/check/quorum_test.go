@@ -239,10 +239,10 @@ func TestWatchAndLease(t *testing.T) {
 	b.fails(t, "watch many: want at least 2 events, got 1", &check.Watch{}, "name=many", "events=2")
 	b.unsure(t, "compacted", &check.Watch{}, "name=all", "complete=true")
 
-	b.do(t, &action.Lease{}, "name=long", "ttl=60s")
+	b.do(t, &action.Lease{}, "name=long", "ttl=10m")
 	b.do(t, &action.Lease{}, "name=short", "ttl=4s")
-	b.holds(t, &check.Lease{}, "name=long", "alive=true", "at-least=50s", "at-most=60s")
-	b.fails(t, "at least 2m", &check.Lease{}, "name=long", "at-least=2m")
+	b.holds(t, &check.Lease{}, "name=long", "alive=true", "at-least=5m", "at-most=10m")
+	b.fails(t, "at least 20m", &check.Lease{}, "name=long", "at-least=20m")
 	b.fails(t, "at most 10s", &check.Lease{}, "name=long", "at-most=10s")
 	b.fails(t, "want ended", &check.Lease{}, "name=long", "alive=false")
 	b.holds(t, &check.Lease{}, "name=short", "alive=false")

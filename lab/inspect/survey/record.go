@@ -47,7 +47,8 @@ type Record struct {
 	Only     string
 	Volatile Volatile `json:",omitzero"`
 
-	HasConfig, HasDir bool `json:",omitempty"`
+	DirPath           string `json:"-"` // of its data directory
+	HasConfig, HasDir bool   `json:",omitempty"`
 	// Unmovable says why no operation can move its WAL.
 	Unmovable string           `json:",omitempty"`
 	Identity  datadir.Identity `json:",omitzero"` // in its WAL
