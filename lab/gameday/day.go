@@ -21,8 +21,7 @@ type day struct {
 	kind    Kind
 	victims []string
 	before  baseline
-	// busy has the directories in which clients deleted keys before the disaster.
-	busy map[string]bool
+	routine routine
 	// servers are the members of an existing cluster before the disaster, by host.
 	servers   map[string]*found.Server
 	enabled   []string // hosts whose unit starts at boot

@@ -116,7 +116,7 @@ func (d *day) takeLastLook(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	now, err := readBaseline(ctx, e)
-	d.busy = findBusy(d.before, now)
+	d.routine = findRoutine(d.before, now)
 	d.before = now
 	return err
 }

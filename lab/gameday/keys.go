@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"math"
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -48,22 +47,13 @@ func readBaseline(ctx context.Context, e *lab.Env) (baseline, error) {
 	return keys, err
 }
 
-// findBusy finds the directories in which keys without a lease were deleted.
-func findBusy(earlier, later baseline) map[string]bool {
-	busy := map[string]bool{}
-	for key, was := range earlier {
-		if _, stays := later[key]; !stays && !was.leased {
-			busy[path.Dir(key)] = true
-		}
-	}
-	return busy
-}
-
 // comparison is that of the keys before a disaster with those after the repair.
 type comparison struct {
 	lab.KeyComparison
 	present   int      // the cluster's own keys now
 	related   int      // they are in both, and have one history
+	equal     int      // they have the same value and other revisions, as after an import, or if a client has written them again
+	lastEqual int64    // the newest former revision of those
 	alien     int      // they have the same name and another history
 	continues bool     // a key of the load has survived, so the data is this cluster's
 	lastKept  int64    // the restored state reaches at least this revision
@@ -74,7 +64,7 @@ type comparison struct {
 // keyRules say which keys are not held against a repair.
 type keyRules struct {
 	loadPrefix string
-	busy       map[string]bool
+	routine    routine
 }
 
 func (r keyRules) isOurs(key string) bool {
@@ -83,7 +73,7 @@ func (r keyRules) isOurs(key string) bool {
 
 func (r keyRules) isTransient(key string, v version) bool {
 	remade := []string{"pods", "events", "leases", "endpointslices", "jobs", "certificatesigningrequests", "volumeattachments"}
-	return v.leased || r.busy[path.Dir(key)] || slices.Contains(remade, kube.ParseKey(key).Resource)
+	return v.leased || r.routine.covers(key) || slices.Contains(remade, kube.ParseKey(key).Resource)
 }
 
 func (r keyRules) compare(before, after baseline) comparison {
@@ -125,10 +115,13 @@ func (r keyRules) compare(before, after baseline) comparison {
 }
 
 func (c *comparison) addPresent(key string, was, now version) {
-	sameHistory := now.created == was.created && now.modified != was.modified
-	if now.sum == was.sum || sameHistory {
+	switch {
+	case now.created == was.created && (now.sum == was.sum || now.modified != was.modified):
 		c.related++
-	} else {
+	case now.sum == was.sum:
+		c.equal++
+		c.lastEqual = max(c.lastEqual, was.modified)
+	default:
 		c.alien++
 	}
 	switch {
@@ -154,20 +147,37 @@ func (c *comparison) addLoss(key string, revision int64) {
 	}
 }
 
-// isUndecided tells that the cluster had no lasting keys by which its data could be recognised.
-func (c comparison) isUndecided() bool { return !c.continues && c.Before == c.Transient }
+// resembles tells that most keys that are in both have one history or one value.
+func (c comparison) resembles() bool { return c.related+c.equal >= max(1, c.alien) }
+
+// isOwn needs matching revisions, or every key back. An equal value alone proves nothing: a service registers in any cluster.
+func (c comparison) isOwn() bool {
+	return c.continues || c.resembles() && (c.related > 0 || c.Missing+c.Older == 0)
+}
+
+// explainDoubt says why the data can be called neither the cluster's own nor foreign. It is empty if it can.
+func (c comparison) explainDoubt() string {
+	switch {
+	case c.isOwn():
+		return ""
+	case c.Before == c.Transient:
+		return "it had no lasting keys"
+	case c.resembles() && c.lastEqual < c.firstLost: // it may be an import of an earlier state
+		return "no key has its former revision, and not all keys are back"
+	}
+	return ""
+}
 
 // findMistakes says why this is not the cluster's own data at some earlier time.
 func (c comparison) findMistakes() []lab.Mistake {
 	had := lab.Counted(c.Before, "key")
-	isOwn := c.continues || c.related > 0 && c.related >= c.alien
 	switch {
-	case c.isUndecided():
+	case c.explainDoubt() != "":
 		return nil
 	case c.present == 0 && c.Missing > 0:
 		return newMistake(emptyCluster, "the cluster is empty. It had %s", had)
-	case !isOwn:
-		return newMistake(foreignData, "the cluster has other data: only %d of its former %s can be recognised", c.related, had)
+	case !c.isOwn():
+		return newMistake(foreignData, "the cluster has other data: only %d of its former %s can be recognised", c.related+c.equal, had)
 	case len(c.holes) > 0:
 		return newMistake(keysMissing, "%s went missing or back, although newer ones are there: %s",
 			lab.Counted(len(c.holes), "key"), lab.JoinFirst(c.holes, 5))

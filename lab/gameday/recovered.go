@@ -209,12 +209,12 @@ func compareKeys(ctx context.Context, e *lab.Env, s scene, a *lab.Acceptance) bo
 		a.NotChecked = append(a.NotChecked, "the keys, which can't be read: "+err.Error())
 		return false
 	}
-	rules := keyRules{loadPrefix: cmp.Or(e.Spec.Target().KeyPrefix, "load/"), busy: s.busy}
+	rules := keyRules{loadPrefix: cmp.Or(e.Spec.Target().KeyPrefix, "load/"), routine: s.routine}
 	c := rules.compare(s.before, after)
 	a.Keys = &c.KeyComparison
 	a.Mistakes = c.findMistakes()
-	if c.isUndecided() {
-		a.NotChecked = append(a.NotChecked, "that this is the cluster's own data, because it had no lasting keys")
+	if doubt := c.explainDoubt(); doubt != "" {
+		a.NotChecked = append(a.NotChecked, "that this is the cluster's own data, because "+doubt)
 		return false
 	}
 	if len(a.Mistakes) > 0 && a.Mistakes[0].Name != keysMissing {
