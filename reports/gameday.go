@@ -71,7 +71,7 @@ func describeDataLoss(g *lab.GameDayReport) string {
 	case g.DataLoss == nil:
 		return ""
 	case len(g.Snapshots) > 0:
-		return g.DescribeDataLoss() + ", going by the file time of " + g.Snapshots[0].File
+		return g.DescribeDataLoss() + ", going by the age of " + g.Snapshots[0].File
 	}
 	return g.DescribeDataLoss()
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
@@ -30,7 +31,8 @@ func findSnapshots(ctx context.Context, m *lab.Node) (all []lab.DatedSnapshot) {
 			continue
 		}
 		if revision, err := datadir.SnapshotRevision(ctx, m, file); err == nil {
-			all = append(all, lab.DatedSnapshot{File: m.Name + ":" + file, Revision: revision, Time: time.Now().Add(-ago)})
+			taken := dateSnapshot(file, time.Now().Add(-ago))
+			all = append(all, lab.DatedSnapshot{File: m.Name + ":" + file, Revision: revision, Time: taken})
 		}
 	}
 	return all
@@ -48,10 +50,18 @@ func findLocalSnapshots(command []string) (all []lab.DatedSnapshot) {
 			continue
 		}
 		if revision, err := datadir.FileRevision(file); err == nil {
-			all = append(all, lab.DatedSnapshot{File: file, Revision: revision, Time: info.ModTime()})
+			all = append(all, lab.DatedSnapshot{File: file, Revision: revision, Time: dateSnapshot(file, info.ModTime())})
 		}
 	}
 	return all
+}
+
+// dateSnapshot ignores the directories, which may have any date in their names. No file is newer than its last change.
+func dateSnapshot(file string, modified time.Time) time.Time {
+	if taken := backup.Date(filepath.Base(file), modified, time.Now()).Taken; taken.Before(modified) {
+		return taken
+	}
+	return modified
 }
 
 // matchSnapshots lists those that can have been restored, the oldest first.

@@ -7,7 +7,6 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -29,12 +28,7 @@ type candidate struct {
 }
 
 var (
-	calendarTime = regexp.MustCompile(`(?:^|\D)(20\d\d)[-_./]?(\d\d)[-_./]?(\d\d)(?:([-_./ T]*)(\d\d)[-_:.h]?(\d\d)(?:[-_:.m]?(\d\d))?(?:\.\d{3,9})?(Z|[-_ ]?UTC|[+-]\d\d:?[0134][05])?|\d\d)?(?:\D|$)`)
-	yearLast     = regexp.MustCompile(`(^|\D)(\d\d)[-_.]?(\d\d)[-_.]?(20\d\d)(\D|$)`)
-	memberFile   = regexp.MustCompile(`(^|/)(member/(snap|wal)/|[0-9a-f]{16}-[0-9a-f]{16}\.(snap|wal)$)`)
-	number       = regexp.MustCompile(`\d+`)
-	// ownName is how etcdrill names its files. Their time is in UTC.
-	ownName = regexp.MustCompile(`(^|/)\d{8}-\d{6}\.\d{3}-r\d+[^/]*$`)
+	memberFile = regexp.MustCompile(`(^|/)(member/(snap|wal)/|[0-9a-f]{16}-[0-9a-f]{16}\.(snap|wal)$)`)
 
 	unfinished = regexp.MustCompile(`\.(part|partial|filepart|tmp)$`)
 	delta      = regexp.MustCompile(`(^|/)Incr-\d+-\d+-\d+[^/]*$`)
@@ -45,68 +39,10 @@ var (
 	varying = regexp.MustCompile(`(?i)[0-9a-f]*\d[0-9a-f]*|(mon|tues?|wed(nes)?|thu(rs)?|fri|sat(ur)?|sun)(day)?|jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec`)
 )
 
-// mostZoneOffset is how far any time zone is ahead of UTC.
-const mostZoneOffset = 14 * time.Hour
-
-// parseNameTime finds a time in a file's name, or else in its path. slack is how much later the snapshot may have
-// been taken: a day if the name has only a date. zoned is false if now's time zone was assumed.
-func parseNameTime(name string, now time.Time) (t time.Time, slack time.Duration, zoned bool) {
-	for _, text := range []string{path.Base(name), name} {
-		for _, m := range slices.Backward(calendarTime.FindAllStringSubmatch(text, -1)) {
-			stamp := m[1] + m[2] + m[3] + cmp.Or(m[5], "00") + cmp.Or(m[6], "00") + cmp.Or(m[7], "00")
-			zone := strings.ReplaceAll(m[8], ":", "")
-			if ownName.MatchString(name) || strings.HasSuffix(zone, "UTC") {
-				zone = "Z"
-			}
-			// Without the T of ISO 8601, -0100 is more likely a serial number.
-			if t, err := time.Parse("20060102150405Z0700", stamp+zone); err == nil && (zone[0] != '-' || m[4] == "T") {
-				return t, 0, true
-			}
-			if t, err := time.ParseInLocation("20060102150405", stamp, now.Location()); err == nil && m[5] != "" {
-				return t, 0, false
-			}
-			if t, err := time.ParseInLocation("20060102", stamp[:8], now.Location()); err == nil {
-				return t, 24 * time.Hour, false
-			}
-		}
-		for _, digits := range slices.Backward(number.FindAllString(text, -1)) {
-			if n := len(digits); n == 10 || n == 13 || n == 19 { // seconds, milliseconds, nanoseconds
-				if s, _ := strconv.ParseInt(digits[:10], 10, 64); s > 1.4e9 && s < now.AddDate(1, 0, 0).Unix() {
-					return time.Unix(s, 0), 0, true
-				}
-			}
-		}
-	}
-	return time.Time{}, 0, false
-}
-
-// newCandidate decides when a file was saved. A copy has a new modification time, so the name counts first.
 func newCandidate(f backup.StoredFile, now time.Time) candidate {
-	t, slack, zoned := parseNameTime(f.Name, now)
-	// With the year last, the day or the month may come first. The reading that is nearest to the file's time wins.
-	for _, order := range []string{"$1$4-$3-$2$5", "$1$4-$2-$3$5"} {
-		other, otherSlack, otherZoned := parseNameTime(yearLast.ReplaceAllString(f.Name, order), now)
-		isPossible := !other.IsZero() && other.Before(now.Add(mostZoneOffset))
-		if isPossible && f.Modified.Sub(other).Abs() < f.Modified.Sub(t).Abs() {
-			t, slack, zoned = other, otherSlack, otherZoned
-		}
-	}
-
-	c := candidate{StoredFile: f, order: t, taken: t, from: "the time in its name"}
-	c.basePattern = varying.ReplaceAllString(path.Base(f.Name), "*")
-	switch late := f.Modified.Sub(t); {
-	case t.IsZero():
-		c.order, c.taken, c.from = f.Modified, f.Modified, "its modification time"
-	case t.After(now.Add(2 * mostZoneOffset)):
-		c.order, c.taken, c.from = f.Modified, f.Modified, "its modification time, because the time in its name is in the future"
-	case !zoned && late > -mostZoneOffset && late < slack:
-		c.taken, c.from = f.Modified, "its name and its modification time"
-	case slack > 0:
-		c.from = "the date in its name"
-	case !zoned:
-		c.from += ", read as " + t.Format("MST")
-	}
-	return c
+	d := backup.Date(f.Name, f.Modified, now)
+	pattern := varying.ReplaceAllString(path.Base(f.Name), "*")
+	return candidate{StoredFile: f, order: d.Order, taken: d.Taken, from: d.From, basePattern: pattern}
 }
 
 // picker finds the snapshots among the files of a store.
@@ -140,8 +76,8 @@ func newPicker(l *backup.Listing, identity string, now time.Time) *picker {
 		case unfinished.MatchString(f.Name), delta.MatchString(f.Name):
 			others = append(others, c)
 			continue
-		case isIndex && ownName.MatchString(f.Name) && !hasData[stem]: // a backup that has lost its data must fail
-		case sidecar.MatchString(f.Name), ownName.MatchString(f.Name) && strings.HasSuffix(f.Name, ".tar.zst"):
+		case isIndex && backup.HasOwnName(f.Name) && !hasData[stem]: // a backup that has lost its data must fail
+		case sidecar.MatchString(f.Name), backup.HasOwnName(f.Name) && strings.HasSuffix(f.Name, ".tar.zst"):
 			continue
 		}
 		if f.Modified.Sub(c.taken) > 48*time.Hour {
@@ -150,7 +86,8 @@ func newPicker(l *backup.Listing, identity string, now time.Time) *picker {
 		p.files = append(p.files, c)
 	}
 	for i, c := range p.files {
-		if c.order.Equal(c.Modified) && !isDated(c.Name, now) && slices.ContainsFunc(copies, func(t time.Time) bool { return t.Sub(c.Modified).Abs() < 10*time.Minute }) {
+		isNear := func(t time.Time) bool { return t.Sub(c.Modified).Abs() < 10*time.Minute }
+		if c.order.Equal(c.Modified) && !backup.IsDated(c.Name, now) && slices.ContainsFunc(copies, isNear) {
 			p.files[i] = candidate{StoredFile: c.StoredFile, basePattern: c.basePattern}
 			if usualName.MatchString(path.Base(c.Name)) {
 				p.notes = append(p.notes, lab.ShowKey(c.Name)+" has no time in its name and was copied here with older files, so its age is unknown")
@@ -170,16 +107,11 @@ func newPicker(l *backup.Listing, identity string, now time.Time) *picker {
 	return p
 }
 
-func isDated(name string, now time.Time) bool {
-	t, _, _ := parseNameTime(name, now)
-	return !t.IsZero()
-}
-
 // isSnapshot tells whether a file is a snapshot or should have been one. A broken file is recognized by the
 // files that are named like it, of which a few are sampled.
 func (p *picker) isSnapshot(ctx context.Context, c candidate) (bool, error) {
 
-	if p.list.Single || usualName.MatchString(path.Base(c.Name)) || ownName.MatchString(c.Name) {
+	if p.list.Single || usualName.MatchString(path.Base(c.Name)) || backup.HasOwnName(c.Name) {
 		return true, nil
 	}
 	pattern := c.basePattern

@@ -66,7 +66,7 @@ func groupJobs(files []candidate) (jobs []job) {
 }
 
 func maskTimes(name string) string {
-	return longNumber.ReplaceAllString(yearLast.ReplaceAllString(name, "$1$4$5"), "*")
+	return longNumber.ReplaceAllString(backup.DropDayBeforeYear(name), "*")
 }
 
 // findSeries divides snapshots by their clusters.
