@@ -24,9 +24,10 @@ func TestBothServersAreReadWithALogin(t *testing.T) {
 			w.WriteHeader(http.StatusUnauthorized)
 		}
 		fmt.Fprint(w, cmp.Or(map[string]string{
-			"/prom/api/v1/alerts": `{"data": {"alerts": [{"state": "firing"}, {"state": "pending"}]}}`,
-			"/am/api/v1/alerts":   `{"data": []}`,
-			"/am/api/v2/alerts":   `[{"status": {"state": "active"}}, {"status": {"state": "suppressed"}}]`,
+			"/prom/api/v1/alerts":   `{"data": {"alerts": [{"state": "firing"}, {"state": "pending"}]}}`,
+			"/thanos/api/v1/alerts": `{"data": {"alerts": null}}`,
+			"/am/api/v1/alerts":     `{"data": []}`,
+			"/am/api/v2/alerts":     `[{"status": {"state": "active"}}, {"status": {"state": "suppressed"}}]`,
 		}[r.URL.Path], "<html>"))
 	}))
 	defer server.Close()
@@ -37,6 +38,9 @@ func TestBothServersAreReadWithALogin(t *testing.T) {
 		if err != nil || len(got) != 2 || !got[0].isFiring() || got[1].isFiring() {
 			t.Errorf("%s: %+v, %v", url, got, err)
 		}
+	}
+	if got, err := (Source{URL: host + "/thanos", SecretFile: secret}).Read(t.Context()); err != nil || len(got) > 0 {
+		t.Errorf("null is not an empty list: %+v, %v", got, err)
 	}
 	for _, wrong := range []Source{{URL: host + "/prom"}, {URL: host + "/grafana", SecretFile: secret}} {
 		if _, err := wrong.Read(t.Context()); err == nil {

@@ -71,10 +71,13 @@ var errOtherServer = errors.New("it is neither Prometheus nor Alertmanager")
 
 // Read lists the alerts.
 func (s Source) Read(ctx context.Context) ([]Active, error) {
-	var ofPrometheus struct{ Data struct{ Alerts *[]Active } }
+	var ofPrometheus struct {
+		Data struct{ Alerts json.RawMessage }
+	} // Thanos and vmalert send null for an empty list
+	var active []Active
 	err := s.get(ctx, "api/v1/alerts", &ofPrometheus)
-	if err == nil && ofPrometheus.Data.Alerts != nil {
-		return *ofPrometheus.Data.Alerts, nil
+	if err == nil && json.Unmarshal(ofPrometheus.Data.Alerts, &active) == nil {
+		return active, nil
 	}
 
 	var ofAlertmanager []Active
