@@ -326,6 +326,7 @@ func (p *parse) finish(d *lab.Drill, root ast.Node) {
 		}
 		if e.Term != "" { // otherwise it was said already
 			p.checkTerm(n, e, d)
+			p.checkObjective(n, e, d)
 		}
 	}
 	p.checkAnswers(d.Steps)
@@ -349,6 +350,19 @@ func (p *parse) checkTerm(n ast.Node, e lab.Expect, d *lab.Drill) {
 	if d.Load == nil {
 		p.Bad(n, "%s: needs a `load`: expectations are about what its clients saw", e.Text)
 	}
+}
+
+// checkObjective refuses what only the acceptance of a game day measures.
+func (p *parse) checkObjective(n ast.Node, e lab.Expect, d *lab.Drill) {
+	if e.Term != "rto" && e.Term != "rpo" {
+		return
+	}
+	for s := range d.Each {
+		if s.Name == "recovered" {
+			return
+		}
+	}
+	p.Bad(n, "%s: needs `break: disaster` and `check: recovered`. With other faults, use `outage` or `lost`", e.Text)
 }
 
 // partsOfCluster are abilities that a lab has only if its cluster asks for them.
