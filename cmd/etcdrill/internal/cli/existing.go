@@ -90,6 +90,9 @@ func (a *App) Site(ctx context.Context, labName string) (_ *existing.Site, err e
 		}
 	}
 	access := lab.Adopt{Name: "the cluster", Unit: a.flag("unit"), User: a.flag("user"), PasswordFile: a.flag("password-file"), CA: a.flag("cacert"), Cert: a.flag("cert"), Key: a.flag("key")}
+	if access.User == "" && a.flag("reset-password") == "true" {
+		access.PasswordFile = "" // it has the future password, not a login
+	}
 	if err := askPassword(&access, "--"); err != nil {
 		return nil, err
 	}
