@@ -226,17 +226,5 @@ func wrapWords(w io.Writer, width int, name string, column int, rest []string) {
 	fmt.Fprintln(w, strings.TrimRight(cmp.Or(line, name), " "))
 }
 
-// The groups of commands in the help.
-const (
-	DrillGroup     = "drill" // their messages are about drill files
-	LabGroup       = "lab"
-	OperationGroup = "operation"
-)
-
-// InGroup puts commands into a group.
-func InGroup(group string, commands ...*cobra.Command) []*cobra.Command {
-	for _, c := range commands {
-		c.GroupID = group
-	}
-	return commands
-}
+// DrillGroup has the commands whose messages are about drill files.
+const DrillGroup = "drill"

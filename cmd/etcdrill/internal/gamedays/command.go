@@ -41,11 +41,10 @@ type command struct {
 func Command(a *cli.App) *cobra.Command {
 	c := &command{App: a}
 	c.cmd = &cobra.Command{
-		Use:     "gameday [DISASTER] [flags] [-- RUNBOOK [ARG...]]",
-		Short:   "Test your runbook, alerts and people with a disaster",
-		Long:    describe(),
-		GroupID: cli.DrillGroup,
-		RunE:    func(cmd *cobra.Command, args []string) error { return c.run(cmd.Context(), args) },
+		Use:   "gameday [DISASTER] [flags] [-- RUNBOOK [ARG...]]",
+		Short: "Test your runbook, alerts and people with a disaster",
+		Long:  describe(),
+		RunE:  func(cmd *cobra.Command, args []string) error { return c.run(cmd.Context(), args) },
 	}
 	for _, k := range gameday.Kinds() {
 		c.cmd.ValidArgs = append(c.cmd.ValidArgs, k.Name)

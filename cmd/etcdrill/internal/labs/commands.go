@@ -10,8 +10,10 @@ import (
 // Commands makes the commands for labs that stay, and for their hosts.
 func Commands(app *cli.App) []*cobra.Command {
 	a := commands{app}
-	return append(cli.InGroup(cli.LabGroup, a.up(), cli.AlsoByFlag(a.down()), cli.AlsoByFlag(a.status()), a.live(), a.exec(), cli.AlsoByFlag(a.shell()), a.logs(), a.env(),
-		a.do(), a.injectFault(), a.check(), a.heal(), a.with()), a.gc(), a.host(), a.vm())
+	return []*cobra.Command{
+		a.up(), cli.AlsoByFlag(a.down()), cli.AlsoByFlag(a.status()), a.live(), a.exec(), cli.AlsoByFlag(a.shell()), a.logs(), a.env(),
+		a.do(), a.injectFault(), a.check(), a.heal(), a.with(), a.gc(), a.host(), a.vm(),
+	}
 }
 
 // commands makes the commands of this package.

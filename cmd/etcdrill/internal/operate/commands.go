@@ -10,11 +10,11 @@ import (
 // Add adds the commands that examine, save and change clusters.
 func Add(app *cli.App, root *cobra.Command) {
 	a := commands{app}
-	root.AddCommand(cli.InGroup(cli.LabGroup, a.snapshot(), a.backup())...)
-	root.AddCommand(cli.InGroup(cli.OperationGroup, a.recoverCluster(), a.salvage(), a.member(), a.restorePrefix(), a.resume(), a.rollback(), a.operations())...)
+	root.AddCommand(a.snapshot(), a.backup())
+	root.AddCommand(a.recoverCluster(), a.salvage(), a.member(), a.restorePrefix(), a.resume(), a.rollback(), a.operations())
 	root.AddCommand(cli.AllowEndpoints(cli.AllowLogin(cli.AllowExisting(a.doctor(), false, false))))
 	root.AddCommand(cli.AllowExisting(a.knownBugs(), true, false))
-	root.AddCommand(cli.InGroup(cli.OperationGroup, a.undelete(), a.revert(), a.history())...)
+	root.AddCommand(a.undelete(), a.revert(), a.history())
 	a.addOperations(root)
 }
 

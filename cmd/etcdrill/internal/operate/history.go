@@ -88,7 +88,7 @@ func (a commands) printHistory(r *history.Report, target string) {
 		cli.PrintColumns(a.Out, "", 0, lab.Printable(text))
 	}
 	for _, b := range r.Overwrites {
-		a.printBurst(b, "overwritten", "revert", fmt.Sprintf("--to %d%s", b.From-1, target))
+		a.printBurst(b, "overwritten", "revert", fmt.Sprintf("--to %d%s --lose-writes", b.From-1, target))
 	}
 	for _, b := range r.Bursts {
 		a.printBurst(b, "deleted", "undelete", fmt.Sprintf("--since %d --until %d%s", b.From, b.To, target))

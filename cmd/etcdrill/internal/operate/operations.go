@@ -40,11 +40,7 @@ func (a commands) addOperations(root *cobra.Command) {
 				parent = c
 			}
 		}
-		cmd := a.operate(k)
-		if parent == root {
-			cmd.GroupID = cli.OperationGroup
-		}
-		parent.AddCommand(cmd)
+		parent.AddCommand(a.operate(k))
 		if snapshot, _, err := root.Find([]string{"snapshot"}); err == nil && k.Name == "restore" { // as etcdctl has it
 			guessed := a.operate(k)
 			guessed.Hidden = true

@@ -23,10 +23,10 @@ func (a commands) recoverCluster() *cobra.Command {
 		Short: "Find out why a cluster is down, and repair it",
 		Long: `recover reads the hosts of an etcd cluster over ssh, and shows what is wrong, what it would do, what
 would be lost and how long it should take. Nothing is changed until you type the code of that plan. Then it
-saves a backup, repairs, verifies, and writes an incident report.
+repairs, verifies, and writes an incident report. The plan says when a backup is saved.
 
 Give the hosts as ssh takes them ([user@]host[:port], or an alias), or with --inventory, or a lab with --lab.
-You need root or sudo there. After an interruption, run the same command again.
+On the host itself, localhost needs no ssh. You need root or sudo there. After an interruption, run the same command again.
 
 It chooses the gentlest repair that helps: start members, fix the owner of their data, free space, renew expired
 certificates, move to new addresses, rebuild a member, recover the quorum, salvage damaged files, or restore

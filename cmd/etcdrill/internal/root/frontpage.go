@@ -40,4 +40,5 @@ More help
   etcdrill COMMAND --help            flags and examples
   etcdrill help all                  all commands, global flags and help topics
   etcdrill help incidents            from symptom to command
+  etcdrill help undo                 which command undoes what
   etcdrill menu                      choose from a menu`

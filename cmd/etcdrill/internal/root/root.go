@@ -105,16 +105,16 @@ func New(a *cli.App) *cobra.Command {
 	a.Root, a.NewRoot = root, New
 	root.SetOut(a.Out)
 	root.SetErr(a.Err)
-	root.AddGroup(&cobra.Group{ID: cli.DrillGroup, Title: "Drills:"}, &cobra.Group{ID: cli.LabGroup, Title: "Labs, snapshots and backups:"},
-		&cobra.Group{ID: cli.OperationGroup, Title: "Cluster operations (resumable after a crash):"})
 	root.AddCommand(drills.Commands(a)...)
-	root.AddCommand(cli.InGroup(cli.DrillGroup, gamedays.Command(a), classes.Command(a), hunts.Command(a))...)
+	root.AddCommand(gamedays.Command(a), classes.Command(a), hunts.Command(a))
 	root.AddCommand(labs.Commands(a)...)
 	operate.Add(a, root)
 	root.AddCommand(chooser.Command(a), versionCommand(a))
 	addTopics(a, root)
 	root.SetHelpCommand(helpCommand())
 	addExamples(root)
+	addWaysBack(root)
+	groupByTask(root)
 	cli.WrapArgs(root)
 	return root
 }
