@@ -128,8 +128,9 @@ func TestPlans(t *testing.T) {
 // What is written down is enough to compute the same steps again.
 func TestPlansSurviveTheJournal(t *testing.T) {
 	for name, op := range map[string]operation.Operation{
-		"replace": &members.Replace{CatchUp: time.Minute, Decided: plan.Replace{Was: standing("m2", "m1", "m2", "m3"), Out: "m2", In: "m4", Dead: true}},
-		"switch":  &move.Switch{To: []string{"m4"}, Decided: move.SwitchPlan{Was: standing("", "m1", "m2"), Join: []string{"m4"}, Leave: []string{"m2", "m1"}}},
+		"replace": &members.Replace{CatchUp: time.Minute,
+			Decided: plan.Replace{Was: standing("m2", "m1", "m2", "m3"), Out: "m2", In: "m4", Dead: true}},
+		"switch": &move.Switch{To: []string{"m4"}, Decided: move.SwitchPlan{Was: standing("", "m1", "m2"), Join: []string{"m4"}, Leave: []string{"m2", "m1"}}},
 	} {
 		data, err := json.Marshal(op)
 		if err != nil {
@@ -164,7 +165,8 @@ func TestForeseen(t *testing.T) {
 	if !errors.As(err, &f) || !strings.Contains(err.Error(), "3 of 3 voting members are up") {
 		t.Errorf("a learner beside a dead voter of three: %v", err)
 	}
-	if _, err := (&members.Grow{Decided: plan.Grow{Was: standing("m2", "m1", "m2", "m3", "m4", "m5"), Join: []string{"m6"}}}).Steps(bare(6)); err != nil {
+	toSix := plan.Grow{Was: standing("m2", "m1", "m2", "m3", "m4", "m5"), Join: []string{"m6"}}
+	if _, err := (&members.Grow{Decided: toSix}).Steps(bare(6)); err != nil {
 		t.Errorf("five can spare one: %s", err)
 	}
 	steps, err := (&members.RollingRestart{Decided: plan.MemberOrder{Was: standing("", "m1", "m2"), Order: []string{"m2"}}}).Steps(bare(2))
@@ -238,7 +240,8 @@ func TestRotationOrder(t *testing.T) {
 // No removal of a repair can be rolled back. No member joins before all wrong members
 // are removed and the alarm is off, because it would copy wrong data from a wrong leader.
 func TestRepairOrder(t *testing.T) {
-	steps, err := (&members.Repair{Decided: plan.Repair{Was: standing("", "m1", "m2", "m3", "m4", "m5"), Wrong: []string{"m2", "m1"}, Heir: "m3"}}).Steps(bare(5))
+	twoWrong := plan.Repair{Was: standing("", "m1", "m2", "m3", "m4", "m5"), Wrong: []string{"m2", "m1"}, Heir: "m3"}
+	steps, err := (&members.Repair{Decided: twoWrong}).Steps(bare(5))
 	if err != nil {
 		t.Fatal(err)
 	}
