@@ -133,7 +133,7 @@ func keepSurvey(c *lab.Cluster, taken *diagnosis.Survey) {
 		*diagnosis.Survey
 	}{States: taken.Summarize(), Survey: taken})
 	if err == nil && os.MkdirAll(dir, 0o700) == nil {
-		_ = lab.ReplaceFile(filepath.Join(dir, "taken.json"), 0o600, bytes.NewReader(data), false)
+		_ = lab.ReplaceFile(filepath.Join(dir, "survey.json"), 0o600, bytes.NewReader(data), false)
 	}
 }
 
