@@ -39,6 +39,27 @@ func (r *Record) readHosts(ctx context.Context, hosts []lab.Host, known []found.
 	if r.Spec.IsDirect() {
 		found.KeepUnit(seen, r.Spec.Adopt.Direct.Unit)
 	}
+	if err := r.keepServers(seen, unit); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(seen, func(h found.Host) bool { return !h.Asked }) {
+		login, err := r.readLogin()
+		if err != nil {
+			return err
+		}
+		found.Ask(ctx, seen, ways, login) // no etcd but that of the cluster
+	}
+	r.seen = seen
+	for i := range seen {
+		if n := seen[i].Slower(); n > max(1, r.Spec.Slower) {
+			r.Spec.Slower = n
+		}
+	}
+	return lab.Each(ways, func(i int, h lab.Host) error { return r.Nodes[i].readNode(ctx, h, seen[i], unit) })
+}
+
+// keepServers leaves one server on each host, or says why it can't choose.
+func (r *Record) keepServers(seen []found.Host, unit string) error {
 	named := r.Spec.IsAdopted() && r.Spec.Adopt.Unit != "etcd" // which is the default
 	var errs []error
 	for i := range seen {
@@ -57,23 +78,7 @@ func (r *Record) readHosts(ctx context.Context, hosts []lab.Host, known []found.
 		}
 		errs = append(errs, err)
 	}
-	if err := errors.Join(errs...); err != nil {
-		return err
-	}
-	if slices.ContainsFunc(seen, func(h found.Host) bool { return !h.Asked }) {
-		login, err := r.readLogin()
-		if err != nil {
-			return err
-		}
-		found.Ask(ctx, seen, ways, login) // no etcd but that of the cluster
-	}
-	r.seen = seen
-	for i := range seen {
-		if n := seen[i].Slower(); n > max(1, r.Spec.Slower) {
-			r.Spec.Slower = n
-		}
-	}
-	return lab.Each(ways, func(i int, h lab.Host) error { return r.Nodes[i].readNode(ctx, h, seen[i], unit) })
+	return errors.Join(errs...)
 }
 
 // keepServer drops all servers of a host that are not the cluster's.

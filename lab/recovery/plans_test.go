@@ -130,7 +130,8 @@ func TestPlansSurviveTheJournal(t *testing.T) {
 	for name, op := range map[string]operation.Operation{
 		"replace": &members.Replace{CatchUp: time.Minute,
 			Decided: plan.Replace{Was: standing("m2", "m1", "m2", "m3"), Out: "m2", In: "m4", Dead: true}},
-		"switch": &move.Switch{To: []string{"m4"}, Decided: move.SwitchPlan{Was: standing("", "m1", "m2"), Join: []string{"m4"}, Leave: []string{"m2", "m1"}}},
+		"switch": &move.Switch{To: []string{"m4"},
+			Decided: move.SwitchPlan{Was: standing("", "m1", "m2"), Join: []string{"m4"}, Leave: []string{"m2", "m1"}}},
 	} {
 		data, err := json.Marshal(op)
 		if err != nil {

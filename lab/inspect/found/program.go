@@ -40,28 +40,8 @@ const securePort = 6443 // of an API server without a flag for it
 
 // readPrograms finds the programs of Kubernetes.
 func (r *Reader) readPrograms() error {
-	for _, name := range []string{lab.ProgramKubelet, lab.ProgramRuntime} {
-		units := []string{name + ".service"}
-		if name == lab.ProgramRuntime {
-			units = append(units, "crio.service", "docker.service")
-		}
-		for _, of := range units {
-			u := r.FindUnit(of)
-			if u == nil || r.Host.Units[name] != "" {
-				continue
-			}
-			if u.Runs() {
-				r.Host.Units[name] = of
-			} else if name == lab.ProgramKubelet && r.hasNotJoined(u) {
-				continue
-			} else if (u.IsWanted() || u.isEnabled()) && !slices.ContainsFunc(r.processes, func(p process) bool { return p.name == name }) {
-				r.Host.StoppedUnits = append(r.Host.StoppedUnits, of)
-			}
-		}
-		if r.Host.Units[name] != "" { // another runtime is not needed
-			r.Host.StoppedUnits = slices.DeleteFunc(r.Host.StoppedUnits, func(u string) bool { return slices.Contains(units, u) })
-		}
-	}
+	r.findUnitOf(lab.ProgramKubelet, lab.ProgramKubelet+".service")
+	r.findUnitOf(lab.ProgramRuntime, lab.ProgramRuntime+".service", "crio.service", "docker.service")
 	if r.Host.Units[lab.ProgramKubelet] == "" && len(r.Host.StoppedUnits) == 0 {
 		clear(r.Host.Units) // a container runtime alone is no Kubernetes
 	}
@@ -81,6 +61,26 @@ func (r *Reader) readPrograms() error {
 	}
 	r.Host.PIDs = r.findPods()
 	return nil
+}
+
+// findUnitOf notes which of the units runs a program, or else those that should.
+func (r *Reader) findUnitOf(name string, units ...string) {
+	for _, of := range units {
+		u := r.FindUnit(of)
+		if u == nil || r.Host.Units[name] != "" {
+			continue
+		}
+		if u.Runs() {
+			r.Host.Units[name] = of
+		} else if name == lab.ProgramKubelet && r.hasNotJoined(u) {
+			continue
+		} else if (u.IsWanted() || u.isEnabled()) && !slices.ContainsFunc(r.processes, func(p process) bool { return p.name == name }) {
+			r.Host.StoppedUnits = append(r.Host.StoppedUnits, of)
+		}
+	}
+	if r.Host.Units[name] != "" { // another runtime is not needed
+		r.Host.StoppedUnits = slices.DeleteFunc(r.Host.StoppedUnits, func(u string) bool { return slices.Contains(units, u) })
+	}
 }
 
 // kubeletFiles are what kubeadm gives the kubelet of a host that joins.
