@@ -108,6 +108,20 @@ func (c *checker) check(disaster combination) {
 	w := disaster.build()
 	c.explore(w, nil)
 	c.checkTyped(w)
+	c.checkGentle(disaster, w)
+}
+
+// checkGentle asks that no data is replaced if members have only stopped. A rebuild would lose nothing, so no other check minds it.
+func (c *checker) checkGentle(disaster combination, w *world) {
+	isHarmed := func(m memberState) bool { return m.oddity != "" || m.data != current && m.data != ahead }
+	if slices.ContainsFunc(disaster.members, isHarmed) {
+		return
+	}
+	for _, o := range w.assess(w.survey()).Options {
+		if o.ReplacesAll {
+			c.fail("all data is replaced, although a start would do", o.Summary)
+		}
+	}
 }
 
 // checkTyped runs the operations that a user may type instead of recover.
