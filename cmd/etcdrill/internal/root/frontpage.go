@@ -39,6 +39,5 @@ hosts.yaml lists your ssh hosts, one per line. An Ansible inventory works too.
 More help
   etcdrill COMMAND --help            flags and examples
   etcdrill help all                  all commands, global flags and help topics
-  etcdrill help incidents            from symptom to command
-  etcdrill help undo                 which command undoes what
+  etcdrill help incidents            from symptom to command; see also help undo
   etcdrill menu                      choose from a menu`
