@@ -85,7 +85,8 @@ func (r *Recovery) Assess(ctx context.Context) (*Assessment, error) {
 
 	nameContainers(c, plans)
 	a.with(plans, refusal)
-	if p.sides != "" && taken.FindSplit() == nil {
+	isSaid := slices.ContainsFunc(a.Findings, func(f diagnosis.Finding) bool { return f.What == p.sides })
+	if p.sides != "" && taken.FindSplit() == nil && !isSaid {
 		a.Findings = slices.Insert(a.Findings, 0, diagnosis.Finding{Urgency: diagnosis.Now, What: p.sides})
 	}
 	return a, ctx.Err()
