@@ -48,12 +48,19 @@ func openTerminal(t *testing.T) *terminal {
 // see waits until the screen has all these texts.
 func (x *terminal) see(texts ...string) {
 	x.t.Helper()
+	x.seeAfter("", texts...)
+}
+
+// seeAfter is see for the part of the screen that follows a mark.
+func (x *terminal) seeAfter(mark string, texts ...string) {
+	x.t.Helper()
 	shown := ""
 	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		shown = ansi.Strip(x.screen.Render()) // String takes no lock
+		_, part, _ := strings.Cut(shown, mark)
 		missing := false
 		for _, text := range texts {
-			missing = missing || !strings.Contains(shown, text)
+			missing = missing || !strings.Contains(part, text)
 		}
 		if !missing {
 			return
@@ -79,6 +86,14 @@ func (x *terminal) press(keys string, texts ...string) {
 	x.see(texts...)
 }
 
+// run types keys that start a command, and waits until that has ended. The screen still has the prompts of earlier commands,
+// and an Enter that is typed at the sight of those goes to the menu that is just closing.
+func (x *terminal) run(keys, says string) {
+	x.t.Helper()
+	x.press(keys)
+	x.seeAfter(says, "Press Enter to return to the menu")
+}
+
 // A cluster is set up, broken, healed and removed from the menu alone.
 func TestMenu(t *testing.T) {
 	if testing.Short() {
@@ -96,17 +111,17 @@ func TestMenu(t *testing.T) {
 	x.press(keyEnter, "Control planes")
 	x.press(keyEnter, "Workers")
 	x.press(keyEnter, "Balancer")
-	x.press(keyEnter, "$ etcdrill up lab --driver=local --members=1", "Press Enter to return to the menu")
+	x.run(keyEnter, "$ etcdrill up lab --driver=local --members=1")
 	x.press(keyEnter, "lab (local lab): 1 of 1 voting members up", "m1 leader", "active faults: none")
 
 	x.press(keyLeft+keyDown+keyDown, "> Keys and values")
 	x.press(keyRight+keyEnter, "Key")
 	x.press(keyEnter, "Value")
-	x.press(keyEnter, "pass: do put", "Press Enter to return")
+	x.run(keyEnter, "pass: do put")
 	x.press(keyEnter, "> Write a value")
 	x.press(keyDown+keyEnter, "Key")
 	x.press(keyEnter, "Which answer?")
-	x.press(keyEnter, `color = "blue"`)
+	x.run(keyEnter, `color = "blue"`)
 	x.press(keyEnter, "> Read a value")
 	x.press(keyLeft+keyDown+keyDown+keyDown+keyDown, "> Havoc")
 	x.press(keyRight, "> Kill the leader", "$ etcdrill break crash leader --lab=lab")
@@ -114,17 +129,17 @@ func TestMenu(t *testing.T) {
 	x.press(keyEnter, "> Kill the leader", "m1 leader")
 	x.press(keyEnter, "> No")
 	x.press(keyDown, "> Yes")
-	x.press(keyEnter, "pass: break crash", "Press Enter to return")
+	x.run(keyEnter, "pass: break crash")
 	x.press(keyEnter, "NO QUORUM", "m1 DOWN", "active faults: crash")
 	x.press(keyDown, "> Lose the quorum", "Not possible now: the quorum is lost already.")
 	x.press(keyUp+keyUp, "> Heal all faults")
-	x.press(keyEnter, "pass: heal --all")
+	x.run(keyEnter, "pass: heal --all")
 	x.press(keyEnter, "m1 leader", "active faults: none")
 
 	x.press(keyLeft+strings.Repeat(keyUp, 6), "> Labs")
 	x.press(keyRight+keyUp, "> Remove this lab")
 	x.press(keyEnter, "Remove lab with its data?")
-	x.press(keyDown+keyEnter, "Press Enter to return")
+	x.run(keyDown+keyEnter, "$ etcdrill down lab")
 	x.press(keyEnter, "no cluster yet")
 	x.press(keyLeft+keyDown+keyDown, "> Run a drill")
 	x.press(keyRight+keyEnter, "Which drill?", "The backup archive was damaged in transit (backup-archive-damaged)", "Esc back")
