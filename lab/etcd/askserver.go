@@ -93,5 +93,6 @@ func RefusalText(err error) string {
 	if at := strings.LastIndex(text, "desc = "); at >= 0 {
 		text = strings.Trim(text[at+len("desc = "):], `"`)
 	}
-	return strings.TrimPrefix(text, "transport: ")
+	text = strings.TrimPrefix(text, "transport: ")
+	return strings.TrimPrefix(text, "Error while dialing: ")
 }

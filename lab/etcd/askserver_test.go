@@ -23,6 +23,10 @@ func TestClassifyRefusal(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", text, got, want)
 		}
 	}
+	closed := status.Error(codes.Unavailable, `connection error: desc = "transport: Error while dialing: connection refused"`)
+	if got := RefusalText(closed); got != "connection refused" {
+		t.Errorf("a closed port: got %q", got)
+	}
 	if got := RefusalText(status.Error(codes.Unavailable, `connection error: desc = "transport: authentication handshake failed: x"`)); got != "authentication handshake failed: x" {
 		t.Error(got)
 	}

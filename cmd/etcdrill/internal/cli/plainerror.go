@@ -60,8 +60,8 @@ func describeStatus(s *status.Status) string {
 		return "etcd gave no answer in time"
 	}
 	// gRPC quotes why it has no connection.
-	if _, why, found := strings.Cut(s.Message(), `desc = "transport: `); found {
-		return "can't connect to etcd: " + strings.TrimPrefix(strings.TrimSuffix(why, `"`), "Error while dialing: ")
+	if strings.Contains(s.Message(), `desc = "transport: `) {
+		return "can't connect to etcd: " + etcd.RefusalText(s.Err())
 	}
 	return s.Message()
 }

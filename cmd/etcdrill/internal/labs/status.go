@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"time"
@@ -98,8 +99,11 @@ func (a commands) printEndpoints(c *endpoint.Cluster) error {
 				problems = append(problems, m.Name+" has alarms: "+strings.Join(m.Alarms, ", "))
 			}
 		}
+		for _, problem := range problems {
+			a.writeProblem(problem)
+		}
 		if len(problems) > 0 {
-			fmt.Fprintf(a.Out, "%s\nto find out more: %s\n", lab.Printable(strings.Join(problems, "\n")), a.OnTarget("etcdrill doctor"))
+			fmt.Fprintf(a.Out, "to find out more: %s\n", a.OnTarget("etcdrill doctor"))
 		}
 	})
 	if err == nil && c.Proxy != "" { // the table has none of the members
@@ -297,15 +301,24 @@ func (a commands) writeDown(ctx context.Context, c *lab.Cluster, look []lab.Stat
 	})
 	for _, w := range why {
 		if w != "" {
-			fmt.Fprintln(a.Out, w)
+			a.writeProblem(w)
 		}
 	}
+}
+
+// writeProblem wraps a text for a terminal. Scripts get one line for each problem.
+func (a commands) writeProblem(text string) {
+	if cli.IsTerminal(os.Stdout) {
+		cli.PrintAdvice(a.Out, "", 0, text)
+		return
+	}
+	fmt.Fprintln(a.Out, lab.Printable(text))
 }
 
 // writeAdvice ends with a command, also if none is known to help.
 func (a commands) writeAdvice(c *lab.Cluster, advice []incident.Advice, typedName string) {
 	for _, x := range advice {
-		fmt.Fprintln(a.Out, lab.Printable(x.What))
+		a.writeProblem(x.What)
 		for _, line := range x.Fix {
 			fmt.Fprintf(a.Out, "  on %s: %s\n", x.Member, line)
 		}
