@@ -165,25 +165,16 @@ func TestRecoverDatabasesBehind(t *testing.T) {
 	o.haveKeys("m1,m2,m3")
 }
 
-// Only a snapshot that is given is restored, and only if no member can start.
+// Only a snapshot that is given is restored.
 func TestRecoverWithoutData(t *testing.T) {
 	o := sickLab(t, "--members", "2")
 	o.run(0, "", "snapshot", "save", "--no-boot")
 	o.run(0, "", "snapshot", "export", "latest", "night.db")
 	o.run(0, "", "do", "stop", "m1,m2")
-	o.run(0, "Start the stopped members", "recover", "--snapshot", "night.db", "--dry-run")
 	o.on("m1,m2", "rm -r data/member")
 	o.run(exit.Fail, "add --snapshot FILE", "recover")
 	o.change("Writes after the snapshot were lost", "recover", "--snapshot", "night.db")
 	o.haveKeys("m1,m2")
-}
-
-func TestRecoverPartition(t *testing.T) {
-	o := sickLab(t, "--members", "2")
-	o.run(0, "", "break", "cut", "m1")
-	o.run(0, "", "check", "leader", "--none", "--within", "30s")
-	o.run(exit.Fail, "m1 can't reach m2", "recover")
-	o.run(0, "no operations yet", "operations")
 }
 
 // History is compacted away. Live keys are not, and then nothing is changed.

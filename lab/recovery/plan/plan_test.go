@@ -56,6 +56,15 @@ func TestOnlyItsLogProvesThatASideIsEmpty(t *testing.T) {
 	}
 }
 
+func TestPartitionIsNamedAndHasNoPlan(t *testing.T) {
+	sound := memberState{data: current, process: running}
+	w := combination{members: []memberState{sound, sound}, cut: []int{0}, hasSnapshot: true}.build()
+	a := w.assess(w.survey())
+	if len(a.Options) > 0 || !strings.Contains(fmt.Sprint(a.Findings), "can't reach m2") {
+		t.Errorf("got the plans %+v and the findings %v", a.Options, a.Findings)
+	}
+}
+
 func TestGentlestPlanIsOffered(t *testing.T) {
 	sound := memberState{data: current, process: running}
 	for want, members := range map[string][]memberState{
