@@ -103,7 +103,8 @@ func (l *linuxLab) shareServers() {
 
 // refuseOwnKeys refuses a cluster that has keys of another run, because the end of this one would delete them.
 func (r *Record) refuseOwnKeys(ctx context.Context, c *lab.Cluster, name string) error {
-	mayBeElecting := r.NoQuorum && !r.Spec.IsDirect() && found.MayElect(r.seen) && findSplit(r.Nodes[:r.Spec.Members]) == nil
+	waitsForLeader := r.NoQuorum && !r.Spec.IsDirect()
+	mayBeElecting := waitsForLeader && found.MayElect(r.seen) && findSplit(r.Nodes[:r.Spec.Members]) == nil
 	if r.Spec.IsGameDay() || r.NoQuorum && !mayBeElecting { // without a quorum, a drill can't have written any lately
 		return nil
 	}

@@ -95,7 +95,10 @@ func (c *cluster) mayBeNewer(x stored) bool {
 			return false
 		}
 		highest = max(highest, s.Revision())
-		unbroken = unbroken || s != x.on && (s.Revision() > 1 || s.Stored.WAL && !s.hasNoKeys())
+		hasWrites := s.Revision() > 1 || s.Stored.WAL && !s.hasNoKeys()
+		if s != x.on && hasWrites {
+			unbroken = true
+		}
 	}
 	switch {
 	case x.InUse || x.on.Unmounted != "" || x.IsKept() && highest > 1:

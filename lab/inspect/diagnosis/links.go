@@ -181,7 +181,9 @@ func (c *cluster) explainBlocked(s server) []Finding {
 			listed, _ := peer.FindListed(s.Members)
 			listens := peer.IsReachable() && reach == found.Closed
 			wasTested := slices.ContainsFunc(s.Links, func(l survey.Link) bool { return l.To == peer.host.Name })
-			return !wasTested && slices.Contains(listed.PeerURLs, u) && isAt(*peer.host, []string{u}) && (listens || reach == found.Silent)
+			ownsURL := slices.Contains(listed.PeerURLs, u) && isAt(*peer.host, []string{u})
+			isFiltered := listens || reach == found.Silent
+			return ownsURL && isFiltered && !wasTested
 		})
 		if isBlocked && !s.Supervision.OwnAddresses {
 			blocked = append(blocked, u)

@@ -216,7 +216,9 @@ func (c *cluster) explainCut() Finding {
 
 // explainAbsent is about a member that is down, and for which no host has a server.
 func (c *cluster) explainAbsent(m member) []Finding {
-	if m.on != nil || !isDown(m.record) && m.Started() || len(findMoved(c.voters, found.Moved)) > 0 {
+	mayRun := !isDown(m.record) && m.Started()
+	hasAnyMoved := len(findMoved(c.voters, found.Moved)) > 0
+	if m.on != nil || mayRun || hasAnyMoved {
 		return nil
 	}
 	at := strings.Join(m.PeerURLs, ", ")

@@ -85,7 +85,11 @@ func (r *Record) follows(other *Record) bool {
 	}
 	a := r.Answer.Status
 	b := other.Answer.Status
-	return !a.Up || !b.Up || a.Leader == b.Leader && (a.Applied != b.Applied || a.Revision == b.Revision)
+	if !a.Up || !b.Up {
+		return true
+	}
+	disagree := a.Applied == b.Applied && a.Revision != b.Revision
+	return a.Leader == b.Leader && !disagree
 }
 
 // voters counts the voting members in its list.
@@ -100,7 +104,8 @@ func findSides(group Records, haveParted relation) (sides []Records) {
 	for _, r := range byRevision {
 		at := slices.IndexFunc(sides, func(side Records) bool {
 			apart := func(o *Record) bool {
-				return isOtherCluster(r, o, group) || isOtherCluster(o, r, group) || isOtherCluster(r.findLeader(group), o, group) && !r.follows(o)
+				isLeaderApart := isOtherCluster(r.findLeader(group), o, group) && !r.follows(o)
+				return isLeaderApart || isOtherCluster(r, o, group) || isOtherCluster(o, r, group)
 			}
 			return !slices.ContainsFunc(side, apart) && !haveParted(r, side[0])
 		})

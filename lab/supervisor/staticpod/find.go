@@ -69,7 +69,9 @@ func findPod(r *found.Reader, process *found.Server) (logs, manifest string) {
 	for _, m := range r.Host.Manifests {
 		s, ok := m.FindEtcd()
 		named := strings.HasPrefix(path.Base(logs), m.Namespace+"_"+m.Pod+"-")
-		if ok && (named || logs == "" && slices.Equal(s.Argv, process.Argv)) || named && strings.Contains(m.Pod, "etcd") {
+		byName := named && (ok || strings.Contains(m.Pod, "etcd"))
+		byCommand := ok && logs == "" && slices.Equal(s.Argv, process.Argv)
+		if byName || byCommand {
 			return logs, m.File
 		}
 	}

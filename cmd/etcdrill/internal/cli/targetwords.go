@@ -134,7 +134,9 @@ func (a *App) listTargetFlags(advised *cobra.Command, words []string) (flags []s
 // listAccess repeats the certificates and the login that were typed, but never a password.
 func (a *App) listAccess(advised *cobra.Command, words []string) (flags []string) {
 	for _, name := range []string{"cacert", "cert", "key", "user", "password-file"} {
-		if !a.hasTyped(name) || hasAnyFlag(words, name) || !a.isAccessFlag(a.Command, name) || !a.isAccessFlag(advised, name) {
+		wasGiven := a.hasTyped(name) && a.isAccessFlag(a.Command, name)
+		isLacking := a.isAccessFlag(advised, name) && !hasAnyFlag(words, name)
+		if !wasGiven || !isLacking {
 			continue
 		}
 		value := a.flag(name)
