@@ -29,6 +29,26 @@ type Acceptance struct {
 	Keys      *KeyComparison `json:"keys,omitempty"` // nil if they could not be read
 	// Snapshots are the files that have the state to which the cluster went back, the oldest first.
 	Snapshots []DatedSnapshot `json:"snapshots,omitempty"`
+	// StartedEmpty says that the members have founded a new cluster, and clients have written all that it has.
+	StartedEmpty bool       `json:"started_empty,omitempty"`
+	Survivors    *Survivors `json:"survivors,omitempty"` // nil if the disaster left no member its data
+	Changes      []Changed  `json:"changes,omitempty"`
+}
+
+// Survivors are the members that had kept their data in a disaster.
+type Survivors struct {
+	Members  []string `json:"members"`
+	Majority bool     `json:"majority"`
+	Keys     int      `json:"keys"` // that they had, and that the repair lost by going back
+}
+
+// Changed is a difference in a cluster's setup after a repair.
+type Changed struct {
+	Kind    string   `json:"kind"` // setting, authentication, user or role
+	Name    string   `json:"name,omitempty"`
+	Before  string   `json:"before"` // empty if it was added
+	After   string   `json:"after"`  // empty if it was removed
+	Members []string `json:"members,omitempty"`
 }
 
 // Mistake is something that a repair got wrong.
@@ -45,6 +65,18 @@ const (
 	MistakeLostWrites   = "lost-writes"
 )
 
+// MistakeNeedlessLoss is shown by the keys, or by the clients' history.
+const MistakeNeedlessLoss = "needless-loss"
+
+// NeedlessLoss is the mistake of throwing something away although the survivors were a majority.
+func (s *Survivors) NeedlessLoss(what string) Mistake {
+	return Mistake{
+		Name: MistakeNeedlessLoss,
+		What: "the repair threw away " + what + ", although the data was intact on " + JoinAll(s.Members),
+		Fix:  "Don't restore while a majority has its data. Repair or replace only the members that are broken.",
+	}
+}
+
 // KeyComparison compares a cluster's own keys with what it had right before a disaster.
 type KeyComparison struct {
 	Before    int      `json:"before"`
@@ -55,13 +87,35 @@ type KeyComparison struct {
 	Transient int      `json:"transient"`          // gone, but such keys come and go all the time
 	Returned  int      `json:"returned"`           // they had been deleted, so they are not among Before
 	Examples  []string `json:"examples,omitempty"` // of those that are missing or older
+	// Classes account for each key of Before once. Records of older releases have none.
+	Classes []KeyClass `json:"classes,omitempty"`
 }
 
-// DatedSnapshot is a snapshot file, with the time of its last change.
+// KeyClass is the keys to which one thing has happened.
+type KeyClass struct {
+	Name     string   `json:"name"`
+	Count    int      `json:"count"`
+	Examples []string `json:"examples"`
+}
+
+// The names of the classes of keys.
+const (
+	KeysUnchanged   = "unchanged"
+	KeysWritten     = "written-since"
+	KeysNewer       = "newer-than-snapshot"
+	KeysExpired     = "lease-expired"
+	KeysRoutine     = "deleted-routinely"
+	KeysUnexplained = "unexplained"
+)
+
+// DatedSnapshot is a snapshot with the time at which it was taken. Its file is empty if the data or the user has told that.
 type DatedSnapshot struct {
 	File     string    `json:"file"`
 	Revision int64     `json:"revision"`
 	Time     time.Time `json:"time"`
+	From     string    `json:"from,omitempty"` // where Time comes from, for people
+	// MayBeOlder says that Time is only that of the file, which may be a copy.
+	MayBeOlder bool `json:"may_be_older,omitempty"`
 }
 
 // GameDayReport is the result of a drill in which somebody else repairs.
@@ -85,10 +139,14 @@ func (g *GameDayReport) DescribeDataLoss() string {
 	}
 	least := FormatSeconds(g.DataLoss.AtLeast, "")
 	switch most := g.DataLoss.AtMost; {
+	case most == nil && g.StartedEmpty:
+		return "all that was not written again"
 	case most == nil:
 		return "at least the last " + least + " (the snapshot's age is unknown)"
 	case *most == 0:
 		return "none"
+	case len(g.Snapshots) > 0 && g.Snapshots[0].MayBeOlder:
+		return "at least the last " + least
 	case *most-g.DataLoss.AtLeast < 1 || FormatSeconds(*most, "") == least:
 		return "the last " + FormatSeconds(*most, "")
 	default:
