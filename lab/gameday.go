@@ -14,6 +14,7 @@ const (
 	MilestoneHint     = "hint"
 	MilestoneAdvice   = "advice"   // Text: what `etcdrill recover` would do
 	MilestoneFinished = "finished" // the runbook or the person is done
+	MilestoneSolution = "solution" // Text: commands that repair a practice lab
 )
 
 // Acceptance says whether somebody's repair has brought a cluster back.
@@ -130,6 +131,11 @@ type GameDayReport struct {
 	Hints          int           `json:"hints,omitempty"`
 	Advice         string        `json:"advice,omitempty"` // see MilestoneAdvice
 	Timeline       []Milestone   `json:"timeline"`
+
+	// DisasterAt is when the disaster began, in seconds since the run did. Reports for people count from there.
+	DisasterAt float64 `json:"disaster_at_s"`
+	Repair     *Repair `json:"repair,omitempty"`   // nil if the cluster was not handed over
+	Solution   string  `json:"solution,omitempty"` // see MilestoneSolution
 }
 
 // DescribeDataLoss says how far back the data went.
@@ -152,6 +158,18 @@ func (g *GameDayReport) DescribeDataLoss() string {
 	default:
 		return "the last " + least + " to " + FormatSeconds(*most, "")
 	}
+}
+
+// MistakeSlowLeader means that the repair has left the disaster in effect, so there is no time to recover.
+const MistakeSlowLeader = "slow-leader"
+
+// Repair is the part of a game day in which a runbook or a person had the cluster. Its times count from the disaster.
+type Repair struct {
+	Runbook []string `json:"runbook,omitempty"` // empty: a person repaired
+	Exit    *int     `json:"exit,omitempty"`    // -1 if the runbook was killed or could not start
+	Ending  string   `json:"ending"`            // for people
+	Began   float64  `json:"began_after_s"`     // the time before is etcdrill's own
+	Ended   float64  `json:"ended_after_s"`
 }
 
 // Milestone is a line of a game day's timeline.

@@ -102,6 +102,32 @@ func FindLongest(faults []FaultReport, name, kind, of string) *OutageLength {
 	return all
 }
 
+// SumWriteOutages adds up the times in which the clients had no writes, and counts them. longest is the longest of them.
+// The total is nil if there was none, and has no upper bound if one had not ended.
+func SumWriteOutages(outages []Outage, longest *OutageLength) (total *OutageLength, gaps int) {
+	sum, end, isOpen := 0.0, -1.0, false
+	for _, o := range outages {
+		if o.Kind != "write" || o.Of == OfEtcd {
+			continue
+		}
+		continuesLast := o.Before > 0 && o.Start-o.Before < end
+		if !continuesLast {
+			gaps++
+		}
+		sum += o.Duration
+		end = o.End
+		isOpen = isOpen || o.Open
+	}
+	if gaps == 0 || longest == nil {
+		return nil, 0
+	}
+	total = &OutageLength{AtLeast: max(sum, longest.AtLeast)} // brief parts between two faults are not listed
+	if !isOpen {
+		total.AtMost = new(total.AtLeast)
+	}
+	return total, gaps
+}
+
 // FormatSeconds is a time for people, three digits at most: "840µs", "21ms", "1.31s". gap
 // stands between numbers and units.
 func FormatSeconds(v float64, gap string) string {

@@ -82,6 +82,9 @@ type Report struct {
 	Apps          []AppReport        `json:"apps,omitempty"`
 	Probes        []ProbeReport      `json:"probes,omitempty"`
 
+	// NoWritesTotal adds up all write outages, of which NoWrites is the longest. It is nil if none was seen.
+	NoWritesTotal *OutageLength `json:"no_writes_total,omitempty"`
+
 	GameDay  *GameDayReport `json:"gameday,omitempty"`
 	Alerts   []AlertReport  `json:"alerts,omitempty"`
 	Restores []string       `json:"restores,omitempty"` // the evidence for each one that somebody else made
@@ -89,6 +92,12 @@ type Report struct {
 
 // UntestedHosts is a key of Report.Environment: an inventory that was given, and that the drill did not use.
 const UntestedHosts = "untested-hosts"
+
+// The keys of Report.Environment in a game day.
+const (
+	ClusterName = "cluster"  // the inventory, or that it was a practice lab
+	Operator    = "operator" // who ran it
+)
 
 // StepReport is one step as it went.
 type StepReport struct {

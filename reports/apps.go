@@ -122,7 +122,7 @@ func writeApps(b *strings.Builder, r *lab.Report, o Options) {
 	var exits []string
 	for _, a := range r.Apps {
 		for _, x := range a.Exits {
-			exits = append(exits, oneLine(fmt.Sprintf("%s at %s: %s", a.Name, formatDuration(x.At), x.How)))
+			exits = append(exits, oneLine(fmt.Sprintf("%s at %s: %s", a.Name, clockOf(r).format(x.At), x.How)))
 		}
 	}
 	writeList(b, "Exited on its own", exits, o)

@@ -58,6 +58,10 @@ func TestFaultRows(t *testing.T) {
 	r.Faults = append(r.Faults, r.Faults[0]) // a repeat
 	measureOutages(r)
 	got := (&page{saved: open(sample.save(t), r)}).faultRows()
+	if total := got[1].Total.String(); total != "4.78s" {
+		t.Errorf("the two outages of the second fault add up to %s", total)
+	}
+	got[1].Total = nil
 	for i := range got {
 		got[i].Leader, got[i].Share = roundMillis(got[i].Leader), roundMillis(got[i].Share)
 		if lengths := got[i].Writes.String() + ", " + got[i].Reads.String(); lengths != []string{"1.32s, 1.30s", "4.28s, 4.27s"}[i] {

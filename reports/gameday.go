@@ -11,7 +11,7 @@ import (
 // fact is a line of the result of a game day, the same in every format.
 type fact struct{ Label, Text string }
 
-// listFacts also has alerts and restores of other drills.
+// listFacts has the details below the brief, and the alerts and restores of other drills.
 func listFacts(r *lab.Report) (facts []fact) {
 	add := func(label, text string) {
 		if text != "" {
@@ -20,18 +20,6 @@ func listFacts(r *lab.Report) (facts []fact) {
 	}
 	g := r.GameDay
 	if g != nil {
-		add("Disaster", g.Disaster+": "+g.Story)
-		for _, m := range g.Mistakes {
-			label := "Mistake"
-			if m.Accepted {
-				label = "Accepted"
-			}
-			add(label, m.Name+": "+m.What)
-			add("Fix", m.Fix)
-		}
-		add("Not checked", strings.Join(g.NotChecked, "; "))
-		add("Time to recover", describeRecovery(g))
-		add("Data lost", describeDataLoss(g))
 		add("Your keys", describeKeys(g.Keys))
 	}
 	add("Restore", strings.Join(r.Restores, "; then "))
@@ -47,23 +35,6 @@ func listFacts(r *lab.Report) (facts []fact) {
 		add("recover would", g.Advice)
 	}
 	return facts
-}
-
-func describeRecovery(g *lab.GameDayReport) string {
-	if g.RecoverySeconds == nil {
-		return "no recovery was proved"
-	}
-	text := formatDuration(*g.RecoverySeconds)
-	if g.HeldSeconds > 0 {
-		text += ", including " + formatDuration(g.HeldSeconds) + " of waiting for alerts"
-	}
-	if g.NoticedSeconds != nil {
-		text += "; noticed after " + formatDuration(*g.NoticedSeconds)
-	}
-	if g.Hints > 0 {
-		text += "; " + lab.Counted(g.Hints, "hint")
-	}
-	return text
 }
 
 func describeDataLoss(g *lab.GameDayReport) string {
@@ -95,6 +66,15 @@ func describeKeys(k *lab.KeyComparison) string {
 		text += ". Among the lost: " + strings.Join(k.Examples, ", ")
 	}
 	return text
+}
+
+// describeTestWrites counts etcdrill's own writes, which say nothing about the keys that the cluster had before.
+func describeTestWrites(r *lab.Report) string {
+	text := "etcdrill's own test writes: " + lab.FormatCount(r.AckedWrites) + " acknowledged"
+	if r.LostWrites == nil {
+		return text + ", and not read back."
+	}
+	return text + ", " + lab.FormatCount(r.AckedWrites-r.UndoneWrites-*r.LostWrites) + " of them kept."
 }
 
 func listMilestones(r *lab.Report) (facts []fact) {

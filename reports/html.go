@@ -35,17 +35,17 @@ type room struct {
 // parsePage reads the template of the page.
 func parsePage() (*template.Template, error) {
 	return template.New("page.html").Funcs(template.FuncMap{
-		"at": formatTime, "dur": func(v float64) string { return lab.FormatSeconds(v, "\u202f") }, "num": lab.FormatCount, "word": verdictWord, "mark": verdictMark,
-		"facts": listFacts, "milestones": listMilestones,
+		"dur": func(v float64) string { return lab.FormatSeconds(v, "\u202f") },
+		"num": lab.FormatCount, "word": verdictWord, "mark": verdictMark,
+		"facts": listFacts, "milestones": listMilestones, "cluster": nameCluster, "totalOutage": describeTotalOutage,
 		"line": oneLine, "counted": lab.Counted, "helpText": helpText, "outcomeText": outcomeText, "rightLabel": rightLabel, "describeTerm": describeTerm, "exerciseTime": exerciseTime, "deref": func(v *float64) float64 { return *v }, "upper": strings.ToUpper,
 		"title": title, "fault": describeFault,
 		"f": formatCSS, "tokens": func(s string) []string { return strings.Split(s, " ") }, "span": func(a, b float64) template.CSS { return formatCSS(max(b-a, 0.001)) }, "since": func(a, b float64) float64 { return max(0, a-b) },
-		"secs4":     func(v float64) string { return fmt.Sprintf("%.4f\u202fs", v) },
 		"stateMark": func(s string) string { return stateLook(s).mark }, "stateClass": func(s string) string { return stateLook(s).class },
 		"length": func(l *lab.OutageLength) string { return l.Text("\u202f") }, "cause": describeOutageFault, "lasts": lasts, "json": toJSON, "fields": makeFields,
 		"noise": func(o lab.Outage) bool { return o.Duration < noise },
 		"both":  func(p *plot, t timeline) map[string]any { return map[string]any{"Plot": p, "Time": t} },
-	}).ParseFS(pageFiles, "page/*.html")
+	}).Funcs(clock{}.templateFuncs()).ParseFS(pageFiles, "page/*.html")
 }
 
 // writeHTML draws the page with as much as fits.
@@ -54,6 +54,8 @@ func writeHTML(w io.Writer, s *saved) error {
 	if err != nil {
 		return err
 	}
+	t.Funcs(s.clock.templateFuncs())
+	s = s.fitDisaster()
 	show := room{dots: 24000, commands: 500, output: 500_000, each: 8000, rows: 500}
 	for {
 		p, err := newPage(s, show)
@@ -81,11 +83,12 @@ type page struct {
 	Data     data
 	Name     string
 	Sentence string
+	Brief    *brief // nil unless it is a game day
 	Failed   failures
 	Faults   []faultRow
 	Probes   []probeRow
 	Writes   string // what became of them
-	Met      int    // expectations
+	Met      string // how many expectations
 	Drill    *lab.Drill
 	Found    []lab.Finding
 	FoundCut int
@@ -142,24 +145,24 @@ func newPage(s *saved, show room) (*page, error) {
 		EnvKeys: slices.Sorted(maps.Keys(r.Environment)), Beside: append(slices.Clone(s.Files), FileJSON, FileMarkdown, FileJUnit)}
 	p.Name = cmp.Or(oneLine(r.Title), oneLine(r.Drill), "Unnamed run")
 	p.Sentence = headline(r)
-	if _, rest, ok := strings.Cut(p.Sentence, ": "); ok {
+	if r.GameDay != nil {
+		p.Sentence = summarizeGameDay(r)
+	} else if _, rest, ok := strings.Cut(p.Sentence, ": "); ok {
 		p.Sentence = rest // the page's first line has the drill and its duration
 	}
 	if s.Info != nil && len(s.Info.Command) > 0 {
 		p.Called = command(s.Info.Command)
 	}
 	p.Failed = newFailures(s)
-	if p.Probes = probeRows(r); r.Ops > 0 || p.Probes == nil {
+	p.Brief = newBrief(r)
+	p.Probes = probeRows(r)
+	if !hasOnlyDisaster(r) && (r.Ops > 0 || p.Probes == nil) {
 		p.Faults = p.faultRows()
 	}
 	if r.Ops > 0 {
 		p.Writes = writesText(r)
 	}
-	for _, e := range r.Expect {
-		if e.Verdict == lab.Pass {
-			p.Met++
-		}
-	}
+	p.Met = countMet(r.Expect)
 	p.Cut = append(p.Cut, s.Unread...)
 
 	p.Found = allFindings(r)
@@ -178,6 +181,20 @@ func newPage(s *saved, show room) (*page, error) {
 	p.story(show)
 	p.Data = newData(p)
 	return p, nil
+}
+
+// countMet leaves skipped expectations out of the total, because they can't be met.
+func countMet(all []lab.ExpectReport) string {
+	count := map[lab.Verdict]int{}
+	for _, e := range all {
+		count[e.Verdict]++
+	}
+	skipped := count[lab.Skipped]
+	text := fmt.Sprintf("%d of %s met", count[lab.Pass], lab.Counted(len(all)-skipped, "expectation"))
+	if skipped > 0 {
+		text += fmt.Sprintf("; %d more skipped", skipped)
+	}
+	return text
 }
 
 func (p *page) steps(show room) {
@@ -229,7 +246,7 @@ func (p *page) commands(show room) {
 		g := &p.Commands[len(p.Commands)-1]
 		g.Rows = append(g.Rows, row)
 		g.Open = g.Open || !c.Well()
-		fmt.Fprintf(&shell, "# %s at %s, %s\n%s\n", c.Host, formatDuration(c.T), c.Ended(), c.Line)
+		fmt.Fprintf(&shell, "# %s at %s, %s\n%s\n", c.Host, p.clock.format(c.T), c.Ended(), c.Line)
 	}
 	p.Shell = shell.String()
 	if n := len(all) - shown; n > 0 {
@@ -331,14 +348,6 @@ func toJSON(v any) (string, error) {
 
 // lasts tells that a time is the end of something that has not ended.
 func lasts(v float64) bool { return v >= ongoing }
-
-// formatTime is a time in the run, on a ruler: always seconds.
-func formatTime(v float64) string {
-	if lasts(v) {
-		return "now"
-	}
-	return fmt.Sprintf("%.2f\u202fs", v)
-}
 
 // formatCSS is a time as style sheets read it. What lasts grows with the page's --live.
 func formatCSS(v float64) template.CSS {

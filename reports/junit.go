@@ -117,7 +117,7 @@ func writeJUnit(w io.Writer, s *saved) error {
 		found := ""
 		if e.Verdict == lab.Fail {
 			for _, f := range findingsFor(e, allFindings(r)) {
-				found += findingText(f) + "\n"
+				found += findingText(r, f) + "\n"
 			}
 		}
 		c.end(e.Verdict, "measured: "+e.Measured, cmp.Or(found, e.Text+": measured "+e.Measured))
@@ -161,6 +161,9 @@ func writeJUnit(w io.Writer, s *saved) error {
 		property("recovery_s", "%g", *g.RecoverySeconds)
 		property("data_loss", "%s", g.DescribeDataLoss())
 		property("accepted", "%s", strings.Join(nameMistakes(r, true), ","))
+	}
+	if r.NoWritesTotal != nil {
+		property("write_outage_total_s", "%g", r.NoWritesTotal.AtLeast)
 	}
 	if r.WriteOutage != nil {
 		property("write_outage_s", "%g", *r.WriteOutage)
@@ -245,13 +248,13 @@ func findingsFor(e lab.ExpectReport, all []lab.Finding) []lab.Finding {
 	return out
 }
 
-func findingText(f lab.Finding) string {
+func findingText(r *lab.Report, f lab.Finding) string {
 	s := f.Judge + ": " + f.What
 	if f.Key != "" && !strings.Contains(f.What, f.Key) {
 		s += ", key " + f.Key
 	}
 	if f.At > 0 {
-		s += fmt.Sprintf(", at %.3fs", f.At)
+		s += ", at " + clockOf(r).formatDecimal(f.At, 3) + "s"
 	}
 	return oneLine(s)
 }

@@ -215,14 +215,14 @@ func (s *saved) sit(l *lane, w period) {
 	}
 }
 
-// brief is how long a reason, in seconds, may last that is left out if another one
+// briefReason is how long a reason, in seconds, may last that is left out if another one
 // follows. An API server that starts has many.
-const brief = 1.0
+const briefReason = 1.0
 
 func (l *lane) join(w period) {
 	if n := len(l.Periods); n > 0 {
 		last := &l.Periods[n-1]
-		if w.State == lab.StateNotReady && last.State == w.State && last.To-last.From < brief {
+		if w.State == lab.StateNotReady && last.State == w.State && last.To-last.From < briefReason {
 			last.Detail = w.Detail
 		}
 		if last.State == w.State && last.Detail == w.Detail && last.Term == w.Term && last.To == w.From {
@@ -287,6 +287,19 @@ type reign struct {
 	T      float64
 	Member string
 	Term   uint64
+}
+
+// findEnd returns when the leader was last seen in office.
+func (r reign) findEnd(lanes []lane) float64 {
+	end := r.T
+	for _, l := range lanes {
+		for _, w := range l.Periods {
+			if l.Name == r.Member && w.State == "leader" && w.Term == r.Term {
+				end = max(end, w.To)
+			}
+		}
+	}
+	return end
 }
 
 // findReigns lists the leaders, in order. One that was killed at once may be known from

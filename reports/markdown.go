@@ -67,7 +67,7 @@ func writeMarkdown(w io.Writer, s *saved, commands int) error {
 	if r.Why != "" {
 		fmt.Fprintf(&b, "%s\n\n", md(r.Why))
 	}
-	if r.Verdict != lab.Skipped {
+	if r.Verdict != lab.Skipped && r.GameDay == nil {
 		mdRow(&b, "Drill", "Driver", "Seed", "No writes", "Lost writes", "Unknown", "Linearizable", "Time")
 		mdRow(&b, "---", "---", "--:", "--:", "--:", "--:", "---", "--:")
 		outage := r.NoWrites.Text(" ")
@@ -79,9 +79,15 @@ func writeMarkdown(w io.Writer, s *saved, commands int) error {
 		}
 		mdRow(&b, md(r.Drill), md(r.Driver), fmt.Sprint(r.Seed), outage, lostText(r), lab.FormatCount(r.UnknownWrites), md(r.Linearizable), lab.FormatSeconds(r.Duration, " "))
 		b.WriteByte('\n')
+		if total := describeTotalOutage(r); total != "" {
+			fmt.Fprintf(&b, "No writes for %s.\n\n", total)
+		}
 	}
-	for _, f := range slices.Concat(listFacts(r), listMilestones(r)) {
+	for _, f := range slices.Concat(newBrief(r).listFacts(), listFacts(r), listMilestones(r)) {
 		fmt.Fprintf(&b, "**%s**: %s\n\n", md(f.Label), md(f.Text))
+	}
+	if solution := findSolution(r); solution != "" {
+		b.WriteString("### A solution\n\n" + fence(solution, "sh"))
 	}
 	if len(r.Predictions) > 0 {
 		b.WriteString("### Predictions\n\n")
@@ -126,7 +132,8 @@ func writeMarkdown(w io.Writer, s *saved, commands int) error {
 		row("---", "---", "--:", "--:", "---")
 		shown := chooseOutages(r.Outages, 50)
 		for _, o := range shown {
-			row(systemName(o.Of), md(o.Kind), lab.FormatSeconds(o.Start, " "), lab.FormatSeconds(o.Duration, " "), md(strings.TrimPrefix(strings.TrimPrefix(describeOutageFault(o), ", "), "during ")))
+			row(systemName(o.Of), md(o.Kind), s.clock.formatWithGap(o.Start, " "), lab.FormatSeconds(o.Duration, " "),
+				md(strings.TrimPrefix(strings.TrimPrefix(describeOutageFault(o), ", "), "during ")))
 		}
 		if n := len(r.Outages) - len(shown); n > 0 {
 			row("", "…", "", "", lab.Counted(n, "short one")+" not shown")
@@ -147,7 +154,7 @@ func writeMarkdown(w io.Writer, s *saved, commands int) error {
 			if st.Verdict != lab.Pass {
 				reason = st.Reason
 			}
-			at, took := lab.FormatSeconds(st.Start, " "), lab.FormatSeconds(st.Duration, " ")
+			at, took := s.clock.formatWithGap(st.Start, " "), lab.FormatSeconds(st.Duration, " ")
 			if st.Verdict == "" {
 				at, took = "", ""
 			}
@@ -161,7 +168,7 @@ func writeMarkdown(w io.Writer, s *saved, commands int) error {
 	if all := allFindings(r); len(all) > 0 {
 		b.WriteString("### Findings\n\n")
 		for _, f := range all[:min(len(all), 20)] {
-			fmt.Fprintf(&b, "- %s\n", md(findingText(f)))
+			fmt.Fprintf(&b, "- %s\n", md(findingText(r, f)))
 		}
 		if n := len(all) - 20; n > 0 {
 			fmt.Fprintf(&b, "- and %s more\n", lab.FormatCount(n))

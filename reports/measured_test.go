@@ -35,6 +35,15 @@ func measured(t *testing.T, d *lab.Drill, probes ...int) (text string, files map
 			s.ops = append(s.ops, op)
 		}
 	}
+	text, files = s.judgeAndDraw(t)
+	for n, text := range files {
+		files[n] = strings.NewReplacer("\u202f", "", " s", "s", " ms", "ms").Replace(text)
+	}
+	return text, files
+}
+
+func (s *sample) judgeAndDraw(t *testing.T) (text string, files map[string]string) {
+	t.Helper()
 	dir := s.save(t)
 	var err error
 	if s.report, err = judge.ReadRun(dir).Judge(t.Context()); err != nil {
@@ -47,11 +56,7 @@ func measured(t *testing.T, d *lab.Drill, probes ...int) (text string, files map
 	if err := Text(&b, s.report, dir, Options{}); err != nil {
 		t.Fatal(err)
 	}
-	files = readReports(t, dir)
-	for n, text := range files {
-		files[n] = strings.NewReplacer("\u202f", "", " s", "s", " ms", "ms").Replace(text)
-	}
-	return b.String(), files
+	return b.String(), readReports(t, dir)
 }
 
 func theLoad(expect string) *lab.Drill {
@@ -63,7 +68,7 @@ func theLoad(expect string) *lab.Drill {
 func TestOneLength(t *testing.T) {
 	text, files := measured(t, theLoad("outage.dead < 1s"), lab.ClientWriteProbe, lab.ClientReadProbe)
 	for place, want := range map[string][]string{
-		text:                {"FAIL  outage.dead < 1s: 4.57s", "crash m1      4.57s  under 20ms     1s"},
+		text:                {"FAIL  outage.dead < 1s: 4.57s", "crash m1      4.57s  under 20ms     1s", "5.58s in total, in one gap"},
 		files[FileJSON]:     {`"measured": "4.57s"`, `"at_least_s": 4.57`, `"duration_s": 4.57`},
 		files[FileMarkdown]: {"| `outage.dead < 1s` | 4.57s |", "| write | 3.00s | 4.57s | dead, 5.58s with the time before |", "| 5.58s ± 20ms |"},
 		files[FileJUnit]:    {`message="measured: 4.57s"`},

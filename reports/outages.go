@@ -81,6 +81,8 @@ type faultRow struct {
 	Leader float64 // seconds until another member led; 0 = that did not happen
 	Wanted string  // the step that checks for the outage, if it was intended
 	Share  float64 // of the limit that was used, in percent
+
+	Total *lab.OutageLength // of the times without writes; nil unless there were several
 }
 
 // settle is how long after the healing of a fault, in seconds, an election is
@@ -89,9 +91,15 @@ const settle = 1.0
 
 func (p *page) faultRows() []faultRow {
 	var out []faultRow
-	leaders := findReigns(p.lanes())
+	lanes := p.lanes()
 	for _, o := range faultOutages(p.Report) {
 		row := faultRow{faultOutage: o, Start: -1}
+		outages := slices.DeleteFunc(slices.Clone(p.Report.Outages), func(x lab.Outage) bool {
+			return x.Kind != "write" || x.Of != o.Of || oneLine(x.During+x.After) != o.Name
+		})
+		if total, gaps := lab.SumWriteOutages(outages, o.Writes); gaps > 1 {
+			row.Total = total
+		}
 		for _, f := range p.Report.Faults {
 			if oneLine(f.Name) != o.Name || f.Reset {
 				continue
@@ -107,9 +115,7 @@ func (p *page) faultRows() []faultRow {
 			if i := slices.IndexFunc(p.Report.Faults, func(newer lab.FaultReport) bool { return newer.Start > f.Start+settle }); i >= 0 {
 				end = min(end, p.Report.Faults[i].Start)
 			}
-			if i := slices.IndexFunc(leaders, func(l reign) bool { return l.T > f.Start }); i > 0 && leaders[i].T <= end {
-				row.Leader = max(row.Leader, leaders[i].T-f.Start)
-			}
+			row.Leader = max(row.Leader, measureElection(lanes, outages, f.Start, end))
 		}
 		if limit, err := time.ParseDuration(row.Limit); err == nil && limit > 0 && row.Writes != nil {
 			row.Share = min(100, row.Writes.AtLeast/limit.Seconds()*100)
@@ -120,6 +126,37 @@ func (p *page) faultRows() []faultRow {
 		out = append(out, row)
 	}
 	return out
+}
+
+// measureElection says how long after the start of a fault a new leader had taken over; 0 if none had by the end.
+// A member that is stopped hands its leadership over, also when the quorum goes with it. So a leader that was
+// gone before writes came back doesn't count.
+func measureElection(lanes []lane, outages []lab.Outage, start, end float64) float64 {
+	var longest lab.Outage
+	for _, o := range outages {
+		if o.End > start && o.Start < end && o.Duration > longest.Duration {
+			longest = o
+		}
+	}
+	for i, leader := range findReigns(lanes) {
+		isNew := i > 0 && leader.T > start && leader.T <= end
+		if isNew && leader.findEnd(lanes)+settle >= longest.End {
+			return leader.T - start
+		}
+	}
+	return 0
+}
+
+// describeTotalOutage is empty if no write outage was seen.
+func describeTotalOutage(r *lab.Report) string {
+	total, gaps := lab.SumWriteOutages(r.Outages, r.NoWrites)
+	switch gaps {
+	case 0:
+		return ""
+	case 1:
+		return total.String() + " in total, in one gap"
+	}
+	return fmt.Sprintf("%s in total; the longest of %s was %s", total, lab.Counted(gaps, "gap"), r.NoWrites)
 }
 
 // wantedOutage names the step that passed because writes were refused while a

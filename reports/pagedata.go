@@ -21,6 +21,7 @@ type data struct {
 	Load    *dataLoad    `json:"load"`
 	Stops   []float64    `json:"stops"` // moments worth jumping to
 	Start   float64      `json:"start"` // the moment to show first
+	Zero    float64      `json:"zero"`  // see clock
 }
 
 type dataMember struct {
@@ -95,6 +96,7 @@ func newData(p *page) data {
 			d.Stops = append(d.Stops, s.Start)
 		}
 	}
+	d.Zero = p.clock.zero
 	d.Asked = p.findAsked()
 	for _, o := range p.Report.Outages {
 		if o.Duration >= noise {

@@ -29,6 +29,10 @@ type saved struct {
 	End    float64                 // seconds: of whatever was last; ongoing if that is still to come
 	Now    float64                 // how long a run has lasted that is not over, in seconds; else 0
 	counts *counts                 // what its clients were answered
+
+	clock clock
+	// onlyProbeWrites says that the clients only read, as in a game day.
+	onlyProbeWrites bool
 }
 
 // ongoing is the end of what has not ended, in seconds.
@@ -39,6 +43,8 @@ func (s *saved) Running() bool { return s.Now > 0 }
 
 func newSaved(dir string, run *judge.Run, r *lab.Report) *saved {
 	s := &saved{dir: dir, Report: cleanReport(r), Events: scrub(run.Events), Asked: run.Requests(), End: max(r.Duration, run.End())}
+	s.clock = clockOf(r)
+	s.onlyProbeWrites = !s.hasClientWrites()
 	s.unread(fileEvents, run.EventsError)
 	s.unread(filepath.Base(lab.FindHistory(filepath.Join(dir, fileHistory))), run.HistoryError)
 	for _, e := range s.Events {
@@ -151,13 +157,23 @@ func (s *saved) window() (from, to float64) {
 }
 
 // clients are the operations of the drill's clients. The probes, which measure outages
-// beside the load, would drown what they measure.
+// beside the load, would drown what they measure. The write probe is among them if nothing else writes.
 func (s *saved) clients(yield func(judge.Request) bool) {
 	for op := range s.Asked {
-		if op.Client > 0 && !yield(op) {
+		isDrawn := op.Client > 0 || s.onlyProbeWrites && op.Client == lab.ClientWriteProbe
+		if isDrawn && !yield(op) {
 			return
 		}
 	}
+}
+
+func (s *saved) hasClientWrites() bool {
+	for op := range s.Asked {
+		if op.Client > 0 && op.Write {
+			return true
+		}
+	}
+	return false
 }
 
 func (s *saved) hasClients() bool {

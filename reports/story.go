@@ -27,6 +27,7 @@ type Story struct {
 	told    time.Time // when the last event came
 	t       float64   // its time
 	live    bool      // a status line is on the screen
+	clock   clock
 	run     *lab.RunInfo
 	steps   map[string]*runningStep
 	current string   // the step that began last
@@ -190,6 +191,9 @@ func (s *Story) tell(e lab.Event) {
 // milestone leaves the screen to whoever repairs.
 func (s *Story) milestone(e lab.Event) {
 	switch e.Name {
+	case lab.MilestoneDisaster:
+		s.clock.zero = e.T
+		s.aside(e.T, "the disaster begins; times now count from here")
 	case lab.MilestoneHandover:
 		s.wipe()
 		s.asking = true
@@ -214,7 +218,7 @@ func (s *Story) facts() {
 	out := []string{s.run.Driver + " lab"}
 	if d := s.run.Drill; d != nil {
 		target := d.Cluster.Target()
-		out[0] = cmp.Or(target.Adopt.Name, out[0])
+		out[0] = cmp.Or(s.run.Environment[lab.ClusterName], target.Adopt.Name, out[0])
 		if !target.CanWrite {
 			out[0] += " (read-only)"
 		}

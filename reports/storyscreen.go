@@ -30,7 +30,8 @@ func (s *Story) line(v lab.Verdict, t float64, index, kind, text string, took fl
 	if text = shorten(text, room); tail != "" {
 		text = fmt.Sprintf("%-*s%s", room, text, tail)
 	}
-	fmt.Fprintf(s.w, " %s %6.1fs %3s  %s\n", s.o.paint(fmt.Sprintf("%-5s", verdictWord(v)), verdictWord(v)), t, index, text)
+	verdict := s.o.paint(fmt.Sprintf("%-5s", verdictWord(v)), verdictWord(v))
+	fmt.Fprintf(s.w, " %s %6ss %3s  %s\n", verdict, s.clock.formatDecimal(t, 1), index, text)
 }
 
 // detail prints what happens within a step, with -v.
@@ -46,7 +47,7 @@ func (s *Story) aside(t float64, format string, args ...any) {
 	for i, l := range wrap(fmt.Sprintf(format, args...), max(40, s.o.width()-textAt)) {
 		at := ""
 		if i == 0 {
-			at = fmt.Sprintf("       %6.1fs", t)
+			at = fmt.Sprintf("       %6ss", s.clock.formatDecimal(t, 1))
 		}
 		fmt.Fprintf(s.w, "%s\n", s.o.paint(fmt.Sprintf("%-*s%s", textAt, at, l), "faint"))
 	}
@@ -76,7 +77,7 @@ func (s *Story) draw(now float64) {
 	if st := s.steps[s.current]; st != nil {
 		what = title(s.current, st.kind, st.describe(false))
 	}
-	parts := []string{fmt.Sprintf(" ...   %6.1fs  %s", now, oneLine(what))}
+	parts := []string{fmt.Sprintf(" ...   %6ss  %s", s.clock.formatDecimal(now, 1), oneLine(what))}
 	if s.since >= 0 && !s.ended {
 		parts = append(parts, s.o.paint(fmt.Sprintf("no leader for %.1fs", now-s.since), "FAIL"))
 	}

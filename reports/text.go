@@ -77,6 +77,7 @@ func Text(w io.Writer, r *lab.Report, dir string, o Options) error {
 			b.WriteString("  " + l + "\n")
 		}
 	}
+	writeFacts(&b, newBrief(r).listFacts(), o)
 	writeFacts(&b, listFacts(r), o)
 	writeFacts(&b, listMilestones(r), o)
 	if len(nameMistakes(r, false)) == 0 || r.GameDay.RecoverySeconds != nil { // otherwise the rest are symptoms
@@ -85,7 +86,14 @@ func Text(w io.Writer, r *lab.Report, dir string, o Options) error {
 	writeFaults(&b, r)
 	writeApps(&b, r, o)
 	if r.Ops > 0 {
-		fmt.Fprintf(&b, "\n  %s\n", writesText(r))
+		b.WriteByte('\n')
+		if total := describeTotalOutage(r); total != "" && r.GameDay == nil {
+			fmt.Fprintf(&b, "  No writes for %s.\n", total)
+		}
+		fmt.Fprintf(&b, "  %s\n", writesText(r))
+	}
+	if solution := findSolution(r); solution != "" {
+		b.WriteString("\nA solution:\n\n" + solution)
 	}
 	writeExercises(&b, r, o)
 	writePredictions(&b, r, o)
@@ -194,7 +202,7 @@ func writeFailures(b *strings.Builder, r *lab.Report, o Options) {
 	}
 	var found []string
 	for _, f := range allFindings(r) {
-		found = append(found, findingText(f))
+		found = append(found, findingText(r, f))
 	}
 	writeList(b, "Found", found, o)
 }
@@ -223,7 +231,7 @@ func writeMore(b *strings.Builder, n int) {
 // while it was active or just healed, and the limit that the drill sets. If the clients
 // use Kubernetes, etcd has a row of its own.
 func writeFaults(b *strings.Builder, r *lab.Report) {
-	if len(r.Faults) == 0 || r.Ops == 0 && len(r.Probes) > 0 {
+	if len(r.Faults) == 0 || hasOnlyDisaster(r) || r.Ops == 0 && len(r.Probes) > 0 {
 		return
 	}
 	if r.Ops == 0 {
@@ -276,6 +284,9 @@ func measuredText(p lab.Prediction) string {
 // writesText says what became of the clients' writes, and whether answers were
 // consistent.
 func writesText(r *lab.Report) string {
+	if r.GameDay != nil {
+		return describeTestWrites(r)
+	}
 	lost := "lost writes not counted"
 	if r.LostWrites != nil {
 		lost = lab.FormatCount(*r.LostWrites) + " lost"
@@ -325,7 +336,7 @@ func suggestCommand(r *lab.Report) string {
 // Summary prints a table of several runs and how many ended how; skips are
 // counted apart, since they say nothing about a cluster.
 func Summary(w io.Writer, rs []*lab.Report) error {
-	table := [][]string{{"DRILL", "DRIVER", "VERDICT", "NO WRITES", "LOST", "TIME"}}
+	table := [][]string{{"DRILL", "DRIVER", "VERDICT", "NO WRITES", "IN TOTAL", "LOST", "TIME"}}
 	count := map[lab.Verdict]int{}
 	left := 0
 	var begin, end time.Time // runs side by side share this time
@@ -340,7 +351,10 @@ func Summary(w io.Writer, rs []*lab.Report) error {
 		if at := r.Started.Add(time.Duration(r.Duration * 1e9)); at.After(end) {
 			end = at
 		}
-		outage, lost := "-", "-"
+		outage, total, lost := "-", "-", "-"
+		if sum, _ := lab.SumWriteOutages(r.Outages, r.NoWrites); sum != nil {
+			total = sum.String()
+		}
 		if r.Verdict != lab.Skipped {
 			outage = r.NoWrites.String()
 		}
@@ -354,13 +368,13 @@ func Summary(w io.Writer, rs []*lab.Report) error {
 		if len(r.Left) > 0 {
 			verdict += " (left behind)"
 		}
-		table = append(table, []string{oneLine(r.Drill), oneLine(r.Driver), verdict, outage, lost, formatDuration(r.Duration)})
+		table = append(table, []string{oneLine(r.Drill), oneLine(r.Driver), verdict, outage, total, lost, formatDuration(r.Duration)})
 		if r.Verdict != lab.Pass {
 			reasons = append(reasons, fmt.Sprintf("%s: %s: %s", verdict, oneLine(cmp.Or(r.Drill, "drill")), oneLine(r.Reason)))
 		}
 	}
 	var b strings.Builder
-	columns(&b, table, 3)
+	columns(&b, table, 4)
 	if len(reasons) > 0 {
 		b.WriteByte('\n')
 	}

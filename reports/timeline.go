@@ -104,7 +104,7 @@ func newTimeline(s *saved, show room, cut *[]string) timeline {
 	t := timeline{End: s.End, Running: s.Running(), Lanes: s.lanes(), Beside: append(s.kubeLanes(), s.appLanes()...)}
 	t.From, t.To = s.window()
 	t.From, t.To = roundMillis(t.From), roundMillis(t.To)
-	t.Ticks = ticks(t.From, t.To)
+	t.Ticks = s.clock.ticks(t.From, t.To)
 	t.pins(s)
 	t.bars(s, show)
 	for _, lanes := range [][]lane{t.Lanes, t.Beside} {
@@ -112,7 +112,8 @@ func newTimeline(s *saved, show room, cut *[]string) timeline {
 			l := &lanes[i]
 			if n := len(l.Periods) - show.rows; n > 0 {
 				l.Periods = l.Periods[:show.rows]
-				*cut = append(*cut, fmt.Sprintf("%s: %s left out after %s", l, lab.Counted(n, "change"), formatDuration(l.Periods[show.rows-1].To)))
+				last := s.clock.format(l.Periods[show.rows-1].To)
+				*cut = append(*cut, fmt.Sprintf("%s: %s left out after %s", l, lab.Counted(n, "change"), last))
 			}
 		}
 	}
@@ -130,6 +131,9 @@ func newTimeline(s *saved, show room, cut *[]string) timeline {
 	t.strips(s)
 	t.quantiles()
 	t.rates()
+	if t.Rates != nil && s.onlyProbeWrites {
+		t.Rates.Note = "reads stacked on the writes of the outage probe"
+	}
 	for i, b := range t.series.Buckets {
 		t.Table = append(t.Table, tableRow{t.series.From + float64(i)*t.series.Width, b})
 	}
@@ -145,8 +149,8 @@ func ticks(from, to float64) []tick {
 		}
 	}
 	var out []tick
-	for n := math.Ceil(from / step); n*step < to; n++ {
-		v := n * step
+	for n := int(math.Ceil(from / step)); float64(n)*step < to; n++ {
+		v := float64(n) * step
 		text := strconv.FormatFloat(math.Round(v*10)/10, 'f', -1, 64) + "\u202fs"
 		if step >= 60 {
 			text = fmt.Sprintf("%.0f\u202fmin", v/60)
@@ -164,7 +168,8 @@ func (t *timeline) pins(s *saved) {
 			continue
 		}
 		p := pin{T: st.Start, Index: oneLine(st.Index), Name: shorten(oneLine(st.Name), 14), Kind: st.Kind, Verdict: st.Verdict,
-			Text: fmt.Sprintf("step %s, %s: %s at %s", oneLine(st.Index), title(st.Kind, st.Name, st.Selector), verdictWord(st.Verdict), formatDuration(st.Start))}
+			Text: fmt.Sprintf("step %s, %s: %s at %s", oneLine(st.Index), title(st.Kind, st.Name, st.Selector),
+				verdictWord(st.Verdict), s.clock.format(st.Start))}
 		if st.Kind == "heal" || st.Kind == "ask" || p.Name == "" {
 			p.Name = st.Kind
 		}
@@ -206,14 +211,14 @@ func (t *timeline) pack(s *saved, show room, gap float64) {
 		if f.Healed != nil {
 			b.B = *f.Healed
 		}
-		said := []string{fmt.Sprintf("injected at %s", formatDuration(f.Start))}
+		said := []string{fmt.Sprintf("injected at %s", s.clock.format(f.Start))}
 		for _, m := range []struct {
 			t  *float64
 			at string
 			no string
 		}{{f.Active, "active at ", "no effect"}, {f.Heal, "healing from ", "never healed"}, {f.Healed, "healed at ", "never healed"}} {
 			if m.t != nil {
-				said = append(said, m.at+formatDuration(*m.t))
+				said = append(said, m.at+s.clock.format(*m.t))
 			} else if !s.Running() {
 				said = append(said, m.no)
 			}

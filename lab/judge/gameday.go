@@ -41,47 +41,16 @@ func (c *evaluation) readGameDay(events []lab.Event) *lab.GameDayReport {
 	g := &lab.GameDayReport{Acceptance: *events[judged].Acceptance}
 	g.Mistakes = append(append([]lab.Mistake{}, g.Mistakes...), c.findMistakes(g.Acceptance)...)
 
-	began := events[struck].T
-	add := func(at float64, what string) {
-		g.Timeline = append(g.Timeline, lab.Milestone{Seconds: at - began, What: what})
-	}
-
-	for _, e := range events {
-		if e.Kind != lab.EventMilestone {
-			continue
-		}
-		switch e.Name {
-		case lab.MilestoneHeld:
-			g.HeldSeconds = e.Seconds
-			continue
-		case lab.MilestoneAdvice:
-			g.Advice = e.Text
-			continue
-		case lab.MilestoneHint:
-			g.Hints++
-		case lab.MilestoneNoticed:
-			g.NoticedSeconds = cmp.Or(g.NoticedSeconds, new(e.T-e.Seconds-began))
-		}
-		add(e.T-e.Seconds, e.Text)
-	}
-
-	for _, a := range c.alerts {
-		add(began+a.Fired, "alert "+a.Name+" fired")
-		if a.Resolved != nil {
-			add(began+*a.Resolved, "alert "+a.Name+" resolved")
-		}
-	}
-	for _, o := range slices.Backward(c.outages.List) {
-		if o.Kind == "write" && !o.Open && o.End > began {
-			add(o.End, "writes were back")
-			break
-		}
-	}
+	g.DisasterAt = events[struck].T
+	readMilestones(g, events[:judged])
+	c.addObservations(g)
 	if !g.HealthyAt.IsZero() {
-		healthy := g.HealthyAt.Sub(c.story.started).Seconds()
-		g.RecoverySeconds = new(healthy - began)
 		g.DataLoss = c.measureDataLoss(g.Acceptance)
-		add(healthy, "the cluster was healthy")
+	}
+	if !g.HealthyAt.IsZero() && !isLeftInEffect(g) {
+		healthy := g.HealthyAt.Sub(c.story.started).Seconds()
+		g.RecoverySeconds = new(healthy - g.DisasterAt)
+		addMilestone(g, healthy, "the cluster was healthy")
 	}
 	slices.SortStableFunc(g.Timeline, func(a, b lab.Milestone) int { return cmp.Compare(a.Seconds, b.Seconds) })
 	return g
@@ -148,8 +117,10 @@ func (c *evaluation) weighRevisionBack() (string, lab.Verdict) {
 func (c *evaluation) measureObjective(e lab.Expect) (string, lab.Verdict) {
 	g := c.gameDay
 	switch {
-	case g == nil || g.RecoverySeconds == nil:
+	case g == nil || g.HealthyAt.IsZero():
 		return "the cluster was not proved to have recovered", lab.Error
+	case e.Term == "rto" && isLeftInEffect(g):
+		return "the disaster was never repaired", lab.Fail
 	case e.Term == "rto":
 		return lab.FormatSeconds(*g.RecoverySeconds, ""), compare(e, *g.RecoverySeconds)
 	case g.DataLoss == nil:

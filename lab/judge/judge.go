@@ -205,6 +205,7 @@ func (c *evaluation) report() *lab.Report {
 		rep.Restores = append(rep.Restores, r.evidence)
 	}
 	rep.LongestOutages = c.outages.Longest
+	rep.NoWritesTotal, _ = lab.SumWriteOutages(rep.Outages, rep.NoWrites)
 	if rep.NoWrites != nil || rep.NoReads != nil {
 		rep.Resolution = s.resolution().Seconds()
 	}

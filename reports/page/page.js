@@ -36,6 +36,7 @@ let now = D.start, t0 = D.from, t1 = D.to, playing = false, before = 0;
 let edge = false; // playing has come to what happens now
 const clamp = (v, a, b) => Math.min(b, Math.max(a, v));
 const secs = v => v.toFixed(2) + '\u202fs';
+const zero = D.zero; // a game day counts from its disaster
 const put = (id, text, small, hot) => {
   const e = $(id);
   e.textContent = text;
@@ -71,7 +72,7 @@ function stateAt(t) {
 function show() {
   const s = stateAt(now);
   section.style.setProperty('--now', now.toFixed(4));
-  $('clock').textContent = secs(now);
+  $('clock').textContent = (zero && now >= zero ? '+' : '') + secs(now - zero);
   scrub.value = now;
   const members = s.up.length + s.down.length;
   const leader = s.leader ? s.leader.name : members ? 'none' : '–';
@@ -92,7 +93,7 @@ function show() {
   const p = s.step;
   put('s-step', p ? p.i + '  ' + p.text : 'before the first step', p ? (now > p.b ? '(' + p.v + ') ' : '') + p.why : '', p && now > p.b && p.v !== 'ok');
   $('s-step').title = $('s-step').textContent;
-  scrub.setAttribute('aria-valuetext', now.toFixed(2) + ' seconds, leader ' + leader + (o ? ', no ' + o.kind + 's' : '') + (p ? ', step ' + p.i : ''));
+  scrub.setAttribute('aria-valuetext', (now - zero).toFixed(2) + ' seconds, leader ' + leader + (o ? ', no ' + o.kind + 's' : '') + (p ? ', step ' + p.i : ''));
 }
 
 function go(t, quiet) {
@@ -120,11 +121,11 @@ function view() {
   const step = [0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 30, 60, 120, 300, 600, 1800, 3600].find(s => (t1 - t0) / s * 64 <= width) || 3600;
   for (const a of tl.querySelectorAll('.axis .trk')) {
     a.textContent = '';
-    for (let n = Math.ceil(t0 / step - 1e-9); n * step <= t1; n++) {
-      const e = document.createElement('span'), v = n * step;
+    for (let n = Math.ceil((t0 - zero) / step - 1e-9); zero + n * step <= t1; n++) {
+      const e = document.createElement('span'), shown = n * step, v = zero + shown;
       if ((v - t0) / (t1 - t0) * width < 14 || (t1 - v) / (t1 - t0) * width < 14) continue;
       e.style.setProperty('--a', v.toFixed(4));
-      e.textContent = step >= 60 ? v / 60 + '\u202fmin' : +v.toFixed(2) + '\u202fs';
+      e.textContent = step >= 60 ? shown / 60 + '\u202fmin' : +shown.toFixed(2) + '\u202fs';
       a.appendChild(e);
     }
   }
