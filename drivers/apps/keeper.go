@@ -145,7 +145,7 @@ func awaitEnd(over <-chan os.Signal) (hadDocker bool) {
 			ended = true
 		case <-time.After(pause):
 		}
-		pids, _ := listDescendants(os.Getpid())
+		pids, _ := process.ListDescendants(os.Getpid())
 		hadDocker = hadDocker || runsDocker(pids)
 	}
 	return hadDocker
@@ -172,7 +172,7 @@ func endDescendants(group int, empty <-chan struct{}) {
 	signals := []syscall.Signal{syscall.SIGTERM, syscall.SIGCONT}
 	patience := 3 * time.Second
 	for {
-		pids, _ := listDescendants(os.Getpid())
+		pids, _ := process.ListDescendants(os.Getpid())
 		if !hasReaper {
 			pids = append(pids, -group) // for orphans
 		}
@@ -189,14 +189,4 @@ func endDescendants(group int, empty <-chan struct{}) {
 			patience = 50 * time.Millisecond
 		}
 	}
-}
-
-func listDescendants(roots ...int) ([]int, error) {
-	children, err := listChildren()
-	var out []int
-	for next := roots; len(next) > 0; next = next[1:] {
-		out = append(out, children[next[0]]...)
-		next = append(next, children[next[0]]...)
-	}
-	return out, err
 }

@@ -10,6 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/process"
 )
 
 // reach is where a signal to an application goes.
@@ -23,7 +24,7 @@ type reach struct {
 // such as the database of a manager, unless that talks to etcd itself.
 func (a *app) findReach(k *keeper) reach {
 	r := reach{groups: []int{k.pid}, engine: containers{env: a.environ(), since: a.set.Journal.Start()}}
-	pids, _ := listDescendants(k.cmd.Process.Pid)
+	pids, _ := process.ListDescendants(k.cmd.Process.Pid)
 	for _, pid := range pids {
 		group, err := unix.Getpgid(pid)
 		if err != nil || group == k.cmd.Process.Pid || slices.Contains(r.groups, group) {

@@ -224,7 +224,7 @@ func (s *service) listProcesses() ([]int, error) {
 		roots = append(roots, k.cmd.Process.Pid)
 	}
 	s.mu.Unlock()
-	return listDescendants(roots...)
+	return process.ListDescendants(roots...)
 }
 
 func (s *service) close() {

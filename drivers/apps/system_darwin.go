@@ -2,7 +2,6 @@ package apps
 
 import (
 	"errors"
-	"fmt"
 	"os/exec"
 	"strconv"
 	"strings"
@@ -14,19 +13,6 @@ import (
 const hasReaper = false
 
 func adoptOrphans() error { return nil }
-
-// listChildren lists all processes by their parents.
-func listChildren() (map[int][]int, error) {
-	table, err := process.PS("-A", "-o", "pid=,ppid=")
-	out := map[int][]int{}
-	for line := range strings.Lines(table) {
-		var pid, parent int
-		if _, err := fmt.Sscan(line, &pid, &parent); err == nil {
-			out[parent] = append(out[parent], pid)
-		}
-	}
-	return out, err
-}
 
 // listPeers lists the addresses to which some processes have TCP connections.
 func listPeers(pids []int) ([]string, error) {

@@ -20,19 +20,6 @@ const hasReaper = true
 
 func adoptOrphans() error { return unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) }
 
-// listChildren lists all processes by their parents.
-func listChildren() (map[int][]int, error) {
-	entries, err := os.ReadDir("/proc")
-	out := map[int][]int{}
-	for _, e := range entries {
-		if pid, err := strconv.Atoi(e.Name()); err == nil {
-			parent := process.Parent(pid)
-			out[parent] = append(out[parent], pid)
-		}
-	}
-	return out, err
-}
-
 // listPeers lists the addresses to which some processes have TCP connections.
 func listPeers(pids []int) ([]string, error) {
 	sockets := map[string]bool{}

@@ -2,6 +2,7 @@ package process
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os/exec"
 	"strconv"
@@ -46,4 +47,23 @@ func Parent(pid int) int {
 	}
 	ppid, _ := strconv.Atoi(out)
 	return ppid
+}
+
+// listChildren lists all processes by their parents.
+func listChildren() (map[int][]int, error) {
+	table, err := PS("-A", "-o", "pid=,ppid=")
+	out := map[int][]int{}
+	for line := range strings.Lines(table) {
+		var pid, parent int
+		if _, err := fmt.Sscan(line, &pid, &parent); err == nil {
+			out[parent] = append(out[parent], pid)
+		}
+	}
+	return out, err
+}
+
+// hasVariable tells whether a process was started with NAME=value in its environment.
+func hasVariable(pid int, variable string) bool {
+	out, _ := PS("-Eww", "-o", "command=", "-p", strconv.Itoa(pid)) // it may have ended
+	return strings.Contains(out+" ", " "+variable+" ")
 }

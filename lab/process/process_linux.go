@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 )
 
@@ -47,4 +49,23 @@ func Parent(pid int) int {
 	}
 	ppid, _ := strconv.Atoi(f[1])
 	return ppid
+}
+
+// listChildren lists all processes by their parents.
+func listChildren() (map[int][]int, error) {
+	entries, err := os.ReadDir("/proc")
+	out := map[int][]int{}
+	for _, e := range entries {
+		if pid, err := strconv.Atoi(e.Name()); err == nil {
+			parent := Parent(pid)
+			out[parent] = append(out[parent], pid)
+		}
+	}
+	return out, err
+}
+
+// hasVariable tells whether a process was started with NAME=value in its environment.
+func hasVariable(pid int, variable string) bool {
+	data, _ := os.ReadFile(fmt.Sprintf("/proc/%d/environ", pid)) // it may have ended, or be another user's
+	return slices.Contains(strings.Split(string(data), "\x00"), variable)
 }
