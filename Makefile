@@ -182,8 +182,9 @@ test-oracle: node-image etcd-releases ## bugs in a copy of etcdrill, each of whi
 	rm -rf bin/oracle
 	$(GO) run ./cmd/incidents -planted -out bin/oracle
 
-test-gameday: node-image etcd-releases ## a game day on hosts, killed and undone; ALL=1: every mistake, Ansible, and the practice labs
-	$(if $(ALL),$(MAKE) kube-programs)
+test-gameday: node-image etcd-releases ## a game day on hosts, killed and undone; ALL=1: every mistake, Ansible, practice labs and real monitoring
+	$(if $(ALL),$(MAKE) kube-programs && fixtures/gameday/monitoring bin/monitoring)
+	$(if $(ALL),ETCDRILL_MONITORING="$(CURDIR)/bin/monitoring/usr/bin") \
 	ETCDRILL_MUST=gameday ETCDRILL_OLD_ETCD="$(MUSEUM)/v3.6.16" ETCDRILL_DRILLS=$(if $(ALL),all,cover) $(BINARY) \
 	$(call tests,needs=gameday,-count 1 -timeout 60m -parallel 3)
 

@@ -77,7 +77,7 @@ var may = map[string]struct {
 		"lab/load", "lab/judge", "lab/action", "lab/fault", "lab/check", "lab/hunt/requests", "lab/gameday", "lab/alerts"},
 		"the engine puts together all that a drill can name"},
 
-	"lab/alerts": {[]string{"lab"}, "alerts are read from monitoring, whatever it watches"},
+	"lab/alerts": {[]string{"lab", "lab/exit"}, "alerts are read from monitoring, whatever it watches"},
 	"lab/gameday": {[]string{"lab", "lab/exit", "lab/drill", "lab/hostfs", "lab/address", "lab/etcd", "lab/kube", "lab/inspect", "lab/gate",
 		"lab/operation", "lab/backup", "lab/salvage", "lab/recovery", "lab/fault", "lab/alerts"}, "steps never see a driver"},
 
@@ -130,7 +130,7 @@ var guards = map[string][]string{
 	"lab/gate": {"lab/operation", "lab/backup", "lab/recovery", "lab/undelete", "lab/action", "lab/engine",
 		"drivers/existing"},
 	"lab/inspect/nextstart":    {"lab/engine", "lab/fault"},
-	"lab/process":              {"drivers", "drivers/apps", "drivers/lifecycle"},
+	"lab/process":              {"drivers", "drivers/apps", "drivers/lifecycle", "lab/gameday"},
 	"lab/supervisor":           {"drivers", "lab/gameday"},
 	wiring:                     {"drivers", "drivers/existing", "lab/inspect", "lab/gameday"},
 	"lab/recovery/controllers": {"lab/undelete"},

@@ -55,7 +55,7 @@ func TestOnlyAlertsOfTheFaultCount(t *testing.T) {
 	}
 	e := &lab.Env{Held: &lab.Held{}, LastFault: time.Now()}
 	m := &Monitor{}
-	e.Held.Put("alerts of ", m)
+	e.Held.Put(Source{}.monitorName(), m)
 	want := func(c Alert, verdict lab.Verdict) {
 		t.Helper()
 		if err := c.Holds(t.Context(), e); lab.VerdictOf(err) != verdict {

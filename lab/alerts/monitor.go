@@ -41,7 +41,7 @@ func (s Source) Prepare(ctx context.Context, e *lab.Env) error {
 	if s.Monitor(e) != nil {
 		return nil
 	}
-	alerts, err := s.Read(ctx)
+	from, alerts, err := s.findAPI(ctx)
 	if err != nil {
 		return err
 	}
@@ -52,7 +52,7 @@ func (s Source) Prepare(ctx context.Context, e *lab.Env) error {
 	var polling sync.WaitGroup
 	polling.Go(func() {
 		for lab.Sleep(ctx, time.Second) == nil {
-			alerts, err := s.Read(ctx)
+			alerts, err := s.readFrom(ctx, from)
 			m.update(alerts, err, time.Now())
 		}
 	})
@@ -60,7 +60,7 @@ func (s Source) Prepare(ctx context.Context, e *lab.Env) error {
 		cancel()
 		polling.Wait()
 	}
-	e.Held.Put("alerts of "+s.URL, m)
+	e.Held.Put(s.monitorName(), m)
 	return nil
 }
 
@@ -69,9 +69,11 @@ func (s Source) Monitor(e *lab.Env) *Monitor {
 	if e.Held == nil {
 		return nil
 	}
-	m, _ := e.Held.Get("alerts of " + s.URL).(*Monitor)
+	m, _ := e.Held.Get(s.monitorName()).(*Monitor)
 	return m
 }
+
+func (s Source) monitorName() string { return fmt.Sprintf("alerts of %q at %s", s.Tenant, s.URL) }
 
 // Close ends the polling.
 func (m *Monitor) Close() error {
@@ -91,13 +93,13 @@ func (m *Monitor) update(alerts []Active, err error, now time.Time) {
 	listed := map[string]time.Time{}
 	firing := map[string]string{} // names by labels
 	for _, a := range alerts {
-		labels := fmt.Sprintf("%q", a.Labels)
+		labels := fmt.Sprintf("%q %q", a.name(), a.Labels)
 		listed[labels] = now
 		if since, known := m.listed[labels]; known {
 			listed[labels] = since
 		}
 		if a.isFiring() {
-			firing[labels] = a.Labels["alertname"]
+			firing[labels] = a.name()
 		}
 	}
 	m.listed = listed

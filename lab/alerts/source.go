@@ -1,4 +1,4 @@
-// Package alerts follows the alerts of a Prometheus or an Alertmanager during a drill.
+// Package alerts follows the alerts of Prometheus, Alertmanager or a server with the API of either during a drill.
 package alerts
 
 import (
@@ -17,8 +17,9 @@ import (
 
 // Source says where alerts are read.
 type Source struct {
-	URL        string `need:"yes" doc:"base URL of Prometheus or Alertmanager, such as http://prometheus:9090 or https://USER@host"`
+	URL        string `need:"yes" doc:"URL of Prometheus, Alertmanager, vmalert, Thanos, Mimir or Grafana; may have USER@"`
 	SecretFile string `yaml:"secret-file" doc:"file with a bearer token, or with the password of the user in the URL"`
+	Tenant     string `doc:"tenant of Mimir or Cortex, sent as X-Scope-OrgID"`
 }
 
 // Valid refuses a password in the URL, which would be in every report.
@@ -43,7 +44,7 @@ func (s Source) parse() (*url.URL, error) {
 	if err != nil || u.Host == "" || !slices.Contains([]string{"http", "https"}, u.Scheme) {
 		return nil, errors.New("expected the URL of Prometheus or Alertmanager, such as http://prometheus:9090")
 	}
-	for _, page := range []string{"/", "/alerts", "/graph", "/query", "/api/v1", "/api/v2"} {
+	for _, page := range []string{"/", "/alerts", "/rules", "/groups", "/list", "/alerting", "/graph", "/query", "/api/v1", "/api/v2"} {
 		u.Path = strings.TrimSuffix(u.Path, page)
 	}
 	return &url.URL{Scheme: u.Scheme, User: u.User, Host: u.Host, Path: u.Path}, nil
@@ -57,38 +58,7 @@ func (s Source) DescribeLocal() string {
 	return "GET " + s.URL + ", with the content of " + s.SecretFile
 }
 
-// Active is one set of labels for which a rule holds, as either server lists it.
-type Active struct {
-	Labels map[string]string
-	State  string                 // of Prometheus
-	Status struct{ State string } // of Alertmanager
-}
-
-// isFiring is false for an alert that is pending, silenced or inhibited: it pages nobody.
-func (a Active) isFiring() bool { return a.State == "firing" || a.Status.State == "active" }
-
-var errOtherServer = errors.New("it is neither Prometheus nor Alertmanager")
-
-// Read lists the alerts.
-func (s Source) Read(ctx context.Context) ([]Active, error) {
-	var ofPrometheus struct {
-		Data struct{ Alerts json.RawMessage }
-	} // Thanos and vmalert send null for an empty list
-	var active []Active
-	err := s.get(ctx, "api/v1/alerts", &ofPrometheus)
-	if err == nil && json.Unmarshal(ofPrometheus.Data.Alerts, &active) == nil {
-		return active, nil
-	}
-
-	var ofAlertmanager []Active
-	if err == nil || errors.Is(err, errOtherServer) {
-		err = s.get(ctx, "api/v2/alerts", &ofAlertmanager)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("can't read the alerts of %s: %w", s.URL, err)
-	}
-	return ofAlertmanager, nil
-}
+var errOtherServer = errors.New("it has neither the API of Prometheus nor that of Alertmanager")
 
 func (s Source) get(ctx context.Context, path string, into any) error {
 	const mostBytes = 64 << 20
@@ -108,9 +78,12 @@ func (s Source) get(ctx context.Context, path string, into any) error {
 
 	switch answer.StatusCode {
 	case http.StatusOK:
-	case http.StatusNotFound, http.StatusGone:
+	case http.StatusNotFound, http.StatusGone, http.StatusBadRequest: // VictoriaMetrics answers unknown paths with the last
 		return errOtherServer
 	case http.StatusUnauthorized, http.StatusForbidden:
+		if body, _ := lab.ReadAtMost(answer.Body, 4096); strings.Contains(string(body), "no org id") {
+			return errors.New("it needs a tenant: give --alerts-tenant, or `tenant` in a drill")
+		}
 		return fmt.Errorf("status %d: it needs a valid token, or a user in the URL and a password", answer.StatusCode)
 	default:
 		return fmt.Errorf("status %d", answer.StatusCode)
@@ -128,8 +101,14 @@ func (s Source) newRequest(ctx context.Context, path string) (*http.Request, err
 		return nil, err
 	}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, u.JoinPath(path).String(), nil)
-	if err != nil || s.SecretFile == "" {
-		return request, err
+	if err != nil {
+		return nil, err
+	}
+	if tenant := strings.TrimSpace(s.Tenant); tenant != "" {
+		request.Header.Set("X-Scope-OrgID", tenant)
+	}
+	if s.SecretFile == "" {
+		return request, nil
 	}
 
 	secret, err := lab.ReadPassword(s.SecretFile) // each time, because tokens are rotated
