@@ -76,7 +76,7 @@ func findPrinted(t *testing.T, output, flag string) []string {
 func (s *teamSite) begin(t *testing.T, args ...string) *exec.Cmd {
 	t.Helper()
 	s.exec(t, s.script, "night")
-	return s.confirmed(t, append([]string{"gameday", "--inventory", filepath.Join(s.machines, "hosts.yaml")}, args...)...)
+	return s.confirmed(t, append([]string{"gameday", "--dry-run", "--inventory", filepath.Join(s.machines, "hosts.yaml")}, args...)...)
 }
 
 // playGameDay wants a pass, or this mistake first.
@@ -100,7 +100,7 @@ func (b *backend) playGameDay(t *testing.T, cmd *exec.Cmd, mistake string) (r la
 
 func (s *teamSite) undo(t *testing.T, output string, keys int) {
 	t.Helper()
-	if out, err := s.confirmed(t, findPrinted(t, output, "--undo")...).CombinedOutput(); err != nil {
+	if out, err := s.confirmed(t, append(findPrinted(t, output, "--undo"), "--dry-run")...).CombinedOutput(); err != nil {
 		t.Fatalf("undo: %v\n%s", err, out)
 	}
 	for _, machine := range []string{"1", "2", "3"} {
@@ -258,7 +258,7 @@ func TestGameDayOnHostsOfPractice(t *testing.T) {
 	for args, typed := range map[string]string{
 		"damaged-files --kubeadm --accept revision-back": restore + edit,
 		"total-loss --kubeadm":                           restore + bump + edit + "cd /etc/kubernetes; mv stopped/etcd.yaml manifests",
-		"frozen-majority":                                "for host in m1 m2 m3; do ssh -n $host pkill -CONT -x etcd; done",
+		"frozen-majority":                                "for host in m1 m2 m3; do ssh -n $host pkill -CONT -x etcd; done\ndone\n",
 	} {
 		t.Run(args, func(t *testing.T) {
 			needsGameDayHosts(t)

@@ -10,6 +10,13 @@ prepare() {
 	mkdir -p /etc/etcd "${snapshot%/*}"
 	echo "a practice lab" >/etc/etcdrill-allowed
 
+	console=/usr/local/lib/gameday
+	mkfifo $console/requests
+	for word in hint noticed 'done'; do
+		install $console/ask.sh "/usr/local/bin/$word"
+	done
+	echo ". $console/done.bash" >>/root/.bashrc
+
 	cp /root/.ssh/id_ed25519 /etc/ssh/ssh_host_ed25519_key
 	printf '[Service]\nExecStartPre=\n' >/etc/systemd/system/ssh.service.d/keys.conf
 	rm -f /run/nologin
@@ -50,6 +57,14 @@ start_etcd() {
 		WantedBy=multi-user.target
 	END
 	systemctl enable -q --now etcd
+}
+
+# find_restore prints the tool of the installed release that restores a snapshot, and its help.
+find_restore() {
+	tool=etcdutl
+	[ -L /usr/local/bin/etcd ] || [ ! -L /usr/local/bin/etcdutl ] || tool=etcdctl
+	echo $tool
+	$tool snapshot restore --help
 }
 
 ctl() { etcdctl --command-timeout 30s --cacert "$pki/ca.crt" --cert "$pki/server.crt" --key "$pki/server.key" "$@"; }

@@ -35,16 +35,23 @@ const Snapshot = "/var/backups/etcd/snapshot.db"
 // Lab is a practice lab. Its directory has the state of its cluster too, so nothing outlives it.
 type Lab struct {
 	*lab.Cluster
-	driver *docker.Driver
+	driver  *docker.Driver
+	restore restoreTool
+}
+
+// CheckPossible says why this machine can't run a practice lab.
+func CheckPossible(ctx context.Context, o docker.Options, spec lab.Spec) error {
+	o.Bare = true
+	if lacks := docker.New(o).Capabilities(ctx).Lacks(spec.Needs()); len(lacks) > 0 {
+		return fmt.Errorf("no practice lab is possible here: %s", strings.Join(lacks, "; "))
+	}
+	return nil
 }
 
 // Up makes the members of a spec, or one node with kubeadm. The caller calls Down, unless there is an error.
 func Up(ctx context.Context, o docker.Options, id string, spec lab.Spec) (*Lab, error) {
 	o.Bare = true
 	driver := docker.New(o)
-	if lacks := driver.Capabilities(ctx).Lacks(spec.Needs()); len(lacks) > 0 {
-		return nil, fmt.Errorf("no practice lab is possible here: %s", strings.Join(lacks, "; "))
-	}
 	c, err := driver.Up(ctx, id, spec)
 	if err != nil {
 		return nil, err
@@ -77,8 +84,16 @@ func (l *Lab) setUp(ctx context.Context, kubeDir string) error {
 		if err := errors.Join(writeFiles(ctx, m, "/root/.ssh", files), l.uploadRelease(ctx, m)); err != nil {
 			return err
 		}
+		if err := writeFiles(ctx, m, consoleDir, map[string][]byte{"ask.sh": askScript, "done.bash": doneScript}); err != nil {
+			return err
+		}
 		return run(ctx, m, "prepare")
 	})
+	if err != nil {
+		return err
+	}
+
+	l.restore, err = findRestoreTool(ctx, l.Nodes[0].Host)
 	if err != nil {
 		return err
 	}

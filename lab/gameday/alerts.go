@@ -31,6 +31,18 @@ func (*AwaitAlerts) Doc() string { return "Wait for the alerts of a disaster" }
 // LimitsSteps says that the action has its own time limit.
 func (*AwaitAlerts) LimitsSteps() {}
 
+// Prepare ends the drill before its disaster if the alerts could never fire.
+func (a *AwaitAlerts) Prepare(ctx context.Context, e *lab.Env) error {
+	notes, err := a.CheckRules(ctx, a.Expect, a.Limit)
+	if err != nil {
+		return err
+	}
+	for _, note := range notes {
+		e.Note("", "%s", note)
+	}
+	return a.Source.Prepare(ctx, e)
+}
+
 func (a *AwaitAlerts) Do(ctx context.Context, e *lab.Env) error {
 	d, err := findDay(e)
 	if err != nil {

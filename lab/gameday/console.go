@@ -2,15 +2,16 @@ package gameday
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/drill"
 )
 
 // Console talks to the person who repairs. With a surprise it is open before the disaster, and answers the same then.
@@ -18,7 +19,8 @@ type Console struct {
 	In  io.Reader
 	Out io.Writer
 	// Shell runs a shell on a host of a lab, on the first one if the name is empty. It is nil on an existing cluster.
-	Shell func(ctx context.Context, host string) error
+	// The words that are typed there go to answer, and the shell ends when that says that the person is done.
+	Shell func(ctx context.Context, host string, answer func(word string) (reply string, isDone bool)) error
 
 	open     sync.Once
 	ended    chan struct{}
@@ -50,10 +52,10 @@ func (c *Console) Strike() {
 }
 
 // attend waits for the person. It returns false if there is nobody who could say that the repair is finished.
-func (c *Console) attend(ctx context.Context, e *lab.Env, d *day) bool {
+func (c *Console) attend(ctx context.Context, e *lab.Env, hints []string) bool {
 	c.mu.Lock()
 	c.journal = e.Journal
-	c.hints = d.kind.Hints
+	c.hints = hints
 	c.struck = true
 	c.recordNotice()
 	c.mu.Unlock()
@@ -80,7 +82,9 @@ func (c *Console) converse(ctx context.Context) (saidDone bool) {
 		"  done          you have finished, or give up: judge the cluster\n"
 	if c.Shell != nil {
 		help += "  shell [HOST]  go back to a shell\n"
-		c.runShell(ctx, "")
+		if c.runShell(ctx, "") {
+			return true
+		}
 	}
 	fmt.Fprintln(c.Out, help)
 
@@ -93,18 +97,14 @@ func (c *Console) converse(ctx context.Context) (saidDone bool) {
 		switch {
 		case word == "":
 		case word == "shell" && c.Shell != nil:
-			c.runShell(ctx, strings.TrimSpace(host))
-		case word == "noticed":
-			c.say(c.notice())
-		case word == "hint":
-			c.notice()
-			c.say(c.nextHint())
-		case word != "done":
-			fmt.Fprintln(c.Out, help)
-		case c.hasStruck():
-			return true
+			saidDone = c.runShell(ctx, strings.TrimSpace(host))
 		default:
-			c.say("Nothing has happened yet. Ctrl-C ends the game day.")
+			reply, isDone := c.answer(word)
+			fmt.Fprint(c.Out, cmp.Or(reply, help+"\n"))
+			saidDone = isDone
+		}
+		if saidDone {
+			return true
 		}
 	}
 	if c.Shell != nil {
@@ -115,12 +115,38 @@ func (c *Console) converse(ctx context.Context) (saidDone bool) {
 	return false
 }
 
-func (c *Console) say(text string) { fmt.Fprintln(c.Out, strings.Join(drill.Wrap(text, 80), "\n")) }
+func (c *Console) say(text string) { fmt.Fprint(c.Out, wrap(text)) }
 
-func (c *Console) runShell(ctx context.Context, host string) {
-	if err := c.Shell(ctx, host); err != nil {
+// answer has no reply to a word that it doesn't know.
+func (c *Console) answer(word string) (reply string, isDone bool) {
+	switch {
+	case word == "noticed":
+		return c.notice(), false
+	case word == "hint":
+		c.notice()
+		return c.nextHint(), false
+	case word != "done":
+		return "", false
+	case c.hasStruck():
+		return "\n", true
+	}
+	return "Nothing has happened yet. Ctrl-C at the gameday prompt ends the game day.\n", false
+}
+
+// runShell tells whether the repair is over: the person has typed done in the shell, or the time is up.
+func (c *Console) runShell(ctx context.Context, host string) bool {
+	var saidDone atomic.Bool
+	err := c.Shell(ctx, host, func(word string) (string, bool) {
+		reply, isDone := c.answer(word)
+		if isDone {
+			saidDone.Store(true)
+		}
+		return reply, isDone
+	})
+	if err != nil {
 		c.say(lab.Printable(err.Error()))
 	}
+	return saidDone.Load() || ctx.Err() != nil
 }
 
 func (c *Console) hasStruck() bool {
@@ -137,7 +163,7 @@ func (c *Console) notice() string {
 		c.noticed = time.Now()
 		c.recordNotice()
 	}
-	return "Noted."
+	return "Noted.\n"
 }
 
 func (c *Console) nextHint() string {
@@ -145,9 +171,9 @@ func (c *Console) nextHint() string {
 	defer c.mu.Unlock()
 	switch {
 	case c.journal == nil:
-		return "Keep an eye on the members, and ask again later."
+		return "Keep an eye on the members, and ask again later.\n"
 	case len(c.hints) == 0:
-		return "There are no more hints."
+		return "There are no more hints.\n"
 	}
 	hint := c.hints[0]
 	c.hints = c.hints[1:]

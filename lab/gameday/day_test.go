@@ -1,6 +1,7 @@
 package gameday
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -54,11 +55,28 @@ func TestConsoleRecordsNoticeAndHints(t *testing.T) {
 	e := &lab.Env{Journal: lab.NewJournal(nil, time.Now(), func(e lab.Event) { milestones = append(milestones, e.Name) })}
 	var screen strings.Builder
 	c := &Console{In: strings.NewReader("Noticed\r\nwhat?\nhint\ndone\n"), Out: &screen}
-	if !c.attend(t.Context(), e, &day{kind: Kind{Hints: []string{"first", "second"}}}) {
+	if !c.attend(t.Context(), e, []string{"first", "second"}) {
 		t.Error("done was not understood")
 	}
 	if !slices.Equal(milestones, []string{lab.MilestoneNoticed, lab.MilestoneHint}) || strings.Contains(screen.String(), "second") {
 		t.Errorf("%q\n%s", milestones, &screen)
+	}
+}
+
+func TestConsoleServesTheShell(t *testing.T) {
+	var screen strings.Builder
+	c := &Console{In: strings.NewReader("hint\n"), Out: &screen}
+	c.Shell = func(_ context.Context, _ string, answer func(string) (string, bool)) error {
+		if hint, isDone := answer("hint"); hint != "first" || isDone {
+			t.Errorf("hint: %q, %v", hint, isDone)
+		}
+		if _, isDone := answer("done"); !isDone {
+			t.Error("done was refused")
+		}
+		return nil
+	}
+	if !c.attend(t.Context(), &lab.Env{Journal: lab.NewJournal(nil, time.Now(), nil)}, []string{"first"}) || screen.Len() > 0 {
+		t.Errorf("the console went on after done:\n%s", &screen)
 	}
 }
 

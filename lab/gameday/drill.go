@@ -74,6 +74,9 @@ func (o Options) writeAlerts(line func(string, ...any), limit time.Duration) {
 		return
 	}
 	line("  - do: await-alerts\n    url: %q\n    expect: %s\n    limit: %s", a.URL, formatList(a.Expect), limit)
+	if a.Tenant != "" {
+		line("    tenant: %q", a.Tenant)
+	}
 	if a.SecretFile != "" {
 		line("    secret-file: %q", a.SecretFile)
 	}

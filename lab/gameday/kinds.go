@@ -38,7 +38,7 @@ func (h harm) takesData() bool { return h == wiped || h == damaged }
 
 // Kinds lists the disasters.
 func Kinds() []Kind {
-	const status = "Ask each member: etcdctl endpoint status -w table. "
+	const status = "Ask each member with etcdctl endpoint status. With TLS, none answers without the certificates. "
 	const look = "On a host whose member is down, look at etcd's log and into its data directory."
 	return []Kind{{
 		Name: "member-loss", Title: "A member's disk is lost", story: "%s lost its data", victims: "follower", least: 3, harm: wiped,

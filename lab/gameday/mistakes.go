@@ -34,7 +34,7 @@ const (
 	restartUnsafe  = "restart-unsafe"
 	keysMissing    = "keys-missing"
 	spaceNotFreed  = "space-not-freed"
-	slowLeader     = "slow-leader"
+	slowLeader     = lab.MistakeSlowLeader
 	apiDown        = "api-down"
 	noAlert        = "no-alert"
 )

@@ -15,7 +15,9 @@ import (
 	"github.com/charmbracelet/x/term"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/process"
+	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
 // Runbook hands the cluster to a command of this machine, and records what that prints. Its exit code decides nothing:
@@ -27,6 +29,8 @@ type Runbook struct {
 	Env    []string `yaml:"-" json:"-"`
 	Secret bool     `yaml:"-" json:"-"` // the command is not told the disaster
 	Person *Console `yaml:"-" json:"-"`
+	// Guide returns the commands for each hint of a disaster. The last ones repair it. It is nil outside a practice lab.
+	Guide func(disaster string, victims []string) ([]string, error) `yaml:"-" json:"-"`
 	// Advise says what `etcdrill recover` would do. It may be nil.
 	Advise func(context.Context) string `yaml:"-" json:"-"`
 }
@@ -49,6 +53,10 @@ func (r *Runbook) Do(ctx context.Context, e *lab.Env) error {
 	if r.Advise != nil {
 		addMilestone(e, lab.MilestoneAdvice, r.Advise(ctx))
 	}
+	hints, err := r.prepareHints(e, d)
+	if err != nil {
+		return err
+	}
 	d.handedOver = time.Now()
 	limited, cancel := context.WithTimeout(ctx, r.Limit)
 	defer cancel()
@@ -59,7 +67,7 @@ func (r *Runbook) Do(ctx context.Context, e *lab.Env) error {
 		ending = r.run(limited, e, d)
 	} else {
 		addMilestone(e, lab.MilestoneHandover, "the repair could begin")
-		if r.Person == nil || !r.Person.attend(limited, e, d) {
+		if r.Person == nil || !r.Person.attend(limited, e, hints) {
 			d.awaitRepair(limited, e)
 		}
 	}
@@ -72,6 +80,25 @@ func (r *Runbook) Do(ctx context.Context, e *lab.Env) error {
 		d.mistakes = append(d.mistakes, newMistake(slowLeader, "%s is still the leader, and its disk is still slow", d.victims[0])...)
 	}
 	return ctx.Err()
+}
+
+// prepareHints formats the hints for the screen, and records the solution for the report.
+func (r *Runbook) prepareHints(e *lab.Env, d *day) (hints []string, err error) {
+	for _, hint := range d.kind.Hints {
+		hints = append(hints, wrap(hint))
+	}
+	if r.Guide == nil {
+		return hints, nil
+	}
+	commands, err := r.Guide(d.kind.Name, d.victims)
+	if err != nil {
+		return nil, err
+	}
+	for i := range hints { // as comments, so that a hint can be pasted whole
+		hints[i] = "# " + strings.Join(drill.Wrap(hints[i], 78), "\n# ") + "\n" + commands[i] + "\n"
+	}
+	addMilestone(e, lab.MilestoneSolution, hints[len(hints)-1])
+	return hints, nil
 }
 
 func (d *day) isLeaderSlow(ctx context.Context, e *lab.Env) bool {
@@ -112,17 +139,19 @@ func (r *Runbook) run(ctx context.Context, e *lab.Env, d *day) string {
 	cmd.Stdout = output
 	cmd.Stderr = output
 	cmd.WaitDelay = 2 * time.Second // an ssh master keeps the output open
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
+	process.EndTreeOnCancel(cmd, 5*time.Second, func(pid int) {
+		d.notChecked = append(d.notChecked, fmt.Sprintf("what process %d of the runbook still does, because it could not be ended", pid))
+	})
 	if term.IsTerminal(os.Stdin.Fd()) {
 		cmd.Stdin = os.Stdin // it may ask for a password, and Ctrl-C reaches all its processes
 	} else {
 		cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-		cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
 	}
 
 	err := cmd.Run()
 	d.output = output.tail
 	if cmd.ProcessState == nil {
+		e.Journal.Add(lab.Event{Kind: lab.EventCommand, Host: "local", Argv: r.Command, Exit: -1, Error: err.Error()})
 		return "the runbook could not be started: " + err.Error()
 	}
 	e.Journal.Add(lab.Event{Kind: lab.EventCommand, Host: "local", Argv: r.Command, Exit: cmd.ProcessState.ExitCode(),
@@ -136,8 +165,12 @@ func (r *Runbook) listVariables(e *lab.Env, d *day) []string {
 		hosts = append(hosts, m.Name)
 		addresses = append(addresses, m.Host.Addr())
 		s := d.servers[m.Name]
-		if d.kind.harm == wiped && slices.Contains(d.victims, m.Name) && s != nil && s.InPod {
-			manifests = append(manifests, m.Name+":"+kube.ParkedManifest)
+		isParked := d.kind.harm == wiped && slices.Contains(d.victims, m.Name)
+		if s == nil || !isParked {
+			continue
+		}
+		for _, file := range supervisors.ResetterOf(s.Unit).ParkedAt() {
+			manifests = append(manifests, m.Name+":"+file)
 		}
 	}
 	variables := []string{

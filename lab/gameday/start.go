@@ -77,32 +77,42 @@ func formatSteps(steps []string) (text string) {
 	return text
 }
 
+// DescribePractice is the plan of a game day in a practice lab.
+func (o Options) DescribePractice() string {
+	steps := slices.Concat([]string{"start a cluster in containers"}, o.listDrillSteps(), []string{"judge the cluster, and remove the lab"})
+	return "Game day in a practice lab:\n" + formatSteps(steps)
+}
+
 func (s *Start) listSteps() []string {
 	steps := []string{
 		"save a backup on this machine, and verify it",
 		"put an agent on the hosts, and write ten keys a second below " + lab.GameDayPrefix,
 	}
+	return slices.Concat(steps, s.listDrillSteps(), []string{"judge the cluster, and remove the agent and its keys"})
+}
+
+func (o Options) listDrillSteps() (steps []string) {
 	var disasters []string
-	for _, k := range s.Candidates {
+	for _, k := range o.Candidates {
 		disasters = append(disasters, fmt.Sprintf("%s (%s)", k.Name, strings.ToLower(k.Title)))
 	}
 	disaster := "cause " + disasters[0]
-	if s.Window > 0 {
-		disaster = fmt.Sprintf("at some moment within %s, cause one of: %s", s.Window, strings.Join(disasters, ", "))
+	if o.Window > 0 {
+		disaster = fmt.Sprintf("at some moment within %s, cause one of: %s", o.Window, strings.Join(disasters, ", "))
 	}
-	if slices.ContainsFunc(s.Candidates, func(k Kind) bool { return k.harm.takesData() }) {
+	if slices.ContainsFunc(o.Candidates, func(k Kind) bool { return k.harm.takesData() }) {
 		disaster += ". Members that lose their data are stopped, and it is kept in " + keptRoot
 	}
 	steps = append(steps, disaster)
 
-	if s.Alerts.URL != "" {
-		steps = append(steps, fmt.Sprintf("wait up to %s for alerts in %s", s.Alerts.Limit, s.Alerts.URL))
+	if o.Alerts.URL != "" {
+		steps = append(steps, fmt.Sprintf("wait up to %s for alerts in %s", o.Alerts.Limit, o.Alerts.URL))
 	}
 	repair := "wait for you to repair it"
-	if len(s.Runbook) > 0 {
-		repair = "run " + lab.Quote(s.Runbook)
+	if len(o.Runbook) > 0 {
+		repair = "run " + lab.Quote(o.Runbook)
 	}
-	return append(steps, fmt.Sprintf("%s, for up to %s", repair, s.Limit), "judge the cluster, and remove the agent and its keys")
+	return append(steps, fmt.Sprintf("%s, for up to %s", repair, o.Limit))
 }
 
 func verifyHealthy(ctx context.Context, e *lab.Env, seen *diagnosis.Survey) error {

@@ -57,8 +57,9 @@ type Resetter interface {
 	// Park keeps the member from starting with the other programs of that unit, and Unpark undoes that.
 	Park(ctx context.Context, h lab.Host) error
 	Unpark(ctx context.Context, h lab.Host) error
-	// Parked lists the files that Park moves away.
+	// Parked lists the files that Park moves away, and ParkedAt where they are then.
 	Parked() []string
+	ParkedAt() []string
 	// StartOthers and StopOthers start and stop that unit if it has other programs.
 	StartOthers(ctx context.Context, h lab.Host) error
 	StopOthers(ctx context.Context, h lab.Host) error

@@ -13,8 +13,9 @@ func NewResetter() supervisor.Resetter { return resetter{} }
 
 type resetter struct{}
 
-func (resetter) Unit() string     { return "kubelet" }
-func (resetter) Parked() []string { return []string{kube.ManifestPath(lab.ProgramEtcd)} }
+func (resetter) Unit() string       { return "kubelet" }
+func (resetter) Parked() []string   { return []string{kube.ManifestPath(lab.ProgramEtcd)} }
+func (resetter) ParkedAt() []string { return []string{kube.ParkedManifest} }
 
 func (resetter) Park(ctx context.Context, h lab.Host) error {
 	return moveManifest(ctx, h, kube.ManifestPath(lab.ProgramEtcd), kube.ParkedManifest)

@@ -14,6 +14,7 @@ type resetter string
 
 func (r resetter) Unit() string                              { return string(r) }
 func (resetter) Parked() []string                            { return nil }
+func (resetter) ParkedAt() []string                          { return nil }
 func (resetter) Park(context.Context, lab.Host) error        { return nil }
 func (resetter) Unpark(context.Context, lab.Host) error      { return nil }
 func (resetter) StartOthers(context.Context, lab.Host) error { return nil }

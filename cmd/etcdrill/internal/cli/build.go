@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"os"
+	"os/user"
 	"runtime"
 	"runtime/debug"
 )
@@ -48,4 +50,14 @@ func Environment() map[string]string {
 		env["kernel"] = string(k[:max(0, len(k)-1)])
 	}
 	return env
+}
+
+// NameOperator says who runs etcdrill, as USER@MACHINE. Under sudo that is who called sudo.
+func NameOperator() string {
+	name := fmt.Sprint("uid ", os.Getuid())
+	if me, err := user.Current(); err == nil {
+		name = me.Username
+	}
+	machine, _ := os.Hostname()
+	return cmp.Or(os.Getenv("SUDO_USER"), name) + "@" + cmp.Or(machine, "unknown")
 }

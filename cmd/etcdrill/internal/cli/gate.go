@@ -21,6 +21,8 @@ type Request struct {
 	Change gate.Change
 	// Bare says that the change is planned on the hosts alone, whatever state etcd is in.
 	Bare bool
+	// DryRun prints the plan and the command that confirms it, and changes nothing.
+	DryRun bool
 	// Show prints a plan before it is confirmed. If it is nil, the plan's own text is printed.
 	Show func()
 	// OnLab asks for consent on a lab. If it is nil, nothing is asked there.
@@ -81,6 +83,9 @@ type passage struct {
 }
 
 func (p *passage) pass(ctx context.Context) error {
+	if p.DryRun {
+		return p.printPlan(ctx)
+	}
 	spec := p.target.Bare().Spec
 	consent := p.chooseConsent(spec)
 	if consent == nil {
@@ -96,6 +101,17 @@ func (p *passage) pass(ctx context.Context) error {
 		return 0, consent(offer.Plan)
 	}
 	return gate.Gate{Ask: ask, Open: p.open}.Pass(ctx, offer)
+}
+
+func (p *passage) printPlan(ctx context.Context) error {
+	offer, err := p.preview(ctx)
+	if err != nil {
+		return err
+	}
+	text := p.formatPlan(offer.Plan)
+	return p.Print(map[string]string{"operation": p.Name, "plan": text, "code": offer.Code()}, func() {
+		fmt.Fprintf(p.Out, "%s\nNothing was changed. To go ahead:\n  %s\n", text, p.Confirming(offerOf(offer.Plan)))
+	})
 }
 
 // chooseConsent returns nil if nobody is asked.
@@ -182,7 +198,11 @@ func (p *passage) show(plan gate.Plan) {
 		p.Show()
 		return
 	}
-	fmt.Fprint(p.Err, lab.Printable(p.Retarget(Typeable(cmp.Or(p.Command, p.Root), plan.Text))))
+	fmt.Fprint(p.Err, p.formatPlan(plan))
+}
+
+func (p *passage) formatPlan(plan gate.Plan) string {
+	return lab.Printable(p.Retarget(Typeable(cmp.Or(p.Command, p.Root), plan.Text)))
 }
 
 func (p *passage) open(ctx context.Context, access gate.Access) (*lab.Env, error) {

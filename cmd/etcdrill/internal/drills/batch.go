@@ -160,11 +160,12 @@ func RunsDir() string { return cmp.Or(os.Getenv("ETCDRILL_OUT"), "etcdrill-runs"
 
 // Job is one run to be made.
 type Job struct {
-	ID     string // of the run; empty: a new one
-	Drill  *lab.Drill
-	Seed   uint64
-	Repeat []string // the command for that; nil: as etcdrill was called
-	number int      // among the runs of --times, from 0
+	ID      string // of the run; empty: a new one
+	Drill   *lab.Drill
+	Seed    uint64
+	Repeat  []string // the command for that; nil: as etcdrill was called
+	Cluster string   // see lab.ClusterName
+	number  int      // among the runs of --times, from 0
 }
 
 // screen asks the questions of a run, and shows its report.
@@ -272,6 +273,12 @@ func (b *Batch) One(ctx context.Context, j Job) {
 	}
 	if b.untested != "" {
 		o.Environment[lab.UntestedHosts] = b.untested
+	}
+	if j.Cluster != "" {
+		o.Environment[lab.ClusterName] = j.Cluster
+	}
+	if j.Drill.HasRunbook() {
+		o.Environment[lab.Operator] = cli.NameOperator()
 	}
 	if j.number > 0 {
 		o.Environment[reports.Repetition] = strconv.Itoa(j.number + 1)

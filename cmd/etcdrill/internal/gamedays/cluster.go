@@ -43,7 +43,7 @@ func (c *command) playOnCluster(ctx context.Context) error {
 	}
 
 	start := &gameday.Start{Options: c.Options, ID: newID(), Hosts: site.Bare().Hosts()}
-	if err := c.Pass(ctx, cli.Request{Name: lab.GameDay, Change: start}); err != nil {
+	if err := c.Pass(ctx, cli.Request{Name: lab.GameDay, Change: start, DryRun: c.dryRun}); err != nil || c.dryRun {
 		return err
 	}
 	if err := site.Leave(ctx); err != nil { // no lock of ours may be in the way of the repair
@@ -94,8 +94,8 @@ func (c *command) goBack(ctx context.Context, args []string) error {
 		return err
 	}
 	undo := &gameday.Undo{Record: record, Site: site}
-	err = c.Pass(ctx, cli.Request{Name: "undo", Change: undo, Bare: true})
-	if err := errors.Join(err, undo.Close()); err != nil {
+	err = c.Pass(ctx, cli.Request{Name: "undo", Change: undo, Bare: true, DryRun: c.dryRun})
+	if err := errors.Join(err, undo.Close()); err != nil || c.dryRun {
 		return err
 	}
 	return c.PrintPass("undo")

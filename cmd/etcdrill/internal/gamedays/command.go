@@ -33,11 +33,12 @@ type command struct {
 	undo, etcd, out          string
 	seed                     uint64
 	slow                     int
+	dryRun                   bool
 
 	practice *practice.Lab // nil on an existing cluster
 }
 
-// Command makes it.
+// Command returns the gameday command.
 func Command(a *cli.App) *cobra.Command {
 	c := &command{App: a}
 	c.cmd = &cobra.Command{
@@ -55,8 +56,9 @@ func Command(a *cli.App) *cobra.Command {
 	f.StringVar(&c.rpo, "rpo", "", "fail if the data goes back by more than this `time`, such as 24h or 0s")
 	f.StringSliceVar(&c.Accept, "accept", nil, "let the mistakes with these `names` pass")
 	f.DurationVar(&c.Limit, "within", 2*time.Hour, "time limit of the repair")
-	f.StringVar(&c.Alerts.URL, "alerts", "", "`URL` of the Prometheus or Alertmanager in which an alert must fire")
+	f.StringVar(&c.Alerts.URL, "alerts", "", "`URL` of Prometheus, Alertmanager, vmalert, Thanos, Mimir or Grafana, where an alert must fire")
 	f.StringVar(&c.Alerts.SecretFile, "alerts-secret", "", "`file` with its token, or with the password of the user in that URL")
+	f.StringVar(&c.Alerts.Tenant, "alerts-tenant", "", "`name` of the Mimir tenant, sent as X-Scope-OrgID")
 	f.DurationVar(&c.Alerts.Limit, "alerts-within", 15*time.Minute, "how long the disaster is held for alerts")
 	f.StringSliceVar(&c.Alerts.Expect, "expect-alert", nil, "the alerts with these `names` must fire")
 	f.BoolVar(&c.surprise, "surprise", false, "keep disaster and moment secret; name several disasters to limit the choice")
@@ -64,6 +66,7 @@ func Command(a *cli.App) *cobra.Command {
 	f.Uint64Var(&c.seed, "seed", 0, "repeat the random choices of an earlier run")
 	f.IntVar(&c.slow, "slow", 1, "for slow hosts: multiply etcdrill's timeouts by this factor")
 	f.BoolVar(&c.kubeadm, "kubeadm", false, "practise on one kubeadm node, as in the CKA exam")
+	f.BoolVar(&c.dryRun, "dry-run", false, "check cluster, runbook and alerts, print the plan, and change nothing")
 	f.BoolVar(&c.print, "print", false, "print the drill instead of running it")
 	f.StringVar(&c.undo, "undo", "", "go back to the state before the game day with this `ID`")
 	cli.EtcdFlag(c.cmd, &c.etcd)
@@ -100,10 +103,8 @@ func (c *command) run(ctx context.Context, args []string) (err error) {
 	if err := c.checkRunbook(); err != nil {
 		return err
 	}
-	if c.Alerts.URL != "" {
-		if _, err := c.Alerts.Read(ctx); err != nil {
-			return err
-		}
+	if err := c.checkAlerts(ctx); err != nil {
+		return err
 	}
 	if c.hasInventory() {
 		return c.playOnCluster(ctx)
@@ -134,7 +135,7 @@ func (c *command) readArguments(args []string) error {
 func (c *command) checkFlags() error {
 	given := c.cmd.Flags().Changed
 	for flag, needs := range map[string]string{
-		"window": "surprise", "expect-alert": "alerts", "alerts-secret": "alerts", "alerts-within": "alerts",
+		"window": "surprise", "expect-alert": "alerts", "alerts-secret": "alerts", "alerts-within": "alerts", "alerts-tenant": "alerts",
 		"confirm": "inventory", "unit": "inventory", "user": "inventory",
 	} {
 		if given(flag) && !given(needs) {
@@ -161,6 +162,9 @@ func (c *command) checkFlags() error {
 	}
 	if err := (&gameday.Recovered{Accept: c.Accept}).Valid(); err != nil {
 		return exit.Usagef("--%s", err)
+	}
+	for i, name := range c.Alerts.Expect {
+		c.Alerts.Expect[i] = strings.TrimSpace(name)
 	}
 	if err := c.Alerts.Valid(); err != nil && given("alerts") {
 		return exit.Usagef("--alerts: %s", err)
@@ -201,6 +205,18 @@ func (c *command) checkRunbook() error {
 			Advise("begin it with a line such as #!/bin/sh, and save it with Unix line endings and no byte order mark")
 	}
 	return nil
+}
+
+// checkAlerts finds out before the plan is shown that an alert could never fire.
+func (c *command) checkAlerts(ctx context.Context) error {
+	if c.Alerts.URL == "" {
+		return nil
+	}
+	notes, err := c.Alerts.CheckRules(ctx, c.Alerts.Expect, c.Alerts.Limit)
+	for _, note := range notes {
+		c.Say("%s", note)
+	}
+	return err
 }
 
 // chooseCandidates refuses disasters that were named and don't fit. If none was named, it takes all that fit.

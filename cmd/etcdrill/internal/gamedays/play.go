@@ -54,8 +54,16 @@ func (p *play) run(ctx context.Context, found lab.Spec) error {
 	defer cancel()
 	b := &drills.Batch{App: p.App, Driver: driver, Out: p.out, Keep: engine.KeepNever, Apps: apps.Start,
 		Json: asJSON, Quiet: p.Quiet || asJSON || p.surprise, Tell: func(e lab.Event) { p.follow(ctx, e) }}
-	b.One(ctx, drills.Job{ID: p.id, Drill: d, Seed: p.seed, Repeat: p.repeatCommand()})
+	b.One(ctx, drills.Job{ID: p.id, Drill: d, Seed: p.seed, Repeat: p.repeatCommand(), Cluster: p.nameCluster()})
 	return b.Finish()
+}
+
+// nameCluster says what the report calls the cluster.
+func (p *play) nameCluster() string {
+	if p.practice != nil {
+		return "practice lab"
+	}
+	return p.cmd.Flags().Lookup("inventory").Value.String()
 }
 
 // connectSteps gives the steps what no drill file can say.
@@ -78,6 +86,7 @@ func (p *play) connectSteps(d *lab.Drill) {
 			}
 			if p.practice != nil {
 				step.Env = []string{"ETCDRILL_HOME=" + p.practice.Dir}
+				step.Guide = p.practice.Guide
 			}
 		}
 	}

@@ -3,6 +3,7 @@ package gamedays
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os/exec"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/existing"
 	"github.com/etcdrill/etcdrill/drivers/practice"
 	"github.com/etcdrill/etcdrill/drivers/ssh"
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/lab/exit"
 )
@@ -23,12 +25,20 @@ func (c *command) playInLab(ctx context.Context) (err error) {
 	if _, err := exec.LookPath("ssh"); err != nil {
 		return errors.New("a practice lab needs the ssh command")
 	}
+	o := c.App.Options()
+	containers := docker.Options{Root: o.Root, Binary: o.Binary, KubeDir: o.KubeDir, Say: o.Say}
+	if err := practice.CheckPossible(ctx, containers, spec); err != nil {
+		return err
+	}
+	if c.dryRun {
+		text := c.DescribePractice()
+		return c.Print(map[string]string{"operation": lab.GameDay, "plan": text}, func() { fmt.Fprintln(c.Out, text+"\nNothing was started.") })
+	}
+
 	c.Interrupts.Set(cli.Interruption{Changes: true, Cleans: "removing the lab", Left: "The lab may be left behind.",
 		Next: "`etcdrill gc --driver docker` removes it."})
 	c.Say("starting a practice lab in containers")
 
-	o := c.App.Options()
-	containers := docker.Options{Root: o.Root, Binary: o.Binary, KubeDir: o.KubeDir, Say: o.Say}
 	c.practice, err = practice.Up(ctx, containers, engine.NewID("practice", time.Now(), cli.AnySeed()), spec)
 	if err != nil {
 		return err
