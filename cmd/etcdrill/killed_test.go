@@ -33,6 +33,7 @@ type killable struct {
 	args            func(b *raised) []string  // the command
 	newCluster      bool                      // it makes another cluster
 	loses           bool                      // with the data of the time of prepare
+	thorough        bool                      // only ETCDRILL_DRILLS=all kills it
 	also            func(b *raised, w string) // what has to hold each time
 }
 
@@ -61,6 +62,7 @@ var killables = map[string]killable{
 	"upgrade": {members: 3, prepare: twoBuilds, also: oneBuild, args: func(b *raised) []string {
 		return []string{"upgrade", "--to-dir", b.builds[1]}
 	}},
+	"update-peer-urls": {members: 3, thorough: true, args: mislist, also: checkListed},
 }
 
 // An operation is killed with SIGKILL after each record of its journal, and then
@@ -117,7 +119,7 @@ func kills(t *testing.T, every int, few []string, test func(t *testing.T, b *rai
 			continue
 		}
 		if which == "cover" {
-			if few != nil && !slices.Contains(few, name) {
+			if op.thorough || few != nil && !slices.Contains(few, name) {
 				continue
 			}
 			op.lanes = 1

@@ -1,6 +1,7 @@
 package recovery_test
 
 import (
+	"context"
 	"errors"
 	"os"
 	"path/filepath"
@@ -13,9 +14,12 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/fault"
+	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/readdress"
 )
 
 // faultCase is a situation in which an operation has something to do.
@@ -29,6 +33,11 @@ type faultCase struct {
 	down            bool               // the cluster has no quorum before the operation
 	parts           uint64             // so many labs share the failures, because each run takes minutes
 	once            bool               // a rollback can't bring the situation back
+
+	// build takes the place of args, for an operation that has no command.
+	build func(f *faultyLab) operation.Operation
+	// check verifies after each run what the cluster's data doesn't show.
+	check func(f *faultyLab, done bool)
 }
 
 // faultCases has the situations by operation. TestEveryOperationHasFaultCase keeps it complete.
@@ -67,6 +76,7 @@ func faultCases() map[string][]faultCase {
 		"upgrade":            {{members: 1, prepare: copyBuild, args: "to=INPUT"}},
 		"upgrade-kubernetes": {{members: 1, needs: "kube", parts: 3, spec: kubeadm, args: "to-dir=" + os.Getenv("ETCDRILL_KUBE_NEXT")}},
 		"rotate":             {{members: 1, args: "ca=true"}},
+		"update-peer-urls":   {{members: 3, prepare: mislist, build: newRelisting, check: checkListed}},
 	}
 }
 
@@ -126,6 +136,34 @@ func renumber(f *faultyLab) {
 	f.must(labtest.Fill(r))
 	r.Member.Names = f.Names()
 	f.must(r.Inject(f.t.Context(), f.Env))
+}
+
+// mislist lists m3 at its health port, where no peer answers.
+func mislist(f *faultyLab) {
+	f.lead("m1")
+	m := f.node("m3")
+	f.must(etcd.UpdateMember(f.t.Context(), f.Env, m, m.Etcd.HealthURL))
+}
+
+func newRelisting(f *faultyLab) operation.Operation {
+	m := f.node("m3")
+	return &readdress.PeerURLs{Through: "m1", Changes: []readdress.PeerChange{{Node: m.Name, Old: m.Etcd.HealthURL, New: m.Etcd.PeerURL}}}
+}
+
+func checkListed(f *faultyLab, done bool) {
+	m := f.node("m3")
+	want := m.Etcd.HealthURL
+	if done {
+		want = m.Etcd.PeerURL
+	}
+	var list etcd.Membership
+	f.eventually("the member list", func(ctx context.Context) (err error) {
+		list, err = etcd.Members(ctx, f.Cluster, false, f.node("m1"))
+		return err
+	})
+	if listed, _ := list.Of(m); !slices.Equal(listed.PeerURLs, []string{want}) {
+		f.fail("m3 is listed at %q, want %s", listed.PeerURLs, want)
+	}
 }
 
 func fillQuota(f *faultyLab) {

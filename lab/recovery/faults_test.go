@@ -140,10 +140,16 @@ func (f *faultyLab) trial() (changed, done bool) {
 		f.fail("after the rollback etcd runs on %q, and before the operation on %q", now, ran)
 	}
 	f.verify(done)
+	if f.check != nil {
+		f.check(f, done)
+	}
 	return true, done
 }
 
 func (f *faultyLab) newOperation() operation.Operation {
+	if f.build != nil {
+		return f.build(f)
+	}
 	op := f.kind.New()
 	f.must(labtest.Fill(op, strings.Fields(strings.ReplaceAll(f.args, "INPUT", f.input))...))
 	return op
