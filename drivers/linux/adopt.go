@@ -239,6 +239,7 @@ func (r *Record) claimHosts(ctx context.Context, hosts []lab.Host) error {
 	}
 	if r.Spec.IsDirect() && !r.Spec.IsGameDay() {
 		why = "no operation cuts links"
+		r.Caps[lab.CapTrace] = "no operation traces processes"
 	}
 	if why == "" {
 		if r.Links, why, err = ChooseLinks(ctx, r.ID, ends); err != nil {

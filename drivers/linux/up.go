@@ -146,11 +146,11 @@ func installAgents(ctx context.Context, r Record, o Options, hosts []lab.Host) (
 	if err := lab.Each(hosts, func(i int, _ lab.Host) error { return l.install(ctx, i, o) }); err != nil {
 		return nil, nil, err
 	}
-	traces := ""
-	if err := l.agents[r.Nodes[0].Name].Do(ctx, rpc.MethodTrace, rpc.Params{}, &traces); err != nil {
-		return nil, nil, err
-	}
 	if r.Caps[lab.CapTrace] == "" {
+		traces := ""
+		if err := l.agents[r.Nodes[0].Name].Do(ctx, rpc.MethodTrace, rpc.Params{}, &traces); err != nil {
+			return nil, nil, err
+		}
 		r.Caps[lab.CapTrace] = traces
 	}
 	if err := r.Write(); err != nil {

@@ -11,7 +11,9 @@ done
 new=$dir.$name.new.$$
 trap "" HUP PIPE
 cat >"$new" || fail "cannot write $new"
-sum=$(sha256sum <"$new") || fail "cannot read $new again"
+# OpenSSL is several times faster, because it uses the processor's SHA instructions.
+sum=$(openssl dgst -sha256 -r <"$new" 2>/dev/null)
+[ "${sum%% *}" = "$3" ] || sum=$(sha256sum <"$new") || fail "cannot read $new again"
 [ "${sum%% *}" = "$3" ] || fail "what arrived is not what was sent"
 chmod "$2" "$new" || fail "cannot chmod $new"
 sync "$new" 2>/dev/null || sync

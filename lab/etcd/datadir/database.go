@@ -121,11 +121,19 @@ func compactedAt(tx *bbolt.Tx) int64 {
 // CheckPages verifies that every page of a database file is referenced exactly once,
 // as `etcdutl snapshot status` does.
 func CheckPages(file string) error {
+	return scanChecked(file, func(_, _, _ []byte) {})
+}
+
+// scanChecked is CheckPages that shows each record to visit on its way.
+func scanChecked(file string, visit func(bucket, key, value []byte)) error {
 	return inDatabase(file, func(tx *bbolt.Tx) error {
 		// bbolt checks pages in a goroutine of its own, and a panic there on a
 		// damaged page would end etcdrill. So each page is read here first.
-		err := tx.ForEach(func(_ []byte, b *bbolt.Bucket) error {
-			return b.ForEach(func(_, _ []byte) error { return nil })
+		err := tx.ForEach(func(name []byte, b *bbolt.Bucket) error {
+			return b.ForEach(func(key, value []byte) error {
+				visit(name, key, value)
+				return nil
+			})
 		})
 		if err != nil {
 			return err

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,7 +13,6 @@ import (
 	"path/filepath"
 
 	"github.com/cespare/xxhash/v2"
-	"go.etcd.io/bbolt"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -105,6 +106,15 @@ func SumOnHost(ctx context.Context, e *lab.Env, m *lab.Node, file string) (strin
 	return runJob(ctx, e, m, sumJob{File: file})
 }
 
+// ReadTrailer reads the SHA-256 with which a snapshot on a host ends. It doesn't verify it.
+func ReadTrailer(ctx context.Context, m *lab.Node, file string) (string, error) {
+	out, err := m.Host.Run(ctx, hostfs.Read(`must tail -c "$1" -- "$2"`, fmt.Sprint(sha256.Size), file))
+	if err == nil && len(out.Stdout) != sha256.Size {
+		err = lab.Failf("the snapshot %s on %s is truncated", file, m.Name)
+	}
+	return hex.EncodeToString(out.Stdout), err
+}
+
 type sumJob struct{ File string }
 
 func (sumJob) name() string { return "sha256" }
@@ -130,21 +140,13 @@ type digestJob struct{ File string }
 func (digestJob) name() string { return "digest" }
 
 func (j digestJob) do(context.Context) (d Digest, err error) {
-	if err := CheckPages(j.File); err != nil {
-		return d, err
-	}
 	hash := xxhash.New()
-	err = inDatabase(j.File, func(tx *bbolt.Tx) error {
-		return tx.ForEach(func(name []byte, b *bbolt.Bucket) error {
-			return b.ForEach(func(key, value []byte) error {
-				if string(name) == "key" {
-					d.Revision = revisionOf(key)
-				}
-				_, _ = hash.Write(key)
-				_, err := hash.Write(value)
-				return err
-			})
-		})
+	err = scanChecked(j.File, func(bucket, key, value []byte) {
+		if string(bucket) == "key" {
+			d.Revision = revisionOf(key)
+		}
+		_, _ = hash.Write(key)
+		_, _ = hash.Write(value)
 	})
 	d.Hash = hash.Sum64()
 	return d, err

@@ -80,13 +80,8 @@ func openPages(read func(offset, length int64) ([]byte, error)) (*storedDatabase
 		return nil, errNoDatabase
 	}
 	m := metas[0]
-	readRest := func(offset, length int64) ([]byte, error) { // each read is a command on the host
-		if offset >= 0 && length >= 0 && length <= int64(len(head))-offset {
-			return head[offset : offset+length : offset+length], nil
-		}
-		return read(offset, length)
-	}
-	return &storedDatabase{read: readRest, pages: map[uint64][]byte{}, pageSize: int64(m.PageSize),
+	ahead := &readAhead{fetch: read, head: extent{data: head}}
+	return &storedDatabase{read: ahead.read, pages: map[uint64][]byte{}, pageSize: int64(m.PageSize),
 		size: int64(m.PageSize * m.Pages), last: m.Transaction, root: m.Root}, nil
 }
 

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -57,14 +58,18 @@ done`
 // ReadStoredLog reads the end of a member's log and which members vote, from its files. A
 // file is never in memory as a whole.
 func ReadStoredLog(ctx context.Context, m *lab.Node) (Log, error) {
+	var read logReader
+	var opening sync.WaitGroup
+	opening.Go(func() {
+		if d, err := openStoredDatabase(ctx, m, m.Etcd.DataDir); err == nil {
+			read.applied, _ = d.applied()
+			read.isLarge = d.size > 16<<20
+		}
+	})
 	files, from, err := listWAL(ctx, m)
+	opening.Wait()
 	if err != nil {
 		return Log{}, err
-	}
-	var read logReader
-	if d, err := openStoredDatabase(ctx, m, m.Etcd.DataDir); err == nil {
-		read.applied, _ = d.applied()
-		read.isLarge = d.size > 16<<20
 	}
 	log, ok, err := readStored(ctx, m, files[from:], read)
 	if err == nil && !ok && log.marked > 0 { // etcd 3.4

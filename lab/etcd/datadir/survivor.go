@@ -18,6 +18,7 @@ import (
 	"go.etcd.io/bbolt"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 
@@ -36,8 +37,14 @@ var ErrDoesNotStart = errors.New("etcd does not start with the data")
 // --force-new-cluster. So a copy of its data gets one more record, which says that all is committed, and an etcd applies
 // that log as a cluster of its own.
 func SaveSurvivor(ctx context.Context, e *lab.Env, m *lab.Node, file string, limit time.Duration) error {
+	return SaveSurveyed(ctx, e, m, Log{}, file, limit)
+}
+
+// SaveSurveyed is SaveSurvivor for a member whose log was read before. The snapshot may lack later entries, so the caller must
+// look for them once the member has stopped.
+func SaveSurveyed(ctx context.Context, e *lab.Env, m *lab.Node, known Log, file string, limit time.Duration) error {
 	ExpectStored(ctx, e.Cluster, m)
-	log, err := ReadStoredLog(ctx, m)
+	log, err := refreshLog(ctx, m, known)
 	if err != nil {
 		return err
 	}
@@ -55,6 +62,15 @@ func SaveSurvivor(ctx context.Context, e *lab.Env, m *lab.Node, file string, lim
 		Running: state.Running, Last: log.End.Index, Commit: log.commit, Limit: e.Timeout(limit),
 	})
 	return err
+}
+
+// refreshLog reads a log again, unless it was all committed and the database ends with it. No leader replaces such entries.
+func refreshLog(ctx context.Context, m *lab.Node, known Log) (Log, error) {
+	end := known.End.Index
+	if end > 0 && known.Commit == end && ReadApplied(ctx, m) == end {
+		return known, nil
+	}
+	return ReadStoredLog(ctx, m)
 }
 
 // RemoveSurvivor deletes the snapshot, and files that a killed SaveSurvivor has left.
@@ -252,10 +268,12 @@ func appendChecksum(file string) error {
 	if err != nil {
 		return err
 	}
+	var flushing errgroup.Group
+	flushing.Go(f.Sync) // The disk works while the processor hashes.
 	sum := sha256.New()
 	_, err = io.Copy(sum, f)
 	if err == nil {
 		_, err = f.Write(sum.Sum(nil))
 	}
-	return errors.Join(err, f.Sync(), f.Close())
+	return errors.Join(err, flushing.Wait(), f.Sync(), f.Close())
 }

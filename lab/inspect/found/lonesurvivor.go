@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -32,10 +33,26 @@ func hasLoneSurvivor(hosts []Host) bool {
 
 // askBriefly is ask. It returns false if more time might give a better answer.
 func (s *Server) askBriefly(ctx context.Context, h lab.Host, limit time.Duration) bool {
+	// If it stays silent, its files must tell who it is. They are read during the wait.
+	fromFiles := *s
+	readFiles := sync.OnceFunc(func() { fromFiles.readIdentity(ctx, h) })
+	defer time.AfterFunc(limit/5, readFiles).Stop()
+
 	s.ask(ctx, s.Network().Enter(h), limit)
 	if s.Answer.Refusal != etcd.NoAnswer {
 		return s.Answer.Refusal == "" && len(s.Members) > 0
 	}
+	if !s.acceptsNothing(ctx, h) {
+		return false
+	}
+	readFiles()
+	fromFiles.Answer = s.Answer
+	s.Record = fromFiles.Record
+	return true
+}
+
+// acceptsNothing asks the kernel, because a timeout alone may be the fault of the way to the host.
+func (s *Server) acceptsNothing(ctx context.Context, h lab.Host) bool {
 	port, err := strconv.Atoi(address.ParseURL(s.Answer.URL).Port())
 	if err != nil {
 		return false

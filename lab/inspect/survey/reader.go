@@ -32,7 +32,12 @@ func Take(ctx context.Context, e *lab.Env) (context.Context, *Reader) {
 		return ctx, rd
 	}
 	rd := newReader(e, e.Look(ctx))
-	return context.WithValue(ctx, readerKey{}, rd), rd
+	return rd.Share(ctx), rd
+}
+
+// Share returns a context in which Take finds this survey.
+func (rd *Reader) Share(ctx context.Context) context.Context {
+	return context.WithValue(ctx, readerKey{}, rd)
 }
 
 // Glance begins a survey with answers that the caller has. It doesn't wait long for a host, and decides no change.

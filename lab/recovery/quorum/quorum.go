@@ -37,7 +37,7 @@ func (q *RecoverQuorum) Decided() plan.Quorum { return q.decided }
 
 // Decide implements operation.Operation.
 func (q *RecoverQuorum) Decide(ctx context.Context, e *lab.Env) error {
-	ctx, _ = survey.Take(ctx, e)
+	ctx, reader := survey.Take(ctx, e)
 	named, err := decide.Names(ctx, e, q.Member)
 	if err != nil {
 		return err
@@ -50,6 +50,7 @@ func (q *RecoverQuorum) Decide(ctx context.Context, e *lab.Env) error {
 	q.Follow(d)
 	switch {
 	case d.Survivor != nil:
+		q.parts[0].Operation.(*SaveSurvivor).surveyed = reader
 		return restore.Precheck(ctx, e, d.Survivor.Survivor, d.Nodes)
 	case d.Salvage != nil:
 		if err := q.parts[0].Decide(ctx, e); err != nil {

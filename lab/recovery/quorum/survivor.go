@@ -13,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 	"github.com/etcdrill/etcdrill/lab/recovery/plan"
@@ -32,7 +33,8 @@ type SaveSurvivor struct {
 
 	Decided plan.Survivor `yaml:"-" json:",omitzero"`
 
-	restore *restore.Restore // of the snapshot; it is not decided yet, but knows its nodes
+	restore  *restore.Restore // of the snapshot; it is not decided yet, but knows its nodes
+	surveyed *survey.Reader   // on which the plan rests; nil after a resume
 }
 
 // Decide has nothing to do, because RecoverQuorum has decided.
@@ -62,8 +64,13 @@ func (s *SaveSurvivor) Steps(e *lab.Env) ([]operation.Step, error) {
 			return err
 		},
 		Do: func(ctx context.Context, e *lab.Env) error {
+			var log datadir.Log
+			if s.surveyed != nil { // No step has changed the cluster yet.
+				ctx = s.surveyed.Share(ctx)
+				log = s.surveyed.Records.Find(m.Name).Log
+			}
 			var both errgroup.Group
-			both.Go(func() error { return s.save(ctx, e, m, next, limit) })
+			both.Go(func() error { return s.save(ctx, e, m, log, next, limit) })
 			if d.BeginsBackup {
 				both.Go(func() error { return backup.BeginLate(ctx, e, "recover-quorum", m, s.path(m)) })
 			}
@@ -100,8 +107,8 @@ func (s *SaveSurvivor) Steps(e *lab.Env) ([]operation.Step, error) {
 func (s *SaveSurvivor) path(m *lab.Node) string { return path.Join(m.Host.Dir(), s.Decided.File) }
 
 // save makes the snapshot on the host of the survivor: from its own data, or else from that of the next member.
-func (s *SaveSurvivor) save(ctx context.Context, e *lab.Env, m *lab.Node, next []*lab.Node, limit time.Duration) error {
-	err := datadir.SaveSurvivor(ctx, e, m, s.path(m), limit)
+func (s *SaveSurvivor) save(ctx context.Context, e *lab.Env, m *lab.Node, log datadir.Log, next []*lab.Node, limit time.Duration) error {
+	err := datadir.SaveSurveyed(ctx, e, m, log, s.path(m), limit)
 	for _, other := range next {
 		if !errors.Is(err, datadir.ErrDoesNotStart) {
 			break

@@ -254,14 +254,18 @@ func (r *Restore) verifyPlanned(file string) error {
 func (r *Restore) verifyUploads(ctx context.Context, e *lab.Env, targets []*lab.Node) error {
 	sums := make([]string, len(targets))
 	err := lab.Each(targets, func(i int, m *lab.Node) (err error) {
-		sums[i], err = datadir.SumOnHost(ctx, e, m, r.uploadPath(m))
+		if r.Decided.Prepared { // etcdutl refuses it unless all its bytes match the trailer
+			sums[i], err = datadir.ReadTrailer(ctx, m, r.uploadPath(m))
+		} else {
+			sums[i], err = datadir.SumOnHost(ctx, e, m, r.uploadPath(m))
+		}
 		return err
 	})
 	if err != nil {
 		return err
 	}
 	want := r.Decided.SHA256
-	if r.Decided.Prepared { // etcdutl verifies its checksum, and verifyRestoredData its revision
+	if r.Decided.Prepared { // verifyRestoredData verifies its revision
 		want = sums[0]
 	}
 	for i, sum := range sums {
