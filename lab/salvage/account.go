@@ -185,7 +185,9 @@ func (f *Files) account(ctx context.Context, r *replay) (*Account, error) {
 		a.Notes = append(a.Notes, fmt.Sprintf("A replay of the WAL has replaced %s.", lab.Counted(r.base.mended, "damaged record")))
 	}
 	err := r.checkKeys(ctx, a)
-	if len(a.Unverified) > 0 {
+	// Nearly every cluster has large values that are older than its WAL, so these alone are no reason to doubt its files.
+	looksSound := len(a.Damage)+len(a.Doubts) == 0 && !r.base.overtaken
+	if len(a.Unverified) > 0 && !looksSound {
 		a.doubt(Range{}, "a database has no checksums, and damage would not show in the values of %s that the WAL no longer has. "+
 			"A snapshot or another member's database could confirm them",
 			lab.Counted(len(a.Unverified), "key"))

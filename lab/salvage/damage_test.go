@@ -308,10 +308,26 @@ func TestDamagedDirectories(t *testing.T) {
 				for i := range cases {
 					t.Run(strconv.Itoa(i), func(t *testing.T) { r.tryDamage(t, tally, compare) })
 				}
+				t.Run("undamaged", func(t *testing.T) { r.tryUndamaged(t, tally) })
 				t.Logf("of %d: %v", cases, tally)
 			})
 		}
 	}
+}
+
+func (r *recording) tryUndamaged(t *testing.T, tally map[string]int) {
+	t.Helper()
+	purged := r.copyMember(t, 1, true)
+	r.judgeSound(t, tally, r.data(1))
+	r.judgeSound(t, tally, purged.dir)
+	r.judgeSound(t, tally, purged.dir, r.snapshots[2])
+}
+
+// isInvisible tells whether a complaint is about damage within the only copy of a value, which leaves a file like a sound one:
+// a flipped bit, or a later page of a large value. Such a key must not count as confirmed, and the large one must be named.
+func (w *wreck) isInvisible(a *salvage.Account, complaint string) bool {
+	key, _, _ := strings.Cut(complaint, ",")
+	return key == w.flipped || w.dbHit && slices.Contains(a.Unverified, key)
 }
 
 func (r *recording) tryDamage(t *testing.T, tally map[string]int, compare bool) {
@@ -337,8 +353,11 @@ func (r *recording) tryDamage(t *testing.T, tally map[string]int, compare bool) 
 		tally["exact"]++
 	}
 	if err == nil {
-		// Nothing shows a flipped bit in the only copy of a value. Then the key must not count as confirmed.
-		untrue = slices.DeleteFunc(untrue, func(text string) bool { return strings.HasPrefix(text, w.flipped+",") })
+		before := len(untrue)
+		untrue = slices.DeleteFunc(untrue, func(text string) bool { return w.isInvisible(a, text) })
+		if len(untrue) < before && w.flipped == "" {
+			tally["exact, with a wrong value among the unverified"]++
+		}
 		untrue = append(untrue, w.judgeConfirmed(a, paths[1:])...)
 	}
 	if os.Getenv("ETCDRILL_RELEASE") != "" {

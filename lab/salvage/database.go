@@ -187,6 +187,7 @@ func fitsBucket(name string, e ondisk.Element) bool {
 func (d *database) readKeys(ctx context.Context, t *tree, root ondisk.Element) {
 	leased := map[uint64]int64{}
 	var pages []Range
+	odd := map[int64]bool{} // revisions with a value that looks torn, and whether it may be
 	t.walkBucket(root, visitor{
 		leaf: func(elements []ondisk.Element) bool {
 			before := len(d.records)
@@ -203,7 +204,7 @@ func (d *database) readKeys(ctx context.Context, t *tree, root ondisk.Element) {
 				r.endsPage = i == len(elements)-1 && crosses(sectorSize)
 				d.records = append(d.records, r)
 				if looksTorn(e, c.Value, i == len(elements)-1) {
-					d.suspects[r.revision] = true
+					odd[r.revision] = odd[r.revision] || !isZeroFilled(e, c.Value)
 				}
 				leased[r.key] = c.Lease
 				if c.Lease == 0 {
@@ -229,16 +230,25 @@ func (d *database) readKeys(ctx context.Context, t *tree, root ondisk.Element) {
 
 	d.lastOwn = d.revision()
 	d.leaves = len(pages)
-	if many := len(d.suspects); d.hasChecksum() || many > 20 && many > len(pages)/4 {
-		clear(d.suspects) // that is what the values of this cluster look like
-	}
-
 	if d.hasChecksum() {
 		return
 	}
+	d.suspectTorn(odd)
 	d.checkBeforeHoles()
 	d.checkHistory(pages)
 	d.checkLeases(leased)
+}
+
+// suspectTorn doubts values that may be torn, unless that is what the values of this cluster look like.
+func (d *database) suspectTorn(odd map[int64]bool) {
+	if len(odd) > 20 && len(odd) > d.leaves/4 {
+		return
+	}
+	for revision, mayBeTorn := range odd {
+		if mayBeTorn {
+			d.suspects[revision] = true
+		}
+	}
 }
 
 // checkLeases finds an old page of leases, by the leases of keys.

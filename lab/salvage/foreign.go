@@ -3,6 +3,10 @@ package salvage
 import (
 	"fmt"
 	"slices"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 // describeMixUp says why the base of a finished replay may be of another cluster than the log, or returns "".
@@ -36,7 +40,8 @@ func (r *replay) lacksOwnMember() bool {
 }
 
 // hasStrayPut looks at a database of which the log lacks a recent put. In one history, that put is older than the entries
-// that lead to the database. So each of those has either left one of the later records, or failed. A stray one has left none.
+// that lead to the database. So each of those has either left one of the later records, or failed. A stray one has left none,
+// although it can't have failed, or although clients went on to update its key at ever higher revisions.
 func (l *raftLog) hasStrayPut(d *database) bool {
 	_, lacking := l.trace(d, d.index)
 	if lacking == 0 || lacking < d.compacted || d.suspects[lacking] {
@@ -58,20 +63,67 @@ func (l *raftLog) hasStrayPut(d *database) bool {
 			explained[p.index] = true
 		}
 	}
-	return slices.ContainsFunc(l.puts, func(p put) bool {
-		return p.index <= d.index && !explained[p.index] && l.reach(p.index) >= d.index
+
+	c := strayCheck{stateCheck: newStateCheck(l, d), lacking: lacking, guards: map[uint64][]int64{}}
+	return slices.ContainsFunc(l.leadingTo(d.index), func(e entry) bool {
+		if e.kind != write || explained[e.index] {
+			return false
+		}
+		request, err := e.request()
+		return err != nil || c.isStray(e.index, request)
 	})
 }
 
-// lacksAllUpdates tells whether clients have updated keys at revisions that they had seen, and the result has none of that.
+// mostConflicts is at how many different revisions updates may fail in a row, before that is a sign of another history.
+// A client that meets a conflict reads the key again, and then succeeds.
+const mostConflicts = 2
+
+// strayCheck follows the requests that have left no record in a database.
+type strayCheck struct {
+	*stateCheck
+	lacking int64              // in one history, this revision is older than all these requests
+	guards  map[uint64][]int64 // rising revisions before that one at which clients have updated a key, by its checksum
+}
+
+func (c strayCheck) isStray(index uint64, r *pb.InternalRaftRequest) bool {
+	key, guard, isGuarded := findGuardedChange(r.Txn)
+	if !isGuarded {
+		return c.madeRevision(index, r)
+	}
+
+	sum := etcd.Sum(key)
+	isUntouched := c.last != nil && (c.last[sum] == nil || c.last[sum].revision <= c.lacking)
+	if isUntouched && guard == c.findModRevision(key) {
+		return c.madeRevision(index, &pb.InternalRaftRequest{Header: r.Header, Txn: &pb.TxnRequest{Success: r.Txn.Success}})
+	}
+
+	seen := c.guards[sum]
+	rises := len(seen) == 0 || guard > seen[len(seen)-1]
+	if rises && guard > 0 && guard < c.lacking {
+		c.guards[sum] = append(seen, guard)
+	}
+	return len(c.guards[sum]) > mostConflicts
+}
+
+// lacksAllUpdates tells whether clients have updated keys at several revisions that they had seen, and the result has none of that.
 func (r *replay) lacksAllUpdates() bool {
 	l := r.files.log
 	isOfUpdate := func(one record) bool {
 		index := l.findPut(one, r.index)
 		return one.version > 1 && index > 0 && l.at(index).isUpdate
 	}
-	hasUpdates := slices.ContainsFunc(l.entries, func(e entry) bool {
-		return e.isUpdate && e.index <= r.index && l.reach(e.index) >= r.index
+	if slices.ContainsFunc(r.added, isOfUpdate) || slices.ContainsFunc(r.base.records, isOfUpdate) {
+		return false
+	}
+
+	guards := map[int64]bool{}
+	return slices.ContainsFunc(l.leadingTo(r.index), func(e entry) bool {
+		if !e.isUpdate {
+			return false
+		}
+		request, err := e.request()
+		_, guard, _ := findGuard(request.GetTxn())
+		guards[guard] = true
+		return err != nil || len(guards) > mostConflicts
 	})
-	return hasUpdates && !slices.ContainsFunc(r.added, isOfUpdate) && !slices.ContainsFunc(r.base.records, isOfUpdate)
 }

@@ -114,12 +114,9 @@ func (w *lastWords) addOlderKeys(r *replay, last map[uint64]*record, doubted ran
 
 // findNames comes first, because a deletion names a range.
 func (w *lastWords) findNames(ctx context.Context, entries []entry) error {
-	err := eachWrite(ctx, entries, func(_ uint64, r *pb.InternalRaftRequest) error {
-		puts, _ := listOps(r)
-		for _, p := range puts {
-			if word := w.byKey[etcd.Sum(p.Key)]; word != nil {
-				word.key = string(p.Key)
-			}
+	err := eachPut(ctx, entries, func(_ uint64, p *pb.PutRequest) error {
+		if word := w.byKey[etcd.Sum(p.Key)]; word != nil {
+			word.key = string(p.Key)
 		}
 		return nil
 	})

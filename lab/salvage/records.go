@@ -148,6 +148,15 @@ func looksTorn(e ondisk.Element, value []byte, lastOfPage bool) bool {
 	return bytes.Contains(value, []byte("_\x00\x00\x00\x00\x00\x00\x00"))
 }
 
+// isZeroFilled tells whether a value has only zeros from its first sector on. The end of the record's head is in that sector,
+// and is valid, so a client has written these zeros.
+func isZeroFilled(e ondisk.Element, value []byte) bool {
+	const enough = 8 // a binary number may begin with fewer
+	start := e.At + int64(bytes.Index(e.Value, value))
+	inFirstSector := min(len(value), int((sectorSize-start%sectorSize)%sectorSize))
+	return inFirstSector-len(bytes.TrimRight(value, "\x00")) >= enough
+}
+
 // describeChange returns a record that is in no file.
 func describeChange(revision int64, sub int, kv *mvccpb.KeyValue) record {
 	return record{revision: revision, sub: int32(sub), size: 1, key: etcd.Sum(kv.Key), sum: sumPut(kv.Key, kv.Value), version: kv.Version}

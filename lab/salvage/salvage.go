@@ -293,6 +293,9 @@ func (r *replay) noteAgreement(other *database, o overlap) {
 	}
 
 	hasSameEnd := other.index >= r.index && other.revision() == r.revision()
+	if hasSameEnd { // a member applies only what is committed
+		r.uncommitted = 0
+	}
 	if hasSameEnd && other.revision() >= r.versionDependent {
 		r.versionDependent = 0
 		r.staleLogin = 0

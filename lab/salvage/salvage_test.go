@@ -215,7 +215,7 @@ func testRestoredCluster(t *testing.T, bin string, r *recording) {
 	wantExit(t, exit.Usage, "in use by a running etcd", err)
 	c.kill()
 	a := must(salvageFiles(t, 0, c.data(1)))(t)
-	if got, _ := readSnapshot(t, a.File); len(a.Doubts) > min(1, len(a.Unverified)) || a.Source != salvage.FromDatabase ||
+	if got, _ := readSnapshot(t, a.File); !a.Exact || a.Source != salvage.FromDatabase ||
 		got["new"] == "" || len(got) < 20 {
 		t.Errorf("%d keys, %+v", len(got), a)
 	}

@@ -101,7 +101,7 @@ func (f *Files) readTransaction(ctx context.Context, in *file, metas []datadir.M
 	}
 	d := newDatabase(in, source)
 	d.read(ctx, newTree(in, metas[i]))
-	d.checkAgainst(f.log)
+	d.checkAgainst(ctx, f.log)
 
 	d.overtaken = newest > d.index
 	endsEarly := len(d.records) > 0 && d.records[len(d.records)-1].revision < d.compacted

@@ -1,6 +1,7 @@
 package salvage
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,26 +13,26 @@ import (
 )
 
 // checkAgainst looks for what the log says can't be in a database, and clears values that it has too.
-func (d *database) checkAgainst(l *raftLog) {
+func (d *database) checkAgainst(ctx context.Context, l *raftLog) {
 	type match struct {
-		revision int64
-		index    uint64
+		record
+		index uint64
 	}
 	var before, previous match
 	var last record
 	unmatched := map[int64]bool{}
-	// A single value that is not in the log, between two that are.
+	var outliers []outlier
 	judge := func(next uint64) {
 		isAlone := before.index != 0 && previous.index == 0
 		if isAlone && next >= before.index && l.reach(before.index) >= next {
-			d.suspects[previous.revision] = true
+			outliers = append(outliers, outlier{record: previous.record, before: before.record, upTo: next})
 		}
 	}
 	for _, r := range d.records {
 		if r.version == 0 {
 			continue
 		}
-		m := match{r.revision, l.findPut(r, d.index)}
+		m := match{r, l.findPut(r, d.index)}
 		if m.index != 0 {
 			judge(m.index)
 		} else if d.suspects[r.revision] {
@@ -43,6 +44,7 @@ func (d *database) checkAgainst(l *raftLog) {
 	}
 
 	judge(d.index)
+	d.suspectOutliers(ctx, l, outliers)
 	maps.DeleteFunc(d.suspects, func(revision int64, _ bool) bool { return !unmatched[revision] && d.isVouched(l, revision) })
 	if len(d.holes) > 0 || d.index == 0 || l.reach(d.index-1) < d.index {
 		return
