@@ -57,6 +57,20 @@ func TestUndeleteThroughEndpoints(t *testing.T) {
 	if len(r.Kvs) != 3 || string(r.Kvs[0].Value)+string(r.Kvs[1].Value)+string(r.Kvs[2].Value) != "1new3" {
 		t.Errorf("the keys are %v", r.Kvs)
 	}
+
+	// Each of these commands prints the next one.
+	_, err = c.client.Put(inTime(t), "shop/a", "bad")
+	failOn(t, err)
+	t.Setenv("ETCDCTL_CACERT", "")
+	line := "history --insecure-skip-tls-verify" + at
+	for range 2 {
+		var said bytes.Buffer
+		root.Run(strings.Fields(line), &said, &said)
+		if line = regexp.MustCompile(`revert --prefix .*`).FindString(said.String()); line == "" {
+			t.Fatalf("no command in: %s", &said)
+		}
+	}
+	runExpecting(t, 0, line, "Reverted 1 key")
 }
 
 // Each etcd version gives the last values: from its history, and after a compaction from its WAL.

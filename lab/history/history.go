@@ -49,6 +49,12 @@ func (t *Timeline) FindGap(revision int64) (gap salvage.Range, found bool) {
 	return gap, false
 }
 
+// LacksState tells whether the keys of a revision are unknown, and because of which gap. Those at the end of a gap are known.
+func (t *Timeline) LacksState(revision int64) (gap salvage.Range, lacks bool) {
+	gap, found := t.FindGap(revision + 1)
+	return gap, found && gap.From <= revision
+}
+
 // Decrypter returns the plain text of a stored value, or nil if it can't.
 type Decrypter func(key string, value []byte) []byte
 

@@ -22,7 +22,7 @@ type lastWrite struct {
 // add takes the next event. Only those that are wanted become part of a run.
 func (o *overwrites) add(e Event, isWanted bool) {
 	key := etcd.Sum(e.Key)
-	if e.Deleted || e.Routine || isDerived(e.Object) {
+	if e.Deleted || e.Routine && e.Object.IsObject() || isDerived(e.Object) {
 		delete(o.last, key)
 		return
 	}
@@ -34,7 +34,7 @@ func (o *overwrites) add(e Event, isWanted bool) {
 	}
 
 	o.last[key] = now
-	if !existed || !isWanted || e.Terminating {
+	if !existed || !isWanted || e.Terminating || e.Routine {
 		return
 	}
 
@@ -70,19 +70,23 @@ func sumContent(e Event) uint64 {
 	return etcd.Sum(e.Value)
 }
 
-// listLast returns the most recent runs, oldest first.
-func (o *overwrites) listLast(q *Query, clock Clock) []Burst {
+// listLast returns the most recent runs, oldest first. Each begins after a revision to which a revert can go.
+func (o *overwrites) listLast(q *Query, t *Timeline) []Burst {
 	const most = 3
 	all := []Burst{}
 	for where, run := range o.runs {
-		if where.prefix == "" && run[0].Prefix == kube.CompactionKey {
+		run = slices.DeleteFunc(run, func(b Burst) bool {
+			_, isCompacted := t.LacksState(b.From - 1)
+			return isCompacted || b.Prefix == kube.CompactionKey
+		})
+		if len(run) == 0 {
 			continue
 		}
 		b := run[0]
 		for _, next := range run[1:] {
 			b.merge(next)
 		}
-		all = append(all, q.place(b, where, clock))
+		all = append(all, q.place(b, where, t.Clock))
 	}
 	slices.SortFunc(all, compareBursts)
 	return all[max(0, len(all)-most):]

@@ -162,7 +162,7 @@ func (q *Query) answer(ctx context.Context, from Source, decrypt Decrypter) (*Re
 	}
 
 	r.Bursts = append(r.Bursts, q.findLargest(scopes, t.Clock)...)
-	r.Overwrites = changed.listLast(q, t.Clock)
+	r.Overwrites = changed.listLast(q, t)
 	r.finish(t, q.Max)
 	return r, nil
 }

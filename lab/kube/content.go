@@ -20,7 +20,10 @@ import (
 type Content []Field
 
 // Field is one value of an object. Stored protobuf has no names, so only the common ones are known. The others have numbers.
-type Field struct{ Path, Value string }
+type Field struct {
+	Path, Value string
+	IsQuoted    bool // it is a string in JSON, where "1" is not 1
+}
 
 // LastApplied is the annotation in which kubectl repeats the whole object, the values of a Secret included.
 const LastApplied = "metadata.annotations.kubectl.kubernetes.io/last-applied-configuration"
@@ -33,7 +36,9 @@ func ParseContent(n Name, data []byte) (c Content, ok bool) {
 		return nil, false
 	}
 	return slices.DeleteFunc(c, func(f Field) bool {
-		return strings.HasPrefix(f.Path, "metadata.annotations.deployment.kubernetes.io/")
+		name, isAnnotation := strings.CutPrefix(f.Path, "metadata.annotations.")
+		isEmptyMap := f.Path == "metadata.annotations" || f.Path == "metadata.labels"
+		return isEmptyMap || isAnnotation && isCounter(name)
 	}), true
 }
 
@@ -62,17 +67,22 @@ func (c *Content) addValue(path string, value any) {
 	case nil:
 	case map[string]any:
 		if len(v) == 0 {
-			*c = append(*c, Field{path, "{}"})
+			*c = append(*c, Field{Path: path, Value: "{}"})
 		}
 		for _, name := range slices.Sorted(maps.Keys(v)) {
 			c.addValue(path+"."+name, v[name])
 		}
+	case string:
+		*c = append(*c, Field{Path: path, Value: v, IsQuoted: true})
 	case []any:
+		if len(v) == 0 {
+			*c = append(*c, Field{Path: path, Value: "[]"})
+		}
 		for i, item := range v {
 			c.addValue(fmt.Sprintf("%s[%d]", path, i), item)
 		}
 	default:
-		*c = append(*c, Field{path, fmt.Sprint(v)})
+		*c = append(*c, Field{Path: path, Value: fmt.Sprint(v)})
 	}
 }
 
@@ -80,7 +90,8 @@ func (c *Content) addValue(path string, value any) {
 func (n Name) HasStatus() bool {
 	const all = `certificatesigningrequests controllers cronjobs daemonsets deployments flowschemas horizontalpodautoscalers ingress jobs
 minions namespaces persistentvolumeclaims persistentvolumes poddisruptionbudgets pods prioritylevelconfigurations replicasets
-resourcequotas routes servicecidrs services statefulsets validatingadmissionpolicies`
+resourcequotas routes servicecidrs services statefulsets validatingadmissionpolicies
+buildconfigs builds deploymentconfigs imagestreams podcertificaterequests resourceclaims storageversionmigrations storageversions`
 	return slices.Contains(strings.Fields(all), n.Kind())
 }
 
@@ -90,23 +101,27 @@ func (c *Content) addProto(n Name, object []byte) {
 	c.addMap("metadata.annotations", findFields(meta, 12))
 
 	isData := n.Kind() == "configmaps" || n.Kind() == "secrets"
+	seen := repeats{}
 	etcd.Fields(object, func(number protowire.Number, typ protowire.Type, body []byte) {
 		switch {
 		case number == 1, number == 3 && n.HasStatus():
 		case number == 2 && isData:
 			entry, _ := protowire.ConsumeBytes(body)
 			c.addMap("data", [][]byte{entry})
+		case number == 3 && n.Kind() == "configmaps":
+			entry, _ := protowire.ConsumeBytes(body)
+			c.addMap("binaryData", [][]byte{entry})
 		case number == 2 && n.HasStatus():
 			c.addField(n, "spec", typ, body)
 		default:
-			c.addField(n, strconv.Itoa(int(number)), typ, body)
+			c.addField(n, strconv.Itoa(int(number))+seen.next(number), typ, body)
 		}
 	})
 }
 
 func (c *Content) addMap(path string, entries [][]byte) {
 	for _, entry := range entries {
-		*c = append(*c, Field{path + "." + string(descend(entry, 1)), string(descend(entry, 2))})
+		*c = append(*c, Field{Path: path + "." + string(descend(entry, 1)), Value: string(descend(entry, 2))})
 	}
 }
 
@@ -115,7 +130,7 @@ func (c *Content) addField(n Name, path string, typ protowire.Type, body []byte)
 	switch typ {
 	case protowire.VarintType:
 		number, _ := protowire.ConsumeVarint(body)
-		*c = append(*c, Field{path, strconv.FormatInt(int64(number), 10)})
+		*c = append(*c, Field{Path: path, Value: strconv.FormatInt(int64(number), 10)})
 		return
 	case protowire.BytesType:
 		body, _ = protowire.ConsumeBytes(body)
@@ -124,25 +139,39 @@ func (c *Content) addField(n Name, path string, typ protowire.Type, body []byte)
 
 	isMessage := bytes.ContainsFunc(body, unicode.IsControl) && etcd.Fields(body, func(protowire.Number, protowire.Type, []byte) {})
 	if !isMessage || strings.Count(path, ".") > deepest {
-		*c = append(*c, Field{path, string(body)})
+		*c = append(*c, Field{Path: path, Value: string(body)})
 		return
 	}
+	seen := repeats{}
 	etcd.Fields(body, func(number protowire.Number, typ protowire.Type, body []byte) {
-		c.addField(n, path+"."+nameField(n, path, int(number)), typ, body)
+		c.addField(n, path+"."+nameField(n, path, int(number))+seen.next(number), typ, body)
 	})
+}
+
+// repeats counts the fields of a message. Without a schema, only a second item shows that a field is a list.
+type repeats map[protowire.Number]int
+
+// next returns the index that the next item has in a path, such as [1]. The first has none.
+func (r repeats) next(number protowire.Number) string {
+	r[number]++
+	if r[number] == 1 {
+		return ""
+	}
+	return fmt.Sprintf("[%d]", r[number]-1)
 }
 
 // nameField returns the name of a field of the message at a path, or else its number.
 func nameField(n Name, path string, number int) string {
 	var names string // in the order of their numbers
-	switch parent := path[strings.LastIndexByte(path, '.')+1:]; {
+	parent, _, _ := strings.Cut(path[strings.LastIndexByte(path, '.')+1:], "[")
+	switch {
 	case path == "spec" && (n.Kind() == "deployments" || n.Kind() == "statefulsets"):
 		names = "replicas selector template"
 	case path == "spec" && n.Kind() == "daemonsets":
 		names = "selector template"
 	case path == "spec" && n.Kind() == "services":
 		names = "ports selector clusterIP type"
-	case path == "spec.ports":
+	case parent == "ports" && n.Kind() == "services":
 		names = "name protocol port targetPort nodePort"
 	case parent == "template":
 		names = "metadata spec"

@@ -3,7 +3,6 @@ package kube
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"strconv"
 	"time"
 
@@ -18,6 +17,7 @@ type Meta struct {
 	Owners        []string  // their UIDs
 	Marked        time.Time // when its deletion was requested, rounded down to seconds; zero if it wasn't
 	HasFinalizers bool
+	Generation    int64 // 0 if its kind has none
 }
 
 // ParseMeta reads the metadata of an object as it is in etcd.
@@ -27,6 +27,7 @@ func ParseMeta(data []byte) (m Meta) {
 		meta := descend(data[len(ProtoMagic):], 2, 1)
 		m.UID, m.Marked, grace = string(descend(meta, 5)), parseTime(descend(meta, 9)), findNumber(meta, 10)
 		m.HasFinalizers = len(findFields(meta, 14)) > 0
+		m.Generation = findNumber(meta, 7)
 		for _, owner := range findFields(meta, 13) {
 			m.Owners = append(m.Owners, string(descend(owner, 4)))
 		}
@@ -38,6 +39,7 @@ func ParseMeta(data []byte) (m Meta) {
 				DeletionTimestamp          time.Time
 				DeletionGracePeriodSeconds int64
 				Finalizers                 []string
+				Generation                 int64
 			}
 		}
 		if json.Unmarshal(data, &object) != nil {
@@ -45,6 +47,7 @@ func ParseMeta(data []byte) (m Meta) {
 		}
 		m.UID, m.Marked, grace = object.Metadata.UID, object.Metadata.DeletionTimestamp, object.Metadata.DeletionGracePeriodSeconds
 		m.HasFinalizers = len(object.Metadata.Finalizers) > 0
+		m.Generation = object.Metadata.Generation
 		for _, owner := range object.Metadata.OwnerReferences {
 			m.Owners = append(m.Owners, owner.UID)
 		}
@@ -79,36 +82,6 @@ func ParseVolume(data []byte) (claim, policy string) {
 		return volume.Spec.ClaimRef.UID, volume.Spec.PersistentVolumeReclaimPolicy
 	}
 	return string(findSpec(data, 4, 4)), string(findSpec(data, 5))
-}
-
-// ParseAllocations lists what a stored Service has for itself alone, such as "cluster IP 10.96.0.7" and "node port 30080".
-func ParseAllocations(data []byte) (all []string) {
-	type port struct{ NodePort int64 }
-	var service struct {
-		Spec struct {
-			ClusterIPs []string
-			Ports      []port
-		}
-	}
-	if spec := &service.Spec; json.Unmarshal(data, &service) != nil {
-		for _, ip := range findFields(findSpec(data), 18) {
-			spec.ClusterIPs = append(spec.ClusterIPs, string(ip))
-		}
-		for _, p := range findFields(findSpec(data), 1) {
-			spec.Ports = append(spec.Ports, port{findNumber(p, 5)})
-		}
-	}
-	for _, ip := range service.Spec.ClusterIPs {
-		if ip != "None" {
-			all = append(all, "cluster IP "+ip)
-		}
-	}
-	for _, p := range service.Spec.Ports {
-		if p.NodePort != 0 {
-			all = append(all, fmt.Sprint("node port ", p.NodePort))
-		}
-	}
-	return all
 }
 
 // findSpec finds a field in the spec of an object. The object is field 2 of the envelope, and has its spec in field 2.
@@ -151,6 +124,7 @@ func ParseGeneration(data []byte) int64 {
 		return findNumber(descend(body, 2, 1), 7)
 	}
 	_, rest, _ := bytes.Cut(data, []byte(`"generation":`))
+	rest = bytes.TrimLeft(rest, " ")
 	digits := len(rest) - len(bytes.TrimLeft(rest, "0123456789"))
 	generation, _ := strconv.ParseInt(string(rest[:digits]), 10, 64)
 	return generation

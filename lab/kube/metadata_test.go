@@ -1,6 +1,7 @@
 package kube
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"reflect"
@@ -32,7 +33,7 @@ func TestParseStoredObjects(t *testing.T) {
 		if got := ParseMeta(data); !reflect.DeepEqual(got, want) {
 			t.Errorf("%+v, want %+v", got, want)
 		}
-		if got := ParseAllocations(data); !slices.Equal(got, []string{"cluster IP 10.96.192.98", "node port 30080"}) {
+		if got := ParseAllocations(data); fmt.Sprint(got) != "[cluster IP 10.96.192.98 node port 30080]" {
 			t.Errorf("it has %q", got)
 		}
 	}
@@ -71,6 +72,8 @@ func TestParseDamagedObjects(t *testing.T) {
 			ParseRenewal(data)
 			ParseVolume(data)
 			ParseAllocations(data)
+			Update(Name{Resource: "services"}, data, whole)
+			Update(Name{Resource: "services"}, whole, data)
 			ParseKey("/registry/" + string(data))
 		}
 	}

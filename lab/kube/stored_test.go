@@ -6,8 +6,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// message is a field of the protocol, with a text or a message in it.
-func message(number protowire.Number, content ...[]byte) []byte {
+// buildMessage is a field of the protocol, with a text or a message in it.
+func buildMessage(number protowire.Number, content ...[]byte) []byte {
 	var all []byte
 	for _, c := range content {
 		all = append(all, c...)
@@ -16,8 +16,9 @@ func message(number protowire.Number, content ...[]byte) []byte {
 }
 
 func TestParseStored(t *testing.T) {
-	object := message(2, message(1, []byte("metadata")), message(2, message(1, []byte("value")), message(2, []byte("blue"))), protowire.AppendVarint(protowire.AppendTag(nil, 4, protowire.VarintType), 1))
-	stored := append([]byte("k8s\x00"), append(message(1, []byte("type")), object...)...)
+	object := buildMessage(2, buildMessage(1, []byte("metadata")), buildMessage(2, buildMessage(1, []byte("value")), buildMessage(2, []byte("blue"))),
+		protowire.AppendVarint(protowire.AppendTag(nil, 4, protowire.VarintType), 1))
+	stored := append([]byte("k8s\x00"), append(buildMessage(1, []byte("type")), object...)...)
 	for text, want := range map[string]string{
 		string(stored): "blue", `{"data": {"value": "green"}}`: "green", "k8s\x00": "", "nothing": "", string(stored[:len(stored)-3]): "",
 	} {

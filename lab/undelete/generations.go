@@ -24,6 +24,8 @@ type generation struct {
 	next     *generation // of the same key
 	previous *generation
 
+	specChanges int64 // the highest metadata.generation that the object has had
+
 	meta    kube.Meta // these are set once it may be restored
 	opaque  bool      // its metadata can't be read
 	verdict *verdict
@@ -34,6 +36,7 @@ type version struct {
 	revision, offset int64
 	size             int
 	routine          bool
+	lease            int64
 	previous         *version // of objects only, unless it is a revert
 }
 
@@ -136,6 +139,10 @@ func (s *search) add(e history.Event) (err error) {
 	}
 
 	g.routine = e.Routine
+	if g.object.IsObject() && !g.routine {
+		g.specChanges = max(g.specChanges, kube.ParseGeneration(s.copy.Decrypt(key, e.Value)))
+	}
+
 	switch {
 	case e.Deleted:
 		s.end(g, e.Revision, false)
@@ -146,6 +153,7 @@ func (s *search) add(e history.Event) (err error) {
 		v, err = s.values.add(e.Value)
 		v.revision = e.Revision
 		v.routine = e.Routine
+		v.lease = e.Lease
 		if s.revert != nil || g.object.IsObject() && !g.routine {
 			v.previous = g.value
 		}

@@ -53,21 +53,23 @@ func findRank(o kube.Name) int {
 // judge decides which of the chosen keys can come back and stay.
 type judge struct {
 	*search
+	plan      *Plan
 	byUID     map[string]*generation // deleted objects
 	owners    map[string]bool        // UIDs that deleted objects name as their owners
-	allocated map[string]string      // addresses and ports, with the Service that has them now
+	allocated holders                // now, or by the plan
+	leases    map[int64]bool         // that are alive
 	unchecked int                    // encrypted values whose key could not be tried
 }
 
 // fill writes the choice into a plan.
-func (s *search) fill(p *Plan, e *lab.Env) error {
-	if s.refusal == nil && len(s.chosen) == 0 && s.revert == nil {
-		return s.explainNothing(p.Source)
+func (j *judge) fill(e *lab.Env) error {
+	p := j.plan
+	if j.refusal == nil && len(j.chosen) == 0 && j.revert == nil {
+		return j.explainNothing(p.Source)
 	}
-	j := s.newJudge()
 	inexact := 0
 	deleted := history.Range{}
-	for _, g := range slices.SortedFunc(maps.Values(s.chosen), func(a, b *generation) int { return strings.Compare(a.key, b.key) }) {
+	for _, g := range slices.SortedFunc(maps.Values(j.chosen), func(a, b *generation) int { return strings.Compare(a.key, b.key) }) {
 		v := j.decide(g)
 		k := Key{Key: history.NewKey(g.key, g.object.String()), Why: v.why, Expected: v.expected, rank: v.rank,
 			single: g.meta.UID != "" || g.opaque}
@@ -77,6 +79,7 @@ func (s *search) fill(p *Plan, e *lab.Env) error {
 		}
 		k.Revision = g.value.revision
 		k.value = g.value
+		j.planReturn(&k, g)
 		p.Keys = append(p.Keys, k)
 		deleted = history.Range{From: min(cmp.Or(deleted.From, g.from), g.from), To: max(deleted.To, g.ended)}
 		if g.opaque || len(g.meta.Owners) > 0 || j.owners[g.meta.UID] {
@@ -90,28 +93,28 @@ func (s *search) fill(p *Plan, e *lab.Env) error {
 	slices.SortStableFunc(p.Keys, func(a, b Key) int { return cmp.Compare(a.rank, b.rank) })
 	p.Deleted = deleted
 	p.Inexact = inexact > 0
-	p.Notes = append(s.notes, s.timeline.Notes...)
-	p.CutOff = s.cutOff
+	p.Notes = append(j.notes, j.timeline.Notes...)
+	p.CutOff = j.cutOff
 	p.noteIf(p.CutOff, "The deletion may have begun before revision %d, in history that is compacted. If it didn't, say so with `since`.",
-		s.lastGap.To+1)
+		j.lastGap.To+1)
 
 	p.noteIf(p.Inexact, "The deletion of %s is not in the history that is left. They get the last values that are known, "+
 		"and may have changed after that. Some may have been deleted on purpose, and newer keys may be missing.", lab.Counted(inexact, "key"))
-	mayLackKeys := !s.settled && s.lastGap.To > 0
+	mayLackKeys := !j.settled && j.lastGap.To > 0
 	p.noteIf(mayLackKeys && !p.Inexact && len(p.Keys) > 0,
 		"Part of the history is compacted, and keys that were deleted there can't be seen. If some are missing, "+
 			"name an older snapshot with `snapshot`.")
 
 	p.noteIf(j.unchecked > 0, "Not checked: whether the API servers can decrypt %s, and whether these were terminating.",
 		lab.Counted(j.unchecked, "encrypted object"))
-	if p.collected && !s.NoRestart && len(p.Keys) > 0 {
+	if p.collected && !j.NoRestart && len(p.Keys) > 0 {
 		for _, manager := range kube.FindProcesses(e.Cluster, lab.ProgramControllers) {
 			p.Restart = append(p.Restart, manager.Node.Name)
 		}
 		p.noteIf(len(p.Restart) == 0, "Restart kube-controller-manager before you go ahead: etcdrill can't reach it. "+
 			"Its garbage collector remembers deleted owners, and may delete their objects again.")
 	}
-	return s.refusal
+	return j.refusal
 }
 
 func (s *search) explainNothing(source string) error {
@@ -125,8 +128,11 @@ func (s *search) explainNothing(source string) error {
 		lab.ShowKey(what), source, s.lastGap)
 }
 
-func (s *search) newJudge() *judge {
-	j := &judge{search: s, byUID: map[string]*generation{}, owners: map[string]bool{}, allocated: map[string]string{}}
+func (s *search) newJudge(p *Plan) *judge {
+	j := &judge{search: s, plan: p, byUID: map[string]*generation{}, owners: map[string]bool{}, allocated: holders{}, leases: map[int64]bool{}}
+	for _, lease := range s.copy.Now.Leases {
+		j.leases[lease.ID] = true
+	}
 	for _, g := range s.deleted {
 		j.byUID[g.meta.UID] = g
 		for _, owner := range g.meta.Owners {
@@ -137,9 +143,7 @@ func (s *search) newJudge() *judge {
 	delete(j.byUID, "")
 	for key, g := range s.current {
 		if g.object.Kind() == "services" && g.value != nil && s.exists(key) {
-			for _, what := range kube.ParseAllocations(s.readPlain(g)) {
-				j.allocated[what] = g.object.String()
-			}
+			j.allocated.add(g.object, kube.ParseAllocations(s.readPlain(g)))
 		}
 	}
 	return j
@@ -177,6 +181,9 @@ func (j *judge) decide(g *generation) *verdict {
 		v.why = cmp.Or(j.checkParents(g), j.checkContent(g))
 		if v.why == "" {
 			j.checkOwners(g, v)
+		}
+		if v.why == "" {
+			v.why = j.claimAllocations(g)
 		}
 	}
 	return v
@@ -235,16 +242,9 @@ func (j *judge) checkContent(g *generation) string {
 	if lost && !j.LoseSecrets { // one such object breaks every list of its kind
 		return "the API servers may not have its encryption key. Give it back to them, or use `lose-secrets`"
 	}
-	switch g.object.Kind() {
-	case "persistentvolumes":
+	if g.object.Kind() == "persistentvolumes" {
 		if _, policy := kube.ParseVolume(plain); policy == "Delete" {
 			return "its reclaim policy is Delete, so the storage is gone, and its claim will be Lost"
-		}
-	case "services":
-		for _, what := range kube.ParseAllocations(plain) {
-			if other := j.allocated[what]; other != "" && other != g.object.String() {
-				return fmt.Sprintf("its %s now belongs to %s", lab.Printable(what), lab.ShowKey(other))
-			}
 		}
 	}
 	return ""

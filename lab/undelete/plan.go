@@ -5,11 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"slices"
-	"time"
-
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-
-	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
@@ -17,6 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/history"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/controllers"
 )
@@ -36,11 +32,14 @@ type Plan struct {
 	To    int64         `json:"to,omitempty"`    // the revision of a Revert
 	Newer []history.Key `json:"newer,omitempty"` // than that, and left in place
 
-	name      string // of the command
-	decrypt   history.Decrypter
-	cluster   string // its ID when the history was read
-	collected bool   // the garbage collector of Kubernetes may know some of the objects
-	values    *spool
+	name       string // of the command
+	encryption controlplane.Keys
+	cluster    string // its ID when the history was read
+	collected  bool   // the garbage collector of Kubernetes may know some of the objects
+	values     *spool
+
+	allocations  map[string][]kube.Allocation // by the key of the Service that needs them
+	reservations map[string][]kube.Allocation // by the key of the bitmap that gets them
 }
 
 // Change is what a plan does to a key.
@@ -61,14 +60,16 @@ type Key struct {
 	Expected bool   `json:"expected,omitempty"` // nothing is missing because of that
 
 	Change     Change   `json:"change,omitempty"`
-	Difference []string `json:"difference,omitempty"` // from the present value to the old one
+	Difference []string `json:"difference,omitempty"` // from the present value to the old one, and what else is written for it
 
-	value   *version
-	seen    int64  // its revision in the plan; 0 if it was absent
-	content uint64 // the sum of what it had then
-	rank    int
-	written int64 // the revision at which Apply created it; 0 if another client was faster
-	single  bool  // watches of Kubernetes expect a revision for each object
+	value    *version
+	seen     int64  // its revision in the plan; 0 if it was absent
+	content  uint64 // the sum of what it had then
+	rank     int
+	written  int64 // the revision at which Apply created it; 0 if another client was faster
+	single   bool  // watches of Kubernetes expect a revision for each object
+	lease    int64
+	isUpdate bool // its value has the status and metadata of the revision that was seen
 }
 
 func (p *Plan) noteIf(is bool, format string, args ...any) {
@@ -143,23 +144,11 @@ func (p *Plan) Apply(ctx context.Context, permit gate.Permit) (err error) {
 		return err
 	}
 	defer func() { _ = cli.Close() }() // all answers have come
-	writing, stop := e.ShowProgress(ctx, "", "write the keys")
-	defer stop()
-	for rest := p.Keys; len(rest) > 0; {
-		n := 1
-		size := etcd.TxnOps
-		for n < len(rest) && rest[n].rank == rest[0].rank && rest[n].single == rest[0].single {
-			n++
-		}
-		if rest[0].single {
-			size = 1
-		}
-		if err := etcd.EachBatch(writing, rest[:n], size, func(ctx context.Context, batch []Key) error {
-			return p.write(ctx, cli, batch)
-		}); err != nil {
-			return fmt.Errorf("only some keys were written: %w. Run the command again", err)
-		}
-		rest = rest[n:]
+	if err := p.reserve(ctx, e, cli); err != nil {
+		return fmt.Errorf("no key was written, because cluster IPs and node ports can't be reserved: %w. Run the command again", err)
+	}
+	if err := p.writeAll(ctx, e, cli); err != nil {
+		return fmt.Errorf("only some keys were written: %w. Run the command again", err)
 	}
 
 	if err := p.verify(ctx, e, cli); err != nil {
@@ -176,68 +165,6 @@ func (p *Plan) restartControllers(ctx context.Context, permit gate.Permit) error
 		return nil
 	}
 	return operation.RunPart(ctx, permit, controllers.Name, &controllers.Restart{Nodes: p.Restart}, operation.Options{})
-}
-
-// write gives each key its own condition, so that one that exists doesn't hold up the others.
-func (p *Plan) write(ctx context.Context, cli clientv3.KV, batch []Key) error {
-	for len(batch) > 0 {
-		var ops []clientv3.Op
-		size := 0
-		for _, k := range batch {
-			value, err := p.values.read(k.value)
-			if err != nil {
-				return err
-			}
-			size += 2*len(k.Key.Key) + len(value)
-			if size > etcd.TxnBytes && len(ops) > 0 {
-				break
-			}
-			ops = append(ops, k.makeOp(value))
-		}
-		limit, cancel := context.WithTimeout(ctx, time.Minute)
-		answer, err := cli.Txn(limit).Then(ops...).Commit()
-		cancel()
-		if err != nil {
-			return fmt.Errorf("%s: %w", batch[0].Key, err)
-		}
-		for i, r := range answer.Responses {
-			if r.GetResponseTxn().GetSucceeded() {
-				batch[i].written = answer.Header.Revision
-			}
-		}
-		if !p.followStatus(&batch[0], answer.Responses[0].GetResponseTxn()) {
-			batch = batch[len(ops):]
-		}
-	}
-	return nil
-}
-
-func (k *Key) makeOp(value []byte) clientv3.Op {
-	key := k.Key.Key
-	change := clientv3.OpPut(key, string(value))
-	if k.Change == Delete {
-		change = clientv3.OpDelete(key)
-	}
-	var otherwise []clientv3.Op
-	if k.single && k.Change != Create {
-		otherwise = append(otherwise, clientv3.OpGet(key))
-	}
-	return clientv3.OpTxn([]clientv3.Cmp{clientv3.Compare(clientv3.ModRevision(key), "=", k.seen)}, []clientv3.Op{change}, otherwise)
-}
-
-// followStatus tells whether the write of an object should be tried again, because only its status has changed since the plan.
-func (p *Plan) followStatus(k *Key, answer *pb.TxnResponse) bool {
-	if answer.GetSucceeded() || len(answer.GetResponses()) == 0 {
-		return false
-	}
-	now := answer.Responses[0].GetResponseRange().GetKvs()
-	if len(now) == 0 || now[0].CreateRevision > k.seen {
-		return false
-	}
-
-	isTerminating := !kube.ParseMeta(p.decrypt(k.Key.Key, now[0].Value)).Marked.IsZero()
-	k.seen = now[0].ModRevision
-	return !isTerminating && p.readContent(k.Key.Key, now[0].Value).sum() == k.content
 }
 
 // sortOut moves the keys that have got a Why to LeftOut, and counts the others.

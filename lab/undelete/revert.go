@@ -17,7 +17,7 @@ import (
 
 // Revert says what to put back as it was at a moment.
 type Revert struct {
-	To          string `doc:"the last good revision or time"`
+	To          string `doc:"the last good revision or time; --until means the same"`
 	Prefix      string `doc:"keys with this prefix"`
 	Namespace   string `doc:"this Kubernetes namespace and its objects"`
 	Object      string `doc:"a Kubernetes object, as KIND/NAME"`
@@ -53,7 +53,7 @@ func (r *Revert) Plan(ctx context.Context, e *lab.Env) (*Plan, error) {
 // checkMoment refuses a revision whose state is not known.
 func (s *search) checkMoment(source string) error {
 	to := s.window.To
-	gap, isCompacted := s.timeline.FindGap(to + 1)
+	gap, isCompacted := s.timeline.LacksState(to)
 	switch {
 	case s.refusal != nil:
 		return s.refusal
@@ -61,7 +61,7 @@ func (s *search) checkMoment(source string) error {
 		return lab.Failf("the cluster is only at revision %d", s.copy.Now.Revision)
 	case s.copy.Apart || s.timeline.Last < s.copy.Now.Revision:
 		return lab.Failf("the snapshot is not from the history of this cluster. `etcdrill restore-prefix` writes its keys anyway")
-	case isCompacted && gap.From <= to:
+	case isCompacted:
 		return lab.Failf("revision %d is not in %s, which lacks %s. With `snapshot`, name one from before it: "+
 			"a member's WAL may lead from there to it", to, source, history.Range{From: gap.From, To: gap.To - 1})
 	}
@@ -83,10 +83,10 @@ func (s *search) fillRevert(p *Plan, e *lab.Env) error {
 	}
 
 	s.chooseDeletedSince(selected)
-	j := s.newJudge()
+	j := s.newJudge(p)
 	for _, now := range selected {
 		if s.chosen[now.key] == nil && s.exists(now.key) {
-			j.planExisting(p, now)
+			j.planExisting(now)
 		}
 	}
 
@@ -94,7 +94,7 @@ func (s *search) fillRevert(p *Plan, e *lab.Env) error {
 		s.notes = append(s.notes, fmt.Sprintf("Left in place: %s created since, such as %s. `delete-newer` deletes newer keys.",
 			lab.Counted(len(p.Newer), "key"), p.Newer[0]))
 	}
-	return s.fill(p, e)
+	return j.fill(e)
 }
 
 // listSelected returns the last generation of each key that the request names.
@@ -172,14 +172,17 @@ func (s *search) chooseDeletedSince(selected []*generation) {
 }
 
 // planExisting plans a key that is there now.
-func (j *judge) planExisting(p *Plan, now *generation) {
+func (j *judge) planExisting(now *generation) {
+	p := j.plan
 	stored := j.copy.Now.Keys[now.key]
 	if stored.Revision <= p.To || now.value == nil {
 		return
 	}
 	j.describe(now)
 	then := j.findThen(now)
-	if cmp.Or(then, now).routine || j.isDerived(now) {
+	followsKubernetes := now.object.IsObject() && cmp.Or(then, now).routine
+	isNewSession := then == nil && now.routine
+	if followsKubernetes || isNewSession || j.isDerived(now) {
 		return
 	}
 
@@ -198,13 +201,11 @@ func (j *judge) planExisting(p *Plan, now *generation) {
 		k.Why = "its value of that moment was compacted"
 	default:
 		wanted := p.readContent(now.key, j.readValue(then))
-		if wanted.sum() == present.sum() && !now.routine {
+		if wanted.sum() == present.sum() && then.routine == now.routine {
 			return
 		}
 		k.Difference = present.compare(wanted)
-		k.Revision = then.value.revision
-		k.value = j.keepIdentity(then, now)
-		k.Why = cmp.Or(checkOverwrite(now), j.checkContent(then), j.checkOldOwners(then, now))
+		j.planOverwrite(&k, then, now)
 	}
 
 	if k.Why != "" {
@@ -212,6 +213,45 @@ func (j *judge) planExisting(p *Plan, now *generation) {
 	} else {
 		p.Keys = append(p.Keys, k)
 	}
+}
+
+// planOverwrite gives a key its old value, or says why it can't have that.
+func (j *judge) planOverwrite(k *Key, then, now *generation) {
+	k.Revision = then.value.revision
+	k.value = then.value
+	k.lease = then.value.lease
+	if k.lease != now.value.lease {
+		k.Difference = append(k.Difference, fmt.Sprintf("lease: %s -> %s", showLease(now.value.lease), showLease(k.lease)))
+	}
+
+	k.Why = cmp.Or(j.checkLease(k.lease, now.value.lease), checkOverwrite(now), j.checkContent(then))
+	if k.Why == "" && now.object.IsObject() {
+		j.planUpdate(k, then, now)
+	}
+	if k.Why == "" {
+		k.Why = j.claimAllocations(then)
+	}
+}
+
+const leaseHasEnded = "its lease of that moment has ended, and the present value never expires. Delete it, or let its client write it again"
+
+// checkLease refuses a value of a session that has ended, and a key that a client may be holding as a lock.
+func (j *judge) checkLease(then, now int64) string {
+	switch {
+	case then == 0:
+	case now != 0:
+		return "its value differs, but it has a lease, so a running client may rely on it. Let that client write it again"
+	case !j.leases[then]:
+		return leaseHasEnded
+	}
+	return ""
+}
+
+func showLease(id int64) string {
+	if id == 0 {
+		return "(none)"
+	}
+	return fmt.Sprintf("%016x", id)
 }
 
 // isDerived tells whether a controller makes an object follow another one. An old version would only disturb it.
@@ -253,15 +293,4 @@ func (j *judge) checkOldOwners(then, now *generation) string {
 	var v verdict
 	j.checkOwners(then, &v)
 	return v.why
-}
-
-// keepIdentity gives the old content of a recreated object its new UID, to which other objects refer by now. UIDs have
-// one length, so the encoding stays valid. An encrypted value keeps the old one.
-func (j *judge) keepIdentity(then, now *generation) *version {
-	if then.meta.UID == now.meta.UID || len(then.meta.UID) != len(now.meta.UID) {
-		return then.value
-	}
-	v, err := j.values.add(bytes.Replace(j.readValue(then), []byte(then.meta.UID), []byte(now.meta.UID), 1))
-	j.refusal = cmp.Or(j.refusal, err, j.values.Flush())
-	return v
 }

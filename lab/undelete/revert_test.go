@@ -1,13 +1,16 @@
 package undelete_test
 
 import (
+	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/history"
 	"github.com/etcdrill/etcdrill/lab/undelete"
 )
 
@@ -80,6 +83,85 @@ func TestRevertOfObjectsKeepsIdentitiesAndSecrets(t *testing.T) {
 	c.do(object(web, "", `"replicas": 0}, "status": {"ready": 0`))
 	c.apply(p)
 	c.leavesOut(p, "persistentvolumeclaims/shop/data", "kubectl")
-	c.Has(t, "/registry/"+web, string(object(web, "", `"replicas": 2`).ValueBytes()))
-	c.Has(t, "/registry/configmaps/shop/a", string(recreated("uid-2", "good").ValueBytes()))
+	c.Has(t, "/registry/"+web, `{"metadata":{"uid":"`+web+`"},"spec":{"replicas":2},"status":{"ready":0}}`+"\n")
+	c.Has(t, "/registry/configmaps/shop/a", `{"data":{"k":"good"},"metadata":{"uid":"uid-2"}}`+"\n")
+}
+
+func (c cluster) shows(p *undelete.Plan, name, line string) {
+	c.t.Helper()
+	hasLine := func(k undelete.Key) bool {
+		return k.String() == name && strings.Contains(fmt.Sprint(k.Difference), line)
+	}
+	if !slices.ContainsFunc(p.Keys, hasLine) {
+		c.t.Errorf("the plan of %s lacks %q: %+v", name, line, p.Keys)
+	}
+}
+
+func TestRevertGivesAKeyItsLeaseOrNamesIt(t *testing.T) {
+	c := up(t)
+	leases := map[string]clientv3.LeaseID{}
+	var good int64
+	for _, key := range []string{"alive", "ended", "ending", "held"} {
+		c.Client(t, func(ctx context.Context, cli *clientv3.Client) error {
+			lease, err := cli.Grant(ctx, 600)
+			if err == nil {
+				leases[key] = lease.ID
+			}
+			return err
+		})
+		good = c.do(clientv3.OpPut("app/"+key, "good", clientv3.WithLease(leases[key])))
+	}
+	revoke := func(key string) {
+		c.Client(t, func(ctx context.Context, cli *clientv3.Client) error {
+			_, err := cli.Revoke(ctx, leases[key])
+			return err
+		})
+	}
+	c.Put(t, "app/alive", "bad", "app/ended", "bad", "app/ending", "bad")
+	c.do(clientv3.OpPut("app/held", "other", clientv3.WithIgnoreLease()))
+	revoke("ended")
+
+	report, err := (&history.Query{}).OfCluster(t.Context(), c.Env)
+	if err != nil || len(report.Overwrites) != 1 || report.Overwrites[0].From != good+1 {
+		t.Errorf("history doesn't offer the revert: %+v, %v", report, err)
+	}
+	p := c.planRevert(undelete.Revert{Prefix: "app/", To: fmt.Sprint(good)})
+	c.shows(p, "app/alive", "lease: (none) -> ")
+	c.leavesOut(p, "app/ended", "has ended")
+	c.leavesOut(p, "app/held", "running client")
+	if p.IsComplete() {
+		t.Error("all is as it was, although wrong values stay")
+	}
+
+	revoke("ending")
+	c.apply(p)
+	c.leavesOut(p, "app/ending", "has ended")
+	c.Has(t, "app/alive", "good")
+	revoke("alive")
+	c.Has(t, "app/alive", "")
+}
+
+func TestObjectsReturnWithNewGenerationsAndTheirPorts(t *testing.T) {
+	c := up(t)
+	const ports = "/registry/ranges/servicenodeports"
+	service := func(name string, port int) clientv3.Op {
+		return object("services/specs/"+name, "", fmt.Sprintf(`"clusterIP": "10.0.0.%d", "ports": [{"nodePort": %d}]`, port%100, port))
+	}
+	good := c.do(clientv3.OpPut(ports, `{"data":"AQ==","metadata":{},"range":"30000-32767"}`), service("shop/a", 30001),
+		service("shop/b", 30002), object("deployments/shop/web", `, "generation": 3`, ""),
+		clientv3.OpPut("/registry/secrets/shop/s", "k8s:enc:kms:v2:k:good"))
+	c.do(object("deployments/shop/web", terminating+`, "generation": 4`, ""))
+	c.Put(t, "/registry/secrets/shop/s", "k8s:enc:kms:v2:k:bad")
+	c.remove("services/specs/shop/a", "services/specs/shop/b", "deployments/shop/web")
+
+	p := c.planRevert(undelete.Revert{Namespace: "shop", To: fmt.Sprint(good)})
+	c.shows(p, "services/shop/a", "node port 30001: reserved")
+	c.shows(p, "services/shop/a", "cluster IP 10.0.0.1: free")
+	c.shows(p, "secrets/shop/s", "old bytes")
+	c.do(service("bank/b", 30002))
+	c.apply(p)
+	c.leavesOut(p, "services/shop/b", "belongs to services/bank/b")
+	c.Has(t, "/registry/services/specs/shop/b", "")
+	c.Has(t, ports, `{"data":"Bw==","metadata":{},"range":"30000-32767"}`+"\n")
+	c.Has(t, "/registry/deployments/shop/web", `{"metadata":{"generation":5,"uid":"deployments/shop/web"},"spec":{}}`+"\n")
 }

@@ -3,6 +3,7 @@
 // It reads copies of the cluster's history, and divides that of each key into generations: from a creation to a deletion.
 // A Request chooses the generations that one accident has ended. A Revert chooses the values of one moment. The judge then
 // leaves out what Kubernetes would make anew or delete again, and orders the rest. That is the Plan.
+// Objects are written as an API server would write them (objects.go), and Services get their addresses reserved (allocations.go).
 //
 // Applying a plan writes each key only if it is as the plan has seen it, so it can be repeated after any error.
 // For a Request that means absent: it overwrites nothing. Afterwards every key is read back.
@@ -87,7 +88,8 @@ func (r *Request) plan(ctx context.Context, e *lab.Env, revert *Revert) (_ *Plan
 		return nil, err
 	}
 
-	p := &Plan{name: "undelete", decrypt: c.Decrypt,
+	p := &Plan{name: "undelete", encryption: c.Keys,
+		allocations: map[string][]kube.Allocation{}, reservations: map[string][]kube.Allocation{},
 		Keys: []Key{}, LeftOut: []Key{}, Restart: []string{}, cluster: etcd.ClusterID(e.Look(ctx))}
 	defer func() {
 		if err = errors.Join(err, c.Close()); err != nil {
@@ -120,9 +122,14 @@ func (r *Request) plan(ctx context.Context, e *lab.Env, revert *Revert) (_ *Plan
 	}
 
 	if revert != nil {
-		return p, s.fillRevert(p, e)
+		err = s.fillRevert(p, e)
+	} else {
+		err = s.newJudge(p).fill(e)
 	}
-	return p, s.fill(p, e)
+	if err != nil {
+		return p, err
+	}
+	return p, p.planReservations(ctx, e)
 }
 
 // isEarlyEnough tells whether a snapshot is from before the accident that the request may mean.

@@ -85,12 +85,15 @@ func (k *Key) compare(old []byte, now []*mvccpb.KeyValue) {
 func (p *Plan) checkReverted(k Key, old []byte, now []*mvccpb.KeyValue) string {
 	isRight := len(now) == 0
 	if k.Change == Overwrite {
-		isRight = len(now) > 0 && p.readContent(k.Key.Key, now[0].Value).sum() == p.readContent(k.Key.Key, old).sum()
+		isRight = len(now) > 0 && now[0].Lease == k.lease &&
+			p.readContent(k.Key.Key, now[0].Value).sum() == p.readContent(k.Key.Key, old).sum()
 	}
 
 	switch {
 	case isRight:
 		return ""
+	case k.Why != "":
+		return k.Why
 	case k.written == 0:
 		return "it has changed since the plan"
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/aes"
 	"crypto/cipher"
+	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -180,4 +181,46 @@ func (k Keys) Decrypt(key string, value []byte) (plain []byte, lost bool) {
 		}
 	}
 	return plain, lost
+}
+
+// EncryptLike encrypts a new value of a key in the same way as a stored one, which may be not at all.
+// It is not ok if it can't decrypt that one.
+func (k Keys) EncryptLike(key string, stored, plain []byte) (_ []byte, ok bool) {
+	if !IsEncrypted(stored) {
+		return plain, true
+	}
+	for _, p := range slices.Concat(k.rings...) {
+		if opened, _ := (keyring{p}).decrypt(key, stored); opened != nil {
+			sealed, err := p.seal(key, plain)
+			return append([]byte("k8s:enc:"+p.kind+":v1:"+p.name+":"), sealed...), err == nil
+		}
+	}
+	return nil, false
+}
+
+// seal is the reverse of open, for a provider that has opened a value.
+func (p provider) seal(key string, plain []byte) ([]byte, error) {
+	var nonce [24]byte
+	if _, err := rand.Read(nonce[:]); err != nil {
+		return nil, err
+	}
+	if p.kind == "secretbox" {
+		return secretbox.Seal(nonce[:], plain, &nonce, (*[32]byte)(p.secret)), nil
+	}
+	block, err := aes.NewCipher(p.secret)
+	if err != nil {
+		return nil, err
+	}
+
+	if p.kind == "aesgcm" {
+		gcm, err := cipher.NewGCMWithRandomNonce(block)
+		if err != nil {
+			return nil, err
+		}
+		return gcm.Seal(nil, nil, plain, []byte(key)), nil
+	}
+	pad := aes.BlockSize - len(plain)%aes.BlockSize
+	sealed := slices.Concat(nonce[:aes.BlockSize], plain, bytes.Repeat([]byte{byte(pad)}, pad))
+	cipher.NewCBCEncrypter(block, nonce[:aes.BlockSize]).CryptBlocks(sealed[aes.BlockSize:], sealed[aes.BlockSize:])
+	return sealed, nil
 }

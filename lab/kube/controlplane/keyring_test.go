@@ -47,6 +47,7 @@ func TestKeyring(t *testing.T) {
 				t.Errorf("%s: got %d, want %d", config, got, want)
 			}
 		}
+		checkEncryptLike(t, config("secrets", "key1", "sixteen bytes...", oldKey), key, value)
 		for i := range 1000 { // some give a valid CBC padding
 			if try(config("secrets", "key1", fmt.Sprintf("%032d", i)), key, value) != keyLost {
 				t.Errorf("%s: new key %d was taken for the old one", kind, i)
@@ -63,5 +64,22 @@ func TestKeyring(t *testing.T) {
 		if got := try(kms, key, value); got != want {
 			t.Errorf("%s: got %d, want %d", value, got, want)
 		}
+	}
+}
+
+func checkEncryptLike(t *testing.T, config, key, stored string) {
+	t.Helper()
+	keys, err := ParseKeys([]byte(config))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, plain := range []string{`{"a": 1}`, `{"one": "block"}`} {
+		sealed, _ := keys.EncryptLike(key, []byte(stored), []byte(plain))
+		if got, _ := keys.Decrypt(key, sealed); !IsEncrypted(sealed) || string(got) != plain {
+			t.Errorf("%q is read back as %q", sealed, got)
+		}
+	}
+	if _, ok := (Keys{}).EncryptLike(key, []byte(stored), []byte("{}")); ok {
+		t.Error("it encrypts without a key")
 	}
 }

@@ -38,7 +38,7 @@ are still in the WAL, if the client logged in or had a certificate.`,
 				return failed
 			}
 			r, err = q.OfCluster(cmd.Context(), e)
-			target, err = " "+e.TargetFlag(), errors.Join(err, done())
+			target, err = " "+e.TargetFlag()+repeatFlags(cmd, e.Spec.Target().Flags), errors.Join(err, done())
 		case slices.ContainsFunc([]string{"lab", "inventory", "hosts", "endpoints"}, cmd.Flags().Changed):
 			return exit.Usagef("history reads files or a cluster, but not both").Advise("name a cluster's older snapshots with --snapshot")
 		default:
@@ -50,18 +50,28 @@ are still in the WAL, if the client logged in or had a certificate.`,
 		if err != nil {
 			return cli.Judged("history", err)
 		}
-		for _, name := range []string{"snapshot", "store", "identity", "password-file", "cacert", "cert", "key", "unit", "user"} {
-			if f := cmd.Flags().Lookup(name); f.Changed && target != "" {
-				value := f.Value.String()
-				if name == "user" {
-					value, _, _ = strings.Cut(value, ":") // not the password
-				}
-				target += " " + lab.Quote([]string{"--" + name, value})
-			}
-		}
 		return a.Print(r, func() { a.printHistory(r, target) })
 	}
 	return cmd
+}
+
+// repeatFlags returns the typed flags with which another command reads the same history, except those that it has.
+func repeatFlags(cmd *cobra.Command, has []string) (text string) {
+	for _, name := range []string{"snapshot", "store", "identity", "foreign", "password-file", "cacert", "cert", "key", "unit", "user",
+		"insecure-skip-tls-verify", "command-timeout"} {
+		f := cmd.Flags().Lookup(name)
+		words := []string{"--" + name, f.Value.String()}
+		switch {
+		case !f.Changed, slices.Contains(has, words[0]):
+			continue
+		case name == "user":
+			words[1], _, _ = strings.Cut(words[1], ":") // not the password
+		case f.NoOptDefVal != "":
+			words = []string{strings.TrimSuffix(strings.Join(words, "="), "=true")}
+		}
+		text += " " + lab.Quote(words)
+	}
+	return text
 }
 
 func (a commands) printHistory(r *history.Report, target string) {

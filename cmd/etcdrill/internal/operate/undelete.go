@@ -180,7 +180,7 @@ func (a commands) applyUndelete(cmd *cobra.Command, e *lab.Env, plan *undelete.P
 // printUndelete lists at most so many of the keys that come back; all if most is negative.
 func (a commands) printUndelete(cmd *cobra.Command, out io.Writer, p *undelete.Plan, most int, verb string) {
 	paragraph := func(indent int, format string, args ...any) {
-		cli.PrintColumns(out, "", indent, a.Retarget(cli.Typeable(cmd, fmt.Sprintf(format, args...))))
+		cli.PrintAdvice(out, "", indent, a.Retarget(cli.Typeable(cmd, fmt.Sprintf(format, args...))))
 	}
 	for i, k := range p.Keys {
 		if i == most {
