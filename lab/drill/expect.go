@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -68,7 +69,7 @@ func ParseExpect(text string) (lab.Expect, error) {
 	}
 	e.Op = f[1]
 	if term.Unit == "s" {
-		d, err := parseTime(f[2])
+		d, err := ParseDuration(f[2])
 		if err != nil {
 			return e, err
 		}
@@ -116,9 +117,9 @@ func ListChoices(word string, words []string) string {
 	return ": expected one of " + strings.Join(words, ", ")
 }
 
-// SuggestWord is ` (did you mean "x"?)` when one of the words is near.
+// SuggestWord is ` (did you mean "x"?)` when one of the words is near, or means the same.
 func SuggestWord(word string, words []string) string {
-	at := FindNearest(word, words)
+	at := cmp.Or(findSynonym(word, words), FindNearest(word, words))
 	if at == "" {
 		for _, w := range words {
 			if len(word) > 2 && (strings.Contains(w, word) || strings.Contains(word, w)) {

@@ -297,7 +297,7 @@ func setText(v reflect.Value, text string) error {
 		*p = lab.Selector{Text: text}
 		return nil
 	case *time.Duration:
-		d, err := parseTime(text)
+		d, err := ParseDuration(text)
 		if err != nil {
 			return err
 		}

@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"reflect"
@@ -57,7 +58,7 @@ func (p *parse) step(n ast.Node) lab.Step {
 		if len(pairs) > 0 {
 			first = KeyOf(pairs[0])
 		}
-		p.Bad(n, "a step needs one of %s%s", strings.Join(words, ", "), SuggestWord(first, words))
+		p.Bad(n, "a step needs one of %s%s", strings.Join(words, ", "), cmp.Or(suggestStep(first, p.catalog), SuggestWord(first, words)))
 		return s
 	}
 	s.Kind, s.Line = KeyOf(kind), kind.Key.GetToken().Position.Line
@@ -201,7 +202,12 @@ func args[V any](p *parse, kind *ast.MappingValueNode, n ast.Node, table map[str
 	*name = text
 	make, ok := table[text]
 	if !ok {
-		p.Bad(kind.Value, "unknown %s %q%s", map[string]string{"do": "action", "break": "fault", "check": "check"}[KeyOf(kind)], text, ListChoices(text, slices.Sorted(maps.Keys(table))))
+		names := slices.Sorted(maps.Keys(table))
+		hint := ListChoices(text, names)
+		if findSynonym(text, names) == "" {
+			hint = cmp.Or(suggestStep(text, p.catalog), hint)
+		}
+		p.Bad(kind.Value, "unknown %s %q%s", map[string]string{"do": "action", "break": "fault", "check": "check"}[KeyOf(kind)], text, hint)
 		return nil
 	}
 	v := make()

@@ -27,13 +27,14 @@ func ParseYesNo(text string) (bool, error) {
 
 var (
 	writtenTime = regexp.MustCompile(`(?i)^([0-9]+(?:\.[0-9]+)?)[\s\pZ]*(ms|msecs?|milliseconds?|s|secs?|seconds?|m|mins?|minutes?|h|hours?)$`)
+	writtenDays = regexp.MustCompile(`(?i)^([0-9]{1,5}(?:\.[0-9]+)?)[\s\pZ]*(?:days?|d)[\s\pZ]*([0-9].*)?$`)
 	writtenRate = regexp.MustCompile(`(?i)^([^/\s\pZ]+)[\s\pZ]*(/[\s\pZ]*(s|secs?|seconds?))?$`)
 	// thousands may be a number with separators between its thousands, or one with three decimals.
 	thousands = regexp.MustCompile(`^[1-9][0-9]{0,2}([.,][0-9]{3})+$`)
 )
 
-// parseTime reads a time such as 5s, 300 ms or 1m30s.
-func parseTime(text string) (time.Duration, error) {
+// ParseDuration reads a time such as 5s, 300 ms, 1m30s or 2d. A day has 24 hours.
+func ParseDuration(text string) (time.Duration, error) {
 	d, err := time.ParseDuration(text)
 	if m := writtenTime.FindStringSubmatch(text); err != nil && m != nil {
 		unit := strings.ToLower(m[2])
@@ -41,6 +42,10 @@ func parseTime(text string) (time.Duration, error) {
 			unit = "ms"
 		}
 		d, err = time.ParseDuration(m[1] + unit)
+	}
+	if m := writtenDays.FindStringSubmatch(text); m != nil {
+		days, _ := strconv.ParseFloat(m[1], 64) // the pattern has checked it
+		d, err = time.ParseDuration(fmt.Sprintf("%fh%s", 24*days, m[2]))
 	}
 	if err != nil || d < 0 {
 		return 0, fmt.Errorf("%q: expected a duration such as 5s or 300ms", text)

@@ -248,6 +248,7 @@ func (c *evaluation) report() *lab.Report {
 	if c.cacheKept {
 		rep.Reason += ". Durability was not tested, because the page cache survived the power cut"
 	}
+	noteRaisedLimits(rep, s.run.Drill)
 	return rep
 }
 

@@ -116,5 +116,6 @@ func New(a *cli.App) *cobra.Command {
 	addWaysBack(root)
 	groupByTask(root)
 	cli.WrapArgs(root)
+	cli.UnifySpellings(root)
 	return root
 }
