@@ -110,6 +110,10 @@ func (p *passage) printPlan(ctx context.Context) error {
 	}
 	text := p.formatPlan(offer.Plan)
 	return p.Print(map[string]string{"operation": p.Name, "plan": text, "code": offer.Code()}, func() {
+		if !p.isOnHosts() { // a lab takes no code
+			fmt.Fprintf(p.Out, "%s\nNothing was changed.\n", text)
+			return
+		}
 		fmt.Fprintf(p.Out, "%s\nNothing was changed. To go ahead:\n  %s\n", text, p.Confirming(offerOf(offer.Plan)))
 	})
 }

@@ -169,6 +169,7 @@ func (a commands) endOperation(direction operation.Direction, short string) *cob
 	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.NoArgs}
 	labName := cli.LabFlag(cmd)
 	lose := cmd.Flags().Bool("lose-writes", false, "roll back even if clients lose writes that a restored cluster has accepted")
+	dry := cmd.Flags().Bool("dry-run", false, "print the plan, and change nothing")
 	cli.AllowExisting(cmd, true, true)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		c, err := a.History(cmd.Context(), *labName)
@@ -180,7 +181,7 @@ func (a commands) endOperation(direction operation.Direction, short string) *cob
 			return err
 		}
 		if undo != nil {
-			return a.endUndo(cmd.Context(), undo, direction)
+			return a.endUndo(cmd.Context(), undo, direction, *dry)
 		}
 		switch open, err := operation.Unfinished(c); {
 		case err != nil:
@@ -195,7 +196,7 @@ func (a commands) endOperation(direction operation.Direction, short string) *cob
 			a.sayKept(ctx, e, ending.State().Began)
 			a.sayIfDown(ctx, e)
 		}
-		if err := a.Pass(cmd.Context(), cli.Request{Name: use, Lab: *labName, Change: ending, Done: done}); err != nil {
+		if err := a.Pass(cmd.Context(), cli.Request{Name: use, Lab: *labName, Change: ending, Done: done, DryRun: *dry}); err != nil || *dry {
 			return err
 		}
 		return a.PrintPass(use)
@@ -204,14 +205,14 @@ func (a commands) endOperation(direction operation.Direction, short string) *cob
 }
 
 // endUndo ends the undo of a game day, which only existing clusters have.
-func (a commands) endUndo(ctx context.Context, undo *gameday.UndoEnding, direction operation.Direction) error {
+func (a commands) endUndo(ctx context.Context, undo *gameday.UndoEnding, direction operation.Direction, dry bool) error {
 	target, err := a.Target(ctx, "")
 	if err != nil {
 		return err
 	}
 	undo.Site = target.(gameday.Site)
 	undo.Direction = direction
-	if err := a.Pass(ctx, cli.Request{Name: string(direction), Change: undo, Bare: true}); err != nil {
+	if err := a.Pass(ctx, cli.Request{Name: string(direction), Change: undo, Bare: true, DryRun: dry}); err != nil || dry {
 		return err
 	}
 	return a.PrintPass(string(direction))
@@ -224,7 +225,7 @@ func (a commands) sayIfDown(ctx context.Context, e *lab.Env) {
 }
 
 func (a commands) operations() *cobra.Command {
-	var discard, yes bool
+	var discard, yes, dry bool
 	cmd := &cobra.Command{
 		Use:   "operations",
 		Short: "List operations: done, rolled back, interrupted",
@@ -233,10 +234,11 @@ func (a commands) operations() *cobra.Command {
 	labName := cli.LabFlag(cmd)
 	cmd.Flags().BoolVar(&discard, "discard", false, "delete the old data that finished operations have kept")
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask before --discard")
+	cmd.Flags().BoolVar(&dry, "dry-run", false, "print what --discard would delete, and delete nothing")
 	cli.AllowExisting(cmd, true, true)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if discard {
-			return a.discard(cmd.Context(), *labName, yes)
+			return a.discard(cmd.Context(), *labName, yes, dry)
 		}
 		c, err := a.History(cmd.Context(), *labName)
 		if err != nil {
@@ -263,7 +265,7 @@ func (a commands) operations() *cobra.Command {
 }
 
 // discard deletes what operations have kept. On a lab, a script needs --yes only for the only copy of something.
-func (a commands) discard(ctx context.Context, name string, yes bool) error {
+func (a commands) discard(ctx context.Context, name string, yes, dry bool) error {
 	ask := func(plan gate.Plan) error {
 		if len(plan.Loss.Writes) > 0 {
 			return a.Consent("The old data may be the only copy of these changes. Delete it?", "--yes", yes)
@@ -278,7 +280,7 @@ func (a commands) discard(ctx context.Context, name string, yes bool) error {
 		return err
 	}
 	discard := &recovery.Discard{FindMore: gameday.FindKept}
-	if err := a.Pass(ctx, cli.Request{Name: "operations", Lab: name, Change: discard, OnLab: ask}); err != nil {
+	if err := a.Pass(ctx, cli.Request{Name: "operations", Lab: name, Change: discard, OnLab: ask, DryRun: dry}); err != nil || dry {
 		return err
 	}
 	return a.PrintPass("operations --discard")
