@@ -188,6 +188,11 @@ test-gameday: node-image etcd-releases ## a game day on hosts, killed and undone
 	ETCDRILL_MUST=gameday ETCDRILL_OLD_ETCD="$(MUSEUM)/v3.6.16" ETCDRILL_DRILLS=$(if $(ALL),all,cover) $(BINARY) \
 	$(call tests,needs=gameday,-count 1 -timeout 60m -parallel 3)
 
+# `go doc ./lab/gameday/repairs`. `make test-labs` runs a sample with the embedded etcd.
+test-repairs: etcd-releases ## the judge of game days on 200 generated repairs; SEEDS=5001-5200 chooses others
+	ETCDRILL_REPAIRS=$(or $(SEEDS),1-200) ETCDRILL_OLD_ETCDS="$(MUSEUM)/v3.5.35 $(MUSEUM)/v3.6.16" $(BINARY) \
+	$(GO) test ./lab/gameday/repairs -vet=off -v -count 1 -timeout 60m -parallel 4
+
 # They are emulated where there is no KVM, so what is tried is what containers
 # have not: a kernel with netem, a clock, a boot.
 VMS := $(CURDIR)/bin/vms

@@ -79,7 +79,8 @@ var may = map[string]struct {
 
 	"lab/alerts": {[]string{"lab", "lab/exit"}, "alerts are read from monitoring, whatever it watches"},
 	"lab/gameday": {[]string{"lab", "lab/exit", "lab/drill", "lab/hostfs", "lab/address", "lab/etcd", "lab/kube", "lab/inspect", "lab/gate",
-		"lab/operation", "lab/backup", "lab/salvage", "lab/recovery", "lab/fault", "lab/alerts"}, "steps never see a driver"},
+		"lab/operation", "lab/backup", "lab/salvage", "lab/recovery", "lab/fault", "lab/alerts", "lab/gameday"}, "steps never see a driver"},
+	"lab/gameday/keyspace": {[]string{"lab", "lab/etcd", "lab/kube"}, "keys are judged from the evidence alone"},
 
 	"lab/fault/clientfault": {[]string{"lab", "lab/address", "lab/etcd", "lab/fault", "lab/action"}, "faults for clients are made of other faults and of actions"},
 	"lab/suite":             {[]string{"lab", "lab/drill"}, "it writes drills and reads their reports, whatever runs them"},

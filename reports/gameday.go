@@ -21,6 +21,8 @@ func listFacts(r *lab.Report) (facts []fact) {
 	g := r.GameDay
 	if g != nil {
 		add("Your keys", describeKeys(g.Keys))
+		add("Survivor", describeSurvivors(r))
+		add("Changed", describeChanges(g.Changes))
 	}
 	add("Restore", strings.Join(r.Restores, "; then "))
 	for _, a := range r.Alerts {
@@ -42,7 +44,7 @@ func describeDataLoss(g *lab.GameDayReport) string {
 	case g.DataLoss == nil:
 		return ""
 	case len(g.Snapshots) > 0:
-		return g.DescribeDataLoss() + ", going by the age of " + g.Snapshots[0].File
+		return g.DescribeDataLoss() + ", going by " + describeDating(g.Snapshots[0])
 	}
 	return g.DescribeDataLoss()
 }
@@ -50,6 +52,9 @@ func describeDataLoss(g *lab.GameDayReport) string {
 func describeKeys(k *lab.KeyComparison) string {
 	if k == nil {
 		return ""
+	}
+	if len(k.Classes) > 0 {
+		return describeKeyClasses(k)
 	}
 	text := fmt.Sprintf("%s of %s as before", lab.FormatCount(k.Same), lab.FormatCount(k.Before))
 	add := func(n int, what string) {

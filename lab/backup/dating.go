@@ -36,6 +36,8 @@ type Dating struct {
 	Order time.Time // by which files are sorted
 	Taken time.Time
 	From  string // where Taken comes from
+	// ByFileTime says that only the modification time is known, so the data may be older.
+	ByFileTime bool
 }
 
 // Date decides when a file was saved. A copy has a new modification time, so the name counts first.
@@ -53,9 +55,10 @@ func Date(file string, modified, now time.Time) Dating {
 	d := Dating{Order: t.Time, Taken: t.Time, From: "the time in its name"}
 	switch late := modified.Sub(t.Time); {
 	case t.IsZero():
-		return Dating{Order: modified, Taken: modified, From: "its modification time"}
+		return Dating{Order: modified, Taken: modified, From: "its modification time", ByFileTime: true}
 	case t.After(now.Add(2 * mostZoneOffset)):
-		return Dating{Order: modified, Taken: modified, From: "its modification time, because the time in its name is in the future"}
+		return Dating{Order: modified, Taken: modified, ByFileTime: true,
+			From: "its modification time, because the time in its name is in the future"}
 	case !t.zoned && late > -mostZoneOffset && late < t.slack:
 		return Dating{Order: t.Time, Taken: modified, From: "its name and its modification time"}
 	case t.slack > 0:

@@ -12,16 +12,18 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/alerts"
+	"github.com/etcdrill/etcdrill/lab/gameday/keyspace"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
 // day is what the steps of one game day know of each other.
 type day struct {
-	kind    Kind
-	victims []string
-	before  baseline
-	routine routine
+	kind     Kind
+	victims  []string
+	before   contents
+	habits   keyspace.Habits
+	settings memberSettings
 	// servers are the members of an existing cluster before the disaster, by host.
 	servers   map[string]*found.Server
 	enabled   []string // hosts whose unit starts at boot
@@ -52,7 +54,7 @@ func findDay(e *lab.Env) (*day, error) {
 // newDay reads what the acceptance will compare the cluster with.
 func newDay(ctx context.Context, e *lab.Env, kind Kind) (d *day, err error) {
 	d = &day{kind: kind, servers: map[string]*found.Server{}}
-	d.before, err = readBaseline(ctx, e)
+	d.before, err = reading{}.read(ctx, e)
 	if err != nil || !e.Spec.IsAdopted() {
 		return d, err
 	}

@@ -115,10 +115,7 @@ func (d *day) takeLastLook(ctx context.Context, e *lab.Env) error {
 	if err := nextstart.CheckStops(ctx, e, e.Nodes); err != nil {
 		return err
 	}
-	now, err := readBaseline(ctx, e)
-	d.routine = findRoutine(d.before, now)
-	d.before = now
-	return err
+	return d.readBaseline(ctx, e)
 }
 
 // awaitServing waits until all members follow a leader, without an alarm. That is cheap, and no proof of health.

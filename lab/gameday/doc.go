@@ -3,7 +3,7 @@
 //	break: disaster     reads the cluster's keys, and then breaks it (disaster.go, kinds.go)
 //	do: await-alerts    leaves it broken until monitoring has noticed (alerts.go)
 //	do: runbook         hands it to a command or a person (runbook.go)
-//	check: recovered    proves its health and compares the keys (recovered.go, mistakes.go, keys.go)
+//	check: recovered    proves its health (recovered.go, mistakes.go), and compares keys and setup (keys.go, setup.go)
 //
 // The steps share a [day]. What only the clients can show, such as lost writes and the time to recover, comes from the
 // judge. [Options] writes the drill.

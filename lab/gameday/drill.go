@@ -21,6 +21,9 @@ type Options struct {
 	Alerts     AwaitAlerts   // not used without a URL
 	Accept     []string
 	Objectives []string // expectations such as "rto <= 5m"
+
+	Routine      []string // see Recovered
+	SnapshotTime string
 }
 
 // Draw chooses the disaster, and how long to wait for it.
@@ -62,7 +65,7 @@ func (o Options) WriteDrill(seed uint64, spec lab.Spec) string {
 	if kind.harm == slowed || kind.harm == cutOff { // no repair of etcd could end these
 		line("  - heal: disaster")
 	}
-	line("  - {check: recovered, accept: %s}", formatList(o.Accept))
+	line("  - {check: recovered, %s}", o.formatAcceptance())
 	line("expect: %s", formatList(append([]string{"undone >= 0"}, o.Objectives...)))
 	line("end: {skip: the last step has checked more}")
 	return text.String()
@@ -80,6 +83,17 @@ func (o Options) writeAlerts(line func(string, ...any), limit time.Duration) {
 	if a.SecretFile != "" {
 		line("    secret-file: %q", a.SecretFile)
 	}
+}
+
+func (o Options) formatAcceptance() string {
+	text := "accept: " + formatList(o.Accept)
+	if len(o.Routine) > 0 {
+		text += ", routine: " + formatList(o.Routine)
+	}
+	if o.SnapshotTime != "" {
+		text += ", snapshot-time: " + strconv.Quote(o.SnapshotTime)
+	}
+	return text
 }
 
 func formatList(items []string) string {

@@ -37,11 +37,14 @@ const (
 	slowLeader     = lab.MistakeSlowLeader
 	apiDown        = "api-down"
 	noAlert        = "no-alert"
+
+	securityWeakened = "security-weakened"
 )
 
-// Tolerable lists the mistakes that can be accepted: after them, etcd works and has its own data.
+// Tolerable lists the mistakes that can be accepted: after them, etcd works and has no foreign data.
 func Tolerable() []string {
-	return []string{lab.MistakeRevisionBack, smallerCluster, restartUnsafe, keysMissing, spaceNotFreed, slowLeader, apiDown, noAlert}
+	return []string{lab.MistakeRevisionBack, smallerCluster, restartUnsafe, keysMissing, spaceNotFreed, slowLeader, apiDown, noAlert,
+		lab.MistakeNeedlessLoss, securityWeakened, emptyCluster}
 }
 
 func newMistake(name, format string, args ...any) []lab.Mistake {
@@ -54,16 +57,18 @@ func newMistake(name, format string, args ...any) []lab.Mistake {
 		splitBrain:      "Stop all members first. Restore all with the same --initial-cluster and --initial-cluster-token.",
 		membersDiffer:   "Copy one snapshot file to all hosts, and restore that file on each.",
 
-		emptyCluster:   "Start members only after the restore has succeeded: without data, they bootstrap an empty cluster.",
+		emptyCluster:   "Start members only after the restore has succeeded. If starting empty is your plan, use --accept empty-cluster.",
 		foreignData:    "Check which snapshot is restored, and that the members use the restored directory.",
 		memberMissing:  "Restore and start every member. Or remove this one, add it again and start it with initial-cluster-state=existing.",
 		smallerCluster: "Add the other members again, and promote learners.",
 		restartUnsafe:  "Leave the members running under their usual unit or manifest, with their final settings.",
-		keysMissing:    "Don't delete or leave out keys. If your applications deleted these, accept this mistake.",
+		keysMissing:    "Don't delete or leave out keys. If your applications deleted these, name their prefix with --routine.",
 		spaceNotFreed:  "Compact, and defragment every member, before you disarm the alarm.",
 		slowLeader:     "Move the leadership away with etcdctl move-leader.",
 		apiDown:        "Restart the API servers after a restore, and put their manifests back.",
 		noAlert:        "Check the rules' label selectors against your targets. A member that is down exports nothing, so alert on up == 0.",
+
+		securityWeakened: "Put the TLS settings back, and run etcdctl auth enable, before the repair ends.",
 	}
 	return []lab.Mistake{{Name: name, What: fmt.Sprintf(format, args...), Fix: fixes[name]}}
 }

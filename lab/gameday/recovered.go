@@ -1,7 +1,6 @@
 package gameday
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -22,7 +21,9 @@ import (
 // which would survive a restart. It must have its own keys, as they were at the disaster or at some earlier time. Its API
 // servers must serve. What can't be checked doesn't pass.
 type Recovered struct {
-	Accept []string `doc:"names of mistakes that are reported, but pass"`
+	Accept       []string `doc:"names of mistakes that are reported, but pass"`
+	Routine      []string `doc:"prefixes of keys that applications delete, so that their absence is no loss"`
+	SnapshotTime string   `yaml:"snapshot-time" doc:"when the restored data was saved, such as 2026-12-26T02:00:00Z"`
 
 	// Hosts are all of the inventory, because a repair may use other hosts than the cluster had.
 	Hosts []lab.Host `yaml:"-" json:"-"`
@@ -39,7 +40,19 @@ func (r *Recovered) Valid() error {
 			return lab.KeyErrorf("{accept}: %q is no mistake that can be accepted%s", name, drill.ListChoices(name, Tolerable()))
 		}
 	}
+	if slices.Contains(r.Routine, "") {
+		return lab.KeyErrorf("{routine}: an empty prefix would excuse the loss of every key")
+	}
+	if r.SnapshotTime != "" && r.snapshotTime().IsZero() {
+		return lab.KeyErrorf("{snapshot-time}: expected a time such as 2026-12-26T02:00:00Z")
+	}
 	return nil
+}
+
+// snapshotTime is zero if none was given.
+func (r *Recovered) snapshotTime() time.Time {
+	at, _ := time.Parse(time.RFC3339, r.SnapshotTime)
+	return at
 }
 
 func (r *Recovered) Holds(ctx context.Context, e *lab.Env) error {
@@ -81,6 +94,7 @@ func (r *Recovered) examine(ctx context.Context, e *lab.Env, d *day, a *lab.Acce
 		hosts = e.Hosts()
 	}
 	s, began, down := awaitHealth(ctx, e, d, hosts)
+	defer s.examineSettings(ctx, e, a) // they may be the reason why nothing else can be checked
 	switch {
 	case s.countClusters() > 1 && s.Verdict != lab.Fail:
 		a.Mistakes = newMistake(splitBrain, "the members now form %d separate clusters", s.countClusters())
@@ -95,7 +109,7 @@ func (r *Recovered) examine(ctx context.Context, e *lab.Env, d *day, a *lab.Acce
 
 	a.Proved = s.Proved
 	a.NotChecked = s.NotChecked
-	isOwnData := compareKeys(ctx, e, s, a)
+	isOwnData := r.compareData(ctx, e, s, a)
 	if !isOwnData {
 		return
 	}
@@ -200,29 +214,4 @@ func askServer(ctx context.Context, p *lab.Process) error {
 		}
 	}
 	return nil
-}
-
-// compareKeys tells whether the cluster is known to have its own data.
-func compareKeys(ctx context.Context, e *lab.Env, s scene, a *lab.Acceptance) bool {
-	after, err := readBaseline(ctx, e)
-	if err != nil {
-		a.NotChecked = append(a.NotChecked, "the keys, which can't be read: "+err.Error())
-		return false
-	}
-	rules := keyRules{loadPrefix: cmp.Or(e.Spec.Target().KeyPrefix, "load/"), routine: s.routine}
-	c := rules.compare(s.before, after)
-	a.Keys = &c.KeyComparison
-	a.Mistakes = c.findMistakes()
-	if doubt := c.explainDoubt(); doubt != "" {
-		a.NotChecked = append(a.NotChecked, "that this is the cluster's own data, because "+doubt)
-		return false
-	}
-	if len(a.Mistakes) > 0 && a.Mistakes[0].Name != keysMissing {
-		a.Mistakes = append(s.explainMissedRestore(), a.Mistakes...)
-		return false
-	}
-	if !c.continues {
-		a.Snapshots = matchSnapshots(s.snapshots, c)
-	}
-	return true
 }

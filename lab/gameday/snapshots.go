@@ -6,6 +6,7 @@ import (
 	_ "embed"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -13,26 +14,30 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/gameday/keyspace"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
-// etcd stores no times. So the age of a restored state is that of a snapshot file with its revision. The files are
-// looked for before the runbook runs, because its copies are new.
+// etcd stores no times. So the age of a restored state is that of its Kubernetes Leases, or of a snapshot file with its
+// revision. The files are looked for before the runbook runs, because its copies are new.
 
 //go:embed snapshots.sh
 var snapshotsScript string
 
 func findSnapshots(ctx context.Context, m *lab.Node) (all []lab.DatedSnapshot) {
 	out, _ := m.Host.Run(ctx, hostfs.Script(snapshotsScript)) // without any, the age is reported as unknown
-	for line := range strings.Lines(string(out.Stdout)) {
+	offset, files, _ := strings.Cut(string(out.Stdout), "\n")
+	zone, _ := time.Parse("-0700", offset)
+	_, east := zone.Zone()
+	now := time.Now().In(time.FixedZone(offset, east))
+	for line := range strings.Lines(files) {
 		age, file, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
 		ago, err := time.ParseDuration(age + "s")
 		if err != nil {
 			continue
 		}
 		if revision, err := datadir.SnapshotRevision(ctx, m, file); err == nil {
-			taken := dateSnapshot(file, time.Now().Add(-ago))
-			all = append(all, lab.DatedSnapshot{File: m.Name + ":" + file, Revision: revision, Time: taken})
+			all = append(all, dateSnapshot(m.Name+":"+file, revision, now.Add(-ago), now))
 		}
 	}
 	return all
@@ -50,25 +55,53 @@ func findLocalSnapshots(command []string) (all []lab.DatedSnapshot) {
 			continue
 		}
 		if revision, err := datadir.FileRevision(file); err == nil {
-			all = append(all, lab.DatedSnapshot{File: file, Revision: revision, Time: dateSnapshot(file, info.ModTime())})
+			all = append(all, dateSnapshot(followLink(file), revision, info.ModTime(), time.Now()))
 		}
 	}
 	return all
 }
 
-// dateSnapshot ignores the directories, which may have any date in their names. No file is newer than its last change.
-func dateSnapshot(file string, modified time.Time) time.Time {
-	if taken := backup.Date(filepath.Base(file), modified, time.Now()).Taken; taken.Before(modified) {
-		return taken
+// followLink finds the dated name behind one such as latest.db.
+func followLink(file string) string {
+	if target, err := filepath.EvalSymlinks(file); err == nil && !backup.IsDated(file, time.Now()) {
+		return target
 	}
-	return modified
+	return file
 }
 
-// matchSnapshots lists those that can have been restored, the oldest first.
-func matchSnapshots(all []lab.DatedSnapshot, c comparison) []lab.DatedSnapshot {
-	all = slices.DeleteFunc(slices.Clone(all), func(s lab.DatedSnapshot) bool {
-		return s.Revision < c.lastKept || s.Revision >= c.firstLost
+// backupDirectory is one that a backup job has named by its date. Others may have any date in their names.
+var backupDirectory = regexp.MustCompile(`(?i)^(etcd|backup|snapshot|[-_.:\dTZ])+$`)
+
+// dateSnapshot dates a file as `rehearse` does.
+func dateSnapshot(file string, revision int64, modified, now time.Time) lab.DatedSnapshot {
+	name := filepath.Base(file)
+	for _, part := range slices.Backward(strings.Split(filepath.Dir(file), "/")) {
+		if backupDirectory.MatchString(part) {
+			name = filepath.Join(part, name)
+		}
+	}
+	d := backup.Date(name, modified, now)
+	if d.Taken.After(modified) { // no data is newer than its file
+		d.Taken = modified
+	}
+	return lab.DatedSnapshot{File: file, Revision: revision, Time: d.Taken, From: d.From, MayBeOlder: d.ByFileTime}
+}
+
+// dateRestored lists the snapshots that can have been restored, the oldest first. told is the user's time, or zero.
+func (d *day) dateRestored(keys keyspace.Account, after contents, told time.Time) []lab.DatedSnapshot {
+	renewsLeases := d.before.read.Sub(d.before.renewed.Taken).Abs() < 10*time.Minute
+	renewed := after.renewed.Taken
+	hasOwnTime := renewsLeases && keys.HasRestoredValues && !renewed.IsZero()
+	switch {
+	case hasOwnTime && (told.IsZero() || renewed.Before(told)):
+		return []lab.DatedSnapshot{{Revision: keys.Reaches, Time: renewed, From: "the Kubernetes Leases in the restored data"}}
+	case !told.IsZero():
+		return []lab.DatedSnapshot{{Revision: keys.Reaches, Time: told, From: "the time given with --snapshot-time"}}
+	}
+
+	files := slices.DeleteFunc(slices.Clone(d.snapshots), func(s lab.DatedSnapshot) bool {
+		return s.Revision < keys.Reaches || s.Revision >= keys.FirstLost
 	})
-	slices.SortFunc(all, func(a, b lab.DatedSnapshot) int { return a.Time.Compare(b.Time) })
-	return all
+	slices.SortFunc(files, func(a, b lab.DatedSnapshot) int { return a.Time.Compare(b.Time) })
+	return files
 }

@@ -1,4 +1,6 @@
-# Prints the age in seconds and the path of the newest files that have the size of a snapshot: whole pages and a checksum.
+# Prints the time zone. Then it prints the age in seconds and the path of the newest files that have the size of a snapshot:
+# whole pages and a checksum.
+date +%z
 timeout 3 find -H /var/backups /backup* /opt /srv /root /mnt /data* /home /tmp /var/tmp /var/lib -xdev -maxdepth 5 \
 	\( -name docker -o -name 'container*' -o -name kubelet -o -name etcdrill -o -name '.?*' \) -prune \
 	-o -type f -size +16k -exec stat -c '%s %Y %n' {} + 2>/dev/null |

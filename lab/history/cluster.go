@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -65,21 +64,8 @@ func CopyCluster(ctx context.Context, e *lab.Env) (_ *Copy, err error) {
 func (c *Copy) database() string { return filepath.Join(c.dir, "now.db") }
 
 func (c *Copy) receive(ctx context.Context, from *lab.Node) error {
-	ctx, cancel := c.e.WithTimeout(ctx, 2*time.Minute)
-	defer cancel()
-	ctx, stop := c.e.ShowProgress(ctx, from.Name, "copy the database")
-	defer stop()
-	f, err := os.OpenFile(c.database(), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-
-	// etcd commits its database a little after it answers, but always before it sends a snapshot.
-	err = etcd.ReceiveSnapshot(ctx, c.e.Cluster, from, func(r io.Reader) error {
-		_, _, err := datadir.VerifySnapshot("of "+from.Name, io.TeeReader(r, io.MultiWriter(f, lab.CountBytes(ctx, 0))))
-		return err
-	})
-	if err = errors.Join(err, f.Close()); err == nil {
+	err := datadir.FetchSnapshot(ctx, c.e, from, c.database())
+	if err == nil {
 		c.Now, err = datadir.ReadDatabase(c.database())
 	}
 	return err

@@ -61,6 +61,7 @@ func (c *evaluation) findMistakes(a lab.Acceptance) (mistakes []lab.Mistake) {
 	if a.HealthyAt.IsZero() {
 		return nil
 	}
+	mistakes = c.findLateLoss(a)
 	if back := c.setback.revisionBack; back != "" {
 		mistakes = append(mistakes, lab.Mistake{
 			Name: lab.MistakeRevisionBack,

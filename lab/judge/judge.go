@@ -242,6 +242,7 @@ func (c *evaluation) report() *lab.Report {
 		rep.Predictions = append(rep.Predictions, p)
 	}
 	rep.Verdict, rep.Reason = c.verdict(rep)
+	weighMistakes(rep)
 	if file := rep.Environment[lab.UntestedHosts]; file != "" {
 		rep.Reason += fmt.Sprintf(", in a %s lab. The hosts in %s were not tested", rep.Driver, file)
 	}

@@ -34,7 +34,7 @@ func (s *story) othersMayRestore() bool {
 }
 
 // findRestores needs evidence for each. Only leaders give it, because any other member may be catching up. A cluster that
-// has started empty is no restore, unless one follows.
+// has started empty is no restore, unless one follows or a game day has accepted it.
 func findRestores(events []lab.Event, h *history) (found []restore) {
 	const mostRestores = 10    // more are the leaders of a split brain, in turn
 	var first, last *lab.Event // since the last restore
@@ -63,8 +63,9 @@ func findRestores(events []lab.Event, h *history) (found []restore) {
 			found = append(found, restore{at: at, evidence: evidence})
 		}
 	}
-	if len(found) == 0 || len(found) > mostRestores || lastEmpty > found[len(found)-1].at {
-		return nil
+	emptyStart := findAcceptedEmptyStart(events, h)
+	if len(found) == 0 || len(found) > mostRestores || lastEmpty > found[len(found)-1].at && emptyStart == nil {
+		return emptyStart
 	}
 	return found
 }

@@ -3,7 +3,6 @@ package rehearsal
 import (
 	"archive/tar"
 	"bytes"
-	"cmp"
 	"compress/gzip"
 	"context"
 	"errors"
@@ -12,13 +11,11 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
-	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
 // sample is enough of a snapshot to tell its cluster.
@@ -76,34 +73,11 @@ func (o *BackupTest) readSample(ctx context.Context, c *candidate) {
 	}
 }
 
-// takeTimeOf replaces the time of a file with that of its data. Only Kubernetes has one: it renews Leases every few seconds.
+// takeTimeOf replaces the time of a file with that of its data.
 func (c *candidate) takeTimeOf(s openSnapshot) {
-	const enough = 3 // so that one machine with a slow clock doesn't decide
-	var leases []string
-	for key := range s.db.Keys {
-		if strings.Contains(key, "/leases/") && kube.ParseKey(key).Kind() == "leases" {
-			leases = append(leases, key)
-		}
-	}
-	if len(leases) == 0 {
-		return
-	}
-	slices.SortFunc(leases, func(a, b string) int { return cmp.Compare(s.db.Keys[b].Revision, s.db.Keys[a].Revision) })
-	last := etcd.Keys{}
-	for _, key := range leases[:min(len(leases), enough)] {
-		last[key] = s.db.Keys[key]
-	}
-
-	values, _ := datadir.ReadValues(s.Path, last) // it has just been read whole
-	var renewed time.Time
-	for _, value := range values {
-		if at := kube.ParseRenewal(value); at.After(renewed) {
-			renewed = at
-		}
-	}
-	if !renewed.IsZero() {
-		c.taken = renewed
-		c.from = "the Kubernetes Leases in it"
+	if d := backup.DateByLeases(s.Path, s.db.Keys); !d.Taken.IsZero() {
+		c.taken = d.Taken
+		c.from = d.From
 	}
 }
 

@@ -21,6 +21,8 @@ type Users struct {
 	Enabled bool // authentication is on
 	Roles   []string
 	ByName  map[string]*authpb.User
+
+	RolesByName map[string]*authpb.Role `json:"-"`
 }
 
 // Names lists the users.
@@ -70,14 +72,19 @@ func (u Users) checkRoot(name string) error {
 }
 
 func readUsers(tx *bbolt.Tx) (Users, error) {
-	u := Users{ByName: map[string]*authpb.User{}}
+	u := Users{ByName: map[string]*authpb.User{}, RolesByName: map[string]*authpb.Role{}}
 	if b := tx.Bucket([]byte("auth")); b != nil {
 		on := b.Get([]byte("authEnabled"))
 		u.Enabled = len(on) == 1 && on[0] == 1
 	}
 	if b := tx.Bucket([]byte("authRoles")); b != nil {
 		roles := b.Cursor()
-		for name, _ := roles.First(); name != nil; name, _ = roles.Next() {
+		for name, record := roles.First(); name != nil; name, record = roles.Next() {
+			role := &authpb.Role{}
+			if err := proto.Unmarshal(record, role); err != nil {
+				return u, fmt.Errorf("its role %s: %w", name, err)
+			}
+			u.RolesByName[string(name)] = role
 			u.Roles = append(u.Roles, string(name))
 		}
 	}

@@ -54,7 +54,7 @@ func Command(a *cli.App) *cobra.Command {
 	f := c.cmd.Flags()
 	f.StringVar(&c.rto, "rto", "", "fail if it takes longer than this `time` to recover, such as 15m")
 	f.StringVar(&c.rpo, "rpo", "", "fail if the data goes back by more than this `time`, such as 24h or 0s")
-	f.StringSliceVar(&c.Accept, "accept", nil, "let the mistakes with these `names` pass")
+	c.addJudgingFlags()
 	f.DurationVar(&c.Limit, "within", 2*time.Hour, "time limit of the repair")
 	f.StringVar(&c.Alerts.URL, "alerts", "", "`URL` of Prometheus, Alertmanager, vmalert, Thanos, Mimir or Grafana, where an alert must fire")
 	f.StringVar(&c.Alerts.SecretFile, "alerts-secret", "", "`file` with its token, or with the password of the user in that URL")
@@ -157,11 +157,8 @@ func (c *command) checkFlags() error {
 		c.Window = 0
 	}
 
-	for i, name := range c.Accept {
-		c.Accept[i] = strings.ToLower(strings.TrimSpace(name))
-	}
-	if err := (&gameday.Recovered{Accept: c.Accept}).Valid(); err != nil {
-		return exit.Usagef("--%s", err)
+	if err := c.checkJudgingFlags(); err != nil {
+		return err
 	}
 	for i, name := range c.Alerts.Expect {
 		c.Alerts.Expect[i] = strings.TrimSpace(name)
