@@ -53,7 +53,10 @@ func newBrief(r *lab.Report) *brief {
 	}
 	rto.Objective, rto.Verdict = findObjective(r, "rto", "RTO")
 
-	rpo := measure{Label: "Data lost", Value: cmp.Or(oneLine(describeDataLoss(g)), "not known")}
+	rpo := measure{Label: "Data lost", Value: g.DescribeDataLoss()}
+	if g.DataLoss != nil && len(g.Snapshots) > 0 {
+		rpo.Note = oneLine("going by " + describeDating(g.Snapshots[0]))
+	}
 	rpo.Objective, rpo.Verdict = findObjective(r, "rpo", "RPO")
 
 	outage := measure{Label: "No writes", Value: cmp.Or(describeTotalOutage(r), r.NoWrites.String())}
@@ -70,9 +73,10 @@ func termOf(e lab.ExpectReport) (term, rest string) {
 
 func findObjective(r *lab.Report, term, name string) (text string, verdict lab.Verdict) {
 	var limits []string
+	plain := strings.NewReplacer("<=", "", "h0m0s", "h", "m0s", "m")
 	for _, e := range r.Expect {
 		if found, limit := termOf(e); found == term {
-			limits = append(limits, oneLine(name+" "+strings.TrimPrefix(limit, "<=")))
+			limits = append(limits, oneLine(name+" "+plain.Replace(limit)))
 			verdict = lab.Worst(verdict, e.Verdict)
 		}
 	}
@@ -126,11 +130,11 @@ func splitRecovery(g *lab.GameDayReport) string {
 	if g.Repair == nil || g.RecoverySeconds == nil {
 		return ""
 	}
-	own := formatDuration(g.Repair.Began) + " etcdrill's own, before the repair could begin"
+	own := formatDuration(g.Repair.Began) + " of etcdrill's own before the repair could begin"
 	if g.HeldSeconds > 0 {
 		own += " (" + formatDuration(g.HeldSeconds) + " of it waiting for alerts)"
 	}
-	return fmt.Sprintf("%s; %s for the repair; %s more until the cluster was healthy",
+	return fmt.Sprintf("made up of %s; %s for the repair; %s more until the cluster was healthy",
 		own, formatDuration(g.Repair.Ended-g.Repair.Began), formatDuration(*g.RecoverySeconds-g.Repair.Ended))
 }
 
@@ -148,6 +152,8 @@ func listFixes(r *lab.Report) (fixes []fix) {
 
 	for _, e := range r.Expect {
 		switch term, _ := termOf(e); {
+		case term == "rpo" && e.Verdict == lab.Inconclusive && g.DataLoss != nil:
+			add("RPO not proved", "data lost: "+e.Measured, "Pass the snapshot file as an argument of the runbook, or give --snapshot-time.")
 		case e.Verdict != lab.Fail:
 			continue
 		case term == "rto" && g.RecoverySeconds != nil:
@@ -157,7 +163,7 @@ func listFixes(r *lab.Report) (fixes []fix) {
 		default:
 			continue
 		}
-		isExplained = true
+		isExplained = isExplained || e.Verdict == r.Verdict
 	}
 	if len(g.NotChecked) > 0 {
 		add("Not checked", strings.Join(g.NotChecked, "; "), "")
@@ -183,10 +189,10 @@ func (b *brief) listFacts() []fact {
 		if m.Objective != "" {
 			text += fmt.Sprintf(" (%s: %s)", m.Objective, m.Outcome())
 		}
-		facts = append(facts, fact{m.Label, text})
 		if m.Note != "" {
-			facts = append(facts, fact{"  of which", m.Note})
+			text += ", " + m.Note
 		}
+		facts = append(facts, fact{m.Label, text})
 	}
 	for _, f := range b.Fixes {
 		facts = append(facts, fact{f.Label, f.What})
@@ -236,10 +242,15 @@ func findSolution(r *lab.Report) string {
 // summarizeGameDay is the sentence beside the verdict on the page.
 func summarizeGameDay(r *lab.Report) string {
 	text := "The cluster was recovered"
-	if r.GameDay.RecoverySeconds == nil {
+	switch {
+	case r.GameDay.RecoverySeconds == nil:
 		text = "No recovery was proved"
-	} else if r.Verdict != lab.Pass {
-		text = "etcd serves again, but the repair did not pass"
+	case r.Verdict == lab.Fail:
+		text = "etcd serves again, but the test has failed"
+	case r.Verdict != lab.Pass:
+		text = "etcd serves again, but not everything could be checked"
+	case r.GameDay.StartedEmpty:
+		text = "The cluster was started without its data, as planned"
 	}
 	var missed []string
 	for _, term := range []string{"rto", "rpo"} {

@@ -15,7 +15,8 @@ import (
 func judgeGameDay(t *testing.T, mistakes ...lab.Mistake) (r *lab.Report, text string, files map[string]string) {
 	t.Helper()
 	d := &lab.Drill{Name: lab.GameDay, Load: &lab.LoadSpec{Probe: 100 * time.Millisecond},
-		Expect: []lab.Expect{{Text: "rto <= 1m", Term: "rto", Op: "<=", Value: 60}, {Text: "rpo <= 9h", Term: "rpo", Op: "<=", Value: 9 * 3600}}}
+		Expect: []lab.Expect{{Text: "rto <= 1m0s", Term: "rto", Op: "<=", Value: 60},
+			{Text: "rpo <= 9h", Term: "rpo", Op: "<=", Value: 9 * 3600}}}
 	s := &sample{}
 	s.add(0, lab.Event{Kind: lab.EventRun, Run: &lab.RunInfo{Drill: d, Driver: "ssh",
 		Environment: map[string]string{lab.ClusterName: "practice lab", lab.Operator: "oncall@desk"}}})
@@ -57,7 +58,7 @@ func TestGameDayReportCanBeForwarded(t *testing.T) {
 	for name, got := range map[string]string{"text": text, "markdown": files[FileMarkdown], "page": firstScreen} {
 		got = strings.Join(strings.Fields(html.UnescapeString(got)), " ")
 		for _, want := range []string{"practice lab: m1", "oncall@desk", "./restore.sh", "(exit status 1)", "Warning", "31.0s", "RTO 1m",
-			"RPO 9h", "not proved", "12.5s etcdrill's own", "10.0s of it waiting for alerts", "16.5s for the repair",
+			"RPO 9h", "not proved", "12.5s of etcdrill's own", "10.0s of it waiting for alerts", "16.5s for the repair",
 			"28.5s in total; the longest of 2 gaps was 15.0s", "+12.5s"} {
 			if !strings.Contains(got, want) {
 				t.Errorf("%s lacks %q", name, want)

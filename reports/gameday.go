@@ -39,16 +39,6 @@ func listFacts(r *lab.Report) (facts []fact) {
 	return facts
 }
 
-func describeDataLoss(g *lab.GameDayReport) string {
-	switch {
-	case g.DataLoss == nil:
-		return ""
-	case len(g.Snapshots) > 0:
-		return g.DescribeDataLoss() + ", going by " + describeDating(g.Snapshots[0])
-	}
-	return g.DescribeDataLoss()
-}
-
 func describeKeys(k *lab.KeyComparison) string {
 	if k == nil {
 		return ""

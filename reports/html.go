@@ -146,6 +146,7 @@ func newPage(s *saved, show room) (*page, error) {
 	p.Name = cmp.Or(oneLine(r.Title), oneLine(r.Drill), "Unnamed run")
 	p.Sentence = headline(r)
 	if r.GameDay != nil {
+		p.Name = "Disaster drill: " + p.Name // a reader must not take it for an incident
 		p.Sentence = summarizeGameDay(r)
 	} else if _, rest, ok := strings.Cut(p.Sentence, ": "); ok {
 		p.Sentence = rest // the page's first line has the drill and its duration

@@ -33,26 +33,44 @@ func (s *Story) status(e lab.Event) {
 	}
 	before, known := s.members[st.Name]
 	s.see(st)
-	switch l := s.findLeader(); {
-	case l.Name == "" && s.since < 0 && s.leader.Name != "":
-		s.since = e.T
-		s.detail(e.T, "the cluster has no leader")
-	case l.Name != "" && (l.Name != s.leader.Name || l.Term != s.leader.Term) && (l.Term >= s.leader.Term || l.Cluster != s.leader.Cluster): // a restored cluster begins with term 1
+	s.followLeader(e.T)
+	if !known {
+		return
+	}
+	switch {
+	case st.Up && !before.Up:
+		s.detail(e.T, "%s answers again", st.Name)
+	case !st.Up && before.Up:
+		s.detail(e.T, "%s doesn't answer", st.Name)
+	}
+	switch {
+	case st.Absent && !before.Absent:
+		s.detail(e.T, "%s is no longer a member", st.Name)
+	case !st.Absent && before.Absent:
+		s.detail(e.T, "%s is now a member", st.Name)
+	}
+}
+
+func (s *Story) followLeader(now float64) {
+	l := s.findLeader()
+	if l.Name == "" {
+		if s.since < 0 && s.leader.Name != "" {
+			s.since = now
+			s.detail(now, "the cluster has no leader")
+		}
+		return
+	}
+	isOther := l.Name != s.leader.Name || l.Term != s.leader.Term
+	isDeposed := l.Term < s.leader.Term && l.Cluster == s.leader.Cluster // a restored cluster begins with term 1
+	if isOther && !isDeposed {
 		text := fmt.Sprintf("%s is leader, term %d", l.Name, l.Term)
 		if s.since >= 0 {
-			text += fmt.Sprintf(", after %s without one", formatDuration(e.T-s.since))
+			text += fmt.Sprintf(", after %s without one", formatDuration(now-s.since))
 		}
-		s.leader, s.since = l, -1
-		s.detail(e.T, "%s", text)
-	case l.Name != "":
-		s.since = -1
+		s.leader = l
+		s.detail(now, "%s", text)
 	}
-	if known && before.Up != st.Up {
-		s.detail(e.T, "%s %s", st.Name, map[bool]string{true: "answers again", false: "doesn't answer"}[st.Up])
-	}
-	if known && before.Absent != st.Absent {
-		s.detail(e.T, "%s %s", st.Name, map[bool]string{true: "is no longer a member", false: "is now a member"}[st.Absent])
-	}
+	s.since = -1
 }
 
 func (s *Story) lease(e lab.Event) {

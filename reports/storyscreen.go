@@ -56,7 +56,7 @@ func (s *Story) aside(t float64, format string, args ...any) {
 // wipe removes the status line, so that the next line begins in its place.
 func (s *Story) wipe() {
 	if s.live {
-		io.WriteString(s.w, "\r\x1b[K")
+		fmt.Fprint(s.w, "\r\x1b[K")
 		s.live = false
 	}
 }
@@ -89,7 +89,7 @@ func (s *Story) draw(now float64) {
 	if len(s.active) > 0 {
 		parts = append(parts, "active: "+oneLine(strings.Join(s.active, ", ")))
 	}
-	io.WriteString(s.w, "\r\x1b[?7l"+strings.Join(parts, " | ")+"\x1b[K\x1b[?7h")
+	fmt.Fprint(s.w, "\r\x1b[?7l"+strings.Join(parts, " | ")+"\x1b[K\x1b[?7h")
 	s.live = true
 }
 

@@ -22,7 +22,10 @@ func (s *Story) begin(e lab.Event) {
 	st := &runningStep{kind: e.StepKind, name: e.Name, start: e.T, why: e.Text, resolved: map[string]string{}, refused: map[string]bool{}}
 	s.steps[e.Step], s.current = st, e.Step
 	if e.Line == 0 { // a check of the engine's own
-		st.kind, st.name = "", map[bool]string{true: "cluster is healthy again", false: "cluster is healthy"}[e.Step == "end"]
+		st.kind, st.name = "", "cluster is healthy"
+		if e.Step == "end" {
+			st.name += " again"
+		}
 		return
 	}
 	if s.run != nil {

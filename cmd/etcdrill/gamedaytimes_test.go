@@ -107,7 +107,7 @@ func TestGameDayOnHostsReportsTheTimesThatOthersSaw(t *testing.T) {
 	s := newTeamSite(t, "")
 	stopClient := s.writeThroughGateway(t)
 	cmd := s.begin(t, "quorum-loss", "--rto", "10m", "--rpo", "1h", "--", "sh", "-c", runbook, s.script)
-	s.exec(t, s.script, "save", "now")
+	s.exec(t, s.script, "save")
 	_, output := s.playGameDay(t, cmd, "")
 
 	client := findSilences(stopClient())
@@ -135,7 +135,7 @@ func TestGameDayOnHostsReportsTheTimesThatOthersSaw(t *testing.T) {
 	}
 	for phrase, want := range map[string]time.Duration{
 		"Time to recover TIME":         healthy.Sub(struck),
-		"TIME etcdrill's own":          began.Sub(struck),
+		"TIME of etcdrill's own":       began.Sub(struck),
 		"TIME for the repair":          ended.Sub(began),
 		"TIME more until":              healthy.Sub(ended),
 		"the last TIME":                client.from.Sub(kept.from),

@@ -130,7 +130,7 @@ func (c *Console) answer(word string) (reply string, isDone bool) {
 	case c.hasStruck():
 		return "\n", true
 	}
-	return "Nothing has happened yet. Ctrl-C at the gameday prompt ends the game day.\n", false
+	return "Nothing has happened yet. Ctrl-C at the gameday> prompt ends the game day.\n", false
 }
 
 // runShell tells whether the repair is over: the person has typed done in the shell, or the time is up.
