@@ -15,6 +15,7 @@ import (
 func (r *Recovered) compareData(ctx context.Context, e *lab.Env, s scene, a *lab.Acceptance) bool {
 	evidence := keyspace.Evidence{Before: s.before.keys, Habits: s.habits, Routine: r.Routine,
 		Ours: []string{cmp.Or(e.Spec.Target().KeyPrefix, "load/"), lab.OwnPrefix, lab.GameDayPrefix}}
+	evidence.PlansEmpty = slices.Contains(r.Accept, emptyCluster)
 	after, err := reading{before: &s.before}.read(ctx, e)
 	if err == nil {
 		evidence.After = after.keys

@@ -16,6 +16,8 @@ type Evidence struct {
 	Habits        Habits
 	// Founded says that the present raft log began with an empty cluster, and not with a restore.
 	Founded bool
+	// PlansEmpty says that the team means to start empty. Then a founded cluster is not taken for an old data directory.
+	PlansEmpty bool
 	// Inherited is a revision that the data had at least when that log began.
 	Inherited int64
 	Ours      []string // the prefixes of etcdrill's own keys

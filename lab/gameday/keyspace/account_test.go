@@ -134,6 +134,10 @@ func TestOnlyAnEarlierStateOfTheSameClusterIsItsOwn(t *testing.T) {
 		}
 	}
 
+	refilled := Evidence{Before: before, After: play("web n=1 n=2 a/#"), Founded: true, PlansEmpty: true}
+	if !refilled.Judge().StartedEmpty {
+		t.Error("clients that write in the same order as last time hide an empty start")
+	}
 	if a := (Evidence{Before: play("@a our/mark"), After: play("x BUMP"), Ours: []string{"our/"}}).Judge(); a.Ownership != NothingLasting {
 		t.Errorf("a cluster without lasting keys: %+v", a)
 	}

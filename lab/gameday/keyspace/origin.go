@@ -67,7 +67,8 @@ func (j *judgement) matchRevisions() {
 	}
 
 	// Clients begin with the same keys in any cluster, and so at the same revisions.
-	isChance := j.Founded && same <= coincidences || same+related <= coincidences && j.measureLikeness().unknown > 0
+	isRefilled := j.Founded && (j.PlansEmpty || same <= coincidences)
+	isChance := isRefilled || same+related <= coincidences && j.measureLikeness().unknown > 0
 	j.Reaches = max(j.Reaches, j.findLastRestoredPut())
 	j.hasRevisions = j.hasOurWrite || same+related >= max(1, alien) && !isChance && !j.contradictsHistory()
 }
