@@ -64,10 +64,9 @@ func (c *evaluation) findMistakes(a lab.Acceptance) (mistakes []lab.Mistake) {
 	mistakes = c.findLateLoss(a)
 	if back := c.setback.revisionBack; back != "" {
 		mistakes = append(mistakes, lab.Mistake{
-			Name: lab.MistakeRevisionBack,
-			What: back + ", so watchers and caches that remember a later one miss changes",
-			Fix: "Add --bump-revision 1000000000 --mark-compacted to etcdutl snapshot restore. " +
-				"If the cluster was bumped since the snapshot, it needs that much more.",
+			Name:     lab.MistakeRevisionBack,
+			What:     back + ", so watchers and caches that remember a later one miss changes",
+			Fix:      adviseBump(a),
 			Accepted: slices.Contains(a.Tolerated, lab.MistakeRevisionBack),
 		})
 	}

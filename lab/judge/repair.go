@@ -23,6 +23,14 @@ func findAcceptedEmptyStart(events []lab.Event, h *history) []restore {
 	return []restore{{at: at, evidence: "the cluster started empty"}}
 }
 
+func adviseBump(a lab.Acceptance) string {
+	if a.StartedEmpty {
+		return "An empty cluster begins at revision 1, so restart all clients that watch or cache keys."
+	}
+	return "Add --bump-revision 1000000000 --mark-compacted to etcdutl snapshot restore. " +
+		"If the cluster was bumped since the snapshot, it needs that much more."
+}
+
 // findLateLoss is the needless loss that the keys can't show, because the snapshot was taken after the disaster.
 func (c *evaluation) findLateLoss(a lab.Acceptance) []lab.Mistake {
 	isKnown := slices.ContainsFunc(a.Mistakes, func(m lab.Mistake) bool { return m.Name == lab.MistakeNeedlessLoss })

@@ -184,7 +184,7 @@ func (j *judgement) listClasses() {
 	if j.Missing+j.Older > 0 {
 		j.Examples = showKeys(lost)
 	}
-	if j.Ownership != Own { // then no snapshot explains a loss
+	if j.Ownership != Own || j.StartedEmpty && j.PlansEmpty { // then no snapshot explains a loss
 		j.classes[lab.KeysUnexplained] = lab.KeyClass{Count: j.Unexplained.Count + newer.Count, Examples: lost}
 		delete(j.classes, lab.KeysNewer)
 	}
