@@ -11,7 +11,7 @@ import (
 )
 
 // judgeGameDay judges a made-up game day. Its disaster strikes at 30 s, and writes are down from 31 to 46 s and from 46.5 to
-// 60 s. The runbook runs from 42.5 to 59 s.
+// 60 s. The runbook runs from 42.5 to 59 s, when the proof of health begins.
 func judgeGameDay(t *testing.T, mistakes ...lab.Mistake) (r *lab.Report, text string, files map[string]string) {
 	t.Helper()
 	d := &lab.Drill{Name: lab.GameDay, Load: &lab.LoadSpec{Probe: 100 * time.Millisecond},
@@ -20,7 +20,7 @@ func judgeGameDay(t *testing.T, mistakes ...lab.Mistake) (r *lab.Report, text st
 	s := &sample{}
 	s.add(0, lab.Event{Kind: lab.EventRun, Run: &lab.RunInfo{Drill: d, Driver: "ssh",
 		Environment: map[string]string{lab.ClusterName: "practice lab", lab.Operator: "oncall@desk"}}})
-	accepted := &lab.Acceptance{Disaster: "total-loss", Mistakes: mistakes, HealthyAt: s.events[0].Wall.Add(61 * time.Second)}
+	accepted := &lab.Acceptance{Disaster: "total-loss", Mistakes: mistakes, HealthyAt: s.events[0].Wall.Add(59 * time.Second)}
 	for _, e := range []lab.Event{
 		{T: 1, Kind: lab.EventUp, Statuses: []lab.Status{member("m1", "leader", 2)}},
 		{T: 28, Kind: lab.EventFault, Fault: "disaster", Name: "disaster"},
@@ -57,7 +57,7 @@ func TestGameDayReportCanBeForwarded(t *testing.T) {
 	firstScreen, _, _ := strings.Cut(page, "</section>")
 	for name, got := range map[string]string{"text": text, "markdown": files[FileMarkdown], "page": firstScreen} {
 		got = strings.Join(strings.Fields(html.UnescapeString(got)), " ")
-		for _, want := range []string{"practice lab: m1", "oncall@desk", "./restore.sh", "(exit status 1)", "Warning", "31.0s", "RTO 1m",
+		for _, want := range []string{"practice lab: m1", "oncall@desk", "./restore.sh", "(exit status 1)", "Warning", "30.0s", "RTO 1m",
 			"RPO 9h", "not proved", "12.5s of etcdrill's own", "10.0s of it waiting for alerts", "16.5s for the repair",
 			"28.5s in total; the longest of 2 gaps was 15.0s", "+12.5s"} {
 			if !strings.Contains(got, want) {
@@ -67,7 +67,7 @@ func TestGameDayReportCanBeForwarded(t *testing.T) {
 	}
 
 	page = html.UnescapeString(page)
-	for _, want := range []string{"injected at +0s", "healed at +31.0s", ">+12.50\u202fs<", "1 more skipped", `<path class="write" d="M`} {
+	for _, want := range []string{"injected at +0s", "healed at +30.0s", ">+12.50\u202fs<", "1 more skipped", `<path class="write" d="M`} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the page lacks %q", want)
 		}

@@ -48,7 +48,7 @@ func (c *evaluation) readGameDay(events []lab.Event) *lab.GameDayReport {
 		g.DataLoss = c.measureDataLoss(g.Acceptance)
 	}
 	if !g.HealthyAt.IsZero() && !isLeftInEffect(g) {
-		healthy := g.HealthyAt.Sub(c.story.started).Seconds()
+		healthy := c.findWritable(g.HealthyAt.Sub(c.story.started).Seconds())
 		g.RecoverySeconds = new(healthy - g.DisasterAt)
 		addMilestone(g, healthy, "the cluster was healthy")
 	}

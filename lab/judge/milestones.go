@@ -77,6 +77,18 @@ func (c *evaluation) addObservations(g *lab.GameDayReport) {
 	}
 }
 
+// findWritable moves a time to the end of the write outage that it falls into. The proof of health begins when the members
+// have a leader, and clients get their first answer a little later.
+func (c *evaluation) findWritable(at float64) float64 {
+	for _, o := range c.outages.List {
+		contains := o.Start < at && at < o.End
+		if contains && o.Kind == "write" && !o.Open {
+			at = o.End
+		}
+	}
+	return at
+}
+
 // isLeftInEffect tells that the cluster is only healthy because etcdrill has ended the disaster.
 func isLeftInEffect(g *lab.GameDayReport) bool {
 	return slices.ContainsFunc(g.Mistakes, func(m lab.Mistake) bool { return m.Name == lab.MistakeSlowLeader })
