@@ -68,10 +68,11 @@ func (t *tree) refresh() {
 	t.members = slices.DeleteFunc(t.members, func(member Life) bool { return !member.Alive() })
 	children, _ := listChildren() // the known members are ended in any case
 	t.addDescendants(children)
+	hasOwnGroup := t.group > 0 && t.group != syscall.Getpgrp()
 	for _, parent := range slices.Sorted(maps.Keys(children)) {
 		for _, pid := range children[parent] {
 			group, err := syscall.Getpgid(pid)
-			if err == nil && group == t.group && hasVariable(pid, t.mark) {
+			if err == nil && group == t.group && (hasOwnGroup || hasVariable(pid, t.mark)) {
 				t.add(pid)
 			}
 		}
