@@ -163,6 +163,9 @@ func (g *GameDayReport) DescribeDataLoss() string {
 // MistakeSlowLeader means that the repair has left the disaster in effect, so there is no time to recover.
 const MistakeSlowLeader = "slow-leader"
 
+// MistakeAPIDown means that an API server doesn't serve. Unless that is accepted, there is no time to recover either.
+const MistakeAPIDown = "api-down"
+
 // Repair is the part of a game day in which a runbook or a person had the cluster. Its times count from the disaster.
 type Repair struct {
 	Runbook []string `json:"runbook,omitempty"` // empty: a person repaired

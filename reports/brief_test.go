@@ -86,6 +86,14 @@ func TestUnrepairedSlowDiskHasNoTimeToRecover(t *testing.T) {
 	}
 }
 
+func TestRTOIsNotMetWhileAnAPIServerIsDown(t *testing.T) {
+	for accepted, want := range map[bool]string{false: "(RTO 1m: missed)", true: "(RTO 1m: met)"} {
+		if _, text, _ := judgeGameDay(t, lab.Mistake{Name: lab.MistakeAPIDown, Accepted: accepted}); !strings.Contains(text, want) {
+			t.Errorf("accepted: %t, want %s:\n%s", accepted, want, text)
+		}
+	}
+}
+
 func TestLeaderThatNeverServedIsNoNewLeader(t *testing.T) {
 	lanes := []lane{
 		{Name: "m1", Periods: []period{{From: 0, To: 11, State: "leader", Term: 2}}},

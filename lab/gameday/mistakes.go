@@ -35,7 +35,7 @@ const (
 	keysMissing    = "keys-missing"
 	spaceNotFreed  = "space-not-freed"
 	slowLeader     = lab.MistakeSlowLeader
-	apiDown        = "api-down"
+	apiDown        = lab.MistakeAPIDown
 	noAlert        = "no-alert"
 
 	securityWeakened = "security-weakened"

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -93,7 +94,7 @@ func (r *Recovered) examine(ctx context.Context, e *lab.Env, d *day, a *lab.Acce
 	if hosts == nil {
 		hosts = e.Hosts()
 	}
-	s, began, down := awaitHealth(ctx, e, d, hosts)
+	s, began, down := r.awaitHealth(ctx, e, d, hosts)
 	defer s.examineSettings(ctx, e, a) // they may be the reason why nothing else can be checked
 	switch {
 	case s.countClusters() > 1 && s.Verdict != lab.Fail:
@@ -117,7 +118,7 @@ func (r *Recovered) examine(ctx context.Context, e *lab.Env, d *day, a *lab.Acce
 
 	a.Mistakes = append(a.Mistakes, s.explainFragile(ctx, hosts)...)
 	if down != nil {
-		a.Mistakes = append(a.Mistakes, newMistake(apiDown, "%s", down)...)
+		a.Mistakes = append(a.Mistakes, newMistake(apiDown, "%s", strings.ReplaceAll(down.Error(), "\n", "; "))...)
 	} else if len(kube.Servers(e.Cluster)) > 0 {
 		a.Proved = append(a.Proved, "the API servers are ready, and read from etcd")
 	}
@@ -129,20 +130,28 @@ func (r *Recovered) examine(ctx context.Context, e *lab.Env, d *day, a *lab.Acce
 	}
 }
 
+// podStartTimeout is as long as kubeadm waits. A kubelet backs off from Pods that have crashed, and it waits for an API server
+// that hangs before it starts a static Pod.
+const podStartTimeout = 4 * time.Minute
+
 // awaitHealth gives members and API servers that a runbook has only just started the time that they need. It returns
 // the last look, when that began, and why an API server doesn't serve.
-func awaitHealth(ctx context.Context, e *lab.Env, d *day, hosts []lab.Host) (s scene, began time.Time, down error) {
+func (r *Recovered) awaitHealth(ctx context.Context, e *lab.Env, d *day, hosts []lab.Host) (s scene, began time.Time, down error) {
 	limit := e.Timeout(10*time.Second) + 4*e.Spec.Election
 	first := d.servers[e.Nodes[0].Name]
 	if e.Spec.Kube.HasPods() || first != nil && first.Supervision.Retries {
-		limit += e.Spec.Long(150 * time.Second) // a kubelet backs off from Pods that have crashed
+		limit += e.Spec.Long(podStartTimeout)
 	}
 	end := time.Now().Add(limit)
 	_, stop := e.ShowProgress(ctx, "", fmt.Sprintf("wait up to %s for the cluster to be healthy", limit.Round(time.Second)))
 	defer stop()
 
+	// API servers can't start before etcd serves, so their time begins then.
+	beginServersTime := sync.OnceFunc(func() { end = time.Now().Add(limit) })
+	needsServers := len(kube.Servers(e.Cluster)) > 0 && !slices.Contains(r.Accept, apiDown)
 	for {
-		if awaitServing(ctx, e, time.Until(end)) == nil {
+		if awaitServing(ctx, e, time.Until(end)) == nil && needsServers {
+			beginServersTime()
 			down = awaitServers(ctx, e, time.Until(end))
 		}
 		began = time.Now()
@@ -151,7 +160,8 @@ func awaitHealth(ctx context.Context, e *lab.Env, d *day, hosts []lab.Host) (s s
 		if s.Verdict == lab.Pass && down == nil {
 			down = awaitServers(ctx, e, 0)
 		}
-		settled := s.Verdict == lab.Pass && down == nil && len(s.NotChecked) == 0
+		lacksServers := needsServers && down != nil
+		settled := s.Verdict == lab.Pass && !lacksServers && len(s.NotChecked) == 0
 		if settled || began.After(end) || lab.Sleep(ctx, time.Second) != nil {
 			return s, began, down
 		}

@@ -89,7 +89,9 @@ func (c *evaluation) findWritable(at float64) float64 {
 	return at
 }
 
-// isLeftInEffect tells that the cluster is only healthy because etcdrill has ended the disaster.
+// isLeftInEffect tells that the cluster is only healthy because etcdrill has ended the disaster, or that Kubernetes is still down.
 func isLeftInEffect(g *lab.GameDayReport) bool {
-	return slices.ContainsFunc(g.Mistakes, func(m lab.Mistake) bool { return m.Name == lab.MistakeSlowLeader })
+	return slices.ContainsFunc(g.Mistakes, func(m lab.Mistake) bool {
+		return m.Name == lab.MistakeSlowLeader || m.Name == lab.MistakeAPIDown && !m.Accepted
+	})
 }
