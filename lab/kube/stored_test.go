@@ -16,7 +16,8 @@ func buildMessage(number protowire.Number, content ...[]byte) []byte {
 }
 
 func TestParseStored(t *testing.T) {
-	object := buildMessage(2, buildMessage(1, []byte("metadata")), buildMessage(2, buildMessage(1, []byte("value")), buildMessage(2, []byte("blue"))),
+	object := buildMessage(2, buildMessage(1, []byte("metadata")),
+		buildMessage(2, buildMessage(1, []byte("value")), buildMessage(2, []byte("blue"))),
 		protowire.AppendVarint(protowire.AppendTag(nil, 4, protowire.VarintType), 1))
 	stored := append([]byte("k8s\x00"), append(buildMessage(1, []byte("type")), object...)...)
 	for text, want := range map[string]string{
