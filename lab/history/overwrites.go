@@ -22,7 +22,8 @@ type lastWrite struct {
 // add takes the next event. Only those that are wanted become part of a run.
 func (o *overwrites) add(e Event, isWanted bool) {
 	key := etcd.Sum(e.Key)
-	if e.Deleted || e.Routine && e.Object.IsObject() || isDerived(e.Object) {
+	isRoutineObject := e.Routine && e.Object.IsObject()
+	if e.Deleted || isRoutineObject || isDerived(e.Object) {
 		delete(o.last, key)
 		return
 	}

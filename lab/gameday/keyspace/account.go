@@ -87,6 +87,9 @@ func hasPrefix(key string, prefixes []string) bool {
 
 func (e *Evidence) isOurs(key string) bool { return hasPrefix(key, e.Ours) }
 
+// isAdded tells that a present key is one of the user's, and was not there at the disaster.
+func (e *Evidence) isAdded(key string) bool { return !e.Before.has(key) && !e.isOurs(key) }
+
 func (e *Evidence) isShortLived(key string) bool {
 	switch kube.ParseKey(key).Resource {
 	case "pods", "events", "leases", "endpointslices", "jobs", "certificatesigningrequests", "volumeattachments":
@@ -146,7 +149,8 @@ func (j *judgement) addGone(key string, was version) {
 
 func (j *judgement) countReturned() {
 	for key, now := range j.After.keys {
-		if j.hasRevisions && now.modified <= j.Reaches && !j.Before.has(key) && !j.isOurs(key) {
+		isRestored := j.hasRevisions && now.modified <= j.Reaches
+		if isRestored && j.isAdded(key) {
 			j.Returned++
 		}
 	}

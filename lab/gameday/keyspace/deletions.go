@@ -103,17 +103,23 @@ func (j *judgement) judgeDeleted() {
 // exceedsHabit keeps some deleted users from excusing the loss of all. A queue may be emptied, because its oldest keys go first.
 func (g goneKeys) exceedsHabit() bool {
 	const margin = 10
-	lostLongLived := g.overtaken > few && 2*len(g.keys) > g.had && (g.overtaken > g.habit.keys || g.unrecorded > few)
+	isMostGone := 2*len(g.keys) > g.had
+	lacksPrecedent := g.overtaken > g.habit.keys || g.unrecorded > few
+	lostLongLived := g.overtaken > few && isMostGone && lacksPrecedent
 	isWatched := g.habit.active && g.unrecorded == 0
 	return lostLongLived || !isWatched && len(g.keys) > margin*g.habit.keys
 }
 
 // blameOthers judges keys in a directory in which clients have deleted only other kinds.
 func (g goneKeys) blameOthers(in kind, wentBack bool) blame {
+	excusedOld := few
+	if in.isFlat() {
+		excusedOld = 0
+	}
 	switch {
 	case g.unrecorded > few, g.unrecorded > 0 && wentBack:
 		return repair
-	case g.habit.active && (g.old == 0 || g.old <= few && !in.isFlat()):
+	case g.habit.active && g.old <= excusedOld:
 		return clients
 	case g.old <= few, g.habit.active && !in.isFlat():
 		return either

@@ -70,7 +70,8 @@ func (j *judgement) matchRevisions() {
 	isRefilled := j.Founded && (j.PlansEmpty || same <= coincidences)
 	isChance := isRefilled || same+related <= coincidences && j.measureLikeness().unknown > 0
 	j.Reaches = max(j.Reaches, j.findLastRestoredPut())
-	j.hasRevisions = j.hasOurWrite || same+related >= max(1, alien) && !isChance && !j.contradictsHistory()
+	mostlyMatches := same+related >= max(1, alien) && !isChance
+	j.hasRevisions = j.hasOurWrite || mostlyMatches && !j.contradictsHistory()
 }
 
 // findLastRestoredPut returns the newest write that can't have been made since the disaster, or 0.
@@ -95,7 +96,7 @@ func (j *judgement) contradictsHistory() bool {
 	}
 	for key, now := range j.After.keys {
 		isOnRecord := now.created > j.Before.Compacted && now.created <= j.Reaches
-		if isOnRecord && !j.Before.has(key) && !deleted[key] && !j.isOurs(key) {
+		if isOnRecord && j.isAdded(key) && !deleted[key] {
 			return true
 		}
 	}

@@ -29,13 +29,15 @@ func (j *judgement) findOwnership() Ownership {
 		return Own
 	}
 	l := j.measureLikeness()
-	isAllBack := j.Same > 0 && j.Missing+j.Older == 0 && l.equal >= l.different
+	isNoneLost := j.Missing+j.Older == 0
+	hasNoWitness := l.had == 0 && (j.Same == 0 || j.Transient > 0)
+	isAllBack := j.Same > 0 && isNoneLost && l.equal >= l.different
 	isMostBack := l.equal > 1 && 2*l.equal >= l.had
 	isOldExport := l.restored > coincidences && l.equal >= l.different && j.Unexplained.Count == 0
 	hasOtherKeys := l.unknown > 0 && (j.Before.Compacted == 0 || 10*l.unknown > l.equal)
 
 	switch {
-	case l.had == 0 && j.Missing+j.Older == 0 && (j.Same == 0 || j.Transient > 0):
+	case hasNoWitness && isNoneLost:
 		return NothingLasting
 	case isAllBack, (isMostBack || isOldExport) && !hasOtherKeys:
 		return Own
@@ -51,7 +53,8 @@ func (j *judgement) measureLikeness() (l likeness) {
 	for key, was := range j.Before.keys {
 		now, there := j.After.keys[key]
 		isRestored := there && now.modified <= j.restoredUpTo
-		if j.isOurs(key) || j.comesAndGoes(key, was) || was.refreshed && there && !isRestored {
+		isRefreshedSince := was.refreshed && there && !isRestored
+		if j.isOurs(key) || j.comesAndGoes(key, was) || isRefreshedSince {
 			continue
 		}
 		l.had++
@@ -67,7 +70,7 @@ func (j *judgement) measureLikeness() (l likeness) {
 		}
 	}
 	for key, now := range j.After.keys {
-		isNew := now.created <= j.restoredUpTo && !j.Before.has(key) && !j.isOurs(key)
+		isNew := now.created <= j.restoredUpTo && j.isAdded(key)
 		if isNew && !j.comesAndGoes(key, now) && j.Habits.of(key).keys == 0 {
 			l.unknown++
 		}
