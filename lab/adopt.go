@@ -52,6 +52,10 @@ type Direct struct {
 	// Away has the names of hosts that can't be read, by their addresses. Their members count as lost.
 	Away map[string]string `json:",omitempty"`
 
+	// Flags replace the inventory if the members are containers that are reached through an API. Title names them for people.
+	Flags []string `json:",omitempty"`
+	Title string   `json:",omitempty"`
+
 	// Complete says that the hosts are known to be those of all members, whatever their settings list.
 	Complete bool `json:",omitempty"`
 	// Endpoints replace the inventory if only the client port can be reached. Then the login is never written to a

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net"
+	"path"
 	"slices"
 	"sort"
 	"strings"
@@ -147,6 +148,8 @@ type Cluster struct {
 	Dir          string // directory of the lab on this machine: cleanup log and, for the user, keys
 	// Found says what an adopted cluster was found to be, a line for each member.
 	Found []string
+	// StartDelay is how long a supervisor may wait before it starts a member. Each step of an operation gets that much longer.
+	StartDelay time.Duration
 
 	largest int64 // see ExpectData. No atomic.Int64, because clusters are copied
 }
@@ -199,6 +202,8 @@ type Etcd struct {
 	// unless a unit makes it at each start.
 	InContainer bool
 	Container   string
+	// AsideDir is where operations keep its old data, on the filesystem of DataDir. If it is empty, that is DataDir itself.
+	AsideDir string
 	// Restriction says what etcdrill can't do to an adopted member.
 	Restriction Restriction
 	// SilentAt is when the driver has waited for its answer in vain, while it opened the cluster. Otherwise it is zero.
@@ -210,6 +215,11 @@ type Etcd struct {
 // MemberName is the name that the node's etcd has in its cluster: that of the node, unless the
 // member was there before the lab.
 func (n *Node) MemberName() string { return cmp.Or(n.Etcd.Started["name"], n.Name) }
+
+// AsidePath is where an operation keeps data of the node's etcd under a name.
+func (n *Node) AsidePath(name string) string {
+	return path.Join(cmp.Or(n.Etcd.AsideDir, n.Etcd.DataDir), name)
+}
 
 // FirstAddr is the address at which the programs of a node are set up.
 func (n *Node) FirstAddr() string { return cmp.Or(n.Leased, n.Host.Addr()) }

@@ -43,7 +43,7 @@ var may = map[string]struct {
 	"lab/inspect/knownbugs": {[]string{"lab", "lab/versions", "lab/etcd/release", "lab/hunt/model"}, "a table of versions, with the signs by which a hunt knows their bugs"},
 
 	"lab/supervisor": {[]string{"lab", "lab/process", "lab/hostfs", "lab/address", "lab/etcd", "lab/kube", "lab/inspect/found",
-		"lab/inspect/survey", "lab/supervisor"}, "a supervisor knows its members, and neither a driver nor an operation"},
+		"lab/inspect/survey", "lab/supervisor", "lab/exit"}, "a supervisor knows its members, and neither a driver nor an operation"},
 
 	"lab/gate":      {[]string{"lab"}, "the gate is the same for every change"},
 	"lab/operation": {[]string{"lab", "lab/hostfs", "lab/inspect/nextstart"}, "how operations survive, whatever they do"},
@@ -103,6 +103,8 @@ var may = map[string]struct {
 		"no lab ends in the middle of an operation"},
 	"drivers/existing": {[]string{"lab", "lab/exit", "lab/drill", "lab/address", "lab/hostfs", "lab/etcd", "lab/inspect", "lab/backup",
 		"lab/operation", "drivers"}, "a cluster stays open as long as its operation is unfinished"},
+	"drivers/containers": {[]string{"lab", "lab/exit", "lab/drill", "lab/address", "lab/hostfs", "lab/etcd", "lab/inspect", "lab/gate",
+		"lab/operation", "lab/process", "lab/supervisor", "drivers"}, "the same for containers, whichever platform runs them"},
 	"drivers/internal/host": {[]string{"lab", "lab/process"}, "the way into a host is the same whatever is done there"},
 	"drivers/drivertest":    {[]string{"lab", "lab/address", "lab/etcd"}, "what makes a driver a driver knows none"},
 
@@ -168,7 +170,8 @@ func TestLayers(t *testing.T) {
 				t.Errorf("%s imports %s: programs that only read and draw reports would link etcd", rel, p)
 			}
 			ours, ok := strings.CutPrefix(p, module)
-			if strings.HasPrefix(ours, "lab/supervisor/") && ours != wiring && !strings.HasPrefix(dir, "lab/supervisor/") {
+			isWiring := ours == wiring || ours == "lab/supervisor/platforms"
+			if strings.HasPrefix(ours, "lab/supervisor/") && !isWiring && !strings.HasPrefix(dir, "lab/supervisor/") {
 				t.Errorf("%s imports %s: ask what a supervisor can do, and get it from %s", rel, ours, wiring)
 			}
 			if slices.Contains(guards[ours], rule) {

@@ -7,6 +7,8 @@ import "slices"
 type Restriction struct {
 	// NoReconfigure says that its settings can't be changed, so it can neither join a cluster nor leave one.
 	NoReconfigure bool `json:"noReconfigure,omitempty"`
+	// CanRejoin says that it can all the same become a new member of its own cluster, with the settings that it has.
+	CanRejoin bool `json:"canRejoin,omitempty"`
 	// NoRestore says that its data can't be replaced. It implies NoReconfigure.
 	NoRestore bool `json:"noRestore,omitempty"`
 	// NoRestart says that it can be neither stopped nor started. It implies NoRestore.
@@ -24,6 +26,8 @@ func (r Restriction) Allows(operation string) bool {
 		return !r.NoRestart
 	case "restore", "backup-restore", "recover-quorum":
 		return !r.NoRestore
+	case "replace", "grow", "repair":
+		return !r.NoReconfigure || r.CanRejoin
 	}
 	return !r.NoReconfigure
 }

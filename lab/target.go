@@ -31,6 +31,9 @@ type Target struct {
 	CanMove bool
 	// HasOutsiders says that hosts, routers and people of which etcdrill knows nothing may have to do with the cluster.
 	HasOutsiders bool
+	// IsConfined says that the hosts share the memory limit of their members, and that start scripts may delete their data.
+	// So copies of the data are made before anything stops, and etcd runs on them on this machine.
+	IsConfined bool
 
 	title string
 }
@@ -59,6 +62,12 @@ func (s Spec) Target() Target {
 		t.CanReadFiles = false
 	case t.Direct.Unit != "":
 		t.Flags = append(t.Flags, "--unit", t.Direct.Unit)
+	}
+	if len(t.Direct.Flags) > 0 {
+		t.Flags = t.Direct.Flags
+		t.MemberPrefix = ""
+		t.CanMove = false
+		t.IsConfined = true
 	}
 	return t
 }

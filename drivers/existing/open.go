@@ -6,10 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
-	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/existing/statedir"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
@@ -31,7 +29,8 @@ func (s *Site) Read(ctx context.Context) (*lab.Cluster, error) {
 	if c := s.opened[id]; c != nil {
 		return c, nil
 	}
-	if err := s.removeStaleReads(); err != nil {
+	reads, _ := s.driver.Dir(readPrefix)
+	if err := lifecycle.RemoveAbandoned(reads); err != nil {
 		return nil, err
 	}
 	if !s.surveyed { // Identify has just read the hosts
@@ -43,18 +42,6 @@ func (s *Site) Read(ctx context.Context) (*lab.Cluster, error) {
 }
 
 const readPrefix = "read-"
-
-// removeStaleReads removes what killed commands have left on this machine. It has the key of a client.
-func (s *Site) removeStaleReads() error {
-	pattern, _ := s.driver.Dir(readPrefix)
-	dirs, err := filepath.Glob(pattern + "*")
-	for _, dir := range dirs {
-		if r, unreadable := lifecycle.ReadRecord(dir); unreadable != nil || !r.Owner.Alive() {
-			err = errors.Join(err, os.RemoveAll(dir))
-		}
-	}
-	return err
-}
 
 // Change locks the cluster against other machines, and opens it for the gate. Leave ends that.
 func (s *Site) Change(ctx context.Context, access gate.Access) (*lab.Cluster, error) {
@@ -90,21 +77,11 @@ func (s *Site) Change(ctx context.Context, access gate.Access) (*lab.Cluster, er
 	return c, withoutLab(s.driver.Keep(ctx, c.ID))
 }
 
-func (s *Site) lockThisMachine(ctx context.Context) error {
-	if s.lock != nil {
-		return nil
+func (s *Site) lockThisMachine(ctx context.Context) (err error) {
+	if s.lock == nil {
+		s.lock, err = statedir.Lock(ctx, s.direct.Dir)
 	}
-	dir, err := os.Open(s.direct.Dir)
-	if err != nil {
-		return err
-	}
-	moment, cancel := context.WithTimeout(ctx, time.Second)
-	defer cancel()
-	if lab.Lock(moment, dir, "another etcdrill") != nil {
-		return errors.Join(lab.Failf("another etcdrill process on this machine is changing the cluster"), dir.Close())
-	}
-	s.lock = dir
-	return nil
+	return err
 }
 
 func (s *Site) lockHosts(ctx context.Context) (err error) {

@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -89,4 +90,15 @@ func WriteFile(file string, mode fs.FileMode, from io.Reader) error {
 		return err
 	}
 	return lab.ReplaceFile(file, mode, from, false)
+}
+
+// RemoveAbandoned removes the directories with a prefix that killed commands have left. They may have the key of a client.
+func RemoveAbandoned(prefix string) error {
+	dirs, err := filepath.Glob(prefix + "*")
+	for _, dir := range dirs {
+		if r, unreadable := ReadRecord(dir); unreadable != nil || !r.Owner.Alive() {
+			err = errors.Join(err, os.RemoveAll(dir))
+		}
+	}
+	return err
 }

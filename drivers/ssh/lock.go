@@ -17,7 +17,7 @@ import (
 
 // LockFile is a file on a host that one machine at a time can own.
 type LockFile struct {
-	host *Host
+	host lab.Host
 	path string
 	need lockNeed
 }
@@ -39,8 +39,11 @@ func (f LockFile) Required() LockFile {
 
 // MemberLock is the lock of the member with a data directory. It is the same for all machines, whatever they call the host.
 func MemberLock(h *Host, dataDir string) LockFile {
-	return LockFile{host: h, need: ifReached, path: fmt.Sprintf("/run/etcdrill-%.5x.lock", sha256.Sum256([]byte(path.Clean(dataDir))))}
+	return LockAt(h, fmt.Sprintf("/run/etcdrill-%.5x.lock", sha256.Sum256([]byte(path.Clean(dataDir)))))
 }
+
+// LockAt is a lock on any kind of host.
+func LockAt(h lab.Host, file string) LockFile { return LockFile{host: h, need: ifReached, path: file} }
 
 // lockScript takes, renews or releases a lock, unless another machine has it and has renewed it lately.
 //

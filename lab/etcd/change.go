@@ -99,6 +99,12 @@ func AddMember(ctx context.Context, e *lab.Env, m *lab.Node, url string, learner
 	})
 }
 
+// Joiner is the service of a member that doesn't read its configuration file, see lab.Restriction.CanRejoin.
+type Joiner interface {
+	// PrepareJoin makes the next start of a stopped member without data that of a member with these IDs. It may be repeated.
+	PrepareJoin(ctx context.Context, cluster, member uint64) error
+}
+
 // JoinMember starts a member that was added, and waits until it answers with its new
 // id. It writes the configuration if the member has never started.
 func JoinMember(ctx context.Context, e *lab.Env, m *lab.Node) error {
@@ -117,7 +123,14 @@ func JoinMember(ctx context.Context, e *lab.Env, m *lab.Node) error {
 		if err := settings.Write(ctx, m, settings.New(spec, m, join)); err != nil {
 			return err
 		}
-		e.Note(m.Name, "write the configuration (%s)", join.Describe())
+		if joiner, is := m.Etcd.Service.(Joiner); is {
+			err = joiner.PrepareJoin(ctx, list.Cluster, listed.ID)
+		} else {
+			e.Note(m.Name, "write the configuration (%s)", join.Describe())
+		}
+	}
+	if err != nil {
+		return err
 	}
 	if err := Start(ctx, e, m); err != nil {
 		return err

@@ -71,7 +71,8 @@ func Preview(ctx context.Context, e *lab.Env, c Change) (Offer, error) {
 func identify(c *lab.Cluster) string {
 	name := filepath.Base(c.HistoryDir())
 	if c.Spec.IsDirect() {
-		return name + " " + c.Spec.Adopt.Direct.Cluster
+		direct := c.Spec.Target().Direct
+		return name + " " + direct.Cluster + direct.Title
 	}
 	return name
 }

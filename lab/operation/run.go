@@ -123,7 +123,7 @@ func (r *runner) prepare(ctx context.Context, op Operation) ([]Step, error) {
 	if err := refusal(op); err != nil {
 		return nil, err
 	}
-	if late, ok := op.(LateBackup); ok && r.Backup != nil && r.BackupMayFollow {
+	if late, ok := op.(LateBackup); ok && r.Backup != nil && r.BackupMayFollow && !r.e.Spec.Target().IsConfined {
 		r.backsUpItself = late.TakeOverBackup()
 	}
 	steps, err := stepsOf(op, r.e)
@@ -240,7 +240,7 @@ func (r *runner) call(ctx context.Context, s Step, part string, f func(context.C
 	}
 	e := r.e
 	return r.wrap(ctx, part+": "+s.Name, func(ctx context.Context) error {
-		ctx, cancel := e.WithTimeout(ctx, cmp.Or(s.Limit, stepLimit))
+		ctx, cancel := e.WithTimeout(ctx, cmp.Or(s.Limit, stepLimit)+e.StartDelay)
 		defer cancel()
 		ctx, stop := e.ShowProgress(ctx, "", s.Title())
 		defer stop()

@@ -7,6 +7,8 @@
 //   - [Keeper] watches a member of an opened cluster, holds it during a change, and gives it back.
 //   - [Process] stops and starts it. It runs on the member's host, in etcdrill's agent.
 //   - [Resetter] does without an agent, for the undo of a game day.
+//
+// One that is reached through its own API, and not through the hosts, is a [Platform] instead. Package platforms is their wiring.
 package supervisor
 
 import (

@@ -44,10 +44,7 @@ func SeedWAL(j settings.Join) (map[string][]byte, error) {
 	}
 	out := map[string][]byte{}
 	for _, id := range ids {
-		var w journal
-		w.add(wal.CrcType, nil)
-		w.add(wal.MetadataType, &pb.Metadata{NodeID: new(uint64(id)), ClusterID: new(uint64(cluster.ID()))})
-		w.add(wal.SnapshotType, &walpb.Snapshot{Index: new(uint64(0)), Term: new(uint64(0))})
+		w := newJournal(uint64(cluster.ID()), uint64(id))
 		for _, e := range entries {
 			w.add(wal.EntryType, e)
 		}
@@ -59,6 +56,20 @@ func SeedWAL(j settings.Join) (map[string][]byte, error) {
 		out[cluster.Member(id).Name] = w.data
 	}
 	return out, nil
+}
+
+// JoiningWAL makes the WAL that a member which was added to a cluster has written when it first hears from the leader. It learns
+// the leader's URL from that message, and the other members from the log or a snapshot.
+func JoiningWAL(cluster, member uint64) ([]byte, error) {
+	w := newJournal(cluster, member)
+	return w.data, w.err
+}
+
+func newJournal(cluster, member uint64) (w journal) {
+	w.add(wal.CrcType, nil)
+	w.add(wal.MetadataType, &pb.Metadata{NodeID: new(member), ClusterID: new(cluster)})
+	w.add(wal.SnapshotType, &walpb.Snapshot{Index: new(uint64(0)), Term: new(uint64(0))})
+	return w
 }
 
 // journal encodes a WAL file: records, each behind its length, padded to eight

@@ -131,8 +131,11 @@ func (s *Survey) explainHosts(out []Finding, clusters []*cluster) []Finding {
 	writes := !moved && !slices.ContainsFunc(out, func(f Finding) bool { return f.rank == quorum })
 	for i := range hosts {
 		h := &hosts[i]
+		out = append(out, explainNotes(h)...)
 		if h.Problem != "" {
-			out = append(out, explainUnreadable(h, clusters))
+			if !slices.ContainsFunc(h.Notes, func(n found.Note) bool { return n.What == h.Problem }) {
+				out = append(out, explainUnreadable(h, clusters))
+			}
 			continue
 		}
 		out = append(out, explainCertificates(h, s.At)...)

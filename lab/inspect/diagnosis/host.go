@@ -33,6 +33,23 @@ func explainUnreadable(h *found.Host, clusters []*cluster) Finding {
 	return f
 }
 
+// explainNotes makes warnings of the notes about a member that works.
+func explainNotes(h *found.Host) (out []Finding) {
+	works := slices.ContainsFunc(h.Servers, func(s *found.Server) bool { return s.Answer.Serves() })
+	for _, note := range h.Notes {
+		f := newFinding(Now, h.Name, note.What, slices.Clone(note.Fix), memberDown)
+		switch {
+		case works:
+			f.Urgency = Soon
+		case note.Blocks:
+			f.rank = stoppedUnits
+			f.Remedy = Remedy{Member: h.Name, Before: note.Fix, Failed: true}
+		}
+		out = append(out, f)
+	}
+	return out
+}
+
 func explainCertificates(h *found.Host, now time.Time) []Finding {
 	var out []Finding
 	more := map[int][]string{} // files, by finding

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/knownbugs"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
@@ -78,6 +79,8 @@ func (c *cluster) explainStopped(s server, name string) Finding {
 			s.Fill(s.Manager.Start[:1])...)
 	case s.Unmounted != "": // the hazard says so
 		return Finding{}
+	case slices.ContainsFunc(s.host.Notes, func(n found.Note) bool { return n.Blocks }): // explainNotes says so
+		return Finding{}
 	case s.Problem != "":
 		return s.newFinding(Now, stopped+", and its settings can't be read: "+s.Problem+log, s.Fill(s.Manager.Start[:1])...)
 	case s.Only != "":
@@ -132,7 +135,7 @@ func (c *cluster) adviseSearch(s server) []string {
 func (c *cluster) explainRunning(s server, name string) Finding {
 	a := s.Answer
 	running := name + " is running"
-	if s.PID != survey.SomePID {
+	if s.PID > 0 {
 		running += fmt.Sprint(" as process ", s.PID)
 	}
 	_, isListed := s.FindListed(c.members)
@@ -229,7 +232,7 @@ func explainHazards(s server) []Finding {
 // explainVolatile is urgent although the server may work, because the usual first aid, a restart, would destroy its data.
 func explainVolatile(s server) Finding {
 	fix := append([]string{"# save a snapshot now:"}, s.Fill(s.Manager.Save)...)
-	if !s.Answer.Serves() { // etcdctl could not log in, and the database doesn't change
+	if !s.Answer.Serves() && s.Volatile.Database != "" { // etcdctl could not log in, and the database doesn't change
 		fix = []string{"# copy its database now. `etcdrill restore` takes such a file with --db-copy:",
 			"(umask 077; set -C; " + lab.Quote([]string{"cat", s.Volatile.Database}) + " >/root/etcd-copy.db)"}
 	}

@@ -91,7 +91,7 @@ const Recover = "etcdrill recover"
 
 // adviseRecover returns nothing if etcdrill can't replace the data of the server.
 func (s server) adviseRecover() []string {
-	if s.Restriction().NoReconfigure {
+	if !s.Restriction().Allows("replace") {
 		return nil
 	}
 	return s.adviseRecoverAll()

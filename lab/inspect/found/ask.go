@@ -276,7 +276,7 @@ func (s *Server) askWithLogin(ctx context.Context, h lab.Host, login lab.Adopt, 
 // noticeEnd corrects a server that crashes in a loop, and was seen in a moment when it ran. It doesn't wait for one that
 // has lasted for five seconds.
 func (s *Server) noticeEnd(ctx context.Context, h lab.Host) {
-	if s.IsReachable() {
+	if s.IsReachable() || s.PID == survey.ContainedPID {
 		return
 	}
 	const script = `for _ in 1 2 3 4 5; do

@@ -34,7 +34,7 @@ func (s *Command) cutRun(args []string) ([]string, error) {
 			inner.Mounts = append(inner.Mounts, parseMountOption(option, value))
 		case "-e", "--env":
 			if !strings.Contains(value, "=") {
-				value += "=" + s.variable(value)
+				value += "=" + s.Variable(value)
 			}
 			inner.Env = append(inner.Env, value)
 		case "--env-file":

@@ -25,6 +25,7 @@ import (
 type Host struct {
 	Name    string // in the inventory
 	Problem string // why the host can't be read; then the rest is missing
+	Notes   []Note `json:",omitempty"`
 
 	NodeName  string   // what the host calls itself
 	KubeName  string   // its name in Kubernetes, if the kubelet was given another one
@@ -129,7 +130,7 @@ type Server struct {
 	Mounts []Mount  `json:"-"`
 	Groups []string `json:"-"`
 
-	supervisor Supervisor
+	supervisor LogReader
 	typed      survey.ClientFiles // with --cert and --key
 	rest       string             // where the host has files that are in no mount, such as /proc/812/root
 }
@@ -148,6 +149,9 @@ func (s *Server) HostPath(file string) string {
 // Read reads what there is on a host. It changes nothing. units are those of etcd that have no etcd in
 // their names. Package supervisors calls it with all supervisors.
 func Read(ctx context.Context, h lab.Host, all []Supervisor, managers Managers, units ...string) Host {
+	if beside, is := h.(SelfReader); is {
+		return beside.ReadHost(ctx)
+	}
 	out := Host{Name: h.Name(), Units: map[string]string{}, Names: map[string]string{}}
 	f, err := look(ctx, h, units, listPatterns(managers))
 	if err != nil {

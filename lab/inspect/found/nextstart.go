@@ -44,7 +44,7 @@ func (s *Server) testNextStart(ctx context.Context, h lab.Host) {
 		}
 	}
 
-	args := []string{strconv.Itoa(s.PID), "", s.DataDir, s.WALDir, strings.Join(files, "\n")}
+	args := []string{s.procName(), "", s.DataDir, s.WALDir, strings.Join(files, "\n")}
 	if s.startsPlainBinary(ctx, h) {
 		args[1] = next.Binary
 		args = append(args, next.Argv[1:]...)

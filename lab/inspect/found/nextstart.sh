@@ -2,8 +2,8 @@
 # $1 process  $2 binary, or empty  $3 data directory  $4 WAL  $5 files, one on each line  $6… flags
 pid=$1 binary=$2 data=$3 wal=$4 files=$5
 shift 5
-ids() { sed -n "s/^$1:[[:space:]]*//p" "/proc/$pid/status" | xargs | tr ' ' ,; }
-for tool in sed xargs tr id dirname readlink timeout head; do command -v $tool >/dev/null || exit; done
+ids() { sed -n "s/^$1:[[:space:]]*//p" "/proc/$pid/status" | tr -s ' \t' ,, | sed 's/,$//'; }
+for tool in sed tr id dirname readlink timeout head; do command -v $tool >/dev/null || exit; done
 uid=$(ids Uid) gid=$(ids Gid) groups=$(ids Groups)
 as=
 if [ "${uid%%,*}" != "$(id -u)" ]; then

@@ -64,7 +64,21 @@ func parseManifest(file string, data []byte) (Manifest, error) {
 	return m, nil
 }
 
-var podVariable = regexp.MustCompile(`\$\([A-Za-z_][A-Za-z0-9_.-]*\)`)
+var podVariable = regexp.MustCompile(`\$\$|\$\([A-Za-z_][A-Za-z0-9_.-]*\)`)
+
+// ExpandAsKubelet replaces each $(NAME) that is a variable of the command, and $$ by $.
+func (s Command) ExpandAsKubelet(text string) string {
+	return podVariable.ReplaceAllStringFunc(text, func(v string) string {
+		name := strings.Trim(v, "$()")
+		switch {
+		case v == "$$":
+			return "$"
+		case slices.ContainsFunc(s.Env, func(e string) bool { return strings.HasPrefix(e, name+"=") }):
+			return s.Variable(name)
+		}
+		return v
+	})
+}
 
 // start is what the kubelet starts a container with.
 func (m Manifest) start(c container) Command {
@@ -72,24 +86,15 @@ func (m Manifest) start(c container) Command {
 	if c.Dir != "" {
 		s.Dir = c.Dir
 	}
-	replace := func(text string) string {
-		return podVariable.ReplaceAllStringFunc(text, func(v string) string {
-			name := strings.Trim(v, "$()")
-			if !slices.ContainsFunc(s.Env, func(e string) bool { return strings.HasPrefix(e, name+"=") }) {
-				return v
-			}
-			return s.variable(name)
-		})
-	}
 	for _, e := range c.Env {
-		value := replace(e.Value)
+		value := s.ExpandAsKubelet(e.Value)
 		if e.From != nil {
 			value = unknownMark // such as the address of the Pod
 		}
 		s.Env = append(s.Env, e.Name+"="+value)
 	}
 	for _, word := range slices.Concat(c.Command, c.Args) {
-		s.Argv = append(s.Argv, replace(word))
+		s.Argv = append(s.Argv, s.ExpandAsKubelet(word))
 	}
 	for _, v := range c.Mounts {
 		if dir := m.volumes[v.Name]; dir != "" {

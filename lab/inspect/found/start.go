@@ -32,8 +32,8 @@ type Command struct {
 	Files          []string // see Server.Files
 }
 
-// variable returns the value of a variable.
-func (s Command) variable(name string) string {
+// Variable returns the value of a variable.
+func (s Command) Variable(name string) string {
 	for _, v := range slices.Backward(s.Env) {
 		if value, ok := strings.CutPrefix(v, name+"="); ok {
 			return value
@@ -48,7 +48,7 @@ func (s Command) replaceVariables(words []string) []string {
 	var out []string
 	for _, word := range words {
 		if name, ok := strings.CutPrefix(word, "$"); ok && name != "" && strings.Trim(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_") == "" {
-			out = append(out, strings.Fields(s.variable(name))...)
+			out = append(out, strings.Fields(s.Variable(name))...)
 			continue
 		}
 		var b strings.Builder
@@ -58,7 +58,7 @@ func (s Command) replaceVariables(words []string) []string {
 			if !ok || !closed {
 				break
 			}
-			b.WriteString(before + s.variable(name))
+			b.WriteString(before + s.Variable(name))
 			word = after
 		}
 		out = append(out, b.String()+word)
@@ -165,7 +165,7 @@ func (s *Command) hasServerSettings() bool {
 	hasFlag := func(name string) bool {
 		return slices.ContainsFunc(s.Argv[1:], func(word string) bool { return strings.HasPrefix(strings.TrimLeft(word, "-"), name) })
 	}
-	isConfigured := hasFlag("config-file") || len(s.Argv) == 1 && s.variable("ETCD_LISTEN_CLIENT_URLS") != ""
+	isConfigured := hasFlag("config-file") || len(s.Argv) == 1 && s.Variable("ETCD_LISTEN_CLIENT_URLS") != ""
 	return hasFlag("listen-client-urls") || isConfigured && strings.HasSuffix(s.Argv[0], "etcd")
 }
 

@@ -64,7 +64,7 @@ func (p linkProbe) run(ctx context.Context) (link Link) {
 
 // sharesNetwork tells that what has failed from the member's host would fail for its etcd too.
 func (p linkProbe) sharesNetwork(ctx context.Context, failed Layer) bool {
-	if !p.from.Isolated {
+	if !p.from.Isolated || p.from.Record.PID == ContainedPID {
 		return true
 	}
 	if failed == LayerName && p.from.Record.Answer.Serves() {

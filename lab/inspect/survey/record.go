@@ -68,6 +68,9 @@ func (r *Record) Revision() int64 { return max(r.Answer.Status.Revision, r.Store
 // SomePID stands for a process that runs, or may, and whose ID is not known.
 const SomePID = -1
 
+// ContainedPID stands for a process that was seen to run in a container beside its host. They share the user and the network.
+const ContainedPID = -2
+
 // Presence says whether something is there.
 type Presence string
 

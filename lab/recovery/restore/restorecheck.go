@@ -81,7 +81,7 @@ func (r *Restore) checkContainers(e *lab.Env) error {
 		case !r.nodeState(m).Target:
 			return lab.Failf("%s would be no member, but its container would start again. Remove that, or name it in `hosts`", m.Name)
 		default:
-			r.remark(e, "%s: container %s keeps its image and settings", m.Name, m.Etcd.Container)
+			r.remark(e, "%s: container %s keeps its image and settings", m.Name, cmp.Or(m.Etcd.Container, m.Name))
 		}
 	}
 	return nil

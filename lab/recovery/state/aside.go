@@ -1,13 +1,11 @@
 package state
 
 import (
-	"path"
-
 	"github.com/etcdrill/etcdrill/lab"
 )
 
 func (s Cluster) DataAside(m *lab.Node, why string) string {
-	return path.Join(m.Etcd.DataDir, why+"-"+s.Token)
+	return m.AsidePath(why + "-" + s.Token)
 }
 
 func (s Cluster) ConfigAside(m *lab.Node, why string) string {

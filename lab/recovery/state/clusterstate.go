@@ -76,6 +76,9 @@ func (s Cluster) checkBinary(ctx context.Context, e *lab.Env, m *lab.Node) error
 
 // hasImage tells that the etcd of a node comes with a container image.
 func hasImage(ctx context.Context, m *lab.Node) (bool, error) {
+	if m.Etcd.Restriction.CanRejoin {
+		return true, nil
+	}
 	process, err := m.Etcd.State(ctx)
 	hasEnded := process.Exit == lab.ContainerEnded
 	if err != nil || hasEnded || m.Etcd.Runner == nil {

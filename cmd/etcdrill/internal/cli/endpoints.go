@@ -151,6 +151,9 @@ func (a *App) openEndpoints(ctx context.Context, c *endpoint.Cluster) (Target, e
 // refuseWayIn explains why a command lacks a flag by which others reach an existing cluster. It returns nil for other errors.
 func refuseWayIn(c *cobra.Command, err error) *exit.Error {
 	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if ok && unknown.GetSpecifiedName() == statefulSetFlag {
+		return refuseStatefulSet(c)
+	}
 	if !ok || c.Flags().Lookup("lab") == nil {
 		return nil
 	}
@@ -163,7 +166,8 @@ func refuseWayIn(c *cobra.Command, err error) *exit.Error {
 		return exit.Usagef("%s works only on labs, so it has no --%s", CommandName(c), name).
 			Advise("`etcdrill help hosts` is about your own cluster")
 	case name == "endpoints":
-		return exit.Usagef("%s needs the hosts, which --endpoints doesn't reach", CommandName(c)).Advise("name them with --inventory FILE")
+		return exit.Usagef("%s needs the hosts, which --endpoints doesn't reach", CommandName(c)).
+			Advise("name them with --inventory FILE, or --statefulset NAMESPACE/NAME")
 	}
 	return exit.Usagef("%s doesn't log in to etcd, so it has no --%s", CommandName(c), name).Advise("leave it out")
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/exit"
 )
 
 // ExistingFlags is the heading of the flags for a cluster that a command works on directly.
@@ -69,41 +70,76 @@ type Existing struct {
 	NoLab    bool // the inventory is meant, whatever labs there are
 
 	decided   bool
-	site      *existing.Site
+	site      Site
 	target    Target
 	confirmed bool // a change was, by its code
 }
 
-// Site returns the ssh hosts that the command means. It is nil if it means a lab.
-func (a *App) Site(ctx context.Context, labName string) (_ *existing.Site, err error) {
+// Site is the hosts or the containers of an existing cluster.
+type Site interface {
+	Target
+	// Identify reads them. It comes before the other methods.
+	Identify(context.Context) error
+	// CheckHosts refuses what would make Change fail.
+	CheckHosts(context.Context) error
+}
+
+// Site returns the site that the command means. It is nil if it means a lab.
+func (a *App) Site(ctx context.Context, labName string) (Site, error) {
 	x := a.Existing
+	if a.NamesStatefulSet() && (labName != "" || len(x.Hosts) > 0) {
+		return nil, exit.Usagef("--statefulset can't be combined with hosts or a lab: give one of them")
+	}
 	if x == nil || labName != "" {
 		return nil, nil
 	}
 	if x.decided {
 		return x.site, nil
 	}
-	if len(x.Hosts) == 0 && !x.NoLab {
+	find := a.findSSHHosts
+	if a.NamesStatefulSet() {
+		find = a.findStatefulSet
+	} else if len(x.Hosts) == 0 && !x.NoLab {
 		if direct, err := a.meansExisting(ctx); !direct || err != nil {
 			x.decided = err == nil
 			return nil, err
 		}
 	}
-	access := lab.Adopt{Name: "the cluster", Unit: a.flag("unit"), User: a.flag("user"), PasswordFile: a.flag("password-file"), CA: a.flag("cacert"), Cert: a.flag("cert"), Key: a.flag("key")}
+	access, err := a.readSiteAccess()
+	if err != nil {
+		return nil, err
+	}
+	site, err := find(ctx, access)
+	if err != nil {
+		return nil, err
+	}
+	x.site = site
+	x.decided = true
+	return site, nil
+}
+
+func (a *App) readSiteAccess() (access lab.Adopt, err error) {
+	access = lab.Adopt{Name: "the cluster", Unit: a.flag("unit"), User: a.flag("user"), PasswordFile: a.flag("password-file"),
+		CA: a.flag("cacert"), Cert: a.flag("cert"), Key: a.flag("key")}
 	if access.User == "" && a.flag("reset-password") == "true" {
 		access.PasswordFile = "" // it has the future password, not a login
 	}
 	if err := askPassword(&access, "--"); err != nil {
-		return nil, err
+		return access, err
 	}
 	if access.User != "" && access.PasswordFile != "" {
 		if access.Password, err = lab.ReadPassword(access.PasswordFile); err != nil {
-			return nil, fmt.Errorf("password of %s: %w", access.User, err)
+			return access, fmt.Errorf("password of %s: %w", access.User, err)
 		}
 	}
+	return access, nil
+}
+
+func (a *App) findSSHHosts(ctx context.Context, access lab.Adopt) (Site, error) {
+	x := a.Existing
 	o := a.Options()
-	x.site, err = existing.Find(existing.Options{SSH: ssh.Options{Root: o.Root, Binary: o.Binary, Inventory: o.Inventory, AcceptNew: o.AcceptNew, Say: o.Say},
-		Hosts: x.Hosts, Access: access, Named: x.Named, AnySpare: x.AnySpare})
+	way := ssh.Options{Root: o.Root, Binary: o.Binary, Inventory: o.Inventory, AcceptNew: o.AcceptNew, Say: o.Say}
+	site, err := existing.Find(existing.Options{SSH: way, Hosts: x.Hosts, Access: access, Named: x.Named, AnySpare: x.AnySpare})
 	if err != nil {
 		return nil, err
 	}
@@ -111,9 +147,7 @@ func (a *App) Site(ctx context.Context, labName string) (_ *existing.Site, err e
 	if IsTerminal(os.Stdin) {
 		ask = func(host string) (string, error) { return readHidden("Password for sudo on " + host) }
 	}
-	err = x.site.Reach(ctx, ask)
-	x.decided = err == nil
-	return x.site, err
+	return site, site.Reach(ctx, ask)
 }
 
 // meansExisting is true if --inventory was typed, and no lab has to do with it. Variables alone never select a cluster

@@ -198,6 +198,9 @@ func (p *passage) newEnv(session *engine.Session) *lab.Env {
 }
 
 func (p *passage) show(plan gate.Plan) {
+	if title := p.target.Bare().Spec.Target().Direct.Title; title != "" {
+		_, _ = fmt.Fprintln(p.Err, "On", lab.Printable(title)+":")
+	}
 	if p.Show != nil {
 		p.Show()
 		return

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,7 +23,7 @@ type TargetWords struct {
 // WordsFor chooses the words by the way in which the user has named the cluster.
 func WordsFor(c *lab.Cluster) TargetWords {
 	if c.Spec.IsDirect() {
-		return TargetWords{Kind: "existing cluster", Subject: lab.JoinFirst(c.Names(), 5)}
+		return TargetWords{Kind: "existing cluster", Subject: cmp.Or(c.Spec.Adopt.Direct.Title, lab.JoinFirst(c.Names(), 5))}
 	}
 
 	words := TargetWords{Lab: c.ID, Kind: c.Driver + " lab", Subject: c.Title()}
@@ -114,7 +115,7 @@ func (a *App) listTargetFlags(advised *cobra.Command, words []string) (flags []s
 	// The paths of certificates are on the hosts for one way, and on this machine for the other.
 	switch {
 	case a.isOnHosts() && !hasAnyFlag(words, "endpoints"):
-		if !hasAnyFlag(words, "inventory") {
+		if !hasAnyFlag(words, "inventory", statefulSetFlag) {
 			flags = a.Existing.site.Bare().Spec.Target().Flags
 		}
 	case a.hasTyped("endpoints") && advised.Flags().Lookup("endpoints") != nil && !hasAnyFlag(words, "inventory"):

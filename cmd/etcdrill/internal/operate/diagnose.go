@@ -129,6 +129,11 @@ func (a commands) examine(ctx context.Context, name string) (x examination, err 
 		return x, err
 	}
 	if site != nil {
+		if len(site.Bare().Nodes) == 0 { // No inventory lists them.
+			if err := site.Identify(ctx); err != nil {
+				return x, err
+			}
+		}
 		c := site.Bare()
 		return a.examineHosts(ctx, site.Seen(ctx), c.Hosts(), c.TargetFlag(), *c.Spec.Adopt), nil
 	}

@@ -32,7 +32,7 @@ func (a commands) doctor() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "doctor",
 		Short: "Say what is wrong with a cluster, or with this machine",
-		Long: `With --inventory, or --lab for a lab, doctor says what is wrong with a cluster and which commands help.
+		Long: `With --inventory, --statefulset, or --lab for a lab, doctor says what is wrong with a cluster and which commands help.
 It works while etcd and the API are down, and changes nothing. The exit code is 1 if something must be done
 now, and 4 if it could not tell. With --endpoints it checks only what the client port shows: commits, equal data,
 alarms, quota use, known bugs and certificate expiry.
@@ -54,7 +54,7 @@ Otherwise it checks what this machine lacks for drills, and with --driver ssh wh
 			if cluster != "" {
 				return a.explainCluster(cmd.Context(), cluster)
 			}
-			if a.asksAboutHosts(cmd) && !fetch && len(releases) == 0 {
+			if a.NamesStatefulSet() || a.asksAboutHosts(cmd) && !fetch && len(releases) == 0 {
 				return a.explainCluster(cmd.Context(), "")
 			}
 			if len(releases) > 0 {

@@ -118,6 +118,9 @@ func (s screen) write(w io.Writer, a *incident.Assessment) {
 				s.wrap(w, fmt.Sprintf("%4d", n+1), 6, step)
 			}
 		}
+		if title := s.cluster.Spec.Target().Direct.Title; title != "" {
+			s.wrap(w, "  Cluster:", 14, title)
+		}
 		if loss := p.DescribeLoss(); loss != "" {
 			s.wrap(w, "  Data loss:", 14, loss)
 		}

@@ -21,6 +21,7 @@ Test my runbook, my application, or a backup
 
 My cluster is down
   etcdrill recover HOST...           over ssh, or localhost: plan, ask, repair
+  etcdrill recover --statefulset NS/NAME      the same for a Helm chart
   etcdrill doctor --inventory hosts.yaml      only say what is wrong
   etcdrill salvage DIR --save FILE   make a snapshot from damaged files
   etcdrill undelete --prefix P       undo a deletion; revert undoes overwrites
@@ -29,12 +30,11 @@ Change a cluster (each shows its plan and asks first)
   etcdrill status --inventory hosts.yaml
   etcdrill member replace OLD --with NEW --inventory hosts.yaml
   etcdrill restore FILE --inventory hosts.yaml
+hosts.yaml lists your ssh hosts, one per line. An Ansible inventory works too.
 
 Teach
   etcdrill lessons                   drills that ask first what will happen
   etcdrill class                     the same for a class, in the browser
-
-hosts.yaml lists your ssh hosts, one per line. An Ansible inventory works too.
 
 More help
   etcdrill COMMAND --help            flags and examples

@@ -77,7 +77,7 @@ func New(a *cli.App) *cobra.Command {
 	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
 		a.Command = c
 		_, err := a.JSON() // before anything is done
-		return err
+		return cmp.Or(err, a.CheckStatefulSetFlags())
 	}
 	root.SetFlagErrorFunc(func(c *cobra.Command, err error) error { return cli.WrongFlag(c, err) })
 	root.SetHelpFunc(func(c *cobra.Command, args []string) {
@@ -109,6 +109,7 @@ func New(a *cli.App) *cobra.Command {
 	root.AddCommand(gamedays.Command(a), classes.Command(a), hunts.Command(a))
 	root.AddCommand(labs.Commands(a)...)
 	operate.Add(a, root)
+	cli.AllowStatefulSets(root)
 	root.AddCommand(chooser.Command(a), versionCommand(a))
 	addTopics(a, root)
 	root.SetHelpCommand(helpCommand())

@@ -24,12 +24,12 @@ func MemberDir(m *lab.Node) string { return path.Join(m.Etcd.DataDir, "member") 
 // MemberFolder is the directory with all data of a member, in its data directory.
 const MemberFolder = "member"
 
-// Dirs are the directories of a node that an operation works with. All are inside the
-// data directory, so that data can be moved by rename even if that is a mount point.
+// Dirs are the directories of a node that an operation works with. All are on the filesystem of
+// the data directory, so that data can be moved by rename.
 type Dirs struct{ Data, Fresh, Before, undone string }
 
 func DirsOf(m *lab.Node, token string) Dirs {
-	in := func(why string) string { return path.Join(m.Etcd.DataDir, why+"-"+token) }
+	in := func(why string) string { return m.AsidePath(why + "-" + token) }
 	return Dirs{Data: m.Etcd.DataDir, Fresh: in("restore"), Before: in(Before), undone: in(Undone)}
 }
 

@@ -1,0 +1,97 @@
+package cli
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/etcdrill/etcdrill/drivers/containers"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
+	"github.com/etcdrill/etcdrill/lab/supervisor/platforms"
+)
+
+const (
+	statefulSetFlags = "Flags for etcd in a StatefulSet"
+	statefulSetFlag  = "statefulset"
+	toolImageFlag    = "tool-image"
+)
+
+// listContainerCommands has the commands for an incident, and those that they advise.
+func listContainerCommands() []string {
+	return []string{"status", "doctor", "recover", "restore", "history", "undelete", "revert", "resume", "rollback", "operations",
+		"recover-quorum", "restore-prefix", "known-bugs",
+		"snapshot save", "snapshot restore", "snapshot list", "snapshot get", "snapshot verify", "snapshot diff", "snapshot prune",
+		"backup restore", "backup list", "backup diff", "backup prune",
+		"member replace", "member repair", "member free-space", "member unsuspend"}
+}
+
+// AllowStatefulSets adds --statefulset to the commands below cmd that work on one.
+func AllowStatefulSets(cmd *cobra.Command) {
+	for _, below := range cmd.Commands() {
+		AllowStatefulSets(below)
+	}
+	if cmd.Annotations[worksDirectly] == "" || !slices.Contains(listContainerCommands(), CommandName(cmd)) {
+		return
+	}
+	f := pflag.NewFlagSet("", pflag.ContinueOnError)
+	f.String(statefulSetFlag, "", "the StatefulSet that runs etcd, as `NAMESPACE/NAME`; needs no ssh")
+	f.String("context", "", "kubeconfig `context` (default: the current one)")
+	f.String("kubeconfig", "", "kubeconfig `file` (default: $KUBECONFIG, then ~/.kube/config)")
+	f.String(toolImageFlag, "", "`image` with a shell, to reach the volumes (default: etcd's own, or else "+supervisor.DefaultToolImage+")")
+	f.VisitAll(func(flag *pflag.Flag) { GroupFlag(flag, statefulSetFlags) })
+	cmd.Flags().AddFlagSet(f)
+}
+
+// refuseStatefulSet explains why a command lacks --statefulset.
+func refuseStatefulSet(cmd *cobra.Command) *exit.Error {
+	name := CommandName(cmd)
+	why := "it works on labs or files"
+	switch {
+	case strings.HasPrefix(name, "backup"), strings.HasPrefix(name, "snapshot"):
+		why = "a set has its settings in its chart, so `etcdrill snapshot save` has all that is worth saving"
+	case cmd.Annotations[worksDirectly] != "":
+		why = "it needs hosts of its own, or changes what belongs to the chart, and etcdrill never edits a set"
+	}
+	return exit.Usagef("%s doesn't work on a StatefulSet: %s", name, why).Advise("`etcdrill help containers` lists the commands that do")
+}
+
+// NamesStatefulSet tells whether the running command is about one.
+func (a *App) NamesStatefulSet() bool { return a.hasTyped(statefulSetFlag) }
+
+// CheckStatefulSetFlags refuses flags that name two clusters, or only a part of one.
+func (a *App) CheckStatefulSetFlags() error {
+	if a.Command.Flags().Lookup(statefulSetFlag) == nil {
+		return nil
+	}
+	for _, name := range []string{"context", "kubeconfig"} {
+		if a.hasTyped(name) && !a.NamesStatefulSet() {
+			return exit.Usagef("--%s: expected with --statefulset NAMESPACE/NAME", name)
+		}
+	}
+	for _, name := range []string{"lab", "cluster", "inventory", "endpoints", "driver", "unit", "fetch", "rehearse", "on"} {
+		if a.hasTyped(name) && a.NamesStatefulSet() {
+			return exit.Usagef("--statefulset can't be combined with --%s: give one of them", name)
+		}
+	}
+	if a.NamesStatefulSet() && a.Opened != nil {
+		return exit.Usagef("--statefulset can't be combined with a lab")
+	}
+	return nil
+}
+
+func (a *App) findStatefulSet(ctx context.Context, access lab.Adopt) (Site, error) {
+	o := a.Options()
+	a.Interrupts.Set(Temporary)
+	say := func(text string) { a.Say("%s", lab.Printable(text)) }
+	set, err := platforms.OpenStatefulSet(ctx, platforms.StatefulSet{Name: a.flag(statefulSetFlag), Kubeconfig: a.flag("kubeconfig"),
+		Context: a.flag("context"), ToolImage: a.flag(toolImageFlag), Say: say})
+	if err != nil {
+		return nil, err
+	}
+	return containers.Find(ctx, set, containers.Options{Root: o.Root, Binary: o.Binary, Access: access, Say: say})
+}

@@ -1,0 +1,148 @@
+package containers
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/drivers/lifecycle"
+	"github.com/etcdrill/etcdrill/drivers/linux"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/process"
+)
+
+// adopt makes a read-only cluster of what was seen, with its record and the keys of a client in dir.
+func (s *Site) adopt(ctx context.Context, dir string) (*lab.Cluster, error) {
+	if s.seen == nil {
+		_ = s.readMembers(ctx)
+	}
+	var hosts []lab.Host
+	var unread []error
+	for i, h := range s.seen {
+		if h.Problem == "" {
+			hosts = append(hosts, s.members[i])
+		} else {
+			unread = append(unread, fmt.Errorf("%s: %s", h.Name, h.Problem))
+		}
+	}
+	if len(hosts) == 0 {
+		return nil, errors.Join(unread...)
+	}
+
+	record := linux.Record{Caps: lab.Capabilities{}}
+	self, err := process.Self()
+	if err != nil {
+		return nil, err
+	}
+	record.Record = lifecycle.Record{ID: filepath.Base(s.dir), Driver: s.location.Supervisor, Owner: lifecycle.Owner{Life: self}, Dir: dir}
+	drill.Defaults(&record.Spec)
+	record.Spec.Slower = 2 // All traffic goes through the platform's API.
+	record.Spec.Adopt = s.newAccess()
+	record.Spec.Adopt.Unit = "etcd"
+	record.Spec.Adopt.Direct.Complete = len(unread) == 0
+	if err := record.Write(); err != nil {
+		return nil, err
+	}
+
+	c, _, err := linux.Adopt(ctx, record, linux.Options{Seen: s.seen}, hosts)
+	if err != nil {
+		return nil, errors.Join(err, os.RemoveAll(dir))
+	}
+	for node, m := range s.membersOf(c) {
+		m.describe(node)
+		node.Etcd.Service = previewed{watcher{m}, s.seen[slices.Index(s.members, m)].Servers[0]}
+	}
+	return c, nil
+}
+
+// previewed spares package nextstart a second look at the member.
+type previewed struct {
+	watcher
+	server *found.Server
+}
+
+// Server returns a copy of what was found.
+func (p previewed) Server() *found.Server { return new(*p.server) }
+
+func (s *Site) findMember(name string) *member {
+	for _, m := range s.members {
+		if m.Name() == name {
+			return m
+		}
+	}
+	return nil
+}
+
+// membersOf leaves out the nodes of lost members, which come last.
+func (s *Site) membersOf(c *lab.Cluster) map[*lab.Node]*member {
+	all := map[*lab.Node]*member{}
+	for _, node := range c.Nodes[:c.Spec.Members] {
+		all[node] = s.findMember(node.Name)
+	}
+	return all
+}
+
+// describe corrects a node that was made as for a machine.
+func (m *member) describe(node *lab.Node) {
+	node.Host = m
+	e := &node.Etcd
+	e.AsideDir = findAsideDir(&m.known().server)
+
+	// Members may also advertise a Service that they share. The name that their peers use is their own, and outlasts their address.
+	for url := range strings.SplitSeq(e.Started["advertise-client-urls"], ",") {
+		if address.Host(url) == address.Host(e.PeerURL) {
+			e.ClientURL = url
+		}
+	}
+	if strings.HasPrefix(e.LocalURL, "https:") || !address.IsLocalURL(e.LocalURL) { // Its certificate need not name loopback.
+		if e.HealthURL == e.LocalURL {
+			e.HealthURL = e.ClientURL
+		}
+		e.LocalURL = e.ClientURL
+	}
+}
+
+// workDir is the directory of a member's host during a change.
+func (m *member) workDir() string { return path.Join(findAsideDir(&m.known().server), ".etcdrill") }
+
+// openForChange makes a cluster that may be changed from the record that adopt has written.
+func (s *Site) openForChange(record linux.Record) (*lab.Cluster, error) {
+	var hosts []lab.Host
+	for _, node := range record.Nodes {
+		m := s.findMember(node.Name)
+		if !slices.Contains(s.listRead(), m) {
+			return nil, fmt.Errorf("%s takes part in the operation, but can't be read now. `etcdrill doctor` says why", node.Name)
+		}
+		hosts = append(hosts, m)
+	}
+	c, err := linux.Open(record, hosts)
+	if err != nil {
+		return nil, err
+	}
+
+	access := *c.Spec.Adopt
+	access.Confirmed = access.Name
+	access.Direct.Flags = s.location.Flags
+	c.Spec.Adopt = &access
+	c.Tracer = nil
+	c.StartDelay = backOff
+	for node, m := range s.membersOf(c) {
+		m.describe(node)
+		node.Host = onVolume{member: m, dir: m.workDir()}
+		node.Etcd.Service = &service{watcher: watcher{m}, node: node}
+		node.Etcd.Bin = binDir
+		node.Etcd.Config = path.Join(m.workDir(), "etcd.yaml")
+		if c.TLS != nil {
+			node.Etcd.PKI = path.Join(m.workDir(), "pki")
+		}
+	}
+	return c, nil
+}

@@ -1,0 +1,196 @@
+package containers
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"os"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/etcdrill/etcdrill/drivers/internal/host"
+	"github.com/etcdrill/etcdrill/drivers/lifecycle"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
+)
+
+// member is a container with the way into its tool container. It is a lab.Host.
+type member struct {
+	*host.Host
+	site      *Site
+	container supervisor.Container
+
+	mu   sync.Mutex
+	last reading
+
+	startedWith atomic.Pointer[datadir.Identity] // while it is being started
+}
+
+// reading is what the last successful look at a member has found.
+type reading struct {
+	supervisor.Inspection
+	server found.Server
+}
+
+const binDir = supervisor.ToolDir + "/bin"
+
+func newMember(site *Site, c supervisor.Container) *member {
+	m := &member{site: site, container: c}
+	m.Host = host.New(host.Options{Name: c.Name(), Dir: supervisor.ToolDir, Start: m.serve})
+	return m
+}
+
+func (m *member) known() *reading {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return new(m.last)
+}
+
+func (m *member) Addr() string { return m.known().Address }
+
+// Dial reaches the member's own ports without DNS, which may not know a member that isn't ready.
+func (m *member) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	known := m.known()
+	start := known.server.Settings
+	for key, listening := range map[string][]string{"advertise-client-urls": start.ClientURLs, "initial-advertise-peer-urls": start.PeerURLs} {
+		isOwn := slices.ContainsFunc(strings.Split(start.All[key], ","), func(url string) bool { return address.HostPort(url) == addr })
+		if near := settings.FindReachableURLs(listening, known.Address); isOwn && len(near) > 0 {
+			return m.Host.Dial(ctx, address.HostPort(near[0]))
+		}
+	}
+	return m.Host.Dial(ctx, addr)
+}
+
+// serveScript keeps the tool container alive by a lock. The member's own variables would confuse our etcd tools.
+const serveScript = `exec 9<"$0" && flock -s 9 && exec env -i PATH="$PATH" GOMAXPROCS=2 "$@" "$0/bin/etcdrill" ` + host.Word + ` "$0"`
+
+// serve starts etcdrill in the tool container. Its protocol notices a stream that was cut off.
+func (m *member) serve(ctx context.Context) (*host.Process, error) {
+	// A request with a short limit must not break off the upload, or none would ever succeed.
+	installing, cancel := outliveDeadline(ctx, 10*time.Minute)
+	defer cancel()
+	platform, err := m.install(installing)
+	if err = cmp.Or(err, ctx.Err()); err != nil {
+		return nil, err
+	}
+
+	stdin, send := io.Pipe()
+	receive, stdout := io.Pipe()
+	stderr := new(host.Tail)
+	argv := append([]string{"sh", "-c", serveScript, supervisor.ToolDir}, etcd.ArchVariables(platform.Arch)...)
+	go func() {
+		err := m.container.Exec(context.WithoutCancel(ctx), argv, stdin, stdout, stderr)
+		_ = stdout.CloseWithError(err)
+		_ = stdin.Close()
+	}()
+	return &host.Process{Stdin: send, Stdout: receive, Stderr: stderr}, nil
+}
+
+// installScript takes the binary from its input.
+//
+//	$1 its size  $2 its SHA-256
+const installScript = `mkdir -p ` + binDir + ` && cd ` + binDir + ` || exit
+trap 'rm -f "part$$"' EXIT
+head -c "$1" >"part$$" && [ "$(sha256sum <"part$$")" = "$2  -" ] || { echo "it has arrived with a wrong checksum" >&2; exit 1; }
+chmod 755 "part$$" && mv -f "part$$" etcdrill || exit
+for tool in etcd etcdctl etcdutl; do ln -f etcdrill $tool || exit; done
+echo "$2" >sum`
+
+func (m *member) install(ctx context.Context) (lab.Platform, error) {
+	var stdout, stderr host.Tail
+	look := []string{"sh", "-c", `uname -sm && { cat "$0" 2>/dev/null || :; }`, binDir + "/sum"}
+	if err := m.container.Exec(ctx, look, nil, &stdout, &stderr); err != nil {
+		return lab.Platform{}, err
+	}
+	uname, installed, _ := strings.Cut(stdout.String(), "\n")
+	platform := lab.ParsePlatform(uname)
+
+	binary, err := m.site.findBinary(ctx, platform)
+	if err != nil || strings.TrimSpace(installed) == binary.sum {
+		return platform, err
+	}
+	file, err := os.Open(binary.path)
+	if err != nil {
+		return platform, err
+	}
+	defer func() { _ = file.Close() }()
+	argv := []string{"sh", "-c", installScript, "sh", strconv.FormatInt(binary.size, 10), binary.sum}
+	if err := m.container.Exec(ctx, argv, file, &stdout, &stderr); err != nil {
+		return platform, fmt.Errorf("can't copy etcdrill into the tool container: %w: %s", err, strings.TrimSpace(stderr.String()))
+	}
+	return platform, nil
+}
+
+// binary is etcdrill for one platform.
+type binary struct {
+	path, sum string
+	size      int64
+}
+
+func (s *Site) findBinary(ctx context.Context, platform lab.Platform) (b binary, err error) {
+	s.hashing.Lock()
+	defer s.hashing.Unlock()
+	if b, isKnown := s.binaries[platform]; isKnown {
+		return b, nil
+	}
+	if b.path, err = lifecycle.FindBinaryFor(ctx, s.options.Binary, platform, s.options.Say); err != nil {
+		return b, err
+	}
+	if b.sum, b.size, err = lab.HashFile(b.path); err == nil {
+		s.binaries[platform] = b
+	}
+	return b, err
+}
+
+// onVolume is the host of a member that is being changed. Its directory outlives the tool container.
+type onVolume struct {
+	*member
+	dir string
+}
+
+func (h onVolume) Dir() string { return h.dir }
+
+func (h onVolume) resolve(file string) string {
+	if path.IsAbs(file) {
+		return file
+	}
+	return path.Join(h.dir, file)
+}
+
+func (h onVolume) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
+	c.Dir = h.resolve(c.Dir)
+	return h.member.Run(ctx, c)
+}
+
+func (h onVolume) Put(ctx context.Context, file string, mode fs.FileMode, from io.Reader) error {
+	return h.member.Put(ctx, h.resolve(file), mode, from)
+}
+
+func (h onVolume) Get(ctx context.Context, file string, to io.Writer) error {
+	return h.member.Get(ctx, h.resolve(file), to)
+}
+
+// outliveDeadline returns a context with a limit of its own. It still ends if ctx is cancelled before its deadline.
+func outliveDeadline(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+	longer, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
+	context.AfterFunc(ctx, func() {
+		if errors.Is(ctx.Err(), context.Canceled) {
+			cancel()
+		}
+	})
+	return longer, cancel
+}

@@ -1,0 +1,206 @@
+package containers
+
+import (
+	"context"
+	"errors"
+	"os"
+	"path"
+	"strings"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
+)
+
+// ReadHost implements found.SelfReader.
+func (m *member) ReadHost(ctx context.Context) found.Host {
+	seen, _ := m.read(ctx)
+	return seen
+}
+
+// read also has its error as the problem of the host.
+func (m *member) read(ctx context.Context) (found.Host, error) {
+	inspection, err := m.container.Inspect(ctx)
+	seen := found.Host{Name: m.Name(), NodeName: m.Name(), Addresses: []string{inspection.Address}, Problem: inspection.Problem,
+		Notes: inspection.Notes}
+	if err == nil && seen.Problem == "" {
+		err = m.readServer(ctx, inspection, &seen)
+	}
+	if err != nil {
+		seen.Problem = err.Error()
+		seen.Servers = nil
+	}
+	return seen, err
+}
+
+func (m *member) readSettings(ctx context.Context, inspection supervisor.Inspection) (*found.Server, error) {
+	if err := m.Connect(ctx); err != nil {
+		return nil, err
+	}
+	s, err := found.ReadContained(ctx, m, inspection.Command, inspection.StartLog, m)
+	if err != nil {
+		return nil, err
+	}
+	s.Manager = inspection.Manager
+	s.Source = inspection.Supervision.Title
+	s.Supervision = inspection.Supervision
+	s.Supervision.Supervisor = m.site.location.Supervisor
+	s.Supervision.Immutable = true
+	s.Supervision.OwnAddresses = true
+	s.Supervision.Restriction = lab.Restriction{NoReconfigure: true, CanRejoin: true,
+		Why: "its settings and the number of members belong to " + s.Supervision.Definition + ", which etcdrill doesn't edit"}
+	if why := s.WhyNotRecreated(); why != "" && !hasDataOnVolume(s) {
+		s.Supervision.Restriction = found.RequestsOnly(why)
+		s.Data = ""
+	}
+	m.mu.Lock()
+	m.last = reading{Inspection: inspection, server: *s}
+	m.mu.Unlock()
+	return s, nil
+}
+
+func (m *member) readServer(ctx context.Context, inspection supervisor.Inspection, seen *found.Host) error {
+	s, err := m.readSettings(ctx, inspection)
+	if err != nil {
+		return err
+	}
+	if err := m.readProcess(ctx, s); err != nil {
+		return err
+	}
+	seen.Servers = []*found.Server{s}
+	notes, err := m.explainMarkers(ctx, s)
+	seen.Notes = append(seen.Notes, notes...)
+	return err
+}
+
+func hasDataOnVolume(s *found.Server) bool {
+	for dir := range s.DataMounts {
+		if !s.IsMounted(dir) {
+			return false
+		}
+	}
+	return s.DataDir != ""
+}
+
+// findAsideDir prefers a place beside the data directory, because start scripts empty that, or take anything in it for data.
+func findAsideDir(s *found.Server) string {
+	for dir, mount := range s.DataMounts {
+		if dir == s.Settings.DataDir && path.Clean(dir) != mount.Inside {
+			return path.Dir(s.DataDir)
+		}
+	}
+	return s.DataDir
+}
+
+// ReadLog implements found.LogReader.
+func (m *member) ReadLog(ctx context.Context, _ lab.Host, _ *found.Server) ([]byte, error) {
+	return m.container.Log(ctx, 2000)
+}
+
+// shortLife is how long a container of a crash loop may run. scriptLimit is how long a start script may take to come to etcd.
+const (
+	shortLife   = 5 * time.Second
+	scriptLimit = 15 * time.Second
+)
+
+func (m *member) readProcess(ctx context.Context, s *found.Server) error {
+	state, listens, err := m.lookSettled(ctx)
+	if err != nil || !listens {
+		s.Starting = state.Retries || state.Running
+		s.Restarting = s.Starting
+		return err
+	}
+	s.PID = survey.ContainedPID
+	s.KeepOnDisk(new(*s))
+	return m.readVolatile(ctx, s)
+}
+
+// lookSettled waits for a container that has just started, so that a crash loop looks the same at any moment.
+func (m *member) lookSettled(ctx context.Context) (supervisor.ContainerState, bool, error) {
+	for began := time.Now(); ; {
+		state, listens, err := m.look(ctx)
+		age := max(time.Since(state.Started), time.Since(began))
+		isSettled := !state.Running || listens && age > shortLife || age > scriptLimit
+		if err != nil || isSettled {
+			return state, listens, err
+		}
+		if err := lab.Sleep(ctx, 500*time.Millisecond); err != nil {
+			return state, listens, err
+		}
+	}
+}
+
+// look also tells whether etcd runs in the container. Its processes can't be seen, but it opens its ports before its files.
+func (m *member) look(ctx context.Context) (state supervisor.ContainerState, listens bool, err error) {
+	state, err = m.container.State(ctx)
+	if err != nil || !state.Running {
+		return state, false, err
+	}
+	listens, err = lab.IsListening(ctx, m, m.peerAddress())
+	return state, listens, err
+}
+
+func (m *member) peerAddress() string {
+	known := m.known()
+	urls := settings.FindReachableURLs(known.server.Settings.PeerURLs, known.Address)
+	return address.HostPort(append(urls, "http://127.0.0.1:2380")[0])
+}
+
+// readVolatile finds out whether a running member has data that no volume has.
+func (m *member) readVolatile(ctx context.Context, s *found.Server) error {
+	if s.Problem != "" {
+		return nil
+	}
+	if !hasDataOnVolume(s) {
+		s.Volatile = survey.Volatile{Why: s.Settings.DataDir + " is on no volume", Fix: "Give it a volume, and restore the snapshot there"}
+		s.Supervision.Disposable = true
+		return nil
+	}
+
+	const script = `can_list "$2" && set -- "$1" "$2"/*.wal && exists "$1" && exists "$2" || echo missing`
+	test := hostfs.Read(script, datadir.DatabasePath(s.DataDir), s.WALDir)
+	out, err := m.Run(ctx, test)
+	if err != nil || len(out.Stdout) == 0 || !m.answersPeers(ctx) {
+		return err
+	}
+	out, err = m.Run(ctx, test) // It may have made them meanwhile.
+	if len(out.Stdout) > 0 {
+		s.Volatile = survey.Volatile{Why: "its files were deleted, and exist only as long as the process runs",
+			Fix: "Once that has worked, restart the container yourself"}
+	}
+	return err
+}
+
+// answersPeers tells that etcd has come past opening its files. Until then it accepts no connection.
+func (m *member) answersPeers(ctx context.Context) bool {
+	conn, err := m.Dial(ctx, m.peerAddress())
+	if err != nil {
+		return false
+	}
+	defer func() { _ = conn.Close() }()
+	_ = conn.SetDeadline(time.Now().Add(3 * time.Second))
+	_, _ = conn.Write([]byte("GET /version HTTP/1.0\r\n\r\n"))
+	n, err := conn.Read(make([]byte, 1))
+	if n > 0 || errors.Is(err, os.ErrDeadlineExceeded) {
+		return n > 0
+	}
+	stillListens, _ := lab.IsListening(ctx, m, m.peerAddress()) // With TLS it hangs up, as it does when it crashes.
+	return stillListens
+}
+
+// readRootPassword is empty unless the container gets one in the way of Bitnami's image.
+func (m *member) readRootPassword(ctx context.Context) string {
+	known := m.known()
+	file := known.Command.Variable("ETCD_ROOT_PASSWORD_FILE")
+	if file == "" {
+		return known.Command.Variable("ETCD_ROOT_PASSWORD")
+	}
+	data, _ := lab.ReadFile(ctx, m, known.server.HostPath(file)) // Then etcd's refusal asks for --user.
+	return strings.TrimRight(string(data), "\n")
+}

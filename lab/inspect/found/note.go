@@ -1,0 +1,10 @@
+package found
+
+// Note is a cause that only the supervisor of a member can see, such as a probe that kills it.
+type Note struct {
+	What string
+	// Fix has the commands that help. A line that begins with # is for people.
+	Fix []string
+	// Blocks says that the member can't work until a person has done that, whatever data it gets.
+	Blocks bool `json:",omitempty"`
+}

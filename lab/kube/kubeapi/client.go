@@ -1,0 +1,159 @@
+// Package kubeapi reaches a user's own Kubernetes cluster in the way that their kubectl does.
+package kubeapi
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/clientcmd"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+// Client is one context of a kubeconfig. Its errors are those of k8s.io/apimachinery/pkg/api/errors.
+type Client struct {
+	Context   string // empty inside a Pod that has no kubeconfig
+	Namespace string // for what has no other one
+
+	kubeconfig string
+	config     *rest.Config
+	rest       *rest.RESTClient
+}
+
+// requestLimit doesn't apply to streams.
+const requestLimit = time.Minute
+
+// Open connects to nothing. Empty arguments mean kubectl's defaults.
+func Open(kubeconfig, contextName string) (*Client, error) {
+	rules := clientcmd.NewDefaultClientConfigLoadingRules()
+	rules.ExplicitPath = kubeconfig
+	rules.MigrationRules = nil
+	loader := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, &clientcmd.ConfigOverrides{CurrentContext: contextName})
+	raw, err := loader.RawConfig()
+	if err != nil {
+		return nil, fmt.Errorf("can't read the kubeconfig: %w", err)
+	}
+
+	c := &Client{Context: cmp.Or(contextName, raw.CurrentContext), kubeconfig: kubeconfig}
+	if raw.Contexts[c.Context] == nil && len(raw.Contexts) > 0 {
+		known := lab.JoinFirst(slices.Sorted(maps.Keys(raw.Contexts)), 10)
+		return nil, fmt.Errorf("the kubeconfig has no context %q. Name one with --context: %s", c.Context, known)
+	}
+	c.config, err = loader.ClientConfig()
+	if clientcmd.IsEmptyConfig(err) {
+		return nil, errors.New("found no kubeconfig in $KUBECONFIG or ~/.kube/config. Name one with --kubeconfig")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("context %s: %w", c.Context, err)
+	}
+	if c.Namespace, _, err = loader.Namespace(); err != nil {
+		return nil, err
+	}
+
+	c.config.UserAgent = "etcdrill"
+	c.config.QPS = 50
+	c.config.Burst = 100
+	c.config.WarningHandler = rest.NoWarnings{}
+	c.rest, err = rest.UnversionedRESTClientFor(dynamic.ConfigFor(c.config))
+	return c, err
+}
+
+// Server is the URL of the API.
+func (c *Client) Server() string { return c.config.Host }
+
+// Flags make kubectl and etcdrill use this context, also after the current one has changed.
+func (c *Client) Flags() (flags []string) {
+	if c.kubeconfig != "" {
+		flags = append(flags, "--kubeconfig", c.kubeconfig)
+	}
+	if c.Context != "" {
+		flags = append(flags, "--context", c.Context)
+	}
+	return flags
+}
+
+// Get decodes the object or the list at a path, which may have a query.
+func (c *Client) Get(ctx context.Context, uri string, into any) error {
+	return send(ctx, c.at(c.rest.Get(), uri), nil, into)
+}
+
+// GetText is Get for a log.
+func (c *Client) GetText(ctx context.Context, uri string) ([]byte, error) {
+	return receive(ctx, c.at(c.rest.Get(), uri))
+}
+
+// Create decodes the result unless into is nil.
+func (c *Client) Create(ctx context.Context, uri string, object, into any) error {
+	return send(ctx, c.at(c.rest.Post(), uri).SetHeader("Content-Type", "application/json"), object, into)
+}
+
+// Patch applies a strategic merge patch.
+func (c *Client) Patch(ctx context.Context, uri string, patch any) error {
+	return send(ctx, c.at(c.rest.Patch(types.StrategicMergePatchType), uri), patch, nil)
+}
+
+// Delete doesn't wait until the object is gone.
+func (c *Client) Delete(ctx context.Context, uri string, options metav1.DeleteOptions) error {
+	return send(ctx, c.at(c.rest.Delete(), uri).SetHeader("Content-Type", "application/json"), options, nil)
+}
+
+// at keeps a path in the server's URL, which proxies such as Rancher's have.
+func (c *Client) at(r *rest.Request, uri string) *rest.Request {
+	prefix := c.rest.Get().URL().Path
+	if prefix == "/" {
+		prefix = ""
+	}
+	return r.RequestURI(prefix + uri)
+}
+
+func send(ctx context.Context, r *rest.Request, body, into any) error {
+	if body != nil {
+		data, err := json.Marshal(body)
+		if err != nil {
+			return err
+		}
+		r = r.Body(data)
+	}
+	data, err := receive(ctx, r)
+	if err != nil || into == nil {
+		return err
+	}
+	return json.Unmarshal(data, into)
+}
+
+func receive(ctx context.Context, r *rest.Request) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(quiet(ctx), requestLimit)
+	defer cancel()
+	result := r.Do(ctx)
+	if err := result.Error(); err != nil { // Only this error has the server's own message.
+		return nil, err
+	}
+	return result.Raw()
+}
+
+// Right is something that RBAC may allow.
+type Right struct {
+	Verb        string `json:"verb"`
+	Namespace   string `json:"namespace"`
+	Resource    string `json:"resource"`
+	Subresource string `json:"subresource"`
+	Name        string `json:"name"`
+}
+
+// May asks whether the user has a right.
+func (c *Client) May(ctx context.Context, r Right) (bool, error) {
+	question := map[string]any{"spec": map[string]any{"resourceAttributes": r}}
+	var answer struct{ Status struct{ Allowed bool } }
+	err := c.Create(ctx, "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", question, &answer)
+	return answer.Status.Allowed, err
+}

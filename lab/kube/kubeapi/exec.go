@@ -1,0 +1,54 @@
+package kubeapi
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+
+	"github.com/go-logr/logr"
+	"k8s.io/client-go/tools/remotecommand"
+	"k8s.io/streaming/pkg/httpstream"
+)
+
+// Command is one in a container. At least one of its streams is needed.
+type Command struct {
+	Pod       string // its path in the API
+	Container string
+	Argv      []string
+
+	Stdin          io.Reader
+	Stdout, Stderr io.Writer
+}
+
+// Exec waits for a command. Kubernetes may cut its streams off and still report success, so callers must verify what they transfer.
+func (c *Client) Exec(ctx context.Context, command Command) error {
+	query := url.Values{"container": {command.Container}, "command": command.Argv}
+	query.Set("stdin", strconv.FormatBool(command.Stdin != nil))
+	query.Set("stdout", strconv.FormatBool(command.Stdout != nil))
+	query.Set("stderr", strconv.FormatBool(command.Stderr != nil))
+	at := c.at(c.rest.Post(), command.Pod+"/exec?"+query.Encode()).URL()
+
+	webSocket, err := remotecommand.NewWebSocketExecutor(c.config, http.MethodGet, at.String())
+	if err != nil {
+		return err
+	}
+	spdy, err := remotecommand.NewSPDYExecutor(c.config, http.MethodPost, at)
+	if err != nil {
+		return err
+	}
+	either, err := remotecommand.NewFallbackExecutor(webSocket, spdy, needsSPDY)
+	if err != nil {
+		return err
+	}
+	return either.StreamWithContext(quiet(ctx), remotecommand.StreamOptions{Stdin: command.Stdin, Stdout: command.Stdout, Stderr: command.Stderr})
+}
+
+// needsSPDY is true for servers before Kubernetes 1.30, and for some proxies.
+func needsSPDY(err error) bool {
+	return httpstream.IsUpgradeFailure(err) || httpstream.IsHTTPSProxyError(err)
+}
+
+// quiet keeps client-go from logging to the terminal what it also returns.
+func quiet(ctx context.Context) context.Context { return logr.NewContext(ctx, logr.Discard()) }

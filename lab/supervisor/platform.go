@@ -1,0 +1,107 @@
+package supervisor
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+)
+
+// Platform is a supervisor that is reached through its own API, such as Kubernetes. It runs each member of one cluster in a
+// Container. Its machines are out of reach, so the host of a member is a tool container beside it.
+type Platform interface {
+	// Describe asks nobody.
+	Describe() Location
+	// List has each member that is wanted, also if its container is missing. It changes nothing.
+	List(ctx context.Context) ([]Container, error)
+	// Check refuses a cluster whose members can't be held and released safely, and says what helps. It changes nothing.
+	Check(ctx context.Context) error
+}
+
+// Location says which cluster a Platform stands for.
+type Location struct {
+	Supervisor string   // its name in stored records
+	Place      string   // tells the cluster from all others that this machine can reach
+	Title      string   // for people. Plans show it, and their codes cover it
+	Flags      []string // select it on a command line
+}
+
+// Container is one member on a Platform. It stays valid if the platform makes it again. All methods may be called concurrently
+// and repeated, also by another etcdrill process.
+type Container interface {
+	Name() string
+	// Inspect may add the tool container, and restarts nothing.
+	Inspect(ctx context.Context) (Inspection, error)
+	// State is an error once somebody else has undone a Hold of this process, or is about to.
+	State(ctx context.Context) (ContainerState, error)
+	// Log returns its last lines, also of an earlier run.
+	Log(ctx context.Context, lines int) ([]byte, error)
+	// Exec runs a command in the tool container, which it adds if there is none. That has the user, the volumes and the network
+	// of the member, a shell with the usual tools, and a writable ToolDir. Hold and Release may end it. Streams may be nil, and
+	// may be cut off without an error.
+	Exec(ctx context.Context, argv []string, stdin io.Reader, stdout, stderr io.Writer) error
+	// Hold stops the container, and returns when nothing will start it but Release. It keeps the member in its cluster.
+	Hold(ctx context.Context) error
+	// Release returns when a held container has been started, with the definition that it had before.
+	Release(ctx context.Context) error
+}
+
+// ToolDir is etcdrill's own directory in a tool container.
+const ToolDir = "/tmp/etcdrill"
+
+// ToolScript is the main program of a tool container. It exits with LacksTools if its image is of no use. Otherwise it ends
+// ten minutes after the last use, or once ToolDir is removed.
+const ToolScript = `for tool in awk cat cp dd df env find flock grep head od sed sha256sum sleep stat tar uname; do
+	command -v $tool >/dev/null || { echo "$tool is missing"; exit 127; }
+done
+mkdir -p -m 700 ` + ToolDir + ` || exit 127
+trap exit TERM
+idle=0
+while [ $idle -lt 120 ] && [ -d ` + ToolDir + ` ]; do
+	sleep 5 & wait
+	if flock -n ` + ToolDir + ` true 2>/dev/null; then idle=$((idle + 1)); else idle=0; fi
+done`
+
+// LacksTools is an exit code of ToolScript.
+const LacksTools = 127
+
+// DefaultToolImage is for members whose own image has no shell.
+const DefaultToolImage = "debian:13-slim"
+
+// ContainerState is about the container. A start script may run in it without an etcd.
+type ContainerState struct {
+	Running bool
+	Held    bool
+	// Retries says that the platform starts it again when it has ended.
+	Retries  bool
+	Restarts int
+	Started  time.Time // of this run or the last one
+	Exit     string    // how its last run has ended, as in lab.ServiceState
+}
+
+// Inspection is what a platform knows of a member.
+type Inspection struct {
+	// Problem says why it can have no tool container. Then only Notes count.
+	Problem string
+	Notes   []found.Note
+
+	Address string
+	// Command is that of the container, which may be a start script. The Host of a mount is its path in the tool container.
+	Command found.Command
+	// StartLog is the part of its log in which etcd has last printed its settings. It may be empty.
+	StartLog    string
+	Supervision found.Supervision
+	Manager     *found.Manager
+	// ReleaseCommand is how a person undoes Hold.
+	ReleaseCommand string
+}
+
+// ToolImageError says that no image was of use for a tool container.
+type ToolImageError struct{ Image, Why string }
+
+func (e *ToolImageError) Error() string {
+	return fmt.Sprintf("can't use the image %s to reach etcd's volumes: %s. Name one with a shell and GNU tools with --tool-image",
+		e.Image, e.Why)
+}

@@ -1,0 +1,112 @@
+package statefulset
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	core "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
+)
+
+func (p *pod) Inspect(ctx context.Context) (supervisor.Inspection, error) {
+	object, err := p.readSettled(ctx)
+	if apierrors.IsNotFound(err) {
+		return unreachable(p.explainMissing()), nil
+	}
+	if err != nil {
+		return supervisor.Inspection{}, err
+	}
+	switch {
+	case isOnSilentNode(object):
+		return unreachable(p.set.explainSilentNode(object)), nil
+	case !canEnter(object):
+		return unreachable(p.explainPending(object, p.listEvents(ctx, object))), nil
+	}
+
+	env, err := p.readEnv(ctx)
+	if err != nil {
+		return supervisor.Inspection{}, err
+	}
+	startLog, _ := p.readLog(ctx, "limitBytes=65536") // It may never have run.
+	return supervisor.Inspection{
+		Notes:          p.explainEnds(ctx, object),
+		Address:        object.Status.PodIP,
+		Command:        newCommand(p.set.etcdOf(object), env),
+		StartLog:       string(startLog),
+		Supervision:    found.Supervision{Title: "Pod " + p.name, Definition: "StatefulSet " + p.set.fullName(), Retries: true},
+		Manager:        p.newManager(),
+		ReleaseCommand: p.set.kubectl("set", "image", "pod/"+p.name, p.set.container+"="+p.imageOf(object)),
+	}, nil
+}
+
+func unreachable(why found.Note) supervisor.Inspection {
+	return supervisor.Inspection{Problem: why.What, Notes: []found.Note{why}}
+}
+
+func canEnter(object *core.Pod) bool {
+	return object.DeletionTimestamp == nil && object.Status.PodIP != "" && object.Status.Phase != core.PodFailed
+}
+
+// readSettled gives a Pod that is being replaced a moment to come back.
+func (p *pod) readSettled(ctx context.Context) (*core.Pod, error) {
+	const patience = 15 * time.Second
+	brief, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	object, err := p.await(brief, "to start", func(now *core.Pod) (bool, error) {
+		changed := cmp.Or(now.DeletionTimestamp, &now.CreationTimestamp)
+		return canEnter(now) || time.Since(changed.Time) > 2*patience, nil
+	})
+	if err != nil {
+		return p.read(ctx)
+	}
+	return object, nil
+}
+
+// readEnv asks the tool container, for which the kubelet has resolved the references to Secrets, ConfigMaps and fields.
+func (p *pod) readEnv(ctx context.Context) ([]string, error) {
+	tool, err := p.findTool(ctx)
+	if err != nil {
+		return nil, err
+	}
+	said, err := p.run(ctx, tool, "sh", "-c", "cat /proc/self/environ && printf end")
+	if err != nil {
+		return nil, err
+	}
+	variables, isWhole := strings.CutSuffix(said, "\x00end")
+	if !isWhole {
+		return nil, errors.New("the list of its variables was cut off")
+	}
+	return strings.Split(variables, "\x00"), nil
+}
+
+func newCommand(etcd core.Container, env []string) found.Command {
+	command := found.Command{Env: env, Dir: cmp.Or(etcd.WorkingDir, "/")}
+	for _, word := range slices.Concat(etcd.Command, etcd.Args) {
+		command.Argv = append(command.Argv, command.ExpandAsKubelet(word))
+	}
+	for _, m := range etcd.VolumeMounts {
+		inTool := path.Join(placeInTool(m), m.SubPath, command.ExpandAsKubelet(m.SubPathExpr))
+		command.Mounts = append(command.Mounts, found.Mount{Host: inTool, Inside: path.Clean(m.MountPath)})
+	}
+	return command
+}
+
+func (p *pod) newManager() *found.Manager {
+	return &found.Manager{
+		Name:    "a StatefulSet",
+		Adopt:   found.AdoptAll,
+		Start:   []string{p.set.kubectl("logs", p.name, "-c", p.set.container, "--tail", "50"), p.set.kubectl("describe", "pod", p.name)},
+		Save:    []string{"etcdrill snapshot save --survivor --member " + p.name},
+		Restore: []string{"etcdrill restore FILE"},
+		Rejoin:  []string{"# this is not safe by hand, because the chart's scripts may remove members and delete data"},
+		Renew:   []string{"# renew the certificate in its Secret, with whatever has issued it"},
+	}
+}
