@@ -379,6 +379,9 @@ func copySurvivor(ctx context.Context, e *lab.Env, m *lab.Node, to *Snapshot, id
 		return streamSurvivor(ctx, e, m, to, dir)
 	}
 	const limit = 10 * time.Minute
+	if e.Spec.Target().IsConfined {
+		return replaySurvivorHere(ctx, e, m, to, dir, limit)
+	}
 	there := path.Join(m.Host.Dir(), "survivor-"+id+".snapshot")
 	defer func() {
 		clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)

@@ -2,9 +2,12 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"os"
 	"slices"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
@@ -25,6 +28,24 @@ func streamSurvivor(ctx context.Context, e *lab.Env, m *lab.Node, to *Snapshot, 
 		e.Note(m.Name, "the snapshot lacks the last %s in the log of this member, from %s on. `recover-quorum` keeps them", lab.Counted(n, "change"), fmt.Sprintf("entry %d (%s)", missing[0].Index, missing[0].What))
 	}
 	return file, err
+}
+
+// replaySurvivorHere is copySurvivor for a host that has no memory for a second etcd.
+func replaySurvivorHere(ctx context.Context, e *lab.Env, m *lab.Node, to *Snapshot, dir string, limit time.Duration) (string, error) {
+	file, err := fill(dir, func(f *os.File) error {
+		return datadir.WithSurvivor(ctx, e, m, limit, func(saved string) error {
+			from, err := os.Open(saved)
+			if err != nil {
+				return err
+			}
+			_, err = io.Copy(f, from)
+			return errors.Join(err, from.Close())
+		})
+	})
+	if err != nil {
+		return "", err
+	}
+	return file, to.describe(file)
 }
 
 func streamDatabase(ctx context.Context, m *lab.Node, database string, to *Snapshot, dir string) (file string, applied uint64, err error) {

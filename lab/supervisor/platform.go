@@ -53,7 +53,7 @@ const ToolDir = "/tmp/etcdrill"
 
 // ToolScript is the main program of a tool container. It exits with LacksTools if its image is of no use. Otherwise it ends
 // ten minutes after the last use, or once ToolDir is removed.
-const ToolScript = `for tool in awk cat cp dd df env find flock grep head od sed sha256sum sleep stat tar uname; do
+const ToolScript = `for tool in awk cat cp dd df env find flock grep gzip head od sed sha256sum sleep stat tar uname; do
 	command -v $tool >/dev/null || { echo "$tool is missing"; exit 127; }
 done
 mkdir -p -m 700 ` + ToolDir + ` || exit 127

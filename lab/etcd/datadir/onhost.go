@@ -35,6 +35,9 @@ func (d *Database) GobDecode(data []byte) error { return json.Unmarshal(data, d)
 
 // Summarize verifies and reads a snapshot on a host. The database lacks Keys and Leased.
 func Summarize(ctx context.Context, e *lab.Env, m *lab.Node, file string) (Summary, error) {
+	if e.Spec.Target().IsConfined {
+		return summarizeHere(ctx, e, m, file)
+	}
 	return runJob(ctx, e, m, summaryJob{File: file})
 }
 

@@ -43,6 +43,9 @@ func SaveSurvivor(ctx context.Context, e *lab.Env, m *lab.Node, file string, lim
 // SaveSurveyed is SaveSurvivor for a member whose log was read before. The snapshot may lack later entries, so the caller must
 // look for them once the member has stopped.
 func SaveSurveyed(ctx context.Context, e *lab.Env, m *lab.Node, known Log, file string, limit time.Duration) error {
+	if e.Spec.Target().IsConfined {
+		return WithSurvivor(ctx, e, m, limit, func(saved string) error { return lab.UploadFile(ctx, m.Host, file, 0o600, saved) })
+	}
 	ExpectStored(ctx, e.Cluster, m)
 	log, err := refreshLog(ctx, m, known)
 	if err != nil {

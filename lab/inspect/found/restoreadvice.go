@@ -37,9 +37,14 @@ func RestoreOnTalos() []string {
 	}
 }
 
-// RestoreOnBitnami is for its Helm chart.
-const RestoreOnBitnami = "# Bitnami's Helm chart (not tried) has startFromSnapshot, which only acts on empty volumes. " +
-	"Keep the old ones, and unset it afterwards."
+// RestoreInContainers comes before RestoreByHand where it is not known how etcd is run.
+func RestoreInContainers() []string {
+	return []string{
+		"# Or in a StatefulSet:",
+		"etcdrill restore FILE --statefulset NAMESPACE/NAME --force",
+		"# Or by hand, but never with a Helm chart or Bitnami's image. Their scripts remove members and empty the data directory.",
+	}
+}
 
 // HostedServer is a server with the name of its host.
 type HostedServer struct {

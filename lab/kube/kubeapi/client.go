@@ -84,36 +84,27 @@ func (c *Client) Flags() (flags []string) {
 
 // Get decodes the object or the list at a path, which may have a query.
 func (c *Client) Get(ctx context.Context, uri string, into any) error {
-	return send(ctx, c.at(c.rest.Get(), uri), nil, into)
+	return send(ctx, c.rest.Get().RequestURI(uri), nil, into)
 }
 
 // GetText is Get for a log.
 func (c *Client) GetText(ctx context.Context, uri string) ([]byte, error) {
-	return receive(ctx, c.at(c.rest.Get(), uri))
+	return receive(ctx, c.rest.Get().RequestURI(uri))
 }
 
 // Create decodes the result unless into is nil.
 func (c *Client) Create(ctx context.Context, uri string, object, into any) error {
-	return send(ctx, c.at(c.rest.Post(), uri).SetHeader("Content-Type", "application/json"), object, into)
+	return send(ctx, c.rest.Post().RequestURI(uri).SetHeader("Content-Type", "application/json"), object, into)
 }
 
 // Patch applies a strategic merge patch.
 func (c *Client) Patch(ctx context.Context, uri string, patch any) error {
-	return send(ctx, c.at(c.rest.Patch(types.StrategicMergePatchType), uri), patch, nil)
+	return send(ctx, c.rest.Patch(types.StrategicMergePatchType).RequestURI(uri), patch, nil)
 }
 
 // Delete doesn't wait until the object is gone.
 func (c *Client) Delete(ctx context.Context, uri string, options metav1.DeleteOptions) error {
-	return send(ctx, c.at(c.rest.Delete(), uri).SetHeader("Content-Type", "application/json"), options, nil)
-}
-
-// at keeps a path in the server's URL, which proxies such as Rancher's have.
-func (c *Client) at(r *rest.Request, uri string) *rest.Request {
-	prefix := c.rest.Get().URL().Path
-	if prefix == "/" {
-		prefix = ""
-	}
-	return r.RequestURI(prefix + uri)
+	return send(ctx, c.rest.Delete().RequestURI(uri).SetHeader("Content-Type", "application/json"), options, nil)
 }
 
 func send(ctx context.Context, r *rest.Request, body, into any) error {

@@ -28,7 +28,7 @@ func (c *Client) Exec(ctx context.Context, command Command) error {
 	query.Set("stdin", strconv.FormatBool(command.Stdin != nil))
 	query.Set("stdout", strconv.FormatBool(command.Stdout != nil))
 	query.Set("stderr", strconv.FormatBool(command.Stderr != nil))
-	at := c.at(c.rest.Post(), command.Pod+"/exec?"+query.Encode()).URL()
+	at := c.rest.Post().RequestURI(command.Pod + "/exec?" + query.Encode()).URL()
 
 	webSocket, err := remotecommand.NewWebSocketExecutor(c.config, http.MethodGet, at.String())
 	if err != nil {

@@ -3,7 +3,6 @@
 package trial
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,12 +14,9 @@ import (
 	"syscall"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/version"
-
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/backup"
-	"github.com/etcdrill/etcdrill/lab/cache"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/isolated"
 	"github.com/etcdrill/etcdrill/lab/etcd/release"
@@ -69,7 +65,7 @@ func try(ctx context.Context, m *lab.Node, s *found.Server, result *found.Trial)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 
-	result.Release, err = linkEtcd(dir, s.Stored.Release)
+	result.Release, err = release.LinkNearest(dir, s.Stored.Release)
 	if err != nil {
 		return err
 	}
@@ -100,20 +96,6 @@ func judge(result *found.Trial, log string, s *found.Server) {
 	default:
 		result.Problem = fmt.Sprintf("etcd %s fails on it too, perhaps for another reason: %s", result.Release, failure.Line)
 	}
-}
-
-// linkEtcd prefers a cached etcd of the same minor release. An outage is no time for a download.
-func linkEtcd(dir, wanted string) (string, error) {
-	binary, err := release.FindEmbedded()
-	cached := release.FindCached(versions.Minor(wanted))
-	if cached != "" {
-		binary, err = cache.Dir("etcd")
-		binary = filepath.Join(binary, "v"+cached, "etcd")
-	}
-	if err != nil {
-		return "", err
-	}
-	return cmp.Or(cached, version.Version), os.Symlink(binary, filepath.Join(dir, "etcd"))
 }
 
 // copyData makes a copy during which the files have not changed. A supervisor may start the member at any time, and a torn copy

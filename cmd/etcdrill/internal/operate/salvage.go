@@ -133,8 +133,7 @@ func adviseRestore(a *salvage.Account, paths []string) []string {
 	case salvage.Kubernetes:
 		commands = append(commands, found.RestoreOnTalos()...)
 	default:
-		commands = slices.Concat(commands, []string{"# Or by hand."}, supervisors.FindManager(found.Unit).Restore,
-			[]string{found.RestoreOnBitnami})
+		commands = slices.Concat(commands, found.RestoreInContainers(), supervisors.FindManager(found.Unit).Restore)
 	}
 
 	commands = server.Fill(commands)

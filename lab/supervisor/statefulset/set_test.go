@@ -1,0 +1,143 @@
+package statefulset
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	apps "k8s.io/api/apps/v1"
+	core "k8s.io/api/core/v1"
+	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+)
+
+func TestNamesAsPeopleTypeThem(t *testing.T) {
+	for _, typed := range []string{"shop/etcd", "etcd", " Shop/ETCD\r", "statefulset.apps/etcd"} {
+		s, err := newFakeCluster().open(t, typed)
+		if err != nil || s.Describe().Title != "StatefulSet shop/etcd in context staging" {
+			t.Errorf("%q: %v", typed, err)
+		}
+	}
+	for _, typed := range []string{"shop/etdc", "", "shop/etcd/../x", "../etcd"} {
+		_, err := newFakeCluster().open(t, typed)
+		refusal, _ := errors.AsType[*exit.Error](err)
+		if refusal == nil || refusal.Hint != "these run etcd:\n  --statefulset shop/etcd" {
+			t.Errorf("%q: %#v", typed, err)
+		}
+	}
+}
+
+func TestUnsafeRepairsAreRefused(t *testing.T) {
+	owned := func(stopped time.Time) func(*fakeCluster) {
+		return func(f *fakeCluster) {
+			f.set.OwnerReferences = []meta.OwnerReference{{Kind: "EtcdCluster", Name: "main"}}
+			f.set.Annotations = map[string]string{operatorStopped: stopped.Format(time.DateOnly)}
+		}
+	}
+	for _, c := range []struct {
+		name, says string
+		change     func(*fakeCluster)
+	}{
+		{name: "a plain set", change: func(*fakeCluster) {}},
+		{name: "an operator that was stopped today", change: owned(time.Now())},
+		{name: "one that was stopped long ago", change: owned(time.Now().AddDate(0, 0, -4)), says: "annotate --overwrite statefulset etcd"},
+		{name: "missing rights", says: "create pods/exec on etcd-0\n  patch pods on etcd-0", change: func(f *fakeCluster) {
+			f.denied = []podRight{{"create", "exec"}, {"patch", ""}}
+		}},
+		{name: "disasterRecovery", says: "ETCD_DISASTER_RECOVERY=no", change: func(f *fakeCluster) {
+			f.pod.Spec.Containers[0].Env = []core.EnvVar{{Name: disasterRecovery, Value: "Yes"}}
+		}},
+		{name: "a silent node", says: "describe node node1", change: func(f *fakeCluster) {
+			f.pod.Status.Conditions = []core.PodCondition{{Type: core.ContainersReady, Status: "True"}, {Type: core.PodReady, Status: "False"}}
+		}},
+		{name: "a rollout", says: "OnDelete", change: func(f *fakeCluster) { f.set.Status.UpdateRevision = "second" }},
+		{name: "a paused rollout", change: func(f *fakeCluster) {
+			f.set.Status.UpdateRevision = "second"
+			f.set.Spec.UpdateStrategy.Type = apps.OnDeleteStatefulSetStrategyType
+		}},
+	} {
+		f := newFakeCluster()
+		c.change(f)
+		err := f.mustOpen(t).Check(t.Context())
+		if (err == nil) != (c.says == "") || !strings.Contains(fmt.Sprint(err), c.says) {
+			t.Errorf("%s: got %v, expected %q", c.name, err, c.says)
+		}
+	}
+}
+
+func TestHoldWaitsForTheKubeletAndReleaseRestoresTheImage(t *testing.T) {
+	f := newFakeCluster()
+	p := f.mustOpen(t).pods[0]
+	for range 2 {
+		if err := p.Hold(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if image := f.pod.Spec.Containers[0].Image; image != "etcd:3@HELD" || f.pod.Status.ObservedGeneration != 2 {
+			t.Errorf("held with image %s, when the kubelet had seen generation %d", image, f.pod.Status.ObservedGeneration)
+		}
+	}
+	if err := p.Release(t.Context()); err != nil || f.pod.Spec.Containers[0].Image != "etcd:3" {
+		t.Errorf("released with image %s: %v", f.pod.Spec.Containers[0].Image, err)
+	}
+}
+
+func TestAHoldThatOthersUndoIsNoticed(t *testing.T) {
+	for name, undo := range map[string]func(*fakeCluster){
+		"a new Pod":      func(f *fakeCluster) { f.pod.UID = "b" },
+		"a release":      func(f *fakeCluster) { f.pod.Spec.Containers[0].Image = "etcd:3" },
+		"a new template": func(f *fakeCluster) { f.set.Status.UpdateRevision = "second" },
+		"a new size":     func(f *fakeCluster) { f.set.Spec.Replicas = new(int32(0)) },
+	} {
+		f := newFakeCluster()
+		s := f.mustOpen(t)
+		if err := s.pods[0].Hold(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		f.change(func() { undo(f) })
+		s.rollout.at = time.Time{}
+		if state, err := s.pods[0].State(t.Context()); err == nil {
+			t.Errorf("%s: %+v", name, state)
+		}
+	}
+}
+
+func TestAProbeIsBlamedOnlyForKillingAStart(t *testing.T) {
+	f := newFakeCluster()
+	p := f.mustOpen(t).pods[0]
+	f.pod.Status.ContainerStatuses[0].State.Terminated = &core.ContainerStateTerminated{}
+	killed := []core.Event{{Reason: "Killing", Message: "Container etcd failed liveness probe, will be restarted"}}
+	const starting = `{"level":"info","msg":"starting an etcd server"}` + "\n"
+	for log, isBlamed := range map[string]bool{
+		starting: true,
+		starting + `{"level":"info","msg":"8e9 became pre-candidate at term 2"}`: false,
+		starting + "panic: invalid database":                                     false,
+		"waiting for the others":                                                 false,
+	} {
+		notes := p.explainProbe(&f.pod, killed, log)
+		if slices.ContainsFunc(notes, func(n found.Note) bool { return n.Blocks }) != isBlamed {
+			t.Errorf("%q: %+v", log, notes)
+		}
+	}
+	if notes := p.explainProbe(&f.pod, nil, starting); notes != nil {
+		t.Errorf("without an event: %+v", notes)
+	}
+}
+
+func TestDataInASubPathIsFoundInTheToolContainer(t *testing.T) {
+	etcd := core.Container{Args: []string{"--name=$(POD)", "$$(POD)", "$(NONE)"},
+		VolumeMounts: []core.VolumeMount{{Name: "data", MountPath: "/var/lib/etcd/", SubPathExpr: "$(POD)"}}}
+	command := newCommand(etcd, []string{"POD=etcd-1"})
+	if got := strings.Join(command.Argv, " "); got != "--name=etcd-1 $(POD) $(NONE)" {
+		t.Errorf("arguments: %s", got)
+	}
+	s := found.Server{Mounts: command.Mounts}
+	mounts := newTool(etcd, "tool", "image").VolumeMounts
+	if got := s.HostPath("/var/lib/etcd/member"); got != mounts[0].MountPath+"/etcd-1/member" || mounts[0].SubPathExpr != "" {
+		t.Errorf("%s, with %+v", got, mounts)
+	}
+}
