@@ -15,6 +15,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/internal/host"
@@ -69,10 +70,22 @@ func (m *member) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	for key, listening := range map[string][]string{"advertise-client-urls": start.ClientURLs, "initial-advertise-peer-urls": start.PeerURLs} {
 		isOwn := slices.ContainsFunc(strings.Split(start.All[key], ","), func(url string) bool { return address.HostPort(url) == addr })
 		if near := settings.FindReachableURLs(listening, known.Address); isOwn && len(near) > 0 {
-			return m.Host.Dial(ctx, address.HostPort(near[0]))
+			return m.dialOwn(ctx, address.HostPort(near[0]))
 		}
 	}
 	return m.Host.Dial(ctx, addr)
+}
+
+// dialOwn takes the ports of a stopped container for closed. It may have lost the name or the address at which it listens.
+func (m *member) dialOwn(ctx context.Context, addr string) (net.Conn, error) {
+	conn, err := m.Host.Dial(ctx, addr)
+	if err == nil || errors.Is(err, syscall.ECONNREFUSED) {
+		return conn, err
+	}
+	if state, unknown := m.container.State(ctx); unknown == nil && !state.Running {
+		return nil, fmt.Errorf("%s is not running: %w", m.Name(), syscall.ECONNREFUSED)
+	}
+	return nil, err
 }
 
 // serveScript keeps the tool container alive by a lock. The member's own variables would confuse our etcd tools.

@@ -48,6 +48,7 @@ func (m *member) readSettings(ctx context.Context, inspection supervisor.Inspect
 		return nil, err
 	}
 	s.Manager = inspection.Manager
+	s.User = inspection.User
 	s.Source = inspection.Supervision.Title
 	s.Supervision = inspection.Supervision
 	s.Supervision.Supervisor = m.site.location.Supervisor

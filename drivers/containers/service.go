@@ -121,9 +121,9 @@ func (s *service) Start(ctx context.Context) error {
 
 // ownerScript matters if the tool container is root and etcd is not, because only their images name their users.
 //
-//	$1 data directory  $2 WAL directory, if it is separate
+//	$1 data directory  $2 WAL directory, if it is separate  $3 the user of etcd, if it is known
 const ownerScript = `[ -d "$1" ] && [ "$(id -u)" = 0 ] || exit 0
-owner=$(stat -Lc %u:%g -- "$1") || exit
+owner=${3:-$(stat -Lc %u:%g -- "$1")} || exit
 [ "${owner%:*}" = 0 ] || chown -hRH -- "$owner" "$1" ${2:+"$2"}`
 
 func (s *service) release(ctx context.Context) error {
@@ -132,7 +132,7 @@ func (s *service) release(ctx context.Context) error {
 	if err := m.prepareStart(ctx); err != nil {
 		return err
 	}
-	if err := supervisor.RunScript(ctx, m, ownerScript, s.node.Etcd.DataDir, s.node.Etcd.WALDir); err != nil {
+	if err := supervisor.RunScript(ctx, m, ownerScript, s.node.Etcd.DataDir, s.node.Etcd.WALDir, m.known().User); err != nil {
 		return err
 	}
 	if err := m.container.Release(ctx); err != nil {

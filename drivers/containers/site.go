@@ -58,6 +58,12 @@ func Find(ctx context.Context, platform supervisor.Platform, o Options) (*Site, 
 	s := &Site{options: o, platform: platform, location: platform.Describe(), binaries: map[lab.Platform]binary{}}
 	sighting := statedir.Sighting{Places: []string{s.location.Place}}
 	sighting.Members = []statedir.Member{{Place: s.location.Place, Service: s.location.Supervisor}}
+	if len(s.location.Services) > 0 {
+		sighting.Members = nil
+	}
+	for _, name := range s.location.Services {
+		sighting.Members = append(sighting.Members, statedir.Member{Place: s.location.Place, Service: name})
+	}
 	s.dir, err = statedir.Find(ctx, root, sighting, o.Say)
 	return s, err
 }

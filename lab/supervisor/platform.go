@@ -24,6 +24,7 @@ type Platform interface {
 type Location struct {
 	Supervisor string   // its name in stored records
 	Place      string   // tells the cluster from all others that this machine can reach
+	Services   []string // if a Place has several clusters: the names that only the members of this one have there
 	Title      string   // for people. Plans show it, and their codes cover it
 	Flags      []string // select it on a command line
 }
@@ -51,12 +52,14 @@ type Container interface {
 // ToolDir is etcdrill's own directory in a tool container.
 const ToolDir = "/tmp/etcdrill"
 
-// ToolScript is the main program of a tool container. It exits with LacksTools if its image is of no use. Otherwise it ends
-// ten minutes after the last use, or once ToolDir is removed.
-const ToolScript = `for tool in awk cat cp dd df env find flock grep gzip head od sed sha256sum sleep stat tar uname; do
+// ToolCheck exits with LacksTools if the image of a tool container is of no use.
+const ToolCheck = `for tool in awk cat cp dd df env find flock grep gzip head od sed sha256sum sleep stat tar uname; do
 	command -v $tool >/dev/null || { echo "$tool is missing"; exit 127; }
 done
-mkdir -p -m 700 ` + ToolDir + ` || exit 127
+`
+
+// ToolScript is a main program for a tool container. It ends ten minutes after the last use, or once ToolDir is removed.
+const ToolScript = ToolCheck + `mkdir -p -m 700 ` + ToolDir + ` || exit 127
 trap exit TERM
 idle=0
 while [ $idle -lt 120 ] && [ -d ` + ToolDir + ` ]; do
@@ -88,6 +91,8 @@ type Inspection struct {
 	Notes   []found.Note
 
 	Address string
+	// User is the numeric ID that the member has, if its tool container is root instead.
+	User string
 	// Command is that of the container, which may be a start script. The Host of a mount is its path in the tool container.
 	Command found.Command
 	// StartLog is the part of its log in which etcd has last printed its settings. It may be empty.
