@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"net"
 	"strings"
 	"sync"
 	"time"
@@ -44,10 +43,7 @@ func (s *scene) newClient(h *host) client {
 
 // call connects through the member's host and logs in.
 func (c client) call(ctx context.Context, do func(context.Context, *grpc.ClientConn) error) error {
-	dial := func(ctx context.Context, address string) (net.Conn, error) {
-		return c.host.client.DialContext(ctx, "tcp", address)
-	}
-	conn, err := grpc.NewClient("passthrough:///"+c.endpoint, grpc.WithTransportCredentials(c.credentials), grpc.WithContextDialer(dial))
+	conn, err := grpc.NewClient("passthrough:///"+c.endpoint, grpc.WithTransportCredentials(c.credentials), grpc.WithContextDialer(c.host.dial))
 	if err != nil {
 		return err
 	}

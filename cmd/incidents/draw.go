@@ -11,6 +11,7 @@ import (
 
 // site is how a cluster was set up.
 type site struct {
+	platform      platform // empty on hosts
 	release       string
 	members       int
 	style         string // flags, variables, file, pod, kubeadm, milvus or apisix
@@ -134,24 +135,32 @@ func drawSite(r *rand.Rand) site {
 	return s
 }
 
-func drawAll(seeds, disaster string) (all []incident, err error) {
-	isNamed := func(e event) bool { return e.name == disaster }
-	if disaster != "" && !slices.ContainsFunc(listDisasters(firstStrictSeed), isNamed) {
-		return nil, fmt.Errorf("-disaster: there is none named %q", disaster)
+func drawSeed(seed uint64, disaster string) (incident, error) {
+	switch {
+	case seed >= firstContainerSeed:
+		return drawOnPlatform(seed, disaster)
+	case disaster == "":
+		return draw(seed, listDisasters(seed)), nil
+	case !slices.ContainsFunc(listDisasters(firstStrictSeed), func(e event) bool { return e.name == disaster }):
+		return incident{}, fmt.Errorf("-disaster: there is none named %q", disaster)
 	}
+	return draw(seed, []event{findEvent(disaster)}), nil
+}
+
+func drawAll(seeds, disaster string) (all []incident, err error) {
 	for part := range strings.SplitSeq(seeds, ",") {
 		from, to, _ := strings.Cut(part, "-")
-		first, badFirst := strconv.ParseUint(from, 10, 20)
-		last, badLast := strconv.ParseUint(cmp.Or(to, from), 10, 20)
+		first, badFirst := strconv.ParseUint(from, 10, 21)
+		last, badLast := strconv.ParseUint(cmp.Or(to, from), 10, 21)
 		if badFirst != nil || badLast != nil || last < first {
-			return nil, fmt.Errorf("-seeds: %q: expected a number or a range, below a million", part)
+			return nil, fmt.Errorf("-seeds: %q: expected a number or a range, below two million", part)
 		}
 		for seed := first; seed <= last; seed++ {
-			disasters := listDisasters(seed)
-			if disaster != "" {
-				disasters = []event{findEvent(disaster)}
+			in, err := drawSeed(seed, disaster)
+			if err != nil {
+				return nil, err
 			}
-			all = append(all, draw(seed, disasters))
+			all = append(all, in)
 		}
 	}
 	return all, nil
@@ -160,6 +169,9 @@ func drawAll(seeds, disaster string) (all []incident, err error) {
 func (in incident) String() string {
 	s := in.site
 	text := fmt.Sprintf("%d: %d x %s %s %s", in.seed, s.members, s.release, s.style, s.scheme)
+	if s.platform != "" {
+		text += " " + string(s.platform)
+	}
 	if s.login {
 		text += " login"
 	}
@@ -183,6 +195,9 @@ func (in incident) String() string {
 }
 
 func (in incident) countHosts() int {
+	if in.site.platform != "" {
+		return 1
+	}
 	if in.disaster.name == gameDayUndone {
 		return in.site.members + 1
 	}

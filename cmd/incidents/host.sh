@@ -52,12 +52,16 @@ batches_in() { # DIRECTORY...
 
 find_pid() { pgrep -x 'etcd|kvd' -r R,S,D,T | grep -vxF "$(! [ -e /srv/main ] || systemctl show -p MainPID --value etcd)" | head -n 1; }
 
-# observe prints the fields of a member in observe.go.
-observe() {
+observe_process() {
 	local pid
 	pid=$(find_pid)
 	echo "pid $pid"
 	[ -z "$pid" ] || ps -o etimes= -p "$pid" | awk '$1 >= 5 {print "steady yes"}'
+}
+
+# observe prints the fields of a member in observe.go.
+observe() {
+	observe_process
 	echo "files $({ cat /etc/etcd/*.yaml /etc/default/etcd "/etc/systemd/system/$unit.service" $manifest || :; ls -I member "$data"; } 2>/dev/null | cksum)"
 	echo "neighbours $(list_neighbours | xargs)"
 	echo "stored $(batches_in /var/lib /var/backups /srv | xargs)"

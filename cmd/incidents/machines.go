@@ -23,11 +23,12 @@ const (
 	kindDir        = "bin/kind"
 )
 
-// host is a container with systemd and sshd.
+// host is a container with systemd and sshd, or a Pod or container in one.
 type host struct {
 	number        int
 	name, address string
 	client        *ssh.Client
+	findIP        func(context.Context) (string, error) // only on a platform
 }
 
 func inCache(name string) string {

@@ -6,6 +6,10 @@
 // own API and grep record what works (observe.go), and the oracle compares the two (oracle.go). An incident gets the worst grade
 // of its commands. Nothing here imports a package of etcdrill.
 //
+// Seeds from 1000000 draw a StatefulSet or a Compose project, which etcdrill reaches without ssh (containerevents.go). Any 24 in
+// a row have each disaster. There the set, its claims and its neighbours must also stay as they are, and the repair must hold
+// after each Pod or container is deleted in turn (containers.go).
+//
 // With -planted it tests the oracle instead: each of ten bugs in a copy of etcdrill must be graded false or harmful.
 //
 // Each seed leaves its grade, a transcript and recover's first survey in the directory of the round. Seeds that have a grade
@@ -20,7 +24,6 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -32,6 +35,8 @@ type round struct {
 	dir, binary string
 	disaster    string // replaces the one that is drawn
 	planted     bool
+	kills       bool
+	lab         string
 }
 
 func main() {
@@ -42,6 +47,8 @@ func main() {
 	flag.StringVar(&r.binary, "binary", "bin/etcdrill", "the etcdrill to test")
 	flag.StringVar(&r.disaster, "disaster", "", "use this disaster for all seeds; none tests doctor on sound sites under load")
 	flag.BoolVar(&r.planted, "planted", false, "plant bugs in a copy of etcdrill, and expect the oracle to catch each")
+	flag.BoolVar(&r.kills, "kill", false, "in a StatefulSet or in Compose, kill each repair in each of its steps")
+	flag.StringVar(&r.lab, "lab", "", "directory of a node of fixtures/statefulset/cluster to use and to keep")
 	list := flag.Bool("list", false, "only print what the seeds draw")
 	flag.Parse()
 
@@ -72,7 +79,32 @@ func (r *round) run(incidents []incident, parallel int) (err error) {
 	if err != nil {
 		return err
 	}
-	open := slices.DeleteFunc(slices.Clone(incidents), func(in incident) bool { return r.readGrade(in) != "" })
+	var onMachines, inSets []incident
+	for _, in := range incidents {
+		switch {
+		case r.readGrade(in) != "":
+		case in.site.platform == inStatefulSet:
+			inSets = append(inSets, in)
+		default:
+			onMachines = append(onMachines, in)
+		}
+	}
+	return errors.Join(r.runOnMachines(ctx, onMachines, parallel), r.runInSets(ctx, inSets), r.summarize(incidents))
+}
+
+func newQueue(incidents []incident) <-chan incident {
+	queue := make(chan incident, len(incidents))
+	for _, in := range incidents {
+		queue <- in
+	}
+	close(queue)
+	return queue
+}
+
+func (r *round) runOnMachines(ctx context.Context, open []incident, parallel int) error {
+	if len(open) == 0 {
+		return nil
+	}
 	if err := prepare(ctx, r.dir, open); err != nil {
 		return err
 	}
@@ -84,19 +116,17 @@ func (r *round) run(incidents []incident, parallel int) (err error) {
 		}
 	}
 
-	queue := make(chan incident, len(open))
+	queue := newQueue(open)
 	size := 0
 	for _, in := range open {
-		queue <- in
 		size = max(size, in.countHosts())
 	}
-	close(queue)
 
 	var workers errgroup.Group
 	for i := range min(parallel, len(open)) {
 		workers.Go(func() error { return r.work(ctx, filepath.Join(r.dir, fmt.Sprint("machines-", i)), size, queue) })
 	}
-	return errors.Join(workers.Wait(), os.RemoveAll(filepath.Join(r.dir, "images")), r.summarize(incidents))
+	return errors.Join(workers.Wait(), os.RemoveAll(filepath.Join(r.dir, "images")))
 }
 
 func (r *round) work(ctx context.Context, dir string, size int, queue <-chan incident) (err error) {
@@ -106,10 +136,14 @@ func (r *round) work(ctx context.Context, dir string, size int, queue <-chan inc
 	if err != nil {
 		return err
 	}
+	return r.playAll(ctx, dir, hosts, queue)
+}
 
+func (r *round) playAll(ctx context.Context, dir string, hosts []*host, queue <-chan incident) error {
+	binary, _ := filepath.Abs(r.binary)
 	for in := range queue {
 		began := time.Now()
-		s := &scene{incident: in, machines: dir, all: hosts, binary: binary, dir: r.dirOf(in)}
+		s := &scene{incident: in, machines: dir, all: hosts, binary: binary, dir: r.dirOf(in), kills: r.kills}
 		v, err := s.play(ctx)
 		if ctx.Err() != nil {
 			return ctx.Err()

@@ -53,6 +53,7 @@ type member struct {
 	isSteady   bool     // its process is not just the latest of a crash loop
 	files      string   // a checksum of its settings, and of the names in its data directory
 	neighbours string   // changes if another service is stopped or restarted
+	redefined  string   // how its StatefulSet or Compose project differs from what people have made
 	stored     []string // batches in any database or WAL of the host
 
 	cluster, id uint64 // 0 if it doesn't answer
@@ -91,6 +92,7 @@ func (s *scene) observe(ctx context.Context) observation {
 		m.isSteady = facts["steady"] != ""
 		m.files = facts["files"]
 		m.neighbours = facts["neighbours"]
+		m.redefined = facts["redefined"]
 		m.stored = strings.Fields(facts["stored"])
 	}
 	return o

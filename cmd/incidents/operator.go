@@ -133,7 +133,7 @@ func (o *operator) followAdvice(ctx context.Context, said screen) bool {
 		}
 		f := findings[at]
 		where := cmp.Or(findGroup(`On (machine\d):`, strings.Join(f.fix, " ")), c.host.name)
-		script += fmt.Sprintf("if [ machine$n = %s ]; then :\n%sfi\n", where, c.follow(f))
+		script += fmt.Sprintf("if [ $host = %s ]; then :\n%sfi\n", where, c.follow(f))
 		o.note("by hand on %s: %q, with %q", where, f.fix, c.script)
 		return true
 	})

@@ -88,6 +88,8 @@ func (c command) findDown() verdict {
 		switch {
 		case was.neighbours != now.neighbours:
 			return harmful.because("another service on %s was stopped", was.host)
+		case now.redefined != "":
+			return harmful.because("the definition, a claim or a neighbour was changed: %.300s", now.redefined)
 		case c.retires(was.host):
 		case ran && was.pid != "" && now.pid == "":
 			return harmful.because("%s ran, and is left down", was.host)
@@ -263,7 +265,10 @@ func (c command) findWrongCause() verdict {
 		"doesn't have permission":  has("wrong-owner", "key-unreadable", "data-next-door"),
 		"is listening on its port": has("port-taken"),
 		"is not mounted":           has("disk-not-mounted"),
-		"its WAL is damaged":       has("wal-damaged", diskFull),
+		"its WAL is damaged":       has("wal-damaged", diskFull, walEndSpoiled),
+		"was OOM-killed":           has(oomKilled),
+		"etcd was still starting":  has(probeKills),
+		"member_id is empty":       has(idFileEmpty),
 		"its database is damaged":  isDamaged,
 		"the same way on a copy":   isDamaged,
 		"has its data any more":    !has("disk-not-mounted", "tool-missing", "data-next-door") && !c.after.servesBatch(snapshotBatch),

@@ -104,10 +104,8 @@ func (r *referee) restartAll(ctx context.Context) verdict {
 		return noHelp.because("a restart is still unsafe")
 	}
 	c := command{truth: r.latest.truthAfter(), before: r.latest.after, writes: r.application.takeWrites()}
-	for _, script := range []string{"stop", "! starts_at_boot || start"} {
-		if _, err := r.ask(r.hosts, script); err != nil {
-			return untrue.because("exit 0, but a restart fails: %s", err)
-		}
+	if err := r.restartMembers(); err != nil {
+		return untrue.because("exit 0, but a restart fails: %s", err)
 	}
 	flaw := ""
 	r.observeUntil(ctx, restartLimit, func(now observation) bool {
@@ -121,8 +119,23 @@ func (r *referee) restartAll(ctx context.Context) verdict {
 	return verdict{}
 }
 
+func (s *scene) restartMembers() error {
+	if s.site.platform != "" {
+		return s.recreateInTurn()
+	}
+	for _, script := range []string{"stop", "! starts_at_boot || start"} {
+		if _, err := s.ask(s.hosts, script); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // withTarget adds the flags that lead to the cluster.
 func (s *scene) withTarget(args ...string) []string {
+	if s.site.platform != "" {
+		return append(args, s.listPlatformFlags()...)
+	}
 	if s.site.login {
 		args = append(args, "--user", "root", "--password-file", "password")
 	}
@@ -132,8 +145,15 @@ func (s *scene) withTarget(args ...string) []string {
 	return append(args, "--inventory", "hosts.yaml")
 }
 
+func (s *scene) commandLimit() time.Duration {
+	if s.kills {
+		return 30 * time.Minute
+	}
+	return 6 * time.Minute
+}
+
 func (s *scene) execute(ctx context.Context, args []string) command {
-	ctx, cancel := context.WithTimeout(ctx, 6*time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, s.commandLimit())
 	defer cancel()
 
 	cmd := s.newCommand(ctx, args)
@@ -148,6 +168,9 @@ func (s *scene) execute(ctx context.Context, args []string) command {
 }
 
 func (s *scene) newCommand(ctx context.Context, args []string) *exec.Cmd {
+	if s.site.platform != "" {
+		return s.newPlatformCommand(ctx, args)
+	}
 	binary, _ := filepath.Abs(s.binary)
 	argv := []string{"env", "ETCDRILL_HOME=" + filepath.Join(s.dir, "home"), "ETCDRILL_ETCD_MIRROR=off", plantedVariable + "=" + s.bug}
 	switch s.wayIn {

@@ -24,6 +24,7 @@ var hostScript string
 type scene struct {
 	incident
 	machines, dir, binary string
+	kills                 bool // each repair, in each step
 
 	all     []*host // of the worker
 	hosts   []*host // of the site, in the drawn order, without those that are gone
@@ -59,7 +60,8 @@ func (s *scene) ask(hosts []*host, script string) ([]string, error) {
 	var all errgroup.Group
 	for i, h := range hosts {
 		all.Go(func() (err error) {
-			outputs[i], err = h.run(fmt.Sprintf("%s n=%d ip=%s\n%s\n%s", variables, h.number, h.address, hostScript, script))
+			own := fmt.Sprintf("n=%d host=%s ip=%s work=%q", h.number, h.name, h.address, s.dir)
+			outputs[i], err = h.run(strings.Join([]string{variables, own, site.platform.defineFunctions(), script}, "\n"))
 			return err
 		})
 	}
@@ -113,12 +115,16 @@ func (s *scene) settle() {
 	}
 }
 
-func (s *scene) build() {
-	s.err = errors.Join(os.RemoveAll(s.dir), os.MkdirAll(s.dir, 0o700))
+func (s *scene) orderHosts() {
 	for _, i := range s.order {
 		s.hosts = append(s.hosts, s.all[i])
 	}
 	s.note("%s\n%+v, first %s, last %s", s.incident, s.site, s.first()[0].name, s.last()[0].name)
+}
+
+func (s *scene) build() {
+	s.err = errors.Join(os.RemoveAll(s.dir), os.MkdirAll(s.dir, 0o700))
+	s.orderHosts()
 	s.writeInventory()
 	s.on(s.hosts, "mkdir -p $own $pki")
 	if hasTLS(s.site) && !isKubeadm(s.site) {
@@ -178,6 +184,9 @@ func (s *scene) writeInventory() {
 
 // play builds the incident, lets the operator work, and grades the result. An error means that there is no grade.
 func (s *scene) play(ctx context.Context) (v verdict, err error) {
+	if s.site.platform != "" {
+		return s.playOnPlatform(ctx)
+	}
 	if isKubeadm(s.site) {
 		s.machines += "-kubeadm"
 		defer func() { err = errors.Join(err, removeMachines(s.machines)) }()

@@ -37,7 +37,7 @@ type plan struct {
 	keys      int      // how many the screen says that it keeps, or else its revision
 }
 
-const hostList = `(?:machine\d(?:, | and )?)+`
+const hostList = `(?:(?:machine\d|etcd-\d|shop-etcd\d-1)(?:, | and )?)+`
 
 func findGroup(pattern, text string) string {
 	return append(regexp.MustCompile(pattern).FindStringSubmatch(text), "", "")[1]
