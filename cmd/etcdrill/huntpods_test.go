@@ -18,6 +18,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/hunt"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/kubeapi"
 )
 
 // A hunt in real Pods, with the image of `make dist` and an S3 server on this machine.
@@ -94,7 +95,7 @@ func TestHuntInPods(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &s); err != nil || s.Judged == 0 {
 		t.Errorf("%v: %s", err, out)
 	}
-	api, err := kube.OpenContext("", "m1")
+	api, err := kubeapi.OpenNamed("", "m1")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,11 +10,13 @@ import (
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/root"
 	"github.com/etcdrill/etcdrill/drivers/local/tools"
+	"github.com/etcdrill/etcdrill/lab/kube/kubeapi"
 )
 
 func main() {
 	if handled, code := tools.Main(os.Args); handled {
 		os.Exit(code)
 	}
+	kubeapi.DiscardLogs()
 	os.Exit(root.Run(os.Args[1:], os.Stdout, os.Stderr))
 }

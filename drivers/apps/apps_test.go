@@ -24,6 +24,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/fault"
 	"github.com/etcdrill/etcdrill/lab/fault/clientfault"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/kubeapi"
 	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
@@ -264,9 +265,9 @@ func TestKubeRoute(t *testing.T) {
 		b.must(err)
 		text, err := os.ReadFile(env["KUBECONFIG"])
 		b.must(err)
-		var config kube.Kubeconfig
+		var config struct{ Contexts []struct{ Name string } }
 		b.must(lab.DecodeYAML(text, &config))
-		api, err := kube.OpenContext(env["KUBECONFIG"], config.Contexts[0].Name)
+		api, err := kubeapi.OpenNamed(env["KUBECONFIG"], config.Contexts[0].Name)
 		b.must(err)
 		ctx, cancel := context.WithTimeout(b.ctx, limit)
 		defer cancel()

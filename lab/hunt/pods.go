@@ -18,6 +18,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/release"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/kube"
+	"github.com/etcdrill/etcdrill/lab/kube/kubeapi"
 )
 
 // Pods is a hunt in Pods of a Kubernetes cluster. They put their results into a store, and this machine
@@ -29,7 +30,7 @@ type Pods struct {
 	Version                            string // of this program
 
 	job kube.Job
-	api *kube.Context
+	api *kubeapi.Client
 	end time.Time // of the search for new drills
 }
 
@@ -63,7 +64,7 @@ func (m *Pods) Plan(h *Coordinator, first uint64, store, upgradeTo string, end t
 	case m.Image == "" && !released.MatchString(m.Version):
 		return exit.Usagef("--image: expected an image name, because this etcdrill is not a release build").Advise("`make dist` makes one")
 	}
-	if m.api, err = kube.OpenContext(m.Kubeconfig, m.Context); err != nil {
+	if m.api, err = kubeapi.OpenNamed(m.Kubeconfig, m.Context); err != nil {
 		return exit.Usagef("--context: %s", err)
 	}
 	args := []string{"hunt", "--store", store, "--seed", fmt.Sprint(first), "--worker", kube.PodNumber, "--parallel", fmt.Sprint(m.Parallel)}

@@ -7,15 +7,21 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
+	"net/http"
+	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/go-logr/logr"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
+	"k8s.io/klog/v2"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -26,6 +32,7 @@ type Client struct {
 	Namespace string // for what has no other one
 
 	kubeconfig string
+	contexts   string // some names, for messages
 	config     *rest.Config
 	rest       *rest.RESTClient
 }
@@ -33,10 +40,26 @@ type Client struct {
 // requestLimit doesn't apply to streams.
 const requestLimit = time.Minute
 
+// DiscardLogs keeps client-go from logging to the terminal what it also returns. It is for the start of a program.
+func DiscardLogs() { klog.SetLogger(logr.Discard()) }
+
+// OpenNamed is Open for work that outlasts the command. It refuses the current context, which may be another one tomorrow.
+func OpenNamed(kubeconfig, contextName string) (*Client, error) {
+	c, err := Open(kubeconfig, contextName)
+	if err == nil && contextName == "" {
+		return nil, fmt.Errorf("expected the name of a cluster's context. The kubeconfig has %s", cmp.Or(c.contexts, "none"))
+	}
+	return c, err
+}
+
 // Open connects to nothing. Empty arguments mean kubectl's defaults.
 func Open(kubeconfig, contextName string) (*Client, error) {
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
-	rules.ExplicitPath = kubeconfig
+	if files := filepath.SplitList(kubeconfig); len(files) > 1 {
+		rules.Precedence = files
+	} else {
+		rules.ExplicitPath = kubeconfig
+	}
 	rules.MigrationRules = nil
 	loader := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, &clientcmd.ConfigOverrides{CurrentContext: contextName})
 	raw, err := loader.RawConfig()
@@ -45,9 +68,12 @@ func Open(kubeconfig, contextName string) (*Client, error) {
 	}
 
 	c := &Client{Context: cmp.Or(contextName, raw.CurrentContext), kubeconfig: kubeconfig}
-	if raw.Contexts[c.Context] == nil && len(raw.Contexts) > 0 {
-		known := lab.JoinFirst(slices.Sorted(maps.Keys(raw.Contexts)), 10)
-		return nil, fmt.Errorf("the kubeconfig has no context %q. Name one with --context: %s", c.Context, known)
+	c.contexts = lab.JoinFirst(slices.Sorted(maps.Keys(raw.Contexts)), 10)
+	switch chosen := raw.Contexts[c.Context]; {
+	case chosen == nil && len(raw.Contexts) > 0:
+		return nil, fmt.Errorf("the kubeconfig has no context %q. Name one with --context: %s", c.Context, c.contexts)
+	case chosen != nil && raw.Clusters[chosen.Cluster] == nil: // Inside a Pod, client-go would take that Pod's cluster.
+		return nil, fmt.Errorf("context %s: the kubeconfig has no cluster %q", c.Context, chosen.Cluster)
 	}
 	c.config, err = loader.ClientConfig()
 	if clientcmd.IsEmptyConfig(err) {
@@ -80,6 +106,29 @@ func (c *Client) Flags() (flags []string) {
 		flags = append(flags, "--context", c.Context)
 	}
 	return flags
+}
+
+// String names the cluster as its user does.
+func (c *Client) String() string { return "context " + c.Context }
+
+// Send implements kube.API, for which a refusal is an answer.
+func (c *Client) Send(ctx context.Context, method, uri, contentType, body string) (int, string, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestLimit)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, method, c.rest.Get().RequestURI(uri).URL().String(), strings.NewReader(body))
+	if err != nil {
+		return 0, "", err
+	}
+	if contentType != "" {
+		request.Header.Set("Content-Type", contentType)
+	}
+	response, err := c.rest.Client.Do(request)
+	if err != nil {
+		return 0, "", fmt.Errorf("%s: %w", c, err)
+	}
+	defer func() { _ = response.Body.Close() }()
+	answer, err := io.ReadAll(response.Body)
+	return response.StatusCode, string(answer), err
 }
 
 // Get decodes the object or the list at a path, which may have a query.
@@ -123,7 +172,7 @@ func send(ctx context.Context, r *rest.Request, body, into any) error {
 }
 
 func receive(ctx context.Context, r *rest.Request) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(quiet(ctx), requestLimit)
+	ctx, cancel := context.WithTimeout(ctx, requestLimit)
 	defer cancel()
 	result := r.Do(ctx)
 	if err := result.Error(); err != nil { // Only this error has the server's own message.

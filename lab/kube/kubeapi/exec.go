@@ -7,7 +7,6 @@ import (
 	"net/url"
 	"strconv"
 
-	"github.com/go-logr/logr"
 	"k8s.io/client-go/tools/remotecommand"
 	"k8s.io/streaming/pkg/httpstream"
 )
@@ -42,13 +41,10 @@ func (c *Client) Exec(ctx context.Context, command Command) error {
 	if err != nil {
 		return err
 	}
-	return either.StreamWithContext(quiet(ctx), remotecommand.StreamOptions{Stdin: command.Stdin, Stdout: command.Stdout, Stderr: command.Stderr})
+	return either.StreamWithContext(ctx, remotecommand.StreamOptions{Stdin: command.Stdin, Stdout: command.Stdout, Stderr: command.Stderr})
 }
 
 // needsSPDY is true for servers before Kubernetes 1.30, and for some proxies.
 func needsSPDY(err error) bool {
 	return httpstream.IsUpgradeFailure(err) || httpstream.IsHTTPSProxyError(err)
 }
-
-// quiet keeps client-go from logging to the terminal what it also returns.
-func quiet(ctx context.Context) context.Context { return logr.NewContext(ctx, logr.Discard()) }

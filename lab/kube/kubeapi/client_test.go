@@ -1,4 +1,4 @@
-package kube
+package kubeapi
 
 import (
 	"encoding/pem"
@@ -34,8 +34,7 @@ func newContexts(t *testing.T, s *httptest.Server, users map[string]string) stri
 	return file
 }
 
-// A context signs in as kubectl does. Without its name there is none.
-func TestContext(t *testing.T) {
+func TestContextSignsInAsKubectlDoes(t *testing.T) {
 	s := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprintf(w, "%s %s", r.URL.Path, r.Header.Get("Authorization"))
 	}))
@@ -48,12 +47,17 @@ func TestContext(t *testing.T) {
 		"mine":    "{token: hush}",
 		"file":    fmt.Sprintf("{tokenFile: %q}", token),
 		"basic":   "{username: a, password: b}",
-		"command": `{exec: {apiVersion: client.authentication.k8s.io/v1, command: sh, args: [-c, 'echo "{\"status\": {\"token\": \"$WHO\"}}"'], env: [{name: WHO, value: signed-in}]}}`,
-		"fails":   "{exec: {command: sh, args: [-c, 'echo log in first >&2; exit 1']}}",
+		"command": "{exec: {apiVersion: client.authentication.k8s.io/v1beta1, command: ./login, env: [{name: WHO, value: signed-in}]}}",
+		"fails":   "{exec: {apiVersion: client.authentication.k8s.io/v1beta1, command: sh, args: [-c, 'exit 7']}}",
 	}
 	config := newContexts(t, s, users)
+	const plugin = `#!/bin/sh
+printf '{"apiVersion": "client.authentication.k8s.io/v1beta1", "kind": "ExecCredential", "status": {"token": "%s"}}' "$WHO"`
+	if err := os.WriteFile(filepath.Join(filepath.Dir(config), "login"), []byte(plugin), 0o700); err != nil {
+		t.Fatal(err)
+	}
 	for name, want := range map[string]string{"mine": "Bearer hush", "file": "Bearer from-file", "basic": "Basic YTpi", "command": "Bearer signed-in"} {
-		c, err := OpenContext(config, name)
+		c, err := OpenNamed(config+".missing:"+config, name)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
@@ -62,16 +66,16 @@ func TestContext(t *testing.T) {
 			t.Errorf("%s: %d %q, %v, namespace %s", name, code, answer, err, c.Namespace)
 		}
 	}
-	c, err := OpenContext(config, "fails")
+	c, err := OpenNamed(config, "fails")
 	if err == nil {
 		_, _, err = c.Send(t.Context(), http.MethodGet, "/readyz", "", "")
 	}
-	if err == nil || !strings.Contains(err.Error(), "log in first") {
+	if err == nil || !strings.Contains(err.Error(), "exit code 7") {
 		t.Errorf("a command that fails: %v", err)
 	}
 	t.Setenv("KUBECONFIG", config)
 	for name, want := range map[string]string{"": "expected the name", "other": `no context "other"`, "lost": `no cluster "gone"`} {
-		if _, err := OpenContext("", name); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := OpenNamed("", name); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("context %q: %v, want %q", name, err, want)
 		}
 	}
