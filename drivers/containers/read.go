@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"path"
-	"strings"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -195,13 +194,10 @@ func (m *member) answersPeers(ctx context.Context) bool {
 	return stillListens
 }
 
-// readRootPassword is empty unless the container gets one in the way of Bitnami's image.
+// readRootPassword is empty if it can't be read. Then etcd's refusal asks for --user.
 func (m *member) readRootPassword(ctx context.Context) string {
 	known := m.known()
-	file := known.Command.Variable("ETCD_ROOT_PASSWORD_FILE")
-	if file == "" {
-		return known.Command.Variable("ETCD_ROOT_PASSWORD")
-	}
-	data, _ := lab.ReadFile(ctx, m, known.server.HostPath(file)) // Then etcd's refusal asks for --user.
-	return strings.TrimRight(string(data), "\n")
+	read := func(file string) ([]byte, error) { return lab.ReadFile(ctx, m, known.server.HostPath(file)) }
+	password, _ := findRootPassword(known.Command, read)
+	return password
 }

@@ -20,7 +20,9 @@ func Plan(w io.Writer, d *lab.Drill, driver string, lacks []string) {
 		p.line("%-8s %s", map[bool]string{true: "why", false: ""}[i == 0], l)
 	}
 	s := d.Cluster
-	if a := s.Adopt; a != nil {
+	if target := s.Target(); target.IsConfined {
+		p.contained(target)
+	} else if a := s.Adopt; a != nil {
 		p.adopted(a, driver)
 	} else {
 		p.line("cluster  %d members%s on driver %s, TLS %s%s, heartbeat %s, election %s: quorum %d, %d may be lost", s.Members,
@@ -76,7 +78,18 @@ func (p *printer) adopted(a *lab.Adopt, driver string) {
 	}
 	p.line("         marked hosts get an agent, which undoes every fault if etcdrill dies")
 	p.line("         systemd doesn't restart the unit until the lab is removed")
-	p.line("         keys named in steps are stored under %s and deleted at the end", lab.OwnPrefix)
+	p.line(ownKeys)
+}
+
+const ownKeys = "         keys named in steps are stored under " + lab.OwnPrefix + " and deleted at the end"
+
+// contained is adopted for members in containers.
+func (p *printer) contained(target lab.Target) {
+	p.line("cluster  %s; each member gets a tool container", target.Direct.Title)
+	if target.CanWrite {
+		p.line("         a crashed or stopped member is held, and stays so if etcdrill dies")
+		p.line(ownKeys)
+	}
 }
 
 func (p *printer) line(format string, args ...any) {

@@ -93,13 +93,13 @@ func (s *Session) inject(ctx context.Context, p preparedFault) error {
 		return errors.Join(err, s.Cleanups.MarkDone(p.cleanup.Owner))
 	}
 	if err != nil {
-		clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.long(deadlineHeal))
+		clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.healLimit())
 		defer cancel()
 		return errors.Join(err, s.healFault(clean, p.cleanup, 0, j))
 	}
 	if step.For > 0 {
 		wait := lab.Sleep(ctx, step.For)
-		clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.long(deadlineHeal))
+		clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.healLimit())
 		defer cancel()
 		return errors.Join(wait, s.healFault(clean, p.cleanup, 0, j))
 	}
@@ -154,12 +154,15 @@ func (s *Session) runHeal(ctx context.Context, step *lab.Step, j *lab.Journal) e
 	if d == nil {
 		return fmt.Errorf("there is no active fault %q", step.Name)
 	}
-	limit := 2 * s.long(deadlineHeal)
+	limit := 2 * s.healLimit()
 	if step.Within > 0 {
 		limit = step.Within
 	}
 	return within(ctx, limit, func(ctx context.Context) error { return s.healFault(ctx, *d, step.Within, j) })
 }
+
+// healLimit allows for a supervisor that waits before it starts a member.
+func (s *Session) healLimit() time.Duration { return s.long(deadlineHeal) + s.Cluster.StartDelay }
 
 // healFault heals one fault, waits until its effect has ended, and records that.
 // Both may take limit, or the usual time if that is 0.
@@ -167,7 +170,7 @@ func (s *Session) healFault(ctx context.Context, c Cleanup, limit time.Duration,
 	if c.OfApps && s.Apps == nil {
 		return s.Cleanups.MarkDone(c.Owner)
 	}
-	limit = cmp.Or(limit, s.long(deadlineHeal))
+	limit = cmp.Or(limit, s.healLimit())
 	j = j.ForFault(c.Name)
 	j.Add(lab.Event{Kind: lab.EventHeal, Name: c.Fault})
 	start := time.Now()

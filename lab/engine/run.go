@@ -235,7 +235,7 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 	}
 
 	r.phase("heal")
-	healed := within(lasting, r.drill.Cluster.Long(deadlineHealAll), session.HealAll)
+	healed := within(lasting, r.drill.Cluster.Long(deadlineHealAll)+c.StartDelay, session.HealAll)
 
 	r.phase("end")
 	cleanup = errors.Join(healed, session.closeApps(), r.stopLoad(lasting, session))

@@ -104,15 +104,27 @@ func sendKill(ctx context.Context, e *lab.Env, p *lab.Process) error {
 	if err != nil {
 		return err
 	}
+	signal := "SIGKILL"
+	if other, has := p.Service.(interface{ KillSignal() string }); has {
+		signal = other.KillSignal()
+	}
 	err = p.Signal(ctx, "KILL")
 	if errors.Is(err, lab.ErrNotRunning) {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("SIGKILL to %s: %w", p, err)
+		return fmt.Errorf("%s to %s: %w", signal, p, err)
 	}
-	e.Note(p.Node.Name, "SIGKILL to process %d", st.PID)
+	e.Note(p.Node.Name, "%s to %s", signal, nameProcess(st))
 	return nil
+}
+
+// nameProcess has no number for a process that its host can't see.
+func nameProcess(st lab.ServiceState) string {
+	if st.PID < 0 {
+		return "the process in its container"
+	}
+	return fmt.Sprint("process ", st.PID)
 }
 
 // startProcess starts a process, unless it is a member that was removed from the
@@ -288,9 +300,9 @@ func verifyDown(ctx context.Context, e *lab.Env, ps ...*lab.Process) (lab.Effect
 			return report(lab.Unclear, "%s is paused", p)
 		case st.Running:
 			if err := checkAnswer(ctx, p, time.Second); err != nil {
-				return report(lab.Unclear, "%s runs as process %d and does not answer yet: %s", p, st.PID, err)
+				return report(lab.Unclear, "%s runs as %s and does not answer yet: %s", p, nameProcess(st), err)
 			}
-			return report(lab.Healed, "%s is running as process %d and responding", p, st.PID)
+			return report(lab.Healed, "%s is running as %s and responding", p, nameProcess(st))
 		case slices.ContainsFunc(p.URLs, open):
 			return report(lab.Unclear, "%s is not running, but its port is still open", p)
 		case p.Name == lab.ProgramEtcd && wasReplaced(ctx, e, p.Node):

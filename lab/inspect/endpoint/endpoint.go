@@ -61,6 +61,9 @@ const (
 	requestLimit = 5 * time.Second
 )
 
+// slowerWay is the least lab.Spec.Slower. Port-forwards and balancers are slow, and so is a login.
+const slowerWay = 5
+
 // Options are etcdctl's --insecure-skip-tls-verify and --command-timeout.
 type Options struct {
 	SkipVerify bool
@@ -75,7 +78,7 @@ func Open(ctx context.Context, endpoints []string, access lab.Adopt, o Options) 
 		return nil, err
 	}
 	access.Direct = &lab.Direct{Endpoints: urls, Token: new(atomic.Pointer[string])}
-	slower := max(5, int(math.Ceil(o.Timeout.Seconds()/requestLimit.Seconds()))) // port-forwards and balancers are, and so is a login
+	slower := max(slowerWay, int(math.Ceil(o.Timeout.Seconds()/requestLimit.Seconds())))
 	c := &Cluster{Cluster: &lab.Cluster{Spec: lab.Spec{Adopt: &access, Slower: slower}}}
 	if c.TLS, err = loadTLS(access); err != nil {
 		return nil, err

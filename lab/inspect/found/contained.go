@@ -3,12 +3,14 @@ package found
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"path"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
@@ -26,12 +28,22 @@ type LogReader interface {
 func ReadContained(ctx context.Context, h lab.Host, began Command, startLog string, logs LogReader) (*Server, error) {
 	s := &Server{Record: survey.Record{Wanted: true}, Mounts: began.Mounts, supervisor: logs}
 	if !began.findInContainer(startLog) {
-		s.Problem = "neither its command, its variables nor its log show the settings of etcd"
+		s.Problem = errNoSettings.Error()
 		return s, nil
 	}
 	r := Reader{files: files{ctx, h, map[string]string{}}}
 	r.ReadSettings(s, began)
 	return s, r.readData(s)
+}
+
+var errNoSettings = errors.New("neither its command, its variables nor its log show the settings of etcd")
+
+// ParseContained is ReadContained for the settings alone. read gets the path of a configuration file in the container.
+func ParseContained(began Command, startLog string, read func(file string) ([]byte, error)) (settings.Start, error) {
+	if !began.findInContainer(startLog) {
+		return settings.Start{}, errNoSettings
+	}
+	return settings.ParseStart(began.Argv, began.Env, began.Dir, read)
 }
 
 // HasStartScript is false only if the command is known to be etcd itself.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -113,7 +114,25 @@ func readHidden(question string) (string, error) {
 	return string(answer), err
 }
 
+// nameStatefulSet adopts the set of --statefulset under its name. --confirm may also repeat the namespace.
+func (a *Adoption) nameStatefulSet() error {
+	if !a.cmd.Flags().Changed(statefulSetFlag) {
+		return nil
+	}
+	typed := strings.TrimSpace(a.cmd.Flag(statefulSetFlag).Value.String())
+	if _, a.adopt.Name = path.Split(typed); a.adopt.Name == "" {
+		return exit.Usagef("--statefulset %q: expected NAMESPACE/NAME", typed)
+	}
+	if a.adopt.Confirmed == typed {
+		a.adopt.Confirmed = a.adopt.Name
+	}
+	return nil
+}
+
 func (a *Adoption) Of(ds []*lab.Drill) error {
+	if err := a.nameStatefulSet(); err != nil {
+		return err
+	}
 	for _, d := range ds {
 		if err := a.Spec(&d.Cluster); err != nil {
 			return err

@@ -38,6 +38,11 @@ func AllowStatefulSets(cmd *cobra.Command) {
 	if cmd.Annotations[worksDirectly] == "" || !slices.Contains(listContainerCommands(), CommandName(cmd)) {
 		return
 	}
+	AllowStatefulSet(cmd)
+}
+
+// AllowStatefulSet adds --statefulset to one command.
+func AllowStatefulSet(cmd *cobra.Command) {
 	f := pflag.NewFlagSet("", pflag.ContinueOnError)
 	f.String(statefulSetFlag, "", "the StatefulSet that runs etcd, as `NAMESPACE/NAME`; needs no ssh")
 	f.String("context", "", "kubeconfig `context` (default: the current one)")
@@ -73,7 +78,8 @@ func (a *App) CheckStatefulSetFlags() error {
 			return exit.Usagef("--%s: expected with --statefulset NAMESPACE/NAME", name)
 		}
 	}
-	for _, name := range []string{"lab", "cluster", "inventory", "endpoints", "driver", "unit", "fetch", "rehearse", "on"} {
+	for _, name := range []string{"lab", "cluster", "inventory", "endpoints", "driver", "unit", "fetch", "rehearse", "on",
+		"adopt", "adopt-hosts", "adopt-unit"} {
 		if a.hasTyped(name) && a.NamesStatefulSet() {
 			return exit.Usagef("--statefulset can't be combined with --%s: give one of them", name)
 		}
@@ -94,4 +100,23 @@ func (a *App) findStatefulSet(ctx context.Context, access lab.Adopt) (Site, erro
 		return nil, err
 	}
 	return containers.Find(ctx, set, containers.Options{Root: o.Root, Binary: o.Binary, Access: access, Say: say})
+}
+
+// AdoptStatefulSet returns the driver for drills that Adoption has prepared, and the commands that release held members. It
+// changes nothing.
+func (a *App) AdoptStatefulSet(ctx context.Context, ds []*lab.Drill) (*containers.Driver, []string, error) {
+	for _, name := range []string{"keep", "parallel", "etcd", "etcd-dir"} {
+		if flag := a.Command.Flag(name); flag.Value.String() != flag.DefValue {
+			return nil, nil, exit.Usagef("--%s is for labs, and can't be combined with --statefulset", name)
+		}
+	}
+	typed := ds[0].Cluster.Adopt
+	site, err := a.findStatefulSet(ctx, lab.Adopt{CA: typed.CA, Cert: typed.Cert, Key: typed.Key,
+		User: typed.User, Password: typed.Password, PasswordFile: typed.PasswordFile})
+	if err != nil {
+		return nil, nil, err
+	}
+	driver := &containers.Driver{Site: site.(*containers.Site)}
+	releaseCommands, err := driver.CheckDrills(ctx, ds)
+	return driver, releaseCommands, err
 }

@@ -71,6 +71,13 @@ func (a *App) Cluster(ctx context.Context, name string) (*lab.Cluster, error) {
 
 // History opens as much of the target as its journals and backups need. That works whatever state etcd is in.
 func (a *App) History(ctx context.Context, name string) (*lab.Cluster, error) {
+	if a.NamesStatefulSet() { // Its name tells its history, so no Pod is touched.
+		site, err := a.Site(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		return site.Bare(), nil
+	}
 	target, err := a.Target(ctx, name)
 	if err != nil {
 		return nil, err

@@ -253,6 +253,10 @@ func (b *Batch) Interruption(work []Job) cli.Interruption {
 	if b.Keep != engine.KeepNever || stays {
 		out.Cleans = "healing faults"
 	}
+	if b.App.NamesStatefulSet() {
+		out.Left = "Members may still be held."
+		out.Next = "The commands that were printed before the drill release them."
+	}
 	return out
 }
 

@@ -242,7 +242,7 @@ func (a commands) printPlans(ctx context.Context, ds []*lab.Drill) error {
 	if err := a.CheckInventory(); err != nil {
 		return err
 	}
-	drv, err := a.Open()
+	drv, err := a.openForPlan(ctx, ds)
 	if err != nil {
 		return err
 	}

@@ -86,7 +86,7 @@ left behind, and 130 if it was interrupted.`,
 			if err != nil {
 				return err
 			}
-			drv, err := a.OpenNew()
+			drv, err := a.openForRun(cmd.Context(), ds)
 			if err != nil {
 				return err
 			}
@@ -134,6 +134,7 @@ left behind, and 130 if it was interrupted.`,
 	}
 	c.flags(cmd)
 	adopts.Flags(cmd)
+	cli.AllowStatefulSet(cmd)
 	f := cmd.Flags()
 	OutFlag(cmd, &outDir)
 	f.Uint64Var(&seed, "seed", 0, "repeat the random choices of an earlier run")

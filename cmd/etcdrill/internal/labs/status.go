@@ -39,6 +39,9 @@ func (a commands) status() *cobra.Command {
 		} else if c != nil {
 			return a.printEndpoints(c)
 		}
+		if a.NamesStatefulSet() {
+			return a.printReplicas(cmd.Context(), strings.Join(args, ""))
+		}
 		if a.Opened != nil { // for an exercise, which doesn't say what was broken
 			a.writeStatus(a.Opened, a.Parts.Look(cmd.Context(), a.Opened), nil, nil, nil, nil)
 			return nil
@@ -89,27 +92,63 @@ func (a commands) printEndpoints(c *endpoint.Cluster) error {
 	out := map[string]any{"lab": "", "driver": "", "members": rows, "api_servers": none, "balancers": none, "faults": none,
 		"unfinished": nil, "advice": none}
 	err := a.Print(out, func() {
-		cli.WriteTable(a.Out, statusColumns, rows, func(m endpointRow) []any {
-			return []any{lab.Printable(m.Name), m.state, dash(m.Role), dash(m.Term), dash(m.Index), dash(m.Revision), dash(m.Version),
-				dash(lab.Printable(m.URL))}
-		})
+		cli.WriteTable(a.Out, statusColumns, rows, func(m endpointRow) []any { return listCells(m.Status, m.state, m.URL) })
 		problems := c.ListProblems()
 		for _, m := range rows {
 			if len(m.Alarms) > 0 {
 				problems = append(problems, m.Name+" has alarms: "+strings.Join(m.Alarms, ", "))
 			}
 		}
-		for _, problem := range problems {
-			a.writeProblem(problem)
-		}
-		if len(problems) > 0 {
-			fmt.Fprintf(a.Out, "to find out more: %s\n", a.OnTarget("etcdrill doctor"))
-		}
+		a.writeProblems(problems)
 	})
 	if err == nil && c.Proxy != "" { // the table has none of the members
 		return &exit.Error{Code: exit.Unknown}
 	}
 	return err
+}
+
+// printReplicas is printStatus for a StatefulSet.
+func (a commands) printReplicas(ctx context.Context, typedName string) error {
+	c, err := a.Forward(ctx, typedName)
+	if err != nil {
+		return err
+	}
+	history, err := a.History(ctx, "")
+	if err != nil {
+		return err
+	}
+	unfinished, err := operation.Unfinished(history)
+	if err != nil {
+		return err
+	}
+
+	none := []any{}
+	problems := append([]string{}, c.ListProblems()...)
+	out := map[string]any{"lab": "", "driver": history.Driver, "members": c.All, "api_servers": none, "balancers": none, "faults": none,
+		"unfinished": unfinished, "advice": none, "problems": problems}
+	err = a.Print(out, func() {
+		cli.WriteTable(a.Out, statusColumns, c.All, func(r *endpoint.Replica) []any { return listCells(r.Status, r.State, r.URL) })
+		a.writeUnfinished(unfinished)
+		a.writeProblems(problems)
+	})
+	if err == nil && !slices.ContainsFunc(c.All, func(r *endpoint.Replica) bool { return r.Up }) {
+		return &exit.Error{Code: exit.Trouble}
+	}
+	return err
+}
+
+func listCells(s lab.Status, state, url string) []any {
+	return []any{lab.Printable(s.Name), state, dash(s.Role), dash(s.Term), dash(s.Index), dash(s.Revision), dash(s.Version),
+		dash(lab.Printable(url))}
+}
+
+func (a commands) writeProblems(problems []string) {
+	for _, problem := range problems {
+		a.writeProblem(problem)
+	}
+	if len(problems) > 0 {
+		fmt.Fprintf(a.Out, "to find out more: %s\n", a.OnTarget("etcdrill doctor"))
+	}
 }
 
 // endpointRow is a line that printEndpoints prints.
@@ -240,6 +279,10 @@ func (a commands) writeStatus(c *lab.Cluster, look []lab.Status, servers []kube.
 	for _, d := range open {
 		fmt.Fprintf(a.Out, "active fault: %s (%s). To heal it: etcdrill heal %s\n", d.Name, d.Fault, d.Name)
 	}
+	a.writeUnfinished(unfinished)
+}
+
+func (a commands) writeUnfinished(unfinished *operation.State) {
 	if unfinished != nil {
 		fmt.Fprintf(a.Out, "interrupted operation: %s. To continue: %s. To undo it: %s\n",
 			unfinished, a.OnTarget("etcdrill resume"), a.OnTarget("etcdrill rollback"))

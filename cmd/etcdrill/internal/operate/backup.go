@@ -215,7 +215,7 @@ The word live stands for the cluster as it is now.%s`, kind, map[backup.Kind]str
 	cmd.Flags().StringVar(&d.Identity, "identity", "", cli.IdentityDoc)
 	cmd.Flags().IntVar(&max, "max", 1000, "maximum number of lines (0 = all)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		open := func() (*lab.Env, func() error, error) { return a.LabEnv(cmd.Context(), *name) }
+		open := func() (*lab.Env, func() error, error) { return a.readingEnv(cmd.Context(), *name, args, kind) }
 		if kind == backup.OfData {
 			open = func() (*lab.Env, func() error, error) {
 				return a.snapshotEnv(cmd.Context(), *name, d.Store, false, args)

@@ -46,7 +46,10 @@ afterwards. That needs no secret key, and happens only if the new one is verifie
 	name := cli.LabFlag(cmd)
 	cli.FieldFlags(cmd, s)
 	cli.FieldFlags(cmd, keep)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
+		if s.Member, err = a.ReadAsClient(cmd.Context(), *name, s.Member, s.Survivor); err != nil {
+			return err
+		}
 		if err := cli.CheckFlags(s); err != nil {
 			return err
 		}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
@@ -36,6 +37,23 @@ func (a commands) snapshotEnv(ctx context.Context, name, store string, needsLab 
 	}
 	if alone {
 		return a.Parts.NewEnv(&lab.Cluster{}), func() error { return nil }, nil
+	}
+	if needsLab {
+		return a.LabEnv(ctx, name)
+	}
+	return a.readingEnv(ctx, name, refs, backup.OfData)
+}
+
+// readingEnv is LabEnv for reading what refs name. It reaches the Pods of a StatefulSet only as far as they need it.
+func (a commands) readingEnv(ctx context.Context, name string, refs []string, kind backup.Kind) (*lab.Env, func() error, error) {
+	if a.NamesStatefulSet() && !slices.Contains(refs, backup.Live) {
+		e, err := a.storeEnv(ctx, name, "")
+		return e, func() error { return nil }, err
+	}
+	if kind == backup.OfData {
+		if _, err := a.ReadAsClient(ctx, name, "", false); err != nil {
+			return nil, nil, err
+		}
 	}
 	return a.LabEnv(ctx, name)
 }

@@ -1,0 +1,71 @@
+package containers
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
+)
+
+// drilled is the lab.Service of a member during a drill.
+type drilled struct {
+	*service
+	wasHit atomic.Bool
+}
+
+// KillSignal is what the report names instead of SIGKILL.
+func (*drilled) KillSignal() string { return "SIG" + supervisor.CrashSignal }
+
+func (s *drilled) Signal(ctx context.Context, name string) error {
+	if name != "KILL" {
+		return s.service.Signal(ctx, name)
+	}
+	return s.hit(ctx, supervisor.Breakable.Crash)
+}
+
+func (s *drilled) Stop(ctx context.Context) error {
+	err := s.hit(ctx, supervisor.Breakable.Stop)
+	if errors.Is(err, lab.ErrNotRunning) {
+		return s.service.Stop(ctx)
+	}
+	return err
+}
+
+// hit first notes the hold on the volume, so that the next command releases the member if this one is killed.
+func (s *drilled) hit(ctx context.Context, fault func(supervisor.Breakable, context.Context) error) error {
+	s.wasHit.Store(true)
+	container, isBreakable := s.member.container.(supervisor.Breakable)
+	switch state, err := s.member.container.State(ctx); {
+	case err != nil:
+		return err
+	case !isBreakable:
+		return errors.ErrUnsupported
+	case !state.Running:
+		return lab.ErrNotRunning
+	}
+	if err := lab.WriteFile(ctx, s.node.Host, heldFile, 0o600, nil); err != nil {
+		return err
+	}
+	if err := fault(container, ctx); err != nil {
+		return errors.New(err.Error()) // A refusal is no failure of the drill.
+	}
+	return s.service.Stop(ctx)
+}
+
+// giveBack releases a member that the drill has stopped, and not started again.
+func (s *drilled) giveBack(ctx context.Context) error {
+	if !s.wasHit.Load() {
+		return nil
+	}
+	state, err := s.member.container.State(ctx)
+	if err == nil && state.Held {
+		err = s.Start(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("%s may still be held: %w. To release it: %s", s.member.Name(), err, s.member.known().ReleaseCommand)
+	}
+	return nil
+}

@@ -1,0 +1,77 @@
+package endpoint
+
+import (
+	"context"
+	"fmt"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+)
+
+// findSplit compares the replicas that answer, and tells each its side.
+func (c *Replicas) findSplit(ctx context.Context) survey.Split {
+	var records survey.Records
+	for _, r := range c.listUp() {
+		record := newRecord(survey.Answer{URL: r.URL, Status: r.Status})
+		record.Name = r.Name
+		record.Members = r.list.Members
+		record.PeerURLs = []string{r.node.Etcd.PeerURL, r.URL}
+		record.Configured = []string{c.listUp()[0].URL} // They belong together, whomever they list.
+		records = append(records, record)
+	}
+	splits := survey.FindSplits(records, func(a, b *survey.Record) bool { return haveParted(ctx, c.Find(a.Name), c.Find(b.Name)) })
+	if len(splits) == 0 {
+		return survey.Split{}
+	}
+
+	split := splits[0]
+	for i, side := range split.Sides {
+		split.Sides[i].Keys = c.Find(side.Newest).countKeys(ctx)
+		for _, name := range side.Hosts {
+			c.Find(name).State = fmt.Sprint("up, side ", i+1)
+		}
+	}
+	return split
+}
+
+// haveParted looks for proof of different histories, unless the statuses agree. Members that founded the cluster again on empty
+// volumes have the same IDs as the one that kept its data.
+func haveParted(ctx context.Context, a, b *Replica) bool {
+	if a.Revision > b.Revision {
+		a, b = b, a
+	}
+	areInStep := int64(a.Applied)-a.Revision == int64(b.Applied)-b.Revision
+	if areInStep && a.Leader == b.Leader {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, a.client.Spec.Long(askLimit))
+	defer cancel()
+
+	if a.Leader != "" { // A linearizable read sees all that any member of its cluster had before.
+		if now, err := etcd.RevisionOf(ctx, a.client, a.node, false); err == nil && now < b.Revision {
+			return true
+		}
+	}
+	ofA, errA := etcd.HashAt(ctx, a.client, a.node, a.Revision)
+	ofB, errB := etcd.HashAt(ctx, b.client, b.node, a.Revision)
+	areComparable := errA == nil && errB == nil && ofA.Compact == ofB.Compact && a.Version == b.Version
+	return areComparable && ofA.Hash != ofB.Hash
+}
+
+// countKeys is negative if they can't be counted.
+func (r *Replica) countKeys(ctx context.Context) int64 {
+	ctx, cancel := context.WithTimeout(ctx, r.client.Spec.Long(askLimit))
+	defer cancel()
+	client, err := etcd.Local(r.client, r.node)
+	if err != nil {
+		return -1
+	}
+	defer func() { _ = client.Close() }()
+	all, err := client.Get(ctx, "", clientv3.WithPrefix(), clientv3.WithCountOnly(), clientv3.WithSerializable())
+	if err != nil {
+		return -1
+	}
+	return all.Count
+}
