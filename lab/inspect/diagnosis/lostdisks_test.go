@@ -75,3 +75,23 @@ func TestCertificatesOfKubeadm(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 }
+
+// FindCopies looks for data directories. Whoever relies on it for a saved file is told next that no data is left.
+func TestAdviceForVolatileDataSaysThatTheSavedFileIsNotFound(t *testing.T) {
+	hosts := newHosts()
+	hosts[0].Servers[0].Volatile = survey.Volatile{Why: "its database file was deleted", Database: "/proc/101/fd/11"}
+	if got := fmt.Sprint(explain(hosts, nil, today)); !strings.Contains(got, "but not the file that you have saved") {
+		t.Error(got)
+	}
+}
+
+func TestSalvageAdviceCountsNoMembersIfNoneCanStart(t *testing.T) {
+	hosts := newHosts()
+	stop(hosts, "", 0, 1, 2)
+	for _, h := range hosts {
+		h.Servers[0].Cause = cause.Cause{Kind: cause.WALDamaged}
+	}
+	if got := fmt.Sprint(explain(hosts, nil, today)); !strings.Contains(got, "# no member can start with its data, so") {
+		t.Error(got)
+	}
+}

@@ -191,8 +191,11 @@ func (c *cluster) adviseSurvivor() (fix []string) {
 
 func (c *cluster) adviseSalvage(usable int) []string {
 	s := c.servers[len(c.servers)-1]
-	fix := []string{fmt.Sprintf("# only %d of the %d members can start with their data, so the cluster must be rebuilt from what is left. "+
-		"Don't delete any files", usable, len(c.voters))}
+	why := fmt.Sprintf("only %d of the %d members can start with their data", usable, len(c.voters))
+	if usable == 0 {
+		why = "no member can start with its data"
+	}
+	fix := []string{"# " + why + ", so the cluster must be rebuilt from what is left. Don't delete any files"}
 	if command := s.adviseRecoverAll(); command != nil {
 		return append(fix, command...)
 	}

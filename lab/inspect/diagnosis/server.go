@@ -236,7 +236,9 @@ func explainVolatile(s server) Finding {
 		fix = []string{"# copy its database now. `etcdrill restore` takes such a file with --db-copy:",
 			"(umask 077; set -C; " + lab.Quote([]string{"cat", s.Volatile.Database}) + " >/root/etcd-copy.db)"}
 	}
-	fix = append(fix, "# "+s.Volatile.Fix, "# run etcdrill again afterwards. It looks for the newest data on the hosts")
+	fix = append(fix, "# "+s.Volatile.Fix,
+		"# run etcdrill again afterwards. It finds the data directories on the hosts, but not the file that you have saved",
+		"# if all of those are lost or older, restore that file")
 	f := newFinding(Now, s.host.Name, "don't stop or restart etcd: that would destroy its data, because "+s.Volatile.Why, fix, splitBrain)
 	if s.Supervision.Disposable {
 		f.Urgency = Soon // some charts run it that way on purpose
