@@ -22,6 +22,15 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 )
 
+// NewClient is for the engine that the command docker would use. It connects to nothing.
+func NewClient() (*client.Client, error) {
+	options, err := chooseEngine()
+	if err != nil {
+		return nil, err
+	}
+	return client.New(options...)
+}
+
 // chooseEngine finds the engine as the command docker does: DOCKER_HOST, else the context that DOCKER_CONTEXT or
 // `docker context use` names, else the one of this machine. colima and Docker Desktop have only a context.
 func chooseEngine() ([]client.Opt, error) {

@@ -61,10 +61,7 @@ type Driver struct {
 // touches nothing.
 func New(o Options) *Driver {
 	d := &Driver{options: o, hosts: map[string]*Host{}}
-	engine, err := chooseEngine()
-	if d.err = err; err == nil {
-		d.engine, d.err = client.New(engine...)
-	}
+	d.engine, d.err = NewClient()
 	d.Labs = lifecycle.New(lifecycle.Parts{
 		Driver: Name, Root: o.Root, Drill: o.Drill, Binary: o.Binary, Say: o.Say, Shared: true,
 		Platform: func(ctx context.Context, _ lab.Spec) (lab.Platform, error) {

@@ -184,9 +184,12 @@ type Reader struct {
 // PodLogs is the directory in which a kubelet keeps the logs of Pods.
 const PodLogs = "/var/log/pods"
 
+// DockerPIDFile is in Reader.Paths while Docker runs, whatever has started it.
+const DockerPIDFile = "/var/run/docker.pid"
+
 // listPatterns lists the files that lookScript looks for.
 func listPatterns(managers Managers) []string {
-	out := slices.Concat([]string{PodLogs + "/*etcd*", kube.ParkedManifest}, kubeletFiles, managers.Patterns())
+	out := slices.Concat([]string{PodLogs + "/*etcd*", kube.ParkedManifest, DockerPIDFile}, kubeletFiles, managers.Patterns())
 	for _, dir := range manifestDirs {
 		out = append(out, dir+"/*")
 	}

@@ -81,7 +81,7 @@ type inspected struct {
 // Find asks Docker for its containers with an etcd, also for those that don't run. If it does not answer,
 // only their processes are known.
 func (Supervisor) Find(ctx context.Context, h lab.Host, r *found.Reader) error {
-	if !r.FindUnit("docker.service").Runs() {
+	if !r.FindUnit("docker.service").Runs() && !slices.Contains(r.Paths, found.DockerPIDFile) {
 		return nil // a question would start it
 	}
 	const script = `must timeout 10 docker ps -aq | xargs -r timeout 10 docker inspect`
@@ -115,7 +115,9 @@ func addContainer(ctx context.Context, h lab.Host, r *found.Reader, c inspected)
 
 	s.Docker = path.Base(c.Name)
 	s.OwnNetwork = c.hasOwnNetwork()
-	s.Files = append(s.Files, c.listComposeFiles()...)
+	if dir, files := FindComposeFiles(c.Config.Labels); dir != "" {
+		s.Files = slices.Concat(s.Files, files, []string{path.Join(dir, ".env")})
+	}
 }
 
 func (c inspected) hasOwnNetwork() bool {
@@ -156,17 +158,17 @@ func readStoppedContainer(ctx context.Context, h lab.Host, r *found.Reader, c in
 	return s
 }
 
-// listComposeFiles lists the files from which Compose makes the container again.
-func (c inspected) listComposeFiles() (out []string) {
-	dir := c.Config.Labels["com.docker.compose.project.working_dir"]
+// FindComposeFiles finds the directory and the files from which Compose has made a container with these labels.
+func FindComposeFiles(labels map[string]string) (dir string, files []string) {
+	dir = labels["com.docker.compose.project.working_dir"]
 	if dir == "" {
-		return nil
+		return "", nil
 	}
-	for _, file := range append(strings.Split(c.Config.Labels["com.docker.compose.project.config_files"], ","), ".env") {
+	for file := range strings.SplitSeq(labels["com.docker.compose.project.config_files"], ",") {
 		if !path.IsAbs(file) {
 			file = path.Join(dir, file)
 		}
-		out = append(out, file)
+		files = append(files, file)
 	}
-	return out
+	return dir, files
 }

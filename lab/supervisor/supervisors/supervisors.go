@@ -47,6 +47,9 @@ func Read(ctx context.Context, h lab.Host, units ...string) found.Host {
 	return found.Read(ctx, h, All(), managed.Products{}, units...)
 }
 
+// IsRunByEngine tells that nothing but a container engine starts the server.
+func IsRunByEngine(s *found.Server) bool { return docker.Supervisor{}.Runs(s) }
+
 // FindManager finds a manager by its name. It returns nil if there is none.
 func FindManager(name string) *found.Manager { return managed.Named(name) }
 

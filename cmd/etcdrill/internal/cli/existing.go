@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -28,7 +29,7 @@ const worksDirectly = "direct"
 func AllowExisting(cmd *cobra.Command, connects, changes bool) *cobra.Command {
 	cmd.Annotations = map[string]string{worksDirectly: "yes"}
 	f := pflag.NewFlagSet("", pflag.ContinueOnError)
-	f.String("unit", "", "systemd `unit` or container of the members, if the hosts run several clusters (default: that of Kubernetes)")
+	f.String("unit", "", "systemd `unit`, container or Compose project, if the hosts run several clusters (default: that of Kubernetes)")
 	if connects {
 		AllowLogin(cmd)
 		f.String("cacert", "", "CA `file` on the hosts (default: etcd's trusted-ca-file)")
@@ -73,6 +74,8 @@ type Existing struct {
 	site      Site
 	target    Target
 	confirmed bool // a change was, by its code
+
+	closePlatform func(context.Context) error // nil if the site needs no more than Leave
 }
 
 // Site is the hosts or the containers of an existing cluster.
@@ -143,6 +146,9 @@ func (a *App) findSSHHosts(ctx context.Context, access lab.Adopt) (Site, error) 
 	if err != nil {
 		return nil, err
 	}
+	if inDocker, err := a.findCompose(ctx, site, access); inDocker != nil || err != nil {
+		return inDocker, err
+	}
 	var ask func(string) (string, error)
 	if IsTerminal(os.Stdin) {
 		ask = func(host string) (string, error) { return readHidden("Password for sudo on " + host) }
@@ -183,7 +189,11 @@ func (a *App) Leave() error {
 	if !a.isOnHosts() {
 		return nil
 	}
-	return a.Existing.site.Leave(context.Background())
+	err := a.Existing.site.Leave(context.Background())
+	if a.Existing.closePlatform != nil {
+		err = errors.Join(err, a.Existing.closePlatform(context.Background()))
+	}
+	return err
 }
 
 // isOnHosts tells whether the command works on the hosts of an existing cluster.

@@ -1,0 +1,133 @@
+package compose
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/containerd/errdefs"
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/client"
+
+	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+)
+
+// server is a container that starts an etcd.
+type server struct {
+	object
+	project  project
+	settings settings.Start // empty if etcd would refuse them
+}
+
+// findServers also finds those that are stopped.
+func findServers(ctx context.Context, engine client.APIClient) (servers []*server, err error) {
+	list, err := engine.ContainerList(ctx, client.ContainerListOptions{All: true})
+	if err != nil {
+		return nil, err
+	}
+	for _, listed := range list.Items {
+		if !mayRunEtcd(listed) {
+			continue
+		}
+		o, err := readObject(ctx, engine, listed.ID)
+		if errdefs.IsNotFound(err) {
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		if s := readServer(ctx, o); s != nil {
+			servers = append(servers, s)
+		}
+	}
+	return servers, ctx.Err()
+}
+
+// mayRunEtcd leaves out our own containers, those of `compose run`, and those that an orchestrator would replace.
+func mayRunEtcd(c container.Summary) bool {
+	owners := []string{toolLabel, "io.kubernetes.pod.uid", "io.rancher.rke.container.name", "com.docker.swarm.task.id",
+		"com.hashicorp.nomad.alloc_id", "com.amazonaws.ecs.task-arn"}
+	if slices.ContainsFunc(owners, func(label string) bool { return c.Labels[label] != "" }) || c.Labels[oneOffLabel] == "True" {
+		return false
+	}
+	return strings.Contains(c.Command+c.Image+strings.Join(c.Names, " "), "etcd")
+}
+
+// readServer returns nil unless the container starts an etcd, and is still there after a stop.
+func readServer(ctx context.Context, o object) *server {
+	if o.HostConfig.AutoRemove {
+		return nil
+	}
+	began := o.command()
+	if !began.FollowScript(o.readStartLog(ctx)) {
+		began.Argv, _ = began.FindEtcd(began.Argv)
+	}
+	if began.Argv == nil || !found.IsServer(began.Argv) {
+		return nil
+	}
+
+	s := &server{object: o, project: readProject(o.Config.Labels)}
+	start, err := settings.ParseStart(began.Argv, began.Env, began.Dir, func(file string) ([]byte, error) { return o.readFile(ctx, file) })
+	if err == nil { // The survey says what is wrong with them.
+		s.settings = start
+	}
+	return s
+}
+
+func (s *server) service() string { return s.Config.Labels[serviceLabel] }
+
+func (s *server) peerURL() string { return s.settings.AdvertisedPeerURLs()[0] }
+
+// listPeers has the peer URLs of the other members that its settings name.
+func (s *server) listPeers() []string {
+	return slices.DeleteFunc(survey.ParseInitialCluster(s.settings.All["initial-cluster"]), s.isAt)
+}
+
+// isAt tells whether a peer URL means this server. The name of its container counts too, because its settings may be wrong.
+func (s *server) isAt(url string) bool {
+	isSame := func(own string) bool { return own != "" && address.HostPort(own) == address.HostPort(url) }
+	return slices.ContainsFunc(s.settings.AdvertisedPeerURLs(), isSame) || s.isCalled(address.Host(url))
+}
+
+func (s *server) isCalled(host string) bool {
+	return host != "" && (host == s.name() || host == s.service())
+}
+
+func (s *server) sharesNetwork(other *server) bool {
+	for name := range s.NetworkSettings.Networks {
+		if other.NetworkSettings.Networks[name] != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// isExposed tells that its peer URL may lead other machines to it.
+func (s *server) isExposed() bool {
+	if address.IsLocalURL(s.peerURL()) {
+		return false
+	}
+	if s.HostConfig.NetworkMode.IsHost() {
+		return true
+	}
+	for _, bindings := range s.HostConfig.PortBindings {
+		for _, binding := range bindings {
+			if binding.HostPort == address.ParseURL(s.peerURL()).Port() {
+				return !s.isCalled(address.Host(s.peerURL()))
+			}
+		}
+	}
+	return false
+}
+
+// dataDir is where the engine's host has the data. It is empty if that is on no volume.
+func (s *server) dataDir() string {
+	mounted := found.Server{Mounts: s.command().Mounts}
+	if !mounted.IsMounted(s.settings.DataDir) {
+		return ""
+	}
+	return mounted.HostPath(s.settings.DataDir)
+}

@@ -1,0 +1,93 @@
+package compose
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/containerd/errdefs"
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/client"
+)
+
+func (m *member) Hold(ctx context.Context) error {
+	o, err := m.read(ctx)
+	if err != nil {
+		return err
+	}
+	if o.isActive() {
+		if err := o.suspendPolicy(ctx); err != nil {
+			return fmt.Errorf("can't keep Docker from restarting %s: %w", m.name, err)
+		}
+	}
+	if _, err := o.engine.ContainerStop(ctx, o.ID, client.ContainerStopOptions{}); err != nil {
+		return err
+	}
+	if o, err = m.read(ctx); err != nil {
+		return err
+	}
+	if o.isActive() {
+		return fmt.Errorf("container %s is %s although it was stopped. Stop whatever restarts it", m.name, o.State.Status)
+	}
+	m.held.Store(new(o.run()))
+	return nil
+}
+
+func (m *member) Release(ctx context.Context) error {
+	o, err := m.read(ctx)
+	if err != nil {
+		return err
+	}
+	if err := o.restorePolicy(ctx); err != nil {
+		return fmt.Errorf("can't restore the restart policy of %s: %w", m.name, err)
+	}
+	m.held.Store(nil)
+	if _, err := o.engine.ContainerStart(ctx, o.ID, client.ContainerStartOptions{}); err != nil {
+		return err
+	}
+
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.tool == nil || o.HostConfig.NetworkMode.IsHost() {
+		return nil
+	}
+	return m.replaceTool(ctx)
+}
+
+// policyMarker names an empty volume that exists while we owe a container the policy "always". Its labels can't be changed.
+func (o object) policyMarker() string { return fmt.Sprintf("etcdrill-held-%.12s", o.ID) }
+
+// suspendPolicy keeps a restart of the engine from starting etcd on files that an operation has half moved.
+func (o object) suspendPolicy(ctx context.Context) error {
+	if !o.HostConfig.RestartPolicy.IsAlways() {
+		return nil
+	}
+	if _, err := o.engine.VolumeCreate(ctx, client.VolumeCreateOptions{Name: o.policyMarker()}); err != nil {
+		return err
+	}
+	return o.setPolicy(ctx, container.RestartPolicyUnlessStopped)
+}
+
+func (o object) restorePolicy(ctx context.Context) error {
+	_, err := o.engine.VolumeInspect(ctx, o.policyMarker(), client.VolumeInspectOptions{})
+	if err != nil {
+		return ignoreNotFound(err)
+	}
+	if err := o.setPolicy(ctx, container.RestartPolicyAlways); err != nil {
+		return err
+	}
+	_, err = o.engine.VolumeRemove(ctx, o.policyMarker(), client.VolumeRemoveOptions{})
+	return ignoreNotFound(err)
+}
+
+// setPolicy does nothing on Podman 4, which lacks that request.
+func (o object) setPolicy(ctx context.Context, name container.RestartPolicyMode) error {
+	_, err := o.engine.ContainerUpdate(ctx, o.ID, client.ContainerUpdateOptions{RestartPolicy: &container.RestartPolicy{Name: name}})
+	return ignoreNotFound(err)
+}
+
+func ignoreNotFound(err error) error {
+	if errdefs.IsNotFound(err) {
+		return nil
+	}
+	return err
+}

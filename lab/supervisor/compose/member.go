@@ -1,0 +1,96 @@
+package compose
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
+)
+
+// member implements supervisor.Container.
+type member struct {
+	cluster *Cluster
+	name    string
+
+	held atomic.Pointer[string] // its last run, while this process holds it
+
+	mu       sync.Mutex // guards the rest
+	tool     *tool      // nil if there is none
+	isClosed bool
+}
+
+func (m *member) Name() string { return m.name }
+
+// read is an error if the container has escaped a hold, because etcd may then have run on files that an operation is moving.
+func (m *member) read(ctx context.Context) (object, error) {
+	held := m.held.Load()
+	o, err := readObject(ctx, m.cluster.engine, m.name)
+	wasHeldThroughout := held != nil && held == m.held.Load()
+	if err == nil && wasHeldThroughout && o.run() != *held {
+		return o, fmt.Errorf("somebody has started or replaced container %s while etcdrill held it. Run `etcdrill recover` again", m.name)
+	}
+	return o, err
+}
+
+func (m *member) State(ctx context.Context) (supervisor.ContainerState, error) {
+	o, err := m.follow(ctx)
+	if err != nil {
+		return supervisor.ContainerState{}, err
+	}
+	state := supervisor.ContainerState{Running: o.runs(), Held: !o.isActive(), Restarts: o.RestartCount, Started: o.started()}
+	state.Retries = o.isActive() && !o.HostConfig.RestartPolicy.IsNone()
+	if !state.Running {
+		state.Exit = fmt.Sprint("exit ", o.State.ExitCode)
+	}
+	return state, nil
+}
+
+func (m *member) Log(ctx context.Context, lines int) ([]byte, error) {
+	o, err := m.read(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return o.readTail(ctx, lines)
+}
+
+func (m *member) Inspect(ctx context.Context) (supervisor.Inspection, error) {
+	o, err := m.follow(ctx)
+	if err != nil {
+		return supervisor.Inspection{}, err
+	}
+	user, err := o.readUser(ctx)
+	if err != nil {
+		return supervisor.Inspection{}, err
+	}
+
+	definition := "the command that has created " + m.name
+	if files := m.cluster.group[0].project.files; len(files) > 0 {
+		definition = lab.JoinAll(files)
+	}
+	return supervisor.Inspection{
+		Notes:          m.explain(o),
+		Address:        o.address(),
+		User:           user,
+		Command:        o.command(),
+		StartLog:       o.readStartLog(ctx),
+		Supervision:    found.Supervision{Title: "container " + m.name, Definition: definition},
+		Manager:        m.newManager(),
+		ReleaseCommand: m.cluster.docker("start", m.name),
+	}, nil
+}
+
+func (m *member) newManager() *found.Manager {
+	return &found.Manager{
+		Name:    found.Container,
+		Adopt:   found.AdoptAll,
+		Start:   []string{m.cluster.docker("logs", "--tail", "50", m.name), m.cluster.docker("start", m.name)},
+		Save:    []string{"etcdrill snapshot save"},
+		Restore: []string{"etcdrill restore FILE"},
+		Renew:   []string{"# renew the certificate with whatever has issued it, and restart the container"},
+		Never:   "recreate the container before checking its mounts",
+	}
+}

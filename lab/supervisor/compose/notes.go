@@ -1,0 +1,52 @@
+package compose
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+)
+
+// explain says what the engine has done to a container.
+func (m *member) explain(o object) []found.Note {
+	start := m.cluster.docker("start", m.name)
+	first := m.cluster.group[slices.Index(m.cluster.members, m)]
+	switch {
+	case o.State.Paused:
+		return []found.Note{{Blocks: true, What: "its container is paused", Fix: []string{m.cluster.docker("unpause", m.name)}}}
+	case o.runs():
+		return nil
+	case o.State.OOMKilled:
+		return []found.Note{m.explainOOMKill(o)}
+	case o.State.Error != "":
+		return []found.Note{{Blocks: true, What: "its container could not be started: " + o.State.Error,
+			Fix: []string{"# once that is solved:", start}}}
+	case first.settings.DataDir != "" && first.dataDir() == "":
+		return []found.Note{m.explainNoVolume(first.settings.DataDir)}
+	}
+	return nil
+}
+
+func (m *member) explainOOMKill(o object) found.Note {
+	note := found.Note{Blocks: true, What: "etcd was OOM-killed"}
+	note.Fix = []string{"# free memory on the machine, or give Docker's VM more. New data would not help"}
+	if limit := o.HostConfig.Memory; limit > 0 {
+		note.What += ", with a memory limit of " + lab.Size(limit).String()
+		note.Fix = []string{"# raise the limit, also where the container is defined. New data would not help",
+			m.cluster.docker("update", "--memory", fmt.Sprintf("%dm", max(2*limit>>20, 256)), "--memory-swap", "-1", m.name)}
+	}
+	note.Fix = append(note.Fix, m.cluster.docker("start", m.name))
+	return note
+}
+
+func (m *member) explainNoVolume(dir string) found.Note {
+	return found.Note{
+		What: dir + " is on no volume, so etcdrill can't reach its data, and recreating the container deletes it",
+		Fix: []string{"# copy the data out of the stopped container:",
+			m.cluster.docker("stop", m.name),
+			m.cluster.docker("cp", m.name+":"+dir, m.name+"-data"),
+			"# mount that copy at " + dir + ", and recreate only this container. Do the same for each member without a volume, " +
+				"one at a time. Then run etcdrill again"},
+	}
+}
