@@ -69,8 +69,12 @@ func (c Cause) Fix(dataDir, user string) (lines []string) {
 	if user == "" {
 		user = "USER"
 	}
+	owner := lab.Quote([]string{user})
+	if strings.Trim(user, "0123456789") != "" { // chown finds the login group only of a name.
+		owner += ":"
+	}
 	names := strings.NewReplacer("{data}", lab.Quote([]string{dataDir}), "{user}", lab.Quote([]string{user}),
-		"{path}", lab.Quote([]string{c.Path}))
+		"{owner}", owner, "{path}", lab.Quote([]string{c.Path}))
 	for _, line := range c.row().fix {
 		lines = append(lines, names.Replace(line))
 	}

@@ -82,7 +82,7 @@ func (p *planner) findRightOwners(ctx context.Context) map[string]string {
 	owners := map[string]string{}
 	for _, h := range p.seen {
 		m, err := p.e.Node(h.Name)
-		if err != nil || m.Etcd.Restriction.NoReconfigure {
+		if err != nil || !m.Etcd.Restriction.Allows("repair") {
 			continue
 		}
 		for _, s := range h.Servers {

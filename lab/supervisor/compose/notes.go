@@ -32,7 +32,7 @@ func (m *member) explainOOMKill(o object) found.Note {
 	note := found.Note{Blocks: true, What: "etcd was OOM-killed"}
 	note.Fix = []string{"# free memory on the machine, or give Docker's VM more. New data would not help"}
 	if limit := o.HostConfig.Memory; limit > 0 {
-		note.What += ", with a memory limit of " + lab.Size(limit).String()
+		note.What += ", with a memory limit of " + lab.Bytes(limit).Rounded()
 		note.Fix = []string{"# raise the limit, also where the container is defined. New data would not help",
 			m.cluster.docker("update", "--memory", fmt.Sprintf("%dm", max(2*limit>>20, 256)), "--memory-swap", "-1", m.name)}
 	}
