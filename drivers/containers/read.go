@@ -51,6 +51,7 @@ func (m *member) readSettings(ctx context.Context, inspection supervisor.Inspect
 	s.Source = inspection.Supervision.Title
 	s.Supervision = inspection.Supervision
 	s.Supervision.Supervisor = m.site.location.Supervisor
+	s.Supervision.Service = m.Name()
 	s.Supervision.Immutable = true
 	s.Supervision.OwnAddresses = true
 	s.Supervision.Restriction = lab.Restriction{NoReconfigure: true, CanRejoin: true,

@@ -84,6 +84,7 @@ type Server struct {
 	Docker        string
 	RunsContainer bool
 	OwnNetwork    bool `json:",omitempty"` // see Network
+	SharesHost    bool `json:",omitempty"` // other containers of its host are members of its cluster
 	BuiltIn       bool `json:",omitempty"` // it is a part of a program that etcdrill does not know
 	Enabled       bool `json:",omitempty"` // its unit starts when the host boots
 

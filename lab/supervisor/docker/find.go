@@ -35,6 +35,9 @@ func (Supervisor) Describe(s *found.Server) found.Supervision {
 		d.Restriction = found.RequestsOnly("it runs in a container that neither systemd nor Docker is known to restart")
 	} else if why := s.WhyNotRecreated(); why != "" {
 		d.Restriction = found.RequestsOnly(why)
+	} else if s.SharesHost {
+		d.Restriction.NoRestore = true
+		d.Restriction.Why = "other members are containers of the same machine. Run there: " + recoverThere(s.Docker)
 	}
 	return d
 }
@@ -98,6 +101,7 @@ func (Supervisor) Find(ctx context.Context, h lab.Host, r *found.Reader) error {
 			addContainer(ctx, h, r, c)
 		}
 	}
+	markSharedHost(r.Host)
 	return nil
 }
 
