@@ -26,8 +26,8 @@ would be lost and how long it should take. Nothing is changed until you type the
 repairs, verifies, and writes an incident report. The plan says when a backup is saved.
 
 Give the hosts as ssh takes them ([user@]host[:port], or an alias), or with --inventory, or a lab with --lab.
-On the host itself, localhost needs no ssh. You need root or sudo there. For a Helm chart, --statefulset needs
-only your kubeconfig. After an interruption, run the same command again.
+On the host itself, localhost needs no ssh. You need root or sudo there, or for Compose access to Docker.
+For a Helm chart, --statefulset needs only your kubeconfig. After an interruption, run the same command again.
 
 It chooses the gentlest repair that helps: start members, fix the owner of their data, free space, renew expired
 certificates, move to new addresses, rebuild a member, recover the quorum, salvage damaged files, or restore
