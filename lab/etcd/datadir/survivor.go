@@ -115,11 +115,7 @@ func (j survivorJob) do(ctx context.Context) (saved bool, err error) {
 		if err := j.copyWAL(); err != nil {
 			return false, err
 		}
-		err := j.replay(ctx, scratch)
-		for try := 1; try < 5 && errors.Is(err, errStoppedEarly); try++ {
-			err = j.replay(ctx, scratch)
-		}
-		if err != nil {
+		if err := keepVersion(db, func() error { return j.replayToEnd(ctx, scratch) }); err != nil {
 			return false, err
 		}
 	}
@@ -210,6 +206,14 @@ func copyMatching(from, to string, isWanted func(name string) bool) error {
 		}
 	}
 	return nil
+}
+
+func (j survivorJob) replayToEnd(ctx context.Context, dir string) error {
+	err := j.replay(ctx, dir)
+	for try := 1; try < 5 && errors.Is(err, errStoppedEarly); try++ {
+		err = j.replay(ctx, dir)
+	}
+	return err
 }
 
 // replay runs etcd on the copy in a directory until it has applied the log.

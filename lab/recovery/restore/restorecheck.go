@@ -80,8 +80,8 @@ func (r *Restore) checkContainers(e *lab.Env) error {
 			return lab.Failf("%s runs in a container, so `quota` can't be set. Set quota-backend-bytes where the container is defined", m.Name)
 		case !r.nodeState(m).Target:
 			return lab.Failf("%s would be no member, but its container would start again. Remove that, or name it in `hosts`", m.Name)
-		default:
-			r.remark(e, "%s: container %s keeps its image and settings", m.Name, cmp.Or(m.Etcd.Container, m.Name))
+		case m.Etcd.Container != "":
+			r.remark(e, "%s: container %s keeps its image and settings", m.Name, m.Etcd.Container)
 		}
 	}
 	return nil
