@@ -44,7 +44,7 @@ func Plan(w io.Writer, d *lab.Drill, driver string, lacks []string) {
 	for _, l := range lacks {
 		p.line("SKIPPED  %s", l)
 	}
-	if err := CheckAdopted(d); err != nil {
+	if err := CheckAdopted(d); err != nil && !s.Target().IsConfined { // Containers need no mark, and `run` has checked the rest.
 		for _, l := range strings.Split(err.Error(), "\n") {
 			p.line("REFUSED  %s", l)
 		}
