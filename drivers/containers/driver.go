@@ -110,7 +110,8 @@ func (d *Driver) Up(ctx context.Context, _ string, spec lab.Spec) (*lab.Cluster,
 	c.Spec.Slower = max(c.Spec.Slower, spec.Slower)
 	c.Spec.Adopt.Name = spec.Adopt.Name
 	c.Spec.Adopt.Confirmed = spec.Adopt.Confirmed
-	c.Spec.Adopt.Direct.Dir = "" // Earlier repairs are no part of the drill's record.
+	c.Spec.Adopt.Direct = nil // Its name is the consent, and earlier repairs are no part of its record.
+	c.Found = []string{"the members run in " + d.Site.location.Title}
 	if spec.IsReadOnly() {
 		return c, nil
 	}
