@@ -151,6 +151,9 @@ func (s *Survey) explainHosts(out []Finding, clusters []*cluster) []Finding {
 		out = append(out, explainPrograms(h, writes && len(endpoints) == 0)...)
 		out = append(out, explainClock(h)...)
 	}
+	for _, c := range clusters {
+		out = append(out, c.explainSharedHost()...)
+	}
 	all := slices.Clone(out)
 	out = slices.DeleteFunc(out, func(f Finding) bool { // a server refuses what has expired
 		return f.Urgency == Unknown && f.rank == memberDown && slices.ContainsFunc(all, func(c Finding) bool { return c.rank == certificates && c.Urgency == Now && c.Host == f.Host })

@@ -33,6 +33,18 @@ func explainUnreadable(h *found.Host, clusters []*cluster) Finding {
 	return f
 }
 
+// explainSharedHost keeps a member that its host can't reach from passing for one that is merely elsewhere.
+func (c *cluster) explainSharedHost() []Finding {
+	at := slices.IndexFunc(c.servers, func(s server) bool { return s.Supervision.RecoverOnHost != "" })
+	if at < 0 || c.serves && c.count(isServing) == len(c.voters) {
+		return nil
+	}
+	s := c.servers[at]
+	const what = "not all members were seen working. Several are containers of this machine, and etcdrill needs Docker's API for those"
+	fix := []string{"# on that machine, as a user who may use Docker:", s.Supervision.RecoverOnHost}
+	return []Finding{newFinding(Unknown, s.host.Name, what, fix, unreachable)}
+}
+
 // explainNotes makes warnings of the notes about a member that works.
 func explainNotes(h *found.Host) (out []Finding) {
 	works := slices.ContainsFunc(h.Servers, func(s *found.Server) bool { return s.Answer.Serves() })

@@ -44,6 +44,8 @@ type Supervision struct {
 	// Definition is where people change its flags. AfterEdit continues such advice with what makes the change count.
 	Definition string `json:",omitempty"`
 	AfterEdit  string `json:",omitempty"`
+	// RecoverOnHost is the command that sees its whole cluster, if other members share its host.
+	RecoverOnHost string `json:",omitempty"`
 
 	// Restriction has only the reason in Why. Server.Restriction adds what the manager says.
 	Restriction lab.Restriction `json:",omitzero"`

@@ -37,7 +37,8 @@ func (Supervisor) Describe(s *found.Server) found.Supervision {
 		d.Restriction = found.RequestsOnly(why)
 	} else if s.SharesHost {
 		d.Restriction.NoRestore = true
-		d.Restriction.Why = "other members are containers of the same machine. Run there: " + recoverThere(s.Docker)
+		d.RecoverOnHost = lab.Quote([]string{"etcdrill", "recover", "localhost", "--unit", s.Docker})
+		d.Restriction.Why = "other members are containers of the same machine. Run there: " + d.RecoverOnHost
 	}
 	return d
 }
