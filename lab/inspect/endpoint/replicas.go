@@ -204,8 +204,10 @@ func (c *Replicas) Open(ctx context.Context, member string) (*lab.Cluster, error
 	}
 
 	cluster := &Cluster{Cluster: c.newCluster(up...)}
-	if err := cluster.CheckAccess(ctx); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrSilent, err)
+	err := cluster.CheckAccess(ctx)
+	canLogIn := slices.ContainsFunc(up, func(r *Replica) bool { return r.Leader != "" })
+	if err != nil && !canLogIn {
+		return nil, fmt.Errorf("%w without a quorum, which a login needs: %w", ErrSilent, err)
 	}
-	return cluster.Cluster, nil
+	return cluster.Cluster, err
 }

@@ -45,11 +45,12 @@ func TestReplicasThatDisagreeNeedAChoice(t *testing.T) {
 		t.Errorf("got %+v, %v, want only that side, for reading", side, err)
 	}
 
+	other.Status = full.Status // as if they had been founded with the same settings
 	behind := *full
 	behind.Revision--
 	for r, want := range map[*Replica]bool{empty: true, other: true, &behind: false} {
 		if got := haveParted(t.Context(), full, r); got != want {
-			t.Errorf("by its data alone, %s has parted: %t, want %t", r.Name, got, want)
+			t.Errorf("by its data alone, %s has parted: %t, want %t", r.URL, got, want)
 		}
 	}
 }

@@ -36,28 +36,42 @@ func (c *Replicas) findSplit(ctx context.Context) survey.Split {
 	return split
 }
 
-// haveParted looks for proof of different histories, unless the statuses agree. Members that founded the cluster again on empty
-// volumes have the same IDs as the one that kept its data.
+// haveParted looks for proof of different histories. Members that founded the cluster again on empty volumes have the same IDs as
+// the one that kept its data. Large databases are hashed only if their statuses disagree.
 func haveParted(ctx context.Context, a, b *Replica) bool {
+	const cheapToHash = 32 << 20
 	if a.Revision > b.Revision {
 		a, b = b, a
 	}
-	areInStep := int64(a.Applied)-a.Revision == int64(b.Applied)-b.Revision
-	if areInStep && a.Leader == b.Leader {
+	if a.lacksRevision(ctx, b.Revision) {
+		return true
+	}
+	areInStep := a.Leader == b.Leader && int64(a.Applied)-a.Revision == int64(b.Applied)-b.Revision
+	if areInStep && max(a.DBSize, b.DBSize) > cheapToHash || a.Version != b.Version {
 		return false
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, a.client.Spec.Long(askLimit))
 	defer cancel()
-
-	if a.Leader != "" { // A linearizable read sees all that any member of its cluster had before.
-		if now, err := etcd.RevisionOf(ctx, a.client, a.node, false); err == nil && now < b.Revision {
-			return true
+	for range 2 { // A compaction may be under way.
+		ofA, errA := etcd.HashAt(ctx, a.client, a.node, a.Revision)
+		ofB, errB := etcd.HashAt(ctx, b.client, b.node, a.Revision)
+		if errA != nil || errB != nil || ofA.Compact != ofB.Compact || ofA.Hash == ofB.Hash {
+			return false
 		}
 	}
-	ofA, errA := etcd.HashAt(ctx, a.client, a.node, a.Revision)
-	ofB, errB := etcd.HashAt(ctx, b.client, b.node, a.Revision)
-	areComparable := errA == nil && errB == nil && ofA.Compact == ofB.Compact && a.Version == b.Version
-	return areComparable && ofA.Hash != ofB.Hash
+	return true
+}
+
+// lacksRevision makes a linearizable read, which sees all that any member of the same history had before.
+func (r *Replica) lacksRevision(ctx context.Context, revision int64) bool {
+	if r.Leader == "" || r.Revision >= revision {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.client.Spec.Long(askLimit))
+	defer cancel()
+	now, err := etcd.RevisionOf(ctx, r.client, r.node, false)
+	return err == nil && now < revision
 }
 
 // countKeys is negative if they can't be counted.
