@@ -89,7 +89,7 @@ func (m *member) dialOwn(ctx context.Context, addr string) (net.Conn, error) {
 }
 
 // serveScript keeps the tool container alive by a lock. The member's own variables would confuse our etcd tools.
-const serveScript = `exec 9<"$0" && flock -s 9 && exec env -i PATH="$PATH" GOMAXPROCS=2 "$@" "$0/bin/etcdrill" ` + host.Word + ` "$0"`
+const serveScript = `exec 9<"$0" && flock -s 9 && exec env -i PATH="$PATH:$0/bin" GOMAXPROCS=2 "$@" "$0/bin/etcdrill" ` + host.Word + ` "$0"`
 
 // serve starts etcdrill in the tool container. Its protocol notices a stream that was cut off.
 func (m *member) serve(ctx context.Context) (*host.Process, error) {
@@ -113,7 +113,7 @@ func (m *member) serve(ctx context.Context) (*host.Process, error) {
 	return &host.Process{Stdin: send, Stdout: receive, Stderr: stderr}, nil
 }
 
-// installScript takes the binary from its input.
+// installScript takes the binary from its input. etcdctl reads no password without an stty, though it has no terminal here.
 //
 //	$1 its size  $2 its SHA-256
 const installScript = `mkdir -p ` + binDir + ` && cd ` + binDir + ` || exit
@@ -121,6 +121,7 @@ trap 'rm -f "part$$"' EXIT
 head -c "$1" >"part$$" && [ "$(sha256sum <"part$$")" = "$2  -" ] || { echo "it has arrived with a wrong checksum" >&2; exit 1; }
 chmod 755 "part$$" && mv -f "part$$" etcdrill || exit
 for tool in etcd etcdctl etcdutl; do ln -f etcdrill $tool || exit; done
+echo '#!/bin/sh' >stty && chmod 755 stty || exit
 echo "$2" >sum`
 
 func (m *member) install(ctx context.Context) (lab.Platform, error) {

@@ -101,7 +101,7 @@ func findAsideDir(s *found.Server) string {
 
 // ReadLog implements found.LogReader.
 func (m *member) ReadLog(ctx context.Context, _ lab.Host, _ *found.Server) ([]byte, error) {
-	return m.container.Log(ctx, 2000)
+	return m.readLog(ctx, 2000)
 }
 
 // shortLife is how long a container of a crash loop may run. scriptLimit is how long a start script may take to come to etcd.

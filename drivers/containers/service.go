@@ -46,7 +46,7 @@ func (w watcher) describe(c supervisor.ContainerState, runs bool) (state lab.Ser
 
 func (w watcher) Log(ctx context.Context, n int) ([]byte, error) {
 	const shortLine = 50 // bytes
-	log, err := w.member.container.Log(ctx, n/shortLine+1)
+	log, err := w.member.readLog(ctx, n/shortLine+1)
 	return log[max(0, len(log)-n):], err
 }
 
