@@ -110,7 +110,7 @@ func (r *Record) readPlaces(ctx context.Context, m *lab.Node) (err error) {
 	if err := settings.VerifyWALDir(ctx, m); err != nil {
 		return err
 	}
-	r.DirPath = m.Etcd.DataDir
+	r.AsideDir = m.AsidePath("")
 	if r.HasDir, err = etcd.Exists(ctx, m, m.Etcd.DataDir); err != nil {
 		return err
 	}

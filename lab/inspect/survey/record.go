@@ -47,7 +47,7 @@ type Record struct {
 	Only     string
 	Volatile Volatile `json:",omitzero"`
 
-	DirPath           string `json:"-"` // of its data directory
+	AsideDir          string `json:"-"` // where operations keep its old data
 	HasConfig, HasDir bool   `json:",omitempty"`
 	// Unmovable says why no operation can move its WAL.
 	Unmovable string           `json:",omitempty"`

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
 	"github.com/etcdrill/etcdrill/lab/recovery/plan"
@@ -42,8 +43,19 @@ func checkNewHosts(ctx context.Context, e *lab.Env, was state.Cluster, names []s
 
 func (g *Grow) Steps(e *lab.Env) ([]operation.Step, error) {
 	c := NewStepBuilder(e, g.Decided.Was, g.CatchUp)
+	c.holdWaiting(g.Decided.Join)
 	for _, name := range g.Decided.Join {
 		c.JoinMember(name)
 	}
 	return c.Finish()
+}
+
+// holdWaiting stops the containers that wait for their turn. Once the cluster has grown, their start scripts would delete their
+// data and join by themselves. Their platform gets them back after a rollback.
+func (c *StepBuilder) holdWaiting(joining []string) {
+	for i, name := range joining {
+		if m := c.FindNode(name); i > 0 && m.Etcd.Restriction.CanRejoin {
+			c.AddStep(operation.Step{Name: "stop " + name, Do: func(ctx context.Context, e *lab.Env) error { return etcd.Stop(ctx, e, m) }})
+		}
+	}
 }

@@ -143,7 +143,7 @@ func (p *Planner) checkVacant(was state.Cluster, r *survey.Record) error {
 			return refuseSplit(p.Split) // the cluster that would grow is the one that has left
 		}
 	}
-	p.note(r.Name, "has %s. The new member does not use it: it is kept in %s/before-%s", data, r.DirPath, was.Token)
+	p.note(r.Name, "has %s. The new member does not use it: it is kept in %s/before-%s", data, r.AsideDir, was.Token)
 	return p.Require(survey.Sides)
 }
 
