@@ -1,6 +1,7 @@
 package containers
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -8,7 +9,6 @@ import (
 	"io"
 	"io/fs"
 	"net"
-	"os"
 	"path"
 	"slices"
 	"strconv"
@@ -19,7 +19,6 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/internal/host"
-	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -89,9 +88,10 @@ func (m *member) dialOwn(ctx context.Context, addr string) (net.Conn, error) {
 }
 
 // serveScript keeps the tool container alive by a lock. The member's own variables would confuse our etcd tools.
-const serveScript = `exec 9<"$0" && flock -s 9 && exec env -i PATH="$PATH:$0/bin" GOMAXPROCS=2 "$@" "$0/bin/etcdrill" ` + host.Word + ` "$0"`
+const serveScript = `exec 9<"$0" && flock -s 9 && exec env -i PATH="$PATH:$0/bin" GOMAXPROCS=2 "$@" "$0/bin/etcdrill" ` +
+	host.Word + ` "$0" ` + host.Checked
 
-// serve starts etcdrill in the tool container. Its protocol notices a stream that was cut off.
+// serve starts etcdrill in the tool container.
 func (m *member) serve(ctx context.Context) (*host.Process, error) {
 	// A request with a short limit must not break off the upload, or none would ever succeed.
 	installing, cancel := outliveDeadline(ctx, 10*time.Minute)
@@ -110,15 +110,16 @@ func (m *member) serve(ctx context.Context) (*host.Process, error) {
 		_ = stdout.CloseWithError(err)
 		_ = stdin.Close()
 	}()
-	return &host.Process{Stdin: send, Stdout: receive, Stderr: stderr}, nil
+	return host.Process{Stdin: send, Stdout: receive, Stderr: stderr}.Check(), nil
 }
 
-// installScript takes the binary from its input. etcdctl reads no password without an stty, though it has no terminal here.
+// installScript takes the binary from its input. gzip verifies its length and its checksum.
+// etcdctl reads no password without an stty, though it has no terminal here.
 //
-//	$1 its size  $2 its SHA-256
+//	$1 its compressed size  $2 its SHA-256
 const installScript = `mkdir -p ` + binDir + ` && cd ` + binDir + ` || exit
 trap 'rm -f "part$$"' EXIT
-head -c "$1" >"part$$" && [ "$(sha256sum <"part$$")" = "$2  -" ] || { echo "it has arrived with a wrong checksum" >&2; exit 1; }
+head -c "$1" | gzip -d >"part$$" || exit
 chmod 755 "part$$" && mv -f "part$$" etcdrill || exit
 for tool in etcd etcdctl etcdutl; do ln -f etcdrill $tool || exit; done
 echo '#!/bin/sh' >stty && chmod 755 stty || exit
@@ -137,37 +138,15 @@ func (m *member) install(ctx context.Context) (lab.Platform, error) {
 	if err != nil || strings.TrimSpace(installed) == binary.sum {
 		return platform, err
 	}
-	file, err := os.Open(binary.path)
+	packed, err := binary.pack()
 	if err != nil {
 		return platform, err
 	}
-	defer func() { _ = file.Close() }()
-	argv := []string{"sh", "-c", installScript, "sh", strconv.FormatInt(binary.size, 10), binary.sum}
-	if err := m.container.Exec(ctx, argv, file, &stdout, &stderr); err != nil {
+	argv := []string{"sh", "-c", installScript, "sh", strconv.Itoa(len(packed)), binary.sum}
+	if err := m.container.Exec(ctx, argv, bytes.NewReader(packed), &stdout, &stderr); err != nil {
 		return platform, fmt.Errorf("can't copy etcdrill into the tool container: %w: %s", err, strings.TrimSpace(stderr.String()))
 	}
 	return platform, nil
-}
-
-// binary is etcdrill for one platform.
-type binary struct {
-	path, sum string
-	size      int64
-}
-
-func (s *Site) findBinary(ctx context.Context, platform lab.Platform) (b binary, err error) {
-	s.hashing.Lock()
-	defer s.hashing.Unlock()
-	if b, isKnown := s.binaries[platform]; isKnown {
-		return b, nil
-	}
-	if b.path, err = lifecycle.FindBinaryFor(ctx, s.options.Binary, platform, s.options.Say); err != nil {
-		return b, err
-	}
-	if b.sum, b.size, err = lab.HashFile(b.path); err == nil {
-		s.binaries[platform] = b
-	}
-	return b, err
 }
 
 // onVolume is the host of a member that is being changed. Its directory outlives the tool container.

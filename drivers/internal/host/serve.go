@@ -27,14 +27,19 @@ import (
 const Word = "__host"
 
 // Serve plays a host over standard input and output, until they are closed or
-// the other side is silent; it returns the exit code. Its only argument is the
-// host's directory.
+// the other side is silent; it returns the exit code. Its arguments are the
+// host's directory, and perhaps Checked.
 func Serve(args []string) int {
-	if len(args) != 1 || !filepath.IsAbs(args[0]) {
+	isChecked := len(args) == 2 && args[1] == Checked
+	if len(args) != 1 && !isChecked || !filepath.IsAbs(args[0]) {
 		fmt.Fprintf(os.Stderr, "%s: expected the directory of a host\n", Word)
 		return 2
 	}
-	in, out := closable(os.Stdin, syscall.Stdin), closable(os.Stdout, syscall.Stdout)
+	var in io.ReadCloser = closable(os.Stdin, syscall.Stdin)
+	var out io.WriteCloser = closable(os.Stdout, syscall.Stdout)
+	if isChecked {
+		in, out = check(in, out)
+	}
 	// Commands are to end with this process, so a signal must not kill it at once.
 	// SIGPIPE would come with the first output after the connection broke.
 	ending := make(chan os.Signal, 1)
