@@ -11,7 +11,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -32,12 +31,13 @@ type Options struct {
 
 // Cluster implements supervisor.Platform.
 type Cluster struct {
-	options Options
-	engine  client.APIClient
-	group   group
-	others  []group
-	members []*member
-	missing []missingMember
+	options  Options
+	engine   client.APIClient
+	isPodman bool
+	group    group
+	others   []group
+	members  []*member
+	missing  []missingMember
 
 	pulling  sync.Mutex
 	unusable sync.Map // from a toolSource to why it is of no use
@@ -64,9 +64,11 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 		c.members = append(c.members, &member{cluster: c, name: s.name()})
 	}
 	for _, service := range c.group.listMissingServices() {
-		c.missing = append(c.missing, missingMember{service: service, create: c.group[0].project.command("up", "--no-start", "--no-deps", service)})
+		create := c.group[0].project.command("up", "--no-start", "--no-deps", service)
+		c.missing = append(c.missing, missingMember{service: service, create: create})
 	}
-	return c, nil
+	c.isPodman, err = isPodman(ctx, c.engine)
+	return c, err
 }
 
 // Describe has the same place and services as package docker, so that both find the same backups.
@@ -133,7 +135,7 @@ func (c *Cluster) Close(ctx context.Context) error {
 // docker words a command for a person.
 func (c *Cluster) docker(args ...string) string {
 	program := "docker"
-	if strings.Contains(c.engine.DaemonHost(), "podman") {
+	if c.isPodman {
 		program = "podman"
 	}
 	return lab.Quote(append([]string{program}, args...))

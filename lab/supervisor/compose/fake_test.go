@@ -216,3 +216,7 @@ func (e *fakeEngine) VolumeRemove(_ context.Context, name string, _ client.Volum
 func (*fakeEngine) VolumeList(context.Context, client.VolumeListOptions) (r client.VolumeListResult, _ error) {
 	return r, nil
 }
+
+func (*fakeEngine) ServerVersion(context.Context, client.ServerVersionOptions) (r client.ServerVersionResult, _ error) {
+	return r, nil
+}

@@ -19,17 +19,21 @@ func (m *member) Hold(ctx context.Context) error {
 			return fmt.Errorf("can't keep Docker from restarting %s: %w", m.name, err)
 		}
 	}
-	if _, err := o.engine.ContainerStop(ctx, o.ID, client.ContainerStopOptions{}); err != nil {
-		return err
+	const attempts = 50 // Podman ignores a stop between two runs.
+	for range attempts {
+		_, refusal := o.engine.ContainerStop(ctx, o.ID, client.ContainerStopOptions{})
+		if refusal != nil && !m.cluster.isPodman {
+			return refusal
+		}
+		if o, err = m.read(ctx); err != nil {
+			return err
+		}
+		if refusal == nil && !o.isActive() {
+			m.held.Store(new(o.run()))
+			return nil
+		}
 	}
-	if o, err = m.read(ctx); err != nil {
-		return err
-	}
-	if o.isActive() {
-		return fmt.Errorf("container %s is %s although it was stopped. Stop whatever restarts it", m.name, o.State.Status)
-	}
-	m.held.Store(new(o.run()))
-	return nil
+	return fmt.Errorf("container %s doesn't stay stopped. Stop whatever restarts it", m.name)
 }
 
 func (m *member) Release(ctx context.Context) error {
@@ -53,7 +57,7 @@ func (m *member) Release(ctx context.Context) error {
 	return m.replaceTool(ctx)
 }
 
-// policyMarker names an empty volume that exists while we owe a container the policy "always". Its labels can't be changed.
+// policyMarker names an empty volume that exists while we owe a container the policy "always". A container can't get a new label.
 func (o object) policyMarker() string { return fmt.Sprintf("etcdrill-held-%.12s", o.ID) }
 
 // suspendPolicy keeps a restart of the engine from starting etcd on files that an operation has half moved.

@@ -29,6 +29,9 @@ func (m *member) Name() string { return m.name }
 func (m *member) read(ctx context.Context) (object, error) {
 	held := m.held.Load()
 	o, err := readObject(ctx, m.cluster.engine, m.name)
+	if err == nil && m.cluster.isPodman && held == nil {
+		o, err = o.awaitRestart(ctx)
+	}
 	wasHeldThroughout := held != nil && held == m.held.Load()
 	if err == nil && wasHeldThroughout && o.run() != *held {
 		return o, fmt.Errorf("somebody has started or replaced container %s while etcdrill held it. Run `etcdrill recover` again", m.name)
@@ -90,6 +93,7 @@ func (m *member) newManager() *found.Manager {
 		Start:   []string{m.cluster.docker("logs", "--tail", "50", m.name), m.cluster.docker("start", m.name)},
 		Save:    []string{"etcdrill snapshot save"},
 		Restore: []string{"etcdrill restore FILE"},
+		Rejoin:  []string{"# etcdrill can let it join again if every member has its data and its certificates on volumes"},
 		Renew:   []string{"# renew the certificate with whatever has issued it, and restart the container"},
 		Never:   "recreate the container before checking its mounts",
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/api/types/mount"
@@ -122,5 +123,19 @@ func TestCausesThatOnlyTheEngineKnowsHaveACommand(t *testing.T) {
 		if !strings.Contains(fmt.Sprint(seen.Notes), command) {
 			t.Errorf("want %s: %v, %v", command, seen.Notes, err)
 		}
+	}
+}
+
+func TestARestartLoopOfPodmanIsNoStop(t *testing.T) {
+	c := stopped(newMember("shop", "a", "a"))
+	c.HostConfig.RestartPolicy.Name = container.RestartPolicyAlways
+	c.State.FinishedAt = time.Now().Add(time.Hour).Format(time.RFC3339)
+	between, err := readObject(t.Context(), newEngine(c), c.ID)
+	must(t, err)
+
+	restart(c)
+	stopped(c)
+	if now, err := between.awaitRestart(t.Context()); err != nil || !now.isActive() {
+		t.Errorf("it counts as stopped: %v", err)
 	}
 }

@@ -72,7 +72,10 @@ func (c *Cluster) startTool(ctx context.Context, o object, source toolSource) (*
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Minute) // A container that is half made would stay.
 	defer cancel()
 
-	wanted := newTool(o, source, volumes)
+	if err := c.createVolume(ctx, newToolDir(o)); err != nil {
+		return nil, fmt.Errorf("can't create a volume for etcdrill: %w", err)
+	}
+	wanted := c.newTool(o, source, volumes)
 	t, err := c.runTool(ctx, wanted)
 	hasJoined := wanted.HostConfig.NetworkMode.IsContainer()
 	if err != nil && hasJoined && !o.stillRuns(ctx) {
@@ -132,7 +135,7 @@ func (c *Cluster) pull(ctx context.Context, name string) error {
 const noNetwork = "none"
 
 // newTool is root, so that it can read and correct files with a wrong owner.
-func newTool(o object, source toolSource, imageVolumes map[string]struct{}) client.ContainerCreateOptions {
+func (c *Cluster) newTool(o object, source toolSource, imageVolumes map[string]struct{}) client.ContainerCreateOptions {
 	host := &container.HostConfig{
 		NetworkMode: noNetwork,
 		UsernsMode:  o.HostConfig.UsernsMode,
@@ -155,7 +158,7 @@ func newTool(o object, source toolSource, imageVolumes map[string]struct{}) clie
 		}
 	}
 	if source.usesHost {
-		for _, dir := range listHostToolDirs() {
+		for _, dir := range c.listMountable(listHostToolDirs()) {
 			host.Mounts = append(host.Mounts, mount.Mount{Type: mount.TypeBind, Source: dir, Target: dir, ReadOnly: true})
 		}
 	}
@@ -185,6 +188,14 @@ func newToolDir(o object) mount.Mount {
 		VolumeOptions: &mount.VolumeOptions{NoCopy: true, Labels: map[string]string{toolLabel: o.name()}, DriverConfig: inMemory}}
 }
 
+// createVolume is for Podman, which ignores the options of a mount. The volume may exist.
+func (c *Cluster) createVolume(ctx context.Context, m mount.Mount) error {
+	options := m.VolumeOptions
+	_, err := c.engine.VolumeCreate(ctx, client.VolumeCreateOptions{Name: m.Source, Labels: options.Labels,
+		Driver: options.DriverConfig.Name, DriverOpts: options.DriverConfig.Options})
+	return err
+}
+
 func (c *Cluster) runTool(ctx context.Context, wanted client.ContainerCreateOptions) (*tool, error) {
 	id, err := c.createTool(ctx, wanted)
 	if err != nil {
@@ -197,7 +208,7 @@ func (c *Cluster) runTool(ctx context.Context, wanted client.ContainerCreateOpti
 		return t, nil
 	case err == nil:
 		err = &supervisor.ToolImageError{Image: wanted.Config.Image, Why: cmp.Or(said, "its shell has ended")}
-	case strings.Contains(err.Error(), "/bin"), strings.Contains(err.Error(), "/lib64"):
+	case strings.Contains(err.Error(), toolShell), slices.ContainsFunc(listHostToolDirs(), isNamedIn(err)):
 		err = &supervisor.ToolImageError{Image: wanted.Config.Image, Why: "it can't run " + toolShell}
 	}
 	return nil, errors.Join(err, c.removeTool(ctx, t))
@@ -210,15 +221,20 @@ func (c *Cluster) createTool(ctx context.Context, wanted client.ContainerCreateO
 		if err == nil {
 			return made.ID, nil
 		}
-		words := strings.FieldsFunc(err.Error(), func(r rune) bool { return strings.ContainsRune(" :\"\n", r) })
 		at := slices.IndexFunc(wanted.HostConfig.Mounts, func(m mount.Mount) bool {
-			return slices.Contains(listHostToolDirs(), m.Target) && slices.Contains(words, m.Source)
+			return slices.Contains(listHostToolDirs(), m.Target) && isNamedIn(err)(m.Source)
 		})
 		if at < 0 {
 			return "", err
 		}
 		wanted.HostConfig.Mounts = slices.Delete(wanted.HostConfig.Mounts, at, at+1)
 	}
+}
+
+// isNamedIn returns a test for the paths in a message of the engine, which has no error codes for them.
+func isNamedIn(err error) func(path string) bool {
+	words := strings.FieldsFunc(err.Error(), func(r rune) bool { return strings.ContainsRune(" :\"`\n", r) })
+	return func(path string) bool { return slices.Contains(words, path) }
 }
 
 // start returns the first line that the container prints.

@@ -43,10 +43,9 @@ func (m *member) explainOOMKill(o object) found.Note {
 func (m *member) explainNoVolume(dir string) found.Note {
 	return found.Note{
 		What: dir + " is on no volume, so etcdrill can't reach its data, and recreating the container deletes it",
-		Fix: []string{"# copy the data out of the stopped container:",
-			m.cluster.docker("stop", m.name),
+		Fix: []string{"# if it can't start, keep its files:",
 			m.cluster.docker("cp", m.name+":"+dir, m.name+"-data"),
-			"# mount that copy at " + dir + ", and recreate only this container. Do the same for each member without a volume, " +
-				"one at a time. Then run etcdrill again"},
+			"# stop the clients, and save a snapshot of a member that still runs. Without one, make it from those files with etcdrill salvage",
+			"# only then give every member a volume at " + dir + ", recreate the containers, and restore that snapshot"},
 	}
 }

@@ -143,7 +143,8 @@ func (m *member) Exec(ctx context.Context, argv []string, stdin io.Reader, stdou
 		return err
 	}
 	engine := m.cluster.engine
-	exec, err := engine.ExecCreate(ctx, id, client.ExecCreateOptions{Cmd: argv, AttachStdin: stdin != nil, AttachStdout: true, AttachStderr: true})
+	command := client.ExecCreateOptions{Cmd: argv, AttachStdin: stdin != nil, AttachStdout: true, AttachStderr: true}
+	exec, err := engine.ExecCreate(ctx, id, command)
 	if err != nil {
 		return err
 	}
