@@ -196,6 +196,7 @@ func (m *member) releaseIfSafe(ctx context.Context, node *lab.Node) error {
 	}
 	err = lab.Failf("%s stays stopped, because it has no data and could found an empty cluster", m.Name())
 	if id.HasData() {
+		m.site.options.Say("releasing " + m.Name() + ", which etcdrill still held")
 		err = (&service{watcher: watcher{m}, node: node}).release(ctx)
 	}
 	if lab.VerdictOf(err) == lab.Fail {

@@ -196,7 +196,9 @@ func (d *Driver) removeKeys(ctx context.Context) error {
 func (*Driver) Open(context.Context, string) (*lab.Cluster, error) { return nil, fs.ErrNotExist }
 
 // Keep implements lab.Driver.
-func (*Driver) Keep(context.Context, string) error { return errors.New("there is none, and the cluster stays anyway") }
+func (*Driver) Keep(context.Context, string) error {
+	return errors.New("there is none, and the cluster stays anyway")
+}
 
 // ListLabs implements lab.Driver.
 func (*Driver) ListLabs(context.Context) ([]lab.FoundLab, error) { return nil, nil }

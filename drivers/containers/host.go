@@ -18,6 +18,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/time/rate"
+
 	"github.com/etcdrill/etcdrill/drivers/internal/host"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
@@ -37,6 +39,11 @@ type member struct {
 	mu   sync.Mutex
 	last reading
 
+	// unreachable says why the last look has found no way to a tool container. Each further attempt would wait for minutes.
+	unreachable atomic.Pointer[string]
+	// refusals slows down clients that redial within milliseconds, because each attempt passes through the platform's API.
+	refusals *rate.Limiter
+
 	startedWith atomic.Pointer[datadir.Identity] // while it is being started
 }
 
@@ -49,7 +56,7 @@ type reading struct {
 const binDir = supervisor.ToolDir + "/bin"
 
 func newMember(site *Site, c supervisor.Container) *member {
-	m := &member{site: site, container: c}
+	m := &member{site: site, container: c, refusals: rate.NewLimiter(5, 10)}
 	m.Host = host.New(host.Options{Name: c.Name(), Dir: supervisor.ToolDir, Start: m.serve})
 	return m
 }
@@ -62,8 +69,16 @@ func (m *member) known() *reading {
 
 func (m *member) Addr() string { return m.known().Address }
 
-// Dial reaches the member's own ports without DNS, which may not know a member that isn't ready.
 func (m *member) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	conn, err := m.dial(ctx, addr)
+	if err != nil {
+		_ = m.refusals.Wait(ctx)
+	}
+	return conn, err
+}
+
+// dial reaches the member's own ports without DNS, which may not know a member that isn't ready.
+func (m *member) dial(ctx context.Context, addr string) (net.Conn, error) {
 	known := m.known()
 	start := known.server.Settings
 	for key, listening := range map[string][]string{"advertise-client-urls": start.ClientURLs, "initial-advertise-peer-urls": start.PeerURLs} {
@@ -93,6 +108,9 @@ const serveScript = `exec 9<"$0" && flock -s 9 && exec env -i PATH="$PATH:$0/bin
 
 // serve starts etcdrill in the tool container.
 func (m *member) serve(ctx context.Context) (*host.Process, error) {
+	if why := m.unreachable.Load(); why != nil {
+		return nil, errors.New(*why)
+	}
 	// A request with a short limit must not break off the upload, or none would ever succeed.
 	installing, cancel := outliveDeadline(ctx, 10*time.Minute)
 	defer cancel()

@@ -25,7 +25,11 @@ func (m *member) ReadHost(ctx context.Context) found.Host {
 
 // read also has its error as the problem of the host.
 func (m *member) read(ctx context.Context) (found.Host, error) {
+	m.unreachable.Store(nil)
 	inspection, err := m.container.Inspect(ctx)
+	if inspection.Problem != "" {
+		m.unreachable.Store(&inspection.Problem)
+	}
 	seen := found.Host{Name: m.Name(), NodeName: m.Name(), Addresses: []string{inspection.Address}, Problem: inspection.Problem,
 		Notes: inspection.Notes}
 	if err == nil && seen.Problem == "" {
@@ -53,6 +57,7 @@ func (m *member) readSettings(ctx context.Context, inspection supervisor.Inspect
 	s.Supervision.Supervisor = m.site.location.Supervisor
 	s.Supervision.Service = m.Name()
 	s.Supervision.Immutable = true
+	s.Supervision.NoShell = true
 	s.Supervision.OwnAddresses = true
 	s.Supervision.Restriction = lab.Restriction{NoReconfigure: true, CanRejoin: true,
 		Why: "its settings and the number of members belong to " + s.Supervision.Definition + ", which etcdrill doesn't edit"}

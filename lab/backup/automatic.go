@@ -62,5 +62,16 @@ func SaveAutomatic(ctx context.Context, e *lab.Env, before string) (name string,
 	return (&Save{Label: automatic + before, NoBoot: true, before: before}).Do(ctx, e)
 }
 
+// SaveMemberBefore saves a snapshot of what one member has, whatever the others serve.
+func SaveMemberBefore(ctx context.Context, e *lab.Env, member, op string) error {
+	alone := *e
+	alone.Cluster = e.Only(func(m *lab.Node) bool { return m.Name == member })
+	save := SaveSnapshot{Member: member, Survivor: true, NoBoot: true, Label: automatic + op, before: op}
+	if _, _, err := save.Do(ctx, &alone); err != nil {
+		return fmt.Errorf("can't save the data of %s before %s: %w. `no-backup` continues without that", member, op, err)
+	}
+	return nil
+}
+
 // CanSaveBefore is false for the operation that repairs members with different data, of which no snapshot is taken.
 func CanSaveBefore(op string) bool { return op != "repair" }

@@ -118,7 +118,7 @@ func (c *Change) Apply(ctx context.Context, permit gate.Permit) error {
 	}
 	r.Numbering = r.Numbering.complete(c.Name, len(c.steps))
 	if c.hasBackupStep() {
-		r.Numbering.announce(r.e, fmt.Sprint(r.Numbering.Before), BackupStep)
+		r.Numbering.Announce(r.e, fmt.Sprint(r.Numbering.Before), BackupStep)
 	}
 	if c.BacksUpFirst() {
 		if err := c.Backup(ctx, r.e); err != nil {

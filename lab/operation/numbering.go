@@ -52,7 +52,8 @@ func (n Numbering) of(index int) string {
 	return fmt.Sprint(n.Before + index + 1)
 }
 
-func (n Numbering) announce(e *lab.Env, number, title string) {
+// Announce says that a step begins.
+func (n Numbering) Announce(e *lab.Env, number, title string) {
 	e.Note("", "%s, step %s of %d: %s", n.Name, number, n.Total, title)
 }
 

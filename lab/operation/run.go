@@ -190,7 +190,7 @@ func (r *runner) doSteps(ctx context.Context) error {
 		if err := r.j.write(Record{Mark: markBegin, Step: s.Name}); err != nil {
 			return err
 		}
-		r.Numbering.announce(r.e, r.Numbering.of(i), s.Title())
+		r.Numbering.Announce(r.e, r.Numbering.of(i), s.Title())
 		if err := r.doStep(ctx, s); err != nil {
 			err = fmt.Errorf("step %s of %d, %s: %w", r.Numbering.of(i), r.Numbering.Total, s.Title(), err)
 			if ctx.Err() != nil {

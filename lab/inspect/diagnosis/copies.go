@@ -125,6 +125,12 @@ func (c *cluster) explainNewer(x stored) Finding {
 }
 
 func adviseSave(best stored) []string {
+	switch hasShell := !best.on.Supervision.NoShell; {
+	case !hasShell && best.InUse:
+		return append([]string{"# to save the first one now:"}, best.on.Fill(best.on.Manager.Save)...)
+	case !hasShell:
+		return nil
+	}
 	lead := "# to save the first one now, on " + best.on.host.Name + ", in a directory on another disk:"
 	if best.InUse && best.on.Answer.Serves() {
 		return append([]string{lead}, best.on.Fill(best.on.Manager.Save)...)

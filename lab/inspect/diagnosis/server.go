@@ -126,6 +126,9 @@ func (c *cluster) adviseSearch(s server) []string {
 	}
 	fix := []string{"# find its data before you start it: is the disk mounted? Was another directory used before?",
 		lab.Quote([]string{"findmnt", "--target", s.DataDir}), "# an etcd without data could bootstrap an empty cluster"}
+	if s.Supervision.NoShell {
+		fix = []string{"# has it got a new volume? If the old one still exists, give it that again"}
+	}
 	if c.serves {
 		return slices.Concat(fix, []string{"# let it join again only if its data is lost"}, s.adviseRebuild(true))
 	}

@@ -57,6 +57,8 @@ type Supervision struct {
 	Immutable bool `json:",omitempty"`
 	// HiddenSettings says that its next start may have settings that can't be seen from outside.
 	HiddenSettings bool `json:",omitempty"`
+	// NoShell says that people can't log in to its host, so the commands of its manager run on their own machine.
+	NoShell bool `json:",omitempty"`
 	// OwnAddresses says that it may have addresses, names and routes that its host lacks.
 	OwnAddresses bool `json:",omitempty"`
 

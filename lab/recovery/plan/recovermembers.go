@@ -124,9 +124,23 @@ func (r *recovery) keepEachSide() (options []Option, err error) {
 		if err != nil && !isUseless {
 			return nil, err // the other sides alone would be no fair choice
 		}
-		options = append(options, ofSide...)
+		for _, o := range ofSide {
+			o.Caveats = append(o.Caveats, warnOfLargerSides(split, way)...)
+			options = append(options, o)
+		}
 	}
 	return options, nil
+}
+
+// warnOfLargerSides is for a majority that has started empty: it comes first, and looks like the safe choice.
+func warnOfLargerSides(split survey.Split, way Way) (warnings []string) {
+	kept := split.Sides[split.SideOf(way.Keep[0])]
+	for _, other := range split.Sides {
+		if kept.Keys >= 0 && other.Keys > 2*kept.Keys {
+			warnings = append(warnings, fmt.Sprintf("This keeps only %s, and sets %d aside.", lab.Counted(int(kept.Keys), "key"), other.Keys))
+		}
+	}
+	return warnings
 }
 
 func (r *recovery) keepSide(way Way) ([]Option, error) {

@@ -8,9 +8,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
@@ -31,7 +33,7 @@ type KeepSide struct {
 	side      plan.Side
 	isolate   Isolate
 	steps     []string
-	isolating int // how many of the steps are those of isolate
+	isolating int // how many of the steps are done once the side is isolated
 }
 
 // ListSteps returns the titles of the steps of the last plan, as its progress will count them.
@@ -69,6 +71,9 @@ func (k *KeepSide) Plan(ctx context.Context, e *lab.Env) (offered gate.Plan, err
 	offered, err = isolating.Plan(ctx, e)
 	offered.Source = k.Keep
 	k.steps = isolating.ListSteps()
+	if k.savesFirst(e) {
+		k.steps = slices.Insert(k.steps, 0, "save the data of "+k.Keep[0]+" on this machine")
+	}
 	k.isolating = len(k.steps)
 	if k.Backup(k.Operation()) != nil {
 		k.steps = append(k.steps, operation.BackupStep)
@@ -79,9 +84,21 @@ func (k *KeepSide) Plan(ctx context.Context, e *lab.Env) (offered gate.Plan, err
 	return offered, err
 }
 
+// savesFirst tells that the side can't wait for the backup, because a start script may delete its data once it has stopped.
+func (k *KeepSide) savesFirst(e *lab.Env) bool {
+	return e.Spec.Target().IsConfined && k.side.Rebuild && k.Backup(k.Operation()) != nil
+}
+
 // Apply isolates the side and lets the others rejoin. If that is refused, the members run as before.
 func (k *KeepSide) Apply(ctx context.Context, permit gate.Permit) error {
 	first := operation.Options{Numbering: operation.Numbering{Name: k.Operation(), Total: len(k.steps)}}
+	if e := permit.Env(); k.savesFirst(e) {
+		first.Numbering.Before = 1
+		first.Numbering.Announce(e, "1", k.steps[0])
+		if err := backup.SaveMemberBefore(ctx, e, k.Keep[0], k.Operation()); err != nil {
+			return &operation.RefusedError{Cause: err}
+		}
+	}
 	if err := operation.RunPart(ctx, permit, IsolatePart, &k.isolate, first); err != nil {
 		return err
 	}

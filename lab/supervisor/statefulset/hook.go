@@ -60,8 +60,9 @@ func (p *pod) avoidHook(ctx context.Context, object *core.Pod) error {
 	return err
 }
 
+// endEtcdScript leaves the etcds of other containers alone, which it sees with hostPID.
 const endEtcdScript = `for p in /proc/[0-9]*; do
-	if read -r name <"$p/comm" && [ "$name" = etcd ]; then kill "${p#/proc/}"; fi
+	if read -r name <"$p/comm" && [ "$name" = etcd ] && [ "$p/ns/mnt" -ef /proc/self/ns/mnt ]; then kill "${p#/proc/}"; fi
 done 2>/dev/null; sleep 1`
 
 // staysDown tells that the kubelet won't start the container before a hold has reached it.

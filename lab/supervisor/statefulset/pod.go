@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/time/rate"
 	core "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
@@ -22,6 +23,8 @@ import (
 type pod struct {
 	set  *Set
 	name string
+	// polls keeps those who wait for a state from flooding the API.
+	polls *rate.Limiter
 
 	held atomic.Pointer[types.UID] // the Pod that this process has held
 	// changing is locked while the Pod gets a tool container or is replaced.
@@ -106,6 +109,7 @@ func hasCondition(object *core.Pod, kind core.PodConditionType, status core.Cond
 }
 
 func (p *pod) State(ctx context.Context) (supervisor.ContainerState, error) {
+	_ = p.polls.Wait(ctx) // If the time is short, it asks at once.
 	if err := p.set.checkUnchanged(ctx); err != nil {
 		return supervisor.ContainerState{}, err
 	}

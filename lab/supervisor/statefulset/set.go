@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 
+	"golang.org/x/time/rate"
 	apps "k8s.io/api/apps/v1"
 	core "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -70,7 +71,7 @@ func Open(ctx context.Context, o Options) (*Set, error) {
 	}
 
 	for _, name := range listPodNames(object) {
-		s.pods = append(s.pods, &pod{set: s, name: name})
+		s.pods = append(s.pods, &pod{set: s, name: name, polls: rate.NewLimiter(3, 10)})
 	}
 	if len(s.pods) == 0 {
 		return nil, lab.Failf("%s has no replicas, so its volumes are out of reach. Copy them before you scale it up, "+
