@@ -97,6 +97,8 @@ func (r *BackupRestore) Decide(ctx context.Context, e *lab.Env) error {
 	case len(hosts) > 0:
 	case isEmpty(e):
 		hosts = e.Names()[:len(e.Nodes)]
+	case len(e.Nodes) == 1 && slices.Equal(then.Members(backup.Voter), []string{"localhost"}): // It may go by its container now.
+		hosts = e.Names()[:1]
 	default:
 		hosts = then.Members(backup.Voter)
 	}
