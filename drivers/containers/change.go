@@ -8,8 +8,10 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 
 	"github.com/etcdrill/etcdrill/drivers/existing/statedir"
+	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/drivers/linux"
 	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
@@ -167,25 +169,47 @@ func (s *Site) close(ctx context.Context) error {
 		return err
 	}
 	s.seen = nil
-	if err := lab.Each(s.listRead(), func(_ int, m *member) error { return m.giveBack(ctx) }); err != nil {
+	keepsHolds, err := s.hasFinishedAPart()
+	if err != nil {
+		return err
+	}
+	err = lab.Each(s.listRead(), func(_ int, m *member) error {
+		if !keepsHolds {
+			if err := m.giveBack(ctx); err != nil {
+				return fmt.Errorf("%s: %w", m.Name(), err)
+			}
+		}
+		_, err := m.Run(ctx, lab.Cmd{Argv: []string{"rm", "-rf", "--", m.workDir()}})
+		return err
+	})
+	if err != nil {
 		return err
 	}
 	return os.RemoveAll(s.changeDir())
 }
 
-// giveBack releases a member that we still hold, as after a rollback, and removes its host's directory.
-func (m *member) giveBack(ctx context.Context) error {
-	node := m.known().server.Node(m)
-	isOurs, err := etcd.Exists(ctx, node, path.Join(m.workDir(), heldFile))
-	if isOurs {
-		node.Host = onVolume{member: m, dir: m.workDir()}
-		err = m.releaseIfSafe(ctx, node)
+// hasFinishedAPart tells that an operation of this change has run to its end. What that has stopped, such as the sides of a split
+// brain, only starts again with a new plan.
+func (s *Site) hasFinishedAPart() (bool, error) {
+	record, err := lifecycle.ReadRecord(s.changeDir())
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %w", m.Name(), err)
+		return false, err
 	}
-	_, err = m.Run(ctx, lab.Cmd{Argv: []string{"rm", "-rf", "--", m.workDir()}})
-	return err
+	all, err := operation.List(s.Bare())
+	return slices.ContainsFunc(all, func(op operation.State) bool { return !op.Back && op.Began.After(record.Created) }), err
+}
+
+// giveBack releases a member that we still hold, as after a rollback.
+func (m *member) giveBack(ctx context.Context) error {
+	node := m.known().server.Node(m)
+	if isOurs, err := etcd.Exists(ctx, node, path.Join(m.workDir(), heldFile)); !isOurs {
+		return err
+	}
+	node.Host = onVolume{member: m, dir: m.workDir()}
+	return m.releaseIfSafe(ctx, node)
 }
 
 // releaseIfSafe leaves a member held whose start could do harm. The next diagnosis finds it.

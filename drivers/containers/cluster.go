@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/drivers/linux"
@@ -43,6 +44,7 @@ func (s *Site) adopt(ctx context.Context, dir string) (*lab.Cluster, error) {
 		return nil, err
 	}
 	record.Record = lifecycle.Record{ID: filepath.Base(s.dir), Driver: s.location.Supervisor, Owner: lifecycle.Owner{Life: self}, Dir: dir}
+	record.Created = time.Now()
 	drill.Defaults(&record.Spec)
 	record.Spec.Slower = 2 // All traffic goes through the platform's API.
 	record.Spec.Adopt = s.newAccess()
