@@ -103,7 +103,9 @@ func (m *member) dialOwn(ctx context.Context, addr string) (net.Conn, error) {
 }
 
 // serveScript keeps the tool container alive by a lock. The member's own variables would confuse our etcd tools.
-const serveScript = `exec 9<"$0" && flock -s 9 && exec env -i PATH="$PATH:$0/bin" GOMAXPROCS=2 "$@" "$0/bin/etcdrill" ` +
+// Our processes may share its memory limit, so they collect garbage early, and offer themselves to the OOM killer.
+const serveScript = `{ echo 1000 >/proc/self/oom_score_adj; } 2>/dev/null
+exec 9<"$0" && flock -s 9 && exec env -i PATH="$PATH:$0/bin" GOMAXPROCS=2 GOGC=50 "$@" "$0/bin/etcdrill" ` +
 	host.Word + ` "$0" ` + host.Checked
 
 // serve starts etcdrill in the tool container.

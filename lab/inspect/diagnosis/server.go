@@ -87,8 +87,11 @@ func (c *cluster) explainStopped(s server, name string) Finding {
 		what := fmt.Sprintf("%s, and has %s that the cluster never had. Don't start it: it would lose them", stopped, s.Only)
 		return s.newFinding(Now, what, s.adviseRecover()...).with(Rebuild)
 	case hasList && !isListed:
-		fix := append([]string{"# if that was meant, disable its unit or remove its manifest. If not, it must join again"},
-			s.adviseRebuild(true)...)
+		retire := "disable its unit or remove its manifest"
+		if s.Supervision.NoShell {
+			retire = "remove it from " + s.Supervision.Definition
+		}
+		fix := append([]string{"# if that was meant, " + retire + ". If not, it must join again"}, s.adviseRebuild(true)...)
 		return s.newFinding(Now, stopped+", and its member was removed from the cluster"+log, fix...).with(Join)
 	case s.Data == survey.Missing && s.Cause.Kind == cause.PeerCertificate: // a new member would be refused too
 		return s.newFinding(Now, because, hostFix...)

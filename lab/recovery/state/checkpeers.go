@@ -28,6 +28,8 @@ func (s Cluster) CheckPeers(ctx context.Context, e *lab.Env, join []string) erro
 	if err != nil {
 		return err
 	}
+	// A stopped container may have no network. It joins with the address that it had before, and as a learner.
+	hosts = slices.DeleteFunc(hosts, func(m *lab.Node) bool { return m.Etcd.Restriction.CanRejoin })
 	_, l, err := survey.ReadMembership(ctx, e)
 	if err != nil {
 		return err

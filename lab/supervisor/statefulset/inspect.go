@@ -29,6 +29,10 @@ func (p *pod) Inspect(ctx context.Context) (supervisor.Inspection, error) {
 		return unreachable(p.set.explainSilentNode(object)), nil
 	case !canEnter(object):
 		return unreachable(p.explainPending(object, p.listEvents(ctx, object))), nil
+	case lacksMemory(object):
+		tight := unreachable(explainTightMemory())
+		tight.Notes = append(p.explainEnds(ctx, object), tight.Notes...)
+		return tight, nil
 	}
 
 	env, err := p.readEnv(ctx)

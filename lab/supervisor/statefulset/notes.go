@@ -1,6 +1,7 @@
 package statefulset
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -133,4 +134,22 @@ func (p *pod) explainProbe(object *core.Pod, events []core.Event, lastRun string
 		note.Blocks = true
 	}
 	return []found.Note{note}
+}
+
+// leastMemory is what a small etcd and our processes need together. Ephemeral containers count against the limit of their Pod.
+const leastMemory = 96 << 20
+
+// lacksMemory is false for a Pod without a limit. It has one only if all its containers do.
+func lacksMemory(object *core.Pod) bool {
+	var sum int64
+	for _, c := range object.Spec.Containers {
+		sum += cmp.Or(c.Resources.Limits.Memory().Value(), leastMemory)
+	}
+	return sum < leastMemory
+}
+
+func explainTightMemory() found.Note {
+	return found.Note{Blocks: true,
+		What: fmt.Sprintf("its volume was not read, because with a memory limit below %dMi that could use up what etcd needs", leastMemory>>20),
+		Fix:  []string{"etcdrill status", "etcdrill snapshot save --survivor", "# then raise resources.limits.memory in the chart's values"}}
 }

@@ -10,6 +10,7 @@ import (
 
 	apps "k8s.io/api/apps/v1"
 	core "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/etcdrill/etcdrill/lab/exit"
@@ -139,5 +140,15 @@ func TestDataInASubPathIsFoundInTheToolContainer(t *testing.T) {
 	mounts := newTool(etcd, "tool", "image").VolumeMounts
 	if got := s.HostPath("/var/lib/etcd/member"); got != mounts[0].MountPath+"/etcd-1/member" || mounts[0].SubPathExpr != "" {
 		t.Errorf("%s, with %+v", got, mounts)
+	}
+}
+
+func TestAPodWithoutRoomGetsNoToolContainer(t *testing.T) {
+	f := newFakeCluster()
+	f.pod.Status.PodIP = "192.0.2.1"
+	f.pod.Spec.Containers[0].Resources.Limits = core.ResourceList{core.ResourceMemory: resource.MustParse("53Mi")}
+	seen, err := f.mustOpen(t).pods[0].Inspect(t.Context())
+	if err != nil || !strings.Contains(seen.Problem, "memory limit below 96Mi") {
+		t.Errorf("%q: %v", seen.Problem, err)
 	}
 }
