@@ -100,10 +100,21 @@ func (s *Site) readMembers(ctx context.Context) error {
 	defer cancel()
 	s.seen = make([]found.Host, len(s.members))
 	s.surveyed = false
-	return lab.Each(s.members, func(i int, m *member) (err error) {
-		s.seen[i], err = m.read(ctx)
+	origins := make([]origin, len(s.members))
+	err := lab.Each(s.members, func(i int, m *member) (err error) {
+		if s.seen[i], err = m.read(ctx); s.seen[i].Problem != "" {
+			return err
+		}
+		if origins[i], err = m.readOrigin(ctx); err != nil {
+			s.seen[i].Problem = err.Error()
+			s.seen[i].Servers = nil
+		}
 		return err
 	})
+	for i, own := range origins {
+		s.seen[i].Notes = append(s.seen[i].Notes, explainRefounding(own, origins, time.Now())...)
+	}
+	return err
 }
 
 // listRead lists the members whose data directories are known.

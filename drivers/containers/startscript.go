@@ -58,14 +58,15 @@ func (m *member) explainMarkers(ctx context.Context, s *found.Server) ([]found.N
 	return []found.Note{{What: what + ", which makes its start script fail", Fix: fix}}, nil
 }
 
-// markersScript makes the marker files fit the data.
+// markersScript makes the marker files fit the data. It always leaves new_member_envs.old, see originScript.
 //
 //	$1 data directory  $2 member ID  $3 where old files are kept  $4 not empty if the image needs the ID
 const markersScript = `log=${1%/*}/member_removal.log id=$1/` + memberIDFile + `
 [ ! -f "$log" ] || move "$log" "$log.old" || exit
+[ ! -e "$1/new_member_envs" ] || move "$1/new_member_envs" "$3/new_member_envs.old" || exit
+[ "$1" = "$3" ] || : >>"$3/new_member_envs.old"
 [ -e "$id" ] || [ -n "$4" ] || exit 0
 [ "$(cat "$id" 2>/dev/null)" != "$2" ] || exit 0
-[ ! -e "$1/new_member_envs" ] || move "$1/new_member_envs" "$3/new_member_envs.old" || exit
 echo "$2" >"$id" && flush "$id"`
 
 // prepareStart keeps the start script of a held member from failing on its data, and from deleting it.

@@ -51,6 +51,9 @@ func explainNotes(h *found.Host) (out []Finding) {
 	for _, note := range h.Notes {
 		f := newFinding(Now, h.Name, note.What, slices.Clone(note.Fix), memberDown)
 		switch {
+		case note.LostData:
+			f.rank = splitBrain
+			f = f.with(Restore)
 		case works:
 			f.Urgency = Soon
 		case note.Blocks:

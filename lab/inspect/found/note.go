@@ -7,4 +7,6 @@ type Note struct {
 	Fix []string
 	// Blocks says that the member can't work until a person has done that, whatever data it gets.
 	Blocks bool `json:",omitempty"`
+	// LostData says that the cluster lacks its earlier data, however well it works.
+	LostData bool `json:",omitempty"`
 }

@@ -46,9 +46,19 @@ func (p *pod) Inspect(ctx context.Context) (supervisor.Inspection, error) {
 		Command:        newCommand(p.set.etcdOf(object), env),
 		StartLog:       string(startLog),
 		Supervision:    found.Supervision{Title: "Pod " + p.name, Definition: "StatefulSet " + p.set.fullName(), Retries: true},
+		VolumeCreated:  p.readClaimTime(ctx),
 		Manager:        p.newManager(),
 		ReleaseCommand: p.set.kubectl("set", "image", "pod/"+p.name, p.set.container+"="+p.imageOf(object)),
 	}, nil
+}
+
+// readClaimTime returns when the Pod's first claim was created, if the user may read that.
+func (p *pod) readClaimTime(ctx context.Context) time.Time {
+	var claim core.PersistentVolumeClaim
+	if templates := p.set.object.Spec.VolumeClaimTemplates; len(templates) > 0 {
+		_ = p.set.api.Get(ctx, p.set.corePath("persistentvolumeclaims")+"/"+templates[0].Name+"-"+p.name, &claim)
+	}
+	return claim.CreationTimestamp.Time
 }
 
 func unreachable(why found.Note) supervisor.Inspection {
