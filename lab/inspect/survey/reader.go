@@ -51,7 +51,7 @@ func newReader(e *lab.Env, look []lab.Status) *Reader {
 	s := &Cluster{supplied: map[need]bool{}, WantsAll: e.Spec.IsDirect()}
 	for _, m := range e.Nodes {
 		status, _ := lab.FindStatus(look, m.Name)
-		r := &Record{Name: m.Name, MemberName: m.MemberName(), PID: SomePID, Wanted: true}
+		r := &Record{Name: m.Name, MemberName: m.MemberName(), PID: SomePID, Wanted: true, Unfenceable: m.Etcd.Restriction.CanRejoin}
 		r.PeerURLs = []string{m.Etcd.PeerURL, settings.OuterPeerURL(m)}
 		r.SetStatus(m.Etcd.LocalURL, status)
 		s.Records = append(s.Records, r)

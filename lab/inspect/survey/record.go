@@ -20,6 +20,8 @@ type Record struct {
 	PID int // 0 if it does not run; see also SomePID
 	// Wanted says that it should run. An old unit that is disabled is there, but it is not wanted.
 	Wanted bool
+	// Unfenceable says that its supervisor starts it whether or not it is a member. So it must be one of any new cluster.
+	Unfenceable bool `json:",omitempty"`
 	// Starting says that its supervisor is active, although no process of etcd was found. Restarting says why: etcd has
 	// ended, and will be started again.
 	Starting, Restarting bool

@@ -109,6 +109,8 @@ func (p *Planner) ChooseTargets(hosts []string, listed []etcd.Listed) (nodes []s
 		switch {
 		case len(hosts) > 0:
 			node.Target = slices.Contains(hosts, r.Name)
+		case r.Unfenceable:
+			node.Target = true
 		case !isSetUp(r), p.isRemoved(r):
 		case isLearner(r, listed):
 			p.note(r.Name, "is a learner, but restored members always vote, so it is fenced. Add it back after the restore")
