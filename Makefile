@@ -131,8 +131,10 @@ test-hunt: build ## a hunt in Pods, with the container image, and the nightly Cr
 # Its node image has the programs of Kubernetes and is made of node-image.
 KIND := $(CURDIR)/bin/kind
 HAND := $(CURDIR)/bin/kubeadm
-test-kind: node-image kube-programs ## clusters that others made, by kind and by kubeadm; needs a container engine; ALL=1: also drills on them, and an external etcd
-	fixtures/kind/make $(KIND) "$${XDG_CACHE_HOME:-$$HOME/.cache}/etcdrill-kube/v1.37.0" bin/etcdrill
+kind-image: node-image kube-programs
+	fixtures/kind/make $(KIND) "$(KUBE)/v1.37.0" bin/etcdrill
+
+test-kind: kind-image ## clusters that others made, by kind and by kubeadm; needs a container engine; ALL=1: also drills on them, and an external etcd
 	export PATH="$(KIND):$$PATH" ETCDRILL_KIND_CONFIG=$(KIND)/config.yaml ETCDRILL_MUST=kind $(BINARY); \
 	$(call tests,needs=kind,-timeout 30m -p 1)
 	fixtures/kind/cluster down $(HAND)
@@ -175,7 +177,7 @@ test-zoo: node-image ## clusters as kubeadm and k3s set them up: what doctor say
 
 # `go doc ./cmd/incidents`. With SEEDS, the same command continues an interrupted round.
 test-incidents: node-image etcd-releases ## recover on three generated incidents; SEEDS=3001-3054 chooses others
-	$(if $(SEEDS),$(MAKE) kube-programs && fixtures/kind/make $(KIND) "$(KUBE)/v1.37.0" bin/etcdrill,rm -rf bin/incidents)
+	$(if $(SEEDS),$(MAKE) kind-image,rm -rf bin/incidents)
 	$(GO) run ./cmd/incidents -seeds $(or $(SEEDS),10$(comma)130$(comma)1021)
 
 test-oracle: node-image etcd-releases ## bugs in a copy of etcdrill, each of which those incidents must catch
@@ -211,8 +213,10 @@ test-s3: build ## snapshots in an object store, and the alerts of restore tests;
 	ETCDRILL_MUST=s3 ETCDRILL_S3=$(CURDIR)/bin/versitygw $(BINARY) $(call tests,needs=s3,-timeout 5m -p 1)
 	ETCDRILL_MUST=promtool $(call tests,needs=promtool,-count 1 -timeout 5m)
 
-bench: build ## the benchmark tables; BENCH=docker,ssh chooses among local, large, rehearse, salvage, docker and ssh
-	$(GO) run ./cmd/bench -only "$(BENCH)"
+# LAB is the directory of a node of fixtures/statefulset/cluster that is up already.
+bench: build ## the benchmark tables; BENCH=docker,ssh chooses among local, large, rehearse, salvage, docker, ssh and statefulset
+	$(if $(findstring statefulset,$(BENCH)),$(if $(LAB),,$(MAKE) kind-image etcd-releases))
+	$(GO) run ./cmd/bench -only "$(BENCH)" -lab "$(LAB)"
 	$(if $(BENCH),,$(GO) test ./lab/judge -run '^$$' -bench . -benchtime 1x -timeout 60m)
 
 # As many machines as the largest drill has members and spares. Runs in bin/matrix count, such as those of

@@ -133,19 +133,40 @@ func runQuietly(cmd *exec.Cmd) error {
 	return nil
 }
 
-// timeConfirmed gets the code of the plan, and then times the whole command, with its diagnosis.
-func (s *stockSite) timeConfirmed(ctx context.Context, args ...string) (float64, error) {
-	plan, _ := s.etcdrill(ctx, args...).CombinedOutput()
+// readConsent returns the flags that confirm the plan of a command.
+func readConsent(cmd *exec.Cmd) (string, error) {
+	plan, _ := cmd.CombinedOutput()
 	consent := regexp.MustCompile(`(--lose-writes )?--confirm \w+`).Find(plan)
 	if consent == nil {
-		return 0, fmt.Errorf("%s offers no plan: %s", args[0], plan)
+		return "", fmt.Errorf("no plan is offered: %s", plan)
 	}
-	confirmed := s.etcdrill(ctx, append(args, strings.Fields(string(consent))...)...)
+	return string(consent), nil
+}
+
+// timeConfirmed gets the code of the plan, and then times the whole command, with its diagnosis.
+func (s *stockSite) timeConfirmed(ctx context.Context, args ...string) (float64, error) {
+	consent, err := readConsent(s.etcdrill(ctx, args...))
+	if err != nil {
+		return 0, err
+	}
+	confirmed := s.etcdrill(ctx, append(args, strings.Fields(consent)...)...)
 	return s.timeFirstWrite(ctx, func() error { return runQuietly(confirmed) })
 }
 
 // timeFirstWrite returns the seconds from the start of a repair until the first member acknowledges a write.
-func (s *stockSite) timeFirstWrite(ctx context.Context, repair func() error) (seconds float64, err error) {
+func (s *stockSite) timeFirstWrite(ctx context.Context, repair func() error) (float64, error) {
+	return timeBeside(ctx, repair, func(ctx context.Context) error {
+		for !s.acceptsWrite() {
+			if err := lab.Sleep(ctx, 30*time.Millisecond); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// timeBeside runs both to their ends, and returns how long await has taken.
+func timeBeside(ctx context.Context, repair func() error, await func(context.Context) error) (seconds float64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
 
@@ -153,13 +174,9 @@ func (s *stockSite) timeFirstWrite(ctx context.Context, repair func() error) (se
 	both, ctx := errgroup.WithContext(ctx)
 	both.Go(repair)
 	both.Go(func() error {
-		for !s.acceptsWrite() {
-			if err := lab.Sleep(ctx, 30*time.Millisecond); err != nil {
-				return err
-			}
-		}
+		err := await(ctx)
 		seconds = since(began)
-		return nil
+		return err
 	})
 	err = both.Wait()
 	return seconds, err

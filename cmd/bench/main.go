@@ -29,12 +29,14 @@ func main() {
 		os.Exit(code)
 	}
 	n := flag.Int("n", 10, "how often each start, crash and fault is measured; what takes long is measured half as often")
-	only := flag.String("only", "", "which to measure, parted by commas: backends (local, docker, ssh), large, rehearse, salvage, or measurements such as docker/fault and large/3.6.16; all when empty")
-	keys := flag.Int("keys", 1_000_000, "how many keys the measurements of rehearse, salvage, diagnosis and large use; "+
-		"the last two begin with a tenth of that")
+	only := flag.String("only", "", "which to measure, parted by commas: backends (local, docker, ssh), large, rehearse, salvage, "+
+		"statefulset, or measurements such as docker/fault and large/3.6.16; all when empty")
+	keys := flag.Int("keys", 1_000_000, "how many keys the measurements of rehearse, salvage, diagnosis, large and statefulset use; "+
+		"the last three begin with a tenth of that")
 	binary := flag.String("binary", "bin/etcdrill", "the etcdrill to measure")
+	node := flag.String("lab", "", "for statefulset: directory of a node of fixtures/statefulset/cluster to use and to keep")
 	flag.Parse()
-	if err := run(*n, *keys, *only, *binary); err != nil {
+	if err := run(*n, *keys, *only, *binary, *node); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
 	}
@@ -48,6 +50,7 @@ type bench struct {
 	binary    string // absolute
 	inventory string // of at least three machines for drills; empty: machines makes them
 	made      string // directory of machines that we made, empty when none
+	node      string // of fixtures/statefulset; empty: each measurement starts one
 	driver    lab.Driver
 	parts     *engine.Parts
 }
@@ -80,6 +83,9 @@ func (b *bench) measurements() []measurement {
 		{"ssh", "fault", b.sshFault},
 		{"ssh", "diagnosis", b.diagnosis},
 		{"ssh", "first-write", b.firstWrite},
+		{"statefulset", "first-write", func(ctx context.Context) error { return b.setFirstWrite(ctx, 1) }},
+		{"statefulset", "back-off", func(ctx context.Context) error { return b.setFirstWrite(ctx, longestBackOff) }},
+		{"statefulset", "memory", b.setMemory},
 	}
 }
 
@@ -97,7 +103,7 @@ type missing struct{ why error }
 
 func (m missing) Error() string { return m.why.Error() }
 
-func run(n, keys int, only, binary string) error {
+func run(n, keys int, only, binary, node string) error {
 	dir, err := os.MkdirTemp("", "etcdrill-bench-")
 	if err != nil {
 		return err
@@ -115,6 +121,7 @@ func run(n, keys int, only, binary string) error {
 		return err
 	}
 	b := &bench{n: n, keys: keys, dir: dir, binary: binary, inventory: os.Getenv("ETCDRILL_TEST_INVENTORY"), driver: drv, parts: engine.NewParts()}
+	b.node = node
 	defer b.dismiss()
 	chosen, err := choose(b.measurements(), only)
 	if err != nil {
