@@ -179,7 +179,7 @@ func (s *scene) newPlatformCommand(ctx context.Context, args []string) *exec.Cmd
 	case withKubeconfig:
 		argv = append(argv, "-e", "KUBECONFIG=/etc/kubernetes/admin.conf")
 	case withoutRoot:
-		argv = append(argv, "-u", "1000:1000", "-e", "HOME="+s.dir)
+		argv = append(argv, "-u", "1000:1000", "-e", "USER=ops", "-e", "HOME="+s.dir)
 	}
 	containers, _ := os.ReadFile(filepath.Join(s.machines, "containers"))
 	machine, _, _ := strings.Cut(string(containers), "\n")

@@ -72,7 +72,7 @@ func (o *operator) decide(ctx context.Context, said screen) (next plan, goesOn b
 	case o.followAdvice(ctx, said):
 	case said.says("--snapshot FILE") && !slices.Contains(o.flags, "--snapshot"):
 		o.flags = append(o.flags, "--snapshot", "night.db")
-	case unit != "" && !slices.Contains(o.flags, "--unit"):
+	case unit != "" && o.site.platform == "" && !slices.Contains(o.flags, "--unit"):
 		o.flags = append(o.flags, "--unit", unit)
 	case said.says("leave it out") && !o.leftOut:
 		o.leftOut = true
