@@ -21,7 +21,7 @@ export ETCDRILL_UPDATE := $(UPDATE)
 .PHONY: clean $(shell sed -n 's/^\([a-z0-9-]*\):.*/\1/p' Makefile)
 
 help: ## this list
-	@sed -n 's/^\([a-z0-9-]*\):.* ## /\1\t/p' $(MAKEFILE_LIST) | expand -t 14
+	@sed -n 's/^\([a-z0-9-]*\):.* ## /\1\t/p' $(MAKEFILE_LIST) | expand -t 16
 
 build: ## the static binary, bin/etcdrill
 	$(GO) build -ldflags "$(LDFLAGS)" -o bin/etcdrill ./cmd/etcdrill
@@ -179,6 +179,13 @@ test-zoo: node-image ## clusters as kubeadm and k3s set them up: what doctor say
 test-incidents: node-image etcd-releases ## recover on three generated incidents; SEEDS=3001-3054 chooses others
 	$(if $(SEEDS),$(MAKE) kind-image,rm -rf bin/incidents)
 	$(GO) run ./cmd/incidents -seeds $(or $(SEEDS),10$(comma)130$(comma)1021)
+
+# The seeds are a lost quorum behind a stop hook, a lost claim, and in Compose one and two lost volumes.
+CONTAINED = $(GO) run ./cmd/incidents -parallel 1
+test-platforms: kind-image etcd-releases ## recover in a StatefulSet and in Compose; ALL=1: each disaster, and repairs killed in each step
+	rm -rf bin/platforms
+	$(CONTAINED) -out bin/platforms/whole -seeds $(if $(ALL),1000000-1000023,1000000$(comma)1000014)
+	$(if $(ALL),$(CONTAINED) -out bin/platforms/killed -kill -seeds 1000000-1000001$(comma)1000014-1000015)
 
 test-oracle: node-image etcd-releases ## bugs in a copy of etcdrill, each of which those incidents must catch
 	rm -rf bin/oracle

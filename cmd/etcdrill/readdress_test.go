@@ -21,6 +21,7 @@ import (
 //
 //test:needs kubeadm
 func TestReaddressKubeadm(t *testing.T) {
+	leaveToAll(t, "the drill renumber-all")
 	b, hosts, n := kubeadmHosts(t, false)
 	sh := func(i int, script string) string { return runScript(t, hosts[i], script) }
 	const written = 30

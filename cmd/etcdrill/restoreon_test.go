@@ -77,6 +77,7 @@ func TestRestoreOnEmptyElsewhere(t *testing.T) {
 //
 //test:needs kubeadm
 func TestRestoreKubeadm(t *testing.T) {
+	leaveToAll(t, "TestRestoreOnEmptyElsewhere")
 	b, hosts, n := kubeadmHosts(t, true)
 	var names []string
 	for _, h := range hosts {
