@@ -86,16 +86,18 @@ func (p platform) restrict(events ...event) []event {
 }
 
 func listSetDisasters() []event {
+	const startEmpty = "get_empty_volume; await has_settled"
 	hasHook := func(s site) bool { return s.style == styleHook }
 	lacksHook := func(s site) bool { return s.style != styleHook }
+	staysOut := func(s site) bool { return s.style != styleTrial } // that script lets an empty member join by itself
 	isStock := func(s site) bool { return s.style == styleStock }
 	return inStatefulSet.restrict(
 		event{"lost-claims-after-upgrade", hasHook, func(s *scene) { // the empty members wait in their scripts
 			s.on(s.last(), `k patch secret etcd -p 'stringData: {state: existing}'`)
 			s.on(s.most(), "get_empty_volume")
 		}},
-		event{"lost-claim", anySite, func(s *scene) { s.hitFirst("get_empty_volume") }},
-		event{"lost-claims", anySite, func(s *scene) { s.on(s.most(), "get_empty_volume") }},
+		event{"lost-claim", staysOut, func(s *scene) { s.hitFirst(startEmpty) }},
+		event{"lost-claims", anySite, func(s *scene) { s.on(s.most(), startEmpty) }},
 		event{"outvoted", lacksHook, outvote},
 		event{"damaged", anySite, func(s *scene) { s.damage(s.first(), `crash_with overwrite $(find_data)/member/snap/db 0 8192`) }},
 		event{"removed", hasHook, func(s *scene) { // bitnami/charts#3190: the hook is cut off before it has noted the removal
@@ -106,7 +108,7 @@ func listSetDisasters() []event {
 		event{idFileEmpty, hasHook, func(s *scene) { // milvus#17007
 			s.hitFirst(`crash_with truncate -s 0 $(find_data)/member_id`)
 		}},
-		event{"pending", anySite, loseNode}, // mayastor#1318
+		event{"pending", staysOut, loseNode}, // mayastor#1318
 		event{probeKills, isStock, tightenProbe},
 		event{oomKilled, func(s site) bool { return isStock(s) && s.snapshotCount > 5 }, lowerMemoryLimit},
 		event{"image-changed", func(s site) bool { return s.style == styleTrial }, changeImage},
@@ -155,7 +157,7 @@ func scaleDownAndUp(s *scene) {
 func loseNode(s *scene) {
 	s.hitFirst(`print_volume lost gone data-$host | k create -f -; lose_claim $host
 		is_stuck() { field pod/$host .status.conditions | grep affinity; }; await is_stuck`)
-	s.expect(s.first(), "is Pending.*affinity", "get_empty_volume; accept_definition")
+	s.expect(s.first(), "is Pending.*affinity", "get_empty_volume; await has_settled; accept_definition")
 }
 
 // rolledFirst is where a rollout begins, and gets stuck.

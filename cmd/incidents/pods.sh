@@ -36,6 +36,8 @@ get_empty_volume() {
 	await has_started "$host"
 }
 
+has_settled() { has_restarted "$host" 1 || is_older 10; }
+
 # crash_with runs a command between the last write of etcd and its next start.
 crash_with() {
 	local pid
