@@ -180,11 +180,11 @@ test-incidents: node-image etcd-releases ## recover on three generated incidents
 	$(if $(SEEDS),$(MAKE) kind-image,rm -rf bin/incidents)
 	$(GO) run ./cmd/incidents -seeds $(or $(SEEDS),10$(comma)130$(comma)1021)
 
-# The seeds are a lost quorum behind a stop hook, a lost claim, and in Compose one and two lost volumes.
+# In the two seeds of CI no member is in a crash loop, whose course depends on the speed of the machine.
 CONTAINED = $(GO) run ./cmd/incidents -parallel 1
 test-platforms: kind-image etcd-releases ## recover in a StatefulSet and in Compose; ALL=1: each disaster, and repairs killed in each step
 	rm -rf bin/platforms
-	$(CONTAINED) -out bin/platforms/whole -seeds $(if $(ALL),1000000-1000023,1000000$(comma)1000014)
+	$(CONTAINED) -out bin/platforms/whole -seeds $(if $(ALL),1000000-1000023,1000000$(comma)1000086)
 	$(if $(ALL),$(CONTAINED) -out bin/platforms/killed -kill -seeds 1000000-1000001$(comma)1000014-1000015)
 
 test-oracle: node-image etcd-releases ## bugs in a copy of etcdrill, each of which those incidents must catch

@@ -12,6 +12,7 @@ func TestSeedsOfCIKeepTheirIncidents(t *testing.T) {
 		"1000001": "lost-claim",
 		"1000014": "lost-volume",
 		"1000015": "lost-volumes",
+		"1000086": "lost-volume",
 	} {
 		if drawn, err := drawAll(seed, ""); err != nil || drawn[0].disaster.name != want {
 			t.Errorf("%v, want %s: %v", drawn, want, err)
