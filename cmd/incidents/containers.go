@@ -114,6 +114,7 @@ func (s *scene) namespace() string { return filepath.Base(s.dir) }
 func (s *scene) buildOnPlatform(ctx context.Context) {
 	s.err = cmp.Or(s.err, runHere(ctx, "install", s.binary, filepath.Join(s.dir, "etcdrill")))
 	if s.site.platform == inCompose {
+		s.save("inventory", "localhost\n")
 		release := filepath.Join(releasesDir(), "v"+s.site.release)
 		for _, image := range []string{s.site.style, "tools"} {
 			s.err = cmp.Or(s.err, runHere(ctx, layerScript, image, release, filepath.Join(s.dir, image+".tar")))
@@ -162,9 +163,12 @@ func (s *scene) recreateInTurn() error {
 }
 
 // listPlatformFlags has no login, because the containers have the certificates and the password.
-func (s *scene) listPlatformFlags() []string {
+func (s *scene) listPlatformFlags(command string) []string {
 	if s.site.platform == inCompose {
-		return []string{"localhost"}
+		if command == typesRecover {
+			return []string{"localhost"}
+		}
+		return []string{"--inventory", "inventory"}
 	}
 	flags := []string{"--statefulset", s.namespace() + "/etcd"}
 	if s.site.style == styleStock {

@@ -134,7 +134,7 @@ func (s *scene) restartMembers() error {
 // withTarget adds the flags that lead to the cluster.
 func (s *scene) withTarget(args ...string) []string {
 	if s.site.platform != "" {
-		return append(args, s.listPlatformFlags()...)
+		return append(args, s.listPlatformFlags(args[0])...)
 	}
 	if s.site.login {
 		args = append(args, "--user", "root", "--password-file", "password")
