@@ -43,7 +43,8 @@ func (s *scene) newClient(h *host) client {
 
 // call connects through the member's host and logs in.
 func (c client) call(ctx context.Context, do func(context.Context, *grpc.ClientConn) error) error {
-	conn, err := grpc.NewClient("passthrough:///"+c.endpoint, grpc.WithTransportCredentials(c.credentials), grpc.WithContextDialer(c.host.dial))
+	conn, err := grpc.NewClient("passthrough:///"+c.endpoint, grpc.WithTransportCredentials(c.credentials),
+		grpc.WithContextDialer(c.host.dial))
 	if err != nil {
 		return err
 	}
