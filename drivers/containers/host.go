@@ -186,7 +186,13 @@ func (h onVolume) resolve(file string) string {
 
 func (h onVolume) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 	c.Dir = h.resolve(c.Dir)
-	return h.member.Run(ctx, c)
+	out, err := h.member.Run(ctx, c)
+	if err == nil || ctx.Err() != nil || errors.As(err, new(*lab.ExitError)) {
+		return out, err
+	}
+	// The tool container has gone. If that is somebody's doing, as in a rollout, the platform says so.
+	_, cause := h.container.State(ctx)
+	return out, cmp.Or(cause, err)
 }
 
 func (h onVolume) Put(ctx context.Context, file string, mode fs.FileMode, from io.Reader) error {
