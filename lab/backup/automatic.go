@@ -65,7 +65,9 @@ func SaveAutomatic(ctx context.Context, e *lab.Env, before string) (name string,
 // SaveMemberBefore saves a snapshot of what one member has, whatever the others serve.
 func SaveMemberBefore(ctx context.Context, e *lab.Env, member, op string) error {
 	alone := *e
-	alone.Cluster = e.Only(func(m *lab.Node) bool { return m.Name == member })
+	if own, _ := lab.FindStatus(e.Look(ctx), member); own.Leader == "" { // Its files are quiet then, and it may be unable to send a snapshot.
+		alone.Cluster = e.Only(func(m *lab.Node) bool { return m.Name == member })
+	}
 	save := SaveSnapshot{Member: member, Survivor: true, NoBoot: true, Label: automatic + op, before: op}
 	if _, _, err := save.Do(ctx, &alone); err != nil {
 		return fmt.Errorf("can't save the data of %s before %s: %w. `no-backup` continues without that", member, op, err)

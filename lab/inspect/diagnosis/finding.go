@@ -35,13 +35,17 @@ type Finding struct {
 
 	Remedy Remedy `json:"-"`
 
-	rank    int      // causes come before what follows from them
-	servers []server // of its cluster
+	rank       int      // causes come before what follows from them
+	servers    []server // of its cluster
+	listsSides bool
 }
 
 func newFinding(urgency Urgency, host, what string, fix []string, rank int) Finding {
 	return Finding{Urgency: urgency, Host: host, What: what, Fix: fix, rank: rank}
 }
+
+// ListsSides tells that it describes the sides of a cluster whose members disagree.
+func (f Finding) ListsSides() bool { return f.listsSides }
 
 // IsBackground tells that it names no fault, but helps those who repair by hand.
 func (f Finding) IsBackground() bool { return f.rank == background }

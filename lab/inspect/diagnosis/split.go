@@ -65,7 +65,9 @@ func (c *cluster) explainSplit(split *survey.Split) Finding {
 		split.Sides[0].Names(), strings.Join(split.Others(0), ", "))
 	fix := slices.Concat([]string{"# decide whose data you need. Save a snapshot of each side that is running"},
 		stray.adviseRecover(), []string{byHand}, stray.Rejoin())
-	return newFinding(Now, "", split.String(), fix, splitBrain)
+	f := newFinding(Now, "", split.String(), fix, splitBrain)
+	f.listsSides = true
+	return f
 }
 
 // explainHistories is about members of one cluster whose data differs.

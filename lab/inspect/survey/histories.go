@@ -45,10 +45,27 @@ func (s *Cluster) groupRoughly() (groups []Records, err error) {
 	if len(split.Sides) == 0 {
 		return []Records{s.Records.Where((*Record).isIdentified)}, err
 	}
+	if byHashes := s.groupFollowers(); len(byHashes) > 1 {
+		return byHashes, err
+	}
 	for _, side := range split.Sides {
 		groups = append(groups, s.Records.Named(side.Hosts...))
 	}
 	return groups, err
+}
+
+// groupFollowers returns nil unless all members follow one leader and tell their hashes. Their files are weaker evidence then,
+// because they change while they are read.
+func (s *Cluster) groupFollowers() []Records {
+	all := s.Records.Where((*Record).isIdentified)
+	leader := cmp.Or(all.Where(func(r *Record) bool { return r.Answer.Status.Role == "leader" })...)
+	if s.Split.Separate || leader == nil || slices.ContainsFunc(all, func(r *Record) bool { return r.Answer.Status.Leader != leader.Member }) {
+		return nil
+	}
+	if sides := s.groupByHashes(all, leader); len(slices.Concat(sides...)) == len(all) {
+		return sides
+	}
+	return nil
 }
 
 // groupByData has the member that has most first in each side.

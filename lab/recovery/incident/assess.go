@@ -85,11 +85,19 @@ func (r *Recovery) Assess(ctx context.Context) (*Assessment, error) {
 
 	nameContainers(c, plans)
 	a.with(plans, refusal)
-	isSaid := slices.ContainsFunc(a.Findings, func(f diagnosis.Finding) bool { return f.What == p.sides })
-	if p.sides != "" && taken.FindSplit() == nil && !isSaid {
-		a.Findings = slices.Insert(a.Findings, 0, diagnosis.Finding{Urgency: diagnosis.Now, What: p.sides})
+	if p.sides != "" && taken.FindSplit() == nil {
+		a.describeSides(p.sides)
 	}
 	return a, ctx.Err()
+}
+
+// describeSides replaces what the survey has said of them. The plans rest on a later and closer comparison.
+func (a *Assessment) describeSides(sides string) {
+	if at := slices.IndexFunc(a.Findings, diagnosis.Finding.ListsSides); at >= 0 {
+		a.Findings[at].What = sides
+		return
+	}
+	a.Findings = slices.Insert(a.Findings, 0, diagnosis.Finding{Urgency: diagnosis.Now, What: sides})
 }
 
 func (r *Recovery) survey(ctx context.Context, bare *lab.Cluster) (*diagnosis.Survey, error) {

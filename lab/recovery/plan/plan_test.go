@@ -84,3 +84,14 @@ func TestGentlestPlanIsOffered(t *testing.T) {
 		}
 	}
 }
+
+func TestALearnerInAContainerIsAMemberOfTheRebuiltCluster(t *testing.T) {
+	for want, isContainer := range map[string]bool{"[m1 m2]": false, "[m1 m2 m3]": true} {
+		p := surveyOf(memberState{data: current}, memberState{data: none}, memberState{data: behind, oddity: isLearner})
+		p.Records[2].Unfenceable = isContainer
+		d, err := p.RecoverQuorum(nil)
+		if got := fmt.Sprint(plan.Targets(d.Nodes)); got != want {
+			t.Errorf("got %s, expected %s: %v", got, want, err)
+		}
+	}
+}

@@ -136,7 +136,7 @@ func (r *recovery) keepEachSide() (options []Option, err error) {
 func warnOfLargerSides(split survey.Split, way Way) (warnings []string) {
 	kept := split.Sides[split.SideOf(way.Keep[0])]
 	for _, other := range split.Sides {
-		if kept.Keys >= 0 && other.Keys > 2*kept.Keys {
+		if kept.Keys >= 0 && other.Keys > kept.Keys {
 			warnings = append(warnings, fmt.Sprintf("This keeps only %s, and sets %d aside.", lab.Counted(int(kept.Keys), "key"), other.Keys))
 		}
 	}
