@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"time"
 )
 
 // firstContainerSeed is where seeds begin to draw sites that etcdrill reaches through the API of a platform.
@@ -142,7 +141,7 @@ func outvote(s *scene) {
 	s.on(s.most(), "get_empty_volume")
 	s.on(s.first(), "await ctl put late write")
 	s.on(s.last(), "k delete pod $host --grace-period 1; await has_started $host")
-	time.Sleep(15 * time.Second) // its script decides what to do
+	s.on(s.last(), "LIMIT=90 await has_settled || :") // after a panic its script hangs
 }
 
 func scaleDownAndUp(s *scene) {

@@ -1,8 +1,10 @@
 # Runs etcdrill with the same arguments until it ends by itself. It is killed twice in each step of an operation: as soon as the
 # journal names the step, and a second after the step was taken up again.
 # shellcheck shell=bash
-list_begun() { grep -s '"mark":"begin"' "$ETCDRILL_HOME"/*/*/operations/* -H | sed 's/{.*"step":/ /; s/}$//; s,[^ ]*/,,'; }
+list_begun() { grep -sH '"mark":"begin"' "$ETCDRILL_HOME"/*/*/operations/* | sort -t, -k2,2 | sed 's/-[-0-9.]*ndjson:.*"step":/ /; s/}$//; s,[^ ]*/,,'; }
 
+# A later command may begin the same operation anew, and must get further.
+touch killed
 while :; do
 	before=$(list_begun)
 	"$@" &
@@ -12,7 +14,7 @@ while :; do
 		if [ "$now" != "$before" ]; then
 			step=${now##*$'\n'}
 			polls=$((polls + 1))
-			kills=$(grep -cxF "$step" <<<"$killed")
+			kills=$(grep -cxF "$step" killed)
 			((kills == 0 || kills == 1 && polls > 20)) && kill -KILL $! && break
 		fi
 		sleep 0.04
@@ -20,6 +22,6 @@ while :; do
 	wait $! 2>/dev/null
 	code=$?
 	[ $code = 137 ] || exit $code
-	killed+=$step$'\n'
+	echo "$step" >>killed
 	echo "## killed in $step"
 done

@@ -36,7 +36,8 @@ get_empty_volume() {
 	await has_started "$host"
 }
 
-has_settled() { has_restarted "$host" 1 || is_older 10; }
+is_past_trial() { ! has_ended && [ "$(readlink "/proc/$(find_pid)/fd/1")" != /tmp/trial.log ]; }
+has_settled() { has_restarted "$host" 1 || { is_past_trial && is_older 10; }; }
 
 # crash_with runs a command between the last write of etcd and its next start.
 crash_with() {
@@ -84,7 +85,7 @@ is_unlisted() {
 # is_back finishes the work of a stop hook that was cut off by the end of etcd. That race is the chart's fault, not a repair's.
 is_back() { # REMOVAL-LOG
 	if [ -f "$1" ] && is_unlisted; then echo 'removed from cluster' | dd of="$1" conv=nocreat; fi
-	[ "$(readlink "/proc/$(find_pid)/fd/1")" != /tmp/trial.log ] && ! has_ended && quickly get x
+	is_past_trial && quickly get x
 }
 
 recreate() {
