@@ -1,5 +1,5 @@
 # Runs etcdrill with the same arguments until it ends by itself. It is killed twice in each step of an operation: as soon as the
-# journal names the step, and a second after the step was taken up again.
+# journal names the step, and a second after the step was taken up again. A step of milliseconds may slip through.
 # shellcheck shell=bash
 list_begun() { grep -sH '"mark":"begin"' "$ETCDRILL_HOME"/*/*/operations/* | sort -t, -k2,2 | sed 's/-[-0-9.]*ndjson:.*"step":/ /; s/}$//; s,[^ ]*/,,'; }
 
