@@ -60,7 +60,8 @@ func table() []row {
 	}, {
 		kind: Permission, fatal: []string{"permission denied", "error listing data dir", "read-only file system"},
 		says: "it doesn't have permission to use one of its files",
-		fix:  []string{"chown -R {owner} {data}", "# if etcd names a key or a certificate, make it readable by {user}. A read-only disk must be remounted"},
+		fix: []string{"chown -R {owner} {data}",
+			"# if etcd names a key or a certificate, make it readable by {user}. A read-only disk must be remounted"},
 	}, {
 		kind: ClosedParent, // only its host shows it
 		says: "its user may not enter {path}, a directory above its data",

@@ -57,7 +57,7 @@ func haveParted(ctx context.Context, nodeOf func(*Record) *lab.Node, a, b *Recor
 			changes[i], _ = datadir.ReadChanges(ctx, nodeOf(r), upTo, most)
 			return nil
 		})
-		if differ, overlap := compareChanges(changes[0], changes[1], a.hasOtherList(b)); overlap {
+		if differ, overlap := compareChanges(changes[0], changes[1], a.hasOtherList(b)); differ || overlap && !a.disagrees(b) {
 			return differ
 		}
 	}

@@ -88,8 +88,14 @@ func (r *Record) follows(other *Record) bool {
 	if !a.Up || !b.Up {
 		return true
 	}
-	disagree := a.Applied == b.Applied && a.Revision != b.Revision
-	return a.Leader == b.Leader && !disagree
+	return a.Leader == b.Leader && !r.disagrees(other)
+}
+
+// disagrees tells that two members have answered with different revisions at the same place in the log.
+func (r *Record) disagrees(other *Record) bool {
+	a := r.Answer.Status
+	b := other.Answer.Status
+	return a.Up && b.Up && a.Applied == b.Applied && a.Revision != b.Revision
 }
 
 // voters counts the voting members in its list.

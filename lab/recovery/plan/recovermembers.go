@@ -48,7 +48,7 @@ func (r *recovery) replaceMember(remedy diagnosis.Remedy) ([]Option, error) {
 	if err := r.refuseReplacing(remedy.Member); err != nil {
 		return nil, err
 	}
-	if remedy.Alone {
+	if remedy.Alone || r.servesSeveralHistories() {
 		return r.keepEachSide()
 	}
 	if slices.ContainsFunc(r.Records, func(m *survey.Record) bool { return m.Answer.Serves() && m.HasCorruptAlarm() }) {
@@ -58,6 +58,17 @@ func (r *recovery) replaceMember(remedy diagnosis.Remedy) ([]Option, error) {
 		Request: Request{Action: ReplaceMember, Members: []string{remedy.Member}},
 		Summary: "Set the data of " + remedy.Member + " aside, and let it join again with that of the others",
 	})
+}
+
+// servesSeveralHistories tells that a new member would get the data of whichever side happens to lead.
+func (r *recovery) servesSeveralHistories() bool {
+	sides := map[int]bool{}
+	for _, s := range found.ListServers(r.Hosts) {
+		if s.Split != nil && s.Answer.Serves() {
+			sides[s.Split.SideOf(s.Name)] = true
+		}
+	}
+	return len(sides) > 1
 }
 
 func (r *recovery) addMembers() ([]Option, error) {
