@@ -100,7 +100,7 @@ func (o object) stillRuns(ctx context.Context) bool {
 	end := o.engine.ContainerWait(brief, o.ID, client.ContainerWaitOptions{Condition: container.WaitConditionNotRunning})
 	select {
 	case <-end.Result:
-	case <-end.Error:
+	case <-end.Error: //nolint:errcheck // usually the time limit; the state is read next
 	}
 	now, err := readObject(ctx, o.engine, o.ID)
 	return err == nil && now.runs() && now.run() == o.run()
