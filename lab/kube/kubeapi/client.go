@@ -47,9 +47,13 @@ func DiscardLogs() { klog.SetLogger(logr.Discard()) }
 func OpenNamed(kubeconfig, contextName string) (*Client, error) {
 	c, err := Open(kubeconfig, contextName)
 	if err == nil && contextName == "" {
-		return nil, fmt.Errorf("expected the name of a cluster's context. The kubeconfig has %s", cmp.Or(c.contexts, "none"))
+		return nil, c.askForContext()
 	}
 	return c, err
+}
+
+func (c *Client) askForContext() error {
+	return fmt.Errorf("expected the name of a cluster's context. %s has %s", cmp.Or(c.kubeconfig, "The kubeconfig"), cmp.Or(c.contexts, "none"))
 }
 
 // Open connects to nothing. Empty arguments mean kubectl's defaults.
@@ -70,6 +74,8 @@ func Open(kubeconfig, contextName string) (*Client, error) {
 	c := &Client{Context: cmp.Or(contextName, raw.CurrentContext), kubeconfig: kubeconfig}
 	c.contexts = lab.JoinFirst(slices.Sorted(maps.Keys(raw.Contexts)), 10)
 	switch chosen := raw.Contexts[c.Context]; {
+	case c.Context == "" && len(raw.Contexts) > 0:
+		return nil, fmt.Errorf("%w. Name one with --context", c.askForContext())
 	case chosen == nil && len(raw.Contexts) > 0:
 		return nil, fmt.Errorf("the kubeconfig has no context %q. Name one with --context: %s", c.Context, c.contexts)
 	case chosen != nil && raw.Clusters[chosen.Cluster] == nil: // Inside a Pod, client-go would take that Pod's cluster.
