@@ -28,7 +28,7 @@ func topics() []topic {
 		{"runbooks", "Test my runbook, alerts and people: game days", []string{"runbook", "alert", "alerts", "disaster", "staging", "cka"}},
 		{"ci", "Drills in CI and in Go tests", nil},
 		{"incidents", "When a cluster is down: from symptom to command", nil},
-		{"containers", "etcd in a StatefulSet or in Compose", []string{"statefulset", "helm", "compose"}},
+		{"containers", "Clusters in a StatefulSet or in Compose", []string{"statefulset", "helm", "compose"}},
 		{"undo", "Which command undoes what", nil},
 		{"diagnosis", "What doctor and recover check", nil},
 		{"repairs", "Which repair recover chooses, and when it refuses", nil},
