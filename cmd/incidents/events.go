@@ -59,7 +59,7 @@ func listFailures() []event {
 		{"most-databases-missing", anySite, func(s *scene) { // kubernetes#88574, etcd#11949, etcd#12237, etcd#7628
 			s.damage(s.most(), `crash; rm $data/member/snap/db; start`)
 		}},
-		{"wal-damaged", anySite, func(s *scene) { s.damage(s.first(), `stop; overwrite $wal/*.wal 1100 16; start`) }}, // etcd#4012
+		{"wal-damaged", anySite, func(s *scene) { s.damage(s.first(), `stop; spoil_record $wal/*.wal 1100; start`) }}, // etcd#4012
 		{"wal-missing", anySite, loseWAL},                                                               // etcd#4835
 		{"quota-reached", anySite, fillQuota},                                                           // etcd#11947
 		{"certificates-expired", hasTLS, expireCertificates},                                            // etcd#15740

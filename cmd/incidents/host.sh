@@ -107,6 +107,21 @@ wipe() { rm -rf "$data/member" "$wal"; }
 give() { chown -R "$user" "$data" ${wal_dir:+"${wal_dir%/*}"}; }
 overwrite() { head -c "$3" /dev/zero | tr '\0' Z | dd of="$1" bs=1 seek="$2" conv=notrunc status=none; } # FILE OFFSET LENGTH
 
+# spoil_record damages the content of the first entry that ends after an offset. etcd would take a damaged length for a torn end,
+# and cut the WAL off there.
+spoil_record() { # WAL OFFSET
+	local at=0 size end
+	while size=$(($(od -An -tu4 -j $at -N 4 "$1"))) && [ $size -gt 0 ]; do
+		end=$((at + 8 + size))
+		if [ $end -gt "$2" ] && [ $size -ge 40 ]; then
+			overwrite "$1" $((end - 16)) 16
+			return
+		fi
+		at=$(((end + 7) / 8 * 8))
+	done
+	overwrite "$1" "$2" 16 # an earlier disaster has left no such entry
+}
+
 restore() { # INITIAL-CLUSTER
 	local tool=$bin/etcdutl
 	[ -e "$tool" ] || tool=$bin/etcdctl
