@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -42,7 +41,7 @@ func (d *Driver) CheckDrills(ctx context.Context, drills []*lab.Drill) (releaseC
 	holds := false
 	for _, one := range drills {
 		for step := range one.Each {
-			holds = holds || step.Kind == "break" || step.Kind == "do" && slices.Contains([]string{"stop", "restart"}, step.Name)
+			holds = holds || holdsMember(step)
 			if why := explainImpossible(step); why != "" {
 				what := fmt.Sprintf("%s %s: not possible in containers: %s", step.Kind, step.Name, why)
 				problems = append(problems, drill.Problem{File: one.File, Line: step.Line, Col: 1, What: what})
@@ -60,6 +59,13 @@ func (d *Driver) CheckDrills(ctx context.Context, drills []*lab.Drill) (releaseC
 		err = exit.Usagef("nothing was changed: %s", err)
 	}
 	return releaseCommands, err
+}
+
+func holdsMember(step *lab.Step) bool {
+	if step.Kind == "do" {
+		return step.Name == "stop" || step.Name == "restart"
+	}
+	return step.Kind == "break"
 }
 
 func explainImpossible(step *lab.Step) string {
