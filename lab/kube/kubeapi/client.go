@@ -53,7 +53,8 @@ func OpenNamed(kubeconfig, contextName string) (*Client, error) {
 }
 
 func (c *Client) askForContext() error {
-	return fmt.Errorf("expected the name of a cluster's context. %s has %s", cmp.Or(c.kubeconfig, "The kubeconfig"), cmp.Or(c.contexts, "none"))
+	file := cmp.Or(c.kubeconfig, "The kubeconfig")
+	return fmt.Errorf("expected the name of a cluster's context. %s has %s", file, cmp.Or(c.contexts, "none"))
 }
 
 // Open connects to nothing. Empty arguments mean kubectl's defaults.
