@@ -95,3 +95,15 @@ func TestALearnerInAContainerIsAMemberOfTheRebuiltCluster(t *testing.T) {
 		}
 	}
 }
+
+func TestNoMemberJoinsWhileTwoHistoriesAreServed(t *testing.T) {
+	w := combination{members: []memberState{{data: current, process: running}, {data: parted, process: running}, {data: badDB}}}.build()
+	var offered []string
+	for _, o := range w.assess(w.survey()).Options {
+		first, _, _ := strings.Cut(o.Summary, ".")
+		offered = append(offered, first)
+	}
+	if got := strings.Join(offered, "; "); got != "Keep the data of m1, m3; Keep the data of m2" {
+		t.Errorf("got the plans %q, want one for each history", got)
+	}
+}
