@@ -2,6 +2,7 @@ package cli
 
 import (
 	"errors"
+	"net/netip"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -140,7 +141,7 @@ func WrongArguments(c *cobra.Command, args []string) *exit.Error {
 		return exit.Usagef("%s takes one argument, got %s", name, given).Advise("several values are one argument: %s %s", c.CommandPath(), strings.Join(args, ","))
 	case takes != "":
 		return exit.Usagef("%s takes %s, got %s", name, takes, given).Advise("%s", help)
-	case c.Flags().Lookup("cacert") != nil && len(args) > 1:
+	case c.Flags().Lookup("cacert") != nil && lookLikeHosts(args):
 		return exit.Usagef("%s takes no argument, got %s", name, given).Advise("if these are hosts, list them in a file, one per line: %s --inventory FILE", c.CommandPath())
 	case c.Name() == "save" && len(args) == 1: // etcdctl takes a file there.
 		return exit.Usagef("%s takes no argument, got %s", name, given).
@@ -150,4 +151,10 @@ func WrongArguments(c *cobra.Command, args []string) *exit.Error {
 	default:
 		return exit.Usagef("%s takes no argument, got %s", name, given).Advise("%s", help)
 	}
+}
+
+func lookLikeHosts(args []string) bool {
+	_, notAnAddress := netip.ParseAddr(args[0])
+	isHost := notAnAddress == nil || strings.Contains(args[0], "@") || strings.EqualFold(args[0], "localhost")
+	return len(args) > 1 || isHost
 }
