@@ -25,7 +25,7 @@ func noteRaisedLimits(rep *lab.Report, d *lab.Drill) {
 		}
 	}
 
-	text := fmt.Sprintf("--slow %d made all time limits %[1]d times as long", d.Cluster.Slower)
+	text := DescribeSlowing(d.Cluster.Slower)
 	if len(raised) > 0 {
 		text += ": " + strings.Join(raised, ", ")
 	}
@@ -34,6 +34,11 @@ func noteRaisedLimits(rep *lab.Report, d *lab.Drill) {
 	if rep.Verdict == lab.Pass {
 		rep.Reason += ". " + text
 	}
+}
+
+// DescribeSlowing says what --slow has done.
+func DescribeSlowing(factor int) string {
+	return fmt.Sprintf("--slow %d made all time limits %[1]d times as long", factor)
 }
 
 // ExplainOrigin says where a failed expectation comes from that the drill file doesn't have, and how to allow what was measured.

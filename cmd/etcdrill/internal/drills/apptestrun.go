@@ -17,6 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/judge"
 	"github.com/etcdrill/etcdrill/lab/suite"
 	"github.com/etcdrill/etcdrill/reports"
 )
@@ -63,7 +64,11 @@ func (t *appTest) run(ctx context.Context, cases []suite.Case) error {
 	case !wasTested:
 		ended = cmp.Or[error](ended, &exit.Error{Code: exit.Trouble})
 	}
-	return cmp.Or(r.writeEnd(summarize(r.results, chosen, time.Since(start))), ended)
+	summary := summarize(r.results, chosen, time.Since(start))
+	if t.slow > 1 {
+		summary += ". " + judge.DescribeSlowing(t.slow)
+	}
+	return cmp.Or(r.writeEnd(summary), ended)
 }
 
 func (r *testRun) listJobs(cases []suite.Case) (work []Job, _ error) {
