@@ -24,6 +24,22 @@ func seeded(t *testing.T) *rand.Rand {
 
 func noon() time.Time { return time.Date(2026, 12, 26, 12, 0, 0, 0, time.UTC) }
 
+func TestParseDeadline(t *testing.T) {
+	now := time.Date(2027, 1, 1, 12, 0, 0, 0, time.UTC)
+	for text, want := range map[string]time.Time{
+		"18:00":                     now.Add(6 * time.Hour),
+		" 6:00 utc":                 now.Add(18 * time.Hour),
+		"2027-01-01T11:00:00.5Z":    now.Add(time.Second/2 - time.Hour),
+		"2027-01-02T14:00:00+02:00": now.Add(24 * time.Hour),
+		"10m ago":                   {},
+		"8112":                      {},
+	} {
+		if got, err := ParseDeadline(text, now); !got.Equal(want) || (err != nil) != want.IsZero() {
+			t.Errorf("%q: got %v, want %v: %v", text, got, want, err)
+		}
+	}
+}
+
 func TestParseMoment(t *testing.T) {
 	now := time.Date(2026, 12, 26, 15, 0, 0, 0, time.FixedZone("", 3600))
 	for text, want := range map[string]string{

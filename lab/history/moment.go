@@ -34,6 +34,19 @@ func ParseMoment(text string, now time.Time) (revision int64, at time.Time, err 
 	return 0, at, nil
 }
 
+// ParseDeadline reads the times that ParseMoment does. Without a date it is the next such time of day.
+func ParseDeadline(text string, now time.Time) (time.Time, error) {
+	typed := strings.Join(strings.Fields(text), " ")
+	at := parseTime(typed, now)
+	if at.IsZero() || !strings.Contains(typed, ":") {
+		return time.Time{}, exit.Usagef(`expected a time such as "06:00" or %q`, formatTime(now))
+	}
+	if at.Before(now) {
+		at = parseTime(typed, now.AddDate(0, 0, 1))
+	}
+	return at, nil
+}
+
 func parseTime(typed string, now time.Time) time.Time {
 	if span, found := strings.CutSuffix(strings.ToLower(typed), " ago"); found {
 		if d, err := time.ParseDuration(span); err == nil && d >= 0 {

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/history"
 	"github.com/etcdrill/etcdrill/lab/hunt"
 )
 
@@ -52,8 +53,8 @@ With --store, several machines hunt together. --on kubernetes starts them.`,
 			return exit.Usagef("--worker: expected a non-negative number")
 		case until != "":
 			var err error
-			if end, err = time.Parse(time.RFC3339, until); err != nil {
-				return exit.Usagef("--until: expected a time such as %s", time.Now().UTC().Format(time.RFC3339))
+			if end, err = history.ParseDeadline(until, time.Now()); err != nil {
+				return exit.Usagef("--until: %s", err)
 			}
 		}
 		var err error
@@ -86,7 +87,7 @@ With --store, several machines hunt together. --on kubernetes starts them.`,
 	}
 	f := cmd.Flags()
 	f.DurationVar(&limit, "for", 30*time.Minute, "run drills for this much `time`; 0s only writes the report")
-	f.StringVar(&until, "until", "", "run drills until this `time` instead, such as 2027-01-31T18:00:00Z")
+	f.StringVar(&until, "until", "", "run drills until this `time` instead, such as 06:00 or 2027-01-31T18:00Z")
 	f.Uint64Var(&first, "seed", 1, "first seed")
 	f.IntVar(&h.Parallel, "parallel", max(1, runtime.NumCPU()/2), "run this many drills in parallel")
 	f.StringVar(&upgradeTo, "upgrade-to", "", "let some drills upgrade to this `version` (default for etcd 3.6: the embedded version)")

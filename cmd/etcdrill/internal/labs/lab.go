@@ -142,7 +142,7 @@ func takesOver(old *lab.Cluster, spec lab.Spec) bool {
 }
 
 func (a commands) down() *cobra.Command {
-	var all, yes, abandon bool
+	var all, yes, abandon, dry bool
 	cmd := &cobra.Command{
 		Use:               "down [NAME]",
 		Short:             "Remove a lab",
@@ -158,39 +158,61 @@ func (a commands) down() *cobra.Command {
 			if err != nil && (all || len(args) == 0 || !slices.Contains(cli.LabNames(left), args[0])) {
 				return err
 			}
-			if all && len(left) > 1 && a.CanAsk() {
+			chosen, err := chooseRemoved(left, args, all)
+			if err != nil {
+				return err
+			}
+			if dry {
+				a.Say("would remove %s; nothing was changed", lab.Counted(len(chosen), "lab"))
+				return a.printNames(chosen)
+			}
+			if len(chosen) > 1 && a.CanAsk() {
 				if err := a.Consent(fmt.Sprintf("Remove %d labs and their data?", len(left)), "--yes", yes); err != nil {
 					return err
 				}
 			}
 			a.Interrupts.Set(cli.Interruption{Changes: true, Left: "The rest of the lab is still there.", Next: fmt.Sprintf("`%s` removes it.", a.OnDriver(strings.Join(append([]string{"etcdrill down"}, args...), " ")))})
 			removed, errs := []string{}, []error{}
-			for _, l := range left {
-				if all || len(args) == 1 && l.ID == args[0] || len(args) == 0 && len(left) == 1 {
-					err := a.removeLab(cmd.Context(), drv, l.ID, abandon)
-					errs = append(errs, err)
-					if err == nil {
-						removed = append(removed, l.ID)
-					}
+			for _, id := range chosen {
+				err := a.removeLab(cmd.Context(), drv, id, abandon)
+				errs = append(errs, err)
+				if err == nil {
+					removed = append(removed, id)
 				}
-			}
-			if len(errs) == 0 && !all {
-				return cli.NoLab(left, args)
 			}
 			if slices.Contains(removed, os.Getenv("ETCDRILL_LAB")) {
 				a.Say("this shell still points at that lab: eval \"$(etcdrill env --unset)\"")
 			}
-			return errors.Join(errors.Join(errs...), a.Print(removed, func() {
-				for _, id := range removed {
-					fmt.Fprintln(a.Out, id)
-				}
-			}))
+			return errors.Join(errors.Join(errs...), a.printNames(removed))
 		},
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "remove all labs on this driver, including other users' labs")
 	cmd.Flags().BoolVar(&yes, "yes", false, "skip the confirmation for --all")
 	cmd.Flags().BoolVar(&abandon, "abandon", false, "release an existing cluster even if it has an unfinished operation")
+	cmd.Flags().BoolVar(&dry, "dry-run", false, "print what would be removed without removing it")
 	return cmd
+}
+
+func chooseRemoved(labs []lab.FoundLab, args []string, all bool) ([]string, error) {
+	isOnlyOne := len(args) == 0 && len(labs) == 1
+	chosen := []string{}
+	for _, l := range labs {
+		if all || isOnlyOne || slices.Contains(args, l.ID) {
+			chosen = append(chosen, l.ID)
+		}
+	}
+	if len(chosen) == 0 && !all {
+		return nil, cli.NoLab(labs, args)
+	}
+	return chosen, nil
+}
+
+func (a commands) printNames(names []string) error {
+	return a.Print(names, func() {
+		for _, name := range names {
+			fmt.Fprintln(a.Out, name)
+		}
+	})
 }
 
 // removeLab removes a lab. An unfinished operation on an existing cluster prevents that, unless it is abandoned.

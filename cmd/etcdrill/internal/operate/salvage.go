@@ -40,12 +40,16 @@ Exit codes: 0 exact, 4 the snapshot lacks something or may, 1 nothing is usable,
 	until := cmd.Flags().String("until", "", "stop at this `moment`: a revision, or with Kubernetes data a time (default: as late as possible)")
 	cmd.Flags().StringVar(&o.RestoredFrom, "restored-from", "", "the snapshot `file` that the cluster was restored from, if nothing proves it")
 	cmd.Flags().StringVar(&o.Identity, "identity", "", cli.IdentityDoc)
+	dry := cmd.Flags().Bool("dry-run", false, "say what can be salvaged, and keep no snapshot")
 	cmd.RunE = func(cmd *cobra.Command, paths []string) error {
-		if *target == "" || *target == "-" {
+		save := saveSalvaged
+		if *dry {
+			save = trySalvage
+		} else if *target == "" || *target == "-" {
 			return exit.Usagef("--save is missing: where should the snapshot go?").Advise("%s", lab.Quote(append(append([]string{"etcdrill", "salvage"}, paths...), "--save", "salvaged.db")))
 		}
 		a.Interrupts.Set(cli.Temporary)
-		account, err := saveSalvaged(cmd.Context(), paths, o, *target, *until)
+		account, err := save(cmd.Context(), paths, o, *target, *until)
 		if err != nil {
 			return cli.Judged("", err)
 		}
@@ -55,6 +59,19 @@ Exit codes: 0 exact, 4 the snapshot lacks something or may, 1 nothing is usable,
 		return &exit.Error{Code: exit.Unknown}
 	}
 	return cmd
+}
+
+// trySalvage returns an account without a file. Only making the snapshot shows what it would have.
+func trySalvage(ctx context.Context, paths []string, o salvage.Options, _, until string) (*salvage.Account, error) {
+	dir, err := os.MkdirTemp("", "etcdrill-salvage-")
+	if err != nil {
+		return nil, err
+	}
+	account, err := saveSalvaged(ctx, paths, o, filepath.Join(dir, "salvaged.db"), until)
+	if err == nil {
+		account.File = ""
+	}
+	return account, errors.Join(err, os.RemoveAll(dir))
 }
 
 func saveSalvaged(ctx context.Context, paths []string, o salvage.Options, target, until string) (*salvage.Account, error) {
@@ -92,7 +109,11 @@ func printAccount(out io.Writer, a *salvage.Account, paths []string) {
 			list(name, strings.Join(all, ", "))
 		}
 	}
-	cli.PrintColumns(out, "", 0, fmt.Sprintf("Saved %s: %s", lab.Printable(a.File), a.Summary()))
+	headline := "Would save "
+	if a.File != "" {
+		headline = "Saved " + lab.Printable(a.File) + ": "
+	}
+	cli.PrintColumns(out, "", 0, headline+a.Summary())
 	fmt.Fprintln(out)
 	list("Damaged", a.ListDamage()...)
 	list("Made from", a.DescribeSource())
@@ -103,6 +124,12 @@ func printAccount(out io.Writer, a *salvage.Account, paths []string) {
 	keys("Missing", a.Missing)
 	keys("Unverified", a.Unverified)
 	list("Note", a.Notes...)
+	if a.File != "" {
+		printRestoreAdvice(out, a, paths)
+	}
+}
+
+func printRestoreAdvice(out io.Writer, a *salvage.Account, paths []string) {
 	fmt.Fprintln(out, "\nRestore it as a new cluster, and keep the old files until that works:")
 	for _, line := range adviseRestore(a, paths) {
 		if comment, ok := strings.CutPrefix(line, "# "); ok {
