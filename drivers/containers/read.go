@@ -132,7 +132,11 @@ func (m *member) lookSettled(ctx context.Context) (supervisor.ContainerState, bo
 	for began := time.Now(); ; {
 		state, listens, err := m.look(ctx)
 		age := max(time.Since(state.Started), time.Since(began))
-		isSettled := !state.Running || listens && age > shortLife || age > scriptLimit
+		patience := scriptLimit
+		if listens {
+			patience = shortLife
+		}
+		isSettled := !state.Running || age > patience
 		if err != nil || isSettled {
 			return state, listens, err
 		}

@@ -38,7 +38,9 @@ func (s *Site) MayMeanContainers(ctx context.Context) bool {
 	if len(s.driver.ListOpen(ctx, s.hosts)) > 0 { // An operation must end in the way in which it has begun.
 		return false
 	}
-	if s.direct.Unit == "" && (seen[0].Product != nil || seen[0].API != nil && len(seen[0].Manifests) > 0) {
+	isControlPlane := seen[0].API != nil && len(seen[0].Manifests) > 0
+	bringsOwnEtcd := seen[0].Product != nil || isControlPlane
+	if s.direct.Unit == "" && bringsOwnEtcd {
 		return false
 	}
 	found.KeepUnit(seen, s.direct.Unit)

@@ -123,7 +123,8 @@ func (r *runner) prepare(ctx context.Context, op Operation) ([]Step, error) {
 	if err := refusal(op); err != nil {
 		return nil, err
 	}
-	if late, ok := op.(LateBackup); ok && r.Backup != nil && r.BackupMayFollow && !r.e.Spec.Target().IsConfined {
+	canWait := r.BackupMayFollow && !r.e.Spec.Target().IsConfined
+	if late, ok := op.(LateBackup); ok && r.Backup != nil && canWait {
 		r.backsUpItself = late.TakeOverBackup()
 	}
 	steps, err := stepsOf(op, r.e)

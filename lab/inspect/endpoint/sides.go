@@ -47,7 +47,8 @@ func haveParted(ctx context.Context, a, b *Replica) bool {
 		return true
 	}
 	areInStep := a.Leader == b.Leader && int64(a.Applied)-a.Revision == int64(b.Applied)-b.Revision
-	if areInStep && max(a.DBSize, b.DBSize) > cheapToHash || a.Version != b.Version {
+	isWorthHashing := !areInStep || max(a.DBSize, b.DBSize) <= cheapToHash
+	if !isWorthHashing || a.Version != b.Version {
 		return false
 	}
 
@@ -56,7 +57,8 @@ func haveParted(ctx context.Context, a, b *Replica) bool {
 	for range 2 { // A compaction may be under way.
 		ofA, errA := etcd.HashAt(ctx, a.client, a.node, a.Revision)
 		ofB, errB := etcd.HashAt(ctx, b.client, b.node, a.Revision)
-		if errA != nil || errB != nil || ofA.Compact != ofB.Compact || ofA.Hash == ofB.Hash {
+		areComparable := errA == nil && errB == nil && ofA.Compact == ofB.Compact
+		if !areComparable || ofA.Hash == ofB.Hash {
 			return false
 		}
 	}

@@ -59,7 +59,10 @@ func (s *Cluster) groupRoughly() (groups []Records, err error) {
 func (s *Cluster) groupFollowers() []Records {
 	all := s.Records.Where((*Record).isIdentified)
 	leader := cmp.Or(all.Where(func(r *Record) bool { return r.Answer.Status.Role == "leader" })...)
-	if s.Split.Separate || leader == nil || slices.ContainsFunc(all, func(r *Record) bool { return r.Answer.Status.Leader != leader.Member }) {
+	if s.Split.Separate || leader == nil {
+		return nil
+	}
+	if slices.ContainsFunc(all, func(r *Record) bool { return r.Answer.Status.Leader != leader.Member }) {
 		return nil
 	}
 	if sides := s.groupByHashes(all, leader); len(slices.Concat(sides...)) == len(all) {

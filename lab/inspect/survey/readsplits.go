@@ -57,7 +57,9 @@ func haveParted(ctx context.Context, nodeOf func(*Record) *lab.Node, a, b *Recor
 			changes[i], _ = datadir.ReadChanges(ctx, nodeOf(r), upTo, most)
 			return nil
 		})
-		if differ, overlap := compareChanges(changes[0], changes[1], a.hasOtherList(b)); differ || overlap && !a.disagrees(b) {
+		differ, overlap := compareChanges(changes[0], changes[1], a.hasOtherList(b))
+		agree := overlap && !a.disagrees(b)
+		if differ || agree {
 			return differ
 		}
 	}

@@ -108,7 +108,8 @@ func (p *Planner) chooseRebuilt(kept *survey.Record) (nodes []state.Node) {
 		node := newNode(r)
 		node.End = r.Log.End.Index
 		node.Target = isSetUp(r)
-		if node.Target && !r.Unfenceable && r != kept && p.isNonVoter(r, kept) {
+		mayBeFenced := !r.Unfenceable && r != kept
+		if node.Target && mayBeFenced && p.isNonVoter(r, kept) {
 			p.note(r.Name, "is not a voting member, but restored members always vote, so it is fenced. Add it back after the restore")
 			node.Target = false
 		}

@@ -54,7 +54,9 @@ Otherwise it checks what this machine lacks for drills, and with --driver ssh wh
 			if cluster != "" {
 				return a.explainCluster(cmd.Context(), cluster)
 			}
-			if a.NamesStatefulSet() || a.asksAboutHosts(cmd) && !fetch && len(releases) == 0 {
+			downloads := fetch || len(releases) > 0
+			examinesHosts := a.asksAboutHosts(cmd) && !downloads
+			if a.NamesStatefulSet() || examinesHosts {
 				return a.explainCluster(cmd.Context(), "")
 			}
 			if len(releases) > 0 {
