@@ -56,6 +56,22 @@ func TestFindingsSayOnlyWhatIsKnownOfMembers(t *testing.T) {
 		"a name used twice": {verdict: lab.Pass, says: "name m1 is used by m1 and m3", spoil: func(_ *Survey, last *found.Server) {
 			last.Settings.All["name"] = "m1"
 		}},
+		"a removed member's name": {verdict: lab.Fail, says: "name m1 is used by m1 and m3", spoil: func(s *Survey, last *found.Server) {
+			last.Settings.All["name"] = "m1"
+			stop(s.Hosts, "", 2)
+			for _, x := range s.listServers() {
+				x.Members = x.Members[:2]
+			}
+		}},
+		"TLS on one side": {verdict: lab.Fail, says: "no peer-trusted-ca-file on m1, so", spoil: func(s *Survey, last *found.Server) {
+			split := &survey.Split{Separate: true, Sides: []survey.Side{{Hosts: []string{"m1", "m2"}}, {Hosts: []string{"m3"}}}}
+			for _, x := range s.listServers() {
+				x.Split = split
+				x.Settings.All["initial-advertise-peer-urls"] = "http://" + x.host.Name + ":2380"
+			}
+			last.Settings.All["initial-advertise-peer-urls"] = "https://m3:2380"
+			s.Hosts[1].Servers[0].Settings.All["peer-transport-security/trusted-ca-file"] = "/ca.crt"
+		}},
 		"structs in the log": {verdict: lab.Fail, says: "peerURLs: unequal", never: "{", spoil: func(s *Survey, _ *found.Server) {
 			stop(s.Hosts, "peerURLs {ClusterID:c Members:[&{ID:1 Attributes:{Name:m1}}]}: rpc error: code = Unknown desc = unequal", 2)
 		}},

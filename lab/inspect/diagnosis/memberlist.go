@@ -8,10 +8,30 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 )
 
+// listCandidates has the members, and the servers that would join again. The latter are left out while a member has no server,
+// because one of them may be that member.
+func (c *cluster) listCandidates() []member {
+	all := slices.Concat(c.voters, c.learners)
+	if slices.ContainsFunc(all, func(m member) bool { return m.on == nil }) {
+		return all
+	}
+	for i, s := range c.servers {
+		isMember := slices.ContainsFunc(all, func(m member) bool { return m.on.host == s.host })
+		if s.Wanted && !isMember {
+			all = append(all, member{name: s.host.Name, on: &c.servers[i], record: &s.Record})
+		}
+	}
+	return all
+}
+
 // explainNames finds members that share a name. etcd runs like that, but initial-cluster can't tell them apart.
 func (c *cluster) explainNames() (out []Finding) {
 	hosts := map[string][]string{}
-	for _, m := range slices.Concat(c.voters, c.learners) {
+	var idle []string // they would get new data
+	for _, m := range c.listCandidates() {
+		if !m.Learner && !isServing(m.record) {
+			idle = append(idle, m.name)
+		}
 		name := m.Name
 		if m.on != nil && m.on.Settings.All["name"] != "" {
 			name = m.on.Settings.All["name"]
@@ -24,17 +44,12 @@ func (c *cluster) explainNames() (out []Finding) {
 		}
 		what := fmt.Sprintf("the member name %s is used by %s, so no member can join or be restored", name, lab.JoinAll(hosts[name]))
 		fix := []string{"# give each member a name of its own, in the settings name and initial-cluster, and restart the renamed one"}
-		if c.count(isServing) == len(c.voters) {
+		if len(idle) == 0 {
 			out = append(out, newFinding(Soon, "", what, fix, later))
 			continue
 		}
 		f := newFinding(Now, "", what, fix, stoppedUnits)
-		f.Remedy = Remedy{Member: hosts[name][0], Before: fix}
-		for _, m := range c.voters {
-			if !isServing(m.record) {
-				f.Remedy.Member = m.name // the one that would get new data
-			}
-		}
+		f.Remedy = Remedy{Member: idle[len(idle)-1], Before: fix}
 		out = append(out, f)
 	}
 	return out

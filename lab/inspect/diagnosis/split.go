@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
@@ -44,7 +45,7 @@ func explainSplits(s *Survey) (out []Finding) {
 	for _, c := range s.listSplits() {
 		findings := append([]Finding{c.explainSplit(c.split).with(KeepSide)}, c.explainCopies()...)
 		for _, x := range c.servers {
-			findings = slices.Concat(findings, explainDisk(x), explainHazards(x), c.explainBlocked(x))
+			findings = slices.Concat(findings, explainDisk(x), explainHazards(x), c.explainBlocked(x), c.explainLonePeerTLS(x))
 			if fix := x.Cause.Fix(x.DataDir, x.User); fix != nil && x.PID == 0 {
 				f := newFinding(Now, x.host.Name, "etcd can't start, because "+x.Cause.String(), fix, memberDown)
 				f.Remedy = Remedy{Member: x.host.Name, Cause: x.Cause.Kind, Before: fix}
@@ -57,6 +58,28 @@ func explainSplits(s *Survey) (out []Finding) {
 		}
 	}
 	return out
+}
+
+// explainLonePeerTLS goes by the settings, because the sides of a split brain have no links that could be tested.
+func (c *cluster) explainLonePeerTLS(s server) []Finding {
+	var plain []string
+	for _, other := range c.servers {
+		if other.advertisesScheme("http") && other.Settings.All["peer-transport-security/trusted-ca-file"] == "" {
+			plain = append(plain, other.host.Name)
+		}
+	}
+	if len(plain) == 0 || !s.advertisesScheme("https") {
+		return nil
+	}
+	what := "its peer URL has https, but there is no peer-trusted-ca-file on " + lab.JoinAll(plain) + ", so they can't be one cluster"
+	fix := []string{"# change listen-peer-urls and initial-advertise-peer-urls to http, and restart it. Or give all members certificates"}
+	f := newFinding(Now, s.host.Name, what, fix, unreachable)
+	f.Remedy = Remedy{Member: s.host.Name, Before: fix}
+	return []Finding{f}
+}
+
+func (s server) advertisesScheme(scheme string) bool {
+	return strings.HasPrefix(s.Settings.All["initial-advertise-peer-urls"], scheme+":")
 }
 
 func (c *cluster) explainSplit(split *survey.Split) Finding {
