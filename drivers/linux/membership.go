@@ -184,7 +184,8 @@ func (r *Record) readSplitMembership(ctx context.Context, split *survey.Split, h
 		f.ID, f.Cluster = f.server.Member, cmp.Or(f.server.Cluster, split.Sides[0].Cluster)
 		own := f.advertised()
 		rest = slices.DeleteFunc(rest, func(m etcd.Listed) bool {
-			is := m.HexID() == f.ID && split.SideOf(h.Name()) == 0 || slices.Contains(m.PeerURLs, own.PeerURLs[0])
+			hasID := m.HexID() == f.ID && split.SideOf(h.Name()) == 0
+			is := hasID || address.SharePort(m.PeerURLs, own.PeerURLs[:1])
 			if is && len(m.ClientURLs) > 0 && !address.IsLocalURL(m.PeerURLs[0]) {
 				own = m
 			}

@@ -3,6 +3,7 @@ package address
 import (
 	"net"
 	"net/url"
+	"slices"
 	"strings"
 )
 
@@ -28,3 +29,16 @@ func Host(raw string) string { return ParseURL(raw).Hostname() }
 
 // HostPort is the host of a URL with its port.
 func HostPort(raw string) string { return ParseURL(raw).Host }
+
+// SharePort tells whether two lists of URLs lead to the same port of a host. A member list may have another scheme than the
+// settings of its member.
+func SharePort(some, others []string) bool {
+	for _, one := range some {
+		port := HostPort(one)
+		isSame := func(other string) bool { return other == one || port != "" && HostPort(other) == port }
+		if slices.ContainsFunc(others, isSame) {
+			return true
+		}
+	}
+	return false
+}

@@ -142,9 +142,7 @@ func FindVoters(c *lab.Cluster, list *pb.MemberListResponse) []string {
 
 // isOwnURL tells whether one of the URLs is the node's.
 func isOwnURL(c *lab.Cluster, node *lab.Node, urls []string) bool {
-	// The member list may have another scheme than the member's settings.
-	own := address.HostPort(node.Etcd.PeerURL)
-	if own != "" && slices.ContainsFunc(urls, func(url string) bool { return address.HostPort(url) == own }) {
+	if address.SharePort(urls, []string{node.Etcd.PeerURL}) {
 		return true
 	}
 	return slices.Contains(urls, node.Etcd.PeerURL) || slices.Contains(urls, settings.OuterPeerURL(node)) || slices.Contains(urls, settings.Loopback(node)) || slices.Contains(urls, settings.WrongPeerURL(c, node)) ||

@@ -302,9 +302,7 @@ func (s *Server) FindListed(list []etcd.Listed) (etcd.Listed, bool) {
 	own := s.Settings.AdvertisedPeerURLs()
 	at := slices.IndexFunc(list, func(m etcd.Listed) bool { return m.HexID() == s.Member })
 	if at < 0 {
-		at = slices.IndexFunc(list, func(m etcd.Listed) bool {
-			return slices.ContainsFunc(m.PeerURLs, func(u string) bool { return slices.Contains(own, u) })
-		})
+		at = slices.IndexFunc(list, func(m etcd.Listed) bool { return address.SharePort(m.PeerURLs, own) })
 	}
 	if at < 0 {
 		return etcd.Listed{}, false

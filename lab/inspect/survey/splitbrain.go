@@ -55,7 +55,7 @@ func (r *Record) listsAddress(other *Record) bool {
 }
 
 func (r *Record) isAt(urls []string) bool {
-	return slices.ContainsFunc(urls, func(u string) bool { return !address.IsLocalURL(u) && slices.Contains(r.PeerURLs, u) })
+	return address.SharePort(r.PeerURLs, slices.DeleteFunc(slices.Clone(urls), address.IsLocalURL))
 }
 
 // lacks tells that the member list of a host is known, and doesn't have the member of another one.

@@ -45,3 +45,12 @@ func TestLoopbackRelatesNoHosts(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyThePortRelatesHosts(t *testing.T) {
+	for url, want := range map[string]int{"https://192.0.2.2:2380": 1, "http://192.0.2.2:2382": 0} {
+		hosts := []*Record{{Name: "m1", Configured: []string{"http://192.0.2.2:2380"}}, {Name: "m2", PeerURLs: []string{url}}}
+		if got := len(groupRelated(hosts)); got != want {
+			t.Errorf("%s: %d groups, want %d", url, got, want)
+		}
+	}
+}

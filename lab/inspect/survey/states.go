@@ -3,6 +3,7 @@ package survey
 import (
 	"slices"
 
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
@@ -124,7 +125,7 @@ func (r *Record) isListedAs(m etcd.Listed) bool {
 	if m.Node != nil {
 		return m.Node.Name == r.Name
 	}
-	return slices.ContainsFunc(m.PeerURLs, func(u string) bool { return slices.Contains(r.PeerURLs, u) })
+	return address.SharePort(m.PeerURLs, r.PeerURLs)
 }
 
 // Summary has the states of a member, for those who read a recorded survey.
