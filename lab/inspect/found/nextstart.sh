@@ -12,13 +12,15 @@ if [ "${uid%%,*}" != "$(id -u)" ]; then
 fi
 # A container or a sandbox reaches its files on other paths, so only their presence can be tested.
 owner=$as
-[ -n "$binary" ] && $as test -x "$(dirname "$(readlink -f "$data")")" || owner=
+# The shell's own test asks the kernel. That of uutils ignores supplementary groups and ACLs.
+test_as_owner() { $owner sh -c 'test "$@"' sh "$@"; }
+[ -n "$binary" ] && test_as_owner -x "$(dirname "$(readlink -f "$data")")" || owner=
 printf '%s\n' "$files" | while read -r file; do
-	[ -z "$file" ] || $owner test -s "$file" -a -r "$file" || echo "problem $file is missing, empty or unreadable"
+	[ -z "$file" ] || test_as_owner -s "$file" -a -r "$file" || echo "problem $file is missing, empty or unreadable"
 done
 for newest in "$wal"/*.wal; do :; done
 for file in "$data" "$data/member/snap/db" "$newest"; do
-	$owner test -w "$file" || echo "problem $file is missing, or etcd may not write it"
+	test_as_owner -w "$file" || echo "problem $file is missing, or etcd may not write it"
 done
 if [ -n "$binary" ]; then
 	# etcd parses its flags before it prints its version, and does nothing else.
