@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/internal/netfilter"
 	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 )
 
 // hostLinks are the links of one host: what its kernel can do of a rule the kernel
@@ -21,13 +23,19 @@ type hostLinks struct {
 	kernel  *netfilter.Kernel
 	means   netfilter.Means
 	adopted bool // members do not talk through the proxy
+	// peerPorts has the addresses at which the other members of an existing cluster listen for peers, by host.
+	peerPorts map[string]string
 }
 
 // newHostLinks makes the links of the host of an agent, and clears its kernel of
 // what an earlier life of the agent may have left.
 func newHostLinks(ctx context.Context, c agentConfig, me Node, p *proxy.Network) (*hostLinks, error) {
 	var ends []netfilter.End
+	peerPorts := map[string]string{}
 	for _, n := range c.Nodes {
+		if n.Name != me.Name {
+			peerPorts[n.Name] = n.findPeerPort()
+		}
 		end := n.end()
 		end.VRRP = n.Name == me.Name && slices.Contains(c.Programs, lab.ProgramKeepalived)
 		ends = append(ends, end)
@@ -39,7 +47,15 @@ func newHostLinks(ctx context.Context, c agentConfig, me Node, p *proxy.Network)
 	if c.Links.Filter != "" {
 		err = k.Reset(ctx)
 	}
-	return &hostLinks{proxy: p, kernel: k, means: c.Links, adopted: me.Units != nil}, err
+	return &hostLinks{proxy: p, kernel: k, means: c.Links, adopted: me.Units != nil, peerPorts: peerPorts}, err
+}
+
+// findPeerPort is empty unless the node is a member of an existing cluster that other hosts can reach.
+func (n Node) findPeerPort() string {
+	if n.Found == nil || address.IsLocalURL(n.Found.PeerURL) {
+		return ""
+	}
+	return address.HostPort(n.Found.PeerURL)
 }
 
 // Set tells the proxy of every rule, also of those that leave nothing for it to
@@ -100,6 +116,16 @@ func (w *hostLinks) Rules(ctx context.Context) ([]lab.LinkRule, error) {
 	return rules, err
 }
 
+// Probe times the TCP handshake with a member of an existing cluster, whose firewall may admit no other port.
 func (w *hostLinks) Probe(ctx context.Context, from, to string) (time.Duration, error) {
-	return w.proxy.Probe(ctx, from, to)
+	port := w.peerPorts[to]
+	if port == "" {
+		return w.proxy.Probe(ctx, from, to)
+	}
+	began := time.Now()
+	conn, err := new(net.Dialer).DialContext(ctx, "tcp", port)
+	if err != nil {
+		return 0, fmt.Errorf("%s to %s: %w", from, to, err)
+	}
+	return time.Since(began), conn.Close()
 }

@@ -90,4 +90,28 @@ func TestHostLinks(t *testing.T) {
 	if rules, err := w.Rules(ctx); err != nil || len(rules) != 0 {
 		t.Errorf("rules %+v, %v", rules, err)
 	}
+	probeExistingMember(t, "10.9.0.2")
+}
+
+// probeExistingMember expects that its peer port decides, although the agent's echo answers at that address.
+func probeExistingMember(t *testing.T, addr string) {
+	peers, err := net.Listen("tcp", join(addr, 0))
+	if err != nil {
+		t.Fatal(err)
+	}
+	member := Node{Name: "m2", Addr: addr, Ports: PortsAt(0), Found: &Found{PeerURL: "https://" + peers.Addr().String()}}
+	me := Node{Name: "m1", Addr: "10.9.0.1"}
+	network := proxy.New([]proxy.Host{{Name: "m1"}, {Name: "m2", Echo: join(addr, member.Echo)}}, time.Second)
+	links, err := newHostLinks(t.Context(), agentConfig{ID: "existing", Nodes: []Node{me, member}}, me, network)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	_, err = links.Probe(t.Context(), "m1", "m2")
+	if err := errors.Join(err, peers.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := links.Probe(t.Context(), "m1", "m2"); err == nil {
+		t.Error("a probe has passed although the peer port is closed")
+	}
 }
