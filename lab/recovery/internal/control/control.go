@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
@@ -38,9 +39,28 @@ func FindNodes(c *lab.Cluster, names []string) ([]*lab.Node, error) {
 // NamesMember tells whether the argument `member` was given.
 func NamesMember(s lab.Selector) bool { return s.Text != "" || len(s.Names) > 0 }
 
-// Stop stops the members, the leader after all others. A leader that stops hands
-// over leadership first, and that takes six seconds or more if the other member stops
-// too.
+// stopTurn orders the stops of several members.
+type stopTurn int
+
+const (
+	// Members without data crash only as long as another one tells them that the cluster exists. Then they found an empty one.
+	turnOfCrashed stopTurn = iota
+	turnOfRunning
+	// A leader hands over first, and that takes six seconds or more if the other member stops too.
+	turnOfLeader
+)
+
+func findTurn(state lab.ServiceState, leads bool) stopTurn {
+	switch {
+	case leads:
+		return turnOfLeader
+	case state.Running:
+		return turnOfRunning
+	}
+	return turnOfCrashed
+}
+
+// Stop stops the members: first those in a crash loop, and last the leader.
 func Stop(ctx context.Context, e *lab.Env, nodes []*lab.Node) error {
 	// If one of them must keep running, it also keeps its quorum.
 	if err := e.CheckStops(ctx, nodes...); err != nil {
@@ -60,9 +80,10 @@ func Stop(ctx context.Context, e *lab.Env, nodes []*lab.Node) error {
 		leader, _ = lab.FindLeader(e.Look(ctx))
 	}
 	var errs []error
-	for _, last := range []bool{false, true} {
+	var hasFailedStop atomic.Bool
+	for _, turn := range []stopTurn{turnOfCrashed, turnOfRunning, turnOfLeader} {
 		errs = append(errs, lab.Each(nodes, func(i int, m *lab.Node) (err error) {
-			if (m.Name == leader.Name) != last {
+			if findTurn(states[i], m.Name == leader.Name) != turn {
 				return nil
 			}
 			if unread[i] != nil {
@@ -71,8 +92,14 @@ func Stop(ctx context.Context, e *lab.Env, nodes []*lab.Node) error {
 			if states[i].Running || states[i].Restarts != "" { // the kubelet may be about to start it again
 				err = etcd.Stop(ctx, e, m)
 			}
+			if err != nil {
+				hasFailedStop.Store(true)
+			}
 			return errors.Join(err, kube.CloseGateway(ctx, m)) // nothing may answer in its place
 		}))
+		if turn == turnOfCrashed && hasFailedStop.Load() {
+			break
+		}
 	}
 	return errors.Join(errs...)
 }
