@@ -35,12 +35,23 @@ expect_keys() { # KEYS
 
 roll_out() { k "$@" >&2 && k rollout status statefulset/etcd --timeout 15m >&2; }
 
-# tighten_memory prints the new limit in MiB: a quarter above what a restarted etcd has allocated, and 32 MiB for its program.
+# serve_reads prints what etcd has allocated while a client reads. Go lets the heap of an idle etcd double before it collects.
+serve_reads() { # POD
+	local pid address request
+	pid=$(etcd_pid "$1")
+	address=$(pod_ip "$1")
+	request=$(jq -nc '{key: "shop/00000000" | @base64, range_end: "shop/00000500" | @base64}')
+	for _ in {1..400}; do
+		curl -fs --noproxy '*' -m 30 -o /dev/null "http://$address:2379/v3/kv/range" -d "$request"
+		grep RssAnon "/proc/$pid/status"
+	done
+}
+
+# tighten_memory prints the new limit in MiB: the most that a restarted etcd allocates for small reads, and 32 MiB for its program.
 tighten_memory() {
-	local pod limit
+	local limit
 	roll_out rollout restart statefulset/etcd
-	limit=$(for pod in etcd-{0,1,2}; do grep RssAnon "/proc/$(etcd_pid "$pod")/status"; done |
-		awk '$2 > most {most = $2} END {print int(most * 1.25 / 1024) + 32}')
+	limit=$(serve_reads etcd-0 | awk '$2 > most {most = $2} END {print int(most / 1024) + 32}')
 	roll_out set resources statefulset/etcd --limits "memory=${limit}Mi"
 	echo "$limit"
 }
