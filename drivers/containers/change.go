@@ -218,8 +218,12 @@ func (m *member) releaseIfSafe(ctx context.Context, node *lab.Node) error {
 	if err != nil {
 		return err
 	}
-	err = lab.Failf("%s stays stopped, because it has no data and could found an empty cluster", m.Name())
-	if id.HasData() {
+	held, err := lab.ReadFile(ctx, node.Host, heldFile)
+	if err != nil {
+		return err
+	}
+	err = lab.Failf("%s stays stopped, because it lacks the cluster's data and could found an empty cluster", m.Name())
+	if id.HasData() && string(held) != heldEmpty {
 		m.site.options.Say("releasing " + m.Name() + ", which etcdrill still held")
 		err = (&service{watcher: watcher{m}, node: node}).release(ctx)
 	}

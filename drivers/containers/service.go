@@ -61,6 +61,17 @@ type service struct {
 // heldFile is in the host's directory from our hold of a member that was running or being retried, until our release.
 const heldFile = "held"
 
+// heldEmpty is the content of heldFile if the member had no data. What it has made during the hold is not the cluster's.
+const heldEmpty = "no data"
+
+func (s *service) noteHold(ctx context.Context) error {
+	var content []byte
+	if id, err := s.member.readIdentity(ctx); err == nil && !id.HasData() {
+		content = []byte(heldEmpty)
+	}
+	return lab.WriteFile(ctx, s.node.Host, heldFile, 0o600, content)
+}
+
 // State counts a container that we have started as running while its script tries etcd, and through its first restarts. Scripts
 // fail if the other members aren't there yet.
 func (s *service) State(ctx context.Context) (lab.ServiceState, error) {
@@ -82,7 +93,7 @@ func (s *service) Stop(ctx context.Context) error {
 		return err
 	}
 	if !state.Held && (state.Running || state.Retries) {
-		if err := lab.WriteFile(ctx, s.node.Host, heldFile, 0o600, nil); err != nil {
+		if err := s.noteHold(ctx); err != nil {
 			return err
 		}
 	}

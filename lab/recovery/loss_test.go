@@ -79,6 +79,30 @@ func TestRollbackKeepsWritesOfRestoredCluster(t *testing.T) {
 	}
 }
 
+func TestRollbackEndsBesideAMemberThatHasMadeData(t *testing.T) {
+	t.Parallel()
+	b := up(t, 3, 0)
+	saved := b.snapshot(0, "first.db")
+	b.put("old", "1")
+	empty := b.Nodes[2]
+	data := empty.Etcd.DataDir + "/member"
+	away := empty.Host.Dir() + "/away"
+	b.must(etcd.Stop(t.Context(), b.Env, empty))
+	b.must(os.Rename(data, away))
+
+	startOnceMore := func(ctx context.Context, what string, call func(context.Context) error) error {
+		if what == "verify: stop m1, m2, m3" {
+			b.must(os.Rename(away, data))
+		}
+		return call(ctx)
+	}
+	err := b.run(&restore.Restore{File: saved, Force: true}, operation.Options{Wrap: startOnceMore})
+	b.says(err, "data directory of m3", "all steps were undone")
+	if look := b.Look(t.Context()); look[0].Leader == "" || look[2].Up {
+		t.Errorf("want the old cluster back, without m3: %+v", look)
+	}
+}
+
 func TestDiscardNamesWritesThatRestoreGaveUp(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 0)

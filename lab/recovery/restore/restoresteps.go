@@ -169,6 +169,8 @@ const (
 	restoring              // the old data is in place, perhaps with a part of the new data beside it
 	swapping               // the old or the new data is in place, the other beside it
 	swapped                // the new data is in place, the old data beside it
+	// undone is Untouched, but a stopped member that had no data may have made some in a last start. No rollback starts it.
+	undone
 )
 
 // verifyStoppedAt verifies that the members are stopped and their directories in a stage.
@@ -192,7 +194,7 @@ func (r *Restore) VerifyStage(ctx context.Context, e *lab.Env, s stage) error {
 		data, fresh, before := is[0], is[1], is[2]
 		ok := false
 		switch s {
-		case Untouched:
+		case Untouched, undone:
 			ok = data == p.Old && !fresh.HasData() && !before.HasData()
 		case restoring:
 			ok = data == p.Old && !before.HasData() // the data beside it may be incomplete
@@ -207,8 +209,13 @@ func (r *Restore) VerifyStage(ctx context.Context, e *lab.Env, s stage) error {
 		if ok {
 			return nil
 		}
+		hasMadeOwn := !p.Old.HasData() && data != p.New && !fresh.HasData() && !before.HasData()
+		if s == undone && hasMadeOwn {
+			return control.VerifyStopped(ctx, []*lab.Node{m})
+		}
 		want := [...]string{
 			Untouched: p.Old.String(),
+			undone:    p.Old.String(),
 			restoring: p.Old.String(),
 			swapping:  p.Old.String() + ", or " + p.New.String() + " and the old one kept",
 			swapped:   p.New.String() + ", kept: " + p.Old.String(),
@@ -432,7 +439,7 @@ func (r *Restore) startOldMembers(ctx context.Context, e *lab.Env, ran []*lab.No
 	}); err != nil {
 		return err
 	}
-	if err := r.VerifyStage(ctx, e, Untouched); err != nil {
+	if err := r.VerifyStage(ctx, e, undone); err != nil {
 		return err
 	}
 	// One whose files were deleted while it ran could found an empty cluster.
