@@ -35,10 +35,13 @@ func TestSendToServer(t *testing.T) {
 		"late":     {408, `Request Time-out`},
 		"timeout":  {500, `{"message":"etcdserver: request timed out"}`},
 	}
+	giveUp := make(chan context.CancelFunc, 1) // of a client that waits until its request has arrived
 	s := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		a, ok := answers[path.Base(r.URL.Path)]
 		if !ok {
 			io.Copy(io.Discard, r.Body) // the server sees that the client left only once it has read all
+			cancel := <-giveUp
+			cancel()
 			<-r.Context().Done()
 			return
 		}
@@ -51,7 +54,7 @@ func TestSendToServer(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()
 		if name == "silent" {
-			time.AfterFunc(100*time.Millisecond, cancel)
+			giveUp <- cancel
 		}
 		op := lab.Op{Kind: kind, Key: configMaps + "load/" + name}
 		op.Outcome, _ = sendToServer(ctx, to, &op, 64)
