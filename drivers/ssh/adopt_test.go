@@ -299,9 +299,13 @@ func TestAdoptWithoutQuorum(t *testing.T) {
 			}
 		}
 		var o etcd.Observer
-		if look := o.Look(limit(t), c); look[0].Up != running || look[0].Leader != "" || look[1].Up || look[2].Absent {
-			t.Errorf("%+v", look)
-		}
+		// A leader steps down only after an election timeout.
+		must(t, lab.Until(limit(t), "m1 to notice that it is alone", func(ctx context.Context) error {
+			if look := o.Look(ctx, c); look[0].Up != running || look[0].Leader != "" || look[1].Up || look[2].Absent {
+				return fmt.Errorf("%+v", look)
+			}
+			return nil
+		}))
 		save := backup.SaveSnapshot{Member: "m1", Survivor: true, NoBoot: true}
 		if _, b, err := save.Do(limit(t), &lab.Env{Cluster: c, Observe: o.Look}); err != nil || b.Data.Keys != 1 || b.Cluster == "" || b.Data.SourceID == "" {
 			t.Errorf("its snapshot: %+v, %v", b, err)
