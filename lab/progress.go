@@ -87,7 +87,7 @@ func reportWait(ctx context.Context, what string, why error) {
 		return
 	}
 	line, _, _ := strings.Cut(why.Error(), "\n")
-	text := fmt.Sprintf("waiting for %s: %.160s", what, line)
+	text := fmt.Sprintf("waiting for %s: %.160s", what, StripInternals(line))
 	t.waiting.Store(&text)
 }
 

@@ -1,7 +1,6 @@
 package diagnosis
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -167,12 +166,7 @@ func (s *Survey) explainHosts(out []Finding, clusters []*cluster) []Finding {
 
 // finish moves what only programmers can read to Detail, and leaves no urgent finding without a next step.
 func (f *Finding) finish() {
-	const goStruct = ` ?\[?&?\{[A-Z]\w*:.*\}\]?`
-	const grpcFrame = `rpc error: code = \w+ desc = |connection error: desc = |transport: (?:Error while dialing:? )?`
-	plain := f.What
-	if strings.ContainsAny(plain, "{=") || strings.Contains(plain, "transport: ") { // most findings need no expression compiled
-		plain = regexp.MustCompile(goStruct+"|"+grpcFrame).ReplaceAllString(plain, "")
-	}
+	plain := lab.StripInternals(f.What)
 	if plain != f.What {
 		f.Detail = f.What
 		f.What = plain
