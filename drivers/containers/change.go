@@ -222,7 +222,7 @@ func (m *member) releaseIfSafe(ctx context.Context, node *lab.Node) error {
 	if err != nil {
 		return err
 	}
-	err = lab.Failf("%s stays stopped, because it lacks the cluster's data and could found an empty cluster", m.Name())
+	err = lab.Failf("%s stays stopped, because it may lack the cluster's data and could found an empty cluster", m.Name())
 	if id.HasData() && string(held) != heldEmpty {
 		m.site.options.Say("releasing " + m.Name() + ", which etcdrill still held")
 		err = (&service{watcher: watcher{m}, node: node}).release(ctx)

@@ -61,12 +61,13 @@ type service struct {
 // heldFile is in the host's directory from our hold of a member that was running or being retried, until our release.
 const heldFile = "held"
 
-// heldEmpty is the content of heldFile if the member had no data. What it has made during the hold is not the cluster's.
+// heldEmpty is the content of heldFile unless the member was seen to have data. What it has made during the hold is not the cluster's.
 const heldEmpty = "no data"
 
 func (s *service) noteHold(ctx context.Context) error {
 	var content []byte
-	if id, err := s.member.readIdentity(ctx); err == nil && !id.HasData() {
+	id, err := s.member.readIdentity(ctx)
+	if err != nil || !id.HasData() {
 		content = []byte(heldEmpty)
 	}
 	return lab.WriteFile(ctx, s.node.Host, heldFile, 0o600, content)

@@ -40,7 +40,7 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 		Details: d.Changes,
 		Stops:   ran,
 		Before:  operation.Together(r.verifyStillDown, r.verifyAt(Untouched)),
-		Do:      func(ctx context.Context, e *lab.Env) error { return control.Stop(ctx, e, all) },
+		Do:      func(ctx context.Context, e *lab.Env) error { return control.StopIfAllAnswer(ctx, e, all) },
 		Verify:  func(ctx context.Context, e *lab.Env) error { return control.VerifyStopped(ctx, all) },
 		Undo:    func(ctx context.Context, e *lab.Env) error { return r.startOldMembers(ctx, e, ran) },
 	}
@@ -209,8 +209,9 @@ func (r *Restore) VerifyStage(ctx context.Context, e *lab.Env, s stage) error {
 		if ok {
 			return nil
 		}
-		hasMadeOwn := !p.Old.HasData() && data != p.New && !fresh.HasData() && !before.HasData()
-		if s == undone && hasMadeOwn {
+		hasMadeOwn := !p.Old.HasData() && data != p.New
+		isTidy := !fresh.HasData() && !before.HasData()
+		if s == undone && hasMadeOwn && isTidy {
 			return control.VerifyStopped(ctx, []*lab.Node{m})
 		}
 		want := [...]string{

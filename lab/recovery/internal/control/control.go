@@ -60,18 +60,38 @@ func findTurn(state lab.ServiceState, leads bool) stopTurn {
 	return turnOfCrashed
 }
 
-// Stop stops the members: first those in a crash loop, and last the leader.
+// Stop stops the members that it can reach: first those in a crash loop, and last the leader.
 func Stop(ctx context.Context, e *lab.Env, nodes []*lab.Node) error {
+	states, unread := readStates(ctx, nodes)
+	return stopInTurns(ctx, e, nodes, states, unread)
+}
+
+// StopIfAllAnswer stops none if the state of one is unknown, because that one may be in a crash loop.
+func StopIfAllAnswer(ctx context.Context, e *lab.Env, nodes []*lab.Node) error {
+	states, unread := readStates(ctx, nodes)
+	if err := errors.Join(unread...); err != nil {
+		return err
+	}
+	return stopInTurns(ctx, e, nodes, states, unread)
+}
+
+func readStates(ctx context.Context, nodes []*lab.Node) (states []lab.ServiceState, unread []error) {
+	states = make([]lab.ServiceState, len(nodes))
+	unread = make([]error, len(nodes))
+	_ = lab.Each(nodes, func(i int, m *lab.Node) (err error) {
+		if states[i], err = m.Etcd.State(ctx); err != nil {
+			unread[i] = fmt.Errorf("process of %s: %w", m.Name, err)
+		}
+		return nil
+	})
+	return states, unread
+}
+
+func stopInTurns(ctx context.Context, e *lab.Env, nodes []*lab.Node, states []lab.ServiceState, unread []error) error {
 	// If one of them must keep running, it also keeps its quorum.
 	if err := e.CheckStops(ctx, nodes...); err != nil {
 		return err
 	}
-	states := make([]lab.ServiceState, len(nodes))
-	unread := make([]error, len(nodes))
-	_ = lab.Each(nodes, func(i int, m *lab.Node) error {
-		states[i], unread[i] = m.Etcd.State(ctx)
-		return nil
-	})
 
 	// Asking a member that doesn't answer takes time, and one member alone has no order.
 	var leader lab.Status
@@ -87,7 +107,7 @@ func Stop(ctx context.Context, e *lab.Env, nodes []*lab.Node) error {
 				return nil
 			}
 			if unread[i] != nil {
-				return fmt.Errorf("process of %s: %w", m.Name, unread[i])
+				return unread[i]
 			}
 			if states[i].Running || states[i].Restarts != "" { // the kubelet may be about to start it again
 				err = etcd.Stop(ctx, e, m)

@@ -31,3 +31,18 @@ func TestSurvivorRunsAsLongAsACrashLoopDoes(t *testing.T) {
 		}
 	}
 }
+
+type unknownState struct{ lab.Service }
+
+func (unknownState) State(context.Context) (lab.ServiceState, error) {
+	return lab.ServiceState{}, lab.ErrNoHost
+}
+
+func TestSurvivorRunsIfAnotherMemberMayBeInACrashLoop(t *testing.T) {
+	e := newEnv(t, openFiles{})
+	e.Nodes[0].Etcd.Service = unknownState{}
+	err := control.StopIfAllAnswer(t.Context(), e, e.Nodes)
+	if !errors.Is(err, lab.ErrNoHost) || isStopped(e.Nodes[1]) {
+		t.Errorf("got %v, and the survivor is stopped: %t", err, isStopped(e.Nodes[1]))
+	}
+}
