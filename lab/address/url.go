@@ -35,8 +35,8 @@ func HostPort(raw string) string { return ParseURL(raw).Host }
 func SharePort(some, others []string) bool {
 	for _, one := range some {
 		port := HostPort(one)
-		isSame := func(other string) bool { return other == one || port != "" && HostPort(other) == port }
-		if slices.ContainsFunc(others, isSame) {
+		hasPort := func(other string) bool { return port != "" && HostPort(other) == port }
+		if slices.Contains(others, one) || slices.ContainsFunc(others, hasPort) {
 			return true
 		}
 	}

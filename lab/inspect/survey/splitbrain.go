@@ -95,7 +95,10 @@ func (r *Record) follows(other *Record) bool {
 func (r *Record) disagrees(other *Record) bool {
 	a := r.Answer.Status
 	b := other.Answer.Status
-	return a.Up && b.Up && a.Applied == b.Applied && a.Revision != b.Revision
+	if !a.Up || !b.Up {
+		return false
+	}
+	return a.Applied == b.Applied && a.Revision != b.Revision
 }
 
 // voters counts the voting members in its list.

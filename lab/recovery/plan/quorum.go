@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
@@ -122,6 +123,6 @@ func (p *Planner) chooseRebuilt(kept *survey.Record) (nodes []state.Node) {
 func (p *Planner) isNonVoter(r, kept *survey.Record) bool {
 	isApart := p.Split.Separate && p.Split.SideOf(r.Name) != p.Split.SideOf(kept.Name)
 	isPeer := r.Identity.IsKnown() && r.Identity.Cluster == kept.Identity.Cluster && !isApart
-	isWantedBack := p.WantsAll && !slices.Contains(kept.Stored.PeerURLs, r.PeerURLs[0])
+	isWantedBack := p.WantsAll && !address.SharePort(kept.Stored.PeerURLs, r.PeerURLs[:1])
 	return isPeer && !r.Votes(kept.Log) && !isWantedBack && r.DataState() != survey.Blank
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
@@ -142,7 +143,7 @@ func checkRejoin(list []etcd.Listed, stray *survey.Record) error {
 		switch {
 		case m.Learner:
 			return lab.Failf("%s could not join again, because member %s is a learner. Promote or remove that first", stray.Name, m.HexID())
-		case !m.Started() && !slices.Contains(m.PeerURLs, stray.PeerURLs[0]):
+		case !m.Started() && !address.SharePort(m.PeerURLs, stray.PeerURLs[:1]):
 			return lab.Failf("%s could not join again, because member %s has never started. Remove that first", stray.Name, m.HexID())
 		}
 	}
