@@ -97,7 +97,12 @@ func copyPresent(from *bbolt.Tx, to string, revision int64, resets []etcd.Login)
 				return err
 			}
 		}
-		return errors.Join(tx.Bucket([]byte("key")).Put(end, nil), meta.Put([]byte("scheduledCompactRev"), end))
+		// The compaction is done. If etcd repeated it at its start, it would need memory for each key.
+		return errors.Join(
+			tx.Bucket([]byte("key")).Put(end, nil),
+			meta.Put([]byte("scheduledCompactRev"), end),
+			meta.Put([]byte("finishedCompactRev"), end),
+		)
 	})
 	if err != nil {
 		return 0, err

@@ -83,6 +83,9 @@ func TestPrepareSnapshot(t *testing.T) {
 	if after.Revision != 1_000_000 || len(after.Alarms) > 0 {
 		t.Errorf("revision %d, alarms %v", after.Revision, after.Alarms)
 	}
+	if after.Compacted != after.Revision {
+		t.Errorf("it is compacted at %d, which leaves work for the start of etcd", after.Compacted)
+	}
 
 	if _, err := datadir.PrepareSnapshot(file, to+"2", 5); err == nil {
 		t.Error("revisions went backwards")
