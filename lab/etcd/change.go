@@ -182,6 +182,11 @@ const (
 // which can be far behind (FE24). It returns a *lab.Failure if the learner has not
 // caught up when ctx ends.
 func PromoteMember(ctx context.Context, e *lab.Env, m *lab.Node, lag int) error {
+	return PromoteChecked(ctx, e, m, lag, func(context.Context) error { return nil })
+}
+
+// PromoteChecked is PromoteMember with a last check of the learner, once it has caught up.
+func PromoteChecked(ctx context.Context, e *lab.Env, m *lab.Node, lag int, check func(context.Context) error) error {
 	up, list, listed, err := Find(ctx, e, m)
 	if err != nil {
 		return err
@@ -191,6 +196,9 @@ func PromoteMember(ctx context.Context, e *lab.Env, m *lab.Node, lag int) error 
 		return waitUntilVoter(ctx, e, m)
 	}
 	if err := near(ctx, e, m, lag); err != nil {
+		return err
+	}
+	if err := check(ctx); err != nil {
 		return err
 	}
 	cause := retryWhileUnhealthy(ctx, e, up[0], "", lab.Quorum(list.Voters()), "member", "promote", listed.HexID())

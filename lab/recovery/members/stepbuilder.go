@@ -99,10 +99,6 @@ func (c *StepBuilder) AddStep(s operation.Step) {
 	c.steps = append(c.steps, s)
 }
 
-// closeEnough is the number of raft entries that a learner may be behind when it is
-// promoted.
-const closeEnough = 100
-
 // JoinMember makes a node a voting member. It keeps old files of the node, adds it as
 // a learner, starts it with an empty directory, and promotes it once it is close to
 // the leader. A learner doesn't count for the quorum.
@@ -165,7 +161,7 @@ func (c *StepBuilder) JoinMember(name string) {
 		Limit:  c.catchUp,
 		Before: func(ctx context.Context, e *lab.Env) error { return c.Was.CheckMembers(ctx, e, learner, voter) },
 		Do: func(ctx context.Context, e *lab.Env) error {
-			if err := etcd.PromoteMember(ctx, e, m, closeEnough); err != nil {
+			if err := promote(ctx, e, m); err != nil {
 				return err
 			}
 			return endOwnAlarm(ctx, e, m)
@@ -387,5 +383,5 @@ func (c *StepBuilder) rejoinMember(ctx context.Context, e *lab.Env, m *lab.Node,
 	if err := etcd.JoinMember(ctx, e, m); err != nil {
 		return err
 	}
-	return etcd.PromoteMember(ctx, e, m, closeEnough)
+	return promote(ctx, e, m)
 }
