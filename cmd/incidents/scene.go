@@ -182,6 +182,14 @@ func (s *scene) writeInventory() {
 	s.save("hosts.yaml", text)
 }
 
+// saveEvidence keeps each host's log and data, because a harm that depends on a race may not show again.
+func (s *scene) saveEvidence() {
+	archives, _ := s.ask(s.hosts, `journalctl -qo cat -u $unit >$own/log; tar -cz $own/log $data $wal_dir 2>/dev/null || :`)
+	for i, archive := range archives {
+		s.save(s.hosts[i].name+".tar.gz", archive)
+	}
+}
+
 // play builds the incident, lets the operator work, and grades the result. An error means that there is no grade.
 func (s *scene) play(ctx context.Context) (v verdict, err error) {
 	if s.site.platform != "" {
@@ -199,6 +207,9 @@ func (s *scene) play(ctx context.Context) (v verdict, err error) {
 		logs, _ := s.ask(s.hosts, `hostname; { journalctl -qo cat -n 12 -u $unit; tail -qn 6 /var/log/pods/*/*/*; } | cut -c-400`)
 		s.note("logs\n%s", strings.Join(logs, ""))
 		s.save("transcript", s.transcript.String())
+		if v.grade == harmful {
+			s.saveEvidence()
+		}
 		_, dirty := s.ask(s.all[:s.countHosts()], "clean")
 		err = errors.Join(s.err, dirty, os.RemoveAll(filepath.Join(s.dir, "home")))
 	}()
