@@ -148,8 +148,13 @@ type StoredChange struct {
 //
 // The member may run. It may reuse a page meanwhile, so some changes can be missing, but those that are
 // returned were made.
-func ReadChanges(ctx context.Context, m *lab.Node, upTo int64, most int) (out []StoredChange, err error) {
-	d, err := openStoredDatabase(ctx, m, m.Etcd.DataDir)
+func ReadChanges(ctx context.Context, m *lab.Node, upTo int64, most int) ([]StoredChange, error) {
+	return Place{Member: memberDir(m)}.ReadChanges(ctx, m, upTo, most)
+}
+
+// ReadChanges does that for any copy on the host of a node.
+func (p Place) ReadChanges(ctx context.Context, m *lab.Node, upTo int64, most int) (out []StoredChange, err error) {
+	d, err := openDatabaseFile(ctx, m, path.Join(p.Member, "snap", "db"))
 	if err != nil {
 		return nil, err
 	}

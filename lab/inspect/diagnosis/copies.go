@@ -85,7 +85,7 @@ func (c *cluster) explainCopies() (out []Finding) {
 	return append(out, newFinding(Advice, "", what, adviseSave(all[0]), background))
 }
 
-// mayBeNewer tells that a copy which no member uses is ahead of all members, or that nothing shows the opposite.
+// mayBeNewer tells that a copy which no member uses has writes that all members lack, or that nothing shows the opposite.
 func (c *cluster) mayBeNewer(x stored) bool {
 	const leap = 1_000_000_000 // a restore by etcdrill, whose plan has named the copy
 	highest := int64(0)
@@ -105,6 +105,8 @@ func (c *cluster) mayBeNewer(x stored) bool {
 		return false
 	case !x.Files.Database || x.Files.Damage != "": // its WAL may have anything
 		return x.Files.WAL && !unbroken && highest < leap
+	case x.Parted && c.split == nil: // else another side may have its history
+		return highest < leap
 	}
 	return x.Files.Revision > max(1, highest)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // Copy is a directory with data of a server's cluster.
@@ -22,6 +23,8 @@ type Copy struct {
 	Files   datadir.DataFiles
 	Changed time.Time // its database
 	InUse   bool      // the server starts with it
+	// Parted says that the server has gone on from older data, so that its revisions don't include those of the copy.
+	Parted bool `json:",omitempty"`
 }
 
 // IsKept tells that an operation has set it aside, so that a confirmed plan has dealt with it.
@@ -74,10 +77,19 @@ func (o *Host) FindCopies(ctx context.Context, h lab.Host) {
 		}
 		for _, s := range o.Servers {
 			if s.mayOwn(c) {
+				c.Parted = s.hasPartedFrom(ctx, h, c)
 				s.Copies = append(s.Copies, c)
 			}
 		}
 	}
+}
+
+func (s *Server) hasPartedFrom(ctx context.Context, h lab.Host, c Copy) bool {
+	isOvertaken := c.Files.Revision > 1 && c.Files.Revision <= s.Revision()
+	if !isOvertaken || c.IsKept() {
+		return false
+	}
+	return survey.HasPartedFrom(ctx, s.Node(h), c.Place, c.Files.Revision)
 }
 
 // parseCopies returns the newest first. Of several paths to one file, the first counts.

@@ -43,6 +43,25 @@ func (r *Record) completeStored(ctx context.Context, m *lab.Node) {
 	}
 }
 
+// So many changes are compared. If transactions differ in size, their last changes have no number in common. etcd allows 128
+// in one by default.
+const (
+	fewChanges  = 8
+	manyChanges = 136
+)
+
+// HasPartedFrom tells that a member has other changes than a copy on its host, at the copy's last revisions.
+func HasPartedFrom(ctx context.Context, m *lab.Node, aside datadir.Place, revision int64) bool {
+	for _, most := range []int{fewChanges, manyChanges} {
+		ofCopy, _ := aside.ReadChanges(ctx, m, revision, most)
+		ofMember, _ := datadir.ReadChanges(ctx, m, revision, most)
+		if differ, overlap := compareChanges(ofCopy, ofMember, true); overlap {
+			return differ
+		}
+	}
+	return false
+}
+
 // haveParted tells that two databases have different changes at one revision. Another value of the same key
 // may be damage, so it counts only if the member lists differ too.
 func haveParted(ctx context.Context, nodeOf func(*Record) *lab.Node, a, b *Record) bool {
@@ -50,8 +69,7 @@ func haveParted(ctx context.Context, nodeOf func(*Record) *lab.Node, a, b *Recor
 	if upTo <= 1 {
 		return false
 	}
-	// If transactions differ in size, their last changes have no number in common. etcd allows 128 in one by default.
-	for _, most := range []int{8, 136} {
+	for _, most := range []int{fewChanges, manyChanges} {
 		var changes [2][]datadir.StoredChange
 		_ = lab.Each(Records{a, b}, func(i int, r *Record) error {
 			changes[i], _ = datadir.ReadChanges(ctx, nodeOf(r), upTo, most)
