@@ -40,6 +40,10 @@ func (c *cluster) explainServer(s server) []Finding {
 	f.Remedy.Failed = s.PID == 0 && s.HasFailed() && (s.Cause.Kind == "" || s.Cause.IsDamage())
 	f.Remedy.Alone = s.Only != ""
 	f.Remedy.Before = s.fixCause()
+	if s.PortWasFreed && f.Remedy.Kind != Start { // a start is advised anyway, and shows whether that was all
+		f.What += ". That port is free by now"
+		f.Remedy.Before = nil
+	}
 	switch {
 	case c.serves:
 	case f.Remedy.Before != nil:

@@ -3,6 +3,8 @@ package found
 import (
 	"context"
 	"encoding/base64"
+	"net"
+	"syscall"
 	"testing"
 	"time"
 
@@ -44,6 +46,29 @@ func TestCertificatesInKubeconfigs(t *testing.T) {
 	for i, name := range []string{"admin.conf", "scheduler.conf"} {
 		if c := o.Certificates[i]; c.File != "/etc/kubernetes/"+name || c.Renew != name || !c.Until.Equal(want.NotAfter) {
 			t.Errorf("got %+v, want %s until %s", c, name, want.NotAfter)
+		}
+	}
+}
+
+// dialingHost answers each connection in the same way.
+type dialingHost struct {
+	lab.Host
+	err error
+}
+
+func (dialingHost) Name() string { return "host" }
+
+func (h dialingHost) Dial(context.Context, string) (net.Conn, error) {
+	conn, _ := net.Pipe()
+	return conn, h.err
+}
+
+func TestPortIsFreedOnlyIfItRefusesConnections(t *testing.T) {
+	s := &Server{}
+	s.explainLog([]byte(`{"level":"fatal","msg":"discovery failed","error":"listen tcp 127.0.0.1:2380: bind: address already in use"}`))
+	for answer, want := range map[error]bool{nil: false, syscall.ETIMEDOUT: false, syscall.ECONNREFUSED: true} {
+		if got := s.isPortFreed(t.Context(), dialingHost{err: answer}); got != want {
+			t.Errorf("with %v: got %t, want %t", answer, got, want)
 		}
 	}
 }
