@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab/address"
@@ -124,6 +125,10 @@ func (r *Record) Membership(list etcd.Membership) Membership {
 func (r *Record) isListedAs(m etcd.Listed) bool {
 	if m.Node != nil {
 		return m.Node.Name == r.Name
+	}
+	// A lone member may leave its peer URL to etcd's default.
+	if cmp.Or(r.PeerURLs...) == "" && len(r.Members) == 1 {
+		return r.Members[0].ID == m.ID
 	}
 	return address.SharePort(m.PeerURLs, r.PeerURLs)
 }
