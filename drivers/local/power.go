@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"runtime"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/powercut"
@@ -16,8 +15,8 @@ import (
 type power struct{ node *lab.Node }
 
 func whyNoPower() string {
-	if runtime.GOOS != "linux" {
-		return "a power cut of local processes needs Linux"
+	if err := powercut.CheckKernel(); err != nil {
+		return "a power cut would lose nothing, because " + err.Error()
 	}
 	return ""
 }

@@ -5,8 +5,10 @@ import (
 	"maps"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab/powercut"
@@ -74,4 +76,15 @@ func TestCutTearsALongWrite(t *testing.T) {
 		}
 	}
 	t.Error("no seed keeps the start of the write and loses its end")
+}
+
+func TestOldKernelIsNoticedBeforehand(t *testing.T) {
+	const pretendLinux26 = 0x20000 // UNAME26
+	runtime.LockOSThread()         // The personality is that of this thread, which ends with the test.
+	if _, _, errno := syscall.Syscall(syscall.SYS_PERSONALITY, pretendLinux26, 0, 0); errno != 0 {
+		t.Skip(errno)
+	}
+	if err := powercut.CheckKernel(); err == nil || !strings.Contains(err.Error(), "Linux 5.8") {
+		t.Errorf("got %v, want the version that is needed", err)
+	}
 }

@@ -37,15 +37,29 @@ func listRenames() []uint32 {
 	return []uint32{unix.SYS_RENAMEAT2, arm64RenameAt}
 }
 
-// installFilter makes this thread and its children wait at each sync and rename, for whoever reads the returned descriptor.
-func installFilter() (listener int, err error) {
+// CheckKernel says why syncs can't be recorded on this machine.
+func CheckKernel() error {
 	var system unix.Utsname
 	if err := unix.Uname(&system); err != nil {
-		return 0, err
+		return err
 	}
 	var major, minor int
 	if _, err := fmt.Sscanf(string(system.Release[:]), "%d.%d", &major, &minor); err != nil || major*100+minor < 508 {
-		return 0, errors.New("recording syncs needs Linux 5.8")
+		return errors.New("recording syncs needs Linux 5.8")
+	}
+
+	// A kernel that accepts the call then misses the filter, so nothing is installed.
+	_, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_NEW_LISTENER, 0)
+	if errno != unix.EFAULT {
+		return fmt.Errorf("recording syncs needs seccomp: %w", errno)
+	}
+	return nil
+}
+
+// installFilter makes this thread and its children wait at each sync and rename, for whoever reads the returned descriptor.
+func installFilter() (listener int, err error) {
+	if err := CheckKernel(); err != nil {
+		return 0, err
 	}
 
 	filter := []unix.SockFilter{{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS}} // loads the number of the call
