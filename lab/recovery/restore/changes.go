@@ -28,7 +28,28 @@ func findChanges(ctx context.Context, e *lab.Env, then *datadir.Database) ([]str
 	if err != nil {
 		return nil, err
 	}
+	if len(then.Keys) > len(now)+mostBroughtBack {
+		return summarizeChanges(now, then.Keys), nil
+	}
 	return DescribeChanges(backup.DiffKeys(now, then.Keys)), nil
+}
+
+// mostBroughtBack limits the memory for the list of changes, if the cluster has far fewer keys than the snapshot.
+const mostBroughtBack = 100_000
+
+// summarizeChanges only counts the keys that come back. What is deleted or set back is listed as ever.
+func summarizeChanges(now, then etcd.Keys) []string {
+	shared := etcd.Keys{}
+	missing := 0
+	for key, value := range then {
+		if _, exists := now[key]; exists {
+			shared[key] = value
+		} else if !strings.HasPrefix(key, lab.OwnPrefix) {
+			missing++
+		}
+	}
+	lines := DescribeChanges(backup.DiffKeys(now, shared))
+	return slices.Insert(lines, 0, "brings back "+lab.Counted(missing, "key"))
 }
 
 // DescribeChanges has the lines of a plan for the differences from the present keys to those of a snapshot.

@@ -35,3 +35,12 @@ func TestDescribeChanges(t *testing.T) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
+
+func TestSummaryOfChangesStillNamesTheLosses(t *testing.T) {
+	now := etcd.Keys{"new": {Sum: 1}, "edited": {Sum: 2}, "same": {Sum: 3}}
+	then := etcd.Keys{"edited": {Sum: 1}, "same": {Sum: 3}, "a": {}, "b": {}}
+	want := []string{"brings back 2 keys", "deletes 1 key", "sets back 1 key", "~ edited", "- new"}
+	if got := summarizeChanges(now, then); !slices.Equal(got, want) {
+		t.Errorf("%q, want %q", got, want)
+	}
+}
