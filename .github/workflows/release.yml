@@ -16,7 +16,7 @@ jobs:
         with: {fetch-depth: 0}
       - uses: actions/setup-go@v5
         with: {go-version: '1.26', check-latest: true} # with Go's latest fixes
-      - run: sudo apt-get install --yes mmdebstrap debian-archive-keyring
+      - run: sudo apt-get update && sudo apt-get install --yes mmdebstrap debian-archive-keyring
       - run: make dist
       - run: .ci/publish
         env: {GH_TOKEN: "${{ github.token }}"}
