@@ -204,6 +204,8 @@ type Etcd struct {
 	Container   string
 	// AsideDir is where operations keep its old data, on the filesystem of DataDir. If it is empty, that is DataDir itself.
 	AsideDir string
+	// MemoryLimit is that of an adopted member, in bytes. It is 0 if none is known.
+	MemoryLimit int64
 	// Restriction says what etcdrill can't do to an adopted member.
 	Restriction Restriction
 	// SilentAt is when the driver has waited for its answer in vain, while it opened the cluster. Otherwise it is zero.

@@ -3,6 +3,7 @@ package lab
 import (
 	"context"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -50,6 +51,9 @@ func (c *Cluster) Timeout(base time.Duration) time.Duration {
 
 // HashTimeout is Timeout for comparing the hashes of members, which copies nothing.
 func (c *Cluster) HashTimeout(base time.Duration) time.Duration {
+	if slices.ContainsFunc(c.Nodes, func(m *Node) bool { return m.Etcd.MemoryLimit > 0 }) {
+		return c.Timeout(base) // Their keys may have to be read.
+	}
 	return c.Spec.Long(base + time.Duration(c.dataSize()/slowestHash)*time.Second)
 }
 

@@ -97,6 +97,7 @@ func (m *member) describe(node *lab.Node) {
 	node.Host = m
 	e := &node.Etcd
 	e.AsideDir = findAsideDir(&m.known().server)
+	e.MemoryLimit = m.known().MemoryLimit
 
 	// Members may also advertise a Service that they share. The name that their peers use is their own, and outlasts their address.
 	for url := range strings.SplitSeq(e.Started["advertise-client-urls"], ",") {

@@ -44,6 +44,7 @@ func (s *Site) Forward(ctx context.Context) (*Forwarded, error) {
 			port := findClientPort(ctx, m)
 			ports = append(ports, port)
 			r.URL = port.scheme + "://" + net.JoinHostPort(m.Name, port.number)
+			r.MemoryLimit = m.MemoryLimit
 			r.Dial = func(ctx context.Context) (net.Conn, error) { return m.Dial(ctx, port.number) }
 		}
 	}

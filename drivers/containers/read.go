@@ -52,6 +52,7 @@ func (m *member) readSettings(ctx context.Context, inspection supervisor.Inspect
 	}
 	s.Manager = inspection.Manager
 	s.User = inspection.User
+	s.Pressure.MemoryLimit = inspection.MemoryLimit
 	s.Source = inspection.Supervision.Title
 	s.Supervision = inspection.Supervision
 	s.Supervision.Supervisor = m.site.location.Supervisor

@@ -315,7 +315,8 @@ func (s *SaveSnapshot) readSourceHash(ctx context.Context, e *lab.Env, look []la
 	if err != nil {
 		return etcd.Hash{}, err
 	}
-	if i := slices.IndexFunc(hashes, func(h etcd.Hash) bool { return h.Node == src && h.Revision == revision }); i >= 0 {
+	i := slices.IndexFunc(hashes, func(h etcd.Hash) bool { return h.Node == src && h.Revision == revision })
+	if i >= 0 && !hashes[i].OfKeys {
 		return hashes[i], nil
 	}
 	return read()

@@ -25,6 +25,8 @@ type Hash struct {
 	Hash     uint32
 	Revision int64 // up to which it covers
 	Compact  int64 // revision at which the member is compacted
+	// OfKeys says that etcdrill has computed it from the keys. It can't be compared with a hash that etcd has computed.
+	OfKeys bool
 }
 
 // ErrNotComparable means that etcdrill could not tell whether members have the same data: one is
@@ -124,18 +126,11 @@ func readHashes(ctx context.Context, c *lab.Cluster, nodes []*lab.Node, atOnce i
 	if err != nil {
 		return nil, err
 	}
-	out := make([]Hash, len(places))
-	var all errgroup.Group
-	all.SetLimit(atOnce)
-	for i, p := range places {
-		all.Go(func() (err error) {
-			if out[i], err = HashAt(ctx, c, p.node, p.revision); errors.Is(err, context.DeadlineExceeded) || status.Code(err) == codes.DeadlineExceeded {
-				err = fmt.Errorf("%s did not return its hash in time", p.node.Name)
-			}
-			return err
-		})
+	out, err := hashPlaces(ctx, c, places, atOnce, HashAt)
+	if errors.Is(err, errTightMemory) {
+		return hashPlaces(ctx, c, places, atOnce, hashKeysAt)
 	}
-	if err := all.Wait(); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	for _, h := range out {
@@ -151,6 +146,24 @@ func readHashes(ctx context.Context, c *lab.Cluster, nodes []*lab.Node, atOnce i
 		}
 	}
 	return out, nil
+}
+
+type hashFunc func(ctx context.Context, c *lab.Cluster, m *lab.Node, revision int64) (Hash, error)
+
+func hashPlaces(ctx context.Context, c *lab.Cluster, places []place, atOnce int, hash hashFunc) ([]Hash, error) {
+	out := make([]Hash, len(places))
+	var all errgroup.Group
+	all.SetLimit(atOnce)
+	for i, p := range places {
+		all.Go(func() (err error) {
+			out[i], err = hash(ctx, c, p.node, p.revision)
+			if errors.Is(err, context.DeadlineExceeded) || status.Code(err) == codes.DeadlineExceeded {
+				err = fmt.Errorf("%s did not return its hash in time", p.node.Name)
+			}
+			return err
+		})
+	}
+	return out, all.Wait()
 }
 
 // isEmpty tells whether a member had no key at the revision of a hash.

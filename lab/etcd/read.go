@@ -18,10 +18,13 @@ import (
 )
 
 // HashAt reads the data hash of one node at a revision. The error matches
-// ErrNotComparable if the node doesn't have the revision yet, or has compacted it.
+// ErrNotComparable if the node doesn't have the revision yet, has compacted it, or may lack the memory.
 func HashAt(ctx context.Context, c *lab.Cluster, m *lab.Node, revision int64) (Hash, error) {
 	var out Hash
 	err := call(ctx, c, m, func(ctx context.Context, k pb.KVClient, mt pb.MaintenanceClient) error {
+		if err := checkRoomToHash(ctx, k, m); err != nil {
+			return err
+		}
 		r, err := mt.HashKV(ctx, &pb.HashKVRequest{Revision: revision})
 		// A member that has compacted may return a hash that others don't have (FE62). etcd 3.4 returns
 		// none at the revision at which it is compacted. Neither concerns the hash of the present

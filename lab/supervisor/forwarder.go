@@ -23,6 +23,8 @@ type Forwarded struct {
 
 	Command  found.Command
 	StartLog string
+	// MemoryLimit is in bytes, or 0 if it has none.
+	MemoryLimit int64
 	// Unread says why Command lacks some variables.
 	Unread error
 	// Dial connects to a port on its loopback interface. The platform vouches that this leads to no other container.

@@ -99,6 +99,8 @@ type Inspection struct {
 	StartLog    string
 	Supervision found.Supervision
 	Manager     *found.Manager
+	// MemoryLimit is in bytes, or 0 if it has none.
+	MemoryLimit int64
 	// VolumeCreated is zero if it is unknown.
 	VolumeCreated time.Time
 	// ReleaseCommand is how a person undoes Hold.

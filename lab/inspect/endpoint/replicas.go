@@ -25,6 +25,8 @@ type Replica struct {
 	URL     string                                  `json:"endpoint"`
 	Dial    func(context.Context) (net.Conn, error) `json:"-"`
 	Refusal etcd.Refusal                            `json:"-"`
+	// MemoryLimit is in bytes, or 0 if it has none.
+	MemoryLimit int64 `json:"-"`
 
 	list   etcd.Membership
 	node   *lab.Node
@@ -82,6 +84,7 @@ func (t tunnel) Dial(ctx context.Context, _ string) (net.Conn, error) { return t
 func (c *Replicas) ask(ctx context.Context, r *Replica) {
 	r.node = newNode(c.template, r.Name, r.URL)
 	r.node.Host = tunnel{r.node.Host, r.Dial}
+	r.node.Etcd.MemoryLimit = r.MemoryLimit
 	r.client = c.newCluster(r)
 	ctx, cancel := context.WithTimeout(ctx, r.client.Spec.Long(askLimit))
 	defer cancel()

@@ -342,6 +342,7 @@ func (s *Server) Node(h lab.Host) *lab.Node {
 // AsClientSees is enough of a node to send requests in the way that Ask has found.
 func (s *Server) AsClientSees(h lab.Host) *lab.Node {
 	m := s.Node(h)
+	m.Etcd.MemoryLimit = s.Pressure.MemoryLimit
 	m.Etcd.ClientURL = s.Answer.URL
 	m.Etcd.LocalURL = s.Answer.URL
 	m.Etcd.HealthURL = append(settings.FindReachableURLs(s.Settings.MetricsURLs, h.Addr()), s.Answer.URL)[0]

@@ -16,7 +16,7 @@ import (
 // Pressure is what the host withholds from a server.
 type Pressure struct {
 	CPU         CPU   // between two samples
-	MemoryLimit int64 // of its unit, in bytes
+	MemoryLimit int64 // of its unit or container, in bytes
 	OOMKill     *OOMKill
 }
 

@@ -81,6 +81,7 @@ func (m *member) Inspect(ctx context.Context) (supervisor.Inspection, error) {
 		Command:        o.command(),
 		StartLog:       o.readStartLog(ctx),
 		Supervision:    found.Supervision{Title: "container " + m.name, Definition: definition},
+		MemoryLimit:    o.HostConfig.Memory,
 		Manager:        m.newManager(),
 		ReleaseCommand: m.cluster.docker("start", m.name),
 	}, nil

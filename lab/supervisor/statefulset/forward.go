@@ -43,6 +43,7 @@ func (p *pod) forward(ctx context.Context) (supervisor.Forwarded, error) {
 	env, unread := given.readEnv(ctx)
 	f.Command = newCommand(p.set.etcdOf(object), env)
 	f.Unread = unread
+	f.MemoryLimit = p.memoryLimitOf(object)
 	if f.Command.HasStartScript() {
 		log, _ := p.readLog(ctx, "limitBytes=65536") // Most scripts take their settings from the variables.
 		f.StartLog = string(log)

@@ -46,10 +46,16 @@ func (p *pod) Inspect(ctx context.Context) (supervisor.Inspection, error) {
 		Command:        newCommand(p.set.etcdOf(object), env),
 		StartLog:       string(startLog),
 		Supervision:    found.Supervision{Title: "Pod " + p.name, Definition: "StatefulSet " + p.set.fullName(), Retries: true},
+		MemoryLimit:    p.memoryLimitOf(object),
 		VolumeCreated:  p.readClaimTime(ctx),
 		Manager:        p.newManager(),
 		ReleaseCommand: p.set.kubectl("set", "image", "pod/"+p.name, p.set.container+"="+p.imageOf(object)),
 	}, nil
+}
+
+func (p *pod) memoryLimitOf(object *core.Pod) int64 {
+	limits := p.set.etcdOf(object).Resources.Limits
+	return limits.Memory().Value()
 }
 
 // readClaimTime returns when the Pod's first claim was created, if the user may read that.
