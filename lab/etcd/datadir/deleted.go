@@ -2,9 +2,11 @@ package datadir
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
@@ -21,7 +23,12 @@ func FindDeleted(ctx context.Context, h lab.Host, pid int) (Deleted, error) {
 	// ls also fails if a client's connection closes meanwhile, so only a listing without any file is an error.
 	const script = `files=$(LC_ALL=C QUOTING_STYLE=literal ls -ln "/proc/$1/fd/" 2>&1)
 case $files in *' -> '* | 'total 0') printf '%s\n' "$files" ;; *) [ ! -e "/proc/$1" ] || give_up "$files" ;; esac`
-	out, err := h.Run(ctx, hostfs.Read(script, strconv.Itoa(pid)))
+	list := hostfs.Read(script, strconv.Itoa(pid))
+	out, err := h.Run(ctx, list)
+	// A process that is ending, as a removed member does, has such a listing for a moment.
+	if _, hasRun := errors.AsType[*lab.ExitError](err); hasRun && lab.Sleep(ctx, time.Second) == nil {
+		out, err = h.Run(ctx, list)
+	}
 	if err != nil {
 		return Deleted{}, fmt.Errorf("can't tell which files etcd has open: %w", err)
 	}
