@@ -60,14 +60,21 @@ func findTurn(state lab.ServiceState, leads bool) stopTurn {
 	return turnOfCrashed
 }
 
-// Stop stops the members that it can reach: first those in a crash loop, and last the leader.
+// Stop stops the members that it can reach: first those in a crash loop, and last the leader. If one of them must
+// keep running, it stops none, so that member also keeps its quorum.
 func Stop(ctx context.Context, e *lab.Env, nodes []*lab.Node) error {
+	if err := e.CheckStops(ctx, nodes...); err != nil {
+		return err
+	}
 	states, unread := readStates(ctx, nodes)
 	return stopInTurns(ctx, e, nodes, states, unread)
 }
 
 // StopIfAllAnswer stops none if the state of one is unknown, because that one may be in a crash loop.
 func StopIfAllAnswer(ctx context.Context, e *lab.Env, nodes []*lab.Node) error {
+	if err := e.CheckStops(ctx, nodes...); err != nil {
+		return err
+	}
 	states, unread := readStates(ctx, nodes)
 	if err := errors.Join(unread...); err != nil {
 		return err
@@ -88,11 +95,6 @@ func readStates(ctx context.Context, nodes []*lab.Node) (states []lab.ServiceSta
 }
 
 func stopInTurns(ctx context.Context, e *lab.Env, nodes []*lab.Node, states []lab.ServiceState, unread []error) error {
-	// If one of them must keep running, it also keeps its quorum.
-	if err := e.CheckStops(ctx, nodes...); err != nil {
-		return err
-	}
-
 	// Asking a member that doesn't answer takes time, and one member alone has no order.
 	var leader lab.Status
 	running := slices.DeleteFunc(slices.Clone(states), func(s lab.ServiceState) bool { return !s.Running })
