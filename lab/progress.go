@@ -20,8 +20,8 @@ const progressInterval = 10 * time.Second
 type task struct {
 	cluster  *Cluster
 	describe atomic.Pointer[func() string]
-	waiting  atomic.Pointer[string] // see Until
-	subtasks atomic.Int32           // while one runs, it speaks instead
+	waiting  atomic.Pointer[func() string] // see Until
+	subtasks atomic.Int32                  // while one runs, it speaks instead
 }
 
 type taskKey struct{}
@@ -60,7 +60,7 @@ func (e *Env) ShowProgress(ctx context.Context, host, what string) (_ context.Co
 
 func (t *task) state() string {
 	if waiting := t.waiting.Load(); waiting != nil {
-		return *waiting
+		return (*waiting)()
 	}
 	text := ""
 	if describe := t.describe.Load(); describe != nil {
@@ -87,8 +87,8 @@ func reportWait(ctx context.Context, what string, why error) {
 		return
 	}
 	line, _, _ := strings.Cut(why.Error(), "\n")
-	text := fmt.Sprintf("waiting for %s: %.160s", what, StripInternals(line))
-	t.waiting.Store(&text)
+	describe := func() string { return fmt.Sprintf("waiting for %s: %.160s", what, StripInternals(line)) }
+	t.waiting.Store(&describe)
 }
 
 // reportOffset reports how much of a file was read, while it is open. Counting in a reader
