@@ -73,6 +73,9 @@ func (c *cluster) explainStopped(s server, name string) Finding {
 	if s.Cause.Kind != "" && s.Cause.Kind != cause.Removed {
 		log = ". It can't start, because " + s.Cause.String()
 	}
+	if s.PortWasFreed {
+		log = ". Its last start failed, because " + s.Cause.String()
+	}
 	hostFix := s.fixCause()
 	listed, isListed := s.FindListed(c.members)
 	hasList := c.serves && len(c.members) > 0
