@@ -2,6 +2,7 @@ package recovery_test
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
 )
 
@@ -55,12 +57,37 @@ func TestNewMemberLacksNothingAfterItsReplay(t *testing.T) {
 			etcdctl(first, refused)
 
 			grow := &members.Grow{To: 2, CatchUp: time.Minute}
-			if err := operation.Run(ctx, b.Env, "grow", grow, operation.Options{BreakQuorum: true}); err != nil {
+			options := operation.Options{BreakQuorum: true}
+			joiner := &interruptedAfterStop{Service: b.Nodes[1].Etcd.Service}
+			b.Nodes[1].Etcd.Service = joiner
+			err := operation.Run(ctx, b.Env, "grow", grow, options)
+			if joiner.happened {
+				err = operation.Resume(ctx, b.Env, recovery.Operations(), options)
+			}
+			if err != nil {
 				t.Fatal(err)
 			}
 			if got := etcdctl(b.Nodes[1], question); !strings.Contains(got, "blue") {
-				t.Errorf("%s on the new member: got %q, want blue", question, got)
+				t.Fatalf("%s on the new member: got %q, want blue", question, got)
+			}
+			if !joiner.happened {
+				t.Skip("the race in etcd did not happen")
 			}
 		})
 	}
+}
+
+// interruptedAfterStop fails the operation once, when it has stopped the member.
+type interruptedAfterStop struct {
+	lab.Service
+	happened bool
+}
+
+func (s *interruptedAfterStop) Stop(ctx context.Context) error {
+	err := s.Service.Stop(ctx)
+	if err != nil || s.happened {
+		return err
+	}
+	s.happened = true
+	return errors.New("interrupted")
 }

@@ -22,6 +22,9 @@ const closeEnough = 100
 // promote lets a learner vote only if it lacks no change. One that has replayed the log may have refused some (FE70). As a
 // voting member it would serve old data, and acknowledge writes that the others refuse.
 func promote(ctx context.Context, e *lab.Env, m *lab.Node) error {
+	if err := startIfInterrupted(ctx, e, m); err != nil {
+		return err
+	}
 	return etcd.PromoteChecked(ctx, e, m, closeEnough, func(ctx context.Context) error {
 		leader, _, err := etcd.WaitForLeader(ctx, e, e.Spec.Long(control.AgreeWithin))
 		if err != nil {
@@ -89,6 +92,14 @@ func waitForApplied(ctx context.Context, e *lab.Env, m *lab.Node, index uint64) 
 // replaceDatabase does what etcd does with a snapshot from the leader. The learner keeps its log, and skips the entries that
 // the new database has. Its old database has nothing of its own, because a learner accepts no writes.
 func replaceDatabase(ctx context.Context, e *lab.Env, learner, source *lab.Node) (err error) {
+	status, _ := lab.FindStatus(e.Look(ctx), source.Name)
+	if err := control.CheckFreeSpace(ctx, learner, learner.Etcd.DataDir, 2*status.DBSize); err != nil {
+		return err
+	}
+	arrived := arrivalPath(learner)
+	if _, err := e.Run(ctx, learner.Host, hostfs.Script(`: >"$1"`, arrived)); err != nil {
+		return err
+	}
 	if err := etcd.Stop(ctx, e, learner); err != nil {
 		return err
 	}
@@ -102,11 +113,27 @@ func replaceDatabase(ctx context.Context, e *lab.Env, learner, source *lab.Node)
 	}
 
 	database := datadir.DatabasePath(learner.Etcd.DataDir)
-	arrived := database + ".tmp" // etcd removes what is left under this name
 	if err := lab.UploadFile(ctx, learner.Host, arrived, 0o600, file.Name()); err != nil {
 		return err
 	}
-	if _, err := e.Run(ctx, learner.Host, hostfs.Script(`rewrite "$1" "$2" && rm -- "$1"`, arrived, database)); err != nil {
+	if _, err := e.Run(ctx, learner.Host, hostfs.Script(`rewrite "$1" "$2" && : >"$1"`, arrived, database)); err != nil {
+		return err
+	}
+	return etcd.Start(ctx, e, learner)
+}
+
+// arrivalPath exists for as long as replaceDatabase keeps a learner stopped. etcd removes a file of this name when it starts.
+func arrivalPath(learner *lab.Node) string {
+	return datadir.DatabasePath(learner.Etcd.DataDir) + ".tmp"
+}
+
+// startIfInterrupted starts a learner that replaceDatabase has left stopped. It has its old database or the new one, whole.
+func startIfInterrupted(ctx context.Context, e *lab.Env, learner *lab.Node) error {
+	interrupted, err := etcd.Exists(ctx, learner, arrivalPath(learner))
+	if err != nil || !interrupted {
+		return err
+	}
+	if err := control.Stop(ctx, e, []*lab.Node{learner}); err != nil { // it may still be stopping
 		return err
 	}
 	return etcd.Start(ctx, e, learner)
