@@ -2,7 +2,6 @@ package recovery_test
 
 import (
 	"context"
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -58,9 +57,11 @@ func TestNewMemberLacksNothingAfterItsReplay(t *testing.T) {
 
 			grow := &members.Grow{To: 2, CatchUp: time.Minute}
 			options := operation.Options{BreakQuorum: true}
-			joiner := &interruptedAfterStop{Service: b.Nodes[1].Etcd.Service}
+			running, interrupt := context.WithCancel(ctx)
+			defer interrupt()
+			joiner := &interruptedAfterStop{Service: b.Nodes[1].Etcd.Service, interrupt: interrupt}
 			b.Nodes[1].Etcd.Service = joiner
-			err := operation.Run(ctx, b.Env, "grow", grow, options)
+			err := operation.Run(running, b.Env, "grow", grow, options)
 			if joiner.happened {
 				err = operation.Resume(ctx, b.Env, recovery.Operations(), options)
 			}
@@ -77,10 +78,11 @@ func TestNewMemberLacksNothingAfterItsReplay(t *testing.T) {
 	}
 }
 
-// interruptedAfterStop fails the operation once, when it has stopped the member.
+// interruptedAfterStop interrupts the operation once, when it has stopped the member.
 type interruptedAfterStop struct {
 	lab.Service
-	happened bool
+	interrupt func()
+	happened  bool
 }
 
 func (s *interruptedAfterStop) Stop(ctx context.Context) error {
@@ -89,5 +91,6 @@ func (s *interruptedAfterStop) Stop(ctx context.Context) error {
 		return err
 	}
 	s.happened = true
-	return errors.New("interrupted")
+	s.interrupt()
+	return context.Canceled
 }
