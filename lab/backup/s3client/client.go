@@ -50,14 +50,18 @@ func (s *settings) connect(ctx context.Context, u *url.URL) (*minio.Client, erro
 	}
 
 	if host == "" {
-		if typedRegion == "" && region != "" {
+		if s.fips && region == "" {
+			return nil, errors.New("a FIPS endpoint needs a region: set AWS_REGION to that of the bucket")
+		}
+		if typedRegion == "" && region != "" && !s.fips { // FIPS endpoints have no bucket in the path
 			region = s.findBucketRegion(ctx, u.Host, region)
 		}
 		host = s.amazonHost(region)
 		secure = true
 	}
 
-	client, err := minio.New(host, &minio.Options{Creds: login, Secure: secure, Region: region, MaxRetries: Attempts, Transport: s.transport})
+	client, err := minio.New(host, &minio.Options{Creds: login, Secure: secure, Region: region, MaxRetries: Attempts,
+		Transport: s.transport, BucketLookup: s.lookup})
 	if err != nil {
 		return nil, err
 	}
@@ -92,7 +96,10 @@ func (s *settings) amazonHost(region string) string {
 		host += ".cn"
 	}
 	if s.dualStack {
-		return "s3.dualstack." + host
+		host = "dualstack." + host
+	}
+	if s.fips {
+		return "s3-fips." + host
 	}
 	return "s3." + host
 }

@@ -38,13 +38,21 @@ func (a *fakeAmazon) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func TestRequestsGoToTheRegionalEndpoint(t *testing.T) {
-	for _, c := range []struct{ bucketRegion, dualStack, want string }{
-		{"eu-west-1", "", "[s3.eu-west-1 night.s3.eu-west-1]"},
-		{"us-west-2", "", "[s3.eu-west-1 night.s3.us-west-2]"},
-		{"eu-west-1", "true", "[s3.dualstack.eu-west-1 night.s3.dualstack.eu-west-1]"},
+	for _, c := range []struct{ bucketRegion, dualStack, profile, want string }{
+		{"eu-west-1", "", "", "[s3.eu-west-1 night.s3.eu-west-1]"},
+		{"us-west-2", "", "", "[s3.eu-west-1 night.s3.us-west-2]"},
+		{"eu-west-1", "true", "", "[s3.dualstack.eu-west-1 night.s3.dualstack.eu-west-1]"},
+		{"eu-west-1", "", "use_fips_endpoint = true", "[night.s3-fips.eu-west-1]"},
+		{"eu-west-1", "", "s3 =\r\n  addressing_style = Path\r\n", "[s3.eu-west-1 s3.eu-west-1]"},
+		{"eu-west-1", "", "[profile other]\ns3 =\n  addressing_style = path", "[s3.eu-west-1 night.s3.eu-west-1]"},
 	} {
 		isolate(t)
 		t.Setenv("AWS_USE_DUALSTACK_ENDPOINT", c.dualStack)
+		file := filepath.Join(t.TempDir(), "config")
+		if err := os.WriteFile(file, []byte("[default]\n"+c.profile), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		t.Setenv("AWS_CONFIG_FILE", file)
 		s, err := readSettings(t.Context())
 		if err != nil {
 			t.Fatal(err)

@@ -30,6 +30,8 @@ type settings struct {
 	region    string
 	endpoint  string
 	dualStack bool
+	fips      bool
+	lookup    minio.BucketLookupType
 	transport http.RoundTripper
 	keys      aws.CredentialsProvider
 }
@@ -71,9 +73,15 @@ func newSettings(ctx context.Context, env config.EnvConfig, profile config.Share
 	if err != nil {
 		return nil, err
 	}
+	lookup, err := readAddressing(env, profile.Profile)
+	if err != nil {
+		return nil, err
+	}
 	s := &settings{
 		region:    cmp.Or(env.Region, profile.Region),
 		dualStack: cmp.Or(env.UseDualStackEndpoint, profile.UseDualStackEndpoint) == aws.DualStackEndpointStateEnabled,
+		fips:      cmp.Or(env.UseFIPSEndpoint, profile.UseFIPSEndpoint) == aws.FIPSEndpointStateEnabled,
+		lookup:    lookup,
 		transport: transport,
 		keys:      keys,
 	}
