@@ -148,7 +148,7 @@ type Links interface {
 	// rule of the same owner there.
 	Set(ctx context.Context, owner, from, to string, r Rule) error
 
-	// Clear takes away all rules of owner. Delayed connections continue.
+	// Clear takes away all rules of owner. Delayed connections continue. See ErrRulesLost.
 	Clear(ctx context.Context, owner string) error
 
 	// Rules lists what is set.

@@ -270,6 +270,9 @@ func StopWithin(ctx context.Context, s Service, limit time.Duration) error {
 	return <-stopped
 }
 
+// ErrRulesLost is returned by a Links.Clear that has worked, if the rules were not in place all the time.
+var ErrRulesLost = errors.New("something else has removed its rules from a host, as a reload of the firewall does")
+
 // ErrNotRunning is returned by Service.Signal when there is no process.
 var ErrNotRunning = fmt.Errorf("process is not running")
 

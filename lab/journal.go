@@ -55,6 +55,7 @@ const (
 	EventAlert      = "alert"      // Name, Text (AlertFiring or AlertResolved)
 	EventEmpty      = "empty"      // the load has found a cluster that never held a key
 	EventCacheKept  = "cache-kept" // a power cut has left the page cache of Host alone
+	EventLapsed     = "lapsed"     // Fault may have ended before it was healed: Text says why
 	EventKept       = "kept"       // the lab was kept: Text (its id)
 	EventLeft       = "left"       // Text: something was left behind
 	EventEnd        = "end"        // the run ended: Verdict (of the steps alone), Error, Text: EndInterrupted, EndHalted or empty

@@ -128,7 +128,8 @@ func (a *Agent) Heal(ctx context.Context) error {
 	a.traces.Close()
 	rules, err := a.links.Rules(ctx)
 	for _, r := range rules {
-		err = errors.Join(err, a.links.Clear(ctx, r.Owner))
+		_, failed := a.clearRules(ctx, r.Owner)
+		err = errors.Join(err, failed)
 	}
 	for _, owner := range a.dns.Zone().Owners {
 		err = errors.Join(err, a.dns.Clear(owner))

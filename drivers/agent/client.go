@@ -99,7 +99,11 @@ func (l Links) Set(ctx context.Context, owner, from, to string, r lab.Rule) erro
 }
 
 func (l Links) Clear(ctx context.Context, owner string) error {
-	return l.clear(ctx, rpc.MethodClear, owner)
+	wereLost, err := askAll[bool](ctx, l.Clients, rpc.MethodClear, rpc.Params{Owner: owner})
+	if err == nil && slices.Contains(wereLost, true) {
+		return lab.ErrRulesLost
+	}
+	return err
 }
 
 // Rules lists them in order of their ends and owner.

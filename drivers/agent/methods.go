@@ -2,10 +2,12 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/etcdrill/etcdrill/drivers/internal/dns"
 	"github.com/etcdrill/etcdrill/drivers/internal/rpc"
+	"github.com/etcdrill/etcdrill/lab"
 )
 
 // Methods is the table of what the lab can ask every agent.
@@ -19,7 +21,7 @@ func (a *Agent) Methods() rpc.Methods {
 		rpc.MethodSet: func(ctx context.Context, q rpc.Params) (any, error) {
 			return nil, a.links.Set(ctx, q.Owner, q.From, q.To, q.Rule)
 		},
-		rpc.MethodClear: func(ctx context.Context, q rpc.Params) (any, error) { return nil, a.links.Clear(ctx, q.Owner) },
+		rpc.MethodClear: func(ctx context.Context, q rpc.Params) (any, error) { return a.clearRules(ctx, q.Owner) },
 		rpc.MethodRules: func(ctx context.Context, _ rpc.Params) (any, error) { return a.links.Rules(ctx) },
 		rpc.MethodProbe: func(ctx context.Context, q rpc.Params) (any, error) { return a.links.Probe(ctx, q.From, q.To) },
 
@@ -34,6 +36,14 @@ func (a *Agent) Methods() rpc.Methods {
 		rpc.MethodZone:      func(context.Context, rpc.Params) (any, error) { return a.dns.Zone(), nil },
 		rpc.MethodLookup:    a.lookup,
 	}
+}
+
+func (a *Agent) clearRules(ctx context.Context, owner string) (wereLost bool, err error) {
+	err = a.links.Clear(ctx, owner)
+	if errors.Is(err, lab.ErrRulesLost) {
+		return true, nil
+	}
+	return false, err
 }
 
 // on finds the program that is asked about.

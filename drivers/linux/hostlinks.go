@@ -3,7 +3,6 @@ package linux
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -95,7 +94,7 @@ func addPart(r, part lab.Rule) lab.Rule {
 }
 
 func (w *hostLinks) Clear(ctx context.Context, owner string) error {
-	return errors.Join(w.kernel.Clear(ctx, owner), w.proxy.Clear(ctx, owner))
+	return cmp.Or(w.proxy.Clear(ctx, owner), w.kernel.Clear(ctx, owner))
 }
 
 // Rules returns what it knows beside an error of the kernel.

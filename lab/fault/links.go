@@ -25,7 +25,12 @@ func (linkFault) Heal(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	if err := l.Clear(ctx, e.Owner); err != nil {
+	err = l.Clear(ctx, e.Owner)
+	if errors.Is(err, lab.ErrRulesLost) {
+		e.Journal.Add(lab.Event{Kind: lab.EventLapsed, Text: err.Error()})
+		return nil
+	}
+	if err != nil {
 		return fmt.Errorf("rules of %s: %w", e.Owner, err)
 	}
 	return nil

@@ -53,6 +53,9 @@ func newEvaluation(ctx context.Context, events []lab.Event, h *history) *evaluat
 	c.measureAll(ctx)
 	c.alerts = readAlerts(events)
 	c.cacheKept = slices.ContainsFunc(events, func(e lab.Event) bool { return e.Kind == lab.EventCacheKept })
+	if i := slices.IndexFunc(events, func(e lab.Event) bool { return e.Kind == lab.EventLapsed }); i >= 0 {
+		c.lapse = fmt.Sprintf("fault %s may have ended early: %s", events[i].Fault, events[i].Text)
+	}
 	c.gameDay = c.readGameDay(events)
 	return c
 }
@@ -66,6 +69,7 @@ type evaluation struct {
 	ops          int      // of clients and probes
 	ran          bool     // there was load
 	cacheKept    bool     // by a power cut
+	lapse        string   // why a fault may not have lasted
 	full         *float64 // when the load ended at its limit, before the drill did
 	outages      Outages
 	latency      map[string]lab.Latency
@@ -246,6 +250,9 @@ func (c *evaluation) report() *lab.Report {
 	if file := rep.Environment[lab.UntestedHosts]; file != "" {
 		rep.Reason += fmt.Sprintf(", in a %s lab. The hosts in %s were not tested", rep.Driver, file)
 	}
+	if !strings.Contains(rep.Reason, c.lapse) { // it may be why something has failed
+		rep.Reason += "; " + c.lapse
+	}
 	if c.cacheKept {
 		rep.Reason += ". Durability was not tested, because the page cache survived the power cut"
 	}
@@ -341,6 +348,9 @@ func (c *evaluation) verdict(rep *lab.Report) (lab.Verdict, string) {
 	}
 	if c.full != nil {
 		say(lab.Inconclusive, "the load ended after %s, at the limit of %s operations: what clients would have seen later is unknown", lab.FormatSeconds(*c.full, ""), lab.FormatCount(lab.MaxOperations))
+	}
+	if c.lapse != "" {
+		say(lab.Inconclusive, "%s", c.lapse)
 	}
 	told := s.ended && s.verdict != lab.Pass && s.verdict != ""
 	if told {

@@ -230,22 +230,36 @@ func TestReportTellsTheStory(t *testing.T) {
 // is wrong before is as wrong as ever.
 func TestLoadThatReachedItsLimit(t *testing.T) {
 	for history, want := range map[string]lab.Verdict{"clean": unknown, "lost-probe": fail} {
-		dir := recorded(t, history, "clean")
-		events, err := lab.ReadEvents(filepath.Join(dir, "events.ndjson"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		ops, err := lab.ReadHistory(filepath.Join(dir, "history.jsonl"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		events = slices.Insert(events, len(events)-1, lab.Event{T: 2.2, Kind: lab.EventLoad, Text: lab.LoadFull})
-		rep := Report(context.Background(), events, ops)
+		rep := judgeWithEvent(t, history, lab.Event{T: 2.2, Kind: lab.EventLoad, Text: lab.LoadFull})
 		if rep.Verdict != want || want == unknown && !strings.Contains(rep.Reason, "the load ended after 2.20s, at the limit of 20,000,000 operations") {
 			t.Errorf("%s: verdict %s (%s), want %s", history, rep.Verdict, rep.Reason, want)
 		}
 		if v := broken(rep)["outage < 2s"]; v != unknown {
 			t.Errorf("%s: the outage of the whole run is %q", history, v)
+		}
+	}
+}
+
+func judgeWithEvent(t *testing.T, history string, added lab.Event) *lab.Report {
+	t.Helper()
+	dir := recorded(t, history, "clean")
+	events, err := lab.ReadEvents(filepath.Join(dir, "events.ndjson"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	ops, err := lab.ReadHistory(filepath.Join(dir, "history.jsonl"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	events = slices.Insert(events, len(events)-1, added)
+	return Report(context.Background(), events, ops)
+}
+
+func TestFaultThatLapsedIsNoPass(t *testing.T) {
+	for history, want := range map[string]lab.Verdict{"clean": unknown, "lost-probe": fail} {
+		rep := judgeWithEvent(t, history, lab.Event{T: 2.2, Kind: lab.EventLapsed, Fault: "split", Text: "a reload"})
+		if rep.Verdict != want || strings.Count(rep.Reason, "fault split may have ended early: a reload") != 1 {
+			t.Errorf("%s: verdict %s (%s), want %s and the cause", history, rep.Verdict, rep.Reason, want)
 		}
 	}
 }

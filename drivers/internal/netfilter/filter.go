@@ -2,6 +2,7 @@ package netfilter
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -149,6 +150,9 @@ func (k *Kernel) filter(ctx context.Context, rules []lab.LinkRule) error {
 func (k *Kernel) counters(ctx context.Context) (map[string]int64, error) {
 	if k.means.Filter == Iptables {
 		text, err := run(ctx, "", "iptables-save", "-c", "-t", "filter")
+		if err == nil && strings.Count(text, "-j "+k.names.chain+"-") < len(k.jumps()) {
+			err = errors.New("iptables: the lab's rules were removed")
+		}
 		return k.parseIptables(text), err
 	}
 	text, err := run(ctx, "", "nft", "list", "counters", "table", "inet", k.names.table)

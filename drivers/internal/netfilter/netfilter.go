@@ -73,12 +73,13 @@ type Kernel struct {
 	mu     sync.Mutex
 	rules  []lab.LinkRule    // in place; Held is what was held before the table was last written
 	leaves map[leaf][]string // qdiscs in place
+	lost   map[string]bool   // owners whose rules somebody else has removed
 }
 
 // New makes the kernel's part of the links of host me in a lab. It touches
 // nothing.
 func New(id, me string, ends []End, m Means) (*Kernel, error) {
-	k := &Kernel{names: namesOf(id), means: m}
+	k := &Kernel{names: namesOf(id), means: m, lost: map[string]bool{}}
 	for _, e := range ends {
 		if e.Name == me {
 			k.me = e
@@ -121,11 +122,18 @@ func (k *Kernel) Set(ctx context.Context, owner, from, to string, r lab.Rule) er
 	})
 }
 
-// Clear takes away all rules of owner.
+// Clear takes away all rules of owner. See lab.ErrRulesLost.
 func (k *Kernel) Clear(ctx context.Context, owner string) error {
-	return k.change(ctx, func(rules []lab.LinkRule) []lab.LinkRule {
+	wereLost := false
+	err := k.change(ctx, func(rules []lab.LinkRule) []lab.LinkRule {
+		wereLost = k.lost[owner]
+		delete(k.lost, owner)
 		return slices.DeleteFunc(rules, func(o lab.LinkRule) bool { return o.Owner == owner })
 	})
+	if err == nil && wereLost {
+		return lab.ErrRulesLost
+	}
+	return err
 }
 
 // Rules lists what is set.
@@ -166,6 +174,9 @@ func (k *Kernel) change(ctx context.Context, to func([]lab.LinkRule) []lab.LinkR
 	was, err := k.counted(ctx)
 	if err != nil {
 		was = slices.Clone(k.rules) // all tables were flushed: write ours again
+		for _, r := range was {
+			k.lost[r.Owner] = true
+		}
 	}
 	now := to(slices.Clone(was))
 	switch {

@@ -366,10 +366,17 @@ func (n *try) owners(t *testing.T) {
 func (n *try) flushed(t *testing.T) {
 	n.set(t, "cut", "m1", "m2", lab.Rule{Drop: true})
 	must(t, exec.Command("nft", "flush", "ruleset").Run())
-	if rules, err := n.Rules(limit(t)); err == nil && n.means.Filter == Nft {
+	must(t, exec.Command("iptables", "-w", "-F").Run())
+	if rules, err := n.Rules(limit(t)); err == nil {
 		t.Errorf("rules that are gone: %v", rules)
 	}
+
+	n.set(t, "later", "m1", "m3", lab.Rule{Drop: true}) // this writes both again
+	if err := n.Clear(limit(t), "cut"); !errors.Is(err, lab.ErrRulesLost) {
+		t.Errorf("got %v, want %v", err, lab.ErrRulesLost)
+	}
 	must(t, n.Clear(limit(t), "cut"))
+	must(t, n.Clear(limit(t), "later"))
 	n.clean(t)
 	open(t, m1, m2, peer)
 }
