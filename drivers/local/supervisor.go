@@ -15,6 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/agent"
 	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
 	"github.com/etcdrill/etcdrill/drivers/internal/rpc"
+	"github.com/etcdrill/etcdrill/drivers/internal/strace"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/process"
@@ -79,6 +80,9 @@ func supervise(d dir) error {
 		for _, program := range planned.Programs {
 			p := &child{dir: d, id: r.ID, node: n, program: program, env: r.toolEnv(n), forker: fork, revive: r.Spec.Revive && program != lab.ProgramGateway}
 			p.wrapper = r.wrap(d, n, program)
+			if program == lab.ProgramEtcd && strace.NeedsConsent() {
+				p.wrapper = append(p.wrapper, d.binary(), strace.ConsentWord)
+			}
 			h.Programs[program], children = p, append(children, p)
 		}
 		c.Hosts = append(c.Hosts, h)

@@ -387,6 +387,9 @@ func Probe(ctx context.Context) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
+	if NeedsConsent() {
+		return probeOwnChild(ctx)
+	}
 	child := exec.CommandContext(ctx, "sleep", "60")
 	if err := child.Start(); err != nil {
 		return "could not be tried: " + err.Error()

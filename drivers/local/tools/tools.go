@@ -29,6 +29,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/apps"
 	"github.com/etcdrill/etcdrill/drivers/internal/dns"
 	"github.com/etcdrill/etcdrill/drivers/internal/host"
+	"github.com/etcdrill/etcdrill/drivers/internal/strace"
 	"github.com/etcdrill/etcdrill/drivers/kind"
 	"github.com/etcdrill/etcdrill/drivers/linux"
 	"github.com/etcdrill/etcdrill/drivers/local"
@@ -82,6 +83,8 @@ func Main(args []string) (handled bool, code int) {
 		return true, datadir.DoJob(args[2:])
 	case powercut.Word:
 		return true, powercut.Main(args[2:])
+	case strace.ConsentWord:
+		return true, strace.Consent(args[2:])
 	case host.Word:
 		return true, host.Serve(args[2:])
 	case linux.AgentWord:
