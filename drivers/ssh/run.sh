@@ -12,7 +12,7 @@ if [ -n "$dir" ]; then
 else
 	cd -- "$lab" 2>/dev/null || cd /proc || fail "cannot change to directory $lab"
 fi
-PATH=$lab/bin:$PATH:/usr/local/sbin:/usr/sbin:/sbin
+PATH=$lab/bin:$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin
 export PATH
 case $(export -p) in *ETCD*)
 	for name in $(env | sed -En '/^ETCD_UNSUPPORTED_ARCH=/d; s/^(ETCD([CU]TL)?_[A-Za-z0-9_]*)=.*/\1/p'); do unset "$name"; done

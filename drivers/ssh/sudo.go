@@ -94,6 +94,9 @@ func (c *client) becomeRoot(ctx context.Context, l *link) error {
 		l.sudo = []string{"sudo", "-n", "-H", "--"}
 		return nil
 	}
+	if strings.Contains(refusal.Error(), "must have a tty") {
+		return fmt.Errorf("sudo wants a terminal: add the line `Defaults:%s !requiretty` with visudo, or log in as root", c.login.User)
+	}
 	if !strings.Contains(refusal.Error(), "is required") { // a password, or with sudo-rs "interactive authentication"
 		return fmt.Errorf("sudo does not work (%w): allow it in /etc/sudoers.d, or log in as root", refusal)
 	}
