@@ -23,6 +23,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/internal/rpc"
 	"github.com/etcdrill/etcdrill/drivers/internal/strace"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/powercut"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
@@ -194,6 +195,8 @@ func (a *hostAgent) methods() rpc.Methods {
 		rpc.MethodArm:    func(_ context.Context, q rpc.Params) (any, error) { return nil, a.armed.arm(q.Owner, q.Undo) },
 		rpc.MethodDisarm: func(_ context.Context, q rpc.Params) (any, error) { return nil, a.armed.disarm(q.Owner) },
 		rpc.MethodTrace:  func(ctx context.Context, _ rpc.Params) (any, error) { return strace.Probe(ctx), nil },
+
+		rpc.MethodPowerCut: func(context.Context, rpc.Params) (any, error) { return powercut.Probe(), nil },
 	})
 	return methods
 }

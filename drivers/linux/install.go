@@ -106,7 +106,7 @@ func (l *linuxLab) etcdCommand(i int) string {
 	n := l.record.Nodes[i]
 	program := path.Join(n.bin(), "etcd")
 	m, err := l.Node(n.Name)
-	if err != nil || !l.Spec.PowerCuts || l.Driver != "docker" { // other hosts may be machines, which need no help
+	if err != nil || !n.simulatesCuts {
 		return program
 	}
 	disk := powercut.OfMember(n.Dir, m.Etcd.DataDir, m.Etcd.WALDir)

@@ -53,6 +53,8 @@ type Node struct {
 	Found    *Found            `json:"found,omitempty"`    // the etcd among Units
 
 	addresses []string // of its host, while it is adopted; empty if they are not known
+	// simulatesCuts is set while a lab is made, if the host's page cache would survive the lab's power cuts.
+	simulatesCuts bool
 }
 
 // programs lists what runs on the i-th node.

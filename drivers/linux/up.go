@@ -90,6 +90,7 @@ func Up(ctx context.Context, r Record, o Options, hosts []lab.Host) (c *lab.Clus
 			}
 		}
 		r.Nodes[i] = Node{Name: h.Name(), Addr: h.Addr(), Dir: h.Dir()}
+		r.Nodes[i].simulatesCuts = r.Spec.PowerCuts && isContainer(ctx, h)
 		r.Nodes[i].Ports, err = claimPorts(ctx, h, claims, taken)
 		if err == nil && r.Spec.Kube.HasPods() && r.Nodes[i].Ports != PortsAt(0) {
 			err = fmt.Errorf("%s: another lab or service uses the ports that kubeadm needs (%d …): remove it, or use another host", h.Name(), PortsAt(0).Front)
@@ -146,12 +147,8 @@ func installAgents(ctx context.Context, r Record, o Options, hosts []lab.Host) (
 	if err := lab.Each(hosts, func(i int, _ lab.Host) error { return l.install(ctx, i, o) }); err != nil {
 		return nil, nil, err
 	}
-	if r.Caps[lab.CapTrace] == "" {
-		traces := ""
-		if err := l.agents[r.Nodes[0].Name].Do(ctx, rpc.MethodTrace, rpc.Params{}, &traces); err != nil {
-			return nil, nil, err
-		}
-		r.Caps[lab.CapTrace] = traces
+	if err := l.tryCapabilities(ctx, r.Caps); err != nil {
+		return nil, nil, err
 	}
 	if err := r.Write(); err != nil {
 		return nil, nil, err

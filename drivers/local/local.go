@@ -20,6 +20,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
+	"github.com/etcdrill/etcdrill/lab/powercut"
 	"github.com/etcdrill/etcdrill/lab/process"
 )
 
@@ -45,8 +46,9 @@ type Options struct {
 type Driver struct {
 	*lifecycle.Labs
 	options Options
-	traces  sync.Once
+	probes  sync.Once
 	trace   string // why not
+	power   string
 }
 
 // New makes a driver. It touches nothing.
@@ -68,9 +70,12 @@ const linksBy = "proxy"
 // Name is the word for --driver.
 func (d *Driver) Name() string { return Name }
 
-// Capabilities tries tracing on a child process, once per Driver.
+// Capabilities tries tracing and the recording of syncs, once per Driver.
 func (d *Driver) Capabilities(ctx context.Context) lab.Capabilities {
-	d.traces.Do(func() { d.trace = strace.Probe(context.WithoutCancel(ctx)) })
+	d.probes.Do(func() {
+		d.trace = strace.Probe(context.WithoutCancel(ctx))
+		d.power = powercut.Probe()
+	})
 	caps := lab.Capabilities{
 		lab.CapSignal:  "",
 		lab.CapMembers: "",
@@ -81,7 +86,7 @@ func (d *Driver) Capabilities(ctx context.Context) lab.Capabilities {
 		lab.CapDNS:     "",
 		lab.CapSmall:   "local labs share this machine's filesystem",
 		lab.CapClock:   "local labs share this machine's clock",
-		lab.CapPower:   whyNoPower(),
+		lab.CapPower:   d.power,
 		lab.CapUnits:   "local hosts are processes, not machines with systemd",
 
 		lab.CapKube: provision.WhyMissing(provision.FindCommands(d.options.KubeDir, lab.ProgramAPIServer)),

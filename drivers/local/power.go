@@ -14,13 +14,6 @@ import (
 // machine, their connections are closed at once.
 type power struct{ node *lab.Node }
 
-func whyNoPower() string {
-	if err := powercut.CheckKernel(); err != nil {
-		return "a power cut would lose nothing, because " + err.Error()
-	}
-	return ""
-}
-
 func offMark(h lab.Host) string { return filepath.Join(h.Dir(), "off") }
 
 func (p power) PowerOff(ctx context.Context) error {

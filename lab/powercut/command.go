@@ -25,6 +25,14 @@ const (
 	modeCut    = "cut"
 )
 
+// Probe tells why a power cut can't be simulated on this machine. It is empty if it can.
+func Probe() string {
+	if err := CheckKernel(); err != nil {
+		return "a power cut would lose nothing, because " + err.Error()
+	}
+	return ""
+}
+
 // OfMember is the disk of a member of a lab. home is the lab's directory on its host. walDir may be empty.
 func OfMember(home, dataDir, walDir string) Disk {
 	d := Disk{Synced: filepath.Join(home, "synced"), Roots: []string{filepath.Join(dataDir, "member")}}

@@ -37,8 +37,25 @@ func listRenames() []uint32 {
 	return []uint32{unix.SYS_RENAMEAT2, arm64RenameAt}
 }
 
-// CheckKernel says why syncs can't be recorded on this machine.
+// CheckKernel says why syncs can't be recorded on this machine. It installs a filter, because a kernel that has them may
+// still refuse one, as under WSL2.
 func CheckKernel() error {
+	if err := checkRelease(); err != nil {
+		return err
+	}
+	result := make(chan error)
+	go func() {
+		runtime.LockOSThread() // the thread ends with this function, and takes the filter with it
+		listener, err := holdCalls(nil)
+		if err == nil {
+			err = unix.Close(listener)
+		}
+		result <- err
+	}()
+	return <-result
+}
+
+func checkRelease() error {
 	var system unix.Utsname
 	if err := unix.Uname(&system); err != nil {
 		return err
@@ -47,23 +64,20 @@ func CheckKernel() error {
 	if _, err := fmt.Sscanf(string(system.Release[:]), "%d.%d", &major, &minor); err != nil || major*100+minor < 508 {
 		return errors.New("recording syncs needs Linux 5.8")
 	}
-
-	// A kernel that accepts the call then misses the filter, so nothing is installed.
-	_, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_NEW_LISTENER, 0)
-	if errno != unix.EFAULT {
-		return fmt.Errorf("recording syncs needs seccomp: %w", errno)
-	}
 	return nil
 }
 
 // installFilter makes this thread and its children wait at each sync and rename, for whoever reads the returned descriptor.
 func installFilter() (listener int, err error) {
-	if err := CheckKernel(); err != nil {
+	if err := checkRelease(); err != nil {
 		return 0, err
 	}
+	return holdCalls(append(listRenames(), unix.SYS_FSYNC, unix.SYS_FDATASYNC, unix.SYS_SYNC, unix.SYS_SYNCFS))
+}
 
+func holdCalls(calls []uint32) (listener int, err error) {
 	filter := []unix.SockFilter{{Code: unix.BPF_LD | unix.BPF_W | unix.BPF_ABS}} // loads the number of the call
-	for _, call := range append(listRenames(), unix.SYS_FSYNC, unix.SYS_FDATASYNC, unix.SYS_SYNC, unix.SYS_SYNCFS) {
+	for _, call := range calls {
 		filter = append(filter,
 			unix.SockFilter{Code: unix.BPF_JMP | unix.BPF_JEQ, K: call, Jf: 1},
 			unix.SockFilter{Code: unix.BPF_RET, K: unix.SECCOMP_RET_USER_NOTIF})
@@ -77,7 +91,7 @@ func installFilter() (listener int, err error) {
 	fd, _, errno := unix.Syscall(unix.SYS_SECCOMP, unix.SECCOMP_SET_MODE_FILTER, unix.SECCOMP_FILTER_FLAG_NEW_LISTENER,
 		uintptr(unsafe.Pointer(&program)))
 	if errno != 0 {
-		return 0, fmt.Errorf("seccomp: %w", errno)
+		return 0, fmt.Errorf("recording syncs needs seccomp: %w", errno)
 	}
 	return int(fd), nil
 }

@@ -44,6 +44,7 @@ const (
 	MethodArm       = "/dead-man/arm"
 	MethodDisarm    = "/dead-man/disarm"
 	MethodTrace     = "/trace/probe" // why processes cannot be traced
+	MethodPowerCut  = "/power/probe" // why power cuts cannot be simulated
 )
 
 // Params is what a request may carry; each method uses some of it.

@@ -209,8 +209,10 @@ func runStep(ctx context.Context, a *cli.App, name string, s *lab.Step, seed uin
 		return exit.Usagef("%s", err)
 	}
 	needs := (&lab.Drill{Steps: []lab.Step{*s}}).AllNeeds()
-	if why := c.Capabilities[lab.CapChange]; why != "" && slices.Contains(needs, lab.CapChange) {
-		return exit.Usagef("%s %s: not possible with this lab: %s", s.Kind, s.Name, why)
+	for _, needed := range []lab.Capability{lab.CapChange, lab.CapLinks} {
+		if why := c.Capabilities[needed]; why != "" && slices.Contains(needs, needed) {
+			return exit.Usagef("%s %s: not possible with this lab: %s", s.Kind, s.Name, why)
+		}
 	}
 	if err := checkNames(c, s, func(string) bool { return hasServer(c) }); err != nil { // the server knows its clients
 		return exit.Usagef("%s %s: %s", s.Kind, s.Name, err).Advise("`etcdrill status` shows the members and active faults of the lab")
