@@ -7,8 +7,20 @@ permissions: {contents: read}
 jobs:
   test:
     uses: ./.github/workflows/test.yml
+  labs:
+    strategy:
+      matrix:
+        target: [test-labs, test-drills]
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with: {go-version-file: go.mod}
+      - run: sudo apt-get update && sudo apt-get install --yes strace
+      - run: make ${{ matrix.target }} RERUN=1
   release:
-    needs: test
+    needs: [test, labs]
     permissions: {contents: write, packages: write}
     runs-on: ubuntu-latest
     steps:
