@@ -292,6 +292,9 @@ func FindSame(running []*Server, s *Server) *Server {
 // ReadSettings reads the settings that a server has, or would have after its start.
 func (r *Reader) ReadSettings(s *Server, began Command) {
 	settings, err := settings.ParseStart(began.Argv, began.Env, began.Dir, func(file string) ([]byte, error) {
+		if strings.Contains(file, unknownMark) {
+			return nil, errors.New("the name of its configuration file is known only when it starts")
+		}
 		return r.ReadFile(s.HostPath(file))
 	})
 	if err != nil {
