@@ -50,65 +50,62 @@ func isContainer(ctx context.Context, h lab.Host) bool {
 // tryPorts connects to each host from the next one. Only faults of links need the port of the echo.
 func (l *linuxLab) tryPorts(ctx context.Context, caps lab.Capabilities) error {
 	nodes := l.record.Nodes
+	fatal := make([]error, len(nodes))
 	noLinks := make([]string, len(nodes))
-	err := lab.Each(nodes, func(i int, to Node) error {
+	_ = lab.Each(nodes, func(i int, to Node) error {
 		from := l.raw[(i+1)%len(nodes)]
 		ports := l.record.listSharedPorts(i)
 		blocked := findBlocked(ctx, from, to, ports, l.Spec.Long(10*time.Second))
-		if len(blocked) == 0 {
-			return nil
-		}
-
-		problem := fmt.Errorf("%s can't reach %s at %s on TCP port %s. If that address is right, open the lab's ports on each host: %s",
-			from.Name(), to.Name, to.Addr, joinPorts(blocked, ", "), adviseOpening(ports))
-		if slices.Equal(blocked, []int{to.Echo}) {
+		problem := fmt.Errorf("%s can't reach %s. If that address is right, run on each host %s",
+			from.Name(), join(to.Addr, blocked), adviseOpening(ports))
+		switch blocked {
+		case 0:
+		case to.Echo:
 			noLinks[i] = problem.Error()
-			return nil
+		default:
+			fatal[i] = problem
 		}
-		return problem
+		return nil
 	})
 	caps[lab.CapLinks] = cmp.Or(caps[lab.CapLinks], cmp.Or(noLinks...))
-	return cmp.Or(ctx.Err(), err)
+	return cmp.Or(ctx.Err(), cmp.Or(fatal...))
 }
 
-// listSharedPorts lists the ports of a node to which other hosts of the lab connect.
+// listSharedPorts lists the ports of a node to which other hosts of the lab connect, the least important last.
 func (r Record) listSharedPorts(i int) (ports []int) {
 	n := r.Nodes[i]
 	if slices.Contains(r.programs(i), lab.ProgramEtcd) {
 		ports = append(ports, n.Front, n.Peer)
 	}
-	ports = append(ports, n.Echo)
 	if slices.Contains(r.programs(i), lab.ProgramAPIServer) {
 		ports = append(ports, n.API)
 	}
-	return ports
+	return append(ports, n.Echo)
 }
 
-// findBlocked takes a refusal for that of a firewall only where the agent listens. Nothing else runs yet.
-func findBlocked(ctx context.Context, from lab.Host, to Node, ports []int, limit time.Duration) []int {
+// findBlocked returns the first port that can't be reached, or 0. Only the echo accepts connections so far.
+func findBlocked(ctx context.Context, from lab.Host, to Node, ports []int, limit time.Duration) int {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	blocked := make([]int, len(ports))
 	_ = lab.Each(ports, func(i, port int) error {
+		if port == to.Front { // the agent resets its connections until etcd runs, which sshd reports like any failure
+			return nil
+		}
 		listens, err := lab.IsListening(ctx, from, join(to.Addr, port))
-		isOfAgent := port == to.Front || port == to.Echo
-		if err != nil || isOfAgent && !listens {
+		if err != nil || port == to.Echo && !listens {
 			blocked[i] = port
 		}
 		return nil
 	})
-	return slices.DeleteFunc(blocked, func(port int) bool { return port == 0 })
+	return cmp.Or(blocked...)
 }
 
 func adviseOpening(ports []int) string {
-	return fmt.Sprintf("`sudo firewall-cmd --add-port=%s/tcp`, or `sudo ufw allow %s/tcp`",
-		joinPorts(ports, "/tcp --add-port="), joinPorts(ports, ","))
-}
-
-func joinPorts(ports []int, separator string) string {
 	var texts []string
 	for _, port := range ports {
 		texts = append(texts, strconv.Itoa(port))
 	}
-	return strings.Join(texts, separator)
+	return fmt.Sprintf("`firewall-cmd --add-port=%s/tcp` or `ufw allow %s/tcp`",
+		strings.Join(texts, "/tcp --add-port="), strings.Join(texts, ","))
 }

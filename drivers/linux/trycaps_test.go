@@ -24,7 +24,7 @@ func (h walledHost) Dial(_ context.Context, addr string) (net.Conn, error) {
 }
 
 func TestLabTriesItsPorts(t *testing.T) {
-	const advice = "`sudo firewall-cmd --add-port=2379/tcp --add-port=2380/tcp --add-port=2385/tcp`, or `sudo ufw allow 2379,2380,2385/tcp`"
+	const advice = "`firewall-cmd --add-port=2379/tcp --add-port=2380/tcp --add-port=2385/tcp` or `ufw allow 2379,2380,2385/tcp`"
 	for name, c := range map[string]struct {
 		port             string
 		answer           error
@@ -32,7 +32,8 @@ func TestLabTriesItsPorts(t *testing.T) {
 	}{
 		"etcd doesn't listen yet":  {port: "2380", answer: syscall.ECONNREFUSED},
 		"firewalld rejects peers":  {port: "2380", answer: syscall.EHOSTUNREACH, refused: true},
-		"iptables rejects clients": {port: "2379", answer: syscall.ECONNREFUSED, refused: true},
+		"the agent resets clients": {port: "2379", answer: syscall.ECONNRESET},
+		"iptables rejects probes":  {port: "2385", answer: syscall.ECONNREFUSED, noLinks: true},
 		"ufw drops only probes":    {port: "2385", answer: context.DeadlineExceeded, noLinks: true},
 	} {
 		h := walledHost{answers: map[string]error{"192.0.2.2:" + c.port: c.answer}}
@@ -49,7 +50,7 @@ func TestLabTriesItsPorts(t *testing.T) {
 		if err != nil {
 			said = err.Error()
 		}
-		isClear := strings.Contains(said, "m1 can't reach m2 at 192.0.2.2 on TCP port "+c.port) && strings.Contains(said, advice)
+		isClear := strings.Contains(said, "m1 can't reach 192.0.2.2:"+c.port) && strings.Contains(said, advice)
 		if said != "" && !isClear {
 			t.Errorf("%s: it says %q", name, said)
 		}
