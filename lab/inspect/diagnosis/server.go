@@ -40,8 +40,8 @@ func (c *cluster) explainServer(s server) []Finding {
 	f.Remedy.Failed = s.PID == 0 && s.HasFailed() && (s.Cause.Kind == "" || s.Cause.IsDamage())
 	f.Remedy.Alone = s.Only != ""
 	f.Remedy.Before = s.fixCause()
-	if s.PortWasFreed && f.Remedy.Kind != Start { // a start is advised anyway, and shows whether that was all
-		f.What += ". That port is free by now"
+	if s.CauseIsGone && f.Remedy.Kind != Start { // a start is advised anyway, and shows whether that was all
+		f.What += ". That seems to be fixed by now"
 		f.Remedy.Before = nil
 	}
 	switch {
@@ -73,7 +73,7 @@ func (c *cluster) explainStopped(s server, name string) Finding {
 	if s.Cause.Kind != "" && s.Cause.Kind != cause.Removed {
 		log = ". It can't start, because " + s.Cause.String()
 	}
-	if s.PortWasFreed {
+	if s.CauseIsGone {
 		log = ". Its last start failed, because " + s.Cause.String()
 	}
 	hostFix := s.fixCause()

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"net/netip"
 	"path"
 	"regexp"
 	"slices"
@@ -182,29 +181,12 @@ func (s *Server) readCause(ctx context.Context, h lab.Host) {
 		log, _ = s.supervisor.ReadLog(ctx, h, s) // then the files are all there is
 	}
 	s.explainLog(log)
-	s.PortWasFreed = s.isPortFreed(ctx, h)
 	if s.PID == 0 && s.Data == survey.Present {
 		_ = s.ReadFiles(ctx, s.Node(h)) // then the log is all there is
 		s.Log.Tail = nil                // it names keys, and people attach surveys to bug reports
 	}
+	s.CauseIsGone = s.PID == 0 && s.isCauseGone(ctx, h)
 	s.Restarting = s.Restarting || s.Starting && s.Cause.IsFound()
-}
-
-// isPortFreed is needed because the log stays the same until the next start, which may be unsafe without a repair.
-func (s *Server) isPortFreed(ctx context.Context, h lab.Host) bool {
-	if s.Cause.Kind != cause.PortInUse || s.Supervision.OwnAddresses {
-		return false
-	}
-	taken := regexp.MustCompile(`listen tcp (\S+): bind`).FindStringSubmatch(s.Cause.Line)
-	if taken == nil {
-		return false
-	}
-	address, err := netip.ParseAddrPort(taken[1])
-	if err != nil || address.Addr().IsUnspecified() { // then a listener at any address may be in the way
-		return false
-	}
-	listens, err := lab.IsListening(ctx, h, address.String())
-	return err == nil && !listens
 }
 
 func (s *Server) explainLog(log []byte) {

@@ -125,8 +125,8 @@ type Server struct {
 	Trial            *Trial // nil if no copy was tried
 	NextStart        NextStart
 	Pressure         Pressure
-	// PortWasFreed says that nothing listens any more on the port for which its last start has failed.
-	PortWasFreed bool `json:",omitempty"`
+	// CauseIsGone says that the host no longer shows what made its last start fail.
+	CauseIsGone bool `json:",omitempty"`
 
 	// Argv, Mounts and the control groups of its process are for the supervisors.
 	Argv   []string `json:"-"`

@@ -1,0 +1,104 @@
+package found
+
+import (
+	"cmp"
+	"context"
+	"net/netip"
+	"path"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/inspect/cause"
+	"github.com/etcdrill/etcdrill/lab/versions"
+)
+
+// isCauseGone tests the cause of the last failed start again. The log stays the same until the next start, which may be
+// unsafe without a repair. What can't be tested is not gone.
+func (s *Server) isCauseGone(ctx context.Context, h lab.Host) bool {
+	switch s.Cause.Kind {
+	case cause.PortInUse:
+		return s.isPortFreed(ctx, h)
+	case cause.UnknownFlag:
+		hidesNoFlags := len(s.Mounts) > 0 || s.readInstalledRelease(ctx, h) != "" // a script may add some
+		return hidesNoFlags && s.isFlagRemoved()
+	case cause.NoBinary:
+		return strings.Contains(s.Cause.Line, s.Binary+": ") && s.readInstalledRelease(ctx, h) != ""
+	case cause.TooOld:
+		return s.Cause.Needed != "" && s.readInstalledRelease(ctx, h) == versions.Minor(s.Cause.Needed)
+	case cause.V2Content:
+		return s.readInstalledRelease(ctx, h) == "3.5"
+	case cause.DiskFull:
+		return s.hasRoomAgain(ctx, h)
+	case cause.Permission, cause.Certificate:
+		return s.isFileReadable(ctx, h)
+	}
+	return false
+}
+
+func (s *Server) isPortFreed(ctx context.Context, h lab.Host) bool {
+	if s.Supervision.OwnAddresses {
+		return false
+	}
+	taken := regexp.MustCompile(`listen tcp (\S+): bind`).FindStringSubmatch(s.Cause.Line)
+	if taken == nil {
+		return false
+	}
+	address, err := netip.ParseAddrPort(taken[1])
+	if err != nil || address.Addr().IsUnspecified() { // then a listener at any address may be in the way
+		return false
+	}
+	listens, err := lab.IsListening(ctx, h, address.String())
+	return err == nil && !listens
+}
+
+func (s *Server) isFlagRemoved() bool {
+	named := regexp.MustCompile(`not defined: -+([\w-]+)`).FindStringSubmatch(s.Cause.Line)
+	command := strings.Join(s.Argv, " ")
+	isKnown := command != "" && !strings.Contains(command, unknownMark) && !s.Supervision.Immutable
+	return named != nil && isKnown && !strings.Contains(command, "-"+named[1])
+}
+
+// asItsUser begins a script whose first argument is the user of a server.
+const asItsUser = `user=$1; run() { if [ -z "$user" ]; then "$@"; else runuser -u "$user" -- "$@"; fi; }; `
+
+// readInstalledRelease returns a minor version, or nothing. It runs no script, which might ignore --version.
+func (s *Server) readInstalledRelease(ctx context.Context, h lab.Host) string {
+	if !path.IsAbs(s.Binary) || !IsEtcdName(path.Base(s.Binary)) || len(s.Mounts) > 0 {
+		return ""
+	}
+	said := runScript(ctx, h, asItsUser+`head -c 4 -- "$2" | grep -q ELF && run timeout 20 "$2" --version`, s.User, s.Binary)
+	release, err := settings.ReleaseIn([]byte(said))
+	if err != nil {
+		return ""
+	}
+	return versions.Minor(release)
+}
+
+// hasRoomAgain wants inodes, and room for a second database and two WAL files. It can't see quotas.
+func (s *Server) hasRoomAgain(ctx context.Context, h lab.Host) bool {
+	if strings.Contains(s.Cause.Line, "quota") {
+		return false
+	}
+	const script = `for dir in "$2" "$3"; do
+	room=$(stat -f -c "%a * %S > $1 && (%c == 0 || %d > 100)" -- "$dir") && [ $(($room)) = 1 ] || exit
+done
+echo yes`
+	needed := strconv.FormatInt(s.Stored.Size+128<<20, 10)
+	return runScript(ctx, h, script, needed, s.DataDir, cmp.Or(s.WALDir, s.DataDir)) != ""
+}
+
+// isFileReadable is for a certificate or key that etcd could not open. A container may see other files than its host.
+func (s *Server) isFileReadable(ctx context.Context, h lab.Host) bool {
+	if len(s.Mounts) > 0 {
+		return false
+	}
+	for key, file := range s.Settings.All {
+		if strings.HasSuffix(key, "-file") && path.IsAbs(file) && strings.Contains(s.Cause.Line, " "+file+": ") {
+			return runScript(ctx, h, asItsUser+`run sh -c 'test -s "$1" -a -r "$1"' sh "$2" && echo yes`, s.User, file) != ""
+		}
+	}
+	return false
+}
