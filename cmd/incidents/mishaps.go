@@ -43,8 +43,8 @@ func listMishaps() []event {
 			s.expect(s.most(), "doesn't have permission", "chown $user $pki/server.key")
 		}},
 		{"too-many-open-files", hasBinary, func(s *scene) { // etcd#1959
-			s.on(s.first(), `prlimit --pid $(find_pid) --nofile=8:`)
-			s.expect(s.first(), "open files|file descriptors", `prlimit --pid $(find_pid) --nofile=1024:`)
+			s.on(s.first(), `runuser -u $user -- prlimit --pid $(find_pid) --nofile=8:`)
+			s.expect(s.first(), "open files|file descriptors", `runuser -u $user -- prlimit --pid $(find_pid) --nofile=1024:`)
 		}},
 		{"name-used-twice", isPlainTrio, func(s *scene) { // etcd#5244
 			taken := fmt.Sprint("n", s.last()[0].number)
