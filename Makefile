@@ -151,6 +151,8 @@ DRIVER    = $(@:test-%=%)
 BACKEND   = ETCDRILL_MUST=$(DRIVER) ETCDRILL_TEST_INVENTORY=$(INVENTORY) $(if $(ALL),ETCDRILL_DRILLS=all,ETCDRILL_KILLS=2) $(BINARY)
 MACHINES := $(CURDIR)/bin/machines
 INVENTORY = $(MACHINES)/hosts.yaml
+# Those of docs/hosts.md, for eight labs on the same hosts.
+LAB_PORTS = $$(for by in $$(seq 0 100 700); do for port in 2379 2380 2385 6443; do printf %d, $$((port + by)); done; done)10250
 
 node-image: build ## the image of hosts in containers, made once from Debian's packages; needs a container engine
 	ETCDRILL_HOME=$(CURDIR)/bin/node-image bin/etcdrill up image --driver docker --members 1
@@ -163,6 +165,7 @@ test-docker: build ## containers as hosts; needs a container engine; ALL=1: also
 test-ssh: node-image ## hosts over ssh: containers with an sshd, of the image that node-image makes
 	fixtures/node/machines down $(MACHINES)
 	fixtures/node/machines up $(MACHINES) 4
+	fixtures/node/machines harden $(MACHINES) $(LAB_PORTS)
 	$(BACKEND) $(call tests,needs=ssh,-timeout 30m -p 1); \
 	code=$$?; fixtures/node/machines down $(MACHINES); exit $$code
 
@@ -231,6 +234,7 @@ bench: build ## the benchmark tables; BENCH=docker,ssh chooses among local, larg
 matrix: build ## drills on every driver, and a table; ALL=1: renews docs/matrix.md, with a sample on docker and ssh
 	-fixtures/node/machines down $(MACHINES)
 	-fixtures/node/machines up $(MACHINES) 8
+	-fixtures/node/machines harden $(MACHINES) $(LAB_PORTS)
 	$(GO) run ./cmd/matrix -inventory $(MACHINES)/hosts.yaml $(if $(ALL),-sample 8 -groups "" -drivers local$(comma)docker$(comma)ssh -parallel 2 -readme docs/matrix.md) $(MATRIX); \
 	code=$$?; fixtures/node/machines down $(MACHINES); exit $$code
 

@@ -42,6 +42,7 @@ func newTeamSite(t *testing.T, flags string, variables ...string) *teamSite {
 	const machines = "../../fixtures/node/machines"
 	t.Cleanup(func() { s.exec(t, machines, "down", s.machines) })
 	s.exec(t, machines, "up", s.machines, "3", "-v", os.Getenv("ETCDRILL_OLD_ETCD")+":/opt/etcd:ro", "-v", "/srv", "-v", "/var/lib")
+	s.exec(t, machines, "harden", s.machines, "2379,2380,2381")
 	s.exec(t, "FLAGS="+flags, s.script, "install")
 	return s
 }

@@ -89,7 +89,7 @@ func startMachines(ctx context.Context, dir, binary string, size int) ([]*host, 
 	if err := errors.Join(removeMachines(dir), runHere(ctx, argv...)); err != nil {
 		return nil, err
 	}
-	return connect(ctx, dir)
+	return hardenAndConnect(ctx, dir)
 }
 
 // listMounts gives an operator on a host the files of the round, at the same paths.
@@ -103,6 +103,16 @@ func startKubeadm(ctx context.Context, dir, binary string) ([]*host, error) {
 	const script = `here=fixtures/kind dir=$1 kind=$PWD/$2; . $here/kubeadm.sh; machines 1 "${@:3}"; init 1 "$(address 1):6443" ""`
 	argv := append([]string{"bash", "-ec", script, "bash", dir, kindDir}, listMounts(dir, binary)...)
 	if err := errors.Join(removeMachines(dir), runHere(ctx, argv...)); err != nil {
+		return nil, err
+	}
+	return hardenAndConnect(ctx, dir)
+}
+
+// openPorts are those of the cluster, of its neighbour on the same hosts, and of an API server.
+const openPorts = "2379,2380,2479,2480,6443"
+
+func hardenAndConnect(ctx context.Context, dir string) ([]*host, error) {
+	if err := runHere(ctx, machinesScript, "harden", dir, openPorts); err != nil {
 		return nil, err
 	}
 	return connect(ctx, dir)

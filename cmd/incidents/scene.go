@@ -159,9 +159,9 @@ func (s *scene) cause(events ...event) {
 }
 
 func (s *scene) writeInventory() {
-	text := fmt.Sprintf("defaults: {user: root, identity: %s/id, known-hosts: %[1]s/known_hosts}\nhosts:\n", s.machines)
+	text := fmt.Sprintf("defaults: {user: deploy, identity: %s/id, known-hosts: %[1]s/known_hosts}\nhosts:\n", s.machines)
 	if s.wayIn == withPassword {
-		text = strings.Replace(text, "user: root", "user: ops", 1)
+		text = strings.Replace(text, "user: deploy", "user: ops", 1)
 	}
 	ansible := fmt.Sprintf("[etcd:vars]\nansible_private_key_file=%s/id\n"+
 		"ansible_ssh_common_args=-oUserKnownHostsFile=%[1]s/known_hosts\n[etcd]\n", s.machines)
