@@ -5,6 +5,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
 
 	"golang.org/x/crypto/ssh"
@@ -18,9 +19,17 @@ type server struct {
 	t testing.TB
 }
 
+func needLinux(t testing.TB) {
+	t.Helper()
+	if runtime.GOOS != "linux" {
+		t.Skip("optional: this machine plays a host, which needs /proc and the GNU tools")
+	}
+}
+
 // newServer starts a server that accepts one key.
 func newServer(t testing.TB, allowed ssh.PublicKey, change ...func(*server)) *server {
 	t.Helper()
+	needLinux(t)
 	s := &server{&sshtest.Server{Key: newKey(t), Allowed: allowed}, t}
 	for _, c := range change {
 		c(s)

@@ -10,6 +10,7 @@ import (
 )
 
 func TestThisMachineIsAHost(t *testing.T) {
+	needLinux(t)
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGHUP) // see TestRun
 	t.Setenv("ETCDCTL_ENDPOINTS", "elsewhere")
 	for _, way := range []string{"served", "shell"} {
