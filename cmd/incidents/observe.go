@@ -62,6 +62,7 @@ type member struct {
 	serves      bool           // it has a quorum and no alarm
 	listed      int            // members that it knows
 	items       map[item]int64 // a key has its revision
+	failure     error          // of a request, for the transcript
 }
 
 // observation is what works at one moment.
@@ -74,7 +75,7 @@ func (s *scene) observe(ctx context.Context) observation {
 	o := observation{members: make([]member, len(s.hosts)), backedUp: s.findBackedUp()}
 	var all sync.WaitGroup
 	for i, c := range s.clients {
-		all.Go(func() { _ = c.call(ctx, o.members[i].read) }) // what it doesn't answer stays empty
+		all.Go(func() { o.members[i].failure = c.call(ctx, o.members[i].read) }) // what it doesn't answer stays empty
 	}
 	all.Wait()
 
@@ -213,6 +214,9 @@ func (o observation) String() (text string) {
 	for _, m := range o.members {
 		text += fmt.Sprintf("%s: pid %q, cluster %x, serves %t, revision %d, %d items, on disk %v\n",
 			m.host, m.pid, m.cluster, m.serves, m.revision, len(m.items), m.stored)
+		if m.pid != "" && m.failure != nil {
+			text += fmt.Sprintf("  %.200q\n", m.failure)
+		}
 	}
 	return text
 }
