@@ -108,8 +108,10 @@ func (s *search) listSelected() (selected []*generation, _ error) {
 	}
 
 	switch {
+	case len(selected) == 0 && s.Object != "":
+		return nil, lab.Failf("nothing in the history matches %s as a Kubernetes object. For a key, use `prefix`", lab.ShowKey(s.Object))
 	case len(selected) == 0:
-		return nil, lab.Failf("nothing in the history matches %s", lab.ShowKey(cmp.Or(s.Object, s.Namespace, s.Prefix, "any key")))
+		return nil, lab.Failf("nothing in the history matches %s", lab.ShowKey(cmp.Or(s.Namespace, s.Prefix, "any key")))
 	case s.Object != "" && len(selected) > 1:
 		return nil, lab.Failf("%s matches several objects: %s. Name the namespace", s.Object, lab.JoinFirst(names, 5))
 	}
