@@ -38,7 +38,7 @@ func noteRaisedLimits(rep *lab.Report, d *lab.Drill) {
 
 // DescribeSlowing says what --slow has done.
 func DescribeSlowing(factor int) string {
-	return fmt.Sprintf("--slow %d made all time limits %[1]d times as long", factor)
+	return fmt.Sprintf("--slow %d made all time limits and a lab's elections %[1]d times as long", factor)
 }
 
 // ExplainOrigin says where a failed expectation comes from that the drill file doesn't have, and how to allow what was measured.

@@ -10,7 +10,8 @@ import (
 )
 
 func TestPassSaysWhichLimitsSlowHasRaised(t *testing.T) {
-	for slow, want := range map[int]string{1: "", 2: ". --slow 2 made all time limits 2 times as long: outage < 10s instead of 5s"} {
+	for slow, want := range map[int]string{1: "",
+		2: ". --slow 2 made all time limits and a lab's elections 2 times as long: outage < 10s instead of 5s"} {
 		d := &lab.Drill{Cluster: lab.Spec{Election: time.Second}, Expect: []lab.Expect{{Term: "outage", Op: "<", Value: 5}}}
 		if err := drill.SlowDown(d, slow); err != nil {
 			t.Fatal(err)
