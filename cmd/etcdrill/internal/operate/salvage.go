@@ -122,6 +122,9 @@ func printAccount(out io.Writer, a *salvage.Account, paths []string) {
 	keys("From WAL", a.FromWAL)
 	keys("Doubtful", a.Doubtful)
 	keys("Missing", a.Missing)
+	if len(a.Missing) > 0 {
+		list("", "and any lost key that the files no longer name")
+	}
 	keys("Unverified", a.Unverified)
 	list("Note", a.Notes...)
 	if a.File != "" {
