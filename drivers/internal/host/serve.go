@@ -73,7 +73,8 @@ func serve(dir string, in io.ReadCloser, out io.WriteCloser, silence time.Durati
 	}
 	// What is run is looked for in the host's own directory first. The PATH of a
 	// login may lack the programs of root.
-	if err := os.Setenv("PATH", filepath.Join(dir, "bin")+":"+os.Getenv("PATH")+":/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin"); err != nil {
+	const usual = ":/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin"
+	if err := os.Setenv("PATH", filepath.Join(dir, "bin")+":"+os.Getenv("PATH")+usual); err != nil {
 		return err
 	}
 	if _, err := io.WriteString(out, ready); err != nil {
