@@ -115,7 +115,11 @@ func (f *Corrupt) damage(ctx context.Context, e *lab.Env, m *lab.Node, value []b
 		return fmt.Errorf("%s has %d entries, expected at least 2: write something first", file, len(entries))
 	}
 	x := entries[(len(entries)-1)/2]
-	return overwrite(ctx, e, m, file, x.end-1, []byte{x.last ^ 1})
+	flipped := x.last ^ 1
+	if flipped == 0 { // etcd takes an entry whose last sector has only zeros for a torn write, and cuts the WAL there
+		flipped = x.last ^ 2
+	}
+	return overwrite(ctx, e, m, file, x.end-1, []byte{flipped})
 }
 
 // keepCopy copies a directory of a member. The copy gets its final name once it is

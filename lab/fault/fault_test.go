@@ -175,6 +175,7 @@ func (b *bed) ends(t *testing.T, name, text string) {
 		t.Fatal(err)
 	}
 	if !strings.Contains(string(log), text) {
+		t.Logf("it ends with: %s", log[max(0, len(log)-3000):])
 		t.Errorf("its log does not say %q", text)
 	}
 }
