@@ -83,7 +83,11 @@ func (s *Server) hasRoomAgain(ctx context.Context, h lab.Host) bool {
 		return false
 	}
 	const script = `for dir in "$2" "$3"; do
-	room=$(stat -f -c "%a * %S > $1 && (%c == 0 || %d > 100)" -- "$dir") && [ $(($room)) = 1 ] || exit
+	read -r blocks size inodes free <<END
+$(stat -f -c '%a %S %c %d' -- "$dir")
+END
+	[ $((blocks * size)) -gt "$1" ] || exit
+	[ "$inodes" = 0 ] || [ "$free" -gt 100 ] || exit
 done
 echo yes`
 	needed := strconv.FormatInt(s.Stored.Size+128<<20, 10)
