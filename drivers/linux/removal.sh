@@ -12,6 +12,7 @@ for p in "$CLAIMS"/*; do
 done
 bin=$(readlink "$dir/bin")
 case $bin in */etcdrill-bin.??????) rm -rf "$bin" ;; esac
-rm -rf "$dir" || exit
+# The second is what an interrupted claim of the directory leaves.
+rm -rf "$dir" "${dir%/*}/.${dir##*/}.new."* || exit
 rmdir "${dir%/*}" 2>/dev/null
 :

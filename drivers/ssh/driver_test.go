@@ -263,6 +263,7 @@ func TestDownByRecord(t *testing.T) {
 		return lab.WriteFile(ctx, h, ownerFile, 0o600, ownerText(r.Record))
 	}))
 	must(t, os.Remove(s.file))
+	must(t, os.Mkdir(filepath.Join(s.prefix, ".x.new.8272"), 0o700)) // of a claim that was killed
 
 	other := s.driver(func(o *Options) { o.Inventory = "" })
 	left, err := other.ListLabs(ctx)

@@ -45,15 +45,19 @@ func (h *Host) claim(ctx context.Context, r lifecycle.Record) error {
 }
 
 // binScript makes the bin of the lab $1 a link to a place where programs may run, if they may not in the lab's directory.
-// linux.Remove deletes that place.
+// linux.Remove deletes that place. The link comes first, so that it is also found after an interruption.
 const binScript = `
 umask 077
 runs() { true >"$1/.probe" && chmod 700 "$1/.probe" && [ -x "$1/.probe" ]; code=$?; rm -f "$1/.probe"; return $code; }
 runs "$1" && exit
 for parent in /usr/local/lib /opt; do
-	bin=$(mktemp -d "$parent/etcdrill-bin.XXXXXX") || continue
-	runs "$bin" && exec ln -s "$bin" "$1/bin"
-	rmdir "$bin"
+	bin=$(mktemp -u "$parent/etcdrill-bin.XXXXXX") || continue
+	ln -s "$bin" "$1/bin" || exit
+	if mkdir "$bin"; then
+		runs "$bin" && exit
+		rmdir "$bin"
+	fi
+	rm "$1/bin"
 done
 echo "etcdrill: programs can't run in ${1%/*}, /usr/local/lib or /opt: one of them must be writable, and not noexec" >&2
 exit 125
