@@ -14,6 +14,7 @@ else
 fi
 PATH=$lab/bin:$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/sbin
 export PATH
+unset SUDO_COMMAND # it holds this script, which would match below
 case $(export -p) in *ETCD*)
 	for name in $(env | sed -En '/^ETCD_UNSUPPORTED_ARCH=/d; s/^(ETCD([CU]TL)?_[A-Za-z0-9_]*)=.*/\1/p'); do unset "$name"; done
 esac
