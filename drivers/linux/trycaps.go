@@ -56,7 +56,7 @@ func (l *linuxLab) tryPorts(ctx context.Context, caps lab.Capabilities) error {
 		from := l.raw[(i+1)%len(nodes)]
 		ports := l.record.listSharedPorts(i)
 		blocked := findBlocked(ctx, from, to, ports, l.Spec.Long(10*time.Second))
-		problem := fmt.Errorf("%s can't reach %s. If that address is right, run on each host %s",
+		problem := fmt.Errorf("%s can't reach %s. If that address is right, run as root on each host %s",
 			from.Name(), join(to.Addr, blocked), adviseOpening(ports))
 		switch blocked {
 		case 0:

@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -370,10 +371,13 @@ func (lazyLinks) Set(context.Context, string, string, string, lab.Rule) error { 
 // lyingLinks lists rules that are not there, and says they held something.
 type lyingLinks struct {
 	lab.Links
+	mu   sync.Mutex
 	said []lab.LinkRule
 }
 
 func (l *lyingLinks) Set(_ context.Context, owner, from, to string, r lab.Rule) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	l.said = append(l.said, lab.LinkRule{Owner: owner, From: from, To: to, Rule: r, Held: 1000})
 	return nil
 }

@@ -1,6 +1,7 @@
 package fault
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -191,12 +192,15 @@ func setRules(ctx context.Context, e *lab.Env, f ruled, what string) error {
 	if err != nil {
 		return err
 	}
-	for _, p := range ps {
+	// One after the other, the rules take seconds on hosts, and meanwhile the partition has another shape.
+	errs := make([]error, len(ps))
+	_ = lab.Each(ps, func(i int, p pathway) error {
 		if err := l.Set(ctx, e.Owner, p.from, p.to, f.rule()); err != nil {
-			return fmt.Errorf("rule for %s: %w", p, err)
+			errs[i] = fmt.Errorf("rule for %s: %w", p, err)
 		}
-	}
-	return nil
+		return nil
+	})
+	return cmp.Or(errs...)
 }
 
 // readRules reads the present rules by path: those of this fault, and the sum of all

@@ -1,10 +1,12 @@
 package netfilter
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -138,25 +140,34 @@ func (k *Kernel) lines(rules []lab.LinkRule) []line {
 // there, at once.
 func (k *Kernel) filter(ctx context.Context, rules []lab.LinkRule) error {
 	if k.means.Filter == Iptables {
-		_, absent := run(ctx, "", "iptables", append([]string{"-w", "-C"}, k.jumps()[0]...)...)
-		_, err := run(ctx, k.iptables(rules, absent != nil), "iptables-restore", "-w", "--noflush", "--counters")
+		absent := slices.DeleteFunc(k.jumps(), func(jump []string) bool {
+			_, err := run(ctx, "", "iptables", append([]string{"-w", "-C"}, jump...)...)
+			return err == nil
+		})
+		_, err := run(ctx, k.iptables(rules, absent), "iptables-restore", "-w", "--noflush", "--counters")
 		return err
 	}
 	_, err := run(ctx, k.nft(rules), "nft", "-f", "-")
 	return err
 }
 
-// counters reads what was counted, in bytes.
+// counters reads what was counted, in bytes. It fails if another program has removed any of the rules.
 func (k *Kernel) counters(ctx context.Context) (map[string]int64, error) {
 	if k.means.Filter == Iptables {
 		text, err := run(ctx, "", "iptables-save", "-c", "-t", "filter")
-		if err == nil && strings.Count(text, "-j "+k.names.chain+"-") < len(k.jumps()) {
-			err = errors.New("iptables: the lab's rules were removed")
-		}
-		return k.parseIptables(text), err
+		// The name is in each chain, each of its rules and each jump to it.
+		return k.parseIptables(text), cmp.Or(err, checkComplete(text, k.iptables(k.rules, k.jumps()), k.names.chain+"-"))
 	}
-	text, err := run(ctx, "", "nft", "list", "counters", "table", "inet", k.names.table)
-	return parseNft(text), err
+	text, err := run(ctx, "", "nft", "list", "table", "inet", k.names.table)
+	return parseNft(text), cmp.Or(err, checkComplete(text, k.nft(k.rules), "addr "))
+}
+
+// checkComplete compares what the kernel lists with what was written, by a word that each rule has.
+func checkComplete(listed, written, word string) error {
+	if strings.Count(listed, word) < strings.Count(written, word) {
+		return errors.New("the lab's rules were removed")
+	}
+	return nil
 }
 
 // nft is a set of rules as a transaction of nft.
@@ -249,14 +260,12 @@ func (k *Kernel) jumps() [][]string {
 
 // iptables is a set of rules for iptables-restore, with the jumps to our chains
 // where they are absent. IPv4 only.
-func (k *Kernel) iptables(rules []lab.LinkRule, absent bool) string {
+func (k *Kernel) iptables(rules []lab.LinkRule, absent [][]string) string {
 	var b strings.Builder
 	in, out := k.names.chain+"-in", k.names.chain+"-out"
 	fmt.Fprintf(&b, "*filter\n:%s - [0:0]\n:%s - [0:0]\n", in, out)
-	if absent {
-		for _, j := range k.jumps() {
-			fmt.Fprintf(&b, "[0:0] -I %s\n", strings.Join(j, " "))
-		}
+	for _, j := range absent {
+		fmt.Fprintf(&b, "[0:0] -I %s\n", strings.Join(j, " "))
 	}
 	told := map[string]bool{}
 	for _, l := range k.lines(rules) {

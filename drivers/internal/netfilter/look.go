@@ -131,7 +131,7 @@ func look(ctx context.Context, way string, h lab.Host, hosts []lab.Host) (a abil
 	if addressType(h.Addr()) == "ip6" {
 		a.iptables = "iptables: its addresses are IPv6"
 	} else {
-		a.iptables = try(k.iptables(rules, true), "iptables-restore", "-w", "--noflush", "--counters")
+		a.iptables = try(k.iptables(rules, k.jumps()), "iptables-restore", "-w", "--noflush", "--counters")
 	}
 	return a, err
 }

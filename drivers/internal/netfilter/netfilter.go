@@ -113,6 +113,11 @@ func namesOf(id string) names {
 // Set puts owner's rule on a link of this host, instead of an earlier one; the
 // zero Rule takes it away.
 func (k *Kernel) Set(ctx context.Context, owner, from, to string, r lab.Rule) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if err := ctx.Err(); err != nil {
+		return err // the caller has given up, and may have cleared its rules meanwhile
+	}
 	return k.change(ctx, func(rules []lab.LinkRule) []lab.LinkRule {
 		rules = slices.DeleteFunc(rules, func(o lab.LinkRule) bool { return o.Owner == owner && o.From == from && o.To == to })
 		if r != (lab.Rule{}) {
@@ -124,6 +129,8 @@ func (k *Kernel) Set(ctx context.Context, owner, from, to string, r lab.Rule) er
 
 // Clear takes away all rules of owner. See lab.ErrRulesLost.
 func (k *Kernel) Clear(ctx context.Context, owner string) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
 	wereLost := false
 	err := k.change(ctx, func(rules []lab.LinkRule) []lab.LinkRule {
 		wereLost = k.lost[owner]
@@ -165,12 +172,10 @@ func (k *Kernel) reset(ctx context.Context) error {
 const patience = time.Minute
 
 // change goes from one set of rules to another. What was begun is finished,
-// also when ctx ends.
+// also when ctx ends. The caller holds k.mu.
 func (k *Kernel) change(ctx context.Context, to func([]lab.LinkRule) []lab.LinkRule) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
 	defer cancel()
-	k.mu.Lock()
-	defer k.mu.Unlock()
 	was, err := k.counted(ctx)
 	if err != nil {
 		was = slices.Clone(k.rules) // all tables were flushed: write ours again

@@ -362,13 +362,23 @@ func (n *try) owners(t *testing.T) {
 	n.clean(t)
 }
 
-// flushed: others may take all rules of the machine away.
+// flushed: others may take away all rules of the machine, or some.
 func (n *try) flushed(t *testing.T) {
+	scripts := map[string][]string{
+		Nft:      {"nft flush ruleset", "nft flush table inet " + n.names.table, "nft flush chain inet " + n.names.table + " output"},
+		Iptables: {"iptables -w -F", "iptables -w -F OUTPUT", "iptables -w -D " + n.names.chain + "-out 3"},
+	}
+	for _, script := range scripts[n.means.Filter] {
+		n.flushedBy(t, script)
+	}
+}
+
+func (n *try) flushedBy(t *testing.T, script string) {
+	t.Helper()
 	n.set(t, "cut", "m1", "m2", lab.Rule{Drop: true})
-	must(t, exec.Command("nft", "flush", "ruleset").Run())
-	must(t, exec.Command("iptables", "-w", "-F").Run())
+	must(t, exec.Command("sh", "-c", script).Run())
 	if rules, err := n.Rules(limit(t)); err == nil {
-		t.Errorf("rules that are gone: %v", rules)
+		t.Errorf("rules that are gone after `%s`: %v", script, rules)
 	}
 
 	n.set(t, "later", "m1", "m3", lab.Rule{Drop: true}) // this writes both again
