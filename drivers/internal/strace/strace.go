@@ -216,6 +216,10 @@ func (t *trace) run(ctx context.Context, attached chan<- error) {
 		if err == nil {
 			err = s.wait(ctx)
 		}
+		if err != nil && t.hits.Load() > 0 && !t.life.Alive() {
+			report(nil) // the injected error has ended the process before its tracer was seen
+			return
+		}
 		if !report(err) {
 			if s != nil {
 				s.kill()
@@ -305,6 +309,7 @@ func startStrace(f process.Forker, target int, args, env []string, line func(str
 		return nil, err
 	}
 	s := &strace{cmd: exec.Command(path, args...), target: target, gone: make(chan struct{})}
+	s.cmd.Args[0] = "strace" // its complaints begin with that
 	s.cmd.Env = env
 	s.cmd.SysProcAttr = process.DieWithParent()
 	out, in, err := os.Pipe()
