@@ -231,11 +231,11 @@ bench: build ## the benchmark tables; BENCH=docker,ssh chooses among local, larg
 
 # As many machines as the largest drill has members and spares. Runs in bin/matrix count, such as those of
 # test-drills ALL=1. Each drill on each driver takes about five hours on two cores. MATRIX has flags: `go run ./cmd/matrix -h`.
-matrix: build ## drills on every driver, and a table; ALL=1: renews docs/matrix.md, with a sample on docker and ssh
+matrix: build ## drills on every driver, and a table; ALL=1: all drills, which renews docs/matrix.md
 	-fixtures/node/machines down $(MACHINES)
 	-fixtures/node/machines up $(MACHINES) 8
 	-fixtures/node/machines harden $(MACHINES) $(LAB_PORTS)
-	$(GO) run ./cmd/matrix -inventory $(MACHINES)/hosts.yaml $(if $(ALL),-sample 8 -groups "" -drivers local$(comma)docker$(comma)ssh -parallel 2 -readme docs/matrix.md) $(MATRIX); \
+	$(GO) run ./cmd/matrix -inventory $(MACHINES)/hosts.yaml $(if $(ALL),-groups "" -drivers local$(comma)docker$(comma)ssh -parallel 2 -readme docs/matrix.md) $(MATRIX); \
 	code=$$?; fixtures/node/machines down $(MACHINES); exit $$code
 
 planted: build ## hunts for bugs that are planted in a copy of etcd, and a table; BUGS chooses some

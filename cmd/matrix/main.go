@@ -1,10 +1,11 @@
 // Command matrix runs the shipped drills on every driver that this machine has
 // and prints the table drill × driver, in Markdown, made from the reports of
-// the runs and from nothing else. `make matrix` calls it.
+// the runs. `make matrix` calls it. A drill about Kubernetes runs on only one of docker and ssh.
 //
 // A drill that ended as expected is not run again, so an interrupted pass
 // continues. A drill that only missed a time limit is run once more, with the
-// same seed, and the table says so.
+// same seed, and the table says so. With -continue, a pass also continues on a
+// machine that has only the table and not the reports.
 package main
 
 import (
@@ -24,7 +25,9 @@ import (
 
 	"github.com/etcdrill/etcdrill/cmd/internal/triage"
 	"github.com/etcdrill/etcdrill/drivers"
+	"github.com/etcdrill/etcdrill/drivers/docker"
 	"github.com/etcdrill/etcdrill/drivers/local"
+	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/reports"
 	"github.com/etcdrill/etcdrill/scenarios"
@@ -35,8 +38,8 @@ func main() {
 	only := flag.String("drivers", "", "drivers to run on, parted by commas: "+strings.Join(drivers.Names(), ", ")+"; all when empty")
 	groups := flag.String("groups", "quorum,membership,security,faults", "groups of drills, parted by commas; all when empty")
 	flag.StringVar(&m.inventory, "inventory", os.Getenv("ETCDRILL_TEST_INVENTORY"), "file with the machines of the ssh driver")
-	flag.IntVar(&m.parallel, "parallel", 1, "how many drills to run side by side")
-	flag.IntVar(&m.sample, "sample", 0, "on other drivers than local, run only one drill in so many, and those that local can't run")
+	flag.IntVar(&m.parallel, "parallel", 1, "how many drills to run side by side, except over ssh")
+	flag.BoolVar(&m.continues, "continue", false, "don't run again what ended as it must according to the file of -readme")
 	readme := flag.String("readme", "", "a file to write the table into, between its lines "+begin+" and "+end)
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -57,7 +60,7 @@ type matrix struct {
 	binary    string // the etcdrill to run
 	inventory string
 	parallel  int
-	sample    int // 0: all drills on all drivers
+	continues bool // the good cells of the old table count too
 }
 
 // drill is one of `etcdrill list -o json`.
@@ -80,7 +83,10 @@ func (m *matrix) run(ctx context.Context, only, groups []string, readme string) 
 	}
 	// The driver that every machine has comes first.
 	columns := append([]string{local.Name}, slices.DeleteFunc(drivers.Names(), func(name string) bool { return name == local.Name })...)
-	t := table{drills: drills, runs: map[string][]*lab.Report{}, absent: map[string]string{}, sample: m.sample, chosen: map[string][]drill{}}
+	t, err := m.readResults(drills, readme)
+	if err != nil {
+		return err
+	}
 	var use []string
 	for _, driver := range columns {
 		if why := unusable(drills, driver); why != "" {
@@ -89,22 +95,19 @@ func (m *matrix) run(ctx context.Context, only, groups []string, readme string) 
 			use = append(use, driver)
 		}
 	}
-	for _, driver := range columns {
-		t.chosen[driver] = m.choose(driver, use, drills)
-		if slices.Contains(use, driver) {
-			if err := m.pass(ctx, driver, t.chosen[driver]); err != nil {
-				return fmt.Errorf("%s: %w", driver, err)
-			}
+	for _, driver := range use {
+		if err := m.pass(ctx, driver, t.choose(driver, use)); err != nil {
+			return fmt.Errorf("%s: %w", driver, err)
 		}
-		rs, err := m.reports(driver)
-		if err != nil {
+		if t.runs[driver], err = m.reports(driver); err != nil {
 			return err
 		}
-		if len(rs) == 0 {
-			continue
+	}
+	for _, driver := range columns {
+		if slices.ContainsFunc(drills, func(d drill) bool { return t.ownCell(d, driver).tries > 0 }) {
+			t.drivers = append(t.drivers, driver)
+			delete(t.absent, driver)
 		}
-		t.drivers, t.runs[driver] = append(t.drivers, driver), rs
-		delete(t.absent, driver)
 	}
 	if len(t.drivers) == 0 {
 		return fmt.Errorf("no report in %s, so there is no table", m.out)
@@ -119,23 +122,46 @@ func (m *matrix) run(ctx context.Context, only, groups []string, readme string) 
 	return errors.Join(err, t.unsettled())
 }
 
-// choose returns the drills that a driver runs. The drivers beside local take turns in a sample.
-func (m *matrix) choose(driver string, use []string, drills []drill) []drill {
-	if m.sample == 0 || driver == local.Name {
-		return drills
-	}
-	return slices.DeleteFunc(slices.Clone(drills), func(d drill) bool {
-		able := slices.DeleteFunc(slices.Clone(use), func(w string) bool { return w == local.Name || d.Drivers[w] != "" })
-		turn := d.turn
-		if d.Drivers[local.Name] == "" {
-			if turn%m.sample != 0 {
-				return true
-			}
-			turn /= m.sample
+// readResults makes a table of what is known before anything runs.
+func (m *matrix) readResults(drills []drill, readme string) (table, error) {
+	t := table{drills: drills, runs: map[string][]*lab.Report{}, absent: map[string]string{}}
+	for _, driver := range drivers.Names() {
+		runs, err := m.reports(driver)
+		if err != nil {
+			return t, err
 		}
-		return len(able) == 0 || able[turn%len(able)] != driver
+		t.runs[driver] = runs
+	}
+	if !m.continues {
+		return t, nil
+	}
+	page, err := os.ReadFile(readme)
+	if err != nil {
+		return t, fmt.Errorf("-continue needs the table in the file of -readme: %w", err)
+	}
+	t.earlier = readGoodCells(string(page))
+	return t, nil
+}
+
+// choose returns the drills that a driver still has to run. Every second one that ssh can run instead is left to it.
+func (t *table) choose(driver string, use []string) []drill {
+	return slices.DeleteFunc(slices.Clone(t.drills), func(d drill) bool {
+		c := t.cell(d, driver)
+		hasSSH := d.standIn(driver) == ssh.Name && slices.Contains(use, ssh.Name) && d.Drivers[ssh.Name] == ""
+		return c.good || c.tries == 0 && hasSSH && d.turn%2 == 1
 	})
 }
+
+// standIn is the driver whose run of the drill will do for this one too, or empty.
+func (d drill) standIn(driver string) string {
+	if d.Group != kubernetes {
+		return ""
+	}
+	return map[string]string{docker.Name: ssh.Name, ssh.Name: docker.Name}[driver]
+}
+
+// kubernetes is the group whose drills take minutes each.
+const kubernetes = "kubernetes"
 
 // unsettled names the drills that did not end as they must.
 func (t *table) unsettled() error {
@@ -208,7 +234,7 @@ func (m *matrix) pass(ctx context.Context, driver string, drills []drill) error 
 	for _, d := range drills {
 		switch {
 		case len(of(rs, d.Name)) > 0:
-		case d.Group == "kubernetes": // an API server uses all cores while it starts
+		case d.Group == kubernetes, driver == ssh.Name: // an API server uses all cores while it starts; hosts lose power
 			alone = append(alone, d.Name)
 		default:
 			beside = append(beside, d.Name)

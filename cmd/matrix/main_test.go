@@ -97,20 +97,18 @@ func TestPass(t *testing.T) {
 	}
 }
 
-// A sample has all drills on local, some on each other driver, and each that only hosts can run.
-func TestSample(t *testing.T) {
+func TestKubernetesRunsOnOneKindOfHost(t *testing.T) {
 	use := []string{"local", "docker", "ssh"}
-	var drills []drill
-	for i, name := range strings.Fields("a b c d hosts machines") {
-		drills = append(drills, drill{Name: name, Group: "all", turn: i})
-	}
-	drills[4].Drivers = map[string]string{"local": "no power"}
-	drills[5].Drivers = map[string]string{"local": "no clock", "docker": "no clock"}
-	m := &matrix{sample: 3}
-	got := table{drills: drills, drivers: use, runs: map[string][]*lab.Report{}, sample: m.sample}
-	for driver, want := range map[string]string{"local": "a b c d hosts machines", "docker": "a hosts", "ssh": "d machines"} {
+	got := table{drivers: use, runs: map[string][]*lab.Report{}, drills: []drill{
+		{Name: "etcd", Group: "quorum", turn: 1},
+		{Name: "even", Group: kubernetes, turn: 2},
+		{Name: "odd", Group: kubernetes, turn: 3},
+		{Name: "no-ssh", Group: kubernetes, turn: 5, Drivers: map[string]string{"ssh": "too few hosts"}},
+	}}
+	for i, want := range []string{"etcd even odd no-ssh", "etcd even no-ssh", "etcd odd"} {
+		driver := use[i]
 		var names []string
-		for _, d := range m.choose(driver, use, drills) {
+		for _, d := range got.choose(driver, use) {
 			names = append(names, d.Name)
 			got.runs[driver] = append(got.runs[driver], &lab.Report{Drill: d.Name, Verdict: lab.Pass})
 		}
@@ -120,11 +118,37 @@ func TestSample(t *testing.T) {
 	}
 	var text strings.Builder
 	got.write(&text)
-	if err := got.unsettled(); err != nil || !strings.Contains(text.String(), "| a | pass | pass | not tried |") || !strings.Contains(text.String(), "one drill in 3") {
+	if err := got.unsettled(); err != nil || !strings.Contains(text.String(), "| even | pass | pass | not tried |") {
 		t.Errorf("%v:\n%s", err, &text)
 	}
-	got.runs["ssh"][0].Verdict = lab.Fail
-	if err := got.unsettled(); err == nil || !strings.Contains(err.Error(), "d on ssh") {
+	got.runs["ssh"][1].Verdict = lab.Fail
+	if err := got.unsettled(); err == nil || !strings.Contains(err.Error(), "odd on docker and ssh") {
 		t.Errorf("a drill that passes only on local: %v", err)
+	}
+}
+
+func TestContinueFromPage(t *testing.T) {
+	use := []string{"local"}
+	drills := []drill{{Name: "twice", Group: "g"}, {Name: "skips", Group: "g"}, {Name: "fails", Group: "g"}, {Name: "new", Group: "g"}}
+	var before, after strings.Builder
+	table{drills: drills, drivers: use, runs: map[string][]*lab.Report{"local": {
+		{Drill: "twice", Verdict: lab.Fail},
+		{Drill: "twice", Verdict: lab.Pass},
+		{Drill: "skips", Verdict: lab.Skipped, Reason: "not here: clock: shared"},
+		{Drill: "fails", Verdict: lab.Fail},
+	}}}.write(&before)
+
+	next := table{drills: drills, drivers: use, earlier: readGoodCells(before.String())}
+	if left := next.choose("local", use); len(left) != 2 || left[0].Name != "fails" || left[1].Name != "new" {
+		t.Errorf("left to run: %v", left)
+	}
+	next.runs = map[string][]*lab.Report{"local": {{Drill: "fails", Verdict: lab.Fail}}}
+	next.write(&after)
+	if after.String() != before.String() {
+		t.Errorf("got\n%s\nwant\n%s", &after, &before)
+	}
+	next.runs["local"][0].Drill = "twice"
+	if next.cell(drills[0], "local").good {
+		t.Error("the page hides a newer failure")
 	}
 }

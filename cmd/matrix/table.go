@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -18,14 +19,13 @@ type table struct {
 	drivers []string                 // that have reports: the columns
 	runs    map[string][]*lab.Report // by driver, in order of start
 	absent  map[string]string        // drivers without any, and why
-	sample  int                      // see matrix
-	chosen  map[string][]drill       // by driver: what it has to run in a sample
+	earlier map[place]cell           // results without reports
 }
 
 // damage is how a drill went that shows the wrong way.
 const damage = "damage"
 
-// omitted is a drill that the sample has left out.
+// omitted is a drill that ran on its stand-in instead.
 const omitted = "not tried"
 
 // cell is how a drill went with a driver, by its last run.
@@ -37,12 +37,18 @@ type cell struct {
 }
 
 func (t table) cell(d drill, driver string) cell {
-	runs := of(t.runs[driver], d.Name)
-	if len(runs) == 0 && t.sample > 0 && !slices.ContainsFunc(t.chosen[driver], func(c drill) bool { return c.Name == d.Name }) {
+	own := t.ownCell(d, driver)
+	other := t.ownCell(d, d.standIn(driver))
+	if own.tries == 0 && other.good && other.word != string(lab.Skipped) {
 		return cell{word: omitted, good: true}
 	}
+	return own
+}
+
+func (t table) ownCell(d drill, driver string) cell {
+	runs := of(t.runs[driver], d.Name)
 	if len(runs) == 0 {
-		return cell{word: "not run"}
+		return cmp.Or(t.earlier[place{d.Name, driver}], cell{word: "not run"})
 	}
 	last := runs[len(runs)-1]
 	c := cell{word: string(last.Verdict), tries: len(runs), good: settled(runs)}
@@ -85,9 +91,6 @@ func (t table) write(w io.Writer) {
 	head("drills")
 	for _, g := range groups {
 		row(fmt.Sprintf("%s: %d", g, len(byGroup[g])), func(driver string) string { return t.count(byGroup[g], driver) })
-	}
-	if t.sample > 0 {
-		_, _ = fmt.Fprintf(w, "\nThe drivers beside local ran a sample, by turns: one drill in %d, and those that local can't run.\n", t.sample)
 	}
 	fmt.Fprint(w, "\n*damage*: the drill shows the wrong way, and ended *fail*, as it must.\n\n<details><summary>Drill by drill</summary>\n\n")
 	head("drill")

@@ -147,16 +147,8 @@ func TestUnsettled(t *testing.T) {
 	if err := tb.unsettled(); err == nil {
 		t.Error("it never ran over ssh")
 	}
-	tb.sample, tb.chosen = 8, map[string][]drill{"local": tb.drills, "ssh": tb.drills}
-	if err := tb.unsettled(); err == nil {
-		t.Error("it is in the sample, and never ran over ssh")
-	}
-	delete(tb.chosen, "ssh")
-	if err := tb.unsettled(); err != nil {
-		t.Errorf("a sample is enough: %v", err)
-	}
 	tb.runs = nil
-	if err := tb.unsettled(); err == nil || err.Error() != "good on local did not end as it must" {
+	if err := tb.unsettled(); err == nil || err.Error() != "good on local and ssh did not end as it must" {
 		t.Errorf("%v", err)
 	}
 }
