@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -29,7 +30,9 @@ func traceWriter(t *testing.T) *Traces {
 	if err := writer.Start(); err != nil {
 		t.Fatal(err)
 	}
-	go func() { _ = writer.Wait() }()
+	var ended sync.WaitGroup
+	ended.Go(func() { _ = writer.Wait() })
+	t.Cleanup(ended.Wait)
 
 	state := func(context.Context) (lab.ServiceState, error) {
 		started, _, err := process.State(writer.Process.Pid)
