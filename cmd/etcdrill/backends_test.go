@@ -129,8 +129,8 @@ func story(r *lab.Report) (steps []string) {
 func TestSameDrillElsewhere(t *testing.T) {
 	backends(t, func(t *testing.T, b *backend) {
 		drills := map[string][]string{"docker": {"leader-kill", "partition-one-way"}, "ssh": {"slow-wal", "replace-dead-member"}}[b.driver]
-		if !triesAll() { // drivertest cuts links, and TestAdoptChangeElsewhere replaces a member
-			drills = drills[:1]
+		if !triesAll() {
+			drills = []string{drawDrill(t, b.driver)}
 		}
 		if slices.Contains(musts(), "vm") {
 			drills = []string{"leader-kill"}

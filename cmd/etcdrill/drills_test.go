@@ -109,13 +109,8 @@ func TestShippedDrills(t *testing.T) {
 	var drills []*lab.Drill
 	var lessons []string // those that run here; all are tried, because people meet them first
 	used := map[string][]string{}
-	// What no process of a machine can suffer needs hosts: make test-docker.
-	hosts := []lab.Capability{lab.CapClock, lab.CapPower, lab.CapSmall, lab.CapUnits, lab.CapAdopt, lab.CapPods, lab.CapStacked, lab.CapAddress, lab.CapKeepalived}
-	if !slices.Contains(musts(), "kube") { // make test-kube
-		hosts = append(hosts, lab.CapKube)
-	}
-	needsHosts := func(d *lab.Drill) bool {
-		return slices.ContainsFunc(d.AllNeeds(), func(c lab.Capability) bool { return slices.Contains(hosts, c) })
+	needsHosts := func(d *lab.Drill) bool { // make test-docker and make test-kube have them
+		return needsMachines(d) || slices.Contains(d.AllNeeds(), lab.CapKube) && !slices.Contains(musts(), "kube")
 	}
 	for _, f := range scenarios.All() {
 		if outside.Match(f.Source) {
@@ -126,9 +121,7 @@ func TestShippedDrills(t *testing.T) {
 			t.Fatal(err)
 		}
 		drills = append(drills, d)
-		// Latency depends on what else the machine does.
-		promisesLatency := slices.ContainsFunc(d.Expect, func(e lab.Expect) bool { return e.Term == "latency" })
-		if !needsHosts(d) && !promisesLatency {
+		if !needsHosts(d) && !promisesLatency(d) {
 			used[d.Name] = uses(d, f.Group)
 			if f.Group == teach.LessonGroup {
 				lessons = append(lessons, d.Name)

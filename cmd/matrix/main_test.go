@@ -29,7 +29,7 @@ for name in "$@"; do
 	n=$(($(cat n 2>/dev/null || echo 100) + 1))
 	echo $n >n
 	keys=$(head -n 1 "next/$name" 2>/dev/null)
-	sed -i 1d "next/$name" 2>/dev/null
+	sed -i.old 1d "next/$name" 2>/dev/null
 	mkdir -p "$out/$name-$n"
 	echo "{\"drill\": \"$name\", \"seed\": $n, \"verdict\": \"pass\", $keys \"started\": \"2026-11-21T08:00:00.${n}Z\"}" >"$out/$name-$n/report.json"
 done
