@@ -172,7 +172,7 @@ func TestGameDayOnHostsSurvivesKill(t *testing.T) {
 	output := ""
 	for lines := bufio.NewScanner(stderr); lines.Scan(); {
 		output += lines.Text() + "\n"
-		if strings.Contains(lines.Text(), "--undo") {
+		if strings.Contains(lines.Text(), "--undo") && strings.Count(output, "--undo") == 1 {
 			s.exec(t, s.script, "ctl", "1", "put late 1")
 		}
 	}

@@ -5,10 +5,16 @@ set -e
 umask 077
 mode=$1 member=$2/member wal=$3 kept=$4
 
+# The cp of uutils copies DIRECTORY/. only into a directory that exists.
+make_way() {
+	rm -rf -- "$2"
+	case $1 in */.) mkdir -- "$2" ;; esac
+}
+
 duplicate() {
-	rm -rf -- "$2"
+	make_way "$@"
 	[ "$mode" != corrupt ] && cp -al -- "$1" "$2" 2>/dev/null && return
-	rm -rf -- "$2"
+	make_way "$@"
 	cp -a -- "$1" "$2"
 }
 
