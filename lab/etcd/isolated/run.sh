@@ -7,8 +7,16 @@ exec 3<&0
 	kill -KILL 0
 ) <&3 >/dev/null 2>&1 &
 
-# No variable such as ETCD_WAL_DIR may lead etcd to real files. While it replays its log it still knows its peers, so a dead
-# proxy gets its requests to them. The second shell is there because env takes a path with an equals sign for a variable.
-exec env -i "PATH=$PATH" HTTP_PROXY=http://127.0.0.1:0 HTTPS_PROXY=http://127.0.0.1:0 \
-	${ETCD_UNSUPPORTED_ARCH:+"ETCD_UNSUPPORTED_ARCH=$ETCD_UNSUPPORTED_ARCH"} ${LD_LIBRARY_PATH:+"LD_LIBRARY_PATH=$LD_LIBRARY_PATH"} \
-	sh -c 'exec "$@"' sh "$@" 3<&- 2>&1 </dev/null
+# No variable such as ETCD_WAL_DIR may lead etcd to real files. The `env -i` of some uutils would stay etcd's parent, and get its signals.
+set -f
+variables=$(env) || exit
+for word in $variables; do
+	case ${word%%=*} in
+	PATH | LD_LIBRARY_PATH | ETCD_UNSUPPORTED_ARCH | '' | [0-9]* | *[!A-Za-z0-9_]*) ;;
+	*) command unset "${word%%=*}" 2>/dev/null ;;
+	esac
+done
+
+# While etcd replays its log it still knows its peers, so a dead proxy gets its requests to them.
+export HTTP_PROXY=http://127.0.0.1:0 HTTPS_PROXY=http://127.0.0.1:0
+exec "$@" 3<&- 2>&1 </dev/null
