@@ -85,7 +85,7 @@ func testRun(t *testing.T, h *Host) {
 			}
 			args = append(args, string(b))
 		}
-		got := run(t, h, append([]string{"printf", `%s\0`}, args...)...)
+		got := run(t, h, append([]string{"sh", "-c", `printf '%s\0' "$@"`, "sh"}, args...)...)
 		if want := strings.Join(args, "\x00") + "\x00"; got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}

@@ -18,6 +18,13 @@ func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && os.Args[1] == powercut.Word {
 		os.Exit(powercut.Main(os.Args[2:]))
 	}
+	if len(os.Args) == 3 && os.Args[1] == "fsync" { // the sync of uutils syncs everything, whatever it is given
+		f, err := os.Open(os.Args[2])
+		if err != nil || f.Sync() != nil {
+			os.Exit(1)
+		}
+		os.Exit(0)
+	}
 	os.Exit(m.Run())
 }
 
@@ -30,7 +37,7 @@ func cutAfter(t *testing.T, script string, seed uint64) string {
 	if err = errors.Join(err, os.WriteFile(root+"/f", []byte("old"), 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	argv := d.StartCommand(binary, "sh", "-ec", `cd "$0"; `+script, root)
+	argv := d.StartCommand(binary, "sh", "-ec", `cd "$0"; self=$1; fsync() { "$self" fsync "$1"; }; `+script, root, binary)
 	out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v: %s", err, out)
@@ -49,15 +56,15 @@ func cutAfter(t *testing.T, script string, seed uint64) string {
 
 func TestCutLosesOnlyWhatWasNotSynced(t *testing.T) {
 	for script, want := range map[string]string{
-		"true":                                               "old",
-		"printf new >f":                                      "old",
-		"printf new >f; sync f":                              "new",
-		"printf new >f; sync f; printf er >>f":               "new__",
-		"printf new >t; mv t f; sync .":                      "___",
-		"printf new >t; sync t; mv t f":                      "new old",
-		"printf new >t; sync t; mv t f; sync .":              "new",
-		"printf new >t; mv t f; sync -f .":                   "new",
-		"printf new >t; sync t; mv t f; printf x >f; sync f": "old x",
+		"true":                                                 "old",
+		"printf new >f":                                        "old",
+		"printf new >f; fsync f":                               "new",
+		"printf new >f; fsync f; printf er >>f":                "new__",
+		"printf new >t; mv t f; fsync .":                       "___",
+		"printf new >t; fsync t; mv t f":                       "new old",
+		"printf new >t; fsync t; mv t f; fsync .":              "new",
+		"printf new >t; mv t f; sync -f .":                     "new",
+		"printf new >t; fsync t; mv t f; printf x >f; fsync f": "old x",
 	} {
 		outcomes := map[string]bool{}
 		for seed := range uint64(8) {

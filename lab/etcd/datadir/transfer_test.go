@@ -75,6 +75,7 @@ func TestSenderThatNobodyKillsEnds(t *testing.T) {
 func TestStalledTransferLeavesNoFile(t *testing.T) {
 	t.Parallel()
 	sender := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Length", "1000000")
 		_, _ = w.Write(make([]byte, 1<<16))
 		<-r.Context().Done()
 	}))
