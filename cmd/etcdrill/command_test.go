@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/root"
@@ -55,6 +56,11 @@ func TestHelp(t *testing.T) {
 		if err := c.Help(); err != nil {
 			t.Fatal(err)
 		}
+		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+			if c.HasParent() && !f.Hidden && !strings.Contains(out.String(), "--"+f.Name) {
+				t.Errorf("%s --help lacks --%s", c.CommandPath(), f.Name)
+			}
+		})
 		for line := range strings.Lines(out.String()) {
 			if line = strings.TrimRight(line, "\n"); len([]rune(line)) > cli.HelpWidth {
 				t.Errorf("%s --help: %d columns: %s", c.CommandPath(), len([]rune(line)), line)

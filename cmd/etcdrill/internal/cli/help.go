@@ -76,7 +76,8 @@ func PrintUsage(c *cobra.Command) error {
 		}
 	})
 	flags["Flags"], flags[otherFlags] = splitFlags(c, flags["Flags"])
-	for _, heading := range []string{"Flags", otherFlags, KubeFlags, ExistingFlags, endpointFlags, EmptyFlags, SshFlags, adoptFlags} {
+	headings := []string{"Flags", otherFlags, KubeFlags, ExistingFlags, statefulSetFlags, endpointFlags, EmptyFlags, SshFlags, adoptFlags}
+	for _, heading := range headings {
 		printFlags(w, heading, flags[heading])
 	}
 	if c.HasParent() {

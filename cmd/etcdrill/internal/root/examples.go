@@ -81,6 +81,7 @@ etcdrill backup diff monday live
 etcdrill backup restore monday`,
 	"restore": `etcdrill restore before --dry-run
 etcdrill restore /var/backups/etcd.db --inventory hosts.yaml
+etcdrill restore ./etcd.db --statefulset milvus/my-etcd
 etcdrill restore latest --store s3://backups --force --inventory hosts.yaml
 etcdrill restore --until "10m ago" --force --inventory hosts.yaml`,
 	"restore-prefix": `etcdrill restore-prefix --snapshot before --prefix /shop/ --dry-run`,
