@@ -92,7 +92,10 @@ func waitForApplied(ctx context.Context, e *lab.Env, m *lab.Node, index uint64) 
 // replaceDatabase does what etcd does with a snapshot from the leader. The learner keeps its log, and skips the entries that
 // the new database has. Its old database has nothing of its own, because a learner accepts no writes.
 func replaceDatabase(ctx context.Context, e *lab.Env, learner, source *lab.Node) (err error) {
-	status, _ := lab.FindStatus(e.Look(ctx), source.Name)
+	status, err := waitForApplied(ctx, e, source, 0)
+	if err != nil {
+		return err
+	}
 	if err := control.CheckFreeSpace(ctx, learner, learner.Etcd.DataDir, 2*status.DBSize); err != nil {
 		return err
 	}
