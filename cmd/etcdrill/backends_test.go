@@ -120,6 +120,7 @@ func story(r *lab.Report) (steps []string) {
 	for _, s := range r.Steps {
 		steps = append(steps, strings.Join([]string{s.Index, s.Kind, s.Name, string(s.Verdict)}, " "))
 	}
+	slices.Sort(steps) // parallel steps begin in any order
 	return steps
 }
 
