@@ -143,13 +143,23 @@ func (m *matrix) readResults(drills []drill, readme string) (table, error) {
 	return t, nil
 }
 
-// choose returns the drills that a driver still has to run. Every second one that ssh can run instead is left to it.
+// choose returns the drills that a driver still has to run.
 func (t *table) choose(driver string, use []string) []drill {
 	return slices.DeleteFunc(slices.Clone(t.drills), func(d drill) bool {
 		c := t.cell(d, driver)
-		hasSSH := d.standIn(driver) == ssh.Name && slices.Contains(use, ssh.Name) && d.Drivers[ssh.Name] == ""
-		return c.good || c.tries == 0 && hasSSH && d.turn%2 == 1
+		if c.good {
+			return true
+		}
+		return c.tries == 0 && d.isLeftToSSH(driver, use)
 	})
+}
+
+// isLeftToSSH is true for every second drill that ssh can run instead of this driver.
+func (d drill) isLeftToSSH(driver string, use []string) bool {
+	if d.standIn(driver) != ssh.Name || d.turn%2 == 0 {
+		return false
+	}
+	return slices.Contains(use, ssh.Name) && d.Drivers[ssh.Name] == ""
 }
 
 // standIn is the driver whose run of the drill will do for this one too, or empty.
@@ -234,7 +244,8 @@ func (m *matrix) pass(ctx context.Context, driver string, drills []drill) error 
 	for _, d := range drills {
 		switch {
 		case len(of(rs, d.Name)) > 0:
-		case d.Group == kubernetes, driver == ssh.Name: // an API server uses all cores while it starts; hosts lose power
+		case d.Group == kubernetes, // an API server uses all cores while it starts
+			driver == ssh.Name: // a power cut would hit the other labs on that host
 			alone = append(alone, d.Name)
 		default:
 			beside = append(beside, d.Name)
