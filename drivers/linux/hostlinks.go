@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/internal/netfilter"
@@ -24,7 +25,13 @@ type hostLinks struct {
 	adopted bool // members do not talk through the proxy
 	// peerPorts has the addresses at which the other members of an existing cluster listen for peers, by host.
 	peerPorts map[string]string
+
+	mu       sync.Mutex
+	cutSince map[string]time.Time // by the host at the other end
 }
+
+// longCut is how long a cut may last for its connections to be kept.
+const longCut = 3 * time.Second
 
 // newHostLinks makes the links of the host of an agent, and clears its kernel of
 // what an earlier life of the agent may have left.
@@ -71,7 +78,26 @@ func (w *hostLinks) Set(ctx context.Context, owner, from, to string, r lab.Rule)
 	if err := w.proxy.Set(ctx, owner, from, to, rest); err != nil {
 		return err
 	}
+	defer w.resetStalled()
 	return w.kernel.Set(ctx, owner, from, to, take)
+}
+
+// resetStalled makes members connect again when a long cut has ended. Their old connections would wait for
+// TCP's next retransmission, which can take as long again as the cut.
+func (w *hostLinks) resetStalled() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	before := w.cutSince
+	w.cutSince = map[string]time.Time{}
+	for _, host := range w.kernel.ListCutOff() {
+		w.cutSince[host] = cmp.Or(before[host], time.Now())
+		delete(before, host)
+	}
+	for host, since := range before {
+		if time.Since(since) > longCut {
+			w.proxy.ResetTo(host)
+		}
+	}
 }
 
 // without is a rule without the part that is taken from it.
@@ -94,6 +120,7 @@ func addPart(r, part lab.Rule) lab.Rule {
 }
 
 func (w *hostLinks) Clear(ctx context.Context, owner string) error {
+	defer w.resetStalled()
 	return cmp.Or(w.proxy.Clear(ctx, owner), w.kernel.Clear(ctx, owner))
 }
 

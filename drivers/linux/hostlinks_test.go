@@ -3,6 +3,7 @@ package linux
 import (
 	"context"
 	"errors"
+	"io"
 	"net"
 	"os"
 	"os/exec"
@@ -91,6 +92,37 @@ func TestHostLinks(t *testing.T) {
 		t.Errorf("rules %+v, %v", rules, err)
 	}
 	probeExistingMember(t, "10.9.0.2")
+	healOpenConnection(t, w, join("10.9.0.2", PortsAt(0).Echo))
+}
+
+// healOpenConnection expects that only the end of a long cut resets a connection from m1 to the echo of m2.
+func healOpenConnection(t *testing.T, w *hostLinks, addr string) {
+	socks, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer socks.Close()
+	go func() { _ = w.proxy.ServeSOCKS(socks, "m1") }()
+	ctx := t.Context()
+	conn, err := proxy.Dial(ctx, func(context.Context) (net.Conn, error) { return net.Dial("tcp", socks.Addr().String()) }, addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+
+	for _, lasted := range []time.Duration{-time.Hour, time.Hour} {
+		setErr := w.Set(ctx, "cut", "m2", "m1", lab.Rule{Drop: true})
+		w.cutSince["m2"] = w.cutSince["m2"].Add(-lasted)
+		_, writeErr := conn.Write([]byte{1})
+		if err := errors.Join(setErr, writeErr, w.Clear(ctx, "cut")); err != nil {
+			t.Fatal(err)
+		}
+		_, writeErr = conn.Write([]byte{2})
+		_, readErr := io.ReadFull(conn, make([]byte, 2))
+		if err := errors.Join(writeErr, readErr); (err != nil) != (lasted > longCut) {
+			t.Errorf("the open connection after a cut of %s: %v", lasted, err)
+		}
+	}
 }
 
 // probeExistingMember expects that its peer port decides, although the agent's echo answers at that address.

@@ -150,6 +150,20 @@ func (k *Kernel) Rules(ctx context.Context) ([]lab.LinkRule, error) {
 	return k.counted(ctx)
 }
 
+// ListCutOff names the hosts to or from which packets are dropped.
+func (k *Kernel) ListCutOff() []string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	var names []string
+	for _, other := range k.others {
+		cutsOff := func(r lab.LinkRule) bool { return r.Rule.Drop && (r.From == other.Name || r.To == other.Name) }
+		if slices.ContainsFunc(k.rules, cutsOff) {
+			names = append(names, other.Name)
+		}
+	}
+	return names
+}
+
 // Reset takes away all that the lab has in this kernel, also what an earlier
 // process has left.
 func (k *Kernel) Reset(ctx context.Context) error {

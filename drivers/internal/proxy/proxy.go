@@ -224,11 +224,22 @@ func (n *Network) ServeWay(l net.Listener, from, to string, dial func(context.Co
 
 // Close resets all connections.
 func (n *Network) Close() {
+	n.reset(func(pair) bool { return true })
+}
+
+// ResetTo resets the connections that were opened to a host.
+func (n *Network) ResetTo(host string) {
+	n.reset(func(p pair) bool { return p.to == host })
+}
+
+func (n *Network) reset(isChosen func(pair) bool) {
 	n.mu.Lock()
 	open := slices.Collect(maps.Keys(n.conns))
 	n.mu.Unlock()
 	for _, c := range open {
-		c.close(true)
+		if isChosen(c.pair) {
+			c.close(true)
+		}
 	}
 }
 
