@@ -247,6 +247,22 @@ func fakeSudo(t *testing.T, script string) func(*server) {
 	return func(s *server) { s.Env = append(s.Env, "PATH="+dir+":"+os.Getenv("PATH")) }
 }
 
+func TestHangingSudoIsNotBlamedOnSudoers(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "id")
+	key, _ := newKeyFile(t, file, "")
+	s := newServer(t, key.PublicKey(), fakeSudo(t, "while echo; do sleep 0.1; done"))
+	n := newNetwork(false)
+	for n.hop = 500 * time.Millisecond; ; n.hop *= 2 { // until the steps before sudo have had enough time
+		said := fmt.Sprint(hostAt(t, s.login(file), n, SudoYes).Connect(limit(t)))
+		if strings.Contains(said, "/etc/hosts") {
+			return
+		}
+		if n.hop > 10*time.Second {
+			t.Fatalf("%s, want advice about /etc/hosts", said)
+		}
+	}
+}
+
 func TestSudo(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "id")
 	key, _ := newKeyFile(t, file, "")
