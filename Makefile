@@ -218,6 +218,13 @@ test-vm: build ## a virtual machine under QEMU, and drills on it over ssh; ALL=1
 	$(BACKEND) $(call tests,needs=vm,-timeout 60m); \
 	code=$$?; fixtures/vm/machines down $(VMS); exit $$code
 
+GUESTS ?= $(CURDIR)/bin/guests
+test-guests: etcd-releases ## Debian 13 under QEMU, with firewalld and SELinux, and on arm64; needs root
+	fixtures/vm/guests/build selinux $(GUESTS)/selinux
+	fixtures/vm/guests/build arm64 $(GUESTS)/arm64
+	GOARCH=arm64 $(GO) build -ldflags "$(LDFLAGS)" -o $(GUESTS)/arm64/etcdrill ./cmd/etcdrill
+	ETCDRILL_MUST=vm ETCDRILL_GUESTS=$(GUESTS) ETCDRILL_OLD_ETCD="$(MUSEUM)/v3.6.16" $(BINARY) $(call tests,needs=guests,-count 1 -timeout 2h)
+
 test-s3: build ## snapshots in an object store, and the alerts of restore tests; needs promtool
 	$(S3)
 	ETCDRILL_MUST=s3 ETCDRILL_S3=$(CURDIR)/bin/versitygw $(BINARY) $(call tests,needs=s3,-timeout 5m -p 1)
