@@ -39,6 +39,7 @@ type view struct {
 	list   Membership         // the last member list
 	term   uint64             // term of the member that sent it
 	index  uint64
+	heard  time.Time // when a member last sent it
 }
 
 func (o *Observer) view(c *lab.Cluster) *view {
@@ -237,10 +238,17 @@ func (v *view) learn(l Membership, st *pb.StatusResponse) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	isOlder := st.GetRaftTerm() < v.term || st.GetRaftTerm() == v.term && st.GetRaftAppliedIndex() < v.index
-	if l.Cluster == v.list.Cluster && isOlder && !v.followsOutsider(st) {
+	if l.Cluster == v.list.Cluster && isOlder && !v.followsOutsider(st) && !v.hasGoneBack(st) {
 		return
 	}
 	v.list, v.term, v.index = l, st.GetRaftTerm(), st.GetRaftAppliedIndex()
+	v.heard = time.Now()
+}
+
+// hasGoneBack tells that a member leads while none is as far as the last list any more, as after a majority got older disks.
+func (v *view) hasGoneBack(st *pb.StatusResponse) bool {
+	isLeader := st.GetLeader() != 0 && st.GetLeader() == st.GetHeader().GetMemberId()
+	return isLeader && time.Since(v.heard) > v.c.Spec.Long(2*answer)
 }
 
 // followsOutsider tells that the last list has neither a follower nor its leader. Then that list is from another cluster with the
