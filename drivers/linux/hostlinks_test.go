@@ -101,14 +101,14 @@ func healOpenConnection(t *testing.T, w *hostLinks, addr string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer socks.Close()
+	defer func() { _ = socks.Close() }()
 	go func() { _ = w.proxy.ServeSOCKS(socks, "m1") }()
 	ctx := t.Context()
 	conn, err := proxy.Dial(ctx, func(context.Context) (net.Conn, error) { return net.Dial("tcp", socks.Addr().String()) }, addr)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer conn.Close()
+	defer func() { _ = conn.Close() }()
 
 	for _, lasted := range []time.Duration{-time.Hour, time.Hour} {
 		setErr := w.Set(ctx, "cut", "m2", "m1", lab.Rule{Drop: true})
