@@ -95,7 +95,7 @@ func (c *client) becomeRoot(ctx context.Context, l *link) error {
 		return nil
 	}
 	if ctx.Err() != nil {
-		return fmt.Errorf("sudo doesn't answer within %v. It often waits for DNS: check that /etc/hosts has the host's own name", c.net.hop)
+		return fmt.Errorf("sudo doesn't answer within %v. If the host isn't overloaded, check that /etc/hosts has its own name", c.net.hop)
 	}
 	if strings.Contains(refusal.Error(), "must have a tty") {
 		return fmt.Errorf("sudo wants a terminal: add the line `Defaults:%s !requiretty` with visudo, or log in as root", c.login.User)
