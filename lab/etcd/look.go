@@ -238,7 +238,8 @@ func (v *view) learn(l Membership, st *pb.StatusResponse) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	isOlder := st.GetRaftTerm() < v.term || st.GetRaftTerm() == v.term && st.GetRaftAppliedIndex() < v.index
-	if l.Cluster == v.list.Cluster && isOlder && !v.followsOutsider(st) && !v.hasGoneBack(st) {
+	isOtherHistory := l.Cluster != v.list.Cluster || v.followsOutsider(st) || v.hasGoneBack(st)
+	if isOlder && !isOtherHistory {
 		return
 	}
 	v.list, v.term, v.index = l, st.GetRaftTerm(), st.GetRaftAppliedIndex()
