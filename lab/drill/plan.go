@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
@@ -145,11 +146,13 @@ func explainStep(s *lab.Step) string {
 	return "  # " + s.Why
 }
 
-// Wrap breaks text into lines of at most n letters.
+var unbreakable = regexp.MustCompile("(?:`[^`\n]*`|\\S)+")
+
+// Wrap breaks text into lines of at most n letters. A command in backquotes counts as one word, so that it can be pasted.
 func Wrap(text string, n int) []string {
 	var lines []string
 	line := ""
-	for _, w := range strings.Fields(text) {
+	for _, w := range unbreakable.FindAllString(text, -1) {
 		if line != "" && utf8.RuneCountInString(line)+1+utf8.RuneCountInString(w) > n {
 			lines = append(lines, line)
 			line = ""
