@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/drill"
 )
 
 // HelpWidth is the width of all help texts.
@@ -96,7 +97,7 @@ func splitFlags(c *cobra.Command, all []*pflag.Flag) (main, others []*pflag.Flag
 	const short = 8
 	named := regexp.MustCompile(`--[a-z0-9-]+`).FindAllString(c.Long+" "+c.Example+" --dry-run --lab", -1)
 	for _, f := range all {
-		if len(all) <= short || slices.Contains(named, "--"+f.Name) || strings.Contains(f.Usage, "(required)") {
+		if len(all) <= short || slices.Contains(named, "--"+f.Name) || strings.Contains(f.Usage, "(required") {
 			main = append(main, f)
 		} else {
 			others = append(others, f)
@@ -203,8 +204,8 @@ func WrapColumns(w io.Writer, width int, name string, column int, text string) {
 
 // PrintAdvice is PrintColumns that keeps each command in backquotes on one line, so that it can be pasted.
 func PrintAdvice(w io.Writer, name string, column int, text string) {
-	words := regexp.MustCompile(`\S*` + quotedCommand.String() + `\S*|\S+`)
-	wrapWords(w, HelpWidth, name, column, words.FindAllString(lab.Printable(text), -1))
+	words := drill.Wrap(lab.Printable(text), 0)
+	wrapWords(w, HelpWidth, name, column, words)
 }
 
 func wrapWords(w io.Writer, width int, name string, column int, rest []string) {

@@ -74,6 +74,10 @@ func (a commands) operate(k operation.Kind) *cobra.Command {
 	}
 	var empty restore.OnEmpty
 	plain, _ := op.(*restore.Restore)
+	if plain != nil {
+		file := cmd.Flag("file")
+		file.Usage = strings.Replace(file.Usage, "(required)", "(required without --until)", 1)
+	}
 	restore, _ := op.(*restore.BackupRestore)
 	if restore != nil {
 		addEmptyFlags(cmd, &empty)
