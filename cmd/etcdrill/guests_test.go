@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/etcdrill/etcdrill/fixtures/vm"
@@ -102,7 +101,8 @@ func (g guests) installSite(t *testing.T) *teamSite {
 	if err := os.WriteFile(filepath.Join(s.machines, "guests"), logins, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	s.exec(t, "FLAGS=--election-timeout 5000 --heartbeat-interval 500", s.script, "install")
+	// Emulated guests need seconds of a core for each start of etcd, so a quick crash loop would starve them.
+	s.exec(t, "RESTART_SEC=30", "FLAGS=--election-timeout 5000 --heartbeat-interval 500", s.script, "install")
 	return s
 }
 
@@ -131,7 +131,7 @@ func TestGuestsWithSELinuxAndFirewalld(t *testing.T) {
 	if err == nil || advice == nil {
 		t.Fatalf("%v, want a refusal with the command that opens the ports:\n%s", err, refusal)
 	}
-	g.changeFirewall(t, strings.Join(strings.Fields(string(advice)), " "))
+	g.changeFirewall(t, string(advice))
 
 	for _, drill := range []string{"leader-kill", "cut-is-not-pause", "way-back-by-resuming", "survivor-late-commit"} {
 		t.Run(drill, func(t *testing.T) { b.passes(t, drill) })
@@ -139,7 +139,7 @@ func TestGuestsWithSELinuxAndFirewalld(t *testing.T) {
 	t.Run("game day", func(t *testing.T) {
 		g.changeFirewall(t, "firewall-cmd --remove-port=2385/tcp")
 		s := g[:3].installSite(t)
-		r, _ := s.playGameDay(t, s.begin(t, "quorum-loss", "--", s.script, "recover"), "")
+		r, _ := s.playGameDay(t, s.begin(t, "quorum-loss", "--slow", "10", "--", s.script, "recover"), "")
 		if keys := r.GameDay.Keys; keys == nil || keys.Missing != 0 {
 			t.Errorf("%+v, want no key missing", keys)
 		}
