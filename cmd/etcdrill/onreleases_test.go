@@ -97,6 +97,9 @@ var trials = []trial{
 	{operation: "upgrade, upgrade --down", try: func(b *attempt) {
 		up, down := []string{"upgrade", "--to-dir"}, []string{"upgrade", "--down", "--to-dir"}
 		switch versions.Minor(b.release) {
+		case "3.4":
+			b.operate(append(up, museum("3.5.35"))...)
+			b.operate(append(down, museum(b.release))...)
 		case "3.5":
 			b.operate(append(up, museum("3.6.16"))...)
 			b.operate(append(down, museum(b.release))...)

@@ -90,7 +90,8 @@ func (l *linuxLab) uploadTools(ctx context.Context, h lab.Host, n Node, binary s
 	for _, tool := range tools {
 		file := filepath.Join(from, tool)
 		if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) && tool == "etcdutl" {
-			continue // etcd 3.4 has none
+			links = append(links, tool) // etcd 3.4 has none
+			continue
 		} else if err != nil {
 			return nil, fmt.Errorf("etcd for %s: directory %s: expected etcd, etcdctl and etcdutl in it: %w", n.Name, from, err)
 		}
@@ -98,7 +99,7 @@ func (l *linuxLab) uploadTools(ctx context.Context, h lab.Host, n Node, binary s
 			return nil, err
 		}
 	}
-	return nil, nil
+	return links, nil
 }
 
 // etcdCommand is the program of a member's unit.

@@ -48,7 +48,8 @@ func installTools(d dir, host, from string) error {
 		tool := filepath.Join(from, name)
 		info, err := os.Stat(tool)
 		if name == "etcdutl" && errors.Is(err, fs.ErrNotExist) {
-			continue // etcd 3.4 has none
+			tool = d.binary() // etcd 3.4 has none
+			info, err = os.Stat(tool)
 		}
 		if err != nil {
 			return fmt.Errorf("etcd for %s: directory %s: expected etcd, etcdctl and etcdutl in it: %w", host, from, err)

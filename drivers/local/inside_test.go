@@ -208,8 +208,17 @@ func TestInstallTools(t *testing.T) {
 	if err := os.Chmod(filepath.Join(from, "etcdctl"), 0o755); err != nil {
 		t.Fatal(err)
 	}
+	if err := os.MkdirAll(filepath.Dir(d.binary()), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(d.binary(), []byte("ours"), 0o700); err != nil {
+		t.Fatal(err)
+	}
 	if err := installTools(d, "m3", from); err != nil {
 		t.Errorf("without etcdutl, as etcd 3.4 is: %v", err)
+	}
+	if text, err := os.ReadFile(filepath.Join(d.host("m3"), "bin", "etcdutl")); string(text) != "ours" {
+		t.Errorf("etcdutl is %q, %v, want the embedded one", text, err)
 	}
 	if err := os.RemoveAll(from); err != nil {
 		t.Fatal(err)

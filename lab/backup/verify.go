@@ -411,13 +411,15 @@ func NotNewer(ctx context.Context, e *lab.Env, look []lab.Status, m *lab.Node, n
 			lowest = st.Version
 		}
 	}
-	if lowest == "" { // no member answers: ask the tool that would restore it
-		out, err := m.Host.Run(ctx, etcd.ToolCmd(e.Cluster, m, "etcdutl", "version"))
-		if err != nil {
-			return fmt.Errorf("etcd version of the cluster: %w", err)
+	if lowest == "" && m.Etcd.Bin == "" { // the etcd in a host's PATH may be a script that ignores --version
+		e.Note("", "snapshot %s needs etcd %s or later. No member answers, so their version was not checked", name, storage)
+		return nil
+	}
+	if lowest == "" { // no member answers
+		var err error
+		if lowest, err = etcd.Release(ctx, e, m, m.Etcd.Bin); err != nil {
+			return err
 		}
-		line, _, _ := strings.Cut(string(out.Stdout), "\n")
-		lowest = strings.TrimSpace(strings.TrimPrefix(line, "etcdutl version:"))
 	}
 	if older(lowest, storage) {
 		return lab.Failf("snapshot %s has storage version %s, which etcd %s can't read", name, storage, lowest)

@@ -288,9 +288,7 @@ func (o *BackupTest) chooseEtcd(ctx context.Context, drv lab.Driver, s openSnaps
 	if spec.Etcd, err = o.findVersion(ctx, r.File, s); err != nil || spec.Etcd == "" {
 		return err
 	}
-	if finder, ok := drv.(lab.EtcdFinder); versions.Compare(spec.Etcd, "3.5.0") < 0 {
-		err = errors.New("it has no etcdutl")
-	} else if ok {
+	if finder, ok := drv.(lab.EtcdFinder); ok {
 		_, err = finder.FindEtcd(ctx, *spec)
 	}
 	switch {

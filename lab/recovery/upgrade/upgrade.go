@@ -70,6 +70,9 @@ func (u *Upgrade) Decide(ctx context.Context, e *lab.Env) error {
 	if d.To, err = u.readRelease(ctx, dir); err != nil {
 		return err
 	}
+	if versions.Minor(d.To) == "3.4" {
+		return lab.Failf("can't go to etcd %s: etcdrill upgrades from 3.4, but installs only 3.5 or later", d.To)
+	}
 	if d.Tools, size, err = findTools(dir); err != nil {
 		return err
 	}
