@@ -52,7 +52,7 @@ func HashesInTurn(ctx context.Context, c *lab.Cluster, nodes ...*lab.Node) ([]Ha
 func waitForHashes(ctx context.Context, c *lab.Cluster, nodes []*lab.Node, atOnce int) (hashes []Hash, err error) {
 	var seen error // by the last try that ctx did not cut short
 	err = lab.Until(ctx, "data that can be compared", func(ctx context.Context) (err error) {
-		if hashes, err = readHashes(ctx, c, nodes, atOnce); seen == nil || ctx.Err() == nil {
+		if hashes, err = readHashes(ctx, c, nodes, atOnce); seen == nil || hasTimeLeft(ctx) {
 			seen = err
 		}
 		return err

@@ -41,7 +41,7 @@ func (o *Observer) Final(ctx context.Context, c *lab.Cluster, end lab.End) error
 	err := lab.Until(ctx, "the expected state of the cluster", func(ctx context.Context) error {
 		err := o.checkFinal(ctx, c, end)
 		// What is cut off by the end of ctx says nothing. Requests notice that end a little earlier.
-		if at, limited := ctx.Deadline(); seen == nil || ctx.Err() == nil && (!limited || time.Until(at) > 100*time.Millisecond) {
+		if seen == nil || hasTimeLeft(ctx) {
 			seen = err
 		}
 		return err
@@ -154,4 +154,10 @@ func firstError(look []lab.Status) string {
 		}
 	}
 	return "there is none"
+}
+
+// hasTimeLeft is false if ctx may have cut a request short. A server can report the deadline before ctx does.
+func hasTimeLeft(ctx context.Context) bool {
+	end, limited := ctx.Deadline()
+	return ctx.Err() == nil && (!limited || time.Until(end) > 100*time.Millisecond)
 }
