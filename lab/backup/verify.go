@@ -411,13 +411,9 @@ func NotNewer(ctx context.Context, e *lab.Env, look []lab.Status, m *lab.Node, n
 			lowest = st.Version
 		}
 	}
-	if lowest == "" && m.Etcd.Bin == "" { // the etcd in a host's PATH may be a script that ignores --version
-		e.Note("", "snapshot %s needs etcd %s or later. No member answers, so their version was not checked", name, storage)
-		return nil
-	}
 	if lowest == "" { // no member answers
 		var err error
-		if lowest, err = etcd.Release(ctx, e, m, m.Etcd.Bin); err != nil {
+		if lowest, err = readInstalledVersion(ctx, e, m); err != nil {
 			return err
 		}
 	}
@@ -425,6 +421,20 @@ func NotNewer(ctx context.Context, e *lab.Env, look []lab.Status, m *lab.Node, n
 		return lab.Failf("snapshot %s has storage version %s, which etcd %s can't read", name, storage, lowest)
 	}
 	return nil
+}
+
+// readInstalledVersion asks a lab's etcd. On other hosts it asks etcdutl, because the etcd in their PATH may be a script that
+// ignores --version.
+func readInstalledVersion(ctx context.Context, e *lab.Env, m *lab.Node) (string, error) {
+	if m.Etcd.Bin != "" {
+		return etcd.Release(ctx, e, m, m.Etcd.Bin)
+	}
+	out, err := m.Host.Run(ctx, etcd.ToolCmd(e.Cluster, m, "etcdutl", "version"))
+	if err != nil {
+		return "", fmt.Errorf("etcd version of the cluster: %w", err)
+	}
+	line, _, _ := strings.Cut(string(out.Stdout), "\n")
+	return strings.TrimSpace(strings.TrimPrefix(line, "etcdutl version:")), nil
 }
 
 // older compares versions by major and minor.

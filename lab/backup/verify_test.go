@@ -31,7 +31,8 @@ func TestNotNewerAsksTheLabsEtcdIfNoMemberAnswers(t *testing.T) {
 	}
 
 	m.Etcd.Bin = ""
-	if err := NotNewer(t.Context(), e, nil, m, "monday", "3.6"); err != nil {
-		t.Errorf("read-only: %v, want no command on the host", err)
+	err = NotNewer(t.Context(), e, nil, m, "monday", "3.6")
+	if err == nil || !strings.Contains(err.Error(), `ran ["etcdutl" "version"]`) {
+		t.Errorf("read-only: %v, want an error because the host has no etcdutl", err)
 	}
 }
