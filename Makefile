@@ -98,10 +98,12 @@ test-release-%: build
 # UPDATE=1 writes what works into the table of docs/versions.md.
 MUSEUM  := $${XDG_CACHE_HOME:-$$HOME/.cache}/etcdrill-etcd
 RELEASES = $(if $(ALL),3.5.10 3.5.35 3.6.0 3.6.16 3.7.4,3.5.35 3.6.16)
+# Debian's 3.4 can't be built. It is tried if it is there, unless RELEASES is given.
+PACKAGED = $(and $(ALL),$(filter file,$(origin RELEASES)),$$([ ! -d "$(MUSEUM)/v3.4.23" ] || echo 3.4.23))
 test-museum: etcd-releases ## older etcds: their tools, their settings, what their members do, recovery with and without passwords, a downgrade and back; ALL=1: all operations and drills with older releases, and known bugs
 	fixtures/museum/test $(if $(ALL),,tools refused-txn recover-quorum downgrade)
 	ETCDRILL_OLD_ETCDS="$(MUSEUM)/v3.5.35 $(MUSEUM)/v3.6.16 $(if $(ALL),$$(ls -d "$(MUSEUM)"/v3.4.* 2>/dev/null))" \
-	ETCDRILL_MUSEUM="$(MUSEUM)" ETCDRILL_RELEASES="$(RELEASES) $(if $(ALL),$$([ ! -d "$(MUSEUM)/v3.4.23" ] || echo 3.4.23))" ETCDRILL_DRILLS=$(if $(ALL),all,cover) ETCDRILL_DAMAGED=$(if $(ALL),100) ETCDRILL_ETCD_MIRROR=$${ETCDRILL_ETCD_MIRROR-off} $(BINARY) \
+	ETCDRILL_MUSEUM="$(MUSEUM)" ETCDRILL_RELEASES="$(RELEASES) $(PACKAGED)" ETCDRILL_DRILLS=$(if $(ALL),all,cover) ETCDRILL_DAMAGED=$(if $(ALL),100) ETCDRILL_ETCD_MIRROR=$${ETCDRILL_ETCD_MIRROR-off} $(BINARY) \
 	$(call tests,needs=old-etcds,-count 1 -timeout 90m -p 1 -parallel 4)
 
 # They are built from Go modules, which are everywhere. Some machines have them under the cache's older name.
