@@ -31,8 +31,10 @@ func findKubePrefix(db *datadir.Database) (prefix string) {
 
 // checkKubernetes lists every resource through an API server. That gets a lab of its own, because it writes to etcd,
 // and its start must not count as restore time.
-func (o *BackupTest) checkKubernetes(ctx context.Context, drv lab.Driver, spec lab.Spec, file string, db *datadir.Database) (checks []lab.RestoreCheck, err error) {
-	prefix := findKubePrefix(db)
+func (o *BackupTest) checkKubernetes(
+	ctx context.Context, drv lab.Driver, spec lab.Spec, s openSnapshot,
+) (checks []lab.RestoreCheck, err error) {
+	prefix := s.outline.kubePrefix
 	if prefix == "" && o.EncryptionConfig != "" {
 		return nil, lab.Failf("--encryption-config is given, but the snapshot has no Kubernetes data")
 	} else if prefix == "" {
@@ -64,14 +66,14 @@ func (o *BackupTest) checkKubernetes(ctx context.Context, drv lab.Driver, spec l
 		return nil, err
 	}
 	server := kube.Servers(c)[0]
-	if err := o.restartOnSnapshot(ctx, o.NewEnv(c), server, &plainRestore{File: file, db: db}); err != nil {
+	if err := o.restartOnSnapshot(ctx, o.NewEnv(c), server, &plainRestore{File: s.Path, content: s.outline}); err != nil {
 		remedy := "Set KUBEBUILDER_ASSETS to a directory with the kube-apiserver of your cluster's version"
 		if o.encryption != nil {
 			remedy = "Check that " + o.EncryptionConfig + " is a valid EncryptionConfiguration, and that its KMS plugins run on this machine"
 		}
 		return nil, fmt.Errorf("the API server did not start on the restored data: %w\n%s", err, remedy)
 	}
-	return o.listResources(ctx, server, db)
+	return o.listResources(ctx, server, s.outline.encryptedCount)
 }
 
 func (o *BackupTest) restartOnSnapshot(ctx context.Context, e *lab.Env, server *lab.Process, r *plainRestore) (err error) {
@@ -80,7 +82,7 @@ func (o *BackupTest) restartOnSnapshot(ctx context.Context, e *lab.Env, server *
 	}
 	if o.encryption != nil {
 		err = lab.WriteFile(ctx, server.Node.Host, controlplane.EncryptionPath(e.Cluster, server.Node), 0o600, o.encryption)
-	} else if len(r.db.Encrypted) > 0 {
+	} else if r.content.encryptedCount > 0 {
 		err = deleteEncrypted(ctx, e)
 	}
 	if err == nil {
@@ -189,16 +191,13 @@ func countObjects(ctx context.Context, server kube.API, path string) (n int, err
 	}
 }
 
-func (o *BackupTest) listResources(ctx context.Context, server kube.API, db *datadir.Database) (checks []lab.RestoreCheck, err error) {
+func (o *BackupTest) listResources(ctx context.Context, server kube.API, encrypted int) (checks []lab.RestoreCheck, err error) {
 	all, err := findResources(ctx, server)
 	if err != nil {
 		return nil, err
 	}
 	var unreadable, unchecked []string
-	objects, listed, encrypted := 0, 0, 0
-	for _, n := range db.Encrypted {
-		encrypted += n
-	}
+	var objects, listed int
 	for _, r := range all {
 		n, err := countObjects(ctx, server, r.path)
 		var refused *kube.RefusedError

@@ -111,11 +111,13 @@ func rehearse(t *testing.T, o rehearsal.BackupTest, restore bool) []rehearsal.Re
 		must(t, err)
 		return drill.Parse("rehearse-my-snapshot.yaml", text, parts.Catalog, map[string]string{"SNAPSHOT": file})
 	}
-	o.RunDrill = func(ctx context.Context, drv lab.Driver, d *lab.Drill) (*lab.Report, error) {
-		if !restore {
-			return &lab.Report{Verdict: lab.Pass, Steps: []lab.StepReport{{Name: "restore", Duration: 2}}}, nil
+	if o.RunDrill == nil {
+		o.RunDrill = func(ctx context.Context, drv lab.Driver, d *lab.Drill) (*lab.Report, error) {
+			if !restore {
+				return &lab.Report{Verdict: lab.Pass, Steps: []lab.StepReport{{Name: "restore", Duration: 2}}}, nil
+			}
+			return engine.Run(ctx, d, drv, engine.Options{Parts: parts, Out: out})
 		}
-		return engine.Run(ctx, d, drv, engine.Options{Parts: parts, Out: out})
 	}
 	results, err := o.Run(t.Context())
 	must(t, err)

@@ -11,7 +11,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/check"
 	"github.com/etcdrill/etcdrill/lab/etcd"
-	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
@@ -19,13 +18,13 @@ import (
 // The names of steps in the drill rehearse-my-snapshot.
 const restoreStep, verifyStep, compareStep = "restore", "snapshot-verify", "snapshot"
 
-// fitDrill adapts the drill rehearse-my-snapshot to a number of members. db is nil if the file isn't whole.
+// fitDrill adapts the drill rehearse-my-snapshot to a number of members. content is nil if the file isn't whole.
 //
 // A single member gets a plain etcdutl restore and a sample of the values. The restore operation and reading back
 // every value each take several times as long as the restore itself.
-func fitDrill(d *lab.Drill, members int, file string, db *datadir.Database) {
+func fitDrill(d *lab.Drill, members int, file string, content *outline) {
 	d.Cluster.Members = members
-	quick := members == 1 && db != nil
+	quick := members == 1 && content != nil
 	var steps []lab.Step
 	for _, s := range d.Steps {
 		switch c, counts := s.Args.(*check.Members); {
@@ -34,9 +33,9 @@ func fitDrill(d *lab.Drill, members int, file string, db *datadir.Database) {
 		case counts:
 			c.Healthy, c.Voters = members, members
 		case quick && s.Name == restoreStep:
-			s.Args, s.Why = &plainRestore{File: file, db: db}, "with etcdutl, on one member"
+			s.Args, s.Why = &plainRestore{File: file, content: content}, "with etcdutl, on one member"
 		case quick && s.Name == compareStep:
-			s.Kind, s.Args, s.Why = "do", &sampleKeys{db: db}, "counts the keys, and compares a sample of the values"
+			s.Kind, s.Args, s.Why = "do", &sampleKeys{content: content}, "counts the keys, and compares a sample of the values"
 		}
 		steps = append(steps, s)
 	}
@@ -48,8 +47,8 @@ func fitDrill(d *lab.Drill, members int, file string, db *datadir.Database) {
 
 // plainRestore replaces the data of a lab's only member with a verified snapshot.
 type plainRestore struct {
-	File string `json:"file"`
-	db   *datadir.Database
+	File    string `json:"file"`
+	content *outline
 }
 
 func (*plainRestore) Doc() string { return "Restore a snapshot with etcdutl" }
@@ -79,7 +78,7 @@ func (r *plainRestore) Do(ctx context.Context, e *lab.Env) error {
 	if err := etcd.Start(ctx, e, m); err != nil {
 		return err
 	}
-	if len(r.db.Alarms) > 0 { // they are about members that are gone (FE57)
+	if r.content.hasAlarms { // they are about members that are gone (FE57)
 		err = etcd.WaitWhileRunning(ctx, m.EtcdProcess(), "the old alarms to be disarmed", func(ctx context.Context) error { return etcd.Disarm(ctx, e, m) })
 	}
 	if err == nil {
@@ -93,12 +92,9 @@ func (r *plainRestore) Do(ctx context.Context, e *lab.Env) error {
 	return err
 }
 
-// sampleSize is how many values sampleKeys reads.
-const sampleSize = 1000
-
 // sampleKeys compares the number of keys and some values with a snapshot. It reads at the snapshot's revision,
 // because leases may expire meanwhile.
-type sampleKeys struct{ db *datadir.Database }
+type sampleKeys struct{ content *outline }
 
 func (*sampleKeys) Doc() string { return "Compare a sample of the keys with a snapshot" }
 
@@ -108,19 +104,17 @@ func (s *sampleKeys) Do(ctx context.Context, e *lab.Env) (err error) {
 		return err
 	}
 	defer func() { _ = cli.Close() }()
-	at := clientv3.WithRev(s.db.Revision)
+	at := clientv3.WithRev(s.content.revision)
 	all, err := cli.Get(ctx, "", clientv3.WithPrefix(), clientv3.WithCountOnly(), at)
 	if err != nil {
 		return err
 	}
-	if all.Count != int64(len(s.db.Keys)) {
-		return &lab.Failure{What: "restored keys", Want: fmt.Sprint(len(s.db.Keys)), Got: fmt.Sprint(all.Count)}
+	if all.Count != int64(s.content.keyCount) {
+		return &lab.Failure{What: "restored keys", Want: fmt.Sprint(s.content.keyCount), Got: fmt.Sprint(all.Count)}
 	}
 	var reads []clientv3.Op
-	for key := range s.db.Keys { // in random order
-		if reads = append(reads, clientv3.OpGet(key, at)); len(reads) == sampleSize {
-			break
-		}
+	for key := range s.content.someKeys {
+		reads = append(reads, clientv3.OpGet(key, at))
 	}
 	for batch := range slices.Chunk(reads, 50) {
 		answers, err := cli.Txn(ctx).Then(batch...).Commit()
@@ -129,7 +123,7 @@ func (s *sampleKeys) Do(ctx context.Context, e *lab.Env) (err error) {
 		}
 		for i, read := range batch {
 			key, got := string(read.KeyBytes()), answers.Responses[i].GetResponseRange().GetKvs()
-			if len(got) != 1 || etcd.Sum(got[0].Value) != s.db.Keys[key].Sum {
+			if len(got) != 1 || etcd.Sum(got[0].Value) != s.content.someKeys[key].Sum {
 				return lab.Failf("the restored key %s differs from the snapshot", lab.ShowKey(key))
 			}
 		}

@@ -27,9 +27,10 @@ import (
 // openSnapshot is a snapshot on this machine, unpacked.
 type openSnapshot struct {
 	*backup.SnapshotFile
-	index *backup.Backup    // nil unless etcdrill has saved it
-	db    *datadir.Database // nil unless it is whole
-	took  time.Duration     // to download and unpack it
+	index   *backup.Backup    // nil unless etcdrill has saved it
+	db      *datadir.Database // nil unless it is whole
+	outline *outline          // replaces db before the restore
+	took    time.Duration     // to download and unpack it
 }
 
 // newResultOf begins the result of a snapshot, with the reason why it is tested.
@@ -79,9 +80,11 @@ func (o *BackupTest) testSnapshot(ctx context.Context, c choice, of *series) (r 
 	r.add(o.checkResources(ctx, *c.candidate)...)
 	if s.db != nil {
 		r.add(o.checkContent(&r.RestoreTest, s.db)...)
+		s.outline = newOutline(s.db)
+		s.db = nil // the drill reads all keys again, which would double the memory
 	}
 	// The drill also runs on a named file that isn't whole, because scripts expect its report.
-	if s.db != nil || o.named && s.SnapshotFile != nil {
+	if s.outline != nil || o.named && s.SnapshotFile != nil {
 		if err := o.restoreSnapshot(ctx, s, &r); err != nil {
 			r.add(checkOfError("restore", err))
 		}
@@ -271,7 +274,8 @@ func (o *BackupTest) findVersion(ctx context.Context, name string, s openSnapsho
 		meta.EtcdVersion = s.index.Data.Etcd
 	}
 	version := release.Parse(release.Core(meta.EtcdVersion)) // never the path of a program
-	if minor := versions.Minor(cmp.Or(s.db.Storage, s.db.Version)); version == "" && minor != versions.Minor(embedded.Version) {
+	minor := versions.Minor(cmp.Or(s.outline.storage, s.outline.version))
+	if version == "" && minor != versions.Minor(embedded.Version) {
 		version = cmp.Or(release.FindCached(minor), release.Newest(minor), release.Parse(minor))
 	}
 	if version == embedded.Version {
@@ -282,7 +286,7 @@ func (o *BackupTest) findVersion(ctx context.Context, name string, s openSnapsho
 
 // chooseEtcd sets the etcd of a lab, and falls back to the embedded one.
 func (o *BackupTest) chooseEtcd(ctx context.Context, drv lab.Driver, s openSnapshot, spec *lab.Spec, r *Result) (err error) {
-	if spec.Etcd = o.Etcd; o.Etcd != "" || s.db == nil {
+	if spec.Etcd = o.Etcd; o.Etcd != "" || s.outline == nil {
 		return nil
 	}
 	if spec.Etcd, err = o.findVersion(ctx, r.File, s); err != nil || spec.Etcd == "" {
@@ -294,8 +298,9 @@ func (o *BackupTest) chooseEtcd(ctx context.Context, drv lab.Driver, s openSnaps
 	switch {
 	case err == nil || ctx.Err() != nil:
 		return err
-	case s.db.Storage != "" && versions.Compare(s.db.Storage, versions.Minor(embedded.Version)) > 0:
-		return fmt.Errorf("the snapshot needs etcd %s or newer. Give a directory with its binaries as --etcd: %s", s.db.Storage, err.Error())
+	case s.outline.storage != "" && versions.Compare(s.outline.storage, versions.Minor(embedded.Version)) > 0:
+		return fmt.Errorf("the snapshot needs etcd %s or newer. Give a directory with its binaries as --etcd: %s",
+			s.outline.storage, err.Error())
 	}
 	r.add(warned("version", "using the embedded etcd %s instead of %s, which is not available: %s", embedded.Version, spec.Etcd, err))
 	spec.Etcd = ""
@@ -308,7 +313,7 @@ func (o *BackupTest) restoreSnapshot(ctx context.Context, s openSnapshot, r *Res
 	if err != nil {
 		return err
 	}
-	fitDrill(d, o.Members, s.Path, s.db)
+	fitDrill(d, o.Members, s.Path, s.outline)
 	drv, err := o.OpenDriver()
 	if err != nil {
 		r.Err = err
@@ -329,7 +334,7 @@ func (o *BackupTest) restoreSnapshot(ctx context.Context, s openSnapshot, r *Res
 		}
 	}
 	switch {
-	case s.db == nil:
+	case s.outline == nil:
 		return nil
 	case r.Report.Verdict == lab.Skipped:
 		return errors.New(r.Report.Reason)
@@ -355,7 +360,7 @@ func (o *BackupTest) restoreSnapshot(ctx context.Context, s openSnapshot, r *Res
 	} else {
 		r.add(passed("time", "%s", took))
 	}
-	checks, err := o.checkKubernetes(ctx, drv, d.Cluster, s.Path, s.db)
+	checks, err := o.checkKubernetes(ctx, drv, d.Cluster, s)
 	if err != nil {
 		checks = append(checks, checkOfError("kubernetes", err))
 	}
