@@ -289,14 +289,20 @@ func (b *bench) fanOut(ctx context.Context) error {
 	return nil
 }
 
-func simulatedHost(s *sshtest.Server) { s.Delay, s.Instant = far, true }
+// simulatedCommand is no real program, so the measurement fails if a server tries to run it.
+const simulatedCommand = "etcdrill-bench-simulated"
+
+func simulatedHost(s *sshtest.Server) {
+	s.Delay = far
+	s.Instant = simulatedCommand
+}
 
 // run has all hosts run commands, one after the other on each.
 func (s *site) run(ctx context.Context, commands int) (milliseconds float64, err error) {
 	start := time.Now()
 	err = ssh.Each(ctx, s.hosts, func(ctx context.Context, h *ssh.Host) error {
 		for range commands {
-			if _, err := h.Run(ctx, lab.Cmd{Argv: []string{"mkdir", "-p", "-m", "0700", "/var/lib/etcdrill/lab/bin"}}); err != nil {
+			if _, err := h.Run(ctx, lab.Cmd{Argv: []string{simulatedCommand}}); err != nil {
 				return err
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -33,7 +34,7 @@ type Server struct {
 	NoGroup  bool          // commands stay in our process group, as with servers that call no setsid
 	NoExec   bool          // it runs no commands
 	NoDial   bool          // it forwards no connections
-	Instant  bool          // commands succeed without being run, for measuring the client
+	Instant  string        // commands with this text succeed without being run, for measuring the client
 
 	CutAt  atomic.Int64 // connections that have sent us so many bytes are cut, 0 = none
 	Frozen atomic.Bool  // nothing gets through any more, silently
@@ -222,7 +223,7 @@ func (s *Server) session(c ssh.NewChannel) {
 		}
 		r.Reply(true, nil)
 		go ssh.DiscardRequests(requests)
-		if s.Instant && line.Command != "exec id -u" {
+		if s.Instant != "" && strings.Contains(line.Command, s.Instant) {
 			ch.SendRequest("exit-status", false, ssh.Marshal(struct{ Code uint32 }{}))
 			return
 		}
