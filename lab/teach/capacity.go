@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// What a lab of three members needs, see docs/benchmarks.md.
+// The budget for a lab of three members. An idle one takes about 56 MB and 4 % of a core.
 const (
 	labMemory   = 200 << 20
 	labsPerCore = 8
