@@ -286,7 +286,8 @@ func (o *BackupTest) findVersion(ctx context.Context, name string, s openSnapsho
 
 // chooseEtcd sets the etcd of a lab, and falls back to the embedded one.
 func (o *BackupTest) chooseEtcd(ctx context.Context, drv lab.Driver, s openSnapshot, spec *lab.Spec, r *Result) (err error) {
-	if spec.Etcd = o.Etcd; o.Etcd != "" || s.outline == nil {
+	spec.Etcd = o.Etcd
+	if o.Etcd != "" || s.outline == nil {
 		return nil
 	}
 	if spec.Etcd, err = o.findVersion(ctx, r.File, s); err != nil || spec.Etcd == "" {
