@@ -8,6 +8,7 @@ type Sign string
 // The signs.
 const (
 	SignMembersDiffer   Sign = "members differ"
+	SignMemberList      Sign = "wrong member list"
 	SignCorruptAlarm    Sign = "a CORRUPT alarm stops all writes"
 	SignStepLost        Sign = "a step lost its write"
 	SignUnreadable      Sign = "a member can't read its data"
