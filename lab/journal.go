@@ -37,6 +37,8 @@ const (
 	EventReturned   = "returned"   // they gave it back: Verdict (pass if the exercise is solved), Error (why it could not be handed over)
 	EventCommand    = "command"    // a command ran: Host, Argv, Exit, Output, Seconds
 	EventStatus     = "status"     // a member's status changed: Host, Status
+	EventRaft       = "raft"       // a member has logged a new role, term or leader: Host, Raft, Seconds ago
+	EventLogGap     = "log-gap"    // a part of a member's log could not be read: Host, Error
 	EventProcess    = "process"    // a process beside etcd changed: Host, Process, Text (StateReady …), Error (why), Seconds ago
 	EventLease      = "lease"      // a lease of Kubernetes changed: Name, Host (that holds it), Text (StateReady …), Error (why), Seconds ago
 	EventApp        = "app"        // the state of an application changed: Host (its name), Text (AppRunning …), Error (how it ended)
@@ -119,6 +121,7 @@ type Event struct {
 	Turnout *Turnout     `json:"turnout,omitempty"`
 
 	Acceptance *Acceptance `json:"acceptance,omitempty"`
+	Raft       *RaftEvent  `json:"raft,omitempty"`
 }
 
 // Return says that the store went back to what it was at Revision, and

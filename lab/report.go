@@ -85,6 +85,9 @@ type Report struct {
 	// NoWritesTotal adds up all write outages, of which NoWrites is the longest. It is nil if none was seen.
 	NoWritesTotal *OutageLength `json:"no_writes_total,omitempty"`
 
+	// Elections is nil if no leader was ever seen.
+	Elections *ElectionCount `json:"elections,omitempty"`
+
 	GameDay  *GameDayReport `json:"gameday,omitempty"`
 	Alerts   []AlertReport  `json:"alerts,omitempty"`
 	Restores []string       `json:"restores,omitempty"` // the evidence for each one that somebody else made
