@@ -181,7 +181,8 @@ type LinkRule struct {
 // files, with the machine's own tools; the binary stays stock.
 type Tracer interface {
 	// Inject starts an injection owned by owner on the process of host. It
-	// returns when the tracer is attached.
+	// returns when the tracer is attached. The injection also hits the processes
+	// that are started later, from a moment after their start.
 	Inject(ctx context.Context, owner, host string, in Injection) error
 	// Clear ends all injections of owner; the process runs on without a tracer.
 	Clear(ctx context.Context, owner string) error

@@ -22,6 +22,7 @@ const (
 	EventResolved   = "resolved"   // a selector was resolved: Selector
 	EventFault      = "fault"      // a fault was injected: Fault (its name), Name, Selector, Process
 	EventActive     = "active"     // it has its effect: Fault, Text (evidence), Seconds since Inject
+	EventEarlyEnd   = "early-end"  // it has ended without being healed: Fault, Text (evidence), Seconds since it was last seen active
 	EventHeal       = "heal"       // healing began: Fault
 	EventHealed     = "healed"     // its effect has ended: Fault, Text, Seconds since EventHeal
 	EventStuck      = "stuck"      // it could not be healed: Fault, Error

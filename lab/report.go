@@ -132,6 +132,15 @@ type FaultReport struct {
 	HealedEvidence string   `json:"healed_evidence,omitempty"`
 	Reset          bool     `json:"reset,omitempty"` // it belongs to an attempt at an exercise that was started over
 	LongestOutages          // that count for this fault
+
+	EarlyEnd *EarlyEnd `json:"early_end,omitempty"`
+}
+
+// EarlyEnd says when a fault ended on at least one of its targets before it was healed.
+type EarlyEnd struct {
+	After    float64 `json:"after_s"`  // it was last seen active then
+	Before   float64 `json:"before_s"` // it was found to have ended then
+	Evidence string  `json:"evidence"`
 }
 
 // Outage is a time in which no client got an answer of a kind from any
