@@ -301,6 +301,9 @@ func (p *page) story(show room) {
 		if f.Active != nil {
 			add(*f.Active, "%s active%s", f.Name, describeReason(f.ActiveEvidence))
 		}
+		if f.EarlyEnd != nil {
+			add(f.EarlyEnd.Before, "%s has ended%s", f.Name, describeReason(f.EarlyEnd.Evidence))
+		}
 		if f.Heal != nil {
 			add(*f.Heal, "healing of %s began", f.Name)
 		}

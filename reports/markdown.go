@@ -64,6 +64,9 @@ func writeMarkdown(w io.Writer, s *saved, commands int) error {
 	if text := slowText(r); text != "" && !strings.Contains(r.Reason, r.TooSlow) {
 		fmt.Fprintf(&b, "%s\n\n", md(text))
 	}
+	for _, line := range listEarlyEnds(r) {
+		fmt.Fprintf(&b, "A fault ended before it was healed: %s.\n\n", md(line))
+	}
 	if r.Why != "" {
 		fmt.Fprintf(&b, "%s\n\n", md(r.Why))
 	}

@@ -116,6 +116,21 @@ func TestBusyMachine(t *testing.T) {
 	}
 }
 
+func TestEachFormatSaysWhenAFaultEnded(t *testing.T) {
+	s := failing()
+	s.report.Faults[0].EarlyEnd = &lab.EarlyEnd{After: 1.5, Before: 2, Evidence: "m1 is running again"}
+	var b bytes.Buffer
+	if err := Text(&b, s.report, "", Options{Width: 200}); err != nil {
+		t.Fatal(err)
+	}
+	_, files := drawn(t, s)
+	for _, text := range []string{b.String(), files[FileHTML], files[FileMarkdown]} {
+		if !strings.Contains(text, "between 1.5 s and 2.0 s: m1 is running again") {
+			t.Errorf("the end of the fault is missing in the report that begins with %.30q", text)
+		}
+	}
+}
+
 // The outage that decides an expectation is listed, however many there are.
 func TestLongestOutagesAreListed(t *testing.T) {
 	s := passing()

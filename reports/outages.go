@@ -74,6 +74,20 @@ func describeFault(f lab.FaultReport, gap string) string {
 	return oneLine(f.Kind + gap + on)
 }
 
+// listEarlyEnds has a sentence for each fault that ended before it was healed.
+func listEarlyEnds(r *lab.Report) []string {
+	var lines []string
+	for _, f := range r.Faults {
+		if end := f.EarlyEnd; end != nil && !f.Reset {
+			lines = append(lines, oneLine(fmt.Sprintf("%s, between %.1f s and %.1f s: %s", f.Name, end.After, end.Before, end.Evidence)))
+		}
+	}
+	return lines
+}
+
+// EarlyEnds is listEarlyEnds for the template.
+func (p page) EarlyEnds() []string { return listEarlyEnds(p.Report) }
+
 // faultRow is a fault in the summary of the page.
 type faultRow struct {
 	faultOutage

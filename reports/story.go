@@ -160,6 +160,8 @@ func (s *Story) tell(e lab.Event) {
 		s.active = append(s.active, e.Fault)
 	case lab.EventActive:
 		s.detail(e.T, "%s is active after %s%s", e.Fault, formatDuration(e.Seconds), describeReason(e.Text))
+	case lab.EventEarlyEnd:
+		s.detail(e.T, "%s has ended before it was healed%s", e.Fault, describeReason(e.Text))
 	case lab.EventHealed:
 		s.active = slices.DeleteFunc(s.active, func(n string) bool { return n == e.Fault })
 		s.detail(e.T, "%s is healed after %s%s", e.Fault, formatDuration(e.Seconds), describeReason(e.Text))

@@ -85,6 +85,7 @@ func Text(w io.Writer, r *lab.Report, dir string, o Options) error {
 	}
 	writeOrigins(&b, r, o)
 	writeFaults(&b, r)
+	writeList(&b, "Faults that ended before they were healed", listEarlyEnds(r), o)
 	writeApps(&b, r, o)
 	if r.Ops > 0 {
 		b.WriteByte('\n')

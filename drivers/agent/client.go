@@ -127,6 +127,13 @@ func (l Links) Rules(ctx context.Context) ([]lab.LinkRule, error) {
 	return out, nil
 }
 
+// HasRules tells whether one host still has rules of owner. Rules lists a rule as long as either end has it.
+func (l Links) HasRules(ctx context.Context, owner, host string) (bool, error) {
+	var rules []lab.LinkRule
+	err := l.ask(ctx, host, rpc.MethodRules, rpc.Params{}, &rules)
+	return slices.ContainsFunc(rules, func(r lab.LinkRule) bool { return r.Owner == owner }), err
+}
+
 // Probe is done by the end that is a host, over the network between the hosts.
 func (l Links) Probe(ctx context.Context, from, to string) (rtt time.Duration, err error) {
 	agents, err := l.at(from, to)

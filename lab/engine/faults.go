@@ -71,10 +71,19 @@ type preparedFault struct {
 	journal *lab.Journal
 }
 
+// findTargets returns the nodes that the report names for a fault.
+func (p preparedFault) findTargets() *lab.Selector {
+	lister, ok := p.fault.(interface{ ListTargets(*lab.Env) []string })
+	if !ok || p.first == nil {
+		return p.first
+	}
+	return &lab.Selector{Text: p.first.Text, Names: lister.ListTargets(p.env)}
+}
+
 // inject injects a fault and waits for its effect.
 func (s *Session) inject(ctx context.Context, p preparedFault) error {
 	step, j := p.step, p.journal
-	j.Add(lab.Event{Kind: lab.EventFault, Name: step.Name, Selector: p.first, Process: drill.FindValue(p.fault, "process")})
+	j.Add(lab.Event{Kind: lab.EventFault, Name: step.Name, Selector: p.findTargets(), Process: drill.FindValue(p.fault, "process")})
 	start := time.Now()
 	err := within(ctx, max(s.long(deadlineDo), step.Within), func(ctx context.Context) error { return p.fault.Inject(ctx, p.env) })
 	if err == nil {
@@ -97,6 +106,7 @@ func (s *Session) inject(ctx context.Context, p preparedFault) error {
 		defer cancel()
 		return errors.Join(err, s.healFault(clean, p.cleanup, 0, j))
 	}
+	s.trackFault(p)
 	if step.For > 0 {
 		wait := lab.Sleep(ctx, step.For)
 		clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.healLimit())
@@ -170,6 +180,7 @@ func (s *Session) healFault(ctx context.Context, c Cleanup, limit time.Duration,
 	if c.OfApps && s.Apps == nil {
 		return s.Cleanups.MarkDone(c.Owner)
 	}
+	s.untrackFaults(ctx, func(f *activeFault) bool { return f.env.Owner == c.Owner })
 	limit = cmp.Or(limit, s.healLimit())
 	j = j.ForFault(c.Name)
 	j.Add(lab.Event{Kind: lab.EventHeal, Name: c.Fault})
@@ -251,6 +262,7 @@ func (s *Session) HealEnded(ctx context.Context, kind string) error {
 // healing the others, and it may be called again.
 func (s *Session) HealAll(ctx context.Context) error {
 	s.disarm()
+	s.untrackFaults(ctx, func(*activeFault) bool { return true }) // healing one may end another
 	return s.healPending(ctx, func(Cleanup) (bool, error) { return true, nil })
 }
 

@@ -41,6 +41,7 @@ type Session struct {
 	before    []lab.Status
 	lastFault time.Time
 	armed     []*armedFault
+	active    []*activeFault
 	claimed   []string          // keys that the drill writes into an adopted cluster
 	answers   map[string]string // to questions, by their steps
 }
@@ -67,6 +68,7 @@ func (s *Session) RunStep(ctx context.Context, step *lab.Step, index string) (er
 	j := s.Journal.At(index, "")
 	j.Add(lab.Event{Kind: lab.EventStep, Line: step.Line, StepKind: step.Kind, Name: step.Name, Text: step.Why})
 	start := time.Now()
+	mayEndFaults := step.Kind != "check"
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("panic in %s %s: %v\n%s", step.Kind, step.Name, p, debug.Stack())
@@ -83,6 +85,9 @@ func (s *Session) RunStep(ctx context.Context, step *lab.Step, index string) (er
 			e.Statuses = s.Parts.Look(ctx, s.Cluster) // the last ones that were recorded may be a second old
 		}
 		j.Add(e)
+		if mayEndFaults && ctx.Err() == nil {
+			s.recordEarlyEnds(ctx, start)
+		}
 	}()
 	step, err = readOwnKey(step, s.explainKeys(ctx, step, j))
 	if err != nil {

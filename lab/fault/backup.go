@@ -65,6 +65,8 @@ func (f *Backup) Valid() error {
 		return lab.KeyErrorf("{what}: %s: expected with {file}: it applies to an archive", f.What)
 	case (f.What == "mixed") != (f.From != ""):
 		return lab.KeyErrorf("{what}: mixed, and from: expected both or none")
+	case f.Host != "" && f.File != "":
+		return lab.KeyErrorf("{host}: expected without {file}: it applies to a backup in the store")
 	case f.Host != "" && !index:
 		return lab.KeyErrorf("{what}: %s: `host` is for mixed and missing", f.What)
 	}

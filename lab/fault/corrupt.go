@@ -69,6 +69,12 @@ func (f *Corrupt) Inject(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	for _, m := range ms {
+		isElsewhere := m.Etcd.WALDir != "" && m.Etcd.WALDir != walDir(m.Etcd.DataDir)
+		if isElsewhere && strings.HasPrefix(f.What, "wal-") {
+			return &lab.UnchangedError{Reason: fmt.Sprintf("%s needs the WAL in the data directory, but %s has a wal-dir", f.What, m.Name)}
+		}
+	}
+	for _, m := range ms {
 		var value []byte
 		if f.What == "db-value" {
 			if value, err = f.findValue(ctx, e, m); err != nil {

@@ -54,7 +54,7 @@ import (
 //	   +--- m3 ---+
 type Cut struct {
 	linkFault
-	Member  lab.Selector `default:"leader" doc:"isolate, clients: members to cut off; halves, bridge: members of the first half"`
+	Member  lab.Selector `default:"leader" doc:"isolate, clients: members to cut off; halves, bridge: members of the first half, which is filled up in the order m1, m2 and so on. The next member is the bridge, so with three members and m1 here, only the link between m1 and m3 is cut"`
 	Shape   string       `default:"isolate" oneof:"isolate halves bridge ring one-way clients" doc:"shape of the partition"`
 	From    lab.Selector `doc:"one-way: members whose messages don't arrive"`
 	To      lab.Selector `doc:"one-way: members that receive nothing"`
@@ -65,6 +65,7 @@ type Cut struct {
 
 func (*Cut) Doc() string { return "Partition the network between members" }
 
+// Valid also replaces the default of Member for shapes that are not about the leader.
 func (f *Cut) Valid() error {
 	if oneWay := f.Shape == "one-way"; oneWay != (f.From.Text != "") || oneWay != (f.To.Text != "") {
 		if oneWay {
@@ -75,16 +76,36 @@ func (f *Cut) Valid() error {
 	if f.Clients && f.Shape != "isolate" && f.Shape != "halves" {
 		return lab.KeyErrorf("{shape}: %s: `clients` is for isolate and halves only", f.Shape)
 	}
-	return nil
+	switch isDefault := f.Member.Text == "leader"; {
+	case isDefault && f.Shape == "one-way":
+		f.Member = lab.Selector{}
+	case isDefault && f.Shape == "ring":
+		f.Member = lab.Selector{Text: "all"}
+	}
+	return f.links().checkMember()
+}
+
+func (f *Cut) links() Links {
+	return Links{Member: f.Member, From: f.From, To: f.To, Clients: f.Clients}
+}
+
+// ListTargets returns the members that are cut off. Of two halves, that is the first one.
+func (f *Cut) ListTargets(e *lab.Env) []string {
+	switch f.Shape {
+	case "ring":
+		return memberNames(e)
+	case "halves", "bridge":
+		first, _, _ := f.splitMembers(e) // Inject reports the error
+		return first
+	}
+	return f.links().ListTargets(e)
 }
 
 // findPaths lists the paths that are cut.
 func (f *Cut) findPaths(e *lab.Env) ([]pathway, error) {
 	switch f.Shape {
-	case "isolate":
-		return Links{Member: f.Member, Clients: f.Clients}.findPaths(e)
-	case "one-way":
-		return Links{From: f.From, To: f.To}.findPaths(e)
+	case "isolate", "one-way":
+		return f.links().findPaths(e)
 	case "clients":
 		ms, err := selectLinked(e, f.Member)
 		if err != nil {

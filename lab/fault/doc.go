@@ -55,6 +55,8 @@
 // did not arrive, and the rule has counted it". Every fault has a test in which Inject
 // does nothing. If the fault is active there, that is a bug.
 //
+// If another step or a reboot can end a fault, make it an [EndFinder], so that the report says when that happened.
+//
 // Healed only means that the fault is gone. The checks of a drill verify that the cluster
 // is healthy. A member that was removed from the cluster meanwhile is not started again.
 package fault

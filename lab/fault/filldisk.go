@@ -22,6 +22,9 @@ type FillDisk struct {
 	Member lab.Selector `default:"follower" doc:"member whose disk to fill"`
 }
 
+// fullBelow is the free space under which a disk counts as full.
+const fullBelow = 64 << 10
+
 func (*FillDisk) Doc() string { return "Fill a member's disk" }
 
 func (*FillDisk) Needs() []lab.Capability { return []lab.Capability{lab.CapSmall, lab.CapSignal} }
@@ -86,7 +89,7 @@ func (f *FillDisk) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 		}
 		says := fmt.Sprintf("%s has %s of %s left on its disk", m.Name, lab.Bytes(free), lab.Bytes(size))
 		switch {
-		case there && free < 64<<10:
+		case there && free < fullBelow:
 			return report(lab.Active, "%s", says)
 		case there:
 			return report(lab.Unclear, "%s, and the file that fills it is there", says)

@@ -185,3 +185,26 @@ func TestVerifyEach(t *testing.T) {
 		}
 	}
 }
+
+func TestTargetsOfLinkFaults(t *testing.T) {
+	for want, f := range map[string]interface{ ListTargets(*lab.Env) []string }{
+		"m3":             &Slow{Links: Links{Member: selector("m3")}},
+		"m2 m1":          &Slow{Links: Links{From: selector("m2"), To: selector("m1", "m2")}},
+		"m4 m5":          &Cut{Shape: "one-way", From: selector("m4"), To: selector("m5")},
+		"m3 m1":          &Cut{Shape: "halves", Member: selector("m3")},
+		"m1 m2 m3 m4 m5": &Cut{Shape: "ring", Member: selector("m3")},
+	} {
+		if got := strings.Join(f.ListTargets(paper(5, false)), " "); got != want {
+			t.Errorf("%+v: got %s, want %s", f, got, want)
+		}
+	}
+}
+
+func TestMemberBesideADirectionIsNotIgnored(t *testing.T) {
+	for member, isValid := range map[string]bool{"all": true, "m1": true, "m2, m1": true, "m3": false, "m1, m3": false} {
+		links := Links{Member: selector(member), From: selector("m1"), To: selector("m2")}
+		if err := links.Valid(); (err == nil) != isValid || links.Member.Text == "all" {
+			t.Errorf("member %s: got %v and member %q", member, err, links.Member.Text)
+		}
+	}
+}

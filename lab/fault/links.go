@@ -40,21 +40,48 @@ func (linkFault) Heal(ctx context.Context, e *lab.Env) error {
 // Links are the links that a fault changes. Their fields are arguments of the fault.
 type Links struct {
 	linkFault
-	Member  lab.Selector `default:"all" doc:"members whose links to change, in both directions"`
+	Member  lab.Selector `default:"all" doc:"members whose links to change, in both directions; not with from and to"`
 	From    lab.Selector `doc:"one direction only: sending members"`
 	To      lab.Selector `doc:"one direction only: receiving members"`
 	Clients bool         `doc:"also affect the links to clients"`
 }
 
-// Valid refuses half a direction.
-func (f Links) Valid() error {
+// Valid refuses half a direction. With a whole one it drops the default of Member, which nothing should show or resolve.
+func (f *Links) Valid() error {
 	if (f.From.Text != "") != (f.To.Text != "") {
 		return errors.New("expected `from` and `to` together, or neither and `member`")
 	}
 	if f.Clients && f.From.Text != "" {
 		return errors.New("`clients` goes with `member`, not with `from` and `to`")
 	}
+	if f.From.Text != "" && f.Member.Text == "all" {
+		f.Member = lab.Selector{}
+	}
+	return f.checkMember()
+}
+
+// checkMember refuses a `member` that would be ignored, because it is at neither end of the direction.
+func (f Links) checkMember() error {
+	if f.From.Text == "" {
+		return nil
+	}
+	isSeparator := func(r rune) bool { return r == ',' || r == ' ' }
+	ends := strings.FieldsFunc(f.From.Text+","+f.To.Text, isSeparator)
+	for _, name := range strings.FieldsFunc(f.Member.Text, isSeparator) {
+		if !slices.Contains(ends, name) {
+			return lab.KeyErrorf("{member}: %s has no effect with {from} and {to}. Remove it, or add it to one of them", name)
+		}
+	}
 	return nil
+}
+
+// ListTargets returns the members whose links are changed, senders first.
+func (f Links) ListTargets(*lab.Env) []string {
+	if f.From.Text == "" {
+		return f.Member.Names
+	}
+	receivers := slices.DeleteFunc(slices.Clone(f.To.Names), func(name string) bool { return slices.Contains(f.From.Names, name) })
+	return slices.Concat(f.From.Names, receivers)
 }
 
 // client is the end of a link that is not a host.
@@ -154,6 +181,16 @@ func (f Links) findPaths(e *lab.Env) ([]pathway, error) {
 		return nil, errors.New("there is no link between those members: a single-member lab has only clients")
 	}
 	return out, nil
+}
+
+// listHosts returns the hosts at the ends of paths.
+func listHosts(ps []pathway) []string {
+	var hosts []string
+	for _, p := range ps {
+		hosts = append(hosts, p.from, p.to)
+	}
+	slices.Sort(hosts)
+	return slices.DeleteFunc(slices.Compact(hosts), func(end string) bool { return end == client })
 }
 
 func dropDuplicates(ps []pathway) []pathway {

@@ -17,7 +17,7 @@ type Slow struct {
 	Links
 	Delay  time.Duration `min:"5ms" doc:"delay per message"`
 	Jitter time.Duration `doc:"variation of the delay"`
-	Loss   float64       `min:"0.001" max:"0.999" doc:"share of packets to drop"`
+	Loss   float64       `min:"0.001" max:"0.999" doc:"share of packets to lose. With netem they are dropped; the proxy of a local lab delays them as a TCP retransmission would"`
 	Only   lab.Selector  `json:",omitzero" doc:"if member is an application: only slow down its links to these nodes"`
 }
 

@@ -29,9 +29,8 @@ type day struct {
 	enabled   []string // hosts whose unit starts at boot
 	snapshots []lab.DatedSnapshot
 
-	slowProcess lab.ServiceState // of a slow leader
-	fullSize    int64            // of a filled database
-	quota       int64
+	fullSize int64 // of a filled database
+	quota    int64
 
 	handedOver time.Time
 	output     string // the end of what the runbook printed

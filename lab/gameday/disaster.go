@@ -98,10 +98,6 @@ func (f *Disaster) Inject(ctx context.Context, e *lab.Env) error {
 	case d.kind.harm == filled:
 		return d.fill(ctx, e)
 	}
-	d.slowProcess, err = victims[0].Etcd.State(ctx)
-	if err != nil {
-		return err
-	}
 	return f.lasting(e.Spec).Inject(ctx, e)
 }
 

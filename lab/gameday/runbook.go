@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/fault"
 	"github.com/etcdrill/etcdrill/lab/process"
 	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
@@ -111,7 +112,13 @@ func (d *day) isLeaderSlow(ctx context.Context, e *lab.Env) bool {
 		return false
 	}
 	now, err := m.Etcd.State(ctx)
-	return err != nil || now.Running && now.PID == d.slowProcess.PID
+	if err == nil && !now.Running {
+		return false
+	}
+	// The disk stays slow after a restart of etcd, but not after a reboot. If that is unknown, it counts as slow.
+	slow := fault.SlowDisk{Member: lab.Selector{Text: m.Name, Names: []string{m.Name}}}
+	ended, _ := slow.FindEnd(ctx, e)
+	return ended == ""
 }
 
 // awaitRepair returns when the cluster has looked as before for a while.

@@ -220,6 +220,8 @@ func readStory(events []lab.Event) *story {
 		case lab.EventActive:
 			f := fault(e.Fault)
 			f.Active, f.ActiveEvidence = &at, e.Text
+		case lab.EventEarlyEnd:
+			fault(e.Fault).EarlyEnd = &lab.EarlyEnd{After: at - e.Seconds, Before: at, Evidence: e.Text}
 		case lab.EventHeal:
 			s.waits.acts = append(s.waits.acts, at)
 			fault(e.Fault).Heal = &at

@@ -89,7 +89,7 @@ func (t *Traces) Inject(ctx context.Context, owner, host string, in lab.Injectio
 		return lab.ErrNotRunning
 	}
 	t.mu.Lock()
-	if old := t.all[host]; old != nil && old.owner != owner && old.alive() {
+	if old := t.all[host]; old != nil && old.owner != owner {
 		t.mu.Unlock()
 		return fmt.Errorf("%s is already being traced, for %s: a process can have only one tracer", host, old.owner)
 	}
@@ -111,6 +111,7 @@ func (t *Traces) Inject(ctx context.Context, owner, host string, in lab.Injectio
 	go func() {
 		defer close(tr.done)
 		tr.run(running, attached)
+		tr.followRestarts(running, target)
 	}()
 	select {
 	case err = <-attached:
@@ -170,15 +171,6 @@ func (t *Traces) Hits(_ context.Context, owner string) (int, error) {
 // Close ends all injections.
 func (t *Traces) Close() { t.clear(func(*trace) bool { return true }) }
 
-func (t *trace) alive() bool {
-	select {
-	case <-t.done:
-		return false
-	default:
-		return true
-	}
-}
-
 // end takes the tracer away and waits until it is.
 func (t *trace) end() {
 	t.stop()
@@ -195,7 +187,7 @@ const rotation = 25 * time.Millisecond
 // files that are named, or renamed, later; so when a new one appears it is
 // started again with all names.
 func (t *trace) run(ctx context.Context, attached chan<- error) {
-	inject := t.in.After == 0
+	inject := t.seen.Load() >= int64(t.in.After)
 	report := func(err error) bool {
 		if attached != nil {
 			attached <- err
@@ -230,6 +222,21 @@ func (t *trace) run(ctx context.Context, attached chan<- error) {
 		s.kill()
 	}
 	report(lab.ErrNotRunning)
+}
+
+// restartPoll is how often a target without a tracer is looked at. On a host each look runs a command.
+const restartPoll = 50 * time.Millisecond
+
+// followRestarts traces each later process of the target, until ctx ends. An attempt that fails is
+// repeated, because a new process may not have its files yet.
+func (t *trace) followRestarts(ctx context.Context, target Target) {
+	for lab.Sleep(ctx, restartPoll) == nil {
+		state, err := target.State(ctx)
+		if err == nil && state.Running {
+			t.life = process.Life{PID: state.PID, Started: state.Started}
+			t.run(ctx, nil)
+		}
+	}
 }
 
 // watch returns when the tracer has to be replaced or is gone, and says

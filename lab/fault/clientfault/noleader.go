@@ -43,3 +43,7 @@ func (f *NoLeader) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 }
 
 func (f *NoLeader) Heal(ctx context.Context, e *lab.Env) error { return f.cut().Heal(ctx, e) }
+
+func (f *NoLeader) FindEnd(ctx context.Context, e *lab.Env) (string, error) {
+	return f.cut().FindEnd(ctx, e)
+}

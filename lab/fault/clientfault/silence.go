@@ -7,6 +7,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/fault"
 )
 
 // Silence drops all bytes on the connections that applications have open, as a firewall does that has forgotten
@@ -62,4 +63,8 @@ func (f *Silence) Heal(_ context.Context, e *lab.Env) error {
 		a.Traffic.Reset(e.Owner)
 		return nil
 	})
+}
+
+func (f *Silence) FindEnd(ctx context.Context, e *lab.Env) (string, error) {
+	return fault.FindEndByVerify(ctx, e, f)
 }
