@@ -129,20 +129,25 @@ var StepKeys = map[string]string{
 // LoadSpec is the `load:` part of a drill.
 type LoadSpec struct {
 	Clients int           `yaml:"clients" default:"4" min:"1" max:"1000" doc:"number of read/write clients, each running one operation at a time"`
-	Rate    Rate          `yaml:"rate" doc:"total operations per second across all clients, such as 200/s (default: as fast as possible)"`
+	Rate    Rate          `yaml:"rate" doc:"total operations per second across all clients, such as 200/s; 0/s or none: as fast as possible"`
 	Keys    int           `yaml:"keys" default:"64" min:"1" doc:"number of keys that the clients share"`
-	Size    Bytes         `yaml:"size" default:"64" min:"32" doc:"bytes per value; every value is unique"`
+	Size    Bytes         `yaml:"size" default:"64" min:"32" doc:"bytes per value of the clients, up to etcd's request limit; every value is unique. Probes write at most 64 bytes"`
 	Reads   float64       `yaml:"reads" default:"0.3" min:"0" max:"1" doc:"fraction of linearizable reads, 0 to 1"`
 	Deletes float64       `yaml:"deletes" default:"0.02" min:"0" max:"1" doc:"fraction of deletes, 0 to 1"`
 	Txns    float64       `yaml:"txns" default:"0.05" min:"0" max:"1" doc:"fraction of transactions, 0 to 1"`
 	Watch   bool          `yaml:"watch" default:"true" doc:"run one watcher per member, covering all keys"`
-	Timeout time.Duration `yaml:"timeout" default:"1s" min:"1ms" doc:"timeout for each client operation; after that, its outcome is unknown"`
+	Timeout time.Duration `yaml:"timeout" default:"1s" min:"1ms" doc:"timeout for each request; after that, its outcome is unknown. Without this key, probes wait as long as etcd does: 5s and two election timeouts"`
 	Backoff time.Duration `yaml:"backoff" default:"10ms" min:"1ms" doc:"backoff after a failed operation"`
-	Probe   time.Duration `yaml:"probe" default:"10ms" doc:"interval between the probes that measure outages; 0 = none (default with api: 50ms)"`
+	Probe   time.Duration `yaml:"probe" default:"10ms" doc:"interval between the probes that measure outages and latency; 0 = none (default with api: 50ms)"`
 	Warmup  time.Duration `yaml:"warmup" default:"500ms" doc:"how long the load runs before the first step"`
-	MinRate Rate          `yaml:"min-rate" doc:"operations per second required before the first fault (default: half of rate); anything less is an error"`
+	MinRate Rate          `yaml:"min-rate" doc:"operations per second required before the first fault; anything less is an error. Without this key, less than half of rate is a warning"`
 	API     bool          `yaml:"api" doc:"write and read ConfigMaps through the balancer or the Kubernetes API servers, with no deletes or transactions"`
-	Through Selector      `yaml:"through" doc:"members that the clients use (default: all)"`
+	Through Selector      `yaml:"through" doc:"names of the members that clients and probes use (default: all)"`
+
+	// NoMinRate tells a MinRate that was written as 0 from one that was left out.
+	NoMinRate bool `yaml:"-" json:",omitempty"`
+	// EtcdTimeoutFor says which requests wait as long as etcd does, instead of for Timeout.
+	EtcdTimeoutFor Senders `yaml:"-" json:",omitempty"`
 }
 
 // Rate is a number of operations per second such as 200/s.
@@ -185,10 +190,11 @@ var ExpectTerms = map[string]ExpectTerm{
 	"rto":          {"time to recover: from the disaster until the check `recovered` found the cluster healthy", "s", ""},
 	"rpo":          {"data lost: how far back in time the repair of a disaster took the data", "s", ""},
 	"resurrected":  {"keys that exist although their deletion was acknowledged", "n", ""},
-	"unknown":      {"writes without an answer, whose outcome is unknown", "n", ""},
-	"acked":        {"acknowledged writes", "n", ""},
+	"unknown":      {"writes without an answer, whose outcome is unknown, including those of the probe", "n", ""},
+	"acked":        {"acknowledged writes, including those of the probe", "n", ""},
 	"elections":    {"leaders elected after the first one", "n", ""},
-	"latency":      {"latency of acknowledged writes", "s", "p50, p95, p99 or max"},
+	"latency":      {"with .p50, .p95, .p99 or .max: how long a new write took to be acknowledged", "s", "p50, p95, p99 or max"},
+	"read-latency": {"the same for linearizable reads", "s", "p50, p95, p99 or max"},
 	"linearizable": {"client responses are linearizable, key by key", "", ""},
 	"revisions":    {"revisions never went backwards for a client", "", ""},
 	"watch":        {"every watcher got every event once and in order, or an error", "", ""},

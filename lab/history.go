@@ -55,7 +55,7 @@ type Op struct {
 	Prev         string  `json:"p,omitempty"`
 	Call         int64   `json:"b"`
 	Return       int64   `json:"e"`           // when the client gave up, for Unknown
-	Due          int64   `json:"u,omitempty"` // when it should have been called, where that was earlier: latency counts from here
+	Due          int64   `json:"u,omitempty"` // only in old records: when it should have been called
 	Outcome      Outcome `json:"o"`
 	Swapped      bool    `json:"s,omitempty"`   // txn: the comparison held
 	Serializable bool    `json:"ser,omitempty"` // read that may be stale

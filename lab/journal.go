@@ -129,7 +129,7 @@ type Event struct {
 // continues from revision From, which is above every revision it had given out
 // before. So revisions tell what was discarded on purpose: what was
 // acknowledged above Revision and below From. Everything else must still be
-// there.
+// there. Revision is 0 for the snapshot of another cluster, which has none of the writes.
 type Return struct {
 	Revision int64 `json:"revision"`
 	From     int64 `json:"from"`

@@ -87,6 +87,10 @@ type Report struct {
 
 	// Elections is nil if no leader was ever seen.
 	Elections *ElectionCount `json:"elections,omitempty"`
+	// Warnings say how the run has differed from what the drill describes. They don't change the verdict.
+	Warnings []string `json:"warnings,omitempty"`
+	// ProbeWrites is the part of AckedWrites and UnknownWrites that the write probe made.
+	ProbeWrites WriteCounts `json:"probe_writes,omitzero"`
 
 	GameDay  *GameDayReport `json:"gameday,omitempty"`
 	Alerts   []AlertReport  `json:"alerts,omitempty"`
@@ -251,6 +255,14 @@ type Latency struct {
 	P95   float64 `json:"p95_s"`
 	P99   float64 `json:"p99_s"`
 	Max   float64 `json:"max_s"`
+	// Unanswered is the share of requests that failed or timed out, from 0 to 1. The other figures leave them out.
+	Unanswered float64 `json:"unanswered"`
+}
+
+// WriteCounts counts writes by their outcome.
+type WriteCounts struct {
+	Acked   int `json:"acked"`
+	Unknown int `json:"unknown"`
 }
 
 // Picture is the smallest window of operations around a violation.

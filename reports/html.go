@@ -35,8 +35,9 @@ type room struct {
 // parsePage reads the template of the page.
 func parsePage() (*template.Template, error) {
 	return template.New("page.html").Funcs(template.FuncMap{
-		"dur": func(v float64) string { return lab.FormatSeconds(v, "\u202f") },
-		"num": lab.FormatCount, "word": verdictWord, "mark": verdictMark,
+		"share": judge.FormatShare,
+		"dur":   func(v float64) string { return lab.FormatSeconds(v, "\u202f") },
+		"num":   lab.FormatCount, "word": verdictWord, "mark": verdictMark,
 		"facts": listFacts, "milestones": listMilestones, "cluster": nameCluster, "totalOutage": describeTotalOutage,
 		"line": oneLine, "counted": lab.Counted, "helpText": helpText, "outcomeText": outcomeText, "rightLabel": rightLabel, "describeTerm": describeTerm, "exerciseTime": exerciseTime, "deref": func(v *float64) float64 { return *v }, "upper": strings.ToUpper,
 		"title": title, "fault": describeFault,
@@ -161,7 +162,7 @@ func newPage(s *saved, show room) (*page, error) {
 		p.Faults = p.faultRows()
 	}
 	if r.Ops > 0 {
-		p.Writes = writesText(r)
+		p.Writes = strings.TrimSpace(writesText(r) + " " + describeProbeWrites(r))
 	}
 	p.Met = countMet(r.Expect)
 	p.Cut = append(p.Cut, s.Unread...)

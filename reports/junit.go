@@ -185,6 +185,9 @@ func writeJUnit(w io.Writer, s *saved) error {
 	property("attachment", "%s", FileHTML)
 	suite.Out = text("[[ATTACHMENT|" + FileHTML + "]]\n")
 	stderr := ""
+	for _, warning := range listWarnings(r) {
+		stderr += warning + "\n"
+	}
 	for _, l := range r.Left {
 		stderr += "left behind: " + oneLine(l) + "\n"
 	}

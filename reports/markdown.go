@@ -67,6 +67,9 @@ func writeMarkdown(w io.Writer, s *saved, commands int) error {
 	for _, line := range listEarlyEnds(r) {
 		fmt.Fprintf(&b, "A fault ended before it was healed: %s.\n\n", md(line))
 	}
+	for _, text := range listWarnings(r) {
+		fmt.Fprintf(&b, "%s\n\n", md(text))
+	}
 	if r.Why != "" {
 		fmt.Fprintf(&b, "%s\n\n", md(r.Why))
 	}

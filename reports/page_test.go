@@ -238,7 +238,9 @@ func TestScatter(t *testing.T) {
 		}
 		ops = append(ops, op)
 	}
-	s.Asked = slices.Values(append(ops, judge.Request{Client: lab.ClientWriteProbe, Write: true, Outcome: lab.OK, Return: 1}, judge.Request{Client: 1, Write: true, Outcome: lab.Unknown, Return: 1}))
+	s.Asked = slices.Values(append(ops,
+		judge.Request{Client: lab.ClientEtcdWriteProbe, Write: true, Outcome: lab.OK, Return: 1},
+		judge.Request{Client: 1, Write: true, Outcome: lab.Unknown, Return: 1}))
 	for _, most := range []int{500, 100000} {
 		var cut []string
 		tl := timeline{End: 100, To: 100}
@@ -267,15 +269,17 @@ func TestSeries(t *testing.T) {
 		ops = append(ops, judge.Request{Client: client, Write: write, Outcome: o, Call: int64((at - lat) * 1e9), Return: int64(at * 1e9)})
 	}
 	for i := 1; i <= 100; i++ {
-		add(10.1, float64(i)/1000, true, lab.OK, 1)
+		add(10.2, .001, true, lab.OK, 1)
+		add(10.2, float64(i)/1000+1e-8, true, lab.OK, lab.ClientWriteProbe)
 	}
 	add(10.3, .001, false, lab.OK, 2)
 	add(10.3, .001, true, lab.Refused, 2)
 	add(10.3, .001, false, lab.Unknown, 2)
-	add(10.3, .001, true, lab.OK, lab.ClientWriteProbe)
+	add(10.3, .001, true, lab.Unknown, lab.ClientWriteProbe)
 	add(99, .001, true, lab.OK, 1) // outside
 	clients := (&saved{Asked: slices.Values(ops)}).clients
 	s := seriesOf(clients, 10, 12, 8)
+	s.addLatencies(&lab.Drill{Load: &lab.LoadSpec{Probe: 1}}, slices.Values(ops))
 	if s.Width != .25 || len(s.Buckets) != 8 {
 		t.Fatalf("width %g, %d buckets", s.Width, len(s.Buckets))
 	}
@@ -283,7 +287,7 @@ func TestSeries(t *testing.T) {
 		t.Errorf("quantiles %v, want %v", got, want)
 	}
 	b := s.Buckets[1]
-	if s.Buckets[0].Writes != 100 || b.Writes != 0 || b.Reads != 1 || b.Refused != 1 || b.Unknown != 1 || b.Quantiles[0] != 0 {
+	if s.Buckets[0].Writes != 100 || b.Writes != 0 || b.Reads != 1 || b.Refused != 1 || b.Unknown != 1 || b.Quantiles[0] != 0 || b.Unanswered != 1 {
 		t.Errorf("got %+v", b)
 	}
 	if s := seriesOf(clients, 0, 600, 160); s.Width != 5 {

@@ -167,6 +167,16 @@ func (s *saved) clients(yield func(judge.Request) bool) {
 	}
 }
 
+// measuring are the requests from which latency is computed.
+func (s *saved) measuring(yield func(judge.Request) bool) {
+	meter := judge.NewLatencyMeter(s.drill())
+	for op := range s.Asked {
+		if meter.Measures(op) && !yield(op) {
+			return
+		}
+	}
+}
+
 func (s *saved) hasClientWrites() bool {
 	for op := range s.Asked {
 		if op.Client > 0 && op.Write {
@@ -193,6 +203,7 @@ type bucket struct {
 	Writes, Reads    int // acknowledged
 	Refused, Unknown int
 	Quantiles        [3]float64 // p50, p95, p99 of acknowledged writes in seconds; 0 without any
+	Unanswered       float64    // the share of writes that Quantiles leaves out
 }
 
 func (b *bucket) add(o lab.Outcome, write bool) {
@@ -229,24 +240,26 @@ func seriesOf(ops iter.Seq[judge.Request], from, to float64, most int) series {
 		}
 		s.Buckets[i].add(op.Outcome, op.Write)
 	}
-	latencies := make([][]float64, len(s.Buckets))
-	for i, b := range s.Buckets {
-		latencies[i] = make([]float64, 0, b.Writes)
+	return s
+}
+
+// addLatencies measures the writes that were sent in each bucket, as the verdict does for the whole run.
+func (s *series) addLatencies(d *lab.Drill, ops iter.Seq[judge.Request]) {
+	meters := make([]*judge.LatencyMeter, len(s.Buckets))
+	for i := range meters {
+		meters[i] = judge.NewLatencyMeter(d)
 	}
 	for op := range ops {
-		if i := find(op); i >= 0 && i < len(s.Buckets) && op.Write && op.Outcome == lab.OK {
-			latencies[i] = append(latencies[i], float64(op.Return-op.Call)/1e9)
+		i := int(math.Floor((float64(op.Call)/1e9 - s.From) / s.Width))
+		if op.Write && i >= 0 && i < len(meters) {
+			meters[i].Add(op)
 		}
 	}
-	for i, lat := range latencies {
-		slices.Sort(lat)
-		for q, p := range [3]float64{.5, .95, .99} {
-			if n := len(lat); n > 0 {
-				s.Buckets[i].Quantiles[q] = lat[min(n-1, int(math.Ceil(p*float64(n)))-1)]
-			}
-		}
+	for i, m := range meters {
+		l := m.Summary()
+		s.Buckets[i].Quantiles = [3]float64{l.P50, l.P95, l.P99}
+		s.Buckets[i].Unanswered = l.Unanswered
 	}
-	return s
 }
 
 // formatDuration is a time for people, three digits at most: "840µs", "21ms", "1.31s".
@@ -266,6 +279,14 @@ func slowText(r *lab.Report) string {
 		return ""
 	}
 	return "This machine is too slow to judge timings: " + oneLine(r.TooSlow) + "."
+}
+
+// listWarnings returns the report's warnings as sentences.
+func listWarnings(r *lab.Report) (sentences []string) {
+	for _, text := range r.Warnings {
+		sentences = append(sentences, "Warning: "+oneLine(text)+".")
+	}
+	return sentences
 }
 
 // verdictWord is a verdict as it is shown: the good ones quiet, the bad one loud.

@@ -71,7 +71,11 @@ func Text(w io.Writer, r *lab.Report, dir string, o Options) error {
 			b.WriteString(strings.Repeat(" ", len(verdict)+2) + l + "\n")
 		}
 	}
+	notes := listWarnings(r)
 	if text := slowText(r); text != "" {
+		notes = append(notes, text)
+	}
+	for _, text := range notes {
 		b.WriteByte('\n')
 		for _, l := range wrap(text, o.width()-2) {
 			b.WriteString("  " + l + "\n")
@@ -93,6 +97,9 @@ func Text(w io.Writer, r *lab.Report, dir string, o Options) error {
 			fmt.Fprintf(&b, "  No writes for %s.\n", total)
 		}
 		fmt.Fprintf(&b, "  %s\n", writesText(r))
+		if text := describeProbeWrites(r); text != "" {
+			fmt.Fprintf(&b, "  %s\n", text)
+		}
 	}
 	if solution := findSolution(r); solution != "" {
 		b.WriteString("\nA solution:\n\n" + solution)
@@ -301,6 +308,15 @@ func writesText(r *lab.Report) string {
 		out += fmt.Sprintf(", %s unknown", lab.FormatCount(r.UnknownWrites))
 	}
 	return out + ". Linearizable: " + r.Linearizable + "."
+}
+
+// describeProbeWrites tells the clients' writes from those that only measure. It is empty if there is just one kind.
+func describeProbeWrites(r *lab.Report) string {
+	probes := r.ProbeWrites.Acked
+	if probes == 0 || r.GameDay != nil {
+		return ""
+	}
+	return fmt.Sprintf("Of those acknowledged, clients made %s and probes %s.", lab.FormatCount(r.AckedWrites-probes), lab.FormatCount(probes))
 }
 
 // findNotPassed lists the steps that were run and did not pass.

@@ -127,6 +127,7 @@ func newTimeline(s *saved, show room, cut *[]string) timeline {
 		return t
 	}
 	t.series = seriesOf(s.clients, t.From, t.To, 160)
+	t.series.addLatencies(s.drill(), s.Asked)
 	t.scatter(s, show, cut)
 	t.strips(s)
 	t.quantiles()
@@ -280,7 +281,7 @@ func (d dot) y() int    { return int(d >> 1 & 1023) }
 // on the same spot one is drawn, the slowest of each moment always.
 func (t *timeline) scatter(s *saved, show room, cut *[]string) {
 	lo, hi, total := math.Inf(1), 0.0, 0
-	for op := range s.clients {
+	for op := range s.measuring {
 		if op.Outcome == lab.OK {
 			lat := float64(op.Return-op.Call) / 1e9
 			lo, hi, total = min(lo, lat), max(hi, lat), total+1
@@ -291,7 +292,7 @@ func (t *timeline) scatter(s *saved, show room, cut *[]string) {
 	}
 	a, b := decades(lo, hi)
 	all := make([]dot, 0, total)
-	for op := range s.clients {
+	for op := range s.measuring {
 		if op.Outcome == lab.OK {
 			kind := 1
 			if op.Write {
@@ -327,7 +328,7 @@ func (t *timeline) scatter(s *saved, show room, cut *[]string) {
 		paths[k].D = d.String()
 	}
 	t.Scatter = &plot{Title: "Latency", Class: "tall", Axis: logAxis(a, b), Paths: paths,
-		Note: "one dot per acknowledged operation",
+		Note: "one dot per measuring request, at the time it was sent",
 		Desc: fmt.Sprintf("Latency of %s on a logarithmic scale from %s to %s.", lab.Counted(total, "acknowledged operation"), formatDuration(lo), formatDuration(hi))}
 	t.Scatter.Dense = len(dots) > 6000
 	if n := total - len(dots); n > 0 {
@@ -387,7 +388,7 @@ func (t *timeline) strips(s *saved) {
 	}{{lab.Unknown, "no answer"}, {lab.Refused, "refused"}} {
 		st := strip{Name: o.name, Class: string(o.is)}
 		marked := [span/8 + 1]bool{}
-		for op := range s.clients {
+		for op := range s.measuring {
 			if op.Outcome == o.is {
 				st.Count++
 				marked[max(t.x(float64(op.Call)/1e9), 0)/8] = true
@@ -418,7 +419,7 @@ func (t *timeline) quantiles() {
 	}
 	a, b := decades(lo, hi)
 	p := &plot{Title: "Write latency, quantiles", Axis: logAxis(a, b),
-		Note: fmt.Sprintf("of writes acknowledged within %s each", lab.FormatSeconds(t.series.Width, "\u202f")),
+		Note: fmt.Sprintf("of the writes sent in each interval of %s", lab.FormatSeconds(t.series.Width, "\u202f")),
 		Desc: "The 50th, 95th and 99th percentile of write latency over time, on a logarithmic scale."}
 	for q, name := range []string{"p50", "p95", "p99"} {
 		var d strings.Builder

@@ -103,6 +103,8 @@ func readTerm(e *lab.Expect, text string) error {
 		return fmt.Errorf("unknown expectation %q%s", e.Term, ListChoices(e.Term, slices.Sorted(maps.Keys(lab.ExpectTerms))))
 	case term.Arg == "" && e.Arg != "":
 		return fmt.Errorf("%s: expected nothing after a dot, got %q", e.Term, e.Arg)
+	case isLatency(*e) && !slices.Contains([]string{"p50", "p95", "p99", "max"}, e.Arg):
+		return fmt.Errorf("%s: expected %s.p50, .p95, .p99 or .max", text, e.Term)
 	case term.Arg != "" && term.Arg != "fault" && term.Arg != "app" && e.Arg == "":
 		return fmt.Errorf("%s: expected %s.NAME with the name of a %s", e.Term, e.Term, term.Arg)
 	}

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"sort"
 	"strings"
-	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/goccy/go-yaml/ast"
@@ -307,13 +306,7 @@ func (p *parse) finish(d *lab.Drill, root ast.Node) {
 		}
 	}
 	if d.Load != nil {
-		if d.Load.API && d.Cluster.Kube.ControlPlanes == 0 {
-			p.Bad(node("load"), "api: this lab has no %s in `cluster`", partsOfCluster[lab.CapKube])
-		}
-		if entries, _ := p.Pairs(node("load"), "load: expected keys with values"); d.Load.API && !slices.ContainsFunc(entries, func(kv *ast.MappingValueNode) bool { return KeyOf(kv) == "probe" }) {
-			d.Load.Probe = apiProbe
-		}
-		p.checkSelector(&d.Load.Through, names)
+		p.checkLoad(d, node("load"), names)
 	}
 	p.unnamed = p.unnamed || len(d.Steps) == 0
 	for i, e := range d.Expect {
@@ -327,6 +320,7 @@ func (p *parse) finish(d *lab.Drill, root ast.Node) {
 		if e.Term != "" { // otherwise it was said already
 			p.checkTerm(n, e, d)
 			p.checkObjective(n, e, d)
+			p.checkMeasured(n, e, d)
 		}
 	}
 	p.checkAnswers(d.Steps)
@@ -399,7 +393,3 @@ func CheckSelector(selector string, nodes []string) error {
 	}
 	return nil
 }
-
-// apiProbe is the default interval of probes through API servers. Each request costs them as much
-// as ten cost etcd.
-const apiProbe = 50 * time.Millisecond

@@ -96,7 +96,7 @@ func save(b testing.TB, dir string, s sim) {
 func TestHistoryIsSmall(t *testing.T) {
 	ops := sim{seed: 1, ops: 50_000, clients: 8, keys: 64, watchers: 3, unknown: 0.01, refused: 0.01, probes: true}.history()
 	h := NewRecord(ops).history
-	size := len(h.parts)*partSize*48 + 4*(cap(h.returned)+cap(h.etcd)) + 12*cap(h.prev.at) + 12*cap(h.due.at) + 12*cap(h.err.at)
+	size := len(h.parts)*partSize*48 + 4*(cap(h.returned)+cap(h.etcd)) + 12*cap(h.prev.at) + 12*cap(h.err.at)
 	for _, w := range h.watchers {
 		size += cap(w.log)
 	}

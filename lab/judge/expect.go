@@ -39,7 +39,8 @@ func (c *evaluation) measure(e lab.Expect) (string, lab.Verdict) {
 			return "no leader was ever seen", lab.Error
 		}
 		return number(s.elections)
-	case "outage", "read-outage", "latency", "lost", "undone", "resurrected", "unknown", "acked", "linearizable", "revisions", "watch":
+	case "outage", "read-outage", "latency", "read-latency",
+		"lost", "undone", "resurrected", "unknown", "acked", "linearizable", "revisions", "watch":
 		if !c.ran {
 			return "there was no load", lab.Error
 		}
@@ -50,15 +51,9 @@ func (c *evaluation) measure(e lab.Expect) (string, lab.Verdict) {
 	case "read-outage":
 		return c.measureOutage(e, "read", e.Arg)
 	case "latency":
-		l, ok := c.latency["write"]
-		if !ok {
-			return "no client write was acknowledged", lab.Error
-		}
-		v, ok := map[string]float64{"p50": l.P50, "p95": l.P95, "p99": l.P99, "max": l.Max}[e.Arg]
-		if !ok {
-			return fmt.Sprintf("latency.%s: expected p50, p95, p99 or max", e.Arg), lab.Error
-		}
-		return c.voidIfSlow(fmt.Sprintf("%s of %d writes", lab.FormatSeconds(v, ""), l.Count), compare(e, v))
+		return c.voidIfSlow(c.latency["write"].weigh(e, "write"))
+	case "read-latency":
+		return c.voidIfSlow(c.latency["read"].weigh(e, "read"))
 	case "lost", "resurrected":
 		if !c.losses.Looked {
 			return "could not look: there is no final read", lab.Error

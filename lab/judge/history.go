@@ -18,7 +18,6 @@ type history struct {
 	count int32
 	// Of few operations; see lab.Op.
 	prev column[text]
-	due  column[int64]
 	err  column[text]
 
 	keys     []text // in the order in which they first appear
@@ -142,9 +141,6 @@ func (r *reader) add(o *lab.Op) (i int32) {
 	if o.Prev != "" {
 		r.prev.add(i, r.texts.add(o.Prev))
 	}
-	if o.Due != 0 {
-		r.due.add(i, o.Due)
-	}
 	if o.Error != "" {
 		r.err.add(i, r.texts.add(o.Error))
 	}
@@ -227,7 +223,8 @@ func (h *history) keyOf(o *op) string { return h.string(h.keys[o.key]) }
 func (h *history) restore(i int32) lab.Op {
 	o := h.at(i)
 	from := h.senders[o.sender()]
-	return lab.Op{Client: from.client, Kind: kinds[o.kind()], Key: h.keyOf(o), Value: h.string(o.Value), Prev: h.string(h.prev.of(i)), Call: o.Call, Return: o.Return, Due: h.due.of(i),
+	return lab.Op{Client: from.client, Kind: kinds[o.kind()], Key: h.keyOf(o), Value: h.string(o.Value),
+		Prev: h.string(h.prev.of(i)), Call: o.Call, Return: o.Return,
 		Outcome: outcomes[o.outcome()], Swapped: o.is(swapped), Serializable: o.is(serializable), Revision: o.Revision, Mod: o.Mod, Deleted: o.is(deleted), Member: h.string(from.member), Error: h.string(h.err.of(i))}
 }
 

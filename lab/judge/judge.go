@@ -72,7 +72,7 @@ type evaluation struct {
 	lapse        string   // why a fault may not have lasted
 	full         *float64 // when the load ended at its limit, before the drill did
 	outages      Outages
-	latency      map[string]lab.Latency
+	latency      map[string]*LatencyMeter
 	losses       Losses
 	orders       Orders
 	watched      Watched
@@ -84,7 +84,7 @@ type evaluation struct {
 	alerts       []lab.AlertReport
 	gameDay      *lab.GameDayReport // nil unless a repair was judged
 
-	minRate, reached float64 // in operations per second; a minRate of 0 is none
+	reached float64 // by the clients before the first fault, in operations per second
 }
 
 func (c *evaluation) measureAll(ctx context.Context) {
@@ -96,13 +96,9 @@ func (c *evaluation) measureAll(ctx context.Context) {
 	for i := range s.faults {
 		s.faults[i].LongestOutages = c.outages.Faults[i]
 	}
-	c.acked, c.vague, c.undone, c.latency = AckedWrites(h), UnknownWrites(h), countTakenBack(h, s.returns, s.resets...), Latencies(h)
-	if load := s.load(); load != nil && c.ran {
-		if c.minRate = float64(load.MinRate); c.minRate == 0 {
-			c.minRate = float64(load.Rate) / 2
-		}
-		c.reached = Reached(h, s.firstBreak())
-	}
+	c.acked, c.vague, c.undone = AckedWrites(h), UnknownWrites(h), countTakenBack(h, s.returns, s.resets...)
+	c.latency = measureLatencies(s.run.Drill, h)
+	c.reached = roundRate(Reached(h, s.firstBreak()))
 	h.collectGarbage()
 	c.judgeLives(ctx)
 	h.collectGarbage() // drawings come next
@@ -156,9 +152,6 @@ func (c *evaluation) listLives(ctx context.Context) (lives []lifeFilter) {
 	return lives
 }
 
-// isTooSlow tells that the machine was too slow to say anything about time.
-func (c *evaluation) isTooSlow() bool { return c.reached < c.minRate }
-
 func (c *evaluation) report() *lab.Report {
 	s := c.story
 	rep := &lab.Report{
@@ -177,7 +170,8 @@ func (c *evaluation) report() *lab.Report {
 		UnknownWrites: c.vague,
 		UndoneWrites:  c.undone,
 		Linearizable:  "unknown",
-		Latency:       c.latency,
+		Latency:       summarizeLatencies(c.latency),
+		ProbeWrites:   countProbeWrites(c.history),
 		Exercises:     s.exercises,
 		Members:       s.members,
 		Apps:          s.apps,
@@ -213,9 +207,7 @@ func (c *evaluation) report() *lab.Report {
 	if rep.NoWrites != nil || rep.NoReads != nil {
 		rep.Resolution = s.resolution().Seconds()
 	}
-	if c.isTooSlow() {
-		rep.TooSlow = fmt.Sprintf("%.0f operations per second before the first fault, the drill needs %.0f (min-rate)", c.reached, c.minRate)
-	}
+	c.weighRate(rep)
 	if l := rep.NoWrites; l != nil {
 		rep.WriteOutage = &l.AtLeast
 	}
@@ -343,7 +335,9 @@ func (c *evaluation) verdict(rep *lab.Report) (lab.Verdict, string) {
 	if s.interrupted {
 		say(lab.Error, "the run was interrupted")
 	}
-	if c.isTooSlow() {
+	if idle := explainIdleLoad(c.history); idle != "" {
+		say(lab.Error, "%s", idle)
+	} else if c.isTooSlow() {
 		say(lab.Error, "this machine is too slow: %s", rep.TooSlow)
 	}
 	if c.full != nil {

@@ -134,10 +134,23 @@ func findGaps(r *history, ops []int32, kind string, resolution int64, s *share) 
 	}
 	// After the clients stop, a last write is made and everything is read back.
 	over := math.Inf(1)
-	if i := r.findLast(map[string]form{"write": kindMarker, "read": kindFinal}[kind], nil); i != none {
+	if i := r.findLast(map[string]form{"write": kindMarker, "read": kindFinal}[kind], nil); i != none && !r.closedElsewhere() {
 		over = seconds(r.at(i).Return)
 	}
 	gap(len(asked), end, over)
 	s.finish(seconds(begin), seconds(end))
 	return true
+}
+
+// closedElsewhere tells whether the last write went through a member that the clients never used. Then it doesn't
+// show that their outage has ended.
+func (h *history) closedElsewhere() bool {
+	marker := h.findLast(kindMarker, nil)
+	if marker == none {
+		return false
+	}
+	member := h.senders[h.at(marker).sender()].member
+	return !slices.ContainsFunc(h.senders, func(s sender) bool {
+		return s.member == member && (s.client > 0 || s.client == lab.ClientWriteProbe)
+	})
 }

@@ -40,16 +40,16 @@ type Request struct {
 }
 
 // Requests are the operations in the order they were recorded.
-func (r *Run) Requests() iter.Seq[Request] {
-	return func(yield func(Request) bool) {
-		for i := range r.history.count {
-			o := r.history.at(i)
-			if o.kind() > kindGet || o.kind() == kindMarker {
-				continue
-			}
-			if !yield(Request{r.history.client(o), o.isWrite(), o.Call, o.Return, outcomes[o.outcome()]}) {
-				return
-			}
+func (r *Run) Requests() iter.Seq[Request] { return r.history.requests }
+
+func (h *history) requests(yield func(Request) bool) {
+	for i := range h.count {
+		o := h.at(i)
+		if o.kind() > kindGet || o.kind() == kindMarker {
+			continue
+		}
+		if !yield(Request{h.client(o), o.isWrite(), o.Call, o.Return, outcomes[o.outcome()]}) {
+			return
 		}
 	}
 }

@@ -21,6 +21,9 @@ import (
 // configMaps is where an API server keeps ConfigMaps in etcd.
 const configMaps = "/registry/configmaps/"
 
+// probeConnections is how many idle connections to an API server are kept for the probes.
+const probeConnections = 256
+
 // useServers makes the load one of Kubernetes.
 func (l *load) useServers(ctx context.Context) error {
 	servers, err := provision.SelectEntrances(l.cluster, lab.Selector{Names: l.through})
@@ -30,7 +33,7 @@ func (l *load) useServers(ctx context.Context) error {
 	// An API server does not say at which revision it deleted something.
 	l.spec.Deletes, l.spec.Txns = 0, 0
 	for _, p := range servers {
-		to := line{server: p.KeepConnections(l.spec.Clients + inFlight)}
+		to := line{server: p.KeepConnections(l.spec.Clients + probeConnections)}
 		l.servers = append(l.servers, &endpoint{name: p.Node.Name, probes: to, closer: to, shared: []line{to}})
 	}
 	l.etcdKey = l.prefix + "probe"

@@ -16,14 +16,15 @@ const stay = 50
 
 // client does one operation after the other until the load ends.
 //
-// With a rate it keeps a schedule: an operation has a time at which it is due,
-// and when the client is late because an earlier one took long, that time is
-// recorded and latency counts from there. What was due longer ago than the
-// timeout is left out, as its user would have given up by then.
+// With a rate it keeps a schedule, and catches up after a slow operation. What was due
+// longer ago than the timeout is left out, as its user would have given up by then.
 func (l *load) client(id int, start time.Time) {
 	r := rand.New(rand.NewPCG(l.seed, uint64(id)))
-	values := names{tag: "c" + strconv.Itoa(id) + "."}
+	values := names{tag: clientTag + strconv.Itoa(id) + "."}
 	wait := patience{parent: l.ctx, limit: l.spec.Timeout}
+	if l.spec.EtcdTimeoutFor == lab.ProbesAndClients {
+		wait.limit = l.measuringTimeout()
+	}
 	defer wait.close()
 	var every time.Duration
 	if l.spec.Rate > 0 {
@@ -48,9 +49,6 @@ func (l *load) client(id int, start time.Time) {
 		op := l.choose(r, &values)
 		op.Client, op.Member = id, s.name
 		s.shared[id%len(s.shared)].perform(l.history, &op, int(l.spec.Size), &wait)
-		if late > time.Millisecond {
-			op.Due = op.Call - int64(late)
-		}
 		l.learn(&op)
 		l.record(&op)
 		if answered++; op.Outcome != lab.OK || answered == stay {
@@ -62,7 +60,7 @@ func (l *load) client(id int, start time.Time) {
 	}
 }
 
-// mine lists what clients talk to.
+// mine lists what clients and probes talk to.
 func (l *load) mine() []*endpoint {
 	if l.through == nil || l.servers != nil {
 		return l.addressed()

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -62,10 +63,10 @@ func (l *load) mark(ctx context.Context) (revision int64, err error) {
 	err = lab.Until(ctx, "the marker to be accepted", func(ctx context.Context) error {
 		var errs []error
 		alarms := 0
-		for _, s := range l.addressed() {
+		for _, s := range l.mineFirst() {
 			n++
 			op := lab.Op{Client: lab.ClientCloser, Kind: lab.OpMarker, Key: l.prefix + "marker", Value: "end." + strconv.Itoa(n), Member: s.name}
-			s.closer.performOnce(ctx, l.history, &op, int(l.spec.Size), l.spec.Timeout)
+			s.closer.performOnce(ctx, l.history, &op, int(l.spec.Size), l.closingTimeout())
 			l.history.Add(op)
 			if op.Outcome == lab.OK {
 				revision = op.Revision
@@ -83,6 +84,19 @@ func (l *load) mark(ctx context.Context) (revision int64, err error) {
 		return errors.Join(errs...)
 	})
 	return revision, cmp.Or(refused, err)
+}
+
+// mineFirst lists all that can take a request, beginning with those that the clients use.
+func (l *load) mineFirst() []*endpoint {
+	var mine, others []*endpoint
+	for _, s := range l.addressed() {
+		if slices.Contains(l.through, s.name) {
+			mine = append(mine, s)
+		} else {
+			others = append(others, s)
+		}
+	}
+	return append(mine, others...)
 }
 
 // readBack reads all keys of the load at one revision, linearizably, and records
@@ -129,7 +143,7 @@ func (l *load) anyPage(ctx context.Context, pager *etcd.Pager, revision int64) (
 	var errs []error
 	for _, s := range l.members() {
 		ctx, cancel := context.WithTimeout(ctx, max(l.spec.Timeout, pageTimeout))
-		page, err := s.closer.page(ctx, pager, revision, pageKeys)
+		page, err := s.closer.page(ctx, pager, revision, l.pageLimit(pager))
 		cancel()
 		if err == nil {
 			return page, nil
@@ -142,8 +156,17 @@ func (l *load) anyPage(ctx context.Context, pager *etcd.Pager, revision int64) (
 	return nil, errors.Join(errs...)
 }
 
+// pageLimit is the number of keys in the next page. Those of the clients, which may be large, come before the marker.
+func (l *load) pageLimit(pager *etcd.Pager) int64 {
+	if from, _ := pager.Range(); from > l.prefix+"marker" || l.spec.Size <= pageBytes/pageKeys {
+		return pageKeys
+	}
+	return max(1, pageBytes/int64(l.spec.Size))
+}
+
 // A page of the final read.
 const (
+	pageBytes   = 8 << 20
 	pageKeys    = 1000
 	pageTimeout = 5 * time.Second
 )

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"sync/atomic"
 	"time"
 
@@ -97,6 +98,7 @@ func (l *line) open(c *lab.Cluster, m *lab.Node, pause time.Duration) error {
 		DialOptions: append(etcd.LoginOptions(c),
 			etcd.ViaHosts(m),
 			grpc.WithDisableRetry(),
+			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)),
 			// gRPC's own pause between two dials begins at one second and
 			// would be taken for an outage of the cluster.
 			grpc.WithConnectParams(grpc.ConnectParams{
@@ -213,6 +215,8 @@ func (l *line) perform(h *lab.History, op *lab.Op, size int, wait *patience) {
 	switch {
 	case err != nil && gaveUp:
 		op.Error = fmt.Sprintf("no answer within %s", wait.limit)
+	case err != nil && ctx.Err() != nil:
+		op.Error = "no answer"
 	case err != nil:
 		op.Error = err.Error()
 	}
@@ -279,15 +283,26 @@ func (l *line) performOnce(ctx context.Context, h *lab.History, op *lab.Op, size
 // newSwap puts value where prev stands ("": where nothing stands), and else reads
 // what is there instead.
 func (l *line) newSwap(key []byte, prev, value string, size int) *pb.TxnRequest {
-	is := &pb.Compare{Key: key, Target: pb.Compare_VALUE, Result: pb.Compare_EQUAL, TargetUnion: &pb.Compare_Value{Value: padValue(prev, size)}}
-	if prev == "" {
-		is = &pb.Compare{Key: key, Target: pb.Compare_CREATE, Result: pb.Compare_EQUAL, TargetUnion: &pb.Compare_CreateRevision{CreateRevision: 0}}
-	}
 	return &pb.TxnRequest{
-		Compare: []*pb.Compare{is},
+		Compare: newComparison(key, prev, size),
 		Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: key, Value: padValue(value, size), Lease: l.lease}}}},
 		Failure: []*pb.RequestOp{{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: key}}}},
 	}
+}
+
+// newComparison holds if a key has the value of a name, or if the name is empty and the key is absent.
+func newComparison(key []byte, name string, size int) []*pb.Compare {
+	value := func(result pb.Compare_CompareResult, than []byte) *pb.Compare {
+		return &pb.Compare{Key: key, Target: pb.Compare_VALUE, Result: result, TargetUnion: &pb.Compare_Value{Value: than}}
+	}
+	switch {
+	case name == "":
+		return []*pb.Compare{{Key: key, Target: pb.Compare_CREATE, Result: pb.Compare_EQUAL, TargetUnion: &pb.Compare_CreateRevision{}}}
+	case size > largeValue:
+		// A second whole value would double the request. Only this one lies between these bounds.
+		return []*pb.Compare{value(pb.Compare_GREATER, append([]byte(name), filler)), value(pb.Compare_LESS, append([]byte(name), filler+1))}
+	}
+	return []*pb.Compare{value(pb.Compare_EQUAL, padValue(name, size))}
 }
 
 func parseValue(resp *pb.RangeResponse, size int) (value string, mod int64) {

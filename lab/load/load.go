@@ -8,7 +8,7 @@
 //     linearizability, and they make the load;
 //   - two probes, one that writes and one that reads, are open-loop: they send
 //     one request per interval, whatever became of the ones before, to one
-//     member after the other. Their answers give the length of an outage. If the
+//     member after the other. Their answers give outages and latency. If the
 //     clients use Kubernetes, two more do the same with etcd;
 //   - one watcher per member follows everything through that member alone;
 //   - the closer writes a last marker and reads everything back.
@@ -148,6 +148,7 @@ type load struct {
 	done     atomic.Int64 // acknowledged operations of the clients
 	writes   atomic.Int64 // acknowledged writes of all
 	probed   atomic.Int64 // the last probe write that was acknowledged
+	latency  atomic.Int64 // of the last probe that was answered, in nanoseconds
 	rate     atomic.Int64 // operations of the last second
 	watchers struct {
 		sync.Mutex
@@ -204,8 +205,8 @@ func (l *load) begin(ctx context.Context) error {
 	}
 	if l.spec.Probe > 0 {
 		// Apart, so that they do not wait for each other.
-		l.wg.Go(func() { l.probe(start, l.addressed, l.probeWrite) })
-		l.wg.Go(func() { l.probe(start.Add(l.spec.Probe/2), l.addressed, l.probeRead) })
+		l.wg.Go(func() { l.probe(start, l.mine, l.probeWrite) })
+		l.wg.Go(func() { l.probe(start.Add(l.spec.Probe/2), l.mine, l.probeRead) })
 		if l.servers != nil {
 			l.wg.Go(func() { l.probe(start.Add(l.spec.Probe/4), l.members, l.probeEtcdWrite) })
 			l.wg.Go(func() { l.probe(start.Add(l.spec.Probe*3/4), l.members, l.probeEtcdRead) })
@@ -218,7 +219,7 @@ func (l *load) begin(ctx context.Context) error {
 // members lists the members that vote now.
 func (l *load) members() []*endpoint { return *l.serving.Load() }
 
-// addressed lists what clients and probes talk to: members, or API servers.
+// addressed lists all that can take a request: members, or API servers.
 func (l *load) addressed() []*endpoint {
 	if l.servers != nil {
 		return l.servers

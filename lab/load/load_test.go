@@ -432,35 +432,6 @@ func TestNoSpaceIsUnknown(t *testing.T) {
 	}
 }
 
-// A client that is late says since when, so that its latency is not hidden.
-func TestLateOperationsSayWhenTheyWereDue(t *testing.T) {
-	c := up(t, 1)
-	s := spec()
-	s.Rate = 200
-	r := newRecord(t)
-	l := start(t, c, s, r)
-	until(t, "20 acknowledged writes", func() bool { return l.Acked() >= 20 })
-	c.members[0].signal(syscall.SIGSTOP)
-	time.Sleep(300 * time.Millisecond) // shorter than the timeout: nothing fails
-	c.members[0].signal(syscall.SIGCONT)
-	before := l.Acked()
-	until(t, "100 more", func() bool { return l.Acked() >= before+100 })
-	stop(t, l)
-	ops, _ := r.read(t)
-	late := int64(0)
-	for _, op := range ops {
-		if op.Due != 0 {
-			if op.Due > op.Call || op.Client < 1 {
-				t.Fatalf("due after it was called: %+v", op)
-			}
-			late = max(late, op.Call-op.Due)
-		}
-	}
-	if late < int64(100*time.Millisecond) {
-		t.Errorf("the latest operation was %s late, want about 300ms", time.Duration(late))
-	}
-}
-
 // Many clients share few connections, and all of them come to work.
 func TestThousandClients(t *testing.T) {
 	c := up(t, 3)

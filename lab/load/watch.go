@@ -65,6 +65,7 @@ func (l *load) stream(w *watcher) (began bool, err error) {
 		return false, err
 	}
 	create := &pb.WatchCreateRequest{Key: []byte(l.prefix), RangeEnd: endOf(l.prefix), StartRevision: w.next, ProgressNotify: true}
+	create.Fragment = l.spec.Size > largeValue
 	if err := stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: create}}); err != nil && err != io.EOF {
 		return false, err
 	}

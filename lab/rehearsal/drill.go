@@ -23,6 +23,7 @@ func newRehearsal(k operation.Kind, act *action.Operation, spec lab.Spec) *lab.D
 		End:   lab.End{Skip: "the operation may change the number of members"}}
 	drill.Defaults(d.Load)
 	d.Load.Clients = 2
+	d.Load.EtcdTimeoutFor = lab.OnlyProbes
 	return d
 }
 

@@ -73,7 +73,8 @@ func judgeRest(r *lab.Report, d damage) (worst Outcome) {
 		}
 		// Inconclusive: a watcher, an outage or the search for an order had not ended in time.
 		kind := Wrong
-		if e.Verdict == lab.Inconclusive || slices.Contains([]string{"outage", "read-outage", "latency", "elections", "acked", "unknown"}, termOf(e)) {
+		timed := []string{"outage", "read-outage", "latency", "read-latency", "elections", "acked", "unknown"}
+		if e.Verdict == lab.Inconclusive || slices.Contains(timed, termOf(e)) {
 			kind = Late
 		}
 		worst = Worse(worst, Outcome{kind, fmt.Sprintf("%s: measured %s", e.Text, e.Measured)})

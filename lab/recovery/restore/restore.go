@@ -116,6 +116,8 @@ type Plan struct {
 	// Exact: the snapshot is salvaged, and has all that the members' files have. Doubts says why a salvaged one is not exact.
 	Exact  bool   `json:",omitempty"`
 	Doubts string `json:",omitempty"`
+	// OtherHistory: the snapshot is that of another cluster, so its revision says nothing about the writes to this one.
+	OtherHistory bool `json:",omitempty"`
 	// V2: the old members have v2 keys.
 	V2 bool `json:",omitempty"`
 }

@@ -90,7 +90,7 @@ func (r *Restore) checkContainers(e *lab.Env) error {
 // checkCluster refuses a snapshot of another cluster: the lab must know one of the
 // members that the snapshot lists. A lab that knows no member accepts any snapshot.
 func (r *Restore) checkCluster(k knownClusters, c *datadir.Database) error {
-	if r.Foreign || len(k.ids) == 0 || len(c.Members) == 0 {
+	if len(k.ids) == 0 || len(c.Members) == 0 {
 		return nil
 	}
 	var names []string
@@ -99,6 +99,10 @@ func (r *Restore) checkCluster(k knownClusters, c *datadir.Database) error {
 			return nil
 		}
 		names = append(names, m.Name+" "+m.HexID())
+	}
+	if r.Foreign {
+		r.Decided.OtherHistory = true
+		return nil
 	}
 	return lab.Failf("snapshot %s belongs to another cluster, with members %s. A `restore` with `foreign` allows it", r.File,
 		strings.Join(names, ", "))

@@ -115,7 +115,11 @@ func (r *Restore) compareNewCluster(ctx context.Context, e *lab.Env, targets []*
 	if err := etcd.TryWrites(ctx, e.Cluster, targets...); err != nil {
 		return err
 	}
-	e.Journal.Add(lab.Event{Kind: lab.EventReturn, Return: &lab.Return{Revision: d.Revision, From: from}})
+	kept := d.Revision
+	if d.OtherHistory {
+		kept = 0
+	}
+	e.Journal.Add(lab.Event{Kind: lab.EventReturn, Return: &lab.Return{Revision: kept, From: from}})
 	e.Note("", "cluster %s is serving. It has %s, as of revision %d, and continues at revision %d", d.Cluster, lab.Counted(int(d.Keys), "key"), d.Revision, from)
 	return nil
 }

@@ -95,7 +95,7 @@ func (a commands) startLiveLoad(ctx context.Context, c *lab.Cluster, page *repor
 		return remove, err
 	}
 	history.Tell(page.Count)
-	spec := lab.LoadSpec{}
+	spec := lab.LoadSpec{EtcdTimeoutFor: lab.OnlyProbes}
 	drill.Defaults(&spec)
 	spec.Rate, spec.Watch = 50, false
 	load, err := a.Parts.Load(context.WithoutCancel(ctx), c, spec, history, journal, cli.AnySeed())

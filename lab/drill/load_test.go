@@ -1,0 +1,46 @@
+package drill_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+const headWithStep = head + "steps: [{ask: Why}]\n"
+
+func TestLoadThatCannotWorkIsRefusedBeforeTheRun(t *testing.T) {
+	for _, c := range []struct{ text, bad, good, says string }{
+		{text: "load: {through: X}", bad: "leader", good: "all", says: "expected member names"},
+		{text: "load: {size: X}", bad: "2MiB", good: "1MiB", says: "max-request-bytes"},
+		{text: "load: {size: 2MiB}\ncluster: {flags: {max-request-bytes: X}}", bad: "2000000", good: "3000000", says: "etcd refuses"},
+		{text: "load: {probe: X}\nexpect: [outage < 1s]", bad: "0s", good: "1s", says: "Remove `probe: 0`"},
+		{text: "load: {probe: 0s, reads: X}\nexpect: [read-latency.max < 1s]", bad: "0", good: "0.1", says: "Remove `probe: 0`"},
+		{text: "load: {watch: X}\nexpect: [watch]", bad: "false", good: "true", says: "Remove `watch: false`"},
+		{text: "load: {}\nexpect: [latency.X < 1s]", bad: "mean", good: "p99", says: "latency.p50"},
+	} {
+		if _, err := parse(t, headWithStep+strings.Replace(c.text, "X", c.good, 1), nil); err != nil {
+			t.Errorf("%s with %s: %v", c.text, c.good, err)
+		}
+		_, err := parse(t, headWithStep+strings.Replace(c.text, "X", c.bad, 1), nil)
+		if err == nil || !strings.Contains(err.Error(), c.says) {
+			t.Errorf("%s with %s: %v, want %q", c.text, c.bad, err, c.says)
+		}
+	}
+}
+
+func TestLoadRemembersWhatWasWritten(t *testing.T) {
+	for text, want := range map[string]lab.LoadSpec{
+		"load: {}":                                      {EtcdTimeoutFor: lab.OnlyProbes},
+		"load: {timeout: 1s, min-rate: 0/s}":            {NoMinRate: true},
+		"load: {probe: 0s}\nexpect: [latency.max < 1s]": {EtcdTimeoutFor: lab.ProbesAndClients},
+	} {
+		d, err := parse(t, headWithStep+text, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if d.Load.EtcdTimeoutFor != want.EtcdTimeoutFor || d.Load.NoMinRate != want.NoMinRate {
+			t.Errorf("%s: %+v", text, d.Load)
+		}
+	}
+}
