@@ -35,6 +35,21 @@ func ListExpectations(d *lab.Drill) []lab.Expect {
 	return out
 }
 
+// ListTerms returns all that a drill wants measured: its expectations, and the terms of its questions.
+func ListTerms(d *lab.Drill) []lab.Expect {
+	terms := slices.Clone(d.Expect)
+	for s := range d.Each {
+		if s.Question == nil {
+			continue
+		}
+		terms = append(terms, s.Question.Expect...)
+		if e, err := ParseTerm(s.Question.Measure); err == nil {
+			terms = append(terms, e)
+		}
+	}
+	return terms
+}
+
 var comparisons = []string{"<", "<=", "==", "!=", ">=", ">"}
 
 // writtenComparison finds the parts of a comparison that has no spaces, or too many.

@@ -46,7 +46,7 @@ func completeLoad(d *lab.Drill, written map[string]ast.Node) {
 
 	switch {
 	case written["timeout"] != nil:
-	case l.ClientsMeasureLatency() && slices.ContainsFunc(d.Expect, isLatency):
+	case l.ClientsMeasureLatency() && slices.ContainsFunc(ListTerms(d), isLatency):
 		l.EtcdTimeoutFor = lab.ProbesAndClients
 	default:
 		l.EtcdTimeoutFor = lab.OnlyProbes

@@ -78,7 +78,7 @@ func readProbes(d *lab.Drill, events []lab.Event, now float64) []lab.ProbeReport
 		if p.Held {
 			p.FirstHeld = streaks[0].first.Return
 		}
-		p.Exclusive = slices.ContainsFunc(d.Expect, func(e lab.Expect) bool {
+		p.Exclusive = slices.ContainsFunc(drill.ListTerms(d), func(e lab.Expect) bool {
 			probe, _, _ := drill.SplitProbeTerm(d, e)
 			return e.Term == "overlap" && probe == name
 		})

@@ -24,7 +24,9 @@ func mustParseExpect(t *testing.T, text string) lab.Expect {
 func evaluateWith(t *testing.T, history string, more ...lab.Event) *evaluation {
 	t.Helper()
 	run := ReadRun(recorded(t, history, "clean"))
-	run.Events[0].Run.Drill.Probes = map[string]lab.ProbeSpec{"lead": {}}
+	d := run.Events[0].Run.Drill
+	d.Steps = append(d.Steps, lab.Step{Kind: "ask", Question: &lab.Question{Measure: "overlap.lead"}})
+	d.Probes = map[string]lab.ProbeSpec{"lead": {}}
 	return newEvaluation(t.Context(), slices.Insert(run.Events, len(run.Events)-1, more...), run.history)
 }
 
