@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/judge"
 )
 
 // judgeGameDay judges a made-up game day. Its disaster strikes at 30 s, and writes are down from 31 to 46 s and from 46.5 to
@@ -99,9 +100,10 @@ func TestLeaderThatNeverServedIsNoNewLeader(t *testing.T) {
 		{Name: "m1", Periods: []period{{From: 0, To: 11, State: "leader", Term: 2}}},
 		{Name: "m2", Periods: []period{{From: 12, To: 14, State: "leader", Term: 3}, {From: 40, To: 50, State: "leader", Term: 4}}},
 	}
+	leaders := []judge.Leadership{{Member: "m1", Term: 2}, {T: 12, Member: "m2", Term: 3}, {T: 40, Member: "m2", Term: 4}}
 	for _, back := range []float64{12, 40} {
 		outages := []lab.Outage{{Start: 10, End: back, Duration: back - 10}}
-		if got := measureElection(lanes, outages, 10, 50); got != back-10 {
+		if got := measureElection(lanes, leaders, outages, 10, 50); got != back-10 {
 			t.Errorf("writes were back after %gs, and the new leader came after %gs", back-10, got)
 		}
 	}

@@ -312,8 +312,8 @@ func (p *page) story(show room) {
 			add(*f.Healed, "%s healed%s", f.Name, describeReason(f.HealedEvidence))
 		}
 	}
-	for _, g := range findReigns(p.lanes()) {
-		add(g.T, "%s leads, term %d", g.Member, g.Term)
+	for _, g := range p.leaders() {
+		add(g.T, "%s", describeLeader(g))
 	}
 	for _, l := range p.Time.Beside {
 		for _, w := range l.Periods {

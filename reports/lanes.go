@@ -2,10 +2,13 @@ package reports
 
 import (
 	"cmp"
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/judge"
 )
 
 // period is what is known of a member, or of what is beside etcd, during a while.
@@ -14,7 +17,6 @@ type period struct {
 	State    string // leader, follower, learner, none, down, paused, …
 	Detail   string // why it is not ready, or the node that holds a lease
 	Term     uint64
-	Leader   string // id of the leader that the member followed; empty when it knew none
 }
 
 // Up tells whether the member answered.
@@ -38,7 +40,6 @@ func (w period) Text() string {
 type lane struct {
 	Name    string // of the node
 	Program string
-	ID      string // of the member
 	Label   string // stands before the name of an application, or of a probe's target
 	Periods []period
 }
@@ -46,56 +47,25 @@ type lane struct {
 // lanes follows every member through the journal. A member that does not
 // answer is called by what was done to it, where that is known.
 func (s *saved) lanes() []lane {
-	type look struct {
-		t float64
-		lab.Status
-	}
-	seen := map[string][]look{}
-	var names []string
-	add := func(t float64, st lab.Status) {
-		if st.Name == "" {
-			return
-		}
-		if seen[st.Name] == nil {
-			names = append(names, st.Name)
-		}
-		seen[st.Name] = append(seen[st.Name], look{t, st})
-	}
-	for _, e := range s.Events {
-		switch {
-		case e.Kind == lab.EventStatus && e.Status != nil:
-			st := *e.Status
-			if st.Name == "" {
-				st.Name = e.Host
-			}
-			add(e.T, st)
-		case e.Kind == lab.EventUp:
-			for _, st := range e.Statuses {
-				add(e.T, st)
-			}
-		}
-	}
+	seen := judge.ReadRoles(s.Events).Members
 	for _, m := range s.Report.Members {
 		if m.Name != "" && seen[m.Name] == nil {
-			names = append(names, m.Name)
-			seen[m.Name] = []look{}
+			seen[m.Name] = []judge.RoleChange{}
 		}
 	}
-	slices.Sort(names)
 	end := s.labEnd()
 	var out []lane
-	for _, n := range names {
+	for _, n := range slices.Sorted(maps.Keys(seen)) {
 		l := lane{Name: n, Program: lab.ProgramEtcd}
 		for i, k := range seen[n] {
-			l.ID = cmp.Or(k.ID, l.ID)
 			to := end
 			if i+1 < len(seen[n]) {
-				to = seen[n][i+1].t
+				to = seen[n][i+1].T
 			}
-			if to <= k.t {
+			if to <= k.T {
 				continue
 			}
-			s.sit(&l, period{From: k.t, To: to, State: state(k.Status), Term: k.Term, Leader: k.Leader})
+			s.sit(&l, period{From: k.T, To: to, State: state(k.Status), Term: k.Term})
 		}
 		out = append(out, l)
 	}
@@ -282,51 +252,29 @@ func state(st lab.Status) string {
 	return st.Role
 }
 
-// reign is one leader in one term.
-type reign struct {
-	T      float64
-	Member string
-	Term   uint64
+// leaders lists the leaders of the run, in order.
+func (s *saved) leaders() []judge.Leadership { return judge.ReadRoles(s.Events).Leaders }
+
+// describeLeader leaves out what is not known.
+func describeLeader(l judge.Leadership) string {
+	who := cmp.Or(l.Member, "an unknown member")
+	if l.Term == 0 {
+		return who + " leads"
+	}
+	return fmt.Sprintf("%s leads, term %d", who, l.Term)
 }
 
-// findEnd returns when the leader was last seen in office.
-func (r reign) findEnd(lanes []lane) float64 {
-	end := r.T
+// findEndOfOffice returns when the first of some leaders was last seen leading. After a restore, a later one may have the same term.
+func findEndOfOffice(lanes []lane, leaders []judge.Leadership) float64 {
+	leader := leaders[0]
+	end := leader.T
 	for _, l := range lanes {
 		for _, w := range l.Periods {
-			if l.Name == r.Member && w.State == "leader" && w.Term == r.Term {
+			isLater := len(leaders) > 1 && w.From >= leaders[1].T
+			if l.Name == leader.Member && w.State == "leader" && w.Term == leader.Term && !isLater {
 				end = max(end, w.To)
 			}
 		}
 	}
 	return end
-}
-
-// findReigns lists the leaders, in order. One that was killed at once may be known from
-// its followers alone. A leader with an older term than the one before it has lost
-// its office and does not know that yet: it is left out.
-func findReigns(lanes []lane) []reign {
-	names := map[string]string{}
-	for _, l := range lanes {
-		names[l.ID] = l.Name
-	}
-	var all []reign
-	for _, l := range lanes {
-		for _, w := range l.Periods {
-			if w.State == "leader" {
-				all = append(all, reign{w.From, l.Name, w.Term})
-			} else if name := names[w.Leader]; w.Leader != "" && name != "" {
-				all = append(all, reign{w.From, name, w.Term})
-			}
-		}
-	}
-	slices.SortStableFunc(all, func(a, b reign) int { return cmp.Compare(a.T, b.T) })
-	var out []reign
-	for _, r := range all {
-		if n := len(out); n > 0 && (r.Term <= out[n-1].Term) {
-			continue
-		}
-		out = append(out, r)
-	}
-	return out
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/judge"
 )
 
 // faultOutage is what a fault cost the clients, or etcd.
@@ -105,7 +106,7 @@ const settle = 1.0
 
 func (p *page) faultRows() []faultRow {
 	var out []faultRow
-	lanes := p.lanes()
+	lanes, leaders := p.lanes(), p.leaders()
 	for _, o := range faultOutages(p.Report) {
 		row := faultRow{faultOutage: o, Start: -1}
 		outages := slices.DeleteFunc(slices.Clone(p.Report.Outages), func(x lab.Outage) bool {
@@ -129,7 +130,7 @@ func (p *page) faultRows() []faultRow {
 			if i := slices.IndexFunc(p.Report.Faults, func(newer lab.FaultReport) bool { return newer.Start > f.Start+settle }); i >= 0 {
 				end = min(end, p.Report.Faults[i].Start)
 			}
-			row.Leader = max(row.Leader, measureElection(lanes, outages, f.Start, end))
+			row.Leader = max(row.Leader, measureElection(lanes, leaders, outages, f.Start, end))
 		}
 		if limit, err := time.ParseDuration(row.Limit); err == nil && limit > 0 && row.Writes != nil {
 			row.Share = min(100, row.Writes.AtLeast/limit.Seconds()*100)
@@ -145,16 +146,16 @@ func (p *page) faultRows() []faultRow {
 // measureElection says how long after the start of a fault a new leader had taken over; 0 if none had by the end.
 // A member that is stopped hands its leadership over, also when the quorum goes with it. So a leader that was
 // gone before writes came back doesn't count.
-func measureElection(lanes []lane, outages []lab.Outage, start, end float64) float64 {
+func measureElection(lanes []lane, leaders []judge.Leadership, outages []lab.Outage, start, end float64) float64 {
 	var longest lab.Outage
 	for _, o := range outages {
 		if o.End > start && o.Start < end && o.Duration > longest.Duration {
 			longest = o
 		}
 	}
-	for i, leader := range findReigns(lanes) {
+	for i, leader := range leaders {
 		isNew := i > 0 && leader.T > start && leader.T <= end
-		if isNew && leader.findEnd(lanes)+settle >= longest.End {
+		if isNew && findEndOfOffice(lanes, leaders[i:])+settle >= longest.End {
 			return leader.T - start
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"reflect"
 	"regexp"
 	"slices"
 	"strconv"
@@ -304,14 +303,16 @@ func TestLanes(t *testing.T) {
 		}
 	}
 	want := []string{
-		"m1 leader 2 2.38-4.20", "m1 crashed 0 4.20-10.50", "m1 no leader 3 10.50-11.22", "m1 follower 5 11.22-14.40",
-		"m2 follower 2 2.38-5.10", "m2 no leader 2 5.10-5.40", "m2 follower 3 5.40-8.10", "m2 no leader 3 8.10-11.20", "m2 leader 5 11.20-14.40",
-		"m3 follower 2 2.38-5.11", "m3 no leader 2 5.11-5.38", "m3 leader 3 5.38-7.10", "m3 crashed 0 7.10-12.60", "m3 follower 5 12.60-14.40",
+		"m1 leader 2 2.38-4.20", "m1 crashed 0 4.20-10.50", "m1 no leader 0 10.50-11.22", "m1 follower 5 11.22-14.40",
+		"m2 follower 2 2.38-5.10", "m2 no leader 0 5.10-5.40", "m2 follower 3 5.40-8.10", "m2 no leader 0 8.10-11.20",
+		"m2 leader 5 11.20-14.40",
+		"m3 follower 2 2.38-5.11", "m3 no leader 0 5.11-5.38", "m3 leader 3 5.38-7.10", "m3 crashed 0 7.10-12.60",
+		"m3 follower 5 12.60-14.40",
 	}
 	if !slices.Equal(got, want) {
 		t.Errorf("got\n%s", strings.Join(got, "\n"))
 	}
-	if got, want := findReigns(s.lanes()), []reign{{2.38, "m1", 2}, {5.38, "m3", 3}, {11.2, "m2", 5}}; !reflect.DeepEqual(got, want) {
+	if got := describeLeaders(s); got != "2.38 m1 leads, term 2; 5.38 m3 leads, term 3; 11.2 m2 leads, term 5" {
 		t.Errorf("got %v", got)
 	}
 }
@@ -360,16 +361,12 @@ func TestBriefReasons(t *testing.T) {
 	}
 }
 
-// A leader that is killed at once is seen by its followers alone.
-func TestReignKnownFromFollowers(t *testing.T) {
-	lanes := []lane{
-		{Name: "m1", ID: "a", Periods: []period{{From: 1, To: 2, State: "follower", Term: 2, Leader: "c"}, {From: 2, To: 3, State: "follower", Term: 3, Leader: "b"}, {From: 3, To: 4, State: "leader", Term: 4, Leader: "a"}}},
-		{Name: "m2", ID: "b", Periods: []period{{From: 1, To: 2.1, State: "follower", Term: 2, Leader: "c"}, {From: 2.1, To: 4, State: "crashed"}}},
-		{Name: "m3", ID: "c", Periods: []period{{From: 1, To: 1.5, State: "leader", Term: 2, Leader: "c"}, {From: 1.5, To: 4, State: "crashed"}}},
+func describeLeaders(s *saved) string {
+	var all []string
+	for _, l := range s.leaders() {
+		all = append(all, fmt.Sprint(l.T, " ", describeLeader(l)))
 	}
-	if got, want := findReigns(lanes), []reign{{1, "m3", 2}, {2, "m2", 3}, {3, "m1", 4}}; !reflect.DeepEqual(got, want) {
-		t.Errorf("got %v, want %v", got, want)
-	}
+	return strings.Join(all, "; ")
 }
 
 // A deposed leader that does not know it yet does not reign again, and a
@@ -384,9 +381,9 @@ func TestReigns(t *testing.T) {
 	status(1.5, member("m1", "", 0))
 	status(3, member("m2", "leader", 3))
 	status(6, member("m1", "leader", 2))
-	status(7, member("m1", "follower", 3))
+	status(7, lab.Status{Name: "m1", Up: true, Role: "follower", Term: 3, Leader: member("m2", "leader", 3).ID})
 	status(8, member("m1", "", 0))
-	if got, want := findReigns(s.lanes()), []reign{{1, "m1", 2}, {3, "m2", 3}}; !reflect.DeepEqual(got, want) {
+	if got := describeLeaders(s); got != "1 m1 leads, term 2; 3 m2 leads, term 3" {
 		t.Errorf("got %v", got)
 	}
 	var states []string

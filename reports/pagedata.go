@@ -104,7 +104,7 @@ func newData(p *page) data {
 			d.Stops = append(d.Stops, o.Start, o.End)
 		}
 	}
-	for _, g := range findReigns(t.Lanes) {
+	for _, g := range p.leaders() {
 		d.Stops = append(d.Stops, g.T)
 	}
 	slices.Sort(d.Stops)

@@ -63,7 +63,11 @@ func (s *Story) followLeader(now float64) {
 	isOther := l.Name != s.leader.Name || l.Term != s.leader.Term
 	isDeposed := l.Term < s.leader.Term && l.Cluster == s.leader.Cluster // a restored cluster begins with term 1
 	if isOther && !isDeposed {
-		text := fmt.Sprintf("%s is leader, term %d", l.Name, l.Term)
+		text := l.Name + " is leader"
+		// Until a new leader has committed an entry, its status has an older term.
+		if l.Term > s.leader.Term || l.Cluster != s.leader.Cluster && l.Term > 1 {
+			text += fmt.Sprintf(", term %d", l.Term)
+		}
 		if s.since >= 0 {
 			text += fmt.Sprintf(", after %s without one", formatDuration(now-s.since))
 		}

@@ -190,7 +190,11 @@ func writeFailures(b *strings.Builder, r *lab.Report, o Options) {
 		b.WriteByte('\n')
 		table := [][]string{}
 		for _, m := range r.AtFailure {
-			table = append(table, []string{"  " + oneLine(m.Name), state(m), fmt.Sprintf("term %d", m.Term), fmt.Sprintf("revision %d", m.Revision)})
+			term := "term unknown"
+			if m.Term > 0 {
+				term = fmt.Sprintf("term %d", m.Term)
+			}
+			table = append(table, []string{"  " + oneLine(m.Name), state(m), term, fmt.Sprintf("revision %d", m.Revision)})
 		}
 		columns(b, table, 0)
 	}

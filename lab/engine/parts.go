@@ -23,7 +23,7 @@ type Parts struct {
 	// and events to journal, until Stop.
 	Load func(ctx context.Context, c *lab.Cluster, spec lab.LoadSpec, history *lab.History, journal *lab.Journal, seed uint64) (lab.Load, error)
 	// Watch observes members, API servers and what is beside them until ctx ends. It
-	// journals every change as EventStatus, EventProcess or EventLease.
+	// journals every change as EventStatus, EventRaft, EventProcess or EventLease.
 	Watch func(ctx context.Context, c *lab.Cluster, journal *lab.Journal)
 	// Judge computes the report of a saved run from its directory alone.
 	Judge func(ctx context.Context, dir string) (*lab.Report, error)

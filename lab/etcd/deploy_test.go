@@ -139,7 +139,11 @@ func TestLife(t *testing.T) {
 
 	// Watch: what changes is journaled, once, and a hanging member holds up nobody.
 	events := make(chan lab.Status, 1000)
-	journal := lab.NewJournal(nowhere{}, time.Now(), func(e lab.Event) { events <- *e.Status })
+	journal := lab.NewJournal(nowhere{}, time.Now(), func(e lab.Event) {
+		if e.Kind == lab.EventStatus {
+			events <- *e.Status
+		}
+	})
 	watching, stop := context.WithCancel(t.Context())
 	watched := make(chan struct{})
 	go func() { defer close(watched); o.Watch(watching, c, journal) }()

@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/etcd/raftlines"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
@@ -360,29 +361,37 @@ const (
 
 // Watch reads the status of every node ten times a second until ctx ends, and writes
 // changes into the journal. Changes of the log position alone are written once a
-// second. See lab.Parts.Watch.
+// second. It also journals the roles and terms that the members log. See lab.Parts.Watch.
 func (o *Observer) Watch(ctx context.Context, c *lab.Cluster, journal *lab.Journal) {
 	v := o.view(c)
 	defer o.forget(c)
 	var wg sync.WaitGroup
 	for i := range c.Nodes {
-		wg.Go(func() { v.watch(ctx, i, journal) })
+		log := raftlines.NewTailer(c.Nodes[i], journal)
+		wg.Go(func() { log.Run(ctx, c.Spec) })
+		wg.Go(func() { v.watch(ctx, i, journal, log) })
 	}
 	wg.Wait()
 }
 
-func (v *view) watch(ctx context.Context, i int, journal *lab.Journal) {
+func (v *view) watch(ctx context.Context, i int, journal *lab.Journal, log *raftlines.Tailer) {
 	tick := time.NewTicker(v.c.Spec.Long(watchEvery))
 	defer tick.Stop()
 	var last lab.Status
-	var told time.Time
+	var told, woken time.Time
 	for {
 		now := v.status(ctx, i, v.ask(ctx, i))
 		if ctx.Err() != nil {
 			return // this status is incomplete
 		}
+		hasChanged := !told.IsZero() && !now.IsSame(last)
+		mayCampaign := now.Up && now.Leader == "" // Its term may grow while its status stays the same.
+		if hasChanged || mayCampaign && time.Since(woken) >= time.Second {
+			log.Wake()
+			woken = time.Now()
+		}
 		moved := now.Index != last.Index || now.Revision != last.Revision || now.Applied != last.Applied || now.DBSize != last.DBSize
-		if told.IsZero() || !now.IsSame(last) || moved && time.Since(told) >= watchIndex {
+		if told.IsZero() || hasChanged || moved && time.Since(told) >= watchIndex {
 			journal.Add(lab.Event{Kind: lab.EventStatus, Host: now.Name, Status: &now})
 			last, told = now, time.Now()
 		}

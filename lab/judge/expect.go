@@ -35,10 +35,7 @@ func (c *evaluation) measure(e lab.Expect) (string, lab.Verdict) {
 	case "rto", "rpo":
 		return c.measureObjective(e)
 	case "elections":
-		if s.elections < 0 {
-			return "no leader was ever seen", lab.Error
-		}
-		return number(s.elections)
+		return measureElections(e, s.elections)
 	case "outage", "read-outage", "latency", "read-latency",
 		"lost", "undone", "resurrected", "unknown", "acked", "linearizable", "revisions", "watch":
 		if !c.ran {

@@ -174,6 +174,7 @@ func (c *evaluation) report() *lab.Report {
 		ProbeWrites:   countProbeWrites(c.history),
 		Exercises:     s.exercises,
 		Members:       s.members,
+		Elections:     s.elections,
 		Apps:          s.apps,
 		Probes:        s.probes,
 		GameDay:       c.gameDay,

@@ -24,7 +24,7 @@ type story struct {
 	kept        bool
 	atFailure   []lab.Status    // of all members, when the first step that did not pass had ended
 	up          map[string]bool // whether a member served when it was last looked at
-	elections   int             // terms with a leader, less one; -1 when none was seen
+	elections   *lab.ElectionCount
 	ended       bool
 	interrupted bool
 	halted      bool
@@ -45,9 +45,10 @@ type story struct {
 
 // readStory reads a journal. It takes whatever is there: a run may end anywhere.
 func readStory(events []lab.Event) *story {
-	s := &story{steps: []lab.StepReport{}, faults: []lab.FaultReport{}, members: []lab.MemberReport{}, left: []string{}, up: map[string]bool{}, elections: -1, open: map[string]int{}}
+	s := &story{steps: []lab.StepReport{}, faults: []lab.FaultReport{}, members: []lab.MemberReport{}, left: []string{},
+		up: map[string]bool{}, open: map[string]int{}}
 	selected := map[string]map[string]string{} // step to its selectors with their members
-	led := map[uint64]bool{}
+	failedAt := 0.0
 	asked := 0.0                   // when the last question was, or the last command of people ended
 	var people *lab.ExerciseReport // that they do now
 	wait := func(until float64) { s.waits.spans = append(s.waits.spans, [2]float64{asked, until}) }
@@ -75,12 +76,6 @@ func readStory(events []lab.Event) *story {
 		}
 		if st.Version != "" {
 			m.Version = st.Version
-		}
-		if st.Up && st.Role == "leader" {
-			led[st.Term] = true
-			if !slices.Contains(m.Terms, st.Term) {
-				m.Terms = append(m.Terms, st.Term)
-			}
 		}
 	}
 	// The last fault of a name: in a repeat it is injected several times.
@@ -154,7 +149,7 @@ func readStory(events []lab.Event) *story {
 				if e.Verdict != lab.Pass {
 					st.Source = sourceOf(s.run.Drill, st.Line)
 					if s.atFailure == nil {
-						s.atFailure = e.Statuses
+						s.atFailure, failedAt = e.Statuses, at
 					}
 					if s.atFailure == nil { // of an older record
 						for _, name := range names {
@@ -255,10 +250,7 @@ func readStory(events []lab.Event) *story {
 	if people != nil && people.Duration < 0 { // the run ended before
 		people.Duration += s.duration
 	}
-	for i := range s.members {
-		slices.Sort(s.members[i].Terms)
-	}
-	s.elections = len(led) - 1
+	s.addRoles(ReadRoles(events), failedAt)
 	s.apps, s.probes = readApps(events), readProbes(s.run.Drill, events, 0)
 	return s
 }

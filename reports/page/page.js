@@ -52,7 +52,8 @@ function stateAt(t) {
     if (!k || k.s === 'no member') continue;
     if (!k.u) { s.down.push(m.name + ' ' + k.s); continue; }
     s.up.push(m.name);
-    if (k.s === 'leader' && (!s.leader || k.t > s.leader.term)) s.leader = { name: m.name, term: k.t };
+    // A leader whose term isn't known yet has just been elected.
+    if (k.s === 'leader' && (!s.leader || (k.t || Infinity) > (s.leader.term || Infinity))) s.leader = { name: m.name, term: k.t };
   }
   for (const f of D.faults) {
     if (t < f.a || f.healed !== null && t >= f.healed) continue;
@@ -76,7 +77,7 @@ function show() {
   scrub.value = now;
   const members = s.up.length + s.down.length;
   const leader = s.leader ? s.leader.name : members ? 'none' : '–';
-  put('s-leader', leader, s.leader ? 'term ' + s.leader.term : '', members && !s.leader);
+  put('s-leader', leader, s.leader && s.leader.term ? 'term ' + s.leader.term : '', members && !s.leader);
   put('s-members', members ? s.up.length + ' of ' + members + ' answer' : '–', s.down.join(', '), s.down.length);
   put('s-rate', s.rate ? Math.round(s.rate.writes + s.rate.reads) + '/s' : '–', s.rate && s.rate.other ? Math.round(s.rate.other) + '/s not' : '');
   // What clients see comes first; etcd is named only if it alone has an outage.
