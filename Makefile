@@ -86,6 +86,11 @@ test-faults: build ## operations whose calls to hosts fail, a sample; ALL=1: eac
 	$(if $(ALL),PATH="$(KIND):$$PATH" ETCDRILL_KIND_CONFIG=$(KIND)/config.yaml ETCDRILL_MUST=docker$(comma)kube$(comma)kind ETCDRILL_KUBE_NEXT="$(KUBE)/next") ETCDRILL_FAULTS=$(FAULTS) $(BINARY) \
 	$(call tests,needs=faults,-count 1 -timeout $(if $(ALL),0,20m) -parallel 4)
 
+# `go doc ./lab/judge/witness`. Every fourth seed needs a container engine. The records stay in bin/witness.
+test-witness: build ## the figures of two generated drills, compared with a plain etcd client; SEEDS=101-160 chooses others
+	rm -rf bin/witness && mkdir bin/witness
+	ETCDRILL_WITNESS=$(or $(SEEDS),1$(comma)11) $(BINARY) $(call tests,needs=witness,-count 1 -timeout 3h -artifacts -outputdir bin/witness)
+
 # Their sources lie outside, where no test looks at them.
 RELEASE ?= 350a14c $(if $(ALL),0dc0aab 82ffc7a) a6a4ab95
 test-release: $(RELEASE:%=test-release-%) ## labs and interrupted operations of the first and the last release, with today's binary; ALL=1: of each
