@@ -74,7 +74,7 @@ var may = map[string]struct {
 		"steps never see a driver"},
 	"lab/check": {[]string{"lab", "lab/pki", "lab/etcd", "lab/kube", "lab/backup"}, "steps never see a driver"},
 	"lab/engine": {[]string{"lab", "lab/inspect/cause", "lab/hostfs", "lab/drill", "lab/operation", "lab/recovery", "lab/etcd", "lab/kube",
-		"lab/load", "lab/judge", "lab/action", "lab/fault", "lab/check", "lab/hunt/requests", "lab/gameday", "lab/alerts"},
+		"lab/load", "lab/judge", "lab/action", "lab/fault", "lab/check", "lab/hunt/requests", "lab/gameday", "lab/alerts", "lab/backup"},
 		"the engine puts together all that a drill can name"},
 
 	"lab/alerts": {[]string{"lab", "lab/exit"}, "alerts are read from monitoring, whatever it watches"},

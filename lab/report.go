@@ -117,6 +117,7 @@ type StepReport struct {
 	Why       string  `json:"why,omitempty"`
 	Verdict   Verdict `json:"verdict"`
 	Reason    string  `json:"reason,omitempty"`
+	Remark    string  `json:"remark,omitempty"` // It qualifies a pass, for example with an alarm.
 	Source    string  `json:"source,omitempty"` // its lines of the drill file, unless it passed
 	Start     float64 `json:"start_s"`
 	Duration  float64 `json:"duration_s"`

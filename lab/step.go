@@ -147,8 +147,10 @@ type Env struct {
 	Held *Held
 	// Apps are the user's applications and probes. nil unless the run may run commands.
 	Apps Apps
-	// For is the step's `for:` and Within its `within:`, 0 = not given.
+	// For is the step's `for:` and Within its `within:`, 0 = not given. A check gets Within only until it holds.
 	For, Within time.Duration
+	// Observation is filled by a check. It may be nil.
+	Observation *Observation
 	// StopGuard may refuse the stop of a member. It is nil where the stops were checked beforehand, or are meant to do harm.
 	StopGuard func(context.Context, *Node) error
 }

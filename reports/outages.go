@@ -185,7 +185,8 @@ func (p *page) wantedOutage(fault string) string {
 			if s.Kind != "check" || s.Name != "writes" && s.Name != "api" || s.Verdict != lab.Pass || s.Start < o.Start || s.Start > o.End {
 				continue
 			}
-			if step := p.drill().FindStep(s.Line, s.Kind, s.Name); step != nil && drill.FindValue(step.Args, "refused") == "true" {
+			step := p.drill().FindStep(s.Line, s.Kind, s.Name)
+			if step != nil && (drill.FindValue(step.Args, "refused") == "true" || drill.FindValue(step.Args, "accepted") == "false") {
 				return fmt.Sprintf("step %s", oneLine(s.Index))
 			}
 		}

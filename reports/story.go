@@ -186,6 +186,10 @@ func (s *Story) tell(e lab.Event) {
 	case lab.EventProgress:
 		s.aside(e.T, "%s", strings.TrimPrefix(e.Host+": "+e.Text, ": "))
 	case lab.EventNote:
+		if st := s.steps[e.Step]; st != nil && e.Name == lab.NoteRemark {
+			st.remark = oneLine(e.Text)
+			break
+		}
 		s.detail(e.T, "%s", strings.TrimPrefix(e.Host+": "+e.Text, ": "))
 	}
 }

@@ -15,6 +15,7 @@ type runningStep struct {
 	start      float64
 	resolved   map[string]string // selectors
 	refused    map[string]bool   // commands that were printed
+	remark     string
 }
 
 // begin remembers a step. Its line is printed when it has ended.
@@ -56,6 +57,9 @@ func (s *Story) finish(e lab.Event) {
 		return // the line of the step around it is enough
 	}
 	text, index := st.describe(s.o.Verbose), e.Step
+	if st.remark != "" {
+		text += " (" + st.remark + ")"
+	}
 	if st.kind == "ask" && s.answer != "" {
 		text = "answered: " + s.answer // the question is on the screen
 	}

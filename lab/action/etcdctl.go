@@ -2,7 +2,6 @@ package action
 
 import (
 	"context"
-	"fmt"
 	"strings"
 	"time"
 
@@ -30,6 +29,9 @@ func (c *Etcdctl) Valid() error {
 
 func (*Etcdctl) Doc() string { return "Run etcdctl" }
 
+// PasswordName returns the name of the password that the step gives to etcd.
+func (c *Etcdctl) PasswordName() string { return c.Password }
+
 func (c *Etcdctl) Command() []string { return append([]string{"etcdctl"}, c.args()...) }
 
 func (c *Etcdctl) args() []string {
@@ -54,9 +56,6 @@ func (c *Etcdctl) Do(ctx context.Context, e *lab.Env) error {
 		if err != nil {
 			return err
 		}
-		if text := string(out.Stdout) + string(out.Stderr); !strings.Contains(text, c.Says) {
-			return &lab.Failure{What: m.Name + ": etcdctl " + lab.Quote(c.Args), Want: fmt.Sprintf("an answer with %q", c.Says), Got: fmt.Sprintf("%.300q", text)}
-		}
-		return nil
+		return expectOutput(m.Name+": etcdctl "+lab.Quote(c.Args), out, c.Says)
 	})
 }

@@ -2,8 +2,6 @@ package action
 
 import (
 	"context"
-	"fmt"
-	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -30,8 +28,8 @@ func (c *Etcdutl) Do(ctx context.Context, e *lab.Env) error {
 		if err != nil {
 			return err
 		}
-		if text := string(out.Stdout) + string(out.Stderr); !strings.Contains(text, c.Says) {
-			return &lab.Failure{What: m.Name + ": etcdutl " + lab.Quote(c.Args), Want: fmt.Sprintf("an answer with %q", c.Says), Got: fmt.Sprintf("%.300q", text)}
+		if err := expectOutput(m.Name+": etcdutl "+lab.Quote(c.Args), out, c.Says); err != nil {
+			return err
 		}
 	}
 	return nil

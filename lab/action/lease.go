@@ -54,6 +54,9 @@ func (l *Lease) Do(ctx context.Context, e *lab.Env) error {
 	if err := json.Unmarshal(out.Stdout, &r); err != nil || r.ID == 0 {
 		return fmt.Errorf("%s: unexpected output of etcdctl lease grant: %.200q", m.Name, out.Stdout)
 	}
+	if err := etcd.RememberLease(e.Cluster, l.Name, r.ID); err != nil {
+		return err
+	}
 	keys := []string{etcd.LeaseKey(e.Cluster, l.Name)}
 	if l.Key != "" {
 		keys = append(keys, e.Key(l.Key))

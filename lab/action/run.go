@@ -28,7 +28,8 @@ func (a *Run) Do(ctx context.Context, e *lab.Env) error {
 		return &lab.Failure{What: lab.Quote(a.Command), Want: "exit 0", Got: fmt.Sprintf("exit %d: %s", exit.Code, lab.Printable(out.LastLine()))}
 	}
 	if err == nil && !strings.Contains(string(out.Stdout), a.Says) {
-		return &lab.Failure{What: lab.Quote(a.Command), Want: fmt.Sprintf("output with %q", a.Says), Got: fmt.Sprintf("%.200q", out.LastLine())}
+		want := fmt.Sprintf("output with %q", a.Says)
+		return &OutputError{&lab.Failure{What: lab.Quote(a.Command), Want: want, Got: fmt.Sprintf("%.200q", out.LastLine())}}
 	}
 	return err
 }

@@ -36,7 +36,7 @@ func OpenSnapshotFile(ctx context.Context, path, identity string) (*SnapshotFile
 	info, err := os.Stat(path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, lab.Failf("snapshot %s does not exist", path)
+		return nil, missingf("snapshot %s does not exist", path)
 	case err != nil:
 		return nil, err
 	case info.IsDir():

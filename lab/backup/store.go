@@ -193,11 +193,11 @@ func (s Store) Find(ctx context.Context, kind Kind, ref string) (Entry, error) {
 	}
 	switch {
 	case len(all) == 0:
-		return Entry{}, lab.Failf("%s: the store is empty", what)
+		return Entry{}, missingf("%s: the store is empty", what)
 	case len(similar) > 0:
-		return Entry{}, lab.Failf("%s. Candidates: %s", what, strings.Join(slices.Compact(similar), ", "))
+		return Entry{}, missingf("%s. Candidates: %s", what, strings.Join(slices.Compact(similar), ", "))
 	}
-	return Entry{}, lab.Failf("%s. The store has %d others", what, len(all))
+	return Entry{}, missingf("%s. The store has %d others", what, len(all))
 }
 
 // label is also that of a backup whose index cannot be read.

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -17,12 +19,13 @@ import (
 
 // API asks whether Kubernetes can be used.
 type API struct {
+	lab.Zeros
 	Accepted bool         `doc:"an API server must accept the write (this is the default)"`
-	Refused  bool         `doc:"no API server may accept the write"`
-	Through  lab.Selector `doc:"nodes whose API servers or balancers to use (default: the balancer, or any API server)"`
+	Refused  bool         `doc:"no API server may accept the write, not even after an election; one that times out may still be committed"`
+	Through  lab.Selector `zero:"no" doc:"nodes whose API servers or balancers to use (default: the balancer, or any API server)"`
 }
 
-func (a *API) Valid() error { return refuseBoth(a.Accepted, a.Refused) }
+func (a *API) Valid() error { return refuseBoth(a.Zeros, a.Accepted, a.Refused) }
 
 func (*API) Doc() string { return "Write a ConfigMap: does Kubernetes accept or refuse it?" }
 
@@ -35,48 +38,77 @@ func (a *API) Holds(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	ctx, stop := allowSilence(ctx, a.Refused)
+	ctx, stop := allowSilence(ctx, e, a.wantsRefused())
 	defer stop()
+	began := time.Now()
+	answers := a.write(ctx, e, servers)
+	if a.wantsRefused() {
+		for hasAnswer(answers, silent) && !hasAnswer(answers, accepted) && time.Since(began) < 2*patience(e) && mayHaveMetElection(ctx, e) {
+			_ = lab.Sleep(ctx, resendInterval) // After an interrupt, the write says so.
+			answers = a.write(ctx, e, servers)
+		}
+		remarkOnTimeout(e, answers)
+	} else {
+		e.Observation.MarkServed(0)
+	}
+	return compareAnswers(e, "write of a ConfigMap", verifyReached(ctx, e, answers), len(a.Through.Names) > 0, a.wantsRefused())
+}
+
+func (a *API) wantsRefused() bool { return a.Refused || a.HasZero("accepted") }
+
+// write sends one write to each server.
+func (a *API) write(ctx context.Context, e *lab.Env, servers []*lab.Process) []probe {
 	answers := make([]probe, len(servers))
 	value := e.Owner + " " + time.Now().UTC().Format(time.RFC3339Nano)
 	bound, cancel := limitRequest(ctx, e)
 	defer cancel()
 	lab.Each(servers, func(i int, p *lab.Process) error {
 		_, err := kube.PutConfigMap(bound, p, "etcdrill-probe", value)
-		if err == nil && !a.Refused && len(a.Through.Names) == 0 {
+		if err == nil && !a.wantsRefused() && len(a.Through.Names) == 0 {
 			cancel() // one answer is enough
 		}
 		answers[i] = probe{server: p.String(), answer: classifyAPI(ctx, err), err: err}
 		return nil
 	})
-	return compareAnswers(e, "write of a ConfigMap", verifyReached(ctx, e, answers), len(a.Through.Names) > 0, a.Refused)
+	return answers
 }
+
+// interruptedInEtcd matches what an API server passes on if etcd timed out, had an election or dropped the connection.
+var interruptedInEtcd = regexp.MustCompile(`timed out|deadline exceeded|leader changed|no leader|code = Unavailable`)
 
 // classifyAPI is classify for answers of API servers. A balancer that has no API server
 // closes the connection.
 func classifyAPI(ctx context.Context, err error) answer {
 	var no *kube.RefusedError
-	if errors.As(err, &no) || errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.EOF) {
+	switch {
+	case errors.As(err, &no) && (no.Code == http.StatusGatewayTimeout || interruptedInEtcd.MatchString(no.Message)):
+		return silent
+	case errors.As(err, &no):
 		return refused
+	case errors.Is(err, syscall.ECONNREFUSED), errors.Is(err, syscall.ECONNRESET), errors.Is(err, io.EOF):
+		return unreachable
 	}
 	return classify(ctx, err)
 }
 
 // APIValue asks what a ConfigMap holds.
 type APIValue struct {
-	Name    string       `need:"yes" doc:"name of the ConfigMap"`
-	Is      string       `doc:"text to store in it"`
-	Absent  bool         `doc:"it must not exist"`
+	lab.Zeros
+	Name    string       `need:"yes" zero:"no" doc:"name of the ConfigMap"`
+	Is      string       `doc:"text that it must hold"`
+	Absent  bool         `doc:"it must not exist; false: it must exist"`
 	List    bool         `doc:"find it by listing all ConfigMaps, which API servers serve from memory (default: get it directly, which reads from etcd)"`
-	Through lab.Selector `doc:"nodes whose API servers to query (default: all)"`
+	Through lab.Selector `zero:"no" doc:"nodes whose API servers to query (default: all)"`
 }
 
 func (v *APIValue) Valid() error {
-	if (v.Is == "") != v.Absent {
+	if v.Absent == (v.comparesText() || v.HasZero("absent")) {
 		return lab.KeyErrorf("expected one of {is} and {absent}")
 	}
 	return nil
 }
+
+func (v *APIValue) comparesText() bool { return v.Is != "" || v.HasZero("is") }
 
 func (*APIValue) Doc() string { return "Compare the text of a ConfigMap" }
 
@@ -103,6 +135,8 @@ func (v *APIValue) Holds(ctx context.Context, e *lab.Env) error {
 			return fmt.Errorf("could not read ConfigMap %s: %w", v.Name, err)
 		case v.Absent:
 			return &lab.Failure{What: what, Want: "absent", Got: m.Value()}
+		case !v.comparesText():
+			continue
 		}
 		if err := compareValues(what, v.Is, m.Value()); err != nil {
 			return err
@@ -114,9 +148,10 @@ func (v *APIValue) Holds(ctx context.Context, e *lab.Env) error {
 // APILease asks whether a controller manager or a scheduler works: the one that does
 // renews its lease every two seconds.
 type APILease struct {
+	lab.Zeros
 	Name      string       `default:"kube-controller-manager" oneof:"kube-controller-manager kube-scheduler" doc:"the lease: kube-controller-manager or kube-scheduler"`
 	Abandoned bool         `doc:"the lease must not be renewed"`
-	Holder    lab.Selector `doc:"one of these nodes must hold the lease (default: any)"`
+	Holder    lab.Selector `zero:"no" doc:"one of these nodes must hold the lease (default: any)"`
 }
 
 func (l *APILease) Valid() error {
@@ -140,17 +175,19 @@ func (l *APILease) Holds(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return fmt.Errorf("lease %s: %w", l.Name, err)
 	}
-	ctx, stop := allowSilence(ctx, l.Abandoned)
+	ctx, stop := allowSilence(ctx, e, l.Abandoned)
 	defer stop()
 	began := time.Now()
 	bound, cancel := context.WithTimeout(ctx, kube.LeaseTime)
 	defer cancel()
 	var unread error // why the last look saw nothing, unless our own limit ended it
 	last := first
+	lastRead := began
 	renewed := lab.Until(bound, "the renewal of lease "+l.Name, func(ctx context.Context) error {
 		now, err := kube.GetLease(ctx, server, l.Name)
 		if ctx.Err() == nil {
 			unread = err
+			lastRead = time.Now()
 		}
 		if err == nil && now == first {
 			return errors.New("no change since " + first.Renewed)
@@ -163,6 +200,8 @@ func (l *APILease) Holds(ctx context.Context, e *lab.Env) error {
 		return ctx.Err()
 	case !renewed && unread != nil:
 		return fmt.Errorf("could not tell whether lease %s is renewed: %w", l.Name, unread)
+	case !renewed && l.Abandoned && time.Since(lastRead) > kube.LeaseTime/2:
+		return fmt.Errorf("could not tell whether lease %s is renewed: %s stopped answering", l.Name, server)
 	case renewed == l.Abandoned:
 		return &lab.Failure{What: "lease " + l.Name + " of " + first.Holder, Want: map[bool]string{false: "renewed", true: "not renewed"}[l.Abandoned], Got: map[bool]string{true: "renewed", false: "no renewal within " + time.Since(began).Round(100*time.Millisecond).String()}[renewed]}
 	case len(l.Holder.Names) == 0:

@@ -12,7 +12,8 @@ import (
 
 // APIEndpoints asks to which API servers Pods are led.
 type APIEndpoints struct {
-	Member lab.Selector `need:"yes" doc:"nodes whose API servers must be the only endpoints"`
+	lab.Zeros
+	Member lab.Selector `need:"yes" zero:"no" doc:"nodes whose API servers must be the only endpoints"`
 }
 
 func (*APIEndpoints) Doc() string { return "Compare the endpoints of the kubernetes Service" }

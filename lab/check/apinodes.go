@@ -11,7 +11,8 @@ import (
 
 // APINodes asks whether Kubernetes uses nodes.
 type APINodes struct {
-	Member lab.Selector `doc:"nodes (default: all that run Pods)"`
+	lab.Zeros
+	Member lab.Selector `zero:"no" doc:"nodes (default: all that run Pods)"`
 	Ready  string       `default:"true" oneof:"true false" doc:"whether they must be Ready: true or false"`
 }
 
@@ -27,6 +28,9 @@ func (n *APINodes) Holds(ctx context.Context, e *lab.Env) error {
 				names = append(names, m.Name)
 			}
 		}
+	}
+	if len(names) == 0 {
+		return fmt.Errorf("could not look: no node runs a kubelet")
 	}
 	server, err := kube.FindReady(ctx, e.Cluster)
 	if err != nil {

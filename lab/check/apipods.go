@@ -13,9 +13,10 @@ import (
 
 // APIPods counts Pods.
 type APIPods struct {
-	Labels  string       `need:"yes" doc:"labels of the Pods, such as app=web"`
+	lab.Zeros
+	Labels  string       `need:"yes" zero:"no" doc:"labels of the Pods, such as app=web"`
 	Running int          `need:"yes" min:"0" doc:"number of running, ready Pods; terminating Pods don't count"`
-	On      lab.Selector `doc:"nodes that all of them must run on (default: any)"`
+	On      lab.Selector `zero:"no" doc:"nodes that all of them must run on (default: any); with ask: hosts, the nodes on which to count"`
 	Ask     string       `default:"api" oneof:"api hosts" doc:"where to look: api, or the hosts themselves, which also know about Pods that Kubernetes can't reach"`
 	Once    bool         `doc:"no terminating Pod may remain: on a lost node it could still be running alongside its replacement"`
 }
@@ -35,6 +36,9 @@ func (c *APIPods) Valid() error {
 	if c.Once && c.Ask == askHosts {
 		return lab.KeyErrorf("{once}: expected with {ask}: api only: hosts don't know what is being deleted")
 	}
+	if c.Ask == askHosts && (strings.Count(c.Labels, "=") != 1 || strings.ContainsAny(c.Labels, ",! ")) {
+		return lab.KeyErrorf("{labels}: hosts can be asked for only one label, such as app=web")
+	}
 	return nil
 }
 
@@ -43,6 +47,9 @@ func (c *APIPods) Holds(ctx context.Context, e *lab.Env) error {
 		found, err := kube.CountPods(ctx, e.Cluster, c.On.Names, c.Labels)
 		if err != nil {
 			return fmt.Errorf("could not look: %w", err)
+		}
+		if len(found) == 0 {
+			return fmt.Errorf("could not look: none of these nodes runs Pods")
 		}
 		sum := 0
 		var where []string

@@ -12,10 +12,11 @@ import (
 
 // Probe tries a probe of the drill.
 type Probe struct {
-	Name    string        `need:"yes" doc:"name of the probe"`
+	lab.Zeros
+	Name    string        `need:"yes" zero:"no" doc:"name of the probe"`
 	Targets string        `yaml:"holds" default:"all" oneof:"all any one none" doc:"for how many of its targets it must hold: all, any, one (with for, always the same one) or none"`
-	Says    string        `doc:"text that the answer must contain"`
-	Lacks   string        `json:",omitempty" doc:"text that the answer must not contain, whatever its status is"`
+	Says    string        `zero:"no" doc:"text that the answer must contain"`
+	Lacks   string        `json:",omitempty" zero:"no" doc:"text that the answer must not contain, whatever its status is"`
 	Steady  time.Duration `json:",omitempty" doc:"how long it must hold; other than with for, a break only starts it anew"`
 
 	one *string // the target for which it held at the last look
@@ -24,9 +25,24 @@ type Probe struct {
 
 func (*Probe) Doc() string { return "Check that a probe of your application holds" }
 
+func (c *Probe) Valid() error {
+	if c.Lacks != "" && strings.Contains(c.Says, c.Lacks) {
+		return lab.KeyErrorf("{says} contains {lacks}, so no answer can match")
+	}
+	return nil
+}
+
+// LimitsSteps lets steady be longer than the usual limit of a check. Each probe has a timeout of its own.
+func (*Probe) LimitsSteps() {}
+
 func (c *Probe) ValidIn(d *lab.Drill) error {
 	if _, ok := d.Probes[c.Name]; !ok && c.Name != "" {
 		return fmt.Errorf("there is no probe %q in `probes`", c.Name)
+	}
+	for s := range d.Each {
+		if s.Args == any(c) && s.Within > 0 && c.Steady >= s.Within {
+			return errors.New("`steady` must end within the time of `within`: make `within` longer")
+		}
 	}
 	return nil
 }
@@ -49,6 +65,9 @@ func (c *Probe) try(ctx context.Context, e *lab.Env) error {
 	samples, err := e.Apps.Probe(ctx, c.Name)
 	if err != nil {
 		return err
+	}
+	if len(samples) == 0 {
+		return fmt.Errorf("probe %s has no targets", c.Name)
 	}
 	var holding, seen []string
 	for _, s := range samples {

@@ -3,6 +3,7 @@ package check
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -11,17 +12,22 @@ import (
 
 // Backup asks about saved backups of the lab.
 type Backup struct {
-	Backup string   `doc:"backup name or label, or latest; all its parts must be valid"`
-	Live   string   `oneof:"true false" doc:"whether the lab's data, configuration and members now match the backup: true or false"`
-	Served string   `oneof:"true false" doc:"whether the cluster was working when it was saved: true or false"`
-	Lacks  []string `doc:"strings that the list of missing parts must contain"`
-	Before string   `doc:"the operation for which etcdrill saved it"`
+	lab.Zeros
+	Backup string   `zero:"no" doc:"backup name or label, or latest; all its parts must be valid"`
+	Live   string   `oneof:"true false" zero:"no" doc:"whether the lab's data, configuration and members now match the backup: true or false"`
+	Served string   `oneof:"true false" zero:"no" doc:"whether the cluster was working when it was saved: true or false"`
+	Lacks  []string `doc:"strings that the list of missing parts must contain; []: no part may be missing"`
+	Before string   `zero:"no" doc:"the operation for which etcdrill saved it"`
 	Store  string   `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the lab's store)"`
 	Stored int      `default:"-1" doc:"number of backups in the store"`
 }
 
 func (s *Backup) Valid() error {
 	switch {
+	case s.Stored < -1:
+		return errNegativeCount
+	case slices.Contains(s.Lacks, ""):
+		return lab.KeyErrorf("{lacks}: an empty text would check nothing")
 	case s.Backup == "" && s.Stored < 0:
 		return lab.KeyErrorf("expected {backup} or {stored}")
 	case s.Backup == "" && (s.Live != "" || s.Served != "" || len(s.Lacks) > 0 || s.Before != ""):
@@ -51,6 +57,9 @@ func (s *Backup) Holds(ctx context.Context, e *lab.Env) error {
 	}
 	if s.Before != "" && b.Before != s.Before {
 		return &lab.Failure{What: "backup " + found.Name, Want: "saved by etcdrill before " + s.Before, Got: fmt.Sprintf("%q", b.Before)}
+	}
+	if s.Lacks != nil && len(s.Lacks) == 0 && len(b.Missing) > 0 {
+		return &lab.Failure{What: "what backup " + found.Name + " lacks", Want: "nothing", Got: strings.Join(b.Missing, "; ")}
 	}
 	for _, word := range s.Lacks {
 		if missing := strings.Join(b.Missing, "; "); !strings.Contains(missing, word) {

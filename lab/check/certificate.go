@@ -15,10 +15,11 @@ import (
 
 // Certificate checks the certificates on members' hosts. Use it before a restart.
 type Certificate struct {
-	Member lab.Selector  `need:"yes" doc:"members"`
+	lab.Zeros
+	Member lab.Selector  `need:"yes" zero:"no" doc:"members"`
 	Pair   string        `oneof:"server peer client" doc:"certificate: server, peer or client (default: all)"`
 	Left   time.Duration `doc:"they must be valid for at least this long"`
-	Finds  string        `doc:"one of them must be invalid, with this text in the finding (default: all must be valid)"`
+	Finds  string        `zero:"no" doc:"one of them must be invalid, with this text in the finding (default: all must be valid)"`
 }
 
 func (*Certificate) Doc() string { return "Verify the certificates on members' hosts" }

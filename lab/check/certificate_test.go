@@ -137,7 +137,8 @@ func TestCertificates(t *testing.T) {
 		b.holds(t, &check.User{}, "name=ann", "key=Gabon", "may=read") // by a certificate with the name
 		b.holds(t, &check.User{}, "name=ann", "password=one", "key=Ngwe", "may=nothing")
 		b.holds(t, &check.User{}, "name=ann", "password=two", "key=Gabon", "may=nothing", "says=authentication failed")
-		b.holds(t, &check.User{}, "name=stranger", "key=Gabon", "may=nothing")
+		b.holds(t, &check.User{}, "name=stranger", "key=Gabon", "may=nothing", "says=permission denied")
+		b.unsure(t, `no user "anne"`, &check.User{}, "name=anne", "key=Gabon", "may=nothing")
 		b.fails(t, "want both, got read", &check.User{}, "name=ann", "key=Gabon", "may=both")
 		b.fails(t, "no such words", &check.User{}, "name=ann", "key=Gabon", "may=read", "says=no such words")
 		b.holds(t, &check.Secrets{}, "passwords=one,two")

@@ -5,16 +5,17 @@
 // *lab.Failure if the check is about that. Checks change nothing. Only the check of
 // writes writes its probe key, and a comparison of data may mark a place in the log by a key
 // that it deletes at once (etcd.Hashes).
+//
+// false, 0 and "" are values: a check embeds lab.Zeros, and gives each its meaning or refuses it.
+// Each argument needs a case that holds and one that fails: see arguments_test.go.
 package check
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 // ProbeKey is the key that probe writes go to.
@@ -22,7 +23,7 @@ const ProbeKey = "etcdrill/probe"
 
 // lookAtCluster reads the status of the cluster. At least one member must answer.
 func lookAtCluster(ctx context.Context, e *lab.Env) ([]lab.Status, error) {
-	statuses := look(ctx, e)
+	statuses := lookInTime(ctx, e)
 	for _, s := range statuses {
 		if s.Up {
 			return statuses, nil
@@ -81,46 +82,16 @@ func statusesBefore(e *lab.Env) ([]lab.Status, error) {
 	return e.StatusesBefore, nil
 }
 
-// checkService is the common part of the checks of writes and reads. With through, all
-// of these members must accept the request, or all must refuse it. Without through,
-// one member that accepts it is enough.
-func checkService(ctx context.Context, e *lab.Env, what string, through lab.Selector, wantRefused bool, do func(ctx context.Context, cli *clientv3.Client) error) error {
-	var nodes []*lab.Node
-	var err error
-	all := len(through.Names) > 0
-	if all {
-		nodes, err = etcd.SelectNodes(e.Cluster, through)
-	} else {
-		now := look(ctx, e)
-		if nodes, err = etcd.ListAnswering(e.Cluster, now); err != nil || wantRefused {
-			// No member may accept it, not even one that does not answer a status
-			// request.
-			nodes, err = listMembers(e.Cluster, now), nil
-		}
-	}
-	if err != nil {
-		return err
-	}
-	if len(nodes) == 0 {
-		return fmt.Errorf("could not look: there is no member to send a %s through", what)
-	}
-	ctx, stop := allowSilence(ctx, wantRefused)
-	defer stop()
-	if !wantRefused && !all {
-		if p := askMember(ctx, e, outside, nodes[0], do); p.answer == accepted {
-			return nil
-		}
-	}
-	return compareAnswers(e, what, askAll(ctx, e, outside, nodes, do), all, wantRefused)
-}
-
-// refuseBoth refuses the combination of accepted and refused. accepted is the default.
-func refuseBoth(acceptedAsked, refusedAsked bool) error {
-	if acceptedAsked && refusedAsked {
+// refuseBoth refuses accepted and refused if both are true, or both are false.
+func refuseBoth(z lab.Zeros, isAccepted, isRefused bool) error {
+	if isAccepted && isRefused || z.HasZero("accepted") && z.HasZero("refused") {
 		return fmt.Errorf("expected accepted or refused, not both")
 	}
 	return nil
 }
+
+// errNegativeCount refuses a count below -1, which stands for one that is not given.
+var errNegativeCount = errors.New("a count can't be negative")
 
 // parseYesNo reads an argument that may be true, false or absent.
 func parseYesNo(text string) (want, given bool) { return text == "true", text != "" }

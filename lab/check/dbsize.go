@@ -9,12 +9,16 @@ import (
 
 // DBSize looks at the size of the members' database files, which is what counts against the quota.
 type DBSize struct {
+	lab.Zeros
 	Above lab.Bytes `doc:"each member's database must be larger than this"`
-	Below lab.Bytes `doc:"each member's database must be smaller than this"`
+	Below lab.Bytes `zero:"no" doc:"each member's database must be smaller than this"`
 }
 
 // Valid refuses a check without a limit.
 func (d *DBSize) Valid() error {
+	if d.Below > 0 && d.Above >= d.Below {
+		return lab.KeyErrorf("{above} is not less than {below}, so the check can't hold")
+	}
 	if d.Above == 0 && d.Below == 0 {
 		return lab.KeyErrorf("expected {above} or {below}")
 	}

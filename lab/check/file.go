@@ -12,7 +12,8 @@ import (
 
 // File asks whether something is there on a host.
 type File struct {
-	Member lab.Selector `need:"yes" doc:"members whose hosts to check"`
+	lab.Zeros
+	Member lab.Selector `need:"yes" zero:"no" doc:"members whose hosts to check"`
 	Path   string       `need:"yes" below:"yes" doc:"file or directory, relative to the lab's directory"`
 	There  string       `default:"true" oneof:"true false" doc:"whether it exists"`
 }

@@ -24,27 +24,32 @@ import (
 //
 // With the last five, the client accepts any certificate of the member.
 type Handshake struct {
-	Member   lab.Selector `need:"yes" doc:"members"`
+	lab.Zeros
+	Member   lab.Selector `need:"yes" zero:"no" doc:"members"`
 	Port     string       `default:"client" oneof:"client peer" doc:"the port"`
 	With     string       `default:"lab" oneof:"lab old new host plain none foreign expired server" doc:"client certificate"`
 	Accepted bool         `doc:"the connection must be accepted"`
 	Refused  bool         `doc:"one side must refuse the other"`
-	Shows    string       `oneof:"old new" doc:"CA of the certificate that the member presents: old or new"`
-	Says     string       `doc:"text that the response or error must contain"`
+	Shows    string       `oneof:"old new" zero:"no" doc:"CA of the certificate that the member presents: old or new"`
+	Says     string       `zero:"no" doc:"text that the response or error must contain"`
 }
 
 func (h *Handshake) Valid() error {
 	switch {
 	case h.Shows != "" && h.With == "plain":
 		return lab.KeyErrorf("{shows}: expected with TLS only")
-	case h.Shows != "" && !h.Accepted && !h.Refused:
+	case h.Shows != "" && !h.wantsAccepted() && !h.wantsRefused():
 		return nil
 	}
-	if !h.Accepted && !h.Refused {
+	if !h.wantsAccepted() && !h.wantsRefused() {
 		return lab.KeyErrorf("expected one of {accepted} and {refused}")
 	}
-	return refuseBoth(h.Accepted, h.Refused)
+	return refuseBoth(h.Zeros, h.Accepted, h.Refused)
 }
+
+func (h *Handshake) wantsAccepted() bool { return h.Accepted || h.HasZero("refused") }
+
+func (h *Handshake) wantsRefused() bool { return h.Refused || h.HasZero("accepted") }
 
 func (*Handshake) Doc() string { return "Try a TLS connection to members" }
 
@@ -76,9 +81,9 @@ func (h *Handshake) holds(ctx context.Context, e *lab.Env, m *lab.Node) error {
 		text = r.Body
 	}
 	switch {
-	case h.Accepted && !r.Accepted:
+	case h.wantsAccepted() && !r.Accepted:
 		return &lab.Failure{What: what, Want: "accepted", Got: r.Why}
-	case h.Refused && r.Accepted:
+	case h.wantsRefused() && r.Accepted:
 		return &lab.Failure{What: what, Want: "refused", Got: fmt.Sprintf("accepted: %.200s", r.Body)}
 	case !strings.Contains(text, h.Says):
 		return &lab.Failure{What: what, Want: fmt.Sprintf("%q", h.Says), Got: fmt.Sprintf("%.300s", text)}

@@ -19,7 +19,11 @@ func (*KubeadmEtcd) Doc() string { return "Check whether kubeadm upgrade would c
 func (*KubeadmEtcd) Needs() []lab.Capability { return []lab.Capability{lab.CapPods} }
 
 func (*KubeadmEtcd) Holds(ctx context.Context, e *lab.Env) error {
-	for _, p := range kube.Servers(e.Cluster) {
+	servers, err := kube.SelectServers(e.Cluster, lab.Selector{})
+	if err != nil {
+		return err
+	}
+	for _, p := range servers {
 		now, err := controlplane.ReadEndpoints(ctx, p)
 		if err != nil {
 			return err

@@ -3,28 +3,41 @@ package check
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
 
 // Leader asks about the leader: one that a quorum follows.
 type Leader struct {
-	Exists  bool         `doc:"there must be a leader"`
+	lab.Zeros
+	Exists  bool         `doc:"there must be a leader (this is the default)"`
 	Changed bool         `doc:"the leader must have changed since before the last fault"`
 	Same    bool         `doc:"the leader must be the same as before the last fault"`
-	Is      lab.Selector `doc:"this member must be the leader"`
+	Is      lab.Selector `zero:"no" doc:"this member must be the leader"`
 	None    bool         `doc:"no member may report a leader"`
 }
 
 func (l *Leader) Valid() error {
-	if l.None && (l.Exists || l.Changed || l.Same || l.Is.Text != "") {
+	needsLeader := l.Exists || l.HasZero("none") || l.Changed || l.Same || l.Is.Text != ""
+	switch {
+	case l.None && needsLeader:
 		return lab.KeyErrorf("{none}: expected alone")
-	}
-	if l.Changed && l.Same {
+	case l.HasZero("exists") && needsLeader:
+		return lab.KeyErrorf("{exists}: false: expected alone")
+	case !l.wantsNone() && l.wantsChanged() && l.wantsSame():
 		return lab.KeyErrorf("{changed}, {same}: expected one of them")
+	case strings.Contains(l.Is.Text, ","):
+		return lab.KeyErrorf("{is}: %s: expected one member", l.Is.Text)
 	}
 	return nil
 }
+
+func (l *Leader) wantsNone() bool { return l.None || l.HasZero("exists") }
+
+func (l *Leader) wantsChanged() bool { return l.Changed || l.HasZero("same") }
+
+func (l *Leader) wantsSame() bool { return l.Same || l.HasZero("changed") }
 
 func (*Leader) Doc() string { return "Check which member is the leader" }
 
@@ -33,7 +46,7 @@ func (l *Leader) Holds(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	if l.None {
+	if l.wantsNone() {
 		for _, s := range now {
 			if s.Up && s.Leader != "" {
 				return &lab.Failure{What: "leader", Want: "none", Got: s.Name + " says " + findName(now, s.Leader)}
@@ -45,7 +58,7 @@ func (l *Leader) Holds(ctx context.Context, e *lab.Env) error {
 	if !ok {
 		return &lab.Failure{What: "leader that a quorum follows", Want: "one", Got: "none"}
 	}
-	if l.Changed || l.Same {
+	if l.wantsChanged() || l.wantsSame() {
 		then, err := statusesBefore(e)
 		if err != nil {
 			return err
@@ -54,9 +67,9 @@ func (l *Leader) Holds(ctx context.Context, e *lab.Env) error {
 		switch {
 		case !ok:
 			return fmt.Errorf("there was no leader right before the last break, so none to compare with")
-		case l.Changed && was.ID == is.ID:
+		case l.wantsChanged() && was.ID == is.ID:
 			return &lab.Failure{What: "leader", Want: "another one than " + was.Name, Got: fmt.Sprintf("%s in term %d", is.Name, is.Term)}
-		case l.Same && was.ID != is.ID:
+		case l.wantsSame() && was.ID != is.ID:
 			return &lab.Failure{What: "leader", Want: was.Name + " as before", Got: fmt.Sprintf("%s in term %d", is.Name, is.Term)}
 		}
 	}
@@ -82,17 +95,20 @@ func findName(look []lab.Status, id string) string {
 // Term checks whether there were elections. Members report a new term a moment after
 // the election, so use `within`.
 type Term struct {
+	lab.Zeros
 	Grew bool `doc:"the term must be higher than before the last fault"`
-	Same bool `doc:"the leader must be the same as before the last fault"`
-	By   int  `min:"1" doc:"it must have grown by at least this much"`
+	Same bool `doc:"the term must be the same as before the last fault"`
+	By   int  `min:"1" zero:"no" doc:"it must have grown by at least this much"`
 }
 
 func (t *Term) Valid() error {
-	if t.Same == (t.Grew || t.By > 0) {
+	if t.wantsSame() == (t.Grew || t.HasZero("same") || t.By > 0) {
 		return lab.KeyErrorf("expected {grew} (or by) or same")
 	}
 	return nil
 }
+
+func (t *Term) wantsSame() bool { return t.Same || t.HasZero("grew") }
 
 func (*Term) Doc() string { return "Compare the raft term with the one before the last fault" }
 
@@ -109,9 +125,9 @@ func (t *Term) Holds(ctx context.Context, e *lab.Env) error {
 	switch by := uint64(max(t.By, 1)); {
 	case was == 0:
 		return fmt.Errorf("no member had reported its term right before the last break")
-	case t.Same && is != was:
+	case t.wantsSame() && is != was:
 		return &lab.Failure{What: "term", Want: fmt.Sprintf("%d as before", was), Got: fmt.Sprint(is)}
-	case !t.Same && is < was+by:
+	case !t.wantsSame() && is < was+by:
 		return &lab.Failure{What: "term", Want: fmt.Sprintf("at least %d", was+by), Got: fmt.Sprint(is)}
 	}
 	return nil

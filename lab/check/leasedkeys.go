@@ -17,7 +17,8 @@ import (
 // LeasedKeys checks the keys that applications kept alive before the last fault. One that has gone with its lease must be back.
 // A new leased key under the same parent counts, because locks and elections name their keys after the lease.
 type LeasedKeys struct {
-	Deleted bool `doc:"the keys were deleted, so they must come back even if their lease lives"`
+	Deleted  bool `doc:"the keys were deleted, so they must come back even if their lease lives"`
+	Optional bool `json:",omitempty" doc:"also pass if the applications kept no leased key alive before the fault"`
 }
 
 func (*LeasedKeys) Doc() string { return "Check that applications have their leased keys again" }
@@ -55,12 +56,15 @@ func (c *LeasedKeys) Holds(ctx context.Context, e *lab.Env) error {
 
 func (c *LeasedKeys) findLost(ctx context.Context, cli *clientv3.Client, before int64, keptAlive []int64) (lost []string, _ error) {
 	if len(keptAlive) == 0 {
-		return nil, nil
+		return nil, c.judgeNoLease()
 	}
 	then, unread := cli.Get(ctx, "", clientv3.WithPrefix(), clientv3.WithRev(before))
 	newer, err := cli.Get(ctx, "", clientv3.WithPrefix(), clientv3.WithMinModRev(before+1))
 	if err := errors.Join(err, unread); err != nil {
 		return nil, err
+	}
+	if !slices.ContainsFunc(then.Kvs, func(kv *mvccpb.KeyValue) bool { return slices.Contains(keptAlive, kv.Lease) }) {
+		return nil, c.judgeNoLease()
 	}
 
 	for _, old := range then.Kvs {
@@ -80,4 +84,11 @@ func (c *LeasedKeys) findLost(ctx context.Context, cli *clientv3.Client, before 
 		}
 	}
 	return lost, nil
+}
+
+func (c *LeasedKeys) judgeNoLease() error {
+	if c.Optional {
+		return nil
+	}
+	return errors.New("no application kept a leased key alive before the last fault: wait until one does, or set `optional: true`")
 }

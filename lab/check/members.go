@@ -14,17 +14,25 @@ import (
 
 // Members asks about all members together.
 type Members struct {
-	Healthy  int    `default:"-1" doc:"number of healthy members"`
+	lab.Zeros
+	Healthy  int    `default:"-1" doc:"number of members that follow a leader and answer a read; one under a NOSPACE alarm counts"`
 	Voters   int    `default:"-1" doc:"number of voting members in the list"`
 	Learners int    `default:"-1" doc:"number of learners in the list"`
 	Listed   int    `default:"-1" doc:"number of members in the list"`
-	Equal    string `oneof:"hash" doc:"hash: all must have the same data (revision and HashKV at the same log position)"`
-	Differ   string `oneof:"hash" doc:"hash: their data must differ (revision or HashKV at the same log position)"`
-	Cluster  string `oneof:"same other" doc:"cluster ID compared with the one before the last fault: same or other"`
+	Equal    string `oneof:"hash" zero:"no" doc:"hash: all must have the same data (revision and HashKV at the same log position)"`
+	Differ   string `oneof:"hash" zero:"no" doc:"hash: their data must differ (revision or HashKV at the same log position)"`
+	Cluster  string `oneof:"same other" zero:"no" doc:"cluster ID compared with the one before the last fault: same or other"`
 }
 
 func (m *Members) Valid() error {
 	switch {
+	case min(m.Healthy, m.Voters, m.Learners, m.Listed) < -1:
+		return errNegativeCount
+	case m.Voters == 0 || m.Listed == 0:
+		return lab.KeyErrorf("{voters}, {listed}: expected at least 1: a member list is never empty")
+	case m.Listed > 0 && max(m.Voters, 1)+max(m.Learners, 0) > m.Listed,
+		min(m.Voters, m.Learners, m.Listed) >= 0 && m.Voters+m.Learners != m.Listed:
+		return lab.KeyErrorf("{voters} and {learners} don't add up to {listed}, so the check can't hold")
 	case m.Equal != "" && m.Differ != "":
 		return lab.KeyErrorf("{equal}, {differ}: expected one of them")
 	case m.Healthy < 0 && m.Voters < 0 && m.Learners < 0 && m.Listed < 0 && m.Equal == "" && m.Differ == "" && m.Cluster == "":
@@ -62,6 +70,10 @@ func (m *Members) Holds(ctx context.Context, e *lab.Env) error {
 				got += " (" + strings.Join(why, "; ") + ")"
 			}
 			return &lab.Failure{What: "healthy members", Want: fmt.Sprint(m.Healthy), Got: got}
+		}
+		remarkOnAlarms(e, now)
+		if len(sick)+len(down) == 0 && m.Equal == "" && m.Differ == "" {
+			e.Observation.MarkServed(0)
 		}
 	}
 	if m.Voters >= 0 || m.Learners >= 0 || m.Listed >= 0 {
@@ -124,6 +136,18 @@ func (m *Members) Holds(ctx context.Context, e *lab.Env) error {
 	return nil
 }
 
+// remarkOnAlarms names the alarms of members that count as healthy, because they may refuse every write.
+func remarkOnAlarms(e *lab.Env, now []lab.Status) {
+	var alarms []string
+	for _, s := range now {
+		alarms = append(alarms, s.Alarms...)
+	}
+	if len(alarms) > 0 {
+		slices.Sort(alarms)
+		e.Observation.Remarkf("alarm %s", strings.Join(slices.Compact(alarms), ", "))
+	}
+}
+
 // compareLimit is the limit for one comparison of data.
 const compareLimit = 10 * time.Second
 
@@ -143,20 +167,20 @@ func (m *Members) countHealthy(ctx context.Context, e *lab.Env, now []lab.Status
 			voting = append(voting, e.Nodes[i])
 		}
 	}
-	free, stop := withoutDeadline(ctx) // a member counts as sick only after the full patience
+	free, stop := allowSilence(ctx, e, true) // a member counts as sick only after the full patience
 	defer stop()
 	end, limited := ctx.Deadline()
 	for _, p := range askAll(free, e, inside, voting, readLinearizable) {
 		switch p.answer {
 		case accepted:
 			if limited && p.ended.After(end) {
-				sick = append(sick, p.server+" answered too late")
-				continue
+				return 0, nil, &lab.Failure{What: "healthy members", Want: fmt.Sprint(m.Healthy), Got: "that " + p.server + " answered too late"}
 			}
 			n++
-		case unclear:
-			return 0, nil, fmt.Errorf("could not tell whether %s", p)
 		default:
+			if p.answer == unclear || denied(p.err) {
+				return 0, nil, fmt.Errorf("could not tell whether a member is healthy: %s", p)
+			}
 			sick = append(sick, p.String())
 		}
 	}
@@ -165,12 +189,13 @@ func (m *Members) countHealthy(ctx context.Context, e *lab.Env, now []lab.Status
 
 // Revision asks how far the members are.
 type Revision struct {
-	Equal   bool  `doc:"all responding members must have the same revision"`
-	AtLeast int64 `yaml:"at-least" min:"1" doc:"all responding members must have reached this revision"`
+	lab.Zeros
+	Equal   bool  `doc:"all responding members must have the same revision; false: they must differ"`
+	AtLeast int64 `yaml:"at-least" min:"1" zero:"no" doc:"all responding members must have reached this revision"`
 }
 
 func (r *Revision) Valid() error {
-	if !r.Equal && r.AtLeast == 0 {
+	if !r.Equal && !r.HasZero("equal") && r.AtLeast == 0 {
 		return lab.KeyErrorf("expected {equal} or {at-least}")
 	}
 	return nil
@@ -184,6 +209,7 @@ func (r *Revision) Holds(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	var first *lab.Status
+	differ := false
 	for i, s := range now {
 		if !s.Up || s.Absent {
 			continue
@@ -197,13 +223,21 @@ func (r *Revision) Holds(ctx context.Context, e *lab.Env) error {
 		if r.Equal && s.Revision != first.Revision {
 			return &lab.Failure{What: "revision of " + s.Name, Want: fmt.Sprintf("%d as %s", first.Revision, first.Name), Got: fmt.Sprint(s.Revision)}
 		}
+		differ = differ || s.Revision != first.Revision
+	}
+	switch {
+	case first == nil:
+		return fmt.Errorf("could not look: only removed members answer")
+	case r.HasZero("equal") && !differ:
+		return &lab.Failure{What: "revisions", Want: "different ones", Got: fmt.Sprintf("%d on all that answer", first.Revision)}
 	}
 	return nil
 }
 
 // Lag asks how far a member is behind the leader.
 type Lag struct {
-	Member lab.Selector `need:"yes" doc:"member"`
+	lab.Zeros
+	Member lab.Selector `need:"yes" zero:"no" doc:"member"`
 	Max    int          `need:"yes" min:"0" doc:"maximum lag in raft entries"`
 }
 
@@ -214,7 +248,7 @@ func (l *Lag) Holds(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	now := look(ctx, e)
+	now := lookInTime(ctx, e)
 	for _, m := range nodes {
 		behind, err := etcd.Lag(now, m.Name)
 		if err != nil {
@@ -229,12 +263,13 @@ func (l *Lag) Holds(ctx context.Context, e *lab.Env) error {
 
 // Alarms asks for alarms.
 type Alarms struct {
-	None bool   `doc:"no alarm may be raised"`
-	Is   string `oneof:"nospace corrupt" doc:"alarm that must be raised"`
+	lab.Zeros
+	None bool   `doc:"no alarm may be raised; false: some alarm must be"`
+	Is   string `oneof:"nospace corrupt" zero:"no" doc:"alarm that must be raised"`
 }
 
 func (a *Alarms) Valid() error {
-	if a.None == (a.Is != "") {
+	if a.None == (a.Is != "" || a.HasZero("none")) {
 		return lab.KeyErrorf("expected one of {none} and {is}")
 	}
 	return nil
@@ -265,6 +300,8 @@ func (a *Alarms) judge(now []lab.Status) error {
 		return &lab.Failure{What: "alarms", Want: "none", Got: strings.Join(got, ", ")}
 	case a.Is != "" && !found:
 		return &lab.Failure{What: "alarms", Want: strings.ToUpper(a.Is), Got: cmp.Or(strings.Join(got, ", "), "none")}
+	case a.HasZero("none") && len(got) == 0:
+		return &lab.Failure{What: "alarms", Want: "at least one", Got: "none"}
 	case a.None:
 		// A follower hears of an alarm after the leader.
 		for _, s := range now {
@@ -278,13 +315,14 @@ func (a *Alarms) judge(now []lab.Status) error {
 
 // Listing asks what the member list says of one node.
 type Listing struct {
-	Member       lab.Selector `need:"yes" doc:"node"`
-	Started      string       `oneof:"true false" doc:"whether it has started: true or false"`
-	Learner      string       `oneof:"true false" doc:"whether it is a learner: true or false"`
+	lab.Zeros
+	Member       lab.Selector `need:"yes" zero:"no" doc:"node"`
+	Started      string       `oneof:"true false" zero:"no" doc:"whether it has started: true or false"`
+	Learner      string       `oneof:"true false" zero:"no" doc:"whether it is a learner: true or false"`
 	Absent       bool         `doc:"it must not be listed"`
 	Serializable bool         `doc:"ask each member directly, without a quorum"`
 	Refused      bool         `doc:"no member may return a list"`
-	Same         bool         `doc:"it must have the same ID as before the last fault"`
+	Same         bool         `doc:"it must have the same ID as before the last fault; false: another one"`
 }
 
 func (l *Listing) Valid() error {
@@ -301,20 +339,15 @@ func (l *Listing) Holds(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	ctx, stop := allowSilence(ctx, l.Refused)
-	defer stop()
-	up, err := etcd.ListAnswering(e.Cluster, look(ctx, e))
+	if l.Refused {
+		return l.expectRefusal(ctx, e)
+	}
+	up, err := findAnswering(ctx, e)
 	if err != nil {
 		return fmt.Errorf("could not look: %w", err)
 	}
 	list, err := etcd.Members(ctx, e.Cluster, l.Serializable, up...)
-	switch {
-	case l.Refused && err == nil:
-		return &lab.Failure{What: "member list", Want: "no answer", Got: fmt.Sprintf("%d members", len(list.Members))}
-	case l.Refused && ctx.Err() == nil:
-		e.Note("", "member list refused: %s", err)
-		return nil
-	case err != nil:
+	if err != nil {
 		return fmt.Errorf("could not look: %w", err)
 	}
 	for _, m := range nodes {
@@ -333,21 +366,56 @@ func (l *Listing) Holds(ctx context.Context, e *lab.Env) error {
 				return err
 			}
 		}
-		if l.Same {
-			then, err := statusesBefore(e)
-			if err != nil {
+		if there && (l.Same || l.HasZero("same")) {
+			if err := l.compareID(e, m.Name, x.HexID()); err != nil {
 				return err
-			}
-			for _, s := range then {
-				if s.Name == m.Name {
-					if err := compareValues("id of "+m.Name, s.ID, x.HexID()); err != nil {
-						return err
-					}
-				}
 			}
 		}
 	}
 	return nil
+}
+
+func (l *Listing) compareID(e *lab.Env, name, id string) error {
+	then, err := statusesBefore(e)
+	if err != nil {
+		return err
+	}
+	was, found := lab.FindStatus(then, name)
+	switch {
+	case !found, was.ID == "" && !was.Absent:
+		return fmt.Errorf("the ID that %s had before the last fault is unknown", name)
+	case l.Same:
+		return compareValues("id of "+name, was.ID, id)
+	case was.ID == id:
+		return &lab.Failure{What: "id of " + name, Want: "another one than before", Got: id}
+	}
+	return nil
+}
+
+// expectRefusal verifies that no member returns a list. If they can elect a leader, they get the time for that.
+func (l *Listing) expectRefusal(ctx context.Context, e *lab.Env) error {
+	ctx, stop := allowSilence(ctx, e, true)
+	defer stop()
+	for began := time.Now(); ; {
+		now := look(ctx, e)
+		up, err := etcd.ListAnswering(e.Cluster, now)
+		if err != nil {
+			return fmt.Errorf("could not look: %w", err)
+		}
+		list, err := etcd.Members(ctx, e.Cluster, l.Serializable, up...)
+		switch answer := classify(ctx, err); {
+		case answer == accepted:
+			return &lab.Failure{What: "member list", Want: "no answer", Got: fmt.Sprintf("%d members", len(list.Members))}
+		case answer == unclear:
+			return fmt.Errorf("could not look: %w", err)
+		case answer == refused, !isQuorumUp(now), time.Since(began) >= 2*patience(e):
+			e.Note("", "no %s", err)
+			return nil
+		}
+		if err := lab.Sleep(ctx, resendInterval); err != nil {
+			return err
+		}
+	}
 }
 
 // findClusterID returns the cluster id, or an empty string if no member

@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/status"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -29,21 +30,21 @@ import (
 type answer int
 
 const (
-	accepted answer = iota
-	refused         // etcd refused it, or the port refused the connection
-	silent          // no answer within the deadline
-	unclear         // another error
+	accepted    answer = iota
+	refused            // The server said no, so the request has no effect.
+	unreachable        // It got no answer, and there is no connection to the member.
+	silent             // It timed out or was interrupted, and may still take effect.
+	unclear            // It failed in another way.
 )
 
-// classify classifies the result of a request. ctx is the context without the time limit of the
-// request.
+// classify classifies the result of a request.
 func classify(ctx context.Context, err error) answer {
 	switch {
 	case err == nil:
 		return accepted
 	case errors.Is(ctx.Err(), context.Canceled):
 		return unclear // etcdrill was interrupted
-	case errors.Is(err, context.DeadlineExceeded):
+	case errors.Is(err, context.DeadlineExceeded), isInterrupted(err):
 		return silent
 	}
 	var known rpctypes.EtcdError
@@ -63,17 +64,26 @@ func classify(ctx context.Context, err error) answer {
 	return unclear
 }
 
-// patience is the time limit for one request. It is long enough for an election, so that
-// a refusal doesn't just mean that there was one.
+// isInterrupted tells whether a request met an election, etcd's own timeout or a broken connection.
+func isInterrupted(err error) bool {
+	code := status.Code(err)
+	var known rpctypes.EtcdError
+	if errors.As(err, &known) {
+		code = known.Code()
+	}
+	if code == codes.Unknown {
+		// If etcd notices our deadline before we do, it sends that error as text.
+		return strings.Contains(err.Error(), context.DeadlineExceeded.Error())
+	}
+	return code == codes.Unavailable && !strings.Contains(err.Error(), rpctypes.ErrorDesc(rpctypes.ErrGRPCNotSupportedForLearner))
+}
+
+// patience is the time limit for one request. It is long enough for an election without a split vote.
 func patience(e *lab.Env) time.Duration { return max(time.Second, 2*e.Spec.Election) }
 
-const (
-	// shortest is the time that a request gets even if the limit of its check is over: etcdrill
-	// may have needed that time itself, to find the members.
-	shortest = 200 * time.Millisecond
-	// lookLimit is the limit for the status of all members. Hosts may need a login first.
-	lookLimit = 15 * time.Second
-)
+// shortest is the time that a request gets even if the limit of its check is over: etcdrill
+// may have needed that time itself, to find the members. The engine then says how late the answer was.
+const shortest = 200 * time.Millisecond
 
 // limitRequest returns the context of one request. It ends after the patience, or with the
 // deadline of ctx if that comes first.
@@ -99,22 +109,15 @@ func withoutDeadline(ctx context.Context) (context.Context, context.CancelFunc) 
 }
 
 // allowSilence returns the context of requests that must be refused: silence proves that only
-// after the full patience.
-func allowSilence(ctx context.Context, refused bool) (context.Context, context.CancelFunc) {
+// after the full patience. It counts from its beginning.
+func allowSilence(ctx context.Context, e *lab.Env, refused bool) (context.Context, context.CancelFunc) {
 	if !refused {
 		return ctx, func() {}
 	}
+	if !isOverdue(ctx) {
+		e.Observation.MarkInTime()
+	}
 	return withoutDeadline(ctx)
-}
-
-// look reads the status of all members. It is never cut short, because a member without a status
-// would look like one that is down.
-func look(ctx context.Context, e *lab.Env) []lab.Status {
-	free, stop := withoutDeadline(ctx)
-	defer stop()
-	bound, cancel := context.WithTimeout(free, e.Spec.Long(lookLimit))
-	defer cancel()
-	return e.Look(bound)
 }
 
 // A probe is one request to one member, or to another server.
@@ -126,10 +129,10 @@ type probe struct {
 }
 
 func (p probe) String() string {
-	switch p.answer {
-	case accepted:
+	switch {
+	case p.answer == accepted:
 		return p.server + " answered"
-	case silent:
+	case errors.Is(p.err, context.DeadlineExceeded), status.Code(p.err) == codes.DeadlineExceeded:
 		return p.server + " gave no answer within the deadline"
 	}
 	return fmt.Sprintf("%s: %s", p.server, p.err)
@@ -144,8 +147,18 @@ func outside(c *lab.Cluster, m *lab.Node) (*clientv3.Client, error) { return etc
 // inside connects from the member's own host, so that cut links don't matter.
 func inside(c *lab.Cluster, m *lab.Node) (*clientv3.Client, error) { return etcd.Local(c, m) }
 
+// A sender sends one request.
+type sender func(ctx context.Context, cli *clientv3.Client) error
+
 // askMember sends a request to one member.
-func askMember(ctx context.Context, e *lab.Env, to way, m *lab.Node, do func(ctx context.Context, cli *clientv3.Client) error) probe {
+func askMember(ctx context.Context, e *lab.Env, to way, m *lab.Node, do sender) probe {
+	bound, cancel := limitRequest(ctx, e)
+	defer cancel()
+	return askUntilDeadline(bound, e, to, m, do)
+}
+
+// askUntilDeadline is askMember without a time limit of its own.
+func askUntilDeadline(ctx context.Context, e *lab.Env, to way, m *lab.Node, do sender) probe {
 	p := probe{server: m.Name}
 	cli, err := to(e.Cluster, m)
 	if err != nil {
@@ -153,10 +166,11 @@ func askMember(ctx context.Context, e *lab.Env, to way, m *lab.Node, do func(ctx
 		return p
 	}
 	defer cli.Close()
-	bound, cancel := limitRequest(ctx, e)
-	defer cancel()
-	p.err = do(bound, cli)
+	p.err = do(ctx, cli)
 	p.answer, p.ended = classify(ctx, p.err), time.Now()
+	if p.answer == silent && cli.ActiveConnection().GetState() != connectivity.Ready {
+		p.answer = unreachable
+	}
 	return p
 }
 
@@ -228,7 +242,7 @@ func compareAnswers(e *lab.Env, what string, answers []probe, all, wantRefused b
 	case wantRefused && len(lost) > 0:
 		return fmt.Errorf("could not tell whether a %s is refused: %s", what, strings.Join(lost, "; "))
 	case wantRefused:
-		e.Note("", "%s refused: %s", what, strings.Join(no, "; "))
+		e.Note("", "%s not accepted: %s", what, strings.Join(no, "; "))
 		return nil
 	case !all && len(yes) > 0, len(yes) == len(answers):
 		return nil

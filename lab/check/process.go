@@ -14,11 +14,12 @@ import (
 
 // Health asks a member's own health endpoint.
 type Health struct {
-	Member  lab.Selector `need:"yes" doc:"members"`
+	lab.Zeros
+	Member  lab.Selector `need:"yes" zero:"no" doc:"members"`
 	Process string       `oneof:"PROGRAMS" doc:"process to query (default: the node's first process, usually etcd)"`
 	Path    string       `default:"readyz" oneof:"livez readyz health" doc:"endpoint to query"`
-	Status  int          `min:"100" max:"599" doc:"HTTP status (default: 200)"`
-	Says    string       `doc:"text that the verbose response must contain, such as [-]linearizable_read"`
+	Status  int          `min:"100" max:"599" zero:"no" doc:"HTTP status (default: 200, or any with says)"`
+	Says    string       `zero:"no" doc:"text that the verbose response must contain, such as [-]linearizable_read"`
 }
 
 func (*Health) Doc() string { return "Ask a member for /livez, /readyz or /health" }
@@ -47,19 +48,23 @@ func (h *Health) Holds(ctx context.Context, e *lab.Env) error {
 			return &lab.Failure{What: fmt.Sprintf("/%s of %s", h.Path, p), Want: fmt.Sprintf("%q", h.Says), Got: body}
 		}
 	}
+	if want == 200 {
+		e.Observation.MarkServed(0)
+	}
 	return nil
 }
 
 // Process asks about a member's process.
 type Process struct {
-	Member  lab.Selector `need:"yes" doc:"members"`
+	lab.Zeros
+	Member  lab.Selector `need:"yes" zero:"no" doc:"members"`
 	Process string       `oneof:"PROGRAMS" doc:"process to examine (default: the node's first process, usually etcd)"`
-	Running string       `oneof:"true false" doc:"whether it is running"`
-	Log     string       `doc:"regular expression that must match a log line since the last start"`
+	Running string       `oneof:"true false" zero:"no" doc:"whether it is running"`
+	Log     string       `zero:"no" doc:"regular expression that must match a log line since the last start; the lab's own name and directory, and parts of JSON field names, don't count"`
 	Ever    bool         `doc:"log: also search the output from before its last start"`
-	Starts  int          `min:"1" doc:"number of starts since the lab was created, according to its log; 1 means no restarts"`
-	Exit    string       `doc:"how it exited (regular expression), such as killed or exit 2"`
-	Args    string       `doc:"text that its command line must contain, such as --profiling=false"`
+	Starts  int          `min:"1" zero:"no" doc:"number of starts since the lab was created, according to its log; 1 means no restarts"`
+	Exit    string       `zero:"no" doc:"how it exited (regular expression), such as killed or exit 2"`
+	Args    string       `zero:"no" doc:"text that its command line must contain, such as --profiling=false"`
 }
 
 func (p *Process) Valid() error {
@@ -73,6 +78,8 @@ func (p *Process) Valid() error {
 		return lab.KeyErrorf("expected {running}, {log}, {exit}, {args} or {starts}")
 	case p.Running == "true" && p.Exit != "":
 		return lab.KeyErrorf("{running}: true and exit: expected one of them")
+	case p.Args != "" && (p.Running == "false" || p.Exit != ""):
+		return lab.KeyErrorf("{args}: only a running process has a command line")
 	case p.Ever && p.Log == "":
 		return lab.KeyErrorf("{ever}: expected with {log}")
 	}
@@ -130,14 +137,16 @@ func (p *Process) Holds(ctx context.Context, e *lab.Env) error {
 			return fmt.Errorf("could not look: %w", err)
 		}
 		starts := began.FindAllIndex(log, -1)
+		if p.Starts > 0 && len(log) >= tail && len(starts) <= p.Starts {
+			return fmt.Errorf("could not count the starts of %s: its log is longer than %s", one, lab.Bytes(tail))
+		}
 		if p.Starts > 0 && len(starts) != p.Starts {
 			return &lab.Failure{What: "starts of " + one.String(), Want: strconv.Itoa(p.Starts), Got: strconv.Itoa(len(starts))}
 		}
 		if len(starts) > 0 && !p.Ever {
 			log = log[starts[len(starts)-1][0]:]
 		}
-		re := regexp.MustCompile("(?m)" + p.Log)
-		if !re.Match(log) {
+		if p.Log != "" && !matchesLog(p.Log, hideLabNames(e.Cluster, one.Node, p.Log, log)) {
 			return &lab.Failure{What: "log of " + one.String(), Want: p.Log, Got: fmt.Sprintf("no such line, %s", lastLine(log))}
 		}
 	}

@@ -16,11 +16,28 @@ import (
 // may only be in key files that others can't read, and each host must have its own.
 // Passwords may not be in any file.
 type Secrets struct {
-	Member    lab.Selector `default:"all" doc:"members"`
+	lab.Zeros
+	Member    lab.Selector `default:"all" zero:"no" doc:"members"`
 	Passwords []string     `doc:"names of the passwords given to etcd, as in do: etcdctl"`
 }
 
 func (*Secrets) Doc() string { return "Find private keys and passwords that others can read" }
+
+// ValidIn refuses a password that nothing uses, because no file could have it.
+func (s *Secrets) ValidIn(d *lab.Drill) error {
+	used := map[string]bool{}
+	for step := range d.Each {
+		if user, ok := step.Args.(interface{ PasswordName() string }); ok {
+			used[user.PasswordName()] = true
+		}
+	}
+	for _, name := range s.Passwords {
+		if name == "" || !used[name] && len(d.Apps) == 0 { // The logins of applications have passwords too.
+			return fmt.Errorf("passwords: no step uses a password named %q", name)
+		}
+	}
+	return nil
+}
 
 func (s *Secrets) Holds(ctx context.Context, e *lab.Env) error {
 	nodes, err := etcd.SelectNodes(e.Cluster, s.Member)

@@ -24,23 +24,43 @@ func (*Quorum) Doc() string { return "Check whether the cluster has quorum" }
 
 // It asks over the hosts, past links that are cut between clients and members.
 func (q *Quorum) Holds(ctx context.Context, e *lab.Env) error {
-	nodes := listMembers(e.Cluster, look(ctx, e))
-	if len(nodes) == 0 {
-		return fmt.Errorf("could not look: the lab has no members")
+	read := request{what: "linearizable read", way: inside, op: clientv3.OpGet(ProbeKey, clientv3.WithKeysOnly())}
+	answers, err := read.ask(ctx, e, lab.Selector{}, q.Lost)
+	if err != nil {
+		return err
 	}
-	ctx, stop := allowSilence(ctx, q.Lost)
-	defer stop()
-	return compareAnswers(e, "linearizable read", askAll(ctx, e, inside, nodes, readLinearizable), false, q.Lost)
+	if q.Lost && !hasAnswer(answers, accepted) {
+		if err := findOtherCause(look(ctx, e), answers); err != nil {
+			return fmt.Errorf("could not tell whether quorum is lost: %w", err)
+		}
+	}
+	return compareAnswers(e, read.what, answers, false, q.Lost)
+}
+
+// findOtherCause returns why a voter failed a read, if a login, an alarm or a certificate is to blame and not the quorum.
+func findOtherCause(now []lab.Status, answers []probe) error {
+	for _, p := range answers {
+		s, _ := lab.FindStatus(now, p.server)
+		switch {
+		case s.Role == "learner":
+		case p.answer == refused && isQuorumUp(now), denied(p.err):
+			return errors.New(p.String())
+		case strings.Contains(s.Error, "tls: ") && !hasAnswer(answers, silent):
+			return fmt.Errorf("%s: %s", s.Name, s.Error)
+		}
+	}
+	return nil
 }
 
 // Writes asks whether clients can write.
 type Writes struct {
+	lab.Zeros
 	Accepted bool         `doc:"a member must accept the write (this is the default)"`
-	Refused  bool         `doc:"no member may accept the write"`
-	Through  lab.Selector `doc:"members to ask (default: any)"`
+	Refused  bool         `doc:"no member may accept the write, not even after an election; one that times out may still be committed"`
+	Through  lab.Selector `zero:"no" doc:"members to ask (default: any)"`
 }
 
-func (w *Writes) Valid() error { return refuseBoth(w.Accepted, w.Refused) }
+func (w *Writes) Valid() error { return refuseBoth(w.Zeros, w.Accepted, w.Refused) }
 
 func (*Writes) Doc() string { return "Write a key: is it accepted or refused?" }
 
@@ -48,21 +68,20 @@ func (*Writes) Impact() lab.Impact { return lab.Reversible }
 
 func (w *Writes) Holds(ctx context.Context, e *lab.Env) error {
 	value := e.Owner + " " + time.Now().UTC().Format(time.RFC3339Nano)
-	return checkService(ctx, e, "write", w.Through, w.Refused, func(ctx context.Context, cli *clientv3.Client) error {
-		_, err := cli.Put(ctx, ProbeKey, value)
-		return err
-	})
+	write := request{what: "write", way: outside, op: clientv3.OpPut(ProbeKey, value), retries: true}
+	return write.check(ctx, e, w.Through, w.Refused || w.HasZero("accepted"))
 }
 
 // Reads asks whether clients can read.
 type Reads struct {
+	lab.Zeros
 	Accepted     bool         `doc:"a member must answer the read (this is the default)"`
-	Refused      bool         `doc:"no member may answer the read"`
+	Refused      bool         `doc:"no member may answer the read, not even after an election"`
 	Serializable bool         `doc:"ask each member directly, without a quorum"`
-	Through      lab.Selector `doc:"members to ask (default: any)"`
+	Through      lab.Selector `zero:"no" doc:"members to ask (default: any)"`
 }
 
-func (r *Reads) Valid() error { return refuseBoth(r.Accepted, r.Refused) }
+func (r *Reads) Valid() error { return refuseBoth(r.Zeros, r.Accepted, r.Refused) }
 
 func (*Reads) Doc() string { return "Read a key: is it answered or refused?" }
 
@@ -73,19 +92,18 @@ func (r *Reads) Holds(ctx context.Context, e *lab.Env) error {
 		opts = append(opts, clientv3.WithSerializable())
 		what = "serializable read"
 	}
-	return checkService(ctx, e, what, r.Through, r.Refused, func(ctx context.Context, cli *clientv3.Client) error {
-		_, err := cli.Get(ctx, ProbeKey, opts...)
-		return err
-	})
+	read := request{what: what, way: outside, op: clientv3.OpGet(ProbeKey, opts...), retries: true}
+	return read.check(ctx, e, r.Through, r.Refused || r.HasZero("accepted"))
 }
 
 // Value asks what a key holds.
 type Value struct {
-	Key          string       `need:"yes" doc:"key"`
+	lab.Zeros
+	Key          string       `need:"yes" zero:"no" doc:"key"`
 	Is           string       `doc:"value of the key"`
-	Absent       bool         `doc:"it must not exist"`
-	Version      int64        `min:"1" doc:"number of times it has been written since it was created"`
-	Through      lab.Selector `doc:"members to ask (default: one that responds)"`
+	Absent       bool         `doc:"it must not exist; false: it must exist"`
+	Version      int64        `min:"0" doc:"number of times it has been written since it was created; 0 if it doesn't exist"`
+	Through      lab.Selector `zero:"no" doc:"members to ask (default: one that responds)"`
 	Serializable bool         `doc:"read from each member alone; the result may be stale"`
 
 	// OfCluster says that the key is one of an adopted cluster itself, and not of the drill.
@@ -93,14 +111,20 @@ type Value struct {
 }
 
 func (v *Value) Valid() error {
-	switch given := v.Is != "" || v.Version > 0; {
+	switch given := v.comparesValue() || v.Version > 0 || v.HasZero("absent"); {
+	case given && v.HasZero("version"):
+		return lab.KeyErrorf("{version}: 0: expected alone: it means that the key doesn't exist")
 	case given && v.Absent:
 		return lab.KeyErrorf("{absent}: expected alone")
-	case !given && !v.Absent:
+	case !given && !v.wantsAbsent():
 		return lab.KeyErrorf("expected {is}, {version} or {absent}")
 	}
 	return nil
 }
+
+func (v *Value) comparesValue() bool { return v.Is != "" || v.HasZero("is") }
+
+func (v *Value) wantsAbsent() bool { return v.Absent || v.HasZero("version") }
 
 func (*Value) Doc() string { return "Compare the value of a key" }
 
@@ -114,8 +138,10 @@ func (v *Value) describe(kv *mvccpb.KeyValue) string {
 	switch {
 	case kv == nil:
 		return "nothing"
-	case v.Is != "" || v.Absent:
+	case v.comparesValue() || v.wantsAbsent():
 		out = append(out, fmt.Sprintf("%q", kv.Value))
+	case v.Version == 0:
+		return "any value"
 	}
 	if v.Version > 0 {
 		out = append(out, fmt.Sprintf("version %d", kv.Version))
@@ -129,7 +155,7 @@ func (v *Value) Holds(ctx context.Context, e *lab.Env) error {
 	}
 	nodes, err := etcd.SelectNodes(e.Cluster, v.Through)
 	if v.Through.Text == "" {
-		if nodes, err = etcd.ListAnswering(e.Cluster, look(ctx, e)); err == nil {
+		if nodes, err = findAnswering(ctx, e); err == nil {
 			nodes = nodes[:1]
 		}
 	}
@@ -141,7 +167,7 @@ func (v *Value) Holds(ctx context.Context, e *lab.Env) error {
 		opts = append(opts, clientv3.WithSerializable())
 	}
 	want := "nothing"
-	if !v.Absent {
+	if !v.wantsAbsent() {
 		want = v.describe(&mvccpb.KeyValue{Value: []byte(v.Is), Version: v.Version})
 	}
 	wrong, through := "", []string(nil) // the first other answer, and the members that gave it
@@ -172,14 +198,17 @@ func (v *Value) Holds(ctx context.Context, e *lab.Env) error {
 
 // Lease checks whether a lease is alive, and its remaining time.
 type Lease struct {
-	Name    string        `need:"yes" doc:"name of the lease"`
-	Alive   string        `oneof:"true false" doc:"whether it exists: true or false"`
+	lab.Zeros
+	Name    string        `need:"yes" zero:"no" doc:"name of the lease"`
+	Alive   string        `oneof:"true false" zero:"no" doc:"whether it exists: true or false"`
 	AtLeast time.Duration `yaml:"at-least" doc:"minimum remaining TTL"`
 	AtMost  time.Duration `yaml:"at-most" doc:"maximum remaining TTL"`
 }
 
 func (l *Lease) Valid() error {
-	switch timed := l.AtLeast > 0 || l.AtMost > 0; {
+	switch timed := l.AtLeast > 0 || l.hasMaximum(); {
+	case l.hasMaximum() && l.AtLeast > l.AtMost:
+		return lab.KeyErrorf("{at-least} is more than {at-most}, so the check can't hold")
 	case l.Alive == "" && !timed:
 		return lab.KeyErrorf("expected {alive}, {at-least} or {at-most}")
 	case l.Alive == "false" && timed:
@@ -188,11 +217,13 @@ func (l *Lease) Valid() error {
 	return nil
 }
 
+func (l *Lease) hasMaximum() bool { return l.AtMost > 0 || l.HasZero("at-most") }
+
 func (*Lease) Doc() string { return "Check whether a lease exists, and its remaining TTL" }
 
 // etcd counts whole seconds.
 func (l *Lease) Holds(ctx context.Context, e *lab.Env) error {
-	nodes, err := etcd.ListAnswering(e.Cluster, look(ctx, e))
+	nodes, err := findAnswering(ctx, e)
 	if err != nil {
 		return err
 	}
@@ -203,8 +234,7 @@ func (l *Lease) Holds(ctx context.Context, e *lab.Env) error {
 	p := askMember(ctx, e, outside, nodes[0], func(ctx context.Context, cli *clientv3.Client) error {
 		id, err := etcd.FindLease(ctx, e.Cluster, cli, l.Name)
 		if errors.Is(err, fs.ErrNotExist) {
-			alive = false
-			return nil
+			id, err = etcd.RecallLease(e.Cluster, l.Name)
 		}
 		if err != nil {
 			return err
@@ -225,7 +255,7 @@ func (l *Lease) Holds(ctx context.Context, e *lab.Env) error {
 		return &lab.Failure{What: "lease " + l.Name, Want: life[wantAlive], Got: life[alive]}
 	case alive && l.AtLeast > 0 && left < l.AtLeast:
 		return &lab.Failure{What: "lease " + l.Name, Want: "at least " + l.AtLeast.String() + " left", Got: left.String()}
-	case alive && l.AtMost > 0 && left > l.AtMost:
+	case alive && l.hasMaximum() && left > l.AtMost:
 		return &lab.Failure{What: "lease " + l.Name, Want: "at most " + l.AtMost.String() + " left", Got: left.String()}
 	}
 	return nil

@@ -11,8 +11,9 @@ import (
 
 // Snapshot asks about snapshots in a store.
 type Snapshot struct {
-	Snapshot string `doc:"snapshot name or label, latest, or a file path; it must be valid"`
-	Live     string `oneof:"true false" doc:"whether it matches the cluster's current keys and values: true or false"`
+	lab.Zeros
+	Snapshot string `zero:"no" doc:"snapshot name or label, latest, or a file path; it must be valid"`
+	Live     string `oneof:"true false" zero:"no" doc:"whether it matches the cluster's current keys and values: true or false"`
 	Store    string `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the lab's store)"`
 	Stored   int    `default:"-1" doc:"number of snapshots in the store"`
 	Identity string `doc:"file with age secret keys, for an encrypted snapshot"`
@@ -20,6 +21,8 @@ type Snapshot struct {
 
 func (s *Snapshot) Valid() error {
 	switch {
+	case s.Stored < -1:
+		return errNegativeCount
 	case s.Snapshot == "" && s.Stored < 0:
 		return lab.KeyErrorf("expected {snapshot} or {stored}")
 	case s.Snapshot == "" && s.Live != "":

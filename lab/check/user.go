@@ -18,22 +18,33 @@ import (
 // It writes nothing: the test write is in a transaction whose condition is never true,
 // and etcd checks permissions first.
 type User struct {
-	Name     string `need:"yes" doc:"user"`
-	Password string `doc:"name of the password, as in do: etcdctl (default: a certificate with the user's name)"`
-	Key      string `default:"etcdrill/probe" doc:"key to try"`
+	lab.Zeros
+	Name     string `need:"yes" zero:"no" doc:"user"`
+	Password string `zero:"no" doc:"name of the password, as in do: etcdctl (default: a certificate with the user's name)"`
+	Key      string `default:"etcdrill/probe" zero:"no" doc:"key to try"`
 	May      string `need:"yes" oneof:"read write both nothing" doc:"what the user may do with the key"`
-	Says     string `doc:"text that the refusal must contain"`
+	Says     string `zero:"no" doc:"text that the refusal must contain; required for a user that doesn't exist"`
 }
 
 // login is the time limit, because etcd checks passwords slowly on purpose.
 const login = 5 * time.Second
+
+func (u *User) Valid() error {
+	if u.May == "both" && u.Says != "" {
+		return lab.KeyErrorf("{says}: there is no refusal with {may}: both")
+	}
+	return nil
+}
+
+// PasswordName returns the name of the password that the step gives to etcd.
+func (u *User) PasswordName() string { return u.Password }
 
 func (*User) Doc() string { return "Test what a user is allowed to do with a key" }
 
 func (*User) Impact() lab.Impact { return lab.Permanent }
 
 func (u *User) Holds(ctx context.Context, e *lab.Env) error {
-	up, err := etcd.ListAnswering(e.Cluster, look(ctx, e))
+	up, err := findAnswering(ctx, e)
 	if err != nil {
 		return err
 	}
@@ -72,6 +83,9 @@ func (u *User) Holds(ctx context.Context, e *lab.Env) error {
 		case err == nil:
 			may[wish.what] = true
 		case denied(err):
+			if errors.Is(err, rpctypes.ErrAuthFailed) {
+				e.Observation.Remarkf("the login failed")
+			}
 			refused = append(refused, fmt.Sprintf("%s: %s", wish.what, err))
 		default:
 			return fmt.Errorf("could not tell whether %s may %s: %s: %w", u.Name, wish.what, up[0].Name, err)
@@ -85,7 +99,27 @@ func (u *User) Holds(ctx context.Context, e *lab.Env) error {
 	if !strings.Contains(all, u.Says) {
 		return &lab.Failure{What: "refusal of user " + u.Name, Want: fmt.Sprintf("%q", u.Says), Got: all}
 	}
+	if len(may) == 0 && u.Says == "" {
+		if err := u.verifyExists(ctx, e, up[0]); err != nil {
+			return err
+		}
+	}
 	e.Note(up[0].Name, "user %s may do with %s: %s. %s", u.Name, u.Key, got, all)
+	return nil
+}
+
+// verifyExists guards against a misspelt name, which may do nothing either.
+func (u *User) verifyExists(ctx context.Context, e *lab.Env, m *lab.Node) error {
+	p := askMember(ctx, e, outside, m, func(ctx context.Context, cli *clientv3.Client) error {
+		_, err := cli.UserGet(ctx, u.Name)
+		return err
+	})
+	switch {
+	case errors.Is(p.err, rpctypes.ErrUserNotFound):
+		return fmt.Errorf("etcd has no user %q: if that is intended, name the refusal in `says`", u.Name)
+	case p.err != nil:
+		return fmt.Errorf("could not tell whether user %q exists: %s", u.Name, p)
+	}
 	return nil
 }
 

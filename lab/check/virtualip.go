@@ -24,7 +24,7 @@ func (*VirtualIP) Needs() []lab.Capability { return []lab.Capability{lab.CapKeep
 func (v *VirtualIP) Holds(ctx context.Context, e *lab.Env) error {
 	holders, err := provision.FindHolders(ctx, e.Cluster)
 	want := slices.Sorted(slices.Values(v.Holder.Names))
-	if slices.Equal(want, slices.Sorted(slices.Values(holders))) {
+	if slices.Equal(want, slices.Sorted(slices.Values(holders))) && (err == nil || len(want) > 0) {
 		return nil
 	}
 	if err != nil {

@@ -12,11 +12,12 @@ import (
 
 // Watch asks about a watch that `do: watch` opened, or about all its copies.
 type Watch struct {
-	Name     string `need:"yes" doc:"name of the watch"`
-	Ends     string `doc:"it must have ended for this reason, such as no leader or compacted"`
-	Silent   bool   `doc:"it must be open, with no events in the last second"`
-	Events   int    `min:"1" doc:"minimum number of events received"`
-	Complete bool   `doc:"it must have seen every event so far, once and in order"`
+	lab.Zeros
+	Name     string `need:"yes" zero:"no" doc:"name of the watch"`
+	Ends     string `zero:"no" doc:"it must have ended for this reason, such as no leader or compacted"`
+	Silent   bool   `doc:"it must be open, with no events in the last second; false: it must have had one, or have ended"`
+	Events   int    `min:"1" zero:"no" doc:"minimum number of events received"`
+	Complete bool   `doc:"it must have seen every event so far, once and in order; false: it must not have"`
 	OrEnded  bool   `yaml:"complete-or-ended" doc:"it must have seen every event so far, once and in order, or have ended with an error"`
 }
 
@@ -24,9 +25,11 @@ func (w *Watch) Valid() error {
 	switch {
 	case w.Ends != "" && (w.Silent || w.Complete || w.OrEnded):
 		return lab.KeyErrorf("{ends}: expected without {silent}, {complete} and {complete-or-ended}")
-	case w.Complete && w.OrEnded:
+	case w.Ends != "" && w.HasZero("complete-or-ended"):
+		return lab.KeyErrorf("{ends}: expected without {complete-or-ended}")
+	case w.Complete && (w.OrEnded || w.HasZero("complete-or-ended")):
 		return lab.KeyErrorf("{complete}, {complete-or-ended}: expected one of them")
-	case w.Ends == "" && !w.Silent && w.Events == 0 && !w.Complete && !w.OrEnded:
+	case w.Ends == "" && !w.Silent && w.Events == 0 && !w.Complete && !w.OrEnded && len(w.ZeroKeys) == 0:
 		return lab.KeyErrorf("expected {ends}, {silent}, {events}, {complete} or {complete-or-ended}")
 	}
 	return nil
@@ -82,13 +85,31 @@ func (w *Watch) judge(ctx context.Context, e *lab.Env, watch *etcd.Watch) error 
 	if n := len(watch.Events()); n < w.Events {
 		return &lab.Failure{What: "watch " + w.Name, Want: fmt.Sprintf("at least %d events", w.Events), Got: fmt.Sprint(n)}
 	}
-	if !w.Complete && !w.OrEnded {
+	if w.HasZero("silent") && ended == nil && (len(watch.Events()) == 0 || time.Since(watch.Last()) >= quiet) {
+		return &lab.Failure{What: "watch " + w.Name, Want: "an event in the last " + quiet.String(), Got: "none"}
+	}
+	return w.judgeCompleteness(ctx, e, watch)
+}
+
+func (w *Watch) judgeCompleteness(ctx context.Context, e *lab.Env, watch *etcd.Watch) error {
+	wantGap := w.HasZero("complete") || w.HasZero("complete-or-ended")
+	if !w.Complete && !w.OrEnded && !wantGap {
 		return nil
 	}
+	ctx, stop := allowSilence(ctx, e, wantGap) // An event that is on its way is not missing.
+	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	if err := watch.Complete(ctx, etcd.StepWrites(e.Held)); err != nil && (w.Complete || watch.Ended() == nil) {
-		return fmt.Errorf("watch %s: %w", w.Name, err)
+	err := watch.Complete(ctx, etcd.StepWrites(e.Held))
+	ended := watch.Ended()
+	switch {
+	case w.HasZero("complete-or-ended") && ended != nil:
+		return &lab.Failure{What: "watch " + w.Name, Want: "open", Got: "ended: " + ended.Error()}
+	case wantGap && err == nil:
+		return &lab.Failure{What: "watch " + w.Name, Want: "incomplete", Got: "every event, once and in order"}
+	case w.OrEnded && ended == nil && err != nil:
+	case err == nil, wantGap && lab.VerdictOf(err) == lab.Fail, w.OrEnded && !wantGap:
+		return nil
 	}
-	return nil
+	return fmt.Errorf("watch %s: %w", w.Name, err)
 }

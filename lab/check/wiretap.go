@@ -14,18 +14,21 @@ import (
 // client of the lab writes. Like the check of writes it writes the probe key;
 // the follower takes its place back at once.
 type Wiretap struct {
-	Member  lab.Selector `default:"leader" doc:"member whose peer port to tap"`
+	lab.Zeros
+	Member  lab.Selector `default:"leader" zero:"no" doc:"member whose peer port to tap"`
 	With    string       `default:"none" oneof:"lab old new host plain none foreign expired server" doc:"certificate of the listener"`
 	Heard   bool         `doc:"the value of a client's write must be readable there"`
-	Refused bool         `doc:"the user must be refused"`
+	Refused bool         `doc:"the listener must be refused"`
 }
 
 func (w *Wiretap) Valid() error {
-	if w.Heard == w.Refused {
+	if w.wantsHeard() == (w.Refused || w.HasZero("heard")) {
 		return lab.KeyErrorf("expected one of {heard} and {refused}")
 	}
 	return nil
 }
+
+func (w *Wiretap) wantsHeard() bool { return w.Heard || w.HasZero("refused") }
 
 func (*Wiretap) Doc() string { return "Check whether an eavesdropper on a peer port sees writes" }
 
@@ -56,9 +59,9 @@ func (w *Wiretap) Holds(ctx context.Context, e *lab.Env) error {
 	switch {
 	case err != nil:
 		return fmt.Errorf("could not look: %w", err)
-	case w.Refused && r.Accepted:
+	case !w.wantsHeard() && r.Accepted:
 		return &lab.Failure{What: what, Want: "refused", Got: "heard " + r.Body}
-	case w.Heard && !r.Accepted:
+	case w.wantsHeard() && !r.Accepted:
 		return &lab.Failure{What: what, Want: "heard", Got: r.Why}
 	}
 	e.Note(m.Name, "%s: %s", what, r)

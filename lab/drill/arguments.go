@@ -51,7 +51,7 @@ func ListArguments(args any, selected map[string]string) []string {
 		case text == "" || f.isDefault():
 		case f.Key == "member":
 			out = slices.Insert(out, 0, text)
-		case f.Type == "yes/no":
+		case f.Type == "yes/no" && !f.Empty():
 			out = append(out, f.Key)
 		default:
 			out = append(out, f.Key+" "+text)
@@ -71,9 +71,13 @@ func RestoreArguments(d *lab.Drill, c lab.Catalog) {
 		if s.Args = newArguments(s, c); s.Args == nil {
 			continue
 		}
+		zeroKeys, _ := recorded["ZeroKeys"].([]any)
 		for _, f := range Fields(s.Args) {
 			if data, err := json.Marshal(recorded[f.name]); err == nil {
 				json.Unmarshal(data, f.value.Addr().Interface())
+			}
+			if slices.Contains(zeroKeys, any(f.Key)) {
+				f.markWritten()
 			}
 		}
 	}

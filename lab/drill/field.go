@@ -18,6 +18,7 @@ import (
 // declared by a field of a struct and its tags: yaml (the key, if it is not the
 // name), doc, default, need, and what values are allowed: oneof (words with
 // spaces between them, or PROGRAMS for all of lab.Programs), min and max, below (a path below the lab's directory).
+// The tag `zero:"no"` refuses a written 0 or "" in a struct that embeds lab.Zeros.
 type Field struct {
 	Key      string
 	Doc      string // names all words of OneOf
@@ -29,6 +30,27 @@ type Field struct {
 	Below    bool     // must be a path below the lab's directory
 	value    reflect.Value
 	name     string // in Go, and in records
+
+	zeros       zeroMarker // It is nil unless the struct embeds lab.Zeros.
+	refusesZero bool
+}
+
+// zeroMarker has the methods of lab.Zeros.
+type zeroMarker interface {
+	MarkZero(key string, isZero bool)
+	HasZero(key string) bool
+}
+
+// markWritten tells the struct that the field's value was written.
+func (f Field) markWritten() {
+	if f.zeros != nil {
+		f.zeros.MarkZero(f.Key, f.value.IsZero())
+	}
+}
+
+// isWrittenZero tells whether the field was written as false, 0 or "".
+func (f Field) isWrittenZero() bool {
+	return f.zeros != nil && f.zeros.HasZero(f.Key) && f.value.IsZero()
 }
 
 // Set fills the field from text, as written in a drill or behind a flag.
@@ -37,6 +59,7 @@ func (f Field) Set(text string) error {
 		return err
 	}
 	f.useWord()
+	f.markWritten()
 	return f.check()
 }
 
@@ -56,9 +79,9 @@ func (f Field) useWord() {
 // Empty tells whether the field has no value.
 func (f Field) Empty() bool { return f.value.IsZero() }
 
-// String is the field's value as one would write it, empty for the zero value.
+// String is the field's value as one would write it, empty for a zero value that was not written.
 func (f Field) String() string {
-	if f.value.IsZero() {
+	if f.value.IsZero() && !f.isWrittenZero() {
 		return ""
 	}
 	switch v := f.value.Interface().(type) {
@@ -93,6 +116,9 @@ func (f Field) Copy(from Field) { f.value.Set(from.value) }
 // check compares the value with what the tags allow. An argument that is absent
 // is fine here.
 func (f Field) check() error {
+	if f.refusesZero && f.isWrittenZero() {
+		return errors.New("an empty value or 0 would check nothing: give another value")
+	}
 	if f.value.IsZero() && !f.Need && f.Default == "" {
 		return nil
 	}
@@ -180,6 +206,8 @@ func Fields(v any) []Field {
 			Key: key, Doc: sf.Tag.Get("doc"), Default: sf.Tag.Get("default"), Need: sf.Tag.Get("need") != "",
 			Type: typeName(sf.Type), Min: sf.Tag.Get("min"), Max: sf.Tag.Get("max"), Below: sf.Tag.Get("below") != "", value: rv.Field(i), name: sf.Name,
 		}
+		f.zeros, _ = v.(zeroMarker)
+		f.refusesZero = sf.Tag.Get("zero") == "no"
 		if words := sf.Tag.Get("oneof"); words != "" {
 			if f.OneOf = strings.Fields(words); words == "PROGRAMS" {
 				f.OneOf = nil

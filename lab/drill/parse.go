@@ -134,6 +134,7 @@ func (p *parse) fill(v any, n ast.Node, skip map[string]string) {
 		before := len(p.problems)
 		p.set(fields[i].value, kv.Value, key)
 		fields[i].useWord()
+		fields[i].markWritten()
 		if err := fields[i].check(); err != nil && len(p.problems) == before {
 			p.Bad(kv.Value, "%s: %s", key, err)
 		}

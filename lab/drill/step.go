@@ -92,7 +92,7 @@ func (p *parse) step(n ast.Node) lab.Step {
 			p.set(reflect.ValueOf(&s.For).Elem(), kv.Value, k)
 			wrongFor = len(p.problems) > before
 		case "refused":
-			p.set(reflect.ValueOf(&s.Refused).Elem(), kv.Value, k)
+			s.Refused = p.refusal(kv.Value)
 		case "otherwise":
 			p.set(reflect.ValueOf(&s.Otherwise).Elem(), kv.Value, k)
 		case "proves":
@@ -147,6 +147,20 @@ func (p *parse) step(n ast.Node) lab.Step {
 		p.refuse(s.Steps, "parallel", "the other steps would not wait for people", "exercise")
 	}
 	return s
+}
+
+// refusal reads the text with which an action must be refused. It is empty for `refused: false`.
+func (p *parse) refusal(n ast.Node) string {
+	yesNo, isYesNo := n.(*ast.BoolNode)
+	if isYesNo && !yesNo.Value {
+		return ""
+	}
+	text, ok := p.text(n)
+	text = strings.TrimSpace(text)
+	if ok && (isYesNo || text == "") {
+		p.Bad(n, "refused: expected a part of the error message, such as `refused: permission denied`")
+	}
+	return text
 }
 
 // refuse finds steps of a kind that may not be in a part of a drill.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/drill"
 )
 
@@ -224,6 +225,9 @@ func (s *Session) resolveSelectors(ctx context.Context, args any, index string, 
 		if err != nil {
 			return nil, nil, err
 		}
+		if ctx.Err() != nil && t.Names != nil {
+			continue // The look was cut short, so members that are merely slow would count as down.
+		}
 		if !slices.Equal(names, t.Names) {
 			t.Names = names
 			j.Add(lab.Event{Kind: lab.EventResolved, Selector: t})
@@ -261,82 +265,21 @@ func (s *Session) runAction(ctx context.Context, step *lab.Step, index string, j
 		bound, stop = e.ShowProgress(bound, "", step.Name)
 		defer stop()
 	}
+	if step.Refused != "" {
+		return expectRefusal(bound, e, step, v)
+	}
 	err = v.(lab.Action).Do(bound, e)
-	if step.Refused == "" {
-		if err != nil && bound.Err() != nil && ctx.Err() == nil {
-			end, _ := bound.Deadline()
-			return fmt.Errorf("%s: not done within %s: %w", step.Name, cmp.Or(step.Within, end.Sub(start).Round(time.Second)), err)
-		}
-		return err
+	if took := time.Since(start); err == nil && step.Within > 0 && took > step.Within && drill.FindValue(v, "may-fail") != "true" {
+		return fmt.Errorf("%s: not done within %s: it took %s", step.Name, step.Within, took.Round(time.Millisecond))
 	}
-	var exit *lab.ExitError
-	var fail *lab.Failure
-	switch {
-	case err == nil:
-		return &lab.Failure{What: step.Name, Want: fmt.Sprintf("a refusal that says %q", step.Refused), Got: "it was done"}
-	case errors.As(err, &exit) && strings.Contains(exit.Text(), step.Refused),
-		errors.As(err, &fail) && strings.Contains(fail.Error(), step.Refused):
-		e.Note("", "refused as expected: %s", err.Error())
-		return nil
-	case errors.As(err, &exit), errors.As(err, &fail):
-		return &lab.Failure{What: step.Name, Want: fmt.Sprintf("a refusal that says %q", step.Refused), Got: err.Error()}
+	if err != nil && bound.Err() != nil && ctx.Err() == nil {
+		end, _ := bound.Deadline()
+		return fmt.Errorf("%s: not done within %s: %w", step.Name, cmp.Or(step.Within, end.Sub(start).Round(time.Second)), err)
 	}
-	return err // it may not have run: that is no refusal
-}
-
-func (s *Session) runCheck(ctx context.Context, step *lab.Step, index string, j *lab.Journal) error {
-	var e *lab.Env
-	v := step.Args
-	look := func(ctx context.Context) error {
-		resolved, r, err := s.resolveSelectors(ctx, v, index, j)
-		if err != nil {
-			return err
-		}
-		v = resolved
-		e = s.env(step, step.Name+"-"+index, j, r)
-		if _, own := v.(interface{ LimitsSteps() }); own {
-			return v.(lab.Check).Holds(ctx, e)
-		}
-		ctx, cancel := s.Cluster.WithTimeout(ctx, deadlineCheck)
-		defer cancel()
-		ctx, stop := e.ShowProgress(ctx, "", "check "+step.Name)
-		defer stop()
-		return v.(lab.Check).Holds(ctx, e)
+	if errors.As(err, new(*backup.MissingError)) && drill.FindValue(v, "file") != "" {
+		return errors.New(err.Error()) // A missing input says nothing about the cluster, so it is no Failure.
 	}
-	if step.Within == 0 && step.For == 0 {
-		return look(ctx)
-	}
-	if step.Within > 0 {
-		var seen error // by the last look that was not cut short by our own deadline
-		bound, cancel := context.WithTimeout(ctx, step.Within)
-		bound, stop := s.NewEnv(index).ShowProgress(bound, "", "check "+step.Name)
-		err := lab.Until(bound, step.Name, func(c context.Context) error {
-			err := look(c)
-			if err == nil || c.Err() == nil || seen == nil {
-				seen = err
-			}
-			return err
-		})
-		stop()
-		cancel()
-		if err != nil {
-			if ctx.Err() != nil {
-				return ctx.Err()
-			}
-			return fmt.Errorf("within %s: %w", step.Within, seen)
-		}
-	}
-	begin := time.Now()
-	for time.Since(begin) < step.For {
-		start := time.Now()
-		if err := look(ctx); err != nil {
-			return fmt.Errorf("%s into the %s for which it must hold: %w", start.Sub(begin).Round(time.Millisecond), step.For, err)
-		}
-		if err := lab.Sleep(ctx, min(max(20*time.Millisecond-time.Since(start), 0), step.For)); err != nil {
-			return err
-		}
-	}
-	return nil
+	return err
 }
 
 func within(ctx context.Context, limit time.Duration, f func(context.Context) error) error {

@@ -141,6 +141,10 @@ func readStory(events []lab.Event) *story {
 				s.steps[n].Selector = e.Selector.String()
 				selected[e.Step][e.Selector.Text] = e.Selector.String()
 			}
+		case lab.EventNote:
+			if n, ok := s.open[e.Step]; ok && e.Name == lab.NoteRemark {
+				s.steps[n].Remark = e.Text
+			}
 		case lab.EventDone:
 			if n, ok := s.open[e.Step]; ok {
 				delete(s.open, e.Step)

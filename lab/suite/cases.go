@@ -79,7 +79,7 @@ func listEverydayCases() []Case {
 		steps: func(w *writer) {
 			w.step("do: wait, for: %s, why: until the lease was renewed", w.TTL/2)
 			w.step("break: revoke-lease, keys-only: true, for: 100ms")
-			w.step("check: leased-keys, deleted: true, within: %s", w.Within)
+			w.step("check: leased-keys, deleted: true, optional: true, within: %s", w.Within)
 		},
 	}}
 }

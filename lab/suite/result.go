@@ -87,7 +87,7 @@ func (out *Result) findCause(c Case, r *lab.Report, failed lab.StepReport) {
 	watched := last[lab.AnswerWatch]
 	missesValue := watched > 0 && failed.Name == "probe" && strings.Contains(failed.Arguments, tokenPrefix)
 	switch {
-	case failed.Name == "leased-keys" && failed.Arguments == "" && last[lab.AnswerLease] < fault:
+	case failed.Name == "leased-keys" && !strings.Contains(failed.Arguments, "deleted") && last[lab.AnswerLease] < fault:
 		out.Cause = "no new lease was granted after the fault"
 		out.Fix = fixLease
 	case missesValue && last[lab.AnswerCompacted] > max(fault, watched-1):

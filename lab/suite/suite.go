@@ -220,7 +220,9 @@ func formatTime(key string, d time.Duration) string {
 	return fmt.Sprintf(", %s: %s", key, d)
 }
 
-func (w *writer) checkLeasedKeys() { w.step("check: leased-keys, within: %s", w.Within) }
+func (w *writer) checkLeasedKeys() {
+	w.step("check: leased-keys, optional: true, within: %s", w.Within)
+}
 
 // outlastLeases waits until a lease that is no longer renewed has expired.
 func (w *writer) outlastLeases() {

@@ -1,0 +1,52 @@
+package check
+
+import (
+	"bytes"
+	"regexp"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+// shortestRunID tells the ID of a run, which has the drill's name and a time, from the name of a kept lab, which may be any word.
+const shortestRunID = 16
+
+// hideLabNames removes the lab's name and directories from a log, because they contain the name of the drill.
+// The directories stay if the pattern names one of them.
+func hideLabNames(c *lab.Cluster, m *lab.Node, pattern string, log []byte) []byte {
+	names := []string{c.Dir, m.Host.Dir()}
+	if len(c.ID) >= shortestRunID {
+		names = append(names, c.ID)
+	}
+	for _, name := range names {
+		if len(name) > 1 && strings.Contains(pattern, name) {
+			return log
+		}
+	}
+	for _, name := range names {
+		if len(name) > 1 {
+			log = bytes.ReplaceAll(log, []byte(name), []byte("…"))
+		}
+	}
+	return log
+}
+
+// matchesLog searches a log. A part of a JSON field's name doesn't count: etcd logs its settings at each start, so
+// "corrupt" would always match "initial-corrupt-check".
+func matchesLog(pattern string, log []byte) bool {
+	for _, match := range regexp.MustCompile("(?m)"+pattern).FindAllIndex(log, -1) {
+		if !isPartOfFieldName(log, match[0], match[1]) {
+			return true
+		}
+	}
+	return false
+}
+
+func isPartOfFieldName(log []byte, from, to int) bool {
+	const nameLetters = "abcdefghijklmnopqrstuvwxyz0123456789-_"
+	before := bytes.TrimRight(log[:to], nameLetters)
+	after := bytes.TrimLeft(log[to:], nameLetters)
+	isInName := len(before) <= from && bytes.HasSuffix(before, []byte(`"`)) && bytes.HasPrefix(after, []byte(`":`))
+	nameLength := len(log) - len(before) - len(after)
+	return isInName && to-from < nameLength
+}

@@ -1,0 +1,93 @@
+package check
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+// etcdTimeout is how long etcd waits for a request, besides two election timeouts.
+const etcdTimeout = 5 * time.Second
+
+// askForRefusal sends a request that no member may accept. An election or a slow cluster also leaves it without an
+// answer, so members get new requests unless their status explains the silence.
+func askForRefusal(ctx context.Context, e *lab.Env, to way, nodes []*lab.Node, send sender) []probe {
+	ctx, stop := allowSilence(ctx, e, true)
+	defer stop()
+	began := time.Now()
+	first := send
+	if e.For > 0 {
+		first = resending(e, send)
+	}
+
+	answers := make([]probe, len(nodes))
+	open, finish := context.WithCancel(ctx)
+	defer finish()
+	ask := func(i int, limit time.Duration, send sender) {
+		bound, cancel := context.WithTimeout(open, limit)
+		defer cancel()
+		if answers[i] = askUntilDeadline(bound, e, to, nodes[i], send); answers[i].answer == accepted {
+			time.AfterFunc(resendInterval, finish) // The failure should also name the others that accept it.
+		}
+	}
+	_ = lab.Each(nodes, func(i int, _ *lab.Node) error {
+		ask(i, patience(e), first)
+		return nil
+	})
+	if hasAnswer(answers, accepted) || !hasAnswer(answers, silent) {
+		return verifyReached(ctx, e, answers)
+	}
+
+	now := look(ctx, e)
+	_ = lab.Each(nodes, func(i int, m *lab.Node) error {
+		if limit := findSilenceLimit(e, now, m.Name); limit > 0 && answers[i].answer == silent {
+			ask(i, max(limit, 2*patience(e)-time.Since(began)), resending(e, send))
+		}
+		return nil
+	})
+	return verifyReached(ctx, e, answers)
+}
+
+// findSilenceLimit returns how much longer a member must stay silent. It is 0 if the member can't serve a request.
+func findSilenceLimit(e *lab.Env, now []lab.Status, name string) time.Duration {
+	member, _ := lab.FindStatus(now, name)
+	leader, isLed := findFollowedLeader(now)
+	switch {
+	case !member.Up, !isQuorumUp(now):
+		return 0
+	case !isLed:
+		return patience(e) // An election may need a second round.
+	case member.Leader != leader.ID:
+		return 0
+	}
+	return etcdTimeout + 2*e.Spec.Election
+}
+
+// isQuorumUp tells whether enough voters answer to elect a leader.
+func isQuorumUp(now []lab.Status) bool {
+	up := slices.DeleteFunc(slices.Clone(now), func(s lab.Status) bool { return !s.Up })
+	return countVoters(up) >= lab.Quorum(countVoters(now))
+}
+
+// mayHaveMetElection tells whether etcd has elected a leader since the last fault, or may be about to.
+func mayHaveMetElection(ctx context.Context, e *lab.Env) bool {
+	now := look(ctx, e)
+	leader, isLed := findFollowedLeader(now)
+	return isQuorumUp(now) && (!isLed || leader.Term != findHighestTerm(e.StatusesBefore))
+}
+
+func hasAnswer(answers []probe, a answer) bool {
+	return slices.ContainsFunc(answers, func(p probe) bool { return p.answer == a })
+}
+
+// remarkOnTimeout says so if a write that counts as refused has only timed out.
+func remarkOnTimeout(e *lab.Env, answers []probe) {
+	switch {
+	case hasAnswer(answers, silent):
+		e.Observation.Remarkf("timed out, may still be committed")
+	case !hasAnswer(answers, refused):
+		e.Observation.Remarkf("no connection")
+	}
+}

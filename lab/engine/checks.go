@@ -1,0 +1,150 @@
+package engine
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+const (
+	// checkInterval is the shortest time from one call of a check to the next during `for`.
+	checkInterval = 20 * time.Millisecond
+	// deadlineReselect limits the wait for selectors between two requests, which would otherwise hide an outage or look like one.
+	deadlineReselect = 100 * time.Millisecond
+)
+
+// checkRun is one step that calls a check, as often as its `within` and `for` require.
+type checkRun struct {
+	session *Session
+	step    lab.Step
+	index   string
+	journal *lab.Journal
+	seen    lab.Observation // It is from the last call.
+	called  time.Time       // That call began then, after its selectors were resolved.
+	remark  string
+}
+
+func (s *Session) runCheck(ctx context.Context, step *lab.Step, index string, j *lab.Journal) error {
+	c := &checkRun{session: s, step: *step, index: index, journal: j}
+	var err error
+	switch {
+	case step.Within > 0:
+		err = c.await(ctx)
+	case step.For <= 0:
+		err = c.call(ctx)
+	}
+	if err == nil && step.For > 0 {
+		c.step.Within = 0
+		err = c.sustain(ctx)
+	}
+	if err == nil && c.remark != "" {
+		j.Add(lab.Event{Kind: lab.EventNote, Name: lab.NoteRemark, Text: c.remark})
+	}
+	return err
+}
+
+// resolve resolves the selectors again. Between two served requests, it keeps the last members if that takes long.
+func (c *checkRun) resolve(ctx context.Context) error {
+	isUrgent := c.seen.Served && c.step.Within == 0
+	if isUrgent {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, c.session.long(deadlineReselect))
+		defer cancel()
+	}
+	resolved, _, err := c.session.resolveSelectors(ctx, c.step.Args, c.index, c.journal)
+	if err == nil {
+		c.step.Args = resolved
+	}
+	if isUrgent {
+		return nil
+	}
+	return err
+}
+
+// call calls the check once.
+func (c *checkRun) call(ctx context.Context) error {
+	if err := c.resolve(ctx); err != nil {
+		return err
+	}
+	c.seen = lab.Observation{}
+	c.called = time.Now()
+	e := c.session.env(&c.step, c.step.Name+"-"+c.index, c.journal, c.session.newRand(c.index))
+	e.Observation = &c.seen
+	if _, own := c.step.Args.(interface{ LimitsSteps() }); !own {
+		var cancel, stop func()
+		ctx, cancel = c.session.Cluster.WithTimeout(ctx, deadlineCheck)
+		defer cancel()
+		ctx, stop = e.ShowProgress(ctx, "", "check "+c.step.Name)
+		defer stop()
+	}
+	err := c.step.Args.(lab.Check).Holds(ctx, e)
+	if err == nil && c.seen.Remark != "" {
+		c.remark = c.seen.Remark
+	}
+	return err
+}
+
+// await calls the check until it holds. A success after the end of `within` is too late.
+func (c *checkRun) await(ctx context.Context) error {
+	begin := time.Now()
+	bound, cancel := context.WithTimeout(ctx, c.step.Within)
+	defer cancel()
+	bound, stop := c.session.NewEnv(c.index).ShowProgress(bound, "", "check "+c.step.Name)
+	defer stop()
+
+	var reason error // It is from the last call that our own deadline did not cut short.
+	err := lab.Until(bound, c.step.Name, func(ctx context.Context) error {
+		err := c.call(ctx)
+		if ctx.Err() == nil || reason == nil {
+			reason = err
+		}
+		return err
+	})
+	took := time.Since(begin)
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return ctx.Err()
+	case err != nil:
+		return fmt.Errorf("within %s: %w", c.step.Within, reason)
+	case took > c.step.Within && !c.seen.InTime:
+		return lab.Failf("within %s: it was first seen to hold after %s, which is too late", c.step.Within, took.Round(time.Millisecond))
+	}
+	return nil
+}
+
+// sustain calls the check until `for` is over. Each call must hold, and none may have waited out an outage.
+func (c *checkRun) sustain(ctx context.Context) error {
+	begin := time.Now()
+	failAt := func(start time.Time, err error) error {
+		return fmt.Errorf("%s into the %s for which it must hold: %w", start.Sub(begin).Round(time.Millisecond), c.step.For, err)
+	}
+	waits := waitLog{spec: &c.session.Cluster.Spec, term: c.seen.Term}
+	if leader, found := lab.FindLeader(c.session.lastStatuses()); found && waits.term == 0 {
+		waits.term = leader.Term
+	}
+
+	for isOver := false; !isOver; isOver = time.Since(begin) >= c.step.For {
+		start := time.Now()
+		if err := c.call(ctx); err != nil {
+			return failAt(start, err)
+		}
+		waits.add(c.called, c.seen)
+		if err := lab.Sleep(ctx, min(checkInterval-time.Since(start), c.step.For)); err != nil {
+			return err
+		}
+	}
+
+	// One long wait may have filled the time. Only further requests tell an outage from a cluster that is always slow.
+	for waits.needsBaseline() && c.call(ctx) == nil && c.seen.Served {
+		waits.baseline = append(waits.baseline, time.Since(c.called))
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if outage, found := waits.findOutage(); found {
+		return failAt(outage.start, lab.Failf("there was no answer for %s", outage.length.Round(time.Millisecond)))
+	}
+	return nil
+}
