@@ -24,17 +24,20 @@ type Spec struct {
 	Election  time.Duration     `yaml:"election" default:"1s" max:"50s" doc:"raft election timeout, at least 5 heartbeats, at most 50s"`
 	Quota     Bytes             `yaml:"quota" doc:"quota-backend-bytes, such as 16MiB (default: etcd's own)"`
 	Disk      Bytes             `yaml:"disk" min:"256MiB" doc:"give each data directory a filesystem of this size, such as 512MiB"`
-	Snapshots int               `yaml:"snapshot-count" doc:"raft entries between a member's snapshots (default: etcd's own)"`
-	CatchUp   int               `yaml:"catch-up-entries" doc:"raft entries that a member keeps for slow followers (default: etcd's own)"`
+	Snapshots int               `yaml:"snapshot-count" min:"0" doc:"raft entries between a member's snapshots (default: etcd's own)"`
+	CatchUp   int               `yaml:"catch-up-entries" min:"0" doc:"raft entries that a member keeps for slow followers (default: etcd's own)"`
 	Peers     string            `yaml:"peers" default:"lab" oneof:"lab loopback" doc:"peer URLs: lab (the host's address) or loopback (http://127.0.0.1, which no other member can join)"`
 	Leased    bool              `yaml:"leased-addresses" json:",omitempty" doc:"run the cluster on secondary host addresses, which the renumber fault takes away"`
 	Discovery string            `yaml:"discovery" default:"static" oneof:"static dns" doc:"how members find each other: static (a list) or dns (SRV records)"`
 	Etcd      string            `yaml:"etcd" doc:"etcd version to run, such as 3.5.12, or a directory with etcd, etcdctl and etcdutl"`
 	EtcdOf    map[string]string `yaml:"etcd-of" doc:"the same for individual members, as NAME: RELEASE or NAME: DIRECTORY"`
 	Revive    bool              `yaml:"revive" doc:"restart a member that exits on its own, as systemd does"`
-	Flags     map[string]string `yaml:"flags" doc:"extra etcd settings, as in its configuration file"`
+	Flags     map[string]string `yaml:"flags" settings:"yes" doc:"extra etcd settings, named as on its command line, in its environment or in its configuration file"`
 	Kube      Kubernetes        `yaml:"kubernetes" json:",omitzero" doc:"run Kubernetes on the cluster's nodes"`
 	Adopt     *Adopt            `yaml:"adopt" doc:"use an existing cluster instead of creating one"`
+
+	// FlagsAreCopied says that Flags were read from another cluster, so an unknown one is not the user's mistake.
+	FlagsAreCopied bool `yaml:"-" json:",omitempty"`
 
 	// PowerCuts asks hosts whose page cache survives a power cut to record what their members sync. That slows every sync down.
 	PowerCuts bool `yaml:"-" json:",omitempty"`
@@ -44,8 +47,8 @@ type Spec struct {
 
 // Kubernetes is the `kubernetes:` part of a cluster.
 type Kubernetes struct {
-	ControlPlanes int               `yaml:"control-planes" max:"9" doc:"number of nodes with an API server"`
-	Workers       int               `yaml:"workers" max:"9" doc:"number of nodes that only run Pods; sets up all nodes with kubeadm"`
+	ControlPlanes int               `yaml:"control-planes" min:"0" max:"9" doc:"number of nodes with an API server"`
+	Workers       int               `yaml:"workers" min:"0" max:"9" doc:"number of nodes that only run Pods; sets up all nodes with kubeadm"`
 	Kubeadm       bool              `yaml:"kubeadm" doc:"set up the control planes with kubeadm, so that they run Pods"`
 	ExternalEtcd  bool              `yaml:"external-etcd" doc:"run the API servers on their own nodes, without etcd"`
 	OnSpares      bool              `yaml:"spare-kubelets" json:",omitempty" doc:"give the spare nodes idle kubelets, so that a Kubernetes backup can be restored onto them"`
@@ -313,7 +316,7 @@ var Selectors = map[string]string{
 	"followers": "all voting members except the leader",
 	"follower":  "one follower, chosen by the seed",
 	"minority":  "as many members as can be lost, including the leader",
-	"majority":  "just enough members to lose quorum, including the leader",
+	"majority":  "a quorum of the voters, such as 2 of 3 or 3 of 4, including the leader",
 	"learner":   "the learners",
 	"voters":    "all voting members",
 	"all":       "all members, learners included",

@@ -154,10 +154,10 @@ type LoadSpec struct {
 type Rate float64
 
 // End is the `end:` part: how the cluster must stand when everything is
-// healed. Absent means: as many voters as at the start.
+// healed. Absent means: as many voters as at the start, or as the last grow or shrink has left.
 type End struct {
-	Voters   int    `yaml:"voters" doc:"number of voting members (default: as at the start)"`
-	Learners int    `yaml:"learners" doc:"number of learners"`
+	Voters   int    `yaml:"voters" min:"0" doc:"number of voting members (default: as at the start, or after the last successful grow or shrink)"`
+	Learners int    `yaml:"learners" min:"0" doc:"number of learners (default: none)"`
 	Skip     string `yaml:"skip" doc:"reason to skip the final state check"`
 }
 

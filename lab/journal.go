@@ -49,6 +49,7 @@ const (
 	EventProbe      = "probe"      // Sample: the first or the last one of a series with the same result
 	EventLoad       = "load"       // load: Rate (ops/s), every second; Text for what happened to it, such as LoadFull
 	EventNote       = "note"       // Text
+	EventWarning    = "warning"    // Text: how the run differs from what the drill describes
 	EventProgress   = "progress"   // Text: how far a long task is
 	EventReturn     = "return"     // the store was put back to an earlier state on purpose: Return
 	EventFitted     = "fitted"     // the drill was fitted to an adopted cluster: Run.Drill

@@ -26,7 +26,7 @@ var may = map[string]struct {
 	"lab":          {nil, "the heart imports nothing of ours, so that everything can be built on it"},
 	"lab/exit":     {nil, "any package may say how a command ends"},
 	"lab/versions": {nil, "version numbers, whatever they are of"},
-	"lab/drill":    {[]string{"lab"}, "the language of drill files knows nouns and nothing that runs"},
+	"lab/drill":    {[]string{"lab", "lab/etcd/settings"}, "the language of drill files knows nouns and settings, and nothing that runs"},
 	"lab/hostfs":   {[]string{"lab"}, "files are replaced in one way, whatever is in them"},
 	"lab/powercut": {[]string{"lab"}, "what is not synced is lost, whichever program has written it"},
 	"lab/process":  {nil, "processes of this machine, whatever they are"},
@@ -77,6 +77,9 @@ var may = map[string]struct {
 		"lab/load", "lab/judge", "lab/action", "lab/fault", "lab/check", "lab/hunt/requests", "lab/gameday", "lab/alerts", "lab/backup"},
 		"the engine puts together all that a drill can name"},
 
+	"lab/validate": {[]string{"lab", "lab/drill", "lab/versions", "lab/etcd", "lab/recovery", "lab/action", "lab/fault", "lab/check"},
+		"it reads the arguments of steps, and runs none"},
+
 	"lab/alerts": {[]string{"lab", "lab/exit"}, "alerts are read from monitoring, whatever it watches"},
 	"lab/gameday": {[]string{"lab", "lab/exit", "lab/drill", "lab/hostfs", "lab/address", "lab/etcd", "lab/kube", "lab/inspect", "lab/gate",
 		"lab/operation", "lab/backup", "lab/salvage", "lab/recovery", "lab/fault", "lab/alerts", "lab/gameday"}, "steps never see a driver"},
@@ -123,7 +126,8 @@ var may = map[string]struct {
 }
 
 // withoutEtcd are the reports and all that they may import.
-var withoutEtcd = []string{"lab", "lab/drill", "lab/judge", "reports", "reports/live"}
+var withoutEtcd = []string{"lab", "lab/drill", "lab/judge", "reports", "reports/live",
+	"lab/etcd/settings", "lab/address", "lab/hostfs", "lab/pki", "lab/versions"}
 
 // wiring is the only way to a particular supervisor.
 const wiring = "lab/supervisor/supervisors"

@@ -205,7 +205,7 @@ title: What only machines have
 cluster: {members: 3}
 load: {clients: 2, rate: 50/s, min-rate: 5/s, warmup: 100ms}
 steps:
-  - {break: slow, from: m1, to: m2, delay: 1s, as: late, within: 40s}
+  - {break: slow, from: m1, to: m2, delay: 100ms, as: late, within: 40s}
   - {heal: late, within: 40s}
   - {break: clock-step, member: m2, by: 10m, as: ahead, within: 40s}
   - {heal: ahead, within: 40s}

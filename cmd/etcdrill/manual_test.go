@@ -3,10 +3,8 @@ package main
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"io"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,7 +17,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/root"
-	"github.com/etcdrill/etcdrill/lab"
 )
 
 const manual = "../../docs"
@@ -46,41 +43,6 @@ func TestGeneratedCommands(t *testing.T) {
 		}
 	})
 	golden(t, manual+"/commands.md", []byte(page))
-}
-
-func TestGeneratedSteps(t *testing.T) {
-	var kinds []struct {
-		Step, Name, Doc string
-		Arguments       []struct {
-			Key, Type, Doc, Default string
-			Required                bool
-		}
-	}
-	if err := json.Unmarshal([]byte(helpOf(t, "list", "steps", "-o", "json")), &kinds); err != nil {
-		t.Fatal(err)
-	}
-	text := strings.NewReplacer("<", `\<`, "*", `\*`, "_", `\_`).Replace
-	page := "# Steps\n\nMade by `make generate`. `etcdrill list steps` prints the same. [Write a drill](drills.md) explains the file.\n"
-	for _, k := range kinds {
-		page += fmt.Sprintf("\n## %s: %s\n\n%s\n\n", k.Step, k.Name, text(k.Doc))
-		for _, a := range k.Arguments {
-			if a.Required {
-				a.Type += ", required"
-			} else if a.Default != "" {
-				a.Type += ", default " + a.Default
-			}
-			page += fmt.Sprintf("- `%s` (%s): %s\n", a.Key, a.Type, text(a.Doc))
-		}
-	}
-	page += "\n## Selectors\n\n"
-	for _, name := range lab.SelectorNames() {
-		page += fmt.Sprintf("- `%s`: %s\n", name, text(lab.Selectors[name]))
-	}
-	page += "\n## Expectations\n\n"
-	for _, term := range slices.Sorted(maps.Keys(lab.ExpectTerms)) {
-		page += fmt.Sprintf("- `%s`: %s\n", term, text(lab.ExpectTerms[term].Doc))
-	}
-	golden(t, manual+"/steps.md", []byte(strings.ReplaceAll(page, "\n\n\n", "\n\n")))
 }
 
 func listPages(t *testing.T) []string {

@@ -242,6 +242,8 @@ func TestAdoptRefusals(t *testing.T) {
 	refuse("a member without host", adopting(func(a *lab.Adopt) { a.Hosts = []string{"vm1"} }), "prod cannot be adopted", "infra1", "not on any of these hosts")
 	refuse("no such unit", adopting(func(a *lab.Adopt) { a.Unit = "other" }), "m1: there is no unit other.service", "`unit`")
 	refuse("another file", adopting(func(a *lab.Adopt) { a.CA = "/not/there" }), "ca", "/not/there")
+	refuse("another certificate", adopting(func(a *lab.Adopt) { a.Cert, a.Key = "/no/cert", "/dev/null" }), "/no/cert")
+	refuse("another key", adopting(func(a *lab.Adopt) { a.Cert, a.Key = "/dev/null", "/no/key" }), "/no/key")
 	refuse("another name", adopting(func(a *lab.Adopt) { a.Confirmed = "other" }), `is called "prod"`)
 	refuse("more than adopted", func() lab.Spec { sp := adopting(); sp.Quota = 1 << 30; return sp }(), "used as it is")
 	refuse("only spare hosts", func() lab.Spec { sp := adopting(); sp.Spares = 2; return sp }(), "2 hosts are too few")

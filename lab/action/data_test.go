@@ -293,7 +293,7 @@ func TestBadArguments(t *testing.T) {
 		{&action.MemberUpdate{}, []string{"member=m1", "url=there"}, "own, lab or wrong"},
 		{&action.Start{}, []string{"member=m1", "state=old"}, "new or existing"},
 		{&action.Reconfigure{}, []string{"member=m1"}, "set: expected at least one"},
-		{&action.Reconfigure{Set: map[string]string{"--name": "x"}}, []string{"member=m1"}, "configuration file"},
+		{&action.Reconfigure{Set: map[string]string{"a name": "x"}}, []string{"member=m1"}, "name of an etcd setting"},
 		{&action.Reconfigure{Set: map[string]string{"name": "x"}}, []string{"rolling=true", "restart=false"}, "rolling"},
 		{&action.Compact{}, []string{"revision=-1"}, "revision"},
 		{&action.Snapshot{}, []string{"file=/etc/passwd"}, "relative"},

@@ -86,7 +86,7 @@ func (o *Operation) Do(ctx context.Context, e *lab.Env) error {
 // Killed is an argument of all actions that run an operation. Drills show with it that an
 // operation survives the death of etcdrill.
 type Killed struct {
-	Cut int `doc:"(for tests) stop as if killed once the journal has this many records; follow with resume or rollback"`
+	Cut int `tests:"yes" doc:"(for tests) stop as if killed once the journal has this many records; follow with resume or rollback"`
 }
 
 // LimitsSteps tells the engine not to limit the action, because each step of the

@@ -169,7 +169,7 @@ func restart(ctx context.Context, e *lab.Env, ps []*lab.Process, rolling, wait b
 type Reconfigure struct {
 	Member  lab.Selector      `need:"yes" doc:"members"`
 	Process string            `oneof:"kube-apiserver kube-controller-manager kube-scheduler" doc:"process whose flags to change: kube-apiserver, kube-controller-manager or kube-scheduler (default: etcd)"`
-	Set     map[string]string `need:"yes" doc:"etcd configuration file settings, such as log-level: debug, or flags; an empty value removes a setting"`
+	Set     map[string]string `need:"yes" settings:"yes" doc:"etcd settings, such as log-level: debug, or flags of the process; an empty value removes a setting"`
 	Copy    bool              `doc:"keep a copy of the old file next to it as NAME.bak"`
 	Restart bool              `default:"true" doc:"restart them so that the change takes effect"`
 	Rolling bool              `doc:"restart one at a time, waiting for each to be ready"`
@@ -179,12 +179,26 @@ func (a *Reconfigure) Valid() error {
 	if a.Rolling && !a.Restart {
 		return lab.KeyErrorf("{rolling}: expected with {restart} only")
 	}
+	if a.Process == "" {
+		if _, err := settings.Respell(a.Set); err != nil {
+			return lab.KeyErrorf("{set}: %w", err)
+		}
+		return nil
+	}
 	for _, k := range slices.Sorted(maps.Keys(a.Set)) {
 		if k == "" || strings.HasPrefix(k, "-") || strings.ContainsAny(k, " :\n") {
-			return lab.KeyErrorf("{set}: %q: expected a key of etcd's configuration file, such as heartbeat-interval", k)
+			return lab.KeyErrorf("{set}: %q: expected the name of a flag without dashes, such as profiling", k)
 		}
 	}
 	return nil
+}
+
+// EtcdSettings returns Set, or nil if that is for another process.
+func (a *Reconfigure) EtcdSettings() map[string]string {
+	if a.Process != "" {
+		return nil
+	}
+	return a.Set
 }
 
 func (*Reconfigure) Doc() string { return "Change member settings" }
@@ -203,6 +217,10 @@ func (a *Reconfigure) Do(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
+	set, err := verifySettings(ctx, e, ps, a.EtcdSettings())
+	if err != nil {
+		return err
+	}
 	for _, p := range ps {
 		m := p.Node
 		if a.Copy {
@@ -217,15 +235,7 @@ func (a *Reconfigure) Do(ctx context.Context, e *lab.Env) error {
 			e.Note(m.Name, "%s: flags changed", p.Config)
 			continue
 		}
-		change := func(s *settings.Settings) {
-			for _, k := range slices.Sorted(maps.Keys(a.Set)) {
-				if a.Set[k] == "" {
-					s.Delete(k)
-				} else {
-					s.SetText(k, a.Set[k])
-				}
-			}
-		}
+		change := func(s *settings.Settings) { s.Change(set) }
 		want, err := settings.Read(ctx, m)
 		if err != nil {
 			return err
@@ -236,7 +246,7 @@ func (a *Reconfigure) Do(ctx context.Context, e *lab.Env) error {
 			return err
 		}
 		for _, c := range changes {
-			if c.Now == "" && !c.Idle && a.Set[c.Key] != "" {
+			if c.Now == "" && !c.Idle && set[c.Key] != "" {
 				return lab.Failf("etcd on %s has no setting %s, or it is already set under another name", m.Name, c.Key)
 			}
 		}
@@ -247,11 +257,11 @@ func (a *Reconfigure) Do(ctx context.Context, e *lab.Env) error {
 		if err != nil {
 			return err
 		}
-		for _, k := range slices.Sorted(maps.Keys(a.Set)) {
+		for _, k := range slices.Sorted(maps.Keys(set)) {
 			if want, got := fmt.Sprint(want.Get(k)), fmt.Sprint(after.Get(k)); want != got {
 				return &lab.Failure{What: "setting " + k + " of " + m.Name + " after it was written", Want: want, Got: got}
 			}
-			e.Note(m.Name, "configuration: %s: %s", k, a.Set[k])
+			e.Note(m.Name, "configuration: %s: %s", k, set[k])
 		}
 	}
 	if !a.Restart {
@@ -259,4 +269,21 @@ func (a *Reconfigure) Do(ctx context.Context, e *lab.Env) error {
 	}
 	ps = slices.DeleteFunc(ps, func(p *lab.Process) bool { return p.Config == kube.ManifestPath(p.Name) }) // the kubelet does it
 	return restart(ctx, e, ps, a.Rolling, false)
+}
+
+// verifySettings respells a user's settings. It refuses unknown ones, and warns of those that the members will ignore.
+func verifySettings(ctx context.Context, e *lab.Env, ps []*lab.Process, given map[string]string) (map[string]string, error) {
+	set, err := settings.Respell(given)
+	if err != nil {
+		return nil, err
+	}
+	var nodes []*lab.Node
+	for _, p := range ps {
+		nodes = append(nodes, p.Node)
+	}
+	warnings, err := settings.Verify(ctx, e.Spec, nodes, set)
+	for _, text := range warnings {
+		e.Journal.Add(lab.Event{Kind: lab.EventWarning, Text: text})
+	}
+	return set, err
 }

@@ -16,7 +16,7 @@ type Renew struct {
 	Member  lab.Selector  `need:"yes" doc:"members"`
 	Pair    string        `oneof:"server peer client ca" doc:"certificates to renew: server, peer, client (with new keys) or ca (default: server, peer and client)"`
 	By      string        `default:"old" oneof:"old new" doc:"CA that issues them: old or new"`
-	Lasts   time.Duration `default:"8760h" min:"1s" doc:"validity period, starting now"`
+	Lasts   time.Duration `default:"8760h" min:"1s" slow:"keep" doc:"validity period, starting now"`
 	Clients bool          `doc:"also renew the lab's client certificate"`
 }
 

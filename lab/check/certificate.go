@@ -18,7 +18,7 @@ type Certificate struct {
 	lab.Zeros
 	Member lab.Selector  `need:"yes" zero:"no" doc:"members"`
 	Pair   string        `oneof:"server peer client" doc:"certificate: server, peer or client (default: all)"`
-	Left   time.Duration `doc:"they must be valid for at least this long"`
+	Left   time.Duration `slow:"keep" doc:"they must be valid for at least this long"`
 	Finds  string        `zero:"no" doc:"one of them must be invalid, with this text in the finding (default: all must be valid)"`
 }
 

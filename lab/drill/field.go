@@ -19,6 +19,7 @@ import (
 // name), doc, default, need, and what values are allowed: oneof (words with
 // spaces between them, or PROGRAMS for all of lab.Programs), min and max, below (a path below the lab's directory).
 // The tag `zero:"no"` refuses a written 0 or "" in a struct that embeds lab.Zeros.
+// A map with the tag settings has etcd's settings. For the tag slow, see SlowDown.
 type Field struct {
 	Key      string
 	Doc      string // names all words of OneOf
@@ -30,6 +31,7 @@ type Field struct {
 	Below    bool     // must be a path below the lab's directory
 	value    reflect.Value
 	name     string // in Go, and in records
+	tag      reflect.StructTag
 
 	zeros       zeroMarker // It is nil unless the struct embeds lab.Zeros.
 	refusesZero bool
@@ -55,6 +57,11 @@ func (f Field) isWrittenZero() bool {
 
 // Set fills the field from text, as written in a drill or behind a flag.
 func (f Field) Set(text string) error {
+	if f.hasSettings() {
+		values, err := parseSettingsFlag(text)
+		f.value.Set(reflect.ValueOf(values))
+		return cmp.Or(err, f.check())
+	}
 	if err := setText(f.value, text); err != nil {
 		return err
 	}
@@ -62,6 +69,11 @@ func (f Field) Set(text string) error {
 	f.markWritten()
 	return f.check()
 }
+
+func (f Field) hasSettings() bool { return f.tag.Get("settings") != "" }
+
+// IsForTests tells whether an argument only serves etcdrill's own tests, so that the manual leaves it out.
+func (f Field) IsForTests() bool { return f.tag.Get("tests") != "" }
 
 // useWord replaces what was written by the word of OneOf that it means: YES is true, Peer is peer.
 func (f Field) useWord() {
@@ -208,6 +220,7 @@ func Fields(v any) []Field {
 		}
 		f.zeros, _ = v.(zeroMarker)
 		f.refusesZero = sf.Tag.Get("zero") == "no"
+		f.tag = sf.Tag
 		if words := sf.Tag.Get("oneof"); words != "" {
 			if f.OneOf = strings.Fields(words); words == "PROGRAMS" {
 				f.OneOf = nil

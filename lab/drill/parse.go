@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/goccy/go-yaml/ast"
 )
 
@@ -132,7 +133,7 @@ func (p *parse) fill(v any, n ast.Node, skip map[string]string) {
 			continue
 		}
 		before := len(p.problems)
-		p.set(fields[i].value, kv.Value, key)
+		p.setField(fields[i], kv.Value)
 		fields[i].useWord()
 		fields[i].markWritten()
 		if err := fields[i].check(); err != nil && len(p.problems) == before {
@@ -153,10 +154,37 @@ func (p *parse) fill(v any, n ast.Node, skip map[string]string) {
 	} else if len(missing) > 1 {
 		p.Bad(n, "missing: %s", strings.Join(missing, ", "))
 	}
-	if c, ok := v.(interface{ Valid() error }); ok && !wrong {
-		if err := c.Valid(); err != nil {
-			p.Bad(n, "%s", err)
+	if wrong {
+		return
+	}
+	if err := complete(v); err != nil {
+		p.Bad(n, "%s", err)
+	}
+}
+
+// complete derives what follows from the keys of a struct, and refuses those that don't go together.
+func complete(v any) error {
+	switch v := v.(type) {
+	case *lab.Spec:
+		if err := settings.ApplyFlags(v); err != nil {
+			return err
 		}
+		return Check(v)
+	case *lab.End:
+		if skips, err := ParseYesNo(v.Skip); err == nil && !skips {
+			v.Skip = ""
+		}
+	case interface{ Valid() error }:
+		return v.Valid()
+	}
+	return nil
+}
+
+func (p *parse) setField(f Field, n ast.Node) {
+	if f.hasSettings() {
+		p.setSettings(f, n)
+	} else {
+		p.set(f.value, n, f.Key)
 	}
 }
 

@@ -1,7 +1,6 @@
 package drill
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"regexp"
@@ -29,6 +28,9 @@ func Plan(w io.Writer, d *lab.Drill, driver string, lacks []string) {
 		p.line("cluster  %d members%s on driver %s, TLS %s%s, heartbeat %s, election %s: quorum %d, %d may be lost", s.Members,
 			map[bool]string{true: fmt.Sprintf(" and %d spare hosts", s.Spares)}[s.Spares > 0], driver, s.TLS, map[bool]string{true: ", found by DNS"}[s.ByDNS()], s.Heartbeat, s.Election, lab.Quorum(s.Members), lab.Tolerates(s.Members))
 	}
+	if len(s.Flags) > 0 {
+		p.line("flags    %s", lab.Printable(FindValue(&s, "flags")))
+	}
 	if d.Load != nil {
 		rate := "as fast as they can"
 		if d.Load.Rate > 0 {
@@ -53,15 +55,24 @@ func Plan(w io.Writer, d *lab.Drill, driver string, lacks []string) {
 	p.line("")
 	p.steps(d.Steps, "", "")
 	if d.End.Skip == "" {
-		voters := cmp.Or(d.End.Voters, s.Members)
-		p.line("end      heal what is left; then %s voters, %d learners, one leader, no alarm, equal hashes",
-			map[bool]string{true: fmt.Sprint(voters), false: "as many"}[voters > 0], d.End.Learners)
+		p.line("end      heal what is left; then %s voters, %d learners, one leader, no alarm, equal hashes", describeVoters(d), d.End.Learners)
 	} else {
 		p.line("end      heal what is left; final state not checked: %s", d.End.Skip)
 	}
 	for _, e := range ListExpectations(d) {
 		p.line("expect   %s%s", e.Text, map[bool]string{true: "  (in every drill)"}[e.Standard])
 	}
+}
+
+func describeVoters(d *lab.Drill) string {
+	voters, mayReturn := ExpectedVoters(d, d.Cluster.Members)
+	switch {
+	case voters == 0:
+		return "as many"
+	case mayReturn:
+		return fmt.Sprintf("%d or %d", voters, d.Cluster.Members)
+	}
+	return fmt.Sprint(voters)
 }
 
 type printer struct{ w io.Writer }

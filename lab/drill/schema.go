@@ -55,6 +55,8 @@ func property(f Field) map[string]any {
 		p = object(reflect.New(t.Elem()).Interface())
 	case f.Type == "keys" && t != reflect.TypeFor[lab.Expect]():
 		p = object(reflect.New(t).Interface())
+	case f.hasSettings():
+		p["type"] = []string{"object", "array", "string"}
 	case f.Type == "list":
 		p["type"], p["items"] = "array", map[string]any{"$ref": "#/$defs/scalar"}
 	case f.Type == "map" && t.Elem().Kind() == reflect.Struct:

@@ -42,7 +42,7 @@ func TestSlow(t *testing.T) {
 	if l := d.Load; l.Rate != 20 || l.MinRate != 1 || l.Timeout != 10*time.Second || l.Backoff != 100*time.Millisecond || l.Probe != 100*time.Millisecond || l.Warmup != 10*time.Second {
 		t.Errorf("load %+v", l)
 	}
-	if s := d.Steps[0]; s.Times != 2 || s.Steps[0].Within != 50*time.Second || s.Steps[0].For != 10*time.Second || d.Steps[1].Within != 0 {
+	if s := d.Steps[0]; s.Times != 2 || s.Steps[0].Within != 50*time.Second || s.Steps[0].For != 5*time.Second || d.Steps[1].Within != 0 {
 		t.Errorf("steps %+v", d.Steps)
 	}
 	for i, want := range []string{"outage.first < 50s", "latency.p99 <= 1s", "lost == 0"} {

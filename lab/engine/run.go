@@ -17,6 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
@@ -244,9 +245,7 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 	}
 	session.Held.Close()
 	if err == nil && healed == nil && r.drill.End.Skip == "" && ctx.Err() == nil {
-		end := r.drill.End
-		end.Voters = cmp.Or(end.Voters, c.Spec.Members)
-		err = r.checkState(ctx, session, "end", end)
+		err = r.checkState(ctx, session, "end", r.expectedEnd(ctx, session))
 	}
 	if err == nil {
 		err = ctx.Err()
@@ -293,7 +292,13 @@ func (r *run) startLab(ctx context.Context) (c *lab.Cluster, err error) {
 	for _, line := range c.Found {
 		r.journal.Add(lab.Event{Kind: lab.EventNote, Text: line})
 	}
-	return c, nil
+	return c, within(ctx, spec.Long(deadlineUp), func(ctx context.Context) error {
+		warnings, err := settings.VerifyLab(ctx, c)
+		for _, text := range warnings {
+			r.journal.Add(lab.Event{Kind: lab.EventWarning, Text: text})
+		}
+		return err
+	})
 }
 
 // fitElection stretches the limits of a drill that was written for a shorter election timeout than an adopted cluster has.
@@ -396,6 +401,9 @@ func (r *run) checkState(ctx context.Context, s *Session, index string, want lab
 	err := within(ctx, c.Timeout(deadlineHealthy), func(ctx context.Context) error {
 		return s.awaitHealth(ctx, "check the cluster", isHopeless, func(ctx context.Context) error { return r.parts.Final(ctx, c, want) })
 	})
+	if index == "end" {
+		err = explainEnd(err)
+	}
 	e := lab.Event{Kind: lab.EventDone, Verdict: lab.VerdictOf(err), Sign: lab.SignOf(err), Seconds: time.Since(start).Seconds()}
 	if err != nil {
 		e.Error = err.Error()

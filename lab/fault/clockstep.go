@@ -26,7 +26,7 @@ import (
 // as the reference.
 type ClockStep struct {
 	Member lab.Selector  `default:"follower" doc:"member whose host clock to change"`
-	By     time.Duration `need:"yes" min:"10s" max:"2400h" doc:"how far"`
+	By     time.Duration `need:"yes" min:"10s" max:"2400h" slow:"keep" doc:"how far"`
 	Back   bool          `doc:"step the clock backwards"`
 }
 

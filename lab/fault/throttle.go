@@ -25,7 +25,7 @@ import (
 // directions, each with the whole rate.
 type Throttle struct {
 	Links
-	Rate lab.Bytes `need:"yes" min:"4KiB" max:"4MiB" doc:"bytes per second per link"`
+	Rate lab.Bytes `need:"yes" min:"4KiB" max:"4MiB" slow:"divide" doc:"bytes per second per link"`
 }
 
 func (*Throttle) Doc() string { return "Limit the bandwidth between members" }

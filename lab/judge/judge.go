@@ -52,12 +52,23 @@ func newEvaluation(ctx context.Context, events []lab.Event, h *history) *evaluat
 	}
 	c.measureAll(ctx)
 	c.alerts = readAlerts(events)
+	c.warnings = readWarnings(events)
 	c.cacheKept = slices.ContainsFunc(events, func(e lab.Event) bool { return e.Kind == lab.EventCacheKept })
 	if i := slices.IndexFunc(events, func(e lab.Event) bool { return e.Kind == lab.EventLapsed }); i >= 0 {
 		c.lapse = fmt.Sprintf("fault %s may have ended early: %s", events[i].Fault, events[i].Text)
 	}
 	c.gameDay = c.readGameDay(events)
 	return c
+}
+
+// readWarnings returns each recorded warning once.
+func readWarnings(events []lab.Event) (warnings []string) {
+	for _, e := range events {
+		if e.Kind == lab.EventWarning && !slices.Contains(warnings, e.Text) {
+			warnings = append(warnings, e.Text)
+		}
+	}
+	return warnings
 }
 
 // evaluation holds what the judges say about one run.
@@ -82,6 +93,7 @@ type evaluation struct {
 	restores     []restore // that somebody else made
 	setback      setback
 	alerts       []lab.AlertReport
+	warnings     []string
 	gameDay      *lab.GameDayReport // nil unless a repair was judged
 
 	reached float64 // by the clients before the first fault, in operations per second
@@ -166,6 +178,7 @@ func (c *evaluation) report() *lab.Report {
 		Faults:        s.faults,
 		Outages:       c.outages.List,
 		Ops:           c.ops,
+		Warnings:      slices.Clone(c.warnings),
 		AckedWrites:   c.acked,
 		UnknownWrites: c.vague,
 		UndoneWrites:  c.undone,

@@ -170,6 +170,7 @@ func newSpec(c *lab.Cluster) lab.Spec {
 		s.TLS = "off"
 	}
 	s.Flags = map[string]string{}
+	s.FlagsAreCopied = true
 	maps.Copy(s.Flags, c.Spec.Flags)
 	for _, n := range c.Nodes {
 		maps.Copy(s.Flags, settings.Shared(n.Etcd.Started))

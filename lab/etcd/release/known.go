@@ -36,8 +36,8 @@ func Core(version string) string {
 	return core
 }
 
-// checkNumber refuses what can't be the number of a release of the etcd project.
-func checkNumber(version string) error {
+// CheckNumber refuses what can't be the number of a release of the etcd project.
+func CheckNumber(version string) error {
 	if core := Core(version); core != version {
 		return fmt.Errorf("etcd %s is another project's build. The upstream etcd release is %s", version, core)
 	}

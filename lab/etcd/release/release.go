@@ -86,7 +86,7 @@ func findDir(ctx context.Context, given string, o Options) (string, error) {
 // Find returns the directory with the programs of a release. It gets those that are not there, once for
 // all processes of this user.
 func Find(ctx context.Context, version string, o Options) (dir string, err error) {
-	if err := checkNumber(version); err != nil {
+	if err := CheckNumber(version); err != nil {
 		return "", err
 	}
 	if o.Platform.OS == "" {

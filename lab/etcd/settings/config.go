@@ -266,6 +266,21 @@ func (s *Settings) SetText(key, text string) {
 	s.Set(key, v)
 }
 
+// Change sets a user's respelled settings, and deletes those with an empty value.
+func (s *Settings) Change(values map[string]string) {
+	if s.Get("auto-compaction-mode") == nil {
+		values = maps.Clone(values)
+		addCompactionMode(values)
+	}
+	for _, key := range sorted(values) {
+		if values[key] == "" {
+			s.Delete(key)
+		} else {
+			s.SetText(key, values[key])
+		}
+	}
+}
+
 // Delete takes a setting away, so that etcd's default holds.
 func (s *Settings) Delete(key string) {
 	key, rest, deeper := strings.Cut(key, "/")

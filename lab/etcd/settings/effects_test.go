@@ -32,6 +32,11 @@ func TestEveryFlagIsClassified(t *testing.T) {
 	var flags []string
 	set.VisitAll(func(f *flag.Flag) { flags = append(flags, f.Name) })
 	checkClassified(t, "as embedded", flags)
+	for _, name := range flags {
+		if !IsKnown(KeyFor(VariableOf(name))) {
+			t.Errorf("drills refuse --%s: add it to ListKeys", name)
+		}
+	}
 
 	if EffectOf("force-newer-cluster") != Unclassified {
 		t.Error("a flag that nobody knows counts as classified")

@@ -67,7 +67,7 @@ func FileSettings(s Settings) (file Settings, flags []string) {
 		}
 	}
 	if skip := file.Get(skipPeerNames); skip != nil {
-		file.Set(peerTLS+"/SkipClientSANVerify", skip) // 3.5 has no other key for it in a file
+		file.Set(skipPeerNamesKey, skip) // 3.5 has no other key for it in a file
 	}
 	return file, flags
 }
@@ -104,7 +104,7 @@ func NewStart(model Start, name, addr, dataDir, issuer string) Start {
 		}
 	}
 	if skip := model.All[skipPeerNames]; skip != "" {
-		all[peerTLS+"/SkipClientSANVerify"] = skip // see FileSettings
+		all[skipPeerNamesKey] = skip // see FileSettings
 	}
 	if token := model.All[authToken]; token != "" {
 		all[authToken] = changeTokenFiles(token, func(option, _ string) string { return path.Join(issuer, "token-"+option+".pem") })

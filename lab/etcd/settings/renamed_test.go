@@ -31,6 +31,10 @@ func TestVersionedKeys(t *testing.T) {
 		releases[n[1]] = strings.Fields(string(f.Data))
 		for _, key := range releases[n[1]] {
 			all[key] = true
+			isSetting := key != "socket-options" && !strings.HasPrefix(key, featurePrefix)
+			if isSetting && !IsKnown(key) {
+				t.Errorf("a drill can't set %s, which etcd %s has", key, f.Name)
+			}
 		}
 	}
 

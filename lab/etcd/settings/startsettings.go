@@ -63,6 +63,9 @@ var otherKeys = map[string]string{
 // skipPeerNames is a flag of 3.5 and 3.6.
 const skipPeerNames = "experimental-peer-skip-client-san-verification"
 
+// skipPeerNamesKey is the only key for that flag in a file of 3.5.
+const skipPeerNamesKey = peerTLS + "/SkipClientSANVerify"
+
 // keyOf is the key in a configuration file of what is a flag of this name.
 func keyOf(flag string) string {
 	if key := otherKeys[flag]; key != "" {
@@ -79,7 +82,7 @@ func keyOf(flag string) string {
 
 // FlagOf is the flag for a key of a configuration file.
 func FlagOf(key string) string {
-	if key == peerTLS+"/SkipClientSANVerify" {
+	if key == skipPeerNamesKey {
 		return skipPeerNames // see FileSettings
 	}
 	for flag, other := range otherKeys {
@@ -118,9 +121,7 @@ func ParseStart(argv, env []string, dir string, read func(file string) ([]byte, 
 			t.All[key] = value
 		}
 	}
-	if t.All["auto-compaction-retention"] != "" { // a file has no default for it in 3.5, and without it etcd doesn't compact
-		t.All["auto-compaction-mode"] = cmp.Or(t.All["auto-compaction-mode"], "periodic")
-	}
+	addCompactionMode(t.All)
 	if config != "" {
 		t.Config = joinRelative(dir, config)
 		data, err := read(t.Config)
@@ -137,6 +138,13 @@ func ParseStart(argv, env []string, dir string, read func(file string) ([]byte, 
 	t, err = Complete(t.All, dir)
 	t.Config = config
 	return t, err
+}
+
+// addCompactionMode adds the default of the flag. A file has none in 3.5, and without a mode etcd doesn't compact.
+func addCompactionMode(all map[string]string) {
+	if all["auto-compaction-retention"] != "" {
+		all["auto-compaction-mode"] = cmp.Or(all["auto-compaction-mode"], "periodic")
+	}
 }
 
 func joinRelative(dir, file string) string {

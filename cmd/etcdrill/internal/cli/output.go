@@ -97,6 +97,8 @@ func (a *App) Tell(e lab.Event) {
 		a.Say("active: %s  (%.2fs)", e.Text, e.Seconds)
 	case lab.EventHealed:
 		a.Say("healed: %s  (%.2fs)", e.Text, e.Seconds)
+	case lab.EventWarning:
+		a.Say("warning: %s", lab.Printable(e.Text))
 	case lab.EventNote, lab.EventProgress:
 		if e.Routine && !a.Verbose && a.isOnHosts() {
 			return

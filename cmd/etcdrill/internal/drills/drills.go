@@ -1,6 +1,7 @@
 package drills
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -17,6 +18,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/validate"
 	"github.com/etcdrill/etcdrill/scenarios"
 )
 
@@ -184,6 +186,9 @@ func (a commands) validate() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if err := refuseProblems(ds, validate.Drill); err != nil {
+				return err
+			}
 			var valid []map[string]any
 			for _, d := range ds {
 				valid = append(valid, map[string]any{"file": d.File, "name": d.Name, "steps": len(d.Steps)})
@@ -199,6 +204,38 @@ func (a commands) validate() *cobra.Command {
 	return cmd
 }
 
+// refuseProblems returns what check finds in all drills as one usage error.
+func refuseProblems(ds []*lab.Drill, check func(*lab.Drill) error) error {
+	var problems []error
+	for _, d := range ds {
+		problems = append(problems, check(d))
+	}
+	if err := errors.Join(problems...); err != nil {
+		return exit.Usagef("%s", err)
+	}
+	return nil
+}
+
+// checkBeforeRun refuses unknown etcd settings. The other findings of validate are warnings, because a drill may be meant to fail.
+func (a commands) checkBeforeRun(ds []*lab.Drill) error {
+	if err := refuseProblems(ds, validate.SettingNames); err != nil {
+		return err
+	}
+	for _, d := range ds {
+		if a.Quiet || d.Cluster.IsAdopted() {
+			continue
+		}
+		problems, _ := errors.AsType[drill.Problems](validate.Drill(d))
+		for _, p := range problems {
+			a.Say("warning: %s:%d: %s", p.File, p.Line, lab.Printable(p.What))
+		}
+	}
+	return nil
+}
+
+// schemaLink begins the shipped drills. It leads nowhere outside of the repository.
+const schemaLink = "# yaml-language-server: $schema=../drill.schema.json\n"
+
 func (a commands) show() *cobra.Command {
 	return &cobra.Command{
 		Use:               "show NAME",
@@ -210,6 +247,7 @@ func (a commands) show() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			s.text = bytes.TrimPrefix(s.text, []byte(schemaLink))
 			return a.Print(map[string]string{"file": s.file, "source": string(s.text)}, func() { _, _ = a.Out.Write(s.text) })
 		},
 	}
@@ -227,6 +265,9 @@ func (a commands) plan() *cobra.Command {
 				return err
 			}
 			if err := adopts.Of(ds); err != nil {
+				return err
+			}
+			if err := a.checkBeforeRun(ds); err != nil {
 				return err
 			}
 			return a.printPlans(cmd.Context(), ds)

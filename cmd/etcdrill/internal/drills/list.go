@@ -300,6 +300,8 @@ type argument struct {
 	Doc      string `json:"doc"`
 	Default  string `json:"default,omitempty"`
 	Required bool   `json:"required,omitempty"`
+
+	isForTests bool
 }
 
 func (a commands) listSteps() error {
@@ -313,6 +315,9 @@ func (a commands) listSteps() error {
 			cli.WrapColumns(a.Out, width, "", 4, v.Doc)
 			var rows [][]string
 			for _, f := range v.Arguments {
+				if f.isForTests {
+					continue
+				}
 				note := f.Doc
 				if f.Required {
 					note += " (required)"
@@ -359,7 +364,8 @@ func listDocs[V interface{ Doc() string }](step string, table map[string]func() 
 	for _, w := range drill.ListDocs(table) {
 		v := stepKind{Step: step, Name: w[0], Doc: w[1], Arguments: []argument{}}
 		for _, f := range drill.Fields(table[w[0]]()) {
-			v.Arguments = append(v.Arguments, argument{Key: f.Key, Type: f.Type, Doc: f.Doc, Default: f.Default, Required: f.Need})
+			v.Arguments = append(v.Arguments, argument{Key: f.Key, Type: f.Type, Doc: f.Doc, Default: f.Default, Required: f.Need,
+				isForTests: f.IsForTests()})
 		}
 		out = append(out, v)
 	}

@@ -66,9 +66,6 @@ left behind, and 130 if it was interrupted.`,
 			if err := checkKeep(keep); err != nil {
 				return err
 			}
-			if dry {
-				return a.printPlans(cmd.Context(), ds)
-			}
 			if parallel < 1 || times < 1 {
 				return exit.Usagef("--parallel and --times: expected at least 1")
 			}
@@ -81,6 +78,12 @@ left behind, and 130 if it was interrupted.`,
 				if err := drill.SlowDown(d, slow); err != nil {
 					return exit.Usagef("--%s", err)
 				}
+			}
+			if err := a.checkBeforeRun(ds); err != nil {
+				return err
+			}
+			if dry {
+				return a.printPlans(cmd.Context(), ds)
 			}
 			starter, err := a.allowCommands(ds, allowed)
 			if err != nil {

@@ -15,7 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/operation"
@@ -41,8 +41,8 @@ func (a commands) up() *cobra.Command {
 			if err := adopts.Spec(&spec); err != nil {
 				return err
 			}
-			if err := drill.Check(&spec); err != nil {
-				return exit.Usagef("%s", err)
+			if err := completeSpec(&spec); err != nil {
+				return err
 			}
 			drv, err := a.OpenNew()
 			if err != nil {
@@ -85,7 +85,7 @@ func (a commands) up() *cobra.Command {
 				return err
 			}
 			start := time.Now()
-			c, err := a.MakeLab(cmd.Context(), drv, id, spec)
+			c, err := a.makeVerifiedLab(cmd.Context(), drv, id, spec)
 			if err != nil {
 				return err
 			}
@@ -131,6 +131,22 @@ func (a commands) up() *cobra.Command {
 	like.flags(cmd)
 	adopts.Flags(cmd)
 	return cmd
+}
+
+// makeVerifiedLab makes a lab, and says which settings its etcd ignores.
+func (a commands) makeVerifiedLab(ctx context.Context, drv lab.Driver, id string, spec lab.Spec) (*lab.Cluster, error) {
+	c, err := a.MakeLab(ctx, drv, id, spec)
+	if err != nil {
+		return nil, err
+	}
+	warnings, err := settings.VerifyLab(ctx, c)
+	if err != nil {
+		return nil, errors.Join(err, drv.Down(context.WithoutCancel(ctx), id))
+	}
+	for _, text := range warnings {
+		a.Say("warning: %s", text)
+	}
+	return c, nil
 }
 
 // takesOver tells whether a new lab is of the same cluster as one that was adopted read-only, and

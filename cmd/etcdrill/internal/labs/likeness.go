@@ -2,6 +2,7 @@ package labs
 
 import (
 	"context"
+	"errors"
 
 	"github.com/spf13/cobra"
 
@@ -47,6 +48,12 @@ func (l *likeness) driver(ctx context.Context, a *cli.App, d lab.Driver, spec *l
 	for i, f := range drill.Fields(&given) {
 		if l.cmd.Flags().Changed(f.Key) {
 			to[i].Copy(f)
+		}
+	}
+	if l.cmd.Flags().Changed("flags") {
+		spec.FlagsAreCopied = false
+		if err := completeSpec(spec); err != nil {
+			return nil, nil, errors.Join(err, c.Close())
 		}
 	}
 	return c.Driver(d, a.Parts.Look), c.Close, nil

@@ -20,7 +20,9 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/validate"
 	"github.com/etcdrill/etcdrill/reports"
 )
 
@@ -45,7 +47,7 @@ The exit code is that of the command, or 3 if the lab failed.`,
 			if _, err := exec.LookPath(args[0]); err != nil {
 				return exit.Usagef("with: %s", err)
 			}
-			if err := cli.CheckFlags(&d.Cluster); err != nil {
+			if err := completeSpec(&d.Cluster); err != nil {
 				return err
 			}
 			d.Title = lab.Quote(args)
@@ -67,6 +69,17 @@ func specFlags(cmd *cobra.Command, spec *lab.Spec) {
 	}
 }
 
+// completeSpec applies --flags, and refuses a lab that can't be made as it was described.
+func completeSpec(spec *lab.Spec) error {
+	if err := settings.ApplyFlags(spec); err != nil {
+		return exit.Usagef("%s", err)
+	}
+	if err := validate.Flags(*spec); err != nil {
+		return exit.Usagef("--flags: %s", err)
+	}
+	return cli.CheckFlags(spec)
+}
+
 // runWith runs a drill without steps, whose lab the command uses.
 func (a commands) runWith(ctx context.Context, d *lab.Drill, out string, argv []string) error {
 	drv, err := a.OpenNew()
@@ -81,6 +94,9 @@ func (a commands) runWith(ctx context.Context, d *lab.Drill, out string, argv []
 	b.Tell = func(e lab.Event) {
 		if host.tell(e); e.Kind == lab.EventEnd {
 			end = e
+		}
+		if e.Kind == lab.EventWarning {
+			a.Say("warning: %s", e.Text)
 		}
 	}
 	b.Then = func(ctx context.Context, s *engine.Session) (err error) {

@@ -1,0 +1,122 @@
+package validate
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/goccy/go-yaml/ast"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/action"
+	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/etcd/release"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/versions"
+)
+
+// SettingNames returns the unknown etcd settings of a drill as drill.Problems, or nil.
+func SettingNames(d *lab.Drill) error {
+	f := openFile(d)
+	f.checkNames()
+	return f.Err()
+}
+
+// Flags refuses the unknown etcd settings of a lab that has no drill file.
+func Flags(spec lab.Spec) error {
+	if slices.ContainsFunc(listBinaries(spec), mayHaveOtherSettings) {
+		return nil
+	}
+	var errs []error
+	for _, key := range slices.Sorted(maps.Keys(spec.Flags)) {
+		errs = append(errs, checkName(key))
+	}
+	return errors.Join(errs...)
+}
+
+func (f *file) checkNames() {
+	binaries := listBinaries(f.drill.Cluster)
+	for s := range f.drill.Each {
+		if s.Name == "upgrade" {
+			binaries = append(binaries, drill.FindValue(s.Args, "to"), drill.FindValue(s.Args, "to-dir"))
+		}
+	}
+	if slices.ContainsFunc(binaries, mayHaveOtherSettings) {
+		return // The run asks the binary.
+	}
+
+	for _, key := range slices.Sorted(maps.Keys(f.drill.Cluster.Flags)) {
+		if err := checkName(key); err != nil {
+			f.Bad(f.findFlag(key), "flags: %s", err)
+		}
+	}
+	for s := range f.drill.Each {
+		if change, ok := s.Args.(*action.Reconfigure); ok {
+			for _, name := range slices.Sorted(maps.Keys(change.EtcdSettings())) {
+				f.reportStep(s, checkName(settings.KeyFor(name)))
+			}
+		}
+	}
+}
+
+func listBinaries(spec lab.Spec) []string {
+	return append(slices.Collect(maps.Values(spec.EtcdOf)), spec.Etcd)
+}
+
+// mayHaveOtherSettings tells whether an etcd is the user's own build, or a release that we don't know.
+func mayHaveOtherSettings(binary string) bool {
+	version := release.Parse(binary)
+	if version == "" {
+		return binary != ""
+	}
+	return versions.Compare(version, release.Newest(versions.Minor(version))) > 0
+}
+
+func checkName(key string) error {
+	if settings.IsKnown(key) {
+		return nil
+	}
+	names := settings.ListKeys()
+	for _, known := range settings.ListKeys() {
+		names = append(names, settings.FlagOf(known))
+	}
+	return fmt.Errorf("unknown etcd setting %q%s", key, cmp.Or(drill.SuggestWord(key, names), ". `etcd --help` lists them"))
+}
+
+// findFlag returns the place of a setting, however it is spelled there.
+func (f *file) findFlag(key string) ast.Node {
+	flags := f.find("cluster", "flags")
+	for _, kv := range drill.EntriesOf(flags) {
+		if settings.KeyFor(drill.KeyOf(kv)) == key {
+			return kv.Key
+		}
+	}
+	return flags
+}
+
+// checkValues leaves the steps alone, because a drill may show what a wrong value does to a member.
+func (f *file) checkValues() {
+	flags := f.drill.Cluster.Flags
+	for _, key := range slices.Sorted(maps.Keys(flags)) {
+		if err := settings.CheckValue(key, flags[key]); err != nil {
+			f.Bad(f.findFlag(key), "flags: %s", err)
+		}
+	}
+}
+
+// checkOverrides finds the keys of `cluster:` that have no effect, because `flags:` has the same setting.
+func (f *file) checkOverrides() {
+	for _, same := range []struct{ key, flag string }{
+		{key: "heartbeat", flag: "heartbeat-interval"},
+		{key: "election", flag: "election-timeout"},
+		{key: "quota", flag: "quota-backend-bytes"},
+		{key: "snapshot-count", flag: "snapshot-count"},
+		{key: "catch-up-entries", flag: "snapshot-catchup-entries"},
+	} {
+		if at := f.find("cluster", same.key); at != nil && f.drill.Cluster.Flags[same.flag] != "" {
+			f.Bad(at, "%s has no effect, because `flags` sets %s. Remove one of them", same.key, same.flag)
+		}
+	}
+}
