@@ -8,7 +8,7 @@ import (
 
 func TestDBSize(t *testing.T) {
 	up := []lab.Status{{Name: "m1", Up: true, DBSize: 10}, {Name: "m2", Up: true, DBSize: 20}, {Name: "m3", Absent: true}}
-	for d, want := range map[DBSize]lab.Verdict{{Above: 9}: lab.Pass, {Above: 10}: lab.Fail, {Below: 21}: lab.Pass, {Below: 20}: lab.Fail} {
+	for d, want := range map[*DBSize]lab.Verdict{{Above: 9}: lab.Pass, {Above: 10}: lab.Fail, {Below: 21}: lab.Pass, {Below: 20}: lab.Fail} {
 		if err := d.judge(up); lab.VerdictOf(err) != want {
 			t.Errorf("%+v: %v, want %s", d, err, want)
 		}

@@ -16,9 +16,9 @@ import (
 type Members struct {
 	lab.Zeros
 	Healthy  int    `default:"-1" doc:"number of members that follow a leader and answer a read; one under a NOSPACE alarm counts"`
-	Voters   int    `default:"-1" doc:"number of voting members in the list"`
+	Voters   int    `default:"-1" zero:"no" doc:"number of voting members in the list"`
 	Learners int    `default:"-1" doc:"number of learners in the list"`
-	Listed   int    `default:"-1" doc:"number of members in the list"`
+	Listed   int    `default:"-1" zero:"no" doc:"number of members in the list"`
 	Equal    string `oneof:"hash" zero:"no" doc:"hash: all must have the same data (revision and HashKV at the same log position)"`
 	Differ   string `oneof:"hash" zero:"no" doc:"hash: their data must differ (revision or HashKV at the same log position)"`
 	Cluster  string `oneof:"same other" zero:"no" doc:"cluster ID compared with the one before the last fault: same or other"`
@@ -28,8 +28,6 @@ func (m *Members) Valid() error {
 	switch {
 	case min(m.Healthy, m.Voters, m.Learners, m.Listed) < -1:
 		return errNegativeCount
-	case m.Voters == 0 || m.Listed == 0:
-		return lab.KeyErrorf("{voters}, {listed}: expected at least 1: a member list is never empty")
 	case m.Listed > 0 && max(m.Voters, 1)+max(m.Learners, 0) > m.Listed,
 		min(m.Voters, m.Learners, m.Listed) >= 0 && m.Voters+m.Learners != m.Listed:
 		return lab.KeyErrorf("{voters} and {learners} don't add up to {listed}, so the check can't hold")

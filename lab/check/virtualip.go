@@ -25,6 +25,7 @@ func (v *VirtualIP) Holds(ctx context.Context, e *lab.Env) error {
 	holders, err := provision.FindHolders(ctx, e.Cluster)
 	want := slices.Sorted(slices.Values(v.Holder.Names))
 	if slices.Equal(want, slices.Sorted(slices.Values(holders))) && (err == nil || len(want) > 0) {
+		e.Observation.MarkInTime() // Only the wait for such a host can have lasted until the deadline.
 		return nil
 	}
 	if err != nil {

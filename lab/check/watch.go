@@ -96,6 +96,9 @@ func (w *Watch) judgeCompleteness(ctx context.Context, e *lab.Env, watch *etcd.W
 	if !w.Complete && !w.OrEnded && !wantGap {
 		return nil
 	}
+	if w.OrEnded && !wantGap && watch.Ended() != nil {
+		return nil
+	}
 	ctx, stop := allowSilence(ctx, e, wantGap) // An event that is on its way is not missing.
 	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)

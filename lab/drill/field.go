@@ -129,7 +129,7 @@ func (f Field) Copy(from Field) { f.value.Set(from.value) }
 // is fine here.
 func (f Field) check() error {
 	if f.refusesZero && f.isWrittenZero() {
-		return errors.New("an empty value or 0 would check nothing: give another value")
+		return errors.New("an empty value or 0 means nothing here: give another value")
 	}
 	if f.value.IsZero() && !f.Need && f.Default == "" {
 		return nil

@@ -1,0 +1,75 @@
+package engine_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/engine"
+)
+
+// timedCheck always holds. One of its calls is slow.
+type timedCheck struct {
+	usual, slow      time.Duration
+	slowCall         int
+	elects, isInTime bool
+	calls            *int
+}
+
+func (*timedCheck) Doc() string { return "takes its time" }
+
+func (c *timedCheck) Holds(_ context.Context, e *lab.Env) error {
+	time.Sleep(c.usual)
+	if *c.calls == c.slowCall {
+		time.Sleep(c.slow)
+	}
+	e.Observation.MarkServed(2)
+	if c.elects && *c.calls >= c.slowCall {
+		e.Observation.MarkServed(3)
+	}
+	e.Observation.InTime = c.isInTime
+	*c.calls++
+	return nil
+}
+
+func runSingleStep(t *testing.T, step lab.Step) error {
+	w := newWorld(t)
+	s := &engine.Session{Parts: w.parts(), Journal: lab.NewJournal(nil, time.Now(), func(lab.Event) {})}
+	s.Cleanups = engine.OpenCleanupLog(w.dir)
+	s.Cluster, _ = w.Up(t.Context(), "x", lab.Spec{Members: 3})
+	s.Cluster.Spec.Election = 300 * time.Millisecond
+	return s.RunStep(t.Context(), &step, "1")
+}
+
+func TestTimeLimitsHold(t *testing.T) {
+	const ms = time.Millisecond
+	for name, c := range map[string]struct {
+		within, holdFor time.Duration
+		check           timedCheck
+		says            string
+	}{
+		"in time":             {within: 100 * ms, check: timedCheck{slow: 99 * ms}},
+		"too late":            {within: 100 * ms, check: timedCheck{slow: 101 * ms}, says: "too late"},
+		"only confirmed late": {within: 100 * ms, check: timedCheck{slow: 101 * ms, isInTime: true}},
+		"a short stall":       {holdFor: 3000 * ms, check: timedCheck{slow: 300 * ms, slowCall: 5}},
+		"an election":         {holdFor: 3000 * ms, check: timedCheck{slow: 300 * ms, slowCall: 5, elects: true}, says: "no answer for 300ms"},
+		"a handover":          {holdFor: 3000 * ms, check: timedCheck{slow: 100 * ms, slowCall: 5, elects: true}},
+		"a long stall":        {holdFor: 3000 * ms, check: timedCheck{slow: 800 * ms, slowCall: 5}, says: "no answer for 800ms"},
+		"nothing but a stall": {holdFor: 500 * ms, check: timedCheck{slow: 900 * ms}, says: "no answer for 900ms"},
+		"always slow":         {holdFor: 500 * ms, check: timedCheck{usual: 900 * ms}},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c.check.calls = new(int)
+			err := runSingleStep(t, lab.Step{Kind: "check", Args: &c.check, Within: c.within, For: c.holdFor})
+			if err == nil && c.says == "" {
+				return
+			}
+			if c.says == "" || lab.VerdictOf(err) != lab.Fail || !strings.Contains(err.Error(), c.says) {
+				t.Errorf("%s: got %v, want %q", name, err, c.says)
+			}
+		})
+	}
+}
