@@ -53,7 +53,7 @@ func SlowDown(d *lab.Drill, n int) error {
 	for s := range d.Each {
 		s.Within *= times
 		s.For *= ticks
-		keepsTiming := s.Kind == "break" && d.Cluster.IsAdopted() // An existing cluster keeps its election timeout.
+		keepsTiming := s.Kind == "break" && !d.Cluster.Target().CanDestroy // An existing cluster keeps its election timeout.
 		if s.Args != nil && !keepsTiming {
 			stretchArguments(s.Args, ticks)
 		}

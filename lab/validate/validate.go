@@ -58,7 +58,7 @@ func Drill(d *lab.Drill) error {
 	f := openFile(d)
 	f.checkNames()
 	f.checkOrder()
-	if d.Cluster.IsAdopted() {
+	if !d.Cluster.Target().CanDestroy {
 		f.checkAdopted()
 		return f.Err()
 	}

@@ -15,7 +15,7 @@ import (
 
 // VerifyLab is Verify for the settings that a new lab was given. It asks each etcd binary once.
 func VerifyLab(ctx context.Context, c *lab.Cluster) (warnings []string, err error) {
-	if c.Spec.IsAdopted() || c.Spec.FlagsAreCopied {
+	if !c.Spec.Target().CanDestroy || c.Spec.FlagsAreCopied {
 		return nil, nil
 	}
 	given := map[string]string{}

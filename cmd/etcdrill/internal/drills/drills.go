@@ -222,7 +222,7 @@ func (a commands) checkBeforeRun(ds []*lab.Drill) error {
 		return err
 	}
 	for _, d := range ds {
-		if a.Quiet || d.Cluster.IsAdopted() {
+		if a.Quiet || !d.Cluster.Target().CanDestroy {
 			continue
 		}
 		problems, _ := errors.AsType[drill.Problems](validate.Drill(d))
