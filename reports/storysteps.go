@@ -58,7 +58,10 @@ func (s *Story) finish(e lab.Event) {
 	}
 	text, index := st.describe(s.o.Verbose), e.Step
 	if st.remark != "" {
-		text += " (" + st.remark + ")"
+		remark := " (" + st.remark + ")"
+		const durationWidth = 8
+		room := s.o.width() - textAt - durationWidth
+		text = shorten(text, max(room-len(remark), len(st.name)+1)) + remark // The arguments matter less.
 	}
 	if st.kind == "ask" && s.answer != "" {
 		text = "answered: " + s.answer // the question is on the screen

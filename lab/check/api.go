@@ -60,7 +60,7 @@ func (a *API) wantsRefused() bool { return a.Refused || a.HasZero("accepted") }
 func (a *API) write(ctx context.Context, e *lab.Env, servers []*lab.Process) []probe {
 	answers := make([]probe, len(servers))
 	value := e.Owner + " " + time.Now().UTC().Format(time.RFC3339Nano)
-	bound, cancel := limitRequest(ctx, e)
+	bound, cancel := limitRequest(ctx, e, patience(e))
 	defer cancel()
 	lab.Each(servers, func(i int, p *lab.Process) error {
 		_, err := kube.PutConfigMap(bound, p, "etcdrill-probe", value)

@@ -85,10 +85,9 @@ func patience(e *lab.Env) time.Duration { return max(time.Second, 2*e.Spec.Elect
 // may have needed that time itself, to find the members. The engine then says how late the answer was.
 const shortest = 200 * time.Millisecond
 
-// limitRequest returns the context of one request. It ends after the patience, or with the
+// limitRequest returns the context of one request. It ends after the limit, or with the
 // deadline of ctx if that comes first.
-func limitRequest(ctx context.Context, e *lab.Env) (context.Context, context.CancelFunc) {
-	limit := patience(e)
+func limitRequest(ctx context.Context, e *lab.Env, limit time.Duration) (context.Context, context.CancelFunc) {
 	if end, limited := ctx.Deadline(); limited {
 		limit = min(limit, max(time.Until(end), e.Spec.Long(shortest)))
 	}
@@ -152,7 +151,7 @@ type sender func(ctx context.Context, cli *clientv3.Client) error
 
 // askMember sends a request to one member.
 func askMember(ctx context.Context, e *lab.Env, to way, m *lab.Node, do sender) probe {
-	bound, cancel := limitRequest(ctx, e)
+	bound, cancel := limitRequest(ctx, e, patience(e))
 	defer cancel()
 	return askUntilDeadline(bound, e, to, m, do)
 }

@@ -86,7 +86,7 @@ func hasAnswer(answers []probe, a answer) bool {
 func remarkOnTimeout(e *lab.Env, answers []probe) {
 	switch {
 	case hasAnswer(answers, silent):
-		e.Observation.Remarkf("timed out, may still be committed")
+		e.Observation.Remarkf("timed out, may yet commit")
 	case !hasAnswer(answers, refused):
 		e.Observation.Remarkf("no connection")
 	}

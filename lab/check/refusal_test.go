@@ -85,7 +85,7 @@ func TestARefusalNeedsEvidence(t *testing.T) {
 		"lost in an election":    {step: write, now: led, first: errHang, want: lab.Fail},
 		"no leader for a moment": {step: write, now: electing, first: rpctypes.ErrGRPCNoLeader, want: lab.Fail},
 		"without a quorum, one write is enough": {
-			step: write, now: alone, first: rpctypes.ErrGRPCTimeout, want: lab.Pass, remark: "timed out, may still be committed"},
+			step: write, now: alone, first: rpctypes.ErrGRPCTimeout, want: lab.Pass, remark: "timed out, may yet commit"},
 		"refused by etcd": {step: write, now: full, first: rpctypes.ErrGRPCNoSpace, want: lab.Pass},
 		"a denied read is no lost quorum": {
 			step: "quorum lost=true", now: led, first: rpctypes.ErrGRPCPermissionDenied, later: rpctypes.ErrGRPCPermissionDenied, want: lab.Error},

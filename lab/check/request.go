@@ -97,15 +97,17 @@ func listAddressees(ctx context.Context, e *lab.Env, through lab.Selector) ([]*l
 // askAny returns as soon as one member accepts. The first one has a head start, so that a healthy cluster gets a single request.
 func (r *request) askAny(ctx context.Context, e *lab.Env, nodes []*lab.Node) []probe {
 	send := r.send
+	limit := patience(e)
 	if e.Within > 0 || e.For > 0 {
 		send = resending(e, send)
+		limit *= 2 // The engine judges the wait, so a slow answer may arrive.
 	} else if r.retries {
 		if p := askMember(ctx, e, r.way, nodes[0], send); p.answer == accepted {
 			return []probe{p}
 		}
 	}
 
-	bound, cancel := limitRequest(ctx, e)
+	bound, cancel := limitRequest(ctx, e, limit)
 	defer cancel()
 	headStart, endHeadStart := context.WithTimeout(bound, e.Spec.Long(resendInterval/2))
 	defer endHeadStart()
