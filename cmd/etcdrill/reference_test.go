@@ -44,7 +44,7 @@ func listStepGroups() []stepGroup {
 	}, {
 		title:   "Change members, settings and versions",
 		actions: "grow shrink replace switch member-add member-promote member-remove member-update reconfigure upgrade",
-		checks:  "listing",
+		checks:  "listing membership",
 	}, {
 		title:   "Save snapshots and backups",
 		actions: "snapshot-save snapshot-verify snapshot-prune snapshot backup-save backup-export backup-import backup-prune backup-delete",

@@ -136,6 +136,8 @@ func NewCatalog() lab.Catalog {
 			"lease":  func() lab.Check { return &check.Lease{} },
 			"watch":  func() lab.Check { return &check.Watch{} },
 
+			"membership": func() lab.Check { return &check.Membership{} },
+
 			"members":  func() lab.Check { return &check.Members{} },
 			"listing":  func() lab.Check { return &check.Listing{} },
 			"revision": func() lab.Check { return &check.Revision{} },

@@ -24,8 +24,8 @@ func (t Target) minor() int {
 	return n[1]
 }
 
-// Generate writes the drill that a seed stands for. Every other one is a cheap drill of requests. The rest have
-// faults: two in four between requests, one with all moves, and one with clients at the worst moments.
+// Generate writes the drill that a seed stands for. Three in eight are cheap drills of requests. The rest have faults: two between
+// requests, one between membership changes, one with all moves, and one with clients at the worst moments.
 func Generate(seed Seed, target Target) string {
 	f := newFile("apiVersion", lab.APIVersion, "kind", lab.Kind, "name", "hunt-"+seed.String(), "title", "Random drill "+seed.String())
 	var cluster file
@@ -37,6 +37,8 @@ func Generate(seed Seed, target Target) string {
 		return writeFile(withEnd(withWorstMoments(f, seed, target)))
 	case seed.Start%2 == 0:
 		cluster, steps = drawRequestsWithFaults(seed, target)
+	case changesMembership(seed.Start):
+		cluster, steps = drawMembershipChanges(seed, target)
 	default:
 		cluster, steps = drawRequests(seed)
 	}

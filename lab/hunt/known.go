@@ -43,6 +43,7 @@ func listTriggers() map[string]trigger {
 		"etcd#18055": {steps: `snapshot-count`, panicIn: "applySnapshot"},
 		"etcd#18089": {steps: `do: compact|compact rev=|auto-compaction`},
 		"etcd#19179": {steps: `(?s)compact.*(break: stop|do: restart|` + crash + `)`},
+		"etcd#19557": {steps: `(?s)do: member-promote.*do: upgrade`},
 		"etcd#20221": {steps: `(?s)snapshot-count.*(from-revision: 10|watch .*rev=).*break: `},
 		"etcd#20271": {steps: `(?s)snapshot-count.*do: defrag`},
 		"etcd#20418": {steps: `break: pause`},

@@ -31,7 +31,9 @@ func listMembers(f file) (voters, learners []string) {
 		}
 		switch textOf(s, "do") {
 		case "member-add":
-			learners = append(learners, who...)
+			if !slices.Contains(voters, who[0]) { // Adding a member again changes nothing.
+				learners = append(without(learners), who...)
+			}
 		case "member-promote":
 			learners, voters = without(learners), append(without(voters), who...)
 		case "member-remove":

@@ -305,13 +305,16 @@ func (d *draft) promote() {
 func (d *draft) removeMember() {
 	d.judgeWatches()
 	d.serve()
-	m := pick(d.r, d.up()...)
+	d.remove(pick(d.r, d.up()...))
+}
+
+func (d *draft) remove(m string) {
 	d.add("do", "member-remove", "member", m)
 	d.add("check", "process", "member", m, "running", false, "within", "20s")
 	d.drop(m)
 }
 
-// drop makes a voting member a spare node.
+// drop makes a member a spare node.
 func (d *draft) drop(m string) {
 	d.voters = slices.DeleteFunc(slices.Clone(d.voters), func(v string) bool { return v == m })
 	d.spares = append(slices.Clone(d.spares), m)

@@ -20,11 +20,15 @@ func drawKinds(r *rand.Rand, percent int) []any {
 	fixed := map[model.Kind]int{model.KindExpiry: 15, model.KindKeep: 25, model.KindDelete: 90, model.KindAuth: 50}
 	var kinds []any
 	for len(kinds) == 0 {
-		for _, k := range model.Kinds() {
+		for _, k := range model.DefaultKinds() {
 			if r.IntN(100) < cmp.Or(fixed[k], percent) {
 				kinds = append(kinds, string(k))
 			}
 		}
+	}
+	// The other drills with users let permissions pile up.
+	if slices.Contains(kinds, any(string(model.KindAuth))) && isOneIn(r, 2) {
+		kinds = append(kinds, string(model.KindWithdrawal))
 	}
 	return kinds
 }

@@ -25,7 +25,7 @@ type Record struct {
 // signs are what judges and checks say about wrong data, the gravest first. Whatever else a run may
 // complain about, such as a time limit, is no finding.
 var signs = []lab.Sign{
-	lab.SignUnreadable, lab.SignMembersDiffer, lab.SignCorruptAlarm, lab.SignStepLost, lab.SignCompactedRead,
+	lab.SignUnreadable, lab.SignMembersDiffer, lab.SignMemberList, lab.SignCorruptAlarm, lab.SignStepLost, lab.SignCompactedRead,
 	lab.SignLost, lab.SignResurrected, lab.SignAppliedTwice, lab.SignSameRevision, lab.SignRevisionsBack, lab.SignNotLinearizable,
 	lab.SignWatchWrong, lab.SignWatchUnasked, lab.SignWatchMissing, lab.SignWatchOrder, lab.SignWatchTwice,
 }

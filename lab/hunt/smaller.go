@@ -16,7 +16,7 @@ func listSmaller(text string, catalog lab.Catalog) []string {
 	}
 	var out []string
 	add := func(f file) {
-		now := writeFile(withEnd(f))
+		now := writeFile(withEnd(withExpectedMembers(f)))
 		d, err := drill.Parse("", []byte(now), catalog, nil)
 		if err == nil && d.Cluster.Valid() == nil && replacesDisks(f) && now != text && !slices.Contains(out, now) {
 			out = append(out, now)

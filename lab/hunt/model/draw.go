@@ -23,10 +23,16 @@ const (
 	KindLease     Kind = "lease"
 	KindExpiry    Kind = "expiry"
 	KindAuth      Kind = "auth"
+
+	// KindWithdrawal grants permissions, uses them and takes them away again.
+	KindWithdrawal Kind = "withdrawal"
 )
 
 // Kinds lists them all.
-func Kinds() []Kind {
+func Kinds() []Kind { return append(DefaultKinds(), KindWithdrawal) }
+
+// DefaultKinds are drawn if a step names none. The list never grows, so that a draw in a drill file keeps its requests.
+func DefaultKinds() []Kind {
 	return []Kind{KindDelete, KindTxn, KindNested, KindOpenRange, KindHistory, KindKeep, KindCompact, KindWatch, KindLease, KindExpiry,
 		KindAuth}
 }
@@ -72,6 +78,9 @@ func Draw(seed uint64, count int, kinds []Kind) []Request {
 		out = append(out, r)
 		if d.has(KindCompact) && slices.Contains([]Verb{Put, Delete, Txn, Revoke}, r.Verb) && d.oneIn(15) {
 			out = append(out, d.compactChange()...)
+		}
+		if d.has(KindWithdrawal) && d.oneIn(80) {
+			out = append(out, d.withdrawal()...)
 		}
 	}
 	return out[:count]

@@ -22,7 +22,7 @@ type Requests struct {
 	Send    []string     `doc:"requests to send, such as \"del a..c prev\"; see etcdrill help hunting"`
 	Count   int          `min:"1" doc:"number of random requests to send instead"`
 	Draw    int64        `min:"1" doc:"seed of the random requests (default: from the seed of the run)"`
-	Kinds   []string     `doc:"what to draw besides puts and reads: delete, txn, nested, open-range, history, keep, compact, watch, lease, expiry, auth (default: all)"`
+	Kinds   []string     `doc:"what to draw besides puts and reads: delete, txn, nested, open-range, history, keep, compact, watch, lease, expiry, auth, withdrawal (default: all but withdrawal)"`
 	Avoid   []string     `json:",omitempty" doc:"triggers of known bugs to leave out; see etcdrill help hunting"`
 	Through lab.Selector `doc:"members to send them to (default: all voting members that respond)"`
 }
@@ -70,7 +70,10 @@ func (s *Requests) List() (out []model.Request) {
 		r, _ := model.Parse(line)
 		out = append(out, r)
 	}
-	kinds := slices.DeleteFunc(model.Kinds(), func(k model.Kind) bool { return len(s.Kinds) > 0 && !slices.Contains(s.Kinds, string(k)) })
+	kinds := model.DefaultKinds()
+	if len(s.Kinds) > 0 {
+		kinds = slices.DeleteFunc(model.Kinds(), func(k model.Kind) bool { return !slices.Contains(s.Kinds, string(k)) })
+	}
 	out = append(out, model.Draw(uint64(s.Draw), s.Count, kinds)...)
 	for _, trigger := range s.Avoid {
 		for i, r := range out {

@@ -42,7 +42,7 @@ func send(t *testing.T, e *lab.Env, lines ...string) error {
 }
 
 // The embedded etcd agrees with the model. These draws stay clear of its known bugs: no transaction both
-// deletes and puts a key, and the few with users lower no permission.
+// deletes and puts a key, and no role with several ranges has a permission lowered.
 func TestEtcdAgrees(t *testing.T) {
 	e := up(t)
 	for i, s := range []requests.Requests{
@@ -50,6 +50,7 @@ func TestEtcdAgrees(t *testing.T) {
 		{Count: 300, Draw: 2, Kinds: []string{"nested", "open-range", "history", "watch"}},
 		{Send: []string{"grant lease=9 short", "put a lease=9", "watch a prev", "renew lease=9", "expire", "get a", "renew lease=9"}},
 		{Count: 150, Draw: 3, Kinds: []string{"delete", "txn", "watch", "lease", "auth"}},
+		{Count: 400, Draw: 4, Kinds: []string{"withdrawal"}},
 	} {
 		if err := do(t, e, s); err != nil {
 			t.Fatalf("step %d: %v", i+1, err)

@@ -78,7 +78,7 @@ func table() []Bug {
 		Spans: []Span{{From: "3.5.0", Fixed: "3.5.26"}}, Evidence: Source,
 	}, {
 		Issue: 19557, Damage: "Members that were promoted can count as learners after an upgrade to 3.6.",
-		Spans: []Span{{From: "3.5.0", Fixed: "3.5.20"}}, Evidence: Source,
+		Spans: []Span{{From: "3.5.0", Fixed: "3.5.20"}}, Evidence: Source, Signs: []lab.Sign{lab.SignMemberList},
 	}, {
 		Issue: 20793, Damage: "Members that an older version promoted can still count as learners after an upgrade to 3.6.",
 		Spans: []Span{{From: "3.5.20", Fixed: "3.5.24"}}, Evidence: Source,
