@@ -92,7 +92,7 @@ test-witness: build ## the figures of two generated drills, compared with a plai
 	ETCDRILL_WITNESS=$(or $(SEEDS),1$(comma)11) $(BINARY) $(call tests,needs=witness,-count 1 -timeout 3h -artifacts -outputdir bin/witness)
 
 # Their sources lie outside, where no test looks at them.
-RELEASE ?= 350a14c $(if $(ALL),0dc0aab 82ffc7a) a6a4ab95
+RELEASE ?= 350a14c $(if $(ALL),0dc0aab 82ffc7a a6a4ab95) 89cdfa45
 test-release: $(RELEASE:%=test-release-%) ## labs and interrupted operations of the first and the last release, with today's binary; ALL=1: of each
 test-release-%: build
 	@if ! git cat-file -e $*^{commit} 2>/dev/null; then echo "DONE 0 tests: this clone lacks the release $*"; exit; fi; \

@@ -47,6 +47,8 @@ var may = map[string]struct {
 
 	"lab/gate":      {[]string{"lab"}, "the gate is the same for every change"},
 	"lab/operation": {[]string{"lab", "lab/hostfs", "lab/inspect/nextstart"}, "how operations survive, whatever they do"},
+	"lab/operation/journaltest": {[]string{"lab", "lab/gate", "lab/operation"},
+		"the tests that use it bring the cluster and the operations"},
 	"lab/backup": {[]string{"lab", "lab/pki", "lab/versions", "lab/etcd", "lab/inspect/survey", "lab/kube", "lab/operation",
 		"lab/hostfs", "lab/backup/s3client"}, "a backup is saved and kept whatever it is for, and refused in the middle of an operation"},
 	"lab/salvage": {[]string{"lab", "lab/hostfs", "lab/exit", "lab/versions", "lab/etcd", "lab/backup"},
