@@ -173,6 +173,8 @@ func (j *judge) decide(g *generation) *verdict {
 		v.expected = true
 	case j.exists(g.key):
 		v.why = "it exists with another value, and is not overwritten. `etcdrill revert` can do that"
+	case j.revert != nil && isBookkeeping(g.object):
+		v.why = recordsUse + ". If it was deleted by mistake, use `etcdrill undelete`"
 	case g.value == nil:
 		v.why = "its value was compacted, and no snapshot has it"
 	case g.next != nil && j.Since+j.Until == "":

@@ -1,7 +1,6 @@
 package undelete
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -20,7 +19,7 @@ type Revert struct {
 	To          string `doc:"the last good revision or time; --until means the same"`
 	Prefix      string `doc:"keys with this prefix"`
 	Namespace   string `doc:"this Kubernetes namespace and its objects"`
-	Object      string `doc:"a Kubernetes object, as KIND/NAME"`
+	Object      string `doc:"a key, or a Kubernetes KIND/NAME"`
 	All         bool   `doc:"all keys"`
 	DeleteNewer bool   `yaml:"delete-newer" doc:"also delete the keys that were created since"`
 	history.Older
@@ -41,7 +40,7 @@ func (r *Revert) Valid() error {
 	if _, _, err := history.ParseMoment(r.To, time.Now()); err != nil {
 		return lab.KeyErrorf("{to}: %w", err)
 	}
-	return r.request().Valid()
+	return r.request().checkSelection()
 }
 
 // Plan compares the keys with those of the moment, and changes nothing. It returns a *lab.Failure if the history doesn't
@@ -109,7 +108,7 @@ func (s *search) listSelected() (selected []*generation, _ error) {
 
 	switch {
 	case len(selected) == 0 && s.Object != "":
-		return nil, lab.Failf("nothing in the history matches %s as a Kubernetes object. For a key, use `prefix`", lab.ShowKey(s.Object))
+		return nil, lab.Failf("nothing in the history matches %s as a key or an object. For several keys, use `prefix`", lab.ShowKey(s.Object))
 	case len(selected) == 0:
 		return nil, lab.Failf("nothing in the history matches %s", lab.ShowKey(cmp.Or(s.Namespace, s.Prefix, "any key")))
 	case s.Object != "" && len(selected) > 1:
@@ -184,7 +183,7 @@ func (j *judge) planExisting(now *generation) {
 	then := j.findThen(now)
 	followsKubernetes := now.object.IsObject() && cmp.Or(then, now).routine
 	isNewSession := then == nil && now.routine
-	if followsKubernetes || isNewSession || j.isDerived(now) {
+	if followsKubernetes || isNewSession || now.key == kube.CompactionKey {
 		return
 	}
 
@@ -192,6 +191,9 @@ func (j *judge) planExisting(now *generation) {
 	k := Key{Key: history.NewKey(now.key, now.object.String()), Change: Overwrite, rank: findRank(now.object),
 		single: now.meta.UID != "" || now.opaque, seen: stored.Revision, content: present.sum()}
 	switch {
+	case j.isDerived(now):
+		j.listDerived(k, then)
+		return
 	case then == nil && !j.revert.DeleteNewer:
 		p.Newer = append(p.Newer, k.Key)
 		return
@@ -207,6 +209,7 @@ func (j *judge) planExisting(now *generation) {
 			return
 		}
 		k.Difference = present.compare(wanted)
+		k.Why = cmp.Or(checkImmutable(now.object.Kind(), present, wanted), j.checkTransitionRules(then, now))
 		j.planOverwrite(&k, then, now)
 	}
 
@@ -226,7 +229,7 @@ func (j *judge) planOverwrite(k *Key, then, now *generation) {
 		k.Difference = append(k.Difference, fmt.Sprintf("lease: %s -> %s", showLease(now.value.lease), showLease(k.lease)))
 	}
 
-	k.Why = cmp.Or(j.checkLease(k.lease, now.value.lease), checkOverwrite(now), j.checkContent(then))
+	k.Why = cmp.Or(j.checkLease(k.lease, now.value.lease), checkOverwrite(now), k.Why, j.checkContent(then))
 	if k.Why == "" && now.object.IsObject() {
 		j.planUpdate(k, then, now)
 	}
@@ -256,23 +259,15 @@ func showLease(id int64) string {
 	return fmt.Sprintf("%016x", id)
 }
 
-// isDerived tells whether a controller makes an object follow another one. An old version would only disturb it.
-func (j *judge) isDerived(g *generation) bool {
-	switch g.object.Kind() {
-	case "replicasets", "controllerrevisions", "jobs":
-		return len(g.meta.Owners) > 0
-	case "endpoints":
-		return bytes.Contains(j.readPlain(g), []byte("kube-controller-manager"))
-	}
-	return g.key == kube.CompactionKey
-}
-
 // isBound tells whether an object stands for something outside etcd, which a write to etcd would cut off from it.
 func isBound(g *generation) bool {
 	return slices.Contains([]string{"persistentvolumes", "persistentvolumeclaims", "pods", "jobs", "minions"}, g.object.Kind())
 }
 
 func checkOverwrite(now *generation) string {
+	if isBookkeeping(now.object) {
+		return recordsUse
+	}
 	if isBound(now) || now.object.IsCRD() {
 		return "volumes, nodes or stored objects depend on its present state. Change it with kubectl"
 	}
@@ -280,6 +275,9 @@ func checkOverwrite(now *generation) string {
 }
 
 func checkDeletion(now *generation) string {
+	if isBookkeeping(now.object) {
+		return recordsUse
+	}
 	hasContents := now.object.IsNamespace() || now.object.IsCRD()
 	if hasContents || isBound(now) || now.meta.HasFinalizers {
 		return "it is newer, but Kubernetes must clean up after it. Delete it with kubectl"

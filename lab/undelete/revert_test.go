@@ -165,3 +165,39 @@ func TestObjectsReturnWithNewGenerationsAndTheirPorts(t *testing.T) {
 	c.Has(t, ports, `{"data":"Bw==","metadata":{},"range":"30000-32767"}`+"\n")
 	c.Has(t, "/registry/deployments/shop/web", `{"metadata":{"generation":5,"uid":"deployments/shop/web"},"spec":{}}`+"\n")
 }
+
+func TestRevertTakesASingleKey(t *testing.T) {
+	c := up(t)
+	good := c.do(clientv3.OpPut("size", "1"), clientv3.OpPut("sizes", "1"), clientv3.OpPut("a/b", "1"), clientv3.OpPut("a/bc", "1"))
+	c.do(clientv3.OpPut("size", "2"), clientv3.OpPut("sizes", "2"), clientv3.OpDelete("a/", clientv3.WithPrefix()))
+	for _, key := range []string{"size", "a/b"} {
+		r := undelete.Revert{Object: key, To: fmt.Sprint(good)}
+		if p := c.planRevert(r); r.Valid() != nil || len(p.Keys) != 1 || p.Keys[0].Key.Key != key {
+			t.Errorf("%s: %v, %+v", key, r.Valid(), p.Keys)
+		}
+	}
+}
+
+func TestRevertListsWhatItLeavesToKubernetes(t *testing.T) {
+	c := up(t)
+	release := func(name string) int64 {
+		spec := fmt.Sprintf(`"selector": {"app": %q}`, name)
+		return c.do(object("deployments/shop/web", "", spec), object("example.com/widgets/shop/w", "", spec),
+			object("services/specs/shop/web", "", spec), object("services/endpoints/shop/web", "", spec),
+			object("services/specs/shop/manual", "", ""), object("services/endpoints/shop/manual", "", spec),
+			object("crd.projectcalico.org/ipamblocks/b", "", spec), object("crd.projectcalico.org/ipamhandles/"+name, "", ""))
+	}
+	good := release("good")
+	release("bad")
+	c.remove("crd.projectcalico.org/ipamhandles/good")
+
+	p := c.planRevert(undelete.Revert{All: true, DeleteNewer: true, To: fmt.Sprint(good)})
+	c.leavesOut(p, "deployments/shop/web", "spec.selector")
+	c.leavesOut(p, "endpoints/shop/web", "its controller")
+	c.leavesOut(p, "ipamblocks.crd.projectcalico.org/b", "in use now")
+	c.leavesOut(p, "ipamhandles.crd.projectcalico.org/good", "in use now")
+	c.leavesOut(p, "ipamhandles.crd.projectcalico.org/bad", "in use now")
+	for _, name := range []string{"widgets.example.com/shop/w", "services/shop/web", "endpoints/shop/manual"} {
+		c.shows(p, name, `"bad" -> "good"`)
+	}
+}

@@ -39,12 +39,20 @@ type Request struct {
 }
 
 func (r *Request) Valid() error {
-	given := slices.DeleteFunc([]bool{r.Prefix != "", r.Namespace != "" || r.Object != "", r.All}, func(is bool) bool { return !is })
-	if len(given) != 1 {
-		return lab.KeyErrorf("expected one of {prefix}, {namespace}, {all}, or an object as KIND/NAME")
+	if err := r.checkSelection(); err != nil {
+		return err
 	}
 	if _, ok := kube.ParsePattern(r.Object, r.Namespace); r.Object != "" && !ok {
 		return lab.KeyErrorf("%q: expected an object as KIND/NAME, such as deployment/web. For a key, use {prefix}", r.Object)
+	}
+	return nil
+}
+
+// checkSelection is Valid for a request whose Object may also be a key.
+func (r *Request) checkSelection() error {
+	given := slices.DeleteFunc([]bool{r.Prefix != "", r.Namespace != "" || r.Object != "", r.All}, func(is bool) bool { return !is })
+	if len(given) != 1 {
+		return lab.KeyErrorf("expected one of {prefix}, {namespace}, {all}, or an object as KIND/NAME")
 	}
 	_, err := history.ParseWindow(r.Since, r.Until, time.Now())
 	return errors.Join(err, backup.ValidStore(r.Store))
@@ -52,11 +60,12 @@ func (r *Request) Valid() error {
 
 // selector returns what tells whether the request names a key.
 func (r *Request) selector() func(key string, object kube.Name) bool {
-	pattern, _ := kube.ParsePattern(r.Object, r.Namespace)
+	pattern, isPattern := kube.ParsePattern(r.Object, r.Namespace)
 	return func(key string, object kube.Name) bool {
 		switch {
 		case r.Object != "":
-			return pattern.Matches(object)
+			isKey := key == r.Object && r.Namespace == ""
+			return isKey || isPattern && pattern.Matches(object)
 		case r.Namespace != "":
 			return object.Scope() == r.Namespace
 		}
