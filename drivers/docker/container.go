@@ -173,8 +173,11 @@ func canReach(ctx context.Context, s subnet, host string) bool {
 var settings sync.Mutex
 
 // containers are how containers are made and started in a network, by
-// testcontainers.
+// testcontainers. It returns nil where that library can't serve, see startContainer.
 func (d *Driver) containers(network string) (*testcontainers.DockerProvider, error) {
+	if isOverSSH(d.engine) {
+		return nil, nil
+	}
 	settings.Lock()
 	defer settings.Unlock()
 	// Its reaper would take down labs that are to stay, and needs an image of
@@ -202,6 +205,9 @@ func (d *Driver) containers(network string) (*testcontainers.DockerProvider, err
 	if err != nil {
 		return nil, err
 	}
+	if p.Config().Config.HubImageNamePrefix != "" {
+		return nil, p.Close()
+	}
 	if !p.Config().RyukDisabled {
 		return nil, fmt.Errorf("testcontainers is in use in this process with its reaper, which would remove labs: set %s=true", noReaper)
 	}
@@ -226,7 +232,7 @@ var podCapabilities = []string{"SYSLOG"}
 func (d *Driver) addHost(ctx context.Context, containers *testcontainers.DockerProvider, about hostContainer) error {
 	id, host, labels := about.lab, about.host, maps.Clone(about.labels)
 	labels[labelHost] = host
-	made, err := containers.CreateContainer(ctx, testcontainers.ContainerRequest{
+	err := d.startContainer(ctx, containers, testcontainers.ContainerRequest{
 		Image:    about.image,
 		Name:     containerName(id, host),
 		Labels:   labels,
@@ -273,10 +279,35 @@ func (d *Driver) addHost(ctx context.Context, containers *testcontainers.DockerP
 	if err != nil {
 		return fmt.Errorf("host %s: %w", host, err)
 	}
-	if err := made.Start(ctx); err != nil {
-		return fmt.Errorf("host %s: %w", host, err)
-	}
 	return nil
+}
+
+// startContainer asks the engine itself if there is no provider. Testcontainers can't reach an engine over ssh, and with a
+// mirror prefix it would try to pull the node image, which exists only in the engine.
+func (d *Driver) startContainer(ctx context.Context, provider *testcontainers.DockerProvider, r testcontainers.ContainerRequest) error {
+	if provider != nil {
+		made, err := provider.CreateContainer(ctx, r)
+		if err != nil {
+			return err
+		}
+		return made.Start(ctx)
+	}
+
+	options := client.ContainerCreateOptions{
+		Name:             r.Name,
+		Config:           &container.Config{Image: r.Image, Labels: r.Labels},
+		HostConfig:       &container.HostConfig{Tmpfs: r.Tmpfs, NetworkMode: container.NetworkMode(r.Networks[0])},
+		NetworkingConfig: &network.NetworkingConfig{EndpointsConfig: map[string]*network.EndpointSettings{r.Networks[0]: {}}},
+	}
+	r.ConfigModifier(options.Config)
+	r.HostConfigModifier(options.HostConfig)
+	r.EndpointSettingsModifier(options.NetworkingConfig.EndpointsConfig)
+	made, err := d.engine.ContainerCreate(ctx, options)
+	if err != nil {
+		return err
+	}
+	_, err = d.engine.ContainerStart(ctx, made.ID, client.ContainerStartOptions{})
+	return err
 }
 
 // bootPatience is how long systemd may take to start what it starts.

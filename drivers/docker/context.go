@@ -35,8 +35,7 @@ func NewClient() (*client.Client, error) {
 // `docker context use` names, else the one of this machine. colima and Docker Desktop have only a context.
 func chooseEngine() ([]client.Opt, error) {
 	options := []client.Opt{client.FromEnv}
-	home, _ := os.UserHomeDir()
-	dir := cmp.Or(os.Getenv("DOCKER_CONFIG"), filepath.Join(home, ".docker"))
+	dir := findConfigDir()
 	var config struct{ CurrentContext string }
 	_ = lab.ReadJSON(filepath.Join(dir, "config.json"), &config) // most machines have none
 	name := cmp.Or(os.Getenv("DOCKER_CONTEXT"), config.CurrentContext, "default")
@@ -84,3 +83,6 @@ func reachOverSSH(engine string) ([]client.Opt, error) {
 	direct := &http.Client{Transport: &http.Transport{DialContext: dial}} // no HTTP proxy applies
 	return []client.Opt{client.WithHost("http://" + at.Host), client.WithHTTPClient(direct)}, nil
 }
+
+// isOverSSH goes by the scheme that reachOverSSH gives the client. Docker's own addresses have tcp or unix.
+func isOverSSH(engine *client.Client) bool { return strings.HasPrefix(engine.DaemonHost(), "http://") }

@@ -153,7 +153,7 @@ func (d *Driver) buildNode(ctx context.Context, name string) error {
 		if err := d.askRegistry(ctx); err != nil {
 			return err
 		}
-		pull, err := d.engine.ImagePull(ctx, node.Base, client.ImagePullOptions{})
+		pull, err := d.engine.ImagePull(ctx, node.Base, client.ImagePullOptions{RegistryAuth: readHubLogin()})
 		if err != nil {
 			return err
 		}
@@ -169,9 +169,10 @@ func (d *Driver) buildNode(ctx context.Context, name string) error {
 // askRegistry tells why the image to build on can't be pulled, as far as the engine
 // knows beforehand.
 func (d *Driver) askRegistry(ctx context.Context) error {
+	options := client.DistributionInspectOptions{EncodedRegistryAuth: readHubLogin()}
 	short, cancel := context.WithTimeout(ctx, registryPatience)
 	defer cancel()
-	_, err := d.engine.DistributionInspect(short, node.Base, client.DistributionInspectOptions{})
+	_, err := d.engine.DistributionInspect(short, node.Base, options)
 	if short.Err() != nil && ctx.Err() == nil {
 		return fmt.Errorf("no registry answered within %s", registryPatience)
 	}
@@ -317,7 +318,7 @@ func (d *Driver) build(ctx context.Context, name, part string, fill func(*tar.Wr
 	// the images that were imported.
 	resp, err := d.engine.ImageBuild(ctx, r, client.ImageBuildOptions{
 		Version: build.BuilderV1, Tags: []string{name}, Labels: map[string]string{labelImage: part},
-		Remove: true, ForceRemove: true,
+		Remove: true, ForceRemove: true, BuildArgs: readProxyArgs(d.engine.DaemonHost()),
 	})
 	if err != nil {
 		return err
