@@ -273,7 +273,7 @@ func (a *app) close() error {
 	if a.service != nil {
 		a.service.close()
 		if log, err := a.service.Log(context.Background(), 4<<20); err == nil && len(log) > 0 {
-			errs = append(errs, os.MkdirAll(a.set.Logs, 0o755), os.WriteFile(filepath.Join(a.set.Logs, a.name+".log"), log, 0o644))
+			errs = append(errs, os.MkdirAll(a.set.Logs, 0o755), os.WriteFile(filepath.Join(a.set.Logs, a.name+".log"), log, 0o600))
 		}
 	}
 

@@ -9,6 +9,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
@@ -70,5 +71,9 @@ func (s *service) State(ctx context.Context) (lab.ServiceState, error) {
 }
 
 func (s *service) Log(ctx context.Context, n int) ([]byte, error) {
-	return supervisors.Of(s.program).Log(ctx, s.host, s.program, n)
+	return readLog(ctx, s.host, s.program, n)
+}
+
+func readLog(ctx context.Context, h lab.Host, p supervisor.Program, n int) ([]byte, error) {
+	return etcd.ReadLogTail(n, func(n int) ([]byte, error) { return supervisors.Of(p).Log(ctx, h, p, n) })
 }

@@ -137,18 +137,17 @@ func (b *Backup) addTo(ctx context.Context, e *lab.Env, store Store, parts []par
 	return name, nil
 }
 
-// readHashes reads the data hashes of the members at the revision of the snapshot.
+// readHashes reads the data hashes of the members at the revision of the snapshot, one at a time so that writes go on.
 func (b *Backup) readHashes(ctx context.Context, e *lab.Env) {
-	lab.Each(e.Nodes, func(i int, m *lab.Node) error {
+	for i, m := range e.Nodes {
 		if b.Hosts[i].Role != Voter || b.Hosts[i].Version == "" { // learners return no hash
-			return nil
+			continue
 		}
 		h, err := etcd.HashAt(ctx, e.Cluster, m, b.Data.Revision)
 		if err == nil {
 			b.Hosts[i].Hash = h.Hash
 		}
-		return err
-	})
+	}
 }
 
 // sameMembers refuses a backup during which the members changed.

@@ -281,9 +281,9 @@ func (s *SaveSnapshot) compareMembers(ctx context.Context, e *lab.Env, look []la
 	if len(nodes) == 0 {
 		return nil, nil
 	}
-	comparing, cancel := context.WithTimeout(ctx, e.HashTimeout(2*patience))
+	comparing, cancel := context.WithTimeout(ctx, etcd.CompareTimeout(e.Cluster, 2*patience, len(nodes)))
 	defer cancel()
-	hashes, err := etcd.HashesInTurn(comparing, e.Cluster, nodes...)
+	hashes, err := etcd.Hashes(comparing, e.Cluster, nodes...)
 	switch {
 	case err != nil && ctx.Err() != nil:
 		return nil, err

@@ -119,7 +119,7 @@ func (m *Members) Holds(ctx context.Context, e *lab.Env) error {
 	if len(down) > 0 && m.Healthy < 0 {
 		return fmt.Errorf("could not compare: %s; if that is expected, say how many members should be healthy", strings.Join(down, "; "))
 	}
-	bound, cancel := context.WithTimeout(ctx, e.HashTimeout(compareLimit)) // then look at all members again
+	bound, cancel := context.WithTimeout(ctx, etcd.CompareTimeout(e.Cluster, compareLimit, len(up))) // then look at all members again
 	defer cancel()
 	hashes, err := etcd.Hashes(bound, e.Cluster, up...)
 	if err != nil {

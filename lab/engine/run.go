@@ -440,7 +440,7 @@ func (r *run) saveFiles(ctx context.Context, c *lab.Cluster) {
 				continue // a spare node has neither
 			}
 			if err = os.MkdirAll(dir, 0o755); err == nil {
-				err = os.WriteFile(filepath.Join(dir, name), data, 0o644)
+				err = os.WriteFile(filepath.Join(dir, name), data, 0o600)
 			}
 			if err != nil {
 				r.journal.Add(lab.Event{Kind: lab.EventNote, Host: n.Name, Text: "could not save " + name + ": " + err.Error()})

@@ -12,7 +12,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"golang.org/x/sync/errgroup"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -39,20 +38,12 @@ var ErrNotComparable = errors.New("the data of the members can't be compared now
 //
 // Hashes waits for members that can't be compared yet. If ctx ends before, the error matches
 // ErrNotComparable. Learners are left out, because etcd returns no hash for them.
-func Hashes(ctx context.Context, c *lab.Cluster, nodes ...*lab.Node) ([]Hash, error) {
-	return waitForHashes(ctx, c, nodes, -1)
-}
-
-// HashesInTurn is Hashes, but only one member computes its hash at a time.
-func HashesInTurn(ctx context.Context, c *lab.Cluster, nodes ...*lab.Node) ([]Hash, error) {
-	return waitForHashes(ctx, c, nodes, 1)
-}
-
-// waitForHashes asks so many members at once; all if that is negative.
-func waitForHashes(ctx context.Context, c *lab.Cluster, nodes []*lab.Node, atOnce int) (hashes []Hash, err error) {
+//
+// A member applies no write while it hashes, so they are asked one at a time. See CompareTimeout.
+func Hashes(ctx context.Context, c *lab.Cluster, nodes ...*lab.Node) (hashes []Hash, err error) {
 	var seen error // by the last try that ctx did not cut short
 	err = lab.Until(ctx, "data that can be compared", func(ctx context.Context) (err error) {
-		if hashes, err = readHashes(ctx, c, nodes, atOnce); seen == nil || hasTimeLeft(ctx) {
+		if hashes, err = readHashes(ctx, c, nodes); seen == nil || hasTimeLeft(ctx) {
 			seen = err
 		}
 		return err
@@ -64,6 +55,11 @@ func waitForHashes(ctx context.Context, c *lab.Cluster, nodes []*lab.Node, atOnc
 		return nil, seen
 	}
 	return hashes, nil
+}
+
+// CompareTimeout is how long Hashes may take for a number of members, if it takes at most base with little data.
+func CompareTimeout(c *lab.Cluster, base time.Duration, members int) time.Duration {
+	return c.Spec.Long(base) + time.Duration(members)*c.HashTimeout(0)
 }
 
 // VerifyEqual returns a *lab.Failure unless all members have the same data.
@@ -121,14 +117,14 @@ func Describe(hashes []Hash) string {
 }
 
 // readHashes is Hashes without waiting.
-func readHashes(ctx context.Context, c *lab.Cluster, nodes []*lab.Node, atOnce int) ([]Hash, error) {
+func readHashes(ctx context.Context, c *lab.Cluster, nodes []*lab.Node) ([]Hash, error) {
 	places, err := findPlaces(ctx, c, nodes)
 	if err != nil {
 		return nil, err
 	}
-	out, err := hashPlaces(ctx, c, places, atOnce, HashAt)
+	out, err := hashPlaces(ctx, c, places, HashAt)
 	if errors.Is(err, errTightMemory) {
-		return hashPlaces(ctx, c, places, atOnce, hashKeysAt)
+		return hashPlaces(ctx, c, places, hashKeysAt)
 	}
 	if err != nil {
 		return nil, err
@@ -150,20 +146,19 @@ func readHashes(ctx context.Context, c *lab.Cluster, nodes []*lab.Node, atOnce i
 
 type hashFunc func(ctx context.Context, c *lab.Cluster, m *lab.Node, revision int64) (Hash, error)
 
-func hashPlaces(ctx context.Context, c *lab.Cluster, places []place, atOnce int, hash hashFunc) ([]Hash, error) {
+func hashPlaces(ctx context.Context, c *lab.Cluster, places []place, hash hashFunc) ([]Hash, error) {
 	out := make([]Hash, len(places))
-	var all errgroup.Group
-	all.SetLimit(atOnce)
 	for i, p := range places {
-		all.Go(func() (err error) {
-			out[i], err = hash(ctx, c, p.node, p.revision)
-			if errors.Is(err, context.DeadlineExceeded) || status.Code(err) == codes.DeadlineExceeded {
-				err = fmt.Errorf("%s did not return its hash in time", p.node.Name)
-			}
-			return err
-		})
+		var err error
+		out[i], err = hash(ctx, c, p.node, p.revision)
+		if errors.Is(err, context.DeadlineExceeded) || status.Code(err) == codes.DeadlineExceeded {
+			return nil, fmt.Errorf("%s did not return its hash in time", p.node.Name)
+		}
+		if err != nil {
+			return nil, err
+		}
 	}
-	return out, all.Wait()
+	return out, nil
 }
 
 // isEmpty tells whether a member had no key at the revision of a hash.

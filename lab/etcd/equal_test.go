@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -30,6 +31,8 @@ type raftLog struct {
 	mu   sync.Mutex
 	keys []string
 	busy bool // a client writes between any two requests
+
+	onHash func() // It is called while a member hashes, unless it is nil.
 }
 
 func (l *raftLog) add(key string) {
@@ -129,6 +132,9 @@ func (a *answerer) LeaseRevoke(context.Context, *pb.LeaseRevokeRequest) (*pb.Lea
 }
 
 func (a *answerer) HashKV(_ context.Context, r *pb.HashKVRequest) (*pb.HashKVResponse, error) {
+	if a.log.onHash != nil {
+		a.log.onHash()
+	}
 	keys := a.history()
 	if int(r.Revision) > len(keys)+1 {
 		return nil, rpctypes.ErrGRPCFutureRev
@@ -252,5 +258,21 @@ func TestHashesNotComparable(t *testing.T) {
 				t.Errorf("%v, %v", hashes, err)
 			}
 		})
+	}
+}
+
+func TestOnlyOneMemberHashesAtATime(t *testing.T) {
+	t.Parallel()
+	c, log := cluster(t, &answerer{}, &answerer{}, &answerer{})
+	var hashing atomic.Int32
+	log.onHash = func() {
+		if hashing.Add(1) > 1 {
+			t.Error("two members hash at once")
+		}
+		time.Sleep(50 * time.Millisecond)
+		hashing.Add(-1)
+	}
+	if _, err := etcd.Hashes(t.Context(), c, c.Nodes...); err != nil {
+		t.Fatal(err)
 	}
 }

@@ -123,7 +123,7 @@ func (o *Observer) checkFinal(ctx context.Context, c *lab.Cluster, end lab.End) 
 	if n := len(list.Members); len(up) != n {
 		return fmt.Errorf("%d of %d listed members answer in this lab", len(up), n)
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.HashTimeout(placeLimit))
+	ctx, cancel := context.WithTimeout(ctx, CompareTimeout(c, placeLimit, len(up)))
 	defer cancel()
 	hashes, err := Hashes(ctx, c, up...)
 	if err != nil {

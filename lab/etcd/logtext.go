@@ -117,6 +117,7 @@ func parseMessage(line string) (m message, ok bool) {
 }
 
 func parseLog(log string) (out []message) {
+	log = string(HidePasswords([]byte(log)))
 	for line := range strings.Lines(log) {
 		m, ok := parseMessage(strings.TrimRight(line, "\r\n"))
 		m.text = strings.Join(strings.FieldsFunc(m.text, unicode.IsControl), " ") // it is shown in terminals

@@ -125,7 +125,7 @@ func Glance(ctx context.Context, c *lab.Cluster, scope Scope) (report Report) {
 		return report
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, c.HashTimeout(3*time.Second))
+	ctx, cancel := context.WithTimeout(ctx, etcd.CompareTimeout(c, 3*time.Second, len(c.Nodes)))
 	defer cancel()
 	if hashes, err := etcd.Hashes(ctx, c, c.Nodes...); err == nil && !etcd.Equal(hashes) {
 		report.Agreement = refuteHashes(hashes)
@@ -257,7 +257,7 @@ func proveAgreement(ctx context.Context, c *lab.Cluster) Proof {
 	if lists := compareMemberLists(ctx, c); lists.Result != Proved {
 		return lists
 	}
-	hashes, err := etcd.HashesInTurn(ctx, c, c.Nodes...) // never a quorum at once
+	hashes, err := etcd.Hashes(ctx, c, c.Nodes...)
 	switch {
 	case err != nil:
 		return Proof{Unanswered, err.Error()}

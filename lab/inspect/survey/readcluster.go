@@ -196,7 +196,7 @@ func (rd *Reader) readOverlaps(ctx context.Context) error {
 }
 
 func (rd *Reader) readHashes(ctx context.Context, members Records, limit time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, rd.env.HashTimeout(limit))
+	ctx, cancel := context.WithTimeout(ctx, etcd.CompareTimeout(rd.env.Cluster, limit, len(members)))
 	defer cancel()
 	found, err := etcd.Hashes(ctx, rd.env.Cluster, rd.Nodes(members)...)
 	rd.Rounds = append(rd.Rounds, HashRound{Members: members.Names(), Hashes: found, Failure: err})

@@ -19,7 +19,7 @@ import (
 
 // Switch moves a cluster to other hosts. There are two methods.
 //
-// With stretch, one host joins, one member leaves, and so on. There is no downtime,
+// With stretch, one host joins, one member leaves, and so on. Writes pause only while the leader moves,
 // watches continue, and it stays the same cluster.
 //
 // With snapshot, all clients are disconnected, a snapshot is saved, and the other
@@ -32,7 +32,7 @@ import (
 // a gateway takes over its port. So a switch moves etcd out of a control plane, and back.
 type Switch struct {
 	To      []string      `need:"yes" doc:"nodes to move the cluster to"`
-	Method  string        `default:"stretch" oneof:"stretch snapshot" doc:"stretch (member by member, no downtime) or snapshot (writes stop, then the new members start from a snapshot)"`
+	Method  string        `default:"stretch" oneof:"stretch snapshot" doc:"stretch (member by member, writes go on) or snapshot (writes stop, then the new members start from a snapshot)"`
 	CatchUp time.Duration `yaml:"catch-up" default:"5m" doc:"method stretch: time limit for each new member to catch up; a large database adds 1s per 5MiB"`
 	Still   time.Duration `default:"1s" doc:"method snapshot: how long revisions must stay unchanged before the snapshot"`
 	Force   bool          `doc:"method stretch: continue even if a departing member has key changes that no other member has"`

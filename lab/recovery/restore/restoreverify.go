@@ -139,7 +139,7 @@ func judgeCompacted(what string, answer error) error {
 // had. It is for a switch, where no write may be lost and the revisions continue.
 func (r *Restore) verifyUnchanged(ctx context.Context, e *lab.Env, targets []*lab.Node) error {
 	d := r.Decided
-	return lab.Each(targets, func(_ int, m *lab.Node) error {
+	for _, m := range targets { // Clients may be writing again, and a member applies nothing while it hashes.
 		h, err := etcd.HashAt(ctx, e.Cluster, m, d.Revision)
 		switch {
 		case err == nil && h.Compact != d.Compacted:
@@ -150,13 +150,14 @@ func (r *Restore) verifyUnchanged(ctx context.Context, e *lab.Env, targets []*la
 		if errors.Is(err, etcd.ErrNotComparable) && e.Look(ctx)[state.IndexOfNode(e, m.Name)].Revision > d.Revision {
 			// The operation was resumed late, and the cluster is in use.
 			e.Note(m.Name, "the data at revision %d can no longer be compared: %s", d.Revision, err)
-			return nil
+			continue
 		}
-		if err == nil {
-			e.Note(m.Name, "has the same data as the old members at revision %d (hash %08x)", d.Revision, h.Hash)
+		if err != nil {
+			return err
 		}
-		return err
-	})
+		e.Note(m.Name, "has the same data as the old members at revision %d (hash %08x)", d.Revision, h.Hash)
+	}
+	return nil
 }
 
 // verifyBesideKeys compares the users, roles and leases of the new cluster with those of the snapshot. It comes after the

@@ -132,7 +132,7 @@ func CompareData(ctx context.Context, e *lab.Env, r MemberList) ([]etcd.Hash, er
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, e.HashTimeout(survey.CompareLimit))
+	ctx, cancel := context.WithTimeout(ctx, etcd.CompareTimeout(e.Cluster, survey.CompareLimit, len(up)))
 	defer cancel()
 	return etcd.Hashes(ctx, e.Cluster, up...)
 }

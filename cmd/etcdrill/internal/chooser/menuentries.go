@@ -176,7 +176,7 @@ func (s *chooser) moveEntries(name string, now situation) menu.Group {
 		about = "Interrupted: " + now.unfinished.String() + "."
 	}
 	return menu.Group{Title: "Move and upgrade", Entries: []menu.Entry{
-		{Title: "Move etcd to other hosts", About: "Stacked to external and back, without downtime.", Command: []string{"switch", "{to}", on},
+		{Title: "Move etcd to other hosts", About: "Stacked to external and back, member by member.", Command: []string{"switch", "{to}", on},
 			Questions: []menu.Question{target}, Confirm: "Move " + name + " now?", Blocked: move},
 		{Title: rehearseMove, About: "Does it on a copy, and prints how long each step takes.", Command: []string{"switch", "{to}", on, "--rehearse"},
 			Questions: []menu.Question{target}, Blocked: move},
