@@ -232,6 +232,15 @@ func (n Node) describe() string {
 type readOnlyService struct {
 	host    lab.Host
 	program supervisor.Program
+	member  *Found // It is nil on a node without etcd.
+}
+
+// ReadEtcdVersion returns the minor version of the etcd that the node would start, or nothing if that is unknown.
+func (p *readOnlyService) ReadEtcdVersion(ctx context.Context) string {
+	if p.member == nil || p.member.server == nil {
+		return ""
+	}
+	return p.member.server.ReadInstalledRelease(ctx, p.host)
 }
 
 var errReadOnly = errors.New("the cluster was adopted read-only. To allow changes: --confirm NAME")
@@ -245,7 +254,7 @@ func (p *readOnlyService) State(ctx context.Context) (lab.ServiceState, error) {
 }
 
 func (p *readOnlyService) Log(ctx context.Context, n int) ([]byte, error) {
-	return supervisors.Of(p.program).Log(ctx, p.host, p.program, n)
+	return readLog(ctx, p.host, p.program, n)
 }
 
 // previewService spares package nextstart a second look at the host.

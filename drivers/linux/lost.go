@@ -41,14 +41,17 @@ func (r *Record) addLost(ctx context.Context, from lab.Host, m etcd.Listed) erro
 	if r.Spec.IsDirect() {
 		l.Name = r.nameLost(m)
 	}
-	if r.isAnswering(ctx, from, l.PeerURL) {
-		return fmt.Errorf("member %s (%s, %s) answers, but it is not on any of these hosts: add its host", l.ID, l.Member, l.PeerURL)
+	// A firewall may close the peer port of a member that still serves its clients.
+	for _, url := range append([]string{l.PeerURL}, found.ListUnreadClientURLs(r.seen, m)...) {
+		if r.isAnswering(ctx, from, url) {
+			return fmt.Errorf("member %s (%s, %s) answers, but it is not on any of these hosts: add its host", l.ID, l.Member, url)
+		}
 	}
 	r.Lost = append(r.Lost, l)
 	return nil
 }
 
-// isAnswering connects to a peer URL only if no host has tried it yet.
+// isAnswering connects to a URL only if no host has tried it yet.
 func (r *Record) isAnswering(ctx context.Context, from lab.Host, url string) bool {
 	if slices.ContainsFunc(r.seen, func(h found.Host) bool { return h.Reached[url] != "" }) {
 		return slices.ContainsFunc(r.seen, func(h found.Host) bool { return h.Reached[url] == found.Open })

@@ -26,6 +26,7 @@ func (c *cluster) readLinks(ctx context.Context, clients *lab.Cluster) {
 		}
 	}
 	survey.ProbeLinks(ctx, peers, clients.Spec.Long(survey.LinkLimit))
+	survey.ProbeClientURLs(ctx, peers, clients.Spec.Long(survey.LinkLimit))
 	survey.ReadLinks(ctx, clients, nodes, records)
 }
 
@@ -142,9 +143,7 @@ func (c *cluster) adviseLink(l brokenLink) []string {
 	case l.Instead != "" && c.isLearner(l.to): // in many releases, an update would promote it
 		return []string{fmt.Sprintf("# remove the learner %s, and add it again at %s", l.To, l.Instead)}
 	case l.Instead != "" && serving >= 0 && l.to.Member != "":
-		s := c.servers[serving]
-		return []string{"# list it at the URL that its settings advertise. On " + s.host.Name + ":",
-			s.Etcdctl() + login(s) + " " + lab.Quote([]string{"member", "update", l.to.Member, "--peer-urls=" + l.Instead})}
+		return adviseRelisting(c.servers[serving], l.to.Member, l.Instead)
 	case l.Instead != "", l.Failed == survey.LayerScheme:
 		return []string{fmt.Sprintf("# on %s, change listen-peer-urls and initial-advertise-peer-urls back to %s, and restart it", l.To, l.URL),
 			"# to change a peer URL, run `etcdctl member update` first, while there is a quorum. For TLS, all members need certificates"}
@@ -158,8 +157,14 @@ func (c *cluster) adviseLink(l brokenLink) []string {
 	return []string{checkFirewalls + ", and listen-peer-urls on " + l.To}
 }
 
+func adviseRelisting(serving server, id, url string) []string {
+	return []string{"# list it at the URL that its settings advertise. On " + serving.host.Name + ":",
+		serving.Etcdctl() + login(serving) + " " + lab.Quote([]string{"member", "update", id, "--peer-urls=" + url})}
+}
+
+const byRecover = ". recover can sign it if the CA key is in the same directory as the CA certificate on one host"
+
 func adviseCertificate(r survey.RefusedCertificate) string {
-	const byRecover = ". recover can sign it if the CA key is in the same directory as the CA certificate on one host"
 	switch r.Flaw {
 	case survey.LacksName:
 		return fmt.Sprintf("give %s a peer certificate that is also valid for %s", r.Host, r.Name) + byRecover

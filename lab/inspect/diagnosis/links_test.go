@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
@@ -43,6 +44,38 @@ func TestBrokenLinkOfAServingClusterIsUrgentIfItCanNeverComeBack(t *testing.T) {
 		d := (&Survey{At: today, Hosts: hosts}).Diagnose()
 		if got := render(d); d.Verdict != c.verdict || !strings.Contains(got, c.says) {
 			t.Errorf("%s: %s with\n%s", name, d.Verdict, got)
+		}
+	}
+}
+
+func TestMemberIsUnhealthyIfNoClientURLCanWork(t *testing.T) {
+	closed := survey.Link{URL: "URL", Failed: survey.LayerPort}
+	for name, c := range map[string]struct {
+		links   []survey.Link
+		verdict lab.Verdict
+	}{
+		"its only URL": {links: []survey.Link{closed}, verdict: lab.Fail},
+		"one of two":   {links: []survey.Link{closed, {}}, verdict: lab.Pass},
+		"no route":     {links: []survey.Link{{URL: "URL", Failed: survey.LayerRoute}}, verdict: lab.Pass},
+	} {
+		hosts := newHosts()
+		hosts[1].Servers[0].ClientLinks = c.links
+		d := (&Survey{At: today, Hosts: hosts}).Diagnose()
+		if got := render(d); d.Verdict != c.verdict || !strings.Contains(got, "m2: etcd advertises URL") {
+			t.Errorf("%s: %s with\n%s", name, d.Verdict, got)
+		}
+	}
+}
+
+func TestMemberThatWasAddedWithAWrongPortIsRelisted(t *testing.T) {
+	for added, advice := range map[string]string{"https://10.0.0.2:2379": "member update 9", "https://10.0.0.7:2380": "member remove 9"} {
+		hosts := newHosts()
+		stop(hosts, "", 1)
+		s := hosts[1].Servers[0]
+		s.Settings.All["initial-advertise-peer-urls"] = "https://10.0.0.2:2380"
+		s.Members[1] = etcd.Listed{ID: 9, PeerURLs: []string{added}} // All hosts share this list.
+		if got := render((&Survey{At: today, Hosts: hosts}).Diagnose()); !strings.Contains(got, advice) {
+			t.Errorf("added at %s:\n%s", added, got)
 		}
 	}
 }

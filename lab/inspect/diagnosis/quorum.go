@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
@@ -20,6 +21,7 @@ func (c *cluster) explain() []Finding {
 	}
 	for _, s := range c.servers {
 		out = slices.Concat(out, explainDisk(s), explainHazards(s), c.explainBlocked(s), c.explainServer(s), c.explainRuledOut(s))
+		out = append(out, c.explainClientURLs(s)...)
 	}
 	return out
 }
@@ -253,5 +255,25 @@ func (c *cluster) explainUnstarted(m member) []Finding {
 	}
 	fix := []string{"# unless it is about to start, remove it. On " + s.host.Name + ":",
 		s.Etcdctl() + login(s) + " member remove " + m.HexID()}
-	return []Finding{newFinding(Now, "", what, fix, stoppedUnits)}
+	f := newFinding(Now, "", what, fix, stoppedUnits)
+	if link, isMislisted := c.findMislisted(m); isMislisted {
+		f.What += fmt.Sprintf(". That is the address of %s, whose etcd has the peer URL %s", link.To, link.Instead)
+		f.Fix = adviseRelisting(s, m.HexID(), link.Instead)
+		f.Remedy = Remedy{Member: s.host.Name, Mislisted: link}
+	}
+	return []Finding{f}
+}
+
+// findMislisted finds the server for which a voter was added with a wrong port: the only one at that address, which is no member.
+func (c *cluster) findMislisted(m member) (survey.Link, bool) {
+	for _, s := range c.servers {
+		own := s.Settings.AdvertisedPeerURLs()
+		_, isListed := s.FindListed(c.members)
+		wouldJoin := s.Wanted && !isListed && !s.IsReachable() && len(s.host.Servers) == 1
+		isAtItsAddress := len(own) == 1 && len(m.PeerURLs) == 1 && address.Host(own[0]) == address.Host(m.PeerURLs[0])
+		if wouldJoin && isAtItsAddress && !m.Learner {
+			return survey.Link{To: s.host.Name, URL: m.PeerURLs[0], Instead: own[0]}, true
+		}
+	}
+	return survey.Link{}, false
 }

@@ -22,6 +22,11 @@ type Remedy struct {
 	Sources []string      // for Salvage: the hosts with files of the cluster
 	Copy    found.Copy    // for RestoreCopy
 	Links   []survey.Link // that fail; recover may have a repair for their cause
+
+	// ServerCertificate is one that lacks the name at which clients look for the member.
+	ServerCertificate survey.RefusedCertificate
+	// Mislisted is a member that was added with a wrong URL. Member then names a host that serves.
+	Mislisted survey.Link
 }
 
 // RemedyKind is a kind of change.

@@ -364,12 +364,27 @@ func (h *Host) listOthers(all []Host) []string {
 	for _, s := range h.Servers {
 		for _, m := range s.Members {
 			if m.HexID() != s.Member && !s.isLeftOver() {
-				out = append(out, m.PeerURLs...)
+				out = slices.Concat(out, m.PeerURLs, ListUnreadClientURLs(all, m))
 			}
 		}
 	}
 	slices.Sort(out)
 	return slices.Compact(out)
+}
+
+// ListUnreadClientURLs lists the client URLs of a member that is on none of the hosts. It leaves out those at which
+// another member may answer: loopback, and a load balancer that the others advertise too.
+func ListUnreadClientURLs(hosts []Host, m etcd.Listed) []string {
+	var ofOthers []string
+	for _, s := range ListServers(hosts) {
+		if _, isRead := s.FindListed([]etcd.Listed{m}); isRead {
+			return nil
+		}
+		ofOthers = append(ofOthers, strings.Split(s.Settings.All["advertise-client-urls"], ",")...)
+	}
+	return slices.DeleteFunc(slices.Clone(m.ClientURLs), func(u string) bool {
+		return address.IsLocalURL(u) || slices.Contains(ofOthers, u)
+	})
 }
 
 // connect finds out which URLs a host reaches.

@@ -22,14 +22,14 @@ func (s *Server) isCauseGone(ctx context.Context, h lab.Host) bool {
 	case cause.PortInUse:
 		return s.isPortFreed(ctx, h)
 	case cause.UnknownFlag:
-		hidesNoFlags := len(s.Mounts) > 0 || s.readInstalledRelease(ctx, h) != "" // a script may add some
+		hidesNoFlags := len(s.Mounts) > 0 || s.ReadInstalledRelease(ctx, h) != "" // a script may add some
 		return hidesNoFlags && s.isFlagRemoved()
 	case cause.NoBinary:
-		return strings.Contains(s.Cause.Line, s.Binary+": ") && s.readInstalledRelease(ctx, h) != ""
+		return strings.Contains(s.Cause.Line, s.Binary+": ") && s.ReadInstalledRelease(ctx, h) != ""
 	case cause.TooOld:
-		return s.Cause.Needed != "" && s.readInstalledRelease(ctx, h) == versions.Minor(s.Cause.Needed)
+		return s.Cause.Needed != "" && s.ReadInstalledRelease(ctx, h) == versions.Minor(s.Cause.Needed)
 	case cause.V2Content:
-		return s.readInstalledRelease(ctx, h) == "3.5"
+		return s.ReadInstalledRelease(ctx, h) == "3.5"
 	case cause.DiskFull:
 		return s.hasRoomAgain(ctx, h)
 	case cause.Permission, cause.Certificate:
@@ -64,8 +64,8 @@ func (s *Server) isFlagRemoved() bool {
 // asItsUser begins a script whose first argument is the user of a server.
 const asItsUser = `user=$1; run() { if [ -z "$user" ]; then "$@"; else runuser -u "$user" -- "$@"; fi; }; `
 
-// readInstalledRelease returns a minor version, or nothing. It runs no script, which might ignore --version.
-func (s *Server) readInstalledRelease(ctx context.Context, h lab.Host) string {
+// ReadInstalledRelease returns a minor version, or nothing. It runs no script, which might ignore --version.
+func (s *Server) ReadInstalledRelease(ctx context.Context, h lab.Host) string {
 	if !path.IsAbs(s.Binary) || !IsEtcdName(path.Base(s.Binary)) || len(s.Mounts) > 0 {
 		return ""
 	}

@@ -179,6 +179,9 @@ func (p linkProbe) explainScheme(ctx context.Context, url string) string {
 		listed.Scheme, p.to.Name, speaks, p.to.listensAt())
 }
 
+// nameNotFound is the exit code of getent for a name that doesn't exist.
+const nameNotFound = 2
+
 // explainName compares what both hosts make of a name.
 func (p linkProbe) explainName(ctx context.Context, name string, reply peerReply) string {
 	if net.ParseIP(name) != nil || p.from.Names[name] != "" {
@@ -187,14 +190,13 @@ func (p linkProbe) explainName(ctx context.Context, name string, reply peerReply
 	ctx, cancel := context.WithTimeout(ctx, p.limit)
 	defer cancel()
 
-	const notFound = 2 // the exit code of getent
 	here, err := address.Resolve(ctx, p.from.Host, name)
 	exit, hasEnded := errors.AsType[*lab.ExitError](err)
 	wasResolved := reply.connected || reply.closed
 	switch {
 	case err != nil && wasResolved:
 		return ""
-	case hasEnded && exit.Code == notFound && !reply.silent:
+	case hasEnded && exit.Code == nameNotFound && !reply.silent:
 		return fmt.Sprintf("the name %s is neither in DNS nor in /etc/hosts of %s", name, p.from.Name)
 	case ctx.Err() != nil && p.isHostUp(context.WithoutCancel(ctx)):
 		return fmt.Sprintf("the DNS servers in /etc/resolv.conf of %s give no answer for the name %s", p.from.Name, name)

@@ -59,6 +59,8 @@ type Record struct {
 
 	// Links are its connections to its peers, as far as they were tried.
 	Links []Link `json:",omitempty"`
+	// ClientLinks has its advertised client URLs, if they were tried. Failed is set only where a failure was seen.
+	ClientLinks []Link `json:",omitempty"`
 }
 
 // IsReachable tells whether the member has answered a client, if only by asking for a login.

@@ -135,8 +135,9 @@ func (all Records) Describe(r *Record) string {
 			text += fmt.Sprintf(". What it lacks compared with %s is unknown: %s", o.Member, o.Unknown)
 		}
 	}
-	if len(lost) == 0 {
-		text += ". It has all committed changes that the others have"
+	compared := all.Where(func(other *Record) bool { return other != r })
+	if len(lost) == 0 && len(compared) > 0 {
+		text += ". It has all committed changes of " + compared.String()
 	}
 	return text
 }

@@ -28,6 +28,8 @@ type Assessment struct {
 	Plans   []*Plan `json:"plans,omitempty"`
 	Refusal string  `json:"refusal,omitempty"` // why there is no plan
 	Refused error   `json:"-"`                 // of which Refusal is the text; may be nil
+
+	snapshotUnused string // See plan.Advice.
 }
 
 // Assess changes nothing.
@@ -41,6 +43,32 @@ func (r *Recovery) Assess(ctx context.Context) (*Assessment, error) {
 	if open != nil {
 		return r.assessInterrupted(ctx, bare, *open)
 	}
+	a, err := r.assessCluster(ctx, bare)
+	if err == nil && r.Restore.File != "" && !r.mayHaveRestored {
+		a.explainUnusedSnapshot(r.Restore.File)
+	}
+	return a, err
+}
+
+// explainUnusedSnapshot adds a warning if no plan uses the snapshot that the user has given.
+func (a *Assessment) explainUnusedSnapshot(file string) {
+	why := "the plan works with the members' own data"
+	fix := []string{"# to go back to it anyway, use the command restore, which shows what that would lose"}
+	switch {
+	case slices.ContainsFunc(a.Plans, func(p *Plan) bool { return p.usesSnapshot }):
+		return
+	case a.snapshotUnused != "" && len(a.Plans) > 0:
+		why = a.snapshotUnused
+	case a.Verdict == lab.Pass:
+		why = "the cluster works with its own data"
+	case len(a.Plans) == 0:
+		why = "recover replaces no data until the cause that it names is dealt with"
+	}
+	warning := diagnosis.Finding{Urgency: diagnosis.Soon, What: "the snapshot " + file + " is not used: " + why, Fix: fix}
+	a.Findings = append(a.Findings, warning)
+}
+
+func (r *Recovery) assessCluster(ctx context.Context, bare *lab.Cluster) (*Assessment, error) {
 	taken, err := r.survey(ctx, bare)
 	if err != nil {
 		return nil, err
@@ -85,6 +113,7 @@ func (r *Recovery) Assess(ctx context.Context) (*Assessment, error) {
 
 	nameContainers(c, plans)
 	a.with(plans, refusal)
+	a.snapshotUnused = p.snapshotUnused
 	if p.sides != "" && taken.FindSplit() == nil {
 		a.describeSides(p.sides)
 	}

@@ -13,14 +13,29 @@ import (
 	"github.com/etcdrill/etcdrill/lab/recovery/renew"
 )
 
-// planResigning signs certificates again that peers refuse. It returns nil if that is not possible, so that other repairs
+// planResigning signs certificates again that peers or clients refuse. It returns nil if that is not possible, so that other repairs
 // still are. The finding says what it needs.
 func (p *planner) planResigning(ctx context.Context, bare *lab.Cluster, cas []renew.File) *Plan {
+	if offered, files := p.previewResigning(ctx, bare, cas, plan.ChooseResigning(plan.ListBrokenLinks(p.findings))); offered != nil {
+		offered.Summary = fmt.Sprintf("Sign %s again with the CA that the peers trust, and keep the old files",
+			lab.Counted(files, "peer certificate"))
+		return offered
+	}
+	offered, files := p.previewResigning(ctx, bare, cas, plan.ListRefusedByClients(p.findings))
+	if offered != nil {
+		offered.Summary = fmt.Sprintf("Sign %s again for the advertised client URLs, and keep the old files",
+			lab.Counted(files, "server certificate"))
+	}
+	return offered
+}
+
+// previewResigning also returns the number of files that change.
+func (p *planner) previewResigning(ctx context.Context, bare *lab.Cluster, cas []renew.File, all []survey.RefusedCertificate) (*Plan, int) {
 	op := &renew.Certificates{CAs: cas}
-	for _, refused := range plan.ChooseResigning(plan.ListBrokenLinks(p.findings)) {
+	for _, refused := range all {
 		file := renew.File{Node: refused.Host, Path: refused.File}
 		if p.isManaged(file) {
-			return nil
+			return nil, 0
 		}
 		if !slices.Contains(op.Files, file) {
 			op.Files = append(op.Files, file)
@@ -28,7 +43,9 @@ func (p *planner) planResigning(ctx context.Context, bare *lab.Cluster, cas []re
 		}
 		correction := &op.Corrections[slices.Index(op.Files, file)]
 		ca := renew.File{Node: refused.By, Path: refused.CAFile}
-		op.CAs = append(op.CAs, ca)
+		if ca.Path != "" {
+			op.CAs = append(op.CAs, ca)
+		}
 		switch {
 		case refused.Flaw == survey.ForeignCA:
 			correction.CA = ca
@@ -37,15 +54,13 @@ func (p *planner) planResigning(ctx context.Context, bare *lab.Cluster, cas []re
 		}
 	}
 	if len(op.Files) == 0 {
-		return nil
+		return nil, 0
 	}
 	offered, err := p.previewRenewal(ctx, bare, op)
 	if err != nil {
-		return nil
+		return nil, 0
 	}
-	offered.Summary = fmt.Sprintf("Sign %s again with the CA that the peers trust, and keep the old files",
-		lab.Counted(len(op.Files), "peer certificate"))
-	return offered
+	return offered, len(op.Files)
 }
 
 // isManaged tells that a program issues the certificate, which would undo a change.

@@ -20,6 +20,7 @@ type Plan struct {
 	Code      string   `json:"code"`               // confirms it
 
 	offer        gate.Offer
+	usesSnapshot bool
 	ends         *operation.State // the interrupted operation that it ends; nil for other plans
 	describeKept func() string    // says where old files are, if that isn't beside the data; may be nil
 }

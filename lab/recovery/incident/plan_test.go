@@ -43,3 +43,21 @@ func TestOnlyTheFirstRepairMaySayThatNothingWasChanged(t *testing.T) {
 		}
 	}
 }
+
+func TestASnapshotIsUsedOrTheScreenSaysWhyNot(t *testing.T) {
+	for want, a := range map[string]Assessment{
+		"":                      {Plans: []*Plan{{}, {usesSnapshot: true}}},
+		"the members' own data": {Plans: []*Plan{{}}},
+		"it is damaged":         {Plans: []*Plan{{}}, snapshotUnused: "it is damaged"},
+		"replaces no data":      {},
+	} {
+		a.explainUnusedSnapshot("night.db")
+		said := ""
+		for _, f := range a.Findings {
+			said += f.What
+		}
+		if !strings.Contains(said, want) || (said == "") != (want == "") {
+			t.Errorf("%q, want %q", said, want)
+		}
+	}
+}

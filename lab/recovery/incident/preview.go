@@ -30,6 +30,8 @@ type planner struct {
 	seen     []found.Host
 	findings []diagnosis.Finding
 	sides    string // what each history has, if the plans choose among them
+
+	snapshotUnused string // See plan.Advice.
 }
 
 // plan previews all operations on one survey.
@@ -46,6 +48,7 @@ func (p *planner) plan(ctx context.Context) ([]*Plan, error) {
 		}
 		if advice.Untried == nil {
 			p.sides = advice.Histories
+			p.snapshotUnused = advice.SnapshotUnused
 			return describe(advice.Options, previewed), advice.Refusal
 		}
 		key := advice.Untried.Key()
@@ -68,6 +71,7 @@ func describe(options []plan.Option, previewed map[string]*Plan) (plans []*Plan)
 	for _, o := range options {
 		offered := previewed[o.Key()]
 		offered.Summary = o.Summary
+		offered.usesSnapshot = o.UsesSnapshot()
 		offered.Caveat = strings.Join(o.Caveats, " ")
 		for _, writes := range o.AlsoGivesUp {
 			offered.giveUp(writes)

@@ -66,6 +66,8 @@ type Recovery struct {
 	Tell func(lab.Event)
 
 	log *incidentLog
+	// mayHaveRestored says that a plan has used the snapshot, or has resumed an operation that may have.
+	mayHaveRestored bool
 }
 
 // Outcome is how a recovery has ended.
@@ -125,6 +127,7 @@ func (r *Recovery) Run(ctx context.Context) (out *Outcome, err error) {
 		}
 
 		out.Done = append(out.Done, p.Operation)
+		r.mayHaveRestored = r.mayHaveRestored || p.usesSnapshot || p.ends != nil
 		patience = settleLimit
 		if p.ends == nil {
 			tried = append(tried, p.Code)

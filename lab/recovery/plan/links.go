@@ -26,8 +26,13 @@ func ListBrokenLinks(findings []diagnosis.Finding) (links []survey.Link) {
 	return links
 }
 
-// relist returns no options unless the peer URLs in the member list are why links fail.
+// relist returns no options unless the peer URLs in the member list are why links fail, or why a member can't join.
 func (r *recovery) relist() ([]Option, error) {
+	for _, f := range r.Findings {
+		if link := f.Remedy.Mislisted; link.Instead != "" {
+			return r.offerRelisting(Relisting{Links: []survey.Link{link}, Through: f.Remedy.Member})
+		}
+	}
 	at := slices.IndexFunc(r.Findings, func(f diagnosis.Finding) bool { return len(f.Remedy.Links) > 0 })
 	if at < 0 {
 		return nil, nil
@@ -40,6 +45,10 @@ func (r *recovery) relist() ([]Option, error) {
 	case relisting.Through == "":
 		return r.rebuildWithNewScheme(slices.Sorted(maps.Keys(members)))
 	}
+	return r.offerRelisting(relisting)
+}
+
+func (r *recovery) offerRelisting(relisting Relisting) ([]Option, error) {
 	return r.offer(Option{
 		Request: Request{Action: UpdatePeerURLs, Relisting: relisting},
 		Summary: "Correct " + lab.Counted(len(relisting.Links), "peer URL") + " in the member list. No member is restarted",
@@ -128,6 +137,16 @@ func ChooseResigning(broken []survey.Link) (refused []survey.RefusedCertificate)
 		helps := r.Flaw == survey.LacksName || r.Flaw == survey.ForeignCA && !r.ServesClients
 		if helps && r.File != "" && r.CAFile != "" && l.Instead == "" {
 			refused = append(refused, r)
+		}
+	}
+	return refused
+}
+
+// ListRefusedByClients finds the server certificates that lack a name which their members advertise.
+func ListRefusedByClients(findings []diagnosis.Finding) (refused []survey.RefusedCertificate) {
+	for _, f := range findings {
+		if f.Remedy.ServerCertificate.File != "" {
+			refused = append(refused, f.Remedy.ServerCertificate)
 		}
 	}
 	return refused

@@ -61,6 +61,10 @@ func (p *Planner) Membership(purpose Purpose, leaving ...string) (was state.Clus
 // listMembers has the order of the nodes.
 func (p *Planner) listMembers(purpose Purpose, leaving []string) (list state.MemberList, err error) {
 	for _, m := range p.List.Members {
+		if m.Node == nil && !m.Started() {
+			return nil, lab.Failf("member %s was added at %s and never started, and no etcd on these hosts has that peer URL. Remove it first",
+				m.HexID(), join(m.PeerURLs))
+		}
 		if m.Node == nil {
 			return nil, lab.Failf("member %s (%s) is not on any of these hosts: %s", m.Name, m.HexID(), join(m.PeerURLs))
 		}

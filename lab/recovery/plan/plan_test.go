@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 )
 
@@ -105,5 +106,25 @@ func TestNoMemberJoinsWhileTwoHistoriesAreServed(t *testing.T) {
 	}
 	if got := strings.Join(offered, "; "); got != "Keep the data of m1, m3; Keep the data of m2" {
 		t.Errorf("got the plans %q, want one for each history", got)
+	}
+}
+
+func TestSnapshotIsOfferedBesideACopyThatWasMovedAside(t *testing.T) {
+	p := surveyOf(memberState{data: current, process: running})
+	movedAside := diagnosis.Finding{Remedy: diagnosis.Remedy{Kind: diagnosis.RestoreCopy, Member: "m1"}}
+	options := p.Recover(plan.Incident{Snapshot: "night.db", Findings: []diagnosis.Finding{movedAside}}).Options
+	if len(options) != 2 || options[1].Action != plan.RestoreSnapshot || len(options[1].AlsoGivesUp) != 1 {
+		t.Errorf("got %+v, want the copy, and the snapshot that gives it up", options)
+	}
+}
+
+func TestPlanClaimsNothingAboutUnreadMembers(t *testing.T) {
+	away := memberState{data: current, oddity: isGone}
+	d, err := surveyOf(memberState{data: behind}, away, away).RecoverQuorum([]string{"m1"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if said := fmt.Sprint(d.Survivor.Found); strings.Contains(said, "has all") || !strings.Contains(said, "m2, m3 was not read") {
+		t.Error(said)
 	}
 }

@@ -58,6 +58,9 @@ type Request struct {
 // Key tells a request from all others.
 func (r Request) Key() string { return fmt.Sprint(r) }
 
+// UsesSnapshot tells whether the request reads the snapshot, if one was given.
+func (r Request) UsesSnapshot() bool { return r.Action == RestoreSnapshot || r.Action == SalvageAll }
+
 // Preview is what only the operation can tell of a request: whether the hosts can do it, and what data it would install.
 type Preview struct {
 	Refusal    error
@@ -91,6 +94,8 @@ type Advice struct {
 	Refusal error
 	// Histories says what each side has, if the options choose among them.
 	Histories string
+	// SnapshotUnused says why no option uses the snapshot, if it was considered.
+	SnapshotUnused string
 	// Untried is a request that needs its preview first. The rest doesn't count then.
 	Untried *Request
 }
@@ -123,7 +128,7 @@ func (p *Planner) Recover(in Incident) Advice {
 func (r *recovery) addCopies(options []Option, refusal error) ([]Option, error) {
 	var ofCopies []Option
 	for _, newer := range r.remedies(diagnosis.RestoreCopy) {
-		place := newer.Member + ":" + newer.Copy.Member
+		place := locateCopy(newer)
 		giveUp(options, "any writes that are only in "+place)
 		restoring, err := r.salvagePart("the copy "+place, []string{newer.Member}, newer.Copy.Place)
 		switch {
@@ -136,9 +141,23 @@ func (r *recovery) addCopies(options []Option, refusal error) ([]Option, error) 
 		}
 	}
 	if len(ofCopies) > 0 {
-		return append(ofCopies, options...), nil
+		return slices.Concat(ofCopies, options, r.restoreBesideCopies(options)), nil
 	}
 	return options, refusal
+}
+
+func locateCopy(remedy diagnosis.Remedy) string { return remedy.Member + ":" + remedy.Copy.Member }
+
+// restoreBesideCopies offers the given snapshot however old it is. Somebody may have moved the data aside in order to go back to it.
+func (r *recovery) restoreBesideCopies(others []Option) []Option {
+	if r.Snapshot == "" || slices.ContainsFunc(others, func(o Option) bool { return o.Action == RestoreSnapshot }) {
+		return nil
+	}
+	restoring, _ := r.restoreSnapshot("") // Advice.SnapshotUnused has the refusal.
+	for _, newer := range r.remedies(diagnosis.RestoreCopy) {
+		giveUp(restoring, "any writes that are only in "+locateCopy(newer))
+	}
+	return restoring
 }
 
 // giveUp adds a loss to the options that replace all data.

@@ -134,9 +134,7 @@ func (r *recovery) addSnapshot(options []Option, refusal error) ([]Option, error
 	restoring, err := r.restoreSnapshot("")
 	if len(restoring) > 0 {
 		if slices.ContainsFunc(r.Records, func(m *survey.Record) bool { return m.Revision() >= restoring[0].preview.Revision }) {
-			for i, o := range options {
-				options[i].Caveats = append(o.Caveats, r.Snapshot+" is not used, because it has no higher revision than the members.")
-			}
+			r.advice.SnapshotUnused = "it has no higher revision than the members"
 			return options, nil
 		}
 		giveUp(options, "any writes that are only in "+r.Snapshot)
@@ -178,6 +176,9 @@ func (r *recovery) restoreSnapshot(why string) ([]Option, error) {
 	request := Request{Action: RestoreSnapshot, Hosts: r.listWithRemoved()}
 	request.Force = r.try(request).NeedsForce
 	options, err := r.install(request, "Restore "+r.Snapshot, "")
+	if err != nil {
+		r.advice.SnapshotUnused = err.Error()
+	}
 	for i, o := range options {
 		options[i].lossless = "Writes after the snapshot were lost with the members' data."
 		if o.preview.GivesUp {

@@ -173,6 +173,9 @@ func (p *Planner) newSurvivor(order survey.Records, named []string) (*Survivor, 
 	}
 
 	choice := fmt.Sprintf("The cluster continues with the data of %s. %s", kept.Name, d.explainChoice(len(all), named))
+	if len(d.Away) > 0 {
+		choice += fmt.Sprintf(". The data of %s was not read, and may be newer", join(d.Away))
+	}
 	p.note("", "%s", choice)
 	d.Found = append(all.DescribeEach(), choice, v2, p.warnOfSecondCluster())
 	if silent := p.Records.Where(isSilent); len(silent) > 0 {
@@ -193,10 +196,12 @@ func (d Survivor) explainChoice(withData int, named []string) string {
 		return "`member` names it"
 	case len(d.Only) > 0:
 		return "The other members' databases have nothing newer, but their logs may have later writes"
+	case withData > 1 && len(d.Away) > 0:
+		return "It has all committed changes of the members that were read"
 	case withData > 1:
 		return "It has all committed changes that the others have"
 	case len(d.Away) > 0:
-		return fmt.Sprintf("It is the only reachable member with data. %s may have more", join(d.Away))
+		return "It is the only reachable member with data"
 	}
 	return "No other member has data"
 }

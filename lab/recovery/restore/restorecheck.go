@@ -56,7 +56,7 @@ func checkTargets(ctx context.Context, e *lab.Env, nodes []state.Node) error {
 // only shows the plan.
 func (r *Restore) checkTools(ctx context.Context, e *lab.Env, look []lab.Status, content *datadir.Database) error {
 	if !e.Spec.Target().CanWrite {
-		return nil
+		return r.checkKnownVersion(ctx, e, look, content.Storage)
 	}
 	err := lab.Each(r.targets(e), func(_ int, m *lab.Node) error {
 		if e.Spec.Etcd == "" && e.Spec.EtcdOf[m.Name] == "" {
@@ -69,6 +69,29 @@ func (r *Restore) checkTools(ctx context.Context, e *lab.Env, look []lab.Status,
 		return err
 	}
 	return backup.NotNewer(ctx, e, look, r.targets(e)[0], r.File, content.Storage)
+}
+
+// versionReader is a service that can tell its etcd version without tools on the host.
+type versionReader interface {
+	ReadEtcdVersion(ctx context.Context) string
+}
+
+// checkKnownVersion refuses a snapshot of a newer etcd before the plan is confirmed. If no version is known yet, the
+// second look checks it before anything is stopped.
+func (r *Restore) checkKnownVersion(ctx context.Context, e *lab.Env, look []lab.Status, storage string) error {
+	first := r.targets(e)[0]
+	if slices.ContainsFunc(look, func(s lab.Status) bool { return s.Version != "" }) {
+		return backup.NotNewer(ctx, e, look, first, r.File, storage)
+	}
+	service, canTell := first.Etcd.Service.(versionReader)
+	if !canTell || storage == "" {
+		return nil
+	}
+	installed := service.ReadEtcdVersion(ctx)
+	if installed == "" {
+		return nil
+	}
+	return backup.NotNewer(ctx, e, []lab.Status{{Version: installed}}, first, r.File, storage)
 }
 
 // checkContainers refuses what would need other settings in a container.

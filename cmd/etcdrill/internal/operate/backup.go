@@ -66,9 +66,9 @@ func (a commands) backupSave() *cobra.Command {
 	return cmd
 }
 
-// sayStore says where something of an existing cluster was saved, unless the user has chosen that.
+// sayStore says where a snapshot or a backup was saved, unless the user has chosen that.
 func (a commands) sayStore(e *lab.Env, store string) {
-	dir := e.Spec.Target().Direct.Dir
+	dir := e.HistoryDir()
 	if dir != "" && store == "" {
 		a.Say("saved in %s (--store chooses another place)", filepath.Join(dir, lab.BackupsDir))
 	}

@@ -175,21 +175,47 @@ func (s screen) writeWarnings(w io.Writer, findings []diagnosis.Finding) {
 	}
 }
 
-// The findings that fit on a screen with a plan, and the length of each.
-const mostFindings, mostRunes = 4, 145
+// mostFindings is how many fit on a screen with a plan.
+const mostFindings = 4
+
+// shortenFinding cuts out the middle of a long finding, because etcd's own words about the cause come last.
+func shortenFinding(text string) string {
+	const head, tail = 145, 140
+	runes := []rune(text)
+	if len(runes) <= head+tail {
+		return text
+	}
+	return string(runes[:head]) + "…" + string(runes[len(runes)-tail:])
+}
+
+// mergeEqualFindings names all hosts in one finding if the same is wrong with them.
+func mergeEqualFindings(findings []diagnosis.Finding) (merged []diagnosis.Finding) {
+	for _, f := range findings {
+		at := slices.IndexFunc(merged, func(other diagnosis.Finding) bool { return other.What == f.What && other.Host != "" })
+		if at < 0 || f.Host == "" {
+			merged = append(merged, f)
+		} else {
+			merged[at].Host += ", " + f.Host
+		}
+	}
+	return merged
+}
 
 func (s screen) writeFindings(w io.Writer, findings []diagnosis.Finding, withFixes bool) {
+	short := !withFixes && !s.Verbose
+	if short {
+		findings = mergeEqualFindings(findings)
+	}
 	for i, f := range findings {
-		text := []rune(s.describeFinding(f))
-		short := !withFixes && !s.Verbose
 		if short && i == mostFindings {
 			fmt.Fprintf(w, "  - and %d more (-v shows all)\n", len(findings)-i)
 			return
 		}
-		if short && i > 0 && len(text) > mostRunes {
-			text = append(text[:mostRunes], '…')
+		text := s.describeFinding(f)
+		if short && i > 0 {
+			text = shortenFinding(text)
 		}
-		s.wrap(w, "  -", 5, string(text))
+		s.wrap(w, "  -", 5, text)
 		for _, line := range listFix(f) {
 			if withFixes {
 				fmt.Fprintf(w, "       %s\n", lab.Printable(s.OnNamedTarget(line, s.labName)))

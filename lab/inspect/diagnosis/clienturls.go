@@ -1,0 +1,41 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+)
+
+// explainClientURLs is about a member that serves, but not where it sends its clients. That is only a warning if another of
+// its URLs may work, or if clients may have names and routes that the members lack.
+func (c *cluster) explainClientURLs(s server) (out []Finding) {
+	if len(findMoved(c.voters, found.Moved)) > 0 {
+		return nil
+	}
+	mayWork := slices.ContainsFunc(s.ClientLinks, func(l survey.Link) bool {
+		return l.Failed == "" || l.Failed == survey.LayerName || l.Failed == survey.LayerRoute
+	})
+	urgency := Now
+	if mayWork {
+		urgency = Soon
+	}
+
+	for _, l := range s.ClientLinks {
+		if l.Failed == "" {
+			continue
+		}
+		what := fmt.Sprintf("etcd advertises %s to its clients, but %s", l.URL, l.Why)
+		f := s.newFinding(urgency, what, "# check the firewall, or correct advertise-client-urls or listen-client-urls and restart it")
+		if l.Failed == survey.LayerCertificate {
+			f.Fix = []string{"# give it a server certificate that is also valid for " + l.Refused.Name}
+		}
+		if l.Failed == survey.LayerCertificate && urgency == Now {
+			f.Fix[0] += byRecover
+			f.Remedy.ServerCertificate = l.Refused
+		}
+		out = append(out, f)
+	}
+	return out
+}
