@@ -37,6 +37,7 @@ func listEdits() []edit {
 			"schema.UnsafeDeleteLease(le.b.BatchTx(), &leasepb.Lease{ID: int64(l.ID)})"),
 		skip("removed-member-returns", "membership", "etcdserver/api/membership/cluster.go", ") RemoveMember(",
 			"c.be.MustDeleteMemberFromBackend(id)"),
+		skip("promotion-not-saved", "membership", "etcdserver/api/membership/cluster.go", ") PromoteMember(", "c.be.MustSaveMemberToBackend(m)"),
 		skip("revoked-permission-stays", "authentication", "auth/store.go", ") RoleRevokePermission(", "as.refreshRangePermCache(tx)"),
 
 		// The hunt was not tuned for these.
@@ -45,7 +46,6 @@ func listEdits() []edit {
 		{"watch-repeats-revision", "watches", server, "storage/mvcc/watchable_store.go", ") syncWatchers(", "s.store.currentRev",
 			"s.store.currentRev; if BUG { for w := range s.unsynced.watchers { w.minRev = max(1, w.minRev-1) } }"},
 		skip("old-lease-keeps-key", "leases", "lease/lessor.go", "lessor) Detach(", "delete(l.itemSet, it)"),
-		skip("promotion-not-saved", "membership", "etcdserver/api/membership/cluster.go", ") PromoteMember(", "c.be.MustSaveMemberToBackend(m)"),
 		{"follower-commits-unchecked", "replication", raft, "raft.go", ") sendHeartbeat(", "min(pr.Match, r.raftLog.committed)",
 			"min(pr.Match, r.raftLog.committed); if BUG { commit = min(pr.Next-1, r.raftLog.committed) }"},
 	}
