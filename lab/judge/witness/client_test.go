@@ -78,23 +78,31 @@ func (c client) write(ctx context.Context) (acks []ack) {
 	return acks
 }
 
-// countLost counts the acknowledged writes that a linearizable read doesn't find.
-func (c client) countLost(t *testing.T, acks []ack) int {
+// readKeys returns the witness's keys. It waits until each member has answered a linearizable read, so all are connected and serving.
+func (c client) readKeys(t *testing.T) (found *pb.RangeResponse) {
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	request := &pb.RangeRequest{Key: []byte("witness/"), RangeEnd: []byte("witness0")}
-	found, err := c.members[0].Range(ctx, request)
-	for err != nil && ctx.Err() == nil {
-		time.Sleep(writeInterval)
-		found, err = c.members[0].Range(ctx, request)
+	for _, member := range c.members {
+		for {
+			var err error
+			if found, err = member.Range(ctx, request); err == nil {
+				break
+			}
+			must(t, ctx.Err())
+			time.Sleep(writeInterval)
+		}
 	}
-	must(t, err)
+	return found
+}
 
+// countLost counts the acknowledged writes that are missing.
+func (c client) countLost(t *testing.T, acks []ack) int {
 	missing := map[string]bool{}
 	for _, a := range acks {
 		missing[a.key] = true
 	}
-	for _, kv := range found.Kvs {
+	for _, kv := range c.readKeys(t).Kvs {
 		delete(missing, string(kv.Key))
 	}
 	return len(missing)

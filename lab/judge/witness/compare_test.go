@@ -79,8 +79,11 @@ func compareOutages(t *testing.T, r report, acks []ack) {
 			t.Errorf("the outages differ in time: only the witness has one from %.2f to %.2f s", gap.Start, gap.End)
 		}
 	}
+	// The load runs a moment longer than the witness at both ends.
+	first, last := acks[0].answered.Sub(r.Started).Seconds(), acks[len(acks)-1].answered.Sub(r.Started).Seconds()
 	for _, outage := range outages {
-		if !outage.isCoveredBy(gaps) {
+		wasWatched := outage.End > first && outage.Start < last
+		if wasWatched && !outage.isCoveredBy(gaps) {
 			t.Errorf("the outages differ in time: only the report has one from %.2f to %.2f s", outage.Start, outage.End)
 		}
 	}

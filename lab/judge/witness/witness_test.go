@@ -38,6 +38,7 @@ func watchDrill(t *testing.T, seed uint64) {
 
 	firstStep := r.awaitStep(t, r.firstPipe)
 	c := connect(t, d, r.readEnv(t))
+	c.readKeys(t) // No fault may begin before the witness is connected.
 	writing, stopWriting := context.WithCancel(t.Context())
 	defer stopWriting()
 	written := make(chan []ack, 1)
@@ -45,6 +46,7 @@ func watchDrill(t *testing.T, seed uint64) {
 	must(t, firstStep.Close())
 
 	lastStep := r.awaitStep(t, r.lastPipe)
+	c.readKeys(t) // A member that has just returned may have caused another outage.
 	stopWriting()
 	acks := <-written
 	if len(acks) == 0 {
