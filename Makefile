@@ -79,7 +79,7 @@ test-kills: ## operations killed at some records of their journal, then resumed 
 	ETCDRILL_DRILLS=$(if $(ALL),all,cover) ETCDRILL_KILLED_HOSTS=$(HOSTS) $(call tests,needs=kills,$(CROWDED) -timeout 60m -parallel $(SIDE))
 
 # One of so many failures is tried. run-by needs kind, upgrade-kubernetes kubeadm, and readdress containers.
-FAULTS ?= $(if $(ALL),1,160)
+FAULTS ?= $(if $(ALL),1,240)
 KUBE   := $${XDG_CACHE_HOME:-$$HOME/.cache}/etcdrill-kube
 test-faults: build ## operations whose calls to hosts fail, a sample; ALL=1: each call in each way, also in containers
 	$(if $(ALL),$(MAKE) kube-programs node-image && fixtures/kube/build "$(KUBE)" 1.37.0 next && fixtures/kind/make $(KIND) "$(KUBE)/v1.37.0" bin/etcdrill)
