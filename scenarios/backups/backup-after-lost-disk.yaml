@@ -22,6 +22,10 @@ steps:
     member: all
     permanent: true
     as: loss
+  - check: file
+    member: m1, m2, m3
+    path: data/member
+    there: false
   - do: backup-restore
     backup: kept
     within: 120s

@@ -51,6 +51,12 @@ steps:
     member: m3
   - do: member-promote
     member: m3
+  - check: value
+    key: color
+    is: blue
+    through: m3
+    within: 10s
+    why: the new m3 got the right value from the leader
   - heal: rot
   - check: members
     voters: 3

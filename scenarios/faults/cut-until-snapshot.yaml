@@ -43,6 +43,10 @@ steps:
     mode: reject
     as: again
     why: during the snapshot transfer
+  - check: process
+    member: leader
+    log: failed to send database snapshot
+    within: 20s
   - heal: thin
   - do: wait
     for: 500ms

@@ -19,6 +19,10 @@ steps:
     member: m3
     what: db-gone
     as: gone
+  - check: file
+    member: m3
+    path: data/member/snap/db
+    there: false
   - do: start
     member: m3
     ready: true

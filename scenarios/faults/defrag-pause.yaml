@@ -14,11 +14,6 @@ steps:
   - do: seed
     count: 30000
     size: 1KiB
-  - do: delete
-    key: seed/
-    prefix: true
-  - do: compact
-    physical: true
   - do: defrag
     member: leader
     why: the wrong order, to measure the outage
@@ -28,8 +23,17 @@ steps:
   - check: writes
     accepted: true
     within: 5s
+  - do: delete
+    key: seed/
+    prefix: true
+  - do: compact
+    physical: true
   - do: defrag
     why: all members, one at a time, the leader last
+  - check: db-size
+    below: 20MiB
+    within: 10s
+    why: only a defragmentation gives the 30 MiB back
   - check: members
     healthy: 3
     equal: hash

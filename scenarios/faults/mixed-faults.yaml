@@ -28,6 +28,9 @@ steps:
   - check: writes
     accepted: true
     within: 10s
+  - check: leader
+    changed: true
+    within: 10s
   - heal: slow
   - break: cut
     member: follower
@@ -45,6 +48,9 @@ steps:
   - check: writes
     accepted: true
     within: 5s
+  - check: leader
+    changed: true
+    within: 10s
   - heal: two
   - check: members
     healthy: 5

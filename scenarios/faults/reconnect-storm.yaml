@@ -29,6 +29,15 @@ steps:
   - check: members
     healthy: 3
     within: 20s
+  - do: watch
+    name: crowd
+    key: etcdrill/fault/overload/
+    prefix: true
+  - check: watch
+    name: crowd
+    events: 1
+    within: 30s
+    why: the key that the thousand clients watch has events again
   - heal: crowd
     within: 60s
   - check: members

@@ -18,6 +18,10 @@ steps:
     healthy: 3
     within: 15s
     why: the host has restarted the member
+  - check: term
+    grew: true
+    within: 10s
+    why: the leader was really gone, so there was an election
   - heal: killed
   - do: move-leader
     to: m1

@@ -26,6 +26,5 @@ steps:
     equal: hash
     within: 10s
 expect:
-  - elections >= 0
   - outage.far < 8s
   - latency.p95 > 80ms

@@ -21,6 +21,11 @@ steps:
     within: 5s
     for: 2s
     why: without `through`, the check uses the balancer, as users do
+  - check: health
+    member: lb1
+    process: haproxy
+    says: "[-]m1 failed"
+    within: 10s
   - do: api-put
     name: color
     value: green

@@ -19,6 +19,9 @@ steps:
   - check: api
     accepted: true
     within: 15s
+  - check: leader
+    changed: true
+    within: 10s
   - check: api-value
     name: color
     is: blue

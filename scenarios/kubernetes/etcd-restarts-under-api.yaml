@@ -34,6 +34,15 @@ steps:
     name: color
     is: blue
     through: m1
+  - check: process
+    member: m1
+    starts: 2
+    within: 10s
+  - check: process
+    member: m1
+    process: kube-apiserver
+    starts: 1
+    why: etcd has restarted, and its API server has not
   - heal: crashed
 expect:
   - outage < 3s         # the other API server accepts writes, once etcd has a leader

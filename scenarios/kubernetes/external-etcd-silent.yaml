@@ -31,6 +31,9 @@ steps:
     accepted: true
     through: m1, m2, m3
     within: 15s
+  - check: leader
+    changed: true
+    within: 10s
   - heal: silent
 expect:
   - outage.alone < 6s

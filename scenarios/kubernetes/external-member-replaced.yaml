@@ -19,6 +19,10 @@ steps:
     member: m2
     with: m5
     within: 3m
+  - check: listing
+    member: m1, m2
+    absent: true
+    within: 10s
   - break: crash
     member: m3
     as: last

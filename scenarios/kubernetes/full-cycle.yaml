@@ -16,6 +16,10 @@ steps:
   - do: switch
     to: [m4, m5, m6]
     within: 5m
+  - check: process
+    member: m1, m2, m3
+    running: false
+    within: 10s
   - check: api-value
     name: color
     is: blue

@@ -19,6 +19,7 @@ steps:
   - {break: power-off, member: all, as: blackout}
   - {heal: blackout, within: 3m}
   - {check: value, key: color, is: blue, through: all, within: 30s, proves: the write has survived on every member}
+  - {check: term, grew: true, within: 30s, why: the members have restarted and voted again}
   - {do: put, key: color, value: green}
   - ask: To test that etcd really syncs, you kill all members with kill -9. Would an etcd that never syncs lose the write?
     choices: ["yes", "no"]

@@ -20,6 +20,10 @@ steps:
   - do: member-update
     member: m4
     url: wrong
+  - check: process
+    member: m1
+    log: updated member
+    within: 10s
   - check: listing
     member: m4
     learner: true

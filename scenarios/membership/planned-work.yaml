@@ -32,6 +32,10 @@ steps:
   - check: members
     healthy: 5
     within: 10s
+  - check: process
+    member: all
+    log: restarting local member
+    within: 10s
   - do: delete
     key: seed/
     prefix: true
@@ -39,6 +43,10 @@ steps:
     physical: true
   - do: defrag-all
     within: 2m
+  - check: process
+    member: all
+    log: defragmenting
+    within: 10s
   - do: shrink
     to: 3
     within: 2m

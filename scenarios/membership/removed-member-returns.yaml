@@ -29,7 +29,7 @@ steps:
   - check: process
     member: m3
     running: false
-    log: removed
+    log: permanently removed from the cluster
     within: 15s
   - check: listing
     member: m3

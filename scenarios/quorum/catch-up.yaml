@@ -22,6 +22,10 @@ steps:
     accepted: true
     for: 500ms
     why: two of three members keep writing, so m3 falls behind
+  - check: process
+    member: m3
+    running: false
+    why: m3 has missed all of these writes
   - heal: away
   - check: value
     key: order/1

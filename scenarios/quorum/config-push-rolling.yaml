@@ -26,6 +26,11 @@ steps:
     healthy: 3
     equal: hash
     within: 10s
+  - check: process
+    member: all
+    log: '"snapshot-count":20000'
+    within: 10s
+    why: each member has started with the new setting
   - check: value
     key: color
     is: blue

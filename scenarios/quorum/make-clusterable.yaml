@@ -29,6 +29,13 @@ steps:
   - check: listing
     member: m1
     started: true
+  - check: handshake
+    member: m1
+    port: peer
+    with: lab
+    accepted: true
+    within: 10s
+    why: m1 now answers peers at its address in the lab
   - do: member-add
     member: m2
   - do: member-promote

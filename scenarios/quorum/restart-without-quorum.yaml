@@ -43,6 +43,10 @@ steps:
     key: color
     is: blue
     within: 10s
+  - do: snapshot-verify
+    snapshot: saved/first.db
+    member: m3
+    why: the snapshot from the outage is valid
 expect:
   - lost == 0
   - linearizable

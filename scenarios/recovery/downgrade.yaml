@@ -36,11 +36,19 @@ steps:
     healthy: 3
     equal: hash
     within: 20s
+  - check: process
+    member: all
+    log: '"etcd-version":"3\.6\.'
+    within: 10s
   - check: writes
     accepted: true
     within: 10s
   - do: upgrade
     within: 5m
+  - check: process
+    member: all
+    log: '"etcd-version":"3\.7\.'
+    within: 10s
   - check: value
     key: color
     is: blue

@@ -53,3 +53,7 @@ steps:
     healthy: 3
     equal: hash
     within: 10s
+  - check: revision
+    at-least: 1000000000
+    within: 10s
+    why: the members were restored from the data of m1, with a revision bump, and not just started

@@ -13,6 +13,8 @@ steps:
   - {do: snapshot-save, label: last-night}
   - {do: put, key: color, value: green, why: no snapshot has this value}
   - {break: corrupt, member: m1, what: db-page, as: power-cut}
+  - {do: start, member: m1}
+  - {check: process, member: m1, running: false, log: panic, within: 10s}
   - {do: restore, file: last-night, force: true, within: 2m, why: overrides etcdrill's refusal}
   - {check: writes, accepted: true, within: 10s, why: it looks like a success}
   - {check: value, key: color, is: green}

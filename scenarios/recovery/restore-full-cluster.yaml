@@ -15,6 +15,9 @@ steps:
     value: blue
   - break: fill
     as: full
+  - check: alarms
+    is: nospace
+    within: 10s
   - do: snapshot-save
     label: full
     within: 60s

@@ -44,6 +44,10 @@ steps:
     through: all
     within: 10s
     why: the old cluster serves with all its data
+  - do: put
+    key: color
+    value: red
+    why: the restore takes this back on every member
   - do: restore
     from: m1
     file: saved/own.db

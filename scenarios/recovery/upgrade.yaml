@@ -54,6 +54,10 @@ steps:
     healthy: 3
     equal: hash
     within: 20s
+  - check: process
+    member: all
+    log: '"etcd-version":"3\.7\.'
+    within: 10s
   - check: value
     key: color
     is: blue

@@ -41,6 +41,11 @@ steps:
     to: [m4, m5, m6]
     method: snapshot
     within: 3m
+  - check: process
+    member: m1, m2, m3
+    running: false
+    within: 5s
+    why: only the new hosts serve
   - check: members
     voters: 3
     listed: 3

@@ -33,6 +33,7 @@ steps:
   - check: process
     member: m1
     running: false
+    starts: 2
     log: removed
     within: 15s
   - do: resume

@@ -65,7 +65,7 @@ func listDamage() map[string]damage {
 		"old-hosts-return-bad":               {step: "9", name: "writes", says: "want refused"},
 		"old-members-return-after-force-bad": {step: "10", name: "writes", says: "want refused"},
 		"power-off-bad":                      {step: "4", name: "blackout", says: " of m", race: true, setup: []string{"5"}},
-		"power-cut-salvage-bad":              {step: "7", name: "value", says: `got "blue"`},
+		"power-cut-salvage-bad":              {step: "9", name: "value", says: `got "blue"`},
 		"renumber-all-bad":                   {step: "4", name: "writes", says: refused},
 		"renumber-one-bad":                   {step: "8", name: "reads", says: refused},
 		"restart-without-quorum-bad":         {step: "9", name: "reads", says: refused},
