@@ -232,15 +232,6 @@ func (n Node) describe() string {
 type readOnlyService struct {
 	host    lab.Host
 	program supervisor.Program
-	member  *Found // It is nil on a node without etcd.
-}
-
-// ReadEtcdVersion returns the minor version of the etcd that the node would start, or nothing if that is unknown.
-func (p *readOnlyService) ReadEtcdVersion(ctx context.Context) string {
-	if p.member == nil || p.member.server == nil {
-		return ""
-	}
-	return p.member.server.ReadInstalledRelease(ctx, p.host)
 }
 
 var errReadOnly = errors.New("the cluster was adopted read-only. To allow changes: --confirm NAME")
@@ -265,6 +256,14 @@ type previewService struct {
 
 // Server returns a copy of what was found.
 func (p previewService) Server() *found.Server { return new(*p.server) }
+
+// ReadEtcdVersion returns the minor version of the etcd that the host would start, or nothing if that is unknown.
+func (p previewService) ReadEtcdVersion(ctx context.Context, h lab.Host) string {
+	if p.server == nil {
+		return ""
+	}
+	return p.server.ReadInstalledRelease(ctx, h)
+}
 
 // hasOwnAddresses is only known while the member is being adopted.
 func (f *Found) hasOwnAddresses() bool {

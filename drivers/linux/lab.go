@@ -57,9 +57,7 @@ func assemble(r Record, hosts []lab.Host) (*linuxLab, error) {
 			h = n.Found.Network.Enter(h)
 		}
 		h := &host{Host: h, node: n, record: r}
-		newService := func(program string) lab.Service {
-			return &readOnlyService{host: h, program: n.program(r.ID, program, true), member: n.Found}
-		}
+		newService := func(program string) lab.Service { return &readOnlyService{h, n.program(r.ID, program, true)} }
 		if !r.ReadOnly() {
 			client := rpc.NewClient("the agent on "+n.Name, r.Token, true, func(ctx context.Context) (net.Conn, error) {
 				return h.Dial(ctx, join(r.inner(n), n.Agent))

@@ -73,7 +73,7 @@ func (r *Restore) checkTools(ctx context.Context, e *lab.Env, look []lab.Status,
 
 // versionReader is a service that can tell its etcd version without tools on the host.
 type versionReader interface {
-	ReadEtcdVersion(ctx context.Context) string
+	ReadEtcdVersion(ctx context.Context, h lab.Host) string
 }
 
 // checkKnownVersion refuses a snapshot of a newer etcd before the plan is confirmed. If no version is known yet, the
@@ -87,7 +87,7 @@ func (r *Restore) checkKnownVersion(ctx context.Context, e *lab.Env, look []lab.
 	if !canTell || storage == "" {
 		return nil
 	}
-	installed := service.ReadEtcdVersion(ctx)
+	installed := service.ReadEtcdVersion(ctx, first.Host)
 	if installed == "" {
 		return nil
 	}
