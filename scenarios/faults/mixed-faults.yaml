@@ -13,6 +13,9 @@ steps:
   - break: crash
     member: leader
     as: killed
+  - check: leader
+    changed: true
+    within: 10s
   - break: slow
     member: follower
     delay: 20ms
@@ -27,9 +30,6 @@ steps:
     as: paused
   - check: writes
     accepted: true
-    within: 10s
-  - check: leader
-    changed: true
     within: 10s
   - heal: slow
   - break: cut
@@ -48,9 +48,6 @@ steps:
   - check: writes
     accepted: true
     within: 5s
-  - check: leader
-    changed: true
-    within: 10s
   - heal: two
   - check: members
     healthy: 5
