@@ -52,7 +52,8 @@ func (d *draft) restartCleanly() {
 	d.serve()
 
 	canUpgrade := d.target.UpgradeTo != "" && !d.upgraded && d.learner == ""
-	if canUpgrade && isOneIn(d.r, 4) {
+	keepsQuorum := len(d.voters) > 2 // An upgrade that would lose it is refused.
+	if canUpgrade && keepsQuorum && isOneIn(d.r, 4) {
 		d.upgrade()
 		return
 	}
