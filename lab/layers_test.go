@@ -31,6 +31,7 @@ var may = map[string]struct {
 	"lab/powercut": {[]string{"lab"}, "what is not synced is lost, whichever program has written it"},
 	"lab/process":  {nil, "processes of this machine, whatever they are"},
 	"lab/address":  {[]string{"lab", "lab/hostfs"}, "addresses are of hosts, whatever listens there"},
+	"lab/retry":    {[]string{"lab"}, "any API may fail for a while"},
 	"lab/cache":    {[]string{"lab"}, "programs of other projects, for all that runs them"},
 	"lab/pki":      {[]string{"lab", "lab/address"}, "certificates serve etcd and Kubernetes alike"},
 
@@ -139,6 +140,7 @@ var guards = map[string][]string{
 	"lab/gate": {"lab/operation", "lab/backup", "lab/recovery", "lab/undelete", "lab/action", "lab/engine",
 		"drivers/existing"},
 	"lab/inspect/nextstart":    {"lab/engine", "lab/fault"},
+	"lab/retry":                {"lab/kube", "lab/supervisor", "lab/operation", "drivers/containers"},
 	"lab/process":              {"drivers", "drivers/apps", "drivers/lifecycle", "lab/gameday"},
 	"lab/supervisor":           {"drivers", "lab/gameday"},
 	wiring:                     {"drivers", "drivers/existing", "lab/inspect", "lab/gameday"},

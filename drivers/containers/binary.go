@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"sync"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
 // binary is etcdrill for one platform.
@@ -51,4 +53,43 @@ func compress(file string) ([]byte, error) {
 	_, err = io.Copy(z, f)
 	err = errors.Join(err, z.Close(), f.Close())
 	return packed.Bytes(), err
+}
+
+// listMachines is empty if the platform doesn't tell.
+func (s *Site) listMachines(ctx context.Context) []lab.Platform {
+	if platform, can := s.platform.(supervisor.MachineReader); can {
+		return platform.ReadMachines(ctx)
+	}
+	return nil
+}
+
+// checkBinaries fails before a container is added that could not be used.
+func (s *Site) checkBinaries(ctx context.Context) error {
+	machines := s.listMachines(ctx)
+	for _, machine := range machines {
+		if _, err := s.findBinary(ctx, machine); err != nil {
+			return err
+		}
+	}
+	if len(machines) == 0 {
+		s.warnOfBinaries(nil)
+	}
+	return nil
+}
+
+// warnOfBinaries tells what a repair would lack, and downloads nothing.
+func (s *Site) warnOfBinaries(machines []lab.Platform) {
+	own, err := lifecycle.FindBinary(s.options.Binary)
+	if err != nil {
+		return
+	}
+	if is, _ := lab.PlatformOf(own); len(machines) == 0 && is.OS != "linux" {
+		machines = []lab.Platform{{OS: "linux", Arch: "amd64"}, {OS: "linux", Arch: "arm64"}}
+	}
+	for _, machine := range machines {
+		if local, _ := lifecycle.FindLocalBinary(own, machine); local == "" {
+			s.options.Say(fmt.Sprintf("a repair on %s needs a download or a build first. To be ready, put etcdrill-linux-%s "+
+				"from the release's archive beside %s", machine, machine.Arch, own))
+		}
+	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/retry"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
@@ -168,6 +169,7 @@ func (s *Site) close(ctx context.Context) error {
 	if unfinished, err := operation.Unfinished(s.Bare()); unfinished != nil || err != nil {
 		return err
 	}
+	ctx = retry.Extend(ctx)
 	s.seen = nil
 	keepsHolds, err := s.hasFinishedAPart()
 	if err != nil {
@@ -176,16 +178,35 @@ func (s *Site) close(ctx context.Context) error {
 	err = lab.Each(s.listRead(), func(_ int, m *member) error {
 		if !keepsHolds {
 			if err := m.giveBack(ctx); err != nil {
-				return fmt.Errorf("%s: %w", m.Name(), err)
+				return m.explainStillHeld(err)
 			}
 		}
 		_, err := m.Run(ctx, lab.Cmd{Argv: []string{"rm", "-rf", "--", m.workDir()}})
 		return err
 	})
-	if err != nil {
+	if err != nil || !keepsHolds && s.reportUnreadHolds(ctx) {
 		return err
 	}
 	return os.RemoveAll(s.changeDir())
+}
+
+func (m *member) explainStillHeld(err error) error {
+	return fmt.Errorf("%s may still be held: %w. To release it: %s", m.Name(), err, m.known().ReleaseCommand)
+}
+
+// reportUnreadHolds tells whether a member may be held that can't be released yet, because its data is unknown.
+func (s *Site) reportUnreadHolds(ctx context.Context) (mayBeHeld bool) {
+	for _, m := range s.members {
+		if slices.Contains(s.listRead(), m) {
+			continue
+		}
+		if state, err := m.container.State(ctx); err != nil || state.Held {
+			s.options.Say(fmt.Sprintf("%s can't be read, and may still be held. Once it can be read, `etcdrill recover %s` releases it",
+				m.Name(), s.Bare().TargetFlag()))
+			mayBeHeld = true
+		}
+	}
+	return mayBeHeld
 }
 
 // hasFinishedAPart tells that an operation of this change has run to its end. What that has stopped, such as the sides of a split
@@ -206,6 +227,9 @@ func (s *Site) hasFinishedAPart() (bool, error) {
 func (m *member) giveBack(ctx context.Context) error {
 	node := m.known().server.Node(m)
 	if isOurs, err := etcd.Exists(ctx, node, path.Join(m.workDir(), heldFile)); !isOurs {
+		if keeper, is := m.container.(supervisor.StopKeeper); is && err == nil {
+			return keeper.LeaveStopped(ctx)
+		}
 		return err
 	}
 	node.Host = onVolume{member: m, dir: m.workDir()}

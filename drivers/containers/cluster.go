@@ -54,9 +54,9 @@ func (s *Site) adopt(ctx context.Context, dir string) (*lab.Cluster, error) {
 		return nil, err
 	}
 
-	c, _, err := linux.Adopt(ctx, record, linux.Options{Seen: s.seen}, hosts)
+	c, _, err := linux.Adopt(ctx, record, linux.Options{Seen: s.seen, MayBeLockedOut: s.options.MayBeLockedOut && s.passwordOf != ""}, hosts)
 	if err != nil {
-		return nil, errors.Join(err, os.RemoveAll(dir))
+		return nil, errors.Join(s.explainLogin(err), os.RemoveAll(dir))
 	}
 	for node, m := range s.membersOf(c) {
 		m.describe(node)

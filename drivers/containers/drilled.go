@@ -3,8 +3,8 @@ package containers
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
@@ -46,6 +46,9 @@ func (s *drilled) hit(ctx context.Context, fault func(supervisor.Breakable, cont
 	case !state.Running:
 		return lab.ErrNotRunning
 	}
+	if err := s.CheckHold(ctx); err != nil {
+		return errors.New(err.Error())
+	}
 	if err := lab.WriteFile(ctx, s.node.Host, heldFile, 0o600, nil); err != nil {
 		return err
 	}
@@ -64,8 +67,13 @@ func (s *drilled) giveBack(ctx context.Context) error {
 	if err == nil && state.Held {
 		err = s.Start(ctx)
 	}
+	if lab.VerdictOf(err) == lab.Error { // A drill moves no files, so the member can start without a look at them.
+		last, cancel := context.WithTimeout(context.WithoutCancel(ctx), backOff+time.Minute)
+		defer cancel()
+		err = s.member.container.Release(last)
+	}
 	if err != nil {
-		return fmt.Errorf("%s may still be held: %w. To release it: %s", s.member.Name(), err, s.member.known().ReleaseCommand)
+		return s.member.explainStillHeld(err)
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/retry"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
@@ -22,6 +23,7 @@ import (
 type Driver struct {
 	Site *Site
 
+	holds    bool         // one of the drills stops a member
 	changed  *lab.Cluster // from Up to Down, unless the drill only reads
 	services []*drilled
 }
@@ -38,10 +40,9 @@ func (*Driver) Capabilities(context.Context) lab.Capabilities {
 // that release the members, if a drill holds any.
 func (d *Driver) CheckDrills(ctx context.Context, drills []*lab.Drill) (releaseCommands []string, err error) {
 	var problems drill.Problems
-	holds := false
 	for _, one := range drills {
 		for step := range one.Each {
-			holds = holds || holdsMember(step)
+			d.holds = d.holds || holdsMember(step)
 			if why := explainImpossible(step); why != "" {
 				what := fmt.Sprintf("%s %s: not possible in containers: %s", step.Kind, step.Name, why)
 				problems = append(problems, drill.Problem{File: one.File, Line: step.Line, Col: 1, What: what})
@@ -51,7 +52,7 @@ func (d *Driver) CheckDrills(ctx context.Context, drills []*lab.Drill) (releaseC
 	if len(problems) > 0 {
 		return nil, exit.Usagef("%s", problems)
 	}
-	if !holds {
+	if !d.holds {
 		return nil, nil
 	}
 	releaseCommands, err = d.checkFaults(ctx)
@@ -122,6 +123,11 @@ func (d *Driver) Up(ctx context.Context, _ string, spec lab.Spec) (*lab.Cluster,
 		return c, nil
 	}
 
+	if d.holds {
+		if err := operation.CheckHolds(ctx, c.Nodes); err != nil {
+			return nil, fmt.Errorf("no member was stopped: %s", err) // A refusal is no failure of the drill.
+		}
+	}
 	if err := d.claimKeys(ctx, c); err != nil {
 		return nil, err
 	}
@@ -180,7 +186,7 @@ func (d *Driver) claimKeys(ctx context.Context, c *lab.Cluster) error {
 func (d *Driver) Down(ctx context.Context, _ string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), backOff+2*time.Minute)
 	defer cancel()
-	err := lab.Each(d.services, func(_ int, s *drilled) error { return s.giveBack(ctx) })
+	err := lab.Each(d.services, func(_ int, s *drilled) error { return s.giveBack(retry.Extend(ctx)) })
 	if d.changed != nil {
 		err = errors.Join(err, d.removeKeys(ctx))
 	}

@@ -35,6 +35,7 @@ func (s *Site) Forward(ctx context.Context) (*Forwarded, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.warnOfBinaries(s.listMachines(ctx))
 	var replicas []*endpoint.Replica
 	var ports []clientPort
 	for _, m := range members {

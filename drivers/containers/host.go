@@ -38,6 +38,7 @@ type member struct {
 
 	mu   sync.Mutex
 	last reading
+	port portWatch
 
 	// unreachable says why the last look has found no way to a tool container. Each further attempt would wait for minutes.
 	unreachable atomic.Pointer[string]
@@ -117,6 +118,9 @@ func (m *member) serve(ctx context.Context) (*host.Process, error) {
 	installing, cancel := outliveDeadline(ctx, 10*time.Minute)
 	defer cancel()
 	platform, err := m.install(installing)
+	if err == nil {
+		err = m.installClientFiles(installing)
+	}
 	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return nil, err
 	}

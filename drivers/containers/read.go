@@ -50,6 +50,7 @@ func (m *member) readSettings(ctx context.Context, inspection supervisor.Inspect
 	if err != nil {
 		return nil, err
 	}
+	s.IsReplica = true
 	s.Manager = inspection.Manager
 	s.User = inspection.User
 	s.Pressure.MemoryLimit = inspection.MemoryLimit
@@ -110,12 +111,6 @@ func (m *member) ReadLog(ctx context.Context, _ lab.Host, _ *found.Server) ([]by
 	return m.readLog(ctx, 2000)
 }
 
-// shortLife is how long a container of a crash loop may run. scriptLimit is how long a start script may take to come to etcd.
-const (
-	shortLife   = 5 * time.Second
-	scriptLimit = 15 * time.Second
-)
-
 func (m *member) readProcess(ctx context.Context, s *found.Server) error {
 	state, listens, err := m.lookSettled(ctx)
 	if err != nil || !listens {
@@ -126,25 +121,6 @@ func (m *member) readProcess(ctx context.Context, s *found.Server) error {
 	s.PID = survey.ContainedPID
 	s.KeepOnDisk(new(*s))
 	return m.readVolatile(ctx, s)
-}
-
-// lookSettled waits for a container that has just started, so that a crash loop looks the same at any moment.
-func (m *member) lookSettled(ctx context.Context) (supervisor.ContainerState, bool, error) {
-	for began := time.Now(); ; {
-		state, listens, err := m.look(ctx)
-		age := max(time.Since(state.Started), time.Since(began))
-		patience := scriptLimit
-		if listens {
-			patience = shortLife
-		}
-		isSettled := !state.Running || age > patience
-		if err != nil || isSettled {
-			return state, listens, err
-		}
-		if err := lab.Sleep(ctx, 500*time.Millisecond); err != nil {
-			return state, listens, err
-		}
-	}
 }
 
 // look also tells whether etcd runs in the container. Its processes can't be seen, but it opens its ports before its files.

@@ -25,6 +25,14 @@ func (watcher) Start(context.Context) error          { return errReadOnly }
 func (watcher) Stop(context.Context) error           { return errReadOnly }
 func (watcher) Signal(context.Context, string) error { return errReadOnly }
 
+// CheckHold is for operation.CheckHolds.
+func (w watcher) CheckHold(ctx context.Context) error {
+	if checker, is := w.member.container.(supervisor.HoldChecker); is {
+		return checker.CheckHold(ctx)
+	}
+	return nil
+}
+
 func (w watcher) State(ctx context.Context) (lab.ServiceState, error) {
 	state, listens, err := w.member.lookSettled(ctx)
 	return w.describe(state, listens), err

@@ -28,7 +28,9 @@ type Options struct {
 	Root, Binary string // as for drivers
 	// Access has the login and the client certificate, as far as they are given.
 	Access lab.Adopt
-	Say    func(string)
+	// MayBeLockedOut says that the command can do with the members' files if etcd refuses the containers' own password.
+	MayBeLockedOut bool
+	Say            func(string)
 }
 
 // Site is the containers of a cluster, with what this machine remembers of them.
@@ -44,6 +46,9 @@ type Site struct {
 	reading  *lab.Cluster
 	unlock   []func()
 	isLocked bool // on the members too, and not just on this machine
+
+	clientFiles map[string][]byte // from this machine, by their paths in the tool containers
+	passwordOf  string            // the member whose root password is the login, unless one was given
 
 	hashing  sync.Mutex
 	binaries map[lab.Platform]binary
@@ -77,6 +82,9 @@ func (s *Site) Identify(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := cmp.Or(s.readClientFiles(), s.checkBinaries(ctx)); err != nil {
+		return err
+	}
 	for _, c := range containers {
 		s.members = append(s.members, newMember(s, c))
 	}
@@ -89,6 +97,7 @@ func (s *Site) Identify(ctx context.Context) error {
 		if password := m.readRootPassword(ctx); access.User == "" && password != "" {
 			access.User = "root"
 			access.Password = password
+			s.passwordOf = m.Name()
 		}
 	}
 	return ctx.Err()

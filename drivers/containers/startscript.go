@@ -91,7 +91,7 @@ func (m *member) prepareStart(ctx context.Context) error {
 	if strings.HasPrefix(s.Settings.DataDir, "/bitnami/") && known.Command.Variable("ETCD_INITIAL_CLUSTER_STATE") != "" {
 		needsID = "yes"
 	}
-	_, err = m.Run(ctx, hostfs.Script(markersScript, s.DataDir, id.Member, findAsideDir(s), needsID))
+	_, err = m.Run(ctx, hostfs.Script(markersScript, path.Clean(s.DataDir), id.Member, findAsideDir(s), needsID))
 	return err
 }
 

@@ -23,19 +23,38 @@ func FindBinaryFor(ctx context.Context, given string, hosts lab.Platform, say fu
 	if err != nil {
 		return "", err
 	}
-	if is, err := lab.PlatformOf(binary); err != nil || is == hosts {
-		return binary, err
+	if local, err := FindLocalBinary(binary, hosts); local != "" || err != nil {
+		return local, err
 	}
-	version := ""
-	if info, err := buildinfo.ReadFile(binary); err == nil {
-		version = info.Main.Version
-	}
-	fetched, err := fetchBinary(ctx, releases, version, hosts, say)
+	fetched, err := fetchBinary(ctx, releases, readVersion(binary), hosts, say)
 	if err != nil {
 		return "", fmt.Errorf("the hosts are %s, where %s doesn't run, and %w. Build etcdrill for them (CGO_ENABLED=0 GOOS=%s GOARCH=%s go build ./cmd/etcdrill), and set ETCDRILL_BINARY to that file",
 			hosts, binary, err, hosts.OS, hosts.Arch)
 	}
 	return fetched, nil
+}
+
+// FindLocalBinary returns the binary if it runs on the hosts, or else the one that an archive has beside it, or else nothing.
+func FindLocalBinary(binary string, hosts lab.Platform) (string, error) {
+	if is, err := lab.PlatformOf(binary); err != nil || is == hosts {
+		return binary, err
+	}
+	target, err := filepath.EvalSymlinks(binary)
+	if err != nil {
+		return "", err
+	}
+	beside := filepath.Join(filepath.Dir(target), "etcdrill-"+hosts.OS+"-"+hosts.Arch)
+	if is, _ := lab.PlatformOf(beside); is != hosts || readVersion(beside) != readVersion(binary) {
+		return "", nil
+	}
+	return beside, nil
+}
+
+func readVersion(binary string) string {
+	if info, err := buildinfo.ReadFile(binary); err == nil {
+		return info.Main.Version
+	}
+	return ""
 }
 
 // fetchBinary puts the binary of a release into the user's cache, once.

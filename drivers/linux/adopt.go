@@ -30,6 +30,7 @@ func Adopt(ctx context.Context, r Record, o Options, hosts []lab.Host) (c *lab.C
 	if a := r.Spec.Adopt; a != nil {
 		name, unit = a.Name, a.FullUnit()
 	}
+	r.mayBeLockedOut = o.MayBeLockedOut
 	r.Nodes = make([]Node, len(hosts))
 	for i, h := range hosts {
 		r.Nodes[i] = Node{Name: h.Name(), Addr: h.Addr(), Dir: h.Dir()}

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -302,7 +304,9 @@ func (r *Record) findMembers(ctx context.Context, hosts []lab.Host) ([]etcd.List
 		return nil, err
 	}
 	r.NoQuorum = !found.MayHaveQuorum(r.seen)
-	if err := r.verifyCredentials(ctx, hosts); err != nil {
+	if err := r.verifyCredentials(ctx, hosts); r.mayBeLockedOut && errors.Is(err, ErrWrongPassword) {
+		r.NoQuorum = true // Only its files are of use then.
+	} else if err != nil {
 		return nil, err
 	}
 	list := found.FindNewest(found.ListServers(r.seen)).Members
@@ -311,6 +315,9 @@ func (r *Record) findMembers(ctx context.Context, hosts []lab.Host) ([]etcd.List
 	}
 	return list, nil
 }
+
+// ErrWrongPassword says that etcd has refused the login.
+var ErrWrongPassword = errors.New("authentication failed, invalid user ID or password")
 
 // verifyCredentials tries those that the user has given, so that a wrong one fails before the question. That needs a quorum.
 func (r *Record) verifyCredentials(ctx context.Context, hosts []lab.Host) error {
@@ -337,8 +344,14 @@ func (r *Record) verifyCredentials(ctx context.Context, hosts []lab.Host) error 
 
 	ctx, cancel := context.WithTimeout(ctx, r.Spec.Long(quorumLimit))
 	defer cancel()
-	return lab.Until(ctx, "the cluster to answer", func(ctx context.Context) error {
+	var refused error
+	err = lab.Until(ctx, "the cluster to answer", func(ctx context.Context) error {
 		_, err := etcd.Members(ctx, l.Cluster, true, serving...)
+		if err != nil && strings.Contains(err.Error(), rpctypes.ErrAuthFailed.Error()) {
+			refused = fmt.Errorf("login as %s: %w", given.User, ErrWrongPassword)
+			return nil
+		}
 		return err
 	})
+	return cmp.Or(refused, err)
 }

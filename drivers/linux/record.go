@@ -34,6 +34,8 @@ type Record struct {
 	Links    netfilter.Means  `json:"links"`           // what the hosts' kernels do for the links
 
 	seen []found.Host // with the servers of the cluster only, while it is being adopted
+
+	mayBeLockedOut bool // see Options
 }
 
 // Node is a node of the lab, with the ports on its host.

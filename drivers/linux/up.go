@@ -27,6 +27,8 @@ type Options struct {
 	Seen []found.Host
 	// Say is told what makes a lab worth less; may be nil.
 	Say func(what string)
+	// MayBeLockedOut lets Adopt open a cluster that refuses the password, for work on its files.
+	MayBeLockedOut bool
 }
 
 // Hosts are a driver's own hosts as lab.Host.

@@ -65,7 +65,10 @@ func SaveAutomatic(ctx context.Context, e *lab.Env, before string) (name string,
 // SaveMemberBefore saves a snapshot of what one member has, whatever the others serve.
 func SaveMemberBefore(ctx context.Context, e *lab.Env, member, op string) error {
 	alone := *e
-	if own, _ := lab.FindStatus(e.Look(ctx), member); own.Leader == "" { // Its files are quiet then, and it may be unable to send a snapshot.
+	look := e.Look(ctx)
+	own := status(look, member)
+	isSplit := slices.ContainsFunc(answering(look), func(other lab.Status) bool { return other.Cluster != own.Cluster })
+	if isSplit || own.Leader == "" { // Without a leader its files are quiet, and it may be unable to send a snapshot.
 		alone.Cluster = e.Only(func(m *lab.Node) bool { return m.Name == member })
 	}
 	save := SaveSnapshot{Member: member, Survivor: true, NoBoot: true, Label: automatic + op, before: op}

@@ -54,7 +54,15 @@ func (n Numbering) of(index int) string {
 
 // Announce says that a step begins.
 func (n Numbering) Announce(e *lab.Env, number, title string) {
-	e.Note("", "%s, step %s of %d: %s", n.Name, number, n.Total, title)
+	e.Note("", "%s, step %s: %s", n.Name, n.place(number), title)
+}
+
+// place words a number with the total.
+func (n Numbering) place(number string) string {
+	if step, part, isFolded := strings.Cut(number, "."); isFolded {
+		return fmt.Sprintf("%s of %d, part %s", step, n.Total, part)
+	}
+	return fmt.Sprintf("%s of %d", number, n.Total)
 }
 
 // Title is what people read for a step.

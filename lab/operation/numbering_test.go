@@ -33,10 +33,12 @@ func (s *twoParts) Parts() []operation.Part {
 func TestProgressCountsAsThePlanDoesAlsoAfterAResume(t *testing.T) {
 	backup := func(context.Context, *lab.Env) error { return nil }
 	for want, options := range map[string]operation.Options{
-		"1 of 3, 2 of 3, 3 of 3":               {Backup: backup},
-		"1 of 4, 2 of 4, 3 of 4, 4 of 4":       {Backup: backup, ListsBackup: true},
-		"1 of 5, 2 of 5, 3 of 5":               {Numbering: operation.Numbering{Total: 5}},
-		"2 of 3, 3.1 of 3, 3.2 of 3, 3.3 of 3": {Backup: backup, ListsBackup: true, Numbering: operation.Numbering{Before: 1, Folded: true}},
+		"1 of 3, 2 of 3, 3 of 3":         {Backup: backup},
+		"1 of 4, 2 of 4, 3 of 4, 4 of 4": {Backup: backup, ListsBackup: true},
+		"1 of 5, 2 of 5, 3 of 5":         {Numbering: operation.Numbering{Total: 5}},
+
+		"2 of 3, 3 of 3, part 1, 3 of 3, part 2, 3 of 3, part 3": {Backup: backup, ListsBackup: true,
+			Numbering: operation.Numbering{Before: 1, Folded: true}},
 	} {
 		var numbers []string
 		e := env(t)

@@ -207,6 +207,9 @@ func DryRun(ctx context.Context, e *lab.Env, w io.Writer, name string, op Operat
 
 // checkMembers refuses steps whose stops or starts would do harm.
 func checkMembers(ctx context.Context, e *lab.Env, steps []Step) error {
+	if err := CheckHolds(ctx, listStopped(steps)); err != nil {
+		return err
+	}
 	restarted := listRestarted(steps)
 	others := slices.DeleteFunc(listStopped(steps), func(m *lab.Node) bool { return slices.Contains(restarted, m) })
 	return errors.Join(nextstart.Check(ctx, e, restarted), nextstart.CheckStops(ctx, e, others))

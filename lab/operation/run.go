@@ -193,7 +193,7 @@ func (r *runner) doSteps(ctx context.Context) error {
 		}
 		r.Numbering.Announce(r.e, r.Numbering.of(i), s.Title())
 		if err := r.doStep(ctx, s); err != nil {
-			err = fmt.Errorf("step %s of %d, %s: %w", r.Numbering.of(i), r.Numbering.Total, s.Title(), err)
+			err = fmt.Errorf("step %s, %s: %w", r.Numbering.place(r.Numbering.of(i)), s.Title(), err)
 			if ctx.Err() != nil {
 				return fmt.Errorf("the operation is unfinished (`resume` continues it, `rollback` undoes it): %w", err)
 			}

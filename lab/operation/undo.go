@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
+	"github.com/etcdrill/etcdrill/lab/retry"
 )
 
 // LossError says that a rollback was not done, because clients would lose writes and nobody has confirmed that.
@@ -27,6 +28,7 @@ func (e *LossError) Unwrap() error { return lab.Failf("%s", e.Error()) }
 // error that led to the rollback, or nil. It is returned together with the error of
 // the undo.
 func (r *runner) undoSteps(ctx context.Context, cause error) error {
+	ctx = retry.Extend(ctx)
 	state, reason := r.j.state, ""
 	if cause != nil {
 		reason = cause.Error()

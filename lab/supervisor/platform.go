@@ -4,8 +4,11 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 	"time"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 )
 
@@ -49,6 +52,35 @@ type Container interface {
 	Release(ctx context.Context) error
 }
 
+// HoldChecker is a Container whose platform may refuse to stop it, or be unable to start it again.
+type HoldChecker interface {
+	// CheckHold is an error unless Hold and Release are known to work. It may add a container beside it, and stops nothing.
+	CheckHold(ctx context.Context) error
+}
+
+// StopKeeper is a Container that people can stop, and that Hold changes even then.
+type StopKeeper interface {
+	// LeaveStopped undoes the Hold of a container that was already stopped. It does nothing to any other.
+	LeaveStopped(ctx context.Context) error
+}
+
+// MachineReader is a Platform that may know the processors of its machines without a tool container.
+type MachineReader interface {
+	// ReadMachines leaves out those that the user may not read.
+	ReadMachines(ctx context.Context) []lab.Platform
+}
+
+// DisasterRecovery is a variable of Bitnami's image. With it, a member that starts without a healthy cluster deletes its data.
+const DisasterRecovery = "ETCD_DISASTER_RECOVERY"
+
+// HasDisasterRecovery tells whether that is on.
+func HasDisasterRecovery(c found.Command) bool {
+	return slices.Contains([]string{"yes", "true", "1"}, strings.ToLower(strings.TrimSpace(c.Variable(DisasterRecovery))))
+}
+
+// ClientDir has the certificates that the user has given, for as long as the tool container runs.
+const ClientDir = ToolDir + "/client"
+
 // ToolDir is etcdrill's own directory in a tool container.
 const ToolDir = "/tmp/etcdrill"
 
@@ -61,6 +93,7 @@ done
 // ToolScript is a main program for a tool container. It ends ten minutes after the last use, or once ToolDir is removed.
 const ToolScript = ToolCheck + `mkdir -p -m 700 ` + ToolDir + ` || exit 127
 trap exit TERM
+trap 'rm -rf ` + ClientDir + `' EXIT
 idle=0
 while [ $idle -lt 120 ] && [ -d ` + ToolDir + ` ]; do
 	sleep 5 & wait

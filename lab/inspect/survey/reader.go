@@ -53,6 +53,7 @@ func newReader(e *lab.Env, look []lab.Status) *Reader {
 		status, _ := lab.FindStatus(look, m.Name)
 		r := &Record{Name: m.Name, MemberName: m.MemberName(), PID: SomePID, Wanted: true, Unfenceable: m.Etcd.Restriction.CanRejoin}
 		r.PeerURLs = []string{m.Etcd.PeerURL, settings.OuterPeerURL(m)}
+		r.IsReplica = e.Spec.Target().IsConfined
 		r.SetStatus(m.Etcd.LocalURL, status)
 		s.Records = append(s.Records, r)
 	}

@@ -16,6 +16,8 @@ type Record struct {
 	MemberName string `json:",omitempty"` // in its settings
 	// PeerURLs are those at which others look for it, and Configured those in its setting initial-cluster.
 	PeerURLs, Configured []string `json:",omitempty"`
+	// IsReplica says that its platform runs it as one cluster with the other replicas, whomever its settings name.
+	IsReplica bool `json:",omitempty"`
 
 	PID int // 0 if it does not run; see also SomePID
 	// Wanted says that it should run. An old unit that is disabled is there, but it is not wanted.

@@ -47,7 +47,7 @@ func groupRelated(hosts Records) (groups []Records) {
 
 // names tells whether a host expects a member at the address of another one.
 func (r *Record) names(other *Record) bool {
-	return r.listsAddress(other) || other.isAt(r.Configured)
+	return r.listsAddress(other) || other.isAt(r.Configured) || r.IsReplica && other.IsReplica
 }
 
 func (r *Record) listsAddress(other *Record) bool {

@@ -54,3 +54,16 @@ func TestOnlyThePortRelatesHosts(t *testing.T) {
 		}
 	}
 }
+
+func TestReplicasMustBeOneCluster(t *testing.T) {
+	for areReplicas, want := range map[bool]int{true: 1, false: 0} {
+		hosts := Records{newHost(1, 1), newHost(2, 2)}
+		for _, h := range hosts {
+			h.Cluster = h.Member
+			h.IsReplica = areReplicas
+		}
+		if got := FindSplits(hosts, func(_, _ *Record) bool { return false }); len(got) != want {
+			t.Errorf("replicas: %t: %v", areReplicas, got)
+		}
+	}
+}

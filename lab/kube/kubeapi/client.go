@@ -13,24 +13,30 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-logr/logr"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/dynamic"
+	_ "k8s.io/client-go/plugin/pkg/client/auth/oidc" // kubectl knows this auth-provider too.
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/klog/v2"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/retry"
 )
 
 // Client is one context of a kubeconfig. Its errors are those of k8s.io/apimachinery/pkg/api/errors.
 type Client struct {
 	Context   string // empty inside a Pod that has no kubeconfig
 	Namespace string // for what has no other one
+	// Retry applies to all but Create and Send. A command is repeated only if it has not begun.
+	Retry retry.Policy
 
+	wasReached atomic.Bool
 	kubeconfig string
 	contexts   string // some names, for messages
 	config     *rest.Config
@@ -140,12 +146,16 @@ func (c *Client) Send(ctx context.Context, method, uri, contentType, body string
 
 // Get decodes the object or the list at a path, which may have a query.
 func (c *Client) Get(ctx context.Context, uri string, into any) error {
-	return send(ctx, c.rest.Get().RequestURI(uri), nil, into)
+	return c.repeat(ctx, func() error { return send(ctx, c.rest.Get().RequestURI(uri), nil, into) })
 }
 
 // GetText is Get for a log.
-func (c *Client) GetText(ctx context.Context, uri string) ([]byte, error) {
-	return receive(ctx, c.rest.Get().RequestURI(uri))
+func (c *Client) GetText(ctx context.Context, uri string) (text []byte, err error) {
+	err = c.repeat(ctx, func() (err error) {
+		text, err = receive(ctx, c.rest.Get().RequestURI(uri))
+		return err
+	})
+	return text, err
 }
 
 // Create decodes the result unless into is nil.
@@ -153,14 +163,18 @@ func (c *Client) Create(ctx context.Context, uri string, object, into any) error
 	return send(ctx, c.rest.Post().RequestURI(uri).SetHeader("Content-Type", "application/json"), object, into)
 }
 
-// Patch applies a strategic merge patch.
-func (c *Client) Patch(ctx context.Context, uri string, patch any) error {
-	return send(ctx, c.rest.Patch(types.StrategicMergePatchType).RequestURI(uri), patch, nil)
+// Patch applies a strategic merge patch, and decodes the result unless into is nil.
+func (c *Client) Patch(ctx context.Context, uri string, patch, into any) error {
+	return c.repeat(ctx, func() error {
+		return send(ctx, c.rest.Patch(types.StrategicMergePatchType).RequestURI(uri), patch, into)
+	})
 }
 
 // Delete doesn't wait until the object is gone.
 func (c *Client) Delete(ctx context.Context, uri string, options metav1.DeleteOptions) error {
-	return send(ctx, c.rest.Delete().RequestURI(uri).SetHeader("Content-Type", "application/json"), options, nil)
+	return c.repeat(ctx, func() error {
+		return send(ctx, c.rest.Delete().RequestURI(uri).SetHeader("Content-Type", "application/json"), options, nil)
+	})
 }
 
 func send(ctx context.Context, r *rest.Request, body, into any) error {
@@ -201,6 +215,8 @@ type Right struct {
 func (c *Client) May(ctx context.Context, r Right) (bool, error) {
 	question := map[string]any{"spec": map[string]any{"resourceAttributes": r}}
 	var answer struct{ Status struct{ Allowed bool } }
-	err := c.Create(ctx, "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", question, &answer)
+	err := c.repeat(ctx, func() error {
+		return c.Create(ctx, "/apis/authorization.k8s.io/v1/selfsubjectaccessreviews", question, &answer)
+	})
 	return answer.Status.Allowed, err
 }

@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"strconv"
 
+	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/remotecommand"
 	"k8s.io/streaming/pkg/httpstream"
 )
@@ -23,17 +24,21 @@ type Command struct {
 
 // Exec waits for a command. Kubernetes may cut its streams off and still report success, so callers must verify what they transfer.
 func (c *Client) Exec(ctx context.Context, command Command) error {
+	return c.repeatHandshake(ctx, func(config *rest.Config) error { return c.execOnce(ctx, config, command) })
+}
+
+func (c *Client) execOnce(ctx context.Context, config *rest.Config, command Command) error {
 	query := url.Values{"container": {command.Container}, "command": command.Argv}
 	query.Set("stdin", strconv.FormatBool(command.Stdin != nil))
 	query.Set("stdout", strconv.FormatBool(command.Stdout != nil))
 	query.Set("stderr", strconv.FormatBool(command.Stderr != nil))
 	at := c.rest.Post().RequestURI(command.Pod + "/exec?" + query.Encode()).URL()
 
-	webSocket, err := remotecommand.NewWebSocketExecutor(c.config, http.MethodGet, at.String())
+	webSocket, err := remotecommand.NewWebSocketExecutor(config, http.MethodGet, at.String())
 	if err != nil {
 		return err
 	}
-	spdy, err := remotecommand.NewSPDYExecutor(c.config, http.MethodPost, at)
+	spdy, err := remotecommand.NewSPDYExecutor(config, http.MethodPost, at)
 	if err != nil {
 		return err
 	}

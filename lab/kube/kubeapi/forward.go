@@ -12,6 +12,7 @@ import (
 	"time"
 
 	core "k8s.io/api/core/v1"
+	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/portforward"
 	"k8s.io/client-go/transport/spdy"
 	"k8s.io/streaming/pkg/httpstream"
@@ -26,7 +27,7 @@ func (c *Client) Forward(ctx context.Context, pod, port string) (net.Conn, error
 	}
 	done := make(chan result)
 	go func() { // The dialers of client-go take no context.
-		conn, err := c.forward(pod, port)
+		conn, err := c.forward(ctx, pod, port)
 		select {
 		case done <- result{conn, err}:
 		case <-ctx.Done():
@@ -43,13 +44,13 @@ func (c *Client) Forward(ctx context.Context, pod, port string) (net.Conn, error
 	}
 }
 
-func (c *Client) openTunnel(pod string) (httpstream.Connection, error) {
+func (c *Client) openTunnel(config *rest.Config, pod string) (httpstream.Connection, error) {
 	at := c.rest.Post().RequestURI(pod + "/portforward").URL()
-	webSocket, err := portforward.NewSPDYOverWebsocketDialerForStreaming(at, c.config)
+	webSocket, err := portforward.NewSPDYOverWebsocketDialerForStreaming(at, config)
 	if err != nil {
 		return nil, err
 	}
-	transport, upgrader, err := spdy.RoundTripperFor(c.config)
+	transport, upgrader, err := spdy.RoundTripperFor(config)
 	if err != nil {
 		return nil, err
 	}
@@ -58,8 +59,12 @@ func (c *Client) openTunnel(pod string) (httpstream.Connection, error) {
 	return tunnel, err
 }
 
-func (c *Client) forward(pod, port string) (net.Conn, error) {
-	tunnel, err := c.openTunnel(pod)
+func (c *Client) forward(ctx context.Context, pod, port string) (net.Conn, error) {
+	var tunnel httpstream.Connection
+	err := c.repeatHandshake(ctx, func(config *rest.Config) (err error) {
+		tunnel, err = c.openTunnel(config, pod)
+		return err
+	})
 	if err != nil {
 		return nil, fmt.Errorf("port-forward: %w", err)
 	}

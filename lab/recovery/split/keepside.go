@@ -63,6 +63,10 @@ func (k *KeepSide) Plan(ctx context.Context, e *lab.Env) (offered gate.Plan, err
 		return offered, err
 	}
 
+	if err := k.checkHolds(ctx, e); err != nil {
+		return offered, err
+	}
+
 	k.isolate = Isolate{Stop: k.side.Stop, Start: k.side.Start}
 	if k.side.Empty {
 		k.isolate.Empty = k.side.Others
@@ -82,6 +86,12 @@ func (k *KeepSide) Plan(ctx context.Context, e *lab.Env) (offered gate.Plan, err
 	offered.Steps = append(offered.Steps, last)
 	offered.Loss.Writes = k.side.ListLosses()
 	return offered, err
+}
+
+// checkHolds is for the members that the second part will restart, whose steps are not known yet.
+func (k *KeepSide) checkHolds(ctx context.Context, e *lab.Env) error {
+	keepsRunning := func(m *lab.Node) bool { return !k.side.Rebuild && !slices.Contains(k.side.Others, m.Name) }
+	return operation.CheckHolds(ctx, slices.DeleteFunc(slices.Clone(e.Nodes), keepsRunning))
 }
 
 // savesFirst tells that the side can't wait for the backup, because a start script may delete its data once it has stopped.

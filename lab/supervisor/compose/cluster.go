@@ -17,6 +17,7 @@ import (
 	"github.com/moby/moby/client"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/retry"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
@@ -45,6 +46,7 @@ type Cluster struct {
 
 // Open returns nil if the engine has no such cluster, or just one member of a cluster that may have other hosts. It changes nothing.
 func Open(ctx context.Context, o Options) (*Cluster, error) {
+	o.Engine = retryingEngine{o.Engine, &retry.Policy{API: "the Docker API", Limit: retry.UsualLimit, Say: o.Say}}
 	servers, err := findServers(ctx, o.Engine)
 	if err != nil {
 		return nil, fmt.Errorf("can't list the containers at %s: %w", o.Engine.DaemonHost(), err)
@@ -110,6 +112,13 @@ func (c *Cluster) Check(context.Context) error {
 	if len(c.missing) > 0 {
 		first := c.missing[0]
 		return lab.Failf("service %s has no container, so its volume is out of reach. Create it first: %s", first.service, first.create)
+	}
+	for _, s := range c.group {
+		if len(s.listPeers()) > 0 && supervisor.HasDisasterRecovery(s.command()) {
+			return lab.Failf("%s has %s. If it starts while the cluster is not healthy, it deletes its data. Save the data with "+
+				"`etcdrill snapshot save --survivor --member %[1]s`, and recreate the containers without that variable, on the same volumes",
+				s.name(), supervisor.DisasterRecovery)
+		}
 	}
 	for _, peer := range c.group.listUnknownPeers() {
 		isNeighbour := func(s *server) bool { return s.isAt(peer) && s.sharesNetwork(c.group[0]) }

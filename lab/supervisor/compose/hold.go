@@ -2,11 +2,14 @@ package compose
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/containerd/errdefs"
 	"github.com/moby/moby/api/types/container"
 	"github.com/moby/moby/client"
+
+	"github.com/etcdrill/etcdrill/lab/retry"
 )
 
 func (m *member) Hold(ctx context.Context) error {
@@ -14,10 +17,8 @@ func (m *member) Hold(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if o.isActive() {
-		if err := o.suspendPolicy(ctx); err != nil {
-			return fmt.Errorf("can't keep Docker from restarting %s: %w", m.name, err)
-		}
+	if err := o.suspendPolicy(ctx); err != nil {
+		return fmt.Errorf("can't keep Docker from restarting %s: %w", m.name, err)
 	}
 	const attempts = 50 // Podman ignores a stop between two runs.
 	for range attempts {
@@ -37,11 +38,12 @@ func (m *member) Hold(ctx context.Context) error {
 }
 
 func (m *member) Release(ctx context.Context) error {
+	ctx = retry.Extend(ctx)
 	o, err := m.read(ctx)
 	if err != nil {
 		return err
 	}
-	if err := o.restorePolicy(ctx); err != nil {
+	if err := errors.Join(o.restorePolicy(ctx, o.policyMarker()), o.restorePolicy(ctx, o.stoppedMarker())); err != nil {
 		return fmt.Errorf("can't restore the restart policy of %s: %w", m.name, err)
 	}
 	m.held.Store(nil)
@@ -57,6 +59,18 @@ func (m *member) Release(ctx context.Context) error {
 	return m.replaceTool(ctx)
 }
 
+// LeaveStopped implements supervisor.StopKeeper.
+func (m *member) LeaveStopped(ctx context.Context) error {
+	o, err := readObject(ctx, m.cluster.engine, m.name)
+	if err != nil {
+		return err
+	}
+	return o.restorePolicy(ctx, o.stoppedMarker())
+}
+
+// stoppedMarker takes the place of policyMarker for a container that was already stopped.
+func (o object) stoppedMarker() string { return o.policyMarker() + "-stopped" }
+
 // policyMarker names an empty volume that exists while we owe a container the policy "always". A container can't get a new label.
 func (o object) policyMarker() string { return fmt.Sprintf("etcdrill-held-%.12s", o.ID) }
 
@@ -65,21 +79,25 @@ func (o object) suspendPolicy(ctx context.Context) error {
 	if !o.HostConfig.RestartPolicy.IsAlways() {
 		return nil
 	}
-	if _, err := o.engine.VolumeCreate(ctx, client.VolumeCreateOptions{Name: o.policyMarker()}); err != nil {
+	marker := o.policyMarker()
+	if !o.isActive() {
+		marker = o.stoppedMarker()
+	}
+	if _, err := o.engine.VolumeCreate(ctx, client.VolumeCreateOptions{Name: marker}); err != nil {
 		return err
 	}
 	return o.setPolicy(ctx, container.RestartPolicyUnlessStopped)
 }
 
-func (o object) restorePolicy(ctx context.Context) error {
-	_, err := o.engine.VolumeInspect(ctx, o.policyMarker(), client.VolumeInspectOptions{})
+func (o object) restorePolicy(ctx context.Context, marker string) error {
+	_, err := o.engine.VolumeInspect(ctx, marker, client.VolumeInspectOptions{})
 	if err != nil {
 		return ignoreNotFound(err)
 	}
 	if err := o.setPolicy(ctx, container.RestartPolicyAlways); err != nil {
 		return err
 	}
-	_, err = o.engine.VolumeRemove(ctx, o.policyMarker(), client.VolumeRemoveOptions{})
+	_, err = o.engine.VolumeRemove(ctx, marker, client.VolumeRemoveOptions{})
 	return ignoreNotFound(err)
 }
 

@@ -77,6 +77,10 @@ func (c *Cluster) startTool(ctx context.Context, o object, source toolSource) (*
 	}
 	wanted := c.newTool(o, source, volumes)
 	t, err := c.runTool(ctx, wanted)
+	if err != nil && strings.Contains(err.Error(), "operation not permitted") { // The AppArmor profile of Docker's snap does that.
+		wanted.HostConfig.SecurityOpt = []string{"label=disable"}
+		t, err = c.runTool(ctx, wanted)
+	}
 	hasJoined := wanted.HostConfig.NetworkMode.IsContainer()
 	if err != nil && hasJoined && !o.stillRuns(ctx) {
 		hasJoined = false

@@ -17,6 +17,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/kube/kubeapi"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
 // podRight is needed on each Pod of the set.
@@ -81,7 +82,8 @@ func (s *Set) Check(ctx context.Context) error {
 		}
 		pods = append(pods, object)
 	}
-	return cmp.Or(s.refuseOperator(set, time.Now()), s.refuseDisasterRecovery(pods), s.refuseSilentNodes(pods), s.refuseRollout(set, pods))
+	return cmp.Or(s.refuseOperator(set, time.Now()), s.refuseSilentNodes(pods), s.refuseDisasterRecovery(ctx, pods),
+		s.refuseRollout(set, pods))
 }
 
 // operatorStopped is the annotation with which people say so. Its value is a date, so that it doesn't outlast the incident.
@@ -101,14 +103,21 @@ func (s *Set) refuseOperator(set *apps.StatefulSet, now time.Time) error {
 		s.kubectl("annotate", "--overwrite", "statefulset", set.Name, operatorStopped+"="+now.Format(time.DateOnly)))
 }
 
-const disasterRecovery = "ETCD_DISASTER_RECOVERY"
+const disasterRecovery = supervisor.DisasterRecovery
 
-func (s *Set) refuseDisasterRecovery(pods []*core.Pod) error {
-	isOn := func(v core.EnvVar) bool {
-		return v.Name == disasterRecovery && slices.Contains([]string{"yes", "true", "1"}, strings.ToLower(v.Value))
-	}
+func (s *Set) refuseDisasterRecovery(ctx context.Context, pods []*core.Pod) error {
 	for _, object := range pods {
-		if slices.ContainsFunc(s.etcdOf(object).Env, isOn) {
+		etcd := s.etcdOf(object)
+		isReference := func(v core.EnvVar) bool {
+			return v.Name == disasterRecovery && (v.ValueFrom != nil || strings.Contains(v.Value, "$("))
+		}
+		mayBeHidden := len(etcd.EnvFrom) > 0 || slices.ContainsFunc(etcd.Env, isReference)
+		env, unread := inputs{&pod{set: s, name: object.Name}, object}.readEnv(ctx)
+		command := newCommand(etcd, env)
+		if unread != nil && mayBeHidden && command.HasStartScript() {
+			return lab.Failf("can't tell whether %s has %s, with which a start may delete its data: %s", object.Name, disasterRecovery, unread)
+		}
+		if supervisor.HasDisasterRecovery(command) {
 			return lab.Failf("%s has the chart's disasterRecovery. If it starts while the cluster is not healthy, it deletes its data "+
 				"and restores an old snapshot. Save the data, and then turn that off, also in the chart's values. "+
 				"It takes effect as the Pods are replaced:\n  etcdrill snapshot save --survivor\n  %s", object.Name,
@@ -128,7 +137,8 @@ func (s *Set) refuseSilentNodes(pods []*core.Pod) error {
 	return nil
 }
 
-// refuseRollout allows one that is stuck at broken Pods while all older ones work, because a repair holds only the former.
+// refuseRollout allows one that is stuck at broken Pods while all older ones work, because a repair may hold only the former.
+// CheckHold refuses a plan that holds another one.
 func (s *Set) refuseRollout(set *apps.StatefulSet, pods []*core.Pod) error {
 	for _, object := range pods {
 		if awaitsRollout(set, object) && !hasCondition(object, core.PodReady, core.ConditionTrue) {
@@ -166,15 +176,18 @@ type rolloutWatch struct {
 func (s *Set) checkUnchanged(ctx context.Context) error {
 	w := &s.rollout
 	w.Lock()
-	defer w.Unlock()
-	if w.changed != nil || time.Since(w.at) < time.Second {
-		return w.changed
+	changed, at := w.changed, w.at
+	w.Unlock()
+	if changed != nil || time.Since(at) < time.Second {
+		return changed
 	}
 
-	now, err := s.read(ctx)
+	now, err := s.read(ctx) // It may wait for the API for longer than other callers can.
 	if err != nil {
 		return err
 	}
+	w.Lock()
+	defer w.Unlock()
 	w.at = time.Now()
 	was := &s.object
 	if now.UID != was.UID || now.Status.UpdateRevision != was.Status.UpdateRevision || *now.Spec.Replicas != *was.Spec.Replicas {

@@ -1,6 +1,7 @@
 package statefulset
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -22,10 +23,11 @@ import (
 // fakeCluster is an API with the set shop/etcd of one Pod. Its kubelet acts after the Pod has been read twice.
 type fakeCluster struct {
 	sync.Mutex
-	set    apps.StatefulSet
-	pod    core.Pod
-	denied []podRight
-	lag    int
+	set     apps.StatefulSet
+	pod     core.Pod
+	denied  []podRight
+	lag     int
+	handler http.Handler // It takes the requests first, if there is one.
 }
 
 func newFakeCluster() *fakeCluster {
@@ -64,6 +66,10 @@ func (f *fakeCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		answer = f.pod
 	case "PATCH /proxy/api/v1/namespaces/shop/pods/etcd-0":
+		answer = json.RawMessage(body)
+		if r.URL.Query().Has("dryRun") {
+			break
+		}
 		_ = json.Unmarshal(body, &f.pod)
 		f.pod.Generation++
 		f.lag = 2
@@ -83,7 +89,7 @@ func (f *fakeCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func (f *fakeCluster) open(t *testing.T, name string) (*Set, error) {
 	t.Helper()
-	server := httptest.NewServer(f)
+	server := httptest.NewServer(cmp.Or[http.Handler](f.handler, f))
 	t.Cleanup(server.Close)
 	file := filepath.Join(t.TempDir(), "kubeconfig")
 	config := "\ufeffcurrent-context: staging\r\ncontexts: [{name: staging, context: {cluster: c, namespace: shop}}]\r\n" +

@@ -25,7 +25,7 @@ func (p *pod) CheckFaults(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return p.set.kubectl("set", "image", "pod/"+p.name, p.set.container+"="+p.imageOf(object)), nil
+	return p.adviseImage(p.imageOf(object)), nil
 }
 
 // readBreakable refuses a stop hook also for a crash, because the kubelet may restart etcd before it sees the hold. A repair has
@@ -88,10 +88,11 @@ func outliveInterrupt(ctx context.Context) (context.Context, context.CancelFunc)
 }
 
 func (p *pod) holdAtOnce(ctx context.Context, object *core.Pod) error {
+	p.isDrilled.Store(true)
 	if err := p.setImage(ctx, object, p.imageOf(object)+heldSuffix); err != nil {
 		return err
 	}
-	return p.Hold(ctx)
+	return p.awaitHold(ctx, object)
 }
 
 // Crash implements supervisor.Breakable. The signal comes first, because a hold makes the kubelet send SIGTERM.
@@ -175,19 +176,14 @@ func (p *pod) findShellAtEtcd(ctx context.Context, object *core.Pod) (string, er
 		return "", fmt.Errorf("the tool container of %s has ended", p.name)
 	}
 
-	shell := core.EphemeralContainer{TargetContainerName: p.set.container, EphemeralContainerCommon: core.EphemeralContainerCommon{
-		Name:            fmt.Sprint("crash-by-etcdrill-", len(others)+1),
-		Image:           others[at].Image,
-		ImagePullPolicy: core.PullIfNotPresent,
-		Command:         []string{"sleep", "120"},
-		SecurityContext: p.set.etcdOf(object).SecurityContext,
-	}}
-	err := p.patch(ctx, object, "/ephemeralcontainers", map[string]any{"ephemeralContainers": []core.EphemeralContainer{shell}})
-	if err != nil {
+	shell := p.newShortLived(object, "crash", others[at].Image, "sleep", "120")
+	shell.TargetContainerName = p.set.container
+	if err := p.addEphemeral(ctx, object, shell); err != nil {
 		return "", err
 	}
-	_, err = p.await(ctx, "to start the container that sends the signal", func(now *core.Pod) (bool, error) {
-		return findStatus(now, shell.Name).State.Running != nil, nil
-	})
+	status, err := p.awaitAttempt(ctx, shell.Name)
+	if err == nil && status.State.Running == nil {
+		err = fmt.Errorf("the container that sends the signal to %s can't start: %s", p.name, describeState(status))
+	}
 	return shell.Name, err
 }

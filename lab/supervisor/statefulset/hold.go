@@ -3,13 +3,14 @@ package statefulset
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
-	apps "k8s.io/api/apps/v1"
 	core "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/etcdrill/etcdrill/lab/retry"
 )
 
 // heldSuffix makes the name of an image invalid. The kubelet then stops the container and pulls nothing, and the Pod keeps its
@@ -24,17 +25,28 @@ func (p *pod) imageOf(object *core.Pod) string {
 	return strings.TrimSuffix(p.set.etcdOf(object).Image, heldSuffix)
 }
 
-// patch fails if the Pod has been replaced since it was read.
-func (p *pod) patch(ctx context.Context, object *core.Pod, subresource string, spec map[string]any) error {
-	return p.set.api.Patch(ctx, p.path()+subresource, map[string]any{"metadata": map[string]any{"uid": object.UID}, "spec": spec})
+func (p *pod) adviseImage(image string) string {
+	return p.set.kubectl("set", "image", "pod/"+p.name, p.set.container+"="+image)
+}
+
+// patch fails if the Pod has been replaced since it was read. suffix is a subresource or a query.
+func (p *pod) patch(ctx context.Context, object *core.Pod, suffix string, spec map[string]any) (*core.Pod, error) {
+	var result core.Pod
+	change := map[string]any{"metadata": map[string]any{"uid": object.UID}, "spec": spec}
+	return &result, p.set.api.Patch(ctx, p.path()+suffix, change, &result)
+}
+
+func (p *pod) newImageSpec(image string) map[string]any {
+	return map[string]any{"containers": []map[string]string{{"name": p.set.container, "image": image}}}
 }
 
 func (p *pod) setImage(ctx context.Context, object *core.Pod, image string) error {
-	return p.patch(ctx, object, "", map[string]any{"containers": []map[string]string{{"name": p.set.container, "image": image}}})
+	_, err := p.patch(ctx, object, "", p.newImageSpec(image))
+	return err
 }
 
 func (p *pod) Hold(ctx context.Context) error {
-	if err := p.set.checkUnchanged(ctx); err != nil {
+	if err := p.checkSet(ctx); err != nil {
 		return err
 	}
 	object, err := p.await(ctx, "to exist", func(now *core.Pod) (bool, error) { return now.DeletionTimestamp == nil, nil })
@@ -45,6 +57,9 @@ func (p *pod) Hold(ctx context.Context) error {
 		return p.set.explainRollout(p.name)
 	}
 	if !p.isHeld(object) {
+		if err := p.CheckHold(ctx); err != nil {
+			return err
+		}
 		if err := p.avoidHook(ctx, object); err != nil {
 			return fmt.Errorf("%s was not held, because its stop hook might remove the member: %w", p.name, err)
 		}
@@ -52,20 +67,33 @@ func (p *pod) Hold(ctx context.Context) error {
 			return err
 		}
 	}
-	p.held.Store(&object.UID)
+	return p.awaitHold(ctx, object)
+}
 
-	// Until the kubelet has seen the hold, it may still start a container that isn't running now.
-	_, err = p.await(ctx, "to stop etcd", func(now *core.Pod) (bool, error) {
+// awaitHold returns once the kubelet has seen the hold. Until then it may still start a container that isn't running now.
+func (p *pod) awaitHold(ctx context.Context, before *core.Pod) error {
+	// Up to Kubernetes 1.33, the only sign is a reason that the back-off of an earlier hold hides for minutes.
+	const quiet = 15 * time.Second
+	began := time.Now()
+	p.held.Store(&before.UID)
+	_, err := p.await(ctx, "to stop etcd", func(now *core.Pod) (bool, error) {
 		status := p.statusIn(now)
 		isObserved := now.Generation > 0 && now.Status.ObservedGeneration == now.Generation
-		return waitsFor(status, "InvalidImageName") || isObserved && status.State.Running == nil, nil
+		isHidden := now.Status.ObservedGeneration == 0 && waitsFor(status, "CrashLoopBackOff") && time.Since(began) > quiet
+		wasSeen := isObserved || isSamePod(&p.stopped, now) || isHidden && p.isHeld(before)
+		return waitsFor(status, "InvalidImageName") || wasSeen && status.State.Running == nil, nil
 	})
+	if err == nil {
+		p.stopped.Store(&before.UID)
+	}
 	return err
 }
 
+// Release also works after somebody has changed the set.
 func (p *pod) Release(ctx context.Context) error {
-	if err := p.set.checkUnchanged(ctx); err != nil {
-		return err
+	ctx = retry.Extend(ctx)
+	if p.isDrilled.Load() { // A Pod that has taken its place is not held.
+		p.held.Store(nil)
 	}
 	object, err := p.read(ctx)
 	if err != nil {
@@ -78,6 +106,7 @@ func (p *pod) Release(ctx context.Context) error {
 	p.changing.Lock()
 	defer p.changing.Unlock()
 	p.held.Store(nil)
+	p.stopped.Store(nil)
 	if err := p.endHold(ctx, object); err != nil {
 		return err
 	}
@@ -98,7 +127,10 @@ func (p *pod) endHold(ctx context.Context, object *core.Pod) error {
 	if wait > replacing && p.mayReplace(ctx, object) {
 		options := meta.NewDeleteOptions(1)
 		options.Preconditions = &meta.Preconditions{UID: &object.UID}
-		return p.set.api.Delete(ctx, p.path(), *options)
+		err := p.set.api.Delete(ctx, p.path(), *options)
+		if err == nil || apierrors.IsNotFound(err) || apierrors.IsConflict(err) { // An attempt without an answer may have worked.
+			return nil
+		}
 	}
 	if wait > replacing {
 		p.set.options.Say(fmt.Sprintf("%s starts when its crash back-off ends, within %s", p.name, wait.Round(time.Second)))
@@ -115,43 +147,4 @@ func estimateBackOff(status core.ContainerStatus, now time.Time) time.Duration {
 	}
 	pause := min(longest, first<<min(status.RestartCount-1, 5))
 	return max(0, end.FinishedAt.Add(pause).Sub(now))
-}
-
-// mayReplace tells that the Pod would come back at once, with the same definition and data. In doubt it is false.
-func (p *pod) mayReplace(ctx context.Context, object *core.Pod) bool {
-	set := &p.set.object
-	if isOutdated(set, object) || len(object.Spec.InitContainers) > 0 || !p.hasLastingData(ctx, object) {
-		return false
-	}
-	if set.Spec.PodManagementPolicy != apps.ParallelPodManagement {
-		for _, before := range p.set.pods[:slices.Index(p.set.pods, p)] {
-			other, err := before.read(ctx)
-			if err != nil || !hasCondition(other, core.PodReady, core.ConditionTrue) {
-				return false
-			}
-		}
-	}
-	allowed, _ := p.may(ctx, podRight{verb: "delete"})
-	return allowed
-}
-
-// hasLastingData is false if a claim would go with the Pod, or if another kind of volume has files of etcd.
-func (p *pod) hasLastingData(ctx context.Context, object *core.Pod) bool {
-	search := []string{"sh", "-c", `for dir; do find "$dir" -maxdepth 6 '(' -name '*.wal' -o -name snap ')' || exit; done; printf none`, "sh"}
-	for _, mount := range listToolMounts(p.set.etcdOf(object)) {
-		at := slices.IndexFunc(object.Spec.Volumes, func(v core.Volume) bool { return v.Name == mount.Name })
-		source := object.Spec.Volumes[at].PersistentVolumeClaim
-		if source == nil {
-			search = append(search, mount.MountPath)
-			continue
-		}
-		var claim core.PersistentVolumeClaim
-		err := p.set.api.Get(ctx, p.set.corePath("persistentvolumeclaims")+"/"+source.ClaimName, &claim)
-		belongsToPod := slices.ContainsFunc(claim.OwnerReferences, func(owner meta.OwnerReference) bool { return owner.Kind == "Pod" })
-		if err != nil || claim.DeletionTimestamp != nil || belongsToPod {
-			return false
-		}
-	}
-	said, err := p.run(ctx, findRunningTool(object), search...)
-	return err == nil && said == "none"
 }

@@ -1,8 +1,13 @@
 package statefulset
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
 	"time"
 
 	core "k8s.io/api/core/v1"
@@ -19,14 +24,70 @@ func findStopHook(c core.Container) *core.LifecycleHandler {
 }
 
 // removalLog is the file to which the hook of Bitnami's chart redirects `member remove`. While that is a directory, the shell
-// doesn't run the command.
-const removalLog = `log=${ETCD_DATA_DIR%/*}/member_removal.log
+// doesn't run the command. Like dirname, this ignores slashes at the end.
+const removalLog = `log=${ETCD_DATA_DIR%"${ETCD_DATA_DIR##*[!/]}"}; log=${log%/*}/member_removal.log
 `
 
-// blockHookScript runs in etcd's container. Its argument is the hook's program.
-const blockHookScript = removalLog + `[ -f "$1" ] && grep -qs member_removal.log "${1%/*}"/*.sh || exit 0
-[ ! -f "$log" ] || mv -f -- "$log" "$log.old" || exit
+const blockHookScript = removalLog + `[ ! -f "$log" ] || mv -f -- "$log" "$log.old" || exit
 mkdir -p -- "$log" && printf blocked`
+
+// readHookScript prints the data directory, the hook in $1, and the scripts beside it that it names. A NUL ends each.
+const readHookScript = `[ -f "$1" ] && grep -qs member_removal.log "$1" "${1%/*}"/*.sh || exit 0
+printf '%s\0' "$ETCD_DATA_DIR" && cat "$1" && printf '\0' || exit
+for file in "${1%/*}"/*.sh; do ! grep -qF "/${file##*/}" "$1" || cat "$file" || exit; done
+printf '\0'`
+
+// blockHook is false unless the hook is known to do nothing from now on.
+func (p *pod) blockHook(ctx context.Context, program string) (bool, error) {
+	said, err := p.run(ctx, p.set.container, "sh", "-c", readHookScript, "sh", program)
+	parts := strings.Split(said, "\x00")
+	if err != nil || len(parts) != 4 || !canBlock(parts[0], parts[1], parts[2]) {
+		return false, err
+	}
+	said, err = p.run(ctx, p.set.container, "sh", "-c", blockHookScript)
+	return said == "blocked", err
+}
+
+// canBlock tells that the hook's removals are redirected to removalLog. A script that it only calls may have others for the start.
+func canBlock(dataDir, hook, called string) bool {
+	if !path.IsAbs(dataDir) {
+		return false
+	}
+	if redirected, all := countRemovals(dataDir, hook); all > 0 {
+		return redirected == all
+	}
+	redirected, _ := countRemovals(dataDir, called)
+	return redirected > 0
+}
+
+var (
+	comment     = regexp.MustCompile(`(?m)^\s*#.*`)
+	removal     = regexp.MustCompile(`member\s+remove\b(?:[^|;&>\n]*>>? *((?:\$\(dirname )?\S+))?`)
+	assignment  = regexp.MustCompile(`\b(\w+)=((?:\$\(dirname )?\S+)`)
+	variableUse = regexp.MustCompile(`\$\w+`)
+)
+
+func countRemovals(dataDir, script string) (redirected, all int) {
+	script = strings.NewReplacer(`"`, "", "{", "", "}", "", "\\\n", " ").Replace(comment.ReplaceAllString(script, ""))
+	values := map[string]string{}
+	expand := func(text string) string {
+		return variableUse.ReplaceAllStringFunc(text, func(use string) string { return cmp.Or(values[use[1:]], use) })
+	}
+	for _, match := range assignment.FindAllStringSubmatch(script, -1) {
+		values[match[1]] = expand(match[2])
+	}
+	blocked := []string{"$(dirname $ETCD_DATA_DIR)/member_removal.log"}
+	if !strings.HasSuffix(dataDir, "/") {
+		blocked = append(blocked, "$ETCD_DATA_DIR%/*/member_removal.log")
+	}
+	for _, match := range removal.FindAllStringSubmatch(script, -1) {
+		all++
+		if slices.Contains(blocked, expand(match[1])) {
+			redirected++
+		}
+	}
+	return redirected, all
+}
 
 // avoidHook returns when a hold won't let the hook do anything. A hook that can't be blocked needs a container that has ended.
 func (p *pod) avoidHook(ctx context.Context, object *core.Pod) error {
@@ -44,9 +105,8 @@ func (p *pod) avoidHook(ctx context.Context, object *core.Pod) error {
 			return staysDown(status, time.Now()), nil
 		}
 		if hook.Exec != nil && len(hook.Exec.Command) > 0 {
-			var said string
-			said, failed = p.run(ctx, p.set.container, "sh", "-c", blockHookScript, "sh", hook.Exec.Command[0])
-			if said == "blocked" || failed != nil {
+			var isBlocked bool
+			if isBlocked, failed = p.blockHook(ctx, hook.Exec.Command[0]); isBlocked || failed != nil {
 				return failed == nil, nil
 			}
 		}
@@ -81,7 +141,7 @@ func staysDown(status core.ContainerStatus, now time.Time) bool {
 }
 
 func (p *pod) unblockHook(ctx context.Context, object *core.Pod) error {
-	if findStopHook(p.set.etcdOf(object)) == nil {
+	if findStopHook(p.set.etcdOf(object)) == nil || p.isDrilled.Load() {
 		return nil
 	}
 	tool, err := p.findTool(ctx)

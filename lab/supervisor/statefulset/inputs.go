@@ -12,8 +12,10 @@ import (
 	"time"
 
 	core "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/retry"
 )
 
 // inputs are the variables and files that a running etcd container was given. They are read from their Secrets and ConfigMaps,
@@ -55,7 +57,7 @@ func (in inputs) readKey(ctx context.Context, from source, key string) (string, 
 	values, err := in.readSource(ctx, from)
 	value, has := values[key]
 	if err == nil && !has {
-		err = fmt.Errorf("%s/%s has no key %s", from.resource, from.name, key)
+		err = apierrors.NewNotFound(core.Resource(from.resource), from.name+"/"+key)
 	}
 	return value, err
 }
@@ -66,11 +68,25 @@ func (in inputs) readEnv(ctx context.Context) ([]string, error) {
 	if unresolved == nil {
 		return env, nil
 	}
-	text, err := in.readInside(ctx, "")
+	inside, err := in.pod.readEnvIn(ctx, cmp.Or(findRunningTool(in.object), in.pod.set.container))
 	if err != nil {
 		return env, fmt.Errorf("%w, and %w", unresolved, err)
 	}
-	return strings.Split(text, "\x00"), nil
+	return inside, nil
+}
+
+// readEnvIn asks a container, for which the kubelet has resolved the references to Secrets, ConfigMaps and fields.
+func (p *pod) readEnvIn(ctx context.Context, container string) ([]string, error) {
+	text, err := p.readFileIn(ctx, container, "")
+	return strings.Split(strings.TrimSuffix(text, "\x00"), "\x00"), err
+}
+
+// forgiveOptional is nil if what is missing was marked as optional.
+func forgiveOptional(err error, optional *bool) error {
+	if optional != nil && *optional && apierrors.IsNotFound(err) {
+		return nil
+	}
+	return err
 }
 
 func (in inputs) resolveEnv(ctx context.Context) (_ []string, unresolved error) {
@@ -78,16 +94,19 @@ func (in inputs) resolveEnv(ctx context.Context) (_ []string, unresolved error) 
 	command := found.Command{Env: []string{"HOSTNAME=" + in.pod.name}}
 	for _, all := range container.EnvFrom {
 		var from source
+		var optional *bool
 		switch {
 		case all.SecretRef != nil:
 			from = source{resource: secrets, name: all.SecretRef.Name}
+			optional = all.SecretRef.Optional
 		case all.ConfigMapRef != nil:
 			from = source{resource: configMaps, name: all.ConfigMapRef.Name}
+			optional = all.ConfigMapRef.Optional
 		default:
 			continue
 		}
 		values, err := in.readSource(ctx, from)
-		unresolved = cmp.Or(unresolved, err)
+		unresolved = cmp.Or(unresolved, forgiveOptional(err, optional))
 		for name, value := range values {
 			command.Env = append(command.Env, all.Prefix+name+"="+value)
 		}
@@ -109,9 +128,11 @@ func (in inputs) resolveEnv(ctx context.Context) (_ []string, unresolved error) 
 func (in inputs) resolveValue(ctx context.Context, from *core.EnvVarSource) (string, error) {
 	switch {
 	case from.SecretKeyRef != nil:
-		return in.readKey(ctx, source{resource: secrets, name: from.SecretKeyRef.Name}, from.SecretKeyRef.Key)
+		value, err := in.readKey(ctx, source{resource: secrets, name: from.SecretKeyRef.Name}, from.SecretKeyRef.Key)
+		return value, forgiveOptional(err, from.SecretKeyRef.Optional)
 	case from.ConfigMapKeyRef != nil:
-		return in.readKey(ctx, source{resource: configMaps, name: from.ConfigMapKeyRef.Name}, from.ConfigMapKeyRef.Key)
+		value, err := in.readKey(ctx, source{resource: configMaps, name: from.ConfigMapKeyRef.Name}, from.ConfigMapKeyRef.Key)
+		return value, forgiveOptional(err, from.ConfigMapKeyRef.Optional)
 	case from.FieldRef != nil:
 		fields := map[string]string{"metadata.name": in.object.Name, "metadata.namespace": in.object.Namespace,
 			"spec.nodeName": in.object.Spec.NodeName, "status.podIP": in.object.Status.PodIP, "status.hostIP": in.object.Status.HostIP}
@@ -184,12 +205,16 @@ func listSources(v core.Volume) (sources []source) {
 const readScript = `file=${1:-/proc/$$/environ}; sha256sum <"$file" && cat <"$file"; exit`
 
 func (in inputs) readInside(ctx context.Context, file string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	return in.pod.readFileIn(ctx, in.pod.set.container, file)
+}
+
+func (p *pod) readFileIn(ctx context.Context, container, file string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, retry.UsualLimit+30*time.Second)
 	defer cancel()
-	if allowed, err := in.pod.may(ctx, podRight{"create", "exec"}); err == nil && !allowed {
+	if allowed, err := p.may(ctx, podRight{"create", "exec"}); err == nil && !allowed {
 		return "", errors.New("you lack the right to create pods/exec")
 	}
-	said, err := in.pod.run(ctx, in.pod.set.container, "sh", "-c", readScript, "sh", file)
+	said, err := p.run(ctx, container, "sh", "-c", readScript, "sh", file)
 	switch {
 	case err != nil && strings.Contains(err.Error(), "executable file"):
 		return "", errors.New("its image has no shell")

@@ -3,10 +3,8 @@ package statefulset
 import (
 	"cmp"
 	"context"
-	"errors"
 	"path"
 	"slices"
-	"strings"
 	"time"
 
 	core "k8s.io/api/core/v1"
@@ -35,7 +33,11 @@ func (p *pod) Inspect(ctx context.Context) (supervisor.Inspection, error) {
 		return tight, nil
 	}
 
-	env, err := p.readEnv(ctx)
+	tool, err := p.findTool(ctx)
+	if err != nil {
+		return supervisor.Inspection{}, err
+	}
+	env, err := p.readEnvIn(ctx, tool)
 	if err != nil {
 		return supervisor.Inspection{}, err
 	}
@@ -49,7 +51,7 @@ func (p *pod) Inspect(ctx context.Context) (supervisor.Inspection, error) {
 		MemoryLimit:    p.memoryLimitOf(object),
 		VolumeCreated:  p.readClaimTime(ctx),
 		Manager:        p.newManager(),
-		ReleaseCommand: p.set.kubectl("set", "image", "pod/"+p.name, p.set.container+"="+p.imageOf(object)),
+		ReleaseCommand: p.adviseImage(p.imageOf(object)),
 	}, nil
 }
 
@@ -88,23 +90,6 @@ func (p *pod) readSettled(ctx context.Context) (*core.Pod, error) {
 		return p.read(ctx)
 	}
 	return object, nil
-}
-
-// readEnv asks the tool container, for which the kubelet has resolved the references to Secrets, ConfigMaps and fields.
-func (p *pod) readEnv(ctx context.Context) ([]string, error) {
-	tool, err := p.findTool(ctx)
-	if err != nil {
-		return nil, err
-	}
-	said, err := p.run(ctx, tool, "sh", "-c", "cat /proc/self/environ && printf end")
-	if err != nil {
-		return nil, err
-	}
-	variables, isWhole := strings.CutSuffix(said, "\x00end")
-	if !isWhole {
-		return nil, errors.New("the list of its variables was cut off")
-	}
-	return strings.Split(variables, "\x00"), nil
 }
 
 func newCommand(etcd core.Container, env []string) found.Command {

@@ -128,6 +128,11 @@ func (p *pod) explainProbe(object *core.Pod, events []core.Event, lastRun string
 	}
 	note := found.Note{What: fmt.Sprintf("its %s probe has killed it after %s", probe, end.FinishedAt.Sub(end.StartedAt.Time)),
 		Fix: []string{"# if it only needs more time, give it a startupProbe that allows several minutes, in the chart's values or the set"}}
+	if strings.Contains(lastRun, "NOSPACE") {
+		note.What += ", while the alarm NOSPACE made etcd report itself unhealthy"
+		note.Fix = []string{"etcdrill recover"}
+		return []found.Note{note}
+	}
 	hasBegun := strings.Contains(lastRun, "starting an etcd server") || strings.Contains(lastRun, "etcd Version")
 	if hasBegun && !strings.Contains(lastRun, " at term ") {
 		note.What += ", while etcd was still starting"

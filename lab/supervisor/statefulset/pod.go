@@ -26,9 +26,27 @@ type pod struct {
 	// polls keeps those who wait for a state from flooding the API.
 	polls *rate.Limiter
 
-	held atomic.Pointer[types.UID] // the Pod that this process has held
-	// changing is locked while the Pod gets a tool container or is replaced.
+	held    atomic.Pointer[types.UID] // the Pod that this process has held
+	stopped atomic.Pointer[types.UID] // the same, once the kubelet has seen that
+	checked atomic.Pointer[types.UID] // the Pod that has passed CheckHold
+	// isDrilled says that a fault has held it. Then no file was moved and no hook is blocked, so nothing speaks against a release.
+	isDrilled atomic.Bool
+
+	// changing is locked while the Pod gets an ephemeral container or is replaced. It guards added.
 	changing sync.Mutex
+	added    map[types.UID][]core.EphemeralContainer // by this process, as it has asked for them
+}
+
+func isSamePod(known *atomic.Pointer[types.UID], object *core.Pod) bool {
+	uid := known.Load()
+	return uid != nil && *uid == object.UID
+}
+
+func (p *pod) checkSet(ctx context.Context) error {
+	if p.isDrilled.Load() {
+		return nil
+	}
+	return p.set.checkUnchanged(ctx)
 }
 
 func (p *pod) Name() string { return p.name }
@@ -101,7 +119,12 @@ func waitsFor(status core.ContainerStatus, reasons ...string) bool {
 
 // cannotBeCreated tells that the container lacks its image, a Secret or a valid user.
 func cannotBeCreated(status core.ContainerStatus) bool {
-	return waitsFor(status, "ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "CreateContainerConfigError", "CreateContainerError")
+	return lacksImage(status) || waitsFor(status, "CreateContainerConfigError", "CreateContainerError")
+}
+
+func lacksImage(status core.ContainerStatus) bool {
+	return waitsFor(status, "ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "ImageInspectError", "RegistryUnavailable",
+		"SignatureValidationFailed")
 }
 
 func hasCondition(object *core.Pod, kind core.PodConditionType, status core.ConditionStatus) bool {
@@ -110,7 +133,7 @@ func hasCondition(object *core.Pod, kind core.PodConditionType, status core.Cond
 
 func (p *pod) State(ctx context.Context) (supervisor.ContainerState, error) {
 	_ = p.polls.Wait(ctx) // If the time is short, it asks at once.
-	if err := p.set.checkUnchanged(ctx); err != nil {
+	if err := p.checkSet(ctx); err != nil {
 		return supervisor.ContainerState{}, err
 	}
 	object, err := p.read(ctx)

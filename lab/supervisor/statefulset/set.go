@@ -5,6 +5,7 @@
 package statefulset
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -16,11 +17,13 @@ import (
 	apps "k8s.io/api/apps/v1"
 	core "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/kube/kubeapi"
+	"github.com/etcdrill/etcdrill/lab/retry"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
@@ -51,6 +54,7 @@ func Open(ctx context.Context, o Options) (*Set, error) {
 	if err != nil {
 		return nil, exit.Usagef("%s", err)
 	}
+	api.Retry = retry.Policy{API: "the Kubernetes API", Limit: retry.UsualLimit, Say: o.Say}
 	s := &Set{options: o, api: api}
 	s.object.Namespace, s.object.Name = parseName(o.Name, api.Namespace)
 	if len(validation.IsDNS1123Label(s.object.Namespace))+len(validation.IsDNS1123Subdomain(s.object.Name)) > 0 {
@@ -71,7 +75,7 @@ func Open(ctx context.Context, o Options) (*Set, error) {
 	}
 
 	for _, name := range listPodNames(object) {
-		s.pods = append(s.pods, &pod{set: s, name: name, polls: rate.NewLimiter(3, 10)})
+		s.pods = append(s.pods, &pod{set: s, name: name, polls: rate.NewLimiter(3, 10), added: map[types.UID][]core.EphemeralContainer{}})
 	}
 	if len(s.pods) == 0 {
 		return nil, lab.Failf("%s has no replicas, so its volumes are out of reach. Copy them before you scale it up, "+
@@ -183,11 +187,36 @@ func (s *Set) Describe() supervisor.Location {
 
 // List implements supervisor.Platform.
 func (s *Set) List(ctx context.Context) (all []supervisor.Container, err error) {
-	if s.checkRights(ctx, rightsToRead()) != nil { // Whoever must ask for rights wants to ask once.
-		return nil, s.checkRights(ctx, rightsToRepair())
+	err = s.checkRights(ctx, rightsToRead())
+	if lab.VerdictOf(err) == lab.Fail { // Whoever must ask for rights wants to ask once.
+		err = cmp.Or(s.checkRights(ctx, rightsToRepair()), err)
+	}
+	if err != nil {
+		return nil, err
 	}
 	for _, p := range s.pods {
 		all = append(all, p)
 	}
 	return all, nil
+}
+
+// ReadMachines implements supervisor.MachineReader.
+func (s *Set) ReadMachines(ctx context.Context) (all []lab.Platform) {
+	for _, p := range s.pods {
+		object, err := p.read(ctx)
+		if err != nil || object.Spec.NodeName == "" {
+			continue
+		}
+		node, _ := s.readNode(ctx, object.Spec.NodeName)
+		machine := lab.Platform{OS: "linux", Arch: node.Status.NodeInfo.Architecture}
+		if machine.Arch != "" && !slices.Contains(all, machine) {
+			all = append(all, machine)
+		}
+	}
+	return all
+}
+
+func (s *Set) readNode(ctx context.Context, name string) (*core.Node, error) {
+	var node core.Node
+	return &node, s.api.Get(ctx, "/api/v1/nodes/"+name, &node)
 }

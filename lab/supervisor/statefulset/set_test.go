@@ -124,6 +124,9 @@ func TestAProbeIsBlamedOnlyForKillingAStart(t *testing.T) {
 			t.Errorf("%q: %+v", log, notes)
 		}
 	}
+	if advice := fmt.Sprint(p.explainProbe(&f.pod, killed, starting+"alarm NOSPACE")); strings.Contains(advice, "startupProbe") {
+		t.Errorf("with a full database: %s", advice)
+	}
 	if notes := p.explainProbe(&f.pod, nil, starting); notes != nil {
 		t.Errorf("without an event: %+v", notes)
 	}

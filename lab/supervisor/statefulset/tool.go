@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"path"
@@ -41,23 +43,28 @@ func (p *pod) run(ctx context.Context, container string, argv ...string) (string
 	return stdout.String(), nil
 }
 
-func findRunningTool(object *core.Pod) string {
+// findRunningTool prefers the oldest, which has the locks. One that has waited for its image may start at any time.
+func findRunningTool(object *core.Pod) (name string) {
+	var oldest time.Time
 	for _, status := range object.Status.EphemeralContainerStatuses {
-		if strings.HasPrefix(status.Name, toolPrefix) && status.State.Running != nil {
-			return status.Name
+		running := status.State.Running
+		if strings.HasPrefix(status.Name, toolPrefix) && running != nil && (name == "" || running.StartedAt.Time.Before(oldest)) {
+			name = status.Name
+			oldest = running.StartedAt.Time
 		}
 	}
-	return ""
+	return name
 }
 
 // findTool returns the name of a running tool container.
 func (p *pod) findTool(ctx context.Context) (string, error) {
 	p.changing.Lock()
 	defer p.changing.Unlock()
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, startLimit)
 	defer cancel()
 
 	isNew := false
+	var starting core.ContainerStatus
 	object, err := p.await(ctx, "to start etcdrill's ephemeral container", func(now *core.Pod) (bool, error) {
 		if now.DeletionTimestamp != nil {
 			return false, nil
@@ -65,7 +72,9 @@ func (p *pod) findTool(ctx context.Context) (string, error) {
 		tool := findRunningTool(now)
 		if tool == "" {
 			isNew = true
-			return false, p.addTool(ctx, now)
+			var err error
+			starting, err = p.addTool(ctx, now)
+			return false, err
 		}
 		if !isNew {
 			return true, nil
@@ -73,54 +82,95 @@ func (p *pod) findTool(ctx context.Context) (string, error) {
 		_, unready := p.run(ctx, tool, "sh", "-c", `[ -d "$0" ]`, supervisor.ToolDir) // It may be about to miss a tool.
 		return unready == nil, nil
 	})
+	if errors.Is(err, context.DeadlineExceeded) && isNew {
+		return "", fmt.Errorf("etcdrill's ephemeral container in Pod %s has not started in time: %s", p.name, describeState(starting))
+	}
 	if err != nil {
 		return "", err
 	}
 	return findRunningTool(object), nil
 }
 
-// addTool tries the next image, unless a tool container is starting.
-func (p *pod) addTool(ctx context.Context, object *core.Pod) error {
-	images := []string{p.imageOf(object), supervisor.DefaultToolImage}
-	if given := p.set.options.ToolImage; given != "" {
-		images = []string{given}
-	}
-	var why string
-	for _, image := range images {
-		var isStarting bool
-		isStarting, why = reviewAttempt(object, image)
-		if isStarting {
-			return nil
-		}
-		if why != "" {
-			continue
-		}
-		p.set.announcing.Do(func() {
-			p.set.options.Say("adding an ephemeral container to the Pods, to reach their volumes. Nothing restarts, and it ends by itself")
-		})
-		tool := newTool(p.set.etcdOf(object), fmt.Sprint(toolPrefix, len(object.Spec.EphemeralContainers)+1), image)
-		return p.patch(ctx, object, "/ephemeralcontainers", map[string]any{"ephemeralContainers": []core.EphemeralContainer{tool}})
-	}
-	return &supervisor.ToolImageError{Image: images[len(images)-1], Why: why}
+// toolSource is a way to get the image of a tool container.
+type toolSource struct {
+	image  string
+	policy core.PullPolicy
 }
 
-// reviewAttempt is about the last tool container with an image. why is empty unless it has failed.
-func reviewAttempt(object *core.Pod, image string) (isStarting bool, why string) {
+// suffix ends the names of its containers. Their images say nothing, because webhooks rewrite them.
+func (s toolSource) suffix() string {
+	return fmt.Sprintf("-%.3x", sha256.Sum256([]byte(s.image+string(s.policy))))
+}
+
+func (p *pod) listToolSources(object *core.Pod) []toolSource {
+	if given := p.set.options.ToolImage; given != "" {
+		return []toolSource{{given, core.PullIfNotPresent}}
+	}
+	cached := toolSource{p.imageOf(object), core.PullIfNotPresent}
+	usual := toolSource{"docker.io/library/" + supervisor.DefaultToolImage, core.PullIfNotPresent} // CRI-O refuses short names.
+	if p.set.etcdOf(object).ImagePullPolicy != core.PullAlways {
+		return []toolSource{cached, usual}
+	}
+	pulled := toolSource{cached.image, core.PullAlways} // It spares CheckHold a container of its own.
+	if status, _ := pulled.findLast(object); lacksImage(status) {
+		return []toolSource{cached, usual}
+	}
+	return []toolSource{pulled, usual}
+}
+
+func (s toolSource) findLast(object *core.Pod) (_ core.ContainerStatus, exists bool) {
 	for _, c := range slices.Backward(object.Spec.EphemeralContainers) {
-		if c.Image != image || !strings.HasPrefix(c.Name, toolPrefix) {
-			continue
-		}
-		status := findStatus(object, c.Name)
-		switch end := status.State.Terminated; {
-		case cannotBeCreated(status), waitsFor(status, "InvalidImageName"):
-			return false, status.State.Waiting.Message
-		case end == nil:
-			isStarting = true
-		case end.ExitCode == supervisor.LacksTools, end.Reason == "StartError", end.Reason == "ContainerCannotRun":
-			return false, cmp.Or(strings.TrimSpace(end.Message), "it lacks a shell or a tool")
+		if strings.HasPrefix(c.Name, toolPrefix) && strings.HasSuffix(c.Name, s.suffix()) {
+			return findStatus(object, c.Name), true
 		}
 	}
-	return isStarting, ""
+	return core.ContainerStatus{}, false
+}
+
+// addTool tries the next image, unless a tool container is starting. Then it returns the status of that.
+func (p *pod) addTool(ctx context.Context, object *core.Pod) (starting core.ContainerStatus, err error) {
+	for _, source := range p.listToolSources(object) {
+		switch status, exists := source.findLast(object); {
+		case cannotRun(status):
+			err = &supervisor.ToolImageError{Image: source.image, Why: describeState(status)}
+		case exists && lastEnd(status) == nil:
+			return status, nil
+		default:
+			return starting, p.addToolFrom(ctx, object, source)
+		}
+	}
+	return starting, err
+}
+
+func (p *pod) addToolFrom(ctx context.Context, object *core.Pod, source toolSource) error {
+	p.set.announcing.Do(func() {
+		p.set.options.Say("adding an ephemeral container to the Pods, to reach their volumes. Nothing restarts, and it ends by itself")
+	})
+	tool := newTool(p.set.etcdOf(object), fmt.Sprint(toolPrefix, len(object.Spec.EphemeralContainers)+1, source.suffix()), source.image)
+	tool.ImagePullPolicy = source.policy
+	err := p.addCounted(ctx, object, tool)
+	if scratch := p.findScratchVolume(object); isDenied(err) && scratch != "" { // Some policies demand a read-only root.
+		tool.SecurityContext.ReadOnlyRootFilesystem = new(true)
+		tool.VolumeMounts = append(tool.VolumeMounts, core.VolumeMount{Name: scratch, MountPath: path.Dir(supervisor.ToolDir)})
+		err = p.addCounted(ctx, object, tool)
+	}
+	if isDenied(err) {
+		return fmt.Errorf("etcdrill's ephemeral container, which needs a writable root or an emptyDir at /tmp, was refused: %w. "+
+			"Exempt the set's Pods from that policy until etcdrill is done", err)
+	}
+	return err
+}
+
+// findScratchVolume returns the emptyDir of etcd's /tmp, unless our files could exhaust it or the Pod's memory.
+func (p *pod) findScratchVolume(object *core.Pod) string {
+	for _, v := range object.Spec.Volumes {
+		isTemporary := func(m core.VolumeMount) bool { return m.Name == v.Name && path.Clean(m.MountPath) == "/tmp" }
+		isRoomy := v.EmptyDir != nil && v.EmptyDir.SizeLimit == nil && v.EmptyDir.Medium == core.StorageMediumDefault
+		if isRoomy && slices.ContainsFunc(p.set.etcdOf(object).VolumeMounts, isTemporary) {
+			return v.Name
+		}
+	}
+	return ""
 }
 
 // newTool copies the security context of etcd, so that Pod security admits it, and new files have the right owner.

@@ -42,9 +42,8 @@ func (a *App) findCompose(ctx context.Context, hosts *existing.Site, access lab.
 		return nil, refusal.Advise("`etcdrill help containers` lists the commands that do")
 	}
 
-	o := a.Options()
 	access.Unit = "" // Each container has one etcd.
-	site, err := containers.Find(ctx, cluster, containers.Options{Root: o.Root, Binary: o.Binary, Access: access, Say: say})
+	site, err := containers.Find(ctx, cluster, a.newSiteOptions(access, say))
 	if err != nil || existing.WasOpened(site.Bare().Dir) {
 		return nil, err
 	}

@@ -91,7 +91,6 @@ func (a *App) CheckStatefulSetFlags() error {
 }
 
 func (a *App) findStatefulSet(ctx context.Context, access lab.Adopt) (Site, error) {
-	o := a.Options()
 	a.Interrupts.Set(Temporary)
 	say := func(text string) { a.Say("%s", lab.Printable(text)) }
 	set, err := platforms.OpenStatefulSet(ctx, platforms.StatefulSet{Name: a.flag(statefulSetFlag), Kubeconfig: a.flag("kubeconfig"),
@@ -99,7 +98,13 @@ func (a *App) findStatefulSet(ctx context.Context, access lab.Adopt) (Site, erro
 	if err != nil {
 		return nil, err
 	}
-	return containers.Find(ctx, set, containers.Options{Root: o.Root, Binary: o.Binary, Access: access, Say: say})
+	return containers.Find(ctx, set, a.newSiteOptions(access, say))
+}
+
+func (a *App) newSiteOptions(access lab.Adopt, say func(string)) containers.Options {
+	o := a.Options()
+	worksOnFiles := a.flag("reset-password") == "true" || a.flag("survivor") == "true"
+	return containers.Options{Root: o.Root, Binary: o.Binary, Access: access, MayBeLockedOut: worksOnFiles, Say: say}
 }
 
 // AdoptStatefulSet returns the driver for drills that Adoption has prepared, and the commands that release held members. It

@@ -1,0 +1,69 @@
+package containers
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"strconv"
+
+	"github.com/etcdrill/etcdrill/drivers/linux"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
+)
+
+// readClientFiles takes the given certificates that this machine has. The others are paths in the containers.
+func (s *Site) readClientFiles() error {
+	access := &s.options.Access
+	if (access.Cert == "") != (access.Key == "") {
+		return exit.Usagef("--cert and --key: expected both, or neither")
+	}
+	s.clientFiles = map[string][]byte{}
+	for name, file := range map[string]*string{"ca.crt": &access.CA, "client.crt": &access.Cert, "client.key": &access.Key} {
+		if *file == "" {
+			continue
+		}
+		switch data, err := os.ReadFile(*file); {
+		case err == nil:
+			*file = path.Join(supervisor.ClientDir, name)
+			s.clientFiles[*file] = data
+		case !path.IsAbs(*file):
+			return exit.Usagef("can't read a certificate or its key: %s", err)
+		}
+	}
+	cert, key := s.clientFiles[access.Cert], s.clientFiles[access.Key]
+	if _, err := tls.X509KeyPair(cert, key); err != nil && cert != nil && key != nil {
+		return exit.Usagef("--cert, --key: %s", err)
+	}
+	return nil
+}
+
+// putSecretScript takes the name of a file and its size.
+const putSecretScript = `umask 077 && mkdir -p "${1%/*}" && head -c "$2" >"$1.$$" && [ "$(stat -c %s "$1.$$")" = "$2" ] && mv "$1.$$" "$1"`
+
+// installClientFiles is for etcdctl, which runs in the tool container.
+func (m *member) installClientFiles(ctx context.Context) error {
+	for file, data := range m.site.clientFiles {
+		argv := []string{"sh", "-c", putSecretScript, "sh", file, strconv.Itoa(len(data))}
+		if err := m.container.Exec(ctx, argv, bytes.NewReader(data), io.Discard, io.Discard); err != nil {
+			return fmt.Errorf("can't copy %s into the tool container: %w", path.Base(file), err)
+		}
+	}
+	return nil
+}
+
+// explainLogin is about an error of linux.Adopt.
+func (s *Site) explainLogin(err error) error {
+	if s.passwordOf == "" || !errors.Is(err, linux.ErrWrongPassword) {
+		return err
+	}
+	return lab.Failf("the root password that %s is given is not the one in its data, as after a new installation on old volumes. "+
+		"If you know the old one, put it back into the Secret or the variable. Otherwise stop the clients, write the new one into a FILE, "+
+		"and reset it. That keeps all keys:\n  etcdrill snapshot save --survivor --member %[1]s %[2]s\n"+
+		"  etcdrill restore SNAPSHOT --reset-password --password-file FILE --force %[2]s", s.passwordOf, s.Bare().TargetFlag())
+}

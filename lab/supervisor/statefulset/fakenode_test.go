@@ -1,0 +1,143 @@
+package statefulset
+
+import (
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path"
+	"slices"
+	"strings"
+	"testing"
+
+	core "k8s.io/api/core/v1"
+	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/streaming/pkg/httpstream/wsstream"
+
+	"github.com/etcdrill/etcdrill/lab/kube/kubeapi"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
+	"github.com/etcdrill/etcdrill/lab/supervisor/holdtest"
+)
+
+// fakeNode gives a fakeCluster a kubelet that acts at once, admission, and commands that run in a temporary directory.
+type fakeNode struct {
+	*fakeCluster
+	outage  *holdtest.Outage
+	dataDir string
+	objects map[string]any // by the last part of their paths
+	admit   func(*core.Container) bool
+	start   func(core.Container) core.ContainerState // of an ephemeral container
+	deleted bool
+}
+
+func isUp() core.ContainerState { return core.ContainerState{Running: &core.ContainerStateRunning{}} }
+
+func waitingFor(reason string) core.ContainerState {
+	return core.ContainerState{Waiting: &core.ContainerStateWaiting{Reason: reason}}
+}
+
+func newFakeNode(t *testing.T) *fakeNode {
+	f := &fakeNode{fakeCluster: newFakeCluster(), dataDir: t.TempDir() + "/data", objects: map[string]any{}}
+	f.admit = func(*core.Container) bool { return true }
+	f.start = func(core.Container) core.ContainerState { return isUp() }
+	f.status().State = isUp()
+	f.handler = f
+	return f
+}
+
+func (f *fakeNode) etcd() *core.Container         { return &f.pod.Spec.Containers[0] }
+func (f *fakeNode) status() *core.ContainerStatus { return &f.pod.Status.ContainerStatuses[0] }
+
+func (f *fakeNode) runs() (runs bool) {
+	f.change(func() { runs = f.status().State.Running != nil && f.etcd().Image == "etcd:3" })
+	return runs
+}
+
+func (f *fakeNode) withTool() *fakeNode {
+	f.pod.Status.EphemeralContainerStatuses = []core.ContainerStatus{{Name: toolPrefix + "0", State: isUp()}}
+	return f
+}
+
+func (f *fakeNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	name := path.Base(r.URL.Path)
+	if fate := f.outage.Next(); fate != holdtest.Answered {
+		w.WriteHeader(http.StatusServiceUnavailable)
+		if fate == holdtest.Refused || name == "exec" {
+			return
+		}
+		w = httptest.NewRecorder()
+	}
+	code, isCode := f.objects[name].(int)
+	switch {
+	case isCode:
+		w.WriteHeader(code)
+	case name == "exec":
+		f.serveExec(w, r)
+	case f.objects[name] != nil:
+		_ = json.NewEncoder(w).Encode(f.objects[name])
+	case r.Method == http.MethodGet, name == "selfsubjectaccessreviews":
+		f.fakeCluster.ServeHTTP(w, r)
+	default:
+		f.change(func() { f.serveChange(w, r) })
+	}
+}
+
+func (f *fakeNode) serveChange(w http.ResponseWriter, r *http.Request) {
+	var asked core.Pod
+	_ = json.NewDecoder(r.Body).Decode(&asked)
+	switch added := asked.Spec.EphemeralContainers; {
+	case r.Method == http.MethodDelete:
+		f.deleted = true
+		f.setImage("etcd:3")
+	case len(added) > 0 && f.admit((*core.Container)(&added[0].EphemeralContainerCommon)):
+		status := core.ContainerStatus{Name: added[0].Name, ImageID: "new", State: f.start(core.Container(added[0].EphemeralContainerCommon))}
+		f.pod.Spec.EphemeralContainers = append(f.pod.Spec.EphemeralContainers, added[0])
+		f.pod.Status.EphemeralContainerStatuses = append(f.pod.Status.EphemeralContainerStatuses, status)
+	case len(added) > 0 || !f.admit(&asked.Spec.Containers[0]):
+		w.WriteHeader(http.StatusBadRequest)
+	case !r.URL.Query().Has("dryRun"):
+		f.setImage(asked.Spec.Containers[0].Image)
+	}
+	_ = json.NewEncoder(w).Encode(asked)
+}
+
+func (f *fakeNode) setImage(image string) {
+	f.etcd().Image = image
+	f.pod.Generation++
+	f.status().State = waitingFor("InvalidImageName")
+	if !strings.HasSuffix(image, heldSuffix) {
+		f.status().State = isUp()
+		f.status().ContainerID += "1"
+	}
+}
+
+// serveExec only pretends to send signals and to have a ToolDir, because it shares this machine.
+func (f *fakeNode) serveExec(w http.ResponseWriter, r *http.Request) {
+	if !wsstream.IsWebSocketRequest(r) {
+		w.WriteHeader(http.StatusServiceUnavailable)
+		return
+	}
+	channels := []wsstream.ChannelType{wsstream.IgnoreChannel, wsstream.WriteChannel, wsstream.WriteChannel, wsstream.WriteChannel}
+	conn := wsstream.NewConn(map[string]wsstream.ChannelProtocolConfig{"v5.channel.k8s.io": {Binary: true, Channels: channels}})
+	_, streams, err := conn.Open(w, r)
+	if err != nil {
+		return
+	}
+	defer func() { _ = conn.Close() }()
+	result := meta.Status{Status: meta.StatusSuccess}
+	if argv := r.URL.Query()["command"]; !strings.Contains(argv[2], "kill ") && !slices.Contains(argv, supervisor.ToolDir) {
+		command := exec.Command(argv[0], argv[1:]...)
+		command.Env = append(os.Environ(), "ETCD_DATA_DIR="+f.dataDir)
+		command.Stdout = streams[1]
+		if command.Run() != nil {
+			result.Status = meta.StatusFailure
+		}
+	}
+	_ = json.NewEncoder(streams[3]).Encode(result)
+}
+
+func TestMain(m *testing.M) {
+	kubeapi.DiscardLogs()
+	m.Run()
+}
