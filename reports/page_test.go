@@ -286,7 +286,8 @@ func TestSeries(t *testing.T) {
 		t.Errorf("quantiles %v, want %v", got, want)
 	}
 	b := s.Buckets[1]
-	if s.Buckets[0].Writes != 100 || b.Writes != 0 || b.Reads != 1 || b.Refused != 1 || b.Unknown != 1 || b.Quantiles[0] != 0 || b.Unanswered != 1 {
+	if s.Buckets[0].Writes != 100 || b.Writes != 0 || b.Reads != 1 || b.Refused != 1 || b.Unknown != 1 ||
+		b.Quantiles[0] != 0 || b.Unanswered != 1 {
 		t.Errorf("got %+v", b)
 	}
 	if s := seriesOf(clients, 0, 600, 160); s.Width != 5 {

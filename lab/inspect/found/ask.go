@@ -48,7 +48,7 @@ const (
 // the same order. At last it compares the hosts with each other. Nothing is changed. login may be empty.
 func Ask(ctx context.Context, hosts []Host, ways []lab.Host, login lab.Adopt) {
 	isAlone := hasLoneSurvivor(hosts)
-	lab.Each(ways, func(i int, h lab.Host) error {
+	_ = lab.Each(ways, func(i int, h lab.Host) error {
 		var wg sync.WaitGroup
 		for _, s := range hosts[i].Servers {
 			s.typed = survey.ClientFiles{Cert: login.Cert, Key: login.Key}
@@ -67,7 +67,7 @@ func Ask(ctx context.Context, hosts []Host, ways []lab.Host, login lab.Adopt) {
 		wg.Wait()
 		return nil
 	})
-	lab.Each(ways, func(i int, h lab.Host) error {
+	_ = lab.Each(ways, func(i int, h lab.Host) error {
 		hosts[i].Asked = true
 		hosts[i].Reached = hosts[i].connect(ctx, h, hosts[i].listOthers(hosts))
 		for _, s := range hosts[i].Servers {
@@ -391,7 +391,7 @@ func ListUnreadClientURLs(hosts []Host, m etcd.Listed) []string {
 func (o *Host) connect(ctx context.Context, h lab.Host, urls []string) map[string]Reach {
 	out := map[string]Reach{}
 	var mu sync.Mutex
-	lab.Each(urls, func(_ int, raw string) error {
+	_ = lab.Each(urls, func(_ int, raw string) error {
 		u, err := url.Parse(o.Resolve(raw))
 		if err != nil || u.Port() == "" {
 			return nil
@@ -402,7 +402,7 @@ func (o *Host) connect(ctx context.Context, h lab.Host, urls []string) map[strin
 		reach := Reach("")
 		switch {
 		case err == nil:
-			conn.Close()
+			_ = conn.Close()
 			reach = Open
 		case errors.Is(err, syscall.ECONNREFUSED):
 			reach = Closed
