@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -22,6 +23,7 @@ const writeInterval = 10 * time.Millisecond
 // ack is an acknowledged write.
 type ack struct {
 	key            string
+	revision       int64
 	sent, answered time.Time
 }
 
@@ -65,12 +67,13 @@ func (c client) write(ctx context.Context) (acks []ack) {
 			ctx, cancel := context.WithTimeout(ctx, c.timeout)
 			defer cancel()
 			key, sent := fmt.Sprint("witness/", n), time.Now()
-			if _, err := c.members[n%len(c.members)].Put(ctx, &pb.PutRequest{Key: []byte(key)}); err != nil {
+			put, err := c.members[n%len(c.members)].Put(ctx, &pb.PutRequest{Key: []byte(key)})
+			if err != nil {
 				return
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			acks = append(acks, ack{key: key, sent: sent, answered: time.Now()})
+			acks = append(acks, ack{key: key, revision: put.Header.Revision, sent: sent, answered: time.Now()})
 		})
 		<-ticks
 	}
@@ -96,14 +99,20 @@ func (c client) readKeys(t *testing.T) (found *pb.RangeResponse) {
 	return found
 }
 
-// countLost counts the acknowledged writes that are missing.
+// countLost counts the writes that the drill's load has lost. The witness knows the revisions of its own missing
+// writes. Each other revision between those was a write of the load or of the fault, and has gone with them.
 func (c client) countLost(t *testing.T, acks []ack) int {
-	missing := map[string]bool{}
+	missing := map[string]int64{}
 	for _, a := range acks {
-		missing[a.key] = true
+		missing[a.key] = a.revision
 	}
 	for _, kv := range c.readKeys(t).Kvs {
 		delete(missing, string(kv.Key))
 	}
-	return len(missing)
+	if len(missing) == 0 {
+		return 0
+	}
+	own := slices.Sorted(maps.Values(missing))
+	all := int(own[len(own)-1]-own[0]) + 1
+	return max(1, all-len(own)-rewindWrites)
 }

@@ -103,15 +103,14 @@ func compareLatency(t *testing.T, r report, acks []ack) {
 	}
 }
 
-// compareLosses relies on the probes writing new keys as often as the witness. Each key of the clients can add one loss.
-func compareLosses(t *testing.T, r report, lost, keys int) {
+func compareLosses(t *testing.T, r report, lost int) {
 	if r.LostWrites == nil {
 		t.Fatalf("the report has not counted lost writes: %s", r.Reason)
 	}
 	reported := *r.LostWrites
 	t.Logf("lost: report %d, witness %d", reported, lost)
 	tolerance := lostWrites + int(lostShare*float64(lost))
-	if (reported == 0) != (lost == 0) || reported < lost-tolerance || reported > lost+keys+tolerance {
+	if (reported == 0) != (lost == 0) || reported < lost-tolerance || reported > lost+tolerance {
 		t.Errorf("the numbers of lost writes differ")
 	}
 	if lost > 0 && r.Verdict != "fail" {

@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// rewindWrites is how many writes the fault rewind makes itself before it takes the data back.
+const rewindWrites = 200
+
 // drill is what a seed has drawn.
 type drill struct {
 	driver   string
@@ -47,7 +50,7 @@ func drawDrill(seed uint64) drill {
 		d.faults = append(d.faults, d.drawFault(r))
 	}
 	if r.IntN(5) == 0 {
-		d.faults[len(d.faults)-1] = "rewind, by: 200, for: 100ms" // This one loses acknowledged writes.
+		d.faults[len(d.faults)-1] = fmt.Sprintf("rewind, by: %d, for: 100ms", rewindWrites) // This one loses acknowledged writes.
 	}
 	return d
 }

@@ -60,7 +60,7 @@ func watchDrill(t *testing.T, seed uint64) {
 	compareOutages(t, rep, acks)
 	compareLatency(t, rep, acks)
 	compareElections(t, rep, readElections(t, rep, r.findRecord(t)))
-	compareLosses(t, rep, lost, d.keys)
+	compareLosses(t, rep, lost)
 }
 
 func TestWitnessImportsNothingOfOurs(t *testing.T) {
