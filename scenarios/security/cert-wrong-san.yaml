@@ -46,7 +46,7 @@ steps:
   - check: process
     member: m1
     log: prober.*certificate is valid for 198\.51\.100\.1
-    within: 15s
+    within: 40s # etcd logs about a peer that was healthy only every 30 s
     why: m1 does not accept m3's certificate either
   - check: writes
     accepted: true

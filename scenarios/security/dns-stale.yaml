@@ -67,7 +67,7 @@ steps:
   - check: process
     member: m1
     log: prober detected unhealthy status.*lab\.test:[0-9]+.*host unreachable
-    within: 20s
+    within: 40s # etcd logs about a peer that was healthy only every 30 s
   - heal: address
   - break: wipe
     member: m1, m2, m3
