@@ -157,6 +157,7 @@ func fillStores(t *testing.T, s *stage) {
 	entry.Backup.Missing = []string{"the files of m9"}
 	index, err := json.Marshal(entry.Backup)
 	must(t, err)
+	must(t, os.Remove(entry.Index())) // It is read-only.
 	must(t, os.WriteFile(entry.Index(), index, 0o600))
 }
 
