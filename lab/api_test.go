@@ -31,9 +31,10 @@ var record = flag.Bool("record", false, "before a release: write down what it pr
 // promised are the packages that programs of users import.
 var promised = []string{"lab", "lab/drill", "lab/engine", "lab/etcdtest", "drivers", "drivers/local", "reports"}
 
-// unpromised are the names in those packages that may change. reports.Hunt takes the types of a
-// package that is not promised.
-var unpromised = []string{module + "reports.Hunt"}
+// unpromised are the names in those packages that may change. They take the types of
+// packages that are not promised.
+var unpromised = []string{module + "reports.Hunt", module + "reports.SaveResult", module + "reports.PrintResult",
+	module + "reports.PrintConclusion", module + "reports.AppendResult", module + "reports.AnnotateResult"}
 
 // TestAPI compares what programs of users can use now with what they could use of the
 // releases 350a14c, 0dc0aab, 82ffc7a, a6a4ab95 and 89cdfa45. testdata/api has the last one, which includes all earlier ones.

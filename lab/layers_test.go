@@ -119,7 +119,8 @@ var may = map[string]struct {
 	"fixtures/vm":   {[]string{"lab"}, "virtual machines are hosts for any driver"},
 	"fixtures/kind": {[]string{"lab/kube"}, "the node image has the images that kubeadm asks for"},
 	"scenarios":     {nil, "files"},
-	"reports":       {[]string{"lab", "lab/drill", "lab/judge"}, "renderers see reports and records, and the words of drills"},
+	"reports":       {[]string{"lab", "lab/drill", "lab/judge", "reports/results", "reports/stats"}, "renderers see reports and records"},
+	"reports/stats": {nil, "numbers, whatever they measure"},
 	"reports/live":  {[]string{"lab", "reports"}, "it serves what reports draw"},
 
 	"cmd":                        {[]string{"lab", "drivers", "docs", "scenarios", "reports", "fixtures", "cmd/etcdrill/internal", "cmd/internal"}, "commands put everything together"},
@@ -129,7 +130,7 @@ var may = map[string]struct {
 }
 
 // withoutEtcd are the reports and all that they may import.
-var withoutEtcd = []string{"lab", "lab/drill", "lab/judge", "reports", "reports/live",
+var withoutEtcd = []string{"lab", "lab/drill", "lab/judge", "reports", "reports/live", "reports/results", "reports/stats",
 	"lab/etcd/settings", "lab/address", "lab/hostfs", "lab/pki", "lab/versions"}
 
 // wiring is the only way to a particular supervisor.

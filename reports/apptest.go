@@ -1,10 +1,11 @@
 package reports
 
 import (
-	"html/template"
 	"io"
+	"path"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/reports/results"
 )
 
 // AppTestRow is one fault of `etcdrill test`.
@@ -17,16 +18,20 @@ type AppTestRow struct {
 }
 
 // AppTest draws the page that leads to all faults that a program was tested with.
+//
+// Deprecated: `etcdrill test` now writes the summary that all runs get. This function draws that page without figures.
 func AppTest(w io.Writer, command []string, summary string, rows []AppTestRow) error {
-	d, err := NewDrawer()
-	if err != nil {
-		return err
-	}
-	var worst lab.Verdict
+	in := results.Input{Title: lab.Quote(command), Notes: []string{summary}}
 	for _, row := range rows {
-		worst = lab.Worst(worst, row.Verdict)
+		run := results.NewRun("", &lab.Report{Drill: row.Fault, Title: row.Title, Verdict: row.Verdict, Reason: row.Reason})
+		run.Log = row.Log
+		if row.Fix != "" {
+			run.Advice = []string{row.Cause, "Fix: " + row.Fix}
+		}
+		if row.Run != "" {
+			run.Page = path.Join(row.Run, FileHTML)
+		}
+		in.Runs = append(in.Runs, run)
 	}
-	return d.template.ExecuteTemplate(w, "apptest.html", map[string]any{
-		"CSS": template.CSS(d.css), "Command": lab.Quote(command), "Verdict": worst, "Summary": summary, "Rows": rows,
-	})
+	return writeSummaryPage(w, results.New(in))
 }

@@ -7,7 +7,7 @@
 //
 //   - [Write] puts report.json, report.html, report.md and junit.xml beside the
 //     records; [StepSummary] hands the markdown to a CI job page; [JSON] and
-//     [Summary] say how several runs went.
+//     [Summary] say how several runs went, and [SaveResult] writes their summary.
 //   - A [Story] is told each event as it happens and prints what a person at a
 //     terminal wants to know; [Text] is the end of that story.
 //   - [Live] draws the same page while things happen. It keeps changes instead of

@@ -46,7 +46,7 @@ func parsePage() (*template.Template, error) {
 		"length": func(l *lab.OutageLength) string { return l.Text("\u202f") }, "cause": describeOutageFault, "lasts": lasts, "json": toJSON, "fields": makeFields,
 		"noise": func(o lab.Outage) bool { return o.Duration < noise },
 		"both":  func(p *plot, t timeline) map[string]any { return map[string]any{"Plot": p, "Time": t} },
-	}).Funcs(clock{}.templateFuncs()).ParseFS(pageFiles, "page/*.html")
+	}).Funcs(clock{}.templateFuncs()).Funcs(summaryFuncs()).ParseFS(pageFiles, "page/*.html")
 }
 
 // writeHTML draws the page with as much as fits.

@@ -8,8 +8,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/reports/results"
 )
 
 // JUnit XML has no standard. These are the parts that CI systems agree on: a
@@ -22,7 +24,7 @@ type (
 		Tests    int          `xml:"tests,attr"`
 		Failures int          `xml:"failures,attr"`
 		Errors   int          `xml:"errors,attr"`
-		Skipped  int          `xml:"skipped,attr"`
+		Skipped  *int         `xml:"skipped,attr,omitempty"`
 		Time     string       `xml:"time,attr"`
 		Suites   []junitSuite `xml:"testsuite"`
 	}
@@ -74,12 +76,7 @@ const Repetition = "repetition"
 // greener than the report.
 func writeJUnit(w io.Writer, s *saved) error {
 	r := s.Report
-	class := "etcdrill"
-	for _, p := range []string{r.Driver, r.Drill} {
-		if p != "" {
-			class += "." + strings.ReplaceAll(oneLine(p), ".", "_")
-		}
-	}
+	class := junitClass(r.Driver, r.Drill, results.NameVariant(r))
 	if n := r.Environment[Repetition]; n != "" { // some CI systems keep only the first of tests with one name
 		class += ".run-" + oneLine(n)
 	}
@@ -88,20 +85,14 @@ func writeJUnit(w io.Writer, s *saved) error {
 		file = d.File
 	}
 	suite := junitSuite{Name: cmp.Or(oneLine(r.Drill), "drill"), Time: seconds(r.Duration), File: file}
-	if !r.Started.IsZero() {
-		suite.Timestamp = r.Started.UTC().Format("2006-01-02T15:04:05")
-	}
+	suite.Timestamp = junitTimestamp(r.Started)
 
 	byStep := map[string][]ran{}
 	for _, c := range s.Ran {
 		byStep[c.Step] = append(byStep[c.Step], c)
 	}
 	for _, st := range r.Steps {
-		c := junitCase{Class: class + ".steps", Name: oneLine(st.Index + " " + title(st.Kind, st.Name, st.Selector)),
-			Time: seconds(st.Duration), File: file, Line: st.Line}
-		if st.Name == "probe" { // a drill has many of them
-			c.Name += ": " + oneLine(st.Arguments)
-		}
+		c := junitCase{Class: class + ".steps", Name: nameStepCase(st), Time: seconds(st.Duration), File: file, Line: st.Line}
 		reason := st.Reason
 		if st.Verdict == "" {
 			reason = "not reached"
@@ -138,17 +129,7 @@ func writeJUnit(w io.Writer, s *saved) error {
 		suite.Cases = append(suite.Cases, c)
 	}
 
-	for _, c := range suite.Cases {
-		suite.Tests++
-		switch {
-		case c.Failure != nil:
-			suite.Failures++
-		case c.Error != nil:
-			suite.Errors++
-		case c.Skipped != nil:
-			suite.Skipped++
-		}
-	}
+	suite.countCases()
 	property := func(name, format string, args ...any) {
 		suite.Properties = append(suite.Properties, junitProperty{name, oneLine(fmt.Sprintf(format, args...))})
 	}
@@ -201,8 +182,54 @@ func writeJUnit(w io.Writer, s *saved) error {
 	}
 	suite.Err = text(stderr)
 
-	doc := junitSuites{Name: "etcdrill", Tests: suite.Tests, Failures: suite.Failures, Errors: suite.Errors, Skipped: suite.Skipped,
+	doc := junitSuites{Name: "etcdrill", Tests: suite.Tests, Failures: suite.Failures, Errors: suite.Errors, Skipped: &suite.Skipped,
 		Time: suite.Time, Suites: []junitSuite{suite}}
+	return doc.write(w)
+}
+
+// junitClass joins the parts that are not empty. CI systems split a class at its dots.
+func junitClass(parts ...string) string {
+	class := "etcdrill"
+	for _, p := range parts {
+		if p != "" {
+			class += "." + strings.ReplaceAll(oneLine(p), ".", "_")
+		}
+	}
+	return class
+}
+
+func junitTimestamp(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.UTC().Format("2006-01-02T15:04:05")
+}
+
+// nameStepCase leaves out the members that a selector chose, because they change from run to run.
+func nameStepCase(st lab.StepReport) string {
+	selector, _, _ := strings.Cut(st.Selector, " (")
+	name := oneLine(st.Index + " " + title(st.Kind, st.Name, selector))
+	if st.Name == "probe" { // A drill has many of them.
+		name += ": " + oneLine(st.Arguments)
+	}
+	return name
+}
+
+func (suite *junitSuite) countCases() {
+	for _, c := range suite.Cases {
+		suite.Tests++
+		switch {
+		case c.Failure != nil:
+			suite.Failures++
+		case c.Error != nil:
+			suite.Errors++
+		case c.Skipped != nil:
+			suite.Skipped++
+		}
+	}
+}
+
+func (doc junitSuites) write(w io.Writer) error {
 	if _, err := io.WriteString(w, xml.Header); err != nil {
 		return err
 	}

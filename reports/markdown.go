@@ -3,7 +3,6 @@ package reports
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -39,12 +38,7 @@ func StepSummary(path, dir string, run *judge.Run, r *lab.Report) error {
 		if held+int64(b.Len()) > SummaryLimit {
 			continue
 		}
-		f, err := os.OpenFile(path, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-		if err != nil {
-			return err
-		}
-		_, err = f.Write(b.Bytes())
-		return errors.Join(err, f.Close())
+		return appendFile(path, b.String())
 	}
 	return nil
 }
@@ -88,6 +82,9 @@ func writeMarkdown(w io.Writer, s *saved, commands int) error {
 		if total := describeTotalOutage(r); total != "" {
 			fmt.Fprintf(&b, "No writes for %s.\n\n", total)
 		}
+	}
+	for _, line := range describeRepeats(r) {
+		fmt.Fprintf(&b, "%s.\n\n", md(line))
 	}
 	for _, f := range slices.Concat(newBrief(r).listFacts(), listFacts(r), listMilestones(r)) {
 		fmt.Fprintf(&b, "**%s**: %s\n\n", md(f.Label), md(f.Text))

@@ -1,10 +1,8 @@
 package reports
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -48,14 +46,7 @@ func Draw(dir string, run *judge.Run, r *lab.Report) error {
 		{FileMarkdown, func(w io.Writer, s *saved) error { return writeMarkdown(w, s, maxCommands) }},
 		{FileJUnit, writeJUnit},
 	} {
-		var b bytes.Buffer
-		err := f.draw(&b, s)
-		if err == nil {
-			err = lab.ReplaceFile(filepath.Join(dir, f.name), 0o644, &b, false)
-		}
-		if err != nil {
-			errs = append(errs, fmt.Errorf("%s: %w", f.name, err))
-		}
+		errs = append(errs, saveFile(dir, f.name, func(w io.Writer) error { return f.draw(w, s) }))
 	}
 	return errors.Join(errs...)
 }

@@ -48,7 +48,7 @@ type Story struct {
 // NewStory begins a story. With o.Live a goroutine keeps the clock of the status
 // line going until Close.
 func NewStory(w io.Writer, o Options) *Story {
-	s := &Story{w: w, o: o, steps: map[string]*runningStep{}, members: map[string]lab.Status{}, since: -1, silent: -1}
+	s := &Story{w: disarmingWriter{w}, o: o, steps: map[string]*runningStep{}, members: map[string]lab.Status{}, since: -1, silent: -1}
 	if o.Live {
 		s.stop, s.done = make(chan struct{}), make(chan struct{})
 		go s.tick(s.stop, s.done)

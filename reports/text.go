@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -90,6 +89,7 @@ func Text(w io.Writer, r *lab.Report, dir string, o Options) error {
 	writeOrigins(&b, r, o)
 	writeFaults(&b, r)
 	writeList(&b, "Faults that ended before they were healed", listEarlyEnds(r), o)
+	writeList(&b, "Repeated faults", describeRepeats(r), o)
 	writeApps(&b, r, o)
 	if r.Ops > 0 {
 		b.WriteByte('\n')
@@ -120,7 +120,7 @@ func Text(w io.Writer, r *lab.Report, dir string, o Options) error {
 		fmt.Fprintf(&b, "Lab:    still running\n        etcdrill status %s%s\n        etcdrill down   %s%s\n", r.ID, at, r.ID, at)
 	}
 	fmt.Fprintln(&b, suggestCommand(r))
-	_, err := io.WriteString(w, b.String())
+	_, err := io.WriteString(w, disarmCommands(b.String()))
 	return err
 }
 
@@ -353,84 +353,6 @@ func suggestCommand(r *lab.Report) string {
 		repeat += " --keep on-failure"
 	}
 	return "Repeat: " + repeat
-}
-
-// Summary prints a table of several runs and how many ended how; skips are
-// counted apart, since they say nothing about a cluster.
-func Summary(w io.Writer, rs []*lab.Report) error {
-	table := [][]string{{"DRILL", "DRIVER", "VERDICT", "NO WRITES", "IN TOTAL", "LOST", "TIME"}}
-	count := map[lab.Verdict]int{}
-	left := 0
-	var begin, end time.Time // runs side by side share this time
-	var reasons []string
-	for _, r := range rs {
-		r = cleanReport(r)
-		count[r.Verdict]++
-		left += len(r.Left)
-		if begin.IsZero() || r.Started.Before(begin) {
-			begin = r.Started
-		}
-		if at := r.Started.Add(time.Duration(r.Duration * 1e9)); at.After(end) {
-			end = at
-		}
-		outage, total, lost := "-", "-", "-"
-		if sum, _ := lab.SumWriteOutages(r.Outages, r.NoWrites); sum != nil {
-			total = sum.String()
-		}
-		if r.Verdict != lab.Skipped {
-			outage = r.NoWrites.String()
-		}
-		if r.LostWrites != nil {
-			lost = lab.FormatCount(*r.LostWrites)
-		}
-		verdict := string(r.Verdict)
-		if r.Verdict != lab.Pass && r.Verdict != lab.Skipped {
-			verdict = strings.ToUpper(verdict)
-		}
-		if len(r.Left) > 0 {
-			verdict += " (left behind)"
-		}
-		table = append(table, []string{oneLine(r.Drill), oneLine(r.Driver), verdict, outage, total, lost, formatDuration(r.Duration)})
-		if r.Verdict != lab.Pass {
-			reasons = append(reasons, fmt.Sprintf("%s: %s: %s", verdict, oneLine(cmp.Or(r.Drill, "drill")), oneLine(r.Reason)))
-		}
-	}
-	var b strings.Builder
-	columns(&b, table, 4)
-	if len(reasons) > 0 {
-		b.WriteByte('\n')
-	}
-	for _, s := range reasons {
-		b.WriteString(s + "\n")
-	}
-	var parts []string
-	for _, v := range []lab.Verdict{lab.Pass, lab.Fail, lab.Error, lab.Inconclusive, ""} {
-		if n := count[v]; n > 0 {
-			name := map[lab.Verdict]string{lab.Pass: "passed", lab.Fail: "failed", lab.Error: "error", lab.Inconclusive: "inconclusive", "": "without verdict"}[v]
-			if v == lab.Error && n > 1 {
-				name = "errors"
-			}
-			parts = append(parts, lab.FormatCount(n)+" "+name)
-		}
-	}
-	if len(parts) == 0 {
-		parts = []string{"nothing ran"}
-	}
-	fmt.Fprintf(&b, "\n%s of %s in %s", strings.Join(parts, ", "), lab.Counted(len(rs)-count[lab.Skipped], "drill"), formatDuration(end.Sub(begin).Seconds()))
-	if n := count[lab.Skipped]; n > 0 {
-		fmt.Fprintf(&b, "; %s skipped", lab.FormatCount(n))
-	}
-	if left > 0 {
-		fmt.Fprintf(&b, "; %s left behind, clean up with: etcdrill gc", lab.Counted(left, "thing"))
-	}
-	b.WriteByte('\n')
-	for _, r := range rs {
-		if r.Kept {
-			fmt.Fprintf(&b, "Lab still running: %s\n", oneLine(r.ID))
-		}
-	}
-	_, err := io.WriteString(w, b.String())
-	return err
 }
 
 // columns aligns a table. Its last columns, as many as numbers says, are aligned on

@@ -25,9 +25,9 @@
       <property name="attachment" value="report.html"></property>
     </properties>
     <testcase classname="etcdrill.local.leader-kill.steps" name="1 do put" time="0.031" line="12"></testcase>
-    <testcase classname="etcdrill.local.leader-kill.steps" name="2 break crash leader (m1)" time="0.062" line="15"></testcase>
+    <testcase classname="etcdrill.local.leader-kill.steps" name="2 break crash leader" time="0.062" line="15"></testcase>
     <testcase classname="etcdrill.local.leader-kill.steps" name="3 check leader" time="1.243" line="19"></testcase>
-    <testcase classname="etcdrill.local.leader-kill.steps" name="4 break crash leader (m3)" time="0.071" line="22"></testcase>
+    <testcase classname="etcdrill.local.leader-kill.steps" name="4 break crash leader" time="0.071" line="22"></testcase>
     <testcase classname="etcdrill.local.leader-kill.steps" name="5 check writes" time="3.000" line="25"></testcase>
     <testcase classname="etcdrill.local.leader-kill.steps" name="6 heal first" time="0.412" line="28"></testcase>
     <testcase classname="etcdrill.local.leader-kill.steps" name="7 check writes" time="0.824" line="29"></testcase>

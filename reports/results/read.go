@@ -1,0 +1,130 @@
+package results
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+const (
+	fileEvents = "events.ndjson"
+	fileReport = "report.json"
+)
+
+// HasRecord tells whether dir has the record of one run.
+func HasRecord(dir string) bool { return exists(filepath.Join(dir, fileEvents)) }
+
+func exists(file string) bool {
+	_, err := os.Stat(file)
+	return err == nil
+}
+
+// Saved is what some directories hold.
+type Saved struct {
+	// Runs has each run once, in order of start.
+	Runs []*Run
+	// Unread has a sentence for each run or directory that gave no result.
+	Unread []string
+}
+
+// Rejudge computes the report of a run that has none, for example because it was killed.
+type Rejudge func(ctx context.Context, dir string) (*lab.Report, error)
+
+// Read finds the runs in and below some directories. If rejudge is nil, a run without a report is unread.
+// It only fails if ctx ends.
+func Read(ctx context.Context, dirs []string, rejudge Rejudge) (Saved, error) {
+	r := reader{rejudge: rejudge, visited: map[string]bool{}, byIdentity: map[string]*Run{}}
+	for _, dir := range dirs {
+		if !r.visit(ctx, dir) {
+			r.Unread = append(r.Unread, fmt.Sprintf("There is no saved run in %s.", dir))
+		}
+	}
+	sortByStart(r.Runs)
+	return r.Saved, ctx.Err()
+}
+
+func sortByStart(runs []*Run) {
+	slices.SortStableFunc(runs, func(a, b *Run) int { return a.Started.Compare(b.Started) })
+}
+
+type reader struct {
+	Saved
+	rejudge Rejudge
+	// visited maps the real path of each directory to whether it has runs.
+	visited    map[string]bool
+	byIdentity map[string]*Run
+}
+
+// visit reads a directory once, however many links lead to it, and tells whether it has runs.
+func (r *reader) visit(ctx context.Context, dir string) bool {
+	dir, err := filepath.EvalSymlinks(dir)
+	if err != nil || ctx.Err() != nil {
+		return false
+	}
+	if hasRuns, ok := r.visited[dir]; ok {
+		return hasRuns
+	}
+	r.visited[dir] = false
+	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
+		return false
+	}
+	if r.readRun(ctx, dir) {
+		r.visited[dir] = true
+		return true
+	}
+
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		r.Unread = append(r.Unread, fmt.Sprintf("A directory can't be read: %s.", err))
+	}
+	for _, e := range entries {
+		mayHaveRuns := !e.Type().IsRegular() && !strings.HasPrefix(e.Name(), ".")
+		if mayHaveRuns && r.visit(ctx, filepath.Join(dir, e.Name())) {
+			r.visited[dir] = true
+		}
+	}
+	return r.visited[dir]
+}
+
+// readRun adds the run in dir. It returns false if dir is not that of a run.
+func (r *reader) readRun(ctx context.Context, dir string) bool {
+	report := &lab.Report{}
+	err := lab.ReadJSON(filepath.Join(dir, fileReport), report)
+	isAbsent := errors.Is(err, fs.ErrNotExist) || err == nil && report.Drill == ""
+	if isAbsent && !HasRecord(dir) {
+		return false
+	}
+
+	verdicts := []lab.Verdict{lab.Pass, lab.Fail, lab.Error, lab.Inconclusive, lab.Skipped}
+	if err == nil && !slices.Contains(verdicts, report.Verdict) {
+		err = errors.New("its report has no verdict")
+	}
+	if err != nil && r.rejudge != nil && HasRecord(dir) {
+		report, err = r.rejudge(ctx, dir)
+	}
+	if err != nil {
+		r.Unread = append(r.Unread, fmt.Sprintf("The run in %s can't be read: %s.", dir, err))
+		return true
+	}
+	r.add(NewRun(dir, report))
+	return true
+}
+
+// add ignores copies. Archives often have one where the link `latest` was.
+func (r *reader) add(run *Run) {
+	first, isCopy := r.byIdentity[run.Identity()]
+	switch {
+	case !isCopy:
+		r.byIdentity[run.Identity()] = run
+		r.Runs = append(r.Runs, run)
+	case filepath.Base(first.Dir) == "latest":
+		*first = *run
+	}
+}

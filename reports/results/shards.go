@@ -1,0 +1,125 @@
+package results
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+// MaxRuns limits the runs of one command, in all of its shards together.
+const MaxRuns = 10_000
+
+// Shard is one of Count parts of a selection. Number counts from 1.
+type Shard struct {
+	Number int
+	Count  int
+}
+
+// ParseShard reads text such as 2/5.
+func ParseShard(text string) (Shard, error) {
+	before, after, _ := strings.Cut(text, "/")
+	number, badNumber := strconv.Atoi(strings.TrimSpace(before))
+	count, badCount := strconv.Atoi(strings.TrimSpace(after))
+	switch {
+	case badNumber != nil || badCount != nil:
+		return Shard{}, fmt.Errorf("%q: expected this job's number and the number of jobs, such as 2/5", text)
+	case count < 1 || count > MaxRuns:
+		return Shard{}, fmt.Errorf("%q: expected 1 to %s shards", text, lab.FormatCount(MaxRuns))
+	case number < 1 || number > count:
+		return Shard{}, fmt.Errorf("%q: the shards are numbered from 1 to %d", text, count)
+	}
+	return Shard{Number: number, Count: count}, nil
+}
+
+func (s Shard) String() string { return fmt.Sprintf("%d/%d", s.Number, s.Count) }
+
+// Has tells whether the item with this index belongs to the shard.
+func (s Shard) Has(index int) bool { return index%s.Count == s.Number-1 }
+
+// batch is what one command has left.
+type batch struct {
+	first   *Run
+	planned int
+	found   int
+}
+
+func listBatches(runs []*Run) []*batch {
+	var batches []*batch
+	byID := map[string]*batch{}
+	for _, run := range runs {
+		id := run.report.Environment[KeyBatch]
+		if byID[id] == nil {
+			planned, _ := strconv.Atoi(run.report.Environment[KeyBatchSize]) // A single run has no size.
+			byID[id] = &batch{first: run, planned: planned}
+			batches = append(batches, byID[id])
+		}
+		byID[id].found++
+	}
+	return batches
+}
+
+// shardSet has the shards of one selection.
+type shardSet struct {
+	first *Run
+	count int
+	// batches has the most complete batch of each shard, because a CI job may have been retried.
+	batches map[int]*batch
+}
+
+// checkComplete says which shards and runs are missing. Without shards that is only a note, since people pick runs and delete old ones.
+func (r *Result) checkComplete(runs []*Run) {
+	sets := map[string]*shardSet{}
+	for _, b := range listBatches(runs) {
+		env := b.first.report.Environment
+		shard, err := ParseShard(env[KeyShard])
+		if err != nil {
+			if b.found < b.planned {
+				r.note("The command that made %s had %d runs to make, and this summary has %d of them.", b.first.ID, b.planned, b.found)
+			}
+			continue
+		}
+
+		key := fmt.Sprintln(env[KeySelection], shard.Count)
+		if sets[key] == nil {
+			sets[key] = &shardSet{first: b.first, count: shard.Count, batches: map[int]*batch{}}
+		}
+		if other := sets[key].batches[shard.Number]; other == nil || other.found < b.found {
+			sets[key].batches[shard.Number] = b
+		}
+	}
+
+	for _, key := range slices.Sorted(maps.Keys(sets)) {
+		for _, sentence := range sets[key].listMissing() {
+			if len(sets) > 1 {
+				sentence += fmt.Sprintf(" Only shards with the same drills and flags as %s count.", sets[key].first.Dir)
+			}
+			r.Missing = append(r.Missing, sentence)
+		}
+	}
+}
+
+func (s *shardSet) listMissing() []string {
+	var sentences, absent []string
+	for number := 1; number <= s.count; number++ {
+		shard := Shard{Number: number, Count: s.count}
+		b := s.batches[number]
+		switch {
+		case b == nil:
+			absent = append(absent, shard.String())
+		case b.found < b.planned:
+			sentences = append(sentences, fmt.Sprintf("Shard %s has only %d of its %d runs.", shard, b.found, b.planned))
+		}
+	}
+
+	switch len(absent) {
+	case 0:
+		return sentences
+	case 1:
+		return append(sentences, fmt.Sprintf("Shard %s is missing.", absent[0]))
+	}
+	return append(sentences, fmt.Sprintf("Shards %s are missing.", lab.JoinFirst(absent, 20)))
+}

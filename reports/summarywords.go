@@ -1,0 +1,225 @@
+package reports
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/reports/results"
+	"github.com/etcdrill/etcdrill/reports/stats"
+)
+
+// nameOutcome is the first word of a summary. It is PASS only if the exit code is 0.
+func nameOutcome(r *results.Result) string {
+	if r.Verdict == lab.Pass && r.Left > 0 {
+		return "LEFT BEHIND"
+	}
+	return strings.ToUpper(string(r.Verdict))
+}
+
+// describeOutcome is the sentence after that word.
+func describeOutcome(r *results.Result) string {
+	sentence := r.DescribeRuns()
+	if r.Duration > 0 {
+		sentence += " in " + formatDuration(r.Duration)
+	}
+	if r.HasLoss() {
+		sentence += "; " + lab.Counted(*r.LostWrites, "acknowledged write") + " lost"
+	}
+	if len(r.Missing) > 0 {
+		sentence += "; incomplete"
+	}
+	if r.Left > 0 {
+		sentence += "; " + lab.Counted(r.Left, "thing") + " left behind, clean up with: etcdrill gc"
+	}
+	return sentence
+}
+
+// markVerdict is the verdict of a variant in a table.
+func markVerdict(v *results.Variant) string {
+	word := string(v.Verdict)
+	if v.Verdict != lab.Pass && v.Verdict != lab.Skipped {
+		word = strings.ToUpper(word)
+	}
+	if v.IsFlaky {
+		word += " (flaky)"
+	}
+	if v.Left > 0 {
+		word += " (left behind)"
+	}
+	return word
+}
+
+// labelVariant names a variant among those of its drill.
+func labelVariant(v *results.Variant) string { return oneLine(cmp.Or(v.Label, "these runs")) }
+
+func describeWorstOutage(runs ...*results.Run) string {
+	var outages []stats.Range
+	for _, run := range runs {
+		outages = append(outages, run.Figures["outage"]...)
+	}
+	if len(outages) == 0 {
+		return "-"
+	}
+	return formatRange(results.Seconds, stats.Worst(outages))
+}
+
+func describeVariantOutage(v *results.Variant) string { return describeWorstOutage(v.Runs...) }
+
+// explainRun returns a line for each problem of a run, with its place, and then the advice.
+func explainRun(run *results.Run) []string {
+	var lines []string
+	for _, p := range run.Problems {
+		place := ""
+		if run.File != "" && p.Line > 0 {
+			place = fmt.Sprintf("%s:%d: ", run.File, p.Line)
+		}
+		lines = append(lines, shorten(oneLine(place+p.Text), 1000))
+	}
+	for _, sentence := range run.Advice {
+		lines = append(lines, oneLine(sentence))
+	}
+	return lines
+}
+
+// linkRun returns the relative URL of a run's page, or "" if there is none.
+func linkRun(run *results.Run) string {
+	if run.Page == "" {
+		return ""
+	}
+	return (&url.URL{Path: run.Page}).String()
+}
+
+func formatValue(unit results.Unit, v float64) string {
+	switch unit {
+	case results.Seconds:
+		return formatDuration(v)
+	case results.Share:
+		return fmt.Sprintf("%.3g%%", 100*v)
+	}
+	return strconv.FormatFloat(v, 'f', -1, 64)
+}
+
+func formatRange(unit results.Unit, r stats.Range) string {
+	low := formatValue(unit, r.Low)
+	high := formatValue(unit, r.High)
+	switch {
+	case r.IsOpen() && r.Low == 0:
+		return "unknown"
+	case r.IsOpen():
+		return low + " or more"
+	case low == high:
+		return low
+	case r.Low == 0:
+		return "up to " + high
+	}
+	return low + " to " + high
+}
+
+func formatInterval(unit results.Unit, interval *stats.Range) string {
+	if interval == nil {
+		return "needs 6 runs"
+	}
+	return formatRange(unit, *interval)
+}
+
+// formatRow returns the median, its interval, the worst value and the difference.
+func formatRow(unit results.Unit, row *results.Row) []string {
+	return []string{
+		formatRange(unit, row.Median),
+		formatInterval(unit, row.Interval),
+		formatRange(unit, row.Worst),
+		describeDifference(unit, row),
+	}
+}
+
+func showsDifference(row *results.Row) bool {
+	return row.Difference != nil && row.Difference.Direction != stats.NotShown
+}
+
+func describeDifference(unit results.Unit, row *results.Row) string {
+	d := row.Difference
+	switch {
+	case d == nil:
+		return ""
+	case showsDifference(row):
+		return describeChange(unit, row)
+	case d.RunsNeeded > 0:
+		return fmt.Sprintf("no difference shown (needs %d+ runs)", d.RunsNeeded)
+	case d.Detectable == nil:
+		return "no difference shown (values unknown)"
+	case *d.Detectable == 0:
+		return "no difference shown (no scatter)"
+	}
+	return fmt.Sprintf("no difference shown (±%s)", formatValue(unit, *d.Detectable))
+}
+
+func describeChange(unit results.Unit, row *results.Row) string {
+	d := row.Difference
+	sign, size := "+", d.Change.Low
+	if d.Direction == stats.Lower {
+		sign, size = "-", -d.Change.High
+	}
+	before := row.Reference().Median.Low
+	switch {
+	case size <= 0: // The test goes by all values, and the medians need not differ.
+		return "tends to be " + string(d.Direction)
+	case d.Change.Low != d.Change.High:
+		return fmt.Sprintf("%s by at least %s", d.Direction, formatValue(unit, size))
+	case unit == results.Share:
+		return fmt.Sprintf("%s%.3g points", sign, 100*size)
+	case before == 0:
+		return sign + formatValue(unit, size)
+	}
+	return fmt.Sprintf("%s%s (%s%.0f%%)", sign, formatValue(unit, size), sign, math.Abs(100*size/before))
+}
+
+// explainComparisons says how to read the differences. It is empty if there are none.
+func explainComparisons(r *results.Result) string {
+	if r.Comparisons == 0 {
+		return ""
+	}
+	reference := "first variant"
+	if slices.ContainsFunc(r.ListVariants(), func(v *results.Variant) bool { return v.IsBaseline }) {
+		reference = "baseline"
+	}
+	return fmt.Sprintf("Differences are from the %s. The chance that noise shows as one is at most 5%% over %s. "+
+		"Where none is shown, there may still be one: ± is the size that such runs show four times in five.",
+		reference, lab.Counted(r.Comparisons, "comparison"))
+}
+
+// describeRepeats has a sentence for each figure of a fault that one run has injected several times.
+func describeRepeats(r *lab.Report) []string {
+	var lines []string
+	for _, f := range results.ListRepeated(r) {
+		row := f.Rows[0]
+		median := formatRange(f.Unit, row.Median)
+		if row.Interval != nil {
+			median += " (95% interval " + formatRange(f.Unit, *row.Interval) + ")"
+		}
+		worst := formatRange(f.Unit, row.Worst)
+		lines = append(lines, fmt.Sprintf("%s, %d times: median %s, worst %s", oneLine(f.Title), row.Count, median, worst))
+	}
+	return lines
+}
+
+// Repeats is describeRepeats for the template.
+func (p page) Repeats() []string { return describeRepeats(p.Report) }
+
+// describeBadRun explains a run to somebody who sees nothing but a CI system's page.
+func describeBadRun(run *results.Run) string {
+	lines := explainRun(run)
+	findings := allFindings(run.Report())
+	for _, f := range findings[:min(len(findings), 5)] {
+		lines = append(lines, findingText(run.Report(), f))
+	}
+	if repeat := run.Report().Repeat; len(repeat) > 0 {
+		lines = append(lines, "Repeat: "+command(repeat))
+	}
+	return strings.Join(lines, "\n")
+}
