@@ -56,15 +56,16 @@ func (p Problems) Error() string {
 // default (${var:NAME:-default}) is a problem. The error is a Problems with
 // everything found, or nil.
 func Parse(file string, src []byte, catalog lab.Catalog, vars map[string]string) (*lab.Drill, error) {
-	return ReadForgiving(src, func(src []byte) (*lab.Drill, error) { return parseText(file, src, catalog, vars) })
+	return ParseWith(file, src, catalog, vars, nil)
 }
 
-func parseText(file string, src []byte, catalog lab.Catalog, vars map[string]string) (*lab.Drill, error) {
+func parseText(file string, src []byte, catalog lab.Catalog, vars map[string]string, overrides []Override) (*lab.Drill, error) {
 	p := &parse{Reader: NewReader(file, src), catalog: catalog, vars: vars, names: map[string]int{}, last: map[string]int{}, selectors: map[*lab.Selector][]word{}}
 	d := &lab.Drill{File: file, Source: p.Reader.text}
 	Defaults(d)
 	if root := p.Root("drill"); root != nil {
 		if _, ok := p.Pairs(root, "a drill: expected keys with values"); ok {
+			root = p.override(root, overrides)
 			p.fill(d, root, nil)
 			p.finish(d, root)
 		}

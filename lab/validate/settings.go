@@ -106,17 +106,23 @@ func (f *file) checkValues() {
 	}
 }
 
+// OverridingFlags maps keys of `cluster:` to the etcd settings in `flags:` that win over them.
+func OverridingFlags() map[string]string {
+	return map[string]string{
+		"heartbeat":        "heartbeat-interval",
+		"election":         "election-timeout",
+		"quota":            "quota-backend-bytes",
+		"snapshot-count":   "snapshot-count",
+		"catch-up-entries": "snapshot-catchup-entries",
+	}
+}
+
 // checkOverrides finds the keys of `cluster:` that have no effect, because `flags:` has the same setting.
 func (f *file) checkOverrides() {
-	for _, same := range []struct{ key, flag string }{
-		{key: "heartbeat", flag: "heartbeat-interval"},
-		{key: "election", flag: "election-timeout"},
-		{key: "quota", flag: "quota-backend-bytes"},
-		{key: "snapshot-count", flag: "snapshot-count"},
-		{key: "catch-up-entries", flag: "snapshot-catchup-entries"},
-	} {
-		if at := f.find("cluster", same.key); at != nil && f.drill.Cluster.Flags[same.flag] != "" {
-			f.Bad(at, "%s has no effect, because `flags` sets %s. Remove one of them", same.key, same.flag)
+	flags := OverridingFlags()
+	for _, key := range slices.Sorted(maps.Keys(flags)) {
+		if at := f.find("cluster", key); at != nil && f.drill.Cluster.Flags[flags[key]] != "" {
+			f.Bad(at, "%s has no effect, because `flags` sets %s. Remove one of them", key, flags[key])
 		}
 	}
 }
