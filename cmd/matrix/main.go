@@ -30,6 +30,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/reports"
+	"github.com/etcdrill/etcdrill/reports/results"
 	"github.com/etcdrill/etcdrill/scenarios"
 )
 
@@ -83,7 +84,7 @@ func (m *matrix) run(ctx context.Context, only, groups []string, readme string) 
 	}
 	// The driver that every machine has comes first.
 	columns := append([]string{local.Name}, slices.DeleteFunc(drivers.Names(), func(name string) bool { return name == local.Name })...)
-	t, err := m.readResults(drills, readme)
+	t, err := m.readResults(ctx, drills, readme)
 	if err != nil {
 		return err
 	}
@@ -99,7 +100,7 @@ func (m *matrix) run(ctx context.Context, only, groups []string, readme string) 
 		if err := m.pass(ctx, driver, t.choose(driver, use)); err != nil {
 			return fmt.Errorf("%s: %w", driver, err)
 		}
-		if t.runs[driver], err = m.reports(driver); err != nil {
+		if t.runs[driver], err = m.reports(ctx, driver); err != nil {
 			return err
 		}
 	}
@@ -119,14 +120,14 @@ func (m *matrix) run(ctx context.Context, only, groups []string, readme string) 
 	} else {
 		_, err = os.Stdout.Write(text.Bytes())
 	}
-	return errors.Join(err, t.unsettled())
+	return errors.Join(err, m.saveSummary(ctx), t.unsettled())
 }
 
 // readResults makes a table of what is known before anything runs.
-func (m *matrix) readResults(drills []drill, readme string) (table, error) {
+func (m *matrix) readResults(ctx context.Context, drills []drill, readme string) (table, error) {
 	t := table{drills: drills, runs: map[string][]*lab.Report{}, absent: map[string]string{}}
 	for _, driver := range drivers.Names() {
-		runs, err := m.reports(driver)
+		runs, err := m.reports(ctx, driver)
 		if err != nil {
 			return t, err
 		}
@@ -236,7 +237,7 @@ func unusable(drills []drill, driver string) string {
 
 // pass runs the drills that have no run yet, and then again those that may.
 func (m *matrix) pass(ctx context.Context, driver string, drills []drill) error {
-	rs, err := m.reports(driver)
+	rs, err := m.reports(ctx, driver)
 	if err != nil {
 		return err
 	}
@@ -254,7 +255,7 @@ func (m *matrix) pass(ctx context.Context, driver string, drills []drill) error 
 	if err := errors.Join(m.perform(ctx, driver, m.parallel, beside), m.perform(ctx, driver, 1, alone)); err != nil {
 		return err
 	}
-	if rs, err = m.reports(driver); err != nil {
+	if rs, err = m.reports(ctx, driver); err != nil {
 		return err
 	}
 	for _, d := range drills {
@@ -288,7 +289,7 @@ func (m *matrix) perform(ctx context.Context, driver string, parallel int, names
 	if err != nil && !errors.As(err, &exit) {
 		return err
 	}
-	rs, rerr := m.reports(driver)
+	rs, rerr := m.reports(ctx, driver)
 	if rerr != nil {
 		return rerr
 	}
@@ -312,23 +313,25 @@ func settled(runs []*lab.Report) bool {
 
 // reports reads what is there of a driver, in order of start. A run that was killed has none, and
 // one that was interrupted doesn't count.
-func (m *matrix) reports(driver string) ([]*lab.Report, error) {
-	files, err := filepath.Glob(filepath.Join(m.out, driver, "*-*", reports.FileJSON))
-	if err != nil {
-		return nil, err
-	}
+func (m *matrix) reports(ctx context.Context, driver string) ([]*lab.Report, error) {
+	saved, err := results.Read(ctx, []string{filepath.Join(m.out, driver)}, nil)
 	var out []*lab.Report
-	for _, file := range files {
-		r := &lab.Report{}
-		if err := lab.ReadJSON(file, r); err != nil {
-			return nil, err
-		}
-		if !r.Interrupted {
-			out = append(out, r)
+	for _, run := range saved.Runs {
+		if !run.Interrupted {
+			out = append(out, run.Report())
 		}
 	}
-	slices.SortFunc(out, func(a, b *lab.Report) int { return a.Started.Compare(b.Started) })
-	return out, nil
+	return out, err
+}
+
+// saveSummary writes the page that leads to the runs on all drivers. Unlike the table, it shows intended damage as a failure.
+func (m *matrix) saveSummary(ctx context.Context) error {
+	saved, err := results.Read(ctx, []string{m.out}, nil)
+	if err != nil || len(saved.Runs) == 0 {
+		return err
+	}
+	fmt.Fprintln(os.Stderr, "all runs:", filepath.Join(m.out, reports.FileSummary))
+	return reports.SaveResult(m.out, results.New(results.Input{Runs: saved.Runs, Notes: saved.Unread}))
 }
 
 // of are the runs of one drill.

@@ -64,7 +64,7 @@ func TestTable(t *testing.T) {
 	}
 	for _, driver := range tb.drivers {
 		var err error
-		if tb.runs[driver], err = m.reports(driver); err != nil {
+		if tb.runs[driver], err = m.reports(t.Context(), driver); err != nil {
 			t.Fatal(err)
 		}
 	}
