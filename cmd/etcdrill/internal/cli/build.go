@@ -7,6 +7,9 @@ import (
 	"os/user"
 	"runtime"
 	"runtime/debug"
+	"strings"
+
+	"github.com/etcdrill/etcdrill/reports/results"
 )
 
 func Version() string {
@@ -49,7 +52,24 @@ func Environment() map[string]string {
 	if k, err := os.ReadFile("/proc/sys/kernel/osrelease"); err == nil {
 		env["kernel"] = string(k[:max(0, len(k)-1)])
 	}
+	if name, err := os.Hostname(); err == nil {
+		env[results.KeyHost] = name
+	}
+	if model := readCPUModel(); model != "" {
+		env[results.KeyCPU] = model
+	}
 	return env
+}
+
+// readCPUModel returns "" if the system doesn't name its processor.
+func readCPUModel() string {
+	info, _ := os.ReadFile("/proc/cpuinfo")
+	for line := range strings.Lines(string(info)) {
+		if key, model, _ := strings.Cut(line, ":"); strings.TrimSpace(key) == "model name" {
+			return strings.TrimSpace(model)
+		}
+	}
+	return ""
 }
 
 // NameOperator says who runs etcdrill, as USER@MACHINE. Under sudo that is who called sudo.

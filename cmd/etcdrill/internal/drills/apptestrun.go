@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
 	"github.com/etcdrill/etcdrill/drivers/apps"
@@ -20,6 +19,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/judge"
 	"github.com/etcdrill/etcdrill/lab/suite"
 	"github.com/etcdrill/etcdrill/reports"
+	"github.com/etcdrill/etcdrill/reports/results"
 )
 
 // testRun is one call of `etcdrill test`.
@@ -44,18 +44,18 @@ func (t *appTest) run(ctx context.Context, cases []suite.Case) error {
 	}
 
 	b := &Batch{App: t.App, Driver: drv, Out: t.out, Keep: engine.KeepNever, Quiet: !t.Verbose || t.parallel > 1, Apps: apps.Start}
+	b.Many = true
 	b.Ended = func(*lab.Report, string) {}
 	b.Revise = func(report *lab.Report) {
 		if r.judge(report).Unstarted {
 			b.stopped = true
 		}
 	}
-	start := time.Now()
-	chosen := len(r.results) + len(work)
 	if t.Output != "json" && len(work) > 0 {
 		t.Say("running %s, %d at a time", lab.Counted(len(work), "fault"), min(len(work), max(1, t.parallel)))
 	}
-	ended := b.run(ctx, work, max(1, t.parallel))
+	b.runAll(ctx, work, max(1, t.parallel))
+	ended := cmp.Or(b.Failed, exitWith(ExitCode(b.reports)))
 
 	wasTested := slices.ContainsFunc(r.results, func(one suite.Result) bool { return one.Verdict != lab.Skipped || one.Accepted })
 	switch {
@@ -64,11 +64,7 @@ func (t *appTest) run(ctx context.Context, cases []suite.Case) error {
 	case !wasTested:
 		ended = cmp.Or[error](ended, &exit.Error{Code: exit.Trouble})
 	}
-	summary := summarize(r.results, chosen, time.Since(start))
-	if t.slow > 1 {
-		summary += ". " + judge.DescribeSlowing(t.slow)
-	}
-	return cmp.Or(r.writeEnd(summary), ended)
+	return cmp.Or(r.writeEnd(r.summarize(b), len(b.reports) > 0), ended)
 }
 
 func (r *testRun) listJobs(cases []suite.Case) (work []Job, _ error) {
@@ -111,24 +107,63 @@ func (r *testRun) add(result suite.Result) {
 	}
 }
 
-// writeEnd writes the page that leads to all faults, unless none ran, and prints the summary.
-func (r *testRun) writeEnd(summary string) error {
-	var rows []reports.AppTestRow
-	for _, one := range r.results {
-		_, run := filepath.Split(one.Report)
-		rows = append(rows, reports.AppTestRow{Fault: one.Fault, Title: one.Title, Verdict: one.Verdict, Reason: one.Reason,
-			Cause: labelCause(one) + " " + one.Cause, Fix: one.Fix, Log: lab.Printable(one.Log), Run: run})
+// summarize adds the faults that were skipped, and what is known about the program, to the runs of the batch.
+func (r *testRun) summarize(b *Batch) *results.Result {
+	in := b.collectRuns()
+	in.Title = lab.Quote(r.program.App.Command)
+	if r.slow > 1 {
+		in.Notes = []string{judge.DescribeSlowing(r.slow)}
 	}
 
-	if slices.ContainsFunc(rows, func(row reports.AppTestRow) bool { return row.Run != "" }) {
-		var html bytes.Buffer
-		page := filepath.Join(r.out, "test.html")
-		if err := cmp.Or(reports.AppTest(&html, r.program.App.Command, summary, rows), lab.ReplaceFile(page, 0o644, &html, false)); err != nil {
+	byDir := map[string]*results.Run{}
+	for _, run := range in.Runs {
+		byDir[run.Dir] = run
+	}
+	for _, one := range r.results {
+		run := byDir[one.Report]
+		if run == nil {
+			skipped := &lab.Report{Drill: "test-" + one.Fault, Title: one.Title, Driver: b.Driver.Name(), Verdict: one.Verdict, Reason: one.Reason}
+			in.Runs = append(in.Runs, results.NewRun("", skipped))
+			in.Planned++
+			continue
+		}
+		run.Log = one.Log
+		if run.IsBad() {
+			run.Problems = []results.Problem{{Text: one.Reason}}
+		}
+		if one.Fix != "" {
+			run.Advice = []string{labelCause(one) + " " + one.Cause, "Fix: " + one.Fix}
+		}
+	}
+	return results.New(in)
+}
+
+// writeEnd saves the summary, unless no fault ran, and prints its conclusion.
+func (r *testRun) writeEnd(result *results.Result, anyRan bool) error {
+	page := filepath.Join(r.out, "test.html")
+	if anyRan {
+		if err := r.savePage(page, result); err != nil {
 			return err
 		}
-		summary += "\nReport: " + page
 	}
-	return r.Print(r.results, func() { fmt.Fprintf(r.Out, "\n%s\n", summary) })
+	return r.Print(r.results, func() {
+		_ = reports.PrintConclusion(r.Out, result, reports.Terminal(os.Stdout, os.Getenv))
+		if anyRan {
+			fmt.Fprintln(r.Out, "Report:", page)
+		}
+	})
+}
+
+// savePage publishes the summary, and copies its page to the name that people's CI jobs link to.
+func (r *testRun) savePage(page string, result *results.Result) error {
+	if err := r.publish(r.out, result); err != nil {
+		return err
+	}
+	html, err := os.ReadFile(filepath.Join(r.out, reports.FileSummary))
+	if err != nil {
+		return err
+	}
+	return lab.ReplaceFile(page, 0o644, bytes.NewReader(html), false)
 }
 
 func labelCause(r suite.Result) string {
@@ -176,19 +211,4 @@ func (t *appTest) writeResult(r suite.Result) {
 			part[0] = ""
 		}
 	}
-}
-
-func summarize(results []suite.Result, chosen int, took time.Duration) string {
-	counts := map[lab.Verdict]int{"": chosen - len(results)}
-	for _, r := range results {
-		counts[r.Verdict]++
-	}
-	parts := []string{fmt.Sprintf("%d passed", counts[lab.Pass])}
-	for _, v := range [][2]string{{"fail", "failed"}, {"error", "could not be tested"}, {"inconclusive", "inconclusive"},
-		{"skipped", "skipped"}, {"", "not run"}} {
-		if n := counts[lab.Verdict(v[0])]; n > 0 {
-			parts = append(parts, fmt.Sprintf("%d %s", n, v[1]))
-		}
-	}
-	return fmt.Sprintf("%s in %s", strings.Join(parts, ", "), took.Round(time.Second))
 }

@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"text/tabwriter"
 	"time"
@@ -24,6 +26,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/judge"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/reports"
+	"github.com/etcdrill/etcdrill/reports/results"
 )
 
 // RunRehearsal runs a drill, and prints how long the steps of its operations took. It skips the first operations.
@@ -166,6 +169,9 @@ type Job struct {
 	Repeat  []string // the command for that; nil: as etcdrill was called
 	Cluster string   // see lab.ClusterName
 	number  int      // among the runs of --times, from 0
+
+	driver string            // It is empty unless --vary names it.
+	labels map[string]string // They are added to the environment that the run records.
 }
 
 // screen asks the questions of a run, and shows its report.
@@ -196,59 +202,117 @@ type Batch struct {
 	// Ended gets each report instead of the screen, one at a time; may be nil.
 	Ended func(r *lab.Report, dir string)
 
+	// drivers has those that jobs name. The other jobs use Driver.
+	drivers map[string]lab.Driver
+	// These are set for runs that get one summary.
+	id       string
+	planned  int
+	parallel int
+
 	mu      sync.Mutex
+	lastID  uint64
 	stopped bool // no further run begins
 	reports []*lab.Report
 	Failed  error // what kept a run from having a report, or its report from being written
 }
 
 func (b *Batch) run(ctx context.Context, work []Job, parallel int) error {
-	b.App.Interrupts.Set(b.Interruption(work))
-	jobs := make(chan Job)
-	var wg sync.WaitGroup
-	for range parallel {
-		wg.Go(func() {
-			for j := range jobs {
-				if b.Ended == nil || !b.stop() { // it was handed over before the last run had ended
-					b.One(ctx, j)
-				}
-			}
-		})
+	b.runAll(ctx, work, parallel)
+	err := b.Finish()
+	if ctx.Err() != nil && len(b.reports) < len(work) && b.Failed == nil {
+		return exitWith(exit.Interrupted) // No report says so if it came between two runs.
 	}
+	return err
+}
+
+func (b *Batch) runAll(ctx context.Context, work []Job, parallel int) {
+	b.App.Interrupts.Set(b.Interruption(work))
+	if b.Many {
+		b.id = fmt.Sprintf("%08x%08x", cli.AnySeed(), cli.AnySeed())
+		b.planned = len(work)
+		b.parallel = parallel
+	}
+
+	jobs := make(chan Job, len(work))
 	for _, j := range work {
-		if ctx.Err() != nil || b.stop() {
-			break
-		}
 		jobs <- j
 	}
 	close(jobs)
+	var wg sync.WaitGroup
+	for range min(parallel, len(work)) {
+		wg.Go(func() {
+			for j := range jobs {
+				if ctx.Err() != nil || b.stop() {
+					return
+				}
+				b.One(ctx, j)
+			}
+		})
+	}
 	wg.Wait()
-	return b.Finish()
 }
 
 // Finish prints what is about all runs, and returns the exit code.
 func (b *Batch) Finish() error {
+	a := commands{b.App}
+	result := results.New(b.collectRuns())
+	ended := exitWith(ExitCode(b.reports))
+	if b.Many {
+		return cmp.Or(b.Failed, a.showResult(b.Out, result, b.reports), ended)
+	}
+	a.annotate(result)
 	if b.Json {
-		if err := reports.JSON(b.App.Out, b.reports); err != nil {
-			return err
-		}
-	} else if b.Many {
-		_ = reports.Summary(b.App.Out, b.reports)
+		return cmp.Or(reports.JSON(b.App.Out, b.reports), b.Failed, ended)
 	}
-	if b.Failed != nil {
-		return b.Failed
+	return cmp.Or(b.Failed, ended)
+}
+
+// newID counts up from a random number, so that many quick runs in one second get different names. That is not the
+// run's seed: two machines may run the same one on the same hosts, and the lab has this name.
+func (b *Batch) newID(drill string) string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.lastID = cmp.Or(b.lastID, cli.AnySeed()) + 1
+	return engine.NewID(drill, time.Now(), b.lastID)
+}
+
+// describeEnvironment returns what a run records about its machine, and about its place among the others.
+func (b *Batch) describeEnvironment(j Job) map[string]string {
+	env := cli.Environment()
+	maps.Copy(env, j.labels)
+	if b.id != "" {
+		env[results.KeyBatch] = b.id
+		env[results.KeyBatchSize] = strconv.Itoa(b.planned)
 	}
-	if code := ExitCode(b.reports); code != exit.Pass {
-		return &exit.Error{Code: code}
+	if b.untested != "" {
+		env[lab.UntestedHosts] = b.untested
 	}
-	return nil
+	if j.Cluster != "" {
+		env[lab.ClusterName] = j.Cluster
+	}
+	if j.Drill.HasRunbook() {
+		env[lab.Operator] = cli.NameOperator()
+	}
+	if j.number > 0 {
+		env[reports.Repetition] = strconv.Itoa(j.number + 1)
+	}
+	return env
+}
+
+// adviseCleanup names the command that removes the labs of each driver.
+func (b *Batch) adviseCleanup() string {
+	var lines []string
+	for _, name := range slices.Sorted(maps.Keys(b.drivers)) {
+		lines = append(lines, commands{b.App}.onDriver(name).OnDriver("etcdrill gc"))
+	}
+	return cmp.Or(strings.Join(lines, "; "), b.App.OnDriver("etcdrill gc"))
 }
 
 // Interruption says what an interrupt does to drills. Labs are removed, unless they are kept or
 // a cluster that was there before.
 func (b *Batch) Interruption(work []Job) cli.Interruption {
 	out := cli.Interruption{Changes: true, Cleans: "healing faults and removing the lab", Left: "Faults may still be active, and the lab may be left behind.",
-		Next: fmt.Sprintf("`%s` heals and removes them.", b.App.OnDriver("etcdrill gc"))}
+		Next: fmt.Sprintf("`%s` heals and removes them.", b.adviseCleanup())}
 	stays := slices.ContainsFunc(work, func(j Job) bool { return !j.Drill.Cluster.Target().CanDestroy })
 	if b.Keep != engine.KeepNever || stays {
 		out.Cleans = "healing faults"
@@ -270,22 +334,9 @@ func (b *Batch) stop() bool {
 func (b *Batch) One(ctx context.Context, j Job) {
 	var run *judge.Run
 	parts := b.App.Parts.JudgeInto(&run)
-	// Not the run's seed: two machines may run the same one on the same hosts, and the lab has this name.
 	o := engine.Options{
-		Out: b.Out, ID: cmp.Or(j.ID, engine.NewID(j.Drill.Name, time.Now(), cli.AnySeed())), Seed: j.Seed, Keep: b.Keep,
-		Command: os.Args, Repeat: j.Repeat, Environment: cli.Environment(), Parts: &parts, Apps: b.Apps, Then: b.Then,
-	}
-	if b.untested != "" {
-		o.Environment[lab.UntestedHosts] = b.untested
-	}
-	if j.Cluster != "" {
-		o.Environment[lab.ClusterName] = j.Cluster
-	}
-	if j.Drill.HasRunbook() {
-		o.Environment[lab.Operator] = cli.NameOperator()
-	}
-	if j.number > 0 {
-		o.Environment[reports.Repetition] = strconv.Itoa(j.number + 1)
+		Out: b.Out, ID: cmp.Or(j.ID, b.newID(j.Drill.Name)), Seed: j.Seed, Keep: b.Keep,
+		Command: os.Args, Repeat: j.Repeat, Environment: b.describeEnvironment(j), Parts: &parts, Apps: b.Apps, Then: b.Then,
 	}
 	if o.Repeat == nil {
 		o.Repeat = append([]string{"etcdrill"}, os.Args[1:]...)
@@ -312,7 +363,7 @@ func (b *Batch) One(ctx context.Context, j Job) {
 			b.Tell(e)
 		}
 	}
-	r, err := engine.Run(ctx, j.Drill, b.Driver, o)
+	r, err := engine.Run(ctx, j.Drill, cmp.Or(b.drivers[j.driver], b.Driver), o)
 	if story != nil {
 		story.Close()
 	}
@@ -340,7 +391,7 @@ func (b *Batch) One(ctx context.Context, j Job) {
 		return
 	}
 	b.reports = append(b.reports, r)
-	if summary := os.Getenv("GITHUB_STEP_SUMMARY"); summary != "" {
+	if summary := os.Getenv("GITHUB_STEP_SUMMARY"); summary != "" && !b.Many {
 		if err := reports.StepSummary(summary, dir, run, r); err != nil {
 			fmt.Fprintln(b.App.Err, "the step summary could not be written:", err)
 		}
@@ -348,9 +399,9 @@ func (b *Batch) One(ctx context.Context, j Job) {
 	switch {
 	case b.Ended != nil:
 		b.Ended(r, dir)
-	case b.Json:
+	case b.Json && b.App.Quiet, b.Json && !b.Many:
 	case b.Many:
-		fmt.Fprintf(b.App.Err, "%-7s %s, seed %d, %.1fs: %s\n", r.Verdict, r.Drill, r.Seed, r.Duration, r.Reason)
+		b.tellProgress(r)
 	default:
 		if err := reports.Text(b.App.Out, r, dir, reports.Terminal(os.Stdout, os.Getenv)); err != nil {
 			b.Failed = err

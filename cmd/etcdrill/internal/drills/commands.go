@@ -10,7 +10,9 @@ import (
 // Commands makes the commands for drills.
 func Commands(app *cli.App) []*cobra.Command {
 	a := commands{app}
-	return []*cobra.Command{a.run(), a.test(), a.list(), a.lessons(), a.show(), a.plan(), a.validate(), a.report(), a.rehearse(), a.schema()}
+	return []*cobra.Command{
+		a.newRunCommand().cmd, a.test(), a.list(), a.lessons(), a.show(), a.plan(), a.validate(), a.report(), a.rehearse(), a.schema(),
+	}
 }
 
 // commands makes the commands of this package.

@@ -2,11 +2,9 @@ package drills
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -30,7 +28,7 @@ type Choice struct {
 }
 
 func (c *Choice) flags(cmd *cobra.Command) {
-	cmd.Flags().StringSliceVar(&c.Tags, "tag", nil, "choose all drills with this tag (repeatable)")
+	cmd.Flags().StringSliceVar(&c.Tags, "tag", nil, "choose the drills with this tag, of a folder or else the shipped ones (repeatable)")
 	cmd.Flags().BoolVar(&c.all, "all", false, "choose all drills except those tagged damage, which show a wrong way and fail")
 	cmd.Flags().StringToStringVar(&c.set, "set", nil, "set ${var:NAME} of the drill: NAME=VALUE")
 	cmd.ValidArgsFunction = completeDrills
@@ -52,12 +50,6 @@ func drillNames() []string {
 	return out
 }
 
-// source is a drill file that was found, not yet parsed.
-type source struct {
-	file string // for messages
-	text []byte
-}
-
 // find reads a drill by the name of a shipped one or by its file; "-" is
 // standard input.
 func find(name string) (source, error) {
@@ -66,11 +58,11 @@ func find(name string) (source, error) {
 		if err != nil {
 			return source{}, exit.Usagef("stdin: %s", err)
 		}
-		return source{"stdin", text}, nil
+		return source{file: "stdin", text: text, origin: fromStdin}, nil
 	}
 	isFile := strings.ContainsRune(name, filepath.Separator) || strings.HasSuffix(name, ".yaml") || strings.HasSuffix(name, ".yml")
 	if f, err := scenarios.Find(name); err == nil && !isFile {
-		return source{f.Path, f.Source}, nil
+		return source{file: f.Path, text: f.Source}, nil
 	}
 	text, err := lab.ReadInput(name, lab.MaxYAML)
 	if errors.Is(err, fs.ErrNotExist) && !isFile {
@@ -79,7 +71,7 @@ func find(name string) (source, error) {
 	if err != nil {
 		return source{}, exit.Usagef("%s", err)
 	}
-	return source{name, text}, nil
+	return source{file: name, text: text, origin: fromFile}, nil
 }
 
 // explainUnknown points to the drills that have a word in their name, those for beginners first.
@@ -94,66 +86,6 @@ func explainUnknown(name string) error {
 		return exit.Usagef("no drill and no file is named %q. Did you mean %s?", name, lab.JoinFirst(alike, 3)).Advise("`etcdrill list %s` shows their titles", strings.ToLower(name))
 	}
 	return exit.Usagef("no drill and no file is named %q%s", name, drill.SuggestWord(name, drillNames())).Advise("`etcdrill list` shows the drills")
-}
-
-// Choose finds and parses what was chosen. Every problem of every file is in
-// the error.
-func Choose(a *cli.App, c *Choice, args []string) ([]*lab.Drill, error) {
-	var out []*lab.Drill
-	var bad, variables []string
-	add := func(s source, wanted func(*lab.Drill) bool) {
-		d, err := drill.Parse(s.file, s.text, a.Parts.Catalog, c.set)
-		switch {
-		case err != nil:
-			bad = append(bad, err.Error())
-		case wanted(d):
-			out = append(out, d)
-		default:
-			return
-		}
-		variables = append(variables, drill.ListVariables(s.text)...)
-	}
-	for _, name := range args {
-		s, err := find(name)
-		if err != nil {
-			return nil, err
-		}
-		add(s, func(*lab.Drill) bool { return true })
-	}
-	if c.all || len(c.Tags) > 0 {
-		for _, f := range scenarios.All() {
-			if len(c.set) == 0 && f.NeedsOutside() && !c.tagged(f.Source) {
-				continue
-			}
-			add(source{f.Path, f.Source}, func(d *lab.Drill) bool {
-				if d.Has("damage") && !slices.Contains(c.Tags, "damage") {
-					return false
-				}
-				return c.all || slices.ContainsFunc(c.Tags, d.Has)
-			})
-		}
-		if len(out) == 0 && len(bad) == 0 {
-			return nil, exit.Usagef("no shipped drill has the tag %s%s", strings.Join(c.Tags, " or "), drill.SuggestWord(c.Tags[0], allTags())).Advise("`etcdrill list --wide` shows tags")
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(c.set)) {
-		if !slices.Contains(variables, name) && len(out)+len(bad) > 0 {
-			bad = append(bad, fmt.Sprintf("--set %s: no drill that was chosen has a variable of that name%s", name, drill.SuggestWord(name, variables)))
-		}
-	}
-	if len(bad) > 0 {
-		return nil, exit.Usagef("%s", strings.Join(bad, "\n"))
-	}
-	if len(out) == 0 {
-		return nil, exit.Usagef("which drill? name one or more, or give --tag or --all").Advise("`etcdrill list` shows the drills")
-	}
-	return out, nil
-}
-
-// tagged tells whether a drill that needs something from outside was asked for by one of its
-// tags. Then the missing variable is worth an error.
-func (c *Choice) tagged(src []byte) bool {
-	return slices.ContainsFunc(readTags(src), func(t string) bool { return slices.Contains(c.Tags, t) })
 }
 
 // readTags finds the tags of a drill file without parsing it.
@@ -179,7 +111,7 @@ func allTags() []string {
 func (a commands) validate() *cobra.Command {
 	var c Choice
 	cmd := &cobra.Command{
-		Use:   "validate NAME|FILE...",
+		Use:   "validate NAME|FILE|FOLDER...",
 		Short: "Find all mistakes in drill files",
 		RunE: func(_ *cobra.Command, args []string) error {
 			ds, err := Choose(a.App, &c, args)
@@ -195,7 +127,7 @@ func (a commands) validate() *cobra.Command {
 			}
 			return a.Print(valid, func() {
 				for _, d := range ds {
-					fmt.Fprintf(a.Out, "%s: ok: %s, %d steps\n", d.File, d.Name, len(d.Steps))
+					fmt.Fprintf(a.Out, "%s: ok: %s, %d steps\n", lab.ShowKey(d.File), d.Name, len(d.Steps))
 				}
 			})
 		},
@@ -210,10 +142,7 @@ func refuseProblems(ds []*lab.Drill, check func(*lab.Drill) error) error {
 	for _, d := range ds {
 		problems = append(problems, check(d))
 	}
-	if err := errors.Join(problems...); err != nil {
-		return exit.Usagef("%s", err)
-	}
-	return nil
+	return joinUsage(problems)
 }
 
 // checkBeforeRun refuses unknown etcd settings. The other findings of validate are warnings, because a drill may be meant to fail.
@@ -257,7 +186,7 @@ func (a commands) plan() *cobra.Command {
 	var c Choice
 	var adopts cli.Adoption
 	cmd := &cobra.Command{
-		Use:   "plan NAME|FILE...",
+		Use:   "plan NAME|FILE|FOLDER...",
 		Short: "Show what a drill would do, without doing it",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			ds, err := Choose(a.App, &c, args)
@@ -270,35 +199,14 @@ func (a commands) plan() *cobra.Command {
 			if err := a.checkBeforeRun(ds); err != nil {
 				return err
 			}
-			return a.printPlans(cmd.Context(), ds)
+			var work []Job
+			for _, d := range ds {
+				work = append(work, Job{Drill: d})
+			}
+			return a.printPlans(cmd.Context(), work)
 		},
 	}
 	c.flags(cmd)
 	adopts.Flags(cmd)
 	return cmd
-}
-
-// printPlans prints what drills would do.
-func (a commands) printPlans(ctx context.Context, ds []*lab.Drill) error {
-	if err := a.CheckInventory(); err != nil {
-		return err
-	}
-	drv, err := a.openForPlan(ctx, ds)
-	if err != nil {
-		return err
-	}
-	var plans []map[string]string
-	for _, d := range ds {
-		var text strings.Builder
-		drill.Plan(&text, d, drv.Name(), drv.Capabilities(ctx).Lacks(d.AllNeeds()))
-		plans = append(plans, map[string]string{"drill": d.Name, "plan": text.String()})
-	}
-	return a.Print(plans, func() {
-		for i, p := range plans {
-			if i > 0 {
-				fmt.Fprintln(a.Out)
-			}
-			fmt.Fprint(a.Out, p["plan"])
-		}
-	})
 }

@@ -28,9 +28,9 @@ func (a commands) list() *cobra.Command {
 	var tags []string
 	var wide, names, all bool
 	cmd := &cobra.Command{
-		Use:   "list [GROUP|WORD...]",
+		Use:   "list [GROUP|FOLDER|WORD...]",
 		Short: "List drills, by group or by words of their titles",
-		Long: `list shows the groups of drills, and where to start. Arguments choose a group, or the drills with
+		Long: `list shows the groups of drills, and where to start. Arguments choose a group, a folder of yours, or the drills with
 all these words in their name, title or tags. ` + "`etcdrill list steps`" + ` lists every
 action, fault and check with its arguments. The word "existing" chooses the drills that can run on a cluster of yours.`,
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
@@ -41,7 +41,7 @@ action, fault and check with its arguments. The word "existing" chooses the dril
 				return a.listSteps()
 			}
 			for _, t := range tags {
-				if !slices.Contains(allTags(), t) {
+				if !slices.Contains(allTags(), t) && !slices.ContainsFunc(args, namesFolder) {
 					return exit.Usagef("no drill has the tag %s%s", t, drill.SuggestWord(t, allTags())).Advise("`etcdrill list --wide` shows tags")
 				}
 			}
@@ -49,7 +49,7 @@ action, fault and check with its arguments. The word "existing" chooses the dril
 			if asJSON, _ := a.JSON(); asJSON || wide {
 				ask = drivers.Names()
 			}
-			found, err := Find(cmd.Context(), a.App, args, tags, ask)
+			found, err := a.findListed(cmd.Context(), args, tags, ask)
 			if err != nil {
 				return err
 			}
@@ -124,6 +124,10 @@ func ListGroups() []string {
 // Find finds the drills of a group, or with all words, and with one of the tags.
 // It asks some drivers whether they can run them.
 func Find(ctx context.Context, a *cli.App, words, tags, ask []string) ([]listed, error) {
+	return findAmong(ctx, a, scenarios.All(), words, tags, ask)
+}
+
+func findAmong(ctx context.Context, a *cli.App, files []scenarios.File, words, tags, ask []string) ([]listed, error) {
 	var all []listed
 	caps := map[string]lab.Capabilities{}
 	for _, name := range ask {
@@ -133,9 +137,8 @@ func Find(ctx context.Context, a *cli.App, words, tags, ask []string) ([]listed,
 		}
 		caps[name] = drv.Capabilities(ctx)
 	}
-	for _, f := range scenarios.All() {
-		// Variables get their own name as value: the list needs no values.
-		d, err := drill.Parse(f.Path, f.Source, a.Parts.Catalog, drill.FillVariables(f.Source))
+	for _, f := range files {
+		d, err := source{file: f.Path, text: f.Source}.preview(a.Parts.Catalog)
 		if err != nil {
 			return nil, err
 		}

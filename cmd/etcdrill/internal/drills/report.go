@@ -1,56 +1,154 @@
 package drills
 
 import (
-	"errors"
-	"io/fs"
+	"cmp"
+	"context"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/reports"
+	"github.com/etcdrill/etcdrill/reports/results"
 )
 
+// reportCommand has the flags of `etcdrill report`.
+type reportCommand struct {
+	commands
+	baseline string
+	out      string
+}
+
 func (a commands) report() *cobra.Command {
-	return &cobra.Command{
-		Use:   "report [RUN-DIRECTORY]",
-		Short: "Regenerate the report of a saved run",
-		Args:  cobra.MaximumNArgs(1),
+	r := &reportCommand{commands: a}
+	cmd := &cobra.Command{
+		Use:   "report [DIRECTORY...]",
+		Short: "Regenerate, merge or compare the reports of saved runs",
+		Long: `report regenerates the reports of one saved run, by default the latest.
+
+Given directories with several runs, it writes their summary, as run does. That
+merges shards. The exit codes are those of run, and 3 if a shard is missing.
+A difference from the baseline doesn't change the exit code.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			dir := filepath.Join("etcdrill-runs", "latest")
-			if len(args) == 1 {
-				dir = args[0]
+			if cmd.Flags().Changed("baseline") && r.baseline == "" {
+				return exit.Usagef("--baseline: expected a directory with saved runs")
 			}
-			if _, err := os.Stat(filepath.Join(dir, "events.ndjson")); errors.Is(err, fs.ErrNotExist) {
-				return exit.Usagef("%s is not a saved run: it has no events.ndjson", dir)
+			wantsSummary := r.baseline != "" || r.out != ""
+			if len(args) == 0 && !wantsSummary {
+				args = []string{filepath.Join(RunsDir(), "latest")}
 			}
-			run := a.Parts.ReadRun(dir)
-			r, err := run.Judge(cmd.Context())
-			if err != nil {
-				return err
+			if len(args) == 1 && results.HasRecord(args[0]) && !wantsSummary {
+				return r.reportOne(cmd.Context(), args[0])
 			}
-			if err := reports.Draw(dir, run, r); err != nil {
-				return err
-			}
-			asJSON, err := a.JSON()
-			if err != nil {
-				return err
-			}
-			if asJSON {
-				if err := reports.JSON(a.Out, []*lab.Report{r}); err != nil {
-					return err
-				}
-			} else {
-				if err := reports.Text(a.Out, r, dir, reports.Terminal(os.Stdout, os.Getenv)); err != nil {
-					return err
-				}
-			}
-			if code := ExitCode([]*lab.Report{r}); code != exit.Pass {
-				return &exit.Error{Code: code}
-			}
-			return nil
+			return r.reportMany(cmd.Context(), args)
 		},
 	}
+	cmd.Flags().StringVar(&r.baseline, "baseline", "", "compare with the saved runs in this `dir`")
+	cmd.Flags().StringVar(&r.out, "out", "", "write the summary to this `dir` (default: DIRECTORY, or for several, where run writes)")
+	return cmd
+}
+
+// rejudge computes the report of a run from its record, and saves it.
+func (r *reportCommand) rejudge(ctx context.Context, dir string) (*lab.Report, error) {
+	run := r.Parts.ReadRun(dir)
+	report, err := run.Judge(ctx)
+	if err := cmp.Or(err, ctx.Err()); err != nil {
+		return nil, err
+	}
+	return report, reports.Draw(dir, run, report)
+}
+
+func (r *reportCommand) reportOne(ctx context.Context, dir string) error {
+	report, err := r.rejudge(ctx, dir)
+	if err != nil {
+		return err
+	}
+	if r.Output == "json" {
+		err = reports.JSON(r.Out, []*lab.Report{report})
+	} else {
+		err = reports.Text(r.Out, report, dir, reports.Terminal(os.Stdout, os.Getenv))
+	}
+	return cmp.Or(err, exitWith(ExitCode([]*lab.Report{report})))
+}
+
+func (r *reportCommand) reportMany(ctx context.Context, dirs []string) error {
+	in, err := r.readInput(ctx, dirs)
+	if err != nil {
+		return err
+	}
+	var all []*lab.Report
+	for _, run := range in.Runs {
+		all = append(all, run.Report())
+	}
+
+	out := RunsDir()
+	if len(dirs) == 1 {
+		out = dirs[0]
+	}
+	result := results.New(in)
+	code := ExitCode(all)
+	if len(result.Missing) > 0 && code != exit.Fail && code != exit.Interrupted {
+		code = exit.Trouble
+	}
+	return cmp.Or(r.showResult(cmp.Or(r.out, out), result, all), exitWith(code))
+}
+
+// readInput reads the runs in dirs, or without any, those of the last command.
+func (r *reportCommand) readInput(ctx context.Context, dirs []string) (results.Input, error) {
+	wantsLast := len(dirs) == 0
+	if wantsLast {
+		dirs = []string{RunsDir()}
+	}
+	saved, err := r.readRuns(ctx, dirs)
+	if err != nil {
+		return results.Input{}, err
+	}
+	in := results.Input{Runs: saved.Runs, Missing: saved.Unread}
+	if wantsLast {
+		in.Runs = keepLastBatch(in.Runs)
+	}
+	if r.baseline == "" {
+		return in, nil
+	}
+
+	baseline, err := r.readRuns(ctx, []string{r.baseline})
+	if err != nil {
+		return in, err
+	}
+	in.Notes = baseline.Unread
+	if err := in.SetBaseline(baseline.Runs); err != nil {
+		return in, exit.Usagef("--baseline %s: %s", r.baseline, err)
+	}
+	return in, nil
+}
+
+// readRuns fails unless it finds a run.
+func (r *reportCommand) readRuns(ctx context.Context, dirs []string) (results.Saved, error) {
+	if len(dirs) > 1 { // A pattern such as runs/* also finds an earlier summary.
+		dirs = slices.DeleteFunc(slices.Clone(dirs), isSummaryFile)
+	}
+	saved, err := results.Read(ctx, dirs, r.rejudge)
+	if err == nil && len(saved.Runs) == 0 {
+		err = exit.Usagef("no saved run was found in %s: there is no events.ndjson that can be read", lab.JoinFirst(dirs, 3)).
+			Advise("name the directory that --out has filled, and unpack an archive first")
+	}
+	return saved, err
+}
+
+func isSummaryFile(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && !info.IsDir() && strings.HasPrefix(info.Name(), "summary.")
+}
+
+func keepLastBatch(runs []*results.Run) []*results.Run {
+	last := runs[len(runs)-1]
+	batch := last.Report().Environment[results.KeyBatch]
+	if batch == "" {
+		return []*results.Run{last}
+	}
+	return slices.DeleteFunc(runs, func(run *results.Run) bool { return run.Report().Environment[results.KeyBatch] != batch })
 }

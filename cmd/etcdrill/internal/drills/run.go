@@ -1,7 +1,7 @@
 package drills
 
 import (
-	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,151 +17,171 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/engine"
-	"github.com/etcdrill/etcdrill/lab/etcd/release"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/reports"
 	"github.com/etcdrill/etcdrill/reports/live"
 )
 
-func (a commands) run() *cobra.Command {
-	var (
-		c        Choice
-		adopts   = cli.Adoption{}
-		outDir   string
-		seed     uint64
-		keep     string
-		etcd     string
-		etcdDir  string
-		parallel int
-		times    int
-		slow     int
-		failFast bool
-		dry      bool
-		isLive   bool
-		allowed  bool
-		listen   string
-	)
+// runCommand has the flags of `etcdrill run`.
+type runCommand struct {
+	commands
+	cmd      *cobra.Command
+	choice   Choice
+	adopts   cli.Adoption
+	out      string
+	seed     uint64
+	keep     string
+	etcd     string
+	etcdDir  string
+	vary     []string
+	shard    string
+	parallel int
+	times    int
+	slow     int
+	failFast bool
+	isDry    bool
+	isLive   bool
+	allowed  bool
+	listen   string
+}
+
+func (a commands) newRunCommand() *runCommand {
+	r := &runCommand{commands: a}
 	cmd := &cobra.Command{
-		Use:   "run NAME|FILE...",
+		Use:   "run NAME|FILE|FOLDER...",
 		Short: "Run drills and report what happened",
 		Long: `run prints each step to stderr and the result to stdout. It exits with 0 if all
 drills passed, 1 if an expectation or a check failed, 2 on a usage error, 3 on an
 error or if nothing ran, 4 if the result is inconclusive, 5 if something was
-left behind, and 130 if it was interrupted.`,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			asJSON, err := a.JSON()
-			if err != nil {
-				return err
-			}
-			ds, err := Choose(a.App, &c, args)
-			if err != nil {
-				return err
-			}
-			if err := adopts.Of(ds); err != nil {
-				return err
-			}
-			if err := cli.Refused(ds); err != nil {
-				return err
-			}
-			if err := checkKeep(keep); err != nil {
-				return err
-			}
-			if parallel < 1 || times < 1 {
-				return exit.Usagef("--parallel and --times: expected at least 1")
-			}
-			if etcd = cmp.Or(etcd, release.AsDirectory(etcdDir)); etcd != "" {
-				for _, d := range ds {
-					d.Cluster.Etcd = etcd
-				}
-			}
-			for _, d := range ds {
-				if err := drill.SlowDown(d, slow); err != nil {
-					return exit.Usagef("--%s", err)
-				}
-			}
-			if err := a.checkBeforeRun(ds); err != nil {
-				return err
-			}
-			if dry {
-				return a.printPlans(cmd.Context(), ds)
-			}
-			starter, err := a.allowCommands(ds, allowed)
-			if err != nil {
-				return err
-			}
-			drv, err := a.openForRun(cmd.Context(), ds)
-			if err != nil {
-				return err
-			}
-			if d := findDisturbing(drv.Name(), ds); d != nil && parallel > 1 {
-				a.Say("running one drill at a time: %s changes the power or the clock of machines that all labs share", d.Name)
-				parallel = 1
-			}
-			var work []Job
-			for n := range times {
-				for _, d := range ds {
-					s := seed + uint64(n)
-					if !cmd.Flags().Changed("seed") {
-						s = cli.AnySeed()
-					}
-					work = append(work, Job{Drill: d, Seed: s, Repeat: RepeatCommand(cmd, args, d, s), number: n})
-				}
-			}
-			if listen != "" && !isLive {
-				return exit.Usagef("--listen: expected --live as well")
-			}
-			if isLive && len(work) != 1 {
-				return exit.Usagef("--live: expected one drill and a single run")
-			}
-			b := &Batch{App: a.App, Driver: drv, Out: outDir, Keep: engine.Keep(keep), Quiet: a.Quiet || parallel > 1 || asJSON, Many: len(work) > 1, Json: asJSON, failFast: failFast, Apps: starter}
-			if cmd.Flags().Changed("inventory") && drv.Name() != ssh.Name {
-				b.untested = a.Inventory
-			}
-			if isLive {
-				if b.Page, err = reports.NewLive(work[0].Drill.Title); err != nil {
-					return err
-				}
-				server, err := a.ServeLive(b.Page, live.Options{Listen: listen})
-				if err != nil {
-					return err
-				}
-				defer func() { _ = server.Close() }()
-				b.Live = server
-			}
-			err = b.run(cmd.Context(), work, parallel)
-			if isLive && len(b.reports) > 0 {
-				a.keepLive(cmd.Context())
-			}
-			return err
-		},
+left behind, and 130 if it was interrupted.
+
+Several runs get one summary, with statistics for --times and --vary. More:
+etcdrill help ci, and etcdrill help choosing.`,
+		RunE: func(cmd *cobra.Command, args []string) error { return r.execute(cmd.Context(), args) },
 	}
-	c.flags(cmd)
-	adopts.Flags(cmd)
+	r.cmd = cmd
+	r.choice.flags(cmd)
+	r.adopts.Flags(cmd)
 	cli.AllowStatefulSet(cmd)
 	f := cmd.Flags()
-	OutFlag(cmd, &outDir)
-	f.Uint64Var(&seed, "seed", 0, "repeat the random choices of an earlier run")
-	f.StringVar(&keep, "keep", "never", "keep the lab: never, on-failure or always")
-	cli.EtcdFlag(cmd, &etcd)
-	f.StringVar(&etcdDir, "etcd-dir", "", "use the etcd, etcdctl and etcdutl binaries in this directory")
+	OutFlag(cmd, &r.out)
+	f.Uint64Var(&r.seed, "seed", 0, "repeat the random choices of an earlier run")
+	f.StringVar(&r.keep, "keep", "never", "keep the lab: never, on-failure or always")
+	cli.EtcdFlag(cmd, &r.etcd)
+	f.StringVar(&r.etcdDir, "etcd-dir", "", "use the etcd, etcdctl and etcdutl binaries in this directory")
 	_ = f.MarkDeprecated("etcd-dir", "use --etcd, which also accepts versions")
-	f.BoolVar(&allowed, "allow-commands", false, "let the drills run their apps, probes and commands on this machine")
-	f.BoolVar(&dry, "dry-run", false, "print what would be done, like etcdrill plan")
-	f.IntVar(&parallel, "parallel", 1, "run this many drills in parallel")
-	f.IntVar(&times, "times", 1, "run each drill this many times")
-	f.IntVar(&slow, "slow", 1, "for slow hosts: multiply all durations by this factor and lighten the load")
-	f.BoolVar(&failFast, "fail-fast", false, "stop after the first drill that doesn't pass")
-	f.BoolVar(&isLive, "live", false, "show the run live in the browser, then its report, until Ctrl-C")
-	cli.ListenFlag(cmd, &listen)
-	return cmd
+	f.BoolVar(&r.allowed, "allow-commands", false, "let the drills run their apps, probes and commands on this machine")
+	f.BoolVar(&r.isDry, "dry-run", false, "print what would be done, like etcdrill plan")
+	f.IntVar(&r.parallel, "parallel", 1, "run this many drills in parallel")
+	f.IntVar(&r.times, "times", 1, "run each drill this many times")
+	f.StringArrayVar(&r.vary, "vary", nil, "compare `NAME=A,B`: a variable, a key of cluster or load, an etcd flag, or driver (repeatable)")
+	f.StringVar(&r.shard, "shard", "", "run only part `N/M` of the selection, for parallel CI jobs")
+	f.IntVar(&r.slow, "slow", 1, "for slow hosts: multiply all durations by this factor and lighten the load")
+	f.BoolVar(&r.failFast, "fail-fast", false, "stop after the first drill that doesn't pass")
+	f.BoolVar(&r.isLive, "live", false, "show the run live in the browser, then its report, until Ctrl-C")
+	cli.ListenFlag(cmd, &r.listen)
+	return r
+}
+
+func (r *runCommand) execute(ctx context.Context, args []string) error {
+	work, err := r.planJobs(args)
+	if err != nil {
+		return err
+	}
+	if r.isDry {
+		return r.printPlans(ctx, work)
+	}
+	b, err := r.newBatch(ctx, work)
+	if err != nil {
+		return err
+	}
+	// A job's files must not depend on how many drills its folder or shard happens to have.
+	b.Many = len(work) > 1 || r.shard != "" || slices.ContainsFunc(args, isFolder)
+
+	if r.isLive {
+		return r.runLive(ctx, b, work)
+	}
+	if len(work) > 1 {
+		r.Say("%s. Ctrl-C stops, and reports those that have ended.", lab.Counted(len(work), "run"))
+	}
+	return b.run(ctx, work, r.parallel)
+}
+
+func (r *runCommand) planJobs(args []string) ([]Job, error) {
+	if err := checkKeep(r.keep); err != nil {
+		return nil, err
+	}
+	if r.parallel < 1 || r.times < 1 {
+		return nil, exit.Usagef("--parallel and --times: expected at least 1")
+	}
+	chosen, err := r.chooseVariants(args)
+	if err != nil {
+		return nil, err
+	}
+	return r.listJobs(chosen)
+}
+
+func (r *runCommand) newBatch(ctx context.Context, work []Job) (b *Batch, err error) {
+	if r.listen != "" && !r.isLive {
+		return nil, exit.Usagef("--listen: expected --live as well")
+	}
+	b = &Batch{App: r.App, Out: r.out, Keep: engine.Keep(r.keep), Json: r.Output == "json", failFast: r.failFast}
+	if b.Apps, err = r.allowCommands(listDrills(work), r.allowed); err != nil {
+		return nil, err
+	}
+	b.drivers, err = r.openDrivers(work, func(a commands, ds []*lab.Drill) (lab.Driver, error) { return a.openForRun(ctx, ds) })
+	if err != nil {
+		return nil, err
+	}
+
+	usesInventory := false
+	for _, drv := range b.drivers {
+		usesInventory = usesInventory || drv.Name() == ssh.Name
+		if d := findDisturbing(drv.Name(), listDrills(work)); d != nil && r.parallel > 1 {
+			r.Say("running one drill at a time: %s changes the power or the clock of machines that all labs share", d.Name)
+			r.parallel = 1
+		}
+	}
+	if r.cmd.Flags().Changed("inventory") && !usesInventory {
+		b.untested = r.Inventory
+	}
+
+	isComparison := len(r.vary) > 0 && len(work) > 1
+	b.Quiet = r.Quiet || r.parallel > 1 || b.Json || isComparison && !r.Verbose
+	return b, nil
+}
+
+func (r *runCommand) runLive(ctx context.Context, b *Batch, work []Job) (err error) {
+	if len(work) != 1 {
+		return exit.Usagef("--live: expected one drill and a single run")
+	}
+	if b.Page, err = reports.NewLive(work[0].Drill.Title); err != nil {
+		return err
+	}
+	server, err := r.ServeLive(b.Page, live.Options{Listen: r.listen})
+	if err != nil {
+		return err
+	}
+	defer func() { _ = server.Close() }()
+	b.Live = server
+
+	err = b.run(ctx, work, 1)
+	if len(b.reports) > 0 {
+		r.keepLive(ctx)
+	}
+	return err
 }
 
 // allowCommands returns what starts the commands of drills, once the user has agreed to them; nil if there are none.
 func (a commands) allowCommands(ds []*lab.Drill, allowed bool) (lab.AppStarter, error) {
 	question := ""
+	isListed := map[string]bool{}
 	for _, d := range ds {
-		if lines := d.ListCommands(); len(lines) > 0 {
-			question += fmt.Sprintf("%s runs this on your machine, with your rights:\n  %s\n", lab.Printable(d.File), strings.Join(lines, "\n  "))
+		lines := d.ListCommands()
+		text := fmt.Sprintf("%s runs this on your machine, with your rights:\n  %s\n", lab.Printable(d.File), strings.Join(lines, "\n  "))
+		if len(lines) > 0 && !isListed[text] { // Variants often have the same commands.
+			isListed[text] = true
+			question += text
 		}
 	}
 	if question == "" {
@@ -188,7 +208,8 @@ func RepeatCommand(cmd *cobra.Command, args []string, d *lab.Drill, seed uint64)
 	cmd.Flags().VisitAll(func(f *pflag.Flag) {
 		value := f.Value.String()
 		switch f.Name {
-		case "all", "tag", "times", "parallel", "fail-fast", "keep", "out", "output", "quiet", "verbose", "seed", "set", "accept-new-host-keys", "live", "listen":
+		case "all", "tag", "times", "parallel", "fail-fast", "keep", "out", "output", "quiet", "verbose", "seed", "set",
+			"vary", "shard", "accept-new-host-keys", "live", "listen":
 			return
 		case "allow-commands":
 			if f.Changed && value == "true" {

@@ -11,6 +11,8 @@ var examples = map[string]string{
 	"run": `etcdrill run leader-kill
 etcdrill run my.yaml --keep on-failure
 etcdrill run --tag quorum --parallel 4
+etcdrill run drills/ --shard 2/5
+etcdrill run my.yaml --vary members=3,5 --times 20
 etcdrill run leader-kill --live
 etcdrill run leader-kill --etcd 3.5.12
 etcdrill run leader-kill --driver docker -o json`,
@@ -36,7 +38,9 @@ etcdrill list steps`,
 	"show":     `etcdrill show leader-kill > my.yaml`,
 	"plan":     `etcdrill plan leader-kill`,
 	"validate": `etcdrill validate my.yaml`,
-	"report":   `etcdrill report etcdrill-runs/latest`,
+	"report": `etcdrill report etcdrill-runs/latest
+etcdrill report shard-1/ shard-2/ --out merged
+etcdrill report today/ --baseline last-week/`,
 	"hunt": `etcdrill hunt --for 30m
 etcdrill hunt --etcd 3.6.16 --for 8h
 etcdrill hunt --on kubernetes --context lab --workers 9 --store s3://hunts`,

@@ -27,6 +27,7 @@ func topics() []topic {
 		{"applications", "Test your own software against etcd faults", []string{"apps"}},
 		{"runbooks", "Test my runbook, alerts and people: game days", []string{"runbook", "alert", "alerts", "disaster", "staging", "cka"}},
 		{"ci", "Drills in CI and in Go tests", nil},
+		{"choosing", "Choose a setting: compare variants of a drill", []string{"vary", "statistics"}},
 		{"incidents", "When a cluster is down: from symptom to command", nil},
 		{"containers", "Clusters in a StatefulSet or in Compose", []string{"statefulset", "helm", "compose"}},
 		{"undo", "Which command undoes what", nil},
