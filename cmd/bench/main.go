@@ -58,6 +58,7 @@ type bench struct {
 // measurements in their order. Those of one backend make one table.
 func (b *bench) measurements() []measurement {
 	return []measurement{
+		{"local", "summary", b.summary}, // It comes first, because on Linux a child's peak memory is at least ours.
 		{"local", "up", b.up},
 		{"local", "crash", b.crash},
 		{"local", "drill", func(ctx context.Context) error { return b.drill(ctx, "local") }},
