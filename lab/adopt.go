@@ -22,7 +22,7 @@ type Adopt struct {
 	Key   string   `yaml:"key" doc:"its key on the hosts (default: that of the members)"`
 
 	User         string `yaml:"user" doc:"user of the cluster, if it asks for passwords"`
-	PasswordFile string `yaml:"password-file" doc:"file on this machine with the password of the user (default: etcdrill asks for it)"`
+	PasswordFile string `yaml:"password-file" input:"path" doc:"file on this machine with the password of the user (default: etcdrill asks for it)"`
 	Password     string `yaml:"-" json:"-"` // instead of PasswordFile
 
 	// Confirmed is the name that --confirm gave.

@@ -29,12 +29,18 @@ type Spec struct {
 	Peers     string            `yaml:"peers" default:"lab" oneof:"lab loopback" doc:"peer URLs: lab (the host's address) or loopback (http://127.0.0.1, which no other member can join)"`
 	Leased    bool              `yaml:"leased-addresses" json:",omitempty" doc:"run the cluster on secondary host addresses, which the renumber fault takes away"`
 	Discovery string            `yaml:"discovery" default:"static" oneof:"static dns" doc:"how members find each other: static (a list) or dns (SRV records)"`
-	Etcd      string            `yaml:"etcd" doc:"etcd version to run, such as 3.5.12, or a directory with etcd, etcdctl and etcdutl"`
-	EtcdOf    map[string]string `yaml:"etcd-of" doc:"the same for individual members, as NAME: RELEASE or NAME: DIRECTORY"`
+	Etcd      string            `yaml:"etcd" input:"path" doc:"etcd version to run, such as 3.5.12, or a directory with etcd, etcdctl and etcdutl"`
+	EtcdOf    map[string]string `yaml:"etcd-of" input:"path" doc:"the same for individual members, as NAME: RELEASE or NAME: DIRECTORY"`
 	Revive    bool              `yaml:"revive" doc:"restart a member that exits on its own, as systemd does"`
 	Flags     map[string]string `yaml:"flags" settings:"yes" doc:"extra etcd settings, named as on its command line, in its environment or in its configuration file"`
 	Kube      Kubernetes        `yaml:"kubernetes" json:",omitzero" doc:"run Kubernetes on the cluster's nodes"`
 	Adopt     *Adopt            `yaml:"adopt" doc:"use an existing cluster instead of creating one"`
+
+	Sites      map[string][]string `yaml:"sites" json:",omitempty" doc:"members by site, such as east: [m1, m2]; a site's name is a selector"`
+	RoundTrips RoundTrips          `yaml:"round-trips" json:",omitempty" doc:"round trip between all sites, or by pair: {a-b: 70ms}"`
+
+	// Origin is nil unless the lab is made like one of the user's clusters.
+	Origin *Origin `yaml:"-" json:",omitempty"`
 
 	// FlagsAreCopied says that Flags were read from another cluster, so an unknown one is not the user's mistake.
 	FlagsAreCopied bool `yaml:"-" json:",omitempty"`

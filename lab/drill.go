@@ -1,6 +1,8 @@
 package lab
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -21,6 +23,8 @@ type Drill struct {
 	Steps      []Step       `yaml:"steps" need:"yes" doc:"steps, in order"`
 	Expect     []Expect     `yaml:"expect" doc:"expectations about the whole run"`
 	End        End          `yaml:"end" doc:"expected cluster state at the end of the drill"`
+
+	Prepare []Step `yaml:"prepare" json:",omitempty" doc:"actions and checks that prepare the data, before anything is measured"`
 
 	Apps   map[string]AppSpec   `yaml:"apps" json:",omitempty" doc:"your own programs, by name, to run on this machine against the lab"`
 	Probes map[string]ProbeSpec `yaml:"probes" json:",omitempty" doc:"URLs or commands, by name, that show whether your programs work"`
@@ -212,12 +216,15 @@ func (s *Spec) Needs() []Capability {
 	if s.Leased {
 		out = append(out, CapUnits, CapMembers)
 	}
+	if len(s.RoundTrips) > 0 {
+		out = append(out, CapLinks, CapMembers)
+	}
 	if s.ByDNS() {
 		out = append(out, CapDNS)
 	}
 	if s.IsAdopted() {
 		out = append(out, CapAdopt)
-	} else if s.hasOwnSettings() {
+	} else if s.hasOwnSettings() || s.Origin != nil {
 		out = append(out, CapMembers)
 	}
 	if s.Kube.ControlPlanes > 0 {
@@ -277,8 +284,12 @@ func (d *Drill) FindStep(line int, kind, name string) *Step {
 	return nil
 }
 
-// Each walks all steps, inner ones after the step that holds them.
-func (d *Drill) Each(yield func(*Step) bool) { each(d.Steps, yield) }
+// Each walks all steps, beginning with those of Prepare. Inner ones come after the step that holds them.
+func (d *Drill) Each(yield func(*Step) bool) {
+	if each(d.Prepare, yield) {
+		each(d.Steps, yield)
+	}
+}
 
 func each(steps []Step, yield func(*Step) bool) bool {
 	for i := range steps {
@@ -301,7 +312,12 @@ func (d *Drill) Has(tag string) bool { return slices.Contains(d.Tags, tag) }
 func (s *Spec) Valid() error {
 	switch {
 	case s.IsAdopted():
+		if len(s.Sites) > 0 {
+			return KeyErrorf("{sites}: expected in a lab only: an existing cluster has its own round trips")
+		}
 		return s.Adopt.Valid()
+	case s.Origin != nil && s.Origin.Conflict != "":
+		return errors.New(s.Origin.Conflict)
 	case s.Peers == "loopback" && s.Members > 1:
 		return KeyErrorf("{peers}: loopback: expected a single-member cluster, because no other member could reach it")
 	case s.Leased && (s.ByDNS() || s.Peers == "loopback"):
@@ -315,7 +331,7 @@ func (s *Spec) Valid() error {
 	case s.Election < 5*s.Heartbeat:
 		return KeyErrorf("{election}: %s: expected at least five heartbeats (%s): etcd refuses less", s.Election, 5*s.Heartbeat)
 	}
-	return s.Kube.Valid()
+	return cmp.Or(s.Kube.Valid(), s.checkSites())
 }
 
 // ByDNS tells whether members and clients find each other by DNS.

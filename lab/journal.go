@@ -15,7 +15,7 @@ import (
 // The kinds of Event.
 const (
 	EventRun        = "run"        // a run began: Drill, Driver, Seed, Environment
-	EventPhase      = "phase"      // Text: up, steady, load, steps, heal, end, down
+	EventPhase      = "phase"      // Text: up, prepare (with Statuses), steady, load, steps, heal, end, down
 	EventUp         = "up"         // the cluster is up: Statuses, Seconds it took, Text: what makes its links
 	EventStep       = "step"       // a step began: Step, Line, StepKind, Name, Selector, Text (why)
 	EventDone       = "done"       // a step ended: Step, Verdict, Error, Sign, Seconds

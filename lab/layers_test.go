@@ -62,7 +62,7 @@ var may = map[string]struct {
 		"a copy is tried on this machine, without a lab"},
 	"lab/recovery/rebuild": {[]string{"lab", "lab/address", "lab/pki", "lab/versions", "lab/etcd", "lab/kube", "lab/backup"}, "what new hosts get follows from a backup, whatever puts it there"},
 	"lab/rehearsal": {[]string{"lab", "lab/exit", "lab/drill", "lab/address", "lab/etcd", "lab/kube", "lab/operation", "lab/recovery", "lab/backup", "lab/action", "lab/fault",
-		"lab/check", "lab/cache", "lab/hostfs", "lab/versions", "lab/rehearsal/evidence"},
+		"lab/check", "lab/cache", "lab/hostfs", "lab/versions", "lab/inspect/found", "lab/rehearsal/evidence"},
 		"a rehearsal is a drill on a lab with restored data"},
 	"lab/rehearsal/evidence": {[]string{"lab", "lab/hostfs", "reports"}, "evidence is made from the result of a test, however that ran"},
 

@@ -92,6 +92,9 @@ type Report struct {
 	// ProbeWrites is the part of AckedWrites and UnknownWrites that the write probe made.
 	ProbeWrites WriteCounts `json:"probe_writes,omitzero"`
 
+	// Setting is nil for a lab without sites that is made like no other cluster.
+	Setting *Setting `json:"setting,omitempty"`
+
 	GameDay  *GameDayReport `json:"gameday,omitempty"`
 	Alerts   []AlertReport  `json:"alerts,omitempty"`
 	Restores []string       `json:"restores,omitempty"` // the evidence for each one that somebody else made

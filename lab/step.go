@@ -173,11 +173,12 @@ func (e *Env) Run(ctx context.Context, h Host, c Cmd) (Output, error) {
 	start := time.Now()
 	out, err := h.Run(ctx, c)
 	ev := Event{Kind: EventCommand, Host: h.Name(), Argv: c.Argv, Env: c.Env, Seconds: time.Since(start).Seconds(),
-		Output: clip(string(out.Stdout)+string(out.Stderr), 4096)}
+		Output: clip(e.Withhold(string(out.Stdout))+string(out.Stderr), 4096)}
 	var exit *ExitError
 	switch {
 	case errors.As(err, &exit):
 		ev.Exit = exit.Code
+		exit.Output.Stdout = []byte(e.Withhold(string(exit.Output.Stdout)))
 	case err != nil:
 		ev.Exit, ev.Error = -1, err.Error()
 	}

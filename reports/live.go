@@ -212,6 +212,8 @@ func phaseText(phase string) string {
 	switch phase {
 	case "up":
 		return "the cluster starts"
+	case "prepare":
+		return "preparing the data"
 	case "steady":
 		return "the load starts"
 	case "steps":

@@ -70,6 +70,7 @@ func writeMarkdown(w io.Writer, s *saved, commands int) error {
 	for _, text := range listWarnings(r) {
 		fmt.Fprintf(&b, "%s\n\n", md(text))
 	}
+	writeSettingMarkdown(&b, r)
 	if r.Why != "" {
 		fmt.Fprintf(&b, "%s\n\n", md(r.Why))
 	}

@@ -23,6 +23,8 @@ type Story struct {
 	stop chan struct{}
 	done chan struct{}
 
+	introduced sync.Once
+
 	mu      sync.Mutex
 	told    time.Time // when the last event came
 	t       float64   // its time
@@ -113,12 +115,11 @@ func (s *Story) tell(e lab.Event) {
 		if e.Text == "end" || e.Text == "down" {
 			s.ended = true
 		}
-	case lab.EventUp:
-		for _, st := range e.Statuses {
-			s.see(st)
+		if e.Text == "prepare" {
+			s.introduce(e.Statuses)
 		}
-		s.leader = s.findLeader()
-		s.facts()
+	case lab.EventUp:
+		s.introduce(e.Statuses)
 	case lab.EventStep:
 		s.begin(e)
 	case lab.EventResolved:
@@ -214,6 +215,15 @@ func describeReason(text string) string {
 		return ""
 	}
 	return ": " + text
+}
+
+// introduce takes the statuses of all members, and prints the facts the first time.
+func (s *Story) introduce(statuses []lab.Status) {
+	for _, st := range statuses {
+		s.see(st)
+	}
+	s.leader = s.findLeader()
+	s.introduced.Do(s.facts)
 }
 
 // facts prints what the drill runs on, below its title.

@@ -64,7 +64,7 @@ func (s *Story) wipe() {
 // phases say what is done while no step runs.
 var phases = map[string]string{
 	"up": "starting the lab", "steady": "waiting for a healthy cluster", "heal": "healing all faults",
-	"end": "checking the final state", "down": "removing the lab",
+	"prepare": "preparing the data", "end": "checking the final state", "down": "removing the lab",
 }
 
 // draw prints the status line. The terminal must not wrap it, or it could not be

@@ -87,6 +87,7 @@ func Text(w io.Writer, r *lab.Report, dir string, o Options) error {
 	if len(nameMistakes(r, false)) == 0 || r.GameDay.RecoverySeconds != nil { // otherwise the rest are symptoms
 		writeFailures(&b, r, o)
 	}
+	writeSetting(&b, r, o)
 	writeOrigins(&b, r, o)
 	writeFaults(&b, r)
 	writeList(&b, "Faults that ended before they were healed", listEarlyEnds(r), o)

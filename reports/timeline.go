@@ -27,6 +27,7 @@ type timeline struct {
 	Lanes         []lane  // of members
 	Beside        []lane  // of what is beside etcd
 	Outages       []outageRow
+	setting       *lab.Setting
 	Scatter       *plot
 	Quantiles     *plot
 	Rates         *plot
@@ -102,6 +103,7 @@ type tableRow struct {
 
 func newTimeline(s *saved, show room, cut *[]string) timeline {
 	t := timeline{End: s.End, Running: s.Running(), Lanes: s.lanes(), Beside: append(s.kubeLanes(), s.appLanes()...)}
+	t.setting = s.Report.Setting
 	t.From, t.To = s.window()
 	t.From, t.To = roundMillis(t.From), roundMillis(t.To)
 	t.Ticks = s.clock.ticks(t.From, t.To)

@@ -70,6 +70,7 @@ func (b *bench) measurements() []measurement {
 		{largeGroup, "3.5.35", func(ctx context.Context) error { return b.large(ctx, "3.5.35") }},
 		{largeGroup, "3.6.16", func(ctx context.Context) error { return b.large(ctx, "3.6.16") }},
 		{"rehearse", "one-member", b.rehearse},
+		{"rehearse", "like", b.like},
 		{"salvage", "replay", b.salvage},
 		{"docker", "drill", b.dockerDrill},
 		{"docker", "fault", b.dockerFault},

@@ -50,6 +50,8 @@ func keysInDrills() map[string]struct{ drill, step string } {
 	return map[string]struct{ drill, step string }{
 		"revive":                    {drill: "supervisor-revives", step: "revived: true"},
 		"discovery":                 {drill: "dns-missing", step: "break: dns"},
+		"sites":                     {drill: "site-loss", step: "member: east"},
+		"round-trips":               {drill: "site-loss-witness", step: "latency.p50 > 40ms"},
 		"disk":                      {drill: "disk-full", step: "break: fill-disk"},
 		"leased-addresses":          {drill: "renumber-all", step: "break: renumber"},
 		"kubernetes.control-planes": {drill: "api-behind-balancer", step: "check: api"},

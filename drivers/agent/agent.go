@@ -60,11 +60,13 @@ type Agent struct {
 	links  lab.Links
 	traces *strace.Traces
 	failed chan error
+
+	limiters map[string]*cpuLimiter // by host
 }
 
 // New makes an agent, whose DNS servers answer. Run does the rest.
 func New(c Config) (*Agent, error) {
-	a := &Agent{hosts: c.Hosts, failed: make(chan error)}
+	a := &Agent{hosts: c.Hosts, failed: make(chan error), limiters: map[string]*cpuLimiter{}}
 	var err error
 	if a.dns, err = dns.New(c.Zone); err != nil {
 		return nil, err
@@ -79,7 +81,10 @@ func New(c Config) (*Agent, error) {
 			}
 		}
 		if etcd := h.Programs[lab.ProgramEtcd]; etcd != nil {
-			targets[h.Name] = strace.Target{State: etcd.State, Data: h.Data, Env: h.Env}
+			limiter := &cpuLimiter{Program: etcd}
+			a.limiters[h.Name] = limiter
+			h.Programs[lab.ProgramEtcd] = limiter
+			targets[h.Name] = strace.Target{State: limiter.State, Data: h.Data, Env: h.Env}
 		}
 		ends = append(ends, h.Host)
 	}
@@ -96,6 +101,7 @@ func New(c Config) (*Agent, error) {
 // parts run beside its own. One that returns nil is over, and the others continue.
 func (a *Agent) Run(more ...func() error) error {
 	defer a.traces.Close()
+	defer a.liftCPULimits()
 	stop := make(chan os.Signal, 1)
 	signal.Notify(stop, syscall.SIGTERM, syscall.SIGINT)
 	parts := more
@@ -122,9 +128,10 @@ func (a *Agent) Run(more ...func() error) error {
 	}
 }
 
-// Heal ends what faults have done to links, to names and to system calls. What
+// Heal ends what faults have done to CPU time, to links, to names and to system calls. What
 // can't be healed doesn't keep it from the rest.
 func (a *Agent) Heal(ctx context.Context) error {
+	a.liftCPULimits()
 	a.traces.Close()
 	rules, err := a.links.Rules(ctx)
 	for _, r := range rules {
@@ -135,4 +142,10 @@ func (a *Agent) Heal(ctx context.Context) error {
 		err = errors.Join(err, a.dns.Clear(owner))
 	}
 	return err
+}
+
+func (a *Agent) liftCPULimits() {
+	for _, limiter := range a.limiters {
+		limiter.current().lift()
+	}
 }

@@ -67,6 +67,18 @@ func (s Service) State(ctx context.Context) (out lab.ServiceState, err error) {
 	return out, err
 }
 
+// LimitCPU limits the etcd of the host to a number of cores. 0 lifts the owner's limit.
+func (s Service) LimitCPU(ctx context.Context, owner string, cores float64) error {
+	return s.Agent.Do(ctx, rpc.MethodLimitCPU, rpc.Params{Host: s.Host, Owner: owner, Cores: cores}, nil)
+}
+
+// CountPeriods tells in how many periods the owner's limit has held, and in how many it was reached.
+func (s Service) CountPeriods(ctx context.Context, owner string) (all, throttled int, err error) {
+	var count periodCount
+	err = s.Agent.Do(ctx, rpc.MethodPeriods, rpc.Params{Host: s.Host, Owner: owner}, &count)
+	return count.All, count.Throttled, err
+}
+
 // Links are lab.Links. Both ends of a link keep a rule: the one that opened a
 // connection carries it, in both directions.
 type Links struct{ Clients }

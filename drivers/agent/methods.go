@@ -18,6 +18,9 @@ func (a *Agent) Methods() rpc.Methods {
 		rpc.MethodSignal: a.on(func(ctx context.Context, p Program, q rpc.Params) (any, error) { return nil, p.Signal(ctx, q.Signal) }),
 		rpc.MethodState:  a.on(func(ctx context.Context, p Program, _ rpc.Params) (any, error) { return p.State(ctx) }),
 
+		rpc.MethodLimitCPU: a.limitCPU,
+		rpc.MethodPeriods:  a.countPeriods,
+
 		rpc.MethodSet: func(ctx context.Context, q rpc.Params) (any, error) {
 			return nil, a.links.Set(ctx, q.Owner, q.From, q.To, q.Rule)
 		},
@@ -44,6 +47,21 @@ func (a *Agent) clearRules(ctx context.Context, owner string) (wereLost bool, er
 		return true, nil
 	}
 	return false, err
+}
+
+func (a *Agent) limitCPU(ctx context.Context, q rpc.Params) (any, error) {
+	limiter := a.limiters[q.Host]
+	if limiter == nil {
+		return nil, fmt.Errorf("no etcd on a host %q in this lab", q.Host)
+	}
+	return nil, limiter.set(ctx, q.Owner, q.Cores)
+}
+
+func (a *Agent) countPeriods(_ context.Context, q rpc.Params) (any, error) {
+	if limiter := a.limiters[q.Host]; limiter != nil {
+		return limiter.count(q.Owner), nil
+	}
+	return periodCount{}, nil
 }
 
 // on finds the program that is asked about.

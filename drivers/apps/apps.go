@@ -74,7 +74,8 @@ func (s *set) prepare(ctx context.Context) (err error) {
 		return nil
 	}
 	s.names = slices.Sorted(maps.Keys(s.Drill.Apps))
-	if err := errors.Join(os.MkdirAll(s.toolsDir(), 0o700), os.Symlink(s.binary, filepath.Join(s.toolsDir(), "etcdctl"))); err != nil {
+	etcdctl := filepath.Join(s.toolsDir(), "etcdctl")
+	if err := errors.Join(os.MkdirAll(s.toolsDir(), 0o700), os.RemoveAll(etcdctl), os.Symlink(s.binary, etcdctl)); err != nil {
 		return err
 	}
 

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"sigs.k8s.io/yaml"
 
 	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
@@ -274,11 +275,16 @@ func (s *set) enableLogins(ctx context.Context) error {
 	defer func() { _ = cli.Close() }()
 	ctx, cancel := s.Cluster.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	_, err = cli.RoleAdd(ctx, pki.User)
+	if _, err = cli.RoleAdd(ctx, pki.User); errors.Is(err, rpctypes.ErrRoleAlreadyExist) {
+		err = nil // The lab has begun with the user's data.
+	}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(append(users, pki.User)))) {
 		password, perr := etcd.Password(s.Cluster, name)
 		if err = cmp.Or(err, perr); err == nil {
 			_, err = cli.UserAdd(ctx, name, password)
+		}
+		if errors.Is(err, rpctypes.ErrUserAlreadyExist) {
+			_, err = cli.UserChangePassword(ctx, name, password)
 		}
 		if err == nil {
 			_, err = cli.UserGrantRole(ctx, name, pki.User)

@@ -356,6 +356,7 @@ func (h *Host) ended(ctx context.Context) error {
 // kernel of the machine still has them (FF12).
 func (h *Host) PowerOff(ctx context.Context) error {
 	defer h.Close()
+	h.unplug(ctx)
 	_, err := h.engine.ContainerKill(ctx, h.container, client.ContainerKillOptions{Signal: "KILL"})
 	if err != nil && !errdefs.IsConflict(err) { // it does not run
 		return fmt.Errorf("%s: power off: %w", h.Name(), err)
@@ -371,6 +372,14 @@ func (h *Host) PowerOff(ctx context.Context) error {
 		return fmt.Errorf("%s: power off: %w", h.Name(), err)
 	}
 	return nil
+}
+
+// unplug takes the network of the container down. Otherwise the kernel would close the connections of the killed processes,
+// which a dead machine can't do. A container that doesn't answer is killed all the same.
+func (h *Host) unplug(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+	_, _ = h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"ip", "link", "set", "group", "default", "down"}})
 }
 
 // PowerOn starts the container and returns when its systemd is up.

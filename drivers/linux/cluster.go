@@ -19,6 +19,7 @@ type host struct {
 	lab.Host
 	node   Node
 	record Record
+	power  *power // nil if it has no switch
 }
 
 // Addr is the one that the members have told, where they were adopted.
@@ -52,6 +53,9 @@ func (h *host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 				return h.Host.Dial(ctx, join("127.0.0.1", h.node.SOCKS))
 			}, addr)
 		}
+	}
+	if h.power != nil && addr == join(h.node.Addr, h.node.Front) {
+		return h.power.dial(ctx, h.Host, addr)
 	}
 	return h.Host.Dial(ctx, addr)
 }

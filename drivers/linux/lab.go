@@ -70,7 +70,10 @@ func assemble(r Record, hosts []lab.Host) (*linuxLab, error) {
 		}
 		programs := r.programs(i)
 		m := &lab.Node{Name: n.Name, KubeName: n.KubeName, Leased: n.Leased, Host: h}
-		m.Power, _ = hosts[i].(lab.Power)
+		if own, ok := hosts[i].(lab.Power); ok {
+			h.power = &power{Power: own}
+			m.Power = h.power
+		}
 		if slices.Contains(programs, lab.ProgramEtcd) {
 			m.Etcd = lab.Etcd{
 				Service:   newService(lab.ProgramEtcd),

@@ -50,7 +50,7 @@ func newCluster(where dir, r record) (*lab.Cluster, error) {
 			m.Etcd = lab.Etcd{}
 			c.Others = append(c.Others, m)
 		}
-		m.Power = power{m}
+		m.Power = power{node: m, cluster: c}
 		kube.AddProcesses(r.Spec, m, plan[i].Programs, place, newService)
 	}
 	return c, nil

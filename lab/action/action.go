@@ -84,7 +84,7 @@ func ctl(ctx context.Context, e *lab.Env, m *lab.Node, stdin string, args ...str
 	}
 	var a answer
 	if err := json.Unmarshal(out.Stdout, &a); err != nil || a.Header.Revision == 0 {
-		return a, fmt.Errorf("%s: the output of etcdctl %s has no revision: %.200q", m.Name, args[0], out.Stdout)
+		return a, fmt.Errorf("%s: the output of etcdctl %s has no revision: %.200q", m.Name, args[0], e.Withhold(string(out.Stdout)))
 	}
 	// Which keys a prefix deletes is not known.
 	if n := slices.Index(args, "--"); args[0] == "put" || args[0] == "del" && n == 1 && a.Deleted == 1 {
@@ -125,7 +125,7 @@ func holds(ctx context.Context, e *lab.Env, m *lab.Node, what, key string, want 
 			if want != nil && string(r.Kvs[0].Value) == *want {
 				return nil
 			}
-			got = fmt.Sprintf("%q", r.Kvs[0].Value)
+			got = e.Withhold(fmt.Sprintf("%q", r.Kvs[0].Value))
 		} else if want == nil {
 			return nil
 		}

@@ -30,7 +30,8 @@ func (a *APIPut) Do(ctx context.Context, e *lab.Env) error {
 			return fmt.Errorf("the write was acknowledged, and could not be read back: %w", err)
 		}
 		if read.Value() != a.Value {
-			return &lab.Failure{Sign: lab.SignStepLost, What: fmt.Sprintf("ConfigMap %s through %s, which was acknowledged", a.Name, p), Want: a.Value, Got: read.Value()}
+			what := fmt.Sprintf("ConfigMap %s through %s, which was acknowledged", a.Name, p)
+			return &lab.Failure{Sign: lab.SignStepLost, What: what, Want: a.Value, Got: e.Withhold(read.Value())}
 		}
 		e.Note(p.Node.Name, "ConfigMap %s written at revision %s", a.Name, written.Metadata.ResourceVersion)
 		return nil
@@ -53,7 +54,7 @@ func (a *APIGet) Do(ctx context.Context, e *lab.Env) error {
 		if err != nil {
 			return err
 		}
-		e.Note(p.Node.Name, "ConfigMap %s is %q at revision %s", a.Name, m.Value(), m.Metadata.ResourceVersion)
+		e.Note(p.Node.Name, "ConfigMap %s is %q at revision %s", a.Name, e.Withhold(m.Value()), m.Metadata.ResourceVersion)
 		return nil
 	})
 }

@@ -10,7 +10,7 @@ import (
 // APIApply creates or changes objects of Kubernetes, as `kubectl apply --server-side`.
 type APIApply struct {
 	Manifest string `doc:"objects in YAML, separated by ---"`
-	File     string `doc:"local file that contains the objects"`
+	File     string `input:"path" doc:"local file that contains the objects"`
 	ThroughAPI
 }
 

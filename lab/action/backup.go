@@ -39,6 +39,9 @@ type BackupExport struct {
 	Recipients []string `doc:"encrypt it with age to these public keys"`
 }
 
+// ReadsInput tells the engine that a missing backup is no finding.
+func (*BackupExport) ReadsInput() bool { return true }
+
 func (a *BackupExport) packing() backup.Packing {
 	return backup.Packing{Compress: a.Compress, Recipients: a.Recipients}
 }

@@ -56,6 +56,6 @@ func (c *Etcdctl) Do(ctx context.Context, e *lab.Env) error {
 		if err != nil {
 			return err
 		}
-		return expectOutput(m.Name+": etcdctl "+lab.Quote(c.Args), out, c.Says)
+		return expectOutput(e, m.Name+": etcdctl "+lab.Quote(c.Args), out, c.Says)
 	})
 }

@@ -28,7 +28,7 @@ func (c *Etcdutl) Do(ctx context.Context, e *lab.Env) error {
 		if err != nil {
 			return err
 		}
-		if err := expectOutput(m.Name+": etcdutl "+lab.Quote(c.Args), out, c.Says); err != nil {
+		if err := expectOutput(e, m.Name+": etcdutl "+lab.Quote(c.Args), out, c.Says); err != nil {
 			return err
 		}
 	}

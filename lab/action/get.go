@@ -43,7 +43,9 @@ func (g *Get) Do(ctx context.Context, e *lab.Env) error {
 			e.Note(m.Name, "%s does not exist (revision %d, term %d)", g.Key, r.Header.Revision, r.Header.Term)
 			return nil
 		}
-		e.Note(m.Name, "%s = %q, changed at revision %d (now revision %d, term %d)", g.Key, r.Kvs[0].Value, r.Kvs[0].Mod, r.Header.Revision, r.Header.Term)
+		value := e.Withhold(string(r.Kvs[0].Value))
+		e.Note(m.Name, "%s = %q, changed at revision %d (now revision %d, term %d)",
+			g.Key, value, r.Kvs[0].Mod, r.Header.Revision, r.Header.Term)
 		return nil
 	})
 }

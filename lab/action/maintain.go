@@ -44,6 +44,9 @@ type Defrag struct {
 
 func (*Defrag) Doc() string { return "Defragment members one at a time" }
 
+// ToleratesFailure tells the engine that the step passes even if it is cut short.
+func (a *Defrag) ToleratesFailure() bool { return a.MayFail }
+
 func (a *Defrag) Do(ctx context.Context, e *lab.Env) error {
 	nodes, err := etcd.SelectNodes(e.Cluster, a.Member)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
+	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 )
 
 // Operations are the actions that perform an operation, by name.
@@ -49,6 +50,12 @@ func (o *Operation) Needs() []lab.Capability {
 		return n.Needs()
 	}
 	return nil
+}
+
+// ReadsInput tells the engine that a missing snapshot is no finding.
+func (o *Operation) ReadsInput() bool {
+	_, restores := o.Operation.(*restore.Restore)
+	return restores
 }
 
 // Valid refuses arguments that the operation refuses.

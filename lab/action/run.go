@@ -24,12 +24,13 @@ func (a *Run) Do(ctx context.Context, e *lab.Env) error {
 		return errors.New("only a drill can run commands, with `etcdrill run --allow-commands`")
 	}
 	out, err := e.Run(ctx, thisMachine{apps: e.Apps}, lab.Cmd{Argv: a.Command})
+	lastLine := e.Withhold(out.LastLine())
 	if exit := (*lab.ExitError)(nil); errors.As(err, &exit) {
-		return &lab.Failure{What: lab.Quote(a.Command), Want: "exit 0", Got: fmt.Sprintf("exit %d: %s", exit.Code, lab.Printable(out.LastLine()))}
+		return &lab.Failure{What: lab.Quote(a.Command), Want: "exit 0", Got: fmt.Sprintf("exit %d: %s", exit.Code, lab.Printable(lastLine))}
 	}
 	if err == nil && !strings.Contains(string(out.Stdout), a.Says) {
 		want := fmt.Sprintf("output with %q", a.Says)
-		return &OutputError{&lab.Failure{What: lab.Quote(a.Command), Want: want, Got: fmt.Sprintf("%.200q", out.LastLine())}}
+		return &OutputError{&lab.Failure{What: lab.Quote(a.Command), Want: want, Got: fmt.Sprintf("%.200q", lastLine)}}
 	}
 	return err
 }

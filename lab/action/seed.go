@@ -29,6 +29,9 @@ const (
 	seedBytes = 1 << 20
 )
 
+// seedOverhead is what a key costs beside its value, for the timeout of the step.
+const seedOverhead = 512
+
 func (*Seed) Doc() string { return "Write many keys" }
 
 // Do uses the client library, because a command for each key would be slow.
@@ -46,6 +49,7 @@ func (s *Seed) Do(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	defer cli.Close()
+	e.ExpectData(int64(s.Count) * int64(s.Size+seedOverhead))
 	batch, writers := min(seedOps, max(1, int(seedBytes/s.Size))), 8
 	if s.Single {
 		batch, writers = 1, 64

@@ -48,12 +48,12 @@ func (a *SnapshotSave) Do(ctx context.Context, e *lab.Env) error {
 
 // SnapshotVerify verifies a snapshot; see backup.Verify.
 type SnapshotVerify struct {
-	Snapshot string       `default:"latest" doc:"snapshot name or label, latest, or a file path"`
+	Snapshot string       `default:"latest" input:"snapshot" doc:"snapshot name or label, latest, or a file path"`
 	Member   lab.Selector `doc:"member whose host has the file"`
 	Store    string       `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the lab's store)"`
 	Boot     bool         `doc:"also start a throwaway member from it"`
 	Foreign  bool         `doc:"allow a snapshot from another cluster"`
-	Identity string       `doc:"file with age secret keys, for an encrypted snapshot"`
+	Identity string       `input:"path" doc:"file with age secret keys, for an encrypted snapshot"`
 }
 
 func (a *SnapshotVerify) Valid() error {

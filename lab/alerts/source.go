@@ -18,7 +18,7 @@ import (
 // Source says where alerts are read.
 type Source struct {
 	URL        string `need:"yes" doc:"URL of Prometheus, Alertmanager, vmalert, Thanos, Mimir or Grafana; may have USER@"`
-	SecretFile string `yaml:"secret-file" doc:"file with a bearer token, or with the password of the user in the URL"`
+	SecretFile string `yaml:"secret-file" input:"path" doc:"file with a bearer token, or with the password of the user in the URL"`
 	Tenant     string `doc:"tenant of Mimir or Cortex, sent as X-Scope-OrgID"`
 }
 

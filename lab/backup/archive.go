@@ -160,7 +160,7 @@ func sumsOf(files []member) string {
 // Import reads an archive.
 type Import struct {
 	Store    string    `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the cluster's own store)"`
-	Identity string    `doc:"file with age secret keys, for an encrypted archive"`
+	Identity string    `input:"path" doc:"file with age secret keys, for an encrypted archive"`
 	MaxSize  lab.Bytes `yaml:"max-size" default:"16GiB" doc:"limit on the unpacked size"`
 }
 

@@ -21,11 +21,11 @@ import (
 // example one namespace that was deleted by accident. Other keys are not
 // changed, and the cluster serves meanwhile. The keys get new revisions.
 type RestorePrefix struct {
-	Snapshot string `doc:"name or label of a snapshot, latest, or the path of a file (with a slash) (default: the last one that you saved)"`
+	Snapshot string `input:"snapshot" doc:"name or label of a snapshot, latest, or the path of a file (with a slash) (default: the last one that you saved)"`
 	Prefix   string `need:"yes" doc:"key prefix"`
 	Store    string `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the cluster's own store)"`
 	Foreign  bool   `doc:"allow a snapshot from another cluster"`
-	Identity string `doc:"file with age secret keys, for an encrypted snapshot"`
+	Identity string `input:"path" doc:"file with age secret keys, for an encrypted snapshot"`
 
 	LoseSecrets bool `yaml:"lose-secrets" doc:"restore even if the API servers don't have the key for the Secrets under the prefix"`
 	Exact       bool `doc:"restore only the key that equals the prefix"`

@@ -22,7 +22,7 @@ type Prune struct {
 	Retention
 
 	Automatic bool   `doc:"also delete the ones that etcdrill saved before an operation"`
-	Identity  string `doc:"file with age secret keys, to verify encrypted snapshots"`
+	Identity  string `input:"path" doc:"file with age secret keys, to verify encrypted snapshots"`
 }
 
 func (p *Prune) Valid() error {

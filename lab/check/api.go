@@ -134,12 +134,12 @@ func (v *APIValue) Holds(ctx context.Context, e *lab.Env) error {
 		case err != nil:
 			return fmt.Errorf("could not read ConfigMap %s: %w", v.Name, err)
 		case v.Absent:
-			return &lab.Failure{What: what, Want: "absent", Got: m.Value()}
+			return &lab.Failure{What: what, Want: "absent", Got: e.Withhold(m.Value())}
 		case !v.comparesText():
 			continue
 		}
-		if err := compareValues(what, v.Is, m.Value()); err != nil {
-			return err
+		if m.Value() != v.Is {
+			return &lab.Failure{What: what, Want: v.Is, Got: e.Withhold(m.Value())}
 		}
 	}
 	return nil

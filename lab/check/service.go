@@ -133,13 +133,15 @@ func (v *Value) NamedKeys() []etcd.NamedKey {
 }
 
 // describe says what a key holds, as far as the check compares it. nil stands for a missing key.
-func (v *Value) describe(kv *mvccpb.KeyValue) string {
+func (v *Value) describe(e *lab.Env, kv *mvccpb.KeyValue) string {
 	var out []string
 	switch {
 	case kv == nil:
 		return "nothing"
+	case v.comparesValue() && string(kv.Value) == v.Is:
+		out = append(out, fmt.Sprintf("%q", v.Is))
 	case v.comparesValue() || v.wantsAbsent():
-		out = append(out, fmt.Sprintf("%q", kv.Value))
+		out = append(out, e.Withhold(fmt.Sprintf("%q", kv.Value)))
 	case v.Version == 0:
 		return "any value"
 	}
@@ -168,7 +170,7 @@ func (v *Value) Holds(ctx context.Context, e *lab.Env) error {
 	}
 	want := "nothing"
 	if !v.wantsAbsent() {
-		want = v.describe(&mvccpb.KeyValue{Value: []byte(v.Is), Version: v.Version})
+		want = v.describe(e, &mvccpb.KeyValue{Value: []byte(v.Is), Version: v.Version})
 	}
 	wrong, through := "", []string(nil) // the first other answer, and the members that gave it
 	var unclear error
@@ -177,9 +179,9 @@ func (v *Value) Holds(ctx context.Context, e *lab.Env) error {
 		p := askMember(ctx, e, outside, m, func(ctx context.Context, cli *clientv3.Client) error {
 			r, err := cli.Get(ctx, v.Key, opts...)
 			if err == nil && len(r.Kvs) > 0 {
-				got = v.describe(r.Kvs[0])
+				got = v.describe(e, r.Kvs[0])
 			} else if err == nil {
-				got = v.describe(nil)
+				got = v.describe(e, nil)
 			}
 			return err
 		})

@@ -19,7 +19,7 @@ import (
 // name), doc, default, need, and what values are allowed: oneof (words with
 // spaces between them, or PROGRAMS for all of lab.Programs), min and max, below (a path below the lab's directory).
 // The tag `zero:"no"` refuses a written 0 or "" in a struct that embeds lab.Zeros.
-// A map with the tag settings has etcd's settings. For the tag slow, see SlowDown.
+// A map with the tag settings has etcd's settings. For the tag slow, see SlowDown. For input, see findInputs.
 type Field struct {
 	Key      string
 	Doc      string // names all words of OneOf
@@ -74,6 +74,9 @@ func (f Field) hasSettings() bool { return f.tag.Get("settings") != "" }
 
 // IsForTests tells whether an argument only serves etcdrill's own tests, so that the manual leaves it out.
 func (f Field) IsForTests() bool { return f.tag.Get("tests") != "" }
+
+// IsPositional tells whether the command line takes an argument without its flag.
+func (f Field) IsPositional() bool { return f.Need || f.tag.Get("positional") != "" }
 
 // useWord replaces what was written by the word of OneOf that it means: YES is true, Peer is peer.
 func (f Field) useWord() {
@@ -305,7 +308,7 @@ func typeName(t reflect.Type) string {
 	switch t {
 	case reflect.TypeFor[time.Duration]():
 		return "time"
-	case reflect.TypeFor[lab.Bytes]():
+	case reflect.TypeFor[lab.Bytes](), reflect.TypeFor[lab.Bandwidth]():
 		return "size"
 	case reflect.TypeFor[lab.Rate]():
 		return "rate"
@@ -338,26 +341,19 @@ func setText(v reflect.Value, text string) error {
 		*p = lab.Selector{Text: text}
 		return nil
 	case *time.Duration:
-		d, err := ParseDuration(text)
-		if err != nil {
-			return err
-		}
-		*p = d
-		return nil
+		return parseInto(p, ParseDuration, text)
 	case *lab.Bytes:
-		n, err := parseBytes(text)
-		if err != nil {
-			return err
-		}
-		*p = n
-		return nil
+		return parseInto(p, parseBytes, text)
 	case *lab.Rate:
-		r, err := parseRate(text)
-		if err != nil {
-			return err
-		}
-		*p = r
-		return nil
+		return parseInto(p, parseRate, text)
+	case *lab.Bandwidth:
+		return parseInto(p, parseBandwidth, text)
+	case *lab.Cores:
+		return parseInto(p, parseCores, text)
+	case *lab.RoundTrips:
+		return parseInto(p, parseRoundTrips, text)
+	case *map[string][]string:
+		return parseInto(p, parseSites, text)
 	case *lab.Expect:
 		e, err := ParseExpect(text)
 		*p = e
@@ -413,4 +409,13 @@ func setText(v reflect.Value, text string) error {
 		return fmt.Errorf("expected keys with values, got %q", text)
 	}
 	return nil
+}
+
+// parseInto leaves the value alone if the text is wrong.
+func parseInto[T any](value *T, parse func(string) (T, error), text string) error {
+	parsed, err := parse(text)
+	if err == nil {
+		*value = parsed
+	}
+	return err
 }

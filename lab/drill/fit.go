@@ -57,10 +57,18 @@ func findNeed(s *lab.Step, c *lab.Cluster, broken bool) string {
 
 // FitElection returns a copy of a drill whose limits are as many times as long as the election timeout of the cluster is.
 func FitElection(d *lab.Drill, found lab.Spec) (_ *lab.Drill, times int) {
-	if !d.Cluster.Target().Adopt.FitElection || found.Election <= d.Cluster.Election {
+	if !d.Cluster.Target().Adopt.FitElection {
 		return d, 1
 	}
-	times = int(math.Ceil(float64(found.Election) / float64(d.Cluster.Election)))
+	return StretchTo(d, found.Election)
+}
+
+// StretchTo returns a copy of a drill with limits for a longer election timeout than its own.
+func StretchTo(d *lab.Drill, election time.Duration) (_ *lab.Drill, times int) {
+	if election <= d.Cluster.Election {
+		return d, 1
+	}
+	times = int(math.Ceil(float64(election) / float64(d.Cluster.Election)))
 	fitted := *d
 	fitted.Steps = stretchSteps(d.Steps, times)
 	fitted.Expect = slices.Clone(d.Expect)

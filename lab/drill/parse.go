@@ -157,6 +157,7 @@ func (p *parse) fill(v any, n ast.Node, skip map[string]string) {
 	if wrong {
 		return
 	}
+	p.findInputs(fields, given)
 	if err := complete(v); err != nil {
 		p.Bad(n, "%s", err)
 	}
@@ -193,6 +194,12 @@ func (p *parse) set(v reflect.Value, n ast.Node, key string) {
 	switch v.Type() {
 	case reflect.TypeFor[[]lab.Step]():
 		v.Set(reflect.ValueOf(p.steps(n)))
+		return
+	case reflect.TypeFor[map[string][]string]():
+		v.Set(reflect.ValueOf(p.sites(n)))
+		return
+	case reflect.TypeFor[lab.RoundTrips]():
+		v.Set(reflect.ValueOf(p.roundTrips(n)))
 		return
 	case reflect.TypeFor[lab.Selector]():
 		items := []ast.Node{n}
@@ -308,6 +315,8 @@ func (p *parse) finish(d *lab.Drill, root ast.Node) {
 			p.Bad(node("cluster"), "etcd-of: there is no host %q: the lab has %s", name, strings.Join(names, ", "))
 		}
 	}
+	names = append(names, d.Cluster.SiteNames()...)
+	p.checkPrepare(d.Prepare)
 	p.checkApps(d, node, names)
 	for s := range d.Each {
 		if p.more {

@@ -31,6 +31,9 @@ func Plan(w io.Writer, d *lab.Drill, driver string, lacks []string) {
 	if len(s.Flags) > 0 {
 		p.line("flags    %s", lab.Printable(FindValue(&s, "flags")))
 	}
+	for _, text := range DescribeSetting(s.Setting()) {
+		p.line("setting  %s", lab.Printable(text))
+	}
 	if d.Load != nil {
 		rate := "as fast as they can"
 		if d.Load.Rate > 0 {
@@ -53,6 +56,10 @@ func Plan(w io.Writer, d *lab.Drill, driver string, lacks []string) {
 		}
 	}
 	p.line("")
+	if len(d.Prepare) > 0 {
+		p.steps(d.Prepare, "p", "")
+		p.line("         measuring begins here")
+	}
 	p.steps(d.Steps, "", "")
 	if d.End.Skip == "" {
 		p.line("end      heal what is left; then %s voters, %d learners, one leader, no alarm, equal hashes", describeVoters(d), d.End.Learners)

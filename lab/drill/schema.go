@@ -57,6 +57,10 @@ func property(f Field) map[string]any {
 		p = object(reflect.New(t).Interface())
 	case f.hasSettings():
 		p["type"] = []string{"object", "array", "string"}
+	case t == reflect.TypeFor[lab.RoundTrips]():
+		p["type"] = []string{"object", "string"}
+	case t == reflect.TypeFor[map[string][]string]():
+		p["type"], p["additionalProperties"] = "object", map[string]any{"type": []string{"array", "string"}}
 	case f.Type == "list":
 		p["type"], p["items"] = "array", map[string]any{"$ref": "#/$defs/scalar"}
 	case f.Type == "map" && t.Elem().Kind() == reflect.Struct:

@@ -39,6 +39,9 @@ func SlowDown(d *lab.Drill, n int) error {
 	ticks := stretchSettings(append(changes, d.Cluster.Flags), d.Cluster.Election, times)
 	d.Cluster.Heartbeat *= ticks
 	d.Cluster.Election *= ticks
+	for sites := range d.Cluster.RoundTrips {
+		d.Cluster.RoundTrips[sites] *= ticks
+	}
 	if l := d.Load; l != nil {
 		l.Rate /= lab.Rate(n)
 		l.MinRate /= lab.Rate(n)
@@ -103,6 +106,7 @@ func stretchSettings(all []map[string]string, election, times time.Duration) tim
 func stretchArguments(args any, times time.Duration) {
 	for _, f := range Fields(args) {
 		switch rule := f.tag.Get("slow"); {
+		case f.Empty():
 		case rule == "divide":
 			f.value.SetInt(f.value.Int() / int64(times))
 			if f.compare(f.Min) < 0 {

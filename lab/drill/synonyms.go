@@ -36,6 +36,10 @@ check assert verify
 expect assert assertions
 load workload traffic
 why description
+prepare setup before given init
+sites zones regions datacenters
+round-trips rtt rtts latency latencies
+ranges lists list reads
 dry-run dry noop check plan`
 
 // findSynonym returns the one of some words that means the same as another word, or "".

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/fault"
 )
 
@@ -24,7 +23,7 @@ func (s *Session) arm(ctx context.Context, p preparedFault) error {
 	m := *p.step.When
 	switch {
 	case m.Member.Text != "":
-		names, err := lab.ResolveSelector(m.Member.Text, s.findStatuses(ctx, m.Member.Text), p.env.Rand)
+		names, err := s.Cluster.Spec.ResolveSelector(m.Member.Text, s.findStatuses(ctx, m.Member.Text), p.env.Rand)
 		if err != nil {
 			return forget(err)
 		}

@@ -51,7 +51,7 @@ func TestFaultThatEndsEarlyIsRecordedOnce(t *testing.T) {
 }
 
 func TestEveryLastingFaultCanFindItsEnd(t *testing.T) {
-	happenOnce := []string{"backup", "snapshot", "disaster", "expire-tokens", "revoke-lease", "rewind"}
+	happenOnce := []string{"disaster", "expire-tokens", "revoke-lease", "rewind"}
 	liveInThisProcess := []string{"overload", "compaction"}
 	exempt := slices.Concat(happenOnce, liveInThisProcess)
 	for name, newFault := range engine.NewCatalog().Break {

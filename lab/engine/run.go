@@ -140,6 +140,8 @@ type run struct {
 	journal *lab.Journal
 	history *lab.History
 	halted  bool // by the lab, see Cluster.Halts
+
+	labBegun time.Time
 }
 
 func (r *run) phase(name string) { r.journal.Add(lab.Event{Kind: lab.EventPhase, Text: name}) }
@@ -187,7 +189,6 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 		return lab.Skipped, err
 	}
 	r.fitElection(c)
-	defer r.watch(ctx, c)()
 	session := &Session{Cluster: c, Parts: r.parts, Journal: r.journal, Cleanups: OpenCleanupLog(c.Dir), Seed: r.opts.Seed, Ask: r.opts.Ask, HandOver: r.opts.HandOver, Held: &lab.Held{}}
 	defer session.Held.Close()
 	if c.Spec.Target().CanDestroy && cmp.Or(r.opts.Keep, KeepNever) == KeepNever {
@@ -196,6 +197,10 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 	for step := range r.drill.Each {
 		session.claimKeys(step) // a watch comes before the writes that it waits for
 	}
+	if err := r.prepareData(ctx, session); err != nil {
+		return lab.VerdictOf(err), err
+	}
+	defer r.watch(ctx, c)()
 
 	r.phase("steady")
 	if err := r.checkState(ctx, session, "start", lab.End{Voters: c.Spec.Members}); err != nil {
@@ -220,7 +225,7 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 	for i := range r.drill.Steps {
 		s := &r.drill.Steps[i]
 		if err = session.RunStep(steps, s, fmt.Sprint(i+1)); err != nil {
-			err = fmt.Errorf("%s:%d: %s %s: %w", filepath.Base(r.drill.File), s.Line, s.Kind, s.Name, err)
+			err = r.locateError(s, err)
 			break
 		}
 		if err = r.revealAnswers(steps, session, i+1); err != nil {
@@ -253,6 +258,10 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 	return weighCleanup(err, cleanup)
 }
 
+func (r *run) locateError(s *lab.Step, err error) error {
+	return fmt.Errorf("%s:%d: %s %s: %w", filepath.Base(r.drill.File), s.Line, s.Kind, s.Name, err)
+}
+
 // weighCleanup adds what went wrong after the steps. Of that, only the death of a member is a finding of the drill.
 func weighCleanup(err, cleanup error) (lab.Verdict, error) {
 	verdict := lab.VerdictOf(err)
@@ -280,15 +289,21 @@ func (r *run) startLab(ctx context.Context) (c *lab.Cluster, err error) {
 			return nil, err
 		}
 	}
-	start := time.Now()
-	err = within(ctx, spec.Long(deadlineUp), func(ctx context.Context) (err error) {
+	planned := &lab.Cluster{Spec: spec}
+	if spec.Origin != nil {
+		planned.ExpectData(spec.Origin.DataSize * int64(spec.Members))
+	}
+	r.labBegun = time.Now()
+	err = within(ctx, planned.Timeout(deadlineUp), func(ctx context.Context) (err error) {
 		c, err = r.driver.Up(ctx, r.opts.ID, spec)
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
-	r.journal.Add(lab.Event{Kind: lab.EventUp, Text: c.LinksBy, Statuses: r.parts.Look(ctx, c), Seconds: time.Since(start).Seconds()})
+	if len(r.drill.Prepare) == 0 {
+		r.recordUp(ctx, c)
+	}
 	for _, line := range c.Found {
 		r.journal.Add(lab.Event{Kind: lab.EventNote, Text: line})
 	}
@@ -299,6 +314,11 @@ func (r *run) startLab(ctx context.Context) (c *lab.Cluster, err error) {
 		}
 		return err
 	})
+}
+
+// recordUp marks the moment from which the run is measured and drawn.
+func (r *run) recordUp(ctx context.Context, c *lab.Cluster) {
+	r.journal.Add(lab.Event{Kind: lab.EventUp, Text: c.LinksBy, Statuses: r.parts.Look(ctx, c), Seconds: time.Since(r.labBegun).Seconds()})
 }
 
 // fitElection stretches the limits of a drill that was written for a shorter election timeout than an adopted cluster has.

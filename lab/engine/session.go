@@ -219,7 +219,7 @@ func (s *Session) resolveSelectors(ctx context.Context, args any, index string, 
 					return err
 				}
 			}
-			names, err = lab.ResolveSelector(t.Text, s.findStatuses(ctx, t.Text), r)
+			names, err = s.Cluster.Spec.ResolveSelector(t.Text, s.findStatuses(ctx, t.Text), r)
 			return err
 		})
 		if err != nil {
@@ -269,17 +269,29 @@ func (s *Session) runAction(ctx context.Context, step *lab.Step, index string, j
 		return expectRefusal(bound, e, step, v)
 	}
 	err = v.(lab.Action).Do(bound, e)
-	if took := time.Since(start); err == nil && step.Within > 0 && took > step.Within && drill.FindValue(v, "may-fail") != "true" {
+	if took := time.Since(start); err == nil && step.Within > 0 && took > step.Within && !toleratesFailure(v) {
 		return fmt.Errorf("%s: not done within %s: it took %s", step.Name, step.Within, took.Round(time.Millisecond))
 	}
 	if err != nil && bound.Err() != nil && ctx.Err() == nil {
 		end, _ := bound.Deadline()
 		return fmt.Errorf("%s: not done within %s: %w", step.Name, cmp.Or(step.Within, end.Sub(start).Round(time.Second)), err)
 	}
-	if errors.As(err, new(*backup.MissingError)) && drill.FindValue(v, "file") != "" {
+	if errors.As(err, new(*backup.MissingError)) && readsInput(v) {
 		return errors.New(err.Error()) // A missing input says nothing about the cluster, so it is no Failure.
 	}
 	return err
+}
+
+// toleratesFailure tells whether an action passes even if it is cut short.
+func toleratesFailure(action any) bool {
+	a, ok := action.(interface{ ToleratesFailure() bool })
+	return ok && a.ToleratesFailure()
+}
+
+// readsInput tells whether an action only uses a snapshot or backup, and is no test of it.
+func readsInput(action any) bool {
+	a, ok := action.(interface{ ReadsInput() bool })
+	return ok && a.ReadsInput()
 }
 
 func within(ctx context.Context, limit time.Duration, f func(context.Context) error) error {

@@ -3,6 +3,7 @@ package fault
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -90,7 +91,9 @@ func (p *place) keptAs(e *lab.Env) (bool, error) {
 		return false, nil
 	}
 	for _, k := range kept {
-		p.files = append(p.files, k.Name())
+		if k.Name() != damageSum {
+			p.files = append(p.files, k.Name())
+		}
 	}
 	slices.Sort(p.files) // .db before .json
 	return true, err
@@ -133,7 +136,30 @@ func (p *place) damage(e *lab.Env, what string, spoil func([]byte) ([]byte, erro
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	e.Note("", "%s: %s: %d bytes, %d before", p.files[0], what, len(bad), len(data))
-	return bad, p.write(file, bad)
+	sum := sha256.Sum256(bad)
+	return bad, errors.Join(p.write(path.Join(p.kept, damageSum), sum[:]), p.write(file, bad))
+}
+
+// damageSum lies beside the copies, and has the checksum of the damaged file. It is missing if the damage is a missing file.
+const damageSum = ".damaged"
+
+// findEnd tells whether something else has taken the place of the damaged file.
+func (p *place) findEnd() (string, error) {
+	damaged, err := p.read(path.Join(p.kept, damageSum))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", err
+	}
+	now, err := p.read(path.Join(p.dir, p.files[0]))
+	isMissing := errors.Is(err, fs.ErrNotExist)
+	switch sum := sha256.Sum256(now); {
+	case isMissing && len(damaged) == 0:
+		return "", nil
+	case isMissing:
+		return "the damaged " + p.files[0] + " was deleted", nil
+	case err != nil, bytes.Equal(sum[:], damaged):
+		return "", err
+	}
+	return "the damaged " + p.files[0] + " was overwritten", nil
 }
 
 // verify compares the file with the copy. Without a copy, the function sound tells

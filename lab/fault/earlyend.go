@@ -86,11 +86,14 @@ func (f *appSignal) FindEnd(ctx context.Context, _ *lab.Env) (string, error) {
 	})
 }
 
+// FindEnd takes the silence of a host for the fault, unless the caller had no time to wait for it.
 func (f *PowerOff) FindEnd(ctx context.Context, e *lab.Env) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	evidence, _ := findChangedProcess(ctx, e, f.Member, "", false) // a host that is off doesn't answer
-	return evidence, nil
+	return findEndOnNodes(e, f.Member, func(m *lab.Node) (string, error) {
+		if runsCommands(ctx, m, e.Spec.Long(patience)) {
+			return "the host of " + m.Name + " is running again", nil
+		}
+		return "", ctx.Err()
+	})
 }
 
 // findRepaired looks for members that serve again after their data was lost or damaged. If the damage is
@@ -128,25 +131,29 @@ func (f *Corrupt) FindEnd(ctx context.Context, e *lab.Env) (string, error) {
 // findUntraced looks for members that run without a tracer, as they do after a reboot of their host. It
 // gives the tracer time to follow a restart, so that the next step meets the fault.
 func findUntraced(ctx context.Context, e *lab.Env, t lab.Selector) (string, error) {
-	deadline := time.Now().Add(e.Spec.Long(2 * time.Second))
+	grace, cancel := context.WithTimeout(ctx, e.Spec.Long(2*time.Second))
+	defer cancel()
 	return findEndOnNodes(e, t, func(m *lab.Node) (string, error) {
-		for {
-			state, err := readState(ctx, m.EtcdProcess())
-			if err != nil || !state.Running {
-				return "", err
-			}
-			status, err := lab.ReadFile(ctx, m.Host, fmt.Sprintf("/proc/%d/status", state.PID))
-			if err != nil || !strings.Contains(string(status), "TracerPid:\t0\n") {
-				return "", err
-			}
-			if time.Now().After(deadline) {
-				return m.Name + " is running without strace, which injects the fault", nil
-			}
-			if err := lab.Sleep(ctx, 20*time.Millisecond); err != nil {
-				return "", err
-			}
+		err := lab.Until(grace, "the tracer", func(context.Context) error { return checkTraced(ctx, m) })
+		if errors.Is(err, errUntraced) && ctx.Err() == nil {
+			return m.Name + " is running without strace, which injects the fault", nil
 		}
+		return "", err
 	})
+}
+
+var errUntraced = errors.New("the process has no tracer")
+
+func checkTraced(ctx context.Context, m *lab.Node) error {
+	state, err := readState(ctx, m.EtcdProcess())
+	if err != nil || !state.Running {
+		return err
+	}
+	status, err := lab.ReadFile(ctx, m.Host, fmt.Sprintf("/proc/%d/status", state.PID))
+	if strings.Contains(string(status), "TracerPid:\t0\n") {
+		return errUntraced
+	}
+	return err
 }
 
 func (f *SlowDisk) FindEnd(ctx context.Context, e *lab.Env) (string, error) {
@@ -183,6 +190,9 @@ func (f *Slow) FindEnd(ctx context.Context, e *lab.Env) (string, error) {
 }
 
 func (f *Throttle) FindEnd(ctx context.Context, e *lab.Env) (string, error) {
+	if f.CPU > 0 {
+		return f.findLostCPULimit(ctx, e)
+	}
 	return findLostRules(ctx, e, f)
 }
 
@@ -262,6 +272,22 @@ func (f *Renumber) FindEnd(ctx context.Context, e *lab.Env) (string, error) {
 		}
 		return m.Name + " has its old address again", nil
 	})
+}
+
+func (f *Snapshot) FindEnd(ctx context.Context, e *lab.Env) (string, error) {
+	p, err := f.find(ctx, e)
+	if err != nil {
+		return "", err
+	}
+	return p.findEnd()
+}
+
+func (f *Backup) FindEnd(ctx context.Context, e *lab.Env) (string, error) {
+	p, _, err := f.find(ctx, e)
+	if err != nil {
+		return "", err
+	}
+	return p.findEnd()
 }
 
 // FindEndByVerify is FindEnd for a fault whose Verify is quick and writes nothing.

@@ -167,7 +167,7 @@ func (f Links) findPaths(e *lab.Env) ([]pathway, error) {
 		}
 		for _, x := range hostNames(ms) {
 			for _, n := range e.AllNodes() {
-				if y := n.Name; x != y {
+				if y := n.Name; x != y && !f.isInsideSite(e, x, y) {
 					out = append(out, bothWays(x, y)...)
 				}
 			}
@@ -181,6 +181,13 @@ func (f Links) findPaths(e *lab.Env) ([]pathway, error) {
 		return nil, errors.New("there is no link between those members: a single-member lab has only clients")
 	}
 	return out, nil
+}
+
+// isInsideSite tells whether a link stays within a site that `member` names. A fault of a site is one of its links to the outside.
+func (f Links) isInsideSite(e *lab.Env, a, b string) bool {
+	site := e.Spec.SiteOf(a)
+	isNamed := slices.ContainsFunc(strings.Split(f.Member.Text, ","), func(word string) bool { return strings.TrimSpace(word) == site })
+	return isNamed && site != "" && site == e.Spec.SiteOf(b)
 }
 
 // listHosts returns the hosts at the ends of paths.

@@ -19,14 +19,26 @@ import (
 const afterRefusal = 5 * time.Millisecond
 
 // Overload starts many clients that send as many requests as they can. Each writes its
-// own keys, watches, or changes one common key. etcd may become slow or answer "too
+// own keys, watches, changes one common key, or lists many keys. etcd may become slow or answer "too
 // many requests", but should keep its leader.
 //
 // The clients run in this process, so it works only in a drill.
 type Overload struct {
 	Clients int       `default:"100" min:"1" max:"5000" doc:"number of clients"`
 	Size    lab.Bytes `default:"1KiB" max:"1MiB" doc:"bytes per value"`
-	Kind    string    `default:"puts" oneof:"puts watchers hot-key" doc:"load: puts, watchers or hot-key (all clients change one key)"`
+	Kind    string    `default:"puts" oneof:"puts watchers hot-key ranges" doc:"load: puts, watchers, hot-key (one key) or ranges (lists)"`
+	Prefix  string    `json:",omitempty" doc:"ranges: each request reads all keys with this prefix, and their values (default: all keys)"`
+}
+
+func (f *Overload) Valid() error {
+	const defaultSize = 1 << 10
+	switch {
+	case f.Kind != "ranges" && f.Prefix != "":
+		return lab.KeyErrorf("{prefix}: expected with {kind}: ranges only")
+	case f.Kind == "ranges" && f.Size != 0 && f.Size != defaultSize:
+		return lab.KeyErrorf("{size}: has no effect on ranges, which read the keys that are there. Write them with the action seed")
+	}
+	return nil
 }
 
 func (*Overload) Doc() string { return "Overload the cluster with many clients" }
@@ -38,13 +50,14 @@ func (f *Overload) prefix(e *lab.Env) string { return ownPrefix + "overload/" + 
 
 // crowd is the clients at work.
 type crowd struct {
-	cancel context.CancelFunc
-	wg     sync.WaitGroup
-	over   atomic.Bool
-	conns  []*clientv3.Client
-	active atomic.Int64 // clients that were answered at least once
-	done   atomic.Int64 // requests that were answered, events that arrived
-	failed atomic.Int64 // requests that were not
+	cancel  context.CancelFunc
+	timeout time.Duration // of each request
+	wg      sync.WaitGroup
+	over    atomic.Bool
+	conns   []*clientv3.Client
+	active  atomic.Int64 // clients that were answered at least once
+	done    atomic.Int64 // requests that were answered, events that arrived
+	failed  atomic.Int64 // requests that were not
 }
 
 // Close ends the clients and waits for them. It may be called again.
@@ -80,8 +93,15 @@ func (f *Overload) Inject(ctx context.Context, e *lab.Env) error {
 	if e.Held == nil {
 		return errors.New("overload ends with its command, so it needs a drill")
 	}
+	timeout := 5 * time.Second
+	if f.Kind == "ranges" {
+		if err := f.checkRange(ctx, e); err != nil {
+			return err
+		}
+		timeout = rangeTimeout
+	}
 	bound, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	c := &crowd{cancel: cancel}
+	c := &crowd{cancel: cancel, timeout: timeout}
 	e.Held.Put(e.Owner, c)
 	const share = 50 // clients on one connection
 	for range (f.Clients + share - 1) / share {
@@ -100,6 +120,8 @@ func (f *Overload) Inject(ctx context.Context, e *lab.Env) error {
 				c.loop(bound, func(ctx context.Context) error { _, err := cli.Put(ctx, key, value); return err })
 			case "hot-key":
 				c.fight(bound, cli, f.prefix(e)+"0", value)
+			case "ranges":
+				c.loop(bound, func(ctx context.Context) error { _, err := readRange(ctx, cli, f.Prefix); return err })
 			case "watchers":
 				c.watch(bound, cli, f.prefix(e))
 			}
@@ -114,7 +136,10 @@ func (f *Overload) Inject(ctx context.Context, e *lab.Env) error {
 			}
 		})
 	}
-	e.Note("", "%d clients on %d connections: %s of %s", f.Clients, len(c.conns), f.Kind, f.Size)
+	if f.Kind == "ranges" { // All lists share the members, so the first answer may take longer than Verify waits.
+		_ = lab.Until(ctx, "the first list", func(context.Context) error { return c.checkAnswered() })
+	}
+	e.Note("", "%d clients on %d connections: %s", f.Clients, len(c.conns), f.Kind)
 	return nil
 }
 
@@ -122,7 +147,7 @@ func (f *Overload) Inject(ctx context.Context, e *lab.Env) error {
 func (c *crowd) loop(ctx context.Context, do func(context.Context) error) {
 	first := true
 	for ctx.Err() == nil {
-		call, cancel := context.WithTimeout(ctx, 5*time.Second)
+		call, cancel := context.WithTimeout(ctx, c.timeout)
 		err := do(call)
 		cancel()
 		if err != nil {
@@ -177,12 +202,15 @@ func (c *crowd) watch(ctx context.Context, cli *clientv3.Client, prefix string) 
 // is healed if the clients have ended, their keys are deleted, and a read takes less
 // than a second.
 func (f *Overload) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
+	c := findCrowd(e)
+	if c != nil && f.Kind == "ranges" {
+		return f.verifyRanges(c)
+	}
 	cli, err := etcd.Client(e.Cluster)
 	if err != nil {
 		return lab.Effect{}, err
 	}
 	defer cli.Close()
-	c := findCrowd(e)
 	limit := 5 * time.Second
 	if c == nil {
 		limit = time.Second
@@ -221,6 +249,7 @@ func (f *Overload) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 // Heal ends the clients and deletes what they wrote.
 func (f *Overload) Heal(ctx context.Context, e *lab.Env) error {
 	if c := findCrowd(e); c != nil {
+		e.Note("", "its clients got %d answers, and %d requests failed", c.done.Load(), c.failed.Load())
 		if err := c.Close(); err != nil {
 			e.Note("", "end of the clients: %s", err)
 		}

@@ -62,18 +62,21 @@ func (f *PowerOff) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 	}
 	return verifyEach(ps, func(p *lab.Process) (lab.Effect, error) {
 		host := p.Node.Name + "'s host"
-		short, cancel := context.WithTimeout(ctx, 4*patience)
-		defer cancel()
-		_, err := p.Node.Host.Run(short, lab.Cmd{Dir: "/", Argv: []string{"true"}})
-		var exit *lab.ExitError
 		switch {
-		case err == nil || errors.As(err, &exit):
+		case runsCommands(ctx, p.Node, 4*patience):
 			return verifyBack(ctx, e, p, host+" runs commands")
 		case slices.ContainsFunc(p.URLs, func(url string) bool { return checkListening(ctx, p.Node.Host, url) == nil }):
 			return report(lab.Unclear, "%s runs no commands, but its port accepts connections", host)
 		}
 		return report(lab.Active, "%s runs no commands and accepts no connections", host)
 	})
+}
+
+func runsCommands(ctx context.Context, m *lab.Node, limit time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	_, err := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"true"}})
+	return err == nil || errors.As(err, new(*lab.ExitError))
 }
 
 func (f *PowerOff) Heal(ctx context.Context, e *lab.Env) error {
@@ -96,7 +99,7 @@ func (f *PowerOff) Heal(ctx context.Context, e *lab.Env) error {
 		})
 	})
 	return errors.Join(err, healEach(e, f.Member, func(m *lab.Node) (err error) {
-		err = errors.Join(loseUnsynced(ctx, e, m), kube.ResumeGateway(ctx, m))
+		err = errors.Join(loseUnsynced(ctx, e, m), restoreRoundTrips(ctx, e, m), kube.ResumeGateway(ctx, m))
 		if lost := checkLogSurvived(ctx, e, m); lost != nil {
 			return errors.Join(err, lost)
 		}
@@ -105,6 +108,18 @@ func (f *PowerOff) Heal(ctx context.Context, e *lab.Env) error {
 		}
 		return err
 	}))
+}
+
+// restoreRoundTrips gives a host back the distances that it has lost in its boot. Hosts that are still off get theirs later.
+func restoreRoundTrips(ctx context.Context, e *lab.Env, m *lab.Node) error {
+	if !slices.Contains(e.Nodes, m) {
+		return nil
+	}
+	isOff := func(other *lab.Node) bool {
+		_, err := os.Stat(bootFile(e, other))
+		return err == nil
+	}
+	return etcd.SetRoundTrips(ctx, e.Cluster, m, slices.DeleteFunc(slices.Clone(e.Nodes), isOff))
 }
 
 // bootFile exists from a power cut until its losses are settled. It has the kernel's ID of the boot before.

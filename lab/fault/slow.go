@@ -75,7 +75,7 @@ func (f *Slow) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 	case len(open) == 0:
 		return report(lab.Healed, "no rule is left, and none of the slowed links has two running members")
 	case f.Delay == 0 && l.active:
-		return f.measureDelay(ctx, e, open)
+		return f.measureDelay(ctx, e, open, l.others)
 	}
 	limit := time.Second + 10*(f.Delay+f.Jitter) + longestDelay(l.others)
 	rtt, err := measureShortest(ctx, e, open, limit, 3)
@@ -113,11 +113,12 @@ func (f *Slow) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 
 // measureDelay proves a loss: some of many messages must be as late as TCP's
 // retransmission.
-func (f *Slow) measureDelay(ctx context.Context, e *lab.Env, ps []pathway) (lab.Effect, error) {
+func (f *Slow) measureDelay(ctx context.Context, e *lab.Env, ps []pathway, others map[pathway]lab.Rule) (lab.Effect, error) {
 	late := 0
 	all := slices.Repeat(ps, 8)
-	for _, got := range probeAll(ctx, e, all, 5*again) {
-		if got.err != nil || got.rtt >= again {
+	for i, got := range probeAll(ctx, e, all, 5*again+longestDelay(others)) {
+		usual := others[all[i]].Delay + others[pathway{all[i].to, all[i].from}].Delay
+		if got.err != nil || got.rtt >= usual+again {
 			late++
 		}
 	}

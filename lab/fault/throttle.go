@@ -23,23 +23,63 @@ import (
 //
 // Without `from` and `to` it is for all links of the member, in both
 // directions, each with the whole rate.
+//
+// With `cpu` it limits the CPU time of the members instead, as the limit of a container does.
 type Throttle struct {
 	Links
-	Rate lab.Bytes `need:"yes" min:"4KiB" max:"4MiB" slow:"divide" doc:"bytes per second per link"`
+	Rate lab.Bandwidth `positional:"yes" min:"4KiB" max:"1Gbit" slow:"divide" doc:"bandwidth per link, such as 100Mbit/s or 512KiB/s"`
+	CPU  lab.Cores     `json:",omitempty" min:"1%" max:"800%" doc:"CPU limit of each member, as a share of one core, such as 10% or 100m"`
 }
 
-func (*Throttle) Doc() string { return "Limit the bandwidth between members" }
+func (*Throttle) Doc() string { return "Limit the bandwidth or the CPU of members" }
+
+func (f *Throttle) Valid() error {
+	switch {
+	case (f.Rate == 0) == (f.CPU == 0):
+		return lab.KeyErrorf("expected either {rate} or {cpu}")
+	case f.CPU > 0 && (f.From.Text != "" || f.Clients):
+		return lab.KeyErrorf("{cpu}: expected without {from}, {to} and {clients}, which are about links")
+	}
+	return f.Links.Valid()
+}
+
+func (f *Throttle) Needs() []lab.Capability {
+	if f.CPU > 0 {
+		return []lab.Capability{lab.CapSignal}
+	}
+	return f.Links.Needs()
+}
 
 func (f *Throttle) rule() lab.Rule { return lab.Rule{Rate: int64(f.Rate)} }
 
 // Inject sets a rule on every path.
 func (f *Throttle) Inject(ctx context.Context, e *lab.Env) error {
-	return setRules(ctx, e, f, fmt.Sprintf("%s per second", f.Rate))
+	if f.CPU > 0 {
+		return f.limitCPU(ctx, e)
+	}
+	return setRules(ctx, e, f, f.Rate.String())
 }
 
-// sample is the size of a test message. It takes half a second, is larger than a
+func (f *Throttle) Heal(ctx context.Context, e *lab.Env) error {
+	if f.CPU > 0 {
+		return f.liftCPULimit(ctx, e)
+	}
+	return f.Links.Heal(ctx, e)
+}
+
+// isTimed tells whether the time of a sample proves the limit. On a faster link, a sample that is large enough would be
+// a load of its own. There the proof is that the limiter has counted the sample.
+func (f *Throttle) isTimed() bool { return f.Rate <= 4<<20 }
+
+// sample is the size of a test message. If it is timed, it takes half a second, is larger than a
 // burst, and small enough for an HTTP server.
-func (f *Throttle) sample() int { return int(min(max(f.Rate/2, 16<<10), 512<<10)) }
+func (f *Throttle) sample() int {
+	const smallest, largest = 16 << 10, 512 << 10
+	if !f.isTimed() {
+		return smallest
+	}
+	return int(min(max(f.Rate/2, smallest), largest))
+}
 
 // bound is the shortest time for the sample with this rate. It is half of the ideal
 // time, to allow for bursts.
@@ -50,6 +90,9 @@ func (f *Throttle) bound() time.Duration {
 // Verify sends a known number of bytes over each path to a member that runs, as
 // a request, and measures how long it takes until it is answered.
 func (f *Throttle) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
+	if f.CPU > 0 {
+		return f.verifyCPULimit(ctx, e)
+	}
 	ps, l, err := lookAtLinks(ctx, e, f)
 	if err != nil {
 		return lab.Effect{}, err
@@ -65,6 +108,7 @@ func (f *Throttle) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 		switch slow := got.rtt >= bound; {
 		case got.err != nil:
 			return report(lab.Unclear, "%s: %s", ps[i], got.err)
+		case !f.isTimed():
 		case slow && !l.active:
 			return report(lab.Unclear, "no rule is left, and still %s", text)
 		case !slow && l.active:
@@ -79,8 +123,12 @@ func (f *Throttle) Verify(ctx context.Context, e *lab.Env) (lab.Effect, error) {
 	case len(ps) == 0:
 		return report(lab.Unclear, "none of the throttled links has two running members")
 	}
-	if _, err := countHeld(ctx, e, ps); err != nil {
+	held, err := countHeld(ctx, e, ps)
+	if err != nil {
 		return report(lab.Unclear, "%s", err)
+	}
+	if !f.isTimed() {
+		return report(lab.Active, "%s have passed the limiters of %s", lab.Bytes(held).Rounded(), listPaths(ps))
 	}
 	return report(lab.Active, "%s", text)
 }

@@ -53,10 +53,10 @@ func (f *Wipe) Inject(ctx context.Context, e *lab.Env) error {
 	if f.Revived {
 		return f.injectRevived(ctx, e, ms)
 	}
+	if err := lab.Each(ms, func(_ int, m *lab.Node) error { return killProcess(ctx, e, m.EtcdProcess()) }); err != nil {
+		return err
+	}
 	for _, m := range ms {
-		if err := killProcess(ctx, e, m.EtcdProcess()); err != nil {
-			return err
-		}
 		if err := etcd.Rename(ctx, e, m, m.Etcd.DataDir, asidePath(e, m, wiped)); err != nil {
 			return err
 		}

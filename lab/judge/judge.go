@@ -206,6 +206,7 @@ func (c *evaluation) report() *lab.Report {
 	var promises []lab.Expect
 	if d := s.run.Drill; d != nil {
 		rep.Drill, rep.Title, rep.Why, rep.Tags = d.Name, d.Title, d.Why, d.Tags
+		rep.Setting = d.Cluster.Setting()
 		promises = drill.ListExpectations(d)
 		restored := len(s.returns) > s.returned || len(c.restores) > 0
 		if restored && c.ran && !slices.ContainsFunc(promises, func(e lab.Expect) bool { return e.Term == "undone" }) {

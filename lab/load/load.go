@@ -113,7 +113,7 @@ func resolveThrough(c *lab.Cluster, t lab.Selector) ([]string, error) {
 	if _, role := lab.Selectors[t.Text]; role {
 		return nil, fmt.Errorf("load: through: %q: expected member names, such as m1", t.Text)
 	}
-	return lab.ResolveSelector(t.Text, look, rand.New(rand.NewPCG(0, 0)))
+	return c.Spec.ResolveSelector(t.Text, look, rand.New(rand.NewPCG(0, 0)))
 }
 
 type load struct {

@@ -33,6 +33,7 @@ type Copy struct {
 	voters   []string // nodes with a voting member
 	names    names
 	latency  map[etcd.Link]time.Duration
+	version  string // of etcd; empty if no member has told it
 	login    *etcd.Login
 	dir      string // a store with one snapshot
 	snapshot string // its name there
@@ -77,14 +78,18 @@ func Take(ctx context.Context, e *lab.Env, o Options) (c *Copy, err error) {
 	if c.login, err = etcd.ReadLogin(e.Cluster); err != nil {
 		return nil, err
 	}
+	c.version = version
 	c.latency = etcd.ReadLatencies(ctx, e.Cluster, look)
+	if trips := c.listRoundTrips(c.names); len(trips) > 0 {
+		c.Spec.Origin = &lab.Origin{RoundTrips: trips}
+	}
 
 	own, err := backup.OpenStore(e, "")
 	if err != nil {
 		return nil, err
 	}
 	c.Store = own.Dir
-	if c.dir, err = os.MkdirTemp("", "etcdrill-copy-"); err != nil {
+	if c.dir, err = backup.TempDir(os.TempDir()); err != nil {
 		return nil, err
 	}
 	if version == "" && c.Spec.Etcd == "" {
@@ -165,6 +170,7 @@ func newSpec(c *lab.Cluster) lab.Spec {
 	s := c.Spec
 	s.Adopt, s.Disk, s.Discovery, s.Peers, s.Leased = nil, 0, "static", "lab", false
 	s.Kube = lab.Kubernetes{ControlPlanes: s.Kube.ControlPlanes, ExternalEtcd: s.Kube.ExternalEtcd, Isolated: s.Kube.ControlPlanes > 0}
+	s.Origin = nil
 	s.TLS = "mutual"
 	if c.TLS == nil {
 		s.TLS = "off"
@@ -173,7 +179,9 @@ func newSpec(c *lab.Cluster) lab.Spec {
 	s.FlagsAreCopied = true
 	maps.Copy(s.Flags, c.Spec.Flags)
 	for _, n := range c.Nodes {
-		maps.Copy(s.Flags, settings.Shared(n.Etcd.Started))
+		shared := settings.Shared(n.Etcd.Started)
+		maps.DeleteFunc(shared, func(key, _ string) bool { return settings.IsKnown(key) && !settings.IsPortable(key) })
+		maps.Copy(s.Flags, shared)
 	}
 	return s
 }
@@ -181,12 +189,12 @@ func newSpec(c *lab.Cluster) lab.Spec {
 // Driver makes a driver whose new labs are copies. Observe is as in lab.Env. All else is done by
 // the given driver.
 func (c *Copy) Driver(d lab.Driver, observe func(context.Context, *lab.Cluster) []lab.Status) lab.Driver {
-	return &driver{Driver: d, copy: c, observe: observe}
+	return &driver{Driver: d, fill: c.fill, observe: observe}
 }
 
 type driver struct {
 	lab.Driver
-	copy    *Copy
+	fill    func(context.Context, *lab.Env) error
 	observe func(context.Context, *lab.Cluster) []lab.Status
 }
 
@@ -195,14 +203,44 @@ func (d *driver) Up(ctx context.Context, id string, spec lab.Spec) (*lab.Cluster
 	if err != nil {
 		return nil, err
 	}
-	if err := d.copy.fill(ctx, &lab.Env{Cluster: c, Observe: d.observe, Owner: owner}); err != nil {
+	if err := d.fill(ctx, &lab.Env{Cluster: c, Observe: d.observe, Owner: "original"}); err != nil {
 		return nil, errors.Join(fmt.Errorf("data of the original: %w", err), d.Driver.Down(context.WithoutCancel(ctx), id))
 	}
 	return c, nil
 }
 
-// owner has the delays between the members of a copy.
-const owner = "original"
+// FindEtcd is that of lab.EtcdFinder.
+func (d *driver) FindEtcd(ctx context.Context, spec lab.Spec) (lab.Spec, error) {
+	if finder, ok := d.Driver.(lab.EtcdFinder); ok {
+		return finder.FindEtcd(ctx, spec)
+	}
+	return spec, nil
+}
+
+// noticeable is a round trip time that a lab on one machine doesn't have by itself.
+const noticeable = time.Millisecond
+
+// listRoundTrips returns the distances between the voters, under their names in a lab.
+func (c *Copy) listRoundTrips(inLab names) map[string]map[string]time.Duration {
+	trips := map[string]map[string]time.Duration{}
+	for _, a := range c.voters {
+		row := map[string]time.Duration{}
+		for _, b := range c.voters {
+			there, back := c.latency[etcd.Link{From: a, To: b}], c.latency[etcd.Link{From: b, To: a}]
+			trip := cmp.Or(min(there, back), there, back)
+			if c.From.Driver == "local" || len(c.From.Spec.RoundTrips) > 0 { // All else that was measured there is noise.
+				trip = c.From.Spec.RoundTrip(a, b)
+			}
+			if trip >= noticeable {
+				row[inLab.translate(b)] = trip
+			}
+		}
+		if len(row) > 0 {
+			trips[inLab.translate(a)] = row
+		}
+	}
+	return trips
+}
 
 // Fit removes from Spec what a driver doesn't offer, and notes it.
 func (c *Copy) Fit(ctx context.Context, d lab.Driver) {

@@ -9,5 +9,7 @@
 // certificates that the original doesn't accept. Its API servers connect to nothing but etcd, so
 // webhooks in the data are never called. It has no controllers and no kubelets, so no Pod starts.
 //
+// An [Original] combines such a copy, or a snapshot file, with files of settings. It is what --like names.
+//
 // [BackupTest] restores the snapshots of any tool in a lab, and tells whether they would save their cluster.
 package rehearsal

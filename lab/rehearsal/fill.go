@@ -3,7 +3,6 @@ package rehearsal
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
@@ -14,7 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 )
 
-// fill gives a new lab the data of the original, and its latency.
+// fill gives a new lab the data of the original.
 func (c *Copy) fill(ctx context.Context, e *lab.Env) error {
 	if c.login != nil { // the data has its users
 		if err := etcd.SaveLogin(e.Dir, etcd.Login{User: c.login.User, Password: c.login.Password}); err != nil {
@@ -29,26 +28,10 @@ func (c *Copy) fill(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	if c.options.WithoutSecrets {
-		if err := deleteSecrets(ctx, e); err != nil {
-			return err
-		}
-	}
-	if e.Links == nil {
-		return nil
-	}
-	for link, roundTrip := range c.latency {
-		if roundTrip < noticeable {
-			continue
-		}
-		if err := e.Links.Set(ctx, owner, c.names.translate(link.From), c.names.translate(link.To), lab.Rule{Delay: roundTrip / 2}); err != nil {
-			return fmt.Errorf("latency from %s to %s: %w", link.From, link.To, err)
-		}
+		return deleteSecrets(ctx, e)
 	}
 	return nil
 }
-
-// noticeable is a round trip time that a lab on one machine doesn't have by itself.
-const noticeable = time.Millisecond
 
 // deleteSecrets deletes the Secrets of all API servers so that no file of the lab has them any more.
 func deleteSecrets(ctx context.Context, e *lab.Env) error {

@@ -3,7 +3,6 @@ package rehearsal
 import (
 	"context"
 	"fmt"
-	"path"
 	"slices"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
@@ -11,8 +10,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/check"
 	"github.com/etcdrill/etcdrill/lab/etcd"
-	"github.com/etcdrill/etcdrill/lab/etcd/settings"
-	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // The names of steps in the drill rehearse-my-snapshot.
@@ -43,53 +40,6 @@ func fitDrill(d *lab.Drill, members int, file string, content *outline) {
 		d.Why = "Only a restore proves it. The drill restores your snapshot on one member, compares a sample of the values, and measures the time."
 		d.End.Skip = "a single member has no hashes to compare"
 	}
-}
-
-// plainRestore replaces the data of a lab's only member with a verified snapshot.
-type plainRestore struct {
-	File    string `json:"file"`
-	content *outline
-}
-
-func (*plainRestore) Doc() string { return "Restore a snapshot with etcdutl" }
-
-func (r *plainRestore) Do(ctx context.Context, e *lab.Env) error {
-	m, file := e.Nodes[0], r.File
-	e.ExpectFile(file)
-	if err := etcd.Stop(ctx, e, m); err != nil {
-		return err
-	}
-	if _, err := e.Run(ctx, m.Host, hostfs.Move(m.Etcd.DataDir, m.Etcd.DataDir+".empty")); err != nil {
-		return err
-	}
-	local := e.Driver == "local" // it reads the very file whose checksum was verified
-	if !local {
-		file = path.Join(m.Host.Dir(), "rehearsal.snapshot")
-		if err := lab.UploadFile(ctx, m.Host, file, 0o600, r.File); err != nil {
-			return err
-		}
-	}
-	peer := settings.AdvertisedPeerURL(e.Spec, m)
-	_, err := etcd.Tool(ctx, e, m, "etcdutl", "snapshot", "restore", file, fmt.Sprint("--skip-hash-check=", local), "--data-dir="+m.Etcd.DataDir,
-		"--name="+m.MemberName(), "--initial-cluster="+m.MemberName()+"="+peer, "--initial-advertise-peer-urls="+peer)
-	if err != nil {
-		return err
-	}
-	if err := etcd.Start(ctx, e, m); err != nil {
-		return err
-	}
-	if r.content.hasAlarms { // they are about members that are gone (FE57)
-		err = etcd.WaitWhileRunning(ctx, m.EtcdProcess(), "the old alarms to be disarmed", func(ctx context.Context) error { return etcd.Disarm(ctx, e, m) })
-	}
-	if err == nil {
-		err = etcd.WaitReady(ctx, e.Cluster, m)
-	}
-	if err != nil && ctx.Err() == nil {
-		if st, unknown := m.Etcd.State(ctx); unknown == nil && !st.Running {
-			return lab.Failf("etcd does not start on the restored data: %s", err)
-		}
-	}
-	return err
 }
 
 // sampleKeys compares the number of keys and some values with a snapshot. It reads at the snapshot's revision,

@@ -274,14 +274,19 @@ func (o *BackupTest) findVersion(ctx context.Context, name string, s openSnapsho
 		meta.EtcdVersion = s.index.Data.Etcd
 	}
 	version := release.Parse(release.Core(meta.EtcdVersion)) // never the path of a program
-	minor := versions.Minor(cmp.Or(s.outline.storage, s.outline.version))
-	if version == "" && minor != versions.Minor(embedded.Version) {
-		version = cmp.Or(release.FindCached(minor), release.Newest(minor), release.Parse(minor))
-	}
+	version = cmp.Or(version, findRelease(versions.Minor(cmp.Or(s.outline.storage, s.outline.version))))
 	if version == embedded.Version {
 		return "", nil
 	}
 	return version, nil
+}
+
+// findRelease returns a release of a minor version, or "" if that is the embedded one or unknown.
+func findRelease(minor string) string {
+	if minor == versions.Minor(embedded.Version) {
+		return ""
+	}
+	return cmp.Or(release.FindCached(minor), release.Newest(minor), release.Parse(minor))
 }
 
 // chooseEtcd sets the etcd of a lab, and falls back to the embedded one.

@@ -46,6 +46,9 @@ func (f *file) find(path ...string) ast.Node {
 	return n
 }
 
+// SetsClusterKey tells whether the file of a drill has a key under `cluster`, even with its default value.
+func SetsClusterKey(d *lab.Drill, key string) bool { return openFile(d).find("cluster", key) != nil }
+
 // reportStep adds a problem with a step, unless err is nil.
 func (f *file) reportStep(s *lab.Step, err error) {
 	if err != nil {

@@ -95,8 +95,12 @@ const segment = 1448
 
 // piece is how many of n bytes go over the link in one.
 func (l *link) piece(n int) int {
-	if s := l.now.Load().sum; s.Loss > 0 || s.Rate > 0 {
+	switch s := l.now.Load().sum; {
+	case s.Loss > 0:
 		return min(n, segment)
+	case s.Rate > 0: // With a write for each segment, a fast link would not reach its rate.
+		perMillisecond := int(s.Rate / 1000)
+		return min(n, max(segment, perMillisecond))
 	}
 	return n
 }

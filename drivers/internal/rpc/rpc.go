@@ -28,6 +28,8 @@ const (
 	MethodSignal    = "/process/signal"
 	MethodState     = "/process/state"
 	MethodRunner    = "/process/runner" // see lab.Runner
+	MethodLimitCPU  = "/cpu/limit"
+	MethodPeriods   = "/cpu/periods"
 	MethodSet       = "/links/set"
 	MethodClear     = "/links/clear"
 	MethodRules     = "/links/rules"
@@ -57,6 +59,7 @@ type Params struct {
 	Rule   lab.Rule       `json:"rule,omitzero"`
 	Inject lab.Injection  `json:"inject,omitzero"`
 	Undo   [][]string     `json:"undo,omitempty"`
+	Cores  float64        `json:"cores,omitempty"`
 	Kind   string         `json:"kind,omitempty"`
 	Name   string         `json:"name,omitempty"`
 	Zone   lab.ZoneChange `json:"zone,omitzero"`

@@ -145,7 +145,7 @@ func Fill(v any, args ...string) error {
 func (l *Lab) Aim(ctx context.Context, v any) error {
 	for _, target := range drill.FindSelectors(v) {
 		err := lab.Until(ctx, "a match of "+target.Text, func(ctx context.Context) (err error) {
-			target.Names, err = lab.ResolveSelector(target.Text, l.Look(ctx), l.Rand)
+			target.Names, err = l.Spec.ResolveSelector(target.Text, l.Look(ctx), l.Rand)
 			return err
 		})
 		if err != nil {

@@ -22,6 +22,21 @@ import (
 // without a log (FE47). All start at once, because one alone would wait for the others
 // (FE43).
 func Deploy(ctx context.Context, c *lab.Cluster, pki *pki.PKI) error {
+	if err := setRoundTrips(ctx, c); err != nil {
+		return err
+	}
+	return startMembers(ctx, c, pki)
+}
+
+func setRoundTrips(ctx context.Context, c *lab.Cluster) error {
+	err := lab.Each(c.Nodes, func(i int, m *lab.Node) error { return etcd.SetRoundTrips(ctx, c, m, c.Nodes[:i]) })
+	if err != nil {
+		return err
+	}
+	return lab.Each(c.Nodes, func(i int, m *lab.Node) error { return etcd.VerifyRoundTrips(ctx, c, m, c.Nodes[:i]) })
+}
+
+func startMembers(ctx context.Context, c *lab.Cluster, pki *pki.PKI) error {
 	nodes := c.Nodes[:c.Spec.Members]
 	join := settings.Join{State: settings.StateNew, Token: settings.NewToken()}
 	var logs map[string][]byte

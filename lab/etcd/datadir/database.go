@@ -63,33 +63,38 @@ func ReadDatabase(file string) (*Database, error) {
 		for _, by := range encrypted {
 			d.Encrypted[by]++
 		}
-		if d.Leases, err = leases(tx, d.Leased); err != nil {
-			return err
-		}
-		d.Compacted = compactedAt(tx)
-		d.Revision = max(1, d.Last, d.Compacted)
-		if meta := tx.Bucket([]byte("meta")); meta != nil {
-			if index := meta.Get([]byte("consistent_index")); len(index) == 8 {
-				d.Index = binary.BigEndian.Uint64(index)
-			}
-			d.Storage = string(meta.Get([]byte("storageVersion")))
-			if parts := strings.Split(d.Storage, "."); len(parts) > 2 {
-				d.Storage = strings.Join(parts[:2], ".") // as etcd compares them
-			}
-		}
-		if cluster := tx.Bucket([]byte("cluster")); cluster != nil {
-			d.Version = string(cluster.Get([]byte("clusterVersion")))
-		}
-		if d.Alarms, err = readAlarms(tx); err != nil {
-			return err
-		}
-		if d.Users, err = readUsers(tx); err != nil {
-			return err
-		}
-		d.Members, err = listed(tx)
-		return err
+		return d.readMetadata(tx)
 	})
 	return d, err
+}
+
+// readMetadata reads all but the keys, which come first.
+func (d *Database) readMetadata(tx *bbolt.Tx) (err error) {
+	if d.Leases, err = leases(tx, d.Leased); err != nil {
+		return err
+	}
+	d.Compacted = compactedAt(tx)
+	d.Revision = max(1, d.Last, d.Compacted)
+	if meta := tx.Bucket([]byte("meta")); meta != nil {
+		if index := meta.Get([]byte("consistent_index")); len(index) == 8 {
+			d.Index = binary.BigEndian.Uint64(index)
+		}
+		d.Storage = string(meta.Get([]byte("storageVersion")))
+		if parts := strings.Split(d.Storage, "."); len(parts) > 2 {
+			d.Storage = strings.Join(parts[:2], ".") // as etcd compares them
+		}
+	}
+	if cluster := tx.Bucket([]byte("cluster")); cluster != nil {
+		d.Version = string(cluster.Get([]byte("clusterVersion")))
+	}
+	if d.Alarms, err = readAlarms(tx); err != nil {
+		return err
+	}
+	if d.Users, err = readUsers(tx); err != nil {
+		return err
+	}
+	d.Members, err = listed(tx)
+	return err
 }
 
 // FileRevision reads only the revision of a database file, or of a snapshot,

@@ -34,9 +34,9 @@ import (
 // The restore can be rolled back until the new cluster is verified. Once a member has started,
 // clients may have written to it, so a rollback needs a confirmation and keeps that data.
 type Restore struct {
-	File     string    `need:"yes" doc:"name or label of a snapshot, latest, or the path of a file"`
+	File     string    `need:"yes" input:"snapshot" doc:"name or label of a snapshot, latest, or the path of a file"`
 	Store    string    `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the cluster's own store)"`
-	Identity string    `doc:"file with age secret keys, for an encrypted snapshot"`
+	Identity string    `input:"path" doc:"file with age secret keys, for an encrypted snapshot"`
 	From     string    `doc:"node that has the file (default: this machine)"`
 	Hosts    []string  `doc:"nodes that become the members (default: the current voting members); all others are fenced"`
 	Token    string    `doc:"cluster token (default: a new one)"`
@@ -48,7 +48,7 @@ type Restore struct {
 	Repair   bool      `doc:"also repair Kubernetes objects that are stored but no longer exist; see api-repair"`
 
 	User         string `json:",omitempty" doc:"user with full access in the snapshot, if the snapshot has different credentials than the cluster"`
-	PasswordFile string `json:",omitempty" yaml:"password-file" doc:"local file with this user's password"`
+	PasswordFile string `json:",omitempty" yaml:"password-file" input:"path" doc:"local file with this user's password"`
 
 	ResetPassword bool `json:",omitempty" yaml:"reset-password" doc:"give the user (default: root) a new password, from password-file or a prompt; authentication stays on"`
 

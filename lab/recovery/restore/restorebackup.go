@@ -26,14 +26,14 @@ type BackupRestore struct {
 	Backup   string   `need:"yes" doc:"backup name, a label that only one backup has, or latest"`
 	Store    string   `doc:"store: DIRECTORY, ssh://HOST/PATH or s3://BUCKET/PREFIX?endpoint=URL (default: the cluster's own store)"`
 	On       []string `yaml:"hosts" doc:"nodes that become the members (default: the voting members in the backup)"`
-	Identity string   `doc:"file with age secret keys, to restore certificates and private keys too"`
+	Identity string   `input:"path" doc:"file with age secret keys, to restore certificates and private keys too"`
 	Other    bool     `yaml:"foreign" doc:"allow a backup from another cluster"`
 	Drop     bool     `yaml:"discard-old" doc:"remove the replaced data once the new cluster works, unless it has writes that the backup doesn't have"`
 	Clear    bool     `yaml:"repair" doc:"also repair Kubernetes objects that are stored but no longer exist; see api-repair"`
 	NoKey    bool     `yaml:"lose-secrets" doc:"restore even if the API servers don't have the key for the Secrets in it"`
 
 	Login     string `yaml:"user" json:",omitempty" doc:"user with full access in the backup, if the backup has different credentials than the cluster"`
-	LoginFile string `yaml:"password-file" json:",omitempty" doc:"local file with this user's password"`
+	LoginFile string `yaml:"password-file" json:",omitempty" input:"path" doc:"local file with this user's password"`
 
 	Endpoint  string `json:",omitempty" doc:"on empty hosts: name or address at which nodes reach any API server (default: as before)"`
 	KeepNodes bool   `yaml:"keep-nodes" json:",omitempty" doc:"on empty hosts: don't remove Kubernetes nodes that are gone"`

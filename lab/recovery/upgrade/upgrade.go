@@ -35,7 +35,7 @@ import (
 // version of the cluster rises, and only a downgrade leads back. For a downgrade, etcd
 // first converts its data to the old format.
 type Upgrade struct {
-	To   string `yaml:"to" doc:"etcd version, such as 3.6.17, or a directory with etcd, etcdctl and etcdutl (default: the embedded ones)"`
+	To   string `yaml:"to" input:"path" doc:"etcd version, such as 3.6.17, or a directory with etcd, etcdctl and etcdutl (default: the embedded ones)"`
 	Dir  string `yaml:"to-dir" doc:"deprecated alias of to, for directories"`
 	Down bool   `doc:"downgrade by one minor version"`
 

@@ -21,7 +21,7 @@ import (
 // It can be rolled back until all nodes have the new release: each node gets its old
 // manifests, programs and settings back. etcd stays as it is.
 type UpgradeKubernetes struct {
-	Dir   string `yaml:"to-dir" doc:"directory with the new Kubernetes binaries (default: the newest release in the cache)"`
+	Dir   string `yaml:"to-dir" input:"path" doc:"directory with the new Kubernetes binaries (default: the newest release in the cache)"`
 	Drain bool   `doc:"evict the Pods of each worker before its upgrade"`
 
 	Decided KubernetesPlan `yaml:"-"`

@@ -138,7 +138,7 @@ func (a *Adoption) Of(ds []*lab.Drill) error {
 			return err
 		}
 		if a.adopt.Name != "" { // the limits in people's own drills are their objectives
-			d.Cluster.Adopt.FitElection = slices.ContainsFunc(scenarios.All(), func(f scenarios.File) bool { return string(f.Source) == d.Source })
+			d.Cluster.Adopt.FitElection = IsShipped(d)
 		}
 	}
 	return nil
@@ -155,4 +155,9 @@ func Refused(ds []*lab.Drill) error {
 		return exit.Usagef("%s", err)
 	}
 	return nil
+}
+
+// IsShipped tells whether a drill is one of ours, unchanged.
+func IsShipped(d *lab.Drill) bool {
+	return slices.ContainsFunc(scenarios.All(), func(f scenarios.File) bool { return string(f.Source) == d.Source })
 }

@@ -71,7 +71,7 @@ func PlainFields(v any) []drill.Field {
 	text := false
 	for _, f := range drill.Fields(v) {
 		switch {
-		case f.Need:
+		case f.IsPositional():
 			required = append(required, f)
 			text = text || f.Type == "text" || f.Type == "list" || f.Type == "map" || f.Type == "selector"
 		case f.Key == "member":

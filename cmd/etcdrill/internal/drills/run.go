@@ -27,6 +27,7 @@ func (a commands) run() *cobra.Command {
 	var (
 		c        Choice
 		adopts   = cli.Adoption{}
+		like     likeness
 		outDir   string
 		seed     uint64
 		keep     string
@@ -74,6 +75,10 @@ left behind, and 130 if it was interrupted.`,
 					d.Cluster.Etcd = etcd
 				}
 			}
+			defer like.close(a.App)
+			if err := like.apply(cmd.Context(), a.App, ds); err != nil {
+				return err
+			}
 			for _, d := range ds {
 				if err := drill.SlowDown(d, slow); err != nil {
 					return exit.Usagef("--%s", err)
@@ -93,6 +98,7 @@ left behind, and 130 if it was interrupted.`,
 			if err != nil {
 				return err
 			}
+			drv = like.wrap(a.App, drv)
 			if d := findDisturbing(drv.Name(), ds); d != nil && parallel > 1 {
 				a.Say("running one drill at a time: %s changes the power or the clock of machines that all labs share", d.Name)
 				parallel = 1
@@ -136,6 +142,7 @@ left behind, and 130 if it was interrupted.`,
 		},
 	}
 	c.flags(cmd)
+	like.Flags(cmd)
 	adopts.Flags(cmd)
 	cli.AllowStatefulSet(cmd)
 	f := cmd.Flags()
@@ -190,7 +197,7 @@ func RepeatCommand(cmd *cobra.Command, args []string, d *lab.Drill, seed uint64)
 		switch f.Name {
 		case "all", "tag", "times", "parallel", "fail-fast", "keep", "out", "output", "quiet", "verbose", "seed", "set", "accept-new-host-keys", "live", "listen":
 			return
-		case "allow-commands":
+		case "allow-commands", "without-secrets":
 			if f.Changed && value == "true" {
 				out = append(out, "--"+f.Name)
 			}

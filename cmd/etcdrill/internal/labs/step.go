@@ -159,7 +159,7 @@ func (a commands) completeFaults(cmd *cobra.Command, args []string, _ string) ([
 func checkNames(c *lab.Cluster, s *lab.Step, isClient func(selector string) bool) error {
 	if s.Kind != "heal" {
 		for _, t := range drill.FindSelectors(s.Args) {
-			if err := drill.CheckSelector(t.Text, c.Names()); err != nil && !isClient(t.Text) {
+			if err := drill.CheckSelector(t.Text, append(c.Names(), c.Spec.SiteNames()...)); err != nil && !isClient(t.Text) {
 				if t.Text == lab.SelectApps || t.Text == lab.SelectServing {
 					return errors.New("this lab has no clients of its own. In `etcdrill with`, `etcdrill env --client NAME` makes one")
 				}

@@ -64,7 +64,7 @@ afterwards. That needs no secret key, and happens only if the new one is verifie
 			return err
 		}
 		if s.Member != "" { // a role is right too
-			names, err := lab.ResolveSelector(s.Member, e.Look(cmd.Context()), e.Rand)
+			names, err := e.Spec.ResolveSelector(s.Member, e.Look(cmd.Context()), e.Rand)
 			if err != nil || len(names) != 1 {
 				return errors.Join(done(), exit.Usagef("--member %s: expected one member: %v", s.Member, errors.Join(err, fmt.Errorf("got %d", len(names)))))
 			}

@@ -10,6 +10,7 @@ import (
 var examples = map[string]string{
 	"run": `etcdrill run leader-kill
 etcdrill run my.yaml --keep on-failure
+etcdrill run leader-kill --like snapshot.db --like etcd.yaml
 etcdrill run --tag quorum --parallel 4
 etcdrill run leader-kill --live
 etcdrill run leader-kill --etcd 3.5.12

@@ -57,7 +57,7 @@ func Names(ctx context.Context, e *lab.Env, selector lab.Selector) (names []stri
 	if len(selector.Names) == 0 && selector.Text != "" {
 		_, reader := survey.Take(ctx, e)
 		draw := cmp.Or(e.Rand, rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())))
-		selector.Names, err = lab.ResolveSelector(selector.Text, reader.Look(), draw)
+		selector.Names, err = e.Spec.ResolveSelector(selector.Text, reader.Look(), draw)
 		if err != nil {
 			return nil, lab.Failf("%s", err)
 		}

@@ -1,0 +1,87 @@
+package drills
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+
+	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/rehearsal"
+	"github.com/etcdrill/etcdrill/lab/validate"
+)
+
+// likeness is --like of `run`. Without that flag its methods change nothing.
+type likeness struct {
+	cli.Likeness
+	original *rehearsal.Original
+}
+
+// apply makes the clusters of drills like the original, which only the first call reads. It comes after --etcd and before --slow.
+func (l *likeness) apply(ctx context.Context, a *cli.App, drills []*lab.Drill) error {
+	if isGiven, err := l.IsGiven(); !isGiven {
+		return err
+	}
+	for _, d := range drills {
+		if !d.Cluster.Target().CanDestroy || a.NamesStatefulSet() {
+			return exit.Usagef("--like makes a new lab, but %s would run on an existing cluster. Use one or the other", d.Name)
+		}
+	}
+	driver, err := a.OpenNew()
+	if err != nil {
+		return err
+	}
+	for _, d := range drills {
+		if l.original == nil {
+			if l.original, err = l.Read(ctx, a, driver, filepath.Dir(d.File)); err != nil {
+				return err
+			}
+		}
+		if err := l.applyTo(ctx, driver, d); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (l *likeness) applyTo(ctx context.Context, driver lab.Driver, d *lab.Drill) error {
+	var defaults lab.Spec
+	drill.Defaults(&defaults)
+	isGiven := func(key string) bool {
+		return validate.SetsClusterKey(d, key) || drill.FindValue(&d.Cluster, key) != drill.FindValue(&defaults, key)
+	}
+	spec := d.Cluster
+	if err := l.original.Apply(ctx, driver, &spec, isGiven); err != nil {
+		return err
+	}
+	spec.Origin.IsPrivate = spec.Origin.DataSize > 0
+
+	// The limits in people's own drills are their objectives.
+	if stretched, times := drill.StretchTo(d, spec.Election); times > 1 && cli.IsShipped(d) {
+		*d = *stretched
+		fact := fmt.Sprintf("The drill's time limits are %d times as long, because of the election timeout", times)
+		spec.Origin.Facts = append(spec.Origin.Facts, fact)
+	}
+	d.Cluster = spec
+	return nil
+}
+
+// wrap returns a driver whose labs begin with the data.
+func (l *likeness) wrap(a *cli.App, driver lab.Driver) lab.Driver {
+	if l.original == nil {
+		return driver
+	}
+	return l.original.Driver(driver, a.Parts.Look)
+}
+
+// close deletes the copy of the data.
+func (l *likeness) close(a *cli.App) {
+	if l.original == nil {
+		return
+	}
+	if err := l.original.Close(); err != nil {
+		fmt.Fprintln(a.Err, "the temporary copy of your data could not be deleted:", err)
+	}
+}
