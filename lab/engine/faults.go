@@ -171,8 +171,8 @@ func (s *Session) runHeal(ctx context.Context, step *lab.Step, j *lab.Journal) e
 	return within(ctx, limit, func(ctx context.Context) error { return s.healFault(ctx, *d, step.Within, j) })
 }
 
-// healLimit allows for a supervisor that waits before it starts a member.
-func (s *Session) healLimit() time.Duration { return s.long(deadlineHeal) + s.Cluster.StartDelay }
+// healLimit allows for a supervisor that waits before it starts a member, and for the data that the member must load.
+func (s *Session) healLimit() time.Duration { return s.Cluster.Timeout(deadlineHeal) + s.Cluster.StartDelay }
 
 // healFault heals one fault, waits until its effect has ended, and records that.
 // Both may take limit, or the usual time if that is 0.

@@ -241,7 +241,7 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 	}
 
 	r.phase("heal")
-	healed := within(lasting, r.drill.Cluster.Long(deadlineHealAll)+c.StartDelay, session.HealAll)
+	healed := within(lasting, c.Timeout(deadlineHealAll)+c.StartDelay, session.HealAll)
 
 	r.phase("end")
 	cleanup = errors.Join(healed, session.closeApps(), r.stopLoad(lasting, session))

@@ -150,7 +150,7 @@ function place(row, width, most) {
     let r = 0;
     while (r < rows.length && rows[r] > x) r++;
     if (r >= most) { r = most; fits = false; a.classList.remove('flip'); a.classList.add('mini'); }
-    rows[r] = Math.max(rows[r] || 0, x + (a.classList.contains('mini') ? 3 : a.offsetWidth + 2));
+    rows[r] = Math.max(rows[r] ?? -Infinity, x + (a.classList.contains('mini') ? 3 : a.offsetWidth + 2));
     p.style.setProperty('--row', r);
   }
   section.style.setProperty('--pins', Math.max(1, rows.length));

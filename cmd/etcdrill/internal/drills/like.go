@@ -58,14 +58,38 @@ func (l *likeness) applyTo(ctx context.Context, driver lab.Driver, d *lab.Drill)
 	}
 	spec.Origin.IsPrivate = spec.Origin.DataSize > 0
 
-	// The limits in people's own drills are their objectives.
-	if stretched, times := drill.StretchTo(d, spec.Election); times > 1 && cli.IsShipped(d) {
-		*d = *stretched
-		fact := fmt.Sprintf("The drill's time limits are %d times as long, because of the election timeout", times)
-		spec.Origin.Facts = append(spec.Origin.Facts, fact)
+	if cli.IsShipped(d) { // The limits in people's own drills are their objectives.
+		allowForElection(d, spec)
+		allowForData(d, spec.Origin)
 	}
 	d.Cluster = spec
 	return nil
+}
+
+func allowForElection(d *lab.Drill, spec lab.Spec) {
+	stretched, times := drill.StretchTo(d, spec.Election)
+	if times == 1 {
+		return
+	}
+	*d = *stretched
+	fact := fmt.Sprintf("The drill's time limits are %d times as long, because of the election timeout", times)
+	spec.Origin.Facts = append(spec.Origin.Facts, fact)
+}
+
+// allowForData gives more time to the steps that wait while data is copied, loaded or compared. The limits for clients stay.
+func allowForData(d *lab.Drill, origin *lab.Origin) {
+	var planned lab.Cluster
+	planned.ExpectData(origin.DataSize)
+	extra := planned.Timeout(0)
+	if extra == 0 {
+		return
+	}
+	for step := range d.Each {
+		if step.Within > 0 && (step.Kind == "do" || step.Kind == "heal" || step.Name == "members") {
+			step.Within += extra
+		}
+	}
+	origin.Facts = append(origin.Facts, fmt.Sprintf("Steps that copy, load or compare the data may take %s longer", extra))
 }
 
 // wrap returns a driver whose labs begin with the data.
