@@ -172,7 +172,9 @@ func (s *Session) runHeal(ctx context.Context, step *lab.Step, j *lab.Journal) e
 }
 
 // healLimit allows for a supervisor that waits before it starts a member, and for the data that the member must load.
-func (s *Session) healLimit() time.Duration { return s.Cluster.Timeout(deadlineHeal) + s.Cluster.StartDelay }
+func (s *Session) healLimit() time.Duration {
+	return s.Cluster.Timeout(deadlineHeal) + s.Cluster.StartDelay
+}
 
 // healFault heals one fault, waits until its effect has ended, and records that.
 // Both may take limit, or the usual time if that is 0.
