@@ -28,6 +28,7 @@ type runCommand struct {
 	cmd      *cobra.Command
 	choice   Choice
 	adopts   cli.Adoption
+	like     likeness
 	out      string
 	seed     uint64
 	keep     string
@@ -61,6 +62,7 @@ etcdrill help ci, and etcdrill help choosing.`,
 	}
 	r.cmd = cmd
 	r.choice.flags(cmd)
+	r.like.Flags(cmd)
 	r.adopts.Flags(cmd)
 	cli.AllowStatefulSet(cmd)
 	f := cmd.Flags()
@@ -84,7 +86,8 @@ etcdrill help ci, and etcdrill help choosing.`,
 }
 
 func (r *runCommand) execute(ctx context.Context, args []string) error {
-	work, err := r.planJobs(args)
+	defer r.like.close(r.App)
+	work, err := r.planJobs(ctx, args)
 	if err != nil {
 		return err
 	}
@@ -107,14 +110,14 @@ func (r *runCommand) execute(ctx context.Context, args []string) error {
 	return b.run(ctx, work, r.parallel)
 }
 
-func (r *runCommand) planJobs(args []string) ([]Job, error) {
+func (r *runCommand) planJobs(ctx context.Context, args []string) ([]Job, error) {
 	if err := checkKeep(r.keep); err != nil {
 		return nil, err
 	}
 	if r.parallel < 1 || r.times < 1 {
 		return nil, exit.Usagef("--parallel and --times: expected at least 1")
 	}
-	chosen, err := r.chooseVariants(args)
+	chosen, err := r.chooseVariants(ctx, args)
 	if err != nil {
 		return nil, err
 	}
@@ -135,7 +138,8 @@ func (r *runCommand) newBatch(ctx context.Context, work []Job) (b *Batch, err er
 	}
 
 	usesInventory := false
-	for _, drv := range b.drivers {
+	for name, drv := range b.drivers {
+		b.drivers[name] = r.like.wrap(r.App, drv)
 		usesInventory = usesInventory || drv.Name() == ssh.Name
 		if d := findDisturbing(drv.Name(), listDrills(work)); d != nil && r.parallel > 1 {
 			r.Say("running one drill at a time: %s changes the power or the clock of machines that all labs share", d.Name)
@@ -211,7 +215,7 @@ func RepeatCommand(cmd *cobra.Command, args []string, d *lab.Drill, seed uint64)
 		case "all", "tag", "times", "parallel", "fail-fast", "keep", "out", "output", "quiet", "verbose", "seed", "set",
 			"vary", "shard", "accept-new-host-keys", "live", "listen":
 			return
-		case "allow-commands":
+		case "allow-commands", "without-secrets":
 			if f.Changed && value == "true" {
 				out = append(out, "--"+f.Name)
 			}

@@ -68,7 +68,7 @@ func (r *runCommand) listRound(c *chosenDrill, round int, labels map[string]stri
 // digestSelection is the same in all shards of one selection, wherever their files are.
 func (r *runCommand) digestSelection(chosen []*chosenDrill) string {
 	var b strings.Builder
-	fmt.Fprintln(&b, r.times, r.slow, r.etcd, r.etcdDir, r.choice.set)
+	fmt.Fprintln(&b, r.times, r.slow, r.etcd, r.etcdDir, r.choice.set, r.cmd.Flag("like").Value)
 	for _, c := range chosen {
 		fmt.Fprintln(&b, lab.DecodeText(c.text))
 		for _, v := range c.variants {

@@ -46,7 +46,7 @@ func planLine(line string) ([]Job, error) {
 	if err := r.cmd.ParseFlags(strings.Fields(line)); err != nil {
 		return nil, err
 	}
-	return r.planJobs(r.cmd.Flags().Args())
+	return r.planJobs(t.Context(), r.cmd.Flags().Args())
 }
 
 func mustPlan(t *testing.T, line string) []Job {

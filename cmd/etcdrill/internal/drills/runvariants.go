@@ -2,6 +2,7 @@ package drills
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -26,7 +27,7 @@ type chosenDrill struct {
 }
 
 // chooseVariants parses and checks every variant of every drill, also those of other shards.
-func (r *runCommand) chooseVariants(args []string) ([]*chosenDrill, error) {
+func (r *runCommand) chooseVariants(ctx context.Context, args []string) ([]*chosenDrill, error) {
 	sources, err := r.choice.findSources(r.App, args)
 	if err != nil {
 		return nil, err
@@ -39,8 +40,8 @@ func (r *runCommand) chooseVariants(args []string) ([]*chosenDrill, error) {
 	var problems []error
 	var all []*lab.Drill
 	for _, c := range chosen {
-		c.variants, err = vary.Expand(c.axes, r.newBuilder(c.source))
-		if errors.As(err, new(*exit.Error)) {
+		c.variants, err = vary.Expand(c.axes, r.newBuilder(ctx, c.source))
+		if errors.As(err, new(*exit.Error)) || err != nil && r.like.hasFailed {
 			return nil, err // A wrong flag is wrong for all drills.
 		}
 		problems = append(problems, err, c.validate())
@@ -125,23 +126,26 @@ func (r *runCommand) checkAxis(axis vary.Axis) error {
 	return nil
 }
 
-func (r *runCommand) newBuilder(s source) vary.Build {
+func (r *runCommand) newBuilder(ctx context.Context, s source) vary.Build {
 	return func(variables map[string]string, overrides []drill.Override) (*lab.Drill, error) {
 		maps.Copy(variables, r.choice.set)
 		d, err := drill.ParseWith(s.file, s.text, r.Parts.Catalog, variables, overrides)
 		if err != nil {
 			return nil, err
 		}
-		return d, r.applyFlags(d)
+		return d, r.applyFlags(ctx, d, overrides)
 	}
 }
 
 // applyFlags changes a drill as the flags other than --vary and --set say.
-func (r *runCommand) applyFlags(d *lab.Drill) error {
+func (r *runCommand) applyFlags(ctx context.Context, d *lab.Drill, varied []drill.Override) error {
 	if err := r.adopts.Of([]*lab.Drill{d}); err != nil {
 		return err
 	}
 	d.Cluster.Etcd = cmp.Or(r.etcd, release.AsDirectory(r.etcdDir), d.Cluster.Etcd)
+	if err := r.like.apply(ctx, r.App, d, varied); err != nil {
+		return err
+	}
 	if err := drill.SlowDown(d, r.slow); err != nil {
 		return exit.Usagef("--%s", err)
 	}
