@@ -27,6 +27,9 @@ type Drill struct {
 
 	File   string `yaml:"-" json:"file,omitempty"`   // where it was read from
 	Source string `yaml:"-" json:"source,omitempty"` // its text
+
+	// Variables has the value that each ${var:NAME} in Source got.
+	Variables map[string]string `yaml:"-" json:"variables,omitempty"`
 }
 
 // APIVersion and Kind every drill file begins with.
@@ -40,7 +43,7 @@ type Step struct {
 	Kind   string        `json:"kind"`           // do, break, check, heal, ask, exercise, repeat, parallel
 	Name   string        `json:"name,omitempty"` // name of the action, fault or check; for heal the fault's name, for ask the question, for exercise its text
 	Line   int           `json:"line"`
-	As     string        `json:"as,omitempty"` // break: its name, that of the fault if absent
+	As     string        `json:"as,omitempty"` // its name; a break without one has that of its fault
 	Why    string        `json:"why,omitempty"`
 	Within time.Duration `json:"within,omitempty"` // at the latest after
 	For    time.Duration `json:"for,omitempty"`    // check: holds all that time; break: heal after it
@@ -115,7 +118,7 @@ func (q *Question) Valid() error {
 // StepKeys documents the keys that steps may have beside the arguments of their
 // action, fault or check.
 var StepKeys = map[string]string{
-	"as":        "break: the fault's name, for heal and expect",
+	"as":        "a name for expect, and for heal if it is a fault; the report has figures for each name",
 	"when":      "break: wait until a member does this, and only then inject the fault",
 	"why":       "a sentence for the reader",
 	"within":    "check: it must hold within this time; do: the deadline",
@@ -175,26 +178,28 @@ type Expect struct {
 // ExpectTerm describes a term of `expect`.
 type ExpectTerm struct {
 	Doc  string
-	Unit string // "s" time, "n" number, "" a term alone
-	Arg  string // what follows a dot; a fault may be left out
+	Unit string // "s" time, "n" number, "B" size, "%" share, "" a term alone
+	Arg  string // what follows a dot; "fault" may also be a named step, or be left out
 }
 
 // ExpectTerms is the whole language of `expect`.
 var ExpectTerms = map[string]ExpectTerm{
-	"outage":       {"longest time without an accepted write; with .NAME, only while that fault is active or has just been healed; with .PROBE or .PROBE.NAME, longest time in which that probe held nowhere", "s", "fault"},
+	"outage":       {"longest time without an accepted write; with .NAME, only during that fault or step; with .PROBE or .PROBE.NAME, longest time in which that probe held nowhere", "s", "fault"},
 	"overlap":      {"with .PROBE or .PROBE.NAME: longest time in which that probe held for two targets at once", "s", "probe"},
 	"exits":        {"how often applications exited on their own; with .APP, that one. Without this term, an exit fails the drill at once", "n", "app"},
-	"read-outage":  {"longest time without an answered linearizable read; with .NAME, only while that fault is active or has just been healed", "s", "fault"},
+	"read-outage":  {"longest time without an answered linearizable read; with .NAME, only during that fault or step", "s", "fault"},
 	"lost":         {"acknowledged writes that are missing at the end", "n", ""},
 	"undone":       {"acknowledged writes that a restore removed on purpose; 0 unless the drill says otherwise", "n", ""},
-	"rto":          {"time to recover: from the disaster until the check `recovered` found the cluster healthy", "s", ""},
-	"rpo":          {"data lost: how far back in time the repair of a disaster took the data", "s", ""},
+	"rto":          {"time to recover: from a fault until writes were back for good, or until `check: recovered` found health", "s", ""},
+	"rpo":          {"data lost: how far back in time a fault or its repair took the data", "s", ""},
 	"resurrected":  {"keys that exist although their deletion was acknowledged", "n", ""},
 	"unknown":      {"writes without an answer, whose outcome is unknown, including those of the probe", "n", ""},
 	"acked":        {"acknowledged writes, including those of the probe", "n", ""},
-	"elections":    {"leaders elected after the first one", "n", ""},
-	"latency":      {"with .p50, .p95, .p99 or .max: how long a new write took to be acknowledged", "s", "p50, p95, p99 or max"},
-	"read-latency": {"the same for linearizable reads", "s", "p50, p95, p99 or max"},
+	"elections":    {"leaders elected after the first one; with .NAME, during that fault or step", "n", "fault"},
+	"failed":       {"share of requests that were refused or timed out, such as 1%; with .NAME, during that fault or step", "%", "fault"},
+	"memory":       {"highest resident memory of any member, such as 2GiB; with .NAME, during that fault or step", "B", "fault"},
+	"latency":      {"how long a new write took; needs a percentile such as .p50, .p99.9 or .max, which .NAME may follow", "s", "percentile"},
+	"read-latency": {"the same for linearizable reads", "s", "percentile"},
 	"linearizable": {"client responses are linearizable, key by key", "", ""},
 	"revisions":    {"revisions never went backwards for a client", "", ""},
 	"watch":        {"every watcher got every event once and in order, or an error", "", ""},

@@ -17,7 +17,7 @@ const (
 	EventRun        = "run"        // a run began: Drill, Driver, Seed, Environment
 	EventPhase      = "phase"      // Text: up, steady, load, steps, heal, end, down
 	EventUp         = "up"         // the cluster is up: Statuses, Seconds it took, Text: what makes its links
-	EventStep       = "step"       // a step began: Step, Line, StepKind, Name, Selector, Text (why)
+	EventStep       = "step"       // a step began: Step, Line, StepKind, Name, As, Selector, Text (why)
 	EventDone       = "done"       // a step ended: Step, Verdict, Error, Sign, Seconds
 	EventResolved   = "resolved"   // a selector was resolved: Selector
 	EventFault      = "fault"      // a fault was injected: Fault (its name), Name, Selector, Process
@@ -97,6 +97,7 @@ type Event struct {
 	Line     int       `json:"line,omitempty"`
 	StepKind string    `json:"step_kind,omitempty"` // do, break, check, heal, ask, exercise, repeat, parallel
 	Name     string    `json:"name,omitempty"`
+	As       string    `json:"as,omitempty"`
 	Fault    string    `json:"fault,omitempty"`
 	Selector *Selector `json:"selector,omitempty"`
 	Host     string    `json:"host,omitempty"`

@@ -31,6 +31,7 @@ var may = map[string]struct {
 	"lab/powercut": {[]string{"lab"}, "what is not synced is lost, whichever program has written it"},
 	"lab/process":  {nil, "processes of this machine, whatever they are"},
 	"lab/address":  {[]string{"lab", "lab/hostfs"}, "addresses are of hosts, whatever listens there"},
+	"lab/metrics":  {[]string{"lab"}, "metrics are read in one way, for checks, judges and plots"},
 	"lab/retry":    {[]string{"lab"}, "any API may fail for a while"},
 	"lab/cache":    {[]string{"lab"}, "programs of other projects, for all that runs them"},
 	"lab/pki":      {[]string{"lab", "lab/address"}, "certificates serve etcd and Kubernetes alike"},
@@ -75,7 +76,7 @@ var may = map[string]struct {
 	"lab/action": {[]string{"lab", "lab/pki", "lab/etcd", "lab/kube", "lab/operation", "lab/recovery", "lab/backup", "lab/undelete"}, "steps never see a driver"},
 	"lab/fault": {[]string{"lab", "lab/powercut", "lab/pki", "lab/address", "lab/etcd", "lab/kube", "lab/backup"},
 		"steps never see a driver"},
-	"lab/check": {[]string{"lab", "lab/pki", "lab/etcd", "lab/kube", "lab/backup"}, "steps never see a driver"},
+	"lab/check": {[]string{"lab", "lab/drill", "lab/pki", "lab/etcd", "lab/kube", "lab/backup"}, "steps never see a driver"},
 	"lab/engine": {[]string{"lab", "lab/inspect/cause", "lab/hostfs", "lab/drill", "lab/operation", "lab/recovery", "lab/etcd", "lab/kube",
 		"lab/load", "lab/judge", "lab/action", "lab/fault", "lab/check", "lab/hunt/requests", "lab/gameday", "lab/alerts", "lab/backup"},
 		"the engine puts together all that a drill can name"},
@@ -129,7 +130,7 @@ var may = map[string]struct {
 }
 
 // withoutEtcd are the reports and all that they may import.
-var withoutEtcd = []string{"lab", "lab/drill", "lab/judge", "reports", "reports/live",
+var withoutEtcd = []string{"lab", "lab/drill", "lab/judge", "lab/metrics", "reports", "reports/live",
 	"lab/etcd/settings", "lab/address", "lab/hostfs", "lab/pki", "lab/versions"}
 
 // wiring is the only way to a particular supervisor.
@@ -146,6 +147,9 @@ var guards = map[string][]string{
 	wiring:                     {"drivers", "drivers/existing", "lab/inspect", "lab/gameday"},
 	"lab/recovery/controllers": {"lab/undelete"},
 }
+
+// metricsReaders may import lab/metrics.
+var metricsReaders = []string{"lab/etcd", "lab/kube", "lab/fault", "lab/check", "lab/engine", "lab/judge", "reports"}
 
 func TestLayers(t *testing.T) {
 	root := ".."
@@ -182,7 +186,7 @@ func TestLayers(t *testing.T) {
 			if strings.HasPrefix(ours, "lab/supervisor/") && !isWiring && !strings.HasPrefix(dir, "lab/supervisor/") {
 				t.Errorf("%s imports %s: ask what a supervisor can do, and get it from %s", rel, ours, wiring)
 			}
-			if slices.Contains(guards[ours], rule) {
+			if slices.Contains(guards[ours], rule) || ours == "lab/metrics" && slices.Contains(metricsReaders, rule) {
 				continue
 			}
 			if ok && !slices.ContainsFunc(may[rule].imports, func(a string) bool {

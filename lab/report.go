@@ -85,6 +85,9 @@ type Report struct {
 	// NoWritesTotal adds up all write outages, of which NoWrites is the longest. It is nil if none was seen.
 	NoWritesTotal *OutageLength `json:"no_writes_total,omitempty"`
 
+	// Periods are the time before the first fault or named step, and then each of those. They need a load.
+	Periods []Period `json:"periods,omitempty"`
+
 	// Elections is nil if no leader was ever seen.
 	Elections *ElectionCount `json:"elections,omitempty"`
 	// Warnings say how the run has differed from what the drill describes. They don't change the verdict.
@@ -121,6 +124,9 @@ type StepReport struct {
 	Source    string  `json:"source,omitempty"` // its lines of the drill file, unless it passed
 	Start     float64 `json:"start_s"`
 	Duration  float64 `json:"duration_s"`
+
+	As          string       `json:"as,omitempty"`          // It is the name that the drill gives the step, or its fault.
+	Explanation *Explanation `json:"explanation,omitempty"` // Only a step that did not pass may have one.
 }
 
 // FaultReport is a fault from its injection until it was healed.
@@ -187,6 +193,9 @@ type ExpectReport struct {
 	Measured string  `json:"measured"`
 	Verdict  Verdict `json:"verdict"`
 	Standard bool    `json:"standard,omitempty"` // promised in every drill
+
+	Overload    string       `json:"overload,omitempty"`    // It is as in Figures, for a term that depends on speed.
+	Explanation *Explanation `json:"explanation,omitempty"` // Only a failed expectation has one.
 }
 
 // Prediction is what people said before something was done, beside what was measured.

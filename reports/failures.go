@@ -1,14 +1,8 @@
 package reports
 
 import (
-	"bufio"
-	"bytes"
-	"encoding/json"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -21,7 +15,7 @@ type failures struct {
 	More    int // steps
 	Members []memberThen
 	Logs    []memberThen // of those that did not answer, else of all
-	Missed  []lab.ExpectReport
+	Missed  []missedExpectation
 	Found   []lab.Finding // the first few
 	Since   float64       // when it began, in seconds; 0 = unknown
 }
@@ -31,7 +25,13 @@ func (f failures) Any() bool { return f.Reason != "" || len(f.Steps)+len(f.Misse
 
 type failedStep struct {
 	lab.StepReport
-	Lines []sourceLine
+	Lines     []sourceLine
+	Explained explanation
+}
+
+type missedExpectation struct {
+	lab.ExpectReport
+	Explained explanation
 }
 
 // End is when the step gave up.
@@ -55,9 +55,10 @@ func newFailures(s *saved) failures {
 		return failures{}
 	}
 	var f failures
+	words := explainer{report: r}
 	bad := findNotPassed(r.Steps)
 	for _, st := range bad[:min(len(bad), 5)] {
-		step := failedStep{StepReport: st}
+		step := failedStep{StepReport: st, Explained: words.explain(st.Explanation)}
 		if st.Source != "" {
 			for i, l := range strings.Split(st.Source, "\n") {
 				step.Lines = append(step.Lines, sourceLine{st.Line + i, strings.TrimRight(l, " ")})
@@ -68,9 +69,8 @@ func newFailures(s *saved) failures {
 	f.More = len(bad) - len(f.Steps)
 	if len(f.Steps) > 0 {
 		f.Since = f.Steps[0].End()
-		until := r.Started.Add(time.Duration(f.Since * 1e9))
 		for _, m := range r.AtFailure {
-			f.Members = append(f.Members, memberThen{m, state(m), lastLines(filepath.Join(s.dir, "nodes", filepath.Base(m.Name), "etcd.log"), until, 6)})
+			f.Members = append(f.Members, memberThen{m, state(m), s.lastLines(m.Name, f.Since)})
 		}
 	}
 	f.Logs = slices.DeleteFunc(slices.Clone(f.Members), func(m memberThen) bool { return m.Up })
@@ -80,11 +80,11 @@ func newFailures(s *saved) failures {
 	f.Logs = slices.DeleteFunc(slices.Clone(f.Logs), func(m memberThen) bool { return len(m.Log) == 0 })
 	for _, e := range r.Expect {
 		if e.Verdict != lab.Pass && e.Verdict != lab.Skipped {
-			f.Missed = append(f.Missed, e)
+			f.Missed = append(f.Missed, missedExpectation{ExpectReport: e, Explained: words.explain(e.Explanation)})
 		}
 	}
 	if !slices.ContainsFunc(f.Steps, func(s failedStep) bool { return strings.Contains(r.Reason, s.Reason) }) &&
-		!slices.ContainsFunc(f.Missed, func(e lab.ExpectReport) bool { return strings.Contains(r.Reason, e.Measured) }) &&
+		!slices.ContainsFunc(f.Missed, func(e missedExpectation) bool { return strings.Contains(r.Reason, e.Measured) }) &&
 		!strings.Contains(headline(r), oneLine(r.Reason)) {
 		f.Reason = oneLine(r.Reason)
 	}
@@ -101,34 +101,14 @@ func newFailures(s *saved) failures {
 	return f
 }
 
-// lastLines reads the last n lines that a member logged until a time. etcd logs
-// lines of JSON. Others are rare, and have no time that could be compared.
-func lastLines(path string, until time.Time, n int) []string {
-	data, err := os.ReadFile(path)
-	if err != nil {
-		return nil // a lab that did not come up has none
+// lastLines returns the last lines that a member logged until a time.
+func (s *saved) lastLines(member string, until float64) []string {
+	if s.run == nil {
+		return nil
 	}
-	var out []string
-	lines := bufio.NewScanner(bytes.NewReader(data))
-	lines.Buffer(nil, 1<<20)
-	for lines.Scan() {
-		var l struct {
-			Level, Msg, Error string
-			TS                time.Time
-		}
-		if json.Unmarshal(lines.Bytes(), &l) != nil || l.TS.After(until) {
-			continue
-		}
-		text := l.TS.UTC().Format("15:04:05.000") + " " + l.Level + " " + l.Msg
-		if l.Error != "" {
-			text += ": " + l.Error
-		}
-		out = append(out, shorten(oneLine(text), 300))
-		if len(out) > 4*n {
-			out = slices.Delete(out, 0, len(out)-n)
-		}
-	}
-	return out[max(0, len(out)-n):]
+	const most = 6
+	log := slices.DeleteFunc(s.run.ReadLog(member, s.Report.Started), func(l lab.LogLine) bool { return l.At > until })
+	return explainFailure(s.Report, &lab.Explanation{Log: log[max(0, len(log)-most):]}).Log
 }
 
 // firstMoment is what the page shows first: the failure, else the
@@ -136,6 +116,9 @@ func lastLines(path string, until time.Time, n int) []string {
 func (p *page) firstMoment() float64 {
 	if p.Failed.Since > 0 {
 		return p.Failed.Since
+	}
+	if len(p.Time.Failures) > 0 {
+		return p.Time.Failures[0].Start
 	}
 	for _, o := range p.Report.Outages {
 		if o.Duration >= noise && o.During+o.After != "" {

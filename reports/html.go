@@ -40,6 +40,8 @@ func parsePage() (*template.Template, error) {
 		"num":   lab.FormatCount, "word": verdictWord, "mark": verdictMark,
 		"facts": listFacts, "milestones": listMilestones, "cluster": nameCluster, "totalOutage": describeTotalOutage,
 		"line": oneLine, "counted": lab.Counted, "helpText": helpText, "outcomeText": outcomeText, "rightLabel": rightLabel, "describeTerm": describeTerm, "exerciseTime": exerciseTime, "deref": func(v *float64) float64 { return *v }, "upper": strings.ToUpper,
+		"figures": newFigureTable, "metFigures": listMetFigures, "measured": describeMeasured, "overload": describeOverload,
+		"warnings": listWarnings, "firstColumn": nameFirstColumn,
 		"title": title, "fault": describeFault,
 		"f": formatCSS, "tokens": func(s string) []string { return strings.Split(s, " ") }, "span": func(a, b float64) template.CSS { return formatCSS(max(b-a, 0.001)) }, "since": func(a, b float64) float64 { return max(0, a-b) },
 		"stateMark": func(s string) string { return stateLook(s).mark }, "stateClass": func(s string) string { return stateLook(s).class },
@@ -91,6 +93,7 @@ type page struct {
 	Writes   string // what became of them
 	Met      string // how many expectations
 	Drill    *lab.Drill
+	Source   []sourceLine
 	Found    []lab.Finding
 	FoundCut int
 	Picture  *drawing
@@ -175,6 +178,7 @@ func newPage(s *saved, show room) (*page, error) {
 	if r.Picture != nil && len(r.Picture.Ops) > 0 {
 		p.Picture = draw(r.Picture)
 	}
+	p.Source = p.listSource(show)
 	p.steps(show)
 	p.commands(show)
 	if len(s.Events) > 0 || s.hasClients() {

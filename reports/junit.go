@@ -106,7 +106,7 @@ func writeJUnit(w io.Writer, s *saved) error {
 		if st.Verdict == "" {
 			reason = "not reached"
 		}
-		c.end(st.Verdict, reason, st.Reason)
+		c.end(st.Verdict, reason, st.Reason+"\n"+explainFailure(r, st.Explanation).String())
 		if st.Verdict != lab.Pass {
 			c.Out = text(transcript(byStep[st.Index], 20))
 		}
@@ -120,7 +120,8 @@ func writeJUnit(w io.Writer, s *saved) error {
 				found += findingText(r, f) + "\n"
 			}
 		}
-		c.end(e.Verdict, "measured: "+e.Measured, cmp.Or(found, e.Text+": measured "+e.Measured))
+		found = cmp.Or(found, e.Text+": measured "+e.Measured+"\n")
+		c.end(e.Verdict, "measured: "+describeMeasured(e), found+explainFailure(r, e.Explanation).String())
 		suite.Cases = append(suite.Cases, c)
 	}
 	var all []lab.Verdict

@@ -24,6 +24,9 @@ const SummaryLimit = 1 << 20
 // written instead, and when that does not fit either, nothing.
 func StepSummary(path, dir string, run *judge.Run, r *lab.Report) error {
 	s := newSaved(dir, run, r)
+	for i, c := range s.Ran {
+		s.Ran[i].Line = c.Brief // The paths and addresses are gone with the job.
+	}
 	var held int64
 	if info, err := os.Stat(path); err == nil {
 		held = info.Size()
@@ -64,9 +67,6 @@ func writeMarkdown(w io.Writer, s *saved, commands int) error {
 	if text := slowText(r); text != "" && !strings.Contains(r.Reason, r.TooSlow) {
 		fmt.Fprintf(&b, "%s\n\n", md(text))
 	}
-	for _, line := range listEarlyEnds(r) {
-		fmt.Fprintf(&b, "A fault ended before it was healed: %s.\n\n", md(line))
-	}
 	for _, text := range listWarnings(r) {
 		fmt.Fprintf(&b, "%s\n\n", md(text))
 	}
@@ -92,6 +92,7 @@ func writeMarkdown(w io.Writer, s *saved, commands int) error {
 	for _, f := range slices.Concat(newBrief(r).listFacts(), listFacts(r), listMilestones(r)) {
 		fmt.Fprintf(&b, "**%s**: %s\n\n", md(f.Label), md(f.Text))
 	}
+	writeMarkdownFailures(&b, r)
 	if solution := findSolution(r); solution != "" {
 		b.WriteString("### A solution\n\n" + fence(solution, "sh"))
 	}
@@ -122,10 +123,11 @@ func writeMarkdown(w io.Writer, s *saved, commands int) error {
 		mdRow(&b, "", "Expected", "Measured")
 		mdRow(&b, "---", "---", "---")
 		for _, e := range r.Expect {
-			mdRow(&b, mdWord(e.Verdict), mdCode(e.Text), md(e.Measured))
+			mdRow(&b, mdWord(e.Verdict), mdCode(e.Text), md(describeMeasured(e)))
 		}
 		b.WriteByte('\n')
 	}
+	writeMarkdownFigures(&b, r)
 	if len(r.Outages) > 0 {
 		b.WriteString("### Outages\n\n")
 		row := func(system string, cells ...string) {
@@ -211,12 +213,20 @@ func writeMarkdown(w io.Writer, s *saved, commands int) error {
 	for _, l := range s.Unread {
 		fmt.Fprintf(&b, "Note: %s.\n\n", md(l))
 	}
+	_, err := io.WriteString(w, b.String())
+	return err
+}
+
+// writeMarkdownFile adds links to the other files, which a job's summary doesn't have beside it.
+func writeMarkdownFile(w io.Writer, s *saved) error {
+	if err := writeMarkdown(w, s, maxCommands); err != nil {
+		return err
+	}
 	var links []string
 	for _, f := range append([]string{FileHTML, FileJSON, FileJUnit}, s.Files...) {
 		links = append(links, fmt.Sprintf("[%s](%s)", f, f))
 	}
-	b.WriteString("Beside this: " + strings.Join(links, ", ") + "\n")
-	_, err := io.WriteString(w, b.String())
+	_, err := fmt.Fprintln(w, "Beside this:", strings.Join(links, ", "))
 	return err
 }
 

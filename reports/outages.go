@@ -39,7 +39,7 @@ func systems(r *lab.Report) []string {
 }
 
 // faultOutages lists the faults of a run, each once, in order, with a row for each
-// system.
+// system. The named steps follow.
 func faultOutages(r *lab.Report) []faultOutage {
 	var out []faultOutage
 	faults := slices.DeleteFunc(slices.Clone(r.Faults), func(f lab.FaultReport) bool { return f.Reset })
@@ -51,15 +51,42 @@ func faultOutages(r *lab.Report) []faultOutage {
 		for _, of := range systems(r) {
 			row := faultOutage{Name: name, What: describeFault(f, " "), Of: of,
 				Writes: lab.FindLongest(faults, f.Name, "write", of), Reads: lab.FindLongest(faults, f.Name, "read", of)}
-			for _, e := range r.Expect {
-				if rest, ok := strings.CutPrefix(e.Text, "outage."+f.Name+" <"); ok && of != lab.OfEtcd {
-					row.Limit = strings.TrimLeft(rest, "= ")
-				}
+			if of != lab.OfEtcd {
+				row.Limit = findOutageLimit(r, f.Name)
 			}
 			out = append(out, row)
 		}
 	}
-	return out
+	return append(out, stepOutages(r)...)
+}
+
+// stepOutages has a row for each named step.
+func stepOutages(r *lab.Report) (rows []faultOutage) {
+	for _, p := range r.Periods {
+		i := slices.IndexFunc(r.Steps, func(s lab.StepReport) bool { return s.As == p.Name })
+		if p.Kind == lab.PeriodStep && i >= 0 {
+			rows = append(rows, faultOutage{Name: oneLine(p.Name), What: title(r.Steps[i].Kind, r.Steps[i].Name, ""), Of: systems(r)[0],
+				Writes: p.NoWrites, Reads: p.NoReads, Limit: findOutageLimit(r, p.Name)})
+		}
+	}
+	return rows
+}
+
+// nameFirstColumn returns the heading above the names in the table of outages.
+func nameFirstColumn(r *lab.Report) string {
+	if len(stepOutages(r)) > 0 {
+		return "During"
+	}
+	return "Fault"
+}
+
+func findOutageLimit(r *lab.Report, name string) (limit string) {
+	for _, e := range r.Expect {
+		if rest, ok := strings.CutPrefix(e.Text, "outage."+name+" <"); ok {
+			limit = strings.TrimLeft(rest, "= ")
+		}
+	}
+	return limit
 }
 
 // describeFault is a fault in a few words, such as "crash of m1". gap stands between its
@@ -74,20 +101,6 @@ func describeFault(f lab.FaultReport, gap string) string {
 	}
 	return oneLine(f.Kind + gap + on)
 }
-
-// listEarlyEnds has a sentence for each fault that ended before it was healed.
-func listEarlyEnds(r *lab.Report) []string {
-	var lines []string
-	for _, f := range r.Faults {
-		if end := f.EarlyEnd; end != nil && !f.Reset {
-			lines = append(lines, oneLine(fmt.Sprintf("%s, between %.1f s and %.1f s: %s", f.Name, end.After, end.Before, end.Evidence)))
-		}
-	}
-	return lines
-}
-
-// EarlyEnds is listEarlyEnds for the template.
-func (p page) EarlyEnds() []string { return listEarlyEnds(p.Report) }
 
 // faultRow is a fault in the summary of the page.
 type faultRow struct {
@@ -131,6 +144,12 @@ func (p *page) faultRows() []faultRow {
 				end = min(end, p.Report.Faults[i].Start)
 			}
 			row.Leader = max(row.Leader, measureElection(lanes, leaders, outages, f.Start, end))
+		}
+		for _, step := range p.Report.Periods {
+			if step.Kind == lab.PeriodStep && step.Name == o.Name {
+				row.Start = step.Start
+				row.Leader = measureElection(lanes, leaders, nil, step.Start, step.End)
+			}
 		}
 		if limit, err := time.ParseDuration(row.Limit); err == nil && limit > 0 && row.Writes != nil {
 			row.Share = min(100, row.Writes.AtLeast/limit.Seconds()*100)
@@ -200,6 +219,8 @@ type outageRow struct {
 	Of   string // as in lab.Outage
 	Bars []lab.Outage
 	Long *lab.OutageLength // the longest
+
+	Limits []limit
 }
 
 // What names what is missing: "writes", or "etcd writes" where there is more than etcd.
@@ -226,6 +247,7 @@ func (t *timeline) outages(s *saved, show room, cut *[]string) {
 				row.Bars = chooseOutages(row.Bars, show.rows)
 				*cut = append(*cut, fmt.Sprintf("%s short outages of %s are not drawn", lab.FormatCount(n), row.What()))
 			}
+			row.Limits = s.listOutageLimits(row)
 			if s.Report.NoWrites != nil || s.Report.NoReads != nil {
 				t.Outages = append(t.Outages, row)
 			}

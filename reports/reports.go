@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/judge"
+	"github.com/etcdrill/etcdrill/lab/metrics"
 )
 
 // The files that Write makes, beside those a run recorded.
@@ -45,7 +46,7 @@ func Draw(dir string, run *judge.Run, r *lab.Report) error {
 	}{
 		{FileJSON, func(w io.Writer, s *saved) error { return writeJSON(w, s.Report) }},
 		{FileHTML, writeHTML},
-		{FileMarkdown, func(w io.Writer, s *saved) error { return writeMarkdown(w, s, maxCommands) }},
+		{FileMarkdown, writeMarkdownFile},
 		{FileJUnit, writeJUnit},
 	} {
 		var b bytes.Buffer
@@ -80,6 +81,7 @@ func writeJSON(w io.Writer, v any) error {
 // Files lists the files of a run to which its report has links, as far as they are there.
 func Files(dir string) []string {
 	all := []string{fileEvents, filepath.Base(lab.FindHistory(filepath.Join(dir, fileHistory))), FileJSON, FileHTML, FileMarkdown, FileJUnit}
+	all = append(all, metrics.File)
 	return slices.DeleteFunc(all, func(name string) bool {
 		_, err := os.Stat(filepath.Join(dir, name))
 		return err != nil

@@ -13,12 +13,12 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/judge"
+	"github.com/etcdrill/etcdrill/lab/metrics"
 )
 
 // saved is a run as read from its directory, clean, with what several formats
 // derive from it.
 type saved struct {
-	dir    string
 	Report *lab.Report
 	Events []lab.Event
 	Info   *lab.RunInfo            // nil when the journal does not begin with one
@@ -30,7 +30,9 @@ type saved struct {
 	Now    float64                 // how long a run has lasted that is not over, in seconds; else 0
 	counts *counts                 // what its clients were answered
 
-	clock clock
+	run     *judge.Run // nil while it is not over
+	metrics metrics.Record
+	clock   clock
 	// onlyProbeWrites says that the clients only read, as in a game day.
 	onlyProbeWrites bool
 }
@@ -42,11 +44,15 @@ const ongoing = 1e8
 func (s *saved) Running() bool { return s.Now > 0 }
 
 func newSaved(dir string, run *judge.Run, r *lab.Report) *saved {
-	s := &saved{dir: dir, Report: cleanReport(r), Events: scrub(run.Events), Asked: run.Requests(), End: max(r.Duration, run.End())}
+	s := &saved{run: run, Report: cleanReport(r), Events: scrub(run.Events), Asked: run.Requests(), End: max(r.Duration, run.End())}
 	s.clock = clockOf(r)
 	s.onlyProbeWrites = !s.hasClientWrites()
 	s.unread(fileEvents, run.EventsError)
 	s.unread(filepath.Base(lab.FindHistory(filepath.Join(dir, fileHistory))), run.HistoryError)
+	s.metrics = run.Metrics
+	if !errors.Is(run.MetricsError, fs.ErrNotExist) {
+		s.unread(metrics.File, run.MetricsError)
+	}
 	for _, e := range s.Events {
 		if e.Run != nil && s.Info == nil {
 			s.Info = e.Run
@@ -281,10 +287,20 @@ func slowText(r *lab.Report) string {
 	return "This machine is too slow to judge timings: " + oneLine(r.TooSlow) + "."
 }
 
-// listWarnings returns the report's warnings as sentences.
+// listWarnings returns the report's warnings, and the faults that ended early, as sentences.
 func listWarnings(r *lab.Report) (sentences []string) {
 	for _, text := range r.Warnings {
 		sentences = append(sentences, "Warning: "+oneLine(text)+".")
+	}
+	for _, f := range r.Faults {
+		if end := f.EarlyEnd; end != nil && !f.Reset {
+			sentences = append(sentences, oneLine(fmt.Sprintf("Warning: fault %s ended before it was healed, between %.1f s and %.1f s: %s.",
+				f.Name, end.After, end.Before, end.Evidence)))
+		}
+	}
+	const most = 10 // A repeat may bring one in each round.
+	if more := len(sentences) - most; more > 0 {
+		return append(sentences[:most], fmt.Sprintf("%s has %s.", FileJSON, lab.Counted(more, "more warning")))
 	}
 	return sentences
 }

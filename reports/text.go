@@ -88,8 +88,8 @@ func Text(w io.Writer, r *lab.Report, dir string, o Options) error {
 		writeFailures(&b, r, o)
 	}
 	writeOrigins(&b, r, o)
-	writeFaults(&b, r)
-	writeList(&b, "Faults that ended before they were healed", listEarlyEnds(r), o)
+	writeFaults(&b, r, o)
+	writeFigures(&b, r, o)
 	writeApps(&b, r, o)
 	if r.Ops > 0 {
 		b.WriteByte('\n')
@@ -170,20 +170,20 @@ func headline(r *lab.Report) string {
 // file, the members at that moment, and the expectations that do not hold.
 func writeFailures(b *strings.Builder, r *lab.Report, o Options) {
 	bad := slices.DeleteFunc(findNotPassed(r.Steps), func(s lab.StepReport) bool { return r.GameDay != nil && s.Name == "recovered" })
+	failures := explainer{report: r}
 	for _, s := range bad[:min(len(bad), 3)] {
 		b.WriteByte('\n')
 		place := "step " + oneLine(s.Index)
 		if s.Line > 0 {
 			place = fmt.Sprintf("line %d, %s", s.Line, title(s.Kind, s.Name, s.Selector))
 		}
-		for i, l := range wrap(place+describeReason(s.Reason), o.width()-4) {
-			fmt.Fprintf(b, "  %s%s\n", strings.Repeat("  ", min(i, 1)), l)
-		}
+		writeHanging(b, "  ", place+describeReason(s.Reason), o)
 		if s.Source != "" {
 			for i, l := range strings.Split(s.Source, "\n") {
 				fmt.Fprintf(b, "  %4d | %s\n", s.Line+i, strings.TrimRight(cleanText(l), " "))
 			}
 		}
+		failures.explain(s.Explanation).writeText(b, o)
 	}
 	writeMore(b, len(bad)-3)
 	if len(bad) > 0 && len(r.AtFailure) > 0 {
@@ -198,20 +198,16 @@ func writeFailures(b *strings.Builder, r *lab.Report, o Options) {
 		}
 		columns(b, table, 0)
 	}
-	var missed []string
+	isCutShort := len(bad) > 0 || r.Verdict == lab.Error && len(r.Steps) == 0
+	gap := "\n"
 	for _, e := range r.Expect {
-		if e.Verdict != lab.Pass && e.Verdict != lab.Skipped {
-			missed = append(missed, o.paint(verdictWord(e.Verdict), verdictWord(e.Verdict))+"  "+oneLine(e.Text)+": "+oneLine(e.Measured))
+		if e.Verdict == lab.Pass || e.Verdict == lab.Skipped || e.Verdict == lab.Error && isCutShort {
+			continue // What kept us from measuring has been said.
 		}
-	}
-	if len(bad) > 0 || r.Verdict == lab.Error && len(r.Steps) == 0 {
-		missed = slices.DeleteFunc(missed, func(s string) bool { return strings.Contains(s, "error  ") }) // what kept us from measuring has been said
-	}
-	if len(missed) > 0 {
-		b.WriteByte('\n')
-		for _, m := range missed {
-			fmt.Fprintf(b, "  %s\n", m)
-		}
+		b.WriteString(gap)
+		writeMissed(b, e, o)
+		failures.explain(e.Explanation).writeText(b, o)
+		gap = ""
 	}
 	var found []string
 	for _, f := range allFindings(r) {
@@ -227,9 +223,7 @@ func writeList(b *strings.Builder, heading string, lines []string, o Options) {
 	}
 	fmt.Fprintf(b, "\n  %s:\n", heading)
 	for _, text := range lines[:min(len(lines), 5)] {
-		for i, l := range wrap(text, o.width()-6) {
-			fmt.Fprintf(b, "    %s%s\n", strings.Repeat("  ", min(i, 1)), l)
-		}
+		writeHanging(b, "    ", text, o)
 	}
 	writeMore(b, len(lines)-5)
 }
@@ -243,15 +237,15 @@ func writeMore(b *strings.Builder, n int) {
 // writeFaults prints, for each fault, how long there were no writes and no reads
 // while it was active or just healed, and the limit that the drill sets. If the clients
 // use Kubernetes, etcd has a row of its own.
-func writeFaults(b *strings.Builder, r *lab.Report) {
-	if len(r.Faults) == 0 || hasOnlyDisaster(r) || r.Ops == 0 && len(r.Probes) > 0 {
+func writeFaults(b *strings.Builder, r *lab.Report, o Options) {
+	if len(r.Faults)+len(r.Periods) == 0 || hasOnlyDisaster(r) || r.Ops == 0 && len(r.Probes) > 0 {
 		return
 	}
 	if r.Ops == 0 {
 		b.WriteString("\n  Outages were not measured: there was no load.\n")
 		return
 	}
-	table := [][]string{{"  FAULT", "WHAT", "NO WRITES", "NO READS", "LIMIT"}}
+	table := [][]string{{"  " + strings.ToUpper(nameFirstColumn(r)), "WHAT", "NO WRITES", "NO READS", "LIMIT"}}
 	for _, f := range faultOutages(r) {
 		row := []string{"  " + f.Name, shorten(f.What, 30), f.Writes.String(), f.Reads.String(), cmp.Or(f.Limit, "-")}
 		if f.Of == lab.OfEtcd {
@@ -266,6 +260,8 @@ func writeFaults(b *strings.Builder, r *lab.Report) {
 		table[0] = slices.Insert(table[0], 2, "SYSTEM")
 	}
 	b.WriteByte('\n')
+	narrowColumn(table, 1, o.width())
+	narrowColumn(table, 0, o.width())
 	columns(b, table, 3)
 }
 

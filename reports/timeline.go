@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/metrics"
 )
 
 // timeline is everything that has time as its horizontal axis. The plots are
@@ -28,7 +29,10 @@ type timeline struct {
 	Beside        []lane  // of what is beside etcd
 	Outages       []outageRow
 	Scatter       *plot
-	Quantiles     *plot
+	FailedShares  *plot
+	Metrics       []*plot
+	Steady        []string // the metrics that are not drawn, with their highest values
+	Failures      []failureBar
 	Rates         *plot
 	Strips        []strip
 	Injected      []float64
@@ -59,6 +63,7 @@ type pin struct {
 	Text    string
 	Verdict lab.Verdict
 	Row     int
+	End     float64 // of a step that is long enough to be drawn with its length; else 0
 }
 
 type bar struct {
@@ -77,6 +82,7 @@ type plot struct {
 	Class       string
 	Axis        []axisTick
 	Paths       []stroke
+	Limits      []limit
 	Desc        string
 	Dense       bool // so many dots that they are drawn small
 }
@@ -123,6 +129,8 @@ func newTimeline(s *saved, show room, cut *[]string) timeline {
 		t.rates()
 		return t
 	}
+	t.Failures = listFailureBars(s.Report)
+	t.plotMetrics(s, show)
 	if !s.hasClients() {
 		return t
 	}
@@ -130,7 +138,7 @@ func newTimeline(s *saved, show room, cut *[]string) timeline {
 	t.series.addLatencies(s.drill(), s.Asked)
 	t.scatter(s, show, cut)
 	t.strips(s)
-	t.quantiles()
+	t.plotFailures(s, show)
 	t.rates()
 	if t.Rates != nil && s.onlyProbeWrites {
 		t.Rates.Note = "reads stacked on the writes of the outage probe"
@@ -174,6 +182,13 @@ func (t *timeline) pins(s *saved) {
 		if st.Kind == "heal" || st.Kind == "ask" || p.Name == "" {
 			p.Name = st.Kind
 		}
+		if st.Kind != "break" && st.As != "" {
+			p.Name = shorten(oneLine(st.As), 14)
+		}
+		if st.Kind != "break" && st.Duration > (t.To-t.From)/50 { // A fault has a bar of its own.
+			p.End = st.Start + st.Duration
+			p.Text += ", took " + formatDuration(st.Duration)
+		}
 		if p.Index == "start" || p.Index == "end" {
 			p.Name = "" // what is checked before and after the steps
 		}
@@ -184,7 +199,7 @@ func (t *timeline) pins(s *saved) {
 		if p.Row = min(p.Row, 4); p.Row == len(ends) {
 			ends = append(ends, 0)
 		}
-		ends[p.Row] = st.Start + gap
+		ends[p.Row] = max(st.Start+gap, p.End)
 		t.PinRows = max(t.PinRows, p.Row+1)
 		t.Pins = append(t.Pins, p)
 	}
@@ -290,7 +305,13 @@ func (t *timeline) scatter(s *saved, show room, cut *[]string) {
 	if total == 0 {
 		return
 	}
-	a, b := decades(lo, hi)
+	limits := s.listLimits("latency", "read-latency")
+	bottom, top := lo, hi
+	for _, l := range limits {
+		bottom, top = min(bottom, l.value*0.9), max(top, l.value*1.1)
+	}
+	a, b := decades(bottom, top)
+	y := func(v float64) int { return logY(v, a, b) }
 	all := make([]dot, 0, total)
 	for op := range s.measuring {
 		if op.Outcome == lab.OK {
@@ -327,7 +348,8 @@ func (t *timeline) scatter(s *saved, show room, cut *[]string) {
 		}
 		paths[k].D = d.String()
 	}
-	t.Scatter = &plot{Title: "Latency", Class: "tall", Axis: logAxis(a, b), Paths: paths,
+	t.Scatter = &plot{Title: "Latency", Class: "tall", Axis: logAxis(a, b),
+		Paths: append(paths, t.traceP99(y)), Limits: placeLimits(limits, y),
 		Note: "one dot per measuring request, at the time it was sent",
 		Desc: fmt.Sprintf("Latency of %s on a logarithmic scale from %s to %s.", lab.Counted(total, "acknowledged operation"), formatDuration(lo), formatDuration(hi))}
 	t.Scatter.Dense = len(dots) > 6000
@@ -406,43 +428,17 @@ func (t *timeline) strips(s *saved) {
 	}
 }
 
-// quantiles draws p50, p95 and p99 of writes; a bucket without any is a gap.
-func (t *timeline) quantiles() {
-	lo, hi := math.Inf(1), 0.0
-	for _, b := range t.series.Buckets {
-		if b.Quantiles[0] > 0 {
-			lo, hi = min(lo, b.Quantiles[0]), max(hi, b.Quantiles[2])
+// traceP99 draws the p99 of the writes in each bucket. A bucket without any is a gap.
+func (t *timeline) traceP99(y func(float64) int) stroke {
+	var points []metrics.Point
+	for i, b := range t.series.Buckets {
+		from := t.series.From + float64(i)*t.series.Width
+		if p99 := b.Quantiles[2]; p99 > 0 {
+			points = append(points, metrics.Point{From: from, To: from + t.series.Width, P99: p99})
 		}
 	}
-	if hi == 0 {
-		return
-	}
-	a, b := decades(lo, hi)
-	p := &plot{Title: "Write latency, quantiles", Axis: logAxis(a, b),
-		Note: fmt.Sprintf("of the writes sent in each interval of %s", lab.FormatSeconds(t.series.Width, "\u202f")),
-		Desc: "The 50th, 95th and 99th percentile of write latency over time, on a logarithmic scale."}
-	for q, name := range []string{"p50", "p95", "p99"} {
-		var d strings.Builder
-		pen := "M"
-		for i, k := range t.series.Buckets {
-			if k.Quantiles[q] == 0 {
-				pen = "M"
-				continue
-			}
-			y := logY(k.Quantiles[q], a, b)
-			from := t.series.From + float64(i)*t.series.Width
-			if pen == "M" { // a bucket of its own must be seen too
-				fmt.Fprintf(&d, "M%d %d", t.x(from), y)
-			}
-			fmt.Fprintf(&d, "L%d %d", t.x(from+t.series.Width/2), y)
-			if i+1 == len(t.series.Buckets) || t.series.Buckets[i+1].Quantiles[q] == 0 {
-				fmt.Fprintf(&d, "L%d %d", t.x(from+t.series.Width), y)
-			}
-			pen = "L"
-		}
-		p.Paths = append(p.Paths, stroke{Class: "line " + name, Name: name, D: d.String()})
-	}
-	t.Quantiles = p
+	d := t.tracePoints(points, metrics.Mean, func(p metrics.Point) int { return y(p.P99) })
+	return stroke{Class: "line thin", Name: "write p99", D: d}
 }
 
 // rates draws acknowledged operations per second, reads upon writes.

@@ -40,7 +40,7 @@ func listStepGroups() []stepGroup {
 		title:   "Fill and free the database",
 		actions: "compact defrag defrag-all disarm free-space",
 		faults:  "fill",
-		checks:  "alarms db-size",
+		checks:  "alarms db-size metric",
 	}, {
 		title:   "Change members, settings and versions",
 		actions: "grow shrink replace switch member-add member-promote member-remove member-update reconfigure upgrade",

@@ -68,8 +68,8 @@ func (p *parse) checkApps(d *lab.Drill, node func(key string) ast.Node, nodes []
 		return CheckPlaceholders(d.Apps[name].Texts(), withOwn)
 	})
 	each("probes", func(name string) error {
-		if slices.Contains(apps, name) || p.names[name] != 0 {
-			return fmt.Errorf("an application or a fault has the same name: choose another one")
+		if slices.Contains(apps, name) || p.names[name] != 0 || p.stepNames[name] != 0 {
+			return fmt.Errorf("a step, an application or a fault has the same name: choose another one")
 		}
 		return CheckPlaceholders(d.Probes[name].Texts(), withOwn)
 	})
@@ -132,7 +132,7 @@ func (p *parse) checkAppTerm(n ast.Node, e lab.Expect, d *lab.Drill) bool {
 		p.Bad(n, "%s: there is no probe %q in `probes`%s", e.Text, name, SuggestWord(name, slices.Sorted(maps.Keys(d.Probes))))
 	case !ok:
 		return false
-	case fault != "" && p.names[fault] == 0 && !p.unnamed:
+	case fault != "" && p.names[fault] == 0 && p.stepNames[fault] == 0 && !p.unnamed:
 		p.Bad(n, "%s: no step injects a fault named %q%s", e.Text, fault, SuggestWord(fault, slices.Sorted(maps.Keys(p.names))))
 	case e.Term == "overlap" && len(probe.HTTP) < 2 && (!probe.IsPerApp() || len(d.Apps) < 2):
 		p.Bad(n, "%s: the probe has a single target. Give it several URLs, or ${app.port} and several applications", e.Text)

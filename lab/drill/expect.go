@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -83,24 +85,12 @@ func ParseExpect(text string) (lab.Expect, error) {
 		return e, fmt.Errorf("%q: expected %q, a comparison (< <= == != >= >) and a value, with spaces between", text, f[0])
 	}
 	e.Op = f[1]
-	if term.Unit == "s" {
-		d, err := ParseDuration(f[2])
-		if err != nil {
-			return e, err
-		}
-		e.Value = d.Seconds()
-		if loose {
-			e.Text = fmt.Sprintf("%s %s %s", f[0], e.Op, d)
-		}
-		return e, nil
+	value, err := ParseQuantity(f[2], term.Unit)
+	e.Value = value
+	if err == nil && loose && term.Unit == "s" {
+		e.Text = fmt.Sprintf("%s %s %s", f[0], e.Op, time.Duration(math.Round(value*1e9)))
 	}
-	if err := checkNumber(f[2]); err != nil {
-		return e, err
-	}
-	if _, err := fmt.Sscanf(f[2]+"\n", "%g\n", &e.Value); err != nil {
-		return e, fmt.Errorf("%q: expected a number", f[2])
-	}
-	return e, nil
+	return e, err
 }
 
 // ParseTerm reads a term of an expectation without a comparison, such as outage.first.
@@ -118,8 +108,8 @@ func readTerm(e *lab.Expect, text string) error {
 		return fmt.Errorf("unknown expectation %q%s", e.Term, ListChoices(e.Term, slices.Sorted(maps.Keys(lab.ExpectTerms))))
 	case term.Arg == "" && e.Arg != "":
 		return fmt.Errorf("%s: expected nothing after a dot, got %q", e.Term, e.Arg)
-	case isLatency(*e) && !slices.Contains([]string{"p50", "p95", "p99", "max"}, e.Arg):
-		return fmt.Errorf("%s: expected %s.p50, .p95, .p99 or .max", text, e.Term)
+	case isLatency(*e) && e.Quantile() == 0:
+		return fmt.Errorf("%s: expected %s.p50, .p99, .p99.9, another percentile or .max. A name comes last: %[2]s.p99.NAME", text, e.Term)
 	case term.Arg != "" && term.Arg != "fault" && term.Arg != "app" && e.Arg == "":
 		return fmt.Errorf("%s: expected %s.NAME with the name of a %s", e.Term, e.Term, term.Arg)
 	}

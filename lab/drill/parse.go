@@ -62,6 +62,7 @@ func Parse(file string, src []byte, catalog lab.Catalog, vars map[string]string)
 func parseText(file string, src []byte, catalog lab.Catalog, vars map[string]string) (*lab.Drill, error) {
 	p := &parse{Reader: NewReader(file, src), catalog: catalog, vars: vars, names: map[string]int{}, last: map[string]int{}, selectors: map[*lab.Selector][]word{}}
 	d := &lab.Drill{File: file, Source: p.Reader.text}
+	p.stepNames = map[string]int{}
 	Defaults(d)
 	if root := p.Root("drill"); root != nil {
 		if _, ok := p.Pairs(root, "a drill: expected keys with values"); ok {
@@ -72,6 +73,7 @@ func parseText(file string, src []byte, catalog lab.Catalog, vars map[string]str
 	if err := p.Err(); err != nil {
 		return nil, err
 	}
+	d.Variables = p.filled
 	return d, nil
 }
 
@@ -81,6 +83,9 @@ type parse struct {
 	vars    map[string]string
 	names   map[string]int // faults that are or were in place, with the line of their break
 	last    map[string]int // number that a fault without a name got last, by its word
+
+	stepNames map[string]int    // other steps with `as`, with their lines
+	filled    map[string]string // the variables that were used, with their values
 
 	selectors map[*lab.Selector][]word
 	measures  []word         // of questions
@@ -367,25 +372,10 @@ func (p *parse) checkTerm(n ast.Node, e lab.Expect, d *lab.Drill) {
 	if p.checkAppTerm(n, e, d) {
 		return
 	}
-	if _, ok := p.names[e.Arg]; lab.ExpectTerms[e.Term].Arg == "fault" && e.Arg != "" && !ok && !p.unnamed {
-		p.Bad(n, "%s: no step injects a fault named %q%s", e.Text, e.Arg, SuggestWord(e.Arg, slices.Sorted(maps.Keys(p.names))))
-	}
-	if d.Load == nil {
+	p.checkPeriod(n, e)
+	if d.Load == nil && e.Term != "memory" && e.Term != "elections" {
 		p.Bad(n, "%s: needs a `load`: expectations are about what its clients saw", e.Text)
 	}
-}
-
-// checkObjective refuses what only the acceptance of a game day measures.
-func (p *parse) checkObjective(n ast.Node, e lab.Expect, d *lab.Drill) {
-	if e.Term != "rto" && e.Term != "rpo" {
-		return
-	}
-	for s := range d.Each {
-		if s.Name == "recovered" {
-			return
-		}
-	}
-	p.Bad(n, "%s: needs `break: disaster` and `check: recovered`. With other faults, use `outage` or `lost`", e.Text)
 }
 
 // partsOfCluster are abilities that a lab has only if its cluster asks for them.

@@ -123,7 +123,7 @@ func step(catalog lab.Catalog) map[string]any {
 		}
 	}
 	add("do", ListDocs(catalog.Do), func(n string) map[string]any { return object(catalog.Do[n]()) }, "within", "for", "refused", "proves")
-	add("break", ListDocs(catalog.Break), func(n string) map[string]any { return object(catalog.Break[n]()) }, "as", "within", "for")
+	add("break", ListDocs(catalog.Break), func(n string) map[string]any { return object(catalog.Break[n]()) }, "within", "for")
 	for _, o := range each {
 		if props := o.(map[string]any)["properties"].(map[string]any); props["break"] != nil {
 			props["when"] = object(&lab.Moment{})
@@ -141,6 +141,10 @@ func step(catalog lab.Catalog) map[string]any {
 		closedObject(map[string]any{"heal": scalar, "within": scalar, "why": scalar}, "heal"),
 		closedObject(map[string]any{"repeat": scalar, "steps": map[string]any{"$ref": "#/$defs/steps"}, "why": scalar}, "repeat", "steps"),
 		closedObject(map[string]any{"parallel": map[string]any{"$ref": "#/$defs/steps"}, "why": scalar}, "parallel"))
+	for _, o := range each {
+		props := o.(map[string]any)["properties"].(map[string]any)
+		props["as"] = map[string]any{"$ref": "#/$defs/scalar", "description": lab.StepKeys["as"]}
+	}
 	return map[string]any{"oneOf": each}
 }
 

@@ -64,10 +64,10 @@ func (p *parse) step(n ast.Node) lab.Step {
 	s.Kind, s.Line = KeyOf(kind), kind.Key.GetToken().Position.Line
 	common := map[string]string{s.Kind: ""}
 	allow := map[string][]string{
-		"do": {"within", "for", "refused", "proves"}, "break": {"as", "for", "within", "when"}, "check": {"within", "for", "otherwise", "proves"},
+		"do": {"within", "for", "refused", "proves"}, "break": {"for", "within", "when"}, "check": {"within", "for", "otherwise", "proves"},
 		"heal": {"within"}, "repeat": {"steps"}, "parallel": {},
 	}[s.Kind]
-	for _, k := range append(allow, "why") {
+	for _, k := range append(allow, "as", "why") {
 		common[k] = lab.StepKeys[k]
 	}
 	wrongFor := false
@@ -100,6 +100,9 @@ func (p *parse) step(n ast.Node) lab.Step {
 		case "steps":
 			s.Steps = p.steps(kv.Value)
 		}
+	}
+	if s.As != "" && s.Kind != "break" {
+		p.nameStep(&s, kind.Key)
 	}
 	switch s.Kind {
 	case "do":
@@ -203,6 +206,9 @@ func (p *parse) nameFault(s *lab.Step, kind *ast.MappingValueNode) {
 		}
 	} else if line := p.names[s.As]; line != 0 {
 		p.Bad(kind.Key, "as: %q is already the name of the fault on line %d", s.As, line)
+	}
+	if line := p.stepNames[s.As]; line != 0 {
+		p.Bad(kind.Key, "%q is already the name of the step on line %d: give this fault another one with `as`", s.As, line)
 	}
 	p.names[s.As] = s.Line
 }

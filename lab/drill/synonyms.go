@@ -28,6 +28,10 @@ member node target host
 etcd version
 outage downtime unavailability
 lost data-loss loss
+failed errors error-rate failures
+memory rss ram
+latency write-latency
+metric prometheus promql
 within timeout deadline
 for duration
 break fault inject

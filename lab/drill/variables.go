@@ -15,13 +15,18 @@ func (p *parse) text(n ast.Node) (string, bool) {
 	text, ok := p.Scalar(n)
 	text = variable.ReplaceAllStringFunc(text, func(m string) string {
 		g := variable.FindStringSubmatch(m)
+		if p.filled == nil {
+			p.filled = map[string]string{}
+		}
 		if v, set := p.vars[g[1]]; set {
+			p.filled[g[1]] = v
 			return v
 		}
 		if g[2] == "" {
 			p.Bad(n, "variable %s is not set: pass --set %s=VALUE, or a default with ${var:%s:-VALUE}", g[1], g[1], g[1])
 			ok = false
 		}
+		p.filled[g[1]] = g[3]
 		return g[3]
 	})
 	return text, ok

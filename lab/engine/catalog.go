@@ -142,6 +142,7 @@ func NewCatalog() lab.Catalog {
 			"listing":  func() lab.Check { return &check.Listing{} },
 			"revision": func() lab.Check { return &check.Revision{} },
 			"lag":      func() lab.Check { return &check.Lag{} },
+			"metric":   func() lab.Check { return &check.Metric{} },
 			"db-size":  func() lab.Check { return &check.DBSize{} },
 			"alarms":   func() lab.Check { return &check.Alarms{} },
 			"health":   func() lab.Check { return &check.Health{} },

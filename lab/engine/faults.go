@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/metrics"
 )
 
 // injectFault records how to heal a fault, injects it, and waits for its effect.
@@ -198,6 +199,7 @@ func (s *Session) healFault(ctx context.Context, c Cleanup, limit time.Duration,
 			return err
 		}
 		j.Add(lab.Event{Kind: lab.EventHealed, Name: c.Fault, Text: p.Evidence, Seconds: time.Since(start).Seconds()})
+		metrics.FindRecorder(s.Held).End(ctx, c.Name)
 		return s.Cleanups.MarkDone(c.Owner)
 	}()
 	if lab.SignOf(err) == lab.SignUnreadable {

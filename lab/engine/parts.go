@@ -25,6 +25,8 @@ type Parts struct {
 	// Watch observes members, API servers and what is beside them until ctx ends. It
 	// journals every change as EventStatus, EventRaft, EventProcess or EventLease.
 	Watch func(ctx context.Context, c *lab.Cluster, journal *lab.Journal)
+	// RecordMetrics makes a run scrape its members, and watch the load of this machine.
+	RecordMetrics bool
 	// Judge computes the report of a saved run from its directory alone.
 	Judge func(ctx context.Context, dir string) (*lab.Report, error)
 	// InventoryHost is a host outside of the lab, by its name in the inventory, for
@@ -62,6 +64,7 @@ func NewParts() *Parts {
 			return nil, fmt.Errorf("host %q: no inventory says where it is", name)
 		},
 	}
+	p.RecordMetrics = true
 	p.Judge = func(ctx context.Context, dir string) (*lab.Report, error) { return p.ReadRun(dir).Judge(ctx) }
 	return p
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/metrics"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
@@ -70,7 +71,7 @@ const (
 )
 
 // Run performs a drill on a driver and records everything in Out/ID:
-// events.ndjson, history.jsonl and, of every node, logs and configuration. The
+// events.ndjson, history.jsonl, metrics.ndjson and, of every node, logs and configuration. The
 // report is computed from those files.
 //
 // If ctx ends, the run is interrupted: faults are healed and the lab is removed
@@ -114,7 +115,7 @@ func Run(ctx context.Context, d *lab.Drill, drv lab.Driver, o Options) (*lab.Rep
 		end.Text = lab.EndHalted
 	}
 	journal.Add(end)
-	broken := errors.Join(history.Close(), journal.Close())
+	broken := errors.Join(history.Close(), journal.Close(), r.metricsError)
 	link := filepath.Join(o.Out, "latest")
 	os.Remove(link)
 	os.Symlink(o.ID, link) // a convenience; some filesystems have none
@@ -140,6 +141,8 @@ type run struct {
 	journal *lab.Journal
 	history *lab.History
 	halted  bool // by the lab, see Cluster.Halts
+
+	metricsError error
 }
 
 func (r *run) phase(name string) { r.journal.Add(lab.Event{Kind: lab.EventPhase, Text: name}) }
@@ -206,6 +209,11 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 	if err := r.prepareSteps(ctx, session); err != nil {
 		return lab.Error, err
 	}
+	stopMetrics, err := r.recordMetrics(ctx, session)
+	if err != nil {
+		return lab.Error, err
+	}
+	defer stopMetrics()
 	if err := r.startLoad(ctx, session); err != nil {
 		return lab.Error, errors.Join(err, r.stopLoad(lasting, session))
 	}
@@ -216,6 +224,7 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 		return lab.Error, errors.Join(err, session.closeApps(), r.stopLoad(lasting, session))
 	}
 
+	metrics.FindRecorder(session.Held).Begin(ctx, metrics.AllSteps)
 	r.phase("steps")
 	for i := range r.drill.Steps {
 		s := &r.drill.Steps[i]

@@ -66,8 +66,9 @@ func (s *Session) RunStep(ctx context.Context, step *lab.Step, index string) (er
 	if err := s.Cluster.Spec.Target().CheckStep(step); err != nil {
 		return err
 	}
+	defer s.beginPeriod(ctx, step)()
 	j := s.Journal.At(index, "")
-	j.Add(lab.Event{Kind: lab.EventStep, Line: step.Line, StepKind: step.Kind, Name: step.Name, Text: step.Why})
+	j.Add(lab.Event{Kind: lab.EventStep, Line: step.Line, StepKind: step.Kind, Name: step.Name, As: step.As, Text: step.Why})
 	start := time.Now()
 	mayEndFaults := step.Kind != "check"
 	defer func() {

@@ -4,11 +4,11 @@ import (
 	"context"
 	"maps"
 	"math"
-	"regexp"
-	"strconv"
+	"slices"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/metrics"
 )
 
 // Link leads from one node to another, by their names.
@@ -25,10 +25,8 @@ func ReadLatencies(ctx context.Context, c *lab.Cluster, look []lab.Status) map[L
 	}
 	found := make([]map[Link]time.Duration, len(c.Nodes))
 	lab.Each(c.Nodes, func(i int, n *lab.Node) error {
-		ctx, cancel := context.WithTimeout(ctx, patienceForMetrics)
-		defer cancel()
-		_, body, err := n.EtcdProcess().Get(ctx, "/metrics")
-		for id, latency := range parseLatencies(body) {
+		page, err := metrics.Scrape(ctx, n, metrics.RoundTrip)
+		for id, latency := range findLatencies(page) {
 			if to := names[id]; to != "" {
 				if found[i] == nil {
 					found[i] = map[Link]time.Duration{}
@@ -45,22 +43,16 @@ func ReadLatencies(ctx context.Context, c *lab.Cluster, look []lab.Status) map[L
 	return out
 }
 
-const patienceForMetrics = 5 * time.Second
-
-// roundTrip matches a bucket of the histogram: the id of the other member, the upper limit in
-// seconds, and how many messages were at most as slow.
-var roundTrip = regexp.MustCompile(`(?m)^etcd_network_peer_round_trip_time_seconds_bucket\{To="([0-9a-f]+)",le="([0-9.e-]+)"\} (\d+)$`)
-
-// parseLatencies reads the round trip times to other members, by their ids, from the metrics of
+// findLatencies finds the round trip times to other members, by their ids, in the metrics of
 // a member: the middle of the first bucket that has something in it.
-func parseLatencies(metrics string) map[string]time.Duration {
+func findLatencies(page metrics.Page) map[string]time.Duration {
 	out := map[string]time.Duration{}
-	for _, m := range roundTrip.FindAllStringSubmatch(metrics, -1) {
-		limit, err := strconv.ParseFloat(m[2], 64)
-		if _, known := out[m[1]]; err != nil || known || m[3] == "0" {
-			continue
+	for _, h := range page.Histograms(metrics.Selector{Name: metrics.RoundTrip}) {
+		first := slices.IndexFunc(h.Buckets, func(b metrics.Bucket) bool { return b.Count > 0 && !math.IsInf(b.Limit, 1) })
+		if first >= 0 {
+			middle := h.Buckets[first].Limit / math.Sqrt2 // Each limit is twice the one before.
+			out[string(h.Labels["To"])] = time.Duration(middle * float64(time.Second))
 		}
-		out[m[1]] = time.Duration(limit / math.Sqrt2 * float64(time.Second)) // each limit is twice the one before
 	}
 	return out
 }

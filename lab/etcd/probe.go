@@ -4,13 +4,12 @@ import (
 	"context"
 	"errors"
 	"math"
-	"strconv"
-	"strings"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/metrics"
 )
 
 // ErrNeedsLogin says that a member has refused a request for want of a user with the root role.
@@ -62,24 +61,18 @@ func LacksLogin(ctx context.Context, c *lab.Cluster, m *lab.Node) bool {
 	return refused
 }
 
-// Metrics are the values of a member's metrics by name, with the labels as etcd prints them.
+// Metrics are the values of a member's metrics by the keys of a metrics.Page.
 type Metrics map[string]float64
 
 // ReadMetrics needs no login. It returns nothing if the member doesn't show them.
 func ReadMetrics(ctx context.Context, m *lab.Node) Metrics {
-	ctx, cancel := context.WithTimeout(ctx, patienceForMetrics)
-	defer cancel()
-	_, body, err := m.EtcdProcess().Get(ctx, "/metrics")
+	page, err := metrics.Scrape(ctx, m)
 	if err != nil {
 		return nil
 	}
-
-	metrics := Metrics{}
-	for line := range strings.Lines(body) {
-		name, text, _ := strings.Cut(strings.TrimSpace(line), " ")
-		if value, err := strconv.ParseFloat(text, 64); err == nil {
-			metrics[name] = value
-		}
+	values := Metrics{}
+	for key, series := range page {
+		values[key] = series.Value
 	}
-	return metrics
+	return values
 }

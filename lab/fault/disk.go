@@ -4,13 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/metrics"
 )
 
 // disk is what etcd writes, as system calls on files: the WAL by write and
@@ -116,26 +115,9 @@ func (d disk) readGauge(ctx context.Context, m *lab.Node) (gauge, bool, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	_, body, err := etcd.Health(ctx, m, "/metrics")
-	if err != nil {
-		return gauge{}, false, err
-	}
-	var g gauge
-	sum, okSum := parseMetric(body, d.histogram()+"_sum")
-	count, okCount := parseMetric(body, d.histogram()+"_count")
-	g.sum, g.count = sum, count
-	return g, okSum && okCount, nil
-}
-
-// parseMetric finds a value without labels in Prometheus text.
-func parseMetric(body, name string) (float64, bool) {
-	for line := range strings.Lines(body) {
-		if rest, ok := strings.CutPrefix(line, name+" "); ok {
-			v, err := strconv.ParseFloat(strings.TrimSpace(rest), 64)
-			return v, err == nil && !math.IsNaN(v)
-		}
-	}
-	return 0, false
+	page, err := metrics.Scrape(ctx, m, d.histogram())
+	count, found := page[d.histogram()+"_count"]
+	return gauge{sum: page[d.histogram()+"_sum"].Value, count: count.Value}, found, err
 }
 
 // measureMean writes to a member and returns the mean duration of its calls. It

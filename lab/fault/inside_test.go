@@ -156,18 +156,6 @@ func TestStored(t *testing.T) {
 	}
 }
 
-func TestMetric(t *testing.T) {
-	text := "# TYPE a_sum counter\na_sum 1.5e-05\na_sum_more 3\nb NaN\nc{x=\"y\"} 4\n"
-	if v, ok := parseMetric(text, "a_sum"); !ok || v != 1.5e-05 {
-		t.Error("a_sum", v, ok)
-	}
-	for _, name := range []string{"b", "c", "d"} {
-		if v, ok := parseMetric(text, name); ok {
-			t.Error(name, v)
-		}
-	}
-}
-
 func TestVerifyEach(t *testing.T) {
 	for _, c := range []struct {
 		found []lab.EffectState

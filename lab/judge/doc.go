@@ -1,7 +1,7 @@
 // Package judge turns what was recorded into findings.
 //
-// [Judge] reads a run's journal and history and computes its report. It is a
-// pure function of those two files: the same files give the same report, on
+// [Judge] reads a run's journal, history, metrics and logs, and computes its report. It is a
+// pure function of those files: the same files give the same report, on
 // any machine, as often as one likes. There is no timeout that decides, only
 // budgets counted in steps of work.
 //

@@ -217,6 +217,7 @@ func measureElections(e lab.Expect, count *lab.ElectionCount) (string, lab.Verdi
 
 // addRoles gives the members their terms. failedAt is the time of s.atFailure.
 func (s *story) addRoles(roles Roles, failedAt float64) {
+	s.roles = roles
 	s.elections = roles.Elections
 	for i := range s.members {
 		m := &s.members[i]

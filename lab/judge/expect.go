@@ -34,10 +34,9 @@ func (c *evaluation) measure(e lab.Expect) (string, lab.Verdict) {
 	switch e.Term {
 	case "rto", "rpo":
 		return c.measureObjective(e)
-	case "elections":
-		return measureElections(e, s.elections)
-	case "outage", "read-outage", "latency", "read-latency",
-		"lost", "undone", "resurrected", "unknown", "acked", "linearizable", "revisions", "watch":
+	case "latency", "read-latency", "failed", "elections", "memory":
+		return c.measurePeriod(e)
+	case "outage", "read-outage", "lost", "undone", "resurrected", "unknown", "acked", "linearizable", "revisions", "watch":
 		if !c.ran {
 			return "there was no load", lab.Error
 		}
@@ -47,10 +46,6 @@ func (c *evaluation) measure(e lab.Expect) (string, lab.Verdict) {
 		return c.measureOutage(e, "write", e.Arg)
 	case "read-outage":
 		return c.measureOutage(e, "read", e.Arg)
-	case "latency":
-		return c.voidIfSlow(c.latency["write"].weigh(e, "write"))
-	case "read-latency":
-		return c.voidIfSlow(c.latency["read"].weigh(e, "read"))
 	case "lost", "resurrected":
 		if !c.losses.Looked {
 			return "could not look: there is no final read", lab.Error
@@ -126,14 +121,16 @@ func (c *evaluation) measureWatch(e lab.Expect) (string, lab.Verdict) {
 	return fmt.Sprintf("%s, %s for as long as it was up", text, strings.Join(w.Behind, ", ")), lab.Pass
 }
 
-// measureOutage weighs the longest outage of a kind that counts for a fault, of all when
+// measureOutage weighs the longest outage of a kind that counts for a fault or a step, of all when
 // name is empty.
 func (c *evaluation) measureOutage(e lab.Expect, kind, name string) (string, lab.Verdict) {
 	l := *c.outages.Longest.Of(kind, "")
 	if l == nil {
 		return "not measured: the load had no probe", lab.Error
 	}
-	if name != "" {
+	if p, found := c.findPeriod(name); name != "" && found && p.kind != lab.PeriodFault {
+		l = c.findLongestOutage(p, kind)
+	} else if name != "" {
 		if !slices.ContainsFunc(c.story.faults, func(f lab.FaultReport) bool { return f.Name == name }) {
 			return fmt.Sprintf("fault %s was never injected", name), lab.Error
 		}

@@ -117,6 +117,8 @@ func (c *evaluation) weighRevisionBack() (string, lab.Verdict) {
 func (c *evaluation) measureObjective(e lab.Expect) (string, lab.Verdict) {
 	g := c.gameDay
 	switch {
+	case !c.hasAcceptance():
+		return c.measureOwnObjective(e)
 	case g == nil || g.HealthyAt.IsZero():
 		return "the cluster was not proved to have recovered", lab.Error
 	case e.Term == "rto" && isLeftInEffect(g):

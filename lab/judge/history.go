@@ -25,6 +25,9 @@ type history struct {
 	watchers []watcher
 	end      int64 // when the last operation returned
 
+	memberNames            []string // of each sender
+	firstCall, longestWait int64    // among returned
+
 	// What clients, probes and the closer asked for, in the order of the answers.
 	returned []int32
 	// Probes of etcd while the clients use Kubernetes, in the order of the answers. They
@@ -126,6 +129,7 @@ func (r *reader) add(o *lab.Op) (i int32) {
 		id = form(len(r.senders))
 		r.senderIDs[from] = id
 		r.senders = append(r.senders, from)
+		r.memberNames = append(r.memberNames, r.string(from.member))
 	}
 	form := id*senderBit + form(kind)*kindBit + form(max(slices.Index(outcomes[:], o.Outcome), 0))*outcomeBit
 	if o.Swapped {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/metrics"
 )
 
 // budgetSteps bounds the search for an order of the operations on one key, see Linearizable. A
@@ -28,22 +29,20 @@ func (r *Run) Judge(ctx context.Context) (*lab.Report, error) {
 	if r.HistoryError != nil && !errors.Is(r.HistoryError, fs.ErrNotExist) {
 		return nil, fmt.Errorf("history: %w", r.HistoryError)
 	}
-	return judge(ctx, r.Events, r.history), nil
+	return newEvaluation(ctx, r).report(), nil
 }
 
 // Report computes the report from what was recorded. When ctx ends, what was
 // not yet decided is unknown.
 func Report(ctx context.Context, events []lab.Event, ops []lab.Op) *lab.Report {
-	return judge(ctx, events, NewRecord(ops).history)
+	return newEvaluation(ctx, &Run{Events: events, history: newHistory(ops)}).report()
 }
 
-func judge(ctx context.Context, events []lab.Event, h *history) *lab.Report {
-	return newEvaluation(ctx, events, h).report()
-}
-
-func newEvaluation(ctx context.Context, events []lab.Event, h *history) *evaluation {
+func newEvaluation(ctx context.Context, run *Run) *evaluation {
+	events, h := run.Events, run.history
 	full := slices.IndexFunc(events, func(e lab.Event) bool { return e.Kind == lab.EventLoad && e.Text == lab.LoadFull })
-	c := &evaluation{steps: budgetSteps, story: readStory(events), history: h}
+	c := &evaluation{steps: budgetSteps, story: readStory(events), history: h, run: run, metrics: run.Metrics}
+	c.periods = c.listPeriods()
 	if full >= 0 {
 		c.full = &events[full].T
 	}
@@ -76,6 +75,10 @@ type evaluation struct {
 	steps   int // see budgetSteps
 	story   *story
 	history *history
+	run     *Run
+	metrics metrics.Record
+	periods []period
+	log     []lab.LogLine // It is read for the first explanation.
 
 	ops          int      // of clients and probes
 	ran          bool     // there was load
@@ -92,6 +95,7 @@ type evaluation struct {
 	undone       int       // acknowledged writes that a return of the store explains
 	restores     []restore // that somebody else made
 	setback      setback
+	lastLife     lifeFilter
 	alerts       []lab.AlertReport
 	warnings     []string
 	gameDay      *lab.GameDayReport // nil unless a repair was judged
@@ -120,6 +124,7 @@ func (c *evaluation) measureAll(ctx context.Context) {
 func (c *evaluation) judgeLives(ctx context.Context) {
 	lives := c.listLives(ctx)
 	last := len(lives) - 1
+	c.lastLife = lives[last]
 	var linear []Linear
 	var watched []Watched
 	for n, life := range lives {
@@ -185,6 +190,7 @@ func (c *evaluation) report() *lab.Report {
 		Linearizable:  "unknown",
 		Latency:       summarizeLatencies(c.latency),
 		ProbeWrites:   countProbeWrites(c.history),
+		Periods:       c.reportPeriods(),
 		Exercises:     s.exercises,
 		Members:       s.members,
 		Elections:     s.elections,
@@ -208,7 +214,8 @@ func (c *evaluation) report() *lab.Report {
 		rep.Drill, rep.Title, rep.Why, rep.Tags = d.Name, d.Title, d.Why, d.Tags
 		promises = drill.ListExpectations(d)
 		restored := len(s.returns) > s.returned || len(c.restores) > 0
-		if restored && c.ran && !slices.ContainsFunc(promises, func(e lab.Expect) bool { return e.Term == "undone" }) {
+		limitsRestore := func(e lab.Expect) bool { return e.Term == "undone" || e.Term == "rpo" && !c.hasAcceptance() }
+		if restored && c.ran && !slices.ContainsFunc(promises, limitsRestore) {
 			// A drill that restores says how much that may cost.
 			promises = append(promises, lab.Expect{Text: "undone == 0", Term: "undone", Op: "==", Standard: true})
 		}
@@ -242,8 +249,11 @@ func (c *evaluation) report() *lab.Report {
 	rep.Findings = append(rep.Findings, c.watched.withCount("watch")...)
 	rep.Picture = c.picture()
 	for _, e := range promises {
-		rep.Expect = append(rep.Expect, c.checkExpectation(e))
+		checked := c.checkExpectation(e)
+		c.explainExpectation(e, &checked)
+		rep.Expect = append(rep.Expect, checked)
 	}
+	c.explainSteps(rep.Steps)
 	rep.Expect = append(rep.Expect, s.proofs...)
 	for _, p := range s.predictions {
 		if p.Measure != "" && p.Measured == "" {

@@ -82,7 +82,7 @@ func microseconds(d time.Duration) uint32 {
 // Summary has the figures of all requests so far. It is zero without any.
 func (m *LatencyMeter) Summary() lab.Latency {
 	return lab.Latency{
-		Count:      len(m.probes.samples) + len(m.clients.samples),
+		Count:      m.count(),
 		P50:        m.quantile(0.5),
 		P95:        m.quantile(0.95),
 		P99:        m.quantile(0.99),
@@ -90,6 +90,8 @@ func (m *LatencyMeter) Summary() lab.Latency {
 		Unanswered: max(m.probes.unansweredShare(), m.clients.unansweredShare()),
 	}
 }
+
+func (m *LatencyMeter) count() int { return len(m.probes.samples) + len(m.clients.samples) }
 
 func (m *LatencyMeter) quantile(q float64) float64 {
 	return max(m.probes.atWeight(q*m.probes.answered), m.clients.atWeight(q*m.clients.answered))
@@ -157,9 +159,9 @@ func summarizeLatencies(meters map[string]*LatencyMeter) map[string]lab.Latency 
 
 // weigh decides an expectation about the latency of a kind of request.
 func (m *LatencyMeter) weigh(e lab.Expect, kind string) (string, lab.Verdict) {
-	q, ok := map[string]float64{"p50": 0.5, "p95": 0.95, "p99": 0.99, "max": 1}[e.Arg]
-	if !ok {
-		return fmt.Sprintf("%s.%s: expected p50, p95, p99 or max", e.Term, e.Arg), lab.Error
+	q := e.Quantile()
+	if q == 0 {
+		return fmt.Sprintf("%s.%s: expected a percentile such as p99, or max", e.Term, e.Arg), lab.Error
 	}
 	all := m.Summary()
 	if all.Count == 0 {
@@ -167,7 +169,10 @@ func (m *LatencyMeter) weigh(e lab.Expect, kind string) (string, lab.Verdict) {
 	}
 	measured := m.quantile(q)
 	text := fmt.Sprintf("%s of %s, %s unanswered", lab.FormatSeconds(measured, ""), lab.Counted(all.Count, kind), FormatShare(all.Unanswered))
+	needed := CountNeededSamples(q)
 	switch {
+	case all.Count < needed && !m.isHopeless(e, needed):
+		return text + adviseMoreSamples(needed), lab.Inconclusive
 	case e.Met(measured) != e.Met(m.worstQuantile(q)):
 		return text + fmt.Sprintf("; `timeout: %s` hides slower ones", m.ownTimeout), lab.Inconclusive
 	case e.Met(measured) && all.Unanswered > 0.5:
@@ -176,10 +181,29 @@ func (m *LatencyMeter) weigh(e lab.Expect, kind string) (string, lab.Verdict) {
 	return text, compare(e, measured)
 }
 
-// FormatShare writes a share from 0 to 1 as a percentage. Only none is 0%.
+// CountNeededSamples returns how many requests a quantile needs: 100 for p99, and just one for the maximum.
+func CountNeededSamples(q float64) int {
+	if q == 1 {
+		return 1
+	}
+	return countNeeded(min(q, 1-q))
+}
+
+// isHopeless tells that a limit would be exceeded even if all the requests that are still needed took no time.
+func (m *LatencyMeter) isHopeless(e lab.Expect, needed int) bool {
+	mayBeSlower := (1 - e.Quantile()) * float64(needed)
+	const roundingError = 1e-9
+	q := 1 - mayBeSlower/float64(m.count()) - roundingError
+	return isUpperLimit(e) && q > 0 && !e.Met(m.quantile(q))
+}
+
+// FormatShare writes a share from 0 to 1 as a percentage. Only none is 0%, and only all is 100%.
 func FormatShare(share float64) string {
 	if share > 0 && share < 0.01 {
 		return "<1%"
+	}
+	if share > 0.99 && share < 1 {
+		return ">99%"
 	}
 	return fmt.Sprintf("%.0f%%", 100*share)
 }

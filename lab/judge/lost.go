@@ -21,6 +21,8 @@ type Losses struct {
 	Resurrected []lab.Finding
 	// Picture shows the first finding, nil without one.
 	Picture *lab.Picture
+
+	all []int32 // the lost writes, by time
 }
 
 // Lost compares what was acknowledged with what is there in the end.
@@ -111,6 +113,7 @@ func Lost(r *Record) Losses {
 	r.sort(lost, byReturn)
 	r.sort(back, byReturn)
 	l.Count = len(lost)
+	l.all = lost
 	for _, i := range lost[:min(len(lost), maxFindings)] {
 		o := r.restore(i)
 		l.Lost = append(l.Lost, finding(lab.SignLost, &o, "%s of %q, acknowledged at revision %d, is missing: %s", o.Kind, o.Value, o.Revision, describeFinalValue(r, i)))

@@ -151,20 +151,21 @@ func (c *evaluation) measureApps(e lab.Expect) (text string, v lab.Verdict, ok b
 		return "", "", false
 	}
 	p := s.probes[slices.IndexFunc(s.probes, func(p lab.ProbeReport) bool { return p.Name == name })]
-	injected := slices.IndexFunc(s.faults, func(f lab.FaultReport) bool { return f.Name == fault })
+	faults := c.listAsFaults(fault)
+	injected := slices.IndexFunc(faults, func(f lab.FaultReport) bool { return f.Name == fault })
 	switch {
 	case !p.Held:
 		return fmt.Sprintf("probe %s never held", name), lab.Error, true
 	case fault != "" && injected < 0:
 		return fmt.Sprintf("fault %s was never injected", fault), lab.Error, true
-	case fault != "" && p.FirstHeld > s.faults[injected].Start:
+	case fault != "" && p.FirstHeld > faults[injected].Start:
 		return fmt.Sprintf("probe %s had not held yet when %s was injected: wait for it with `check: probe`", name, fault), lab.Error, true
 	}
 	spans := p.Outages
 	if e.Term == "overlap" {
 		spans = p.Overlaps
 	}
-	longest, open := lab.FindLongestSpan(spans, s.faults, fault)
+	longest, open := lab.FindLongestSpan(spans, faults, fault)
 	if text = lab.FormatSpan(longest, open); open {
 		return text + ", still ongoing at the end", compareLength(e, &lab.OutageLength{AtLeast: longest}), true
 	}

@@ -142,6 +142,13 @@ func (h *history) sortAnswers() {
 	h.returned = h.choose(nil, func(o *op) bool { return o.kind() <= kindGet && !h.isEtcdProbe(o) })
 	h.sort(h.etcd, byReturn)
 	h.sort(h.returned, byReturn)
+	for n, i := range h.returned {
+		o := h.at(i)
+		if n == 0 || o.Call < h.firstCall {
+			h.firstCall = o.Call
+		}
+		h.longestWait = max(h.longestWait, o.Return-o.Call)
+	}
 }
 
 // findMade lists the acknowledged writes of a life by the revisions that they made.

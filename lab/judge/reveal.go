@@ -14,7 +14,7 @@ func (r *Run) MeasureQuestion(ctx context.Context, q *lab.Question) (measured st
 	if err := errors.Join(r.EventsError, r.HistoryError); err != nil {
 		return "", nil, err
 	}
-	c := newEvaluation(ctx, r.Events, r.history)
+	c := newEvaluation(ctx, r)
 	if q.Measure != "" {
 		measured = c.measureTerm(q.Measure)
 	}

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/metrics"
 )
 
 // Run is what a run recorded, read once from its directory: to be judged, and to be drawn.
@@ -15,12 +16,18 @@ type Run struct {
 	// if the run failed before it had one.
 	HistoryError error
 
+	// Metrics is empty if MetricsError says why. The record of an older release has none.
+	Metrics      metrics.Record
+	MetricsError error
+
+	dir     string
 	history *history
 }
 
 // ReadRun reads a directory. What cannot be read is empty.
 func ReadRun(dir string) *Run {
-	r := &Run{}
+	r := &Run{dir: dir}
+	r.Metrics, r.MetricsError = lab.ReadLines[metrics.Sample](filepath.Join(dir, metrics.File))
 	r.Events, r.EventsError = lab.ReadEvents(filepath.Join(dir, "events.ndjson"))
 	r.history, r.HistoryError = readHistory(func(f func(*lab.Op) error) error {
 		return lab.ScanHistory(filepath.Join(dir, "history.jsonl"), f)
@@ -37,6 +44,7 @@ type Request struct {
 	Write        bool
 	Call, Return int64 // in nanoseconds since the run began
 	Outcome      lab.Outcome
+	Member       string // It was sent to this node.
 }
 
 // Requests are the operations in the order they were recorded.
@@ -48,10 +56,15 @@ func (h *history) requests(yield func(Request) bool) {
 		if o.kind() > kindGet || o.kind() == kindMarker {
 			continue
 		}
-		if !yield(Request{h.client(o), o.isWrite(), o.Call, o.Return, outcomes[o.outcome()]}) {
+		if !yield(h.request(o)) {
 			return
 		}
 	}
+}
+
+func (h *history) request(o *op) Request {
+	return Request{Client: h.client(o), Write: o.isWrite(), Call: o.Call, Return: o.Return,
+		Outcome: outcomes[o.outcome()], Member: h.memberNames[o.sender()]}
 }
 
 // End is when the last operation returned, in seconds.

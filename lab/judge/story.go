@@ -25,6 +25,9 @@ type story struct {
 	atFailure   []lab.Status    // of all members, when the first step that did not pass had ended
 	up          map[string]bool // whether a member served when it was last looked at
 	elections   *lab.ElectionCount
+	roles       Roles
+	upAt        float64 // when the cluster was up
+	stepsEnd    float64 // when the clean-up began; 0 if it has not
 	ended       bool
 	interrupted bool
 	halted      bool
@@ -103,7 +106,12 @@ func readStory(events []lab.Event) *story {
 			if e.Run != nil {
 				s.run.Drill = e.Run.Drill
 			}
+		case lab.EventPhase:
+			if e.Text == "heal" {
+				s.stepsEnd = at
+			}
 		case lab.EventUp:
+			s.upAt = at
 			if e.Text != "" {
 				if s.run.Environment = maps.Clone(s.run.Environment); s.run.Environment == nil {
 					s.run.Environment = map[string]string{}
@@ -129,7 +137,7 @@ func readStory(events []lab.Event) *story {
 				people = nil
 			}
 			s.open[e.Step] = len(s.steps)
-			st := lab.StepReport{Index: e.Step, Line: e.Line, Kind: e.StepKind, Name: e.Name, Why: e.Text, Start: at,
+			st := lab.StepReport{Index: e.Step, Line: e.Line, Kind: e.StepKind, Name: e.Name, As: e.As, Why: e.Text, Start: at,
 				Verdict: lab.Error, Reason: "it did not end"}
 			if e.Selector != nil {
 				st.Selector = e.Selector.String()

@@ -4,14 +4,18 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"regexp"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/metrics"
 )
 
-// isLeading finds the metric of a program that holds a lease.
-var isLeading = regexp.MustCompile(`(?m)^leader_election_master_status\{.*\} 1$`)
+// isLeading tells from a program's metrics whether it holds a lease.
+func isLeading(text string) bool {
+	const name = "leader_election_master_status"
+	page, err := metrics.Parse(text, name)
+	return err == nil && page.Select(metrics.Selector{Name: name}).Sum() > 0
+}
 
 // FindHolder names the node whose program holds a lease, empty if it can't tell. The
 // identity of a holder begins with the name of its host. Programs that share a host are
@@ -23,9 +27,9 @@ func FindHolder(ctx context.Context, c *lab.Cluster, program string, lease Lease
 	}
 	for _, p := range FindProcesses(c, program) {
 		bound, cancel := context.WithTimeout(ctx, answerLimit)
-		_, metrics, err := p.Get(bound, "/metrics")
+		_, text, err := p.Get(bound, "/metrics")
 		cancel()
-		if err == nil && isLeading.MatchString(metrics) {
+		if err == nil && isLeading(text) {
 			return p.Node.Name
 		}
 	}

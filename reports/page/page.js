@@ -146,11 +146,13 @@ function place(row, width, most) {
     const a = p.firstElementChild;
     a.classList.remove('mini', 'flip');
     let x = (p.style.getPropertyValue('--a') - t0) / (t1 - t0) * width;
+    const end = x + p.offsetWidth; // A long step takes more room than its label.
     if (x <= width && x + a.offsetWidth > width) { a.classList.add('flip'); x -= a.offsetWidth; }
     let r = 0;
     while (r < rows.length && rows[r] > x) r++;
     if (r >= most) { r = most; fits = false; a.classList.remove('flip'); a.classList.add('mini'); }
     rows[r] = Math.max(rows[r] || 0, x + (a.classList.contains('mini') ? 3 : a.offsetWidth + 2));
+    if (p.classList.contains('long')) rows[r] = Math.max(rows[r], end);
     p.style.setProperty('--row', r);
   }
   section.style.setProperty('--pins', Math.max(1, rows.length));

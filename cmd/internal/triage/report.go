@@ -73,7 +73,7 @@ func judgeRest(r *lab.Report, d damage) (worst Outcome) {
 		}
 		// Inconclusive: a watcher, an outage or the search for an order had not ended in time.
 		kind := Wrong
-		timed := []string{"outage", "read-outage", "latency", "read-latency", "elections", "acked", "unknown"}
+		timed := []string{"outage", "read-outage", "latency", "read-latency", "failed", "rto", "elections", "acked", "unknown"}
 		if e.Verdict == lab.Inconclusive || slices.Contains(timed, termOf(e)) {
 			kind = Late
 		}

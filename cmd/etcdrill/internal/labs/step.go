@@ -78,7 +78,7 @@ func newStepCall(a *cli.App, cmd *cobra.Command, kind, name string, v any) *step
 	}
 	cmd.Flags().DurationVar(&c.step.Within, "within", 0, lab.StepKeys["within"])
 	if kind == "break" {
-		cmd.Flags().StringVar(&c.step.As, "as", name, lab.StepKeys["as"])
+		cmd.Flags().StringVar(&c.step.As, "as", name, "the fault's name, for heal")
 	}
 	return c
 }

@@ -1,0 +1,231 @@
+package judge
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"sort"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+// period is a named part of a run, or the whole run if it has no name.
+type period struct {
+	name  string
+	kind  lab.PeriodKind
+	spans []lab.Span // There is one for each time that it occurred, in order.
+}
+
+// extent reaches from the first span to the last.
+func (p period) extent() lab.Span {
+	return lab.Span{Start: p.spans[0].Start, End: p.spans[len(p.spans)-1].End}
+}
+
+// end is the last moment that the record has.
+func (c *evaluation) end() float64 { return max(c.story.duration, seconds(c.history.end)) }
+
+// findFaultSpan reaches from the injection of a fault until its effect has ended.
+func (c *evaluation) findFaultSpan(f lab.FaultReport) lab.Span {
+	switch {
+	case f.EarlyEnd != nil && len(f.Targets) <= 1: // With several targets it may have lasted on the others.
+		return lab.Span{Start: f.Start, End: f.EarlyEnd.Before}
+	case f.Healed != nil:
+		return lab.Span{Start: f.Start, End: *f.Healed}
+	}
+	return lab.Span{Start: f.Start, End: c.end()}
+}
+
+func (c *evaluation) findStepSpan(s lab.StepReport) lab.Span {
+	if _, isOpen := c.story.open[s.Index]; isOpen {
+		return lab.Span{Start: s.Start, End: c.end()}
+	}
+	return lab.Span{Start: s.Start, End: s.Start + s.Duration}
+}
+
+// listPeriods returns the time before, the faults and the named steps, in the order in which they first began.
+func (c *evaluation) listPeriods() (all []period) {
+	index := map[string]int{}
+	add := func(name string, kind lab.PeriodKind, span lab.Span) {
+		if _, isKnown := index[name]; !isKnown {
+			index[name] = len(all)
+			all = append(all, period{name: name, kind: kind})
+		}
+		p := &all[index[name]]
+		p.spans = append(p.spans, span)
+	}
+	for _, f := range c.story.faults {
+		if !f.Reset {
+			add(f.Name, lab.PeriodFault, c.findFaultSpan(f))
+		}
+	}
+	for _, s := range c.story.steps {
+		if s.As != "" && s.Kind != "break" {
+			add(s.As, lab.PeriodStep, c.findStepSpan(s))
+		}
+	}
+	slices.SortStableFunc(all, func(a, b period) int { return cmp.Compare(a.spans[0].Start, b.spans[0].Start) })
+	if _, isTaken := index[string(lab.PeriodBefore)]; isTaken {
+		return all
+	}
+
+	before := lab.Span{End: min(c.end(), c.story.firstBreak())}
+	if len(all) > 0 {
+		before.End = min(before.End, all[0].spans[0].Start)
+	}
+	before.Start = min(seconds(c.history.firstCall), before.End)
+	return slices.Insert(all, 0, period{name: string(lab.PeriodBefore), kind: lab.PeriodBefore, spans: []lab.Span{before}})
+}
+
+// findPeriod returns the whole run for an empty name.
+func (c *evaluation) findPeriod(name string) (period, bool) {
+	if name == "" {
+		return period{spans: []lab.Span{{End: c.end()}}}, true
+	}
+	i := slices.IndexFunc(c.periods, func(p period) bool { return p.name == name })
+	if i < 0 {
+		return period{}, false
+	}
+	return c.periods[i], true
+}
+
+// returnedSince lists the requests that returned at a time or later.
+func (h *history) returnedSince(at float64) []int32 {
+	first := sort.Search(len(h.returned), func(n int) bool { return seconds(h.at(h.returned[n]).Return) >= at })
+	return h.returned[first:]
+}
+
+// sentIn yields the requests that were sent in a period, with their indices. The time before leaves out those that the first
+// fault has caught on their way.
+func (h *history) sentIn(p period) iter.Seq2[int32, Request] {
+	return func(yield func(int32, Request) bool) {
+		for _, span := range p.spans {
+			lastReturn := span.End + seconds(h.longestWait)
+			if p.kind == lab.PeriodBefore {
+				lastReturn = span.End
+			}
+			for _, i := range h.returnedSince(span.Start) {
+				o := h.at(i)
+				if seconds(o.Return) > lastReturn {
+					break
+				}
+				isInside := seconds(o.Call) >= span.Start && seconds(o.Call) < span.End
+				if isInside && o.kind() != kindMarker && !yield(i, h.request(o)) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// listElections returns the leaders that were elected in a period. Those right after a fault count for it,
+// because a member that comes back may cause an election.
+func (c *evaluation) listElections(p period) (elected []Leadership) {
+	leaders := c.story.roles.Leaders
+	for _, span := range p.spans {
+		if p.kind == lab.PeriodFault {
+			span.End = min(c.findWritable(span.End+aftermath), c.story.findNextChange(span.End))
+		}
+		for _, l := range leaders[min(1, len(leaders)):] {
+			if l.T >= span.Start && l.T <= span.End {
+				elected = append(elected, l)
+			}
+		}
+	}
+	return elected
+}
+
+// findNextChange returns when the next fault, or action that may cause an election, began after a time.
+func (s *story) findNextChange(after float64) float64 {
+	next := max(s.duration, after)
+	if i := slices.IndexFunc(s.faults, func(f lab.FaultReport) bool { return f.Start >= after }); i >= 0 {
+		next = s.faults[i].Start
+	}
+	harmless := []string{"wait", "put", "get", "run"}
+	first := sort.Search(len(s.steps), func(i int) bool { return s.steps[i].Start >= after })
+	for _, step := range s.steps[first:] {
+		if step.Start >= next || step.Kind == "do" && !slices.Contains(harmless, step.Name) {
+			return min(next, step.Start)
+		}
+	}
+	return next
+}
+
+// countElectionsIn allows for each election that the record may have missed.
+func (c *evaluation) countElectionsIn(p period) *lab.ElectionCount {
+	all := c.story.elections
+	if all == nil || p.name == "" {
+		return all
+	}
+	count := &lab.ElectionCount{AtLeast: len(c.listElections(p))}
+	if all.AtMost != nil {
+		count.AtMost = new(count.AtLeast + *all.AtMost - all.AtLeast)
+	}
+	return count
+}
+
+// findLongestOutage returns the longest time without an answer of a kind that counts for a period, or nil if that was not measured.
+func (c *evaluation) findLongestOutage(p period, kind string) *lab.OutageLength {
+	if *c.outages.Longest.Of(kind, "") == nil {
+		return nil
+	}
+	if p.kind == lab.PeriodFault {
+		extent := p.extent()
+		faults := c.story.faults
+		from := sort.Search(len(faults), func(i int) bool { return faults[i].Start >= extent.Start })
+		to := sort.Search(len(faults), func(i int) bool { return faults[i].Start > extent.End })
+		return lab.FindLongest(faults[from:max(from, to)], p.name, kind, "")
+	}
+	longest := &lab.OutageLength{AtMost: new(0.0)}
+	for _, span := range p.spans {
+		longest.Add(c.measureGaps(span, kind))
+	}
+	return longest
+}
+
+// measureGaps finds the longest gap between answers from the start of a step on. One that outlasts the step counts to its end.
+func (c *evaluation) measureGaps(step lab.Span, kind string) lab.OutageLength {
+	h := c.history
+	usual := (gapPlain * c.story.resolution()).Seconds()
+	last, longest := step.Start, 0.0
+	for _, i := range h.returnedSince(step.Start) {
+		o := h.at(i)
+		if o.outcome() != outcomeOK || !countsFor(o, kind) {
+			continue
+		}
+		at := seconds(o.Return)
+		beginsAtEnd := at > step.End && step.End-last <= usual
+		if beginsAtEnd && at > c.story.findNextChange(step.End) {
+			break // The gap is due to what came next.
+		}
+		longest = max(longest, at-last)
+		last = at
+		if at >= step.End {
+			break
+		}
+	}
+
+	unanswered := step.End - last
+	longest = max(longest, unanswered)
+	switch {
+	case unanswered > usual && c.full != nil:
+		return lab.OutageLength{}
+	case unanswered > usual:
+		return lab.OutageLength{AtLeast: longest}
+	case longest > usual:
+		return lab.OutageLength{AtLeast: longest, AtMost: &longest}
+	}
+	return lab.OutageLength{AtMost: new(max(longest, c.story.resolution().Seconds()))}
+}
+
+// listAsFaults returns faults by which lab.FindLongestSpan measures a named step, and otherwise the real ones.
+func (c *evaluation) listAsFaults(name string) (faults []lab.FaultReport) {
+	p, _ := c.findPeriod(name)
+	if p.kind != lab.PeriodStep {
+		return c.story.faults
+	}
+	for _, span := range p.spans {
+		next := lab.FaultReport{Start: c.story.findNextChange(span.End)}
+		faults = append(faults, lab.FaultReport{Name: name, Start: span.Start, Healed: &span.End}, next)
+	}
+	return faults
+}

@@ -1,0 +1,131 @@
+package metrics
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+// Query is what a check will ask for.
+type Query struct {
+	Selector
+	During         string    // During names a fault or a step. It is AllSteps if the check names none.
+	IsAboutChanges bool      // It asks for an increase or a quantile, and not for the present value.
+	Limits         []float64 // Limits are for the plot of the metric.
+}
+
+// AllSteps is the period that begins with the first step.
+const AllSteps = ""
+
+// Querier is a check that needs a metric to be recorded.
+type Querier interface{ Query(lab.Spec) Query }
+
+// ListQueries returns those of a drill's checks.
+func ListQueries(d *lab.Drill) (queries []Query) {
+	for s := range d.Each {
+		if q, ok := s.Args.(Querier); ok {
+			queries = append(queries, q.Query(d.Cluster))
+		}
+	}
+	return queries
+}
+
+// HeldName is the name of a run's Recorder in lab.Held.
+const HeldName = "metrics"
+
+// FindRecorder returns nil outside a run. Begin, End and Follows may be called on that.
+func FindRecorder(held *lab.Held) *Recorder {
+	if held == nil {
+		return nil
+	}
+	r, _ := held.Get(HeldName).(*Recorder)
+	return r
+}
+
+// period has the totals of each tracker at both ends of a fault or a step. end is nil while it lasts.
+type period struct{ begin, end []Page }
+
+// Begin notes that a fault or a named step begins, perhaps again. It costs nothing unless a query is about it.
+func (r *Recorder) Begin(ctx context.Context, name string) {
+	if !r.isQueried(name) {
+		return
+	}
+	totals := r.readTotals(ctx)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.periods[name] = period{begin: totals}
+}
+
+// End is the counterpart of Begin.
+func (r *Recorder) End(ctx context.Context, name string) {
+	if !r.isQueried(name) {
+		return
+	}
+	totals := r.readTotals(ctx)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.periods[name] = period{begin: r.periods[name].begin, end: totals}
+}
+
+func (r *Recorder) isQueried(name string) bool {
+	return r != nil && slices.ContainsFunc(r.queries, func(q Query) bool { return q.During == name })
+}
+
+// readTotals takes the last totals of a member that doesn't answer.
+func (r *Recorder) readTotals(ctx context.Context) []Page {
+	ctx, cancel := context.WithTimeout(ctx, r.spec.Long(briefTimeout))
+	defer cancel()
+	totals := make([]Page, len(r.trackers))
+	_ = lab.Each(r.trackers, func(i int, t *tracker) error {
+		read, err := t.read(ctx)
+		totals[i] = read.totals
+		return err
+	})
+	return totals
+}
+
+// Follows tells whether Answer can answer a query.
+func (r *Recorder) Follows(q Query) bool {
+	return r.isQueried(q.During) && slices.ContainsFunc(r.selectors, func(s Selector) bool { return s.Name == q.Name })
+}
+
+// Answer returns a member's present metrics, and by how much they have changed in the query's period.
+func (r *Recorder) Answer(ctx context.Context, member string, q Query) (now, changes Page, err error) {
+	i := slices.IndexFunc(r.trackers, func(t *tracker) bool { return t.node.Name == member })
+	if i < 0 {
+		return nil, nil, fmt.Errorf("%s runs no etcd", member)
+	}
+	t := r.trackers[i]
+	r.mu.Lock()
+	p := r.periods[q.During]
+	r.mu.Unlock()
+	if p.begin == nil {
+		return nil, nil, fmt.Errorf("%s has not begun", q.During)
+	}
+	if err := r.pace(ctx, t); err != nil {
+		return nil, nil, err
+	}
+	read, err := t.read(ctx)
+	switch {
+	case err != nil:
+		return nil, nil, err
+	case p.begin[i] == nil && !t.isSpare:
+		return nil, nil, &lab.InconclusiveError{What: member + " did not show its metrics in time, so there is nothing to compare with"}
+	case p.end != nil:
+		return read.now, p.end[i].since(p.begin[i]), nil
+	}
+	return read.now, read.totals.since(p.begin[i]), nil
+}
+
+// pace keeps a check with `for` or `within` from becoming a load on the member.
+func (r *Recorder) pace(ctx context.Context, t *tracker) error {
+	const shortestPause = 100 * time.Millisecond
+	r.mu.Lock()
+	pause := max(0, shortestPause-time.Since(r.answered[t]))
+	r.answered[t] = time.Now().Add(pause)
+	r.mu.Unlock()
+	return lab.Sleep(ctx, pause)
+}
