@@ -14,6 +14,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/judge"
+	"github.com/etcdrill/etcdrill/lab/metrics"
 )
 
 // TestDraw keeps the pages of the made-up runs where REPORTS_KEEP says, to be
@@ -89,7 +90,8 @@ func checkPage(t *testing.T, name, html string) {
 			t.Errorf("%s: a tag that has no place here: %s", name, tag)
 		}
 		for _, m := range links.FindAllStringSubmatch(tag, -1) {
-			if to := m[1]; !strings.HasPrefix(to, "#") && !slices.Contains([]string{fileEvents, fileHistory, FileJSON, FileMarkdown, FileJUnit}, to) {
+			beside := []string{fileEvents, fileHistory, metrics.File, FileJSON, FileMarkdown, FileJUnit}
+			if to := m[1]; !strings.HasPrefix(to, "#") && !slices.Contains(beside, to) {
 				t.Errorf("%s: leads out of the run's directory: %s", name, to)
 			}
 		}

@@ -64,6 +64,7 @@ func (b *bench) measurements() []measurement {
 		{"local", "fault", func(ctx context.Context) error { return b.fault(ctx, b.driver) }},
 		{"local", "ending", func(ctx context.Context) error { return b.ending(ctx, b.driver) }},
 		{"local", "load", b.load},
+		{"local", "recording", b.recording},
 		{"local", "snapshot", b.snapshot},
 		{"local", "switch", b.switchHosts},
 		{"local", "lost-control-plane", b.lostControlPlane},

@@ -49,6 +49,7 @@ func listStories() map[string][]scene {
 		"applications": {newProbeScene(), newAlertScene()},
 		"etcd":         listLabScenes(),
 		"game day":     {newGameDayScene()},
+		"metrics":      {newMetricScene()},
 		"learner":      {newLearnerScene()},
 	}
 }

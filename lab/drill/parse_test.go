@@ -123,7 +123,7 @@ func TestParseSaysWhatIsWrong(t *testing.T) {
 		"load":               {head + "load: {size: 3}\n" + steps, []string{"size: 3B: expected at least 32"}},
 		"expect":             {head + "load: {}\n" + steps + "expect: [lots == 0, outage.x < 5s, lost == few]\n", []string{`unknown expectation "lots" (did you mean "lost"?)`, `no step injects a fault named "x"`, `"few": expected a number`}},
 		"expect unmeasured":  {head + steps + "expect: [lost == 0]\n", []string{"needs a `load`"}},
-		"rto unmeasured":     {head + "load: {}\n" + steps + "expect: [rto < 60s]\n", []string{"needs `break: disaster`"}},
+		"rto unmeasured":     {head + "load: {}\n" + steps + "expect: [rto < 60s]\n", []string{"needs a `break` step"}},
 		"repeat nothing":     {head + "steps:\n- repeat: 3\n", []string{"`steps` is missing"}},
 		"repeat zero":        {head + "steps:\n- repeat: 0\n  steps:\n  - do: say\n    say: x\n", []string{"expected a count"}},
 		"no steps":           {head + "steps: []\n", []string{"steps: expected at least one"}},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/metrics"
 )
 
 func mustParseExpect(t *testing.T, text string) lab.Expect {
@@ -27,7 +28,11 @@ func evaluateWith(t *testing.T, history string, more ...lab.Event) *evaluation {
 	d := run.Events[0].Run.Drill
 	d.Steps = append(d.Steps, lab.Step{Kind: "ask", Question: &lab.Question{Measure: "overlap.lead"}})
 	d.Probes = map[string]lab.ProbeSpec{"lead": {}}
-	return newEvaluation(t.Context(), slices.Insert(run.Events, len(run.Events)-1, more...), run.history)
+	run.Events = slices.Insert(run.Events, len(run.Events)-1, more...)
+	for _, member := range []string{"m1", "m2", "m3"} {
+		run.Metrics = append(run.Metrics, metrics.Sample{T: 1, Member: member, Gauges: map[string]float64{metrics.Memory: 50 << 20}})
+	}
+	return newEvaluation(t.Context(), run)
 }
 
 func TestEachTermHoldsAndFails(t *testing.T) {
@@ -51,6 +56,8 @@ func TestEachTermHoldsAndFails(t *testing.T) {
 		{holds: "read-outage < 765ms", fails: "read-outage < 755ms", measured: "760ms"},
 		{holds: "latency.max < 1s", fails: "latency.max < 1ms", measured: "writes"},
 		{holds: "read-latency.max < 1s", fails: "read-latency.max < 1ms", measured: "read"},
+		{holds: "failed != 100%", fails: "failed < 1%", measured: "requests"},
+		{holds: "memory < 51MiB", fails: "memory < 50MiB", measured: "50MiB on m1"},
 		{holds: "acked >= 11", fails: "acked > 11", measured: "11"},
 		{holds: "unknown <= 1", fails: "unknown < 1", measured: "1"},
 		{holds: "elections == 1", fails: "elections != 1", measured: "1"},

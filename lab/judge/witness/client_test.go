@@ -20,8 +20,9 @@ import (
 
 const writeInterval = 10 * time.Millisecond
 
-// ack is an acknowledged write.
-type ack struct {
+// request is a write or a read. If it has failed, answered is zero.
+type request struct {
+	member         int // It is 1 for m1.
 	key            string
 	revision       int64
 	sent, answered time.Time
@@ -30,6 +31,7 @@ type ack struct {
 // client uses etcd's gRPC API directly, so that no retry hides a failure.
 type client struct {
 	members []pb.KVClient
+	numbers []int // They are those of members.
 	timeout time.Duration
 }
 
@@ -51,14 +53,28 @@ func connect(t *testing.T, d drill, env map[string]string) client {
 			grpc.WithTransportCredentials(credentials.NewTLS(config)), grpc.WithConnectParams(reconnect), grpc.WithNoProxy())
 		must(t, err)
 		t.Cleanup(func() { must(t, conn.Close()) })
+		c.numbers = append(c.numbers, i+1)
 		c.members = append(c.members, pb.NewKVClient(conn))
 	}
 	return c
 }
 
-// write puts a new key at each interval, through the members in turn and without waiting for earlier writes.
-// When ctx ends it returns the acknowledged writes in the order of their answers.
-func (c client) write(ctx context.Context) (acks []ack) {
+// call sends one request about a key, and returns the revision in the answer.
+type call func(ctx context.Context, member pb.KVClient, key string) (int64, error)
+
+func put(ctx context.Context, member pb.KVClient, key string) (int64, error) {
+	answer, err := member.Put(ctx, &pb.PutRequest{Key: []byte(key)})
+	return answer.GetHeader().GetRevision(), err
+}
+
+func get(ctx context.Context, member pb.KVClient, key string) (int64, error) {
+	answer, err := member.Range(ctx, &pb.RangeRequest{Key: []byte(key)})
+	return answer.GetHeader().GetRevision(), err
+}
+
+// repeat sends a request about a new key at each interval, through the members in turn and without waiting for earlier ones.
+// When ctx ends it returns them in the order of their answers.
+func (c client) repeat(ctx context.Context, send call) (all []request) {
 	var mu sync.Mutex
 	var pending sync.WaitGroup
 	ticks := time.Tick(writeInterval)
@@ -66,19 +82,24 @@ func (c client) write(ctx context.Context) (acks []ack) {
 		pending.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, c.timeout)
 			defer cancel()
-			key, sent := fmt.Sprint("witness/", n), time.Now()
-			put, err := c.members[n%len(c.members)].Put(ctx, &pb.PutRequest{Key: []byte(key)})
-			if err != nil {
-				return
-			}
+			i := n % len(c.members)
+			r := request{member: c.numbers[i], key: fmt.Sprint("witness/", n), sent: time.Now()}
+			revision, err := send(ctx, c.members[i], r.key)
 			mu.Lock()
 			defer mu.Unlock()
-			acks = append(acks, ack{key: key, revision: put.Header.Revision, sent: sent, answered: time.Now()})
+			if err == nil {
+				r.revision, r.answered = revision, time.Now()
+			}
+			all = append(all, r)
 		})
 		<-ticks
 	}
 	pending.Wait()
-	return acks
+	return all
+}
+
+func keepAnswered(all []request) []request {
+	return slices.DeleteFunc(slices.Clone(all), func(r request) bool { return r.answered.IsZero() })
 }
 
 // readKeys returns the witness's keys. It waits until each member has answered a linearizable read, so all are connected and serving.
@@ -101,7 +122,7 @@ func (c client) readKeys(t *testing.T) (found *pb.RangeResponse) {
 
 // countLost counts the writes that the drill's load has lost. The witness knows the revisions of its own missing
 // writes. Each other revision between those was a write of the load or of the fault, and has gone with them.
-func (c client) countLost(t *testing.T, acks []ack) int {
+func (c client) countLost(t *testing.T, acks []request) int {
 	missing := map[string]int64{}
 	for _, a := range acks {
 		missing[a.key] = a.revision

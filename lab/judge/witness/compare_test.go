@@ -31,10 +31,9 @@ type report struct {
 	Steps           []span
 	Outages         []span
 	Expect          []struct{ Text, Measured string }
-	Latency         map[string]struct {
-		Median float64 `json:"p50_s"`
-	}
-	Members []struct {
+	Latency         map[string]latency
+	Periods         []period
+	Members         []struct {
 		Name  string
 		Terms []int
 	}
@@ -58,7 +57,7 @@ func (s span) isCoveredBy(others []span) bool {
 
 // compareOutages compares the longest outage, and when there were outages. A machine that stalls can spoil that, so
 // the messages about times say "in time", which lets CI repeat the seed.
-func compareOutages(t *testing.T, r report, acks []ack) {
+func compareOutages(t *testing.T, r report, acks []request) {
 	var gaps []span
 	longest := 0.0
 	for i := 1; i < len(acks); i++ {
@@ -89,17 +88,19 @@ func compareOutages(t *testing.T, r report, acks []ack) {
 	}
 }
 
-func compareLatency(t *testing.T, r report, acks []ack) {
-	var took []float64
+func sortLatencies(acks []request) (took []float64) {
 	for _, a := range acks {
 		took = append(took, a.answered.Sub(a.sent).Seconds())
 	}
 	slices.Sort(took)
+	return took
+}
+
+func compareMedian(t *testing.T, what string, median float64, took []float64) {
 	low, high := took[len(took)*lowPercentile/100], took[len(took)*highPercentile/100]
-	median := r.Latency["write"].Median
-	t.Logf("median: report %.4f s, witness %.4f s (%.4f to %.4f)", median, took[len(took)/2], low, high)
+	t.Logf("%s, median: report %.4f s, witness %.4f s (%.4f to %.4f)", what, median, took[len(took)/2], low, high)
 	if median <= 0 || median < low*(1-latencyShare)-latencySeconds || median > high*(1+latencyShare)+latencySeconds {
-		t.Errorf("the median writes differ in time")
+		t.Errorf("%s: the medians differ in time", what)
 	}
 }
 

@@ -41,14 +41,16 @@ func watchDrill(t *testing.T, seed uint64) {
 	c.readKeys(t) // No fault may begin before the witness is connected.
 	writing, stopWriting := context.WithCancel(t.Context())
 	defer stopWriting()
-	written := make(chan []ack, 1)
-	go func() { written <- c.write(writing) }()
+	written, read := make(chan []request, 1), make(chan []request, 1)
+	go func() { written <- c.repeat(writing, put) }()
+	go func() { read <- c.repeat(writing, get) }()
 	must(t, firstStep.Close())
 
 	lastStep := r.awaitStep(t, r.lastPipe)
 	c.readKeys(t) // A member that has just returned may have caused another outage.
 	stopWriting()
-	acks := <-written
+	writes, reads := <-written, <-read
+	acks := keepAnswered(writes)
 	if len(acks) == 0 {
 		t.Fatal("the witness could not write")
 	}
@@ -58,8 +60,10 @@ func watchDrill(t *testing.T, seed uint64) {
 	rep := r.awaitReport(t)
 	t.Log("verdict:", rep.Verdict)
 	compareOutages(t, rep, acks)
-	compareLatency(t, rep, acks)
-	compareElections(t, rep, readElections(t, rep, r.findRecord(t)))
+	compareMedian(t, "all writes", rep.Latency["write"].Median, sortLatencies(acks))
+	elections := readElections(t, rep, r.findRecord(t))
+	compareElections(t, rep, elections)
+	compareFaults(t, rep, len(d.faults), writes, reads, elections)
 	compareLosses(t, rep, lost)
 }
 
