@@ -184,7 +184,8 @@ type ExpectTerm struct {
 
 // ExpectTerms is the whole language of `expect`.
 var ExpectTerms = map[string]ExpectTerm{
-	"outage":       {"longest time without an accepted write; with .NAME, only during that fault or step; with .PROBE or .PROBE.NAME, longest time in which that probe held nowhere", "s", "fault"},
+	"outage": {"longest time without an accepted write; with .NAME, only during that fault or step; " +
+		"with .PROBE or .PROBE.NAME, longest time in which that probe held nowhere", "s", "fault"},
 	"overlap":      {"with .PROBE or .PROBE.NAME: longest time in which that probe held for two targets at once", "s", "probe"},
 	"exits":        {"how often applications exited on their own; with .APP, that one. Without this term, an exit fails the drill at once", "n", "app"},
 	"read-outage":  {"longest time without an answered linearizable read; with .NAME, only during that fault or step", "s", "fault"},

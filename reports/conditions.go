@@ -41,7 +41,8 @@ func describeLoad(l *lab.LoadSpec) string {
 	if l.Rate > 0 {
 		rate = fmt.Sprintf("at %.6g/s", l.Rate)
 	}
-	text := fmt.Sprintf("%s %s, %.0f%% reads, values of %s, timeout %s", lab.Counted(l.Clients, "client"), rate, 100*l.Reads, l.Size.Rounded(), l.Timeout)
+	text := fmt.Sprintf("%s %s, %.0f%% reads, values of %s, timeout %s",
+		lab.Counted(l.Clients, "client"), rate, 100*l.Reads, l.Size.Rounded(), l.Timeout)
 	if l.Through.Text != "" {
 		text += ", through " + l.Through.Text
 	}

@@ -40,7 +40,8 @@ func TestFailures(t *testing.T) {
 	if len(f.Members) != 3 || f.Members[1].State != "leader" || f.Members[2].State != "no answer" {
 		t.Errorf("members: %+v", f.Members)
 	}
-	if len(f.Logs) != 1 || f.Logs[0].Name != "m3" || len(f.Logs[0].Log) != 6 || !strings.HasSuffix(f.Logs[0].Log[5], "warn: the last one: disk full") {
+	if len(f.Logs) != 1 || f.Logs[0].Name != "m3" || len(f.Logs[0].Log) != 6 ||
+		!strings.HasSuffix(f.Logs[0].Log[5], "warn: the last one: disk full") {
 		t.Errorf("logs: %+v", f.Logs)
 	}
 	if len(f.Missed) != 3 || len(f.Found) != 3 || f.Since != 9.96 {

@@ -112,7 +112,13 @@ func listAskedFigures(r *lab.Report) (asked []lab.ExpectReport) {
 
 // listMetFigures is the part of listAskedFigures that is not shown among the failures.
 func listMetFigures(r *lab.Report) []lab.ExpectReport {
-	return slices.DeleteFunc(listAskedFigures(r), func(e lab.ExpectReport) bool { return e.Verdict != lab.Pass })
+	met := slices.DeleteFunc(listAskedFigures(r), func(e lab.ExpectReport) bool { return e.Verdict != lab.Pass })
+	if describeOverload(r) != "" { // That stands right above them.
+		for i := range met {
+			met[i].Overload = ""
+		}
+	}
+	return met
 }
 
 // describeOverload names the periods whose figures this machine may have spoilt. It is empty if there is none.
@@ -125,13 +131,14 @@ func describeOverload(r *lab.Report) string {
 			last = p
 		}
 	}
-	switch len(names) {
-	case 0:
+	if len(names) == 0 {
 		return ""
-	case 1:
-		return oneLine(fmt.Sprintf("This machine was overloaded during %s: %s.", last.Name, last.Overload))
 	}
-	return oneLine(fmt.Sprintf("This machine was overloaded during %s. During %s, %s.", lab.JoinFirst(names, mostNotes), last.Name, last.Overload))
+	evidence := last.Overload
+	if slices.ContainsFunc(r.Periods, func(p lab.Period) bool { return slices.Contains(names, p.Name) && p.Overload != evidence }) {
+		evidence += " (" + last.Name + ")"
+	}
+	return oneLine(fmt.Sprintf("This machine was overloaded during %s: %s.", lab.JoinFirst(names, mostNotes), evidence))
 }
 
 // writeFigures prints the table if it is telling, and the figures that the drill has asked for.

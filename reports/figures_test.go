@@ -93,7 +93,7 @@ func TestEachFormatExplainsAFailure(t *testing.T) {
 	files["text"] = text
 	for _, format := range []string{"text", FileHTML, FileMarkdown, FileJUnit} {
 		wantWords(t, format, files[format], "From 10.00s to 19.90s, on m2, during "+longName+" (slow-disk m2).",
-			"WAL fsync reached 290ms on m2", "12.00s m2 warn: slow fdatasync", "(this machine was overloaded: its CPUs were 99% busy)")
+			"WAL fsync: up to 290ms on m2", "12.00s m2 warn: slow fdatasync", "(this machine was overloaded: its CPUs were 99% busy)")
 		if strings.Contains(files[format], "\x1b") || strings.Contains(files[format], "hunter2") {
 			t.Errorf("%s has a control sequence or a password", format)
 		}

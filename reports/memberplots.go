@@ -40,7 +40,7 @@ func (t *timeline) plotMetrics(s *saved, show room) {
 		own, isAsked := limits[m.Name]
 		switch {
 		case len(g.Points) == 0:
-		case isAsked || g.IsRaised(g.Highest):
+		case isAsked || g.HasMoved():
 			t.Metrics = append(t.Metrics, t.plotMetric(g, own, show))
 		default:
 			t.Steady = append(t.Steady, m.Title+" "+g.Format(g.Highest))
@@ -94,14 +94,25 @@ func (t *timeline) plotFailures(s *saved, show room) {
 	if len(limits) == 0 && (len(t.Strips) == 0 || !newFigureTable(s.Report).IsTelling) {
 		return
 	}
+	g := graphFailures(s, t.series)
+	scale := newLinearScale(max(g.Highest, 0.02), limits, false)
+	scale.top = min(scale.top, 1)
+	t.FailedShares = t.plotMembers(g, scale, show)
+	t.FailedShares.Note = "by the member that they were sent to"
+	t.FailedShares.Desc = "The share of failed requests through each member over time."
+	t.FailedShares.Axis = scale.listTicks(judge.FormatShare)
+	t.FailedShares.Limits = placeLimits(limits, scale.y)
+}
+
+func graphFailures(s *saved, buckets series) metrics.Graph {
 	counts := map[string][]lab.RequestCount{}
 	for r := range s.measuring {
-		i := int(math.Floor((float64(r.Call)/1e9 - t.series.From) / t.series.Width))
-		if i < 0 || i >= len(t.series.Buckets) {
+		i := int(math.Floor((float64(r.Call)/1e9 - buckets.From) / buckets.Width))
+		if i < 0 || i >= len(buckets.Buckets) {
 			continue
 		}
 		if counts[r.Member] == nil {
-			counts[r.Member] = make([]lab.RequestCount, len(t.series.Buckets))
+			counts[r.Member] = make([]lab.RequestCount, len(buckets.Buckets))
 		}
 		counts[r.Member][i].Sent++
 		if r.Outcome != lab.OK {
@@ -111,18 +122,14 @@ func (t *timeline) plotFailures(s *saved, show room) {
 	g := metrics.Graph{Metric: metrics.Metric{Title: "Failed requests"}, Kind: metrics.Rate, Points: map[string][]metrics.Point{}}
 	for _, member := range slices.Sorted(maps.Keys(counts)) {
 		for i, count := range counts[member] {
-			from := t.series.From + float64(i)*t.series.Width
+			from := buckets.From + float64(i)*buckets.Width
 			if count.Sent > 0 {
-				g.Points[member] = append(g.Points[member], metrics.Point{From: from, To: from + t.series.Width, Value: count.FailedShare()})
+				g.Highest = max(g.Highest, count.FailedShare())
+				g.Points[member] = append(g.Points[member], metrics.Point{From: from, To: from + buckets.Width, Value: count.FailedShare()})
 			}
 		}
 	}
-	scale := linearScale{top: 1}
-	t.FailedShares = t.plotMembers(g, scale, show)
-	t.FailedShares.Note = "by the member that they were sent to"
-	t.FailedShares.Desc = "The share of failed requests through each member over time."
-	t.FailedShares.Axis = scale.listTicks(judge.FormatShare)
-	t.FailedShares.Limits = placeLimits(limits, scale.y)
+	return g
 }
 
 // plotMembers draws a line for each member, which has the same color in all plots.
@@ -150,7 +157,9 @@ func thinPoints(points []metrics.Point, most int) (thinned []metrics.Point) {
 	for group := range slices.Chunk(points, len(points)/max(1, most)+1) {
 		joined := group[0]
 		for _, p := range group {
-			joined = metrics.Point{From: joined.From, To: p.To, Value: max(joined.Value, p.Value), P99: max(joined.P99, p.P99)}
+			joined.To = p.To
+			joined.Value = max(joined.Value, p.Value)
+			joined.P99 = max(joined.P99, p.P99)
 		}
 		thinned = append(thinned, joined)
 	}
@@ -163,7 +172,7 @@ func (t *timeline) tracePoints(points []metrics.Point, kind metrics.Kind, y func
 	var d strings.Builder
 	for i, p := range points {
 		pen := "L"
-		if i == 0 || p.From-points[i-1].To > shortestGap {
+		if i == 0 || p.IsLate || p.From-points[i-1].To > shortestGap {
 			pen = "M"
 		}
 		if kind == metrics.Gauge {

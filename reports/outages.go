@@ -39,7 +39,7 @@ func systems(r *lab.Report) []string {
 }
 
 // faultOutages lists the faults of a run, each once, in order, with a row for each
-// system. The named steps follow.
+// system. The named steps are among them.
 func faultOutages(r *lab.Report) []faultOutage {
 	var out []faultOutage
 	faults := slices.DeleteFunc(slices.Clone(r.Faults), func(f lab.FaultReport) bool { return f.Reset })
@@ -57,7 +57,13 @@ func faultOutages(r *lab.Report) []faultOutage {
 			out = append(out, row)
 		}
 	}
-	return append(out, stepOutages(r)...)
+	out = append(out, stepOutages(r)...)
+	starts := map[string]float64{}
+	for _, p := range r.Periods {
+		starts[oneLine(p.Name)] = p.Start
+	}
+	slices.SortStableFunc(out, func(a, b faultOutage) int { return cmp.Compare(starts[a.Name], starts[b.Name]) })
+	return out
 }
 
 // stepOutages has a row for each named step.

@@ -96,7 +96,9 @@ func Text(w io.Writer, r *lab.Report, dir string, o Options) error {
 		if total := describeTotalOutage(r); total != "" && r.GameDay == nil {
 			fmt.Fprintf(&b, "  No writes for %s.\n", total)
 		}
-		fmt.Fprintf(&b, "  %s\n", writesText(r))
+		for _, line := range wrap(writesText(r), o.width()-2) {
+			fmt.Fprintf(&b, "  %s\n", line)
+		}
 		if text := describeProbeWrites(r); text != "" {
 			fmt.Fprintf(&b, "  %s\n", text)
 		}

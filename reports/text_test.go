@@ -369,7 +369,7 @@ func TestStepSummary(t *testing.T) {
 		never string
 	}{
 		{0, "<summary>Runbook", "\x00"},
-		{SummaryLimit - 3500, "### Expectations", "<summary>Runbook"},
+		{SummaryLimit - 3200, "### Expectations", "<summary>Runbook"},
 		{SummaryLimit - 400, "**FAIL**", "### Expectations"},
 		{SummaryLimit - 20, "xxx", "FAIL"},
 	} {

@@ -3,7 +3,6 @@ package check
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -19,7 +18,7 @@ import (
 type Metric struct {
 	lab.Zeros
 	Name     string       `need:"yes" zero:"no" doc:"metric, optionally with labels as in PromQL; matching series are added up"`
-	Member   lab.Selector `default:"all" doc:"members on each of which it must hold"`
+	Member   lab.Selector `doc:"members on each of which it must hold (default: all)"`
 	Increase bool         `doc:"take its increase since the first step, across restarts"`
 	Quantile string       `zero:"no" doc:"take this quantile, such as 0.99 or p99, of what a histogram has observed since the first step"`
 	During   string       `zero:"no" doc:"take the increase or the quantile during this fault or named step"`
@@ -116,11 +115,12 @@ func (m *Metric) Holds(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	if len(m.Member.Names) == 0 {
-		return errors.New("no member was selected")
+	members, err := m.listMembers(ctx, e)
+	if err != nil {
+		return err
 	}
-	pages := make([]metrics.Page, len(m.Member.Names))
-	err = lab.Each(m.Member.Names, func(i int, member string) (err error) {
+	pages := make([]metrics.Page, len(members))
+	err = lab.Each(members, func(i int, member string) (err error) {
 		pages[i], err = m.read(ctx, e, member, rule.Query)
 		return err
 	})
@@ -133,29 +133,39 @@ func (m *Metric) Holds(ctx context.Context, e *lab.Env) error {
 		maps.Copy(union, page)
 	}
 	if !rule.isIn(union) {
-		return m.explainAbsence(ctx, e, rule, union)
+		return explainAbsence(ctx, e, members[0], rule, union)
 	}
 	var values []metricValue
 	var missing error
 	for i, page := range pages {
-		found, err := rule.evaluate(m.Member.Names[i], page, union)
+		found, err := rule.evaluate(members[i], page, union)
 		values = append(values, found...)
 		missing = cmp.Or(missing, err)
 	}
 	if err := cmp.Or(rule.compare(m.describe(rule), values), missing); err != nil {
 		return err
 	}
-	e.Observation.Remarkf("%s", rule.describeValues(values))
+	e.Observation.Remarkf("%s", rule.describeRange(values))
 	return nil
+}
+
+// listMembers returns at least one.
+func (m *Metric) listMembers(ctx context.Context, e *lab.Env) (names []string, err error) {
+	if len(m.Member.Names) > 0 {
+		return m.Member.Names, nil
+	}
+	statuses, err := lookAtCluster(ctx, e)
+	for _, s := range statuses {
+		if s.Up || !s.Absent {
+			names = append(names, s.Name)
+		}
+	}
+	return names, err
 }
 
 func (m *Metric) read(ctx context.Context, e *lab.Env, member string, q metrics.Query) (metrics.Page, error) {
 	if recorder := metrics.FindRecorder(e.Held); recorder.Follows(q) {
-		now, changes, err := recorder.Answer(ctx, member, q)
-		if m.isAboutChanges() {
-			return changes, err
-		}
-		return now, err
+		return recorder.Answer(ctx, member, q)
 	}
 	if m.During != "" {
 		return nil, lab.KeyErrorf("{during} works only in a drill")
@@ -190,8 +200,8 @@ func (r metricRule) isIn(page metrics.Page) bool {
 
 const roundTripAdvice = "etcd observes it 5s after its start, and then every 30s"
 
-// explainAbsence says why no member has what the check asks for. union has the series of all members.
-func (m *Metric) explainAbsence(ctx context.Context, e *lab.Env, rule metricRule, union metrics.Page) error {
+// explainAbsence says why no member has what the check asks for. union has the series of all, and member is any of them.
+func explainAbsence(ctx context.Context, e *lab.Env, member string, rule metricRule, union metrics.Page) error {
 	bare := metrics.Selector{Name: rule.Name}
 	isHistogram := len(union.Histograms(bare)) > 0
 	isValue := len(union.Select(bare)) > 0
@@ -206,7 +216,7 @@ func (m *Metric) explainAbsence(ctx context.Context, e *lab.Env, rule metricRule
 		return fmt.Errorf("no member has the metric %s yet: %s", rule.Name, roundTripAdvice)
 	}
 	var names []string
-	if node, err := e.Node(m.Member.Names[0]); err == nil {
+	if node, err := e.Node(member); err == nil {
 		all, _ := metrics.Scrape(ctx, node) // Without it there is just no suggestion.
 		names = all.Names()
 	}

@@ -96,6 +96,18 @@ func (r metricRule) describeValues(values []metricValue) string {
 	return lab.JoinFirst(texts, 5)
 }
 
+// describeRange is short enough for the line of a step.
+func (r metricRule) describeRange(values []metricValue) string {
+	lowest := metrics.Format(r.Name, slices.MinFunc(values, compareMetricValues).value)
+	highest := metrics.Format(r.Name, slices.MaxFunc(values, compareMetricValues).value)
+	if lowest == highest {
+		return lowest
+	}
+	return lowest + " to " + highest
+}
+
+func compareMetricValues(a, b metricValue) int { return cmp.Compare(a.value, b.value) }
+
 func (r metricRule) describeValue(v metricValue) string {
 	text := metrics.Format(r.Name, v.value) + " on " + v.member
 	if v.isLowerBound {

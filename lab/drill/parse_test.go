@@ -102,7 +102,7 @@ func TestParseSaysWhatIsWrong(t *testing.T) {
 		"no word":            {head + "steps:\n- brake: hurt\n", []string{`d.yaml:6:3: a step needs one of do, break, check, heal, ask, exercise, repeat, parallel (did you mean "break"?)`}},
 		"two words":          {head + "steps:\n- do: say\n  check: look\n", []string{"a step has one of"}},
 		"for of an action":   {head + "steps:\n- do: say\n  say: x\n  for: 1s\n", []string{"do say: `for` has no effect here"}},
-		"key of another":     {head + "steps:\n- do: say\n  say: x\n  as: y\n", []string{`unknown key "as"`}},
+		"key of another":     {head + "steps:\n- do: say\n  say: x\n  when: y\n", []string{`unknown key "when"`}},
 		"unknown role":       {head + "steps:\n- break: hurt\n  member: leeder\n", []string{`there is no node or selector named "leeder" (did you mean "leader"?)`}},
 		"no such member":     {head + "steps:\n- break: hurt\n  member: m4\n", []string{`there is no node or selector named "m4"`}},
 		"heal without break": {head + "steps:\n- break: hurt\n  as: first\n- heal: frist\n", []string{`d.yaml:8:9: heal "frist": no earlier step injects a fault with that name (did you mean "first"?)`}},

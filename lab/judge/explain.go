@@ -215,7 +215,7 @@ func (c *evaluation) describeLeaders(when lab.Span) []string {
 	if len(elected) == 0 {
 		return nil
 	}
-	return []string{fmt.Sprintf("%s had led; %s went to %s.", former, lab.Counted(len(elected), "election"), lab.JoinFirst(elected, mostNamed))}
+	return []string{fmt.Sprintf("The leader was %s. Then elected: %s.", former, lab.JoinFirst(elected, mostNamed))}
 }
 
 // describeMetrics names the metrics that were raised.
@@ -223,16 +223,8 @@ func (c *evaluation) describeMetrics(when lab.Span) []string {
 	var parts []string
 	for _, m := range metrics.ListStandard() {
 		g := c.metrics.Graph(m)
-		peaks := map[string]float64{}
-		highest := 0.0
-		for _, member := range g.Members() {
-			peak, _ := g.FindPeak(member, when.Start, when.End)
-			peaks[member] = peak.Value
-			highest = max(highest, peak.Value)
-		}
-		members := slices.DeleteFunc(g.Members(), func(member string) bool { return !g.IsRaised(peaks[member]) || peaks[member] < highest/2 })
-		if len(members) > 0 {
-			parts = append(parts, fmt.Sprintf("%s reached %s on %s.", m.Title, g.Format(highest), lab.JoinAll(members)))
+		if members, highest := g.FindRaised(when); len(members) > 0 {
+			parts = append(parts, fmt.Sprintf("%s: up to %s on %s.", m.Title, g.Format(highest), lab.JoinAll(members)))
 		}
 	}
 	if len(parts) == 0 {

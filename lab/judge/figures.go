@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -45,10 +46,10 @@ func (t *tally) meter(kind string) *LatencyMeter {
 	return t.reads
 }
 
-// countRequests prefers the probes, because a client sends nothing while it waits, and leaves a member that fails.
-// But only the clients have the drill's timeout and size of values, so they count if they fared worse.
+// countRequests prefers the probes, because a client sends nothing while it waits, and more while it is refused.
+// But only the clients have the drill's timeout and size of values, so they count if they fared much worse.
 func (t *tally) countRequests() lab.RequestCount {
-	areClientsWorse := t.clients.FailedShare() > t.probes.FailedShare()
+	areClientsWorse := t.clients.FailedShare() > 2*t.probes.FailedShare()
 	areTelling := t.clients.Sent >= fewestSamples || t.probes.Failed == 0
 	if t.probes.Sent == 0 || areClientsWorse && areTelling {
 		return t.clients
@@ -107,50 +108,73 @@ func (c *evaluation) measureFigures(p period) lab.Figures {
 // yardstick is one way in which the clients of a member can fare much worse: factor times the best member's value, plus margin.
 type yardstick struct {
 	factor, margin float64
-	measure        func(*tally) (value float64, samples int)
-	describe       func(t *tally, value, best float64) string
+	measure        func(*tally) estimate
+	describe       func(worse, best *tally) string
+}
+
+// estimate is the range in which a figure lies.
+type estimate struct {
+	low, high float64
+	samples   int
 }
 
 func listYardsticks() []yardstick {
+	countAlike := func(t *tally) lab.RequestCount { return cmp.Or(t.probes, t.clients) }
 	failures := yardstick{
 		factor: 1.5, margin: 0.1,
-		measure: func(t *tally) (float64, int) { return t.countRequests().FailedShare(), t.countRequests().Sent },
-		describe: func(t *tally, _, best float64) string {
-			return fmt.Sprintf("%s failed, against %s", describeCount(t.countRequests()), FormatShare(best))
+		measure: func(t *tally) estimate {
+			count := countAlike(t)
+			return estimate{low: count.FailedShare(), high: count.FailedShare(), samples: count.Sent}
+		},
+		describe: func(worse, best *tally) string {
+			return fmt.Sprintf("%s failed, against %s", describeCount(countAlike(worse)), FormatShare(countAlike(best).FailedShare()))
 		},
 	}
-	latency := func(kind string, q, margin float64) yardstick {
-		return yardstick{
-			factor: 2, margin: margin,
-			measure: func(t *tally) (float64, int) { return t.meter(kind).quantile(q), t.meter(kind).count() },
-			describe: func(_ *tally, value, best float64) string {
-				return fmt.Sprintf("%s p%.0f was %s, against %s", kind, 100*q, lab.FormatSeconds(value, ""), lab.FormatSeconds(best, ""))
-			},
-		}
+	return []yardstick{
+		failures,
+		newLatencyYardstick("write", 0.5, 0.02),
+		newLatencyYardstick("read", 0.5, 0.02),
+		newLatencyYardstick("write", 0.99, 0.2),
+		newLatencyYardstick("read", 0.99, 0.2),
 	}
-	return []yardstick{failures, latency("write", 0.5, 0.02), latency("read", 0.5, 0.02), latency("write", 0.99, 0.2), latency("read", 0.99, 0.2)}
+}
+
+// newLatencyYardstick looks at the neighborhood of a quantile, because one request can make it jump if only some are slow.
+func newLatencyYardstick(kind string, q, margin float64) yardstick {
+	spread := min(0.1, 1-q)
+	format := func(t *tally) string { return lab.FormatSeconds(t.meter(kind).quantile(q), "") }
+	return yardstick{
+		factor: 2, margin: margin,
+		measure: func(t *tally) estimate {
+			m := t.meter(kind)
+			return estimate{low: m.quantile(q - spread), high: m.quantile(min(1, q+spread)), samples: m.count()}
+		},
+		describe: func(worse, best *tally) string {
+			return fmt.Sprintf("%s p%.0f was %s, against %s", kind, 100*q, format(worse), format(best))
+		},
+	}
 }
 
 // findWorseMembers names each member once, by the first yardstick that shows it.
 func findWorseMembers(byMember map[string]*tally) (worse []lab.WorseMember) {
 	names := slices.Sorted(maps.Keys(byMember))
 	for _, y := range listYardsticks() {
-		values := map[string]float64{}
-		best, bestName := math.Inf(1), ""
+		estimates := map[string]estimate{}
+		lowest, best := math.Inf(1), ""
 		for _, name := range names {
-			value, samples := y.measure(byMember[name])
+			e := y.measure(byMember[name])
 			isNamed := slices.ContainsFunc(worse, func(w lab.WorseMember) bool { return w.Name == name })
-			if samples < fewestSamples || isNamed { // The few answers of a failing member are no standard for the others.
+			if e.samples < fewestSamples || isNamed { // The few answers of a failing member are no standard for the others.
 				continue
 			}
-			values[name] = value
-			if value < best {
-				best, bestName = value, name
+			estimates[name] = e
+			if e.high < lowest {
+				lowest, best = e.high, name
 			}
 		}
 		for _, name := range names {
-			if values[name] >= best*y.factor+y.margin {
-				worse = append(worse, lab.WorseMember{Name: name, Evidence: y.describe(byMember[name], values[name], best) + " on " + bestName})
+			if estimates[name].low >= lowest*y.factor+y.margin {
+				worse = append(worse, lab.WorseMember{Name: name, Evidence: y.describe(byMember[name], byMember[best]) + " on " + best})
 			}
 		}
 	}

@@ -136,6 +136,12 @@ func TestClientsThatTimeOutCountAlthoughProbesWait(t *testing.T) {
 	r.expect(t, map[string]string{"failed < 1%": "fail 100% (20 of 20 client requests)"})
 }
 
+func TestClientsThatAreRefusedQuicklyDontInflateTheShare(t *testing.T) {
+	r := newProbedRun([]during{{0, 8010}})
+	r.ops = append(r.ops, repeatPuts(20, 1, time.Millisecond, lab.Refused)...)
+	r.expect(t, map[string]string{"failed < 1%": "fail 66.7% (800 of 1,200 requests)"})
+}
+
 func TestARepeatedFaultKeepsEachRound(t *testing.T) {
 	r := newProbedRun([]during{{5000, 5500}}, breakage{"f", during{1000, 2000}}, breakage{"f", during{5000, 6000}})
 	rounds := r.expect(t, map[string]string{"failed.f < 30%": "pass 24.5% (49 of 200"}).Periods[1].Rounds
@@ -183,7 +189,7 @@ func TestDataLossIsTheLongestStretchOfGoneWrites(t *testing.T) {
 }
 
 func TestMemoryNeedsEveryScrape(t *testing.T) {
-	r := newProbedRun(nil, breakage{"f", during{5500, 6000}})
+	r := newProbedRun(nil, breakage{"f", during{5500, 5900}})
 	r.addLeader(0, "m1", 2)
 	r.expect(t, map[string]string{"memory < 1GiB": "error"})
 	r.Metrics = metrics.Record{
@@ -192,6 +198,10 @@ func TestMemoryNeedsEveryScrape(t *testing.T) {
 		{T: 12, Seconds: 5, Member: "m1", TimedOut: true},
 	}
 	r.expect(t, map[string]string{"memory < 1GiB": "fail 2GiB on m1", "memory.f < 1GiB": "pass 1MiB", "memory < 3GiB": "inconclusive"})
+	r.Metrics[2] = metrics.Sample{T: 12, Machine: &metrics.Machine{}}
+	r.expect(t, map[string]string{"memory < 3GiB": "inconclusive"})
+	r.Events = append(r.Events, lab.Event{T: 6.5, Kind: lab.EventStatus, Status: &lab.Status{Name: "m1"}})
+	r.expect(t, map[string]string{"memory < 3GiB": "pass"})
 	r.addLeader(1, "m2", 3)
 	r.expect(t, map[string]string{"memory.f < 1GiB": "inconclusive 1MiB on m1, but scrapes of m2"})
 }
@@ -215,7 +225,7 @@ func TestAFailureSaysWhenDuringWhatAndWhere(t *testing.T) {
 
 	e := r.expect(t, map[string]string{"latency.p99 < 200ms": "fail"}).Expect[0]
 	got := fmt.Sprint(*e.Explanation, e.Overload)
-	for _, want := range []string{"{4 5.98 [disk ()] [m2] ", "67 through m2 and 1 through m1", "WAL fsync reached 290ms on m2", "100% busy",
+	for _, want := range []string{"{4 5.98 [disk ()] [m2] ", "67 through m2 and 1 through m1", "WAL fsync: up to 290ms on m2", "100% busy",
 		"{4.5 m2 warn slow fdatasync, took 1.23s 1}", "{5 m2 warn read-only range request", "{5.5 m2 error cannot write: disk full 0}",
 		"{5.5 m2 panic out of range 0}"} {
 		if !strings.Contains(got, want) {

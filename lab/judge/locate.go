@@ -131,6 +131,9 @@ func (c *evaluation) locateRequests(p period, noun, what string, isBad func(Requ
 			x.Members = append(x.Members, member)
 		}
 	}
+	if len(parts) == 1 && len(sent) > 1 {
+		parts[0] = "all through " + sortByCount(byMember)[0]
+	}
 	x.Facts = []string{strings.TrimSuffix(fmt.Sprintf("%s %s: %s", lab.Counted(len(sent), noun), what, lab.JoinAll(parts)), ": ") + "."}
 	if others := len(sent) - len(burst); others > 0 {
 		x.Facts[0] += fmt.Sprintf(" That includes %s at other times.", lab.FormatCount(others))

@@ -28,9 +28,9 @@ const (
 
 var (
 	causeMessage = regexp.MustCompile(`slow fdatasync|sync duration|send out heartbeat|became leader|lost leader|stepped down|` +
-		`higher term|scheduled compaction|defragmenting|alarm raised|space exceeded|received signal|forcing restart|` +
+		`scheduled compaction|defragmenting|alarm raised|space exceeded|received signal|forcing restart|` +
 		`(applying|sending database) snapshot|peer became inactive|clock drift|leadership transfer starting`)
-	symptomMessage = regexp.MustCompile(`starting a new election|starting (an )?etcd server|lost TCP streaming|dropped internal Raft`)
+	symptomMessage = regexp.MustCompile(`higher term|starting a new election|starting (an )?etcd server|TCP streaming|dropped internal Raft`)
 	// routineMessage matches warnings that every start, stop or slow request brings.
 	routineMessage = regexp.MustCompile(`^request stats|^trace\[|rejected connection.*EOF|grpc: |not recommended|deprecated|simple token|` +
 		`file permission|Server closed|server closed|use of closed network|^stopp(ed|ing) `)
@@ -84,6 +84,10 @@ func (c *evaluation) chooseLogLines(when lab.Span) (lines []lab.LogLine) {
 	for _, line := range c.log {
 		if line.At < from || line.At > when.End+logMargin {
 			continue
+		}
+		isInMargin := line.At < when.Start || line.At > when.End
+		if isInMargin && when.End-when.Start > 2*logMargin && findRelevance(line) < causeLine {
+			continue // A long failure has enough symptoms of its own.
 		}
 		pattern := numbers.ReplaceAllString(line.Text, "")
 		if i, isKnown := index[pattern]; isKnown {

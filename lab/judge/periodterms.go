@@ -100,24 +100,40 @@ func (c *evaluation) weighMemory(e lab.Expect, p period) (string, lab.Verdict) {
 
 // listUnscraped names the members that may have used more memory in a period than the record shows.
 func (c *evaluation) listUnscraped(p period) (names []string) {
-	wasScraped, hasGap := map[string]bool{}, map[string]bool{}
-	for _, s := range c.metrics {
-		if s.Gauges[metrics.Memory] > 0 {
-			wasScraped[s.Member] = true
-		}
-		gap := lab.Span{Start: s.T - s.Seconds, End: s.T}
-		isInPeriod := func(span lab.Span) bool { return overlaps(span, gap) }
-		if s.TimedOut && slices.ContainsFunc(p.spans, isInPeriod) && !c.wasHalted(s.Member, gap) {
-			hasGap[s.Member] = true
-		}
-	}
+	memory := c.metrics.Graph(metrics.Metric{Name: metrics.Memory})
 	for _, m := range c.story.members {
+		points := memory.Points[m.Name]
 		hasRun := m.Version != ""
-		if hasGap[m.Name] || hasRun && !wasScraped[m.Name] {
+		isInPeriod := func(gap lab.Span) bool {
+			return slices.ContainsFunc(p.spans, func(span lab.Span) bool { return overlaps(span, gap) })
+		}
+		if hasRun && len(points) == 0 || slices.ContainsFunc(c.listScrapeGaps(m.Name, points), isInPeriod) {
 			names = append(names, m.Name)
 		}
 	}
 	return names
+}
+
+// listScrapeGaps returns the times in which scrapes of a member timed out, or kept failing although it answered other requests.
+func (c *evaluation) listScrapeGaps(member string, points []metrics.Point) (gaps []lab.Span) {
+	for _, s := range c.metrics {
+		gap := lab.Span{Start: s.T - s.Seconds, End: s.T}
+		if s.Member == member && s.TimedOut && !c.wasHalted(member, gap) {
+			gaps = append(gaps, gap)
+		}
+	}
+	const longestGap = 5.0
+	for i, point := range points {
+		gap := lab.Span{Start: point.To, End: c.metrics[len(c.metrics)-1].T}
+		if i+1 < len(points) {
+			gap.End = points[i+1].From
+		}
+		wentDown := func(state RoleChange) bool { return !state.Up && state.T >= point.From && state.T <= gap.End }
+		if gap.End-gap.Start > longestGap && !slices.ContainsFunc(c.story.roles.Members[member], wentDown) {
+			gaps = append(gaps, gap)
+		}
+	}
+	return gaps
 }
 
 // wasHalted tells whether a fault kept a member from running, in a way that makes requests time out.

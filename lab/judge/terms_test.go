@@ -56,7 +56,6 @@ func TestEachTermHoldsAndFails(t *testing.T) {
 		{holds: "read-outage < 765ms", fails: "read-outage < 755ms", measured: "760ms"},
 		{holds: "latency.max < 1s", fails: "latency.max < 1ms", measured: "writes"},
 		{holds: "read-latency.max < 1s", fails: "read-latency.max < 1ms", measured: "read"},
-		{holds: "failed != 100%", fails: "failed < 1%", measured: "requests"},
 		{holds: "memory < 51MiB", fails: "memory < 50MiB", measured: "50MiB on m1"},
 		{holds: "acked >= 11", fails: "acked > 11", measured: "11"},
 		{holds: "unknown <= 1", fails: "unknown < 1", measured: "1"},
@@ -85,6 +84,9 @@ func TestEachTermHoldsAndFails(t *testing.T) {
 			t.Errorf("%s: %s, measured %s; want a failure with %q", e.Text, verdict, measured, c.measured)
 		}
 	}
+	// The recorded histories have too few requests for a share.
+	newProbedRun([]during{{1000, 2000}}).expect(t, map[string]string{"failed < 9%": "pass", "failed < 8%": "fail 8.25%"})
+	tested["failed"] = true
 	for term := range lab.ExpectTerms {
 		if !tested[term] {
 			t.Errorf("no test shows %q holding and failing", term)

@@ -99,7 +99,8 @@ func TestCountersRestartWithTheirMember(t *testing.T) {
 		{what: "a restart that has caught up", start: 4610.75, value: 20, wanted: 29},
 		{what: "a restart after whole seconds", start: 4620.75, value: 1, wanted: 30},
 	} {
-		now := mustParse(t, fmt.Sprintf("%s %f\n# TYPE c counter\nc %g\n# TYPE g_total gauge\ng_total %[3]g", startTime, scrape.start, scrape.value))
+		const format = "%s %f\n# TYPE c counter\nc %g\n# TYPE g_total gauge\ng_total %[3]g"
+		now := mustParse(t, fmt.Sprintf(format, startTime, scrape.start, scrape.value))
 		totals, last = carryOver(totals, last, now), now
 		if totals["c"].Value != scrape.wanted || totals["g_total"].Value != scrape.value {
 			t.Errorf("after %s: %v", scrape.what, totals)

@@ -45,18 +45,24 @@ func FindRecorder(held *lab.Held) *Recorder {
 	return r
 }
 
-// period has the totals of each tracker at both ends of a fault or a step. end is nil while it lasts.
-type period struct{ begin, end []Page }
+// period has a mark for each tracker at both ends of a fault or a step. end is nil while it lasts.
+type period struct{ begin, end []mark }
+
+// mark has a member's totals at one moment, or its last ones if it did not answer.
+type mark struct {
+	totals   Page
+	timedOut bool // It may have counted more since.
+}
 
 // Begin notes that a fault or a named step begins, perhaps again. It costs nothing unless a query is about it.
 func (r *Recorder) Begin(ctx context.Context, name string) {
 	if !r.isQueried(name) {
 		return
 	}
-	totals := r.readTotals(ctx)
+	marks := r.readMarks(ctx)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.periods[name] = period{begin: totals}
+	r.periods[name] = period{begin: marks}
 }
 
 // End is the counterpart of Begin.
@@ -64,27 +70,26 @@ func (r *Recorder) End(ctx context.Context, name string) {
 	if !r.isQueried(name) {
 		return
 	}
-	totals := r.readTotals(ctx)
+	marks := r.readMarks(ctx)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.periods[name] = period{begin: r.periods[name].begin, end: totals}
+	r.periods[name] = period{begin: r.periods[name].begin, end: marks}
 }
 
 func (r *Recorder) isQueried(name string) bool {
 	return r != nil && slices.ContainsFunc(r.queries, func(q Query) bool { return q.During == name })
 }
 
-// readTotals takes the last totals of a member that doesn't answer.
-func (r *Recorder) readTotals(ctx context.Context) []Page {
-	ctx, cancel := context.WithTimeout(ctx, r.spec.Long(briefTimeout))
+func (r *Recorder) readMarks(ctx context.Context) []mark {
+	ctx, cancel := context.WithTimeout(ctx, r.spec.Long(periodTimeout))
 	defer cancel()
-	totals := make([]Page, len(r.trackers))
+	marks := make([]mark, len(r.trackers))
 	_ = lab.Each(r.trackers, func(i int, t *tracker) error {
 		read, err := t.read(ctx)
-		totals[i] = read.totals
-		return err
+		marks[i] = mark{totals: read.totals, timedOut: err != nil && ctx.Err() != nil}
+		return nil
 	})
-	return totals
+	return marks
 }
 
 // Follows tells whether Answer can answer a query.
@@ -92,32 +97,36 @@ func (r *Recorder) Follows(q Query) bool {
 	return r.isQueried(q.During) && slices.ContainsFunc(r.selectors, func(s Selector) bool { return s.Name == q.Name })
 }
 
-// Answer returns a member's present metrics, and by how much they have changed in the query's period.
-func (r *Recorder) Answer(ctx context.Context, member string, q Query) (now, changes Page, err error) {
+// Answer returns a member's present metrics, or by how much they have changed in the query's period.
+func (r *Recorder) Answer(ctx context.Context, member string, q Query) (Page, error) {
 	i := slices.IndexFunc(r.trackers, func(t *tracker) bool { return t.node.Name == member })
 	if i < 0 {
-		return nil, nil, fmt.Errorf("%s runs no etcd", member)
+		return nil, fmt.Errorf("%s runs no etcd", member)
 	}
 	t := r.trackers[i]
 	r.mu.Lock()
 	p := r.periods[q.During]
 	r.mu.Unlock()
 	if p.begin == nil {
-		return nil, nil, fmt.Errorf("%s has not begun", q.During)
+		return nil, fmt.Errorf("%s has not begun", q.During)
 	}
 	if err := r.pace(ctx, t); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	read, err := t.read(ctx)
 	switch {
 	case err != nil:
-		return nil, nil, err
-	case p.begin[i] == nil && !t.isSpare:
-		return nil, nil, &lab.InconclusiveError{What: member + " did not show its metrics in time, so there is nothing to compare with"}
-	case p.end != nil:
-		return read.now, p.end[i].since(p.begin[i]), nil
+		return nil, err
+	case !q.IsAboutChanges:
+		return read.now, nil
+	case p.begin[i].totals == nil && !t.isSpare:
+		return nil, &lab.InconclusiveError{What: member + " did not show its metrics in time, so there is nothing to compare with"}
+	case p.end == nil:
+		return read.totals.since(p.begin[i].totals), nil
+	case p.end[i].timedOut:
+		return nil, &lab.InconclusiveError{What: member + " did not show its metrics in time at the end of " + q.During}
 	}
-	return read.now, read.totals.since(p.begin[i]), nil
+	return p.end[i].totals.since(p.begin[i].totals), nil
 }
 
 // pace keeps a check with `for` or `within` from becoming a load on the member.

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"math"
 	"slices"
+
+	"github.com/etcdrill/etcdrill/lab"
 )
 
 // File is the name of the record in a run's directory.
@@ -18,6 +20,7 @@ type Sample struct {
 	Gauges     map[string]float64 `json:"gauges,omitempty"`
 	Increases  map[string]float64 `json:"increases,omitempty"`
 	Histograms map[string]Summary `json:"histograms,omitempty"`
+	IsLate     bool               `json:"late,omitempty"` // The member took long to answer, so its gauges say nothing about the time before.
 	TimedOut   bool               `json:"timed_out,omitempty"`
 	ClockAhead float64            `json:"clock_ahead_s,omitempty"` // The clock of the member's host is so far ahead of ours.
 
@@ -95,7 +98,10 @@ type Graph struct {
 }
 
 // Point is a metric's value in an interval. Only a histogram has P99.
-type Point struct{ From, To, Value, P99 float64 }
+type Point struct {
+	From, To, Value, P99 float64
+	IsLate               bool // See Sample. It is only set for a gauge.
+}
 
 // Graph collects the values of one metric.
 func (r Record) Graph(m Metric) Graph {
@@ -108,6 +114,7 @@ func (r Record) Graph(m Metric) Graph {
 		switch {
 		case isGauge:
 			p.Value = value
+			p.IsLate = s.IsLate
 		case isCounter && s.Seconds >= shortestRate.Seconds():
 			g.Kind = Rate
 			p.Value = increase / s.Seconds
@@ -128,8 +135,8 @@ func (r Record) Graph(m Metric) Graph {
 // Members returns the sorted names of those that have a value.
 func (g Graph) Members() []string { return slices.Sorted(maps.Keys(g.Points)) }
 
-// IsRaised tells whether a value is well above the lowest one of the run.
-func (g Graph) IsRaised(value float64) bool { return value >= g.Lowest*g.factor+g.margin }
+// HasMoved tells whether the highest value is well above the lowest one.
+func (g Graph) HasMoved() bool { return g.Highest >= g.Lowest*g.factor+g.margin }
 
 // FindPeak returns the highest of a member's points that touch a time.
 func (g Graph) FindPeak(member string, from, to float64) (peak Point, found bool) {
@@ -140,6 +147,27 @@ func (g Graph) FindPeak(member string, from, to float64) (peak Point, found bool
 		}
 	}
 	return peak, found
+}
+
+// FindRaised returns the members on which the metric was most raised at some time, and its highest value.
+func (g Graph) FindRaised(when lab.Span) (members []string, highest float64) {
+	peaks := map[string]float64{}
+	for member, points := range g.Points {
+		peak, _ := g.FindPeak(member, when.Start, when.End)
+		usual := g.Lowest
+		for _, p := range points {
+			if g.staysUp && p.To <= when.Start-interval.Seconds() {
+				usual = p.Value
+			}
+		}
+		isAfterwards := peak.IsLate && peak.To > when.End
+		if peak.Value >= usual*g.factor+g.margin && !isAfterwards {
+			peaks[member] = peak.Value
+			highest = max(highest, peak.Value)
+		}
+	}
+	maps.DeleteFunc(peaks, func(_ string, peak float64) bool { return peak < highest/2 })
+	return slices.Sorted(maps.Keys(peaks)), highest
 }
 
 // Format writes one of the graph's values for people.

@@ -18,8 +18,9 @@ const (
 	firstInterval = 200 * time.Millisecond
 	// Linux counts CPU time in steps of 10 ms, so a shorter interval gives no usable rate.
 	shortestRate = 100 * time.Millisecond
-	// briefTimeout limits the scrapes that the drill waits for without having asked for them.
-	briefTimeout = 500 * time.Millisecond
+	// The drill waits for the last scrape, and for those at both ends of a period that a check asks about.
+	lastTimeout   = 500 * time.Millisecond
+	periodTimeout = 2 * time.Second
 )
 
 // Recorder writes the samples of a run, and answers the queries of its checks. It is safe for concurrent use.
@@ -81,7 +82,7 @@ func (r *Recorder) follow(ctx context.Context, t *tracker) {
 		last = r.sample(ctx, t, last, scrapeTimeout)
 		_ = lab.Sleep(ctx, r.spec.Long(pause)) // The loop's condition looks at ctx.
 	}
-	r.sample(context.WithoutCancel(ctx), t, last, briefTimeout)
+	r.sample(context.WithoutCancel(ctx), t, last, lastTimeout)
 }
 
 // checkpoint is where the next sample of a member begins.
@@ -104,6 +105,7 @@ func (r *Recorder) sample(ctx context.Context, t *tracker, last checkpoint, time
 		s := summarize(r.selectors, read.now, changes)
 		s.Member = t.node.Name
 		s.Seconds = seconds
+		s.IsLate = time.Since(last.at) > 2*r.spec.Long(interval)
 		r.write(s)
 		return checkpoint{at: time.Now(), totals: read.totals}
 	case ctx.Err() == nil: // The member is down, so it counts nothing.

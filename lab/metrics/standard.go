@@ -23,6 +23,8 @@ type Metric struct {
 
 	// It has moved if it has reached factor times its lowest value, plus margin.
 	factor, margin float64
+	// staysUp says that it doesn't fall when its cause has ended, so only a recent rise explains something.
+	staysUp bool
 }
 
 // ListStandard returns the metrics that every run records.
@@ -33,8 +35,8 @@ func ListStandard() []Metric {
 		{Name: RoundTrip, Title: "Peer round trip", margin: 0.01}, // A short run has just one value of it.
 		{Name: "etcd_server_proposals_pending", Title: "Pending proposals", factor: 2, margin: 10},
 		{Name: "etcd_server_proposals_failed_total", Title: "Failed proposals", margin: 0.01},
-		{Name: "etcd_mvcc_db_total_size_in_bytes", Title: "Database size", factor: 1.1, margin: 1 << 20},
-		{Name: Memory, Title: "Memory", factor: 1.1, margin: 32 << 20},
+		{Name: "etcd_mvcc_db_total_size_in_bytes", Title: "Database size", factor: 1.1, margin: 1 << 20, staysUp: true},
+		{Name: Memory, Title: "Memory", factor: 1.1, margin: 32 << 20, staysUp: true},
 		{Name: cpuSeconds, Title: "CPU", factor: 1.5, margin: 0.25},
 	}
 }

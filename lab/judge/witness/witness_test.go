@@ -37,13 +37,15 @@ func watchDrill(t *testing.T, seed uint64) {
 	r := startRun(t, d, seed)
 
 	firstStep := r.awaitStep(t, r.firstPipe)
-	c := connect(t, d, r.readEnv(t))
+	env := r.readEnv(t)
+	c, reader := connect(t, d, env), connect(t, d, env)
+	reader.readKeys(t)
 	c.readKeys(t) // No fault may begin before the witness is connected.
 	writing, stopWriting := context.WithCancel(t.Context())
 	defer stopWriting()
 	written, read := make(chan []request, 1), make(chan []request, 1)
 	go func() { written <- c.repeat(writing, put) }()
-	go func() { read <- c.repeat(writing, get) }()
+	go func() { read <- reader.repeat(writing, get) }()
 	must(t, firstStep.Close())
 
 	lastStep := r.awaitStep(t, r.lastPipe)
