@@ -23,6 +23,8 @@ type metricsHost struct {
 	page atomic.Value
 }
 
+func (*metricsHost) Name() string { return "host" }
+
 func (*metricsHost) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "tcp", addr)
 }
