@@ -47,7 +47,7 @@ func newFigureTable(r *lab.Report) figureTable {
 		for i, text := range formatFigures(p.Figures) {
 			row.Cells = append(row.Cells, figureCell{Text: text, IsFailed: hasFailed(r, terms[i]+"."+p.Name)})
 			if strings.HasSuffix(text, fewSamplesMark) {
-				t.Legend = fewSamplesMark + " from too few requests to be reliable"
+				t.Legend = fewSamplesMark + " from too few requests to be reliable."
 			}
 		}
 		t.Rows = append(t.Rows, row)
@@ -55,6 +55,9 @@ func newFigureTable(r *lab.Report) figureTable {
 			t.Worse = append(t.Worse, oneLine(fmt.Sprintf("%s: clients of %s fared worse: %s.", p.Name, w.Name, w.Evidence)))
 		}
 		t.IsTelling = t.IsTelling || p.Kind == lab.PeriodStep
+	}
+	if slices.ContainsFunc(r.Periods, func(p lab.Period) bool { return p.Requests.Failed > 0 }) {
+		t.Legend = strings.TrimSpace(t.Legend + " Failed requests are not retried on another member.")
 	}
 	if more := len(t.Worse) - mostNotes; more > 0 {
 		t.Worse = append(t.Worse[:mostNotes], fmt.Sprintf("%s has %d more of these.", FileJSON, more))

@@ -159,12 +159,14 @@ func TestAStepIsNotBlamedForTheNextFault(t *testing.T) {
 
 func TestRecoveryLastsUntilWritesAreBackForGood(t *testing.T) {
 	fault := breakage{"f", during{1000, 11_000}}
-	r := newProbedRun([]during{{1000, 3000}, {4000, 6000}, {9000, 9200}}, fault)
+	r := newProbedRun([]during{{1000, 3000}, {4000, 6000}, {10_800, 11_000}}, fault)
+	cleanup := lab.Event{T: 10.9, Kind: lab.EventPhase, Text: "heal"}
+	r.Events = append(r.Events, cleanup)
 	r.expect(t, map[string]string{"rto < 4s": "fail 5.00s", "rto < 6s": "pass"})
 
 	r = newProbedRun([]during{{1000, 11_050}}, fault)
 	r.expect(t, map[string]string{"rto < 1m": "pass"})
-	r.Events = append(r.Events, lab.Event{T: 10.9, Kind: lab.EventPhase, Text: "heal"})
+	r.Events = append(r.Events, cleanup)
 	r.expect(t, map[string]string{"rto < 1m": "inconclusive", "rto < 5s": "fail"})
 }
 

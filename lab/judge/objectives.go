@@ -46,12 +46,14 @@ func (c *evaluation) measureRecovery() (length lab.OutageLength, when lab.Span) 
 	length = *c.outages.Longest.NoWrites
 	cleanup := c.findCleanup()
 	var atLeast, start float64
+	var isOfFault bool
 	for _, o := range c.listOutages("write") {
 		if o.Before == 0 || start == 0 { // Otherwise it continues the last one.
-			start = c.findRecoveryStart(o)
+			start, isOfFault = c.findRecoveryStart(o)
 		}
 		end := o.End
-		if o.Start < cleanup && cleanup < o.End { // etcdrill's own clean-up is no repair.
+		isHiccup := !isOfFault && o.End-start < shortestRelapse
+		if !isHiccup && o.Start < cleanup && cleanup < o.End { // etcdrill's own clean-up is no repair.
 			end = cleanup
 			length.AtMost = nil
 		}
@@ -68,7 +70,7 @@ func (c *evaluation) measureRecovery() (length lab.OutageLength, when lab.Span) 
 }
 
 // findRecoveryStart returns when the fault was injected that an outage counts for, or else the outage's own start.
-func (c *evaluation) findRecoveryStart(o lab.Outage) float64 {
+func (c *evaluation) findRecoveryStart(o lab.Outage) (start float64, isOfFault bool) {
 	for _, f := range slices.Backward(c.story.faults) {
 		if f.Name != o.During+o.After || f.Start > o.Start {
 			continue
@@ -76,11 +78,11 @@ func (c *evaluation) findRecoveryStart(o lab.Outage) float64 {
 		isImmediate := o.Start-f.Start < shortestRelapse
 		isRelapse := o.Duration >= shortestRelapse && o.Start < c.findCleanup()
 		if isImmediate || isRelapse {
-			return f.Start
+			return f.Start, true
 		}
 		break
 	}
-	return o.Start - o.Before
+	return o.Start - o.Before, false
 }
 
 // findCleanup returns when etcdrill began to heal the faults that the steps had left, or else the end of the run.
