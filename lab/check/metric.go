@@ -77,6 +77,7 @@ func (m *Metric) parse(spec lab.Spec) (rule metricRule, err error) {
 		return rule, lab.KeyErrorf("{name}: %w", err)
 	}
 	if m.Quantile != "" {
+		rule.IsQuantile = true
 		rule.Name = strings.TrimSuffix(rule.Name, "_bucket") // PromQL needs this suffix, so people write it.
 		if rule.quantile, err = parseQuantile(m.Quantile); err != nil {
 			return rule, err

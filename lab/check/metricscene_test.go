@@ -58,7 +58,7 @@ func recordFakeMetrics(t *testing.T, s *stage) {
 	recorder := metrics.StartRecorder(ctx, recorded, []metrics.Query{
 		{Selector: metrics.Selector{Name: "errors_total"}},
 		{Selector: metrics.Selector{Name: "sync_seconds"}, During: "calm"},
-		{Selector: metrics.Selector{Name: "sync_seconds"}, During: "slow"},
+		{Selector: metrics.Selector{Name: "sync_seconds"}, During: "slow", IsQuantile: true},
 	}, time.Now(), io.Discard)
 	s.Env = &lab.Env{Cluster: &lab.Cluster{Nodes: recorded.Nodes}, Held: &lab.Held{}}
 	s.Held.Put(metrics.HeldName, recorder)
@@ -69,7 +69,9 @@ func recordFakeMetrics(t *testing.T, s *stage) {
 	m1.show(102, 90, 0)
 	recorder.End(ctx, "calm")
 	recorder.Begin(ctx, "slow")
-	m1.show(3, 0, 10)
+	m1.show(3, 50, 0) // These quick syncs come before the fault has its effect.
+	recorder.Begin(ctx, metrics.NameActivePart("slow"))
+	m1.show(3, 50, 10)
 }
 
 func newMetricScene() scene {

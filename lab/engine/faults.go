@@ -108,6 +108,7 @@ func (s *Session) inject(ctx context.Context, p preparedFault) error {
 		return errors.Join(err, s.healFault(clean, p.cleanup, 0, j))
 	}
 	s.trackFault(p)
+	metrics.FindRecorder(s.Held).Begin(ctx, metrics.NameActivePart(step.As))
 	if step.For > 0 {
 		wait := lab.Sleep(ctx, step.For)
 		clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.healLimit())
@@ -183,6 +184,7 @@ func (s *Session) healFault(ctx context.Context, c Cleanup, limit time.Duration,
 	}
 	s.untrackFaults(ctx, func(f *activeFault) bool { return f.env.Owner == c.Owner })
 	limit = cmp.Or(limit, s.healLimit())
+	metrics.FindRecorder(s.Held).End(ctx, metrics.NameActivePart(c.Name))
 	j = j.ForFault(c.Name)
 	j.Add(lab.Event{Kind: lab.EventHeal, Name: c.Fault})
 	start := time.Now()

@@ -12,13 +12,18 @@ import (
 // Query is what a check will ask for.
 type Query struct {
 	Selector
-	During         string    // During names a fault or a step. It is AllSteps if the check names none.
-	IsAboutChanges bool      // It asks for an increase or a quantile, and not for the present value.
+	During         string // During names a fault or a step. It is AllSteps if the check names none.
+	IsAboutChanges bool   // It asks for an increase or a quantile, and not for the present value.
+	IsQuantile     bool
 	Limits         []float64 // Limits are for the plot of the metric.
 }
 
 // AllSteps is the period that begins with the first step.
 const AllSteps = ""
+
+// NameActivePart names the part of a fault from its verified effect until its healing begins. Quantiles are taken from
+// that part, because a moment of quick fsyncs before or after it outnumbers seconds of slow ones.
+func NameActivePart(fault string) string { return fault + ", while active" }
 
 // Querier is a check that needs a metric to be recorded.
 type Querier interface{ Query(lab.Spec) Query }
@@ -77,7 +82,9 @@ func (r *Recorder) End(ctx context.Context, name string) {
 }
 
 func (r *Recorder) isQueried(name string) bool {
-	return r != nil && slices.ContainsFunc(r.queries, func(q Query) bool { return q.During == name })
+	return r != nil && slices.ContainsFunc(r.queries, func(q Query) bool {
+		return q.During == name || q.IsQuantile && NameActivePart(q.During) == name
+	})
 }
 
 func (r *Recorder) readMarks(ctx context.Context) []mark {
@@ -106,6 +113,9 @@ func (r *Recorder) Answer(ctx context.Context, member string, q Query) (Page, er
 	t := r.trackers[i]
 	r.mu.Lock()
 	p := r.periods[q.During]
+	if active, isFault := r.periods[NameActivePart(q.During)]; isFault && q.IsQuantile {
+		p = active
+	}
 	r.mu.Unlock()
 	if p.begin == nil {
 		return nil, fmt.Errorf("%s has not begun", q.During)
