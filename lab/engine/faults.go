@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/metrics"
 )
 
 // injectFault records how to heal a fault, injects it, and waits for its effect.
@@ -107,6 +108,7 @@ func (s *Session) inject(ctx context.Context, p preparedFault) error {
 		return errors.Join(err, s.healFault(clean, p.cleanup, 0, j))
 	}
 	s.trackFault(p)
+	metrics.FindRecorder(s.Held).Begin(ctx, metrics.NameActivePart(step.As))
 	if step.For > 0 {
 		wait := lab.Sleep(ctx, step.For)
 		clean, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.healLimit())
@@ -184,6 +186,7 @@ func (s *Session) healFault(ctx context.Context, c Cleanup, limit time.Duration,
 	}
 	s.untrackFaults(ctx, func(f *activeFault) bool { return f.env.Owner == c.Owner })
 	limit = cmp.Or(limit, s.healLimit())
+	metrics.FindRecorder(s.Held).End(ctx, metrics.NameActivePart(c.Name))
 	j = j.ForFault(c.Name)
 	j.Add(lab.Event{Kind: lab.EventHeal, Name: c.Fault})
 	start := time.Now()
@@ -200,6 +203,7 @@ func (s *Session) healFault(ctx context.Context, c Cleanup, limit time.Duration,
 			return err
 		}
 		j.Add(lab.Event{Kind: lab.EventHealed, Name: c.Fault, Text: p.Evidence, Seconds: time.Since(start).Seconds()})
+		metrics.FindRecorder(s.Held).End(ctx, c.Name)
 		return s.Cleanups.MarkDone(c.Owner)
 	}()
 	if lab.SignOf(err) == lab.SignUnreadable {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/metrics"
 )
 
 func mustParseExpect(t *testing.T, text string) lab.Expect {
@@ -27,7 +28,11 @@ func evaluateWith(t *testing.T, history string, more ...lab.Event) *evaluation {
 	d := run.Events[0].Run.Drill
 	d.Steps = append(d.Steps, lab.Step{Kind: "ask", Question: &lab.Question{Measure: "overlap.lead"}})
 	d.Probes = map[string]lab.ProbeSpec{"lead": {}}
-	return newEvaluation(t.Context(), slices.Insert(run.Events, len(run.Events)-1, more...), run.history)
+	run.Events = slices.Insert(run.Events, len(run.Events)-1, more...)
+	for _, member := range []string{"m1", "m2", "m3"} {
+		run.Metrics = append(run.Metrics, metrics.Sample{T: 1, Member: member, Gauges: map[string]float64{metrics.Memory: 50 << 20}})
+	}
+	return newEvaluation(t.Context(), run)
 }
 
 func TestEachTermHoldsAndFails(t *testing.T) {
@@ -51,6 +56,7 @@ func TestEachTermHoldsAndFails(t *testing.T) {
 		{holds: "read-outage < 765ms", fails: "read-outage < 755ms", measured: "760ms"},
 		{holds: "latency.max < 1s", fails: "latency.max < 1ms", measured: "writes"},
 		{holds: "read-latency.max < 1s", fails: "read-latency.max < 1ms", measured: "read"},
+		{holds: "memory < 51MiB", fails: "memory < 50MiB", measured: "50MiB on m1"},
 		{holds: "acked >= 11", fails: "acked > 11", measured: "11"},
 		{holds: "unknown <= 1", fails: "unknown < 1", measured: "1"},
 		{holds: "elections == 1", fails: "elections != 1", measured: "1"},
@@ -78,6 +84,9 @@ func TestEachTermHoldsAndFails(t *testing.T) {
 			t.Errorf("%s: %s, measured %s; want a failure with %q", e.Text, verdict, measured, c.measured)
 		}
 	}
+	// The recorded histories have too few requests for a share.
+	newProbedRun([]during{{1000, 2000}}).expect(t, map[string]string{"failed < 9%": "pass", "failed < 8%": "fail 8.25%"})
+	tested["failed"] = true
 	for term := range lab.ExpectTerms {
 		if !tested[term] {
 			t.Errorf("no test shows %q holding and failing", term)

@@ -1,6 +1,7 @@
 package drills
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -46,7 +47,7 @@ func planLine(line string) ([]Job, error) {
 	if err := r.cmd.ParseFlags(strings.Fields(line)); err != nil {
 		return nil, err
 	}
-	return r.planJobs(t.Context(), r.cmd.Flags().Args())
+	return r.planJobs(context.Background(), r.cmd.Flags().Args())
 }
 
 func mustPlan(t *testing.T, line string) []Job {

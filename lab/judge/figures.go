@@ -1,0 +1,190 @@
+package judge
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
+
+// fewestSamples is how many requests any percentile or share needs.
+const fewestSamples = 10
+
+// tally sums up some requests.
+type tally struct {
+	writes, reads   *LatencyMeter
+	probes, clients lab.RequestCount
+}
+
+func newTally(d *lab.Drill) *tally {
+	return &tally{writes: NewLatencyMeter(d), reads: NewLatencyMeter(d), clients: lab.RequestCount{OfClients: true}}
+}
+
+func (t *tally) add(r Request) {
+	if r.Write {
+		t.writes.Add(r)
+	} else {
+		t.reads.Add(r)
+	}
+	count := &t.probes
+	if r.Client > 0 {
+		count = &t.clients
+	}
+	count.Sent++
+	if r.Outcome != lab.OK {
+		count.Failed++
+	}
+}
+
+func (t *tally) meter(kind string) *LatencyMeter {
+	if kind == "write" {
+		return t.writes
+	}
+	return t.reads
+}
+
+// countRequests prefers the probes, because a client sends nothing while it waits, and more while it is refused.
+// But only the clients have the drill's timeout and size of values, so they count if they fared much worse.
+func (t *tally) countRequests() lab.RequestCount {
+	areClientsWorse := t.clients.FailedShare() > 2*t.probes.FailedShare()
+	areTelling := t.clients.Sent >= fewestSamples || t.probes.Failed == 0
+	if t.probes.Sent == 0 || areClientsWorse && areTelling {
+		return t.clients
+	}
+	return t.probes
+}
+
+// tallyPeriod sums up the requests of a period, and those through each member.
+func (c *evaluation) tallyPeriod(p period) (all *tally, byMember map[string]*tally) {
+	d := c.story.run.Drill
+	all, byMember = newTally(d), map[string]*tally{}
+	for _, r := range c.history.sentIn(p) {
+		all.add(r)
+		if byMember[r.Member] == nil {
+			byMember[r.Member] = newTally(d)
+		}
+		byMember[r.Member].add(r)
+	}
+	delete(byMember, "")
+	return all, byMember
+}
+
+// reportPeriods returns nothing if the time before is the whole run.
+func (c *evaluation) reportPeriods() (all []lab.Period) {
+	if !c.ran || !slices.ContainsFunc(c.periods, func(p period) bool { return p.kind != lab.PeriodBefore }) {
+		return nil
+	}
+	for _, p := range c.periods {
+		reported := lab.Period{Name: p.name, Kind: p.kind, Figures: c.measureFigures(p)}
+		if len(p.spans) > 1 {
+			for span := range slices.Chunk(p.spans, 1) {
+				reported.Rounds = append(reported.Rounds, c.measureFigures(period{name: p.name, kind: p.kind, spans: span}))
+			}
+		}
+		all = append(all, reported)
+	}
+	return all
+}
+
+func (c *evaluation) measureFigures(p period) lab.Figures {
+	all, byMember := c.tallyPeriod(p)
+	return lab.Figures{
+		Start:     p.extent().Start,
+		End:       p.extent().End,
+		Writes:    all.writes.Summary(),
+		Reads:     all.reads.Summary(),
+		Requests:  all.countRequests(),
+		NoWrites:  c.findLongestOutage(p, "write"),
+		NoReads:   c.findLongestOutage(p, "read"),
+		Elections: c.countElectionsIn(p),
+		Worse:     findWorseMembers(byMember),
+		Overload:  c.metrics.FindOverload(p.spans...),
+	}
+}
+
+// yardstick is one way in which the clients of a member can fare much worse: factor times the best member's value, plus margin.
+type yardstick struct {
+	factor, margin float64
+	measure        func(*tally) estimate
+	describe       func(worse, best *tally) string
+}
+
+// estimate is the range in which a figure lies.
+type estimate struct {
+	low, high float64
+	samples   int
+}
+
+func listYardsticks() []yardstick {
+	countAlike := func(t *tally) lab.RequestCount { return cmp.Or(t.probes, t.clients) }
+	failures := yardstick{
+		factor: 1.5, margin: 0.1,
+		measure: func(t *tally) estimate {
+			count := countAlike(t)
+			return estimate{low: count.FailedShare(), high: count.FailedShare(), samples: count.Sent}
+		},
+		describe: func(worse, best *tally) string {
+			return fmt.Sprintf("%s failed, against %s", describeCount(countAlike(worse)), FormatShare(countAlike(best).FailedShare()))
+		},
+	}
+	return []yardstick{
+		failures,
+		newLatencyYardstick("write", 0.5, 0.02),
+		newLatencyYardstick("read", 0.5, 0.02),
+		newLatencyYardstick("write", 0.99, 0.2),
+		newLatencyYardstick("read", 0.99, 0.2),
+	}
+}
+
+// newLatencyYardstick looks at the neighborhood of a quantile, because one request can make it jump if only some are slow.
+func newLatencyYardstick(kind string, q, margin float64) yardstick {
+	spread := min(0.1, 1-q)
+	format := func(t *tally) string { return lab.FormatSeconds(t.meter(kind).quantile(q), "") }
+	return yardstick{
+		factor: 2, margin: margin,
+		measure: func(t *tally) estimate {
+			m := t.meter(kind)
+			return estimate{low: m.quantile(q - spread), high: m.quantile(min(1, q+spread)), samples: m.count()}
+		},
+		describe: func(worse, best *tally) string {
+			return fmt.Sprintf("%s p%.0f was %s, against %s", kind, 100*q, format(worse), format(best))
+		},
+	}
+}
+
+// findWorseMembers names each member once, by the first yardstick that shows it.
+func findWorseMembers(byMember map[string]*tally) (worse []lab.WorseMember) {
+	names := slices.Sorted(maps.Keys(byMember))
+	for _, y := range listYardsticks() {
+		estimates := map[string]estimate{}
+		lowest, best := math.Inf(1), ""
+		for _, name := range names {
+			e := y.measure(byMember[name])
+			isNamed := slices.ContainsFunc(worse, func(w lab.WorseMember) bool { return w.Name == name })
+			if e.samples < fewestSamples || isNamed { // The few answers of a failing member are no standard for the others.
+				continue
+			}
+			estimates[name] = e
+			if e.high < lowest {
+				lowest, best = e.high, name
+			}
+		}
+		for _, name := range names {
+			if estimates[name].low >= lowest*y.factor+y.margin {
+				worse = append(worse, lab.WorseMember{Name: name, Evidence: y.describe(byMember[name], byMember[best]) + " on " + best})
+			}
+		}
+	}
+	return worse
+}
+
+func describeCount(c lab.RequestCount) string {
+	noun := "request"
+	if c.OfClients {
+		noun = "client request"
+	}
+	return lab.FormatCount(c.Failed) + " of " + lab.Counted(c.Sent, noun)
+}
