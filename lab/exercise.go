@@ -29,7 +29,7 @@ type GoalResult struct {
 
 // ExerciseCommands are the commands that an exercise can allow, beside those that only show something.
 var ExerciseCommands = map[string]string{
-	"etcdctl":           "etcdctl commands for keys, members, alarms, space and snapshots",
+	"etcdctl":           "commands for keys, members, alarms, space and snapshots",
 	"do":                "all actions below",
 	"do start":          "start a member",
 	"do stop":           "stop a member",

@@ -118,6 +118,9 @@ type Event struct {
 	Return   *Return   `json:"return,omitempty"`
 	Question *Question `json:"question,omitempty"`
 
+	Logs []LogTail   `json:"logs,omitempty"`
+	Cuts [][2]string `json:"cuts,omitempty"` // sender and receiver: hosts, or "client"
+
 	Sample  *ProbeSample `json:"sample,omitempty"`
 	Reveal  *Reveal      `json:"reveal,omitempty"`
 	Turnout *Turnout     `json:"turnout,omitempty"`

@@ -80,6 +80,8 @@ var may = map[string]struct {
 		"lab/load", "lab/judge", "lab/action", "lab/fault", "lab/check", "lab/hunt/requests", "lab/gameday", "lab/alerts", "lab/backup"},
 		"the engine puts together all that a drill can name"},
 
+	"lab/judge/raftview": {[]string{"lab", "lab/judge"}, "only what the record has is drawn"},
+
 	"lab/validate": {[]string{"lab", "lab/drill", "lab/versions", "lab/etcd", "lab/recovery", "lab/action", "lab/fault", "lab/check"},
 		"it reads the arguments of steps, and runs none"},
 
@@ -129,7 +131,7 @@ var may = map[string]struct {
 }
 
 // withoutEtcd are the reports and all that they may import.
-var withoutEtcd = []string{"lab", "lab/drill", "lab/judge", "reports", "reports/live",
+var withoutEtcd = []string{"lab", "lab/drill", "lab/judge", "lab/judge/raftview", "reports", "reports/live",
 	"lab/etcd/settings", "lab/address", "lab/hostfs", "lab/pki", "lab/versions"}
 
 // wiring is the only way to a particular supervisor.

@@ -151,6 +151,8 @@ type Env struct {
 	For, Within time.Duration
 	// Observation is filled by a check. It may be nil.
 	Observation *Observation
+	// OnResponse gets etcd's answers to a check, concurrently. It is nil unless they may be shown.
+	OnResponse func(member, request, response string)
 	// StopGuard may refuse the stop of a member. It is nil where the stops were checked beforehand, or are meant to do harm.
 	StopGuard func(context.Context, *Node) error
 }

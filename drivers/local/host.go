@@ -145,6 +145,9 @@ func (h *host) path(path string) string {
 	return filepath.Join(h.Dir(), path)
 }
 
+// LocalPath lets frequent readers open a file of the host themselves, instead of running a command.
+func (h *host) LocalPath(path string) string { return h.path(path) }
+
 // Put refuses paths outside of the host's directory: there, they would be files
 // of the user.
 func (h *host) Put(ctx context.Context, path string, mode fs.FileMode, from io.Reader) error {

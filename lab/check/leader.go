@@ -92,13 +92,13 @@ func findName(look []lab.Status, id string) string {
 	return id
 }
 
-// Term checks whether there were elections. Members report a new term a moment after
-// the election, so use `within`.
+// Term checks whether a leader was elected. It compares the terms of the last applied entries, which only a leader with a
+// quorum can raise, and not those of candidates. Members apply such an entry a moment after the election, so use `within`.
 type Term struct {
 	lab.Zeros
-	Grew bool `doc:"the term must be higher than before the last fault"`
-	Same bool `doc:"the term must be the same as before the last fault"`
-	By   int  `min:"1" zero:"no" doc:"it must have grown by at least this much"`
+	Grew bool `doc:"a leader must have committed an entry in a higher term than before the last fault"`
+	Same bool `doc:"no leader may have done that; a candidate that raises its own term without winning doesn't count"`
+	By   int  `min:"1" zero:"no" doc:"that term must be higher by at least this much"`
 }
 
 func (t *Term) Valid() error {
@@ -110,7 +110,7 @@ func (t *Term) Valid() error {
 
 func (t *Term) wantsSame() bool { return t.Same || t.HasZero("grew") }
 
-func (*Term) Doc() string { return "Compare the raft term with the one before the last fault" }
+func (*Term) Doc() string { return "Check whether a leader has committed in a new term" }
 
 func (t *Term) Holds(ctx context.Context, e *lab.Env) error {
 	then, err := statusesBefore(e)
@@ -126,9 +126,9 @@ func (t *Term) Holds(ctx context.Context, e *lab.Env) error {
 	case was == 0:
 		return fmt.Errorf("no member had reported its term right before the last break")
 	case t.wantsSame() && is != was:
-		return &lab.Failure{What: "term", Want: fmt.Sprintf("%d as before", was), Got: fmt.Sprint(is)}
+		return &lab.Failure{What: "term of the last applied entry", Want: fmt.Sprintf("%d as before", was), Got: fmt.Sprint(is)}
 	case !t.wantsSame() && is < was+by:
-		return &lab.Failure{What: "term", Want: fmt.Sprintf("at least %d", was+by), Got: fmt.Sprint(is)}
+		return &lab.Failure{What: "term of the last applied entry", Want: fmt.Sprintf("at least %d", was+by), Got: fmt.Sprint(is)}
 	}
 	return nil
 }

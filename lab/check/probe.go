@@ -165,6 +165,7 @@ func askUntilDeadline(ctx context.Context, e *lab.Env, to way, m *lab.Node, do s
 		return p
 	}
 	defer cli.Close()
+	reportResponses(e, m, cli)
 	p.err = do(ctx, cli)
 	p.answer, p.ended = classify(ctx, p.err), time.Now()
 	if p.answer == silent && cli.ActiveConnection().GetState() != connectivity.Ready {

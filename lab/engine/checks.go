@@ -24,10 +24,13 @@ type checkRun struct {
 	seen    lab.Observation // It is from the last call.
 	called  time.Time       // That call began then, after its selectors were resolved.
 	remark  string
+
+	responses responseLog
 }
 
 func (s *Session) runCheck(ctx context.Context, step *lab.Step, index string, j *lab.Journal) error {
 	c := &checkRun{session: s, step: *step, index: index, journal: j}
+	defer c.responses.journal(j)
 	var err error
 	switch {
 	case step.Within > 0:
@@ -72,6 +75,7 @@ func (c *checkRun) call(ctx context.Context) error {
 	c.called = time.Now()
 	e := c.session.env(&c.step, c.step.Name+"-"+c.index, c.journal, c.session.newRand(c.index))
 	e.Observation = &c.seen
+	c.collectResponses(e)
 	if _, own := c.step.Args.(interface{ LimitsSteps() }); !own {
 		var cancel, stop func()
 		ctx, cancel = c.session.Cluster.WithTimeout(ctx, deadlineCheck)

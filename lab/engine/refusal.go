@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/action"
 	"github.com/etcdrill/etcdrill/lab/drill"
@@ -52,6 +54,9 @@ func judgeRefusal(step *lab.Step, err error) error {
 	var exit *lab.ExitError
 	if errors.As(err, &exit) {
 		said = append(said, exit.Text())
+	}
+	if answer, ok := errors.AsType[rpctypes.EtcdError](err); ok {
+		said = append(said, answer.Error())
 	}
 	var failure *lab.Failure
 	if errors.As(err, &failure) {

@@ -37,6 +37,9 @@ type Options struct {
 	// Apps allows the drill to run programs on this machine: its applications, probes and `run` steps. Set it to
 	// apps.Start of package drivers/apps, for drills that you trust. With nil, such a drill is refused.
 	Apps lab.AppStarter
+	// RecordLogs records the ends of the members' raft logs, as a lesson always does. It has no effect on a lab that may
+	// hold a user's data.
+	RecordLogs bool
 	// Then runs after the steps, while the lab is up, and may run more of them; may be nil.
 	Then func(ctx context.Context, s *Session) error
 	// Command, Repeat and Environment are recorded: see lab.RunInfo.
@@ -206,6 +209,8 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 	if err := r.prepareSteps(ctx, session); err != nil {
 		return lab.Error, err
 	}
+	logs := r.recordLogs(ctx, session)
+	defer logs.stop()
 	if err := r.startLoad(ctx, session); err != nil {
 		return lab.Error, errors.Join(err, r.stopLoad(lasting, session))
 	}
@@ -223,6 +228,7 @@ func (r *run) perform(ctx context.Context) (verdict lab.Verdict, err error) {
 			err = fmt.Errorf("%s:%d: %s %s: %w", filepath.Base(r.drill.File), s.Line, s.Kind, s.Name, err)
 			break
 		}
+		logs.sampleAfter(steps, i)
 		if err = r.revealAnswers(steps, session, i+1); err != nil {
 			break
 		}

@@ -38,6 +38,8 @@ type Session struct {
 
 	abandoned context.Context // ends when nobody needs the lab to be healthy any more; may be nil
 
+	showsResponses bool // see run.recordLogs
+
 	mu        sync.Mutex
 	before    []lab.Status
 	lastFault time.Time

@@ -181,7 +181,21 @@ func (f *Cut) rule() lab.Rule {
 
 // Inject sets a rule on every path of the shape.
 func (f *Cut) Inject(ctx context.Context, e *lab.Env) error {
-	return setRules(ctx, e, f, fmt.Sprintf("cut (%s, %s)", f.Shape, f.Mode))
+	if err := setRules(ctx, e, f, fmt.Sprintf("cut (%s, %s)", f.Shape, f.Mode)); err != nil {
+		return err
+	}
+	paths, err := f.findPaths(e)
+	journalCuts(e, paths)
+	return err
+}
+
+// journalCuts records which paths a fault blocks from now on.
+func journalCuts(e *lab.Env, paths []pathway) {
+	event := lab.Event{Kind: lab.EventCuts, Name: e.Owner}
+	for _, p := range paths {
+		event.Cuts = append(event.Cuts, [2]string{p.from, p.to})
+	}
+	e.Journal.Add(event)
 }
 
 // Verify sends a message on every path. The fault is active if the messages on cut

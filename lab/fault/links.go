@@ -27,6 +27,9 @@ func (linkFault) Heal(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	err = l.Clear(ctx, e.Owner)
+	if err == nil || errors.Is(err, lab.ErrRulesLost) {
+		journalCuts(e, nil)
+	}
 	if errors.Is(err, lab.ErrRulesLost) {
 		e.Journal.Add(lab.Event{Kind: lab.EventLapsed, Text: err.Error()})
 		return nil

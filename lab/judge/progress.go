@@ -61,7 +61,7 @@ func (p *Progress) Tell(e lab.Event) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch e.Kind {
-	case lab.EventCommand:
+	case lab.EventCommand, lab.EventVote, lab.EventCuts, lab.EventLogs, lab.EventResponse:
 		return false
 	case lab.EventLoad:
 		if e.Text == "" {

@@ -25,6 +25,8 @@ type Roles struct {
 type RoleChange struct {
 	T float64
 	lab.Status
+	// Campaign is lab.RaftPreCandidate or lab.RaftCandidate while the member asks for votes.
+	Campaign lab.RaftKind
 }
 
 // polledStatus is a status in the journal.
@@ -37,8 +39,9 @@ type polledStatus struct {
 // raftState is what a member believed after a line of its log.
 type raftState struct {
 	lab.RaftEvent
-	at     float64
-	leader string
+	at       float64
+	leader   string
+	campaign lab.RaftKind
 }
 
 // memberRecord has both sources for one node.
@@ -55,6 +58,7 @@ func ReadRoles(events []lab.Event) Roles {
 	first := findFirstLeader(members)
 	for _, m := range members {
 		m.resolveLeaders(first.Leader)
+		m.resolveCampaigns()
 		m.matchStatuses(first.Status)
 	}
 	leaders := findLeaders(members, first)
@@ -98,13 +102,21 @@ func readMemberRecords(events []lab.Event) []*memberRecord {
 			recordOf(cmp.Or(e.Status.Name, e.Host)).addStatus(e.T, *e.Status)
 		case e.Kind == lab.EventRaft && e.Raft != nil:
 			m := recordOf(e.Host)
-			m.states = append(m.states, raftState{RaftEvent: *e.Raft, at: e.T - e.Seconds})
+			m.states = append(m.states, raftState{RaftEvent: *e.Raft, at: DateLine(*e)})
 		case e.Kind == lab.EventLogGap:
 			recordOf(e.Host).hasLogGap = true
 		}
 	}
 	delete(byName, "")
 	return slices.SortedFunc(maps.Values(byName), func(a, b *memberRecord) int { return cmp.Compare(a.name, b.name) })
+}
+
+// DateLine returns when the line of a lab.EventRaft or lab.EventVote was logged, in seconds since the run began.
+func DateLine(e lab.Event) float64 {
+	if e.Raft.Logged.IsZero() {
+		return e.T - e.Seconds
+	}
+	return e.T - max(0, e.Wall.Sub(e.Raft.Logged).Seconds()) // Seconds lacks the wait for the journal.
 }
 
 func (m *memberRecord) addStatus(at float64, st lab.Status) {
@@ -142,6 +154,18 @@ func (m *memberRecord) resolveLeaders(leader string) {
 			leader = ""
 		}
 		state.leader = leader
+	}
+}
+
+// resolveCampaigns works out after which lines the member was asking for votes.
+func (m *memberRecord) resolveCampaigns() {
+	for i := range m.states {
+		switch state := &m.states[i]; {
+		case state.Kind == lab.RaftPreCandidate, state.Kind == lab.RaftCandidate:
+			state.campaign = state.Kind
+		case state.Kind == lab.RaftLostLeader && i > 0:
+			state.campaign = m.states[i-1].campaign
+		}
 	}
 }
 
@@ -188,6 +212,7 @@ func (m *memberRecord) listChanges(leaders leaderships) []RoleChange {
 		switch {
 		case st.isLogged && next > 0:
 			st.Status = m.states[next-1].applyTo(st.Status)
+			st.Campaign = m.states[next-1].campaign
 		case st.isStale && !st.isLogged, !leaders.has(st.Leader, st.Term, st.Cluster):
 			st.Term = 0
 		}
@@ -197,7 +222,7 @@ func (m *memberRecord) listChanges(leaders leaderships) []RoleChange {
 			if !st.Up || i+1 < len(m.statuses) && state.at >= m.statuses[i+1].T {
 				break
 			}
-			changes = append(changes, RoleChange{T: state.at, Status: state.applyTo(st.Status)})
+			changes = append(changes, RoleChange{T: state.at, Status: state.applyTo(st.Status), Campaign: state.campaign})
 		}
 	}
 	return changes

@@ -301,13 +301,7 @@ func describeEntry(r *pb.InternalRaftRequest, keys []string, changes []*raftpb.C
 	if len(changes) > 0 {
 		return fmt.Sprintf("%s %s", changes[0].GetType(), etcd.HexID(changes[0].GetNodeId()))
 	}
-	what := NoWrite
-	r.ProtoReflect().Range(func(f protoreflect.FieldDescriptor, _ protoreflect.Value) bool {
-		if f.Message() != nil && f.Name() != "header" {
-			what = strings.ReplaceAll(string(f.Name()), "_", " ")
-		}
-		return true
-	})
+	what := NameRequest(r)
 	const most = 3
 	for i, key := range keys {
 		if i == most {
@@ -315,6 +309,18 @@ func describeEntry(r *pb.InternalRaftRequest, keys []string, changes []*raftpb.C
 		}
 		what += fmt.Sprintf(" %q", key)
 	}
+	return what
+}
+
+// NameRequest returns the kind of a request, such as "lease grant", or NoWrite.
+func NameRequest(r *pb.InternalRaftRequest) string {
+	what := NoWrite
+	r.ProtoReflect().Range(func(f protoreflect.FieldDescriptor, _ protoreflect.Value) bool {
+		if f.Message() != nil && f.Name() != "header" {
+			what = strings.ReplaceAll(string(f.Name()), "_", " ")
+		}
+		return true
+	})
 	return what
 }
 

@@ -1,4 +1,4 @@
-// Package raftlines reads the lines in which etcd logs its raft role, term and leader.
+// Package raftlines reads the lines in which etcd logs its raft role, term, leader and votes.
 //
 // They are the only complete source. A status request misses what happens between two polls, and its term is that of
 // the last applied entry. Parse turns text into events, and a Tailer puts a running member's events into a journal.
@@ -19,12 +19,14 @@ type Line struct {
 	lab.RaftEvent
 	// Time is by the host's clock. It is zero in etcd 3.4's text format, which has neither a zone nor fractions of a second.
 	Time time.Time
+	// IsVote says that the line belongs to an election, and changes no role, term or leader.
+	IsVote bool
 }
 
 // The patterns are anchored, because other lines quote what clients have sent.
 var (
-	consoleFormat = regexp.MustCompile(`^(\S+)\tinfo\t(?:\S+\t){1,2}([^\t]+)$`)
-	textFormat    = regexp.MustCompile(`^(?:raft[0-9/]{10} [0-9:]{8} INFO|[0-9-]{10} [0-9:.]+ I \| raft): (.+)$`)
+	consoleFormat = regexp.MustCompile(`^(\S+)\t(?:info|warn)\t(?:\S+\t){1,2}([^\t]+)$`)
+	textFormat    = regexp.MustCompile(`^(?:raft[0-9/]{10} [0-9:]{8} (?:INFO|WARN)|[0-9-]{10} [0-9:.]+ [IW] \| raft): (.+)$`)
 
 	becameRole  = regexp.MustCompile(`^([0-9a-f]+) became (follower|pre-candidate|candidate|leader) at term (\d+)$`)
 	foundLeader = regexp.MustCompile(`^raft\.node: ([0-9a-f]+) (?:elected leader|changed leader from \w+ to) ([0-9a-f]+) at term (\d+)$`)
@@ -36,12 +38,15 @@ var (
 func Parse(log []byte) []Line {
 	var lines []Line
 	for text := range bytes.Lines(log) {
-		if !bytes.HasSuffix(text, []byte("\n")) || !bytes.Contains(text, []byte(" term")) {
+		mayMatch := bytes.Contains(text, []byte("term")) || bytes.Contains(text, []byte("stepped down"))
+		if !mayMatch || !bytes.HasSuffix(text, []byte("\n")) {
 			continue
 		}
 		stamp, message := splitLine(bytes.Trim(text, "\x00\r\n")) // A power cut may leave zeros in a file.
 		if event, ok := parseMessage(message); ok {
 			lines = append(lines, Line{RaftEvent: event, Time: parseTime(stamp)})
+		} else if event, ok := parseVote(message); ok {
+			lines = append(lines, Line{RaftEvent: event, Time: parseTime(stamp), IsVote: true})
 		}
 	}
 	return lines

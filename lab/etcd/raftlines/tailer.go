@@ -28,7 +28,7 @@ const (
 	logDelay = time.Second
 )
 
-// Tailer journals a member's new raft lines as lab.EventRaft, and a lab.EventLogGap if it may have missed some.
+// Tailer journals a member's new raft lines as lab.EventRaft or lab.EventVote, and a lab.EventLogGap if it may have missed some.
 type Tailer struct {
 	node    *lab.Node
 	journal *lab.Journal
@@ -91,12 +91,23 @@ func (t *Tailer) read(ctx context.Context, timeout time.Duration) error {
 		lines = slices.DeleteFunc(lines, func(l Line) bool { return l.Time.Add(-t.clockOffset).Before(t.lastRead) })
 	}
 	for _, line := range lines {
-		age, _ := t.measureAge(line)
-		t.journal.Add(lab.Event{Kind: lab.EventRaft, Host: t.node.Name, Raft: &line.RaftEvent, Seconds: age.Seconds()})
+		t.journalLine(line)
 	}
 	t.lastRead = began
 	t.overlap = bytes.Clone(log[max(0, len(log)-overlapBytes):])
 	return nil
+}
+
+func (t *Tailer) journalLine(line Line) {
+	age, isPlausible := t.measureAge(line)
+	if isPlausible {
+		line.Logged = line.Time.Add(-t.clockOffset)
+	}
+	kind := lab.EventRaft
+	if line.IsVote {
+		kind = lab.EventVote
+	}
+	t.journal.Add(lab.Event{Kind: kind, Host: t.node.Name, Raft: &line.RaftEvent, Seconds: age.Seconds()})
 }
 
 // readTail returns the end of the log without an unfinished line, and where its new lines begin. That is -1 if it is not known.
