@@ -72,7 +72,7 @@ func readStreamScript(name string) (template.JS, error) {
 
 // ScriptHashes are the scripts of all pages, as a Content-Security-Policy allows them.
 func ScriptHashes() ([]string, error) {
-	js, err := pageFiles.ReadFile("page/page.js")
+	js, err := readWithRaft("js")
 	all := []string{string(js)}
 	for _, name := range []string{"live", "enter", "class"} {
 		js, failed := readStreamScript(name)

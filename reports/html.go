@@ -133,11 +133,11 @@ type commandRow struct {
 }
 
 func newPage(s *saved, show room) (*page, error) {
-	css, err := pageFiles.ReadFile("page/page.css")
+	css, err := readWithRaft("css")
 	if err != nil {
 		return nil, err
 	}
-	js, err := pageFiles.ReadFile("page/page.js")
+	js, err := readWithRaft("js")
 	if err != nil {
 		return nil, err
 	}
@@ -182,6 +182,7 @@ func newPage(s *saved, show room) (*page, error) {
 	}
 	p.story(show)
 	p.Data = newData(p)
+	p.Data.Raft = p.viewRaft(show)
 	return p, nil
 }
 

@@ -30,6 +30,7 @@ type Live struct {
 	progress *judge.Progress
 	changed  chan struct{}
 	template *template.Template
+	raft     liveRaft
 
 	mu         sync.Mutex
 	counts     counts
@@ -109,6 +110,7 @@ func (l *Live) Tell(e lab.Event) {
 		l.phase = phaseJudge
 	}
 	l.mu.Unlock()
+	l.raft.tell(e)
 	if l.progress.Tell(e) {
 		l.notify()
 	}
@@ -233,7 +235,10 @@ func (l *Live) Draw() ([]Piece, error) {
 		return nil, err
 	}
 	x := l.handedOver()
-	var out []Piece
+	out, err := l.raft.draw()
+	if err != nil {
+		return nil, err
+	}
 	add := func(name string, value any) error {
 		text, err := json.Marshal(value)
 		out = append(out, Piece{name, text})
@@ -290,6 +295,7 @@ func (l *Live) write(w io.Writer, parts *liveParts) error {
 		return err
 	}
 	p.Live = parts
+	p.Data.Raft = l.raft.view()
 	var b bytes.Buffer
 	if err := l.template.ExecuteTemplate(&b, "page.html", p); err != nil {
 		return err

@@ -22,6 +22,8 @@ type data struct {
 	Stops   []float64    `json:"stops"` // moments worth jumping to
 	Start   float64      `json:"start"` // the moment to show first
 	Zero    float64      `json:"zero"`  // see clock
+
+	Raft *raftData `json:"raft,omitempty"`
 }
 
 type dataMember struct {

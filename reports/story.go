@@ -43,6 +43,8 @@ type Story struct {
 	ended   bool    // what is seen from here on is no outage
 	asking  bool    // the screen belongs to a question
 	answer  string  // to the last question
+
+	lesson lessonScreen
 }
 
 // NewStory begins a story. With o.Live a goroutine keeps the clock of the status
@@ -95,7 +97,9 @@ func (s *Story) Tell(e lab.Event) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.told, s.t = time.Now(), e.T
+	s.explainBefore(e)
 	s.tell(e)
+	s.explainAfter(e)
 	if s.live {
 		s.draw(e.T)
 	}

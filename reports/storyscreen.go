@@ -31,7 +31,7 @@ func (s *Story) line(v lab.Verdict, t float64, index, kind, text string, took fl
 		text = fmt.Sprintf("%-*s%s", room, text, tail)
 	}
 	verdict := s.o.paint(fmt.Sprintf("%-5s", verdictWord(v)), verdictWord(v))
-	fmt.Fprintf(s.w, " %s %6ss %3s  %s\n", verdict, s.clock.formatDecimal(t, 1), index, text)
+	fmt.Fprintf(s.w, " %s %6ss %-4s %s\n", verdict, s.clock.formatDecimal(t, 1), fmt.Sprintf("%3s", index), text)
 }
 
 // detail prints what happens within a step, with -v.

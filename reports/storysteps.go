@@ -53,8 +53,8 @@ func (s *Story) finish(e lab.Event) {
 		return
 	}
 	delete(s.steps, e.Step)
-	if strings.Contains(e.Step, ".") && e.Verdict == lab.Pass && !s.o.Verbose {
-		return // the line of the step around it is enough
+	if e.Verdict == lab.Pass && !s.o.Verbose && s.hides(e.Step, st) {
+		return
 	}
 	text, index := st.describe(s.o.Verbose), e.Step
 	if st.remark != "" {

@@ -11,6 +11,9 @@ const take = {
   now: v => { const z = performance.now() - v * 1000; zero = zero === null ? z : Math.min(zero, z); },
   data: v => { tell('news', v); heals(v.faults.filter(f => f.healed === null)); },
   load: v => tell('news', v),
+  pictures: v => tell('raft', { pictures: v }),
+  elections: v => tell('raft', { elections: v }),
+  logs: v => tell('raft', v),
   revisions: v => { revisions = v; },
   exercise: v => {
     if ($('exercise').hidden && v) { $('typed').hidden = true; $('typed').textContent = ''; }

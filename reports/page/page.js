@@ -75,6 +75,7 @@ function show() {
   section.style.setProperty('--now', now.toFixed(4));
   $('clock').textContent = (zero && now >= zero ? '+' : '') + secs(now - zero);
   scrub.value = now;
+  section.dispatchEvent(new CustomEvent('cursor', { detail: { now, end: D.end } }));
   const members = s.up.length + s.down.length;
   const leader = s.leader ? s.leader.name : members ? 'none' : '–';
   put('s-leader', leader, s.leader && s.leader.term ? 'term ' + s.leader.term : '', members && !s.leader);
@@ -208,6 +209,7 @@ function jump(dir) {
   seek(s === undefined ? (dir > 0 ? D.to : D.from) : s);
 }
 
+section.addEventListener('seek', e => { run(false); seek(e.detail); });
 play.addEventListener('click', () => run(!playing));
 $('prev').addEventListener('click', () => jump(-1));
 $('next').addEventListener('click', () => jump(1));

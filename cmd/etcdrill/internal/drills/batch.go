@@ -362,6 +362,7 @@ func (b *Batch) One(ctx context.Context, j Job) {
 func (b *Batch) follow(o *engine.Options, parts *engine.Parts) {
 	o.Ask = commands{b.App}.askFirst(o.Ask, b.Live.Ask)
 	o.Reveal = revealOnBoth(o.Reveal, b.Live.Reveal)
+	o.RecordLogs = true
 	told, load := o.Tell, parts.Load
 	o.Tell = func(e lab.Event) {
 		if told != nil {

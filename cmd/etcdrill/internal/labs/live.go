@@ -145,7 +145,7 @@ func followSession(ctx context.Context, c *lab.Cluster, page *reports.Live) {
 					page.TellOther(e)
 				case e.Kind == lab.EventFault:
 					begun[e.Fault] = []lab.Event{e}
-				case e.Kind == lab.EventActive:
+				case e.Kind == lab.EventActive, e.Kind == lab.EventCuts:
 					begun[e.Fault] = append(begun[e.Fault], e)
 				}
 			}
