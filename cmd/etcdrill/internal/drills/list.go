@@ -31,7 +31,7 @@ func (a commands) list() *cobra.Command {
 		Use:   "list [GROUP|WORD...]",
 		Short: "List drills, by group or by words of their titles",
 		Long: `list shows the groups of drills, and where to start. Arguments choose a group, or the drills with
-all these words in their name, title or tags. ` + "`etcdrill list steps`" + ` lists every
+all these words in their name, title, tags or faults, such as "packet loss". ` + "`etcdrill list steps`" + ` lists every
 action, fault and check with its arguments. The word "existing" chooses the drills that can run on a cluster of yours.`,
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 			return append(ListGroups(), "steps", "existing"), cobra.ShellCompDirectiveNoFileComp
@@ -74,7 +74,7 @@ action, fault and check with its arguments. The word "existing" chooses the dril
 						fmt.Fprintln(a.Out, l.Name)
 					}
 				case wide:
-					writeWide(a.Out, found)
+					writeWide(a.Out, shown)
 				case len(args)+len(tags) == 0 && !all:
 					a.writeGroups(shown)
 				default:
@@ -164,14 +164,14 @@ func matches(d *lab.Drill, f scenarios.File, words []string) bool {
 	if len(words) == 1 && slices.Contains(ListGroups(), words[0]) {
 		return f.Group == words[0]
 	}
-	text := strings.ToLower(strings.Join(slices.Concat([]string{d.Name, d.Title}, d.Tags, f.Also), " "))
+	text := strings.Join(slices.Concat([]string{d.Name, d.Title}, d.Tags, f.Also, listTopics(d)), " ")
 	if runsOnExisting(*d) {
 		text += " staging"
 	} else if slices.Contains(words, "existing") {
 		return false
 	}
 	words = slices.DeleteFunc(slices.Clone(words), func(w string) bool { return w == "existing" })
-	return !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(text, strings.ToLower(w)) })
+	return hasWords(text, words)
 }
 
 // writeList writes drills by group. It ends with how many can't run here.
