@@ -7,7 +7,7 @@ why: >
   An archive comes back with a changed byte, truncated, with a part missing, with a path that escapes it, or with a
   link. etcdrill refuses each one before unpacking anything, and no host is changed. The intact archive restores the
   cluster after a total loss.
-tags: [backups, recovery, security]
+tags: [backups, recovery, security, self-test]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
   - do: put

@@ -6,7 +6,7 @@ title: Old hosts come back after a restore, and two clusters accept writes
 why: >
   A restore can't fence hosts that it can't reach. The old members find each other and start serving again. This drill
   must fail: old-hosts-return shows the right way.
-tags: [damage, backups, addresses]
+tags: [damage, backups, addresses, split-brain]
 cluster: {members: 3, spares: 3}
 steps:
   - do: put

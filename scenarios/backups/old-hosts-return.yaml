@@ -6,7 +6,7 @@ title: Restore a backup on new hosts, then the old ones return
 why: >
   The new cluster has another ID, so old members can't disturb it. But they form a cluster of their own, and serve any
   client that still points at them. Wipe their disks before they start.
-tags: [backups, addresses]
+tags: [backups, addresses, split-brain]
 cluster: {members: 3, spares: 3}
 steps:
   - do: put

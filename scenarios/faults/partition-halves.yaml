@@ -6,7 +6,7 @@ title: A network partition splits five members into two and three
 why: >
   The leader is on the minority side, so it steps down and that side refuses writes. The majority side elects a new
   leader and keeps serving. The two sides never accept writes at the same time.
-tags: [network, teaching]
+tags: [network, teaching, split-brain]
 cluster: {members: 5, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
 steps:

@@ -28,7 +28,7 @@ steps:
     for: 2s
   - check: term
     same: true
-    why: with pre-vote a refused election does not raise the term
+    why: with pre-vote, m2's attempts force no new election
   - check: writes
     accepted: true
     through: m1, m3

@@ -6,7 +6,7 @@ title: Members in distant regions cannot elect a leader
 why: >
   With timeouts tuned for a LAN, everything looks fine until the leader fails. Votes then take longer than the
   election timeout, so no candidate wins. This drill must fail: wan-right-ticks shows suitable timeouts.
-tags: [network, damage]
+tags: [network, damage, leader-election]
 cluster: {members: 3, heartbeat: 10ms, election: 100ms}
 load: {clients: 4, rate: 50/s, min-rate: 10/s, keys: 32, timeout: 3s}
 steps:

@@ -6,7 +6,7 @@ title: Which timeouts suit members in distant regions?
 why: >
   Set the heartbeat interval to about one round trip and the election timeout to more than ten round trips: here 200
   ms and 3 s. Writes are as slow as the network, but the leader is stable.
-tags: [network]
+tags: [network, leader-election]
 cluster: {members: 3, heartbeat: 200ms, election: 3s}
 load: {clients: 4, rate: 50/s, min-rate: 10/s, keys: 32, timeout: 3s}
 steps:

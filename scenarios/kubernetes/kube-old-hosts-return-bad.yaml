@@ -6,7 +6,7 @@ title: Old control planes come back after a restore, and all Pods run twice
 why: >
   The old hosts still form a complete cluster, which starts its Pods again. Jobs run twice, and two Pods write to one
   volume. This drill must fail: kube-new-machines shows the right way.
-tags: [damage, kubernetes, backups, addresses]
+tags: [damage, kubernetes, backups, addresses, split-brain]
 cluster: {members: 3, spares: 3, kubernetes: {control-planes: 3, kubeadm: true, spare-kubelets: true, encrypt: true}}
 steps:
   - do: api-put

@@ -7,7 +7,7 @@ why: >
   The second balancer hears nothing from the first one and takes the address too. Both work, so users barely notice.
   But each new connection may reach either of them. Look for a firewall that blocks VRRP, which is IP protocol 112 and
   not TCP. When the messages arrive again, the second balancer releases the address.
-tags: [kubernetes, balancer]
+tags: [kubernetes, balancer, split-brain]
 cluster: {members: 3, kubernetes: {control-planes: 2, balancer: haproxy, virtual-ip: "${var:VIRTUAL_IP:-auto}"}}
 load: {api: true, clients: 2, rate: 20/s, min-rate: 2/s, warmup: 2s, probe: 100ms}
 steps:

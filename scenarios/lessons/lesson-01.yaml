@@ -4,18 +4,23 @@ kind: Drill
 name: lesson-01
 title: One value on three members
 why: >
-  Every member of a cluster holds all the data. The leader sends each write to the others, and the client gets a
-  response once a majority has the write on disk. Members with TLS only answer clients that have a certificate.
+  Every member of a cluster holds all the data, and the Raft protocol keeps the copies equal. The leader sends each
+  write to the others, and the client gets a response once a majority has it on disk.
+  Members with TLS only answer clients that have a certificate.
   Takeaway: it doesn't matter which member you ask, and three members are three copies of one database.
 tags: [lesson, beginner]
 minutes: 4
 cluster: {members: 3, election: 5s}
-load: {clients: 2, rate: 50/s, min-rate: 5/s, keys: 16, warmup: 2s}
 steps:
-  - ask: You write a value through one of three members. Which members have it a moment later?
+  - ask: >-
+      etcd's members agree through the Raft protocol: one is the leader for a numbered term, and each keeps a log of
+      requests. You write a value through one of three members. Which of them have it a moment later?
     choices: [only that one, that one and the leader, all three]
     answer: all three
-    because: The leader sends every write to all members. The response waits for two of the three, and the third follows right away.
+    because: >
+      The leader appends the write to its log, as the entry with the next index, and sends it to the followers. Once a
+      majority has stored the entry, it is committed. Then each member applies it to its database, which raises the
+      revision, etcd's counter of changes.
   - do: put
     key: color
     value: blue
@@ -28,16 +33,18 @@ steps:
     within: 10s
     proves: m1, m2 and m3 each answered "blue" from their own data
     why: a member answers a serializable read from its own data
-  - do: etcdctl
-    args: [endpoint, status, --cluster, --write-out=table]
-    through: m1
-    why: one member is the leader, and all have the same revision
+  - check: members
+    equal: hash
+    within: 10s
+    proves: all three have the same revision and the same data
   - do: move-leader
     to: m1
   - ask: m1 is the leader, and you write through m2. What does m2 do?
     choices: [it refuses the write, it forwards the write to the leader, it becomes the leader]
     answer: it forwards the write to the leader
-    because: Followers forward writes. Clients don't need to know which member is the leader.
+    because: >
+      Only the leader appends to the log, so followers forward writes. Clients don't need to know who leads. (The
+      no-op in the log is the empty entry with which each leader begins its term.)
   - do: put
     key: color
     value: green

@@ -12,12 +12,15 @@ minutes: 4
 cluster: {members: 3, election: 5s}
 load: {clients: 2, rate: 50/s, min-rate: 5/s, keys: 16, warmup: 2s, watch: false} # a member waits for open watches before it stops
 steps:
-  - ask: The leader is killed. How long does the cluster refuse writes?
+  - ask: The leader is killed. How long are writes unavailable?
     choices: [not at all, "about 100 ms, one heartbeat", "several seconds, one election timeout", until it is restarted]
     measure: outage.killed
     answer: several seconds, one election timeout
     expect: [outage.killed > 1s, outage.killed < 30s]
-    because: The other two wait for an election timeout, 5 to 10 seconds in this lab, before they vote. Together they are a majority, so they elect a new leader.
+    because: >
+      A follower that misses the leader's heartbeats for an election timeout, 5 to 10 seconds in this lab, first asks
+      whether it could win. That is the pre-vote. Then it begins a new term as a candidate. Each member has one vote
+      per term and the winner needs a majority, so a term never has two leaders.
   - break: crash
     member: leader
     as: killed
@@ -31,16 +34,16 @@ steps:
   - ask: The old leader is restarted. Which member is the leader now?
     choices: [the old leader, the new leader, "none, until they have voted again"]
     answer: the new leader
-    because: A returning member follows the current leader. There is no reason for another election.
+    because: A member that hears from the leader of a higher term follows it. There is no reason for another election.
   - heal: killed
   - check: leader
     changed: true
     for: 2s
     proves: the old leader is running again, and has not taken over
   - ask: This time the leader is stopped gracefully, as with systemctl stop. How long are writes unavailable?
-    choices: [hardly at all, "a whole election timeout, as before", until it is restarted]
+    choices: [less than an election timeout, "a whole election timeout, as before", until it is restarted]
     measure: outage.stopped
-    answer: hardly at all
+    answer: less than an election timeout
     expect: [outage.stopped < 4s]
     because: A leader that gets SIGTERM hands over leadership first. So always stop etcd rather than kill it.
   - break: stop

@@ -19,11 +19,11 @@ steps:
     to: m1
     why: "fixes the order: m3 fails first, then m2"
   - ask: One of three members is killed. It is not the leader. How long are writes unavailable?
-    choices: [hardly at all, "5 to 10 seconds, for an election", until it is restarted]
+    choices: [less than an election timeout, "5 to 10 seconds, for an election", until it is restarted]
     measure: outage.first
-    answer: hardly at all
+    answer: less than an election timeout
     expect: [outage.first < 4s]
-    because: The leader and one follower are a majority. No election is needed.
+    because: The leader and one follower are a majority, so they can still commit entries. No election is needed.
   - break: crash
     member: m3
     as: first
@@ -39,18 +39,19 @@ steps:
     answer: it serves its own data, which may be stale
     because: >
       Writes and up-to-date reads need two of the three members. A serializable read (etcdctl get --consistency=s)
-      needs only the member you ask.
+      needs only the member you ask. The write was not refused: it may be stored in m1's log, and be committed when a
+      majority is back (lesson-15).
   - break: crash
     member: m2
     as: second
   - parallel:
       - check: writes
         refused: true
-        proves: m1 refused a write
+        proves: m1 acknowledged no write
       - check: reads
         refused: true
         why: a read is linearizable by default, so it needs the quorum too
-        proves: m1 refused a linearizable read
+        proves: m1 served no linearizable read
       - do: etcdctl
         args: [get, color, --consistency=s]
         says: blue
@@ -79,7 +80,7 @@ steps:
     healthy: 3
     equal: hash
     within: 60s
-  - exercise: The cluster refuses all writes. Get it working again without losing anything.
+  - exercise: All writes time out. Get the cluster working again without losing anything.
     given:
       - break: crash
         member: m2, m3

@@ -14,11 +14,11 @@ load: {clients: 2, rate: 50/s, min-rate: 5/s, keys: 16, warmup: 2s}
 steps:
   - do: move-leader
     to: m1
-    why: m1 stays the leader, so this lesson has no elections
+    why: m1 never fails here, but it steps down whenever it loses its majority, and an election follows
   - ask: How many of five members can fail without stopping writes?
     choices: [one, two, three, four]
     answer: two
-    because: Three out of five is more than half, and two is not.
+    because: An entry is committed once more than half have stored it. Three out of five is enough, and two is not.
   - break: crash
     member: m4, m5
     as: two-of-five
@@ -31,7 +31,7 @@ steps:
     as: third-of-five
   - check: writes
     refused: true
-    proves: with three down, they are refused
+    proves: with three down, no write is acknowledged
   - heal: third-of-five
   - heal: two-of-five
   - check: members
@@ -55,7 +55,7 @@ steps:
     as: second-of-four
   - check: writes
     refused: true
-    proves: with two down, they are refused
+    proves: with two down, no write is acknowledged
   - heal: second-of-four
   - heal: one-of-four
   - check: members
@@ -86,7 +86,7 @@ steps:
     as: one-of-two
   - check: writes
     refused: true
-    proves: with one of two down, writes are refused
+    proves: with one of two down, no write is acknowledged
   - heal: one-of-two
   - check: members
     healthy: 2
@@ -96,6 +96,6 @@ steps:
   - check: writes
     accepted: true
     within: 10s
-    proves: a cluster of one accepts them
+    proves: a cluster of one accepts writes
     why: one out of one is a majority, until it fails
 end: {voters: 1}

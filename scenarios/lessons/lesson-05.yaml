@@ -8,7 +8,7 @@ why: >
   majority, so it stops acknowledging writes and steps down. The other three elect their own leader. Takeaway: at most
   one side has a majority, so there is never a split brain. Spread members over three sites. With only two, one site
   holds the majority, and losing it stops the cluster.
-tags: [lesson, beginner]
+tags: [lesson, beginner, split-brain]
 minutes: 5
 cluster: {members: 5, election: 5s}
 load: {clients: 2, rate: 50/s, min-rate: 5/s, keys: 16, warmup: 2s}
@@ -21,7 +21,7 @@ steps:
   - ask: A partition separates m1 and m2 from m3, m4 and m5. The leader is m1. Which side accepts writes a moment later?
     choices: [both, the side with the leader, the larger side, neither]
     answer: the larger side
-    because: It takes three out of five to make a majority.
+    because: It takes three out of five to commit an entry or to win a term. m1 can store entries until it steps down, but can't commit them.
   - ask: How long are writes unavailable on both sides?
     choices: [not at all, "several seconds, for an election", until the partition heals]
     measure: outage.split
@@ -44,7 +44,7 @@ steps:
       - check: writes
         refused: true
         through: m1, m2
-        proves: m1 and m2 refuse them
+        proves: m1 and m2 acknowledge none
   - do: put
     key: color
     value: green
@@ -62,7 +62,7 @@ steps:
   - ask: The partition heals. Which value wins?
     choices: [blue, green, the one from the old leader's side]
     answer: green
-    because: Green was acknowledged by a majority. The other two catch up on what they missed.
+    because: Green was committed by a majority. m1 and m2 replace their uncommitted entries with those of the new leader's term.
   - heal: split
   - check: value
     key: color

@@ -2,7 +2,7 @@
 apiVersion: etcdrill/v1
 kind: Drill
 name: lesson-07
-title: "The disk is full: \"database space exceeded\""
+title: "The quota is used up: \"database space exceeded\""
 why: >
   etcd has a quota on its database size, 2 GiB by default. When it hits the quota, it raises the NOSPACE alarm and
   refuses writes on all members. The fix has three steps, in this order: compact the history, defragment each member,
@@ -40,21 +40,27 @@ steps:
     key: old
     proves: a delete worked
   - ask: You disarm the alarm and do nothing else. What happens?
-    choices: [etcd works again, the alarm returns with the next writes, etcd refuses to disarm it]
-    answer: the alarm returns with the next writes
-    because: The alarm is only a flag. The database is as large as before.
+    choices: [etcd works again, the alarm returns as soon as a write needs more room, etcd refuses to disarm it]
+    answer: the alarm returns as soon as a write needs more room
+    because: The alarm is only a flag. The database is as large as before, so at most a few small writes still fit.
   - do: disarm
   - check: db-size
     above: 12MiB
     within: 10s
     proves: the alarm was disarmed, but each database still has more than 12 of its 16 MiB
-  - break: fill
-    as: again
-    why: clients keep writing
+  - check: alarms
+    none: true
+    within: 10s
+  - do: seed
+    count: 1
+    size: 1MiB
+    through: leader
+    refused: database space exceeded
+    proves: the next write, of 1 MiB, was refused
   - check: alarms
     is: nospace
     within: 10s
-    proves: the alarm came back when clients kept writing
+    proves: that one write brought the alarm back
   - ask: What frees space in the database file?
     choices: [deleting keys, a compaction, a compaction and then a defragmentation]
     answer: a compaction and then a defragmentation
@@ -79,7 +85,10 @@ steps:
   - do: put
     key: color
     value: green
-  - heal: again
+  - do: seed
+    count: 1
+    size: 1MiB
+    proves: now the write of 1 MiB is accepted
   - heal: full
   - check: members
     healthy: 3
@@ -100,6 +109,10 @@ steps:
       - do: defrag
       - do: disarm
     goal:
+      - check: db-size
+        below: 8MiB
+        within: 10s
+        why: each database uses less than half of its quota
       - check: alarms
         none: true
         within: 10s

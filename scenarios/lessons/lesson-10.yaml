@@ -20,17 +20,18 @@ steps:
   - ask: m3 has lost its disk and isn't coming back. What do you do first?
     choices: [add the new member, remove the dead member, stop the cluster]
     answer: remove the dead member
-    because: A dead member counts toward the quorum size as long as it is listed. Adding one would make four members, and three of them would have to be up.
+    because: A dead member counts toward the quorum size as long as it is listed. Adding a voter would make four, and three of them would have to be up.
   - break: wipe
     member: m3
     permanent: true
     as: loss
   - do: member-add
     member: m4
+    learner: false
     start: false
     refused: unhealthy cluster
     why: the wrong order
-    proves: etcd refused to add m4 first, with "unhealthy cluster"
+    proves: etcd refused to add m4 as a fourth voter, with "unhealthy cluster"
   - do: member-remove
     member: m3
     proves: it accepted the removal of m3
@@ -41,7 +42,7 @@ steps:
   - ask: Two members are left, and the new one joins as a learner. Does it vote right away?
     choices: ["yes", "no, only once it is promoted"]
     answer: no, only once it is promoted
-    because: A learner gets all the data first, so the quorum doesn't depend on a member that is still empty.
+    because: A learner receives the log, but counts neither for votes nor for commits. So the quorum doesn't depend on a member that is still empty.
   - do: member-add
     member: m4
   - check: members

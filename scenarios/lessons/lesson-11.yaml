@@ -16,10 +16,10 @@ steps:
     key: color
     value: blue
   - ask: The cluster moves from m1, m2 and m3 to m4, m5 and m6. How long are writes unavailable?
-    choices: [a moment at most, about half a minute, as long as the move takes]
+    choices: [less than two seconds at a time, about half a minute, as long as the move takes]
     measure: outage
-    answer: a moment at most
-    expect: [outage < 10s]
+    answer: less than two seconds at a time
+    expect: [outage < 2s]
     because: New members join before old ones leave, and the leader hands over before it is removed.
   - do: switch
     to: [m4, m5, m6]

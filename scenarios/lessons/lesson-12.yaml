@@ -5,7 +5,8 @@ name: lesson-12
 title: etcd under Kubernetes
 why: >
   Kubernetes stores all its objects in etcd, and the API server is etcd's only client. Without a quorum, the API
-  server keeps running but refuses every change. Running Pods stay up. Takeaway: if kubectl fails, check etcd before
+  server fails every change, and under kubeadm it is restarted after about 90 seconds. Running Pods stay up.
+  Takeaway: if kubectl fails, check etcd before
   you restart anything. If kubeadm set up etcd, it runs as a static Pod, configured in
   /etc/kubernetes/manifests/etcd.yaml.
 tags: [lesson, advanced]
@@ -17,16 +18,18 @@ steps:
     name: color
     value: blue
     why: a ConfigMap
-  - ask: etcd loses its quorum. What does the API server do?
-    choices: [it exits, it works from its cache, it stays up but refuses changes]
-    answer: it stays up but refuses changes
-    because: Every change is a write to etcd. The API server's /readyz reports etcd as the cause.
+  - ask: etcd loses its quorum. What does the API server do at first?
+    choices: [it exits, it works from its cache, it keeps running but changes fail]
+    answer: it keeps running but changes fail
+    because: >
+      Every change is a write to etcd, and /readyz reports etcd as the cause. This lab has no kubelet. Under kubeadm,
+      the liveness probe fails too, and the API server is restarted after about 90 seconds (see pods-without-etcd).
   - break: crash
     member: m2, m3
     as: quorum
   - check: api
     refused: true
-    proves: the API server refused a change
+    proves: the API server accepted no change
   - check: health
     member: m1
     process: kube-apiserver

@@ -4,9 +4,10 @@ kind: Drill
 name: lesson-13
 title: "The two worst days: deleted keys and a destroyed database"
 why: >
-  Last night's snapshot is not all that you have. etcd's write-ahead log (WAL) has every write of the last hours,
-  whatever happened to the database and its history. Takeaway: don't delete files and don't restore in a hurry. A
-  restore gives up a day of writes that are still on the disk.
+  Last night's snapshot is not all that you have. etcd's write-ahead log (WAL) has the latest writes, whatever
+  happened to the database and its history. etcd keeps five WAL files of 64 MB, which may be minutes or weeks.
+  Takeaway: don't delete files and don't restore in a hurry. A
+  restore gives up writes that may still be on the disk.
 tags: [lesson, operator]
 minutes: 8
 cluster: {members: 1}
@@ -21,7 +22,9 @@ steps:
   - ask: shop/color was blue last night, green at noon, and then deleted. The history is compacted. Which value can you get back?
     choices: [no value, "blue, from the snapshot", green]
     answer: green
-    because: A compaction doesn't touch the WAL. Replayed onto the snapshot, it gives the state just before the deletion.
+    because: >
+      A compaction doesn't touch the write-ahead log (WAL), the files with the Raft log. Replayed onto the snapshot, it
+      gives the state just before the deletion. That works while etcd's five WAL files reach back to the snapshot.
   - {do: undelete, prefix: shop/, within: 2m}
   - {check: value, key: shop/color, is: green, within: 10s, proves: shop/color is green again}
   - {check: value, key: bank/rates, is: green, within: 10s, proves: the later write to bank/rates is kept}

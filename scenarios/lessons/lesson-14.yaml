@@ -15,15 +15,17 @@ steps:
   - ask: etcd has just acknowledged the write, and no database file has it yet. All three hosts lose power. Is the write lost?
     choices: ["yes", only on the followers, "no"]
     answer: "no"
-    because: etcd answered only after a majority had synced the entry to their WALs. At the next start, each member replays its WAL.
+    because: etcd answered only after the entry was committed, so a majority had synced it to their WALs. At the next start, each member replays its WAL.
   - {break: power-off, member: all, as: blackout}
   - {heal: blackout, within: 3m}
   - {check: value, key: color, is: blue, through: all, within: 30s, proves: the write has survived on every member}
   - {check: term, grew: true, within: 30s, why: the members have restarted and voted again}
+  - {do: reconfigure, member: all, set: {unsafe-no-fsync: "true"}, within: 2m, why: from here on etcd never syncs}
+  - {check: writes, through: all, within: 60s}
   - {do: put, key: color, value: green}
-  - ask: To test that etcd really syncs, you kill all members with kill -9. Would an etcd that never syncs lose the write?
+  - ask: Now etcd runs with unsafe-no-fsync, and has acknowledged a write without any sync. You kill all members with kill -9. Is the write lost?
     choices: ["yes", "no"]
     answer: "no"
     because: The kernel keeps what a killed process has written. Only a power cut tells a synced write from one that is not.
   - {break: crash, member: all, for: 100ms}
-  - {check: value, key: color, is: green, within: 30s, proves: "the write is there, as it would be without any sync"}
+  - {check: value, key: color, is: green, within: 30s, proves: "the write is there, although it was never synced"}

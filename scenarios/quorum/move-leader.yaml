@@ -6,7 +6,7 @@ title: Move the leader before maintenance
 why: >
   The old leader tells the new one to start its election immediately. The members do not wait for an election timeout,
   so writes stop for milliseconds instead of a second. Move the leader before you restart its host.
-tags: [quorum, teaching]
+tags: [quorum, teaching, leader-election]
 cluster: {members: 3}
 load: {clients: 4, rate: 200/s, min-rate: 10/s, keys: 64}
 steps:

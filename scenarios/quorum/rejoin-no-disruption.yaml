@@ -6,7 +6,7 @@ title: Does a returning member disrupt the leader?
 why: >
   A follower that is cut off tries to start elections. Without pre-vote its term would grow, and its return would
   depose a healthy leader. etcd uses pre-vote, so the term and the leader don't change.
-tags: [quorum, network]
+tags: [quorum, network, leader-election]
 cluster: {members: 3}
 load: {clients: 4, rate: 200/s, min-rate: 10/s, keys: 32}
 steps:

@@ -6,7 +6,7 @@ title: "The leader is cut off: does it return stale data?"
 why: >
   The old leader no longer hears from a majority and steps down. It refuses writes and linearizable reads, so clients
   get an error instead of stale data. A serializable read still returns the old value.
-tags: [quorum, network, teaching]
+tags: [quorum, network, teaching, split-brain]
 cluster: {members: 3}
 load: {clients: 6, rate: 200/s, min-rate: 10/s, keys: 32, reads: 0.5}
 steps:

@@ -7,7 +7,7 @@ why: >
   One site was written off and the other site's member was forced into a new cluster. Then the first site came back,
   with no connection to that member. Its two members are a majority of the old cluster and start serving again. This
   drill must fail: old-members-return-after-force shows the right way.
-tags: [damage, recovery, partition]
+tags: [damage, recovery, partition, split-brain]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
   - do: put

@@ -6,7 +6,7 @@ title: Lost members return after --force-new-cluster
 why: >
   If they reach the forced member, it tells them that they were removed, and they stop. Re-add them as new members
   with empty disks. If they might not reach it, fence them first: see old-members-return-after-force-bad.
-tags: [recovery]
+tags: [recovery, split-brain]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
 steps:

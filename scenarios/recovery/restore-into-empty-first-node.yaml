@@ -7,7 +7,7 @@ why: >
   A member without data that starts with cluster state `new` creates an empty cluster: see
   restore-into-empty-first-node-bad. Restore a snapshot instead. etcdrill checks the cluster ID, the revision and the
   hash on every host before it starts the members.
-tags: [recovery]
+tags: [recovery, self-test]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
   - do: put

@@ -6,7 +6,7 @@ title: The snapshot is valid, but from another cluster
 why: >
   Two backup stores were mixed up. A restore would produce a healthy cluster with the wrong data. etcdrill stores the
   cluster ID with each snapshot and refuses this one.
-tags: [recovery]
+tags: [recovery, self-test]
 cluster: {members: 1, heartbeat: 50ms, election: 500ms}
 steps:
   - do: put

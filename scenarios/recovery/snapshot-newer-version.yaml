@@ -6,7 +6,7 @@ title: The snapshot is from a newer etcd version
 why: >
   `etcdutl` restores it without an error, but then etcd refuses to start. Since 3.6 the file records the version it
   requires. etcdrill checks it before it changes anything: use the newer etcd for the restore.
-tags: [recovery]
+tags: [recovery, self-test]
 cluster: {members: 1, heartbeat: 50ms, election: 500ms}
 steps:
   - do: put

@@ -6,7 +6,7 @@ title: "Each side has writes that the other never had: whose data is right?"
 why: >
   Two of three members came back with older disks and have accepted writes since then. The third has earlier writes
   that they are missing. No rule says which data is right, so `recover-quorum` lists both and asks.
-tags: [recovery, quorum, teaching]
+tags: [recovery, quorum, teaching, split-brain]
 cluster: {members: 3, heartbeat: 50ms, election: 500ms}
 steps:
   - do: put

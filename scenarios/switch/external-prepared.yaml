@@ -7,7 +7,7 @@ why: >
   Before a migration the new hosts have binaries and their own certificates from the same CA, but no member and no
   running etcd process. `switch` checks this before its first step. The drill stops it after the check and rolls it
   back, and the cluster is not affected.
-tags: [switch, certificates]
+tags: [switch, certificates, self-test]
 cluster: {members: 3, spares: 3, heartbeat: 50ms, election: 500ms}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
 steps:

@@ -7,7 +7,7 @@ why: >
   Three old hosts with empty directories would form an empty cluster with the same ID as the real one. So `switch`
   doesn't just stop them: it moves their data and configuration aside, so an old host has nothing to start from. A
   removed member that is not fenced yet learns that it was removed and stops.
-tags: [switch, teaching]
+tags: [switch, teaching, split-brain]
 # Off, so that the drill needn't wait: etcd refuses changes until the members have been connected for 5 seconds.
 cluster: {members: 3, spares: 3, heartbeat: 50ms, election: 500ms, flags: {strict-reconfig-check: "false"}}
 load: {clients: 4, rate: 100/s, min-rate: 10/s, keys: 32}
