@@ -41,6 +41,7 @@ var may = map[string]struct {
 	"lab/kube":          {[]string{"lab", "lab/hostfs", "lab/address", "lab/cache", "lab/pki", "lab/versions", "lab/etcd", "lab/kube"}, "Kubernetes knowledge stands on hosts, and its etcd on ours"},
 	"lab/inspect":       {[]string{"lab", "lab/hostfs", "lab/address", "lab/pki", "lab/versions", "lab/etcd", "lab/kube", "lab/inspect"}, "one judgement, for labs and for hosts without one; it changes nothing"},
 
+	"lab/dockerlogin":       {nil, "whoever pulls an image needs the login for its registry"},
 	"lab/inspect/knownbugs": {[]string{"lab", "lab/versions", "lab/etcd/release", "lab/hunt/model"}, "a table of versions, with the signs by which a hunt knows their bugs"},
 
 	"lab/supervisor": {[]string{"lab", "lab/process", "lab/hostfs", "lab/address", "lab/etcd", "lab/kube", "lab/inspect/found",
@@ -140,6 +141,7 @@ var guards = map[string][]string{
 	"lab/gate": {"lab/operation", "lab/backup", "lab/recovery", "lab/undelete", "lab/action", "lab/engine",
 		"drivers/existing"},
 	"lab/inspect/nextstart":    {"lab/engine", "lab/fault"},
+	"lab/dockerlogin":          {"lab/supervisor", "drivers"},
 	"lab/retry":                {"lab/kube", "lab/supervisor", "lab/operation", "drivers/containers"},
 	"lab/process":              {"drivers", "drivers/apps", "drivers/lifecycle", "lab/gameday"},
 	"lab/supervisor":           {"drivers", "lab/gameday"},

@@ -76,3 +76,30 @@ func TestControlGroupsVersion1(t *testing.T) {
 		return err
 	}))
 }
+
+// bootingEngine has a container whose first service shows at the second look.
+type bootingEngine struct {
+	client.APIClient
+	version string
+	looks   int
+}
+
+func (e *bootingEngine) Info(context.Context, client.InfoOptions) (about client.SystemInfoResult, _ error) {
+	about.Info.CgroupVersion = e.version
+	return about, nil
+}
+
+func (e *bootingEngine) ContainerTop(context.Context, string, client.ContainerTopOptions) (client.ContainerTopResult, error) {
+	e.looks++
+	return client.ContainerTopResult{Processes: [][]string{{"/sbin/init"}, {"/lib/systemd/systemd-journald"}}[:e.looks]}, nil
+}
+
+func TestOnlyVersion2WaitsForTheFirstService(t *testing.T) {
+	for version, want := range map[string]int{"1": 0, "2": 2} {
+		engine := &bootingEngine{version: version}
+		awaitControlGroups(t.Context(), engine, "m1")
+		if engine.looks != want {
+			t.Errorf("version %s: %d looks", version, engine.looks)
+		}
+	}
+}

@@ -2,14 +2,9 @@ package docker
 
 import (
 	"cmp"
-	"encoding/base64"
-	"encoding/json"
 	"os"
 	"path/filepath"
 	"strings"
-
-	"github.com/cpuguy83/dockercfg"
-	"github.com/moby/moby/api/types/registry"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -40,19 +35,4 @@ func readProxyArgs(engine string) map[string]*string {
 		}
 	}
 	return args
-}
-
-// readHubLogin returns what `docker login` has stored for Docker Hub, as the engine takes it. Without that, a pull is anonymous.
-func readHubLogin() string {
-	const hub = "https://index.docker.io/v1/"
-	user, secret, err := dockercfg.GetRegistryCredentials(hub)
-	if err != nil || secret == "" {
-		return ""
-	}
-	login := registry.AuthConfig{ServerAddress: hub, Username: user, Password: secret}
-	if user == "" {
-		login = registry.AuthConfig{ServerAddress: hub, IdentityToken: secret}
-	}
-	encoded, _ := json.Marshal(login) // It has only strings.
-	return base64.URLEncoding.EncodeToString(encoded)
 }

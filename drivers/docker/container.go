@@ -317,6 +317,7 @@ const bootPatience = time.Minute
 func (h *Host) booted(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, bootPatience)
 	defer cancel()
+	awaitControlGroups(ctx, h.engine, h.container)
 	return lab.Until(ctx, "systemd of "+h.Name(), func(ctx context.Context) error {
 		out, err := h.Run(ctx, lab.Cmd{Argv: []string{"systemctl", "is-system-running", "--wait"}, Dir: "/"})
 		switch state := strings.TrimSpace(string(out.Stdout)); {

@@ -28,6 +28,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/internal/host"
 	"github.com/etcdrill/etcdrill/fixtures/node"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/dockerlogin"
 )
 
 // The image of a host has two parts: the node, which is made once and takes a
@@ -153,7 +154,7 @@ func (d *Driver) buildNode(ctx context.Context, name string) error {
 		if err := d.askRegistry(ctx); err != nil {
 			return err
 		}
-		pull, err := d.engine.ImagePull(ctx, node.Base, client.ImagePullOptions{RegistryAuth: readHubLogin()})
+		pull, err := d.engine.ImagePull(ctx, node.Base, client.ImagePullOptions{RegistryAuth: dockerlogin.Read(node.Base)})
 		if err != nil {
 			return err
 		}
@@ -169,7 +170,7 @@ func (d *Driver) buildNode(ctx context.Context, name string) error {
 // askRegistry tells why the image to build on can't be pulled, as far as the engine
 // knows beforehand.
 func (d *Driver) askRegistry(ctx context.Context) error {
-	options := client.DistributionInspectOptions{EncodedRegistryAuth: readHubLogin()}
+	options := client.DistributionInspectOptions{EncodedRegistryAuth: dockerlogin.Read(node.Base)}
 	short, cancel := context.WithTimeout(ctx, registryPatience)
 	defer cancel()
 	_, err := d.engine.DistributionInspect(short, node.Base, options)

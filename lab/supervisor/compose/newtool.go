@@ -18,6 +18,7 @@ import (
 	"github.com/moby/moby/api/types/mount"
 	"github.com/moby/moby/client"
 
+	"github.com/etcdrill/etcdrill/lab/dockerlogin"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
@@ -129,7 +130,7 @@ func (c *Cluster) prepareImage(ctx context.Context, name string) (map[string]str
 }
 
 func (c *Cluster) pull(ctx context.Context, name string) error {
-	progress, err := c.engine.ImagePull(ctx, name, client.ImagePullOptions{})
+	progress, err := c.engine.ImagePull(ctx, name, client.ImagePullOptions{RegistryAuth: dockerlogin.Read(name)})
 	if err != nil {
 		return err
 	}
