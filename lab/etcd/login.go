@@ -169,6 +169,9 @@ func (s *session) findToken(ctx context.Context, cc *grpc.ClientConn, invoke grp
 		silent := quick.Err() != nil || status.Code(err) == codes.DeadlineExceeded
 		cancel()
 		switch {
+		case silent && isJWT(token): // The member is only slow, and a login would make it slower.
+			s.setToken(token, true)
+			return token, token, nil
 		case silent && ctx.Err() == nil:
 			if err := s.renew(ctx, cc, token); err != nil {
 				return "", "", err
@@ -182,6 +185,9 @@ func (s *session) findToken(ctx context.Context, cc *grpc.ClientConn, invoke grp
 		}
 	}
 }
+
+// isJWT tells a signed token from a simple one. It names no index of the log, so no member waits for that.
+func isJWT(token string) bool { return strings.Count(token, ".") == 2 }
 
 // present returns the token, and whether a member has answered a request with it.
 func (s *session) present() (token string, answered bool) {
