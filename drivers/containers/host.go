@@ -27,6 +27,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
@@ -80,6 +81,9 @@ func (m *member) Dial(ctx context.Context, addr string) (net.Conn, error) {
 
 // dial reaches the member's own ports without DNS, which may not know a member that isn't ready.
 func (m *member) dial(ctx context.Context, addr string) (net.Conn, error) {
+	if survey.DialsAsClient(ctx) {
+		return m.Host.Dial(ctx, addr)
+	}
 	known := m.known()
 	start := known.server.Settings
 	for key, listening := range map[string][]string{"advertise-client-urls": start.ClientURLs, "initial-advertise-peer-urls": start.PeerURLs} {

@@ -1,7 +1,6 @@
 package datadir
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -173,31 +172,4 @@ func (p Place) ReadChanges(ctx context.Context, m *lab.Node, upTo int64, most in
 		return len(out) < most
 	})
 	return out, err
-}
-
-// CountStoredKeys counts the keys in a member's database. It holds the whole file in memory.
-func CountStoredKeys(ctx context.Context, m *lab.Node) (n int64, err error) {
-	var file bytes.Buffer
-	if err := m.Host.Get(ctx, DatabasePath(m.Etcd.DataDir), &file); err != nil {
-		return 0, err
-	}
-	d, err := openPages(func(offset, length int64) ([]byte, error) {
-		if offset < 0 || offset > int64(file.Len()) {
-			return nil, errDamagedPage
-		}
-		return file.Bytes()[offset:min(offset+length, int64(file.Len()))], nil
-	})
-	if err != nil {
-		return 0, err
-	}
-	seen := map[uint64]bool{}
-	err = d.backwards("key", func(rev, record []byte) bool {
-		if key, _, _, ok := keyValue(record); ok && !seen[etcd.Sum(key)] {
-			if seen[etcd.Sum(key)] = true; !deleted(rev) {
-				n++
-			}
-		}
-		return ctx.Err() == nil
-	})
-	return n, errors.Join(err, ctx.Err())
 }

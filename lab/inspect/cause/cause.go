@@ -95,7 +95,7 @@ func FromLog(log string, running bool) Cause {
 		}
 	}
 	if !running && kind == TooOld {
-		return Cause{Kind: kind, Line: fatal, Installed: findVersion(log, `"etcd-version":"|"current-server-version":"|etcd Version: `),
+		return Cause{Kind: kind, Line: fatal, Installed: FindLoggedVersion(log),
 			Needed: findVersion(log, `"determined-cluster-version":"|determined cluster version: `)}
 	}
 	if !running && kind != "" {
@@ -115,6 +115,11 @@ func FromLog(log string, running bool) Cause {
 		return Cause{}
 	}
 	return Cause{Line: fatal}
+}
+
+// FindLoggedVersion returns the version of the etcd that has last started in a log, or nothing.
+func FindLoggedVersion(log string) string {
+	return findVersion(log, `"etcd-version":"|"current-server-version":"|etcd Version: `)
 }
 
 // findVersion finds the last version that follows one of some labels.

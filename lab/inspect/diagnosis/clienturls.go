@@ -28,10 +28,14 @@ func (c *cluster) explainClientURLs(s server) (out []Finding) {
 		}
 		what := fmt.Sprintf("etcd advertises %s to its clients, but %s", l.URL, l.Why)
 		f := s.newFinding(urgency, what, "# check the firewall, or correct advertise-client-urls or listen-client-urls and restart it")
+		if s.Supervision.NoShell {
+			f.Fix = []string{"# a Service leads only to members that are ready. If this lasts, correct advertise-client-urls or " +
+				"listen-client-urls in " + s.Supervision.Definition}
+		}
 		if l.Failed == survey.LayerCertificate {
 			f.Fix = []string{"# give it a server certificate that is also valid for " + l.Refused.Name}
 		}
-		if l.Failed == survey.LayerCertificate && urgency == Now {
+		if l.Failed == survey.LayerCertificate && urgency == Now && !s.Supervision.NoShell {
 			f.Fix[0] += byRecover
 			f.Remedy.ServerCertificate = l.Refused
 		}

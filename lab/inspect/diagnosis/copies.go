@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // stored is a copy of the data, with its server.
@@ -128,7 +129,7 @@ func (c *cluster) explainNewer(x stored) Finding {
 
 func adviseSave(best stored) []string {
 	switch hasShell := !best.on.Supervision.NoShell; {
-	case !hasShell && best.InUse:
+	case !hasShell && best.InUse && best.on.DataState() != survey.Damaged: // That command starts etcd on a copy.
 		return append([]string{"# to save the first one now:"}, best.on.Fill(best.on.Manager.Save)...)
 	case !hasShell:
 		return nil

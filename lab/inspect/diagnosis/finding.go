@@ -95,6 +95,7 @@ func (s *Survey) Diagnose() Diagnosis {
 	}
 
 	for i := range d.Findings {
+		d.Findings[i].Fix = s.fitToHost(d.Findings[i])
 		d.Findings[i].finish()
 	}
 	sortFindings(d.Findings)

@@ -54,6 +54,8 @@ func explainNotes(h *found.Host) (out []Finding) {
 		case note.LostData:
 			f.rank = splitBrain
 			f = f.with(Restore)
+		case note.Unsettled:
+			f.Urgency = Unknown
 		case works:
 			f.Urgency = Soon
 		case note.Blocks:

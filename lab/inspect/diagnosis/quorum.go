@@ -160,6 +160,8 @@ func (c *cluster) adviseQuorum(t tally) []string {
 		return []string{fmt.Sprintf("# %d of the %d members have no data. Find their disks first. If these are lost, the others "+
 			"still have data: "+
 			"`etcdrill help incidents`", t.empty, n)}
+	case n == 1 && t.running == 1:
+		return []string{"# its only member is running, and should elect itself. Read its log, and leave its files as they are"}
 	case n == 1:
 		return []string{"# get its only member running"}
 	}

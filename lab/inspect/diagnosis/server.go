@@ -210,6 +210,9 @@ func (c *cluster) explainRefusal(s server, name, running string) Finding {
 		}
 		f := s.newFinding(Now, running+" and does not answer at "+a.URL,
 			"# without a quorum, it may be waiting for the other members. Otherwise, check its disk and its log")
+		if c.serves || c.complete && len(c.voters) == 1 {
+			f.Fix = []string{"# check its disk and its log"}
+		}
 		if isUnknown(&s.Record) && !c.serves {
 			f.Urgency = Unknown
 			f.What += ". etcdrill can't tell whether it is only slow"

@@ -36,6 +36,12 @@ func (s *Server) Etcdctl() string {
 		return "etcdctl"
 	}
 	argv := []string{"etcdctl", "--endpoints=" + urls[0]}
+	if s.Supervision.Exec != "" {
+		if strings.HasPrefix(urls[0], "https:") { // Its certificate need not name loopback.
+			argv = append(argv, "--insecure-skip-tls-verify", "--cert="+s.Settings.Cert, "--key="+s.Settings.Key)
+		}
+		return s.Supervision.Exec + " " + lab.Quote(argv)
+	}
 	if files := s.ClientFiles(); strings.HasPrefix(urls[0], "https:") && len(files) > 0 {
 		argv = append(argv, "--cacert="+s.HostPath(s.Settings.CA), "--cert="+files[0].Cert, "--key="+files[0].Key)
 	}

@@ -30,6 +30,8 @@ type Host struct {
 	NodeName  string   // what the host calls itself
 	KubeName  string   // its name in Kubernetes, if the kubelet was given another one
 	Addresses []string // of its network, also those of loopback
+	// MissingTools has the programs that advice may name, and that are not installed.
+	MissingTools []string `json:",omitempty"`
 	// Names are addresses of hosts by names that only containers know.
 	Names   map[string]string
 	Servers []*Server // of etcd, also those that do not run
@@ -161,6 +163,7 @@ func Read(ctx context.Context, h lab.Host, all []Supervisor, managers Managers, 
 		return Host{Name: h.Name(), Addresses: []string{h.Addr()}, Problem: err.Error()}
 	}
 	out.NodeName, out.Addresses = f.name, append(f.addresses, h.Addr())
+	out.MissingTools = f.missingTools
 	if ahead, margin, err := lab.ReadClockOffset(ctx, h); err == nil {
 		out.Ahead, out.Margin = ahead, max(margin, 1)
 	}

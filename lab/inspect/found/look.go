@@ -33,12 +33,13 @@ var unitNames = []string{"kubelet.service", "containerd.service", "crio.service"
 
 // facts are what lookScript has printed.
 type facts struct {
-	name       string   // of the host, as it calls itself
-	addresses  []string // also those of loopback
-	initGroups string   // the control groups of process 1
-	processes  []process
-	Paths      []string // files that match the patterns that were looked for
-	Units      []SystemdUnit
+	name         string   // of the host, as it calls itself
+	addresses    []string // also those of loopback
+	missingTools []string
+	initGroups   string // the control groups of process 1
+	processes    []process
+	Paths        []string // files that match the patterns that were looked for
+	Units        []SystemdUnit
 }
 
 // process is a process on a host. Its files are those that it sees itself.
@@ -88,6 +89,8 @@ func parseFacts(text string) facts {
 		switch word {
 		case "host":
 			f.name = strings.ToLower(rest)
+		case "lacks":
+			f.missingTools = append(f.missingTools, rest)
 		case "address":
 			f.addresses = append(f.addresses, rest)
 		case "inet6":

@@ -88,7 +88,14 @@ func (s *Server) Rejoin() []string {
 	if s.Manager.Rejoin != nil {
 		return s.Fill(s.Manager.Rejoin)
 	}
-	return s.Fill([]string{"# stop its etcd, and keep its data:", "mv {data}/member {data}/member.old",
-		"# on a member that works: etcdctl member remove ID, if it is still listed. Then: etcdctl member add NAME --peer-urls=URL",
-		"# start it with the initial-cluster and initial-cluster-state values that this prints"})
+	var steps []string
+	if s.Runs() || s.Starting {
+		steps = append(steps, "# stop its etcd")
+	}
+	if s.Data != survey.Missing {
+		steps = append(steps, "# keep its data:", "mv {data}/member {data}/member.old"+Stamp)
+	}
+	return s.Fill(append(steps,
+		"# on a member that works: etcdctl member remove ID, if it is still listed. Then: etcdctl member add {name} --peer-urls={peer}",
+		"# start it with the initial-cluster and initial-cluster-state values that this prints"))
 }

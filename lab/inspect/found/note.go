@@ -7,6 +7,8 @@ type Note struct {
 	Fix []string
 	// Blocks says that the member can't work until a person has done that, whatever data it gets.
 	Blocks bool `json:",omitempty"`
+	// Unsettled says that the member is still starting, so that its answers prove nothing yet.
+	Unsettled bool `json:",omitempty"`
 	// LostData says that the cluster lacks its earlier data, however well it works.
 	LostData bool `json:",omitempty"`
 }

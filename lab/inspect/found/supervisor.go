@@ -59,6 +59,8 @@ type Supervision struct {
 	HiddenSettings bool `json:",omitempty"`
 	// NoShell says that people can't log in to its host, so the commands of its manager run on their own machine.
 	NoShell bool `json:",omitempty"`
+	// Exec then begins a command that runs in the member's container.
+	Exec string `json:",omitempty"`
 	// OwnAddresses says that it may have addresses, names and routes that its host lacks.
 	OwnAddresses bool `json:",omitempty"`
 

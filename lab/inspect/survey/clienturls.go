@@ -17,9 +17,10 @@ import (
 // ProbeClientURLs connects to the client URLs that serving members advertise, and sets ClientLinks in their records. It
 // leaves out members whose network is not that of their host.
 func ProbeClientURLs(ctx context.Context, peers []Peer, limit time.Duration) {
+	ctx = context.WithValue(ctx, asClientKey{}, true)
 	_ = lab.Each(peers, func(_ int, p Peer) error {
 		p.Record.ClientLinks = nil
-		if !p.Record.Answer.Serves() || p.Record.PID == ContainedPID {
+		if !p.Record.Answer.Serves() {
 			return nil
 		}
 		probe := clientProbe{member: p, peers: peers, limit: limit}
@@ -31,6 +32,11 @@ func ProbeClientURLs(ctx context.Context, peers []Peer, limit time.Duration) {
 		return nil
 	})
 }
+
+type asClientKey struct{}
+
+// DialsAsClient tells a host that a connection must take the way of any client, and no shortcut to the member's own port.
+func DialsAsClient(ctx context.Context) bool { return ctx.Value(asClientKey{}) != nil }
 
 // clientProbe tests the client URLs of one member.
 type clientProbe struct {
@@ -120,7 +126,8 @@ func (p clientProbe) speaksOtherScheme(ctx context.Context, from Peer, url strin
 }
 
 func (p clientProbe) isUnknownName(ctx context.Context, name string) bool {
-	if p.member.Isolated || net.ParseIP(name) != nil { // A container may ask another DNS server.
+	mayHaveOtherDNS := p.member.Isolated && p.member.Record.PID != ContainedPID
+	if mayHaveOtherDNS || net.ParseIP(name) != nil {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.limit)

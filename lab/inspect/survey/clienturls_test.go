@@ -28,8 +28,9 @@ func TestClientURLFailsOnlyWithEvidence(t *testing.T) {
 	}
 	neighbor := Peer{Host: wiredHost{servers: map[string]string{"nat:1": plain}}, Record: &Record{}}
 	probe := func(url, home string) Link {
-		r := &Record{PID: 7, Answer: Answer{URL: home, Status: lab.Status{Up: true, Leader: "1"}}}
+		r := &Record{PID: ContainedPID, Answer: Answer{URL: home, Status: lab.Status{Up: true, Leader: "1"}}}
 		member := Peer{Host: own, Record: r, Settings: map[string]string{"advertise-client-urls": url, clientSection + "cert-file": "/s.crt"}}
+		member.Isolated = true
 		ProbeClientURLs(t.Context(), []Peer{member, neighbor}, time.Minute)
 		return r.ClientLinks[0]
 	}

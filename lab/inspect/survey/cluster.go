@@ -74,7 +74,7 @@ const (
 	V2Keys                             // V2Keys
 	Joined                             // Joined
 	Room                               // Space
-	content                            // Keys, LastKey
+	content                            // Keys, LastKey, Values
 	entries                            // Entries
 	difference                         // Differences
 )

@@ -32,6 +32,7 @@ func readSplits(ctx context.Context, members Records, nodeOf func(*Record) *lab.
 			newest.readContent(ctx, nodeOf(newest))
 			split.Sides[i].setContent(newest)
 		}
+		split.compareValues()
 	}
 	return splits
 }
@@ -112,7 +113,8 @@ func (r *Record) readContent(ctx context.Context, m *lab.Node) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, countLimit)
 	defer cancel()
-	if n, err := datadir.CountStoredKeys(ctx, m); err == nil {
-		r.Keys = &n
+	if values, err := datadir.ReadStoredKeys(ctx, m); err == nil {
+		r.Keys = new(int64(len(values)))
+		r.Values = values
 	}
 }

@@ -122,6 +122,8 @@ type History struct {
 	V2Keys  string // describes them; empty if it has none
 	Keys    *int64 // nil if they weren't counted
 	LastKey string // that was changed
+	// Values is nil unless its whole database was read.
+	Values datadir.StoredKeys
 }
 
 // Overlap compares a log with another one.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // Split is a cluster whose hosts disagree.
@@ -31,6 +32,9 @@ type Side struct {
 	Revision, Size int64
 	Keys           int64  // negative if they weren't counted
 	LastKey        string // that was changed
+
+	values datadir.StoredKeys
+	unique datadir.OnlyCopy // is empty unless the values of all sides are known
 }
 
 func newSplit(sides []Records) Split {
@@ -48,7 +52,22 @@ func newSplit(sides []Records) Split {
 	slices.SortFunc(split.Sides, func(a, b Side) int {
 		return cmp.Or(b.Listed-a.Listed, len(b.Hosts)-len(a.Hosts), strings.Compare(a.Hosts[0], b.Hosts[0]))
 	})
+	split.compareValues()
 	return split
+}
+
+// compareValues finds the keys that are lost with each side.
+func (s Split) compareValues() {
+	var all []datadir.StoredKeys
+	for _, side := range s.Sides {
+		if side.values == nil {
+			return
+		}
+		all = append(all, side.values)
+	}
+	for i, own := range all {
+		s.Sides[i].unique = own.FindUnique(slices.Concat(all[:i], all[i+1:]))
+	}
 }
 
 func newSide(newest *Record, hosts, all Records) Side {
@@ -72,6 +91,7 @@ func newSide(newest *Record, hosts, all Records) Side {
 
 func (s *Side) setContent(newest *Record) {
 	s.LastKey = newest.LastKey
+	s.values = newest.Values
 	if newest.Keys != nil {
 		s.Keys = *newest.Keys
 	}
@@ -85,6 +105,17 @@ func (s Side) HasQuorum() bool {
 
 // IsEmpty tells that no client has ever written to it.
 func (s Side) IsEmpty() bool { return s.Revision == 1 }
+
+// HasLessThan tells that it has no value of its own while the other side has, or not even half as much data.
+func (s Side) HasLessThan(other Side) bool {
+	switch {
+	case other.unique.Any() && !s.unique.Any():
+		return true
+	case s.Keys < 0 || other.Keys < 0:
+		return 2*s.Size < other.Size
+	}
+	return 2*s.Keys < other.Keys
+}
 
 // Names lists its hosts.
 func (s Side) Names() string { return strings.Join(s.Hosts, ", ") }
@@ -113,6 +144,9 @@ func (s Side) String() string {
 	}
 	if s.LastKey != "" {
 		has = append(has, fmt.Sprintf("last change %.80q", s.LastKey))
+	}
+	if s.unique.Any() {
+		has = append(has, fmt.Sprintf("and %s that no other side's database has", s.unique))
 	}
 	return fmt.Sprintf("%s (%s): %s", s.Names(), state, strings.Join(has, ", "))
 }

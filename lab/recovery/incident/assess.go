@@ -222,5 +222,9 @@ func (r *Recovery) assessInterrupted(ctx context.Context, bare *lab.Cluster, ope
 		plans[0].Summary = "Finish the rollback"
 	}
 	findings := []diagnosis.Finding{{Urgency: diagnosis.Now, What: "an operation was interrupted: " + open.String()}}
+	if r.Restore.File != "" {
+		what := "that operation continues with the data that it began with. The snapshot " + r.Restore.File + " changes nothing about it"
+		findings = append(findings, diagnosis.Finding{Urgency: diagnosis.Soon, What: what})
+	}
 	return &Assessment{Diagnosis: diagnosis.Diagnosis{Verdict: lab.Fail, Findings: findings}, Plans: plans}, nil
 }

@@ -143,7 +143,7 @@ func (r *recovery) keepEachSide() (options []Option, err error) {
 	return options, nil
 }
 
-// warnOfLargerSides is for a majority that has started empty: it comes first, and looks like the safe choice.
+// warnOfLargerSides is for a majority that has started empty, which looks like the safe choice.
 func warnOfLargerSides(split survey.Split, way Way) (warnings []string) {
 	kept := split.Sides[split.SideOf(way.Keep[0])]
 	for _, other := range split.Sides {

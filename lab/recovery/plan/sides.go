@@ -42,7 +42,7 @@ func (w Way) Commands() string {
 	return strings.Join(append(all, last), " && ")
 }
 
-// ListWays has a way to continue with each side. Only people know which data they need.
+// ListWays has a way to continue with each side, last with those that clearly have less. Only people know which data they need.
 func (p *Planner) ListWays(split survey.Split) (ways []Way) {
 	var running []string
 	written := 0
@@ -54,6 +54,7 @@ func (p *Planner) ListWays(split survey.Split) (ways []Way) {
 	}
 	slices.Sort(running)
 
+	var lesser []Way
 	for i, side := range split.Sides {
 		if side.IsEmpty() && written > 0 {
 			continue
@@ -65,9 +66,13 @@ func (p *Planner) ListWays(split survey.Split) (ways []Way) {
 			way.Start = side.Stopped
 			way.Rebuild = false
 		}
-		ways = append(ways, way)
+		if slices.ContainsFunc(split.Sides, side.HasLessThan) {
+			lesser = append(lesser, way)
+		} else {
+			ways = append(ways, way)
+		}
 	}
-	return ways
+	return append(ways, lesser...)
 }
 
 // needsRebuild tells that a side could not let one member rejoin: it lacks another one too, has one that is not sound, or lists

@@ -18,10 +18,10 @@ const mostCompared = 256 << 20
 
 // findChanges lists what a restore changes in a cluster that serves: first how many keys or objects
 // of each kind, then single ones.
-func findChanges(ctx context.Context, e *lab.Env, then *datadir.Database) ([]string, error) {
+func (r *Restore) findChanges(ctx context.Context, e *lab.Env, then *datadir.Database) ([]string, error) {
 	for _, s := range e.Look(ctx) {
 		if s.DBSize > mostCompared {
-			return []string{"the database is too large to list the keys that change. `etcdrill snapshot diff` lists them"}, nil
+			return r.adviseDiff("the database is too large to list the keys that change"), nil
 		}
 	}
 	now, _, err := backup.ReadKeys(ctx, e, backup.Verify{Snapshot: backup.Live})
@@ -29,9 +29,31 @@ func findChanges(ctx context.Context, e *lab.Env, then *datadir.Database) ([]str
 		return nil, err
 	}
 	if len(then.Keys) > len(now)+mostBroughtBack {
-		return summarizeChanges(now, then.Keys), nil
+		return r.adviseDiff(summarizeChanges(now, then.Keys)...), nil
 	}
-	return DescribeChanges(backup.DiffKeys(now, then.Keys)), nil
+	changes := backup.DiffKeys(now, then.Keys)
+	if len(changes) > mostListed {
+		return r.adviseDiff(DescribeChanges(changes)...), nil
+	}
+	return DescribeChanges(changes), nil
+}
+
+// mostListed is how many single changes a plan shows.
+const mostListed = 20
+
+// adviseDiff adds the command that lists all changes, if that can read the snapshot.
+func (r *Restore) adviseDiff(lines ...string) []string {
+	if r.Copy || r.source() != fromStore && r.source() != fromFile {
+		return lines
+	}
+	argv := []string{"etcdrill", "snapshot", "diff", backup.Live, r.File}
+	if r.Store != "" {
+		argv = append(argv, "--store", r.Store)
+	}
+	if r.Identity != "" {
+		argv = append(argv, "--identity", r.Identity)
+	}
+	return append(lines, "`"+lab.Quote(argv)+"` lists all changes")
 }
 
 // mostBroughtBack limits the memory for the list of changes, if the cluster has far fewer keys than the snapshot.
@@ -67,12 +89,11 @@ func DescribeChanges(changes []backup.Change) []string {
 			return strings.HasPrefix(c.Key, "/registry/"+kind)
 		})
 	})
-	const most = 20
-	for _, c := range single[:min(len(single), most)] {
+	for _, c := range single[:min(len(single), mostListed)] {
 		out = append(out, c.String())
 	}
-	if more := len(single) - most; more > 0 {
-		out = append(out, fmt.Sprintf("and %d more. `etcdrill snapshot diff` lists them all", more))
+	if more := len(single) - mostListed; more > 0 {
+		out = append(out, fmt.Sprintf("and %d more", more))
 	}
 	return out
 }

@@ -252,7 +252,7 @@ func (r *Restore) decideContinuation(ctx context.Context, e *lab.Env, look []lab
 		r.remark(e, "%s", v2)
 	}
 	if d.Served {
-		d.Changes, err = findChanges(ctx, e, content)
+		d.Changes, err = r.findChanges(ctx, e, content)
 	}
 	return err
 }

@@ -55,8 +55,8 @@ func checkTargets(ctx context.Context, e *lab.Env, nodes []state.Node) error {
 // checkTools refuses hosts whose tools can't restore the snapshot. A lab that is read-only has no tools there, and
 // only shows the plan.
 func (r *Restore) checkTools(ctx context.Context, e *lab.Env, look []lab.Status, content *datadir.Database) error {
-	if !e.Spec.Target().CanWrite {
-		return r.checkKnownVersion(ctx, e, look, content.Storage)
+	if err := r.checkKnownVersion(ctx, e, look, content.Storage); err != nil || !e.Spec.Target().CanWrite {
+		return err
 	}
 	err := lab.Each(r.targets(e), func(_ int, m *lab.Node) error {
 		if e.Spec.Etcd == "" && e.Spec.EtcdOf[m.Name] == "" {
@@ -80,18 +80,23 @@ type versionReader interface {
 // second look checks it before anything is stopped.
 func (r *Restore) checkKnownVersion(ctx context.Context, e *lab.Env, look []lab.Status, storage string) error {
 	first := r.targets(e)[0]
-	if slices.ContainsFunc(look, func(s lab.Status) bool { return s.Version != "" }) {
+	hasVersion := func(s lab.Status) bool { return s.Version != "" }
+	if slices.ContainsFunc(look, hasVersion) {
 		return backup.NotNewer(ctx, e, look, first, r.File, storage)
 	}
-	service, canTell := first.Etcd.Service.(versionReader)
-	if !canTell || storage == "" {
+	if storage == "" {
 		return nil
 	}
-	installed := service.ReadEtcdVersion(ctx, first.Host)
-	if installed == "" {
+	var installed []lab.Status
+	for _, m := range r.targets(e) {
+		if service, canTell := m.Etcd.Service.(versionReader); canTell {
+			installed = append(installed, lab.Status{Version: service.ReadEtcdVersion(ctx, m.Host)})
+		}
+	}
+	if !slices.ContainsFunc(installed, hasVersion) {
 		return nil
 	}
-	return backup.NotNewer(ctx, e, []lab.Status{{Version: installed}}, first, r.File, storage)
+	return backup.NotNewer(ctx, e, installed, first, r.File, storage)
 }
 
 // checkContainers refuses what would need other settings in a container.

@@ -1,0 +1,22 @@
+package diagnosis
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+)
+
+func TestAdviceFitsTheToolsOfItsHost(t *testing.T) {
+	s := &Survey{Hosts: []found.Host{
+		{Name: "complete"},
+		{Name: "bare", MissingTools: []string{"ss"}},
+		{Name: "pod", Servers: []*found.Server{{Supervision: found.Supervision{NoShell: true}}}},
+	}}
+	for host, want := range map[string]string{"": "ss", "complete": "ss", "bare": "# the host has no ss", "pod": "# in a container"} {
+		got := strings.Join(s.fitToHost(Finding{Host: host, Fix: []string{"ss -ltnp"}}), "\n")
+		if !strings.HasPrefix(got, want) || !strings.HasSuffix(got, "ss -ltnp") {
+			t.Errorf("%s: %q", host, got)
+		}
+	}
+}
