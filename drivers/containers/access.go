@@ -7,9 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path"
 	"strconv"
+	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/linux"
 	"github.com/etcdrill/etcdrill/lab"
@@ -32,7 +34,7 @@ func (s *Site) readClientFiles() error {
 		case err == nil:
 			*file = path.Join(supervisor.ClientDir, name)
 			s.clientFiles[*file] = data
-		case !path.IsAbs(*file):
+		case !path.IsAbs(*file) || !errors.Is(err, fs.ErrNotExist):
 			return exit.Usagef("can't read a certificate or its key: %s", err)
 		}
 	}
@@ -43,8 +45,14 @@ func (s *Site) readClientFiles() error {
 	return nil
 }
 
-// putSecretScript takes the name of a file and its size.
-const putSecretScript = `umask 077 && mkdir -p "${1%/*}" && head -c "$2" >"$1.$$" && [ "$(stat -c %s "$1.$$")" = "$2" ] && mv "$1.$$" "$1"`
+// putSecretScript takes a file from its input. It compares the size, because a stream may be cut off without an error.
+const putSecretScript = `set -e
+file=$1 size=$2 part=$1.$$
+umask 077
+mkdir -p "${file%/*}"
+head -c "$size" >"$part"
+[ "$(stat -c %s "$part")" = "$size" ]
+mv "$part" "$file"`
 
 // installClientFiles is for etcdctl, which runs in the tool container.
 func (m *member) installClientFiles(ctx context.Context) error {
@@ -62,8 +70,20 @@ func (s *Site) explainLogin(err error) error {
 	if s.passwordOf == "" || !errors.Is(err, linux.ErrWrongPassword) {
 		return err
 	}
+	label := time.Now().Format("locked-out-0102-150405") // No earlier snapshot has it.
 	return lab.Failf("the root password that %s is given is not the one in its data, as after a new installation on old volumes. "+
-		"If you know the old one, put it back into the Secret or the variable. Otherwise stop the clients, write the new one into a FILE, "+
-		"and reset it. That keeps all keys:\n  etcdrill snapshot save --survivor --member %[1]s %[2]s\n"+
-		"  etcdrill restore SNAPSHOT --reset-password --password-file FILE --force %[2]s", s.passwordOf, s.Bare().TargetFlag())
+		"If you know the old one, put it back into the Secret or the variable. Otherwise stop the clients, and reset it. "+
+		"That keeps all keys. When you are asked for the new password, type the one that the container has now:\n"+
+		"  etcdrill snapshot save --survivor --member %s --label %s %s\n"+
+		"  etcdrill restore %[3]s --reset-password --force %[4]s", s.passwordOf, s.findServing(), label, s.Bare().TargetFlag())
+}
+
+// findServing names a member that has the cluster's data. One that is down may be far behind.
+func (s *Site) findServing() string {
+	for _, h := range s.seen {
+		if len(h.Servers) > 0 && h.Servers[0].Answer.Serves() {
+			return h.Name
+		}
+	}
+	return s.passwordOf
 }

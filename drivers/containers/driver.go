@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -125,7 +126,7 @@ func (d *Driver) Up(ctx context.Context, _ string, spec lab.Spec) (*lab.Cluster,
 
 	if d.holds {
 		if err := operation.CheckHolds(ctx, c.Nodes); err != nil {
-			return nil, fmt.Errorf("no member was stopped: %s", err) // A refusal is no failure of the drill.
+			return nil, d.refuseHolds(err)
 		}
 	}
 	if err := d.claimKeys(ctx, c); err != nil {
@@ -138,6 +139,15 @@ func (d *Driver) Up(ctx context.Context, _ string, spec lab.Spec) (*lab.Cluster,
 		d.services = append(d.services, s)
 	}
 	return c, nil
+}
+
+// refuseHolds prints the whole reason with its commands, because a verdict has room for only a few lines.
+func (d *Driver) refuseHolds(why error) error {
+	for line := range strings.Lines(why.Error()) {
+		d.Site.options.Say(strings.TrimSuffix(line, "\n"))
+	}
+	cause, _, _ := strings.Cut(why.Error(), ". ")
+	return errors.New("no member was stopped: " + cause) // A refusal is no failure of the drill.
 }
 
 func (d *Driver) open(ctx context.Context, spec lab.Spec) (*lab.Cluster, error) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path"
+	"slices"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -78,12 +79,16 @@ func (m *member) readServer(ctx context.Context, inspection supervisor.Inspectio
 	if err != nil {
 		return err
 	}
+	unsettled, err := m.awaitFinalEtcd(ctx, temporaryLimit)
+	if err != nil {
+		return err
+	}
 	if err := m.readProcess(ctx, s); err != nil {
 		return err
 	}
 	seen.Servers = []*found.Server{s}
 	notes, err := m.explainMarkers(ctx, s)
-	seen.Notes = append(seen.Notes, notes...)
+	seen.Notes = slices.Concat(seen.Notes, unsettled, notes)
 	return err
 }
 
@@ -108,7 +113,7 @@ func findAsideDir(s *found.Server) string {
 
 // ReadLog implements found.LogReader.
 func (m *member) ReadLog(ctx context.Context, _ lab.Host, _ *found.Server) ([]byte, error) {
-	return m.readLog(ctx, 2000)
+	return m.readLog(ctx, logLines)
 }
 
 func (m *member) readProcess(ctx context.Context, s *found.Server) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
+	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
@@ -31,6 +32,15 @@ func (w watcher) CheckHold(ctx context.Context) error {
 		return checker.CheckHold(ctx)
 	}
 	return nil
+}
+
+// ReadEtcdVersion goes by the member's log, because the tool container has only etcdrill's own etcd. It is empty if that doesn't tell.
+func (w watcher) ReadEtcdVersion(ctx context.Context, _ lab.Host) string {
+	if version := cause.FindLoggedVersion(w.member.known().StartLog); version != "" {
+		return version
+	}
+	log, _ := w.member.readLog(ctx, logLines) // It may never have run.
+	return cause.FindLoggedVersion(string(log))
 }
 
 func (w watcher) State(ctx context.Context) (lab.ServiceState, error) {

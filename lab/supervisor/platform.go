@@ -58,6 +58,12 @@ type HoldChecker interface {
 	CheckHold(ctx context.Context) error
 }
 
+// ProcessReader is a Container whose own processes can be seen.
+type ProcessReader interface {
+	// HasBackgroundEtcd tells that etcd runs below a script, and writes elsewhere than to the container's log.
+	HasBackgroundEtcd(ctx context.Context) bool
+}
+
 // StopKeeper is a Container that people can stop, and that Hold changes even then.
 type StopKeeper interface {
 	// LeaveStopped undoes the Hold of a container that was already stopped. It does nothing to any other.

@@ -80,7 +80,7 @@ func (m *member) Inspect(ctx context.Context) (supervisor.Inspection, error) {
 		User:           user,
 		Command:        o.command(),
 		StartLog:       o.readStartLog(ctx),
-		Supervision:    found.Supervision{Title: "container " + m.name, Definition: definition},
+		Supervision:    found.Supervision{Title: "container " + m.name, Definition: definition, Exec: m.cluster.docker("exec", "-it", m.name)},
 		MemoryLimit:    o.HostConfig.Memory,
 		Manager:        m.newManager(),
 		ReleaseCommand: m.cluster.docker("start", m.name),

@@ -28,11 +28,6 @@ func (p *pod) newShortLived(object *core.Pod, purpose, image string, argv ...str
 	}}
 }
 
-func (p *pod) addEphemeral(ctx context.Context, object *core.Pod, c core.EphemeralContainer) error {
-	_, err := p.patch(ctx, object, "/ephemeralcontainers", map[string]any{"ephemeralContainers": []core.EphemeralContainer{c}})
-	return err
-}
-
 // addCounted needs the lock changing.
 func (p *pod) addCounted(ctx context.Context, object *core.Pod, c core.EphemeralContainer) error {
 	added := p.added[object.UID]
@@ -41,7 +36,7 @@ func (p *pod) addCounted(ctx context.Context, object *core.Pod, c core.Ephemeral
 		why := describeState(findStatus(object, last.Name)) + ". One command adds no more than two containers to a Pod"
 		return &supervisor.ToolImageError{Image: last.Image, Why: why}
 	}
-	err := p.addEphemeral(ctx, object, c)
+	_, err := p.patch(ctx, object, "/ephemeralcontainers", map[string]any{"ephemeralContainers": []core.EphemeralContainer{c}})
 	if !isDenied(err) { // A request without an answer may have worked.
 		p.added[object.UID] = append(added, c)
 	}

@@ -101,6 +101,7 @@ func (p *pod) Crash(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	defer p.removeShellCopy(ctx, object)
 	shell, err := p.findShellAtEtcd(ctx, object)
 	if err != nil {
 		return err
@@ -143,14 +144,14 @@ done 2>/dev/null
 kill -s ` + supervisor.CrashSignal + ` "$1" && echo sent`
 
 // sendCrash doesn't wait for the end of its command, so that the hold comes before the kubelet's restart.
-func (p *pod) sendCrash(ctx context.Context, container string) error {
+func (p *pod) sendCrash(ctx context.Context, at shell) error {
 	const endedWithEtcd = 128 + 9
 	said, stdout := io.Pipe()
 	defer func() { _ = said.Close() }()
 	go func() {
 		var stderr strings.Builder
-		argv := []string{"sh", "-c", crashScript}
-		err := p.set.api.Exec(ctx, kubeapi.Command{Pod: p.path(), Container: container, Argv: argv, Stdout: stdout, Stderr: &stderr})
+		argv := append(at.argv, "-c", crashScript)
+		err := p.set.api.Exec(ctx, kubeapi.Command{Pod: p.path(), Container: at.container, Argv: argv, Stdout: stdout, Stderr: &stderr})
 		if err != nil && ctx.Err() == nil {
 			err = fmt.Errorf("%w %s", err, strings.TrimSpace(stderr.String()))
 		}
@@ -163,27 +164,4 @@ func (p *pod) sendCrash(ctx context.Context, container string) error {
 		return nil
 	}
 	return err
-}
-
-// findShellAtEtcd returns a container that has a shell and sees etcd's process. If it must add one, that ends with etcd.
-func (p *pod) findShellAtEtcd(ctx context.Context, object *core.Pod) (string, error) {
-	if _, err := p.run(ctx, p.set.container, "sh", "-c", ":"); err == nil {
-		return p.set.container, nil
-	}
-	others := object.Spec.EphemeralContainers
-	at := slices.IndexFunc(others, func(c core.EphemeralContainer) bool { return c.Name == findRunningTool(object) })
-	if at < 0 {
-		return "", fmt.Errorf("the tool container of %s has ended", p.name)
-	}
-
-	shell := p.newShortLived(object, "crash", others[at].Image, "sleep", "120")
-	shell.TargetContainerName = p.set.container
-	if err := p.addEphemeral(ctx, object, shell); err != nil {
-		return "", err
-	}
-	status, err := p.awaitAttempt(ctx, shell.Name)
-	if err == nil && status.State.Running == nil {
-		err = fmt.Errorf("the container that sends the signal to %s can't start: %s", p.name, describeState(status))
-	}
-	return shell.Name, err
 }

@@ -47,12 +47,21 @@ func (p *pod) Inspect(ctx context.Context) (supervisor.Inspection, error) {
 		Address:        object.Status.PodIP,
 		Command:        newCommand(p.set.etcdOf(object), env),
 		StartLog:       string(startLog),
-		Supervision:    found.Supervision{Title: "Pod " + p.name, Definition: "StatefulSet " + p.set.fullName(), Retries: true},
+		Supervision:    p.newSupervision(),
 		MemoryLimit:    p.memoryLimitOf(object),
 		VolumeCreated:  p.readClaimTime(ctx),
 		Manager:        p.newManager(),
 		ReleaseCommand: p.adviseImage(p.imageOf(object)),
 	}, nil
+}
+
+func (p *pod) newSupervision() found.Supervision {
+	return found.Supervision{
+		Title:      "Pod " + p.name,
+		Definition: "StatefulSet " + p.set.fullName(),
+		Retries:    true,
+		Exec:       p.set.kubectl("exec", "-it", p.name, "-c", p.set.container, "--"),
+	}
 }
 
 func (p *pod) memoryLimitOf(object *core.Pod) int64 {

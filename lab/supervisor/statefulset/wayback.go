@@ -70,8 +70,8 @@ func (p *pod) checkImage(ctx context.Context, object *core.Pod) error {
 	}
 	switch {
 	case lacksImage(tried):
-		return lab.Failf("%s could not start again, because its node must pull %s and can't: %s. Make that image available, or name "+
-			"a copy of it. That restarts the member:\n  %s", p.name, p.imageOf(object), describeState(tried), p.adviseImage("IMAGE"))
+		return lab.Failf("%s could not start again, because its node must pull %s and can't: %s. Make that image available, "+
+			"or give the Pod a copy of it from another registry, which restarts the member", p.name, p.imageOf(object), describeState(tried))
 	case own.ImageID != "" && tried.ImageID != "" && own.ImageID != tried.ImageID:
 		return lab.Failf("%s would start with another image, because the tag %s has moved. Pin the present one. "+
 			"That restarts the member:\n  %s", p.name, p.imageOf(object), p.adviseImage(own.ImageID))

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -138,7 +137,7 @@ func (a *App) listAccess(advised *cobra.Command, words []string) (flags []string
 	for _, name := range []string{"cacert", "cert", "key", "user", "password-file"} {
 		wasGiven := a.hasTyped(name) && a.isAccessFlag(a.Command, name)
 		isLacking := a.isAccessFlag(advised, name) && !hasAnyFlag(words, name)
-		if !wasGiven || !isLacking || a.isOutOfReach(advised, name) {
+		if !wasGiven || !isLacking {
 			continue
 		}
 		value := a.flag(name)
@@ -148,16 +147,6 @@ func (a *App) listAccess(advised *cobra.Command, words []string) (flags []string
 		flags = append(flags, "--"+name, value)
 	}
 	return flags
-}
-
-// isOutOfReach tells that a flag names a certificate on this machine, which the advised command would look for in a Pod.
-func (a *App) isOutOfReach(advised *cobra.Command, name string) bool {
-	readsInPod := a.NamesStatefulSet() && !slices.Contains([]string{"status", "snapshot save"}, CommandName(advised))
-	if !readsInPod || !slices.Contains([]string{"cacert", "cert", "key"}, name) {
-		return false
-	}
-	_, err := os.Stat(a.flag(name))
-	return err == nil
 }
 
 // isAccessFlag tells a flag for the way to the cluster from a command's own flag of the same name.

@@ -1,0 +1,52 @@
+package containers
+
+import (
+	"bytes"
+	"context"
+	"time"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
+)
+
+// A start script may run etcd for a moment, to try its data or to enable authentication. That etcd passes every test of health,
+// and then the script stops it, and may even delete its data.
+
+// temporaryLimit is how long one look waits for the script to come to the final etcd.
+const temporaryLimit = 30 * time.Second
+
+// awaitFinalEtcd returns a note if the start script still runs a temporary etcd after the limit.
+func (m *member) awaitFinalEtcd(ctx context.Context, limit time.Duration) ([]found.Note, error) {
+	if !m.known().Command.HasStartScript() {
+		return nil, nil
+	}
+	for end := time.Now().Add(limit); ; {
+		state, listens, err := m.lookSettled(ctx)
+		if err != nil || !listens || !m.isTemporary(ctx, state) {
+			return nil, err
+		}
+		if time.Now().After(end) {
+			const what = "its start script has not finished, and will stop the etcd that runs now"
+			return []found.Note{{What: what, Fix: []string{"# give it a minute. If this lasts, read its log"}, Unsettled: true}}, nil
+		}
+		if err := lab.Sleep(ctx, time.Second); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func (m *member) isTemporary(ctx context.Context, state supervisor.ContainerState) bool {
+	log, _ := m.readLog(ctx, logLines) // Some log drivers can't be read.
+	if isInSetup(log) {
+		return true
+	}
+	// Other scripts don't say when they are done, and some keep their etcd in the background for good.
+	processes, canTell := m.container.(supervisor.ProcessReader)
+	return canTell && time.Since(state.Started) < time.Minute && processes.HasBackgroundEtcd(ctx)
+}
+
+// isInSetup reads the lines that Bitnami's scripts print before their setup, and before the final etcd.
+func isInSetup(log []byte) bool {
+	return bytes.LastIndex(log, []byte("** Starting etcd setup **")) > bytes.LastIndex(log, []byte("** Starting etcd **"))
+}

@@ -1,0 +1,15 @@
+package statefulset
+
+import "testing"
+
+func TestContainersForCrashesCountAgainstTheLimit(t *testing.T) {
+	p := newFakeNode(t).mustOpen(t).pods[0]
+	_, err := p.findTool(t.Context())
+	must(t, err)
+	for _, says := range []string{"", "no more than two"} {
+		object, err := p.read(t.Context())
+		must(t, err)
+		_, err = p.addShell(t.Context(), object)
+		expectError(t, err, says)
+	}
+}
