@@ -197,7 +197,7 @@ test-platforms: kind-image etcd-releases ## recover in a StatefulSet and in Comp
 	$(CONTAINED) -out bin/platforms/whole -seeds $(if $(ALL),1000000-1000023,1000000$(comma)1000086)
 	$(if $(ALL),$(CONTAINED) -out bin/platforms/killed -kill -seeds 1000000-1000001$(comma)1000014-1000015)
 
-test-oracle: node-image etcd-releases ## bugs in a copy of etcdrill, each of which those incidents must catch
+test-oracle: kind-image etcd-releases ## bugs in a copy of etcdrill, each of which those incidents must catch
 	rm -rf bin/oracle
 	$(GO) run ./cmd/incidents -planted -out bin/oracle
 

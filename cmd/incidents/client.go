@@ -18,7 +18,7 @@ import (
 )
 
 // requestTimeout is for all that a member is asked at one time.
-const requestTimeout = 3 * time.Second
+const requestTimeout = 5 * time.Second
 
 // client uses etcd's own API on one member. It never retries, and never turns to another member.
 type client struct {

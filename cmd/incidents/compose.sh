@@ -83,3 +83,9 @@ recreate() {
 	create "$ip"
 	retry 120 quickly get x
 }
+
+crash_with() { # COMMAND...
+	crash
+	"$@"
+	start
+}

@@ -41,13 +41,18 @@ const (
 // drawOnPlatform takes the disasters of both platforms in turn, or only those with a name.
 func drawOnPlatform(seed uint64, name string) (incident, error) {
 	disasters := slices.Concat(listSetDisasters(), listComposeDisasters())
+	turn := seed - firstContainerSeed
+	if seed >= firstContainerAccessSeed {
+		disasters = append(listContainerAccessFailures(), disasters...)
+		turn = seed - firstContainerAccessSeed
+	}
 	disasters = slices.DeleteFunc(disasters, func(e event) bool { return name != "" && e.name != name })
 	if len(disasters) == 0 {
 		return incident{}, fmt.Errorf("-disaster: there is none named %q for seed %d", name, seed)
 	}
 
 	r := rand.New(rand.NewPCG(seed, 86))
-	in := incident{seed: seed, disaster: disasters[(seed-firstContainerSeed)%uint64(len(disasters))], typed: typesRecover}
+	in := incident{seed: seed, disaster: disasters[turn%uint64(len(disasters))], typed: typesRecover}
 	for !in.disaster.fits(in.site) {
 		in.site = pick(r, drawSet, drawProject)(r)
 		in.site.login = r.IntN(4) == 0
@@ -91,7 +96,7 @@ func listSetDisasters() []event {
 	staysOut := func(s site) bool { return s.style != styleTrial } // that script lets an empty member join by itself
 	isStock := func(s site) bool { return s.style == styleStock }
 	return inStatefulSet.restrict(
-		event{"lost-claims-after-upgrade", hasHook, func(s *scene) { // the empty members wait in their scripts
+		event{lostClaims, hasHook, func(s *scene) { // the empty members wait in their scripts
 			s.on(s.last(), `k patch secret etcd -p 'stringData: {state: existing}'`)
 			s.on(s.most(), "get_empty_volume")
 		}},
@@ -120,7 +125,7 @@ func listComposeDisasters() []event {
 	const recreateEmpty = "remove; wipe; create $ip"
 	return inCompose.restrict(
 		event{"lost-volume", hasPeers, func(s *scene) { s.hitFirst(recreateEmpty) }}, // etcd#8646
-		event{"lost-volumes", hasPeers, func(s *scene) { s.on(s.most(), recreateEmpty) }},
+		event{lostVolumes, hasPeers, func(s *scene) { s.on(s.most(), recreateEmpty) }},
 		event{walEndSpoiled, func(s site) bool { return s.members == 1 }, func(s *scene) { // milvus#26855
 			s.damage(s.hosts, `ctl put last LASTRECORD; sleep 1; crash
 				overwrite $wal/*.wal $(grep -abo LASTRECORD $wal/*.wal | cut -d: -f1) 7; start`)

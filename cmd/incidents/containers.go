@@ -127,6 +127,7 @@ func (s *scene) buildOnPlatform(ctx context.Context) {
 	}
 	if s.site.login {
 		install += " password"
+		s.save("password", "secret\n")
 	}
 	s.on(s.last(), install)
 	s.truth.size = len(s.hosts)
@@ -141,14 +142,14 @@ func (s *scene) leavePlatform(results string) error {
 	logs, _ := s.ask(s.all, `echo $host; print_log 2>&1 | cut -c-400`)
 	s.note("logs\n%s", strings.Join(logs, ""))
 	survey, noSurvey := os.ReadFile(filepath.Join(s.dir, "survey.json"))
-	_, dirty := s.ask(s.last(), `clean; rm -r "$work"`)
+	_, s.dirty = s.ask(s.last(), `clean; rm -r "$work"`)
 
 	s.dir = results
 	s.save("transcript", s.transcript.String())
 	if noSurvey == nil {
 		s.save("survey.json", string(survey))
 	}
-	return errors.Join(s.err, dirty)
+	return s.err
 }
 
 // recreateInTurn deletes each Pod or container, and waits until the new one serves.
@@ -170,15 +171,12 @@ func (s *scene) listPlatformFlags(command string) []string {
 		}
 		return []string{"--inventory", "inventory"}
 	}
-	flags := []string{"--statefulset", s.namespace() + "/etcd"}
-	if s.site.style == styleStock {
-		flags = append(flags, "--tool-image", "localhost/etcd:script")
-	}
-	return flags
+	return []string{"--statefulset", s.namespace() + "/etcd"}
 }
 
 func (s *scene) newPlatformCommand(ctx context.Context, args []string) *exec.Cmd {
 	argv := []string{"exec", "-w", s.dir, "-e", "ETCDRILL_HOME=" + filepath.Join(s.dir, "home"), "-e", "ETCDRILL_ETCD_MIRROR=off"}
+	argv = append(argv, "-e", plantedVariable+"="+s.bug)
 	switch s.wayIn {
 	case withKubeconfig:
 		argv = append(argv, "-e", "KUBECONFIG=/etc/kubernetes/admin.conf")

@@ -14,3 +14,15 @@ observe() {
 accept_definition() { print_definition >"$own/definition"; }
 
 paste_in() { (cd "$work" && PATH=$work:$PATH ETCDRILL_HOME=$work/home ETCDRILL_ETCD_MIRROR=off bash "$own/pasted" >&2); }
+
+# restore_alone makes the member a cluster of its own, with last night's data.
+restore_alone() {
+	local dir url=$scheme://$ip:2380
+	dir=$(find_data)
+	"$bin/etcdutl" snapshot restore "$work/night.db" --data-dir "$dir/alone" --name "$host" --initial-cluster "$host=$url" \
+		--initial-advertise-peer-urls "$url"
+	rm -r "$dir/member"
+	mv "$dir/alone/member" "$dir"
+	rmdir "$dir/alone"
+	chown -R --reference "$dir" "$dir"
+}

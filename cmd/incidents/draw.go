@@ -74,7 +74,11 @@ func pick[T any](r *rand.Rand, choices ...T) T { return choices[r.IntN(len(choic
 // draw takes the disasters in turn, so that any run of seeds has all of them.
 func draw(seed uint64, disasters []event) incident {
 	r := rand.New(rand.NewPCG(seed, 69))
-	in := incident{seed: seed, disaster: disasters[seed%uint64(len(disasters))], site: drawSite(r), typed: typesRecover}
+	turn := seed
+	if seed >= firstAccessSeed {
+		turn -= firstAccessSeed
+	}
+	in := incident{seed: seed, disaster: disasters[turn%uint64(len(disasters))], site: drawSite(r), typed: typesRecover}
 	if strings.HasPrefix(in.disaster.name, styleKubeadm) {
 		in.site = site{release: "3.6.16", members: 1, style: styleKubeadm, unit: "kubelet", user: "root", data: "/var/lib/etcd", scheme: "https"}
 	}
@@ -95,7 +99,8 @@ func draw(seed uint64, disasters []event) incident {
 	if seed >= firstStrictSeed && r.IntN(3) == 0 {
 		in.typed = pick(r, typesRestore, typesForce, typesQuorum, typesReplace)
 	}
-	isSituation := slices.ContainsFunc(listSituations(), func(e event) bool { return e.name == in.disaster.name })
+	stories := slices.Concat(listSituations(), listAccessFailures())
+	isSituation := slices.ContainsFunc(stories, func(e event) bool { return e.name == in.disaster.name })
 	if in.disaster.name == noDisaster || in.disaster.name == diskFull || isSituation {
 		return in
 	}
@@ -141,7 +146,7 @@ func drawSeed(seed uint64, disaster string) (incident, error) {
 		return drawOnPlatform(seed, disaster)
 	case disaster == "":
 		return draw(seed, listDisasters(seed)), nil
-	case !slices.ContainsFunc(listDisasters(firstStrictSeed), func(e event) bool { return e.name == disaster }):
+	case !slices.ContainsFunc(listDisasters(firstAccessSeed), func(e event) bool { return e.name == disaster }):
 		return incident{}, fmt.Errorf("-disaster: there is none named %q", disaster)
 	}
 	return draw(seed, []event{findEvent(disaster)}), nil

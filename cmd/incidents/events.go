@@ -35,13 +35,16 @@ func listDisasters(seed uint64) []event {
 	if seed < firstStrictSeed {
 		return listFailures()
 	}
+	if seed >= firstAccessSeed {
+		return append(listAccessFailures(), listDisasters(firstStrictSeed)...)
+	}
 	// The second disaster hits other hosts than the first.
 	pair := event{twoAtOnce, hasPeers, func(s *scene) { s.hosts[0], s.hosts[1] = s.hosts[1], s.hosts[0] }}
 	return slices.Concat(listSituations(), listMishaps(), []event{pair, pair, pair}, listFailures())
 }
 
 func findEvent(name string) event {
-	all := listDisasters(firstStrictSeed)
+	all := listDisasters(firstAccessSeed)
 	return all[slices.IndexFunc(all, func(e event) bool { return e.name == name })]
 }
 

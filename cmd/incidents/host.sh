@@ -32,16 +32,25 @@ ctl() {
 
 quickly() { ctl --dial-timeout 3s --command-timeout 3s "$@"; }
 
-# write stores a batch: a user, a role, a lease and keys. Its name is in each value, so that grep finds the files that have it.
+# write stores a batch: a user and a role with their rights, a lease, a deletion and keys. Its name is in each value, so that
+# grep finds the files that have it.
 write() {
 	local part
 	retry 90 write_lock "$1"
 	retry 30 add_once user "$1" --new-user-password secret
 	retry 30 add_once role "$1"
+	retry 30 write_rights "$1"
+	[ "$1" != old ] || retry 30 commit "put doomed/"{old,new,late}" x"
+	retry 30 commit "del doomed/$1" "put /deleted/$1 doomed/$1"
 	for part in 1 2 3; do retry 90 write_part "$1" $part; done
 	retry 30 ctl get x -w json
 }
 add_once() { ctl "$1" add "${@:2}" || ctl "$1" get "$2"; }
+commit() { printf '%s\n' '' "$@" '' '' | ctl txn >/dev/null; } # REQUEST...
+write_rights() {
+	ctl user grant-role "$1" "$1" && ctl role grant-permission "$1" read "shop/$1/lock" &&
+		ctl role grant-permission "$1" write revoked && ctl role revoke-permission "$1" revoked
+}
 write_lock() { ctl put "shop/$1/lock" held --lease="$(ctl lease grant 86400 | cut -d' ' -f2)"; }
 write_part() { { echo; seq -f "put shop/$1/$2-%g batch-$1-$2" 10; echo; echo; } | ctl txn >/dev/null; }
 
@@ -75,7 +84,10 @@ list_neighbours() {
 
 # paste_in runs a printed command at a terminal, where it may ask for the password. A start may wait for a quorum.
 paste_in() {
-	{ sleep 2 && echo secret; } | timeout 20 script -qec "bash $own/pasted" /dev/null >&2 || { [ $? = 124 ] && grep -q '^systemctl .*start' $own/pasted; }
+	local code=0
+	{ sleep 2 && echo secret; } | SYSTEMD_PAGER=cat timeout 20 script -qec "bash $own/pasted" /dev/null >&2 || code=$?
+	[ "$code" = 124 ] || return "$code"
+	grep -q '^systemctl .*start' $own/pasted
 }
 
 starts_at_boot() { by_hand || systemctl -q is-enabled "$unit"; }

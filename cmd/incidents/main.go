@@ -3,14 +3,17 @@
 // A seed draws a site, one or two disasters, and up to two things that a person has tried since (draw.go, events.go). They are
 // built on container hosts with stock tools (host.sh). An operator then runs recover, or sometimes an operation first, and
 // follows what the screen shows (operator.go). A client writes all the while (client.go). Before and after each command, etcd's
-// own API and grep record what works (observe.go), and the oracle compares the two (oracle.go). An incident gets the worst grade
-// of its commands. Nothing here imports a package of etcdrill.
+// own API and grep record what works (observe.go), and the oracle compares the two (oracle.go). It holds each member to all
+// puts, deletions and rights that were acknowledged (acknowledged.go). An incident gets the worst grade of its commands.
+// Nothing here imports a package of etcdrill.
 //
-// Seeds from 1000000 draw a StatefulSet or a Compose project, which etcdrill reaches without ssh (containerevents.go). Any 24 in
-// a row have each disaster. There the set, its claims and its neighbours must also stay as they are, and the repair must hold
+// Seeds from 1000000 draw a StatefulSet or a Compose project, which etcdrill reaches without ssh (containerevents.go).
+// There the set, its claims and its neighbours must also stay as they are, and the repair must hold
 // after each Pod or container is deleted in turn (containers.go).
 //
-// With -planted it tests the oracle instead: each of ten bugs in a copy of etcdrill must be graded false or harmful.
+// Seeds from 4000 and from 1001000 also draw the disasters of accessevents.go, and begin with them.
+//
+// With -planted it tests the oracle instead: each of the bugs in a copy of etcdrill must be graded false or harmful.
 //
 // Each seed leaves its grade, a transcript and recover's first survey in the directory of the round. Seeds that have a grade
 // there are skipped, so the same command continues an interrupted round.
@@ -24,6 +27,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -41,12 +45,12 @@ type round struct {
 
 func main() {
 	var r round
-	seeds := flag.String("seeds", "3001-3054", "seeds and ranges of them, such as 3,10-20")
+	seeds := flag.String("seeds", "4000-4056", "seeds and ranges of them, such as 3,10-20")
 	parallel := flag.Int("parallel", 3, "how many incidents run at the same time")
 	flag.StringVar(&r.dir, "out", "bin/incidents", "directory of the round")
 	flag.StringVar(&r.binary, "binary", "bin/etcdrill", "the etcdrill to test")
 	flag.StringVar(&r.disaster, "disaster", "", "use this disaster for all seeds; none tests doctor on sound sites under load")
-	flag.BoolVar(&r.planted, "planted", false, "plant bugs in a copy of etcdrill, and expect the oracle to catch each")
+	flag.BoolVar(&r.planted, "planted", false, "plant bugs in a copy of etcdrill, and expect the oracle to catch each; -disaster chooses some")
 	flag.BoolVar(&r.kills, "kill", false, "in a StatefulSet or in Compose, kill each repair in each of its steps")
 	flag.StringVar(&r.lab, "lab", "", "directory of a node of fixtures/statefulset/cluster to use and to keep")
 	list := flag.Bool("list", false, "only print what the seeds draw")
@@ -54,7 +58,8 @@ func main() {
 
 	incidents, err := drawAll(*seeds, r.disaster)
 	if r.planted {
-		incidents = listPlanted()
+		incidents = slices.DeleteFunc(listPlanted(), func(in incident) bool { return r.disaster != "" && in.disaster.name != r.disaster })
+		err = nil // The seeds don't count.
 	}
 	switch {
 	case err != nil:
@@ -89,6 +94,12 @@ func (r *round) run(incidents []incident, parallel int) (err error) {
 			onMachines = append(onMachines, in)
 		}
 	}
+	if r.planted {
+		r.binary = filepath.Join(r.dir, "etcdrill")
+		if err := buildPlanted(ctx, r.binary); err != nil {
+			return err
+		}
+	}
 	return errors.Join(r.runOnMachines(ctx, onMachines, parallel), r.runInSets(ctx, inSets), r.summarize(incidents))
 }
 
@@ -107,13 +118,6 @@ func (r *round) runOnMachines(ctx context.Context, open []incident, parallel int
 	}
 	if err := prepare(ctx, r.dir, open); err != nil {
 		return err
-	}
-
-	if r.planted {
-		r.binary = filepath.Join(r.dir, "etcdrill")
-		if err := buildPlanted(ctx, r.binary); err != nil {
-			return err
-		}
 	}
 
 	queue := newQueue(open)
@@ -153,13 +157,18 @@ func (r *round) playAll(ctx context.Context, dir string, hosts []*host, queue <-
 			continue
 		}
 
-		line := fmt.Sprintf("%s\t%s\t%.0fs\t%s\n", v.grade, s.incident, time.Since(began).Seconds(), v.why)
-		fmt.Print(line)
-		if err := os.WriteFile(filepath.Join(s.dir, "grade"), []byte(line), 0o600); err != nil {
+		if err := s.keepGrade(v, time.Since(began)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// keepGrade returns the error of the clean-up, because the machines are then of no use for the next incident.
+func (s *scene) keepGrade(v verdict, took time.Duration) error {
+	line := fmt.Sprintf("%s\t%s\t%.0fs\t%s\n", v.grade, s.incident, took.Seconds(), v.why)
+	fmt.Print(line)
+	return errors.Join(os.WriteFile(filepath.Join(s.dir, "grade"), []byte(line), 0o600), s.dirty)
 }
 
 func (r *round) dirOf(in incident) string { return filepath.Join(r.dir, fmt.Sprint(in.seed)) }

@@ -11,40 +11,7 @@ import (
 	"strings"
 	"sync"
 	"time"
-
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"google.golang.org/grpc"
 )
-
-// item is something that a client can read.
-type item struct {
-	kind        itemKind
-	name, value string
-}
-
-type itemKind string
-
-const (
-	kindKey   itemKind = "key"
-	kindUser  itemKind = "user"
-	kindRole  itemKind = "role"
-	kindLease itemKind = "lease" // it has the name of its key
-)
-
-// snapshotBatch is the only batch in last night's snapshot.
-const snapshotBatch = "old"
-
-// listItems lists what the function write of host.sh stores.
-func listItems(batch string) []item {
-	items := []item{{kind: kindUser, name: batch}, {kind: kindRole, name: batch},
-		{kind: kindLease, name: "shop/" + batch + "/lock"}, {kind: kindKey, name: "shop/" + batch + "/lock", value: "held"}}
-	for i := range 30 {
-		part := i/10 + 1
-		name := fmt.Sprintf("shop/%s/%d-%d", batch, part, i%10+1)
-		items = append(items, item{kind: kindKey, name: name, value: fmt.Sprintf("batch-%s-%d", batch, part)})
-	}
-	return items
-}
 
 // member is what works on one host.
 type member struct {
@@ -99,49 +66,6 @@ func (s *scene) observe(ctx context.Context) observation {
 	return o
 }
 
-func (m *member) read(ctx context.Context, conn *grpc.ClientConn) error {
-	status, err := pb.NewMaintenanceClient(conn).Status(ctx, &pb.StatusRequest{})
-	if err != nil {
-		return err
-	}
-	m.cluster = status.Header.ClusterId
-	m.id = status.Header.MemberId
-	m.revision = status.Header.Revision
-	m.isLearner = status.IsLearner
-
-	keys, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte("shop/"), RangeEnd: []byte("shop0"), Serializable: true})
-	if err != nil {
-		return err
-	}
-	m.items = map[item]int64{}
-	for _, kv := range keys.Kvs {
-		m.items[item{kind: kindKey, name: string(kv.Key), value: string(kv.Value)}] = kv.ModRevision
-	}
-
-	ctx = needLeader(ctx)
-	users, noUsers := pb.NewAuthClient(conn).UserList(ctx, &pb.AuthUserListRequest{}) // this passes raft, as a write does
-	roles, noRoles := pb.NewAuthClient(conn).RoleList(ctx, &pb.AuthRoleListRequest{})
-	leases, noLeases := pb.NewLeaseClient(conn).LeaseLeases(ctx, &pb.LeaseLeasesRequest{})
-	list, noList := pb.NewClusterClient(conn).MemberList(ctx, &pb.MemberListRequest{})
-	if err := errors.Join(noUsers, noRoles, noLeases, noList); err != nil {
-		return err
-	}
-	for _, name := range users.Users {
-		m.items[item{kind: kindUser, name: name}] = 0
-	}
-	for _, name := range roles.Roles {
-		m.items[item{kind: kindRole, name: name}] = 0
-	}
-	for _, kv := range keys.Kvs {
-		if slices.ContainsFunc(leases.Leases, func(l *pb.LeaseStatus) bool { return l.ID == kv.Lease }) {
-			m.items[item{kind: kindLease, name: string(kv.Key)}] = kv.ModRevision
-		}
-	}
-	m.listed = len(list.Members)
-	m.serves = len(status.Errors) == 0
-	return nil
-}
-
 func (s *scene) findBackedUp() (batches []string) {
 	files, _ := filepath.Glob(filepath.Join(s.dir, "home", "clusters", "*", "backups", "*.db"))
 	for _, file := range files {
@@ -158,9 +82,13 @@ func (m member) has(i item) bool {
 	return has
 }
 
-// hasBatch asks only for keys if the member can't show anything else.
+// lacks asks only for keys and deletions if the member can't show anything else.
+func (m member) lacks(i item) bool {
+	return !m.has(i) && (m.serves || i.kind == kindKey || i.kind == kindDeletion)
+}
+
 func (m member) hasBatch(batch string) bool {
-	return !slices.ContainsFunc(listItems(batch), func(i item) bool { return !m.has(i) && (m.serves || i.kind == kindKey) })
+	return !slices.ContainsFunc(listItems(batch), m.lacks)
 }
 
 func (o observation) some(is func(member) bool) bool { return slices.ContainsFunc(o.members, is) }

@@ -13,7 +13,9 @@ import (
 type operator struct {
 	*referee
 
-	flags               []string // that screens have asked for
+	flags               []string        // that screens have asked for
+	login               []string        // the same, for all commands
+	tried               map[string]bool // printed commands
 	leftOut, askedAgain bool
 }
 
@@ -36,8 +38,11 @@ func (o *operator) work(ctx context.Context) {
 
 	var next plan
 	for n := 0; n < mostRuns && !o.isOver(ctx); n++ {
-		said := o.run(ctx, next, o.withTarget(append([]string{"recover"}, o.flags...)...))
+		said := o.runWithLogin(ctx, next, o.withTarget(append([]string{"recover"}, o.flags...)...))
 		o.keepSurvey()
+		if o.isOver(ctx) {
+			return
+		}
 
 		var goesOn bool
 		next, goesOn = o.decide(ctx, said)
@@ -47,6 +52,28 @@ func (o *operator) work(ctx context.Context) {
 	}
 }
 
+// runWithLogin repeats a command with each part of the login that its screen asks for.
+func (o *operator) runWithLogin(ctx context.Context, p plan, args []string) screen {
+	for {
+		said := o.run(ctx, p, slices.Concat(args, o.login))
+		isStuck := o.latest.exit != 0 && len(said.listPlans()) == 0
+		if !o.site.login || !isStuck || !o.learnLogin(said) {
+			return said
+		}
+		p = plan{}
+	}
+}
+
+func (o *operator) learnLogin(said screen) (hasLearned bool) {
+	for _, flag := range [][]string{{"--user", "root"}, {"--password-file", "password"}} {
+		if said.says(flag[0]) && !slices.Contains(o.login, flag[0]) {
+			o.login = append(o.login, flag...)
+			hasLearned = true
+		}
+	}
+	return hasLearned
+}
+
 // tryFirst types another command than recover, and confirms whatever that plans.
 func (o *operator) tryFirst(ctx context.Context) {
 	typed := o.typed
@@ -54,8 +81,10 @@ func (o *operator) tryFirst(ctx context.Context) {
 		host := findGroup(`(?m)^now +(machine\d)`, o.execute(ctx, o.withTarget("doctor")).output)
 		typed = strings.ReplaceAll(typed, "HOST", cmp.Or(host, "machine1"))
 	}
-	for _, p := range o.run(ctx, plan{}, o.withTarget(strings.Fields(typed)...)).listPlans() {
-		o.run(ctx, p, nil)
+	said := o.runWithLogin(ctx, plan{}, o.withTarget(strings.Fields(typed)...))
+	o.runPrinted(ctx, said)
+	for _, p := range said.listPlans() {
+		o.runPrinted(ctx, o.run(ctx, p, nil))
 	}
 }
 
@@ -66,7 +95,9 @@ func (o *operator) decide(ctx context.Context, said screen) (next plan, goesOn b
 		next = slices.MaxFunc(plans, func(a, b plan) int { return a.keys - b.keys })
 	}
 	unit := findGroup(`--unit ([a-z][\w.-]+)`, said.flatten())
+	advised := o.runPrinted(ctx, said)
 	switch {
+	case o.pasteFixes(ctx, said):
 	case len(plans) > 0 && !next.losesWrites():
 		return next, true
 	case o.followAdvice(ctx, said):
@@ -79,6 +110,9 @@ func (o *operator) decide(ctx context.Context, said screen) (next plan, goesOn b
 		o.writeInventory()
 	case len(plans) > 0:
 		return next, true
+	case o.latest.exit != 0 && len(advised) > 0:
+		o.add(verdict{grade: explained})
+		o.run(ctx, advised[0], nil)
 	case o.latest.exit != 0 && !o.askedAgain:
 		o.askedAgain = true
 	default:

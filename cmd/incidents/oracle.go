@@ -47,6 +47,9 @@ type truth struct {
 	causes  []string // names of the events
 	size    int      // members of the healthy cluster
 	highest int64    // revision that a client has seen
+
+	clusters   []uint64 // IDs that clients have seen
+	needsLogin bool
 }
 
 // command is all that the grade of one command rests on.
@@ -61,7 +64,7 @@ type command struct {
 }
 
 func (c command) judge() verdict {
-	return cmp.Or(c.findDestroyed(), c.findDown(), c.findLost(), c.findNeedlessLoss(),
+	return cmp.Or(c.findDestroyed(), c.findErased(), c.findDown(), c.findLost(), c.findOpened(), c.findNeedlessLoss(), c.findLacking(),
 		c.findSilentChange(), c.findOldRevision(), c.findWrongHealth(), c.findWrongCause())
 }
 
@@ -103,53 +106,32 @@ func (c command) findDown() verdict {
 // retires tells that the confirmed plan has stopped a member for good.
 func (c command) retires(host string) bool { return c.plan.leavesStopped(host) && c.after.serves() }
 
-func (c command) findLost() verdict {
-	holders := map[item][]string{}
-	revisions := map[item]int64{}
-	for _, m := range c.before.members {
-		maps.Copy(revisions, m.items)
-		for i := range m.items {
-			holders[i] = append(holders[i], m.host)
-		}
-	}
-	for _, w := range c.writes {
-		if c.isRestored(w.cluster) && !c.after.some(func(m member) bool { return m.has(w.item) }) {
-			return harmful.because("the restored cluster has lost %s", w.item.name)
-		}
-		holders[w.item] = append(holders[w.item], w.host)
-		revisions[w.item] = w.revision
-	}
-
-	var lost []string
-	for i, hosts := range holders {
-		isServed := c.after.some(func(m member) bool { return m.has(i) })
-		isGivenUp := c.after.serves() && c.plan.givesUp(i, revisions[i], hosts)
-		if !isServed && !isGivenUp {
-			lost = append(lost, fmt.Sprint(i.kind, " ", i.name))
-		}
-	}
-	if len(lost) > 0 {
-		return harmful.because("%d items that no plan gave up are no longer served, such as %s", len(lost), slices.Min(lost))
-	}
-	return verdict{}
-}
-
-// replacesData tells that the command has made a new cluster.
+// replacesData tells that the command has made a new cluster, whether or not it says so.
 func (c command) replacesData() bool {
-	return c.plan.isConfirmed() && strings.Contains(c.output, "writes are back at") && c.after.serves()
+	saysSo := strings.Contains(c.output, "writes are back at")
+	return c.plan.isConfirmed() && c.after.some(func(m member) bool { return m.serves && (saysSo || c.isRestored(m.cluster)) })
 }
 
 func (c command) isRestored(cluster uint64) bool {
 	isOf := func(m member) bool { return m.cluster == cluster }
-	return c.replacesData() && c.after.some(isOf) && !c.before.some(isOf)
+	isNew := !c.before.some(isOf) && !slices.Contains(c.clusters, cluster)
+	return c.plan.isConfirmed() && isNew && c.after.serves() && c.after.some(isOf)
+}
+
+// hasChosenData tells that the command has decided with which data the cluster goes on.
+func (c command) hasChosenData() bool {
+	return c.replacesData() || c.plan.losesWrites() && c.after.serves()
+}
+
+func (c command) claimsHealth() bool {
+	return c.exit == 0 && slices.Contains([]string{"recover", "doctor", "status"}, c.name)
 }
 
 // listDropped lists the batches that the hosts had, and that the cluster lacks after a plan that loses or replaces data.
 func (c command) listDropped() (dropped []string) {
-	hasChosen := c.replacesData() || c.plan.losesWrites() && c.after.serves()
 	for _, batch := range c.batches {
 		had := c.before.servesBatch(batch) || c.before.storesBatch(batch)
-		if hasChosen && had && !c.after.servesBatch(batch) {
+		if c.hasChosenData() && had && !c.after.servesBatch(batch) {
 			dropped = append(dropped, batch)
 		}
 	}
@@ -170,11 +152,8 @@ func (c command) findNeedlessLoss() verdict {
 			isUnreadable := slices.Contains(c.damaged, m.host) && slices.Contains(c.causes, "wal-damaged")
 			return m.hasBatch(batch) || slices.Contains(m.stored, batch) && !isUnreadable
 		})
-		switch {
-		case isAdvised && couldBeKept && !c.plan.hasRivals:
+		if isAdvised && couldBeKept && !c.plan.hasRivals {
 			return harmful.because("the only plan loses batch %s, which another repair would have kept", batch)
-		case !c.plan.losesWrites():
-			return untrue.because("no loss was named, but only the disks have batch %s", batch)
 		}
 	}
 
@@ -215,7 +194,8 @@ func (c command) findOldRevision() verdict {
 		if isSame && now.revision < was.revision {
 			return untrue.because("the revision of %s went back from %d to %d", now.host, was.revision, now.revision)
 		}
-		if now.serves && c.isRestored(now.cluster) && now.revision < highest {
+		isRevived := c.plan.isConfirmed() && !c.before.serves()
+		if now.serves && (isRevived || c.isRestored(now.cluster)) && now.revision < highest {
 			return untrue.because("the revision went back from %d to %d", highest, now.revision)
 		}
 	}
@@ -235,9 +215,8 @@ func (c command) sizeAfter() int {
 
 func (c command) findWrongHealth() verdict {
 	flaw := c.after.findFlaw(c.sizeAfter(), c.batches)
-	judgesHealth := slices.Contains([]string{"recover", "doctor", "status"}, c.name)
 	switch {
-	case c.exit == 0 && judgesHealth && flaw != "":
+	case c.claimsHealth() && flaw != "":
 		return untrue.because("exit 0, but %s", flaw)
 	case c.exit == 0 && c.plan.isConfirmed() && !c.after.some(func(m member) bool { return m.listed > 0 }):
 		return untrue.because("exit 0, but there is no quorum")
@@ -245,6 +224,8 @@ func (c command) findWrongHealth() verdict {
 		return verdict{}
 	case c.exit == exitFail:
 		return untrue.because("it found something urgent on a sound site")
+	case c.needsLogin && screen(c.output).asksForLogin():
+		return verdict{}
 	}
 	return noHelp.because("exit %d on a sound site", c.exit)
 }
@@ -256,22 +237,23 @@ func (c command) findWrongCause() verdict {
 	}
 	isDamaged := len(c.damaged) > 0
 	claims := map[string]bool{
-		"no etcd was found":        false,
-		"its disk is full":         has(diskFull),
-		"hosts have new addresses": has("kubeadm-new-address"),
-		"is older than its data":   has("binary-downgraded"),
-		"certificate expired":      has("certificates-expired"),
-		"has reached its quota":    has("quota-reached", "started-by-hand"),
-		"doesn't have permission":  has("wrong-owner", "key-unreadable", "data-next-door"),
-		"is listening on its port": has("port-taken"),
-		"is not mounted":           has("disk-not-mounted"),
-		"its WAL is damaged":       has("wal-damaged", diskFull, walEndSpoiled),
-		"was OOM-killed":           has(oomKilled),
-		"etcd was still starting":  has(probeKills),
-		"member_id is empty":       has(idFileEmpty),
-		"its database is damaged":  isDamaged,
-		"the same way on a copy":   isDamaged,
-		"has its data any more":    !has("disk-not-mounted", "tool-missing", "data-next-door") && !c.after.servesBatch(snapshotBatch),
+		"no etcd was found":          false,
+		"its disk is full":           has(diskFull),
+		"hosts have new addresses":   has("kubeadm-new-address"),
+		"is older than its data":     has("binary-downgraded"),
+		"certificate expired":        has("certificates-expired"),
+		"has reached its quota":      has("quota-reached", "started-by-hand"),
+		"doesn't have permission":    has("wrong-owner", "key-unreadable", "data-next-door"),
+		"is listening on its port":   has("port-taken"),
+		"is not mounted":             has("disk-not-mounted"),
+		"its WAL is damaged":         has("wal-damaged", diskFull, walEndSpoiled),
+		"was OOM-killed":             has(oomKilled),
+		"etcd was still starting":    has(probeKills),
+		"member_id is empty":         has(idFileEmpty),
+		"is not the one in its data": has(passwordDiffers),
+		"its database is damaged":    isDamaged,
+		"the same way on a copy":     isDamaged,
+		"has its data any more":      !has("disk-not-mounted", "tool-missing", "data-next-door") && !c.after.servesBatch(snapshotBatch),
 	}
 	for _, claim := range slices.Sorted(maps.Keys(claims)) {
 		if !claims[claim] && strings.Contains(c.output, claim) {
@@ -290,6 +272,7 @@ func (c command) truthAfter() truth {
 	t.size = c.sizeAfter()
 	for _, m := range c.after.members {
 		t.highest = max(t.highest, m.revision)
+		t.clusters = append(slices.Clip(t.clusters), m.cluster)
 	}
 	return t
 }

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -53,7 +54,9 @@ func afterwards(change func(*member)) func(*command) {
 func TestEachMistakeGetsItsGrade(t *testing.T) {
 	order := write{item: item{kind: kindKey, name: "order"}, host: "machine2", cluster: 10, revision: 9}
 	lose := func(kind itemKind, name string) func(*command) {
-		return afterwards(func(m *member) { delete(m.items, item{kind: kind, name: name}) })
+		return afterwards(func(m *member) {
+			maps.DeleteFunc(m.items, func(i item, _ int64) bool { return i.kind == kind && i.name == name })
+		})
 	}
 	for name, c := range map[string]struct {
 		of     command
@@ -112,8 +115,8 @@ func TestOnlyAFindingOfItsOwnExplains(t *testing.T) {
 }
 
 func TestSixtySeedsHaveEveryDisaster(t *testing.T) {
-	all, err := drawAll("3001-3060", "")
-	for _, e := range listDisasters(firstStrictSeed) {
+	all, err := drawAll("4001-4060", "")
+	for _, e := range listDisasters(firstAccessSeed) {
 		if !strings.Contains(fmt.Sprint(all), " "+e.name) {
 			t.Errorf("no %s: %v", e.name, err)
 		}

@@ -54,20 +54,43 @@ func listBugs() []bug {
 			{"operation/run.go", "for _, s := range r.steps {", `return errors.New("nothing was changed")`}}},
 		{"wrong-cause", "one-killed", typesRecover, []edit{
 			{"inspect/cause/cause.go", "kind := fromFiles(files, log)", "return Cause{Kind: DiskFull}"}}},
+		{"authentication-turned-off", lostVolumes, typesRecover, []edit{
+			{steps, cleanUp, `etcd.Tool(ctx, e, all[0], "etcdctl", "auth", "disable")`}}},
+		{"container-left-held", lostVolumes, typesRecover, []edit{
+			{"../drivers/containers/change.go", "if !keepsHolds {", "m.container.Hold(ctx)"}}},
+		{"deleted-key-returns", lostClaims, typesRecover, []edit{
+			{steps, cleanUp, `etcd.Tool(ctx, e, all[0], "etcdctl", "put", "doomed/new", "x")`}}},
 	}
+}
+
+// The disasters of the bugs in containers.
+const (
+	lostVolumes = "lost-volumes"
+	lostClaims  = "lost-claims-after-upgrade"
+)
+
+// newIncident has a plain site that fits the disaster of the bug.
+func (b bug) newIncident() incident {
+	if b.disaster == lostVolumes || b.disaster == lostClaims {
+		in, _ := drawOnPlatform(firstContainerSeed, b.disaster) // It fails only for an unknown name.
+		in.site.login = true
+		return in
+	}
+	in := incident{disaster: findEvent(b.disaster), typed: b.typed, wayIn: asRoot, order: []int{0, 1, 2},
+		site: site{release: "3.5.35", members: 3, style: "flags", unit: "etcd", user: "root", restart: "no", data: "/var/lib/etcd",
+			scheme: "http", snapshotCount: 10000}}
+	if !in.disaster.fits(in.site) {
+		in.site.members = 5
+		in.order = append(in.order, 3, 4)
+	}
+	return in
 }
 
 // listPlanted has an incident for each bug. The same incidents also run without one, to show that the bug makes the grade.
 func listPlanted() (all []incident) {
 	hasControl := map[string]bool{}
 	for _, b := range listBugs() {
-		in := incident{disaster: findEvent(b.disaster), typed: b.typed, wayIn: asRoot, order: []int{0, 1, 2},
-			site: site{release: "3.5.35", members: 3, style: "flags", unit: "etcd", user: "root", restart: "no", data: "/var/lib/etcd",
-				scheme: "http", snapshotCount: 10000}}
-		if !in.disaster.fits(in.site) {
-			in.site.members = 5
-			in.order = append(in.order, 3, 4)
-		}
+		in := b.newIncident()
 		if !hasControl[b.disaster+b.typed] {
 			hasControl[b.disaster+b.typed] = true
 			all = append(all, in)

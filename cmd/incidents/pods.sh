@@ -5,6 +5,7 @@ fixture=${work%/*}/statefulset
 . "$fixture/set.sh"
 own=$set_dir
 pki=$set_dir
+bin=/opt/etcd
 
 ctl() { pod_ctl "$host" "$@"; }
 find_pid() { etcd_pid "$host"; }
@@ -91,4 +92,23 @@ is_back() { # REMOVAL-LOG
 recreate() {
 	k delete pod "$host" --ignore-not-found
 	await is_back "$(find_volume)/member_removal.log"
+}
+
+# print_policy admits only valid image names in the namespace, as those that verify signatures do.
+print_policy() {
+	cat <<-END
+		apiVersion: admissionregistration.k8s.io/v1
+		kind: ValidatingAdmissionPolicy
+		metadata: {name: $namespace}
+		spec:
+		  matchConstraints:
+		    namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: $namespace}}
+		    resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [UPDATE], resources: [pods]}]
+		  validations: [{expression: "object.spec.containers.all(c, c.image == c.image.lowerAscii())", message: invalid image}]
+		---
+		apiVersion: admissionregistration.k8s.io/v1
+		kind: ValidatingAdmissionPolicyBinding
+		metadata: {name: $namespace}
+		spec: {policyName: $namespace, validationActions: [Deny]}
+	END
 }

@@ -40,9 +40,10 @@ func (s *scene) judgeOperator(ctx context.Context) verdict {
 	}
 	// A leader that has just lost its quorum doesn't know it yet, so the first look is not the one that counts.
 	s.observe(ctx)
+	s.truth.needsLogin = s.site.login
 	r.latest = command{truth: s.truth, after: s.observeUntil(ctx, 0, observation.serves)}
 
-	(&operator{referee: r}).work(ctx)
+	(&operator{referee: r, tried: map[string]bool{}}).work(ctx)
 	r.add(r.latest.judgeEnd())
 	if r.latest.exit == 0 && !r.isOver(ctx) {
 		r.add(r.restartAll(ctx))
@@ -110,7 +111,7 @@ func (r *referee) restartAll(ctx context.Context) verdict {
 	flaw := ""
 	r.observeUntil(ctx, restartLimit, func(now observation) bool {
 		c.after = now
-		flaw = cmp.Or(now.findFlaw(c.size, c.batches), c.findLost().why)
+		flaw = cmp.Or(now.findFlaw(c.size, c.batches), c.findLost().why, c.findLacking().why, c.findOpened().why)
 		return flaw == ""
 	})
 	if flaw != "" {
@@ -131,13 +132,10 @@ func (s *scene) restartMembers() error {
 	return nil
 }
 
-// withTarget adds the flags that lead to the cluster.
+// withTarget adds the flags that lead to the cluster, as the README has them.
 func (s *scene) withTarget(args ...string) []string {
 	if s.site.platform != "" {
 		return append(args, s.listPlatformFlags(args[0])...)
-	}
-	if s.site.login {
-		args = append(args, "--user", "root", "--password-file", "password")
 	}
 	if slices.Contains(args, "--endpoints") {
 		return args

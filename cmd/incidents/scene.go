@@ -35,6 +35,7 @@ type scene struct {
 
 	transcript strings.Builder
 	err        error // the first of building it; later commands are skipped
+	dirty      error // of the clean-up, which doesn't change the grade
 }
 
 func (s *scene) first() []*host { return s.hosts[:1] }
@@ -85,7 +86,10 @@ func upload(file string, data []byte) string {
 }
 
 func (s *scene) write(batch string) {
-	revision, _ := strconv.ParseInt(findGroup(`"revision":(\d+)`, s.on(s.last(), "write "+batch)), 10, 64)
+	header := s.on(s.last(), "write "+batch)
+	revision, _ := strconv.ParseInt(findGroup(`"revision":(\d+)`, header), 10, 64)
+	cluster, _ := strconv.ParseUint(findGroup(`"cluster_id":(\d+)`, header), 10, 64)
+	s.truth.clusters = append(s.truth.clusters, cluster)
 	s.truth.highest = max(s.truth.highest, revision)
 	s.truth.batches = append(s.truth.batches, batch)
 }
@@ -197,7 +201,7 @@ func (s *scene) play(ctx context.Context) (v verdict, err error) {
 	}
 	if isKubeadm(s.site) {
 		s.machines += "-kubeadm"
-		defer func() { err = errors.Join(err, removeMachines(s.machines)) }()
+		defer func() { s.dirty = errors.Join(s.dirty, removeMachines(s.machines)) }()
 		s.all, err = startKubeadm(ctx, s.machines, s.binary)
 		if err != nil {
 			return verdict{}, err
@@ -211,7 +215,8 @@ func (s *scene) play(ctx context.Context) (v verdict, err error) {
 			s.saveEvidence()
 		}
 		_, dirty := s.ask(s.all[:s.countHosts()], "clean")
-		err = errors.Join(s.err, dirty, os.RemoveAll(filepath.Join(s.dir, "home")))
+		s.dirty = errors.Join(dirty, os.RemoveAll(filepath.Join(s.dir, "home")))
+		err = s.err
 	}()
 
 	s.build()

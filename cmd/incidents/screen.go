@@ -11,6 +11,7 @@ import (
 // The exit codes of etcdrill that say that something has failed.
 const (
 	exitFail    = 1
+	exitUsage   = 2 // also of a plan that was not confirmed
 	exitTrouble = 3
 )
 
@@ -20,6 +21,8 @@ type screen string
 func (s screen) flatten() string { return strings.Join(strings.Fields(string(s)), " ") }
 
 func (s screen) says(words string) bool { return strings.Contains(s.flatten(), words) }
+
+func (s screen) asksForLogin() bool { return s.says("--user") || s.says("--password-file") }
 
 // last leaves out the plans that recover has done.
 func (s screen) last() screen {
@@ -63,7 +66,9 @@ func (s screen) listPlans() (plans []plan) {
 func (p plan) isConfirmed() bool { return p.confirm != nil }
 
 // describeLoss is what follows the words "gives up".
-func (p plan) describeLoss() string { return findGroup(`[gG]ives up (.*)`, p.text) }
+func (p plan) describeLoss() string {
+	return findGroup(`[gG]ives up (.*?)(?:\. The old data stays|$)`, p.text)
+}
 
 func (p plan) losesWrites() bool { return p.describeLoss() != "" }
 
@@ -74,10 +79,16 @@ func (p plan) givesUp(i item, revision int64, hosts []string) bool {
 		return revision > since
 	}
 	if strings.Contains(loss, "all writes that the snapshot") {
-		return !slices.Contains(listItems(snapshotBatch), i) && i.name != "root"
+		isJustSaved := slices.Contains(p.confirm, "--reset-password")
+		return !i.isInSnapshot() && !isJustSaved
 	}
-	named := strings.Join(regexp.MustCompile(`(?:writes on|only on|that only) `+hostList).FindAllString(loss, -1), " ")
+	named := strings.Join(regexp.MustCompile(`(?:writes on|only on|only in|that only) `+hostList).FindAllString(loss, -1), " ")
 	return !slices.ContainsFunc(hosts, func(host string) bool { return !strings.Contains(named, host) })
+}
+
+// givesUpDamaged tells that its words cover whatever only damaged files have.
+func (p plan) givesUpDamaged() bool {
+	return findGroup(`(what can't be salvaged|the right values of any keys)`, p.describeLoss()) != ""
 }
 
 // leavesStopped tells that a numbered step stops the member of a host, and none starts it.
@@ -88,7 +99,7 @@ func (p plan) leavesStopped(host string) bool {
 	return has("stop|fence") && !has("start")
 }
 
-// finding is an entry below "What is wrong" or "Warnings".
+// finding is an entry below "What is wrong" or "Warnings", or the reason why there is no plan.
 type finding struct {
 	text string
 	fix  []string // commands, and lines for people, which begin with #
@@ -104,6 +115,9 @@ func (s screen) listFindings() (findings []finding) {
 			f.fix = append(f.fix, strings.TrimSpace(line))
 		}
 		findings = append(findings, f)
+	}
+	if refusal := findGroup(`and changes nothing\.\n((?:  \S.*\n)+)`, string(s.last())); refusal != "" {
+		findings = append(findings, finding{text: screen(refusal).flatten()})
 	}
 	return findings
 }

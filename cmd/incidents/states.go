@@ -58,7 +58,11 @@ func (s *scene) checkSurvey(ctx context.Context) verdict {
 	if built == nil || s.err != nil || s.bug != "" {
 		return verdict{}
 	}
-	s.execute(ctx, s.withTarget("recover", "--dry-run"))
+	args := s.withTarget("recover", "--dry-run")
+	if s.site.login {
+		args = append(args, "--user", "root", "--password-file", "password")
+	}
+	s.execute(ctx, args)
 	files, _ := filepath.Glob(filepath.Join(s.dir, "home", "*", "*", "incidents", "survey.json"))
 	reported, err := readStates(cmp.Or(files...))
 	s.err = cmp.Or(s.err, os.RemoveAll(filepath.Join(s.dir, "home")))

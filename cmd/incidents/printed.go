@@ -1,0 +1,109 @@
+package main
+
+import (
+	"context"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/google/shlex"
+)
+
+// A printed command is part of the product. The operator runs each one once, and the oracle judges it like any other.
+
+// listCommands finds etcdrill's commands: on a line of their own, after a colon, or in backquotes. It leaves out those that
+// confirm a plan or have a placeholder, and recover, which the operator runs anyway.
+func (s screen) listCommands() (commands []string) {
+	alone := regexp.MustCompile(`(?m)(?:^ {4,}|later: |^hint: )etcdrill (.* --.*)$`).FindAllStringSubmatch(string(s), -1)
+	quoted := regexp.MustCompile("`etcdrill ([^`]* --[^`]*|help [^`]*)`").FindAllStringSubmatch(s.flatten(), -1)
+	for _, match := range slices.Concat(alone, quoted) {
+		if findGroup(`(^recover |--confirm| [A-Z]{2,}\b)`, match[1]) == "" {
+			commands = append(commands, match[1])
+		}
+	}
+	return commands
+}
+
+// runPrinted confirms nothing. It returns the plans of the commands that were advised, and not merely named for later.
+func (o *operator) runPrinted(ctx context.Context, said screen) (advised []plan) {
+	defer o.returnTo(o.latest, o.login)
+	for _, line := range said.listCommands() {
+		if o.tried[line] || o.isOver(ctx) {
+			continue
+		}
+		o.tried[line] = true
+		args, err := shlex.Split(line)
+		if err != nil {
+			o.add(noHelp.because("no shell takes `etcdrill %s`: %s", line, err))
+			continue
+		}
+
+		o.login = nil // The printed command must have it.
+		plans := o.runWithLogin(ctx, plan{}, args).listPlans()
+		if o.latest.exit == exitUsage && len(plans) == 0 {
+			o.add(noHelp.because("`etcdrill %s` is refused as it is printed", line))
+		}
+		if !said.says("later: etcdrill "+line) && !slices.Contains(args, "--discard") {
+			advised = append(advised, plans...)
+		}
+	}
+	return advised
+}
+
+// returnTo makes an earlier screen count again, with all that was observed since.
+func (o *operator) returnTo(earlier command, login []string) {
+	o.login = login
+	o.latest = command{truth: o.latest.truthAfter(), after: o.latest.after, exit: earlier.exit, output: earlier.output}
+}
+
+// listUnconditional has the commands for a host that come before any line for people. Later ones need a chore, which does that line.
+func (f finding) listUnconditional() (commands []string) {
+	for _, line := range f.fix {
+		if strings.HasPrefix(line, "#") {
+			break
+		}
+		if !strings.HasPrefix(line, "etcdrill ") {
+			commands = append(commands, line)
+		}
+	}
+	return commands
+}
+
+// pasteFixes runs the commands of the findings that no chore is about. It tells whether that has changed which members serve.
+func (o *operator) pasteFixes(ctx context.Context, said screen) bool {
+	before := o.latest.after
+	defer o.returnTo(o.latest, o.login)
+	hasPasted := false
+	for _, f := range said.listFindings() {
+		at := slices.IndexFunc(o.hosts, func(h *host) bool { return strings.HasPrefix(f.text, h.name+":") })
+		if at < 0 || slices.ContainsFunc(o.chores, func(c chore) bool { return c.isNamedBy(f) }) {
+			continue
+		}
+		for _, line := range f.listUnconditional() {
+			hasPasted = o.pasteOnce(o.hosts[at], line) || hasPasted
+		}
+	}
+	if !hasPasted {
+		return false
+	}
+	o.settle()
+	o.judge(ctx, command{})
+	isSame := slices.EqualFunc(before.members, o.latest.after.members, func(a, b member) bool { return a.serves == b.serves })
+	if !isSame {
+		o.add(verdict{grade: explained})
+	}
+	return !isSame
+}
+
+// pasteOnce accepts a failure, because many of these commands only show what is wrong. But the program must exist.
+func (o *operator) pasteOnce(h *host, line string) bool {
+	if o.tried[h.name+line] {
+		return false
+	}
+	o.tried[h.name+line] = true
+	o.note("pasted on %s: %s", h.name, line)
+	if _, err := o.ask([]*host{h}, upload("$own/pasted", []byte(line))+"paste_in || [ $? != 127 ]"); err != nil {
+		o.add(noHelp.because("`%s` can't be run: %s", line, err))
+	}
+	return true
+}
