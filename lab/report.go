@@ -95,6 +95,9 @@ type Report struct {
 	// ProbeWrites is the part of AckedWrites and UnknownWrites that the write probe made.
 	ProbeWrites WriteCounts `json:"probe_writes,omitzero"`
 
+	// PeakMemory is the highest resident memory of any member, in bytes. It is 0 unless all members could be scraped.
+	PeakMemory int64 `json:"peak_memory_bytes,omitempty"`
+
 	// Setting is nil for a lab without sites that is made like no other cluster.
 	Setting *Setting `json:"setting,omitempty"`
 

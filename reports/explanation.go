@@ -137,3 +137,21 @@ func writeMarkdownFailures(b *strings.Builder, r *lab.Report) {
 		write(mdCode(e.Text)+": "+md(describeMeasured(e)), e.Explanation)
 	}
 }
+
+// listExplanations words those of all failed steps and expectations.
+func listExplanations(r *lab.Report) []string {
+	var texts []string
+	failures := explainer{report: r}
+	add := func(what string, x *lab.Explanation) {
+		if x != nil {
+			texts = append(texts, oneLine(what)+": "+failures.explain(x).String())
+		}
+	}
+	for _, s := range findNotPassed(r.Steps) {
+		add("Step "+s.Index, s.Explanation)
+	}
+	for _, e := range r.Expect {
+		add(e.Text, e.Explanation)
+	}
+	return texts
+}

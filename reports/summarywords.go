@@ -99,6 +99,8 @@ func formatValue(unit results.Unit, v float64) string {
 	switch unit {
 	case results.Seconds:
 		return formatDuration(v)
+	case results.Bytes:
+		return lab.Bytes(v).Rounded()
 	case results.Share:
 		return fmt.Sprintf("%.3g%%", 100*v)
 	}
@@ -213,7 +215,7 @@ func (p page) Repeats() []string { return describeRepeats(p.Report) }
 
 // describeBadRun explains a run to somebody who sees nothing but a CI system's page.
 func describeBadRun(run *results.Run) string {
-	lines := explainRun(run)
+	lines := append(explainRun(run), listExplanations(run.Report())...)
 	findings := allFindings(run.Report())
 	for _, f := range findings[:min(len(findings), 5)] {
 		lines = append(lines, findingText(run.Report(), f))

@@ -17,7 +17,7 @@ func suspectUserData(d *lab.Drill, o Options, spec lab.Spec, start []lab.Status)
 	switch {
 	case !spec.Target().CanDestroy:
 		return "this is an existing cluster"
-	case spec.FlagsAreCopied || d.Cluster.FlagsAreCopied:
+	case spec.FlagsAreCopied || d.Cluster.FlagsAreCopied || d.Cluster.Origin != nil:
 		return "the lab is a copy of another cluster"
 	case len(d.ListCommands()) > 0 || o.Then != nil:
 		return "your own programs use the lab"

@@ -190,6 +190,7 @@ func (c *evaluation) report() *lab.Report {
 		Linearizable:  "unknown",
 		Latency:       summarizeLatencies(c.latency),
 		ProbeWrites:   countProbeWrites(c.history),
+		PeakMemory:    c.reportPeakMemory(),
 		Periods:       c.reportPeriods(),
 		Exercises:     s.exercises,
 		Members:       s.members,

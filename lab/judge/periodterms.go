@@ -86,6 +86,15 @@ func (c *evaluation) findPeakMemory(p period) (member string, peak metrics.Point
 	return member, peak
 }
 
+func (c *evaluation) reportPeakMemory() int64 {
+	wholeRun, _ := c.findPeriod("")
+	if len(c.listUnscraped(wholeRun)) > 0 {
+		return 0
+	}
+	_, peak := c.findPeakMemory(wholeRun)
+	return int64(peak.Value)
+}
+
 func (c *evaluation) weighMemory(e lab.Expect, p period) (string, lab.Verdict) {
 	member, peak := c.findPeakMemory(p)
 	if member == "" {

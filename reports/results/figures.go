@@ -13,6 +13,7 @@ const (
 	Seconds Unit = "seconds"
 	Count   Unit = "count"
 	Share   Unit = "share"
+	Bytes   Unit = "bytes"
 )
 
 // Metric is something that runs measure. It is never negative, and higher is worse.
@@ -51,6 +52,9 @@ func listMeasurements(r *lab.Report) []measurement {
 		add("read-outage."+f.Name, "No reads during "+f.Name, Seconds, rangeOfOutage(f.NoReads))
 		add("etcd-outage."+f.Name, "No etcd writes during "+f.Name, Seconds, rangeOfOutage(f.EtcdNoWrites))
 	}
+	for _, p := range r.Periods {
+		all = append(all, measurePeriod(p)...)
+	}
 	for _, p := range r.Probes {
 		addGrowing("probe-outage."+p.Name, "Longest outage of probe "+p.Name, Seconds, rangeOfProbe(p))
 	}
@@ -62,17 +66,53 @@ func listMeasurements(r *lab.Report) []measurement {
 	addGrowing("total-outage", "Total time without writes", Seconds, rangeOfTotalOutage(r))
 	addGrowing("read-outage", "Longest time without reads", Seconds, rangeOfOutage(r.NoReads))
 	if writes, ok := r.Latency["write"]; ok {
-		add("latency.p50", "Write latency, p50", Seconds, stats.Exactly(writes.P50))
-		add("latency.p99", "Write latency, p99", Seconds, stats.Exactly(writes.P99))
+		add("latency.p50", "Write latency, p50", Seconds, rangeOfSamples(writes.P50, writes.Count))
+		add("latency.p99", "Write latency, p99", Seconds, rangeOfSamples(writes.P99, writes.Count))
 		add("unanswered", "Unanswered share of all writes", Share, stats.Exactly(writes.Unanswered))
 	}
 	if reads, ok := r.Latency["read"]; ok {
-		add("read-latency.p50", "Read latency, p50", Seconds, stats.Exactly(reads.P50))
-		add("read-latency.p99", "Read latency, p99", Seconds, stats.Exactly(reads.P99))
+		add("read-latency.p50", "Read latency, p50", Seconds, rangeOfSamples(reads.P50, reads.Count))
+		add("read-latency.p99", "Read latency, p99", Seconds, rangeOfSamples(reads.P99, reads.Count))
 	}
 	addGrowing("elections", "Elections", Count, rangeOfElections(r.Elections))
+	if r.PeakMemory > 0 {
+		addGrowing("memory", "Highest memory of a member", Bytes, stats.Exactly(float64(r.PeakMemory)))
+	}
 	addGrowing("duration", "Duration of the run", Seconds, stats.Exactly(r.Duration))
 	return all
+}
+
+// measurePeriod returns the figures of each round of a fault or a named step.
+func measurePeriod(p lab.Period) []measurement {
+	if p.Kind == lab.PeriodBefore {
+		return nil
+	}
+	var all []measurement
+	add := func(term, title string, unit Unit, value stats.Range) {
+		all = append(all, measurement{Metric{Name: term + "." + p.Name, Title: title + " during " + p.Name, Unit: unit}, value})
+	}
+
+	rounds := p.Rounds
+	if len(rounds) == 0 {
+		rounds = []lab.Figures{p.Figures}
+	}
+	for _, f := range rounds {
+		if p.Kind == lab.PeriodStep { // That of a fault is in older records too, which have no periods.
+			add("outage", "No writes", Seconds, rangeOfOutage(f.NoWrites))
+		}
+		add("latency.p99", "Write p99", Seconds, rangeOfSamples(f.Writes.P99, f.Writes.Count))
+		add("read-latency.p99", "Read p99", Seconds, rangeOfSamples(f.Reads.P99, f.Reads.Count))
+		add("failed", "Failed requests", Share, rangeOfSamples(f.Requests.FailedShare(), f.Requests.Sent))
+	}
+	return all
+}
+
+// rangeOfSamples keeps a time without any answer from looking fast.
+func rangeOfSamples(value float64, samples int) stats.Range {
+	if samples == 0 {
+		return unknown()
+	}
+	return stats.Exactly(value)
 }
 
 func unknown() stats.Range { return stats.AtLeast(0) }
