@@ -79,16 +79,16 @@ func (m *member) readServer(ctx context.Context, inspection supervisor.Inspectio
 	if err != nil {
 		return err
 	}
-	unsettled, err := m.awaitFinalEtcd(ctx, temporaryLimit)
+	look, err := m.awaitFinalEtcd(ctx, temporaryLimit)
 	if err != nil {
 		return err
 	}
-	if err := m.readProcess(ctx, s); err != nil {
+	if err := m.readProcess(ctx, s, look); err != nil {
 		return err
 	}
 	seen.Servers = []*found.Server{s}
 	notes, err := m.explainMarkers(ctx, s)
-	seen.Notes = slices.Concat(seen.Notes, unsettled, notes)
+	seen.Notes = slices.Concat(seen.Notes, look.notes, notes)
 	return err
 }
 
@@ -116,12 +116,11 @@ func (m *member) ReadLog(ctx context.Context, _ lab.Host, _ *found.Server) ([]by
 	return m.readLog(ctx, logLines)
 }
 
-func (m *member) readProcess(ctx context.Context, s *found.Server) error {
-	state, listens, err := m.lookSettled(ctx)
-	if err != nil || !listens {
-		s.Starting = state.Retries || state.Running
+func (m *member) readProcess(ctx context.Context, s *found.Server, look finalLook) error {
+	if !look.listens {
+		s.Starting = look.Retries || look.Running
 		s.Restarting = s.Starting
-		return err
+		return nil
 	}
 	s.PID = survey.ContainedPID
 	s.KeepOnDisk(new(*s))

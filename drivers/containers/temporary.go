@@ -16,27 +16,34 @@ import (
 // temporaryLimit is how long one look waits for the script to come to the final etcd.
 const temporaryLimit = 30 * time.Second
 
-// awaitFinalEtcd returns a note if the start script still runs a temporary etcd after the limit.
-func (m *member) awaitFinalEtcd(ctx context.Context, limit time.Duration) ([]found.Note, error) {
-	if !m.known().Command.HasStartScript() {
-		return nil, nil
-	}
+// finalLook is a settled look at a container that has also waited for its start script.
+type finalLook struct {
+	supervisor.ContainerState
+	listens bool
+	notes   []found.Note // say so if the etcd that listens is still a temporary one
+}
+
+func (m *member) awaitFinalEtcd(ctx context.Context, limit time.Duration) (look finalLook, err error) {
 	for end := time.Now().Add(limit); ; {
-		state, listens, err := m.lookSettled(ctx)
-		if err != nil || !listens || !m.isTemporary(ctx, state) {
-			return nil, err
+		look.ContainerState, look.listens, err = m.lookSettled(ctx)
+		if err != nil || !look.listens || !m.isTemporary(ctx, look.ContainerState) {
+			return look, err
 		}
 		if time.Now().After(end) {
 			const what = "its start script has not finished, and will stop the etcd that runs now"
-			return []found.Note{{What: what, Fix: []string{"# give it a minute. If this lasts, read its log"}, Unsettled: true}}, nil
+			look.notes = []found.Note{{What: what, Fix: []string{"# give it a minute. If this lasts, read its log"}, Unsettled: true}}
+			return look, nil
 		}
 		if err := lab.Sleep(ctx, time.Second); err != nil {
-			return nil, err
+			return look, err
 		}
 	}
 }
 
 func (m *member) isTemporary(ctx context.Context, state supervisor.ContainerState) bool {
+	if !m.known().Command.HasStartScript() {
+		return false
+	}
 	log, _ := m.readLog(ctx, logLines) // Some log drivers can't be read.
 	if isInSetup(log) {
 		return true

@@ -15,10 +15,10 @@ func TestTheEtcdOfASetupIsNotTheFinalOne(t *testing.T) {
 	m.last.server.Settings.PeerURLs = []string{"http://" + port.Addr().String()}
 	for log, want := range map[string]bool{"": false, setup: true, setup + final: false, setup + final + setup: true} {
 		m.container = loggingContainer{s.first, log}
-		notes, err := m.awaitFinalEtcd(t.Context(), 0)
+		look, err := m.awaitFinalEtcd(t.Context(), 0)
 		must(t, err)
-		if got := len(notes) == 1 && notes[0].Unsettled; got != want {
-			t.Errorf("%q: %v", log, notes)
+		if got := len(look.notes) == 1 && look.notes[0].Unsettled; got != want {
+			t.Errorf("%q: %v", log, look.notes)
 		}
 	}
 }

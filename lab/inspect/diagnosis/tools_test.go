@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 func TestAdviceFitsTheToolsOfItsHost(t *testing.T) {
@@ -18,5 +19,14 @@ func TestAdviceFitsTheToolsOfItsHost(t *testing.T) {
 		if !strings.HasPrefix(got, want) || !strings.HasSuffix(got, "ss -ltnp") {
 			t.Errorf("%s: %q", host, got)
 		}
+	}
+}
+
+func TestATemporaryEtcdThatServesIsNoProofOfHealth(t *testing.T) {
+	serving := &found.Server{}
+	serving.Answer.Health = survey.Healthy
+	findings := explainNotes(&found.Host{Servers: []*found.Server{serving}, Notes: []found.Note{{Unsettled: true}, {}}})
+	if findings[0].Urgency != Unknown || findings[1].Urgency != Soon {
+		t.Errorf("got %+v", findings)
 	}
 }
