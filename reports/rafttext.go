@@ -9,8 +9,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab/judge/raftview"
 )
 
-// writeHanging wraps a text to the right of a label.
-func writeHanging(b *strings.Builder, label, text string, o Options) {
+// writeLabeled wraps a text to the right of a label.
+func writeLabeled(b *strings.Builder, label, text string, o Options) {
 	indent := len([]rune(label))
 	room := max(10, o.width()-indent)
 	for _, line := range wrap(text, room) {
@@ -37,7 +37,7 @@ func formatPicture(picture raftview.Picture, o Options) string {
 			if member.Term > 0 {
 				facts = append(facts, fmt.Sprint("term ", member.Term))
 			}
-			writeHanging(&b, fmt.Sprintf("  %s %s  ", edge, oneLine(member.Name)), strings.Join(append(facts, member.Notes...), ", "), o)
+			writeLabeled(&b, fmt.Sprintf("  %s %s  ", edge, oneLine(member.Name)), strings.Join(append(facts, member.Notes...), ", "), o)
 		}
 	}
 	var cuts []string
@@ -49,7 +49,7 @@ func formatPicture(picture raftview.Picture, o Options) string {
 		cuts = append(cuts, cut.From+arrow+cut.To)
 	}
 	if len(cuts) > 0 {
-		writeHanging(&b, "  Cut: ", strings.Join(cuts, ", "), o)
+		writeLabeled(&b, "  Cut: ", strings.Join(cuts, ", "), o)
 	}
 	return b.String()
 }
@@ -104,7 +104,7 @@ func formatLogs(table raftview.LogTable, o Options) string {
 		}
 	}
 	for _, note := range table.Notes {
-		writeHanging(&b, "  ", note, o)
+		writeLabeled(&b, "  ", note, o)
 	}
 	return b.String()
 }

@@ -110,7 +110,7 @@ func (s *Story) showCluster() {
 	}
 	if l.record.NoLogs != "" {
 		var b strings.Builder
-		writeHanging(&b, "  ", "The members' logs are not shown, because "+l.record.NoLogs+".", s.o)
+		writeLabeled(&b, "  ", "The members' logs are not shown, because "+l.record.NoLogs+".", s.o)
 		addIfNew(&l.logs, b.String())
 	}
 	s.printBlocks(blocks...)
@@ -129,7 +129,7 @@ func (s *Story) formatNewElections() string {
 			s.lesson.told[key] = true
 			b.WriteString(heading)
 			heading = ""
-			writeHanging(&b, fmt.Sprintf("  %6ss  ", s.clock.formatDecimal(sentence.T, 1)), sentence.String(), s.o)
+			writeLabeled(&b, fmt.Sprintf("  %6ss  ", s.clock.formatDecimal(sentence.T, 1)), sentence.String(), s.o)
 		}
 	}
 	return b.String()

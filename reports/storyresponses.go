@@ -42,14 +42,14 @@ func (s *Story) printResponses(events []lab.Event) {
 	exchanges := listExchanges(events)
 	for _, x := range exchanges[:min(len(exchanges), mostExchanges)] {
 		if x.request != "" {
-			writeHanging(&b, responseIndent, strings.Join(x.members, ", ")+"> "+x.request, s.o)
+			writeLabeled(&b, responseIndent, strings.Join(x.members, ", ")+"> "+x.request, s.o)
 		}
 		for _, line := range x.response {
-			writeHanging(&b, responseIndent+"  ", line, s.o)
+			writeLabeled(&b, responseIndent+"  ", line, s.o)
 		}
 	}
 	if n := len(exchanges) - mostExchanges; n > 0 {
-		writeHanging(&b, responseIndent, fmt.Sprintf("The report has %d more.", n), s.o)
+		writeLabeled(&b, responseIndent, fmt.Sprintf("The report has %d more.", n), s.o)
 	}
 	s.wipe()
 	fmt.Fprint(s.w, b.String())
