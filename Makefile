@@ -91,6 +91,12 @@ test-witness: build ## the figures of two generated drills, compared with a plai
 	rm -rf bin/witness && mkdir bin/witness
 	ETCDRILL_WITNESS=$(or $(SEEDS),1$(comma)11) $(BINARY) $(call tests,needs=witness,-count 1 -timeout 3h -artifacts -outputdir bin/witness)
 
+# docs/project-ci.md, "Mutation tests". It is not part of CI. The same command continues an interrupted round.
+MUTATED ?= ./lab/judge ./lab/check ./lab/inspect/diagnosis ./lab/recovery/plan ./lab/gate ./lab/operation \
+	./lab/supervisor/... ./drivers/containers
+test-mutants: ## how many of 100 one-line bugs the quick tests catch; SEED=7 draws others, MUTANTS=500 more
+	$(GO) run ./cmd/mutants -seed $(or $(SEED),1) -n $(or $(MUTANTS),100) $(if $(FOR),-for $(FOR)) $(MUTATED)
+
 # Their sources lie outside, where no test looks at them.
 RELEASE ?= 350a14c $(if $(ALL),0dc0aab 82ffc7a a6a4ab95) 89cdfa45
 test-release: $(RELEASE:%=test-release-%) ## labs and interrupted operations of the first and the last release, with today's binary; ALL=1: of each
