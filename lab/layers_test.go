@@ -126,6 +126,7 @@ var may = map[string]struct {
 
 	"cmd":                        {[]string{"lab", "drivers", "docs", "scenarios", "reports", "fixtures", "cmd/etcdrill/internal", "cmd/internal"}, "commands put everything together"},
 	"cmd/incidents":              {nil, "the oracle shares no code with what it grades"},
+	"cmd/mutants":                {[]string{"cmd/mutants"}, "it reads the code that it mutates, and imports none of it"},
 	"cmd/internal/triage":        {[]string{"lab"}, "what may run again follows from reports and messages"},
 	"cmd/etcdrill/internal/menu": {nil, "a menu knows no commands"},
 }
