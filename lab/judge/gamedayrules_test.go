@@ -122,6 +122,8 @@ func TestAGameDayMeasuresOnlyAProvedRecovery(t *testing.T) {
 	check("a doubt doesn't", restoredWith(bumped).step(1, lab.Inconclusive), "verdict fail")
 	a.Mistakes = []lab.Mistake{{Name: lab.MistakeNeedlessLoss, Accepted: true}, {Name: lab.MistakeAPIDown, Accepted: true}, {Name: "small"}}
 	check("accepted mistakes", restoredWith(bumped), "verdict pass")
+	a.Mistakes = []lab.Mistake{{Name: "small"}}
+	check("another mistake hides no loss", restoredWith(bumped), "verdict fail", lab.MistakeNeedlessLoss)
 	for _, name := range []string{lab.MistakeAPIDown, lab.MistakeSlowLeader} {
 		a.Mistakes = []lab.Mistake{{Name: name}}
 		check(name, struck().with(soundOps), "never repaired", "!Recovery")
