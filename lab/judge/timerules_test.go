@@ -72,7 +72,10 @@ func TestEachMomentOfAnOutageCountsForOneFault(t *testing.T) {
 func TestLatencyIsThatOfARandomMoment(t *testing.T) {
 	check := ruletest.Open(t).Check
 	measure := func(load lab.LoadSpec, ops string) string {
-		r := newRuleRun(t, "latency.p50 < 50ms", "latency.max < 1s").with(ops)
+		r := newRuleRun(t, "latency.p50 < 50ms", "latency.max < 1s")
+		for range fewestSamples {
+			r = r.with(ops)
+		}
 		r.drill.Load = &load
 		return r.measured() + ruletest.Show(r.judge().Latency)
 	}

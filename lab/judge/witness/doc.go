@@ -5,4 +5,8 @@
 // The package imports nothing of etcdrill.
 //
 //	make test-witness SEEDS=101-160
+//
+// Another test compares the recorded fsync time with a real Prometheus:
+//
+//	ETCDRILL_BINARY=$PWD/bin/etcdrill ETCDRILL_PROMETHEUS=prometheus go test -v ./lab/judge/witness -run Prometheus
 package witness

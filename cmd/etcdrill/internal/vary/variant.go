@@ -151,6 +151,8 @@ func (v Variant) normalize() Variant {
 	d.Title = ""
 	d.Why = ""
 	d.Tags = nil
+	d.Variables = nil
+	d.Prepare = dropComments(d.Prepare)
 	d.Steps = dropComments(d.Steps)
 	d.Cluster.Etcd = cmp.Or(release.Parse(d.Cluster.Etcd), d.Cluster.Etcd)
 	return Variant{Drill: &d, Driver: v.Driver}
