@@ -59,6 +59,9 @@ func newFigureTable(r *lab.Report) figureTable {
 	if slices.ContainsFunc(r.Periods, func(p lab.Period) bool { return p.Requests.Failed > 0 }) {
 		t.Legend = strings.TrimSpace(t.Legend + " Failed requests are not retried on another member.")
 	}
+	if names := listClientFailures(r); len(names) > 0 {
+		t.Legend += " For " + lab.JoinFirst(names, mostNotes) + ", the failures are those of the clients, who give up at the load's timeout."
+	}
 	if more := len(t.Worse) - mostNotes; more > 0 {
 		t.Worse = append(t.Worse[:mostNotes], fmt.Sprintf("%s has %d more of these.", FileJSON, more))
 	}
@@ -67,6 +70,16 @@ func newFigureTable(r *lab.Report) figureTable {
 	}
 	t.IsTelling = t.IsTelling || slices.ContainsFunc(r.Faults, leavesRunning) || len(listAskedFigures(r)) > 0
 	return t
+}
+
+// listClientFailures names the periods whose share of failures is not that of the probes, which measure the latency.
+func listClientFailures(r *lab.Report) (names []string) {
+	for _, p := range r.Periods {
+		if p.Requests.OfClients && p.Requests.Failed > 0 {
+			names = append(names, oneLine(p.Name))
+		}
+	}
+	return names
 }
 
 func formatFigures(f lab.Figures) []string {

@@ -118,10 +118,24 @@ type estimate struct {
 	samples   int
 }
 
+// listYardsticks has the gravest first. A member that answers everything, but only once its fault is healed, must be named
+// as slow before it can become the standard for failures.
 func listYardsticks() []yardstick {
+	return []yardstick{
+		newFailureYardstick(0.5),
+		newLatencyYardstick("write", 0.5, 0.5),
+		newFailureYardstick(0.1),
+		newLatencyYardstick("write", 0.5, 0.02),
+		newLatencyYardstick("read", 0.5, 0.02),
+		newLatencyYardstick("write", 0.99, 0.2),
+		newLatencyYardstick("read", 0.99, 0.2),
+	}
+}
+
+func newFailureYardstick(margin float64) yardstick {
 	countAlike := func(t *tally) lab.RequestCount { return cmp.Or(t.probes, t.clients) }
-	failures := yardstick{
-		factor: 1.5, margin: 0.1,
+	return yardstick{
+		factor: 1.5, margin: margin,
 		measure: func(t *tally) estimate {
 			count := countAlike(t)
 			return estimate{low: count.FailedShare(), high: count.FailedShare(), samples: count.Sent}
@@ -129,13 +143,6 @@ func listYardsticks() []yardstick {
 		describe: func(worse, best *tally) string {
 			return fmt.Sprintf("%s failed, against %s", describeCount(countAlike(worse)), FormatShare(countAlike(best).FailedShare()))
 		},
-	}
-	return []yardstick{
-		failures,
-		newLatencyYardstick("write", 0.5, 0.02),
-		newLatencyYardstick("read", 0.5, 0.02),
-		newLatencyYardstick("write", 0.99, 0.2),
-		newLatencyYardstick("read", 0.99, 0.2),
 	}
 }
 
