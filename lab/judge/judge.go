@@ -434,13 +434,18 @@ func (c *evaluation) describeUnmet(e lab.ExpectReport) string {
 
 // countPassed says what passed, counted as it stands in the drill file.
 func countPassed(rep *lab.Report) string {
-	lines := map[int]bool{}
+	type place struct {
+		line      int
+		outerStep string // One line may have several steps.
+	}
+	places := map[place]bool{}
 	for _, st := range rep.Steps {
 		if st.Line > 0 {
-			lines[st.Line] = true
+			outerStep, _, _ := strings.Cut(st.Index, ".")
+			places[place{st.Line, outerStep}] = true
 		}
 	}
-	out := lab.Counted(len(lines), "step")
+	out := lab.Counted(len(places), "step")
 	passed := 0
 	for _, e := range rep.Expect {
 		if e.Verdict == lab.Pass { // those that were not measured have not
