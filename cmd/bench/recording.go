@@ -28,6 +28,7 @@ func (b *bench) recording(ctx context.Context) error {
 		return err
 	}
 	runs.print("leader-kill with metrics and reports (without metrics)", "s", func(r timedRun) float64 { return r.seconds })
+	runs.print("the same without the waits for an election", "s", subtractElections)
 
 	puts, err := b.parse("load: {clients: 100, keys: 10000, size: 256, reads: 0, deletes: 0, txns: 0, probe: 0, watch: false}",
 		"steps: [{do: wait, for: 5s, as: puts}]")
@@ -42,6 +43,17 @@ func (b *bench) recording(ctx context.Context) error {
 		return float64(p.Writes.Count) / (p.End - p.Start)
 	})
 	return nil
+}
+
+// subtractElections leaves out the start of the lab and the outages, whose random lengths hide a small cost.
+func subtractElections(r timedRun) float64 {
+	seconds := r.seconds - r.report.Steps[0].Start
+	for _, o := range r.report.Outages {
+		if o.Kind == "write" && o.During != "" {
+			seconds -= o.Duration
+		}
+	}
+	return seconds
 }
 
 type timedRun struct {
