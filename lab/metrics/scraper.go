@@ -59,7 +59,7 @@ func (s scraper) get(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	defer response.Body.Close()
+	defer func() { _ = response.Body.Close() }()
 	if response.StatusCode != http.StatusOK {
 		return "", fmt.Errorf("HTTP status %d", response.StatusCode)
 	}

@@ -36,23 +36,29 @@ func setRoundTrips(ctx context.Context, c *lab.Cluster) error {
 	return lab.Each(c.Nodes, func(i int, m *lab.Node) error { return etcd.VerifyRoundTrips(ctx, c, m, c.Nodes[:i]) })
 }
 
+// planFirstStart returns how the members find each other, and their first logs if they start with any.
+func planFirstStart(spec lab.Spec, members []*lab.Node) (join settings.Join, logs map[string][]byte, err error) {
+	join = settings.Join{State: settings.StateNew, Token: settings.NewToken()}
+	if spec.ByDNS() {
+		return join, nil, nil
+	}
+	join.Cluster = map[string]string{}
+	for _, m := range members {
+		join.Cluster[m.Name] = settings.AdvertisedPeerURL(spec, m)
+	}
+	if spec.Flags["wal-dir"] == "" {
+		logs, err = datadir.SeedWAL(join)
+	}
+	return join, logs, err
+}
+
 func startMembers(ctx context.Context, c *lab.Cluster, pki *pki.PKI) error {
 	nodes := c.Nodes[:c.Spec.Members]
-	join := settings.Join{State: settings.StateNew, Token: settings.NewToken()}
-	var logs map[string][]byte
-	if !c.Spec.ByDNS() {
-		join.Cluster = map[string]string{}
-		for _, m := range nodes {
-			join.Cluster[m.Name] = settings.AdvertisedPeerURL(c.Spec, m)
-		}
-		if c.Spec.Flags["wal-dir"] == "" {
-			var err error
-			if logs, err = datadir.SeedWAL(join); err != nil {
-				return fmt.Errorf("members of the lab: %w", err)
-			}
-		}
+	join, logs, err := planFirstStart(c.Spec, nodes)
+	if err != nil {
+		return fmt.Errorf("members of the lab: %w", err)
 	}
-	err := lab.Each(c.Nodes, func(i int, m *lab.Node) error {
+	err = lab.Each(c.Nodes, func(i int, m *lab.Node) error {
 		if pki != nil && m.Etcd.PKI != "" {
 			if err := pki.Install(ctx, m); err != nil {
 				return err

@@ -103,7 +103,7 @@ func (p prometheus) query(query string, at time.Time) (float64, error) {
 	if err != nil {
 		return 0, err
 	}
-	defer response.Body.Close()
+	defer func() { _ = response.Body.Close() }()
 	var answer struct {
 		Data struct{ Result []struct{ Value [2]any } }
 	}

@@ -32,7 +32,7 @@ func (c *Choice) flags(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&c.all, "all", false, "choose all drills except those tagged damage, which show a wrong way and fail")
 	cmd.Flags().StringToStringVar(&c.set, "set", nil, "set ${var:NAME} of the drill: NAME=VALUE")
 	cmd.ValidArgsFunction = completeDrills
-	cmd.RegisterFlagCompletionFunc("tag", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+	_ = cmd.RegisterFlagCompletionFunc("tag", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 		return allTags(), cobra.ShellCompDirectiveNoFileComp
 	})
 }
