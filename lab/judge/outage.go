@@ -126,7 +126,7 @@ func findGaps(r *history, ops []int32, kind string, resolution int64, s *share) 
 	}
 	for n, i := range asked {
 		o := r.at(i)
-		if o.outcome() != outcomeOK {
+		if o.outcome() != outcomeOK || kind == "write" && r.isStraggler(asked[n:], last, resolution) {
 			continue
 		}
 		gap(n, o.Return, 0)
@@ -140,6 +140,23 @@ func findGaps(r *history, ops []int32, kind string, resolution int64, s *share) 
 	gap(len(asked), end, over)
 	s.finish(seconds(begin), seconds(end))
 	return true
+}
+
+// isStraggler tells whether the first of some writes, which are in the order of their return, was under way when a gap began,
+// and was acknowledged in the middle of it. It had passed the fault in part, so it doesn't show that a new write gets through.
+func (h *history) isStraggler(writes []int32, gapStart, resolution int64) bool {
+	shortestOutage := gapPlain * resolution
+	wasUnderWay := func(o *op) bool { return o.Call >= gapStart-shortestOutage && o.Call <= gapStart+resolution }
+	first := h.at(writes[0])
+	if first.Return-gapStart <= shortestOutage || !wasUnderWay(first) {
+		return false
+	}
+	for _, i := range writes[1:] {
+		if o := h.at(i); o.outcome() == outcomeOK && !wasUnderWay(o) {
+			return o.Return-first.Return > shortestOutage
+		}
+	}
+	return false
 }
 
 // closedElsewhere tells whether the last write went through a member that the clients never used. Then it doesn't

@@ -128,3 +128,26 @@ func TestOutagesOfKubernetesAndEtcd(t *testing.T) {
 		}
 	}
 }
+
+func TestAWriteThatWasUnderWayDoesNotHalveAnOutage(t *testing.T) {
+	const ms = int64(time.Millisecond)
+	probe := func(call, answer int64) lab.Op {
+		return lab.Op{Client: lab.ClientWriteProbe, Kind: lab.OpPut, Key: "p", Call: call * ms, Return: answer * ms, Outcome: lab.OK}
+	}
+	for name, c := range map[string]struct {
+		sent    int64
+		longest float64
+	}{
+		"it was sent as the delay began": {sent: 1001, longest: 1},
+		"it was sent during the outage":  {sent: 1250, longest: 0.5},
+	} {
+		ops := []lab.Op{probe(c.sent, 1500)}
+		for call := int64(0); call < 1000; call += 10 {
+			ops = append(ops, probe(call, call+10), probe(call+1010, call+2000))
+		}
+		found := FindOutages(NewRecord(ops).history, nil, waits{}, 20*time.Millisecond)
+		if got := found.Longest.NoWrites.AtLeast; got != c.longest {
+			t.Errorf("%s: the longest outage is %v s, want %v", name, got, c.longest)
+		}
+	}
+}

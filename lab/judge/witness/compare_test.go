@@ -55,9 +55,23 @@ func (s span) isCoveredBy(others []span) bool {
 	return uncovered <= outageSeconds+outageShare*(s.End-s.Start)
 }
 
+// dropStragglers leaves out the writes that were under way when a gap began. Whether a client had one is luck.
+func dropStragglers(acks []request) []request {
+	kept := []request{acks[0]}
+	for _, a := range acks[1:] {
+		gapStart := kept[len(kept)-1].answered
+		wasUnderWay := a.sent.Sub(gapStart).Abs() <= 2*writeInterval
+		if !wasUnderWay || a.answered.Sub(gapStart) <= 10*writeInterval {
+			kept = append(kept, a)
+		}
+	}
+	return kept
+}
+
 // compareOutages compares the longest outage, and when there were outages. A machine that stalls can spoil that, so
 // the messages about times say "in time", which lets CI repeat the seed.
 func compareOutages(t *testing.T, r report, acks []request) {
+	acks = dropStragglers(acks)
 	var gaps []span
 	longest := 0.0
 	for i := 1; i < len(acks); i++ {
