@@ -23,6 +23,9 @@ steps:
     through: m1, m2, m3
     within: 15s
   - heal: alone
+  - check: members
+    healthy: 3
+    within: 20s
   - break: cut
     member: leader
     clients: true
@@ -31,8 +34,8 @@ steps:
     accepted: true
     through: m1, m2, m3
     within: 15s
-  - check: leader
-    changed: true
+  - check: members
+    healthy: 2
     within: 10s
   - heal: silent
 expect:
