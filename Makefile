@@ -270,7 +270,7 @@ screenshot = chromium --headless --no-sandbox --log-level=3 --hide-scrollbars --
 
 picture: build ## the pictures in README.md and docs/found.md: reports of new runs; needs chromium
 	bin/etcdrill run leader-kill --out bin/picture
-	$(call screenshot,leader-kill,940,1)
+	$(call screenshot,leader-kill,1200,1)
 	! bin/etcdrill run leader-of-two-removed-bad --out bin/picture
 	$(call screenshot,leader-of-two-removed-bad,1290,0.75)
 
