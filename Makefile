@@ -98,8 +98,8 @@ test-mutants: ## how many of 100 one-line bugs the quick tests catch; SEED=7 dra
 	$(GO) run ./cmd/mutants -seed $(or $(SEED),1) -n $(or $(MUTANTS),100) $(if $(FOR),-for $(FOR)) $(MUTATED)
 
 # Their sources lie outside, where no test looks at them.
-RELEASE ?= 350a14c $(if $(ALL),0dc0aab 82ffc7a a6a4ab95) 89cdfa45
-test-release: $(RELEASE:%=test-release-%) ## labs and interrupted operations of the first and the last release, with today's binary; ALL=1: of each
+RELEASE ?= $(if $(ALL),350a14c 0dc0aab 82ffc7a a6a4ab95) 89cdfa45
+test-release: $(RELEASE:%=test-release-%) ## labs and interrupted operations of the last release, with today's binary; ALL=1: of each
 test-release-%: build
 	@if ! git cat-file -e $*^{commit} 2>/dev/null; then echo "DONE 0 tests: this clone lacks the release $*"; exit; fi; \
 	source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && git archive $* | tar -x -C "$$source" && \
@@ -192,9 +192,9 @@ test-zoo: node-image ## clusters as kubeadm and k3s set them up: what doctor say
 	code=$$?; for dir in $(ZOOS); do fixtures/zoo/zoo down $$dir; done; exit $$code
 
 # `go doc ./cmd/incidents`. With SEEDS, the same command continues an interrupted round.
-test-incidents: node-image etcd-releases ## recover on three generated incidents; SEEDS=3001-3054 chooses others
+test-incidents: node-image etcd-releases ## recover on two generated incidents; SEEDS=3001-3054 chooses others
 	$(if $(SEEDS),$(MAKE) kind-image,rm -rf bin/incidents)
-	$(GO) run ./cmd/incidents -seeds $(or $(SEEDS),10$(comma)130$(comma)1021)
+	$(GO) run ./cmd/incidents -seeds $(or $(SEEDS),$(if $(ALL),10$(comma))130$(comma)1021)
 
 # In the two seeds of CI no member is in a crash loop, whose course depends on the speed of the machine.
 CONTAINED = $(GO) run ./cmd/incidents -parallel 1
