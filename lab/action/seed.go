@@ -20,6 +20,7 @@ type Seed struct {
 	Prefix  string       `default:"seed/" doc:"key prefix; a number is appended"`
 	Single  bool         `doc:"write keys one at a time, so that each gets its own revision"`
 	Through lab.Selector `doc:"members to ask (default: all that respond)"`
+	MayFail bool         `yaml:"may-fail" json:",omitempty" doc:"go on if a write fails, as it may near the quota"`
 }
 
 // Limits of etcd's defaults: operations per transaction, and bytes per request
@@ -33,6 +34,9 @@ const (
 const seedOverhead = 512
 
 func (*Seed) Doc() string { return "Write many keys" }
+
+// ToleratesFailure tells the engine that the step passes even if it is cut short.
+func (s *Seed) ToleratesFailure() bool { return s.MayFail }
 
 // Do uses the client library, because a command for each key would be slow.
 // At the end it counts the keys.
@@ -91,7 +95,12 @@ feed:
 	}
 	close(next)
 	wg.Wait()
-	if err := context.Cause(ctx); err != nil {
+	err = context.Cause(ctx)
+	if err != nil && s.MayFail {
+		e.Note("", "a write has failed: %s", err)
+		return nil
+	}
+	if err != nil {
 		return fmt.Errorf("seed: %w", err)
 	}
 	r, err := cli.Get(ctx, s.Prefix, clientv3.WithPrefix(), clientv3.WithCountOnly())

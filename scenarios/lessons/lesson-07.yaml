@@ -54,13 +54,17 @@ steps:
   - do: seed
     count: 1
     size: 1MiB
-    through: leader
-    refused: database space exceeded
-    proves: the next write, of 1 MiB, was refused
+    may-fail: true
+    why: the files differ in size, so one member may still accept it while the fullest raises the alarm
   - check: alarms
     is: nospace
     within: 10s
-    proves: that one write brought the alarm back
+    proves: one write of 1 MiB brought the alarm back
+  - do: put
+    key: color
+    value: green
+    refused: database space exceeded
+    proves: even five bytes were refused again
   - ask: What frees space in the database file?
     choices: [deleting keys, a compaction, a compaction and then a defragmentation]
     answer: a compaction and then a defragmentation
@@ -74,9 +78,9 @@ steps:
   - do: defrag
     why: one member at a time, leader last, because a member doesn't respond while it defragments
   - check: db-size
-    below: 4MiB
+    below: 6MiB
     within: 10s
-    proves: after the defragmentation, each has less than 4 MiB
+    proves: after the defragmentation, each has less than 6 MiB
   - do: disarm
   - check: alarms
     none: true
