@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -33,6 +34,7 @@ type ruleMember struct {
 	status  lab.Status
 	process lab.ServiceState
 	log     string
+	pagesMu sync.Mutex
 	pages   map[string]string // by the last part of their paths. "500 text" is a refusal, and "hang" no answer
 }
 
@@ -96,7 +98,9 @@ func (l *ruleLab) addMember(id uint64) *ruleMember {
 }
 
 func (m *ruleMember) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	m.pagesMu.Lock()
 	page := cmp.Or(m.pages[path.Base(r.URL.Path)], "404 not found")
+	m.pagesMu.Unlock()
 	if err := m.host.Calls.Add("%s %s", r.Method, path.Base(r.URL.Path)); err != nil {
 		page = "403 " + err.Error()
 	}

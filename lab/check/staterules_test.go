@@ -263,6 +263,8 @@ func TestKubernetesIsJudgedByItsAnswers(t *testing.T) {
 			serve("after a second: "+answer, lease, "{}")
 			time.AfterFunc(time.Second, func() {
 				synctest.Wait()
+				l.m1.pagesMu.Lock()
+				defer l.m1.pagesMu.Unlock()
 				l.m1.pages[lease] = answer
 			})
 			l.cannotTell("api-lease abandoned=true")
