@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/etcdrill/etcdrill/drivers/internal/calllog"
 	"github.com/etcdrill/etcdrill/drivers/internal/host"
 	"github.com/etcdrill/etcdrill/drivers/linux"
 	"github.com/etcdrill/etcdrill/lab"
@@ -124,6 +125,7 @@ func (h *Host) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 	if slices.ContainsFunc(slices.Concat(c.Argv, c.Env), func(a string) bool { return strings.ContainsRune(a, 0) }) {
 		return lab.Output{}, h.fail(c.String(), errors.New("an argument contains a NUL byte, which can't be passed to a command"))
 	}
+	defer calllog.Begin(h.name, "run", c.Argv...)()
 	way, err := h.way(ctx)
 	if err != nil {
 		return lab.Output{}, h.fail(c.String(), err)
@@ -149,6 +151,7 @@ func (h *Host) Put(ctx context.Context, path string, mode fs.FileMode, from io.R
 			return err
 		}
 	}
+	defer calllog.Begin(h.name, "put", path)()
 	way, err := h.way(ctx)
 	if err != nil {
 		return h.fail("put "+path, err)
@@ -178,6 +181,7 @@ func (h *Host) has(ctx context.Context, path string, mode fs.FileMode, f *os.Fil
 
 func (h *Host) Get(ctx context.Context, path string, to io.Writer) error {
 	path = h.path(path)
+	defer calllog.Begin(h.name, "get", path)()
 	way, err := h.way(ctx)
 	if err != nil {
 		return h.fail("get "+path, err)
@@ -187,6 +191,7 @@ func (h *Host) Get(ctx context.Context, path string, to io.Writer) error {
 
 // Dial connects from the host.
 func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	defer calllog.Begin(h.name, "dial", addr)()
 	way, err := h.way(ctx)
 	if err != nil {
 		return nil, h.fail("dial "+addr, err)

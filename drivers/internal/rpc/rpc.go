@@ -18,6 +18,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/etcdrill/etcdrill/drivers/internal/calllog"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -116,6 +117,7 @@ var ErrGone = errors.New("it does not answer: wait if its host is starting, or e
 
 // Do sends a request and reads the result into out (may be nil).
 func (c *Client) Do(ctx context.Context, method string, a Params, out any) error {
+	defer calllog.Begin(c.name, "agent", method)()
 	body, err := json.Marshal(a)
 	if err != nil {
 		return err
