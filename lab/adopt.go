@@ -55,6 +55,8 @@ type Direct struct {
 	// Flags replace the inventory if the members are containers that are reached through an API. Title names them for people.
 	Flags []string `json:",omitempty"`
 	Title string   `json:",omitempty"`
+	// Confined says that the hosts are containers beside the members, see Target.IsConfined.
+	Confined bool `json:",omitempty"`
 
 	// Complete says that the hosts are known to be those of all members, whatever their settings list.
 	Complete bool `json:",omitempty"`

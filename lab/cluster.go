@@ -211,6 +211,8 @@ type Etcd struct {
 	// unless a unit makes it at each start.
 	InContainer bool
 	Container   string
+	// HasStartScript says that its container runs a script before etcd, which may delete data that it takes for wrong.
+	HasStartScript bool
 	// AsideDir is where operations keep its old data, on the filesystem of DataDir. If it is empty, that is DataDir itself.
 	AsideDir string
 	// MemoryLimit is that of an adopted member, in bytes. It is 0 if none is known.

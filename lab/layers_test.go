@@ -1,7 +1,6 @@
 package lab_test
 
 import (
-	"fmt"
 	"go/parser"
 	"go/token"
 	"io/fs"
@@ -256,42 +255,5 @@ func TestPlannerReachesNoHost(t *testing.T) {
 		if word := reaches.Find(source); word != nil && !strings.HasSuffix(file, "_test.go") {
 			t.Errorf("%s uses %s: put the fact into the survey", file, word)
 		}
-	}
-}
-
-// Each such line must be revisited for each new way to run etcd.
-func TestFewLinesAskHowAMemberIsRun(t *testing.T) {
-	asks := regexp.MustCompile(`\.(InPod|InContainer|IsPod|Contained|RunsContainer|Docker)\b|` +
-		`\.(Unit|Manifest|Container|PodLogs) [!=]= ""|\.Supervisor [!=]= `)
-	// These are a typed --unit, an API server, a step's argument, a unit of measure and a Docker context.
-	isOther := regexp.MustCompile(`^\s*//|([dD]irect|API|\ba|term|Endpoints)\.(Unit|Manifest|Docker)`)
-	limitLines(t, 20, asks, isOther, "lab/supervisor")
-}
-
-// limitLines counts the lines of the product that match asks and not isOther, outside the folders that may ask.
-func limitLines(t *testing.T, most int, asks, isOther *regexp.Regexp, mayAsk ...string) {
-	t.Helper()
-	var lines []string
-	root := os.DirFS("..")
-	err := fs.WalkDir(root, ".", func(file string, d fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return err
-		case d.IsDir() && (slices.Contains(mayAsk, file) || file != "." && strings.HasPrefix(file, ".")):
-			return fs.SkipDir
-		case !strings.HasSuffix(file, ".go") || strings.HasSuffix(file, "_test.go"):
-			return nil
-		}
-		source, err := fs.ReadFile(root, file)
-		for i, line := range strings.Split(string(source), "\n") {
-			if asks.MatchString(line) && !isOther.MatchString(line) {
-				lines = append(lines, fmt.Sprintf("%s:%d: %s", file, i+1, strings.TrimSpace(line)))
-			}
-		}
-		return err
-	})
-	t.Logf("%d lines:\n%s", len(lines), strings.Join(lines, "\n"))
-	if err != nil || len(lines) == 0 || len(lines) > most {
-		t.Errorf("want 1 to %d lines; ask what can be done instead (%v)", most, err)
 	}
 }

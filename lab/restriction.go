@@ -1,6 +1,8 @@
 package lab
 
-import "slices"
+import (
+	"strings"
+)
 
 // Restriction says what etcdrill can't do to a member, because of the way in which it is run. The zero Restriction allows
 // everything. Requests to the member, such as a snapshot or a defragmentation, are never restricted.
@@ -17,32 +19,74 @@ type Restriction struct {
 	Why string `json:"why,omitempty"`
 }
 
-// Allows tells whether the member can take part in an operation, such as "restore".
-func (r Restriction) Allows(operation string) bool {
-	switch operation {
-	case "free-space", "defrag-all", "update-peer-urls", "resume", "rollback":
+// Need is what a change must be able to do to the members.
+type Need int
+
+// The needs, from the most to the least. So a change that declares none is refused under any Restriction.
+const (
+	NeedSettings Need = iota // give them other settings
+	NeedRejoin               // make one a new member of its own cluster
+	NeedRestore              // replace the data of all
+	NeedRestart              // stop and start them
+	NeedRequests             // only send them requests
+)
+
+// Meets tells whether the member can take part in a change.
+func (r Restriction) Meets(need Need) bool {
+	switch need {
+	case NeedRequests:
 		return true
-	case "readdress", "unsuspend", "start-majority":
+	case NeedRestart:
 		return !r.NoRestart
-	case "restore", "backup-restore", "recover-quorum":
+	case NeedRestore:
 		return !r.NoRestore
-	case "replace", "grow", "repair":
+	case NeedRejoin:
 		return !r.NoReconfigure || r.CanRejoin
 	}
 	return !r.NoReconfigure
 }
 
-// IsRestricted tells whether a member has a Restriction. Then RefuseRestricted decides about operations, and not CapChange.
-func (c *Cluster) IsRestricted() bool {
-	return slices.ContainsFunc(c.Nodes, func(m *Node) bool { return m.Etcd.Restriction.NoReconfigure })
-}
+// IsRestricted tells whether a member has a Restriction. Then RefuseUnmet decides about operations, and not CapChange.
+func (c *Cluster) IsRestricted() bool { return c.RefuseUnmet(NeedSettings) != nil }
 
-// RefuseRestricted returns a *Failure if a member can't take part in an operation.
-func (c *Cluster) RefuseRestricted(operation string) error {
+// RefuseUnmet returns a *Failure if a member can't take part in a change.
+func (c *Cluster) RefuseUnmet(need Need) error {
 	for _, m := range c.Nodes {
-		if !m.Etcd.Restriction.Allows(operation) {
+		if !m.Etcd.Restriction.Meets(need) {
 			return Failf("%s: %s", m.Name, m.Etcd.Restriction.Why)
 		}
 	}
 	return nil
+}
+
+// HasFixedConfig tells that Etcd.Config is a container's own file, which must stay as it is when its member joins again.
+func (n *Node) HasFixedConfig() bool {
+	return n.Etcd.Restriction.CanRejoin && !strings.HasPrefix(n.Etcd.Config, n.Host.Dir()+"/")
+}
+
+// Allows is Meets for the name of an operation.
+//
+// Deprecated: Use Meets.
+func (r Restriction) Allows(operation string) bool { return r.Meets(findReleasedNeed(operation)) }
+
+// RefuseRestricted is RefuseUnmet for the name of an operation.
+//
+// Deprecated: Use RefuseUnmet.
+func (c *Cluster) RefuseRestricted(operation string) error {
+	return c.RefuseUnmet(findReleasedNeed(operation))
+}
+
+// findReleasedNeed keeps the answers that users' programs got from release 89cdfa45. It gets no new names.
+func findReleasedNeed(operation string) Need {
+	switch operation {
+	case "free-space", "defrag-all", "update-peer-urls", "resume", "rollback":
+		return NeedRequests
+	case "readdress", "unsuspend", "start-majority":
+		return NeedRestart
+	case "restore", "backup-restore", "recover-quorum":
+		return NeedRestore
+	case "replace", "grow", "repair":
+		return NeedRejoin
+	}
+	return NeedSettings
 }

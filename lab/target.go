@@ -2,6 +2,7 @@ package lab
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 )
 
@@ -57,19 +58,25 @@ func (s Spec) Target() Target {
 	t.title = "the cluster"
 	t.Flags = []string{"--inventory", t.Direct.Inventory}
 	switch {
+	case len(t.Direct.Flags) > 0:
+		t.Flags = t.Direct.Flags
 	case len(t.Direct.Endpoints) > 0:
 		t.Flags = []string{"--endpoints", strings.Join(t.Direct.Endpoints, ",")}
 		t.CanReadFiles = false
 	case t.Direct.Unit != "":
 		t.Flags = append(t.Flags, "--unit", t.Direct.Unit)
 	}
-	if len(t.Direct.Flags) > 0 {
-		t.Flags = t.Direct.Flags
+	if t.Direct.Confined {
 		t.MemberPrefix = ""
 		t.CanMove = false
 		t.IsConfined = true
 	}
 	return t
+}
+
+// NeedsBackupFirst tells that the old data may be gone once the members have started again, so that its backup can't wait.
+func (c *Cluster) NeedsBackupFirst() bool {
+	return c.Spec.Target().IsConfined || slices.ContainsFunc(c.Nodes, func(m *Node) bool { return m.Etcd.HasStartScript })
 }
 
 // HistoryDir is the directory on this machine with the journals, the backups and what else is known of the past.

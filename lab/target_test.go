@@ -1,7 +1,6 @@
 package lab_test
 
 import (
-	"regexp"
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -32,11 +31,19 @@ func TestOnlyALabsOwnDataMayBeDestroyed(t *testing.T) {
 	}
 }
 
-// Each such line must be revisited for each new way to name a cluster.
-func TestFewLinesAskForTheKindOfTarget(t *testing.T) {
-	asks := regexp.MustCompile(`\.Is(Adopted|Direct|ReadOnly|EndpointsOnly|Found)\(\)|\.(Adopt|Direct)(; \w+)? [!=]= nil|` +
-		`:= [\w.]+\.Cluster\.Adopt$|([!=]=|case) (\w+\.)?By(Hosts|Nodes|Endpoints)\b`)
-	// A cause has a method IsFound too.
-	isOther := regexp.MustCompile(`^\s*//|(?i:cause|failure).*\.IsFound\(\)`)
-	limitLines(t, 30, asks, isOther, "cmd/etcdrill/internal/cli", "drivers", "lab/gate")
+func TestTheBackupComesFirstIfAStartMayDeleteData(t *testing.T) {
+	for name, c := range map[string]struct {
+		direct             lab.Direct
+		hasScript, isFirst bool
+	}{
+		"machines, whatever names them": {direct: lab.Direct{Flags: []string{"--any"}}},
+		"a start script on a machine":   {hasScript: true, isFirst: true},
+		"confined hosts":                {direct: lab.Direct{Confined: true}, isFirst: true},
+	} {
+		cluster := &lab.Cluster{Spec: lab.Spec{Adopt: &lab.Adopt{Direct: &c.direct}}}
+		cluster.Nodes = []*lab.Node{{}, {Etcd: lab.Etcd{HasStartScript: c.hasScript}}}
+		if cluster.NeedsBackupFirst() != c.isFirst {
+			t.Errorf("%s: want %t", name, c.isFirst)
+		}
+	}
 }

@@ -134,6 +134,7 @@ func (s *Site) openForChange(record linux.Record) (*lab.Cluster, error) {
 	access := *c.Spec.Adopt
 	access.Confirmed = access.Name
 	access.Direct.Flags = s.location.Flags
+	access.Direct.Confined = true // The records of older versions lack it.
 	c.Spec.Adopt = &access
 	c.Tracer = nil
 	c.StartDelay = backOff

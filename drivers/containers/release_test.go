@@ -54,5 +54,8 @@ func openRecorded(t *testing.T, platform, stateDir string) *lab.Cluster {
 	if c == nil {
 		t.Fatalf("the cluster of the repair is not found: %v", err)
 	}
+	if !c.NeedsBackupFirst() {
+		t.Error("its members are taken for machines")
+	}
 	return c
 }

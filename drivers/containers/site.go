@@ -134,7 +134,7 @@ func (s *Site) listRead() []*member {
 func (s *Site) newAccess() *lab.Adopt {
 	access := s.options.Access
 	access.Name = filepath.Base(s.dir)
-	access.Direct = &lab.Direct{Dir: s.dir, Flags: s.location.Flags, Title: s.location.Title}
+	access.Direct = &lab.Direct{Dir: s.dir, Flags: s.location.Flags, Title: s.location.Title, Confined: true}
 	return &access
 }
 

@@ -463,7 +463,7 @@ func SaveBefore(op string) func(ctx context.Context, e *lab.Env) error {
 }
 
 func noteUndo(e *lab.Env, op, name string) {
-	if e.RefuseRestricted("backup-restore") != nil {
+	if e.RefuseUnmet(lab.NeedRestore) != nil {
 		return
 	}
 	e.Note("", "to undo %s later: etcdrill backup restore %s %s", op, name, e.TargetFlag())

@@ -105,6 +105,21 @@ type Joiner interface {
 	PrepareJoin(ctx context.Context, cluster, member uint64) error
 }
 
+func prepareJoin(ctx context.Context, e *lab.Env, m *lab.Node, join settings.Join, cluster, member uint64) error {
+	if !m.HasFixedConfig() {
+		spec := e.Spec
+		spec.Peers = "lab" // the other members must reach it
+		if err := settings.Write(ctx, m, settings.New(spec, m, join)); err != nil {
+			return err
+		}
+	}
+	if joiner, is := m.Etcd.Service.(Joiner); is {
+		return joiner.PrepareJoin(ctx, cluster, member)
+	}
+	e.Note(m.Name, "write the configuration (%s)", join.Describe())
+	return nil
+}
+
 // JoinMember starts a member that was added, and waits until it answers with its new
 // id. It writes the configuration if the member has never started.
 func JoinMember(ctx context.Context, e *lab.Env, m *lab.Node) error {
@@ -118,16 +133,7 @@ func JoinMember(ctx context.Context, e *lab.Env, m *lab.Node) error {
 	}
 	if !listed.Started() && !st.Running {
 		join := settings.Join{Cluster: list.Initial(), State: settings.StateExisting, Token: token(ctx, up[0])}
-		spec := e.Spec
-		spec.Peers = "lab" // the other members must reach it
-		if err := settings.Write(ctx, m, settings.New(spec, m, join)); err != nil {
-			return err
-		}
-		if joiner, is := m.Etcd.Service.(Joiner); is {
-			err = joiner.PrepareJoin(ctx, list.Cluster, listed.ID)
-		} else {
-			e.Note(m.Name, "write the configuration (%s)", join.Describe())
-		}
+		err = prepareJoin(ctx, e, m, join, list.Cluster, listed.ID)
 	}
 	if err != nil {
 		return err

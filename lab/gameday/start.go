@@ -37,7 +37,7 @@ func (s *Start) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
 	if err := operation.RefuseUnfinished(e.Cluster); err != nil {
 		return gate.Plan{}, err
 	}
-	if err := e.RefuseRestricted(lab.GameDay); err != nil {
+	if err := e.RefuseUnmet(lab.NeedSettings); err != nil {
 		return gate.Plan{}, refuse("etcdrill could not restore the cluster afterwards. %s", err)
 	}
 	seen := takeSurvey(ctx, e, s.Hosts)

@@ -49,7 +49,7 @@ func TestLaterPartDoesOnlyWhatWasConfirmed(t *testing.T) {
 }
 
 func TestContainersAreBackedUpBeforeTheyStop(t *testing.T) {
-	containers := &lab.Adopt{Direct: &lab.Direct{Flags: []string{"--statefulset", "etcd"}}}
+	containers := &lab.Adopt{Direct: &lab.Direct{Confined: true}}
 	for name, c := range map[string]struct {
 		adopt              *lab.Adopt
 		mayFollow, isFirst bool

@@ -123,7 +123,7 @@ func (r *runner) prepare(ctx context.Context, op Operation) ([]Step, error) {
 	if err := refusal(op); err != nil {
 		return nil, err
 	}
-	canWait := r.BackupMayFollow && !r.e.Spec.Target().IsConfined
+	canWait := r.BackupMayFollow && !r.e.NeedsBackupFirst()
 	if late, ok := op.(LateBackup); ok && r.Backup != nil && canWait {
 		r.backsUpItself = late.TakeOverBackup()
 	}

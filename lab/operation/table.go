@@ -13,6 +13,10 @@ type Kind struct {
 	Doc  string // one sentence for lists and help; empty for a part of other operations
 	// New makes an empty operation, to fill from arguments or a journal.
 	New func() Operation
+	// Needs is what it does to the members. It is refused if their supervisor can't do that.
+	Needs lab.Need
+	// InContainers says that its command also works where only containers can be reached, and not their machines.
+	InContainers bool
 	// Backup says that the operation replaces data, so its command saves a backup first.
 	Backup bool
 	// Group is the parent of its command: member, backup or none.
@@ -42,12 +46,20 @@ type Part struct {
 // Table is a list of operations.
 type Table []Kind
 
+// Find returns the zero Kind for an unknown name.
+func (t Table) Find(name string) Kind {
+	for _, k := range t {
+		if k.Name == name {
+			return k
+		}
+	}
+	return Kind{}
+}
+
 // New makes an empty operation of a name.
 func (t Table) New(name string) (Operation, bool) {
-	for _, k := range t {
-		if k.Name == name && k.New != nil {
-			return k.New(), true
-		}
+	if k := t.Find(name); k.New != nil {
+		return k.New(), true
 	}
 	return nil, false
 }

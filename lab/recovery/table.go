@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/controllers"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
@@ -16,22 +17,22 @@ import (
 // Operations is the table of all operations. A new one is a file and an entry here.
 func Operations() operation.Table {
 	return operation.Table{{
-		Name: "restore", Doc: "Restore a snapshot on all members",
+		Name: "restore", Doc: "Restore a snapshot on all members", Needs: lab.NeedRestore, InContainers: true,
 		New: func() operation.Operation { return &restore.Restore{} }, Backup: true,
 	}, {
-		Name: "backup-restore", Doc: "Restore a backup: data, configuration and members",
+		Name: "backup-restore", Doc: "Restore a backup: data, configuration and members", Needs: lab.NeedRestore, InContainers: true,
 		New: func() operation.Operation { return &restore.BackupRestore{} }, Backup: true, Group: "backup",
 	}, {
-		Name: "recover-quorum", Doc: "Recover a cluster that lost its quorum",
+		Name: "recover-quorum", Doc: "Recover a cluster that lost its quorum", Needs: lab.NeedRestore, InContainers: true,
 		New: func() operation.Operation { return &quorum.RecoverQuorum{} }, Backup: true,
 	}, {
-		Name: "readdress", Doc: "Recover a cluster whose hosts have new addresses",
+		Name: "readdress", Doc: "Recover a cluster whose hosts have new addresses", Needs: lab.NeedRestart,
 		New: func() operation.Operation { return &readdress.Readdress{} },
 	}, {
-		Name: "replace", Doc: "Replace a member with another host",
+		Name: "replace", Doc: "Replace a member with another host", Needs: lab.NeedRejoin, InContainers: true,
 		New: func() operation.Operation { return &members.Replace{} }, Group: "member",
 	}, {
-		Name: "grow", Doc: "Add voting members, each as a learner first",
+		Name: "grow", Doc: "Add voting members, each as a learner first", Needs: lab.NeedRejoin,
 		New: func() operation.Operation { return &members.Grow{} }, Group: "member",
 	}, {
 		Name: "shrink", Doc: "Remove voting members, one at a time",
@@ -40,19 +41,19 @@ func Operations() operation.Table {
 		Name: "suspend", Doc: "Stop members for host maintenance",
 		New: func() operation.Operation { return &members.Suspend{} }, Group: "member",
 	}, {
-		Name: "unsuspend", Doc: "Start members that were stopped",
+		Name: "unsuspend", Doc: "Start members that were stopped", Needs: lab.NeedRestart, InContainers: true,
 		New: func() operation.Operation { return &members.Unsuspend{} }, Group: "member",
 	}, {
 		Name: "rolling-restart", Doc: "Restart all members, one at a time",
 		New: func() operation.Operation { return &members.RollingRestart{} }, Group: "member",
 	}, {
-		Name: "defrag-all", Doc: "Defragment all members, one at a time",
+		Name: "defrag-all", Doc: "Defragment all members, one at a time", Needs: lab.NeedRequests,
 		New: func() operation.Operation { return &members.DefragAll{} }, Group: "member",
 	}, {
-		Name: "free-space", Doc: "Clear a NOSPACE alarm: compact, defragment, disarm",
+		Name: "free-space", Doc: "Clear a NOSPACE alarm: compact, defragment, disarm", Needs: lab.NeedRequests, InContainers: true,
 		New: func() operation.Operation { return &members.FreeSpace{} }, Group: "member",
 	}, {
-		Name: "repair", Doc: "Rebuild members whose data is wrong",
+		Name: "repair", Doc: "Rebuild members whose data is wrong", Needs: lab.NeedRejoin, InContainers: true,
 		New: func() operation.Operation { return &members.Repair{} }, Group: "member",
 	}, {
 		Name: "switch", Doc: "Move the cluster to other hosts",
@@ -78,10 +79,10 @@ func Operations() operation.Table {
 	}, {
 		Name: renew.Name, New: func() operation.Operation { return &renew.Certificates{} },
 	}, {
-		Name: readdress.PeerURLsPart, New: func() operation.Operation { return &readdress.PeerURLs{} },
+		Name: readdress.PeerURLsPart, New: func() operation.Operation { return &readdress.PeerURLs{} }, Needs: lab.NeedRequests,
 	}, {
 		// The parts of recover-quorum.
-		Name: quorum.MajorityPart, New: func() operation.Operation { return &quorum.StartMajority{} },
+		Name: quorum.MajorityPart, New: func() operation.Operation { return &quorum.StartMajority{} }, Needs: lab.NeedRestart,
 	}, {
 		Name: quorum.SurvivorPart, New: func() operation.Operation { return &quorum.SaveSurvivor{} },
 	}}

@@ -116,7 +116,7 @@ const Recover = "etcdrill recover"
 
 // adviseRecover returns nothing if etcdrill can't replace the data of the server.
 func (s server) adviseRecover() []string {
-	if !s.Restriction().Allows("replace") {
+	if !s.Restriction().Meets(lab.NeedRejoin) {
 		return nil
 	}
 	return s.adviseRecoverAll()

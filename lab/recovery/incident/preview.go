@@ -2,7 +2,6 @@ package incident
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
+	"github.com/etcdrill/etcdrill/lab/recovery"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
 	"github.com/etcdrill/etcdrill/lab/recovery/plan"
@@ -86,7 +86,7 @@ func (p *planner) findRightOwners(ctx context.Context) map[string]string {
 	owners := map[string]string{}
 	for _, h := range p.seen {
 		m, err := p.e.Node(h.Name)
-		if err != nil || !m.Etcd.Restriction.Allows("repair") {
+		if err != nil || !m.Etcd.Restriction.Meets(lab.NeedRejoin) {
 			continue
 		}
 		for _, s := range h.Servers {
@@ -194,10 +194,11 @@ func (p *planner) newOperation(request plan.Request) operation.Operation {
 
 // refuseUnable refuses an operation that is not possible with these members.
 func (p *planner) refuseUnable(operation string) error {
+	need := recovery.Operations().Find(operation).Needs
 	if p.e.IsRestricted() {
-		return p.e.RefuseRestricted(operation)
+		return p.e.RefuseUnmet(need)
 	}
-	keepsData := slices.Contains([]plan.Action{plan.StartMembers, plan.Readdress, plan.UpdatePeerURLs}, plan.Action(operation))
+	keepsData := need == lab.NeedRestart || need == lab.NeedRequests
 	hasCapabilities := p.e.Spec.Target().CanWrite
 	if why := p.e.Capabilities[lab.CapChange]; why != "" && hasCapabilities && !keepsData {
 		return lab.Failf("etcdrill can't rebuild this cluster: %s", why)

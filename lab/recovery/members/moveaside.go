@@ -25,7 +25,7 @@ func (c *StepBuilder) clear(ctx context.Context, e *lab.Env, m *lab.Node) error 
 
 // moveAside moves a member's data and configuration under other names.
 func (c *StepBuilder) moveAside(ctx context.Context, e *lab.Env, m *lab.Node, why string) error {
-	if err := c.moveDataAside(ctx, e, m, why); err != nil {
+	if err := c.moveDataAside(ctx, e, m, why); err != nil || m.HasFixedConfig() {
 		return err
 	}
 	return etcd.Rename(ctx, e, m, m.Etcd.Config, c.Was.ConfigAside(m, why))
@@ -65,7 +65,11 @@ func verifyCleared(ctx context.Context, m *lab.Node) error {
 	if st.Running {
 		return &lab.Failure{What: "process of " + m.Name, Want: "none", Got: fmt.Sprintf("pid %d", st.PID)}
 	}
-	for _, p := range []string{control.MemberDir(m), m.Etcd.Config} {
+	moved := []string{control.MemberDir(m)}
+	if !m.HasFixedConfig() {
+		moved = append(moved, m.Etcd.Config)
+	}
+	for _, p := range moved {
 		there, err := etcd.Exists(ctx, m, p)
 		if err != nil {
 			return err

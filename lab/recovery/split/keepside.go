@@ -96,7 +96,7 @@ func (k *KeepSide) checkHolds(ctx context.Context, e *lab.Env) error {
 
 // savesFirst tells that the side can't wait for the backup, because a start script may delete its data once it has stopped.
 func (k *KeepSide) savesFirst(e *lab.Env) bool {
-	return e.Spec.Target().IsConfined && k.side.Rebuild && k.Backup(k.Operation()) != nil
+	return e.NeedsBackupFirst() && k.side.Rebuild && k.Backup(k.Operation()) != nil
 }
 
 // Apply isolates the side and lets the others rejoin. If that is refused, the members run as before.

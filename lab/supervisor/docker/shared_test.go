@@ -3,6 +3,7 @@ package docker
 import (
 	"testing"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 )
 
@@ -22,10 +23,10 @@ func TestAStoppedMemberBesideItsPeersIsNoLeftover(t *testing.T) {
 	if !dead.Wanted || predecessor.Wanted || foreign.Wanted {
 		t.Errorf("wanted: dead %t, predecessor %t, foreign %t", dead.Wanted, predecessor.Wanted, foreign.Wanted)
 	}
-	if (Supervisor{}).Describe(dead).Restriction.Allows("recover-quorum") {
+	if (Supervisor{}).Describe(dead).Restriction.Meets(lab.NeedRestore) {
 		t.Error("it may be rebuilt without the others")
 	}
-	if !(Supervisor{}).Describe(foreign).Restriction.Allows("recover-quorum") {
+	if !(Supervisor{}).Describe(foreign).Restriction.Meets(lab.NeedRestore) {
 		t.Error("the container of another project is restricted")
 	}
 }

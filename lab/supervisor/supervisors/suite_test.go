@@ -22,14 +22,11 @@ type setup struct {
 	start   func(h *fakeHost)
 	// logCommand is a part of the command that prints its log, and releaseCommand of the one that lets it run again.
 	logCommand, releaseCommand string
-	// most is the last of listOperations that it allows.
-	most string
+	// most is the greatest need that it meets.
+	most lab.Need
 	// advice is in its refusals.
 	advice string
 }
-
-// listOperations has one for each thing that a supervisor may allow. Each needs more than the one before.
-func listOperations() []string { return []string{"free-space", "unsuspend", "restore", "grow"} }
 
 const memberFlags = "--name=n1 --data-dir=/srv/etcd --listen-client-urls=http://127.0.0.1:2379"
 
@@ -56,12 +53,12 @@ func listSetups() map[string]setup {
 	as := func(exe, group string) func(*fakeHost) { return func(h *fakeHost) { h.startMember(exe, group) } }
 	return map[string]setup{
 		"a unit": {
-			supervisor: "systemd", most: "grow", logCommand: "journalctl", releaseCommand: "systemctl start",
+			supervisor: "systemd", most: lab.NeedSettings, logCommand: "journalctl", releaseCommand: "systemctl start",
 			install: func(h *fakeHost) { h.installUnit("etcd.service", "/usr/bin/etcd "+memberFlags) },
 			start:   as("/usr/bin/etcd", "system.slice/etcd.service"),
 		},
 		"a unit with a renamed binary": {
-			supervisor: "systemd", most: "grow", logCommand: "journalctl", releaseCommand: "systemctl start",
+			supervisor: "systemd", most: lab.NeedSettings, logCommand: "journalctl", releaseCommand: "systemctl start",
 			install: func(h *fakeHost) {
 				h.installUnit("dcs.service", "/opt/dcs-etcd "+memberFlags)
 				h.files["/opt/dcs-etcd"] = "\x7fELF"
@@ -69,7 +66,7 @@ func listSetups() map[string]setup {
 			start: as("/opt/dcs-etcd", "system.slice/dcs.service"),
 		},
 		"a unit whose script makes a container": {
-			supervisor: "container-unit", most: "unsuspend", logCommand: "journalctl", releaseCommand: "systemctl start", advice: "a unit makes",
+			supervisor: "container-unit", most: lab.NeedRestart, logCommand: "journalctl", releaseCommand: "systemctl start", advice: "a unit makes",
 			install: func(h *fakeHost) {
 				h.installUnit("etcd-member.service", "/usr/lib/etcd-wrapper --name=n1 --listen-client-urls=http://127.0.0.1:2379")
 				h.files["/usr/lib/etcd-wrapper"] = "#!/bin/bash\nexport ETCD_DATA_DIR=/srv/etcd\nsdnotify-proxy /run/notify docker run " +
@@ -78,7 +75,7 @@ func listSetups() map[string]setup {
 			start: as("/bin/etcd", dockGroup),
 		},
 		"a static Pod": {
-			supervisor: "static-pod", most: "grow", logCommand: "*.log", releaseCommand: "/etc/kubernetes/manifests/",
+			supervisor: "static-pod", most: lab.NeedSettings, logCommand: "*.log", releaseCommand: "/etc/kubernetes/manifests/",
 			install: func(h *fakeHost) {
 				h.write("/etc/kubernetes/manifests/etcd.yaml", manifest("etcd", etcdContainer))
 				h.write("/var/log/pods/kube-system_etcd-n1_0a1b2c3d4e5f60718293a4b5c6d7e8f9", "")
@@ -86,7 +83,7 @@ func listSetups() map[string]setup {
 			start: as("/bin/etcd", podGroup),
 		},
 		"Docker": {
-			supervisor: "docker", most: "restore", logCommand: "docker logs", releaseCommand: "docker start", advice: "can't add one",
+			supervisor: "docker", most: lab.NeedRestore, logCommand: "docker logs", releaseCommand: "docker start", advice: "can't add one",
 			install: func(h *fakeHost) {
 				h.unit("docker.service", "active")
 				h.printed["{{.State.Pid}}"] = "0"
@@ -96,15 +93,15 @@ func listSetups() map[string]setup {
 			start: as("/bin/etcd", dockGroup),
 		},
 		"nohup, under another name": {
-			supervisor: "process", most: "free-space", logCommand: "/proc/70/fd/2", advice: "etcdutl snapshot restore",
+			supervisor: "process", most: lab.NeedRequests, logCommand: "/proc/70/fd/2", advice: "etcdutl snapshot restore",
 			start: as("/home/app/dcs", "user.slice/session-3.scope"),
 		},
 		"cron": {
-			supervisor: "process", most: "free-space", logCommand: "/proc/70/fd/2", advice: "etcdutl snapshot restore",
+			supervisor: "process", most: lab.NeedRequests, logCommand: "/proc/70/fd/2", advice: "etcdutl snapshot restore",
 			start: as("/usr/bin/etcd", "system.slice/cron.service"),
 		},
 		"k3s": {
-			supervisor: "systemd", most: "free-space", logCommand: "journalctl", advice: "k3s server --cluster-reset",
+			supervisor: "systemd", most: lab.NeedRequests, logCommand: "journalctl", advice: "k3s server --cluster-reset",
 			install: func(h *fakeHost) {
 				h.installUnit("k3s.service", "/usr/local/bin/k3s server")
 				h.files[found.K3sDir+found.K3sConfig] = "name: n1\ndata-dir: /srv/etcd\n"
@@ -191,9 +188,9 @@ func TestRecordedSurveyAndRecordSayWhatIsAllowed(t *testing.T) {
 		if recorded.Restriction() != r || recorded.By() != o.server.By() || !strings.Contains(r.Why, o.advice) {
 			t.Errorf("the survey says %+v, and the record %+v, want %q", recorded.Restriction(), r, o.advice)
 		}
-		for i, operation := range listOperations() {
-			if want := i <= slices.Index(listOperations(), o.most); r.Allows(operation) != want {
-				t.Errorf("%s is allowed: %t", operation, !want)
+		for need := range lab.NeedRequests + 1 {
+			if want := need >= o.most; r.Meets(need) != want {
+				t.Errorf("need %d is met: %t", need, !want)
 			}
 		}
 	})

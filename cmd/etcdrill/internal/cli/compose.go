@@ -65,9 +65,9 @@ func reachEngine(ctx context.Context) (*client.Client, error) {
 
 // findNeedForHosts names the part of the command line that doesn't work through a platform. It is empty if there is none.
 func (a *App) findNeedForHosts() string {
-	switch name := CommandName(a.Command); {
-	case !slices.Contains(listContainerCommands(), name):
-		return name
+	switch {
+	case a.Command.Flags().Lookup(statefulSetFlag) == nil:
+		return CommandName(a.Command)
 	case a.hasTyped("rehearse"):
 		return "--rehearse"
 	case strings.HasPrefix(a.flag("store"), "ssh://"):

@@ -19,6 +19,7 @@ type Request struct {
 	Name   string // for messages
 	Lab    string // see Target
 	Change gate.Change
+	Needs  lab.Need // if it changes members
 	// Bare says that the change is planned on the hosts alone, whatever state etcd is in.
 	Bare bool
 	// DryRun prints the plan and the command that confirms it, and changes nothing.
@@ -257,7 +258,7 @@ func (p *passage) refuseUnable(c *lab.Cluster, access gate.Access) error {
 	}
 	if c.IsRestricted() {
 		why = ""
-		if err := c.RefuseRestricted(p.Name); err != nil {
+		if err := c.RefuseUnmet(p.Needs); err != nil {
 			why = err.Error()
 		}
 	}

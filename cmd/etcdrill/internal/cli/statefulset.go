@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -21,28 +20,9 @@ const (
 	toolImageFlag    = "tool-image"
 )
 
-// listContainerCommands has the commands for an incident, and those that they advise.
-func listContainerCommands() []string {
-	return []string{"status", "doctor", "recover", "restore", "history", "undelete", "revert", "resume", "rollback", "operations",
-		"recover-quorum", "restore-prefix", "known-bugs",
-		"snapshot save", "snapshot restore", "snapshot list", "snapshot get", "snapshot verify", "snapshot diff", "snapshot prune",
-		"backup restore", "backup list", "backup diff", "backup prune",
-		"member replace", "member repair", "member free-space", "member unsuspend"}
-}
-
-// AllowStatefulSets adds --statefulset to the commands below cmd that work on one.
-func AllowStatefulSets(cmd *cobra.Command) {
-	for _, below := range cmd.Commands() {
-		AllowStatefulSets(below)
-	}
-	if cmd.Annotations[worksDirectly] == "" || !slices.Contains(listContainerCommands(), CommandName(cmd)) {
-		return
-	}
-	AllowStatefulSet(cmd)
-}
-
-// AllowStatefulSet adds --statefulset to one command.
-func AllowStatefulSet(cmd *cobra.Command) {
+// AllowContainers declares that a command needs no machines, so that it works on a StatefulSet and on the containers of one
+// Docker engine. It comes after the command's own flags.
+func AllowContainers(cmd *cobra.Command) *cobra.Command {
 	f := pflag.NewFlagSet("", pflag.ContinueOnError)
 	f.String(statefulSetFlag, "", "the StatefulSet that runs etcd, as `NAMESPACE/NAME`; needs no ssh")
 	f.String("context", "", "kubeconfig `context` (default: the current one)")
@@ -50,6 +30,7 @@ func AllowStatefulSet(cmd *cobra.Command) {
 	f.String(toolImageFlag, "", "`image` with a shell, to reach the volumes (default: etcd's own, or else "+supervisor.DefaultToolImage+")")
 	f.VisitAll(func(flag *pflag.Flag) { GroupFlag(flag, statefulSetFlags) })
 	cmd.Flags().AddFlagSet(f)
+	return cmd
 }
 
 // refuseStatefulSet explains why a command lacks --statefulset.

@@ -64,7 +64,7 @@ etcdrill help ci, and etcdrill help choosing.`,
 	r.choice.flags(cmd)
 	r.like.Flags(cmd)
 	r.adopts.Flags(cmd)
-	cli.AllowStatefulSet(cmd)
+	cli.AllowContainers(cmd)
 	f := cmd.Flags()
 	OutFlag(cmd, &r.out)
 	f.Uint64Var(&r.seed, "seed", 0, "repeat the random choices of an earlier run")

@@ -76,7 +76,7 @@ func (a commands) status() *cobra.Command {
 		}
 		return a.printStatus(cmd.Context(), c, name)
 	}
-	return cli.AllowEndpoints(cli.AllowExisting(cmd, true, false))
+	return cli.AllowContainers(cli.AllowEndpoints(cli.AllowExisting(cmd, true, false)))
 }
 
 // printEndpoints is printStatus for a cluster of which only the client port is known.

@@ -10,11 +10,13 @@ import (
 // Add adds the commands that examine, save and change clusters.
 func Add(app *cli.App, root *cobra.Command) {
 	a := commands{app}
-	root.AddCommand(a.snapshot(), a.backup())
-	root.AddCommand(a.recoverCluster(), a.salvage(), a.member(), a.restorePrefix(), a.resume(), a.rollback(), a.operations())
-	root.AddCommand(cli.AllowEndpoints(cli.AllowLogin(cli.AllowExisting(a.doctor(), false, false))))
-	root.AddCommand(cli.AllowExisting(a.knownBugs(), true, false))
-	root.AddCommand(a.undelete(), a.revert(), a.history())
+	root.AddCommand(a.snapshot(), a.backup(), a.salvage(), a.member())
+	doctor := cli.AllowEndpoints(cli.AllowLogin(cli.AllowExisting(a.doctor(), false, false)))
+	knownBugs := cli.AllowExisting(a.knownBugs(), true, false)
+	for _, cmd := range []*cobra.Command{a.recoverCluster(), a.restorePrefix(), a.resume(), a.rollback(), a.operations(),
+		doctor, knownBugs, a.undelete(), a.revert(), a.history()} {
+		root.AddCommand(cli.AllowContainers(cmd))
+	}
 	a.addOperations(root)
 }
 

@@ -83,6 +83,9 @@ func (a commands) operate(k operation.Kind) *cobra.Command {
 		addEmptyFlags(cmd, &empty)
 	}
 	cli.AllowExisting(cmd, true, true)
+	if k.InContainers {
+		cli.AllowContainers(cmd)
+	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if plain != nil && plain.ResetPassword && plain.PasswordFile == "" {
 			forget, err := a.askNewPassword(plain)
@@ -137,7 +140,8 @@ func (a commands) perform(ctx context.Context, labName string, k operation.Kind,
 			a.Say("forecast: %s", err) // the operation is done all the same
 		}
 	}
-	if err := a.Pass(ctx, cli.Request{Name: k.Name, Lab: labName, Change: change, OnAdopted: cli.YesAtTerminal, Done: done}); err != nil {
+	request := cli.Request{Name: k.Name, Lab: labName, Change: change, Needs: k.Needs, OnAdopted: cli.YesAtTerminal, Done: done}
+	if err := a.Pass(ctx, request); err != nil {
 		return err
 	}
 	return a.PrintPass(k.Name)
@@ -200,7 +204,9 @@ func (a commands) endOperation(direction operation.Direction, short string) *cob
 			a.sayKept(ctx, e, ending.State().Began)
 			a.sayIfDown(ctx, e)
 		}
-		if err := a.Pass(cmd.Context(), cli.Request{Name: use, Lab: *labName, Change: ending, Done: done, DryRun: *dry}); err != nil || *dry {
+		// What has begun may always be ended.
+		request := cli.Request{Name: use, Lab: *labName, Change: ending, Needs: lab.NeedRequests, Done: done, DryRun: *dry}
+		if err := a.Pass(cmd.Context(), request); err != nil || *dry {
 			return err
 		}
 		return a.PrintPass(use)
@@ -216,7 +222,8 @@ func (a commands) endUndo(ctx context.Context, undo *gameday.UndoEnding, directi
 	}
 	undo.Site = target.(gameday.Site)
 	undo.Direction = direction
-	if err := a.Pass(ctx, cli.Request{Name: string(direction), Change: undo, Bare: true, DryRun: dry}); err != nil || dry {
+	request := cli.Request{Name: string(direction), Change: undo, Needs: lab.NeedRequests, Bare: true, DryRun: dry}
+	if err := a.Pass(ctx, request); err != nil || dry {
 		return err
 	}
 	return a.PrintPass(string(direction))

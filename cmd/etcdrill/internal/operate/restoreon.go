@@ -82,7 +82,7 @@ func (a commands) restoreOnEmpty(cmd *cobra.Command, k operation.Kind, r *restor
 	}
 	change := newChange(k, r)
 	decided := func() *restore.RebuildPlan { return change.Decided().(*restore.BackupRestore).Rebuild }
-	request := cli.Request{Name: k.Name, Lab: id, Change: change}
+	request := cli.Request{Name: k.Name, Lab: id, Change: change, Needs: k.Needs}
 	if !h.Yes {
 		request.OnLab = func(gate.Plan) error { return a.confirmGone(decided().Gone) }
 	}

@@ -26,8 +26,9 @@ with a slash in it.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
-	cmd.AddCommand(cli.AllowEndpoints(cli.AllowExisting(a.snapshotSave(), true, false)), cli.AllowExisting(a.snapshotVerify(), true, false))
-	cmd.AddCommand(cli.AllowEndpoints(cli.AllowExisting(a.snapshotGet(), true, false)))
+	cmd.AddCommand(cli.AllowEndpoints(cli.AllowExisting(cli.AllowContainers(a.snapshotSave()), true, false)))
+	cmd.AddCommand(cli.AllowExisting(cli.AllowContainers(a.snapshotVerify()), true, false))
+	cmd.AddCommand(cli.AllowEndpoints(cli.AllowExisting(cli.AllowContainers(a.snapshotGet()), true, false)))
 	cmd.AddCommand(a.stored(backup.OfData)...)
 	return cmd
 }

@@ -109,7 +109,6 @@ func New(a *cli.App) *cobra.Command {
 	root.AddCommand(gamedays.Command(a), classes.Command(a), hunts.Command(a))
 	root.AddCommand(labs.Commands(a)...)
 	operate.Add(a, root)
-	cli.AllowStatefulSets(root)
 	root.AddCommand(chooser.Command(a), versionCommand(a))
 	addTopics(a, root)
 	root.SetHelpCommand(helpCommand())
