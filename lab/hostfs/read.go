@@ -2,6 +2,7 @@ package hostfs
 
 import (
 	_ "embed"
+	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -21,3 +22,22 @@ var reading string
 func Read(script string, args ...string) lab.Cmd {
 	return lab.Cmd{Dir: "/", Argv: append([]string{"sh", "-c", reading + script, "sh"}, args...)}
 }
+
+// WithoutScript takes the text of a script out of the error of a host that could not run it. That tells people nothing.
+func WithoutScript(err error, c lab.Cmd) error {
+	if err == nil {
+		return nil
+	}
+	if _, cause, hasScript := strings.Cut(err.Error(), c.String()+": "); hasScript {
+		return shortError{text: cause, whole: err}
+	}
+	return err
+}
+
+type shortError struct {
+	text  string
+	whole error
+}
+
+func (e shortError) Error() string { return e.text }
+func (e shortError) Unwrap() error { return e.whole }
