@@ -47,8 +47,9 @@ var may = map[string]struct {
 	"lab/supervisor": {[]string{"lab", "lab/process", "lab/hostfs", "lab/address", "lab/etcd", "lab/kube", "lab/inspect/found",
 		"lab/inspect/survey", "lab/supervisor", "lab/exit"}, "a supervisor knows its members, and neither a driver nor an operation"},
 
-	"lab/gate":      {[]string{"lab"}, "the gate is the same for every change"},
-	"lab/operation": {[]string{"lab", "lab/hostfs", "lab/inspect/nextstart"}, "how operations survive, whatever they do"},
+	"lab/gate": {[]string{"lab"}, "the gate is the same for every change"},
+	"lab/operation": {[]string{"lab", "lab/hostfs", "lab/inspect/nextstart", "lab/inspect/survey"},
+		"how operations survive, whatever they do"},
 	"lab/operation/journaltest": {[]string{"lab", "lab/gate", "lab/operation"},
 		"the tests that use it bring the cluster and the operations"},
 	"lab/backup": {[]string{"lab", "lab/pki", "lab/versions", "lab/etcd", "lab/inspect/survey", "lab/kube", "lab/operation",

@@ -14,6 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/action"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
 )
@@ -130,7 +131,7 @@ func cutAt(t *testing.T, b *bench, step string, v *action.Operation, args ...str
 		t.Fatal(err)
 	}
 	e := &lab.Env{Cluster: b.Cluster, Observe: b.Observe}
-	if err := v.Decide(t.Context(), e); err != nil {
+	if err := v.Decide(t.Context(), e, survey.New(e)); err != nil {
 		t.Fatal(err)
 	}
 	steps, err := v.Steps(e)

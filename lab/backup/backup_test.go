@@ -16,6 +16,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/gate"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
@@ -71,7 +72,7 @@ func TestThereAndBack(t *testing.T) {
 
 	// The plan tells of the difference, and touches nothing.
 	dry := &restore.BackupRestore{Backup: "first"}
-	if err := dry.Decide(ctx, b.Env); err != nil {
+	if err := dry.Decide(ctx, b.Env, survey.New(b.Env)); err != nil {
 		t.Fatal(err)
 	}
 	steps, err := dry.Steps(b.Env)
@@ -382,7 +383,7 @@ func (b *bench) testFormerMember() {
 	if said := b.Notes(); !strings.Contains(said, etcd.HexID(ghost)) {
 		b.t.Errorf("the member of long ago is not named:\n%s", said)
 	}
-	if err := (&restore.BackupRestore{Backup: name}).Decide(b.t.Context(), b.Env); err != nil {
+	if err := (&restore.BackupRestore{Backup: name}).Decide(b.t.Context(), b.Env, survey.New(b.Env)); err != nil {
 		b.t.Error(err)
 	}
 	b.Client(b.t, func(ctx context.Context, cli *clientv3.Client) error {

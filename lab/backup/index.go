@@ -26,17 +26,17 @@ const tellTime = 30 * time.Second
 // Inspect makes the index of the present lab, without data. Host.Problem says why a
 // host could not be read.
 func Inspect(ctx context.Context, e *lab.Env) (*Backup, error) {
-	ctx, reader := survey.Take(ctx, e)
+	reader := survey.New(e)
 	if err := reader.Read(ctx, survey.Quorum); err != nil {
 		return nil, err
 	}
-	return newIndex(ctx, e)
+	return newIndex(ctx, e, reader)
 }
 
-// newIndex takes a cluster to serve only if the survey in ctx has shown that.
-func newIndex(ctx context.Context, e *lab.Env) (*Backup, error) {
+// newIndex takes a cluster to serve only if the survey has shown that.
+func newIndex(ctx context.Context, e *lab.Env, reader *survey.Reader) (*Backup, error) {
 	b := newBackup(e, "")
-	ctx, b.survey = survey.Take(ctx, e)
+	b.survey = reader
 	if err := b.survey.Read(ctx, survey.Host, b.survey.Records...); err != nil {
 		return nil, err
 	}

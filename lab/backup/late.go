@@ -9,13 +9,14 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // A late backup doesn't delay the recovery of a quorum. Its index is made before the first change, and waits on the survivor's
 // host, so that any machine can resume. Its data comes here once the cluster serves again.
 
 // BeginLate describes a cluster that doesn't serve. snapshot is where the host of m gets the survivor's data.
-func BeginLate(ctx context.Context, e *lab.Env, before string, m *lab.Node, snapshot string) error {
+func BeginLate(ctx context.Context, e *lab.Env, reader *survey.Reader, before string, m *lab.Node, snapshot string) error {
 	store, err := OpenStore(e, "")
 	if err != nil {
 		return err
@@ -25,7 +26,7 @@ func BeginLate(ctx context.Context, e *lab.Env, before string, m *lab.Node, snap
 		return fmt.Errorf("can't save a backup: %w. `no-backup` continues without one", err)
 	}
 
-	b, err := newIndex(ctx, e)
+	b, err := newIndex(ctx, e, reader)
 	if err != nil {
 		return err
 	}

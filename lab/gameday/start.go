@@ -192,7 +192,7 @@ func (s *Start) Apply(ctx context.Context, permit gate.Permit) error {
 		return refuse("can't save a backup: %s", err)
 	}
 	e.Journal = nil
-	if err := (&restore.Restore{File: name, Force: true}).Decide(ctx, &e); err != nil {
+	if err := (&restore.Restore{File: name, Force: true}).Decide(ctx, &e, survey.New(&e)); err != nil {
 		return refuse("the backup could not be restored: %s", err)
 	}
 	r := Record{Version: recordVersion, ID: s.ID, Began: time.Now().UTC(), Backup: name, Revision: saved.Data.Revision, Members: s.members}

@@ -16,6 +16,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/gate"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 )
@@ -34,7 +35,9 @@ type undoOperation struct {
 	decide func(context.Context) error
 }
 
-func (o *undoOperation) Decide(ctx context.Context, _ *lab.Env) error { return o.decide(ctx) }
+func (o *undoOperation) Decide(ctx context.Context, _ *lab.Env, _ *survey.Reader) error {
+	return o.decide(ctx)
+}
 
 const (
 	resetLimit   = 10 * time.Minute // data may be copied to another disk

@@ -63,8 +63,13 @@ type Offer struct {
 // Preview plans a change. The cluster need not be locked, and may be read-only.
 func Preview(ctx context.Context, e *lab.Env, c Change) (Offer, error) {
 	plan, err := c.Plan(ctx, e)
-	plan.cluster = identify(e.Cluster)
-	return Offer{Plan: plan, change: c}, err
+	return NewOffer(e.Cluster, c, plan), err
+}
+
+// NewOffer is Preview for a plan that the change has made already. Under the lock it is planned again all the same.
+func NewOffer(cluster *lab.Cluster, c Change, plan Plan) Offer {
+	plan.cluster = identify(cluster)
+	return Offer{Plan: plan, change: c}
 }
 
 // identify tells a cluster from all others, and from itself before a restore.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/gate"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // Change is a new operation on its way through the gate.
@@ -21,6 +22,7 @@ type Change struct {
 	Access gate.Access
 
 	decided       Operation
+	reader        *survey.Reader // on which it has decided
 	steps         []Step
 	backsUpItself bool
 }
@@ -75,8 +77,15 @@ func MarkAsPart(err error, name string) {
 	}
 }
 
-// Plan decides the operation.
+// Plan decides the operation on a new survey.
 func (c *Change) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
+	return c.PlanOn(ctx, survey.New(e))
+}
+
+// PlanOn is Plan for a survey that the caller has.
+func (c *Change) PlanOn(ctx context.Context, reader *survey.Reader) (gate.Plan, error) {
+	e := reader.Env()
+	c.reader = reader
 	c.decided = c.New()
 	if err := RefuseUnfinished(e.Cluster); err != nil {
 		return gate.Plan{}, err
@@ -86,7 +95,7 @@ func (c *Change) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
 		return gate.Plan{}, err
 	}
 	r := &runner{e: e, Options: c.Options}
-	c.steps, err = r.prepare(ctx, c.decided)
+	c.steps, err = r.prepare(ctx, c.decided, reader)
 	c.backsUpItself = r.backsUpItself
 	if err != nil {
 		return gate.Plan{}, &RefusedError{Cause: err}
@@ -127,7 +136,7 @@ func (c *Change) Apply(ctx context.Context, permit gate.Permit) error {
 	}
 
 	if s, ok := c.decided.(Sequence); ok {
-		return r.performParts(ctx, c.Name, s.Parts(), c.steps)
+		return r.performParts(ctx, c.Name, s.Parts(), c.steps, c.reader)
 	}
 	return r.perform(ctx, c.Name, c.decided, c.steps)
 }

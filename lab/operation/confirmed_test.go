@@ -5,15 +5,16 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
 // fixed is an operation with given steps, which would save the backup itself.
 type fixed struct{ steps []operation.Step }
 
-func (fixed) Decide(context.Context, *lab.Env) error     { return nil }
-func (f fixed) Steps(*lab.Env) ([]operation.Step, error) { return f.steps, nil }
-func (fixed) TakeOverBackup() bool                       { return true }
+func (fixed) Decide(context.Context, *lab.Env, *survey.Reader) error { return nil }
+func (f fixed) Steps(*lab.Env) ([]operation.Step, error)             { return f.steps, nil }
+func (fixed) TakeOverBackup() bool                                   { return true }
 
 // sequence announces its own steps, whatever those of its parts are.
 type sequence struct {

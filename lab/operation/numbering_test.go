@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
 // named has steps that do nothing.
 type named struct{ Names []string }
 
-func (*named) Decide(context.Context, *lab.Env) error { return nil }
+func (*named) Decide(context.Context, *lab.Env, *survey.Reader) error { return nil }
 
 func (n *named) Steps(*lab.Env) (steps []operation.Step, err error) {
 	for _, name := range n.Names {

@@ -30,15 +30,16 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // Operation is a pointer to a struct whose exported fields are its arguments
 // and what it has decided. They are written down as JSON and must be enough to
 // compute the steps.
 type Operation interface {
-	// Decide looks at the cluster, refuses what must not be tried and fills the
+	// Decide takes its facts from the survey, refuses what must not be tried and fills the
 	// exported fields. It changes nothing. A refusal is a *lab.Failure.
-	Decide(ctx context.Context, e *lab.Env) error
+	Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) error
 	// Steps computes the steps from the exported fields and the lab's nodes: the
 	// same ones whenever it is asked, whatever the cluster looks like. It needs no
 	// host and no store.
@@ -191,7 +192,7 @@ func checkQuorum(steps []Step) error {
 
 // DryRun lets an operation decide, and writes its steps instead of doing them.
 func DryRun(ctx context.Context, e *lab.Env, w io.Writer, name string, op Operation) error {
-	if err := decide(ctx, e, op); err != nil {
+	if err := decide(ctx, e, survey.New(e), op); err != nil {
 		return err
 	}
 	steps, err := stepsOf(op, e)

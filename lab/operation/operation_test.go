@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
@@ -33,7 +34,7 @@ type build struct {
 	decided int
 }
 
-func (b *build) Decide(context.Context, *lab.Env) error {
+func (b *build) Decide(context.Context, *lab.Env, *survey.Reader) error {
 	b.Token = "drawn"
 	b.decided++
 	return b.refuse

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
@@ -24,7 +25,7 @@ func (p *process) State(context.Context) (lab.ServiceState, error) {
 // oneStep is an operation with a given step.
 type oneStep struct{ step operation.Step }
 
-func (*oneStep) Decide(context.Context, *lab.Env) error { return nil }
+func (*oneStep) Decide(context.Context, *lab.Env, *survey.Reader) error { return nil }
 
 func (o *oneStep) Steps(*lab.Env) ([]operation.Step, error) { return []operation.Step{o.step}, nil }
 

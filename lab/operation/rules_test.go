@@ -59,7 +59,9 @@ func (r *tracedRun) trace(call string) func(context.Context, *lab.Env) error {
 	return func(context.Context, *lab.Env) error { return r.calls.Add("%s", call) }
 }
 
-func (r *tracedRun) Decide(context.Context, *lab.Env) error   { return r.calls.Add("decide") }
+func (r *tracedRun) Decide(context.Context, *lab.Env, *survey.Reader) error {
+	return r.calls.Add("decide")
+}
 func (r *tracedRun) Refusal() error                           { return r.calls.Add("refusal") }
 func (r *tracedRun) Steps(*lab.Env) ([]operation.Step, error) { return r.steps, r.calls.Add("steps") }
 func (r *tracedRun) Lock(context.Context) (func(), error)     { return func() {}, r.calls.Add("lock") }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // Options of Run, Resume and Rollback.
@@ -70,15 +71,16 @@ type runner struct {
 	backsUpItself bool // see LateBackup
 }
 
-// performParts performs the parts of a Sequence, as long as their steps are the planned ones.
-func (r *runner) performParts(ctx context.Context, name string, parts []Part, planned []Step) error {
+// performParts performs the parts of a Sequence, as long as their steps are the planned ones. All decide on the survey
+// of the plan, so only the last one may change a member.
+func (r *runner) performParts(ctx context.Context, name string, parts []Part, planned []Step, reader *survey.Reader) error {
 	for i, part := range parts {
 		var steps []Step
 		var err error
 		if i == 0 {
 			steps, err = stepsOf(part.Operation, r.e)
 		} else {
-			steps, err = r.prepare(ctx, part.Operation)
+			steps, err = r.prepare(ctx, part.Operation, reader)
 		}
 		for n := 0; err == nil && n < len(steps); n++ {
 			if n >= len(planned) || steps[n].Name != planned[n].Name || steps[n].GivesUp != planned[n].GivesUp {
@@ -116,8 +118,8 @@ func (r *runner) perform(ctx context.Context, name string, op Operation, steps [
 }
 
 // prepare decides, and computes the steps.
-func (r *runner) prepare(ctx context.Context, op Operation) ([]Step, error) {
-	if err := r.wrap(ctx, "decide", func(ctx context.Context) error { return decide(ctx, r.e, op) }); err != nil {
+func (r *runner) prepare(ctx context.Context, op Operation, reader *survey.Reader) ([]Step, error) {
+	if err := r.wrap(ctx, "decide", func(ctx context.Context) error { return decide(ctx, r.e, reader, op) }); err != nil {
 		return nil, err
 	}
 	if err := refusal(op); err != nil {
@@ -148,12 +150,12 @@ func (r *runner) wrap(ctx context.Context, what string, call func(context.Contex
 	return r.Wrap(ctx, what, call)
 }
 
-func decide(ctx context.Context, e *lab.Env, op Operation) error {
+func decide(ctx context.Context, e *lab.Env, reader *survey.Reader, op Operation) error {
 	ctx, cancel := e.WithTimeout(ctx, decideLimit)
 	defer cancel()
 	ctx, stop := e.ShowProgress(ctx, "", "plan the operation")
 	defer stop()
-	return op.Decide(ctx, e)
+	return op.Decide(ctx, e, reader)
 }
 
 // stepsOf computes the steps. Their names must differ, because the journal has only

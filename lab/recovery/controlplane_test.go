@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
 )
 
@@ -58,7 +59,7 @@ func TestRestoreComparesEncryptionKeys(t *testing.T) {
 			m.Others = append(m.Others, &lab.Process{Node: m, Name: lab.ProgramAPIServer, Config: filepath.Join(dir, "flags")})
 		}
 		_, ofPrefix := (&backup.RestorePrefix{Snapshot: c.snapshot, Prefix: "/registry/secrets/"}).Do(t.Context(), b.Env, true)
-		for command, err := range map[string]error{"restore": (&restore.Restore{File: c.snapshot, Force: true}).Decide(t.Context(), b.Env), "restore-prefix": ofPrefix} {
+		for command, err := range map[string]error{"restore": (&restore.Restore{File: c.snapshot, Force: true}).Decide(t.Context(), b.Env, survey.New(b.Env)), "restore-prefix": ofPrefix} {
 			if lab.VerdictOf(err) != c.want || err != nil && !strings.Contains(err.Error(), "lose-secrets") {
 				t.Errorf("%s, %s: %v, want the verdict %s", name, command, err, c.want)
 			}
@@ -66,7 +67,7 @@ func TestRestoreComparesEncryptionKeys(t *testing.T) {
 				t.Errorf("%s, %s: a key is shown: %s", name, command, said)
 			}
 		}
-		if err := (&restore.Restore{File: c.snapshot, Force: true, LoseSecrets: true}).Decide(t.Context(), b.Env); err != nil {
+		if err := (&restore.Restore{File: c.snapshot, Force: true, LoseSecrets: true}).Decide(t.Context(), b.Env, survey.New(b.Env)); err != nil {
 			t.Errorf("%s, with lose-secrets: %v", name, err)
 		}
 		m.Others = nil

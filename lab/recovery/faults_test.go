@@ -17,6 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 	"github.com/etcdrill/etcdrill/lab/recovery/incident"
@@ -65,7 +66,7 @@ func TestOperationsSurviveFailingHosts(t *testing.T) {
 func (f *faultyLab) explore(runs *int) (more bool) {
 	if f.down { // otherwise the plan depends on who leads
 		op := f.newOperation()
-		f.must(op.Decide(f.t.Context(), f.Env))
+		f.must(op.Decide(f.t.Context(), f.Env, survey.New(f.Env)))
 		if late, ok := op.(operation.LateBackup); ok {
 			late.TakeOverBackup()
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/gate"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
@@ -44,7 +45,7 @@ func TestOnlyCopy(t *testing.T) {
 	named := func(text string) (s lab.Selector) { return lab.Selector{Text: text, Names: []string{text}} }
 	decide := func(op operation.Operation) string {
 		t.Helper()
-		if err := op.Decide(t.Context(), b.Env); err != nil {
+		if err := op.Decide(t.Context(), b.Env, survey.New(b.Env)); err != nil {
 			return err.Error()
 		}
 		return ""

@@ -21,6 +21,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/gate"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
@@ -126,7 +127,7 @@ func TestRestore(t *testing.T) {
 	}
 	// The same snapshot again goes above what the restored cluster has given out.
 	again := &restore.Restore{File: saved, Force: true}
-	if err := again.Decide(t.Context(), b.Env); err != nil {
+	if err := again.Decide(t.Context(), b.Env, survey.New(b.Env)); err != nil {
 		t.Fatal(err)
 	}
 	if first := op.Decided; again.Decided.Bump < first.Bump+1_000_000_000 {
@@ -340,7 +341,7 @@ func TestSlowLooks(t *testing.T) {
 		return seen
 	}
 	op := &members.Replace{Member: lab.Selector{Names: []string{"m3"}}, With: lab.Selector{Names: []string{"m4"}}}
-	if err := op.Decide(t.Context(), b.Env); err != nil {
+	if err := op.Decide(t.Context(), b.Env, survey.New(b.Env)); err != nil {
 		t.Fatal(err)
 	}
 	for _, m := range op.Decided.Was.Members {

@@ -18,6 +18,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
@@ -169,7 +170,7 @@ func TestRestoreOtherPasswords(t *testing.T) {
 	b.has("color", "blue")
 
 	plan := &restore.Restore{File: open, Force: true}
-	if err := plan.Decide(t.Context(), b.Env); err != nil || !strings.Contains(strings.Join(plan.Decided.Remarks, "\n"), "any client can read and write all keys") {
+	if err := plan.Decide(t.Context(), b.Env, survey.New(b.Env)); err != nil || !strings.Contains(strings.Join(plan.Decided.Remarks, "\n"), "any client can read and write all keys") {
 		t.Errorf("a snapshot without passwords: %q, %v", plan.Decided.Remarks, err)
 	}
 }

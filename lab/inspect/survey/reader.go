@@ -19,31 +19,35 @@ type Reader struct {
 
 	env      *lab.Env
 	isQuick  bool
+	isAsked  bool               // the records have the answers
 	mu       sync.Mutex         // for Cluster.supplied
 	services []lab.ServiceState // by node
 }
 
-type readerKey struct{}
+// New begins a survey. It reads nothing before that is needed, and must not be used once the cluster has been changed.
+func New(e *lab.Env) *Reader { return newReader(e, nil) }
 
-// Take asks the members, unless ctx has a survey of them. The context that it returns has that survey, so that all parts of one
-// decision rest on the same facts. It must not be used once the cluster has been changed.
-func Take(ctx context.Context, e *lab.Env) (context.Context, *Reader) {
-	if rd, ok := ctx.Value(readerKey{}).(*Reader); ok && rd.env.Cluster == e.Cluster {
-		return ctx, rd
+// Env has the cluster that is surveyed.
+func (rd *Reader) Env() *lab.Env { return rd.env }
+
+// Ask asks the members for their statuses, unless the survey has them. Read and Supply begin with that.
+func (rd *Reader) Ask(ctx context.Context) {
+	if rd.isAsked {
+		return
 	}
-	rd := newReader(e, e.Look(ctx))
-	return rd.Share(ctx), rd
-}
-
-// Share returns a context in which Take finds this survey.
-func (rd *Reader) Share(ctx context.Context) context.Context {
-	return context.WithValue(ctx, readerKey{}, rd)
+	rd.isAsked = true
+	look := rd.env.Look(ctx)
+	for _, r := range rd.Records {
+		status, _ := lab.FindStatus(look, r.Name)
+		r.SetStatus(rd.Node(r).Etcd.LocalURL, status)
+	}
 }
 
 // Glance begins a survey with answers that the caller has. It doesn't wait long for a host, and decides no change.
 func Glance(c *lab.Cluster, look []lab.Status) *Reader {
 	rd := newReader(&lab.Env{Cluster: c}, look)
 	rd.isQuick = true
+	rd.isAsked = true
 	return rd
 }
 
@@ -74,6 +78,7 @@ func (r *Record) SetStatus(url string, status lab.Status) {
 
 // Supply calls decide until the survey has all that it requires. Only the last call counts, so decide must change nothing else.
 func (rd *Reader) Supply(ctx context.Context, decide func()) error {
+	rd.Ask(ctx)
 	for {
 		rd.pending = nil
 		decide()
@@ -88,6 +93,9 @@ func (rd *Reader) Supply(ctx context.Context, decide func()) error {
 
 // Read adds a part to the survey. A host that can't be read is no error: its record says so.
 func (rd *Reader) Read(ctx context.Context, part Part, members ...*Record) error {
+	if part != Addresses { // Members may not answer at theirs.
+		rd.Ask(ctx)
+	}
 	return rd.readAll(ctx, listNeeds(part, members))
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 	"github.com/etcdrill/etcdrill/lab/operation"
@@ -23,7 +24,7 @@ type Restart struct {
 }
 
 // Decide leaves out those that are stopped. They stay so.
-func (r *Restart) Decide(ctx context.Context, e *lab.Env) error {
+func (r *Restart) Decide(ctx context.Context, e *lab.Env, _ *survey.Reader) error {
 	var running []string
 	for _, manager := range r.findManagers(e) {
 		process, err := manager.State(ctx)

@@ -27,6 +27,7 @@ import (
 type planner struct {
 	*Recovery
 	e        *lab.Env
+	reader   *survey.Reader
 	seen     []found.Host
 	findings []diagnosis.Finding
 	sides    string // what each history has, if the plans choose among them
@@ -36,7 +37,7 @@ type planner struct {
 
 // plan previews all operations on one survey.
 func (p *planner) plan(ctx context.Context) ([]*Plan, error) {
-	ctx, _ = survey.Take(ctx, p.e)
+	p.reader = survey.New(p.e)
 	in := plan.Incident{Hosts: p.seen, Findings: p.findings, Snapshot: p.Restore.File, Skipped: p.Target.Skipped()}
 	in.Owners = p.findRightOwners(ctx)
 	in.Previews = map[string]plan.Preview{}
@@ -64,7 +65,7 @@ func (p *planner) advise(ctx context.Context, in plan.Incident) (plan.Advice, er
 	defer cancel()
 	ctx, stop := p.e.ShowProgress(ctx, "", "compare the members")
 	defer stop()
-	return decide.With(ctx, p.e, func(pure *plan.Planner) (plan.Advice, error) { return pure.Recover(in), nil })
+	return decide.With(ctx, p.reader, func(pure *plan.Planner) (plan.Advice, error) { return pure.Recover(in), nil })
 }
 
 func describe(options []plan.Option, previewed map[string]*Plan) (plans []*Plan) {
@@ -118,7 +119,8 @@ func (p *planner) preview(ctx context.Context, request plan.Request) (*Plan, pla
 
 	change := &operation.Change{Name: name, New: func() operation.Operation { return p.newOperation(request) }}
 	change.Options = operation.Options{Backup: p.backup(name), BackupMayFollow: true, ListsBackup: true}
-	offer, err := gate.Preview(ctx, p.e, change)
+	planned, err := change.PlanOn(ctx, p.reader)
+	offer := gate.NewOffer(p.e.Cluster, change, planned)
 	result := plan.Preview{Refusal: causeOf(err), Idle: len(offer.Steps) == 0, GivesUp: len(offer.Loss.Writes) > 0}
 	switch op := change.Decided().(type) {
 	case *restore.Restore:
@@ -144,11 +146,11 @@ func (p *planner) preview(ctx context.Context, request plan.Request) (*Plan, pla
 
 func (p *planner) previewSide(ctx context.Context, keep []string, seconds int) (*Plan, plan.Preview) {
 	side := &split.KeepSide{Keep: keep, Backup: p.backup}
-	offer, err := gate.Preview(ctx, p.e, side)
+	planned, err := side.PlanOn(ctx, p.reader)
 	if err != nil {
 		return nil, plan.Preview{Refusal: causeOf(err)}
 	}
-	offered := newPlan(offer)
+	offered := newPlan(gate.NewOffer(p.e.Cluster, side, planned))
 	offered.Seconds = p.estimate(seconds)
 	offered.Steps = side.ListSteps()
 	return offered, plan.Preview{GivesUp: offered.GivesUp != ""}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
@@ -23,8 +24,8 @@ type DefragAll struct {
 }
 
 // Decide implements operation.Operation.
-func (d *DefragAll) Decide(ctx context.Context, e *lab.Env) (err error) {
-	d.Decided, err = decide.ForMembers(ctx, e, d.Member, func(p *plan.Planner, named []string) (plan.MemberOrder, error) {
+func (d *DefragAll) Decide(ctx context.Context, _ *lab.Env, reader *survey.Reader) (err error) {
+	d.Decided, err = decide.ForMembers(ctx, reader, d.Member, func(p *plan.Planner, named []string) (plan.MemberOrder, error) {
 		return p.Defragment(named, d.Gain, d.Force)
 	})
 	return err

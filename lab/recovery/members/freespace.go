@@ -8,6 +8,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
@@ -28,8 +29,8 @@ type FreeSpace struct {
 }
 
 // Decide implements operation.Operation.
-func (f *FreeSpace) Decide(ctx context.Context, e *lab.Env) (err error) {
-	f.Decided, err = decide.With(ctx, e, (*plan.Planner).FreeSpace)
+func (f *FreeSpace) Decide(ctx context.Context, _ *lab.Env, reader *survey.Reader) (err error) {
+	f.Decided, err = decide.With(ctx, reader, (*plan.Planner).FreeSpace)
 	return err
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
 	"github.com/etcdrill/etcdrill/lab/recovery/plan"
@@ -22,8 +23,8 @@ type Grow struct {
 }
 
 // Decide implements operation.Operation.
-func (g *Grow) Decide(ctx context.Context, e *lab.Env) (err error) {
-	g.Decided, err = decide.With(ctx, e, func(p *plan.Planner) (plan.Grow, error) { return p.Grow(g.To, g.With) })
+func (g *Grow) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) (err error) {
+	g.Decided, err = decide.With(ctx, reader, func(p *plan.Planner) (plan.Grow, error) { return p.Grow(g.To, g.With) })
 	if err != nil || len(g.Decided.Join) == 0 {
 		return err
 	}

@@ -36,9 +36,8 @@ type Repair struct {
 }
 
 // Decide implements operation.Operation.
-func (r *Repair) Decide(ctx context.Context, e *lab.Env) (err error) {
-	ctx, reader := survey.Take(ctx, e)
-	r.Decided, err = decide.ForMembers(ctx, e, r.Member, func(p *plan.Planner, named []string) (plan.Repair, error) {
+func (r *Repair) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) (err error) {
+	r.Decided, err = decide.ForMembers(ctx, reader, r.Member, func(p *plan.Planner, named []string) (plan.Repair, error) {
 		return p.Repair(named, r.Force)
 	})
 	if lab.VerdictOf(err) == lab.Error && reader.Unlisted == nil {
@@ -47,7 +46,7 @@ func (r *Repair) Decide(ctx context.Context, e *lab.Env) (err error) {
 	if err != nil {
 		return err
 	}
-	return decide.CheckLeaving(ctx, e, r.Decided.Wrong, r.Decided.Only)
+	return decide.CheckLeaving(ctx, reader, r.Decided.Wrong, r.Decided.Only)
 }
 
 // explainEnded adds to an error which members have ended meanwhile, and why. A member that finds other

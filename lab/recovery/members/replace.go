@@ -26,17 +26,16 @@ type Replace struct {
 }
 
 // Decide implements operation.Operation.
-func (r *Replace) Decide(ctx context.Context, e *lab.Env) error {
-	ctx, _ = survey.Take(ctx, e)
-	out, err := decide.Name(ctx, e, r.Member)
+func (r *Replace) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) error {
+	out, err := decide.Name(ctx, reader, r.Member)
 	if err != nil {
 		return err
 	}
-	in, err := decide.Name(ctx, e, r.With)
+	in, err := decide.Name(ctx, reader, r.With)
 	if err != nil {
 		return err
 	}
-	r.Decided, err = decide.With(ctx, e, func(p *plan.Planner) (plan.Replace, error) { return p.Replace(out, in, r.Force) })
+	r.Decided, err = decide.With(ctx, reader, func(p *plan.Planner) (plan.Replace, error) { return p.Replace(out, in, r.Force) })
 	if err != nil || r.Decided.Out == "" {
 		return err
 	}
@@ -45,7 +44,7 @@ func (r *Replace) Decide(ctx context.Context, e *lab.Env) error {
 			return err
 		}
 	}
-	return decide.CheckLeaving(ctx, e, []string{out}, r.Decided.Only)
+	return decide.CheckLeaving(ctx, reader, []string{out}, r.Decided.Only)
 }
 
 func (r *Replace) Steps(e *lab.Env) ([]operation.Step, error) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
 	"github.com/etcdrill/etcdrill/lab/recovery/plan"
@@ -20,8 +21,8 @@ type RollingRestart struct {
 	Decided plan.MemberOrder `yaml:"-"`
 }
 
-func (r *RollingRestart) Decide(ctx context.Context, e *lab.Env) (err error) {
-	r.Decided, err = decide.ForMembers(ctx, e, r.Member, (*plan.Planner).Order)
+func (r *RollingRestart) Decide(ctx context.Context, _ *lab.Env, reader *survey.Reader) (err error) {
+	r.Decided, err = decide.ForMembers(ctx, reader, r.Member, (*plan.Planner).Order)
 	return err
 }
 

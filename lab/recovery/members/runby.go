@@ -28,18 +28,17 @@ func (r *RunBy) toPod() bool { return r.By == "kubelet" }
 
 func (r *RunBy) Needs() []lab.Capability { return []lab.Capability{lab.CapStacked} }
 
-func (r *RunBy) Decide(ctx context.Context, e *lab.Env) error {
+func (r *RunBy) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) error {
 	for _, m := range e.Nodes {
 		if m.Etcd.WALDir != "" {
 			return lab.Failf("%s has the setting wal-dir, which etcdrill can't carry between a Pod and a unit", m.Name)
 		}
 	}
-	ctx, _ = survey.Take(ctx, e)
-	was, err := decide.Membership(ctx, e, plan.ToMoveData)
+	was, err := decide.Membership(ctx, reader, plan.ToMoveData)
 	if err != nil {
 		return err
 	}
-	running, err := decide.ForMembers(ctx, e, r.Member, (*plan.Planner).Order)
+	running, err := decide.ForMembers(ctx, reader, r.Member, (*plan.Planner).Order)
 	if err != nil {
 		return err
 	}

@@ -25,13 +25,12 @@ type Shrink struct {
 }
 
 // Decide implements operation.Operation.
-func (s *Shrink) Decide(ctx context.Context, e *lab.Env) (err error) {
-	ctx, _ = survey.Take(ctx, e)
-	s.Decided, err = decide.With(ctx, e, func(p *plan.Planner) (plan.Shrink, error) { return p.Shrink(s.To, s.Members, s.Force) })
+func (s *Shrink) Decide(ctx context.Context, _ *lab.Env, reader *survey.Reader) (err error) {
+	s.Decided, err = decide.With(ctx, reader, func(p *plan.Planner) (plan.Shrink, error) { return p.Shrink(s.To, s.Members, s.Force) })
 	if err != nil {
 		return err
 	}
-	return decide.CheckLeaving(ctx, e, s.Decided.Leave, s.Decided.Only)
+	return decide.CheckLeaving(ctx, reader, s.Decided.Leave, s.Decided.Only)
 }
 
 func (s *Shrink) Steps(e *lab.Env) ([]operation.Step, error) {

@@ -21,8 +21,8 @@ type Suspend struct {
 	Decided plan.MemberOrder `yaml:"-"`
 }
 
-func (s *Suspend) Decide(ctx context.Context, e *lab.Env) (err error) {
-	s.Decided, err = decide.ForMembers(ctx, e, s.Member, (*plan.Planner).Order)
+func (s *Suspend) Decide(ctx context.Context, _ *lab.Env, reader *survey.Reader) (err error) {
+	s.Decided, err = decide.ForMembers(ctx, reader, s.Member, (*plan.Planner).Order)
 	return err
 }
 
@@ -48,9 +48,8 @@ type Unsuspend struct {
 }
 
 // Decide implements operation.Operation.
-func (u *Unsuspend) Decide(ctx context.Context, e *lab.Env) (err error) {
-	ctx, reader := survey.Take(ctx, e)
-	u.Decided, err = decide.ForMembers(ctx, e, u.Member, (*plan.Planner).Unsuspend)
+func (u *Unsuspend) Decide(ctx context.Context, _ *lab.Env, reader *survey.Reader) (err error) {
+	u.Decided, err = decide.ForMembers(ctx, reader, u.Member, (*plan.Planner).Unsuspend)
 	u.Running = reader.Records.Named(u.Decided.Order...).Where((*survey.Record).Runs).Names()
 	return err
 }

@@ -43,7 +43,7 @@ func (s *Switch) newRestore() *restore.Restore {
 }
 
 // decideFreeze plans what only a switch by snapshot has.
-func (s *Switch) decideFreeze(ctx context.Context, e *lab.Env, plan *SwitchPlan) error {
+func (s *Switch) decideFreeze(ctx context.Context, e *lab.Env, reader *survey.Reader, plan *SwitchPlan) error {
 	if len(plan.Join) < len(s.To) {
 		return lab.Failf("one of %s is currently a member. A switch by snapshot needs other hosts, or it could not be rolled back", strings.Join(s.To, ", "))
 	}
@@ -83,7 +83,7 @@ func (s *Switch) decideFreeze(ctx context.Context, e *lab.Env, plan *SwitchPlan)
 	}
 
 	r := &restore.Restore{Hosts: s.To}
-	if err := r.ChooseTargets(ctx, e); err != nil {
+	if err := r.ChooseTargets(ctx, e, reader); err != nil {
 		return err
 	}
 	look := e.Look(ctx)

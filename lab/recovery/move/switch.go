@@ -67,9 +67,8 @@ func (s *Switch) Valid() error {
 	return nil
 }
 
-func (s *Switch) Decide(ctx context.Context, e *lab.Env) error {
-	ctx, _ = survey.Take(ctx, e)
-	was, err := decide.Membership(ctx, e, plan.ToMoveData)
+func (s *Switch) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) error {
+	was, err := decide.Membership(ctx, reader, plan.ToMoveData)
 	if err != nil {
 		return err
 	}
@@ -99,7 +98,7 @@ func (s *Switch) Decide(ctx context.Context, e *lab.Env) error {
 	if len(join) == 0 {
 		return lab.Failf("%s are already members. Use `shrink` to remove the others", strings.Join(s.To, ", "))
 	}
-	if err := checkJoining(ctx, e, was, join); err != nil {
+	if err := checkJoining(ctx, e, reader, was, join); err != nil {
 		return err
 	}
 	was.SortForChange(leave)
@@ -111,11 +110,11 @@ func (s *Switch) Decide(ctx context.Context, e *lab.Env) error {
 		if len(d.Servers) > 0 {
 			return lab.Failf("the API servers list the members directly, and would have to be restarted. Use method stretch")
 		}
-		err = s.decideFreeze(ctx, e, &d)
+		err = s.decideFreeze(ctx, e, reader, &d)
 	} else if err = was.CheckPeers(ctx, e, join); err == nil {
 		// The new members get the data of the leader, also if it leaves.
 		others := slices.DeleteFunc(slices.Clone(leave), func(name string) bool { return name == was.Leader })
-		d.Only, err = s.checkLeaving(ctx, e, was, others)
+		d.Only, err = s.checkLeaving(ctx, reader, was, others)
 	}
 	if err == nil {
 		s.Decided = d
@@ -123,21 +122,21 @@ func (s *Switch) Decide(ctx context.Context, e *lab.Env) error {
 	return err
 }
 
-func checkJoining(ctx context.Context, e *lab.Env, was state.Cluster, join []string) error {
-	if err := decide.Check(ctx, e, func(p *plan.Planner) error { return p.CheckJoining(was, join) }); err != nil {
+func checkJoining(ctx context.Context, e *lab.Env, reader *survey.Reader, was state.Cluster, join []string) error {
+	if err := decide.Check(ctx, reader, func(p *plan.Planner) error { return p.CheckJoining(was, join) }); err != nil {
 		return err
 	}
 	return was.CheckBinaries(ctx, e, join)
 }
 
-func (s *Switch) checkLeaving(ctx context.Context, e *lab.Env, was state.Cluster, leave []string) ([]state.OnlyCopy, error) {
-	only, err := decide.With(ctx, e, func(p *plan.Planner) ([]state.OnlyCopy, error) {
+func (s *Switch) checkLeaving(ctx context.Context, reader *survey.Reader, was state.Cluster, leave []string) ([]state.OnlyCopy, error) {
+	only, err := decide.With(ctx, reader, func(p *plan.Planner) ([]state.OnlyCopy, error) {
 		return p.CheckOnlyCopies(was, leave, was.Leader, s.Force)
 	})
 	if err != nil {
 		return nil, err
 	}
-	return only, decide.CheckLeaving(ctx, e, leave, only)
+	return only, decide.CheckLeaving(ctx, reader, leave, only)
 }
 
 func (s *Switch) Steps(e *lab.Env) ([]operation.Step, error) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/move"
 )
@@ -38,7 +39,7 @@ func TestSwitchFromBusyHosts(t *testing.T) {
 	host := &busyHost{Host: b.Nodes[1].Host, slow: b.Nodes[0].Etcd.PeerURL}
 	b.Nodes[1].Host = host
 	op := &move.Switch{To: []string{"m2"}, Method: "stretch"}
-	if err := op.Decide(t.Context(), b.Env); err != nil || host.asked != 2 {
+	if err := op.Decide(t.Context(), b.Env, survey.New(b.Env)); err != nil || host.asked != 2 {
 		t.Errorf("after %d connections to the other member: %v, want success with the second", host.asked, err)
 	}
 }
@@ -56,7 +57,7 @@ func TestSwitchAwayFromOthers(t *testing.T) {
 	e := *b.Env
 	e.Cluster = &cluster
 	op := &move.Switch{To: []string{"m2"}, Method: "stretch"}
-	if err := op.Decide(t.Context(), &e); lab.VerdictOf(err) != lab.Fail || !strings.Contains(err.Error(), "10.9.8.7") {
+	if err := op.Decide(t.Context(), &e, survey.New(&e)); lab.VerdictOf(err) != lab.Fail || !strings.Contains(err.Error(), "10.9.8.7") {
 		t.Errorf("%v, want a refusal that names the API server", err)
 	}
 }

@@ -29,8 +29,8 @@ type StartMajority struct {
 }
 
 // Decide implements operation.Operation.
-func (s *StartMajority) Decide(ctx context.Context, e *lab.Env) (err error) {
-	s.Decided, err = decide.With(ctx, e, (*plan.Planner).StartMajority)
+func (s *StartMajority) Decide(ctx context.Context, _ *lab.Env, reader *survey.Reader) (err error) {
+	s.Decided, err = decide.With(ctx, reader, (*plan.Planner).StartMajority)
 	return err
 }
 

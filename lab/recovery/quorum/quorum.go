@@ -36,13 +36,12 @@ func (q *RecoverQuorum) Parts() []operation.Part { return q.parts }
 func (q *RecoverQuorum) Decided() plan.Quorum { return q.decided }
 
 // Decide implements operation.Operation.
-func (q *RecoverQuorum) Decide(ctx context.Context, e *lab.Env) error {
-	ctx, reader := survey.Take(ctx, e)
-	named, err := decide.Names(ctx, e, q.Member)
+func (q *RecoverQuorum) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) error {
+	named, err := decide.Names(ctx, reader, q.Member)
 	if err != nil {
 		return err
 	}
-	d, err := decide.With(ctx, e, func(p *plan.Planner) (plan.Quorum, error) { return p.RecoverQuorum(named) })
+	d, err := decide.With(ctx, reader, func(p *plan.Planner) (plan.Quorum, error) { return p.RecoverQuorum(named) })
 	if err != nil {
 		return err
 	}
@@ -51,9 +50,9 @@ func (q *RecoverQuorum) Decide(ctx context.Context, e *lab.Env) error {
 	switch {
 	case d.Survivor != nil:
 		q.parts[0].Operation.(*SaveSurvivor).surveyed = reader
-		return restore.Precheck(ctx, e, d.Survivor.Survivor, d.Nodes)
+		return restore.Precheck(ctx, e, reader, d.Survivor.Survivor, d.Nodes)
 	case d.Salvage != nil:
-		if err := q.parts[0].Decide(ctx, e); err != nil {
+		if err := q.parts[0].Decide(ctx, e, reader); err != nil {
 			return fmt.Errorf("%s. Salvage: %w", d.Salvage.Why, err)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 )
 
@@ -29,7 +30,8 @@ func (awayHost) State(context.Context) (lab.ServiceState, error) { return lab.Se
 func TestSurvivorUnknown(t *testing.T) {
 	m := &lab.Node{Name: "m1", Host: awayHost{}, Etcd: lab.Etcd{Service: awayHost{}, ClientURL: "http://127.0.0.1:1", LocalURL: "http://127.0.0.1:1"}}
 	silence := func(context.Context, *lab.Cluster) []lab.Status { return []lab.Status{{Name: "m1"}} }
-	err := (&RecoverQuorum{}).Decide(t.Context(), &lab.Env{Cluster: &lab.Cluster{Nodes: []*lab.Node{m}}, Observe: silence})
+	e := &lab.Env{Cluster: &lab.Cluster{Nodes: []*lab.Node{m}}, Observe: silence}
+	err := (&RecoverQuorum{}).Decide(t.Context(), e, survey.New(e))
 	if err == nil || lab.VerdictOf(err) == lab.Fail || !strings.Contains(err.Error(), "m1 can't be reached") || strings.Contains(err.Error(), "restore") {
 		t.Errorf("got %v", err)
 	}

@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,7 +39,7 @@ type SaveSurvivor struct {
 }
 
 // Decide has nothing to do, because RecoverQuorum has decided.
-func (*SaveSurvivor) Decide(context.Context, *lab.Env) error { return nil }
+func (*SaveSurvivor) Decide(context.Context, *lab.Env, *survey.Reader) error { return nil }
 
 func (s *SaveSurvivor) Steps(e *lab.Env) ([]operation.Step, error) {
 	d := s.Decided
@@ -64,15 +65,12 @@ func (s *SaveSurvivor) Steps(e *lab.Env) ([]operation.Step, error) {
 			return err
 		},
 		Do: func(ctx context.Context, e *lab.Env) error {
-			var log datadir.Log
-			if s.surveyed != nil { // No step has changed the cluster yet.
-				ctx = s.surveyed.Share(ctx)
-				log = s.surveyed.Records.Find(m.Name).Log
-			}
+			reader := cmp.Or(s.surveyed, survey.New(e)) // No step has changed the cluster yet.
+			log := reader.Records.Find(m.Name).Log
 			var both errgroup.Group
 			both.Go(func() error { return s.save(ctx, e, m, log, next, limit) })
 			if d.BeginsBackup {
-				both.Go(func() error { return backup.BeginLate(ctx, e, "recover-quorum", m, s.path(m)) })
+				both.Go(func() error { return backup.BeginLate(ctx, e, reader, "recover-quorum", m, s.path(m)) })
 			}
 			return both.Wait()
 		},

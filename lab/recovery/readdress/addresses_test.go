@@ -13,6 +13,8 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
+	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/decide"
 	"github.com/etcdrill/etcdrill/lab/recovery/quorum"
 	"github.com/etcdrill/etcdrill/lab/recovery/restore"
@@ -49,15 +51,15 @@ func TestMovedHosts(t *testing.T) {
 		moved     bool
 	}{{"https://10.0.0.1:2380", "10.1.0.1", true}, {"https://10.0.0.1:2380", "10.0.0.1", false}, {"https://[fd00::1]:2380", "fd00:0::1", false}, {"https://one:2380", "10.1.0.1", false}, {"http://127.0.0.1:2380", "10.1.0.1", false}} {
 		c := at(x.url, x.addr)
-		if err := decide.RefuseMoved(t.Context(), &lab.Env{Cluster: c}); (err != nil) != x.moved {
+		if err := decide.RefuseMoved(t.Context(), survey.Glance(c, nil)); (err != nil) != x.moved {
 			t.Errorf("%s on %s: %v", x.url, x.addr, err)
 		}
 		e := &lab.Env{Cluster: c, Observe: func(context.Context, *lab.Cluster) []lab.Status { return nil }}
 		if !x.moved {
 			continue // the others ask the host
 		}
-		for name, decide := range map[string]func(context.Context, *lab.Env) error{"recover-quorum": (&quorum.RecoverQuorum{}).Decide, "restore": (&restore.Restore{}).Decide} {
-			if err := decide(t.Context(), e); err == nil || !strings.Contains(err.Error(), "readdress") {
+		for name, op := range map[string]operation.Operation{"recover-quorum": &quorum.RecoverQuorum{}, "restore": &restore.Restore{}} {
+			if err := op.Decide(t.Context(), e, survey.New(e)); err == nil || !strings.Contains(err.Error(), "readdress") {
 				t.Errorf("%s: %v", name, err)
 			}
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 )
 
@@ -22,7 +23,7 @@ type PeerURLs struct {
 }
 
 // Decide finds the members by their old URLs.
-func (p *PeerURLs) Decide(ctx context.Context, e *lab.Env) error {
+func (p *PeerURLs) Decide(ctx context.Context, e *lab.Env, _ *survey.Reader) error {
 	list, err := p.readList(ctx, e)
 	if err != nil {
 		return err

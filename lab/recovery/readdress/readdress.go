@@ -48,7 +48,7 @@ func (r *Readdress) Valid() error {
 	return err
 }
 
-func (r *Readdress) Decide(ctx context.Context, e *lab.Env) error {
+func (r *Readdress) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) error {
 	if !e.Spec.Target().CanMove {
 		e.Note("", "etcdrill created this lab, and its hosts keep their addresses: nothing to do")
 		return nil
@@ -75,7 +75,7 @@ func (r *Readdress) Decide(ctx context.Context, e *lab.Env) error {
 		e.Note("", "no member, API server or kubelet uses an address that its host has lost: nothing to do")
 		return nil
 	}
-	if err := r.planMembers(ctx, e, &d, nodes); err != nil {
+	if err := r.planMembers(ctx, e, reader, &d, nodes); err != nil {
 		return err
 	}
 	for _, m := range nodes {
@@ -114,9 +114,9 @@ func (r *Readdress) Decide(ctx context.Context, e *lab.Env) error {
 }
 
 // planMembers decides in which order the members get their new addresses, and how they start if there is no quorum.
-func (r *Readdress) planMembers(ctx context.Context, e *lab.Env, d *Plan, nodes []*lab.Node) error {
+func (r *Readdress) planMembers(ctx context.Context, e *lab.Env, reader *survey.Reader, d *Plan, nodes []*lab.Node) error {
 	s := &quorum.StartMajority{}
-	switch err := s.Decide(ctx, e); {
+	switch err := s.Decide(ctx, e, reader); {
 	case err == nil:
 		d.Majority = &s.Decided
 		for _, p := range s.Decided.Nodes {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/pki"
@@ -84,7 +85,7 @@ type Renewal struct {
 }
 
 // Decide finds the key of each certificate's CA.
-func (c *Certificates) Decide(ctx context.Context, e *lab.Env) error {
+func (c *Certificates) Decide(ctx context.Context, e *lab.Env, _ *survey.Reader) error {
 	type signer struct {
 		File
 		cert *x509.Certificate

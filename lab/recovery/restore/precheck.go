@@ -15,8 +15,7 @@ import (
 
 // Precheck refuses what Decide would refuse later, when the restore is the last part of a change and its snapshot is yet to be made
 // from the data of a member. nodes are all nodes, with their targets marked.
-func Precheck(ctx context.Context, e *lab.Env, member string, nodes []state.Node) error {
-	ctx, reader := survey.Take(ctx, e)
+func Precheck(ctx context.Context, e *lab.Env, reader *survey.Reader, member string, nodes []state.Node) error {
 	source := reader.Records.Find(member)
 	if err := reader.Read(ctx, survey.Outline, source); err != nil {
 		return err

@@ -146,11 +146,11 @@ func (r *Restore) Valid() error {
 // isMemberFile tells whether the file is a database anywhere on a host, such as that of a stopped member.
 func (r *Restore) isMemberFile() bool { return r.From != "" && r.Copy && path.IsAbs(r.File) }
 
-func (r *Restore) Decide(ctx context.Context, e *lab.Env) error {
+func (r *Restore) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) error {
 	if _, err := control.FindNodes(e.Cluster, r.Hosts); err != nil {
 		return err
 	}
-	if err := decide.RefuseMoved(ctx, e); err != nil {
+	if err := decide.RefuseMoved(ctx, reader); err != nil {
 		return err
 	}
 	d := &r.Decided
@@ -165,9 +165,9 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env) error {
 			return err
 		}
 	}
-	ctx, reader := survey.Take(ctx, e) // only now, because a large snapshot takes minutes to read
+	reader.Ask(ctx) // only now, because a large snapshot takes minutes to read
 	look := reader.Look()
-	if err := r.decideNodes(ctx, e, content); err != nil {
+	if err := r.decideNodes(ctx, e, reader, content); err != nil {
 		return err
 	}
 	if err := checkTargets(ctx, e, d.Nodes); err != nil {
@@ -189,7 +189,7 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env) error {
 }
 
 // decideNodes has the planner decide what becomes of the old cluster.
-func (r *Restore) decideNodes(ctx context.Context, e *lab.Env, content *datadir.Database) error {
+func (r *Restore) decideNodes(ctx context.Context, e *lab.Env, reader *survey.Reader, content *datadir.Database) error {
 	past, err := ListRestores(e.Cluster)
 	if err != nil {
 		return err
@@ -205,7 +205,7 @@ func (r *Restore) decideNodes(ctx context.Context, e *lab.Env, content *datadir.
 		request.MadeOf = r.Decided.Nodes
 	}
 
-	d, err := decide.With(ctx, e, func(p *plan.Planner) (plan.Restore, error) { return p.Restore(request) })
+	d, err := decide.With(ctx, reader, func(p *plan.Planner) (plan.Restore, error) { return p.Restore(request) })
 	r.Follow(d)
 	for _, text := range d.Remarks {
 		r.remark(e, "%s", text)
@@ -292,8 +292,8 @@ func (r *Restore) ChooseIdentities(e *lab.Env, known knownClusters) error {
 }
 
 // ChooseTargets decides only which nodes become members, for a restore whose snapshot is saved later.
-func (r *Restore) ChooseTargets(ctx context.Context, e *lab.Env) (err error) {
-	r.Decided.Nodes, err = decide.With(ctx, e, func(p *plan.Planner) ([]state.Node, error) { return p.ChooseTargets(r.Hosts, nil) })
+func (r *Restore) ChooseTargets(ctx context.Context, e *lab.Env, reader *survey.Reader) (err error) {
+	r.Decided.Nodes, err = decide.With(ctx, reader, func(p *plan.Planner) ([]state.Node, error) { return p.ChooseTargets(r.Hosts, nil) })
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/backup"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // BackupRestore restores a backup on all hosts. It is a Restore that also restores
@@ -66,7 +67,7 @@ func (r *BackupRestore) findBackup(ctx context.Context, e *lab.Env, name string)
 	return found, cmp.Or(err, found.Problem)
 }
 
-func (r *BackupRestore) Decide(ctx context.Context, e *lab.Env) error {
+func (r *BackupRestore) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) error {
 	if _, err := os.Stat(filepath.Join(e.Dir, r.Identity)); err == nil && lab.IsBelow(r.Identity) { // see new-identity of backup-save
 		r.Identity = filepath.Join(e.Dir, r.Identity)
 	}
@@ -120,7 +121,7 @@ func (r *BackupRestore) Decide(ctx context.Context, e *lab.Env) error {
 		}
 		r.Learners = then.Members(backup.Learner)
 	}
-	return r.Restore.Decide(ctx, e)
+	return r.Restore.Decide(ctx, e, reader)
 }
 
 // findMovedSince finds the members whose addresses in a backup are those of no member now.

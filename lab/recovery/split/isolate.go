@@ -6,6 +6,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 )
@@ -21,7 +22,7 @@ type Isolate struct {
 }
 
 // Decide has nothing to decide.
-func (*Isolate) Decide(context.Context, *lab.Env) error { return nil }
+func (*Isolate) Decide(context.Context, *lab.Env, *survey.Reader) error { return nil }
 
 // Steps are the stop, the count and the start, as far as there are members for them.
 func (i *Isolate) Steps(e *lab.Env) ([]operation.Step, error) {

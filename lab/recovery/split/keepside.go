@@ -48,16 +48,21 @@ func (k *KeepSide) Operation() string {
 }
 
 // Plan implements gate.Change.
-func (k *KeepSide) Plan(ctx context.Context, e *lab.Env) (offered gate.Plan, err error) {
-	ctx, _ = survey.Take(ctx, e)
-	k.side, err = decide.With(ctx, e, func(p *plan.Planner) (plan.Side, error) { return p.KeepSide(k.Keep) })
+func (k *KeepSide) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
+	return k.PlanOn(ctx, survey.New(e))
+}
+
+// PlanOn is Plan for a survey that the caller has.
+func (k *KeepSide) PlanOn(ctx context.Context, reader *survey.Reader) (offered gate.Plan, err error) {
+	e := reader.Env()
+	k.side, err = decide.With(ctx, reader, func(p *plan.Planner) (plan.Side, error) { return p.KeepSide(k.Keep) })
 	if errors.Is(err, plan.ErrNoSide) {
 		err = &gate.OutdatedError{}
 	}
 	last := "replace " + strings.Join(k.side.Others, ", ") + " on its own host"
 	if err == nil && k.side.Rebuild {
 		last = "rebuild all members from the newest data of " + strings.Join(k.Keep, ", ")
-		err = restore.Precheck(ctx, e, k.Keep[0], k.side.Nodes) // the members of a side have the same users and keys
+		err = restore.Precheck(ctx, e, reader, k.Keep[0], k.side.Nodes) // the members of a side have the same users and keys
 	}
 	if err != nil {
 		return offered, err
@@ -72,7 +77,7 @@ func (k *KeepSide) Plan(ctx context.Context, e *lab.Env) (offered gate.Plan, err
 		k.isolate.Empty = k.side.Others
 	}
 	isolating := &operation.Change{Name: k.Operation(), New: func() operation.Operation { return &k.isolate }}
-	offered, err = isolating.Plan(ctx, e)
+	offered, err = isolating.PlanOn(ctx, reader)
 	offered.Source = k.Keep
 	k.steps = isolating.ListSteps()
 	if k.savesFirst(e) {

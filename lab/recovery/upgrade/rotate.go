@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/pki"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
@@ -38,11 +39,11 @@ type RotatePlan struct {
 	By    string   // name of the CA that issues the new certificates
 }
 
-func (r *Rotate) Decide(ctx context.Context, e *lab.Env) error {
+func (r *Rotate) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) error {
 	if err := control.RequireOwnMembers(e); err != nil {
 		return err
 	}
-	was, err := decide.Membership(ctx, e, plan.ToRestart)
+	was, err := decide.Membership(ctx, reader, plan.ToRestart)
 	if err != nil {
 		return err
 	}

@@ -60,7 +60,7 @@ type Binary struct {
 	SHA256 string
 }
 
-func (u *Upgrade) Decide(ctx context.Context, e *lab.Env) error {
+func (u *Upgrade) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) error {
 	var d UpgradePlan
 	var size int64
 	dir, err := u.findDir(ctx, e)
@@ -82,7 +82,7 @@ func (u *Upgrade) Decide(ctx context.Context, e *lab.Env) error {
 	}
 	var o obstacles
 	u.refusal = control.RequireOwnMembers(e)
-	d.Was, err = decide.Membership(ctx, e, plan.ToRestart)
+	d.Was, err = decide.Membership(ctx, reader, plan.ToRestart)
 	o.addError("", err)
 	whole := err == nil || len(d.Was.Members) == len(list.Members) // an alarm is no reason not to look
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/operation"
@@ -39,7 +40,7 @@ type KubernetesPlan struct {
 // after the other, and waits for each.
 const nodeUpgradeLimit = 10 * time.Minute
 
-func (u *UpgradeKubernetes) Decide(ctx context.Context, e *lab.Env) error {
+func (u *UpgradeKubernetes) Decide(ctx context.Context, e *lab.Env, _ *survey.Reader) error {
 	err := kube.CheckOwnNodes(e.Cluster)
 	if err != nil {
 		return err

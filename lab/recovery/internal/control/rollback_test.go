@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 )
@@ -45,7 +46,7 @@ type failing struct {
 	undo func(context.Context, *lab.Env) error
 }
 
-func (*failing) Decide(context.Context, *lab.Env) error { return nil }
+func (*failing) Decide(context.Context, *lab.Env, *survey.Reader) error { return nil }
 
 func (f *failing) Steps(*lab.Env) ([]operation.Step, error) {
 	fail := func(context.Context, *lab.Env) error { return errors.New("it doesn't serve") }
