@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/recovery/incident"
 )
 
 const restoreByHand = "mv data/member was; etcdutl snapshot restore s.db --data-dir new; mv new/member data/"
@@ -13,6 +14,19 @@ const restoreByHand = "mv data/member was; etcdutl snapshot restore s.db --data-
 func (b patient) writeOn(member string) {
 	b.t.Helper()
 	b.on(member, "for try in $(seq 60); do etcdctl put only/"+member+" x && exit; sleep 0.5; done; exit 1")
+}
+
+// chooseSide reads the advice as a user would. Its order depends on what each database has at that moment.
+func (b patient) chooseSide(advice []incident.Advice, keep string) incident.Advice {
+	b.t.Helper()
+	for _, a := range advice {
+		kept, _, isWay := strings.Cut(a.What, ", and set aside")
+		if isWay && strings.Contains(kept, keep) {
+			return a
+		}
+	}
+	b.t.Fatalf("nothing keeps the data of %s in %+v", keep, advice)
+	return incident.Advice{}
 }
 
 // Hosts become several clusters. status says so, backups warn, operations refuse, and each of the advised commands
@@ -31,26 +45,26 @@ func TestSplitBrainOnReleases(t *testing.T) {
 		name  string
 		split func(b patient)
 		says  string
-		side  int    // that is kept
+		keep  string // a member of the side that is kept
 		only  string // the key below only/ that it has
 	}
 	cases := []row{
-		{"restored on one member", onOne, "Each accepts writes", 0, "only/m1"},
-		{"restored on one member, which is kept", onOne, "Each accepts writes", 1, "only/m3"},
-		{"restored one by one", func(b patient) { restore(b, "m1", "m2", "m3"); b.writeOn("m2") }, "3 different clusters", 1, "only/m2"},
+		{"restored on one member", onOne, "Each accepts writes", "m1", "only/m1"},
+		{"restored on one member, which is kept", onOne, "Each accepts writes", "m3", "only/m3"},
+		{"restored one by one", func(b patient) { restore(b, "m1", "m2", "m3"); b.writeOn("m2") }, "3 different clusters", "m2", "only/m2"},
 		{"forced to be a new cluster", func(b patient) {
 			b.must("do", "stop", "m2,m3")
 			b.harm("m1", "echo 'force-new-cluster: true' >>etcd.yaml")
 			b.writeOn("m1")
 			b.on("m1", "sed -i /force-new-cluster/d etcd.yaml")
-		}, "Don't start m2, m3", 1, "only/m1"},
+		}, "Don't start m2, m3", "m1", "only/m1"},
 		{"added again, and started as a new cluster", func(b patient) {
 			b.must("do", "stop", "m3")
 			b.must("do", "member-remove", "m3")
 			b.must("do", "member-add", "m3", "--start=false")
 			b.harm("m3", `rm -rf data/member; sed -i 's/^initial-cluster-state:.*/initial-cluster-state: new/; s/^initial-cluster-token:.*/initial-cluster-token: other/' etcd.yaml`)
 			b.writeOn("m1")
-		}, "m3 (no leader)", 0, "only/m1"},
+		}, "m3 (no leader)", "m1", "only/m1"},
 		{"one came back empty", func(b patient) {
 			b.writeOn("m2")
 			b.settle()
@@ -63,7 +77,7 @@ func TestSplitBrainOnReleases(t *testing.T) {
 			if said, code := b.command("member", "grow", "3"); code != exit.Fail || !strings.Contains(said, "split brain") {
 				b.t.Errorf("the empty cluster grows: exit %d\n%s", code, said)
 			}
-		}, `m1 (serving clients): cluster`, 0, "only/m2"},
+		}, `m1 (serving clients): cluster`, "m2", "only/m2"},
 	}
 	eachRelease(t, cases, func(c row) string { return c.name }, func(t *testing.T, c row, release string) {
 		b := admit(t, release, 3)
@@ -72,7 +86,7 @@ func TestSplitBrainOnReleases(t *testing.T) {
 		if said, code := b.command("recover-quorum"); code != exit.Fail || !strings.Contains(said, "split brain") {
 			t.Errorf("recover-quorum: exit %d\n%s", code, said)
 		}
-		b.follow(advice[1+c.side])
+		b.follow(b.chooseSide(advice, c.keep))
 		b.isWell()
 		if got := strings.Fields(b.on("m3", "etcdctl get --keys-only --prefix only/")); len(got) != 1 || got[0] != c.only {
 			t.Errorf("the cluster has %q, want %s", got, c.only)
@@ -94,7 +108,7 @@ func TestSplitBrainKeepsLateWrites(t *testing.T) {
 	b.must("do", "stop", "m4")
 	b.must("do", "member-remove", "m4")
 	b.harm("m4", restoreByHand)
-	advice := b.awaitAdvice("Each accepts writes")[1]
+	advice := b.chooseSide(b.awaitAdvice("Each accepts writes"), "m1")
 	_, named, _ := strings.Cut(advice.Command, "recover-quorum --member ")
 	behind, _, _ := strings.Cut(named, ",")
 	ahead := map[string]string{"m1": "m2", "m2": "m3", "m3": "m1"}[behind]
