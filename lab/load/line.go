@@ -15,6 +15,7 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/connectivity"
 	"google.golang.org/grpc/peer"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -117,6 +118,11 @@ func (l *line) open(c *lab.Cluster, m *lab.Node, pause time.Duration) error {
 	l.client, l.kv = client, pb.NewKVClient(client.ActiveConnection())
 	l.reads = &atomic.Int64{}
 	return nil
+}
+
+// isTurnedAway tells that the member takes no new requests. That is the first thing that it does when it is told to stop.
+func (l *line) isTurnedAway() bool {
+	return l.client != nil && l.client.ActiveConnection().GetState() != connectivity.Ready
 }
 
 // outcome decides what a client knows after an answer.

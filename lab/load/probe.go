@@ -54,6 +54,9 @@ func (l *load) probe(start time.Time, addressed func() []*endpoint, send sendPro
 		sent.Go(func() {
 			op := send(ctx, n, s)
 			cancel()
+			if op.Outcome == lab.Refused && s.probes.isTurnedAway() {
+				queue.giveUpOvertaken()
+			}
 			if op.Outcome != lab.OK {
 				return
 			}
@@ -62,6 +65,9 @@ func (l *load) probe(start time.Time, addressed func() []*endpoint, send sendPro
 				queue.overtake(n)
 			}
 		})
+	}
+	for _, queue := range queues {
+		queue.giveUpOvertaken()
 	}
 	defer time.AfterFunc(l.closingTimeout(), giveUp).Stop()
 	sent.Wait()
