@@ -125,7 +125,7 @@ func TestTheOperatorTakesFlagsAndCommandsFromTheScreen(t *testing.T) {
 	}
 	said := screen("     etcdrill can't tell. See `etcdrill help\n  incidents`\n    etcdrill snapshot save --survivor\n" +
 		"    etcdrill restore FILE --force\n    etcdrill restore a --confirm b\n")
-	if got := said.listCommands(); !slices.Equal(got, []string{"snapshot save --survivor", "help incidents"}) {
+	if got := said.listCommands(); !slices.Equal(got, []string{"snapshot save --survivor", "restore night.db --force", "help incidents"}) {
 		t.Errorf("got %q", got)
 	}
 }

@@ -12,13 +12,15 @@ import (
 // A printed command is part of the product. The operator runs each one once, and the oracle judges it like any other.
 
 // listCommands finds etcdrill's commands: on a line of their own, after a colon, or in backquotes. It leaves out those that
-// confirm a plan or have a placeholder, and recover, which the operator runs anyway.
+// confirm a plan or have a placeholder for anything but the snapshot, and recover, which the operator runs anyway.
 func (s screen) listCommands() (commands []string) {
 	alone := regexp.MustCompile(`(?m)(?:^ {4,}|later: |^hint: )etcdrill (.* --.*)$`).FindAllStringSubmatch(string(s), -1)
 	quoted := regexp.MustCompile("`etcdrill ([^`]* --[^`]*|help [^`]*)`").FindAllStringSubmatch(s.flatten(), -1)
+	snapshot := regexp.MustCompile(`(^restore|--snapshot) (?:FILE|SNAPSHOT)\b`)
 	for _, match := range slices.Concat(alone, quoted) {
-		if findGroup(`(^recover |--confirm| [A-Z]{2,}\b)`, match[1]) == "" {
-			commands = append(commands, match[1])
+		line := snapshot.ReplaceAllString(match[1], "$1 night.db")
+		if findGroup(`(^recover |--confirm| [A-Z]{2,}\b)`, line) == "" {
+			commands = append(commands, line)
 		}
 	}
 	return commands
