@@ -242,7 +242,11 @@ func (s *Story) facts() {
 		if !target.CanWrite {
 			out[0] += " (read-only)"
 		}
-		if n := d.Cluster.Members; n > 0 {
+		n := d.Cluster.Members
+		if found := len(s.names); found > 0 {
+			n = min(n, found) // An existing cluster may be smaller than the drill's.
+		}
+		if n > 0 {
 			out = append(out, lab.Counted(n, "member"))
 		}
 		if n := d.Cluster.Kube.ControlPlanes; n > 0 {
