@@ -3,10 +3,12 @@ package action
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
 
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -20,7 +22,7 @@ type Seed struct {
 	Prefix  string       `default:"seed/" doc:"key prefix; a number is appended"`
 	Single  bool         `doc:"write keys one at a time, so that each gets its own revision"`
 	Through lab.Selector `doc:"members to ask (default: all that respond)"`
-	MayFail bool         `yaml:"may-fail" json:",omitempty" doc:"go on if a write fails, as it may near the quota"`
+	MayFail bool         `yaml:"may-fail" json:",omitempty" doc:"go on if etcd answers that its quota is exceeded"`
 }
 
 // Limits of etcd's defaults: operations per transaction, and bytes per request
@@ -96,7 +98,7 @@ feed:
 	close(next)
 	wg.Wait()
 	err = context.Cause(ctx)
-	if err != nil && s.MayFail {
+	if s.MayFail && errors.Is(err, rpctypes.ErrNoSpace) {
 		e.Note("", "a write has failed: %s", err)
 		return nil
 	}
