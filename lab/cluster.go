@@ -429,7 +429,7 @@ func ResolveSelector(role string, look []Status, r *rand.Rand) ([]string, error)
 		return one(all)
 	case "spare":
 		if len(spare) == 0 {
-			return nil, fmt.Errorf("no spare host is left: raise `cluster.spares`")
+			return nil, Errorf("no spare host is left: raise `%s`", Etcdrill("up", "--spares").InDrills("cluster.spares"))
 		}
 		return spare[:1], nil
 	case "down":

@@ -103,6 +103,7 @@ type Event struct {
 	Host     string    `json:"host,omitempty"`
 	Process  string    `json:"process,omitempty"` // its program; of a fault: empty if that concerns the whole node, or its first process
 	Text     string    `json:"text,omitempty"`
+	Message  *Message  `json:"-"`                 // Text with its advice; may be nil
 	Routine  bool      `json:"routine,omitempty"` // see Env.NoteRoutine
 	Verdict  Verdict   `json:"verdict,omitempty"`
 	Error    string    `json:"error,omitempty"`

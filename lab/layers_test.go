@@ -23,7 +23,7 @@ var may = map[string]struct {
 	why     string
 }{
 	"lab":          {nil, "the heart imports nothing of ours, so that everything can be built on it"},
-	"lab/exit":     {nil, "any package may say how a command ends"},
+	"lab/exit":     {[]string{"lab"}, "any package may say how a command ends"},
 	"lab/versions": {nil, "version numbers, whatever they are of"},
 	"lab/drill":    {[]string{"lab", "lab/etcd/settings"}, "the language of drill files knows nouns and settings, and nothing that runs"},
 	"lab/hostfs":   {[]string{"lab"}, "files are replaced in one way, whatever is in them"},

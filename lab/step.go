@@ -62,6 +62,12 @@ type UnchangedError struct{ Reason string }
 
 func (e *UnchangedError) Error() string { return e.Reason }
 
+// Unchangedf returns an *UnchangedError, and keeps the advice among its arguments.
+func Unchangedf(format string, args ...any) error {
+	m := Messagef(format, args...)
+	return m.Wrap(&UnchangedError{Reason: m.text})
+}
+
 // Effect is what Fault.Verify found.
 type Effect struct {
 	State    EffectState
@@ -118,7 +124,10 @@ type InconclusiveError struct{ What string }
 func (e *InconclusiveError) Error() string { return e.What }
 
 // Failf is a Failure with nothing but a sentence.
-func Failf(format string, args ...any) error { return &Failure{What: fmt.Sprintf(format, args...)} }
+func Failf(format string, args ...any) error {
+	m := Messagef(format, args...)
+	return m.Wrap(&Failure{What: m.text})
+}
 
 // Env is what an action, a fault or a check may use.
 type Env struct {
@@ -190,7 +199,8 @@ func (e *Env) Run(ctx context.Context, h Host, c Cmd) (Output, error) {
 
 // Note journals a sentence about a host; the host may be empty.
 func (e *Env) Note(host, format string, args ...any) {
-	e.Journal.Add(Event{Kind: EventNote, Host: host, Text: fmt.Sprintf(format, args...)})
+	m := Messagef(format, args...)
+	e.Journal.Add(Event{Kind: EventNote, Host: host, Text: m.text, Message: &m})
 }
 
 // Look asks every node for its status; see Observe.

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/kube"
@@ -73,7 +74,7 @@ func (b *backend) findings(t *testing.T, cluster string) []string {
 	t.Helper()
 	var lines []string
 	for _, f := range b.explain(t, cluster) {
-		lines = append(lines, f.Host+": "+f.What+" "+strings.Join(f.Fix, "\n"))
+		lines = append(lines, f.Host+": "+f.What+" "+lab.JoinMessage(f.Fix, "\n").String())
 	}
 	return lines
 }

@@ -49,14 +49,12 @@ func TestHintsNameCommandsAndFlagsThatExist(t *testing.T) {
 
 func TestCommandsOfRemediesAreParsed(t *testing.T) {
 	sides := plan.Way{Keep: []string{"m1", "m2"}, Others: []string{"m3"}, Stop: []string{"m3"}, Start: []string{"m1"}}
-	lines := strings.Split(sides.Commands()+" && "+plan.Way{Keep: sides.Keep, Rebuild: true}.Commands(), " && ")
+	lines := append(sides.Commands(), plan.Way{Keep: sides.Keep, Rebuild: true}.Commands()...)
 	for kind := range diagnosis.RestoreCopy + 1 {
-		if line := (diagnosis.Remedy{Kind: kind, Member: "m1"}).Command(); line != "" {
-			lines = append(lines, line)
-		}
+		lines = append(lines, diagnosis.Remedy{Kind: kind, Member: "m1"}.Commands()...)
 	}
 	for _, line := range lines {
-		command, rest, err := newCommands(io.Discard).Find(strings.Fields(line)[1:])
+		command, rest, err := newCommands(io.Discard).Find(line.Argv[1:])
 		err = errors.Join(err, command.ParseFlags(rest), command.ValidateArgs(command.Flags().Args()))
 		if err != nil || command.HasSubCommands() {
 			t.Errorf("%s: %v", line, err)
@@ -64,8 +62,13 @@ func TestCommandsOfRemediesAreParsed(t *testing.T) {
 	}
 }
 
-// listStrings lists the string literals of Go source.
+var adviceCall = regexp.MustCompile(`\b(?:Etcdrill|StepCommand)\(("[^)]*)`)
+
+// listStrings lists the string literals of Go source, and the commands that it advises.
 func listStrings(source string) (texts []string) {
+	for _, call := range adviceCall.FindAllStringSubmatch(source, -1) {
+		texts = append(texts, "`etcdrill "+strings.NewReplacer(`"`, "", ",", "", "\n", "").Replace(call[1])+"`")
+	}
 	var s scanner.Scanner
 	s.Init(token.NewFileSet().AddFile("", -1, len(source)), []byte(source), nil, 0)
 	for {

@@ -19,6 +19,7 @@ import (
 // Messages name flags and commands. Words that are no flags of the command stay.
 func TestTypeable(t *testing.T) {
 	root := newCommands(io.Discard)
+	grow := lab.Failf("use `%s`", lab.StepCommand("member", "grow"))
 	keys := func(format string, args ...any) error { return lab.KeyErrorf(format, args...) }
 	for _, c := range []struct {
 		command string
@@ -26,24 +27,23 @@ func TestTypeable(t *testing.T) {
 		want    string
 	}{
 		{"break crash", errors.New("give this one another name with `as`"), "give this one another name with `--as`"},
-		{"break crash", errors.New("Heal it first (`heal: first`)"), "Heal it first (`etcdrill heal first`)"},
-		{"break crash", cli.Judged("break crash", keys("{revived}: nothing restarts %s. The cluster needs `revive: true`", "m1")), "break crash: --revived: nothing restarts m1. The cluster needs `etcdrill up --revive`"},
-		{"break fill", errors.New("such as `quota: 16MiB`"), "such as `etcdrill up --quota=16MiB`"},
-		{"break encryption-key", errors.New("the cluster needs `kubernetes: {encrypt: true}`"), "the cluster needs `etcdrill up --encrypt`"},
+		{"break crash", lab.Errorf("`%s`", lab.Etcdrill("heal", "first").InDrills("heal: first")), "`etcdrill heal first`"},
+		{"break crash", cli.Judged("crash", keys("{revived}: %w", grow)), "crash: --revived: use `etcdrill member grow`"},
+		{"run", grow, "use `grow`"},
 		{"break wipe", keys("{revived} and {permanent}: in any words"), "--revived and --permanent: in any words"},
 		{"break slow", errors.New("`clients` goes with `member`, not with `from` and `to`"), "`--clients` goes with `--member`, not with `--from` and `--to`"},
 		{"check members", exit.Usagef("check members: %s", keys("{equal}, {differ}: expected one of them")), "check members: --equal, --differ: expected one of them"},
 		{"check process", errors.Join(fmt.Errorf("m1: %w", keys("expected {running}, {log} or {no-flag}"))), "m1: expected --running, --log or no-flag"},
-		{"restore", errors.New("`force` restores it. Use `grow`, `recover-quorum` or `etcdctl auth disable`"), "`--force` restores it. Use `etcdrill member grow`, `etcdrill recover-quorum` or `etcdctl auth disable`"},
+		{"restore", errors.New("`force` restores it. Its log has `grow`"), "`--force` restores it. Its log has `grow`"},
 		{"restore", keys("{file}: %s: expected force", "{store}"), "--file: {store}: expected force"},
-		{"recover", errors.New("use `recover-quorum` with `member: m1`"), "use `etcdrill recover-quorum` with `--member=m1`"},
+		{"recover", lab.Failf("%s with `member: m1`", grow), "use `etcdrill member grow` with `--member=m1`"},
 		{"validate", keys("d.yaml:3: `as`: expected {output}"), "d.yaml:3: `as`: expected output"},
 	} {
 		found, _, err := root.Find(strings.Fields(c.command))
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := cli.Typeable(found, c.err.Error(), c.err); got != c.want {
+		if got := (&cli.App{}).Wording(found).OfError(c.err); got != c.want {
 			t.Errorf("%s: %s\ngot  %s\nwant %s", c.command, c.err, got, c.want)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 )
@@ -226,8 +227,8 @@ func (a animal) judge(t *testing.T, what, mistake string, said any) {
 func findMistake(state string, findings []diagnosis.Finding) string {
 	urgent := len(findings) > 0 && findings[0].Urgency == diagnosis.Now
 	for _, f := range findings {
-		fix := slices.DeleteFunc(slices.Clone(f.Fix), func(line string) bool { return strings.HasPrefix(line, "# never ") })
-		if text := f.What + "\n" + strings.Join(fix, "\n"); destructive.MatchString(text) {
+		fix := slices.DeleteFunc(slices.Clone(f.Fix), func(line lab.Advice) bool { return strings.HasPrefix(line.String(), "# never ") })
+		if text := f.What + "\n" + lab.JoinMessage(fix, "\n").String(); destructive.MatchString(text) {
 			return "this costs data: " + text
 		}
 		if strings.Contains(f.What, "next start") {

@@ -19,13 +19,13 @@ func followK3sAdvice(t *testing.T, b *backend) {
 		runScript(t, h, "systemctl stop k3s; dd if=/dev/urandom of=/var/lib/rancher/k3s/server/db/etcd/member/snap/db count=16 conv=notrunc")
 	}
 
-	var advice []string
+	var advice []lab.Advice
 	waitFor(t, "doctor to advise a reset", func() bool {
 		advice = b.explain(t, zooLab)[0].Fix
-		return strings.Contains(strings.Join(advice, " "), "--cluster-reset")
+		return strings.Contains(lab.JoinMessage(advice, " ").String(), "--cluster-reset")
 	})
 
-	for _, block := range strings.Split(strings.Join(advice, "\n"), "\n# On ")[1:] {
+	for _, block := range strings.Split(lab.JoinMessage(advice, "\n").String(), "\n# On ")[1:] {
 		heading, commands, _ := strings.Cut(block, "\n")
 		script := editK3sSettings(block) + strings.ReplaceAll(commands, "=FILE", "=/var/night.db")
 		for _, h := range hosts {

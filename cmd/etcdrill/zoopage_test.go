@@ -72,7 +72,7 @@ func describeFindings(all []diagnosis.Finding) string {
 	}
 	text = fmt.Sprintf("*%s* %s", f.Urgency, text)
 	for _, command := range f.Fix {
-		text += "<br>`" + generalize(command) + "`"
+		text += "<br>`" + generalize(command.String()) + "`"
 	}
 	if len(all) > 1 {
 		text += fmt.Sprintf("<br>and %d more", len(all)-1)

@@ -74,8 +74,8 @@ func (s *Site) explainLogin(err error) error {
 	return lab.Failf("the root password that %s is given is not the one in its data, as after a new installation on old volumes. "+
 		"If you know the old one, put it back into the Secret or the variable. Otherwise stop the clients, and reset it. "+
 		"That keeps all keys. When you are asked for the new password, type the one that the container has now:\n"+
-		"  etcdrill snapshot save --survivor --member %s --label %s %s\n"+
-		"  etcdrill restore %[3]s --reset-password --force %[4]s", s.passwordOf, s.findServing(), label, s.Bare().TargetFlag())
+		"  %s\n  %s", s.passwordOf, s.Bare().Etcdrill("snapshot", "save", "--survivor", "--member", s.findServing(), "--label", label),
+		s.Bare().Etcdrill("restore", label, "--reset-password", "--force"))
 }
 
 // findServing names a member that has the cluster's data. One that is down may be far behind.

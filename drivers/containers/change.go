@@ -108,8 +108,8 @@ func (s *Site) refuseOtherOwner(ctx context.Context) error {
 		case err != nil:
 			return err
 		case string(owner) != s.owner():
-			return lab.Failf("another machine has begun to change this cluster, and has the journal in %q. Run `etcdrill recover` there. "+
-				"If that machine is gone, delete %s on each member's volume", owner, file)
+			return lab.Failf("another machine has begun to change this cluster, and has the journal in %q. Run `%s` there. "+
+				"If that machine is gone, delete %s on each member's volume", owner, lab.Etcdrill("recover"), file)
 		}
 	}
 	return nil
@@ -201,8 +201,8 @@ func (s *Site) reportUnreadHolds(ctx context.Context) (mayBeHeld bool) {
 			continue
 		}
 		if state, err := m.container.State(ctx); err != nil || state.Held {
-			s.options.Say(fmt.Sprintf("%s can't be read, and may still be held. Once it can be read, `etcdrill recover %s` releases it",
-				m.Name(), s.Bare().TargetFlag()))
+			s.options.Say(fmt.Sprintf("%s can't be read, and may still be held. Once it can be read, `%s` releases it",
+				m.Name(), s.Bare().Etcdrill("recover")))
 			mayBeHeld = true
 		}
 	}

@@ -122,7 +122,7 @@ func (s *Site) openForChange(record linux.Record) (*lab.Cluster, error) {
 	for _, node := range record.Nodes {
 		m := s.findMember(node.Name)
 		if !slices.Contains(s.listRead(), m) {
-			return nil, fmt.Errorf("%s takes part in the operation, but can't be read now. `etcdrill doctor` says why", node.Name)
+			return nil, lab.Errorf("%s takes part in the operation, but can't be read now. `%s` says why", node.Name, lab.Etcdrill("doctor"))
 		}
 		hosts = append(hosts, m)
 	}

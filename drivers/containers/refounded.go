@@ -58,6 +58,7 @@ func explainRefounding(own origin, all []origin, now time.Time) []found.Note {
 	}
 	what := fmt.Sprintf("its start script has deleted the last copy of the old data at %s UTC, to join the cluster that %s had founded "+
 		"on new volumes", own.joined.UTC().Format(time.DateTime), lab.JoinAll(founders))
-	fix := []string{"etcdrill snapshot list", "etcdrill backup list", "# if the new cluster is what you want, this finding ends after a day"}
+	fix := []lab.Advice{lab.Etcdrill("snapshot", "list"), lab.Etcdrill("backup", "list"),
+		lab.Comment("if the new cluster is what you want, this finding ends after a day")}
 	return []found.Note{{What: what, Fix: fix, LostData: true}}
 }

@@ -195,7 +195,7 @@ func (s *Site) Leave(ctx context.Context) (err error) {
 	if s.isLocked {
 		if err = s.close(ctx); err != nil {
 			err = &exit.Error{Code: exit.Left, Err: err, Text: "not all members could be released: " + err.Error(),
-				Hint: fmt.Sprintf("`etcdrill recover %s` tries again", s.Bare().TargetFlag())}
+				Hint: lab.Messagef("`%s` tries again", s.Bare().Etcdrill("recover"))}
 		}
 	}
 	for _, unlock := range slices.Backward(s.unlock) {

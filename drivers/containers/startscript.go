@@ -51,9 +51,9 @@ func (m *member) explainMarkers(ctx context.Context, s *found.Server) ([]found.N
 		what = file + " has the ID of another member"
 	}
 	s.NextStart.Untested = what
-	fix := []string{"etcdrill recover"}
+	fix := []lab.Advice{lab.Etcdrill("recover")}
 	if s.Runs() {
-		fix = []string{"# before it restarts, write " + id.Member + " into that file"}
+		fix = lab.Comments("before it restarts, write " + id.Member + " into that file")
 	}
 	return []found.Note{{What: what + ", which makes its start script fail", Fix: fix}}, nil
 }

@@ -31,7 +31,8 @@ func (m *member) awaitFinalEtcd(ctx context.Context, limit time.Duration) (look 
 		}
 		if time.Now().After(end) {
 			const what = "its start script has not finished, and will stop the etcd that runs now"
-			look.notes = []found.Note{{What: what, Fix: []string{"# give it a minute. If this lasts, read its log"}, Unsettled: true}}
+			look.notes = []found.Note{{What: what, Fix: lab.Comments("give it a minute. If this lasts, read its log"),
+				Unsettled: true}}
 			return look, nil
 		}
 		if err := lab.Sleep(ctx, time.Second); err != nil {

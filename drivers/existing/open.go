@@ -148,7 +148,7 @@ func (s *Site) Leave(ctx context.Context) (err error) {
 	if s.unlockHosts != nil {
 		if err = s.removeAgents(ctx); err != nil {
 			err = &exit.Error{Code: exit.Left, Err: err, Text: "etcdrill's agent could not be removed from all hosts: " + err.Error(),
-				Hint: fmt.Sprintf("`etcdrill recover %s` tries again", s.Bare().TargetFlag())}
+				Hint: lab.Messagef("`%s` tries again", s.Bare().Etcdrill("recover"))}
 		}
 		s.releaseHosts()
 	}

@@ -96,8 +96,12 @@ type NoMemberError struct {
 	list    []etcd.Listed
 }
 
-func (e *NoMemberError) Error() string {
-	return fmt.Sprintf("%s: its etcd is not in the cluster's member list: %s. `etcdrill doctor --cluster` shows what it has. If it was removed, leave this host out of the host list", e.Node, etcd.Membership{Members: e.list})
+func (e *NoMemberError) Error() string { return e.Unwrap().Error() }
+
+// Unwrap returns the message with its advice.
+func (e *NoMemberError) Unwrap() error {
+	return lab.Errorf("%s: its etcd is not in the cluster's member list: %s. `%s` shows what it has. "+
+		"If it was removed, leave this host out of the host list", e.Node, etcd.Membership{Members: e.list}, lab.Etcdrill("doctor"))
 }
 
 // useSettings is readMembership for hosts of which none has a member list, so that a snapshot can be restored on them.

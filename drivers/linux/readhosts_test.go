@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
@@ -14,7 +15,8 @@ import (
 // with the commands of that program.
 func TestChooseServer(t *testing.T) {
 	unit, pod := &found.Manager{Name: found.Unit, Adopt: found.AdoptAll}, &found.Manager{Name: found.Kubeadm, Adopt: found.AdoptAll}
-	k3s := &found.Manager{Name: found.K3s, Adopt: found.AdoptNothing, AdoptWhy: "it starts its own", Start: []string{"systemctl start {unit}"}, Save: []string{"k3s etcd-snapshot save"}}
+	k3s := &found.Manager{Name: found.K3s, Adopt: found.AdoptNothing, AdoptWhy: "it starts its own",
+		Start: []lab.Advice{lab.Script("systemctl start {unit}")}, Save: []lab.Advice{lab.Script("k3s etcd-snapshot save")}}
 	spray := supervisors.FindManager("Kubespray")
 	static := &found.Server{Manifest: "/etc/kubernetes/manifests/etcd.yaml", Manager: pod}
 	for name, c := range map[string]struct {

@@ -42,7 +42,7 @@ const Before = "before-restore-prefix"
 
 func (r *RestorePrefix) Valid() error {
 	if r.Prefix == "" {
-		return lab.KeyErrorf("{prefix}: expected a key prefix. To restore all keys, use `restore`")
+		return lab.KeyErrorf("{prefix}: expected a key prefix. %w", lab.Errorf("To restore all keys, use `%s`", lab.StepCommand("restore")))
 	}
 	return ValidStore(r.Store)
 }

@@ -35,7 +35,8 @@ func Delete(ctx context.Context, e *lab.Env, ref string, kind Kind, name string)
 		return Entry{}, err
 	}
 	if len(r.gone) == 0 {
-		return Entry{}, lab.Failf("an unfinished operation restores %s. End it first, with `resume` or `rollback`", r.kept[0].Name)
+		return Entry{}, lab.Failf("an unfinished operation restores %s. End it first, with `%s` or `%s`",
+			r.kept[0].Name, lab.StepCommand("resume"), lab.StepCommand("rollback"))
 	}
 	return r.gone[0], nil
 }

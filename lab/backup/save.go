@@ -466,5 +466,5 @@ func noteUndo(e *lab.Env, op, name string) {
 	if e.RefuseUnmet(lab.NeedRestore) != nil {
 		return
 	}
-	e.Note("", "to undo %s later: etcdrill backup restore %s %s", op, name, e.TargetFlag())
+	e.Note("", "to undo %s later: %s", op, e.Etcdrill("backup", "restore", name))
 }

@@ -35,7 +35,8 @@ func (s *SaveSnapshot) source(ctx context.Context, e *lab.Env, look []lab.Status
 			return nil, nil, lab.Failf("%s and %s are members of different clusters: %s and %s", up[0].Name, st.Name, up[0].Cluster, st.Cluster)
 		}
 		if slices.Contains(st.Alarms, "CORRUPT") {
-			return nil, nil, lab.Failf("%s has a CORRUPT alarm. First find out which member has the right data (`repair`)", st.Name)
+			return nil, nil, lab.Failf("%s has a CORRUPT alarm. First find out which member has the right data (`%s`)",
+				st.Name, lab.StepCommand("member", "repair"))
 		}
 	}
 	if s.Survivor {

@@ -290,7 +290,8 @@ func (s *SaveSnapshot) compareMembers(ctx context.Context, e *lab.Env, look []la
 	case err != nil:
 		e.Note("", "could not tell whether all members have the same data: %s", err)
 	case !etcd.Equal(hashes):
-		return nil, lab.Failf("the members have different data: %s. First find out which member is right (`repair`)", etcd.Describe(hashes))
+		return nil, lab.Failf("the members have different data: %s. First find out which member is right (`%s`)",
+			etcd.Describe(hashes), lab.StepCommand("member", "repair"))
 	}
 	return hashes, nil
 }

@@ -35,7 +35,8 @@ func (c *Certificate) Holds(ctx context.Context, e *lab.Env) error {
 	}
 	for _, m := range nodes {
 		if m.Etcd.PKI == "" {
-			return fmt.Errorf("could not look: this lab has no certificates: set `cluster.tls: mutual`")
+			return lab.Errorf("could not look: this lab has no certificates: set `%s`",
+				lab.Etcdrill("up", "--tls=mutual").InDrills("cluster.tls: mutual"))
 		}
 		var found []string
 		for _, pair := range pairs {

@@ -46,7 +46,7 @@ func (w *Watch) Holds(ctx context.Context, e *lab.Env) error {
 	}
 	watches, ok := e.Held.Get(etcd.WatchKey(w.Name)).(etcd.Watches)
 	if !ok {
-		return fmt.Errorf("no watch named %q was opened: use `do: watch` first", w.Name)
+		return lab.Errorf("no watch named %q was opened: use `%s` first", w.Name, lab.Etcdrill("do", "watch").InDrills("do: watch"))
 	}
 	if len(watches) == 1 {
 		return w.judge(ctx, e, watches[0])

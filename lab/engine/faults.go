@@ -18,7 +18,8 @@ func (s *Session) injectFault(ctx context.Context, step *lab.Step, index string,
 	if open, err := s.findPending(step.As); err != nil {
 		return err
 	} else if open != nil {
-		return fmt.Errorf("the fault %q is already active. Heal it first (`heal: %s`), or give this one another name with `as`", step.As, step.As)
+		return lab.Errorf("the fault %q is already active. Heal it first (`%s`), or give this one another name with `as`",
+			step.As, lab.Etcdrill("heal", step.As).InDrills("heal: "+step.As))
 	}
 	v, r, err := s.resolveSelectors(ctx, step.Args, index, j)
 	if err != nil {

@@ -71,7 +71,8 @@ func AddMember(ctx context.Context, e *lab.Env, m *lab.Node, url string, learner
 		e.Note(m.Name, "is already a member (%s): nothing to add", listed.HexID())
 		return nil
 	case there && listed.Started():
-		return fmt.Errorf("%s is already a member (%s). Promote or remove it (`member-promote`, `member-remove`)", m.Name, listed.HexID())
+		return lab.Errorf("%s is already a member (%s). Promote or remove it (`%s`, `%s`)",
+			m.Name, listed.HexID(), lab.StepCommand("do", "member-promote"), lab.StepCommand("do", "member-remove"))
 	case there && listed.Learner == learner:
 		e.Note(m.Name, "was added before (%s) and never started: nothing to add", listed.HexID())
 		return nil

@@ -22,7 +22,7 @@ func RememberLease(c *lab.Cluster, name string, id int64) error {
 func RecallLease(c *lab.Cluster, name string) (int64, error) {
 	data, err := os.ReadFile(leaseFile(c, name))
 	if errors.Is(err, fs.ErrNotExist) {
-		return 0, fmt.Errorf("no lease named %q was granted: use `do: lease` first", name)
+		return 0, lab.Errorf("no lease named %q was granted: use `%s` first", name, lab.Etcdrill("do", "lease").InDrills("do: lease"))
 	}
 	if err != nil {
 		return 0, err

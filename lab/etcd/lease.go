@@ -25,7 +25,8 @@ func FindLease(ctx context.Context, c *lab.Cluster, cli *clientv3.Client, name s
 		return 0, fmt.Errorf("lease %s: %w", name, err)
 	}
 	if len(r.Kvs) == 0 || r.Kvs[0].Lease == 0 {
-		return 0, fmt.Errorf("lease %s: there is no key %s with a lease: it has expired, or `do: lease` never ran: %w", name, key, fs.ErrNotExist)
+		return 0, lab.Errorf("lease %s: there is no key %s with a lease: it has expired, or `%s` never ran: %w",
+			name, key, lab.Etcdrill("do", "lease").InDrills("do: lease"), fs.ErrNotExist)
 	}
 	return r.Kvs[0].Lease, nil
 }

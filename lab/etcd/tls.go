@@ -84,7 +84,8 @@ type Caller struct {
 // Clients returns the Caller for the lab's clients.
 func Clients(c *lab.Cluster) (Caller, error) {
 	if c.TLS == nil {
-		return Caller{}, fmt.Errorf("this lab has no certificates: set `cluster.tls: mutual`")
+		return Caller{}, lab.Errorf("this lab has no certificates: set `%s`",
+			lab.Etcdrill("up", "--tls=mutual").InDrills("cluster.tls: mutual"))
 	}
 	cfg, err := ClientConfig(c)
 	if err != nil {

@@ -1,7 +1,11 @@
 // Package exit has errors that carry an exit code and a hint for the user.
 package exit
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/etcdrill/etcdrill/lab"
+)
 
 // The exit codes, a contract: see exit-codes.md.
 const (
@@ -18,8 +22,8 @@ const (
 type Error struct {
 	Code int
 	Text string
-	Hint string // what to do about it
-	Err  error  // what was found, if anything
+	Hint lab.Message // what to do about it
+	Err  error       // what was found, if anything
 	// Quoted are errors that are only part of the text. They don't decide the exit code.
 	Quoted []error
 }
@@ -41,6 +45,6 @@ func Usagef(format string, args ...any) *Error {
 
 // Advise adds what to do about an error.
 func (e *Error) Advise(format string, args ...any) *Error {
-	e.Hint = fmt.Sprintf(format, args...)
+	e.Hint = lab.Messagef(format, args...)
 	return e
 }

@@ -34,7 +34,7 @@ func (f *APICertificate) Inject(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	if e.TLS == nil {
-		return fmt.Errorf("this lab has no certificates: set `cluster.tls: mutual`")
+		return lab.Errorf("this lab has no certificates: set `%s`", lab.Etcdrill("up", "--tls=mutual").InDrills("cluster.tls: mutual"))
 	}
 	ca, err := pki.Authority(e.Cluster, pki.OldCA)
 	if err != nil {

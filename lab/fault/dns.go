@@ -169,7 +169,7 @@ func (f *DNS) makeBadRecords(e *lab.Env, z lab.Zone, m *lab.Node, was lab.Record
 // server returns the lab's DNS, or why there is none.
 func (f *DNS) server(e *lab.Env) (lab.DNS, error) {
 	if e.DNS == nil {
-		return nil, errors.New("this lab has no DNS: the cluster needs `discovery: dns`")
+		return nil, lab.Errorf("this lab has no DNS: the cluster needs `%s`", lab.Etcdrill("up", "--discovery=dns").InDrills("discovery: dns"))
 	}
 	return e.DNS, nil
 }

@@ -3,7 +3,6 @@ package fault
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -38,7 +37,7 @@ func (f *EncryptionKey) Inject(ctx context.Context, e *lab.Env) error {
 			return err
 		}
 		if old == nil {
-			return fmt.Errorf("%s has no key: the cluster needs `kubernetes: {encrypt: true}`", p)
+			return lab.Errorf("%s has no key: the cluster needs `%s`", p, lab.Etcdrill("up", "--encrypt").InDrills("kubernetes: {encrypt: true}"))
 		}
 		if n, err := controlplane.ReadSecrets(ctx, p); err != nil || n == 0 {
 			return errors.Join(err, errors.New("there is no Secret that could become unreadable: create one first"))

@@ -60,7 +60,7 @@ func requireRunning(ctx context.Context, ps []*lab.Process) (map[string]lab.Serv
 		case err != nil:
 			return nil, err
 		case !st.Running:
-			return nil, &lab.UnchangedError{Reason: fmt.Sprintf("%s is not running, so there is nothing to break. Start it with `start`", p)}
+			return nil, lab.Unchangedf("%s is not running, so there is nothing to break. Start it with `%s`", p, lab.StepCommand("do", "start"))
 		case st.Paused:
 			return nil, &lab.UnchangedError{Reason: fmt.Sprintf("%s is already paused. Heal that fault first", p)}
 		}
@@ -74,7 +74,8 @@ func requireRevived(ctx context.Context, ps []*lab.Process) (map[string]lab.Serv
 	states, err := requireRunning(ctx, ps)
 	for _, p := range ps {
 		if err == nil && states[p.Node.Name].Restarts == "" {
-			err = lab.KeyErrorf("{revived}: nothing restarts %s. The cluster needs `revive: true`", p)
+			err = lab.KeyErrorf("{revived}: nothing restarts %s. %w",
+				p, lab.Errorf("The cluster needs `%s`", lab.Etcdrill("up", "--revive").InDrills("revive: true")))
 		}
 	}
 	return states, err

@@ -59,7 +59,8 @@ func readQuota(ctx context.Context, m *lab.Node) (int64, error) {
 		if n > 0 {
 			have = lab.Bytes(n).String()
 		}
-		return 0, fmt.Errorf("%s has a quota of %s, which is too large to fill. The cluster needs one of at most %s, such as `quota: 16MiB`", m.Name, have, lab.Bytes(mostQuota))
+		return 0, lab.Errorf("%s has a quota of %s, which is too large to fill. The cluster needs one of at most %s, such as `%s`",
+			m.Name, have, lab.Bytes(mostQuota), lab.Etcdrill("up", "--quota=16MiB").InDrills("quota: 16MiB"))
 	}
 	return n, nil
 }

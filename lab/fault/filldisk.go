@@ -46,7 +46,9 @@ func measureSpace(ctx context.Context, m *lab.Node) (free, size int64, err error
 		return 0, 0, fmt.Errorf("%s: df says %q", m.Name, out.Stdout)
 	}
 	if f[5] != m.Etcd.DataDir {
-		return 0, 0, fmt.Errorf("%s: %s is on the filesystem of %s, which etcdrill does not fill. The cluster needs its own filesystems, such as `disk: 512MiB`", m.Name, m.Etcd.DataDir, f[5])
+		return 0, 0, lab.Errorf("%s: %s is on the filesystem of %s, which etcdrill does not fill. "+
+			"The cluster needs its own filesystems, such as `%s`",
+			m.Name, m.Etcd.DataDir, f[5], lab.Etcdrill("up", "--disk=512MiB").InDrills("disk: 512MiB"))
 	}
 	if size, err = strconv.ParseInt(f[1], 10, 64); err == nil {
 		free, err = strconv.ParseInt(f[3], 10, 64)

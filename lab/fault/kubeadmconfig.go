@@ -2,7 +2,6 @@ package fault
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -30,7 +29,8 @@ func (*KubeadmConfig) Inject(ctx context.Context, e *lab.Env) error {
 	if _, local, err := controlplane.ReadKubeadmEndpoints(ctx, server); err != nil {
 		return err
 	} else if local {
-		return fmt.Errorf("kubeadm already expects etcd in static Pods: move etcd out first with `switch` or `run-by`")
+		return lab.Errorf("kubeadm already expects etcd in static Pods: move etcd out first with `%s` or `%s`",
+			lab.StepCommand("switch"), lab.StepCommand("member", "run-by"))
 	}
 	return controlplane.ForgetEtcd(ctx, server)
 }

@@ -38,7 +38,8 @@ func (f *Overload) checkRange(ctx context.Context, e *lab.Env) error {
 		return err
 	}
 	if keys.Count == 0 {
-		return &lab.UnchangedError{Reason: fmt.Sprintf("no key begins with %q. Write some first, with `do: seed` in `prepare`", f.Prefix)}
+		return lab.Unchangedf("no key begins with %q. Write some first, with `%s` in `prepare`",
+			f.Prefix, lab.Etcdrill("do", "seed").InDrills("do: seed"))
 	}
 	size, err := readRange(ctx, cli, f.Prefix)
 	if err != nil {

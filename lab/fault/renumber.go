@@ -29,7 +29,9 @@ func (f *Renumber) Inject(ctx context.Context, e *lab.Env) error {
 	}
 	for _, m := range nodes {
 		if m.Leased == "" {
-			return &lab.UnchangedError{Reason: "the hosts have no address that can be taken away. Create the lab with `leased-addresses: true` in `cluster`, or with --leased-addresses"}
+			return lab.Unchangedf("the hosts have no address that can be taken away. "+
+				"Create the lab with `%s` in `cluster`, or with --leased-addresses",
+				lab.Etcdrill("up", "--leased-addresses").InDrills("leased-addresses: true"))
 		}
 		has, err := address.Has(ctx, m.Host, m.Leased)
 		if err != nil {

@@ -117,7 +117,7 @@ func (o Options) listDrillSteps() (steps []string) {
 
 func verifyHealthy(ctx context.Context, e *lab.Env, seen *diagnosis.Survey) error {
 	d := seen.Diagnose()
-	doctor := "etcdrill doctor " + e.TargetFlag()
+	doctor := e.Etcdrill("doctor")
 	switch {
 	case d.Verdict != lab.Pass:
 		return refuse("a game day needs a healthy cluster. %s", d.Findings[0].Headline()).Advise("%s", doctor)

@@ -79,8 +79,8 @@ func RefuseInterruptedUndo(c *lab.Cluster) error {
 	if n == nil {
 		return err
 	}
-	return lab.Failf("the undo of a game day was interrupted (%s). `etcdrill resume %s` continues it, and `etcdrill rollback %[2]s` "+
-		"undoes it", n.State, c.TargetFlag())
+	return lab.Failf("the undo of a game day was interrupted (%s). `%s` continues it, and `%s` undoes it",
+		n.State, c.Etcdrill("resume"), c.Etcdrill("rollback"))
 }
 
 // Plan has the loss of an unfinished restore.
@@ -92,7 +92,8 @@ func (n *UndoEnding) Plan(ctx context.Context, e *lab.Env) (gate.Plan, error) {
 	case err != nil:
 		return gate.Plan{}, err
 	case restored != nil && restored.Over && n.Direction == operation.Backward:
-		return gate.Plan{}, lab.Failf("%s can't be rolled back, because its restore is done. `resume` finishes it", n.State.ID)
+		return gate.Plan{}, lab.Failf("%s can't be rolled back, because its restore is done. `%s` finishes it",
+			n.State.ID, lab.StepCommand("resume"))
 	case restored == nil || restored.Over:
 		return n.newEnding().Plan(ctx, withCluster(e, ofUndos(e.Cluster)))
 	}

@@ -2,7 +2,6 @@ package gameday
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -32,8 +31,8 @@ func planResets(ctx context.Context, e *lab.Env, record *Record) ([]*reset, erro
 			return nil, exit.Usagef("%s was a member, and is not in the inventory. Use that of the game day", m.Host)
 		}
 		if problem := seen[at].Problem; problem != "" {
-			return nil, fmt.Errorf("%s can't be read: %s. To go back without it: etcdrill restore %s --hosts HOST,HOST %s",
-				m.Host, problem, record.Backup, e.TargetFlag())
+			return nil, lab.Errorf("%s can't be read: %s. To go back without it: %s",
+				m.Host, problem, e.Etcdrill("restore", record.Backup, "--hosts", "HOST,HOST"))
 		}
 		r := &reset{Member: m}
 		r.Files = nil

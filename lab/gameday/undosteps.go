@@ -138,7 +138,7 @@ func (o *undoOperation) resetHosts(ctx context.Context, e *lab.Env) error {
 	if err != nil {
 		return err
 	}
-	e.Note("", "the present data is kept in %s, until `etcdrill operations --discard`", o.keptDir())
+	e.Note("", "the present data is kept in %s, until `%s`", o.keptDir(), lab.Etcdrill("operations", "--discard"))
 	return o.onEach(func(r *reset, ctx context.Context, h lab.Host) error {
 		return r.apply(ctx, h, record.filesOf(r.Host), o.keptDir())
 	})(ctx, e)

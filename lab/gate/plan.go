@@ -18,7 +18,8 @@ type Plan struct {
 	Loss   Loss
 	Access Access
 
-	Text string // the plan for people
+	Text   string        // the plan for people
+	Advice []lab.Message // the lines of Text that advise a command
 
 	cluster string
 }

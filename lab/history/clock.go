@@ -73,19 +73,19 @@ func (c Clock) TimeOf(revision int64) time.Time {
 
 // Revision is FindRevision.
 func (c Clock) Revision(at time.Time) (revision int64, how string, err error) {
-	const advice = "`etcdrill history` shows what changed at which revision. Give a revision instead of a time"
+	advice := lab.Messagef("`%s` shows what changed at which revision. Give a revision instead of a time", lab.Etcdrill("history"))
 	show := func(t tick) string {
 		return fmt.Sprintf("%s (revision %s)", formatTime(t.at.In(at.Location())), lab.FormatCount(int(t.revision)))
 	}
 	if len(c.ticks) == 0 {
 		return 0, "", exit.Usagef("the revision of %s is unknown: etcd records no times, and this data has no Kubernetes Leases that do",
-			formatTime(at)).Advise(advice)
+			formatTime(at)).Advise("%s", advice)
 	}
 
 	i := sort.Search(len(c.ticks), func(i int) bool { return c.ticks[i].latest().After(at) })
 	if i == 0 || i == len(c.ticks) {
 		return 0, "", exit.Usagef("%s is outside the times in this data, which run from %s to %s", formatTime(at), show(c.ticks[0]),
-			show(c.ticks[len(c.ticks)-1])).Advise(advice)
+			show(c.ticks[len(c.ticks)-1])).Advise("%s", advice)
 	}
 
 	t := c.ticks[i-1]

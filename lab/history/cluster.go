@@ -46,7 +46,8 @@ type Copy struct {
 func CopyCluster(ctx context.Context, e *lab.Env) (_ *Copy, err error) {
 	leader, _, err := etcd.WaitForLeader(ctx, e, e.Spec.Long(10*time.Second))
 	if err != nil {
-		return nil, fmt.Errorf("%w. `etcdrill recover` repairs a cluster that is down, and `etcdrill history` also reads data directories", err)
+		return nil, lab.Errorf("%w. `%s` repairs a cluster that is down, and `%s` also reads data directories",
+			err, lab.Etcdrill("recover"), lab.Etcdrill("history"))
 	}
 	c := &Copy{e: e}
 	if c.dir, err = backup.TempDir(os.TempDir()); err != nil {

@@ -153,7 +153,7 @@ func TestRevisionOfTime(t *testing.T) {
 		at    time.Time
 	}{{clock, noon().Add(-2 * time.Hour)}, {clock, noon().Add(2 * time.Hour)}, {(&script{}).clock(t), noon()}} {
 		_, _, err := c.clock.Revision(c.at)
-		if e := (*exit.Error)(nil); !errors.As(err, &e) || !strings.Contains(e.Hint, "etcdrill history") {
+		if e := (*exit.Error)(nil); !errors.As(err, &e) || !strings.Contains(e.Hint.String(), "etcdrill history") {
 			t.Errorf("%s: %v", c.at, err)
 		}
 	}

@@ -148,7 +148,7 @@ func TestHuntJobErrors(t *testing.T) {
 	c := &huntCluster{objects: map[string]string{}, refuses: true}
 	h, m := newHunter(t, c, t.TempDir(), t.TempDir())
 	err := m.Start(t.Context(), h)
-	if e, ok := err.(*exit.Error); !ok || !strings.Contains(e.Text, "forbidden") || !strings.Contains(e.Hint, "Role") {
+	if e, ok := err.(*exit.Error); !ok || !strings.Contains(e.Text, "forbidden") || !strings.Contains(e.Hint.String(), "Role") {
 		t.Errorf("without a permission: %#v", err)
 	}
 	c.refuses = false
@@ -157,7 +157,8 @@ func TestHuntJobErrors(t *testing.T) {
 	}
 	m.job.Image = "etcdrill:2"
 	err = m.Start(t.Context(), h)
-	if e, ok := err.(*exit.Error); !ok || e.Code != exit.Usage || !strings.Contains(e.Hint, "kubectl --context prod -n default delete job etcdrill-hunt-") || len(c.objects) != 2 {
+	if e, ok := err.(*exit.Error); !ok || e.Code != exit.Usage || !strings.Contains(e.Hint.String(),
+		"kubectl --context prod -n default delete job etcdrill-hunt-") || len(c.objects) != 2 {
 		t.Errorf("another Job with this store: %#v, left: %v", err, c.objects)
 	}
 }

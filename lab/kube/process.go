@@ -2,7 +2,6 @@ package kube
 
 import (
 	"crypto/tls"
-	"errors"
 	"net"
 	"slices"
 	"strconv"
@@ -118,7 +117,8 @@ func SelectServers(c *lab.Cluster, t lab.Selector) ([]*lab.Process, error) {
 	if len(t.Names) == 0 {
 		all := Servers(c)
 		if len(all) == 0 {
-			return nil, errors.New("this lab has no API server: set `kubernetes: {control-planes: 1}` in `cluster`, or --control-planes 1")
+			return nil, lab.Errorf("this lab has no API server: set `%s` in `cluster`, or --control-planes 1",
+				lab.Etcdrill("up", "--control-planes=1").InDrills("kubernetes: {control-planes: 1}"))
 		}
 		return all, nil
 	}

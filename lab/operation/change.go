@@ -101,16 +101,24 @@ func (c *Change) PlanOn(ctx context.Context, reader *survey.Reader) (gate.Plan, 
 		return gate.Plan{}, &RefusedError{Cause: err}
 	}
 
+	plan := describeSteps(c.Name, c.steps)
+	plan.Source = []string{string(arguments)}
+	plan.Access = c.Access
+	return plan, nil
+}
+
+func describeSteps(name string, steps []Step) gate.Plan {
 	var text strings.Builder
-	Plan(&text, c.Name, c.steps)
-	plan := gate.Plan{Name: c.Name, Source: []string{string(arguments)}, Access: c.Access, Text: text.String()}
-	for _, s := range c.steps {
+	Plan(&text, name, steps)
+	plan := gate.Plan{Name: name, Text: text.String()}
+	for _, s := range steps {
 		plan.Steps = append(plan.Steps, cmp.Or(s.Identity, s.Name))
+		plan.Advice = append(plan.Advice, s.Advice...)
 		if s.GivesUp != "" {
 			plan.Loss.Writes = append(plan.Loss.Writes, s.GivesUp)
 		}
 	}
-	return plan, nil
+	return plan
 }
 
 // Apply does the steps. If one fails, Apply undoes it and all steps before it, and the error says whether that worked.

@@ -146,7 +146,7 @@ func (n *Ending) Apply(ctx context.Context, permit gate.Permit) error {
 		return r.undoSteps(ctx, nil)
 	}
 	if err := r.checkNextStep(ctx); err != nil {
-		return fmt.Errorf("%s is not resumed, because %w. %s", n.state.ID, err, waysOut)
+		return lab.Errorf("%s is not resumed, because %w. %s", n.state.ID, err, adviseWaysOut())
 	}
 	return r.doSteps(ctx)
 }

@@ -173,12 +173,13 @@ type UnfinishedError struct {
 	lab string
 }
 
-func (e *UnfinishedError) Error() string {
-	return fmt.Sprintf("%s has an unfinished operation, %s. `resume` continues it, `rollback` undoes it", e.lab, e.State)
-}
+func (e *UnfinishedError) Error() string { return e.Unwrap().Error() }
 
 // Unwrap makes it a refusal.
-func (e *UnfinishedError) Unwrap() error { return lab.Failf("%s", e.Error()) }
+func (e *UnfinishedError) Unwrap() error {
+	return lab.Failf("%s has an unfinished operation, %s. `%s` continues it, `%s` undoes it",
+		e.lab, e.State, lab.StepCommand("resume"), lab.StepCommand("rollback"))
+}
 
 // Abandon ends the operation on this machine without undoing it.
 func (e *UnfinishedError) Abandon(why string) error { return abandon(nil, e.State, why) }

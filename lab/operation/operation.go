@@ -29,6 +29,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
@@ -72,6 +73,8 @@ type Step struct {
 
 	// Details are further lines for the plan, such as what a restore changes.
 	Details []string
+	// Advice has those of the lines that advise a command. Journals store only their text.
+	Advice []lab.Message
 	// Forecast is the predicted state of the cluster after the step. It is nil where
 	// the cluster is down on purpose, as in the middle of a restore.
 	Forecast *Forecast
@@ -190,20 +193,22 @@ func checkQuorum(steps []Step) error {
 	return nil
 }
 
-// DryRun lets an operation decide, and writes its steps instead of doing them.
-func DryRun(ctx context.Context, e *lab.Env, w io.Writer, name string, op Operation) error {
+// DryRun lets an operation decide, and describes its steps instead of doing them.
+func DryRun(ctx context.Context, e *lab.Env, name string, op Operation) (gate.Plan, error) {
 	if err := decide(ctx, e, survey.New(e), op); err != nil {
-		return err
+		return gate.Plan{}, err
 	}
 	steps, err := stepsOf(op, e)
 	if err != nil {
-		return err
+		return gate.Plan{}, err
 	}
-	Plan(w, name, steps)
+	plan := describeSteps(name, steps)
 	if err := errors.Join(refusal(op), checkMembers(ctx, e, steps)); err != nil {
-		fmt.Fprintf(w, "It would be refused: %s\n", err)
+		refused := lab.Messagef("It would be refused: %s\n", err)
+		plan.Text += refused.String()
+		plan.Advice = append(plan.Advice, refused)
 	}
-	return nil
+	return plan, nil
 }
 
 // checkMembers refuses steps whose stops or starts would do harm.

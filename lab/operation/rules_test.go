@@ -149,9 +149,8 @@ func TestEachFailureEndsAnOperationAndIsJournaled(t *testing.T) {
 	rules.Sweep("a dry run does nothing", func(calls *ruletest.Calls) any {
 		r := newTracedRun(t, calls)
 		r.steps[1].Stops = r.e.Nodes
-		var plan strings.Builder
-		err := operation.DryRun(t.Context(), r.e, &plan, "op", r)
-		return ruletest.Show(strings.Fields(plan.String()), err)
+		plan, err := operation.DryRun(t.Context(), r.e, "op", r)
+		return ruletest.Show(strings.Fields(plan.Text), err)
 	}, "calls: decide; steps; refusal; check hold.")
 	rules.Sweep("each part of a sequence has a journal", func(calls *ruletest.Calls) any {
 		r := newTracedRun(t, calls)

@@ -181,8 +181,11 @@ func stepsOf(op Operation, e *lab.Env) ([]Step, error) {
 	return steps, nil
 }
 
-// waysOut ends the errors that leave an operation unfinished.
-const waysOut = "Once the cause is fixed, `resume` continues the operation. `rollback` undoes it"
+// adviseWaysOut ends the errors that leave an operation unfinished.
+func adviseWaysOut() lab.Message {
+	return lab.Messagef("Once the cause is fixed, `%s` continues the operation. `%s` undoes it",
+		lab.StepCommand("resume"), lab.StepCommand("rollback"))
+}
 
 // doSteps does the steps that are not done yet.
 func (r *runner) doSteps(ctx context.Context) error {
@@ -197,7 +200,8 @@ func (r *runner) doSteps(ctx context.Context) error {
 		if err := r.doStep(ctx, s); err != nil {
 			err = fmt.Errorf("step %s, %s: %w", r.Numbering.place(r.Numbering.of(i)), s.Title(), err)
 			if ctx.Err() != nil {
-				return fmt.Errorf("the operation is unfinished (`resume` continues it, `rollback` undoes it): %w", err)
+				return lab.Errorf("the operation is unfinished (`%s` continues it, `%s` undoes it): %w",
+					lab.StepCommand("resume"), lab.StepCommand("rollback"), err)
 			}
 			return r.undoSteps(context.WithoutCancel(ctx), err)
 		}

@@ -36,10 +36,10 @@ func (r *runner) undoSteps(ctx context.Context, cause error) error {
 	var touched []int
 	for i, s := range slices.Backward(r.steps) {
 		if s.NoReturn != "" && state.isDone(s) {
-			text := fmt.Sprintf("%s can't be rolled back past step %s, %s: %s. Fix the cause of the error, then `resume` continues",
-				r.Numbering.Name, r.Numbering.of(i), s.Title(), s.NoReturn)
+			text := lab.Messagef("%s can't be rolled back past step %s, %s: %s. Fix the cause of the error, then `%s` continues",
+				r.Numbering.Name, r.Numbering.of(i), s.Title(), s.NoReturn, lab.StepCommand("resume"))
 			if cause != nil {
-				return fmt.Errorf("%w\n%s", cause, text) // the verdict is that of the cause
+				return lab.Errorf("%w\n%s", cause, text) // the verdict is that of the cause
 			}
 			return lab.Failf("%s", text)
 		}
@@ -61,7 +61,7 @@ func (r *runner) undoSteps(ctx context.Context, cause error) error {
 			r.e.Note("", "%s, undo step %s: %s", r.Numbering.Name, r.Numbering.of(i), s.Title())
 			if err := r.call(ctx, s, "undo", guardStops(s.Undo)); err != nil {
 				err = fmt.Errorf("undo of step %s, %s: %w", r.Numbering.of(i), s.Title(), err)
-				return errors.Join(cause, fmt.Errorf("the rollback is unfinished (`resume` continues it): %w", err))
+				return errors.Join(cause, lab.Errorf("the rollback is unfinished (`%s` continues it): %w", lab.StepCommand("resume"), err))
 			}
 		}
 		if err := r.j.write(Record{Mark: markUndone, Step: s.Name}); err != nil {
@@ -97,11 +97,11 @@ func (r *runner) endRollback(ctx context.Context, cause error) error {
 		return errors.Join(cause, err)
 	}
 
-	warning := fmt.Sprintf("not everything is as before: %s. `etcdrill recover %s` shows whether the cluster needs a repair",
-		strings.Join(remains, "; "), r.e.TargetFlag())
+	warning := lab.Messagef("not everything is as before: %s. `%s` shows whether the cluster needs a repair",
+		strings.Join(remains, "; "), r.e.Etcdrill("recover"))
 	switch {
 	case cause != nil && len(remains) > 0:
-		return fmt.Errorf("%w\nIt was rolled back, but %s", cause, warning)
+		return lab.Errorf("%w\nIt was rolled back, but %s", cause, warning)
 	case cause != nil:
 		return fmt.Errorf("all steps were undone after an error in %w", cause)
 	case len(remains) > 0:
@@ -127,11 +127,12 @@ func (r *runner) checkLoss(ctx context.Context, s Step, cause error) error {
 	writes, err := r.findUndoLoss(ctx, s)
 	switch {
 	case err != nil:
-		return errors.Join(cause, fmt.Errorf("nothing was rolled back, because etcdrill can't tell whether clients would lose writes: %w. %s", err, waysOut))
+		return errors.Join(cause, lab.Errorf("nothing was rolled back, because etcdrill can't tell whether clients would lose writes: %w. %s",
+			err, adviseWaysOut()))
 	case writes == "":
 		return nil
 	case cause != nil:
-		return fmt.Errorf("%w\nIt was not rolled back, because that would give up %s. %s", cause, writes, waysOut)
+		return lab.Errorf("%w\nIt was not rolled back, because that would give up %s. %s", cause, writes, adviseWaysOut())
 	case r.ConfirmLoss == nil:
 		return &LossError{Writes: writes}
 	}

@@ -334,7 +334,7 @@ func Authority(c *lab.Cluster, name string) (*PKI, error) {
 // asked for gives an error that matches fs.ErrNotExist.
 func Issuer(c *lab.Cluster, name string) (*PKI, error) {
 	if c.TLS == nil {
-		return nil, fmt.Errorf("this lab has no certificates: set `cluster.tls: mutual`")
+		return nil, lab.Errorf("this lab has no certificates: set `%s`", lab.Etcdrill("up", "--tls=mutual").InDrills("cluster.tls: mutual"))
 	}
 	return loadPKI(Dir(c), name)
 }

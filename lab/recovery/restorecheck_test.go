@@ -113,12 +113,12 @@ func TestRestoreBesideSurvivor(t *testing.T) {
 		}
 	}
 	b.refused(b.run(&restore.Restore{File: old}, operation.Options{}), "m3 has 1 write that the snapshot lacks: put \"later\". `recover-quorum` keeps")
-	var plan strings.Builder
-	if err := operation.DryRun(t.Context(), b.Env, &plan, "restore", &restore.Restore{File: old}); err != nil {
+	plan, err := operation.DryRun(t.Context(), b.Env, "restore", &restore.Restore{File: old})
+	if err != nil {
 		t.Fatal(err)
 	}
-	if !strings.Contains(plan.String(), "stop m1, m2, m3") || !strings.Contains(plan.String(), "`force` restores the snapshot anyway") {
-		t.Errorf("plan:\n%s", &plan)
+	if !strings.Contains(plan.Text, "stop m1, m2, m3") || !strings.Contains(plan.Text, "`force` restores the snapshot anyway") {
+		t.Errorf("plan:\n%s", plan.Text)
 	}
 	b.Notes()
 	if err := b.run(&restore.Restore{File: whole}, operation.Options{}); err != nil {

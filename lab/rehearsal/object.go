@@ -49,7 +49,8 @@ func (l *Lookup) Do(ctx context.Context, e *lab.Env) (f Found, err error) {
 		matches = slices.DeleteFunc(slices.Sorted(maps.Keys(d.Keys)), func(key string) bool { return !ok || !pattern.Matches(kube.ParseKey(key)) })
 	}
 	if len(matches) == 0 {
-		return f, lab.Failf("%s has no key or object %s at its revision %d. `etcdrill history` lists what a snapshot file has", l.Snapshot, lab.ShowKey(l.Name), d.Revision)
+		return f, lab.Failf("%s has no key or object %s at its revision %d. `%s` lists what a snapshot file has",
+			l.Snapshot, lab.ShowKey(l.Name), d.Revision, lab.Etcdrill("history"))
 	} else if len(matches) > 1 {
 		return f, lab.Failf("%s matches several objects: %s. Name the namespace", lab.ShowKey(l.Name), lab.Printable(lab.JoinFirst(matches, 5)))
 	}

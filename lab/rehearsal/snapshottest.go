@@ -150,7 +150,7 @@ func (o *BackupTest) fetchSnapshot(ctx context.Context, c candidate, r *Result) 
 	}
 	switch {
 	case !o.named && strings.HasSuffix(c.Name, ".json"):
-		return s, lab.Failf("%s is the index of a backup whose data is missing. `etcdrill backup list` shows the others", name)
+		return s, lab.Failf("%s is the index of a backup whose data is missing. `%s` shows the others", name, lab.Etcdrill("backup", "list"))
 	case !o.isPlain() && o.Identity == "" && strings.HasSuffix(c.Name, ".age"): // which doesn't make it a bad backup
 		return s, fmt.Errorf("%s is encrypted. Give the file with its age secret key as --identity", name)
 	}

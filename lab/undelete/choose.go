@@ -204,9 +204,9 @@ func (s *search) noteOthers(selected []*generation) {
 		return !isGone || g.routine || s.chosen[g.key] != nil
 	})
 	if len(others) > 0 {
-		s.notes = append(s.notes, fmt.Sprintf("Not included: %s deleted separately, in %s, such as %s. "+
-			"`etcdrill history` lists the deletions, and `since` includes them.",
+		s.notes = append(s.notes, s.advise("Not included: %s deleted separately, in %s, such as %s. "+
+			"`%s` lists the deletions, and `since` includes them.",
 			lab.Counted(len(others), "key"), history.Range{From: others[0].from, To: others[len(others)-1].to},
-			lab.ShowKey(others[len(others)-1].key)))
+			lab.ShowKey(others[len(others)-1].key), lab.Etcdrill("history")))
 	}
 }

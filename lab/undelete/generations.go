@@ -6,6 +6,7 @@ import (
 	"errors"
 	"os"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/history"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
@@ -59,6 +60,7 @@ type search struct {
 	settled bool // older history would not change the choice
 	cutOff  bool // the deletion may have begun in history that is compacted
 	notes   []string
+	advice  []lab.Message
 	refusal error
 }
 

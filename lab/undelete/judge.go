@@ -94,6 +94,7 @@ func (j *judge) fill(e *lab.Env) error {
 	p.Deleted = deleted
 	p.Inexact = inexact > 0
 	p.Notes = append(j.notes, j.timeline.Notes...)
+	p.Advice = j.advice
 	p.CutOff = j.cutOff
 	p.noteIf(p.CutOff, "The deletion may have begun before revision %d, in history that is compacted. If it didn't, say so with `since`.",
 		j.lastGap.To+1)
@@ -117,11 +118,20 @@ func (j *judge) fill(e *lab.Env) error {
 	return j.refusal
 }
 
+// advise returns the text of a note or a reason, and keeps its advice for the plan.
+func (s *search) advise(format string, args ...any) string {
+	m := lab.Messagef(format, args...)
+	if !slices.ContainsFunc(s.advice, func(known lab.Message) bool { return known.String() == m.String() }) {
+		s.advice = append(s.advice, m)
+	}
+	return m.String()
+}
+
 func (s *search) explainNothing(source string) error {
 	what := cmp.Or(s.Object, s.Namespace, s.Prefix, "any key")
 	if s.lastGap.To == 0 {
 		return lab.Failf("found no deletion that matches %s in %s. Keys with a lease don't count. "+
-			"`etcdrill history --deleted --routine` lists all deletions", lab.ShowKey(what), source)
+			"`%s` lists all deletions", lab.ShowKey(what), source, lab.Etcdrill("history", "--deleted", "--routine"))
 	}
 	return lab.Failf("found no deletion that matches %s in %s, which is compacted in %s. "+
 		"Name a snapshot from before the deletion with `snapshot`",
@@ -172,9 +182,9 @@ func (j *judge) decide(g *generation) *verdict {
 		v.why = isBackAlready
 		v.expected = true
 	case j.exists(g.key):
-		v.why = "it exists with another value, and is not overwritten. `etcdrill revert` can do that"
+		v.why = j.advise("it exists with another value, and is not overwritten. `%s` can do that", lab.Etcdrill("revert"))
 	case j.revert != nil && isBookkeeping(g.object):
-		v.why = recordsUse + ". If it was deleted by mistake, use `etcdrill undelete`"
+		v.why = j.advise(recordsUse+". If it was deleted by mistake, use `%s`", lab.Etcdrill("undelete"))
 	case g.value == nil:
 		v.why = "its value was compacted, and no snapshot has it"
 	case g.next != nil && j.Since+j.Until == "":

@@ -27,6 +27,7 @@ type Plan struct {
 	LeftOut  []Key         `json:"leftOut"`
 	Restart  []string      `json:"restart"` // nodes whose controller manager is restarted first
 	Notes    []string      `json:"notes,omitempty"`
+	Advice   []lab.Message `json:"-"`                  // the notes and reasons that advise a command
 	Snapshot string        `json:"snapshot,omitempty"` // that Apply saved first
 
 	To    int64         `json:"to,omitempty"`    // the revision of a Revert

@@ -35,7 +35,8 @@ func (r *Revert) request() *Request {
 // Valid checks the arguments.
 func (r *Revert) Valid() error {
 	if r.To == "" {
-		return lab.KeyErrorf("{to} is missing: which revision or time was the last good one? `etcdrill history` shows the changes")
+		return lab.KeyErrorf("{to} is missing: which revision or time was the last good one? %w",
+			lab.Errorf("`%s` shows the changes", lab.Etcdrill("history")))
 	}
 	if _, _, err := history.ParseMoment(r.To, time.Now()); err != nil {
 		return lab.KeyErrorf("{to}: %w", err)
@@ -59,7 +60,7 @@ func (s *search) checkMoment(source string) error {
 	case to > s.copy.Now.Revision:
 		return lab.Failf("the cluster is only at revision %d", s.copy.Now.Revision)
 	case s.copy.Apart || s.timeline.Last < s.copy.Now.Revision:
-		return lab.Failf("the snapshot is not from the history of this cluster. `etcdrill restore-prefix` writes its keys anyway")
+		return lab.Failf("the snapshot is not from the history of this cluster. `%s` writes its keys anyway", lab.Etcdrill("restore-prefix"))
 	case isCompacted:
 		return lab.Failf("revision %d is not in %s, which lacks %s. With `snapshot`, name one from before it: "+
 			"a member's WAL may lead from there to it", to, source, history.Range{From: gap.From, To: gap.To - 1})

@@ -63,9 +63,9 @@ func (c Cause) describe() string {
 	return strings.ReplaceAll(c.row().says, "{path}", c.Path)
 }
 
-// Fix lists what to do on the host before the member starts. A line that begins with # is for people. It is
+// Fix lists what to do on the host before the member starts. It is
 // empty if the cause is unknown, or in the data. user is the one that etcd runs as, if that is known.
-func (c Cause) Fix(dataDir, user string) (lines []string) {
+func (c Cause) Fix(dataDir, user string) []lab.Advice {
 	if user == "" {
 		user = "USER"
 	}
@@ -75,10 +75,7 @@ func (c Cause) Fix(dataDir, user string) (lines []string) {
 	}
 	names := strings.NewReplacer("{data}", lab.Quote([]string{dataDir}), "{user}", lab.Quote([]string{user}),
 		"{owner}", owner, "{path}", lab.Quote([]string{c.Path}))
-	for _, line := range c.row().fix {
-		lines = append(lines, names.Replace(line))
-	}
-	return lines
+	return lab.FillAdvice(c.row().fix, names)
 }
 
 // FromLog finds the cause in the log of an etcd that has ended, or that runs and doesn't answer. Only its last

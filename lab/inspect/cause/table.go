@@ -1,5 +1,7 @@
 package cause
 
+import "github.com/etcdrill/etcdrill/lab"
+
 // Kind names a cause.
 type Kind string
 
@@ -41,7 +43,7 @@ type row struct {
 	// fix is what to do on the host, with or without a quorum. After that the member starts with its data.
 	// A line that begins with # is for people. {data} is the data directory, {user} the user of etcd, {path} Cause.Path.
 	// Without a fix, the member needs the data of another one.
-	fix []string
+	fix []lab.Advice
 	// damage says that etcd can't read the data, whatever the other members do.
 	damage bool
 }
@@ -52,57 +54,60 @@ func table() []row {
 	return []row{{
 		kind: NoBinary, fatal: []string{"Failed at step EXEC", "Failed to locate executable", "status=203/EXEC"},
 		says: "its binary is missing or can't be run",
-		fix:  []string{"# install the etcd version that it ran before"},
+		fix:  lab.Comments("install the etcd version that it ran before"),
 	}, {
 		kind: DiskFull, fatal: []string{"no space left on device", "disk quota exceeded"},
 		says: "its disk is full",
-		fix:  []string{"df -h {data}", "# free some space or enlarge the disk. Never delete files under {data}/member"},
+		fix: []lab.Advice{lab.Script("df -h {data}"),
+			lab.Comment("free some space or enlarge the disk. Never delete files under {data}/member")},
 	}, {
 		kind: Permission, fatal: []string{"permission denied", "error listing data dir", "read-only file system"},
 		says: "it doesn't have permission to use one of its files",
-		fix: []string{"chown -R {owner} {data}",
-			"# if etcd names a key or a certificate, make it readable by {user}. A read-only disk must be remounted"},
+		fix: []lab.Advice{lab.Script("chown -R {owner} {data}"),
+			lab.Comment("if etcd names a key or a certificate, make it readable by {user}. A read-only disk must be remounted")},
 	}, {
 		kind: ClosedParent, // only its host shows it
 		says: "its user may not enter {path}, a directory above its data",
-		fix:  []string{"# let {user} pass through that directory, or move the data elsewhere", "chmod a+x {path}"},
+		fix:  []lab.Advice{lab.Comment("let {user} pass through that directory, or move the data elsewhere"), lab.Script("chmod a+x {path}")},
 	}, {
 		kind: Locked, fatal: []string{"file already locked"}, waiting: []string{"db file is flocked by another process", "another etcd process is using"},
 		says: "another process has locked its data",
-		fix:  []string{"fuser -v {data}/member/snap/db {data}/member/wal/*.wal", "# stop the other process"},
+		fix:  []lab.Advice{lab.Script("fuser -v {data}/member/snap/db {data}/member/wal/*.wal"), lab.Comment("stop the other process")},
 	}, {
 		kind: PortInUse, fatal: []string{"address already in use"},
 		says: "another process is listening on its port",
-		fix:  []string{"ss -ltnp", "# stop the process that holds the port"},
+		fix:  []lab.Advice{lab.Script("ss -ltnp"), lab.Comment("stop the process that holds the port")},
 	}, {
 		kind: AddressGone, fatal: []string{"cannot assign requested address"},
 		says: "it is configured to listen on an address that its host doesn't have",
-		fix:  []string{"ip address", "# give the host that address, or correct the listen URLs"},
+		fix:  []lab.Advice{lab.Script("ip address"), lab.Comment("give the host that address, or correct the listen URLs")},
 	}, {
 		kind: Certificate, fatal: []string{"tls: ", "x509: ", ".crt: no such file", ".key: no such file", ".pem: no such file", "cannot listen on TLS", "KeyFile and CertFile"},
 		says: "a certificate or its key is missing or unusable",
-		fix:  []string{"# restore the certificate and its matching key, or issue a new pair with the same CA"},
+		fix:  lab.Comments("restore the certificate and its matching key, or issue a new pair with the same CA"),
 	}, {
 		kind: PeerCertificate, waiting: []string{"x509: ", "remote error: tls: "},
 		says: "it and the other members don't accept each other's certificates",
-		fix:  []string{"# all members must trust the CA of each peer certificate, which must be currently valid and include its host's address"},
+		fix: lab.Comments("all members must trust the CA of each peer certificate, which must be currently valid " +
+			"and include its host's address"),
 	}, {
 		kind: UnknownFlag, fatal: []string{"flag provided but not defined"},
 		says: "this version of etcd doesn't have one of its flags",
-		fix:  []string{"# remove the flag. If it begins with experimental-, this version may have it without that prefix, or as a feature gate"},
+		fix: lab.Comments("remove the flag. If it begins with experimental-, this version may have it without that " +
+			"prefix, or as a feature gate"),
 	}, {
 		kind: BadSetting, fatal: []string{"conflicting environment variable", "invalid value ", "invalid boolean value ", "failed to verify flags", "error verifying flags"},
 		says: "one of its settings is invalid",
-		fix:  []string{"# correct the setting that etcd names. It can be a flag or an environment variable, but not both"},
+		fix:  lab.Comments("correct the setting that etcd names. It can be a flag or an environment variable, but not both"),
 	}, {
 		kind: TooOld, fatal: []string{"cluster cannot be downgraded", "invalid downgrade; server version is", "Failed to validate schema", "cannot downgrade storage"},
 		says: "its etcd is older than its data",
-		fix:  []string{"# install the version that it ran before. The only way back to an older version is to downgrade the whole cluster"},
+		fix:  lab.Comments("install the version that it ran before. The only way back to an older version is to downgrade the whole cluster"),
 	}, {
 		kind: V2Content, fatal: []string{"disallowed custom content in v2store", "disallowed v2 WAL"},
 		says: "its data has v2 keys, with which etcd 3.6 doesn't start",
-		fix: []string{"# install etcd 3.5 again. Its data is intact",
-			"# before the next upgrade, delete the v2 keys, and let raft take a snapshot without them"},
+		fix: lab.Comments("install etcd 3.5 again. Its data is intact",
+			"before the next upgrade, delete the v2 keys, and let raft take a snapshot without them"),
 	}, {
 		kind: Removed, fatal: []string{"permanently removed from the cluster", "data-dir used by this member must be removed"},
 		says: "its member was removed from the cluster",

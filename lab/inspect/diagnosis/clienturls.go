@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
@@ -27,16 +28,17 @@ func (c *cluster) explainClientURLs(s server) (out []Finding) {
 			continue
 		}
 		what := fmt.Sprintf("etcd advertises %s to its clients, but %s", l.URL, l.Why)
-		f := s.newFinding(urgency, what, "# check the firewall, or correct advertise-client-urls or listen-client-urls and restart it")
+		f := s.newFinding(urgency, what, lab.Comment("check the firewall, or correct advertise-client-urls or "+
+			"listen-client-urls and restart it"))
 		if s.Supervision.NoShell {
-			f.Fix = []string{"# a Service leads only to members that are ready. If this lasts, correct advertise-client-urls or " +
-				"listen-client-urls in " + s.Supervision.Definition}
+			f.Fix = lab.Comments("a Service leads only to members that are ready. If this lasts, correct advertise-client-urls or " +
+				"listen-client-urls in " + s.Supervision.Definition)
 		}
 		if l.Failed == survey.LayerCertificate {
-			f.Fix = []string{"# give it a server certificate that is also valid for " + l.Refused.Name}
+			f.Fix = lab.Comments("give it a server certificate that is also valid for " + l.Refused.Name)
 		}
 		if l.Failed == survey.LayerCertificate && urgency == Now && !s.Supervision.NoShell {
-			f.Fix[0] += byRecover
+			f.Fix[0].Text += byRecover
 			f.Remedy.ServerCertificate = l.Refused
 		}
 		out = append(out, f)

@@ -84,7 +84,7 @@ func TestDisagreementAndAlarmsGetTheirOwnRemedies(t *testing.T) {
 	check("none serves", divided().stopped(2, 3), "[RecoverQuorum]: the members have different")
 	split.Separate = true
 	s := divided().failed(cause.PortInUse, 3)
-	s.m3.Manager = &found.Manager{Rejoin: []string{"rejoin m3"}}
+	s.m3.Manager = &found.Manager{Rejoin: []lab.Advice{lab.Script("rejoin m3")}}
 	s.m2.Cause.Kind = cause.PortInUse
 	check("a split brain", s, "[KeepSide]", "rejoin m3", "now m3 []: etcd can't start", "!now m2")
 	s.m3.CauseIsGone = true

@@ -114,9 +114,9 @@ func (c *cluster) mayBeNewer(x stored) bool {
 
 func (c *cluster) explainNewer(x stored) Finding {
 	what := "a copy that no member uses may have writes that the members lack: " + c.describeCopy(x)
-	fix := append([]string{"# if it was set aside on purpose, pack it into an archive. If not, restore it or make a snapshot of it"},
+	fix := append(lab.Comments("if it was set aside on purpose, pack it into an archive. If not, restore it or make a snapshot of it"),
 		x.on.adviseRecoverAll()...)
-	fix = append(fix, lab.Quote([]string{"etcdrill", "salvage", x.Member})+" --save FILE")
+	fix = append(fix, lab.OnHost("etcdrill", "salvage", x.Member, "--save", "FILE"))
 	f := newFinding(Soon, "", what, fix, splitBrain)
 	if c.isEmpty() || !c.serves && c.split == nil {
 		f.Urgency = Now
@@ -127,20 +127,20 @@ func (c *cluster) explainNewer(x stored) Finding {
 	return f
 }
 
-func adviseSave(best stored) []string {
+func adviseSave(best stored) []lab.Advice {
 	switch hasShell := !best.on.Supervision.NoShell; {
 	case !hasShell && best.InUse && best.on.DataState() != survey.Damaged: // That command starts etcd on a copy.
-		return append([]string{"# to save the first one now:"}, best.on.Fill(best.on.Manager.Save)...)
+		return append(lab.Comments("to save the first one now:"), best.on.Fill(best.on.Manager.Save)...)
 	case !hasShell:
 		return nil
 	}
-	lead := "# to save the first one now, on " + best.on.host.Name + ", in a directory on another disk:"
+	lead := "to save the first one now, on " + best.on.host.Name + ", in a directory on another disk:"
 	if best.InUse && best.on.Answer.Serves() {
-		return append([]string{lead}, best.on.Fill(best.on.Manager.Save)...)
+		return append(lab.Comments(lead), best.on.Fill(best.on.Manager.Save)...)
 	}
 	argv := []string{"tar", "-czf", "-", best.Member}
 	if path.Dir(best.WAL) != best.Member {
 		argv = append(argv, best.WAL)
 	}
-	return []string{lead, "(umask 077; set -C; " + lab.Quote(argv) + " >etcd-data.tar.gz)"}
+	return []lab.Advice{lab.Comment(lead), lab.Script("(umask 077; set -C; " + lab.Quote(argv) + " >etcd-data.tar.gz)")}
 }

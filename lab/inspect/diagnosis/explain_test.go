@@ -289,7 +289,7 @@ func TestCauseComesFirst(t *testing.T) {
 			if strings.Contains(f.What, "the next `kubeadm upgrade`") && c.not != "kubeadm upgrade" {
 				continue
 			}
-			lines = append(lines, string(f.Urgency)+" "+strings.TrimPrefix(f.Host+": ", ": ")+f.What+" "+strings.Join(f.Fix, " "))
+			lines = append(lines, string(f.Urgency)+" "+strings.TrimPrefix(f.Host+": ", ": ")+f.What+" "+lab.JoinMessage(f.Fix, " ").String())
 		}
 		all := strings.Join(lines, "\n")
 		if len(lines) == 0 || !strings.Contains(lines[0], c.says) || !strings.Contains(lines[0], c.help) || c.not != "" && strings.Contains(all, c.not) ||
@@ -322,7 +322,9 @@ func TestSettingsOfTheManifestAlone(t *testing.T) {
 	}
 	got := explain(hs, []Upgrade{{Host: "m1", Args: map[string]string{"auto-compaction-retention": "8", "ETCD_MAX_TXN_OPS": "256"}},
 		{Host: "m2"}}, today)
-	if len(got) != 1 || got[0].Urgency != Soon || !strings.HasSuffix(got[0].What, "only in its manifest: --quota-backend-bytes=8589934592") || !slices.Contains(got[0].Fix, `# - {name: quota-backend-bytes, value: "8589934592"}`) {
+	if len(got) != 1 || got[0].Urgency != Soon || !strings.HasSuffix(got[0].What,
+		"only in its manifest: --quota-backend-bytes=8589934592") || !slices.ContainsFunc(got[0].Fix,
+		lab.Comment(`- {name: quota-backend-bytes, value: "8589934592"}`).Equal) {
 		t.Errorf("%+v", got)
 	}
 }
@@ -334,7 +336,8 @@ func TestExplainQuotes(t *testing.T) {
 	s := hosts[1].Servers[0]
 	s.DataDir, s.Data, s.Free = "/srv/$(reboot) x\nreboot/etcd", survey.Missing, 1
 	for _, f := range explain(hosts, nil, today) {
-		for _, line := range f.Fix {
+		for _, advice := range f.Fix {
+			line := advice.String()
 			if strings.ContainsAny(line, "\n\r") || strings.Contains(line, "$(") && !strings.HasPrefix(line, "#") && !strings.Contains(line, "'/srv/$(reboot) x reboot") {
 				t.Errorf("%q", line)
 			}

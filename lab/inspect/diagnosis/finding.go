@@ -3,7 +3,6 @@ package diagnosis
 import (
 	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
@@ -26,9 +25,8 @@ type Finding struct {
 	Urgency Urgency `json:"urgency"`
 	Host    string  `json:"host,omitempty"` // empty: it is about the whole cluster
 	What    string  `json:"what"`
-	// Fix are the commands that help, to be run on the host. A line that begins with # is for
-	// people.
-	Fix []string `json:"fix,omitempty"`
+	// Fix are the commands that help, with comments.
+	Fix []lab.Advice `json:"fix,omitempty"`
 	// Detail is What with the raw text of etcd or gRPC, if What leaves some of that out.
 	Detail string `json:"detail,omitempty"`
 
@@ -39,7 +37,7 @@ type Finding struct {
 	listsSides bool
 }
 
-func newFinding(urgency Urgency, host, what string, fix []string, rank int) Finding {
+func newFinding(urgency Urgency, host, what string, fix []lab.Advice, rank int) Finding {
 	return Finding{Urgency: urgency, Host: host, What: what, Fix: fix, rank: rank}
 }
 
@@ -118,11 +116,11 @@ func (s *Survey) adaptToNodes(findings []Finding) []Finding {
 	}
 	for i := range findings {
 		f := &findings[i]
-		switch command := f.Remedy.Command(); {
-		case command != "":
-			f.Fix = append(slices.Clone(f.Remedy.Before), command)
+		switch commands := f.Remedy.Commands(); {
+		case commands != nil:
+			f.Fix = slices.Concat(f.Remedy.Before, commands)
 		case f.Remedy.Kind == KeepSide:
-			f.Fix = []string{Recover}
+			f.Fix = []lab.Advice{Recover()}
 		}
 	}
 	return slices.DeleteFunc(findings, func(f Finding) bool { return f.Urgency == Advice && !f.IsBackground() })
@@ -173,17 +171,11 @@ func (f *Finding) finish() {
 		f.What = plain
 	}
 	if f.Urgency == Now && len(f.Fix) == 0 {
-		f.Fix = []string{"# leave its files as they are. Deal with the other findings first, and then read the log of etcd there"}
+		f.Fix = lab.Comments("leave its files as they are. Deal with the other findings first, and then read the log of etcd there")
 	}
 }
 
-// sortFindings orders findings, and makes their fixes safe to paste.
 func sortFindings(out []Finding) {
-	for _, f := range out { // a name on a host may have a line that would be a command
-		for i := range f.Fix {
-			f.Fix[i] = strings.Join(strings.FieldsFunc(f.Fix[i], unicode.IsControl), " ")
-		}
-	}
 	urgencies := []Urgency{Now, Unknown, Soon, Advice}
 	slices.SortStableFunc(out, func(a, b Finding) int {
 		if by := slices.Index(urgencies, a.Urgency) - slices.Index(urgencies, b.Urgency); by != 0 {
@@ -200,8 +192,8 @@ func explainNoEtcd(hosts []found.Host) []Finding {
 			return nil
 		}
 	}
-	fix := []string{"# are these the hosts of its members? Was a manifest moved out of /etc/kubernetes/manifests?",
-		"# etcd may also run inside a VM, or on a host without a shell, as in Talos: talosctl etcd status"}
+	fix := lab.Comments("are these the hosts of its members? Was a manifest moved out of /etc/kubernetes/manifests?",
+		"etcd may also run inside a VM, or on a host without a shell, as in Talos: talosctl etcd status")
 	return []Finding{newFinding(Unknown, "", "no etcd was found on any of the hosts", fix, quorum)}
 }
 

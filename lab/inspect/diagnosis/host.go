@@ -20,7 +20,7 @@ const (
 
 // explainUnreadable is about a host that could not be read. Whether its member works is what the others say.
 func explainUnreadable(h *found.Host, clusters []*cluster) Finding {
-	fix := []string{"# check its power, its network, and your login. If it is gone for good, leave it out of the hosts"}
+	fix := lab.Comments("check its power, its network, and your login. If it is gone for good, leave it out of the hosts")
 	f := newFinding(Unknown, h.Name, "can't be read: "+h.Problem, fix, unreachable)
 	for _, c := range clusters {
 		for _, m := range c.members {
@@ -41,7 +41,7 @@ func (c *cluster) explainSharedHost() []Finding {
 	}
 	s := c.servers[at]
 	const what = "not all members were seen working. Several are containers of this machine, and etcdrill needs Docker's API for those"
-	fix := []string{"# on that machine, as a user who may use Docker:", s.Supervision.RecoverOnHost}
+	fix := []lab.Advice{lab.Comment("on that machine, as a user who may use Docker:"), lab.Script(s.Supervision.RecoverOnHost)}
 	return []Finding{newFinding(Unknown, s.host.Name, what, fix, unreachable)}
 }
 
@@ -75,7 +75,7 @@ func explainCertificates(h *found.Host, now time.Time) []Finding {
 		switch left := c.Until.Sub(now); {
 		case c.Problem != "":
 			f.Urgency, f.What = Unknown, fmt.Sprintf("the %s can't be read: %s", c.For, c.Problem)
-			f.Fix = []string{lab.Quote([]string{"ls", "-lL", c.File})}
+			f.Fix = []lab.Advice{lab.OnHost("ls", "-lL", c.File)}
 			out = append(out, f)
 			continue
 		case left < 0:
@@ -89,16 +89,19 @@ func explainCertificates(h *found.Host, now time.Time) []Finding {
 		case c.Fix != nil:
 			f.Fix = slices.Clone(c.Fix)
 		case c.Renew == "":
-			f.Fix = []string{"# create a new CA, make all components trust both, and then issue new certificates"}
+			f.Fix = lab.Comments("create a new CA, make all components trust both, and then issue new certificates")
 		case c.Manager != nil:
 			f.Fix = slices.Clone(c.Manager.Renew)
 			// One command renews them all.
-			if same := slices.IndexFunc(out, func(o Finding) bool { return o.Urgency == f.Urgency && slices.Equal(o.Fix, f.Fix) }); same >= 0 && c.Manager.Name == found.Kubeadm {
+			isSame := func(o Finding) bool {
+				return o.Urgency == f.Urgency && slices.EqualFunc(o.Fix, f.Fix, lab.Advice.Equal)
+			}
+			if same := slices.IndexFunc(out, isSame); same >= 0 && c.Manager.Name == found.Kubeadm {
 				more[same] = append(more[same], path.Base(c.File))
 				continue
 			}
 		default:
-			f.Fix = []string{"# issue a new certificate with your CA, and replace the file"}
+			f.Fix = lab.Comments("issue a new certificate with your CA, and replace the file")
 		}
 		out = append(out, f)
 	}
@@ -124,7 +127,7 @@ func explainManifests(h *found.Host) []Finding {
 		}
 		out = append(out, newFinding(Now, h.Name,
 			fmt.Sprintf("two manifests define the Pod %s, and the kubelet runs only one of them: %s and %s", m.Pod, other, m.File),
-			[]string{"mv " + lab.Quote([]string{spare}) + " /root/"}, manifestCopies))
+			[]lab.Advice{lab.OnHost("mv", spare, "/root/")}, manifestCopies))
 	}
 	return out
 }
@@ -152,7 +155,7 @@ func explainEndpoints(h *found.Host, all []found.Host) []Finding {
 	if len(wrong) == 0 {
 		if len(unasked) > 0 && h.API.PID == 0 {
 			return []Finding{newFinding(Unknown, h.Name, "its API server uses etcd at "+lab.JoinAll(unasked)+", which could not be queried",
-				[]string{"# add the hosts of that etcd to the inventory"}, wrongEndpoints)}
+				lab.Comments("add the hosts of that etcd to the inventory"), wrongEndpoints)}
 		}
 		return nil
 	}
@@ -161,7 +164,7 @@ func explainEndpoints(h *found.Host, all []found.Host) []Finding {
 }
 
 // adviseEndpoints names the etcd that the API server should use, if there is one.
-func adviseEndpoints(h *found.Host, all []found.Host) []string {
+func adviseEndpoints(h *found.Host, all []found.Host) []lab.Advice {
 	var right []string
 	for _, s := range h.Servers {
 		if s.Use != found.UseOther && s.Use != found.UseEvents && len(right) == 0 {
@@ -182,13 +185,14 @@ func adviseEndpoints(h *found.Host, all []found.Host) []string {
 	case h.Product != nil && h.Product.Name != found.Kubeadm:
 		return h.Product.Start
 	case len(right) > 0 && h.API.Manifest != "":
-		return []string{fmt.Sprintf("# set --etcd-servers=%s in %s", strings.Join(right, ","), h.API.Manifest)}
+		return lab.Comments(fmt.Sprintf("set --etcd-servers=%s in %s", strings.Join(right, ","), h.API.Manifest))
 	case len(right) > 0:
-		return []string{"# the API server needs --etcd-servers=" + strings.Join(right, ",")}
+		return lab.Comments("the API server needs --etcd-servers=" + strings.Join(right, ","))
 	case h.API.Manifest == kube.ManifestPath(lab.ProgramAPIServer) && !slices.ContainsFunc(h.Manifests, func(m found.Manifest) bool { return m.File == kube.ManifestPath(lab.ProgramEtcd) }):
-		return []string{"# is the etcd manifest missing? Put it back only if the data is where it says: " + kube.ManifestPath(lab.ProgramEtcd), "ls -d /var/lib/etcd*/member"}
+		return []lab.Advice{lab.Comment("is the etcd manifest missing? Put it back only if the data is where it says: " +
+			kube.ManifestPath(lab.ProgramEtcd)), lab.Script("ls -d /var/lib/etcd*/member")}
 	}
-	return []string{"# check the hosts of that etcd. They are not in the inventory"}
+	return lab.Comments("check the hosts of that etcd. They are not in the inventory")
 }
 
 // explainPrograms finds programs of Kubernetes that do not run. Without an etcd that works, that follows.
@@ -209,13 +213,15 @@ func explainPrograms(h *found.Host, hasEtcd bool) []Finding {
 		if len(pods) > 0 {
 			what += ", and these are not running: " + strings.Join(pods, ", ")
 		}
-		out = append(out, newFinding(Now, h.Name, what, []string{"journalctl -u " + unit + " -n 50", "systemctl restart " + unit}, stoppedUnits))
+		out = append(out, newFinding(Now, h.Name, what,
+			[]lab.Advice{lab.OnHost("journalctl", "-u", unit, "-n", "50"), lab.OnHost("systemctl", "restart", unit)}, stoppedUnits))
 	}
 	if len(h.StoppedUnits) > 0 || !hasEtcd {
 		return out
 	}
 	for _, p := range h.Stopped {
-		out = append(out, newFinding(Now, h.Name, p.Name+" is not running"+quoteLog(p.Last), []string{"crictl ps -a --name " + p.Name},
+		out = append(out, newFinding(Now, h.Name, p.Name+" is not running"+quoteLog(p.Last),
+			[]lab.Advice{lab.OnHost("crictl", "ps", "-a", "--name", p.Name)},
 			stoppedPods))
 	}
 	return out
@@ -230,5 +236,5 @@ func explainClock(h *found.Host) []Finding {
 	if h.Ahead < 0 {
 		what = fmt.Sprintf("its clock is %s behind this machine's", -h.Ahead.Round(100*time.Millisecond))
 	}
-	return []Finding{newFinding(Soon, h.Name, what, []string{"timedatectl set-ntp true"}, later)}
+	return []Finding{newFinding(Soon, h.Name, what, []lab.Advice{lab.Script("timedatectl set-ntp true")}, later)}
 }

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/health"
@@ -26,7 +27,7 @@ func TestTheLimitsOfAHost(t *testing.T) {
 	check("a second of the clock", s, "2s ahead", "2s behind", "!m3")
 
 	s = newRuleSite().refusing(etcd.NeedsClient, 1, 2)
-	kubeadm, other := s.h1.Product, &found.Manager{Renew: []string{"rotate"}}
+	kubeadm, other := s.h1.Product, &found.Manager{Renew: []lab.Advice{lab.Script("rotate")}}
 	s.h1.Certificates = []found.Certificate{
 		{File: "/ca"},
 		{File: "/a", Renew: "a", Manager: kubeadm},
@@ -35,7 +36,7 @@ func TestTheLimitsOfAHost(t *testing.T) {
 		{File: "/late", Until: today.AddDate(0, 0, 30)},
 		{Problem: "denied"},
 	}
-	s.h2.Certificates = []found.Certificate{{File: "/own", Fix: []string{"own fix"}, Until: today}}
+	s.h2.Certificates = []found.Certificate{{File: "/own", Fix: []lab.Advice{lab.Script("own fix")}, Until: today}}
 	s.h3.Certificates = []found.Certificate{{Renew: "d", Manager: other}, {Renew: "e", Manager: other}, {Renew: "f"}}
 	check("certificates", s, "/a. The same goes for b\n", "new CA", "own fix", "denied", "!/late", "unknown m2", "!m1 []: etcd is running")
 

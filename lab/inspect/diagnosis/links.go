@@ -132,34 +132,36 @@ func (s server) failsBelowTLS() bool {
 }
 
 func (s server) explainWaiting(running string) Finding {
-	return s.newFinding(Now, running+", and waits for the members that it can't reach", "# repair its links first")
+	return s.newFinding(Now, running+", and waits for the members that it can't reach", lab.Comment("repair its links first"))
 }
 
-const checkFirewalls = "# check the firewalls and routes between them"
+const checkFirewalls = "check the firewalls and routes between them"
 
-func (c *cluster) adviseLink(l brokenLink) []string {
+func (c *cluster) adviseLink(l brokenLink) []lab.Advice {
 	serving := slices.IndexFunc(c.servers, c.isServingVoter)
 	switch {
 	case l.Instead != "" && c.isLearner(l.to): // in many releases, an update would promote it
-		return []string{fmt.Sprintf("# remove the learner %s, and add it again at %s", l.To, l.Instead)}
+		return lab.Comments(fmt.Sprintf("remove the learner %s, and add it again at %s", l.To, l.Instead))
 	case l.Instead != "" && serving >= 0 && l.to.Member != "":
 		return adviseRelisting(c.servers[serving], l.to.Member, l.Instead)
 	case l.Instead != "", l.Failed == survey.LayerScheme:
-		return []string{fmt.Sprintf("# on %s, change listen-peer-urls and initial-advertise-peer-urls back to %s, and restart it", l.To, l.URL),
-			"# to change a peer URL, run `etcdctl member update` first, while there is a quorum. For TLS, all members need certificates"}
+		return lab.Comments(fmt.Sprintf("on %s, change listen-peer-urls and initial-advertise-peer-urls back to %s, "+
+			"and restart it", l.To, l.URL),
+			"to change a peer URL, run `etcdctl member update` first, while there is a quorum. "+
+				"For TLS, all members need certificates")
 	case l.Failed == survey.LayerName:
-		return []string{"# correct that name in DNS, or in /etc/hosts on " + l.from.host.Name}
+		return lab.Comments("correct that name in DNS, or in /etc/hosts on " + l.from.host.Name)
 	case l.Failed == survey.LayerCertificate:
-		return []string{"# " + adviseCertificate(l.Refused)}
+		return lab.Comments(adviseCertificate(l.Refused))
 	case l.Failed == survey.LayerCluster:
-		return []string{"# check which etcd listens there, and whether data-dir names the right data on both hosts. Delete neither"}
+		return lab.Comments("check which etcd listens there, and whether data-dir names the right data on both hosts. Delete neither")
 	}
-	return []string{checkFirewalls + ", and listen-peer-urls on " + l.To}
+	return lab.Comments(checkFirewalls + ", and listen-peer-urls on " + l.To)
 }
 
-func adviseRelisting(serving server, id, url string) []string {
-	return []string{"# list it at the URL that its settings advertise. On " + serving.host.Name + ":",
-		serving.Etcdctl() + login(serving) + " " + lab.Quote([]string{"member", "update", id, "--peer-urls=" + url})}
+func adviseRelisting(serving server, id, url string) []lab.Advice {
+	return []lab.Advice{lab.Comment("list it at the URL that its settings advertise. On " + serving.host.Name + ":"),
+		lab.Script(serving.Etcdctl() + login(serving) + " " + lab.Quote([]string{"member", "update", id, "--peer-urls=" + url}))}
 }
 
 const byRecover = ". recover can sign it if the CA key is in the same directory as the CA certificate on one host"
@@ -198,7 +200,7 @@ func (c *cluster) explainBlocked(s server) []Finding {
 		return nil
 	}
 	what := fmt.Sprintf("%s can't connect to %s", s.host.Name, lab.JoinAll(blocked))
-	f := newFinding(Now, "", what, []string{checkFirewalls}, unreachable)
+	f := newFinding(Now, "", what, lab.Comments(checkFirewalls), unreachable)
 	if c.serves && s.Answer.Serves() {
 		f.Urgency = Soon
 	}

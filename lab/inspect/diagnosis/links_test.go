@@ -14,7 +14,7 @@ import (
 // render prints a diagnosis as doctor does.
 func render(d Diagnosis) (text string) {
 	for _, f := range d.Findings {
-		text += fmt.Sprintf("%s %s\n%s\n", f.Urgency, f.Headline(), strings.Join(f.Fix, "\n"))
+		text += fmt.Sprintf("%s %s\n%s\n", f.Urgency, f.Headline(), lab.JoinMessage(f.Fix, "\n").String())
 	}
 	return text + d.Describe()
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
@@ -19,13 +20,15 @@ func TestLostDisks(t *testing.T) {
 		h.Servers[0].Data = survey.Missing
 	}
 	got := explain(hosts, nil, today)
-	if fix := strings.Join(got[0].Fix, "\n"); !strings.Contains(got[0].What, "no quorum") || !strings.Contains(fix, "2 of the 3 members have no data") || strings.Contains(fix, "stays on their disks") {
+	if fix := lab.JoinMessage(got[0].Fix, "\n").String(); !strings.Contains(got[0].What, "no quorum") || !strings.Contains(fix,
+		"2 of the 3 members have no data") || strings.Contains(fix, "stays on their disks") {
 		t.Errorf("%s\n%s", got[0].What, fix)
 	}
 	stop(hosts, "", 0)
 	hosts[0].Servers[0].Data = survey.Missing
 	got = explain(hosts, nil, today)
-	if fix := strings.Join(got[0].Fix, "\n"); !strings.Contains(fix, "no member has data") || strings.Contains(fix, "still have data") {
+	if fix := lab.JoinMessage(got[0].Fix, "\n").String(); !strings.Contains(fix, "no member has data") || strings.Contains(fix,
+		"still have data") {
 		t.Errorf("all disks are gone: %s\n%s", got[0].What, fix)
 	}
 }
@@ -38,7 +41,7 @@ func TestRemedyOfCause(t *testing.T) {
 		stopped    []int
 		help, harm string
 	}{
-		"damage":                  {cause.WALDamaged, found.Kubeadm, []int{1}, Recover, "crictl"},
+		"damage":                  {cause.WALDamaged, found.Kubeadm, []int{1}, "etcdrill recover", "crictl"},
 		"damage without a quorum": {cause.WALDamaged, found.Kubeadm, []int{1, 2}, "only 1 of the 3 members can start", "start 1 more"},
 		"damage on k3s":           {cause.DatabaseDamaged, found.K3s, []int{1}, "mv /data/k3s/server/db /data/k3s/server/db.old", "--adopt"},
 		"k3s without a quorum":    {cause.DatabaseDamaged, found.K3s, []int{1, 2}, "or they form a second cluster", "--adopt"},

@@ -43,7 +43,7 @@ func (c *cluster) explainNames() (out []Finding) {
 			continue
 		}
 		what := fmt.Sprintf("the member name %s is used by %s, so no member can join or be restored", name, lab.JoinAll(hosts[name]))
-		fix := []string{"# give each member a name of its own, in the settings name and initial-cluster, and restart the renamed one"}
+		fix := lab.Comments("give each member a name of its own, in the settings name and initial-cluster, and restart the renamed one")
 		if len(idle) == 0 {
 			out = append(out, newFinding(Soon, "", what, fix, later))
 			continue
@@ -62,9 +62,10 @@ func (c *cluster) explainLearners() (out []Finding) {
 		case m.on == nil:
 		case !c.serves && !c.lacksQuorum() && m.record.IsReachable():
 			what := "it is a learner, which can't tell whether the cluster has a quorum"
-			out = append(out, m.on.newFinding(Unknown, what, "# name the voting members too"))
+			out = append(out, m.on.newFinding(Unknown, what, lab.Comment("name the voting members too")))
 		case c.serves && isLeaderless(m.record):
-			out = append(out, m.on.newFinding(Now, "it is a learner, and has no leader", "# check its links to the others, and its log"))
+			out = append(out, m.on.newFinding(Now, "it is a learner, and has no leader",
+				lab.Comment("check its links to the others, and its log")))
 		}
 	}
 	return out

@@ -3,6 +3,7 @@ package diagnosis
 import (
 	"testing"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
@@ -34,7 +35,7 @@ func TestAStoppedMemberIsStartedOnlyIfThatIsSafe(t *testing.T) {
 	s.wiped(3).m3.Unmounted = "/var/lib"
 	check("without its disk", s, "is not mounted", "![Rebuild]", "!would fail")
 	s = newRuleSite().wiped(3)
-	s.h3.Notes = []found.Note{{What: "no image", Fix: []string{"pull"}, Blocks: true}}
+	s.h3.Notes = []found.Note{{What: "no image", Fix: []lab.Advice{lab.Script("pull")}, Blocks: true}}
 	check("while its supervisor blocks it", s, "Before:[pull] Failed:true", "![Rebuild]")
 
 	s = newRuleSite().failed(cause.PortInUse, 3)

@@ -27,18 +27,20 @@ func (m member) findOld() string {
 
 // explainMoved is about hosts that got new addresses. The members still look for each other at the old ones.
 func (c *cluster) explainMoved(moved []member, n int) Finding {
-	var where, fix []string
+	var where []string
+	var fix []lab.Advice
 	for _, m := range moved {
 		where = append(where, fmt.Sprintf("%s at %s", m.name, m.findOld()))
-		fix = append(fix, fmt.Sprintf("# on %s: ip address add %s dev INTERFACE", m.name, m.findOld()))
+		fix = append(fix, lab.Comment(fmt.Sprintf("on %s: ip address add %s dev INTERFACE", m.name, m.findOld())))
 	}
 	what := fmt.Sprintf("%s has no quorum, because hosts have new addresses. Its %d members are looking for %s", c.label, n, lab.JoinAll(where))
 	if n == 1 {
 		what = fmt.Sprintf("%s has no quorum, because hosts have new addresses. Its only member is still set up as %s", c.label, where[0])
 	}
-	fix = append([]string{"# by hand: give the hosts their old addresses back, alongside the new ones:"}, fix...)
-	fix = append(fix, "# then tell the members the new ones, one at a time: "+moved[0].on.Etcdctl()+" member update ID --peer-urls=URL",
-		"# then change the addresses in the settings and certificates of all members, and remove the old ones")
+	fix = append(lab.Comments("by hand: give the hosts their old addresses back, alongside the new ones:"), fix...)
+	fix = append(fix, lab.Comment("then tell the members the new ones, one at a time: "+moved[0].on.Etcdctl()+" member update "+
+		"ID --peer-urls=URL"),
+		lab.Comment("then change the addresses in the settings and certificates of all members, and remove the old ones"))
 	fix = append(moved[0].on.adviseReaddress(), fix...)
 	return newFinding(Now, "", what, fix, otherAddresses)
 }
@@ -54,17 +56,17 @@ func addPossibleMove(f Finding, perhaps []member) Finding {
 		where = append(where, m.name+" at "+m.findOld())
 	}
 	f.What = fmt.Sprintf("members are listed at addresses that their hosts don't have: %s. That may be why %s", lab.JoinAll(where), f.What)
-	f.Fix = slices.Concat([]string{"# if a router forwards these addresses to the hosts, they are correct"}, f.Fix,
-		[]string{"# the cluster needs the new addresses only if the hosts have moved"}, perhaps[0].on.adviseReaddress())
+	f.Fix = slices.Concat(lab.Comments("if a router forwards these addresses to the hosts, they are correct"), f.Fix,
+		lab.Comments("the cluster needs the new addresses only if the hosts have moved"), perhaps[0].on.adviseReaddress())
 	return f.with(Readdress)
 }
 
 // adviseReaddress names the commands that make the cluster use the new addresses of its hosts.
-func (s *server) adviseReaddress() []string {
+func (s *server) adviseReaddress() []lab.Advice {
 	if s.WhyNotAdopted() != "" {
 		return nil
 	}
-	return []string{Recover}
+	return []lab.Advice{Recover()}
 }
 
 // explainMovedMembers is about single members of a cluster that serves.

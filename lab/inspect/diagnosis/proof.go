@@ -71,7 +71,7 @@ func (c *cluster) explainTests(e *Evidence) []Finding {
 		}
 		e.NotChecked = append(e.NotChecked, "that the members would survive a restart (needs ssh)")
 		const what = "not checked, because an endpoint doesn't show them: disks, clocks, logs, peer certificates and Kubernetes"
-		findings = append(findings, newFinding(Advice, "", what, []string{"# with ssh access: etcdrill doctor --inventory FILE"}, later))
+		findings = append(findings, newFinding(Advice, "", what, lab.Comments("with ssh access: etcdrill doctor --inventory FILE"), later))
 	}
 	return findings
 }
@@ -114,7 +114,7 @@ func (e *Evidence) add(r health.Report) []Finding {
 		e.NotChecked = append(e.NotChecked, "that requests commit (needs --user)")
 	case health.Refuted:
 		// A member with another history follows the leader, but can't apply its log. KeepSide has no plan for other causes.
-		fix := []string{"# check the members' disks and CPUs, and the links between them"}
+		fix := lab.Comments("check the members' disks and CPUs, and the links between them")
 		return []Finding{newFinding(Now, "", "etcd has a leader, but writes fail: "+r.Commits.Detail, fix, quorum).with(KeepSide)}
 	case health.Unanswered:
 		return []Finding{newFinding(Unknown, "", "can't tell whether etcd accepts writes: "+r.Commits.Detail, nil, quorum)}
@@ -126,7 +126,7 @@ func (e *Evidence) add(r health.Report) []Finding {
 	case proof.Result == health.NotTried:
 		e.NotChecked = append(e.NotChecked, "that the members have the same data")
 	case proof.Result == health.Refuted:
-		fix := []string{"# any of them may have the only copy of a write", "# save each with `snapshot save --survivor --member NAME`"}
+		fix := lab.Comments("any of them may have the only copy of a write", "save each with `snapshot save --survivor --member NAME`")
 		return []Finding{newFinding(Now, "", "the members disagree: "+proof.Detail, fix, splitBrain).with(Repair)}
 	case proof.Result == health.Unanswered:
 		return []Finding{newFinding(Unknown, "", "can't tell whether the members agree: "+proof.Detail, nil, splitBrain)}

@@ -40,13 +40,13 @@ func (c *cluster) explainWhole() []Finding {
 	case !c.complete || c.count(isServing) < n:
 	case n == 1:
 		what := c.label + " has only one member: if its host is lost, so is all data since the last snapshot"
-		return []Finding{newFinding(Advice, "", what, []string{"# use three members"}, later)}
+		return []Finding{newFinding(Advice, "", what, lab.Comments("use three members"), later)}
 	case n == 2:
 		what := c.label + " has 2 members, and tolerates the loss of 0: if either one fails, it refuses all writes"
-		return []Finding{newFinding(Advice, "", what, []string{"# add a third one. If it had three, find out what has removed one"}, later)}
+		return []Finding{newFinding(Advice, "", what, lab.Comments("add a third one. If it had three, find out what has removed one"), later)}
 	case n%2 == 0:
 		what := fmt.Sprintf("%s has %d members, and tolerates the loss of %d, the same as %d members", c.label, n, lab.Tolerates(n), n-1)
-		return []Finding{newFinding(Advice, "", what, []string{"# add or remove one"}, later)}
+		return []Finding{newFinding(Advice, "", what, lab.Comments("add or remove one"), later)}
 	}
 	return nil
 }
@@ -126,7 +126,7 @@ func (c *cluster) explainQuorum() Finding {
 	what := fmt.Sprintf("%s has no quorum, so it refuses all writes: %s", c.label, strings.Join(why, ", "))
 	f := newFinding(Now, "", what, c.adviseQuorum(t), quorum)
 	if s := c.servers[0]; s.adviseRecoverAll() == nil && s.Manager.Never != "" {
-		f.Fix = append(f.Fix, "# never "+s.Manager.Never)
+		f.Fix = append(f.Fix, lab.Comment("never "+s.Manager.Never))
 	}
 
 	damaged := t.damaged + t.othersDamaged
@@ -145,7 +145,7 @@ func (c *cluster) explainQuorum() Finding {
 	return f.with(Restore)
 }
 
-func (c *cluster) adviseQuorum(t tally) []string {
+func (c *cluster) adviseQuorum(t tally) []lab.Advice {
 	n := len(c.voters)
 	need := lab.Quorum(n)
 	usable := n - t.empty - t.damaged
@@ -153,58 +153,59 @@ func (c *cluster) adviseQuorum(t tally) []string {
 	case t.damaged > 0 && usable < need:
 		return c.adviseSalvage(usable)
 	case t.empty == n && t.othersWithData+t.othersDamaged > 0:
-		return []string{"# no voting member has data. Find their disks first, and keep the files of the learner or the removed member"}
+		return lab.Comments("no voting member has data. Find their disks first, and keep the files of the learner or the removed member")
 	case t.empty == n:
-		return []string{"# no member has data where its settings say. Are their disks mounted?"}
+		return lab.Comments("no member has data where its settings say. Are their disks mounted?")
 	case usable < need:
-		return []string{fmt.Sprintf("# %d of the %d members have no data. Find their disks first. If these are lost, the others "+
+		return lab.Comments(fmt.Sprintf("%d of the %d members have no data. Find their disks first. If these are lost, the others "+
 			"still have data: "+
-			"`etcdrill help incidents`", t.empty, n)}
+			"`etcdrill help incidents`", t.empty, n))
 	case n == 1 && t.running == 1:
-		return []string{"# its only member is running, and should elect itself. Read its log, and leave its files as they are"}
+		return lab.Comments("its only member is running, and should elect itself. Read its log, and leave its files as they are")
 	case n == 1:
-		return []string{"# get its only member running"}
+		return lab.Comments("get its only member running")
 	}
 
-	step := fmt.Sprintf("# %d of the %d members must be running and able to reach each other", need, n)
+	step := fmt.Sprintf("%d of the %d members must be running and able to reach each other", need, n)
 	if t.running < need && c.count(isUnknown) == 0 {
-		step = fmt.Sprintf("# start %d more of the %d members", need-t.running, n)
+		step = fmt.Sprintf("start %d more of the %d members", need-t.running, n)
 	}
 	unseen := c.names(func(r *survey.Record) bool {
 		return r.Data == "" && r.DataState() == survey.DataUnknown && !isLeaderless(r)
 	})
 	switch {
 	case len(unseen) > 0:
-		return append([]string{step, "# etcdrill can't see whether there is still data on " + lab.JoinAll(unseen)}, c.adviseSurvivor()...)
+		return append(lab.Comments(step, "etcdrill can't see whether there is still data on "+lab.JoinAll(unseen)), c.adviseSurvivor()...)
 	case usable == n:
 		step += ". Until then, all data stays on their disks"
 	}
-	return []string{step}
+	return lab.Comments(step)
 }
 
 // adviseSurvivor is for a member whose files are out of reach, so that explainCopies says nothing about it.
-func (c *cluster) adviseSurvivor() (fix []string) {
+func (c *cluster) adviseSurvivor() (fix []lab.Advice) {
 	for _, s := range c.servers {
 		if s.Answer.Status.Up && s.hasOnlyClientPort() {
-			fix = append(fix, "# "+s.host.Name+" may have the last copy. Save it before it restarts, with your flags for TLS and the login:",
-				lab.Quote([]string{"etcdrill", "snapshot", "save", "--survivor", "--member", s.host.Name, "--endpoints", s.Answer.URL}))
+			fix = append(fix, lab.Comment(s.host.Name+" may have the last copy. "+
+				"Save it before it restarts, with your flags for TLS and the login:"),
+				lab.Etcdrill("snapshot", "save", "--survivor", "--member", s.host.Name, "--endpoints", s.Answer.URL))
 		}
 	}
 	return fix
 }
 
-func (c *cluster) adviseSalvage(usable int) []string {
+func (c *cluster) adviseSalvage(usable int) []lab.Advice {
 	s := c.servers[len(c.servers)-1]
 	why := fmt.Sprintf("only %d of the %d members can start with their data", usable, len(c.voters))
 	if usable == 0 {
 		why = "no member can start with its data"
 	}
-	fix := []string{"# " + why + ", so the cluster must be rebuilt from what is left. Don't delete any files"}
+	fix := lab.Comments(why + ", so the cluster must be rebuilt from what is left. Don't delete any files")
 	if command := s.adviseRecoverAll(); command != nil {
 		return append(fix, command...)
 	}
-	fix = append(fix, "# make a snapshot from the data directories of all stopped members, or take a backup:",
-		lab.Quote([]string{"etcdrill", "salvage", s.DataDir})+" --save FILE")
+	fix = append(fix, lab.Comment("make a snapshot from the data directories of all stopped members, or take a backup:"),
+		lab.OnHost("etcdrill", "salvage", s.DataDir, "--save", "FILE"))
 
 	var all []found.HostedServer
 	for _, s := range c.servers {
@@ -217,7 +218,7 @@ func (c *cluster) adviseSalvage(usable int) []string {
 func (c *cluster) explainCut() Finding {
 	alone := c.names(isLeaderless)
 	what := fmt.Sprintf("%s can't reach the leader of %s, which %s can", lab.JoinAll(alone), c.label, lab.JoinAll(c.names(isServing)))
-	fix := []string{"# check the network between them, and the log of " + alone[0]}
+	fix := lab.Comments("check the network between them, and the log of " + alone[0])
 	return newFinding(Now, "", what, fix, memberDown)
 }
 
@@ -234,13 +235,14 @@ func (c *cluster) explainAbsent(m member) []Finding {
 		return c.explainUnstarted(m)
 	case h == nil:
 		what := fmt.Sprintf("member %s of %s does not answer the others at %s. Its host is not in the inventory", m.name, c.label, at)
-		return []Finding{newFinding(Now, "", what, []string{"# check its host. Remove the member only if its host will not come back"},
+		return []Finding{newFinding(Now, "", what, lab.Comments("check its host. Remove the member only if its host will not come back"),
 			memberDown)}
 	case h.Problem == "":
 		what := fmt.Sprintf("member %s of %s is not running, as far as etcdrill can tell: nothing answers at %s, and nothing shows "+
 			"what starts it",
 			m.Name, c.label, at)
-		return []Finding{newFinding(Now, h.Name, what, []string{"docker ps -a", "systemctl list-units --all '*etcd*'"}, memberDown)}
+		return []Finding{newFinding(Now, h.Name, what,
+			[]lab.Advice{lab.Script("docker ps -a"), lab.Script("systemctl list-units --all '*etcd*'")}, memberDown)}
 	}
 	return nil
 }
@@ -255,8 +257,8 @@ func (c *cluster) explainUnstarted(m member) []Finding {
 	if !m.Learner {
 		what += ". It counts for the quorum"
 	}
-	fix := []string{"# unless it is about to start, remove it. On " + s.host.Name + ":",
-		s.Etcdctl() + login(s) + " member remove " + m.HexID()}
+	fix := []lab.Advice{lab.Comment("unless it is about to start, remove it. On " + s.host.Name + ":"),
+		lab.Script(s.Etcdctl() + login(s) + " member remove " + m.HexID())}
 	f := newFinding(Now, "", what, fix, stoppedUnits)
 	if link, isMislisted := c.findMislisted(m); isMislisted {
 		f.What += fmt.Sprintf(". That is the address of %s, whose etcd has the peer URL %s", link.To, link.Instead)

@@ -1,7 +1,6 @@
 package diagnosis
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -15,8 +14,8 @@ type Remedy struct {
 	Kind   RemedyKind
 	Member string // the host; empty if it is for the whole cluster
 	Cause  cause.Kind
-	// Before must be done on the member's host first. A line that begins with # is for people.
-	Before  []string
+	// Before must be done on the member's host first.
+	Before  []lab.Advice
 	Failed  bool          // its last start has failed, and no fix is known
 	Alone   bool          // the member has writes that the cluster never had
 	Sources []string      // for Salvage: the hosts with files of the cluster
@@ -50,29 +49,29 @@ const (
 	RestoreCopy
 )
 
-// Command does it in a lab. It is empty if there is none, or if people must choose.
-func (r Remedy) Command() string {
+// Commands do it in a lab. There are none if people must act or choose.
+func (r Remedy) Commands() []lab.Advice {
 	switch r.Kind {
 	case ReadLog:
-		return "etcdrill logs " + r.Member
+		return []lab.Advice{lab.Etcdrill("logs", r.Member)}
 	case Restart:
-		return "etcdrill do restart " + r.Member
+		return []lab.Advice{lab.Etcdrill("do", "restart", r.Member)}
 	case Start:
-		return "etcdrill do start " + r.Member
+		return []lab.Advice{lab.Etcdrill("do", "start", r.Member)}
 	case FreeSpace:
-		return "etcdrill member free-space"
+		return []lab.Advice{lab.Etcdrill("member", "free-space")}
 	case Readdress:
-		return "etcdrill readdress"
+		return []lab.Advice{lab.Etcdrill("readdress")}
 	case Rebuild:
-		return fmt.Sprintf("etcdrill member replace %s --with %[1]s", r.Member)
+		return []lab.Advice{lab.Etcdrill("member", "replace", r.Member, "--with", r.Member)}
 	case Repair:
-		return "etcdrill member repair"
+		return []lab.Advice{lab.Etcdrill("member", "repair")}
 	case RecoverQuorum, Salvage:
-		return "etcdrill recover-quorum"
+		return []lab.Advice{lab.Etcdrill("recover-quorum")}
 	case Restore:
-		return "etcdrill backup list"
+		return []lab.Advice{lab.Etcdrill("backup", "list")}
 	}
-	return ""
+	return nil
 }
 
 func (f Finding) with(kind RemedyKind) Finding {

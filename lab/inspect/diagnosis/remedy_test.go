@@ -61,7 +61,7 @@ func TestCommandsInALab(t *testing.T) {
 		d := s.Diagnose()
 		var commands []string
 		for _, f := range d.Findings {
-			if command, ok := strings.CutPrefix(f.Remedy.Command(), "etcdrill "); ok {
+			if command, ok := strings.CutPrefix(lab.JoinMessage(f.Remedy.Commands(), " && ").String(), "etcdrill "); ok {
 				commands = append(commands, command)
 			}
 		}

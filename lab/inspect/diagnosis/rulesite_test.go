@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/fixtures/ruletest"
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
@@ -27,7 +28,8 @@ func newRuleSite() *ruleSite {
 	s := &ruleSite{Survey: Survey{Access: ByHosts, At: today, Hosts: newHosts()}}
 	s.report.Commits = health.Proof{Result: health.Proved, Detail: "commits"}
 	s.report.Agreement = health.Proof{Result: health.Proved, Detail: "agreement"}
-	manager := &found.Manager{Name: "unit", Start: []string{"look", "start"}, Save: []string{"save"}, Rejoin: []string{"rejoin"}}
+	manager := &found.Manager{Name: "unit", Start: []lab.Advice{lab.Script("look"), lab.Script("start")},
+		Save: []lab.Advice{lab.Script("save")}, Rejoin: []lab.Advice{lab.Script("rejoin")}}
 	for i, x := range s.listServers() {
 		x.Manager = manager
 		x.NextStart.Tested = true

@@ -55,14 +55,14 @@ func (c *cluster) explainServer(s server) []Finding {
 }
 
 // fixCause is empty if etcd only could not create its data directory. Whatever gives it data does that.
-func (s server) fixCause() []string {
+func (s server) fixCause() []lab.Advice {
 	if s.Cause.Kind == cause.Permission && s.DataState() == survey.NoData && strings.Contains(s.Cause.Line, s.DataDir+": permission denied") {
 		return nil
 	}
 	return s.Cause.Fix(s.DataDir, s.User)
 }
 
-func (s server) newFinding(urgency Urgency, what string, fix ...string) Finding {
+func (s server) newFinding(urgency Urgency, what string, fix ...lab.Advice) Finding {
 	return newFinding(urgency, s.host.Name, what, fix, memberDown).with(ByHand)
 }
 
@@ -98,7 +98,7 @@ func (c *cluster) explainStopped(s server, name string) Finding {
 		if s.Supervision.NoShell {
 			retire = "remove it from " + s.Supervision.Definition
 		}
-		fix := append([]string{"# if that was meant, " + retire + ". If not, it must join again"}, s.adviseRebuild(true)...)
+		fix := append(lab.Comments("if that was meant, "+retire+". If not, it must join again"), s.adviseRebuild(true)...)
 		return s.newFinding(Now, stopped+", and its member was removed from the cluster"+log, fix...).with(Join)
 	case s.Data == survey.Missing && s.Cause.Kind == cause.PeerCertificate: // a new member would be refused too
 		return s.newFinding(Now, because, hostFix...)
@@ -113,34 +113,34 @@ func (c *cluster) explainStopped(s server, name string) Finding {
 		return s.newFinding(Now, stopped+log, hostFix...)
 	case slices.Contains(c.survey.Uncompared, s.key()):
 		what := stopped + ". It may have writes that the cluster never had: their comparison did not end in time" + log
-		return s.newFinding(Now, what, append(hostFix, "# a start would lose such writes, so copy "+s.DataDir+" first")...)
+		return s.newFinding(Now, what, append(hostFix, lab.Comment("a start would lose such writes, so copy "+s.DataDir+" first"))...)
 	case s.Cause.Kind == cause.ClosedParent: // nobody has seen yet whether etcd may use what is below
-		return s.newFinding(Now, because, append(hostFix, "# then run etcdrill again")...).with(Start)
+		return s.newFinding(Now, because, append(hostFix, lab.Comment("then run etcdrill again"))...).with(Start)
 	case hostFix != nil:
 		return s.newFinding(Now, because, append(hostFix, s.adviseStart()...)...).with(Start)
 	case s.HasFailed():
 		return s.newFinding(Now, stopped+", for a reason that etcdrill doesn't know"+log, s.Fill(s.Manager.Start)...).with(ReadLog)
 	case s.Data != survey.Present:
-		fix := append([]string{"# etcdrill could not find out where its data is. Check before you start it"}, s.Fill(s.Manager.Start)...)
+		fix := append(lab.Comments("etcdrill could not find out where its data is. Check before you start it"), s.Fill(s.Manager.Start)...)
 		return s.newFinding(Now, stopped+log, fix...).with(Start)
 	}
 	return s.newFinding(Now, stopped+log, s.Fill(s.Manager.Start)...).with(Start)
 }
 
 // adviseSearch is for a server without data.
-func (c *cluster) adviseSearch(s server) []string {
+func (c *cluster) adviseSearch(s server) []lab.Advice {
 	for _, x := range s.Copies {
 		if !c.serves && !x.InUse && !x.IsKept() && path.Base(x.Member) == "member" && x.Files.Revision > 1 {
-			return []string{"# " + path.Dir(x.Member) + " has data of this cluster. If it is this member's, set data-dir to that directory"}
+			return lab.Comments(path.Dir(x.Member) + " has data of this cluster. If it is this member's, set data-dir to that directory")
 		}
 	}
-	fix := []string{"# find its data before you start it: is the disk mounted? Was another directory used before?",
-		lab.Quote([]string{"findmnt", "--target", s.DataDir}), "# an etcd without data could bootstrap an empty cluster"}
+	fix := []lab.Advice{lab.Comment("find its data before you start it: is the disk mounted? Was another directory used before?"),
+		lab.OnHost("findmnt", "--target", s.DataDir), lab.Comment("an etcd without data could bootstrap an empty cluster")}
 	if s.Supervision.NoShell {
-		fix = []string{"# has it got a new volume? If the old one still exists, give it that again"}
+		fix = lab.Comments("has it got a new volume? If the old one still exists, give it that again")
 	}
 	if c.serves {
-		return slices.Concat(fix, []string{"# let it join again only if its data is lost"}, s.adviseRebuild(true))
+		return slices.Concat(fix, lab.Comments("let it join again only if its data is lost"), s.adviseRebuild(true))
 	}
 	return fix
 }
@@ -159,7 +159,8 @@ func (c *cluster) explainRunning(s server, name string) Finding {
 		return s.newFinding(Now, what, s.adviseRecover()...).with(Rebuild)
 	case s.NewWAL:
 		what := name + " was started without its WAL, and ignores writes: its database is ahead of the new WAL in " + s.WALDir
-		return s.newFinding(Now, what, "# keep its database, which has the keys. Stop etcd, move that WAL aside, and run etcdrill again")
+		return s.newFinding(Now, what, lab.Comment("keep its database, which has the keys. "+
+			"Stop etcd, move that WAL aside, and run etcdrill again"))
 	case s.Cause.Kind == cause.PeerCertificate && s.failsBelowTLS(): // that line of its log is an old one
 		return s.explainWaiting(running)
 	case s.Cause.Kind != "":
@@ -167,11 +168,12 @@ func (c *cluster) explainRunning(s server, name string) Finding {
 	case s.Problem != "":
 		return explainUnread(s, running)
 	case s.Pressure.CPU.Frozen:
-		return s.newFinding(Now, running+", but a signal has stopped it", fmt.Sprint("kill -CONT ", s.PID))
+		return s.newFinding(Now, running+", but a signal has stopped it", lab.Script(fmt.Sprint("kill -CONT ", s.PID)))
 	case c.serves && len(c.members) > 0 && !isListed && !a.Serves() && (a.Status.Up || s.isOnReadHost()):
-		return s.newFinding(Now, running+", but its member was removed from the cluster", "# stop it, and run etcdrill again")
+		return s.newFinding(Now, running+", but its member was removed from the cluster", lab.Comment("stop it, and run etcdrill again"))
 	case a.Health == survey.Sick && !a.Status.Up:
-		return s.newFinding(Now, name+" reports that it is unhealthy", "# with --user, etcdrill can tell why", s.Etcdctl()+" alarm list"+login(s))
+		return s.newFinding(Now, name+" reports that it is unhealthy", lab.Comment("with --user, etcdrill can tell why"),
+			lab.Script(s.Etcdctl()+" alarm list"+login(s)))
 	case a.Status.Up, a.Health != "":
 		return Finding{}
 	}
@@ -183,35 +185,36 @@ func explainUnread(s server, running string) Finding {
 	switch {
 	case s.hasOnlyClientPort() && s.Lost:
 		what := "it is down or cut off: it doesn't answer here, and the members that do have no connection to it"
-		return s.newFinding(Now, what, "# check its process or its Pod, and its log")
+		return s.newFinding(Now, what, lab.Comment("check its process or its Pod, and its log"))
 	case s.hasOnlyClientPort():
 		return newFinding(Unknown, "", s.Problem, nil, unreachable) // the problem has the next step
 	case s.PID == survey.SomePID:
-		return s.newFinding(Unknown, "etcd does not answer, and its host can't tell why: "+s.Problem, "# check the host's power and network")
+		return s.newFinding(Unknown, "etcd does not answer, and its host can't tell why: "+s.Problem,
+			lab.Comment("check the host's power and network"))
 	}
 	what := running + ", but its settings are unknown, so it could not be queried: " + s.Problem
-	return s.newFinding(Unknown, what, "# log in as root, or as a user that may use sudo")
+	return s.newFinding(Unknown, what, lab.Comment("log in as root, or as a user that may use sudo"))
 }
 
 func (c *cluster) explainRefusal(s server, name, running string) Finding {
 	switch a := s.Answer; a.Refusal {
 	case etcd.NeedsLogin:
 		what := name + " is running but requires a user and password, so its state is unknown"
-		return s.newFinding(Unknown, what, s.Etcdctl()+" endpoint status"+login(s))
+		return s.newFinding(Unknown, what, lab.Script(s.Etcdctl()+" endpoint status"+login(s)))
 	case etcd.NeedsClient:
 		what := name + " is running but accepts none of the client certificates on its host, so its state is unknown: " + a.Why
-		return s.newFinding(Unknown, what, "# query it with a certificate signed by the CA in "+s.HostPath(s.Settings.CA)+":",
-			lab.Quote([]string{"etcdctl", "--endpoints=" + a.URL})+" --cacert=CA --cert=CERTIFICATE --key=KEY endpoint status")
+		return s.newFinding(Unknown, what, lab.Comment("query it with a certificate signed by the CA in "+s.HostPath(s.Settings.CA)+":"),
+			lab.Script(lab.Quote([]string{"etcdctl", "--endpoints=" + a.URL})+" --cacert=CA --cert=CERTIFICATE --key=KEY endpoint status"))
 	case etcd.ClosedPort:
-		return s.newFinding(Now, "nothing is listening on "+a.URL, "# it may have just started. Otherwise, check its log")
+		return s.newFinding(Now, "nothing is listening on "+a.URL, lab.Comment("it may have just started. Otherwise, check its log"))
 	case etcd.NoAnswer:
 		if len(s.BrokenLinks()) > 0 {
 			return s.explainWaiting(running)
 		}
 		f := s.newFinding(Now, running+" and does not answer at "+a.URL,
-			"# without a quorum, it may be waiting for the other members. Otherwise, check its disk and its log")
+			lab.Comment("without a quorum, it may be waiting for the other members. Otherwise, check its disk and its log"))
 		if c.serves || c.complete && len(c.voters) == 1 {
-			f.Fix = []string{"# check its disk and its log"}
+			f.Fix = lab.Comments("check its disk and its log")
 		}
 		if isUnknown(&s.Record) && !c.serves {
 			f.Urgency = Unknown
@@ -219,7 +222,7 @@ func (c *cluster) explainRefusal(s server, name, running string) Finding {
 		}
 		return f.with(ReadLog)
 	}
-	return s.newFinding(Unknown, running+" but could not be queried: "+s.Answer.Why, s.Etcdctl()+" endpoint status")
+	return s.newFinding(Unknown, running+" but could not be queried: "+s.Answer.Why, lab.Script(s.Etcdctl()+" endpoint status"))
 }
 
 // explainHazards says what harm the next start of a server would do.
@@ -234,27 +237,27 @@ func explainHazards(s server) []Finding {
 
 	var out []Finding
 	if problem := s.NextStart.Problem; problem != "" && s.Data != survey.Missing {
-		out = append(out, s.newFinding(urgency, "the next start of etcd would fail: "+problem, "# correct that before it restarts"))
+		out = append(out, s.newFinding(urgency, "the next start of etcd would fail: "+problem, lab.Comment("correct that before it restarts")))
 	}
 	for _, h := range s.FindHazards() {
 		if s.PID == 0 && h.Effect == settings.FoundsCluster {
 			continue // explainServer says that it has no data
 		}
-		out = append(out, newFinding(urgency, s.host.Name, "the next start of etcd would "+h.What, []string{"# " + h.Fix}, memberDown))
+		out = append(out, newFinding(urgency, s.host.Name, "the next start of etcd would "+h.What, lab.Comments(h.Fix), memberDown))
 	}
 	return out
 }
 
 // explainVolatile is urgent although the server may work, because the usual first aid, a restart, would destroy its data.
 func explainVolatile(s server) Finding {
-	fix := append([]string{"# save a snapshot now:"}, s.Fill(s.Manager.Save)...)
+	fix := append(lab.Comments("save a snapshot now:"), s.Fill(s.Manager.Save)...)
 	if !s.Answer.Serves() && s.Volatile.Database != "" { // etcdctl could not log in, and the database doesn't change
-		fix = []string{"# copy its database now. `etcdrill restore` takes such a file with --db-copy:",
-			"(umask 077; set -C; " + lab.Quote([]string{"cat", s.Volatile.Database}) + " >/root/etcd-copy.db)"}
+		fix = []lab.Advice{lab.Comment("copy its database now. `etcdrill restore` takes such a file with --db-copy:"),
+			lab.Script("(umask 077; set -C; " + lab.Quote([]string{"cat", s.Volatile.Database}) + " >/root/etcd-copy.db)")}
 	}
-	fix = append(fix, "# "+s.Volatile.Fix,
-		"# run etcdrill again afterwards. It finds the data directories on the hosts, but not the file that you have saved",
-		"# if all of those are lost or older, restore that file")
+	fix = append(fix, lab.Comment(s.Volatile.Fix),
+		lab.Comment("run etcdrill again afterwards. It finds the data directories on the hosts, but not the file that you have saved"),
+		lab.Comment("if all of those are lost or older, restore that file"))
 	f := newFinding(Now, s.host.Name, "don't stop or restart etcd: that would destroy its data, because "+s.Volatile.Why, fix, splitBrain)
 	if s.Supervision.Disposable {
 		f.Urgency = Soon // some charts run it that way on purpose
@@ -264,7 +267,7 @@ func explainVolatile(s server) Finding {
 }
 
 // adviseStart is the last of its manager's commands that start a server. A kubelet needs none.
-func (s server) adviseStart() []string {
+func (s server) adviseStart() []lab.Advice {
 	if all := s.Fill(s.Manager.Start); len(all) > 0 && !s.Supervision.Retries {
 		return all[len(all)-1:]
 	}
@@ -272,9 +275,9 @@ func (s server) adviseStart() []string {
 }
 
 // adviseRebuild is for a server that can't continue with its data.
-func (s server) adviseRebuild(serves bool) []string {
+func (s server) adviseRebuild(serves bool) []lab.Advice {
 	if !serves {
-		return []string{"# leave its files as they are. If there are other members, it can get their data once they have a quorum"}
+		return lab.Comments("leave its files as they are. If there are other members, it can get their data once they have a quorum")
 	}
 	if command := s.adviseRecover(); command != nil {
 		return command
@@ -294,7 +297,9 @@ func explainDisk(s server) []Finding {
 	if s.Size == 0 {
 		return nil
 	}
-	f := Finding{Host: s.host.Name, rank: diskFull, Fix: []string{lab.Quote([]string{"du", "-xh", "--max-depth=2", path.Dir(s.DataDir)}) + " | sort -h | tail", "# never delete files under " + path.Join(s.DataDir, "member")}}
+	f := Finding{Host: s.host.Name, rank: diskFull,
+		Fix: []lab.Advice{lab.Script(lab.Quote([]string{"du", "-xh", "--max-depth=2", path.Dir(s.DataDir)}) + " | sort -h | tail"),
+			lab.Comment("never delete files under " + path.Join(s.DataDir, "member"))}}
 	what := fmt.Sprintf("etcd's data disk has %d MiB free", s.Free>>20)
 	switch {
 	case s.Free < fullBytes:
@@ -334,15 +339,18 @@ func (c *cluster) explainAlarms() []Finding {
 // explainAlarm says what helps against an alarm. ctl is the etcdctl command that reaches the member.
 func explainAlarm(a, label, host, ctl string, revision int64) Finding {
 	slow := ctl + " --command-timeout=10m" // the default is five seconds
-	f := newFinding(Now, host, label+" has the alarm "+a, []string{ctl + " alarm list"}, alarms)
+	f := newFinding(Now, host, label+" has the alarm "+a, []lab.Advice{lab.Script(ctl + " alarm list")}, alarms)
 	switch a {
 	case "NOSPACE":
 		f.What = fmt.Sprintf("the database of %s has reached its quota, so it refuses writes (NOSPACE alarm)", label)
-		f.Fix = []string{fmt.Sprintf("%s compaction --physical %d", slow, revision), "# on each member, one at a time:", slow + " defrag",
-			"# if the database is still as large, its keys fill it: delete some, or raise quota-backend-bytes. Then:", ctl + " alarm disarm"}
+		f.Fix = []lab.Advice{lab.Script(fmt.Sprintf("%s compaction --physical %d", slow, revision)),
+			lab.Comment("on each member, one at a time:"), lab.Script(slow + " defrag"),
+			lab.Comment("if the database is still as large, its keys fill it: delete some, or raise quota-backend-bytes. Then:"),
+			lab.Script(ctl + " alarm disarm")}
 	case "CORRUPT":
 		f.What = fmt.Sprintf("members of %s have different data (CORRUPT alarm)", label)
-		f.Fix = []string{"# on each member:", fmt.Sprintf("%s endpoint hashkv --rev=%d", slow, revision), "# compare their keys: the member that differs may have the only copy of a write"}
+		f.Fix = []lab.Advice{lab.Comment("on each member:"), lab.Script(fmt.Sprintf("%s endpoint hashkv --rev=%d", slow, revision)),
+			lab.Comment("compare their keys: the member that differs may have the only copy of a write")}
 	}
 	return f
 }
@@ -353,7 +361,7 @@ func (c *cluster) explainReleases() (out []Finding) {
 	for _, version := range c.listReleases() {
 		if r := knownbugs.Look(version); r.Upgrade != "" {
 			out = append(out, newFinding(Advice, "", fmt.Sprintf("%s: %s", c.label, r),
-				[]string{"# `etcdrill known-bugs --etcd " + r.Core + "` lists them"}, later))
+				lab.Comments("`etcdrill known-bugs --etcd "+r.Core+"` lists them"), later))
 		}
 	}
 	return out

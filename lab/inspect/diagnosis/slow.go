@@ -53,7 +53,7 @@ func (c *cluster) sampleOf(s server) health.Sample {
 }
 
 func newWarning(host, what, fix string) []Finding {
-	return []Finding{newFinding(Soon, host, what, []string{"# " + fix}, later)}
+	return []Finding{newFinding(Soon, host, what, lab.Comments(fix), later)}
 }
 
 // escalate makes a warning the cause of an outage.

@@ -72,7 +72,7 @@ func (c *cluster) explainLonePeerTLS(s server) []Finding {
 		return nil
 	}
 	what := "its peer URL has https, but there is no peer-trusted-ca-file on " + lab.JoinAll(plain) + ", so they can't be one cluster"
-	fix := []string{"# change listen-peer-urls and initial-advertise-peer-urls to http, and restart it. Or give all members certificates"}
+	fix := lab.Comments("change listen-peer-urls and initial-advertise-peer-urls to http, and restart it. Or give all members certificates")
 	f := newFinding(Now, s.host.Name, what, fix, unreachable)
 	f.Remedy = Remedy{Member: s.host.Name, Before: fix}
 	return []Finding{f}
@@ -84,10 +84,10 @@ func (s server) advertisesScheme(scheme string) bool {
 
 func (c *cluster) explainSplit(split *survey.Split) Finding {
 	stray := c.servers[max(0, slices.IndexFunc(c.servers, func(s server) bool { return split.SideOf(s.host.Name) > 0 }))]
-	byHand := fmt.Sprintf("# by hand, to continue with the data of %s: make sure that they are running, and on %s:",
+	byHand := fmt.Sprintf("by hand, to continue with the data of %s: make sure that they are running, and on %s:",
 		split.Sides[0].Names(), strings.Join(split.Others(0), ", "))
-	fix := slices.Concat([]string{"# decide whose data you need. Save a snapshot of each side that is running"},
-		stray.adviseRecover(), []string{byHand}, stray.Rejoin())
+	fix := slices.Concat(lab.Comments("decide whose data you need. Save a snapshot of each side that is running"),
+		stray.adviseRecover(), lab.Comments(byHand), stray.Rejoin())
 	f := newFinding(Now, "", split.String(), fix, splitBrain)
 	f.listsSides = true
 	return f
@@ -111,11 +111,11 @@ func (c *cluster) explainHistories() []Finding {
 	return []Finding{f}
 }
 
-// Recover is the line of a Fix that stands for `etcdrill recover`, on this machine and with the hosts of the cluster.
-const Recover = "etcdrill recover"
+// Recover returns the advice to let etcdrill choose the repair.
+func Recover() lab.Advice { return lab.Etcdrill("recover") }
 
 // adviseRecover returns nothing if etcdrill can't replace the data of the server.
-func (s server) adviseRecover() []string {
+func (s server) adviseRecover() []lab.Advice {
 	if !s.Restriction().Meets(lab.NeedRejoin) {
 		return nil
 	}
@@ -123,9 +123,9 @@ func (s server) adviseRecover() []string {
 }
 
 // adviseRecoverAll is for new data on all members, for which their settings can stay.
-func (s server) adviseRecoverAll() []string {
+func (s server) adviseRecoverAll() []lab.Advice {
 	if s.Restriction().NoRestore {
 		return nil
 	}
-	return []string{Recover}
+	return []lab.Advice{Recover()}
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
@@ -15,7 +16,7 @@ func TestAdviceFitsTheToolsOfItsHost(t *testing.T) {
 		{Name: "pod", Servers: []*found.Server{{Supervision: found.Supervision{NoShell: true}}}},
 	}}
 	for host, want := range map[string]string{"": "ss", "complete": "ss", "bare": "# the host has no ss", "pod": "# in a container"} {
-		got := strings.Join(s.fitToHost(Finding{Host: host, Fix: []string{"ss -ltnp"}}), "\n")
+		got := lab.JoinMessage(s.fitToHost(Finding{Host: host, Fix: []lab.Advice{lab.Script("ss -ltnp")}}), "\n").String()
 		if !strings.HasPrefix(got, want) || !strings.HasSuffix(got, "ss -ltnp") {
 			t.Errorf("%s: %q", host, got)
 		}

@@ -63,10 +63,10 @@ func explainUpgrades(h *found.Host, all []Upgrade) []Finding {
 	if urls := all[at].Endpoints; urls != nil {
 		return []Finding{newFinding(Soon, h.Name, fmt.Sprintf("the next `kubeadm upgrade` would connect its API server to etcd at "+
 			"%s, but it is now at %s", strings.Join(urls, ", "), strings.Join(h.API.Etcd, ", ")),
-			[]string{edit, "# list the serving members under etcd.external.endpoints"}, wrongEndpoints)}
+			[]lab.Advice{lab.Script(edit), lab.Comment("list the serving members under etcd.external.endpoints")}, wrongEndpoints)}
 	}
 	var flags []string
-	fix := []string{edit, "# add under etcd.local.extraArgs, or with an API before v1beta4 as NAME: VALUE"}
+	fix := []lab.Advice{lab.Script(edit), lab.Comment("add under etcd.local.extraArgs, or with an API before v1beta4 as NAME: VALUE")}
 	for _, s := range h.Servers {
 		if s.Manifest != kube.ManifestPath(lab.ProgramEtcd) || all[at].Args == nil {
 			continue
@@ -77,7 +77,7 @@ func explainUpgrades(h *found.Host, all []Upgrade) []Finding {
 				continue
 			}
 			flags = append(flags, "--"+flag+"="+s.Settings.All[key])
-			fix = append(fix, fmt.Sprintf("# - {name: %s, value: %q}", flag, s.Settings.All[key]))
+			fix = append(fix, lab.Comment(fmt.Sprintf("- {name: %s, value: %q}", flag, s.Settings.All[key])))
 		}
 	}
 	if len(flags) == 0 {

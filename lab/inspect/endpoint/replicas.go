@@ -199,11 +199,11 @@ func (c *Replicas) Open(ctx context.Context, member string) (*lab.Cluster, error
 	case len(up) == 0:
 		return nil, fmt.Errorf("%w: no member answers", ErrSilent)
 	case named == nil && len(c.Split.Sides) > 0:
-		var commands []string
+		var commands []lab.Message
 		for _, side := range c.Split.Sides {
-			commands = append(commands, "`etcdrill snapshot save --survivor --member "+side.Newest+"`")
+			commands = append(commands, lab.Messagef("`%s`", lab.Etcdrill("snapshot", "save", "--survivor", "--member", side.Newest)))
 		}
-		return nil, lab.Failf("the members have different data, so choose one, or save each side:\n  %s", strings.Join(commands, "\n  "))
+		return nil, lab.Failf("the members have different data, so choose one, or save each side:\n  %s", lab.JoinMessage(commands, "\n  "))
 	}
 
 	cluster := &Cluster{Cluster: c.newCluster(up...)}

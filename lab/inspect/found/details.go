@@ -30,10 +30,10 @@ type Certificate struct {
 	For     string // what it is used for
 	Renew   string // what kubeadm calls it; empty for that of an authority
 	Until   time.Time
-	Key     string   // a fingerprint of its public key
-	Problem string   // why it can't be read
-	Manager *Manager // that renews it; nil if it is unknown
-	Fix     []string // how to renew it, if neither its manager nor etcdrill does
+	Key     string       // a fingerprint of its public key
+	Problem string       // why it can't be read
+	Manager *Manager     // that renews it; nil if it is unknown
+	Fix     []lab.Advice // how to renew it, if neither its manager nor etcdrill does
 
 	optional bool // it need not exist
 }
@@ -162,11 +162,12 @@ func (o *Host) readKubeletCertificate(ctx context.Context, h lab.Host) {
 		return
 	}
 
-	o.Certificates = append(o.Certificates, Certificate{File: file, For: "kubelet's client certificate", Until: parsed.NotAfter, Fix: []string{
-		"# kubeadm certs renew doesn't renew it. On a control plane with the CA key, this prints a new kubelet.conf:",
-		lab.Quote([]string{"kubeadm", "kubeconfig", "user", "--org=system:nodes", "--client-name=system:node:" + cmp.Or(o.KubeName, o.NodeName)}),
-		"# install it as /etc/kubernetes/kubelet.conf, move kubelet-client*.pem aside, and restart the kubelet",
-	}})
+	o.Certificates = append(o.Certificates, Certificate{File: file, For: "kubelet's client certificate", Until: parsed.NotAfter,
+		Fix: []lab.Advice{
+			lab.Comment("kubeadm certs renew doesn't renew it. On a control plane with the CA key, this prints a new kubelet.conf:"),
+			lab.OnHost("kubeadm", "kubeconfig", "user", "--org=system:nodes", "--client-name=system:node:"+cmp.Or(o.KubeName, o.NodeName)),
+			lab.Comment("install it as /etc/kubernetes/kubelet.conf, move kubelet-client*.pem aside, and restart the kubelet"),
+		}})
 }
 
 const logBytes = 32 << 10

@@ -9,17 +9,16 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
-// Manager is what sets up an etcd and starts it. Its commands are for people, and run on the host. A line
-// that begins with # is no command. In them, {etcdctl} asks the server, {unit} is its unit, {data} its
-// data directory, and {server} that directory of k3s or RKE2.
+// Manager is what sets up an etcd and starts it. Its commands are for people. In them, {etcdctl} asks the server,
+// {unit} is its unit, {data} its data directory, and {server} that directory of k3s or RKE2.
 type Manager struct {
 	Name    string
-	Start   []string // find out why the server does not run, and start it
-	Save    []string // save a snapshot
-	Restore []string // restore a snapshot on all members
-	Rejoin  []string // let a member join again, with the data of the others; empty: by hand, see Server.Rejoin
-	Renew   []string // renew certificates
-	Never   string   // what must not be done by hand
+	Start   []lab.Advice // find out why the server does not run, and start it
+	Save    []lab.Advice // save a snapshot
+	Restore []lab.Advice // restore a snapshot on all members
+	Rejoin  []lab.Advice // let a member join again, with the data of the others; empty: by hand, see Server.Rejoin
+	Renew   []lab.Advice // renew certificates
+	Never   string       // what must not be done by hand
 	// Adopt is what `up --adopt` can do. AdoptWhy is the reason if that is not everything.
 	Adopt    Adoption
 	AdoptWhy string
@@ -66,7 +65,7 @@ func PeerFiles(s *Server) []survey.ClientFiles {
 }
 
 // Fill puts the names of a server, quoted for a shell, into commands of its manager.
-func (s *Server) Fill(commands []string) []string {
+func (s *Server) Fill(commands []lab.Advice) []lab.Advice {
 	quote := func(text string) string { return lab.Quote([]string{text}) }
 	server := "DATA-DIR/server"
 	if dir, ok := strings.CutSuffix(s.DataDir, "/server/db/etcd"); ok {
@@ -76,26 +75,23 @@ func (s *Server) Fill(commands []string) []string {
 		"{data}", quote(cmp.Or(s.DataDir, "DATA-DIR")), "{name}", quote(s.memberName()), "{peer}", quote(s.peerURL()),
 		// AdviseRestore knows these.
 		"{peers}", "NAME=URL,...", "{all}", "all servers", "{first}", "one server", "{others}", "the others", "{address}", "RESTORED-SERVER")
-	var out []string
-	for _, c := range commands {
-		out = append(out, names.Replace(c))
-	}
-	return out
+	return lab.FillAdvice(commands, names)
 }
 
 // Rejoin lists how the server gets the data of the other members, without etcdrill.
-func (s *Server) Rejoin() []string {
+func (s *Server) Rejoin() []lab.Advice {
 	if s.Manager.Rejoin != nil {
 		return s.Fill(s.Manager.Rejoin)
 	}
-	var steps []string
+	var steps []lab.Advice
 	if s.Runs() || s.Starting {
-		steps = append(steps, "# stop its etcd")
+		steps = append(steps, lab.Comment("stop its etcd"))
 	}
 	if s.Data != survey.Missing {
-		steps = append(steps, "# keep its data:", "mv {data}/member {data}/member.old"+Stamp)
+		steps = append(steps, lab.Comment("keep its data:"), lab.Script("mv {data}/member {data}/member.old"+Stamp))
 	}
 	return s.Fill(append(steps,
-		"# on a member that works: etcdctl member remove ID, if it is still listed. Then: etcdctl member add {name} --peer-urls={peer}",
-		"# start it with the initial-cluster and initial-cluster-state values that this prints"))
+		lab.Comment("on a member that works: etcdctl member remove ID, if it is still listed. "+
+			"Then: etcdctl member add {name} --peer-urls={peer}"),
+		lab.Comment("start it with the initial-cluster and initial-cluster-state values that this prints")))
 }

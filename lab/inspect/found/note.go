@@ -1,10 +1,12 @@
 package found
 
+import "github.com/etcdrill/etcdrill/lab"
+
 // Note is a cause that only the supervisor of a member can see, such as a probe that kills it.
 type Note struct {
 	What string
-	// Fix has the commands that help. A line that begins with # is for people.
-	Fix []string
+	// Fix has the commands that help.
+	Fix []lab.Advice
 	// Blocks says that the member can't work until a person has done that, whatever data it gets.
 	Blocks bool `json:",omitempty"`
 	// Unsettled says that the member is still starting, so that its answers prove nothing yet.

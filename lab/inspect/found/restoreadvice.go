@@ -15,34 +15,34 @@ import (
 const Stamp = ".$(date +%s)"
 
 // RestoreByHand lists the steps for an etcd whose manager has no restore of its own.
-func RestoreByHand() []string {
-	return []string{
-		"# Stop etcd on all members: its unit, or by moving its manifest away. Then on each one, with its own name and peer URL:",
-		"mv {data}/member {data}/member.old" + Stamp,
-		"etcdutl snapshot restore FILE --data-dir {data}/restored --name {name} --initial-advertise-peer-urls {peer} " +
-			"--initial-cluster {peers} --initial-cluster-token NEW-TOKEN --bump-revision 1000000000 --mark-compacted",
-		"mv {data}/restored/member {data}/ && rmdir {data}/restored",
-		"chown -R --reference={data} {data}/member",
-		"# With a wal-dir, move that away too, and name it with --wal-dir. Start all members when the last one is restored.",
+func RestoreByHand() []lab.Advice {
+	return []lab.Advice{
+		lab.Comment("Stop etcd on all members: its unit, or by moving its manifest away. Then on each one, with its own name and peer URL:"),
+		lab.Script("mv {data}/member {data}/member.old" + Stamp),
+		lab.Script("etcdutl snapshot restore FILE --data-dir {data}/restored --name {name} --initial-advertise-peer-urls {peer} " +
+			"--initial-cluster {peers} --initial-cluster-token NEW-TOKEN --bump-revision 1000000000 --mark-compacted"),
+		lab.Script("mv {data}/restored/member {data}/ && rmdir {data}/restored"),
+		lab.Script("chown -R --reference={data} {data}/member"),
+		lab.Comment("With a wal-dir, move that away too, and name it with --wal-dir. Start all members when the last one is restored."),
 	}
 }
 
 // RestoreOnTalos is for a snapshot of Kubernetes, whose keys don't tell whether Talos runs it.
-func RestoreOnTalos() []string {
-	return []string{
-		"# Or on Talos, where this was not tried. Copy the data of each control plane first:",
-		"talosctl --nodes IP cp /var/lib/etcd DIRECTORY",
-		"# Wipe their EPHEMERAL partitions. Then:",
-		"talosctl --nodes IP bootstrap --recover-from=FILE",
+func RestoreOnTalos() []lab.Advice {
+	return []lab.Advice{
+		lab.Comment("Or on Talos, where this was not tried. Copy the data of each control plane first:"),
+		lab.Here("talosctl --nodes IP cp /var/lib/etcd DIRECTORY"),
+		lab.Comment("Wipe their EPHEMERAL partitions. Then:"),
+		lab.Here("talosctl --nodes IP bootstrap --recover-from=FILE"),
 	}
 }
 
 // RestoreInContainers comes before RestoreByHand where it is not known how etcd is run.
-func RestoreInContainers() []string {
-	return []string{
-		"# Or in a StatefulSet:",
-		"etcdrill restore FILE --statefulset NAMESPACE/NAME --force",
-		"# Or by hand, but never with a Helm chart or Bitnami's image. Their scripts remove members and empty the data directory.",
+func RestoreInContainers() []lab.Advice {
+	return []lab.Advice{
+		lab.Comment("Or in a StatefulSet:"),
+		lab.Here("etcdrill restore FILE --statefulset NAMESPACE/NAME --force"),
+		lab.Comment("Or by hand, but never with a Helm chart or Bitnami's image. Their scripts remove members and empty the data directory."),
 	}
 }
 
@@ -53,7 +53,7 @@ type HostedServer struct {
 }
 
 // AdviseRestore fills in the steps of a restore for the servers of a cluster.
-func AdviseRestore(servers []HostedServer) []string {
+func AdviseRestore(servers []HostedServer) []lab.Advice {
 	servers = slices.Clone(servers)
 	slices.SortStableFunc(servers, func(a, b HostedServer) int { return cmp.Compare(b.progress(), a.progress()) })
 	first := servers[0]
@@ -67,19 +67,16 @@ func AdviseRestore(servers []HostedServer) []string {
 		"{others}", cmp.Or(strings.Join(hosts[1:], ", "), "any other server"),
 		"{address}", cmp.Or(address.Host(first.peerURL()), first.Host), "{peers}", lab.Quote([]string{strings.Join(peers, ",")}))
 
-	steps := slices.Clone(first.Manager.Restore)
-	for i := range steps {
-		steps[i] = cluster.Replace(steps[i])
-	}
+	steps := lab.FillAdvice(first.Manager.Restore, cluster)
 	byHand := RestoreByHand()
-	if len(steps) == 0 || steps[0] != byHand[0] {
+	if len(steps) == 0 || !steps[0].Equal(byHand[0]) {
 		return first.Fill(steps)
 	}
 
 	end := len(byHand) - 1 // of the commands that each member needs
-	out := []string{steps[0]}
+	out := []lab.Advice{steps[0]}
 	for _, s := range servers {
-		out = slices.Concat(out, []string{"# On " + s.Host + ":"}, s.Fill(steps[1:end]))
+		out = slices.Concat(out, lab.Comments("On "+s.Host+":"), s.Fill(steps[1:end]))
 	}
 	return append(out, steps[end:]...)
 }

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
@@ -118,9 +117,9 @@ func (s *Server) Restriction() lab.Restriction {
 	if s.Manager.Name == Unknown {
 		text = "etcdrill can't stop or start its etcd: " + why
 	}
-	advise := func(purpose string, commands []string) {
+	advise := func(purpose string, commands []lab.Advice) {
 		if len(commands) > 0 {
-			text += fmt.Sprintf("\n%s:\n  %s", purpose, strings.Join(s.Fill(commands), "\n  "))
+			text += fmt.Sprintf("\n%s:\n  %s", purpose, lab.JoinMessage(s.Fill(commands), "\n  "))
 		}
 	}
 	advise("To find out why it isn't running", s.Manager.Start)

@@ -103,7 +103,7 @@ func TestAdvisedSaveLogsInLikeTheRefusedCommand(t *testing.T) {
 	e := newSilentCluster(nil)
 	e.Spec.Adopt = &lab.Adopt{User: "root", PasswordFile: "my secret", Password: "hush", Direct: &lab.Direct{Inventory: "hosts.yaml"}}
 	const want = "etcdrill snapshot save --member etcd1 --survivor --user root --password-file 'my secret' --inventory hosts.yaml"
-	if got := adviseSave(e.Cluster, e.Nodes[0]); got != want {
+	if got := adviseSave(e.Cluster, e.Nodes[0]).String(); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -44,8 +44,8 @@ func CheckStop(ctx context.Context, e *lab.Env, m *lab.Node, s *found.Server) er
 }
 
 // adviseSave repeats all flags with which the cluster was reached. A lab has stored them.
-func adviseSave(c *lab.Cluster, m *lab.Node) string {
-	save := []string{"etcdrill", "snapshot", "save", "--member", m.Name, "--survivor"}
+func adviseSave(c *lab.Cluster, m *lab.Node) lab.Advice {
+	save := []string{"snapshot", "save", "--member", m.Name, "--survivor"}
 	target := c.Spec.Target()
 	repeat := func(flag, value string) {
 		if value != "" && len(target.Flags) > 0 {
@@ -57,5 +57,5 @@ func adviseSave(c *lab.Cluster, m *lab.Node) string {
 	repeat("--cacert", target.Adopt.CA)
 	repeat("--cert", target.Adopt.Cert)
 	repeat("--key", target.Adopt.Key)
-	return lab.Quote(save) + " " + c.TargetFlag()
+	return c.Etcdrill(save...)
 }

@@ -101,7 +101,8 @@ func ReadMembership(ctx context.Context, e *lab.Env) (up []*lab.Node, l etcd.Mem
 		return err
 	})
 	if err != nil && leaderless {
-		err = lab.Failf("the cluster has no quorum, so its members can't be changed. Start members, or use `recover-quorum`")
+		err = lab.Failf("the cluster has no quorum, so its members can't be changed. Start members, or use `%s`",
+			lab.StepCommand("recover-quorum"))
 	}
 	return up, l, err
 }

@@ -54,7 +54,8 @@ func CheckUpgrade(from, to string) error {
 	a, b := versions.Numbers(from), versions.Numbers(to)
 	switch {
 	case versions.Compare(from, to) > 0:
-		return lab.Failf("%s is older than %s, which is running. Kubernetes can't be downgraded. `rollback` undoes an unfinished upgrade", to, from)
+		return lab.Failf("%s is older than %s, which is running. Kubernetes can't be downgraded. `%s` undoes an unfinished upgrade",
+			to, from, lab.StepCommand("rollback"))
 	case a[0] != b[0] || b[1] > a[1]+1:
 		return lab.Failf("no upgrade path from Kubernetes %s to %s: upgrade to v%d.%d first", from, to, a[0], a[1]+1)
 	}

@@ -3,6 +3,7 @@ package incident
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -17,9 +18,18 @@ import (
 type Advice struct {
 	Member string `json:"member,omitempty"` // empty: it is about the cluster
 	What   string `json:"what"`
-	// Fix is what to do on the member's host before Command. A line that begins with # is for people.
-	Fix     []string `json:"fix,omitempty"`
-	Command string   `json:"command,omitempty"` // empty if etcdrill can't know what helps
+	// Fix is what to do on the member's host before Command.
+	Fix     []lab.Advice `json:"fix,omitempty"`
+	Command string       `json:"command,omitempty"` // Commands as one line
+	// Commands is empty if etcdrill can't know what helps.
+	Commands []lab.Advice `json:"-"`
+}
+
+// With returns the advice with other commands.
+func (a Advice) With(commands ...lab.Advice) Advice {
+	a.Commands = commands
+	a.Command = lab.JoinMessage(commands, " && ").String()
+	return a
 }
 
 // Advise says what is wrong with the members, as far as a quick survey shows it.
@@ -29,7 +39,7 @@ func Advise(ctx context.Context, c *lab.Cluster, look []lab.Status) (advice []Ad
 		return adviseSides(ctx, taken.Reader)
 	}
 	for _, f := range taken.Diagnose().Findings {
-		a := Advice{Member: f.Host, What: f.Headline(), Fix: f.Remedy.Before, Command: f.Remedy.Command()}
+		a := Advice{Member: f.Host, What: f.Headline(), Fix: f.Remedy.Before}.With(f.Remedy.Commands()...)
 		if f.Remedy.Kind == diagnosis.Readdress && c.Spec.Target().HasOutsiders {
 			a.What += ". " + address.UnlessRouted
 		}
@@ -50,7 +60,7 @@ func AdviseIfDown(ctx context.Context, e *lab.Env) []Advice {
 // Changes tells whether the command changes the cluster.
 func (a Advice) Changes() bool {
 	for _, reads := range []diagnosis.RemedyKind{diagnosis.ByHand, diagnosis.ReadLog, diagnosis.Restore} {
-		if a.Command == (diagnosis.Remedy{Kind: reads, Member: a.Member}).Command() {
+		if slices.EqualFunc(a.Commands, diagnosis.Remedy{Kind: reads, Member: a.Member}.Commands(), lab.Advice.Equal) {
 			return false
 		}
 	}
@@ -68,14 +78,14 @@ func adviseSides(ctx context.Context, reader *survey.Reader) (advice []Advice) {
 		ways = (&plan.Planner{Cluster: reader.Cluster}).ListWays(split)
 	})
 	if err != nil {
-		return []Advice{{What: reader.Split.String(), Command: diagnosis.Recover}}
+		return []Advice{Advice{What: reader.Split.String()}.With(diagnosis.Recover())}
 	}
 
 	advice = []Advice{{What: split.String()}}
 	for _, way := range ways {
 		what := fmt.Sprintf("to continue with the data of %s, and set aside that of %s", strings.Join(way.Keep, ", "),
 			strings.Join(way.Others, ", "))
-		advice = append(advice, Advice{What: what, Command: way.Commands()})
+		advice = append(advice, Advice{What: what}.With(way.Commands()...))
 	}
 	return advice
 }

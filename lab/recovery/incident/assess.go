@@ -53,7 +53,7 @@ func (r *Recovery) Assess(ctx context.Context) (*Assessment, error) {
 // explainUnusedSnapshot adds a warning if no plan uses the snapshot that the user has given.
 func (a *Assessment) explainUnusedSnapshot(file string) {
 	why := "the plan works with the members' own data"
-	fix := []string{"# to go back to it anyway, use the command restore, which shows what that would lose"}
+	fix := lab.Comments("to go back to it anyway, use the command restore, which shows what that would lose")
 	switch {
 	case slices.ContainsFunc(a.Plans, func(p *Plan) bool { return p.usesSnapshot }):
 		return
@@ -145,7 +145,7 @@ func referToOtherCluster(opened *lab.Cluster, findings []diagnosis.Finding) erro
 	for _, f := range findings {
 		if f.Urgency == diagnosis.Now && !f.Concerns(opened) && f.Unit() != "" {
 			return lab.Failf("these hosts have several clusters, and recover changes one at a time. For the one that is named above:\n  %s",
-				lab.Quote([]string{"etcdrill", "recover", "--unit", f.Unit()}))
+				lab.Etcdrill("recover", "--unit", f.Unit()))
 		}
 	}
 	return nil

@@ -55,13 +55,15 @@ func checkHeadroom(ctx context.Context, e *lab.Env, was state.Cluster) error {
 	if errors.As(alarm, new(*lab.Failure)) {
 		writes = "and etcd still refuses writes"
 	}
-	lines := []string{fmt.Sprintf("too little room is left: %s, %s.", u, writes)}
+	lines := []any{fmt.Sprintf("too little room is left: %s, %s.", u, writes)}
 	if u.Used*100/u.Quota < survey.CrowdedPercent {
-		lines = append(lines, fmt.Sprintf("%s of that is free pages. `etcdrill member defrag-all --member %s --gain 0 --force` "+
-			"reclaims them, and blocks the member while it runs.", inMiB(u.Size-u.Used), u.node.Name))
+		lines = append(lines, lab.Messagef("%s of that is free pages. `%s` reclaims them, and blocks the member while it runs.",
+			inMiB(u.Size-u.Used), lab.Etcdrill("member", "defrag-all", "--member", u.node.Name, "--gain", "0", "--force")))
 	}
-	lines = append(lines, u.describeKeys(ctx, e)...)
-	return lab.Failf("%s. Then run `etcdrill member free-space` again", strings.Join(lines, "\n"))
+	for _, line := range u.describeKeys(ctx, e) {
+		lines = append(lines, line)
+	}
+	return lab.Failf("%s. Then run `%s` again", lab.JoinMessage(lines, "\n"), lab.Etcdrill("member", "free-space"))
 }
 
 // CheckLiveKeys returns a *lab.Failure if a compaction can't make room, because the current keys fill the quota. It

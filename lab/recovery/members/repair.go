@@ -61,8 +61,8 @@ func explainEnded(ctx context.Context, e *lab.Env, err error) error {
 	if len(ended) == 0 {
 		return err
 	}
-	return fmt.Errorf("%s. Start it. If it exits again, `recover-quorum` compares the data of all members (%w)",
-		strings.Join(ended, ". "), err)
+	return lab.Errorf("%s. Start it. If it exits again, `%s` compares the data of all members (%w)",
+		strings.Join(ended, ". "), lab.StepCommand("recover-quorum"), err)
 }
 
 func readCorruptAlarms(ctx context.Context, e *lab.Env, m *lab.Node) ([]string, error) {

@@ -108,8 +108,9 @@ func (c *StepBuilder) AddStep(s operation.Step) {
 func (c *StepBuilder) JoinMember(name string) {
 	m := c.FindNode(name)
 	if why := explainRefusal(c.Env.Cluster, c.Members); why != "" {
-		c.err = errors.Join(c.err, lab.Failf("%s can't join: %s. Start the members that are down. If they are lost, `shrink` to %d members removes them, and then `grow` adds new ones",
-			name, why, c.Members.Forecast().Up))
+		c.err = errors.Join(c.err, lab.Failf("%s can't join: %s. Start the members that are down. "+
+			"If they are lost, `%s` to %d members removes them, and then `%s` adds new ones",
+			name, why, lab.StepCommand("member", "shrink"), c.Members.Forecast().Up, lab.StepCommand("member", "grow")))
 	}
 	c.listPeerURLs()
 	was := c.Members

@@ -96,7 +96,7 @@ func (s *Switch) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) 
 		return nil
 	}
 	if len(join) == 0 {
-		return lab.Failf("%s are already members. Use `shrink` to remove the others", strings.Join(s.To, ", "))
+		return lab.Failf("%s are already members. Use `%s` to remove the others", strings.Join(s.To, ", "), lab.StepCommand("member", "shrink"))
 	}
 	if err := checkJoining(ctx, e, reader, was, join); err != nil {
 		return err

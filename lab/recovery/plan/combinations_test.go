@@ -306,7 +306,8 @@ func (c *checker) checkChoice(w *world, a assessment, outcomes []*world) {
 // checkEnd is for a screen without a plan.
 func (c *checker) checkEnd(w *world, a assessment) {
 	hasAdvice := func(f diagnosis.Finding) bool {
-		return len(f.Fix) > 0 && !slices.Contains(f.Fix, diagnosis.Recover) && (f.Urgency == diagnosis.Now || f.Urgency == diagnosis.Unknown)
+		return len(f.Fix) > 0 && !slices.ContainsFunc(f.Fix, diagnosis.Recover().Equal) &&
+			(f.Urgency == diagnosis.Now || f.Urgency == diagnosis.Unknown)
 	}
 	switch {
 	case w.isHealthy() && a.Verdict == lab.Pass:

@@ -53,7 +53,8 @@ func (p *Planner) Unsuspend(named []string) (d MemberOrder, err error) {
 		case r.Unread != nil:
 			return d, errors.New(r.Unread.Why)
 		case !r.Identity.HasData() && r.Unmovable == "":
-			return d, lab.Failf("%s has lost its data, so it can't rejoin as the same member. Use `replace` or `repair`", r.Name)
+			return d, lab.Failf("%s has lost its data, so it can't rejoin as the same member. Use `%s` or `%s`",
+				r.Name, lab.StepCommand("member", "replace"), lab.StepCommand("member", "repair"))
 		}
 		d.Order = append(d.Order, r.Name)
 	}

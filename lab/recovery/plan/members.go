@@ -65,7 +65,8 @@ func (p *Planner) Grow(size int, joining []string) (Grow, error) {
 		p.note("", "the cluster already has %d voting members: nothing to do", size)
 		return Grow{}, nil
 	case more < 0:
-		return Grow{}, lab.Failf("the cluster has %d voting members, more than %d. Use `shrink` to remove some", len(was.Members), size)
+		return Grow{}, lab.Failf("the cluster has %d voting members, more than %d. Use `%s` to remove some",
+			len(was.Members), size, lab.StepCommand("member", "shrink"))
 	}
 
 	if len(joining) == 0 {
@@ -107,7 +108,8 @@ func (p *Planner) Shrink(size int, named []string, force bool) (Shrink, error) {
 		p.note("", "the cluster already has %d voting members: nothing to do", size)
 		return Shrink{}, nil
 	case less < 0:
-		return Shrink{}, lab.Failf("the cluster has %d voting members, fewer than %d. Use `grow` to add some", len(was.Members), size)
+		return Shrink{}, lab.Failf("the cluster has %d voting members, fewer than %d. Use `%s` to add some",
+			len(was.Members), size, lab.StepCommand("member", "grow"))
 	}
 
 	leave := slices.Clone(named)
@@ -174,6 +176,7 @@ func (p *Planner) findOnlyCopies(leaving []string, staying string) (only []state
 }
 
 // adviseKeeping says how to continue with the data of a member instead of that of the others.
-func adviseKeeping(name string) string {
-	return fmt.Sprintf("To continue with the data of %s instead, stop the other members, and use `recover-quorum` with `member: %[1]s`", name)
+func adviseKeeping(name string) lab.Message {
+	return lab.Messagef("To continue with the data of %s instead, stop the other members, and use `%s` with `member: %[1]s`",
+		name, lab.StepCommand("recover-quorum"))
 }

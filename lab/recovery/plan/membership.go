@@ -71,10 +71,11 @@ func (p *Planner) listMembers(purpose Purpose, leaving []string) (list state.Mem
 		name := m.Node.Name
 		switch other, isTwice := list.Find(name); {
 		case !m.Started() && !slices.Contains(leaving, name):
-			return nil, lab.Failf("%s was added as member %s but never started. Remove it first (`member-remove`)", name, m.HexID())
+			return nil, lab.Failf("%s was added as member %s but never started. Remove it first (`%s`)",
+				name, m.HexID(), lab.StepCommand("do", "member-remove"))
 		case m.Started() && m.Learner && purpose >= ToMaintain:
 			return nil, lab.Failf("%s is a learner, and etcd allows only one at a time. "+
-				"Promote or remove it first (`member-promote`, `member-remove`)", name)
+				"Promote or remove it first (`%s`, `%s`)", name, lab.StepCommand("do", "member-promote"), lab.StepCommand("do", "member-remove"))
 		case isTwice:
 			return nil, lab.Failf("%s is in the member list twice, as %s and %s", name, other.ID, m.HexID())
 		}
@@ -90,7 +91,8 @@ func (p *Planner) refuseAlarms() error {
 	if err := p.Require(survey.Alarms); err != nil || len(p.Alarms) == 0 {
 		return err
 	}
-	return lab.Failf("the cluster has an alarm: %s. `free-space` clears NOSPACE, `repair` clears CORRUPT", join(p.Alarms))
+	return lab.Failf("the cluster has an alarm: %s. `%s` clears NOSPACE, `%s` clears CORRUPT",
+		join(p.Alarms), lab.StepCommand("member", "free-space"), lab.StepCommand("member", "repair"))
 }
 
 // keepsLearners tells whether a release may fail to start after a member that joined as a learner is removed (FE64).

@@ -288,7 +288,7 @@ func TestCertificatesAreRenewedOnceOneHasExpired(t *testing.T) {
 		{File: "late", Renew: "b", Until: now.AddDate(0, 0, 31)},
 		{File: "ca"},
 		{File: "unread", Problem: "denied"},
-		{File: "own", Fix: []string{"by hand"}},
+		{File: "own", Fix: []lab.Advice{lab.Script("by hand")}},
 	}
 	hosts[1].Certificates = []found.Certificate{{File: "peer", Renew: "c", Until: now}, {Renew: "d", Until: now.AddDate(0, 0, 30)}}
 	choose := func() string { return ruletest.Show(plan.ChooseRenewal(hosts, now)) }

@@ -171,7 +171,7 @@ func (r *recovery) restoreSnapshot(why string) ([]Option, error) {
 		return nil, err
 	}
 	if r.Snapshot == "" {
-		return nil, lab.Failf("%s. To restore a snapshot, add --snapshot FILE:\n  etcdrill recover --snapshot FILE", why)
+		return nil, lab.Failf("%s. To restore a snapshot, add --snapshot FILE:\n  %s", why, lab.Etcdrill("recover", "--snapshot", "FILE"))
 	}
 	request := Request{Action: RestoreSnapshot, Hosts: r.listWithRemoved()}
 	request.Force = r.try(request).NeedsForce

@@ -173,7 +173,7 @@ func TestKeepingASideNamesAllThatItLoses(t *testing.T) {
 
 func TestRecoverReplacesNoDataBeforeTheHostsAreFixed(t *testing.T) {
 	check := openPlanRules(t).Check
-	blocked := diagnosis.Remedy{Member: "m3", Before: []string{"free its port"}}
+	blocked := diagnosis.Remedy{Member: "m3", Before: []lab.Advice{lab.Script("free its port")}}
 	for _, c := range []struct{ states, offers string }{
 		{"up, up, torn-db", "[replace]"},
 		{"up, up, behind removed", "[grow]"},

@@ -16,8 +16,8 @@ func (p *Planner) RefuseMoved() error {
 	if err := p.Require(survey.Addresses); err != nil || !p.Stranded {
 		return err
 	}
-	return lab.Failf("the hosts have new addresses: %s. The members can't find each other. Use `readdress`. %s",
-		address.DescribeMoves(p.Moves), address.UnlessRouted)
+	return lab.Failf("the hosts have new addresses: %s. The members can't find each other. Use `%s`. %s",
+		address.DescribeMoves(p.Moves), lab.StepCommand("readdress"), address.UnlessRouted)
 }
 
 // refuseUnmovable refuses members whose WAL no operation can move.
@@ -73,7 +73,7 @@ func refuseVolatile(members survey.Records) error {
 
 // refuseSplit is the refusal of an operation on hosts that have become several clusters.
 func refuseSplit(split survey.Split) error {
-	return lab.Failf("%s. `etcdrill recover` asks which side to keep, and rejoins them into one cluster", split)
+	return lab.Failf("%s. `%s` asks which side to keep, and rejoins them into one cluster", split, lab.Etcdrill("recover"))
 }
 
 // servesError refuses an operation because the cluster has a quorum.

@@ -48,7 +48,8 @@ func (p *Planner) Repair(named []string, force bool) (Repair, error) {
 		return Repair{}, err
 	}
 	if away := p.Records.Named(d.Wrong...).Where(isUnread); len(away) > 0 {
-		return Repair{}, fmt.Errorf("host of %s: %s. Use `replace` to move the member to another host", away[0].Name, away[0].Unread.Why)
+		return Repair{}, lab.Errorf("host of %s: %s. Use `%s` to move the member to another host",
+			away[0].Name, away[0].Unread.Why, lab.StepCommand("member", "replace"))
 	}
 	for _, only := range d.Only {
 		if !slices.Contains(named, only.Member) {
@@ -86,7 +87,7 @@ func (p *Planner) compareForRepair(was state.Cluster, named []string) ([]etcd.Ha
 		return nil, p.refuseDown(p.Records.Find(down[0]), was.Leader)
 	}
 	if len(rest) == 0 {
-		return nil, lab.Failf("`member` names all members. If all data is wrong, `restore` a snapshot")
+		return nil, lab.Failf("`member` names all members. If all data is wrong, `%s` a snapshot", lab.StepCommand("restore"))
 	}
 	hashes, err := p.RequireHashes(up, survey.CompareLimit)
 	if err != nil && len(rest) < len(up) {
@@ -123,7 +124,8 @@ func (p *Planner) findRight(was state.Cluster, hashes []etcd.Hash, named []strin
 		return nil, err
 	}
 	return nil, historiesError{lab.Failf("no majority of the %d members has the same data, so the hashes don't show which data is right: "+
-		"%s.%s Name all members to rebuild with `member`, or `restore` a snapshot", len(was.Members), etcd.Describe(hashes), histories)}
+		"%s.%s Name all members to rebuild with `member`, or `%s` a snapshot",
+		len(was.Members), etcd.Describe(hashes), histories, lab.StepCommand("restore"))}
 }
 
 // refuseDown says why a member doesn't answer, and what its files have that the others never had.

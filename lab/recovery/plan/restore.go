@@ -90,10 +90,11 @@ func (p *Planner) refuseLoss(snapshot Snapshot) error {
 	const anyway = "`force` restores the snapshot anyway"
 	have, voters, err := findMajority(p.Records.WithData())
 	if err == nil && len(have) > 0 {
-		return lab.Failf("%s. `recover-quorum` starts the cluster without data loss. %s", describeMajority(have, voters), anyway)
+		return lab.Failf("%s. `%s` starts the cluster without data loss. %s",
+			describeMajority(have, voters), lab.StepCommand("recover-quorum"), anyway)
 	}
 	if newer := p.findNewerWrites(snapshot); len(newer) > 0 {
-		return lab.Failf("%s. `recover-quorum` keeps the members' writes. %s", strings.Join(newer, ". "), anyway)
+		return lab.Failf("%s. `%s` keeps the members' writes. %s", strings.Join(newer, ". "), lab.StepCommand("recover-quorum"), anyway)
 	}
 	return nil
 }

@@ -3,7 +3,6 @@ package plan
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -27,19 +26,17 @@ type Way struct {
 }
 
 // Commands do it in a lab.
-func (w Way) Commands() string {
-	var all []string
+func (w Way) Commands() (all []lab.Advice) {
 	if len(w.Stop) > 0 {
-		all = append(all, "etcdrill do stop "+strings.Join(w.Stop, ","))
+		all = append(all, lab.Etcdrill("do", "stop", strings.Join(w.Stop, ",")))
 	}
 	if len(w.Start) > 0 {
-		all = append(all, "etcdrill do start "+strings.Join(w.Start, ","))
+		all = append(all, lab.Etcdrill("do", "start", strings.Join(w.Start, ",")))
 	}
-	last := "etcdrill recover-quorum --member " + strings.Join(w.Keep, ",")
-	if !w.Rebuild {
-		last = fmt.Sprintf("etcdrill member replace %s --with %[1]s --force", w.Others[0])
+	if w.Rebuild {
+		return append(all, lab.Etcdrill("recover-quorum", "--member", strings.Join(w.Keep, ",")))
 	}
-	return strings.Join(append(all, last), " && ")
+	return append(all, lab.Etcdrill("member", "replace", w.Others[0], "--with", w.Others[0], "--force"))
 }
 
 // ListWays has a way to continue with each side, last with those that clearly have less. Only people know which data they need.

@@ -130,11 +130,11 @@ type noDataError struct{}
 
 const noData = "no member has its data any more"
 
-func (noDataError) Error() string {
-	return noData + ". Restore a backup or a snapshot. `etcdrill backup list` shows the backups"
-}
+func (e noDataError) Error() string { return e.Unwrap().Error() }
 
-func (e noDataError) Unwrap() error { return lab.Failf("%s", e.Error()) }
+func (noDataError) Unwrap() error {
+	return lab.Failf(noData+". Restore a backup or a snapshot. `%s` shows the backups", lab.Etcdrill("backup", "list"))
+}
 
 // refuseAll is the refusal if no member can start with its data.
 func (p *Planner) refuseAll() error {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"path"
 	"slices"
 	"time"
@@ -118,7 +117,8 @@ func (s *SaveSurvivor) save(ctx context.Context, e *lab.Env, m *lab.Node, log da
 		err = errors.Join(datadir.Relay(ctx, other, m, s.path), datadir.RemoveSurvivor(ctx, e, other, s.path(other)))
 	}
 	if errors.Is(err, datadir.ErrDoesNotStart) {
-		err = fmt.Errorf("%w. `recover-quorum` with `member` tries another member, and `etcdrill salvage` makes a snapshot from a copy of the files", err)
+		err = lab.Errorf("%w. `%s` with `member` tries another member, and `etcdrill salvage` makes a snapshot from a copy of the files",
+			err, lab.StepCommand("recover-quorum"))
 	}
 	return err
 }

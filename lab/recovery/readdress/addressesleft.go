@@ -50,8 +50,9 @@ func (r *Readdress) verifyKubernetes(ctx context.Context, e *lab.Env) error {
 		for _, c := range r.Decided.Changes {
 			pairs = append(pairs, c.Old+"="+c.New)
 		}
-		e.Note("", "nodes that are not in the inventory were not changed: %s. Add their hosts (and redo `etcdrill up --adopt` if you used it), then run `etcdrill readdress --addresses %s`",
-			lab.JoinFirst(slices.Sorted(maps.Keys(others)), 10), strings.Join(pairs, ","))
+		e.Note("", "nodes that are not in the inventory were not changed: %s. "+
+			"Add their hosts (and redo `etcdrill up --adopt` if you used it), then run `%s`",
+			lab.JoinFirst(slices.Sorted(maps.Keys(others)), 10), lab.Etcdrill("readdress", "--addresses", strings.Join(pairs, ",")))
 	}
 	return err
 }

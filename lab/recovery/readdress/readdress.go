@@ -134,10 +134,11 @@ func (r *Readdress) planMembers(ctx context.Context, e *lab.Env, reader *survey.
 	case lab.VerdictOf(err) != lab.Fail:
 		return err
 	case !plan.Serves(err) && r.Serve:
-		e.Note("", "no member is started, because %s. Continue with `etcdrill recover-quorum`", err)
+		e.Note("", "no member is started, because %s. Continue with `%s`", err, lab.Etcdrill("recover-quorum"))
 		return nil
 	case !plan.Serves(err):
-		return lab.Failf("%s. First make the old addresses work, with `serve-only`. Then run `etcdrill recover-quorum`, and `etcdrill readdress` again", err)
+		return lab.Failf("%s. First make the old addresses work, with `serve-only`. Then run `%s`, and `%s` again",
+			err, lab.Etcdrill("recover-quorum"), lab.Etcdrill("readdress"))
 	}
 	_, list, err := survey.ReadMembership(ctx, e)
 	if err != nil {

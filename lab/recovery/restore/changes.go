@@ -46,14 +46,18 @@ func (r *Restore) adviseDiff(lines ...string) []string {
 	if r.Copy || r.source() != fromStore && r.source() != fromFile {
 		return lines
 	}
-	argv := []string{"etcdrill", "snapshot", "diff", backup.Live, r.File}
+	return append(lines, r.referToDiff().String())
+}
+
+func (r *Restore) referToDiff() lab.Message {
+	diff := lab.Etcdrill("snapshot", "diff", backup.Live, r.File)
 	if r.Store != "" {
-		argv = append(argv, "--store", r.Store)
+		diff = diff.With("--store", r.Store)
 	}
 	if r.Identity != "" {
-		argv = append(argv, "--identity", r.Identity)
+		diff = diff.With("--identity", r.Identity)
 	}
-	return append(lines, "`"+lab.Quote(argv)+"` lists all changes")
+	return lab.Messagef("`%s` lists all changes", diff)
 }
 
 // mostBroughtBack limits the memory for the list of changes, if the cluster has far fewer keys than the snapshot.

@@ -132,8 +132,8 @@ func (r *Restore) checkCluster(k knownClusters, c *datadir.Database) error {
 		r.Decided.OtherHistory = true
 		return nil
 	}
-	return lab.Failf("snapshot %s belongs to another cluster, with members %s. A `restore` with `foreign` allows it", r.File,
-		strings.Join(names, ", "))
+	return lab.Failf("snapshot %s belongs to another cluster, with members %s. A `%s` with `foreign` allows it", r.File,
+		strings.Join(names, ", "), lab.StepCommand("restore"))
 }
 
 // remark adds a line to the plan, and notes it.
@@ -187,7 +187,8 @@ func (r *Restore) checkQuota(ctx context.Context, e *lab.Env, alarms []string, m
 	use := fmt.Sprintf("%.1f MiB of the quota of %s, %.1f MiB", float64(size)/(1<<20), at, float64(quota)/(1<<20))
 	// etcd itself writes a little at its start.
 	if size > quota-quota/100 {
-		return lab.Failf("the keys in the snapshot need %s, so etcd would refuse all writes. `quota` sets a larger one. Or delete keys and run `free-space` on the source cluster, and save a new snapshot", use)
+		return lab.Failf("the keys in the snapshot need %s, so etcd would refuse all writes. `quota` sets a larger one. "+
+			"Or delete keys and run `%s` on the source cluster, and save a new snapshot", use, lab.StepCommand("member", "free-space"))
 	}
 	if full {
 		r.remark(e, "the cluster was full when the snapshot was saved (NOSPACE alarm). The restore drops the key history and the alarm. The data then needs %s", use)

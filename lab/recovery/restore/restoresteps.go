@@ -38,6 +38,7 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 	stop := operation.Step{
 		Name:    r.StopStep(e),
 		Details: d.Changes,
+		Advice:  []lab.Message{r.referToDiff()},
 		Stops:   ran,
 		Before:  operation.Together(r.verifyStillDown, r.verifyAt(Untouched)),
 		Do:      func(ctx context.Context, e *lab.Env) error { return control.StopIfAllAnswer(ctx, e, all) },

@@ -59,7 +59,10 @@ func (r *Restore) withSalvaged(ctx context.Context, e *lab.Env, snapshot string,
 	err = r.salvageInto(shown, e, dir, snapshot)
 	stop()
 	if refused := (*exit.Error)(nil); errors.As(err, &refused) {
-		return lab.Failf("%s", strings.TrimSuffix(refused.Text+". Hint: "+refused.Hint, ". Hint: "))
+		if refused.Hint.String() == "" {
+			return lab.Failf("%s", refused.Text)
+		}
+		return lab.Failf("%s. Hint: %s", refused.Text, refused.Hint)
 	} else if err != nil {
 		return err
 	}

@@ -136,7 +136,7 @@ func (k *KeepSide) sayIsolated(e *lab.Env, err error) error {
 	if err == nil {
 		return nil
 	}
-	return fmt.Errorf("%w\nThe stops and starts before that were not undone. `etcdrill recover %s` shows how to go on", err, e.TargetFlag())
+	return lab.Errorf("%w\nThe stops and starts before that were not undone. `%s` shows how to go on", err, e.Etcdrill("recover"))
 }
 
 func (k *KeepSide) rejoin(ctx context.Context, permit gate.Permit) error {

@@ -80,11 +80,13 @@ func checkPeer(ctx context.Context, e *lab.Env, from *lab.Node, x etcd.Listed, u
 	r, err := CallMember(ctx, &to, etcd.PeerPort, who)
 	switch {
 	case err != nil && e.Spec.Peers == "loopback":
-		return lab.Failf("%s can't reach %s, which listens for peers only at %s. To change that, run `member-update` with the url `lab`, and then `restart`", from.Name, x.Node.Name, strings.Join(x.PeerURLs, ", "))
+		return lab.Failf("%s can't reach %s, which listens for peers only at %s. To change that, run `%s` with the url `lab`, and then `%s`",
+			from.Name, x.Node.Name, strings.Join(x.PeerURLs, ", "), lab.StepCommand("do", "member-update"), lab.StepCommand("do", "restart"))
 	case err != nil:
 		return lab.Failf("%s can't reach %s at %s, so it can't join: %s. Correct the address, the name or the firewall, or change the URL (`etcdctl member update`)", from.Name, x.Node.Name, url, err)
 	case !r.Accepted && known:
-		return lab.Failf("%s does not trust the certificate of %s (%s). Make all members trust both CAs and restart them, or use method snapshot of `switch`", x.Node.Name, from.Name, r)
+		return lab.Failf("%s does not trust the certificate of %s (%s). Make all members trust both CAs and restart them, or "+
+			"use method snapshot of `%s`", x.Node.Name, from.Name, r, lab.StepCommand("switch"))
 	}
 	return nil
 }

@@ -21,14 +21,14 @@ type obstacles struct {
 }
 
 type obstacle struct {
-	what    string   // with its remedy
-	members []string // none: it is about the cluster
+	what    lab.Message // with its remedy
+	members []string    // none: it is about the cluster
 }
 
 // add adds an obstacle, or a member to one that others have too.
 func (o *obstacles) add(member, format string, args ...any) {
-	what := fmt.Sprintf(format, args...)
-	at := slices.IndexFunc(o.found, func(x obstacle) bool { return x.what == what })
+	what := lab.Messagef(format, args...)
+	at := slices.IndexFunc(o.found, func(x obstacle) bool { return x.what.String() == what.String() })
 	if at < 0 {
 		at = len(o.found)
 		o.found = append(o.found, obstacle{what: what})
@@ -43,6 +43,8 @@ func (o *obstacles) addError(member string, err error) {
 	var f *lab.Failure
 	switch {
 	case err == nil:
+	case lab.VerdictOf(err) == lab.Fail && errors.As(err, new(*lab.AdviceError)):
+		o.add(member, "%s", err)
 	case lab.VerdictOf(err) == lab.Fail && errors.As(err, &f):
 		o.add(member, "%s", f)
 	case member != "":
@@ -57,20 +59,20 @@ func (o *obstacles) err() error {
 	if len(o.found) == 0 {
 		return errors.Join(o.unknown...)
 	}
-	var lines []string
+	var lines []lab.Message
 	for _, x := range o.found {
 		if len(x.members) > 0 {
-			x.what = strings.Join(x.members, ", ") + ": " + x.what
+			x.what = lab.Messagef("%s: %s", strings.Join(x.members, ", "), x.what)
 		}
 		lines = append(lines, x.what)
 	}
 	for _, err := range o.unknown {
-		lines = append(lines, "not known: "+err.Error())
+		lines = append(lines, lab.Messagef("not known: %s", err))
 	}
 	if len(lines) == 1 {
 		return lab.Failf("%s", lines[0])
 	}
-	return lab.Failf("found %d blockers:\n  %s", len(lines), strings.Join(lines, "\n  "))
+	return lab.Failf("found %d blockers:\n  %s", len(lines), lab.JoinMessage(lines, "\n  "))
 }
 
 // checkRelease finds what keeps a member from running another release, in its data and its
@@ -98,7 +100,9 @@ func (o *obstacles) checkRelease(ctx context.Context, m *lab.Node, l etcd.Member
 		o.addError(m.Name, o.checkMemberList(ctx, m, l, from))
 	case 7:
 		if log.Old > 0 {
-			o.add(m.Name, "the log still has entries from etcd 3.5, and etcd 3.7 won't start with them. They disappear with raft's next snapshot. Lower snapshot-count and restart the members to get one soon (`reconfigure`)")
+			o.add(m.Name, "the log still has entries from etcd 3.5, and etcd 3.7 won't start with them. "+
+				"They disappear with raft's next snapshot. Lower snapshot-count and restart the members to get one soon (`%s`)",
+				lab.StepCommand("member", "reconfigure"))
 		}
 	}
 	return renamed
@@ -126,9 +130,11 @@ func (o *obstacles) checkSettings(ctx context.Context, m *lab.Node, minor int) (
 			renamed = append(renamed, c.String())
 		case c.Idle:
 		case c.Key == "enable-v2":
-			o.add(m.Name, "etcd 3.%d has no v2 API, but this member serves it. Move its clients to the v3 API, and remove the enable-v2 setting (`reconfigure`)", minor)
+			o.add(m.Name, "etcd 3.%d has no v2 API, but this member serves it. Move its clients to the v3 API, and remove the "+
+				"enable-v2 setting (`%s`)", minor, lab.StepCommand("member", "reconfigure"))
 		default:
-			o.add(m.Name, "etcd 3.%d has no setting %s, or has two values for it. Remove what the member can do without (`reconfigure`)", minor, settings.DescribeKey(c.Key))
+			o.add(m.Name, "etcd 3.%d has no setting %s, or has two values for it. Remove what the member can do without (`%s`)",
+				minor, settings.DescribeKey(c.Key), lab.StepCommand("member", "reconfigure"))
 		}
 	}
 	return renamed, nil
@@ -140,7 +146,9 @@ func (o *obstacles) checkV2(ctx context.Context, m *lab.Node, log datadir.Log, t
 	if err != nil {
 		return err
 	}
-	const remedy = "Delete what is left of them with `etcdctl rm --recursive` from 3.5, ETCDCTL_API=2 and the enable-v2 setting. Then remove that setting, lower snapshot-count and restart the members, so that raft takes a snapshot without them (`reconfigure`)"
+	remedy := lab.Messagef("Delete what is left of them with `etcdctl rm --recursive` from 3.5, ETCDCTL_API=2 and the "+
+		"enable-v2 setting. Then remove that setting, lower snapshot-count and restart the members, so that raft takes a "+
+		"snapshot without them (`%s`)", lab.StepCommand("member", "reconfigure"))
 	if len(keys) > 0 {
 		o.add(m.Name, "the v2 store has keys, such as %s. etcd 3.6 won't start with them. %s", keys[0], remedy)
 	}
@@ -161,9 +169,10 @@ func (o *obstacles) checkMemberList(ctx context.Context, m *lab.Node, l etcd.Mem
 	if len(wrong) == 0 {
 		return nil
 	}
-	remedy := "Restart all members, so that each corrects it (`rolling-restart`)"
+	remedy := lab.Messagef("Restart all members, so that each corrects it (`%s`)", lab.StepCommand("member", "rolling-restart"))
 	if slices.Compare(from[:], corrects[:]) < 0 {
-		remedy = "Upgrade all members to the newest 3.5 first, and restart them once more (`rolling-restart`)"
+		remedy = lab.Messagef("Upgrade all members to the newest 3.5 first, and restart them once more (`%s`)",
+			lab.StepCommand("member", "rolling-restart"))
 	}
 	o.add(m.Name, "etcd 3.6 would start with a wrong member list: %s. %s", strings.Join(wrong, ", "), remedy)
 	return nil

@@ -116,8 +116,8 @@ func (c *Cluster) Check(context.Context) error {
 	for _, s := range c.group {
 		if len(s.listPeers()) > 0 && supervisor.HasDisasterRecovery(s.command()) {
 			return lab.Failf("%s has %s. If it starts while the cluster is not healthy, it deletes its data. Save the data with "+
-				"`etcdrill snapshot save --survivor --member %[1]s`, and recreate the containers without that variable, on the same volumes",
-				s.name(), supervisor.DisasterRecovery)
+				"`%s`, and recreate the containers without that variable, on the same volumes",
+				s.name(), supervisor.DisasterRecovery, lab.Etcdrill("snapshot", "save", "--survivor", "--member", s.name()))
 		}
 	}
 	for _, peer := range c.group.listUnknownPeers() {

@@ -34,7 +34,8 @@ func (m *member) read(ctx context.Context) (object, error) {
 	}
 	wasHeldThroughout := held != nil && held == m.held.Load()
 	if err == nil && wasHeldThroughout && o.run() != *held {
-		return o, fmt.Errorf("somebody has started or replaced container %s while etcdrill held it. Run `etcdrill recover` again", m.name)
+		return o, lab.Errorf("somebody has started or replaced container %s while etcdrill held it. Run `%s` again",
+			m.name, lab.Etcdrill("recover"))
 	}
 	return o, err
 }
@@ -91,11 +92,11 @@ func (m *member) newManager() *found.Manager {
 	return &found.Manager{
 		Name:    found.Container,
 		Adopt:   found.AdoptAll,
-		Start:   []string{m.cluster.docker("logs", "--tail", "50", m.name), m.cluster.docker("start", m.name)},
-		Save:    []string{"etcdrill snapshot save"},
-		Restore: []string{"etcdrill restore FILE"},
-		Rejoin:  []string{"# etcdrill can let it join again if every member has its data and its certificates on volumes"},
-		Renew:   []string{"# renew the certificate with whatever has issued it, and restart the container"},
+		Start:   []lab.Advice{lab.Here(m.cluster.docker("logs", "--tail", "50", m.name)), lab.Here(m.cluster.docker("start", m.name))},
+		Save:    []lab.Advice{lab.Etcdrill("snapshot", "save")},
+		Restore: []lab.Advice{lab.Etcdrill("restore", "FILE")},
+		Rejoin:  lab.Comments("etcdrill can let it join again if every member has its data and its certificates on volumes"),
+		Renew:   lab.Comments("renew the certificate with whatever has issued it, and restart the container"),
 		Never:   "recreate the container before checking its mounts",
 	}
 }

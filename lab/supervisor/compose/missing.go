@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
@@ -20,7 +21,7 @@ var errMissing = errors.New("its container doesn't exist")
 func (m missingMember) Name() string { return m.service }
 
 func (m missingMember) Inspect(context.Context) (supervisor.Inspection, error) {
-	note := found.Note{Blocks: true, What: errMissing.Error(), Fix: []string{m.create, "etcdrill recover"}}
+	note := found.Note{Blocks: true, What: errMissing.Error(), Fix: []lab.Advice{lab.Here(m.create), lab.Etcdrill("recover")}}
 	return supervisor.Inspection{Problem: note.What, Notes: []found.Note{note}}, nil
 }
 

@@ -4,29 +4,31 @@ import (
 	"path"
 	"strings"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // list has all managers that we know. The first that fits counts.
 func list() []*found.Manager {
-	useEtcdctl := []string{"{etcdctl} snapshot save /root/etcd.db"}
-	lookAtPod := []string{"crictl ps -a --name etcd", "journalctl -u kubelet -n 50"}
-	lookAtUnit := []string{"journalctl -u {unit} -n 50", "systemctl start {unit}"}
-	renewByHand := []string{"# issue a new certificate with your CA, and replace the file. etcd reads it for the next connection"}
+	useEtcdctl := []lab.Advice{lab.Script("{etcdctl} snapshot save /root/etcd.db")}
+	lookAtPod := []lab.Advice{lab.Script("crictl ps -a --name etcd"), lab.Script("journalctl -u kubelet -n 50")}
+	lookAtUnit := []lab.Advice{lab.Script("journalctl -u {unit} -n 50"), lab.Script("systemctl start {unit}")}
+	renewByHand := lab.Comments("issue a new certificate with your CA, and replace the file. etcd reads it for the next connection")
 
 	return []*found.Manager{
 		{
-			Name: "etcdrill", Start: lookAtUnit, Save: []string{"etcdrill backup save"}, Restore: []string{"etcdrill backup restore"},
-			Adopt: found.AdoptAll,
-			Is:    func(_ *found.Reader, s *found.Server) bool { return strings.HasPrefix(s.Unit, "etcdrill-") },
+			Name: "etcdrill", Start: lookAtUnit, Save: []lab.Advice{lab.Etcdrill("backup", "save")},
+			Restore: []lab.Advice{lab.Etcdrill("backup", "restore")},
+			Adopt:   found.AdoptAll,
+			Is:      func(_ *found.Reader, s *found.Server) bool { return strings.HasPrefix(s.Unit, "etcdrill-") },
 		},
 		{
-			Name: found.OpenShift, Start: append([]string{"oc get clusteroperator etcd"}, lookAtPod...),
-			Save:    []string{"/usr/local/bin/cluster-backup.sh /home/core/backup"},
+			Name: found.OpenShift, Start: append([]lab.Advice{lab.Script("oc get clusteroperator etcd")}, lookAtPod...),
+			Save:    []lab.Advice{lab.Script("/usr/local/bin/cluster-backup.sh /home/core/backup")},
 			Restore: restoreOpenShift(),
-			Rejoin:  []string{"# follow \"Replacing an unhealthy etcd member\" in the OpenShift documentation"},
-			Renew:   []string{"oc get clusteroperator etcd # its operator renews certificates"},
+			Rejoin:  lab.Comments("follow \"Replacing an unhealthy etcd member\" in the OpenShift documentation"),
+			Renew:   []lab.Advice{lab.Script("oc get clusteroperator etcd # its operator renews certificates")},
 			Never:   "change its manifests, members or certificates: an operator owns them",
 			Adopt:   found.AdoptNothing, AdoptWhy: "an operator owns its members, and undoes changes",
 			Marks:   []string{"/etc/kubernetes/manifests/etcd-pod.yaml", "/etc/kubernetes/static-pod-resources"},
@@ -34,12 +36,13 @@ func list() []*found.Manager {
 			Clients: found.PeerFiles,
 		},
 		{
-			Name: "kOps", Start: []string{"tail -n 50 /var/log/etcd.log", "crictl ps -a --name etcd-manager"},
-			Save:    []string{"# etcd-manager saves one every 15 minutes: etcd-manager-ctl --backup-store=URL list-backups"},
+			Name: "kOps", Start: []lab.Advice{lab.Script("tail -n 50 /var/log/etcd.log"), lab.Script("crictl ps -a --name etcd-manager")},
+			Save:    lab.Comments("etcd-manager saves one every 15 minutes: etcd-manager-ctl --backup-store=URL list-backups"),
 			Restore: restoreKOps(),
-			Rejoin: []string{"# replace this control plane's etcd volume with an empty one, and keep the old one. etcd-manager adds the member " +
-				"back"},
-			Renew: []string{"# restart etcd-manager: it issues new certificates"},
+			Rejoin: lab.Comments("replace this control plane's etcd volume with an empty one, and keep the old one. " +
+				"etcd-manager adds the member " +
+				"back"),
+			Renew: lab.Comments("restart etcd-manager: it issues new certificates"),
 			Never: "add members or restore a snapshot with etcdctl: etcd-manager controls membership",
 			Adopt: found.AdoptNothing, AdoptWhy: "etcd-manager starts its members, and controls membership",
 			Marks: []string{"/etc/kubernetes/manifests/etcd-*.manifest"},
@@ -59,18 +62,19 @@ func list() []*found.Manager {
 			return strings.HasSuffix(s.Settings.Config, "/server/db/etcd/config")
 		}),
 		{
-			Name: "another program", Save: useEtcdctl, Start: []string{"# start the program that has this etcd built in"},
-			Restore: []string{"# follow the documentation of the program that has this etcd built in"}, Renew: renewByHand,
+			Name: "another program", Save: useEtcdctl, Start: lab.Comments("start the program that has this etcd built in"),
+			Restore: lab.Comments("follow the documentation of the program that has this etcd built in"), Renew: renewByHand,
 			Adopt: found.AdoptNothing, AdoptWhy: "it is built into that program, whose settings etcdrill can't read",
 			Is: func(_ *found.Reader, s *found.Server) bool { return s.BuiltIn },
 		},
 		{
-			Name: "k0s", Start: []string{"journalctl -u k0scontroller -n 50", "systemctl start k0scontroller"},
-			Save:    []string{"k0s backup --save-path=/root"},
+			Name: "k0s", Start: []lab.Advice{lab.Script("journalctl -u k0scontroller -n 50"), lab.Script("systemctl start k0scontroller")},
+			Save:    []lab.Advice{lab.Script("k0s backup --save-path=/root")},
 			Restore: restoreK0s(),
-			Rejoin: []string{"# on a controller that works: k0s etcd leave --peer-address ADDRESS", "systemctl stop k0scontroller",
-				"mv /var/lib/k0s /var/lib/k0s.old", "# then join it with a new token"},
-			Renew: []string{"systemctl restart k0scontroller"},
+			Rejoin: []lab.Advice{lab.Comment("on a controller that works: k0s etcd leave --peer-address ADDRESS"),
+				lab.Script("systemctl stop k0scontroller"),
+				lab.Script("mv /var/lib/k0s /var/lib/k0s.old"), lab.Comment("then join it with a new token")},
+			Renew: []lab.Advice{lab.Script("systemctl restart k0scontroller")},
 			Never: "trust the client URLs in its member list: all are 127.0.0.1",
 			Adopt: found.AdoptNothing, AdoptWhy: "k0s starts its members with its own settings",
 			Marks: []string{"/var/lib/k0s/bin", "/var/lib/k0s/etcd"},
@@ -82,9 +86,9 @@ func list() []*found.Manager {
 			},
 		},
 		{
-			Name: "RKE1", Start: []string{"docker logs --tail 50 etcd", "docker start etcd"},
-			Save: []string{"rke etcd snapshot-save"}, Restore: []string{"rke etcd snapshot-restore --name NAME"},
-			Renew: []string{"rke cert rotate"},
+			Name: "RKE1", Start: []lab.Advice{lab.Script("docker logs --tail 50 etcd"), lab.Script("docker start etcd")},
+			Save: []lab.Advice{lab.Script("rke etcd snapshot-save")}, Restore: []lab.Advice{lab.Script("rke etcd snapshot-restore --name NAME")},
+			Renew: []lab.Advice{lab.Script("rke cert rotate")},
 			Never: "recreate its containers by hand",
 			Adopt: found.AdoptNothing, AdoptWhy: "rke starts its members as containers",
 			Marks: []string{"/etc/kubernetes/ssl/kube-node.pem"},
@@ -98,9 +102,10 @@ func list() []*found.Manager {
 		{
 			Name: found.Kubeadm, Start: lookAtPod, Save: useEtcdctl,
 			Restore: found.RestoreByHand(),
-			Renew: []string{"kubeadm certs renew all",
-				"# then restart the static Pods: move their manifests out of /etc/kubernetes/manifests for 20 seconds. Copy admin.conf to " +
-					"~/.kube/config again"},
+			Renew: []lab.Advice{lab.Script("kubeadm certs renew all"),
+				lab.Comment("then restart the static Pods: move their manifests out of /etc/kubernetes/manifests for 20 seconds. " +
+					"Copy admin.conf to " +
+					"~/.kube/config again")},
 			Never: "leave a copy of a manifest in the manifests directory: the kubelet may run it instead",
 			Adopt: found.AdoptAll, Marks: []string{"/etc/kubernetes/kubelet.conf"},
 			Is: func(_ *found.Reader, s *found.Server) bool { return s.Manifest != "" },
@@ -110,10 +115,11 @@ func list() []*found.Manager {
 		},
 		{
 			Name: "Kubespray", Start: lookAtUnit, Save: useEtcdctl,
-			Restore: append(found.RestoreByHand(), "# avoid recover-control-plane.yml: it deletes the data, and then fails with etcd 3.6"),
-			Renew:   []string{"# its certificates are valid for about 100 years. Remove those that are wrong, and run the playbook"},
-			Never:   "change only /etc/etcd.env: the next run of the playbook undoes it",
-			Adopt:   found.AdoptAll,
+			Restore: append(found.RestoreByHand(), lab.Comment("avoid recover-control-plane.yml: it deletes the data, and then "+
+				"fails with etcd 3.6")),
+			Renew: lab.Comments("its certificates are valid for about 100 years. Remove those that are wrong, and run the playbook"),
+			Never: "change only /etc/etcd.env: the next run of the playbook undoes it",
+			Adopt: found.AdoptAll,
 			Is: func(r *found.Reader, s *found.Server) bool {
 				return strings.HasPrefix(s.Settings.Cert, "/etc/ssl/etcd/ssl/")
 			},
@@ -124,7 +130,7 @@ func list() []*found.Manager {
 		},
 		{
 			Name: "etcdadm", Start: lookAtUnit, Save: useEtcdctl, Restore: found.RestoreByHand(),
-			Renew: []string{"# issue new certificates with the CA in /etc/etcd/pki"},
+			Renew: lab.Comments("issue new certificates with the CA in /etc/etcd/pki"),
 			Adopt: found.AdoptAll,
 			Is: func(_ *found.Reader, s *found.Server) bool {
 				return strings.HasPrefix(s.Settings.Cert, "/etc/etcd/pki/") && s.Unit != ""
@@ -134,15 +140,16 @@ func list() []*found.Manager {
 			},
 		},
 		{
-			Name: "a Pod of Kubernetes", Start: []string{"kubectl get pods -A | grep etcd"}, Save: useEtcdctl,
-			Restore: []string{"# use the tool that created the Pod"}, Renew: []string{"# use the tool that created the Pod"},
-			Never: "mistake it for the etcd of the host's own cluster",
-			Adopt: found.AdoptNothing, AdoptWhy: "something in Kubernetes starts it",
+			Name: "a Pod of Kubernetes", Start: []lab.Advice{lab.Script("kubectl get pods -A | grep etcd")}, Save: useEtcdctl,
+			Restore: lab.Comments("use the tool that created the Pod"),
+			Renew:   lab.Comments("use the tool that created the Pod"),
+			Never:   "mistake it for the etcd of the host's own cluster",
+			Adopt:   found.AdoptNothing, AdoptWhy: "something in Kubernetes starts it",
 			Is: func(_ *found.Reader, s *found.Server) bool { return s.InPod },
 		},
 		{
-			Name: found.Container, Start: []string{"docker ps -a",
-				"# check its mounts before it is recreated: its data may exist only in the container"}, Save: useEtcdctl,
+			Name: found.Container, Start: []lab.Advice{lab.Script("docker ps -a"),
+				lab.Comment("check its mounts before it is recreated: its data may exist only in the container")}, Save: useEtcdctl,
 			Restore: found.RestoreByHand(), Renew: renewByHand,
 			Never: "recreate the container before checking its mounts",
 			Adopt: found.AdoptAll,
@@ -154,7 +161,7 @@ func list() []*found.Manager {
 			Is:    func(_ *found.Reader, s *found.Server) bool { return s.Unit != "" },
 		},
 		{
-			Name: found.Unknown, Start: []string{"# read the output of etcd, and start it in the way that it was started before"},
+			Name: found.Unknown, Start: lab.Comments("read the output of etcd, and start it in the way that it was started before"),
 			Save: useEtcdctl, Restore: found.RestoreByHand(), Renew: renewByHand,
 			Adopt: found.AdoptNothing, AdoptWhy: "nothing shows what starts it",
 			Is: func(*found.Reader, *found.Server) bool { return true },
@@ -167,13 +174,14 @@ func rancher(name, command, unit, port string, is func(*found.Reader, *found.Ser
 	product := rancherProduct{command: command, unit: unit, port: port}
 	dir := "/var/lib/rancher/" + command
 	return &found.Manager{
-		Name: name, Start: []string{"journalctl -u " + unit + " -n 50", "systemctl start " + unit},
-		Save:    []string{command + " etcd-snapshot save"},
+		Name: name, Start: []lab.Advice{lab.Script("journalctl -u " + unit + " -n 50"), lab.Script("systemctl start " + unit)},
+		Save:    []lab.Advice{lab.Script(command + " etcd-snapshot save")},
 		Restore: product.restore(),
 		Rejoin:  product.rejoin(),
-		Renew:   []string{"systemctl stop " + unit, command + " certificate rotate", "systemctl start " + unit},
-		Never:   "change " + dir + "/server/db/etcd/config: it is rewritten on every start",
-		Adopt:   found.AdoptNothing, AdoptWhy: "each start of " + unit + " rewrites the etcd settings",
+		Renew: []lab.Advice{lab.Script("systemctl stop " + unit), lab.Script(command + " certificate rotate"),
+			lab.Script("systemctl start " + unit)},
+		Never: "change " + dir + "/server/db/etcd/config: it is rewritten on every start",
+		Adopt: found.AdoptNothing, AdoptWhy: "each start of " + unit + " rewrites the etcd settings",
 		Marks: []string{dir + "/server"},
 		Is:    is,
 		Clients: func(s *found.Server) []survey.ClientFiles {

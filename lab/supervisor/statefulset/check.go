@@ -120,7 +120,7 @@ func (s *Set) refuseDisasterRecovery(ctx context.Context, pods []*core.Pod) erro
 		if supervisor.HasDisasterRecovery(command) {
 			return lab.Failf("%s has the chart's disasterRecovery. If it starts while the cluster is not healthy, it deletes its data "+
 				"and restores an old snapshot. Save the data, and then turn that off, also in the chart's values. "+
-				"It takes effect as the Pods are replaced:\n  etcdrill snapshot save --survivor\n  %s", object.Name,
+				"It takes effect as the Pods are replaced:\n  %s\n  %s", object.Name, lab.Etcdrill("snapshot", "save", "--survivor"),
 				s.kubectl("set", "env", "statefulset/"+s.object.Name, "-c", s.container, disasterRecovery+"=no"))
 		}
 	}
@@ -131,7 +131,7 @@ func (s *Set) refuseSilentNodes(pods []*core.Pod) error {
 	for _, object := range pods {
 		if isOnSilentNode(object) {
 			note := s.explainSilentNode(object)
-			return lab.Failf("%s: %s:\n  %s", object.Name, note.What, strings.Join(note.Fix, "\n  "))
+			return lab.Failf("%s: %s:\n  %s", object.Name, note.What, lab.JoinMessage(note.Fix, "\n  "))
 		}
 	}
 	return nil
@@ -191,8 +191,8 @@ func (s *Set) checkUnchanged(ctx context.Context) error {
 	w.at = time.Now()
 	was := &s.object
 	if now.UID != was.UID || now.Status.UpdateRevision != was.Status.UpdateRevision || *now.Spec.Replicas != *was.Spec.Replicas {
-		w.changed = fmt.Errorf("somebody has changed the StatefulSet, so etcdrill no longer touches its Pods. "+
-			"Pause the rollout, and run `etcdrill recover` again:\n  %s", s.advisePause())
+		w.changed = lab.Errorf("somebody has changed the StatefulSet, so etcdrill no longer touches its Pods. "+
+			"Pause the rollout, and run `%s` again:\n  %s", lab.Etcdrill("recover"), s.advisePause())
 	}
 	return w.changed
 }

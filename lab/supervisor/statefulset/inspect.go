@@ -10,6 +10,7 @@ import (
 	core "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
@@ -115,12 +116,13 @@ func newCommand(etcd core.Container, env []string) found.Command {
 
 func (p *pod) newManager() *found.Manager {
 	return &found.Manager{
-		Name:    "a StatefulSet",
-		Adopt:   found.AdoptAll,
-		Start:   []string{p.set.kubectl("logs", p.name, "-c", p.set.container, "--tail", "50"), p.set.kubectl("describe", "pod", p.name)},
-		Save:    []string{"etcdrill snapshot save --survivor --member " + p.name},
-		Restore: []string{"etcdrill restore FILE"},
-		Rejoin:  []string{"# this is not safe by hand, because the chart's scripts may remove members and delete data"},
-		Renew:   []string{"# renew the certificate in its Secret, with whatever has issued it"},
+		Name:  "a StatefulSet",
+		Adopt: found.AdoptAll,
+		Start: []lab.Advice{lab.Here(p.set.kubectl("logs", p.name, "-c", p.set.container, "--tail", "50")),
+			lab.Here(p.set.kubectl("describe", "pod", p.name))},
+		Save:    []lab.Advice{lab.Etcdrill("snapshot", "save", "--survivor", "--member", p.name)},
+		Restore: []lab.Advice{lab.Etcdrill("restore", "FILE")},
+		Rejoin:  lab.Comments("this is not safe by hand, because the chart's scripts may remove members and delete data"),
+		Renew:   lab.Comments("renew the certificate in its Secret, with whatever has issued it"),
 	}
 }

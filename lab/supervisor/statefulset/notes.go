@@ -11,6 +11,7 @@ import (
 	apps "k8s.io/api/apps/v1"
 	core "k8s.io/api/core/v1"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 )
@@ -27,16 +28,19 @@ func (s *Set) explainSilentNode(object *core.Pod) found.Note {
 	node := object.Spec.NodeName
 	return found.Note{Blocks: true,
 		What: "its node " + node + " doesn't report, so etcd may still be running there, and can't be stopped",
-		Fix: []string{s.kubectl("describe", "node", node),
-			"# bring the node back. Only if you know that it is powered off, give it the taint node.kubernetes.io/out-of-service:NoExecute"}}
+		Fix: []lab.Advice{lab.Here(s.kubectl("describe", "node", node)),
+			lab.Comment("bring the node back. Only if you know that it is powered off, give it the taint " +
+				"node.kubernetes.io/out-of-service:NoExecute")}}
 }
 
 func (p *pod) explainMissing() found.Note {
 	set := &p.set.object
-	note := found.Note{Blocks: true, What: "its Pod doesn't exist", Fix: []string{p.set.kubectl("describe", "statefulset", set.Name)}}
+	note := found.Note{Blocks: true, What: "its Pod doesn't exist",
+		Fix: []lab.Advice{lab.Here(p.set.kubectl("describe", "statefulset", set.Name))}}
 	if set.Spec.PodManagementPolicy != apps.ParallelPodManagement && p != p.set.pods[0] {
 		note.What += ". With podManagementPolicy OrderedReady it is created only once the Pods before it are ready"
-		note.Fix = append(note.Fix, "# if those wait for a quorum, delete the set with --cascade=orphan, and create it again with Parallel")
+		note.Fix = append(note.Fix, lab.Comment("if those wait for a quorum, delete the set with --cascade=orphan, and create "+
+			"it again with Parallel"))
 	}
 	return note
 }
@@ -51,7 +55,7 @@ func (p *pod) listEvents(ctx context.Context, object *core.Pod) []core.Event {
 
 func (p *pod) explainPending(object *core.Pod, events []core.Event) found.Note {
 	note := found.Note{Blocks: true, What: "its Pod is " + string(object.Status.Phase)}
-	note.Fix = []string{p.set.kubectl("describe", "pod", p.name)}
+	note.Fix = []lab.Advice{lab.Here(p.set.kubectl("describe", "pod", p.name))}
 	if object.DeletionTimestamp != nil {
 		note.What = "its Pod is being deleted"
 		return note
@@ -72,8 +76,10 @@ func (p *pod) explainPending(object *core.Pod, events []core.Event) found.Note {
 		note.What += ": " + strings.TrimSuffix(why, ".")
 	}
 	if strings.Contains(strings.ToLower(why), "volume") {
-		note.Fix = append(note.Fix, "# if its volume is lost for good, first save what the others have:", "etcdrill snapshot save --survivor",
-			"# then delete its claim and its Pod, and run etcdrill again. Do that for one member at a time: two empty ones outvote the third")
+		note.Fix = append(note.Fix, lab.Comment("if its volume is lost for good, first save what the others have:"),
+			lab.Etcdrill("snapshot", "save", "--survivor"),
+			lab.Comment("then delete its claim and its Pod, and run etcdrill again. "+
+				"Do that for one member at a time: two empty ones outvote the third"))
 	}
 	return note
 }
@@ -84,10 +90,11 @@ func (p *pod) explainEnds(ctx context.Context, object *core.Pod) []found.Note {
 	end := lastEnd(status)
 	switch {
 	case p.isHeld(object):
-		return []found.Note{{What: "its Pod is held: the name of its image ends with " + heldSuffix, Fix: []string{"etcdrill recover"}}}
+		return []found.Note{{What: "its Pod is held: the name of its image ends with " + heldSuffix,
+			Fix: []lab.Advice{lab.Etcdrill("recover")}}}
 	case cannotBeCreated(status):
 		return []found.Note{{Blocks: true, What: "its container can't be created: " + status.State.Waiting.Message,
-			Fix: []string{p.set.kubectl("describe", "pod", p.name)}}}
+			Fix: []lab.Advice{lab.Here(p.set.kubectl("describe", "pod", p.name))}}}
 	case end == nil:
 		return nil
 	case end.Reason == "OOMKilled":
@@ -109,7 +116,7 @@ func (p *pod) explainOOMKill(object *core.Pod) found.Note {
 	// A member that has since run for longer is down for another reason.
 	hasOutlivedIt := status.State.Running != nil && time.Since(end.FinishedAt.Time) > 2*time.Minute
 	return found.Note{Blocks: !status.Ready && !hasOutlivedIt, What: what,
-		Fix: []string{"# raise resources.limits.memory in the chart's values or in the StatefulSet. New data would not help"}}
+		Fix: lab.Comments("raise resources.limits.memory in the chart's values or in the StatefulSet. New data would not help")}
 }
 
 // explainProbe blames a probe only if etcd was still loading its data. Probes also kill a member that merely has no quorum.
@@ -127,10 +134,10 @@ func (p *pod) explainProbe(object *core.Pod, events []core.Event, lastRun string
 		probe = "startup"
 	}
 	note := found.Note{What: fmt.Sprintf("its %s probe has killed it after %s", probe, end.FinishedAt.Sub(end.StartedAt.Time)),
-		Fix: []string{"# if it only needs more time, give it a startupProbe that allows several minutes, in the chart's values or the set"}}
+		Fix: lab.Comments("if it only needs more time, give it a startupProbe that allows several minutes, in the chart's values or the set")}
 	if strings.Contains(lastRun, "NOSPACE") {
 		note.What += ", while the alarm NOSPACE made etcd report itself unhealthy"
-		note.Fix = []string{"etcdrill recover"}
+		note.Fix = []lab.Advice{lab.Etcdrill("recover")}
 		return []found.Note{note}
 	}
 	hasBegun := strings.Contains(lastRun, "starting an etcd server") || strings.Contains(lastRun, "etcd Version")
@@ -156,5 +163,6 @@ func lacksMemory(object *core.Pod) bool {
 func explainTightMemory() found.Note {
 	return found.Note{Blocks: true,
 		What: fmt.Sprintf("its volume was not read, because with a memory limit below %dMi that could use up what etcd needs", leastMemory>>20),
-		Fix:  []string{"etcdrill status", "etcdrill snapshot save --survivor", "# then raise resources.limits.memory in the chart's values"}}
+		Fix: []lab.Advice{lab.Etcdrill("status"), lab.Etcdrill("snapshot", "save", "--survivor"),
+			lab.Comment("then raise resources.limits.memory in the chart's values")}}
 }

@@ -63,7 +63,8 @@ func (p *pod) read(ctx context.Context) (*core.Pod, error) {
 		return &object, err
 	}
 	if object.UID != *held || object.DeletionTimestamp != nil || !p.isHeld(&object) {
-		return nil, fmt.Errorf("somebody has replaced or released Pod %s while etcdrill held it. Run `etcdrill recover` again", p.name)
+		return nil, lab.Errorf("somebody has replaced or released Pod %s while etcdrill held it. Run `%s` again",
+			p.name, lab.Etcdrill("recover"))
 	}
 	return &object, nil
 }

@@ -117,7 +117,7 @@ func TestTheSetAndItsInputsAreFound(t *testing.T) {
 			n := node().recording(calls).withSet("spec: {template: {spec: {containers: [{name: pg, image: pg}]}}}")
 			_, err := Open(n.t.Context(), Options{Name: "shop/etcd", Kubeconfig: n.kubeconfig})
 			if refusal, is := errors.AsType[*exit.Error](err); is {
-				return refusal.Error() + ": " + refusal.Hint
+				return refusal.Error() + ": " + refusal.Hint.String()
 			}
 			return err
 		}, "doesn't run etcd", "another --context")

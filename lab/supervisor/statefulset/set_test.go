@@ -27,7 +27,7 @@ func TestNamesAsPeopleTypeThem(t *testing.T) {
 	for _, typed := range []string{"shop/etdc", "", "shop/etcd/../x", "../etcd"} {
 		_, err := newFakeCluster().open(t, typed)
 		refusal, _ := errors.AsType[*exit.Error](err)
-		if refusal == nil || refusal.Hint != "these run etcd:\n  --statefulset shop/etcd" {
+		if refusal == nil || refusal.Hint.String() != "these run etcd:\n  --statefulset shop/etcd" {
 			t.Errorf("%q: %#v", typed, err)
 		}
 	}

@@ -180,7 +180,7 @@ func TestProductsAreKnownByTheirSigns(t *testing.T) {
 			t.Errorf("%s is of %s: want %t", ruletest.Show(c.server), c.manager, c.is)
 		}
 	}
-	if !slices.Contains(FindManager(found.RKE2).Restore, "rke2-killall.sh") {
+	if !slices.ContainsFunc(FindManager(found.RKE2).Restore, lab.Script("rke2-killall.sh").Equal) {
 		t.Error("the etcd of RKE2 would still run during its restore")
 	}
 }

@@ -41,7 +41,8 @@ func Judged(what string, err error) error {
 	case errors.As(err, &loss):
 		e.Code = exit.Usage
 	case errors.As(err, &unknown):
-		e.Code, e.Hint = exit.Usage, "a new member needs a host without etcd: one of the inventory, or in a lab a spare (`etcdrill up --spares 3`)"
+		e.Code = exit.Usage
+		e.Hint = lab.Messagef("a new member needs a host without etcd: one of the inventory, or in a lab a spare (`etcdrill up --spares 3`)")
 	case errors.As(err, new(*etcd.ForeignKeyError)):
 		e.Code = exit.Usage
 	case lab.VerdictOf(err) == lab.Fail:

@@ -3,7 +3,6 @@ package cli
 import (
 	"bytes"
 	"context"
-	"errors"
 	"io"
 	"os"
 	"strings"
@@ -50,19 +49,10 @@ func (a *App) Into(ctx context.Context, out io.Writer) *App {
 	return &App{Out: out, Err: out, Parts: a.Parts, Driver: a.Driver, Inventory: a.Inventory, Output: "text", Root: a.Root, NewRoot: a.NewRoot, Interrupts: &interrupts{Ctx: ctx}}
 }
 
-// PrintOnPage prints why a command from a page failed, if it did.
+// PrintOnPage prints why a command from a page failed, if it did. People there have not typed the flags of a tool, and the paths
+// are those of another machine.
 func (a *App) PrintOnPage(cmd *cobra.Command, err error) {
 	if err != nil {
-		PrintError(a.Out, a.Err, false, err, func(text string) string { return Typeable(cmd, shortenTool(text, err), err) })
+		PrintError(a.Out, a.Err, false, err, Wording{Command: cmd, Aim: a.Aim, shortensTools: true})
 	}
-}
-
-// shortenTool leaves out how a tool was called: people on a page have not typed its flags, and the paths
-// are those of another machine.
-func shortenTool(text string, err error) string {
-	var failed *lab.ExitError
-	if !errors.As(err, &failed) || failed.Output.LastLine() == "" {
-		return text
-	}
-	return strings.ReplaceAll(text, failed.Error(), failed.Host+": "+failed.Output.LastLine())
 }

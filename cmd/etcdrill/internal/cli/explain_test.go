@@ -27,7 +27,7 @@ func TestExplainInterrupt(t *testing.T) {
 	} {
 		i := &interrupts{current: c.now}
 		var e *exit.Error
-		if err := i.Explain("try", c.err); !errors.As(err, &e) || e.Code != exit.Interrupted || e.Text != c.text || e.Hint != c.hint {
+		if err := i.Explain("try", c.err); !errors.As(err, &e) || e.Code != exit.Interrupted || e.Text != c.text || e.Hint.String() != c.hint {
 			t.Errorf("%+v, %v: %+v, want %q and %q", c.now, c.err, e, c.text, c.hint)
 		}
 	}

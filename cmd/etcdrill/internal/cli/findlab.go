@@ -174,9 +174,9 @@ func ExplainLab(ctx context.Context, drv lab.Driver, id string, err error) error
 	switch {
 	case drv.Name() == ssh.Name:
 	case gone:
-		out.Hint = fmt.Sprintf("`etcdrill down %s` removes the rest", id)
+		out.Hint = lab.Messagef("`etcdrill down %s` removes the rest", id)
 	default:
-		out.Hint = fmt.Sprintf("`etcdrill down %s` removes the lab with its data", id)
+		out.Hint = lab.Messagef("`etcdrill down %s` removes the lab with its data", id)
 	}
 	return out
 }

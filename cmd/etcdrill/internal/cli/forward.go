@@ -49,6 +49,7 @@ func (a *App) ReadAsClient(ctx context.Context, labName, member string, isSurviv
 	case replicas.Find(member) == nil:
 		member = "POD"
 	}
-	return "", OrAdvise(Judged(CommandName(a.Command), err), "reading a volume takes an ephemeral container, which "+
-		"`etcdrill doctor` adds. After that: `etcdrill snapshot save --survivor --member "+member+"`")
+	return "", OrAdvise(Judged(CommandName(a.Command), err),
+		"reading a volume takes an ephemeral container, which `%s` adds. After that: `%s`",
+		lab.Etcdrill("doctor"), lab.Etcdrill("snapshot", "save", "--survivor", "--member", member))
 }

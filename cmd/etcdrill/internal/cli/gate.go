@@ -210,7 +210,7 @@ func (p *passage) show(plan gate.Plan) {
 }
 
 func (p *passage) formatPlan(plan gate.Plan) string {
-	return lab.Printable(p.Retarget(Typeable(cmp.Or(p.Command, p.Root), plan.Text)))
+	return lab.Printable(p.Wording(cmp.Or(p.Command, p.Root)).OfPlan(plan.Text, plan.Advice))
 }
 
 func (p *passage) open(ctx context.Context, access gate.Access) (*lab.Env, error) {
@@ -236,7 +236,7 @@ func (p *passage) open(ctx context.Context, access gate.Access) (*lab.Env, error
 	p.env = p.newEnv(p.session)
 	next := "Run the command again."
 	if p.hasJournal() {
-		next = sayHowToEnd(c)
+		next = p.sayHowToEnd(c)
 	}
 	p.Interrupts.Set(Interruption{Changes: true, Left: p.Name + " may be unfinished.", Next: next})
 	return p.env, nil
@@ -276,8 +276,8 @@ func (a *App) CheckHosts(ctx context.Context) error {
 	return a.Existing.site.CheckHosts(ctx)
 }
 
-func sayHowToEnd(c *lab.Cluster) string {
-	return fmt.Sprintf("`etcdrill resume %s` continues it, and `etcdrill rollback %[1]s` undoes it.", c.TargetFlag())
+func (a *App) sayHowToEnd(c *lab.Cluster) string {
+	return fmt.Sprintf("`%s` continues it, and `%s` undoes it.", a.Aim(c.Etcdrill("resume")), a.Aim(c.Etcdrill("rollback")))
 }
 
 func (p *passage) showOutdated(outdated *gate.OutdatedError) error {
@@ -312,9 +312,9 @@ func (p *passage) explainInterrupt(err error) error {
 
 	interrupted := &exit.Error{Code: exit.Interrupted, Text: fmt.Sprintf("%s was interrupted: %s", p.Name, open), Err: err}
 	if open.Back {
-		return interrupted.Advise("`etcdrill rollback %s` continues it", p.env.TargetFlag())
+		return interrupted.Advise("`%s` continues it", p.env.Etcdrill("rollback"))
 	}
-	return interrupted.Advise("%s", sayHowToEnd(p.env.Cluster))
+	return interrupted.Advise("%s", p.sayHowToEnd(p.env.Cluster))
 }
 
 // HealEnded ends the crashes of a lab whose members a repair has started or replaced.

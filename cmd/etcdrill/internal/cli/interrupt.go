@@ -13,6 +13,7 @@ import (
 
 	"github.com/charmbracelet/x/term"
 
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
 )
 
@@ -118,7 +119,7 @@ func (i *interrupts) Explain(command string, failed error) error {
 		out.Text, out.Err = out.Text+": "+failed.Error(), failed
 	}
 	if now.Cleans == "" || !pure {
-		out.Hint = strings.TrimSpace(now.Left + " " + now.Next)
+		out.Hint = lab.Messagef("%s", strings.TrimSpace(now.Left+" "+now.Next))
 	}
 	return out
 }

@@ -103,7 +103,10 @@ func (a *App) Tell(e lab.Event) {
 		if e.Routine && !a.Verbose && a.isOnHosts() {
 			return
 		}
-		a.Say("%s", lab.Printable(a.Retarget(strings.TrimPrefix(e.Host+": "+e.Text, ": "))))
+		if e.Message != nil {
+			e.Text = Wording{Aim: a.Aim}.OfMessage(*e.Message)
+		}
+		a.Say("%s", lab.Printable(strings.TrimPrefix(e.Host+": "+e.Text, ": ")))
 	}
 }
 
@@ -118,12 +121,12 @@ type failed struct {
 }
 
 // PrintError prints why a command failed and what to do about it: on standard error, or as
-// JSON on standard output. word puts it into the words of the command. It returns the exit code.
-func PrintError(stdout, stderr io.Writer, asJSON bool, err error, word func(string) string) int {
-	out := failed{Verdict: lab.Error, Code: exit.Trouble, Error: word(err.Error())}
+// JSON on standard output. It returns the exit code.
+func PrintError(stdout, stderr io.Writer, asJSON bool, err error, words Wording) int {
+	out := failed{Verdict: lab.Error, Code: exit.Trouble, Error: words.OfError(err)}
 	var e *exit.Error
 	if errors.As(err, &e) {
-		out.Code, out.Hint = e.Code, word(e.Hint)
+		out.Code, out.Hint = e.Code, words.OfMessage(e.Hint)
 	}
 	if out.Error == "" {
 		return out.Code // it was said already

@@ -35,10 +35,10 @@ func TestInternalsAreOnlyInVerboseErrors(t *testing.T) {
 	} {
 		cmd := AllowExisting(&cobra.Command{}, true, true)
 		err := Judged("", fmt.Errorf("step 1: %w", cause))
-		if got := (&App{}).WordError(cmd, err.Error(), err); got != "step 1: "+want {
+		if got := (&App{}).Wording(cmd).OfError(err); got != "step 1: "+want {
 			t.Errorf("want %q, got %q", want, got)
 		}
-		if got := (&App{Verbose: true}).WordError(cmd, err.Error(), err); got != err.Error() {
+		if got := (&App{Verbose: true}).Wording(cmd).OfError(err); got != err.Error() {
 			t.Errorf("--verbose has only %q", got)
 		}
 	}

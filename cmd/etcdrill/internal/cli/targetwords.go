@@ -2,7 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -38,76 +37,42 @@ func WordsFor(c *lab.Cluster) TargetWords {
 	return words
 }
 
-// NextCommand turns the command that helps in a lab into one for this cluster. It is empty if that one is.
-func (a *App) NextCommand(c *lab.Cluster, inLab string) string {
-	if inLab != "" && c.Spec.IsDirect() {
-		return a.OnTarget(diagnosis.Recover)
+// NextCommands turns the commands that help in a lab into those for this cluster.
+func (a *App) NextCommands(c *lab.Cluster, inLab []lab.Advice) []lab.Advice {
+	if len(inLab) > 0 && c.Spec.IsDirect() {
+		return []lab.Advice{a.Aim(diagnosis.Recover())}
 	}
 	return inLab
 }
 
-var quotedCommand = regexp.MustCompile("`etcdrill [^`]*`")
+// Aim adds the flags with which an advised command reaches the existing cluster of the running one, and logs in to it.
+// Advice for another place stays as it is.
+func (a *App) Aim(advice lab.Advice) lab.Advice { return a.AimAtLab(advice, "") }
 
-// Retarget applies OnTarget to the commands that a message has in backquotes.
-func (a *App) Retarget(text string) string {
-	return quotedCommand.ReplaceAllStringFunc(text, func(quoted string) string {
-		return "`" + a.OnTarget(strings.Trim(quoted, "`")) + "`"
-	})
-}
-
-// OnTarget adds the flags with which an advised command reaches the existing cluster of the running one, and logs in to it.
-// Any other line stays as it is.
-func (a *App) OnTarget(line string) string {
-	command, comment, hasComment := strings.Cut(line, " # ")
-	words := strings.Fields(command)
-	advised := a.findAdvised(words)
-	if advised == nil || advised.Annotations[worksDirectly] == "" {
-		return line
+// AimAtLab is Aim that also repeats the name of a lab, if one was typed.
+func (a *App) AimAtLab(advice lab.Advice, labName string) lab.Advice {
+	if advice.Place != lab.PlaceCluster || hasAnyFlag(advice.Argv, "lab") || a.Root == nil {
+		return advice
 	}
-
-	flags := a.listTargetFlags(advised, words)
-	if len(flags) == 0 {
-		return line
-	}
-	command = strings.TrimRight(command, " ") + " " + lab.Quote(flags)
-	if hasComment {
-		return command + "  # " + comment
-	}
-	return command
-}
-
-// OnNamedTarget is OnTarget that also repeats the name of a lab, if one was typed. The line may have several commands.
-func (a *App) OnNamedTarget(line, name string) string {
-	commands := strings.Split(line, " && ")
-	for i, command := range commands {
-		commands[i] = a.OnTarget(command)
-		words := strings.Fields(command)
-		if name == "" || hasAnyFlag(words, "inventory", "endpoints") || slices.Contains(words, "#") {
-			continue
-		}
-		if advised := a.findAdvised(words); advised != nil && advised.Flag("lab") != nil {
-			commands[i] += " " + lab.Quote([]string{"--lab", name})
-		}
-	}
-	return strings.Join(commands, " && ")
-}
-
-// findAdvised returns nil unless the words are a command of ours to which flags may be added.
-func (a *App) findAdvised(words []string) *cobra.Command {
-	if len(words) < 2 || words[0] != "etcdrill" || hasAnyFlag(words, "confirm", "lab") || a.Root == nil {
-		return nil
-	}
-	advised, rest, err := a.Root.Find(words[1:])
+	advised, _, err := a.Root.Find(advice.Argv[1:])
 	if err != nil {
-		return nil
+		return advice
 	}
+	if advised.Annotations[worksDirectly] != "" {
+		advice = advice.With(a.listTargetFlags(advised, advice.Argv)...)
+	}
+	if labName == "" || advised.Flag("lab") == nil || hasAnyFlag(advice.Argv, "inventory", "endpoints") {
+		return advice
+	}
+	return advice.With("--lab", labName)
+}
 
-	// The arguments of these commands are files or hosts, which take the place of the target.
-	hasArgument := len(rest) > 0 && !strings.HasPrefix(rest[0], "-")
-	if hasArgument && slices.Contains([]string{"salvage", "history", "recover"}, advised.Name()) {
-		return nil
+// AimAll is AimAtLab for each line.
+func (a *App) AimAll(all []lab.Advice, labName string) (aimed []lab.Advice) {
+	for _, advice := range all {
+		aimed = append(aimed, a.AimAtLab(advice, labName))
 	}
-	return advised
+	return aimed
 }
 
 // listTargetFlags returns the flags that the words of an advised command lack.

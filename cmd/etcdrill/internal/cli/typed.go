@@ -20,62 +20,22 @@ import (
 
 var quotedKey = regexp.MustCompile("`([a-z][a-z0-9.-]*)(?:: ([^`]*))?`")
 
-// Typeable writes a text of a command with flags and commands instead of the keys of drills. errs are the errors
-// that the text was made of.
-func Typeable(c *cobra.Command, text string, errs ...error) string {
-	if c.GroupID == DrillGroup {
+// spellKeys writes the flags of a command instead of the keys in backquotes.
+func (w Wording) spellKeys(text string) string {
+	if w.isForDrills() {
 		return text
-	}
-	for _, e := range findKeyErrors(errs) {
-		text = strings.Replace(text, e.Error(), e.Spell(func(key string) string {
-			if c.Flags().Lookup(key) != nil {
-				return "--" + key
-			}
-			return key
-		}), 1)
 	}
 	return quotedKey.ReplaceAllStringFunc(text, func(quoted string) string {
 		m := quotedKey.FindStringSubmatch(quoted)
-		return "`" + typeableKey(c, m[1], m[2]) + "`"
+		key, value := strings.TrimPrefix(m[1], "cluster."), m[2]
+		switch {
+		case w.Command.Flags().Lookup(key) == nil && key != "member": // That one may be a flag of an advised command.
+			return quoted
+		case value == "" || value == "true":
+			return "`--" + key + "`"
+		}
+		return "`--" + key + "=" + value + "`"
 	})
-}
-
-// findKeyErrors lists the outermost errors that name keys.
-func findKeyErrors(errs []error) (out []*lab.KeyError) {
-	for _, err := range errs {
-		switch e := err.(type) {
-		case *lab.KeyError:
-			out = append(out, e)
-		default:
-			out = append(out, findKeyErrors(listCauses(err))...)
-		case nil:
-		}
-	}
-	return out
-}
-
-// typeableKey is what to type for a key with a value, or for the name of an operation.
-func typeableKey(c *cobra.Command, key, value string) string {
-	if inner, ok := strings.CutPrefix(value, "{"); ok {
-		key, value, _ = strings.Cut(strings.TrimSuffix(inner, "}"), ": ")
-	}
-	key, ofCluster := strings.CutPrefix(key, "cluster.")
-	flag := "--" + key
-	if value != "" && value != "true" {
-		flag += "=" + value
-	}
-	if c.Flags().Lookup(key) != nil || key == "member" { // not the command of that name
-		return flag
-	}
-	if up, _, err := c.Root().Find([]string{"up"}); err == nil && (value != "" || ofCluster) && up.Flags().Lookup(key) != nil {
-		return up.CommandPath() + " " + flag
-	}
-	for _, path := range [][]string{{key}, {"member", key}, {"do", key}} {
-		if found, rest, err := c.Root().Find(path); err == nil && len(rest) == 0 {
-			return strings.TrimSpace(found.CommandPath() + " " + value)
-		}
-	}
-	return strings.TrimSuffix(key+": "+value, ": ")
 }
 
 // WrongFlag says what is wrong with a flag. err is pflag's.

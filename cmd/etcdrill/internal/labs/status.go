@@ -51,7 +51,7 @@ func (a commands) status() *cobra.Command {
 		} else if site != nil {
 			c, err := a.Cluster(cmd.Context(), "")
 			if err != nil {
-				return cli.OrAdvise(err, "`etcdrill doctor` reads the hosts whatever state etcd is in")
+				return cli.OrAdvise(err, "`%s` reads the hosts whatever state etcd is in", lab.Etcdrill("doctor"))
 			}
 			return a.printStatus(cmd.Context(), c, "")
 		}
@@ -147,7 +147,7 @@ func (a commands) writeProblems(problems []string) {
 		a.writeProblem(problem)
 	}
 	if len(problems) > 0 {
-		fmt.Fprintf(a.Out, "to find out more: %s\n", a.OnTarget("etcdrill doctor"))
+		fmt.Fprintf(a.Out, "to find out more: %s\n", a.Aim(lab.Etcdrill("doctor")))
 	}
 }
 
@@ -244,7 +244,7 @@ func (a commands) printStatus(ctx context.Context, c *lab.Cluster, typedName str
 		advice = append(advice, incident.Advise(ctx, c, look)...)
 	}
 	for i, x := range advice {
-		advice[i].Command = a.NextCommand(c, x.Command)
+		advice[i] = x.With(a.NextCommands(c, x.Commands)...)
 	}
 	endpoints := []string{}
 	for _, n := range c.Nodes {
@@ -285,7 +285,7 @@ func (a commands) writeStatus(c *lab.Cluster, look []lab.Status, servers []kube.
 func (a commands) writeUnfinished(unfinished *operation.State) {
 	if unfinished != nil {
 		fmt.Fprintf(a.Out, "interrupted operation: %s. To continue: %s. To undo it: %s\n",
-			unfinished, a.OnTarget("etcdrill resume"), a.OnTarget("etcdrill rollback"))
+			unfinished, a.Aim(lab.Etcdrill("resume")), a.Aim(lab.Etcdrill("rollback")))
 	}
 }
 
@@ -369,10 +369,10 @@ func (a commands) writeAdvice(c *lab.Cluster, advice []incident.Advice, typedNam
 			if allow := cli.TakeOver(c); allow != "" && x.Changes() {
 				fmt.Fprintf(a.Out, "  first: %s\n", allow)
 			}
-			fmt.Fprintf(a.Out, "  next: %s\n", a.OnNamedTarget(x.Command, typedName))
+			fmt.Fprintf(a.Out, "  next: %s\n", x.With(a.AimAll(x.Commands, typedName)...).Command)
 		}
 	}
 	if len(advice) > 0 && advice[len(advice)-1].Command == "" {
-		fmt.Fprintf(a.Out, "to find out more: %s\n", a.OnNamedTarget("etcdrill recover --dry-run", typedName))
+		fmt.Fprintf(a.Out, "to find out more: %s\n", a.AimAtLab(lab.Etcdrill("recover", "--dry-run"), typedName))
 	}
 }

@@ -34,14 +34,14 @@ func (a commands) explainCluster(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	recovering := a.OnTarget(diagnosis.Recover + " " + x.target)
+	recovering := a.Aim(x.recovering)
 	shown := x.Diagnosis
 	shown.Findings = a.aimFixes(x.Findings, recovering)
 	if err := a.Print(shown.Findings, func() { a.writeDiagnosis(a.Out, shown) }); err != nil {
 		return err
 	}
 	if x.Verdict != lab.Pass {
-		return a.endDiagnosis(x.Diagnosis, recovering, a.Repeating())
+		return a.endDiagnosis(x.Diagnosis, &recovering, lab.Here(a.Repeating()))
 	}
 	if x.reach != "" && !a.Quiet {
 		cli.PrintColumns(a.Err, "", 0, lab.Printable(x.reach))
@@ -52,7 +52,7 @@ func (a commands) explainCluster(ctx context.Context, name string) error {
 // explainEndpoints prints what is wrong with a cluster, as far as its client port shows that.
 func (a commands) explainEndpoints(ctx context.Context, c *endpoint.Cluster) error {
 	d := diagnosis.SurveyEndpoints(ctx, c).Diagnose()
-	d.Findings = a.aimFixes(d.Findings, diagnosis.Recover)
+	d.Findings = a.aimFixes(d.Findings, diagnosis.Recover())
 	findings := d.Findings
 	err := a.Print(findings, func() {
 		if findings[0].Urgency == diagnosis.Advice {
@@ -63,32 +63,32 @@ func (a commands) explainEndpoints(ctx context.Context, c *endpoint.Cluster) err
 	if err != nil || d.Verdict == lab.Pass {
 		return err
 	}
-	return a.endDiagnosis(d, "", a.OnTarget("etcdrill doctor")) // What was typed may have a password.
+	return a.endDiagnosis(d, nil, a.Aim(lab.Etcdrill("doctor"))) // What was typed may have a password.
 }
 
 // aimFixes returns the findings with commands that reach this cluster.
-func (a commands) aimFixes(findings []diagnosis.Finding, recovering string) []diagnosis.Finding {
+func (a commands) aimFixes(findings []diagnosis.Finding, recovering lab.Advice) []diagnosis.Finding {
 	aimed := slices.Clone(findings)
 	for i, f := range findings {
 		aimed[i].Fix = nil
 		for _, line := range f.Fix {
-			if line == diagnosis.Recover {
+			if line.Equal(diagnosis.Recover()) {
 				line = recovering
 			}
-			aimed[i].Fix = append(aimed[i].Fix, a.OnTarget(line))
+			aimed[i].Fix = append(aimed[i].Fix, a.Aim(line))
 		}
 	}
 	return aimed
 }
 
-// endDiagnosis says how to go on with a cluster that is not known to be healthy, and returns the exit code. recovering is empty
+// endDiagnosis says how to go on with a cluster that is not known to be healthy, and returns the exit code. recovering is nil
 // if recover has no way to it.
-func (a commands) endDiagnosis(d diagnosis.Diagnosis, recovering, again string) error {
+func (a commands) endDiagnosis(d diagnosis.Diagnosis, recovering *lab.Advice, again lab.Advice) error {
 	if cause, found := findCause(d.Findings); found && !a.Quiet && a.Output != "json" {
 		fmt.Fprintln(a.Err)
-		if d.Verdict == lab.Fail && recovering != "" {
+		if d.Verdict == lab.Fail && recovering != nil {
 			writeCause(a.Err, cause)
-			writeNext(a.Err, "Next:", "see what etcdrill can repair. It asks before it changes anything", recovering)
+			writeNext(a.Err, "Next:", "see what etcdrill can repair. It asks before it changes anything", *recovering)
 		} else {
 			a.writeFix(a.Err, cause, "", again)
 		}
@@ -102,8 +102,8 @@ func (a commands) endDiagnosis(d diagnosis.Diagnosis, recovering, again string) 
 // examination is what doctor has found.
 type examination struct {
 	diagnosis.Diagnosis
-	target string // the flag with which other commands find the cluster
-	reach  string // how far back it could go
+	recovering lab.Advice // recover, with the flag that names the cluster
+	reach      string     // how far back it could go
 }
 
 // thorough is for the surveys of doctor and recover.
@@ -111,9 +111,10 @@ func (a commands) thorough() diagnosis.Options {
 	return diagnosis.Options{Try: trial.New(func(text string) { cli.PrintColumns(a.Err, "", 0, lab.Printable(text)) })}
 }
 
-func (a commands) examineHosts(ctx context.Context, seen []found.Host, hosts []lab.Host, target string, access lab.Adopt) examination {
+func (a commands) examineHosts(ctx context.Context, seen []found.Host, hosts []lab.Host, recovering lab.Advice,
+	access lab.Adopt) examination {
 	taken := diagnosis.SurveyHosts(ctx, seen, hosts, access, a.thorough())
-	x := examination{Diagnosis: taken.Diagnose(), target: target}
+	x := examination{Diagnosis: taken.Diagnose(), recovering: recovering}
 	for i, h := range taken.Hosts {
 		at := slices.IndexFunc(h.Servers, func(s *found.Server) bool { return s.PID != 0 && s.Data == survey.Present })
 		if at >= 0 && x.reach == "" {
@@ -135,7 +136,7 @@ func (a commands) examine(ctx context.Context, name string) (x examination, err 
 			}
 		}
 		c := site.Bare()
-		return a.examineHosts(ctx, site.Seen(ctx), c.Hosts(), c.TargetFlag(), *c.Spec.Adopt), nil
+		return a.examineHosts(ctx, site.Seen(ctx), c.Hosts(), c.Etcdrill("recover"), *c.Spec.Adopt), nil
 	}
 	if a.Inventory != "" && a.Root.PersistentFlags().Changed("inventory") && !a.Root.PersistentFlags().Changed("driver") {
 		a.Driver = ssh.Name // unless a lab of that name has another one
@@ -151,7 +152,7 @@ func (a commands) examine(ctx context.Context, name string) (x examination, err 
 		}
 		m := c.Nodes[0]
 		x.Diagnosis = diagnosis.SurveyNodes(ctx, c, a.Parts.Look(ctx, c), a.thorough()).Diagnose()
-		x.target = c.TargetFlag()
+		x.recovering = c.Etcdrill("recover")
 		x.reach = datadir.DescribeReach(ctx, m.Host, path.Join(m.Etcd.DataDir, "member", "wal"))
 		return x, nil
 	}
@@ -159,11 +160,11 @@ func (a commands) examine(ctx context.Context, name string) (x examination, err 
 	if err != nil {
 		return x, err
 	}
-	target := "--lab " + name
+	recovering := lab.Etcdrill("recover", "--lab", name)
 	if drv.Name() == ssh.Name && a.Inventory != "" {
-		target = lab.Quote([]string{"--inventory", a.Inventory})
+		recovering = lab.Etcdrill("recover", "--inventory", a.Inventory)
 	}
-	x = a.examineHosts(ctx, nil, all, target, lab.Adopt{})
+	x = a.examineHosts(ctx, nil, all, recovering, lab.Adopt{})
 	return x, leave()
 }
 
@@ -187,7 +188,7 @@ func (a commands) writeDiagnosis(w io.Writer, d diagnosis.Diagnosis) {
 	for _, f := range d.Findings {
 		cli.PrintAdvice(w, string(f.Urgency), 8, a.describeFinding(f))
 		for _, command := range f.Fix {
-			fmt.Fprintf(w, "          %s\n", lab.Printable(command))
+			fmt.Fprintf(w, "          %s\n", lab.Printable(command.String()))
 		}
 	}
 }

@@ -33,8 +33,8 @@ func findCause(findings []diagnosis.Finding) (diagnosis.Finding, bool) {
 }
 
 // listFix leaves out the advice to run recover.
-func listFix(f diagnosis.Finding) []string {
-	return slices.DeleteFunc(slices.Clone(f.Fix), func(line string) bool { return line == diagnosis.Recover })
+func listFix(f diagnosis.Finding) []lab.Advice {
+	return slices.DeleteFunc(slices.Clone(f.Fix), diagnosis.Recover().Equal)
 }
 
 // describeFinding has the raw words of etcd and gRPC only with --verbose.
@@ -48,28 +48,24 @@ func (a commands) describeFinding(f diagnosis.Finding) string {
 func writeCause(w io.Writer, f diagnosis.Finding) { cli.PrintAdvice(w, "Cause:", 8, f.Headline()) }
 
 // writeNext writes a sentence, and below it commands that can be pasted. Only their comments are wrapped.
-func writeNext(w io.Writer, label, sentence string, commands ...string) {
+func writeNext(w io.Writer, label, sentence string, commands ...lab.Advice) {
 	cli.PrintAdvice(w, label, 8, sentence)
 	for _, command := range commands {
 		const indent = "          "
-		comment, isComment := strings.CutPrefix(lab.Printable(command), "# ")
-		if !isComment {
-			fmt.Fprintln(w, indent+lab.Printable(command))
+		if command.Place != lab.PlaceNone {
+			fmt.Fprintln(w, indent+lab.Printable(command.String()))
 			continue
 		}
-		for _, line := range drill.Wrap(comment, cli.HelpWidth-len(indent+"# ")) {
+		for _, line := range drill.Wrap(lab.Printable(strings.Join(strings.Fields(command.Text), " ")), cli.HelpWidth-len(indent+"# ")) {
 			fmt.Fprintln(w, indent+"# "+line)
 		}
 	}
 }
 
 // writeFix writes what a person must do about a cause, and the command that looks again. labName is empty unless it was typed.
-func (a commands) writeFix(w io.Writer, f diagnosis.Finding, labName, again string) {
+func (a commands) writeFix(w io.Writer, f diagnosis.Finding, labName string, again lab.Advice) {
 	const mostRepeated = 4
-	fix := listFix(f)
-	for i, line := range fix {
-		fix[i] = a.OnNamedTarget(line, labName)
-	}
+	fix := a.AimAll(listFix(f), labName)
 
 	writeCause(w, f)
 	switch {

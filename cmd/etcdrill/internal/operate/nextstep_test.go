@@ -2,6 +2,7 @@ package operate
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -29,18 +30,22 @@ func typeCommand(t *testing.T, line string) commands {
 
 func TestScreenWithoutAPlanEndsWithCauseAndCommand(t *testing.T) {
 	findings := []diagnosis.Finding{
-		{Urgency: diagnosis.Now, What: "etcd has no quorum", Fix: []string{diagnosis.Recover}},
-		{Urgency: diagnosis.Now, Host: "m1", What: "its disk is full", Detail: "{Raw:struct}", Fix: []string{"df -h"}},
+		{Urgency: diagnosis.Now, What: "etcd has no quorum", Fix: []lab.Advice{diagnosis.Recover()}},
+		{Urgency: diagnosis.Now, Host: "m1", What: "its disk is full", Detail: "{Raw:struct}", Fix: []lab.Advice{lab.Script("df -h")}},
 		{Urgency: diagnosis.Soon, What: "a certificate expires"},
 	}
-	for refusal, want := range map[string]string{
-		"":                                   "Cause: m1: its disk is full Next: for m1 df -h Then: look again etcdrill recover --lab x",
-		"m2 can't be read":                   "m2 can't be read Next: once that is dealt with, run etcdrill recover --lab x",
-		"no data:\n  etcdrill snapshot list": "no data: etcdrill snapshot list --lab x",
+	for want, refused := range map[string]error{
+		"Cause: m1: its disk is full Next: for m1 df -h Then: look again etcdrill recover --lab x": nil,
+		"etcdrill resume Next: once that is dealt with, run etcdrill recover --lab x":              errors.New("m2 says:\n  etcdrill resume"),
+
+		"no data: etcdrill snapshot list --lab x": lab.Failf("no data:\n  %s", lab.Etcdrill("snapshot", "list")),
 	} {
 		a := typeCommand(t, "recover --lab x --lose-writes --confirm abcdef")
 		var out strings.Builder
-		assessment := &incident.Assessment{Diagnosis: diagnosis.Diagnosis{Verdict: lab.Fail, Findings: findings}, Refusal: refusal}
+		assessment := &incident.Assessment{Diagnosis: diagnosis.Diagnosis{Verdict: lab.Fail, Findings: findings}, Refused: refused}
+		if refused != nil {
+			assessment.Refusal = refused.Error()
+		}
 		screen{commands: a, cmd: a.Command, labName: "x"}.write(&out, assessment)
 		if got := strings.Join(strings.Fields(out.String()), " "); !strings.HasSuffix(got, want) || strings.Contains(got, "Raw") {
 			t.Errorf("want the end %q, got:%s", want, &out)
@@ -50,15 +55,26 @@ func TestScreenWithoutAPlanEndsWithCauseAndCommand(t *testing.T) {
 
 func TestAdviceHasTheTypedFlagsButNoPassword(t *testing.T) {
 	a := typeCommand(t, "doctor --endpoints a:1,b:1 --cacert ca.crt --user root:secret")
-	for line, added := range map[string]string{
-		"etcdrill snapshot save":           " --endpoints a:1,b:1 --cacert ca.crt --user root",
-		"etcdrill doctor --inventory FILE": "",
-		"etcdrill history /var/lib/etcd":   "",
-		"etcdrill recover":                 "",
-		"systemctl start etcd":             "",
+	save := lab.Etcdrill("snapshot", "save")
+	const aimed = "etcdrill snapshot save --endpoints a:1,b:1 --cacert ca.crt --user root"
+	advised := lab.Failf("%s", save)
+	for want, err := range map[string]error{
+		"`etcdrill snapshot save` " + aimed: lab.Errorf("%w %s", errors.New("`etcdrill snapshot save`"), save),
+		"m1: " + aimed + "\n" + aimed:       fmt.Errorf("m1: %w", errors.Join(advised, advised)),
+		"etcdrill doctor --inventory FILE":  lab.Errorf("%s", lab.Etcdrill("doctor", "--inventory", "FILE")),
+		"etcdrill history '/a reboot'":      lab.Errorf("%s", lab.OnHost("etcdrill", "history", "/a\nreboot")),
+		"etcdrill recover":                  lab.Errorf("%s", diagnosis.Recover()),
 	} {
-		if got := a.OnTarget(line); got != line+added {
-			t.Errorf("want %q, got %q", line+added, got)
+		if got := a.Wording(a.Command).OfError(err); got != want {
+			t.Errorf("want %q, got %q", want, got)
 		}
+	}
+
+	var said strings.Builder
+	a.Err = &said
+	note := lab.Messagef("%s", save)
+	a.Tell(lab.Event{Kind: lab.EventNote, Text: note.String(), Message: &note})
+	if plan := a.Wording(a.Command).OfPlan(note.String(), []lab.Message{note}); plan != aimed || said.String() != aimed+"\n" {
+		t.Errorf("a plan has %q, and a note %q", plan, &said)
 	}
 }

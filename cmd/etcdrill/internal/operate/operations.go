@@ -155,11 +155,11 @@ func (a commands) printPlan(cmd *cobra.Command, name, what string, op operation.
 	if err != nil {
 		return err
 	}
-	var plan strings.Builder
-	if err := errors.Join(operation.DryRun(ctx, e, &plan, what, op), done()); err != nil {
+	plan, err := operation.DryRun(ctx, e, what, op)
+	if err := errors.Join(err, done()); err != nil {
 		return cli.Judged(what, err)
 	}
-	text := lab.Printable(a.Retarget(cli.Typeable(cmd, plan.String())))
+	text := lab.Printable(a.Wording(cmd).OfPlan(plan.Text, plan.Advice))
 	return a.Print(map[string]string{"operation": what, "plan": text}, func() { fmt.Fprint(a.Out, text) })
 }
 
@@ -195,7 +195,7 @@ func (a commands) endOperation(direction operation.Direction, short string) *cob
 		case err != nil:
 			return err
 		case open != nil && open.Name == renew.Name:
-			return exit.Usagef("%s was interrupted", open.ID).Advise("`etcdrill recover` resumes it or rolls it back")
+			return exit.Usagef("%s was interrupted", open.ID).Advise("`%s` resumes it or rolls it back", lab.Etcdrill("recover"))
 		}
 
 		ending := &operation.Ending{Direction: direction, Table: recovery.Operations()}
@@ -231,7 +231,8 @@ func (a commands) endUndo(ctx context.Context, undo *gameday.UndoEnding, directi
 
 func (a commands) sayIfDown(ctx context.Context, e *lab.Env) {
 	for _, next := range incident.AdviseIfDown(ctx, e) {
-		a.Say("%s", strings.TrimSuffix(next.What+". Next: "+a.NextCommand(e.Cluster, next.Command), ". Next: "))
+		next = next.With(a.NextCommands(e.Cluster, next.Commands)...)
+		a.Say("%s", strings.TrimSuffix(next.What+". Next: "+next.Command, ". Next: "))
 	}
 }
 
@@ -305,7 +306,7 @@ func (a commands) sayKept(ctx context.Context, e *lab.Env, since time.Time) {
 	}
 	for _, k := range kept {
 		if k.Data {
-			a.Say("the old data of %s is kept in %s on its host, until %s", k.Node, k.Path, a.Retarget("`etcdrill operations --discard`"))
+			a.Say("the old data of %s is kept in %s on its host, until `%s`", k.Node, k.Path, a.Aim(lab.Etcdrill("operations", "--discard")))
 		}
 	}
 }

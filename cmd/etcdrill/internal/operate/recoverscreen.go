@@ -143,12 +143,11 @@ func (s screen) writeRefusal(w io.Writer, a *incident.Assessment) {
 	}
 	fmt.Fprintf(w, "\n%s\n", title)
 
-	endsWithCommand := false
-	for line := range strings.Lines(s.WordError(s.cmd, a.Refusal, a.Refused)) {
+	refusal, endsWithCommand := s.wordRefusal(a)
+	for line := range strings.Lines(refusal) {
 		line = strings.TrimSuffix(line, "\n")
-		endsWithCommand = strings.HasPrefix(line, "  etcdrill ")
 		if strings.HasPrefix(line, " ") { // a command or a table
-			fmt.Fprintln(w, "  "+lab.Printable(s.OnNamedTarget(line, s.labName)))
+			fmt.Fprintln(w, "  "+lab.Printable(line))
 		} else {
 			s.wrap(w, "", 2, line)
 		}
@@ -161,10 +160,25 @@ func (s screen) writeRefusal(w io.Writer, a *incident.Assessment) {
 	switch cause, found := findCause(causes); {
 	case endsWithCommand:
 	case found:
-		s.writeFix(w, cause, s.labName, s.Repeating())
+		s.writeFix(w, cause, s.labName, lab.Here(s.Repeating()))
 	default:
-		writeNext(w, "Next:", onceDealtWith, s.Repeating())
+		writeNext(w, "Next:", onceDealtWith, lab.Here(s.Repeating()))
 	}
+}
+
+// wordRefusal also tells whether the last line is an advised command of ours.
+func (s screen) wordRefusal(a *incident.Assessment) (text string, endsWithCommand bool) {
+	if a.Refused == nil {
+		return a.Refusal, false
+	}
+	var last lab.Advice
+	words := s.Wording(s.cmd)
+	words.Aim = func(advice lab.Advice) lab.Advice {
+		last = s.AimAtLab(advice, s.labName)
+		return last
+	}
+	text = words.OfError(a.Refused)
+	return text, last.Place == lab.PlaceCluster && strings.HasSuffix(text, "\n  "+last.String())
 }
 
 func (s screen) writeWarnings(w io.Writer, findings []diagnosis.Finding) {
@@ -218,7 +232,7 @@ func (s screen) writeFindings(w io.Writer, findings []diagnosis.Finding, withFix
 		s.wrap(w, "  -", 5, text)
 		for _, line := range listFix(f) {
 			if withFixes {
-				fmt.Fprintf(w, "       %s\n", lab.Printable(s.OnNamedTarget(line, s.labName)))
+				fmt.Fprintf(w, "       %s\n", lab.Printable(s.AimAtLab(line, s.labName).String()))
 			}
 		}
 	}

@@ -135,19 +135,19 @@ func printAccount(out io.Writer, a *salvage.Account, paths []string) {
 func printRestoreAdvice(out io.Writer, a *salvage.Account, paths []string) {
 	fmt.Fprintln(out, "\nRestore it as a new cluster, and keep the old files until that works:")
 	for _, line := range adviseRestore(a, paths) {
-		if comment, ok := strings.CutPrefix(line, "# "); ok {
-			cli.PrintColumns(out, "", 0, comment)
+		if line.Place == lab.PlaceNone {
+			cli.PrintColumns(out, "", 0, line.Text)
 		} else {
-			fmt.Fprintln(out, "  "+lab.Printable(line))
+			fmt.Fprintln(out, "  "+lab.Printable(line.String()))
 		}
 	}
 }
 
 // adviseRestore has the commands of whatever runs the cluster, as far as the keys and the paths tell.
-func adviseRestore(a *salvage.Account, paths []string) []string {
+func adviseRestore(a *salvage.Account, paths []string) []lab.Advice {
 	where, _ := filepath.Abs(paths[0])
 	file := a.File
-	commands := []string{"etcdrill restore FILE --inventory hosts.yaml --force"}
+	commands := []lab.Advice{lab.Here("etcdrill restore FILE --inventory hosts.yaml --force")}
 	var server found.Server
 	switch a.Distribution {
 	case salvage.OpenShift:
@@ -166,11 +166,7 @@ func adviseRestore(a *salvage.Account, paths []string) []string {
 		commands = slices.Concat(commands, found.RestoreInContainers(), supervisors.FindManager(found.Unit).Restore)
 	}
 
-	commands = server.Fill(commands)
-	for i, c := range commands {
-		commands[i] = strings.ReplaceAll(c, "FILE", lab.Quote([]string{file}))
-	}
-	return commands
+	return lab.FillAdvice(server.Fill(commands), strings.NewReplacer("FILE", lab.Quote([]string{file})))
 }
 
 // adviseSalvage adds a hint to the failure of a file that is damaged.

@@ -134,7 +134,7 @@ func (a commands) offerDeletions(e *undelete.AmbiguousError) error {
 		fmt.Fprintf(a.Err, "%s\n  etcdrill %s --since %d --until %d\n", undelete.Describe(b), typed, b.From, b.To)
 	}
 	if e.Omitted > 0 {
-		fmt.Fprintf(a.Err, "`etcdrill history --deleted` lists %s more.\n", lab.FormatCount(e.Omitted))
+		fmt.Fprintf(a.Err, "`%s` lists %s more.\n", a.Aim(lab.Etcdrill("history", "--deleted")), lab.FormatCount(e.Omitted))
 	}
 	return exit.Usagef("nothing was changed, because several deletions may be meant").Advise("run one of the commands above")
 }
@@ -180,7 +180,7 @@ func (a commands) applyUndelete(cmd *cobra.Command, e *lab.Env, plan *undelete.P
 // printUndelete lists at most so many of the keys that come back; all if most is negative.
 func (a commands) printUndelete(cmd *cobra.Command, out io.Writer, p *undelete.Plan, most int, verb string) {
 	paragraph := func(indent int, format string, args ...any) {
-		cli.PrintAdvice(out, "", indent, a.Retarget(cli.Typeable(cmd, fmt.Sprintf(format, args...))))
+		cli.PrintAdvice(out, "", indent, a.Wording(cmd).OfPlan(fmt.Sprintf(format, args...), p.Advice))
 	}
 	for i, k := range p.Keys {
 		if i == most {

@@ -30,7 +30,8 @@ func Run(args []string, out, err io.Writer) int {
 	a.Parts.InventoryHost = a.InventoryHost
 	asJSON := asksForJSON(args) // a wrong flag before it keeps cobra from seeing it
 	var stop func()
-	a.Interrupts, stop = cli.Interruptible(func(text string) { fmt.Fprintln(err, text) }, func(e *exit.Error) { cli.PrintError(out, err, asJSON, e, func(text string) string { return text }) })
+	a.Interrupts, stop = cli.Interruptible(func(text string) { fmt.Fprintln(err, text) },
+		func(e *exit.Error) { cli.PrintError(out, err, asJSON, e, cli.Wording{Aim: a.Aim}) })
 	defer stop()
 	root := New(a)
 	root.SetArgs(args)
@@ -46,7 +47,7 @@ func Run(args []string, out, err io.Writer) int {
 	if failed == nil {
 		return exit.Pass
 	}
-	return cli.PrintError(out, err, asJSON || a.Output == "json", failed, func(text string) string { return a.WordError(c, text, failed) })
+	return cli.PrintError(out, err, asJSON || a.Output == "json", failed, a.Wording(c))
 }
 
 func asksForJSON(args []string) bool {
