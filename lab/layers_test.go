@@ -127,10 +127,11 @@ var may = map[string]struct {
 	"reports/stats": {nil, "numbers, whatever they measure"},
 	"reports/live":  {[]string{"lab", "reports"}, "it serves what reports draw"},
 
+	"fixtures/stock":    {nil, "the builder of stock clusters shares no code with what is tested on them"},
 	"fixtures/ruletest": {[]string{"lab"}, "tests of any package state rules with it"},
 
 	"cmd":                        {[]string{"lab", "drivers", "docs", "scenarios", "reports", "fixtures", "cmd/etcdrill/internal", "cmd/internal"}, "commands put everything together"},
-	"cmd/incidents":              {nil, "the oracle shares no code with what it grades"},
+	"cmd/incidents":              {[]string{"fixtures/stock"}, "the oracle shares no code with what it grades"},
 	"cmd/mutants":                {[]string{"cmd/mutants"}, "it reads the code that it mutates, and imports none of it"},
 	"cmd/internal/triage":        {[]string{"lab"}, "what may run again follows from reports and messages"},
 	"cmd/etcdrill/internal/menu": {nil, "a menu knows no commands"},

@@ -7,10 +7,7 @@ permissions: {contents: read}
 jobs:
   test:
     uses: ./.github/workflows/test.yml
-  labs:
-    strategy:
-      matrix:
-        target: [test-labs, test-drills]
+  drills:
     runs-on: ubuntu-latest
     timeout-minutes: 60
     steps:
@@ -18,9 +15,9 @@ jobs:
       - uses: actions/setup-go@v5
         with: {go-version-file: go.mod}
       - run: sudo apt-get update && sudo apt-get install --yes strace
-      - run: make ${{ matrix.target }} RERUN=1
+      - run: make test-drills RERUN=1
   release:
-    needs: [test, labs]
+    needs: [test, drills]
     permissions: {contents: write, packages: write}
     runs-on: ubuntu-latest
     steps:

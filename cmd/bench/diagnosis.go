@@ -15,29 +15,23 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"github.com/etcdrill/etcdrill/fixtures/stock"
 	"github.com/etcdrill/etcdrill/lab/etcd/release"
 )
 
-// stockMember sets up etcd as a package would. $1 is its name, $2 its address, $3 the initial cluster.
-const stockMember = `cat >/etc/systemd/system/etcd.service <<END
-[Service]
-EnvironmentFile=-/etc/default/etcd
-ExecStart=/opt/etcd/etcd --name $1 --data-dir /var/lib/etcd --initial-cluster $3 --max-txn-ops 1000 \
- --listen-peer-urls http://$2:2380 --initial-advertise-peer-urls http://$2:2380 \
- --listen-client-urls http://$2:2379 --advertise-client-urls http://$2:2379
-[Install]
-WantedBy=multi-user.target
-END
-systemctl enable -q --now etcd`
+// stockMember sets up a member of the cluster at some addresses, and prints initial-cluster.
+const stockMember = `set_member n %s
+service=EnvironmentFile=-/etc/default/etcd listen=$ip install_member max-txn-ops=1000
+echo -n $cluster`
 
 // stockSite is three hosts with a cluster that etcdrill did not set up.
 type stockSite struct {
 	*bench
-	dir        string
-	containers []string
-	addresses  []string
-	peers      []string // as in initial-cluster
-	client     *clientv3.Client
+	dir       string
+	hosts     []*stock.Machine
+	addresses []string
+	peers     []string // as in initial-cluster
+	client    *clientv3.Client
 }
 
 // diagnosis measures doctor on a sound cluster, and the plan of recover after two of three disks are lost.
@@ -55,7 +49,7 @@ func (b *bench) onStockSites(ctx context.Context, measure func(s *stockSite, ctx
 		if err == nil {
 			err = errors.Join(measure(s, ctx, keys), s.client.Close())
 		}
-		if err := errors.Join(err, exec.Command("fixtures/node/machines", "down", s.dir).Run()); err != nil {
+		if err := errors.Join(err, stock.Down(s.dir)); err != nil {
 			return err
 		}
 	}
@@ -63,37 +57,31 @@ func (b *bench) onStockSites(ctx context.Context, measure func(s *stockSite, ctx
 }
 
 func (s *stockSite) start(ctx context.Context) error {
-	stock, err := release.Find(ctx, "3.5.35", release.Options{})
+	binaries, err := release.Find(ctx, "3.5.35", release.Options{})
 	if err != nil {
 		return missing{err}
 	}
-	up := exec.CommandContext(ctx, "fixtures/node/machines", "up", s.dir, "3", "-v", "/var", "-v", stock+":/opt/etcd:ro")
-	if out, err := up.CombinedOutput(); err != nil {
-		return fmt.Errorf("%w: %s", err, out)
-	}
-	containers, unlisted := os.ReadFile(filepath.Join(s.dir, "containers"))
-	known, unknown := os.ReadFile(filepath.Join(s.dir, "known_hosts"))
-	if err := cmp.Or(unlisted, unknown); err != nil {
+	s.hosts, err = stock.Up(ctx, s.dir, 3, binaries, "-v", "/var")
+	if err != nil {
 		return err
 	}
-	s.containers = strings.Fields(string(containers))
-
-	for line := range strings.Lines(string(known)) {
-		address := strings.Fields(line)[0]
-		s.peers = append(s.peers, fmt.Sprintf("n%d=http://%s:2380", len(s.peers), address))
-		s.addresses = append(s.addresses, address)
+	for _, h := range s.hosts {
+		s.addresses = append(s.addresses, h.Address)
 	}
-	for i, address := range s.addresses {
-		if err := s.on(ctx, i, stockMember, fmt.Sprint("n", i), address, strings.Join(s.peers, ",")); err != nil {
+	for _, h := range s.hosts {
+		cluster, err := h.Run(fmt.Sprintf(stockMember, strings.Join(s.addresses, " ")))
+		if err != nil {
 			return err
 		}
+		s.peers = strings.Split(cluster, ",")
 	}
 	s.client, err = clientv3.New(clientv3.Config{Endpoints: []string{s.addresses[0] + ":2379"}, Logger: zap.NewNop()})
 	return err
 }
 
-func (s *stockSite) on(ctx context.Context, host int, script string, args ...string) error {
-	return exec.CommandContext(ctx, "docker", append([]string{"exec", s.containers[host], "sh", "-ec", script, "sh"}, args...)...).Run()
+func (s *stockSite) on(ctx context.Context, host int, script string) error {
+	_, err := s.hosts[host].Run(script)
+	return cmp.Or(ctx.Err(), err)
 }
 
 // fill returns the raft term at its end.

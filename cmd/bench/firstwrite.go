@@ -105,7 +105,7 @@ func (s *stockSite) compareRestore(ctx context.Context, keys int) error {
 			if err := s.openSSH(ctx, "scp", file, address+":/var/night.db"); err != nil {
 				return err
 			}
-			return s.openSSH(ctx, "ssh", address, fmt.Sprintf(restoreByHand, i, strings.Join(s.peers, ","), address))
+			return s.openSSH(ctx, "ssh", address, fmt.Sprintf(restoreByHand, i+1, strings.Join(s.peers, ","), address))
 		})
 	})
 	if err != nil {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/drivers/ssh/sshtest"
+	"github.com/etcdrill/etcdrill/fixtures/stock"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 )
@@ -413,8 +414,8 @@ func (b *bench) machines(ctx context.Context) (string, error) {
 		return "", err
 	}
 	b.made = filepath.Join(b.dir, "machines")
-	if out, err := exec.CommandContext(ctx, script, "up", b.made, "3").CombinedOutput(); err != nil {
-		return "", fmt.Errorf("%s: %w: %s", script, err, out)
+	if err := stock.Machines(ctx, "up", b.made, "3"); err != nil {
+		return "", err
 	}
 	b.inventory = filepath.Join(b.made, "hosts.yaml")
 	return b.inventory, nil
@@ -425,8 +426,8 @@ func (b *bench) dismiss() {
 	if b.made == "" {
 		return
 	}
-	if out, err := exec.Command("fixtures/node/machines", "down", b.made).CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "bench: machines down: %s: %s\n", err, out)
+	if err := stock.Down(b.made); err != nil {
+		fmt.Fprintln(os.Stderr, "bench:", err)
 	}
 }
 

@@ -2,10 +2,10 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,79 +16,49 @@ import (
 
 	"github.com/etcdrill/etcdrill/cmd/internal/triage"
 	"github.com/etcdrill/etcdrill/drivers/ssh"
+	"github.com/etcdrill/etcdrill/fixtures/stock"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
 )
 
-// stockUnit is that of Debian's etcd-server, and stockEnv its settings.
-const stockUnit = `[Unit]
-Description=etcd - highly-available key value store
-After=network.target
-[Service]
-Environment=DAEMON_ARGS=
-EnvironmentFile=-/etc/default/etcd
-Type=notify
-ExecStart=/usr/bin/etcd $DAEMON_ARGS
-Restart=on-abnormal
-LimitNOFILE=65536
-[Install]
-WantedBy=multi-user.target
-`
-
-const stockEnv = `ETCD_NAME=infra%[1]d
-ETCD_DATA_DIR=/var/lib/etcd/default
-ETCD_LISTEN_CLIENT_URLS=http://%[2]s:2379,http://127.0.0.1:2379
-ETCD_ADVERTISE_CLIENT_URLS=http://%[2]s:2379
-ETCD_LISTEN_PEER_URLS=http://%[2]s:2380
-ETCD_INITIAL_ADVERTISE_PEER_URLS=http://%[2]s:2380
-ETCD_INITIAL_CLUSTER=%[3]s
-ETCD_INITIAL_CLUSTER_TOKEN=prod
-ETCD_AUTO_COMPACTION_RETENTION=8
-ETCD_AUTH_TOKEN=jwt,sign-method=HS256,priv-key=/etc/default/etcd.key
-`
+// debianMember is set up much as by Debian's etcd-server. Its arguments are its number, all addresses and stockKey.
+const debianMember = `umask 022; n=%d; set_member infra %s
+printf %q >/etc/default/etcd.key; ln -f /usr/bin/etcd /usr/bin/etcdctl; mkdir -p -m 700 /var/lib/etcd
+style=variables data=/var/lib/etcd/default program=/usr/bin/etcd arguments=' $DAEMON_ARGS'
+service='Type=notify Environment=DAEMON_ARGS= Restart=on-abnormal LimitNOFILE=65536'
+install_member initial-cluster-token=prod auto-compaction-retention=8 auth-token=jwt,sign-method=HS256,priv-key=/etc/default/etcd.key`
 
 // stockKey is the key with which its members sign tokens.
 const stockKey = "a key of the stock cluster"
 
-// stock is a cluster that etcdrill has not made.
-type stock struct {
+// stockCluster is a cluster that etcdrill has not made.
+type stockCluster struct {
 	t     *testing.T
 	hosts []*ssh.Host
 }
 
 // newStock makes one on three machines, and takes it away in the end.
-func newStock(t *testing.T, b *backend) *stock {
+func newStock(t *testing.T, b *backend) *stockCluster {
 	t.Helper()
 	_, hosts := b.hosts(t)
 	if len(hosts) < 3 {
 		t.Fatal("expected three machines")
 	}
-	s := &stock{t, hosts[:3]}
+	s := &stockCluster{t, hosts[:3]}
 	t.Cleanup(func() {
 		for _, h := range hosts {
 			h.Run(context.Background(), lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", `systemctl disable --now etcd; systemctl reset-failed etcd; rm -rf /etc/systemd/system/etcd.service* /etc/default/etcd* /etc/etcd /usr/bin/etcd /usr/bin/etcdctl /usr/local/bin/etcd /var/lib/etcd; systemctl daemon-reload`}})
 		}
 	})
-	var addrs, all []string
-	for i, h := range s.hosts {
-		m := h.Config()
-		addr := m.Internal
-		if addr == "" {
-			addr = m.Login.Address
-		}
-		addrs = append(addrs, addr)
-		all = append(all, fmt.Sprintf("infra%d=http://%s", i+1, net.JoinHostPort(addr, "2380")))
+	var addrs []string
+	for _, h := range s.hosts {
+		addrs = append(addrs, cmp.Or(h.Config().Internal, h.Config().Login.Address))
 	}
 	for i, h := range s.hosts {
-		for file, text := range map[string]string{"/etc/default/etcd": fmt.Sprintf(stockEnv, i+1, addrs[i], strings.Join(all, ",")), "/etc/systemd/system/etcd.service": stockUnit, "/etc/default/etcd.key": stockKey} {
-			if err := lab.WriteFile(inTime(t), h, file, 0o644, []byte(text)); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if err := lab.UploadFile(inTime(t), h, "/usr/bin/etcd", 0o755, b.binary); err != nil {
-			t.Fatal(err)
-		}
-		s.sh(h, `ln -f /usr/bin/etcd /usr/bin/etcdctl; mkdir -p -m 700 /var/lib/etcd; systemctl daemon-reload; systemctl enable -q etcd; systemctl start --no-block etcd`)
+		failOn(t, lab.UploadFile(inTime(t), h, "/usr/bin/etcd", 0o755, b.binary))
+		script := stock.Script(fmt.Sprintf(debianMember, i+1, strings.Join(addrs, " "), stockKey))
+		_, err := h.Run(inTime(t), lab.Cmd{Dir: "/", Argv: []string{"bash"}, Stdin: script})
+		failOn(t, err)
 	}
 	err := lab.Until(inTime(t), "the stock cluster", func(ctx context.Context) error {
 		_, err := s.hosts[0].Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"/usr/bin/etcdctl", "put", "/registry/theirs", "kept"}})
@@ -100,7 +70,7 @@ func newStock(t *testing.T, b *backend) *stock {
 	return s
 }
 
-func (s *stock) sh(h *ssh.Host, script string) string {
+func (s *stockCluster) sh(h *ssh.Host, script string) string {
 	s.t.Helper()
 	out, err := h.Run(inTime(s.t), lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script}})
 	if err != nil {
@@ -111,7 +81,7 @@ func (s *stock) sh(h *ssh.Host, script string) string {
 
 // traces are everything by which one could tell that etcdrill was there, and
 // the settings of the unit.
-func (s *stock) traces() string {
+func (s *stockCluster) traces() string {
 	s.t.Helper()
 	out := ""
 	for _, h := range s.hosts {
@@ -121,7 +91,7 @@ func (s *stock) traces() string {
 }
 
 // pids are the members' processes.
-func (s *stock) pids() []string {
+func (s *stockCluster) pids() []string {
 	var out []string
 	for _, h := range s.hosts {
 		out = append(out, strings.TrimSpace(s.sh(h, `systemctl show -p MainPID --value etcd`)))
@@ -130,7 +100,7 @@ func (s *stock) pids() []string {
 }
 
 // data is all that the cluster holds, with its revision when that is wanted.
-func (s *stock) data(revision bool) string {
+func (s *stockCluster) data(revision bool) string {
 	out := s.sh(s.hosts[0], `etcdctl get --prefix ""`)
 	if revision {
 		out += s.sh(s.hosts[0], `etcdctl get --prefix "" -w fields | grep Revision`)
@@ -147,7 +117,7 @@ load: {clients: 2, rate: 50/s, min-rate: 5/s, warmup: 100ms}
 steps: %s
 `
 
-func (s *stock) drill(b *backend, steps string) {
+func (s *stockCluster) drill(b *backend, steps string) {
 	s.t.Helper()
 	var names []string
 	for _, h := range s.hosts {

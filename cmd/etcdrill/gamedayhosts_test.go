@@ -14,6 +14,7 @@ import (
 
 	"github.com/google/shlex"
 
+	"github.com/etcdrill/etcdrill/fixtures/stock"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
 )
@@ -34,16 +35,16 @@ func needsGameDayHosts(t *testing.T) {
 	t.Parallel()
 }
 
-func newTeamSite(t *testing.T, flags string, variables ...string) *teamSite {
+func newTeamSite(t *testing.T, settings string, variables ...string) *teamSite {
 	t.Helper()
 	needsGameDayHosts(t)
 	s := &teamSite{backend: elsewhere(t, "local"), machines: t.TempDir(), variables: variables}
 	s.script, _ = filepath.Abs("../../fixtures/gameday/site")
-	const machines = "../../fixtures/node/machines"
-	t.Cleanup(func() { s.exec(t, machines, "down", s.machines) })
-	s.exec(t, machines, "up", s.machines, "3", "-v", os.Getenv("ETCDRILL_OLD_ETCD")+":/opt/etcd:ro", "-v", "/srv", "-v", "/var/lib")
-	s.exec(t, machines, "harden", s.machines, "2379,2380,2381")
-	s.exec(t, "FLAGS="+flags, s.script, "install")
+	t.Cleanup(func() { failOn(t, stock.Down(s.machines)) })
+	_, err := stock.Up(t.Context(), s.machines, 3, os.Getenv("ETCDRILL_OLD_ETCD"), "-v", "/srv", "-v", "/var/lib")
+	failOn(t, err)
+	failOn(t, stock.Machines(t.Context(), "harden", s.machines, "2379,2380,2381"))
+	s.exec(t, s.script, "install", settings)
 	return s
 }
 
@@ -116,7 +117,7 @@ func TestGameDayOnHostsPassesRightRunbooks(t *testing.T) {
 	leaveToAll(t, "TestGameDayOnHostsSurvivesKill")
 	for _, runbook := range []string{"restore", "playbook"} {
 		t.Run(runbook, func(t *testing.T) {
-			s := newTeamSite(t, "--election-timeout 3000 --heartbeat-interval 300")
+			s := newTeamSite(t, "election-timeout=3000 heartbeat-interval=300")
 			for range 5 {
 				r, _ := s.playGameDay(t, s.begin(t, "total-loss", "--rpo", "9h", "--", s.script, runbook), "")
 				if g := r.GameDay; g.Keys == nil || g.Keys.Missing != 5 || g.DataLoss.AtLeast < 8*3600 {

@@ -151,7 +151,7 @@ systemctl enable -q --now --no-block events`, 1, 2, 3)
 	c := &twoClusters{site: s, other: s.operator()}
 	c.first = &operator{t: t, dir: c.other.dir, target: []string{"--inventory", s.inventory, "--unit", "events"}}
 	c.colleague = newOperator(t, "--inventory", s.renamed(), "--unit", "events")
-	s.on("for i in $(seq 9); do retry etcdctl --endpoints 127.0.0.1:2479 put shop/$i value-$i; done; etcdctl del shop/7", 1)
+	s.on("for i in $(seq 9); do retry 120 etcdctl --endpoints 127.0.0.1:2479 put shop/$i value-$i; done; etcdctl del shop/7", 1)
 	c.otherDir = c.other.save("snapshot", "good")
 	c.ownDir = c.first.save("snapshot", "good")
 	c.otherBefore = c.describeOther()
@@ -183,12 +183,12 @@ func (s *site) renamed() string {
 
 func (c *twoClusters) ctl(args string) string {
 	c.t.Helper()
-	return c.on("retry etcdctl --endpoints 127.0.0.1:2479 "+args, 1)
+	return c.on("retry 120 etcdctl --endpoints 127.0.0.1:2479 "+args, 1)
 }
 
 func (c *twoClusters) describeOther() string {
 	const script = `systemctl show -p MainPID,DropInPaths,UnitFileState etcd; ls /var/lib/etcd
-retry etcdctl member list; retry etcdctl get --prefix ""`
+retry 120 etcdctl member list; retry 120 etcdctl get --prefix ""`
 	return c.on(script, 1, 2, 3) + listHistory(c.otherDir)
 }
 

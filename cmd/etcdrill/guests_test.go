@@ -102,7 +102,7 @@ func (g guests) installSite(t *testing.T) *teamSite {
 		t.Fatal(err)
 	}
 	// Emulated guests need seconds of a core for each start of etcd, so a quick crash loop would starve them.
-	s.exec(t, "RESTART_SEC=30", "FLAGS=--election-timeout 5000 --heartbeat-interval 500", s.script, "install")
+	s.exec(t, "RESTART_SEC=30", s.script, "install", "election-timeout=5000 heartbeat-interval=500")
 	return s
 }
 

@@ -98,9 +98,7 @@ func planMachines(t *testing.T, must string) (b *backend, dir string) {
 	if !slices.Contains(musts(), must) || !triesAll() {
 		t.Skip("ALL=1 runs it")
 	}
-	dir = filepath.Join(t.TempDir(), "machines")
-	t.Cleanup(func() { runFixture(t, "node/machines", "down", dir) })
-	return &backend{driver: "ssh", dir: t.TempDir(), binary: os.Getenv("ETCDRILL_BINARY"), inventory: filepath.Join(dir, "hosts.yaml")}, dir
+	return reserveMachines(t)
 }
 
 // An external etcd and control planes behind a virtual IP move together. Only people know the new virtual IP.

@@ -11,15 +11,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/stock"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
 // site are machines on which a test sets up etcd by hand, as an administrator would.
 type site struct {
 	*backend
-	t          *testing.T
-	containers []string
-	addresses  []string
+	t         *testing.T
+	machines  []*stock.Machine
+	addresses []string
 }
 
 // newSite makes machines with an sshd. They have etcd 3.5 in /opt/etcd. CI runs the test only if often is set.
@@ -29,18 +30,22 @@ func newSite(t *testing.T, machines int, often bool) *site {
 		t.Skip("make test-zoo ALL=1 runs it")
 	}
 	t.Parallel()
-	dir := filepath.Join(t.TempDir(), "machines")
-	s := &site{t: t, backend: &backend{driver: "ssh", dir: t.TempDir(), binary: os.Getenv("ETCDRILL_BINARY"), inventory: filepath.Join(dir, "hosts.yaml")}}
-	t.Cleanup(func() { s.here(machinesCommand, "down", dir) })
-	s.here(machinesCommand, "up", dir, fmt.Sprint(machines), "-v", os.Getenv("ETCDRILL_OLD_ETCD")+":/opt/etcd:ro")
-	s.containers = strings.Fields(readAll(t, filepath.Join(dir, "containers")))
-	for line := range strings.Lines(readAll(t, filepath.Join(dir, "known_hosts"))) {
-		s.addresses = append(s.addresses, strings.Fields(line)[0])
+	b, dir := reserveMachines(t)
+	started, err := stock.Up(t.Context(), dir, machines, os.Getenv("ETCDRILL_OLD_ETCD"))
+	failOn(t, err)
+	s := &site{t: t, backend: b, machines: started}
+	for _, m := range started {
+		s.addresses = append(s.addresses, m.Address)
 	}
 	return s
 }
 
-const machinesCommand = "../../fixtures/node/machines"
+// reserveMachines returns a directory for machines, which are removed after the test.
+func reserveMachines(t *testing.T) (b *backend, dir string) {
+	dir = filepath.Join(t.TempDir(), "machines")
+	t.Cleanup(func() { failOn(t, stock.Down(dir)) })
+	return &backend{driver: "ssh", dir: t.TempDir(), binary: os.Getenv("ETCDRILL_BINARY"), inventory: filepath.Join(dir, "hosts.yaml")}, dir
+}
 
 // here runs a command on this machine.
 func (s *site) here(argv ...string) string {
@@ -52,51 +57,43 @@ func (s *site) here(argv ...string) string {
 	return string(out)
 }
 
-// on runs a script on machines, which count from 1. $n is the number, and `retry` repeats a command until it works.
+// on runs a script with the functions of fixtures/stock on machines, which count from 1.
 func (s *site) on(script string, machines ...int) (out string) {
 	s.t.Helper()
-	const prelude = `PATH=$PATH:/opt/etcd
-retry() { for try in $(seq 120); do "$@" 2>/dev/null && return; sleep 0.5; done; echo "$* did not work in time" >&2; "$@"; }
-`
 	for _, n := range machines {
-		out += s.here("docker", "exec", "-e", fmt.Sprint("n=", n), s.containers[n-1], "bash", "-ec", prelude+script)
+		said, err := s.machines[n-1].Run("PATH=$PATH:/opt/etcd\n" + script)
+		if err != nil {
+			s.t.Fatalf("%s: %v\n%s", script, err, said)
+		}
+		out += said
 	}
 	return out
 }
 
-// cluster is the value of initial-cluster for members at these addresses.
-func (*site) cluster(scheme string, addresses []string) string {
-	var all []string
-	for i, a := range addresses {
-		all = append(all, fmt.Sprintf("n%d=%s://%s:2380", i+1, scheme, a))
-	}
-	return strings.Join(all, ",")
+// asMemberOf begins a script for the members at these addresses.
+func asMemberOf(addresses []string) string {
+	return "set_member n " + strings.Join(addresses, " ") + "\n"
 }
 
-// unit starts etcd on a machine, from a unit with flags.
-func (s *site) unit(n int, listen, advertise, flags string) {
+// install starts a cluster on the first machines, with more settings as KEY=VALUE.
+func (s *site) install(addresses []string, settings ...string) {
 	s.t.Helper()
-	s.on(fmt.Sprintf(`cat >/etc/systemd/system/etcd.service <<END
-[Service]
-Type=notify
-ExecStart=/opt/etcd/etcd --name n$n --data-dir /var/lib/etcd --listen-peer-urls http://%[1]s:2380 --listen-client-urls http://%[1]s:2379%[4]s --initial-advertise-peer-urls http://%[2]s:2380 --advertise-client-urls http://%[2]s:2379 %[3]s
-[Install]
-WantedBy=multi-user.target
-END
-systemctl daemon-reload; systemctl enable -q etcd; systemctl start --no-block etcd`, listen, advertise, flags, map[bool]string{false: ",http://127.0.0.1:2379"}[listen == "0.0.0.0"]), n)
+	for i := range addresses {
+		s.on(asMemberOf(addresses)+"install_member "+strings.Join(settings, " "), i+1)
+	}
 }
 
 // fill writes 30 keys below shop/.
 func (s *site) fill() {
 	s.t.Helper()
-	s.on("for i in $(seq 30); do retry etcdctl put shop/$i v >/dev/null; done", 1)
+	s.on("for i in $(seq 30); do retry 120 etcdctl put shop/$i v >/dev/null; done", 1)
 }
 
 // haveKeys verifies that machines serve these keys.
 func (s *site) haveKeys(machines ...int) {
 	s.t.Helper()
 	for _, n := range machines {
-		if got := strings.Count(s.on("retry etcdctl get --prefix --keys-only shop/", n), "shop/"); got != 30 {
+		if got := strings.Count(s.on("retry 120 etcdctl get --prefix --keys-only shop/", n), "shop/"); got != 30 {
 			s.t.Errorf("machine%d has %d of 30 keys", n, got)
 		}
 	}
@@ -157,9 +154,10 @@ func (s *site) isHealthy() {
 // join connects the machines to one more network, and returns their addresses in it.
 func (s *site) join(network string) (addresses []string) {
 	s.t.Helper()
-	network += "-" + s.containers[0][:12]
+	network += "-" + s.machines[0].Container[:12]
 	s.here("docker", "network", "create", "--internal", "--label", "etcdrill-machines="+filepath.Dir(s.inventory), network)
-	for _, c := range s.containers {
+	for _, m := range s.machines {
+		c := m.Container
 		s.here("docker", "network", "connect", network, c)
 		addresses = append(addresses, strings.TrimSpace(s.here("docker", "inspect", "-f", `{{(index .NetworkSettings.Networks "`+network+`").IPAddress}}`, c)))
 	}
@@ -172,7 +170,7 @@ func (s *site) move() []string {
 	inventory := readAll(s.t, s.inventory)
 	now := s.join("new")
 	for i, a := range now {
-		s.here("docker", "network", "disconnect", "old-"+s.containers[0][:12], s.containers[i])
+		s.here("docker", "network", "disconnect", "old-"+s.machines[0].Container[:12], s.machines[i].Container)
 		inventory = strings.Replace(inventory, "address: "+s.addresses[i]+",", "address: "+s.addresses[i]+", internal: "+a+",", 1)
 	}
 	if err := os.WriteFile(s.inventory, []byte(inventory), 0o600); err != nil {

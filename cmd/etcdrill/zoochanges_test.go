@@ -74,10 +74,8 @@ func TestZooClustersOnTheSameHostsShareNoLock(t *testing.T) {
 //test:needs zoo
 func TestZooHistoryAndLossDoNotDependOnTheHostList(t *testing.T) {
 	s := newSite(t, 2, false)
-	for i, a := range s.addresses {
-		s.unit(i+1, a, a, "--enable-v2 --snapshot-count 20 --initial-cluster "+s.cluster("http", s.addresses))
-	}
-	s.on("export ETCDCTL_API=2; retry etcdctl set /service/leader a", 1)
+	s.install(s.addresses, "enable-v2=true", "snapshot-count=20")
+	s.on("export ETCDCTL_API=2; retry 120 etcdctl set /service/leader a", 1)
 	s.fill()
 	o := s.operator()
 	o.run(0, "not in the snapshot: v2 keys", "snapshot", "save", "--label", "good")

@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -23,15 +22,13 @@ func TestZooMembersThatDisagreeAreNotHealthy(t *testing.T) {
 	o := s.operator()
 	o.run(0, "the same data at revision 31", "doctor")
 
-	s.on("retry etcdctl get x; etcdctl snapshot save /root/s.db", 1, 2)
+	s.on("retry 120 etcdctl get x; etcdctl snapshot save /root/s.db", 1, 2)
 	s.on("systemctl stop etcd", 1, 2, 3)
-	for i, a := range s.addresses[:2] {
-		s.on(fmt.Sprintf(`rm -r /var/lib/etcd; etcdutl snapshot restore /root/s.db --data-dir /var/lib/etcd --name n$n --initial-cluster %s \
---initial-advertise-peer-urls http://%s:2380 --bump-revision 1000000 --mark-compacted`, s.cluster("http", s.addresses), a), i+1)
-	}
+	s.on(asMemberOf(s.addresses)+`rm -r $data; etcdutl snapshot restore /root/s.db --data-dir $data --name $name --initial-cluster $cluster \
+--initial-advertise-peer-urls http://$ip:2380 --bump-revision 1000000 --mark-compacted`, 1, 2)
 	s.on("systemctl start --no-block etcd", 3, 1)
-	s.on("retry etcdctl put owner ann", 1)
-	s.on("systemctl start etcd; retry etcdctl get owner", 2)
+	s.on("retry 120 etcdctl put owner ann", 1)
+	s.on("systemctl start etcd; retry 120 etcdctl get owner", 2)
 
 	o.run(exit.Fail, "the members disagree", "doctor")
 	o.raw(exit.Fail, "the members disagree", "doctor", "--endpoints", s.addresses[0]+":2379")

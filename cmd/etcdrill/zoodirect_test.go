@@ -17,9 +17,7 @@ func (s *site) operator() *operator { return newOperator(s.t, "--inventory", s.i
 // plainUnits starts a cluster on the first machines.
 func (s *site) plainUnits(members int) {
 	s.t.Helper()
-	for i, a := range s.addresses[:members] {
-		s.unit(i+1, a, a, "--initial-cluster "+s.cluster("http", s.addresses[:members]))
-	}
+	s.install(s.addresses[:members])
 	s.fill()
 }
 
@@ -117,7 +115,7 @@ func TestZooHostGone(t *testing.T) {
 	s.on("! systemctl is-active etcd", 3)
 	o.change("start etcd on machine3", "member", "unsuspend")
 	s.leftNothing(1, 2, 3)
-	s.here("docker", "kill", s.containers[2])
+	s.here("docker", "kill", s.machines[2].Container)
 	s.on("systemctl stop etcd; rm -r /var/lib/etcd", 2)
 	o.run(exit.Fail, "machine3 can't be read, and may have the newest data", "recover")
 	o.target[1] = s.without("machine3")

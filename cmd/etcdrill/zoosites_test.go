@@ -19,10 +19,10 @@ func TestZooEmptyFirstMember(t *testing.T) {
 		state := "new"
 		if i > 0 {
 			state = "existing"
-			s.on(fmt.Sprintf("retry etcdctl member add n%d --peer-urls http://%s:2380", i+1, a), 1)
+			s.on(fmt.Sprintf("retry 120 etcdctl member add n%d --peer-urls http://%s:2380", i+1, a), 1)
 		}
-		s.unit(i+1, a, a, "--strict-reconfig-check=false --initial-cluster-state "+state+" --initial-cluster "+s.cluster("http", s.addresses[:i+1]))
-		s.on("retry etcdctl put up 1", i+1)
+		s.on(asMemberOf(s.addresses[:i+1])+"install_member strict-reconfig-check=false initial-cluster-state="+state, i+1)
+		s.on("retry 120 etcdctl put up 1", i+1)
 	}
 	s.fill()
 	s.on("systemctl stop etcd", 3, 2, 1)
@@ -34,7 +34,7 @@ func TestZooEmptyFirstMember(t *testing.T) {
 		}
 	}
 	s.on("systemctl start --no-block etcd", 2, 3)
-	s.on("retry etcdctl put up 2", 2)
+	s.on("retry 120 etcdctl put up 2", 2)
 	s.awaitDoctor("split brain")
 	o := s.operator()
 	sides := o.plan("Plan 2", "recover")
@@ -54,13 +54,12 @@ func TestZooDebian(t *testing.T) {
 		t.Fatalf("apt-get download etcd-server: %v\n%s", err, out)
 	}
 	debs, _ := filepath.Glob(filepath.Join(s.dir, "*.deb"))
-	for i, a := range s.addresses[:3] {
-		s.here("docker", "cp", debs[0], s.containers[i]+":/root/etcd.deb")
-		s.on(fmt.Sprintf(`dpkg -i /root/etcd.deb; systemctl stop etcd; rm -rf /var/lib/etcd/default
-printf '%%s\n' ETCD_NAME=n$n ETCD_{LISTEN,INITIAL_ADVERTISE}_PEER_URLS=https://%[1]s:2380 ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379 ETCD_ADVERTISE_CLIENT_URLS=http://%[1]s:2379 \
-	DAEMON_ARGS=--peer-auto-tls ETCD_SNAPSHOT_COUNT=10 ETCD_INITIAL_CLUSTER=%[2]s >>/etc/default/etcd
-systemctl start --no-block etcd`, a, s.cluster("https", s.addresses[:3])), i+1)
+	for _, m := range s.machines[:3] {
+		s.here("docker", "cp", debs[0], m.Container+":/root/etcd.deb")
 	}
+	s.on(asMemberOf(s.addresses[:3])+`dpkg -i /root/etcd.deb; systemctl stop etcd; rm -rf /var/lib/etcd/default
+listen=0.0.0.0 list_settings data-dir= snapshot-count=10 | sed /:2380/s/http/https/g | as_variables >>/etc/default/etcd
+echo DAEMON_ARGS=--peer-auto-tls >>/etc/default/etcd; systemctl start --no-block etcd`, 1, 2, 3)
 	s.fill()
 	s.isHealthy()
 
@@ -80,9 +79,9 @@ systemctl start --no-block etcd`, a, s.cluster("https", s.addresses[:3])), i+1)
 	if got := s.on("ps -o user= -C etcd", 2, 4); got != "etcd\netcd\n" {
 		t.Errorf("the members run as %q", got)
 	}
-	s.on("echo ETCD_SNAPSHOT_COUNT=777 >>/etc/default/etcd; systemctl restart etcd; retry sh -c \"journalctl -u etcd -o cat | grep 'count = 777'\"", 2)
+	s.on("echo ETCD_SNAPSHOT_COUNT=777 >>/etc/default/etcd; systemctl restart etcd; retry 120 sh -c \"journalctl -u etcd -o cat | grep 'count = 777'\"", 2)
 
-	s.on("retry sh -c 'etcdctl member remove $(etcdctl member list | grep machine4 | cut -d, -f1)'", 3)
+	s.on("retry 120 sh -c 'etcdctl member remove $(etcdctl member list | grep machine4 | cut -d, -f1)'", 3)
 	s.awaitDoctor("its member was removed from the cluster")
 }
 
@@ -117,9 +116,7 @@ func TestZooBehindNAT(t *testing.T) {
 		rules += fmt.Sprintf("; nft add rule ip router out ip daddr %s dnat to %s", public[i], a)
 	}
 	s.on(rules, 1, 2, 3, 4)
-	for i, a := range public {
-		s.unit(i+1, "0.0.0.0", a, "--initial-cluster "+s.cluster("http", public))
-	}
+	s.install(public, "listen-client-urls=http://0.0.0.0:2379", "listen-peer-urls=http://0.0.0.0:2380")
 	s.loseQuorumAndRecover()
 }
 
@@ -128,9 +125,7 @@ func TestZooBehindNAT(t *testing.T) {
 //test:needs zoo
 func TestZooFarAway(t *testing.T) {
 	s := newSite(t, 4, false)
-	for i, a := range s.addresses[:3] {
-		s.unit(i+1, a, a, "--initial-cluster "+s.cluster("http", s.addresses[:3]))
-	}
+	s.install(s.addresses[:3])
 	_, hosts := s.hosts(t)
 	relays, _ := s.behindRelays(t, hosts)
 	for _, r := range relays {
@@ -145,9 +140,7 @@ func TestZooFarAway(t *testing.T) {
 func TestZooTwoNetworks(t *testing.T) {
 	s := newSite(t, 4, false)
 	old := s.join("old")
-	for i, a := range old[:3] {
-		s.unit(i+1, a, a, "--initial-cluster "+s.cluster("http", old[:3]))
-	}
+	s.install(old[:3])
 	s.loseQuorumAndRecover()
 	if list := s.on("etcdctl member list", 2); !strings.Contains(list, "http://"+old[3]+":2380") {
 		t.Errorf("the new member is not on the network of the others:\n%s", list)
@@ -177,16 +170,16 @@ func TestZooTwoNetworks(t *testing.T) {
 func TestZooLearnerMoves(t *testing.T) {
 	s := newSite(t, 2, false)
 	old := s.join("old")
-	s.unit(1, old[0], old[0], "--initial-cluster "+s.cluster("http", old[:1]))
+	s.install(old[:1])
 	s.fill()
-	s.on("retry etcdctl member add n2 --learner --peer-urls http://"+old[1]+":2380", 1)
-	s.unit(2, old[1], old[1], "--initial-cluster-state existing --initial-cluster "+s.cluster("http", old))
-	s.on(`started() { etcdctl member list | grep -q ', n2, '; }; retry started`, 1)
+	s.on("retry 120 etcdctl member add n2 --learner --peer-urls http://"+old[1]+":2380", 1)
+	s.on(asMemberOf(old)+"install_member initial-cluster-state=existing", 2)
+	s.on(`started() { etcdctl member list | grep -q ', n2, '; }; retry 120 started`, 1)
 	s.on("systemctl stop etcd", 1, 2)
 	now := s.move()
 	s.adopt("readdress")
 	s.run("pass", "readdress")
-	list := s.on("retry etcdctl member list", 1)
+	list := s.on("retry 120 etcdctl member list", 1)
 	if !strings.Contains(list, "n1, http://"+now[0]+":2380") || strings.Count(list, ", true\n") != 1 {
 		t.Errorf("want n1 at %s, and one learner:\n%s", now[0], list)
 	}
@@ -199,9 +192,7 @@ func TestZooLearnerMoves(t *testing.T) {
 func TestZooNewAddresses(t *testing.T) {
 	s := newSite(t, 3, false)
 	old := s.join("old")
-	for i, a := range old {
-		s.unit(i+1, a, a, "--initial-cluster "+s.cluster("http", old))
-	}
+	s.install(old)
 	s.fill()
 	s.on("systemctl stop etcd", 1, 2, 3)
 	s.move()

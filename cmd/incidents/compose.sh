@@ -37,20 +37,14 @@ run_service() { # SERVICE ARGUMENT...
 }
 
 create() { # SERVICE
-	local setting key options=(--restart "$restart")
-	local settings=("name=n${1#etcd}" "initial-cluster=$cluster" initial-cluster-state=new "snapshot-count=$snapshot_count"
-		listen-client-urls=http://0.0.0.0:2379 "advertise-client-urls=http://$1:2379" "quota-backend-bytes=$(<"$own/quota")"
-		listen-peer-urls=http://0.0.0.0:2380 "initial-advertise-peer-urls=http://$1:2380" bcrypt-cost=4)
+	local name=n${1#etcd} ip=$1 listen=0.0.0.0 peer_listen=0.0.0.0 options=(--restart "$restart")
+	local settings=(initial-cluster-state=new "snapshot-count=$snapshot_count" "quota-backend-bytes=$(<"$own/quota")" bcrypt-cost=4)
 	[ ! -e "$own/login" ] || options+=(-e ETCD_ROOT_PASSWORD=secret)
 	if [ "$style" = stock ]; then
-		run_service "$1" "${options[@]}" -v "/srv/shop/$1:/etcd-data" etcd etcd --data-dir /etcd-data "${settings[@]/#/--}"
+		run_service "$1" "${options[@]}" -v "/srv/shop/$1:/etcd-data" etcd etcd --data-dir /etcd-data $(data= list_settings "${settings[@]}" | as_flags)
 		return
 	fi
-	for setting in "${settings[@]}" data-dir=/bitnami/etcd/data; do
-		key=${setting%%=*}
-		key=${key//-/_}
-		options+=(-e "ETCD_${key^^}=${setting#*=}")
-	done
+	options+=($(data=/bitnami/etcd/data list_settings "${settings[@]}" | as_variables | sed 's/^/--env=/'))
 	run_service "$1" "${options[@]}" -v "shop_$1:/bitnami/etcd" etcd
 }
 

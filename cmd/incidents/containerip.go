@@ -19,7 +19,7 @@ func (h *host) dial(ctx context.Context, address string) (net.Conn, error) {
 		}
 		address = ip + ":2379"
 	}
-	return h.client.DialContext(ctx, "tcp", address)
+	return h.machine.Client.DialContext(ctx, "tcp", address)
 }
 
 // findPodIP asks the `kubectl proxy` of fixtures/statefulset.
@@ -70,7 +70,7 @@ func (h *host) getJSON(ctx context.Context, network, address, path string, into 
 	}
 	transport := http.Transport{DisableKeepAlives: true}
 	transport.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
-		return h.client.DialContext(ctx, network, address)
+		return h.machine.Client.DialContext(ctx, network, address)
 	}
 	answer, err := transport.RoundTrip(request)
 	if err != nil {

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/etcdrill/etcdrill/fixtures/stock"
 )
 
 // On a platform, the hosts of a scene are Pods or containers. Their scripts and the operator's commands all run on one machine.
@@ -52,7 +54,7 @@ func (r *round) runInSets(ctx context.Context, incidents []incident) (err error)
 		return err
 	}
 	if r.lab == "" {
-		defer func() { err = errors.Join(err, removeMachines(dir)) }()
+		defer func() { err = errors.Join(err, stock.Down(dir)) }()
 	}
 	if err := runHere(ctx, clusterScript, "up", dir, kindDir); err != nil {
 		return err
@@ -91,18 +93,18 @@ func (s *scene) playOnPlatform(ctx context.Context) (v verdict, err error) {
 }
 
 func (s *scene) nameContainers() {
-	machine := s.all[0]
+	node := s.all[0]
 	s.all = nil
 	for i := range s.site.members {
-		h := &host{number: i + 1, client: machine.client}
+		h := &host{number: i + 1, machine: node.machine}
 		if s.site.platform == inStatefulSet {
 			h.name = fmt.Sprint("etcd-", i)
 			h.address = h.name + ".etcd-headless." + s.namespace() + ".svc.cluster.local"
-			h.findIP = func(ctx context.Context) (string, error) { return machine.findPodIP(ctx, s.namespace(), h.name) }
+			h.findIP = func(ctx context.Context) (string, error) { return node.findPodIP(ctx, s.namespace(), h.name) }
 		} else {
 			h.address = fmt.Sprint("etcd", h.number)
 			h.name = "shop-" + h.address + "-1"
-			h.findIP = func(ctx context.Context) (string, error) { return machine.findContainerIP(ctx, h.name) }
+			h.findIP = func(ctx context.Context) (string, error) { return node.findContainerIP(ctx, h.name) }
 		}
 		s.all = append(s.all, h)
 	}
@@ -183,10 +185,8 @@ func (s *scene) newPlatformCommand(ctx context.Context, args []string) *exec.Cmd
 	case withoutRoot:
 		argv = append(argv, "-u", "1000:1000", "-e", "USER=ops", "-e", "HOME="+s.dir)
 	}
-	containers, _ := os.ReadFile(filepath.Join(s.machines, "containers"))
-	machine, _, _ := strings.Cut(string(containers), "\n")
 	// The end of `docker exec` doesn't end its command.
-	argv = append(argv, machine, "timeout", "-s", "KILL", fmt.Sprint(s.commandLimit().Seconds()))
+	argv = append(argv, s.all[0].machine.Container, "timeout", "-s", "KILL", fmt.Sprint(s.commandLimit().Seconds()))
 	if s.kills && slices.Contains(args, "--confirm") {
 		argv = append(argv, "bash", "-c", killScript, "bash")
 	}

@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"slices"
-	"time"
 )
 
 // event is a disaster, or something that a person has tried. The comments name public threads in which it happened.
@@ -108,7 +107,7 @@ func fillQuota(s *scene) {
 }
 
 func expireCertificates(s *scene) {
-	s.issueCertificates(time.Now().AddDate(0, 0, -2))
+	s.issueCertificates("-2 days")
 }
 
 func removeMember(s *scene) {

@@ -1,12 +1,14 @@
-# What the generator does on a host, with stock tools only. The variables of the site come before this file.
+# What the generator does on a host, with stock tools only. The functions of fixtures/stock and the site's variables come first.
 # shellcheck shell=bash disable=SC2154
 own=/run/incident
-pki=/etc/etcd/pki
 bin=/opt/releases/v$release
 manifest=/etc/kubernetes/manifests/etcd.yaml
 wal=${wal_dir:-$data/member/wal}
 peer=$scheme://$ip:2380
 name=n$n
+program=/usr/local/bin/etcd
+service="Type=notify Restart=$restart RestartSec=8 TimeoutStartSec=0 TimeoutStopSec=8 Environment=GOMAXPROCS=1"
+valid_from='-1 year'
 in_docker() { [ "$unit" = docker ]; }
 ! in_docker || name=default peer=http://localhost:2380
 container=shop-etcd-1
@@ -14,14 +16,6 @@ client_ip=$ip
 ! in_docker || client_ip=192.0.2.3
 [ "$style" != kubeadm ] || pki=/etc/kubernetes/pki/etcd
 by_hand() { [ -e /usr/local/bin/kvd ]; }
-
-retry() { # SECONDS COMMAND...
-	local end=$((SECONDS + $1))
-	until "${@:2}"; do
-		((SECONDS < end)) || return 1
-		sleep 0.5
-	done
-}
 
 ctl() {
 	local flags=(--endpoints "$scheme://$client_ip:2379" --dial-timeout 5s --command-timeout 10s)
@@ -111,7 +105,7 @@ crash() {
 }
 start() {
 	! in_docker || { docker start $container; return; }
-	! by_hand || { sed 's/^/--/' $own/settings | xargs setsid -f kvd &>$own/nohup.out; return; }
+	! by_hand || { as_flags <$own/settings | xargs setsid -f kvd &>$own/nohup.out; return; }
 	systemctl reset-failed "$unit" 2>/dev/null || :
 	systemctl start --no-block "$unit"
 }
@@ -153,12 +147,9 @@ move_aside() { # DIRECTORY
 remove_member() { ctl member remove "$(ctl member list | grep -F "//$1:2380" | cut -d, -f1)"; } # ADDRESS
 
 set_up() { # KEY=VALUE...
-	local setting
-	for setting; do
-		sed -i "/^${setting%%=*}=/d" $own/settings
-		echo "$setting" >>$own/settings
-	done
-	if [ "$style" = pod ]; then write_manifest >$own/manifest && cp $own/manifest $manifest; else write_unit; fi
+	override "$@" <$own/settings >$own/changed
+	mv $own/changed $own/settings
+	if [ "$style" = pod ]; then write_manifest; else write_service; fi
 }
 
 # take_out edits the files as a person would, because etcdrill may have changed them.
@@ -170,60 +161,24 @@ take_out() {
 	systemctl daemon-reload
 }
 
-write_unit() {
-	{
-		printf '%s\n' '[Install]' WantedBy=multi-user.target '[Service]' Type=notify "User=$user" "Restart=$restart" RestartSec=8 \
-			TimeoutStartSec=0 TimeoutStopSec=8 Environment=GOMAXPROCS=1
-		case $style in
-		flags)
-			echo "ExecStart=/usr/local/bin/etcd \\"
-			sed 's/.*/  --& \\/' $own/settings
-			echo '  --log-level=info'
-			;;
-		variables)
-			sed -E ':a; s/^([^=]*)-/\1_/; ta; s/^[^=]*/ETCD_\U&/' $own/settings >/etc/default/etcd
-			printf '%s\n' EnvironmentFile=/etc/default/etcd "ExecStart=/usr/local/bin/etcd \\"
-			;;
-		file)
-			write_file >/etc/etcd/conf.yaml
-			echo "ExecStart=/usr/local/bin/etcd --config-file /etc/etcd/conf.yaml \\"
-			;;
-		esac
-		[ "$style" = flags ] || sed -n 's/^experimental.*/  --& \\/p' $own/settings
-		echo
-	} >"/etc/systemd/system/$unit.service"
-	systemctl enable -q "$unit"
-}
-
-write_file() {
-	local tls='(cert-file|key-file|trusted-ca-file|client-cert-auth)='
-	grep -vE "$tls" $own/settings | sed 's/=/: /'
-	grep -q cert-file $own/settings || return 0
-	echo client-transport-security:
-	sed -nE "s/^$tls/  \1: /p" $own/settings
-	echo peer-transport-security:
-	sed -nE "s/^peer-$tls/  \1: /p" $own/settings
+# write_service also passes experimental settings as flags, because etcd ignores unknown ones elsewhere.
+write_service() {
+	local arguments=$' \\\n  --log-level=info'
+	[ "$style" = flags ] || arguments=$(echo ' \' && sed -n 's/^experimental.*/  --& \\/p' $own/settings)
+	write_unit <$own/settings
 }
 
 write_manifest() {
-	local dir dirs=("$data" "$pki" ${wal_dir:+"${wal_dir%/*}"})
-	printf '%s\n' 'apiVersion: v1' 'kind: Pod' 'metadata:' '  name: etcd' '  namespace: kube-system' \
-		'  labels: {component: etcd, tier: control-plane}' 'spec:' '  hostNetwork: true' '  containers:' '  - name: etcd' \
-		"    image: localhost/incident/etcd:$release" '    imagePullPolicy: Never' '    command:' '    - etcd'
-	sed 's/^/    - --/' $own/settings
-	echo '    volumeMounts:'
-	for dir in "${dirs[@]}"; do echo "    - {name: v${dir//\//-}, mountPath: $dir}"; done
-	echo '  volumes:'
-	for dir in "${dirs[@]}"; do echo "  - {name: v${dir//\//-}, hostPath: {path: $dir, type: DirectoryOrCreate}}"; done
+	local volumes=("$data" "$pki" ${wal_dir:+"${wal_dir%/*}"})
+	print_pod etcd "localhost/incident/etcd:$release" etcd $(as_flags <$own/settings) >$own/manifest
+	cp $own/manifest $manifest
 }
 
 # install_kubelet sets up one without an API server, as kubeadm does on the hosts of an external etcd.
 install_kubelet() {
-	local dir
 	mkdir -p ${manifest%/*} /var/lib/kubelet
 	mount --make-rshared /
 	[ -e /dev/kmsg ] || ln -s /dev/null /dev/kmsg
-	for dir in /sys/fs/cgroup /sys/fs/cgroup/* /proc/sys; do [ -w "$dir" ] || mount -o remount,bind,rw "$dir" || :; done
 	ctr oci spec | sed 's/"rlimits"/"no-limits"/' >/etc/containerd/container.json
 	cat >/etc/containerd/config.toml <<-END
 		version = 2
@@ -235,7 +190,7 @@ install_kubelet() {
 		runtime_type = "io.containerd.runc.v2"
 		base_runtime_spec = "/etc/containerd/container.json"
 	END
-	printf '%s\n' '[Service]' Type=notify ExecStart=/usr/bin/containerd Delegate=yes KillMode=process >/etc/systemd/system/containerd.service
+	print_unit Type=notify "$remount" ExecStart=/usr/bin/containerd Delegate=yes KillMode=process >/etc/systemd/system/containerd.service
 	cat >/var/lib/kubelet/config.yaml <<-END
 		apiVersion: kubelet.config.k8s.io/v1beta1
 		kind: KubeletConfiguration
@@ -251,42 +206,35 @@ install_kubelet() {
 		evictionHard: {nodefs.available: "0%", imagefs.available: "0%"}
 		featureGates: {KubeletInUserNamespace: true}
 	END
-	printf '%s\n' '[Install]' WantedBy=multi-user.target '[Service]' Restart=always KillMode=process \
-		'ExecStart=/opt/kubernetes/kubelet --config=/var/lib/kubelet/config.yaml' >/etc/systemd/system/kubelet.service
-	systemctl enable -q kubelet
+	enable_unit kubelet Restart=always KillMode=process 'ExecStart=/opt/kubernetes/kubelet --config=/var/lib/kubelet/config.yaml'
 	systemctl start containerd
 	ctr -n k8s.io images ls -q | grep -q "etcd:$release" || ctr -n k8s.io images import "/opt/images/$release.tar"
 }
 
-install_docker() {
-	local dir
-	for dir in /sys/fs/cgroup /sys/fs/cgroup/* /proc/sys; do [ -w "$dir" ] || mount -o remount,bind,rw "$dir" || :; done
-	ln -sf /opt/docker/* /usr/local/bin/
-	printf '%s\n' '[Install]' WantedBy=multi-user.target '[Service]' Type=notify Delegate=yes KillMode=process \
-		'ExecStart=/opt/docker/dockerd --dns 127.0.0.1 --bridge none --iptables=false --userland-proxy=false --storage-driver vfs' >/etc/systemd/system/docker.service
-	systemctl enable -q --now docker
-}
-
-import_etcd() { tar -C "$bin" -ch --transform 's,^,usr/local/bin/,' etcd | docker import -c 'ENV PATH=/usr/local/bin' - etcd; }
-
 # install_wrapper lets the unit run a script, which makes a container at each start, as Flatcar does.
 install_wrapper() {
 	install_docker
-	import_etcd
+	import_etcd "$bin" etcd
 	printf '%s\n' '#!/bin/bash -e' 'docker rm -f etcd-member || :' \
 		'env docker run --name etcd-member --network host -v $ETCD_DATA_DIR:$ETCD_DATA_DIR --env-file <(env) etcd etcd "$@"' |
 		install /dev/stdin /usr/local/bin/etcd-wrapper
-	style=variables write_unit
+	style=variables write_service
 	sed -i 's,^Type=.*,ExecStop=docker stop etcd-member\nExecStopPost=docker rm etcd-member,; s,bin/etcd ,bin/etcd-wrapper ,' "/etc/systemd/system/$unit.service"
 	systemctl daemon-reload
 }
 
 # install_second_cluster starts a neighbour under the usual name, etcd.service.
 install_second_cluster() {
-	local flags=(--name "$name" --data-dir /srv/main --initial-cluster "${cluster//:2380/:2480}"
-		--{listen,initial-advertise}-peer-urls="http://$ip:2480" --{listen,advertise}-client-urls="http://$ip:2479")
-	printf '%s\n' '[Install]' WantedBy=multi-user.target '[Service]' Type=notify "ExecStart=/usr/local/bin/etcd ${flags[*]}" >/etc/systemd/system/etcd.service
-	systemctl enable -q --now etcd
+	local unit=etcd user=root style=line service=Type=notify data=/srv/main listen=$ip client_port=2479 peer_port=2480
+	list_settings "initial-cluster=${cluster//:2380/:2480}" | write_unit
+	systemctl start etcd
+}
+
+issue_certificates() { # PACKED-CA EXPIRY
+	umask 077
+	valid_until=$2 install_pki "$1"
+	issue $pki/ca $own/client.{crt,key} /CN=oracle "IP:$ip"
+	cat $own/client.{crt,key} >$own/client.pem
 }
 
 use_tls() { # peer- or nothing
@@ -294,7 +242,7 @@ use_tls() { # peer- or nothing
 	[ -z "$1" ] || urls='peer-urls|initial-cluster'
 	sed -Ei "/($urls)=/s/http:/https:/g" $own/settings
 	chown -R "$user" $pki
-	set_up "$1"{cert-file=$pki/server.crt,key-file=$pki/server.key,trusted-ca-file=$pki/ca.crt,client-cert-auth=true}
+	set_up $(list_tls "$1")
 }
 
 # install_compose makes a service as Compose does: on a bridge, without a published port, beside one that must stay untouched.
@@ -309,7 +257,7 @@ install_compose() {
 		-l com.docker.compose.project.working_dir=/srv -l com.docker.compose.project.config_files=compose.yaml
 		-e ETCD_QUOTA_BACKEND_BYTES=4000000 -e "ETCD_SNAPSHOT_COUNT=$snapshot_count")
 	if [ "$style" = milvus ]; then
-		import_etcd
+		import_etcd "$bin" etcd
 		"${run[@]}" -v "$data:/etcd" etcd etcd -advertise-client-urls=http://127.0.0.1:2379 -listen-client-urls http://0.0.0.0:2379 --data-dir /etcd
 		return
 	fi
@@ -344,19 +292,12 @@ install_etcd() { # [INITIAL-CLUSTER-STATE]
 		touch $own/settings
 		return
 	fi
-	id "$user" &>/dev/null || useradd -r "$user"
-	mkdir -p "$data" ${wal_dir:+"${wal_dir%/*}"}
-	chmod 700 "$data"
-	give
-	chown -R "$user" $pki
+	prepare_user
+	[ -z "$wal_dir" ] || install -d -o "$user" "${wal_dir%/*}"
 	ln -sf "$bin"/etcd* /usr/local/bin/
 	[ "$style" != pod ] || install_kubelet
-	printf '%s\n' "name=n$n" "data-dir=$data" {listen,initial-advertise}-peer-urls="$peer" "advertise-client-urls=$scheme://$ip:2379" \
-		"listen-client-urls=$scheme://127.0.0.1:2379,$scheme://$ip:2379" "initial-cluster=$cluster" "initial-cluster-state=${1-new}" \
-		"snapshot-count=$snapshot_count" quota-backend-bytes=4000000 bcrypt-cost=4 ${wal_dir:+"wal-dir=$wal_dir"} >$own/settings
-	[ "$scheme" = http ] ||
-		printf '%s\n' {,peer-}{cert-file=$pki/server.crt,key-file=$pki/server.key,trusted-ca-file=$pki/ca.crt,client-cert-auth=true} >>$own/settings
-	set_up
+	listen="127.0.0.1 $ip" list_settings >$own/settings
+	set_up "initial-cluster-state=${1-new}" "snapshot-count=$snapshot_count" quota-backend-bytes=4000000 bcrypt-cost=4 "wal-dir=$wal_dir"
 	start
 }
 

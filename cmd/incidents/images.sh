@@ -1,5 +1,6 @@
 # Makes what the machines share. $1 its directory  $2 that of the etcd releases  $3… releases that run in Pods
 set -e
+. fixtures/stock/containers.sh
 releases=$2
 rm -rf "$1"
 mkdir -p "$1"
@@ -19,7 +20,7 @@ for release; do
 	[ ! -e "$release.tar" ] || continue
 	pause=localhost/incident/pause:1 etcd=localhost/incident/etcd:$release
 	tar -C usr/bin -c catatonit | docker import -c 'ENTRYPOINT ["/catatonit", "-P"]' - $pause
-	tar -C "$releases/v$release" -ch --transform 's,^,usr/local/bin/,' etcd | docker import -c 'ENV PATH=/usr/local/bin' - "$etcd"
+	import_etcd "$releases/v$release" "$etcd"
 	docker save -o "$release.tar" $pause "$etcd"
 	docker rmi $pause "$etcd"
 done

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -10,24 +8,20 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 
-	"golang.org/x/crypto/ssh"
+	"github.com/etcdrill/etcdrill/fixtures/stock"
 )
 
 //go:embed images.sh
 var imagesScript string
 
-const (
-	machinesScript = "fixtures/node/machines"
-	kindDir        = "bin/kind"
-)
+const kindDir = "bin/kind"
 
 // host is a container with systemd and sshd, or a Pod or container in one.
 type host struct {
 	number        int
 	name, address string
-	client        *ssh.Client
+	machine       *stock.Machine
 	findIP        func(context.Context) (string, error) // only on a platform
 }
 
@@ -53,7 +47,7 @@ func exists(file string) bool {
 
 // prepare verifies that the releases are there, and makes what all machines share.
 func prepare(ctx context.Context, dir string, incidents []incident) error {
-	argv := []string{"sh", "-c", imagesScript, "sh", filepath.Join(dir, "images"), releasesDir()}
+	argv := []string{"bash", "-c", imagesScript, "bash", filepath.Join(dir, "images"), releasesDir()}
 	for _, in := range incidents {
 		release := filepath.Join(releasesDir(), "v"+in.site.release)
 		switch {
@@ -71,12 +65,8 @@ func prepare(ctx context.Context, dir string, incidents []incident) error {
 	return runHere(ctx, argv...)
 }
 
-func removeMachines(dir string) error {
-	return runHere(context.Background(), machinesScript, "down", dir)
-}
-
 func startMachines(ctx context.Context, dir, binary string, size int) ([]*host, error) {
-	argv := []string{machinesScript, "up", dir, fmt.Sprint(size), "-v", "/var", "-v", "/srv",
+	argv := []string{"up", dir, fmt.Sprint(size), "-v", "/var", "-v", "/srv",
 		"-v", filepath.Dir(dir) + "/images:/opt/images:ro"}
 	// Programs start much faster from a shared directory than from the layers of an image.
 	argv = append(argv, "-v", filepath.Dir(dir)+"/images/usr:/usr:ro", "-v", "/usr/local", "-v", "/etc",
@@ -86,7 +76,7 @@ func startMachines(ctx context.Context, dir, binary string, size int) ([]*host, 
 	if exists(kubernetesDir()) {
 		argv = append(argv, "-v", kubernetesDir()+":/opt/kubernetes:ro")
 	}
-	if err := errors.Join(removeMachines(dir), runHere(ctx, argv...)); err != nil {
+	if err := errors.Join(stock.Down(dir), stock.Machines(ctx, argv...)); err != nil {
 		return nil, err
 	}
 	return hardenAndConnect(ctx, dir)
@@ -102,7 +92,7 @@ func listMounts(dir, binary string) []string {
 func startKubeadm(ctx context.Context, dir, binary string) ([]*host, error) {
 	const script = `here=fixtures/kind dir=$1 kind=$PWD/$2; . $here/kubeadm.sh; machines 1 "${@:3}"; init 1 "$(address 1):6443" ""`
 	argv := append([]string{"bash", "-ec", script, "bash", dir, kindDir}, listMounts(dir, binary)...)
-	if err := errors.Join(removeMachines(dir), runHere(ctx, argv...)); err != nil {
+	if err := errors.Join(stock.Down(dir), runHere(ctx, argv...)); err != nil {
 		return nil, err
 	}
 	return hardenAndConnect(ctx, dir)
@@ -112,53 +102,17 @@ func startKubeadm(ctx context.Context, dir, binary string) ([]*host, error) {
 const openPorts = "2379,2380,2479,2480,6443"
 
 func hardenAndConnect(ctx context.Context, dir string) ([]*host, error) {
-	if err := runHere(ctx, machinesScript, "harden", dir, openPorts); err != nil {
+	if err := stock.Machines(ctx, "harden", dir, openPorts); err != nil {
 		return nil, err
 	}
 	return connect(ctx, dir)
 }
 
 func connect(ctx context.Context, dir string) ([]*host, error) {
-	key, noKey := os.ReadFile(filepath.Join(dir, "id"))
-	known, noHosts := os.ReadFile(filepath.Join(dir, "known_hosts"))
-	signer, badKey := ssh.ParsePrivateKey(key)
-	if err := cmp.Or(noKey, noHosts, badKey); err != nil {
-		return nil, err
-	}
-
+	machines, err := stock.Connect(ctx, dir)
 	var hosts []*host
-	for line := range bytes.Lines(known) {
-		_, addresses, public, _, _, err := ssh.ParseKnownHosts(line)
-		if err != nil {
-			return nil, err
-		}
-		client, err := ssh.Dial("tcp", addresses[0]+":22", &ssh.ClientConfig{User: "root", Auth: []ssh.AuthMethod{ssh.PublicKeys(signer)},
-			HostKeyCallback: ssh.FixedHostKey(public), HostKeyAlgorithms: []string{public.Type()}})
-		if err != nil {
-			return nil, err
-		}
-		context.AfterFunc(ctx, func() { _ = client.Close() })
-		number := len(hosts) + 1
-		hosts = append(hosts, &host{number: number, name: fmt.Sprint("machine", number), address: addresses[0], client: client})
+	for _, m := range machines {
+		hosts = append(hosts, &host{number: m.Number, name: fmt.Sprint("machine", m.Number), address: m.Address, machine: m})
 	}
-	return hosts, nil
-}
-
-// run returns what a script prints. The script is not on a command line, where etcdrill would see it.
-func (h *host) run(script string) (string, error) {
-	session, err := h.client.NewSession()
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = session.Close() }()
-
-	var stderr strings.Builder
-	session.Stdin = strings.NewReader("{\n" + script + "\n} </dev/null")
-	session.Stderr = &stderr
-	out, err := session.Output("exec timeout 300 bash -e")
-	if err != nil {
-		said := stderr.String()
-		return string(out), fmt.Errorf("%s: %w: %q", h.name, err, said[max(0, len(said)-200):])
-	}
-	return string(out), nil
+	return hosts, err
 }

@@ -1,11 +1,11 @@
 // Command incidents tests `etcdrill recover` on incidents that nobody chose. `make test-incidents` calls it.
 //
 // A seed draws a site, one or two disasters, and up to two things that a person has tried since (draw.go, events.go). They are
-// built on container hosts with stock tools (host.sh). An operator then runs recover, or sometimes an operation first, and
+// built on container hosts by fixtures/stock and host.sh. An operator then runs recover, or sometimes an operation first, and
 // follows what the screen shows (operator.go). A client writes all the while (client.go). Before and after each command, etcd's
 // own API and grep record what works (observe.go), and the oracle compares the two (oracle.go). It holds each member to all
 // puts, deletions and rights that were acknowledged (acknowledged.go). An incident gets the worst grade of its commands.
-// Nothing here imports a package of etcdrill.
+// Neither this command nor fixtures/stock imports any of the code that is graded.
 //
 // Seeds from 1000000 draw a StatefulSet or a Compose project, which etcdrill reaches without ssh (containerevents.go).
 // There the set, its claims and its neighbours must also stay as they are, and the repair must hold
@@ -33,6 +33,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/etcdrill/etcdrill/fixtures/stock"
 )
 
 type round struct {
@@ -134,7 +136,7 @@ func (r *round) runOnMachines(ctx context.Context, open []incident, parallel int
 }
 
 func (r *round) work(ctx context.Context, dir string, size int, queue <-chan incident) (err error) {
-	defer func() { err = errors.Join(err, removeMachines(dir)) }()
+	defer func() { err = errors.Join(err, stock.Down(dir)) }()
 	binary, _ := filepath.Abs(r.binary)
 	hosts, err := startMachines(ctx, dir, binary, size)
 	if err != nil {
@@ -153,7 +155,7 @@ func (r *round) playAll(ctx context.Context, dir string, hosts []*host, queue <-
 			return ctx.Err()
 		}
 		if err != nil {
-			fmt.Printf("not built  %s: %.300s\n", in, err)
+			fmt.Printf("not built  %s: %.600s\n", in, err)
 			continue
 		}
 

@@ -26,7 +26,7 @@ func listMishaps() []event {
 				quickly member update $id --peer-urls ${url/http/https} || :; done`)
 		}},
 		{"one-peer-with-tls", isPlainTrio, func(s *scene) { // etcd-druid#886
-			s.issueCertificates(inHalfAYear())
+			s.issueCertificates(inHalfAYear)
 			s.hitFirst("stop; use_tls peer-; start")
 		}},
 		{"variable-shadowed", hasFlags, func(s *scene) { // etcd#11298

@@ -175,8 +175,7 @@ func (s *scene) newCommand(ctx context.Context, args []string) *exec.Cmd {
 	case withPassword:
 		argv = append(argv, "ETCDRILL_SUDO_PASSWORD_FILE=sudo-password")
 	case onTheHost:
-		containers, _ := os.ReadFile(filepath.Join(s.machines, "containers"))
-		argv = append([]string{"docker", "exec", "-w", s.dir, strings.Fields(string(containers))[s.last()[0].number-1]}, argv...)
+		argv = append([]string{"docker", "exec", "-w", s.dir, s.last()[0].machine.Container}, argv...)
 		binary = "/opt/etcdrill"
 	}
 

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/etcdrill/etcdrill/fixtures/stock"
 )
 
 //go:embed host.sh
@@ -26,9 +28,9 @@ type scene struct {
 	machines, dir, binary string
 	kills                 bool // each repair, in each step
 
-	all     []*host // of the worker
-	hosts   []*host // of the site, in the drawn order, without those that are gone
-	ca      *pair
+	all     []*host  // of the worker
+	hosts   []*host  // of the site, in the drawn order, without those that are gone
+	ca      string   // from pack_ca
 	clients []client // of hosts
 	truth   truth
 	chores  []chore
@@ -62,7 +64,7 @@ func (s *scene) ask(hosts []*host, script string) ([]string, error) {
 	for i, h := range hosts {
 		all.Go(func() (err error) {
 			own := fmt.Sprintf("n=%d host=%s ip=%s work=%q", h.number, h.name, h.address, s.dir)
-			outputs[i], err = h.run(strings.Join([]string{variables, own, site.platform.defineFunctions(), script}, "\n"))
+			outputs[i], err = h.machine.Run(strings.Join([]string{variables, own, site.platform.defineFunctions(), script}, "\n"))
 			return err
 		})
 	}
@@ -83,6 +85,16 @@ func (s *scene) on(hosts []*host, script string) string {
 
 func upload(file string, data []byte) string {
 	return fmt.Sprintf("base64 -d >%s <<<%s\n", file, base64.StdEncoding.EncodeToString(data))
+}
+
+const inHalfAYear = "+6 months"
+
+// issueCertificates gives the members new ones. The expiry is written as for date -d.
+func (s *scene) issueCertificates(expiry string) {
+	if s.ca == "" {
+		s.ca = s.on(s.last(), "pack_ca")
+	}
+	s.on(s.hosts, fmt.Sprintf("issue_certificates %s %q", s.ca, expiry))
 }
 
 func (s *scene) write(batch string) {
@@ -132,7 +144,7 @@ func (s *scene) build() {
 	s.writeInventory()
 	s.on(s.hosts, "mkdir -p $own $pki")
 	if hasTLS(s.site) && !isKubeadm(s.site) {
-		s.issueCertificates(inHalfAYear())
+		s.issueCertificates(inHalfAYear)
 	}
 	if s.wayIn == withPassword {
 		s.on(s.all[:s.countHosts()], "add_operator")
@@ -201,7 +213,7 @@ func (s *scene) play(ctx context.Context) (v verdict, err error) {
 	}
 	if isKubeadm(s.site) {
 		s.machines += "-kubeadm"
-		defer func() { s.dirty = errors.Join(s.dirty, removeMachines(s.machines)) }()
+		defer func() { s.dirty = errors.Join(s.dirty, stock.Down(s.machines)) }()
 		s.all, err = startKubeadm(ctx, s.machines, s.binary)
 		if err != nil {
 			return verdict{}, err

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/etcdrill/etcdrill/fixtures/stock"
 )
 
 func isPlain(s site) bool      { return hasBinary(s) && !hasTLS(s) && !s.login }
@@ -83,7 +85,7 @@ func listSituations() []event {
 		}},
 		{"switched-to-https", isPlainTrio, func(s *scene) { // etcd#11786
 			s.on(s.hosts, "stop")
-			s.issueCertificates(inHalfAYear())
+			s.issueCertificates(inHalfAYear)
 			s.site.scheme = "https"
 			s.on(s.hosts, "use_tls ''; use_tls peer-; start")
 		}},
@@ -155,7 +157,7 @@ func replaceVictim(s *scene) {
 }
 
 func changeAddresses(s *scene) {
-	err := runHere(context.Background(), machinesScript, "move", s.machines)
+	err := stock.Machines(context.Background(), "move", s.machines)
 	moved, unreached := connect(context.Background(), s.machines)
 	s.err = cmp.Or(s.err, err, unreached)
 	if s.err != nil {

@@ -8,7 +8,6 @@ import (
 	"text/template"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -23,10 +22,10 @@ type restoreTool struct {
 	CanBump bool
 }
 
-func findRestoreTool(ctx context.Context, h lab.Host) (restoreTool, error) {
-	out, err := h.Run(ctx, hostfs.Script(hostScript, "find_restore"))
-	name, help, _ := strings.Cut(string(out.Stdout), "\n")
-	return restoreTool{Name: name, CanBump: strings.Contains(help+string(out.Stderr), "--bump-revision")}, err
+func findRestoreTool(ctx context.Context, m *lab.Node) (restoreTool, error) {
+	out, err := ask(ctx, m, "find_restore")
+	name, help, _ := strings.Cut(out, "\n")
+	return restoreTool{Name: name, CanBump: strings.Contains(help, "--bump-revision")}, err
 }
 
 // guideValues are what the templates know of the lab.

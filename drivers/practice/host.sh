@@ -1,5 +1,4 @@
-# Lays out a host of a practice lab. $1 is one of these functions.
-set -e
+# Lays out a host of a practice lab. The functions of fixtures/stock come before this file.
 snapshot=/var/backups/etcd/snapshot.db
 
 prepare() {
@@ -23,40 +22,14 @@ prepare() {
 	systemctl enable -q --now ssh
 }
 
-# start_etcd NAME ADDRESS INITIAL-CLUSTER
+# start_etcd NAME ADDRESS INITIAL-CLUSTER PACKED-CA
 start_etcd() {
-	useradd --system --home-dir /var/lib/etcd --shell /usr/sbin/nologin etcd
-	install -d -m 700 -o etcd -g etcd /var/lib/etcd
-	pki=/etc/etcd/pki
-	chown -R etcd:etcd $pki
-	cat >/etc/etcd/etcd.env <<-END
-		ETCD_NAME=$1
-		ETCD_DATA_DIR=/var/lib/etcd
-		ETCD_LISTEN_CLIENT_URLS=https://127.0.0.1:2379,https://$2:2379
-		ETCD_ADVERTISE_CLIENT_URLS=https://$2:2379
-		ETCD_LISTEN_METRICS_URLS=http://0.0.0.0:2381
-		ETCD_LISTEN_PEER_URLS=https://$2:2380
-		ETCD_INITIAL_ADVERTISE_PEER_URLS=https://$2:2380
-		ETCD_INITIAL_CLUSTER=$3
-		ETCD_INITIAL_CLUSTER_STATE=new
-		ETCD_QUOTA_BACKEND_BYTES=33554432
-	END
-	for side in ETCD ETCD_PEER; do
-		printf "${side}_%s\n" CERT_FILE=$pki/server.crt KEY_FILE=$pki/server.key TRUSTED_CA_FILE=$pki/ca.crt CLIENT_CERT_AUTH=true
-	done >>/etc/etcd/etcd.env
-	cat >/etc/systemd/system/etcd.service <<-END
-		[Service]
-		Type=notify
-		User=etcd
-		EnvironmentFile=/etc/etcd/etcd.env
-		ExecStart=/usr/local/bin/etcd
-		Restart=on-failure
-		RestartSec=5
-
-		[Install]
-		WantedBy=multi-user.target
-	END
-	systemctl enable -q --now etcd
+	ip=$2 install_pki "$4" "DNS:$1,DNS:localhost"
+	rm "$pki/ca.key"
+	name=$1 ip=$2 cluster=$3 scheme=https listen="127.0.0.1 $2" user=etcd program=/usr/local/bin/etcd \
+		style=variables env_file=/etc/etcd/etcd.env service='Type=notify Restart=on-failure RestartSec=5' \
+		install_member initial-cluster-state=new listen-metrics-urls=http://0.0.0.0:2381 quota-backend-bytes=33554432
+	systemctl start etcd
 }
 
 # find_restore prints the tool of the installed release that restores a snapshot, and its help.
@@ -64,7 +37,7 @@ find_restore() {
 	tool=etcdutl
 	[ -L /usr/local/bin/etcd ] || [ ! -L /usr/local/bin/etcdutl ] || tool=etcdctl
 	echo $tool
-	$tool snapshot restore --help
+	$tool snapshot restore --help 2>&1
 }
 
 ctl() { etcdctl --command-timeout 30s --cacert "$pki/ca.crt" --cert "$pki/server.crt" --key "$pki/server.key" "$@"; }
@@ -72,7 +45,6 @@ ctl() { etcdctl --command-timeout 30s --cacert "$pki/ca.crt" --cert "$pki/server
 put_orders() { { echo && seq -f 'put shop/orders/%03g paid' "$@" && echo && echo; } | ctl txn; }
 
 fill_etcd() {
-	pki=/etc/etcd/pki
 	put_orders 1 100
 	ctl snapshot save $snapshot
 	put_orders 101 110
@@ -87,5 +59,3 @@ fill_kubernetes() {
 	ctl snapshot save $snapshot
 	kubectl -n shop create configmap offers --from-literal apple=2
 }
-
-"$@"

@@ -20,10 +20,9 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/docker"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
+	"github.com/etcdrill/etcdrill/fixtures/stock"
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
-	"github.com/etcdrill/etcdrill/lab/pki"
 )
 
 //go:embed host.sh
@@ -93,7 +92,7 @@ func (l *Lab) setUp(ctx context.Context, kubeDir string) error {
 		return err
 	}
 
-	l.restore, err = findRestoreTool(ctx, l.Nodes[0].Host)
+	l.restore, err = findRestoreTool(ctx, l.Nodes[0])
 	if err != nil {
 		return err
 	}
@@ -167,7 +166,7 @@ func (l *Lab) uploadRelease(ctx context.Context, m *lab.Node) error {
 }
 
 func (l *Lab) startEtcd(ctx context.Context) error {
-	ca, err := pki.New(lifecycle.Validity)
+	ca, err := ask(ctx, l.Nodes[0], "pack_ca")
 	if err != nil {
 		return err
 	}
@@ -176,16 +175,7 @@ func (l *Lab) startEtcd(ctx context.Context) error {
 		members = append(members, fmt.Sprintf("%s=https://%s:2380", m.Name, m.Host.Addr()))
 	}
 	err = lab.Each(l.Nodes, func(_ int, m *lab.Node) error {
-		names := []string{m.Name, m.Host.Addr(), "localhost", "127.0.0.1"}
-		pair, err := ca.Sign(pki.Request{Name: m.Name, Names: names, Client: true, Server: true})
-		if err != nil {
-			return err
-		}
-		files := map[string][]byte{"ca.crt": ca.CA(), "server.crt": pair.Cert, "server.key": pair.Key}
-		if err := writeFiles(ctx, m, "/etc/etcd/pki", files); err != nil {
-			return err
-		}
-		return run(ctx, m, "start_etcd", m.Name, m.Host.Addr(), strings.Join(members, ","))
+		return run(ctx, m, "start_etcd", m.Name, m.Host.Addr(), strings.Join(members, ","), ca)
 	})
 	if err != nil {
 		return err
@@ -212,9 +202,15 @@ func writeFiles(ctx context.Context, m *lab.Node, dir string, files map[string][
 }
 
 func run(ctx context.Context, m *lab.Node, argv ...string) error {
-	_, err := m.Host.Run(ctx, hostfs.Script(hostScript, argv...))
-	if failed, ok := errors.AsType[*lab.ExitError](err); ok {
-		return fmt.Errorf("%s: %s: %s", m.Name, argv[0], failed.Text())
-	}
+	_, err := ask(ctx, m, argv...)
 	return err
+}
+
+// ask returns what a command or a function of host.sh prints.
+func ask(ctx context.Context, m *lab.Node, argv ...string) (string, error) {
+	out, err := m.Host.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"bash"}, Stdin: stock.Script(hostScript + lab.Quote(argv))})
+	if failed, ok := errors.AsType[*lab.ExitError](err); ok {
+		return "", fmt.Errorf("%s: %s: %s", m.Name, argv[0], failed.Text())
+	}
+	return string(out.Stdout), err
 }
