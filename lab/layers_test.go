@@ -112,7 +112,7 @@ var may = map[string]struct {
 		"lab/operation", "drivers"},
 		"no lab ends in the middle of an operation"},
 	"drivers/existing": {[]string{"lab", "lab/exit", "lab/drill", "lab/address", "lab/hostfs", "lab/etcd", "lab/inspect", "lab/backup",
-		"lab/operation", "drivers"}, "a cluster stays open as long as its operation is unfinished"},
+		"lab/operation", "lab/supervisor", "lab/recovery/incident", "drivers"}, "a cluster stays open as long as its operation is unfinished"},
 	"drivers/containers": {[]string{"lab", "lab/exit", "lab/drill", "lab/address", "lab/hostfs", "lab/etcd", "lab/inspect", "lab/gate",
 		"lab/operation", "lab/process", "lab/supervisor", "drivers"}, "the same for containers, whichever platform runs them"},
 	"drivers/internal/host": {[]string{"lab", "lab/process"}, "the way into a host is the same whatever is done there"},
@@ -191,7 +191,7 @@ func TestLayers(t *testing.T) {
 				t.Errorf("%s imports %s: programs that only read and draw reports would link etcd", rel, p)
 			}
 			ours, ok := strings.CutPrefix(p, module)
-			isWiring := ours == wiring || ours == "lab/supervisor/platforms"
+			isWiring := ours == wiring || dir == "drivers/existing" // It opens the platforms, so that no public package links client-go.
 			if strings.HasPrefix(ours, "lab/supervisor/") && !isWiring && !strings.HasPrefix(dir, "lab/supervisor/") {
 				t.Errorf("%s imports %s: ask what a supervisor can do, and get it from %s", rel, ours, wiring)
 			}

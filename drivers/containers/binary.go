@@ -13,7 +13,6 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
 // binary is etcdrill for one platform.
@@ -55,17 +54,9 @@ func compress(file string) ([]byte, error) {
 	return packed.Bytes(), err
 }
 
-// listMachines is empty if the platform doesn't tell.
-func (s *Site) listMachines(ctx context.Context) []lab.Platform {
-	if platform, can := s.platform.(supervisor.MachineReader); can {
-		return platform.ReadMachines(ctx)
-	}
-	return nil
-}
-
 // checkBinaries fails before a container is added that could not be used.
 func (s *Site) checkBinaries(ctx context.Context) error {
-	machines := s.listMachines(ctx)
+	machines := s.platform.ReadMachines(ctx)
 	for _, machine := range machines {
 		if _, err := s.findBinary(ctx, machine); err != nil {
 			return err

@@ -226,11 +226,12 @@ func (s *Site) hasFinishedAPart() (bool, error) {
 // giveBack releases a member that we still hold, as after a rollback.
 func (m *member) giveBack(ctx context.Context) error {
 	node := m.known().server.Node(m)
-	if isOurs, err := etcd.Exists(ctx, node, path.Join(m.workDir(), heldFile)); !isOurs {
-		if keeper, is := m.container.(supervisor.StopKeeper); is && err == nil {
-			return keeper.LeaveStopped(ctx)
-		}
+	isOurs, err := etcd.Exists(ctx, node, path.Join(m.workDir(), supervisor.HeldFile))
+	if err != nil {
 		return err
+	}
+	if !isOurs {
+		return m.container.LeaveStopped(ctx)
 	}
 	node.Host = onVolume{member: m, dir: m.workDir()}
 	return m.releaseIfSafe(ctx, node)
@@ -238,16 +239,8 @@ func (m *member) giveBack(ctx context.Context) error {
 
 // releaseIfSafe leaves a member held whose start could do harm. The next diagnosis finds it.
 func (m *member) releaseIfSafe(ctx context.Context, node *lab.Node) error {
-	id, err := m.readIdentity(ctx)
-	if err != nil {
-		return err
-	}
-	held, err := lab.ReadFile(ctx, node.Host, heldFile)
-	if err != nil {
-		return err
-	}
-	err = lab.Failf("%s stays stopped, because it may lack the cluster's data and could found an empty cluster", m.Name())
-	if id.HasData() && string(held) != heldEmpty {
+	err := m.volume().RefuseEmpty(ctx, node.Host)
+	if err == nil {
 		m.site.options.Say("releasing " + m.Name() + ", which etcdrill still held")
 		err = (&service{watcher: watcher{m}, node: node}).release(ctx)
 	}

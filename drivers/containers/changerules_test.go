@@ -222,7 +222,12 @@ func TestADrillInContainersLeavesNoTrace(t *testing.T) {
 	rules.Check("no list of members", p.refusing("List", upAndDown), "refused")
 	rules.Check("an unread member", p.refusing("Inspect", upAndDown), "error: etcd-0: refused")
 	rules.Check("a drill that only reads", p.refusing("Check", upAndDown), "ok")
+	mounts := p.inspection.Command.Mounts
+	p.inspection.Command.Mounts = nil
+	rules.Check("it needs no volume", upAndDown(ctx), "ok")
 	spec.Adopt.Confirmed = "a"
+	rules.Check("one with faults does", upAndDown(ctx), "a fault would destroy it")
+	p.inspection.Command.Mounts = mounts
 	rules.Check("no way back", p.refusing("CheckHold", upAndDown), "error: no member was stopped")
 	rules.Check("the keys of others", upAndDown(ctx), "that no drill of this machine has written")
 	rules.Check("they stay", deletions.Load(), "0")

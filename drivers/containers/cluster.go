@@ -58,10 +58,6 @@ func (s *Site) adopt(ctx context.Context, dir string) (*lab.Cluster, error) {
 	if err != nil {
 		return nil, errors.Join(s.explainLogin(err), os.RemoveAll(dir))
 	}
-	for node, m := range s.membersOf(c) {
-		m.describe(node)
-		node.Etcd.Service = previewed{watcher{m}, s.seen[slices.Index(s.members, m)].Servers[0]}
-	}
 	return c, nil
 }
 
@@ -92,14 +88,29 @@ func (s *Site) membersOf(c *lab.Cluster) map[*lab.Node]*member {
 	return all
 }
 
-// describe corrects a node that was made as for a machine.
-func (m *member) describe(node *lab.Node) {
-	node.Host = m
-	e := &node.Etcd
-	e.AsideDir = findAsideDir(&m.known().server)
+// NewNode implements linux.ToolHost.
+func (m *member) NewNode(c *lab.Cluster, e lab.Etcd, seen *found.Server) *lab.Node {
+	e.AsideDir = m.volume().AsideDir
 	e.MemoryLimit = m.known().MemoryLimit
+	chooseURLs(&e)
+	if c.Spec.IsReadOnly() {
+		e.Service = previewed{watcher{m}, seen}
+		return &lab.Node{Name: m.Name(), Host: m, Etcd: e}
+	}
 
-	// Members may also advertise a Service that they share. The name that their peers use is their own, and outlasts their address.
+	e.Bin = binDir
+	e.Config = path.Join(m.workDir(), "etcd.yaml")
+	if c.TLS != nil {
+		e.PKI = path.Join(m.workDir(), "pki")
+	}
+	node := &lab.Node{Name: m.Name(), Host: onVolume{member: m, dir: m.workDir()}, Etcd: e}
+	node.Etcd.Service = &service{watcher: watcher{m}, node: node}
+	return node
+}
+
+// chooseURLs prefers the name that the peers use, which is the member's own and outlasts its address. Members may also advertise
+// a Service that they share.
+func chooseURLs(e *lab.Etcd) {
 	for url := range strings.SplitSeq(e.Started["advertise-client-urls"], ",") {
 		if address.Host(url) == address.Host(e.PeerURL) {
 			e.ClientURL = url
@@ -114,7 +125,7 @@ func (m *member) describe(node *lab.Node) {
 }
 
 // workDir is the directory of a member's host during a change.
-func (m *member) workDir() string { return path.Join(findAsideDir(&m.known().server), ".etcdrill") }
+func (m *member) workDir() string { return path.Join(m.volume().AsideDir, ".etcdrill") }
 
 // openForChange makes a cluster that may be changed from the record that adopt has written.
 func (s *Site) openForChange(record linux.Record) (*lab.Cluster, error) {
@@ -126,27 +137,14 @@ func (s *Site) openForChange(record linux.Record) (*lab.Cluster, error) {
 		}
 		hosts = append(hosts, m)
 	}
+	access := record.Spec.Adopt
+	access.Confirmed = access.Name
+	access.Direct.Flags = s.location.Flags
+	access.Direct.Confined = true // The records of older versions lack it.
 	c, err := linux.Open(record, hosts)
 	if err != nil {
 		return nil, err
 	}
-
-	access := *c.Spec.Adopt
-	access.Confirmed = access.Name
-	access.Direct.Flags = s.location.Flags
-	access.Direct.Confined = true // The records of older versions lack it.
-	c.Spec.Adopt = &access
-	c.Tracer = nil
 	c.StartDelay = backOff
-	for node, m := range s.membersOf(c) {
-		m.describe(node)
-		node.Host = onVolume{member: m, dir: m.workDir()}
-		node.Etcd.Service = &service{watcher: watcher{m}, node: node}
-		node.Etcd.Bin = binDir
-		node.Etcd.Config = path.Join(m.workDir(), "etcd.yaml")
-		if c.TLS != nil {
-			node.Etcd.PKI = path.Join(m.workDir(), "pki")
-		}
-	}
 	return c, nil
 }

@@ -49,7 +49,7 @@ func (s *drilled) hit(ctx context.Context, fault func(supervisor.Breakable, cont
 	if err := s.CheckHold(ctx); err != nil {
 		return errors.New(err.Error())
 	}
-	if err := lab.WriteFile(ctx, s.node.Host, heldFile, 0o600, nil); err != nil {
+	if err := lab.WriteFile(ctx, s.node.Host, supervisor.HeldFile, 0o600, nil); err != nil {
 		return err
 	}
 	if err := fault(container, ctx); err != nil {

@@ -34,7 +34,7 @@ func must(t *testing.T, err error) {
 
 // fakeContainer has a start script, and its volume in a temporary directory.
 type fakeContainer struct {
-	supervisor.Container
+	supervisor.Replica
 	supervisor.Breakable
 	name    string
 	outage  *holdtest.Outage
@@ -53,10 +53,12 @@ func (c *fakeContainer) call(holds bool) error {
 	return nil
 }
 
-func (c *fakeContainer) Name() string                  { return c.name }
-func (c *fakeContainer) Hold(context.Context) error    { return c.call(true) }
-func (c *fakeContainer) Stop(context.Context) error    { return c.call(true) }
-func (c *fakeContainer) Release(context.Context) error { return c.call(false) }
+func (c *fakeContainer) Name() string                     { return c.name }
+func (*fakeContainer) CheckHold(context.Context) error    { return nil }
+func (*fakeContainer) LeaveStopped(context.Context) error { return nil }
+func (c *fakeContainer) Hold(context.Context) error       { return c.call(true) }
+func (c *fakeContainer) Stop(context.Context) error       { return c.call(true) }
+func (c *fakeContainer) Release(context.Context) error    { return c.call(false) }
 
 func (c *fakeContainer) State(context.Context) (supervisor.ContainerState, error) {
 	return supervisor.ContainerState{Held: c.isHeld, Running: !c.isHeld}, cmp.Or(c.unknown, c.call(c.isHeld))
@@ -84,7 +86,7 @@ func newFakeSite(t *testing.T, clusters ...uint64) *fakeSite {
 	must(t, os.MkdirAll(s.changeDir(), 0o700))
 	for i, cluster := range clusters {
 		m := newMember(s.Site, &fakeContainer{name: fmt.Sprint("etcd-", i)})
-		m.Host = startHost(t)
+		m.Host = startHost(t, m.Name())
 		m.last.ReleaseCommand = "release by hand"
 		m.last.server.DataDir = m.Dir() + "/data"
 		s.members = append(s.members, m)
@@ -101,7 +103,7 @@ func newFakeSite(t *testing.T, clusters ...uint64) *fakeSite {
 	return s
 }
 
-func startHost(t *testing.T) *host.Host {
+func startHost(t *testing.T, name string) *host.Host {
 	dir := t.TempDir()
 	command := exec.Command(os.Args[0], host.Word, dir)
 	stdin, err := command.StdinPipe()
@@ -113,7 +115,7 @@ func startHost(t *testing.T) *host.Host {
 		_ = command.Process.Kill()
 		_ = command.Wait()
 	})
-	return host.New(host.Options{Name: "tool", Dir: dir, Start: func(context.Context) (*host.Process, error) {
+	return host.New(host.Options{Name: name, Dir: dir, Start: func(context.Context) (*host.Process, error) {
 		return &host.Process{Stdin: stdin, Stdout: stdout, Stderr: new(host.Tail)}, nil
 	}})
 }

@@ -25,17 +25,13 @@ type Forwarded struct {
 	HasTools bool
 }
 
-// Forward asks the members, and leaves no trace. It needs no Identify, and returns nil if the platform has no such way.
+// Forward asks the members, and leaves no trace. It needs no Identify.
 func (s *Site) Forward(ctx context.Context) (*Forwarded, error) {
-	platform, can := s.platform.(supervisor.Forwarder)
-	if !can {
-		return nil, nil
-	}
-	members, err := platform.Forward(ctx)
+	members, err := s.platform.Forward(ctx)
 	if err != nil {
 		return nil, err
 	}
-	s.warnOfBinaries(s.listMachines(ctx))
+	s.warnOfBinaries(s.platform.ReadMachines(ctx))
 	var replicas []*endpoint.Replica
 	var ports []clientPort
 	for _, m := range members {

@@ -35,7 +35,7 @@ import (
 type member struct {
 	*host.Host
 	site      *Site
-	container supervisor.Container
+	container supervisor.Replica
 
 	mu   sync.Mutex
 	last reading
@@ -57,7 +57,7 @@ type reading struct {
 
 const binDir = supervisor.ToolDir + "/bin"
 
-func newMember(site *Site, c supervisor.Container) *member {
+func newMember(site *Site, c supervisor.Replica) *member {
 	m := &member{site: site, container: c, refusals: rate.NewLimiter(5, 10)}
 	m.Host = host.New(host.Options{Name: c.Name(), Dir: supervisor.ToolDir, Start: m.serve})
 	return m

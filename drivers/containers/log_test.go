@@ -8,7 +8,7 @@ import (
 )
 
 type loggingContainer struct {
-	supervisor.Container
+	supervisor.Replica
 	log string
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"os"
-	"path"
 	"slices"
 	"time"
 
@@ -101,14 +100,9 @@ func hasDataOnVolume(s *found.Server) bool {
 	return s.DataDir != ""
 }
 
-// findAsideDir prefers a place beside the data directory, because start scripts empty that, or take anything in it for data.
-func findAsideDir(s *found.Server) string {
-	for dir, mount := range s.DataMounts {
-		if dir == s.Settings.DataDir && path.Clean(dir) != mount.Inside {
-			return path.Dir(s.DataDir)
-		}
-	}
-	return s.DataDir
+func (m *member) volume() supervisor.Volume {
+	known := m.known()
+	return supervisor.NewVolume(&known.server, known.Command)
 }
 
 // ReadLog implements found.LogReader.

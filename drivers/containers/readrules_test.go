@@ -28,7 +28,8 @@ func (p *rulePlatform) describeSeen() string {
 	h := p.site.Seen(p.t.Context())[0]
 	text := ruletest.Show(found.Host{Problem: h.Problem, Notes: h.Notes})
 	for _, s := range h.Servers {
-		text += " " + ruletest.Show(s.Process(), s.Record, s.NextStart, "restarts:", !s.Restriction().NoRestart, "aside:", findAsideDir(s))
+		text += " " + ruletest.Show(s.Process(), s.Record, s.NextStart, "restarts:", !s.Restriction().NoRestart,
+			"aside:", supervisor.NewVolume(s, found.Command{}).AsideDir)
 	}
 	return text
 }
@@ -145,7 +146,7 @@ func TestAMemberIsDialledAtItsOwnPorts(t *testing.T) {
 	for _, local := range []string{"http://127.0.0.1:1", "https://127.0.0.1:1", "http://192.0.2.1:1"} {
 		node := &lab.Node{Etcd: lab.Etcd{PeerURL: "http://own:2", LocalURL: local, HealthURL: local}}
 		node.Etcd.Started = map[string]string{"advertise-client-urls": "http://own:1,http://service:1"}
-		m.describe(node)
+		chooseURLs(&node.Etcd)
 		rules.Check("clients avoid a shared Service", []string{node.Etcd.ClientURL, node.Etcd.LocalURL, node.Etcd.HealthURL}, "[http://own:1")
 	}
 }

@@ -35,7 +35,7 @@ func (m *member) readOrigin(ctx context.Context) (origin, error) {
 	if o.volume.IsZero() || !known.Command.HasStartScript() || known.server.DataDir == "" {
 		return o, nil
 	}
-	out, err := m.Run(ctx, hostfs.Read(originScript, known.server.DataDir, findAsideDir(&known.server)))
+	out, err := m.Run(ctx, hostfs.Read(originScript, known.server.DataDir, m.volume().AsideDir))
 	said := strings.TrimSpace(string(out.Stdout))
 	o.isFounder = said == "founder"
 	if seconds, err := strconv.ParseInt(said, 10, 64); err == nil {

@@ -15,7 +15,7 @@ import (
 
 // namedContainer is a container of which only the name matters.
 type namedContainer struct {
-	supervisor.Container
+	supervisor.Replica
 	name string
 }
 

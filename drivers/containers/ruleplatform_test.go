@@ -165,10 +165,12 @@ func (*rulePlatform) Describe() supervisor.Location {
 	return supervisor.Location{Supervisor: "fake", Place: "here", Title: "the set", Flags: []string{"--fake"}}
 }
 
-func (*rulePlatform) Name() string                         { return "etcd-0" }
-func (p *rulePlatform) Check(context.Context) error        { return p.note("Check") }
-func (p *rulePlatform) CheckHold(context.Context) error    { return p.note("CheckHold") }
-func (p *rulePlatform) LeaveStopped(context.Context) error { return p.note("LeaveStopped") }
+func (*rulePlatform) Name() string                           { return "etcd-0" }
+func (*rulePlatform) Close(context.Context) error            { return nil }
+func (*rulePlatform) HasBackgroundEtcd(context.Context) bool { return false }
+func (p *rulePlatform) Check(context.Context) error          { return p.note("Check") }
+func (p *rulePlatform) CheckHold(context.Context) error      { return p.note("CheckHold") }
+func (p *rulePlatform) LeaveStopped(context.Context) error   { return p.note("LeaveStopped") }
 
 func (p *rulePlatform) Hold(context.Context) error {
 	return p.become("Hold", supervisor.ContainerState{Held: true})
@@ -192,8 +194,8 @@ func (p *rulePlatform) CheckFaults(context.Context) (string, error) {
 
 func (p *rulePlatform) ReadMachines(context.Context) []lab.Platform { return p.machines }
 
-func (p *rulePlatform) List(context.Context) ([]supervisor.Container, error) {
-	return []supervisor.Container{p}, p.note("List")
+func (p *rulePlatform) List(context.Context) ([]supervisor.Replica, error) {
+	return []supervisor.Replica{p}, p.note("List")
 }
 
 func (p *rulePlatform) Forward(context.Context) ([]supervisor.Forwarded, error) {

@@ -1,17 +1,13 @@
 package containers
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"path"
 	"sync/atomic"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
-	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
@@ -28,10 +24,7 @@ func (watcher) Signal(context.Context, string) error { return errReadOnly }
 
 // CheckHold is for operation.CheckHolds.
 func (w watcher) CheckHold(ctx context.Context) error {
-	if checker, is := w.member.container.(supervisor.HoldChecker); is {
-		return checker.CheckHold(ctx)
-	}
-	return nil
+	return w.member.container.CheckHold(ctx)
 }
 
 // ReadEtcdVersion goes by the member's log, because the tool container has only etcdrill's own etcd. It is empty if that doesn't tell.
@@ -76,21 +69,6 @@ type service struct {
 	started atomic.Pointer[supervisor.ContainerState]
 }
 
-// heldFile is in the host's directory from our hold of a member that was running or being retried, until our release.
-const heldFile = "held"
-
-// heldEmpty is the content of heldFile unless the member was seen to have data. What it has made during the hold is not the cluster's.
-const heldEmpty = "no data"
-
-func (s *service) noteHold(ctx context.Context) error {
-	var content []byte
-	id, err := s.member.readIdentity(ctx)
-	if err != nil || !id.HasData() {
-		content = []byte(heldEmpty)
-	}
-	return lab.WriteFile(ctx, s.node.Host, heldFile, 0o600, content)
-}
-
 // State counts a container that we have started as running while its script tries etcd, and through its first restarts. Scripts
 // fail if the other members aren't there yet.
 func (s *service) State(ctx context.Context) (lab.ServiceState, error) {
@@ -105,27 +83,8 @@ func (s *service) State(ctx context.Context) (lab.ServiceState, error) {
 }
 
 func (s *service) Stop(ctx context.Context) error {
-	m := s.member
 	s.started.Store(nil)
-	state, err := m.container.State(ctx)
-	if err != nil {
-		return err
-	}
-	if !state.Held && (state.Running || state.Retries) {
-		if err := s.noteHold(ctx); err != nil {
-			return err
-		}
-	}
-	if err := m.container.Hold(ctx); err != nil {
-		return err
-	}
-
-	// What the platform reports may be out of date. The lock that etcd has on its database is not.
-	unlocked := hostfs.Read(`! exists "$1" || { flock -n 9 9<"$1" || give_up "it is locked"; }`, datadir.DatabasePath(s.node.Etcd.DataDir))
-	return lab.Until(ctx, "etcd on "+m.Name()+" to close its database", func(ctx context.Context) error {
-		_, err := m.Run(ctx, unlocked)
-		return err
-	})
+	return s.member.volume().Hold(ctx, s.node.Host, s.member.container)
 }
 
 func (s *service) Start(ctx context.Context) error {
@@ -170,7 +129,7 @@ func (s *service) release(ctx context.Context) error {
 	}
 	// The container may be a new one, with another address.
 	return lab.Until(ctx, "the tool container of "+m.Name(), func(ctx context.Context) error {
-		if _, err := s.node.Host.Run(ctx, lab.Cmd{Argv: []string{"rm", "-f", heldFile}}); err != nil {
+		if _, err := s.node.Host.Run(ctx, lab.Cmd{Argv: []string{"rm", "-f", supervisor.HeldFile}}); err != nil {
 			return err
 		}
 		inspection, err := m.container.Inspect(ctx)
@@ -185,22 +144,9 @@ func (s *service) Signal(context.Context, string) error {
 	return fmt.Errorf("etcd on %s is the first process of its container, which ignores such signals", s.member.Name())
 }
 
-// PrepareJoin implements etcd.Joiner. With a WAL, etcd ignores the settings that would make it found a cluster.
+// PrepareJoin implements etcd.Joiner.
 func (s *service) PrepareJoin(ctx context.Context, cluster, member uint64) error {
-	e := s.node.Etcd
-	has, err := s.member.readIdentity(ctx)
-	if err != nil || has.HasData() {
-		return err
-	}
-	wal, err := datadir.JoiningWAL(cluster, member)
-	if err != nil {
-		return err
-	}
-	dir := cmp.Or(e.WALDir, datadir.UsualWAL(e.DataDir))
-	if _, err := s.member.Run(ctx, hostfs.Script(`umask 077; mkdir -p -- "$1/member/snap"`, e.DataDir)); err != nil {
-		return err
-	}
-	return lab.WriteFile(ctx, s.member, path.Join(dir, path.Base(datadir.FirstWAL)), 0o600, wal)
+	return s.member.volume().PrepareJoin(ctx, s.member, cluster, member)
 }
 
 // backOff is the longest that a platform may wait before it starts a container that has crashed before.

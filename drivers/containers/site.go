@@ -210,3 +210,8 @@ func (s *Site) Leave(ctx context.Context) (err error) {
 	s.seen = nil
 	return err
 }
+
+// Close is Leave at the end of a command.
+func (s *Site) Close(ctx context.Context) error {
+	return errors.Join(s.Leave(ctx), s.platform.Close(ctx))
+}

@@ -1,7 +1,6 @@
 package containers
 
 import (
-	"bytes"
 	"context"
 	"time"
 
@@ -30,9 +29,7 @@ func (m *member) awaitFinalEtcd(ctx context.Context, limit time.Duration) (look 
 			return look, err
 		}
 		if time.Now().After(end) {
-			const what = "its start script has not finished, and will stop the etcd that runs now"
-			look.notes = []found.Note{{What: what, Fix: lab.Comments("give it a minute. If this lasts, read its log"),
-				Unsettled: true}}
+			look.notes = supervisor.ExplainSetup()
 			return look, nil
 		}
 		if err := lab.Sleep(ctx, time.Second); err != nil {
@@ -46,15 +43,9 @@ func (m *member) isTemporary(ctx context.Context, state supervisor.ContainerStat
 		return false
 	}
 	log, _ := m.readLog(ctx, logLines) // Some log drivers can't be read.
-	if isInSetup(log) {
+	if supervisor.IsInSetup(log) {
 		return true
 	}
 	// Other scripts don't say when they are done, and some keep their etcd in the background for good.
-	processes, canTell := m.container.(supervisor.ProcessReader)
-	return canTell && time.Since(state.Started) < time.Minute && processes.HasBackgroundEtcd(ctx)
-}
-
-// isInSetup reads the lines that Bitnami's scripts print before their setup, and before the final etcd.
-func isInSetup(log []byte) bool {
-	return bytes.LastIndex(log, []byte("** Starting etcd setup **")) > bytes.LastIndex(log, []byte("** Starting etcd **"))
+	return time.Since(state.Started) < time.Minute && m.container.HasBackgroundEtcd(ctx)
 }

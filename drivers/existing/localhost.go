@@ -15,9 +15,9 @@ import (
 	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
-// MayMeanContainers tells that the only host is localhost, and that nothing on it but a container engine could have the cluster.
+// mayMeanContainers tells that the only host is localhost, and that nothing on it but a container engine could have the cluster.
 // It asks for no password.
-func (s *Site) MayMeanContainers(ctx context.Context) bool {
+func (s *Site) mayMeanContainers(ctx context.Context) bool {
 	if len(s.hosts) != 1 || len(s.skipped) > 0 {
 		return false
 	}
@@ -50,8 +50,8 @@ func (s *Site) MayMeanContainers(ctx context.Context) bool {
 	})
 }
 
-// WasOpened tells whether a cluster with this state directory is still open on hosts, as after an interrupted operation.
-func WasOpened(dir string) bool {
+// wasOpened tells whether a cluster with this state directory is still open on hosts, as after an interrupted operation.
+func wasOpened(dir string) bool {
 	open, _ := fs.Glob(os.DirFS(dir), path.Join(statedir.OpenDir, ssh.Name, "cluster-*"))
 	return len(open) > 0
 }

@@ -1,4 +1,4 @@
-// Package existing opens a cluster on ssh hosts for the time of one command. Reading leaves the hosts untouched. For a
+// Package existing opens a cluster for the time of one command, see Open. Reading leaves its machines untouched. For a
 // change they get an agent, which is removed afterwards. Journals and backups stay on this machine.
 package existing
 

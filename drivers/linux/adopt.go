@@ -66,7 +66,6 @@ func Adopt(ctx context.Context, r Record, o Options, hosts []lab.Host) (c *lab.C
 			return nil, nil, err
 		}
 		l.setCaps(r.Caps)
-		l.shareServers()
 		return l.Cluster, func() {}, nil
 	}
 	if err := r.claimHosts(ctx, hosts); err != nil {
@@ -89,17 +88,6 @@ func Adopt(ctx context.Context, r Record, o Options, hosts []lab.Host) (c *lab.C
 		return nil, nil, err
 	}
 	return l.Cluster, release, nil
-}
-
-// shareServers is for a single command, which previews its change at once. A lab may be used much later.
-func (l *linuxLab) shareServers() {
-	if !l.Spec.IsDirect() {
-		return
-	}
-	for i, n := range l.record.Nodes[:l.record.Spec.Members] {
-		member := &l.Nodes[i].Etcd
-		member.Service = previewService{member.Service, n.Found.server}
-	}
 }
 
 // refuseOwnKeys refuses a cluster that has keys of another run, because the end of this one would delete them.

@@ -1,6 +1,7 @@
 package linux
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -174,23 +175,47 @@ func (r *Record) saveLogin() error {
 	return etcd.SaveLogin(r.Dir, etcd.Login{User: login.User, Password: login.Password})
 }
 
-// setMember makes the etcd of a node the one that was found.
-func (f *Found) setMember(m *lab.Node, addr string) {
-	e := &m.Etcd
-	e.WALDir = f.WALDir
-	e.InContainer = f.Contained
-	e.Container = f.Container
-	e.Restriction = f.Restriction
+// newEtcd has what is known of the member, wherever it runs. Until the member list is read, its URLs are those of its settings.
+func (f *Found) newEtcd(c *lab.Cluster, addr string) lab.Etcd {
+	e := lab.Etcd{
+		ClientURL:      cmp.Or(f.ClientURL, f.advertised().ClientURLs[0]),
+		PeerURL:        cmp.Or(f.PeerURL, f.advertised().PeerURLs[0]),
+		LocalURL:       f.LocalURL,
+		HealthURL:      f.LocalURL,
+		HealthTLS:      c.TLS,
+		Address:        f.Address,
+		DataDir:        f.DataDir,
+		WALDir:         f.WALDir,
+		AsideDir:       f.Volume.AsideDir,
+		Config:         f.Config,
+		Files:          f.Files,
+		Started:        f.All,
+		InContainer:    f.Contained,
+		Container:      f.Container,
+		HasStartScript: f.Volume.HasScript,
+		Restriction:    f.Restriction,
+	}
 	if f.server != nil && f.server.Answer.Refusal == etcd.NoAnswer {
 		e.SilentAt = time.Now()
 	}
-	e.ClientURL, e.LocalURL, e.PeerURL, e.HealthURL, e.DataDir, e.Config = f.ClientURL, f.LocalURL, f.PeerURL, f.LocalURL, f.DataDir, f.Config
 	if near := settings.FindReachableURLs(f.MetricsURLs, addr); len(near) > 0 {
 		e.HealthURL = near[0]
 	}
 	if near := settings.FindReachableURLs(f.PeerURLs, addr); f.Routed && len(near) > 0 { // NAT may not work from its own host
 		e.PeerBind = near[0]
 	}
+	return e
+}
+
+// newService is for a member on a machine. usual is the service that any program has there.
+func (l *linuxLab) newService(n Node, m *lab.Node, usual lab.Service) lab.Service {
+	switch {
+	case !l.record.ReadOnly():
+		return supervisors.NewService(l.Cluster, m.Host, n.program(l.ID, lab.ProgramEtcd, true), usual)
+	case l.Spec.IsDirect() && n.Found.server != nil: // A single command previews its change at once. A lab may be used much later.
+		return previewService{usual, n.Found.server}
+	}
+	return usual
 }
 
 // isChangeable tells whether the node's etcd was there before the lab and may get other settings.
@@ -259,9 +284,6 @@ func (p previewService) Server() *found.Server { return new(*p.server) }
 
 // ReadEtcdVersion returns the minor version of the etcd that the host would start, or nothing if that is unknown.
 func (p previewService) ReadEtcdVersion(ctx context.Context, h lab.Host) string {
-	if p.server == nil {
-		return ""
-	}
 	return p.server.ReadInstalledRelease(ctx, h)
 }
 

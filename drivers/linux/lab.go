@@ -14,6 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/internal/rpc"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/pki"
@@ -35,6 +36,12 @@ type linuxLab struct {
 	fell   chan string // a host whose dead man's switch fell
 }
 
+// ToolHost stands beside one member, and is no machine. It gets no agent, and makes the node of that member itself.
+type ToolHost interface {
+	// NewNode gets no server from a stored record.
+	NewNode(c *lab.Cluster, e lab.Etcd, seen *found.Server) *lab.Node
+}
+
 // assemble puts a cluster together from its record.
 func assemble(r Record, hosts []lab.Host) (*linuxLab, error) {
 	l := &linuxLab{record: r, raw: hosts, agents: agent.Clients{}, fell: make(chan string, 1)}
@@ -53,6 +60,10 @@ func assemble(r Record, hosts []lab.Host) (*linuxLab, error) {
 	}
 	for i, h := range hosts {
 		n := r.Nodes[i]
+		if tool, is := h.(ToolHost); is {
+			l.Nodes = append(l.Nodes, tool.NewNode(l.Cluster, n.Found.newEtcd(l.Cluster, n.Addr), n.Found.server))
+			continue
+		}
 		if n.Found != nil {
 			h = n.Found.Network.Enter(h)
 		}
@@ -88,15 +99,15 @@ func assemble(r Record, hosts []lab.Host) (*linuxLab, error) {
 			}
 		}
 		if n.Found != nil {
-			n.Found.setMember(m, n.Addr)
-			m.Etcd.Started, m.Etcd.Files, m.Etcd.Address = n.Found.All, n.Found.Files, n.Found.Address
+			m.Etcd = n.Found.newEtcd(l.Cluster, n.Addr)
+			m.Etcd.Service = l.newService(n, m, newService(lab.ProgramEtcd))
+			m.Etcd.Bin = n.bin()
 			for _, file := range n.Found.OwnFiles {
 				m.Etcd.Files = append([]string{path.Join(n.Dir, file)}, m.Etcd.Files...)
 			}
 			if n.Found.Spare {
 				m.Etcd.Config = n.config()
 			}
-			m.Etcd.HealthTLS = l.TLS
 		}
 		if r.isChangeable(n) {
 			m.Etcd.Config = n.config()
@@ -131,7 +142,7 @@ func assemble(r Record, hosts []lab.Host) (*linuxLab, error) {
 		l.Nodes, l.Found = append(l.Nodes, lost.newNode()), append(l.Found, lost.describe())
 	}
 	l.Relocate = l.relocate
-	if r.ReadOnly() {
+	if len(l.agents) == 0 {
 		return l, nil
 	}
 	l.Links, l.LinksBy, l.DeadMan = agent.Links{Clients: l.agents}, r.Links.String(), agent.DeadMan{Clients: l.agents}
@@ -155,7 +166,7 @@ func (r Record) restarts(program string) string {
 
 func (l *linuxLab) setCaps(caps lab.Capabilities) {
 	l.Capabilities = caps
-	if caps[lab.CapTrace] == "" {
+	if caps[lab.CapTrace] == "" && len(l.agents) > 0 {
 		l.Tracer = agent.Tracer{Clients: l.agents}
 	}
 }

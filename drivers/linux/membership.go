@@ -338,9 +338,6 @@ func (r *Record) verifyCredentials(ctx context.Context, hosts []lab.Host) error 
 		if r.Nodes[i].Found.serves() {
 			serving = append(serving, m)
 		}
-		if f := r.Nodes[i].Found; f.serves() && f.PID == survey.ContainedPID && l.TLS != nil { // Its certificate need not name loopback.
-			m.Etcd.LocalURL = f.advertised().ClientURLs[0]
-		}
 	}
 	if len(serving) == 0 {
 		return nil

@@ -21,7 +21,21 @@ type Override struct {
 
 // ParseWith is Parse, as if the file had these values. A Problem with one of them has line 0.
 func ParseWith(file string, src []byte, catalog lab.Catalog, vars map[string]string, overrides []Override) (*lab.Drill, error) {
-	return ReadForgiving(src, func(src []byte) (*lab.Drill, error) { return parseText(file, src, catalog, vars, overrides) })
+	return Parser{Catalog: catalog, Variables: vars, Overrides: overrides}.Parse(file, src)
+}
+
+// Parser has the arguments of ParseWith, and what else a command may know of a drill.
+type Parser struct {
+	Catalog   lab.Catalog
+	Variables map[string]string
+	Overrides []Override
+	// Nodes are further names that selectors may have. CheckFits later compares them with the adopted cluster.
+	Nodes []string
+}
+
+// Parse is the function of that name.
+func (with Parser) Parse(file string, src []byte) (*lab.Drill, error) {
+	return ReadForgiving(src, func(src []byte) (*lab.Drill, error) { return with.parseText(file, src) })
 }
 
 // override changes the document instead of the drill, so that all checks and derived values see the new values.

@@ -59,14 +59,15 @@ func Parse(file string, src []byte, catalog lab.Catalog, vars map[string]string)
 	return ParseWith(file, src, catalog, vars, nil)
 }
 
-func parseText(file string, src []byte, catalog lab.Catalog, vars map[string]string, overrides []Override) (*lab.Drill, error) {
-	p := &parse{Reader: NewReader(file, src), catalog: catalog, vars: vars, names: map[string]int{}, last: map[string]int{}, selectors: map[*lab.Selector][]word{}}
+func (with Parser) parseText(file string, src []byte) (*lab.Drill, error) {
+	p := &parse{Reader: NewReader(file, src), catalog: with.Catalog, vars: with.Variables, nodes: with.Nodes,
+		names: map[string]int{}, last: map[string]int{}, selectors: map[*lab.Selector][]word{}}
 	d := &lab.Drill{File: file, Source: p.Reader.text}
 	p.stepNames = map[string]int{}
 	Defaults(d)
 	if root := p.Root("drill"); root != nil {
 		if _, ok := p.Pairs(root, "a drill: expected keys with values"); ok {
-			root = p.override(root, overrides)
+			root = p.override(root, with.Overrides)
 			p.fill(d, root, nil)
 			p.finish(d, root)
 		}
@@ -82,6 +83,7 @@ type parse struct {
 	*Reader
 	catalog lab.Catalog
 	vars    map[string]string
+	nodes   []string       // see Parser
 	names   map[string]int // faults that are or were in place, with the line of their break
 	last    map[string]int // number that a fault without a name got last, by its word
 
@@ -321,7 +323,7 @@ func (p *parse) finish(d *lab.Drill, root ast.Node) {
 			p.Bad(node("cluster"), "etcd-of: there is no host %q: the lab has %s", name, strings.Join(names, ", "))
 		}
 	}
-	names = append(names, d.Cluster.SiteNames()...)
+	names = slices.Concat(names, d.Cluster.SiteNames(), p.nodes)
 	p.checkPrepare(d.Prepare)
 	p.checkApps(d, node, names)
 	for s := range d.Each {

@@ -97,7 +97,7 @@ func findRunning(m *lab.Node, seen ...found.Host) (*found.Server, error) {
 
 // readEnabled tells whether a member starts at boot.
 func readEnabled(ctx context.Context, h lab.Host, unit string) (bool, error) {
-	starter := supervisors.ResetterOf(unit).Unit()
+	starter := supervisors.ResetterOf(unit).Unit
 	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"systemctl", "show", "-p", "UnitFileState", starter}})
 	return strings.TrimSpace(string(out.Stdout)) == "UnitFileState=enabled", err
 }

@@ -154,7 +154,7 @@ func (r *reset) startAgain(ctx context.Context, e *lab.Env, h lab.Host) error {
 	if !isWanted {
 		return r.resetter().StartOthers(ctx, h)
 	}
-	if err := supervisor.RunScript(ctx, h, `systemctl start --no-block "$1"`, r.resetter().Unit()); err != nil {
+	if err := supervisor.RunScript(ctx, h, `systemctl start --no-block "$1"`, r.resetter().Unit); err != nil {
 		return err
 	}
 
@@ -204,12 +204,12 @@ func (r *reset) reload(ctx context.Context, h lab.Host, enabled bool) error {
 	default:
 		script += ` && { ! systemctl -q is-enabled "$1" || systemctl disable -q "$1"; }`
 	}
-	return supervisor.RunScript(ctx, h, script, r.resetter().Unit())
+	return supervisor.RunScript(ctx, h, script, r.resetter().Unit)
 }
 
 // listReplaced lists the files that apply overwrites or removes.
 func (r *reset) listReplaced() []string {
-	files := slices.Concat(r.Changed, r.Added, r.resetter().Parked())
+	files := slices.Concat(r.Changed, r.Added, r.resetter().Definitions)
 	return slices.DeleteFunc(files, func(file string) bool { return slices.Contains(r.Missing, file) })
 }
 

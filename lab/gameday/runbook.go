@@ -176,7 +176,7 @@ func (r *Runbook) listVariables(e *lab.Env, d *day) []string {
 		if s == nil || !isParked {
 			continue
 		}
-		for _, file := range supervisors.ResetterOf(s.Unit).ParkedAt() {
+		for _, file := range supervisors.ResetterOf(s.Unit).ParkedAt {
 			manifests = append(manifests, m.Name+":"+file)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -119,6 +120,10 @@ func (p planContent) kept(m *lab.Node) (out []Kept) {
 		was := state.Cluster{Token: token}
 		for _, why := range []string{control.Before, control.Undone, control.Left, control.Back} {
 			out = append(out, Kept{Node: m.Name, Path: was.DataAside(m, why), Data: true, token: token, clusters: p.clusters}, Kept{Node: m.Name, Path: was.ConfigAside(m, why)})
+			// Older versions kept it in the data directory, also within reach of a start script.
+			if inside := path.Join(m.Etcd.DataDir, path.Base(was.DataAside(m, why))); m.Etcd.HasStartScript && inside != was.DataAside(m, why) {
+				out = append(out, Kept{Node: m.Name, Path: inside, Data: true, token: token, clusters: p.clusters})
+			}
 		}
 	}
 	return out

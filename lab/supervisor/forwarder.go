@@ -7,12 +7,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 )
 
-// Forwarder is a Platform whose members can be asked without a tool container.
-type Forwarder interface {
-	// Forward has each member that is wanted. Neither it nor their functions leave a trace on the platform.
-	Forward(ctx context.Context) ([]Forwarded, error)
-}
-
 // Forwarded is a member as it can be seen and reached from outside.
 type Forwarded struct {
 	Name string

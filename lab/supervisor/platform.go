@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -18,9 +16,16 @@ type Platform interface {
 	// Describe asks nobody.
 	Describe() Location
 	// List has each member that is wanted, also if its container is missing. It changes nothing.
-	List(ctx context.Context) ([]Container, error)
+	List(ctx context.Context) ([]Replica, error)
 	// Check refuses a cluster whose members can't be held and released safely, and says what helps. It changes nothing.
 	Check(ctx context.Context) error
+	// Forward has each member that is wanted, to be asked without a tool container. Neither it nor their functions leave a trace.
+	// It may return errors.ErrUnsupported.
+	Forward(ctx context.Context) ([]Forwarded, error)
+	// ReadMachines has the processors of its machines, as far as they can be known without a tool container.
+	ReadMachines(ctx context.Context) []lab.Platform
+	// Close removes the tool containers that would not end by themselves, also after an interrupt.
+	Close(ctx context.Context) error
 }
 
 // Location says which cluster a Platform stands for.
@@ -32,56 +37,35 @@ type Location struct {
 	Flags      []string // select it on a command line
 }
 
-// Container is one member on a Platform. It stays valid if the platform makes it again. All methods may be called concurrently
+// Container is a member that keeps its settings. It stays valid if it is made again. All methods may be called concurrently
 // and repeated, also by another etcdrill process.
 type Container interface {
 	Name() string
-	// Inspect may add the tool container, and restarts nothing.
-	Inspect(ctx context.Context) (Inspection, error)
 	// State is an error once somebody else has undone a Hold of this process, or is about to.
 	State(ctx context.Context) (ContainerState, error)
 	// Log returns its last lines, also of an earlier run.
 	Log(ctx context.Context, lines int) ([]byte, error)
-	// Exec runs a command in the tool container, which it adds if there is none. That has the user, the volumes and the network
-	// of the member, a shell with the usual tools, and a writable ToolDir. Hold and Release may end it. Streams may be nil, and
-	// may be cut off without an error.
-	Exec(ctx context.Context, argv []string, stdin io.Reader, stdout, stderr io.Writer) error
+	// CheckHold is an error unless Hold and Release are known to work. It may add a container beside it, and stops nothing.
+	CheckHold(ctx context.Context) error
 	// Hold stops the container, and returns when nothing will start it but Release. It keeps the member in its cluster.
 	Hold(ctx context.Context) error
 	// Release returns when a held container has been started, with the definition that it had before.
 	Release(ctx context.Context) error
-}
-
-// HoldChecker is a Container whose platform may refuse to stop it, or be unable to start it again.
-type HoldChecker interface {
-	// CheckHold is an error unless Hold and Release are known to work. It may add a container beside it, and stops nothing.
-	CheckHold(ctx context.Context) error
-}
-
-// ProcessReader is a Container whose own processes can be seen.
-type ProcessReader interface {
-	// HasBackgroundEtcd tells that etcd runs below a script, and writes elsewhere than to the container's log.
-	HasBackgroundEtcd(ctx context.Context) bool
-}
-
-// StopKeeper is a Container that people can stop, and that Hold changes even then.
-type StopKeeper interface {
-	// LeaveStopped undoes the Hold of a container that was already stopped. It does nothing to any other.
+	// LeaveStopped undoes the Hold of a container that people had already stopped. It does nothing to any other.
 	LeaveStopped(ctx context.Context) error
 }
 
-// MachineReader is a Platform that may know the processors of its machines without a tool container.
-type MachineReader interface {
-	// ReadMachines leaves out those that the user may not read.
-	ReadMachines(ctx context.Context) []lab.Platform
-}
-
-// DisasterRecovery is a variable of Bitnami's image. With it, a member that starts without a healthy cluster deletes its data.
-const DisasterRecovery = "ETCD_DISASTER_RECOVERY"
-
-// HasDisasterRecovery tells whether that is on.
-func HasDisasterRecovery(c found.Command) bool {
-	return slices.Contains([]string{"yes", "true", "1"}, strings.ToLower(strings.TrimSpace(c.Variable(DisasterRecovery))))
+// Replica is a Container of a Platform, with the way to its files.
+type Replica interface {
+	Container
+	// Inspect may add the tool container, and restarts nothing.
+	Inspect(ctx context.Context) (Inspection, error)
+	// Exec runs a command in the tool container, which it adds if there is none. That has the user, the volumes and the network
+	// of the member, a shell with the usual tools, and a writable ToolDir. Hold and Release may end it. Streams may be nil, and
+	// may be cut off without an error.
+	Exec(ctx context.Context, argv []string, stdin io.Reader, stdout, stderr io.Writer) error
+	// HasBackgroundEtcd tells that etcd is seen to run below a script, and to write elsewhere than to the container's log.
+	HasBackgroundEtcd(ctx context.Context) bool
 }
 
 // ClientDir has the certificates that the user has given, for as long as the tool container runs.

@@ -57,6 +57,8 @@ type Member struct {
 	OwnFiles []string `json:"ownFiles,omitempty"`
 
 	Network *found.ContainerNetwork `json:"network,omitempty"`
+	// Volume is that of a Container. The records of older versions lack it.
+	Volume Volume `json:"volume,omitzero"`
 }
 
 // Held says what was adopted on a host. It is stored there, so that any machine can release it.
@@ -68,6 +70,7 @@ type Held struct {
 	Enabled    bool   `json:"enabled"`              // the unit starts when the host boots
 	Kubelet    bool   `json:"kubelet"`              // the host has one
 	Container  string `json:"container,omitempty"`  // see Member
+	Volume     Volume `json:"volume,omitzero"`      // see Member
 	// Runs has the units of the kubelet and of its container runtime. Older versions did not record them.
 	Runs []string `json:"runs,omitempty"`
 }

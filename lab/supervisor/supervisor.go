@@ -1,14 +1,11 @@
-// Package supervisor has the contracts of the ways to run etcd. Each way is a package below this one, and only package
-// supervisors, the wiring, knows them all. Everything else asks what a supervisor can do, never which one it is.
+// Package supervisor has the contract of the ways to run etcd. Each way is a package below this one. Everything else asks what a
+// supervisor can do, never which one it is.
 //
-// A supervisor has up to four parts:
+// A supervisor finds its members, and says as a [found.Supervision] what can be done to each. On a machine it does that as a
+// [Supervisor], and where only its API can be reached as a [Platform].
 //
-//   - [found.Supervisor] finds its members, and says as plain data what can be done to them.
-//   - [Keeper] watches a member of an opened cluster, holds it during a change, and gives it back.
-//   - [Process] stops and starts it. It runs on the member's host, in etcdrill's agent.
-//   - [Resetter] does without an agent, for the undo of a game day.
-//
-// One that is reached through its own API, and not through the hosts, is a [Platform] instead. Package platforms is their wiring.
+// A member that takes new settings is a [Process], which etcdrill's agent stops and starts. One that keeps its settings is a
+// [Container], however it was found, and its [Volume] has the safeguards for its data.
 package supervisor
 
 import (
@@ -21,6 +18,12 @@ import (
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 )
+
+// Supervisor is one way to run etcd on a machine. Package supervisors lists them.
+type Supervisor interface {
+	found.Supervisor
+	Keeper
+}
 
 // Keeper is the part of a supervisor that a driver uses.
 type Keeper interface {
@@ -50,21 +53,6 @@ type Process interface {
 	Kill(ctx context.Context) error
 	// Revive makes a program that was there before the lab run again, as it did then.
 	Revive(ctx context.Context) error
-}
-
-// Resetter is for members with Supervision.Resettable. All methods may be repeated.
-type Resetter interface {
-	// Unit is the one that starts the member when its host boots.
-	Unit() string
-	// Park keeps the member from starting with the other programs of that unit, and Unpark undoes that.
-	Park(ctx context.Context, h lab.Host) error
-	Unpark(ctx context.Context, h lab.Host) error
-	// Parked lists the files that Park moves away, and ParkedAt where they are then.
-	Parked() []string
-	ParkedAt() []string
-	// StartOthers and StopOthers start and stop that unit if it has other programs.
-	StartOthers(ctx context.Context, h lab.Host) error
-	StopOthers(ctx context.Context, h lab.Host) error
 }
 
 // RunScript runs a script of package hostfs. Its error has what the script has printed, and not its text.

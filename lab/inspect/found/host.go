@@ -90,6 +90,10 @@ type Server struct {
 	BuiltIn       bool `json:",omitempty"` // it is a part of a program that etcdrill does not know
 	Enabled       bool `json:",omitempty"` // its unit starts when the host boots
 
+	// Began is the command of its container, and Orchestrator what would replace that, if Docker has told them.
+	Began        Command `json:"-"`
+	Orchestrator string  `json:",omitempty"`
+
 	// Files have a part in making its container, such as those of Compose.
 	Files  []string
 	User   string // that its unit names; empty for root

@@ -1,179 +1,145 @@
-// Package docker supervises an etcd in a container that Docker keeps and restarts, as with Compose.
 package docker
 
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"fmt"
-	"path"
 	"slices"
-	"strconv"
 	"strings"
 
-	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/hostfs"
+	"github.com/containerd/errdefs"
+	"github.com/moby/moby/api/types/container"
+	"github.com/moby/moby/client"
+
+	"github.com/etcdrill/etcdrill/lab/address"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
-// Supervisor is Docker.
-type Supervisor struct{}
-
-// Name implements found.Supervisor.
-func (Supervisor) Name() string { return "docker" }
-
-// Runs implements found.Supervisor.
-func (Supervisor) Runs(s *found.Server) bool { return s.Container != "" && s.Unit == "" && !s.InPod }
-
-// Describe implements found.Supervisor.
-func (Supervisor) Describe(s *found.Server) found.Supervision {
-	d := found.Supervision{Title: "container " + s.Docker, Service: s.Docker, Definition: s.Docker, Restriction: Restriction(),
-		Immutable: s.Docker != "", HiddenSettings: true, OwnAddresses: true, ControlGroup: s.Container}
-	if s.Docker == "" {
-		d.Title = fmt.Sprintf("container %.12s", s.Container)
-		d.Restriction = found.RequestsOnly("it runs in a container that neither systemd nor Docker is known to restart")
-	} else if why := s.WhyNotRecreated(); why != "" {
-		d.Restriction = found.RequestsOnly(why)
-	} else if s.SharesHost {
-		d.Restriction.NoRestore = true
-		d.RecoverOnHost = lab.Quote([]string{"etcdrill", "recover", "localhost", "--unit", s.Docker})
-		d.Restriction.Why = "other members are containers of the same machine. Run there: " + d.RecoverOnHost
-	}
-	return d
+// server is a container that starts an etcd.
+type server struct {
+	object
+	project  project
+	settings settings.Start // empty if etcd would refuse them
 }
 
-// Restriction is that of a container whose files are all on lasting mounts.
-func Restriction() lab.Restriction {
-	return lab.Restriction{NoReconfigure: true,
-		Why: "etcdrill leaves the settings of containers as they are. It can restore all members, but can't add one"}
-}
-
-// ReadLog implements found.Supervisor.
-func (Supervisor) ReadLog(ctx context.Context, h lab.Host, s *found.Server) ([]byte, error) {
-	return readLog(ctx, h, s.Docker, 2000)
-}
-
-func readLog(ctx context.Context, h lab.Host, name string, lines int) ([]byte, error) {
-	if name == "" {
-		return nil, nil
-	}
-	const script = `docker logs --tail "$2" -- "$1" 2>&1; :`
-	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", name, strconv.Itoa(lines)}})
-	return out.Stdout, err
-}
-
-// inspected is what `docker inspect` says of a container.
-type inspected struct {
-	ID, Name, Path string
-	Args           []string
-	Config         struct {
-		Env        []string
-		Image      string
-		WorkingDir string
-		Labels     map[string]string
-	}
-	State      struct{ Running, Restarting bool }
-	HostConfig struct {
-		AutoRemove  bool
-		NetworkMode string
-		Tmpfs       map[string]string
-	}
-	Mounts []struct{ Source, Destination string }
-}
-
-// Find asks Docker for its containers with an etcd, also for those that don't run. If it does not answer,
-// only their processes are known.
-func (Supervisor) Find(ctx context.Context, h lab.Host, r *found.Reader) error {
-	if !r.FindUnit("docker.service").Runs() && !slices.Contains(r.Paths, found.DockerPIDFile) {
-		return nil // a question would start it
-	}
-	const script = `must timeout 10 docker ps -aq | xargs -r timeout 10 docker inspect`
-	out, err := h.Run(ctx, hostfs.Read(script))
-	var all []inspected
-	if json.Unmarshal(out.Stdout, &all) != nil { // otherwise an error is only about a container that has just gone
-		if err != nil {
-			return fmt.Errorf("its containers are unknown: %w", err)
-		}
-		return nil
-	}
-	for _, c := range all { // the newest is the first one
-		if c.Config.Labels["io.kubernetes.pod.uid"] == "" && !c.HostConfig.AutoRemove {
-			addContainer(ctx, h, r, c)
+// findServers also finds those that are stopped. It leaves out those that an orchestrator would replace.
+func findServers(ctx context.Context, engine client.APIClient) (servers []*server, err error) {
+	all, err := listObjects(ctx, engine, mayRunEtcd)
+	for _, o := range all {
+		if began, is := o.findEtcd(ctx); is && o.findOrchestrator() == "" {
+			servers = append(servers, readServer(ctx, o, began))
 		}
 	}
-	markSharedHost(r.Host)
-	return nil
+	return servers, cmp.Or(err, ctx.Err())
 }
 
-func addContainer(ctx context.Context, h lab.Host, r *found.Reader, c inspected) {
-	var s *found.Server
-	if at := slices.IndexFunc(r.Host.Servers, func(s *found.Server) bool { return s.Container == c.ID }); at >= 0 {
-		s = r.Host.Servers[at]
-	} else {
-		s = readStoppedContainer(ctx, h, r, c)
-		if s == nil {
-			return
+// listObjects has the newest first. It leaves out our own containers, those of Pods, and those that a stop would remove.
+func listObjects(ctx context.Context, engine client.APIClient, isWanted func(container.Summary) bool) (all []object, err error) {
+	list, err := engine.ContainerList(ctx, client.ContainerListOptions{All: true})
+	if err != nil {
+		return nil, err
+	}
+	for _, listed := range list.Items {
+		if !isWanted(listed) || listed.Labels[toolLabel] != "" || listed.Labels["io.kubernetes.pod.uid"] != "" {
+			continue
 		}
-		r.Host.Servers = append(r.Host.Servers, s)
+		switch o, err := readObject(ctx, engine, listed.ID); {
+		case errdefs.IsNotFound(err):
+		case err != nil:
+			return nil, err
+		case !o.HostConfig.AutoRemove:
+			all = append(all, o)
+		}
 	}
-
-	s.Docker = path.Base(c.Name)
-	s.OwnNetwork = c.hasOwnNetwork()
-	if dir, files := FindComposeFiles(c.Config.Labels); dir != "" {
-		s.Files = slices.Concat(s.Files, files, []string{path.Join(dir, ".env")})
-	}
+	return all, nil
 }
 
-func (c inspected) hasOwnNetwork() bool {
-	mode := c.HostConfig.NetworkMode
-	return mode != "" && mode != "host" && !strings.HasPrefix(mode, "container:")
+// mayRunEtcd leaves out the containers of `compose run`.
+func mayRunEtcd(c container.Summary) bool {
+	return c.Labels[oneOffLabel] != "True" && strings.Contains(c.Command+c.Image+strings.Join(c.Names, " "), "etcd")
 }
 
-// readStoppedContainer returns nil unless the container has an etcd with lasting data that is not known yet.
-func readStoppedContainer(ctx context.Context, h lab.Host, r *found.Reader, c inspected) *found.Server {
-	began := found.Command{Env: c.Config.Env, Dir: cmp.Or(c.Config.WorkingDir, "/")}
-	for _, m := range c.Mounts {
-		began.Mounts = append(began.Mounts, found.Mount{Host: m.Source, Inside: m.Destination})
+// findOrchestrator names what would replace the container if it were stopped.
+func (o object) findOrchestrator() string {
+	for label, name := range map[string]string{"io.rancher.rke.container.name": "RKE", "com.docker.swarm.task.id": "Swarm",
+		"com.hashicorp.nomad.alloc_id": "Nomad", "com.amazonaws.ecs.task-arn": "ECS"} {
+		if o.Config.Labels[label] != "" {
+			return name
+		}
 	}
-	for dir := range c.HostConfig.Tmpfs {
-		began.Mounts = append(began.Mounts, found.Mount{Inside: path.Clean(dir)})
-	}
+	return ""
+}
 
-	began.Argv, _ = began.FindEtcd(append([]string{c.Path}, c.Args...))
-	if began.Argv == nil {
-		readBehindScript(ctx, h, c, &began)
+// findEtcd returns the command of the server that the container starts, also from behind a script.
+func (o object) findEtcd(ctx context.Context) (began found.Command, isServer bool) {
+	began = o.command()
+	if !began.FollowScript(o.readStartLog(ctx)) {
+		began.Argv, _ = began.FindEtcd(began.Argv)
 	}
-	if began.Argv == nil || !found.IsServer(began.Argv) {
-		return nil
-	}
+	return began, began.Argv != nil && found.IsServer(began.Argv)
+}
 
-	restarts := c.State.Restarting || c.State.Running // then its script has not come to etcd yet
-	s := &found.Server{Container: c.ID, Source: "container " + path.Base(c.Name), Mounts: began.Mounts,
-		Record: survey.Record{Wanted: restarts, Starting: restarts, Restarting: restarts}}
-	r.ReadSettings(s, began)
-
-	isKnown := found.FindSame(r.Host.Servers, s) != nil
-	if c.hasOwnNetwork() { // many have the same name and URLs
-		isKnown = slices.ContainsFunc(r.Host.Servers, func(other *found.Server) bool { return other.DataDir == s.DataDir })
-	}
-	if isKnown || !s.IsMounted(s.Settings.DataDir) {
-		return nil
+func readServer(ctx context.Context, o object, began found.Command) *server {
+	s := &server{object: o, project: readProject(o.Config.Labels)}
+	start, err := settings.ParseStart(began.Argv, began.Env, began.Dir, func(file string) ([]byte, error) { return o.readFile(ctx, file) })
+	if err == nil { // The survey says what is wrong with them.
+		s.settings = start
 	}
 	return s
 }
 
-// FindComposeFiles finds the directory and the files from which Compose has made a container with these labels.
-func FindComposeFiles(labels map[string]string) (dir string, files []string) {
-	dir = labels["com.docker.compose.project.working_dir"]
-	if dir == "" {
-		return "", nil
-	}
-	for file := range strings.SplitSeq(labels["com.docker.compose.project.config_files"], ",") {
-		if !path.IsAbs(file) {
-			file = path.Join(dir, file)
+func (s *server) service() string { return s.Config.Labels[serviceLabel] }
+
+func (s *server) peerURL() string { return s.settings.AdvertisedPeerURLs()[0] }
+
+// listPeers has the peer URLs of the other members that its settings name.
+func (s *server) listPeers() []string {
+	return slices.DeleteFunc(survey.ParseInitialCluster(s.settings.All["initial-cluster"]), s.isAt)
+}
+
+// isAt tells whether a peer URL means this server. The name of its container counts too, because its settings may be wrong.
+func (s *server) isAt(url string) bool {
+	isSame := func(own string) bool { return own != "" && address.HostPort(own) == address.HostPort(url) }
+	return slices.ContainsFunc(s.settings.AdvertisedPeerURLs(), isSame) || s.isCalled(address.Host(url))
+}
+
+func (s *server) isCalled(host string) bool {
+	return host != "" && (host == s.name() || host == s.service())
+}
+
+func (s *server) sharesNetwork(other *server) bool {
+	for name := range s.NetworkSettings.Networks {
+		if other.NetworkSettings.Networks[name] != nil {
+			return true
 		}
-		files = append(files, file)
 	}
-	return dir, files
+	return false
+}
+
+// isExposed tells that its peer URL may lead other machines to it.
+func (s *server) isExposed() bool {
+	if address.IsLocalURL(s.peerURL()) {
+		return false
+	}
+	if s.HostConfig.NetworkMode.IsHost() {
+		return true
+	}
+	for _, bindings := range s.HostConfig.PortBindings {
+		for _, binding := range bindings {
+			if binding.HostPort == address.ParseURL(s.peerURL()).Port() {
+				return !s.isCalled(address.Host(s.peerURL()))
+			}
+		}
+	}
+	return false
+}
+
+// dataDir is where the engine's host has the data. It is empty if that is on no volume.
+func (s *server) dataDir() string {
+	mounted := found.Server{Mounts: s.command().Mounts}
+	if !mounted.IsMounted(s.settings.DataDir) {
+		return ""
+	}
+	return mounted.HostPath(s.settings.DataDir)
 }

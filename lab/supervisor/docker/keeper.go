@@ -3,12 +3,16 @@ package docker
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
+	"io/fs"
 	"path"
-	"strconv"
-	"strings"
+
+	"github.com/moby/moby/client"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/retry"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
@@ -17,8 +21,13 @@ func (Supervisor) Adopt(s *found.Server, m *supervisor.Member) (string, error) {
 	m.Contained = true
 	m.Container = s.Docker
 	m.Network = s.Network()
-	if !m.Restriction.NoRestart {
-		m.OwnFiles = []string{ContainerFile}
+	if m.Restriction.NoRestart {
+		return "", nil
+	}
+	m.OwnFiles = []string{ContainerFile}
+	m.Volume = supervisor.NewVolume(s, s.Began)
+	if !m.Volume.HasScript { // Old data is safe where it is on any other machine.
+		m.Volume.AsideDir = ""
 	}
 	return "", nil
 }
@@ -30,15 +39,11 @@ func (Supervisor) Title(p supervisor.Program) string {
 
 // State implements supervisor.Keeper.
 func (Supervisor) State(ctx context.Context, h lab.Host, p supervisor.Program) (lab.ServiceState, error) {
-	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"docker", "inspect", "-f", "{{.State.Pid}}", p.Member.Container}})
+	state, err := memberOf(reachEngine(h), p.Member.Container).readProcess(ctx)
 	if err != nil {
-		return lab.ServiceState{}, err
+		return state, err
 	}
-	pid, err := strconv.Atoi(strings.TrimSpace(string(out.Stdout)))
-	if err != nil {
-		return lab.ServiceState{}, err
-	}
-	return supervisor.ReadProcess(ctx, h, lab.ServiceState{PID: pid})
+	return supervisor.ReadProcess(ctx, h, state)
 }
 
 // Log implements supervisor.Keeper.
@@ -56,20 +61,48 @@ func (Supervisor) Hold(ctx context.Context, h lab.Host, p supervisor.Program) er
 
 // Control implements supervisor.Keeper.
 func (Supervisor) Control(p supervisor.Program) supervisor.Process {
-	return &dockerEtcd{name: p.Member.Container, dir: p.Dir, found: p.Member}
+	engine, err := client.New(client.FromEnv)
+	if err != nil {
+		engine, _ = client.New() // Only the variables can be wrong.
+	}
+	return process{member: memberOf(engine, p.Member.Container), stopped: path.Join(p.Dir, supervisor.StoppedFile)}
 }
 
-// Release implements supervisor.Keeper.
+// Release implements supervisor.Keeper. A member without data stays held, as it does when it was removed.
 func (Supervisor) Release(ctx context.Context, h lab.Host, held supervisor.Held) error {
-	return supervisor.RunRelease(ctx, h, "its container", releaseContainer, held.Container, path.Join(h.Dir(), supervisor.StoppedFile))
+	m := memberOf(withRetries(reachEngine(h), nil), held.Container)
+	if err := m.giveBack(retry.Extend(ctx), h, held); err != nil {
+		return fmt.Errorf("%s: container %s can't be left to itself: %w", h.Name(), held.Container, err)
+	}
+	return nil
 }
 
-// releaseContainer starts a container.
-//
-//	$1 its name  $2 see supervisor.StoppedFile
-const releaseContainer = `
-docker rename "$1` + nextSuffix + `" "$1" 2>/dev/null || docker rm "$1` + nextSuffix + `" 2>/dev/null
-[ -e "$2" ] || [ -z "$(docker ps -aq --filter "name=^$1\$")" ] || docker start "$1"`
+func (m *member) giveBack(ctx context.Context, h lab.Host, held supervisor.Held) error {
+	o, err := m.settleName(ctx)
+	if err != nil {
+		return ignoreNotFound(err)
+	}
+	if o.isActive() {
+		return o.resumePolicy(ctx)
+	}
+	if held.Volume.DataDir != "" {
+		err = held.Volume.RefuseEmpty(ctx, h)
+	}
+	if lab.VerdictOf(err) == lab.Fail {
+		return m.LeaveStopped(ctx)
+	}
+	if err != nil {
+		return err
+	}
+
+	switch _, err := lab.ReadFile(ctx, h, supervisor.StoppedFile); {
+	case errors.Is(err, fs.ErrNotExist):
+		return m.Release(ctx)
+	case err != nil:
+		return err
+	}
+	return o.resumePolicy(ctx)
+}
 
 // saveContainerScript also takes etcd out of the container, because a newer one may not read its log. The image needs no shell.
 //

@@ -7,7 +7,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
-// markSharedHost finds containers that are members of one cluster. A host stands for one member, so only package compose can
+// markSharedHost finds containers that are members of one cluster. A host stands for one member, so only a Cluster can
 // repair them. One that is stopped is no leftover as long as one that runs expects it.
 func markSharedHost(h *found.Host) {
 	for _, s := range h.Servers {

@@ -23,7 +23,7 @@ func TestAStoppedMemberBesideItsPeersIsNoLeftover(t *testing.T) {
 	if !dead.Wanted || predecessor.Wanted || foreign.Wanted {
 		t.Errorf("wanted: dead %t, predecessor %t, foreign %t", dead.Wanted, predecessor.Wanted, foreign.Wanted)
 	}
-	if (Supervisor{}).Describe(dead).Restriction.Meets(lab.NeedRestore) {
+	if r := (Supervisor{}).Describe(dead).Restriction; r.Meets(lab.NeedRestore) || r.Meets(lab.NeedRejoin) {
 		t.Error("it may be rebuilt without the others")
 	}
 	if !(Supervisor{}).Describe(foreign).Restriction.Meets(lab.NeedRestore) {

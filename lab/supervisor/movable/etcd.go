@@ -26,6 +26,7 @@ import (
 // static Pod, or systemd as a service.
 type movableEtcd struct {
 	lab     string
+	root    string // of the file system; empty outside of tests
 	file    string // see runnerFile
 	pod     supervisor.Process
 	service supervisor.Process
@@ -74,8 +75,8 @@ func (e *movableEtcd) InstallService(ctx context.Context) error {
 	if !e.isPod.Load() {
 		return nil
 	}
-	file := filepath.Join(supervisor.UnitDir, e.unit)
-	if err := refuseForeignFiles(file); err != nil {
+	file := filepath.Join(e.root, supervisor.UnitDir, e.unit)
+	if err := e.refuseForeignFiles(file); err != nil {
 		return err
 	}
 	s, err := e.pod.State(ctx)
@@ -93,7 +94,7 @@ func (e *movableEtcd) InstallService(ctx context.Context) error {
 			return fmt.Errorf("its Pod uses different paths than its host: %w", err)
 		}
 	}
-	exe, err := os.Open(fmt.Sprintf("/proc/%d/exe", s.PID))
+	exe, err := os.Open(fmt.Sprintf("%s/proc/%d/exe", e.root, s.PID))
 	if err != nil {
 		return err
 	}
@@ -106,8 +107,8 @@ func (e *movableEtcd) InstallService(ctx context.Context) error {
 		{e.file, 0o600, strings.NewReader(runnerPod)},
 		{file, 0o644, strings.NewReader(settings.InstalledMark + supervisor.InstalledBinary + "\n" +
 			settings.InstalledMark + supervisor.InstalledConfig + "\n" + supervisor.InstalledUnit)},
-		{supervisor.InstalledBinary, 0o755, exe},
-		{supervisor.DropInPath(e.lab, e.unit), 0o644, strings.NewReader(fmt.Sprintf(systemd.DropIn, e.lab))},
+		{e.root + supervisor.InstalledBinary, 0o755, exe},
+		{e.root + supervisor.DropInPath(e.lab, e.unit), 0o644, strings.NewReader(fmt.Sprintf(systemd.DropIn, e.lab))},
 	} {
 		if err := os.MkdirAll(filepath.Dir(f.path), 0o755); err != nil {
 			return err
@@ -116,7 +117,7 @@ func (e *movableEtcd) InstallService(ctx context.Context) error {
 			return err
 		}
 	}
-	if out, err := exec.CommandContext(ctx, supervisor.InstalledBinary, "--version").CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(ctx, e.root+supervisor.InstalledBinary, "--version").CombinedOutput(); err != nil {
 		return fmt.Errorf("the Pod's etcd binary doesn't run outside the Pod: %w: %s", err, bytes.TrimSpace(out))
 	}
 	_, err = systemd.Systemctl(ctx, "daemon-reload")
@@ -133,7 +134,7 @@ func (e *movableEtcd) RunAsPod(ctx context.Context, toPod bool) error {
 	} else if s.Running {
 		return fmt.Errorf("etcd is running as process %d: stop it first", s.PID)
 	}
-	from, to, by := path.Join(kube.StoppedDir, lab.ProgramEtcd+".yaml"), supervisor.KeptManifest, runnerService
+	from, to, by := path.Join(e.root, kube.StoppedDir, lab.ProgramEtcd+".yaml"), e.root+supervisor.KeptManifest, runnerService
 	if toPod {
 		from, to, by = to, from, runnerPod
 	}
@@ -153,9 +154,9 @@ func (e *movableEtcd) RunAsPod(ctx context.Context, toPod bool) error {
 }
 
 // refuseForeignFiles refuses to install a unit over the files of another etcd.
-func refuseForeignFiles(file string) error {
+func (e *movableEtcd) refuseForeignFiles(file string) error {
 	if old, err := os.ReadFile(file); err != nil || !bytes.HasPrefix(old, []byte(settings.InstalledMark)) {
-		for _, f := range []string{file, supervisor.InstalledBinary, supervisor.InstalledConfig} {
+		for _, f := range []string{file, e.root + supervisor.InstalledBinary, e.root + supervisor.InstalledConfig} {
 			if _, err := os.Lstat(f); !errors.Is(err, fs.ErrNotExist) {
 				return errors.Join(err, fmt.Errorf("%s already exists, and etcdrill didn't create it: remove or rename it", f))
 			}

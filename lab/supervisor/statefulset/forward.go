@@ -14,7 +14,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
-// Forward implements supervisor.Forwarder.
+// Forward implements supervisor.Platform.
 func (s *Set) Forward(ctx context.Context) ([]supervisor.Forwarded, error) {
 	if err := s.checkRights(ctx, []podRight{{"get", ""}, {"create", "portforward"}}); err != nil {
 		return nil, err

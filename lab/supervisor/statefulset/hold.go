@@ -148,3 +148,6 @@ func estimateBackOff(status core.ContainerStatus, now time.Time) time.Duration {
 	pause := min(longest, first<<min(status.RestartCount-1, 5))
 	return max(0, end.FinishedAt.Add(pause).Sub(now))
 }
+
+// LeaveStopped has nothing to undo, because people can't stop the container of a Pod.
+func (*pod) LeaveStopped(context.Context) error { return nil }

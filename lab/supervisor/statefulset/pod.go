@@ -19,7 +19,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
-// pod implements supervisor.Container.
+// pod implements supervisor.Replica.
 type pod struct {
 	set  *Set
 	name string

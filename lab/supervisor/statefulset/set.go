@@ -186,7 +186,7 @@ func (s *Set) Describe() supervisor.Location {
 }
 
 // List implements supervisor.Platform.
-func (s *Set) List(ctx context.Context) (all []supervisor.Container, err error) {
+func (s *Set) List(ctx context.Context) (all []supervisor.Replica, err error) {
 	err = s.checkRights(ctx, rightsToRead())
 	if lab.VerdictOf(err) == lab.Fail { // Whoever must ask for rights wants to ask once.
 		err = cmp.Or(s.checkRights(ctx, rightsToRepair()), err)
@@ -200,7 +200,7 @@ func (s *Set) List(ctx context.Context) (all []supervisor.Container, err error) 
 	return all, nil
 }
 
-// ReadMachines implements supervisor.MachineReader.
+// ReadMachines implements supervisor.Platform.
 func (s *Set) ReadMachines(ctx context.Context) (all []lab.Platform) {
 	for _, p := range s.pods {
 		object, err := p.read(ctx)
@@ -220,3 +220,6 @@ func (s *Set) readNode(ctx context.Context, name string) (*core.Node, error) {
 	var node core.Node
 	return &node, s.api.Get(ctx, "/api/v1/nodes/"+name, &node)
 }
+
+// Close has nothing to remove, because the tool containers of Pods end by themselves.
+func (*Set) Close(context.Context) error { return nil }

@@ -12,7 +12,7 @@ import (
 
 const dryRun = "?dryRun=All"
 
-// CheckHold implements supervisor.HoldChecker.
+// CheckHold implements supervisor.Container.
 func (p *pod) CheckHold(ctx context.Context) error {
 	object, err := p.read(ctx)
 	if err != nil || isSamePod(&p.checked, object) {

@@ -34,6 +34,7 @@ import (
 // staticPod is a program that the kubelet runs as long as its manifest is there.
 type staticPod struct {
 	name string
+	root string // of the file system; empty outside of tests
 	// config is the file with the settings of an etcd. It has none when it is no member.
 	// started has those with which it was found.
 	config  string
@@ -45,17 +46,19 @@ type staticPod struct {
 	cgroup string // directory of the Pod's control group, when it ran last
 }
 
+func (p *staticPod) manifest() string { return p.root + kube.ManifestPath(p.name) }
+
 func (p *staticPod) stoppedManifest() string {
 	if p.parks {
-		return kube.ParkedManifest
+		return p.root + kube.ParkedManifest
 	}
-	return filepath.Join(kube.StoppedDir, p.name+".yaml")
+	return filepath.Join(p.root, kube.StoppedDir, p.name+".yaml")
 }
 
 // Start puts the manifest back. It gets a new annotation, or the kubelet would wait
 // because the Pod ended before.
 func (p *staticPod) Start(ctx context.Context) error {
-	from, to := p.stoppedManifest(), kube.ManifestPath(p.name)
+	from, to := p.stoppedManifest(), p.manifest()
 	data, err := os.ReadFile(from)
 	if errors.Is(err, fs.ErrNotExist) {
 		if _, err = os.Stat(to); err != nil || p.name != lab.ProgramEtcd { // it was never stopped
@@ -90,7 +93,7 @@ func (p *staticPod) restartKubelet(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, startLimit)
 	defer cancel()
-	began, ended, server := time.Now(), false, &staticPod{name: lab.ProgramAPIServer}
+	began, ended, server := time.Now(), false, &staticPod{name: lab.ProgramAPIServer, root: p.root}
 	return lab.Until(ctx, "the kubelet to start "+p.name, func(ctx context.Context) error {
 		s, err := p.State(ctx)
 		if err != nil || s.Running {
@@ -98,7 +101,7 @@ func (p *staticPod) restartKubelet(ctx context.Context) error {
 		}
 		if !ended && time.Since(began) > kubeletPatience { // the next one needs its time to start
 			began = time.Now()
-			if ended, err = endHangingServer(ctx, server, askServer); err != nil {
+			if ended, err = endHangingServer(ctx, server, server.askServer); err != nil {
 				return err
 			}
 		}
@@ -128,8 +131,8 @@ func endHangingServer(ctx context.Context, server supervisor.Process, serves fun
 const serverPatience = 5 * time.Second
 
 // askServer tells whether the API server of this host may serve, although the etcd of the host is down.
-func askServer(ctx context.Context) bool {
-	file := kube.ManifestPath(lab.ProgramAPIServer)
+func (p *staticPod) askServer(ctx context.Context) bool {
+	file := p.manifest()
 	data, err := os.ReadFile(file)
 	if err != nil {
 		return true // not known
@@ -186,7 +189,7 @@ func (p *staticPod) Stop(ctx context.Context) error {
 	if _, err := p.State(ctx); err != nil {
 		return err
 	}
-	err := hostfs.Rename(kube.ManifestPath(p.name), p.stoppedManifest())
+	err := hostfs.Rename(p.manifest(), p.stoppedManifest())
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -209,7 +212,7 @@ func (p *staticPod) Stop(ctx context.Context) error {
 			}
 			return fmt.Errorf("process %d runs", s.PID)
 		}
-		kubelet, err := findProcess("/proc", lab.ProgramKubelet, nil)
+		kubelet, err := findProcess(p.root+"/proc", lab.ProgramKubelet, nil)
 		if err != nil || kubelet == 0 || alone {
 			return err // nothing can start it again
 		}
@@ -239,7 +242,7 @@ func (p *staticPod) Revive(ctx context.Context) error {
 	if member, err := supervisor.IsMember(p.config); p.config != "" && (err != nil || !member) {
 		return err
 	}
-	if _, err := os.Stat(kube.ManifestPath(p.name)); err == nil || p.parks {
+	if _, err := os.Stat(p.manifest()); err == nil || p.parks {
 		return supervisor.Resume(ctx, p) // the rest is up to the kubelet
 	}
 	return errors.Join(supervisor.Resume(ctx, p), p.Start(ctx))
@@ -260,7 +263,7 @@ func (p *staticPod) Signal(ctx context.Context, name string) error {
 
 func (p *staticPod) State(context.Context) (lab.ServiceState, error) {
 	ended := lab.ServiceState{Exit: lab.ContainerEnded, Restarts: "the kubelet"}
-	pid, err := findProcess("/proc", p.name, found.IsStaticPod)
+	pid, err := findProcess(p.root+"/proc", p.name, found.IsStaticPod)
 	if err != nil || pid == 0 {
 		return ended, err
 	}
@@ -268,7 +271,7 @@ func (p *staticPod) State(context.Context) (lab.ServiceState, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return ended, nil
 	}
-	if group := findPodGroup(pid); group != "" {
+	if group := p.findPodGroup(pid); group != "" {
 		p.mu.Lock()
 		p.cgroup = group
 		p.mu.Unlock()
@@ -302,8 +305,8 @@ func findProcess(dir, name string, is func(groups string) bool) (int, error) {
 
 // findPodGroup is the directory of the control group of the Pod that a process belongs
 // to; empty when it can't be found.
-func findPodGroup(pid int) string {
-	groups, err := os.ReadFile(fmt.Sprintf("/proc/%d/cgroup", pid))
+func (p *staticPod) findPodGroup(pid int) string {
+	groups, err := os.ReadFile(fmt.Sprintf("%s/proc/%d/cgroup", p.root, pid))
 	if err != nil {
 		return ""
 	}
@@ -312,7 +315,7 @@ func findPodGroup(pid int) string {
 		if len(f) != 3 || !strings.Contains(f[2], "kubepods") {
 			continue
 		}
-		dir := filepath.Join("/sys/fs/cgroup", f[1], filepath.Dir(f[2]))
+		dir := filepath.Join(p.root, "/sys/fs/cgroup", f[1], filepath.Dir(f[2]))
 		if _, err := os.Stat(dir); err == nil {
 			return dir
 		}

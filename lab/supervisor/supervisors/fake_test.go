@@ -1,12 +1,16 @@
 package supervisors
 
 import (
+	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"net"
+	"net/http"
+	"path"
 	"strings"
 	"sync"
 
@@ -19,6 +23,7 @@ type fakeHost struct {
 	facts      []string
 	files      map[string]string
 	printed    map[string]string // by a part of the command
+	container  string            // fields of the one that Docker has, in JSON
 	mu         sync.Mutex
 	ran        []string
 	broken     error // what each command ends with
@@ -62,6 +67,9 @@ func (h *fakeHost) Run(_ context.Context, c lab.Cmd) (lab.Output, error) {
 	command := strings.Join(c.Argv, " ")
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if strings.Contains(command, "dial-stdio") {
+		return lab.Output{}, h.answerAsDocker(c)
+	}
 	h.ran = append(h.ran, command)
 	for part, printed := range h.printed {
 		if strings.Contains(command, part) {
@@ -73,6 +81,8 @@ func (h *fakeHost) Run(_ context.Context, c lab.Cmd) (lab.Output, error) {
 		return lab.Output{}, errors.New("it has no such clock")
 	case strings.Contains(c.Argv[2], "UNIT_PROPERTIES"):
 		text = strings.Join(h.facts, "\n") + "\n"
+	case strings.Contains(c.Argv[2], "length=$1"):
+		text = "a WAL" + c.Argv[5]
 	case c.Argv[0] == "head":
 		text = h.files[last]
 	case strings.Contains(c.Argv[2], "df -Pk"):
@@ -85,6 +95,29 @@ func (h *fakeHost) Run(_ context.Context, c lab.Cmd) (lab.Output, error) {
 		}
 	}
 	return lab.Output{Stdout: []byte(text)}, nil
+}
+
+// answerAsDocker also lists a predecessor of the container.
+func (h *fakeHost) answerAsDocker(c lab.Cmd) error {
+	request, err := http.ReadRequest(bufio.NewReader(c.Stdin))
+	if err != nil {
+		return err
+	}
+	resource := strings.Replace(request.URL.Path, "/kv/", "/"+container64+"/", 1)
+	h.ran = append(h.ran, resource)
+	body := "{}"
+	switch {
+	case resource == "/containers/json":
+		body = `[{"Id": "` + container64 + `", "Image": "etcd"}, {"Id": "old", "Image": "etcd"}]`
+	case path.Base(resource) == "logs":
+		body = h.printed["/logs"]
+	case path.Base(resource) == "json":
+		body = fmt.Sprintf(`{"Id": %q, "Name": "/kv", "Path": "etcd", "Args": ["%s"], "Config": {"Tty": true},
+			"Mounts": [{"Type": "bind", "Source": "/srv", "Destination": "/srv"}], "State": {}, "HostConfig": {}, %s}`,
+			path.Base(path.Dir(resource)), strings.ReplaceAll(memberFlags, " ", `", "`), cmp.Or(h.container, `"State": {}`))
+	}
+	_, err = io.WriteString(c.Stdout, "HTTP/1.1 200 OK\r\n\r\n"+body)
+	return err
 }
 
 // run adds a process. Its control group ends with group.

@@ -3,7 +3,9 @@ package supervisors
 import (
 	"errors"
 	"fmt"
+	"io"
 	"maps"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -25,8 +27,6 @@ func TestKeepersReadAndReleaseWhatRunsTheMember(t *testing.T) {
 		{"systemd", "MainPID=0\nExecMainStatus=0\nExecMainExitTimestamp=n/a", "{}"},
 		{"systemd", "MainPID=0", "error:"},
 		{"systemd", "MainPID=0\nExecMainStatus=0\nExecMainExitTimestamp=soon", "error:"},
-		{"docker", "7", "PID:7"},
-		{"docker", "what?", "error:"},
 		{"from a newer release", "7", "PID:7"},
 		{"process", "what?", "error:"},
 	} {
@@ -55,20 +55,22 @@ func TestKeepersReadAndReleaseWhatRunsTheMember(t *testing.T) {
 		}, c.want)
 	}
 
+	h := newHost("n1", "192.0.2.1")
 	old := supervisor.Held{Container: "kv"}
-	rules.Sweep("an old record", func(calls *ruletest.Calls) any { return Release(t.Context(), &ruletest.Host{Calls: calls}, old) }, "kv")
+	err := Release(t.Context(), h, old)
+	rules.Check("an old record", ruletest.Show(path.Base(h.ran[len(h.ran)-1]), err), "start")
+	rules.Check("without its host", Release(t.Context(), &ruletest.Host{Broken: io.EOF}, old), "kv can't be left to itself")
 	refusing := &ruletest.Host{Broken: &lab.ExitError{Code: 1, Output: lab.Output{Stderr: []byte("no")}}}
-	rules.Check("a release that fails", Release(t.Context(), refusing, old), "can't be left to itself: no")
+	rules.Check("a release that fails", Release(t.Context(), refusing, supervisor.Held{Unit: "kv"}), "can't be left to itself: no")
 	rules.Check("a script that fails", ResetterOf("").Park(t.Context(), refusing), "error: host: no")
 	rules.Check("a unit has nothing to park", ResetterOf("kv").Park(t.Context(), refusing), "ok")
+	rules.Check("nor other programs", ResetterOf("kv").StopOthers(t.Context(), refusing), "ok")
+	rules.Check("a kubelet has", ResetterOf("").StopOthers(t.Context(), refusing), "error:")
 	rules.Check("a host without a member", NewHeld(supervisor.Program{Lab: "x"}), "{Lab:x}")
-	inContainer := &supervisor.Member{Supervisor: "docker", Container: "kv"}
-	for _, p := range []supervisor.Program{{Unit: "kv", LogFile: "/log"}, {Member: inContainer}} {
-		rules.Sweep("the end of a log", func(calls *ruletest.Calls) any {
-			h := &ruletest.Host{Calls: calls, Prints: map[string]string{"": strings.Repeat("line ", 10)}}
-			return ruletest.Show(Of(p).Log(t.Context(), h, p, 40))
-		}, "line")
-	}
+	rules.Sweep("the end of a log", func(calls *ruletest.Calls) any {
+		p := supervisor.Program{Unit: "kv", LogFile: "/log"}
+		return ruletest.Show(Of(p).Log(t.Context(), &ruletest.Host{Calls: calls, Prints: map[string]string{"": "line"}}, p, 40))
+	}, "line")
 	for _, binary := range []string{"", "/bin/etcd"} {
 		p := supervisor.Program{Member: &supervisor.Member{Binary: binary, PID: 7}}
 		rules.Sweep("a Pod's binary is kept: "+binary, func(calls *ruletest.Calls) any {
@@ -85,6 +87,9 @@ func TestKeepersReadAndReleaseWhatRunsTheMember(t *testing.T) {
 func describeServers(t *testing.T, h *fakeHost) string {
 	seen := Read(t.Context(), h)
 	text := fmt.Sprintf("%d found %s", len(seen.Servers), seen.Problem)
+	for _, note := range seen.Notes {
+		text += ruletest.Show(note)
+	}
 	for _, s := range seen.Servers {
 		m, unit, err := Adopt(s)
 		m.Start = settings.Start{DataDir: m.DataDir}
@@ -140,12 +145,17 @@ func TestEachSupervisorSaysWhatItKnowsOfItsMember(t *testing.T) {
 	}
 
 	for _, c := range [][2]string{
-		{`"Config": {"Labels": {"io.kubernetes.pod.uid": "x"}}`, "0 found"},
+		{`"Config": {"Labels": {"com.docker.swarm.task.id": "x"}}`, "Swarm would replace"},
+		{`"Config": {"Env": ["ETCD_DISASTER_RECOVERY=yes", "ETCD_INITIAL_CLUSTER=a=http://a:1,b=http://b:1"]}`, "deletes its data"},
+		{`"Config": {"Env": ["ETCD_DISASTER_RECOVERY=yes", "ETCD_INITIAL_CLUSTER=a=http://a:1"]}`, "CanRejoin:true"},
+		{`"State": {"Running": true, "Paused": true}`, "is paused"},
+		{`"State": {"Error": "its old address is gone"}`, "!is gone"},
+		{`"State": {"Running": true}, "Path": "sh", "Args": ["-c", "etcd --data-dir=/srv/d"]`, "has not finished"},
 		{`"HostConfig": {"AutoRemove": true}`, "0 found"},
 		{`"Args": ["gateway"]`, "0 found"},
 		{`"Mounts": []`, "0 found"},
 		{`"Path": "/run.sh"`, "0 found"},
-		{`"Path": "/opt/bitnami/scripts/etcd/run.sh", "Config": {"Env": ["ETCD_DATA_DIR=/d"]}`, "1 found"},
+		{`"Path": "/opt/bitnami/scripts/etcd/run.sh", "Config": {"Env": ["ETCD_DATA_DIR=/srv/d"]}`, "AsideDir:/srv HasScript:true"},
 		{`"State": {"Running": true}, "HostConfig": {"NetworkMode": "host"}`, "Wanted:true Restarting:true"},
 		{`"State": {"Restarting": true}, "HostConfig": {"NetworkMode": "container:x"}`, "!OwnNetwork"},
 		{`"HostConfig": {"NetworkMode": "bridge"}`, "OwnNetwork:true"},
@@ -153,10 +163,13 @@ func TestEachSupervisorSaysWhatItKnowsOfItsMember(t *testing.T) {
 	} {
 		h := newHost("n1", "192.0.2.1")
 		h.write(found.DockerPIDFile, "")
-		fields := `"Name": "/kv", "Path": "etcd", "Args": ["--data-dir=/d"], "Mounts": [{"Source": "/srv", "Destination": "/d"}], ` + c[0]
-		h.printed["docker ps -aq |"] = `[{"Id": "new", ` + fields + `}, {"Id": "old", ` + fields + `}]`
+		h.container = c[0]
+		h.printed["/logs"] = "** Starting etcd setup **"
 		check("a container with "+c[0], describeServers(t, h), c[1], "!2 found")
 	}
+	looping := setups["Docker"].open(t, 70).host
+	looping.container = `"State": {"Restarting": true}`
+	check("the process of a crash loop", describeServers(t, looping), "1 found", "!PID")
 }
 
 func TestProductsAreKnownByTheirSigns(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
@@ -44,7 +45,7 @@ func (h *fakeHost) startMember(exe, group string) {
 	for part, printed := range h.printed {
 		h.printed[part] = strings.Replace(printed, "MainPID=0", "MainPID=70", 1)
 	}
-	h.printed["{{.State.Pid}}"] = "70"
+	h.container = `"State": {"Running": true, "Pid": 70}`
 	h.printed["cat /proc/locks"] = "70"
 	h.files["/proc/70/stat"] = "70 (etcd) S" + strings.Repeat(" 1", 30)
 }
@@ -83,14 +84,9 @@ func listSetups() map[string]setup {
 			start: as("/bin/etcd", podGroup),
 		},
 		"Docker": {
-			supervisor: "docker", most: lab.NeedRestore, logCommand: "docker logs", releaseCommand: "docker start", advice: "can't add one",
-			install: func(h *fakeHost) {
-				h.unit("docker.service", "active")
-				h.printed["{{.State.Pid}}"] = "0"
-				h.printed["docker ps -aq |"] = `[{"Id": "` + container64 + `", "Name": "/kv", "Path": "etcd", "Args": ["--name=n1", "--data-dir=/d"],
-					"Mounts": [{"Source": "/srv/etcd", "Destination": "/d"}]}]`
-			},
-			start: as("/bin/etcd", dockGroup),
+			supervisor: "docker", most: lab.NeedRejoin, logCommand: "/logs", releaseCommand: "/start", advice: "as they are",
+			install: func(h *fakeHost) { h.unit("docker.service", "active") },
+			start:   as("/bin/etcd", dockGroup),
 		},
 		"nohup, under another name": {
 			supervisor: "process", most: lab.NeedRequests, logCommand: "/proc/70/fd/2", advice: "etcdutl snapshot restore",
@@ -188,6 +184,9 @@ func TestRecordedSurveyAndRecordSayWhatIsAllowed(t *testing.T) {
 		if recorded.Restriction() != r || recorded.By() != o.server.By() || !strings.Contains(r.Why, o.advice) {
 			t.Errorf("the survey says %+v, and the record %+v, want %q", recorded.Restriction(), r, o.advice)
 		}
+		if _, canJoin := NewService(nil, o.host, o.program, nil).(etcd.Joiner); canJoin != r.CanRejoin {
+			t.Errorf("its service can make it join: %t", canJoin)
+		}
 		for need := range lab.NeedRequests + 1 {
 			if want := need >= o.most; r.Meets(need) != want {
 				t.Errorf("need %d is met: %t", need, !want)
@@ -226,6 +225,7 @@ func TestMemberIsGivenBackOrNeverTouched(t *testing.T) {
 	forEachMember(t, func(t *testing.T, o opened) {
 		ctx := t.Context()
 		keeper := Of(o.program)
+		o.host.container = "" // An operation has stopped it.
 		if err := errors.Join(keeper.Hold(ctx, o.host, o.program), Release(ctx, o.host, store(t, NewHeld(o.program)))); err != nil {
 			t.Fatal(err)
 		}
@@ -251,6 +251,7 @@ func TestRecordsOfOlderVersionsKeepTheirSupervisor(t *testing.T) {
 		if today.Restriction.NoRestart {
 			return // they refused such a member
 		}
+		today.Restriction.CanRejoin = false
 		want := Of(o.program)
 		old := o.program.Member
 		old.Supervisor = ""

@@ -1,5 +1,5 @@
-// Package supervisors is the wiring: the only package that knows all ways to run etcd. A new way is a package beside this one,
-// a line in list, and a row in the test suite here.
+// Package supervisors is the wiring: the only package that knows all ways to run etcd on a machine. A new way is a package beside
+// this one, a line in list, and a row in the test suite here.
 package supervisors
 
 import (
@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 	"github.com/etcdrill/etcdrill/lab/supervisor/bare"
 	"github.com/etcdrill/etcdrill/lab/supervisor/containerunit"
@@ -17,27 +18,21 @@ import (
 	"github.com/etcdrill/etcdrill/lab/supervisor/systemd"
 )
 
-// entry has the parts that every supervisor needs.
-type entry struct {
-	finder found.Supervisor
-	keeper supervisor.Keeper
-}
-
 // list has the supervisors in the order in which they search. A later one refines what earlier ones have found.
-func list() []entry {
-	return []entry{
-		{bare.Supervisor{}, bare.Supervisor{}},
-		{staticpod.Supervisor{}, staticpod.Supervisor{}},
-		{systemd.Supervisor{}, systemd.Supervisor{}},
-		{containerunit.Supervisor{}, containerunit.Supervisor{}},
-		{docker.Supervisor{}, docker.Supervisor{}},
+func list() []supervisor.Supervisor {
+	return []supervisor.Supervisor{
+		bare.Supervisor{},
+		staticpod.Supervisor{},
+		systemd.Supervisor{},
+		containerunit.Supervisor{},
+		docker.Supervisor{},
 	}
 }
 
 // All lists the reading parts of the supervisors.
 func All() (all []found.Supervisor) {
 	for _, e := range list() {
-		all = append(all, e.finder)
+		all = append(all, e)
 	}
 	return all
 }
@@ -76,8 +71,8 @@ func Adopt(s *found.Server) (m supervisor.Member, unit string, err error) {
 // from a newer etcdrill gets the keeper that touches nothing.
 func findKeeper(name, unit string) supervisor.Keeper {
 	for _, e := range list() {
-		if e.finder.Name() == name {
-			return e.keeper
+		if e.Name() == name {
+			return e
 		}
 	}
 	switch {
@@ -104,12 +99,21 @@ func Of(p supervisor.Program) supervisor.Keeper {
 	return keeper
 }
 
+// NewService returns the service of a member that may be changed. inAgent leads to its Process.
+func NewService(c *lab.Cluster, h lab.Host, p supervisor.Program, inAgent lab.Service) lab.Service {
+	if _, isContainer := Of(p).(docker.Supervisor); isContainer {
+		return docker.NewService(c, h, p.Member, inAgent)
+	}
+	return inAgent
+}
+
 // ResetterOf is for a member in the record of a game day, which has only its unit.
 func ResetterOf(unit string) supervisor.Resetter {
 	if unit == "" {
-		return staticpod.NewResetter()
+		return supervisor.Resetter{Unit: lab.ProgramKubelet, Definitions: []string{kube.ManifestPath(lab.ProgramEtcd)},
+			ParkedAt: []string{kube.ParkedManifest}}
 	}
-	return systemd.NewResetter(unit)
+	return supervisor.Resetter{Unit: unit}
 }
 
 // NewHeld says what Release will have to do for the etcd of a host, if it has one.
@@ -125,6 +129,7 @@ func NewHeld(p supervisor.Program) supervisor.Held {
 		held.Unit = p.Unit
 		held.Enabled = p.Member.Enabled
 		held.Container = p.Member.Container
+		held.Volume = p.Member.Volume
 		_, held.Kubelet = findKeeper(held.Supervisor, p.Unit).(staticpod.Supervisor) // it may have joined no cluster
 	}
 	return held
@@ -151,6 +156,7 @@ func Migrate(m *supervisor.Member) {
 	case m.Container != "":
 		m.Supervisor = docker.Supervisor{}.Name()
 		m.Restriction = docker.Restriction()
+		m.Restriction.CanRejoin = false // Nothing is known of its start script.
 		m.OwnFiles = []string{docker.ContainerFile}
 	case m.Contained:
 		m.Supervisor = containerunit.Supervisor{}.Name()

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -71,24 +70,13 @@ type Existing struct {
 	NoLab    bool // the inventory is meant, whatever labs there are
 
 	decided   bool
-	site      Site
+	site      existing.Opened
 	target    Target
 	confirmed bool // a change was, by its code
-
-	closePlatform func(context.Context) error // nil if the site needs no more than Leave
-}
-
-// Site is the hosts or the containers of an existing cluster.
-type Site interface {
-	Target
-	// Identify reads them. It comes before the other methods.
-	Identify(context.Context) error
-	// CheckHosts refuses what would make Change fail.
-	CheckHosts(context.Context) error
 }
 
 // Site returns the site that the command means. It is nil if it means a lab.
-func (a *App) Site(ctx context.Context, labName string) (Site, error) {
+func (a *App) Site(ctx context.Context, labName string) (existing.Opened, error) {
 	x := a.Existing
 	if a.NamesStatefulSet() && (labName != "" || len(x.Hosts) > 0) {
 		return nil, exit.Usagef("--statefulset can't be combined with hosts or a lab: give one of them")
@@ -99,10 +87,7 @@ func (a *App) Site(ctx context.Context, labName string) (Site, error) {
 	if x.decided {
 		return x.site, nil
 	}
-	find := a.findSSHHosts
-	if a.NamesStatefulSet() {
-		find = a.findStatefulSet
-	} else if len(x.Hosts) == 0 && !x.NoLab {
+	if !a.NamesStatefulSet() && len(x.Hosts) == 0 && !x.NoLab {
 		if direct, err := a.meansExisting(ctx); !direct || err != nil {
 			x.decided = err == nil
 			return nil, err
@@ -112,7 +97,7 @@ func (a *App) Site(ctx context.Context, labName string) (Site, error) {
 	if err != nil {
 		return nil, err
 	}
-	site, err := find(ctx, access)
+	site, err := a.openSite(ctx, access)
 	if err != nil {
 		return nil, err
 	}
@@ -138,22 +123,44 @@ func (a *App) readSiteAccess() (access lab.Adopt, err error) {
 	return access, nil
 }
 
-func (a *App) findSSHHosts(ctx context.Context, access lab.Adopt) (Site, error) {
+func (a *App) openSite(ctx context.Context, access lab.Adopt) (existing.Opened, error) {
 	x := a.Existing
 	o := a.Options()
 	way := ssh.Options{Root: o.Root, Binary: o.Binary, Inventory: o.Inventory, AcceptNew: o.AcceptNew, Say: o.Say}
-	site, err := existing.Find(existing.Options{SSH: way, Hosts: x.Hosts, Access: access, Named: x.Named, AnySpare: x.AnySpare})
-	if err != nil {
-		return nil, err
+	r := existing.Request{
+		Options:        existing.Options{SSH: way, Hosts: x.Hosts, Access: access, Named: x.Named, AnySpare: x.AnySpare},
+		ToolImage:      a.flag(toolImageFlag),
+		NeedsMachines:  a.findNeedForHosts(),
+		MayBeLockedOut: a.flag("reset-password") == "true" || a.flag("survivor") == "true",
+		Say:            func(text string) { a.Say("%s", lab.Printable(text)) },
 	}
-	if inDocker, err := a.findCompose(ctx, site, access); inDocker != nil || err != nil {
-		return inDocker, err
+	if a.NamesStatefulSet() {
+		a.Interrupts.Set(Temporary)
+		r.StatefulSet = &existing.StatefulSet{Name: a.flag(statefulSetFlag), Kubeconfig: a.flag("kubeconfig"), Context: a.flag("context")}
 	}
-	var ask func(string) (string, error)
 	if IsTerminal(os.Stdin) {
-		ask = func(host string) (string, error) { return readHidden("Password for sudo on " + host) }
+		r.AskSudo = func(host string) (string, error) { return readHidden("Password for sudo on " + host) }
 	}
-	return site, site.Reach(ctx, ask)
+	site, err := existing.Open(ctx, r)
+	if err == nil && site.Bare().Spec.Target().IsConfined { // Its tool containers are removed after an interrupt.
+		a.Interrupts.Set(Temporary)
+	}
+	return site, err
+}
+
+// findNeedForHosts names the part of the command line that doesn't work through a platform. It is empty if there is none.
+func (a *App) findNeedForHosts() string {
+	switch {
+	case a.Command.Flags().Lookup(statefulSetFlag) == nil:
+		return CommandName(a.Command)
+	case a.hasTyped("rehearse"):
+		return "--rehearse"
+	case strings.HasPrefix(a.flag("store"), "ssh://"):
+		return "a store on a host"
+	case strings.Trim(a.flag("member"), "[]") == ssh.Localhost, slices.Contains(a.Existing.Named, ssh.Localhost):
+		return "the member name " + ssh.Localhost
+	}
+	return ""
 }
 
 // meansExisting is true if --inventory was typed, and no lab has to do with it. Variables alone never select a cluster
@@ -189,11 +196,7 @@ func (a *App) Leave() error {
 	if !a.isOnHosts() {
 		return nil
 	}
-	err := a.Existing.site.Leave(context.Background())
-	if a.Existing.closePlatform != nil {
-		err = errors.Join(err, a.Existing.closePlatform(context.Background()))
-	}
-	return err
+	return a.Existing.site.Close(context.Background())
 }
 
 // isOnHosts tells whether the command works on the hosts of an existing cluster.

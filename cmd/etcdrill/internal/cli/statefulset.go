@@ -2,6 +2,8 @@ package cli
 
 import (
 	"context"
+	"fmt"
+	"path"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -11,7 +13,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
-	"github.com/etcdrill/etcdrill/lab/supervisor/platforms"
 )
 
 const (
@@ -49,6 +50,18 @@ func refuseStatefulSet(cmd *cobra.Command) *exit.Error {
 // NamesStatefulSet tells whether the running command is about one.
 func (a *App) NamesStatefulSet() bool { return a.hasTyped(statefulSetFlag) }
 
+// ListPodNames has the names that the members of --statefulset may have. It asks nobody.
+func (a *App) ListPodNames() (names []string) {
+	if !a.NamesStatefulSet() {
+		return nil
+	}
+	set := strings.ToLower(path.Base(strings.TrimSpace(a.flag(statefulSetFlag))))
+	for ordinal := range 10 {
+		names = append(names, fmt.Sprint(set, "-", ordinal))
+	}
+	return names
+}
+
 // CheckStatefulSetFlags refuses flags that name two clusters, or only a part of one.
 func (a *App) CheckStatefulSetFlags() error {
 	if a.Command.Flags().Lookup(statefulSetFlag) == nil {
@@ -71,23 +84,6 @@ func (a *App) CheckStatefulSetFlags() error {
 	return nil
 }
 
-func (a *App) findStatefulSet(ctx context.Context, access lab.Adopt) (Site, error) {
-	a.Interrupts.Set(Temporary)
-	say := func(text string) { a.Say("%s", lab.Printable(text)) }
-	set, err := platforms.OpenStatefulSet(ctx, platforms.StatefulSet{Name: a.flag(statefulSetFlag), Kubeconfig: a.flag("kubeconfig"),
-		Context: a.flag("context"), ToolImage: a.flag(toolImageFlag), Say: say})
-	if err != nil {
-		return nil, err
-	}
-	return containers.Find(ctx, set, a.newSiteOptions(access, say))
-}
-
-func (a *App) newSiteOptions(access lab.Adopt, say func(string)) containers.Options {
-	o := a.Options()
-	worksOnFiles := a.flag("reset-password") == "true" || a.flag("survivor") == "true"
-	return containers.Options{Root: o.Root, Binary: o.Binary, Access: access, MayBeLockedOut: worksOnFiles, Say: say}
-}
-
 // AdoptStatefulSet returns the driver for drills that Adoption has prepared, and the commands that release held members. It
 // changes nothing.
 func (a *App) AdoptStatefulSet(ctx context.Context, ds []*lab.Drill) (*containers.Driver, []string, error) {
@@ -97,7 +93,7 @@ func (a *App) AdoptStatefulSet(ctx context.Context, ds []*lab.Drill) (*container
 		}
 	}
 	typed := ds[0].Cluster.Adopt
-	site, err := a.findStatefulSet(ctx, lab.Adopt{CA: typed.CA, Cert: typed.Cert, Key: typed.Key,
+	site, err := a.openSite(ctx, lab.Adopt{CA: typed.CA, Cert: typed.Cert, Key: typed.Key,
 		User: typed.User, Password: typed.Password, PasswordFile: typed.PasswordFile})
 	if err != nil {
 		return nil, nil, err

@@ -44,6 +44,7 @@ func enterDrills(t *testing.T) {
 
 func planLine(line string) ([]Job, error) {
 	r := commands{&cli.App{Err: io.Discard, Parts: engine.NewParts(), Driver: "local"}}.newRunCommand()
+	r.Command = r.cmd
 	if err := r.cmd.ParseFlags(strings.Fields(line)); err != nil {
 		return nil, err
 	}
@@ -190,5 +191,17 @@ func TestBrokenDrillIsNotTakenForOtherYAML(t *testing.T) {
 func TestRemainingTimeAllowsForParallelRuns(t *testing.T) {
 	if got := describeRemaining([]*lab.Report{{Duration: 10}, {Duration: 30}}, 9, 2); got != "7 of 9 runs left, about 1m20s" {
 		t.Error(got)
+	}
+}
+
+func TestADrillMayNameThePodsOfItsStatefulSet(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const text = "{apiVersion: etcdrill/v1, kind: Drill, name: a, title: t, steps: [{break: crash, member: kv-1}]}"
+	if err := os.WriteFile("a.yaml", []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	mustPlan(t, "a.yaml --statefulset shop/kv --confirm kv")
+	if _, err := planLine("a.yaml --statefulset shop/db --confirm db"); !strings.Contains(fmt.Sprint(err), `named "kv-1"`) {
+		t.Errorf("the Pod of another set: %v", err)
 	}
 }

@@ -129,7 +129,8 @@ func (r *runCommand) checkAxis(axis vary.Axis) error {
 func (r *runCommand) newBuilder(ctx context.Context, s source) vary.Build {
 	return func(variables map[string]string, overrides []drill.Override) (*lab.Drill, error) {
 		maps.Copy(variables, r.choice.set)
-		d, err := drill.ParseWith(s.file, s.text, r.Parts.Catalog, variables, overrides)
+		parser := drill.Parser{Catalog: r.Parts.Catalog, Variables: variables, Overrides: overrides, Nodes: r.ListPodNames()}
+		d, err := parser.Parse(s.file, s.text)
 		if err != nil {
 			return nil, err
 		}
