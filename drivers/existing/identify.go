@@ -17,7 +17,6 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
-	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/inspect/endpoint"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
@@ -94,15 +93,6 @@ func (s *Site) sightServers(ctx context.Context, unit string, servers []*found.S
 	sighting := statedir.Sighting{Places: s.places}
 	sighting.Unit = found.UnitName(unit)
 
-	members := make([]statedir.Member, len(servers))
-	ids := make([]string, len(servers))
-	_ = lab.Each(servers, func(i int, server *found.Server) error {
-		if server != nil {
-			members[i], ids[i] = readMember(ctx, s.hosts[i], s.seen[i], server)
-		}
-		return nil
-	})
-
 	var peerURLs []string
 	for i, server := range servers {
 		login := s.hosts[i].Config().Login
@@ -113,9 +103,9 @@ func (s *Site) sightServers(ctx context.Context, unit string, servers []*found.S
 			continue
 		}
 
-		sighting.Members = append(sighting.Members, members[i])
-		if ids[i] != "" {
-			sighting.IDs = append(sighting.IDs, ids[i])
+		sighting.Members = append(sighting.Members, describeMember(s.hosts[i], s.seen[i], server))
+		if id := server.Identity.Cluster; id != "" {
+			sighting.IDs = append(sighting.IDs, id)
 		}
 		own := listPeerURLs(server)
 		peerURLs = slices.Concat(peerURLs, own, survey.ParseInitialCluster(server.Settings.All["initial-cluster"]))
@@ -131,11 +121,9 @@ func listPeerURLs(server *found.Server) []string {
 	return strings.Split(server.Settings.All["initial-advertise-peer-urls"], ",")
 }
 
-// readMember also returns the cluster ID in the member's data. What can't be read stays empty.
-func readMember(ctx context.Context, h *ssh.Host, seen found.Host, server *found.Server) (m statedir.Member, cluster string) {
-	ctx, cancel := context.WithTimeout(ctx, readLimit)
-	defer cancel()
-	m = statedir.Member{
+// describeMember leaves out what could not be read.
+func describeMember(h *ssh.Host, seen found.Host, server *found.Server) statedir.Member {
+	m := statedir.Member{
 		Place:   h.Config().Login.Place(),
 		Service: cmp.Or(server.Unit, server.Supervision.Definition),
 		DataDir: server.DataDir,
@@ -145,21 +133,14 @@ func readMember(ctx context.Context, h *ssh.Host, seen found.Host, server *found
 	addresses := seen.Addresses[:len(seen.Addresses)-1] // the last one is from the inventory
 	m.Traits = append(m.Traits, hash(seen.NodeName+fmt.Sprint(slices.Sorted(slices.Values(addresses)))))
 
-	const script = `echo "$(cat /etc/machine-id)"; stat -c %w -- "$1/member"; :`
-	out, _ := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", server.DataDir}})
-	machine, birth, _ := strings.Cut(string(out.Stdout), "\n")
-	if machine != "" {
-		m.Machine = hash(machine) // the ID itself is confidential
+	if seen.MachineID != "" {
+		m.Machine = hash(seen.MachineID) // the ID itself is confidential
 	}
-	if strings.Contains(birth, ":") { // not all file systems know it
-		m.Traits = append(m.Traits, hash(birth))
+	if strings.Contains(server.Created, ":") { // not all file systems know it
+		m.Traits = append(m.Traits, hash(server.Created))
 	}
 
-	ids, err := datadir.StoredIdentities(ctx, server.Node(h), server.DataDir)
-	if err != nil {
-		return m, ""
-	}
-	return m, ids[0].Cluster
+	return m
 }
 
 func hash(text string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(text))) }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
@@ -47,7 +46,7 @@ func (s *Site) hasMember(ctx context.Context, machine *ssh.Host) bool {
 		seen[i] = supervisors.Read(ctx, h, found.UnitName(s.options.Access.Unit))
 		for _, server := range seen[i].Servers {
 			if server.Data == survey.Present {
-				server.Members, _ = datadir.DatabaseMembers(ctx, server.Node(h))
+				server.Members, _ = server.ReadStoredMembers(ctx, server.Node(h))
 			}
 		}
 		return nil

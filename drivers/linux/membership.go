@@ -232,10 +232,7 @@ func (r *Record) verifyLogin(members int) error {
 // useListedAddress gives a node the address at which its member is listed, unless its host may have moved. If the
 // member works at an address that its host has not, a router leads there.
 func (n *Node) useListedAddress(ctx context.Context, h lab.Host) error {
-	kept, err := address.ListKept(ctx, h)
-	if err != nil {
-		return err
-	}
+	kept := n.Found.server.KeptAddresses
 	s, listed := n.Found.server, net.ParseIP(address.Host(n.Found.PeerURL))
 	own := slices.DeleteFunc(slices.Clone(n.addresses), func(a string) bool { return slices.Contains(kept, a) })
 	move, old := s.FindMove([]string{n.Found.PeerURL}, own)
@@ -246,7 +243,9 @@ func (n *Node) useListedAddress(ctx context.Context, h lab.Host) error {
 			n.Found.Address = old
 		}
 		if net.ParseIP(n.Addr).IsLoopback() { // it was named localhost, which says nothing about its new address
-			n.Addr = cmp.Or(found.FindMainAddress(ctx, h, own), n.Addr)
+			main, err := found.FindMainAddress(ctx, h, own)
+			n.Addr = cmp.Or(main, n.Addr)
+			return err
 		}
 	case listed != nil && !listed.IsLoopback():
 		n.useAddress(listed)

@@ -55,7 +55,7 @@ func Lease(ctx context.Context, h lab.Host, ip string, given bool) error {
 // addresses: their rules would be the same.
 func CheckFree(ctx context.Context, h lab.Host, ip string) error {
 	const script = `ip route show proto "$1" && ip route show root "${2%.*}.0/24" && ip route show match "$2" root 198.18.0.0/15 && { [ ! -e "$3" ] || echo "$3"; }`
-	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", leaseProtocol, ip, oldAddressesFile}})
+	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", leaseProtocol, ip, OldAddressesFile}})
 	if err == nil && len(out.Stdout) > 0 {
 		err = fmt.Errorf("%s can't lease %s, because it has %s. Remove the lab that has leased addresses there, or use another host", h.Name(), ip, out.LastLine())
 	}

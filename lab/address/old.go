@@ -31,8 +31,8 @@ func KeepOld(ctx context.Context, e *lab.Env, h lab.Host, changes []Change, port
 	}
 	file := "/etc/systemd/system/" + oldAddressesUnit
 	text := "[Unit]\nDescription=Old addresses of a cluster, until `etcdrill readdress` has ended\nBefore=etcd.service kubelet.service\nAfter=network-online.target\nWants=network-online.target\n" +
-		"[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh " + oldAddressesFile + "\n[Install]\nWantedBy=multi-user.target\n"
-	for path, data := range map[string]string{oldAddressesFile: script, file: text} {
+		"[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/sh " + OldAddressesFile + "\n[Install]\nWantedBy=multi-user.target\n"
+	for path, data := range map[string]string{OldAddressesFile: script, file: text} {
 		if err := lab.WriteFile(ctx, h, path, 0o644, []byte(data)); err != nil {
 			return err
 		}
@@ -41,8 +41,8 @@ func KeepOld(ctx context.Context, e *lab.Env, h lab.Host, changes []Change, port
 	return err
 }
 
-// oldAddressesFile has the commands of the unit.
-const oldAddressesFile = "/etc/etcdrill-old-addresses.sh"
+// OldAddressesFile has the commands of the unit.
+const OldAddressesFile = "/etc/etcdrill-old-addresses.sh"
 
 // ForgetOld undoes KeepOld.
 func ForgetOld(ctx context.Context, e *lab.Env, h lab.Host, changes []Change) error {
@@ -52,7 +52,7 @@ func ForgetOld(ctx context.Context, e *lab.Env, h lab.Host, changes []Change) er
 
 func newForgetCommand(node string, changes []Change) lab.Cmd {
 	script := hostfs.Define(map[string]string{"TABLE": oldAddressesTable, "RESET_CHAIN": resetChain, "ROUTE_MARK": routeMark, "CHANGED_ARP": changedARP}) + forgetScript + endReset() + ":"
-	argv := []string{"sh", "-c", script, "sh", oldAddressesUnit, oldAddressesFile}
+	argv := []string{"sh", "-c", script, "sh", oldAddressesUnit, OldAddressesFile}
 	var olds, own []string
 	for _, c := range changes {
 		olds = append(olds, c.Old)
@@ -76,7 +76,7 @@ func endReset() string {
 
 // ListKept lists the old addresses of a host that KeepOld has made work there.
 func ListKept(ctx context.Context, h lab.Host) (out []string, err error) {
-	script, err := lab.ReadFile(ctx, h, oldAddressesFile)
+	script, err := lab.ReadFile(ctx, h, OldAddressesFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	}

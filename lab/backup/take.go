@@ -114,7 +114,7 @@ func (s *SaveSnapshot) take(ctx context.Context, e *lab.Env, store Store, b *Bac
 	if err != nil {
 		return "", err
 	}
-	now := survey.Glance(e.Cluster, look)
+	now := cmp.Or(b.survey, survey.Glance(e.Cluster, look))
 	if err := now.Read(ctx, survey.Sides); err != nil {
 		return "", err
 	}
@@ -146,11 +146,11 @@ func (s *SaveSnapshot) take(ctx context.Context, e *lab.Env, store Store, b *Bac
 	}(file)
 	b.Cluster, b.Data = status(look, src.Name).Cluster, data
 	if b.Cluster == "" { // no member answers
-		ids, err := datadir.StoredIdentities(ctx, src, src.Etcd.DataDir)
-		if err != nil {
+		r := now.Records.Find(src.Name)
+		if err := r.ReadIdentity(ctx, src); err != nil {
 			return "", err
 		}
-		data.SourceID, b.Cluster = ids[0].Member, ids[0].Cluster
+		data.SourceID, b.Cluster = r.Identity.Member, r.Identity.Cluster
 		look = append(look, lab.Status{Up: true, Cluster: b.Cluster})
 	}
 	if b.Highest, err = Record(e.Cluster, look, data.Revision); err != nil {

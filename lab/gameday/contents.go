@@ -17,6 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/gameday/keyspace"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -91,7 +92,7 @@ func (r reading) isRenewedSince(lease *mvccpb.KeyValue) bool {
 // readBaseline records the cluster right before the disaster.
 func (d *day) readBaseline(ctx context.Context, e *lab.Env) (err error) {
 	const tries = 3
-	if d.settings, err = d.readSettings(ctx, e, d.servers); err != nil {
+	if d.settings, err = d.listSettings(ctx, survey.New(e), d.servers); err != nil {
 		return err
 	}
 	for range tries {

@@ -15,7 +15,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/kube"
-	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
 // Recovered is the acceptance of a repair. The cluster must be provably healthy, with as many members as before, each of
@@ -171,7 +170,7 @@ func (r *Recovered) awaitHealth(ctx context.Context, e *lab.Env, d *day, hosts [
 // takeSurvey leaves out other clusters on the same hosts.
 func takeSurvey(ctx context.Context, e *lab.Env, hosts []lab.Host) *diagnosis.Survey {
 	if !e.Spec.IsAdopted() {
-		return diagnosis.SurveyNodes(ctx, e.Cluster, e.Look(ctx), diagnosis.Options{})
+		return diagnosis.Take(ctx, diagnosis.Nodes{Cluster: e.Cluster, Look: e.Look(ctx)}, diagnosis.Options{})
 	}
 	var peerPorts []string
 	for _, m := range e.Nodes {
@@ -182,20 +181,13 @@ func takeSurvey(ctx context.Context, e *lab.Env, hosts []lab.Host) *diagnosis.Su
 		return s.Unit != e.Spec.Adopt.FullUnit() && len(urls) > 0 && !slices.Contains(peerPorts, address.ParseURL(urls[0]).Port())
 	}
 
-	seen := make([]found.Host, len(hosts))
-	_ = lab.Each(hosts, func(i int, h lab.Host) error {
-		ctx, cancel := e.WithTimeout(ctx, time.Minute)
-		defer cancel()
-		seen[i] = supervisors.Read(ctx, h, e.Spec.Adopt.FullUnit())
-		return nil
-	})
-	found.FindUses(seen)
+	seen := diagnosis.Discover(ctx, hosts, e.Spec.Adopt.Unit)
 	for i := range seen {
 		seen[i].Servers = slices.DeleteFunc(seen[i].Servers, isOther)
 	}
 	access := *e.Spec.Adopt
 	access.Unit = "" // a member that was started by hand has none
-	return diagnosis.SurveyHosts(ctx, seen, hosts, access, diagnosis.Options{})
+	return diagnosis.Take(ctx, diagnosis.Hosts{Ways: hosts, Seen: seen, Login: access}, diagnosis.Options{})
 }
 
 func awaitServers(ctx context.Context, e *lab.Env, limit time.Duration) error {

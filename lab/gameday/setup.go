@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -17,13 +18,14 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // memberSettings are those of the running members, by host.
 type memberSettings map[string]settings.Start
 
-// readSettings takes those of an existing cluster from its processes, and those of a lab from its files.
-func (d *day) readSettings(ctx context.Context, e *lab.Env, running map[string]*found.Server) (memberSettings, error) {
+// listSettings takes those of an existing cluster from its processes, and those of a lab from its files.
+func (d *day) listSettings(ctx context.Context, reader *survey.Reader, running map[string]*found.Server) (memberSettings, error) {
 	all := memberSettings{}
 	if len(d.servers) > 0 {
 		for host, server := range running {
@@ -31,19 +33,19 @@ func (d *day) readSettings(ctx context.Context, e *lab.Env, running map[string]*
 		}
 		return all, nil
 	}
-	for i, status := range e.Look(ctx) {
-		if status.Absent {
-			continue
-		}
-		file, err := settings.Read(ctx, e.Nodes[i])
-		if err != nil {
-			return nil, err
-		}
-		if all[status.Name], err = settings.Complete(file.Flat(), "/"); err != nil {
-			return nil, err
+	err := reader.Read(ctx, survey.Host, reader.Records...)
+	for _, r := range reader.Records {
+		switch {
+		case err != nil, r.Answer.Status.Absent:
+		case r.Unread != nil:
+			err = errors.New(r.Unread.Why)
+		case !r.HasConfig:
+			err = fmt.Errorf("%s has no configuration", r.Name)
+		default:
+			all[r.Name], err = settings.Complete(r.Config.Flat(), "/")
 		}
 	}
-	return all, nil
+	return all, err
 }
 
 func (s scene) listRunning() map[string]*found.Server {
@@ -57,7 +59,7 @@ func (s scene) listRunning() map[string]*found.Server {
 }
 
 func (s scene) examineSettings(ctx context.Context, e *lab.Env, a *lab.Acceptance) {
-	now, err := s.readSettings(ctx, e, s.listRunning())
+	now, err := s.listSettings(ctx, s.survey.Reader, s.listRunning())
 	if err != nil {
 		a.NotChecked = append(a.NotChecked, "the settings, which can't be read: "+err.Error())
 		return

@@ -126,7 +126,7 @@ func verifyHealthy(ctx context.Context, e *lab.Env, seen *diagnosis.Survey) erro
 	case len(d.NotChecked) > 0:
 		return refuse("no repair could pass, because this can't be checked: %s", strings.Join(d.NotChecked, "; "))
 	}
-	if v2 := survey.DescribeV2Keys(ctx, e.Nodes); v2 != "" {
+	if v2 := seen.Continue(e).DescribeV2Keys(ctx, e.Nodes); v2 != "" {
 		return refuse("there would be no way back: %s", v2)
 	}
 	if slices.ContainsFunc(found.FindNewest(found.ListServers(seen.Hosts)).Members, func(m etcd.Listed) bool { return m.Learner }) {

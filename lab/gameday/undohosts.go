@@ -8,19 +8,15 @@ import (
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/exit"
+	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
-	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
 // planResets has one for each recorded member, and for each that has joined since.
 func planResets(ctx context.Context, e *lab.Env, record *Record) ([]*reset, error) {
-	seen := make([]found.Host, len(e.Nodes))
-	_ = lab.Each(e.Nodes, func(i int, m *lab.Node) error {
-		seen[i] = supervisors.Read(ctx, m.Host, found.UnitName(record.Members[0].Unit))
-		return nil
-	})
+	seen := diagnosis.Discover(ctx, e.Hosts(), record.Members[0].Unit)
 	found.Ask(ctx, seen, e.Hosts(), *e.Spec.Adopt)
 
 	var resets []*reset

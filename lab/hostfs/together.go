@@ -22,23 +22,28 @@ import (
 // call. So they cost as many calls as the longest of them, and each still gets its own output and error.
 //
 // A function must use the host that it is given, and must not wait for another one. Streams and connections are not combined.
-// Only ctx limits the time of a combined call.
+// A combined call has the order of the functions, and only ctx limits its time.
 func Together(ctx context.Context, h lab.Host, reads ...func(lab.Host) error) error {
-	requests := make(chan *request) // nil says that a function has returned
+	requests := make([]chan *request, len(reads))
+	for i := range requests {
+		requests[i] = make(chan *request)
+	}
 	go func() {
-		for running := len(reads); running > 0; {
+		for {
 			var waiting []*request
-			for range running {
-				if r := <-requests; r != nil {
+			for _, ofOne := range requests {
+				if r, isRunning := <-ofOne; isRunning {
 					waiting = append(waiting, r)
 				}
 			}
-			running = len(waiting)
+			if len(waiting) == 0 {
+				return
+			}
 			answerAll(ctx, h, waiting)
 		}
 	}()
-	return lab.Each(reads, func(_ int, read func(lab.Host) error) error {
-		shared := &sharedHost{Host: h, requests: requests}
+	return lab.Each(reads, func(i int, read func(lab.Host) error) error {
+		shared := &sharedHost{Host: h, requests: requests[i]}
 		defer shared.leave()
 		return read(shared)
 	})
@@ -64,7 +69,7 @@ type sharedHost struct {
 func (h *sharedHost) leave() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.requests <- nil
+	close(h.requests)
 	h.requests = nil
 }
 

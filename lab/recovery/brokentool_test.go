@@ -3,6 +3,7 @@ package recovery_test
 import (
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
 )
@@ -41,6 +42,9 @@ func breakTool(c lab.Cmd, tool, way string) lab.Cmd {
 		body = "command " + tool + ` "$@" 2>/dev/null | command head -c 3; echo '` + tool + ": Input/output error' >&2; return 2"
 	}
 	script, args := asScript(c)
-	c.Argv = append([]string{"sh", "-c", tool + "() { " + body + "; }\n" + script}, args...)
+	function := tool + "() { " + body + "; }\n"
+	// These are the commands that hostfs.Together has combined.
+	script = strings.NewReplacer("&& exec sh -c ", "&& exec sh -c "+lab.Quote([]string{function}), "&& exec "+tool, "&& "+tool).Replace(script)
+	c.Argv = append([]string{"sh", "-c", function + script}, args...)
 	return c
 }

@@ -1,9 +1,9 @@
 package datadir
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -30,7 +30,12 @@ type DataFiles struct {
 	PeerURLs    []string // of the members in the database
 
 	snapshots []string // names of the files in the directory snap
+	members   []etcd.Listed
+	outline   Outline
 }
+
+// Members is the list in the database, or nil. While etcd writes to that, only DatabaseMembers is reliable.
+func (f DataFiles) Members() []etcd.Listed { return f.members }
 
 // HasData tells whether there is anything to lose.
 func (f DataFiles) HasData() bool { return f.WAL || f.Database }
@@ -110,9 +115,9 @@ func (p Place) ReadFiles(ctx context.Context, m *lab.Node) (f DataFiles, err err
 		f.Revision, err = d.revision()
 	}
 	if err == nil {
-		f.Release, f.PeerURLs = d.describeCluster()
+		f.describeCluster(d)
 	}
-	if errors.Is(err, errNoDatabase) || errors.Is(err, errDamagedPage) {
+	if IsDamage(err) {
 		f.Damage, err = err.Error(), nil
 	} else if err == nil && f.Applied == 0 && f.Revision <= 1 { // a start that fails leaves one
 		f.Database = false
@@ -120,20 +125,28 @@ func (p Place) ReadFiles(ctx context.Context, m *lab.Node) (f DataFiles, err err
 	return f, err
 }
 
-// describeCluster reads as much as it can.
-func (d *storedDatabase) describeCluster() (release string, peerURLs []string) {
+// describeCluster reads as much as it can. These buckets are small, and have usually come with the list of buckets.
+func (f *DataFiles) describeCluster(d *storedDatabase) {
 	_ = d.backwards("cluster", func(key, value []byte) bool {
 		if string(key) == "clusterVersion" {
-			release = string(value)
+			f.Release = string(value)
 		}
 		return true
 	})
-	_ = d.backwards("members", func(_, record []byte) bool {
-		member, _ := memberOf(record)
-		peerURLs = append(peerURLs, member.PeerURLs...)
+	var damaged error
+	err := d.backwards("members", func(_, record []byte) bool {
+		member, err := memberOf(record)
+		damaged = cmp.Or(damaged, err)
+		f.members = append(f.members, member)
+		f.PeerURLs = append(f.PeerURLs, member.PeerURLs...)
 		return true
 	})
-	return release, peerURLs
+	if err != nil || damaged != nil {
+		f.members = nil
+	}
+	if outline, err := d.readOutline(); err == nil {
+		f.outline = outline
+	}
 }
 
 // StoredChange is a write or a deletion in a database.

@@ -3,7 +3,6 @@ package datadir
 import (
 	"cmp"
 	"context"
-	"errors"
 
 	"go.etcd.io/etcd/api/v3/authpb"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -20,8 +19,11 @@ type Outline struct {
 	Alarms []string
 }
 
-// ReadOutline reads a few pages of a member's database. The outline is empty if that is missing or damaged.
-func ReadOutline(ctx context.Context, m *lab.Node) (Outline, error) {
+// ReadOutline reads a few pages of a member's database, unless f has them. The outline is empty if that is missing or damaged.
+func (f DataFiles) ReadOutline(ctx context.Context, m *lab.Node) (Outline, error) {
+	if f.outline.Size > 0 {
+		return f.outline, nil
+	}
 	if there, err := etcd.Exists(ctx, m, DatabasePath(m.Etcd.DataDir)); !there {
 		return Outline{}, err
 	}
@@ -30,7 +32,7 @@ func ReadOutline(ctx context.Context, m *lab.Node) (Outline, error) {
 	if err == nil {
 		o, err = d.readOutline()
 	}
-	if errors.Is(err, errNoDatabase) || errors.Is(err, errDamagedPage) {
+	if IsDamage(err) {
 		return Outline{}, nil
 	}
 	return o, err

@@ -112,6 +112,9 @@ var errNoDatabase = errors.New("it doesn't start with a database header")
 // errDamagedPage means that a database can't be read with storedDatabase.
 var errDamagedPage = errors.New("a database page is corrupt")
 
+// IsDamage tells that a read has failed because of what the database has in it, and not because of its host.
+func IsDamage(err error) bool { return errors.Is(err, errNoDatabase) || errors.Is(err, errDamagedPage) }
+
 // find finds the record of a bucket. It returns nil if there is none.
 func (d *storedDatabase) find(bucket string) (record []byte, err error) {
 	_, err = d.walk(d.root, nil, 0, func(key, value []byte) bool {

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"syscall"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -57,17 +56,18 @@ done`
 
 // ReadStoredLog reads the end of a member's log and which members vote, from its files. A
 // file is never in memory as a whole.
-func ReadStoredLog(ctx context.Context, m *lab.Node) (Log, error) {
-	var read logReader
-	var opening sync.WaitGroup
-	opening.Go(func() {
+func ReadStoredLog(ctx context.Context, m *lab.Node) (Log, error) { return DataFiles{}.ReadLog(ctx, m) }
+
+// ReadLog is ReadStoredLog for a member whose database may have been read.
+func (f DataFiles) ReadLog(ctx context.Context, m *lab.Node) (Log, error) {
+	if f.Applied == 0 {
 		if d, err := openStoredDatabase(ctx, m, m.Etcd.DataDir); err == nil {
-			read.applied, _ = d.applied()
-			read.isLarge = d.size > 16<<20
+			f.Applied, _ = d.applied()
+			f.Size = d.size
 		}
-	})
+	}
+	read := logReader{applied: f.Applied, isLarge: f.Size > 16<<20}
 	files, from, err := listWAL(ctx, m)
-	opening.Wait()
 	if err != nil {
 		return Log{}, err
 	}

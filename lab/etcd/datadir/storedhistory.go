@@ -18,7 +18,9 @@ import (
 // If the logs of both have the last committed entry in common, there is nothing. That takes a file of
 // each. If they have parted, the log says what was written. If the running one has deleted that part
 // of its log, the last changes in the database of the stopped one are looked up in the running one.
-func FindStoredHistory(ctx context.Context, c *lab.Cluster, stopped, running *lab.Node) (OnlyCopy, error) {
+//
+// log is that of the stopped one, or empty if it has not been read.
+func FindStoredHistory(ctx context.Context, c *lab.Cluster, stopped, running *lab.Node, log Log) (OnlyCopy, error) {
 	var only OnlyCopy
 	one, err := haveOneCluster(ctx, stopped, running)
 	if err != nil {
@@ -27,10 +29,15 @@ func FindStoredHistory(ctx context.Context, c *lab.Cluster, stopped, running *la
 	if one == nil {
 		return findPartedChanges(ctx, c, stopped, running), ctx.Err()
 	}
-	log, err := ReadStoredLog(ctx, stopped)
+	if log.End == (Position{}) {
+		log, err = ReadStoredLog(ctx, stopped)
+	}
 	if err != nil {
 		only = findPartedChanges(ctx, c, stopped, running)
 		only.Unknown = fmt.Sprintf("the log of %s can't be read (%s)", stopped.Name, err)
+		if errors.Is(err, ErrUnread) {
+			return only, errors.New(only.Unknown)
+		}
 		return only, ctx.Err()
 	}
 	if *one {
@@ -52,6 +59,9 @@ func FindStoredHistory(ctx context.Context, c *lab.Cluster, stopped, running *la
 	l := &lookup{running: running, one: *one}
 	if err := l.compare(ctx, c, stopped); err != nil {
 		only.Unknown = fmt.Sprintf("the database of %s can't be compared (%s)", stopped.Name, err)
+		if !IsDamage(err) {
+			return only, errors.New(only.Unknown)
+		}
 		return only, ctx.Err()
 	}
 	// A member that was killed has committed entries that its database lacks.

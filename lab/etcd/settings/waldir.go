@@ -18,34 +18,31 @@ func FindSeparateWAL(ctx context.Context, m *lab.Node) (string, error) {
 		return "", nil
 	}
 	if m.Etcd.Config != "" { // a drill may have removed the setting
-		set, err := readWALDir(ctx, m)
-		if set == "" && !errors.Is(err, fs.ErrNotExist) {
+		s, err := Read(ctx, m)
+		if s.walDir(m) == "" && !errors.Is(err, fs.ErrNotExist) {
 			return "", err
 		}
 	}
 	return joinRelative(m.Host.Dir(), dir), nil
 }
 
-// readWALDir reads the setting. It is empty if it names the usual place.
-func readWALDir(ctx context.Context, m *lab.Node) (string, error) {
-	s, err := Read(ctx, m)
+// walDir returns the setting. It is empty if it names the usual place.
+func (s Settings) walDir(m *lab.Node) string {
 	dir, _ := s.Get("wal-dir").(string)
 	data, _ := s.Get("data-dir").(string)
 	if joinRelative(m.Host.Dir(), dir) == path.Join(cmp.Or(data, m.Etcd.DataDir), "member", "wal") {
-		return "", err
+		return ""
 	}
-	return dir, err
+	return dir
 }
 
 // VerifyWALDir returns a *lab.Failure if the WAL is in a place from which operations can't move it.
-func VerifyWALDir(ctx context.Context, m *lab.Node) error {
-	set, err := readWALDir(ctx, m)
+func (s Settings) VerifyWALDir(m *lab.Node) error {
+	set := s.walDir(m)
 	member := path.Join(m.Etcd.DataDir, "member")
 	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return nil
 	case set == "":
-		return err
+		return nil
 	case m.Etcd.WALDir == "" || set != cmp.Or(m.Etcd.Started["wal-dir"], m.Etcd.WALDir):
 		return lab.Failf("the wal-dir of %s was set to %s after etcdrill had opened the cluster. Change it back, or stop the member, "+
 			"move the WAL to %s/wal and remove the setting", m.Name, set, member)

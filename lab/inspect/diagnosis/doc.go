@@ -1,7 +1,7 @@
 // Package diagnosis says what is wrong with a cluster, for status, doctor and recover alike.
 //
 // A [Survey] is plain data: the hosts with their servers, the copies of their data, and the results of the tests of health.
-// There is one for each way in: [SurveyHosts], [SurveyNodes] and [SurveyEndpoints]. [Survey.Diagnose] is a pure function of
+// [Take] makes it of any [Places], and a plan goes on with it: [Survey.Continue]. [Survey.Diagnose] is a pure function of
 // it, so a recorded survey is a test case. Causes come first, each with the commands that help and with its [Remedy], from
 // which recover makes its plan.
 //

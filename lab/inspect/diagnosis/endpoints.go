@@ -14,29 +14,24 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
-// SurveyEndpoints surveys a cluster of which only the client port is known.
-func SurveyEndpoints(ctx context.Context, opened *endpoint.Cluster) *Survey {
-	s := &Survey{Access: ByEndpoints, At: time.Now()}
-	clients := opened.Only(func(*lab.Node) bool { return false })
-	for _, m := range opened.Members {
-		x := found.NewServer(m.Answer.URL, m.Answer.Status)
-		x.Record = *m
+// Endpoints are those of a cluster of which only the client port is known.
+type Endpoints struct{ *endpoint.Cluster }
+
+func (p Endpoints) discover(ctx context.Context, s *Survey) {
+	s.Access = ByEndpoints
+	for _, m := range p.Members {
+		x := found.ServerOf(*m, "")
 		listed, isListed := x.FindListed(m.Members)
 		if isListed && !listed.Started() && !x.IsReachable() {
 			continue // there is no server yet, which is a finding of its own
 		}
-		node := opened.NewNode(m)
-		readEndpoint(ctx, opened, &x.Record, node)
-		clients.Nodes = append(clients.Nodes, node)
-		s.Hosts = append(s.Hosts, found.Host{Name: node.Name, Servers: []*found.Server{x}})
+		s.add(x, p.NewNode(m))
+		readEndpoint(ctx, p.Cluster, &x.Record, s.nodes[x])
 	}
-	s.Hosts = append(s.Hosts, found.Host{Certificates: listCertificates(ctx, opened)})
-	for _, c := range s.listClusters() {
-		s.test(ctx, c, clients, Options{})
-		c.markLost()
-	}
-	return s
+	s.Hosts = append(s.Hosts, found.Host{Certificates: listCertificates(ctx, p.Cluster)})
 }
+
+func (p Endpoints) newClients() *lab.Cluster { return p.Only(func(*lab.Node) bool { return false }) }
 
 // markLost finds members that answer neither etcdrill nor, by their metrics, the other members.
 func (c *cluster) markLost() {

@@ -32,17 +32,13 @@ type Finding struct {
 
 	Remedy Remedy `json:"-"`
 
-	rank       int      // causes come before what follows from them
-	servers    []server // of its cluster
-	listsSides bool
+	rank    int      // causes come before what follows from them
+	servers []server // of its cluster
 }
 
 func newFinding(urgency Urgency, host, what string, fix []lab.Advice, rank int) Finding {
 	return Finding{Urgency: urgency, Host: host, What: what, Fix: fix, rank: rank}
 }
-
-// ListsSides tells that it describes the sides of a cluster whose members disagree.
-func (f Finding) ListsSides() bool { return f.listsSides }
 
 // IsBackground tells that it names no fault, but helps those who repair by hand.
 func (f Finding) IsBackground() bool { return f.rank == background }
@@ -87,7 +83,7 @@ func (s *Survey) Diagnose() Diagnosis {
 			d.Findings = append(d.Findings, f)
 		}
 	}
-	d.Findings = s.explainHosts(d.Findings, clusters)
+	d.Findings = slices.Concat(s.explainSides(), s.explainHosts(d.Findings, clusters), s.explainGaps(&d.Evidence))
 	if s.Access == ByNodes {
 		d.Findings = s.adaptToNodes(d.Findings)
 	}

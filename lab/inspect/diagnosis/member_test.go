@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"io"
 	"strings"
 	"testing"
 
@@ -15,7 +16,7 @@ import (
 // keepAnswers leaves what the client ports would show. Those of the last members don't answer.
 func keepAnswers(s *Survey, answering int, refusal etcd.Refusal) {
 	for i, h := range s.Hosts {
-		x := found.NewServer("http://"+h.Name+":2379", h.Servers[0].Answer.Status)
+		x := newAnswering("http://"+h.Name+":2379", h.Servers[0].Answer.Status)
 		x.Members = h.Servers[0].Members
 		if i >= answering {
 			x.Answer = survey.Answer{Refusal: refusal}
@@ -45,8 +46,10 @@ func TestFindingsSayOnlyWhatIsKnownOfMembers(t *testing.T) {
 		}},
 		"an uncompared member": {verdict: lab.Fail, says: "did not end in time", never: "crictl", spoil: func(s *Survey, _ *found.Server) {
 			stop(s.Hosts, "", 2)
-			s.Uncompared = []string{"m3:/var/lib/etcd"}
+			s.Uncompared = map[string]string{"m3:/var/lib/etcd": "their comparison did not end in time"}
 		}},
+		"a detail that was not read": {verdict: lab.Pass, says: "m3: not everything could be read there: EOF",
+			spoil: func(_ *Survey, last *found.Server) { last.NoteGap(io.EOF) }},
 		"data only on a learner": {verdict: lab.Fail, says: "files of the learner", spoil: func(s *Survey, last *found.Server) {
 			last.Members[2].Learner = true
 			stop(s.Hosts, "", 0, 1)
@@ -102,4 +105,10 @@ func TestFindingsSayOnlyWhatIsKnownOfMembers(t *testing.T) {
 			t.Errorf("%s: %s with\n%s", name, d.Verdict, got)
 		}
 	}
+}
+
+func newAnswering(url string, status lab.Status) *found.Server {
+	r := survey.NewRecord(survey.Answer{Status: status})
+	r.SetStatus(url, status)
+	return found.ServerOf(*r, "")
 }

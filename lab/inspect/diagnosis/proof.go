@@ -135,3 +135,18 @@ func (e *Evidence) add(r health.Report) []Finding {
 	}
 	return nil
 }
+
+// explainGaps names the hosts on which a read has failed. A cluster with one is not called healthy.
+func (s *Survey) explainGaps(e *Evidence) (out []Finding) {
+	for _, h := range s.Hosts {
+		gap := h.Gap
+		for _, x := range h.Servers {
+			gap = cmp.Or(gap, x.Gap)
+		}
+		if gap != "" {
+			out = append(out, newFinding(Soon, h.Name, "not everything could be read there: "+gap, nil, later))
+			e.NotChecked = append(e.NotChecked, "what could not be read on "+h.Name)
+		}
+	}
+	return out
+}

@@ -15,10 +15,10 @@ import (
 func TestCommandsInALab(t *testing.T) {
 	type servers = []*found.Server
 	up := func(alarms ...string) *found.Server {
-		return found.NewServer("", lab.Status{Up: true, Leader: "1", Alarms: alarms})
+		return newAnswering("", lab.Status{Up: true, Leader: "1", Alarms: alarms})
 	}
 	silent := func(problem string) *found.Server {
-		s := found.NewServer("", lab.Status{})
+		s := newAnswering("", lab.Status{})
 		s.Problem = problem
 		return s
 	}

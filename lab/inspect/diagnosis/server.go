@@ -111,8 +111,8 @@ func (c *cluster) explainStopped(s server, name string) Finding {
 		return s.newFinding(Now, because, s.adviseRebuild(c.serves)...).with(Rebuild)
 	case len(s.FindHazards()) > 0 || s.Split != nil: // no start is advised
 		return s.newFinding(Now, stopped+log, hostFix...)
-	case slices.Contains(c.survey.Uncompared, s.key()):
-		what := stopped + ". It may have writes that the cluster never had: their comparison did not end in time" + log
+	case c.survey.Uncompared[s.key()] != "":
+		what := stopped + ". It may have writes that the cluster never had: " + c.survey.Uncompared[s.key()] + log
 		return s.newFinding(Now, what, append(hostFix, lab.Comment("a start would lose such writes, so copy "+s.DataDir+" first"))...)
 	case s.Cause.Kind == cause.ClosedParent: // nobody has seen yet whether etcd may use what is below
 		return s.newFinding(Now, because, append(hostFix, lab.Comment("then run etcdrill again"))...).with(Start)

@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -88,9 +89,24 @@ func (c *cluster) explainSplit(split *survey.Split) Finding {
 		split.Sides[0].Names(), strings.Join(split.Others(0), ", "))
 	fix := slices.Concat(lab.Comments("decide whose data you need. Save a snapshot of each side that is running"),
 		stray.adviseRecover(), lab.Comments(byHand), stray.Rejoin())
-	f := newFinding(Now, "", split.String(), fix, splitBrain)
-	f.listsSides = true
-	return f
+	return newFinding(Now, "", split.String(), fix, splitBrain)
+}
+
+// findHistories returns nil unless the survey has the close comparison by which a plan chooses among sides.
+func (s *Survey) findHistories() *survey.Split {
+	if s.Reader == nil || len(s.Reader.Histories.Sides) == 0 {
+		return nil
+	}
+	return &s.Reader.Histories
+}
+
+// explainSides is for histories that only that comparison tells apart.
+func (s *Survey) explainSides() []Finding {
+	histories := s.findHistories()
+	if histories == nil || slices.ContainsFunc(s.listServers(), func(x server) bool { return x.Split != nil }) {
+		return nil
+	}
+	return []Finding{newFinding(Now, "", histories.String(), lab.Comments("decide whose data you need"), splitBrain)}
 }
 
 // explainHistories is about members of one cluster whose data differs.
@@ -99,7 +115,7 @@ func (c *cluster) explainHistories() []Finding {
 	if at < 0 {
 		return nil
 	}
-	f := c.explainSplit(c.servers[at].Split)
+	f := c.explainSplit(cmp.Or(c.survey.findHistories(), c.servers[at].Split))
 	switch {
 	case !c.serves:
 		f = f.with(RecoverQuorum)

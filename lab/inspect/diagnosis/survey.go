@@ -3,6 +3,8 @@ package diagnosis
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -10,11 +12,10 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
-	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/health"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
-	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
 // Survey is all that was read and tested.
@@ -26,10 +27,13 @@ type Survey struct {
 	Adopted  bool                     `json:",omitempty"` // etcdrill did not set up the nodes
 	Moves    []address.Change         `json:",omitempty"` // of nodes; hosts show their own
 	Tests    map[string]health.Report // by cluster.key
-	// Uncompared has the keys of the servers whose data could not be compared with the cluster's in time.
-	Uncompared []string `json:",omitempty"`
+	// Uncompared says by their keys why the data of servers could not be compared with the cluster's.
+	Uncompared map[string]string `json:",omitempty"`
 	// Reader can read more of the nodes. It is nil if no driver has opened them.
 	Reader *survey.Reader `json:"-"`
+
+	nodes    map[*found.Server]*lab.Node // through which they are asked
+	samplers []func(context.Context)     // see found.Server.WatchCPU
 }
 
 // Access is a way into a cluster.
@@ -53,109 +57,76 @@ type Options struct {
 // hostLimit is how long each part of reading a host may take. It may be very busy.
 const hostLimit = 2 * time.Minute
 
-func onEach(ctx context.Context, ways []lab.Host, do func(ctx context.Context, i int)) {
-	ctx, cancel := context.WithTimeout(ctx, hostLimit)
-	defer cancel()
-	_ = lab.Each(ways, func(i int, _ lab.Host) error {
-		do(ctx, i)
-		return nil
-	})
+// Places says where members are: Hosts, Nodes or Endpoints.
+type Places interface {
+	// discover adds the hosts and their servers, with what each server says of itself.
+	discover(ctx context.Context, s *Survey)
+	// newClients returns a cluster without nodes that can log in to them.
+	newClients() *lab.Cluster
 }
 
-// SurveyHosts completes what found.Read has seen, or reads that too if seen is nil. access has a login and a unit, as far as
-// they were given. If a unit is named, only its cluster counts.
-func SurveyHosts(ctx context.Context, seen []found.Host, ways []lab.Host, access lab.Adopt, o Options) *Survey {
-	if seen == nil {
-		seen = make([]found.Host, len(ways))
-		onEach(ctx, ways, func(ctx context.Context, i int) {
-			seen[i] = supervisors.Read(ctx, ways[i], found.UnitName(access.Unit))
-		})
-		found.FindUses(seen)
-	}
-	found.KeepUnit(seen, access.Unit)
-	wantOnlyCluster(seen)
-	s := &Survey{Access: ByHosts, At: time.Now(), Hosts: seen}
-
-	samplers := make([][]func(context.Context), len(ways))
-	onEach(ctx, ways, func(ctx context.Context, i int) {
-		for _, server := range seen[i].Servers {
-			samplers[i] = append(samplers[i], server.WatchCPU(ctx, ways[i]))
-		}
-	})
-	found.Ask(ctx, seen, ways, access)
-	onEach(ctx, ways, func(ctx context.Context, i int) {
-		seen[i].ReadDetails(ctx, ways[i])
-		seen[i].FindClosedParents(ctx, ways[i])
-		seen[i].FindCopies(ctx, ways[i])
-	})
-	s.Upgrades = ReadUpgrades(ctx, seen, ways)
-
+// Take surveys the members in some places. It changes nothing.
+func Take(ctx context.Context, places Places, o Options) *Survey {
+	s := &Survey{At: time.Now(), Uncompared: map[string]string{}, nodes: map[*found.Server]*lab.Node{}}
+	places.discover(ctx, s)
 	for _, c := range s.listClusters() {
-		clients := found.NewClients(access)
-		for _, server := range c.servers {
-			at := slices.IndexFunc(ways, func(h lab.Host) bool { return h.Name() == server.host.Name })
-			clients.Nodes = append(clients.Nodes, server.AsClientSees(ways[at]))
-			clients.Spec.Slower = max(clients.Spec.Slower, server.host.Slower())
+		clients := places.newClients()
+		for _, x := range c.servers {
+			clients.Nodes = append(clients.Nodes, s.nodes[x.Server])
+			clients.Spec.Slower = max(clients.Spec.Slower, x.host.Slower())
 		}
 		s.test(ctx, c, clients, o)
-	}
-	onEach(ctx, ways, func(ctx context.Context, i int) {
-		for _, sample := range samplers[i] {
-			sample(ctx)
+		if s.Access == ByEndpoints {
+			c.markLost()
 		}
-	})
+	}
+	onEach(ctx, s.samplers, func(ctx context.Context, i int) { s.samplers[i](ctx) })
 	return s
 }
 
-// wantOnlyCluster makes stopped units count that don't start at boot, if the hosts have nothing else that could be meant.
-func wantOnlyCluster(hosts []found.Host) {
-	var servers []*found.Server
-	for _, h := range hosts {
-		if h.Product != nil || slices.ContainsFunc(h.Servers, func(s *found.Server) bool { return s.Wanted }) {
-			return
-		}
-		servers = append(servers, h.Servers...)
-	}
-	for _, s := range servers {
-		s.Wanted = true
-	}
+// add adds a member that is all that is known of its host.
+func (s *Survey) add(x *found.Server, m *lab.Node) {
+	s.Hosts = append(s.Hosts, found.Host{Name: m.Name, Servers: []*found.Server{x}})
+	s.nodes[x] = m
 }
 
-// SurveyNodes surveys a cluster that a driver has opened. look is the status of its nodes. The host of a member that has a leader is
-// not read at all.
-func SurveyNodes(ctx context.Context, opened *lab.Cluster, look []lab.Status, o Options) *Survey {
-	reader := survey.Glance(opened, look)
-	limited, cancel := opened.WithTimeout(ctx, hostLimit)
-	defer cancel()
-	// A record says what could not be read in time.
-	_ = reader.Read(limited, survey.Files, reader.Records.Where(func(r *survey.Record) bool { return !r.Answer.Serves() })...)
-	_ = reader.Read(ctx, survey.Sides)
-	_ = reader.Read(ctx, survey.Addresses)
-
-	s := &Survey{Access: ByNodes, At: time.Now(), Moves: reader.Moves, Adopted: !opened.Spec.Target().CanDestroy, Reader: reader}
-	split := reader.Split
-	members := reader.Records.Where(func(r *survey.Record) bool {
-		return !r.Answer.Status.Absent || split.Separate && split.SideOf(r.Name) >= 0
-	})
-	for _, r := range members {
-		if split.Separate || split.SideOf(r.Name) >= 0 {
-			r.Split = &split
+// Continue returns the Reader with which a plan gets more of this survey, once a driver has opened one of its clusters.
+func (s *Survey) Continue(e *lab.Env) *survey.Reader {
+	var discovered survey.Records
+	for _, m := range e.Nodes {
+		same := slices.DeleteFunc(s.listServers(), func(x server) bool { return x.host.Name != m.Name || x.DataDir != m.Etcd.DataDir })
+		if len(same) != 1 || !same[0].isSettled() {
+			continue
 		}
-		s.Hosts = append(s.Hosts, found.Host{Name: r.Name, Servers: []*found.Server{found.ServerOf(*r, reader.Node(r).Etcd.DataDir)}})
+		x := same[0]
+		if x.isOnReadHost() {
+			if x.Data == "" || !e.Spec.IsReadOnly() { // The agents of a held cluster have settings of their own.
+				continue
+			}
+			x.Config = settings.Found(m)
+			x.HasConfig = true
+		}
+		discovered = append(discovered, &x.Record)
 	}
-	for _, c := range s.listClusters() {
-		s.test(ctx, c, opened.Only(func(m *lab.Node) bool { return members.Find(m.Name) != nil }), o)
-	}
-	return s
+	s.Reader = survey.Continue(e, discovered)
+	return s.Reader
+}
+
+// isSettled is false if the server could not be read, or if only its supervisor can say whether it counts as running.
+func (s server) isSettled() bool {
+	return s.Problem == "" && s.Unread == nil && !s.Starting && !s.NextStart.ByHand
 }
 
 // test does what needs the cluster as a whole. clients has a node for each of its servers, in their order.
 func (s *Survey) test(ctx context.Context, c *cluster, clients *lab.Cluster, o Options) {
-	serving := slices.IndexFunc(c.servers, c.isServingVoter)
-	late := make([]error, len(c.servers))
+	serving := slices.IndexFunc(c.servers, func(x server) bool { return c.isServingVoter(x) && x.Answer.Status.Role == "leader" })
+	if serving < 0 {
+		serving = slices.IndexFunc(c.servers, c.isServingVoter)
+	}
+	failed := make([]error, len(c.servers))
 	_ = lab.Each(c.servers, func(i int, x server) error {
 		if x.Stored.WAL && !x.IsReachable() && serving >= 0 {
-			x.Only, late[i] = findOnly(ctx, clients, clients.Nodes[i], clients.Nodes[serving], o)
+			failed[i] = x.findOnly(ctx, clients, clients.Nodes[i], clients.Nodes[serving], o)
 		}
 		if x.needsTrial() && o.Try != nil {
 			x.Trial = o.Try(ctx, clients.Nodes[i], x.Server)
@@ -164,8 +135,8 @@ func (s *Survey) test(ctx context.Context, c *cluster, clients *lab.Cluster, o O
 		return nil
 	})
 	for i, x := range c.servers {
-		if late[i] != nil {
-			s.Uncompared = append(s.Uncompared, x.key())
+		if failed[i] != nil {
+			s.Uncompared[x.key()] = failed[i].Error()
 		}
 	}
 
@@ -209,9 +180,9 @@ func (s server) needsTrial() bool {
 	return s.PID == 0 && s.Stored.WAL && !hasReason
 }
 
-// findOnly says what a member has that the cluster never had. Its error says that the time ran out. If such a
+// findOnly finds what a member has that the cluster never had. If such a
 // member starts, it never answers, or takes the data of the others and loses its own.
-func findOnly(ctx context.Context, c *lab.Cluster, m, other *lab.Node, o Options) (string, error) {
+func (s server) findOnly(ctx context.Context, c *lab.Cluster, m, other *lab.Node, o Options) error {
 	limit := hostLimit
 	if o.Quick {
 		limit = 10 * time.Second
@@ -220,10 +191,16 @@ func findOnly(ctx context.Context, c *lab.Cluster, m, other *lab.Node, o Options
 	defer cancel()
 	asking := *c
 	asking.TLS = cmp.Or(c.TLS, other.Etcd.HealthTLS)
-	if only, err := datadir.FindStoredHistory(ctx, &asking, m, other); err == nil && only.Any() {
-		return only.String(), nil
+	only, err := s.ReadOnlyCopy(ctx, &asking, m, other)
+	switch {
+	case only.Any():
+		s.Only = survey.KeyNames(only.String())
+	case ctx.Err() != nil:
+		return errors.New("their comparison did not end in time")
+	case err != nil:
+		return fmt.Errorf("their comparison has failed (%w)", err)
 	}
-	return "", ctx.Err()
+	return nil
 }
 
 // Summarize has the states of all members.

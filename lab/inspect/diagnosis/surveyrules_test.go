@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -44,6 +45,7 @@ func (s *ruleSite) prove(t *testing.T, o Options) string {
 		clients.Nodes = append(clients.Nodes, &lab.Node{Name: x.host.Name, Host: h, Etcd: lab.Etcd{ClientURL: url, LocalURL: url}})
 	}
 	s.Tests = nil
+	s.Uncompared = map[string]string{}
 	c := s.listClusters()[0]
 	s.test(t.Context(), c, clients, o)
 
@@ -54,7 +56,7 @@ func (s *ruleSite) prove(t *testing.T, o Options) string {
 	}
 	return fmt.Sprintf("tested %t %s, commits %t, agreement %t, tried %t, uncompared %s %s", isTested, sampled,
 		report.Commits.Result == health.Proved, report.Agreement.Result == health.Proved, s.m3.Trial != nil,
-		s.Uncompared, s.m3.Only)
+		slices.Sorted(maps.Keys(s.Uncompared)), s.m3.Only)
 }
 
 func TestASurveyProvesOnlyWhatTheMembersCanShow(t *testing.T) {
@@ -69,6 +71,7 @@ func TestASurveyProvesOnlyWhatTheMembersCanShow(t *testing.T) {
 		check("no quorum", newRuleSite().leaderless(1, 2, 3).prove(t, full), "[m1 m2 m3], commits false")
 		check("all are stopped", newRuleSite().stopped(1, 2, 3).prove(t, Options{}), "tested false", "tried false")
 		check("one has stopped without a reason", newRuleSite().stopped(3).prove(t, full), "agreement false", "tried true")
+		check("a comparison fails", newRuleSite().stopped(3).prove(t, full), "uncompared [m3")
 		s := newRuleSite()
 		s.m3.Answer.Status.Alarms = []string{"NOSPACE"}
 		s.m3.Stored.WAL = true
@@ -110,7 +113,7 @@ func TestAnEndpointIsDownOnlyIfItWasGiven(t *testing.T) {
 	}
 	client := tls.Certificate{Leaf: &x509.Certificate{}}
 	opened.TLS.Certificates = []tls.Certificate{client, client, {Leaf: &x509.Certificate{IsCA: true, NotAfter: today}}}
-	s := SurveyEndpoints(t.Context(), opened)
+	s := Take(t.Context(), Endpoints{opened}, Options{})
 	rules.Check("an unstarted member has no server", s.Summarize(), "Process:serving", "!} {")
 	rules.Check("each certificate counts once", s.Hosts[1].Certificates, "by hand} {For:CA certificate")
 

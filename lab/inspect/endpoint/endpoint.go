@@ -163,7 +163,7 @@ func (c *Cluster) findMember(ctx context.Context, l etcd.Listed, typed []*survey
 	if slices.ContainsFunc(c.List.Members, func(o etcd.Listed) bool { return o.ID != l.ID && o.Name == l.Name }) {
 		answer.Status.Name = l.HexID()
 	}
-	record := newRecord(answer)
+	record := survey.NewRecord(answer)
 	record.Members = c.List.Members
 	return record
 }
@@ -203,20 +203,8 @@ func (c *Cluster) IsOutOfReach(a survey.Answer) bool {
 	return !a.Status.Up && !slices.Contains(c.Spec.Adopt.Direct.Endpoints, a.URL)
 }
 
-func newRecord(a survey.Answer) *survey.Record {
-	a.Why = a.Status.Error
-	return &survey.Record{PID: survey.SomePID, Wanted: true, Answer: a, Member: a.Status.ID, Cluster: a.Status.Cluster}
-}
-
 func ask(ctx context.Context, c *lab.Cluster, url string) (*survey.Record, etcd.Membership) {
-	ctx, cancel := context.WithTimeout(ctx, c.Spec.Long(askLimit))
-	defer cancel()
-	name := address.HostPort(url)
-	status, list, refusal, err := etcd.AskNode(ctx, c, newNode(c, name, url))
-	if err != nil {
-		status = lab.Status{Name: name, Error: etcd.RefusalText(err)}
-	}
-	return newRecord(survey.Answer{URL: url, Status: status, Refusal: refusal}), list
+	return survey.AskClientPort(ctx, c, newNode(c, address.HostPort(url), url), askLimit)
 }
 
 // ReadChain returns the certificates of the server that gave an answer, its own first, also if they have expired.

@@ -42,7 +42,7 @@ func TestRefusedEndpointIsNotRepeated(t *testing.T) {
 }
 
 func TestProxyIsNoMember(t *testing.T) {
-	proxy := newRecord(survey.Answer{URL: "http://proxy.invalid:2379", Status: lab.Status{Up: true, ID: "1"}})
+	proxy := survey.NewRecord(survey.Answer{URL: "http://proxy.invalid:2379", Status: lab.Status{Up: true, ID: "1"}})
 	c := &Cluster{Cluster: &lab.Cluster{}}
 	err := c.chooseList([]*survey.Record{proxy}, []etcd.Membership{{Members: []etcd.Listed{{Name: "its-host"}}}})
 	if problem := c.DescribeProblem(proxy.Answer); err != nil || len(c.List.Members) > 0 || !strings.Contains(problem, "gRPC proxy") {

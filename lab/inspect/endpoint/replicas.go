@@ -29,6 +29,7 @@ type Replica struct {
 	MemoryLimit int64 `json:"-"`
 
 	list   etcd.Membership
+	record *survey.Record
 	node   *lab.Node
 	client *lab.Cluster // with a token of its own, because the others may be in another cluster
 }
@@ -86,25 +87,22 @@ func (c *Replicas) ask(ctx context.Context, r *Replica) {
 	r.node.Host = tunnel{r.node.Host, r.Dial}
 	r.node.Etcd.MemoryLimit = r.MemoryLimit
 	r.client = c.newCluster(r)
-	ctx, cancel := context.WithTimeout(ctx, r.client.Spec.Long(askLimit))
-	defer cancel()
-
-	status, list, refusal, err := etcd.AskNode(ctx, r.client, r.node)
-	r.Refusal = refusal
+	r.record, r.list = survey.AskClientPort(ctx, r.client, r.node, askLimit)
+	answer := r.record.Answer
+	r.Refusal = answer.Refusal
 	switch {
-	case refusal == etcd.ClosedPort:
+	case r.Refusal == etcd.ClosedPort:
 		r.State = "down"
 		r.Error = "its container runs, but nothing listens at localhost:" + address.ParseURL(r.URL).Port() + " in it"
-	case err != nil:
+	case !answer.Status.Up:
 		r.State = "unknown"
-		r.Error = "its container runs, but etcd can't be queried: " + etcd.RefusalText(err)
+		r.Error = "its container runs, but etcd can't be queried: " + answer.Why
 	default:
 		r.State = "up"
-		r.Status = status
-		r.list = list
+		r.Status = answer.Status
 	}
-	if at := slices.IndexFunc(list.Members, r.is); at >= 0 {
-		r.node.Etcd.PeerURL = cmp.Or(list.Members[at].PeerURLs...)
+	if at := slices.IndexFunc(r.list.Members, r.is); at >= 0 {
+		r.node.Etcd.PeerURL = cmp.Or(r.list.Members[at].PeerURLs...)
 	}
 }
 

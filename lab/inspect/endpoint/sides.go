@@ -14,11 +14,11 @@ import (
 func (c *Replicas) findSplit(ctx context.Context) survey.Split {
 	var records survey.Records
 	for _, r := range c.listUp() {
-		record := newRecord(survey.Answer{URL: r.URL, Status: r.Status})
+		record := r.record
 		record.Name = r.Name
 		record.Members = r.list.Members
 		record.PeerURLs = []string{r.node.Etcd.PeerURL, r.URL}
-		record.Configured = []string{c.listUp()[0].URL} // They belong together, whomever they list.
+		record.IsReplica = true
 		records = append(records, record)
 	}
 	splits := survey.FindSplits(records, func(a, b *survey.Record) bool { return haveParted(ctx, c.Find(a.Name), c.Find(b.Name)) })

@@ -54,6 +54,7 @@ func Ask(ctx context.Context, hosts []Host, ways []lab.Host, login lab.Adopt) {
 			s.typed = survey.ClientFiles{Cert: login.Cert, Key: login.Key}
 			wg.Go(func() {
 				if s.PID != 0 && s.Problem == "" {
+					h := fetch(ctx, h, s.listTLSFiles()...)
 					if !isAlone || !s.askBriefly(ctx, h, hosts[i].stretch(askLimit/5)) {
 						s.ask(ctx, s.Network().Enter(h), hosts[i].stretch(askLimit))
 					}
@@ -164,6 +165,17 @@ func (s *Server) readClients(ctx context.Context, h lab.Host) []client {
 	return out
 }
 
+// listTLSFiles lists those that ask needs.
+func (s *Server) listTLSFiles() (names []string) {
+	if s.Settings.Cert == "" {
+		return nil
+	}
+	for _, files := range s.ClientFiles() {
+		names = append(names, files.Cert, files.Key)
+	}
+	return names
+}
+
 // readCertificate reads the certificate that the server shows to its clients.
 func (s *Server) readCertificate(ctx context.Context, h lab.Host) ([]byte, error) {
 	file := s.HostPath(s.Settings.Cert)
@@ -261,15 +273,13 @@ func (s *Server) askWithLogin(ctx context.Context, h lab.Host, login lab.Adopt, 
 	if s.Answer.Refusal != etcd.NeedsLogin || login.Password == "" || !s.Answer.Serves() { // a login needs a quorum
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	status, list, _, err := etcd.AskNode(ctx, NewClients(login), s.AsClientSees(h))
-	if err != nil {
+	told, list := survey.AskClientPort(ctx, NewClients(login), s.AsClientSees(h), limit)
+	if !told.Answer.Status.Up {
 		return
 	}
-	s.Answer.Status = status
-	s.Member = status.ID
-	s.Cluster = status.Cluster
+	s.Answer.Status = told.Answer.Status
+	s.Member = told.Member
+	s.Cluster = told.Cluster
 	s.Members = list.Members
 }
 
@@ -284,17 +294,11 @@ func (s *Server) noticeEnd(ctx context.Context, h lab.Host) {
 	awk '{sub(/.*\) /, ""); getline up <"/proc/uptime"; exit up - $20 / 100 < 5}' "/proc/$1/stat" && exit
 	sleep 0.2
 done`
-	if runScript(ctx, h, script, strconv.Itoa(s.PID)) != "" {
+	if s.run(ctx, h, script, strconv.Itoa(s.PID)) != "" {
 		s.PID = 0
 		s.Answer = survey.Answer{}
 		s.rest = ""
 	}
-}
-
-// runScript returns what a script prints, also if it fails.
-func runScript(ctx context.Context, h lab.Host, script string, args ...string) string {
-	out, _ := h.Run(ctx, lab.Cmd{Dir: "/", Argv: append([]string{"sh", "-c", script, "sh"}, args...)})
-	return string(out.Stdout)
 }
 
 // FindListed finds the member that the server is. If its data is gone or that of a removed member, the peer URL tells.
@@ -316,14 +320,11 @@ func (s *Server) readIdentity(ctx context.Context, h lab.Host) {
 		return
 	}
 	node := s.Node(h)
-	// What can't be read stays unknown. The WAL may be large, and is left to ReadDetails.
-	var wg sync.WaitGroup
-	wg.Go(func() { s.Stored, _ = datadir.ReadDataFiles(ctx, node) })
-	wg.Go(func() { _ = s.ReadIdentity(ctx, node) })
+	s.NoteGap(s.ReadStored(ctx, node)) // The WAL may be large, and is left to ReadDetails.
+	s.NoteGap(s.ReadIdentity(ctx, node))
 	if len(s.Members) == 0 {
-		s.Members, _ = datadir.DatabaseMembers(ctx, node)
+		s.Members, _ = s.ReadStoredMembers(ctx, node) // Stored says what is wrong with the database.
 	}
-	wg.Wait()
 }
 
 // SeparateWAL is WALDir, unless that is the usual one.

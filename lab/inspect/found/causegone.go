@@ -69,7 +69,7 @@ func (s *Server) ReadInstalledRelease(ctx context.Context, h lab.Host) string {
 	if !path.IsAbs(s.Binary) || !IsEtcdName(path.Base(s.Binary)) || len(s.Mounts) > 0 {
 		return ""
 	}
-	said := runScript(ctx, h, asItsUser+`head -c 4 -- "$2" | grep -q ELF && run timeout 20 "$2" --version`, s.User, s.Binary)
+	said := s.run(ctx, h, asItsUser+`head -c 4 -- "$2" | grep -q ELF && run timeout 20 "$2" --version`, s.User, s.Binary)
 	release, err := settings.ReleaseIn([]byte(said))
 	if err != nil {
 		return ""
@@ -91,7 +91,7 @@ END
 done
 echo yes`
 	needed := strconv.FormatInt(s.Stored.Size+128<<20, 10)
-	return runScript(ctx, h, script, needed, s.DataDir, cmp.Or(s.WALDir, s.DataDir)) != ""
+	return s.run(ctx, h, script, needed, s.DataDir, cmp.Or(s.WALDir, s.DataDir)) != ""
 }
 
 // isFileReadable is for a certificate or key that etcd could not open. A container may see other files than its host.
@@ -101,7 +101,7 @@ func (s *Server) isFileReadable(ctx context.Context, h lab.Host) bool {
 	}
 	for key, file := range s.Settings.All {
 		if strings.HasSuffix(key, "-file") && path.IsAbs(file) && strings.Contains(s.Cause.Line, " "+file+": ") {
-			return runScript(ctx, h, asItsUser+`run sh -c 'test -s "$1" -a -r "$1"' sh "$2" && echo yes`, s.User, file) != ""
+			return s.run(ctx, h, asItsUser+`run sh -c 'test -s "$1" -a -r "$1"' sh "$2" && echo yes`, s.User, file) != ""
 		}
 	}
 	return false

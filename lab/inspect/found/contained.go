@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
@@ -31,9 +32,12 @@ func ReadContained(ctx context.Context, h lab.Host, began Command, startLog stri
 		s.Problem = errNoSettings.Error()
 		return s, nil
 	}
-	r := Reader{files: files{ctx, h, map[string]string{}}}
+	r := Reader{ctx: ctx, host: h}
 	r.ReadSettings(s, began)
-	return s, r.readData(s)
+	if s.DataDir == "" {
+		return s, nil
+	}
+	return s, hostfs.Together(ctx, h, r.listDataReads(s)...)
 }
 
 var errNoSettings = errors.New("neither its command, its variables nor its log show the settings of etcd")

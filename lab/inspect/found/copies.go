@@ -14,7 +14,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
-	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // Copy is a directory with data of a server's cluster.
@@ -38,8 +37,8 @@ var copiesScript string
 // mostCopies are read on each host, the newest.
 const mostCopies = 8
 
-// FindCopies looks beside the data directories, in the places where people put things, and on all local disks.
-func (o *Host) FindCopies(ctx context.Context, h lab.Host) {
+// findCopies looks beside the data directories, in the places where people put things, and on all local disks.
+func (o *Host) findCopies(ctx context.Context, h lab.Host) []Copy {
 	var own, beside []string
 	for _, s := range o.Servers {
 		if s.DataDir != "" {
@@ -48,7 +47,7 @@ func (o *Host) FindCopies(ctx context.Context, h lab.Host) {
 		}
 	}
 	if len(own) == 0 {
-		return
+		return nil
 	}
 
 	out, err := h.Run(ctx, hostfs.Read(copiesScript, slices.Concat(own, beside)...))
@@ -56,7 +55,12 @@ func (o *Host) FindCopies(ctx context.Context, h lab.Host) {
 		o.Unsearched = err.Error()
 	}
 	copies := parseCopies(string(out.Stdout))
-	for _, c := range copies[:min(len(copies), mostCopies)] {
+	return copies[:min(len(copies), mostCopies)]
+}
+
+// readCopies gives each copy to the servers whose data it may be.
+func (o *Host) readCopies(ctx context.Context, h lab.Host, copies []Copy) {
+	for _, c := range copies {
 		user := slices.IndexFunc(o.Servers, func(s *Server) bool { return path.Join(s.DataDir, "member") == c.Member })
 		if user >= 0 {
 			s := o.Servers[user]
@@ -68,6 +72,7 @@ func (o *Host) FindCopies(ctx context.Context, h lab.Host) {
 		if path.Base(c.Member) == "member" && slices.Contains(o.dataDirs, path.Dir(c.Member)) {
 			continue // another etcd uses it, whose default peer URL may be the same
 		}
+		var err error
 		c.Files, err = c.ReadFiles(ctx, o.Servers[0].Node(h))
 		if err != nil {
 			o.Unsearched = err.Error()
@@ -89,7 +94,7 @@ func (s *Server) hasPartedFrom(ctx context.Context, h lab.Host, c Copy) bool {
 	if !isOvertaken || c.IsKept() {
 		return false
 	}
-	return survey.HasPartedFrom(ctx, s.Node(h), c.Place, c.Files.Revision)
+	return s.HasPartedFrom(ctx, s.Node(h), c.Place, c.Files.Revision)
 }
 
 // parseCopies returns the newest first. Of several paths to one file, the first counts.

@@ -32,7 +32,7 @@ func TestCopyWithOtherWritesIsFoundBelowTheMembersRevision(t *testing.T) {
 	member := writeAndStop(t, "old", "second", "third")
 	for last, want := range map[string]bool{"second": false, "forgotten": true} {
 		aside := datadir.Place{Member: filepath.Join(writeAndStop(t, "old", last).Etcd.DataDir, "member")}
-		if got := survey.HasPartedFrom(t.Context(), member, aside, 3); got != want {
+		if got := new(survey.Record).HasPartedFrom(t.Context(), member, aside, 3); got != want {
 			t.Errorf("a copy that ends with %s has parted: %t, want %t", last, got, want)
 		}
 	}

@@ -13,11 +13,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/kube"
@@ -45,19 +45,40 @@ type Program struct {
 }
 
 // ReadDetails reads what only people want to know: until when certificates are valid, and why programs do
-// not run. What can't be read is left out. It follows Ask.
+// not run. It also finds copies of the data. Gaps say what can't be read. It follows Ask.
 func (o *Host) ReadDetails(ctx context.Context, h lab.Host) {
 	if o.Problem != "" {
 		return
 	}
-	var all []Certificate
+	var copies []Copy
+	reads := []func(lab.Host) error{func(h lab.Host) error { return o.readControlPlane(ctx, h) }}
+	for _, s := range o.Servers { // Each sets other fields.
+		reads = append(reads,
+			func(h lab.Host) error { return s.readMessages(ctx, h) },
+			func(h lab.Host) error { return s.findOOMKill(ctx, h) },
+			func(h lab.Host) error {
+				s.testNextStart(ctx, h)
+				return nil
+			})
+	}
+	reads = append(reads, func(h lab.Host) error {
+		copies = o.findCopies(ctx, h)
+		return nil
+	})
+	if err := hostfs.Together(ctx, h, reads...); err != nil {
+		o.Gap, _, _ = strings.Cut(err.Error(), "\n")
+	}
+
 	for _, s := range o.Servers {
-		var wg sync.WaitGroup // each sets other fields
-		wg.Go(func() { s.testNextStart(ctx, h) })
-		wg.Go(func() { s.readCause(ctx, h) })
-		wg.Go(func() { s.findOOMKill(ctx, h) })
-		wg.Wait()
+		s.readCause(ctx, h)
 		s.NewWAL = s.hasNewWAL(ctx, h)
+	}
+	o.findClosedParents(ctx, h)
+	o.readCopies(ctx, h, copies)
+}
+
+func (o *Host) listCertificates() (all []Certificate) {
+	for _, s := range o.Servers {
 		for _, c := range []Certificate{
 			{File: s.Settings.Cert, For: "etcd server certificate", Renew: "etcd-server"},
 			{File: s.Settings.CA, For: "etcd CA certificate"},
@@ -89,12 +110,17 @@ func (o *Host) ReadDetails(ctx context.Context, h lab.Host) {
 			all = append(all, c)
 		}
 	}
-	o.readCertificates(ctx, h, all)
+	return all
+}
+
+// readControlPlane reads all certificates, and why programs of Kubernetes do not run.
+func (o *Host) readControlPlane(ctx context.Context, h lab.Host) (err error) {
+	o.readCertificates(ctx, h, o.listCertificates())
 	if o.Product != nil && o.Product.Name == Kubeadm {
-		o.readKubeconfigs(ctx, h)
+		err = o.readKubeconfigs(ctx, h)
 	}
 	if _, has := o.Units[lab.ProgramKubelet]; has {
-		o.readKubeletCertificate(ctx, h)
+		err = cmp.Or(err, o.readKubeletCertificate(ctx, h))
 	}
 	for _, name := range []string{lab.ProgramAPIServer, lab.ProgramControllers, lab.ProgramScheduler} {
 		if unit, expected := o.Units[name]; expected && unit == "" && o.PIDs[name] == 0 && (name != lab.ProgramAPIServer || o.API == nil || o.API.PID == 0) {
@@ -102,21 +128,21 @@ func (o *Host) ReadDetails(ctx context.Context, h lab.Host) {
 			o.Stopped = append(o.Stopped, Program{name, findLast(log)})
 		}
 	}
+	return err
 }
 
 // readCertificates reads until when certificates are valid. It never reads a key.
 func (o *Host) readCertificates(ctx context.Context, h lab.Host, all []Certificate) {
-	r := files{ctx, h, map[string]string{}}
 	var names []string
 	for _, c := range all {
 		if path.IsAbs(c.File) && !slices.Contains(names, c.File) {
 			names = append(names, c.File)
 		}
 	}
-	r.fetch(names)
+	h = fetch(ctx, h, names...)
 	for _, name := range names {
 		c := all[slices.IndexFunc(all, func(c Certificate) bool { return c.File == name })]
-		data, err := r.ReadFile(name)
+		data, err := lab.ReadFile(ctx, h, name)
 		if c.optional && errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
@@ -135,11 +161,11 @@ func (o *Host) readCertificates(ctx context.Context, h lab.Host, all []Certifica
 }
 
 // readKubeconfigs reads the certificates in the kubeconfigs that kubeadm renews. Their keys stay on the host.
-func (o *Host) readKubeconfigs(ctx context.Context, h lab.Host) {
+func (o *Host) readKubeconfigs(ctx context.Context, h lab.Host) error {
 	const script = `cd /etc/kubernetes && grep -H client-certificate-data: admin.conf super-admin.conf controller-manager.conf scheduler.conf; :`
-	out, _ := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script}})
+	said, err := runScript(ctx, h, script)
 	lines := map[string]string{}
-	for line := range strings.Lines(string(out.Stdout)) {
+	for line := range strings.Lines(said) {
 		name, rest, _ := strings.Cut(line, ":")
 		lines[name] += rest
 	}
@@ -149,17 +175,18 @@ func (o *Host) readKubeconfigs(ctx context.Context, h lab.Host) {
 			o.Certificates = append(o.Certificates, Certificate{File: path.Join("/etc/kubernetes", name), For: "certificate in a kubeconfig", Renew: name, Until: parsed.NotAfter, Manager: o.Product})
 		}
 	}
+	return err
 }
 
 // readKubeletCertificate reports only one that has expired, because a running kubelet renews it shortly before. The key in
 // the same file stays on the host.
-func (o *Host) readKubeletCertificate(ctx context.Context, h lab.Host) {
+func (o *Host) readKubeletCertificate(ctx context.Context, h lab.Host) error {
 	const file = "/var/lib/kubelet/pki/kubelet-client-current.pem"
 	const script = `grep -qsF "$1" /etc/kubernetes/kubelet.conf && sed -n '/BEGIN CERTIFICATE/,/END CERTIFICATE/p' "$1"`
-	out, _ := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", file}})
-	parsed, err := pki.ParseCertificate(out.Stdout)
+	said, unread := runScript(ctx, h, script, file)
+	parsed, err := pki.ParseCertificate([]byte(said))
 	if err != nil || parsed.NotAfter.After(time.Now()) {
-		return
+		return unread
 	}
 
 	o.Certificates = append(o.Certificates, Certificate{File: file, For: "kubelet's client certificate", Until: parsed.NotAfter,
@@ -168,25 +195,33 @@ func (o *Host) readKubeletCertificate(ctx context.Context, h lab.Host) {
 			lab.OnHost("kubeadm", "kubeconfig", "user", "--org=system:nodes", "--client-name=system:node:"+cmp.Or(o.KubeName, o.NodeName)),
 			lab.Comment("install it as /etc/kubernetes/kubelet.conf, move kubelet-client*.pem aside, and restart the kubelet"),
 		}})
+	return nil
 }
 
 const logBytes = 32 << 10
 
-// readCause finds out why the server does not run, or has no leader.
-func (s *Server) readCause(ctx context.Context, h lab.Host) {
-	if s.isLeftOver() || s.PID != 0 && s.Answer.Serves() {
-		return
+// readMessages reads the log of a server that does not run, or has no leader.
+func (s *Server) readMessages(ctx context.Context, h lab.Host) error {
+	if s.isLeftOver() || s.Answer.Serves() || s.supervisor == nil {
+		return nil
 	}
-	var log []byte
-	if s.supervisor != nil {
-		log, _ = s.supervisor.ReadLog(ctx, h, s) // then the files are all there is
+	log, err := s.supervisor.ReadLog(ctx, h, s)
+	if err != nil {
+		return fmt.Errorf("the log of etcd: %w", err)
 	}
 	s.explainLog(log)
-	if s.PID == 0 && s.Data == survey.Present {
-		_ = s.ReadFiles(ctx, s.Node(h)) // then the log is all there is
-		s.Log.Tail = nil                // it names keys, and people attach surveys to bug reports
+	return nil
+}
+
+// readCause finds out from its files and its host why the server does not run.
+func (s *Server) readCause(ctx context.Context, h lab.Host) {
+	if s.isLeftOver() || s.Runs() {
+		return
 	}
-	s.CauseIsGone = s.PID == 0 && s.isCauseGone(ctx, h)
+	if s.Data == survey.Present {
+		s.NoteGap(s.ReadFiles(ctx, s.Node(h)))
+	}
+	s.CauseIsGone = s.isCauseGone(ctx, h)
 	s.Restarting = s.Restarting || s.Starting && s.Cause.IsFound()
 }
 
@@ -196,7 +231,7 @@ func (s *Server) explainLog(log []byte) {
 	if s.PID == 0 && again >= 0 && !regexp.MustCompile(`Main process exited|Stopping |received signal|ready to serve`).Match(log[again:]) {
 		log = log[:again]
 	}
-	s.Cause = cause.FromLog(string(log), s.PID != 0)
+	s.SetSaid(cause.FromLog(string(log), s.PID != 0))
 	if s.PID != 0 {
 		return
 	}

@@ -37,10 +37,10 @@ func TestCertificatesInKubeconfigs(t *testing.T) {
 	}
 	data := base64.StdEncoding.EncodeToString(pair.Cert)
 	var o Host
-	o.readKubeconfigs(t.Context(), printingHost{text: "admin.conf:    client-certificate-data: " + data + "\n" +
+	err = o.readKubeconfigs(t.Context(), printingHost{text: "admin.conf:    client-certificate-data: " + data + "\n" +
 		"super-admin.conf:    client-certificate-data: DATA+OMITTED\n" +
 		"scheduler.conf:    client-certificate-data: \"" + data + "\"\r\n"})
-	if len(o.Certificates) != 2 {
+	if err != nil || len(o.Certificates) != 2 {
 		t.Fatalf("got %+v, want two certificates", o.Certificates)
 	}
 	for i, name := range []string{"admin.conf", "scheduler.conf"} {

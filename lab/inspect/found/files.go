@@ -2,48 +2,51 @@ package found
 
 import (
 	"context"
-	"encoding/hex"
+	"errors"
 	"fmt"
+	"io"
 	"io/fs"
-	"strings"
+	"sync"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
-// readScript prints files in hexadecimal, each on a line, because those of /proc tell no length.
-const readScript = `for f; do
-	if exists "$f"; then { od -An -v -tx1 "$f" || echo unread; } | must tr -d ' \n'; else printf missing; fi
-	echo
-done`
-
-// files are files of a host that were read with one command: a busy host takes long for each.
+// files is a host of which some files have been read ahead, because a busy host takes long for each call.
 type files struct {
-	ctx  context.Context
-	host lab.Host
-	seen map[string]string
+	lab.Host
+	seen map[string][]byte // nil for a file that is missing
 }
 
-// fetch reads files that will be needed. It is no error if it can't.
-func (f *files) fetch(names []string) {
-	out, err := f.host.Run(f.ctx, hostfs.Read(readScript, names...))
-	lines := strings.Split(string(out.Stdout), "\n")
-	if err != nil || len(lines) != len(names)+1 {
-		return
+// fetch reads files with one call. One that can't be read gives its error when it is needed.
+func fetch(ctx context.Context, h lab.Host, names ...string) files {
+	f := files{Host: h, seen: map[string][]byte{}}
+	var mu sync.Mutex
+	var reads []func(lab.Host) error
+	for _, name := range names {
+		reads = append(reads, func(h lab.Host) error {
+			data, err := lab.ReadFile(ctx, h, name)
+			mu.Lock()
+			defer mu.Unlock()
+			if len(data) > 0 || errors.Is(err, fs.ErrNotExist) {
+				f.seen[name] = data
+			}
+			return nil
+		})
 	}
-	for i, name := range names {
-		f.seen[name] = lines[i]
-	}
+	_ = hostfs.Together(ctx, h, reads...)
+	return f
 }
 
-// ReadFile reads a file of the host, unless it has been fetched.
-func (f *files) ReadFile(name string) ([]byte, error) {
-	text, fetched := f.seen[name]
-	if fetched && text == "missing" {
-		return nil, fmt.Errorf("%s: %w", name, fs.ErrNotExist)
+// Get implements lab.Host.
+func (f files) Get(ctx context.Context, name string, to io.Writer) error {
+	data, isSeen := f.seen[name]
+	switch {
+	case !isSeen:
+		return f.Host.Get(ctx, name, to)
+	case data == nil:
+		return fmt.Errorf("%s: %w", name, fs.ErrNotExist)
 	}
-	if data, err := hex.DecodeString(text); fetched && err == nil {
-		return data, nil
-	}
-	return lab.ReadFile(f.ctx, f.host, name)
+	_, err := to.Write(data)
+	return err
 }

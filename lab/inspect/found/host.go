@@ -9,14 +9,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
-	"github.com/etcdrill/etcdrill/lab/etcd"
-	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
-	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
@@ -30,6 +27,7 @@ type Host struct {
 	NodeName  string   // what the host calls itself
 	KubeName  string   // its name in Kubernetes, if the kubelet was given another one
 	Addresses []string // of its network, also those of loopback
+	MachineID string   `json:"-"` // confidential; empty if it is unknown
 	// MissingTools has the programs that advice may name, and that are not installed.
 	MissingTools []string `json:",omitempty"`
 	// Names are addresses of hosts by names that only containers know.
@@ -44,8 +42,10 @@ type Host struct {
 	StoppedUnits []string // those that should run and do not
 	PIDs         map[string]int
 	Manifests    []Manifest
-	// OtherCopies have data of clusters that never had a member here. See FindCopies.
+	// OtherCopies have data of clusters that never had a member here. See ReadDetails.
 	OtherCopies []Copy `json:"-"`
+	// Gap says why some other detail could not be read.
+	Gap string `json:",omitempty"`
 	// Unsearched says why the search for copies has failed.
 	Unsearched string `json:",omitempty"`
 
@@ -113,6 +113,10 @@ type Server struct {
 	Free    int64 // bytes on the disk of its data
 	Size    int64 // bytes of that disk; 0 if unknown
 
+	// Created is when the directory with its data was made, as stat prints it. Not all file systems know that.
+	Created string `json:"-"`
+	// KeptAddresses are old ones that still work on its host, see address.KeepOld.
+	KeptAddresses []string `json:",omitempty"`
 	// Unmounted is a mount point above its data that is in /etc/fstab, and on which nothing is mounted.
 	Unmounted string
 
@@ -139,9 +143,10 @@ type Server struct {
 	Mounts []Mount  `json:"-"`
 	Groups []string `json:"-"`
 
-	supervisor LogReader
-	typed      survey.ClientFiles // with --cert and --key
-	rest       string             // where the host has files that are in no mount, such as /proc/812/root
+	supervisor      LogReader
+	hasReadVolatile bool
+	typed           survey.ClientFiles // with --cert and --key
+	rest            string             // where the host has files that are in no mount, such as /proc/812/root
 }
 
 // HostPath is where the host has a file that the server names in its settings.
@@ -162,19 +167,15 @@ func Read(ctx context.Context, h lab.Host, all []Supervisor, managers Managers, 
 		return beside.ReadHost(ctx)
 	}
 	out := Host{Name: h.Name(), Units: map[string]string{}, Names: map[string]string{}}
-	f, err := look(ctx, h, units, listPatterns(managers))
+	f, err := look(ctx, h, units, listPatterns(managers), fstab, machineID, address.OldAddressesFile)
 	if err != nil {
 		return Host{Name: h.Name(), Addresses: []string{h.Addr()}, Problem: err.Error()}
 	}
 	out.NodeName, out.Addresses = f.name, append(f.addresses, h.Addr())
 	out.MissingTools = f.missingTools
-	if ahead, margin, err := lab.ReadClockOffset(ctx, h); err == nil {
-		out.Ahead, out.Margin = ahead, max(margin, 1)
-	}
-	r := Reader{files: files{ctx, h, map[string]string{}}, facts: f, Host: &out, Named: units}
-	r.fetch(f.listFiles())
+	r := Reader{ctx: ctx, host: h, facts: f, Host: &out, Named: units}
 	readServers := func() error { return r.readServers(all, managers) }
-	for _, read := range []func() error{r.readManifests, r.readPrograms, r.readAPIServer, readServers} {
+	for _, read := range []func() error{r.readManifests, r.readPrograms, r.readAPIServer, readServers, r.readPlaces} {
 		if err := read(); err != nil {
 			return Host{Name: h.Name(), Addresses: []string{h.Addr()}, Problem: err.Error()}
 		}
@@ -184,12 +185,20 @@ func Read(ctx context.Context, h lab.Host, all []Supervisor, managers Managers, 
 
 // Reader reads one host. It has what all supervisors share: its processes, units and manifests.
 type Reader struct {
-	files
 	facts
+	ctx        context.Context
+	host       lab.Host
 	Host       *Host    // as far as it has been read
 	Named      []string // the units that Read was given
 	hostMounts []mounted
 }
+
+// ReadFile reads a file of the host, unless it has come with the facts.
+func (r *Reader) ReadFile(name string) ([]byte, error) {
+	return lab.ReadFile(r.ctx, r.withFiles(r.host), name)
+}
+
+func (r *Reader) withFiles(h lab.Host) lab.Host { return files{Host: h, seen: r.contents} }
 
 // PodLogs is the directory in which a kubelet keeps the logs of Pods.
 const PodLogs = "/var/log/pods"
@@ -258,9 +267,6 @@ func (r *Reader) readServers(all []Supervisor, managers Managers) error {
 		s.Assign(all)
 		if s.PID != 0 || s.Supervision.Immutable {
 			r.Host.dataDirs = append(r.Host.dataDirs, s.DataDir)
-		}
-		if err := r.readData(s); err != nil {
-			return err
 		}
 	}
 	return nil
@@ -332,34 +338,6 @@ func (r *Reader) ReadSettings(s *Server, began Command) {
 			s.WALDir = s.HostPath(makeAbsolute(began.Dir, wal))
 		}
 	}
-}
-
-// readData finds out whether a server has data, and how much room there is for more.
-func (r *Reader) readData(s *Server) error {
-	if s.DataDir == "" {
-		return nil
-	}
-	var err error
-	if s.Unmounted, err = r.findUnmounted(s.DataDir, s.WALDir); err != nil {
-		return err
-	}
-	var wg sync.WaitGroup
-	defer wg.Wait()
-	wg.Go(func() { s.Free, s.Size, _ = etcd.FreeSpace(r.ctx, r.host, s.DataDir) }) // both are 0 if they are unknown
-
-	const script = `can_list "$2"; for f in "$1" "$2"/*.wal; do exists "$f" && [ -s "$f" ] && echo there && exit; done; :`
-	out, err := r.host.Run(r.ctx, hostfs.Read(script, datadir.DatabasePath(s.DataDir), s.WALDir))
-	if exit := (*lab.ExitError)(nil); errors.As(err, &exit) {
-		return nil // it can't be listed
-	}
-	if err != nil {
-		return err
-	}
-	s.Data = survey.Missing
-	if len(out.Stdout) > 0 {
-		s.Data = survey.Present
-	}
-	return nil
 }
 
 func makeAbsolute(dir, file string) string {

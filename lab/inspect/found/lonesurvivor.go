@@ -58,7 +58,7 @@ func (s *Server) acceptsNothing(ctx context.Context, h lab.Host) bool {
 		return false
 	}
 	const listeners = `grep -hs ' 0A ' "/proc/$1/net/tcp" "/proc/$1/net/tcp6"; :`
-	return hasWaitingConnections(runScript(ctx, h, listeners, s.procName()), port)
+	return hasWaitingConnections(s.run(ctx, h, listeners, s.procName()), port)
 }
 
 // hasWaitingConnections reads listeners of /proc/net/tcp. Their receive queue counts the connections that were not accepted.

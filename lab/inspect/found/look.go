@@ -5,7 +5,6 @@ import (
 	_ "embed"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"net"
 	"path"
 	"regexp"
@@ -40,6 +39,8 @@ type facts struct {
 	processes    []process
 	Paths        []string // files that match the patterns that were looked for
 	Units        []SystemdUnit
+	contents     map[string][]byte // see files
+	binaries     []string          // programs of units that are no scripts
 }
 
 // process is a process on a host. Its files are those that it sees itself.
@@ -56,25 +57,20 @@ type process struct {
 	listeners []string
 }
 
-// look runs lookScript on a host.
-func look(ctx context.Context, h lab.Host, units, patterns []string) (facts, error) {
-	script := hostfs.Define(map[string]string{"UNIT_PROPERTIES": unitProperties}) + lookScript
+// look runs lookScript on a host. If any files are named, it also reads those that its processes and units are started with.
+func look(ctx context.Context, h lab.Host, units, patterns []string, files ...string) (facts, error) {
+	script := hostfs.Define(map[string]string{"UNIT_PROPERTIES": unitProperties, "FILES": strings.Join(files, " ")}) + lookScript
 	args := []string{processNames, strings.Join(slices.Concat(unitNames, units), " ")}
 	command := hostfs.Read(script, append(args, patterns...)...)
 	out, err := h.Run(ctx, command)
 	if failed, ok := errors.AsType[*lab.ExitError](err); ok && failed.Signal == "" {
 		return facts{}, errors.New(failed.Output.LastLine())
 	}
-	if err != nil { // without the script, which tells people nothing
-		if _, cause, ok := strings.Cut(err.Error(), command.String()+": "); ok {
-			err = errors.New(cause)
-		}
-	}
-	return parseFacts(string(out.Stdout)), err
+	return parseFacts(string(out.Stdout)), hostfs.WithoutScript(err, command)
 }
 
 func parseFacts(text string) facts {
-	var f facts
+	f := facts{contents: map[string][]byte{}}
 	properties := map[string]string{}
 	endUnit := func() {
 		again := f.FindUnit(properties["Id"]) != nil // systemd shows a unit for each of its names
@@ -125,6 +121,10 @@ func parseFacts(text string) facts {
 			if u, ok := parseListener(rest); ok {
 				last.listeners = append(last.listeners, u)
 			}
+		case "content":
+			f.addContent(rest)
+		case "binary":
+			f.binaries = append(f.binaries, rest)
 		case "file":
 			if !f.Has(rest) { // several patterns may fit it
 				f.Paths = append(f.Paths, rest)
@@ -144,25 +144,14 @@ func parseFacts(text string) facts {
 	return f
 }
 
-// listFiles lists the files that are read in any case.
-func (f *facts) listFiles() []string {
-	out := []string{fstab}
-	for _, p := range f.processes {
-		dir := fmt.Sprintf("/proc/%d/", p.pid)
-		out = append(out, dir+"cmdline")
-		if p.mayBeEtcd() {
-			out = append(out, dir+"environ")
-		}
-		if p.mayBeEtcd() && p.apart {
-			out = append(out, "/proc/self/mountinfo", dir+"mountinfo", hostsFile(p.pid))
-		}
+// addContent takes xHEX:FILE, or :FILE for one that is missing.
+func (f *facts) addContent(line string) {
+	text, file, _ := strings.Cut(line, ":")
+	if text == "" {
+		f.contents[file] = nil
+	} else if data, err := hex.DecodeString(text[1:]); err == nil {
+		f.contents[file] = data
 	}
-	for _, file := range f.Paths {
-		if slices.Contains(manifestDirs, path.Dir(file)) {
-			out = append(out, file)
-		}
-	}
-	return out
 }
 
 // staticGroup is a part of the control group of a static Pod. Its ID is a hash of the manifest, and those of
@@ -172,8 +161,7 @@ var staticGroup = regexp.MustCompile(`(?m)kubepods.*pod[0-9a-f]{32}(\.slice|/|$)
 // IsStaticPod tells from the control groups of a process whether a kubelet runs it from a manifest.
 func IsStaticPod(groups string) bool { return staticGroup.MatchString(groups) }
 
-// FindPods finds the processes on a host that a kubelet runs from manifests, by their names. It takes one command,
-// and [Read] many.
+// FindPods finds the processes on a host that a kubelet runs from manifests, by their names.
 func FindPods(ctx context.Context, h lab.Host) (map[string]int, error) {
 	f, err := look(ctx, h, nil, nil)
 	return f.findPods(), err

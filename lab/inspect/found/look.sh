@@ -9,6 +9,18 @@ for tool in etcdctl etcdutl findmnt fuser ip ss; do
 done
 names=$1 units=$2
 shift 2
+# show prints files that will be needed, in hexadecimal. One that it can't tell about is left to a call of its own.
+show() {
+	[ -n "$FILES" ] || return 0
+	for file; do
+		if [ ! -e "$file" ] && [ -x "${file%/*}" ]; then
+			printf 'content :%s\n' "$file"
+		elif [ -f "$file" ] && hex=$(od -An -v -tx1 "$file" 2>/dev/null); then
+			printf 'content x' && printf %s $hex && printf ':%s\n' "$file"
+		fi
+	done
+}
+show $FILES
 [ ! -r /proc/1/cgroup ] || while read -r group; do echo "init $group"; done </proc/1/cgroup
 
 # database prints the member's database that a process has open. Our own tools and copies don't count.
@@ -35,9 +47,12 @@ for p in $({ [ -z "$holders" ] || grep -slE . $holders; grep -slE "$names" /proc
 	exe=$(readlink "/proc/$p/exe") # only root sees it of all processes
 	case $exe in */sh | */dash | */bash | */busybox | */sudo | */grep) [ "$comm" = etcd ] || continue ;; esac
 	echo "process $p $comm"
+	show "/proc/$p/cmdline"
+	[ "$comm" != etcd ] || show "/proc/$p/environ"
 	cwd=$(readlink "/proc/$p/cwd")
 	if [ "$(readlink "/proc/$p/ns/mnt")" != "$own" ]; then
 		echo "apart"
+		[ "$comm" != etcd ] || show /proc/self/mountinfo "/proc/$p/mountinfo" "/proc/$p/root/etc/hosts"
 		root=$(readlink "/proc/$p/root") # after a chroot, links show paths that the process doesn't see
 		exe=${exe#"${root%/}"}
 		cwd=${cwd#"${root%/}"}
@@ -57,6 +72,7 @@ done
 # shellcheck disable=SC2048 # they are patterns
 for f in $*; do
 	[ -e "$f" ] && echo "file $f"
+	case $f in *manifests/*) show "$f" ;; esac
 done
 if command -v systemctl >/dev/null; then
 	for list in "list-unit-files" "list-units --all --plain"; do
@@ -70,6 +86,15 @@ if command -v systemctl >/dev/null; then
 	# shellcheck disable=SC2046 # one word for each unit
 	shown=$(systemctl show --no-pager -p "$UNIT_PROPERTIES" $(printf '%s\n' $units | sort -u))
 	[ -n "$shown" ] || [ ! -d /run/systemd/system ] || give_up "systemctl doesn't show its units"
+	set -f
+	previous=
+	for word in $shown; do
+		case ${previous%%=*}=$word in
+		*=EnvironmentFiles=/*etcd* | *-config-file=/*etcd*) show "${word#*=}" ;;
+		*=path=/*etcd) [ "$(head -c 4 -- "${word#*=}" 2>/dev/null)" != "$(printf '\177ELF')" ] || echo "binary ${word#*=}" ;;
+		esac
+		previous=$word
+	done
 	printf '%s\n' "$shown" | sed 's/^/unit /'
 fi
 :

@@ -109,18 +109,13 @@ const fstab = "/etc/fstab"
 
 // MayBeUnmounted is false if Read would find nothing Unmounted above the directories. It is much quicker.
 func MayBeUnmounted(ctx context.Context, h lab.Host, dirs ...string) bool {
-	r := Reader{files: files{ctx, h, map[string]string{}}}
-	r.fetch([]string{fstab})
-	if len(r.seen) == 0 {
-		return true
-	}
-	point, err := r.findUnmounted(dirs...)
+	point, err := findUnmounted(ctx, h, dirs...)
 	return point != "" || err != nil
 }
 
 // findUnmounted finds a file system that should be mounted above one of the directories, and isn't.
-func (r *Reader) findUnmounted(dirs ...string) (string, error) {
-	table, err := r.ReadFile(fstab)
+func findUnmounted(ctx context.Context, h lab.Host, dirs ...string) (string, error) {
+	table, err := lab.ReadFile(ctx, h, fstab)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", err
 	}
@@ -135,7 +130,7 @@ func (r *Reader) findUnmounted(dirs ...string) (string, error) {
 		}
 
 		const script = `must mountpoint -q /proc; mountpoint -q "$1" || echo unmounted`
-		out, err := r.host.Run(r.ctx, hostfs.Read(script, point))
+		out, err := h.Run(ctx, hostfs.Read(script, point))
 		if err != nil {
 			return "", fmt.Errorf("can't tell whether %s is mounted: %w", point, err)
 		}

@@ -135,10 +135,11 @@ func spreadRouter(hosts []Host) {
 
 // FindMainAddress chooses among a host's addresses as kubeadm does: the first on the interface with the default route.
 // Without such a route it needs a single one. The result is empty if there is no clear choice.
-func FindMainAddress(ctx context.Context, h lab.Host, addresses []string) string {
+func FindMainAddress(ctx context.Context, h lab.Host, addresses []string) (string, error) {
 	const script = `dev=$({ ip -4 route show default; ip -6 route show default; } | sed -n '1s/.* dev \([^ ]*\).*/\1/p')
 [ -z "$dev" ] || ip -o address show dev "$dev" scope global`
-	return chooseMainAddress(runScript(ctx, h, script), addresses)
+	said, err := runScript(ctx, h, script)
+	return chooseMainAddress(said, addresses), err
 }
 
 func chooseMainAddress(ofDefaultRoute string, addresses []string) string {

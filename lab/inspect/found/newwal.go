@@ -19,11 +19,12 @@ func (s *Server) hasNewWAL(ctx context.Context, h lab.Host) bool {
 	}
 
 	files, err := datadir.ReadDataFiles(ctx, s.Node(h))
+	s.NoteGap(err)
 	hasWrittenSince := status.Up && files.Revision > status.Revision
 	if err != nil || hasWrittenSince || files.Applied <= status.Index {
 		return false
 	}
 
-	log, err := datadir.ReadStoredLog(ctx, s.Node(h)) // after the database, so that a sound one can't be behind
+	log, err := files.ReadLog(ctx, s.Node(h)) // after the database, so that a sound one can't be behind
 	return err == nil && log.End.Index > 0 && log.End.Index < files.Applied
 }

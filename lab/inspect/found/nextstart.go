@@ -13,6 +13,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
@@ -33,9 +34,7 @@ func (s *Server) testNextStart(ctx context.Context, h lab.Host) {
 	if s.PID == 0 || s.DataDir == "" {
 		return
 	}
-	if err := s.ReadVolatile(ctx, h); err != nil {
-		result.Untested = err.Error()
-	}
+
 	next := s.Next()
 	var files []string
 	for _, key := range slices.Sorted(maps.Keys(next.Settings.All)) {
@@ -45,11 +44,22 @@ func (s *Server) testNextStart(ctx context.Context, h lab.Host) {
 	}
 
 	args := []string{s.procName(), "", s.DataDir, s.WALDir, strings.Join(files, "\n")}
-	if s.startsPlainBinary(ctx, h) {
+	if s.OnDisk != nil && IsEtcdName(path.Base(next.Binary)) && len(next.Unknown) == 0 {
 		args[1] = next.Binary
 		args = append(args, next.Argv[1:]...)
 	}
-	for line := range strings.Lines(runScript(ctx, h, nextStartScript, args...)) {
+	var said, changes string
+	err := hostfs.Together(ctx, h, func(h lab.Host) error { return s.ReadVolatile(ctx, h) }, func(h lab.Host) (err error) {
+		said, err = runScript(ctx, h, nextStartScript, args...)
+		return err
+	}, func(h lab.Host) error {
+		changes = s.describeChanges(ctx, h)
+		return nil
+	})
+	if err != nil {
+		result.Untested, _, _ = strings.Cut(err.Error(), "\n")
+	}
+	for line := range strings.Lines(said) {
 		switch word, rest, _ := strings.Cut(strings.TrimSpace(line), " "); word {
 		case "tested":
 			result.Tested = true
@@ -59,16 +69,7 @@ func (s *Server) testNextStart(ctx context.Context, h lab.Host) {
 			result.Untested = cmp.Or(result.Untested, describeNewRelease(rest, s.Answer.Status.Version))
 		}
 	}
-	result.Untested = cmp.Or(result.Untested, s.describeChanges(ctx, h))
-}
-
-// startsPlainBinary is false for a script, which might ignore --version.
-func (s *Server) startsPlainBinary(ctx context.Context, h lab.Host) bool {
-	next := s.OnDisk
-	if next == nil || !IsEtcdName(path.Base(next.Binary)) {
-		return false
-	}
-	return len(next.Unknown) == 0 && runScript(ctx, h, `[ ! -e "$1" ] || head -c 4 -- "$1" | grep -q ELF && echo yes`, next.Binary) != ""
+	result.Untested = cmp.Or(result.Untested, changes)
 }
 
 func describeNewRelease(said, running string) string {
@@ -87,7 +88,7 @@ func (s *Server) describeChanges(ctx context.Context, h lab.Host) string {
 	// The process doesn't show what it has read from a file.
 	const isOlder = `ran=$(sed 's/.*) //' "/proc/$1/stat" | awk '{getline up <"/proc/uptime"; print int(up - $20 / 100)}') &&
 changed=$(stat -Lc %Y -- "$2") && [ $(($(date +%s) - changed + 1)) -ge "$ran" ] && echo older`
-	if file := s.HostPath(s.Settings.Config); file != "" && runScript(ctx, h, isOlder, strconv.Itoa(s.PID), file) == "" {
+	if file := s.HostPath(s.Settings.Config); file != "" && s.run(ctx, h, isOlder, strconv.Itoa(s.PID), file) == "" {
 		return file + " may have changed since it started"
 	}
 

@@ -4,6 +4,7 @@ pid=$1 binary=$2 data=$3 wal=$4 files=$5
 shift 5
 ids() { sed -n "s/^$1:[[:space:]]*//p" "/proc/$pid/status" | tr -s ' \t' ,, | sed 's/,$//'; }
 for tool in sed tr id dirname readlink timeout head; do command -v $tool >/dev/null || exit; done
+[ ! -e "$binary" ] || head -c 4 -- "$binary" | grep -q ELF || binary= # a script might ignore --version
 uid=$(ids Uid) gid=$(ids Gid) groups=$(ids Groups)
 as=
 if [ "${uid%%,*}" != "$(id -u)" ]; then

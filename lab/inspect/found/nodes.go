@@ -1,7 +1,6 @@
 package found
 
 import (
-	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
@@ -12,13 +11,6 @@ func ServerOf(r survey.Record, dataDir string) *Server {
 	s.Settings.ClientURLs = []string{r.Answer.URL}
 	s.StoppedOnPurpose = !r.Runs() && !r.HasFailed() // or by a fault of the lab
 	return s
-}
-
-// NewServer describes a server of which only the status is known.
-func NewServer(url string, status lab.Status) *Server {
-	r := survey.Record{PID: survey.SomePID, Wanted: true, Member: status.ID, Cluster: status.Cluster}
-	r.SetStatus(url, status)
-	return ServerOf(r, "")
 }
 
 // Trial is what happened when etcd was started on a copy of a server's data.

@@ -42,7 +42,7 @@ func (s *Server) readCPU(ctx context.Context, h lab.Host) (c CPU, ok bool) {
 		return c, false
 	}
 	var state string
-	_, err := fmt.Sscan(runScript(ctx, h, cpuScript, strconv.Itoa(s.PID)), &c.Waited, &c.Turns, &c.Periods, &c.Throttled, &state)
+	_, err := fmt.Sscan(s.run(ctx, h, cpuScript, strconv.Itoa(s.PID)), &c.Waited, &c.Turns, &c.Periods, &c.Throttled, &state)
 	c.Frozen = state == "T"
 	return c, err == nil
 }
@@ -59,11 +59,13 @@ func (s *Server) WatchCPU(ctx context.Context, h lab.Host) func(context.Context)
 	}
 }
 
-func (s *Server) findOOMKill(ctx context.Context, h lab.Host) {
+func (s *Server) findOOMKill(ctx context.Context, h lab.Host) error {
 	const script = `sed 's/ .*/] now/; s/^/[/' /proc/uptime
 dmesg | grep -E 'oom-kill:.*task=etcd|Killed process [0-9]+ \(etcd' | tail -n 100
 [ -z "$1" ] || journalctl -qb -n 300 -o short-monotonic _PID=1 "UNIT=$1" | grep -E 'status=9/KILL|oom-kill'`
-	s.Pressure.OOMKill = parseOOMKill(runScript(ctx, h, script, s.Unit), s.Supervision.ControlGroup)
+	log, err := runScript(ctx, h, script, s.Unit)
+	s.Pressure.OOMKill = parseOOMKill(log, s.Supervision.ControlGroup)
+	return err
 }
 
 // parseOOMKill takes a kill for that of the server if it was in its control group, or when its unit lost a process. The kernel

@@ -40,15 +40,17 @@ func (p process) mayBeEtcd() bool {
 
 // confirmSettings is for a program of another name. If it doesn't listen where its flags say, it is no renamed etcd, but has one
 // built in. Then only what it has open is known. Beside a real etcd it is somebody else's business, and the result is nil.
-func (r *Reader) confirmSettings(s *Server, p process) *Server {
+func (r *Reader) confirmSettings(s *Server, p process) (*Server, error) {
 	listens := slices.ContainsFunc(p.listeners, func(raw string) bool { return listensAt(s.Settings.ClientURLs, address.ParseURL(raw)) })
-	if listens && r.isSameFile(s.DataDir, s.HostPath(p.dataDir)) {
-		return s
+	if listens {
+		if isSame, err := r.isSameFile(s.DataDir, s.HostPath(p.dataDir)); isSame || err != nil {
+			return s, err
+		}
 	}
 	hasEtcd := slices.ContainsFunc(r.processes, func(other process) bool { return IsEtcdName(other.name) }) ||
 		r.FindUnit(UnitName("")) != nil || len(r.Host.Manifests) > 0
 	if hasEtcd {
-		return nil
+		return nil, nil
 	}
 
 	s.Problem = ""
@@ -57,11 +59,14 @@ func (r *Reader) confirmSettings(s *Server, p process) *Server {
 	s.Settings.Name = ""
 	s.Settings.PeerURLs = nil
 	s.BuiltIn = true
-	return s
+	return s, nil
 }
 
-func (r *Reader) isSameFile(a, b string) bool {
-	return a == b || runScript(r.ctx, r.host, `[ "$1" -ef "$2" ] && echo same`, a, b) != ""
+func (r *Reader) isSameFile(a, b string) (bool, error) {
+	if a == b {
+		return true, nil
+	}
+	return holds(r.ctx, r.host, `[ "$1" -ef "$2" ] && echo same`, a, b)
 }
 
 // parseListener turns an address of /proc/net/tcp or tcp6 into a URL. The kernel prints each word in the processor's byte order.
@@ -117,7 +122,7 @@ func (r *Reader) readProcess(p process) (*Server, error) {
 	}
 	r.ReadSettings(s, began)
 	if file == "" && !IsEtcdName(p.name) {
-		return r.confirmSettings(s, p), nil
+		return r.confirmSettings(s, p)
 	}
 	return s, nil
 }

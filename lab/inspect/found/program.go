@@ -113,7 +113,7 @@ func (r *Reader) readAPIServer() error {
 		}
 	}
 	if u := r.FindUnit(lab.ProgramAPIServer + ".service"); a == nil && u != nil && u.IsWanted() {
-		s, err := u.readCommand(r.ctx, r.host)
+		s, err := r.readCommand(u)
 		a, began = &APIServer{Unit: u["Id"], Source: u["Id"], mounts: s.Mounts}, s
 		if err != nil {
 			a.Source, a.Problem = "", err.Error()

@@ -1,7 +1,6 @@
 package found
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,8 +11,6 @@ import (
 
 	"mvdan.cc/sh/v3/expand"
 	"mvdan.cc/sh/v3/syntax"
-
-	"github.com/etcdrill/etcdrill/lab"
 )
 
 // Command is what an etcd is started with. Paths are those that it sees itself.
@@ -123,13 +120,14 @@ func (s *Command) FindEtcd(argv []string) ([]string, error) {
 // scriptBytes are enough for a script that starts an etcd. Programs are larger.
 const scriptBytes = "65536"
 
-// readHead returns nothing for a file that can't be read.
-func readHead(ctx context.Context, h lab.Host, file string) string {
-	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"head", "-c", scriptBytes, file}})
-	if err != nil {
-		return ""
+const elfMagic = "\x7fELF"
+
+// readHead returns nothing for a file that the host can't read.
+func (r *Reader) readHead(file string) (string, error) {
+	if slices.Contains(r.binaries, file) {
+		return elfMagic, nil
 	}
-	return string(out.Stdout)
+	return runForAnswer(r.ctx, r.host, "head", "-c", scriptBytes, file)
 }
 
 func isShellScript(text string) bool {
@@ -138,24 +136,26 @@ func isShellScript(text string) bool {
 }
 
 // follow finds the command of etcd. The name of a program proves nothing: etcd may be renamed, and a script may be called etcd.
-func (s *Command) follow(ctx context.Context, h lab.Host) ([]string, error) {
+func (s *Command) follow(r *Reader) ([]string, error) {
 	if len(s.Argv) == 0 {
 		return nil, ErrNoEtcd
 	}
 	program := s.Argv[0]
 	name := path.Base(program)
 	if program != s.binary && strings.Contains(name, "etcd") {
-		text := readHead(ctx, h, program)
+		text, err := r.readHead(program)
 		switch {
+		case err != nil:
+			return nil, err
 		case isShellScript(text) && regexp.MustCompile(`(?m)^[^#\n]*\b(docker|podman|nerdctl|rkt)\b.* run\b`).MatchString(text):
-			return s.findInScripts(ctx, h)
-		case strings.HasPrefix(text, "\x7fELF") && s.hasServerSettings():
+			return s.findInScripts(r)
+		case strings.HasPrefix(text, elfMagic) && s.hasServerSettings():
 			s.binary = program
 		}
 	}
 	argv, err := s.FindEtcd(s.Argv)
 	if errors.Is(err, ErrNoEtcd) {
-		return s.findInScripts(ctx, h)
+		return s.findInScripts(r)
 	}
 	return argv, err
 }
@@ -170,13 +170,16 @@ func (s *Command) hasServerSettings() bool {
 }
 
 // findInScripts finds the command of etcd in the scripts that a command names.
-func (s *Command) findInScripts(ctx context.Context, h lab.Host) ([]string, error) {
+func (s *Command) findInScripts(r *Reader) ([]string, error) {
 	for i, word := range s.Argv {
 		file := strings.Trim(word, `"';&|()`)
 		if !path.IsAbs(file) || slices.Contains(shells, path.Base(file)) {
 			continue
 		}
-		text := readHead(ctx, h, file)
+		text, err := r.readHead(file)
+		if err != nil {
+			return nil, err
+		}
 		if !isShellScript(text) {
 			continue
 		}

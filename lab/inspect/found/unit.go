@@ -2,7 +2,6 @@ package found
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,8 +11,6 @@ import (
 	"strings"
 
 	"mvdan.cc/sh/v3/shell"
-
-	"github.com/etcdrill/etcdrill/lab"
 )
 
 // SystemdUnit has the properties of a unit of systemd, as `systemctl show` prints them. Drop-ins and
@@ -48,15 +45,15 @@ func (u SystemdUnit) isEnabled() bool {
 
 // ReadStart finds out with which command, variables and directory systemd starts the etcd of the unit. binary is the
 // program of its running etcd, or empty.
-func (u SystemdUnit) ReadStart(ctx context.Context, h lab.Host, binary string) (Command, error) {
-	s, err := u.readCommand(ctx, h)
+func (r *Reader) ReadStart(u SystemdUnit, binary string) (Command, error) {
+	s, err := r.readCommand(u)
 	if err != nil {
 		return s, err
 	}
 	s.binary = binary
-	s.Argv, err = s.follow(ctx, h)
+	s.Argv, err = s.follow(r)
 	for _, file := range slices.Backward(s.envFiles) {
-		data, err := lab.ReadFile(ctx, h, file)
+		data, err := r.ReadFile(file)
 		if err != nil {
 			return s, fmt.Errorf("%s: %w", file, err)
 		}
@@ -66,7 +63,7 @@ func (u SystemdUnit) ReadStart(ctx context.Context, h lab.Host, binary string) (
 }
 
 // readCommand is ReadStart for any program.
-func (u SystemdUnit) readCommand(ctx context.Context, h lab.Host) (Command, error) {
+func (r *Reader) readCommand(u SystemdUnit) (Command, error) {
 	s := Command{Dir: cmp.Or(strings.TrimPrefix(u["WorkingDirectory"], "!"), "/"), Mounts: u.mounts()}
 	var err error
 	if s.Env, err = shell.Fields(u["Environment"], func(string) string { return "" }); err != nil {
@@ -77,7 +74,7 @@ func (u SystemdUnit) readCommand(ctx context.Context, h lab.Host) (Command, erro
 		if file == "" {
 			continue
 		}
-		data, err := lab.ReadFile(ctx, h, file)
+		data, err := r.ReadFile(file)
 		if errors.Is(err, fs.ErrNotExist) && strings.Contains(options, "ignore_errors=yes") {
 			continue
 		}

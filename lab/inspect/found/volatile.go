@@ -11,10 +11,11 @@ import (
 
 // ReadVolatile sets Volatile.
 func (s *Server) ReadVolatile(ctx context.Context, h lab.Host) error {
-	if s.PID <= 0 {
+	if s.PID <= 0 || s.hasReadVolatile {
 		return nil
 	}
 	deleted, err := survey.FindDeleted(ctx, s.Node(h), s.PID)
+	s.hasReadVolatile = err == nil
 	if s.Supervision.Volatile.Why == "" {
 		s.Volatile = deleted
 		return err

@@ -112,7 +112,10 @@ func CheckMounted(ctx context.Context, e *lab.Env, m *lab.Node) error {
 	ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(readLimit))
 	defer cancel()
 	wal := cmp.Or(m.Etcd.WALDir, datadir.UsualWAL(m.Etcd.DataDir))
-	if !e.Spec.Target().HasOutsiders || !found.MayBeUnmounted(ctx, m.Host, m.Etcd.DataDir, wal) {
+	if !e.Spec.Target().HasOutsiders {
+		return nil
+	}
+	if _, isRead := m.Etcd.Service.(previewed); !isRead && !found.MayBeUnmounted(ctx, m.Host, m.Etcd.DataDir, wal) {
 		return nil
 	}
 
@@ -166,7 +169,7 @@ func findHazards(ctx context.Context, e *lab.Env, m *lab.Node, s *found.Server) 
 	if len(s.FindHazards()) > 0 {
 		ctx, cancel := context.WithTimeout(ctx, e.Spec.Long(readLimit))
 		defer cancel()
-		s.Members, _ = datadir.DatabaseMembers(ctx, m) // an unknown list may have other members
+		s.Members, _ = s.ReadStoredMembers(ctx, m) // an unknown list may have other members
 	}
 	return s.FindHazards()
 }

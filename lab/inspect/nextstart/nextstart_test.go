@@ -3,6 +3,7 @@ package nextstart
 import (
 	"context"
 	"errors"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,6 +22,8 @@ func (silentHost) Addr() string { return "127.0.0.1" }
 func (silentHost) Run(context.Context, lab.Cmd) (lab.Output, error) {
 	return lab.Output{}, errors.New("connection lost")
 }
+
+func (silentHost) Get(context.Context, string, io.Writer) error { return io.ErrUnexpectedEOF }
 
 func newSilentCluster(started map[string]string) *lab.Env {
 	m := &lab.Node{Name: "etcd1", Host: silentHost{}, Etcd: lab.Etcd{Started: started}}

@@ -1,7 +1,9 @@
 package survey
 
 import (
+	"context"
 	"crypto/tls"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -41,3 +43,20 @@ func (a Answer) Serves() bool {
 
 // ClientFiles are a certificate and its key with which a client can ask a server, as the host has them.
 type ClientFiles struct{ Cert, Key string }
+
+// AskClientPort makes the record of a member from its answer alone. It also returns the member list, if the member tells that.
+func AskClientPort(ctx context.Context, c *lab.Cluster, m *lab.Node, limit time.Duration) (*Record, etcd.Membership) {
+	ctx, cancel := context.WithTimeout(ctx, c.Spec.Long(limit))
+	defer cancel()
+	status, list, refusal, err := etcd.AskNode(ctx, c, m)
+	if err != nil {
+		status = lab.Status{Name: m.Name, Error: etcd.RefusalText(err)}
+	}
+	return NewRecord(Answer{URL: m.Etcd.LocalURL, Status: status, Refusal: refusal}), list
+}
+
+// NewRecord describes a member of which only the answer is known.
+func NewRecord(a Answer) *Record {
+	a.Why = a.Status.Error
+	return &Record{PID: SomePID, Wanted: true, Answer: a, Member: a.Status.ID, Cluster: a.Status.Cluster}
+}

@@ -33,7 +33,9 @@ type Cluster struct {
 	// Split has no sides if the hosts agree. RunningSplit compares only the members that answer, and StoredSplit also the
 	// files of members that follow one leader.
 	Split, RunningSplit, StoredSplit Split
-	Rounds                           []HashRound
+	// Histories is the result of FindHistories, once a plan has asked for it.
+	Histories Split
+	Rounds    []HashRound
 
 	supplied map[need]bool
 	pending  []need
@@ -65,7 +67,7 @@ const (
 
 // These parts are about single members.
 const (
-	Host       Part = iota + Links + 1 // its process, HasConfig, HasDir, Unmovable, Identity
+	Host       Part = iota + Links + 1 // its process, Config, HasConfig, HasDir, Unmovable, Identity
 	Files                              // Host, Stored, Cause, Volatile, and the Log of one that is stopped
 	Logs                               // Files, Log
 	Steadiness                         // Host, Restarting: a process gets some seconds to end

@@ -11,6 +11,7 @@ import (
 // FindHistories has a side for each cluster of a split brain, and for each history among the members of one cluster. It has
 // none if no difference is known. Split alone compares only IDs and a few changes, which is too little to choose what to give up.
 func (s *Cluster) FindHistories() (Split, error) {
+	s.Histories = Split{}
 	groups, err := s.groupRoughly()
 	if err != nil {
 		return Split{}, err
@@ -32,6 +33,7 @@ func (s *Cluster) FindHistories() (Split, error) {
 	for _, side := range split.Sides {
 		newest = append(newest, side.Newest)
 	}
+	s.Histories = split
 	return split, s.Require(content, s.Records.Named(newest...)...)
 }
 

@@ -66,7 +66,7 @@ const LinkLimit = 3 * time.Second
 
 // ReadLinks is ProbeLinks for nodes that a driver has opened. records are theirs, in the same order.
 func ReadLinks(ctx context.Context, c *lab.Cluster, nodes []*lab.Node, records []*Record) {
-	if !hasTestableLink(records) {
+	if !hasUntestedLink(records) {
 		return
 	}
 	limit := c.Spec.Long(LinkLimit)
@@ -114,9 +114,11 @@ func ProbeLinks(ctx context.Context, peers []Peer, limit time.Duration) {
 	})
 }
 
-func hasTestableLink(records []*Record) bool {
+func hasUntestedLink(records []*Record) bool {
 	return slices.ContainsFunc(records, func(from *Record) bool {
-		return slices.ContainsFunc(records, func(to *Record) bool { return isTestable(from, to) })
+		return slices.ContainsFunc(records, func(to *Record) bool {
+			return isTestable(from, to) && !slices.ContainsFunc(from.Links, func(l Link) bool { return l.To == to.Name })
+		})
 	})
 }
 

@@ -107,6 +107,12 @@ func ReadMembership(ctx context.Context, e *lab.Env) (up []*lab.Node, l etcd.Mem
 	return up, l, err
 }
 
+// ReadList is Read for the part List, and fails if there is none.
+func (rd *Reader) ReadList(ctx context.Context) (etcd.Membership, error) {
+	err := rd.Read(ctx, List)
+	return rd.List, cmp.Or(err, rd.Unlisted)
+}
+
 // readList waits a moment for a leader, and for the members that have not answered.
 func (rd *Reader) readList(ctx context.Context) {
 	_, rd.List, rd.Unlisted = ReadMembership(ctx, rd.env)

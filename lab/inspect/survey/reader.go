@@ -17,15 +17,45 @@ import (
 type Reader struct {
 	*Cluster
 
-	env      *lab.Env
-	isQuick  bool
-	isAsked  bool               // the records have the answers
-	mu       sync.Mutex         // for Cluster.supplied
-	services []lab.ServiceState // by node
+	env        *lab.Env
+	isQuick    bool
+	isAsked    bool                // the records have the answers
+	mu         sync.Mutex          // for Cluster.supplied
+	services   []*lab.ServiceState // by node; nil until it is asked
+	discovered Records             // see Continue
 }
 
 // New begins a survey. It reads nothing before that is needed, and must not be used once the cluster has been changed.
 func New(e *lab.Env) *Reader { return newReader(e, nil) }
+
+// Continue goes on with a survey of members for which a driver has now opened nodes. What their records have read from the hosts is
+// not read again.
+func Continue(e *lab.Env, discovered Records) *Reader {
+	rd := New(e)
+	rd.discovered = discovered.Named(rd.Records.Names()...)
+	rd.isAsked = len(rd.discovered.Where((*Record).hasFinalAnswer)) == len(rd.Records)
+	for _, known := range rd.discovered {
+		r := rd.Records.Find(known.Name)
+		r.read = known.read
+		r.Links = known.Links
+		if !rd.isAsked {
+			continue
+		}
+		status := known.Answer.Status
+		status.Name = r.Name
+		r.SetStatus(known.Answer.URL, status)
+		e.ExpectData(status.DBSize)
+		if status.Up {
+			r.Members = known.Members
+		}
+	}
+	return rd
+}
+
+// hasFinalAnswer is false if the member has moved on since, as one that serves, or may tell more to the clients of the opened cluster.
+func (r *Record) hasFinalAnswer() bool {
+	return !r.Answer.Serves() && slices.Contains([]etcd.Refusal{"", etcd.NoAnswer, etcd.ClosedPort}, r.Answer.Refusal)
+}
 
 // Env has the cluster that is surveyed.
 func (rd *Reader) Env() *lab.Env { return rd.env }
@@ -61,7 +91,7 @@ func newReader(e *lab.Env, look []lab.Status) *Reader {
 		r.SetStatus(m.Etcd.LocalURL, status)
 		s.Records = append(s.Records, r)
 	}
-	return &Reader{Cluster: s, env: e, services: make([]lab.ServiceState, len(e.Nodes))}
+	return &Reader{Cluster: s, env: e, services: make([]*lab.ServiceState, len(e.Nodes))}
 }
 
 // SetStatus records the answer to a status request, or that there was none.

@@ -6,6 +6,9 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 )
 
 // lostHost counts how often it is asked.
@@ -16,6 +19,7 @@ type lostHost struct {
 }
 
 func (*lostHost) Addr() string { return "127.0.0.1" }
+func (*lostHost) Dir() string  { return "/lab" }
 
 func (h *lostHost) State(context.Context) (lab.ServiceState, error) {
 	h.asked++
@@ -42,5 +46,23 @@ func TestOnlyWhatIsRequiredIsReadAndOnlyOnce(t *testing.T) {
 	}
 	if hosts[0].asked != 1 || hosts[1].asked != 0 {
 		t.Errorf("the hosts were asked %d and %d times, want 1 and 0", hosts[0].asked, hosts[1].asked)
+	}
+}
+
+func TestContinuedSurveyReadsAgainOnlyAMemberThatHasStartedSince(t *testing.T) {
+	for refusal, wantAsked := range map[etcd.Refusal]int{"": 0, etcd.NeedsLogin: 1} {
+		h := &lostHost{} // Any call but State panics.
+		m := &lab.Node{Name: "m1", Host: h, Etcd: lab.Etcd{Service: h}}
+		e := &lab.Env{Cluster: &lab.Cluster{Nodes: []*lab.Node{m}}}
+		e.Observe = func(context.Context, *lab.Cluster) []lab.Status { return []lab.Status{{Name: "m1", Up: true}} }
+		known := &Record{Name: "m1", Answer: Answer{Refusal: refusal}}
+		known.read = readings{identity: &datadir.Identity{Member: "a"}, files: &datadir.DataFiles{WAL: true, Database: true},
+			log: &datadir.Log{End: datadir.Position{Term: 2, Index: 9}}, said: &cause.Cause{}}
+
+		reader := Continue(e, Records{known})
+		r := reader.Records[0]
+		if err := reader.Read(t.Context(), Logs, r); err != nil || h.asked != wantAsked || r.CanStart() != (wantAsked == 0) {
+			t.Errorf("%q: asked %d times, can start: %t, %v", refusal, h.asked, r.CanStart(), err)
+		}
 	}
 }

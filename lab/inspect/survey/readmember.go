@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 )
 
@@ -30,7 +32,7 @@ func (rd *Reader) readOfMember(ctx context.Context, n need) (err error) {
 	case OwnList:
 		rd.readOwnList(ctx, r)
 	case Outline:
-		r.Outline, err = datadir.ReadOutline(ctx, m)
+		r.Outline, err = r.Stored.ReadOutline(ctx, m)
 	case V2Keys:
 		r.readV2Keys(ctx, m)
 	case Joined:
@@ -47,17 +49,18 @@ func (rd *Reader) readOfMember(ctx context.Context, n need) (err error) {
 	return err
 }
 
-func (rd *Reader) service(r *Record) *lab.ServiceState {
-	return &rd.services[slices.Index(rd.Records, r)]
-}
-
 // markUnread drops what was read before the failure, so that half a reading decides nothing.
 func (rd *Reader) markUnread(r *Record, err error) {
 	if err == nil {
 		return
 	}
 	rd.env.Note(r.Name, "can't be reached: %s", err)
-	r.Unread = &ReadFailure{Why: err.Error(), Answered: errors.As(err, new(*lab.ExitError)), Running: rd.service(r).Running}
+	r.Unread = &ReadFailure{Why: err.Error(), Answered: errors.As(err, new(*lab.ExitError))}
+	if service := rd.services[slices.Index(rd.Records, r)]; service != nil {
+		r.Unread.Running = service.Running
+	} else if known := rd.discovered.Find(r.Name); known != nil {
+		r.Unread.Running = known.Runs()
+	}
 	r.PID = SomePID
 	r.Data = ""
 	r.Identity = datadir.Identity{}
@@ -71,63 +74,93 @@ func (rd *Reader) markUnread(r *Record, err error) {
 // glanceLimit is how long a quick survey waits for a host to say whether its etcd runs. It may be gone.
 const glanceLimit = 5 * time.Second
 
-func (rd *Reader) askService(ctx context.Context, m *lab.Node) (lab.ServiceState, error) {
-	if !rd.isQuick {
-		return AskTwice(ctx, rd.env, m.Etcd.State)
-	}
-	ctx, cancel := context.WithTimeout(ctx, rd.env.Spec.Long(glanceLimit))
-	defer cancel()
-	return m.Etcd.State(ctx)
+func (rd *Reader) askService(ctx context.Context, r *Record) (lab.ServiceState, error) {
+	m := rd.Node(r)
+	return once(&rd.services[slices.Index(rd.Records, r)], func() (lab.ServiceState, error) {
+		if !rd.isQuick {
+			return AskTwice(ctx, rd.env, m.Etcd.State)
+		}
+		ctx, cancel := context.WithTimeout(ctx, rd.env.Spec.Long(glanceLimit))
+		defer cancel()
+		return m.Etcd.State(ctx)
+	})
 }
 
 func (rd *Reader) readHost(ctx context.Context, r *Record) {
 	m := rd.Node(r)
-	service, err := rd.askService(ctx, m)
+	service, err := rd.readPlaces(ctx, r)
 	if err != nil {
-		rd.markUnread(r, fmt.Errorf("process of %s: %w", m.Name, err))
+		rd.markUnread(r, err)
 		return
 	}
-	*rd.service(r) = service
 	if !service.Running {
 		r.PID = 0
 		r.Exit = service.Exit
 		r.Answer.Refusal = ""
 	}
-
-	_, err = AskTwice(ctx, rd.env, func(ctx context.Context) (any, error) { return nil, r.readPlaces(ctx, m) })
-	if lab.VerdictOf(err) == lab.Fail {
-		r.Unmovable = err.Error()
-		return
-	}
-	rd.markUnread(r, err)
-}
-
-// readPlaces finds out whether the member has settings and data. It returns a *lab.Failure if its WAL can't be moved.
-func (r *Record) readPlaces(ctx context.Context, m *lab.Node) (err error) {
-	if r.HasConfig, err = settings.Configured(ctx, m); err != nil {
-		return err
-	}
-	if err := settings.VerifyWALDir(ctx, m); err != nil {
-		return err
-	}
 	r.AsideDir = m.AsidePath("")
-	if r.HasDir, err = etcd.Exists(ctx, m, m.Etcd.DataDir); err != nil {
-		return err
+	if err := r.Config.VerifyWALDir(m); err != nil {
+		r.Unmovable = err.Error()
 	}
-	return r.ReadIdentity(ctx, m)
 }
 
-// ReadIdentity sets Identity, and the IDs of a member that has not told them.
-func (r *Record) ReadIdentity(ctx context.Context, m *lab.Node) error {
-	ids, err := datadir.StoredIdentities(ctx, m, m.Etcd.DataDir)
+// readPlaces finds out whether the member runs, and whether it has settings and data.
+func (rd *Reader) readPlaces(ctx context.Context, r *Record) (lab.ServiceState, error) {
+	m := rd.Node(r)
+	known := rd.discovered.Find(r.Name)
+	if known != nil && !known.Runs() && r.IsReachable() { // It has been started since.
+		r.read = readings{}
+	}
+	if known != nil && r.read.identity != nil {
+		r.HasDir = known.HasDir
+		r.Config = known.Config
+		r.HasConfig = known.HasConfig
+		return lab.ServiceState{Running: known.Runs(), Exit: known.Exit}, r.ReadIdentity(ctx, m)
+	}
+
+	service, err := rd.askService(ctx, r)
 	if err != nil {
-		return err
+		return service, fmt.Errorf("process of %s: %w", m.Name, err)
 	}
-	r.Identity = ids[0]
-	if r.Member == "" {
-		r.Member = r.Identity.Member
-		r.Cluster = r.Identity.Cluster
+	return AskTwice(ctx, rd.env, func(ctx context.Context) (lab.ServiceState, error) {
+		reads := []func(context.Context, *lab.Node) error{r.readConfig, r.readDir, r.ReadIdentity}
+		if !r.Answer.Serves() {
+			reads = append(reads, r.listFiles)
+		}
+		return service, readTogether(ctx, m, reads...)
+	})
+}
+
+// readTogether is hostfs.Together for a node.
+func readTogether(ctx context.Context, m *lab.Node, reads ...func(context.Context, *lab.Node) error) error {
+	var all []func(lab.Host) error
+	for _, read := range reads {
+		all = append(all, func(h lab.Host) error {
+			shared := *m
+			shared.Host = h
+			return read(ctx, &shared)
+		})
 	}
+	return hostfs.Together(ctx, m.Host, all...)
+}
+
+func (r *Record) readConfig(ctx context.Context, m *lab.Node) (err error) {
+	r.Config, err = settings.Read(ctx, m)
+	r.HasConfig = err == nil
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+func (r *Record) readDir(ctx context.Context, m *lab.Node) (err error) {
+	r.HasDir, err = etcd.Exists(ctx, m, m.Etcd.DataDir)
+	return err
+}
+
+// listFiles shares a call with the part Host, because the part Files follows for a member that doesn't serve. That reports any error.
+func (r *Record) listFiles(ctx context.Context, m *lab.Node) error {
+	_, _ = once(&r.read.files, func() (datadir.DataFiles, error) { return datadir.ReadDataFiles(ctx, m) })
 	return nil
 }
 
@@ -135,63 +168,35 @@ func (rd *Reader) readFiles(ctx context.Context, r *Record) error {
 	if err := rd.Read(ctx, Host, r); err != nil || r.Unread != nil {
 		return err
 	}
-	m := rd.Node(r)
-	service := *rd.service(r)
-	if !r.Answer.Serves() {
-		r.Cause = cause.Ask(ctx, m, service)
-	}
-	if r.Unmovable != "" {
-		return nil
-	}
-
-	err := retry(func() error { return r.ReadFiles(ctx, m) })
-	lacksFiles := !r.Stored.WAL || !r.Stored.Database
-	if err == nil && service.Running && lacksFiles {
-		r.Volatile, err = AskTwice(ctx, rd.env, func(ctx context.Context) (Volatile, error) { return FindDeleted(ctx, m, service.PID) })
-	}
-	rd.markUnread(r, err)
+	rd.markUnread(r, retry(func() error { return rd.readData(ctx, r) }))
 	return nil
 }
 
-// ReadFiles sets Stored. For a stopped member it also sets Data and Log, and lets the files correct the Cause that its messages have given.
-func (r *Record) ReadFiles(ctx context.Context, m *lab.Node) error {
-	files, isBad, err := datadir.ReadOnBadDisk(func() (datadir.DataFiles, error) { return datadir.ReadDataFiles(ctx, m) })
-	switch {
-	case isBad:
-		files.Damage = err.Error()
-		files.Database = true
-	case err != nil:
+func (rd *Reader) readData(ctx context.Context, r *Record) (err error) {
+	m := rd.Node(r)
+	if !r.Answer.Serves() {
+		r.Cause, err = once(&r.read.said, func() (cause.Cause, error) {
+			service, err := rd.askService(ctx, r)
+			return cause.Ask(ctx, m, service), err
+		})
+	}
+	if err != nil || r.Unmovable != "" {
 		return err
 	}
-	r.Stored = files
-	if r.Runs() {
-		return nil
+	if err := r.ReadFiles(ctx, m); err != nil {
+		return err
 	}
 
-	r.Data = Missing
-	if files.HasData() {
-		r.Data = Present
+	hasFiles := r.Stored.WAL && r.Stored.Database
+	if !r.Runs() || hasFiles {
+		return nil
 	}
-	err = r.readLog(ctx, m)
-	r.Cause = cause.Explain(files, r.Log, r.Cause)
+	service, err := rd.askService(ctx, r)
+	if err != nil {
+		return err
+	}
+	r.Volatile, err = AskTwice(ctx, rd.env, func(ctx context.Context) (Volatile, error) { return FindDeleted(ctx, m, service.PID) })
 	return err
-}
-
-// readLog leaves a log empty that is damaged or missing. One that could not be read is an error.
-func (r *Record) readLog(ctx context.Context, m *lab.Node) error {
-	if !r.Stored.WAL {
-		return nil
-	}
-	log, isBad, err := datadir.ReadOnBadDisk(func() (datadir.Log, error) { return datadir.ReadStoredLog(ctx, m) })
-	switch {
-	case err == nil:
-		r.Log = log
-	case errors.Is(err, datadir.ErrUnread) && !isBad:
-		return fmt.Errorf("log of %s: %w", m.Name, err)
-	default:
-		r.Log = datadir.Log{Damaged: errors.Is(err, datadir.ErrDamagedWAL)}
-	}
-	return nil
 }
 
 // crashLimit is how long an etcd may run on damaged files.
@@ -216,7 +221,12 @@ const removedLifetime = 5 * time.Second
 
 // noticeEnd corrects the record of a member whose process ends within the limit.
 func (rd *Reader) noticeEnd(ctx context.Context, r *Record, limit time.Duration) bool {
-	if !r.Runs() || r.Unread != nil || !endsSoon(ctx, rd.Node(r), rd.service(r).PID, limit) {
+	if !r.Runs() || r.Unread != nil {
+		return false
+	}
+	service, err := rd.askService(ctx, r)
+	rd.markUnread(r, err)
+	if err != nil || !endsSoon(ctx, rd.Node(r), service.PID, limit) {
 		return false
 	}
 	r.PID = 0
@@ -255,11 +265,12 @@ func FindDeleted(ctx context.Context, m *lab.Node, pid int) (Volatile, error) {
 func (rd *Reader) readOwnList(ctx context.Context, r *Record) {
 	m := rd.Node(r)
 	switch {
+	case len(r.Members) > 0:
 	case r.Answer.Status.Up:
 		list, _ := etcd.Members(ctx, rd.env.Cluster, true, m)
 		r.Members = list.Members
 	case r.Identity.IsKnown() && r.Stored.Damage == "":
-		r.Members, _ = datadir.DatabaseMembers(ctx, m)
+		r.Members, _ = r.ReadStoredMembers(ctx, m)
 	}
 	if len(r.Members) == 1 { // otherwise its list has the others
 		given, _ := settings.Read(ctx, m)
@@ -290,7 +301,7 @@ func (rd *Reader) readDifference(ctx context.Context, r, serving *Record) error 
 	case r.Unread != nil && !r.Unread.Answered:
 		d.Has.Unknown = r.Unread.Why
 	case !r.Runs() || len(both) < 2:
-		d.Has, err = datadir.FindStoredHistory(ctx, rd.env.Cluster, rd.Node(r), rd.Node(serving))
+		d.Has, err = r.ReadOnlyCopy(ctx, rd.env.Cluster, rd.Node(r), rd.Node(serving))
 	case !etcd.Equal(both):
 		d.Has, d.Lacks, err = datadir.CompareHistories(ctx, rd.env.Cluster, both[own], both[1-own])
 	}

@@ -40,7 +40,7 @@ func readSplits(ctx context.Context, members Records, nodeOf func(*Record) *lab.
 // completeStored is for a member whose files were of no interest so far, because it answers.
 func (r *Record) completeStored(ctx context.Context, m *lab.Node) {
 	if !r.Stored.HasData() && r.Unread == nil {
-		r.Stored, _ = datadir.ReadDataFiles(ctx, m)
+		r.NoteGap(r.ReadStored(ctx, m))
 	}
 }
 
@@ -52,10 +52,10 @@ const (
 )
 
 // HasPartedFrom tells that a member has other changes than a copy on its host, at the copy's last revisions.
-func HasPartedFrom(ctx context.Context, m *lab.Node, aside datadir.Place, revision int64) bool {
+func (r *Record) HasPartedFrom(ctx context.Context, m *lab.Node, aside datadir.Place, revision int64) bool {
 	for _, most := range []int{fewChanges, manyChanges} {
 		ofCopy, _ := aside.ReadChanges(ctx, m, revision, most)
-		ofMember, _ := datadir.ReadChanges(ctx, m, revision, most)
+		ofMember := r.readChanges(ctx, m, revision, most)
 		if differ, overlap := compareChanges(ofCopy, ofMember, true); overlap {
 			return differ
 		}
@@ -73,7 +73,7 @@ func haveParted(ctx context.Context, nodeOf func(*Record) *lab.Node, a, b *Recor
 	for _, most := range []int{fewChanges, manyChanges} {
 		var changes [2][]datadir.StoredChange
 		_ = lab.Each(Records{a, b}, func(i int, r *Record) error {
-			changes[i], _ = datadir.ReadChanges(ctx, nodeOf(r), upTo, most)
+			changes[i] = r.readChanges(ctx, nodeOf(r), upTo, most)
 			return nil
 		})
 		differ, overlap := compareChanges(changes[0], changes[1], a.hasOtherList(b))
@@ -105,7 +105,7 @@ const (
 
 func (r *Record) readContent(ctx context.Context, m *lab.Node) {
 	r.completeStored(ctx, m)
-	if last, _ := datadir.ReadChanges(ctx, m, 0, 1); len(last) > 0 {
+	if last := r.readChanges(ctx, m, 0, 1); len(last) > 0 {
 		r.LastKey = last[0].Key
 	}
 	if r.Keys != nil || r.Stored.Size == 0 || r.Stored.Size > countedSize {
@@ -113,7 +113,14 @@ func (r *Record) readContent(ctx context.Context, m *lab.Node) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, countLimit)
 	defer cancel()
-	if values, err := datadir.ReadStoredKeys(ctx, m); err == nil {
+	values, _ := once(&r.read.values, func() (datadir.StoredKeys, error) {
+		values, err := datadir.ReadStoredKeys(ctx, m)
+		if err != nil {
+			return nil, nil // They stay uncounted, and a second try would take as long.
+		}
+		return values, nil
+	})
+	if values != nil {
 		r.Keys = new(int64(len(values)))
 		r.Values = values
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
+	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 )
 
@@ -37,6 +38,8 @@ type Record struct {
 	Lost bool
 	// Unread is set if a read on its host has failed. Nothing is known of its data then.
 	Unread *ReadFailure `json:",omitempty"`
+	// Gap says why some detail could not be read. The rest counts.
+	Gap string `json:",omitempty"`
 
 	// Member and Cluster are the IDs of its member and of the cluster, from its answer or from its data.
 	Member, Cluster string
@@ -48,11 +51,12 @@ type Record struct {
 	Data   Presence
 	Stored datadir.DataFiles // if it doesn't serve
 	// Only is what it has that the serving members never had.
-	Only     string
+	Only     KeyNames
 	Volatile Volatile `json:",omitzero"`
 
-	AsideDir          string `json:"-"` // where operations keep its old data
-	HasConfig, HasDir bool   `json:",omitempty"`
+	AsideDir          string            `json:"-"` // where operations keep its old data
+	HasConfig, HasDir bool              `json:",omitempty"`
+	Config            settings.Settings `json:"-"`
 	// Unmovable says why no operation can move its WAL.
 	Unmovable string           `json:",omitempty"`
 	Identity  datadir.Identity `json:",omitzero"` // in its WAL
@@ -63,6 +67,8 @@ type Record struct {
 	Links []Link `json:",omitempty"`
 	// ClientLinks has its advertised client URLs, if they were tried. Failed is set only where a failure was seen.
 	ClientLinks []Link `json:",omitempty"`
+
+	read readings
 }
 
 // IsReachable tells whether the member has answered a client, if only by asking for a login.
@@ -70,6 +76,17 @@ func (r *Record) IsReachable() bool { return r.Answer.Status.Up || r.Answer.Refu
 
 // Revision is that of its answer or of its database. It is 0 if neither is known.
 func (r *Record) Revision() int64 { return max(r.Answer.Status.Revision, r.Stored.Revision) }
+
+// KeyNames is a text that names keys of users. A recorded survey has only whether there is one.
+type KeyNames string
+
+// MarshalText implements encoding.TextMarshaler.
+func (k KeyNames) MarshalText() ([]byte, error) {
+	if k == "" {
+		return nil, nil
+	}
+	return []byte("changes of some keys"), nil
+}
 
 // SomePID stands for a process that runs, or may, and whose ID is not known.
 const SomePID = -1
@@ -141,6 +158,14 @@ func (r *Record) Runs() bool { return r.PID != 0 }
 
 // HasLog tells whether its log could be read.
 func (r *Record) HasLog() bool { return r.Log.End != datadir.Position{} }
+
+// WhyNoLog is for a member of which the part Logs has not given one.
+func (r *Record) WhyNoLog() string {
+	if r.Unread != nil {
+		return r.Unread.Why
+	}
+	return cmp.Or(r.Unmovable, "its WAL is damaged or missing")
+}
 
 // Votes tells whether the member is a voter according to a log.
 func (r *Record) Votes(log datadir.Log) bool {

@@ -31,7 +31,7 @@ type Side struct {
 
 	Revision, Size int64
 	Keys           int64  // negative if they weren't counted
-	LastKey        string // that was changed
+	LastKey        string `json:"-"` // that was changed
 
 	values datadir.StoredKeys
 	unique datadir.OnlyCopy // is empty unless the values of all sides are known

@@ -1,6 +1,8 @@
 package survey
 
 import (
+	"encoding/json"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -22,5 +24,18 @@ func TestSidesNameTheKeysThatDiffer(t *testing.T) {
 	b.Values = nil
 	if got := newSplit([]Records{{a}, {b}}).String(); strings.Contains(got, "added") {
 		t.Errorf("b was not read, but: %s", got)
+	}
+}
+
+func TestRecordedSurveyHasNoKeyNames(t *testing.T) {
+	a := &Record{Name: "a", Only: "secret", History: History{LastKey: "secret", Values: datadir.StoredKeys{"secret": 4711}}}
+	b := &Record{Name: "b", History: History{Values: datadir.StoredKeys{}}}
+	a.Split = new(newSplit([]Records{{a}, {b}}))
+	data, err := json.Marshal(a)
+	if err != nil || regexp.MustCompile("secret|4711").Match(data) {
+		t.Errorf("%s, %v", data, err)
+	}
+	if err := json.Unmarshal(data, b); err != nil || b.DataState() != Diverged {
+		t.Errorf("the recorded data is %s: %v", b.DataState(), err)
 	}
 }

@@ -34,7 +34,7 @@ func (a Advice) With(commands ...lab.Advice) Advice {
 
 // Advise says what is wrong with the members, as far as a quick survey shows it.
 func Advise(ctx context.Context, c *lab.Cluster, look []lab.Status) (advice []Advice) {
-	taken := diagnosis.SurveyNodes(ctx, c, look, diagnosis.Options{Quick: true})
+	taken := diagnosis.Take(ctx, diagnosis.Nodes{Cluster: c, Look: look}, diagnosis.Options{Quick: true})
 	if taken.FindSplit() != nil {
 		return adviseSides(ctx, taken.Reader)
 	}

@@ -74,13 +74,7 @@ func (r *Recovery) assessCluster(ctx context.Context, bare *lab.Cluster) (*Asses
 		return nil, err
 	}
 
-	a := &Assessment{Diagnosis: taken.Diagnose()}
-	if a.Empty && a.Verdict == lab.Pass && r.Restore.File != "" {
-		a.Verdict = lab.Fail
-		a.Findings = slices.Insert(a.Findings, 0, diagnosis.Finding{Urgency: diagnosis.Now,
-			What: "etcd serves, but has never held a key", Remedy: diagnosis.Remedy{Kind: diagnosis.Restore}})
-	}
-
+	a := &Assessment{Diagnosis: r.diagnose(taken)}
 	p := &planner{Recovery: r, seen: taken.Hosts, findings: a.Findings}
 	hasNewerCopy := slices.ContainsFunc(a.Findings, func(f diagnosis.Finding) bool { return f.Remedy.Kind == diagnosis.RestoreCopy })
 	if a.Verdict == lab.Pass && !hasNewerCopy {
@@ -101,6 +95,7 @@ func (r *Recovery) assessCluster(ctx context.Context, bare *lab.Cluster) (*Asses
 		return a.with(nil, err), ctx.Err()
 	}
 	p.e = r.lookEnv(c)
+	p.reader = taken.Continue(p.e)
 	p.findings = slices.DeleteFunc(slices.Clone(a.Findings), func(f diagnosis.Finding) bool { return !f.Concerns(c) })
 	plans, refusal := p.plan(ctx)
 	if refusal == nil && len(plans) > 0 && r.CheckHosts != nil {
@@ -114,30 +109,29 @@ func (r *Recovery) assessCluster(ctx context.Context, bare *lab.Cluster) (*Asses
 	nameContainers(c, plans)
 	a.with(plans, refusal)
 	a.snapshotUnused = p.snapshotUnused
-	if p.sides != "" && taken.FindSplit() == nil {
-		a.describeSides(p.sides)
-	}
+	a.Diagnosis = r.diagnose(taken) // The survey now has all parts that the plans rest on.
 	return a, ctx.Err()
 }
 
-// describeSides replaces what the survey has said of them. The plans rest on a later and closer comparison.
-func (a *Assessment) describeSides(sides string) {
-	if at := slices.IndexFunc(a.Findings, diagnosis.Finding.ListsSides); at >= 0 {
-		a.Findings[at].What = sides
-		return
+func (r *Recovery) diagnose(taken *diagnosis.Survey) diagnosis.Diagnosis {
+	d := taken.Diagnose()
+	if d.Empty && d.Verdict == lab.Pass && r.Restore.File != "" {
+		d.Verdict = lab.Fail
+		d.Findings = slices.Insert(d.Findings, 0, diagnosis.Finding{Urgency: diagnosis.Now,
+			What: "etcd serves, but has never held a key", Remedy: diagnosis.Remedy{Kind: diagnosis.Restore}})
 	}
-	a.Findings = slices.Insert(a.Findings, 0, diagnosis.Finding{Urgency: diagnosis.Now, What: sides})
+	return d
 }
 
 func (r *Recovery) survey(ctx context.Context, bare *lab.Cluster) (*diagnosis.Survey, error) {
 	if seen := r.Target.Seen(ctx); seen != nil {
-		return diagnosis.SurveyHosts(ctx, seen, bare.Hosts(), bare.Spec.Target().Adopt, r.Survey), ctx.Err()
+		return diagnosis.Take(ctx, diagnosis.Hosts{Ways: bare.Hosts(), Seen: seen, Login: bare.Spec.Target().Adopt}, r.Survey), ctx.Err()
 	}
 	c, err := r.Target.Read(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return diagnosis.SurveyNodes(ctx, c, r.lookEnv(c).Look(ctx), r.Survey), ctx.Err()
+	return diagnosis.Take(ctx, diagnosis.Nodes{Cluster: c, Look: r.lookEnv(c).Look(ctx)}, r.Survey), ctx.Err()
 }
 
 // referToOtherCluster returns an error if an urgent finding is about another cluster on the hosts than the one that was opened.

@@ -30,14 +30,12 @@ type planner struct {
 	reader   *survey.Reader
 	seen     []found.Host
 	findings []diagnosis.Finding
-	sides    string // what each history has, if the plans choose among them
 
 	snapshotUnused string // See plan.Advice.
 }
 
 // plan previews all operations on one survey.
 func (p *planner) plan(ctx context.Context) ([]*Plan, error) {
-	p.reader = survey.New(p.e)
 	in := plan.Incident{Hosts: p.seen, Findings: p.findings, Snapshot: p.Restore.File, Skipped: p.Target.Skipped()}
 	in.Owners = p.findRightOwners(ctx)
 	in.Previews = map[string]plan.Preview{}
@@ -48,7 +46,6 @@ func (p *planner) plan(ctx context.Context) ([]*Plan, error) {
 			return nil, err
 		}
 		if advice.Untried == nil {
-			p.sides = advice.Histories
 			p.snapshotUnused = advice.SnapshotUnused
 			return describe(advice.Options, previewed), advice.Refusal
 		}

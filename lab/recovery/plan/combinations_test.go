@@ -293,7 +293,7 @@ func (c *checker) checkChoice(w *world, a assessment, outcomes []*world) {
 		}
 	}
 	isNewest := !slices.ContainsFunc(copies, func(d disk) bool { return len(d.writes()) >= len(w.snapshot.writes()) })
-	if isNewest && a.Histories == "" && a.Options[0].ReplacesAll {
+	if isNewest && !a.hasSides && a.Options[0].ReplacesAll {
 		copies = append(copies, w.snapshot)
 	}
 	for _, d := range copies {

@@ -168,6 +168,9 @@ func ExplainPartition(members survey.Records) error {
 	isNetwork := true
 	for _, r := range members {
 		for _, l := range r.BrokenLinks() {
+			if members.Find(l.To) == nil {
+				continue
+			}
 			lines = append(lines, l.Describe(r.Name))
 			isNetwork = isNetwork && slices.Contains([]survey.Layer{survey.LayerName, survey.LayerRoute, survey.LayerPort}, l.Failed)
 		}

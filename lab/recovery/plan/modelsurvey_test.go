@@ -234,7 +234,7 @@ func (w *world) diagnose(s *survey.Cluster) ([]found.Host, diagnosis.Diagnosis) 
 	for _, r := range s.Records.Where(func(r *survey.Record) bool { return !r.Lost }) {
 		h := found.Host{Name: r.Name, Addresses: []string{addressOf(indexOf(r.Name))}, Problem: r.Problem, Reached: w.dial(indexOf(r.Name))}
 		if only := r.Differences[leader.Name].Has; only.Any() && !r.IsReachable() {
-			r.Only = only.String()
+			r.Only = survey.KeyNames(only.String())
 		}
 		if r.Unread == nil {
 			h.Servers = []*found.Server{newServer(r, &s.Split)}

@@ -166,7 +166,8 @@ func (w *world) rejoin(side *plan.Side) ([]operation.Step, error) {
 type assessment struct {
 	diagnosis.Diagnosis
 	plan.Advice
-	scripts map[string]*script
+	scripts  map[string]*script
+	hasSides bool
 }
 
 func (w *world) assess(s *survey.Cluster) assessment {
@@ -179,6 +180,7 @@ func (w *world) assess(s *survey.Cluster) assessment {
 	}
 	for a.Verdict != lab.Pass {
 		a.Advice = (&plan.Planner{Cluster: s}).Recover(in)
+		a.hasSides = len(s.Histories.Sides) > 0
 		if a.Untried == nil {
 			break
 		}

@@ -92,8 +92,6 @@ type Advice struct {
 	Options []Option
 	// Refusal says why there are none. It is nil if the findings say all.
 	Refusal error
-	// Histories says what each side has, if the options choose among them.
-	Histories string
 	// SnapshotUnused says why no option uses the snapshot, if it was considered.
 	SnapshotUnused string
 	// Untried is a request that needs its preview first. The rest doesn't count then.

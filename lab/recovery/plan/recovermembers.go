@@ -124,7 +124,6 @@ func (r *recovery) keepEachSide() (options []Option, err error) {
 	if err != nil || len(split.Sides) < 2 {
 		return nil, err
 	}
-	r.advice.Histories = split.String()
 	if err := cmp.Or(r.refuseUnread(), r.refuseReplacing(r.Records.Names()...)); err != nil {
 		return nil, err
 	}

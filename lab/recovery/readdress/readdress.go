@@ -9,7 +9,6 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
-	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 	"github.com/etcdrill/etcdrill/lab/recovery/quorum"
@@ -126,7 +125,7 @@ func (r *Readdress) planMembers(ctx context.Context, e *lab.Env, reader *survey.
 			if slices.Contains(d.Members, m.Name) || address.Replace(m.Etcd.PeerURL, d.Changes) == m.Etcd.PeerURL {
 				continue
 			}
-			if ids, err := datadir.StoredIdentities(ctx, m, m.Etcd.DataDir); err == nil && ids[0].HasData() {
+			if reader.Records.Find(m.Name).Identity.HasData() {
 				e.Note(m.Name, "is a learner or can't start, so it stays listed at its old address. Remove it afterwards, and add it back")
 			}
 		}
@@ -140,7 +139,7 @@ func (r *Readdress) planMembers(ctx context.Context, e *lab.Env, reader *survey.
 		return lab.Failf("%s. First make the old addresses work, with `serve-only`. Then run `%s`, and `%s` again",
 			err, lab.Etcdrill("recover-quorum"), lab.Etcdrill("readdress"))
 	}
-	_, list, err := survey.ReadMembership(ctx, e)
+	list, err := reader.ReadList(ctx)
 	if err != nil {
 		return err
 	}
@@ -151,7 +150,7 @@ func (r *Readdress) planMembers(ctx context.Context, e *lab.Env, reader *survey.
 			d.Members = append(d.Members, m.Node.Name)
 		}
 	}
-	d.Members = sortForMove(d.Members, e.Look(ctx))
+	d.Members = sortForMove(d.Members, reader.Look())
 	return nil
 }
 

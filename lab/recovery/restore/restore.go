@@ -182,7 +182,7 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader)
 	if err := r.checkLogin(ctx, e, content.Users); err != nil {
 		return err
 	}
-	if err := r.decideContinuation(ctx, e, look, content); err != nil {
+	if err := r.decideContinuation(ctx, e, reader, content); err != nil {
 		return errors.Join(r.refusal, err)
 	}
 	return nil
@@ -222,9 +222,9 @@ func (r *Restore) Follow(d plan.Restore) {
 }
 
 // decideContinuation decides how the restored cluster continues the old one.
-func (r *Restore) decideContinuation(ctx context.Context, e *lab.Env, look []lab.Status, content *datadir.Database) error {
+func (r *Restore) decideContinuation(ctx context.Context, e *lab.Env, reader *survey.Reader, content *datadir.Database) error {
 	d := &r.Decided
-	known, err := FindKnownClusters(ctx, e, d.Nodes, look)
+	known, err := FindKnownClusters(ctx, e, d.Nodes, reader.Look())
 	if err != nil {
 		return err
 	}
@@ -247,7 +247,7 @@ func (r *Restore) decideContinuation(ctx context.Context, e *lab.Env, look []lab
 		return err
 	}
 	r.remarkContent(e, content)
-	if v2 := survey.DescribeV2Keys(ctx, r.affectedNodes(e)); v2 != "" {
+	if v2 := reader.DescribeV2Keys(ctx, r.affectedNodes(e)); v2 != "" {
 		d.V2 = true
 		r.remark(e, "%s", v2)
 	}

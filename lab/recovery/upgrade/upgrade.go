@@ -76,7 +76,7 @@ func (u *Upgrade) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader)
 	if d.Tools, size, err = findTools(dir); err != nil {
 		return err
 	}
-	_, list, err := survey.ReadMembership(ctx, e)
+	list, err := reader.ReadList(ctx)
 	if err != nil {
 		return err
 	}
@@ -86,24 +86,25 @@ func (u *Upgrade) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader)
 	o.addError("", err)
 	whole := err == nil || len(d.Was.Members) == len(list.Members) // an alarm is no reason not to look
 
-	releases, err := u.checkReleases(ctx, e, &o, list, d.To)
+	releases, err := u.checkReleases(ctx, reader, &o, d.To)
 	if err != nil {
 		return err
 	}
-	for _, m := range e.Nodes {
-		from, ok := releases[m.Name]
-		if !ok {
-			continue
-		}
-		l, err := etcd.Members(ctx, e.Cluster, true, m)
-		if err != nil {
+	members := reader.Records.Where(func(r *survey.Record) bool { return releases[r.Name] != "" })
+	if err := readForRelease(ctx, reader, members, d.To); err != nil {
+		return err
+	}
+	for _, r := range members {
+		m := reader.Node(r)
+		l := etcd.Membership{Cluster: list.Cluster, Members: r.Members}
+		if err := checkRead(r); err != nil {
 			o.addError(m.Name, err)
 			continue
 		}
 		if whole && !d.Was.Members.Matches(l) {
 			o.addError(m.Name, &lab.Failure{What: "its member list", Want: d.Was.Members.String(), Got: state.DescribeMembership(l)})
 		}
-		if renamed := o.checkRelease(ctx, m, l, from, d.To); len(renamed) > 0 {
+		if renamed := o.checkRelease(ctx, m, r, d.To); len(renamed) > 0 {
 			if d.Renamed == nil {
 				d.Renamed = map[string][]string{}
 			}
@@ -150,8 +151,9 @@ func (u *Upgrade) Refusal() error { return u.refusal }
 
 // checkReleases finds the releases of the members, and what they alone say against the upgrade. It
 // returns those of the members that can be looked at further.
-func (u *Upgrade) checkReleases(ctx context.Context, e *lab.Env, o *obstacles, list etcd.Membership, to string) (map[string]string, error) {
-	look := e.Look(ctx)
+func (u *Upgrade) checkReleases(ctx context.Context, reader *survey.Reader, o *obstacles, to string) (map[string]string, error) {
+	e := reader.Env()
+	look := reader.Look()
 	leader, ok := lab.FindLeader(look)
 	if !ok {
 		return nil, errors.New("the cluster has a quorum but no leader was found")
@@ -159,7 +161,7 @@ func (u *Upgrade) checkReleases(ctx context.Context, e *lab.Env, o *obstacles, l
 	releases := map[string]string{}
 	mixed := false
 	for _, st := range look {
-		if !slices.ContainsFunc(list.Members, func(x etcd.Listed) bool { return x.Node != nil && x.Node.Name == st.Name }) {
+		if !slices.ContainsFunc(reader.List.Members, func(x etcd.Listed) bool { return x.Node != nil && x.Node.Name == st.Name }) {
 			continue
 		}
 		switch {

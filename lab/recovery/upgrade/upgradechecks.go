@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/versions"
 )
 
@@ -75,31 +77,50 @@ func (o *obstacles) err() error {
 	return lab.Failf("found %d blockers:\n  %s", len(lines), lab.JoinMessage(lines, "\n  "))
 }
 
+// readForRelease reads the parts of the survey that checkRelease needs.
+func readForRelease(ctx context.Context, reader *survey.Reader, members survey.Records, to string) error {
+	older := members.Where(func(r *survey.Record) bool {
+		return versions.Numbers(r.Answer.Status.Version)[1] < versions.Numbers(to)[1]
+	})
+	err := cmp.Or(reader.Read(ctx, survey.Host, members...), reader.Read(ctx, survey.OwnList, members...))
+	return cmp.Or(err, reader.Read(ctx, survey.Logs, older...))
+}
+
+func checkRead(r *survey.Record) error {
+	switch {
+	case r.Unread != nil:
+		return errors.New(r.Unread.Why)
+	case !r.HasConfig:
+		return errors.New("it has no configuration")
+	case len(r.Members) == 0:
+		return errors.New("it has not told its member list")
+	}
+	return nil
+}
+
 // checkRelease finds what keeps a member from running another release, in its data and its
 // settings. It returns its settings that get another key.
-func (o *obstacles) checkRelease(ctx context.Context, m *lab.Node, l etcd.Membership, was, will string) []string {
-	from, ferr := versions.Parse(was)
+func (o *obstacles) checkRelease(ctx context.Context, m *lab.Node, r *survey.Record, will string) []string {
+	from, ferr := versions.Parse(r.Answer.Status.Version)
 	to, terr := versions.Parse(will)
 	if err := errors.Join(ferr, terr); err != nil {
 		o.addError(m.Name, err)
 		return nil
 	}
-	renamed, err := o.checkSettings(ctx, m, to[1])
-	o.addError(m.Name, err)
+	renamed := o.checkSettings(m, r.Config, to[1])
 	if to[1] != from[1]+1 {
 		return renamed
 	}
-	log, err := datadir.ReadStoredLog(ctx, m)
-	if err != nil {
-		o.addError(m.Name, err)
+	if !r.HasLog() {
+		o.addError(m.Name, errors.New(r.WhyNoLog()))
 		return renamed
 	}
 	switch to[1] {
 	case 6:
-		o.addError(m.Name, o.checkV2(ctx, m, log, to))
-		o.addError(m.Name, o.checkMemberList(ctx, m, l, from))
+		o.addError(m.Name, o.checkV2(ctx, m, r.Log, to))
+		o.addError(m.Name, o.checkMemberList(ctx, m, r, from))
 	case 7:
-		if log.Old > 0 {
+		if r.Log.Old > 0 {
 			o.add(m.Name, "the log still has entries from etcd 3.5, and etcd 3.7 won't start with them. "+
 				"They disappear with raft's next snapshot. Lower snapshot-count and restart the members to get one soon (`%s`)",
 				lab.StepCommand("member", "reconfigure"))
@@ -109,13 +130,10 @@ func (o *obstacles) checkRelease(ctx context.Context, m *lab.Node, l etcd.Member
 }
 
 // checkSettings finds settings that another minor release doesn't have.
-func (o *obstacles) checkSettings(ctx context.Context, m *lab.Node, minor int) (renamed []string, err error) {
-	s := settings.Found(m)
+func (o *obstacles) checkSettings(m *lab.Node, s settings.Settings, minor int) (renamed []string) {
 	canRewrite := !m.IsFound()
-	if canRewrite {
-		if s, err = settings.Read(ctx, m); err != nil {
-			return nil, err
-		}
+	if !canRewrite {
+		s = settings.Found(m)
 	}
 	_, changes := s.ForMinor(minor)
 	for _, c := range changes {
@@ -137,7 +155,7 @@ func (o *obstacles) checkSettings(ctx context.Context, m *lab.Node, minor int) (
 				minor, settings.DescribeKey(c.Key), lab.StepCommand("member", "reconfigure"))
 		}
 	}
-	return renamed, nil
+	return renamed
 }
 
 // checkV2 finds what is left of the API v2 (FE67).
@@ -160,12 +178,12 @@ func (o *obstacles) checkV2(ctx context.Context, m *lab.Node, log datadir.Log, t
 
 // checkMemberList compares the members that 3.5 knows with those in the database of a member. 3.6
 // believes the database (FE49).
-func (o *obstacles) checkMemberList(ctx context.Context, m *lab.Node, l etcd.Membership, from [3]int) error {
-	stored, err := datadir.DatabaseMembers(ctx, m)
+func (o *obstacles) checkMemberList(ctx context.Context, m *lab.Node, r *survey.Record, from [3]int) error {
+	stored, err := r.ReadStoredMembers(ctx, m)
 	if err != nil {
 		return err
 	}
-	wrong := compareMemberLists(l.Members, stored)
+	wrong := compareMemberLists(r.Members, stored)
 	if len(wrong) == 0 {
 		return nil
 	}

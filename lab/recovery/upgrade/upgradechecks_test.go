@@ -74,9 +74,7 @@ func TestSettingsOfOthers(t *testing.T) {
 			"  m1: etcd 3.7 has no setting experimental-watch-progress-notify-interval. It won't start with that flag, and ignores it in a file or an environment variable. Use watch-progress-notify-interval",
 	} {
 		var o obstacles
-		if _, err := o.checkSettings(t.Context(), m, minor); err != nil {
-			t.Fatal(err)
-		}
+		o.checkSettings(m, nil, minor)
 		text := ""
 		if err := o.err(); err != nil {
 			text = err.Error()

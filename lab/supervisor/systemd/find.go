@@ -27,9 +27,9 @@ func (Supervisor) Name() string { return "systemd" }
 func (Supervisor) Runs(s *found.Server) bool { return s.Unit != "" && !s.InPod }
 
 // Find implements found.Supervisor. It also finds the units that make a container.
-func (Supervisor) Find(ctx context.Context, h lab.Host, r *found.Reader) error {
+func (Supervisor) Find(_ context.Context, _ lab.Host, r *found.Reader) error {
 	for _, u := range r.Units {
-		s := readUnit(ctx, h, r, u)
+		s := readUnit(r, u)
 		if s == nil || isSpare(r, u, s) {
 			continue
 		}
@@ -49,7 +49,7 @@ func (Supervisor) Find(ctx context.Context, h lab.Host, r *found.Reader) error {
 }
 
 // readUnit returns nil for a unit that starts no etcd.
-func readUnit(ctx context.Context, h lab.Host, r *found.Reader, u found.SystemdUnit) *found.Server {
+func readUnit(r *found.Reader, u found.SystemdUnit) *found.Server {
 	id := u["Id"]
 	binary := ""
 	mayRunEtcd := strings.Contains(id, "etcd") || slices.Contains(r.Named, id) ||
@@ -67,7 +67,7 @@ func readUnit(ctx context.Context, h lab.Host, r *found.Reader, u found.SystemdU
 		return nil
 	}
 
-	began, err := u.ReadStart(ctx, h, binary)
+	began, err := r.ReadStart(u, binary)
 	s := &found.Server{Unit: id, Mounts: began.Mounts, RunsContainer: began.MakesContainer, Files: began.Files,
 		Record: survey.Record{Wanted: u.IsWanted(), Starting: u.Runs(), Restarting: strings.HasPrefix(u["SubState"], "auto-restart")}}
 	if err != nil && isMeantForEtcd(u) {

@@ -51,7 +51,7 @@ func (a commands) explainCluster(ctx context.Context, name string) error {
 
 // explainEndpoints prints what is wrong with a cluster, as far as its client port shows that.
 func (a commands) explainEndpoints(ctx context.Context, c *endpoint.Cluster) error {
-	d := diagnosis.SurveyEndpoints(ctx, c).Diagnose()
+	d := diagnosis.Take(ctx, diagnosis.Endpoints{Cluster: c}, diagnosis.Options{}).Diagnose()
 	d.Findings = a.aimFixes(d.Findings, diagnosis.Recover())
 	findings := d.Findings
 	err := a.Print(findings, func() {
@@ -113,7 +113,7 @@ func (a commands) thorough() diagnosis.Options {
 
 func (a commands) examineHosts(ctx context.Context, seen []found.Host, hosts []lab.Host, recovering lab.Advice,
 	access lab.Adopt) examination {
-	taken := diagnosis.SurveyHosts(ctx, seen, hosts, access, a.thorough())
+	taken := diagnosis.Take(ctx, diagnosis.Hosts{Ways: hosts, Seen: seen, Login: access}, a.thorough())
 	x := examination{Diagnosis: taken.Diagnose(), recovering: recovering}
 	for i, h := range taken.Hosts {
 		at := slices.IndexFunc(h.Servers, func(s *found.Server) bool { return s.PID != 0 && s.Data == survey.Present })
@@ -151,7 +151,7 @@ func (a commands) examine(ctx context.Context, name string) (x examination, err 
 			return x, err
 		}
 		m := c.Nodes[0]
-		x.Diagnosis = diagnosis.SurveyNodes(ctx, c, a.Parts.Look(ctx, c), a.thorough()).Diagnose()
+		x.Diagnosis = diagnosis.Take(ctx, diagnosis.Nodes{Cluster: c, Look: a.Parts.Look(ctx, c)}, a.thorough()).Diagnose()
 		x.recovering = c.Etcdrill("recover")
 		x.reach = datadir.DescribeReach(ctx, m.Host, path.Join(m.Etcd.DataDir, "member", "wal"))
 		return x, nil

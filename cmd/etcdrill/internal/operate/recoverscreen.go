@@ -1,6 +1,7 @@
 package operate
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/cli"
+	"github.com/etcdrill/etcdrill/drivers/linux"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
@@ -135,13 +137,17 @@ func (s screen) write(w io.Writer, a *incident.Assessment) {
 	fmt.Fprintln(w)
 }
 
+func titleRefusal(a *incident.Assessment) string {
+	knowsWhy := lab.VerdictOf(a.Refused) == lab.Fail || errors.Is(a.Refused, linux.ErrWrongPassword)
+	if a.Verdict == lab.Inconclusive && !knowsWhy {
+		return "etcdrill can't tell what is wrong, and changes nothing."
+	}
+	return "etcdrill has no repair for this, and changes nothing."
+}
+
 // writeRefusal ends a screen that has no plan.
 func (s screen) writeRefusal(w io.Writer, a *incident.Assessment) {
-	title := "etcdrill has no repair for this, and changes nothing."
-	if a.Verdict == lab.Inconclusive {
-		title = "etcdrill can't tell what is wrong, and changes nothing."
-	}
-	fmt.Fprintf(w, "\n%s\n", title)
+	fmt.Fprintf(w, "\n%s\n", titleRefusal(a))
 
 	refusal, endsWithCommand := s.wordRefusal(a)
 	for line := range strings.Lines(refusal) {

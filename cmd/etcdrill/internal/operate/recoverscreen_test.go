@@ -1,10 +1,15 @@
 package operate
 
 import (
+	"errors"
+	"io"
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/drivers/linux"
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/diagnosis"
+	"github.com/etcdrill/etcdrill/lab/recovery/incident"
 )
 
 func TestShortFindingsKeepAllHostsAndTheCause(t *testing.T) {
@@ -13,5 +18,14 @@ func TestShortFindingsKeepAllHostsAndTheCause(t *testing.T) {
 	text := shortenFinding(merged[0].Headline())
 	if len(merged) != 2 || len(text) >= len(long) || !strings.HasPrefix(text, "m1, m3: ") || !strings.HasSuffix(text, "the cause") {
 		t.Errorf("%d findings, the first is %q", len(merged), text)
+	}
+}
+
+func TestRefusalWithAKnownCauseIsNotCalledUnknown(t *testing.T) {
+	for refusal, want := range map[error]bool{io.EOF: true, linux.ErrWrongPassword: false, errors.Join(lab.Failf("its password")): false} {
+		title := titleRefusal(&incident.Assessment{Diagnosis: diagnosis.Diagnosis{Verdict: lab.Inconclusive}, Refused: refusal})
+		if strings.Contains(title, "can't tell") != want {
+			t.Errorf("%v: %s", refusal, title)
+		}
 	}
 }
