@@ -191,9 +191,6 @@ func (r *Record) claimHosts(ctx context.Context, hosts []lab.Host) error {
 	why := ""
 	err := lab.Each(hosts, func(i int, h lab.Host) error {
 		n := &r.Nodes[i]
-		if err := refuseHeld(ctx, h, *n); err != nil {
-			return err
-		}
 		isAlone := len(hosts) == 1 && n.Found.hasOwnAddresses() // only containers may know its name
 		if n.Found != nil && n.Found.Address == "" && !isAlone {
 			if name := address.Host(n.Found.PeerURL); net.ParseIP(name) == nil {
@@ -204,13 +201,9 @@ func (r *Record) claimHosts(ctx context.Context, hosts []lab.Host) error {
 				n.useAddress(net.ParseIP(addresses[0]))
 			}
 		}
-		taken, err := checkHost(ctx, h)
-		if err != nil {
-			return err
-		}
-		api := n.API
-		n.Ports, err = claimPorts(ctx, h, claims, taken)
-		n.API = api
+		asFound := *n
+		err := n.claimHost(ctx, h, func(h lab.Host) error { return refuseHeld(ctx, h, asFound) })
+		n.API = asFound.API
 		return err
 	})
 	if err != nil {

@@ -5,8 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,6 +18,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/internal/netfilter"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
@@ -31,13 +30,6 @@ type standIn struct {
 }
 
 func (standIn) Name() string { return "m1" }
-func (h standIn) Put(_ context.Context, name string, mode fs.FileMode, r io.Reader) error {
-	text, err := io.ReadAll(r)
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(filepath.Join(h.dir, filepath.Base(name)), text, mode)
-}
 func (h standIn) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 	argv := slices.Clone(c.Argv)
 	for i := range argv {
@@ -54,7 +46,8 @@ func TestPrepareUnits(t *testing.T) {
 		if err := os.WriteFile(filepath.Join(dir, "systemctl"), []byte("#!/bin/sh\ncat <<'E'\n"+version+"\nE\n"), 0o755); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := prepareUnits(t.Context(), standIn{dir: dir}, Node{Dir: dir}); (err != nil) != (says != "") || err != nil && !strings.Contains(err.Error(), says) {
+		err := (&Node{Dir: dir}).prepareUnits(t.Context(), standIn{dir: dir})
+		if (err != nil) != (says != "") || err != nil && !strings.Contains(err.Error(), says) {
 			t.Errorf("%q: got %v, want %q", version, err, says)
 		}
 	}
@@ -77,18 +70,16 @@ func TestUnitsWithSELinux(t *testing.T) {
 		}
 	}
 	n := Node{Dir: filepath.Join(dir, "node")}
-	write, err := prepareUnits(t.Context(), standIn{dir: dir}, n)
-	if err != nil {
+	if err := n.prepareUnits(t.Context(), standIn{dir: dir}); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := os.ReadFile(filepath.Join(dir, "labelled")); err != nil || string(got) != "-t bin_t "+n.bin()+"\n" {
 		t.Errorf("labelled %q, %v", got, err)
 	}
-	if err := write("x.service", "[Service]\nExecStart=/x\nStandardOutput=append:/log\nStandardError=inherit\n"); err != nil {
-		t.Fatal(err)
-	}
-	if got, err := os.ReadFile(filepath.Join(dir, "x.service")); err != nil || strings.Contains(string(got), "append:") || !strings.Contains(string(got), " /log /x\n") {
-		t.Errorf("the unit is %q, %v", got, err)
+	var setup hostfs.Batch
+	n.writeUnit(&setup, "x.service", "[Service]\nExecStart=/x\nStandardOutput=append:/log\nStandardError=inherit\n")
+	if got := fmt.Sprint(setup); strings.Contains(got, "append:") || !strings.Contains(got, " /log /x\n") {
+		t.Errorf("the unit is written by %q", got)
 	}
 }
 

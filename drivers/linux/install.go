@@ -11,7 +11,6 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -21,10 +20,12 @@ import (
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/provision"
 	"github.com/etcdrill/etcdrill/lab/powercut"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
+	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
 // agentPatience is how long an agent may take to answer: it gives the kernel of
@@ -34,46 +35,60 @@ const agentPatience = 90 * time.Second
 // install puts everything on a host and starts its agent.
 func (l *linuxLab) install(ctx context.Context, i int, o Options) error {
 	h, n := l.raw[i], l.record.Nodes[i]
-	write, err := prepareUnits(ctx, h, n)
-	if err != nil {
-		return err
-	}
 	links, err := l.uploadTools(ctx, h, n, o.Binary)
 	if err != nil {
 		return err
 	}
-	if err := l.installPrograms(ctx, h, i, o.KubeDir, write); err != nil {
+	setup := &hostfs.Batch{}
+	if err := l.installPrograms(ctx, h, i, o.KubeDir, setup); err != nil {
 		return err
 	}
-	if err := l.writeFiles(ctx, h, i, write); err != nil {
+	if err := errors.Join(l.writeFiles(setup, i), l.writeFound(setup, i)); err != nil {
 		return err
 	}
 	if l.Spec.Disk > 0 {
 		// In memory: it is as small as it says, and gone with its host.
-		if _, err := h.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", `mkdir -p -m 0700 "$1" && mount -t tmpfs -o "size=$2,mode=0700" etcdrill "$1"`, "sh", n.data(), strconv.FormatInt(int64(l.Spec.Disk), 10)}}); err != nil {
-			return err
-		}
+		setup.Add("mkdir", "-p", "-m", "0700", n.data())
+		setup.Add("mount", "-t", "tmpfs", "-o", fmt.Sprintf("size=%d,mode=0700", l.Spec.Disk), "etcdrill", n.data())
 	}
-	if f := n.Found; f != nil && l.TLS != nil {
-		for _, argv := range append([][]string{{"mkdir", "-p", "-m", "0700", n.pki()}}, settings.LinkFound(n.pki(), f.Start)...) {
-			if _, err := h.Run(ctx, lab.Cmd{Argv: argv}); err != nil {
-				return err
-			}
-		}
+	for _, tool := range links {
+		setup.Add("ln", "-f", path.Join(n.bin(), "etcdrill"), path.Join(n.bin(), tool))
 	}
-	if f := n.Found; f != nil && !f.Spare && f.Config == "" {
-		m := l.Nodes[i]
-		if err := settings.Write(ctx, m, settings.Found(m)); err != nil {
-			return err
-		}
+	setup.Add("systemctl", "enable", "-q", "--no-reload", agentUnit(l.ID))
+	setup.Add("systemctl", "daemon-reload")
+	setup.Add("systemctl", "restart", agentUnit(l.ID))
+	if n.Units == nil || l.Spec.IsGameDay() {
+		return l.startAgent(ctx, h, n, setup)
 	}
-	if err := l.startAgent(ctx, h, n, links); err != nil {
+
+	member := n.program(l.ID, lab.ProgramEtcd, true)
+	if err := noteHeld(setup, n, member); err != nil {
 		return err
 	}
-	if n.Units == nil || l.Spec.IsGameDay() {
+	if err := l.startAgent(ctx, h, n, setup); err != nil || n.Found == nil {
+		return err
+	}
+	return supervisors.Of(member).Hold(ctx, h, member) // the agent is there to release it
+}
+
+// writeFound gives a member that was there before the files that a lab's own members have.
+func (l *linuxLab) writeFound(setup *hostfs.Batch, i int) error {
+	n := l.record.Nodes[i]
+	if n.Found == nil {
 		return nil
 	}
-	return holdPrograms(ctx, h, n, l.ID) // the agent is there to release them
+	if l.TLS != nil {
+		setup.Add("mkdir", "-p", "-m", "0700", n.pki())
+		for _, argv := range settings.LinkFound(n.pki(), n.Found.Start) {
+			setup.Add(argv...)
+		}
+	}
+	if n.Found.Spare || n.Found.Config != "" {
+		return nil
+	}
+	text, err := settings.Found(l.Nodes[i]).Text()
+	setup.Write(n.config(), 0o600, string(text))
+	return err
 }
 
 // uploadTools fills a node's bin directory. It returns the tools that are still
@@ -115,7 +130,7 @@ func (l *linuxLab) etcdCommand(i int) string {
 }
 
 // writeFiles writes the agent's configuration and the units of a node.
-func (l *linuxLab) writeFiles(ctx context.Context, h lab.Host, i int, write writeUnit) error {
+func (l *linuxLab) writeFiles(setup *hostfs.Batch, i int) error {
 	n := l.record.Nodes[i]
 	var zone []lab.Record
 	if l.Spec.ByDNS() {
@@ -127,9 +142,7 @@ func (l *linuxLab) writeFiles(ctx context.Context, h lab.Host, i int, write writ
 	if err != nil {
 		return err
 	}
-	if err := lab.WriteFile(ctx, h, n.agent(), 0o600, config); err != nil {
-		return err
-	}
+	setup.Write(n.agent(), 0o600, string(config))
 	agent, member := agentUnit(l.ID), supervisor.LabUnit(l.ID, lab.ProgramEtcd)
 	if n.Units != nil {
 		member = n.Units[lab.ProgramEtcd]
@@ -140,11 +153,13 @@ func (l *linuxLab) writeFiles(ctx context.Context, h lab.Host, i int, write writ
 		env = etcd.ArchVariables(l.record.Arch)
 		text += "\n[Service]\nExecStartPre=/usr/bin/env ip -batch " + path.Join(n.Dir, address.LeaseFile) + "\n"
 	}
-	if err := write(agent, text); err != nil || n.Units != nil {
-		return err
+	n.writeUnit(setup, agent, text)
+	if n.Units != nil {
+		return nil
 	}
 	text = fmt.Sprintf(etcdText, strings.Join(env, " "), l.etcdCommand(i), n.config(), l.restarts())
-	return write(member, l.unitText(n, lab.ProgramEtcd, text))
+	n.writeUnit(setup, member, l.unitText(n, lab.ProgramEtcd, text))
+	return nil
 }
 
 // unitText is the unit of a program. service has the lines that other programs have not.
@@ -163,7 +178,7 @@ func (l *linuxLab) restarts() string {
 
 // installPrograms puts the programs of a node on its host, all but etcd, and the units
 // that they run in. Static Pods have none.
-func (l *linuxLab) installPrograms(ctx context.Context, h lab.Host, i int, kubeDir string, write writeUnit) error {
+func (l *linuxLab) installPrograms(ctx context.Context, h lab.Host, i int, kubeDir string, setup *hostfs.Batch) error {
 	n := l.record.Nodes[i]
 	var own []string // programs that etcdrill brings
 	for _, program := range l.record.programs(i) {
@@ -185,9 +200,7 @@ func (l *linuxLab) installPrograms(ctx context.Context, h lab.Host, i int, kubeD
 		case program == lab.ProgramRuntime:
 			text = provision.RuntimeUnit(n.args(program), n.Dir)
 		case program == lab.ProgramGateway:
-			if _, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"ln", "-sfn", "etcdrill", path.Join(n.bin(), program)}}); err != nil {
-				return err
-			}
+			setup.Add("ln", "-sfn", "etcdrill", file)
 			text = fmt.Sprintf(programText, n.args(program), path.Join(n.bin(), program), "on-failure") // it ends when it has no work
 		default:
 			if kube.IsBalancer(program) {
@@ -199,9 +212,7 @@ func (l *linuxLab) installPrograms(ctx context.Context, h lab.Host, i int, kubeD
 			}
 			text = fmt.Sprintf(programText, n.args(program), file, l.restarts())
 		}
-		if err := write(supervisor.LabUnit(l.ID, program), l.unitText(n, program, text)); err != nil {
-			return err
-		}
+		n.writeUnit(setup, supervisor.LabUnit(l.ID, program), l.unitText(n, program, text))
 	}
 	if len(own) == 0 {
 		return nil
@@ -222,12 +233,10 @@ func linkCommand(ctx context.Context, h lab.Host, n Node, program string) error 
 	return err
 }
 
-// startAgent makes the links, starts the agent's unit and waits until the agent
-// answers.
-func (l *linuxLab) startAgent(ctx context.Context, h lab.Host, n Node, links []string) error {
-	script := `cd "$1" && shift && unit=$1 && shift && for t in "$@"; do ln -f etcdrill "$t" || exit; done && systemctl enable -q --no-reload "$unit" && systemctl daemon-reload && systemctl restart "$unit"`
-	if _, err := h.Run(ctx, lab.Cmd{Argv: append([]string{"sh", "-c", script, "sh", n.bin(), agentUnit(l.ID)}, links...)}); err != nil {
-		return err
+// startAgent runs the setup, which starts the agent's unit, and waits until the agent answers.
+func (l *linuxLab) startAgent(ctx context.Context, h lab.Host, n Node, setup *hostfs.Batch) error {
+	if err := setup.Run(ctx, h); err != nil {
+		return fmt.Errorf("installing the agent: %w", err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, agentPatience)
 	defer cancel()

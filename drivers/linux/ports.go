@@ -1,6 +1,7 @@
 package linux
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"errors"
@@ -10,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // claims is the directory, on each host, in which labs claim their ports, those
@@ -17,6 +19,25 @@ import (
 // ports, to the directory of the lab that has it. A claim whose lab is gone is
 // free. It does not outlive a boot, and need not: agents listen by then.
 const claims = "/run/etcdrill-ports"
+
+// claimHost checks the host of a node, and gives the node its ports.
+func (n *Node) claimHost(ctx context.Context, h lab.Host, checks ...func(lab.Host) error) error {
+	var taken map[int]bool
+	var noUnits error // It comes last, because checkHost says better that systemd is missing.
+	checks = append(checks, func(h lab.Host) (err error) {
+		taken, err = checkHost(ctx, h)
+		return err
+	}, func(h lab.Host) error {
+		noUnits = n.prepareUnits(ctx, h)
+		return nil
+	})
+	err := hostfs.Together(ctx, h, checks...)
+	if err := cmp.Or(err, noUnits); err != nil {
+		return err
+	}
+	n.Ports, err = claimPorts(ctx, h, claims, taken)
+	return err
+}
 
 // checkHost refuses a host that cannot carry a lab, makes the lab's directory, and
 // returns the ports that are listened on.

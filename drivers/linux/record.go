@@ -57,6 +57,7 @@ type Node struct {
 	addresses []string // of its host, while it is adopted; empty if they are not known
 	// simulatesCuts is set while a lab is made, if the host's page cache would survive the lab's power cuts.
 	simulatesCuts bool
+	logsByShell   bool // see prepareUnits
 }
 
 // programs lists what runs on the i-th node.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/internal/netfilter"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
@@ -19,9 +20,8 @@ import (
 // adoptedFile, in the lab's directory on a host, has supervisor.Held.
 const adoptedFile = "adopted"
 
-// holdPrograms notes what was adopted, and then lets the member's supervisor prepare the host.
-func holdPrograms(ctx context.Context, h lab.Host, n Node, id string) error {
-	member := n.program(id, lab.ProgramEtcd, true)
+// noteHeld notes what was adopted, for ReleasePrograms.
+func noteHeld(setup *hostfs.Batch, n Node, member supervisor.Program) error {
 	held := supervisors.NewHeld(member)
 	if _, there := n.Units[lab.ProgramKubelet]; there {
 		held.Kubelet = true
@@ -31,17 +31,12 @@ func holdPrograms(ctx context.Context, h lab.Host, n Node, id string) error {
 			held.Runs = append(held.Runs, u)
 		}
 	}
+	if n.Found != nil && n.Found.Stopped {
+		setup.Write(path.Join(n.Dir, supervisor.StoppedFile), 0o600, "")
+	}
 	data, err := json.Marshal(held)
-	if err == nil {
-		err = lab.WriteFile(ctx, h, path.Join(n.Dir, adoptedFile), 0o600, data)
-	}
-	if err == nil && n.Found != nil && n.Found.Stopped {
-		err = lab.WriteFile(ctx, h, path.Join(n.Dir, supervisor.StoppedFile), 0o600, nil)
-	}
-	if err != nil || n.Found == nil {
-		return err
-	}
-	return supervisors.Of(member).Hold(ctx, h, member)
+	setup.Write(path.Join(n.Dir, adoptedFile), 0o600, string(data))
+	return err
 }
 
 // refuseHeld refuses a host on which another lab or command holds the same programs. Other clusters there don't count.

@@ -60,12 +60,16 @@ var removal string
 // FindLabs lists the labs on a host, by what is there: units of ours, and rules in
 // its kernel.
 func FindLabs(ctx context.Context, h lab.Host) ([]string, error) {
-	out, err := h.Run(ctx, lab.Cmd{Dir: "/",
-		Argv: []string{"find", supervisor.UnitDir, "-maxdepth", "1", "-name", "etcdrill-*.service", "-printf", `%f\n`}})
-	if err != nil {
-		return nil, err
-	}
-	ids, err := netfilter.FindLabs(ctx, h)
+	var out lab.Output
+	var ids []string
+	err := hostfs.Together(ctx, h, func(h lab.Host) (err error) {
+		out, err = h.Run(ctx, lab.Cmd{Dir: "/",
+			Argv: []string{"find", supervisor.UnitDir, "-maxdepth", "1", "-name", "etcdrill-*.service", "-printf", `%f\n`}})
+		return err
+	}, func(h lab.Host) (err error) {
+		ids, err = netfilter.FindLabs(ctx, h)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}

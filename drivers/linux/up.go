@@ -78,9 +78,9 @@ func Up(ctx context.Context, r Record, o Options, hosts []lab.Host) (c *lab.Clus
 	}
 	r.Nodes = make([]Node, len(hosts))
 	clocks := make([]Clock, len(hosts))
-	err = lab.Each(hosts, func(i int, h lab.Host) error {
-		taken, err := checkHost(ctx, h)
-		if err != nil {
+	err = lab.Each(hosts, func(i int, h lab.Host) (err error) {
+		r.Nodes[i] = Node{Name: h.Name(), Addr: h.Addr(), Dir: h.Dir()}
+		if err := r.Nodes[i].claimHost(ctx, h); err != nil {
 			return err
 		}
 		if clocks[i], err = ReadClock(ctx, h); err != nil {
@@ -91,10 +91,8 @@ func Up(ctx context.Context, r Record, o Options, hosts []lab.Host) (c *lab.Clus
 				return err
 			}
 		}
-		r.Nodes[i] = Node{Name: h.Name(), Addr: h.Addr(), Dir: h.Dir()}
 		r.Nodes[i].simulatesCuts = r.Spec.PowerCuts && isContainer(ctx, h)
-		r.Nodes[i].Ports, err = claimPorts(ctx, h, claims, taken)
-		if err == nil && r.Spec.Kube.HasPods() && r.Nodes[i].Ports != PortsAt(0) {
+		if r.Spec.Kube.HasPods() && r.Nodes[i].Ports != PortsAt(0) {
 			err = fmt.Errorf("%s: another lab or service uses the ports that kubeadm needs (%d …): remove it, or use another host", h.Name(), PortsAt(0).Front)
 		}
 		return err

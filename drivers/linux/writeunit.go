@@ -8,11 +8,9 @@ import (
 	"strings"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
-
-// writeUnit writes a unit to a host.
-type writeUnit func(name, text string) error
 
 // oldestSystemd is what RHEL 8 has.
 const oldestSystemd = 239
@@ -28,25 +26,27 @@ mkdir -p "$1" && chcon -t bin_t "$1"
 
 // prepareUnits finds out what the systemd of a host understands. systemd before 240
 // can't append to a log, and SELinux may not let it: then a shell does.
-func prepareUnits(ctx context.Context, h lab.Host, n Node) (writeUnit, error) {
-	out, err := h.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", prepareScript, "sh", n.bin()}})
+func (n *Node) prepareUnits(ctx context.Context, h lab.Host) error {
+	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", prepareScript, "sh", n.bin()}})
 	if err != nil {
-		return nil, err
+		return err
 	}
 	text, version := string(out.Stdout), 0
 	if _, err := fmt.Sscanf(text, "systemd %d", &version); err != nil {
-		return nil, fmt.Errorf("%s: systemctl --version: %q: expected a version", h.Name(), text)
+		return fmt.Errorf("%s: systemctl --version: %q: expected a version", h.Name(), text)
 	}
 	if version < oldestSystemd {
-		return nil, fmt.Errorf("%s has systemd %d: expected %d or newer", h.Name(), version, oldestSystemd)
+		return fmt.Errorf("%s has systemd %d: expected %d or newer", h.Name(), version, oldestSystemd)
 	}
-	byShell := version < 240 || strings.HasSuffix(text, "\nselinux\n")
-	return func(name, text string) error {
-		if byShell {
-			text = logByShell(text)
-		}
-		return lab.WriteFile(ctx, h, path.Join(supervisor.UnitDir, name), 0o644, []byte(text))
-	}, nil
+	n.logsByShell = version < 240 || strings.HasSuffix(text, "\nselinux\n")
+	return nil
+}
+
+func (n Node) writeUnit(setup *hostfs.Batch, name, text string) {
+	if n.logsByShell {
+		text = logByShell(text)
+	}
+	setup.Write(path.Join(supervisor.UnitDir, name), 0o644, text)
 }
 
 var logTo = regexp.MustCompile(`(?m)^StandardOutput=append:(.*)\nStandardError=inherit\n`)

@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"golang.org/x/crypto/ssh"
+
+	"github.com/etcdrill/etcdrill/lab"
 )
 
 // errLost marks what failed because a connection broke.
@@ -100,9 +102,10 @@ type link struct {
 
 	transport   transport
 	ssh         *ssh.Client // nil for this machine
-	hasOddShell bool        // it quotes in another way than sh, as tcsh and fish do
-	sudo        []string    // comes before each command
-	password    string      // for sudo
+	platform    lab.Platform
+	hasOddShell bool     // it quotes in another way than sh, as tcsh and fish do
+	sudo        []string // comes before each command
+	password    string   // for sudo
 
 	life context.Context // ends, with why, when the connection is lost or given up
 	end  context.CancelCauseFunc

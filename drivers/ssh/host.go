@@ -146,7 +146,8 @@ func (h *Host) path(p string) string {
 // when the host has the same one already.
 func (h *Host) Put(ctx context.Context, path string, mode fs.FileMode, from io.Reader) error {
 	path = h.path(path)
-	if f, ok := from.(*os.File); ok {
+	isMissing := path == h.executable() && h.bare.Load() != nil
+	if f, ok := from.(*os.File); ok && !isMissing {
 		if same, err := h.has(ctx, path, mode, f); err != nil || same {
 			return err
 		}

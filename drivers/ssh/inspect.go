@@ -13,6 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/drivers/linux"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // ownerFile is in a lab's directory on each host: the record that all labs have,
@@ -40,19 +41,18 @@ mkdir -p -- "${1%/*}" && mkdir -- "$new" && printf %s "$3" >"$new/$2" && mv -T -
 
 // claim makes a lab's directory on the host, with the owner in it from the start.
 func (h *Host) claim(ctx context.Context, r lifecycle.Record) error {
-	_, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", claimScript, "sh", h.dir, ownerFile, string(ownerText(r))}})
+	_, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", claimScript + binScript, "sh", h.dir, ownerFile, string(ownerText(r))}})
 	return err
 }
 
 // binScript makes the bin of the lab $1 a link to a place where programs may run, if they may not in the lab's directory.
 // linux.Remove deletes that place. The link comes first, so that it is also found after an interruption.
 const binScript = `
-umask 077
 runs() { true >"$1/.probe" && chmod 700 "$1/.probe" && [ -x "$1/.probe" ]; code=$?; rm -f "$1/.probe"; return $code; }
 runs "$1" && exit
 for parent in /usr/local/lib /opt; do
 	bin=$(mktemp -u "$parent/etcdrill-bin.XXXXXX") || continue
-	ln -s "$bin" "$1/bin" || exit
+	ln -s "$bin" "$1/bin" || break
 	if mkdir "$bin"; then
 		runs "$bin" && exit
 		rmdir "$bin"
@@ -62,11 +62,6 @@ done
 echo "etcdrill: programs can't run in ${1%/*}, /usr/local/lib or /opt: one of them must be writable, and not noexec" >&2
 exit 125
 `
-
-func (h *Host) placePrograms(ctx context.Context) error {
-	_, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", binScript, "sh", h.dir}})
-	return err
-}
 
 // readOwner reads the record of the lab in a directory of the host.
 func (h *Host) readOwner(ctx context.Context, dir string) (lifecycle.Record, error) {
@@ -85,12 +80,18 @@ func (h *Host) readOwner(ctx context.Context, dir string) (lifecycle.Record, err
 // listLabs finds the labs on a host, by directories and units. The record of one
 // that has no owner is empty.
 func (h *Host) listLabs(ctx context.Context, prefix string) (map[string]lifecycle.Record, error) {
-	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"find", prefix, "-mindepth", "1", "-maxdepth", "1", "-type", "d"}})
-	var exit *lab.ExitError
-	if err != nil && !errors.As(err, &exit) { // no such directory: no labs
-		return nil, err
-	}
-	ids, err := linux.FindLabs(ctx, h)
+	var out lab.Output
+	var ids []string
+	err := hostfs.Together(ctx, h, func(h lab.Host) (err error) {
+		out, err = h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"find", prefix, "-mindepth", "1", "-maxdepth", "1", "-type", "d"}})
+		if errors.As(err, new(*lab.ExitError)) { // no such directory: no labs
+			return nil
+		}
+		return err
+	}, func(h lab.Host) (err error) {
+		ids, err = linux.FindLabs(ctx, h)
+		return err
+	})
 	if err != nil {
 		return nil, err
 	}

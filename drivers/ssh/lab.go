@@ -79,8 +79,10 @@ func (d *Driver) platform(ctx context.Context, spec lab.Spec) (lab.Platform, err
 func readPlatform(ctx context.Context, hosts []*Host) (lab.Platform, error) {
 	all := make([]lab.Platform, len(hosts))
 	err := lab.Each(hosts, func(i int, h *Host) error {
-		out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"uname", "-sm"}})
-		all[i] = lab.ParsePlatform(string(out.Stdout))
+		l, err := h.client.link(ctx)
+		if err == nil {
+			all[i] = l.platform
+		}
 		return nameHost(h, err)
 	})
 	if i := slices.IndexFunc(all, func(p lab.Platform) bool { return p != all[0] }); i >= 0 && err == nil {
@@ -255,9 +257,6 @@ func claimHosts(ctx context.Context, r linux.Record, hosts []*Host) error {
 	lost := map[string]bool{}
 	err := Each(ctx, hosts, func(ctx context.Context, h *Host) error {
 		err := h.claim(ctx, r.Record)
-		if err == nil {
-			return h.placePrograms(ctx)
-		}
 		if exit := (*lab.ExitError)(nil); errors.As(err, &exit) {
 			mu.Lock()
 			defer mu.Unlock()

@@ -100,11 +100,11 @@ func (s *shared) Save(ctx context.Context, file string) error {
 // readShared reads the files that machines have shared on hosts. It leaves out hosts that can't be
 // reached: they may be the reason to look. Of different states of a file it takes the longest,
 // because journals only grow.
-func readShared(ctx context.Context, hosts []*Host) map[string][]byte {
+func readShared(ctx context.Context, hosts []*Host, pattern string) map[string][]byte {
 	var mu sync.Mutex
 	files := map[string][]byte{}
 	Each(ctx, hosts, func(ctx context.Context, h *Host) error {
-		out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"find", path.Join(h.dir, sharedDir), "-name", "*json", "-printf", `%P\n`}})
+		out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"find", path.Join(h.dir, sharedDir), "-name", pattern, "-printf", `%P\n`}})
 		if err != nil {
 			return err
 		}
@@ -126,9 +126,9 @@ func readShared(ctx context.Context, hosts []*Host) map[string][]byte {
 
 // readJournals brings the journals here up to date: another machine may have continued an operation.
 func (s *shared) readJournals(ctx context.Context) error {
-	for file, data := range readShared(ctx, s.hosts) {
+	for file, data := range readShared(ctx, s.hosts, "*.ndjson") {
 		own := s.local(file)
-		if info, err := os.Stat(own); file == recordFile || err == nil && info.Size() >= int64(len(data)) {
+		if info, err := os.Stat(own); err == nil && info.Size() >= int64(len(data)) {
 			continue
 		}
 		if err := lifecycle.WriteFile(own, 0o600, bytes.NewReader(data)); err != nil {
@@ -169,7 +169,7 @@ func (d *Driver) fetch(ctx context.Context, id, dir string) (err error) {
 	if err != nil {
 		return err
 	}
-	files := readShared(ctx, all)
+	files := readShared(ctx, all, "*json")
 	var r linux.Record
 	if len(files[recordFile]) == 0 {
 		return fs.ErrNotExist

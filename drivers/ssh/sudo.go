@@ -70,14 +70,17 @@ func (l *link) readLine(ctx context.Context, argv ...string) (string, error) {
 	return strings.TrimSpace(stdout.String()), explainExit(err, stderr)
 }
 
-// becomeRoot finds out how commands have to be run, and that nothing else talks on their output.
+// becomeRoot finds out the platform, how commands have to be run, and that nothing else talks on their output.
 func (c *client) becomeRoot(ctx context.Context, l *link) error {
 	const quotedOtherwise = "\\\\\n!x"
-	id, err := l.readLine(ctx, "sh", "-c", `[ ${#0} = 5 ] && id -u`, quotedOtherwise)
+	const ask = `id -u && echo "on $(uname -sm)"`
+	answer, err := l.readLine(ctx, "sh", "-c", `[ ${#0} = 5 ] && `+ask, quotedOtherwise)
 	if err != nil && ctx.Err() == nil {
 		l.hasOddShell = true
-		id, err = l.readLine(ctx, "id", "-u")
+		answer, err = l.readLine(ctx, "sh", "-c", ask)
 	}
+	id, system, _ := strings.Cut(answer, "\non ")
+	l.platform = lab.ParsePlatform(system)
 	switch {
 	case ctx.Err() != nil:
 		return fmt.Errorf("no shell answers within %v", c.net.hop)

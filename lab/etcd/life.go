@@ -203,6 +203,7 @@ func ReadJournal(ctx context.Context, h lab.Host, unit string, n int) ([]byte, e
 func WaitReady(ctx context.Context, c *lab.Cluster, nodes ...*lab.Node) error {
 	var o Observer
 	defer func() { _ = o.Close() }()
+	o.view(c).asksOnlyMembers = true
 	ctx, dead := context.WithCancelCause(ctx)
 	defer dead(nil)
 	var look []lab.Status

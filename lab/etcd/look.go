@@ -41,6 +41,8 @@ type view struct {
 	term   uint64             // term of the member that sent it
 	index  uint64
 	heard  time.Time // when a member last sent it
+
+	asksOnlyMembers bool // so no host need say whether its node is one
 }
 
 func (o *Observer) view(c *lab.Cluster) *view {
@@ -293,6 +295,7 @@ func (v *view) status(ctx context.Context, i int, s seen) lab.Status {
 		switch {
 		case list.Cluster != 0:
 			out.Absent = !in
+		case v.asksOnlyMembers:
 		case m.Etcd.Config == "": // an adopted member that was started with flags or variables
 		default: // no member ever answered: a node without configuration is no member
 			ctx, cancel := context.WithTimeout(ctx, v.c.Spec.Long(15*time.Second))

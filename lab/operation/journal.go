@@ -272,8 +272,9 @@ func (j *journal) write(r Record) error {
 		return fmt.Errorf("operation journal: %w", err)
 	}
 	j.state.apply(r)
-	// Another machine does a step again that was done or undone: they all allow that.
-	if j.shared != nil && r.Mark != markDone && r.Mark != markUndone {
+	// Another machine does a step again that was done or undone: they all allow that. The plan goes with the first step.
+	canWait := r.Mark == markPlan || r.Mark == markDone || r.Mark == markUndone
+	if j.shared != nil && !canWait {
 		ctx, cancel := context.WithTimeout(context.Background(), shareLimit)
 		defer cancel()
 		if err := j.shared.Save(ctx, filepath.Join(journals, filepath.Base(j.state.file))); err != nil {
