@@ -111,7 +111,11 @@ func (s *Site) Tidy(ctx context.Context) error {
 	if err := s.lockThisMachine(ctx); err != nil {
 		return err
 	}
-	if err := s.refreshOpen(ctx, s.driver.ListOpen(ctx, s.listReadable())); err != nil {
+	var onHosts []lifecycle.Record
+	if s.surveyed { // Otherwise Identify has just copied them to this machine.
+		onHosts = s.driver.ListOpen(ctx, s.listReadable())
+	}
+	if err := s.refreshOpen(ctx, onHosts); err != nil {
 		return err
 	}
 	if s.unlockHosts == nil {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
 	"os/exec"
 	"strings"
 	"sync/atomic"
@@ -29,7 +30,9 @@ func (h *countingHost) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 	if h.lost != nil {
 		return lab.Output{}, fmt.Errorf("m1: %s: %w", c, h.lost)
 	}
-	out, err := exec.CommandContext(ctx, c.Argv[0], c.Argv[1:]...).Output()
+	cmd := exec.CommandContext(ctx, c.Argv[0], c.Argv[1:]...)
+	cmd.Stdin = c.Stdin
+	out, err := cmd.Output()
 	return lab.Output{Stdout: out}, err
 }
 
@@ -62,5 +65,23 @@ func TestReadsShareCallsAndKeepTheirOwnResults(t *testing.T) {
 
 	if err := read(&countingHost{lost: io.EOF}); !errors.Is(err, io.EOF) || fmt.Sprint(missing) != "EOF" {
 		t.Errorf("a lost connection gave %v and %v", err, missing)
+	}
+}
+
+func TestBatchEndsAtItsFirstFailure(t *testing.T) {
+	const text = "it's $HOME \\n %s\n\n"
+	file := t.TempDir() + "/a dir/file"
+	var batch hostfs.Batch
+	batch.Write(file, 0o640, text)
+	batch.Write(file+"/below a file", 0o600, "")
+	batch.Write(file, 0o600, "too far")
+	failed := batch.Run(t.Context(), &countingHost{})
+
+	got, _ := os.ReadFile(file)
+	if failed == nil || string(got) != text {
+		t.Fatalf("the file has %q after the error %v", got, failed)
+	}
+	if info, _ := os.Stat(file); info.Mode() != 0o640 {
+		t.Errorf("its mode is %s", info.Mode())
 	}
 }

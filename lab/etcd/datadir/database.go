@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -53,11 +54,28 @@ type Lease struct {
 // ReadDatabase reads a database file, which no running member may have open. It needs
 // about 100 bytes of memory for each key.
 func ReadDatabase(file string) (*Database, error) {
-	d := &Database{Keys: etcd.Keys{}, Leased: map[string]int64{}, Encrypted: map[string]int{}}
-	err := inDatabase(file, func(tx *bbolt.Tx) error {
+	keys := etcd.Keys{}
+	d, err := readDatabase(file, func(rev, key, value []byte) {
+		if deleted(rev) {
+			delete(keys, string(key))
+		} else {
+			keys[string(key)] = etcd.Value{Revision: revisionOf(rev), Sum: etcd.Sum(value)}
+		}
+	})
+	d.Keys = keys
+	return d, err
+}
+
+// changeFunc gets the changes of keys, the oldest first.
+type changeFunc func(rev, key, value []byte)
+
+// readDatabase reads all but Keys.
+func readDatabase(file string, note changeFunc) (*Database, error) {
+	d := &Database{Leased: map[string]int64{}, Encrypted: map[string]int{}}
+	err := inWholeDatabase(file, func(tx *bbolt.Tx) error {
 		var err error
 		encrypted := map[string]string{}
-		if d.Last, err = readKeys(tx, d.Keys, d.Leased, encrypted); err != nil {
+		if d.Last, err = readKeys(tx, note, d.Leased, encrypted); err != nil {
 			return err
 		}
 		for _, by := range encrypted {
@@ -131,7 +149,7 @@ func CheckPages(file string) error {
 
 // scanChecked is CheckPages that shows each record to visit on its way.
 func scanChecked(file string, visit func(bucket, key, value []byte)) error {
-	return inDatabase(file, func(tx *bbolt.Tx) error {
+	return inWholeDatabase(file, func(tx *bbolt.Tx) error {
 		// bbolt checks pages in a goroutine of its own, and a panic there on a
 		// damaged page would end etcdrill. So each page is read here first.
 		err := tx.ForEach(func(name []byte, b *bbolt.Bucket) error {
@@ -162,14 +180,25 @@ func (e *InUseError) Error() string {
 
 // inDatabase calls do with a database file. It turns panics of bbolt on damaged pages
 // into errors.
-func inDatabase(file string, do func(tx *bbolt.Tx) error) (err error) {
+func inDatabase(file string, do func(tx *bbolt.Tx) error) error { return inMapped(file, 0, do) }
+
+// inWholeDatabase is for reading all pages. bbolt turns read-ahead off, so each would be fetched from the disk by itself.
+func inWholeDatabase(file string, do func(tx *bbolt.Tx) error) error {
+	if runtime.GOOS != "linux" {
+		return inDatabase(file, do)
+	}
+	const mapPopulate = 0x8000
+	return inMapped(file, mapPopulate, do)
+}
+
+func inMapped(file string, flags int, do func(tx *bbolt.Tx) error) (err error) {
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%s: its pages are corrupt: %v", file, p)
 		}
 	}()
-	db, err := bbolt.Open(file, 0o600, &bbolt.Options{ReadOnly: true, Timeout: time.Second})
+	db, err := bbolt.Open(file, 0o600, &bbolt.Options{ReadOnly: true, Timeout: time.Second, MmapFlags: flags})
 	if errors.Is(err, bolterrors.ErrTimeout) {
 		return &InUseError{file}
 	}
@@ -198,7 +227,7 @@ func deleted(key []byte) bool { return len(key) == 18 && key[17] == 't' }
 // readKeys takes all keys from a database, in order of their revisions, so that the
 // last one of each stays; leased gets the leases of those that have one, and encrypted the keys
 // of API servers that they need.
-func readKeys(tx *bbolt.Tx, k etcd.Keys, leased map[string]int64, encrypted map[string]string) (revision int64, err error) {
+func readKeys(tx *bbolt.Tx, note changeFunc, leased map[string]int64, encrypted map[string]string) (revision int64, err error) {
 	b := tx.Bucket([]byte("key"))
 	if b == nil {
 		return 0, fmt.Errorf("it has no key bucket")
@@ -213,11 +242,9 @@ func readKeys(tx *bbolt.Tx, k etcd.Keys, leased map[string]int64, encrypted map[
 		case !ok:
 			return fmt.Errorf("revision %d: its record cannot be read", revision)
 		case deleted(rev):
-			delete(k, string(key))
 			lease = 0
-		default:
-			k[string(key)] = etcd.Value{Revision: revision, Sum: etcd.Sum(value)}
 		}
+		note(rev, key, value)
 		if by := findEncryption(value); by != "" && !deleted(rev) {
 			encrypted[string(key)] = by
 		} else if len(encrypted) > 0 {

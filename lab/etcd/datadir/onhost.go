@@ -51,13 +51,13 @@ func (j summaryJob) do(context.Context) (s Summary, err error) {
 		s.SHA256, s.Size, err = VerifyFile(filepath.Base(j.File), j.File)
 		return err
 	})
-	s.Database, err = ReadDatabase(j.File)
+	present := newKeySet()
+	s.Database, err = readDatabase(j.File, present.note)
 	if err := cmp.Or(verifying.Wait(), err); err != nil {
 		return Summary{}, err
 	}
 
-	s.Count = int64(len(s.Database.Keys))
-	s.Database.Keys = nil
+	s.Count = int64(len(present.sums))
 	s.Database.Leased = nil
 	return s, nil
 }

@@ -2,9 +2,9 @@ package datadir
 
 import (
 	"errors"
+	"hash/maphash"
 	"os"
 
-	"github.com/cespare/xxhash/v2"
 	"go.etcd.io/bbolt"
 
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -17,27 +17,40 @@ type Overview struct {
 	KeyCount int
 }
 
+// keySet counts the present keys without keeping their names.
+type keySet struct {
+	seed maphash.Seed
+	sums map[uint64]struct{}
+}
+
+func newKeySet() keySet { return keySet{seed: maphash.MakeSeed(), sums: map[uint64]struct{}{}} }
+
+func (s keySet) note(rev, key, _ []byte) {
+	if sum := maphash.Bytes(s.seed, key); deleted(rev) {
+		delete(s.sums, sum)
+	} else {
+		s.sums[sum] = struct{}{}
+	}
+}
+
 // ReadOverview is a quick ReadDatabase that only counts the keys.
 func ReadOverview(file string) (*Overview, error) {
 	o := &Overview{}
-	err := inDatabase(file, func(tx *bbolt.Tx) error {
+	err := inWholeDatabase(file, func(tx *bbolt.Tx) error {
 		b := tx.Bucket([]byte("key"))
 		if b == nil {
 			return errors.New("it has no key bucket")
 		}
-		present := map[uint64]struct{}{}
+		present := newKeySet()
 		records := b.Cursor()
 		for rev, record := records.First(); rev != nil; rev, record = records.Next() {
 			o.Last = revisionOf(rev)
-			switch key, _, _, ok := keyValue(record); {
-			case ok && deleted(rev):
-				delete(present, xxhash.Sum64(key))
-			case ok:
-				present[xxhash.Sum64(key)] = struct{}{}
+			if key, _, _, ok := keyValue(record); ok {
+				present.note(rev, key, nil)
 			}
 		}
 		o.Size = tx.Size()
-		o.KeyCount = len(present)
+		o.KeyCount = len(present.sums)
 		return o.readMetadata(tx)
 	})
 	return o, err

@@ -31,7 +31,7 @@ func PrepareSnapshot(file, to string, revision int64, resets ...etcd.Login) (siz
 			err = errors.Join(err, os.Remove(to))
 		}
 	}()
-	err = inDatabase(file, func(tx *bbolt.Tx) (err error) {
+	err = inWholeDatabase(file, func(tx *bbolt.Tx) (err error) {
 		size, err = copyPresent(tx, to, revision, resets)
 		return err
 	})

@@ -49,9 +49,13 @@ func (l *logReader) logOf(files []string) (log Log, complete bool) {
 
 // isFasterThanGzip tells whether the link carries more than the 40 MB that gzip packs in a second.
 func isFasterThanGzip(ctx context.Context, h lab.Host, file string) bool {
-	ctx, cancel := context.WithTimeout(ctx, 200*time.Millisecond)
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	_, err := h.Run(ctx, lab.Cmd{Argv: []string{"head", "-c", "8000000", file}, Stdout: io.Discard})
+	err := streamOutput(ctx, h, []string{"head", "-c", "8000000", file}, func(r io.Reader) error {
+		_, err := r.Read(make([]byte, 1)) // The time to start a command says nothing about the link.
+		time.AfterFunc(200*time.Millisecond, cancel)
+		return err
+	})
 	return err == nil
 }
 

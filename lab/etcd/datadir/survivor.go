@@ -46,8 +46,7 @@ func SaveSurveyed(ctx context.Context, e *lab.Env, m *lab.Node, known Log, file 
 	if e.Spec.Target().IsConfined {
 		return WithSurvivor(ctx, e, m, limit, func(saved string) error { return lab.UploadFile(ctx, m.Host, file, 0o600, saved) })
 	}
-	ExpectStored(ctx, e.Cluster, m)
-	log, err := refreshLog(ctx, m, known)
+	log, err := refreshLog(ctx, e, m, known)
 	if err != nil {
 		return err
 	}
@@ -68,9 +67,14 @@ func SaveSurveyed(ctx context.Context, e *lab.Env, m *lab.Node, known Log, file 
 }
 
 // refreshLog reads a log again, unless it was all committed and the database ends with it. No leader replaces such entries.
-func refreshLog(ctx context.Context, m *lab.Node, known Log) (Log, error) {
+func refreshLog(ctx context.Context, e *lab.Env, m *lab.Node, known Log) (Log, error) {
+	var applied uint64
+	if d, err := openStoredDatabase(ctx, m, m.Etcd.DataDir); err == nil {
+		e.ExpectData(d.size)
+		applied, _ = d.applied()
+	}
 	end := known.End.Index
-	if end > 0 && known.Commit == end && ReadApplied(ctx, m) == end {
+	if end > 0 && known.Commit == end && applied == end {
 		return known, nil
 	}
 	return ReadStoredLog(ctx, m)

@@ -251,11 +251,8 @@ func (r *Restore) withPrepared(ctx context.Context, e *lab.Env, do func(file str
 func (r *Restore) CheckRoom(ctx context.Context, e *lab.Env) error {
 	const wal = 64 << 20
 	return lab.Each(r.targets(e), func(_ int, m *lab.Node) error {
-		for at, need := range map[string]int64{m.Etcd.DataDir: 2*r.Decided.Size + wal, m.Host.Dir(): r.Decided.Size} {
-			if err := control.CheckFreeSpace(ctx, m, at, need); err != nil {
-				return err
-			}
-		}
-		return nil
+		return control.CheckTogether(ctx, m,
+			func(m *lab.Node) error { return control.CheckFreeSpace(ctx, m, m.Etcd.DataDir, 2*r.Decided.Size+wal) },
+			func(m *lab.Node) error { return control.CheckFreeSpace(ctx, m, m.Host.Dir(), r.Decided.Size) })
 	})
 }

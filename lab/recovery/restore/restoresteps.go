@@ -308,17 +308,11 @@ func (r *Restore) restoreArgs(e *lab.Env, m *lab.Node) []string {
 func (r *Restore) restoreData(ctx context.Context, e *lab.Env, targets []*lab.Node) error {
 	return lab.Each(targets, func(_ int, m *lab.Node) error {
 		d := control.DirsOf(m, r.Decided.Token)
-		if err := control.RunAll(ctx, e, m, [][]string{{"mkdir", "-p", "-m", "0700", d.Data}}); err != nil {
-			return err
-		}
 		if err := control.ClearRestored(ctx, e, m, d); err != nil {
 			return err
 		}
-		if _, err := etcd.Tool(ctx, e, m, "etcdutl", r.restoreArgs(e, m)...); err != nil {
-			return err
-		}
-		_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"chmod", "-R", "go=", d.Fresh}})
-		return err
+		restore := etcd.ToolCmd(e.Cluster, m, "etcdutl", r.restoreArgs(e, m)...)
+		return control.RunAll(ctx, e, m, [][]string{{"mkdir", "-p", "-m", "0700", d.Data}, restore.Argv, {"chmod", "-R", "go=", d.Fresh}})
 	})
 }
 

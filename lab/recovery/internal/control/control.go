@@ -212,11 +212,8 @@ func CheckFreeSpace(ctx context.Context, m *lab.Node, at string, need int64) err
 // KeepConfig copies the configuration of a member to kept. It never replaces a copy,
 // because the member may already have its new configuration.
 func KeepConfig(ctx context.Context, e *lab.Env, m *lab.Node, kept string) error {
-	is, err := etcd.Exists(ctx, m, kept)
-	if err != nil || is {
-		return err
-	}
-	_, err = e.Run(ctx, m.Host, hostfs.Script(`copy "$(readlink -f -- "$1")" "$2"`, m.Etcd.Config, kept))
+	keep := hostfs.Script(`copy "$(readlink -f -- "$1")" "$2"`, m.Etcd.Config, kept)
+	_, err := e.Run(ctx, m.Host, hostfs.Read(`exists "$1" || `+lab.Quote(keep.Argv), kept))
 	return err
 }
 
@@ -226,11 +223,25 @@ func MoveIfThere(from, to string) lab.Cmd {
 	return hostfs.Script(`rm -f -- "$1.part" "${1%/*}/.${1##*/}.part"; if [ -e "$1" ]; then copy "$1" "$2" && rm -f -- "$1"; fi`, from, to)
 }
 
+// RunAll runs commands with one call, until one fails.
 func RunAll(ctx context.Context, e *lab.Env, m *lab.Node, argvs [][]string) error {
+	var lines []string
 	for _, argv := range argvs {
-		if _, err := e.Run(ctx, m.Host, lab.Cmd{Argv: argv}); err != nil {
-			return err
-		}
+		lines = append(lines, lab.Quote(argv))
 	}
-	return nil
+	_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"sh", "-c", strings.Join(lines, " && ")}})
+	return err
+}
+
+// CheckTogether is hostfs.Together for checks of a node.
+func CheckTogether(ctx context.Context, m *lab.Node, checks ...func(*lab.Node) error) error {
+	var reads []func(lab.Host) error
+	for _, check := range checks {
+		reads = append(reads, func(h lab.Host) error {
+			sharing := *m
+			sharing.Host = h
+			return check(&sharing)
+		})
+	}
+	return hostfs.Together(ctx, m.Host, reads...)
 }
