@@ -39,15 +39,20 @@ func (b *bench) diagnosis(ctx context.Context) error {
 	return b.onStockSites(ctx, (*stockSite).measure)
 }
 
-func (b *bench) onStockSites(ctx context.Context, measure func(s *stockSite, ctx context.Context, keys int) error) error {
+type dataSet struct{ keys, valueSize int }
+
+func (d dataSet) String() string { return fmt.Sprintf("%d values of %d bytes", d.keys, d.valueSize) }
+
+func (b *bench) onStockSites(ctx context.Context, measure func(*stockSite, context.Context, dataSet) error, more ...dataSet) error {
 	if _, err := b.docker(ctx); err != nil {
 		return err
 	}
-	for _, keys := range []int{b.keys / 10, b.keys} {
-		s := &stockSite{bench: b, dir: filepath.Join(b.dir, fmt.Sprint("stock-", keys))}
+	usual := []dataSet{{keys: b.keys / 10, valueSize: 260}, {keys: b.keys, valueSize: 260}}
+	for i, data := range append(usual, more...) {
+		s := &stockSite{bench: b, dir: filepath.Join(b.dir, fmt.Sprint("stock-", i))}
 		err := s.start(ctx)
 		if err == nil {
-			err = errors.Join(measure(s, ctx, keys), s.client.Close())
+			err = errors.Join(measure(s, ctx, data), s.client.Close())
 		}
 		if err := errors.Join(err, stock.Down(s.dir)); err != nil {
 			return err
@@ -85,12 +90,14 @@ func (s *stockSite) on(ctx context.Context, host int, script string) error {
 }
 
 // fill returns the raft term at its end.
-func (s *stockSite) fill(ctx context.Context, keys int) (term uint64, err error) {
+func (s *stockSite) fill(ctx context.Context, data dataSet) (term uint64, err error) {
 	const batch = 1000
-	for first := 0; first < keys; first += batch {
+	for first := 0; first < data.keys; first += batch {
 		var puts []clientv3.Op
 		for i := range batch {
-			puts = append(puts, clientv3.OpPut(fmt.Sprintf("shop/%08d", first+i), strings.Repeat(rand.Text(), 10)))
+			text := rand.Text()
+			value := strings.Repeat(text, data.valueSize/len(text)+1)[:data.valueSize]
+			puts = append(puts, clientv3.OpPut(fmt.Sprintf("shop/%08d", first+i), value))
 		}
 		written, err := s.client.Txn(ctx).Then(puts...).Commit()
 		if err != nil {
@@ -112,13 +119,13 @@ func (s *stockSite) etcdrill(ctx context.Context, args ...string) *exec.Cmd {
 	return cmd
 }
 
-func (s *stockSite) measure(ctx context.Context, keys int) error {
-	term, err := s.fill(ctx, keys)
+func (s *stockSite) measure(ctx context.Context, data dataSet) error {
+	term, err := s.fill(ctx, data)
 	if err != nil {
 		return err
 	}
 
-	if err := s.time(ctx, fmt.Sprintf("doctor, %d keys on three hosts", keys), "Proved", "doctor"); err != nil {
+	if err := s.time(ctx, fmt.Sprintf("doctor, %d keys on three hosts", data.keys), "Proved", "doctor"); err != nil {
 		return err
 	}
 	after, err := s.client.Get(ctx, "shop/")

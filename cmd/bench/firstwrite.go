@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,63 +29,74 @@ echo ETCD_FORCE_NEW_CLUSTER=true >/etc/default/etcd; systemctl start etcd`
 --initial-advertise-peer-urls http://%s:2380; systemctl start etcd`
 )
 
-const undoForce = "systemctl stop etcd; rm -r /etc/default/etcd /var/lib/etcd; mv /var/lib/copy /var/lib/etcd; systemctl start etcd"
-
-// firstWrite measures how long clients wait for a confirmed recover and restore.
+// firstWrite measures how long clients wait for a confirmed recover.
 func (b *bench) firstWrite(ctx context.Context) error {
-	return b.onStockSites(ctx, func(s *stockSite, ctx context.Context, keys int) error {
-		if _, err := s.fill(ctx, keys); err != nil {
-			return err
-		}
-		if err := s.compareRecovery(ctx, keys); err != nil {
-			return err
-		}
-		return s.compareRestore(ctx, keys)
-	})
+	return b.onStockSites(ctx, (*stockSite).compareRecovery, dataSet{keys: b.keys / 10, valueSize: 1024})
 }
 
-func (s *stockSite) compareRecovery(ctx context.Context, keys int) error {
-	floor, err := s.timeForceByHand(ctx)
-	if err != nil {
+// firstRestore measures the same for restore.
+func (b *bench) firstRestore(ctx context.Context) error {
+	return b.onStockSites(ctx, (*stockSite).compareRestore)
+}
+
+func (s *stockSite) compareRecovery(ctx context.Context, data dataSet) error {
+	if _, err := s.fill(ctx, data); err != nil {
+		return err
+	}
+	const keep = "systemctl stop etcd; tar -C /var/lib/etcd -cf /var/filled member"
+	if err := errors.Join(s.on(ctx, 1, keep), s.on(ctx, 0, keep)); err != nil {
 		return err
 	}
 
-	for _, survivor := range []struct{ state, script string }{
-		{"running", "sleep 5"},
-		{"restarted", "systemctl restart etcd; sleep 10"},
-	} {
-		if err := errors.Join(s.loseTwoDisks(ctx), s.on(ctx, 0, survivor.script)); err != nil {
+	var floor, running, restarted []float64
+	byHand := func() (float64, error) {
+		return s.timeFirstWrite(ctx, func() error { return s.openSSH(ctx, "ssh", s.addresses[0], forceByHand) })
+	}
+	byRecover := func() (float64, error) { return s.timeConfirmed(ctx, "recover") }
+	runs := []struct {
+		loseQuorum func(context.Context) error
+		repair     func() (float64, error)
+		seconds    *[]float64
+	}{
+		{s.leaveRunning, byHand, &floor},
+		{s.leaveRunning, byRecover, &running},
+		{s.leaveRestarted, byRecover, &restarted},
+	}
+	for _, run := range slices.Repeat(runs, min(s.n, 3)) {
+		if err := errors.Join(os.RemoveAll(filepath.Join(s.dir, "home")), s.loseAllDisks(ctx), run.loseQuorum(ctx)); err != nil {
 			return err
 		}
-		ours, err := s.timeConfirmed(ctx, "recover")
+		seconds, err := run.repair()
 		if err != nil {
 			return err
 		}
-		row(fmt.Sprintf("recover, %s survivor, %d keys (force-new-cluster)", survivor.state, keys), []float64{ours}, []float64{floor}, "s")
+		*run.seconds = append(*run.seconds, seconds)
 	}
+	row(fmt.Sprintf("recover, %s (force-new-cluster)", data), running, floor, "s")
+	row("  if the survivor was restarted", restarted, floor, "s")
 	return nil
 }
 
-// timeForceByHand leaves the cluster as it has found it.
-func (s *stockSite) timeForceByHand(ctx context.Context) (float64, error) {
-	const stop = "systemctl stop etcd; sleep 2"
-	if err := errors.Join(s.on(ctx, 1, stop), s.on(ctx, 2, stop)); err != nil {
-		return 0, err
-	}
-	floor, err := s.timeFirstWrite(ctx, func() error { return s.openSSH(ctx, "ssh", s.addresses[0], forceByHand) })
-	if err != nil {
-		return 0, err
-	}
+// startFilled gives each run the same database and the same WAL.
+const startFilled = "tar -C /var/lib/etcd -xf /var/filled; systemctl start etcd; sync -f /var"
 
-	const start = "systemctl start etcd"
-	if err := s.on(ctx, 0, undoForce); err != nil {
-		return 0, err
+// leaveRunning leaves a survivor that has served, and has noticed the loss of its quorum.
+func (s *stockSite) leaveRunning(ctx context.Context) error {
+	_, err := s.timeFirstWrite(ctx, func() error { return errors.Join(s.on(ctx, 0, startFilled), s.on(ctx, 1, startFilled)) })
+	if err != nil {
+		return err
 	}
-	_, err = s.timeFirstWrite(ctx, func() error { return errors.Join(s.on(ctx, 1, start), s.on(ctx, 2, start)) })
-	return floor, err
+	return s.on(ctx, 1, "systemctl stop etcd; rm -r /var/lib/etcd/member; sleep 4")
 }
 
-func (s *stockSite) compareRestore(ctx context.Context, keys int) error {
+func (s *stockSite) leaveRestarted(ctx context.Context) error {
+	return s.on(ctx, 0, startFilled+"; sleep 10")
+}
+
+func (s *stockSite) compareRestore(ctx context.Context, data dataSet) error {
+	if _, err := s.fill(ctx, data); err != nil {
+		return err
+	}
 	file := filepath.Join(s.dir, "night.db")
 	if _, err := snapshot.SaveWithVersion(ctx, zap.NewNop(), clientv3.Config{Endpoints: s.client.Endpoints()}, file); err != nil {
 		return err
@@ -111,13 +124,14 @@ func (s *stockSite) compareRestore(ctx context.Context, keys int) error {
 	if err != nil {
 		return err
 	}
-	row(fmt.Sprintf("restore to the first write, %d keys (scp, etcdutl)", keys), []float64{ours}, []float64{floor}, "s")
+	row(fmt.Sprintf("restore to the first write, %d keys (scp, etcdutl)", data.keys), []float64{ours}, []float64{floor}, "s")
 	return nil
 }
 
 func (s *stockSite) loseAllDisks(ctx context.Context) error {
 	return lab.Each(s.addresses, func(i int, _ string) error {
-		return s.on(ctx, i, "pkill -KILL -x etcd; systemctl stop etcd; rm -r /var/lib/etcd/*; sync -f /var")
+		return s.on(ctx, i, `systemctl kill -s KILL etcd || :; systemctl stop etcd
+rm -rf /var/lib/etcd/* /var/lib/copy /etc/default/etcd; sync -f /var`)
 	})
 }
 

@@ -86,6 +86,7 @@ func (b *bench) measurements() []measurement {
 		{"ssh", "fault", b.sshFault},
 		{"ssh", "diagnosis", b.diagnosis},
 		{"ssh", "first-write", b.firstWrite},
+		{"ssh", "restore", b.firstRestore},
 		{"statefulset", "first-write", func(ctx context.Context) error { return b.setFirstWrite(ctx, 1) }},
 		{"statefulset", "back-off", func(ctx context.Context) error { return b.setFirstWrite(ctx, longestBackOff) }},
 		{"statefulset", "memory", b.setMemory},
