@@ -47,6 +47,7 @@ func TestZooDirectly(t *testing.T) {
 	s := newSite(t, 4, true)
 	s.on("rm -f /etc/etcdrill-allowed", 1, 2, 3, 4)
 	s.plainUnits(3)
+	s.recoverWithFewCalls()
 	o := s.operator()
 	said := o.run(0, "machine3 up", "status") + o.run(0, "saved in "+o.home(), "snapshot", "save") + o.run(0, "Nothing to do", "recover")
 	variables := o.command("snapshot", "save")
