@@ -127,12 +127,12 @@ func (rd *Reader) readPlaces(ctx context.Context, r *Record) (lab.ServiceState, 
 		if !r.Answer.Serves() {
 			reads = append(reads, r.listFiles)
 		}
-		return service, readTogether(ctx, m, reads...)
+		return service, ReadTogether(ctx, m, reads...)
 	})
 }
 
-// readTogether is hostfs.Together for a node.
-func readTogether(ctx context.Context, m *lab.Node, reads ...func(context.Context, *lab.Node) error) error {
+// ReadTogether is hostfs.Together for a node.
+func ReadTogether(ctx context.Context, m *lab.Node, reads ...func(context.Context, *lab.Node) error) error {
 	var all []func(lab.Host) error
 	for _, read := range reads {
 		all = append(all, func(h lab.Host) error {

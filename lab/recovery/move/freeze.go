@@ -87,7 +87,7 @@ func (s *Switch) decideFreeze(ctx context.Context, e *lab.Env, reader *survey.Re
 		return err
 	}
 	look := e.Look(ctx)
-	known, err := restore.FindKnownClusters(ctx, e, r.Decided.Nodes, look)
+	known, err := restore.FindKnownClusters(ctx, e, reader.Records, r.Decided.Nodes, look)
 	if err != nil {
 		return err
 	}

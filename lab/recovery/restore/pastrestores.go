@@ -10,6 +10,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
@@ -23,7 +24,7 @@ type knownClusters struct {
 
 // FindKnownClusters reads members, configurations and data on the hosts, and the journals
 // of earlier operations.
-func FindKnownClusters(ctx context.Context, e *lab.Env, places []state.Node, look []lab.Status) (knownClusters, error) {
+func FindKnownClusters(ctx context.Context, e *lab.Env, all survey.Records, places []state.Node, look []lab.Status) (knownClusters, error) {
 	var k knownClusters
 	for _, s := range look {
 		if s.Up {
@@ -52,10 +53,7 @@ func FindKnownClusters(ctx context.Context, e *lab.Env, places []state.Node, loo
 		if !p.Config {
 			continue
 		}
-		s, err := settings.Read(ctx, e.Nodes[i])
-		if err != nil {
-			return k, err
-		}
+		s := all.Find(p.Name).Config
 		j := settings.Join{Token: s.Token(), Cluster: map[string]string{}}
 		for _, pair := range strings.Split(fmt.Sprint(s.Get("initial-cluster")), ",") {
 			if name, url, ok := strings.Cut(pair, "="); ok {

@@ -30,11 +30,11 @@ func Precheck(ctx context.Context, e *lab.Env, reader *survey.Reader, member str
 	r := &Restore{Source: fromSurvivor, From: from.Name}
 	r.Decided.Nodes = nodes
 	r.Decided.Size = outline.Size
-	err := errors.Join(checkTargets(ctx, e, nodes), r.checkContainers(e), checkOwnLogin(e, outline.Users), r.CheckRoom(ctx, e))
+	err := errors.Join(checkTargets(ctx, e, reader.Records, nodes), r.checkContainers(e), checkOwnLogin(e, outline.Users), r.CheckRoom(ctx, e))
 	if err != nil {
 		return err
 	}
-	return r.checkQuota(ctx, e, outline.Alarms, func() (int64, error) { return measureStored(ctx, e, from) })
+	return r.checkQuota(e, reader.Records, outline.Alarms, func() (int64, error) { return measureStored(ctx, e, from) })
 }
 
 // checkOwnLogin refuses data of the cluster itself, if etcdrill could not log in to it.

@@ -170,8 +170,10 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader)
 	if err := r.decideNodes(ctx, e, reader, content); err != nil {
 		return err
 	}
-	if err := checkTargets(ctx, e, d.Nodes); err != nil {
-		return err
+	if r.source() != fromSurvivor { // Precheck has done it on this survey.
+		if err := checkTargets(ctx, e, reader.Records, d.Nodes); err != nil {
+			return err
+		}
 	}
 	if err := r.checkContainers(e); err != nil {
 		return err
@@ -224,7 +226,7 @@ func (r *Restore) Follow(d plan.Restore) {
 // decideContinuation decides how the restored cluster continues the old one.
 func (r *Restore) decideContinuation(ctx context.Context, e *lab.Env, reader *survey.Reader, content *datadir.Database) error {
 	d := &r.Decided
-	known, err := FindKnownClusters(ctx, e, d.Nodes, reader.Look())
+	known, err := FindKnownClusters(ctx, e, reader.Records, d.Nodes, reader.Look())
 	if err != nil {
 		return err
 	}
@@ -240,7 +242,7 @@ func (r *Restore) decideContinuation(ctx context.Context, e *lab.Env, reader *su
 	lost := (d.Highest - d.Revision) * 6 / 5
 	d.Bump = RevisionLeap + (lost+salvage.RoundBump-1)/salvage.RoundBump*salvage.RoundBump
 	d.Prepared = true
-	if err := r.checkQuota(ctx, e, content.Alarms, func() (int64, error) { return r.measurePrepared(ctx, e) }); err != nil {
+	if err := r.checkQuota(e, reader.Records, content.Alarms, func() (int64, error) { return r.measurePrepared(ctx, e) }); err != nil {
 		return err
 	}
 	if err := r.CheckRoom(ctx, e); err != nil {
@@ -297,7 +299,7 @@ func (r *Restore) ChooseTargets(ctx context.Context, e *lab.Env, reader *survey.
 	if err != nil {
 		return err
 	}
-	return checkTargets(ctx, e, r.Decided.Nodes)
+	return checkTargets(ctx, e, reader.Records, r.Decided.Nodes)
 }
 
 // newJoin returns the cluster settings of the restored members. They start with data. One that loses it

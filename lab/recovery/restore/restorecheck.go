@@ -20,13 +20,14 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/inspect/nextstart"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 	"github.com/etcdrill/etcdrill/lab/recovery/state"
 )
 
 // checkTargets refuses nodes that can't become members.
-func checkTargets(ctx context.Context, e *lab.Env, nodes []state.Node) error {
+func checkTargets(ctx context.Context, e *lab.Env, records survey.Records, nodes []state.Node) error {
 	return lab.Each(nodes, func(i int, p state.Node) error {
 		m := e.Nodes[i]
 		if p.Target && !p.Old.HasData() {
@@ -37,14 +38,10 @@ func checkTargets(ctx context.Context, e *lab.Env, nodes []state.Node) error {
 		if !p.Target || !p.Config {
 			return nil
 		}
-		s, err := settings.Read(ctx, m)
-		if err == nil {
-			err = controlplane.VerifyChangeable(ctx, m)
-		}
-		if err != nil {
+		if err := controlplane.VerifyChangeable(ctx, m); err != nil {
 			return err
 		}
-		name, _ := s.Get("name").(string)
+		name, _ := records.Find(m.Name).Config.Get("name").(string)
 		if name, want := cmp.Or(name, "default"), m.MemberName(); name != want {
 			return &lab.Failure{What: "name in the configuration of " + p.Name, Want: want, Got: name}
 		}
@@ -164,10 +161,10 @@ func (r *Restore) remarkContent(e *lab.Env, content *datadir.Database) {
 
 // checkQuota refuses a snapshot whose keys fill the quota of a member, because etcd would refuse all
 // writes.
-func (r *Restore) checkQuota(ctx context.Context, e *lab.Env, alarms []string, measure func() (int64, error)) error {
+func (r *Restore) checkQuota(e *lab.Env, records survey.Records, alarms []string, measure func() (int64, error)) error {
 	quota, at := int64(math.MaxInt64), ""
 	for _, m := range r.targets(e) {
-		s, err := r.newSettings(ctx, e, m)
+		s, err := r.newSettings(e, m, func() (settings.Settings, error) { return slices.Clone(records.Find(m.Name).Config), nil })
 		if err != nil {
 			return err
 		}
@@ -250,9 +247,10 @@ func (r *Restore) withPrepared(ctx context.Context, e *lab.Env, do func(file str
 // and a WAL.
 func (r *Restore) CheckRoom(ctx context.Context, e *lab.Env) error {
 	const wal = 64 << 20
+	needs := func(at string, room int64) func(context.Context, *lab.Node) error {
+		return func(ctx context.Context, m *lab.Node) error { return control.CheckFreeSpace(ctx, m, at, room) }
+	}
 	return lab.Each(r.targets(e), func(_ int, m *lab.Node) error {
-		return control.CheckTogether(ctx, m,
-			func(m *lab.Node) error { return control.CheckFreeSpace(ctx, m, m.Etcd.DataDir, 2*r.Decided.Size+wal) },
-			func(m *lab.Node) error { return control.CheckFreeSpace(ctx, m, m.Host.Dir(), r.Decided.Size) })
+		return survey.ReadTogether(ctx, m, needs(m.Etcd.DataDir, 2*r.Decided.Size+wal), needs(m.Host.Dir(), r.Decided.Size))
 	})
 }

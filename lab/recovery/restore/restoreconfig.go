@@ -33,7 +33,7 @@ func (r *Restore) writeConfigs(ctx context.Context, e *lab.Env, all []*lab.Node)
 			_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"rm", "-f", "--", m.Etcd.Config}})
 			return err
 		}
-		s, err := r.newSettings(ctx, e, m)
+		s, err := r.newSettings(e, m, func() (settings.Settings, error) { return settings.Read(ctx, m) })
 		if err != nil {
 			return err
 		}
@@ -44,11 +44,11 @@ func (r *Restore) writeConfigs(ctx context.Context, e *lab.Env, all []*lab.Node)
 
 // newSettings returns the settings of a restored member: those of the backup, else those that it
 // has, else those of a new member.
-func (r *Restore) newSettings(ctx context.Context, e *lab.Env, m *lab.Node) (settings.Settings, error) {
+func (r *Restore) newSettings(e *lab.Env, m *lab.Node, present func() (settings.Settings, error)) (settings.Settings, error) {
 	j := r.newJoin(e)
 	s, err := r.readSavedConfig(m)
 	if err == nil && s == nil && r.nodeState(m).Config {
-		s, err = settings.Read(ctx, m)
+		s, err = present()
 	}
 	if err != nil {
 		return nil, err

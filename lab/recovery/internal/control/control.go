@@ -232,16 +232,3 @@ func RunAll(ctx context.Context, e *lab.Env, m *lab.Node, argvs [][]string) erro
 	_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"sh", "-c", strings.Join(lines, " && ")}})
 	return err
 }
-
-// CheckTogether is hostfs.Together for checks of a node.
-func CheckTogether(ctx context.Context, m *lab.Node, checks ...func(*lab.Node) error) error {
-	var reads []func(lab.Host) error
-	for _, check := range checks {
-		reads = append(reads, func(h lab.Host) error {
-			sharing := *m
-			sharing.Host = h
-			return check(&sharing)
-		})
-	}
-	return hostfs.Together(ctx, m.Host, reads...)
-}
