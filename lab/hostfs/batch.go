@@ -23,7 +23,8 @@ func (b *Batch) Write(file string, mode fs.FileMode, text string) {
 const putFunction = `put() (
 	umask 077
 	new=${1%/*}/.${1##*/}.part
-	mkdir -p -- "${1%/*}" && printf %s "$3" >"$new" && chmod "$2" "$new" && flush "$new" && move "$new" "$1"
+	[ -d "${1%/*}" ] || mkdir -p -- "${1%/*}" || exit
+	printf %s "$3" >"$new" && chmod "$2" "$new" && flush "$new" && move "$new" "$1"
 )
 `
 

@@ -139,7 +139,7 @@ func TestEachFailureEndsAnOperationAndIsJournaled(t *testing.T) {
 		r := newTracedRun(t, calls)
 		r.options = operation.Options{Backup: r.trace("backup"), ListsBackup: true}
 		return r.run()
-	}, "decide; refusal; steps; check hold; backup; share; do a", "verify b; outcome", "op: done")
+	}, "decide; refusal; steps; check hold; backup; share; do a", "verify b; share; outcome", "op: done")
 	rules.Sweep("a resume checks the next step first", func(calls *ruletest.Calls) any {
 		return newTracedRun(t, calls).kill(3).resume()
 	}, "before b; share; before b; do b", "!do a")

@@ -33,10 +33,11 @@ func newHosts() []found.Host {
 		s := &found.Server{
 			Manager: supervisors.FindManager(found.Kubeadm), Manifest: "/etc/kubernetes/manifests/etcd.yaml", InPod: true, Source: "process 7",
 			Use:     found.UseKubernetes,
-			DataDir: "/var/lib/etcd", Free: 50 << 30, Size: 100 << 30,
+			DataDir: "/var/lib/etcd",
 			Settings: settings.Start{Name: m.Name, DataDir: "/var/lib/etcd", ClientURLs: []string{"https://127.0.0.1:2379", "https://" + address + ":2379"},
 				All: map[string]string{"advertise-client-urls": "https://" + address + ":2379"}},
-			Record: survey.Record{PID: 7, Wanted: true, Data: survey.Present, Member: m.HexID(), Cluster: "c", Members: list}}
+			Record: survey.Record{PID: 7, Wanted: true, Data: survey.Present, Member: m.HexID(), Cluster: "c", Members: list,
+				Free: 50 << 30, Size: 100 << 30}}
 		s.Assign(supervisors.All())
 		s.Answer.Status = lab.Status{Name: m.Name, Up: true, ID: m.HexID(), Leader: "1", Revision: 4711}
 		out = append(out, found.Host{

@@ -110,8 +110,6 @@ type Server struct {
 
 	DataDir string // on the host; empty if it is unknown
 	WALDir  string
-	Free    int64 // bytes on the disk of its data
-	Size    int64 // bytes of that disk; 0 if unknown
 
 	// Created is when the directory with its data was made, as stat prints it. Not all file systems know that.
 	Created string `json:"-"`

@@ -38,6 +38,7 @@ func Continue(e *lab.Env, discovered Records) *Reader {
 		r := rd.Records.Find(known.Name)
 		r.read = known.read
 		r.Links = known.Links
+		r.Free = known.Free
 		if !rd.isAsked {
 			continue
 		}

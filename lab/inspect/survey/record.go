@@ -50,6 +50,8 @@ type Record struct {
 
 	Data   Presence
 	Stored datadir.DataFiles // if it doesn't serve
+	Free   int64             // bytes on the disk of its data, if discovery has read them
+	Size   int64             // bytes of that disk; 0 if unknown
 	// Only is what it has that the serving members never had.
 	Only     KeyNames
 	Volatile Volatile `json:",omitzero"`

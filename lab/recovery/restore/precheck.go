@@ -30,7 +30,8 @@ func Precheck(ctx context.Context, e *lab.Env, reader *survey.Reader, member str
 	r := &Restore{Source: fromSurvivor, From: from.Name}
 	r.Decided.Nodes = nodes
 	r.Decided.Size = outline.Size
-	err := errors.Join(checkTargets(ctx, e, reader.Records, nodes), r.checkContainers(e), checkOwnLogin(e, outline.Users), r.CheckRoom(ctx, e))
+	err := errors.Join(checkTargets(ctx, e, reader.Records, nodes), r.checkContainers(e), checkOwnLogin(e, outline.Users),
+		r.checkRoom(ctx, e, reader.Records))
 	if err != nil {
 		return err
 	}

@@ -245,12 +245,20 @@ func (r *Restore) withPrepared(ctx context.Context, e *lab.Env, do func(file str
 
 // CheckRoom refuses hosts without space for the uploaded snapshot, the restored database
 // and a WAL.
-func (r *Restore) CheckRoom(ctx context.Context, e *lab.Env) error {
+func (r *Restore) CheckRoom(ctx context.Context, e *lab.Env) error { return r.checkRoom(ctx, e, nil) }
+
+// checkRoom doesn't ask again about a disk of which the survey knows that it has enough.
+func (r *Restore) checkRoom(ctx context.Context, e *lab.Env, surveyed survey.Records) error {
 	const wal = 64 << 20
-	needs := func(at string, room int64) func(context.Context, *lab.Node) error {
-		return func(ctx context.Context, m *lab.Node) error { return control.CheckFreeSpace(ctx, m, at, room) }
+	checkData := func(ctx context.Context, m *lab.Node) error {
+		need := 2*r.Decided.Size + wal
+		if known := surveyed.Find(m.Name); known != nil && known.Free >= need {
+			return nil
+		}
+		return control.CheckFreeSpace(ctx, m, m.Etcd.DataDir, need)
 	}
-	return lab.Each(r.targets(e), func(_ int, m *lab.Node) error {
-		return survey.ReadTogether(ctx, m, needs(m.Etcd.DataDir, 2*r.Decided.Size+wal), needs(m.Host.Dir(), r.Decided.Size))
-	})
+	checkUpload := func(ctx context.Context, m *lab.Node) error {
+		return control.CheckFreeSpace(ctx, m, m.Host.Dir(), r.Decided.Size)
+	}
+	return lab.Each(r.targets(e), func(_ int, m *lab.Node) error { return survey.ReadTogether(ctx, m, checkData, checkUpload) })
 }
