@@ -147,6 +147,10 @@ func (r *BackupRestore) planHosts(e *lab.Env, then, now *backup.Backup) (err err
 			address.DescribeMoves(r.Moved))
 		return nil
 	}
+	if e.Spec.Target().HasOutsiders && r.Identity == "" {
+		then = withoutLinkedCertificates(then)
+		now = withoutLinkedCertificates(now)
+	}
 	for _, h := range now.Hosts {
 		if other := otherCertificates(then, &h); r.Identity == "" && len(other) > 0 {
 			e.Note(h.Name, "keeps its certificates, which differ from the ones in the backup: %s", strings.Join(other, ", "))
@@ -169,6 +173,18 @@ func (r *BackupRestore) planHosts(e *lab.Env, then, now *backup.Backup) (err err
 		e.Note("", "difference: %s", l)
 	}
 	return nil
+}
+
+// withoutLinkedCertificates is for members that others have set up. A backup knows their certificates by links that exist only
+// during a change, so a preview would miss them all. The check of the next start looks at the files themselves.
+func withoutLinkedCertificates(b *backup.Backup) *backup.Backup {
+	isLink := func(f backup.File) bool { return f.Kind == backup.PKI && !f.Kube }
+	rest := *b
+	rest.Hosts = slices.Clone(b.Hosts)
+	for i, h := range rest.Hosts {
+		rest.Hosts[i].Files = slices.DeleteFunc(slices.Clone(h.Files), isLink)
+	}
+	return &rest
 }
 
 // checkLab refuses a backup of another lab.
