@@ -84,6 +84,10 @@ func (r *Recovery) assessCluster(ctx context.Context, bare *lab.Cluster) (*Asses
 	keepSurvey(bare, taken)
 
 	if plan, err := p.planRenewal(ctx, bare); plan != nil || err != nil {
+		if stops := diagnosis.AdviseStops(a.Findings); len(stops) > 0 {
+			a.Findings = slices.Concat(stops, a.Findings)
+			err = cmp.Or(err, lab.Failf("stop etcd as shown above, and run this again. It then renews the certificates, and offers that copy"))
+		}
 		return a.with([]*Plan{plan}, err), ctx.Err()
 	}
 	c, err := r.Target.Read(ctx)

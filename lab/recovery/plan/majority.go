@@ -58,7 +58,11 @@ func (p *Planner) StartMajority() (m Majority, err error) {
 	if silent := p.Records.Where(isSilent); len(silent) > 0 {
 		loss += " unless their disks are older than that of " + silent.String()
 	}
-	p.note("", "%s, %s", describeMajority(have, voters), loss)
+	if areEmpty(have) {
+		p.note("", "%s. `%s` also looks for other copies of the data", describeEmpty(have), lab.Etcdrill("recover"))
+	} else {
+		p.note("", "%s, %s", describeMajority(have, voters), loss)
+	}
 
 	blank := p.Records.Where(is(survey.Blank)).Where(func(r *survey.Record) bool {
 		return r.Runs() && r.Identity.Cluster == have[0].Identity.Cluster && !slices.Contains(have, r)
@@ -134,6 +138,15 @@ func refuseOutdated(members survey.Records, voters int) error {
 	}
 	return lab.Failf("%s lack writes that %s knows to be committed, so their disks are out of date. "+
 		"Started together, they would delete these writes on %[2]s", lacking, best.Name)
+}
+
+// areEmpty tells that no database has ever held a key. Such members may have been started on the wrong directory.
+func areEmpty(members survey.Records) bool {
+	return !slices.ContainsFunc(members, func(r *survey.Record) bool { return r.Revision() != 1 })
+}
+
+func describeEmpty(members survey.Records) string {
+	return members.String() + " can start, but with a database that has never held a key"
 }
 
 func describeMajority(have survey.Records, voters int) string {

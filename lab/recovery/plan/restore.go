@@ -89,7 +89,11 @@ func (p *Planner) Restore(request RestoreRequest) (d Restore, err error) {
 func (p *Planner) refuseLoss(snapshot Snapshot) error {
 	const anyway = "`force` restores the snapshot anyway"
 	have, voters, err := findMajority(p.Records.WithData())
-	if err == nil && len(have) > 0 {
+	hasMajority := err == nil && len(have) > 0
+	if hasMajority && areEmpty(have) {
+		return lab.Failf("%s. `%s` also looks for other copies of the data. %s", describeEmpty(have), lab.Etcdrill("recover"), anyway)
+	}
+	if hasMajority {
 		return lab.Failf("%s. `%s` starts the cluster without data loss. %s",
 			describeMajority(have, voters), lab.StepCommand("recover-quorum"), anyway)
 	}
