@@ -109,7 +109,7 @@ func findGaps(r *history, ops []int32, kind string, resolution int64, s *share) 
 		return first
 	}
 	last, next := begin, 0
-	gap := func(n int, to int64, over float64) {
+	gap := func(to int64, over float64) {
 		if to <= last {
 			return
 		}
@@ -129,7 +129,7 @@ func findGaps(r *history, ops []int32, kind string, resolution int64, s *share) 
 		if o.outcome() != outcomeOK || kind == "write" && r.isStraggler(asked[n:], last, resolution) {
 			continue
 		}
-		gap(n, o.Return, 0)
+		gap(o.Return, 0)
 		last, next = max(last, o.Return), n+1
 	}
 	// After the clients stop, a last write is made and everything is read back.
@@ -137,7 +137,7 @@ func findGaps(r *history, ops []int32, kind string, resolution int64, s *share) 
 	if i := r.findLast(map[string]form{"write": kindMarker, "read": kindFinal}[kind], nil); i != none && !r.closedElsewhere() {
 		over = seconds(r.at(i).Return)
 	}
-	gap(len(asked), end, over)
+	gap(end, over)
 	s.finish(seconds(begin), seconds(end))
 	return true
 }
