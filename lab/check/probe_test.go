@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -34,8 +35,10 @@ func (m silentMember) Run(context.Context, lab.Cmd) (lab.Output, error) {
 }
 
 // Wherever the limit of a check falls, its verdict is the same.
-func TestVerdictIgnoresWhereTheLimitFalls(t *testing.T) {
-	t.Parallel()
+func TestVerdictIgnoresWhereTheLimitFalls(t *testing.T) { synctest.Test(t, lookWithEachLimit) }
+
+func lookWithEachLimit(t *testing.T) {
+	t.Cleanup(func() { time.Sleep(time.Hour) }) // All connections end.
 	type look struct {
 		check lab.Check
 		away  bool
