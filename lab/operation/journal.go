@@ -100,9 +100,6 @@ func (s State) Times() []StepTime {
 // Where tells how far the operation is.
 func (s State) Where() string {
 	where := lab.Counted(len(s.Done), "step") + " done"
-	if len(s.Done) == 1 {
-		where = "1 step done"
-	}
 	if s.Begun != "" {
 		where += fmt.Sprintf(", in step %q", s.Begun)
 	}

@@ -76,7 +76,7 @@ func (r *tracedRun) State(context.Context) (lab.ServiceState, error) {
 func (r *tracedRun) create() operation.Operation { return r }
 
 func (r *tracedRun) table() operation.Table {
-	return operation.Table{{Name: "other", New: func() operation.Operation { return &fixed{} }}, {Name: "op"}, {Name: "op", New: r.create}}
+	return operation.Table{{Name: "other", New: func() operation.Operation { return &fixed{} }}, {Name: "op", New: r.create}}
 }
 
 func (r *tracedRun) describe(err error) string {
