@@ -70,6 +70,9 @@ func (h *fakeHost) Run(_ context.Context, c lab.Cmd) (lab.Output, error) {
 	if strings.Contains(command, "dial-stdio") {
 		return lab.Output{}, h.answerAsDocker(c)
 	}
+	if strings.Contains(command, "{ said=") { // Without an answer, hostfs.Together sends its commands one by one.
+		return lab.Output{}, nil
+	}
 	h.ran = append(h.ran, command)
 	for part, printed := range h.printed {
 		if strings.Contains(command, part) {
