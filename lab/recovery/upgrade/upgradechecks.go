@@ -123,7 +123,7 @@ func (o *obstacles) checkRelease(ctx context.Context, m *lab.Node, r *survey.Rec
 		if r.Log.Old > 0 {
 			o.add(m.Name, "the log still has entries from etcd 3.5, and etcd 3.7 won't start with them. "+
 				"They disappear with raft's next snapshot. Lower snapshot-count and restart the members to get one soon (`%s`)",
-				lab.StepCommand("member", "reconfigure"))
+				lab.StepCommand("do", "reconfigure"))
 		}
 	}
 	return renamed
@@ -149,10 +149,10 @@ func (o *obstacles) checkSettings(m *lab.Node, s settings.Settings, minor int) (
 		case c.Idle:
 		case c.Key == "enable-v2":
 			o.add(m.Name, "etcd 3.%d has no v2 API, but this member serves it. Move its clients to the v3 API, and remove the "+
-				"enable-v2 setting (`%s`)", minor, lab.StepCommand("member", "reconfigure"))
+				"enable-v2 setting (`%s`)", minor, lab.StepCommand("do", "reconfigure"))
 		default:
 			o.add(m.Name, "etcd 3.%d has no setting %s, or has two values for it. Remove what the member can do without (`%s`)",
-				minor, settings.DescribeKey(c.Key), lab.StepCommand("member", "reconfigure"))
+				minor, settings.DescribeKey(c.Key), lab.StepCommand("do", "reconfigure"))
 		}
 	}
 	return renamed
@@ -166,7 +166,7 @@ func (o *obstacles) checkV2(ctx context.Context, m *lab.Node, log datadir.Log, t
 	}
 	remedy := lab.Messagef("Delete what is left of them with `etcdctl rm --recursive` from 3.5, ETCDCTL_API=2 and the "+
 		"enable-v2 setting. Then remove that setting, lower snapshot-count and restart the members, so that raft takes a "+
-		"snapshot without them (`%s`)", lab.StepCommand("member", "reconfigure"))
+		"snapshot without them (`%s`)", lab.StepCommand("do", "reconfigure"))
 	if len(keys) > 0 {
 		o.add(m.Name, "the v2 store has keys, such as %s. etcd 3.6 won't start with them. %s", keys[0], remedy)
 	}
