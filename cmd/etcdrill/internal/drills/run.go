@@ -51,13 +51,25 @@ func (a commands) newRunCommand() *runCommand {
 	cmd := &cobra.Command{
 		Use:   "run NAME|FILE|FOLDER...",
 		Short: "Run drills and report what happened",
-		Long: `run prints each step to stderr and the result to stdout. It exits with 0 if all
-drills passed, 1 if an expectation or a check failed, 2 on a usage error, 3 on an
-error or if nothing ran, 4 if the result is inconclusive, 5 if something was
-left behind, and 130 if it was interrupted.
+		Long: `run starts a disposable cluster (a lab), performs the steps of a drill, and
+reports what the clients saw. It takes your YAML file, a folder of them, or a name from etcdrill list.
+
+To write a drill:
+  etcdrill show leader-kill > my.yaml   start from one that is close
+  etcdrill list steps                   all actions, faults and checks
+  etcdrill validate my.yaml             find mistakes without running it
+  etcdrill help drills                  the guide; every key: help drill-file
+
+When it fails, report.html says when and on which members. --keep on-failure
+leaves the lab running, and --seed repeats the same random choices. --set fills
+the drill's variables, and its own programs need --allow-commands.
 
 Several runs get one summary, with statistics for --times and --vary. More:
-etcdrill help ci, and etcdrill help choosing.`,
+etcdrill help ci, and etcdrill help choosing.
+
+Steps go to stderr, and the result to stdout. Exit codes: 0 passed, 1 failed, 2
+wrong usage, 3 an error or nothing ran, 4 inconclusive, 5 something was left
+behind, 130 interrupted.`,
 		RunE: func(cmd *cobra.Command, args []string) error { return r.execute(cmd.Context(), args) },
 	}
 	r.cmd = cmd
@@ -68,7 +80,7 @@ etcdrill help ci, and etcdrill help choosing.`,
 	f := cmd.Flags()
 	OutFlag(cmd, &r.out)
 	f.Uint64Var(&r.seed, "seed", 0, "repeat the random choices of an earlier run")
-	f.StringVar(&r.keep, "keep", "never", "keep the lab: never, on-failure or always")
+	f.StringVar(&r.keep, "keep", "never", "`when` to keep the lab: never, on-failure or always")
 	cli.EtcdFlag(cmd, &r.etcd)
 	f.StringVar(&r.etcdDir, "etcd-dir", "", "use the etcd, etcdctl and etcdutl binaries in this directory")
 	_ = f.MarkDeprecated("etcd-dir", "use --etcd, which also accepts versions")

@@ -9,7 +9,7 @@ import (
 // examples are what the help of a command shows first, by its path.
 var examples = map[string]string{
 	"run": `etcdrill run leader-kill
-etcdrill run my.yaml --keep on-failure
+etcdrill run my.yaml --set SIZE=1KiB --keep on-failure
 etcdrill run leader-kill --like snapshot.db --like etcd.yaml
 etcdrill run --tag quorum --parallel 4
 etcdrill run drills/ --shard 2/5
@@ -33,6 +33,8 @@ etcdrill class --listen 0.0.0.0`,
 	"class join": `etcdrill class join 192.168.1.5:8379`,
 	"list": `etcdrill list
 etcdrill list quorum
+etcdrill list split brain
+etcdrill list drills/
 etcdrill list --all
 etcdrill list existing
 etcdrill list steps`,
@@ -55,6 +57,7 @@ etcdrill salvage /var/lib/etcd last-night.db --until 8111 --save before.db`,
 etcdrill up --members 5 --spares 2
 etcdrill up --etcd 3.5.12
 etcdrill up --control-planes 1
+etcdrill up --like snapshot.db --like etcd.yaml
 etcdrill up copy --like prod`,
 	"down": `etcdrill down
 etcdrill down --all`,

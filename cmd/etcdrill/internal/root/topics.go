@@ -55,7 +55,7 @@ func topics() []topic {
 		{"found", "Bugs in etcd that drills have found", nil},
 		// The reference leads to these.
 		{name: "commands"}, {name: "steps"}, {name: "catalogue"}, {name: "matrix"}, {name: "kubernetes-matrix"}, {name: "benchmarks"}, {name: "versions"},
-		{name: "drill-file"}, {name: "salvage-method"}, {name: "gameday-rules"}, {name: "project-ci"},
+		{name: "drill-file"}, {name: "drill-rules"}, {name: "salvage-method"}, {name: "gameday-rules"}, {name: "project-ci"},
 	}
 }
 
