@@ -19,6 +19,9 @@ type drilled struct {
 // KillSignal is what the report names instead of SIGKILL.
 func (*drilled) KillSignal() string { return "SIG" + supervisor.CrashSignal }
 
+// AwaitSetup keeps a fault from counting as healed by an etcd that the start script will stop again.
+func (s *drilled) AwaitSetup(ctx context.Context) error { return s.member.awaitSetup(ctx) }
+
 func (s *drilled) Signal(ctx context.Context, name string) error {
 	if name != "KILL" {
 		return s.service.Signal(ctx, name)

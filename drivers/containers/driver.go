@@ -124,6 +124,9 @@ func (d *Driver) Up(ctx context.Context, _ string, spec lab.Spec) (*lab.Cluster,
 		return c, nil
 	}
 
+	if err := lab.Each(d.Site.members, func(_ int, m *member) error { return m.awaitSetup(ctx) }); err != nil {
+		return nil, err
+	}
 	if d.holds {
 		if err := operation.CheckHolds(ctx, c.Nodes); err != nil {
 			return nil, d.refuseHolds(err)

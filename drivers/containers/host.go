@@ -47,6 +47,8 @@ type member struct {
 	refusals *rate.Limiter
 
 	startedWith atomic.Pointer[datadir.Identity] // while it is being started
+	// wasReleased says that this process has started its container.
+	wasReleased atomic.Bool
 }
 
 // reading is what the last successful look at a member has found.

@@ -78,7 +78,7 @@ func (m *member) readServer(ctx context.Context, inspection supervisor.Inspectio
 	if err != nil {
 		return err
 	}
-	look, err := m.awaitFinalEtcd(ctx, temporaryLimit)
+	look, err := m.awaitFinalEtcd(ctx, m.temporaryLimit())
 	if err != nil {
 		return err
 	}

@@ -127,6 +127,7 @@ func (s *service) release(ctx context.Context) error {
 	if err := m.container.Release(ctx); err != nil {
 		return err
 	}
+	m.wasReleased.Store(true)
 	// The container may be a new one, with another address.
 	return lab.Until(ctx, "the tool container of "+m.Name(), func(ctx context.Context) error {
 		if _, err := s.node.Host.Run(ctx, lab.Cmd{Argv: []string{"rm", "-f", supervisor.HeldFile}}); err != nil {

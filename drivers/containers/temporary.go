@@ -2,6 +2,8 @@ package containers
 
 import (
 	"context"
+	"fmt"
+	"sync"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -12,8 +14,16 @@ import (
 // A start script may run etcd for a moment, to try its data or to enable authentication. That etcd passes every test of health,
 // and then the script stops it, and may even delete its data.
 
-// temporaryLimit is how long one look waits for the script to come to the final etcd.
-const temporaryLimit = 30 * time.Second
+// setupLimit allows for Bitnami's first Pod. With a password, its script asks a temporary etcd in vain for a minute at every start.
+const setupLimit = 3 * time.Minute
+
+// temporaryLimit is how long one look waits for the script to come to the final etcd. Only a diagnosis is in a hurry.
+func (m *member) temporaryLimit() time.Duration {
+	if m.wasReleased.Load() {
+		return setupLimit
+	}
+	return 30 * time.Second
+}
 
 // finalLook is a settled look at a container that has also waited for its start script.
 type finalLook struct {
@@ -36,6 +46,25 @@ func (m *member) awaitFinalEtcd(ctx context.Context, limit time.Duration) (look 
 			return look, err
 		}
 	}
+}
+
+// awaitSetup also waits while the script is between two etcds.
+func (m *member) awaitSetup(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, setupLimit)
+	defer cancel()
+	say := sync.OnceFunc(func() { m.site.options.Say("waiting for the start script of " + m.Name()) })
+	for ctx.Err() == nil {
+		state, err := m.container.State(ctx)
+		if err != nil || !state.Running {
+			return err
+		}
+		if !m.isTemporary(ctx, state) {
+			return ctx.Err()
+		}
+		say()
+		_ = lab.Sleep(ctx, time.Second)
+	}
+	return fmt.Errorf("the start script of %s has not finished: %w", m.Name(), ctx.Err())
 }
 
 func (m *member) isTemporary(ctx context.Context, state supervisor.ContainerState) bool {

@@ -1,12 +1,18 @@
 package containers
 
 import (
+	"context"
 	"net"
+	"net/http/httptest"
 	"testing"
+
+	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/fault"
 )
 
+const setup, final = "==> ** Starting etcd setup **\n", "==> ** Starting etcd **\n"
+
 func TestTheEtcdOfASetupIsNotTheFinalOne(t *testing.T) {
-	const setup, final = "==> ** Starting etcd setup **\n", "==> ** Starting etcd **\n"
 	port, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
 	defer func() { _ = port.Close() }()
@@ -19,6 +25,31 @@ func TestTheEtcdOfASetupIsNotTheFinalOne(t *testing.T) {
 		must(t, err)
 		if got := len(look.notes) == 1 && look.notes[0].Unsettled; got != want {
 			t.Errorf("%q: %v", log, look.notes)
+		}
+	}
+}
+
+func TestTheEtcdOfASetupHealsNoFault(t *testing.T) {
+	port := httptest.NewServer(nil)
+	defer port.Close()
+	s := newFakeSite(t, 1)
+	must(t, s.service.Stop(t.Context()))
+	must(t, s.service.Start(t.Context()))
+	if limit := s.members[0].temporaryLimit(); limit != setupLimit {
+		t.Errorf("the look after a repair waits %s", limit)
+	}
+
+	node := s.service.node
+	node.Etcd.Service = &drilled{service: s.service}
+	node.Etcd.HealthURL = port.URL
+	e := &lab.Env{Cluster: &lab.Cluster{Nodes: []*lab.Node{node}}}
+	crash := fault.Crash{Member: lab.Selector{Text: node.Name, Names: []string{node.Name}}}
+	for log, want := range map[string]lab.EffectState{setup: lab.Unclear, setup + final: lab.Healed} {
+		ctx, cancel := context.WithCancel(t.Context())
+		s.options.Say = func(string) { cancel() } // It has begun to wait.
+		s.members[0].container = loggingContainer{s.first, log}
+		if effect, err := crash.Verify(ctx, e); err != nil || effect.State != want {
+			t.Errorf("%q: %v, %v", log, effect, err)
 		}
 	}
 }

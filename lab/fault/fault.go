@@ -191,6 +191,14 @@ func wasReplaced(ctx context.Context, e *lab.Env, m *lab.Node) bool {
 	return false
 }
 
+// awaitSetup waits for the start script of a process, if it has one.
+func awaitSetup(ctx context.Context, p *lab.Process) error {
+	if script, has := p.Service.(interface{ AwaitSetup(context.Context) error }); has {
+		return script.AwaitSetup(ctx)
+	}
+	return nil
+}
+
 // checkAnswer returns nil when a process answers. A member does so without a
 // quorum, but not before it has read its WAL. keepalived has no port to ask.
 func checkAnswer(ctx context.Context, p *lab.Process, limit time.Duration) error {
@@ -300,6 +308,9 @@ func verifyDown(ctx context.Context, e *lab.Env, ps ...*lab.Process) (lab.Effect
 		case st.Running && st.Paused:
 			return report(lab.Unclear, "%s is paused", p)
 		case st.Running:
+			if err := awaitSetup(ctx, p); err != nil {
+				return report(lab.Unclear, "%s", err)
+			}
 			if err := checkAnswer(ctx, p, time.Second); err != nil {
 				return report(lab.Unclear, "%s runs as %s and does not answer yet: %s", p, nameProcess(st), err)
 			}
