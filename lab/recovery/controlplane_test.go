@@ -59,7 +59,8 @@ func TestRestoreComparesEncryptionKeys(t *testing.T) {
 			m.Others = append(m.Others, &lab.Process{Node: m, Name: lab.ProgramAPIServer, Config: filepath.Join(dir, "flags")})
 		}
 		_, ofPrefix := (&backup.RestorePrefix{Snapshot: c.snapshot, Prefix: "/registry/secrets/"}).Do(t.Context(), b.Env, true)
-		for command, err := range map[string]error{"restore": (&restore.Restore{File: c.snapshot, Force: true}).Decide(t.Context(), b.Env, survey.New(b.Env)), "restore-prefix": ofPrefix} {
+		ofAll := (&restore.Restore{File: c.snapshot, Force: true}).Decide(t.Context(), b.Env, survey.New(b.Env))
+		for command, err := range map[string]error{"restore": ofAll, "restore-prefix": ofPrefix} {
 			if lab.VerdictOf(err) != c.want || err != nil && !strings.Contains(err.Error(), "lose-secrets") {
 				t.Errorf("%s, %s: %v, want the verdict %s", name, command, err, c.want)
 			}

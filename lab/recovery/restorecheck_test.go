@@ -170,7 +170,8 @@ func TestRestoreOtherPasswords(t *testing.T) {
 	b.has("color", "blue")
 
 	plan := &restore.Restore{File: open, Force: true}
-	if err := plan.Decide(t.Context(), b.Env, survey.New(b.Env)); err != nil || !strings.Contains(strings.Join(plan.Decided.Remarks, "\n"), "any client can read and write all keys") {
+	if err := plan.Decide(t.Context(), b.Env, survey.New(b.Env)); err != nil ||
+		!strings.Contains(strings.Join(plan.Decided.Remarks, "\n"), "any client can read and write all keys") {
 		t.Errorf("a snapshot without passwords: %q, %v", plan.Decided.Remarks, err)
 	}
 }

@@ -58,6 +58,25 @@ func (r *Record) hasFinalAnswer() bool {
 	return !r.Answer.Serves() && slices.Contains([]etcd.Refusal{"", etcd.NoAnswer, etcd.ClosedPort}, r.Answer.Refusal)
 }
 
+// RenewIfOutdated is for the survey of a cluster that was down a while ago. It begins a new one if a member has a leader now, or
+// has been started or stopped since.
+func (rd *Reader) RenewIfOutdated(ctx context.Context) *Reader {
+	now := New(rd.env)
+	now.Ask(ctx)
+	changed := make([]bool, len(rd.Records))
+	_ = lab.Each(now.Records, func(i int, r *Record) error {
+		if before := rd.Records[i]; !before.Lost {
+			service, err := now.askService(ctx, r)
+			changed[i] = err != nil || before.Unread != nil || service.Running != before.Runs() || r.Answer.Serves()
+		}
+		return nil
+	})
+	if slices.Contains(changed, true) {
+		return now
+	}
+	return rd
+}
+
 // Env has the cluster that is surveyed.
 func (rd *Reader) Env() *lab.Env { return rd.env }
 

@@ -3,6 +3,7 @@ package survey
 import (
 	"context"
 	"fmt"
+	"io"
 	"testing"
 
 	"github.com/etcdrill/etcdrill/lab"
@@ -63,6 +64,29 @@ func TestContinuedSurveyReadsAgainOnlyAMemberThatHasStartedSince(t *testing.T) {
 		r := reader.Records[0]
 		if err := reader.Read(t.Context(), Logs, r); err != nil || h.asked != wantAsked || r.CanStart() != (wantAsked == 0) {
 			t.Errorf("%q: asked %d times, can start: %t, %v", refusal, h.asked, r.CanStart(), err)
+		}
+	}
+}
+
+func TestSurveyIsOutdatedByALeaderOrAnotherProcess(t *testing.T) {
+	running := laterState{state: lab.ServiceState{Running: true}}
+	for name, c := range map[string]struct {
+		service laterState
+		leader  string
+	}{
+		"unchanged": {service: running},
+		"a leader":  {service: running, leader: "a"},
+		"stopped":   {},
+		"unknown":   {service: laterState{state: running.state, err: io.EOF}},
+	} {
+		m := &lab.Node{Name: "m1", Host: &lostHost{}, Etcd: lab.Etcd{Service: c.service}}
+		e := &lab.Env{Cluster: &lab.Cluster{Nodes: []*lab.Node{m}}}
+		e.Observe = func(context.Context, *lab.Cluster) []lab.Status {
+			return []lab.Status{{Name: "m1", Up: true, Leader: c.leader}}
+		}
+		before := New(e)
+		if isKept := before.RenewIfOutdated(t.Context()) == before; isKept != (name == "unchanged") {
+			t.Errorf("%s: it is kept: %t", name, isKept)
 		}
 	}
 }

@@ -165,6 +165,9 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader)
 			return err
 		}
 	}
+	if r.source() == fromSurvivor { // Its data was saved after the survey.
+		reader = reader.RenewIfOutdated(ctx)
+	}
 	reader.Ask(ctx) // only now, because a large snapshot takes minutes to read
 	look := reader.Look()
 	if err := r.decideNodes(ctx, e, reader, content); err != nil {
