@@ -165,7 +165,9 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader)
 			return err
 		}
 	}
+	var prechecked *survey.Reader
 	if r.source() == fromSurvivor { // Its data was saved after the survey.
+		prechecked = reader
 		reader = reader.RenewIfOutdated(ctx)
 	}
 	reader.Ask(ctx) // only now, because a large snapshot takes minutes to read
@@ -173,7 +175,7 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader)
 	if err := r.decideNodes(ctx, e, reader, content); err != nil {
 		return err
 	}
-	if r.source() != fromSurvivor { // Precheck has done it on this survey.
+	if reader != prechecked {
 		if err := checkTargets(ctx, e, reader.Records, d.Nodes); err != nil {
 			return err
 		}
