@@ -28,7 +28,9 @@ func (p *rulePlatform) describeSeen() string {
 	h := p.site.Seen(p.t.Context())[0]
 	text := ruletest.Show(found.Host{Problem: h.Problem, Notes: h.Notes})
 	for _, s := range h.Servers {
-		text += " " + ruletest.Show(s.Process(), s.Record, s.NextStart, "restarts:", !s.Restriction().NoRestart,
+		record := s.Record
+		record.Free, record.Size = 0, 0 // They are those of this machine's disk.
+		text += " " + ruletest.Show(s.Process(), record, s.NextStart, "restarts:", !s.Restriction().NoRestart,
 			"aside:", supervisor.NewVolume(s, found.Command{}).AsideDir)
 	}
 	return text
