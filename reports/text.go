@@ -348,7 +348,8 @@ func suggestCommand(r *lab.Report) string {
 		return "Next:   etcdrill doctor --driver " + oneLine(r.Driver)
 	}
 	repeat := command(r.Repeat)
-	if !r.Kept && r.Verdict != lab.Pass && r.GameDay == nil && slices.Contains(r.Repeat, "run") { // a rehearsal keeps no lab
+	canKeep := r.GameDay == nil && slices.Contains(r.Repeat, "run") && !strings.Contains(repeat, " --statefulset")
+	if canKeep && !r.Kept && r.Verdict != lab.Pass {
 		repeat += " --keep on-failure"
 	}
 	return "Repeat: " + repeat
