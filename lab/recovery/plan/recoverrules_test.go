@@ -40,6 +40,9 @@ func (c *ruleCluster) advise() string {
 		actions = append(actions, o.Action)
 		options += "\n" + ruletest.Show(o)
 	}
+	if len(c.Histories.Sides) > 0 {
+		options += "\n" + c.Histories.String()
+	}
 	advice.Options = nil
 	return "offers " + ruletest.Show(actions, advice) + options
 }
@@ -138,8 +141,8 @@ func TestKeepingASideNamesAllThatItLoses(t *testing.T) {
 		}
 		return c.show(side.Commands(), "loses", side.ListLosses(), "on", plan.Targets(side.Nodes))
 	}
-	check("a stray member is replaced", keep(newRuleCluster("up, up, foreign up"), "m1", "m2"), "stop m3 && etcdrill member replace m3")
-	check("its side starts first", keep(newRuleCluster("current, current, foreign"), "m1", "m2"), "start m1,m2 &&", "!do stop")
+	check("a stray member is replaced", keep(newRuleCluster("up, up, foreign up"), "m1", "m2"), "stop m3 etcdrill member replace m3")
+	check("its side starts first", keep(newRuleCluster("current, current, foreign"), "m1", "m2"), "start m1,m2 etcdrill", "!do stop")
 	check("a minority needs a rebuild", keep(newRuleCluster("up, up, foreign up"), "m3"), "stop m1,m2,m3", "only on m1, m2")
 	check("half a side", keep(newRuleCluster("up, up, foreign up"), "m1"), "not one side")
 	check("an empty side", keep(newRuleCluster("blank, blank, foreign"), "m1", "m2"), "not one side")
