@@ -3,7 +3,6 @@ package incident
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -60,7 +59,8 @@ func AdviseIfDown(ctx context.Context, e *lab.Env) []Advice {
 // Changes tells whether the command changes the cluster.
 func (a Advice) Changes() bool {
 	for _, reads := range []diagnosis.RemedyKind{diagnosis.ByHand, diagnosis.ReadLog, diagnosis.Restore} {
-		if slices.EqualFunc(a.Commands, diagnosis.Remedy{Kind: reads, Member: a.Member}.Commands(), lab.Advice.Equal) {
+		reading := a.With(diagnosis.Remedy{Kind: reads, Member: a.Member}.Commands()...)
+		if a.Command == reading.Command {
 			return false
 		}
 	}
