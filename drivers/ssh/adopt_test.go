@@ -224,10 +224,9 @@ func TestAdoptRefusals(t *testing.T) {
 	d := s.s.driver()
 	adopt(t, d, "look", adopting())
 	must(t, d.Down(limit(t), "look"))
-	ctx := limit(t)
 	refuse := func(name string, spec lab.Spec, says ...string) {
 		t.Helper()
-		_, err := d.Up(ctx, "x", spec)
+		_, err := d.Up(limit(t), "x", spec)
 		for _, want := range says {
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: got %v, want it to say %q", name, err, want)
@@ -250,7 +249,7 @@ func TestAdoptRefusals(t *testing.T) {
 	refuse("a spare host with a member", func() lab.Spec { sp := adopting(); sp.Spares = 1; return sp }(), "infra1", "answers, but it is not on any of these hosts")
 	if _, err := os.Stat(MarkFile); errors.Is(err, fs.ErrNotExist) {
 		refuse("not marked", adopting(func(a *lab.Adopt) { a.Confirmed = "prod" }), "m1 (vm1): not marked", "m2 (vm2): not marked")
-		if _, err := d.Up(ctx, "x", adopting(func(a *lab.Adopt) { a.Confirmed = "prod" })); !errors.Is(err, ErrUnmarked) {
+		if _, err := d.Up(limit(t), "x", adopting(func(a *lab.Adopt) { a.Confirmed = "prod" })); !errors.Is(err, ErrUnmarked) {
 			t.Errorf("not marked: %v", err)
 		}
 	}
@@ -261,7 +260,7 @@ func TestAdoptRefusals(t *testing.T) {
 	// A member of another cluster in the place of the second.
 	other := newTheirs(t, 1, pki)
 	adopt(t, other.s.driver(), "alone", adopting())
-	must(t, other.s.driver().Down(ctx, "alone"))
+	must(t, other.s.driver().Down(limit(t), "alone"))
 	s.s.systemctl(1, "active", other.cmds[0].Process.Pid, other.cmds[0])
 	refuse("two clusters", adopting(), "prod cannot be adopted: the hosts disagree: m1 belongs to cluster", "m2 to cluster")
 }
