@@ -74,7 +74,7 @@ Exit codes: 0 healthy (or, with --dry-run, there is a plan), 1 still broken, 2 n
 		out, err := r.Run(ctx)
 		if err != nil {
 			s.writeFiles(a.Err, out)
-			return cli.OrAdvise(cli.Judged("", err), "to see what can be done now (--verbose adds details):\n  "+a.Repeating())
+			return cli.OrAdvise(cli.Judged("", err), "to see what can be done now (--verbose adds details):\n  %s", a.Repeating())
 		}
 		if len(out.Done) > 0 {
 			if err := a.HealEnded(ctx, s.cluster); err != nil {
