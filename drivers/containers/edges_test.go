@@ -3,6 +3,7 @@ package containers
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/etcdrill/etcdrill/drivers/internal/host"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/drivers/linux"
 	"github.com/etcdrill/etcdrill/fixtures/ruletest"
@@ -128,4 +130,21 @@ func TestAnInterruptEndsAnUpload(t *testing.T) {
 		<-upload.Done()
 		ruletest.Phrases(t)("its end", upload.Err(), "canceled")
 	})
+}
+
+func TestAnEtcdThatComesLateGetsTimeToProveItself(t *testing.T) {
+	check := ruletest.Phrases(t)
+	check("a script within its limit", hasFailedToStart(false, scriptLimit, scriptLimit), "false")
+	check("one beyond it", hasFailedToStart(false, scriptLimit+1, 0), "true")
+	check("an etcd at the last moment", hasFailedToStart(true, shortLife, scriptLimit+2*shortLife), "false")
+	check("one that is always young", hasFailedToStart(true, 0, time.Minute), "true")
+}
+
+func TestAnInterruptIsNotBlamedOnThePlatform(t *testing.T) {
+	m := newMember(&Site{}, &fakeContainer{unknown: errors.New("a rollout")})
+	m.Host = host.New(host.Options{Start: func(context.Context) (*host.Process, error) { return nil, context.Canceled }})
+	ctx, interrupt := context.WithCancel(t.Context())
+	interrupt()
+	_, err := onVolume{member: m}.Run(ctx, lab.Cmd{Argv: []string{"true"}})
+	ruletest.Phrases(t)("its error", err, "canceled", "!rollout")
 }

@@ -27,14 +27,21 @@ func (m *member) lookSettled(ctx context.Context) (supervisor.ContainerState, bo
 		if listens && age > shortLife {
 			return state, true, nil
 		}
-		// Restarts may follow each other so quickly that the container always seems to run.
-		if waited := time.Since(began); !listens && max(age, waited) > scriptLimit || waited > scriptLimit+2*shortLife {
+		if hasFailedToStart(listens, age, time.Since(began)) {
 			return state, false, nil
 		}
 		if err := lab.Sleep(ctx, 500*time.Millisecond); err != nil {
 			return state, listens, err
 		}
 	}
+}
+
+// hasFailedToStart also goes by the wait, because restarts may follow each other so quickly that the container always seems to run.
+func hasFailedToStart(listens bool, age, waited time.Duration) bool {
+	if listens {
+		return waited > scriptLimit+2*shortLife
+	}
+	return max(age, waited) > scriptLimit
 }
 
 // portWatch follows etcd's peer port through one run of its container. A start script may come to etcd late, or run it on trial

@@ -54,3 +54,10 @@ func TestASearchForSecretsMustReallyRun(t *testing.T) {
 	failing := &lab.Node{Host: &ruletest.Host{Broken: &lab.ExitError{Code: 1}}}
 	want("only grep says 1 for none", ruletest.Show(find(t.Context(), failing, "", "find")), "could not look")
 }
+
+func TestARequestThatWasNeverSentIsNoRefusal(t *testing.T) {
+	noClient := func(*lab.Cluster, *lab.Node) (*clientv3.Client, error) { return nil, io.EOF }
+	if got := askUntilDeadline(t.Context(), &lab.Env{}, noClient, &lab.Node{}, readLinearizable); got.answer != unclear {
+		t.Errorf("got %v", got)
+	}
+}

@@ -41,6 +41,8 @@ func TestARestoreExcusesLossesOnlyWithEvidence(t *testing.T) {
 
 	twice := []lab.Return{{Revision: 5, From: 100}, {Revision: 7, From: 200}}
 	check("a later return brings writes back", countTakenBack(newHistory(parseRuleOps("put k=a @6")), twice, twice[1]), "^0")
+	thrice := []lab.Return{{Revision: 5, From: 100}, {Revision: 5, From: 200}, {Revision: 150, From: 300}}
+	check("one to the same state doesn't", wasTakenBack(thrice, 6), "true")
 	for _, answers := range [][3]string{{"no", "unknown", "no"}, {"unknown", "yes", "unknown"}} {
 		l := Linear{Answer: answers[0]}
 		l.join(Linear{Answer: answers[1]})

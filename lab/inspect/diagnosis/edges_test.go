@@ -271,3 +271,23 @@ func TestAPlanReusesOnlyTheRecordOfASettledServer(t *testing.T) {
 		}
 	}
 }
+
+func TestOldDataAloneMakesNoNodeAMember(t *testing.T) {
+	reader := survey.Glance(&lab.Cluster{Nodes: []*lab.Node{{Name: "m1"}, {Name: "m2"}}}, []lab.Status{{Name: "m2", Absent: true}})
+	reader.Split.Sides = []survey.Side{{Hosts: []string{"m1"}}, {Hosts: []string{"m2"}}}
+	s := &Survey{nodes: map[*found.Server]*lab.Node{}}
+	s.addMembers(reader)
+	if all := s.listServers(); len(all) != 1 || all[0].Split == nil {
+		t.Errorf("got %d servers, want m1 with its side", len(all))
+	}
+}
+
+func TestASilentMemberMayWaitForOthersThatAreUnknown(t *testing.T) {
+	s := newRuleSite().listing(nil).refusing(etcd.NoAnswer, 1).onlyHosts(1, "")
+	ruletest.Phrases(t)("no member list", s.diagnose(), "may be waiting for the other members")
+}
+
+func TestASurveyReadsTheHostsThatWereNotSeenYet(t *testing.T) {
+	s := Take(t.Context(), Hosts{Ways: []lab.Host{&ruletest.Host{Broken: io.EOF}}}, Options{Quick: true})
+	ruletest.Phrases(t)("one that fails", s.Diagnose(), "EOF", "!Verdict:pass")
+}

@@ -98,6 +98,11 @@ func (p Nodes) discover(ctx context.Context, s *Survey) {
 	s.Reader = reader
 	s.Moves = reader.Moves
 	s.Adopted = !p.Cluster.Spec.Target().CanDestroy
+	s.addMembers(reader)
+}
+
+// addMembers leaves out the nodes that are no members, unless they have a cluster of their own.
+func (s *Survey) addMembers(reader *survey.Reader) {
 	split := reader.Split
 	for _, r := range reader.Records {
 		isApart := split.Separate && split.SideOf(r.Name) >= 0

@@ -132,3 +132,13 @@ func TestACertificateIsSignedOnlyIfThatCanHelp(t *testing.T) {
 	check("one that clients refuse", plan.ListRefusedByClients(findings), "/crt", "!{}")
 	check("one without a manager", plan.IsRenewedByManager(found.Certificate{}), "false")
 }
+
+func TestARefusalNamesOnlyWhatIsInTheWay(t *testing.T) {
+	check := ruletest.Phrases(t)
+	c := newRuleCluster("current, current, none")
+	c.m1.Links = []survey.Link{{To: "m3", Failed: survey.LayerPort}}
+	check("a link to a member that isn't needed", plan.ExplainPartition(c.Records[:2]), "^ok")
+	c.MayBeSlow = true
+	c.finding(diagnosis.Remedy{Kind: diagnosis.RecoverQuorum, Member: "m2"})
+	check("one reason for two findings", strings.Count(c.advise(), "may only be slow"), "^1")
+}
