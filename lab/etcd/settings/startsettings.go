@@ -315,7 +315,9 @@ func LinkFound(dir string, s Start) [][]string {
 	}
 	var out [][]string
 	for name, file := range names {
-		out = append(out, []string{"ln", "-sfn", "--", file, path.Join(dir, name)})
+		if file != "" { // A member may serve plain HTTP among others with TLS.
+			out = append(out, []string{"ln", "-sfn", "--", file, path.Join(dir, name)})
+		}
 	}
 	return out
 }
