@@ -79,7 +79,8 @@ echo DAEMON_ARGS=--peer-auto-tls >>/etc/default/etcd; systemctl start --no-block
 	if got := s.on("ps -o user= -C etcd", 2, 4); got != "etcd\netcd\n" {
 		t.Errorf("the members run as %q", got)
 	}
-	s.on("echo ETCD_SNAPSHOT_COUNT=777 >>/etc/default/etcd; systemctl restart etcd; retry 120 sh -c \"journalctl -u etcd -o cat | grep 'count = 777'\"", 2)
+	s.on("echo ETCD_SNAPSHOT_COUNT=777 >>/etc/default/etcd; systemctl restart etcd; "+
+		"retry 120 sh -c \"journalctl -u etcd -o cat | grep 'count = 777'\"", 2)
 
 	s.on("retry 120 sh -c 'etcdctl member remove $(etcdctl member list | grep machine4 | cut -d, -f1)'", 3)
 	s.awaitDoctor("its member was removed from the cluster")

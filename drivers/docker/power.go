@@ -50,9 +50,10 @@ func (h *Host) ended(ctx context.Context) error {
 		return nil
 	}
 	said := &host.Tail{}
-	if logs, err := h.engine.ContainerLogs(ctx, h.container, client.ContainerLogsOptions{ShowStdout: true, ShowStderr: true, Tail: "5"}); err == nil {
-		stdcopy.StdCopy(said, said, logs)
-		logs.Close()
+	last := client.ContainerLogsOptions{ShowStdout: true, ShowStderr: true, Tail: "5"}
+	if logs, err := h.engine.ContainerLogs(ctx, h.container, last); err == nil {
+		_, _ = stdcopy.StdCopy(said, said, logs)
+		_ = logs.Close()
 	}
 	return fmt.Errorf("%s: its first process exited with code %d %s: %s", h.Name(), s.ExitCode, s.Error, lastLines(said.String(), 5))
 }
@@ -61,7 +62,7 @@ func (h *Host) ended(ctx context.Context) error {
 // lost. Its disk keeps all writes, also those that were not synced, because the
 // kernel of the machine still has them (FF12).
 func (h *Host) PowerOff(ctx context.Context) error {
-	defer h.Close()
+	defer func() { _ = h.Close() }()
 	h.unplug(ctx)
 	_, err := h.engine.ContainerKill(ctx, h.container, client.ContainerKillOptions{Signal: "KILL"})
 	if err != nil && !errdefs.IsConflict(err) { // it does not run

@@ -19,7 +19,8 @@ import (
 // startLab makes the lab and journals what it is.
 func (r *run) startLab(ctx context.Context) (c *lab.Cluster, err error) {
 	if n := r.drill.Cluster.Slower; n > 0 {
-		r.journal.Add(lab.Event{Kind: lab.EventNote, Text: fmt.Sprintf("for slow hosts: all durations in the drill are %d times as long, and the load is reduced to match", n)})
+		text := fmt.Sprintf("for slow hosts: all durations in the drill are %d times as long, and the load is reduced to match", n)
+		r.journal.Add(lab.Event{Kind: lab.EventNote, Text: text})
 	}
 	spec := r.drill.Cluster
 	spec.PowerCuts = spec.Target().CanDestroy && slices.Contains(r.drill.AllNeeds(), lab.CapPower)
@@ -86,7 +87,8 @@ const OperationsDir = "operations"
 
 // saveFiles saves journals, logs and configurations before the lab is removed.
 func (r *run) saveFiles(ctx context.Context, c *lab.Cluster) {
-	if err := os.CopyFS(filepath.Join(r.dir, OperationsDir), os.DirFS(operation.JournalDir(c))); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	err := os.CopyFS(filepath.Join(r.dir, OperationsDir), os.DirFS(operation.JournalDir(c)))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		r.journal.Add(lab.Event{Kind: lab.EventNote, Text: "could not save the operation journals: " + err.Error()})
 	}
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)

@@ -15,7 +15,8 @@ func TestOperationsAreRefusedWhereTheLastReleaseRefusedThem(t *testing.T) {
 		{NoReconfigure: true, NoRestore: true, NoRestart: true},
 	} {
 		for _, k := range recovery.Operations() {
-			if r.Meets(k.Needs) != r.Allows(k.Name) { //nolint:staticcheck // It has the answers of that release.
+			//lint:ignore SA1019 It has the answers of that release.
+			if r.Meets(k.Needs) != r.Allows(k.Name) {
 				t.Errorf("%s under %+v: allowed: %t", k.Name, r, r.Meets(k.Needs))
 			}
 		}

@@ -50,21 +50,8 @@ func FindKnownClusters(ctx context.Context, e *lab.Env, all survey.Records, plac
 				}
 			}
 		}
-		if !p.Config {
-			continue
-		}
-		s := all.Find(p.Name).Config
-		j := settings.Join{Token: s.Token(), Cluster: map[string]string{}}
-		for _, pair := range strings.Split(fmt.Sprint(s.Get("initial-cluster")), ",") {
-			if name, url, ok := strings.Cut(pair, "="); ok {
-				j.Cluster[name] = url
-			}
-		}
-		k.tokens = append(k.tokens, j.Token)
-		if ids, err := datadir.Identities(j); err == nil {
-			for _, id := range ids {
-				k.ids = append(k.ids, id.Member, id.Cluster)
-			}
+		if p.Config {
+			k.addConfigured(all.Find(p.Name).Config)
 		}
 	}
 	past, err := ListRestores(e.Cluster)
@@ -81,6 +68,22 @@ func FindKnownClusters(ctx context.Context, e *lab.Env, all survey.Records, plac
 		k.Highest = max(k.Highest, d.Highest, d.Revision+d.Bump)
 	}
 	return k, nil
+}
+
+// addConfigured adds the cluster that a member would found with its settings.
+func (k *knownClusters) addConfigured(s settings.Settings) {
+	j := settings.Join{Token: s.Token(), Cluster: map[string]string{}}
+	for _, pair := range strings.Split(fmt.Sprint(s.Get("initial-cluster")), ",") {
+		if name, url, ok := strings.Cut(pair, "="); ok {
+			j.Cluster[name] = url
+		}
+	}
+	k.tokens = append(k.tokens, j.Token)
+	if ids, err := datadir.Identities(j); err == nil {
+		for _, id := range ids {
+			k.ids = append(k.ids, id.Member, id.Cluster)
+		}
+	}
 }
 
 // ListRestores lists all earlier restores of a lab, including those that were part of a

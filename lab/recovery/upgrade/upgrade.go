@@ -60,6 +60,20 @@ type Binary struct {
 	SHA256 string
 }
 
+func (d *UpgradePlan) noteRenamed(member string, renamed []string) {
+	if d.Renamed == nil {
+		d.Renamed = map[string][]string{}
+	}
+	d.Renamed[member] = renamed
+}
+
+// hasOtherProgram compares a member's etcd with a checksum. One that can't be read is an obstacle.
+func (o *obstacles) hasOtherProgram(ctx context.Context, e *lab.Env, m *lab.Node, want string) bool {
+	sum, err := datadir.SumOnHost(ctx, e, m, path.Join(m.Etcd.Bin, "etcd"))
+	o.addError(m.Name, err)
+	return err == nil && sum != want
+}
+
 func (u *Upgrade) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader) error {
 	var d UpgradePlan
 	var size int64
@@ -105,20 +119,9 @@ func (u *Upgrade) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader)
 			o.addError(m.Name, &lab.Failure{What: "its member list", Want: d.Was.Members.String(), Got: state.DescribeMembership(l)})
 		}
 		if renamed := o.checkRelease(ctx, m, r, d.To); len(renamed) > 0 {
-			if d.Renamed == nil {
-				d.Renamed = map[string][]string{}
-			}
-			d.Renamed[m.Name] = renamed
+			d.noteRenamed(m.Name, renamed)
 		}
-		if u.refusal != nil {
-			continue
-		}
-		sum, err := datadir.SumOnHost(ctx, e, m, path.Join(m.Etcd.Bin, "etcd"))
-		if err != nil {
-			o.addError(m.Name, err)
-			continue
-		}
-		if sum != d.Tools[0].SHA256 {
+		if u.refusal == nil && o.hasOtherProgram(ctx, e, m, d.Tools[0].SHA256) {
 			d.Order = append(d.Order, m.Name)
 			o.addError("", control.CheckFreeSpace(ctx, m, m.Etcd.Bin, size))
 		}

@@ -41,10 +41,12 @@ func TestFindProcess(t *testing.T) {
 		}
 	}
 	run("10", "system.slice/etcd.service")
-	run("11", "kubepods.slice/kubepods-burstable.slice/kubepods-burstable-pod0a1b2c3d_4e5f_6071_8293_a4b5c6d7e8f9.slice/cri-containerd-77.scope")
+	run("11", "kubepods.slice/kubepods-burstable.slice/"+
+		"kubepods-burstable-pod0a1b2c3d_4e5f_6071_8293_a4b5c6d7e8f9.slice/cri-containerd-77.scope")
 	run("12", "kubepods/burstable/pod0a1b2c3d-4e5f-6071-8293-a4b5c6d7e8f9/77")
 	expect(0)
-	run("13", "kubelet.slice/kubelet-kubepods.slice/kubelet-kubepods-burstable-pod0a1b2c3d4e5f60718293a4b5c6d7e8f9.slice/cri-containerd-78.scope")
+	run("13", "kubelet.slice/kubelet-kubepods.slice/"+
+		"kubelet-kubepods-burstable-pod0a1b2c3d4e5f60718293a4b5c6d7e8f9.slice/cri-containerd-78.scope")
 	expect(13)
 	if err := os.RemoveAll(filepath.Join(dir, "13")); err != nil {
 		t.Fatal(err)
