@@ -57,9 +57,8 @@ func newStock(t *testing.T, b *backend) *stockCluster {
 	for i, h := range s.hosts {
 		failOn(t, lab.UploadFile(inTime(t), h, "/usr/bin/etcd", 0o755, b.binary))
 		script := stock.Script(fmt.Sprintf(debianMember, i+1, strings.Join(addrs, " "), stockKey))
-		const file = "/etc/default/etcd.setup" // A host without etcdrill takes only short input.
-		failOn(t, h.Put(inTime(t), file, 0o600, script))
-		s.sh(h, "bash <"+file+" && rm "+file)
+		_, err := h.Run(inTime(t), lab.Cmd{Dir: "/", Argv: []string{"bash"}, Stdin: script})
+		failOn(t, err)
 	}
 	err := lab.Until(inTime(t), "the stock cluster", func(ctx context.Context) error {
 		_, err := s.hosts[0].Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"/usr/bin/etcdctl", "put", "/registry/theirs", "kept"}})
