@@ -72,7 +72,7 @@ func takeCensus(ctx context.Context, c *lab.Cluster) (all census) {
 		case state.Exit == "exit 0", !strings.HasPrefix(state.Exit, "exit "):
 			all.stopped++
 		default:
-			if why := cause.Ask(ctx, m, state); why.Kind != cause.Removed {
+			if why, unread := cause.Ask(ctx, m, state); unread != nil || why.Kind != cause.Removed {
 				all.deaths = append(all.deaths, death{m.Name, state, why})
 			}
 		}

@@ -168,14 +168,14 @@ func fromFiles(files datadir.DataFiles, log datadir.Log) Kind {
 }
 
 // Ask reads what the etcd of a node has said, if it has ended by itself or still runs.
-func Ask(ctx context.Context, m *lab.Node, state lab.ServiceState) Cause {
+func Ask(ctx context.Context, m *lab.Node, state lab.ServiceState) (Cause, error) {
 	isSignal := state.Exit != "" && !strings.HasPrefix(state.Exit, "exit ") && state.Exit != lab.ContainerEnded
 	if !state.Running && isSignal {
-		return Cause{}
+		return Cause{}, nil
 	}
 	log, err := m.Etcd.Log(ctx, etcd.LogBytes)
 	if err != nil {
-		return Cause{}
+		return Cause{}, fmt.Errorf("the log of etcd: %w", err)
 	}
-	return FromLog(string(log), state.Running)
+	return FromLog(string(log), state.Running), nil
 }

@@ -143,6 +143,11 @@ func (s *Survey) explainGaps(e *Evidence) (out []Finding) {
 		for _, x := range h.Servers {
 			gap = cmp.Or(gap, x.Gap)
 		}
+		if s.Reader != nil { // A plan has read more.
+			for _, r := range s.Reader.Records.Named(h.Name) {
+				gap = cmp.Or(gap, r.Gap)
+			}
+		}
 		if gap != "" {
 			out = append(out, newFinding(Soon, h.Name, "not everything could be read there: "+gap, nil, later))
 			e.NotChecked = append(e.NotChecked, "what could not be read on "+h.Name)

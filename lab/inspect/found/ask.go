@@ -322,9 +322,7 @@ func (s *Server) readIdentity(ctx context.Context, h lab.Host) {
 	node := s.Node(h)
 	s.NoteGap(s.ReadStored(ctx, node)) // The WAL may be large, and is left to ReadDetails.
 	s.NoteGap(s.ReadIdentity(ctx, node))
-	if len(s.Members) == 0 {
-		s.Members, _ = s.ReadStoredMembers(ctx, node) // Stored says what is wrong with the database.
-	}
+	s.NoteGap(s.CompleteMembers(ctx, node))
 }
 
 // SeparateWAL is WALDir, unless that is the usual one.

@@ -6,6 +6,7 @@ import (
 	"io"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
@@ -25,6 +26,28 @@ func (*lostHost) Dir() string  { return "/lab" }
 func (h *lostHost) State(context.Context) (lab.ServiceState, error) {
 	h.asked++
 	return lab.ServiceState{}, lab.ErrNoHost
+}
+
+func (laterState) Log(context.Context, int) ([]byte, error) { return nil, io.ErrUnexpectedEOF }
+
+func TestAFailedReadOfADetailLeavesAGapAndNoEvidence(t *testing.T) {
+	ctx := t.Context()
+	m := &lab.Node{Name: "m1", Host: &ruletest.Host{Broken: &lab.ExitError{Code: 1}}, Etcd: lab.Etcd{Service: laterState{}}}
+	for name, isMisread := range map[string]func(*Reader, *Record) bool{
+		"its messages": func(rd *Reader, r *Record) bool { return rd.readData(ctx, r) != nil || r.read.said != nil },
+		"its list":     func(rd *Reader, r *Record) bool { return rd.Read(ctx, OwnList, r) != nil || len(r.Members) > 0 },
+		"a copy":       func(_ *Reader, r *Record) bool { return r.HasPartedFrom(ctx, m, datadir.Place{Member: "/old"}, 3) },
+	} {
+		reader := Glance(&lab.Cluster{Nodes: []*lab.Node{m}}, nil)
+		r := reader.Records[0]
+		r.Identity = datadir.Identity{Member: "a", Cluster: "c"}
+		r.Stored = datadir.DataFiles{WAL: true, Database: true, PeerURLs: []string{"http://m1.invalid:2380"}}
+		r.read.files = &r.Stored
+		r.read.changes = map[changeRange][]datadir.StoredChange{{3, fewChanges}: nil, {3, manyChanges}: nil}
+		if isMisread(reader, r) || r.Gap == "" || r.DataState() != Sound {
+			t.Errorf("%s: the gap is %q, and its data is %s", name, r.Gap, r.DataState())
+		}
+	}
 }
 
 func TestOnlyWhatIsRequiredIsReadAndOnlyOnce(t *testing.T) {

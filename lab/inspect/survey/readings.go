@@ -107,6 +107,20 @@ func (r *Record) ReadStoredMembers(ctx context.Context, m *lab.Node) ([]etcd.Lis
 	})
 }
 
+// CompleteMembers sets Members from its database, unless the member has told them. One that is blank or damaged is no error.
+func (r *Record) CompleteMembers(ctx context.Context, m *lab.Node) (err error) {
+	if len(r.Members) == 0 {
+		r.Members, err = r.ReadStoredMembers(ctx, m)
+	}
+	if len(r.Stored.PeerURLs) == 0 || r.isDamage(err) {
+		return nil
+	}
+	return err
+}
+
+// isDamage tells that a read has failed because of the database, and not because of its host.
+func (r *Record) isDamage(err error) bool { return r.Stored.Damage != "" || datadir.IsDamage(err) }
+
 // ReadFiles sets Stored. For a stopped member it also sets Data and Log, and lets the files correct the Cause that its messages have given.
 func (r *Record) ReadFiles(ctx context.Context, m *lab.Node) error {
 	if err := r.ReadStored(ctx, m); err != nil || r.Runs() {
@@ -148,7 +162,8 @@ func (r *Record) readChanges(ctx context.Context, m *lab.Node, upTo int64, most 
 	changes, err := onceFor(&r.read.changes, changeRange{upTo, most}, func() ([]datadir.StoredChange, error) {
 		return datadir.ReadChanges(ctx, m, upTo, most)
 	})
-	if r.Stored.Database && !datadir.IsDamage(err) && r.Stored.Damage == "" {
+	isThere := r.Stored.Database || r.Data == Present && r.Answer.Serves() // The files of one that serves may not have been listed.
+	if isThere && !r.isDamage(err) {
 		r.NoteGap(err)
 	}
 	return changes

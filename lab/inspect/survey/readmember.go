@@ -30,7 +30,7 @@ func (rd *Reader) readOfMember(ctx context.Context, n need) (err error) {
 		err = rd.Read(ctx, Host, r)
 		rd.noticeEnd(ctx, r, rd.env.Spec.Long(removedLifetime))
 	case OwnList:
-		rd.readOwnList(ctx, r)
+		rd.reportGap(r, rd.readOwnList(ctx, r))
 	case Outline:
 		r.Outline, err = r.Stored.ReadOutline(ctx, m)
 	case V2Keys:
@@ -47,6 +47,14 @@ func (rd *Reader) readOfMember(ctx context.Context, n need) (err error) {
 		err = rd.readDifference(ctx, r, rd.Records.Find(n.other))
 	}
 	return err
+}
+
+// reportGap also tells those who have typed an operation, and see no findings.
+func (rd *Reader) reportGap(r *Record, err error) {
+	if err != nil {
+		r.NoteGap(err)
+		rd.env.Note(r.Name, "not everything could be read: %s", err)
+	}
 }
 
 // markUnread drops what was read before the failure, so that half a reading decides nothing.
@@ -172,13 +180,28 @@ func (rd *Reader) readFiles(ctx context.Context, r *Record) error {
 	return nil
 }
 
+// readMessages leaves only a gap if the log can't be read, because the files tell whether the data is damaged.
+func (rd *Reader) readMessages(ctx context.Context, r *Record) error {
+	if r.read.said != nil {
+		r.Cause = *r.read.said
+		return nil
+	}
+	service, err := rd.askService(ctx, r)
+	if err != nil {
+		return err
+	}
+	said, err := cause.Ask(ctx, rd.Node(r), service)
+	if err == nil {
+		r.SetSaid(said)
+	}
+	rd.reportGap(r, err)
+	return nil
+}
+
 func (rd *Reader) readData(ctx context.Context, r *Record) (err error) {
 	m := rd.Node(r)
 	if !r.Answer.Serves() {
-		r.Cause, err = once(&r.read.said, func() (cause.Cause, error) {
-			service, err := rd.askService(ctx, r)
-			return cause.Ask(ctx, m, service), err
-		})
+		err = rd.readMessages(ctx, r)
 	}
 	if err != nil || r.Unmovable != "" {
 		return err
@@ -262,21 +285,31 @@ func FindDeleted(ctx context.Context, m *lab.Node, pid int) (Volatile, error) {
 }
 
 // readOwnList leaves the list empty if it can't be read, which is no evidence of anything.
-func (rd *Reader) readOwnList(ctx context.Context, r *Record) {
+func (rd *Reader) readOwnList(ctx context.Context, r *Record) error {
 	m := rd.Node(r)
 	switch {
 	case len(r.Members) > 0:
 	case r.Answer.Status.Up:
-		list, _ := etcd.Members(ctx, rd.env.Cluster, true, m)
+		list, err := etcd.Members(ctx, rd.env.Cluster, true, m)
+		if err != nil && r.Answer.Status.Role != "learner" { // Learners refuse that request.
+			return err
+		}
 		r.Members = list.Members
 	case r.Identity.IsKnown() && r.Stored.Damage == "":
-		r.Members, _ = r.ReadStoredMembers(ctx, m)
+		if err := r.CompleteMembers(ctx, m); err != nil {
+			return err
+		}
 	}
-	if len(r.Members) == 1 { // otherwise its list has the others
-		given, _ := settings.Read(ctx, m)
-		initial, _ := given.Get("initial-cluster").(string)
-		r.Configured = ParseInitialCluster(initial)
+	if len(r.Members) != 1 { // Its list has the others.
+		return nil
 	}
+	given, err := settings.Read(ctx, m)
+	initial, _ := given.Get("initial-cluster").(string)
+	r.Configured = ParseInitialCluster(initial)
+	if errors.Is(err, fs.ErrNotExist) || rd.env.Spec.IsEndpointsOnly() {
+		return nil
+	}
+	return err
 }
 
 func (r *Record) readEntries(ctx context.Context, m *lab.Node, after uint64) {

@@ -2,6 +2,7 @@ package survey
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -51,10 +52,14 @@ const (
 	manyChanges = 136
 )
 
-// HasPartedFrom tells that a member has other changes than a copy on its host, at the copy's last revisions.
+// HasPartedFrom tells that a member has other changes than a copy on its host, at the copy's last revisions. A copy that can't be
+// read is no reason for a restore, so that leaves a Gap instead.
 func (r *Record) HasPartedFrom(ctx context.Context, m *lab.Node, aside datadir.Place, revision int64) bool {
 	for _, most := range []int{fewChanges, manyChanges} {
-		ofCopy, _ := aside.ReadChanges(ctx, m, revision, most)
+		ofCopy, err := aside.ReadChanges(ctx, m, revision, most)
+		if err != nil {
+			r.NoteGap(fmt.Errorf("the copy %s, which may have writes that the member lacks: %w", aside.Member, err))
+		}
 		ofMember := r.readChanges(ctx, m, revision, most)
 		if differ, overlap := compareChanges(ofCopy, ofMember, true); overlap {
 			return differ

@@ -336,7 +336,7 @@ func (a commands) writeDown(ctx context.Context, c *lab.Cluster, look []lab.Stat
 		}
 		if s, err := n.Etcd.State(ctx); err == nil && !s.Running && s.Exit != "" {
 			why[i] = fmt.Sprintf("%s does not run: %s", n.Name, s.Exit)
-			if said := cause.Ask(ctx, n, s); said.IsFound() && len(advice) == 0 { // a fault is active, so there is no advice
+			if said, err := cause.Ask(ctx, n, s); err == nil && said.IsFound() && len(advice) == 0 { // a fault is active, so there is no advice
 				why[i] = fmt.Sprintf("%s: %s", why[i], said)
 			}
 		}
