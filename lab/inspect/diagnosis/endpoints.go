@@ -41,7 +41,9 @@ func (c *cluster) markLost() {
 	}
 	for _, x := range c.servers {
 		isConnected := slices.ContainsFunc(samples, func(s health.Sample) bool { return s.Connected[x.Member] })
-		x.Lost = x.Member != "" && x.Process() == survey.ProcessUnknown && !isConnected
+		if x.hasOnlyClientPort() && x.Member != "" && !isConnected { // Of any other, its host tells.
+			x.Lost = x.Process() == survey.ProcessUnknown
+		}
 	}
 }
 

@@ -76,9 +76,7 @@ func Take(ctx context.Context, places Places, o Options) *Survey {
 			clients.Spec.Slower = max(clients.Spec.Slower, x.host.Slower())
 		}
 		s.test(ctx, c, clients, o)
-		if s.Access == ByEndpoints {
-			c.markLost()
-		}
+		c.markLost()
 	}
 	onEach(ctx, s.samplers, func(ctx context.Context, i int) { s.samplers[i](ctx) })
 	return s
@@ -114,7 +112,9 @@ func (s *Survey) Continue(e *lab.Env) *survey.Reader {
 
 // isSettled is false if the server could not be read, or if only its supervisor can say whether it counts as running.
 func (s server) isSettled() bool {
-	return s.Problem == "" && s.Unread == nil && !s.Starting && !s.NextStart.ByHand
+	wasRead := s.Problem == "" && s.Unread == nil
+	needsSupervisor := s.Starting || s.NextStart.ByHand
+	return wasRead && !needsSupervisor
 }
 
 // test does what needs the cluster as a whole. clients has a node for each of its servers, in their order.

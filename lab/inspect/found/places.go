@@ -76,8 +76,11 @@ func (r *Reader) listDataReads(s *Server) []func(lab.Host) error {
 
 // findData leaves Data unknown if the directory can't be listed.
 func (s *Server) findData(ctx context.Context, h lab.Host) error {
-	const script = `exists "$1" || printf %s -
-can_list "$2"; for f in "$1/member/snap/db" "$2"/*.wal; do exists "$f" && [ -s "$f" ] && echo there && exit; done; :`
+	const script = `exists "$1" || echo no-directory
+can_list "$2"
+for file in "$1/member/snap/db" "$2"/*.wal; do
+	if exists "$file" && [ -s "$file" ]; then echo there; exit; fi
+done`
 	out, err := h.Run(ctx, hostfs.Read(script, s.DataDir, s.WALDir))
 	if errors.As(err, new(*lab.ExitError)) {
 		s.NoteGap(err)
@@ -86,7 +89,7 @@ can_list "$2"; for f in "$1/member/snap/db" "$2"/*.wal; do exists "$f" && [ -s "
 	if err != nil {
 		return err
 	}
-	data, lacksDir := strings.CutPrefix(string(out.Stdout), "-")
+	data, lacksDir := strings.CutPrefix(string(out.Stdout), "no-directory\n")
 	s.HasDir = !lacksDir
 	s.Data = survey.Missing
 	if data != "" {

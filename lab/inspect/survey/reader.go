@@ -64,17 +64,23 @@ func (rd *Reader) RenewIfOutdated(ctx context.Context) *Reader {
 	now := New(rd.env)
 	now.Ask(ctx)
 	changed := make([]bool, len(rd.Records))
-	_ = lab.Each(now.Records, func(i int, r *Record) error {
-		if before := rd.Records[i]; !before.Lost {
-			service, err := now.askService(ctx, r)
-			changed[i] = err != nil || before.Unread != nil || service.Running != before.Runs() || r.Answer.Serves()
-		}
+	_ = lab.Each(rd.Records, func(i int, before *Record) error {
+		changed[i] = !before.Lost && now.mayHaveChanged(ctx, before)
 		return nil
 	})
 	if slices.Contains(changed, true) {
 		return now
 	}
 	return rd
+}
+
+func (rd *Reader) mayHaveChanged(ctx context.Context, before *Record) bool {
+	r := rd.Records.Find(before.Name)
+	service, err := rd.askService(ctx, r)
+	if err != nil || before.Unread != nil {
+		return true
+	}
+	return service.Running != before.Runs() || r.Answer.Serves()
 }
 
 // Env has the cluster that is surveyed.
