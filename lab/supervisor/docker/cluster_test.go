@@ -42,7 +42,7 @@ func TestOnlyTheContainersOfOneClusterAreMembers(t *testing.T) {
 		"others may have joined": {containers: []*inspected{exposed}},
 	} {
 		var names []string
-		if cluster := newEngine(c.containers...).open(t, c.unit); cluster != nil {
+		if cluster := newEngine(t, c.containers...).open(t, c.unit); cluster != nil {
 			members, err := cluster.List(t.Context())
 			must(t, err)
 			for _, m := range members {
@@ -56,7 +56,7 @@ func TestOnlyTheContainersOfOneClusterAreMembers(t *testing.T) {
 }
 
 func TestARunningClusterDoesNotHideAStoppedOne(t *testing.T) {
-	engine := newEngine(append(newProject("shop"), stopped(newMember("blog", "a", "a")))...)
+	engine := newEngine(t, append(newProject("shop"), stopped(newMember("blog", "a", "a")))...)
 	_, err := Open(t.Context(), Options{Engine: engine})
 	if text := fmt.Sprint(err); !strings.Contains(text, "--unit blog ") || !strings.Contains(text, "--unit shop ") {
 		t.Errorf("want both as choices: %v", err)
@@ -78,7 +78,7 @@ func TestNoChangeWhileAMemberIsOutOfReach(t *testing.T) {
 		"another project": {containers: divided, refusal: "http://c:2380"},
 		"gone for good":   {containers: newProject("shop")[:2], refusal: "<nil>"},
 	} {
-		err := newEngine(c.containers...).open(t, "shop").Check(t.Context())
+		err := newEngine(t, c.containers...).open(t, "shop").Check(t.Context())
 		if !strings.Contains(fmt.Sprint(err), c.refusal) {
 			t.Errorf("%s: %v, want %s", name, err, c.refusal)
 		}

@@ -16,7 +16,7 @@ import (
 func TestAnotherProcessRestoresTheRestartPolicy(t *testing.T) {
 	c := newMember("shop", "a", "a")
 	c.HostConfig.RestartPolicy.Name = container.RestartPolicyAlways
-	engine := newEngine(c)
+	engine := newEngine(t, c)
 	for range 2 {
 		must(t, engine.open(t, "").members[0].Hold(t.Context()))
 	}
@@ -32,7 +32,7 @@ func TestAnotherProcessRestoresTheRestartPolicy(t *testing.T) {
 
 func TestAShortRunDuringAHoldIsNoticed(t *testing.T) {
 	c := newMember("shop", "a", "a")
-	m := newEngine(c).open(t, "").members[0]
+	m := newEngine(t, c).open(t, "").members[0]
 	must(t, m.Hold(t.Context()))
 	_, err := m.State(t.Context())
 	must(t, err)
@@ -46,7 +46,8 @@ func TestAShortRunDuringAHoldIsNoticed(t *testing.T) {
 
 func TestTheToolContainerFollowsItsMemberAndIsRemoved(t *testing.T) {
 	c := stopped(newMember("shop", "a", "a"))
-	engine := newEngine(c)
+	engine := newEngine(t, c)
+	engine.isMinimal = true
 	cluster := engine.open(t, "")
 	m := cluster.members[0]
 	findTool := func(network container.NetworkMode) string {
@@ -83,7 +84,9 @@ func TestTheToolContainerFollowsItsMemberAndIsRemoved(t *testing.T) {
 }
 
 func TestANamedToolImageIsTheOnlyOneTried(t *testing.T) {
-	cluster := newEngine(newMember("shop", "a", "a")).open(t, "")
+	engine := newEngine(t)
+	engine.isMinimal = true
+	cluster := engine.open(t, "")
 	cluster.options.ToolImage = "tools"
 	if _, err := cluster.members[0].findTool(t.Context()); !errors.As(err, new(*supervisor.ToolImageError)) {
 		t.Errorf("got %v", err)
@@ -119,7 +122,7 @@ func TestCausesThatOnlyTheEngineKnowsHaveACommand(t *testing.T) {
 		c := newMember("shop", "a", "a")
 		c.HostConfig.Memory = 256 << 20
 		cause(c)
-		seen, err := newEngine(c).open(t, "").members[0].Inspect(t.Context())
+		seen, err := newEngine(t, c).open(t, "").members[0].Inspect(t.Context())
 		if !strings.Contains(fmt.Sprint(seen.Notes), command) {
 			t.Errorf("want %s: %v, %v", command, seen.Notes, err)
 		}
@@ -130,7 +133,7 @@ func TestARestartLoopOfPodmanIsNoStop(t *testing.T) {
 	c := stopped(newMember("shop", "a", "a"))
 	c.HostConfig.RestartPolicy.Name = container.RestartPolicyAlways
 	c.State.FinishedAt = time.Now().Add(time.Hour).Format(time.RFC3339)
-	between, err := readObject(t.Context(), newEngine(c), c.ID)
+	between, err := readObject(t.Context(), newEngine(t, c), c.ID)
 	must(t, err)
 
 	restart(c)

@@ -51,28 +51,28 @@ func TestAContainerIsReadAsTheEngineHasIt(t *testing.T) {
 		{"NetworkSettings: {Networks: {a: {IPAMConfig: {}}, z: {IPAMConfig: {IPv4Address: 192.0.2.2}}}}", "Address:192.0.2.2"},
 		{"Config: {User: etcd}", "can't look up its user"},
 	} {
-		e := newRuleEngine(t).with(c[0])
+		e := newEngine(t).with(c[0])
 		rules.Check(c[0], e.ask(nil, inspectMember)+"\n"+e.ask(nil, readMemberState), c[1])
 	}
 	rules.Sweep("a script and a named user", func(calls *ruletest.Calls) any {
-		e := newRuleEngine(t, withFile(t, newMember("shop", "a", "a"))...).with("Path: /run.sh, Config: {User: etcd, Tty: true}")
+		e := newEngine(t, withFile(t, newMember("shop", "a", "a"))...).with("Path: /run.sh, Config: {User: etcd, Tty: true}")
 		e.files = map[string]string{"/etc/passwd": "->/passwd", "/passwd": "root:x:0:0\netcd:x\netcd:x:70:70\n"}
 		e.log = `{"msg":"Running: ","args":["etcd"]}`
 		return e.ask(calls, inspectMember)
 	}, "User:70", "compose.yaml", "log 2019-12-31T23:59:58Z.", "?log")
 	rules.Sweep("its log", func(calls *ruletest.Calls) any {
-		e := newRuleEngine(t)
+		e := newEngine(t)
 		e.log = "a line"
 		return e.ask(calls, func(m *member, ctx context.Context) any { return ruletest.Show(m.Log(ctx, 5)) })
 	}, "a line")
-	rules.Sweep("its state", func(calls *ruletest.Calls) any { return newRuleEngine(t).ask(calls, readMemberState) }, "Running:true")
+	rules.Sweep("its state", func(calls *ruletest.Calls) any { return newEngine(t).ask(calls, readMemberState) }, "Running:true")
 	rules.Sweep("an error is not an empty engine", func(calls *ruletest.Calls) any {
-		e := newRuleEngine(t)
+		e := newEngine(t)
 		e.calls = calls
 		return e.ask(nil, readMemberState)
 	}, "!log")
 
-	e := newRuleEngine(t).with(`HostConfig: {Mounts: [{Target: /x, VolumeOptions: {Subpath: x}}, {Target: /ro},
+	e := newEngine(t).with(`HostConfig: {Mounts: [{Target: /x, VolumeOptions: {Subpath: x}}, {Target: /ro},
 		{Target: /v, VolumeOptions: {Subpath: sub}}]}, Mounts: [{Type: volume, Name: v, Source: /vol, Destination: /v, RW: true},
 		{Type: bind, Source: /wal, Destination: /v/wal, RW: true}, {Type: bind, Source: /usr, Destination: /ro},
 		{Type: bind, Source: '/a:b', Destination: /t/colon, RW: true}, {Type: tmpfs, Destination: /t},
@@ -91,7 +91,7 @@ func TestContainersAreOneClusterOnlyIfTheyExpectEachOther(t *testing.T) {
 		at := m.cluster.Describe()
 		return ruletest.Show(at.Services, at.Title, at.Flags, m.cluster.FitsHost(), ruletest.Show(m.cluster.Check(ctx)))
 	}
-	check := func(rule string, e *ruleEngine, unit string, phrases ...string) {
+	check := func(rule string, e *fakeEngine, unit string, phrases ...string) {
 		t.Helper()
 		e.options.Unit = unit
 		rules.Check(rule, e.ask(nil, describe), phrases...)
@@ -101,22 +101,22 @@ func TestContainersAreOneClusterOnlyIfTheyExpectEachOther(t *testing.T) {
 		"Config: {Labels: {io.kubernetes.pod.uid: x}}", "Config: {Labels: {com.docker.compose.oneoff: 'True'}}",
 		"Args: ['--initial-advertise-peer-urls=http://192.0.2.1:2380'], HostConfig: {PortBindings: {2380/tcp: [{HostPort: '2380'}]}}",
 	} {
-		check(fields, newRuleEngine(t).with(fields), "", "no cluster")
+		check(fields, newEngine(t).with(fields), "", "no cluster")
 	}
-	check("it has just gone", newRuleEngine(t).refusing("inspect", errdefs.ErrNotFound), "", "no cluster")
-	check("the engine fails once", newRuleEngine(t).refusing("list", errdefs.ErrInternal), "", "[shop-a]")
-	check("its peers are elsewhere", newRuleEngine(t, newMember("shop", "a", "a", "b")), "", "no cluster")
-	check("a port beside its own name", newRuleEngine(t).with("HostConfig: {PortBindings: {2380/tcp: [{HostPort: '2380'}]}}"), "", "[shop-a]")
-	e := newRuleEngine(t).with("Args: [], HostConfig: {NetworkMode: host}, Config: {Env: [ETCD_DISASTER_RECOVERY=yes]}")
+	check("it has just gone", newEngine(t).refusing("inspect", errdefs.ErrNotFound), "", "no cluster")
+	check("the engine fails once", newEngine(t).refusing("list", errdefs.ErrInternal), "", "[shop-a]")
+	check("its peers are elsewhere", newEngine(t, newMember("shop", "a", "a", "b")), "", "no cluster")
+	check("a port beside its own name", newEngine(t).with("HostConfig: {PortBindings: {2380/tcp: [{HostPort: '2380'}]}}"), "", "[shop-a]")
+	e := newEngine(t).with("Args: [], HostConfig: {NetworkMode: host}, Config: {Env: [ETCD_DISASTER_RECOVERY=yes]}")
 	e.host, e.options.ToolImage = "unix:///run/docker.sock", "mine"
 	check("a single member on loopback", e, "", "container shop-a [--unit shop --tool-image mine] true ok")
 
-	pair := func(project string, peers ...string) *ruleEngine {
-		return newRuleEngine(t, newMember(project, "a", peers...), newMember(project, "b"))
+	pair := func(project string, peers ...string) *fakeEngine {
+		return newEngine(t, newMember(project, "a", peers...), newMember(project, "b"))
 	}
 	check("one expects the other", pair("", "b"), "", "containers -a and -b", "--unit -a")
 	check("by the name of its container", pair("shop", "shop-b"), "", "Compose project shop")
-	check("the later one expects the first", newRuleEngine(t, newMember("shop", "a"), newMember("shop", "b", "a")), "", "[shop-a shop-b]")
+	check("the later one expects the first", newEngine(t, newMember("shop", "a"), newMember("shop", "b", "a")), "", "[shop-a shop-b]")
 	check("neither does", pair("shop"), "shop", "several etcd clusters", "--unit shop-b")
 	check("a member was removed", pair("shop", "b", "c"), "", "false ok")
 	check("it may be on another host", pair("shop", "b", "c").with("HostConfig: {NetworkMode: host}"), "", "is no part of")
@@ -132,7 +132,7 @@ func TestContainersAreOneClusterOnlyIfTheyExpectEachOther(t *testing.T) {
 	check("a namesake in another network", e, "shop", "false ok")
 	check("a member in another project", e.with("NetworkSettings: {Networks: {other: {}}}"), "shop", "is no part of")
 
-	e = newRuleEngine(t, stopped(newMember("shop", "a")), stopped(newMember("shop", "a")))
+	e = newEngine(t, stopped(newMember("shop", "a")), stopped(newMember("shop", "a")))
 	e.with("Id: old, Name: /old, State: {StartedAt: '2019-01-01T00:00:00Z'}")
 	check("the later container is the member", e, "", "[shop-a]")
 	check("unless the other one is named", e, "old", "[old]")
@@ -145,17 +145,17 @@ func TestContainersAreOneClusterOnlyIfTheyExpectEachOther(t *testing.T) {
 	e.containers[1].Args = nil
 	check("loopback says nothing", e.with("Args: []"), "", "several")
 
-	e = newRuleEngine(t, withFile(t, newMember("shop", "a"), stopped(newMember("shop", "d")))...)
+	e = newEngine(t, withFile(t, newMember("shop", "a"), stopped(newMember("shop", "d")))...)
 	check("a service that has left the file", e, "", "[shop-a]")
 	check("it can be named", e, "shop-d", "[shop-d]")
 	for _, text := range []string{"{include: [x], services: {a: {}}}", "{}", "["} {
 		must(t, os.WriteFile(filepath.Join(e.first.Config.Labels[projectLabel+".working_dir"], "compose.yaml"), []byte(text), 0o600))
 		check("it may be in another file", e, "", "several")
 	}
-	e = newRuleEngine(t, withFile(t, newMember("shop", "a", "d"), stopped(newMember("shop", "d")))...)
+	e = newEngine(t, withFile(t, newMember("shop", "a", "d"), stopped(newMember("shop", "d")))...)
 	check("it is still expected", e, "", "[shop-a shop-d]")
 	rules.Mask(` --project-directory.* up`, " up")
-	e = newRuleEngine(t, withFile(t, newMember("shop", "a", "b"))...).with("Config: {Labels: {com.docker.compose.version: '1.29'}}")
+	e = newEngine(t, withFile(t, newMember("shop", "a", "b"))...).with("Config: {Labels: {com.docker.compose.version: '1.29'}}")
 	e.host = "unix:///run/docker.sock"
 	check("a service without a container", e, "", "false fail: service b", "docker-compose -p shop up")
 }
@@ -163,10 +163,10 @@ func TestContainersAreOneClusterOnlyIfTheyExpectEachOther(t *testing.T) {
 func TestAToolContainerFollowsItsMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rules := ruletest.Open(t)
-		tools := func(e *ruleEngine, call func(*member, context.Context) any) string {
+		tools := func(e *fakeEngine, call func(*member, context.Context) any) string {
 			return fmt.Sprintf("%s, after %d: %s", e.ask(nil, call), len(e.created), strings.Join(e.created, "; "))
 		}
-		twice := func(e *ruleEngine, between func(*member)) string {
+		twice := func(e *fakeEngine, between func(*member)) string {
 			return tools(e, func(m *member, ctx context.Context) any {
 				echoInTool(m, ctx)
 				between(m)
@@ -174,23 +174,23 @@ func TestAToolContainerFollowsItsMember(t *testing.T) {
 				return echoInTool(m, ctx)
 			})
 		}
-		restarted := func(e *ruleEngine, ago time.Duration) string {
+		restarted := func(e *fakeEngine, ago time.Duration) string {
 			return twice(e, func(*member) { e.first.State.StartedAt = time.Now().Add(-ago).Format(time.RFC3339Nano) })
 		}
-		rules.Sweep("a command", func(calls *ruletest.Calls) any { return newRuleEngine(t).ask(calls, echoInTool) }, "abc")
-		rules.Check("one serves all commands", twice(newRuleEngine(t), func(*member) {}), "after 1", "container:shop-a", "[/cache:]")
-		rules.Check("a new run gets a new one", restarted(newRuleEngine(t), 4*time.Second), "after 2")
-		rules.Check("a short run doesn't", restarted(newRuleEngine(t), 3*time.Second), "after 1")
-		rules.Check("nor the host's network", restarted(newRuleEngine(t).with("Args: [], HostConfig: {NetworkMode: host}"), time.Hour), "after 1")
-		rules.Check("nor a stopped member", restarted(newRuleEngine(t).with("State: {Running: false}"), time.Hour), "after 1", " none ")
-		rules.Check("a new container does", twice(newRuleEngine(t), func(m *member) { m.tool.member = "old" }), "after 2")
-		rules.Check("one that has ended is replaced", twice(newRuleEngine(t), func(m *member) {
+		rules.Sweep("a command", func(calls *ruletest.Calls) any { return newEngine(t).ask(calls, echoInTool) }, "abc")
+		rules.Check("one serves all commands", twice(newEngine(t), func(*member) {}), "after 1", "container:shop-a", "[/cache:]")
+		rules.Check("a new run gets a new one", restarted(newEngine(t), 4*time.Second), "after 2")
+		rules.Check("a short run doesn't", restarted(newEngine(t), 3*time.Second), "after 1")
+		rules.Check("nor the host's network", restarted(newEngine(t).with("Args: [], HostConfig: {NetworkMode: host}"), time.Hour), "after 1")
+		rules.Check("nor a stopped member", restarted(newEngine(t).with("State: {Running: false}"), time.Hour), "after 1", " none ")
+		rules.Check("a new container does", twice(newEngine(t), func(m *member) { m.tool.member = "old" }), "after 2")
+		rules.Check("one that has ended is replaced", twice(newEngine(t), func(m *member) {
 			m.tool.input.Close()
 			synctest.Wait()
 		}), "after 2")
-		rules.Check("not after the end", twice(newRuleEngine(t), func(m *member) { must(t, m.close(t.Context())) }), "has ended, after 1")
+		rules.Check("not after the end", twice(newEngine(t), func(m *member) { must(t, m.close(t.Context())) }), "has ended, after 1")
 
-		failing := func(why string) *ruleEngine { return newRuleEngine(t).refusing("start tool", errors.New(why)) }
+		failing := func(why string) *fakeEngine { return newEngine(t).refusing("start tool", errors.New(why)) }
 		rules.Check("Docker's snap", tools(failing("operation not permitted"), echoInTool), "abc", " [label=disable]")
 		rules.Check("an image that can't be used", tools(failing("mount /lib: no"), echoInTool), "abc, after 2")
 		for _, change := range []func(*inspected){restart, func(c *inspected) { stopped(c) }} {
@@ -204,11 +204,11 @@ func TestAToolContainerFollowsItsMember(t *testing.T) {
 		}
 		rules.Check("that can't be why", tools(failing("no").with("State: {Running: false}"), echoInTool), "error:", "after 1")
 		rules.Check("data is never left out",
-			tools(newRuleEngine(t).refusing("create", errors.New("etcdrill-tool-shop-a")), echoInTool), "error:")
-		e := newRuleEngine(t)
+			tools(newEngine(t).refusing("create", errors.New("etcdrill-tool-shop-a")), echoInTool), "error:")
+		e := newEngine(t)
 		e.exitCode = 3
 		rules.Check("a command fails", e.ask(nil, echoInTool), "exit code 3")
-		e = newRuleEngine(t)
+		e = newEngine(t)
 		e.greeting = "awk is missing"
 		rules.Check("each source is tried once", twice(e, func(*member) {}), "awk is missing", "after 3")
 		e.options.ToolImage = "mine"
@@ -216,7 +216,7 @@ func TestAToolContainerFollowsItsMember(t *testing.T) {
 		rules.Check("a given image is pulled", e.refusing("image", errdefs.ErrNotFound).ask(nil, echoInTool), "image mine", "no registry")
 
 		rules.Sweep("only what nobody uses is removed", func(calls *ruletest.Calls) any {
-			e := newRuleEngine(t).refusing("remove used", errdefs.ErrConflict)
+			e := newEngine(t).refusing("remove used", errdefs.ErrConflict)
 			e.leftOver = []container.Summary{{ID: "busy", State: "running"}, {ID: "ended", State: "exited"}, {ID: "old", State: "created"},
 				{ID: "new", State: "created", Created: time.Now().Unix()}}
 			return e.ask(calls, func(m *member, ctx context.Context) any { return m.cluster.Close(ctx) })
@@ -229,7 +229,7 @@ func TestAHeldContainerStaysStopped(t *testing.T) {
 		rules := ruletest.Open(t)
 		const always = "HostConfig: {RestartPolicy: {Name: always}}"
 		rules.Sweep("a hold and its release", func(calls *ruletest.Calls) any {
-			e := newRuleEngine(t).with(always)
+			e := newEngine(t).with(always)
 			return e.ask(nil, func(m *member, ctx context.Context) any {
 				echoInTool(m, ctx)
 				e.calls = calls
@@ -239,13 +239,13 @@ func TestAHeldContainerStaysStopped(t *testing.T) {
 				return errors.Join(m.LeaveStopped(ctx), m.Release(ctx))
 			})
 		}, "create etcdrill-held-shop-a; policy unless-stopped; stop", "start tool; remove tool1")
-		rules.Sweep("another policy stays", func(calls *ruletest.Calls) any { return newRuleEngine(t).ask(calls, holdMember) }, "!policy")
-		e := newRuleEngine(t)
+		rules.Sweep("another policy stays", func(calls *ruletest.Calls) any { return newEngine(t).ask(calls, holdMember) }, "!policy")
+		e := newEngine(t)
 		e.onCall = func(string) { restart(e.first) }
 		rules.Check("something restarts it", e.ask(nil, holdMember), "doesn't stay stopped")
 
-		podman := func(fields string) *ruleEngine {
-			e := newRuleEngine(t).with(fields)
+		podman := func(fields string) *fakeEngine {
+			e := newEngine(t).with(fields)
 			e.product = "Podman Engine"
 			e.first.State.FinishedAt = time.Now().Format(time.RFC3339Nano)
 			return e

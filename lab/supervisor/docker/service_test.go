@@ -22,7 +22,7 @@ import (
 
 // machine is a host with one container, which may be recreated, and the service of that.
 type machine struct {
-	*ruleEngine
+	*fakeEngine
 	host    *volumeHost
 	service *service
 	next    *inspected // from its creation until the old one is removed
@@ -48,7 +48,7 @@ func (h *volumeHost) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 
 // newMachine saves the container's settings before it gets these fields.
 func newMachine(t *testing.T, calls *ruletest.Calls, fields string) *machine {
-	m := &machine{ruleEngine: newRuleEngine(t).with("Config: {Image: tag}"), host: &volumeHost{cluster: 1}}
+	m := &machine{fakeEngine: newEngine(t).with("Config: {Image: tag}"), host: &volumeHost{cluster: 1}}
 	saved, err := json.Marshal(m.first)
 	must(t, err)
 	m.with("HostConfig: {RestartPolicy: {Name: always}}").with(fields).calls = calls
@@ -63,7 +63,7 @@ func (m *machine) ContainerInspect(ctx context.Context, id string, o client.Cont
 	if id != m.first.Name[1:] {
 		return r, errdefs.ErrNotFound
 	}
-	return m.ruleEngine.ContainerInspect(ctx, m.first.ID, o)
+	return m.fakeEngine.ContainerInspect(ctx, m.first.ID, o)
 }
 
 func (m *machine) ContainerCreate(_ context.Context, o createOptions) (r client.ContainerCreateResult, _ error) {

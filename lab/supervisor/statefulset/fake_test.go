@@ -91,13 +91,16 @@ func (f *fakeCluster) open(t *testing.T, name string) (*Set, error) {
 	t.Helper()
 	server := httptest.NewServer(cmp.Or[http.Handler](f.handler, f))
 	t.Cleanup(server.Close)
+	return Open(t.Context(), Options{Name: name, Kubeconfig: writeKubeconfig(t, server, "staging"), Say: func(string) {}})
+}
+
+// writeKubeconfig writes it as an editor on Windows does.
+func writeKubeconfig(t *testing.T, server *httptest.Server, context string) string {
 	file := filepath.Join(t.TempDir(), "kubeconfig")
-	config := "\ufeffcurrent-context: staging\r\ncontexts: [{name: staging, context: {cluster: c, namespace: shop}}]\r\n" +
-		"clusters: [{name: c, cluster: {server: '" + server.URL + "/proxy'}}]\r\n"
-	if err := os.WriteFile(file, []byte(config), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return Open(t.Context(), Options{Name: name, Kubeconfig: file, Say: func(string) {}})
+	const config = "\ufeffcurrent-context: %s\r\ncontexts: [{name: %[1]s, context: {cluster: c, namespace: shop}}]\r\n" +
+		"clusters: [{name: c, cluster: {server: '%s/proxy'}}]\r\n"
+	must(t, os.WriteFile(file, fmt.Appendf(nil, config, context, server.URL), 0o600))
+	return file
 }
 
 func (f *fakeCluster) mustOpen(t *testing.T) *Set {

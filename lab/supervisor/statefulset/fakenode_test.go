@@ -2,6 +2,7 @@ package statefulset
 
 import (
 	"encoding/json"
+	"io"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -118,6 +119,19 @@ func (f *fakeNode) serveExec(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 		return
 	}
+	serveCommand(w, r, func(stdout io.Writer) error {
+		argv := r.URL.Query()["command"]
+		if strings.Contains(argv[2], "kill ") || slices.Contains(argv, supervisor.ToolDir) {
+			return nil
+		}
+		command := exec.Command(argv[0], argv[1:]...)
+		command.Env = append(os.Environ(), "ETCD_DATA_DIR="+f.dataDir)
+		command.Stdout = stdout
+		return command.Run()
+	})
+}
+
+func serveCommand(w http.ResponseWriter, r *http.Request, run func(stdout io.Writer) error) {
 	channels := []wsstream.ChannelType{wsstream.IgnoreChannel, wsstream.WriteChannel, wsstream.WriteChannel, wsstream.WriteChannel}
 	conn := wsstream.NewConn(map[string]wsstream.ChannelProtocolConfig{"v5.channel.k8s.io": {Binary: true, Channels: channels}})
 	_, streams, err := conn.Open(w, r)
@@ -126,13 +140,8 @@ func (f *fakeNode) serveExec(w http.ResponseWriter, r *http.Request) {
 	}
 	defer func() { _ = conn.Close() }()
 	result := meta.Status{Status: meta.StatusSuccess}
-	if argv := r.URL.Query()["command"]; !strings.Contains(argv[2], "kill ") && !slices.Contains(argv, supervisor.ToolDir) {
-		command := exec.Command(argv[0], argv[1:]...)
-		command.Env = append(os.Environ(), "ETCD_DATA_DIR="+f.dataDir)
-		command.Stdout = streams[1]
-		if command.Run() != nil {
-			result.Status = meta.StatusFailure
-		}
+	if err := run(streams[1]); err != nil {
+		result = meta.Status{Status: meta.StatusFailure, Message: err.Error()}
 	}
 	_ = json.NewEncoder(streams[3]).Encode(result)
 }

@@ -4,14 +4,12 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"os/exec"
 	"path"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
@@ -20,9 +18,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	meta "k8s.io/apimachinery/pkg/apis/meta/v1"
 	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
-	"k8s.io/streaming/pkg/httpstream/wsstream"
 	"sigs.k8s.io/yaml"
 
 	"github.com/etcdrill/etcdrill/fixtures/ruletest"
@@ -46,9 +42,7 @@ func runPodRules(t *testing.T, test func(rules *ruletest.Book, newNode func() *r
 	var current atomic.Pointer[ruleNode]
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { current.Load().ServeHTTP(w, r) }))
 	defer server.Close()
-	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
-	config := "{current-context: c, contexts: [{name: c, context: {cluster: c}}], clusters: [{name: c, cluster: {server: '%s/proxy'}}]}"
-	must(t, os.WriteFile(kubeconfig, fmt.Appendf(nil, "---\n"+config, server.URL), 0o600))
+	kubeconfig := writeKubeconfig(t, server, "c")
 
 	transport := http.DefaultTransport
 	http.DefaultTransport = directTransport{server.Config.Handler}
@@ -203,20 +197,12 @@ func (n *ruleNode) pretendExec(w http.ResponseWriter, r *http.Request) {
 			name, output = part, printed
 		}
 	}
-	result := meta.Status{Status: meta.StatusSuccess}
-	if err := n.calls.Add("exec [%s] in %s", name, r.URL.Query().Get("container")); err != nil || output == "" {
-		result = meta.Status{Status: meta.StatusFailure, Message: cmp.Or(err, exec.ErrNotFound).Error()}
-	}
-
-	channels := []wsstream.ChannelType{wsstream.IgnoreChannel, wsstream.WriteChannel, wsstream.WriteChannel, wsstream.WriteChannel}
-	conn := wsstream.NewConn(map[string]wsstream.ChannelProtocolConfig{"v5.channel.k8s.io": {Binary: true, Channels: channels}})
-	_, streams, err := conn.Open(w, r)
-	if err != nil {
-		return
-	}
-	defer func() { _ = conn.Close() }()
-	if result.Status == meta.StatusSuccess {
-		fmt.Fprint(streams[1], output)
-	}
-	_ = json.NewEncoder(streams[3]).Encode(result)
+	failure := n.calls.Add("exec [%s] in %s", name, r.URL.Query().Get("container"))
+	serveCommand(w, r, func(stdout io.Writer) error {
+		if failure != nil || output == "" {
+			return cmp.Or(failure, exec.ErrNotFound)
+		}
+		_, err := io.WriteString(stdout, output)
+		return err
+	})
 }
