@@ -114,7 +114,7 @@ func findRootPassword(command found.Command, read func(file string) ([]byte, err
 func refuseWithoutLogin(replicas []*endpoint.Replica, unread error) error {
 	const refusal = "etcd has authentication enabled. Give --user and --password-file, for a user with the root role"
 	switch {
-	case !slices.ContainsFunc(replicas, func(r *endpoint.Replica) bool { return r.Refusal == etcd.NeedsLogin }):
+	case !slices.ContainsFunc(replicas, func(r *endpoint.Replica) bool { return r.Record.Answer.Refusal == etcd.NeedsLogin }):
 		return nil
 	case unread != nil:
 		return fmt.Errorf("%s. The container's own password is out of reach: %w", refusal, unread)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/health"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 // Evidence says on what the absence of findings rests.
@@ -77,7 +78,11 @@ func (c *cluster) explainTests(e *Evidence) []Finding {
 }
 
 func (c *cluster) isEmpty() bool {
-	return !slices.ContainsFunc(c.servers, func(s server) bool { return s.Revision() != 1 })
+	var records survey.Records
+	for _, s := range c.servers {
+		records = append(records, &s.Record)
+	}
+	return records.AreEmpty()
 }
 
 func (c *cluster) proveRestarts(e *Evidence) {

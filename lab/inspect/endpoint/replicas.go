@@ -22,14 +22,12 @@ type Replica struct {
 	lab.Status        // Error also says what is wrong with one that answers
 	State      string `json:"state"`
 	// URL names it for Dial, and is looked up nowhere. Both are empty if it can't be asked, and then State says why.
-	URL     string                                  `json:"endpoint"`
-	Dial    func(context.Context) (net.Conn, error) `json:"-"`
-	Refusal etcd.Refusal                            `json:"-"`
+	URL  string                                  `json:"endpoint"`
+	Dial func(context.Context) (net.Conn, error) `json:"-"`
 	// MemoryLimit is in bytes, or 0 if it has none.
-	MemoryLimit int64 `json:"-"`
+	MemoryLimit int64         `json:"-"`
+	Record      survey.Record `json:"-"`
 
-	list   etcd.Membership
-	record *survey.Record
 	node   *lab.Node
 	client *lab.Cluster // with a token of its own, because the others may be in another cluster
 }
@@ -87,11 +85,11 @@ func (c *Replicas) ask(ctx context.Context, r *Replica) {
 	r.node.Host = tunnel{r.node.Host, r.Dial}
 	r.node.Etcd.MemoryLimit = r.MemoryLimit
 	r.client = c.newCluster(r)
-	r.record, r.list = survey.AskClientPort(ctx, r.client, r.node, askLimit)
-	answer := r.record.Answer
-	r.Refusal = answer.Refusal
-	switch {
-	case r.Refusal == etcd.ClosedPort:
+	told, list := survey.AskClientPort(ctx, r.client, r.node, askLimit)
+	r.Record = *told
+	r.Record.Members = list.Members
+	switch answer := told.Answer; {
+	case answer.Refusal == etcd.ClosedPort:
 		r.State = "down"
 		r.Error = "its container runs, but nothing listens at localhost:" + address.ParseURL(r.URL).Port() + " in it"
 	case !answer.Status.Up:
@@ -101,8 +99,8 @@ func (c *Replicas) ask(ctx context.Context, r *Replica) {
 		r.State = "up"
 		r.Status = answer.Status
 	}
-	if at := slices.IndexFunc(r.list.Members, r.is); at >= 0 {
-		r.node.Etcd.PeerURL = cmp.Or(r.list.Members[at].PeerURLs...)
+	if at := slices.IndexFunc(r.Record.Members, r.is); at >= 0 {
+		r.node.Etcd.PeerURL = cmp.Or(r.Record.Members[at].PeerURLs...)
 	}
 }
 
@@ -123,13 +121,13 @@ func compareApplied(a, b *Replica) int { return cmp.Compare(a.Applied, b.Applied
 
 // compareWithList finds members without a replica, and replicas without a member.
 func (c *Replicas) compareWithList() {
-	listing := slices.DeleteFunc(c.listUp(), func(r *Replica) bool { return len(r.list.Members) == 0 })
+	listing := slices.DeleteFunc(c.listUp(), func(r *Replica) bool { return len(r.Record.Members) == 0 })
 	if len(listing) == 0 {
 		return
 	}
 	newest := slices.MaxFunc(listing, compareApplied)
 	var others []*Replica
-	for _, m := range newest.list.Members {
+	for _, m := range newest.Record.Members {
 		if !slices.ContainsFunc(c.All, func(r *Replica) bool { return r.is(m) }) {
 			status := lab.Status{Name: cmp.Or(m.Name, m.HexID()), ID: m.HexID(), Error: "it is a member, but no replica answers as that one"}
 			others = append(others, &Replica{Status: status, State: "unknown"})
@@ -137,7 +135,7 @@ func (c *Replicas) compareWithList() {
 	}
 	for _, r := range c.All {
 		mayBeOther := !r.Up && len(others) > 0
-		if !mayBeOther && !slices.ContainsFunc(newest.list.Members, r.is) {
+		if !mayBeOther && !slices.ContainsFunc(newest.Record.Members, r.is) {
 			r.State = "removed"
 			r.Absent = true
 			r.Error = strings.TrimSuffix("it is not in the member list of "+newest.Name+", and "+r.Error, ", and ")

@@ -11,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
 
 func startReplica(t *testing.T, name string, keysAndValues ...string) *Replica {
@@ -66,7 +67,7 @@ func TestReplicasAreComparedWithTheMemberList(t *testing.T) {
 		{[]etcd.Listed{self, {ID: 2, Name: "etcd-10"}}, []string{"up", "crashed", "unknown"}},
 	} {
 		c := Replicas{All: []*Replica{
-			{Status: lab.Status{Name: "etcd-0", Up: true, ID: self.HexID()}, State: "up", list: etcd.Membership{Members: want.list}},
+			{Status: lab.Status{Name: "etcd-0", Up: true, ID: self.HexID()}, State: "up", Record: survey.Record{Members: want.list}},
 			{Status: lab.Status{Name: "etcd-1"}, State: "crashed"},
 		}}
 		c.compareWithList()

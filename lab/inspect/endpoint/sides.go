@@ -14,9 +14,8 @@ import (
 func (c *Replicas) findSplit(ctx context.Context) survey.Split {
 	var records survey.Records
 	for _, r := range c.listUp() {
-		record := r.record
+		record := &r.Record
 		record.Name = r.Name
-		record.Members = r.list.Members
 		record.PeerURLs = []string{r.node.Etcd.PeerURL, r.URL}
 		record.IsReplica = true
 		records = append(records, record)

@@ -190,6 +190,11 @@ func (all Records) Named(names ...string) Records {
 // Find returns nil if no member has the name.
 func (all Records) Find(name string) *Record { return cmp.Or(all.Named(name)...) }
 
+// AreEmpty tells that no database has ever held a key. Such members may have been started on the wrong directory.
+func (all Records) AreEmpty() bool {
+	return !slices.ContainsFunc(all, func(r *Record) bool { return r.Revision() != 1 })
+}
+
 // Names lists their names.
 func (all Records) Names() (names []string) {
 	for _, r := range all {

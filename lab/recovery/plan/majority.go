@@ -58,7 +58,7 @@ func (p *Planner) StartMajority() (m Majority, err error) {
 	if silent := p.Records.Where(isSilent); len(silent) > 0 {
 		loss += " unless their disks are older than that of " + silent.String()
 	}
-	if areEmpty(have) {
+	if have.AreEmpty() {
 		p.note("", "%s. `%s` also looks for other copies of the data", describeEmpty(have), lab.Etcdrill("recover"))
 	} else {
 		p.note("", "%s, %s", describeMajority(have, voters), loss)
@@ -138,11 +138,6 @@ func refuseOutdated(members survey.Records, voters int) error {
 	}
 	return lab.Failf("%s lack writes that %s knows to be committed, so their disks are out of date. "+
 		"Started together, they would delete these writes on %[2]s", lacking, best.Name)
-}
-
-// areEmpty tells that no database has ever held a key. Such members may have been started on the wrong directory.
-func areEmpty(members survey.Records) bool {
-	return !slices.ContainsFunc(members, func(r *survey.Record) bool { return r.Revision() != 1 })
 }
 
 func describeEmpty(members survey.Records) string {

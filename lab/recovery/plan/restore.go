@@ -90,7 +90,7 @@ func (p *Planner) refuseLoss(snapshot Snapshot) error {
 	const anyway = "`force` restores the snapshot anyway"
 	have, voters, err := findMajority(p.Records.WithData())
 	hasMajority := err == nil && len(have) > 0
-	if hasMajority && areEmpty(have) {
+	if hasMajority && have.AreEmpty() {
 		return lab.Failf("%s. `%s` also looks for other copies of the data. %s", describeEmpty(have), lab.Etcdrill("recover"), anyway)
 	}
 	if hasMajority {
