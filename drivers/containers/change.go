@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/etcdrill/etcdrill/drivers/existing/statedir"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/drivers/linux"
 	"github.com/etcdrill/etcdrill/drivers/ssh"
@@ -116,20 +115,11 @@ func (s *Site) refuseOtherOwner(ctx context.Context) error {
 }
 
 func (s *Site) lockMembers(ctx context.Context) error {
-	if s.isLocked {
-		return nil
-	}
 	var files []ssh.LockFile
 	for _, m := range s.listRead() {
 		files = append(files, ssh.LockAt(m, path.Join(supervisor.ToolDir, "locks", "change")).Required())
 	}
-	unlock, err := ssh.Lock(ctx, files, s.dir, func(error) {})
-	if err != nil {
-		return err
-	}
-	s.unlock = append(s.unlock, unlock)
-	s.isLocked = true
-	return nil
+	return s.locks.TakeHosts(ctx, s.dir, files)
 }
 
 // findUnfinished returns nil unless an operation is unfinished.
@@ -151,12 +141,8 @@ func (s *Site) findUnfinished() (*lab.Cluster, error) {
 // Tidy releases what a killed command has held, unless its operation is unfinished. Until Leave, no other command of this
 // machine changes the cluster.
 func (s *Site) Tidy(ctx context.Context) error {
-	if len(s.unlock) == 0 {
-		lock, err := statedir.Lock(ctx, s.dir)
-		if err != nil {
-			return err
-		}
-		s.unlock = append(s.unlock, func() { _ = lock.Close() })
+	if err := s.locks.TakeLocal(ctx, s.dir); err != nil {
+		return err
 	}
 	return s.close(ctx)
 }

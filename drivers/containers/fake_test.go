@@ -37,6 +37,7 @@ type fakeContainer struct {
 	supervisor.Replica
 	supervisor.Breakable
 	name    string
+	log     string
 	outage  *holdtest.Outage
 	isHeld  bool
 	unknown error // of State
@@ -60,6 +61,8 @@ func (c *fakeContainer) Hold(context.Context) error       { return c.call(true) 
 func (c *fakeContainer) Stop(context.Context) error       { return c.call(true) }
 func (c *fakeContainer) Release(context.Context) error    { return c.call(false) }
 
+func (c *fakeContainer) Log(context.Context, int) ([]byte, error) { return []byte(c.log), nil }
+
 func (c *fakeContainer) State(context.Context) (supervisor.ContainerState, error) {
 	return supervisor.ContainerState{Held: c.isHeld, Running: !c.isHeld}, cmp.Or(c.unknown, c.call(c.isHeld))
 }
@@ -81,7 +84,9 @@ func newFakeSite(t *testing.T, clusters ...uint64) *fakeSite {
 	if runtime.GOOS != "linux" {
 		t.Skip("tool containers run Linux")
 	}
-	s := &fakeSite{Site: &Site{dir: t.TempDir(), isLocked: true}}
+	s := &fakeSite{Site: &Site{dir: t.TempDir()}}
+	must(t, s.lockMembers(t.Context()))
+	t.Cleanup(s.locks.Release)
 	s.options.Say = func(text string) { s.screen += text }
 	must(t, os.MkdirAll(s.changeDir(), 0o700))
 	for i, cluster := range clusters {

@@ -13,14 +13,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
-// namedContainer is a container of which only the name matters.
-type namedContainer struct {
-	supervisor.Replica
-	name string
-}
-
-func (c namedContainer) Name() string { return c.name }
-
 // A recording is named after the release, the platform and the operation.
 func TestInterruptedRepairsOfReleasesCanBeEnded(t *testing.T) {
 	recordings, err := filepath.Glob("testdata/release/*.txtar")
@@ -45,7 +37,7 @@ func openRecorded(t *testing.T, platform, stateDir string) *lab.Cluster {
 	var record linux.Record
 	journaltest.ReadWhole(t, filepath.Join(site.changeDir(), "lab.json"), &record)
 	for _, node := range record.Nodes {
-		m := newMember(site, namedContainer{name: node.Name})
+		m := newMember(site, &fakeContainer{name: node.Name})
 		m.last.server.DataDir = node.Found.DataDir
 		site.members = append(site.members, m)
 	}

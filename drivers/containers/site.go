@@ -44,8 +44,7 @@ type Site struct {
 	seen     []found.Host // nil if it is out of date
 	surveyed bool         // seen has been given out
 	reading  *lab.Cluster
-	unlock   []func()
-	isLocked bool // on the members too, and not just on this machine
+	locks    statedir.Locks
 
 	clientFiles map[string][]byte // from this machine, by their paths in the tool containers
 	passwordOf  string            // the member whose root password is the login, unless one was given
@@ -192,20 +191,16 @@ func (s *Site) openDir(name string) string {
 func (s *Site) Leave(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), backOff+lifecycle.CleanUp)
 	defer cancel()
-	if s.isLocked {
+	if s.locks.HasHosts() {
 		if err = s.close(ctx); err != nil {
 			err = &exit.Error{Code: exit.Left, Err: err, Text: "not all members could be released: " + err.Error(),
 				Hint: lab.Messagef("`%s` tries again", s.Bare().Etcdrill("recover"))}
 		}
 	}
-	for _, unlock := range slices.Backward(s.unlock) {
-		unlock()
-	}
+	s.locks.Release()
 	if s.reading != nil {
 		err = cmp.Or(err, os.RemoveAll(s.reading.Dir))
 	}
-	s.unlock = nil
-	s.isLocked = false
 	s.reading = nil
 	s.seen = nil
 	return err

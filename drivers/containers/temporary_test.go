@@ -20,7 +20,7 @@ func TestTheEtcdOfASetupIsNotTheFinalOne(t *testing.T) {
 	m := s.members[0]
 	m.last.server.Settings.PeerURLs = []string{"http://" + port.Addr().String()}
 	for log, want := range map[string]bool{"": false, setup: true, setup + final: false, setup + final + setup: true} {
-		m.container = loggingContainer{s.first, log}
+		s.first.log = log
 		look, err := m.awaitFinalEtcd(t.Context(), 0)
 		must(t, err)
 		if got := len(look.notes) == 1 && look.notes[0].Unsettled; got != want {
@@ -47,7 +47,7 @@ func TestTheEtcdOfASetupHealsNoFault(t *testing.T) {
 	for log, want := range map[string]lab.EffectState{setup: lab.Unclear, setup + final: lab.Healed} {
 		ctx, cancel := context.WithCancel(t.Context())
 		s.options.Say = func(string) { cancel() } // It has begun to wait.
-		s.members[0].container = loggingContainer{s.first, log}
+		s.first.log = log
 		if effect, err := crash.Verify(ctx, e); err != nil || effect.State != want {
 			t.Errorf("%q: %v, %v", log, effect, err)
 		}
@@ -55,7 +55,7 @@ func TestTheEtcdOfASetupHealsNoFault(t *testing.T) {
 }
 
 func TestAStoppedMemberHasTheVersionOfItsLastStart(t *testing.T) {
-	m := &member{container: loggingContainer{log: `{"etcd-version":"3.6.1"} {"etcd-version":"3.5.9"}`}}
+	m := &member{container: &fakeContainer{log: `{"etcd-version":"3.6.1"} {"etcd-version":"3.5.9"}`}}
 	if got := (watcher{m}).ReadEtcdVersion(t.Context(), nil); got != "3.5.9" {
 		t.Error(got)
 	}

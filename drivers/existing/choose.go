@@ -8,6 +8,8 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/containers"
 	engines "github.com/etcdrill/etcdrill/drivers/docker"
+	"github.com/etcdrill/etcdrill/drivers/ssh"
+	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/recovery/incident"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
@@ -31,7 +33,17 @@ type StatefulSet = statefulset.Options
 
 // Request is what a command says about its cluster.
 type Request struct {
-	Options
+	// SSH has the inventory, unless Hosts is set.
+	SSH ssh.Options
+	// Hosts are as ssh takes them.
+	Hosts []string
+	// Access has the login, the client certificate and the unit of the members, as far as they are given.
+	Access lab.Adopt
+	// Named are hosts that the command names. Those without etcd can become members, also if they are not in
+	// Ansible's group. With AnySpare, all hosts without etcd can.
+	Named    []string
+	AnySpare bool
+
 	StatefulSet *StatefulSet // nil unless it takes the place of hosts
 	ToolImage   string
 	// NeedsMachines names the part of the command that doesn't work in containers alone. It is empty if there is none.
@@ -56,14 +68,14 @@ func Open(ctx context.Context, r Request) (Opened, error) {
 		return r.findOn(ctx, set)
 	}
 
-	machines, err := Find(r.Options)
+	machines, err := findMachines(r)
 	if err != nil {
 		return nil, err
 	}
 	if inDocker, err := r.findInDocker(ctx, machines); inDocker != nil || err != nil {
 		return inDocker, err
 	}
-	return machines, machines.Reach(ctx, r.AskSudo)
+	return machines, machines.reach(ctx)
 }
 
 // Close implements Opened.

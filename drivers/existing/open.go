@@ -47,9 +47,6 @@ const readPrefix = "read-"
 func (s *Site) Change(ctx context.Context, access gate.Access) (*lab.Cluster, error) {
 	s.driver.UseSeen(nil) // the question may have waited for long
 	s.surveyed = true
-	if err := s.lockThisMachine(ctx); err != nil {
-		return nil, err
-	}
 	if err := s.lockHosts(ctx); err != nil {
 		return nil, err
 	}
@@ -77,38 +74,20 @@ func (s *Site) Change(ctx context.Context, access gate.Access) (*lab.Cluster, er
 	return c, withoutLab(s.driver.Keep(ctx, c.ID))
 }
 
-func (s *Site) lockThisMachine(ctx context.Context) (err error) {
-	if s.lock == nil {
-		s.lock, err = statedir.Lock(ctx, s.direct.Dir)
-	}
-	return err
-}
-
-func (s *Site) lockHosts(ctx context.Context) (err error) {
-	if s.unlockHosts != nil {
-		return nil
-	}
+func (s *Site) lockHosts(ctx context.Context) error {
 	var files []ssh.LockFile
 	for i, server := range s.findServers(s.unit) {
 		if server != nil {
 			files = append(files, ssh.MemberLock(s.hosts[i], server.DataDir).Required())
 		}
 	}
-	s.unlockHosts, err = ssh.Lock(ctx, files, s.direct.Dir, func(error) {})
-	return err
-}
-
-func (s *Site) releaseHosts() {
-	if s.unlockHosts != nil {
-		s.unlockHosts()
-		s.unlockHosts = nil
-	}
+	return s.locks.TakeHosts(ctx, s.direct.Dir, files)
 }
 
 // Tidy removes what a killed command has left on the hosts, unless its operation is unfinished. Until Leave, no other
 // command of this machine changes the cluster.
 func (s *Site) Tidy(ctx context.Context) error {
-	if err := s.lockThisMachine(ctx); err != nil {
+	if err := s.locks.TakeLocal(ctx, s.direct.Dir); err != nil {
 		return err
 	}
 	var onHosts []lifecycle.Record
@@ -118,8 +97,8 @@ func (s *Site) Tidy(ctx context.Context) error {
 	if err := s.refreshOpen(ctx, onHosts); err != nil {
 		return err
 	}
-	if s.unlockHosts == nil {
-		defer s.releaseHosts()
+	if !s.locks.HasHosts() {
+		defer s.locks.ReleaseHosts()
 	}
 	s.removeKilledGameDays(ctx)
 	return s.removeAgents(ctx)
@@ -149,17 +128,13 @@ func (s *Site) Leave(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*lifecycle.CleanUp)
 	defer cancel()
 	s.driver.UseSeen(nil)
-	if s.unlockHosts != nil {
+	if s.locks.HasHosts() {
 		if err = s.removeAgents(ctx); err != nil {
 			err = &exit.Error{Code: exit.Left, Err: err, Text: "etcdrill's agent could not be removed from all hosts: " + err.Error(),
 				Hint: lab.Messagef("`%s` tries again", s.Bare().Etcdrill("recover"))}
 		}
-		s.releaseHosts()
 	}
-	if s.lock != nil {
-		err = errors.Join(err, s.lock.Close())
-		s.lock = nil
-	}
+	s.locks.Release()
 	for id := range s.opened {
 		delete(s.opened, id)
 		if !IsOwn(id) {

@@ -15,9 +15,9 @@ import (
 	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
 
-// Reach settles the ways to the hosts, before they are used. ask returns the password of sudo, and may be nil.
-func (s *Site) Reach(ctx context.Context, ask func(host string) (string, error)) error {
-	if ask != nil {
+// reach settles the ways to the hosts, before they are used.
+func (s *Site) reach(ctx context.Context) error {
+	if ask := s.options.AskSudo; ask != nil {
 		if err := s.driver.AskForSudo(ctx, s.hosts, ask); err != nil {
 			return err
 		}

@@ -5,7 +5,6 @@ package existing
 import (
 	"bytes"
 	"context"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -17,23 +16,9 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 )
 
-// Options say where a cluster is, and how to talk to it.
-type Options struct {
-	// SSH has the inventory, unless Hosts is set.
-	SSH ssh.Options
-	// Hosts are as ssh takes them.
-	Hosts []string
-	// Access has the login, the client certificate and the unit of the members, as far as they are given.
-	Access lab.Adopt
-	// Named are hosts that the command names. Those without etcd can become members, also if they are not in
-	// Ansible's group. With AnySpare, all hosts without etcd can.
-	Named    []string
-	AnySpare bool
-}
-
 // Site is the hosts of a cluster, with what this machine remembers of them.
 type Site struct {
-	options Options
+	options Request
 	root    string
 	direct  lab.Direct
 	driver  *ssh.Driver
@@ -48,18 +33,16 @@ type Site struct {
 	unit     string       // of the members, typed or found
 	changeID string       // under which the hosts know the cluster while it is open for a change
 	opened   map[string]*lab.Cluster
-
-	lock        *os.File // against other commands of this machine
-	unlockHosts func()   // nil unless the hosts are locked
+	locks    statedir.Locks
 }
 
-// Find reads the inventory. It connects to nothing.
-func Find(o Options) (*Site, error) {
+// findMachines reads the inventory. It connects to nothing.
+func findMachines(o Request) (*Site, error) {
 	root, err := lifecycle.FindRoot(o.SSH.Root)
 	if err != nil {
 		return nil, err
 	}
-	inv, text, err := o.readInventory()
+	inv, text, err := readInventory(o)
 	if err != nil {
 		return nil, exit.Usagef("%s", err)
 	}
@@ -93,7 +76,7 @@ func Find(o Options) (*Site, error) {
 func (s *Site) Skipped() []string { return s.skipped }
 
 // readInventory also returns the text of one that it has made from Hosts.
-func (o Options) readInventory() (inv *ssh.Inventory, text []byte, err error) {
+func readInventory(o Request) (inv *ssh.Inventory, text []byte, err error) {
 	if len(o.Hosts) == 0 {
 		inv, err = ssh.ReadInventory(o.SSH.Inventory)
 		return inv, nil, err

@@ -65,7 +65,7 @@ func (a *App) flag(name string) string {
 // Existing is what the running command has said and opened of an existing cluster.
 type Existing struct {
 	Hosts    []string // given as arguments, instead of an inventory
-	Named    []string // see existing.Options
+	Named    []string // see existing.Request
 	AnySpare bool
 	NoLab    bool // the inventory is meant, whatever labs there are
 
@@ -128,7 +128,7 @@ func (a *App) openSite(ctx context.Context, access lab.Adopt) (existing.Opened, 
 	o := a.Options()
 	way := ssh.Options{Root: o.Root, Binary: o.Binary, Inventory: o.Inventory, AcceptNew: o.AcceptNew, Say: o.Say}
 	r := existing.Request{
-		Options:        existing.Options{SSH: way, Hosts: x.Hosts, Access: access, Named: x.Named, AnySpare: x.AnySpare},
+		SSH: way, Hosts: x.Hosts, Access: access, Named: x.Named, AnySpare: x.AnySpare,
 		ToolImage:      a.flag(toolImageFlag),
 		NeedsMachines:  a.findNeedForHosts(),
 		MayBeLockedOut: a.flag("reset-password") == "true" || a.flag("survivor") == "true",

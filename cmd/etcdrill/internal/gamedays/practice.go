@@ -49,12 +49,13 @@ func (c *command) playInLab(ctx context.Context) (err error) {
 		}
 	}()
 
-	site, err := existing.Find(existing.Options{SSH: ssh.Options{Root: c.practice.Dir, Binary: o.Binary, Inventory: c.practice.SSHConfig()}})
+	way := ssh.Options{Root: c.practice.Dir, Binary: o.Binary, Inventory: c.practice.SSHConfig()}
+	site, err := existing.Open(ctx, existing.Request{SSH: way})
 	if err == nil {
 		err = site.Identify(ctx)
 	}
 	if err != nil {
 		return err
 	}
-	return (&play{command: c, site: site, id: newID()}).run(ctx, spec)
+	return (&play{command: c, site: site.(*existing.Site), id: newID()}).run(ctx, spec)
 }
