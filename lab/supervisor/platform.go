@@ -130,6 +130,11 @@ type Inspection struct {
 	ReleaseCommand string
 }
 
+// Unreachable is the Inspection of a member that can have no tool container.
+func Unreachable(why found.Note) Inspection {
+	return Inspection{Problem: why.What, Notes: []found.Note{why}}
+}
+
 // ToolImageError says that no image was of use for a tool container.
 type ToolImageError struct{ Image, Why string }
 

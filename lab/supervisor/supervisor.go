@@ -22,11 +22,7 @@ import (
 // Supervisor is one way to run etcd on a machine. Package supervisors lists them.
 type Supervisor interface {
 	found.Supervisor
-	Keeper
-}
 
-// Keeper is the part of a supervisor that a driver uses.
-type Keeper interface {
 	// Adopt notes in m what the other methods will need, and returns Program.Unit.
 	Adopt(s *found.Server, m *Member) (unit string, err error)
 	// Title says what runs the program, for people.

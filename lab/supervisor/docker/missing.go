@@ -22,7 +22,7 @@ func (m missingMember) Name() string { return m.service }
 
 func (m missingMember) Inspect(context.Context) (supervisor.Inspection, error) {
 	note := found.Note{Blocks: true, What: errMissing.Error(), Fix: []lab.Advice{lab.Here(m.create), lab.Etcdrill("recover")}}
-	return supervisor.Inspection{Problem: note.What, Notes: []found.Note{note}}, nil
+	return supervisor.Unreachable(note), nil
 }
 
 func (missingMember) State(context.Context) (supervisor.ContainerState, error) {

@@ -16,10 +16,10 @@ import (
 	"github.com/etcdrill/etcdrill/lab/supervisor/systemd"
 )
 
-// From returns the keeper of a member that was found under another one.
-func From(original supervisor.Keeper) supervisor.Keeper { return keeper{original} }
+// From returns the supervisor of a member that was found under another one.
+func From(original supervisor.Supervisor) supervisor.Supervisor { return keeper{original} }
 
-type keeper struct{ supervisor.Keeper }
+type keeper struct{ supervisor.Supervisor }
 
 func (keeper) Control(p supervisor.Program) supervisor.Process {
 	e := &movableEtcd{lab: p.Lab, file: path.Join(p.Dir, runnerFile), pod: staticpod.Supervisor{}.Control(p),

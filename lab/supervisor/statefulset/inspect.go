@@ -18,18 +18,18 @@ import (
 func (p *pod) Inspect(ctx context.Context) (supervisor.Inspection, error) {
 	object, err := p.readSettled(ctx)
 	if apierrors.IsNotFound(err) {
-		return unreachable(p.explainMissing()), nil
+		return supervisor.Unreachable(p.explainMissing()), nil
 	}
 	if err != nil {
 		return supervisor.Inspection{}, err
 	}
 	switch {
 	case isOnSilentNode(object):
-		return unreachable(p.set.explainSilentNode(object)), nil
+		return supervisor.Unreachable(p.set.explainSilentNode(object)), nil
 	case !canEnter(object):
-		return unreachable(p.explainPending(object, p.listEvents(ctx, object))), nil
+		return supervisor.Unreachable(p.explainPending(object, p.listEvents(ctx, object))), nil
 	case lacksMemory(object):
-		tight := unreachable(explainTightMemory())
+		tight := supervisor.Unreachable(explainTightMemory())
 		tight.Notes = append(p.explainEnds(ctx, object), tight.Notes...)
 		return tight, nil
 	}
@@ -77,10 +77,6 @@ func (p *pod) readClaimTime(ctx context.Context) time.Time {
 		_ = p.set.api.Get(ctx, p.set.corePath("persistentvolumeclaims")+"/"+templates[0].Name+"-"+p.name, &claim)
 	}
 	return claim.CreationTimestamp.Time
-}
-
-func unreachable(why found.Note) supervisor.Inspection {
-	return supervisor.Inspection{Problem: why.What, Notes: []found.Note{why}}
 }
 
 func canEnter(object *core.Pod) bool {

@@ -63,13 +63,13 @@ func Adopt(s *found.Server) (m supervisor.Member, unit string, err error) {
 	for _, file := range []*string{&m.Config, &m.CA, &m.Cert, &m.Key} {
 		*file = s.HostPath(*file)
 	}
-	unit, err = findKeeper(m.Supervisor, s.Unit).Adopt(s, &m)
+	unit, err = findSupervisor(m.Supervisor, s.Unit).Adopt(s, &m)
 	return m, unit, err
 }
 
-// findKeeper goes by the unit if there is no name, as for spares and for the programs of labs and of Kubernetes. A name
-// from a newer etcdrill gets the keeper that touches nothing.
-func findKeeper(name, unit string) supervisor.Keeper {
+// findSupervisor goes by the unit if there is no name, as for spares and for the programs of labs and of Kubernetes. A name
+// from a newer etcdrill gets the supervisor that touches nothing.
+func findSupervisor(name, unit string) supervisor.Supervisor {
 	for _, e := range list() {
 		if e.Name() == name {
 			return e
@@ -84,19 +84,19 @@ func findKeeper(name, unit string) supervisor.Keeper {
 	return staticpod.Supervisor{}
 }
 
-// Of returns the keeper of a program.
-func Of(p supervisor.Program) supervisor.Keeper {
+// Of returns the supervisor of a program.
+func Of(p supervisor.Program) supervisor.Supervisor {
 	if p.Member == nil {
-		return findKeeper("", p.Unit)
+		return findSupervisor("", p.Unit)
 	}
-	keeper := findKeeper(p.Member.Supervisor, p.Unit)
+	owner := findSupervisor(p.Member.Supervisor, p.Unit)
 	switch {
 	case p.Member.Restriction.NoRestart:
-		return bare.Watch(keeper)
+		return bare.Watch(owner)
 	case p.Movable:
-		return movable.From(keeper)
+		return movable.From(owner)
 	}
-	return keeper
+	return owner
 }
 
 // NewService returns the service of a member that may be changed. inAgent leads to its Process.
@@ -130,7 +130,7 @@ func NewHeld(p supervisor.Program) supervisor.Held {
 		held.Enabled = p.Member.Enabled
 		held.Container = p.Member.Container
 		held.Volume = p.Member.Volume
-		_, held.Kubelet = findKeeper(held.Supervisor, p.Unit).(staticpod.Supervisor) // it may have joined no cluster
+		_, held.Kubelet = findSupervisor(held.Supervisor, p.Unit).(staticpod.Supervisor) // it may have joined no cluster
 	}
 	return held
 }
@@ -146,7 +146,7 @@ func Release(ctx context.Context, h lab.Host, held supervisor.Held) (err error) 
 	if err != nil {
 		return err
 	}
-	return findKeeper(held.Supervisor, held.Unit).Release(ctx, h, held)
+	return findSupervisor(held.Supervisor, held.Unit).Release(ctx, h, held)
 }
 
 // Migrate completes a member from a record that an older version has written.
