@@ -84,13 +84,6 @@ func describeMeasured(e lab.ExpectReport) string {
 	return oneLine(fmt.Sprintf("%s (this machine was overloaded: %s)", e.Measured, e.Overload))
 }
 
-// writeHanging wraps a text, and indents its further lines by two more columns.
-func writeHanging(b *strings.Builder, indent, text string, o Options) {
-	for i, line := range wrap(text, o.width()-len(indent)-2) {
-		b.WriteString(indent + strings.Repeat("  ", min(i, 1)) + line + "\n")
-	}
-}
-
 func (x explanation) writeText(b *strings.Builder, o Options) {
 	writeHanging(b, "    ", x.When, o)
 	for _, fact := range x.Facts {
@@ -105,10 +98,7 @@ func (x explanation) writeText(b *strings.Builder, o Options) {
 func writeMissed(b *strings.Builder, e lab.ExpectReport, o Options) {
 	word := verdictWord(e.Verdict)
 	lead := "  " + o.paint(word, word) + "  "
-	for _, line := range wrap(oneLine(e.Text)+": "+describeMeasured(e), o.width()-len(word)-4) {
-		b.WriteString(lead + line + "\n")
-		lead = strings.Repeat(" ", len(word)+4)
-	}
+	writeParagraph(b, lead, strings.Repeat(" ", len(word)+4), oneLine(e.Text)+": "+describeMeasured(e), o)
 }
 
 // writeMarkdownFailures explains the failed steps and expectations.

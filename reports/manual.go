@@ -55,14 +55,7 @@ func (m *manual) block(n *blackfriday.Node, first, indent string) {
 	case blackfriday.Table:
 		m.table(n, indent)
 	default:
-		m.text(m.inline(n), first, indent)
-	}
-}
-
-func (m *manual) text(text, first, indent string) {
-	for _, line := range wrap(text, m.o.width()-len(indent)) {
-		m.b.WriteString(first + line + "\n")
-		first = indent
+		writeParagraph(&m.b, first, indent, m.inline(n), m.o)
 	}
 }
 
@@ -165,10 +158,10 @@ func (m *manual) paragraphs(rows [][]string, indent string) {
 		if i > 0 {
 			m.b.WriteString("\n")
 		}
-		m.text(row[0]+": "+row[1], indent, indent+"  ")
+		writeParagraph(&m.b, indent, indent+"  ", row[0]+": "+row[1], m.o)
 		for c := 2; c < len(row); c++ {
 			if row[c] != "" {
-				m.text(rows[0][c]+": "+row[c], indent+"  ", indent+"  ")
+				writeParagraph(&m.b, indent+"  ", indent+"  ", rows[0][c]+": "+row[c], m.o)
 			}
 		}
 	}

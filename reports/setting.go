@@ -15,7 +15,7 @@ func writeSetting(b *strings.Builder, r *lab.Report, o Options) {
 	}
 	b.WriteByte('\n')
 	for _, text := range drill.DescribeSetting(r.Setting) {
-		b.WriteString("  " + strings.Join(wrap(oneLine(text), o.width()-4), "\n    ") + "\n")
+		writeHanging(b, "  ", oneLine(text), o)
 	}
 }
 

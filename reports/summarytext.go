@@ -52,7 +52,7 @@ func PrintConclusion(w io.Writer, r *results.Result, o Options) error {
 	for _, sentence := range slices.Concat([]string{explainComparisons(r)}, r.Notes, r.Missing) {
 		if sentence != "" {
 			b.WriteByte('\n')
-			writeWrapped(&b, "", sentence, o)
+			writeParagraph(&b, "", "", sentence, o)
 		}
 	}
 
@@ -71,23 +71,17 @@ func PrintConclusion(w io.Writer, r *results.Result, o Options) error {
 	return err
 }
 
-func writeWrapped(b *strings.Builder, indent, text string, o Options) {
-	for _, line := range wrap(text, o.width()-len(indent)) {
-		b.WriteString(indent + line + "\n")
-	}
-}
-
 func writeBadRuns(b *strings.Builder, v *results.Variant, o Options) {
 	if v.Verdict == lab.Skipped {
 		b.WriteByte('\n')
-		writeWrapped(b, "", "skipped: "+v.Name()+": "+v.Runs[0].Reason, o)
+		writeParagraph(b, "", "", "skipped: "+v.Name()+": "+v.Runs[0].Reason, o)
 	}
 	bad := v.ListBad()
 	for _, run := range bad[:min(len(bad), maxBadRuns)] {
 		verdict := o.paint(strings.ToUpper(string(run.Verdict)), string(run.Verdict))
 		fmt.Fprintf(b, "\n%s  %s, seed %d\n", verdict, oneLine(v.Name()), run.Seed)
 		for _, line := range explainRun(run) {
-			writeWrapped(b, "  ", line, o)
+			writeParagraph(b, "  ", "  ", line, o)
 		}
 		if run.Dir != "" {
 			fmt.Fprintf(b, "  Report: %s\n", oneLine(filepath.Join(run.Dir, FileHTML)))

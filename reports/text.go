@@ -63,22 +63,15 @@ func Text(w io.Writer, r *lab.Report, dir string, o Options) error {
 	r = cleanReport(r)
 	var b strings.Builder
 	verdict := strings.ToUpper(cmp.Or(string(r.Verdict), "no verdict"))
-	for i, l := range wrap(headline(r), o.width()-len(verdict)-2) {
-		if i == 0 {
-			b.WriteString(o.paint(verdict, string(r.Verdict)) + "  " + l + "\n")
-		} else {
-			b.WriteString(strings.Repeat(" ", len(verdict)+2) + l + "\n")
-		}
-	}
+	lead := o.paint(verdict, string(r.Verdict)) + "  "
+	writeParagraph(&b, lead, strings.Repeat(" ", len(verdict)+2), headline(r), o)
 	notes := listWarnings(r)
 	if text := slowText(r); text != "" {
 		notes = append(notes, text)
 	}
 	for _, text := range notes {
 		b.WriteByte('\n')
-		for _, l := range wrap(text, o.width()-2) {
-			b.WriteString("  " + l + "\n")
-		}
+		writeParagraph(&b, "  ", "  ", text, o)
 	}
 	writeFacts(&b, newBrief(r).listFacts(), o)
 	writeFacts(&b, listFacts(r), o)
@@ -97,9 +90,7 @@ func Text(w io.Writer, r *lab.Report, dir string, o Options) error {
 		if total := describeTotalOutage(r); total != "" && r.GameDay == nil {
 			fmt.Fprintf(&b, "  No writes for %s.\n", total)
 		}
-		for _, line := range wrap(writesText(r), o.width()-2) {
-			fmt.Fprintf(&b, "  %s\n", line)
-		}
+		writeParagraph(&b, "  ", "  ", writesText(r), o)
 		if text := describeProbeWrites(r); text != "" {
 			fmt.Fprintf(&b, "  %s\n", text)
 		}
@@ -348,7 +339,8 @@ func suggestCommand(r *lab.Report) string {
 		return "Next:   etcdrill doctor --driver " + oneLine(r.Driver)
 	}
 	repeat := command(r.Repeat)
-	canKeep := r.GameDay == nil && slices.Contains(r.Repeat, "run") && !strings.Contains(repeat, " --statefulset")
+	namesSet := func(arg string) bool { return arg == "--statefulset" || strings.HasPrefix(arg, "--statefulset=") }
+	canKeep := r.GameDay == nil && slices.Contains(r.Repeat, "run") && !slices.ContainsFunc(r.Repeat, namesSet)
 	if canKeep && !r.Kept && r.Verdict != lab.Pass {
 		repeat += " --keep on-failure"
 	}
