@@ -31,24 +31,11 @@ func newDocker() *docker.Driver {
 	return docker.New(docker.Options{Binary: os.Getenv("ETCDRILL_BINARY"), Drill: "test"})
 }
 
-// TestMain gives all tests, and the processes they start, a root of their own.
 func TestMain(m *testing.M) {
 	if handled, code := tools.Main(os.Args); handled {
 		os.Exit(code)
 	}
-	if os.Getenv("ETCDRILL_DOCKER_TEST") != "" { // one of those processes
-		os.Exit(drivertest.Main(m, newDriver))
-	}
-	home, err := os.MkdirTemp("", "etcdrill-docker-test-")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-	os.Setenv("ETCDRILL_HOME", home)
-	os.Setenv("ETCDRILL_DOCKER_TEST", "1")
-	code := drivertest.Main(m, newDriver)
-	os.RemoveAll(home)
-	os.Exit(code)
+	os.Exit(drivertest.Main(m, newDriver))
 }
 
 // needsEngine skips a test unless ETCDRILL_MUST names docker: `make test` uses

@@ -49,6 +49,7 @@ const patience = 60 * time.Second
 // Main runs a driver's tests. The test executable is also called as a process
 // that makes a lab and ends. driver makes the same driver each time, also in
 // another process: what it needs for that goes through the environment.
+// The tests, and the processes they start, get an ETCDRILL_HOME of their own.
 func Main(m *testing.M, driver func() lab.Driver) int {
 	if len(os.Args) == 4 && os.Args[1] == upWord {
 		if err := upAndStay(driver(), os.Args[2], os.Args[3] == "keep"); err != nil {
@@ -57,6 +58,16 @@ func Main(m *testing.M, driver func() lab.Driver) int {
 		}
 		return 0
 	}
+
+	home, err := os.MkdirTemp("", "etcdrill-test-")
+	if err == nil {
+		err = os.Setenv("ETCDRILL_HOME", home)
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		return 1
+	}
+	defer func() { _ = os.RemoveAll(home) }()
 	return m.Run()
 }
 

@@ -1,7 +1,6 @@
 package local_test
 
 import (
-	"fmt"
 	"os"
 	"testing"
 
@@ -13,24 +12,11 @@ import (
 
 func newDriver() lab.Driver { return local.New(local.Options{}) }
 
-// TestMain gives all tests, and the processes they start, a root of their own.
 func TestMain(m *testing.M) {
 	if handled, code := tools.Main(os.Args); handled {
 		os.Exit(code)
 	}
-	if os.Getenv("ETCDRILL_LOCAL_TEST") != "" { // one of those processes
-		os.Exit(drivertest.Main(m, newDriver))
-	}
-	home, err := os.MkdirTemp("", "etcdrill-local-test-")
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
-	os.Setenv("ETCDRILL_HOME", home)
-	os.Setenv("ETCDRILL_LOCAL_TEST", "1")
-	code := drivertest.Main(m, newDriver)
-	os.RemoveAll(home)
-	os.Exit(code)
+	os.Exit(drivertest.Main(m, newDriver))
 }
 
 func TestDriver(t *testing.T) {
