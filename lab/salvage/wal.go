@@ -32,7 +32,6 @@ type entry struct {
 
 // run is a series of entries that a member's WAL has without damage between them.
 type run struct {
-	wal     *memberWAL
 	entries []entry
 	commit  uint64 // up to which they are known to be committed
 }
@@ -166,7 +165,7 @@ func (w *memberWAL) addEntry(e entry) {
 		w.current = nil
 	}
 	if w.current == nil || w.current.last().index+1 != e.index {
-		w.current = &run{wal: w}
+		w.current = &run{}
 		w.runs = append(w.runs, w.current)
 	}
 	w.current.entries = append(w.current.entries, e)

@@ -188,14 +188,7 @@ func Found(m *lab.Node) Settings {
 	return s
 }
 
-func sorted(m map[string]string) []string {
-	var out []string
-	for k := range m {
-		out = append(out, k)
-	}
-	sort.Strings(out)
-	return out
-}
+func sorted(m map[string]string) []string { return slices.Sorted(maps.Keys(m)) }
 
 const defaultToken = "etcd-cluster"
 
