@@ -29,6 +29,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/root"
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/exit"
@@ -131,12 +132,7 @@ func startHidden(t *testing.T) *hiddenCluster {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	failOn(t, lab.Until(ctx, "a write", func(ctx context.Context) error { _, err := first.Put(ctx, "a", "b"); return err }))
-	_, err = first.UserAdd(ctx, "root", endpointPassword)
-	failOn(t, err)
-	_, err = first.UserGrantRole(ctx, "root", "root")
-	failOn(t, err)
-	_, err = first.AuthEnable(ctx)
-	failOn(t, err)
+	failOn(t, labtest.EnableAuth(ctx, first, endpointPassword))
 	config.Username, config.Password = "root", endpointPassword
 	c.client, err = clientv3.New(config)
 	failOn(t, err)

@@ -12,8 +12,7 @@ import (
 	"testing"
 	"time"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/versions"
@@ -229,17 +228,7 @@ func (b *raised) askForPasswords() {
 		b.t.Fatal(err)
 	}
 	defer cli.Close()
-	enable := func(cli *clientv3.Client) error {
-		if _, err := cli.UserAdd(ctx, "root", password); err != nil {
-			return err
-		}
-		if _, err := cli.UserGrantRole(ctx, "root", "root"); err != nil {
-			return err
-		}
-		_, err := cli.AuthEnable(ctx)
-		return err
-	}
-	if err := enable(cli); err != nil {
+	if err := labtest.EnableAuth(ctx, cli, password); err != nil {
 		b.t.Fatal(err)
 	}
 	if err := etcd.SaveLogin(b.cluster.Dir, etcd.Login{User: "root", Password: password}); err != nil {

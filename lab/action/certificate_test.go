@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/action"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -46,11 +47,7 @@ func TestCertificates(t *testing.T) {
 		t.Fatal("the new authority is another one each time")
 	}
 	// One client that stays connected, and must see the whole rotation through.
-	cli, err := etcd.Client(b.Cluster, b.Nodes...)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cli.Close()
+	cli := labtest.Connect(t, b.Cluster, b.Nodes...)
 
 	t.Run("renew", func(t *testing.T) {
 		before, err := pki.GetPair(t.Context(), b.Nodes[0], "peer")

@@ -197,14 +197,11 @@ func TestOneByOne(t *testing.T) {
 	if err := b.do(t, perform("free-space"), "cut=99"); err == nil || !strings.Contains(err.Error(), "before it had that many records") {
 		t.Errorf("a cut behind the end: %v", err)
 	}
-	cli, err := etcd.Client(b.Cluster)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cli.Close()
+	cli := labtest.Connect(t, b.Cluster)
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 	defer cancel()
 	value := strings.Repeat("x", 1<<20)
+	var err error
 	for err == nil && ctx.Err() == nil {
 		_, err = cli.Put(ctx, "big", value)
 	}

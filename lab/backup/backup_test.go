@@ -141,7 +141,7 @@ func TestThereAndBack(t *testing.T) {
 	if _, _, err := (&backup.Save{}).Do(ctx, b.Env); err == nil {
 		t.Error("a backup was saved in the middle of an operation")
 	} else {
-		b.refused(err, "has an unfinished operation")
+		refused(b.t, err, "has an unfinished operation")
 	}
 	if err := operation.Rollback(ctx, b.Env, recovery.Operations(), operation.Options{}); err != nil {
 		t.Fatal(err)
@@ -239,13 +239,13 @@ func TestStore(t *testing.T) {
 	// Names: whole ones only.
 	for ref, want := range map[string]string{"twin": "Candidates: " + plain + ", " + sealed, plain[:10]: "Candidates: ", plain + "-": "2 others", "": "2 others"} {
 		_, err := store.Find(ctx, backup.OfHosts, ref)
-		b.refused(err, want)
+		refused(b.t, err, want)
 	}
 	if e, err := store.Find(ctx, backup.OfHosts, "latest"); err != nil || e.Name != sealed {
 		t.Errorf("latest is %s, %v", e.Name, err)
 	}
 	_, err = b.store(t.TempDir()).Find(ctx, backup.OfHosts, "latest")
-	b.refused(err, "the store is empty")
+	refused(b.t, err, "the store is empty")
 
 	// Parts that are not those of the backup.
 	spoil := func(name string, change func(st *backup.Backup)) error {
@@ -261,12 +261,12 @@ func TestStore(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.refused(spoil(sealed, func(st *backup.Backup) { st.Hosts[0] = other.Backup.Hosts[0] }), "belongs to another backup")
-	b.refused(spoil(sealed, func(st *backup.Backup) { st.Hosts[1] = other.Backup.Hosts[1] }), "belongs to another backup")
-	b.refused(spoil(sealed, func(st *backup.Backup) { st.Data = other.Backup.Data }), "not the one in its index")
-	b.refused(spoil(sealed, func(st *backup.Backup) { st.Hosts = st.Hosts[:1] }), "the part for host m2 is missing")
-	b.refused(spoil(sealed, func(st *backup.Backup) { st.Hosts[0].Member = "42" }), "backup "+sealed)
-	b.refused(spoil(sealed, func(st *backup.Backup) { st.Hosts[0].Files[0].Content = st.Hosts[0].Files[1].Content }), "backup "+sealed)
+	refused(b.t, spoil(sealed, func(st *backup.Backup) { st.Hosts[0] = other.Backup.Hosts[0] }), "belongs to another backup")
+	refused(b.t, spoil(sealed, func(st *backup.Backup) { st.Hosts[1] = other.Backup.Hosts[1] }), "belongs to another backup")
+	refused(b.t, spoil(sealed, func(st *backup.Backup) { st.Data = other.Backup.Data }), "not the one in its index")
+	refused(b.t, spoil(sealed, func(st *backup.Backup) { st.Hosts = st.Hosts[:1] }), "the part for host m2 is missing")
+	refused(b.t, spoil(sealed, func(st *backup.Backup) { st.Hosts[0].Member = "42" }), "backup "+sealed)
+	refused(b.t, spoil(sealed, func(st *backup.Backup) { st.Hosts[0].Files[0].Content = st.Hosts[0].Files[1].Content }), "backup "+sealed)
 	if err := spoil(sealed, func(*backup.Backup) {}); err != nil {
 		t.Error(err)
 	}
@@ -275,7 +275,7 @@ func TestStore(t *testing.T) {
 	if err := b.restore(&restore.BackupRestore{Backup: plain, Identity: mine}, operation.Options{}); err == nil {
 		t.Error("certificates of which only checksums were kept were put back")
 	} else {
-		b.refused(err, "only their checksums")
+		refused(b.t, err, "only their checksums")
 	}
 	m1 := b.Nodes[0]
 	if err := m1.Etcd.Signal(ctx, "KILL"); err != nil {
@@ -284,7 +284,7 @@ func TestStore(t *testing.T) {
 	if _, err := m1.Host.Run(ctx, lab.Cmd{Argv: []string{"rm", "-rf", m1.Etcd.DataDir, m1.Etcd.Config, m1.Etcd.PKI}}); err != nil {
 		t.Fatal(err)
 	}
-	b.refused(b.restore(&restore.BackupRestore{Backup: sealed}, operation.Options{}), "the backup has only its checksum")
+	refused(b.t, b.restore(&restore.BackupRestore{Backup: sealed}, operation.Options{}), "the backup has only its checksum")
 	if err := b.restore(&restore.BackupRestore{Backup: sealed, Identity: mine}, operation.Options{}); err != nil {
 		t.Fatal(err)
 	}
@@ -325,7 +325,7 @@ func TestStore(t *testing.T) {
 	if err := damage(all[1].File); err != nil {
 		t.Fatal(err)
 	}
-	b.refused(all[1].Verify(ctx, ""), "the file is damaged")
+	refused(b.t, all[1].Verify(ctx, ""), "the file is damaged")
 	_, gone, err = (&backup.Prune{Kind: backup.OfHosts, Retention: backup.Retention{Keep: 1}, Automatic: true}).Do(ctx, b.Env, false)
 	if err != nil || len(gone) > 0 {
 		t.Errorf("gone: %v %v", gone, err)
@@ -361,7 +361,7 @@ func TestLearner(t *testing.T) {
 	if err := b.restore(&restore.BackupRestore{Backup: name, On: []string{"m9"}}, operation.Options{}); err == nil {
 		t.Error("restored on a host that is not there")
 	} else {
-		b.refused(err, "backup "+name+" needs host m9")
+		refused(b.t, err, "backup "+name+" needs host m9")
 	}
 }
 

@@ -2,7 +2,6 @@ package backup_test
 
 import (
 	"context"
-	"errors"
 	"path"
 	"strings"
 	"testing"
@@ -80,15 +79,6 @@ func (b *bench) store(ref string) backup.Store {
 
 func (b *bench) diff(before, after string) (backup.Difference, error) {
 	return backup.Diff{Kind: backup.OfHosts}.Do(b.t.Context(), b.Env, before, after)
-}
-
-// refused wants a finding that says text.
-func (b *bench) refused(err error, text string) {
-	b.t.Helper()
-	var f *lab.Failure
-	if !errors.As(err, &f) || !strings.Contains(err.Error(), text) {
-		b.t.Errorf("want a refusal that says %q, got %v", text, err)
-	}
 }
 
 func (b *bench) write(node int, file, text string) {

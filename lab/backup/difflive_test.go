@@ -9,9 +9,9 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
-	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 // A comparison with the cluster must say the same as one with a snapshot of it.
@@ -20,11 +20,7 @@ func TestDiffLive(t *testing.T) {
 	e := up(t, 1)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	cli, err := etcd.Client(e.Cluster)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = cli.Close() }()
+	cli := labtest.Connect(t, e.Cluster)
 	put, del := clientv3.OpPut, clientv3.OpDelete
 	for i, ops := range [][]clientv3.Op{
 		{put("!first", "1"), put("/registry/pods/a/b", "1"), put("same", "1"), put("written again", "1"), put("\xfflast", "1")},

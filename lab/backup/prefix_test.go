@@ -9,8 +9,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab/backup"
-	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 func TestRestorePrefix(t *testing.T) {
@@ -18,11 +18,7 @@ func TestRestorePrefix(t *testing.T) {
 	e := up(t, 1)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	cli, err := etcd.Client(e.Cluster)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cli.Close()
+	cli := labtest.Connect(t, e.Cluster)
 	do := func(op clientv3.Op) {
 		t.Helper()
 		if _, err := cli.Do(ctx, op); err != nil {
@@ -103,11 +99,7 @@ func TestRestorePrefixInBatches(t *testing.T) {
 	e := up(t, 1)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	cli, err := etcd.Client(e.Cluster)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = cli.Close() }()
+	cli := labtest.Connect(t, e.Cluster)
 	for txn := range 4 {
 		ops := []clientv3.Op{clientv3.OpPut(fmt.Sprint("app/large", txn), strings.Repeat(fmt.Sprint(txn), 700_000))}
 		for i := txn; i < 300; i += 3 { // the last transaction overwrites most of the first

@@ -24,14 +24,7 @@ func TestRunningSurvivor(t *testing.T) {
 	}
 	b := &bench{Lab: labtest.Up(t, 3, 0, func(s *lab.Spec) { s.TLS, s.Election = "off", 5*time.Second }), t: t}
 	b.Client(t, func(ctx context.Context, cli *clientv3.Client) error {
-		if _, err := cli.UserAdd(ctx, "root", "correct horse"); err != nil {
-			return err
-		}
-		if _, err := cli.UserGrantRole(ctx, "root", "root"); err != nil {
-			return err
-		}
-		_, err := cli.AuthEnable(ctx)
-		return err
+		return labtest.EnableAuth(ctx, cli, "correct horse")
 	})
 	if err := etcd.SaveLogin(b.Dir, etcd.Login{User: "root", Password: "correct horse"}); err != nil {
 		t.Fatal(err)
@@ -41,11 +34,7 @@ func TestRunningSurvivor(t *testing.T) {
 	if err != nil {
 		t.Fatal(err, look)
 	}
-	cli, err := etcd.Client(b.Cluster, leader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cli.Close()
+	cli := labtest.Connect(t, b.Cluster, leader)
 	if _, err := cli.Get(t.Context(), "kept"); err != nil { // it logs in
 		t.Fatal(err)
 	}

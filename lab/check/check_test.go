@@ -26,11 +26,7 @@ type bench struct {
 func up(t *testing.T, members, spares int, change func(*lab.Spec)) *bench {
 	t.Helper()
 	b := &bench{Lab: labtest.Up(t, members, spares, change)}
-	var err error
-	if b.cli, err = etcd.Client(b.Cluster, b.Nodes[:members]...); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { b.cli.Close() })
+	b.cli = labtest.Connect(t, b.Cluster, b.Nodes[:members]...)
 	return b
 }
 

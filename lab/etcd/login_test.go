@@ -23,14 +23,7 @@ func TestLogin(t *testing.T) {
 		s.Flags = map[string]string{"bcrypt-cost": "12"} // a login takes some tenths of a second
 	})
 	l.Client(t, func(ctx context.Context, cli *clientv3.Client) error {
-		if _, err := cli.UserAdd(ctx, "root", "correct horse"); err != nil {
-			return err
-		}
-		if _, err := cli.UserGrantRole(ctx, "root", "root"); err != nil {
-			return err
-		}
-		_, err := cli.AuthEnable(ctx)
-		return err
+		return labtest.EnableAuth(ctx, cli, "correct horse")
 	})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
@@ -59,11 +60,7 @@ func TestRemoveOwnEndsLateWrites(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cli, err := etcd.Client(c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cli.Close()
+	cli := labtest.Connect(t, c)
 	write := func() error {
 		_, err := cli.Put(ctx, lab.OwnPrefix+"load/1", "x", clientv3.WithLease(clientv3.LeaseID(lease)))
 		return err

@@ -10,6 +10,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/fault"
@@ -380,11 +381,7 @@ func TestStore(t *testing.T) {
 			}
 		}},
 	)
-	cli, err := etcd.Client(b.Cluster)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cli.Close()
+	cli := labtest.Connect(t, b.Cluster)
 	left, err := cli.Get(t.Context(), "etcdrill/", clientv3.WithPrefix(), clientv3.WithCountOnly())
 	if err != nil || left.Count != 0 {
 		t.Errorf("%d keys of faults are left, %v", left.Count, err)

@@ -36,13 +36,7 @@ func TestFreeSpaceFullOfLiveKeys(t *testing.T) {
 				return err
 			}
 		}
-		_, err := cli.UserAdd(ctx, "root", "secret")
-		if err == nil {
-			_, err = cli.UserGrantRole(ctx, "root", "root")
-		}
-		if err == nil {
-			_, err = cli.AuthEnable(ctx)
-		}
+		err := labtest.EnableAuth(ctx, cli, "secret")
 		return errors.Join(err, etcd.SaveLogin(b.Dir, etcd.Login{User: "root", Password: "secret"}))
 	})
 	raiseAlarm := func() {

@@ -144,10 +144,7 @@ func TestRestoreOtherPasswords(t *testing.T) {
 	}
 	open := b.snapshot(0, "open.db")
 	b.Client(t, func(ctx context.Context, cli *clientv3.Client) error {
-		_, err := cli.UserAdd(ctx, "root", "of that day")
-		_, gerr := cli.UserGrantRole(ctx, "root", "root")
-		_, eerr := cli.AuthEnable(ctx)
-		return errors.Join(err, gerr, eerr)
+		return labtest.EnableAuth(ctx, cli, "of that day")
 	})
 	login("of that day")
 	b.put("color", "blue")

@@ -155,6 +155,29 @@ func (l *Lab) Aim(ctx context.Context, v any) error {
 	return nil
 }
 
+// Connect returns a client as etcd.Client does, and closes it when the test ends.
+func Connect(t testing.TB, c *lab.Cluster, through ...*lab.Node) *clientv3.Client {
+	t.Helper()
+	cli, err := etcd.Client(c, through...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = cli.Close() })
+	return cli
+}
+
+// EnableAuth adds the user root, and enables authentication.
+func EnableAuth(ctx context.Context, cli *clientv3.Client, password string) error {
+	if _, err := cli.UserAdd(ctx, "root", password); err != nil {
+		return err
+	}
+	if _, err := cli.UserGrantRole(ctx, "root", "root"); err != nil {
+		return err
+	}
+	_, err := cli.AuthEnable(ctx)
+	return err
+}
+
 // Client calls do with a client of the members that run.
 func (l *Lab) Client(t testing.TB, do func(ctx context.Context, cli *clientv3.Client) error) {
 	t.Helper()
