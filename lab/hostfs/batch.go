@@ -22,9 +22,13 @@ func (b *Batch) Write(file string, mode fs.FileMode, text string) {
 
 const putFunction = `put() (
 	umask 077
-	new=${1%/*}/.${1##*/}.part
-	[ -d "${1%/*}" ] || mkdir -p -- "${1%/*}" || exit
-	printf %s "$3" >"$new" && chmod "$2" "$new" && flush "$new" && move "$new" "$1"
+	file=$1 mode=$2 text=$3
+	dir=${file%/*}
+	new=$dir/.${file##*/}.part
+	[ -d "$dir" ] || mkdir -p -- "$dir" || exit
+	printf %s "$text" >"$new" || exit
+	chmod "$mode" "$new" || exit
+	flush "$new" && move "$new" "$file"
 )
 `
 

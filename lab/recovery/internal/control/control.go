@@ -36,9 +36,6 @@ func FindNodes(c *lab.Cluster, names []string) ([]*lab.Node, error) {
 	return out, nil
 }
 
-// NamesMember tells whether the argument `member` was given.
-func NamesMember(s lab.Selector) bool { return s.Text != "" || len(s.Names) > 0 }
-
 // stopTurn orders the stops of several members.
 type stopTurn int
 
