@@ -57,9 +57,10 @@ func (w *portWatch) observe(state supervisor.ContainerState, listens, hasScript 
 	if state.Restarts > 0 {
 		longestScript = 5 * time.Minute
 	}
-	mayBeInScript := hasScript && now.Sub(state.Started) < longestScript
+	mayBeInScript := hasScript // A change between two looks is certain, however late it comes.
 	if w.since.IsZero() || !w.run.Equal(state.Started) {
 		*w = portWatch{run: state.Started, since: state.Started}
+		mayBeInScript = hasScript && now.Sub(state.Started) < longestScript
 	}
 	if mayBeInScript && listens != w.listens || w.since.After(now) { // The clock of its machine may be ahead.
 		w.since = now

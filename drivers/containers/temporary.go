@@ -33,6 +33,7 @@ type finalLook struct {
 }
 
 func (m *member) awaitFinalEtcd(ctx context.Context, limit time.Duration) (look finalLook, err error) {
+	say := sync.OnceFunc(m.sayWaiting)
 	for end := time.Now().Add(limit); ; {
 		look.ContainerState, look.listens, err = m.lookSettled(ctx)
 		if err != nil || !look.listens || !m.isTemporary(ctx, look.ContainerState) {
@@ -42,17 +43,20 @@ func (m *member) awaitFinalEtcd(ctx context.Context, limit time.Duration) (look 
 			look.notes = supervisor.ExplainSetup()
 			return look, nil
 		}
+		say()
 		if err := lab.Sleep(ctx, time.Second); err != nil {
 			return look, err
 		}
 	}
 }
 
+func (m *member) sayWaiting() { m.site.options.Say("waiting for the start script of " + m.Name()) }
+
 // awaitSetup also waits while the script is between two etcds.
 func (m *member) awaitSetup(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, setupLimit)
 	defer cancel()
-	say := sync.OnceFunc(func() { m.site.options.Say("waiting for the start script of " + m.Name()) })
+	say := sync.OnceFunc(m.sayWaiting)
 	for ctx.Err() == nil {
 		state, err := m.container.State(ctx)
 		if err != nil || !state.Running {

@@ -5,9 +5,11 @@ import (
 	"net"
 	"net/http/httptest"
 	"testing"
+	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/fault"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
 const setup, final = "==> ** Starting etcd setup **\n", "==> ** Starting etcd **\n"
@@ -25,6 +27,19 @@ func TestTheEtcdOfASetupIsNotTheFinalOne(t *testing.T) {
 		must(t, err)
 		if got := len(look.notes) == 1 && look.notes[0].Unsettled; got != want {
 			t.Errorf("%q: %v", log, look.notes)
+		}
+	}
+}
+
+func TestThePauseAfterALongSetupIsNoFailedStart(t *testing.T) {
+	state := supervisor.ContainerState{Running: true, Started: time.Now()}
+	closed := state.Started.Add(73 * time.Second)
+	var port portWatch
+	port.observe(state, true, true, closed.Add(-time.Second))
+	for _, pause := range []time.Duration{0, 2 * time.Second, time.Minute} {
+		age := port.observe(state, false, true, closed.Add(pause))
+		if got := hasFailedToStart(false, age, 0); got != (pause == time.Minute) {
+			t.Errorf("failed after a pause of %s: %t", pause, got)
 		}
 	}
 }
