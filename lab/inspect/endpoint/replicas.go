@@ -152,6 +152,8 @@ func (c *Replicas) ListProblems() (problems []string) {
 			problems = append(problems, r.Name+": "+r.Error)
 		case r.Leader == "":
 			problems = append(problems, r.Name+" knows no leader, so it accepts no writes")
+		case r.Record.Gap != "":
+			problems = append(problems, r.Name+": "+r.Record.Gap)
 		}
 		if len(r.Alarms) > 0 {
 			problems = append(problems, r.Name+" has alarms: "+strings.Join(r.Alarms, ", "))

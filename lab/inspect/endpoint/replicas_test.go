@@ -56,6 +56,22 @@ func TestReplicasThatDisagreeNeedAChoice(t *testing.T) {
 	}
 }
 
+func TestAFailedComparisonOfReplicasIsAProblem(t *testing.T) {
+	first := startReplica(t, "first", "a", "1")
+	bare := &lab.Cluster{Spec: lab.Spec{Adopt: &lab.Adopt{Direct: &lab.Direct{}}}}
+	c := AskReplicas(t.Context(), bare, nil, []*Replica{first})
+	second := new(*first)
+	if haveParted(t.Context(), first, second) || len(c.ListProblems()) > 0 {
+		t.Fatalf("equal data: got %q", c.ListProblems())
+	}
+
+	ended, end := context.WithCancel(t.Context())
+	end()
+	if haveParted(ended, first, second) || len(c.ListProblems()) != 1 {
+		t.Errorf("without a hash: got %q, want one problem and no split", c.ListProblems())
+	}
+}
+
 func TestReplicasAreComparedWithTheMemberList(t *testing.T) {
 	self := etcd.Listed{ID: 1}
 	for _, want := range []struct {

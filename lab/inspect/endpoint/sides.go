@@ -1,6 +1,7 @@
 package endpoint
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -56,8 +57,11 @@ func haveParted(ctx context.Context, a, b *Replica) bool {
 	for range 2 { // A compaction may be under way.
 		ofA, errA := etcd.HashAt(ctx, a.client, a.node, a.Revision)
 		ofB, errB := etcd.HashAt(ctx, b.client, b.node, a.Revision)
-		areComparable := errA == nil && errB == nil && ofA.Compact == ofB.Compact
-		if !areComparable || ofA.Hash == ofB.Hash {
+		if err := cmp.Or(errA, errB); err != nil {
+			a.Record.NoteGap(fmt.Errorf("its data could not be compared with that of %s: %w", b.Name, err))
+			return false
+		}
+		if ofA.Compact != ofB.Compact || ofA.Hash == ofB.Hash {
 			return false
 		}
 	}

@@ -36,9 +36,8 @@ type Adoption string
 
 // The adoptions.
 const (
-	AdoptAll      Adoption = "all"
-	AdoptReadOnly Adoption = "read-only"
-	AdoptNothing  Adoption = "nothing"
+	AdoptAll     Adoption = "all"
+	AdoptNothing Adoption = "nothing"
 )
 
 // Names of managers that other packages ask for.
