@@ -36,11 +36,13 @@ func must(t *testing.T, err error) {
 type fakeContainer struct {
 	supervisor.Replica
 	supervisor.Breakable
-	name    string
-	log     string
-	outage  *holdtest.Outage
-	isHeld  bool
-	unknown error // of State
+	name     string
+	log      string
+	outage   *holdtest.Outage
+	isHeld   bool
+	retries  bool
+	hasEnded bool
+	unknown  error // of State
 }
 
 func (c *fakeContainer) call(holds bool) error {
@@ -64,7 +66,8 @@ func (c *fakeContainer) Release(context.Context) error    { return c.call(false)
 func (c *fakeContainer) Log(context.Context, int) ([]byte, error) { return []byte(c.log), nil }
 
 func (c *fakeContainer) State(context.Context) (supervisor.ContainerState, error) {
-	return supervisor.ContainerState{Held: c.isHeld, Running: !c.isHeld}, cmp.Or(c.unknown, c.call(c.isHeld))
+	state := supervisor.ContainerState{Held: c.isHeld, Running: !c.isHeld && !c.hasEnded, Retries: c.retries}
+	return state, cmp.Or(c.unknown, c.call(c.isHeld))
 }
 
 func (*fakeContainer) Inspect(context.Context) (supervisor.Inspection, error) {

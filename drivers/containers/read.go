@@ -78,7 +78,7 @@ func (m *member) readServer(ctx context.Context, inspection supervisor.Inspectio
 	if err != nil {
 		return err
 	}
-	look, err := m.awaitFinalEtcd(ctx, m.temporaryLimit())
+	look, err := m.lookFinally(ctx)
 	if err != nil {
 		return err
 	}

@@ -28,8 +28,28 @@ func (m *member) temporaryLimit() time.Duration {
 // finalLook is a settled look at a container that has also waited for its start script.
 type finalLook struct {
 	supervisor.ContainerState
-	listens bool
-	notes   []found.Note // say so if the etcd that listens is still a temporary one
+	listens    bool
+	wasInSetup bool         // a temporary etcd has listened during the look
+	notes      []found.Note // say so if the etcd that listens is still a temporary one
+}
+
+// lookFinally gives a container that we have released a second run, if its script has failed after a temporary etcd.
+// Bitnami's sometimes doesn't stop that one, so that the final etcd finds its port in use.
+func (m *member) lookFinally(ctx context.Context) (finalLook, error) {
+	look, err := m.awaitFinalEtcd(ctx, m.temporaryLimit())
+	hasFailedLate := look.wasInSetup && !look.listens
+	if err != nil || !hasFailedLate || !look.Retries || !m.wasReleased.Load() {
+		return look, err
+	}
+
+	m.site.options.Say("etcd on " + m.Name() + " has ended after its start script. Waiting for its next start")
+	for end := time.Now().Add(setupLimit); look.Retries && time.Now().Before(end); {
+		look.ContainerState, look.listens, err = m.look(ctx)
+		if err != nil || look.listens || lab.Sleep(ctx, time.Second) != nil {
+			break
+		}
+	}
+	return m.awaitFinalEtcd(ctx, setupLimit)
 }
 
 func (m *member) awaitFinalEtcd(ctx context.Context, limit time.Duration) (look finalLook, err error) {
@@ -39,6 +59,7 @@ func (m *member) awaitFinalEtcd(ctx context.Context, limit time.Duration) (look 
 		if err != nil || !look.listens || !m.isTemporary(ctx, look.ContainerState) {
 			return look, err
 		}
+		look.wasInSetup = true
 		if time.Now().After(end) {
 			look.notes = supervisor.ExplainSetup()
 			return look, nil

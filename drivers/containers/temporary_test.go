@@ -44,6 +44,26 @@ func TestThePauseAfterALongSetupIsNoFailedStart(t *testing.T) {
 	}
 }
 
+func TestOnlyARepairWaitsForTheRunAfterAFailedSetup(t *testing.T) {
+	port := httptest.NewServer(nil)
+	defer port.Close()
+	for _, wasReleased := range []bool{false, true} {
+		s := newFakeSite(t, 1)
+		m := s.members[0]
+		m.last.server.Settings.PeerURLs = []string{port.URL}
+		m.wasReleased.Store(wasReleased)
+		s.first.log = setup
+		s.first.retries = true
+		s.options.Say = func(string) { // It ends in the first wait, and comes back in the second.
+			s.first.hasEnded = !s.first.hasEnded
+			s.first.log = setup + final
+		}
+		if look, err := m.lookFinally(t.Context()); err != nil || look.listens != wasReleased {
+			t.Errorf("released: %t; got %+v, %v", wasReleased, look, err)
+		}
+	}
+}
+
 func TestTheEtcdOfASetupHealsNoFault(t *testing.T) {
 	port := httptest.NewServer(nil)
 	defer port.Close()
