@@ -1,0 +1,29 @@
+package check
+
+import (
+	"context"
+	"testing"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+)
+
+// gRPC sends requests just before it calls a connection ready, and a member may stop just after it has answered.
+func TestARefusalIsShownInEachStateOfTheConnection(t *testing.T) {
+	cli, err := clientv3.New(clientv3.Config{Endpoints: []string{"unix://" + t.TempDir() + "/absent"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cli.Close()
+
+	kv := reportingKV{client: cli}
+	for want, err := range map[string]error{
+		"Error: etcdserver: mvcc: database space exceeded": rpctypes.ErrNoSpace,
+		"Error: etcdserver: no leader":                     rpctypes.ErrNoLeader,
+		"no connection":                                    context.DeadlineExceeded,
+	} {
+		if got := kv.describeResponse(clientv3.OpPut("k", "v"), clientv3.OpResponse{}, err); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
