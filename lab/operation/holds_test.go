@@ -14,17 +14,14 @@ type stuckService struct{ lab.Service }
 
 func (stuckService) CheckHold(context.Context) error { return fs.ErrPermission }
 
-type restartAll struct{ named }
-
-func (*restartAll) Steps(e *lab.Env) ([]operation.Step, error) {
-	return []operation.Step{{Name: "restart", Restarts: e.Nodes}}, nil
-}
-
 func TestNoPlanStopsAMemberThatCannotStartAgain(t *testing.T) {
 	e := env(t)
 	e.Nodes = []*lab.Node{{Name: "m1", Etcd: lab.Etcd{Service: stuckService{}}}}
-	change := &operation.Change{New: func() operation.Operation { return &restartAll{} }}
-	if _, err := change.Plan(t.Context(), e); !errors.Is(err, fs.ErrPermission) {
-		t.Errorf("got %v", err)
+	steps := []operation.Step{{Name: "restart", Restarts: e.Nodes}, {Name: "stop", Stops: e.Nodes}, {Name: "fence", Holds: e.Nodes}}
+	for _, step := range steps {
+		change := &operation.Change{New: func() operation.Operation { return &oneStep{step} }}
+		if _, err := change.Plan(t.Context(), e); !errors.Is(err, fs.ErrPermission) {
+			t.Errorf("%s: got %v", step.Name, err)
+		}
 	}
 }

@@ -101,6 +101,9 @@ type Step struct {
 	// Stops are running members that the step stops, whether or not they start again with their data. The operation is
 	// refused if a stop of one of these or of Restarts would destroy data.
 	Stops []*lab.Node
+	// Holds are further members that the step stops or starts: those that are down, leave or join. The operation is refused
+	// if the platform of a member in any of the three lists would not stop it, or could not start it.
+	Holds []*lab.Node
 	// GivesUp names the writes that clients lose by this step, for the plan. It is empty
 	// if they lose none. It is part of the confirmation code, so it has no figure that grows.
 	GivesUp string
@@ -213,7 +216,8 @@ func DryRun(ctx context.Context, e *lab.Env, name string, op Operation) (gate.Pl
 
 // checkMembers refuses steps whose stops or starts would do harm.
 func checkMembers(ctx context.Context, e *lab.Env, steps []Step) error {
-	if err := CheckHolds(ctx, listStopped(steps)); err != nil {
+	held := listMembers(steps, func(s Step) []*lab.Node { return slices.Concat(s.Stops, s.Restarts, s.Holds) })
+	if err := CheckHolds(ctx, held); err != nil {
 		return err
 	}
 	restarted := listRestarted(steps)

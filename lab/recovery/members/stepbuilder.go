@@ -143,6 +143,7 @@ func (c *StepBuilder) JoinMember(name string) {
 	})
 	c.AddStep(operation.Step{
 		Name:   "start " + name,
+		Holds:  []*lab.Node{m},
 		Before: func(ctx context.Context, e *lab.Env) error { return c.Was.CheckMembers(ctx, e, learner) },
 		Do:     func(ctx context.Context, e *lab.Env) error { return etcd.JoinMember(ctx, e, m) },
 		Undo: func(ctx context.Context, e *lab.Env) error {

@@ -36,6 +36,7 @@ func (w *world) decide(s *survey.Cluster, request plan.Request) *script {
 	if err == nil {
 		out.steps, err = op.Steps(newEnv(s))
 	}
+	mustDeclareMembers(out.steps)
 	for _, step := range out.steps {
 		err = cmp.Or(err, w.checkStep(step))
 		if step.GivesUp != "" {
@@ -70,6 +71,27 @@ func (w *world) checkStep(step operation.Step) error {
 		return lab.Failf("%s would lose quorum", step.Name)
 	}
 	return nil
+}
+
+// mustDeclareMembers panics if a member would be stopped or started although its platform was not asked before the question.
+func mustDeclareMembers(steps []operation.Step) {
+	declared := map[string]bool{}
+	for _, step := range steps {
+		for _, m := range slices.Concat(step.Stops, step.Restarts, step.Holds) {
+			declared[m.Name] = true
+		}
+	}
+	for _, step := range steps {
+		words := strings.Fields(strings.ReplaceAll(step.Name, ",", ""))
+		if !slices.Contains([]string{"stop", "start", "fence"}, words[0]) {
+			continue
+		}
+		for _, word := range words {
+			if isMember := len(word) == 2 && word[0] == 'm'; isMember && !declared[word] {
+				panic(step.Name + ": no step declares " + word)
+			}
+		}
+	}
 }
 
 // spellOut has the order in which the one step of a majority starts its members.

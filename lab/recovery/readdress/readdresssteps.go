@@ -175,6 +175,7 @@ func (r *Readdress) startSteps(e *lab.Env) ([]operation.Step, error) {
 	return append([]operation.Step{{
 		Name:   "stop the members, which have no quorum",
 		Stops:  running,
+		Holds:  all,
 		Limit:  control.ServerLimit,
 		Do:     func(ctx context.Context, e *lab.Env) error { return control.Stop(ctx, e, all) },
 		Verify: func(ctx context.Context, _ *lab.Env) error { return control.VerifyStopped(ctx, all) },

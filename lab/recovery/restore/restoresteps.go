@@ -40,6 +40,7 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 		Details: d.Changes,
 		Advice:  []lab.Message{r.referToDiff()},
 		Stops:   ran,
+		Holds:   slices.Concat(all, r.learners),
 		Before:  operation.Together(r.verifyStillDown, r.verifyAt(Untouched)),
 		Do:      func(ctx context.Context, e *lab.Env) error { return control.StopIfAllAnswer(ctx, e, all) },
 		Verify:  func(ctx context.Context, e *lab.Env) error { return control.VerifyStopped(ctx, all) },
