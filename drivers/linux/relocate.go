@@ -8,6 +8,7 @@ import (
 	"io/fs"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // relocate changes the URLs of members wherever the lab has them, see lab.Cluster. Otherwise a later operation, or a
@@ -65,5 +66,7 @@ func (l *linuxLab) relocateAgent(ctx context.Context, h lab.Host, n Node, change
 	if err := lab.WriteFile(ctx, h, n.agent(), 0o600, data); err != nil {
 		return err
 	}
-	return l.startAgent(ctx, h, n, nil)
+	restart := &hostfs.Batch{}
+	restart.Add("systemctl", "restart", agentUnit(l.ID))
+	return l.startAgent(ctx, h, n, restart)
 }
