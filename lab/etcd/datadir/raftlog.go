@@ -179,6 +179,7 @@ func (l *logReader) add(file io.Reader) error {
 			}
 			if at := (Position{Term: s.GetTerm(), Index: s.GetIndex()}); l.end.Behind(at) {
 				l.end, l.sums = at, nil
+				l.members = nil // The entries that it has skipped may have changed them.
 			}
 			if l.marked = s.GetIndex(); s.ConfState == nil && l.snapshot.GetIndex() == l.marked {
 				s.ConfState = l.snapshot.GetConfState()
