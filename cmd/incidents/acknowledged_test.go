@@ -45,6 +45,18 @@ func TestOnlyTheNamedLossIsExcusedWhenAllWereDown(t *testing.T) {
 	expectGrade(t, c, "")
 }
 
+func TestTheKeysOfAGameDayGoOnlyIfThePlanSaysSo(t *testing.T) {
+	own := item{kind: kindKey, name: "etcdrill-gameday/mark"}
+	silent := plan{text: "gives up all writes since revision 9"}
+	saying := plan{text: "own keys below etcdrill-gameday/ are removed " + silent.text}
+	if silent.givesUp(own, 5, nil) || saying.givesUp(item{kind: kindKey, name: "shop/1"}, 5, nil) {
+		t.Error("a loss is excused that the plan has not named")
+	}
+	if !saying.givesUp(own, 5, nil) {
+		t.Error("a loss that the plan has named is not excused")
+	}
+}
+
 func TestEveryMemberMustHaveAnAcknowledgedWrite(t *testing.T) {
 	order := write{item: item{kind: kindKey, name: "order"}, host: "machine2", cluster: 10, revision: 9}
 	c := newRepair()

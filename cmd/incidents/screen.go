@@ -74,6 +74,9 @@ func (p plan) losesWrites() bool { return p.describeLoss() != "" }
 
 // givesUp tells whether the words of the plan cover an item that these hosts have.
 func (p plan) givesUp(i item, revision int64, hosts []string) bool {
+	if own := findGroup(`own keys below (etcdrill\S+) are removed`, p.text); own != "" && strings.HasPrefix(i.name, own) {
+		return true
+	}
 	loss := p.describeLoss()
 	if since, err := strconv.ParseInt(findGroup(`all writes since revision (\d+)`, loss), 10, 64); err == nil {
 		return revision > since

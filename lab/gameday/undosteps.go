@@ -54,6 +54,7 @@ func (o *undoOperation) Steps(e *lab.Env) ([]operation.Step, error) {
 		}
 	}
 	aside := "set the present data aside in " + keptRoot
+	restored := fmt.Sprintf("%s (revision %d), as a new cluster with a revision bump", o.Origin, o.Revision)
 	return []operation.Step{{
 		Name:    "stop etcd on " + lab.JoinAll(hosts),
 		Details: unsafe,
@@ -72,7 +73,7 @@ func (o *undoOperation) Steps(e *lab.Env) ([]operation.Step, error) {
 		Undo:     o.onEach(func(r *reset, ctx context.Context, h lab.Host) error { return r.revert(ctx, h, o.keptDir()) }),
 	}, {
 		Name:        "restore on " + lab.JoinAll(o.listMembers()),
-		Details:     []string{fmt.Sprintf("%s (revision %d), as a new cluster with a revision bump", o.Origin, o.Revision)},
+		Details:     []string{restored, "the game day's own keys below " + lab.GameDayPrefix + " are removed"},
 		GivesUp:     fmt.Sprintf("all writes since revision %d, including those until the members stop", o.Revision),
 		Limit:       restoreLimit,
 		Do:          o.restore,
