@@ -64,6 +64,10 @@ func TestAMemberGetsNewDataOnlyFromAQuorum(t *testing.T) {
 	check("so does another file", s, "[Rebuild]", "Before:")
 	s.m3.Cause = cause.Cause{Kind: cause.PeerCertificate}
 	check("peers would refuse a new member too", s, "![Rebuild]")
+	s.m3.Links = []survey.Link{{To: "m1"}, {To: "m2", Failed: survey.LayerCertificate}}
+	check("one of them still would", s, "![Rebuild]")
+	s.m3.Links[1].Failed = ""
+	check("after a renewal they accept it", s, "[Rebuild]", "!Before:")
 	check("with data, it starts after that fix", newRuleSite().failed(cause.PeerCertificate, 3), "[Start]")
 
 	s = newRuleSite().failed(cause.WALDamaged, 3)

@@ -40,7 +40,7 @@ func (c *cluster) explainServer(s server) []Finding {
 	f.Remedy.Failed = s.PID == 0 && s.HasFailed() && (s.Cause.Kind == "" || s.Cause.IsDamage())
 	f.Remedy.Alone = s.Only != ""
 	f.Remedy.Before = s.fixCause()
-	if s.CauseIsGone && f.Remedy.Kind != Start { // a start is advised anyway, and shows whether that was all
+	if s.isCauseGone() && f.Remedy.Kind != Start { // a start is advised anyway, and shows whether that was all
 		f.What += ". That seems to be fixed by now"
 		f.Remedy.Before = nil
 	}
@@ -52,6 +52,12 @@ func (c *cluster) explainServer(s server) []Finding {
 		f.Remedy.Kind = ByHand // the remedy of the quorum comes first
 	}
 	return []Finding{f}
+}
+
+// isCauseGone adds what only the links show: that the peers accept a stopped member by now.
+func (s server) isCauseGone() bool {
+	isAccepted := len(s.Links) > 0 && !slices.ContainsFunc(s.Links, func(l survey.Link) bool { return l.Failed != "" })
+	return s.CauseIsGone || s.PID == 0 && s.Cause.Kind == cause.PeerCertificate && isAccepted
 }
 
 // fixCause is empty if etcd only could not create its data directory. Whatever gives it data does that.
@@ -73,7 +79,7 @@ func (c *cluster) explainStopped(s server, name string) Finding {
 	if s.Cause.Kind != "" && s.Cause.Kind != cause.Removed {
 		log = ". It can't start, because " + s.Cause.String()
 	}
-	if s.CauseIsGone {
+	if s.isCauseGone() {
 		log = ". Its last start failed, because " + s.Cause.String()
 	}
 	hostFix := s.fixCause()
@@ -100,7 +106,7 @@ func (c *cluster) explainStopped(s server, name string) Finding {
 		}
 		fix := append(lab.Comments("if that was meant, "+retire+". If not, it must join again"), s.adviseRebuild(true)...)
 		return s.newFinding(Now, stopped+", and its member was removed from the cluster"+log, fix...).with(Join)
-	case s.Data == survey.Missing && s.Cause.Kind == cause.PeerCertificate: // a new member would be refused too
+	case s.Data == survey.Missing && s.Cause.Kind == cause.PeerCertificate && !s.isCauseGone(): // a new member would be refused too
 		return s.newFinding(Now, because, hostFix...)
 	case s.Data == survey.Missing:
 		return s.newFinding(Now, stopped+", and there is no data in "+s.DataDir+log, append(hostFix, c.adviseSearch(s)...)...).with(Rebuild)
