@@ -194,7 +194,7 @@ test-zoo: node-image ## clusters as kubeadm and k3s set them up: what doctor say
 # `go doc ./cmd/incidents`. With SEEDS, the same command continues an interrupted round.
 test-incidents: node-image etcd-releases ## recover on two generated incidents; SEEDS=3001-3054 chooses others
 	$(if $(SEEDS),$(MAKE) kind-image,rm -rf bin/incidents)
-	$(GO) run ./cmd/incidents -seeds $(or $(SEEDS),$(if $(ALL),10$(comma))130$(comma)1021)
+	$(GO) run ./cmd/incidents -seeds $(or $(SEEDS),$(if $(ALL),10$(comma)4101$(comma))130$(comma)1021)
 
 # In the two seeds of CI no member is in a crash loop, whose course depends on the speed of the machine.
 CONTAINED = $(GO) run ./cmd/incidents -parallel 1

@@ -292,7 +292,8 @@ func (a commands) discard(ctx context.Context, name string, yes, dry bool) error
 		return err
 	}
 	discard := &recovery.Discard{FindMore: gameday.FindKept}
-	if err := a.Pass(ctx, cli.Request{Name: "operations", Lab: name, Change: discard, OnLab: ask, DryRun: dry}); err != nil || dry {
+	request := cli.Request{Name: "operations", Lab: name, Change: discard, Needs: lab.NeedRestore, OnLab: ask, DryRun: dry}
+	if err := a.Pass(ctx, request); err != nil || dry {
 		return err
 	}
 	return a.PrintPass("operations --discard")
