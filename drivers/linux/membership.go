@@ -10,8 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -347,7 +345,8 @@ func (r *Record) verifyCredentials(ctx context.Context, hosts []lab.Host) error 
 	var refused error
 	err = lab.Until(ctx, "the cluster to answer", func(ctx context.Context) error {
 		_, err := etcd.Members(ctx, l.Cluster, true, serving...)
-		if err != nil && strings.Contains(err.Error(), rpctypes.ErrAuthFailed.Error()) {
+		mayBeUntried := err == nil && given.User != "" // The list may need no login.
+		if etcd.IsWrongPassword(err) || mayBeUntried && etcd.RefusesPassword(ctx, l.Cluster, serving[0]) {
 			refused = fmt.Errorf("login as %s: %w", given.User, ErrWrongPassword)
 			return nil
 		}

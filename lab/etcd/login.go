@@ -102,6 +102,11 @@ func needsLogin(err error) bool {
 	return err != nil && slices.ContainsFunc(refusals, func(r error) bool { return refusalText(r) == refusalText(err) })
 }
 
+// IsWrongPassword tells that etcd has refused a login.
+func IsWrongPassword(err error) bool {
+	return err != nil && strings.Contains(err.Error(), rpctypes.ErrAuthFailed.Error())
+}
+
 // refusalText is the message without its origin: etcd 3.4 passes on some errors as its own code
 // has them, such as "auth: user name is empty" instead of "etcdserver: user name is empty".
 func refusalText(err error) string {

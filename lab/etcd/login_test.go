@@ -123,3 +123,23 @@ func TestLogin(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAWrongPasswordIsCalledRefused(t *testing.T) {
+	if testing.Short() {
+		t.Skip("starts etcd")
+	}
+	t.Parallel()
+	l := labtest.Up(t, 1, 0, func(s *lab.Spec) {
+		s.TLS = "off"
+		s.Flags = map[string]string{"bcrypt-cost": "4"}
+	})
+	l.Client(t, func(ctx context.Context, cli *clientv3.Client) error { return labtest.EnableAuth(ctx, cli, "right") })
+	for password, want := range map[string]bool{"wrong": true, "right": false} {
+		if err := etcd.SaveLogin(l.Dir, etcd.Login{User: "root", Password: password}); err != nil {
+			t.Fatal(err)
+		}
+		if got := etcd.RefusesPassword(t.Context(), l.Cluster, l.Nodes[0]); got != want {
+			t.Errorf("%s: refused is %t", password, got)
+		}
+	}
+}

@@ -48,17 +48,25 @@ func AskQuota(ctx context.Context, c *lab.Cluster, m *lab.Node) (quota int64) {
 	return quota
 }
 
-// LacksLogin tells that a member refuses to show its data. It asks for the hash of a future revision, which costs nothing.
+// LacksLogin tells that a member refuses to show its data.
 func LacksLogin(ctx context.Context, c *lab.Cluster, m *lab.Node) bool {
+	return needsLogin(askAsRoot(ctx, c, m))
+}
+
+// RefusesPassword tells that a member needs a login, and refuses ours.
+func RefusesPassword(ctx context.Context, c *lab.Cluster, m *lab.Node) bool {
+	return IsWrongPassword(askAsRoot(ctx, c, m))
+}
+
+// askAsRoot asks for the hash of a future revision, which costs nothing.
+func askAsRoot(ctx context.Context, c *lab.Cluster, m *lab.Node) (refusal error) {
 	ctx, cancel := context.WithTimeout(ctx, c.Spec.Long(5*answer))
 	defer cancel()
-	refused := false
 	_ = call(ctx, c, m, func(ctx context.Context, _ pb.KVClient, maintenance pb.MaintenanceClient) error {
-		_, err := maintenance.HashKV(ctx, &pb.HashKVRequest{Revision: math.MaxInt64 - 1})
-		refused = needsLogin(err)
+		_, refusal = maintenance.HashKV(ctx, &pb.HashKVRequest{Revision: math.MaxInt64 - 1})
 		return nil
 	})
-	return refused
+	return refusal
 }
 
 // Metrics are the values of a member's metrics by the keys of a metrics.Page.
