@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path"
 	"slices"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
+	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
@@ -126,7 +128,25 @@ func CheckMounted(ctx context.Context, e *lab.Env, m *lab.Node) error {
 	return err
 }
 
-// RefuseUnmounted is that refusal.
+// CheckBinary refuses, in a preview, to make a member of a server whose last start has missed a binary that is still missing.
+func CheckBinary(ctx context.Context, m *lab.Node) error {
+	service, isRead := m.Etcd.Service.(previewed)
+	if !isRead {
+		return nil
+	}
+	s := service.Server()
+	if s.Cause.Kind != cause.NoBinary || !path.IsAbs(s.Binary) || len(s.Mounts) > 0 {
+		return nil
+	}
+	out, err := m.Host.Run(ctx, hostfs.Read(`[ -x "$1" ] || echo missing`, s.Binary))
+	if err != nil || len(out.Stdout) == 0 {
+		return err
+	}
+	return lab.Failf("%s could not start, because %s is missing or can't be run. Install the etcd version that it ran before",
+		m.Name, s.Binary)
+}
+
+// RefuseUnmounted is the refusal of CheckMounted.
 func RefuseUnmounted(host string, s *found.Server) error {
 	return lab.Failf("%s is not mounted on %s, and that disk may have its data. %s", s.Unmounted, host, s.AdviseMount())
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
+	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 )
 
@@ -92,6 +93,25 @@ func TestPowerCutIsRefusedForDataInMemory(t *testing.T) {
 		}
 		if err := CheckPowerCut(t.Context(), e, e.Nodes); lab.VerdictOf(err) != want {
 			t.Errorf("%s: %v, want %s", stat, err, want)
+		}
+	}
+}
+
+type previewedService struct {
+	lab.Service
+	server *found.Server
+}
+
+func (p previewedService) Server() *found.Server { return p.server }
+
+func TestAMissingBinaryIsRefusedUntilItIsBack(t *testing.T) {
+	s := &found.Server{}
+	s.Cause.Kind = cause.NoBinary
+	m := &lab.Node{Name: "etcd1", Host: shellHost{}, Etcd: lab.Etcd{Service: previewedService{server: s}}}
+	for binary, want := range map[string]lab.Verdict{t.TempDir() + "/etcd": lab.Fail, "/bin/sh": lab.Pass} {
+		s.Binary = binary
+		if err := CheckBinary(t.Context(), m); lab.VerdictOf(err) != want {
+			t.Errorf("%s: %v, want %s", binary, err, want)
 		}
 	}
 }

@@ -30,12 +30,18 @@ import (
 func checkTargets(ctx context.Context, e *lab.Env, records survey.Records, nodes []state.Node) error {
 	return lab.Each(nodes, func(i int, p state.Node) error {
 		m := e.Nodes[i]
-		if p.Target && !p.Old.HasData() {
+		if !p.Target {
+			return nil
+		}
+		if err := nextstart.CheckBinary(ctx, m); err != nil {
+			return err
+		}
+		if !p.Old.HasData() {
 			if err := nextstart.CheckMounted(ctx, e, m); err != nil {
 				return err
 			}
 		}
-		if !p.Target || !p.Config {
+		if !p.Config {
 			return nil
 		}
 		if err := controlplane.VerifyChangeable(ctx, m); err != nil {
