@@ -14,7 +14,7 @@ func TestARefusalIsShownInEachStateOfTheConnection(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer cli.Close()
+	defer func() { _ = cli.Close() }()
 
 	kv := reportingKV{client: cli}
 	for want, err := range map[string]error{
