@@ -97,18 +97,6 @@ func TestALearnerInAContainerIsAMemberOfTheRebuiltCluster(t *testing.T) {
 	}
 }
 
-func TestAPlanNamesARemovedMemberThatStillRuns(t *testing.T) {
-	for _, pid := range []int{0, 7} {
-		c := newRuleCluster("up, behind removed, behind removed")
-		c.Findings = nil
-		c.finding(diagnosis.Remedy{Kind: diagnosis.Join, Member: "m2"})
-		c.m3.PID = pid
-		if got := c.advise(); strings.Contains(got, "m3 was removed too") != (pid != 0) {
-			t.Errorf("pid %d: %s", pid, got)
-		}
-	}
-}
-
 func TestNoMemberJoinsWhileTwoHistoriesAreServed(t *testing.T) {
 	w := combination{members: []memberState{{data: current, process: running}, {data: parted, process: running}, {data: badDB}}}.build()
 	var offered []string

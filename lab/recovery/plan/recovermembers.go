@@ -79,16 +79,10 @@ func (r *recovery) addMembers() ([]Option, error) {
 	if err := cmp.Or(r.refuseReplacing(r.Records.Names()...), r.Require(survey.List), r.Unlisted); err != nil {
 		return nil, err
 	}
-	caveats := []string{"If the removal was meant, don't confirm."}
-	for _, m := range r.Records.Where((*survey.Record).Runs) {
-		if m.Membership(r.List) == survey.Removed && !slices.Contains(hosts, m.Name) {
-			caveats = append(caveats, m.Name+" was removed too, and ends by itself once a member tells it so.")
-		}
-	}
 	return r.offer(Option{
 		Request: Request{Action: AddMembers, Members: hosts, Size: len(r.List.Members) + len(hosts)},
 		Summary: "Add " + join(hosts) + " to the cluster again, and set the old data aside",
-		Caveats: caveats,
+		Caveats: []string{"If the removal was meant, don't confirm."},
 	})
 }
 
