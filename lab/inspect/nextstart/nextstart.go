@@ -135,7 +135,7 @@ func CheckBinary(ctx context.Context, m *lab.Node) error {
 		return nil
 	}
 	s := service.Server()
-	if s.Cause.Kind != cause.NoBinary || !path.IsAbs(s.Binary) || len(s.Mounts) > 0 {
+	if s.PID != 0 || !path.IsAbs(s.Binary) || len(s.Mounts) > 0 || findCause(ctx, m, s) != cause.NoBinary {
 		return nil
 	}
 	out, err := m.Host.Run(ctx, hostfs.Read(`[ -x "$1" ] || echo missing`, s.Binary))
@@ -144,6 +144,15 @@ func CheckBinary(ctx context.Context, m *lab.Node) error {
 	}
 	return lab.Failf("%s could not start, because %s is missing or can't be run. Install the etcd version that it ran before",
 		m.Name, s.Binary)
+}
+
+// findCause reads the log of a stopped server, unless a diagnosis has done that. Many have no log.
+func findCause(ctx context.Context, m *lab.Node, s *found.Server) cause.Kind {
+	if s.Last != "" {
+		return s.Cause.Kind
+	}
+	log, _ := m.Etcd.Log(ctx, 32<<10)
+	return cause.FromLog(string(log), false).Kind
 }
 
 // RefuseUnmounted is the refusal of CheckMounted.

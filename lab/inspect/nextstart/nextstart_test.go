@@ -11,7 +11,6 @@ import (
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
-	"github.com/etcdrill/etcdrill/lab/inspect/cause"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 )
 
@@ -104,9 +103,13 @@ type previewedService struct {
 
 func (p previewedService) Server() *found.Server { return p.server }
 
+func (previewedService) Log(context.Context, int) ([]byte, error) {
+	const log = "Starting kv.service...\nkv.service: Main process exited, code=exited, status=203/EXEC\nFailed to start kv.service.\n"
+	return []byte(log), nil
+}
+
 func TestAMissingBinaryIsRefusedUntilItIsBack(t *testing.T) {
 	s := &found.Server{}
-	s.Cause.Kind = cause.NoBinary
 	m := &lab.Node{Name: "etcd1", Host: shellHost{}, Etcd: lab.Etcd{Service: previewedService{server: s}}}
 	for binary, want := range map[string]lab.Verdict{t.TempDir() + "/etcd": lab.Fail, "/bin/sh": lab.Pass} {
 		s.Binary = binary
