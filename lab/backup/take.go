@@ -131,7 +131,7 @@ func (s *SaveSnapshot) take(ctx context.Context, e *lab.Env, store Store, b *Bac
 	if src.Etcd.Bin == "" && !s.NoBoot { // nothing may be put on its host
 		return "", lab.Failf("the cluster is read-only, so etcdrill can't start a throwaway member on its hosts. Set `no-boot`")
 	}
-	if _, led := lab.FindLeader(look); led || !e.Spec.Target().CanReadFiles {
+	if !s.needsFiles(ctx, e, look, src) {
 		file, err = fill(store.scratch(), func(f *os.File) error { return s.receive(ctx, e, look, src, data, f, limit) })
 	} else if file, err = copySurvivor(ctx, e, src, data, b.ID, store.scratch()); err == nil {
 		err = s.bootWhile(ctx, e, src, file, data.Revision, data, func(context.Context) error { return nil })
@@ -158,6 +158,15 @@ func (s *SaveSnapshot) take(ctx context.Context, e *lab.Env, store Store, b *Bac
 	}
 	b.CAs, err = fingerprints(e.Cluster)
 	return file, err
+}
+
+// needsFiles tells that the source would send no snapshot, and that its files can be read instead.
+func (s *SaveSnapshot) needsFiles(ctx context.Context, e *lab.Env, look []lab.Status, src *lab.Node) bool {
+	if !e.Spec.Target().CanReadFiles {
+		return false
+	}
+	_, isLed := lab.FindLeader(look)
+	return !isLed || s.Survivor && etcd.RefusesPassword(ctx, e.Cluster, src)
 }
 
 // bootWhile tests a snapshot in a throwaway member, unless NoBoot is set. Meanwhile it calls verify,

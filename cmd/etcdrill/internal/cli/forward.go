@@ -6,6 +6,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/containers"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/endpoint"
 )
 
@@ -37,11 +38,12 @@ func (a *App) ReadAsClient(ctx context.Context, labName, member string, isSurviv
 	}
 
 	c, err := replicas.Open(ctx, member)
+	isLockedOut := isSurvivor && etcd.IsWrongPassword(err)
 	switch {
 	case err == nil:
 		a.Existing.target = openCluster{c}
 		return member, nil
-	case !errors.Is(err, endpoint.ErrSilent):
+	case !errors.Is(err, endpoint.ErrSilent) && !isLockedOut:
 		return "", Judged(CommandName(a.Command), err)
 	case isSurvivor && member != "" && replicas.HasTools:
 		a.Say("reading the volume of %s through the ephemeral container that is already there", member)
