@@ -56,8 +56,12 @@ func (c *cluster) explainServer(s server) []Finding {
 
 // isCauseGone adds what only the links show: that the peers accept a stopped member by now.
 func (s server) isCauseGone() bool {
+	if s.CauseIsGone {
+		return true
+	}
+	wasRefused := s.PID == 0 && s.Cause.Kind == cause.PeerCertificate
 	isAccepted := len(s.Links) > 0 && !slices.ContainsFunc(s.Links, func(l survey.Link) bool { return l.Failed != "" })
-	return s.CauseIsGone || s.PID == 0 && s.Cause.Kind == cause.PeerCertificate && isAccepted
+	return wasRefused && isAccepted
 }
 
 // fixCause is empty if etcd only could not create its data directory. Whatever gives it data does that.

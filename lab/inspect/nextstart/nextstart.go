@@ -128,14 +128,18 @@ func CheckMounted(ctx context.Context, e *lab.Env, m *lab.Node) error {
 	return err
 }
 
-// CheckBinary refuses, in a preview, to make a member of a server whose last start has missed a binary that is still missing.
+// CheckBinary refuses a member whose last start failed for lack of its binary, unless that is back. It only checks in a preview.
 func CheckBinary(ctx context.Context, m *lab.Node) error {
 	service, isRead := m.Etcd.Service.(previewed)
 	if !isRead {
 		return nil
 	}
 	s := service.Server()
-	if s.PID != 0 || !path.IsAbs(s.Binary) || len(s.Mounts) > 0 || findCause(ctx, m, s) != cause.NoBinary {
+	isFileOfHost := path.IsAbs(s.Binary) && len(s.Mounts) == 0
+	if s.PID != 0 || !isFileOfHost {
+		return nil
+	}
+	if findCause(ctx, m, s) != cause.NoBinary {
 		return nil
 	}
 	out, err := m.Host.Run(ctx, hostfs.Read(`[ -x "$1" ] || echo missing`, s.Binary))
