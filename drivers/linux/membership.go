@@ -49,6 +49,7 @@ func (r *Record) readMembership(ctx context.Context, hosts []lab.Host) error {
 		f := n.Found
 		listed, ok := f.server.FindListed(list)
 		if !ok && r.Spec.IsDirect() && f.server.Wanted && !address.IsLocalURL(f.advertised().PeerURLs[0]) { // it may join again
+			f.Stopped = f.Stopped || !f.serves() // Once an operation has stopped it, only another step may start it.
 			if err := r.useListed(ctx, i, hosts[i], f.advertised()); err != nil {
 				return err
 			}

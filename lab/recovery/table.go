@@ -6,6 +6,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/recovery/controllers"
 	"github.com/etcdrill/etcdrill/lab/recovery/members"
 	"github.com/etcdrill/etcdrill/lab/recovery/move"
+	"github.com/etcdrill/etcdrill/lab/recovery/plan"
 	"github.com/etcdrill/etcdrill/lab/recovery/quorum"
 	"github.com/etcdrill/etcdrill/lab/recovery/readdress"
 	"github.com/etcdrill/etcdrill/lab/recovery/renew"
@@ -76,6 +77,8 @@ func Operations() operation.Table {
 	}, {
 		// Parts of recover.
 		Name: split.IsolatePart, New: func() operation.Operation { return &split.Isolate{} },
+	}, {
+		Name: string(plan.StopRemoved), New: func() operation.Operation { return &split.StopRemoved{} },
 	}, {
 		Name: renew.Name, New: func() operation.Operation { return &renew.Certificates{} },
 	}, {

@@ -22,6 +22,8 @@ type Remedy struct {
 	Copy    found.Copy    // for RestoreCopy
 	Links   []survey.Link // that fail; recover may have a repair for their cause
 
+	// StillRuns says that the member of a Join must be stopped first.
+	StillRuns bool
 	// ServerCertificate is one that lacks the name at which clients look for the member.
 	ServerCertificate survey.RefusedCertificate
 	// Mislisted is a member that was added with a wrong URL. Member then names a host that serves.

@@ -180,7 +180,7 @@ func (c *cluster) explainRunning(s server, name string) Finding {
 	case s.Pressure.CPU.Frozen:
 		return s.newFinding(Now, running+", but a signal has stopped it", lab.Script(fmt.Sprint("kill -CONT ", s.PID)))
 	case c.serves && len(c.members) > 0 && !isListed && !a.Serves() && (a.Status.Up || s.isOnReadHost()):
-		return s.newFinding(Now, running+", but its member was removed from the cluster", lab.Comment("stop it, and run etcdrill again"))
+		return s.explainRemoved(running)
 	case a.Health == survey.Sick && !a.Status.Up:
 		return s.newFinding(Now, name+" reports that it is unhealthy", lab.Comment("with --user, etcdrill can tell why"),
 			lab.Script(s.Etcdctl()+" alarm list"+login(s)))
@@ -188,6 +188,18 @@ func (c *cluster) explainRunning(s server, name string) Finding {
 		return Finding{}
 	}
 	return c.explainRefusal(s, name, running)
+}
+
+// explainRemoved is about a server that has not yet heard of its removal. It may still answer reads with old data.
+func (s server) explainRemoved(running string) Finding {
+	what := running + ", but its member was removed from the cluster. It ends by itself once another member tells it so"
+	staysStopped := s.isOnReadHost() && !s.Supervision.Retries && !s.Restriction().NoReconfigure
+	if !staysStopped {
+		return s.newFinding(Now, what, lab.Comment("stop it, and run etcdrill again"))
+	}
+	f := s.newFinding(Now, what, Recover()).with(Join)
+	f.Remedy.StillRuns = true
+	return f
 }
 
 // explainUnread is about a server of which something could not be read.

@@ -162,7 +162,7 @@ func findOperation(action plan.Action) (name string, seconds int) {
 		return "restore", 30
 	case plan.Readdress:
 		return string(action), 45
-	case plan.StartMembers, plan.RecoverQuorum, plan.UpdatePeerURLs:
+	case plan.StartMembers, plan.StopRemoved, plan.RecoverQuorum, plan.UpdatePeerURLs:
 		return string(action), 10
 	}
 	return string(action), 20
@@ -181,6 +181,8 @@ func (p *planner) newOperation(request plan.Request) operation.Operation {
 		return newPeerURLs(request.Relisting)
 	case plan.ReplaceMember:
 		return &members.Replace{Member: named, With: named, CatchUp: catchUp}
+	case plan.StopRemoved:
+		return &split.StopRemoved{Isolate: split.Isolate{Stop: request.Members}}
 	case plan.AddMembers:
 		return &members.Grow{To: request.Size, With: request.Members, CatchUp: catchUp}
 	case plan.RepairMembers:

@@ -116,6 +116,20 @@ func checkMembers(was state.Cluster, names ...string) error {
 	return nil
 }
 
+// CheckRemoved refuses to stop a member that a quorum may need.
+func (p *Planner) CheckRemoved(names []string) error {
+	members := p.Records.Named(names...)
+	if err := cmp.Or(p.Require(survey.Host, members...), p.Require(survey.List), p.Unlisted); err != nil {
+		return err
+	}
+	for _, r := range members {
+		if r.Answer.Serves() || r.Membership(p.List) != survey.Removed {
+			return lab.Failf("%s is not stopped, because it may be a member", r.Name)
+		}
+	}
+	return nil
+}
+
 // CheckJoining refuses hosts that can't become members. They must be reachable and run no etcd. It notes what happens to old data.
 func (p *Planner) CheckJoining(was state.Cluster, names []string) error {
 	for i, name := range names {

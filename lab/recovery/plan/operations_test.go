@@ -113,6 +113,8 @@ func (s *script) newOperation(w *world, p *plan.Planner, request plan.Request) (
 	case plan.ReplaceMember:
 		d, err := p.Replace(named[0], named[0], request.Force)
 		return &members.Replace{Decided: d}, err
+	case plan.StopRemoved:
+		return &split.Isolate{Stop: named}, p.CheckRemoved(named)
 	case plan.AddMembers:
 		d, err := p.Grow(request.Size, named)
 		if slices.ContainsFunc(w.hosts, func(h host) bool { return h.cut }) { // the operation connects to all peers first

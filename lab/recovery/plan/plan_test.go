@@ -97,6 +97,26 @@ func TestALearnerInAContainerIsAMemberOfTheRebuiltCluster(t *testing.T) {
 	}
 }
 
+func TestARemovedMemberThatStillRunsIsStoppedFirst(t *testing.T) {
+	for pid, want := range map[int]string{0: "offers [grow]", 7: "offers [stop-removed]"} {
+		c := newRuleCluster("up, up, behind removed")
+		c.Findings = nil
+		c.finding(diagnosis.Remedy{Kind: diagnosis.Join, Member: "m3", StillRuns: true})
+		c.m3.PID = pid
+		if got := c.advise(); !strings.Contains(got, want) {
+			t.Errorf("pid %d: want %s, got %s", pid, want, got)
+		}
+	}
+}
+
+func TestNoMemberIsStoppedAsRemoved(t *testing.T) {
+	for states, isRemoved := range map[string]bool{"up, up, behind removed": true, "up, up, behind": false, "up, up, up": false} {
+		if err := newRuleCluster(states).CheckRemoved([]string{"m3"}); (err == nil) != isRemoved {
+			t.Errorf("%s: %v", states, err)
+		}
+	}
+}
+
 func TestNoMemberJoinsWhileTwoHistoriesAreServed(t *testing.T) {
 	w := combination{members: []memberState{{data: current, process: running}, {data: parted, process: running}, {data: badDB}}}.build()
 	var offered []string

@@ -33,6 +33,7 @@ const (
 	Readdress       Action = "readdress"
 	UpdatePeerURLs  Action = "update-peer-urls"
 	ReplaceMember   Action = "replace"
+	StopRemoved     Action = "stop-removed"
 	AddMembers      Action = "grow"
 	RepairMembers   Action = "repair"
 	RecoverQuorum   Action = "recover-quorum"

@@ -72,9 +72,15 @@ func (r *recovery) servesSeveralHistories() bool {
 }
 
 func (r *recovery) addMembers() ([]Option, error) {
-	var hosts []string
+	var hosts, running []string
 	for _, remedy := range r.remedies(diagnosis.Join) {
 		hosts = append(hosts, remedy.Member)
+		if remedy.StillRuns {
+			running = append(running, remedy.Member)
+		}
+	}
+	if options, err := r.stopRemoved(r.Records.Named(running...)); len(options) > 0 || err != nil {
+		return options, err
 	}
 	if err := cmp.Or(r.refuseReplacing(r.Records.Names()...), r.Require(survey.List), r.Unlisted); err != nil {
 		return nil, err
@@ -83,6 +89,26 @@ func (r *recovery) addMembers() ([]Option, error) {
 		Request: Request{Action: AddMembers, Members: hosts, Size: len(r.List.Members) + len(hosts)},
 		Summary: "Add " + join(hosts) + " to the cluster again, and set the old data aside",
 		Caveats: []string{"If the removal was meant, don't confirm."},
+	})
+}
+
+// stopRemoved is a repair of its own, because it needs no links, and only the files of a stopped member show what no other one has.
+// It leaves out members that were only seen to run in a moment of their crash loop.
+func (r *recovery) stopRemoved(members survey.Records) ([]Option, error) {
+	if len(members) == 0 {
+		return nil, nil
+	}
+	if err := r.Require(survey.Steadiness, members...); err != nil {
+		return nil, err
+	}
+	names := members.Where((*survey.Record).Runs).Names()
+	if len(names) == 0 {
+		return nil, nil
+	}
+	return r.offer(Option{
+		Request: Request{Action: StopRemoved, Members: names},
+		Summary: "Stop " + join(names) + ", which the cluster has removed, so that no client reads old data there",
+		Caveats: []string{"The data stays in place, and the next plan can add the host again."},
 	})
 }
 
