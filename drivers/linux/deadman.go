@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
 // heard notes that the lab's owner lives, and tells it whether the switch fell
@@ -59,7 +60,7 @@ func (a *hostAgent) undo() error {
 	err := part(a.Heal)
 	for _, name := range slices.Backward(a.config.Programs) { // the kubelet before its Pods
 		p := a.programs[name]
-		end := p.Kill
+		end := func(ctx context.Context) error { return supervisor.Kill(ctx, p) }
 		switch {
 		case name == lab.ProgramGateway:
 			end = p.Stop // it has the port of etcd

@@ -45,8 +45,6 @@ type Process interface {
 	Stop(ctx context.Context) error
 	Signal(ctx context.Context, name string) error
 	State(ctx context.Context) (lab.ServiceState, error)
-	// Kill ends the process whatever state it is in.
-	Kill(ctx context.Context) error
 	// Revive makes a program that was there before the lab run again, as it did then.
 	Revive(ctx context.Context) error
 }

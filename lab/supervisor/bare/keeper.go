@@ -73,7 +73,6 @@ func (u untouched) refuse() error { return lab.Failf("%s", u.member.Restriction.
 
 func (u untouched) Start(context.Context) error          { return u.refuse() }
 func (u untouched) Stop(context.Context) error           { return u.refuse() }
-func (u untouched) Kill(context.Context) error           { return u.refuse() }
 func (u untouched) Signal(context.Context, string) error { return u.refuse() }
 func (untouched) Revive(context.Context) error           { return nil }
 

@@ -19,7 +19,6 @@ type process struct {
 
 func (p process) Start(ctx context.Context) error { return p.member.Release(ctx) }
 func (p process) Stop(ctx context.Context) error  { return p.member.Hold(ctx) }
-func (p process) Kill(ctx context.Context) error  { return p.member.Hold(ctx) }
 
 func (p process) State(ctx context.Context) (lab.ServiceState, error) {
 	return p.member.readProcess(ctx)

@@ -60,7 +60,6 @@ func (e *movableEtcd) now() supervisor.Process {
 
 func (e *movableEtcd) Start(ctx context.Context) error { return e.now().Start(ctx) }
 func (e *movableEtcd) Stop(ctx context.Context) error  { return e.now().Stop(ctx) }
-func (e *movableEtcd) Kill(ctx context.Context) error  { return e.now().Kill(ctx) }
 func (e *movableEtcd) Signal(ctx context.Context, name string) error {
 	return e.now().Signal(ctx, name)
 }

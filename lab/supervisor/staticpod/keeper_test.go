@@ -47,8 +47,8 @@ func (s *server) State(context.Context) (lab.ServiceState, error) {
 	return lab.ServiceState{Running: s.runs}, nil
 }
 
-func (s *server) Kill(context.Context) error {
-	s.killed = true
+func (s *server) Signal(_ context.Context, name string) error {
+	s.killed = name == "KILL"
 	return nil
 }
 

@@ -124,7 +124,7 @@ func endHangingServer(ctx context.Context, server supervisor.Process, serves fun
 	if s, err := server.State(ctx); err != nil || !s.Running || serves(ctx) {
 		return false, err
 	}
-	return true, server.Kill(ctx)
+	return true, supervisor.Kill(ctx, server)
 }
 
 // serverPatience is how long an API server may take to say how its etcd is. It waits two seconds for that.
@@ -208,7 +208,7 @@ func (p *staticPod) Stop(ctx context.Context) error {
 		}
 		if s.Running {
 			if time.Now().After(deadline) {
-				_ = p.Kill(ctx) // the next round tries again
+				_ = supervisor.Kill(ctx, p) // the next round tries again
 			}
 			return fmt.Errorf("process %d runs", s.PID)
 		}
@@ -231,12 +231,10 @@ func (p *staticPod) endWithoutKubelet(ctx context.Context) error {
 	if _, err := systemd.Systemctl(ctx, "stop", "kubelet"); err != nil {
 		return err
 	}
-	err := p.Kill(ctx)
+	err := supervisor.Kill(ctx, p)
 	_, serr := systemd.Systemctl(ctx, "start", "kubelet")
 	return errors.Join(err, serr)
 }
-
-func (p *staticPod) Kill(ctx context.Context) error { return supervisor.Kill(ctx, p) }
 
 func (p *staticPod) Revive(ctx context.Context) error {
 	if member, err := supervisor.IsMember(p.config); p.config != "" && (err != nil || !member) {

@@ -237,7 +237,7 @@ func TestMemberIsGivenBackOrNeverTouched(t *testing.T) {
 			return
 		}
 		p := keeper.Control(o.program)
-		for _, err := range []error{p.Stop(ctx), p.Start(ctx), p.Kill(ctx), p.Signal(ctx, "STOP")} {
+		for _, err := range []error{p.Stop(ctx), p.Start(ctx), supervisor.Kill(ctx, p), p.Signal(ctx, "STOP")} {
 			if lab.VerdictOf(err) != lab.Fail || !strings.Contains(err.Error(), o.advice) {
 				t.Errorf("%v, want a refusal with %q", err, o.advice)
 			}

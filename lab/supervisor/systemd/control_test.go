@@ -122,9 +122,9 @@ func TestSignalsReachTheProcessOfAUnit(t *testing.T) {
 
 	check := ruletest.Open(t).Check
 	check("an unknown signal", u.Signal(ctx, "NONE"), "error:")
-	check("a kill", u.Kill(ctx), "ok")
+	check("a kill", supervisor.Kill(ctx, u), "ok")
 	check("it is gone then", ruletest.Show(u.State(ctx)), "{}")
-	check("a second kill", u.Kill(ctx), "ok")
+	check("a second kill", supervisor.Kill(ctx, u), "ok")
 	check("no signal without a process", u.Signal(ctx, "CONT"), "is not running")
 	brief, end := context.WithTimeout(ctx, 100*time.Millisecond)
 	defer end()
@@ -132,5 +132,5 @@ func TestSignalsReachTheProcessOfAUnit(t *testing.T) {
 		t.Error("a start without a process has passed")
 	}
 	cancel()
-	check("an unknown state is no kill", u.Kill(ctx), "process: context canceled")
+	check("an unknown state is no kill", supervisor.Kill(ctx, u), "process: context canceled")
 }

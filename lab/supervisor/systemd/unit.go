@@ -90,8 +90,6 @@ func (u *unit) Stop(ctx context.Context) error {
 	return err
 }
 
-func (u *unit) Kill(ctx context.Context) error { return supervisor.Kill(ctx, u) }
-
 func (u *unit) Signal(ctx context.Context, name string) error {
 	s, err := supervisor.SendSignal(ctx, u, name)
 	if err != nil {
