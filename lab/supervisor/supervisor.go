@@ -1,8 +1,9 @@
 // Package supervisor has the contract of the ways to run etcd. Each way is a package below this one. Everything else asks what a
 // supervisor can do, never which one it is.
 //
-// A supervisor finds its members, and says as a [found.Supervision] what can be done to each. On a machine it does that as a
-// [Supervisor], and where only its API can be reached as a [Platform].
+// Whichever way runs a member, operations and faults see only its [lab.Service]. A supervisor finds its members, says as a
+// [found.Supervision] what can be done to each, and provides the parts of that service. On a machine it is a [found.Supervisor]
+// and a [Keeper]. Where only its API can be reached, it is a [Platform].
 //
 // A member that takes new settings is a [Process], which etcdrill's agent stops and starts. One that keeps its settings is a
 // [Container], however it was found, and its [Volume] has the safeguards for its data.
@@ -19,10 +20,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 )
 
-// Supervisor is one way to run etcd on a machine. Package supervisors lists them.
-type Supervisor interface {
-	found.Supervisor
-
+// Keeper is what a supervisor does with a program on a machine, once that is found. Package supervisors chooses it.
+type Keeper interface {
 	// Adopt notes in m what the other methods will need, and returns Program.Unit.
 	Adopt(s *found.Server, m *Member) (unit string, err error)
 	// Title says what runs the program, for people.
@@ -37,6 +36,12 @@ type Supervisor interface {
 	// Release undoes Hold, or any part of it, and may be repeated. The member runs afterwards, unless it was removed or
 	// StoppedFile exists.
 	Release(ctx context.Context, h lab.Host, held Held) error
+}
+
+// RemoteKeeper is a Keeper whose members are stopped and started from etcdrill's machine, which also sees the other members.
+type RemoteKeeper interface {
+	// NewService leaves the rest to inAgent, which leads to the member's Process.
+	NewService(c *lab.Cluster, h lab.Host, m *Member, inAgent lab.Service) lab.Service
 }
 
 // Process is a program of this machine. The first four methods are those of lab.Service.

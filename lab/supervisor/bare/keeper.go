@@ -19,12 +19,12 @@ import (
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
-// Adopt implements supervisor.Supervisor.
+// Adopt implements supervisor.Keeper.
 func (Supervisor) Adopt(*found.Server, *supervisor.Member) (string, error) {
 	return "", nil
 }
 
-// Title implements supervisor.Supervisor.
+// Title implements supervisor.Keeper.
 func (Supervisor) Title(supervisor.Program) string {
 	return "no known supervisor"
 }
@@ -53,7 +53,7 @@ func (Supervisor) State(ctx context.Context, h lab.Host, p supervisor.Program) (
 	return supervisor.ReadProcess(ctx, h, lab.ServiceState{PID: pid})
 }
 
-// Log implements supervisor.Supervisor.
+// Log implements supervisor.Keeper.
 func (Supervisor) Log(ctx context.Context, h lab.Host, p supervisor.Program, n int) ([]byte, error) {
 	return readOutput(ctx, h, p.Member.PID, n)
 }
@@ -94,11 +94,11 @@ func (u untouched) State(ctx context.Context) (lab.ServiceState, error) {
 }
 
 // Watch treats a member as a bare process although it has a supervisor, which then only gives its title and its log.
-func Watch(owner supervisor.Supervisor) supervisor.Supervisor { return watched{owner: owner} }
+func Watch(owner supervisor.Keeper) supervisor.Keeper { return watched{owner: owner} }
 
 type watched struct {
 	Supervisor
-	owner supervisor.Supervisor
+	owner supervisor.Keeper
 }
 
 func (w watched) Title(p supervisor.Program) string { return w.owner.Title(p) }

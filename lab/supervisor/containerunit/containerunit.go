@@ -15,10 +15,10 @@ import (
 // Supervisor is systemd with a container engine.
 type Supervisor struct{ systemd.Supervisor }
 
-// Name implements supervisor.Supervisor.
+// Name implements found.Supervisor.
 func (Supervisor) Name() string { return "container-unit" }
 
-// Runs implements supervisor.Supervisor.
+// Runs implements found.Supervisor.
 func (Supervisor) Runs(s *found.Server) bool {
 	return s.Unit != "" && !s.InPod && (s.Container != "" || s.RunsContainer)
 }
@@ -41,7 +41,7 @@ func (c Supervisor) Find(_ context.Context, _ lab.Host, r *found.Reader) error {
 	return nil
 }
 
-// Describe implements supervisor.Supervisor.
+// Describe implements found.Supervisor.
 func (c Supervisor) Describe(s *found.Server) found.Supervision {
 	d := c.Supervisor.Describe(s)
 	d.Resettable = false
@@ -63,7 +63,7 @@ func Restriction() lab.Restriction {
 		Why: "a unit makes its containers, so etcdrill can only start it, free space and give it new addresses"}
 }
 
-// Adopt implements supervisor.Supervisor.
+// Adopt implements supervisor.Keeper.
 func (Supervisor) Adopt(s *found.Server, m *supervisor.Member) (string, error) {
 	m.Contained = true
 	m.Enabled = s.Enabled

@@ -16,7 +16,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
-// Adopt implements supervisor.Supervisor.
+// Adopt implements supervisor.Keeper.
 func (Supervisor) Adopt(s *found.Server, m *supervisor.Member) (string, error) {
 	m.Contained = true
 	m.Container = s.Docker
@@ -32,12 +32,12 @@ func (Supervisor) Adopt(s *found.Server, m *supervisor.Member) (string, error) {
 	return "", nil
 }
 
-// Title implements supervisor.Supervisor.
+// Title implements supervisor.Keeper.
 func (Supervisor) Title(p supervisor.Program) string {
 	return "container " + cmp.Or(p.Member.Container, "without a name")
 }
 
-// State implements supervisor.Supervisor.
+// State implements supervisor.Keeper.
 func (Supervisor) State(ctx context.Context, h lab.Host, p supervisor.Program) (lab.ServiceState, error) {
 	state, err := memberOf(reachEngine(h), p.Member.Container).readProcess(ctx)
 	if err != nil {
@@ -46,20 +46,20 @@ func (Supervisor) State(ctx context.Context, h lab.Host, p supervisor.Program) (
 	return supervisor.ReadProcess(ctx, h, state)
 }
 
-// Log implements supervisor.Supervisor.
+// Log implements supervisor.Keeper.
 func (Supervisor) Log(ctx context.Context, h lab.Host, p supervisor.Program, n int) ([]byte, error) {
 	const shortLine = 20 // bytes
 	log, err := readLog(ctx, h, p.Member.Container, n/shortLine+1)
 	return log[max(0, len(log)-n):], err
 }
 
-// Hold implements supervisor.Supervisor.
+// Hold implements supervisor.Keeper.
 func (Supervisor) Hold(ctx context.Context, h lab.Host, p supervisor.Program) error {
 	_, err := h.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", saveContainerScript, "sh", p.Member.Container, ContainerFile}})
 	return err
 }
 
-// Control implements supervisor.Supervisor.
+// Control implements supervisor.Keeper.
 func (Supervisor) Control(p supervisor.Program) supervisor.Process {
 	engine, err := client.New(client.FromEnv)
 	if err != nil {
@@ -68,7 +68,7 @@ func (Supervisor) Control(p supervisor.Program) supervisor.Process {
 	return process{member: memberOf(engine, p.Member.Container), stopped: path.Join(p.Dir, supervisor.StoppedFile)}
 }
 
-// Release implements supervisor.Supervisor. A member without data stays held, as it does when it was removed.
+// Release implements supervisor.Keeper. A member without data stays held, as it does when it was removed.
 func (Supervisor) Release(ctx context.Context, h lab.Host, held supervisor.Held) error {
 	m := memberOf(withRetries(reachEngine(h), nil), held.Container)
 	if err := m.giveBack(retry.Extend(ctx), h, held); err != nil {

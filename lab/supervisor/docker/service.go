@@ -22,8 +22,8 @@ type service struct {
 	volume      supervisor.Volume
 }
 
-// NewService stops and starts a member from this machine, which also sees the other members.
-func NewService(c *lab.Cluster, h lab.Host, m *supervisor.Member, inAgent lab.Service) lab.Service {
+// NewService implements supervisor.RemoteKeeper.
+func (Supervisor) NewService(c *lab.Cluster, h lab.Host, m *supervisor.Member, inAgent lab.Service) lab.Service {
 	volume := cmp.Or(m.Volume, supervisor.Volume{DataDir: m.DataDir, WALDir: m.WALDir})
 	return &service{Service: inAgent, cluster: c, host: h, member: memberOf(withRetries(reachEngine(h), nil), m.Container), volume: volume}
 }

@@ -17,9 +17,9 @@ import (
 )
 
 // From returns the supervisor of a member that was found under another one.
-func From(original supervisor.Supervisor) supervisor.Supervisor { return keeper{original} }
+func From(original supervisor.Keeper) supervisor.Keeper { return keeper{original} }
 
-type keeper struct{ supervisor.Supervisor }
+type keeper struct{ supervisor.Keeper }
 
 func (keeper) Control(p supervisor.Program) supervisor.Process {
 	e := &movableEtcd{lab: p.Lab, file: path.Join(p.Dir, runnerFile), pod: staticpod.Supervisor{}.Control(p),

@@ -13,18 +13,18 @@ import (
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
-// Adopt implements supervisor.Supervisor.
+// Adopt implements supervisor.Keeper.
 func (Supervisor) Adopt(s *found.Server, m *supervisor.Member) (string, error) {
 	m.Parked = s.Manifest == kube.ParkedManifest
 	return "", nil
 }
 
-// Title implements supervisor.Supervisor.
+// Title implements supervisor.Keeper.
 func (Supervisor) Title(supervisor.Program) string {
 	return "a static Pod"
 }
 
-// State implements supervisor.Supervisor.
+// State implements supervisor.Keeper.
 func (Supervisor) State(ctx context.Context, h lab.Host, p supervisor.Program) (lab.ServiceState, error) {
 	pods, err := found.FindPods(ctx, h)
 	if err != nil {
@@ -33,7 +33,7 @@ func (Supervisor) State(ctx context.Context, h lab.Host, p supervisor.Program) (
 	return supervisor.ReadProcess(ctx, h, lab.ServiceState{PID: pods[p.Name], Restarts: "the kubelet"})
 }
 
-// Log implements supervisor.Supervisor.
+// Log implements supervisor.Keeper.
 func (Supervisor) Log(ctx context.Context, h lab.Host, p supervisor.Program, n int) ([]byte, error) {
 	return kube.ReadPodLog(ctx, h, p.Name, n)
 }
@@ -47,7 +47,7 @@ func (Supervisor) Hold(ctx context.Context, h lab.Host, p supervisor.Program) er
 	return supervisor.RunScript(ctx, h, script, strconv.Itoa(p.Member.PID), path.Join(p.Dir, "bin", "etcd"))
 }
 
-// Control implements supervisor.Supervisor.
+// Control implements supervisor.Keeper.
 func (Supervisor) Control(p supervisor.Program) supervisor.Process {
 	pod := &staticPod{name: p.Name, parks: p.Parks}
 	if p.Member != nil {

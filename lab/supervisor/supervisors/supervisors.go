@@ -18,9 +18,15 @@ import (
 	"github.com/etcdrill/etcdrill/lab/supervisor/systemd"
 )
 
+// entry is one way to run etcd on a machine.
+type entry interface {
+	found.Supervisor
+	supervisor.Keeper
+}
+
 // list has the supervisors in the order in which they search. A later one refines what earlier ones have found.
-func list() []supervisor.Supervisor {
-	return []supervisor.Supervisor{
+func list() []entry {
+	return []entry{
 		bare.Supervisor{},
 		staticpod.Supervisor{},
 		systemd.Supervisor{},
@@ -69,7 +75,7 @@ func Adopt(s *found.Server) (m supervisor.Member, unit string, err error) {
 
 // findSupervisor goes by the unit if there is no name, as for spares and for the programs of labs and of Kubernetes. A name
 // from a newer etcdrill gets the supervisor that touches nothing.
-func findSupervisor(name, unit string) supervisor.Supervisor {
+func findSupervisor(name, unit string) supervisor.Keeper {
 	for _, e := range list() {
 		if e.Name() == name {
 			return e
@@ -85,7 +91,7 @@ func findSupervisor(name, unit string) supervisor.Supervisor {
 }
 
 // Of returns the supervisor of a program.
-func Of(p supervisor.Program) supervisor.Supervisor {
+func Of(p supervisor.Program) supervisor.Keeper {
 	if p.Member == nil {
 		return findSupervisor("", p.Unit)
 	}
@@ -101,8 +107,8 @@ func Of(p supervisor.Program) supervisor.Supervisor {
 
 // NewService returns the service of a member that may be changed. inAgent leads to its Process.
 func NewService(c *lab.Cluster, h lab.Host, p supervisor.Program, inAgent lab.Service) lab.Service {
-	if _, isContainer := Of(p).(docker.Supervisor); isContainer {
-		return docker.NewService(c, h, p.Member, inAgent)
+	if remote, is := Of(p).(supervisor.RemoteKeeper); is {
+		return remote.NewService(c, h, p.Member, inAgent)
 	}
 	return inAgent
 }

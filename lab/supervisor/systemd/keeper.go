@@ -16,7 +16,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
-// Adopt implements supervisor.Supervisor.
+// Adopt implements supervisor.Keeper.
 func (Supervisor) Adopt(s *found.Server, m *supervisor.Member) (string, error) {
 	if m.Binary == "" && !m.Restriction.NoRestart {
 		return "", fmt.Errorf("unit %s doesn't show where its etcd binary is: start it, or leave this host out of the host list", s.Unit)
@@ -25,12 +25,12 @@ func (Supervisor) Adopt(s *found.Server, m *supervisor.Member) (string, error) {
 	return s.Unit, nil
 }
 
-// Title implements supervisor.Supervisor.
+// Title implements supervisor.Keeper.
 func (Supervisor) Title(p supervisor.Program) string {
 	return "unit " + p.Unit
 }
 
-// State implements supervisor.Supervisor.
+// State implements supervisor.Keeper.
 func (Supervisor) State(ctx context.Context, h lab.Host, p supervisor.Program) (lab.ServiceState, error) {
 	argv := []string{"systemctl", "show", p.Unit, "-p", "Restart," + processProperties}
 	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Env: []string{inUTC}, Argv: argv})
@@ -48,7 +48,7 @@ func (Supervisor) State(ctx context.Context, h lab.Host, p supervisor.Program) (
 	return supervisor.ReadProcess(ctx, h, state)
 }
 
-// Log implements supervisor.Supervisor.
+// Log implements supervisor.Keeper.
 func (Supervisor) Log(ctx context.Context, h lab.Host, p supervisor.Program, n int) ([]byte, error) {
 	if p.LogFile == "" {
 		return etcd.ReadJournal(ctx, h, p.Unit, n)
@@ -65,7 +65,7 @@ mkdir -p -- "${1%/*}" && printf %s "$2" >"$1" && systemctl daemon-reload`
 		p.Member.Binary, path.Join(p.Dir, "bin", "etcd"))
 }
 
-// Control implements supervisor.Supervisor.
+// Control implements supervisor.Keeper.
 func (Supervisor) Control(p supervisor.Program) supervisor.Process {
 	if p.Member == nil {
 		return &unit{name: p.Unit}
@@ -78,7 +78,7 @@ func newFoundEtcd(p supervisor.Program) *foundEtcd {
 		stopped: path.Join(p.Dir, supervisor.StoppedFile)}
 }
 
-// Release implements supervisor.Supervisor.
+// Release implements supervisor.Keeper.
 func (Supervisor) Release(ctx context.Context, h lab.Host, held supervisor.Held) error {
 	boot := ""
 	if held.Enabled {
