@@ -34,9 +34,9 @@ func TestAMemberRunsAgainOrTheScreenSaysHowToReleaseIt(t *testing.T) {
 			return holdtest.Subject{
 				MayGiveUp:  true,
 				Cycle:      func() error { return cycle(t.Context(), s) },
-				IsAsBefore: func() bool { return !s.first.isHeld },
+				IsAsBefore: func() bool { return !s.first.state.Held },
 				GiveBack: func(cause error) error {
-					if s.first.isHeld && !strings.Contains(cause.Error(), "release by hand") {
+					if s.first.state.Held && !strings.Contains(cause.Error(), "release by hand") {
 						return cause
 					}
 					return s.close(t.Context())
@@ -50,8 +50,8 @@ func TestADrillReleasesAMemberWhoseStateIsUnknown(t *testing.T) {
 	s := newFakeSite(t, 1)
 	hit := &drilled{service: s.service}
 	must(t, hit.Stop(t.Context()))
-	s.first.unknown = errors.New("the set has changed")
-	if err := hit.giveBack(t.Context()); err != nil || s.first.isHeld {
+	s.first.refusals["State"] = errors.New("the set has changed")
+	if err := hit.giveBack(t.Context()); err != nil || s.first.state.Held {
 		t.Errorf("it is still held: %v", err)
 	}
 }
@@ -61,8 +61,8 @@ func TestAMemberStaysHeldIfItsStartCouldCostData(t *testing.T) {
 		s := newFakeSite(t, clusters[:]...)
 		must(t, s.service.Stop(t.Context()))
 		must(t, s.Leave(t.Context()))
-		if s.first.isHeld != staysHeld || strings.Contains(s.screen, "release by hand") != staysHeld {
-			t.Errorf("%v: held: %t, with %q", clusters, s.first.isHeld, s.screen)
+		if s.first.state.Held != staysHeld || strings.Contains(s.screen, "release by hand") != staysHeld {
+			t.Errorf("%v: held: %t, with %q", clusters, s.first.state.Held, s.screen)
 		}
 	}
 }
@@ -76,7 +76,7 @@ func TestAnUnreadMemberIsReleasedByALaterCommand(t *testing.T) {
 	must(t, s.close(t.Context()))
 	m.last = *known
 	must(t, s.close(t.Context()))
-	if s.first.isHeld || !strings.Contains(s.screen, "may still be held") {
-		t.Errorf("held: %t, with %q", s.first.isHeld, s.screen)
+	if s.first.state.Held || !strings.Contains(s.screen, "may still be held") {
+		t.Errorf("held: %t, with %q", s.first.state.Held, s.screen)
 	}
 }

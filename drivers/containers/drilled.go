@@ -40,11 +40,10 @@ func (s *drilled) Stop(ctx context.Context) error {
 // hit first notes the hold on the volume, so that the next command releases the member if this one is killed.
 func (s *drilled) hit(ctx context.Context, fault func(supervisor.Breakable, context.Context) error) error {
 	s.wasHit.Store(true)
-	container, isBreakable := s.member.container.(supervisor.Breakable)
 	switch state, err := s.member.container.State(ctx); {
 	case err != nil:
 		return err
-	case !isBreakable:
+	case s.member.container.Faults == nil:
 		return errors.ErrUnsupported
 	case !state.Running:
 		return lab.ErrNotRunning
@@ -55,7 +54,7 @@ func (s *drilled) hit(ctx context.Context, fault func(supervisor.Breakable, cont
 	if err := lab.WriteFile(ctx, s.node.Host, supervisor.HeldFile, 0o600, nil); err != nil {
 		return err
 	}
-	if err := fault(container, ctx); err != nil {
+	if err := fault(s.member.container.Faults, ctx); err != nil {
 		return errors.New(err.Error()) // A refusal is no failure of the drill.
 	}
 	return s.service.Stop(ctx)

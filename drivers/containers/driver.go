@@ -17,7 +17,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab/gate"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/retry"
-	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
 // Driver is the lab.Driver that adopts a site for one drill at a time. It makes no labs, and keeps none.
@@ -95,11 +94,10 @@ func (d *Driver) checkFaults(ctx context.Context) (releaseCommands []string, err
 		return nil, err
 	}
 	for _, c := range all {
-		breakable, is := c.(supervisor.Breakable)
-		if !is {
+		if c.Faults == nil {
 			return nil, lab.Failf("%s has no faults", d.Site.location.Title)
 		}
-		command, err := breakable.CheckFaults(ctx)
+		command, err := c.Faults.CheckFaults(ctx)
 		if err != nil {
 			return nil, err
 		}

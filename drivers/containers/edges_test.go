@@ -42,11 +42,11 @@ func TestAnUnreadableRecordReleasesNothing(t *testing.T) {
 	check("no end without the record", s.close(ctx), "error:")
 	must(t, os.WriteFile(journal, []byte(`{"mark":"plan","name":"repair"}`+"\n"), 0o600))
 	check("no resume either", ruletest.Show(s.findUnfinished()), "error:")
-	check("the member stays held", s.first.isHeld, "true")
+	check("the member stays held", s.first.state.Held, "true")
 
 	check("one that was read is no worry", s.reportUnreadHolds(ctx), "false")
 	s.members[0].last = reading{}
-	s.first.isHeld, s.first.unknown = false, io.EOF
+	s.first.state.Held, s.first.refusals["State"] = false, io.EOF
 	check("an unknown one may be held", s.reportUnreadHolds(ctx), "true")
 	check("it is not taken for settled", ruletest.Show(s.members[0].awaitFinalEtcd(ctx, 0)), "EOF")
 }
@@ -141,7 +141,8 @@ func TestAnEtcdThatComesLateGetsTimeToProveItself(t *testing.T) {
 }
 
 func TestAnInterruptIsNotBlamedOnThePlatform(t *testing.T) {
-	m := newMember(&Site{}, &fakeContainer{unknown: errors.New("a rollout")})
+	c := &fakeContainer{refusals: map[string]error{"State": errors.New("a rollout")}}
+	m := newMember(&Site{}, c.replica())
 	m.Host = host.New(host.Options{Start: func(context.Context) (*host.Process, error) { return nil, context.Canceled }})
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()

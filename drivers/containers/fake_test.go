@@ -9,9 +9,11 @@ import (
 	"os/exec"
 	"path"
 	"runtime"
+	"sync"
 	"testing"
 
 	"github.com/etcdrill/etcdrill/drivers/internal/host"
+	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
@@ -32,23 +34,41 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// fakeContainer has a start script, and its volume in a temporary directory.
+// fakeContainer has a start script. It records its calls, and those that read or change its state can meet an outage.
 type fakeContainer struct {
-	supervisor.Replica
-	supervisor.Breakable
-	name     string
-	log      string
-	outage   *holdtest.Outage
-	isHeld   bool
-	retries  bool
-	hasEnded bool
-	unknown  error // of State
+	supervisor.Tool // for Exec
+	name            string
+	log             string
+	inspection      supervisor.Inspection
+	outage          *holdtest.Outage
+
+	mu       sync.Mutex
+	state    supervisor.ContainerState
+	calls    *ruletest.Calls
+	refusals map[string]error
 }
 
-func (c *fakeContainer) call(holds bool) error {
+func newFakeContainer(name string) *fakeContainer {
+	return &fakeContainer{name: name, state: supervisor.ContainerState{Running: true}, refusals: map[string]error{}}
+}
+
+func (c *fakeContainer) replica() supervisor.Replica {
+	return supervisor.Replica{Name: c.name, Container: c, Tool: c, Faults: c}
+}
+
+func (c *fakeContainer) note(call string) error {
+	return cmp.Or(c.calls.Add("%s", call), c.refusals[call])
+}
+
+func (c *fakeContainer) serve(call string, effect func()) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err := c.note(call); err != nil {
+		return err
+	}
 	fate := c.outage.Next()
 	if fate != holdtest.Refused {
-		c.isHeld = holds
+		effect()
 	}
 	if fate != holdtest.Answered {
 		return errors.New("no answer")
@@ -56,22 +76,36 @@ func (c *fakeContainer) call(holds bool) error {
 	return nil
 }
 
-func (c *fakeContainer) Name() string                     { return c.name }
-func (*fakeContainer) CheckHold(context.Context) error    { return nil }
-func (*fakeContainer) LeaveStopped(context.Context) error { return nil }
-func (c *fakeContainer) Hold(context.Context) error       { return c.call(true) }
-func (c *fakeContainer) Stop(context.Context) error       { return c.call(true) }
-func (c *fakeContainer) Release(context.Context) error    { return c.call(false) }
+func (c *fakeContainer) hold(call string) error {
+	return c.serve(call, func() { c.state = supervisor.ContainerState{Held: true} })
+}
+
+func (c *fakeContainer) Hold(context.Context) error           { return c.hold("Hold") }
+func (c *fakeContainer) Stop(context.Context) error           { return c.hold("Stop") }
+func (c *fakeContainer) Crash(context.Context) error          { return c.hold("Crash") }
+func (c *fakeContainer) CheckHold(context.Context) error      { return c.note("CheckHold") }
+func (c *fakeContainer) LeaveStopped(context.Context) error   { return c.note("LeaveStopped") }
+func (*fakeContainer) HasBackgroundEtcd(context.Context) bool { return false }
 
 func (c *fakeContainer) Log(context.Context, int) ([]byte, error) { return []byte(c.log), nil }
 
-func (c *fakeContainer) State(context.Context) (supervisor.ContainerState, error) {
-	state := supervisor.ContainerState{Held: c.isHeld, Running: !c.isHeld && !c.hasEnded, Retries: c.retries}
-	return state, cmp.Or(c.unknown, c.call(c.isHeld))
+func (c *fakeContainer) Release(context.Context) error {
+	return c.serve("Release", func() { c.state = supervisor.ContainerState{Running: true, Restarts: 5} })
 }
 
-func (*fakeContainer) Inspect(context.Context) (supervisor.Inspection, error) {
-	return supervisor.Inspection{Problem: "its settings stay as they are"}, nil
+func (c *fakeContainer) State(context.Context) (supervisor.ContainerState, error) {
+	err := c.serve("State", func() {})
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.state, err
+}
+
+func (c *fakeContainer) CheckFaults(context.Context) (string, error) {
+	return "release by hand", c.note("CheckFaults")
+}
+
+func (c *fakeContainer) Inspect(context.Context) (supervisor.Inspection, error) {
+	return c.inspection, c.note("Inspect")
 }
 
 // fakeSite is in the middle of a change.
@@ -93,7 +127,9 @@ func newFakeSite(t *testing.T, clusters ...uint64) *fakeSite {
 	s.options.Say = func(text string) { s.screen += text }
 	must(t, os.MkdirAll(s.changeDir(), 0o700))
 	for i, cluster := range clusters {
-		m := newMember(s.Site, &fakeContainer{name: fmt.Sprint("etcd-", i)})
+		c := newFakeContainer(fmt.Sprint("etcd-", i))
+		c.inspection.Problem = "its settings stay as they are"
+		m := newMember(s.Site, c.replica())
 		m.Host = startHost(t, m.Name())
 		m.last.ReleaseCommand = "release by hand"
 		m.last.server.DataDir = m.Dir() + "/data"
@@ -105,7 +141,7 @@ func newFakeSite(t *testing.T, clusters ...uint64) *fakeSite {
 		}
 	}
 	m := s.members[0]
-	s.first = m.container.(*fakeContainer)
+	s.first = m.container.Container.(*fakeContainer)
 	s.service = &service{watcher: watcher{m}, node: m.known().server.Node(m)}
 	s.service.node.Host = onVolume{member: m, dir: m.workDir()}
 	return s

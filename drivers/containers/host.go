@@ -61,7 +61,7 @@ const binDir = supervisor.ToolDir + "/bin"
 
 func newMember(site *Site, c supervisor.Replica) *member {
 	m := &member{site: site, container: c, refusals: rate.NewLimiter(5, 10)}
-	m.Host = host.New(host.Options{Name: c.Name(), Dir: supervisor.ToolDir, Start: m.serve})
+	m.Host = host.New(host.Options{Name: c.Name, Dir: supervisor.ToolDir, Start: m.serve})
 	return m
 }
 

@@ -37,7 +37,7 @@ func openRecorded(t *testing.T, platform, stateDir string) *lab.Cluster {
 	var record linux.Record
 	journaltest.ReadWhole(t, filepath.Join(site.changeDir(), "lab.json"), &record)
 	for _, node := range record.Nodes {
-		m := newMember(site, &fakeContainer{name: node.Name})
+		m := newMember(site, newFakeContainer(node.Name).replica())
 		m.last.server.DataDir = node.Found.DataDir
 		site.members = append(site.members, m)
 	}

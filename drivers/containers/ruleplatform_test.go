@@ -1,7 +1,6 @@
 package containers
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -13,7 +12,6 @@ import (
 	"regexp"
 	"runtime"
 	"strings"
-	"sync"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -30,21 +28,16 @@ import (
 // rulePlatform is a platform with one container, and that container. Its tool container is a child of the test, its volume
 // is a temporary directory, and its etcd is a fakemember.
 type rulePlatform struct {
-	t          *testing.T
-	dir        string
-	site       *Site
-	etcd       fakemember.Member
-	peerPort   *httptest.Server
-	inspection supervisor.Inspection
-	forwarded  []supervisor.Forwarded
-	machines   []lab.Platform
-
-	mu        sync.Mutex
-	state     supervisor.ContainerState
-	calls     *ruletest.Calls
-	refusals  map[string]error
+	*fakeContainer
+	t         *testing.T
+	dir       string
+	site      *Site
+	etcd      fakemember.Member
+	peerPort  *httptest.Server
+	forwarded []supervisor.Forwarded
+	machines  []lab.Platform
 	installed string
-	said      []string
+	said      []string // under mu
 }
 
 // toolShell stands in for sh in the tool container. It keeps ToolDir in the test's directory, and fails for the scripts
@@ -65,7 +58,7 @@ func newRulePlatform(t *testing.T) (*rulePlatform, *ruletest.Book) {
 	if runtime.GOOS != "linux" {
 		t.Skip("tool containers run Linux")
 	}
-	p := &rulePlatform{t: t, dir: t.TempDir(), peerPort: httptest.NewServer(nil), refusals: map[string]error{}}
+	p := &rulePlatform{fakeContainer: newFakeContainer("etcd-0"), t: t, dir: t.TempDir(), peerPort: httptest.NewServer(nil)}
 	t.Cleanup(p.peerPort.Close)
 	clientPort, err := net.Listen("tcp", "127.0.0.1:0")
 	must(t, err)
@@ -74,7 +67,6 @@ func newRulePlatform(t *testing.T) (*rulePlatform, *ruletest.Book) {
 	p.etcd.Members = []*pb.Member{{ID: 0xa, Name: "etcd-0", PeerURLs: []string{p.peerPort.URL}, ClientURLs: []string{clientURL}}}
 	p.etcd.Serve(t, clientPort)
 
-	p.state.Running = true
 	p.inspection = supervisor.Inspection{Address: "127.0.0.1", ReleaseCommand: "release by hand", Manager: &found.Manager{}}
 	p.inspection.Supervision.Title = "Pod"
 	p.inspection.Command = found.Command{
@@ -147,73 +139,24 @@ func (p *rulePlatform) refusing(call string, run func(context.Context) error) st
 	return p.outcome(run(p.t.Context()))
 }
 
-func (p *rulePlatform) note(call string) error {
-	return cmp.Or(p.calls.Add("%s", call), p.refusals[call])
-}
-
-func (p *rulePlatform) become(call string, state supervisor.ContainerState) error {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	err := p.note(call)
-	if err == nil {
-		p.state = state
-	}
-	return err
-}
-
 func (*rulePlatform) Describe() supervisor.Location {
 	return supervisor.Location{Supervisor: "fake", Place: "here", Title: "the set", Flags: []string{"--fake"}}
 }
 
-func (*rulePlatform) Name() string                           { return "etcd-0" }
-func (*rulePlatform) Close(context.Context) error            { return nil }
-func (*rulePlatform) HasBackgroundEtcd(context.Context) bool { return false }
-func (p *rulePlatform) Check(context.Context) error          { return p.note("Check") }
-func (p *rulePlatform) CheckHold(context.Context) error      { return p.note("CheckHold") }
-func (p *rulePlatform) LeaveStopped(context.Context) error   { return p.note("LeaveStopped") }
-
-func (p *rulePlatform) Hold(context.Context) error {
-	return p.become("Hold", supervisor.ContainerState{Held: true})
-}
-
-func (p *rulePlatform) Stop(context.Context) error {
-	return p.become("Stop", supervisor.ContainerState{Held: true})
-}
-
-func (p *rulePlatform) Crash(context.Context) error {
-	return p.become("Crash", supervisor.ContainerState{Held: true})
-}
-
-func (p *rulePlatform) Release(context.Context) error {
-	return p.become("Release", supervisor.ContainerState{Running: true, Restarts: 5})
-}
-
-func (p *rulePlatform) CheckFaults(context.Context) (string, error) {
-	return "release by hand", p.note("CheckFaults")
-}
-
+func (*rulePlatform) Close(context.Context) error                   { return nil }
+func (p *rulePlatform) Check(context.Context) error                 { return p.note("Check") }
 func (p *rulePlatform) ReadMachines(context.Context) []lab.Platform { return p.machines }
 
 func (p *rulePlatform) List(context.Context) ([]supervisor.Replica, error) {
-	return []supervisor.Replica{p}, p.note("List")
+	return []supervisor.Replica{{Name: p.name, Container: p, Tool: p, Faults: p}}, p.note("List")
 }
 
 func (p *rulePlatform) Forward(context.Context) ([]supervisor.Forwarded, error) {
 	return p.forwarded, p.note("Forward")
 }
 
-func (p *rulePlatform) Inspect(context.Context) (supervisor.Inspection, error) {
-	return p.inspection, p.note("Inspect")
-}
-
 func (p *rulePlatform) Log(_ context.Context, lines int) ([]byte, error) {
 	return fmt.Appendf(nil, "%s %d lines", strings.Repeat(".", 120), lines), nil
-}
-
-func (p *rulePlatform) State(context.Context) (supervisor.ContainerState, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.state, p.note("State")
 }
 
 func (p *rulePlatform) Exec(_ context.Context, argv []string, stdin io.Reader, stdout, _ io.Writer) error {

@@ -53,9 +53,9 @@ func TestOnlyARepairWaitsForTheRunAfterAFailedSetup(t *testing.T) {
 		m.last.server.Settings.PeerURLs = []string{port.URL}
 		m.wasReleased.Store(wasReleased)
 		s.first.log = setup
-		s.first.retries = true
+		s.first.state.Retries = true
 		s.options.Say = func(string) { // It ends in the first wait, and comes back in the second.
-			s.first.hasEnded = !s.first.hasEnded
+			s.first.state.Running = !s.first.state.Running
 			s.first.log = setup + final
 		}
 		if look, err := m.lookFinally(t.Context()); err != nil || look.listens != wasReleased {
@@ -90,7 +90,7 @@ func TestTheEtcdOfASetupHealsNoFault(t *testing.T) {
 }
 
 func TestAStoppedMemberHasTheVersionOfItsLastStart(t *testing.T) {
-	m := &member{container: &fakeContainer{log: `{"etcd-version":"3.6.1"} {"etcd-version":"3.5.9"}`}}
+	m := &member{container: supervisor.Replica{Container: &fakeContainer{log: `{"etcd-version":"3.6.1"} {"etcd-version":"3.5.9"}`}}}
 	if got := (watcher{m}).ReadEtcdVersion(t.Context(), nil); got != "3.5.9" {
 		t.Error(got)
 	}

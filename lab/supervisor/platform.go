@@ -40,7 +40,6 @@ type Location struct {
 // Container is a member that keeps its settings. It stays valid if it is made again. All methods may be called concurrently
 // and repeated, also by another etcdrill process.
 type Container interface {
-	Name() string
 	// State is an error once somebody else has undone a Hold of this process, or is about to.
 	State(ctx context.Context) (ContainerState, error)
 	// Log returns its last lines, also of an earlier run.
@@ -55,9 +54,17 @@ type Container interface {
 	LeaveStopped(ctx context.Context) error
 }
 
-// Replica is a Container of a Platform, with the way to its files.
-type Replica interface {
+// Replica is a member of a Platform.
+type Replica struct {
+	Name string
 	Container
+	Tool
+	// Faults is nil if no drill can be run on it.
+	Faults Breakable
+}
+
+// Tool is the way to the files of a Container whose machine is out of reach.
+type Tool interface {
 	// Inspect may add the tool container, and restarts nothing.
 	Inspect(ctx context.Context) (Inspection, error)
 	// Exec runs a command in the tool container, which it adds if there is none. That has the user, the volumes and the network
@@ -104,7 +111,6 @@ type ContainerState struct {
 	Retries  bool
 	Restarts int
 	Started  time.Time // of this run or the last one
-	Exit     string    // how its last run has ended, as in lab.ServiceState
 }
 
 // Inspection is what a platform knows of a member.

@@ -98,10 +98,10 @@ func (c *Cluster) FitsHost() bool { return len(c.members)+len(c.missing) == 1 &&
 // List implements supervisor.Platform.
 func (c *Cluster) List(context.Context) (all []supervisor.Replica, _ error) {
 	for _, m := range c.members {
-		all = append(all, m)
+		all = append(all, supervisor.Replica{Name: m.name, Container: m, Tool: m})
 	}
 	for _, m := range c.missing {
-		all = append(all, m)
+		all = append(all, supervisor.Replica{Name: m.service, Container: m, Tool: m})
 	}
 	return all, nil
 }

@@ -46,7 +46,7 @@ func TestOnlyTheContainersOfOneClusterAreMembers(t *testing.T) {
 			members, err := cluster.List(t.Context())
 			must(t, err)
 			for _, m := range members {
-				names = append(names, m.Name())
+				names = append(names, m.Name)
 			}
 		}
 		if got := strings.Join(names, " "); got != c.want {

@@ -2,7 +2,6 @@ package docker
 
 import (
 	"context"
-	"fmt"
 	"sync"
 	"sync/atomic"
 
@@ -14,7 +13,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
-// member implements supervisor.Replica.
+// member implements supervisor.Container and supervisor.Tool.
 type member struct {
 	cluster     *Cluster
 	name        string
@@ -31,8 +30,6 @@ type member struct {
 func memberOf(engine client.APIClient, name string) *member {
 	return &member{cluster: &Cluster{engine: engine}, name: name, isOnMachine: true}
 }
-
-func (m *member) Name() string { return m.name }
 
 // HasBackgroundEtcd is false, because a tool container doesn't see the member's processes.
 func (*member) HasBackgroundEtcd(context.Context) bool { return false }
@@ -64,9 +61,6 @@ func (m *member) State(ctx context.Context) (supervisor.ContainerState, error) {
 	}
 	state := supervisor.ContainerState{Running: o.runs(), Held: !o.isActive(), Restarts: o.RestartCount, Started: o.started()}
 	state.Retries = o.isActive() && !o.HostConfig.RestartPolicy.IsNone()
-	if !state.Running {
-		state.Exit = fmt.Sprint("exit ", o.State.ExitCode)
-	}
 	return state, nil
 }
 

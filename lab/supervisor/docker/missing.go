@@ -10,15 +10,13 @@ import (
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
-// missingMember is the supervisor.Replica of a service that has none. Only Compose can create it.
+// missingMember stands for the container of a service that has none. Only Compose can create it.
 type missingMember struct {
 	service string
 	create  string // the command for that
 }
 
 var errMissing = errors.New("its container doesn't exist")
-
-func (m missingMember) Name() string { return m.service }
 
 func (m missingMember) Inspect(context.Context) (supervisor.Inspection, error) {
 	note := found.Note{Blocks: true, What: errMissing.Error(), Fix: []lab.Advice{lab.Here(m.create), lab.Etcdrill("recover")}}

@@ -8,7 +8,7 @@ const backgroundScript = `for p in /proc/[0-9]*; do
 	if [ -f "$p/fd/2" ] || [ "$p/fd/2" -ef /dev/null ]; then echo "$p"; fi
 done 2>/dev/null`
 
-// HasBackgroundEtcd implements supervisor.Replica.
+// HasBackgroundEtcd implements supervisor.Tool.
 func (p *pod) HasBackgroundEtcd(ctx context.Context) bool {
 	said, _ := p.run(ctx, p.set.container, "sh", "-c", backgroundScript) // An image without a shell has no script either.
 	return said != ""

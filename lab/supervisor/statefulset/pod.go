@@ -19,7 +19,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
-// pod implements supervisor.Replica.
+// pod implements supervisor.Container, supervisor.Tool and supervisor.Breakable.
 type pod struct {
 	set  *Set
 	name string
@@ -48,8 +48,6 @@ func (p *pod) checkSet(ctx context.Context) error {
 	}
 	return p.set.checkUnchanged(ctx)
 }
-
-func (p *pod) Name() string { return p.name }
 
 func (p *pod) path() string { return p.set.corePath("pods") + "/" + p.name }
 
@@ -149,7 +147,6 @@ func (p *pod) State(ctx context.Context) (supervisor.ContainerState, error) {
 	state := supervisor.ContainerState{Held: p.isHeld(object), Retries: !p.isHeld(object), Restarts: int(status.RestartCount)}
 	if end := lastEnd(status); end != nil {
 		state.Started = end.StartedAt.Time
-		state.Exit = fmt.Sprint("exit ", end.ExitCode)
 	}
 	if running := status.State.Running; running != nil {
 		state.Running = true

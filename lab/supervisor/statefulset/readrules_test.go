@@ -58,7 +58,7 @@ func TestAPodThatIsDownIsExplainedByWhatKubernetesDid(t *testing.T) {
 		check("a probe has killed it", n, "startup probe has killed it after 30s, while etcd was still starting")
 		check("that is over", n.withStatus("ready: true"), "!probe")
 
-		rules.Check("the state of a crash loop", n.ask(readPodState), "{Retries:true Restarts:2", "exit 1")
+		rules.Check("the state of a crash loop", n.ask(readPodState), "{Retries:true Restarts:2")
 		rules.Check("that of a held Pod", node().held().ask(readPodState), "{Held:true} ")
 		rules.Check("a missing Pod may come", node().without("etcd-0").ask(readPodState), "{Retries:true}")
 	})

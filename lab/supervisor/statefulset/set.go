@@ -195,7 +195,7 @@ func (s *Set) List(ctx context.Context) (all []supervisor.Replica, err error) {
 		return nil, err
 	}
 	for _, p := range s.pods {
-		all = append(all, p)
+		all = append(all, supervisor.Replica{Name: p.name, Container: p, Tool: p, Faults: p})
 	}
 	return all, nil
 }
