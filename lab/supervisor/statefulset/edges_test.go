@@ -39,9 +39,9 @@ func TestAShellIsCopiedOnlyToAClaim(t *testing.T) {
 
 func TestWhatIsKnownOfOnePodSaysNothingOfItsSuccessor(t *testing.T) {
 	check := ruletest.Phrases(t)
-	f := newFakeCluster()
+	f := newFakeNode(t)
 	f.pod.Spec.Containers[0].Image += heldSuffix
-	p := f.mustOpen(t).pods[0]
+	p := f.mustOpen().pods[0]
 	p.held.Store(new(f.pod.UID + "-before"))
 	check("a check", isSamePod(&p.held, &f.pod), "false")
 	check("a hold", ruletest.Show(p.read(t.Context())), "somebody has replaced")
@@ -65,7 +65,7 @@ func TestAHookIsHarmlessOnlyBeyondDoubt(t *testing.T) {
 
 	p := &pod{set: &Set{container: "etcd"}}
 	for _, argv := range [][]string{{"sh", "-c", "sleep 1", "more"}, {"sleep", "1", "more"}} {
-		object := &newFakeCluster().pod
+		object := &newFakeNode(t).pod
 		object.Spec.Containers[0].Lifecycle = &core.Lifecycle{PreStop: &core.LifecycleHandler{Exec: &core.ExecAction{Command: argv}}}
 		check(lab.Quote(argv), p.hasIdleHook(t.Context(), object), "false")
 	}

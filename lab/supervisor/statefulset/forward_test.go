@@ -1,13 +1,10 @@
 package statefulset
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
-	"os"
 	"os/exec"
-	"path"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -16,36 +13,18 @@ import (
 )
 
 // openReadOnly serves objects by the last part of their paths, and fails the test at any change.
-func openReadOnly(t *testing.T, replicas int, objects map[string]string) *Set {
-	t.Helper()
-	objects["etcd"] = fmt.Sprintf(`{metadata: {name: etcd, namespace: ns},
-  spec: {replicas: %d, template: {spec: {containers: [{name: etcd}]}}}}`, replicas)
-	objects["selfsubjectaccessreviews"] = "{status: {allowed: true}}"
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		name := path.Base(r.URL.Path)
-		if r.Method != http.MethodGet && name != "selfsubjectaccessreviews" && name != "exec" {
-			t.Errorf("%s %s leaves a trace", r.Method, r.URL)
-		}
-		data, err := yaml.YAMLToJSON([]byte(objects[name]))
-		if objects[name] == "" || err != nil {
-			http.NotFound(w, r)
-			return
-		}
-		w.Header().Set("Content-Type", "application/json")
-		_, _ = w.Write(data)
-	}))
-	t.Cleanup(server.Close)
-
-	config := filepath.Join(t.TempDir(), "config")
-	text := fmt.Sprintf("clusters: [{name: c, cluster: {server: %q}}]\ncontexts: [{name: c, context: {cluster: c}}]", server.URL)
-	if err := os.WriteFile(config, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
+func openReadOnly(t *testing.T, replicas int32, objects map[string]string) *Set {
+	f := newFakeNode(t)
+	f.isReadOnly = true
+	f.set.Spec.Replicas = &replicas
+	f.set.Status.UpdateRevision = "" // These Pods have no labels.
+	f.objects["exec"] = http.StatusNotFound
+	for name, text := range objects {
+		data, err := yaml.YAMLToJSON([]byte(text))
+		must(t, err)
+		f.objects[name] = json.RawMessage(data)
 	}
-	set, err := Open(t.Context(), Options{Name: "ns/etcd", Kubeconfig: config, Context: "c"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return set
+	return f.mustOpen()
 }
 
 const runningStatus = "status: {podIP: 192.0.2.1, containerStatuses: [{name: etcd, state: {running: {}}}]}"

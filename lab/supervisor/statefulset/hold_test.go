@@ -45,12 +45,12 @@ func TestEachCallMayFail(t *testing.T) {
 		f := newFakeNode(t).withTool()
 		hook := &core.ExecAction{Command: []string{writeHook(t, "etcdctl member remove 1 >"+chartLog)}}
 		f.etcd().Lifecycle = &core.Lifecycle{PreStop: &core.LifecycleHandler{Exec: hook}}
-		s := f.mustOpen(t)
+		s := f.mustOpen()
 		s.api.Retry.Limit = outage.RetryLimit()
 		f.outage = outage
 		return holdtest.Subject{
 			Cycle:    func() error { return holdtest.Cycle(t, s, f.runs) },
-			GiveBack: func(error) error { return f.mustOpen(t).pods[0].Release(t.Context()) },
+			GiveBack: func(error) error { return f.mustOpen().pods[0].Release(t.Context()) },
 			IsAsBefore: func() bool {
 				left, _ := os.ReadDir(path.Dir(f.dataDir))
 				return f.runs() && len(left) == 0
@@ -99,7 +99,7 @@ func TestNothingIsHeldWithoutAWayBack(t *testing.T) {
 	} {
 		f := newFakeNode(t)
 		change(f)
-		p := f.mustOpen(t).pods[0]
+		p := f.mustOpen().pods[0]
 		expectError(t, p.CheckHold(t.Context()), says)
 		expectError(t, p.Hold(t.Context()), says)
 		if f.runs() != (says != "") {
@@ -117,7 +117,7 @@ func TestDisasterRecoveryIsFoundInAConfigMap(t *testing.T) {
 		f := newFakeNode(t)
 		useConfigMap(f)
 		f.objects = map[string]any{"extra": object, "exec": http.StatusForbidden}
-		expectError(t, f.mustOpen(t).Check(t.Context()), says)
+		expectError(t, f.mustOpen().Check(t.Context()), says)
 	}
 }
 
@@ -151,7 +151,7 @@ func TestAPodIsDeletedOnlyIfItsReturnIsCertain(t *testing.T) {
 		f.status().LastTerminationState.Terminated = &core.ContainerStateTerminated{StartedAt: meta.Now(), FinishedAt: meta.Now()}
 		change(f, node)
 
-		s := f.mustOpen(t)
+		s := f.mustOpen()
 		said := ""
 		s.options.Say = func(text string) { said += text }
 		must(t, s.pods[0].Release(t.Context()))
@@ -163,7 +163,7 @@ func TestAPodIsDeletedOnlyIfItsReturnIsCertain(t *testing.T) {
 
 func TestAFaultIsHealedAfterAChangeOfTheSetAndOnAnOlderKubelet(t *testing.T) {
 	f := newFakeNode(t)
-	s := f.mustOpen(t)
+	s := f.mustOpen()
 	p := s.pods[0]
 	must(t, p.Stop(t.Context()))
 	f.change(func() {
@@ -198,7 +198,7 @@ func TestAHookCountsAsBlockedOnlyIfItCannotRun(t *testing.T) {
 	} {
 		f := newFakeNode(t)
 		f.dataDir += c.slash
-		p := f.mustOpen(t).pods[0]
+		p := f.mustOpen().pods[0]
 		isBlocked, err := p.blockHook(t.Context(), writeHook(t, c.hook))
 		said := ""
 		if isBlocked {
@@ -208,7 +208,7 @@ func TestAHookCountsAsBlockedOnlyIfItCannotRun(t *testing.T) {
 			t.Errorf("%+v: blocked: %t, said %q, %v", c, isBlocked, said, err)
 		}
 	}
-	isBlocked, err := newFakeNode(t).mustOpen(t).pods[0].blockHook(t.Context(), "../../../fixtures/statefulset/scripts/prestop.sh")
+	isBlocked, err := newFakeNode(t).mustOpen().pods[0].blockHook(t.Context(), "../../../fixtures/statefulset/scripts/prestop.sh")
 	if !isBlocked {
 		t.Errorf("a hook that calls another script is not blocked: %v", err)
 	}

@@ -27,7 +27,6 @@ import (
 // ruleNode is a fakeNode that records its requests, runs no command, and is described in YAML.
 type ruleNode struct {
 	*fakeNode
-	t          *testing.T
 	kubeconfig string
 	toolImage  string
 	calls      *ruletest.Calls
@@ -57,7 +56,7 @@ func runPodRules(t *testing.T, test func(rules *ruletest.Book, newNode func() *r
 		rules := ruletest.Open(t)
 		rules.Mask(` --kubeconfig .*? --context c| Manager:\{.*?Adopt:all\}`, "")
 		test(rules, func() *ruleNode {
-			n := &ruleNode{fakeNode: newFakeNode(t).withTool(), t: t, kubeconfig: kubeconfig, afterWrite: func() {}}
+			n := &ruleNode{fakeNode: newFakeNode(t).withTool(), kubeconfig: kubeconfig, afterWrite: func() {}}
 			n.pod.Status.PodIP = "192.0.2.1"
 			n.prints = map[string]string{"sha256sum": withChecksum("A=1\x00"), "kill -s": "s", "printf none": "none"}
 			current.Store(n)

@@ -19,13 +19,13 @@ import (
 
 func TestNamesAsPeopleTypeThem(t *testing.T) {
 	for _, typed := range []string{"shop/etcd", "etcd", " Shop/ETCD\r", "statefulset.apps/etcd"} {
-		s, err := newFakeCluster().open(t, typed)
+		s, err := newFakeNode(t).open(typed)
 		if err != nil || s.Describe().Title != "StatefulSet shop/etcd in context staging" {
 			t.Errorf("%q: %v", typed, err)
 		}
 	}
 	for _, typed := range []string{"shop/etdc", "", "shop/etcd/../x", "../etcd"} {
-		_, err := newFakeCluster().open(t, typed)
+		_, err := newFakeNode(t).open(typed)
 		refusal, _ := errors.AsType[*exit.Error](err)
 		if refusal == nil || refusal.Hint.String() != "these run etcd:\n  --statefulset shop/etcd" {
 			t.Errorf("%q: %#v", typed, err)
@@ -34,37 +34,37 @@ func TestNamesAsPeopleTypeThem(t *testing.T) {
 }
 
 func TestUnsafeRepairsAreRefused(t *testing.T) {
-	owned := func(stopped time.Time) func(*fakeCluster) {
-		return func(f *fakeCluster) {
+	owned := func(stopped time.Time) func(*fakeNode) {
+		return func(f *fakeNode) {
 			f.set.OwnerReferences = []meta.OwnerReference{{Kind: "EtcdCluster", Name: "main"}}
 			f.set.Annotations = map[string]string{operatorStopped: stopped.Format(time.DateOnly)}
 		}
 	}
 	for _, c := range []struct {
 		name, says string
-		change     func(*fakeCluster)
+		change     func(*fakeNode)
 	}{
-		{name: "a plain set", change: func(*fakeCluster) {}},
+		{name: "a plain set", change: func(*fakeNode) {}},
 		{name: "an operator that was stopped today", change: owned(time.Now())},
 		{name: "one that was stopped long ago", change: owned(time.Now().AddDate(0, 0, -4)), says: "annotate --overwrite statefulset etcd"},
-		{name: "missing rights", says: "create pods/exec on etcd-0\n  patch pods on etcd-0", change: func(f *fakeCluster) {
+		{name: "missing rights", says: "create pods/exec on etcd-0\n  patch pods on etcd-0", change: func(f *fakeNode) {
 			f.denied = []podRight{{"create", "exec"}, {"patch", ""}}
 		}},
-		{name: "disasterRecovery", says: "ETCD_DISASTER_RECOVERY=no", change: func(f *fakeCluster) {
+		{name: "disasterRecovery", says: "ETCD_DISASTER_RECOVERY=no", change: func(f *fakeNode) {
 			f.pod.Spec.Containers[0].Env = []core.EnvVar{{Name: disasterRecovery, Value: "Yes"}}
 		}},
-		{name: "a silent node", says: "describe node node1", change: func(f *fakeCluster) {
+		{name: "a silent node", says: "describe node node1", change: func(f *fakeNode) {
 			f.pod.Status.Conditions = []core.PodCondition{{Type: core.ContainersReady, Status: "True"}, {Type: core.PodReady, Status: "False"}}
 		}},
-		{name: "a rollout", says: "OnDelete", change: func(f *fakeCluster) { f.set.Status.UpdateRevision = "second" }},
-		{name: "a paused rollout", change: func(f *fakeCluster) {
+		{name: "a rollout", says: "OnDelete", change: func(f *fakeNode) { f.set.Status.UpdateRevision = "second" }},
+		{name: "a paused rollout", change: func(f *fakeNode) {
 			f.set.Status.UpdateRevision = "second"
 			f.set.Spec.UpdateStrategy.Type = apps.OnDeleteStatefulSetStrategyType
 		}},
 	} {
-		f := newFakeCluster()
+		f := newFakeNode(t)
 		c.change(f)
-		err := f.mustOpen(t).Check(t.Context())
+		err := f.mustOpen().Check(t.Context())
 		if (err == nil) != (c.says == "") || !strings.Contains(fmt.Sprint(err), c.says) {
 			t.Errorf("%s: got %v, expected %q", c.name, err, c.says)
 		}
@@ -72,8 +72,10 @@ func TestUnsafeRepairsAreRefused(t *testing.T) {
 }
 
 func TestHoldWaitsForTheKubeletAndReleaseRestoresTheImage(t *testing.T) {
-	f := newFakeCluster()
-	p := f.mustOpen(t).pods[0]
+	f := newFakeNode(t)
+	f.isSlow = true
+	f.status().State = core.ContainerState{}
+	p := f.mustOpen().pods[0]
 	for range 2 {
 		if err := p.Hold(t.Context()); err != nil {
 			t.Fatal(err)
@@ -88,14 +90,14 @@ func TestHoldWaitsForTheKubeletAndReleaseRestoresTheImage(t *testing.T) {
 }
 
 func TestAHoldThatOthersUndoIsNoticed(t *testing.T) {
-	for name, undo := range map[string]func(*fakeCluster){
-		"a new Pod":      func(f *fakeCluster) { f.pod.UID = "b" },
-		"a release":      func(f *fakeCluster) { f.pod.Spec.Containers[0].Image = "etcd:3" },
-		"a new template": func(f *fakeCluster) { f.set.Status.UpdateRevision = "second" },
-		"a new size":     func(f *fakeCluster) { f.set.Spec.Replicas = new(int32(0)) },
+	for name, undo := range map[string]func(*fakeNode){
+		"a new Pod":      func(f *fakeNode) { f.pod.UID = "b" },
+		"a release":      func(f *fakeNode) { f.pod.Spec.Containers[0].Image = "etcd:3" },
+		"a new template": func(f *fakeNode) { f.set.Status.UpdateRevision = "second" },
+		"a new size":     func(f *fakeNode) { f.set.Spec.Replicas = new(int32(0)) },
 	} {
-		f := newFakeCluster()
-		s := f.mustOpen(t)
+		f := newFakeNode(t)
+		s := f.mustOpen()
 		if err := s.pods[0].Hold(t.Context()); err != nil {
 			t.Fatal(err)
 		}
@@ -108,8 +110,8 @@ func TestAHoldThatOthersUndoIsNoticed(t *testing.T) {
 }
 
 func TestAProbeIsBlamedOnlyForKillingAStart(t *testing.T) {
-	f := newFakeCluster()
-	p := f.mustOpen(t).pods[0]
+	f := newFakeNode(t)
+	p := f.mustOpen().pods[0]
 	f.pod.Status.ContainerStatuses[0].State.Terminated = &core.ContainerStateTerminated{}
 	killed := []core.Event{{Reason: "Killing", Message: "Container etcd failed liveness probe, will be restarted"}}
 	const starting = `{"level":"info","msg":"starting an etcd server"}` + "\n"
@@ -147,10 +149,10 @@ func TestDataInASubPathIsFoundInTheToolContainer(t *testing.T) {
 }
 
 func TestAPodWithoutRoomGetsNoToolContainer(t *testing.T) {
-	f := newFakeCluster()
+	f := newFakeNode(t)
 	f.pod.Status.PodIP = "192.0.2.1"
 	f.pod.Spec.Containers[0].Resources.Limits = core.ResourceList{core.ResourceMemory: resource.MustParse("53Mi")}
-	seen, err := f.mustOpen(t).pods[0].Inspect(t.Context())
+	seen, err := f.mustOpen().pods[0].Inspect(t.Context())
 	if err != nil || !strings.Contains(seen.Problem, "memory limit below 96Mi") {
 		t.Errorf("%q: %v", seen.Problem, err)
 	}

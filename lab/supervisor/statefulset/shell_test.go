@@ -3,7 +3,7 @@ package statefulset
 import "testing"
 
 func TestContainersForCrashesCountAgainstTheLimit(t *testing.T) {
-	p := newFakeNode(t).mustOpen(t).pods[0]
+	p := newFakeNode(t).mustOpen().pods[0]
 	_, err := p.findTool(t.Context())
 	must(t, err)
 	for _, says := range []string{"", "no more than two"} {

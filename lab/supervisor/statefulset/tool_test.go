@@ -19,7 +19,7 @@ func TestAtMostTwoToolContainersAreTried(t *testing.T) {
 		f.start = func(c core.Container) core.ContainerState {
 			return states[strings.Count(c.Image, "docker.io/library/debian")]
 		}
-		p := f.mustOpen(t).pods[0]
+		p := f.mustOpen().pods[0]
 		for range 2 {
 			_, err := p.findTool(t.Context())
 			expectError(t, err, says)
@@ -33,7 +33,7 @@ func TestAtMostTwoToolContainersAreTried(t *testing.T) {
 func TestAPodWhoseImageHasLeftTheRegistryIsReadButNotHeld(t *testing.T) {
 	f := newFakeNode(t)
 	pullAlways(f, waitingFor("ImagePullBackOff"))
-	p := f.mustOpen(t).pods[0]
+	p := f.mustOpen().pods[0]
 	_, err := p.findTool(t.Context())
 	must(t, err)
 	expectError(t, p.CheckHold(t.Context()), "must pull etcd:3")
@@ -46,7 +46,7 @@ func TestAReadOnlyRootNeedsAnEmptyDir(t *testing.T) {
 		f.etcd().VolumeMounts = []core.VolumeMount{{Name: "scratch", MountPath: "/tmp"}}
 		f.pod.Spec.Volumes = []core.Volume{{Name: "scratch"}}
 		f.pod.Spec.Volumes[0].EmptyDir = &core.EmptyDirVolumeSource{Medium: medium}
-		_, err := f.mustOpen(t).pods[0].findTool(t.Context())
+		_, err := f.mustOpen().pods[0].findTool(t.Context())
 		expectError(t, err, says)
 	}
 }
