@@ -2,21 +2,18 @@ package staticpod
 
 import (
 	"context"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
 // A host with CRI-O has no unit containerd. When the lab leaves it, the units that it has run again.
 func TestStartUnits(t *testing.T) {
-	dir := t.TempDir()
-	systemctl := `#!/bin/sh
-case "$*" in
+	systemctl := `case "$*" in
 show*containerd) echo not-found ;;
 show*) echo loaded ;;
 start*broken*) exit 1 ;;
@@ -24,15 +21,12 @@ start*broken*) exit 1 ;;
 *) echo "$*" ;;
 esac
 `
-	if err := os.WriteFile(filepath.Join(dir, "systemctl"), []byte(systemctl), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
-	out, err := exec.Command("sh", "-c", startUnits, "sh", "containerd", "kubelet").CombinedOutput()
+	ruletest.NewRoot(t).Write("on-systemctl", systemctl)
+	out, err := exec.Command("/bin/sh", "-c", startUnits, "sh", "containerd", "kubelet").CombinedOutput()
 	if got := strings.TrimSpace(string(out)); err != nil || got != "kill -s CONT kubelet\nstart kubelet" {
 		t.Errorf("%v: %q", err, got)
 	}
-	if out, err := exec.Command("sh", "-c", startUnits, "sh", "broken", "kubelet").CombinedOutput(); err == nil {
+	if out, err := exec.Command("/bin/sh", "-c", startUnits, "sh", "broken", "kubelet").CombinedOutput(); err == nil {
 		t.Errorf("a unit that does not start is no error: %s", out)
 	}
 }

@@ -8,7 +8,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"testing"
 	"testing/synctest"
 
@@ -22,21 +21,14 @@ import (
 // An application in another Pod may bring its own etcd. A fault must not hit that one, also if the etcd of
 // Kubernetes does not run.
 func TestFindProcess(t *testing.T) {
-	dir := t.TempDir()
+	root := ruletest.NewRoot(t)
 	run := func(pid, group string) {
-		t.Helper()
-		if err := os.Mkdir(filepath.Join(dir, pid), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		for file, text := range map[string]string{"cmdline": "/usr/local/bin/etcd\x00--name=a\x00", "cgroup": "0::/" + group + "\n"} {
-			if err := os.WriteFile(filepath.Join(dir, pid, file), []byte(text), 0o600); err != nil {
-				t.Fatal(err)
-			}
-		}
+		root.Write(pid+"/cmdline", "/usr/local/bin/etcd\x00--name=a\x00")
+		root.Write(pid+"/cgroup", "0::/"+group+"\n")
 	}
 	expect := func(want int) {
 		t.Helper()
-		if got, err := findProcess(dir, lab.ProgramEtcd, found.IsStaticPod); err != nil || got != want {
+		if got, err := findProcess(root.Dir, lab.ProgramEtcd, found.IsStaticPod); err != nil || got != want {
 			t.Errorf("got process %d, %v, want %d", got, err, want)
 		}
 	}
@@ -48,9 +40,7 @@ func TestFindProcess(t *testing.T) {
 	run("13", "kubelet.slice/kubelet-kubepods.slice/"+
 		"kubelet-kubepods-burstable-pod0a1b2c3d4e5f60718293a4b5c6d7e8f9.slice/cri-containerd-78.scope")
 	expect(13)
-	if err := os.RemoveAll(filepath.Join(dir, "13")); err != nil {
-		t.Fatal(err)
-	}
+	root.Remove("13")
 	run("14", "kubepods/burstable/pod0a1b2c3d4e5f60718293a4b5c6d7e8f9/78")
 	expect(14)
 }

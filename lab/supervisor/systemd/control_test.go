@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -18,11 +16,8 @@ import (
 	"github.com/etcdrill/etcdrill/lab/supervisor"
 )
 
-// fakeSystemctl notes its arguments, fails for the verb in the file "refused", and shows the process in "pid" while it exists.
-const fakeSystemctl = `#!/bin/sh
-cd "${0%/*}"
-[ "$1" = show ] || printf '%s; ' "$*" >>calls
-read -r refused <refused
+// onSystemctl fails for the verb in the file "refused", and shows the process in "pid" while it exists.
+const onSystemctl = `read -r refused <refused
 [ "$1" != "$refused" ] || { echo no >&2; exit 1; }
 read -r pid <pid
 [ -e "/proc/$pid" ] || pid=0
@@ -32,42 +27,36 @@ printf 'MainPID=%s\nExecMainStatus=0\n' "$pid"
 // controlledUnit is an adopted unit whose files are all in one directory, and whose process is a child of the test.
 type controlledUnit struct {
 	*foundEtcd
-	t   *testing.T
-	dir string
+	ruletest.Root
+	t *testing.T
 }
 
 func newControlledUnit(t *testing.T) controlledUnit {
-	if runtime.GOOS != "linux" {
-		t.Skip("systemd runs on Linux")
-	}
-	child := exec.CommandContext(t.Context(), "sleep", "600")
-	if err := child.Start(); err != nil {
-		t.Fatal(err)
-	}
-	go func() { _ = child.Wait() }()
-
-	u := controlledUnit{t: t, dir: t.TempDir()}
-	member := &supervisor.Member{Enabled: true, Start: settings.Start{Config: u.dir + "/config", DataDir: u.dir + "/data"}}
-	u.foundEtcd = newFoundEtcd(supervisor.Program{Unit: "fake", Dir: u.dir, Config: member.Config, Member: member})
-	u.dropIn = u.dir + "/drop-in"
-	u.write("systemctl", fakeSystemctl)
-	u.write("pid", fmt.Sprint(child.Process.Pid))
-	t.Setenv("PATH", u.dir)
+	u := controlledUnit{Root: ruletest.NewRoot(t), t: t}
+	member := &supervisor.Member{Enabled: true, Start: settings.Start{Config: u.Dir + "/config", DataDir: u.Dir + "/data"}}
+	u.foundEtcd = newFoundEtcd(supervisor.Program{Unit: "fake", Dir: u.Dir, Config: member.Config, Member: member})
+	u.dropIn = u.Dir + "/drop-in"
+	u.Write("on-systemctl", onSystemctl)
+	child := startChild(t)
+	go func() { _, _ = child.Wait() }()
+	u.Write("pid", fmt.Sprint(child.Pid))
 	return u
 }
 
-func (u controlledUnit) write(name, text string) {
-	if err := os.WriteFile(filepath.Join(u.dir, name), []byte(text), 0o700); err != nil {
-		u.t.Fatal(err)
+func startChild(t *testing.T) *os.Process {
+	child := exec.CommandContext(t.Context(), "/bin/sleep", "600")
+	if err := child.Start(); err != nil {
+		t.Fatal(err)
 	}
+	t.Cleanup(func() { _ = child.Wait() })
+	return child.Process
 }
 
+// try leaves out the calls that only read.
 func (u controlledUnit) try(call func(context.Context) error, refused string) string {
-	u.write("refused", refused)
-	u.write("calls", "")
-	err := call(u.t.Context())
-	calls, unread := os.ReadFile(u.dir + "/calls")
-	return strings.ReplaceAll(fmt.Sprintf("%s [%s]", ruletest.Show(errors.Join(err, unread)), calls), u.dir, "")
+	u.Write("refused", refused)
+	outcome := strings.TrimSuffix(u.Outcome(call(u.t.Context()), "no files"), " []")
+	return strings.ReplaceAll(outcome, "show fake -p "+processProperties+"; ", "")
 }
 
 func TestAUnitStartsOnlyWhileItIsAMember(t *testing.T) {
@@ -75,23 +64,23 @@ func TestAUnitStartsOnlyWhileItIsAMember(t *testing.T) {
 	check := ruletest.Open(t).Check
 	check("a removed member doesn't start", u.try(u.Start, ""), "is not a member", "[]")
 	check("nor is it revived", u.try(u.Revive, ""), "ok []")
-	u.write("config", "")
-	u.write("drop-in", "")
-	u.write(supervisor.StoppedFile, "")
+	u.Write("config", "")
+	u.Write("drop-in", "")
+	u.Write(supervisor.StoppedFile, "")
 	check("one that was found stopped is only released", u.try(u.Revive, ""), "ok [daemon-reload; ]")
 	check("a stop outlasts a boot", u.try(u.Stop, ""), "ok [disable -q --no-reload fake; stop fake; ]")
 	check("or is not done", u.try(u.Stop, "disable"), "error:", "!stop fake")
 	check("a start does too", u.try(u.Start, ""), "ok [enable -q --no-reload fake; start --no-block fake; ]")
 	check("or is not done either", u.try(u.Start, "enable"), "error:", "!start")
 	u.found.Enabled = false
-	u.found.DataDir = u.dir
+	u.found.DataDir = u.Dir
 	check("a disabled unit stays so", u.try(u.Revive, ""), "ok [start --no-block fake; ]")
 	check("a failed start", u.try(u.Start, "start"), "error:")
 	check("the unit of a lab", u.try(Supervisor{}.Control(supervisor.Program{Unit: "fake"}).Start, ""), "ok [start fake; ]")
-	u.found.DataDir = u.dir + "/config/data"
+	u.found.DataDir = u.Dir + "/config/data"
 	check("data that can't be seen", u.try(u.Start, ""), "error:", "[]")
 
-	u.write("sh", "#!/bin/sh\nshift 3; exec systemctl \"$@\"")
+	u.Write("sh", "#!/bin/sh\nshift 3; exec systemctl \"$@\"")
 	u.found.User = "etcd"
 	check("its user gets the files first", u.try(u.Start, ""), "ok [etcd /config/data  /config; start")
 	u.found.Spare, u.found.Config = true, ""
@@ -102,7 +91,7 @@ func TestAUnitStartsOnlyWhileItIsAMember(t *testing.T) {
 
 func TestSignalsReachTheProcessOfAUnit(t *testing.T) {
 	u := newControlledUnit(t)
-	u.write("refused", "")
+	u.Write("refused", "")
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for _, signal := range []string{"STOP", "CONT"} {

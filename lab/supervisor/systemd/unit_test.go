@@ -3,14 +3,12 @@ package systemd
 import (
 	"context"
 	"fmt"
-	"os"
 	"os/exec"
-	"path/filepath"
-	"runtime"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/ruletest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
@@ -51,27 +49,11 @@ func TestParseShow(t *testing.T) {
 // A process that lives is looked at without systemd; only systemd knows how one
 // has ended.
 func TestUnitState(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("looks into /proc")
-	}
-	dir := t.TempDir()
-	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
-	systemctl := func(says string) {
-		t.Helper()
-		if err := os.WriteFile(filepath.Join(dir, "systemctl"), []byte("#!/bin/sh\n"+says+"\n"), 0o755); err != nil {
-			t.Fatal(err)
-		}
-	}
+	root := ruletest.NewRoot(t)
+	systemctl := func(says string) { root.Write("on-systemctl", says) }
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	child := exec.Command("sleep", "600")
-	if err := child.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = child.Process.Kill()
-		_ = child.Wait()
-	})
+	child := startChild(t)
 	u := &unit{name: "test.service"}
 	expect := func(want lab.ServiceState) {
 		t.Helper()
@@ -87,7 +69,7 @@ func TestUnitState(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	running := lab.ServiceState{Running: true, PID: child.Process.Pid}
+	running := lab.ServiceState{Running: true, PID: child.Pid}
 	systemctl(fmt.Sprintf("echo MainPID=%d; echo ExecMainCode=0; echo ExecMainStatus=0", running.PID))
 	expect(running)
 	systemctl("exit 1")
@@ -100,8 +82,8 @@ func TestUnitState(t *testing.T) {
 		t.Fatal(err)
 	}
 	expect(running)
-	_ = child.Process.Kill()
-	_ = child.Wait()
+	_ = child.Kill()
+	_, _ = child.Wait()
 	short, stop := context.WithTimeout(ctx, 50*time.Millisecond)
 	defer stop()
 	if got, err := u.State(short); err == nil {
@@ -114,18 +96,13 @@ func TestUnitState(t *testing.T) {
 // The systemctl of systemd 245 has no option for times, and prints them in the
 // zone of who asks.
 func TestOldSystemctl(t *testing.T) {
-	dir := t.TempDir()
-	script := `#!/bin/sh
-case "$*" in *--timestamp*) echo "unrecognized option '--timestamp'" >&2; exit 1;; esac
+	script := `case "$*" in *--timestamp*) echo "unrecognized option '--timestamp'" >&2; exit 1;; esac
 echo MainPID=0; echo ExecMainCode=1; echo ExecMainStatus=2
 [ "$TZ" = UTC ] && echo "ExecMainExitTimestamp=Sat 2026-11-21 08:00:01 UTC" ||
 	echo "ExecMainExitTimestamp=Sat 2026-11-21 13:30:01 +0530"
 `
-	if err := os.WriteFile(filepath.Join(dir, "systemctl"), []byte(script), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	ruletest.NewRoot(t).Write("on-systemctl", script)
 	t.Setenv("TZ", "Asia/Kolkata")
-	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 	adopted, err := Supervisor{}.State(t.Context(), thisMachine{}, supervisor.Program{Unit: "etcd.service"})
 	if err != nil {
 		t.Fatal(err)
@@ -145,7 +122,7 @@ echo MainPID=0; echo ExecMainCode=1; echo ExecMainStatus=2
 type thisMachine struct{ lab.Host }
 
 func (thisMachine) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
-	out, err := exec.CommandContext(ctx, "env", slices.Concat(c.Env, c.Argv)...).Output()
+	out, err := exec.CommandContext(ctx, "/usr/bin/env", slices.Concat(c.Env, c.Argv)...).Output()
 	return lab.Output{Stdout: out}, err
 }
 
