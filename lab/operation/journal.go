@@ -46,6 +46,8 @@ type Record struct {
 	Elsewhere bool `json:"elsewhere,omitempty"`
 	// SupersededBy is the operation that has taken the place of this unfinished one.
 	SupersededBy string `json:"supersededBy,omitempty"`
+
+	isScratch bool // see Step
 }
 
 // State is the state of an operation, read from its journal.
@@ -254,6 +256,8 @@ type journal struct {
 	file    *os.File
 	shared  lab.Shared // may be nil
 	written func(records int) error
+
+	isUnknownToOthers bool // no record has been shared yet
 }
 
 // shareLimit is how long hosts may take to store a journal for other machines.
@@ -269,9 +273,8 @@ func (j *journal) write(r Record) error {
 		return fmt.Errorf("operation journal: %w", err)
 	}
 	j.state.apply(r)
-	// Another machine does a step again that was done or undone: they all allow that. The plan goes with the first step.
-	canWait := r.Mark == markPlan || r.Mark == markDone || r.Mark == markUndone
-	if j.shared != nil && !canWait {
+	if j.shared != nil && j.mustShare(r) {
+		j.isUnknownToOthers = false
 		ctx, cancel := context.WithTimeout(context.Background(), shareLimit)
 		defer cancel()
 		if err := j.shared.Save(ctx, filepath.Join(journals, filepath.Base(j.state.file))); err != nil {
@@ -282,6 +285,19 @@ func (j *journal) write(r Record) error {
 		return j.written(j.state.records)
 	}
 	return nil
+}
+
+// mustShare tells whether other machines need a record before the operation goes on. They get the others along with it.
+func (j *journal) mustShare(r Record) bool {
+	switch r.Mark {
+	case markPlan, markDone, markUndone: // They do a step again that was done or undone: all steps allow that.
+		return false
+	case markBegin:
+		return !r.isScratch
+	case markEnd:
+		return !j.isUnknownToOthers
+	}
+	return true
 }
 
 // close needs no result, because each record was synced.
@@ -303,7 +319,7 @@ func createJournal(c *lab.Cluster, name string) (*journal, error) {
 		if err := errors.Join(lab.SyncDir(JournalDir(c)), lab.SyncDir(c.HistoryDir())); err != nil {
 			return nil, errors.Join(err, f.Close())
 		}
-		return &journal{file: f, shared: c.Shared, state: State{ID: id, file: file}}, nil
+		return &journal{file: f, shared: c.Shared, state: State{ID: id, file: file}, isUnknownToOthers: true}, nil
 	}
 }
 

@@ -93,6 +93,8 @@ type Step struct {
 	// it. It is nil if there is nothing to undo. It stops members through the Env that it is given, which refuses a stop that
 	// would destroy data.
 	Undo func(ctx context.Context, e *lab.Env) error
+	// IsScratch says that Do only writes to etcdrill's own directories. Other machines then need not know that it has begun.
+	IsScratch bool
 	// Lasting says what stays changed after a rollback, such as "the history stays compacted".
 	Lasting string
 	// Restarts are the members that the step or its undo stops or starts with the settings that they have.
@@ -129,6 +131,7 @@ func Extend(steps []Step, name string, more Step) error {
 	}
 	s := &steps[i]
 	s.Details = append(s.Details, more.Details...)
+	s.IsScratch = s.IsScratch && more.Do == nil
 	s.Before, s.Do, s.Verify = Chain(s.Before, more.Before), Chain(s.Do, more.Do), Chain(s.Verify, more.Verify)
 	s.NoReturn, s.GivesUp = cmp.Or(more.NoReturn, s.NoReturn), cmp.Or(more.GivesUp, s.GivesUp)
 	return nil

@@ -41,6 +41,7 @@ func newTracedRun(t *testing.T, calls *ruletest.Calls) *tracedRun {
 	r.server.Supervision.Immutable = true
 	r.e.Spec.Adopt = &lab.Adopt{Name: "a", Confirmed: "a"}
 	r.e.Shared = r
+	r.e.IsJustRead = true
 	r.e.Nodes = []*lab.Node{{Name: "m1", Etcd: lab.Etcd{Service: r, Started: map[string]string{}}}}
 	r.e.Observe = func(context.Context, *lab.Cluster) []lab.Status { return []lab.Status{r.status} }
 	r.e.Journal = lab.NewJournal(nil, time.Now(), func(e lab.Event) {
@@ -131,6 +132,20 @@ func openJournalRules(t *testing.T) *ruletest.Book {
 	rules := ruletest.Open(t)
 	rules.Mask(`-\d{8}-[\d.]{10}`, "")
 	return rules
+}
+
+func TestOtherMachinesLearnOfAllButScratchWork(t *testing.T) {
+	for _, c := range []struct {
+		a, b   bool
+		shares int
+	}{{shares: 3}, {a: true, shares: 2}, {b: true, shares: 2}, {a: true, b: true, shares: 0}} {
+		r := newTracedRun(t, &ruletest.Calls{})
+		r.steps[0].IsScratch = c.a
+		r.steps[1].IsScratch = c.b
+		if said := r.run(); !strings.Contains(said, ": done]") || strings.Count(r.calls.String(), "share") != c.shares {
+			t.Errorf("%+v: %s, %s", c, said, r.calls)
+		}
+	}
 }
 
 func TestEachFailureEndsAnOperationAndIsJournaled(t *testing.T) {

@@ -193,7 +193,7 @@ func (r *runner) doSteps(ctx context.Context) error {
 		if r.j.state.isDone(s) {
 			continue
 		}
-		if err := r.j.write(Record{Mark: markBegin, Step: s.Name}); err != nil {
+		if err := r.j.write(Record{Mark: markBegin, Step: s.Name, isScratch: s.IsScratch}); err != nil {
 			return err
 		}
 		r.Numbering.Announce(r.e, r.Numbering.of(i), s.Title())
