@@ -43,7 +43,6 @@ func (s *Site) ForGameDay(ctx context.Context) (lab.Driver, lab.Spec, error) {
 // any other host no longer counts.
 func (s *Site) Reopen(ctx context.Context, members []string) (*lab.Cluster, error) {
 	s.members = members
-	s.readAgain(ctx)
 	s.direct.Complete = true
 	return s.Change(ctx, gate.Members)
 }

@@ -27,8 +27,7 @@ import (
 func (s *Site) Identify(ctx context.Context) error {
 	s.readHosts(ctx)
 	s.unit = cmp.Or(s.direct.Unit, chooseUnit(s.seen))
-	records := s.driver.ListOpen(ctx, s.listReadable())
-	for _, open := range records {
+	for _, open := range s.open {
 		if s.isDefaultCluster(open.Spec.Adopt) {
 			s.unit = open.Spec.Adopt.Unit
 		}
@@ -44,7 +43,7 @@ func (s *Site) Identify(ctx context.Context) error {
 	}
 	s.direct.Dir = dir
 	s.driver.SetRoot(filepath.Join(dir, statedir.OpenDir))
-	return s.refreshOpen(ctx, records)
+	return s.refreshOpen(ctx, s.open)
 }
 
 // isDefaultCluster tells that a command without --unit means a cluster that is open. The hosts may not show that in the

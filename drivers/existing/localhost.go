@@ -35,7 +35,7 @@ func (s *Site) mayMeanContainers(ctx context.Context) bool {
 	if seen[0].Problem != "" { // Only root can read it.
 		return s.direct.Unit != "" || !IsOnThisMachine()
 	}
-	if len(s.driver.ListOpen(ctx, s.hosts)) > 0 { // An operation must end in the way in which it has begun.
+	if len(s.driver.ListOpen(ctx, here)) > 0 { // An operation must end in the way in which it has begun.
 		return false
 	}
 	isControlPlane := seen[0].API != nil && len(seen[0].Manifests) > 0

@@ -65,12 +65,16 @@ func (s *Site) Change(ctx context.Context, access gate.Access) (*lab.Cluster, er
 	if c != nil || err != nil {
 		return c, err
 	}
-	if slices.ContainsFunc(s.seen, func(h found.Host) bool { return h.Problem != "" || len(h.Servers) == 0 }) {
-		s.seen = nil // such a host may have come back, or have got a member. The adoption reads the others anyway
+	if slices.ContainsFunc(s.seen, func(h found.Host) bool { return h.Problem != "" }) {
+		s.seen = nil // Tidy has read only the others, and such a host may have come back.
+		s.readHosts(ctx)
 	}
+	s.driver.UseSeen(s.seen)
+	defer s.driver.UseSeen(nil)
 	if c, err = s.adopt(ctx, s.changeID, true); err != nil {
 		return nil, err
 	}
+	c.IsJustRead = true
 	return c, withoutLab(s.driver.Keep(ctx, c.ID))
 }
 
@@ -92,7 +96,8 @@ func (s *Site) Tidy(ctx context.Context) error {
 	}
 	var onHosts []lifecycle.Record
 	if s.surveyed { // Otherwise Identify has just copied them to this machine.
-		onHosts = s.driver.ListOpen(ctx, s.listReadable())
+		s.readAgain(ctx)
+		onHosts = s.open
 	}
 	if err := s.refreshOpen(ctx, onHosts); err != nil {
 		return err

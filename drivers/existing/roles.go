@@ -10,9 +10,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/drivers/ssh"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
 	"github.com/etcdrill/etcdrill/lab/supervisor/supervisors"
 )
@@ -33,22 +35,21 @@ func (s *Site) readAgain(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, readLimit)
 	defer cancel()
 	s.seen = slices.Clone(s.seen)
+	open := make([][]lifecycle.Record, len(s.hosts))
 	_ = lab.Each(s.hosts, func(i int, h *ssh.Host) error {
-		if s.seen[i].Problem == "" {
+		if s.seen[i].Problem != "" {
+			return nil
+		}
+		return hostfs.Together(ctx, h, func(h lab.Host) error {
 			s.seen[i] = supervisors.Read(ctx, h, found.UnitName(cmp.Or(s.unit, s.direct.Unit)))
-		}
-		return nil
+			return nil
+		}, func(h lab.Host) error {
+			open[i] = s.driver.ListOpen(ctx, h)
+			return nil
+		})
 	})
+	s.open = slices.Concat(open...)
 	found.FindUses(s.seen)
-}
-
-func (s *Site) listReadable() (hosts []*ssh.Host) {
-	for i, h := range s.hosts {
-		if s.seen[i].Problem == "" {
-			hosts = append(hosts, h)
-		}
-	}
-	return hosts
 }
 
 // newSpec says what people say by flags when they adopt a cluster: which hosts count, which are spare, and what

@@ -28,10 +28,11 @@ type Site struct {
 	members []string // nil unless they are known from elsewhere, see Reopen
 	said    []string // warnings
 
-	seen     []found.Host // nil until the hosts are read
-	surveyed bool         // seen has been given out, so it is old
-	unit     string       // of the members, typed or found
-	changeID string       // under which the hosts know the cluster while it is open for a change
+	seen     []found.Host       // nil until the hosts are read
+	open     []lifecycle.Record // of the clusters that were open on them then
+	surveyed bool               // seen has been given out, so it is old
+	unit     string             // of the members, typed or found
+	changeID string             // under which the hosts know the cluster while it is open for a change
 	opened   map[string]*lab.Cluster
 	locks    statedir.Locks
 }

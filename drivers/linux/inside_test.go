@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -124,16 +123,26 @@ func TestParts(t *testing.T) {
 	}
 }
 
-func TestListening(t *testing.T) {
-	table := `  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode
-   0: 0100007F:094B 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 1 1 0
-   1: 0100007F:A1B2 0100007F:094C 01 00000000:00000000 00:00000000 00000000     0        0 2 1 0
-  sl  local_address                         remote_address                        st
-   0: 00000000000000000000000000000000:0016 00000000000000000000000000000000:0000 0A 00000000:00000000
-`
-	if got, want := parseListening(table), map[int]bool{2379: true, 22: true}; !reflect.DeepEqual(got, want) {
-		t.Errorf("got %v, want %v", got, want)
+// writeTables returns a directory like /proc/net, in which a client uses port 2480, and servers listen on the others.
+func writeTables(t *testing.T, listening map[int]bool) string {
+	t.Helper()
+	const line = "   0: %s:%04X %[1]s:0000 %[3]s 00000000:00000000 00:00000000 00000000     0        0 1 1 0\n"
+	const header = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n"
+	tables := map[string]string{"tcp": header + fmt.Sprintf(line, "0100007F", 2480, "01"), "tcp6": header}
+	for port := range listening {
+		if port%2 == 0 {
+			tables["tcp6"] += fmt.Sprintf(line, strings.Repeat("0", 32), port, "0A")
+		} else {
+			tables["tcp"] += fmt.Sprintf(line, "0100007F", port, "0A")
+		}
 	}
+	dir := t.TempDir()
+	for name, table := range tables {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(table), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return dir
 }
 
 // here is a host that is this machine, for commands that run anywhere.
@@ -172,6 +181,7 @@ func TestClaim(t *testing.T) {
 		return h
 	}
 	taken := map[int]bool{2379: true, 2580: true} // listened on: distances 0 and 200 are not free
+	tables := writeTables(t, taken)
 	const n = 8
 	type result struct {
 		ports Ports
@@ -181,7 +191,7 @@ func TestClaim(t *testing.T) {
 	for i := range n {
 		h := lab1(i)
 		go func() {
-			p, err := claimPorts(t.Context(), h, claims, taken)
+			p, err := claimPorts(t.Context(), h, claims, tables)
 			results <- result{p, err}
 		}()
 	}
@@ -200,20 +210,22 @@ func TestClaim(t *testing.T) {
 	if err := os.RemoveAll(lab1(3).dir); err != nil {
 		t.Fatal(err)
 	}
-	if p, err := claimPorts(t.Context(), lab1(n), claims, taken); err != nil || !seen[p.Front] {
+	if p, err := claimPorts(t.Context(), lab1(n), claims, tables); err != nil || !seen[p.Front] {
 		t.Errorf("got %+v, %v, want those of the lab that is gone", p, err)
 	}
 	all := map[int]bool{}
 	for by := 0; by < 20000; by += 100 {
 		all[PortsAt(by).SOCKS] = true
 	}
-	if _, err := claimPorts(t.Context(), lab1(n+1), claims, all); err == nil || !strings.Contains(err.Error(), "lab9: no free ports") {
+	_, err := claimPorts(t.Context(), lab1(n+1), claims, writeTables(t, all))
+	if err == nil || !strings.Contains(err.Error(), "lab9: no free ports") {
 		t.Errorf("everything is taken: %v", err)
 	}
 	if err := os.WriteFile(filepath.Join(dir, "file"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := claimPorts(t.Context(), lab1(n+1), filepath.Join(dir, "file", "claims"), nil); err == nil || !strings.Contains(err.Error(), "lab9: could not claim ports") || !strings.Contains(err.Error(), "file") {
+	_, err = claimPorts(t.Context(), lab1(n+1), filepath.Join(dir, "file", "claims"), tables)
+	if err == nil || !strings.Contains(err.Error(), "lab9: could not claim ports") || !strings.Contains(err.Error(), "file") {
 		t.Errorf("no place for claims: %v", err)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -22,57 +21,52 @@ const claims = "/run/etcdrill-ports"
 
 // claimHost checks the host of a node, and gives the node its ports.
 func (n *Node) claimHost(ctx context.Context, h lab.Host, checks ...func(lab.Host) error) error {
-	var taken map[int]bool
-	var noUnits error // It comes last, because checkHost says better that systemd is missing.
-	checks = append(checks, func(h lab.Host) (err error) {
-		taken, err = checkHost(ctx, h)
-		return err
+	var noUnits, noPorts error // They come last, because checkHost says better what is missing.
+	checks = append(checks, func(h lab.Host) error {
+		return checkHost(ctx, h)
 	}, func(h lab.Host) error {
 		noUnits = n.prepareUnits(ctx, h)
 		return nil
+	}, func(h lab.Host) error {
+		n.Ports, noPorts = claimPorts(ctx, h, claims, "/proc/net")
+		return nil
 	})
 	err := hostfs.Together(ctx, h, checks...)
-	if err := cmp.Or(err, noUnits); err != nil {
-		return err
-	}
-	n.Ports, err = claimPorts(ctx, h, claims, taken)
-	return err
+	return cmp.Or(err, noUnits, noPorts)
 }
 
-// checkHost refuses a host that cannot carry a lab, makes the lab's directory, and
-// returns the ports that are listened on.
-func checkHost(ctx context.Context, h lab.Host) (taken map[int]bool, err error) {
-	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", `mkdir -p -m 0700 "$1" && id -u && uname -sm && ls -d /run/systemd/system && cat /proc/net/tcp /proc/net/tcp6 2>/dev/null; :`, "sh", h.Dir()}})
+// checkHost refuses a host that cannot carry a lab, and makes the lab's directory.
+func checkHost(ctx context.Context, h lab.Host) error {
+	const script = `mkdir -p -m 0700 "$1" && id -u && uname -sm && ls -d /run/systemd/system; :`
+	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: []string{"sh", "-c", script, "sh", h.Dir()}})
 	if err != nil {
-		return nil, err
+		return err
 	}
 	lines := strings.SplitN(string(out.Stdout), "\n", 4)
 	switch {
 	case len(lines) < 3 || !strings.HasPrefix(lines[1], "Linux "):
-		return nil, fmt.Errorf("%s: expected a Linux host: %q", h.Name(), out.Stdout)
+		return fmt.Errorf("%s: expected a Linux host: %q", h.Name(), out.Stdout)
 	case lines[0] != "0":
-		return nil, fmt.Errorf("%s: expected root privileges, got those of user %s: log in as root or allow passwordless sudo", h.Name(), lines[0])
+		return fmt.Errorf("%s: expected root privileges, got those of user %s: log in as root or allow passwordless sudo", h.Name(), lines[0])
 	case lines[2] != "/run/systemd/system":
-		return nil, fmt.Errorf("%s: expected a host that runs systemd", h.Name())
+		return fmt.Errorf("%s: expected a host that runs systemd", h.Name())
 	}
-	return parseListening(lines[3]), nil
+	return nil
 }
 
-// claimScript takes the first distance that no lab has.
+// claimScript takes the first distance that no lab has, and at which no port is listened on.
 //
-//	$1 directory of claims  $2 the lab's directory, which is there  $3… distances
+//	$1 directory of claims  $2 the lab's directory, which is there  $3 that of the socket tables  $4… the usual ports
 //
 //go:embed claimports.sh
 var claimScript string
 
 // claimPorts takes ports that are not listened on and that no other lab has
 // claimed. Labs may be made on the host from several machines at the same time.
-func claimPorts(ctx context.Context, h lab.Host, dir string, taken map[int]bool) (Ports, error) {
-	argv := []string{"sh", "-c", claimScript, "sh", dir, h.Dir()}
-	for by := 0; by < 20000; by += 100 {
-		if !slices.ContainsFunc(PortsAt(by).all(), func(port int) bool { return taken[port] }) {
-			argv = append(argv, strconv.Itoa(by))
-		}
+func claimPorts(ctx context.Context, h lab.Host, dir, tables string) (Ports, error) {
+	argv := []string{"sh", "-c", claimScript, "sh", dir, h.Dir(), tables}
+	for _, port := range PortsAt(0).all() {
+		argv = append(argv, strconv.Itoa(port))
 	}
 	out, err := h.Run(ctx, lab.Cmd{Dir: "/", Argv: argv})
 	if exit := (*lab.ExitError)(nil); errors.As(err, &exit) && exit.Code == 44 {
@@ -87,20 +81,4 @@ func claimPorts(ctx context.Context, h lab.Host, dir string, taken map[int]bool)
 		return Ports{}, fmt.Errorf("%s: ports: expected a number: %q", h.Name(), out.Stdout)
 	}
 	return PortsAt(by), nil
-}
-
-// parseListening reads the ports that are listened on from /proc/net/tcp.
-func parseListening(table string) map[int]bool {
-	out := map[int]bool{}
-	for line := range strings.Lines(table) {
-		f := strings.Fields(line)
-		if len(f) < 4 || f[3] != "0A" {
-			continue
-		}
-		_, port, _ := strings.Cut(f[1], ":")
-		if n, err := strconv.ParseInt(port, 16, 32); err == nil {
-			out[int(n)] = true
-		}
-	}
-	return out
 }

@@ -146,10 +146,15 @@ func (h *Host) inspect(ctx context.Context, prefix string) (hostState, error) {
 	return s, err
 }
 
+func refuseSecondLab(h *Host, id string, first lifecycle.Record) error {
+	return fmt.Errorf("%s: lab %s already exists, created by %s: choose another name, or take it down (etcdrill down %s)",
+		h, id, first.Owner, id)
+}
+
 // check refuses a host that a lab must not be made on.
 func (s hostState) check(h *Host, id string) error {
 	if r, ok := s.labs[id]; ok {
-		return fmt.Errorf("%s: lab %s already exists, created by %s: choose another name, or take it down (etcdrill down %s)", h, id, r.Owner, id)
+		return refuseSecondLab(h, id, r)
 	}
 	if len(s.etcd) > 0 {
 		return fmt.Errorf("%s: it runs an etcd that etcdrill did not start (process %s): etcdrill breaks hosts, so it stays away from this one", h, strings.Join(s.etcd, ", "))
@@ -162,15 +167,11 @@ func (s hostState) check(h *Host, id string) error {
 func (d *Driver) checkHosts(ctx context.Context, r linux.Record, hosts []*Host, caps lab.Capabilities) error {
 	states := make([]hostState, len(hosts))
 	err := lab.Each(hosts, func(i int, h *Host) error {
-		var err error
-		if !r.Spec.IsDirect() || r.Spec.IsGameDay() {
-			_, err = h.Marked(ctx)
+		if r.Spec.IsDirect() && !r.Spec.IsGameDay() { // It gets no faults and no balancers, and claim refuses a second opening.
+			return nil
 		}
-		switch {
-		case err != nil:
-		case r.Spec.IsDirect() && !r.Spec.IsGameDay(): // it gets no faults and no balancers
-			states[i].labs, err = h.listLabs(ctx, d.options.Prefix)
-		default:
+		_, err := h.Marked(ctx)
+		if err == nil {
 			states[i], err = h.inspect(ctx, d.options.Prefix)
 		}
 		if err == nil {

@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"io/fs"
 	"net"
+	"os"
 	"path"
+	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
@@ -20,6 +22,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/etcd"
+	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // make makes a lab on the first hosts of the inventory, all of which must be
@@ -59,6 +62,9 @@ func (d *Driver) make(ctx context.Context, base lifecycle.Record) (*lab.Cluster,
 		return nil, release, err
 	}
 	addHostParts(c, hosts)
+	if s, isShared := c.Shared.(*shared); isShared {
+		s.isCurrent.Store(r.Spec.IsDirect()) // Such a command has locked the members before.
+	}
 	return c, release, nil
 }
 
@@ -262,6 +268,9 @@ func claimHosts(ctx context.Context, r linux.Record, hosts []*Host) error {
 			defer mu.Unlock()
 			lost[h.name] = true
 			err = fmt.Errorf("%s: could not create %s, perhaps because a lab of that name is being created from elsewhere: %s", h, h.dir, exit.Text())
+			if other, unread := h.readOwner(ctx, h.dir); unread == nil {
+				err = refuseSecondLab(h, r.ID, other)
+			}
 		}
 		return err
 	})
@@ -333,13 +342,17 @@ func (d *Driver) keep(ctx context.Context, base lifecycle.Record) error {
 		return err
 	}
 	r.Keep = true
-	if s := newShared(&lab.Cluster{Spec: r.Spec, Dir: r.Dir}, hosts); s != nil {
-		if err := s.Save(ctx, recordFile); err != nil {
-			return err
-		}
+	record, err := os.ReadFile(filepath.Join(r.Dir, recordFile))
+	if err != nil {
+		return err
 	}
 	return Each(ctx, hosts, func(ctx context.Context, h *Host) error {
-		return lab.WriteFile(ctx, h, ownerFile, 0o600, ownerText(r.Record))
+		var files hostfs.Batch
+		if r.Spec.IsAdopted() && slices.Index(hosts, h) < sharedHosts {
+			files.Write(path.Join(h.dir, sharedDir, recordFile), 0o600, string(record))
+		}
+		files.Write(path.Join(h.dir, ownerFile), 0o600, string(ownerText(r.Record)))
+		return files.Run(ctx, h)
 	})
 }
 

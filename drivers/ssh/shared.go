@@ -42,6 +42,8 @@ type shared struct {
 	dir     string                // of the lab, on this machine
 	history string                // has its journals
 	taken   atomic.Pointer[error] // another machine has the lock, because this one was silent for too long
+	// isCurrent says that no other machine can have written a journal yet. The first Lock ends that.
+	isCurrent atomic.Bool
 }
 
 // newShared returns nil for a lab that only this machine can use.
@@ -148,6 +150,9 @@ func (s *shared) Lock(ctx context.Context) (release func(), err error) {
 	if err != nil {
 		return nil, err
 	}
+	if s.isCurrent.Swap(false) {
+		return release, nil
+	}
 	if err := s.readJournals(ctx); err != nil {
 		release()
 		return nil, err
@@ -235,23 +240,19 @@ func (i *Inventory) findSame(other HostConfig) (HostConfig, error) {
 	return c, err
 }
 
-// ListOpen reads the records of the existing clusters that commands have opened on these hosts, from any machine.
-func (d *Driver) ListOpen(ctx context.Context, hosts []*Host) []lifecycle.Record {
-	found := make([][]lifecycle.Record, len(hosts))
-	_ = lab.Each(hosts, func(i int, h *Host) error {
-		argv := []string{"sh", "-c", `cat -- "$1"/cluster-*/"$2"`, "sh", d.options.Prefix, path.Join(sharedDir, recordFile)}
-		out, _ := h.Run(ctx, lab.Cmd{Dir: "/", Argv: argv}) // usually there is none
-		for records := json.NewDecoder(bytes.NewReader(out.Stdout)); ; {
-			var r lifecycle.Record
-			if records.Decode(&r) != nil {
-				return nil
-			}
-			if r.Spec.IsDirect() {
-				found[i] = append(found[i], r)
-			}
+// ListOpen reads the records of the existing clusters that commands have opened on a host, from any machine.
+func (d *Driver) ListOpen(ctx context.Context, h lab.Host) (open []lifecycle.Record) {
+	argv := []string{"sh", "-c", `cat -- "$1"/cluster-*/"$2"`, "sh", d.options.Prefix, path.Join(sharedDir, recordFile)}
+	out, _ := h.Run(ctx, lab.Cmd{Dir: "/", Argv: argv}) // usually there is none
+	for records := json.NewDecoder(bytes.NewReader(out.Stdout)); ; {
+		var r lifecycle.Record
+		if records.Decode(&r) != nil {
+			return open
 		}
-	})
-	return slices.Concat(found...)
+		if r.Spec.IsDirect() {
+			open = append(open, r)
+		}
+	}
 }
 
 // Refresh updates this machine's journals of an open cluster from its hosts. stillOpen is false if most hosts answer,

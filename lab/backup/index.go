@@ -182,8 +182,7 @@ func (b *Backup) readTokens(e *lab.Env) error {
 // list lists the files of a host for a backup, with their kinds: the configuration and
 // other files in its directory, certificates, keys, and systemd units that use the
 // configuration.
-const list = `[ -n "$3" ] || exit 0 # an adopted member without a configuration file
-can_list "$1"
+const list = `can_list "$1"
 for f in "$1"/*.yaml "$1"/*.yml "$1"/*.conf "$1"/*.env; do if [ -f "$f" ]; then echo "beside $f"; fi; done
 if [ -n "$2" ] && can_list "$2"; then for f in "$2"/*.crt "$2"/*.key "$2"/*.pem; do if [ -f "$f" ]; then echo "pki $f"; fi; done; fi
 need grep
@@ -208,27 +207,57 @@ func (h *Host) readSettings(ctx context.Context, m *lab.Node) error {
 	return err
 }
 
+// readEtcdFiles reads the configuration with the call that lists the other files, and those with a second one.
 func (h *Host) readEtcdFiles(ctx context.Context, m *lab.Node) error {
-	out, err := m.Host.Run(ctx, hostfs.Read(list, path.Dir(m.Etcd.Config), m.Etcd.PKI, m.Etcd.Config))
-	if err != nil {
-		return fmt.Errorf("its files: %w", err)
+	if m.Etcd.Config == "" { // an adopted member may have none
+		return nil
 	}
-	for _, line := range strings.FieldsFunc(string(out.Stdout), func(r rune) bool { return r == '\n' }) {
-		kind, file, ok := strings.Cut(line, " ")
+	var out lab.Output
+	config := File{Path: m.Etcd.Config, Kind: Config}
+	err := hostfs.Together(ctx, m.Host, config.read(ctx), func(host lab.Host) (err error) {
+		if out, err = host.Run(ctx, hostfs.Read(list, path.Dir(m.Etcd.Config), m.Etcd.PKI, m.Etcd.Config)); err != nil {
+			return fmt.Errorf("its files: %w", err)
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+
+	files := []*File{&config}
+	var reads []func(lab.Host) error
+	for line := range strings.Lines(string(out.Stdout)) {
+		kind, file, ok := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
 		if !ok {
 			return fmt.Errorf("its files: %q", line)
 		}
-		if file == m.Etcd.Config {
-			kind = Config
+		if file != config.Path {
+			f := &File{Path: file, Kind: kind}
+			files = append(files, f)
+			reads = append(reads, f.read(ctx))
 		}
-		data, err := lab.ReadFile(ctx, m.Host, file)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue // it was deleted meanwhile
-		}
-		if err != nil {
-			return err
-		}
-		h.Files = append(h.Files, File{Path: file, Kind: kind, Size: int64(len(data)), SHA256: checksum(data), plain: data})
 	}
-	return nil
+	err = hostfs.Together(ctx, m.Host, reads...)
+	for _, f := range files {
+		if f.SHA256 != "" {
+			h.Files = append(h.Files, *f)
+		}
+	}
+	return err
+}
+
+// read leaves a file without a checksum if it doesn't exist.
+func (f *File) read(ctx context.Context) func(lab.Host) error {
+	return func(h lab.Host) error {
+		data, err := lab.ReadFile(ctx, h, f.Path)
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+		if err == nil {
+			f.Size = int64(len(data))
+			f.SHA256 = checksum(data)
+			f.plain = data
+		}
+		return err
+	}
 }

@@ -23,6 +23,9 @@ func Read(script string, args ...string) lab.Cmd {
 	return lab.Cmd{Dir: "/", Argv: append([]string{"sh", "-c", reading + script, "sh"}, args...)}
 }
 
+// ReadAndChange is for a script that needs the functions of both Read and Script.
+func ReadAndChange(script string, args ...string) lab.Cmd { return Read(functions+script, args...) }
+
 // WithoutScript takes the text of a script out of the error of a host that could not run it. That tells people nothing.
 func WithoutScript(err error, c lab.Cmd) error {
 	if err == nil {

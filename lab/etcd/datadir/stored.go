@@ -61,10 +61,7 @@ func ReadStoredLog(ctx context.Context, m *lab.Node) (Log, error) { return DataF
 // ReadLog is ReadStoredLog for a member whose database may have been read.
 func (f DataFiles) ReadLog(ctx context.Context, m *lab.Node) (Log, error) {
 	if f.Applied == 0 {
-		if d, err := openStoredDatabase(ctx, m, m.Etcd.DataDir); err == nil {
-			f.Applied, _ = d.applied()
-			f.Size = d.size
-		}
+		f = readApplied(ctx, m)
 	}
 	read := logReader{applied: f.Applied, isLarge: f.Size > 16<<20}
 	files, from, err := listWAL(ctx, m)
@@ -113,16 +110,15 @@ func ReadEntries(ctx context.Context, m *lab.Node, from uint64) ([]Entry, error)
 
 // ReadApplied reads from a member's database how much of its log was applied, and so is committed.
 // The WAL may say so only with the next entry. It returns 0 if the database can't be read.
-func ReadApplied(ctx context.Context, m *lab.Node) uint64 {
-	d, err := openStoredDatabase(ctx, m, m.Etcd.DataDir)
-	if err != nil {
-		return 0
+func ReadApplied(ctx context.Context, m *lab.Node) uint64 { return readApplied(ctx, m).Applied }
+
+// readApplied sets only Applied and Size, as far as the database can be read.
+func readApplied(ctx context.Context, m *lab.Node) (f DataFiles) {
+	if d, err := openStoredDatabase(ctx, m, m.Etcd.DataDir); err == nil {
+		f.Applied, _ = d.applied()
+		f.Size = d.size
 	}
-	index, err := d.applied()
-	if err != nil {
-		return 0
-	}
-	return index
+	return f
 }
 
 // readLogAt reads the one file of a member's WAL that has an entry. Of the log, it returns the end

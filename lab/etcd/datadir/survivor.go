@@ -68,16 +68,13 @@ func SaveSurveyed(ctx context.Context, e *lab.Env, m *lab.Node, known Log, file 
 
 // refreshLog reads a log again, unless it was all committed and the database ends with it. No leader replaces such entries.
 func refreshLog(ctx context.Context, e *lab.Env, m *lab.Node, known Log) (Log, error) {
-	var applied uint64
-	if d, err := openStoredDatabase(ctx, m, m.Etcd.DataDir); err == nil {
-		e.ExpectData(d.size)
-		applied, _ = d.applied()
-	}
+	now := readApplied(ctx, m)
+	e.ExpectData(now.Size)
 	end := known.End.Index
-	if end > 0 && known.Commit == end && applied == end {
+	if end > 0 && known.Commit == end && now.Applied == end {
 		return known, nil
 	}
-	return ReadStoredLog(ctx, m)
+	return now.ReadLog(ctx, m)
 }
 
 // RemoveSurvivor deletes the snapshot, and files that a killed SaveSurvivor has left.

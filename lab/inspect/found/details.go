@@ -60,6 +60,9 @@ func (o *Host) ReadDetails(ctx context.Context, h lab.Host) {
 				s.testNextStart(ctx, h)
 				return nil
 			})
+		if s.Data != "" && !s.Answer.Serves() && !s.isLeftOver() {
+			reads = append(reads, func(h lab.Host) error { return s.ListFiles(ctx, s.Node(h)) })
+		}
 	}
 	reads = append(reads, func(h lab.Host) error {
 		copies = o.findCopies(ctx, h)

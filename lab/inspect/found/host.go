@@ -98,6 +98,8 @@ type Server struct {
 	Files  []string
 	User   string // that its unit names; empty for root
 	Binary string // program of its process, or of its unit; empty if it is unknown
+	// LacksBinary says that its host can't run that file. Its unit may see other files.
+	LacksBinary bool `json:"-"`
 
 	// Source says where Settings are from, such as "process 812".
 	Source string

@@ -3,12 +3,12 @@ package found
 import (
 	"context"
 	"errors"
+	"path"
 	"strings"
 	"time"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/address"
-	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 )
@@ -38,6 +38,8 @@ func (r *Reader) readPlaces() error {
 		}, func(h lab.Host) error {
 			_ = s.ReadIdentity(r.ctx, s.Node(h)) // Ask tries again, and reports the error.
 			return nil
+		}, func(h lab.Host) error {
+			return s.findBinary(r.ctx, h)
 		})
 	}
 	err = hostfs.Together(r.ctx, r.host, append(reads, last.read(r.ctx))...)
@@ -61,17 +63,26 @@ func (c *clockReading) read(ctx context.Context) func(lab.Host) error {
 
 // listDataReads lists the reads that find out whether a server has data, and how much room there is for more.
 func (r *Reader) listDataReads(s *Server) []func(lab.Host) error {
-	return []func(lab.Host) error{
+	reads := []func(lab.Host) error{
 		func(h lab.Host) error { return s.findData(r.ctx, h) },
 		func(h lab.Host) (err error) {
 			s.Unmounted, err = findUnmounted(r.ctx, r.withFiles(h), s.DataDir, s.WALDir)
 			return err
 		},
-		func(h lab.Host) error {
-			s.Free, s.Size, _ = etcd.FreeSpace(r.ctx, h, s.DataDir) // both are 0 if they are unknown
-			return nil
-		},
 	}
+	for _, read := range s.ListDiskReads() {
+		reads = append(reads, func(h lab.Host) error { return read(r.ctx, s.Node(h)) })
+	}
+	return reads
+}
+
+// findBinary sets LacksBinary.
+func (s *Server) findBinary(ctx context.Context, h lab.Host) (err error) {
+	isFileOfHost := path.IsAbs(s.Binary) && len(s.Mounts) == 0
+	if s.PID == 0 && isFileOfHost {
+		s.LacksBinary, err = holds(ctx, h, `[ -x "$1" ] || echo missing`, s.Binary)
+	}
+	return err
 }
 
 // findData leaves Data unknown if the directory can't be listed.

@@ -109,12 +109,23 @@ func (previewedService) Log(context.Context, int) ([]byte, error) {
 }
 
 func TestAMissingBinaryIsRefusedUntilItIsBack(t *testing.T) {
-	s := &found.Server{}
-	m := &lab.Node{Name: "etcd1", Host: shellHost{}, Etcd: lab.Etcd{Service: previewedService{server: s}}}
-	for binary, want := range map[string]lab.Verdict{t.TempDir() + "/etcd": lab.Fail, "/bin/sh": lab.Pass} {
-		s.Binary = binary
-		if err := CheckBinary(t.Context(), m); lab.VerdictOf(err) != want {
-			t.Errorf("%s: %v, want %s", binary, err, want)
+	e := newSilentCluster(nil)
+	for isMissing, want := range map[bool]lab.Verdict{true: lab.Fail, false: lab.Pass} {
+		e.Nodes[0].Etcd.Service = previewedService{server: &found.Server{LacksBinary: isMissing}}
+		if err := CheckBinary(t.Context(), e, e.Nodes[0]); lab.VerdictOf(err) != want {
+			t.Errorf("missing %t: %v, want %s", isMissing, err, want)
+		}
+	}
+}
+
+func TestWhatWasSeenCountsOnlyUntilTheChangeBegins(t *testing.T) {
+	e := newSilentCluster(map[string]string{})
+	e.Spec.Adopt = &lab.Adopt{Name: "prod", Confirmed: "prod"}
+	e.Nodes[0].Etcd.Service = previewedService{server: &found.Server{}}
+	for isJustRead, want := range map[bool]lab.Verdict{true: lab.Pass, false: lab.Error} {
+		e.IsJustRead = isJustRead
+		if err := Check(t.Context(), e, e.Nodes); lab.VerdictOf(err) != want {
+			t.Errorf("just read %t: %v, want %s", isJustRead, err, want)
 		}
 	}
 }

@@ -133,7 +133,10 @@ func (rd *Reader) readPlaces(ctx context.Context, r *Record) (lab.ServiceState, 
 	return AskTwice(ctx, rd.env, func(ctx context.Context) (lab.ServiceState, error) {
 		reads := []func(context.Context, *lab.Node) error{r.readConfig, r.readDir, r.ReadIdentity}
 		if !r.Answer.Serves() {
-			reads = append(reads, r.listFiles)
+			reads = append(reads, r.ListFiles)
+		}
+		if !r.Answer.Serves() && !rd.isQuick { // It may get new data.
+			reads = append(reads, r.ListDiskReads()...)
 		}
 		return service, ReadTogether(ctx, m, reads...)
 	})
@@ -166,8 +169,8 @@ func (r *Record) readDir(ctx context.Context, m *lab.Node) (err error) {
 	return err
 }
 
-// listFiles shares a call with the part Host, because the part Files follows for a member that doesn't serve. That reports any error.
-func (r *Record) listFiles(ctx context.Context, m *lab.Node) error {
+// ListFiles lets ReadStored share a call with earlier reads, for a member that doesn't serve. Only ReadStored reports an error.
+func (r *Record) ListFiles(ctx context.Context, m *lab.Node) error {
 	_, _ = once(&r.read.files, func() (datadir.DataFiles, error) { return datadir.ReadDataFiles(ctx, m) })
 	return nil
 }

@@ -52,10 +52,11 @@ func (s *SaveSurvivor) Steps(e *lab.Env) ([]operation.Step, error) {
 	}
 	limit := 10 * time.Minute
 	save := operation.Step{
-		Name:    "save the data of " + m.Name,
-		Details: slices.Concat(d.Found, d.Tail),
-		GivesUp: d.DescribeLoss(),
-		Limit:   limit,
+		Name:      "save the data of " + m.Name,
+		Details:   slices.Concat(d.Found, d.Tail),
+		GivesUp:   d.DescribeLoss(),
+		Limit:     limit,
+		IsScratch: true,
 		Before: func(ctx context.Context, e *lab.Env) error {
 			is, err := datadir.StoredIdentities(ctx, m, m.Etcd.DataDir)
 			if err == nil && is[0] != d.Old {

@@ -81,6 +81,8 @@ type Restore struct {
 	given    string      // checksum of a snapshot that exists when the restore is confirmed
 	refusal  error       // see Refusal
 	onEmpty  bool        // the control planes don't exist yet, and get the keys of a backup
+	// isFirstRun is false if the plan is from a journal.
+	isFirstRun bool
 	// summary is that of a survivor's snapshot, once it has been read.
 	summary *datadir.Summary
 	// account is that of a snapshot that is made from the members' files.
@@ -159,6 +161,7 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader)
 		return err
 	}
 	r.given = d.SHA256
+	r.isFirstRun = true
 	d.CopyFirst = r.From == "" || r.isMemberFile() || r.isSalvaged()
 	if r.isSalvaged() {
 		if err := r.decideSalvaged(e); err != nil {
@@ -169,6 +172,7 @@ func (r *Restore) Decide(ctx context.Context, e *lab.Env, reader *survey.Reader)
 	if r.source() == fromSurvivor { // Its data was saved after the survey.
 		prechecked = reader
 		reader = reader.RenewIfOutdated(ctx)
+		reader.Records.Find(r.From).ForgetFreeSpace()
 	}
 	reader.Ask(ctx) // only now, because a large snapshot takes minutes to read
 	look := reader.Look()
@@ -250,7 +254,7 @@ func (r *Restore) decideContinuation(ctx context.Context, e *lab.Env, reader *su
 	if err := r.checkQuota(e, reader.Records, content.Alarms, func() (int64, error) { return r.measurePrepared(ctx, e) }); err != nil {
 		return err
 	}
-	if err := r.CheckRoom(ctx, e); err != nil {
+	if err := r.checkRoom(ctx, e, reader.Records); err != nil {
 		return err
 	}
 	r.remarkContent(e, content)

@@ -33,7 +33,7 @@ func checkTargets(ctx context.Context, e *lab.Env, records survey.Records, nodes
 		if !p.Target {
 			return nil
 		}
-		if err := nextstart.CheckBinary(ctx, m); err != nil {
+		if err := nextstart.CheckBinary(ctx, e, m); err != nil {
 			return err
 		}
 		if !p.Old.HasData() {
@@ -256,15 +256,17 @@ func (r *Restore) CheckRoom(ctx context.Context, e *lab.Env) error { return r.ch
 // checkRoom doesn't ask again about a disk of which the survey knows that it has enough.
 func (r *Restore) checkRoom(ctx context.Context, e *lab.Env, surveyed survey.Records) error {
 	const wal = 64 << 20
-	checkData := func(ctx context.Context, m *lab.Node) error {
-		need := 2*r.Decided.Size + wal
-		if known := surveyed.Find(m.Name); known != nil && known.Free >= need {
-			return nil
+	return lab.Each(r.targets(e), func(_ int, m *lab.Node) error {
+		known := cmp.Or(surveyed.Find(m.Name), &survey.Record{})
+		check := func(dir string, free, need int64) hostCheck {
+			return func(ctx context.Context, m *lab.Node) error {
+				if free >= need {
+					return nil
+				}
+				return control.CheckFreeSpace(ctx, m, dir, need)
+			}
 		}
-		return control.CheckFreeSpace(ctx, m, m.Etcd.DataDir, need)
-	}
-	checkUpload := func(ctx context.Context, m *lab.Node) error {
-		return control.CheckFreeSpace(ctx, m, m.Host.Dir(), r.Decided.Size)
-	}
-	return lab.Each(r.targets(e), func(_ int, m *lab.Node) error { return survey.ReadTogether(ctx, m, checkData, checkUpload) })
+		size := r.Decided.Size
+		return survey.ReadTogether(ctx, m, check(m.Etcd.DataDir, known.Free, 2*size+wal), check(m.Host.Dir(), known.FreeForUploads, size))
+	})
 }

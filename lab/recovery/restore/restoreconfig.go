@@ -9,6 +9,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
+	"github.com/etcdrill/etcdrill/lab/inspect/survey"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
 )
 
@@ -21,8 +22,15 @@ func (r *Restore) writeConfigs(ctx context.Context, e *lab.Env, all []*lab.Node)
 		if m.Etcd.Restriction.NoReconfigure { // its data has the new members
 			return r.writeFiles(ctx, e, m)
 		}
+		var present settings.Settings
+		var unread error // It doesn't count if a backup has the settings.
+		keep := func(ctx context.Context, m *lab.Node) error { return control.KeepConfig(ctx, e, m, kept) }
+		read := func(ctx context.Context, m *lab.Node) error {
+			present, unread = settings.Read(ctx, m)
+			return nil
+		}
 		if p.Config {
-			if err := control.KeepConfig(ctx, e, m, kept); err != nil {
+			if err := survey.ReadTogether(ctx, m, keep, read); err != nil {
 				return err
 			}
 		}
@@ -33,7 +41,7 @@ func (r *Restore) writeConfigs(ctx context.Context, e *lab.Env, all []*lab.Node)
 			_, err := e.Run(ctx, m.Host, lab.Cmd{Argv: []string{"rm", "-f", "--", m.Etcd.Config}})
 			return err
 		}
-		s, err := r.newSettings(e, m, func() (settings.Settings, error) { return settings.Read(ctx, m) })
+		s, err := r.newSettings(e, m, func() (settings.Settings, error) { return present, unread })
 		if err != nil {
 			return err
 		}

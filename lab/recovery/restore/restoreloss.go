@@ -70,18 +70,21 @@ func (r *Restore) verifyStillDown(ctx context.Context, e *lab.Env) error {
 }
 
 // verifyNoNewWrites verifies that the old data has no write that the plan did not know.
-func (r *Restore) verifyNoNewWrites(ctx context.Context, e *lab.Env) error {
-	return lab.Each(r.selectNodes(e, func(p state.Node) bool { return p.End > 0 }), func(_ int, m *lab.Node) error {
-		p := r.nodeState(m)
+func (r *Restore) verifyNoNewWrites(ctx context.Context, m *lab.Node) error {
+	p := r.nodeState(m)
+	if p.End == 0 {
+		return nil
+	}
+	if !r.isFirstRun {
 		if is, err := datadir.StoredIdentities(ctx, m, m.Etcd.DataDir); err != nil || is[0] != p.Old {
 			return err // it was verified before it was moved
 		}
-		only, err := datadir.FindLoggedChanges(ctx, m, p.End)
-		if err == nil && (only.Any() || only.Unknown != "") {
-			err = lab.Failf("%s has received %s since the restore was planned, and the restore would lose them", m.Name, only)
-		}
-		return err
-	})
+	}
+	only, err := datadir.FindLoggedChanges(ctx, m, p.End)
+	if err == nil && (only.Any() || only.Unknown != "") {
+		err = lab.Failf("%s has received %s since the restore was planned, and the restore would lose them", m.Name, only)
+	}
+	return err
 }
 
 // findNewMembers finds the nodes that have the restored data in place.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path"
 	"slices"
 	"strconv"
 
@@ -14,7 +13,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
-	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/kube/controlplane"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/recovery/internal/control"
@@ -35,6 +33,7 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 	ran := r.selectNodes(e, func(p state.Node) bool { return p.Ran })
 	e.ExpectData(d.Size) // the limits of the steps grow with it
 	here := control.JoinNames(targets)
+	stopped := func(ctx context.Context, _ *lab.Env) error { return control.VerifyStopped(ctx, all) }
 	stop := operation.Step{
 		Name:    r.StopStep(e),
 		Details: d.Changes,
@@ -43,14 +42,14 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 		Holds:   slices.Concat(all, r.learners),
 		Before:  operation.Together(r.verifyStillDown, r.verifyAt(Untouched)),
 		Do:      func(ctx context.Context, e *lab.Env) error { return control.StopIfAllAnswer(ctx, e, all) },
-		Verify:  func(ctx context.Context, e *lab.Env) error { return control.VerifyStopped(ctx, all) },
+		Verify:  stopped,
 		Undo:    func(ctx context.Context, e *lab.Env) error { return r.startOldMembers(ctx, e, ran) },
 	}
 	stop.Restarts = r.selectNodes(e, func(p state.Node) bool { return p.Ran && p.Old.HasData() })
 	upload := operation.Step{
-		Name:   r.copyStep(e),
-		Before: r.verifyStoppedAt(all, Untouched),
-		// A later step verifies the copies, because it may begin much later.
+		Name:      r.copyStep(e),
+		IsScratch: !d.CopyFirst, // Otherwise it is the first, and tells other machines of the restore.
+		// It touches no data. A later step verifies the copies, because it may begin much later.
 		Do: func(ctx context.Context, e *lab.Env) error { return r.uploadSnapshot(ctx, e, targets) },
 		Undo: func(ctx context.Context, e *lab.Env) error {
 			return errors.Join(os.RemoveAll(r.preparedPath(e)), control.RemovePaths(ctx, e, targets, r.uploadPath, r.indexPath))
@@ -58,20 +57,18 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 	}
 	first, second := stop, upload
 	if d.CopyFirst {
-		upload.Before = nil
 		first, second = upload, stop
 	}
+	// Each of these steps verifies first where the one before has left the directories.
 	steps := []operation.Step{
 		first, second,
 		{
 			Name:     "restore the snapshot on " + here + ", beside the old data",
 			Identity: "restore " + r.given + " on " + here,
 			Details:  d.Remarks,
-			Before: operation.Together(r.verifyStoppedAt(all, restoring), func(ctx context.Context, e *lab.Env) error {
-				return r.verifyUploads(ctx, e, targets)
-			}),
-			Do:     func(ctx context.Context, e *lab.Env) error { return r.restoreData(ctx, e, targets) },
-			Verify: func(ctx context.Context, e *lab.Env) error { return r.verifyRestoredData(ctx, e, targets) },
+			Before:   operation.Together(stopped, r.verifyUploads),
+			Do:       func(ctx context.Context, e *lab.Env) error { return r.restoreData(ctx, e, targets) },
+			Verify:   func(ctx context.Context, e *lab.Env) error { return r.verifyRestoredData(ctx, e, targets) },
 			Undo: func(ctx context.Context, e *lab.Env) error {
 				return lab.Each(targets, func(_ int, m *lab.Node) error { return control.ClearRestored(ctx, e, m, control.DirsOf(m, d.Token)) })
 			},
@@ -79,16 +76,15 @@ func (r *Restore) Steps(e *lab.Env) ([]operation.Step, error) {
 		{
 			Name:    "replace the data of " + control.JoinNames(all) + " (the old data is kept)",
 			GivesUp: r.describeLoss(),
-			Before:  operation.Chain(r.verifyStoppedAt(all, swapping), r.verifyNoNewWrites),
+			Before:  operation.Chain(stopped, r.verifyAt(swapping, r.verifyNoNewWrites)),
 			Do:      func(ctx context.Context, e *lab.Env) error { return r.swapData(ctx, e, all) },
-			Verify:  r.verifyStoppedAt(all, swapped),
 			// From here on, a host that boots starts the restored cluster.
 			UndoGivesUp: r.findNewClusterWrites,
 			Undo:        operation.Chain(r.stopNewMembers, func(ctx context.Context, e *lab.Env) error { return r.swapDataBack(ctx, e, all) }),
 		},
 		{
 			Name:   r.configureStep(e),
-			Before: r.verifyStoppedAt(all, swapped),
+			Before: operation.Together(stopped, r.verifyAt(swapped)),
 			Do:     func(ctx context.Context, e *lab.Env) error { return r.writeConfigs(ctx, e, all) },
 			Undo:   func(ctx context.Context, e *lab.Env) error { return r.restoreConfigs(ctx, e, all) },
 		},
@@ -163,70 +159,6 @@ func (r *Restore) configureStep(e *lab.Env) string {
 	return "configure " + control.JoinNames(r.affectedNodes(e))
 }
 
-// stage is the progress of a restore, as the data directories show it.
-type stage int
-
-const (
-	Untouched stage = iota // the old data is in place
-	restoring              // the old data is in place, perhaps with a part of the new data beside it
-	swapping               // the old or the new data is in place, the other beside it
-	swapped                // the new data is in place, the old data beside it
-	// undone is Untouched, but a stopped member that had no data may have made some in a last start. No rollback starts it.
-	undone
-)
-
-// verifyStoppedAt verifies that the members are stopped and their directories in a stage.
-func (r *Restore) verifyStoppedAt(all []*lab.Node, s stage) func(context.Context, *lab.Env) error {
-	return operation.Together(func(ctx context.Context, _ *lab.Env) error { return control.VerifyStopped(ctx, all) }, r.verifyAt(s))
-}
-
-func (r *Restore) verifyAt(s stage) func(context.Context, *lab.Env) error {
-	return func(ctx context.Context, e *lab.Env) error { return r.VerifyStage(ctx, e, s) }
-}
-
-// VerifyStage compares the identities in the directories with the plan. It checks all
-// hosts: on the others a new member may have been started meanwhile.
-func (r *Restore) VerifyStage(ctx context.Context, e *lab.Env, s stage) error {
-	return lab.Each(r.selectNodes(e, func(p state.Node) bool { return !p.Away }), func(_ int, m *lab.Node) error {
-		p, d := r.nodeState(m), control.DirsOf(m, r.Decided.Token)
-		is, err := datadir.StoredIdentities(ctx, m, d.Data, d.Fresh, d.Before)
-		if err != nil {
-			return err
-		}
-		data, fresh, before := is[0], is[1], is[2]
-		ok := false
-		switch s {
-		case Untouched, undone:
-			ok = data == p.Old && !fresh.HasData() && !before.HasData()
-		case restoring:
-			ok = data == p.Old && !before.HasData() // the data beside it may be incomplete
-		case swapping:
-			ok = data == p.Old && fresh == p.New && !before.HasData() || !data.HasData() && fresh == p.New && before == p.Old || data == p.New && !fresh.HasData() && before == p.Old
-		case swapped:
-			ok = data == p.New && !fresh.HasData() && before == p.Old
-		}
-		if !p.Target && !p.Old.HasData() {
-			ok = !data.HasData() && !fresh.HasData() && !before.HasData()
-		}
-		if ok {
-			return nil
-		}
-		hasMadeOwn := !p.Old.HasData() && data != p.New
-		isTidy := !fresh.HasData() && !before.HasData()
-		if s == undone && hasMadeOwn && isTidy {
-			return control.VerifyStopped(ctx, []*lab.Node{m})
-		}
-		want := [...]string{
-			Untouched: p.Old.String(),
-			undone:    p.Old.String(),
-			restoring: p.Old.String(),
-			swapping:  p.Old.String() + ", or " + p.New.String() + " and the old one kept",
-			swapped:   p.New.String() + ", kept: " + p.Old.String(),
-		}[s]
-		return &lab.Failure{What: "data directory of " + m.Name, Want: want, Got: fmt.Sprintf("%s, restored beside it: %s, kept: %s", data.String(), fresh.String(), before.String())}
-	})
-}
-
 // uploadSnapshot copies the snapshot to all hosts.
 func (r *Restore) uploadSnapshot(ctx context.Context, e *lab.Env, targets []*lab.Node) error {
 	if r.source() == fromSurvivor {
@@ -258,15 +190,18 @@ func (r *Restore) verifyPlanned(file string) error {
 	return err
 }
 
-// verifyUploads verifies that all hosts have the same snapshot. With different ones
+// verifyUploads verifies that the old data is in place, and that all hosts have the same snapshot. With different ones
 // the new cluster would serve, but with different data (drill
 // three-different-snapshots-bad).
-func (r *Restore) verifyUploads(ctx context.Context, e *lab.Env, targets []*lab.Node) error {
+func (r *Restore) verifyUploads(ctx context.Context, e *lab.Env) error {
+	targets := r.targets(e)
 	sums := make([]string, len(targets))
-	err := lab.Each(targets, func(i int, m *lab.Node) (err error) {
-		if r.Decided.Prepared { // etcdutl refuses it unless all its bytes match the trailer
+	err := r.VerifyStage(ctx, e, restoring, func(ctx context.Context, m *lab.Node) (err error) {
+		switch i := slices.IndexFunc(targets, func(target *lab.Node) bool { return target.Name == m.Name }); {
+		case i < 0:
+		case r.Decided.Prepared: // etcdutl refuses it unless all its bytes match the trailer
 			sums[i], err = datadir.ReadTrailer(ctx, m, r.uploadPath(m))
-		} else {
+		default:
 			sums[i], err = datadir.SumOnHost(ctx, e, m, r.uploadPath(m))
 		}
 		return err
@@ -304,13 +239,15 @@ func (r *Restore) restoreArgs(e *lab.Env, m *lab.Node) []string {
 	return args
 }
 
-// restoreData restores the new data beside the old. It first deletes what a failed
-// restore has left, because etcdutl refuses an existing directory (FE13).
+// restoreData restores the new data beside the old. After a resume it first deletes what the interrupted
+// step has left, because etcdutl refuses an existing directory (FE13).
 func (r *Restore) restoreData(ctx context.Context, e *lab.Env, targets []*lab.Node) error {
 	return lab.Each(targets, func(_ int, m *lab.Node) error {
 		d := control.DirsOf(m, r.Decided.Token)
-		if err := control.ClearRestored(ctx, e, m, d); err != nil {
-			return err
+		if !r.isFirstRun {
+			if err := control.ClearRestored(ctx, e, m, d); err != nil {
+				return err
+			}
 		}
 		restore := etcd.ToolCmd(e.Cluster, m, "etcdutl", r.restoreArgs(e, m)...)
 		return control.RunAll(ctx, e, m, [][]string{{"mkdir", "-p", "-m", "0700", d.Data}, restore.Argv, {"chmod", "-R", "go=", d.Fresh}})
@@ -318,11 +255,8 @@ func (r *Restore) restoreData(ctx context.Context, e *lab.Env, targets []*lab.No
 }
 
 // verifyRestoredData verifies the new data before the old is moved. It must have the
-// planned identities and revision, and be the same on all hosts.
+// planned revision, and be the same on all hosts.
 func (r *Restore) verifyRestoredData(ctx context.Context, e *lab.Env, targets []*lab.Node) error {
-	if err := r.VerifyStage(ctx, e, swapping); err != nil {
-		return err
-	}
 	all := make([]datadir.Digest, len(targets))
 	err := lab.Each(targets, func(i int, m *lab.Node) (err error) {
 		all[i], err = datadir.DigestOnHost(ctx, e, m, datadir.DatabasePath(control.DirsOf(m, r.Decided.Token).Fresh))
@@ -344,85 +278,6 @@ func (r *Restore) verifyRestoredData(ctx context.Context, e *lab.Env, targets []
 		}
 	}
 	return nil
-}
-
-// swapData only renames, so that the directories always show how far it is.
-func (r *Restore) swapData(ctx context.Context, e *lab.Env, all []*lab.Node) error {
-	return lab.Each(all, func(_ int, m *lab.Node) error {
-		p, d := r.nodeState(m), control.DirsOf(m, r.Decided.Token)
-		if err := datadir.ParkWAL(ctx, e, m, d.Fresh); err != nil {
-			return err
-		}
-		is, err := control.PathsExist(ctx, m, path.Join(d.Data, control.MemberFolder), path.Join(d.Fresh, control.MemberFolder), path.Join(d.Before, control.MemberFolder), d.Fresh)
-		if err != nil {
-			return err
-		}
-		data, fresh, before, beside := is[0], is[1], is[2], is[3]
-		argvs := [][]string{{"mkdir", "-p", "-m", "0700", d.Before}}
-		if data && (fresh || !p.Target) {
-			if before {
-				return bothExist(m, d)
-			}
-			argvs = append(argvs, moveCommand(d.Data, d.Before))
-		}
-		if fresh {
-			argvs = append(argvs, moveCommand(d.Fresh, d.Data))
-		}
-		if beside {
-			argvs = append(argvs, []string{"rmdir", "--", d.Fresh})
-		}
-		if err := control.RunAll(ctx, e, m, append(argvs, []string{"sync", d.Data})); err != nil {
-			return err
-		}
-		return datadir.UnparkWAL(ctx, e, m)
-	})
-}
-
-// swapDataBack undoes swapData, also a part of it.
-func (r *Restore) swapDataBack(ctx context.Context, e *lab.Env, all []*lab.Node) error {
-	return lab.Each(all, func(_ int, m *lab.Node) error {
-		p, d := r.nodeState(m), control.DirsOf(m, r.Decided.Token)
-		if err := datadir.ParkWAL(ctx, e, m, d.Fresh); err != nil {
-			return err
-		}
-		is, err := control.PathsExist(ctx, m, path.Join(d.Data, control.MemberFolder), path.Join(d.Fresh, control.MemberFolder), path.Join(d.Before, control.MemberFolder), d.Before+"/.")
-		if err != nil {
-			return err
-		}
-		data, fresh, before, aside := is[0], is[1], is[2], is[3]
-		if !aside {
-			return datadir.UnparkWAL(ctx, e, m) // nothing else to undo
-		}
-		var argvs [][]string
-		if p.Target && !fresh && data {
-			argvs, data = append(argvs, []string{"mkdir", "-p", "-m", "0700", d.Fresh}, moveCommand(d.Data, d.Fresh)), false
-		}
-		if before {
-			if data {
-				return bothExist(m, d)
-			}
-			argvs = append(argvs, moveCommand(d.Before, d.Data))
-		}
-		if err := control.RunAll(ctx, e, m, append(argvs, []string{"rmdir", "--", d.Before}, []string{"sync", d.Data})); err != nil {
-			return err
-		}
-		if err := datadir.UnparkWAL(ctx, e, m); err != nil {
-			return err
-		}
-		now, err := datadir.StoredIdentities(ctx, m, d.Data)
-		if err == nil && now[0] != p.Old {
-			err = &lab.Failure{What: "data directory of " + m.Name + " after the rollback", Want: p.Old.String(), Got: now[0].String()}
-		}
-		return err
-	})
-}
-
-func moveCommand(from, to string) []string {
-	return hostfs.Move(path.Join(from, control.MemberFolder), path.Join(to, control.MemberFolder)).Argv
-}
-
-func bothExist(m *lab.Node, d control.Dirs) error {
-	return lab.Failf("%s has data in %s/member and in %s/member, expected one of them", m.Name, d.Data, d.Before)
 }
 
 // startOldMembers starts the members that ran before the restore.

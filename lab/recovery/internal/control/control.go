@@ -209,8 +209,7 @@ func CheckFreeSpace(ctx context.Context, m *lab.Node, at string, need int64) err
 // KeepConfig copies the configuration of a member to kept. It never replaces a copy,
 // because the member may already have its new configuration.
 func KeepConfig(ctx context.Context, e *lab.Env, m *lab.Node, kept string) error {
-	keep := hostfs.Script(`copy "$(readlink -f -- "$1")" "$2"`, m.Etcd.Config, kept)
-	_, err := e.Run(ctx, m.Host, hostfs.Read(`exists "$1" || `+lab.Quote(keep.Argv), kept))
+	_, err := e.Run(ctx, m.Host, hostfs.ReadAndChange(`exists "$2" || copy "$(readlink -f -- "$1")" "$2"`, m.Etcd.Config, kept))
 	return err
 }
 
