@@ -129,6 +129,7 @@ var may = map[string]struct {
 
 	"fixtures/stock":    {nil, "the builder of stock clusters shares no code with what is tested on them"},
 	"fixtures/ruletest": {[]string{"lab"}, "tests of any package state rules with it"},
+	"fixtures/testenv":  {[]string{"lab"}, "tests of any package set themselves up with it"},
 
 	"cmd":                        {[]string{"lab", "drivers", "docs", "scenarios", "reports", "fixtures", "cmd/etcdrill/internal", "cmd/internal"}, "commands put everything together"},
 	"cmd/incidents":              {[]string{"fixtures/stock"}, "the oracle shares no code with what it grades"},

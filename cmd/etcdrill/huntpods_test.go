@@ -2,19 +2,16 @@ package main
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"errors"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/hunt"
 	"github.com/etcdrill/etcdrill/lab/kube"
@@ -29,8 +26,6 @@ func TestHuntInPods(t *testing.T) {
 	if server == "" || image == "" {
 		t.Skip("make test-hunt runs it")
 	}
-	t.Setenv("AWS_ACCESS_KEY_ID", "drill")
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "not-a-secret")
 	b := elsewhere(t, "docker")
 	id := ownName("hunted")
 	t.Setenv("KUBECONFIG", filepath.Join(b.dir, "home", "docker", id, "kubeconfig"))
@@ -59,36 +54,11 @@ func TestHuntInPods(t *testing.T) {
 		t.Fatalf("image %q, route %q", imported, route)
 	}
 
-	l, err := net.Listen("tcp", net.JoinHostPort(route[2], "0")) // this machine, as the Pods see it
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := l.Addr().String()
-	l.Close()
 	root := t.TempDir()
 	if err := os.Mkdir(filepath.Join(root, "hunts"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	s3 := exec.Command(server, "--access", "drill", "--secret", "not-a-secret", "--port", addr, "posix", "--nometa", root)
-	if err := s3.Start(); err != nil {
-		t.Fatal(err)
-	}
-	defer func() {
-		s3.Process.Kill()
-		s3.Wait()
-	}()
-
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	if err := lab.Until(ctx, "the S3 server to answer", func(ctx context.Context) error {
-		c, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
-		if err == nil {
-			c.Close()
-		}
-		return err
-	}); err != nil {
-		t.Fatal(err)
-	}
+	addr, _ := testenv.StartS3(t, route[2], "posix", "--nometa", root) // on this machine, as the Pods see it
 
 	var s hunt.Summary
 	out := command(nil, "hunt", "--on", "kubernetes", "--context", "m1", "--image", imported[1], "--store", "s3://hunts/one?endpoint=http://"+addr, "--for", "40s", "-o", "json")

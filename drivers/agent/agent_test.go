@@ -13,20 +13,14 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
 	"github.com/etcdrill/etcdrill/drivers/internal/rpc"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func listen(t *testing.T) net.Listener {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	testenv.Must(t, err)
 	t.Cleanup(func() { l.Close() })
 	return l
 }
@@ -57,7 +51,7 @@ func TestClients(t *testing.T) {
 			c.Hosts = append(c.Hosts, h)
 		}
 		a, err := New(c)
-		must(t, err)
+		testenv.Must(t, err)
 		l := listen(t)
 		go a.Run(func() error { return http.Serve(l, a.Methods()) })
 		return rpc.NewClient("agent", "", false, func(ctx context.Context) (net.Conn, error) {
@@ -73,7 +67,7 @@ func TestClients(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			s := Service{Agent: c["m2"], Host: "m2", Name: lab.ProgramEtcd}
-			must(t, s.Start(ctx))
+			testenv.Must(t, s.Start(ctx))
 			if got := <-told; got != "start" {
 				t.Errorf("told %s", got)
 			}
@@ -84,8 +78,8 @@ func TestClients(t *testing.T) {
 
 			links := Links{c}
 			rule := lab.Rule{Delay: time.Millisecond}
-			must(t, links.Set(ctx, "a", "m1", "m2", rule))
-			must(t, links.Set(ctx, "a", "client", "m1", rule))
+			testenv.Must(t, links.Set(ctx, "a", "m1", "m2", rule))
+			testenv.Must(t, links.Set(ctx, "a", "client", "m1", rule))
 			rules, err := links.Rules(ctx)
 			if err != nil || len(rules) != 2 || rules[0].From != "client" || rules[1].Rule != rule {
 				t.Errorf("rules: %+v, %v", rules, err)
@@ -93,20 +87,20 @@ func TestClients(t *testing.T) {
 			if _, err := links.Probe(ctx, "m2", "m1"); err != nil {
 				t.Error(err)
 			}
-			must(t, links.Clear(ctx, "a"))
+			testenv.Must(t, links.Clear(ctx, "a"))
 			if rules, err := links.Rules(ctx); err != nil || len(rules) != 0 {
 				t.Errorf("rules after they were cleared: %+v, %v", rules, err)
 			}
 
 			dns := DNS{c}
-			must(t, dns.Set(ctx, "a", lab.ZoneChange{Without: zone}))
+			testenv.Must(t, dns.Set(ctx, "a", lab.ZoneChange{Without: zone}))
 			for _, want := range []int{0, 1} {
 				for host := range c {
 					if found, err := dns.Lookup(ctx, host, "A", "m1.lab.test"); err != nil || len(found) != want {
 						t.Errorf("%s is told %q, %v", host, found, err)
 					}
 				}
-				must(t, dns.Clear(ctx, "a"))
+				testenv.Must(t, dns.Clear(ctx, "a"))
 			}
 
 			if n, err := (Tracer{c}).Hits(ctx, "a"); err != nil || n != 0 {
@@ -129,10 +123,10 @@ func TestClients(t *testing.T) {
 // Heal leaves no fault, and a part that fails ends the agent.
 func TestHeal(t *testing.T) {
 	a, err := New(Config{Hosts: []Host{{Host: proxy.Host{Name: "m1"}}, {Host: proxy.Host{Name: "m2"}}}})
-	must(t, err)
-	must(t, a.links.Set(t.Context(), "a", "m1", "m2", lab.Rule{Drop: true}))
-	must(t, a.dns.Set("b", lab.ZoneChange{Silent: true}))
-	must(t, a.Heal(t.Context()))
+	testenv.Must(t, err)
+	testenv.Must(t, a.links.Set(t.Context(), "a", "m1", "m2", lab.Rule{Drop: true}))
+	testenv.Must(t, a.dns.Set("b", lab.ZoneChange{Silent: true}))
+	testenv.Must(t, a.Heal(t.Context()))
 	if rules, err := a.links.Rules(t.Context()); err != nil || len(rules) > 0 || a.dns.Zone().Silent {
 		t.Errorf("left: %v, %v, %+v", rules, err, a.dns.Zone())
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/process"
 )
@@ -30,24 +31,18 @@ func (s spinner) Signal(_ context.Context, name string) error {
 
 func TestACPULimitStopsAProcessWithoutPausingIt(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	cmd := exec.CommandContext(ctx, "sh", "-c", "while :; do :; done")
-	must(cmd.Start())
+	testenv.Must(t, cmd.Start())
 	defer func() { cancel(); _ = cmd.Wait() }()
 	bare := spinner{process: cmd.Process}
 	limiter := &cpuLimiter{Program: bare}
 	isPaused := func(p Program) bool {
 		state, err := p.State(ctx)
-		must(err)
+		testenv.Must(t, err)
 		return state.Paused
 	}
 	awaitStop := func() {
-		must(lab.Until(ctx, "a stop", func(context.Context) error {
+		testenv.Must(t, lab.Until(ctx, "a stop", func(context.Context) error {
 			if limiter.count("a").Throttled == 0 || !isPaused(bare) {
 				return errors.New("it runs")
 			}
@@ -55,7 +50,7 @@ func TestACPULimitStopsAProcessWithoutPausingIt(t *testing.T) {
 		}))
 	}
 
-	must(limiter.set(ctx, "a", 0.01))
+	testenv.Must(t, limiter.set(ctx, "a", 0.01))
 	awaitStop()
 	if isPaused(limiter) {
 		t.Error("a throttled process looks paused")
@@ -63,16 +58,16 @@ func TestACPULimitStopsAProcessWithoutPausingIt(t *testing.T) {
 	if limiter.set(ctx, "b", 0.5) == nil {
 		t.Error("a second limit was accepted")
 	}
-	must(limiter.set(ctx, "a", 0))
+	testenv.Must(t, limiter.set(ctx, "a", 0))
 	if isPaused(bare) {
 		t.Error("the process is still stopped")
 	}
 
-	must(limiter.set(ctx, "a", 0.01))
+	testenv.Must(t, limiter.set(ctx, "a", 0.01))
 	awaitStop()
-	must(limiter.Signal(ctx, "STOP"))
+	testenv.Must(t, limiter.Signal(ctx, "STOP"))
 	awaitStop()
-	must(limiter.set(ctx, "a", 0))
+	testenv.Must(t, limiter.set(ctx, "a", 0))
 	if !isPaused(limiter) {
 		t.Error("the end of the limit has ended a pause")
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/moby/moby/client"
 
 	"github.com/etcdrill/etcdrill/fixtures/node"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -41,10 +42,10 @@ func TestControlGroupsVersion1(t *testing.T) {
 		t.Skip("optional: this kernel has no version 1 of control groups")
 	}
 	d := New(Options{Root: t.TempDir(), Binary: os.Getenv("ETCDRILL_BINARY")})
-	must(t, d.Prepare(ctx))
+	testenv.Must(t, d.Prepare(ctx))
 	var entry []string
 	last := node.Config()[len(node.Config())-1]
-	must(t, json.Unmarshal([]byte(strings.TrimPrefix(last, "ENTRYPOINT ")), &entry))
+	testenv.Must(t, json.Unmarshal([]byte(strings.TrimPrefix(last, "ENTRYPOINT ")), &entry))
 	entry[len(entry)-1] = legacy + entry[len(entry)-1]
 	made, err := d.engine.ContainerCreate(ctx, client.ContainerCreateOptions{
 		Image:  repository + ":" + node.Hash(),
@@ -54,13 +55,13 @@ func TestControlGroupsVersion1(t *testing.T) {
 			CgroupnsMode: container.CgroupnsModePrivate, Tmpfs: map[string]string{"/run": "exec", "/run/lock": "", "/tmp": "exec"},
 		},
 	})
-	must(t, err)
+	testenv.Must(t, err)
 	t.Cleanup(func() {
 		d.engine.ContainerRemove(context.WithoutCancel(ctx), made.ID, client.ContainerRemoveOptions{Force: true, RemoveVolumes: true})
 	})
 	_, err = d.engine.ContainerStart(ctx, made.ID, client.ContainerStartOptions{})
-	must(t, err)
-	must(t, lab.Until(ctx, "systemd to start", func(ctx context.Context) error {
+	testenv.Must(t, err)
+	testenv.Must(t, lab.Until(ctx, "systemd to start", func(ctx context.Context) error {
 		found, err := d.engine.ContainerInspect(ctx, made.ID, client.ContainerInspectOptions{})
 		if err != nil {
 			return err

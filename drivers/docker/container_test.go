@@ -16,16 +16,10 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
 	"github.com/etcdrill/etcdrill/fixtures/node"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/process"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func limit(t *testing.T) context.Context {
 	t.Helper()
@@ -68,7 +62,7 @@ func TestLabels(t *testing.T) {
 	r := lifecycle.Record{ID: "x", Created: time.Now().UTC(), Drill: "leader-kill",
 		Owner: lifecycle.Owner{Life: process.Life{PID: 7, Started: "then"}, Machine: "elsewhere"}}
 	labels, err := labelsOf(r)
-	must(t, err)
+	testenv.Must(t, err)
 	if got := recordOf(labels); !reflect.DeepEqual(got, r) {
 		t.Errorf("read %+v, wrote %+v", got, r)
 	}
@@ -91,16 +85,16 @@ func TestHostThatDoesNotBoot(t *testing.T) {
 	if why := d.Capabilities(ctx)[lab.CapUnits]; why != "" {
 		t.Fatal(why)
 	}
-	must(t, d.Prepare(ctx))
+	testenv.Must(t, d.Prepare(ctx))
 	name := repository + ":" + node.Hash()
 	made, err := d.engine.ContainerCreate(ctx, client.ContainerCreateOptions{Image: name, Config: &container.Config{
 		Entrypoint: []string{"sh", "-c", "echo no control groups here >&2; exit 3"},
 		Labels:     map[string]string{labelLab: "no-boot"},
 	}})
-	must(t, err)
-	defer func() { must(t, d.removeAll(ctx, "no-boot")) }()
+	testenv.Must(t, err)
+	defer func() { testenv.Must(t, d.removeAll(ctx, "no-boot")) }()
 	_, err = d.engine.ContainerStart(ctx, made.ID, client.ContainerStartOptions{})
-	must(t, err)
+	testenv.Must(t, err)
 	h := d.host("no-boot", "m1", made.ID, "192.0.2.1", nil)
 	err = h.booted(ctx)
 	for _, want := range []string{"m1", "code 3", "no control groups here"} {

@@ -7,15 +7,18 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 func TestEngineOfContext(t *testing.T) {
 	dir := t.TempDir()
 	meta := filepath.Join(dir, "contexts", "meta", fmt.Sprintf("%x", sha256.Sum256([]byte("colima"))))
 	socket := "unix://" + filepath.Join(dir, "docker.sock")
-	must(t, os.MkdirAll(meta, 0o700))
-	must(t, os.WriteFile(filepath.Join(meta, "meta.json"), fmt.Appendf(nil, `{"Name":"colima","Endpoints":{"docker":{"Host":%q}}}`, socket), 0o600))
-	must(t, os.WriteFile(filepath.Join(dir, "config.json"), []byte(`{"currentContext":"colima"}`), 0o600))
+	testenv.Must(t, os.MkdirAll(meta, 0o700))
+	description := fmt.Appendf(nil, `{"Name":"colima","Endpoints":{"docker":{"Host":%q}}}`, socket)
+	testenv.Must(t, os.WriteFile(filepath.Join(meta, "meta.json"), description, 0o600))
+	testenv.Must(t, os.WriteFile(filepath.Join(dir, "config.json"), []byte(`{"currentContext":"colima"}`), 0o600))
 	t.Setenv("DOCKER_CONFIG", dir)
 	for _, c := range []struct{ host, context, want string }{
 		{"", "", socket},

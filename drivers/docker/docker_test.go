@@ -19,6 +19,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/docker"
 	"github.com/etcdrill/etcdrill/drivers/drivertest"
 	"github.com/etcdrill/etcdrill/drivers/local/tools"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
@@ -49,7 +50,7 @@ func needsEngine(t *testing.T) {
 	if why := d.Capabilities(limit(t))[lab.CapUnits]; why != "" {
 		t.Fatalf("%s=%s, and yet: %s", drivertest.Must, os.Getenv(drivertest.Must), why)
 	}
-	must(t, d.Prepare(limit(t))) // here, where there is time for it
+	testenv.Must(t, d.Prepare(limit(t))) // here, where there is time for it
 }
 
 func limit(t *testing.T) context.Context {
@@ -57,13 +58,6 @@ func limit(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute) // an image may have to be made
 	t.Cleanup(cancel)
 	return ctx
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 //test:needs docker
@@ -75,7 +69,7 @@ func TestDriver(t *testing.T) {
 func left(t *testing.T, id string) *lab.FoundLab {
 	t.Helper()
 	all, err := newDriver().ListLabs(limit(t))
-	must(t, err)
+	testenv.Must(t, err)
 	for _, l := range all {
 		if l.ID == id {
 			return &l
@@ -93,7 +87,7 @@ func up(t *testing.T, d lab.Driver, id string, members int) *lab.Cluster {
 	})
 	start := time.Now()
 	c, err := d.Up(limit(t), id, lab.Spec{Members: members, TLS: "mutual", Peers: "lab", Heartbeat: 50 * time.Millisecond, Election: 500 * time.Millisecond})
-	must(t, err)
+	testenv.Must(t, err)
 	t.Logf("a lab of %d was up after %s", members, time.Since(start))
 	return c
 }
@@ -107,16 +101,16 @@ func TestPower(t *testing.T) {
 	ctx := limit(t)
 	c := up(t, newDriver(), fmt.Sprintf("power-%d", os.Getpid()), 1)
 	cli, err := etcd.Client(c)
-	must(t, err)
+	testenv.Must(t, err)
 	defer cli.Close()
 	_, err = cli.Put(ctx, "key", "value")
-	must(t, err)
+	testenv.Must(t, err)
 	h, power := c.Hosts()[0], c.Nodes[0].Power
-	must(t, lab.WriteFile(ctx, h, "note", 0o600, []byte("stays")))
-	must(t, lab.WriteFile(ctx, h, "/run/note", 0o600, []byte("goes")))
+	testenv.Must(t, lab.WriteFile(ctx, h, "note", 0o600, []byte("stays")))
+	testenv.Must(t, lab.WriteFile(ctx, h, "/run/note", 0o600, []byte("goes")))
 
-	must(t, power.PowerOff(ctx))
-	must(t, power.PowerOff(ctx))
+	testenv.Must(t, power.PowerOff(ctx))
+	testenv.Must(t, power.PowerOff(ctx))
 	if _, err := h.Run(ctx, lab.Cmd{Argv: []string{"true"}}); err == nil {
 		t.Error("a host without power runs a command")
 	}
@@ -124,8 +118,8 @@ func TestPower(t *testing.T) {
 		conn.Close()
 		t.Error("a host without power answers")
 	}
-	must(t, power.PowerOn(ctx))
-	must(t, power.PowerOn(ctx))
+	testenv.Must(t, power.PowerOn(ctx))
+	testenv.Must(t, power.PowerOn(ctx))
 	out, err := h.Run(ctx, lab.Cmd{Argv: []string{"hostname", "-I"}})
 	if err != nil || strings.TrimSpace(string(out.Stdout)) != h.Addr() {
 		t.Errorf("its address is %s, was %s (%v)", out.Stdout, h.Addr(), err)
@@ -136,7 +130,7 @@ func TestPower(t *testing.T) {
 	if _, err := lab.ReadFile(ctx, h, "/run/note"); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("in its memory: %v, want nothing", err)
 	}
-	must(t, lab.Until(ctx, "the member to be started", func(ctx context.Context) error { return c.Nodes[0].Etcd.Start(ctx) }))
+	testenv.Must(t, lab.Until(ctx, "the member to be started", func(ctx context.Context) error { return c.Nodes[0].Etcd.Start(ctx) }))
 	got, err := cli.Get(ctx, "key")
 	if err != nil || len(got.Kvs) != 1 || string(got.Kvs[0].Value) != "value" {
 		t.Errorf("its member has %v, %v", got, err)
@@ -152,7 +146,7 @@ func TestLinksBy(t *testing.T) {
 	rules := func(h lab.Host) string {
 		t.Helper()
 		out, err := h.Run(limit(t), lab.Cmd{Argv: []string{"sh", "-c", "nft list tables inet; iptables -w -S | grep etcdrill || :"}})
-		must(t, err)
+		testenv.Must(t, err)
 		return strings.TrimSpace(string(out.Stdout))
 	}
 	for way, want := range map[string]struct{ by, rules string }{
@@ -172,7 +166,7 @@ func TestLinksBy(t *testing.T) {
 					t.Errorf("%s: before there is a rule: %s", h.Name(), got)
 				}
 			}
-			must(t, c.Links.Set(ctx, "cut", "m1", "m2", lab.Rule{Drop: true}))
+			testenv.Must(t, c.Links.Set(ctx, "cut", "m1", "m2", lab.Rule{Drop: true}))
 			for _, h := range c.Hosts() {
 				if got := rules(h); !strings.Contains(got, want.rules) || want.rules == "" && got != "" {
 					t.Errorf("%s: %q, want %q", h.Name(), got, want.rules)
@@ -185,9 +179,9 @@ func TestLinksBy(t *testing.T) {
 			}
 			for _, h := range c.Hosts() {
 				_, err := h.Run(ctx, lab.Cmd{Argv: []string{"systemctl", "kill", "-s", "KILL", "etcdrill-" + c.ID + "-agent.service"}})
-				must(t, err)
+				testenv.Must(t, err)
 			}
-			must(t, lab.Until(ctx, "agents without rules", func(ctx context.Context) error {
+			testenv.Must(t, lab.Until(ctx, "agents without rules", func(ctx context.Context) error {
 				if rules, err := c.Links.Rules(ctx); err != nil || len(rules) > 0 {
 					return fmt.Errorf("rules %v, %v", rules, err)
 				}
@@ -217,7 +211,7 @@ func TestAnotherMachine(t *testing.T) {
 		t.Skip("optional: the engine is not behind the usual socket of this machine")
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	testenv.Must(t, err)
 	defer l.Close()
 	go func() {
 		for {
@@ -233,17 +227,17 @@ func TestAnotherMachine(t *testing.T) {
 	c := up(t, d, fmt.Sprintf("tunnel-%d", os.Getpid()), 1)
 	ctx := limit(t)
 	cli, err := etcd.Client(c)
-	must(t, err)
+	testenv.Must(t, err)
 	defer cli.Close()
 	_, err = cli.Put(ctx, "key", "value")
-	must(t, err)
-	must(t, c.Nodes[0].Etcd.Signal(ctx, "KILL"))
-	must(t, c.Nodes[0].Etcd.Start(ctx))
+	testenv.Must(t, err)
+	testenv.Must(t, c.Nodes[0].Etcd.Signal(ctx, "KILL"))
+	testenv.Must(t, c.Nodes[0].Etcd.Start(ctx))
 	// A lab that is opened again knows that its hosts are behind a tunnel.
 	again, err := newDriver().Open(ctx, c.ID)
-	must(t, err)
+	testenv.Must(t, err)
 	other, err := etcd.Client(again)
-	must(t, err)
+	testenv.Must(t, err)
 	defer other.Close()
 	got, err := other.Get(ctx, "key")
 	if err != nil || len(got.Kvs) != 1 || string(got.Kvs[0].Value) != "value" {
@@ -251,7 +245,7 @@ func TestAnotherMachine(t *testing.T) {
 	}
 	// A member listens on loopback there, where nobody else gets at it.
 	conn, err := again.Hosts()[0].Dial(ctx, strings.TrimPrefix(again.Nodes[0].Etcd.HealthURL, "http://"))
-	must(t, err)
+	testenv.Must(t, err)
 	conn.Close()
 }
 
@@ -284,13 +278,13 @@ func TestInterrupted(t *testing.T) {
 		cancel()
 		if err == nil {
 			t.Logf("it was up within %d ms", after)
-			must(t, d.Down(limit(t), id))
+			testenv.Must(t, d.Down(limit(t), id))
 		} else if !errors.Is(err, context.DeadlineExceeded) {
 			t.Logf("after %d ms: %v", after, err)
 		}
 		if l := left(t, id); l != nil {
 			t.Errorf("after %d ms is left: %v", after, l.What)
-			must(t, d.Down(limit(t), id))
+			testenv.Must(t, d.Down(limit(t), id))
 		}
 	}
 }
@@ -303,13 +297,13 @@ func TestHalfALab(t *testing.T) {
 	needsEngine(t)
 	ctx := limit(t)
 	engine, err := client.New(client.FromEnv)
-	must(t, err)
+	testenv.Must(t, err)
 	defer engine.Close()
 	id := fmt.Sprintf("half-%d", os.Getpid())
 	d := newDriver()
 	t.Cleanup(func() { d.Down(context.Background(), id) })
 	_, err = engine.NetworkCreate(ctx, "etcdrill-"+id, client.NetworkCreateOptions{Labels: map[string]string{"io.etcdrill.lab": id}})
-	must(t, err)
+	testenv.Must(t, err)
 	l := left(t, id)
 	if l == nil || l.Keep || !slices.Equal(l.What, []string{"network etcdrill-" + id}) {
 		t.Fatalf("a network without containers: %+v", l)
@@ -320,19 +314,19 @@ func TestHalfALab(t *testing.T) {
 	if left(t, id) == nil {
 		t.Error("the refused lab took the other one with it")
 	}
-	must(t, d.Down(ctx, id))
-	must(t, d.Down(ctx, id))
+	testenv.Must(t, d.Down(ctx, id))
+	testenv.Must(t, d.Down(ctx, id))
 	if l := left(t, id); l != nil {
 		t.Errorf("left: %v", l.What)
 	}
 
 	// Only the directory on this machine.
 	dir := filepath.Join(os.Getenv("ETCDRILL_HOME"), "docker", id)
-	must(t, os.MkdirAll(dir, 0o700))
+	testenv.Must(t, os.MkdirAll(dir, 0o700))
 	if l := left(t, id); l == nil || l.Owned || !slices.Equal(l.What, []string{"directory " + dir}) {
 		t.Errorf("a directory without containers: %+v", l)
 	}
-	must(t, d.Down(ctx, id))
+	testenv.Must(t, d.Down(ctx, id))
 	if l := left(t, id); l != nil {
 		t.Errorf("left: %v", l.What)
 	}

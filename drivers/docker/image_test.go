@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -42,8 +43,8 @@ func TestSources(t *testing.T) {
 		etc := t.TempDir()
 		var want []string
 		for file, text := range c.files {
-			must(t, os.MkdirAll(filepath.Dir(filepath.Join(etc, file)), 0o700))
-			must(t, os.WriteFile(filepath.Join(etc, file), []byte(text), 0o600))
+			testenv.Must(t, os.MkdirAll(filepath.Dir(filepath.Join(etc, file)), 0o700))
+			testenv.Must(t, os.WriteFile(filepath.Join(etc, file), []byte(text), 0o600))
 		}
 		for _, file := range c.want {
 			want = append(want, filepath.Join(etc, file))
@@ -151,7 +152,7 @@ func TestImageOfPodman(t *testing.T) {
 	t.Setenv("PATH", t.TempDir()) // no mmdebstrap
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	d := New(Options{Root: t.TempDir()})
-	must(t, d.askRegistry(limit(t)))
+	testenv.Must(t, d.askRegistry(limit(t)))
 	if runtime.GOOS != "linux" {
 		t.Skip("this test's executable is not for Linux")
 	}
@@ -173,9 +174,9 @@ func TestImageLock(t *testing.T) {
 		defer engine.Close()
 		t.Setenv("DOCKER_HOST", "tcp://"+engine.Listener.Addr().String())
 		path, err := New(Options{Root: t.TempDir()}).imageLock(limit(t))
-		must(t, err)
+		testenv.Must(t, err)
 		free, err := lab.LockFile(limit(t), path, "nobody")
-		must(t, err)
+		testenv.Must(t, err)
 		free()
 		return path
 	}

@@ -9,26 +9,21 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func TestNewConfig(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "kind.yaml")
-	must(t, os.WriteFile(file, []byte("kind: Cluster\nnetworking: {podSubnet: 10.1.0.0/16}\nnodes: [{role: worker, image: mine}, {role: control-plane}]\n"), 0o600))
+	const own = "kind: Cluster\nnetworking: {podSubnet: 10.1.0.0/16}\nnodes: [{role: worker, image: mine}, {role: control-plane}]\n"
+	testenv.Must(t, os.WriteFile(file, []byte(own), 0o600))
 	data, err := newConfig(file, lab.Spec{Members: 2, Kube: lab.Kubernetes{Workers: 1}})
-	must(t, err)
+	testenv.Must(t, err)
 	var got struct {
 		Networking map[string]string
 		Nodes      []struct{ Role, Image string }
 	}
-	must(t, yaml.Unmarshal(data, &got))
+	testenv.Must(t, yaml.Unmarshal(data, &got))
 	var nodes []string
 	for _, n := range got.Nodes {
 		nodes = append(nodes, n.Role+" "+n.Image)
@@ -36,7 +31,7 @@ func TestNewConfig(t *testing.T) {
 	if want := []string{"control-plane mine", "control-plane mine", "worker mine"}; !slices.Equal(nodes, want) || got.Networking["podSubnet"] == "" {
 		t.Errorf("got\n%s\nwant nodes %q and the network of the file", data, want)
 	}
-	must(t, os.WriteFile(file, []byte("kind: Drill\n"), 0o600))
+	testenv.Must(t, os.WriteFile(file, []byte("kind: Drill\n"), 0o600))
 	if _, err := newConfig(file, lab.Spec{Members: 1}); err == nil || !strings.Contains(err.Error(), file+": kind: Drill: expected") {
 		t.Errorf("a file of another kind: %v", err)
 	}

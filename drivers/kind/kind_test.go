@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/kind"
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -19,13 +20,6 @@ import (
 )
 
 func TestMain(m *testing.M) { labtest.Main(m) }
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // newSpec is the spec of a lab with control planes and workers.
 func newSpec(members, workers int) lab.Spec {
@@ -65,35 +59,35 @@ func TestKind(t *testing.T) {
 	d, other := kind.New(options), kind.New(options)
 	id := "k" + strconv.Itoa(os.Getpid()) // an interrupted test leaves its cluster in the engine
 	t.Cleanup(func() {
-		must(t, d.Down(context.WithoutCancel(ctx), id))
+		testenv.Must(t, d.Down(context.WithoutCancel(ctx), id))
 		left, err := other.ListLabs(context.WithoutCancel(ctx))
 		if err != nil || slices.ContainsFunc(left, func(l lab.FoundLab) bool { return l.ID == id || l.ID == "look" }) {
 			t.Errorf("left: %v, %v", left, err)
 		}
 	})
 	made, err := d.Up(ctx, id, newSpec(1, 1))
-	must(t, err)
+	testenv.Must(t, err)
 	c, err := other.Open(ctx, id)
-	must(t, err)
+	testenv.Must(t, err)
 	if names := c.Names(); !slices.Equal(names, []string{"m1", "w1"}) || len(made.Found) != 2 {
 		t.Fatalf("nodes %q, found %q", names, made.Found)
 	}
 	server := kube.Servers(c)[0]
 	nodes, err := kube.ListNodes(ctx, c, server)
-	if must(t, err); len(nodes) != 2 || !nodes["m1"] || !nodes["w1"] {
+	if testenv.Must(t, err); len(nodes) != 2 || !nodes["m1"] || !nodes["w1"] {
 		t.Errorf("Kubernetes has the nodes %v", nodes)
 	}
 
 	// What is stopped stays away, though the kubelet restarts it, and comes back.
 	for _, p := range []*lab.Process{c.Nodes[0].EtcdProcess(), server} {
 		before, err := p.State(ctx)
-		must(t, err)
-		must(t, p.Stop(ctx))
+		testenv.Must(t, err)
+		testenv.Must(t, p.Stop(ctx))
 		if st, err := p.State(ctx); err != nil || st.Running || !before.Running || st.Restarts != "the kubelet" {
 			t.Errorf("%s: %+v, %v; before it was stopped %+v", p, st, err, before)
 		}
-		must(t, p.Start(ctx))
-		must(t, kube.WaitReady(ctx, server))
+		testenv.Must(t, p.Start(ctx))
+		testenv.Must(t, kube.WaitReady(ctx, server))
 	}
 	if log, err := server.Log(ctx, 1000); err != nil || len(log) == 0 {
 		t.Errorf("log of the API server: %q, %v", log, err)
@@ -103,11 +97,11 @@ func TestKind(t *testing.T) {
 	spec := newSpec(1, 0)
 	spec.Adopt = &lab.Adopt{Name: kind.ClusterName(id), Unit: "etcd"}
 	theirs, err := other.Up(ctx, "look", spec)
-	must(t, err)
-	must(t, etcd.Serves(ctx, theirs))
+	testenv.Must(t, err)
+	testenv.Must(t, etcd.Serves(ctx, theirs))
 	if err := theirs.Nodes[0].Etcd.Stop(ctx); err == nil {
 		t.Error("a cluster that was adopted read-only was changed")
 	}
-	must(t, other.Down(ctx, "look"))
-	must(t, kube.WaitReady(ctx, server))
+	testenv.Must(t, other.Down(ctx, "look"))
+	testenv.Must(t, kube.WaitReady(ctx, server))
 }

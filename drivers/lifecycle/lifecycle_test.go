@@ -13,15 +13,9 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func TestFindRoot(t *testing.T) {
 	t.Setenv("ETCDRILL_HOME", "/from/home")
@@ -65,7 +59,7 @@ func TestCheckID(t *testing.T) {
 			t.Errorf("%q was taken", id)
 		}
 	}
-	must(t, CheckID("leader-kill-20261121-080000-ab12"))
+	testenv.Must(t, CheckID("leader-kill-20261121-080000-ab12"))
 }
 
 // fake is a driver whose labs are nothing but their directories.
@@ -93,9 +87,9 @@ var spec = lab.Spec{Members: 1, Spares: 1, TLS: "off", Peers: "lab", Heartbeat: 
 func TestOwner(t *testing.T) {
 	l := fake(t, Parts{})
 	c, err := l.Up(t.Context(), "x", spec)
-	must(t, err)
+	testenv.Must(t, err)
 	r, err := ReadRecord(c.Dir)
-	must(t, err)
+	testenv.Must(t, err)
 	me := r.Owner
 	if !me.Alive() || me.PID != os.Getpid() || me.Machine == "" {
 		t.Errorf("this process is not the owner, or not alive: %+v", me)
@@ -155,7 +149,7 @@ func TestUpFails(t *testing.T) {
 		t.Errorf("what could not be removed is not found: %v, %v", found, err)
 	}
 	stuck = false
-	must(t, l.Down(t.Context(), "x"))
+	testenv.Must(t, l.Down(t.Context(), "x"))
 	if found, err := l.ListLabs(t.Context()); err != nil || len(found) > 0 {
 		t.Errorf("left: %v, %v", found, err)
 	}
@@ -224,19 +218,19 @@ func TestDownKeepsBackups(t *testing.T) {
 			l := fake(t, Parts{Say: func(what string) { said = append(said, what) }})
 			for range 2 {
 				lost, err := l.Up(t.Context(), "prod", c.spec)
-				must(t, err)
-				must(t, os.Mkdir(filepath.Join(lost.Dir, lab.BackupsDir), 0o700))
-				must(t, os.WriteFile(filepath.Join(lost.Dir, lab.BackupsDir, "monday.db"), []byte("data"), 0o400))
+				testenv.Must(t, err)
+				testenv.Must(t, os.Mkdir(filepath.Join(lost.Dir, lab.BackupsDir), 0o700))
+				testenv.Must(t, os.WriteFile(filepath.Join(lost.Dir, lab.BackupsDir, "monday.db"), []byte("data"), 0o400))
 				if c.record != "" {
-					must(t, os.WriteFile(recordFile(lost.Dir), []byte(c.record), 0o600))
+					testenv.Must(t, os.WriteFile(recordFile(lost.Dir), []byte(c.record), 0o600))
 				}
-				must(t, l.Down(t.Context(), "prod"))
+				testenv.Must(t, l.Down(t.Context(), "prod"))
 				if _, err := os.Stat(lost.Dir); !errors.Is(err, fs.ErrNotExist) {
 					t.Errorf("the lab is not gone: %v", err)
 				}
 			}
 			files, err := filepath.Glob(filepath.Join(l.root, "kept", "prod-*", "monday.db"))
-			must(t, err)
+			testenv.Must(t, err)
 			if len(files) != 2*c.kept || len(said) != len(files) {
 				t.Fatalf("kept %q, said %q", files, said)
 			}
@@ -261,8 +255,8 @@ func TestListLabs(t *testing.T) {
 		return errors.New("one host does not answer")
 	}})
 	c, err := l.Up(t.Context(), "x", spec)
-	must(t, err)
-	must(t, os.MkdirAll(filepath.Join(filepath.Dir(c.Dir), "half"), 0o700))
+	testenv.Must(t, err)
+	testenv.Must(t, os.MkdirAll(filepath.Join(filepath.Dir(c.Dir), "half"), 0o700))
 	found, err := l.ListLabs(t.Context())
 	if err == nil || len(found) != 3 {
 		t.Fatalf("found %+v, %v", found, err)

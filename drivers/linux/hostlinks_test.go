@@ -12,6 +12,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/internal/netfilter"
 	"github.com/etcdrill/etcdrill/drivers/internal/proxy"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -32,17 +33,11 @@ func TestHostLinks(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	must(exec.Command("ip", "link", "set", "lo", "up").Run())
+	testenv.Must(t, exec.Command("ip", "link", "set", "lo", "up").Run())
 	c := agentConfig{ID: "hostLinks", Host: "m1", Links: netfilter.Means{Filter: netfilter.Nft}}
 	var hosts []proxy.Host
 	for name, addr := range map[string]string{"m1": "10.9.0.1", "m2": "10.9.0.2"} {
-		must(exec.Command("ip", "addr", "add", addr+"/32", "dev", "lo").Run())
+		testenv.Must(t, exec.Command("ip", "addr", "add", addr+"/32", "dev", "lo").Run())
 		s := Node{Name: name, Addr: addr, Ports: PortsAt(0)}
 		c.Nodes = append(c.Nodes, s)
 		h := proxy.Host{Name: name, Addr: addr, Echo: join(addr, s.Echo)}
@@ -51,12 +46,12 @@ func TestHostLinks(t *testing.T) {
 		}
 		hosts = append(hosts, h)
 		l, err := net.Listen("tcp", h.Echo)
-		must(err)
+		testenv.Must(t, err)
 		defer l.Close()
 		go proxy.Serve(l, echo)
 	}
 	w, err := newHostLinks(ctx, c, Node{Name: "m1"}, proxy.New(hosts, time.Second))
-	must(err)
+	testenv.Must(t, err)
 	probe := func(from, to string, want bool) {
 		t.Helper()
 		limit := 20 * time.Second
@@ -74,7 +69,7 @@ func TestHostLinks(t *testing.T) {
 		probe("client", "m1", true)
 		probe("m1", "client", true)
 		rule := lab.Rule{Drop: true, Delay: time.Millisecond, Loss: 0.01}
-		must(w.Set(ctx, "cut", cut[0], cut[1], rule))
+		testenv.Must(t, w.Set(ctx, "cut", cut[0], cut[1], rule))
 		probe("m1", "m2", cut[1] != "m2")
 		probe("client", "m1", cut[1] == "m2")
 		probe("m1", "client", cut[1] == "m2")
@@ -82,7 +77,7 @@ func TestHostLinks(t *testing.T) {
 		if err != nil || len(rules) != 1 || rules[0].Rule != rule || rules[0].Held == 0 {
 			t.Errorf("rules %+v, %v", rules, err)
 		}
-		must(w.Clear(ctx, "cut"))
+		testenv.Must(t, w.Clear(ctx, "cut"))
 	}
 	probe("m1", "m2", true)
 	if err := w.Set(ctx, "cut", "m1", "m2", lab.Rule{Loss: 2}); err == nil {

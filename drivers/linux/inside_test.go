@@ -1,7 +1,6 @@
 package linux
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +15,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/agent"
 	"github.com/etcdrill/etcdrill/drivers/internal/netfilter"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 	"github.com/etcdrill/etcdrill/lab/supervisor"
@@ -145,26 +145,6 @@ func writeTables(t *testing.T, listening map[int]bool) string {
 	return dir
 }
 
-// here is a host that is this machine, for commands that run anywhere.
-type here struct {
-	lab.Host
-	name, dir string
-}
-
-func (h here) Name() string { return h.name }
-func (h here) Dir() string  { return h.dir }
-func (h here) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
-	var out, complaint bytes.Buffer
-	cmd := exec.CommandContext(ctx, c.Argv[0], c.Argv[1:]...)
-	cmd.Dir, cmd.Stdout, cmd.Stderr = c.Dir, &out, &complaint
-	err := cmd.Run()
-	o := lab.Output{Stdout: out.Bytes(), Stderr: complaint.Bytes()}
-	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
-		return o, &lab.ExitError{Host: h.name, Argv: c.Argv, Code: exit.ExitCode(), Output: o}
-	}
-	return o, err
-}
-
 // TestClaim: of labs that are made on one host at the same time, whoever makes
 // them, no two get one port.
 func TestClaim(t *testing.T) {
@@ -173,9 +153,9 @@ func TestClaim(t *testing.T) {
 	}
 	dir := t.TempDir()
 	claims := filepath.Join(dir, "claims")
-	lab1 := func(i int) here {
-		h := here{name: fmt.Sprint("lab", i), dir: filepath.Join(dir, fmt.Sprint("lab", i))}
-		if err := os.MkdirAll(h.dir, 0o700); err != nil {
+	lab1 := func(i int) lab.Host {
+		h := testenv.Host{HostName: fmt.Sprint("lab", i), Home: filepath.Join(dir, fmt.Sprint("lab", i))}
+		if err := os.MkdirAll(h.Home, 0o700); err != nil {
 			t.Fatal(err)
 		}
 		return h
@@ -244,12 +224,6 @@ func TestUndos(t *testing.T) {
 		return u
 	}
 	say := func(word string) []string { return []string{"sh", "-c", `echo "$1" >>"$2"`, "sh", word, said} }
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	expect := func(want string) {
 		t.Helper()
 		if got, _ := os.ReadFile(said); string(got) != want {
@@ -257,16 +231,16 @@ func TestUndos(t *testing.T) {
 		}
 	}
 	u := open()
-	must(u.disarm("nobody"))
+	testenv.Must(t, u.disarm("nobody"))
 	if _, err := os.Stat(file); err == nil {
 		t.Error("nothing was armed, and yet there is a file")
 	}
-	must(u.arm("a", [][]string{say("never")}))
-	must(u.arm("a", [][]string{say("a 1"), say("a 2")}))
-	must(u.arm("b", [][]string{{"sh", "-c", "echo no luck >&2; test -e " + filepath.Join(dir, "later")}, say("b 2")}))
-	must(u.arm("c", [][]string{say("c")}))
-	must(u.arm("d", [][]string{say("d")}))
-	must(u.disarm("c"))
+	testenv.Must(t, u.arm("a", [][]string{say("never")}))
+	testenv.Must(t, u.arm("a", [][]string{say("a 1"), say("a 2")}))
+	testenv.Must(t, u.arm("b", [][]string{{"sh", "-c", "echo no luck >&2; test -e " + filepath.Join(dir, "later")}, say("b 2")}))
+	testenv.Must(t, u.arm("c", [][]string{say("c")}))
+	testenv.Must(t, u.arm("d", [][]string{say("d")}))
+	testenv.Must(t, u.disarm("c"))
 	for _, bad := range [][][]string{nil, {{}}} {
 		if u.arm("x", bad) == nil {
 			t.Errorf("%q was armed", bad)
@@ -277,16 +251,16 @@ func TestUndos(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	expect("d\na 1\na 2\n")
-	must(os.WriteFile(filepath.Join(dir, "later"), nil, 0o600))
+	testenv.Must(t, os.WriteFile(filepath.Join(dir, "later"), nil, 0o600))
 	u = open()
-	must(u.run(t.Context()))
+	testenv.Must(t, u.run(t.Context()))
 	expect("d\na 1\na 2\nb 2\n")
-	must(u.run(t.Context()))
+	testenv.Must(t, u.run(t.Context()))
 	expect("d\na 1\na 2\nb 2\n")
 	if info, err := os.Stat(file); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("%v, %v", info, err)
 	}
-	must(os.WriteFile(file, []byte("{"), 0o600))
+	testenv.Must(t, os.WriteFile(file, []byte("{"), 0o600))
 	if _, err := openUndos(file); err == nil || !strings.Contains(err.Error(), file) {
 		t.Errorf("got %v", err)
 	}

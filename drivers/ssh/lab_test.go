@@ -11,6 +11,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/drivertest"
 	"github.com/etcdrill/etcdrill/drivers/local/tools"
 	"github.com/etcdrill/etcdrill/drivers/ssh"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -69,26 +70,20 @@ func TestPowerOfMachines(t *testing.T) {
 	d := newDriver()
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	if why := d.Capabilities(ctx)[lab.CapPower]; why != "" {
 		t.Skip(why)
 	}
 	c, err := d.Up(ctx, "power-test", lab.Spec{Members: 1, TLS: "mutual", Peers: "lab", Heartbeat: 50 * time.Millisecond, Election: 500 * time.Millisecond})
-	must(err)
-	defer func() { must(d.Down(ctx, c.ID)) }()
+	testenv.Must(t, err)
+	defer func() { testenv.Must(t, d.Down(ctx, c.ID)) }()
 	h, power := c.Hosts()[0], c.Nodes[0].Power
 	boot := func() string {
 		t.Helper()
 		out, err := h.Run(ctx, lab.Cmd{Argv: []string{"stat", "-c", "%Y", "/proc/1"}, Dir: "/"})
-		must(err)
+		testenv.Must(t, err)
 		return string(out.Stdout)
 	}
-	must(lab.WriteFile(ctx, h, "kept", 0o600, []byte("on disk")))
+	testenv.Must(t, lab.WriteFile(ctx, h, "kept", 0o600, []byte("on disk")))
 	first := boot()
 	running := make(chan error)
 	go func() {
@@ -96,18 +91,18 @@ func TestPowerOfMachines(t *testing.T) {
 		running <- err
 	}()
 	time.Sleep(200 * time.Millisecond) // so that it has started; nothing depends on it
-	must(power.PowerOff(ctx))
+	testenv.Must(t, power.PowerOff(ctx))
 	if err := <-running; err == nil || ctx.Err() != nil {
 		t.Errorf("a command on a host without power: %v", err)
 	}
-	must(power.PowerOff(ctx))
+	testenv.Must(t, power.PowerOff(ctx))
 	short, stop := context.WithTimeout(ctx, 2*time.Second)
 	defer stop()
 	if _, err := h.Run(short, lab.Cmd{Argv: []string{"true"}}); err == nil {
 		t.Error("a host without power runs commands")
 	}
-	must(power.PowerOn(ctx))
-	must(power.PowerOn(ctx))
+	testenv.Must(t, power.PowerOn(ctx))
+	testenv.Must(t, power.PowerOn(ctx))
 	if boot() == first {
 		t.Error("it was never off")
 	}

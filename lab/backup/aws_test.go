@@ -12,28 +12,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/backup/s3client"
 )
-
-// IsolateAWS hides the AWS settings of this machine, and switches off its instance role.
-func IsolateAWS(t *testing.T) {
-	for _, entry := range os.Environ() {
-		if name, _, _ := strings.Cut(entry, "="); strings.HasPrefix(name, "AWS_") {
-			t.Setenv(name, "")
-		}
-	}
-	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
-	t.Setenv("AWS_CONFIG_FILE", filepath.Join(t.TempDir(), "config"))
-	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", filepath.Join(t.TempDir(), "credentials"))
-}
-
-// Must ends a test at an error.
-func Must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // serveAWS plays STS, the metadata services and S3. It lists one object, which is named after the login of the request.
 func serveAWS(w http.ResponseWriter, r *http.Request) {
@@ -99,7 +80,7 @@ web_identity_token_file = DIR/jwt`,
 		"broken": "[default]\nhush",
 		"jwt":    "jwt",
 	} {
-		Must(t, os.WriteFile(filepath.Join(dir, name), []byte(expand(text)), 0o600))
+		testenv.Must(t, os.WriteFile(filepath.Join(dir, name), []byte(expand(text)), 0o600))
 	}
 	const keys, files = "ACCESS_KEY_ID=env SECRET_ACCESS_KEY=hush ", "CONFIG_FILE=DIR/config SHARED_CREDENTIALS_FILE=DIR/keys "
 	for _, c := range []struct{ env, query, want string }{
@@ -130,13 +111,13 @@ web_identity_token_file = DIR/jwt`,
 		{keys + "ENDPOINT_URL=http://key:hush@127.0.0.1", "", "expected a URL"},
 	} {
 		t.Run(c.want, func(t *testing.T) {
-			IsolateAWS(t)
+			testenv.IsolateAWS(t)
 			for _, entry := range strings.Fields("ENDPOINT_URL=MOCK ENDPOINT_URL_STS=MOCK EC2_METADATA_SERVICE_ENDPOINT=MOCK " + c.env) {
 				name, value, _ := strings.Cut(entry, "=")
 				t.Setenv("AWS_"+name, expand(value))
 			}
 			u, err := url.Parse("s3://bucket" + expand(c.query))
-			Must(t, err)
+			testenv.Must(t, err)
 			var names []string
 			b, err := openBucket(u)
 			if err == nil {
@@ -154,7 +135,7 @@ web_identity_token_file = DIR/jwt`,
 
 // TestS3Retries: the server is busy at first, and then loses the response to the request that creates the object.
 func TestS3Retries(t *testing.T) {
-	IsolateAWS(t)
+	testenv.IsolateAWS(t)
 	t.Setenv("AWS_ACCESS_KEY_ID", "drill")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "not-a-secret")
 	server := &objectStore{objects: map[string][]byte{}}
@@ -180,11 +161,11 @@ func TestS3Retries(t *testing.T) {
 	}))
 	defer mock.Close()
 	u, err := url.Parse("s3://bucket?region=here&endpoint=" + mock.URL)
-	Must(t, err)
+	testenv.Must(t, err)
 	b, err := openBucket(u)
-	Must(t, err)
+	testenv.Must(t, err)
 	file := filepath.Join(t.TempDir(), "file")
-	Must(t, os.WriteFile(file, []byte("data"), 0o600))
+	testenv.Must(t, os.WriteFile(file, []byte("data"), 0o600))
 	if err := b.put(t.Context(), "new", file); err != nil || !bytes.Equal(server.objects["new"], []byte("data")) {
 		t.Errorf("stored %q, %v", server.objects["new"], err)
 	}

@@ -6,10 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
-	"net/http"
 	"os"
-	"os/exec"
 	"path"
 	"path/filepath"
 	"slices"
@@ -17,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 )
@@ -51,7 +49,7 @@ func TestStoreNames(t *testing.T) {
 			t.Errorf("%q is taken", ref)
 		}
 	}
-	backup.IsolateAWS(t)
+	testenv.IsolateAWS(t)
 	e := &lab.Env{Cluster: &lab.Cluster{}}
 	if _, err := backup.OpenStore(e, "s3://bucket"); err == nil || !strings.Contains(err.Error(), "AWS_ACCESS_KEY_ID is not set") {
 		t.Errorf("a bucket without a key: %v", err)
@@ -120,45 +118,12 @@ func TestStoreOnHost(t *testing.T) {
 //
 //test:needs s3
 func TestS3(t *testing.T) {
-	server := os.Getenv("ETCDRILL_S3")
-	if server == "" {
-		if slices.Contains(strings.Split(os.Getenv("ETCDRILL_MUST"), ","), "s3") {
-			t.Fatal("ETCDRILL_MUST asks for s3, and ETCDRILL_S3 names no server")
-		}
-		t.Skip("needs an S3 server: see `make test-s3`")
-	}
 	root := t.TempDir()
 	if err := os.Mkdir(filepath.Join(root, "backups"), 0o700); err != nil {
 		t.Fatal(err)
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := l.Addr().String()
-	l.Close()
-	backup.IsolateAWS(t)
-	t.Setenv("AWS_ACCESS_KEY_ID", "drill")
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "not-a-secret")
-	cmd := exec.Command(server, "--access", "drill", "--secret", "not-a-secret", "--port", addr, "posix", "--nometa", root)
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		cmd.Process.Kill()
-		cmd.Wait()
-	})
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	if err := lab.Until(ctx, "the S3 server to answer", func(ctx context.Context) error {
-		r, err := http.Get("http://" + addr)
-		if err == nil {
-			r.Body.Close()
-		}
-		return err
-	}); err != nil {
-		t.Fatal(err)
-	}
+	testenv.IsolateAWS(t)
+	addr, _ := testenv.StartS3(t, "127.0.0.1", "posix", "--nometa", root)
 	e := up(t, 1)
 	ref := "s3://backups/of/labs?endpoint=http://" + addr
 	objects := func() []string {

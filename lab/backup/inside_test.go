@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -10,23 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
-
-// localhost is a host of which one runs commands only.
-type localhost struct {
-	lab.Host
-	dir string
-}
-
-func (h localhost) Name() string { return "m1" }
-func (h localhost) Dir() string  { return h.dir }
-func (h localhost) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
-	cmd := exec.CommandContext(ctx, c.Argv[0], c.Argv[1:]...)
-	cmd.Dir = h.dir
-	out, err := cmd.Output()
-	return lab.Output{Stdout: out}, err
-}
 
 func TestScratch(t *testing.T) {
 	gone := exec.Command("true") // a process whose pid is free again
@@ -43,8 +28,8 @@ func TestScratch(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	e := &lab.Env{Journal: lab.NewJournal(nothing{}, time.Now(), func(lab.Event) {})}
-	work, done, err := workspace(t.Context(), e, localhost{dir: dir})
+	e := &lab.Env{Journal: lab.NewJournal(nil, time.Now(), func(lab.Event) {})}
+	work, done, err := workspace(t.Context(), e, testenv.Host{Home: dir})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,13 +48,8 @@ func TestScratch(t *testing.T) {
 		t.Error("the workspace is still there")
 	}
 	for _, outside := range []string{dir, filepath.Dir(dir), filepath.Join(dir, "..", "x"), "/"} {
-		if err := sweep(t.Context(), localhost{dir: dir}, outside); err == nil {
+		if err := sweep(t.Context(), testenv.Host{Home: dir}, outside); err == nil {
 			t.Errorf("%s was deleted", outside)
 		}
 	}
 }
-
-type nothing struct{}
-
-func (nothing) Write(p []byte) (int, error) { return len(p), nil }
-func (nothing) Close() error                { return nil }

@@ -4,9 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,6 +13,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -26,9 +25,9 @@ func addNight(t *testing.T, s Store, night int, size int64, change func(*Backup)
 		change(b)
 	}
 	file := filepath.Join(t.TempDir(), "data")
-	Must(t, os.WriteFile(file, make([]byte, size), 0o600))
+	testenv.Must(t, os.WriteFile(file, make([]byte, size), 0o600))
 	name, err := s.add(t.Context(), b, part{dataExt + ageExt, file})
-	Must(t, err)
+	testenv.Must(t, err)
 	return name, b
 }
 
@@ -37,9 +36,9 @@ func noCluster() *lab.Env { return &lab.Env{Cluster: &lab.Cluster{}} }
 func TestPruneAfter(t *testing.T) {
 	dir := t.TempDir()
 	s, err := OpenStore(nil, dir)
-	Must(t, err)
+	testenv.Must(t, err)
 	for _, name := range []string{"etcd-snapshot-node-1767225600", "snapshot.db", "z.db", "z.json", "20260101-000000.000-r0.db"} {
-		Must(t, os.WriteFile(filepath.Join(dir, name), []byte("{}"), 0o600))
+		testenv.Must(t, os.WriteFile(filepath.Join(dir, name), []byte("{}"), 0o600))
 	}
 	old, _ := addNight(t, s, 1, 1, nil)
 	addNight(t, s, 2, 1, func(b *Backup) { b.Cluster = "theirs" })
@@ -50,13 +49,13 @@ func TestPruneAfter(t *testing.T) {
 	addNight(t, s, 7, 1, func(b *Backup) { b.Cluster = "theirs" })
 	_, saved := addNight(t, s, 8, 1, nil)
 	before, err := s.ListFiles(t.Context())
-	Must(t, err)
+	testenv.Must(t, err)
 	lost := &Backup{ID: "lost", Cluster: "ours", Data: saved.Data}
 	if gone, err := (&Retention{Keep: 1}).PruneAfter(t.Context(), noCluster(), s, lost); err == nil || len(gone) > 0 {
 		t.Errorf("pruned %v although the new snapshot is not in the store: %v", gone, err)
 	}
 	_, err = (&Retention{Keep: 2}).PruneAfter(t.Context(), noCluster(), s, saved)
-	Must(t, err)
+	testenv.Must(t, err)
 	want := slices.DeleteFunc(before, func(name string) bool { return strings.HasPrefix(name, old) })
 	if got, err := s.ListFiles(t.Context()); err != nil || !slices.Equal(got, want) {
 		t.Errorf("left %q, %v\nwant %q", got, err, want)
@@ -74,42 +73,29 @@ func TestForeignFilesDontCount(t *testing.T) {
 //
 //test:needs s3
 func TestS3Locked(t *testing.T) {
-	if os.Getenv("ETCDRILL_S3") == "" {
-		t.Skip("needs an S3 server: see `make test-s3`")
-	}
-	IsolateAWS(t)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	Must(t, err)
-	Must(t, l.Close())
+	testenv.IsolateAWS(t)
 	root := t.TempDir()
-	server := exec.Command(os.Getenv("ETCDRILL_S3"), "--access", "drill", "--secret", "not-a-secret", "--region", "moon-1", "--port", l.Addr().String(),
-		"posix", "--sidecar", t.TempDir(), "--versioning-dir", t.TempDir(), root)
-	Must(t, server.Start())
-	t.Cleanup(func() {
-		_ = server.Process.Kill()
-		_ = server.Wait()
-	})
-	for name, value := range map[string]string{"ACCESS_KEY_ID": "drill", "SECRET_ACCESS_KEY": "not-a-secret", "REGION": "moon-1", "ENDPOINT_URL": "http://" + l.Addr().String()} {
-		t.Setenv("AWS_"+name, value)
-	}
+	addr, _ := testenv.StartS3(t, "127.0.0.1", "--region", "moon-1", "posix", "--sidecar", t.TempDir(), "--versioning-dir", t.TempDir(), root)
+	t.Setenv("AWS_REGION", "moon-1")
+	t.Setenv("AWS_ENDPOINT_URL", "http://"+addr)
 	s, err := OpenStore(nil, "s3://locked")
-	Must(t, err)
+	testenv.Must(t, err)
 	client := s.files.(*objects).client
-	if at := client.EndpointURL().Host; at != l.Addr().String() {
+	if at := client.EndpointURL().Host; at != addr {
 		t.Fatalf("the endpoint is %s", at)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	Must(t, lab.Until(ctx, "a bucket", func(ctx context.Context) error {
+	testenv.Must(t, lab.Until(ctx, "a bucket", func(ctx context.Context) error {
 		return client.MakeBucket(ctx, "locked", minio.MakeBucketOptions{ObjectLocking: true})
 	}))
 	for i := range 1100 {
-		Must(t, os.WriteFile(filepath.Join(root, "locked", fmt.Sprintf("0-other-%d", i)), nil, 0o600))
+		testenv.Must(t, os.WriteFile(filepath.Join(root, "locked", fmt.Sprintf("0-other-%d", i)), nil, 0o600))
 	}
 	held, _ := addNight(t, s, 1, 1, nil)
 	free, _ := addNight(t, s, 2, 1, nil)
 	on := minio.LegalHoldEnabled
-	Must(t, client.PutObjectLegalHold(ctx, "locked", held+dataExt+ageExt, minio.PutObjectLegalHoldOptions{Status: &on}))
+	testenv.Must(t, client.PutObjectLegalHold(ctx, "locked", held+dataExt+ageExt, minio.PutObjectLegalHoldOptions{Status: &on}))
 	_, saved := addNight(t, s, 3, 1, nil)
 	gone, err := (&Retention{Keep: 1}).PruneAfter(ctx, noCluster(), s, saved)
 	if !errors.Is(err, ErrLocked) || !strings.Contains(err.Error(), "legal hold") || len(gone) != 1 || gone[0].Name != free {
@@ -118,17 +104,18 @@ func TestS3Locked(t *testing.T) {
 
 	retained, _ := addNight(t, s, 6, 1, nil)
 	governance, until := minio.Governance, time.Now().Add(time.Hour)
-	Must(t, client.PutObjectRetention(ctx, "locked", retained+indexExt, minio.PutObjectRetentionOptions{Mode: &governance, RetainUntilDate: &until}))
+	retention := minio.PutObjectRetentionOptions{Mode: &governance, RetainUntilDate: &until}
+	testenv.Must(t, client.PutObjectRetention(ctx, "locked", retained+indexExt, retention))
 	if err := s.removeEntry(ctx, Entry{Name: retained}); !errors.Is(err, ErrLocked) {
 		t.Errorf("deleting a retained snapshot: %v", err)
 	}
 
 	mode, days, unit := minio.Compliance, uint(1), minio.Days
-	Must(t, client.SetObjectLockConfig(ctx, "locked", &mode, &days, &unit))
+	testenv.Must(t, client.SetObjectLockConfig(ctx, "locked", &mode, &days, &unit))
 	large, _ := addNight(t, s, 4, largestPut+1, nil)
 	addNight(t, s, 5, 1, nil)
 	e, err := s.Find(ctx, OfData, large)
-	Must(t, err)
+	testenv.Must(t, err)
 	if err := s.removeEntry(ctx, e); !errors.Is(err, ErrLocked) {
 		t.Errorf("deleting a locked snapshot: %v", err)
 	}
@@ -137,7 +124,7 @@ func TestS3Locked(t *testing.T) {
 	}
 
 	elsewhere, err := OpenStore(nil, "s3://locked?region=mars-1")
-	Must(t, err)
+	testenv.Must(t, err)
 	if _, err := elsewhere.List(ctx, OfData); err == nil || !strings.Contains(err.Error(), "moon-1") {
 		t.Errorf("the wrong region: %v", err)
 	}

@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"net"
@@ -19,6 +18,7 @@ import (
 	wire "google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -39,12 +39,6 @@ func (s *sender) Snapshot(_ *pb.SnapshotRequest, to pb.Maintenance_SnapshotServe
 		rest = rest[n:]
 	}
 	return s.err
-}
-
-// Dial makes this machine the host of such a member.
-func (h localhost) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	var d net.Dialer
-	return d.DialContext(ctx, "tcp", addr)
 }
 
 // whole is a snapshot of two keys, the last at revision 3.
@@ -121,8 +115,8 @@ func TestReceive(t *testing.T) {
 			pb.RegisterMaintenanceServer(srv, &c.sender)
 			go srv.Serve(l)
 			defer srv.Stop()
-			m := &lab.Node{Name: "m1", Host: localhost{dir: t.TempDir()}, Etcd: lab.Etcd{LocalURL: "http://" + l.Addr().String()}}
-			e := &lab.Env{Cluster: &lab.Cluster{}, Journal: lab.NewJournal(nothing{}, time.Now(), func(lab.Event) {})}
+			m := &lab.Node{Name: "m1", Host: testenv.Host{Home: t.TempDir()}, Etcd: lab.Etcd{LocalURL: "http://" + l.Addr().String()}}
+			e := &lab.Env{Cluster: &lab.Cluster{}, Journal: lab.NewJournal(nil, time.Now(), func(lab.Event) {})}
 			dir, side := t.TempDir(), &Snapshot{Floor: c.floor}
 			file, err := fill(dir, func(f *os.File) error {
 				return (&SaveSnapshot{NoBoot: true}).receive(t.Context(), e, nil, m, side, f, time.Minute)

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 // objectStore is a server with one bucket. It keeps what it was sent.
@@ -111,7 +113,7 @@ func unchunk(body []byte) []byte {
 // TestCreateObjects: an object is created with any server, and none is overwritten,
 // also if another one is there since it was looked for.
 func TestCreateObjects(t *testing.T) {
-	IsolateAWS(t)
+	testenv.IsolateAWS(t)
 	t.Setenv("AWS_ACCESS_KEY_ID", "drill")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "not-a-secret")
 	small, large := bytes.Repeat([]byte("small "), 10), bytes.Repeat([]byte("large "), 3<<20)

@@ -6,11 +6,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
 // oldHost has etcd 3.4, and the embedded etcdutl.
-type oldHost struct{ localhost }
+type oldHost struct{ testenv.Host }
 
 func (oldHost) Run(_ context.Context, c lab.Cmd) (lab.Output, error) {
 	switch c.Argv[0] {

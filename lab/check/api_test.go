@@ -1,32 +1,19 @@
 package check_test
 
 import (
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/check"
 )
-
-// here is a host that reaches what this machine reaches.
-type here struct {
-	lab.Host
-	addr string
-}
-
-func (h here) Addr() string { return h.addr }
-
-func (here) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	return new(net.Dialer).DialContext(ctx, "tcp", addr)
-}
 
 // newLab is a lab with an API server that answers as do says, on node m1, and a worker.
 func newLab(t *testing.T, do http.HandlerFunc) *lab.Env {
@@ -38,7 +25,8 @@ func newLab(t *testing.T, do http.HandlerFunc) *lab.Env {
 	t.Cleanup(s.Close)
 	trust := x509.NewCertPool()
 	trust.AddCert(s.Certificate())
-	c := &lab.Cluster{Nodes: []*lab.Node{{Name: "m1", Host: here{addr: "10.0.0.1"}}}, Others: []*lab.Node{{Name: "w1", Host: here{addr: "10.0.0.2"}}}}
+	c := &lab.Cluster{Nodes: []*lab.Node{{Name: "m1", Host: testenv.Host{Address: "10.0.0.1"}}}}
+	c.Others = []*lab.Node{{Name: "w1", Host: testenv.Host{Address: "10.0.0.2"}}}
 	for _, m := range c.AllNodes() {
 		m.Others = append(m.Others, &lab.Process{Node: m, Name: lab.ProgramKubelet})
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -62,7 +63,7 @@ func addAPIServer(t *testing.T, m *lab.Node, serve http.HandlerFunc) {
 func showKubernetes(t *testing.T, s *stage) {
 	showStatuses(newStatuses("m1", 2))(t, s)
 	s.Spec.Kube.VirtualIP = "192.0.2.9"
-	s.Nodes[0].Host = &cannedHost{here: here{addr: "192.0.2.1"}, outputs: map[string]string{"ip": "2: eth0 inet 192.0.2.9/24"}}
+	s.Nodes[0].Host = &cannedHost{Host: testenv.Host{Address: "192.0.2.1"}, outputs: map[string]string{"ip": "2: eth0 inet 192.0.2.9/24"}}
 	addAPIServer(t, s.Nodes[0], serveWorkingAPI)
 	addAPIServer(t, s.Nodes[1], serveBrokenAPI)
 	for _, m := range s.Nodes {

@@ -1,10 +1,8 @@
 package check_test
 
 import (
-	"context"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -24,10 +22,6 @@ type metricsHost struct {
 }
 
 func (*metricsHost) Name() string { return "host" }
-
-func (*metricsHost) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	return new(net.Dialer).DialContext(ctx, "tcp", addr)
-}
 
 func (h *metricsHost) ServeHTTP(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, h.page.Load()) }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -86,7 +87,7 @@ func listStatusScenes() []scene {
 
 // cannedHost prints a fixed text for each program.
 type cannedHost struct {
-	here
+	testenv.Host
 	outputs map[string]string
 }
 

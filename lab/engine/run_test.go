@@ -195,7 +195,7 @@ func TestResolvedOnce(t *testing.T) {
 			resolved++
 		}
 	}
-	s := &engine.Session{Parts: w.parts(), Journal: lab.NewJournal(nopCloser{}, time.Now(), tell), Cleanups: engine.OpenCleanupLog(w.dir)}
+	s := &engine.Session{Parts: w.parts(), Journal: lab.NewJournal(nil, time.Now(), tell), Cleanups: engine.OpenCleanupLog(w.dir)}
 	s.Cluster, _ = w.Up(t.Context(), "x", lab.Spec{Members: 3})
 	d := w.drill("- check: look\n  member: leader\n  after: 5\n  within: 1h\n")
 	if err := s.RunStep(t.Context(), &d.Steps[0], "1"); err != nil {
@@ -330,7 +330,7 @@ func TestLeftBehindIsReported(t *testing.T) {
 func TestSeedDecides(t *testing.T) {
 	pick := func(seed uint64) string {
 		w := newWorld(t)
-		h := &engine.Session{Parts: w.parts(), Seed: seed, Journal: lab.NewJournal(nopCloser{}, time.Now(), nil), Cleanups: engine.OpenCleanupLog(w.dir)}
+		h := &engine.Session{Parts: w.parts(), Seed: seed, Journal: lab.NewJournal(nil, time.Now(), nil), Cleanups: engine.OpenCleanupLog(w.dir)}
 		h.Cluster, _ = w.Up(t.Context(), "x", lab.Spec{Members: 9})
 		d := w.drill("- break: hurt\n  member: random\n")
 		if err := h.RunStep(t.Context(), &d.Steps[0], "1"); err != nil {
@@ -350,8 +350,3 @@ func TestSeedDecides(t *testing.T) {
 		t.Errorf("20 seeds hit only %v", seen)
 	}
 }
-
-type nopCloser struct{}
-
-func (nopCloser) Write(p []byte) (int, error) { return len(p), nil }
-func (nopCloser) Close() error                { return nil }

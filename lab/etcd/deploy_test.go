@@ -139,7 +139,7 @@ func TestLife(t *testing.T) {
 
 	// Watch: what changes is journaled, once, and a hanging member holds up nobody.
 	events := make(chan lab.Status, 1000)
-	journal := lab.NewJournal(nowhere{}, time.Now(), func(e lab.Event) {
+	journal := lab.NewJournal(nil, time.Now(), func(e lab.Event) {
 		if e.Kind == lab.EventStatus {
 			events <- *e.Status
 		}
@@ -220,11 +220,6 @@ func TestLife(t *testing.T) {
 	stop()
 	<-watched
 }
-
-type nowhere struct{}
-
-func (nowhere) Write(p []byte) (int, error) { return len(p), nil }
-func (nowhere) Close() error                { return nil }
 
 func TestWithoutTLS(t *testing.T) {
 	t.Parallel()

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
-	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -21,6 +20,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/test/bufconn"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
@@ -58,16 +58,6 @@ type answerer struct {
 	kept    bool  // it has kept the hash of the revision at which it is compacted
 	learner error // what it answers as a learner; nil if it votes
 	cut     bool  // it is cut off from the others
-}
-
-// wire is a host on which one of them listens.
-type wire struct {
-	lab.Host
-	listener *bufconn.Listener
-}
-
-func (w wire) Dial(ctx context.Context, _ string) (net.Conn, error) {
-	return w.listener.DialContext(ctx)
 }
 
 // history has the key of each revision, the first of which is 2.
@@ -165,12 +155,13 @@ func cluster(t *testing.T, members ...*answerer) (*lab.Cluster, *raftLog) {
 	c := &lab.Cluster{}
 	for i, a := range members {
 		a.log = log
-		host := wire{listener: bufconn.Listen(1 << 16)}
+		listener := bufconn.Listen(1 << 16)
+		host := testenv.Host{Connect: listener.DialContext}
 		server := grpc.NewServer()
 		pb.RegisterKVServer(server, a)
 		pb.RegisterLeaseServer(server, a)
 		pb.RegisterMaintenanceServer(server, a)
-		go server.Serve(host.listener)
+		go func() { _ = server.Serve(listener) }()
 		t.Cleanup(server.Stop)
 		url := fmt.Sprintf("http://m%d:2379", i+1)
 		c.Nodes = append(c.Nodes, &lab.Node{Name: fmt.Sprint("m", i+1), Host: host, Etcd: lab.Etcd{ClientURL: url, LocalURL: url}})

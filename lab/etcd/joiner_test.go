@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
@@ -54,16 +55,10 @@ func TestMemberJoinsByItsWALAlone(t *testing.T) {
 func joinByWAL(t *testing.T, l *labtest.Lab) {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	succeed := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	restart := func(m *lab.Node) {
 		t.Helper()
-		succeed(etcd.RestartProcess(ctx, l.Env, m.EtcdProcess()))
-		succeed(etcd.Ready(ctx, l.Env, m))
+		testenv.Must(t, etcd.RestartProcess(ctx, l.Env, m.EtcdProcess()))
+		testenv.Must(t, etcd.Ready(ctx, l.Env, m))
 	}
 	for i := range 12 {
 		l.Put(t, fmt.Sprint("key", i), "value")
@@ -72,13 +67,13 @@ func joinByWAL(t *testing.T, l *labtest.Lab) {
 
 	m := l.Nodes[1]
 	m.Etcd.Service = founder{Service: m.Etcd.Service, node: m}
-	succeed(etcd.AddMember(ctx, l.Env, m, m.Etcd.PeerURL, true))
-	succeed(etcd.JoinMember(ctx, l.Env, m))
-	succeed(etcd.PromoteMember(ctx, l.Env, m, 0))
+	testenv.Must(t, etcd.AddMember(ctx, l.Env, m, m.Etcd.PeerURL, true))
+	testenv.Must(t, etcd.JoinMember(ctx, l.Env, m))
+	testenv.Must(t, etcd.PromoteMember(ctx, l.Env, m, 0))
 	restart(m)
 
 	out, err := etcd.Tool(ctx, l.Env, m, "etcdctl", "get", "--prefix", "key", "--consistency=s")
-	succeed(err)
+	testenv.Must(t, err)
 	if n := strings.Count(string(out.Stdout), "value"); n != 12 {
 		t.Errorf("the new member has %d of 12 keys", n)
 	}

@@ -1,13 +1,9 @@
 package fault
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"io"
-	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -15,15 +11,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
 // clocked is a host that is this machine, but for its clock: that is off by as
 // many nanoseconds as a file says. One synchroniser runs on it.
-type clocked struct {
-	lab.Host
-	dir string
-}
+type clocked struct{ testenv.Host }
 
 // date knows the forms that the fault uses.
 const date = `#!/bin/sh
@@ -58,47 +52,24 @@ done
 `
 
 func newClocked(t *testing.T) clocked {
-	h := clocked{dir: t.TempDir()}
+	h := clocked{testenv.Host{Home: t.TempDir()}}
 	for name, text := range map[string]string{"date": date, "systemctl": systemctl, "off": "0"} {
-		if err := os.WriteFile(filepath.Join(h.dir, name), []byte(text), 0o755); err != nil {
+		if err := os.WriteFile(filepath.Join(h.Home, name), []byte(text), 0o755); err != nil {
 			t.Fatal(err)
 		}
 	}
 	return h
 }
 
-func (h clocked) Name() string { return "m1" }
-func (h clocked) Dir() string  { return h.dir }
 func (h clocked) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
-	var out, complaint bytes.Buffer
-	cmd := exec.CommandContext(ctx, "env", append([]string{"PATH=" + h.dir + ":" + os.Getenv("PATH")}, c.Argv...)...)
-	cmd.Stdout, cmd.Stderr = &out, &complaint
-	err := cmd.Run()
-	o := lab.Output{Stdout: out.Bytes(), Stderr: complaint.Bytes()}
-	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) {
-		return o, &lab.ExitError{Host: "m1", Argv: c.Argv, Code: exit.ExitCode(), Output: o}
-	}
-	return o, err
-}
-func (h clocked) Put(_ context.Context, path string, mode fs.FileMode, from io.Reader) error {
-	data, err := io.ReadAll(from)
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(path, data, mode)
-}
-func (h clocked) Get(_ context.Context, path string, to io.Writer) error {
-	data, err := os.ReadFile(path)
-	if err == nil {
-		_, err = to.Write(data)
-	}
-	return err
+	c.Argv = append([]string{"env", "PATH=" + h.Home + ":" + os.Getenv("PATH")}, c.Argv...)
+	return h.Host.Run(ctx, c)
 }
 
 // off is how far its clock is from that of this machine.
 func (h clocked) off(t *testing.T) time.Duration {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(h.dir, "off"))
+	text, err := os.ReadFile(filepath.Join(h.Home, "off"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -176,7 +147,7 @@ func TestClockStepIsUndoneByTheHost(t *testing.T) {
 		}
 		prove(lab.Healed)
 		undo()
-		dates, err := os.ReadFile(filepath.Join(h.dir, "dates"))
+		dates, err := os.ReadFile(filepath.Join(h.Home, "dates"))
 		if err != nil || strings.Count(string(dates), "--set=@") != 1 {
 			t.Errorf("set again though it was right: %s (%v)", dates, err)
 		}
@@ -190,7 +161,7 @@ func TestClockStepIsUndoneByTheHost(t *testing.T) {
 		if b.undo != nil || h.off(t).Abs() > tolerance {
 			t.Errorf("healed: armed %q, off by %s", b.undo, h.off(t))
 		}
-		units, err := os.ReadFile(filepath.Join(h.dir, "units"))
+		units, err := os.ReadFile(filepath.Join(h.Home, "units"))
 		if err != nil || !strings.Contains(string(units), "stop chrony.service\nstart chrony.service") {
 			t.Errorf("synchronisers: %s (%v)", units, err)
 		}

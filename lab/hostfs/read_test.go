@@ -5,11 +5,13 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 func TestReadFailsWhereAShellWouldGoOn(t *testing.T) {
 	dir := t.TempDir()
-	must(t, os.Symlink("loop", dir+"/loop"))
+	testenv.Must(t, os.Symlink("loop", dir+"/loop"))
 	for script, cause := range map[string]string{
 		`must cat "$1" | cat`:                      "directory",
 		`must no-such-tool | cat; echo empty`:      "no-such-tool",

@@ -7,33 +7,28 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"os/exec"
 	"strings"
 	"sync/atomic"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/hostfs"
 )
 
 // countingHost is this machine.
 type countingHost struct {
-	lab.Host
+	testenv.Host
 	calls atomic.Int32
 	lost  error
 }
-
-func (*countingHost) Name() string { return "m1" }
 
 func (h *countingHost) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
 	h.calls.Add(1)
 	if h.lost != nil {
 		return lab.Output{}, fmt.Errorf("m1: %s: %w", c, h.lost)
 	}
-	cmd := exec.CommandContext(ctx, c.Argv[0], c.Argv[1:]...)
-	cmd.Stdin = c.Stdin
-	out, err := cmd.Output()
-	return lab.Output{Stdout: out}, err
+	return h.Host.Run(ctx, c)
 }
 
 func TestReadsShareCallsAndKeepTheirOwnResults(t *testing.T) {

@@ -41,10 +41,6 @@ func (a *answers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	io.WriteString(w, body)
 }
 
-type discard struct{ io.Writer }
-
-func (discard) Close() error { return nil }
-
 // Every change is journaled once, with what fails.
 func TestWatch(t *testing.T) {
 	a := &answers{of: map[string]string{"/readyz": "200 ok", "/healthz": "200 ok"}}
@@ -56,7 +52,7 @@ func TestWatch(t *testing.T) {
 		{Node: m, Name: lab.ProgramKubelet, URLs: []string{s.URL}, Alive: "/healthz"},
 	}
 	seen := make(chan lab.Event, 100)
-	journal := lab.NewJournal(discard{io.Discard}, time.Now(), func(e lab.Event) { seen <- e })
+	journal := lab.NewJournal(nil, time.Now(), func(e lab.Event) { seen <- e })
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
 	go func() { defer close(done); Watch(ctx, &lab.Cluster{Others: []*lab.Node{m}}, journal) }()

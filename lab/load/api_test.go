@@ -4,22 +4,15 @@ import (
 	"context"
 	"crypto/tls"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"path"
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
-
-// here is this machine, as far as a client needs a host.
-type here struct{ lab.Host }
-
-func (here) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	return new(net.Dialer).DialContext(ctx, "tcp", addr)
-}
 
 // What a client knows after an answer of an API server decides what is judged.
 func TestSendToServer(t *testing.T) {
@@ -49,7 +42,8 @@ func TestSendToServer(t *testing.T) {
 		io.WriteString(w, a.body)
 	}))
 	defer s.Close()
-	p := &lab.Process{Node: &lab.Node{Name: "m1", Host: here{}}, Name: lab.ProgramAPIServer, URLs: []string{s.URL}, TLS: s.Client().Transport.(*http.Transport).TLSClientConfig}
+	p := &lab.Process{Node: &lab.Node{Name: "m1", Host: testenv.Host{}}, Name: lab.ProgramAPIServer, URLs: []string{s.URL},
+		TLS: s.Client().Transport.(*http.Transport).TLSClientConfig}
 	send := func(kind, name string, to *lab.Process) lab.Op {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 		defer cancel()

@@ -1,10 +1,8 @@
 package load_test
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -12,16 +10,10 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/judge"
 )
-
-// localhost is this machine, as far as a client needs a host.
-type localhost struct{ lab.Host }
-
-func (localhost) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	return new(net.Dialer).DialContext(ctx, "tcp", addr)
-}
 
 // serveConfigMaps is as much of an API server as a load needs: ConfigMaps in etcd.
 func serveConfigMaps(t *testing.T, endpoint string) *lab.Node {
@@ -66,7 +58,7 @@ func serveConfigMaps(t *testing.T, endpoint string) *lab.Node {
 		json.NewEncoder(w).Encode(o)
 	}))
 	t.Cleanup(func() { s.Close(); cli.Close() })
-	m := &lab.Node{Name: "cp1", Host: localhost{}}
+	m := &lab.Node{Name: "cp1", Host: testenv.Host{}}
 	m.Others = []*lab.Process{{Node: m, Name: lab.ProgramAPIServer, URLs: []string{s.URL}}}
 	return m
 }

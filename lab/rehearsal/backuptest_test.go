@@ -9,9 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
@@ -21,6 +19,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/local"
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/drill"
@@ -32,19 +31,12 @@ import (
 	"github.com/etcdrill/etcdrill/lab/rehearsal/evidence"
 )
 
-func must(t *testing.T, errs ...error) {
-	t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
-}
-
 func saveSnapshot(t *testing.T, l *labtest.Lab) []byte {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "etcd.db")
 	_, err := etcd.Tool(t.Context(), l.Env, l.Nodes[0], "etcdctl", "snapshot", "save", file)
 	data, unread := os.ReadFile(file)
-	must(t, err, unread)
+	testenv.Must(t, err, unread)
 	return data
 }
 
@@ -54,20 +46,20 @@ func pack(t *testing.T, name string, data []byte) []byte {
 	switch {
 	case strings.HasSuffix(name, ".tar.gz"):
 		w := tar.NewWriter(&out)
-		must(t, w.WriteHeader(&tar.Header{Name: "content", Size: int64(len(data))}))
+		testenv.Must(t, w.WriteHeader(&tar.Header{Name: "content", Size: int64(len(data))}))
 		_, err := w.Write(data)
-		must(t, err, w.Close())
+		testenv.Must(t, err, w.Close())
 		return pack(t, ".gz", out.Bytes())
 	case strings.HasSuffix(name, ".gz"):
 		w := gzip.NewWriter(&out)
 		_, err := w.Write(data)
-		must(t, err, w.Close())
+		testenv.Must(t, err, w.Close())
 	case strings.HasSuffix(name, ".zip"):
 		w := zip.NewWriter(&out)
 		f, err := w.Create("content")
-		must(t, err)
+		testenv.Must(t, err)
 		_, err = f.Write(data)
-		must(t, err, w.Close())
+		testenv.Must(t, err, w.Close())
 	default:
 		return data
 	}
@@ -78,7 +70,7 @@ func pack(t *testing.T, name string, data []byte) []byte {
 func put(t *testing.T, dir, name string, data []byte, ago time.Duration) {
 	t.Helper()
 	file, at := filepath.Join(dir, name), time.Now().Add(-ago)
-	must(t, os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, data, 0o600), os.Chtimes(file, at, at))
+	testenv.Must(t, os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, data, 0o600), os.Chtimes(file, at, at))
 }
 
 // offline is a driver that has only the embedded etcd.
@@ -108,7 +100,7 @@ func rehearse(t *testing.T, o rehearsal.BackupTest, restore bool) []rehearsal.Re
 	}
 	o.LoadDrill = func(file string) (*lab.Drill, error) {
 		text, err := os.ReadFile("../../scenarios/recovery/rehearse-my-snapshot.yaml")
-		must(t, err)
+		testenv.Must(t, err)
 		return drill.Parse("rehearse-my-snapshot.yaml", text, parts.Catalog, map[string]string{"SNAPSHOT": file})
 	}
 	if o.RunDrill == nil {
@@ -120,7 +112,7 @@ func rehearse(t *testing.T, o rehearsal.BackupTest, restore bool) []rehearsal.Re
 		}
 	}
 	results, err := o.Run(t.Context())
-	must(t, err)
+	testenv.Must(t, err)
 	return results
 }
 
@@ -203,17 +195,17 @@ func TestPickAndJudge(t *testing.T) {
 	metrics := filepath.Join(record, "etcd.prom")
 	all := rehearse(t, rehearsal.BackupTest{Source: "ssh://one" + dir, NewEnv: onHost, Pick: rehearsal.PickAll, History: record, Metrics: metrics}, false)
 	history, err := evidence.ReadHistory(record)
-	if must(t, err); len(all) != 3 || len(history) != 3 {
+	if testenv.Must(t, err); len(all) != 3 || len(history) != 3 {
 		t.Fatalf("%d results, %d in the history, want 3", len(all), len(history))
 	}
 	expect(t, all[1:2], lab.Fail, "file b c/", "truncated")
 	expect(t, all[2:], lab.Pass, "continuity warning: the revision is still")
 	worst := all[1].RestoreTest
 	worst.Taken = all[2].Taken // the alert is about the newest snapshot
-	must(t, evidence.WriteMetrics(metrics+".want", worst))
+	testenv.Must(t, evidence.WriteMetrics(metrics+".want", worst))
 	got, err := os.ReadFile(metrics)
 	want, unread := os.ReadFile(metrics + ".want")
-	if must(t, err, unread); !bytes.Equal(got, want) {
+	if testenv.Must(t, err, unread); !bytes.Equal(got, want) {
 		t.Errorf("metrics are not those of the worst test:\n%s", got)
 	}
 }
@@ -227,45 +219,22 @@ func TestRestoreOfOwnStore(t *testing.T) {
 	l := labtest.Up(t, 1, 0, func(s *lab.Spec) { s.Quota = 1 << 20 })
 	l.Put(t, "color", "blue")
 	cli, err := etcd.Client(l.Cluster)
-	must(t, err)
+	testenv.Must(t, err)
 	defer func() { _ = cli.Close() }()
 	if _, err := cli.Put(t.Context(), "large", strings.Repeat("x", 1<<20)); err == nil {
 		t.Fatal("the quota has refused no write")
 	}
 	store := t.TempDir()
 	_, _, err = (&backup.SaveSnapshot{Store: store, Label: "full", NoBoot: true}).Do(t.Context(), l.Env)
-	must(t, err)
+	testenv.Must(t, err)
 	expect(t, rehearse(t, rehearsal.BackupTest{Source: store, MaxAge: time.Hour}, true), lab.Pass, "restore pass: on 1 member with etcd 3.")
 	expect(t, rehearse(t, rehearsal.BackupTest{Source: "full", Store: store, Members: 2}, true), lab.Pass, "restore pass: on 2 members")
 }
 
 // startS3 serves the directories of root as buckets, and returns the end of their URLs.
 func startS3(t *testing.T, root string) (query string, stop func()) {
-	server := os.Getenv("ETCDRILL_S3")
-	if server == "" && slices.Contains(strings.Split(os.Getenv("ETCDRILL_MUST"), ","), "s3") {
-		t.Fatal("ETCDRILL_MUST asks for s3, and ETCDRILL_S3 names no server")
-	} else if server == "" {
-		t.Skip("needs an S3 server: see `make test-s3`")
-	}
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	must(t, free.Close())
-	t.Setenv("AWS_ACCESS_KEY_ID", "drill")
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "not-a-secret")
-	cmd := exec.Command(server, "--access", "drill", "--secret", "not-a-secret", "--port", free.Addr().String(), "posix", "--nometa", root)
-	must(t, cmd.Start())
-	stop = func() { _, _ = cmd.Process.Kill(), cmd.Wait() }
-	t.Cleanup(stop)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	must(t, lab.Until(ctx, "the S3 server", func(context.Context) error {
-		c, err := net.Dial("tcp", free.Addr().String())
-		if err != nil {
-			return err
-		}
-		return c.Close()
-	}))
-	return "?region=us-east-1&endpoint=http://" + free.Addr().String(), stop
+	addr, stop := testenv.StartS3(t, "127.0.0.1", "posix", "--nometa", root)
+	return "?region=us-east-1&endpoint=http://" + addr, stop
 }
 
 //test:needs s3
@@ -279,11 +248,11 @@ func TestS3ThirtyNights(t *testing.T) {
 		l.Put(t, fmt.Sprint("order/", i), "ours")
 		other.Put(t, fmt.Sprint("order/", i), "theirs", "color", "red")
 		cli, err := etcd.Local(l.Cluster, l.Nodes[0])
-		must(t, err)
+		testenv.Must(t, err)
 		stream, err := cli.Snapshot(t.Context())
-		must(t, err)
+		testenv.Must(t, err)
 		data, err := io.ReadAll(stream)
-		must(t, err, stream.Close(), cli.Close())
+		testenv.Must(t, err, stream.Close(), cli.Close())
 		nights = append(nights, data)
 	}
 	foreign, now := saveSnapshot(t, other), time.Now()
@@ -319,12 +288,12 @@ func TestS3ThirtyNights(t *testing.T) {
 			expect(t, rehearse(t, o, false)[:1], lab.Fail, "continuity fail: it is from another cluster")
 		})
 	}
-	must(t, os.Mkdir(filepath.Join(root, "nothing"), 0o700))
+	testenv.Must(t, os.Mkdir(filepath.Join(root, "nothing"), 0o700))
 	record := t.TempDir()
 	o := rehearsal.BackupTest{Source: "s3://nothing" + query, History: record, Metrics: filepath.Join(record, "etcd.prom")}
 	expect(t, rehearse(t, o, false), lab.Fail, "found fail: s3://nothing is empty")
 	stop()
-	must(t, os.Remove(o.Metrics))
+	testenv.Must(t, os.Remove(o.Metrics))
 	expect(t, rehearse(t, o, false), lab.Error, "found error")
 	history, err := evidence.ReadHistory(record)
 	if _, missing := os.Stat(o.Metrics); err != nil || missing != nil || len(history) != 2 {
@@ -355,7 +324,7 @@ func TestKubeBackup(t *testing.T) {
 	l := labtest.Up(t, 1, 0, func(s *lab.Spec) { s.Kube = lab.Kubernetes{ControlPlanes: 1, Encrypt: true, Isolated: true} })
 	server, dir := kube.Servers(l.Cluster)[0], t.TempDir()
 	_, err := kube.Apply(t.Context(), server, fmt.Sprintf(widgets+"---"+guarded, address, "horse", address))
-	must(t, err, server.Signal(t.Context(), "KILL"))
+	testenv.Must(t, err, server.Signal(t.Context(), "KILL"))
 	l.Put(t, "/registry/example.com/widgets/one", `{"apiVersion":"example.com/v1","kind":"Widget","metadata":{"name":"one"}}`)
 	put(t, dir, "etcd.db", saveSnapshot(t, l), time.Hour)
 

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/action"
 	"github.com/etcdrill/etcdrill/lab/rehearsal"
@@ -26,7 +27,7 @@ func TestKeysAreFreedBeforeTheDrill(t *testing.T) {
 	const keys, keySize = 10_000, 1000
 	l := labtest.Up(t, 1, 0, nil)
 	seed := action.Seed{Count: keys, Size: 1, Prefix: strings.Repeat("k", keySize)}
-	must(t, seed.Do(t.Context(), l.Env))
+	testenv.Must(t, seed.Do(t.Context(), l.Env))
 	dir := t.TempDir()
 	put(t, dir, "nightly.db", saveSnapshot(t, l), time.Hour)
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/rehearsal"
 )
 
@@ -44,7 +45,7 @@ func TestEachClusterGetsAVerdict(t *testing.T) {
 			for file := range strings.SplitSeq(c.files, ",") {
 				words := strings.Fields(file)
 				age, err := time.ParseDuration(words[2] + "h")
-				must(t, err)
+				testenv.Must(t, err)
 				put(t, o.Source, strings.ReplaceAll(words[0], "@", time.Now().Add(-age).Format("2006-01-02_1504")), data[words[1]], age)
 			}
 

@@ -19,6 +19,7 @@ import (
 	"testing/iotest"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -131,7 +132,7 @@ func group(t *testing.T, h *Host, ctx context.Context) (pid string, ended <-chan
 		_, err := h.Run(ctx, lab.Cmd{Argv: []string{"sh", "-c", "sleep 600 & echo $! >child.new; mv child.new child; wait"}})
 		done <- err
 	}()
-	must(t, lab.Until(limit(t), "the child", func(ctx context.Context) error {
+	testenv.Must(t, lab.Until(limit(t), "the child", func(ctx context.Context) error {
 		data, err := lab.ReadFile(ctx, h, "child")
 		pid = strings.TrimSpace(string(data))
 		return err
@@ -142,20 +143,13 @@ func group(t *testing.T, h *Host, ctx context.Context) (pid string, ended <-chan
 // waitForEnd waits until a process has ended. It may still be a zombie.
 func waitForEnd(t *testing.T, pid string) {
 	t.Helper()
-	must(t, lab.Until(limit(t), "the child to be killed", func(context.Context) error {
+	testenv.Must(t, lab.Until(limit(t), "the child to be killed", func(context.Context) error {
 		stat, err := os.ReadFile(filepath.Join("/proc", pid, "stat"))
 		if err == nil && !strings.Contains(string(stat), ") Z ") {
 			return errors.New("it lives")
 		}
 		return nil
 	}))
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func needsProc(t *testing.T) {
@@ -195,7 +189,7 @@ func TestServedInputIsCut(t *testing.T) {
 	}
 
 	head, err := encodeHead(command{Argv: []text{"sh", "-c", "cat; echo whole >whole"}})
-	must(t, err)
+	testenv.Must(t, err)
 	ctx, kill := context.WithCancel(limit(t))
 	input := io.MultiReader(bytes.NewReader(head), strings.NewReader("half"), iotest.ErrReader(io.ErrUnexpectedEOF))
 	s := &server{dir: h.Dir()}
@@ -232,13 +226,13 @@ func TestServedPutIsCanceled(t *testing.T) {
 	putting := make(chan error, 1)
 	go func() { putting <- h.Put(half, "half", 0o600, r) }()
 	_, err := w.Write([]byte("the first half"))
-	must(t, err)
+	testenv.Must(t, err)
 	cancel()
 	if err := <-putting; !errors.Is(err, context.Canceled) {
 		t.Errorf("put: %v, want the context's error", err)
 	}
 	w.Close()
-	must(t, lab.Until(ctx, "nothing to be left of it", func(context.Context) error {
+	testenv.Must(t, lab.Until(ctx, "nothing to be left of it", func(context.Context) error {
 		left, err := filepath.Glob(filepath.Join(h.Dir(), "*half*"))
 		temp, terr := filepath.Glob(filepath.Join(h.Dir(), ".new-*"))
 		if len(left)+len(temp) > 0 {
@@ -251,7 +245,7 @@ func TestServedPutIsCanceled(t *testing.T) {
 func TestServedDial(t *testing.T) {
 	h, _ := served(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	testenv.Must(t, err)
 	got := make(chan string, 1)
 	go func() {
 		c, err := l.Accept()
@@ -265,7 +259,7 @@ func TestServedDial(t *testing.T) {
 	}()
 	dialing, cancel := context.WithCancel(limit(t))
 	c, err := h.Dial(dialing, l.Addr().String())
-	must(t, err)
+	testenv.Must(t, err)
 	cancel() // it was about dialing
 	if c.RemoteAddr().String() != l.Addr().String() {
 		t.Errorf("it leads to %s", c.RemoteAddr())
@@ -274,14 +268,14 @@ func TestServedDial(t *testing.T) {
 	if _, err := io.ReadFull(c, said); err != nil || string(said) != "hello" {
 		t.Errorf("heard %q, %v", said, err)
 	}
-	must(t, c.SetReadDeadline(time.Now().Add(10*time.Millisecond)))
+	testenv.Must(t, c.SetReadDeadline(time.Now().Add(10*time.Millisecond)))
 	if _, err := c.Read(said); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("deadline: %v", err)
 	}
 	big := strings.Repeat("x", 1<<20)
 	_, err = io.WriteString(c, big)
-	must(t, err)
-	must(t, c.Close())
+	testenv.Must(t, err)
+	testenv.Must(t, c.Close())
 	if all := <-got; all != big {
 		t.Errorf("%d bytes of %d arrived before the close", len(all), len(big))
 	}
@@ -304,7 +298,7 @@ func TestServedDial(t *testing.T) {
 func TestServedDialEndsWithTheOtherSide(t *testing.T) {
 	h, _ := served(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	testenv.Must(t, err)
 	defer l.Close()
 	go func() {
 		if c, err := l.Accept(); err == nil {
@@ -313,7 +307,7 @@ func TestServedDialEndsWithTheOtherSide(t *testing.T) {
 		}
 	}()
 	c, err := h.Dial(limit(t), l.Addr().String())
-	must(t, err)
+	testenv.Must(t, err)
 	defer c.Close()
 	if all, err := io.ReadAll(c); err != nil || string(all) != "bye" {
 		t.Errorf("heard %q, %v", all, err)

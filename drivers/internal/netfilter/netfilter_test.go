@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -56,9 +57,9 @@ func TestKernel(t *testing.T) {
 		t.Logf("%s", out)
 		return
 	}
-	must(t, exec.Command("ip", "link", "set", "lo", "up").Run())
+	testenv.Must(t, exec.Command("ip", "link", "set", "lo", "up").Run())
 	for _, a := range []string{m1, m2, m3, client} {
-		must(t, exec.Command("ip", "addr", "add", a+"/32", "dev", "lo").Run())
+		testenv.Must(t, exec.Command("ip", "addr", "add", a+"/32", "dev", "lo").Run())
 	}
 	for _, a := range []string{m1, m2, m3} {
 		for _, port := range []int{front, peer, alien} {
@@ -95,31 +96,8 @@ func newKernel(t *testing.T, m Means) *Kernel {
 		ends = append(ends, End{Name: "m" + strconv.Itoa(i+1), Addr: a, Ports: []int{front, peer}, Clients: []int{front}})
 	}
 	k, err := New("a-lab_1.x", "m1", ends, m)
-	must(t, err)
+	testenv.Must(t, err)
 	return k
-}
-
-// here is the machine of the test, as a host of a lab.
-type here struct {
-	lab.Host
-	name, addr string
-}
-
-func (h here) Name() string { return h.name }
-func (h here) Addr() string { return h.addr }
-
-func (here) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
-	cmd := exec.CommandContext(ctx, c.Argv[0], c.Argv[1:]...)
-	cmd.Stdin = c.Stdin
-	var errs strings.Builder
-	cmd.Stderr = &errs
-	out, err := cmd.Output()
-	var exit *exec.ExitError
-	o := lab.Output{Stdout: out, Stderr: []byte(errs.String())}
-	if errors.As(err, &exit) {
-		return o, &lab.ExitError{Host: "here", Argv: c.Argv, Code: exit.ExitCode(), Output: o}
-	}
-	return o, err
 }
 
 func limit(t *testing.T) context.Context {
@@ -129,18 +107,11 @@ func limit(t *testing.T) context.Context {
 	return ctx
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // serve says back what it hears.
 func serve(t *testing.T, addr string, port int) {
 	t.Helper()
 	l, err := net.Listen("tcp", net.JoinHostPort(addr, strconv.Itoa(port)))
-	must(t, err)
+	testenv.Must(t, err)
 	t.Cleanup(func() { l.Close() })
 	go func() {
 		for {
@@ -166,9 +137,9 @@ func dial(from, to string, port int, patience time.Duration) (net.Conn, error) {
 func open(t *testing.T, from, to string, port int) net.Conn {
 	t.Helper()
 	c, err := dial(from, to, port, patience)
-	must(t, err)
+	testenv.Must(t, err)
 	t.Cleanup(func() { c.Close() })
-	must(t, says(c, patience))
+	testenv.Must(t, says(c, patience))
 	return c
 }
 
@@ -215,14 +186,14 @@ func refused(t *testing.T, from, to string, port int) {
 
 func (n *try) set(t *testing.T, owner, from, to string, r lab.Rule) {
 	t.Helper()
-	must(t, n.Set(limit(t), owner, from, to, r))
+	testenv.Must(t, n.Set(limit(t), owner, from, to, r))
 	t.Cleanup(func() { n.Clear(context.Background(), owner) })
 }
 
 func (n *try) held(t *testing.T) map[string]int64 {
 	t.Helper()
 	rules, err := n.Rules(limit(t))
-	must(t, err)
+	testenv.Must(t, err)
 	out := map[string]int64{}
 	for _, r := range rules {
 		out[r.Owner] += r.Held
@@ -240,8 +211,8 @@ func (n *try) clean(t *testing.T) {
 
 func left(t *testing.T) []string {
 	t.Helper()
-	ids, err := FindLabs(limit(t), here{})
-	must(t, err)
+	ids, err := FindLabs(limit(t), testenv.Host{})
+	testenv.Must(t, err)
 	return slices.DeleteFunc(ids, func(id string) bool { return id != "a-lab_1.x" })
 }
 
@@ -267,8 +238,8 @@ func (n *try) drop(t *testing.T) {
 	if ids := left(t); len(ids) == 0 {
 		t.Error("nobody would find it")
 	}
-	must(t, n.Clear(limit(t), "cut"))
-	must(t, n.Clear(limit(t), "cut"))
+	testenv.Must(t, n.Clear(limit(t), "cut"))
+	testenv.Must(t, n.Clear(limit(t), "cut"))
 	n.clean(t)
 	for _, c := range []net.Conn{mine, theirs} {
 		// What was not answered comes too.
@@ -305,7 +276,7 @@ func (n *try) reject(t *testing.T) {
 		if n.held(t)["cut"] == 0 {
 			t.Error("nothing was held")
 		}
-		must(t, n.Clear(limit(t), "cut"))
+		testenv.Must(t, n.Clear(limit(t), "cut"))
 		open(t, m1, m2, peer)
 		open(t, m2, m1, peer)
 	}
@@ -334,12 +305,12 @@ func (n *try) clients(t *testing.T) {
 		if n.held(t)["cut"] == 0 {
 			t.Error("nothing was held")
 		}
-		must(t, n.Clear(limit(t), "cut"))
-		must(t, says(c, patience))
+		testenv.Must(t, n.Clear(limit(t), "cut"))
+		testenv.Must(t, says(c, patience))
 		n.set(t, "cut", dir[0], dir[1], lab.Rule{Reject: true})
 		refused(t, client, m1, front)
 		open(t, m2, m1, front)
-		must(t, n.Clear(limit(t), "cut"))
+		testenv.Must(t, n.Clear(limit(t), "cut"))
 		open(t, client, m1, front)
 	}
 }
@@ -352,7 +323,7 @@ func (n *try) owners(t *testing.T) {
 	if first["one"] == 0 || first["two"] == 0 {
 		t.Errorf("held: %v", first)
 	}
-	must(t, n.Clear(limit(t), "one"))
+	testenv.Must(t, n.Clear(limit(t), "one"))
 	silent(t, m1, m2, peer)
 	if h := n.held(t); h["two"] <= first["two"] || len(h) != 1 {
 		t.Errorf("held: %v, and before %v", h, first)
@@ -376,7 +347,7 @@ func (n *try) flushed(t *testing.T) {
 func (n *try) flushedBy(t *testing.T, script string) {
 	t.Helper()
 	n.set(t, "cut", "m1", "m2", lab.Rule{Drop: true})
-	must(t, exec.Command("sh", "-c", script).Run())
+	testenv.Must(t, exec.Command("sh", "-c", script).Run())
 	if rules, err := n.Rules(limit(t)); err == nil {
 		t.Errorf("rules that are gone after `%s`: %v", script, rules)
 	}
@@ -385,8 +356,8 @@ func (n *try) flushedBy(t *testing.T, script string) {
 	if err := n.Clear(limit(t), "cut"); !errors.Is(err, lab.ErrRulesLost) {
 		t.Errorf("got %v, want %v", err, lab.ErrRulesLost)
 	}
-	must(t, n.Clear(limit(t), "cut"))
-	must(t, n.Clear(limit(t), "later"))
+	testenv.Must(t, n.Clear(limit(t), "cut"))
+	testenv.Must(t, n.Clear(limit(t), "later"))
 	n.clean(t)
 	open(t, m1, m2, peer)
 }
@@ -395,28 +366,28 @@ func (n *try) flushedBy(t *testing.T, script string) {
 func (n *try) anotherLife(t *testing.T) {
 	n.set(t, "cut", "m1", "m2", lab.Rule{Drop: true})
 	next := newKernel(t, n.means)
-	must(t, next.Reset(limit(t)))
+	testenv.Must(t, next.Reset(limit(t)))
 	n.clean(t)
 	open(t, m1, m2, peer)
 
-	must(t, next.Set(limit(t), "cut", "m1", "m2", lab.Rule{Drop: true}))
-	must(t, Remove(limit(t), here{}, "a-lab_1"))
+	testenv.Must(t, next.Set(limit(t), "cut", "m1", "m2", lab.Rule{Drop: true}))
+	testenv.Must(t, Remove(limit(t), testenv.Host{}, "a-lab_1"))
 	if len(left(t)) == 0 {
 		t.Error("the rules of another lab were removed")
 	}
 	for range 2 {
-		must(t, Remove(limit(t), here{}, "a-lab_1.x"))
+		testenv.Must(t, Remove(limit(t), testenv.Host{}, "a-lab_1.x"))
 	}
 	n.clean(t)
 	open(t, m1, m2, peer)
 }
 
 func testChoose(t *testing.T) {
-	hosts := []lab.Host{here{name: "m1", addr: m1}, here{name: "m2", addr: m2}}
+	hosts := []lab.Host{testenv.Host{Address: m1}, testenv.Host{HostName: "m2", Address: m2}}
 	choose := func(way string, yes bool) (Means, string) {
 		t.Helper()
 		m, why, err := Choose(limit(t), way, hosts, func(context.Context, lab.Host) (bool, error) { return yes, nil })
-		must(t, err)
+		testenv.Must(t, err)
 		return m, why
 	}
 	if m, why := choose(Auto, true); m.Filter != Nft || m.Netem == (why != "") {
@@ -450,17 +421,17 @@ func tools(t *testing.T, names ...string) string {
 	dir := t.TempDir()
 	for _, name := range names {
 		file, err := exec.LookPath(name)
-		must(t, err)
-		must(t, os.Symlink(file, dir+"/"+name))
+		testenv.Must(t, err)
+		testenv.Must(t, os.Symlink(file, dir+"/"+name))
 	}
 	return dir
 }
 
 // testNetem measures what delays promise at least.
 func testNetem(t *testing.T) {
-	hosts := []lab.Host{here{name: "m1", addr: m1}, here{name: "m2", addr: m2}}
+	hosts := []lab.Host{testenv.Host{Address: m1}, testenv.Host{HostName: "m2", Address: m2}}
 	m, why, err := Choose(limit(t), Auto, hosts, func(context.Context, lab.Host) (bool, error) { return true, nil })
-	must(t, err)
+	testenv.Must(t, err)
 	if !m.Netem {
 		if slices.Contains(strings.Split(os.Getenv("ETCDRILL_MUST"), ","), "vm") {
 			t.Fatal(why)
@@ -472,7 +443,7 @@ func testNetem(t *testing.T) {
 		t.Helper()
 		c := open(t, m1, m2, peer)
 		start := time.Now()
-		must(t, says(c, patience))
+		testenv.Must(t, says(c, patience))
 		return time.Since(start)
 	}
 	n.set(t, "one", "m1", "m2", lab.Rule{Delay: 60 * time.Millisecond, Jitter: 10 * time.Millisecond})
@@ -480,7 +451,7 @@ func testNetem(t *testing.T) {
 	if d := trip(); d < 90*time.Millisecond {
 		t.Errorf("both delays: %s", d)
 	}
-	must(t, n.Clear(limit(t), "one"))
+	testenv.Must(t, n.Clear(limit(t), "one"))
 	if d := trip(); d < 40*time.Millisecond {
 		t.Errorf("one delay: %s", d)
 	}
@@ -495,10 +466,10 @@ func testNetem(t *testing.T) {
 	if _, err := io.ReadFull(c, make([]byte, 200_000)); err != nil || time.Since(start) < 500*time.Millisecond {
 		t.Errorf("200 kB at 200 kB/s: %s, %v", time.Since(start), err)
 	}
-	must(t, n.Clear(limit(t), "two"))
+	testenv.Must(t, n.Clear(limit(t), "two"))
 	n.clean(t)
 	out, err := exec.Command("tc", "qdisc", "show", "dev", "lo").Output()
-	must(t, err)
+	testenv.Must(t, err)
 	if root := rootQdisc(string(out)); root != "" {
 		t.Errorf("left: %s", out)
 	}

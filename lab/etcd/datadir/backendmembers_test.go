@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -13,17 +12,10 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
-
-// thisHost runs commands here.
-type thisHost struct{ lab.Host }
-
-func (thisHost) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
-	out, err := exec.CommandContext(ctx, c.Argv[0], c.Argv[1:]...).Output()
-	return lab.Output{Stdout: out}, err
-}
 
 // The list is right while a database is written all the time, and however bbolt stores it.
 func TestDatabaseMembers(t *testing.T) {
@@ -72,7 +64,7 @@ func TestDatabaseMembers(t *testing.T) {
 						time.Sleep(100 * time.Millisecond) // as etcd does
 					}
 				}()
-				m := &lab.Node{Name: "m1", Host: thisHost{}, Etcd: lab.Etcd{DataDir: dir}}
+				m := &lab.Node{Name: "m1", Host: testenv.Host{}, Etcd: lab.Etcd{DataDir: dir}}
 				for range 5 {
 					got, err := DatabaseMembers(t.Context(), m)
 					var names []string

@@ -5,9 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -22,6 +20,7 @@ import (
 	"google.golang.org/grpc/test/bufconn"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
@@ -77,28 +76,14 @@ func (s *store) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, err
 	return out, nil
 }
 
-// storeHost is the host of a store. It runs commands on this machine.
-type storeHost struct {
-	lab.Host
-	listener *bufconn.Listener
-}
-
-func (h storeHost) Dial(ctx context.Context, _ string) (net.Conn, error) {
-	return h.listener.DialContext(ctx)
-}
-
-func (h storeHost) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
-	out, err := exec.CommandContext(ctx, c.Argv[0], c.Argv[1:]...).Output()
-	return lab.Output{Stdout: out}, err
-}
-
 // serve makes a member of a store.
 func (s *store) serve(t *testing.T, name string) *lab.Node {
 	t.Helper()
-	h := storeHost{listener: bufconn.Listen(1 << 16)}
+	listener := bufconn.Listen(1 << 16)
+	h := testenv.Host{Connect: listener.DialContext}
 	server := grpc.NewServer()
 	pb.RegisterKVServer(server, s)
-	go server.Serve(h.listener)
+	go func() { _ = server.Serve(listener) }()
 	t.Cleanup(server.Stop)
 	url := "http://" + name + ":2379"
 	return &lab.Node{Name: name, Host: h, Etcd: lab.Etcd{ClientURL: url, LocalURL: url, DataDir: t.TempDir()}}
@@ -210,7 +195,7 @@ func TestLookUpChanges(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			m := &lab.Node{Name: "m1", Host: storeHost{}, Etcd: lab.Etcd{DataDir: t.TempDir()}}
+			m := &lab.Node{Name: "m1", Host: testenv.Host{}, Etcd: lab.Etcd{DataDir: t.TempDir()}}
 			(&store{changes: slices.Concat(common, test.stopped)}).write(t, m)
 			l := &lookup{running: (&store{changes: slices.Concat(common, test.running), compact: test.compact}).serve(t, "m2"), one: !test.another}
 			if err := l.compare(t.Context(), &lab.Cluster{}, m); err != nil {

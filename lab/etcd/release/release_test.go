@@ -20,6 +20,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -72,15 +73,15 @@ func publish(t *testing.T, version string) *published {
 		w, z := tar.NewWriter(compressed), zip.NewWriter(&zipped)
 		for _, file := range content {
 			text := file + " for " + arch
-			check(t, w.WriteHeader(&tar.Header{Name: folder + file, Typeflag: tar.TypeReg, Mode: 0o755, Size: int64(len(text))}))
+			testenv.Must(t, w.WriteHeader(&tar.Header{Name: folder + file, Typeflag: tar.TypeReg, Mode: 0o755, Size: int64(len(text))}))
 			io.WriteString(w, text)
 			f, err := z.Create(folder + file)
-			check(t, err)
+			testenv.Must(t, err)
 			io.WriteString(f, text)
 		}
-		check(t, w.Close())
-		check(t, compressed.Close())
-		check(t, z.Close())
+		testenv.Must(t, w.Close())
+		testenv.Must(t, compressed.Close())
+		testenv.Must(t, z.Close())
 		add(fmt.Sprintf("etcd-v%s-linux-%s.tar.gz", version, arch), packed.Bytes())
 		add(fmt.Sprintf("etcd-v%s-darwin-%s.zip", version, arch), zipped.Bytes())
 	}
@@ -109,20 +110,13 @@ func publish(t *testing.T, version string) *published {
 	return p
 }
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // left lists what is in the cache.
 func left(t *testing.T) []string {
 	t.Helper()
 	cache, err := os.UserCacheDir()
-	check(t, err)
+	testenv.Must(t, err)
 	found, err := filepath.Glob(filepath.Join(cache, "etcdrill-etcd", "*"))
-	check(t, err)
+	testenv.Must(t, err)
 	for i := range found {
 		found[i] = filepath.Base(found[i])
 	}
@@ -143,7 +137,7 @@ func TestDownload(t *testing.T) {
 		p.asked = nil
 		for range 2 {
 			dir, err := Find(t.Context(), "3.5.12", Options{Platform: c.platform})
-			check(t, err)
+			testenv.Must(t, err)
 			text, err := os.ReadFile(filepath.Join(dir, "etcdctl"))
 			if err != nil || string(text) != c.text {
 				t.Errorf("%s: %q, %v", c.platform, text, err)
@@ -166,7 +160,7 @@ func TestDownload(t *testing.T) {
 func TestDownloadTogether(t *testing.T) {
 	p := publish(t, "3.5.12")
 	spec := lab.Spec{Etcd: "v3.5.12", EtcdOf: map[string]string{"m1": "3.5.12", "m2": "./3.5.12"}}
-	check(t, lab.Each(make([]int, 8), func(int, int) error {
+	testenv.Must(t, lab.Each(make([]int, 8), func(int, int) error {
 		found, err := FindAll(t.Context(), spec, Options{})
 		if err == nil && (!filepath.IsAbs(found.Etcd) || found.EtcdOf["m1"] != found.Etcd || found.EtcdOf["m2"] != "./3.5.12") {
 			err = fmt.Errorf("found %+v", found.EtcdOf)
@@ -185,11 +179,11 @@ func TestDownloadTogether(t *testing.T) {
 func TestAfterKill(t *testing.T) {
 	publish(t, "3.5.12")
 	cache, err := os.UserCacheDir()
-	check(t, err)
+	testenv.Must(t, err)
 	half, begun := filepath.Join(cache, "etcdrill-etcd", "v3.5.12"), filepath.Join(cache, "etcdrill-etcd", ".new", "source")
-	check(t, errors.Join(os.MkdirAll(half, 0o755), os.MkdirAll(begun, 0o755), os.WriteFile(filepath.Join(half, "etcd"), nil, 0o755)))
+	testenv.Must(t, errors.Join(os.MkdirAll(half, 0o755), os.MkdirAll(begun, 0o755), os.WriteFile(filepath.Join(half, "etcd"), nil, 0o755)))
 	dir, err := Find(t.Context(), "3.5.12", Options{})
-	check(t, err)
+	testenv.Must(t, err)
 	text, err := os.ReadFile(filepath.Join(dir, "etcd"))
 	if dir != half || err != nil || len(text) == 0 || len(left(t)) != 1 {
 		t.Errorf("%s has an etcd of %d bytes, %v; left %q", dir, len(text), err, left(t))

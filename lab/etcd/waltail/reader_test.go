@@ -19,15 +19,9 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
-
-func failOn(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func newEntry(index, term uint64, request *pb.InternalRaftRequest) *raftpb.Entry {
 	data, _ := proto.Marshal(request)
@@ -42,9 +36,9 @@ func put(key, value string) *pb.InternalRaftRequest {
 func createWAL(t *testing.T, dir string) *wal.WAL {
 	t.Helper()
 	wal.SegmentSizeBytes = 100_000
-	failOn(t, os.RemoveAll(dir))
+	testenv.Must(t, os.RemoveAll(dir))
 	w, err := wal.Create(nil, dir, nil)
-	failOn(t, err)
+	testenv.Must(t, err)
 	w.SetUnsafeNoFsync()
 	return w
 }
@@ -55,7 +49,7 @@ func TestReaderFollowsAppendsOverwritesNewFilesAndANewWAL(t *testing.T) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	dir := t.TempDir() + "/wal"
 	r := &reader{dir: localDirectory(dir)}
-	failOn(t, r.catchUp(t.Context()))
+	testenv.Must(t, r.catchUp(t.Context()))
 	for range 3 {
 		w := createWAL(t, dir)
 		var want []lab.LogSpan
@@ -72,7 +66,7 @@ func TestReaderFollowsAppendsOverwritesNewFilesAndANewWAL(t *testing.T) {
 			span.First, span.Last, span.Term = uint64(len(want)+1), uint64(len(want)+1), term
 			want = append(want, span)
 			entry := newEntry(span.First, term, put(key, strings.Repeat("x", size)))
-			failOn(t, w.Save(&raftpb.HardState{Term: new(term)}, []*raftpb.Entry{entry}))
+			testenv.Must(t, w.Save(&raftpb.HardState{Term: new(term)}, []*raftpb.Entry{entry}))
 			if random.IntN(3) == 0 {
 				continue
 			}
@@ -80,7 +74,7 @@ func TestReaderFollowsAppendsOverwritesNewFilesAndANewWAL(t *testing.T) {
 				t.Fatalf("%v\ngot  %v\nwant %v", err, r.log.spans, want)
 			}
 		}
-		failOn(t, w.Close())
+		testenv.Must(t, w.Close())
 	}
 }
 
@@ -98,16 +92,16 @@ func (d memoryDirectory) read(_ context.Context, name string, offset, size int64
 func TestReaderWaitsForAHalfWrittenRecordAndReportsADamagedOne(t *testing.T) {
 	dir := t.TempDir() + "/wal"
 	w := createWAL(t, dir)
-	failOn(t, w.Save(&raftpb.HardState{Term: new(uint64(2))}, []*raftpb.Entry{newEntry(1, 2, put("color", "blue"))}))
-	failOn(t, w.Close())
+	testenv.Must(t, w.Save(&raftpb.HardState{Term: new(uint64(2))}, []*raftpb.Entry{newEntry(1, 2, put("color", "blue"))}))
+	testenv.Must(t, w.Close())
 	whole, err := os.ReadFile(dir + "/0000000000000000-0000000000000000.wal")
-	failOn(t, err)
+	testenv.Must(t, err)
 
 	growing := make([]byte, len(whole))
 	r := &reader{dir: memoryDirectory{"0.wal": growing}}
 	for i := range bytes.TrimRight(whole, "\x00") {
 		growing[i] = whole[i]
-		failOn(t, r.catchUp(t.Context()))
+		testenv.Must(t, r.catchUp(t.Context()))
 	}
 	if want := []lab.LogSpan{{First: 1, Last: 1, Term: 2, Request: "put color blue"}}; !slices.Equal(r.log.spans, want) {
 		t.Errorf("got %v, want %v", r.log.spans, want)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
@@ -20,15 +21,9 @@ func TestProofsCanFail(t *testing.T) {
 		t.Skip("it starts a lab: make test-labs")
 	}
 	l, ctx := labtest.Up(t, 2, 0, nil), t.Context()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	odd := l.Nodes[1]
 	_, err := etcd.Tool(ctx, l.Env, odd, "etcdctl", "put", "balance", "value-1000")
-	must(err)
+	testenv.Must(t, err)
 	for range 2 { // a proof changes no revision
 		r := health.Prove(ctx, l.Cluster, health.Agreement)
 		if r.Commits.Result != health.Proved || !strings.HasSuffix(r.Agreement.Detail, "same data at revision 2") ||
@@ -43,7 +38,7 @@ func TestProofsCanFail(t *testing.T) {
 		t.Errorf("beside a member that must not list alarms: %+v", old)
 	}
 
-	must(etcd.Stop(ctx, l.Env, odd))
+	testenv.Must(t, etcd.Stop(ctx, l.Env, odd))
 	if r := health.Prove(ctx, l.Only(func(m *lab.Node) bool { return m != odd }), health.Agreement); r.Commits.Result != health.Refuted {
 		t.Errorf("without a quorum: %+v", r)
 	}
@@ -53,10 +48,10 @@ func TestProofsCanFail(t *testing.T) {
 
 	file := datadir.DatabasePath(odd.Etcd.DataDir)
 	data, err := os.ReadFile(file)
-	must(err)
-	must(os.WriteFile(file, bytes.ReplaceAll(data, []byte("value-1000"), []byte("value-9000")), 0o600))
-	must(etcd.Start(ctx, l.Env, odd))
-	must(etcd.WaitReady(ctx, l.Cluster, l.Nodes...))
+	testenv.Must(t, err)
+	testenv.Must(t, os.WriteFile(file, bytes.ReplaceAll(data, []byte("value-1000"), []byte("value-9000")), 0o600))
+	testenv.Must(t, etcd.Start(ctx, l.Env, odd))
+	testenv.Must(t, etcd.WaitReady(ctx, l.Cluster, l.Nodes...))
 	if r := health.Prove(ctx, l.Cluster, health.Agreement); r.Agreement.Result != health.Refuted {
 		t.Errorf("with another value on one member: %+v", r)
 	}

@@ -12,14 +12,9 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-)
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
+)
 
 // until waits for something that happens in another goroutine.
 func until(t *testing.T, what string, try func() error) {
@@ -45,7 +40,7 @@ type fake struct {
 func listen(t *testing.T, address string) net.Listener {
 	t.Helper()
 	l, err := net.Listen("tcp", address)
-	must(t, err)
+	testenv.Must(t, err)
 	t.Cleanup(func() { l.Close() })
 	return l
 }
@@ -106,9 +101,9 @@ func (c client) ask() (string, error) {
 func configure(t *testing.T, file string, c Config) {
 	t.Helper()
 	data, err := json.Marshal(c)
-	must(t, err)
-	must(t, os.WriteFile(file+".new", data, 0o600))
-	must(t, os.Rename(file+".new", file))
+	testenv.Must(t, err)
+	testenv.Must(t, os.WriteFile(file+".new", data, 0o600))
+	testenv.Must(t, os.Rename(file+".new", file))
 }
 
 // A gateway that is started while the member runs takes the port when the member ends, and
@@ -122,7 +117,7 @@ func TestPortChangesHands(t *testing.T) {
 	go func() { ended <- Run(t.Context(), file) }()
 
 	before, err := dial(address)
-	must(t, err)
+	testenv.Must(t, err)
 	if name, err := before.ask(); name != "own" {
 		t.Fatalf("before the member ends, %q answers, %v", name, err)
 	}
@@ -158,7 +153,7 @@ func startWithTwo(t *testing.T) (address string, members map[string]*fake) {
 	members = map[string]*fake{"a": newFake(t, "a"), "b": newFake(t, "b")}
 	free := listen(t, "127.0.0.1:0")
 	address = free.Addr().String()
-	must(t, free.Close())
+	testenv.Must(t, free.Close())
 	file := filepath.Join(t.TempDir(), "gateway.json")
 	configure(t, file, Config{Listen: []string{address}, To: []string{members["a"].l.Addr().String(), members["b"].l.Addr().String()}})
 	go func() { _ = Run(t.Context(), file) }()
@@ -175,9 +170,9 @@ func TestConnectionMadeDuringAnElection(t *testing.T) {
 	awaitRefusals(t, members["b"])
 
 	c, err := dial(address)
-	must(t, err)
+	testenv.Must(t, err)
 	alone, err := c.ask()
-	must(t, err)
+	testenv.Must(t, err)
 	awaitRefusals(t, members[alone])
 	if _, err := c.ask(); err != nil {
 		t.Fatalf("the connection was cut, though no member is better: %v", err)
@@ -216,7 +211,7 @@ func TestSilentMember(t *testing.T) {
 		return err
 	})
 	first, err := c.ask()
-	must(t, err)
+	testenv.Must(t, err)
 	members[first].silent.Store(true)
 	if name, err := c.ask(); err == nil {
 		t.Errorf("%q has answered, though %s is silent", name, first)
@@ -225,7 +220,7 @@ func TestSilentMember(t *testing.T) {
 	}
 	for range 4 {
 		c, err := dial(address)
-		must(t, err)
+		testenv.Must(t, err)
 		if name, err := c.ask(); name == first || err != nil {
 			t.Errorf("a new connection leads to %q, %v", name, err)
 		}
@@ -238,7 +233,7 @@ func TestBadConfig(t *testing.T) {
 		t.Errorf("without a file: %v", err)
 	}
 	for text, want := range map[string]string{"{": "unexpected end", `{"cert": "/none"}`: "no such file"} {
-		must(t, os.WriteFile(file, []byte(text), 0o600))
+		testenv.Must(t, os.WriteFile(file, []byte(text), 0o600))
 		if err := Run(t.Context(), file); err == nil || !strings.Contains(err.Error(), file) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", text, err, want)
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/operation"
 	"github.com/etcdrill/etcdrill/lab/pki"
@@ -25,27 +26,21 @@ func TestRenewCertificates(t *testing.T) {
 	t.Parallel()
 	b := labtest.Up(t, 1, 0, nil)
 	dir := b.Nodes[0].Host.Dir()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	read := func(file string) string {
 		text, err := os.ReadFile(file)
-		must(err)
+		testenv.Must(t, err)
 		return string(text)
 	}
 	save := func(name, text string) renew.File {
-		must(os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+		testenv.Must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 		return renew.File{Node: "m1", Path: filepath.Join(dir, name)}
 	}
 	ca, err := pki.New(24 * time.Hour)
-	must(err)
+	testenv.Must(t, err)
 	authority, err := ca.Pair()
-	must(err)
+	testenv.Must(t, err)
 	old, err := ca.Sign(pki.Request{Name: "admin", Client: true, Until: time.Now().Add(time.Hour)})
-	must(err)
+	testenv.Must(t, err)
 	const head, tail = "users:\n- user:\n    client-certificate-data: ", "\n    client-key-data: a2V5\n"
 	kubeconfig := head + base64.StdEncoding.EncodeToString(old.Cert) + tail
 	files, cas := []renew.File{save("peer.crt", string(old.Cert)), save("admin.conf", kubeconfig)}, []renew.File{save("ca.crt", string(authority.Cert))}
@@ -58,7 +53,7 @@ func TestRenewCertificates(t *testing.T) {
 		t.Fatalf("without the key of the CA: %v", err)
 	}
 	save("ca.key", string(authority.Key))
-	must(lab.Until(t.Context(), "the next second, so that a new certificate ends later", func(context.Context) error {
+	testenv.Must(t, lab.Until(t.Context(), "the next second, so that a new certificate ends later", func(context.Context) error {
 		if cert, err := pki.ParseCertificate(old.Cert); err != nil || time.Until(cert.NotAfter) > time.Hour-2*time.Second {
 			return errors.New("not yet")
 		}
@@ -78,10 +73,10 @@ func TestRenewCertificates(t *testing.T) {
 		t.Fatal(err)
 	}
 	embedded, err := base64.StdEncoding.DecodeString(strings.TrimSuffix(strings.TrimPrefix(read(files[1].Path), head), tail))
-	must(err)
+	testenv.Must(t, err)
 	for i, text := range [][]byte{[]byte(read(files[0].Path)), embedded} {
 		cert, err := pki.ParseCertificate(text)
-		must(err)
+		testenv.Must(t, err)
 		renewal := op.Decided.Renewals[i]
 		if !cert.NotAfter.After(renewal.Until) || !ca.Issued(cert) || !pki.IsKeyOf(old.Key, cert) || cert.Subject.CommonName != "admin" {
 			t.Errorf("%s: %s until %s, the old one until %s", renewal.Path, cert.Subject, cert.NotAfter, renewal.Until)
@@ -95,36 +90,30 @@ func TestRenewCertificates(t *testing.T) {
 func TestRefusedCertificateGetsTheTrustedCAAndTheMissingName(t *testing.T) {
 	t.Parallel()
 	b := labtest.Up(t, 1, 0, nil)
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	dir := b.Nodes[0].Host.Dir()
 	file := renew.File{Node: "m1", Path: filepath.Join(dir, "peer.crt")}
 	trusted := renew.File{Node: "m1", Path: filepath.Join(dir, "ca.crt")}
 	ca, err := pki.New(time.Hour)
-	must(err)
+	testenv.Must(t, err)
 	authority, err := ca.Pair()
-	must(err)
-	must(os.WriteFile(trusted.Path, authority.Cert, 0o600))
-	must(os.WriteFile(filepath.Join(dir, "ca.key"), authority.Key, 0o600))
+	testenv.Must(t, err)
+	testenv.Must(t, os.WriteFile(trusted.Path, authority.Cert, 0o600))
+	testenv.Must(t, os.WriteFile(filepath.Join(dir, "ca.key"), authority.Key, 0o600))
 	foreign, err := pki.New(time.Hour)
-	must(err)
+	testenv.Must(t, err)
 	old, err := foreign.Issue("peer", "old.test")
-	must(err)
-	must(os.WriteFile(file.Path, old.Cert, 0o600))
+	testenv.Must(t, err)
+	testenv.Must(t, os.WriteFile(file.Path, old.Cert, 0o600))
 
 	op := &renew.Certificates{Files: []renew.File{file}, CAs: []renew.File{trusted},
 		Corrections: []renew.Correction{{File: file, Names: []string{"192.0.2.7"}, CA: trusted}}}
-	must(operation.Run(t.Context(), b.Env, renew.Name, op, operation.Options{}))
+	testenv.Must(t, operation.Run(t.Context(), b.Env, renew.Name, op, operation.Options{}))
 
 	text, err := os.ReadFile(file.Path)
-	must(err)
+	testenv.Must(t, err)
 	cert, err := pki.ParseCertificate(text)
-	must(err)
-	must(errors.Join(cert.VerifyHostname("old.test"), cert.VerifyHostname("192.0.2.7")))
+	testenv.Must(t, err)
+	testenv.Must(t, errors.Join(cert.VerifyHostname("old.test"), cert.VerifyHostname("192.0.2.7")))
 	if !ca.Issued(cert) || !pki.IsKeyOf(old.Key, cert) {
 		t.Errorf("the certificate is by %s, or has another key", cert.Issuer)
 	}

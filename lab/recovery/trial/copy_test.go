@@ -1,40 +1,34 @@
 package trial
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd/datadir"
 )
 
 // writingHost has a member that writes to its database right after each of the first copies of that file.
 type writingHost struct {
-	lab.Host
+	testenv.Host
 	database string
 	writes   int
 }
 
 func (h *writingHost) Run(ctx context.Context, c lab.Cmd) (lab.Output, error) {
-	var out bytes.Buffer
-	cmd := exec.CommandContext(ctx, c.Argv[0], c.Argv[1:]...)
-	cmd.Stdout = cmp.Or[io.Writer](c.Stdout, &out)
-	err := cmd.Run()
+	out, err := h.Host.Run(ctx, c)
 	if slices.Contains(c.Argv, h.database) && h.writes > 0 {
 		h.writes--
 		err = errors.Join(err, os.WriteFile(h.database, fmt.Append(nil, h.writes), 0o600))
 	}
-	return lab.Output{Stdout: out.Bytes()}, err
+	return out, err
 }
 
 func newWritingMember(t *testing.T, writes int) *lab.Node {

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -20,24 +21,17 @@ func passed(day int) lab.RestoreTest {
 		Checks: []lab.RestoreCheck{{Name: "whole", Verdict: lab.Pass, Text: "the checksum matches"}}}
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func read(t *testing.T, file string) string {
 	t.Helper()
 	b, err := os.ReadFile(file)
-	must(t, err)
+	testenv.Must(t, err)
 	return string(b)
 }
 
 func add(t *testing.T, dir string, test lab.RestoreTest) string {
 	t.Helper()
 	page, err := AddToHistory(dir, test)
-	must(t, err)
+	testenv.Must(t, err)
 	return page
 }
 
@@ -60,7 +54,7 @@ func TestHistorySurvivesTornLine(t *testing.T) {
 	dir := t.TempDir()
 	log := filepath.Join(dir, logFile)
 	add(t, dir, passed(1))
-	must(t, os.WriteFile(log, []byte(read(t, log)+`{"version":1,"at":"19`), 0o644))
+	testenv.Must(t, os.WriteFile(log, []byte(read(t, log)+`{"version":1,"at":"19`), 0o644))
 	wantHistory(t, dir, passed(1))
 	add(t, dir, passed(2))
 	wantHistory(t, dir, passed(1), passed(2))
@@ -69,7 +63,7 @@ func TestHistorySurvivesTornLine(t *testing.T) {
 func TestDamagedHistoryIsReportedAndKept(t *testing.T) {
 	dir := t.TempDir()
 	log := filepath.Join(dir, logFile)
-	must(t, os.WriteFile(log, []byte("damaged\n"), 0o644))
+	testenv.Must(t, os.WriteFile(log, []byte("damaged\n"), 0o644))
 	if _, err := AddToHistory(dir, passed(1)); err == nil || !strings.Contains(err.Error(), log+":1") {
 		t.Errorf("the error doesn't name the line: %v", err)
 	}
@@ -84,7 +78,7 @@ func TestRunsAtOnceLoseNothing(t *testing.T) {
 	for day := range 12 {
 		tests = append(tests, passed(day))
 	}
-	must(t, lab.Each(tests, func(_ int, test lab.RestoreTest) error {
+	testenv.Must(t, lab.Each(tests, func(_ int, test lab.RestoreTest) error {
 		_, err := AddToHistory(dir, test)
 		return err
 	}))

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -25,7 +26,7 @@ func notPassed(verdict lab.Verdict, check string) lab.RestoreTest {
 func write(t *testing.T, test lab.RestoreTest) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "etcdrill.prom")
-	must(t, WriteMetrics(file, test))
+	testenv.Must(t, WriteMetrics(file, test))
 	return file
 }
 
@@ -60,16 +61,16 @@ func TestMetricsKeepNothingOfAnEarlierPass(t *testing.T) {
 		`check{source="/backups",check="size",verdict="warning"} 1`,
 		`check{source="/backups",check="whole",verdict="pass"} 1`)
 	before, err := os.Stat(file)
-	must(t, err)
+	testenv.Must(t, err)
 
-	must(t, WriteMetrics(file, notPassed(lab.Error, "found")))
+	testenv.Must(t, WriteMetrics(file, notPassed(lab.Error, "found")))
 	wantSamples(t, file,
 		`success{source="/backups"} 0`,
 		`timestamp_seconds{source="/backups"} 0`,
 		`verdict{source="/backups",verdict="error"} 1`,
 		`check{source="/backups",check="found",verdict="error"} 1`)
 	after, err := os.Stat(file)
-	must(t, err)
+	testenv.Must(t, err)
 	if os.SameFile(before, after) || after.Mode() != 0o644 {
 		t.Errorf("written in place: %v, mode %v; want a new file that all can read", os.SameFile(before, after), after.Mode())
 	}
@@ -78,10 +79,10 @@ func TestMetricsKeepNothingOfAnEarlierPass(t *testing.T) {
 func TestMetricsThatCannotBeWrittenLeaveNoPass(t *testing.T) {
 	file := write(t, passed(0))
 	var limit syscall.Rlimit
-	must(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))
-	must(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Max: limit.Max})) // no file can be created, even by root
+	testenv.Must(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))
+	testenv.Must(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Max: limit.Max})) // no file can be created, even by root
 	err := WriteMetrics(file, notPassed(lab.Fail, "whole"))
-	must(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &limit))
+	testenv.Must(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &limit))
 	if left, _ := os.ReadDir(filepath.Dir(file)); err == nil || len(left) > 0 {
 		t.Errorf("error %v, files %v; want an error and no file", err, left)
 	}
@@ -89,7 +90,7 @@ func TestMetricsThatCannotBeWrittenLeaveNoPass(t *testing.T) {
 
 func TestMetricsReplaceOnlyRegularFiles(t *testing.T) {
 	pipe := filepath.Join(t.TempDir(), "pipe")
-	must(t, syscall.Mkfifo(pipe, 0o600))
+	testenv.Must(t, syscall.Mkfifo(pipe, 0o600))
 	err := WriteMetrics(pipe, passed(0))
 	if info, _ := os.Lstat(pipe); err == nil || info == nil || info.Mode().IsRegular() {
 		t.Errorf("the pipe was replaced: %v", err)
@@ -133,7 +134,7 @@ func TestPromtoolRules(t *testing.T) {
 func TestPromtoolAlertsOnWrittenMetrics(t *testing.T) {
 	type object = map[string]any
 	alerts, err := filepath.Abs(rules + "/alerts.yaml")
-	must(t, err)
+	testenv.Must(t, err)
 	stale := passed(0)
 	stale.Verdict, stale.Taken, stale.Checks = lab.Fail, stale.At.Add(-30*time.Hour), notPassed(lab.Fail, "age").Checks
 	for name, c := range map[string]struct {
@@ -161,9 +162,9 @@ func TestPromtoolAlertsOnWrittenMetrics(t *testing.T) {
 				"interval": "1h", "input_series": input,
 				"promql_expr_test": []object{{"expr": `count by (alertname) (ALERTS{alertstate="firing"})`, "eval_time": c.after, "exp_samples": firing}},
 			}}})
-			must(t, err)
+			testenv.Must(t, err)
 			file := filepath.Join(t.TempDir(), "test.yaml")
-			must(t, os.WriteFile(file, text, 0o600))
+			testenv.Must(t, os.WriteFile(file, text, 0o600))
 			promtool(t, "", "test", "rules", file)
 		})
 	}

@@ -6,17 +6,11 @@ import (
 	"testing"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
 func TestMain(m *testing.M) { labtest.Main(m) }
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func exists(path string) bool {
 	_, err := os.Stat(path)
@@ -28,7 +22,7 @@ func TestRemovePathsSparesData(t *testing.T) {
 	b := labtest.Up(t, 1, 0, nil)
 	for content, isData := range map[string]bool{"member": true, "wal": true, "snap": true, "bin": false} {
 		dir := filepath.Join(t.TempDir(), "a dir")
-		must(t, os.MkdirAll(filepath.Join(dir, content), 0o700))
+		testenv.Must(t, os.MkdirAll(filepath.Join(dir, content), 0o700))
 		err := RemovePaths(t.Context(), b.Env, b.Nodes, func(*lab.Node) string { return dir })
 		if exists(dir) != isData || (err != nil) != isData {
 			t.Errorf("a directory with %s: kept %t, error %v", content, exists(dir), err)
@@ -40,24 +34,24 @@ func TestClearRestoredKeepsWhatClientsMayHaveWritten(t *testing.T) {
 	t.Parallel()
 	b := labtest.Up(t, 1, 0, nil)
 	b.Put(t, "order/1", "paid")
-	must(t, Stop(t.Context(), b.Env, b.Nodes))
+	testenv.Must(t, Stop(t.Context(), b.Env, b.Nodes))
 	m := b.Nodes[0]
 
 	unused := DirsOf(m, "unused")
 	restore := []string{filepath.Join(m.Etcd.Bin, "etcdutl"), "snapshot", "restore", MemberDir(m) + "/snap/db"}
-	must(t, RunAll(t.Context(), b.Env, m, [][]string{append(restore, "--skip-hash-check", "--data-dir", unused.Fresh)}))
+	testenv.Must(t, RunAll(t.Context(), b.Env, m, [][]string{append(restore, "--skip-hash-check", "--data-dir", unused.Fresh)}))
 
 	served := DirsOf(m, "served")
-	must(t, os.Mkdir(served.Fresh, 0o700))
-	must(t, os.Rename(MemberDir(m), filepath.Join(served.Fresh, MemberFolder)))
+	testenv.Must(t, os.Mkdir(served.Fresh, 0o700))
+	testenv.Must(t, os.Rename(MemberDir(m), filepath.Join(served.Fresh, MemberFolder)))
 
 	unreadable := DirsOf(m, "unreadable")
 	wal := filepath.Join(unreadable.Fresh, MemberFolder, "wal")
-	must(t, os.MkdirAll(wal, 0o700))
-	must(t, os.WriteFile(filepath.Join(wal, "0000000000000000-0000000000000000.wal"), []byte("no frames of a log"), 0o600))
+	testenv.Must(t, os.MkdirAll(wal, 0o700))
+	testenv.Must(t, os.WriteFile(filepath.Join(wal, "0000000000000000-0000000000000000.wal"), []byte("no frames of a log"), 0o600))
 
 	for d, isKept := range map[Dirs]bool{unused: false, served: true, unreadable: true} {
-		must(t, ClearRestored(t.Context(), b.Env, m, d))
+		testenv.Must(t, ClearRestored(t.Context(), b.Env, m, d))
 		if exists(d.Fresh) || exists(d.undone) != isKept {
 			t.Errorf("%s: still there %t, kept %t", filepath.Base(d.Fresh), exists(d.Fresh), exists(d.undone))
 		}
