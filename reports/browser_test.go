@@ -2,10 +2,8 @@ package reports
 
 import (
 	"context"
-	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,12 +11,14 @@ import (
 	"github.com/chromedp/cdproto/emulation"
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
+
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 // browser opens a tab where ETCDRILL_MUST asks for a browser: that takes long.
 func browser(t *testing.T) context.Context {
 	t.Helper()
-	if !slices.Contains(strings.Split(os.Getenv("ETCDRILL_MUST"), ","), "browser") {
+	if !testenv.Requires("browser") {
 		t.Skip("for ETCDRILL_MUST=browser, see `make test-browser`")
 	}
 	found := ""

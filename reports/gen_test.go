@@ -1,6 +1,7 @@
 package reports
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -39,7 +40,7 @@ func (s *sample) add(t float64, e lab.Event) {
 func (s *sample) save(t testing.TB) string {
 	t.Helper()
 	dir := t.TempDir()
-	slices.SortStableFunc(s.events, func(a, b lab.Event) int { return int(math.Copysign(1, a.T-b.T)) * btoi(a.T != b.T) })
+	slices.SortStableFunc(s.events, func(a, b lab.Event) int { return cmp.Compare(a.T, b.T) })
 	write(t, filepath.Join(dir, fileEvents), s.events)
 	if s.ops != nil {
 		slices.SortStableFunc(s.ops, func(a, b lab.Op) int { return int(a.Return - b.Return) })
@@ -55,13 +56,6 @@ func (s *sample) save(t testing.TB) string {
 		}
 	}
 	return dir
-}
-
-func btoi(b bool) int {
-	if b {
-		return 1
-	}
-	return 0
 }
 
 func write[T any](t testing.TB, path string, lines []T) {

@@ -20,6 +20,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/drivers"
+	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/engine"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -380,11 +381,7 @@ func (d *damaged) verify() {
 	ctx := inTime(d.t)
 	d.here = d.names()
 	d.look() // all are members, and have the same data
-	cli, err := etcd.Client(d.cluster)
-	if err != nil {
-		d.t.Fatal(err)
-	}
-	defer cli.Close()
+	cli := labtest.Connect(d.t, d.cluster)
 	r, err := cli.Get(ctx, "write-", clientv3.WithPrefix(), clientv3.WithKeysOnly())
 	if err != nil {
 		d.t.Fatal(err)

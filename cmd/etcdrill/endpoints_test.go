@@ -30,6 +30,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/cmd/etcdrill/internal/root"
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/exit"
@@ -55,9 +56,7 @@ func failOn(t *testing.T, err error) {
 
 // forwardPort passes connections on to the address that to returns, or closes them if that is empty.
 func forwardPort(t *testing.T, to func() string) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	failOn(t, err)
-	t.Cleanup(func() { _ = l.Close() })
+	l := testenv.Listen(t)
 	pipe := func(a, b net.Conn) {
 		_, _ = io.Copy(a, b)
 		_ = a.Close()

@@ -50,11 +50,7 @@ func newTeamSite(t *testing.T, settings string, variables ...string) *teamSite {
 
 func (s *teamSite) exec(t *testing.T, argv ...string) string {
 	t.Helper()
-	out, err := exec.Command("env", slices.Concat([]string{"SITE=" + s.machines}, s.variables, argv)...).CombinedOutput()
-	if err != nil {
-		t.Fatalf("%q: %v\n%s", argv, err, out)
-	}
-	return string(out)
+	return runHere(t, "env", slices.Concat([]string{"SITE=" + s.machines}, s.variables, argv)...)
 }
 
 // confirmed runs a command line to get its plan, and returns the command that etcdrill has printed to confirm that.

@@ -19,6 +19,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/cmd/internal/triage"
 	"github.com/etcdrill/etcdrill/drivers/ssh"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/exit"
 )
@@ -46,23 +47,27 @@ func (b *backend) hosts(t *testing.T) (*ssh.Driver, []*ssh.Host) {
 	return d, hosts
 }
 
+// runHere runs a command on this machine.
+func runHere(t *testing.T, program string, args ...string) string {
+	t.Helper()
+	out, err := exec.Command(program, args...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s %q: %v\n%s", program, args, err, out)
+	}
+	return string(out)
+}
+
 // runFixture runs a script below fixtures.
 func runFixture(t *testing.T, script string, args ...string) {
 	t.Helper()
-	if out, err := exec.Command("../../fixtures/"+script, args...).CombinedOutput(); err != nil {
-		t.Fatalf("%s %q: %v\n%s", script, args, err, out)
-	}
+	runHere(t, "../../fixtures/"+script, args...)
 }
 
 func inTime(t *testing.T) context.Context {
-	t.Helper()
-	patience := 3 * time.Minute
 	if slices.Contains(musts(), "vm") { // emulated, perhaps
-		patience = 10 * time.Minute
+		return testenv.Within(t, 10*time.Minute)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	t.Cleanup(cancel)
-	return ctx
+	return testenv.Within(t, 3*time.Minute)
 }
 
 // broken is a drill that breaks and then waits for what is to come.

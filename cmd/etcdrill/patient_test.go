@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/exit"
 	"github.com/etcdrill/etcdrill/lab/recovery/incident"
 )
@@ -65,9 +65,7 @@ func (b patient) harm(members, script string) {
 // awaitAdvice waits until `status` says something.
 func (b patient) awaitAdvice(says string) (advice []incident.Advice) {
 	b.t.Helper()
-	ctx, cancel := context.WithTimeout(b.t.Context(), time.Minute)
-	defer cancel()
-	err := lab.Until(ctx, "status to say "+says, func(context.Context) error {
+	testenv.Until(b.t, time.Minute, "status to say "+says, func(context.Context) error {
 		out, _ := b.backend.command("status", b.id, "-o", "json").Output()
 		var status struct{ Advice []incident.Advice }
 		err := json.Unmarshal(out, &status)
@@ -77,9 +75,6 @@ func (b patient) awaitAdvice(says string) (advice []incident.Advice) {
 		}
 		return err
 	})
-	if err != nil {
-		b.t.Fatal(err)
-	}
 	return advice
 }
 

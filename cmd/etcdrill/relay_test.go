@@ -6,6 +6,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 // relay stands between etcdrill and a host or an engine.
@@ -20,10 +22,7 @@ type relay struct {
 
 func newRelay(t *testing.T, to ...string) *relay {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testenv.Listen(t)
 	r := &relay{listen: l, to: to}
 	go func() {
 		for {
@@ -35,7 +34,7 @@ func newRelay(t *testing.T, to ...string) *relay {
 		}
 	}()
 	t.Cleanup(func() {
-		l.Close()
+		_ = l.Close()
 		r.leads()
 	})
 	return r

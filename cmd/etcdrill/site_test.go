@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -12,7 +11,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/fixtures/stock"
-	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 // site are machines on which a test sets up etcd by hand, as an administrator would.
@@ -45,16 +44,6 @@ func reserveMachines(t *testing.T) (b *backend, dir string) {
 	dir = filepath.Join(t.TempDir(), "machines")
 	t.Cleanup(func() { failOn(t, stock.Down(dir)) })
 	return &backend{driver: "ssh", dir: t.TempDir(), binary: os.Getenv("ETCDRILL_BINARY"), inventory: filepath.Join(dir, "hosts.yaml")}, dir
-}
-
-// here runs a command on this machine.
-func (s *site) here(argv ...string) string {
-	s.t.Helper()
-	out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput()
-	if err != nil {
-		s.t.Fatalf("%q: %v\n%s", argv, err, out)
-	}
-	return string(out)
 }
 
 // on runs a script with the functions of fixtures/stock on machines, which count from 1.
@@ -129,17 +118,12 @@ func (s *site) followFirst(said string) {
 // awaitDoctor waits until the findings of doctor have a text, and returns them.
 func (s *site) awaitDoctor(says string) (said string) {
 	s.t.Helper()
-	ctx, cancel := context.WithTimeout(s.t.Context(), 90*time.Second)
-	defer cancel()
-	err := lab.Until(ctx, "doctor to say "+says, func(context.Context) error {
+	testenv.Until(s.t, 90*time.Second, "doctor to say "+says, func(context.Context) error {
 		if said = fmt.Sprint(s.explain(s.t, "prod")); !strings.Contains(said, says) {
 			return fmt.Errorf("it says %s", said)
 		}
 		return nil
 	})
-	if err != nil {
-		s.t.Fatal(err)
-	}
 	return said
 }
 
@@ -155,11 +139,12 @@ func (s *site) isHealthy() {
 func (s *site) join(network string) (addresses []string) {
 	s.t.Helper()
 	network += "-" + s.machines[0].Container[:12]
-	s.here("docker", "network", "create", "--internal", "--label", "etcdrill-machines="+filepath.Dir(s.inventory), network)
+	runHere(s.t, "docker", "network", "create", "--internal", "--label", "etcdrill-machines="+filepath.Dir(s.inventory), network)
 	for _, m := range s.machines {
 		c := m.Container
-		s.here("docker", "network", "connect", network, c)
-		addresses = append(addresses, strings.TrimSpace(s.here("docker", "inspect", "-f", `{{(index .NetworkSettings.Networks "`+network+`").IPAddress}}`, c)))
+		runHere(s.t, "docker", "network", "connect", network, c)
+		address := runHere(s.t, "docker", "inspect", "-f", `{{(index .NetworkSettings.Networks "`+network+`").IPAddress}}`, c)
+		addresses = append(addresses, strings.TrimSpace(address))
 	}
 	return addresses
 }
@@ -170,7 +155,7 @@ func (s *site) move() []string {
 	inventory := readAll(s.t, s.inventory)
 	now := s.join("new")
 	for i, a := range now {
-		s.here("docker", "network", "disconnect", "old-"+s.machines[0].Container[:12], s.machines[i].Container)
+		runHere(s.t, "docker", "network", "disconnect", "old-"+s.machines[0].Container[:12], s.machines[i].Container)
 		inventory = strings.Replace(inventory, "address: "+s.addresses[i]+",", "address: "+s.addresses[i]+", internal: "+a+",", 1)
 	}
 	if err := os.WriteFile(s.inventory, []byte(inventory), 0o600); err != nil {

@@ -34,10 +34,6 @@ var firstFinding = map[string]*regexp.Regexp{
 // destructive is advice that costs data. All members of the zoo have theirs.
 var destructive = regexp.MustCompile(`(?i)restore|member remove|remove the member|without data|force-new-cluster|rm -|put the manifest`)
 
-// knownMistakes are what etcdrill says wrong today. A mistake that is gone fails the test, so that it
-// leaves this list.
-var knownMistakes []string
-
 // animal is a cluster of the zoo.
 type animal struct {
 	name, about string
@@ -86,18 +82,12 @@ func TestZoo(t *testing.T) {
 
 // try brings an animal into all its states on the machines of a directory.
 func (a animal) try(t *testing.T, dir string) {
-	zoo := func(args ...string) {
-		t.Helper()
-		if out, err := exec.Command(zooCommand, args...).CombinedOutput(); err != nil {
-			t.Fatalf("zoo %s: %v\n%s", strings.Join(args, " "), err, out)
-		}
-	}
-	zoo("up", dir, a.name)
+	runHere(t, zooCommand, "up", dir, a.name)
 	b := &backend{driver: "ssh", dir: t.TempDir(), binary: os.Getenv("ETCDRILL_BINARY"), inventory: filepath.Join(dir, "hosts.yaml")}
 	page, all := a.startPage(), triesAll()
 	adoptable := false
 	for _, state := range a.states {
-		zoo("state", dir, state)
+		runHere(t, zooCommand, "state", dir, state)
 		findings := b.explain(t, zooLab)
 		for try := 1; try < tries && slices.ContainsFunc(findings, func(f diagnosis.Finding) bool { return tooBusy.MatchString(f.What) }); try++ {
 			findings = b.explain(t, zooLab)
@@ -119,7 +109,7 @@ func (a animal) try(t *testing.T, dir string) {
 		}
 	}
 	if a.name == "k3s" {
-		zoo("state", dir, "healthy")
+		runHere(t, zooCommand, "state", dir, "healthy")
 		followK3sAdvice(t, b)
 	}
 	if *update && !t.Failed() {
@@ -209,17 +199,12 @@ func (a animal) findWrongRefusal(answer string) string {
 	return ""
 }
 
-// judge fails the test for a mistake that is not known, and for a known one that is gone.
+// judge fails the test if there is a mistake.
 func (a animal) judge(t *testing.T, what, mistake string, said any) {
 	t.Helper()
-	name := a.name + " " + what
-	known := slices.Contains(knownMistakes, name)
-	switch {
-	case mistake != "" && !known:
+	if mistake != "" {
 		text, _ := json.MarshalIndent(said, "", "  ")
-		t.Errorf("%s: %s\n%s", name, mistake, text)
-	case mistake == "" && known:
-		t.Errorf("%s is right now: remove it from knownMistakes", name)
+		t.Errorf("%s %s: %s\n%s", a.name, what, mistake, text)
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab/exit"
 )
 
@@ -119,16 +119,11 @@ func TestDiagnosisNamesASlowLink(t *testing.T) {
 	b := admit(t, "", 3, "--election", "3s")
 	b.must("do", "move-leader", "--to", "m1")
 	b.must("break", "slow", "m2", "--delay", "200ms")
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	err := lab.Until(ctx, "doctor to name the link", func(context.Context) error { // a busy disk would come first
+	testenv.Until(t, time.Minute, "doctor to name the link", func(context.Context) error { // a busy disk would come first
 		out, _ := b.backend.command("doctor", "--cluster", b.id).CombinedOutput()
 		if !strings.Contains(string(out), "m2: its link to the leader is slow") {
 			return errors.New(string(out))
 		}
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 }

@@ -116,7 +116,7 @@ func TestZooHostGone(t *testing.T) {
 	s.on("! systemctl is-active etcd", 3)
 	o.change("start etcd on machine3", "member", "unsuspend")
 	s.leftNothing(1, 2, 3)
-	s.here("docker", "kill", s.machines[2].Container)
+	runHere(s.t, "docker", "kill", s.machines[2].Container)
 	s.on("systemctl stop etcd; rm -r /var/lib/etcd", 2)
 	o.run(exit.Fail, "machine3 can't be read, and may have the newest data", "recover")
 	o.target[1] = s.without("machine3")

@@ -55,7 +55,7 @@ func TestZooDebian(t *testing.T) {
 	}
 	debs, _ := filepath.Glob(filepath.Join(s.dir, "*.deb"))
 	for _, m := range s.machines[:3] {
-		s.here("docker", "cp", debs[0], m.Container+":/root/etcd.deb")
+		runHere(s.t, "docker", "cp", debs[0], m.Container+":/root/etcd.deb")
 	}
 	s.on(asMemberOf(s.addresses[:3])+`dpkg -i /root/etcd.deb; systemctl stop etcd; rm -rf /var/lib/etcd/default
 listen=0.0.0.0 list_settings data-dir= snapshot-count=10 | sed /:2380/s/http/https/g | as_variables >>/etc/default/etcd

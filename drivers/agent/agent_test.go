@@ -17,14 +17,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 )
 
-func listen(t *testing.T) net.Listener {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	testenv.Must(t, err)
-	t.Cleanup(func() { l.Close() })
-	return l
-}
-
 // program notes what it is told.
 type program struct{ told chan string }
 
@@ -45,14 +37,14 @@ func TestClients(t *testing.T) {
 		for _, name := range []string{"m1", "m2"} {
 			h := Host{Host: proxy.Host{Name: name, Addr: "192.0.2." + name[1:]}}
 			if slices.Contains(own, name) {
-				h.DNS, h.Front, h.SOCKS = "127.0.0.1:0", listen(t), listen(t)
+				h.DNS, h.Front, h.SOCKS = "127.0.0.1:0", testenv.Listen(t), testenv.Listen(t)
 				h.Programs = map[string]Program{lab.ProgramEtcd: program{told}}
 			}
 			c.Hosts = append(c.Hosts, h)
 		}
 		a, err := New(c)
 		testenv.Must(t, err)
-		l := listen(t)
+		l := testenv.Listen(t)
 		go a.Run(func() error { return http.Serve(l, a.Methods()) })
 		return rpc.NewClient("agent", "", false, func(ctx context.Context) (net.Conn, error) {
 			return net.Dial("tcp", l.Addr().String())

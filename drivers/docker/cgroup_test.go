@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -35,7 +34,7 @@ mount -o remount,ro /sys/fs/cgroup
 func TestControlGroupsVersion1(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute) // the image may have to be made
 	defer cancel()
-	if !slices.Contains(strings.Split(os.Getenv("ETCDRILL_MUST"), ","), Name) {
+	if !testenv.Requires(Name) {
 		t.Skip("make test-docker runs it")
 	}
 	if known, err := os.ReadFile("/proc/filesystems"); err != nil || !bytes.Contains(known, []byte("\tcgroup\n")) {

@@ -5,7 +5,6 @@ import (
 	"net/netip"
 	"os"
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -21,12 +20,7 @@ import (
 	"github.com/etcdrill/etcdrill/lab/process"
 )
 
-func limit(t *testing.T) context.Context {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	t.Cleanup(cancel)
-	return ctx
-}
+func limit(t *testing.T) context.Context { return testenv.Within(t, time.Minute) }
 
 func TestAddresses(t *testing.T) {
 	s := subnet{prefix: netip.MustParsePrefix("172.18.0.0/16"), gateway: netip.MustParseAddr("172.18.0.1")}
@@ -78,7 +72,7 @@ func TestLabels(t *testing.T) {
 func TestHostThatDoesNotBoot(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute) // the image may have to be made
 	defer cancel()
-	if !slices.Contains(strings.Split(os.Getenv("ETCDRILL_MUST"), ","), Name) {
+	if !testenv.Requires(Name) {
 		t.Skip("make test-docker runs it")
 	}
 	d := New(Options{Root: t.TempDir(), Binary: os.Getenv("ETCDRILL_BINARY")})

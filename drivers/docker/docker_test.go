@@ -43,7 +43,7 @@ func TestMain(m *testing.M) {
 // nothing but this machine's processes.
 func needsEngine(t *testing.T) {
 	t.Helper()
-	if !slices.Contains(strings.Split(os.Getenv(drivertest.Must), ","), docker.Name) {
+	if !testenv.Requires(docker.Name) {
 		t.Skip("make test-docker runs it")
 	}
 	d := newDocker()
@@ -53,12 +53,7 @@ func needsEngine(t *testing.T) {
 	testenv.Must(t, d.Prepare(limit(t))) // here, where there is time for it
 }
 
-func limit(t *testing.T) context.Context {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute) // an image may have to be made
-	t.Cleanup(cancel)
-	return ctx
-}
+func limit(t *testing.T) context.Context { return testenv.Within(t, 5*time.Minute) } // an image may have to be made
 
 //test:needs docker
 func TestDriver(t *testing.T) {
@@ -210,9 +205,7 @@ func TestAnotherMachine(t *testing.T) {
 	if os.Getenv("DOCKER_HOST") != "" || !ok {
 		t.Skip("optional: the engine is not behind the usual socket of this machine")
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	testenv.Must(t, err)
-	defer l.Close()
+	l := testenv.Listen(t)
 	go func() {
 		for {
 			c, err := l.Accept()

@@ -49,7 +49,7 @@ func TestNoEngine(t *testing.T) {
 //
 //test:needs kind
 func TestKind(t *testing.T) {
-	if !slices.Contains(strings.Split(os.Getenv("ETCDRILL_MUST"), ","), kind.Name) {
+	if !testenv.Requires(kind.Name) {
 		t.Skip("make test-kind runs it")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)

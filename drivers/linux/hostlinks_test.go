@@ -92,11 +92,7 @@ func TestHostLinks(t *testing.T) {
 
 // healOpenConnection expects that only the end of a long cut resets a connection from m1 to the echo of m2.
 func healOpenConnection(t *testing.T, w *hostLinks, addr string) {
-	socks, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = socks.Close() }()
+	socks := testenv.Listen(t)
 	go func() { _ = w.proxy.ServeSOCKS(socks, "m1") }()
 	ctx := t.Context()
 	conn, err := proxy.Dial(ctx, func(context.Context) (net.Conn, error) { return net.Dial("tcp", socks.Addr().String()) }, addr)

@@ -187,7 +187,7 @@ func TestClaim(t *testing.T) {
 		seen[r.ports.Front] = true
 	}
 	// The claim of a lab that is gone is free.
-	if err := os.RemoveAll(lab1(3).dir); err != nil {
+	if err := os.RemoveAll(lab1(3).Dir()); err != nil {
 		t.Fatal(err)
 	}
 	if p, err := claimPorts(t.Context(), lab1(n), claims, tables); err != nil || !seen[p.Front] {

@@ -17,6 +17,7 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/agent"
 	"github.com/etcdrill/etcdrill/drivers/internal/rpc"
 	"github.com/etcdrill/etcdrill/drivers/lifecycle"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/process"
 )
@@ -83,18 +84,13 @@ func startLabelled(t *testing.T, cmd *exec.Cmd, d dir, host string) *exec.Cmd {
 	go func() { cmd.Wait(); close(gone) }()
 	t.Cleanup(func() { cmd.Process.Kill(); <-gone })
 
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	err := lab.Until(ctx, "the label", func(context.Context) error {
+	testenv.Until(t, time.Minute, "the label", func(context.Context) error {
 		all, err := listLabelled()
 		if slices.ContainsFunc(all, func(l labelled) bool { return l.PID == cmd.Process.Pid }) {
 			return nil
 		}
 		return errors.Join(err, errors.New("not listed"))
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	return cmd
 }
 

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/local"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
@@ -26,12 +27,7 @@ func spec(members int) lab.Spec {
 	return lab.Spec{Members: members, TLS: "mutual", Peers: "lab", Heartbeat: 50 * time.Millisecond, Election: 500 * time.Millisecond}
 }
 
-func limit(t *testing.T) context.Context {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	t.Cleanup(cancel)
-	return ctx
-}
+func limit(t *testing.T) context.Context { return testenv.Within(t, time.Minute) }
 
 func up(t *testing.T, o local.Options, id string, s lab.Spec) (*local.Driver, *lab.Cluster) {
 	t.Helper()

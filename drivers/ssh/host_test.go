@@ -17,18 +17,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
 // patience with anything that has to happen but may take its time.
 const patience = 60 * time.Second
 
-func limit(t testing.TB) context.Context {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	t.Cleanup(cancel)
-	return ctx
-}
+func limit(t testing.TB) context.Context { return testenv.Within(t, patience) }
 
 // newHost connects to a server of its own, with a directory of its own.
 func startHost(t testing.TB, change ...func(*server)) (*Host, *server) {
@@ -168,14 +164,14 @@ func testDial(t *testing.T, h *Host) {
 }
 
 func TestDialWithoutForwarding(t *testing.T) {
-	l := listener(t)
+	l := testenv.Listen(t)
 	noDial := func(s *server) { s.NoDial = true }
 	h, _ := startHost(t, noDial)
 	conn, err := h.Dial(limit(t), l.Addr().String())
 	must(t, err)
 	conn.Close()
 	h, _ = bareHost(t, noDial)
-	l = listener(t)
+	l = testenv.Listen(t)
 	conn, err = h.Dial(limit(t), l.Addr().String())
 	must(t, err)
 	accepted, err := l.Accept()

@@ -3,8 +3,6 @@ package ssh_test
 import (
 	"context"
 	"os"
-	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -49,7 +47,7 @@ func needsMachines(t *testing.T) {
 		if os.Getenv(name) != "" {
 			continue
 		}
-		if slices.Contains(strings.Split(os.Getenv(drivertest.Must), ","), ssh.Name) {
+		if testenv.Requires(ssh.Name) {
 			t.Fatalf("%s=%s, and yet: %s is not set", drivertest.Must, os.Getenv(drivertest.Must), name)
 		}
 		t.Skipf("no machines to try it on: set %s", name)

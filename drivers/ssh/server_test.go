@@ -2,7 +2,6 @@ package ssh
 
 import (
 	"crypto/ed25519"
-	"net"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -69,12 +68,4 @@ func (s *server) login(identity string) Login {
 		Address: "127.0.0.1", Port: s.Addr().Port, User: "root",
 		Identity: []string{identity}, Agent: "none", KnownHosts: []string{known},
 	}
-}
-
-func listener(t testing.TB) net.Listener {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	t.Cleanup(func() { l.Close() })
-	return l
 }

@@ -3,19 +3,19 @@ package ssh
 import (
 	"os"
 	"os/exec"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/etcdrill/etcdrill/drivers/internal/host"
 	"github.com/etcdrill/etcdrill/drivers/ssh/sshtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 // lacking skips a test for a backend that this machine has not; where
 // ETCDRILL_MUST names it, that is a failure.
 func lacking(t testing.TB, backend, why string) {
 	t.Helper()
-	if slices.Contains(strings.Split(os.Getenv("ETCDRILL_MUST"), ","), backend) {
+	if testenv.Requires(backend) {
 		t.Fatalf("ETCDRILL_MUST=%s, and yet: %s", os.Getenv("ETCDRILL_MUST"), why)
 	}
 	t.Skip(why)
@@ -32,7 +32,7 @@ func newSSHD(t testing.TB) Login {
 // startSSHD is newSSHD with a directory, and further lines of configuration.
 func startSSHD(t testing.TB, dir string, lines ...string) Login {
 	t.Helper()
-	if !slices.Contains(strings.Split(os.Getenv("ETCDRILL_MUST"), ","), Name) {
+	if !testenv.Requires(Name) {
 		t.Skip("a real sshd: `make test-ssh`")
 	}
 	d, err := sshtest.OpenSSH(dir, lines...)

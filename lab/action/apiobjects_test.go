@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/action"
 	"github.com/etcdrill/etcdrill/lab/check"
@@ -48,18 +49,13 @@ func TestAPIObjects(t *testing.T) {
 	server := kube.Servers(b.Cluster)[0]
 	waitForPods := func(key, value string, want int) {
 		t.Helper()
-		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-		defer cancel()
-		err := lab.Until(ctx, "the Pods", func(ctx context.Context) error {
+		testenv.Until(t, 30*time.Second, "the Pods", func(ctx context.Context) error {
 			pods, err := kube.ListPods(ctx, b.Cluster, server, key, value)
 			if err == nil && len(pods) != want {
 				err = fmt.Errorf("%s: %v, want %d", value, pods, want)
 			}
 			return err
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
 	}
 	refuses := func(text string, v lab.Action, args ...string) {
 		t.Helper()

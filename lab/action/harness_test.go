@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/action"
 )
@@ -86,18 +87,13 @@ func (b *bench) status(t *testing.T, name string) lab.Status {
 func (b *bench) leader(t *testing.T) string {
 	t.Helper()
 	name := ""
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-	defer cancel()
-	err := lab.Until(ctx, "a leader", func(ctx context.Context) error {
+	testenv.Until(t, 30*time.Second, "a leader", func(ctx context.Context) error {
 		names, err := lab.ResolveSelector("leader", b.Look(ctx), b.Rand)
 		if err == nil {
 			name = names[0]
 		}
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	return name
 }
 

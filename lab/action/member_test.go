@@ -16,20 +16,9 @@ import (
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
 )
 
-func (b *bench) list(t *testing.T) etcd.Membership {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-	defer cancel()
-	l, err := etcd.Members(ctx, b.Cluster, false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return l
-}
-
 func (b *bench) counts(t *testing.T, voters, learners int) {
 	t.Helper()
-	if l := b.list(t); l.Voters() != voters || l.Learners() != learners {
+	if l := b.ListMembers(t); l.Voters() != voters || l.Learners() != learners {
 		t.Errorf("%d voters and %d learners, want %d and %d", l.Voters(), l.Learners(), voters, learners)
 	}
 }
@@ -94,7 +83,7 @@ func TestMembership(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.must(t, &action.MemberAdd{}, "member=m4", "start=false")
-	if x, _ := b.list(t).Of(b.Nodes[3]); x.Started() {
+	if x, _ := b.ListMembers(t).Of(b.Nodes[3]); x.Started() {
 		t.Errorf("started though it was not to be: %+v", x)
 	}
 	b.refused(t, "sync with leader", &action.MemberPromote{}, "member=m4", "now=true")
@@ -114,7 +103,7 @@ func TestMembership(t *testing.T) {
 
 	// A learner that nobody reaches hurts nobody, and is found by its wrong URL.
 	b.must(t, &action.MemberAdd{}, "member=m5", "url=wrong")
-	x, ok := b.list(t).Of(b.Nodes[4])
+	x, ok := b.ListMembers(t).Of(b.Nodes[4])
 	if !ok || x.PeerURLs[0] != settings.WrongPeerURL(b.Cluster, b.Nodes[4]) {
 		t.Fatalf("m5: %+v", x)
 	}
@@ -128,7 +117,7 @@ func TestMembership(t *testing.T) {
 	before := b.status(t, follower.Name).ID
 	b.must(t, &action.MemberUpdate{}, "member="+follower.Name, "url=wrong")
 	b.must(t, &action.MemberUpdate{}, "member="+follower.Name, "url=own")
-	if x, _ := b.list(t).Of(follower); x.PeerURLs[0] != follower.Etcd.PeerURL || x.HexID() != before {
+	if x, _ := b.ListMembers(t).Of(follower); x.PeerURLs[0] != follower.Etcd.PeerURL || x.HexID() != before {
 		t.Errorf("%s: %+v, id was %s", follower.Name, x, before)
 	}
 
@@ -270,7 +259,7 @@ func TestForceNewCluster(t *testing.T) {
 	b := up(t, 2, 1, nil)
 	b.must(t, &action.Put{}, "key=kept", "value=yes")
 	b.refused(t, "m2 is running", &action.ForceNewCluster{}, "member=m1")
-	if l := b.list(t); l.Voters() != 2 {
+	if l := b.ListMembers(t); l.Voters() != 2 {
 		t.Fatal("refused, and yet it did something")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
@@ -298,13 +287,13 @@ func TestLoopbackMember(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 1, func(s *lab.Spec) { s.Peers = "loopback" })
 	was := b.status(t, "m1")
-	if x, _ := b.list(t).Of(b.Nodes[0]); !strings.HasPrefix(x.PeerURLs[0], "http://127.0.0.1:") {
+	if x, _ := b.ListMembers(t).Of(b.Nodes[0]); !strings.HasPrefix(x.PeerURLs[0], "http://127.0.0.1:") {
 		t.Fatalf("advertised: %v", x.PeerURLs)
 	}
 	b.must(t, &action.Put{}, "key=a", "value=b")
 	b.must(t, &action.MemberUpdate{}, "member=m1", "url=lab")
 	b.must(t, &action.Restart{}, "member=m1", "ready=true")
-	x, _ := b.list(t).Of(b.Nodes[0])
+	x, _ := b.ListMembers(t).Of(b.Nodes[0])
 	if x.PeerURLs[0] != b.Nodes[0].Etcd.PeerURL || x.HexID() != was.ID {
 		t.Errorf("%+v, id was %s", x, was.ID)
 	}

@@ -86,7 +86,7 @@ func TestOperations(t *testing.T) {
 	b.must(t, perform("shrink"), "to=2", "members=m4", fmt.Sprintf("cut=%d", cutAt(t, b, "fence m4", perform("shrink"), "to=2", "members=m4")))
 	b.must(t, &action.Rollback{})
 	b.counts(t, 3, 0)
-	if x, ok := b.list(t).Of(m4); !ok || x.Learner || x.HexID() == old {
+	if x, ok := b.ListMembers(t).Of(m4); !ok || x.Learner || x.HexID() == old {
 		t.Errorf("m4 after the way back: %+v, was %s", x, old)
 	}
 	if got := b.value(t, "kept"); got != "yes" {

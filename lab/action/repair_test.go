@@ -10,6 +10,7 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/action"
@@ -64,20 +65,13 @@ func (b *bench) alarmed(t *testing.T, through string) []string {
 // raise raises CORRUPT for a member id, as a check of etcd's own does.
 func (b *bench) raise(t *testing.T, id uint64) {
 	t.Helper()
-	cli, err := etcd.Client(b.Cluster)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer cli.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-	defer cancel()
-	err = lab.Until(ctx, "an alarm to be raised", func(ctx context.Context) error {
-		_, err := pb.NewMaintenanceClient(cli.ActiveConnection()).Alarm(ctx, &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, MemberID: id, Alarm: pb.AlarmType_CORRUPT})
-		return err
+	corrupt := &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE, MemberID: id, Alarm: pb.AlarmType_CORRUPT}
+	b.Client(t, func(ctx context.Context, cli *clientv3.Client) error {
+		return lab.Until(ctx, "an alarm to be raised", func(ctx context.Context) error {
+			_, err := pb.NewMaintenanceClient(cli.ActiveConnection()).Alarm(ctx, corrupt)
+			return err
+		})
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // reads wants a value in a linearizable read through each of the members.

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -30,20 +31,11 @@ func startServer(t *testing.T, dir, program, listenFlag string, args ...string) 
 	}
 	t.Cleanup(func() { _ = cmd.Wait() })
 	s := Source{URL: free.URL}
-	await(t, program, func(ctx context.Context) error {
+	testenv.Until(t, 2*time.Minute, program, func(ctx context.Context) error {
 		_, err := s.Read(ctx)
 		return err
 	})
 	return s
-}
-
-func await(t *testing.T, what string, holds func(context.Context) error) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	if err := lab.Until(ctx, what, holds); err != nil {
-		t.Fatal(err)
-	}
 }
 
 //test:needs gameday:all
@@ -100,7 +92,7 @@ func TestRealServersAreCheckedAndFollowed(t *testing.T) {
 		hasLeader.Store(value)
 		for _, s := range sources {
 			check := &Alert{Source: s, Name: "etcdNoLeader", Resolved: value == 1}
-			await(t, fmt.Sprintf("%+v", check), func(ctx context.Context) error { return check.Holds(ctx, e) })
+			testenv.Until(t, 2*time.Minute, fmt.Sprintf("%+v", check), func(ctx context.Context) error { return check.Holds(ctx, e) })
 		}
 	}
 }

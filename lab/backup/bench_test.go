@@ -1,11 +1,9 @@
 package backup_test
 
 import (
-	"context"
 	"path"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab"
@@ -44,12 +42,7 @@ func (b *bench) has(key, want string) {
 // cluster is the id of the one cluster that serves, and its members.
 func (b *bench) cluster() (id string, members string) {
 	b.t.Helper()
-	ctx, cancel := context.WithTimeout(b.t.Context(), 30*time.Second)
-	defer cancel()
-	l, err := etcd.Members(ctx, b.Cluster, false)
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	l := b.ListMembers(b.t)
 	var names []string
 	for _, m := range b.Nodes {
 		if x, ok := l.Of(m); ok {

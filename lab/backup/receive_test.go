@@ -3,7 +3,6 @@ package backup
 import (
 	"crypto/sha256"
 	"encoding/binary"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -107,10 +106,7 @@ func TestReceive(t *testing.T) {
 		"refused":        {sender{err: wire.Error(codes.PermissionDenied, "not for you")}, 0, "not for you"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l, err := net.Listen("tcp", "127.0.0.1:0")
-			if err != nil {
-				t.Fatal(err)
-			}
+			l := testenv.Listen(t)
 			srv := grpc.NewServer()
 			pb.RegisterMaintenanceServer(srv, &c.sender)
 			go srv.Serve(l)

@@ -12,9 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"filippo.io/age"
-
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 )
@@ -268,22 +267,11 @@ func TestSnapshot(t *testing.T) {
 
 // testPacked keeps snapshots compressed and encrypted, in a store of their own.
 func testPacked(t *testing.T, ctx context.Context, e *lab.Env) {
-	dir := t.TempDir()
-	key := func(name string, mode os.FileMode) (file, recipient string) {
-		id, err := age.GenerateX25519Identity()
-		if err != nil {
-			t.Fatal(err)
-		}
-		file = filepath.Join(dir, name)
-		if err := os.WriteFile(file, []byte(id.String()+"\n"), mode); err != nil {
-			t.Fatal(err)
-		}
-		return file, id.Recipient().String()
-	}
-	mine, to := key("mine", 0o600)
-	other, _ := key("other", 0o600)
-	open, _ := key("open", 0o644)
-	dir = filepath.Join(dir, "store")
+	mine, to := keys(t)
+	other, _ := keys(t)
+	open, _ := keys(t)
+	testenv.Must(t, os.Chmod(open, 0o644))
+	dir := filepath.Join(t.TempDir(), "store")
 	kept := store(t, e, dir)
 	save := func(s backup.SaveSnapshot) backup.Entry {
 		s.Store, s.NoBoot = dir, true

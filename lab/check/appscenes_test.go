@@ -12,19 +12,6 @@ import (
 	"github.com/etcdrill/etcdrill/lab"
 )
 
-// cannedApps is one application that has renewed some leases, with probes that each have two targets.
-type cannedApps struct {
-	lab.Apps
-	lab.Traffic
-	keptAlive []int64
-}
-
-func (*cannedApps) Select(context.Context, string) ([]string, error) { return []string{"web"}, nil }
-
-func (a *cannedApps) Find(string) *lab.App { return &lab.App{Traffic: a} }
-
-func (a *cannedApps) Usage() lab.Usage { return lab.Usage{KeptAlive: a.keptAlive} }
-
 // probedApps has the probes up, half (one target is down) and flapping (it holds only at the first try of a check).
 type probedApps struct {
 	lab.Apps

@@ -73,7 +73,7 @@ func listLabScenes() []scene {
 		{step: "watch name=busy", key: "complete", holds: "true", fails: "false", says: "want incomplete"},
 		{step: "watch name=late", key: "complete-or-ended", holds: "true", fails: "false", says: "want open"},
 		{step: "leased-keys", key: "deleted", holds: "false", fails: "true", says: "lease/keyless"},
-	}}, {name: "no lease", setUp: func(_ *testing.T, s *stage) { s.Apps = &cannedApps{} }, pairs: []pair{
+	}}, {name: "no lease", setUp: func(_ *testing.T, s *stage) { s.Apps = &ruleApp{} }, pairs: []pair{
 		{step: "leased-keys", key: "optional", holds: "true", fails: "false", says: "no application kept", isError: true},
 	}}, {name: "stores", setUp: fillStores, pairs: []pair{
 		{step: "backup", key: "backup", holds: "one", fails: "two", says: "no backup is named"},
@@ -137,7 +137,7 @@ func openLeasesAndWatches(t *testing.T, s *stage) {
 	s.do(t, &action.Delete{}, "key=lease/keyless")
 	id, err := etcd.RecallLease(s.Cluster, "keyless")
 	must(t, err)
-	s.Apps = &cannedApps{keptAlive: []int64{id}}
+	s.Apps = &ruleApp{leases: []int64{id}}
 }
 
 // fillStores saves an encrypted snapshot, and a backup whose index says that it was automatic and is incomplete.

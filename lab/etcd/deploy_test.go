@@ -13,48 +13,13 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/local"
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
 
 func TestMain(m *testing.M) { labtest.Main(m) }
-
-// up makes a lab for one test.
-func up(t testing.TB, change func(*lab.Spec)) *lab.Cluster {
-	t.Helper()
-	c, err := try(t, change)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return c
-}
-
-func try(t testing.TB, change func(*lab.Spec)) (*lab.Cluster, error) {
-	t.Helper()
-	var spec lab.Spec
-	drill.Defaults(&spec)
-	spec.Heartbeat, spec.Election = 50*time.Millisecond, 500*time.Millisecond
-	if change != nil {
-		change(&spec)
-	}
-	d := local.New(local.Options{Root: t.TempDir(), Drill: t.Name(), Binary: os.Getenv("ETCDRILL_BINARY")})
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-	defer cancel()
-	c, err := d.Up(ctx, "t", spec)
-	t.Cleanup(func() {
-		if err := d.Down(context.Background(), "t"); err != nil {
-			t.Error(err)
-		}
-	})
-	return c, err
-}
-
-func within(t *testing.T, d time.Duration) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), d)
-	t.Cleanup(cancel)
-	return ctx
-}
 
 func put(t *testing.T, c *lab.Cluster, key, value string) {
 	t.Helper()
@@ -63,7 +28,7 @@ func put(t *testing.T, c *lab.Cluster, key, value string) {
 		t.Fatal(err)
 	}
 	defer cli.Close()
-	if _, err := cli.Put(within(t, 5*time.Second), key, value); err != nil {
+	if _, err := cli.Put(testenv.Within(t, 5*time.Second), key, value); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -93,7 +58,7 @@ func seeded(t *testing.T, m *lab.Node) bool {
 
 func TestLife(t *testing.T) {
 	t.Parallel()
-	c := up(t, func(s *lab.Spec) { s.Spares = 1 })
+	c := labtest.Up(t, 3, 0, func(s *lab.Spec) { s.Spares = 1 }).Cluster
 	var o etcd.Observer
 	defer o.Close()
 	for _, m := range c.Nodes[:3] {
@@ -103,7 +68,7 @@ func TestLife(t *testing.T) {
 	}
 	put(t, c, "a", "b")
 
-	look := o.Look(within(t, 5*time.Second), c)
+	look := o.Look(testenv.Within(t, 5*time.Second), c)
 	leaders := 0
 	for _, s := range look[:3] {
 		if !s.Up || s.Absent || s.Cluster != look[0].Cluster || s.Leader != look[0].Leader || s.Version == "" {
@@ -119,16 +84,16 @@ func TestLife(t *testing.T) {
 	if leaders != 1 {
 		t.Errorf("%d leaders", leaders)
 	}
-	if err := o.Final(within(t, 10*time.Second), c, lab.End{}); err != nil {
+	if err := o.Final(testenv.Within(t, 10*time.Second), c, lab.End{}); err != nil {
 		t.Error(err)
 	}
 	var f *lab.Failure
 	for _, end := range []lab.End{{Voters: 2}, {Voters: 3, Learners: 1}} {
-		if err := o.Final(within(t, time.Second), c, end); !errors.As(err, &f) {
+		if err := o.Final(testenv.Within(t, time.Second), c, end); !errors.As(err, &f) {
 			t.Errorf("%+v: %v, want a finding", end, err)
 		}
 	}
-	hashes, err := etcd.Hashes(within(t, 5*time.Second), c, c.Nodes[:3]...)
+	hashes, err := etcd.Hashes(testenv.Within(t, 5*time.Second), c, c.Nodes[:3]...)
 	if err != nil || len(hashes) != 3 || !etcd.Equal(hashes) || hashes[0].Revision < 2 {
 		t.Errorf("%+v, %v", hashes, err)
 	}
@@ -181,7 +146,7 @@ func TestLife(t *testing.T) {
 	}
 	next("a new leader", func(s lab.Status) bool { return s.Role == "leader" && s.Name != c.Nodes[lost].Name })
 	next("the paused one is silent", func(s lab.Status) bool { return s.Name == c.Nodes[lost].Name && !s.Up && !s.Absent })
-	if err := o.Final(within(t, 4*time.Second), c, lab.End{}); !errors.As(err, &f) || !strings.Contains(err.Error(), "paused") {
+	if err := o.Final(testenv.Within(t, 4*time.Second), c, lab.End{}); !errors.As(err, &f) || !strings.Contains(err.Error(), "paused") {
 		t.Errorf("a paused member: %v", err)
 	}
 	mark = len(seen)
@@ -189,7 +154,7 @@ func TestLife(t *testing.T) {
 		t.Fatal(err)
 	}
 	next("it is back", func(s lab.Status) bool { return s.Name == c.Nodes[lost].Name && s.Role == "follower" })
-	if err := o.Final(within(t, 10*time.Second), c, lab.End{}); err != nil {
+	if err := o.Final(testenv.Within(t, 10*time.Second), c, lab.End{}); err != nil {
 		t.Error(err)
 	}
 
@@ -204,16 +169,16 @@ func TestLife(t *testing.T) {
 	var fresh etcd.Observer
 	defer fresh.Close()
 	for name, eyes := range map[string]*etcd.Observer{"knew them": &o, "never saw them": &fresh} {
-		for i, s := range eyes.Look(within(t, 5*time.Second), c) {
+		for i, s := range eyes.Look(testenv.Within(t, 5*time.Second), c) {
 			if s.Up || s.Absent != (i == 3) {
 				t.Errorf("%s: %+v", name, s)
 			}
 		}
 	}
-	if err := o.Final(within(t, time.Second), c, lab.End{}); err == nil || errors.As(err, &f) {
+	if err := o.Final(testenv.Within(t, time.Second), c, lab.End{}); err == nil || errors.As(err, &f) {
 		t.Errorf("nobody answers: %v, want an error that is no finding", err)
 	}
-	if _, err := etcd.Members(within(t, 2*time.Second), c, true); err == nil {
+	if _, err := etcd.Members(testenv.Within(t, 2*time.Second), c, true); err == nil {
 		t.Error("a member list of nobody")
 	}
 	next("the end of all", func(s lab.Status) bool { return s.Name == c.Nodes[lost].Name && !s.Up })
@@ -223,14 +188,14 @@ func TestLife(t *testing.T) {
 
 func TestWithoutTLS(t *testing.T) {
 	t.Parallel()
-	c := up(t, func(s *lab.Spec) { s.TLS, s.Members = "off", 1 })
+	c := labtest.Up(t, 3, 0, func(s *lab.Spec) { s.TLS, s.Members = "off", 1 }).Cluster
 	put(t, c, "a", "b")
 	var o etcd.Observer
 	defer o.Close()
-	if err := o.Final(within(t, 10*time.Second), c, lab.End{}); err != nil {
+	if err := o.Final(testenv.Within(t, 10*time.Second), c, lab.End{}); err != nil {
 		t.Error(err)
 	}
-	code, body, err := etcd.Health(within(t, 5*time.Second), c.Nodes[0], "/readyz?verbose")
+	code, body, err := etcd.Health(testenv.Within(t, 5*time.Second), c.Nodes[0], "/readyz?verbose")
 	if err != nil || code != 200 || !strings.Contains(body, "[+]linearizable_read ok") {
 		t.Errorf("%d %s %v", code, body, err)
 	}
@@ -238,7 +203,12 @@ func TestWithoutTLS(t *testing.T) {
 
 func TestDoesNotStart(t *testing.T) {
 	t.Parallel()
-	_, err := try(t, func(s *lab.Spec) { s.Flags = map[string]string{"auto-compaction-retention": `"soon"`} })
+	var spec lab.Spec
+	drill.Defaults(&spec)
+	spec.Flags = map[string]string{"auto-compaction-retention": `"soon"`}
+	d := local.New(local.Options{Root: t.TempDir(), Binary: os.Getenv("ETCDRILL_BINARY")})
+	t.Cleanup(func() { testenv.Must(t, d.Down(context.Background(), "t")) })
+	_, err := d.Up(testenv.Within(t, 30*time.Second), "t", spec)
 	if err == nil || !strings.Contains(err.Error(), "m1") && !strings.Contains(err.Error(), "m2") && !strings.Contains(err.Error(), "m3") ||
 		!strings.Contains(err.Error(), "soon") {
 		t.Errorf("want the member and the last lines of its log: %v", err)

@@ -9,6 +9,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 )
@@ -19,7 +20,7 @@ func TestRemoveOwnWaitsForAQuorum(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts etcd")
 	}
-	c := up(t, nil)
+	c := labtest.Up(t, 3, 0, nil).Cluster
 	put(t, c, lab.OwnPrefix+"left", "x")
 	for _, m := range c.Nodes[1:] {
 		if err := m.Etcd.Signal(t.Context(), "STOP"); err != nil {
@@ -27,7 +28,7 @@ func TestRemoveOwnWaitsForAQuorum(t *testing.T) {
 		}
 	}
 	removed := make(chan error, 1)
-	ctx := within(t, 40*time.Second)
+	ctx := testenv.Within(t, 40*time.Second)
 	go func() { removed <- etcd.RemoveOwn(ctx, c) }()
 	select {
 	case err := <-removed:
@@ -54,8 +55,8 @@ func TestRemoveOwnEndsLateWrites(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts etcd")
 	}
-	c := up(t, nil)
-	ctx := within(t, 20*time.Second)
+	c := labtest.Up(t, 3, 0, nil).Cluster
+	ctx := testenv.Within(t, 20*time.Second)
 	lease, err := etcd.GrantOwn(ctx, c, "load")
 	if err != nil {
 		t.Fatal(err)

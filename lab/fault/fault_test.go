@@ -11,6 +11,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/fault"
@@ -184,15 +185,10 @@ func (b *bed) ends(t *testing.T, name, text string) {
 // serves waits until a member answers a serializable read.
 func (b *bed) serves(t *testing.T, name string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
-	err := lab.Until(ctx, name+" to serve", func(context.Context) error {
+	testenv.Until(t, 20*time.Second, name+" to serve", func(context.Context) error {
 		_, err := b.get("Gabon", b.member(name))
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func TestFiles(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -125,19 +126,14 @@ func (b *bed) get(key string, through ...*lab.Node) (string, error) {
 // until asks a fault for a state, as the engine does.
 func until(t *testing.T, f lab.Fault, e *lab.Env, want lab.EffectState) lab.Effect {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-	defer cancel()
 	var p lab.Effect
-	err := lab.Until(ctx, want.String(), func(ctx context.Context) error {
+	testenv.Until(t, 20*time.Second, want.String(), func(ctx context.Context) error {
 		var err error
 		if p, err = f.Verify(ctx, e); err == nil && p.State != want {
 			err = errors.New(p.State.String() + ": " + p.Evidence)
 		}
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	if p.Evidence == "" {
 		t.Errorf("%s without evidence", want)
 	}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/etcd/settings"
@@ -98,11 +99,7 @@ func (b *bed) engage(t *testing.T, name string) {
 // enough.
 func (b *bed) insist(t *testing.T, what string, do func(ctx context.Context) error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
-	if err := lab.Until(ctx, what, do); err != nil {
-		t.Fatal(err)
-	}
+	testenv.Until(t, 20*time.Second, what, do)
 }
 
 // same fails unless all members serve and hold the same data.

@@ -16,7 +16,6 @@ import (
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
-	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/kube"
 )
 
@@ -45,11 +44,7 @@ func TestKubeServer(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			cli, err := etcd.Client(l.Cluster)
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer cli.Close()
+			cli := labtest.Connect(t, l.Cluster)
 			r, err := cli.Get(ctx, "/registry/configmaps/default/color")
 			if err != nil || len(r.Kvs) != 1 || strconv.FormatInt(r.Kvs[0].ModRevision, 10) != written.Metadata.ResourceVersion {
 				t.Errorf("in etcd: %v, %v, want revision %s", r, err, written.Metadata.ResourceVersion)

@@ -3,7 +3,6 @@ package load_test
 import (
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,8 +12,11 @@ import (
 	"testing"
 	"time"
 
+	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/server/v3/etcdmain"
+	"go.uber.org/zap"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -56,15 +58,15 @@ func up(t testing.TB, n int, flags ...string) *cluster {
 		t.Fatal(err)
 	}
 	c := &cluster{Cluster: &lab.Cluster{ID: "test", Spec: lab.Spec{Members: n}}}
-	ports := freePorts(t, 2*n)
+	at := testenv.FreeAddresses(t, 2*n)
 	var initial []string
 	for i := range n {
-		initial = append(initial, fmt.Sprintf("m%d=http://127.0.0.1:%d", i+1, ports[2*i+1]))
+		initial = append(initial, fmt.Sprintf("m%d=http://%s", i+1, at[2*i+1]))
 	}
 	dir := t.TempDir()
 	for i := range n {
 		name := fmt.Sprintf("m%d", i+1)
-		client, peer := fmt.Sprintf("http://127.0.0.1:%d", ports[2*i]), fmt.Sprintf("http://127.0.0.1:%d", ports[2*i+1])
+		client, peer := "http://"+at[2*i], "http://"+at[2*i+1]
 		log, err := os.Create(filepath.Join(dir, name+".log"))
 		if err != nil {
 			t.Fatal(err)
@@ -120,17 +122,12 @@ func (m *member) signal(s os.Signal) {
 	m.paused.Store(s == syscall.SIGSTOP)
 }
 
-func freePorts(t testing.TB, n int) []int {
-	var out []int
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close()
-		out = append(out, l.Addr().(*net.TCPAddr).Port)
-	}
-	return out
+// connect returns a plain client of one member. The caller closes it.
+func connect(t testing.TB, url string) *clientv3.Client {
+	t.Helper()
+	client, err := clientv3.New(clientv3.Config{Endpoints: []string{url}, Logger: zap.NewNop()})
+	testenv.Must(t, err)
+	return client
 }
 
 // record is what a load wrote down.
@@ -190,17 +187,13 @@ func spec() lab.LoadSpec {
 		Timeout: time.Second, Backoff: 10 * time.Millisecond, Probe: 10 * time.Millisecond}
 }
 
-// until waits for a condition of the test.
+// until waits for a condition of the test. It is patient, because a busy machine is not a finding.
 func until(t testing.TB, what string, holds func() bool) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute) // a busy machine is not a finding
-	defer cancel()
-	if err := lab.Until(ctx, what, func(context.Context) error {
+	testenv.Until(t, 3*time.Minute, what, func(context.Context) error {
 		if !holds() {
 			return fmt.Errorf("not yet")
 		}
 		return nil
-	}); err != nil {
-		t.Fatal(err)
-	}
+	})
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
@@ -77,10 +76,7 @@ func observe(t *testing.T, c *cluster, keys string, requests int, meanwhile func
 // takeSizes deletes the keys of the load, and returns how large their values were.
 func takeSizes(t *testing.T, c *cluster) map[string]int {
 	t.Helper()
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{c.Nodes[0].Etcd.ClientURL}, Logger: zap.NewNop()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	client := connect(t, c.Nodes[0].Etcd.ClientURL)
 	defer func() { _ = client.Close() }()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()

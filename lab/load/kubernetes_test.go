@@ -8,8 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	clientv3 "go.etcd.io/etcd/client/v3"
-
 	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/judge"
@@ -18,10 +16,7 @@ import (
 // serveConfigMaps is as much of an API server as a load needs: ConfigMaps in etcd.
 func serveConfigMaps(t *testing.T, endpoint string) *lab.Node {
 	t.Helper()
-	cli, err := clientv3.New(clientv3.Config{Endpoints: []string{endpoint}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	cli := connect(t, endpoint)
 	type object struct {
 		Metadata map[string]string `json:"metadata"`
 		Data     map[string]string `json:"data"`

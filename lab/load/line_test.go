@@ -3,44 +3,24 @@ package load
 import (
 	"context"
 	"errors"
-	"net"
 	"path/filepath"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
+	"github.com/etcdrill/etcdrill/lab/etcd/fakemember"
 )
 
 // member answers every write the same way and counts them.
 type member struct {
-	pb.UnimplementedKVServer
 	n      atomic.Int64
 	answer func() error
-}
-
-func (m *member) Put(context.Context, *pb.PutRequest) (*pb.PutResponse, error) {
-	m.n.Add(1)
-	if err := m.answer(); err != nil {
-		return nil, err
-	}
-	return &pb.PutResponse{Header: &pb.ResponseHeader{Revision: 5}}, nil
-}
-
-func (m *member) DeleteRange(context.Context, *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
-	m.n.Add(1)
-	return &pb.DeleteRangeResponse{Header: &pb.ResponseHeader{Revision: 5}}, m.answer()
-}
-
-func (m *member) Txn(context.Context, *pb.TxnRequest) (*pb.TxnResponse, error) {
-	m.n.Add(1)
-	return &pb.TxnResponse{Header: &pb.ResponseHeader{Revision: 5}, Succeeded: true}, m.answer()
 }
 
 // Whatever a member answers, a write reaches it once, and only what certainly
@@ -109,26 +89,19 @@ func TestNobodyListens(t *testing.T) {
 
 // Nor was anything sent while a connection was still being made.
 func TestNobodyAccepts(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0") // takes connections and says nothing
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
+	l := testenv.Listen(t) // takes connections and says nothing
 	if op := send(t, "http://"+l.Addr().String(), lab.OpPut); op.Outcome != lab.Refused {
 		t.Errorf("%s, want refused (%s)", op.Outcome, op.Error)
 	}
 }
 
 func serve(t *testing.T, m *member) (url string, stop func()) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
+	count := func(context.Context, any) (any, error) {
+		m.n.Add(1)
+		return nil, m.answer()
 	}
-	s := grpc.NewServer()
-	pb.RegisterKVServer(s, m)
-	go s.Serve(l)
-	t.Cleanup(s.Stop)
-	return "http://" + l.Addr().String(), s.Stop
+	l := testenv.Listen(t)
+	return "http://" + l.Addr().String(), (&fakemember.Member{Revision: 5, Answer: count}).Serve(t, l)
 }
 
 func send(t *testing.T, url, kind string) lab.Op {

@@ -8,8 +8,6 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-	clientv3 "go.etcd.io/etcd/client/v3"
-	"go.uber.org/zap"
 
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/judge"
@@ -324,10 +322,7 @@ func leader(t testing.TB, c *cluster) int {
 	found := -1
 	until(t, "a leader", func() bool {
 		for i, m := range c.Nodes {
-			client, err := clientv3.New(clientv3.Config{Endpoints: []string{m.Etcd.ClientURL}, Logger: zap.NewNop()})
-			if err != nil {
-				t.Fatal(err)
-			}
+			client := connect(t, m.Etcd.ClientURL)
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 			st, err := client.Status(ctx, m.Etcd.ClientURL)
 			cancel()
@@ -376,10 +371,7 @@ func TestWatchAcrossCompaction(t *testing.T) {
 // compact throws away everything but the newest revision.
 func compact(t *testing.T, url string) {
 	t.Helper()
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{url}, Logger: zap.NewNop()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	client := connect(t, url)
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 	defer cancel()
@@ -400,10 +392,7 @@ func TestNoSpaceIsUnknown(t *testing.T) {
 	s.Size, s.Deletes = 16<<10, 0 // etcd still takes deletions then
 	r := newRecord(t)
 	l := start(t, c, s, r)
-	client, err := clientv3.New(clientv3.Config{Endpoints: []string{c.Nodes[0].Etcd.ClientURL}, Logger: zap.NewNop()})
-	if err != nil {
-		t.Fatal(err)
-	}
+	client := connect(t, c.Nodes[0].Etcd.ClientURL)
 	defer client.Close()
 	until(t, "the quota to be used up", func() bool {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)

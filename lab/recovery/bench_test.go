@@ -41,21 +41,17 @@ func (b *bench) put(key, value string) {
 }
 
 // lock writes a key with a lease of so many seconds.
-func (b *bench) lock(key string, seconds int64) clientv3.LeaseID {
+func (b *bench) lock(key string, seconds int64) (id clientv3.LeaseID) {
 	b.t.Helper()
-	cli, err := etcd.Client(b.Cluster)
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	defer func() { _ = cli.Close() }()
-	l, err := cli.Grant(b.t.Context(), seconds)
-	if err != nil {
-		b.t.Fatal(err)
-	}
-	if _, err := cli.Put(b.t.Context(), key, "held", clientv3.WithLease(l.ID)); err != nil {
-		b.t.Fatal(err)
-	}
-	return l.ID
+	b.Client(b.t, func(ctx context.Context, cli *clientv3.Client) error {
+		l, err := cli.Grant(ctx, seconds)
+		if err == nil {
+			id = l.ID
+			_, err = cli.Put(ctx, key, "held", clientv3.WithLease(id))
+		}
+		return err
+	})
+	return id
 }
 
 func (b *bench) has(key, want string) {
@@ -107,12 +103,7 @@ func (b *bench) snapshot(node int, file string) (here string) {
 // cluster is the id of the one cluster that serves, and how many vote in it.
 func (b *bench) cluster() (uint64, int) {
 	b.t.Helper()
-	ctx, cancel := context.WithTimeout(b.t.Context(), 15*time.Second)
-	defer cancel()
-	l, err := etcd.Members(ctx, b.Cluster, false)
-	if err != nil {
-		b.t.Fatal(err)
-	}
+	l := b.ListMembers(b.t)
 	return l.Cluster, l.Voters()
 }
 

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/survey"
@@ -45,7 +46,7 @@ func TestOperationsSurviveFailingHosts(t *testing.T) {
 					name += fmt.Sprint("-", share+1)
 				}
 				t.Run(name, func(t *testing.T) {
-					if c.needs != "" && !slices.Contains(strings.Split(os.Getenv("ETCDRILL_MUST"), ","), c.needs) {
+					if c.needs != "" && !testenv.Requires(c.needs) {
 						t.Skipf("make test-faults ALL=1 runs it; it needs %s", c.needs)
 					}
 					t.Parallel()

@@ -16,6 +16,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/drivers"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -109,9 +110,7 @@ func (f *faultyLab) with(do func()) {
 }
 
 func (f *faultyLab) eventually(what string, try func(context.Context) error) {
-	ctx, cancel := context.WithTimeout(f.t.Context(), time.Minute)
-	defer cancel()
-	f.must(lab.Until(ctx, what, try))
+	testenv.Until(f.t, time.Minute, what, try)
 }
 
 func (f *faultyLab) lead(name string) {

@@ -14,8 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"filippo.io/age"
-
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/backup"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -367,16 +365,12 @@ func TestRestoreEmptyStore(t *testing.T) {
 func TestRestoreEncrypted(t *testing.T) {
 	t.Parallel()
 	b := up(t, 1, 0)
-	key, err := age.GenerateX25519Identity()
-	if err != nil {
-		t.Fatal(err)
-	}
 	file := filepath.Join(t.TempDir(), "key")
-	if err := os.WriteFile(file, []byte(key.String()+"\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	recipient, err := backup.NewIdentity(file)
+	b.must(err)
 	b.put("kept", "1")
-	if _, _, err := (&backup.SaveSnapshot{Label: "secret", Recipients: []string{key.Recipient().String()}, NoBoot: true}).Do(t.Context(), b.Env); err != nil {
+	save := &backup.SaveSnapshot{Label: "secret", Recipients: []string{recipient}, NoBoot: true}
+	if _, _, err := save.Do(t.Context(), b.Env); err != nil {
 		t.Fatal(err)
 	}
 	b.put("kept", "2")

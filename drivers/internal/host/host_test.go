@@ -98,12 +98,7 @@ func served(t *testing.T) (*Host, *serving) {
 	return New(Options{Name: "m1", Addr: "192.0.2.1", Dir: s.dir, Start: s.start}), s
 }
 
-func limit(t *testing.T) context.Context {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	t.Cleanup(cancel)
-	return ctx
-}
+func limit(t *testing.T) context.Context { return testenv.Within(t, time.Minute) }
 
 // What every lab.Host has to do is tried where such a process serves a host over ssh:
 // TestRun, TestFiles and TestDial of drivers/ssh. Here is what takes both ends.
@@ -297,9 +292,7 @@ func TestServedDial(t *testing.T) {
 // A connection whose other side ends says so.
 func TestServedDialEndsWithTheOtherSide(t *testing.T) {
 	h, _ := served(t)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	testenv.Must(t, err)
-	defer l.Close()
+	l := testenv.Listen(t)
 	go func() {
 		if c, err := l.Accept(); err == nil {
 			fmt.Fprint(c, "bye")

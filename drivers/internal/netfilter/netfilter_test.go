@@ -43,7 +43,7 @@ func TestKernel(t *testing.T) {
 			unshare = []string{"unshare", "-rn"}
 		}
 		if out, err := exec.Command(unshare[0], append(unshare[1:], "sh", "-c", "ip link set lo up && nft list tables && iptables -w -S")...).CombinedOutput(); err != nil {
-			if slices.Contains(strings.Split(os.Getenv("ETCDRILL_MUST"), ","), "vm") {
+			if testenv.Requires("vm") {
 				t.Fatalf("no network to try it in: %v: %s", err, out)
 			}
 			t.Skipf("no network to try it in: %v: %s", err, out)
@@ -100,12 +100,7 @@ func newKernel(t *testing.T, m Means) *Kernel {
 	return k
 }
 
-func limit(t *testing.T) context.Context {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	t.Cleanup(cancel)
-	return ctx
-}
+func limit(t *testing.T) context.Context { return testenv.Within(t, patience) }
 
 // serve says back what it hears.
 func serve(t *testing.T, addr string, port int) {
@@ -433,7 +428,7 @@ func testNetem(t *testing.T) {
 	m, why, err := Choose(limit(t), Auto, hosts, func(context.Context, lab.Host) (bool, error) { return true, nil })
 	testenv.Must(t, err)
 	if !m.Netem {
-		if slices.Contains(strings.Split(os.Getenv("ETCDRILL_MUST"), ","), "vm") {
+		if testenv.Requires("vm") {
 			t.Fatal(why)
 		}
 		t.Skip(why)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/internal/dns"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -50,11 +51,7 @@ func TestNames(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := newRig(t, time.Second, func(hosts []Host) { hosts[0].Names = resolver })
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { l.Close() })
+	l := testenv.Listen(t)
 	go r.ServeSOCKS(l, "m1")
 	dial := func(name string, want error) {
 		t.Helper()

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 )
 
@@ -23,17 +24,9 @@ type rig struct {
 func newRig(t *testing.T, patience time.Duration, change ...func([]Host)) *rig {
 	t.Helper()
 	r := &rig{socks: map[string]string{}, came: map[string]chan net.Conn{}}
-	listen := func() net.Listener {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { l.Close() })
-		return l
-	}
 	var hosts []Host
 	for i, name := range []string{"m1", "m2"} {
-		member := listen()
+		member := testenv.Listen(t)
 		came := make(chan net.Conn, 16)
 		r.came[name] = came
 		go func() {
@@ -47,7 +40,7 @@ func newRig(t *testing.T, patience time.Duration, change ...func([]Host)) *rig {
 		}()
 		hosts = append(hosts, Host{Name: name, Addr: []string{"192.0.2.1", "192.0.2.2"}[i], Peer: member.Addr().String(), Client: member.Addr().String()})
 	}
-	closed := listen()
+	closed := testenv.Listen(t)
 	closed.Close()
 	hosts = append(hosts, Host{Name: "down", Addr: "192.0.2.3", Peer: closed.Addr().String(), Client: closed.Addr().String()})
 	for _, c := range change {
@@ -55,21 +48,17 @@ func newRig(t *testing.T, patience time.Duration, change ...func([]Host)) *rig {
 	}
 	r.Network = New(hosts, patience)
 	for _, h := range hosts {
-		l := listen()
+		l := testenv.Listen(t)
 		r.socks[h.Name] = l.Addr().String()
 		go r.ServeSOCKS(l, h.Name)
 	}
-	front := listen()
+	front := testenv.Listen(t)
 	r.front = front.Addr().String()
 	go r.ServeClients(front, "m2")
 	return r
 }
 
-func soon(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-	t.Cleanup(cancel)
-	return ctx
-}
+func soon(t *testing.T) context.Context { return testenv.Within(t, 20*time.Second) }
 
 // open opens a connection from m1 to m2 and returns both its ends.
 func (r *rig) open(t *testing.T) (m1, m2 net.Conn) {
@@ -103,7 +92,7 @@ func (r *rig) clear(t *testing.T, owner string) {
 // held waits until owner's rules have held something back.
 func (r *rig) held(t *testing.T, owner string) {
 	t.Helper()
-	err := lab.Until(soon(t), "something to be held", func(ctx context.Context) error {
+	testenv.Until(t, 20*time.Second, "something to be held", func(ctx context.Context) error {
 		rules, err := r.Rules(ctx)
 		if err != nil {
 			return err
@@ -115,9 +104,6 @@ func (r *rig) held(t *testing.T, owner string) {
 		}
 		return errors.New("nothing is")
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 func say(t *testing.T, c net.Conn, text string) {

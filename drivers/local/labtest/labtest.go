@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -17,6 +16,7 @@ import (
 
 	"github.com/etcdrill/etcdrill/drivers/local"
 	"github.com/etcdrill/etcdrill/drivers/local/tools"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/drill"
 	"github.com/etcdrill/etcdrill/lab/etcd"
@@ -38,7 +38,7 @@ func Main(m *testing.M) {
 // server takes seconds to start, and its binary has to be built.
 func NeedsKube(t testing.TB) {
 	t.Helper()
-	if !slices.Contains(strings.Split(os.Getenv("ETCDRILL_MUST"), ","), "kube") {
+	if !testenv.Requires("kube") {
 		t.Skip("make test-kube runs it")
 	}
 }
@@ -191,6 +191,14 @@ func (l *Lab) Client(t testing.TB, do func(ctx context.Context, cli *clientv3.Cl
 	if err := do(ctx, cli); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// ListMembers reads the member list of the one cluster that serves.
+func (l *Lab) ListMembers(t testing.TB) etcd.Membership {
+	t.Helper()
+	list, err := etcd.Members(testenv.Within(t, 30*time.Second), l.Cluster, false)
+	testenv.Must(t, err)
+	return list
 }
 
 // Put writes keys and their values, in turn.

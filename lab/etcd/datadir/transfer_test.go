@@ -3,7 +3,6 @@ package datadir
 import (
 	"crypto/tls"
 	"errors"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -11,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 )
 
 func transferTLS(t *testing.T, secret string) *tls.Config {
@@ -46,13 +47,10 @@ func TestTransferNeedsItsKeyOnBothSides(t *testing.T) {
 
 func TestSenderThatNobodyKillsEnds(t *testing.T) {
 	t.Parallel()
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	free := testenv.FreeAddresses(t, 1)[0]
 	content := strings.Repeat("page", 1<<18)
-	send := sendJob{transfer{File: filepath.Join(t.TempDir(), "db"), Address: free.Addr().String(), MaxIdle: 3 * time.Second}}
-	if err := errors.Join(free.Close(), os.WriteFile(send.File, []byte(content), 0o600)); err != nil {
+	send := sendJob{transfer{File: filepath.Join(t.TempDir(), "db"), Address: free, MaxIdle: 3 * time.Second}}
+	if err := os.WriteFile(send.File, []byte(content), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	config := transferTLS(t, "key")

@@ -32,8 +32,8 @@ type Member struct {
 // ClusterID is that of all members.
 const ClusterID = 1
 
-// Serve answers on a listener until the test ends.
-func (m *Member) Serve(t testing.TB, listener net.Listener) {
+// Serve answers on a listener until the test ends, or stop is called.
+func (m *Member) Serve(t testing.TB, listener net.Listener) (stop func()) {
 	server := grpc.NewServer(grpc.UnaryInterceptor(m.answer), grpc.UnknownServiceHandler(m.stream))
 	pb.RegisterKVServer(server, &pb.UnimplementedKVServer{})
 	pb.RegisterLeaseServer(server, &pb.UnimplementedLeaseServer{})
@@ -42,6 +42,7 @@ func (m *Member) Serve(t testing.TB, listener net.Listener) {
 	pb.RegisterMaintenanceServer(server, &pb.UnimplementedMaintenanceServer{})
 	go func() { _ = server.Serve(listener) }()
 	t.Cleanup(server.Stop)
+	return server.Stop
 }
 
 // ServeInMemory is Serve without a port. It returns the way to connect.

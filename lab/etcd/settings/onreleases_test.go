@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/pki"
 	"github.com/etcdrill/etcdrill/lab/versions"
@@ -81,12 +81,7 @@ func TestFileSettingsOnReleases(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	peer := "https://" + l.Addr().String()
-	l.Close()
+	peer := "https://" + testenv.FreeAddresses(t, 1)[0]
 	needed := map[string]string{"data-dir": filepath.Join(dir, "data"), "listen-client-urls": "unix://clients:0", "advertise-client-urls": "http://127.0.0.1:1", "listen-peer-urls": peer,
 		"initial-advertise-peer-urls": peer, "peer-cert-file": dir + "/m1.crt", "peer-key-file": dir + "/m1.key", "peer-trusted-ca-file": dir + "/ca.crt", "unsafe-no-fsync": "true"}
 	some := map[string][]string{"snapshot-count": {"5000", "0x400"}, "max-wals": {"7"}, "heartbeat-interval": {"50", "1_00"}, "quota-backend-bytes": {"80000000", "8_000_000_000"},

@@ -13,6 +13,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
@@ -127,9 +128,7 @@ func TestMemberThatWasStartedWithoutItsWAL(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	err = lab.Until(ctx, "the new WAL to be noticed", func(ctx context.Context) error {
+	testenv.Until(t, time.Minute, "the new WAL to be noticed", func(ctx context.Context) error {
 		hosts = read(t, m)
 		found.Ask(ctx, hosts, []lab.Host{m.Host}, lab.Adopt{})
 		hosts[0].ReadDetails(ctx, m.Host)
@@ -138,7 +137,4 @@ func TestMemberThatWasStartedWithoutItsWAL(t *testing.T) {
 		}
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 }

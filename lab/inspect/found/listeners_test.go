@@ -3,7 +3,6 @@ package found_test
 import (
 	"context"
 	"errors"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"github.com/etcdrill/etcdrill/drivers/local/labtest"
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/etcd"
 	"github.com/etcdrill/etcdrill/lab/inspect/found"
@@ -60,7 +60,7 @@ func TestAskOtherListeners(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			at := freeAddresses(t, 3)
+			at := testenv.FreeAddresses(t, 3)
 			args := []string{"--data-dir=data", "--listen-client-urls=https://" + at[0], "--advertise-client-urls=https://" + at[0],
 				"--listen-peer-urls=http://" + at[1], "--initial-advertise-peer-urls=http://" + at[1], "--initial-cluster=default=http://" + at[1]}
 			for _, a := range c.args {
@@ -93,18 +93,4 @@ func TestAskOtherListeners(t *testing.T) {
 			}
 		})
 	}
-}
-
-// freeAddresses are let go right before they are used.
-func freeAddresses(t *testing.T, n int) (all []string) {
-	t.Helper()
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer l.Close()
-		all = append(all, l.Addr().String())
-	}
-	return all
 }

@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"bufio"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -19,13 +20,7 @@ import (
 // until waits for something that happens in another goroutine.
 func until(t *testing.T, what string, try func() error) {
 	t.Helper()
-	var err error
-	for end := time.Now().Add(30 * time.Second); time.Now().Before(end); time.Sleep(5 * time.Millisecond) {
-		if err = try(); err == nil {
-			return
-		}
-	}
-	t.Fatalf("waiting for %s: %v", what, err)
+	testenv.Until(t, 30*time.Second, what, func(context.Context) error { return try() })
 }
 
 // fake is a member that is well and answers each line with its name, unless it is silent.

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/kube"
 	"github.com/etcdrill/etcdrill/lab/kube/internal/kubetest"
@@ -137,7 +138,7 @@ func TestBalancers(t *testing.T) {
 //
 //test:needs kube
 func TestKubeEnvoy(t *testing.T) {
-	if !slices.Contains(strings.Split(os.Getenv("ETCDRILL_MUST"), ","), "kube") {
+	if !testenv.Requires("kube") {
 		t.Skip("make test-kube runs it")
 	}
 	check := func(text string) (string, error) {

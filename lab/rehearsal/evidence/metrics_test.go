@@ -100,7 +100,7 @@ func TestMetricsReplaceOnlyRegularFiles(t *testing.T) {
 func promtool(t *testing.T, stdin string, args ...string) {
 	t.Helper()
 	if _, err := exec.LookPath("promtool"); err != nil {
-		if slices.Contains(strings.Split(os.Getenv("ETCDRILL_MUST"), ","), "promtool") {
+		if testenv.Requires("promtool") {
 			t.Fatal("ETCDRILL_MUST asks for promtool, which isn't installed: Debian has it in the package promtool or prometheus")
 		}
 		t.Skip("needs promtool")

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"io"
 	"net/http"
 	"net/url"
 	"os"
@@ -14,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/etcdrill/etcdrill/fixtures/testenv"
 	"github.com/etcdrill/etcdrill/lab"
 	"github.com/etcdrill/etcdrill/lab/teach/class"
 	"github.com/etcdrill/etcdrill/reports"
@@ -47,27 +47,7 @@ func open(t *testing.T, o class.Options) *room {
 // ask sends a request. Headers are name and value in turn; Host is one of them.
 func (r *room) ask(t *testing.T, method, path, body string, headers ...string) (*http.Response, string) {
 	t.Helper()
-	q, err := http.NewRequest(method, r.base+path, strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i := 0; i < len(headers); i += 2 {
-		if headers[i] == "Host" {
-			q.Host = headers[i+1]
-		}
-		q.Header.Set(headers[i], headers[i+1])
-	}
-	client := http.Client{Timeout: 30 * time.Second, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-	answer, err := client.Do(q)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return answer, string(text)
+	return testenv.Ask(t, method, r.base+path, body, headers...)
 }
 
 // teach does what a button on the teacher's page does.
